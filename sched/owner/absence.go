@@ -9,7 +9,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// holderPause is how often a process or a task looks whether the peer with its bytes is back.
+// holderPause is how often a waiting process or task checks whether the peer with its bytes is
+// back.
 const holderPause = 500 * time.Millisecond
 
 // Await says that the link to an executor has ended. No call leaves for it until its Inventory.
@@ -54,7 +55,7 @@ func (o *Owner) awaitsHolder(obj *job.Object) (awaits bool) {
 	return awaits
 }
 
-// awaitsHolder reports whether that is so for an argument of the task.
+// awaitsHolder reports whether an argument of the task is only at peers that are waited for.
 func (t *task) awaitsHolder() bool {
 	for obj := range t.state.Arguments {
 		if t.class.o.awaitsHolder(obj) {
@@ -64,10 +65,12 @@ func (t *task) awaitsHolder() bool {
 	return false
 }
 
-// excuses reports whether a failed fetch does not count, since a link may be broken. The owner does not see the
-// links between other peers. So it waits for the bytes as long as it would for a peer, unless making them again
-// may help. With remade, that has been tried.
-func (o *Owner) excuses(obj *job.Object, denied []string, remade bool) bool {
+// inFetchGrace reports whether a failed fetch of obj is not to count against the limit of tries,
+// because a link may be broken. The owner does not see the links between other peers. So it waits
+// for the bytes as long as it would for a silent peer, unless making them again may help. denied
+// are the holders that said that they lack the object. remade says that making it again has been
+// tried.
+func (o *Owner) inFetchGrace(obj *job.Object, denied []string, remade bool) bool {
 	if o.awaitsHolder(obj) {
 		return true
 	}
@@ -103,7 +106,7 @@ func (t *task) mayLackArgument() bool {
 
 // fetchLost takes a process's word that it could not fetch an object.
 func (o *Owner) fetchLost(r *msg.FetchLost) {
-	if !r.Unreadable && o.excuses(o.State.Object(r.Object), r.Denied, false) {
+	if !r.Unreadable && o.inFetchGrace(o.State.Object(r.Object), r.Denied, false) {
 		o.wantLater(&msg.Want{Proc: r.Proc, Mode: r.Mode, Objects: []raygo.ObjectID{r.Object}})
 	} else {
 		o.Apply((*job.FetchLost)(r))
@@ -121,13 +124,14 @@ func (o *Owner) wantLater(w *msg.Want) {
 	})
 }
 
-// excuseMissing rewrites the report of an attempt that lacked an argument, if that does not count.
-func (o *Owner) excuseMissing(e *job.End) {
+// discountFailedFetch turns the report of an attempt that could not fetch an argument into one that
+// it has not started, if inFetchGrace holds for that argument. So it uses up no try.
+func (o *Owner) discountFailedFetch(e *job.End) {
 	t := o.State.Awarded(e.Task, e.Award)
-	excused := func(id raygo.ObjectID) bool {
-		return o.excuses(o.State.Object(id), e.Denied, t.Fetches > job.FetchPatience)
+	inGrace := func(id raygo.ObjectID) bool {
+		return o.inFetchGrace(o.State.Object(id), e.Denied, t.Fetches > job.FetchPatience)
 	}
-	if t != nil && !t.Settled && slices.ContainsFunc(e.Missing, excused) {
+	if t != nil && !t.Settled && slices.ContainsFunc(e.Missing, inGrace) {
 		e.TaskResult = msg.TaskResult{Task: e.Task, Award: e.Award, Status: raygo.StatusNotStarted}
 	}
 }

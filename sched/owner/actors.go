@@ -18,26 +18,43 @@ const (
 	UnwantedWait = 5 * time.Second
 )
 
-// actor is what an owner notes about an actor beside the state.
+// actor is the owner's own record of an actor. It is not replicated: see resumeActors.
 type actor struct {
-	o       *Owner
-	state   *job.Actor
-	groups  []group
-	callers map[raygo.ProcID]*caller
-	busy    int  // see busyWith
-	held    int  // deliveries that wait for the log, and must not be overtaken
-	dirty   bool // it is in Group.dirty
-	ended   bool // its death was recorded
+	o     *Owner
+	state *job.Actor
 
-	arrivals    uint64 // of calls
+	// groups has a mailbox for each concurrency group that has had a call.
+	groups []concurrencyGroup
+
+	// callers has a record for each process that has unfinished calls of the actor.
+	callers map[raygo.ProcID]*caller
+
+	// busy is how many calls keep the actor busy: see busyWith.
+	busy int
+
+	// held counts the deliveries that wait for the log. While there are any, later calls wait too,
+	// so that they do not overtake them.
+	held int
+
+	// dirty is true while the actor is in Group.dirty.
+	dirty bool
+
+	// ended is true once the actor's death has been recorded, which happens only once.
+	ended bool
+
+	// arrivals counts the calls so far. It gives each call its number in the order of arrival.
+	arrivals uint64
+
 	warnedStall bool
 
-	securing     bool // a timer will look at its unsafe checkpoint
+	// securing is true while a timer is set to check the actor's first unsafe checkpoint again.
+	securing bool
+
 	warnedUnsafe bool
 }
 
-// group is a concurrency group with its calls.
-type group struct {
+// concurrencyGroup is one of an actor's concurrency groups, with the mailbox of its calls.
+type concurrencyGroup struct {
 	name string
 	box  *mailbox.Box
 }
@@ -48,7 +65,9 @@ type call struct {
 	actor  *actor
 	box    *mailbox.Box
 	caller *caller
-	put    int64 // bytes of the values that were put for it
+
+	// put is the size of the values that the caller has put for this call: see caller.putFor.
+	put int64
 }
 
 func (o *Owner) actor(state *job.Actor) *actor {
@@ -68,11 +87,11 @@ func (a *actor) box(name string) *mailbox.Box {
 	}
 	opts := a.state.Options()
 	box := mailbox.New(opts.ConcurrencyOf(name), !opts.Unordered)
-	a.groups = append(a.groups, group{name, box})
+	a.groups = append(a.groups, concurrencyGroup{name, box})
 	return box
 }
 
-// touch has the actor's mailboxes looked at before the step ends.
+// touch marks the actor, so that Deliver sends what its mailboxes allow before the step ends.
 func (a *actor) touch() {
 	if g := a.o.g; !a.dirty {
 		a.dirty = true
@@ -153,7 +172,8 @@ func (a *actor) recordEnd(death *raygo.Failure) {
 	}
 }
 
-// unwanted gives up the life of a dead actor if its constructor does not return soon.
+// unwanted aborts the creation task of a dead actor if its constructor does not return within
+// UnwantedWait.
 func (t *task) unwanted() {
 	o := t.class.o
 	o.g.step.AfterIf(UnwantedWait, func() bool { return !o.ended && !t.state.Settled }, func() {
@@ -201,7 +221,7 @@ func (o *Owner) endActors(reason string) {
 
 // ActorView describes an actor.
 func (o *Owner) ActorView(a *job.Actor) msg.Actor {
-	opts, life := a.Options(), a.Life()
+	opts, creation := a.Options(), a.Life()
 	v := msg.Actor{
 		ID: a.ID, Class: opts.Class, Name: opts.Name, Namespace: opts.Namespace, KeepAlive: opts.KeepAlive,
 		Options: &a.Class().Options, Created: msg.When(a.Created), Peer: a.Peer, PID: a.PID, Repr: a.Repr,
@@ -215,15 +235,15 @@ func (o *Owner) ActorView(a *job.Actor) msg.Actor {
 		v.State = msg.ActorDead
 	case a.Alive():
 		v.State = msg.ActorAlive
-		if !o.reaches(life.At) {
+		if !o.reaches(creation.At) {
 			v.Reason = "its peer is unreachable: calls wait for it"
 		}
 	case a.Restarting():
-		v.State, v.Reason = msg.ActorRestarting, o.Why(life)+"; it restarts because "+a.Crash.Message
-	case life.Awaits() > 0:
-		v.State, v.Reason = msg.ActorAwaitsArgs, o.Why(life)
+		v.State, v.Reason = msg.ActorRestarting, o.Why(creation)+"; it restarts because "+a.Crash.Message
+	case creation.Awaits() > 0:
+		v.State, v.Reason = msg.ActorAwaitsArgs, o.Why(creation)
 	default:
-		v.State, v.Reason, v.Peer = msg.ActorPending, o.Why(life), life.At
+		v.State, v.Reason, v.Peer = msg.ActorPending, o.Why(creation), creation.At
 	}
 	return v
 }

@@ -8,12 +8,15 @@ import (
 	"github.com/raygo/raygo/sched/job"
 )
 
-// What one process may have unfinished at one actor. It then waits until half is left, so a stuck actor
-// holds up only those who call it.
+// These bound what one process may have unfinished at one actor. At a bound the process waits until
+// half is left, so a stuck actor holds up only those who call it.
 const (
-	MailboxCalls    = 1 << 17
-	MailboxBytes    = 32 << 20  // of the arguments in the calls themselves
-	MailboxPutBytes = 256 << 20 // of the values that were put for them, as large arguments are
+	// MailboxCalls bounds the number of calls.
+	MailboxCalls = 1 << 17
+	// MailboxBytes bounds the arguments in the calls themselves.
+	MailboxBytes = 32 << 20
+	// MailboxPutBytes bounds the values that were put for the calls, as large arguments are.
+	MailboxPutBytes = 256 << 20
 )
 
 // The actor may be waiting for the very caller that waits for room, in ways that no peer sees. So the caller's
@@ -28,15 +31,30 @@ type caller struct {
 	actor *actor
 	proc  raygo.ProcID
 
+	// calls counts the process's unfinished calls, and bytes is the size of their encoded
+	// arguments.
 	calls, bytes int
-	put          int64          // bytes of the values that were put for its calls
-	withPut      int            // calls that have such values
-	last         raygo.ObjectID // the result of its latest call
-	full         bool
 
-	doublings int       // of its bounds
-	stalled   time.Time // since when it is full, and none of its calls has ended
-	watched   bool      // a timer is set
+	// put is the size of the values that were put for those calls, and withPut counts the calls
+	// that have such values.
+	put     int64
+	withPut int
+
+	// last is result 0 of the caller's latest call. A process's IDs rise, so an object with a
+	// higher ID was put after that call.
+	last raygo.ObjectID
+
+	// full is true while the caller is held back. Then the actor is in its list in Owner.full.
+	full bool
+
+	// doublings is how often the caller's bounds have been doubled. It is at most maxDoublings.
+	doublings int
+
+	// stalled is when a full caller last made progress: it became full, or one of its calls ended.
+	stalled time.Time
+
+	// watched is true while the timer of watch is set.
+	watched bool
 }
 
 // putFor is the size of those arguments of a new call that the caller has put since its last one. So a value

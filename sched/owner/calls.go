@@ -93,15 +93,26 @@ func inlineBytes(t *job.Task) int {
 	return n
 }
 
-// delivery is calls that were given to one incarnation of an actor.
+// delivery is a batch of calls that were awarded to one incarnation of an actor, and are not sent
+// yet.
 type delivery struct {
-	o      *Owner
-	to     msg.Mark // the life and its award
-	peer   string
-	link   uint64 // Owner.links of the peer when they were given
+	o *Owner
+
+	// to names the incarnation, by the actor's creation task and its award. peer is where it runs.
+	to   msg.Mark
+	peer string
+
+	// link is the peer's number in Owner.links when the calls were awarded. If that has changed,
+	// they are not sent.
+	link uint64
+
+	// tasks are the calls, and awards has the award of each. A call whose award has changed
+	// meanwhile is left out.
 	tasks  []*task
 	awards []uint32
-	actor  *actor // set while it waits for the log
+
+	// actor is set only in a delivery that waits for the log, and so counts in actor.held.
+	actor *actor
 }
 
 // Deliver sends the calls that may leave. It reports whether it did anything, which may have made
@@ -134,10 +145,10 @@ func (o *Owner) inventoried(peer string) {
 	o.g.linkCount++
 	o.links[peer] = o.g.linkCount
 	for _, a := range o.State.Actors() {
-		switch life := a.Life(); {
-		case life == nil || life.At != peer:
-		case a.Dying: // the word may have been lost
-			o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: life.ID, Award: life.Award, Force: true}})
+		switch creation := a.Life(); {
+		case creation == nil || creation.At != peer:
+		case a.Dying: // The order to stop it may have been lost.
+			o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: creation.ID, Award: creation.Award, Force: true}})
 		default:
 			o.actor(a).touch()
 		}
@@ -150,9 +161,9 @@ func (a *actor) give() {
 	if o.ended || !a.state.Alive() || !o.reaches(a.state.Life().At) {
 		return
 	}
-	life, d := a.state.Life(), &g.delivery
+	creation, d := a.state.Life(), &g.delivery
 	*d = delivery{
-		o: o, to: msg.Mark{Task: life.ID, Award: life.Award}, peer: life.At, link: o.links[life.At],
+		o: o, to: msg.Mark{Task: creation.ID, Award: creation.Award}, peer: creation.At, link: o.links[creation.At],
 		tasks: d.tasks[:0], awards: d.awards[:0],
 	}
 	for _, group := range a.groups {
@@ -170,7 +181,8 @@ func (a *actor) give() {
 	}
 	switch {
 	case len(d.tasks) == 0:
-	case o.log == nil, o.log.Tied() && (!life.Lasts || a.state.Options().IsProxy()), a.held == 0 && d.endsWithOwner():
+	case o.log == nil, o.log.Tied() && (!creation.Lasts || a.state.Options().IsProxy()),
+		a.held == 0 && d.endsWithOwner():
 		d.send()
 	default:
 		for _, t := range d.tasks {

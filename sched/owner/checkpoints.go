@@ -15,10 +15,11 @@ const (
 	secureWarnAfter = 30 * time.Second
 )
 
-// checkpointed sees to an actor whose checkpoints have changed.
+// checkpointed handles a change of the actor's checkpoints. If the actor outlives the job's
+// program, the program's results wait until the change is committed.
 func (a *actor) checkpointed() {
 	o := a.o
-	if life := a.state.Life(); life != nil && life.Lasts && o.log != nil && !o.allLasts() {
+	if creation := a.state.Life(); creation != nil && creation.Lasts && o.log != nil && !o.allLasts() {
 		o.uncommitted++
 		o.log.Hold(func() { o.uncommitted-- })
 	}
@@ -54,7 +55,7 @@ func (a *actor) secure() {
 // whether there are enough.
 func (a *actor) copyAll(refs []raygo.ObjectID) (enough bool) {
 	o := a.o
-	toDisks := o.copies.saves.precious != nil && (o.State.Detached || a.state.Life().Lasts)
+	toDisks := o.copies.saves.irreplaceable != nil && (o.State.Detached || a.state.Life().Lasts)
 	open, seen := slices.Clone(refs), map[*job.Object]bool{}
 	enough = true
 	for i := 0; i < len(open); i++ {
@@ -94,7 +95,7 @@ func (c *copies) secure(obj *job.Object) bool {
 
 // secure has an object saved beside the job's log, and reports whether it is on as many disks as there can be.
 func (s *saves) secure(obj *job.Object) bool {
-	if !s.precious[obj.ID] {
+	if !s.irreplaceable[obj.ID] {
 		s.add(obj)
 	}
 	stay, want := s.keepers()

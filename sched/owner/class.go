@@ -9,11 +9,17 @@ import (
 
 // Class ties a class of the job to the dispatcher that has its ready tasks.
 type Class struct {
-	o          *Owner
-	id         msg.ClassID // this peer's number for it
+	o *Owner
+
+	// id is this peer's number for the class. The job's own number is state.Number.
+	id msg.ClassID
+
 	state      *job.Class
 	dispatcher Dispatcher
-	backingOff map[*task]bool // tasks that wait for their next try
+
+	// backingOff has the tasks that wait before their next try. They are not at the dispatcher
+	// meanwhile.
+	backingOff map[*task]bool
 }
 
 // Define adds a class to the job.

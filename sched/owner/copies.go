@@ -15,28 +15,42 @@ import (
 const CopyWait = 30 * time.Second
 
 const (
-	copyRate    = 10e6 // bytes a second
+	// copyRate is the speed, in bytes a second, that is assumed for a copy's deadline.
+	copyRate    = 10e6
 	copyWaitMax = time.Hour
-	maxCopies   = 1024 // that may be asked for of one object
+	// maxCopies bounds the copies that a program may ask for of one object.
+	maxCopies = 1024
 )
 
 // copies asks peers to keep objects: as many times as Replicate says, and once if all its holders are
 // leaving. The next owner knows nothing of these requests. It counts what there is and asks anew.
 type copies struct {
-	o     *Owner
-	g     *Group
-	asks  map[raygo.ObjectID]*asks // of the objects that lack copies
+	o *Owner
+	g *Group
+
+	// asks has the requests for each object that lacks copies.
+	asks map[raygo.ObjectID]*asks
+
+	// timed is true while a timer is set to call retry.
 	timed bool
-	saves saves // the copies on disks
+
+	// saves keeps track of the copies on disks.
+	saves saves
 }
 
 // asks are the requests for copies of one object.
 type asks struct {
-	peers     map[*peer]ask
-	here      bool // this peer is making one
+	// peers has the latest request to each other peer that was asked.
+	peers map[*peer]ask
+
+	// here is true while this peer makes a copy itself. spread does not ask it again before
+	// hereUntil.
+	here      bool
 	hereUntil time.Time
 }
 
+// ask is a request to one peer for a copy. Before until, the peer is not asked again, and its copy
+// counts as being made unless it has refused.
 type ask struct {
 	until   time.Time
 	refused bool

@@ -40,39 +40,78 @@ type Group struct {
 	placer *place.Placer
 	exec   *executor.Executor
 
-	owners   []*Owner // the oldest first
-	peers    map[string]*peer
-	order    []*peer // by ID
-	shared   bool    // there has been another peer
+	// owners has the jobs that this peer owns, the oldest first.
+	owners []*Owner
+
+	// peers has the other peers that can be reached now. order has the same ones, sorted by ID, for
+	// loops that must not depend on the order of a map.
+	peers map[string]*peer
+	order []*peer
+
+	// shared is true once there has been another peer. From then on every job keeps lineage.
+	shared bool
+
+	// draining is true once this peer has begun to leave the cluster.
 	draining bool
 
-	load      job.Load // of all jobs, without their Excess
-	halts     []halt
+	// load is the sum of the loads of all jobs, without their Excess and their Lineage.
+	load job.Load
+
+	// halts are the processes that were told to make no calls, because their job has too many.
+	halts []halt
+
+	// pastBound counts the holds that jobs were refused because of job.MaxKept.
 	pastBound int
 
-	dirty     []*actor    // may have calls to send
-	committed []*delivery // have waited for their log
-	delivery  delivery    // is used again
+	// dirty has the actors that may have calls to send, each once. committed has the deliveries
+	// whose awards the log has committed. Deliver empties both.
+	dirty     []*actor
+	committed []*delivery
+
+	// delivery is scratch space for actor.give, so that calls which leave at once cost no
+	// allocation.
+	delivery delivery
+
+	// linkCount is the last number that was given to a link in any Owner.links.
 	linkCount uint64
 
+	// rolls is the number of the last roll call, in which a peer is asked which tasks it has
+	// (trust.go). rollTimed is true while the timer for the next round is set.
 	rolls     uint64
 	rollTimed bool
 }
 
-// peer is another peer in reach.
+// peer is what the owners know of another peer that can be reached. A new link gets a new record,
+// so pointers to it tell links apart.
 type peer struct {
-	id       string
-	offers   bool // a program's bridge offers nothing
+	id string
+
+	// offers says that the peer offers resources. One that only connects a program to the cluster
+	// does not, and is not asked to keep copies.
+	offers bool
+
 	hasCPU   bool
 	draining bool
 
-	denied      int // objects that it made and does not have
+	// denied counts, since deniedSince, the objects that the peer has made and then turned out not
+	// to have: see MaxDenied.
+	denied      int
 	deniedSince time.Time
-	roll        uint64 // the roll call that it has to answer; 0: none
-	rollAt      time.Time
-	rollWaited  time.Duration // without the time for which this peer was frozen
-	overdue     uint64        // the last roll call that it has not answered in time; 0 once it has
-	faulty      bool          // it has lost tasks or objects
+
+	// roll is the number of the roll call that the peer has yet to answer, or 0, and rollAt is when
+	// that was sent. rollWaited is how long it has been open. It grows by RollEvery with each
+	// round, and not with the clock, so time for which this peer was frozen does not count.
+	roll       uint64
+	rollAt     time.Time
+	rollWaited time.Duration
+
+	// overdue is the number of the last roll call that the peer did not answer within the grace
+	// period. It is 0 again once the peer has answered that one or a later one.
+	overdue uint64
+
+	// faulty says that the peer has lost tasks or objects while it was answering. A later answer
+	// does not make it trusted again.
+	faulty bool
 }
 
 // NewGroup makes a group without jobs or peers.

@@ -8,14 +8,15 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// The bounds of msg.Config are for all jobs together, and each job may have so many times what is left.
-// So there is always room for one more job, and a flood harms only its own.
+// The bounds of msg.Config are for all jobs together. These thresholds compare one job's load with
+// what all jobs leave of those bounds, as a multiple of it. So there is always room for one more
+// job, and a flood of calls harms only its own.
 const (
-	storeAt = 0.5 // its processes put all but the smallest values into the object store
-	haltAt  = 3   // they make no more calls
-	goOnAt  = 2   // they go on
+	storeAt = 0.5 // Above this, its processes put all but the smallest values into the object store.
+	haltAt  = 3   // Above this, they are told to make no more calls.
+	goOnAt  = 2   // At this or below, they may call again.
 
-	widenBelow = 1 // the bounds of its mailboxes may double
+	widenBelow = 1 // At this or below, the bounds of its mailboxes may double.
 )
 
 // What was under way when a job was halted is still taken. Beyond that, calls and values fail.
@@ -61,11 +62,16 @@ func (o *Owner) weigh() {
 		h.owner.TellLimits(h.proc)
 	}
 }
+
+// tooMuch reports whether the job's bytes of arguments or of values exceed that multiple of what
+// all jobs leave of the bound.
 func (o *Owner) tooMuch(times float64) bool {
 	has, left := &o.State.Load, o.g.left()
 	return float64(has.Args) > times*float64(left.Args) || float64(has.Values) > times*float64(left.Values)
 }
 
+// tooMany reports whether the job's calls, or their bytes of arguments, exceed that multiple of
+// what all jobs leave of the bound.
 func (o *Owner) tooMany(times int) bool {
 	has, left := &o.State.Load, o.g.left()
 	return has.Calls > times*left.Calls || has.Args > int64(times)*left.Args
@@ -104,7 +110,9 @@ func (o *Owner) admit(outs []msg.Outcome) []msg.Outcome {
 type halt struct {
 	owner *Owner
 	proc  raygo.ProcID
-	task  *job.Task // that made the last call; nil for a driver
+
+	// task is the task that made the call at which the process was halted. It is nil for a driver.
+	task *job.Task
 }
 
 // lasts reports whether the process has to go on waiting. A task waits at most until its own calls

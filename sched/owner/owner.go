@@ -31,41 +31,78 @@ type Log interface {
 	MayHaveStrays() bool
 }
 
-// Owner drives one job.
+// Owner drives one job at the peer that leads it. Only State is replicated. The next owner derives
+// the rest anew, or does without it.
 type Owner struct {
-	State *job.State   // to read; Apply changes it
-	Gangs *gang.Placer // wins the bundles of its placement groups
+	// State is the job's state. Others may read it, and only Apply changes it.
+	State *job.State
 
-	g      *Group
-	log    Log
-	here   *executor.Job
+	// Gangs reserves the bundles of the job's placement groups.
+	Gangs *gang.Placer
+
+	g *Group
+
+	// log gets every entry before it is applied. It is nil for a job without followers, for which
+	// nothing waits to be committed.
+	log Log
+
+	// here is the job at this peer's own executor.
+	here *executor.Job
+
 	copies copies
-	ended  bool
 
-	results []job.Result // not yet acted on
+	// ended is set by Close. From then on Apply does nothing, and the owner's timers do not fire.
+	ended bool
+
+	// results queues what entries have led to, until the owner has acted on it. acting is true
+	// while Apply works through that queue, so that a nested Apply only adds to it.
+	results []job.Result
 	acting  bool
-	counted job.Load // its part of the group's load
-	tight   bool     // its processes use the object store for all but the smallest values
 
-	full  map[raygo.ProcID][]raygo.TaskID // the actors that a process is not to call
-	links map[string]uint64               // by peer: tells apart the links on which it has sent its Inventory
+	// counted is what the job adds to Group.load, as of the last call of weigh.
+	counted job.Load
 
-	lasting   map[raygo.ProcID]bool        // processes elsewhere that outlive the program: see noteLasting
-	absent    map[string]bool              // peers that are waited for, and have not sent their Inventory since
-	unfetched map[raygo.ObjectID]time.Time // since when fetches of these have failed: see excuses
+	// tight is true while the job takes so much of the owner's memory that its processes must put
+	// values above SmallInline into the object store.
+	tight bool
+
+	// full lists, for each process, the actors whose mailboxes it has filled. The process must not
+	// call them until it is told otherwise.
+	full map[raygo.ProcID][]raygo.TaskID
+
+	// links numbers the current link of each peer that has sent its Inventory on it. A peer has no
+	// entry from the loss of a link until its next Inventory. Calls that were awarded under one
+	// number are never sent under another.
+	links map[string]uint64
+
+	// lasting has the processes at other peers that may outlive the job's program. Their answers
+	// always wait for the log: see noteLasting.
+	lasting map[raygo.ProcID]bool
+
+	// absent has the peers whose link has ended and that are still waited for. A peer leaves it
+	// with its next Inventory, or when it is given up.
+	absent map[string]bool
+
+	// unfetched says, by object, when fetches of it began to fail: see inFetchGrace.
+	unfetched map[raygo.ObjectID]time.Time
 
 	// uncommitted counts the checkpoints of detached actors that the log has yet to commit. They outlive the
 	// program, so meanwhile even its own results wait.
 	uncommitted int
 
+	// These record which warnings the driver has had, so that it gets each once. warnedRefusal is
+	// keyed by peer.
 	warnedHalt, warnedKept, warnedFull bool
-	warnedRefusal                      map[string]bool // by peer
+	warnedRefusal                      map[string]bool
 
-	// The entries of a task's short way are used again, so that they cost no allocation.
+	// submit, give and end are the entries that every task needs. They are reused, so that they
+	// cost no allocation. While end is being applied, task.report reads the executor's report from
+	// it. At other times it is zero.
 	submit job.Submit
 	give   job.Give
-	end    job.End // while it is applied, it also tells the records about the worker
-	tasks  slab.Of[task]
+	end    job.End
+
+	tasks slab.Of[task]
 }
 
 // maxResults bounds the room for results that is kept between entries.

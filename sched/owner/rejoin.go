@@ -64,8 +64,8 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 	o.inventoried(peer)
 }
 
-// noteStray remembers an attempt of which the log does not know, until its end is reported. A task
-// with several stays in doubt.
+// noteStray remembers an attempt of which the log does not know, until its end is reported. If a
+// task has several, they are not tracked, and it counts as possibly running from then on.
 func (o *Owner) noteStray(held msg.Mark) {
 	switch t := o.State.Task(held.Task); {
 	case t == nil || !o.task(t).inherited:

@@ -12,10 +12,15 @@ import (
 )
 
 const (
-	safeCopies = 2               // peers that must have an object before a driver may leave
-	saveWindow = 16              // objects that one disk is asked for at a time
-	saveRetry  = time.Second     // a disk that failed is left alone so long
-	judgeAfter = 2 * time.Second // a result that is freed sooner is not worth saving
+	// safeCopies is how many peers must have an object before a driver may leave.
+	safeCopies = 2
+	// saveWindow is how many objects one disk is asked for at a time.
+	saveWindow = 16
+	// saveRetry is how long a disk is left alone after a failure.
+	saveRetry = time.Second
+	// judgeAfter delays the check whether a result must be saved. One that is freed sooner is not
+	// worth saving.
+	judgeAfter = 2 * time.Second
 )
 
 // saves has the irreplaceable objects of a detached job written to the disks of the peers that keep its
@@ -23,15 +28,31 @@ const (
 type saves struct {
 	o *Owner
 
-	precious map[raygo.ObjectID]bool // the irreplaceable objects that have bytes; nil until Keepers is called
-	unjudged map[raygo.ObjectID]bool // results that may be irreplaceable
-	judgeAll bool                    // lineage has lost an argument, so any result may be
+	// irreplaceable has the objects that must be saved: they have bytes, and could not be made
+	// again. It is nil until Keepers is first called, and nothing is saved before that.
+	irreplaceable map[raygo.ObjectID]bool
+
+	// unjudged has the stored objects of which judge has yet to decide whether they must be saved.
+	// judgeAll makes it check every stored object, which is necessary at first and whenever lineage
+	// has lost an argument. timed is true while the timer for judge is set.
+	unjudged map[raygo.ObjectID]bool
+	judgeAll bool
 	timed    bool
 
-	voters   []string         // the other peers that have the whole log
-	disks    map[string]*disk // of those in reach that are no clients, and of this peer
-	inMemory bool             // some cannot save, so stores keep copies as well
-	pending  map[copyAt]bool  // written, but the log has not committed that
+	// voters are the other peers that have the whole log.
+	voters []string
+
+	// disks has a record for this peer and for each voter that can be reached. Clients, which offer
+	// no resources, have none.
+	disks map[string]*disk
+
+	// inMemory is true while one of those peers cannot save. Then object stores keep copies as
+	// well.
+	inMemory bool
+
+	// pending has the copies that are written, but whose entry the log has not committed. They do
+	// not count as safe yet.
+	pending map[copyAt]bool
 }
 
 // copyAt names the copy of an object on one peer's disk.
@@ -40,16 +61,29 @@ type copyAt struct {
 	peer   string
 }
 
-// disk is what the owner has going with one peer's disk, on one link.
+// disk is the state of the exchange with one peer's disk. It lasts for one link to that peer.
 type disk struct {
-	peer    string
-	link    *peer // nil for this peer
-	none    bool  // it keeps detached jobs in memory only
-	listed  bool  // it has said what it has
-	resting bool  // after a failure
+	peer string
+
+	// link is the peer's record in Group.peers when this one was made. It is nil for this peer's
+	// own disk.
+	link *peer
+
+	// none says that the peer keeps detached jobs in memory only, so it is asked for nothing.
+	none bool
+
+	// listed is true once the disk has said which objects it has. It is asked to save only then.
+	listed bool
+
+	// resting is true for saveRetry after a failure. problem describes the last failure, until a
+	// write succeeds.
+	resting bool
 	problem string
-	queue   []raygo.ObjectID
-	asked   map[raygo.ObjectID]bool
+
+	// queue has the objects that the disk is still to be asked for. asked has those that it was
+	// asked for and has not confirmed, at most saveWindow.
+	queue []raygo.ObjectID
+	asked map[raygo.ObjectID]bool
 }
 
 // isClient reports whether this peer is only there for its programs, and may leave with them.
@@ -59,7 +93,7 @@ func (g *Group) isClient() bool { return g.cfg.Resources.CPU == 0 && g.cfg.Resou
 // their links change.
 func (o *Owner) Keepers(voters []string) {
 	s, g := &o.copies.saves, o.g
-	if s.precious == nil {
+	if s.irreplaceable == nil {
 		s.begin(o)
 	}
 	s.voters = voters
@@ -95,7 +129,7 @@ func (s *saves) checkDisks() {
 
 func (s *saves) begin(o *Owner) {
 	*s = saves{
-		o: o, precious: map[raygo.ObjectID]bool{}, unjudged: map[raygo.ObjectID]bool{},
+		o: o, irreplaceable: map[raygo.ObjectID]bool{}, unjudged: map[raygo.ObjectID]bool{},
 		disks: map[string]*disk{}, pending: map[copyAt]bool{}, judgeAll: true,
 	}
 	if o.g.cfg.Disk && !o.State.Shared {
@@ -105,7 +139,7 @@ func (s *saves) begin(o *Owner) {
 }
 
 func (s *saves) sorted() []raygo.ObjectID {
-	return slices.SortedFunc(maps.Keys(s.precious), job.ByObjectID)
+	return slices.SortedFunc(maps.Keys(s.irreplaceable), job.ByObjectID)
 }
 
 func (s *saves) open(id string, link *peer, canSave bool) {
@@ -143,15 +177,15 @@ func (s *saves) send(d *disk, m *msg.Save) {
 // look sees to an object whose copies have changed.
 func (s *saves) look(obj *job.Object) {
 	switch {
-	case s.precious == nil:
+	case s.irreplaceable == nil:
 	case !obj.HasBytes() || obj.Lost():
 		if obj.LineagePins > 0 && obj.HasBytes() && obj.Irreplaceable() {
 			s.judgeAll = true
 			s.judgeLater()
 		}
-		delete(s.precious, obj.ID)
+		delete(s.irreplaceable, obj.ID)
 		delete(s.unjudged, obj.ID)
-	case s.precious[obj.ID]:
+	case s.irreplaceable[obj.ID]:
 	case obj.Put && s.o.allLasts():
 		s.add(obj)
 	default:
@@ -172,7 +206,7 @@ func (s *saves) judgeLater() {
 
 // judge finds the results that are irreplaceable.
 func (s *saves) judge() {
-	if s.precious == nil || !s.o.State.Detached && s.o.State.KeptAlive() == 0 {
+	if s.irreplaceable == nil || !s.o.State.Detached && s.o.State.KeptAlive() == 0 {
 		return
 	}
 	state := s.o.State
@@ -189,7 +223,7 @@ func (s *saves) judge() {
 	var lasts func(*job.Object) bool
 	for _, id := range ids {
 		obj := state.Object(id)
-		if obj == nil || !obj.HasBytes() || obj.Lost() || s.precious[id] || !obj.Irreplaceable() {
+		if obj == nil || !obj.HasBytes() || obj.Lost() || s.irreplaceable[id] || !obj.Irreplaceable() {
 			continue
 		}
 		if lasts == nil {
@@ -205,7 +239,7 @@ func (s *saves) judge() {
 }
 
 func (s *saves) add(obj *job.Object) {
-	s.precious[obj.ID] = true
+	s.irreplaceable[obj.ID] = true
 	s.keepInMemory(obj)
 	for _, id := range slices.Sorted(maps.Keys(s.disks)) {
 		if d := s.disks[id]; d.listed {
@@ -231,7 +265,7 @@ func (s *saves) ask(d *disk) {
 	var sources []msg.Source
 	for ; len(d.queue) > 0 && len(d.asked) < saveWindow; d.queue = d.queue[1:] {
 		obj := s.o.State.Object(d.queue[0])
-		if obj != nil && s.precious[obj.ID] && !d.asked[obj.ID] && !obj.IsAt(job.DiskOf(d.peer)) {
+		if obj != nil && s.irreplaceable[obj.ID] && !d.asked[obj.ID] && !obj.IsAt(job.DiskOf(d.peer)) {
 			d.asked[obj.ID] = true
 			sources = append(sources, obj.Source())
 		}
@@ -271,8 +305,8 @@ func (o *Owner) Saved(peer string, m *msg.Saved) {
 		}
 	}
 	// An object that was freed meanwhile cannot be fetched, and that is no fault of the disk.
-	isPrecious := func(id raygo.ObjectID) bool { return s.precious[id] }
-	if m.Problem != "" && (len(m.Gone) == 0 || slices.ContainsFunc(m.Gone, isPrecious)) {
+	mustSave := func(id raygo.ObjectID) bool { return s.irreplaceable[id] }
+	if m.Problem != "" && (len(m.Gone) == 0 || slices.ContainsFunc(m.Gone, mustSave)) {
 		s.rest(d, m.Problem)
 		return
 	}
@@ -348,18 +382,18 @@ type Unsaved struct {
 // With a process, it counts only what that one put, and the results of its calls.
 func (o *Owner) Unsaved(proc raygo.ProcID) (u Unsaved) {
 	s := &o.copies.saves
-	if s.precious == nil {
+	if s.irreplaceable == nil {
 		return Unsaved{Want: 1}
 	}
 	u.Keepers, u.Want = s.keepers()
-	u.InMemory = s.inMemory && len(s.precious) > 0
-	for _, ids := range []map[raygo.ObjectID]bool{s.precious, s.unjudged} {
+	u.InMemory = s.inMemory && len(s.irreplaceable) > 0
+	for _, ids := range []map[raygo.ObjectID]bool{s.irreplaceable, s.unjudged} {
 		for id := range ids {
 			obj := o.State.Object(id)
 			if obj == nil || proc != 0 && !o.State.MayHaveGiven(proc, id.Task()) || s.count(obj) >= u.Want {
 				continue
 			}
-			if s.precious[id] || obj.Irreplaceable() {
+			if s.irreplaceable[id] || obj.Irreplaceable() {
 				u.Objects++
 				u.Bytes += obj.Value.Size
 			}

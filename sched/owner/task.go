@@ -13,21 +13,39 @@ import (
 // task at another peer gets twice as long.
 const CancelGrace = 2 * time.Second
 
-// task is what an owner notes about a task beside the state. The next owner does without it.
+// task is the owner's own record of a task. It is not replicated, and the next owner makes a new
+// one.
 type task struct {
 	ready.Ticket
-	state     *job.Task
-	class     *Class
-	peer      string // that has the current attempt, or had it until now
-	call      *call  // nil unless it is an unfinished call of an actor
-	memo      memo
-	inherited bool   // an earlier owner may have started it without a trace in the log
-	stray     uint32 // the award of such an attempt, while it is being stopped
-	killed    uint32 // the award of the last attempt that was stopped by force
-	unsent    uint32 // the award of a call that waits for the log before it leaves
+	state *job.Task
+	class *Class
+
+	// peer is the executor of the current attempt. Unlike state.At it stays set after the attempt
+	// has ended, until the task waits again, so that the attempt's record can name it.
+	peer string
+
+	// call is nil unless the task is an unfinished call of an actor.
+	call *call
+
+	memo memo
+
+	// inherited says that an earlier owner may have started the task without a trace in the log.
+	inherited bool
+
+	// stray is the award of such an attempt while it is being stopped, or 0: see noteStray.
+	// Meanwhile a cancel cannot answer that the task runs nowhere (law 8).
+	stray uint32
+
+	// killed is the award of the last attempt that was stopped by force. If the order has to be
+	// repeated, it is by force again.
+	killed uint32
+
+	// unsent is the award of a call that waits for the log before it leaves. A roll call does not
+	// expect the executor to have that one.
+	unsent uint32
 }
 
-// memo says how far the question for a known result is.
+// memo says whether this peer was asked for a memoized result of the task, and has answered.
 type memo uint8
 
 const (
@@ -171,7 +189,7 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 		}
 	}
 	if len(r.Missing) > 0 {
-		o.excuseMissing(e)
+		o.discountFailedFetch(e)
 	}
 	if isRefusal(&e.TaskResult) {
 		o.reportRefusal(e)
