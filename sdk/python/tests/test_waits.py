@@ -134,7 +134,7 @@ def test_the_driver_is_told_of_a_paused_generator_that_keeps_a_call_waiting(monk
     @raygo.remote
     class Feed:
         def __init__(self):
-            sys.modules["raygo._worker._deadlocks"]._LONG_PAUSE = 0.1
+            sys.modules["raygo._worker._deadlocks"].LONG_STALL = 0.1
 
         @raygo.method(_generator_backpressure_num_objects=1)
         def items(self):
@@ -149,6 +149,30 @@ def test_the_driver_is_told_of_a_paused_generator_that_keeps_a_call_waiting(monk
     eventually(lambda: "Feed.ping() cannot begin: the generator Feed.items()" in sys.stderr.getvalue())
     assert raygo.get(list(items)) == [0, 1, 2, 3, 4]
     assert raygo.get(ping) == "free"
+
+
+def test_the_driver_is_told_of_a_full_async_actor_that_awaits_itself(monkeypatch):
+    @raygo.remote(max_concurrency=1)
+    class Desk:
+        def __init__(self):
+            sys.modules["raygo._worker._deadlocks"].LONG_STALL = 0.1
+
+        async def other(self):
+            pass
+
+        async def echo(self):
+            pass
+
+        async def ask(self):
+            await raygo.get_runtime_context().current_actor.echo.remote()
+
+    monkeypatch.setattr(sys, "stderr", io.StringIO())
+    desk = Desk.remote()
+    raygo.get(desk.other.remote())
+    calls = [desk.ask.remote(), desk.other.remote()]
+    eventually(lambda: "Desk.echo() cannot begin: its actor has called it" in sys.stderr.getvalue())
+    raygo.kill(desk)
+    raygo.wait(calls, num_returns=2)
 
 
 def test_the_driver_is_told_of_a_cycle_of_waits(monkeypatch):

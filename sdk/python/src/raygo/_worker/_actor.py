@@ -108,6 +108,10 @@ class Host:
             held = {group for group, lane in self._lanes.items() if lane.needs_this_thread()}
             return {c.id: c.cls.name for c in self._calls.values() if c.cls.group in held and c is not own}
 
+    def expects(self, call: Call) -> bool:
+        """Say whether the actor itself holds the ref of a call."""
+        return _wire.object_id(call.id, 0) in self._worker.entries
+
     def note_wait(self, tasks: list[bytes]) -> bool:
         """Note which tasks this thread waits for. Say whether all threads of its group wait for calls behind them."""
         with self._worker.lock:

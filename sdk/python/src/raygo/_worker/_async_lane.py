@@ -13,6 +13,7 @@ from time import monotonic_ns
 from types import AsyncGeneratorType, CoroutineType
 from typing import Any, Protocol
 
+from raygo._worker import _deadlocks
 from raygo._worker._lanes import allow_signals
 from raygo._worker._method import Call, current
 
@@ -30,6 +31,9 @@ class Host(Protocol):
 
     def on_system_exit(self, exit: SystemExit) -> None:
         """End the actor."""
+
+    def expects(self, call: Call) -> bool:
+        """Say whether the actor itself holds the ref of a call."""
 
 
 class AsyncCall(Call):
@@ -121,6 +125,7 @@ class AsyncLane:
         self._tasks: dict[Call, asyncio.Task[None]] = {}
         self._unbegun = 0  # of those tasks
         self._woken = False  # the loop is about to look at the queue
+        self._watched = False  # a look at the full lane is due, or one has told of it
 
     def add(self, call: Any) -> None:
         """Queue an AsyncCall."""
@@ -214,6 +219,19 @@ class AsyncLane:
             call = self._queue.popleft()
             self._tasks[call] = self._host.context.copy().run(self._loop.create_task, self._run(call))
             self._unbegun += 1
+        if self._queue and not self._watched:
+            self._watched = True
+            self._loop.call_later(_deadlocks.LONG_STALL, self._look, self._queue[0].id)
+
+    def _look(self, first: bytes) -> None:
+        """Tell of an own call that has long found no room. The calls that fill the lane may well await it."""
+        stalled = self._queue.copy() if self._queue and self._queue[0].id == first else ()  # `add` may run meanwhile
+        own = next(filter(self._host.expects, stalled), None)
+        if own:
+            _deadlocks.report_full(own, self._limit)
+        else:
+            self._watched = False
+            self._fill()
 
     async def _run(self, call: AsyncCall) -> None:
         self._unbegun -= 1

@@ -22,7 +22,7 @@ from raygo.exceptions import RayError
 
 LONG = 2.0  # seconds after which a wait is looked at; later looks come ever more rarely
 _RAREST = 60.0
-_LONG_PAUSE = 15.0  # seconds for which a consumer takes no item
+LONG_STALL = 15.0  # seconds for which a consumer takes no item, or a full async actor begins no call
 _ANSWER = 5.0  # seconds that the peer gets for each question
 _MAX_AWAITS = 16  # ipc.MaxAwaits
 _MAX_STEPS = 64  # tasks that one search looks at
@@ -62,7 +62,7 @@ def refuse_own_call(actor: Actor, task: Attempt, needs: Needs) -> None:
 
 def report_pause(actor: Actor, task: Attempt, wait: Callable[[float], bool]) -> bool:
     """Wait while a generator is paused, until that has long kept a call from running. Say whether it has."""
-    while not wait(_LONG_PAUSE):
+    while not wait(LONG_STALL):
         behind = actor.kept_from_running()
         if behind:
             print(
@@ -73,6 +73,16 @@ def report_pause(actor: Actor, task: Attempt, wait: Callable[[float], bool]) -> 
             )
             return True
     return False
+
+
+def report_full(own: Attempt, limit: int) -> None:
+    """Tell of a call that an async actor has made to itself, and has no room for."""
+    print(
+        f"raygo: {own.cls.name}() cannot begin: its actor has called it, and already runs the {limit} of its "
+        "max_concurrency. If those await it, they never end. Call the method on self, or raise max_concurrency.",
+        file=sys.stderr,
+        flush=True,
+    )
 
 
 def watch(
