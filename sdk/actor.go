@@ -194,7 +194,7 @@ func (c *call) nestActor(h *handle) (actor words.TaskID) {
 	case h.localError() != nil:
 		c.fail(h.failureAsArgument())
 	case h.e.s != c.sc.s:
-		c.fail(fmt.Errorf("actor %s: %w", h.e.id.Task(), h.e.s.apart()))
+		c.fail(fmt.Errorf("actor %s: %w", h.e.id.Task(), c.sc.s.refuse(h.e.s)))
 	default:
 		c.enc.keep = append(c.enc.keep, h)
 		c.enc.nested = append(c.enc.nested, h.e.id)

@@ -1,6 +1,7 @@
 package raygo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -246,9 +247,11 @@ func (s *attachment) failure() error {
 	return s.dead
 }
 
-// apart returns the error for using a ref or stream of s in another attachment.
-func (s *attachment) apart() error {
-	if err := s.failure(); err != nil {
+// refuse returns the error for using in s a ref or a stream of another attachment, its home.
+func (s *attachment) refuse(home *attachment) error {
+	// Refs move to a session's next attachment before its calls do. A call that began in the lost one
+	// meanwhile must end as all of its calls do, so that it is waited for or tried again like them.
+	if err := cmp.Or(home.failure(), s.failure()); err != nil {
 		return err
 	}
 	return errors.New("it belongs to another session")

@@ -186,7 +186,7 @@ func (c *call) object24(h *handle) (words.ObjectID, bool) {
 	case h.localError() != nil:
 		c.fail(h.failureAsArgument())
 	case h.e.s != c.sc.s:
-		c.fail(fmt.Errorf("argument %d: ref %s: %w", c.next, h.e.id, h.e.s.apart()))
+		c.fail(fmt.Errorf("argument %d: ref %s: %w", c.next, h.e.id, c.sc.s.refuse(h.e.s)))
 	default:
 		c.enc.keep = append(c.enc.keep, h)
 		return h.e.id, true

@@ -245,7 +245,7 @@ func (e *encoder) collect(r AnyRef) error {
 		return err
 	}
 	if e.s != nil && h.e.s != e.s {
-		return fmt.Errorf("ref %s: %w", id, h.e.s.apart())
+		return fmt.Errorf("ref %s: %w", id, e.s.refuse(h.e.s))
 	}
 	h.e.encoding.Add(1)
 	e.held = append(e.held, h.e)

@@ -77,7 +77,7 @@ func (s *attachment) foreign(e *entry) error {
 	if o := e.out.Load(); o != nil && (o.kind == ipc.ValueInline || o.kind == ipc.ValueFailed) {
 		return nil
 	}
-	return fmt.Errorf("get %s: %w", e.id, e.s.apart())
+	return fmt.Errorf("get %s: %w", e.id, s.refuse(e.s))
 }
 
 // waitValue waits until e's value is at hand.

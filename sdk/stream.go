@@ -99,7 +99,7 @@ func (st *streamCore) usable(s *attachment) error {
 	case st.err != nil:
 		return st.err
 	case s.adoptStream(st).s != s:
-		return fmt.Errorf("the stream: %w", st.s.apart())
+		return fmt.Errorf("the stream: %w", s.refuse(st.s))
 	}
 	return nil
 }
@@ -240,7 +240,7 @@ func (st *streamCore) await(ctx context.Context, sc *scope) (uint32, bool, error
 	case st.err != nil:
 		return 0, false, st.err
 	case st.s != sc.s:
-		return 0, false, fmt.Errorf("the stream: %w", st.s.apart())
+		return 0, false, fmt.Errorf("the stream: %w", sc.s.refuse(st.s))
 	}
 	for {
 		st.s.mu.Lock()

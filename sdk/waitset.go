@@ -103,7 +103,7 @@ func (sc *scope) newWaitSet(n int, linkAt func(int) link, elsewhere bool) (*wait
 			}
 			k = l.h.e
 			if s := l.h.e.s; s != nil && s != sc.s && s.failure() == nil {
-				return nil, fmt.Errorf("wait: ref %d: %w", i, s.apart())
+				return nil, fmt.Errorf("wait: ref %d: %w", i, sc.s.refuse(s))
 			}
 		}
 		if j, ok := seen[k]; ok {
