@@ -139,6 +139,9 @@ func (m *Mesh) AskParts(ctx context.Context, peer string, op wire.Op, body []byt
 				return err
 			}
 		case <-s.gone:
+			if len(s.parts) > 0 {
+				continue // a peer may answer and leave at once
+			}
 			return fmt.Errorf("ask peer %s: %w", peer, ErrPeerGone)
 		case <-time.After(wait):
 			return fmt.Errorf("ask peer %s: no answer within %s: %w",
