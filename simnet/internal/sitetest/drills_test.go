@@ -34,6 +34,7 @@ var drillSample = []string{
 	"submitted,3-peers,tasks,large,detached-actor,power-cycle,at-all,11",
 	"peer,5-peers,detached-actor,restart-alone,at-bystander,12",
 	"peer-submitted,5-peers,foreign-actor,named-actors,lost-link,at-program,549",
+	"up-submitted,4-peers,foreign-actor,groups,named-actors,no-retries,streams,long-silence,at-all,1798402842163",
 }
 
 // Package drill has the laws, and the flags that choose other drills.
