@@ -8,7 +8,7 @@ import (
 )
 
 // tally is a counter with checkpoints. No fault may change its answers, so its count never starts over, and no
-// call counts twice. Every third checkpoint is large.
+// call counts twice. Every third checkpoint is large, and so is every second answer.
 type tally struct{ n uint32 }
 
 var (
@@ -18,9 +18,11 @@ var (
 
 func newTallyFn(context.Context) (*tally, error) { return &tally{}, nil }
 
-func (t *tally) up(ctx context.Context, p Program) (uint32, error) {
+func (t *tally) up(ctx context.Context, p Program) ([]byte, error) {
 	t.n++
-	return t.n, sleep(ctx, p.Pace/2)
+	answer := make([]byte, 4+t.n%2*largeSize)
+	binary.BigEndian.PutUint32(answer, t.n)
+	return answer, sleep(ctx, p.Pace/2)
 }
 
 func (t *tally) MarshalBinary() ([]byte, error) {
@@ -37,5 +39,11 @@ func (t *tally) UnmarshalBinary(b []byte) error {
 func useCheckpoints(ctx context.Context, p Program) (call, error) {
 	a := newTally.Options(p.atHost()).Remote(ctx)
 	_, err := raygo.Get(ctx, tallyUp.Remote(ctx, a, Program{}))
-	return func(int) answer { return get(ctx, tallyUp.Remote(ctx, a, p)) }, err
+	return func(int) answer {
+		ref := tallyUp.Remote(ctx, a, p)
+		return func() (any, error) {
+			count, err := raygo.Get(ctx, ref)
+			return count[:min(4, len(count))], err
+		}
+	}, err
 }

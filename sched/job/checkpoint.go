@@ -10,9 +10,10 @@ import (
 // A checkpoint comes in the entry that ends a call, so the call's award fences it, and the job has either
 // both or neither. That is why an interrupted call can be sent again.
 //
-// A checkpoint with refs in it may depend on bytes that only the actor's peer has. It waits in Actor.Unsafe
-// with the ends of all later calls, until the owner has had those bytes copied and appends Secure. If the
-// incarnation ends first, all of that is dropped, and the calls run again from the checkpoint before.
+// A checkpoint with refs in it may depend on bytes that only the actor's peer has. So may a call's result,
+// which could not be made again. Such a report waits in Actor.Unsafe with the ends of all later calls,
+// until the owner has had those bytes copied and appends Secure. If the incarnation ends first, all of
+// that is dropped, and the calls run again from the checkpoint before.
 
 // How often a call is sent again after its actor's process has crashed, or its peer was lost, while it ran.
 const (
@@ -134,8 +135,11 @@ func (a *Actor) saved(e *Yield) {
 // takeNow applies a report at once if it need not wait in Unsafe, and reports whether it did. If
 // the actor saves at intervals (CheckpointEvery), its calls do not wait behind earlier reports.
 func (a *Actor) takeNow(r *Report) bool {
-	behindOthers := len(a.Unsafe) > 0 && (r.Call == nil || a.Options().CheckpointEvery == 0)
-	if behindOthers || r.Checkpoint != nil && len(r.Checkpoint.Refs) > 0 {
+	everyCall := a.Options().CheckpointEvery == 0
+	behindOthers := len(a.Unsafe) > 0 && (r.Call == nil || everyCall)
+	needsBytes := func(out msg.Outcome) bool { return out.Value.Kind == msg.Stored || len(out.Nested) > 0 }
+	resultsWait := everyCall && r.Call != nil && slices.ContainsFunc(r.Call.Outcomes, needsBytes)
+	if behindOthers || resultsWait || r.Checkpoint != nil && len(r.Checkpoint.Refs) > 0 {
 		return false
 	}
 	a.take(r)
@@ -172,6 +176,34 @@ func (a *Actor) secondUnsafe() int {
 	return len(a.Unsafe)
 }
 
+// NextToSecure returns the unsafe reports that the next Secure makes count.
+func (a *Actor) NextToSecure() []Report {
+	return a.Unsafe[:a.secondUnsafe()]
+}
+
+// Refs lists the refs inside a report's checkpoint and results.
+func (r *Report) Refs() []raygo.ObjectID {
+	if r.Checkpoint == nil {
+		return r.Pins
+	}
+	return slices.Concat(r.Checkpoint.Refs, r.Pins)
+}
+
+// LargeResults lists the results that are in the store of the actor's peer, without their holders.
+func (r *Report) LargeResults() (results []msg.Source) {
+	if r.Call == nil {
+		return nil
+	}
+	for i := range r.Call.Outcomes {
+		out := &r.Call.Outcomes[i]
+		id := r.Call.Task.Object(out.Index)
+		if out.Value.Kind == msg.Stored && out.Value.Store == id {
+			results = append(results, msg.Source{Object: id, Size: out.Value.Size, Format: out.Value.Format})
+		}
+	}
+	return results
+}
+
 func (e *Secure) apply(s *State) {
 	a := s.actors[e.Actor]
 	if a == nil {
@@ -183,6 +215,9 @@ func (e *Secure) apply(s *State) {
 	for i := range safe {
 		a.take(&safe[i])
 		s.unpin(safe[i].Pins)
+	}
+	if n > 0 && safe[0].Checkpoint == nil && len(a.Unsafe) > 0 { // No checkpoint has announced the next reports.
+		s.emit(Checkpointed{a})
 	}
 }
 

@@ -50,6 +50,9 @@ type actor struct {
 	// securing is true while a timer is set to check the actor's first unsafe checkpoint again.
 	securing bool
 
+	// unsafeSince is when the owner first found that one lacking copies, or zero.
+	unsafeSince time.Time
+
 	warnedUnsafe bool
 }
 

@@ -6,6 +6,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // The owner looks at an unsafe checkpoint after a tenth of the time that it has waited, within these bounds.
@@ -30,17 +31,32 @@ func (a *actor) checkpointed() {
 func (a *actor) secure() {
 	o := a.o
 	if len(a.state.Unsafe) == 0 {
+		a.unsafeSince = time.Time{}
 		return
 	}
-	first := a.state.Unsafe[0].Checkpoint
-	if a.copyAll(first.Refs) {
+	next, enough := a.state.NextToSecure(), true
+	var results []msg.Source
+	for i := range next {
+		r := &next[i]
+		enough = a.copyAll(r.Refs()) && enough
+		enough = a.stageResults(r) && enough
+		results = append(results, r.LargeResults()...)
+	}
+	if enough {
+		a.unsafeSince = time.Time{}
 		o.Apply(&job.Secure{Actor: a.state.ID})
+		for _, result := range results {
+			o.copies.adopt(result.Object)
+		}
 		return
 	}
-	waited := time.Duration(o.g.step.Now.UnixNano() - first.Saved)
+	if a.unsafeSince.IsZero() {
+		a.unsafeSince = o.g.step.Now
+	}
+	waited := o.g.step.Now.Sub(a.unsafeSince)
 	if waited > secureWarnAfter {
-		o.warnOnce(&a.warnedUnsafe, "a checkpoint of %s is not at a second peer after %s, and answers may wait "+
-			"for that: see whether stores or disks are full, with raygo status", a.state, secureWarnAfter)
+		o.warnOnce(&a.warnedUnsafe, "a checkpoint or a result of %s is not at a second peer after %s, and answers "+
+			"may wait for that: see whether stores or disks are full, with raygo status", a.state, secureWarnAfter)
 	}
 	if !a.securing {
 		a.securing = true
@@ -109,9 +125,17 @@ func (s *saves) secure(obj *job.Object) bool {
 func (t *task) copyResults() {
 	o := t.class.o
 	for i := range t.class.state.Options.Parts() + 1 {
-		if obj := o.State.Object(t.state.ID.Object(uint32(i))); obj != nil && obj.HasBytes() {
+		obj := o.State.Object(t.state.ID.Object(uint32(i)))
+		if obj != nil && obj.HasBytes() && o.copies.staged[obj.ID] == nil {
 			o.copies.secure(obj)
 		}
+	}
+}
+
+// secureActorOf looks again at the unsafe reports of the actor of a call.
+func (o *Owner) secureActorOf(id raygo.TaskID) {
+	if t := o.State.Task(id); t != nil && t.Unsafe {
+		o.actor(t.Actor()).secure()
 	}
 }
 

@@ -31,6 +31,9 @@ type copies struct {
 	// asks has the requests for each object that lacks copies.
 	asks map[raygo.ObjectID]*asks
 
+	// staged has the copies of results that do not count yet: see staging.go.
+	staged map[raygo.ObjectID]*stagedCopy
+
 	// timed is true while a timer is set to call retry.
 	timed bool
 
@@ -71,6 +74,11 @@ func (c *copies) of(obj *job.Object) *asks {
 
 // Copied takes a peer's word that it has a copy. It keeps the copy if it was asked for one.
 func (o *Owner) Copied(peer string, id raygo.ObjectID) {
+	if s := o.copies.stagedAt(peer, id); s != nil {
+		s.made = true
+		o.secureActorOf(id.Task())
+		return
+	}
 	delete(o.unfetched, id)
 	e := &job.Copy{Object: id, Peer: peer}
 	switch a, p := o.copies.asks[id], o.g.peers[peer]; {
@@ -86,6 +94,10 @@ func (o *Owner) Copied(peer string, id raygo.ObjectID) {
 
 // Dropped takes a peer's word that it has no copy, or could not make one.
 func (o *Owner) Dropped(peer string, id raygo.ObjectID) {
+	if s := o.copies.stagedAt(peer, id); s != nil {
+		s.made, s.until = false, o.g.step.Now.Add(stageAgain)
+		return
+	}
 	obj, here := o.State.Object(id), peer == o.g.cfg.Self
 	if obj == nil {
 		return
@@ -287,20 +299,20 @@ func (c *copies) choose(obj *job.Object) (best *peer) {
 	return best
 }
 
-func (c *copies) deadline(obj *job.Object) time.Time {
-	seconds := min(CopyWait.Seconds()+float64(obj.Value.Size)/copyRate, copyWaitMax.Seconds())
+func (c *copies) deadline(size uint64) time.Time {
+	seconds := min(CopyWait.Seconds()+float64(size)/copyRate, copyWaitMax.Seconds())
 	return c.g.step.Now.Add(time.Duration(seconds * float64(time.Second)))
 }
 
 func (c *copies) ask(obj *job.Object, p *peer) {
-	c.of(obj).peers[p] = ask{until: c.deadline(obj)}
+	c.of(obj).peers[p] = ask{until: c.deadline(obj.Value.Size)}
 	c.g.host.Open(c.o.State.ID, p.id)
 	c.g.send(p.id, &msg.CopyObject{Source: obj.Source()})
 }
 
 func (c *copies) askHere(obj *job.Object) {
 	a := c.of(obj)
-	a.here, a.hereUntil = true, c.deadline(obj)
+	a.here, a.hereUntil = true, c.deadline(obj.Value.Size)
 	c.g.step.Emit(&msg.CopyHere{Source: obj.Source()})
 }
 

@@ -114,7 +114,7 @@ func (g *Group) Own(state *job.State, term uint64, here *executor.Job, log Log) 
 	o := &Owner{State: state, g: g, log: log, here: here, warnedRefusal: map[string]bool{}}
 	o.full, o.links, o.absent = map[raygo.ProcID][]raygo.TaskID{}, map[string]uint64{}, map[string]bool{}
 	o.unfetched, o.lasting = map[raygo.ObjectID]time.Time{}, map[raygo.ProcID]bool{}
-	o.copies = copies{o: o, g: g, asks: map[raygo.ObjectID]*asks{}}
+	o.copies = copies{o: o, g: g, asks: map[raygo.ObjectID]*asks{}, staged: map[raygo.ObjectID]*stagedCopy{}}
 	o.Gangs = gang.New(g.step, gangHost{o}, state.ID, g.cfg.Self, term)
 	g.owners = append(g.owners, o)
 	o.Apply(&job.Elect{Peer: g.cfg.Self, Term: term})
@@ -224,6 +224,7 @@ func (o *Owner) act(result job.Result) {
 		o.endIfVacant()
 	case job.Free:
 		o.free(r)
+		o.copies.freed(r)
 	case job.Moved:
 		o.copies.look(r.Object)
 	case job.Dropped:
@@ -284,7 +285,7 @@ func (o *Owner) free(f job.Free) {
 		return
 	}
 	o.log.Hold(func() {
-		if obj := o.State.Object(f.Object); !o.ended && (obj == nil || !obj.IsAt(f.Peer)) {
+		if !o.ended && !o.countsOn(f.Peer, f.Object) {
 			o.g.host.Free(f.Peer, f.Object)
 		}
 	})

@@ -26,10 +26,7 @@ func (o *Owner) Awaits(peer string, m *msg.Awaits) {
 // Inventory compares what an executor has with what the state says, and mends the difference.
 func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 	for _, id := range m.Objects {
-		if t := o.State.Task(id.Task()); t != nil && t.Unsafe && t.At == peer { // Its result does not count yet.
-			continue
-		}
-		if obj := o.State.Object(id); id.Job() == o.State.ID && (obj == nil || !obj.IsAt(peer)) {
+		if id.Job() == o.State.ID && !o.countsOn(peer, id) {
 			o.free(job.Free{Peer: peer, Object: id})
 		}
 	}

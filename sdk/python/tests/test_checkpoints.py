@@ -166,6 +166,34 @@ def test_a_peer_that_drains_hands_its_actors_over(no_session):
         assert get([counter.add.remote() for counter in counters]) == [22] * 4
 
 
+@pytest.mark.parametrize("as_ref", [False, True])
+def test_the_large_results_of_answered_calls_outlive_the_machine(no_session, as_ref):
+    @raygo.remote(checkpoint=True, num_cpus=1)
+    class Painter:
+        count = 0
+
+        def paint(self):
+            self.count += 1
+            return self.show()
+
+        @raygo.method(read_only=True)
+        def show(self):
+            picture = np.full(LARGE, self.count)
+            return raygo.put(picture) if as_ref else picture
+
+    with Cluster() as cluster:
+        raygo.init(cluster.add(cpus=0).env["RAYGO_ADDRESS"])
+        doomed = cluster.add()
+        painter = Painter.remote()
+        get(painter.show.remote())
+        cluster.add()
+        refs = [method.remote() for _ in range(20) for method in (painter.show, painter.paint)]
+        raygo.wait(refs, num_returns=20, fetch_local=False, timeout=DEADLINE)
+        doomed.kill()
+        pictures = get(get(refs)) if as_ref else get(refs)
+        assert [picture[-1] for picture in pictures] == [(i + 1) // 2 for i in range(40)]
+
+
 @pytest.mark.parametrize("peers", [1, 3])
 def test_a_detached_actor_outlives_all_peers(no_session, peers):
     def find(peer):
