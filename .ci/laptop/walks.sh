@@ -54,14 +54,25 @@ reboot_node() {
 
 halfway() { [ "$(wc -l <"$LAB/home/halfway")" = "$1" ]; }
 
-# close_the_laptop submits to the cluster that is up, takes the login node off the network, and power-cycles the
-# script's machine. It sets job.
+# log_has_left tests whether the job's log has two followers, and the peer with some ID is none of them.
+log_has_left() {
+  NODE=s1 user 'raygo list jobs --format json --address unix://$(echo /tmp/raygo-*.*/peer.sock)' 2>/dev/null |
+    python3 -c 'import json, sys
+(followers,) = (row.get("followers", []) for row in json.load(sys.stdin)["rows"] if row["job_id"] == sys.argv[1])
+sys.exit(len(followers) != 2 or sys.argv[2] in followers)' "$job" "$1" 2>/dev/null
+}
+
+# close_the_laptop submits to the cluster that is up, and takes the login node off the network when the script is half
+# way. It sets job.
 close_the_laptop() {
   must ': >halfway; touch hold'
   job=$(user "$(installed 'raygo submit --restarts 2 embed/embed.py $HOME')") || fail 'raygo submit'
   PATIENCE=240 eventually 'the script is half way' halfway 1
   [ "$(cat "$LAB/home/halfway")" != s0 ] || fail 'the script runs on the machine that submitted it'
   ip link set s0 down
+}
+
+power_cycle_the_script() {
   reboot_node "$(cat "$LAB/home/halfway")"
   must 'rm hold'
 }
@@ -78,12 +89,17 @@ open_the_laptop() {
 
 no_script() { ! pgrep -u 4242 -f embed.py >/dev/null; }
 
-# The job ends while the laptop is away.
+# The job ends while the laptop is away. The laptop has one of the three copies of the log, and a host takes that over.
 walk_laptop_ssh() {
-  local job
+  local job laptop
   laptop_installs
   must "$(installed 'raygo up --ssh s1,s2,s3 --peer-flag=--num-cpus=1')"
+  laptop=$(user 'raygo list nodes --format json' | python3 -c 'import json, sys
+print(*(row["peer_id"] for row in json.load(sys.stdin)["rows"] if row["hostname"] == "s0"))')
+  [ -n "$laptop" ] || fail 'the laptop is not listed'
   close_the_laptop
+  eventually 'a host keeps the log in place of the laptop' log_has_left "$laptop"
+  power_cycle_the_script
   PATIENCE=300 eventually 'the script starts again without the laptop' halfway 2
   PATIENCE=240 eventually 'the script ends' no_script
   open_the_laptop
@@ -95,5 +111,6 @@ walk_laptop_slurm() {
   laptop_installs
   must "$(installed 'raygo up --slurm --min 0 --max 3')"
   close_the_laptop
+  power_cycle_the_script
   open_the_laptop
 }
