@@ -28,6 +28,16 @@ func (s *slate) crashOnce(ctx context.Context) (byte, error) {
 	return s.bytes[0], nil
 }
 
+// sighting says where a slate runs, and how often it was marked.
+type sighting struct {
+	Peer  string
+	Marks byte
+}
+
+func (s *slate) sight(ctx context.Context) (sighting, error) {
+	return sighting{Peer: raygo.Info(ctx).Peer, Marks: s.bytes[0]}, nil
+}
+
 // put stores what a checkpoint does.
 func (s *slate) put(ctx context.Context, m Message) (Message, error) {
 	ref, err := raygo.Put(ctx, s.bytes)
@@ -49,6 +59,7 @@ var (
 	markSlate  = raygo.Method1((*slate).mark)
 	putSlate   = raygo.Method1((*slate).put, raygo.ReadOnly())
 	crashSlate = raygo.Method0((*slate).crashOnce)
+	sightSlate = raygo.Method0((*slate).sight, raygo.ReadOnly())
 )
 
 const smallState = 64
@@ -124,4 +135,50 @@ func slateRestart(ctx context.Context, st *stage) (float64, error) {
 		}
 		return 1000 * time.Since(began).Seconds(), err
 	})
+}
+
+// failoverWorkload kills the peer of an actor, and times the actor's next answer.
+func failoverWorkload() workload {
+	return workload{
+		name: "checkpoint_failover", what: "from the kill of an actor's peer to its next answer, on another peer",
+		unit: "ms", most: 5, run: slateFailover,
+	}
+}
+
+func slateFailover(ctx context.Context, st *stage) (float64, error) {
+	w, err := st.world(ctx, 2)
+	if err != nil {
+		return 0, err
+	}
+	victim, err := w.fleet.Add(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer w.fleet.Remove(victim)
+	if err := w.fleet.Meet(ctx); err != nil {
+		return 0, err
+	}
+
+	// The affinity is soft, so that the next incarnation may run elsewhere.
+	a := slateActor.Options(raygo.Strategy(raygo.NodeAffinity(victim.ID, true))).Remote(w.ctx, smallState)
+	markSlate.Remote(w.ctx, a, Message{})
+	before, err := raygo.Get(w.ctx, sightSlate.Remote(w.ctx, a))
+	if err != nil {
+		return 0, err
+	}
+	if before.Peer != victim.ID {
+		return 0, fmt.Errorf("the actor runs on %s, want %s", before.Peer, victim.ID)
+	}
+
+	figure, err := millis(func() error {
+		if err := victim.Kill(); err != nil {
+			return err
+		}
+		after, err := raygo.Get(w.ctx, sightSlate.Remote(w.ctx, a))
+		if err != nil || after.Peer == victim.ID || after.Marks != 1 {
+			return wrong(err)
+		}
+		return nil
+	})
+	return figure, errors.Join(err, raygo.Kill(w.ctx, a))
 }

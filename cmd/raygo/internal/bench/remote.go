@@ -24,7 +24,8 @@ func clusterWorkloads(peers int, o *Options) []workload {
 	} else {
 		two = append(two, transfer(64<<20, 0), transfer(1<<30, 3))
 	}
-	two = append(append(two, joinWorkload()), detachedWorkloads()...)
+	two = append(two, joinWorkload(), failoverWorkload())
+	two = append(two, detachedWorkloads()...)
 	all := append(two, broadcast(2, o)...)
 	if peers >= 4 {
 		all = append(append(all, remoteRate(4), grainWorkload("metg_4_peers", 4, 200)), broadcast(4, o)...)

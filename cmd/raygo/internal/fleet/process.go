@@ -52,6 +52,9 @@ type Peer struct {
 // PID is its process ID.
 func (p *Peer) PID() int { return p.cmd.Process.Pid }
 
+// Kill ends its process without a goodbye. The fleet lists it until it is removed.
+func (p *Peer) Kill() error { return p.cmd.Process.Kill() }
+
 // startPeer starts a peer process and waits until it is ready. The peer exits when its stdin
 // closes, so it cannot outlive us.
 func startPeer(ctx context.Context, s settings) (*Peer, error) {
