@@ -148,12 +148,31 @@ func endRest(sig syscall.Signal) (found bool) {
 			continue
 		}
 		if g, err := syscall.Getpgid(pid); err == nil && g == group {
-			line, _ := os.ReadFile(dir + "/cmdline") // empty once the process is ending
-			found = found || len(line) > 0
+			found = found || isAlive(dir)
 			_ = syscall.Kill(pid, sig)
 		}
 	}
 	return found
+}
+
+// isAlive reports whether the process with that folder in /proc has not begun to exit. An empty command
+// line does not tell: it is also empty while a process starts another program.
+func isAlive(dir string) bool {
+	const (
+		flagsField = 6   // of those after the process's name
+		exiting    = 0x4 // the kernel's PF_EXITING
+	)
+	stat, err := os.ReadFile(dir + "/stat")
+	if err != nil {
+		return false
+	}
+	text := string(stat)
+	fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
+	if len(fields) <= flagsField {
+		return false
+	}
+	flags, err := strconv.ParseUint(fields[flagsField], 10, 64)
+	return err == nil && flags&exiting == 0
 }
 
 // capture copies one stream of a command from a pipe. A file in its place would hide a full disk from
