@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/fleet"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -42,7 +43,7 @@ func TestCommandsThroughABridge(t *testing.T) {
 		Reach  string   `json:"reachability"`
 		Addrs  []string `json:"addrs"`
 	}]
-	if err := json.Unmarshal([]byte(out), &nodes); code != exitDone || err != nil {
+	if err := json.Unmarshal([]byte(out), &nodes); code != cli.ExitDone || err != nil {
 		t.Fatalf("exit code %d, %v: %s", code, err, errOut)
 	}
 	if nodes.Total != 2 || !strings.Contains(out, `"asked": 2`) || !strings.Contains(out, `"answered": 2`) {
@@ -58,7 +59,7 @@ func TestCommandsThroughABridge(t *testing.T) {
 		t.Errorf("raygo run: %v: %s", err, b)
 	}
 	code, out, errOut = try(t, "status", "--address", second.Addrs[0])
-	if code != exitDone || !strings.Contains(out, "2 alive (2 of 2 peers answered)") ||
+	if code != cli.ExitDone || !strings.Contains(out, "2 alive (2 of 2 peers answered)") ||
 		!strings.Contains(out, "/ip4/127.0.0.1/tcp/") {
 		t.Errorf("exit code %d: %s%s", code, out, errOut)
 	}
@@ -125,7 +126,7 @@ func (s *seen) untilExplained(refs []raygo.Ref[int], want string) {
 func TestAnInviteIsNeededOnceOnLoopbackToo(t *testing.T) {
 	dir := home(t)
 	key := filepath.Join(dir, "cluster.key")
-	if code, _, errOut := try(t, "cluster", "create", key); code != exitDone {
+	if code, _, errOut := try(t, "cluster", "create", key); code != cli.ExitDone {
 		t.Fatalf("exit code %d: %s", code, errOut)
 	}
 	peer := func(cfg p2p.Config) string {
@@ -146,13 +147,13 @@ func TestAnInviteIsNeededOnceOnLoopbackToo(t *testing.T) {
 	theirs := peer(p2p.Config{ClusterKeyFile: key})
 	code, invite, errOut := try(t, "cluster", "invite", "--role", "client", "--format", "json")
 	var i ipc.Invite
-	if err := json.Unmarshal([]byte(invite), &i); code != exitDone || err != nil {
+	if err := json.Unmarshal([]byte(invite), &i); code != cli.ExitDone || err != nil {
 		t.Fatalf("exit code %d, %v: %s", code, err, errOut)
 	}
 	for _, args := range [][]string{
 		{"--address", theirs, "--join", i.Text}, {"--address", theirs}, {"--address", ours},
 	} {
-		if code, out, errOut := try(t, append(args, "status")...); code != exitDone ||
+		if code, out, errOut := try(t, append(args, "status")...); code != cli.ExitDone ||
 			!strings.Contains(out, "1 of 1 peers answered") {
 			t.Errorf("%q: exit code %d: %s%s", args, code, out, errOut)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -192,7 +193,7 @@ func TestShortenedIDs(t *testing.T) {
 func TestARefusalIsFailureNotUsage(t *testing.T) {
 	addr := fakePeer(t, taskAnswers)
 	code, _, errOut := try(t, "memory", "--address", addr)
-	if code != exitFailed || !strings.Contains(errOut, "no memory here") {
+	if code != cli.ExitFailed || !strings.Contains(errOut, "no memory here") {
 		t.Errorf("exit code %d: %s", code, errOut)
 	}
 }

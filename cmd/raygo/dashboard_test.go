@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/sdk/p2p"
 )
@@ -30,7 +31,7 @@ func openPage(t testing.TB, args ...string) (url string) {
 	}()
 	t.Cleanup(func() {
 		stop()
-		if c := <-code; c != exitDone {
+		if c := <-code; c != cli.ExitDone {
 			t.Errorf("the dashboard's exit code is %d: %s", c, &errOut)
 		}
 	})
@@ -105,7 +106,7 @@ func TestTheDashboardOutlivesItsPeer(t *testing.T) {
 func TestTheDashboardOfAReader(t *testing.T) {
 	dir := home(t)
 	key := filepath.Join(dir, "cluster.key")
-	if code, _, errOut := try(t, "cluster", "create", key); code != exitDone {
+	if code, _, errOut := try(t, "cluster", "create", key); code != cli.ExitDone {
 		t.Fatalf("exit code %d: %s", code, errOut)
 	}
 	cfg := p2p.Config{
@@ -123,7 +124,7 @@ func TestTheDashboardOfAReader(t *testing.T) {
 	}()
 	code, text, errOut := try(t, "--address", p.Address(), "cluster", "invite", "--role", "read", "--format", "json")
 	var invite ipc.Invite
-	if err := json.Unmarshal([]byte(text), &invite); code != exitDone || err != nil {
+	if err := json.Unmarshal([]byte(text), &invite); code != cli.ExitDone || err != nil {
 		t.Fatalf("exit code %d, %v: %s", code, err, errOut)
 	}
 	url := openPage(t, "--address", p.Addrs()[0], "--join", invite.Text)
@@ -170,7 +171,7 @@ func TestTheReportOfAJob(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run.html")
 	code, _, errOut := try(t, "report", "-o", path)
 	b, err := os.ReadFile(path)
-	if code != exitDone || err != nil || !strings.Contains(errOut, path) {
+	if code != cli.ExitDone || err != nil || !strings.Contains(errOut, path) {
 		t.Fatalf("exit code %d, %v: %s", code, err, errOut)
 	}
 	for _, want := range []string{`"name":"prog"`, `"state":"FINISHED"`, "a task says hello"} {
@@ -179,7 +180,7 @@ func TestTheReportOfAJob(t *testing.T) {
 		}
 	}
 	for _, args := range [][]string{{"report"}, {"report", "0123456789abcdef", "-o", path}} {
-		if code, _, errOut := try(t, args...); code == exitDone || errOut == "" {
+		if code, _, errOut := try(t, args...); code == cli.ExitDone || errOut == "" {
 			t.Errorf("%q: exit code %d: %s", args, code, errOut)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/cmd/raygo/internal/execcmd"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -77,7 +79,8 @@ func TestExecFiles(t *testing.T) {
 			"00\nSeq\tExitval\n1\t0\n2\t3\n1\t0\n",
 		},
 		"the examples of the help": {
-			"set -e; echo ERROR > x.log\n" + execExamples + " | grep -c stdout; gzip -dc all.gz x.log.gz; cat x.errors",
+			"set -e; echo ERROR > x.log\n" + execcmd.New(&cli.Flags{}).Example +
+				" | grep -c stdout; gzip -dc all.gz x.log.gz; cat x.errors",
 			"60d82442ee82001c4f5684ccdf9969e1aef99f31e6d48b9e63b2d81bec5f84a4  ./x.log\n6\nERROR\nERROR\n1\n",
 		},
 	} {
@@ -98,7 +101,7 @@ func TestExecFiles(t *testing.T) {
 			Stdout []byte   `json:"stdout_base64"`
 			Files  []string `json:"files"`
 		}]
-		if err := json.Unmarshal([]byte(out), &rows); code != exitDone || err != nil {
+		if err := json.Unmarshal([]byte(out), &rows); code != cli.ExitDone || err != nil {
 			t.Fatalf("exit code %d, %v: %s", code, err, errOut)
 		}
 		back, _ := os.ReadFile(rows.Rows[0].Files[0])
@@ -120,7 +123,9 @@ func TestExecFiles(t *testing.T) {
 		first, _ := bufio.NewReader(out).ReadString('\n')
 		out.Close()
 		in.Write([]byte("2\n"))
-		if cmd.Wait(); first != "1\n" || cmd.ProcessState.ExitCode() != exitBrokenPipe || errOut.Len() > 0 {
+		cmd.Wait()
+		// A shell reports 141 for a program that SIGPIPE ended.
+		if first != "1\n" || cmd.ProcessState.ExitCode() != 141 || errOut.Len() > 0 {
 			t.Errorf("printed %q, and ended with %v: %s", first, cmd.ProcessState, &errOut)
 		}
 	})

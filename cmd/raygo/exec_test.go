@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -51,20 +52,20 @@ func TestExecWithAPeerOfItsOwn(t *testing.T) {
 		"a file":         {args: []string{"--", "wc -l < {}; basename {}", ":::", odd}, out: "2\nit's odd.txt\n"},
 		"a file as text": {args: []string{"--as", "text", "--", "echo", ":::", odd}, out: odd + "\n"},
 		"a file it is not": {
-			args: []string{"--as", "file", "--", "echo", ":::", "/nowhere"}, code: exitFailed, err: "ship the input",
+			args: []string{"--as", "file", "--", "echo", ":::", "/nowhere"}, code: cli.ExitFailed, err: "ship the input",
 		},
 		"several fail": {
-			args: []string{"--", "echo {}; exit {}", ":::", "0", "7", "1"}, code: exitFailed, out: "0\n7\n1\n",
+			args: []string{"--", "echo {}; exit {}", ":::", "0", "7", "1"}, code: cli.ExitFailed, out: "0\n7\n1\n",
 			err: "2 of 3 commands failed",
 		},
 		"exit code": {
-			args: []string{"--", "exit {}", ":::", "7"}, code: exitFailed, err: "raygo: 7: exit code 7 on peer 12D3",
+			args: []string{"--", "exit {}", ":::", "7"}, code: cli.ExitFailed, err: "raygo: 7: exit code 7 on peer 12D3",
 		},
 		"a signal": {
-			args: []string{"--", "kill -9 $$ {}", ":::", "0"}, code: exitFailed, err: "exit code 137",
+			args: []string{"--", "kill -9 $$ {}", ":::", "0"}, code: cli.ExitFailed, err: "exit code 137",
 		},
 		"no such program": {
-			args: []string{"--", "no-such-program", "x", ":::", "y"}, code: exitFailed,
+			args: []string{"--", "no-such-program", "x", ":::", "y"}, code: cli.ExitFailed,
 			err: `"no-such-program" is not on that machine`,
 		},
 		"its errors": {args: []string{"--", "echo {} >&2", ":::", "oh"}, err: "oh\n"},
@@ -73,18 +74,18 @@ func TestExecWithAPeerOfItsOwn(t *testing.T) {
 			err: "output was cut off",
 		},
 		"time is up": {
-			args: []string{"--timeout", "200ms", "--", "sleep 3600 & sleep {}", ":::", "3600"}, code: exitFailed,
+			args: []string{"--timeout", "200ms", "--", "sleep 3600 & sleep {}", ":::", "3600"}, code: cli.ExitFailed,
 			err: "timed out",
 		},
 		"halt": {
 			args: []string{"--halt", "--jobs", "3", "--", "sleep {}; exit 1", ":::", "0", "3600", "3600"},
-			code: exitFailed, err: "1 of 3 commands failed; 2 were cancelled",
+			code: cli.ExitFailed, err: "1 of 3 commands failed; 2 were cancelled",
 		},
 		"output before a timeout": {
-			args: []string{"--timeout", "2", "--", "echo {}; sleep 3600", ":::", "early"}, code: exitFailed,
+			args: []string{"--timeout", "2", "--", "echo {}; sleep 3600", ":::", "early"}, code: cli.ExitFailed,
 			out: "early\n", err: "timed out",
 		},
-		"NUL without -0": {args: []string{"--", "echo"}, stdin: "a\x00b\x00", code: exitFailed, err: "pass -0"},
+		"NUL without -0": {args: []string{"--", "echo"}, stdin: "a\x00b\x00", code: cli.ExitFailed, err: "pass -0"},
 		"NUL with -0":    {args: []string{"-0", "--", "echo"}, stdin: "a\nb\x00c\x00", out: "a\nb\nc\n"},
 		"several lists": {
 			args:  []string{"--tag", "--", "echo", "{#}", "{3}{-2}", ":::", "a", "b", ":::+", "1", "2", "::::", "-"},
@@ -115,11 +116,11 @@ func TestExecUsage(t *testing.T) {
 		{"--resume", "--", "echo"}, {"--", "echo", "{2}", ":::", "x"}, {"--", "echo '{}", ":::", "x"},
 		{"--", "echo {= s/a/b/ =}"}, {"--halt", "now,fail=1", "echo"}, {"--colsep", "|", "--", "echo"},
 	} {
-		if code, _, errOut := try(t, append([]string{"exec"}, args...)...); code != exitUsage {
+		if code, _, errOut := try(t, append([]string{"exec"}, args...)...); code != cli.ExitUsage {
 			t.Errorf("%q: exit code %d: %s", args, code, errOut)
 		}
 	}
-	if code, _, _ := try(t, "exec", "--address", "unix:///nowhere/at/all", "--", "echo"); code != exitNoPeer {
+	if code, _, _ := try(t, "exec", "--address", "unix:///nowhere/at/all", "--", "echo"); code != cli.ExitNoPeer {
 		t.Errorf("without a peer: exit code %d", code)
 	}
 }
@@ -166,7 +167,7 @@ func TestExecOverACluster(t *testing.T) {
 		PeerID string `json:"peer_id"`
 		Stdout string `json:"stdout"`
 	}]
-	if err := json.Unmarshal([]byte(out), &rows); code != exitDone || err != nil || rows.Total != len(files) {
+	if err := json.Unmarshal([]byte(out), &rows); code != cli.ExitDone || err != nil || rows.Total != len(files) {
 		t.Fatalf("exit code %d, %v: %s%s", code, err, out, errOut)
 	}
 	peers := map[string]bool{}
@@ -179,7 +180,7 @@ func TestExecOverACluster(t *testing.T) {
 		t.Errorf("commands ran on %d of 3 peers", len(peers))
 	}
 	code, out, _ = raygoExec(t, "", "--retries", "2", "--format", "json", "--", "exit {}", ":::", "9")
-	if code != exitFailed || !strings.Contains(out, `"tries": 3`) || !strings.Contains(out, `"exit_code": 9`) {
+	if code != cli.ExitFailed || !strings.Contains(out, `"tries": 3`) || !strings.Contains(out, `"exit_code": 9`) {
 		t.Errorf("exit code %d: %s", code, out)
 	}
 }
@@ -217,7 +218,7 @@ func TestExecInterrupted(t *testing.T) {
 	if err := c.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	if _ = c.Wait(); c.ProcessState.ExitCode() != exitFailed ||
+	if _ = c.Wait(); c.ProcessState.ExitCode() != cli.ExitFailed ||
 		errOut.String() != "raygo: interrupted; running commands were stopped\n" {
 		t.Errorf("it ended with %v: %s", c.ProcessState, &errOut)
 	}

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 )
 
 func TestAnAddressNeedsNoPeerID(t *testing.T) {
@@ -10,7 +12,7 @@ func TestAnAddressNeedsNoPeerID(t *testing.T) {
 	port := strings.Split(f.Peers()[0].Addrs[0], "/")[4]
 	for _, address := range []string{"127.0.0.1:" + port, "/dns4/localhost/tcp/" + port} {
 		code, out, errOut := try(t, "list", "nodes", "--format", "json", "--address", address)
-		if code != exitDone || !strings.Contains(out, f.Peers()[0].ID) {
+		if code != cli.ExitDone || !strings.Contains(out, f.Peers()[0].ID) {
 			t.Errorf("%s: exit code %d: %s%s", address, code, out, errOut)
 		}
 	}

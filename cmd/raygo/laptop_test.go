@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/sdk/p2p"
 )
 
@@ -14,7 +15,7 @@ import (
 func succeeds(t *testing.T, args ...string) string {
 	t.Helper()
 	code, out, errOut := try(t, args...)
-	if code != exitDone {
+	if code != cli.ExitDone {
 		t.Errorf("raygo %v: exit code %d: %s", args, code, errOut)
 	}
 	return out
@@ -58,12 +59,12 @@ func TestALaptopRemembersItsCluster(t *testing.T) {
 	if out := succeeds(t, "list", "jobs"); !strings.Contains(out, "FINISHED") {
 		t.Errorf("that job is not in the machine's history: %s", out)
 	}
-	if code, _, errOut := try(t, "status", "--address", "local"); code != exitNoPeer {
+	if code, _, errOut := try(t, "status", "--address", "local"); code != cli.ExitNoPeer {
 		t.Errorf("without the cluster: exit code %d: %s", code, errOut)
 	}
 
 	succeeds(t, "cluster", "revoke", tokenFile, "--members", "--cluster-key", key)
-	if code, _, errOut := try(t, "status"); code != exitFailed || !strings.Contains(errOut, "expelled") {
+	if code, _, errOut := try(t, "status"); code != cli.ExitFailed || !strings.Contains(errOut, "expelled") {
 		t.Errorf("after the expulsion: exit code %d: %s", code, errOut)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/sdk/p2p"
@@ -73,7 +74,7 @@ func (s *seen) open() {
 func (s *seen) command(args ...string) string {
 	s.t.Helper()
 	code, out, errOut := try(s.t, args...)
-	if code != exitDone {
+	if code != cli.ExitDone {
 		s.t.Fatalf("raygo %v: exit code %d: %s", args, code, errOut)
 	}
 	return out
@@ -439,7 +440,7 @@ func TestReplayRunsTheSameCallAgain(t *testing.T) {
 		t.Errorf("the replay says %q", out)
 	}
 	code, out, errOut := try(t, "replay", taskOf(bad))
-	if code != exitFailed || !strings.Contains(out, "no luck") {
+	if code != cli.ExitFailed || !strings.Contains(out, "no luck") {
 		t.Errorf("the replay of a failure: exit code %d, %q, %s", code, out, errOut)
 	}
 }

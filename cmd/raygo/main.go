@@ -1,5 +1,9 @@
 // Command raygo runs programs on a cluster and shows what their tasks do. Run 'raygo --help' for
 // its commands.
+//
+// This package only lists the commands (commands.go) and turns their errors into exit codes. Each
+// family of commands is a package below internal whose name ends in cmd, and none imports another.
+// Tests that run whole commands stay here, so that they share one build and their peers.
 package main
 
 import (
@@ -13,17 +17,11 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/bench"
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/fleet"
+	"github.com/raygo/raygo/cmd/raygo/internal/upcmd"
 	"github.com/raygo/raygo/internal/hangup"
 	"github.com/raygo/raygo/node"
-)
-
-// Exit codes of raygo.
-const (
-	exitDone   = 0
-	exitFailed = 1
-	exitUsage  = 2
-	exitNoPeer = 3
 )
 
 func main() {
@@ -40,41 +38,26 @@ func main() {
 	os.Exit(code)
 }
 
-// errUsage is wrapped by errors about how a command was called.
-var errUsage = errors.New("bad usage")
-
-type usageError struct{ cause error }
-
-func (e usageError) Error() string   { return e.cause.Error() }
-func (e usageError) Unwrap() []error { return []error{errUsage, e.cause} }
-
-func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
-
-// exitCode is an error that only sets the exit code. Its cause has already been printed.
-type exitCode int
-
-func (c exitCode) Error() string { return fmt.Sprintf("exit code %d", int(c)) }
-
 // run is main with its arguments and streams passed in. It returns the exit code.
 func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	cmd, started := newCommand(out, errOut)
 	cmd.SetArgs(args)
 	err := cmd.ExecuteContext(ctx)
-	var code exitCode
+	var code cli.ExitCode
 	switch {
 	case err == nil:
-		return exitDone
+		return cli.ExitDone
 	case errors.As(err, &code):
 		return int(code)
 	}
 	fmt.Fprintf(errOut, "raygo: %s\n", err)
 	switch {
-	case !started(), errors.Is(err, errUsage), errors.Is(err, ask.ErrAddress), errors.Is(err, node.ErrConfig):
+	case !started(), errors.Is(err, cli.ErrUsage), errors.Is(err, ask.ErrAddress), errors.Is(err, node.ErrConfig):
 		fmt.Fprintln(errOut, "Run 'raygo --help', or 'raygo COMMAND --help', for the commands and their flags.")
-		return exitUsage
+		return cli.ExitUsage
 	case errors.Is(err, ask.ErrNoPeer):
-		fmt.Fprintln(errOut, noPeerAdvice())
-		return exitNoPeer
+		fmt.Fprintln(errOut, upcmd.NoPeerAdvice())
+		return cli.ExitNoPeer
 	}
-	return exitFailed
+	return cli.ExitFailed
 }

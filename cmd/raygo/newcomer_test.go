@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/internal/browsertest"
 )
 
@@ -72,7 +73,7 @@ func TestANewcomersWay(t *testing.T) {
 
 	file := filepath.Join(dir, "run.html")
 	job := browsertest.Value[string](p, `document.querySelectorAll("main .pick")[1].title`)
-	if code, _, errOut := try(t, "--address", address, "report", job, "-o", file); code != exitDone {
+	if code, _, errOut := try(t, "--address", address, "report", job, "-o", file); code != cli.ExitDone {
 		t.Fatalf("report: %d: %s", code, errOut)
 	}
 	if text, err := os.ReadFile(file); err != nil || !strings.Contains(string(text), "demo.count") {

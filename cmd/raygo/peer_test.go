@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/demo"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sdk/p2p"
@@ -70,7 +71,7 @@ func goSource(t *testing.T, n int) string {
 func demoJSON(t *testing.T, dir string) demo.Result {
 	t.Helper()
 	code, out, errOut := try(t, "demo", dir, "--top", "2", "--format", "json")
-	if code != exitDone {
+	if code != cli.ExitDone {
 		t.Fatalf("exit code %d: %s", code, errOut)
 	}
 	var r demo.Result
@@ -104,12 +105,12 @@ func TestDemoWithPeersOfItsOwnLeavesNothing(t *testing.T) {
 func TestDemoWithSoManyPeers(t *testing.T) {
 	home(t)
 	code, out, errOut := try(t, "demo", goSource(t, 40), "--peers", "2")
-	if code != exitDone || !strings.Contains(out, "  peer 2, 12D3") || strings.Contains(out, "  peer 3, ") {
+	if code != cli.ExitDone || !strings.Contains(out, "  peer 2, 12D3") || strings.Contains(out, "  peer 3, ") {
 		t.Errorf("exit code %d: %s%s", code, out, errOut)
 	}
 	for _, args := range []string{"--peers 0", "--peers 17", "--peers 2 --address unix:///tmp/x"} {
 		code, _, errOut := try(t, append([]string{"demo"}, strings.Fields(args)...)...)
-		if code != exitUsage || !strings.Contains(errOut, "--peers") {
+		if code != cli.ExitUsage || !strings.Contains(errOut, "--peers") {
 			t.Errorf("%s: exit code %d: %s", args, code, errOut)
 		}
 	}
@@ -118,12 +119,12 @@ func TestDemoWithSoManyPeers(t *testing.T) {
 func TestDemoOnANamedFolderThatIsNone(t *testing.T) {
 	home(t)
 	code, _, errOut := try(t, "demo", "/nowhere")
-	if code != exitUsage || !strings.Contains(errOut, "raygo demo FOLDER") {
+	if code != cli.ExitUsage || !strings.Contains(errOut, "raygo demo FOLDER") {
 		t.Errorf("exit code %d: %s", code, errOut)
 	}
 	t.Setenv("GOROOT", t.TempDir())
 	code, _, errOut = try(t, "demo")
-	if code != exitUsage || !strings.Contains(errOut, "$GOROOT is") || !strings.Contains(errOut, "raygo demo FOLDER") {
+	if code != cli.ExitUsage || !strings.Contains(errOut, "$GOROOT is") || !strings.Contains(errOut, "raygo demo FOLDER") {
 		t.Errorf("exit code %d: %s", code, errOut)
 	}
 }
@@ -177,7 +178,7 @@ func TestCommandsOnARealPeer(t *testing.T) {
 		{"cancel " + id, "already done"}, {"status --format yaml", "resources_total:"},
 	} {
 		code, out, errOut := try(t, strings.Fields(c.args)...)
-		if code != exitDone || !strings.Contains(out, c.want) {
+		if code != cli.ExitDone || !strings.Contains(out, c.want) {
 			t.Errorf("raygo %s: exit code %d, %q is missing:\n%s%s", c.args, code, c.want, out, errOut)
 		}
 	}
@@ -185,7 +186,7 @@ func TestCommandsOnARealPeer(t *testing.T) {
 		"get task " + strings.Repeat("0", 40), "get object " + strings.Repeat("0", 48),
 		"get job " + strings.Repeat("0", 16), "explain ff",
 	} {
-		if code, out, errOut := try(t, strings.Fields(args)...); code != exitFailed {
+		if code, out, errOut := try(t, strings.Fields(args)...); code != cli.ExitFailed {
 			t.Errorf("raygo %s: exit code %d, want 1:\n%s%s", args, code, out, errOut)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 )
 
 // raygoRun is raygo run with a program of the tests, in a process of its own.
@@ -117,7 +119,7 @@ func TestRunUsesThePeerThatServes(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	code, out, errOut := try(t, "list", "jobs")
-	if code != exitDone || !strings.Contains(out, "prog") {
+	if code != cli.ExitDone || !strings.Contains(out, "prog") {
 		t.Errorf("the job is not on the peer %s: %s%s", p.ID(), out, errOut)
 	}
 }

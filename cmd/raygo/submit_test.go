@@ -1,10 +1,10 @@
 package main
 
 import (
-	"os"
 	"strings"
 	"testing"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -30,7 +30,7 @@ func TestASubmittedProgramEndsItsJob(t *testing.T) {
 			t.Errorf("%s: it did not run once:\n%s", c.arg, tasks)
 		}
 	}
-	if code, _, errOut := try(t, "wait", job1); code != exitFailed || !strings.Contains(errOut, "no peer") {
+	if code, _, errOut := try(t, "wait", job1); code != cli.ExitFailed || !strings.Contains(errOut, "no peer") {
 		t.Errorf("a job that never was: exit code %d: %s", code, errOut)
 	}
 }
@@ -45,39 +45,13 @@ func TestASubmittedProgramMayUseInitAndItsFolder(t *testing.T) {
 	succeeds(t, "wait", job)
 }
 
-func TestAFolderTravelsWithoutSourcesAndHiddenFiles(t *testing.T) {
-	t.Chdir(t.TempDir())
-	for _, name := range []string{"main.go", ".env", "data.txt"} {
-		if err := os.WriteFile(name, []byte(name), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	files, err := readFolder(t.Context(), ".", false)
-	if err != nil || len(files) != 1 || string(files[0].Content) != "data.txt" {
-		t.Errorf("%v: %v", err, files)
-	}
-}
-
-func TestACommandIsToldFromAPackage(t *testing.T) {
-	for line, want := range map[string]programKind{
-		"train.py": pythonScript, ".": goPackage, "-- ./testdata/prog": goPackage, "main.go": goPackage,
-		"-- example.com/mine/train": goPackage, "mine/train": goPackage, "./misspelt": goPackage,
-		"sh": anyCommand, "testdata/submitted/data.txt": anyCommand, "-- only-there": anyCommand,
-		"-- /opt/only/there": anyCommand, "-- ./in-working-dir.sh": anyCommand,
-	} {
-		if got := kindOf(strings.CutPrefix(line, "-- ")); got != want {
-			t.Errorf("%s is of kind %d, not %d", line, got, want)
-		}
-	}
-}
-
 func TestSubmitRefusesFlagsThatMakeNoSense(t *testing.T) {
 	for _, flag := range []string{
 		"--num-cpus=-1", "--num-cpus=NaN", "--num-gpus=1.5", "--memory=1,5GB", "--resources=CPU=1", "--metadata=x",
 		"--stop-timeout=2h", "--label-selector=(", "--tags=x", "--runtime-env=[]",
 		"--name=" + strings.Repeat("x", ipc.MaxScript),
 	} {
-		if code, _, errOut := try(t, "submit", flag, "--", "true"); code != exitUsage {
+		if code, _, errOut := try(t, "submit", flag, "--", "true"); code != cli.ExitUsage {
 			t.Errorf("%.30s: exit code %d: %s", flag, code, errOut)
 		}
 	}

@@ -14,17 +14,18 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/top"
 )
 
 func TestTopWithoutTerminal(t *testing.T) {
 	servingPeer(t)
 	code, out, errOut := try(t, "top")
-	if code != exitDone || !strings.Contains(out, "1 alive") || strings.Contains(out, "\x1b") || errOut != "" {
+	if code != cli.ExitDone || !strings.Contains(out, "1 alive") || strings.Contains(out, "\x1b") || errOut != "" {
 		t.Errorf("exit code %d: %q, %s", code, out, errOut)
 	}
 	code, out, _ = try(t, "top", "--frames", "3", "--interval", "100ms")
-	if code != exitDone || strings.Count(out, "raygo top") != 3 {
+	if code != cli.ExitDone || strings.Count(out, "raygo top") != 3 {
 		t.Errorf("exit code %d; three frames: %s", code, out)
 	}
 	code, out, _ = try(t, "top", "--frames", "2", "--interval", "100ms", "--format", "json")
@@ -35,15 +36,15 @@ func TestTopWithoutTerminal(t *testing.T) {
 			t.Errorf("document %d: %v", i, err)
 		}
 	}
-	if err := d.Decode(&snap); code != exitDone || err != io.EOF {
+	if err := d.Decode(&snap); code != cli.ExitDone || err != io.EOF {
 		t.Errorf("exit code %d, then %v", code, err)
 	}
 	code, out, _ = try(t, "top", "--frames", "2", "--interval", "100ms", "--format", "yaml")
-	if code != exitDone || strings.Count(out, "\n---\n") != 1 {
+	if code != cli.ExitDone || strings.Count(out, "\n---\n") != 1 {
 		t.Errorf("exit code %d: %s", code, out)
 	}
 	for _, bad := range [][]string{{"--interval", "1ms"}, {"--frames", "-1"}, {"one", "two"}} {
-		if code, _, _ := try(t, append([]string{"top"}, bad...)...); code != exitUsage {
+		if code, _, _ := try(t, append([]string{"top"}, bad...)...); code != cli.ExitUsage {
 			t.Errorf("%q: exit code %d", bad, code)
 		}
 	}
@@ -51,7 +52,7 @@ func TestTopWithoutTerminal(t *testing.T) {
 
 func TestTopWithoutPeer(t *testing.T) {
 	home(t)
-	if code, _, errOut := try(t, "top"); code != exitNoPeer || !strings.Contains(errOut, "no peer answers") {
+	if code, _, errOut := try(t, "top"); code != cli.ExitNoPeer || !strings.Contains(errOut, "no peer answers") {
 		t.Errorf("exit code %d: %s", code, errOut)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 )
 
 // Every command accepts the shared flags, and scripts pass one set to all. So a flag that a command has no
@@ -32,7 +33,7 @@ var unusedBy = map[string][]string{
 }
 
 // warnOfUnused names each flag that was given and has no effect.
-func (s *shared) warnOfUnused(cmd *cobra.Command) {
+func warnOfUnused(cmd *cobra.Command, s *cli.Flags) {
 	name, flags := strings.TrimPrefix(cmd.CommandPath(), "raygo "), cmd.Flags()
 	warn := func(why string, unused ...string) {
 		for _, flag := range unused {
@@ -47,16 +48,16 @@ func (s *shared) warnOfUnused(cmd *cobra.Command) {
 		warn("without --peers", "full")
 	case name == "metrics" && !flags.Changed("access"):
 		warn("without --access", "format")
-	case name == "timeline" && s.format != "json":
+	case name == "timeline" && s.Format != "json":
 		warn("on raygo timeline, which writes JSON", "format")
 	}
 	switch {
 	case slices.Contains(unusedBy[name], "join"), name == "up", name == "down": // the last two refuse them
 	case name == "demo" && flags.Changed("peers"):
 		warn("with --peers", "cluster-key", "join", "join-file")
-	case s.address != "" && s.address != ask.Auto && ask.Elsewhere(s.address) == "":
+	case s.Address != "" && s.Address != ask.Auto && ask.Elsewhere(s.Address) == "":
 		warn("with the address of a peer on this machine", "join", "join-file")
-	case s.keyFile() != "" && ask.Elsewhere(s.address) != "":
+	case s.KeyFile() != "" && ask.Elsewhere(s.Address) != "":
 		warn("with the cluster's key", "join", "join-file")
 	}
 }

@@ -6,13 +6,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 )
 
 func TestClusterCreateWritesTheKeyThatItsFlagNames(t *testing.T) {
 	home(t)
 	file := filepath.Join(t.TempDir(), "wanted.key")
 	code, _, errOut := try(t, "cluster", "create", "--cluster-key", file)
-	if _, err := os.Stat(file); code != exitDone || errOut != "" || err != nil {
+	if _, err := os.Stat(file); code != cli.ExitDone || errOut != "" || err != nil {
 		t.Errorf("exit code %d, %q, %v", code, errOut, err)
 	}
 }
@@ -24,13 +26,13 @@ func TestNoFlagIsIgnoredInSilence(t *testing.T) {
 		args, says string
 		code       int
 	}{
-		{"cluster create a.key --cluster-key b.key", "--cluster-key has no effect", exitDone},
-		{"cluster create c.key --join x", "--join has no effect on raygo cluster create", exitDone},
-		{"version --format json", "--format has no effect on raygo version", exitDone},
-		{"status --address local --join-file x", "--join-file has no effect with the address", exitNoPeer},
-		{"metrics --format json", "--format has no effect without --access", exitNoPeer},
-		{"down --address 127.0.0.1:1", "takes no --address", exitUsage},
-		{"up --address 127.0.0.1:1", "takes no --address", exitUsage},
+		{"cluster create a.key --cluster-key b.key", "--cluster-key has no effect", cli.ExitDone},
+		{"cluster create c.key --join x", "--join has no effect on raygo cluster create", cli.ExitDone},
+		{"version --format json", "--format has no effect on raygo version", cli.ExitDone},
+		{"status --address local --join-file x", "--join-file has no effect with the address", cli.ExitNoPeer},
+		{"metrics --format json", "--format has no effect without --access", cli.ExitNoPeer},
+		{"down --address 127.0.0.1:1", "takes no --address", cli.ExitUsage},
+		{"up --address 127.0.0.1:1", "takes no --address", cli.ExitUsage},
 	} {
 		if code, _, errOut := try(t, strings.Fields(c.args)...); code != c.code || !strings.Contains(errOut, c.says) {
 			t.Errorf("raygo %s: exit code %d, %q", c.args, code, errOut)

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/up"
+	"github.com/raygo/raygo/cmd/raygo/internal/upcmd"
 )
 
 // .ci/slurm tests these commands on Slurm and sshd.
@@ -31,7 +33,7 @@ func TestUpRefusesWhatItCannotDo(t *testing.T) {
 	} {
 		var out strings.Builder
 		code := run(t.Context(), strings.Fields("up "+args), &out, &out)
-		if code != exitUsage || !strings.Contains(out.String(), want) {
+		if code != cli.ExitUsage || !strings.Contains(out.String(), want) {
 			t.Errorf("raygo up %s: exit code %d, and no %q in: %s", args, code, want, &out)
 		}
 	}
@@ -68,11 +70,11 @@ func TestAClusterThatIsOutOfReachIsNamed(t *testing.T) {
 	os.WriteFile(filepath.Join(other, "state.json"), []byte(state), 0o600)
 	var out strings.Builder
 	code := run(t.Context(), []string{"down"}, &out, &out)
-	if code != exitFailed || !strings.Contains(out.String(), "another-login-node") {
+	if code != cli.ExitFailed || !strings.Contains(out.String(), "another-login-node") {
 		t.Errorf("raygo down beside another machine's cluster: exit code %d: %s", code, &out)
 	}
 	os.Rename(other, string(here))
-	if advice := noPeerAdvice(); !strings.Contains(advice, "resumes it: raygo up --ssh a") {
+	if advice := upcmd.NoPeerAdvice(); !strings.Contains(advice, "resumes it: raygo up --ssh a") {
 		t.Errorf("after the scaler's end: %s", advice)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -18,5 +19,5 @@ func serveTasks() {
 	}
 	_, _, err := raygo.Init(context.Background())
 	fmt.Fprintln(os.Stderr, "raygo: serve tasks:", err)
-	os.Exit(exitFailed)
+	os.Exit(cli.ExitFailed)
 }

@@ -68,6 +68,15 @@ var layers = []layer{
 		packages: []string{"node/*/..."}, never: []string{"node"},
 		why: "node wires its parts together, and no part reaches back",
 	},
+	{
+		packages: []string{"cmd/raygo/internal/..."},
+		never: []string{
+			"cmd/raygo/internal/benchcmd", "cmd/raygo/internal/clustercmd", "cmd/raygo/internal/debugcmd",
+			"cmd/raygo/internal/democmd", "cmd/raygo/internal/execcmd", "cmd/raygo/internal/jobcmd",
+			"cmd/raygo/internal/lookcmd", "cmd/raygo/internal/runcmd", "cmd/raygo/internal/upcmd",
+		},
+		why: "only package main knows the families of commands",
+	},
 }
 
 // thin are the packages that programs without a peer inside link: neither they

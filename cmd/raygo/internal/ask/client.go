@@ -120,3 +120,6 @@ func rootCause(err error) error {
 	}
 	return err
 }
+
+// AllRows is a limit high enough for a list of all peers, or of all tasks of a small job.
+const AllRows = 100_000

@@ -1,0 +1,119 @@
+package clustercmd
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raygo/raygo/cmd/internal/lifetime"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/node"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// New returns the command raygo cluster.
+func New(s *cli.Flags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "cluster",
+		Short: "Create a cluster of several machines, and invite others to it",
+		Long: `Create a cluster of several machines, and invite others to it.
+
+  raygo cluster create                              # on the first machine
+  raygo-peer --cluster-key FILE --listen /ip4/0.0.0.0/tcp/4001
+  raygo cluster token > token                       # there; or an invite for each machine
+  raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001   # on all others
+
+The key can then be put away: members stay members for 90 days without it.`,
+		RunE: cli.SubcommandNeeded,
+	}
+	cmd.AddCommand(newClusterCreate(s), newClusterToken(s), newClusterInvite(s), newClusterMembers(s),
+		newClusterRenew(s), newClusterRevoke(s))
+	return cmd
+}
+
+// created is what cluster create prints.
+type created struct {
+	File    string `json:"file"`
+	Cluster string `json:"cluster_id"`
+}
+
+func newClusterCreate(s *cli.Flags) *cobra.Command {
+	return &cobra.Command{
+		Use:   "create [FILE]",
+		Short: "Create the key of a new cluster",
+		Long: `Create the key of a new cluster in FILE, else in the file of --cluster-key, else
+as cluster.key in the data directory. It is for raygo-peer --cluster-key. Anyone with
+the key can admit and expel members, so keep it only on machines that should. An
+existing file is never replaced.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			file := s.ClusterKey
+			if len(args) > 0 {
+				file = args[0]
+			}
+			if s.ClusterKey != "" && s.ClusterKey != file {
+				fmt.Fprintln(cmd.ErrOrStderr(), "raygo: --cluster-key has no effect, since the argument names the file")
+			}
+			file, id, err := node.CreateCluster(file)
+			if err != nil {
+				return err
+			}
+			return s.Printer(cmd).Value(created{file, id}, func(w io.Writer) {
+				fmt.Fprintf(w, "made cluster %s\nits key: %s\n\n", id, file)
+				fmt.Fprintf(w, "On machines that may admit others:\n"+
+					"  raygo-peer --cluster-key %s --listen /ip4/0.0.0.0/tcp/4001\n", file)
+				fmt.Fprintf(w, "For any other, make an invite there, or a token for many:\n"+
+					"  raygo cluster invite\n  raygo cluster token\n")
+			})
+		},
+	}
+}
+
+func newClusterInvite(s *cli.Flags) *cobra.Command {
+	role, ttl, user := "peer", time.Hour, ""
+	cmd := &cobra.Command{
+		Use:   "invite",
+		Short: "Create an invite that lets one machine join the cluster",
+		Long: `Create an invite that lets one machine join the cluster. Run this on a machine whose
+peer has --cluster-key, and keep that peer running until the invite is used.
+An invite works once and contains a secret: treat it like a password.
+
+Roles: a peer runs tasks. A client runs programs on the cluster and offers no
+resources. The role read has read-only access.
+
+A job belongs to the machine that submitted it. Others see it in lists, but cannot
+read its values or output, cancel it or attach to it. Machines invited with the
+same --user share their jobs.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch role {
+			case "peer", "client", "read":
+			default:
+				return cli.Usagef("--role %q is not one of peer, client, read", role)
+			}
+			filters := []string{"ttl=" + ttl.String()}
+			if user != "" {
+				filters = append(filters, "user="+user)
+			}
+			c, err := s.Dial(cmd)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			inv, err := ask.One[ipc.Invite](cmd.Context(), c,
+				ipc.Query{Op: ipc.QueryInvite, ID: role, Filters: filters})
+			if err != nil {
+				return err
+			}
+			return s.Printer(cmd).Value(inv, func(w io.Writer) { fmt.Fprintln(w, inv.Text) })
+		},
+	}
+	cmd.Flags().StringVar(&role, "role", role, "role of the new machine: peer, client or read")
+	cmd.Flags().Var(lifetime.Flag(&ttl), "ttl", "how long the invite can be used, such as 12h or 30d")
+	cmd.Flags().StringVar(&user, "user", user,
+		"`NAME` of the machine's user; machines with the same name share jobs and actors (default none)")
+	return cmd
+}

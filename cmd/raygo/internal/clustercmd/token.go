@@ -1,0 +1,165 @@
+package clustercmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raygo/raygo/cmd/internal/lifetime"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// tokenPeers is how many peers a token names. A newcomer needs one that answers.
+const tokenPeers = 4
+
+// tokenRequest is what the flags of cluster token ask for.
+type tokenRequest struct {
+	role, user string
+	ttl        time.Duration
+	addrs      []string
+}
+
+func newClusterToken(s *cli.Flags) *cobra.Command {
+	q := tokenRequest{role: "peer", ttl: member.DefaultTokenTTL}
+	cmd := &cobra.Command{
+		Use:   "token",
+		Short: "Create a token that lets any number of machines join the cluster",
+		Long: `Create a token that lets any number of machines join the cluster, until it expires.
+Any member accepts it, and those who joined stay members afterwards. Run this on a
+machine whose peer has the cluster's key, or anywhere with --cluster-key FILE: then
+no peer has to run.
+
+The token names a few peers that run now, or those of --bootstrap. If it names none,
+give the newcomers --bootstrap or --mdns.
+
+A token is a secret: treat it like a password, and hand it to peers by --join-file
+or $RAYGO_JOIN. 'raygo cluster revoke' takes its ID, which is printed on stderr.`,
+		Example: `  (umask 077; raygo cluster token --ttl 30d > token)
+  raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001    # on each machine`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if _, err := member.ParseRole(q.role); err != nil {
+				return cli.Usagef("--%w", err)
+			}
+			t, err := q.make(cmd, s)
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(cmd.ErrOrStderr(), "raygo: token %s admits members of role %s until %s\n",
+				t.ID, t.Role, date(t.Expires))
+			if len(q.addrs) == 0 {
+				fmt.Fprintln(cmd.ErrOrStderr(), "raygo: it names no peer: give newcomers --bootstrap or --mdns; "+
+					"their membership ends with it unless a member of the cluster has met the key")
+			}
+			return s.Printer(cmd).Value(t, func(w io.Writer) { fmt.Fprintln(w, t.Text) })
+		},
+	}
+	cmd.Flags().StringVar(&q.role, "role", q.role, "role of the new machines: peer, client or read")
+	cmd.Flags().Var(lifetime.Flag(&q.ttl), "ttl", "how long the token is valid, such as 12h or 30d")
+	cmd.Flags().StringVar(&q.user, "user", "",
+		"`NAME` of the machines' user; machines with the same name share jobs and actors (default none)")
+	cmd.Flags().StringArrayVar(&q.addrs, "bootstrap", nil,
+		"`MULTIADDR` of a peer to name in the token (repeatable; default some that run)")
+	return cmd
+}
+
+// make signs the token here if the key is given, and asks the peer otherwise.
+func (q *tokenRequest) make(cmd *cobra.Command, s *cli.Flags) (ipc.Token, error) {
+	ctx := cmd.Context()
+	if s.KeyFile() != "" {
+		return q.sign(ctx, s)
+	}
+	c, err := s.Dial(cmd)
+	if err != nil {
+		return ipc.Token{}, fmt.Errorf("%w; with --cluster-key FILE a token is made without a peer", err)
+	}
+	defer c.Close()
+	if len(q.addrs) == 0 {
+		st, err := ask.One[ipc.ClusterStatus](ctx, c, ipc.Query{Op: ipc.QueryStatus})
+		if err != nil {
+			return ipc.Token{}, err
+		}
+		q.addrs = addrsForToken(st.Nodes.Rows)
+	}
+	filters := []string{"ttl=" + q.ttl.String(), "user=" + q.user}
+	for _, addr := range q.addrs {
+		filters = append(filters, "addr="+addr)
+	}
+	return ask.One[ipc.Token](ctx, c, ipc.Query{Op: ipc.QueryToken, ID: q.role, Filters: filters})
+}
+
+func (q *tokenRequest) sign(ctx context.Context, s *cli.Flags) (ipc.Token, error) {
+	a, warning, err := member.LoadGivenAuthority(s.KeyFile())
+	if err != nil {
+		return ipc.Token{}, err
+	}
+	if warning != "" {
+		fmt.Fprintln(os.Stderr, "raygo:", warning)
+	}
+	if len(q.addrs) == 0 {
+		q.addrs = addrsForToken(peersOf(ctx, &s.Place, a.ClusterID()))
+	}
+	t, err := a.NewToken(q.user, member.Role(q.role), q.ttl, time.Now(), q.addrs)
+	if err != nil {
+		return ipc.Token{}, cli.Usage(err)
+	}
+	return ipc.Token{
+		Text: t.String(), ID: t.ID(), Cluster: t.ClusterID(), Role: q.role, User: q.user, Expires: t.Expires,
+	}, nil
+}
+
+// peersOf lists the peers of a cluster, if this machine reaches it.
+func peersOf(ctx context.Context, p *cli.Place, cluster string) []ipc.NodeRow {
+	c, err := p.Connect(ctx)
+	if err != nil {
+		return nil
+	}
+	defer c.Close()
+	own, err := ask.One[ipc.Membership](ctx, c, ipc.Query{Op: ipc.QueryMembership})
+	if err != nil || own.Cluster != cluster {
+		return nil
+	}
+	st, err := ask.One[ipc.ClusterStatus](ctx, c, ipc.Query{Op: ipc.QueryStatus})
+	if err != nil {
+		return nil
+	}
+	return st.Nodes.Rows
+}
+
+// addrsForToken picks the addresses of the peers that have run longest. Loopback addresses count only
+// if there are no others.
+func addrsForToken(rows []ipc.NodeRow) []string {
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r ipc.NodeRow) bool { return r.State != "ALIVE" })
+	slices.SortStableFunc(rows, func(a, b ipc.NodeRow) int { return a.Started.Compare(b.Started) })
+	for _, loopback := range []bool{false, true} {
+		var addrs []string
+		peers := 0
+		for i := range rows {
+			own := slices.DeleteFunc(slices.Clone(rows[i].Addrs), func(a string) bool {
+				return isLoopback(a) != loopback || strings.Contains(a, "/p2p-circuit")
+			})
+			if len(own) > 0 && peers < tokenPeers {
+				peers++
+				addrs = append(addrs, own[:min(len(own), tokenPeers)]...)
+			}
+		}
+		if peers > 0 {
+			return addrs
+		}
+	}
+	return nil
+}
+
+// isLoopback reports whether addr is a loopback multiaddr.
+func isLoopback(addr string) bool {
+	return strings.HasPrefix(addr, "/ip4/127.") || strings.HasPrefix(addr, "/ip6/::1/")
+}

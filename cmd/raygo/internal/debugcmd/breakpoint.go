@@ -1,0 +1,169 @@
+package debugcmd
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// newBreakpoint is raygo debug itself, without a subcommand.
+func newBreakpoint(s *cli.Flags) *cobra.Command {
+	list, quiet := false, false
+	cmd := &cobra.Command{
+		Use:   "debug [TASK|JOB]",
+		Short: "Debug a Python task that waits at a breakpoint, or inspect a peer",
+		Long: `Connect this terminal to pdb in a Python task that has called breakpoint(), on any
+peer. If several tasks wait, they take turns, oldest first. The command ends with the
+last of them. Ctrl-D or Ctrl-C leaves the task as it is, and you can come back.
+
+You need access to a task's job to debug it. Without an address, the private peers of
+your programs are asked too.`,
+		Example: "  raygo debug\n  raygo debug --list\n  raygo debug 4f1b…",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			id := strings.Join(args, "")
+			if strings.Trim(id, "0123456789abcdef") != "" {
+				return cli.Usagef("unknown %q: raygo debug takes the ID of a task or job, or one of profile, replay", id)
+			}
+			peers, err := dialAll(cmd, s)
+			if err != nil {
+				return err
+			}
+			defer peers.close()
+			rows, _, err := peers.stacks(cmd.Context(), ipc.QueryBreakpoints, id)
+			switch {
+			case err != nil:
+				return err
+			case list:
+				return s.Printer(cmd).Value(rows, func(w io.Writer) { printStacks(w, "waiting tasks", &rows) })
+			case rows.Total == 0 && !quiet:
+				return fmt.Errorf("none of your tasks is waiting at a breakpoint (%s)", show.Answered(rows.Peers))
+			}
+			d := &debugSession{peers: peers, id: id, in: bufio.NewReader(cmd.InOrStdin()), Printer: s.Printer(cmd)}
+			return d.run(cmd.Context())
+		},
+	}
+	cmd.Flags().BoolVar(&list, "list", false, "only list the waiting tasks")
+	cmd.Flags().BoolVar(&quiet, "quiet", false, "do not fail if no task waits")
+	return cmd
+}
+
+// debugSession connects a terminal to the debuggers of tasks, one at a time.
+type debugSession struct {
+	show.Printer
+	peers clients
+	id    string // with which the IDs of the tasks begin
+	in    *bufio.Reader
+	line  chan string // gets the line that is being read; closed at the end of input; nil if none is read
+}
+
+const (
+	// debugLook is how often a prompt checks that its task is still there.
+	debugLook = 250 * time.Millisecond
+	// debugTurn is how long a task may run before another that waits gets the terminal. It may be
+	// waiting for that one.
+	debugTurn = time.Second
+)
+
+var errLeft = errors.New("the user left")
+
+// peerEnded recognises the usual end of a session: a private peer ends with its program.
+func peerEnded(err error) bool {
+	f, ok := errors.AsType[*raygo.Failure](err)
+	return ok && f.Code == raygo.CodePeerDied || errors.Is(err, ask.ErrNoPeer)
+}
+
+func (d *debugSession) run(ctx context.Context) error {
+	for {
+		rows, through, err := d.peers.stacks(ctx, ipc.QueryBreakpoints, d.id)
+		if peerEnded(err) || err == nil && len(rows.Rows) == 0 {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		task := &rows.Rows[0]
+		fmt.Fprintf(d.Notes, "raygo: debugging %s\n", describeTask(task))
+		switch err := d.converse(ctx, through[task.TaskID], task); {
+		case errors.Is(err, errLeft), ctx.Err() != nil:
+			fmt.Fprintf(d.Notes, "\nraygo: the task stays as it is; 'raygo debug %s' comes back to it\n", task.TaskID)
+			return nil
+		case err != nil && !peerEnded(err):
+			return err
+		}
+	}
+}
+
+// converse relays the debugger of a task, until that has ended or it is another's turn.
+func (d *debugSession) converse(ctx context.Context, c *ask.Client, task *ipc.StackRow) error {
+	request := &ipc.DebugRequest{Peer: task.PeerID, Offset: -1}
+	prompted, lastPrompt := false, time.Now()
+	for {
+		state, err := ask.One[ipc.DebugState](ctx, c, ipc.Query{Op: ipc.QueryDebug, ID: task.TaskID, Debug: request})
+		if prompted && (err != nil || state.Ended) {
+			fmt.Fprintln(d.Notes, "\nraygo: the task is gone")
+		}
+		if err != nil {
+			return err
+		}
+		fmt.Fprint(d.Out, state.Output)
+		request.Offset, request.Input = state.Offset, ""
+		switch {
+		case state.Ended:
+			return nil
+		case state.Prompt != "":
+			if !prompted || state.Output != "" {
+				fmt.Fprint(d.Out, state.Prompt)
+			}
+			if request.Input, err = d.read(ctx); err != nil {
+				return err
+			}
+			prompted, lastPrompt = request.Input == "", time.Now()
+		case time.Since(lastPrompt) > debugTurn:
+			rows, through, err := d.peers.stacks(ctx, ipc.QueryBreakpoints, d.id)
+			if err != nil || len(rows.Rows) > 0 && through[task.TaskID] == nil {
+				return err
+			}
+			lastPrompt = time.Now()
+		}
+	}
+}
+
+// read returns the next line, or "" if the user needs more time. Input is read only at a prompt, since
+// the terminal may be shared with the task's driver.
+func (d *debugSession) read(ctx context.Context) (string, error) {
+	if d.line == nil {
+		line := make(chan string, 1)
+		d.line = line
+		go func() { // nobody waits for it, because the read cannot be interrupted
+			defer close(line)
+			if text, _ := d.in.ReadString('\n'); text != "" {
+				line <- strings.ToValidUTF8(strings.TrimRight(text, "\r\n"), "?") + "\n"
+			}
+		}()
+	}
+	select {
+	case line, ok := <-d.line:
+		d.line = nil
+		if !ok {
+			return "", errLeft
+		}
+		return line, nil
+	case <-time.After(debugLook):
+		return "", nil
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}

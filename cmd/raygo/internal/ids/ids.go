@@ -1,0 +1,112 @@
+// Package ids turns what a user types into the whole ID of a task, job, actor or other thing. Any
+// unique beginning of an ID is enough, and an actor may be given by its name.
+package ids
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Kind is a kind of thing that has IDs: how long they are, and how to list
+// them.
+type Kind struct {
+	What  string // its name in messages
+	Key   string // the column that has its ID, for filters
+	whole int    // characters of a whole ID; 0: they vary
+	list  lister
+}
+
+// lister returns IDs, and the peers that did not answer.
+type lister func(ctx context.Context, c *ask.Client) (ids, missing []string, err error)
+
+// prefixRows limits how many rows are searched for an ID prefix.
+const prefixRows = 10_000
+
+// The kinds of IDs.
+var (
+	Actors = Kind{"actor", "actor_id", 40, idsOf(ipc.QueryActors, func(r ipc.ActorRow) string { return r.ActorID })}
+	Groups = Kind{
+		"placement group", "placement_group_id", 40,
+		idsOf(ipc.QueryGroups, func(r ipc.GroupRow) string { return r.GroupID }),
+	}
+	Tasks   = Kind{"task", "task_id", 40, idsOf(ipc.QueryTasks, func(r ipc.TaskRow) string { return r.TaskID })}
+	Objects = Kind{
+		"object", "object_id", 48, idsOf(ipc.QueryObjects, func(r ipc.ObjectRow) string { return r.ObjectID }),
+	}
+	Nodes = Kind{"node", "peer_id", 0, idsOf(ipc.QueryNodes, func(r ipc.NodeRow) string { return r.PeerID })}
+	Jobs  = Kind{"job", "job_id", 16, idsOf(ipc.QueryJobs, func(r ipc.JobRow) string { return r.JobID })}
+)
+
+func idsOf[R any](op string, id func(R) string) lister {
+	return func(ctx context.Context, c *ask.Client) ([]string, []string, error) {
+		rows, err := ask.List[R](ctx, c, ipc.Query{Op: op, Limit: prefixRows})
+		if err != nil {
+			return nil, nil, err
+		}
+		ids := make([]string, 0, len(rows.Rows))
+		for _, r := range rows.Rows {
+			ids = append(ids, id(r))
+		}
+		slices.Sort(ids)
+		return slices.Compact(ids), rows.Peers.Missing, nil
+	}
+}
+
+// Resolve expands a prefix to a full ID, trying the kinds in order. A full ID is not looked up.
+func Resolve(ctx context.Context, c *ask.Client, id string, kinds ...Kind) (string, error) {
+	for _, k := range kinds {
+		if k.whole > 0 && len(id) == k.whole {
+			return strings.ToLower(id), nil
+		}
+	}
+	var names, absent []string
+	for _, k := range kinds {
+		ids, missing, err := k.list(ctx, c)
+		if err != nil {
+			return "", err
+		}
+		switch found := fits(ids, id); {
+		case len(found) == 1, slices.Contains(found, id):
+			return found[0], nil
+		case len(found) > 1:
+			return "", ambiguous(k.What, id, found)
+		}
+		names, absent = append(names, k.What), missing
+	}
+	if len(absent) > 0 {
+		return "", fmt.Errorf("no %s whose ID begins with %q is known to the peers that answer, "+
+			"but these do not answer and may have it: %s", strings.Join(names, " or "), id, strings.Join(absent, ", "))
+	}
+	return "", fmt.Errorf("no %s whose ID begins with %q is known here", strings.Join(names, " or "), id)
+}
+
+// OfJob returns a filter for the job in args, or nil if args is empty.
+func OfJob(ctx context.Context, c *ask.Client, args []string) ([]string, error) {
+	if len(args) == 0 {
+		return nil, nil
+	}
+	id, err := Resolve(ctx, c, args[0], Jobs)
+	return []string{"job_id=" + id}, err
+}
+
+// fits lists the IDs that begin with prefix.
+func fits(ids []string, prefix string) []string {
+	var found []string
+	for _, id := range ids {
+		if strings.HasPrefix(id, prefix) {
+			found = append(found, id)
+		}
+	}
+	return found
+}
+
+// ambiguous returns the error for a prefix that matches several IDs.
+func ambiguous(what, prefix string, found []string) error {
+	shown := found[:min(len(found), 5)]
+	return fmt.Errorf("%s %q could be any of %d: %s", what, prefix, len(found), strings.Join(shown, ", "))
+}

@@ -1,0 +1,214 @@
+package jobcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/cmd/raygo/internal/ids"
+	"github.com/raygo/raygo/cmd/raygo/internal/results"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Exit codes of raygo wait that are not the program's. They are those of timeout(1), and of Ctrl-C.
+const (
+	exitTimedOut = 124
+	exitStopped  = 130
+)
+
+// Times of raygo wait.
+const (
+	firstLook = 50 * time.Millisecond
+	lastLook  = time.Second
+	// A job is in no list while it changes owners, and a peer does not answer while it restarts.
+	handOverWait = 2 * time.Second
+	absentWait   = 5 * time.Minute
+	// A job that was never listed most likely has a wrong ID. An election takes less.
+	unlistedWait = 5 * time.Second
+	// A job that was listed has gone with its peers, if for this long all that are left answer and none has it.
+	vanishedWait = 15 * time.Second
+)
+
+// Wait returns the command raygo wait.
+func Wait(s *cli.Flags) *cobra.Command {
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "wait JOB",
+		Short: "Wait until a job has ended, and end with its program's exit code",
+		Long: `Wait until a job has ended, and say how. Ctrl-C ends the wait, not the job.
+
+The exit code is that of the program that 'raygo submit' ran. If there is none, it
+is 0 for a job that finished, 1 for one that failed, and 130 for one that was
+stopped. It is 124 if --timeout passes first.`,
+		Example: "  raygo wait 4f1b… && echo done\n  raygo wait 4f1b… --timeout 10m --format json",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if timeout < 0 {
+				return cli.Usagef("--timeout %s: want a positive duration, or 0 for none", timeout)
+			}
+			w := &jobWatch{dial: func() (*ask.Client, error) { return s.Dial(cmd) }, notes: cmd.ErrOrStderr()}
+			defer w.hangUp()
+			ctx, cancel := cmd.Context(), func() {}
+			if timeout > 0 {
+				ctx, cancel = context.WithTimeout(ctx, timeout)
+			}
+			defer cancel()
+			row, err := w.await(ctx, args[0])
+			switch {
+			case err != nil && cmd.Context().Err() != nil:
+				return cli.ExitCode(exitStopped)
+			case err != nil && ctx.Err() != nil:
+				fmt.Fprintf(w.notes, "raygo: job %s has not ended within %s\n", args[0], timeout)
+				return cli.ExitCode(exitTimedOut)
+			case err != nil:
+				return err
+			}
+			if row.Submitted {
+				noteResults(cmd.Context(), w.client, w.notes, row.JobID)
+			}
+			err = s.Printer(cmd).Value(row, func(out io.Writer) {
+				fmt.Fprintln(out, "job", row.JobID, strings.TrimSuffix(row.State+": "+row.Reason, ": "))
+			})
+			return cmp.Or(err, exitOf(row))
+		},
+	}
+	cmd.Flags().DurationVar(&timeout, "timeout", 0, "give up after `DURATION`, such as 90s or 2h (default never)")
+	return cmd
+}
+
+// exitOf is the exit code that stands for the end of a job, or nil for 0.
+func exitOf(row *ipc.JobRow) error {
+	switch {
+	case row.State == ipc.JobFinished:
+		return nil
+	case row.State == ipc.JobStopped:
+		return cli.ExitCode(exitStopped)
+	case row.ExitCode != nil && *row.ExitCode != 0:
+		return cli.ExitCode(*row.ExitCode)
+	}
+	return cli.ExitCode(cli.ExitFailed)
+}
+
+// jobWatch asks for a job until it has ended. It connects again when it loses its peer.
+type jobWatch struct {
+	dial     func() (*ask.Client, error)
+	client   *ask.Client // nil while it is not connected
+	notes    io.Writer
+	lastNote string
+}
+
+var (
+	errNoSuchJob    = errors.New("no peer of the cluster knows it")
+	errNotAllAnswer = errors.New("it is not known to the peers that answer")
+)
+
+// await returns the last row of the job whose ID begins with prefix.
+func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, err error) {
+	if w.client, err = w.dial(); err != nil {
+		return nil, err
+	}
+	id, err := ids.Resolve(ctx, w.client, prefix, ids.Jobs)
+	if err != nil {
+		return nil, err
+	}
+	seen, giveUpAfter := time.Now(), handOverWait
+	var last *ipc.JobRow
+	possible := time.Now() // when some peer may last have had the job
+	_, limited := ctx.Deadline()
+	for pause := firstLook; ; pause = min(2*pause, lastLook) {
+		row, err := w.look(ctx, id)
+		switch {
+		case errors.Is(err, errNoSuchJob):
+		case errors.Is(err, errNotAllAnswer) && !limited:
+			giveUpAfter = max(giveUpAfter, unlistedWait)
+		default:
+			giveUpAfter = absentWait
+		}
+		last = cmp.Or(row, last)
+		if !errors.Is(err, errNoSuchJob) {
+			possible = time.Now()
+		}
+		switch {
+		case ctx.Err() != nil:
+		case last != nil && time.Since(possible) > vanishedWait:
+			last.State, last.Reason = ipc.JobFailed, history.AllCopiesGone
+			return last, nil
+		case err != nil && time.Since(seen) > giveUpAfter:
+			return nil, fmt.Errorf("wait for job %s: %w", id, err)
+		case err != nil:
+			if time.Since(seen) > handOverWait {
+				w.note(fmt.Sprintf("still looking for job %s: %v", id, err))
+			}
+		case hasEnded(row):
+			return row, nil
+		default:
+			seen = time.Now()
+			if row.State == ipc.JobUnknown {
+				w.note(fmt.Sprintf("the state of job %s is not known yet: %s", id, row.Reason))
+			}
+			if row.State == ipc.JobDetached && row.Reason != "" {
+				w.note(fmt.Sprintf("job %s is still running, but %s", id, row.Reason))
+			}
+		}
+		if !beat.Sleep(ctx, pause) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func hasEnded(row *ipc.JobRow) bool {
+	return slices.Contains([]string{ipc.JobFinished, ipc.JobFailed, ipc.JobStopped}, row.State)
+}
+
+// look asks for the job once.
+func (w *jobWatch) look(ctx context.Context, id string) (row *ipc.JobRow, err error) {
+	if w.client == nil {
+		if w.client, err = w.dial(); err != nil {
+			return nil, err
+		}
+	}
+	jobs, err := ask.List[ipc.JobRow](ctx, w.client, ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + id}})
+	if err == nil && (len(jobs.Rows) == 0 || jobs.Rows[0].State == ipc.JobUnknown) {
+		kept, _ := results.Find(ctx, w.client, id) // the job's peers may have left since it ended
+		if kept != nil && hasEnded(&kept.Job) {
+			return &kept.Job, nil
+		}
+	}
+	switch {
+	case err != nil:
+		w.hangUp()
+		return nil, err
+	case len(jobs.Rows) == 0 && len(jobs.Peers.Missing) > 0:
+		return nil, fmt.Errorf("%w; check the ID, or ask again when these are back: %s",
+			errNotAllAnswer, strings.Join(jobs.Peers.Missing, ", "))
+	case len(jobs.Rows) == 0:
+		return nil, errNoSuchJob
+	}
+	return &jobs.Rows[0], nil
+}
+
+// note tells the user why the wait goes on, unless it has just said so.
+func (w *jobWatch) note(text string) {
+	if text != w.lastNote {
+		w.lastNote = text
+		fmt.Fprintln(w.notes, "raygo:", text)
+	}
+}
+
+func (w *jobWatch) hangUp() {
+	if w.client != nil {
+		_ = w.client.Close()
+		w.client = nil
+	}
+}

@@ -1,0 +1,101 @@
+package lookcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/cmd/raygo/internal/ids"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Explain returns the command raygo explain.
+func Explain(s *cli.Flags) *cobra.Command {
+	return &cobra.Command{
+		Use:   "explain TASK|ACTOR|GROUP",
+		Short: "Say why a task, an actor or a placement group is where it is, or why it waits",
+		Long: `Say why a task is where it is, or why it waits. The output has a line for each
+attempt. If several peers bid for the task, a table shows how long each was
+expected to need.
+
+For an actor, by ID or by name, also say why it waits, restarts or has died.
+For a placement group, show where its bundles are, or why it waits for them.`,
+		Example: "  raygo list tasks --filter state=PENDING_NODE_ASSIGNMENT\n  raygo explain 4f1b…",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := s.Dial(cmd)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			e, err := explainTask(cmd.Context(), c, args[0])
+			if err == nil {
+				return s.Printer(cmd).Value(e, func(w io.Writer) { printExplanation(w, &e) })
+			}
+			if actor := explainActor(cmd.Context(), c, args[0]); actor != nil {
+				return s.Printer(cmd).Value(actor, actor.print)
+			}
+			if group := explainGroup(cmd.Context(), c, args[0]); group != nil {
+				return s.Printer(cmd).Value(group, group.print)
+			}
+			return err
+		},
+	}
+}
+
+func explainTask(ctx context.Context, c *ask.Client, text string) (ipc.Explanation, error) {
+	id, err := ids.ResolveOrActor(ctx, c, text, ids.Tasks)
+	if err != nil {
+		return ipc.Explanation{}, err
+	}
+	return ask.One[ipc.Explanation](ctx, c, ipc.Query{Op: ipc.QueryExplain, ID: id, Detail: true})
+}
+
+func printExplanation(w io.Writer, e *ipc.Explanation) {
+	taskFields(w, e.Task)
+	fmt.Fprintln(w)
+	for _, d := range e.Decisions {
+		fmt.Fprintln(w, d)
+	}
+	if e.Detail == nil || len(e.Detail.Bids) < 2 {
+		return
+	}
+	fmt.Fprintln(w, "\nExpected time at each peer. Unless the call has a strategy, the fastest free one wins; "+
+		"near ties are broken at random:")
+	columns := []show.Column[ipc.Bid]{
+		{Head: "peer_id", Cell: func(b ipc.Bid) string { return b.PeerID }},
+		{Head: "in_all", Cell: func(b ipc.Bid) string { return show.Duration(b.Total) }},
+	}
+	for _, part := range []struct {
+		head string
+		of   func(*ipc.Bid) time.Duration
+	}{
+		{"run", func(b *ipc.Bid) time.Duration { return b.Run }},
+		{"fetch_program", func(b *ipc.Bid) time.Duration { return b.Program }},
+		{"start_process", func(b *ipc.Bid) time.Duration { return b.Start }},
+		{"fetch_arguments", func(b *ipc.Bid) time.Duration { return b.Move }},
+		{"work_before_it", func(b *ipc.Bid) time.Duration { return b.Load }},
+	} {
+		for i := range e.Detail.Bids { // leave out empty columns
+			if part.of(&e.Detail.Bids[i]) > 0 {
+				columns = append(columns, show.Column[ipc.Bid]{
+					Head: part.head, Cell: func(b ipc.Bid) string { return show.Duration(part.of(&b)) },
+				})
+				break
+			}
+		}
+	}
+	columns = append(columns, show.Column[ipc.Bid]{Head: "chosen", Cell: func(b ipc.Bid) string {
+		if b.Won {
+			return "yes"
+		}
+		return ""
+	}})
+	show.Rows(w, e.Detail.Bids, columns, false)
+}

@@ -1,0 +1,181 @@
+package lookcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/cmd/raygo/internal/ids"
+	"github.com/raygo/raygo/cmd/raygo/internal/results"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Logs returns the command raygo logs.
+func Logs(s *cli.Flags) *cobra.Command {
+	follow, raw := false, false
+	cmd := &cobra.Command{
+		Use:   "logs TASK|ACTOR|JOB",
+		Short: "Print what a task, an actor or a job wrote to stdout and stderr",
+		Long: `Print what a task, an actor or a job wrote to stdout and stderr. ACTOR is an ID or a
+name. Its output is that of its constructor and all its calls, across restarts.
+
+The lines of an actor or a job are ordered by time, to a tenth of a second. Each names
+the function, process and peer that wrote it. Lines from before a peer's last restart
+come first, without the function. -f prints new lines as they are written.`,
+		Example: "  raygo logs 4f1b… -f\n  raygo logs 4f1b… --raw | grep total",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := s.Dial(cmd)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			id, err := ids.ResolveOrActor(cmd.Context(), c, args[0], ids.Jobs, ids.Tasks)
+			if err != nil {
+				return err
+			}
+			l := &logLines{out: cmd.OutOrStdout(), raw: raw, atOnce: follow}
+			p := s.Printer(cmd)
+			var missing []string
+			heard := map[string]bool{} // the peers that have sent lines
+			add := func(chunk *ipc.LogChunk) error {
+				for _, by := range chunk.By {
+					heard[by.Peer] = true
+				}
+				if p.Format != show.Table {
+					return p.Value(chunk, nil)
+				}
+				return l.add(chunk)
+			}
+			err = c.Each(cmd.Context(), ipc.Query{Op: ipc.QueryLogs, ID: id, Follow: follow}, func(body []byte) error {
+				chunk := ipc.LogChunk{Lines: []string{}}
+				if err := ipc.Unmarshal(body, &chunk); err != nil {
+					return err
+				}
+				missing = chunk.Missing
+				return add(&chunk)
+			})
+			if kept := keptOutput(cmd.Context(), c, id, heard); kept != nil {
+				err = add(kept)
+			}
+			if printed := l.print(); err == nil {
+				err = printed
+			}
+			if len(missing) > 0 {
+				q := ipc.Query{Op: ipc.QueryPresence, Filters: missing}
+				states, _ := ask.One[[]ipc.NodeRow](cmd.Context(), c, q) // without an answer, all count as silent
+				noteMissingLines(cmd.ErrOrStderr(), missing, states)
+			}
+			if follow && cmd.Context().Err() != nil {
+				return nil // Ctrl-C is how following ends
+			}
+			return err
+		},
+	}
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false,
+		"print new lines until the task, actor or job ends")
+	cmd.Flags().BoolVar(&raw, "raw", false, "print lines without function, process and peer")
+	return cmd
+}
+
+// noteMissingLines names the peers that may still give their lines, and only counts those that have left.
+func noteMissingLines(w io.Writer, missing []string, states []ipc.NodeRow) {
+	silent := slices.DeleteFunc(slices.Clone(missing), func(id string) bool {
+		return slices.ContainsFunc(states, func(r ipc.NodeRow) bool { return r.PeerID == id && r.State == "LEFT" })
+	})
+	if len(silent) < len(missing) {
+		fmt.Fprintf(w, "raygo: lines are missing from %s that left the cluster\n",
+			show.Many(len(missing)-len(silent), "peers"))
+	}
+	if len(silent) > 0 {
+		fmt.Fprintf(w, "raygo: lines are missing from these peers, which do not answer: %s\n",
+			strings.Join(silent, ", "))
+	}
+}
+
+// maxSorted is how many bytes of lines are put in order together.
+const maxSorted = 64 << 20
+
+// logLines sorts the lines of several peers by time, unless atOnce is set.
+type logLines struct {
+	out         io.Writer
+	raw, atOnce bool
+	size        int
+	spells      []logSpell
+}
+
+type logSpell struct {
+	by    ipc.LogSource
+	lines []string
+}
+
+func (l *logLines) add(c *ipc.LogChunk) error {
+	lines := c.Lines
+	for _, by := range c.By {
+		n := min(max(by.Lines, 0), len(lines))
+		l.spells = append(l.spells, logSpell{by, lines[:n]})
+		lines = lines[n:]
+	}
+	if len(lines) > 0 { // of a task
+		l.spells = append(l.spells, logSpell{lines: lines})
+	}
+	for _, line := range c.Lines {
+		l.size += len(line)
+	}
+	if l.atOnce || l.size > maxSorted {
+		return l.print()
+	}
+	return nil
+}
+
+func (l *logLines) print() error {
+	slices.SortStableFunc(l.spells, func(a, b logSpell) int { return a.by.Time.Compare(b.by.Time) })
+	var b strings.Builder
+	for _, s := range l.spells {
+		prefix := ""
+		if s.by.Peer != "" && !l.raw {
+			prefix = writtenBy(&s.by)
+		}
+		for _, line := range s.lines {
+			b.WriteString(prefix + line + "\n")
+		}
+	}
+	l.spells, l.size = nil, 0
+	_, err := io.WriteString(l.out, b.String())
+	return err
+}
+
+// writtenBy returns a line's prefix, as on the driver's stderr.
+func writtenBy(by *ipc.LogSource) string {
+	words := []string{}
+	if by.Function != "" {
+		words = append(words, by.Function[strings.LastIndexByte(by.Function, '.')+1:])
+	}
+	if by.PID != 0 {
+		words = append(words, fmt.Sprintf("pid=%d", by.PID))
+	}
+	return "(" + strings.Join(append(words, "peer="+by.Peer[max(0, len(by.Peer)-8):]), " ") + ") "
+}
+
+// keptOutput returns what a submitted program printed, if its own peer is not among those that were
+// heard. Otherwise it returns nil.
+func keptOutput(ctx context.Context, c *ask.Client, id string, heard map[string]bool) *ipc.LogChunk {
+	kept, _ := results.Find(ctx, c, id) // the ID need not be that of a submitted job
+	if kept == nil || kept.Output.Size == 0 || heard[kept.Job.PeerID] {
+		return nil
+	}
+	text, err := kept.ReadOutput(ctx)
+	if err != nil {
+		text = fmt.Sprintf("raygo: the program's output cannot be read: %v", err)
+	}
+	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+	by := ipc.LogSource{Peer: kept.Job.PeerID, Function: ipc.ScriptName, Time: kept.Job.Ended, Lines: len(lines)}
+	return &ipc.LogChunk{Lines: lines, By: []ipc.LogSource{by}}
+}

@@ -1,0 +1,94 @@
+package lookcmd
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/cmd/raygo/internal/ids"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Timeline returns the command raygo timeline.
+func Timeline(s *cli.Flags) *cobra.Command {
+	path := ""
+	cmd := &cobra.Command{
+		Use:   "timeline [JOB]",
+		Short: "Write a Chrome trace of when and where tasks ran",
+		Long: `Write a Chrome trace of when and where tasks ran. With a JOB, include only its tasks.
+The output is always JSON, whatever --format says.
+Open it in chrome://tracing or https://ui.perfetto.dev. Peers that do not answer
+are named on stderr, and under the trace's key "peers".`,
+		Example: "  raygo timeline -o trace.json",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := s.Dial(cmd)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			filters, err := ids.OfJob(cmd.Context(), c, args)
+			if err != nil {
+				return err
+			}
+			all := ipc.Timeline{Events: []ipc.TraceEvent{}}
+			err = c.Each(cmd.Context(), ipc.Query{Op: ipc.QueryTimeline, Filters: filters}, func(body []byte) error {
+				var part ipc.Timeline
+				if err := ipc.Unmarshal(body, &part); err != nil {
+					return err
+				}
+				all.Events, all.Peers = append(all.Events, part.Events...), part.Peers
+				return nil
+			})
+			if err != nil {
+				return err
+			}
+			if all.Peers.Answered < all.Peers.Asked || all.Peers.Cut {
+				fmt.Fprintln(cmd.ErrOrStderr(), "raygo: the timeline may be incomplete:", show.Answered(all.Peers))
+			}
+			if path == "" || path == "-" {
+				return writeTrace(cmd.OutOrStdout(), &all)
+			}
+			if err := writeTraceFile(path, &all); err != nil {
+				return err
+			}
+			fmt.Fprintf(cmd.ErrOrStderr(), "wrote %d events to %s; "+
+				"open it in chrome://tracing or https://ui.perfetto.dev\n", len(all.Events), path)
+			return nil
+		},
+	}
+	cmd.Flags().StringVarP(&path, "output", "o", "", "`FILE` to write to (default standard output)")
+	return cmd
+}
+
+func writeTraceFile(path string, t *ipc.Timeline) error {
+	f, err := os.Create(path)
+	if err != nil {
+		return fmt.Errorf("write the timeline: %w", err)
+	}
+	if err := writeTrace(f, t); err != nil {
+		_ = f.Close()
+		return err
+	}
+	if err := f.Close(); err != nil {
+		return fmt.Errorf("write the timeline: %w", err)
+	}
+	return nil
+}
+
+func writeTrace(w io.Writer, t *ipc.Timeline) error {
+	b := bufio.NewWriter(w)
+	if err := json.NewEncoder(b).Encode(t); err != nil {
+		return fmt.Errorf("write the timeline: %w", err)
+	}
+	if err := b.Flush(); err != nil {
+		return fmt.Errorf("write the timeline: %w", err)
+	}
+	return nil
+}

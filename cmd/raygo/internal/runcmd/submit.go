@@ -1,0 +1,182 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/node"
+	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// submission is what raygo submit was asked for.
+type submission struct {
+	building
+	args       []string // the program, and its arguments
+	kind       programKind
+	script     ipc.Script
+	platforms  []string
+	metadata   []string
+	tags       string
+	runtimeEnv string
+	workingDir string
+	python     string // the version that the job needs, if any
+}
+
+// Submit returns the command raygo submit.
+func Submit(s *cli.Flags) *cobra.Command {
+	sub := &submission{script: ipc.Script{Custom: map[string]words.Quantity{}, Metadata: map[string]string{}}}
+	cmd := &cobra.Command{
+		Use:   "submit [flags] PACKAGE|SCRIPT.py|-- COMMAND [ARGUMENT]...",
+		Short: "Run a program on the cluster, without this machine, and print its job's ID",
+		Long: `Run a Python script, a Go program or any command on the cluster, and print the ID
+of its job. It runs on this machine only if there can be no other, with a warning.
+'raygo logs JOB -f' shows what the program prints, 'raygo wait JOB' ends with its
+exit code, 'raygo fetch JOB' brings the files that it wrote, and 'raygo cancel JOB'
+stops it.
+
+A script runs in a copy of its folder, and may say "import ray". A command takes
+the current directory along. So does a Go program, which is built as by 'raygo run'.
+
+With --restarts the program starts again from its beginning when its machine dies
+or its process is killed. Two copies never run at once. Memoized calls that had
+finished do not run again. A program that ends by itself is not started again,
+whatever its exit code.`,
+		Example: `  raygo submit train.py --epochs 3
+  raygo submit --restarts 2 --runtime-env '{"pip": "requirements.txt"}' train.py
+  raygo submit --num-gpus 1 --stop-timeout 2m -- bash train.sh
+  raygo wait "$(raygo submit ./cmd/mine)"`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			sub.args, sub.notes, sub.kind = args, cmd.ErrOrStderr(), kindOf(args[0], cmd.ArgsLenAtDash() == 0)
+			_, err := sub.wholeRuntimeEnv()
+			if err = cmp.Or(sub.check(), err); err != nil {
+				return err
+			}
+			id, err := sub.submit(cmd.Context(), &s.Place)
+			if err != nil {
+				return err
+			}
+			if cli.IsTerminal(sub.notes) {
+				fmt.Fprintf(sub.notes, "raygo: follow its output: raygo logs %s -f; wait for it: raygo wait %[1]s\n",
+					id)
+			}
+			return s.Printer(cmd).Value(map[string]string{"job_id": id}, func(w io.Writer) { fmt.Fprintln(w, id) })
+		},
+	}
+	sub.addFlags(cmd.Flags())
+	return cmd
+}
+
+// submit has the program begin its own job, since a peer takes a program from the process that runs it.
+func (sub *submission) submit(ctx context.Context, at *cli.Place) (id string, err error) {
+	dir, remove, err := node.TempDir()
+	if err != nil {
+		return "", fmt.Errorf("create a directory for the program: %w", err)
+	}
+	defer func() { err = errors.Join(err, remove()) }()
+	h, err := cli.FindPeer(ctx, at)
+	if err != nil {
+		return "", fmt.Errorf("a submitted job needs a peer that outlives this command: %w", err)
+	}
+	defer func() { err = errors.Join(err, h.Stop()) }() // a bridge hands the job over
+	peer, err := ask.Dial(ctx, h.Address)
+	if err != nil {
+		return "", err
+	}
+	defer peer.Close()
+	sub.script.Elsewhere = canGrow(peer.Peer)
+	c, err := sub.command(ctx, dir, h.Address, peer)
+	if err != nil {
+		return "", err
+	}
+	answer := filepath.Join(dir, ".job")
+	c.Env = append(c.Env, ask.Variable+"="+h.Address, raygo.PlaceEnv+"=told",
+		ipc.SubmitVariable+"="+answer, ipc.RestartsVariable+"="+strconv.Itoa(sub.script.Restarts),
+		ipc.SettingsVariable+"="+hex.EncodeToString(ipc.Marshal(&sub.script)))
+	c.Stdout, c.Stderr = sub.notes, sub.notes // stdout has the ID alone
+	ran := c.Run()
+	written, unread := os.ReadFile(answer)
+	switch {
+	case ran == nil && unread == nil:
+		sub.warn(ctx, peer, string(written))
+		return string(written), nil
+	case unread == nil:
+		return "", fmt.Errorf("job %s has begun, but may not outlive this machine (%w): "+
+			"see 'raygo list jobs', and cancel it before you submit it again", written, ran)
+	case ran != nil:
+		return "", fmt.Errorf("%s was not submitted: %w", sub.args[0], ran)
+	}
+	return "", fmt.Errorf("%s was not submitted: it ended without calling raygo.Main or raygo.Init, "+
+		"or it uses an older release of the SDK", sub.args[0])
+}
+
+// command makes the process that submits the program to a peer. It may build into dir.
+func (sub *submission) command(ctx context.Context, dir, address string, peer *ask.Client) (*exec.Cmd, error) {
+	if sub.kind == goPackage {
+		return sub.goCommand(ctx, dir, address)
+	}
+	python, err := findPython(ctx, sub.args[0])
+	if sub.kind == anyCommand && sub.runtimeEnv == "" && (err != nil || lacksPython(ctx, peer)) {
+		return sub.carrier(ctx, dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	sub.python = pythonVersion(ctx, python)
+	runtimeEnv, err := sub.wholeRuntimeEnv()
+	c := exec.CommandContext(ctx, python, append([]string{"-m", "raygo._submit", runtimeEnv}, sub.args...)...)
+	c.Env = os.Environ()
+	return c, err
+}
+
+// carrier makes this binary the job's program, for a command that cannot travel with the Python package.
+func (sub *submission) carrier(ctx context.Context, dir string) (*exec.Cmd, error) {
+	files, err := readFolder(ctx, cmp.Or(sub.workingDir, "."), true)
+	if err != nil {
+		return nil, fmt.Errorf("read the command's folder: %w; name another with --working-dir", err)
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	c, folder := exec.CommandContext(ctx, self), filepath.Join(dir, ".folder")
+	c.Env = append(os.Environ(), ipc.FolderVariable+"="+folder)
+	return c, os.WriteFile(folder, ipc.Marshal(&ipc.Folder{Files: files, Command: sub.args}), 0o600)
+}
+
+func (sub *submission) goCommand(ctx context.Context, dir, address string) (*exec.Cmd, error) {
+	binary := filepath.Join(dir, programName(sub.args[0]))
+	err := sub.build(ctx, sub.args[0], binary)
+	platforms, byName := sub.platforms, len(sub.platforms) > 0
+	if err == nil && !byName {
+		platforms, err = clusterPlatforms(ctx, address)
+	}
+	if err != nil {
+		return nil, err
+	}
+	folder := filepath.Join(dir, ".folder")
+	if err := sub.packFolder(ctx, folder); err != nil {
+		return nil, err
+	}
+	others, err := sub.builds(ctx, sub.args[0], binary, platforms, byName)
+	c := exec.CommandContext(ctx, binary, sub.args[1:]...)
+	c.Env = append(os.Environ(), ipc.FolderVariable+"="+folder)
+	if others != "" {
+		c.Env = append(c.Env, others)
+	}
+	return c, err
+}

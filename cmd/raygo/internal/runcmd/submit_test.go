@@ -1,0 +1,34 @@
+package runcmd
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestAFolderTravelsWithoutSourcesAndHiddenFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, name := range []string{"main.go", ".env", "data.txt"} {
+		if err := os.WriteFile(name, []byte(name), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	files, err := readFolder(t.Context(), ".", false)
+	if err != nil || len(files) != 1 || string(files[0].Content) != "data.txt" {
+		t.Errorf("%v: %v", err, files)
+	}
+}
+
+func TestACommandIsToldFromAPackage(t *testing.T) {
+	t.Chdir("../..") // the test data is the command's
+	for line, want := range map[string]programKind{
+		"train.py": pythonScript, ".": goPackage, "-- ./testdata/prog": goPackage, "main.go": goPackage,
+		"-- example.com/mine/train": goPackage, "mine/train": goPackage, "./misspelt": goPackage,
+		"sh": anyCommand, "testdata/submitted/data.txt": anyCommand, "-- only-there": anyCommand,
+		"-- /opt/only/there": anyCommand, "-- ./in-working-dir.sh": anyCommand,
+	} {
+		if got := kindOf(strings.CutPrefix(line, "-- ")); got != want {
+			t.Errorf("%s is of kind %d, not %d", line, got, want)
+		}
+	}
+}

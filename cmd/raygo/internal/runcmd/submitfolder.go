@@ -1,0 +1,95 @@
+package runcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Bounds of the files that travel with a Go program.
+const (
+	maxFolderBytes = 64 << 20
+	maxFolderFiles = 10_000
+)
+
+var errFolderTooLarge = fmt.Errorf("it has over %d MiB or %d files", maxFolderBytes>>20, maxFolderFiles)
+
+// packFolder writes the files of the current directory to path, for a Go program that is in it. A folder
+// that is too large stays behind with a note, since the peers may share it.
+func (sub *submission) packFolder(ctx context.Context, path string) error {
+	folder := &ipc.Folder{}
+	_, missing := os.Stat(sub.args[0])
+	if missing == nil && filepath.IsLocal(sub.args[0]) {
+		var err error
+		folder.Files, err = readFolder(ctx, ".", false)
+		if errors.Is(err, errFolderTooLarge) {
+			fmt.Fprintf(sub.notes, "raygo: the current directory is not sent with the program, since %v; "+
+				"name large files in .gitignore to leave them out\n", err)
+		} else if err != nil {
+			return fmt.Errorf("read the current directory, which is sent with the program: %w", err)
+		}
+	}
+	return os.WriteFile(path, ipc.Marshal(folder), 0o600)
+}
+
+// readFolder reads the files of a directory, with or without Go's sources.
+func readFolder(ctx context.Context, dir string, sources bool) (files []ipc.File, err error) {
+	names, err := folderNames(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	size := int64(0)
+	for _, name := range names {
+		info, err := os.Stat(filepath.Join(dir, name))
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // Git lists deleted files too
+			continue
+		case err != nil:
+			return nil, err
+		case !info.Mode().IsRegular() || strings.HasSuffix(name, ".go") && !sources:
+			continue
+		}
+		size += info.Size()
+		if size > maxFolderBytes || len(files) == maxFolderFiles {
+			return nil, errFolderTooLarge
+		}
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, ipc.File{Name: name, Executable: info.Mode()&0o100 != 0, Content: content})
+	}
+	return files, nil
+}
+
+// folderNames lists what Git does not ignore. Outside a repository it lists what is not hidden.
+func folderNames(ctx context.Context, dir string) (names []string, err error) {
+	git := exec.CommandContext(ctx, "git", "-C", dir, "ls-files", "-z", "--cached", "--others", "--exclude-standard")
+	out, err := git.Output()
+	if err == nil {
+		return strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 }), nil
+	}
+	err = filepath.WalkDir(dir+"/", func(path string, entry fs.DirEntry, err error) error {
+		name, _ := filepath.Rel(dir, path) // it is below dir
+		hidden := name != "." && strings.HasPrefix(filepath.Base(name), ".")
+		switch {
+		case err != nil:
+			return err
+		case hidden && entry.IsDir():
+			return filepath.SkipDir
+		case len(names) > maxFolderFiles:
+			return errFolderTooLarge
+		case !hidden && !entry.IsDir():
+			names = append(names, name)
+		}
+		return nil
+	})
+	return names, err
+}

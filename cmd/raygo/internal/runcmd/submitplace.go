@@ -1,0 +1,86 @@
+package runcmd
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os/exec"
+	"slices"
+
+	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/up"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// canGrow reports whether a scaler of this machine starts machines for a peer's cluster.
+func canGrow(peer string) bool {
+	dir, err := up.Here()
+	if err != nil {
+		return false
+	}
+	state, err := dir.Load()
+	return err == nil && state != nil && state.Peer == peer && state.Max > 0 && dir.Scaling(state)
+}
+
+// lacksPython reports whether the cluster has peers that compute, and none of them a Python for this job.
+func lacksPython(ctx context.Context, c *ask.Client) bool {
+	nodes, _ := ask.List[ipc.NodeRow](ctx, c, ipc.Query{Op: ipc.QueryNodes, Limit: ask.AllRows})
+	others := slices.DeleteFunc(nodes.Rows, func(n ipc.NodeRow) bool {
+		return !n.Alive || n.Total[words.CPU] == 0 || n.PeerID == c.Peer
+	})
+	return len(others) > 0 && !slices.ContainsFunc(others, func(n ipc.NodeRow) bool { return len(n.Pythons) > 0 })
+}
+
+// warn says if the job that was just submitted still needs this machine, or lacks what was asked for. The
+// job runs, so a question that fails is no error of the command.
+func (sub *submission) warn(ctx context.Context, c *ask.Client, id string) {
+	jobs, _ := ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + id}})
+	if len(jobs.Rows) > 0 && len(jobs.Rows[0].Command) == 0 {
+		fmt.Fprintln(sub.notes, "raygo: warning: the job's peer or the program's SDK is of an older release, so flags "+
+			"for resources, names and the stop timeout may have no effect, and its files may not be kept")
+	}
+	nodes, err := ask.List[ipc.NodeRow](ctx, c, ipc.Query{Op: ipc.QueryNodes, Limit: ask.AllRows})
+	here, elsewhere := false, false
+	for i := range nodes.Rows {
+		n := &nodes.Rows[i]
+		if n.PeerID == c.Peer {
+			here = sub.fits(n)
+		} else if sub.fits(n) && (sub.python == "" || slices.Contains(n.Pythons, sub.python)) {
+			elsewhere = true
+		}
+	}
+	switch {
+	case elsewhere || err != nil:
+	case sub.script.Elsewhere:
+		fmt.Fprintln(sub.notes, "raygo: the program waits for a machine that fits it; leave this one on until "+
+			"'raygo up' shows one")
+	case here:
+		fmt.Fprintln(sub.notes, "raygo: warning: the program runs on this machine, since no other peer can run it: "+
+			"leave this machine on")
+	default:
+		fmt.Fprintln(sub.notes, "raygo: warning: the program waits, since no peer fits it; 'raygo status' says why")
+	}
+}
+
+// fits reports whether a peer has the resources and labels that the program asks for.
+func (sub *submission) fits(n *ipc.NodeRow) bool {
+	s := &sub.script
+	needs := maps.Clone(s.Custom)
+	needs[words.CPU], needs[words.GPU] = s.CPU, s.GPU
+	for name, amount := range needs {
+		if amount.Float() > n.Total[name] {
+			return false
+		}
+	}
+	matches, _ := msg.Match(s.Selector, msg.LabelsOf(n.PeerID, n.Labels))
+	return n.Alive && float64(s.Memory) <= n.Total[words.Memory] && (matches || s.Selector == "")
+}
+
+// pythonVersion is how peers name an interpreter, or "" if it does not run.
+func pythonVersion(ctx context.Context, python string) string {
+	const code = "import sys; print('%d.%d' % sys.version_info[:2] + 't' * ('t' in sys.abiflags), end='')"
+	out, _ := exec.CommandContext(ctx, python, "-IS", "-c", code).Output()
+	return string(out)
+}

@@ -1,0 +1,265 @@
+package upcmd
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+	"github.com/raygo/raygo/cmd/raygo/internal/up"
+)
+
+const upHelp = `Start a cluster: a peer on this machine, which 'raygo run' and the other commands
+find, and peers on machines from one of three sources.
+
+  --ssh      hosts that your own ssh reaches without asking; raygo-peer is copied
+  --slurm    one batch job for each machine; what follows -- goes to sbatch
+  --add      your own command, which gets a name in $RAYGO_MACHINE and has a machine
+             run the script on its stdin (also the file $RAYGO_SCRIPT); --remove
+             and --state get the same name
+
+The machines must be able to connect to this one and to each other.
+
+A scaler stays in the background. It keeps --min machines, and adds more, up to
+--max, while tasks wait that fit them. Those leave after --idle-timeout without
+work. With --ssh and none of these three flags, all hosts stay until 'raygo down'.
+
+If the scaler dies, the machines stay while any of them works. Then they leave, and
+--remove is still run. The same command starts a new scaler for the cluster.
+
+Without flags, the command shows the machines and the latest failures.`
+
+// Up returns the command raygo up.
+func Up(s *cli.Flags) *cobra.Command {
+	var c up.Config
+	foreground, cleaner := false, ""
+	cmd := &cobra.Command{
+		Use:   "up [--ssh HOSTS | --slurm | --add COMMAND --remove COMMAND] [flags] [-- SBATCH_ARGUMENT...]",
+		Short: "Start a cluster by SSH, Slurm or your own commands, and scale it with its work",
+		Long:  upHelp,
+		Example: `  raygo up --ssh host1,host2,host3
+  raygo up --slurm --min 0 --max 20 -- --gpus-per-node 1 --time 2:00:00
+  raygo up --add ./add-vm --remove ./remove-vm --max 8 --peer-flag=--resources=licence=1`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if cleaner != "" {
+				return up.Clean(cmd.Context(), up.Dir(cleaner), cmd.ErrOrStderr())
+			}
+			dir, err := up.Here()
+			if err != nil {
+				return err
+			}
+			if s.Place != (cli.Place{}) {
+				return cli.Usagef("raygo up makes a new cluster: it takes no --address, --cluster-key or --join")
+			}
+			if !asksForMachines(cmd) && len(args) == 0 {
+				return showUp(cmd, s, dir)
+			}
+			if len(args) > 0 && (!c.Slurm || cmd.ArgsLenAtDash() != 0) {
+				return cli.Usagef("unexpected %q: only --slurm takes arguments, after --; hosts are separated by commas",
+					args[0])
+			}
+			// From here on the flag has single hosts, so the scaler need not read a file or a pipe again.
+			if c.Hosts, err = provider.Hosts(c.Hosts); err != nil {
+				return cli.Usagef("--ssh: %v", err)
+			}
+			c.SbatchArgs, c.Command = args, upCommand(cmd, args)
+			if err := completeUp(&c, cmd.Flags()); err != nil {
+				return err
+			}
+			if foreground || c.Background {
+				return up.Run(cmd.Context(), dir, &c, cmd.ErrOrStderr())
+			}
+			return upInBackground(cmd, dir, &c)
+		},
+	}
+	f := cmd.Flags()
+	f.SortFlags = false
+	f.StringArrayVar(&c.Hosts, "ssh", nil, "`HOSTS` as ssh takes them: a,b or on lines, node[01-04], or @FILE")
+	f.BoolVar(&c.Slurm, "slurm", false, "get machines by sbatch")
+	f.StringVar(&c.Add, "add", "", "shell `COMMAND` that adds a machine")
+	f.StringVar(&c.Remove, "remove", "", "shell `COMMAND` that removes one; it must succeed if that is gone already")
+	f.StringVar(&c.StateOf, "state", "", "shell `COMMAND` that prints whether one is queued, running or ended")
+	f.IntVar(&c.Min, "min", 0, "machines to keep without work (default 0 with --max, else all hosts, or 1)")
+	f.IntVar(&c.Max, "max", 0, "limit of machines (default all hosts, or --min)")
+	f.DurationVar(&c.Idle, "idle-timeout", 5*time.Minute, "how long a machine stays without work")
+	f.DurationVar(&c.Grace, "grace-period", 0,
+		"how long a machine may be frozen or cut off before its work is given up (default 1m)")
+	f.StringArrayVar(&c.PeerFlags, "peer-flag", nil, "`FLAG` for the machines' peers, as --num-cpus=4 (repeatable)")
+	f.Float64Var(&c.LocalCPUs, "local-cpus", 0, "CPUs of this machine that tasks may use")
+	f.StringVar(&c.Listen, "listen", up.AnyAddress, "`MULTIADDR` or host:port at which the machines reach this one")
+	f.BoolVar(&foreground, "foreground", false, "run the scaler in this process; Ctrl-C ends the cluster")
+	f.BoolVar(&c.Background, "background", false, "be the scaler that raygo up leaves in the background")
+	f.StringVar(&cleaner, up.CleanerFlag, "", "be the process that removes machines after the scaler's death")
+	f.Lookup("background").Hidden, f.Lookup(up.CleanerFlag).Hidden = true, true
+	return cmd
+}
+
+// upCommand spells the command for a user to run again.
+func upCommand(cmd *cobra.Command, sbatchArgs []string) string {
+	words := slices.DeleteFunc(givenFlags(cmd), func(f string) bool { return f == "--background=true" })
+	if len(sbatchArgs) > 0 {
+		words = slices.Concat(words, []string{"--"}, sbatchArgs)
+	}
+	for i, word := range words {
+		if !plainWord.MatchString(word) {
+			words[i] = provider.Quote(word)
+		}
+	}
+	return "raygo up " + strings.Join(words, " ")
+}
+
+// plainWord matches what needs no quotes in a shell.
+var plainWord = regexp.MustCompile(`^[\w./:,=@+-]+$`)
+
+// asksForMachines reports whether any of the command's own flags was given.
+func asksForMachines(cmd *cobra.Command) (given bool) {
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) { given = given || f.Changed })
+	return given
+}
+
+// completeUp checks the flags, and fills in what depends on other flags or on this machine.
+func completeUp(c *up.Config, flags *pflag.FlagSet) (err error) {
+	if err := checkSource(c); err != nil {
+		return err
+	}
+	hasMin, hasMax := flags.Changed("min"), flags.Changed("max")
+	if !hasMin && !hasMax {
+		c.Min = max(len(c.Hosts), 1)
+	}
+	if !hasMax {
+		c.Max = max(len(c.Hosts), c.Min)
+	}
+	switch {
+	case c.Min < 0 || c.Max < max(c.Min, 1):
+		return cli.Usagef("--min %d and --max %d: want 0 <= min <= max, and a --max of at least 1", c.Min, c.Max)
+	case len(c.Hosts) > 0 && c.Max > len(c.Hosts):
+		return cli.Usagef("%d machines are asked for, but --ssh names %d", c.Max, len(c.Hosts))
+	case c.Idle < time.Second:
+		return cli.Usagef("--idle-timeout %s: want at least 1s", c.Idle)
+	case c.Grace < 0:
+		return cli.Usagef("--grace-period %s is negative", c.Grace)
+	case c.LocalCPUs < 0:
+		return cli.Usagef("--local-cpus %v is negative", c.LocalCPUs)
+	}
+	if len(c.Hosts) > 0 && !hasMin && !hasMax && !flags.Changed("idle-timeout") {
+		c.Idle = 0
+	}
+	if c.WorkDir, err = os.Getwd(); err != nil {
+		return err
+	}
+	if c.Slurm {
+		clusters := provider.ClustersOf(c.SbatchArgs)
+		c.SlurmClusters = &clusters
+	}
+	if python, err := exec.LookPath("python3"); err == nil {
+		c.PythonDir = filepath.Dir(python)
+	}
+	c.Peer, err = FindPeerProgram()
+	return err
+}
+
+func checkSource(c *up.Config) error {
+	sources := []bool{len(c.Hosts) > 0, c.Slurm, c.Add+c.Remove != ""}
+	if len(slices.DeleteFunc(sources, func(given bool) bool { return !given })) != 1 {
+		return cli.Usagef("say where machines come from, by one of --ssh, --slurm and --add")
+	}
+	if (c.Add == "") != (c.Remove == "") {
+		return cli.Usagef("--add and --remove: give both")
+	}
+	if c.StateOf != "" && c.Add == "" {
+		return cli.Usagef("--state goes with --add and --remove")
+	}
+	if err := provider.CheckArgs(c.SbatchArgs); err != nil {
+		return cli.Usage(err)
+	}
+	return nil
+}
+
+// FindPeerProgram prefers the raygo-peer that was installed with this command.
+func FindPeerProgram() (string, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	for _, name := range []string{filepath.Join(filepath.Dir(self), "raygo-peer"), "raygo-peer"} {
+		if path, err := exec.LookPath(name); err == nil {
+			return filepath.Abs(path)
+		}
+	}
+	return "", fmt.Errorf("there is no raygo-peer beside %s or on PATH: install both commands", self)
+}
+
+// Down returns the command raygo down.
+func Down(s *cli.Flags) *cobra.Command {
+	forget := false
+	cmd := &cobra.Command{
+		Use:   "down",
+		Short: "End the cluster that 'raygo up' has started on this machine",
+		Long: `End the cluster that 'raygo up' has started on this machine: its jobs, its scaler and
+all its machines. The cluster's key is deleted, and what the machines had. This
+machine's history of jobs is kept for the next cluster, and the logs stay until then.
+This works also if the scaler has died.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if s.Place != (cli.Place{}) { // or it would end another cluster than the one that is meant
+				return cli.Usagef("raygo down ends the cluster of 'raygo up' on this machine: " +
+					"it takes no --address, --cluster-key or --join")
+			}
+			dir, err := up.Here()
+			if err != nil {
+				return err
+			}
+			if _, err := dir.Load(); errors.Is(err, fs.ErrNotExist) {
+				if len(dir.Others()) > 0 {
+					return fmt.Errorf("%s: run 'raygo down' there", nothingUp(dir))
+				}
+				fmt.Fprintln(cmd.ErrOrStderr(), "raygo:", nothingUp(dir))
+				return nil
+			}
+			if err := up.Down(cmd.Context(), dir, forget, cmd.ErrOrStderr()); err != nil {
+				return err
+			}
+			fmt.Fprintln(cmd.OutOrStdout(), "the cluster is down")
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&forget, "forget", false, "give up machines that cannot be removed")
+	return cmd
+}
+
+func nothingUp(dir up.Dir) string {
+	text := "'raygo up' has started no cluster on this machine"
+	if others := dir.Others(); len(others) > 0 {
+		text += ", but on " + strings.Join(others, ", ")
+	}
+	return text
+}
+
+// NoPeerAdvice says how to get a peer. A bare raygo-peer would take the socket of a cluster of raygo up.
+func NoPeerAdvice() string {
+	const bare = "Start a peer with 'raygo-peer', or name the socket of one with --address unix:///PATH " +
+		"or $RAYGO_ADDRESS."
+	dir, err := up.Here()
+	if err != nil {
+		return bare
+	}
+	state, err := dir.Load()
+	switch {
+	case err == nil && !dir.Scaling(state):
+		return "This machine has lost touch with its cluster of 'raygo up'. This resumes it: " + state.Config.Command
+	case err != nil && len(dir.Others()) > 0:
+		return nothingUp(dir) + ". " + bare
+	}
+	return bare
+}
