@@ -9,18 +9,18 @@
 // These are in node/internal. Each owns its tables, and imports only those above it. One mutex guards
 // the core and all those tables.
 //
-//	loop      that mutex, and the turns in which the core is stepped
-//	remotes   the linked peers, and what is sent to them
-//	logstore  the logs of detached jobs, to disk and back
-//	jobs      jobs, with their programs, classes and drivers
-//	memos     the results of memoized calls
-//	detached  finding and handing over jobs that outlive their driver
-//	names     the names of actors across jobs
-//	gateway   calls to the actors of other jobs
-//	conns     the connections of drivers, workers and commands
-//	workers   worker processes, their isolation and their output
-//	queries   questions and commands
-//	router    what arrives from other peers
+//	loop         that mutex, and the turns in which the core is stepped
+//	remotes      the linked peers, and what is sent to them
+//	logwriter    the logs of detached jobs, to disk and back
+//	jobs         jobs, with their programs, classes and drivers
+//	memoizer     the results of memoized calls
+//	detached     finding and handing over jobs that outlive their driver
+//	names        the names of actors across jobs
+//	gateway      calls to the actors of other jobs
+//	conns        the connections of drivers, workers and commands
+//	workers      worker processes, their isolation and their output
+//	queryserver  questions and commands
+//	router       what arrives from other peers
 //
 // # What the parts use
 //

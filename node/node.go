@@ -19,11 +19,11 @@ import (
 	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/internal/logstore"
+	"github.com/raygo/raygo/node/internal/logwriter"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/node/internal/memos"
+	"github.com/raygo/raygo/node/internal/memoizer"
 	"github.com/raygo/raygo/node/internal/names"
-	"github.com/raygo/raygo/node/internal/queries"
+	"github.com/raygo/raygo/node/internal/queryserver"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/internal/saved"
 	"github.com/raygo/raygo/node/internal/socket"
@@ -83,15 +83,15 @@ type Node struct {
 	mesh     *mesh.Mesh // nil for a peer that works alone
 	fetcher  *fetch.Fetcher
 	remotes  *remotes.Table
-	jobLogs  *logstore.Store
+	jobLogs  *logwriter.Store
 	jobs     *jobs.Table
 	files    *jobfiles.Store
-	memos    *memos.Cache
+	memos    *memoizer.Cache
 	detached *detached.Keeper
 	names    *names.Service
 	conns    *conns.Table
 	workers  *workers.Pool
-	queries  *queries.Server
+	queries  *queryserver.Server
 
 	ballast []byte
 }

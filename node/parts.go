@@ -20,11 +20,11 @@ import (
 	"github.com/raygo/raygo/node/internal/detached"
 	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/internal/logstore"
+	"github.com/raygo/raygo/node/internal/logwriter"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/node/internal/memos"
+	"github.com/raygo/raygo/node/internal/memoizer"
 	"github.com/raygo/raygo/node/internal/probe"
-	"github.com/raygo/raygo/node/internal/queries"
+	"github.com/raygo/raygo/node/internal/queryserver"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/internal/router"
 	"github.com/raygo/raygo/node/internal/saved"
@@ -164,7 +164,7 @@ func (n *Node) openMesh(handler mesh.Handler, known *mesh.Known) (err error) {
 // openJobs makes the parts that keep jobs.
 func (n *Node) openJobs() {
 	c := &n.cfg
-	logs := logstore.Config{
+	logs := logwriter.Config{
 		Sync: c.JobLog == JobLogSync, Objects: n.saved, Loop: n.loop, Fetcher: n.fetcher, Programs: n.programs,
 		Logger: n.log,
 		ProgramOf: func(id raygo.JobID) string {
@@ -177,7 +177,7 @@ func (n *Node) openJobs() {
 	if c.JobLog != JobLogOff {
 		logs.Path = n.dir.JobLogs()
 	}
-	n.jobLogs = logstore.New(logs)
+	n.jobLogs = logwriter.New(logs)
 	n.jobs = jobs.New(jobs.Config{
 		Self: &n.self, Loop: n.loop, Store: n.store, Mesh: n.mesh, Remotes: n.remotes, Fetcher: n.fetcher,
 		Programs: n.programs, JobLogs: n.jobLogs, Book: n.book, Spans: n.spans,
@@ -189,7 +189,7 @@ func (n *Node) openJobs() {
 		Self: n.self.ID, Dir: n.dir.JobFiles(), Loop: n.loop, Remotes: n.remotes, Mesh: n.mesh,
 		Registerer: n.registry, Logger: n.log,
 	})
-	n.memos = memos.New(memos.Config{Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Store: n.store, Logger: n.log})
+	n.memos = memoizer.New(memoizer.Config{Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Store: n.store, Logger: n.log})
 	n.detached = detached.New(detached.Config{
 		Self: &n.self, Loop: n.loop, Jobs: n.jobs, JobLogs: n.jobLogs, Mesh: n.mesh, Book: n.book,
 		Client: c.Client, Simulated: c.Simulation != nil, DrainTimeout: c.DrainTimeout,
@@ -227,7 +227,7 @@ func (n *Node) openProcesses(linesDropped prometheus.Counter) {
 
 func (n *Node) openQueries() (err error) {
 	c := &n.cfg
-	cfg := queries.Config{
+	cfg := queryserver.Config{
 		Files: n.files,
 		Self:  &n.self, Loop: n.loop, Jobs: n.jobs, Workers: n.workers, Remotes: n.remotes, Detached: n.detached,
 		Names: n.names, Mesh: n.mesh, Store: n.store, Book: n.book, Output: n.output, Meter: n.meter, Port: n.port,
@@ -238,6 +238,6 @@ func (n *Node) openQueries() (err error) {
 	if c.Simulation == nil && c.HistorySize > 0 && (!n.dir.Private || n.dir.Delegator != "") {
 		cfg.HistoryDir, cfg.HistorySize = datadir.HistoryIn(n.dir.Path), c.HistorySize
 	}
-	n.queries, err = queries.New(cfg)
+	n.queries, err = queryserver.New(cfg)
 	return err
 }

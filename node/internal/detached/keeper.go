@@ -18,7 +18,7 @@ import (
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/internal/logstore"
+	"github.com/raygo/raygo/node/internal/logwriter"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
@@ -32,7 +32,7 @@ type Config struct {
 	Self    *identity.Peer
 	Loop    *loop.Loop
 	Jobs    *jobs.Table
-	JobLogs *logstore.Store
+	JobLogs *logwriter.Store
 	Mesh    *mesh.Mesh // nil for a peer that works alone
 	Book    *history.Book
 

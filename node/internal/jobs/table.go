@@ -24,7 +24,7 @@ import (
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/identity"
-	"github.com/raygo/raygo/node/internal/logstore"
+	"github.com/raygo/raygo/node/internal/logwriter"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/mesh"
@@ -44,7 +44,7 @@ type Config struct {
 	Remotes  *remotes.Table
 	Fetcher  *fetch.Fetcher
 	Programs *programs.Dir
-	JobLogs  *logstore.Store
+	JobLogs  *logwriter.Store
 	Book     *history.Book
 	Spans    *tracing.Tracer // nil if nobody wants them
 

@@ -12,11 +12,11 @@ import (
 	"github.com/raygo/raygo/node/internal/detached"
 	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/internal/logstore"
+	"github.com/raygo/raygo/node/internal/logwriter"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/node/internal/memos"
+	"github.com/raygo/raygo/node/internal/memoizer"
 	"github.com/raygo/raygo/node/internal/names"
-	"github.com/raygo/raygo/node/internal/queries"
+	"github.com/raygo/raygo/node/internal/queryserver"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
@@ -34,11 +34,11 @@ type Handler struct {
 	Remotes  *remotes.Table
 	Jobs     *jobs.Table
 	Files    *jobfiles.Store
-	JobLogs  *logstore.Store
-	Memos    *memos.Cache
+	JobLogs  *logwriter.Store
+	Memos    *memoizer.Cache
 	Detached *detached.Keeper
 	Names    *names.Service
-	Queries  *queries.Server
+	Queries  *queryserver.Server
 	Book     *history.Book
 }
 

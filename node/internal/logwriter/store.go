@@ -1,6 +1,6 @@
-// Package logstore puts the logs of detached jobs on disk as the core asks, and gives them back to it
+// Package logwriter puts the logs of detached jobs on disk as the core asks, and gives them back to it
 // after a restart. Package joblog has the format of the files.
-package logstore
+package logwriter
 
 import (
 	"context"

@@ -1,7 +1,7 @@
-// Package queries answers the questions of programs, commands, other peers and the page. It shows the peer's
-// tables to package inspect, which answers those that only look. Those that do something are carried out
-// here: cancel, recover, replay, invite and revoke.
-package queries
+// Package queryserver answers the questions of programs, commands, other peers and the dashboard.
+// It shows the peer's tables to package inspect, which answers those that only look. Those that do
+// something are carried out here: cancel, recover, replay, invite and revoke.
+package queryserver
 
 import (
 	"cmp"

@@ -1,6 +1,6 @@
-// Package memos answers the core's questions about memoized calls, and shares their results with the
-// followers of a job. Package memo has the keys and the table.
-package memos
+// Package memoizer answers the core's questions about memoized calls, and shares their results
+// with the followers of a job. Package memo has the keys and the table.
+package memoizer
 
 import (
 	"cmp"
