@@ -11,6 +11,8 @@ import (
 
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/raygo/raygo/internal/backoff"
 )
 
 const (
@@ -153,7 +155,7 @@ func (a *announcer) run(ctx context.Context) {
 		wait := a.next(time.Now())
 		if a.d.kad.RoutingTable().Size() == 0 {
 			// Nobody to tell, until stayIn finds somebody.
-			wait, alone = alone, min(2*alone, retryLast)
+			wait, alone = alone, backoff.Next(alone, aloneFirst, retryLast)
 		} else {
 			alone = aloneFirst
 		}
@@ -229,7 +231,7 @@ func (a *announcer) give(e *entry, placed []peer.ID) {
 		e.due = now.Add(again(now.Sub(a.grownAt), a.d.cfg.Reprovide))
 	} else {
 		a.d.metrics.placed.WithLabelValues("nobody").Inc()
-		e.due = now.Add(min(retryFirst<<min(e.fails, 10), retryLast))
+		e.due = now.Add(backoff.After(e.fails, retryFirst, retryLast))
 		e.fails++
 	}
 	heap.Push(&a.due, e)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/raygo/raygo/internal/backoff"
 )
 
 const (
@@ -27,12 +29,12 @@ func (d *DHT) stayIn(ctx context.Context) {
 	notify := &network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) { poke(met) }}
 	d.cfg.Host.Network().Notify(notify)
 	defer d.cfg.Host.Network().StopNotify(notify)
-	backoff, look, before := joinFirst, time.Now(), 0
+	pause, look, before := joinFirst, time.Now(), 0
 	for {
 		d.tend()
 		size := d.kad.RoutingTable().Size()
 		if size != before {
-			backoff, look = joinFirst, time.Now().Add(joinFirst)
+			pause, look = joinFirst, time.Now().Add(joinFirst)
 			poke(d.announce.met)
 			if size > before {
 				d.owners.stir(before < d.cfg.bucket())
@@ -42,11 +44,11 @@ func (d *DHT) stayIn(ctx context.Context) {
 		if size < d.cfg.bucket() && !time.Now().Before(look) {
 			d.dial(ctx)
 			d.kad.RefreshRoutingTable()
-			backoff = min(2*backoff, fewLast)
+			pause = backoff.Next(pause, joinFirst, fewLast)
 			if d.kad.RoutingTable().Size() == 0 {
-				backoff = min(backoff, joinLast)
+				pause = min(pause, joinLast)
 			}
-			look = time.Now().Add(jitter(backoff))
+			look = time.Now().Add(jitter(pause))
 		}
 		wait := joinLast // between looks at who is alive
 		if size < d.cfg.bucket() {

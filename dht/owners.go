@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/routing"
 
 	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 )
 
 // owners keeps alive the records of ownership that this peer has put: peers
@@ -128,7 +129,7 @@ func (o *owners) put(ctx context.Context, k *kept) error {
 		k.fails, k.due = 0, time.Now().Add(again(time.Since(o.grownAt), o.d.cfg.OwnerAge/3))
 	default:
 		o.d.metrics.owners.WithLabelValues("later").Inc()
-		k.due = time.Now().Add(min(retryFirst<<min(k.fails, 10), retryLast))
+		k.due = time.Now().Add(backoff.After(k.fails, retryFirst, retryLast))
 		k.fails++
 	}
 	return err

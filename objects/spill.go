@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"time"
+
+	"github.com/raygo/raygo/internal/backoff"
 )
 
 // How failing storage is treated: each read is tried readTries times; a write is
@@ -99,7 +101,7 @@ func (sp *spiller) spill(victims []*entry) {
 
 // pause keeps spilling off for a while that doubles with each failure.
 func (sp *spiller) pause() {
-	d := min(firstBackoff<<min(sp.retries, 10), lastBackoff)
+	d := backoff.After(sp.retries, firstBackoff, lastBackoff)
 	sp.retries++
 	sp.notBefore = time.Now().Add(d)
 	sp.wake = time.AfterFunc(d, func() {

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -123,7 +124,7 @@ func (s *Session) comeBack(a *attachment) (*attachment, error) {
 	defer cancel()
 	var refused time.Time
 	err := errors.New("the session did not try to reconnect")
-	for pause := returnFirst; ; pause = min(2*pause, returnMost) {
+	for pause := returnFirst; ; pause = backoff.Next(pause, returnFirst, returnMost) {
 		select {
 		case <-ctx.Done():
 			return nil, fmt.Errorf("it was not back after %s: %w", s.conf.reconnect, err)

@@ -35,7 +35,7 @@ var layers = []layer{
 		why: "the root holds the words that all layers share",
 	},
 	{
-		packages: []string{"sched/..."}, only: []string{".", "sched/..."},
+		packages: []string{"sched/..."}, only: []string{".", "sched/...", "internal/backoff"},
 		why: "the core decides and knows nothing of who carries it out",
 	},
 	{

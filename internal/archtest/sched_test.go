@@ -62,6 +62,9 @@ func core(t *testing.T) []*pkg {
 }
 
 func inCore(path string) bool {
+	if path == module+"/internal/backoff" { // the core imports it, so it is held to the same rules
+		return true
+	}
 	return strings.HasPrefix(path+"/", module+"/sched/") && path != module+"/sched/transcript"
 }
 

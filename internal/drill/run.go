@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/backoff"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -261,7 +262,7 @@ func (r *run) nameOf(id string) string {
 // await reports whether a condition comes true within some grace periods.
 func (r *run) await(periods int, ok func() bool) bool {
 	deadline := time.Now().Add(time.Duration(periods) * r.Grace())
-	for pause := time.Millisecond; !ok(); pause = min(2*pause, r.Grace()/30) {
+	for pause := time.Millisecond; !ok(); pause = backoff.Next(pause, time.Millisecond, r.Grace()/30) {
 		if time.Now().After(deadline) {
 			return false
 		}

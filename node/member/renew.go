@@ -11,6 +11,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+
+	"github.com/raygo/raygo/internal/backoff"
 )
 
 // Protocols between members. Each is one request and one answer on a stream.
@@ -256,9 +258,9 @@ func (k *Keeper) renewing(ctx context.Context) {
 		left := cert.NotAfter.Sub(now)
 		// Back off from a second to five minutes, with jitter. Retry more often as the expiry comes
 		// closer.
-		wait := min(time.Second<<min(failed, 9), retryLongest, max(left/10, time.Second))
+		wait := min(backoff.After(failed, time.Second, retryLongest), max(left/10, time.Second))
 		if left < 0 {
-			wait = min(time.Second<<min(failed, 9), retryLapsed)
+			wait = backoff.After(failed, time.Second, retryLapsed)
 		}
 		wait = wait/2 + rand.N(wait/2+1)
 		due = now.Round(0).Add(wait)

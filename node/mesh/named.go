@@ -10,6 +10,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	madns "github.com/multiformats/go-multiaddr-dns"
 
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/member"
 )
@@ -37,7 +38,7 @@ func (m *Mesh) seekNamed(ctx context.Context) error {
 // follow dials one such address in rounds. It warns once if that fails for long.
 func (m *Mesh) follow(ctx context.Context, addr string) {
 	warned := false
-	for pause := namedFirst; ; pause = min(2*pause, searchEvery) {
+	for pause := namedFirst; ; pause = backoff.Next(pause, namedFirst, searchEvery) {
 		err := m.connectNamed(ctx, addr)
 		if err != nil && !warned && pause == searchEvery && len(m.Linked()) == 0 && ctx.Err() == nil {
 			warned = true

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/wire"
@@ -164,7 +165,7 @@ func (m *Mesh) Ask(ctx context.Context, peer string, op wire.Op, question, into 
 // if the queue is full.
 func (m *Mesh) sendControl(ctx context.Context, peer string, frame []byte) error {
 	deadline := time.Now().Add(sendTimeout)
-	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+	for pause := time.Millisecond; ; pause = backoff.Next(pause, time.Millisecond, 50*time.Millisecond) {
 		err := m.Links.Send(peer, link.Control, frame)
 		if err == nil {
 			m.Links.Flush(peer)

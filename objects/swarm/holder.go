@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/raygo/raygo/internal/backoff"
 )
 
 // holderState is the state of a holder within one flight.
@@ -141,7 +143,7 @@ func (f *flight) lose(h *holder, err error) {
 	if !h.listed && h.name != f.want.Maker {
 		h.have = nil // it will report its blocks again
 	}
-	h.retry = time.Now().Add(backoff(h.fails))
+	h.retry = time.Now().Add(retryPause(h.fails))
 	if errors.Is(err, errIdle) {
 		h.retry = time.Time{}
 	}
@@ -152,14 +154,14 @@ func (f *flight) lose(h *holder, err error) {
 
 // later backs off before the holder is asked again.
 func (h *holder) later(err error) {
-	h.retry = time.Now().Add(backoff(h.fails))
+	h.retry = time.Now().Add(retryPause(h.fails))
 	h.fails++
 	h.err = err
 }
 
-// backoff doubles, with jitter.
-func backoff(fails int) time.Duration {
-	d := min(firstRetry<<min(fails, 10), lastRetry)
+// retryPause doubles, with jitter.
+func retryPause(fails int) time.Duration {
+	d := backoff.After(fails, firstRetry, lastRetry)
 	return d/2 + rand.N(d/2+1)
 }
 

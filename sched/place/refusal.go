@@ -8,6 +8,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -62,7 +63,7 @@ func (cl *Class) Refuse(t *ready.Ticket, why Refusal) (elsewhere bool) {
 	r.reason, r.noWorker = why.Reason, why.NoWorker
 	r.at = cl.pl.step.Now
 	if !r.paused { // else it is one of several tasks that the peer was given together
-		r.paused, r.pause, r.begun = true, min(max(2*r.pause, pauseFirst), pauseMost), nil
+		r.paused, r.pause, r.begun = true, backoff.Next(r.pause, pauseFirst, pauseMost), nil
 		cl.endPauseLater(p, r)
 	}
 	if why.Begun && len(r.begun) < msg.MaxWant {

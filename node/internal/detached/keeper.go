@@ -14,6 +14,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/dht"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/identity"
@@ -131,7 +132,7 @@ func (k *Keeper) Waiting() (rows []ipc.JobRow) {
 func (k *Keeper) AwaitEnd(ctx context.Context, j *jobs.Job) error {
 	ctx, cancel := context.WithTimeout(ctx, endWait)
 	defer cancel()
-	for pause := time.Millisecond; ; pause = min(2*pause, soleEvery) {
+	for pause := time.Millisecond; ; pause = backoff.Next(pause, time.Millisecond, soleEvery) {
 		k.Loop.Lock()
 		logs, left := k.Loop.Core().Logs(), j.Left()
 		k.Loop.Unlock()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/remotes"
@@ -49,7 +50,7 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 	}
 	var a *wire.SafeAnswer
 	until := time.Now().Add(safeWait)
-	for pause := safeLook; ; pause = min(2*pause, safeLookMost) {
+	for pause := safeLook; ; pause = backoff.Next(pause, safeLook, safeLookMost) {
 		a = k.safety(ctx, j, proc)
 		if a.Lacks == "" {
 			return &ipc.Safety{Safe: true, Text: a.Problem}, nil

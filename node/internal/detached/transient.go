@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/sched"
@@ -35,7 +36,7 @@ func (k *Keeper) logOf(id raygo.JobID) (l sched.LogView, ok bool) {
 // passOn gives a job to a peer that stays. It returns when this peer's term as the owner is over.
 func (k *Keeper) passOn(j *jobs.Job, term uint32) {
 	ctx := k.Loop.Context()
-	for pause := safeLook; beat.Sleep(ctx, pause); pause = min(2*pause, passOnLook) {
+	for pause := safeLook; beat.Sleep(ctx, pause); pause = backoff.Next(pause, safeLook, passOnLook) {
 		k.Loop.Lock()
 		l, _ := k.logOf(j.ID)
 		owns := j.IsOpen() && j.Followed != nil && j.Followed.Term == term
@@ -64,7 +65,7 @@ func (k *Keeper) PassAllOn() {
 	began := time.Now()
 	for _, j := range all {
 		for pause := time.Millisecond; k.needsThisPeer(ctx, j, began) && beat.Sleep(ctx, pause); {
-			pause = min(2*pause, safeLookMost)
+			pause = backoff.Next(pause, time.Millisecond, safeLookMost)
 		}
 	}
 	// A client that left as a voter would count as the one failure that its job survives, until it was

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/wire"
@@ -86,7 +87,7 @@ func (s *Service) watch(e *msg.WatchGroup) {
 	q := askForGroup(j, e.Group)
 	s.Loop.Go(func() {
 		ctx, last := s.Loop.Context(), ""
-		for pause := firstPause; ; pause = min(2*pause, watchPause) {
+		for pause := firstPause; ; pause = backoff.Next(pause, firstPause, watchPause) {
 			found, owner, err := s.groupWithID(ctx, raygo.JobID{}, q, last)
 			last = owner
 			if !s.saw(what, found, err) || !beat.Sleep(ctx, pause) {

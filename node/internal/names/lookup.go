@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/wire"
@@ -122,7 +123,7 @@ func (w *wait) askDirectory(r msg.DirectoryRequest) (*msg.NameHolder, error) {
 	defer surveying.Wait()
 	defer cancel()
 	surveying.Go(func() {
-		for pause := surveyAfter; beat.Sleep(ctx, pause); pause = min(2*pause, explainAfter) {
+		for pause := surveyAfter; beat.Sleep(ctx, pause); pause = backoff.Next(pause, surveyAfter, explainAfter) {
 			actors := w.askEach(ctx, w.everyone(r.Key.User), askAbout(wire.NameFind, r.Key)).actors()
 			if len(actors) == 1 { // Between two, only the directory can decide.
 				found <- holderOf(actors)

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobs"
@@ -244,7 +245,7 @@ func (w *wait) fail(why string) error {
 // retry calls try, with growing pauses, until it returns no obstacle. At the deadline it fails with
 // the last obstacle.
 func (w *wait) retry(try func() (obstacle string)) error {
-	for pause := firstPause; ; pause = min(2*pause, longPause) {
+	for pause := firstPause; ; pause = backoff.Next(pause, firstPause, longPause) {
 		obstacle := try()
 		if obstacle == "" {
 			return nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/sched/internal/presence"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -258,7 +259,7 @@ func (d *Directory) delegate() {
 }
 
 func (d *Directory) pollLater() {
-	d.pause = min(max(2*d.pause, firstPollPause), longPollPause)
+	d.pause = backoff.Next(d.pause, firstPollPause, longPollPause)
 	wait := d.pause/2 + time.Duration(d.rand.Int64N(int64(d.pause)))
 	d.pollAt = d.step.Now.Add(wait)
 	d.wakeAfter(wait)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -318,7 +319,8 @@ func (l *leader) rest(ck *check, awaited []string, why string) {
 	for _, w := range ck.waiters {
 		l.explain(w, why)
 	}
-	ck.resting, ck.pause = true, min(max(2*ck.pause, firstCheckPause), longCheckPause)
+	ck.resting = true
+	ck.pause = backoff.Next(ck.pause, firstCheckPause, longCheckPause)
 	round := ck.round
 	isDue := func() bool { return l.d.leader == l && l.checks[ck.key] == ck && ck.round == round }
 	l.d.step.AfterIf(ck.pause, isDue, func() { l.checkAnew(ck.key) })

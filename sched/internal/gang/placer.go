@@ -8,6 +8,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -290,7 +291,7 @@ func (p *Placer) nextRoundIn(d time.Duration) {
 
 // pause follows a round or a try that has left a group waiting.
 func (p *Placer) pause(asked int) {
-	d := max(min(pauseFirst<<min(p.failures, 16), pauseMost), time.Duration(asked)*pausePerPeer)
+	d := max(backoff.After(p.failures, pauseFirst, pauseMost), time.Duration(asked)*pausePerPeer)
 	p.failures++
 	p.nextRoundIn(d/2 + time.Duration(p.step.Rand.Int64N(int64(d))))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
 	"github.com/raygo/raygo/cmd/raygo/internal/results"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -126,7 +127,7 @@ func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, e
 	var last *ipc.JobRow
 	possible := time.Now() // when some peer may last have had the job
 	_, limited := ctx.Deadline()
-	for pause := firstLook; ; pause = min(2*pause, lastLook) {
+	for pause := firstLook; ; pause = backoff.Next(pause, firstLook, lastLook) {
 		row, err := w.look(ctx, id)
 		switch {
 		case errors.Is(err, errNoSuchJob):

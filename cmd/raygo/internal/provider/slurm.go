@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 )
 
@@ -162,7 +163,8 @@ func (s *Slurm) Remove(ctx context.Context, m Machine) (string, error) {
 			return "", err
 		}
 	}
-	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
+	const firstPause, longestPause = 250 * time.Millisecond, 5 * time.Second
+	for pause := firstPause; ; pause = backoff.Next(pause, firstPause, longestPause) {
 		ended, err := s.hasEnded(ctx, m, pause)
 		if ended || err != nil {
 			return Tail(s.log(m)), err

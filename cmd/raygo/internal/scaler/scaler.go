@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -56,7 +57,7 @@ func (p *Pool) Failed(now time.Time, why string) {
 	if now.Before(p.Retry) {
 		return
 	}
-	p.Retry = now.Add(min(firstPause<<min(p.Failures, 10), longestPause))
+	p.Retry = now.Add(backoff.After(p.Failures, firstPause, longestPause))
 	p.Failures++
 }
 
