@@ -44,13 +44,13 @@ type announcer struct {
 
 // entry is one thing that this peer provides.
 type entry struct {
-	key    []byte   // multihash
-	at     [32]byte // its place in the key space
-	due    time.Time
-	index  int // in the heap; -1 while a batch has it
-	placed []peer.ID
-	said   bool // announced at least once
-	fails  int
+	key       []byte   // multihash
+	at        [32]byte // its place in the key space
+	due       time.Time
+	index     int // in the heap; -1 while a batch has it
+	placed    []peer.ID
+	announced bool // at least once
+	fails     int
 }
 
 // withdrawal is a record to withdraw, with the peers that keep it.
@@ -115,7 +115,7 @@ func (d *DHT) Withdraw(c cid.Cid) {
 	if e.index >= 0 {
 		heap.Remove(&a.due, e.index)
 	}
-	if !e.said {
+	if !e.announced {
 		a.queued--
 	}
 	d.metrics.withdrawn.Inc()
@@ -223,8 +223,8 @@ func (a *announcer) give(e *entry, placed []peer.ID) {
 	now := time.Now()
 	if len(placed) > 0 {
 		a.d.metrics.placed.WithLabelValues("placed").Inc()
-		if !e.said {
-			e.said = true
+		if !e.announced {
+			e.announced = true
 			a.queued--
 		}
 		e.placed, e.fails = placed, 0

@@ -17,12 +17,12 @@ type Store struct {
 	*shared
 
 	// The parts. Each uses only parts that are listed before it.
-	mem     *memory
-	files   *spillFiles
-	table   *table
-	room    *room
-	hasher  *hasher
-	spiller *spiller
+	mem     *memory     // counts the pages in use, and gives free ones back
+	files   *spillFiles // the files that spilled objects are in
+	table   *table      // the jobs and their objects
+	room    *room       // queues the calls that wait for memory
+	hasher  *hasher     // computes the hashes of objects
+	spiller *spiller    // writes objects to disk, and reads them back
 
 	drafts atomic.Uint32 // how many IDs Draft has handed out
 }
@@ -195,7 +195,8 @@ func (s *Store) Usage() Usage {
 		SpillFiles: s.files.count, FilesRemoved: s.files.removed,
 	}
 	allocs, pins := s.room.waits()
-	u.Waiting = allocs + pins + len(s.room.claims)
+	admitted := len(s.room.claims) // these were promised their bytes, and wait for a free range
+	u.Waiting = allocs + pins + admitted
 	for _, j := range s.table.jobs {
 		if j.committed > u.MostBytes {
 			u.Most, u.MostBytes = j.id, j.committed

@@ -18,8 +18,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// patience is the timeout of each step.
-const patience = time.Minute
+// stepTimeout is the timeout of each step.
+const stepTimeout = time.Minute
 
 // names are the browsers to look for on PATH.
 var names = []string{"chromium", "chromium-browser", "google-chrome"}
@@ -106,7 +106,7 @@ func (p *Page) Complaints() []string {
 // do runs a step, or fails the test with what the page shows.
 func do[T any](p *Page, what string, step chromedp.Action[T]) T {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
 	defer cancel()
 	v, err := chromedp.Run(ctx, step)
 	if err != nil {

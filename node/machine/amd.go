@@ -49,9 +49,9 @@ func (r root) amdGPUs() []gpu {
 	return all
 }
 
-// underROCr applies ROCR_VISIBLE_DEVICES, which acts first: HIP numbers what it leaves from 0. It
-// also names the variable that selects among those.
-func (o *Options) underROCr(all []gpu) (left []gpu, variable string) {
+// applyROCrVisible applies ROCR_VISIBLE_DEVICES, which acts first: HIP numbers what it leaves from
+// 0. It also names the variable that selects among those.
+func (o *Options) applyROCrVisible(all []gpu) (left []gpu, variable string) {
 	visible, narrowed := o.Env("ROCR_VISIBLE_DEVICES")
 	if !narrowed {
 		if _, set := o.Env("HIP_VISIBLE_DEVICES"); !set {

@@ -24,7 +24,7 @@ type gpu struct {
 
 // findGPUs fills in the GPUs to offer: those that this process may use, after the override.
 func (m *Machine) findGPUs(ctx context.Context, o *Options) error {
-	if o.GPUs == 0 {
+	if o.GPUs == 0 { // none are wanted; a negative number asks for all that are found
 		return nil
 	}
 	r := root(o.Root)
@@ -34,7 +34,7 @@ func (m *Machine) findGPUs(ctx context.Context, o *Options) error {
 	if len(found) == 0 {
 		if amd := r.amdGPUs(); len(amd) > 0 {
 			m.GPUVendor = AMD
-			found, variable = o.underROCr(amd)
+			found, variable = o.applyROCrVisible(amd)
 		}
 	}
 	var ids []string

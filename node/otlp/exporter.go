@@ -196,11 +196,11 @@ func (e *Exporter) post(ctx context.Context, body []byte) answer {
 		return answer{err: err, temporary: true}
 	}
 	defer resp.Body.Close()
-	said, _ := io.ReadAll(io.LimitReader(resp.Body, 16<<10))
-	a := answer{err: fmt.Errorf("%s: %q", resp.Status, Clip(string(said)))}
+	reply, _ := io.ReadAll(io.LimitReader(resp.Body, 16<<10))
+	a := answer{err: fmt.Errorf("%s: %q", resp.Status, Clip(string(reply)))}
 	switch resp.StatusCode {
 	case http.StatusOK, http.StatusAccepted, http.StatusNoContent:
-		return partialSuccess(said)
+		return partialSuccess(reply)
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		a.temporary, a.retryAfter = true, retryAfter(resp.Header.Get("Retry-After"))
 	}

@@ -150,7 +150,7 @@ func (f *flight) lament(kind error) error {
 	if len(f.order)+len(f.gone) == 0 {
 		return &GoneError{err: fmt.Errorf("%w: no holder is known", kind)}
 	}
-	var said, denied []string
+	var reasons, denied []string
 	for _, h := range slices.Concat(f.order, f.gone) {
 		var what string
 		switch h.state {
@@ -171,11 +171,11 @@ func (f *flight) lament(kind error) error {
 				what += ": " + h.err.Error()
 			}
 		}
-		said = append(said, h.name+" "+what)
+		reasons = append(reasons, h.name+" "+what)
 	}
-	slices.Sort(said)
-	if len(said) > 8 {
-		said = append(said[:8], fmt.Sprintf("and %d more", len(said)-8))
+	slices.Sort(reasons)
+	if len(reasons) > 8 {
+		reasons = append(reasons[:8], fmt.Sprintf("and %d more", len(reasons)-8))
 	}
 	of := ""
 	if f.blocks.n > 0 {
@@ -184,5 +184,5 @@ func (f *flight) lament(kind error) error {
 	if !f.manifestKnown() && !f.want.CID.Defined() && f.want.Maker != "" {
 		of += "its CID is not known and only its maker " + f.want.Maker + " is believed, "
 	}
-	return &GoneError{Denied: denied, err: fmt.Errorf("%w (%s%s)", kind, of, strings.Join(said, "; "))}
+	return &GoneError{Denied: denied, err: fmt.Errorf("%w (%s%s)", kind, of, strings.Join(reasons, "; "))}
 }

@@ -131,7 +131,7 @@ func (c *session) ask(r *request, prio Priority, body func([]byte) []byte) error
 	if !r.standing() {
 		c.waiting++
 		if c.waiting == 1 {
-			_ = c.st.SetReadDeadline(r.sent.Add(c.patience()))
+			_ = c.st.SetReadDeadline(r.sent.Add(c.silenceLimit()))
 			c.rate.begin(r.sent)
 		}
 	}
@@ -200,8 +200,8 @@ func (c *session) drop(r *request) {
 	}
 }
 
-// patience is how long the holder may send nothing.
-func (c *session) patience() time.Duration {
+// silenceLimit is how long the holder may send nothing.
+func (c *session) silenceLimit() time.Duration {
 	d := c.s.cfg.Stall
 	for _, r := range c.reqs {
 		d = max(d, c.s.cfg.Stall+r.grace)
@@ -237,7 +237,7 @@ func (c *session) Read(p []byte) (int, error) {
 		c.mu.Lock()
 		var until time.Time
 		if c.waiting > 0 {
-			until = time.Now().Add(c.patience())
+			until = time.Now().Add(c.silenceLimit())
 		}
 		_ = c.st.SetReadDeadline(until)
 		lastID := c.nextID

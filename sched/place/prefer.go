@@ -12,6 +12,7 @@ func (cl *Class) prefers(p *peer) bool {
 }
 
 // choosePreferred takes the best of the preferred peers that have room now; nil if none has.
+// fits says whether this peer has room for the task. The winner's estimate is left in t.
 func (cl *Class) choosePreferred(t *ready.Ticket, fits bool) (best *target) {
 	pl := cl.pl
 	consider := func(to *target) {

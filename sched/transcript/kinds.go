@@ -46,6 +46,7 @@ var (
 	)
 )
 
+// named indexes the types of its arguments, which are pointers, by their names in text.
 func named[T any](all ...T) map[string]reflect.Type {
 	m := make(map[string]reflect.Type, len(all))
 	for _, v := range all {
@@ -55,8 +56,8 @@ func named[T any](all ...T) map[string]reflect.Type {
 	return m
 }
 
-// lower is a Go name as it is written here: the capitals at its beginning are small, but
-// for one that begins the next word. JobStarted is jobStarted, GPUIDs gpuids, PID pid.
+// lower spells a Go name as transcripts do. Its first letter becomes small, so JobStarted is
+// jobStarted. A name that begins with several capitals becomes small as a whole: GPUIDs is gpuids.
 func lower(name string) string {
 	r := []rune(name)
 	n := 0

@@ -38,11 +38,11 @@ func (c *Commands) Look(ctx context.Context, machines []Machine) (map[string]Sta
 	states := lookAtEach(machines, func(m Machine) string {
 		cmd := command(ctx, "sh", "-c", c.StateCommand)
 		cmd.Dir, cmd.Env = c.Dir, append(os.Environ(), "RAYGO_MACHINE="+m.Name)
-		said, err := outputOf(cmd, nil)
+		output, err := outputOf(cmd, nil)
 		if err != nil {
 			first.Do(func() { failure = err })
 		}
-		return said
+		return output
 	})
 	if len(states) == 0 && len(machines) > 0 {
 		return nil, errors.Join(errors.New("the command of --state printed none of queued, running and ended"), failure)
@@ -52,10 +52,10 @@ func (c *Commands) Look(ctx context.Context, machines []Machine) (map[string]Sta
 
 // Remove runs the command that removes.
 func (c *Commands) Remove(ctx context.Context, m Machine) (string, error) {
-	said := Tail(c.file(m, ".log"))
+	output := Tail(c.file(m, ".log"))
 	err := c.run(ctx, m, "the command of --remove", c.RemoveCommand, os.DevNull)
 	_ = os.Remove(c.file(m, ".sh"))
-	return said, err
+	return output, err
 }
 
 // run gives the command files and no pipes, so that it may leave processes in the background.

@@ -28,7 +28,7 @@ type Provider interface {
 	Look(ctx context.Context, machines []Machine) (map[string]State, error)
 	// Remove ends a machine's script, waits for that, and returns the end of its output if that
 	// is known. It is no error if the machine has ended or was never added.
-	Remove(ctx context.Context, m Machine) (said string, err error)
+	Remove(ctx context.Context, m Machine) (output string, err error)
 }
 
 // Machine names one run of the script.
@@ -119,11 +119,11 @@ func outputOf(c *exec.Cmd, stdin io.Reader) (string, error) {
 	return out.String(), nil
 }
 
-func failed(what string, err error, said string) error {
-	if said == "" {
+func failed(what string, err error, output string) error {
+	if output == "" {
 		return fmt.Errorf("%s: %w", what, err)
 	}
-	return fmt.Errorf("%s: %w: %s", what, err, said)
+	return fmt.Errorf("%s: %w: %s", what, err, output)
 }
 
 // lastLines joins the last two lines of a text: programs tend to put advice after their error.

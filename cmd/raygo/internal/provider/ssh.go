@@ -27,8 +27,8 @@ const answer = "raygo-answer:"
 func ssh(ctx context.Context, host string, stdin io.Reader, remote string) (string, error) {
 	out, err := output(ctx, stdin, "ssh", "-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20",
 		"-o", "ServerAliveInterval=10", "-o", "RemoteCommand=none", "--", host, remote)
-	_, said, _ := strings.Cut(out, answer)
-	return strings.TrimSpace(said), err
+	_, output, _ := strings.Cut(out, answer)
+	return strings.TrimSpace(output), err
 }
 
 // script runs a script with sh, whatever the user's login shell is. $dir is the folder of the machine $name.
@@ -105,24 +105,24 @@ func (s *SSH) Add(ctx context.Context, m Machine, text string) error {
 	return err
 }
 
-const sshTry = `if said=$("$HOME"/%s version 2>&1 </dev/null); then said=runs
-elif raygo-peer version >/dev/null 2>&1 </dev/null; then said=installed
+const sshTry = `if output=$("$HOME"/%s version 2>&1 </dev/null); then output=runs
+elif raygo-peer version >/dev/null 2>&1 </dev/null; then output=installed
 fi
-echo "` + answer + `$said"
+echo "` + answer + `$output"
 `
 
 // runsThere reports whether the host can run the copy of raygo-peer. It fails if the host has no other either.
 func runsThere(ctx context.Context, m Machine, path string) (bool, error) {
-	said, err := script(ctx, m, fmt.Sprintf(sshTry, path))
-	said, _, _ = strings.Cut(said, "\n")
-	if err != nil || said == "runs" || said == "installed" {
-		return said == "runs", err
+	output, err := script(ctx, m, fmt.Sprintf(sshTry, path))
+	output, _, _ = strings.Cut(output, "\n")
+	if err != nil || output == "runs" || output == "installed" {
+		return output == "runs", err
 	}
 	cause := "its home may be mounted noexec: install raygo-peer on its PATH"
-	if strings.Contains(said, "GLIBC") || strings.Contains(said, "not found") {
+	if strings.Contains(output, "GLIBC") || strings.Contains(output, "not found") {
 		cause = "it needs another C library: use the programs of the Python package, or build with CGO_ENABLED=0"
 	}
-	return false, fmt.Errorf("the host cannot run its copy of raygo-peer (%s); %s", said, cause)
+	return false, fmt.Errorf("the host cannot run its copy of raygo-peer (%s); %s", output, cause)
 }
 
 // install returns where raygo-peer is in the host's home. The path names the file's content.
@@ -162,11 +162,11 @@ var unames = map[string]string{"amd64": "Linux x86_64", "arm64": "Linux aarch64"
 
 // has reports whether a host has the file, and fails if it could not run it.
 func has(ctx context.Context, m Machine, path string) (bool, error) {
-	said, err := script(ctx, m, `echo "`+answer+`$(uname -sm),$([ -f "$HOME"/`+path+` ] && echo there)"`)
+	output, err := script(ctx, m, `echo "`+answer+`$(uname -sm),$([ -f "$HOME"/`+path+` ] && echo there)"`)
 	if err != nil {
 		return false, fmt.Errorf("%w ('ssh %s true' must work without asking anything)", err, m.Host)
 	}
-	platform, there, _ := strings.Cut(said, ",")
+	platform, there, _ := strings.Cut(output, ",")
 	if own := unames[runtime.GOARCH]; own != "" && platform != own {
 		return false, fmt.Errorf("the host is %q, and this machine's raygo-peer is for %q", platform, own)
 	}
@@ -176,13 +176,13 @@ func has(ctx context.Context, m Machine, path string) (bool, error) {
 // Look asks each host. One that does not answer is Unknown.
 func (s *SSH) Look(ctx context.Context, machines []Machine) (map[string]State, error) {
 	return lookAtEach(machines, func(m Machine) string {
-		said, _ := script(ctx, m, sshLook)
-		return said
+		output, _ := script(ctx, m, sshLook)
+		return output
 	}), nil
 }
 
 // Remove signals the script's processes, and deletes its folder.
 func (s *SSH) Remove(ctx context.Context, m Machine) (string, error) {
-	said, err := script(ctx, m, sshRemove)
-	return lastLines(said), err
+	output, err := script(ctx, m, sshRemove)
+	return lastLines(output), err
 }

@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// Patience is how long tasks must have waited before they get machines.
-	Patience = 2 * time.Second
+	// ScaleUpDelay is how long tasks must have waited before they get machines.
+	ScaleUpDelay = 2 * time.Second
 	// JoinTimeout is how long a machine that is not queued may stay outside the cluster.
 	JoinTimeout = 5 * time.Minute
 	// hostTimeout is that for an SSH host, which does not have to boot.
@@ -185,7 +185,7 @@ func Decide(now time.Time, c *Cluster) Plan {
 			d.add(pool, true)
 		}
 	}
-	if now.Sub(c.Since) >= Patience {
+	if now.Sub(c.Since) >= ScaleUpDelay {
 		for _, demand := range c.Demands {
 			d.serve(demand)
 		}

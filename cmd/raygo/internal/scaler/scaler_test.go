@@ -112,7 +112,7 @@ func TestWaitingTasksGetAsManyMachinesAsTheyFill(t *testing.T) {
 func TestAShortWaitGetsNoMachine(t *testing.T) {
 	w := newWorld(t, 0, 10, four)
 	w.wait(Demand{Shape: cpu, Count: 100})
-	w.run(Patience)
+	w.run(ScaleUpDelay)
 	w.wait()
 	w.run(time.Hour)
 	w.expect(0, 0)

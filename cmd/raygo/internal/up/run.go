@@ -160,11 +160,11 @@ func (l *loop) remove(ctx context.Context, r scaler.Removal) {
 	m := r.Machine
 	m.Removing = true
 	l.call(ctx, func(limited context.Context) func() {
-		said, err := l.from.Remove(limited, m.Machine)
+		output, err := l.from.Remove(limited, m.Machine)
 		return func() {
 			switch {
-			case r.Failure && said != "":
-				l.failed(m, r.Why+": "+said)
+			case r.Failure && output != "":
+				l.failed(m, r.Why+": "+output)
 			case r.Failure:
 				l.failed(m, r.Why)
 			case r.Why != "":

@@ -16,9 +16,9 @@ import (
 
 var enabled = flag.Bool("examples", false, "build and run the example")
 
-// patience is far more than any example takes; past it the test says what the
+// runTimeout is far more than any example takes; past it the test says what the
 // example printed so far.
-const patience = 2 * time.Minute
+const runTimeout = 2 * time.Minute
 
 // Output builds the program in the current directory, runs it with args, and
 // returns what it wrote to stdout. It fails the test if the program fails, and
@@ -43,7 +43,7 @@ func Output(t *testing.T, args ...string) string {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
 
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), runTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Env = append(without(os.Environ(), "RAYGO_"), "TMPDIR="+tmp, "XDG_RUNTIME_DIR="+tmp, "XDG_DATA_HOME="+tmp)

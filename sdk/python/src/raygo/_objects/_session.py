@@ -46,7 +46,7 @@ class Entry:
         # If this process made the call. Most calls have one ref, and `unread` spares those a Call.
         self.unread = False
         self.call: Call | None = None
-        self.of_method = False
+        self.of_method = False  # it is the result of a call of an actor
         self.coming = False  # the peer was asked to bring its bytes to this machine
         self.value: Value | None = None  # never STORED, which would pin the bytes
         self.callbacks: tuple[Callable[[], object], ...] = ()
@@ -134,6 +134,7 @@ class Session(Connection, abc.ABC):
         self.cleanup: float = max(welcome.get(13, 1.5e9), 0) / 1e9  # seconds for tasks when the job ends
         self.traced: bool = welcome.get(16, False)
         self.sampled: float = welcome.get(17, 0.0)
+        # These two say what the peer supports, not what the job has made.
         self.has_checkpoints: bool = welcome.get(35, False)
         self.has_actors: bool = welcome.get(18, False)
         long_lived = welcome.get(25, False)
@@ -165,7 +166,7 @@ class Session(Connection, abc.ABC):
         self._answers: dict[bytes, list[_queries.Part]] = {}
         self.arrivals = 0  # these two let a condition skip its scan when nothing has changed
         self.failures = 0
-        self.halted = False
+        self.halted = False  # the peer has asked for no more calls for now
         self.full: frozenset[bytes] = frozenset()  # actors that take no more calls of this process for now
         self.inline = _lowered(self.inline_limit)  # larger values should go to the store
 
