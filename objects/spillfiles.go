@@ -102,7 +102,8 @@ func (sf *spillFiles) drop(e *entry) {
 }
 
 func (sf *spillFiles) dropPart(j *job, f *spillFile, t trash) {
-	if f.live--; f.live == 0 {
+	f.live--
+	if f.live == 0 {
 		if j.spill == f {
 			j.spill = nil
 		}

@@ -116,7 +116,8 @@ func (d *Door) leave(key any) {
 	}
 	s := d.order.Remove(e).(*stranger)
 	delete(d.in, key)
-	if d.from[s.addr]--; d.from[s.addr] == 0 {
+	d.from[s.addr]--
+	if d.from[s.addr] == 0 {
 		delete(d.from, s.addr)
 	}
 }

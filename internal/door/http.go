@@ -35,9 +35,9 @@ const (
 // header "Authorization: Bearer TOKEN" or, for browsers, at the start of the path: /TOKEN/…. A
 // cookie would leak, because browsers send it to every port of the machine.
 type Port struct {
-	Token string
-	Own   http.Handler // serves authenticated requests, with the token stripped from the path
-	Live  bool         // serve /healthz without a token
+	Token   string
+	Own     http.Handler // serves authenticated requests, with the token stripped from the path
+	Healthz bool         // serve /healthz without a token
 
 	known atomic.Int32 // authenticated connections
 	door  *Door
@@ -131,7 +131,7 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer p.busy.Done()
-	if p.Live && r.URL.Path == "/healthz" {
+	if p.Healthz && r.URL.Path == "/healthz" {
 		_, _ = w.Write([]byte("ok\n"))
 		return
 	}

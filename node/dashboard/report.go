@@ -169,7 +169,8 @@ func (r *recorder) logs(ctx context.Context, job string) {
 		}
 		total += len(part.Lines)
 		all.Missing = append(all.Missing, part.Missing...)
-		if all.Lines = append(all.Lines, part.Lines...); len(all.Lines) > 2*reportLines {
+		all.Lines = append(all.Lines, part.Lines...)
+		if len(all.Lines) > 2*reportLines {
 			all.Lines = slices.Clone(all.Lines[len(all.Lines)-reportLines:])
 		}
 		return nil

@@ -40,7 +40,8 @@ func (f *logFile) mark(task raygo.TaskID, from int64) error {
 	if task == f.writes || f.marked == maxMarks {
 		return nil
 	}
-	if f.marked++; f.marked == maxMarks {
+	f.marked++
+	if f.marked == maxMarks {
 		task = raygo.TaskID{}
 	}
 	f.writes = task

@@ -214,7 +214,8 @@ func (l *Files) file(w Worker, room int64) (*logFile, error) {
 		return nil, err
 	}
 	l.files[w.ID] = f
-	if l.order = append(l.order, f); len(l.order) > maxLogFiles {
+	l.order = append(l.order, f)
+	if len(l.order) > maxLogFiles {
 		i := l.firstToGo()
 		old := l.order[i]
 		l.order = slices.Delete(l.order, i, i+1)

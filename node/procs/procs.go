@@ -89,7 +89,8 @@ func (g *governor) look(used, over time.Duration) (wide bool) {
 	case share > narrow:
 		g.quiet = 0
 	default:
-		if g.quiet++; g.quiet >= calm {
+		g.quiet++
+		if g.quiet >= calm {
 			g.wide = false
 		}
 	}

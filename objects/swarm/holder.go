@@ -147,7 +147,8 @@ func (f *flight) lose(h *holder, err error) {
 	if errors.Is(err, errIdle) {
 		h.retry = time.Time{}
 	}
-	if h.fails++; h.fails == 1 {
+	h.fails++
+	if h.fails == 1 {
 		f.search.hurry()
 	}
 }

@@ -187,7 +187,8 @@ func (v *served) take(h head, body []byte) (err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(v.queue) >= maxQueue || v.credit+blocks > maxCredit || len(v.notes) > maxNotes {
-		if v.refused++; v.refused > maxRefused {
+		v.refused++
+		if v.refused > maxRefused {
 			return fmt.Errorf("%w: it keeps asking", ErrBusy)
 		}
 		v.s.refuse()
@@ -273,7 +274,8 @@ func (v *served) next() (j *job, block int) {
 		block = int(x.first)
 		x.first++
 		v.credit--
-		if x.n--; x.n == 0 {
+		x.n--
+		if x.n == 0 {
 			j.spans = j.spans[1:]
 		}
 	}

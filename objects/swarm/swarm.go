@@ -217,7 +217,8 @@ func (s *Swarm) callsOf(f *flight) []*Want {
 	defer s.mu.Unlock()
 	var out []*Want
 	for c := range f.waiters {
-		if out = append(out, c.want); len(out) == maxCallback {
+		out = append(out, c.want)
+		if len(out) == maxCallback {
 			break
 		}
 	}

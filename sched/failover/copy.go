@@ -185,7 +185,8 @@ func (c *Copy) View() View {
 		case !m.Voter:
 			v.Joining = append(v.Joining, m.Peer)
 		default:
-			if v.Voters = append(v.Voters, m.Peer); slices.Contains(candidates, m.Peer) {
+			v.Voters = append(v.Voters, m.Peer)
+			if slices.Contains(candidates, m.Peer) {
 				v.Successors = append(v.Successors, m.Peer)
 			}
 		}

@@ -67,7 +67,8 @@ func appendDecision(b []byte, e msg.Effect) []byte {
 
 // write writes a line at once, so that what a peer did last is there however it ends.
 func (r *Recorder) write(line []byte) {
-	if r.left -= int64(len(line)) + 1; r.left <= 0 {
+	r.left -= int64(len(line)) + 1
+	if r.left <= 0 {
 		line = []byte("# the recording has reached its limit")
 	}
 	_, r.err = r.w.Write(append(line, '\n'))

@@ -112,7 +112,8 @@ func (e *pipeEnd) Write(b []byte) (sent int, err error) {
 		if err != nil {
 			return sent, err
 		}
-		if sent += n; n == 0 {
+		sent += n
+		if n == 0 {
 			e.changed.Wait()
 		}
 	}

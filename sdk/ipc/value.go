@@ -64,7 +64,8 @@ func (v *Value) Append(b []byte) []byte {
 	case ValueComposite:
 		b = u32(b, v.Parts)
 	case ValueElsewhere:
-		if b = append(b, byte(v.Format)&^awayBit); v.Away {
+		b = append(b, byte(v.Format)&^awayBit)
+		if v.Away {
 			b[len(b)-1] |= awayBit
 		}
 		b = u64(b, v.Size)

@@ -225,7 +225,8 @@ func (p *Proc) decodeIDs(t ipc.Type, b []byte) (msg.Event, error) {
 				p.table.Store.Abort(r.draft)
 			}
 		} else if p.pins[id] > 0 {
-			if p.pins[id]--; p.pins[id] == 0 {
+			p.pins[id]--
+			if p.pins[id] == 0 {
 				delete(p.pins, id)
 			}
 			p.table.Store.Unpin(id)

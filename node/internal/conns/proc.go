@@ -181,7 +181,8 @@ func (p *Proc) read() error {
 		p.waitForOwner()
 		p.waitForJob()
 		// A process that has died has no backlog, and is read to its end.
-		if turns++; turns%unreadLook == 0 && p.conn.Backlog() > unreadMost && !p.reads(unreadMost) {
+		turns++
+		if turns%unreadLook == 0 && p.conn.Backlog() > unreadMost && !p.reads(unreadMost) {
 			return ipc.ErrClosed
 		}
 	}

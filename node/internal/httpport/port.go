@@ -83,6 +83,6 @@ func (p *Port) Serve(ctx context.Context, metrics prometheus.Gatherer, page http
 	if page != nil {
 		mux.Handle("/", page)
 	}
-	guarded := &door.Port{Token: p.Token, Own: mux, Live: true}
+	guarded := &door.Port{Token: p.Token, Own: mux, Healthz: true}
 	return guarded.Serve(ctx, p.listener)
 }

@@ -48,8 +48,8 @@ type Job struct {
 	// readers is kept at the owner. It has the other peers whose drivers want the job's output.
 	readers map[string]bool
 	pace    outputPace
-	// reads is the owner that has been asked to send output to this peer, or "" if none has.
-	reads string
+	// outputFrom is the owner that has been asked to send output to this peer, or "" if none has.
+	outputFrom string
 	// interned has the number of each class that processes here have defined, by its encoding.
 	interned map[string]msg.ClassID
 	// classes has the interned classes, and those that other peers have defined.
@@ -170,7 +170,7 @@ func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
 	j.drivers = append(j.drivers, d)
 	if t.running[j.ID] != nil {
 		t.Loop.Step(&msg.JobAttached{Job: j.ID, Driver: proc})
-		j.tellReads()
+		j.askForOutput()
 		if j.Detached { // it makes up for an earlier program that was cut off
 			j.noteDriver(&ipc.Goodbye{State: ipc.JobFinished})
 		}
@@ -189,7 +189,7 @@ func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
 // Detach removes a driver whose connection has ended. The loop is held.
 func (j *Job) Detach(d Driver) {
 	j.drivers = slices.DeleteFunc(j.drivers, func(other Driver) bool { return other == d })
-	j.tellReads()
+	j.askForOutput()
 }
 
 // HasDrivers reports whether any program is attached to the job here. The loop is held.

@@ -72,15 +72,15 @@ func (j *Job) logToDrivers(l *ipc.Log) {
 	}
 }
 
-// tellReads tells the owner of a job whether there are drivers of it here. The loop
+// askForOutput tells the owner of a job whether there are drivers of it here. The loop
 // is held.
-func (j *Job) tellReads() {
+func (j *Job) askForOutput() {
 	owner := j.Owner()
 	reads := ""
 	if slices.ContainsFunc(j.drivers, Driver.WantsOutput) {
 		reads = owner
 	}
-	if owner == "" || j.ended || !j.Logs || reads == j.reads {
+	if owner == "" || j.ended || !j.Logs || reads == j.outputFrom {
 		return
 	}
 	r := j.table.Remotes.Usable(owner)
@@ -91,7 +91,7 @@ func (j *Job) tellReads() {
 		j.table.Logger.Warn("ask for a job's output", "job", j.ID, "owner", owner, "err", err)
 		return
 	}
-	j.reads = reads
+	j.outputFrom = reads
 }
 
 // ReceiveReadsLogs notes who is to be sent a job's output.
@@ -120,8 +120,8 @@ func (t *Table) ReceiveReadsLogs(from string, body []byte) {
 func (t *Table) LinkDown(peer string) {
 	for _, j := range t.running {
 		delete(j.readers, peer)
-		if j.reads == peer {
-			j.reads = ""
+		if j.outputFrom == peer {
+			j.outputFrom = ""
 		}
 	}
 }

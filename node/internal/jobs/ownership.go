@@ -14,7 +14,7 @@ func (t *Table) Took(e *msg.JobTook) {
 		return
 	}
 	j.owner.Store(nil)
-	j.reads = ""
+	j.outputFrom = ""
 	t.Book.JobChanged(e.Job, j.Row(&sched.JobView{}))
 	if !e.Handed {
 		t.taken.Inc()
@@ -34,7 +34,7 @@ func (t *Table) Moved(e *msg.JobMoved) {
 		t.Mesh.DHT.DropOwner(j.ID)
 	}
 	j.owner.Store(&e.Owner)
-	j.tellReads()
+	j.askForOutput()
 }
 
 // Left notes that a job closes here and may go on elsewhere. Its drivers attach again. The loop is

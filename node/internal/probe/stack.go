@@ -68,7 +68,8 @@ func (w *Worker) readDump(ctx context.Context) string {
 	for wait := answerWait; len(text) < maxStack && ctx.Err() == nil; wait = dumpQuiet {
 		_ = w.dump.SetReadDeadline(time.Now().Add(min(wait, time.Until(deadline))))
 		n, err := w.dump.Read(buffer)
-		if text = append(text, buffer[:n]...); err != nil {
+		text = append(text, buffer[:n]...)
+		if err != nil {
 			break
 		}
 	}

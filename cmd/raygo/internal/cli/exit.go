@@ -27,8 +27,7 @@ func Usagef(format string, args ...any) error { return Usage(fmt.Errorf(format, 
 
 type usageError struct{ cause error }
 
-func (e usageError) Error() string { return e.cause.Error() }
-
+func (e usageError) Error() string   { return e.cause.Error() }
 func (e usageError) Unwrap() []error { return []error{ErrUsage, e.cause} }
 
 // ExitCode is an error that only sets the exit code. Its cause has already been printed.

@@ -20,14 +20,14 @@ type Flags struct {
 }
 
 // Printer prints to the streams of cmd, in the format that --format names.
-func (s *Flags) Printer(cmd *cobra.Command) show.Printer {
-	return show.Printer{Out: cmd.OutOrStdout(), Notes: cmd.ErrOrStderr(), Format: s.Format}
+func (f *Flags) Printer(cmd *cobra.Command) show.Printer {
+	return show.Printer{Out: cmd.OutOrStdout(), Notes: cmd.ErrOrStderr(), Format: f.Format}
 }
 
 // Dial connects to the peer. For a remote peer it starts a bridge, which stops when the client is
 // closed.
-func (s *Flags) Dial(cmd *cobra.Command) (*ask.Client, error) {
-	return s.Connect(cmd.Context())
+func (f *Flags) Dial(cmd *cobra.Command) (*ask.Client, error) {
+	return f.Connect(cmd.Context())
 }
 
 // IsTerminal reports whether w is a terminal on which bars can be drawn.

@@ -313,7 +313,8 @@ func listTree(top string, bounded bool) ([]Entry, error) {
 		default:
 			return nil // a socket, pipe or device has no content to copy
 		}
-		if entries = append(entries, e); bounded && (len(entries) > namedDirEntries || size > namedDirBytes) {
+		entries = append(entries, e)
+		if bounded && (len(entries) > namedDirEntries || size > namedDirBytes) {
 			return fmt.Errorf("it has more than %d files or %d MiB", namedDirEntries, namedDirBytes>>20)
 		}
 		return nil
@@ -389,7 +390,8 @@ func (st *stored) release() {
 // release frees the content that no other command needs.
 func (s *shipper) release(sh *shipment) {
 	for _, st := range sh.stored {
-		if st.users--; st.users > 0 {
+		st.users--
+		if st.users > 0 {
 			continue
 		}
 		st.release()

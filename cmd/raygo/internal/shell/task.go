@@ -198,7 +198,8 @@ func (s *sender) send(stream int, e *Entry, r io.Reader) error {
 			continue
 		}
 		s.piece.Parts = append(s.piece.Parts, Part{Stream: stream, Entry: e, Data: data})
-		if s.size += len(data) + partOverhead; s.size > chunkSize/2 {
+		s.size += len(data) + partOverhead
+		if s.size > chunkSize/2 {
 			if err := s.flush(); err != nil {
 				return err
 			}

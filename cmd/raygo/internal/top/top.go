@@ -79,7 +79,8 @@ func loop(
 			if err := show(now, before); err != nil {
 				return err
 			}
-			if shown++; shown == o.Frames {
+			shown++
+			if shown == o.Frames {
 				return nil
 			}
 		}

@@ -34,7 +34,7 @@ class Attempt:
     attempt: int  # 0 for the first
     cls: Definition
     function: Function | None = None  # None until it is unpickled
-    span = b""
+    span = b""  # its trace context; empty if it is not traced
     cancelled = False
     over = False  # its Result is on its way
 
