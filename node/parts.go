@@ -189,7 +189,9 @@ func (n *Node) openJobs() {
 		Self: n.self.ID, Dir: n.dir.JobFiles(), Loop: n.loop, Remotes: n.remotes, Mesh: n.mesh,
 		Registerer: n.registry, Logger: n.log,
 	})
-	n.memos = memoizer.New(memoizer.Config{Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Store: n.store, Logger: n.log})
+	n.memos = memoizer.New(memoizer.Config{
+		Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Store: n.store, Logger: n.log,
+	})
 	n.detached = detached.New(detached.Config{
 		Self: &n.self, Loop: n.loop, Jobs: n.jobs, JobLogs: n.jobLogs, Mesh: n.mesh, Book: n.book,
 		Client: c.Client, Simulated: c.Simulation != nil, DrainTimeout: c.DrainTimeout,

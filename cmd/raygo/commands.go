@@ -93,11 +93,17 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 			root.AddCommand(c)
 		}
 	}
-	group("work", democmd.New(s), runcmd.Run(s), runcmd.Submit(s), jobcmd.Wait(s), jobcmd.Fetch(s),
-		execcmd.New(s), benchcmd.New(s), runcmd.Vet())
-	group("look", lookcmd.Status(s), lookcmd.Dashboard(s), lookcmd.Report(s), lookcmd.Top(s), lookcmd.Summary(s), lookcmd.List(s), lookcmd.Get(s),
-		lookcmd.Explain(s), lookcmd.Logs(s), debugcmd.Stack(s), lookcmd.Timeline(s), lookcmd.Memory(s), debugcmd.Metrics(s))
-	group("act", jobcmd.Cancel(s), jobcmd.Recover(s), debugcmd.Replay(s), debugcmd.Debug(s), clustercmd.New(s), upcmd.Up(s), upcmd.Down(s))
+	group("work",
+		democmd.New(s), runcmd.Run(s), runcmd.Submit(s), jobcmd.Wait(s),
+		jobcmd.Fetch(s), execcmd.New(s), benchcmd.New(s), runcmd.Vet())
+	group("look",
+		lookcmd.Status(s), lookcmd.Dashboard(s), lookcmd.Report(s), lookcmd.Top(s),
+		lookcmd.Summary(s), lookcmd.List(s), lookcmd.Get(s), lookcmd.Explain(s),
+		lookcmd.Logs(s), debugcmd.Stack(s), lookcmd.Timeline(s), lookcmd.Memory(s),
+		debugcmd.Metrics(s))
+	group("act",
+		jobcmd.Cancel(s), jobcmd.Recover(s), debugcmd.Replay(s), debugcmd.Debug(s),
+		clustercmd.New(s), upcmd.Up(s), upcmd.Down(s))
 	root.AddCommand(completion.Command(root), &cobra.Command{
 		Use:   "version",
 		Short: "Print the version, the commit, and the versions of protocols and formats",

@@ -52,14 +52,16 @@ func TestExecWithAPeerOfItsOwn(t *testing.T) {
 		"a file":         {args: []string{"--", "wc -l < {}; basename {}", ":::", odd}, out: "2\nit's odd.txt\n"},
 		"a file as text": {args: []string{"--as", "text", "--", "echo", ":::", odd}, out: odd + "\n"},
 		"a file it is not": {
-			args: []string{"--as", "file", "--", "echo", ":::", "/nowhere"}, code: cli.ExitFailed, err: "ship the input",
+			args: []string{"--as", "file", "--", "echo", ":::", "/nowhere"}, code: cli.ExitFailed,
+			err: "ship the input",
 		},
 		"several fail": {
 			args: []string{"--", "echo {}; exit {}", ":::", "0", "7", "1"}, code: cli.ExitFailed, out: "0\n7\n1\n",
 			err: "2 of 3 commands failed",
 		},
 		"exit code": {
-			args: []string{"--", "exit {}", ":::", "7"}, code: cli.ExitFailed, err: "raygo: 7: exit code 7 on peer 12D3",
+			args: []string{"--", "exit {}", ":::", "7"}, code: cli.ExitFailed,
+			err: "raygo: 7: exit code 7 on peer 12D3",
 		},
 		"a signal": {
 			args: []string{"--", "kill -9 $$ {}", ":::", "0"}, code: cli.ExitFailed, err: "exit code 137",

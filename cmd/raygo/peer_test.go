@@ -124,7 +124,8 @@ func TestDemoOnANamedFolderThatIsNone(t *testing.T) {
 	}
 	t.Setenv("GOROOT", t.TempDir())
 	code, _, errOut = try(t, "demo")
-	if code != cli.ExitUsage || !strings.Contains(errOut, "$GOROOT is") || !strings.Contains(errOut, "raygo demo FOLDER") {
+	if code != cli.ExitUsage || !strings.Contains(errOut, "$GOROOT is") || !strings.Contains(errOut,
+		"raygo demo FOLDER") {
 		t.Errorf("exit code %d: %s", code, errOut)
 	}
 }

@@ -35,7 +35,8 @@ your programs are asked too.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id := strings.Join(args, "")
 			if strings.Trim(id, "0123456789abcdef") != "" {
-				return cli.Usagef("unknown %q: raygo debug takes the ID of a task or job, or one of profile, replay", id)
+				return cli.Usagef(
+					"unknown %q: raygo debug takes the ID of a task or job, or one of profile, replay", id)
 			}
 			peers, err := dialAll(cmd, s)
 			if err != nil {

@@ -15,7 +15,8 @@ import (
 // does, with the peers of all nodes as its cluster.
 func inStep(ctx context.Context, s *cli.Flags, notes io.Writer, run func() error) error {
 	step := up.FindStep(os.Getenv)
-	named := s.Place != cli.Place{} || os.Getenv(ask.Variable)+os.Getenv(cli.JoinVariable)+os.Getenv(cli.JoinFileVariable) != ""
+	named := s.Place != cli.Place{} ||
+		os.Getenv(ask.Variable)+os.Getenv(cli.JoinVariable)+os.Getenv(cli.JoinFileVariable) != ""
 	switch {
 	case step == nil || named:
 		return run()

@@ -124,8 +124,8 @@ func (sub *submission) check() (err error) {
 	case sub.kind != goPackage && (sub.tags != "" || len(sub.platforms) > 0):
 		return cli.Usagef("--tags and --platform are for Go programs, and %s is no Go package", program)
 	case sub.kind == goPackage && sub.runtimeEnv+sub.workingDir != "":
-		return cli.Usagef("--runtime-env and --working-dir are for Python scripts and commands, and %s is taken for a Go "+
-			"package; put -- before a command", program)
+		return cli.Usagef("--runtime-env and --working-dir are for Python scripts and commands, and %s is taken for "+
+			"a Go package; put -- before a command", program)
 	case s.GPU > words.Unit && s.GPU%words.Unit != 0:
 		return cli.Usagef("--num-gpus %s: above 1 only whole GPUs can be reserved", s.GPU)
 	case sub.tags != "":

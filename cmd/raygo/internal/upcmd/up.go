@@ -66,7 +66,8 @@ func Up(s *cli.Flags) *cobra.Command {
 				return showUp(cmd, s, dir)
 			}
 			if len(args) > 0 && (!c.Slurm || cmd.ArgsLenAtDash() != 0) {
-				return cli.Usagef("unexpected %q: only --slurm takes arguments, after --; hosts are separated by commas",
+				return cli.Usagef(
+					"unexpected %q: only --slurm takes arguments, after --; hosts are separated by commas",
 					args[0])
 			}
 			// From here on the flag has single hosts, so the scaler need not read a file or a pipe again.
