@@ -141,14 +141,20 @@ const (
 	DefaultBackpressureBytes = 16 << 20
 )
 
+// ImportsVariable in the Env of a class lists the Python packages that its worker may have imported in advance.
+const ImportsVariable = "RAYGO_IMPORTS"
+
 // EnvKey is a canonical text of an environment: equal maps have equal keys.
-// Workers are not shared across keys.
+// Workers are not shared across keys. ImportsVariable is left out, since it changes no result.
 func EnvKey(env map[string]string) string {
 	if len(env) == 0 {
 		return ""
 	}
 	var b strings.Builder
 	for _, k := range slices.Sorted(maps.Keys(env)) {
+		if k == ImportsVariable {
+			continue
+		}
 		b.WriteString(k)
 		b.WriteByte('=')
 		b.WriteString(env[k])

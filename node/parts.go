@@ -214,6 +214,9 @@ func (n *Node) openProcesses(linesDropped prometheus.Counter) {
 	})
 	probes := new(probe.Counts)
 	n.registry.MustRegister(scrape.Func(probes.Scrape))
+	if n.launcher != nil {
+		n.registry.MustRegister(scrape.Func(n.launcher.Scrape))
+	}
 	pool := workers.Config{
 		Files: n.files,
 		Self:  n.self.ID, Loop: n.loop, Jobs: n.jobs, Conns: n.conns, Fetcher: n.fetcher, Book: n.book,

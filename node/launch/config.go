@@ -126,6 +126,8 @@ type Spec struct {
 	Moved bool
 	// Args follow the program's name.
 	Args []string
+	// Forks says that the program can serve as a template, from which such workers are forked.
+	Forks bool
 	// Name is the worker's argv[0]. Default: the program's path.
 	Name string
 	// Output is called for each line that the worker writes, without the newline, one call at a

@@ -12,6 +12,9 @@
 // A worker serves one job. Sharing would save a start of some milliseconds, but the next job could
 // see the last one's arena and package variables.
 //
+// A program may be able to serve as a template (Spec.Forks). Its second worker with the same
+// command and environment, and all later ones, are then forked from one: see template.go.
+//
 // # Isolation
 //
 // The workers of a job live in a cell (package cell), which starts with the first of them and ends

@@ -29,7 +29,8 @@ type Launcher struct {
 	links  *ownDir // short paths to the temporary directories of jobs; nil if they need none
 	report Report
 
-	draining atomic.Bool
+	draining  atomic.Bool
+	templates templates
 
 	mu       sync.Mutex // guards the fields below
 	running  bool
@@ -155,18 +156,13 @@ func (l *Launcher) start(ctx context.Context, s *Spec) (*Process, error) {
 }
 
 func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, error) {
-	w, err := openWires()
-	if err != nil {
-		return nil, err
-	}
 	var script *Script
-	home := r.cell
 	if s.Script != "" {
+		var err error
 		if script, err = l.openScript(ctx, r); err != nil {
-			w.closeAll()
 			return nil, err
 		}
-		home, s = script.cell, s.withVariable(s.Script, script.listener.Addr().String())
+		s = s.withVariable(s.Script, script.listener.Addr().String())
 	}
 	if r.user != cell.Same { // this user cannot access the driver's home
 		strange := *s
@@ -182,9 +178,9 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 	}
 	s = s.withVariable(draining.Variable, r.drainFile())
 	l.announceDrain(r)
-	worker := &cell.Worker{
+	worker := cell.Worker{
 		Dir: s.Dir, Args: append([]string{s.Name}, s.Args...), Env: environ(os.Environ(), s, r.tmp, l.cfg.HasGPUs),
-		Program: s.Program.file, Files: w.theirs(),
+		Program: s.Program.file,
 	}
 	moved := s.Moved
 	if len(s.Show) == 0 && s.Dir != "" && r.covers(s.Dir) { // with Show, the caller has asked Visit.Sees
@@ -195,19 +191,59 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 	if s.Name == "" {
 		worker.Args[0] = s.Program.Name()
 	}
-	started, err := ask(ctx, home, worker)
-	w.closeTheirs()
+	p, err := l.forkOrExecute(ctx, r, s, worker, script)
 	if err != nil {
 		script.close()
+		return nil, err
+	}
+	p.moved = moved
+	l.watchers.Go(func() {
+		<-p.Done()
+		l.leave(r)
+	})
+	return p, nil
+}
+
+func (l *Launcher) forkOrExecute(ctx context.Context, r *room, s *Spec, w cell.Worker, sc *Script) (*Process, error) {
+	if mayFork(s, os.Environ(), w.Env) {
+		if k := l.templates.use(r, &w); k != nil {
+			defer l.templates.done(k)
+			if p := l.forkFrom(ctx, k, s, w); p != nil {
+				return p, nil
+			}
+		}
+	}
+	return l.execute(ctx, r, s, w, sc)
+}
+
+// execute starts a new process, in the room's cell or in that of a script.
+func (l *Launcher) execute(ctx context.Context, r *room, s *Spec, worker cell.Worker, sc *Script) (*Process, error) {
+	w, err := openWires()
+	if err != nil {
+		return nil, err
+	}
+	home := r.cell
+	if sc != nil {
+		home = sc.cell
+	}
+	worker.Files = w.theirs()
+	started, err := ask(ctx, home, &worker)
+	w.closeTheirs()
+	if err != nil {
 		w.closeAll()
 		return nil, err
 	}
+	return l.watch(r, s, started, w, sc), nil
+}
+
+// watch takes charge of a process that has just started.
+func (l *Launcher) watch(r *room, s *Spec, started *cell.Started, w *wires, sc *Script) *Process {
 	p := newProcess(l, r, s, started, w)
-	p.moved, p.script = moved, script
+	p.script = sc
 	p.hold(s.Memory)
 	l.watchers.Add(1)
 	p.begin()
-	return p, nil
+	return p
 }
 
 // busyWait and busyTries limit retries after ETXTBSY. That happens when a process was forked while

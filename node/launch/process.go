@@ -135,7 +135,6 @@ func (p *Process) watch() {
 	p.exit.OutOfMemory = p.letGo()
 	p.exit.StderrTail = p.err.tail.lines()
 	pruneLogs(p.l.cfg.LogDir, MaxLogFiles)
-	p.l.leave(p.room)
 	close(p.done)
 }
 

@@ -199,6 +199,7 @@ func (l *Launcher) clear(r *room) {
 		<-r.cell.Done()
 	}
 	l.forget(r)
+	l.templates.forgetRoom(r)
 	if l.cfg.Groups != nil {
 		l.cfg.Groups.Sweep() // processes that workers left behind have kept their groups until now
 	}

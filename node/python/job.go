@@ -43,6 +43,8 @@ type Command struct {
 	Dir string
 	// Moved says that Dir stands in for the driver's, which isolation keeps from the process.
 	Moved bool
+	// Forks says that the process can serve as a template: see launch.Spec.
+	Forks bool
 	// Adjust changes the environment that the process would have otherwise.
 	Adjust func(vars map[string]string)
 }
@@ -200,6 +202,8 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 	}
 	if len(setup.Command) == 0 {
 		setup.Command = []string{in.Path}
+		// A command of the user's may be a profiler, which wants to start each process. Older packages lack the file.
+		c.Forks = exists(filepath.Join(s.SDK, "raygo", "_worker", "_template.py"))
 	}
 	c.Args = slices.Concat(setup.Command, []string{filepath.Join(s.SDK, "raygo", "_boot.py"), file})
 	return c, err

@@ -46,7 +46,7 @@ func (r launchRoom) start(ctx context.Context, c *Command) (*launch.Process, err
 	defer env.Close()
 	s := r.spec
 	s.Program, s.Name, s.Args, s.Adjust = env, "env", c.Args, c.Adjust
-	s.Dir, s.Moved = c.Dir, c.Moved
+	s.Dir, s.Moved, s.Forks = c.Dir, c.Moved, c.Forks
 	return r.l.Start(ctx, s)
 }
 

@@ -42,8 +42,15 @@ type concurrencyGroup struct {
 	calls []*attempt
 }
 
-// suits reports whether a worker may run the class. An actor gets a process in which nothing has run.
-func (cl *Class) suits(w *worker) bool { return cl.opts.Actor == nil || w.calls == 0 }
+// suits reports whether a worker may run the class. An actor gets a process in which nothing has run,
+// and which has not imported the packages of another class.
+func (cl *Class) suits(w *worker) bool {
+	if cl.opts.Actor == nil {
+		return true
+	}
+	imports := w.startedFor.opts.Env[raygo.ImportsVariable]
+	return w.calls == 0 && (imports == "" || imports == cl.opts.Env[raygo.ImportsVariable])
+}
 
 // becomeActor takes the worker out of the pool, once it has been sent a constructor.
 func (w *worker) becomeActor() {

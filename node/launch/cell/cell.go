@@ -233,22 +233,33 @@ func (c *Cell) listen() {
 // Start starts a worker, and returns as soon as the exec has succeeded. If the exec fails, the
 // error wraps its errno.
 func (c *Cell) Start(w *Worker) (*Started, error) {
+	fds := []int{int(w.Program.Fd())}
+	for _, f := range w.Files {
+		fds = append(fds, int(f.Fd()))
+	}
+	return c.begin(&Order{ID: c.newID(), Dir: w.Dir, Args: w.Args, Env: w.Env}, fds...)
+}
+
+func (c *Cell) newID() uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.serial++
+	return c.serial
+}
+
+// begin sends an order for a new worker, and waits for the answer.
+func (c *Cell) begin(o *Order, fds ...int) (*Started, error) {
 	asked, ended := make(chan *answer, 1), make(chan unix.WaitStatus, 1)
 	c.mu.Lock()
 	if c.over {
 		c.mu.Unlock()
 		return nil, ErrOver
 	}
-	c.serial++
-	id := c.serial
+	id := o.ID
 	c.asked[id], c.workers[id] = asked, ended
 	c.mu.Unlock()
-	fds := []int{int(w.Program.Fd())}
-	for _, f := range w.Files {
-		fds = append(fds, int(f.Fd()))
-	}
 	c.sending.Lock()
-	err := send(c.conn, &Order{ID: id, Dir: w.Dir, Args: w.Args, Env: w.Env}, fds...)
+	err := send(c.conn, o, fds...)
 	c.sending.Unlock()
 	if err != nil {
 		c.End() // the order may have been sent in part

@@ -210,8 +210,7 @@ func (c *inside) start(s *started) {
 	defer c.mu.Unlock()
 	r := Report{ID: s.ID}
 	var errno unix.Errno
-	markChildren(s.ID)
-	pid, err := c.plan.execute(s)
+	pid, err := c.processFor(s)
 	switch {
 	case err == nil:
 		c.workers[pid] = s.ID
@@ -229,6 +228,15 @@ func (c *inside) start(s *started) {
 	_ = send(c.conn, &r)
 }
 
+// processFor returns the process of a new worker. c.mu is held.
+func (c *inside) processFor(s *started) (pid int, err error) {
+	if s.Adopt != 0 {
+		return s.Adopt, c.adopt(s.Adopt)
+	}
+	markChildren(s.ID)
+	return c.plan.execute(s)
+}
+
 // execute forks a worker. An error of the program's execution is the bare errno.
 func (p *Plan) execute(s *started) (pid int, err error) {
 	if len(s.fds) < 2 {
@@ -242,8 +250,8 @@ func (p *Plan) execute(s *started) (pid int, err error) {
 	}
 	if p.User != Same {
 		attr.Sys.Credential = p.credential()
-		p.own(s.fds[1:])
 	}
+	p.Own(s.fds[1:])
 	top := 0
 	for _, fd := range s.fds {
 		top = max(top, fd)
@@ -280,8 +288,11 @@ func (p *Plan) credential() *syscall.Credential {
 	return c
 }
 
-// own makes the workers' user the owner of their pipes, so that they can open /dev/stdout.
-func (p *Plan) own(fds []int) {
+// Own makes the workers' user the owner of their pipes, so that they can open /dev/stdout.
+func (p *Plan) Own(fds []int) {
+	if p.User == Same {
+		return
+	}
 	for _, fd := range fds {
 		var st unix.Stat_t
 		if unix.Fstat(fd, &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFIFO {

@@ -55,6 +55,7 @@ type Order struct {
 	Args []string
 	Env  []string
 
+	Adopt     int           // a process in the cell's namespace; see Cell.Adopt
 	Interrupt bool          // see Cell.Interrupt
 	Until     time.Duration // since boot; see Cell.Lease
 }

@@ -1,4 +1,4 @@
-"""The script that a peer starts to get a worker: ``python _boot.py START.json``.
+"""The script that a peer starts to get a worker: ``python _boot.py START.json``, or a template of workers.
 
 It sets sys.path as the peer says (node/python/job.go) and loads the driver's own raygo, so the
 interpreter needs no package at all.
@@ -35,6 +35,12 @@ def main() -> None:
 
     sys.path[:] = interpreters
     _imports.set_up(start)
+    packages = os.environ.pop("RAYGO_IMPORTS", "").split(",")
+    if sys.orig_argv[-1] == "template":
+        from raygo._worker import _template
+
+        sys.orig_argv.pop()
+        _template.serve(start, packages)
     _runtime_env.begin_worker(start["env"])
     _worker.main()
 

@@ -196,11 +196,13 @@ def create(
     _interface.check(f"{interface.name}.__init__", interface.methods["__init__"].parameters, args, kwargs)
     meta = interface.encode()
     code = source.code(session, (), False)
+    encoded = _actor_options.encode(session, options, interface, meta, source.function.__qualname__)
+    encoded[_wire.ENV] |= code.variables
     written = getattr(source.function.__init__, "__code__", None)
     definition = {
         _wire.CLASS_FUNCTION: f"{interface.name}.__init__",
         _wire.CLASS_SIGNATURE: code.digest,
-        _wire.CLASS_OPTIONS: _actor_options.encode(session, options, interface, meta, source.function.__qualname__),
+        _wire.CLASS_OPTIONS: encoded,
         _wire.CLASS_CALLER: f"{written.co_filename}:{written.co_firstlineno}" if written else "",
         _wire.CLASS_CODE: code.data,
     }

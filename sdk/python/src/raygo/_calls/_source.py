@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from raygo._calls import _call
-from raygo._env import _late
+from raygo._env import _heavy, _late
 from raygo._objects import _annotations, _store, _values
 from raygo._objects._refs import ObjectRef, check_out_of_band
 from raygo._objects._session import Session
@@ -26,6 +26,7 @@ class Code(NamedTuple):
     digest: str
     data: bytes
     ref: ObjectRef[Any] | None
+    variables: dict[str, str]  # tell peers what a worker may import in advance
 
 
 def yields(function: Callable[..., Any]) -> bool:
@@ -69,11 +70,13 @@ class Source:
         import hashlib  # workers start faster without it
 
         data, refs = _late.carrying(additions, pickled[0]), pickled[1]
-        code = Code(session.epoch, pickled, additions, hashlib.sha256(data).hexdigest(), data, None)
+        code = Code(session.epoch, pickled, additions, hashlib.sha256(data).hexdigest(), data, None, {})
         inline = session.inline
         if _call.is_redefined(session, self.function, code.digest):
             code = code._replace(digest=_wire.CODE_IN_ARGUMENT)
             inline = min(inline, _MAX_REDEFINED_INLINE)
+        else:
+            code = code._replace(variables=_heavy.variables(pickled[0]))
         if refs or len(data) > _MAX_CLASS_CODE or code.digest == _wire.CODE_IN_ARGUMENT:
             code = code._replace(data=b"", ref=_store.put(session, (_values.PICKLE, [data], len(data), refs), inline))
         self._codes[retry_on, dynamic] = code

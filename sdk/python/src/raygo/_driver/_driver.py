@@ -232,7 +232,7 @@ def hello(settings: Settings, program: dict[int, Any]) -> dict[int, Any]:
 
     private = ["RAYGO_*", *os.environ.get("RAYGO_PRIVATE_ENV", "").replace(",", " ").split()]
     hidden = {name for pattern in private for name in fnmatch.filter(os.environ, pattern)}
-    hidden -= {"RAYGO_HINTS", _alias.VARIABLE}
+    hidden -= {"RAYGO_HINTS", "RAYGO_TEMPLATES", _alias.VARIABLE}
     variables = {name: value for name, value in os.environ.items() if name not in hidden}
     logging_config = settings.logging_config.to_dict() if settings.logging_config else None
     variables |= _job.encode(settings.namespace, logging_config, settings.actor_lifetime)

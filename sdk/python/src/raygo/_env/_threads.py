@@ -16,6 +16,11 @@ def of_class(cpus: float | None) -> dict[str, str]:
     return {"RAYGO_THREADS": str(int(cpus))} if cpus and cpus >= 2 else {}
 
 
+def of_worker() -> int:
+    """Return the number of threads for the classes that this worker can get."""
+    return int(os.environ.get("RAYGO_THREADS", 1))
+
+
 def limit(cpus: float) -> None:
     """In a worker, before its first task: set the variables, unless the user has."""
     if not cpus and "RAYGO_SCRIPT" in os.environ:

@@ -443,14 +443,15 @@ def _call_back(entry: Entry) -> None:
 
 
 _active: Session | None = None
-_begin: Callable[[], Session]
+_begin: Callable[[], Session] = NotImplemented  # importing raygo sets it
 _parents: dict[bytes, Session] = {}  # by job: those that processes had from which this one was forked
 
 
-def begin_with(begin: Callable[[], Session]) -> None:
-    """Say how `current` gets a session when there is none that works."""
+def begin_with(begin: Callable[[], Session]) -> Callable[[], Session]:
+    """Say how `current` gets a session when there is none that works. Return how it did so far."""
     global _begin
-    _begin = begin
+    earlier, _begin = _begin, begin
+    return earlier
 
 
 def active() -> Session | None:

@@ -20,7 +20,7 @@ class Baseline:
 
     def __init__(self, handlers: dict[int, Callable[..., None]]) -> None:
         _streams.unbuffer_c()
-        self._streams = _streams.Stream("stdout", 1), _streams.Stream("stderr", 2)
+        self._streams = _streams.standard()
         self._handlers = tuple(handlers.items())
         self.earlier = _commands.Mark.now()  # processes started before it are not the running task's
         self._directory = b""

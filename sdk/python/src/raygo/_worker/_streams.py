@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import functools
 import io
 import os
 import select
@@ -119,6 +120,20 @@ class Stream:
             setattr(sys, self._name, self._kept)
         except OSError:  # the descriptor was closed
             pass
+
+
+@functools.cache
+def standard() -> tuple[Stream, Stream]:
+    """Take over stdout and stderr, once."""
+    return Stream("stdout", 1), Stream("stderr", 2)
+
+
+def claim() -> None:
+    """In a worker that a template has forked: it has the streams to itself, unlike the child of a task."""
+    if standard.cache_info().currsize:
+        for stream in standard():
+            stream._pipe._forked = False
+            stream.keep()
 
 
 def unbuffer_c() -> None:

@@ -19,8 +19,12 @@ class Title:
             self._start, self._end = map(int, fields[45:47])  # arg_start and arg_end of proc_pid_stat(5)
 
     def set(self, name: str) -> None:
-        """Show as much of a name as fits. Where the system hides that memory, do nothing."""
+        """Show the name of a function or an actor."""
         self.name = name
+        self.show(f"ray::{name}")
+
+    def show(self, line: str) -> None:
+        """Show as much of a line as fits. Where the system hides that memory, do nothing."""
         if size := self._end - self._start:
-            text = f"ray::{name}".encode(errors="replace")
+            text = line.encode(errors="replace")
             ctypes.memmove(self._start, text[: size - 1].ljust(size, b"\0"), size)

@@ -1,0 +1,158 @@
+package launch
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/node/launch/cell"
+)
+
+// TemplatesVariable, set to "off" for a peer or for a worker, has every worker start as a new process.
+const TemplatesVariable = "RAYGO_TEMPLATES"
+
+// At these bounds a worker starts as a new process.
+const (
+	maxTemplates = 16
+	maxKinds     = 1024
+)
+
+// templateIdle is how long a kind and its template are kept after the last worker's start.
+const templateIdle = time.Minute
+
+// kindKey is equal for workers of one job that would start alike.
+type kindKey struct {
+	room    *room
+	command [sha256.Size]byte
+}
+
+// kind stands for such workers. The first is a new process, so a template is only paid for where workers repeat.
+type kind struct {
+	kindKey
+	template
+	forks int             // the template's turn guards it
+	life  context.Context // the template is killed when this ends
+	end   context.CancelFunc
+
+	// templates.mu guards the rest.
+	idle     *time.Timer
+	users    int  // workers that are starting from the template
+	admitted bool // it has had a place among maxTemplates
+	counted  bool // it has one now
+}
+
+// templates is a launcher's table of kinds. The zero value is ready for use.
+type templates struct {
+	forks, failures, refusals atomic.Int64
+
+	mu    sync.Mutex // guards the fields below
+	kinds map[kindKey]*kind
+	live  int
+}
+
+// mayFork reports whether a worker can come from a template. Drivers of GPUs do not survive a fork, and a control
+// group would not count the memory that the worker shares.
+func mayFork(s *Spec, own, env []string) bool {
+	const off = TemplatesVariable + "=off"
+	wanted := !slices.Contains(own, off) && !slices.Contains(env, off)
+	return wanted && s.Forks && s.Script == "" && len(s.GPUIDs) == 0 && s.Memory == 0
+}
+
+// use notes the start of a worker. It returns the kind if the worker is to be forked; call done afterwards.
+func (t *templates) use(r *room, w *cell.Worker) *kind {
+	key := kindKey{r, sha256.Sum256(fmt.Appendf(nil, "%q %q %q", w.Dir, w.Args, w.Env))}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	k := t.kinds[key]
+	switch {
+	case k == nil && len(t.kinds) >= maxKinds, k != nil && !k.admitted && t.live >= maxTemplates:
+		t.refusals.Add(1)
+		return nil
+	case k == nil:
+		t.add(key)
+		return nil
+	case !k.admitted:
+		k.admitted, k.counted = true, true
+		t.live++
+	}
+	k.users++
+	k.idle.Stop()
+	return k
+}
+
+// add makes a kind. t.mu is held.
+func (t *templates) add(key kindKey) {
+	k := &kind{kindKey: key, template: template{turn: make(chan struct{}, 1)}}
+	k.life, k.end = context.WithCancel(context.Background())
+	k.idle = time.AfterFunc(templateIdle, func() { t.forget(k) })
+	if t.kinds == nil {
+		t.kinds = map[kindKey]*kind{}
+	}
+	t.kinds[key] = k
+}
+
+// done ends a use.
+func (t *templates) done(k *kind) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	k.users--
+	if k.users == 0 && t.kinds[k.kindKey] == k {
+		k.idle.Reset(templateIdle)
+	}
+}
+
+// release gives back the place of a kind's template.
+func (t *templates) release(k *kind) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if k.counted {
+		k.counted = false
+		t.live--
+	}
+}
+
+// forget removes a kind, and ends its template.
+func (t *templates) forget(k *kind) {
+	t.release(k)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	k.end()
+	k.idle.Stop()
+	if t.kinds[k.kindKey] == k {
+		delete(t.kinds, k.kindKey)
+	}
+}
+
+// forgetRoom removes the kinds of a room whose cell has ended.
+func (t *templates) forgetRoom(r *room) {
+	var kinds []*kind
+	t.mu.Lock()
+	for key, k := range t.kinds {
+		if key.room == r {
+			kinds = append(kinds, k)
+		}
+	}
+	t.mu.Unlock()
+	for _, k := range kinds {
+		t.forget(k)
+	}
+}
+
+// Scrape reports the templates as metrics.
+func (l *Launcher) Scrape(s scrape.Sink) {
+	t := &l.templates
+	t.mu.Lock()
+	live := t.live
+	t.mu.Unlock()
+	s.Gauge("worker_templates", "Processes from which Python workers are forked, of at most 16.", float64(live))
+	s.Counter("worker_forks_total", "Workers that were forked from a template.", float64(t.forks.Load()))
+	const missed = "Times that a worker could not be forked, by reason: failed, its template refused, died or hung; " +
+		"bound, there were too many templates."
+	s.Counter("worker_forks_missed_total", missed, float64(t.failures.Load()), "reason", "failed")
+	s.Counter("worker_forks_missed_total", missed, float64(t.refusals.Load()), "reason", "bound")
+}

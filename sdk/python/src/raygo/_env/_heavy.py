@@ -1,0 +1,74 @@
+"""Tells which packages a worker may have imported before it gets a function or a class.
+
+Those are the ones that unpickling would import before any other code runs. Nothing can then have changed what
+they read at import, so it makes no difference that a template has done it: see `_worker._template`.
+"""
+
+from __future__ import annotations
+
+import itertools
+import os
+import sys
+from collections.abc import Iterator
+
+from raygo._env import _late, _search
+
+VARIABLE = "RAYGO_IMPORTS"  # raygo.ImportsVariable
+
+# Before you add one, find out what its import reads, draws and starts. Serve is absent since it keeps its process ID,
+# and RLlib since it imports whatever environments and frameworks it finds.
+KNOWN = ("numpy", "pandas", "pyarrow", "torch", "ray.data", "ray.train", "ray.tune")
+
+_MAX_OPCODES = 20_000  # the rest of a longer pickle is data
+_SUBIMPORT = ("cloudpickle.cloudpickle", "subimport")
+
+
+def variables(pickled: bytes) -> dict[str, str]:
+    """Return what a class of calls tells peers of the packages that its pickle begins by importing."""
+    if not any(name in sys.modules for name in KNOWN):
+        return {}
+    found: dict[str, None] = {}
+    for module in _modules_in(pickled):
+        package = next((name for name in KNOWN if f"{module}.".startswith(f"{name}.")), None)
+        if package and _is_installed(package):
+            found[package] = None
+        elif not _is_harmless(module):
+            break
+    return {VARIABLE: ",".join(found)} if found else {}
+
+
+def _file_of(module: str) -> str:
+    return getattr(sys.modules.get(module), "__file__", None) or ""
+
+
+def _is_installed(package: str) -> bool:
+    """Say whether a package is in a folder of installed ones that workers have from their start."""
+    file = _file_of(package)
+    folders = tuple(os.path.join(entry, "") for entry in _late.watch.path) if _late.watch else ()
+    return _search.is_interpreters(file) or _search.is_installed(file) and file.startswith(folders)
+
+
+def _is_harmless(module: str) -> bool:
+    top, file = module.partition(".")[0], _file_of(module)
+    if top in sys.stdlib_module_names:
+        return not file or _search.is_interpreters(file)
+    return top == "cloudpickle" or file.startswith(os.path.join(_search.PACKAGE, ""))
+
+
+def _modules_in(pickled: bytes) -> Iterator[str]:
+    """Yield the modules that loading a pickle imports, in order."""
+    import pickletools  # workers start faster without it
+
+    memo: list[object] = []
+    before: object = None  # the two values that were pushed last, if they are names
+    last: object = None
+    for opcode, argument, _ in itertools.islice(pickletools.genops(pickled), _MAX_OPCODES):
+        if opcode.name == "MEMOIZE":
+            memo.append(last)
+        elif opcode.name == "STACK_GLOBAL":
+            yield str(before)
+            before, last = None, (before, last)
+        elif opcode.name != "FRAME":
+            before, last = last, memo[argument or 0] if opcode.name.endswith("BINGET") else argument
+            if before == _SUBIMPORT:
+                yield str(last)

@@ -1,0 +1,174 @@
+"""A process from which workers are forked. node/launch/template.go has the protocol.
+
+It has started just as its workers would, with their directory, environment and isolation. It runs none of the
+user's code. Whenever a worker might differ from a new interpreter it exits, and the peer starts one.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import gc
+import importlib
+import os
+import resource
+import socket
+import struct
+import sys
+import threading
+import warnings
+from collections.abc import Mapping, Sequence
+from typing import Any, NoReturn
+
+from raygo._calls import _job
+from raygo._env import _alias, _heavy, _search, _threads
+from raygo._objects import _session
+from raygo._worker import _streams, _title
+
+_CONNECTION = 3  # the last of a worker's descriptors
+_MARK, _PID = struct.Struct(">Q"), struct.Struct(">i")
+_RLIMIT_LOCKS = 10
+_PR_SET_PDEATHSIG, _PR_GET_PDEATHSIG = 1, 2
+_ALLOCATOR_THREAD = "jemalloc_bg_thd"  # Arrow starts it, also where it uses another allocator
+
+
+def serve(start: Mapping[str, Any], packages: Sequence[str]) -> None:
+    """Fork workers until the peer hangs up. This returns in each of them."""
+    _title.Title().show("raygo template")
+    importlib.import_module("raygo._worker._actor")
+    packages = [name for name in packages if name in _heavy.KNOWN]
+    if packages and _is_plain(start["env"]):
+        _import(packages, start["packages"])
+    libc, death_signal = ctypes.CDLL(None), ctypes.c_int()
+    libc.prctl(_PR_GET_PDEATHSIG, ctypes.byref(death_signal))
+    directory, folders = os.getcwd(), [*sys.path, *start["first"], *start["path"]]
+    found = _look_at(directory, folders)
+    gc.freeze()  # a collection would write to every object, and so copy the pages that workers share
+    peer = socket.socket(fileno=_CONNECTION)
+    peer.sendall(b"\0")
+    while True:
+        request, descriptors, _, _ = socket.recv_fds(peer, _MARK.size, _CONNECTION + 1)
+        if not request or _look_at(directory, folders) != found:
+            os._exit(0)
+        pid = _fork_orphan()
+        if not pid:
+            break
+        for descriptor in descriptors:
+            os.close(descriptor)
+        peer.sendall(_PID.pack(pid))
+    peer.detach()
+    _take(descriptors, *_MARK.unpack(request))
+    libc.prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(death_signal.value))
+    _renew()
+
+
+def _is_plain(setup: Mapping[str, Any]) -> bool:
+    """Say whether a new worker would get to its first task without running the user's code or changing settings."""
+    has_logging = '"logging": {' in os.environ.get(_job.VARIABLE, "")
+    prepares = setup.get("hook") or setup.get("environ") or setup.get("given", {}).get("preload_modules")
+    return not (prepares or has_logging or "RAYGO_SCRIPT" in os.environ)
+
+
+def _import(packages: Sequence[str], installed: str) -> None:
+    """Import packages as a worker's first task would. Exit if that leaves something that workers cannot share."""
+    if os.environ.get(_alias.VARIABLE):
+        _alias.install()
+    _threads.limit(_threads.of_worker())
+    _streams.standard()  # packages keep sys.stderr for their logs
+    begin = _session.begin_with(lambda: _refuse("an import has used the job"))
+    modules, descriptors = set(sys.modules), len(os.listdir("/proc/self/fd"))
+    for name in packages:
+        importlib.import_module(name)
+    _session.begin_with(begin)
+    for name, file in _search.own_modules(sys.modules.keys() - modules).items():
+        if not (installed and file.startswith(installed)):
+            _refuse(f"{name} is a module of the program")
+    if len(os.listdir("/proc/self/fd")) != descriptors:
+        _refuse("an import has left a file open")
+    if threading.active_count() > 1 or _native_threads():
+        _refuse("an import has started a thread")
+
+
+def _native_threads() -> list[str]:
+    """List the other threads that a worker would miss. OpenBLAS ends its own at a fork, and starts them on demand."""
+    child = _fork()
+    if not child:
+        os._exit(0)
+    os.waitpid(child, 0)
+    names = []
+    for thread in os.listdir("/proc/self/task"):
+        try:
+            with open(f"/proc/self/task/{thread}/stat") as file:
+                name, _, fields = file.read().partition("(")[2].rpartition(")")
+        except OSError:  # it has just ended
+            continue
+        is_exiting = int(fields.split()[6]) & 4  # PF_EXITING
+        if thread != os.readlink("/proc/self") and not is_exiting:
+            names.append(name)
+    arrow = sys.modules.get("pyarrow")
+    if arrow and arrow.default_memory_pool().backend_name != "jemalloc":
+        return [name for name in names if name != _ALLOCATOR_THREAD]
+    return names
+
+
+def _refuse(why: str) -> NoReturn:
+    os.write(2, f"raygo: no template, since {why}\n".encode())
+    os._exit(1)
+
+
+def _look_at(directory: str, folders: Sequence[str]) -> list[object]:
+    """Return what changes when packages are installed, a folder appears, or the working directory is replaced."""
+    found: list[object] = [os.stat(directory).st_ino]
+    for folder in folders:
+        exists = os.path.exists(folder)
+        found.append(os.stat(folder).st_mtime_ns if exists and _search.is_installed(folder) else exists)
+    return found
+
+
+def _fork() -> int:
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", DeprecationWarning)  # of other threads, which `_import` has judged
+        return os.fork()
+
+
+def _fork_orphan() -> int:
+    """Fork a process whose parent has ended, so that the cell has it. Return its ID, or 0 in that process."""
+    reader, writer = os.pipe()
+    parent = _fork()
+    if not parent:
+        pid = _fork()
+        if pid:
+            os.setpgid(pid, pid)
+            os.write(writer, _PID.pack(pid))
+            os._exit(0)
+        os.close(reader)
+        os.close(writer)
+        return 0
+    os.close(writer)
+    answer = os.read(reader, _PID.size)
+    os.close(reader)
+    os.waitpid(parent, 0)
+    return int(_PID.unpack(answer)[0])
+
+
+def _take(descriptors: Sequence[int], mark: int) -> None:
+    """Take a worker's descriptors and mark, and wait until the cell has adopted this process."""
+    for number, descriptor in enumerate(descriptors):
+        os.dup2(descriptor, number)
+        os.close(descriptor)
+    _, most = resource.getrlimit(_RLIMIT_LOCKS)
+    if most == resource.RLIM_INFINITY:  # otherwise the cell marks no worker either
+        resource.setrlimit(_RLIMIT_LOCKS, (mark, most))
+    if not os.read(_CONNECTION, 1):
+        os._exit(1)
+
+
+def _renew() -> None:
+    """Replace what each new interpreter has for itself. The module `random` does so at every fork."""
+    _streams.claim()
+    importlib.invalidate_caches()
+    if numpy_random := sys.modules.get("numpy.random"):
+        numpy_random.seed()
+    if torch := sys.modules.get("torch"):
+        torch.default_generator.seed()
+    if process := sys.modules.get("multiprocessing.process"):
+        process.current_process().authkey = os.urandom(32)
