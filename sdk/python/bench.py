@@ -28,6 +28,7 @@ from collections.abc import Callable
 from types import ModuleType
 
 MEMORY = "memory of an idle actor"
+PANDAS_MEMORY = "memory of an actor with pandas"
 
 
 def repeat(work, seconds):
@@ -88,6 +89,29 @@ def actor_cases(ray, seconds):
     }
     results = {case: (repeat(work, seconds), calls) for case, (work, calls) in cases.items()}
     return results | {MEMORY: (statistics.median(sizes), 0)}
+
+
+def pandas_actor_cases(ray: ModuleType, seconds: float) -> dict[str, tuple[float, int]]:
+    """Measure the start and the memory of actors whose class uses pandas."""
+    import pandas as pd
+
+    @ray.remote
+    class Frames:
+        def __init__(self) -> None:
+            self.frame = pd.DataFrame({"value": range(10)})
+
+        def pid(self) -> int:
+            return os.getpid()
+
+    def start() -> None:
+        actors = [Frames.remote() for _ in range(20)]
+        sizes.append(statistics.median(map(pss, ray.get([actor.pid.remote() for actor in actors]))))
+        for actor in actors:
+            ray.kill(actor)
+
+    sizes: list[float] = []
+    duration = repeat(start, seconds)
+    return {"actors with pandas started": (duration, 20), PANDAS_MEMORY: (statistics.median(sizes), 0)}
 
 
 def checkpoint_cases(ray: ModuleType, seconds: float) -> dict[str, tuple[float, int]]:
@@ -248,6 +272,8 @@ def turn(args):
     # Last, because the actors' processes take a while to end.
     results |= checkpoint_cases(ray, args.seconds)
     results |= actor_cases(ray, args.seconds)
+    if importlib.util.find_spec("pandas"):
+        results |= pandas_actor_cases(ray, args.seconds)
     ray.shutdown()
     return results
 
@@ -282,7 +308,7 @@ def run_turn(system, prefix):
 
 def figure(case: str, amounts: list[float], calls: int) -> str:
     """Return what the turns of a case measured, as text: the median, the least and the most."""
-    if case == MEMORY:
+    if case in (MEMORY, PANDAS_MEMORY):
         values, unit = [amount / (1 << 20) for amount in amounts], "MiB"
     elif calls:
         values, unit = [calls / amount for amount in amounts], "/s"
