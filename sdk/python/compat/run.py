@@ -1,13 +1,16 @@
 """Runs Ray's own tests on raygo, from the checkout of Ray in $RAY_SOURCE, and counts.
 
 A test passes if every one of its cases does. A skip is no pass. The exit code is 0 if
-docs/reference/ray-compatibility.md or docs/learn/actors.md names every test of the chosen list that does not pass.
+one of PAGES names every test of the chosen list that does not pass.
+
+The lists of the libraries need Ray's wheel. Each of their files runs in a network of its own, with only loopback.
 """
 
 import argparse
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -16,18 +19,39 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
+PAGES = ("docs/reference/ray-compatibility.md", "docs/learn/actors.md", "docs/reference/library-tests.md")
+LIBRARIES = ("data", "serve", "train", "tune")
+FILES = {"tasks": "tests.txt", "actors": "actors.txt"} | {library: f"{library}.txt" for library in LIBRARIES}
 LISTS = {
     subject: [line for line in (HERE / file).read_text().splitlines() if not line.startswith("#")]
-    for subject, file in (("tasks", "tests.txt"), ("actors", "actors.txt"))
+    for subject, file in FILES.items()
 }
 TESTS = list(dict.fromkeys(test for tests in LISTS.values() for test in tests))
 ALONE = "test_ray_shutdown.py"  # it wants no worker to be left on the whole machine
 
 
-def run_file(file: str, tests: list[str], results: Path, timeout: int) -> None:
+def for_core(root: Path, env: dict[str, str]) -> list[str]:
+    """Return the command for tests of the core, where the shim stands for all of `ray`."""
+    env["PYTHONPATH"] = os.pathsep.join([str(HERE / "shim"), env["PYTHONPATH"]])
+    return [sys.executable, "-m", "pytest", "--noconftest", "-p", "ray_fixtures"]
+
+
+def for_library(file: Path, root: Path, env: dict[str, str], on_ray: bool) -> list[str]:
+    """Copy a file of tests to `root`, away from the source of the library, and return the command for it."""
+    folder = root / file.parent
+    folder.mkdir(parents=True)
+    for name in (file.name, "conftest.py"):
+        shutil.copy(Path(env["RAY_SOURCE"], "python/ray", file.parent, name), folder)
+    env["PYTHONPATH"] = os.pathsep.join([str(HERE / "library_shim"), str(folder), env["PYTHONPATH"]])
+    env.update(COMPAT_LIBRARY=file.parts[0], HOME=env["TMPDIR"], no_proxy="*", RAY_USAGE_STATS_ENABLED="0")
+    python = [sys.executable] if on_ray else [sys.executable, "-m", "raygo"]
+    return [sys.executable, str(ROOT / ".ci/loopback-only"), *python, "-m", "pytest", "-p", "library_names"]
+
+
+def run_file(file: str, tests: list[str], results: Path, timeout: int, on_ray: bool = False) -> None:
     """Runs tests of one file, out of reach of any peer that the user has."""
     source = Path(os.environ["RAY_SOURCE"]).resolve()
-    root = source / "python/ray/tests"
     name = file.replace("/", "-")
     record = results / f"{name}.jsonl"
     kept = record.read_text().splitlines(keepends=True) if record.exists() else []
@@ -35,10 +59,16 @@ def run_file(file: str, tests: list[str], results: Path, timeout: int) -> None:
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as home, open(results / f"{name}.log", "w") as log:
         env = {key: value for key, value in os.environ.items() if key not in ("RAYGO_ADDRESS", "RAY_ADDRESS")}
         env.update(RAY_SOURCE=str(source), COMPAT_RECORD=str(record), XDG_RUNTIME_DIR=f"{home}/run", TMPDIR=home)
-        env["PYTHONPATH"] = os.pathsep.join(filter(None, [str(HERE / "shim"), env.get("PYTHONPATH")]))
+        env["PYTHONPATH"] = os.pathsep.join(filter(None, [str(HERE / "plugin"), env.get("PYTHONPATH")]))
         env["PATH"] = os.path.dirname(sys.executable) + os.pathsep + env["PATH"]
-        command = [sys.executable, "-m", "pytest", "--noconftest", "-c", os.devnull, f"--rootdir={root}"]
-        command += ["-p", "ray_fixtures", "-p", "no:cacheprovider", f"--timeout={timeout}", "--tb=short"]
+        if file.partition("/")[0] in LIBRARIES:
+            root = Path(home, "tests")
+            command = for_library(Path(file), root, env, on_ray)
+        else:
+            root = source / "python/ray/tests"
+            command = for_core(root, env)
+        command += ["-c", os.devnull, f"--rootdir={root}"]
+        command += ["-p", "ray_outcomes", "-p", "no:cacheprovider", f"--timeout={timeout}", "--tb=short"]
         command += [f"--confcutdir={root}"]  # or pytest imports the package of Ray around its tests
         command += ["--durations=5", *(f"{root}/{test}" for test in tests)]
         os.mkdir(f"{home}/run", 0o700)
@@ -69,7 +99,10 @@ def main() -> int:
     parser.add_argument("--results", type=Path, default=HERE / "results", help="folder for outcomes and logs")
     parser.add_argument("--jobs", type=int, default=1, help="files of tests at a time (default 1)")
     parser.add_argument("--timeout", type=int, default=600, help="seconds for one case (default 600)")
+    parser.add_argument("--on-ray", action="store_true", help="run a library's list on Ray itself, to compare")
     args = parser.parse_args()
+    if args.on_ray and args.list not in LIBRARIES:
+        parser.error(f"--on-ray needs one of these lists: {', '.join(LIBRARIES)}")
     if "RAY_SOURCE" not in os.environ or not Path(os.environ["RAY_SOURCE"], "python/ray/tests").is_dir():
         parser.error("set RAY_SOURCE to a checkout of github.com/ray-project/ray")
     signal.signal(signal.SIGINT, signal.default_int_handler)  # in the background, tests would inherit SIG_IGN
@@ -85,11 +118,10 @@ def main() -> int:
     if ALONE in files:
         run_file(ALONE, files.pop(ALONE), results, args.timeout)
     with ThreadPoolExecutor(args.jobs) as threads:
-        list(threads.map(lambda file: run_file(file, files[file], results, args.timeout), files))
+        list(threads.map(lambda file: run_file(file, files[file], results, args.timeout, args.on_ray), files))
 
     failed = {test: why for test, why in failures(results).items() if test in chosen}
-    pages = ("docs/reference/ray-compatibility.md", "docs/learn/actors.md")
-    listed = "".join((HERE.parents[2] / page).read_text() for page in pages)
+    listed = "".join((ROOT / page).read_text() for page in PAGES)
     new = [test for test in failed if f"`{test}`" not in listed]
     for test, why in failed.items():
         print(f"{'NEW  ' if test in new else 'known'} {test}: {why}")

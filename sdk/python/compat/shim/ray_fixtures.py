@@ -1,6 +1,5 @@
-"""A pytest plugin in place of Ray's conftest.py. It also records how each case ended."""
+"""A pytest plugin in place of Ray's conftest.py."""
 
-import json
 import os
 from types import SimpleNamespace
 
@@ -104,29 +103,3 @@ def _site_flags(request, monkeypatch):
         flags = SimpleNamespace(no_site=case["root_process_no_site"], no_user_site=case["root_process_no_user_site"])
         options = _runtime_env.site_flags(flags)
         monkeypatch.setattr(_runtime_env, "site_flags", lambda _: options)
-
-
-def _record(case, outcome, why=""):
-    with open(os.environ["COMPAT_RECORD"], "a") as file:
-        print(json.dumps([case, outcome, why]), file=file)
-
-
-def pytest_collection_modifyitems(items):
-    # In the order of the file: tests that share a session stand together there.
-    items.sort(key=lambda item: item.location[1])
-    for item in items:
-        _record(item.nodeid, "unfinished")
-
-
-_spoilt = set()
-
-
-def pytest_runtest_logreport(report):
-    if report.nodeid in _spoilt:
-        return
-    if not report.passed:
-        _spoilt.add(report.nodeid)
-        crash = getattr(report.longrepr, "reprcrash", None)
-        _record(report.nodeid, report.outcome, crash.message if crash else str(report.longrepr))
-    elif report.when == "teardown":
-        _record(report.nodeid, "passed")
