@@ -45,6 +45,10 @@ type Advert struct {
 	Transient bool                      `cbor:"16,keyasint,omitempty"` // its machine may go away at any time
 	Grace     time.Duration             `cbor:"17,keyasint,omitempty"` // the grace period, if not the default
 	SetsGrace bool                      `cbor:"18,keyasint,omitempty"` // Grace is its own setting, not adopted
+	// Rests has the features of a peer that lets its links rest. It is 0 for one that keeps them all.
+	Rests uint64 `cbor:"19,keyasint,omitempty"`
+	// Renews says that the peer has the cluster's key, and renews the certificates of those that connect.
+	Renews bool `cbor:"20,keyasint,omitempty"`
 
 	later map[uint64]cbor.RawMessage // fields of a later version, which the signature also covers
 }
@@ -53,7 +57,7 @@ type Advert struct {
 type fields Advert
 
 // lastField is the highest key that this version knows.
-const lastField = 18
+const lastField = 20
 
 // MarshalCBOR includes the fields of later versions, so that peers pass on what they do not
 // understand.

@@ -47,7 +47,12 @@ type LinkUp struct {
 type LinkDown struct {
 	Peer    string
 	Refused bool
+	// Resting is the peer's incarnation if the link was resting, and otherwise 0.
+	Resting uint64
 }
+
+// LinkRests says that a link has no connection, so that its peer is no longer watched.
+type LinkRests struct{ Peer string }
 
 // Frame is what came on a peer's control stream.
 type Frame struct {
@@ -77,6 +82,7 @@ type Tick struct{}
 
 func (*LinkUp) event()     {}
 func (*LinkDown) event()   {}
+func (*LinkRests) event()  {}
 func (*Frame) event()      {}
 func (*Heard) event()      {}
 func (*SelfAdvert) event() {}
@@ -117,6 +123,9 @@ type Sighted struct{ Peer string }
 // Forgotten reports that a peer which never had a link is given up, because nobody has news of it.
 type Forgotten struct{ Peer string }
 
+// Quiet reports that nobody has had news of a resting link's peer for long. It is a hint to dial it.
+type Quiet struct{ Peer string }
+
 // Bad reports that a peer sent an invalid message.
 type Bad struct {
 	Peer string
@@ -127,6 +136,7 @@ func (*Send) effect()      {}
 func (*News) effect()      {}
 func (*Loads) effect()     {}
 func (*Judged) effect()    {}
+func (*Quiet) effect()     {}
 func (*Bad) effect()       {}
 func (*Sighted) effect()   {}
 func (*Forgotten) effect() {}
@@ -139,6 +149,8 @@ type Core struct {
 	det  *Detector
 	// links has the peers to which there is a link.
 	links map[string]bool
+	// resting has those whose link has no connection.
+	resting map[string]bool
 	// order is scratch space for neighbours.
 	order   []string
 	own     Load
@@ -157,7 +169,7 @@ type Core struct {
 func New(cfg Config) *Core {
 	return &Core{
 		cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0x726f_756e_64)), view: NewView(cfg.Self, cfg.Verify),
-		det: NewDetector(cfg.Times, cfg.Seed), links: map[string]bool{},
+		det: NewDetector(cfg.Times, cfg.Seed), links: map[string]bool{}, resting: map[string]bool{},
 		own: Load{Peer: cfg.Self, Incarnation: cfg.Incarnation},
 	}
 }
@@ -184,7 +196,15 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		c.linkUp(now, e)
 	case *LinkDown:
 		delete(c.links, e.Peer)
+		delete(c.resting, e.Peer)
+		if e.Resting != 0 {
+			c.det.Up(now, e.Peer, e.Resting)
+		}
 		c.det.Down(now, e.Peer, e.Refused)
+	case *LinkRests:
+		delete(c.links, e.Peer)
+		c.resting[e.Peer] = true
+		c.det.forget(e.Peer)
 	case *Frame:
 		c.frame(now, e)
 	case *Heard:
@@ -229,6 +249,7 @@ func (c *Core) jitter(d time.Duration) time.Duration {
 
 func (c *Core) linkUp(now time.Time, e *LinkUp) {
 	c.links[e.Peer] = true
+	delete(c.resting, e.Peer)
 	c.view.unbury(e.Peer, e.Incarnation) // it was declared dead, but is alive after all
 	c.det.Up(now, e.Peer, e.Incarnation)
 	if e.Advert != nil && e.Advert.Peer == e.Peer {
@@ -252,7 +273,7 @@ func (c *Core) learn(a *Advert, from string) {
 // advance does what is due.
 func (c *Core) advance(now time.Time) {
 	if !now.Before(c.tickAt) {
-		c.det.due = c.tickAt
+		c.det.due, c.det.resting = c.tickAt, len(c.resting)
 		ping, ask := c.det.tick(now)
 		for _, p := range ping {
 			c.send(p, &message{Kind: kindPing})
@@ -275,12 +296,24 @@ func (c *Core) advance(now time.Time) {
 	}
 	if !now.Before(c.compAt) {
 		c.compAt = now.Add(c.jitter(compareEvery))
-		for _, p := range c.view.buryQuiet(quietMost, c.det.watches) {
-			c.emit(&Forgotten{Peer: p})
-		}
+		c.checkQuiet()
 		for _, p := range c.neighbours(1) {
 			c.send(p, &message{Kind: kindHashes, Hashes: c.view.Hashes()})
 		}
+	}
+}
+
+// checkQuiet acts on the peers that are not watched, and of which there is no news.
+func (c *Core) checkQuiet() {
+	// A digest is bounded, so news of each peer gets rarer as the cluster grows.
+	periods := quietMost * (1 + len(c.resting)/(4*digestMost))
+	for _, p := range c.view.quiet(periods, c.det.watches) {
+		if c.resting[p] {
+			c.emit(&Quiet{Peer: p})
+			continue
+		}
+		c.view.Bury(p, c.view.Advert(p).Incarnation)
+		c.emit(&Forgotten{Peer: p})
 	}
 }
 

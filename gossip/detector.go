@@ -87,6 +87,8 @@ type Detector struct {
 	peers map[string]*watched
 	// order has the keys of peers, sorted.
 	order []string
+	// resting counts the peers that are not watched, because their links rest.
+	resting int
 	// next is the position in order at which the last round of pings stopped.
 	next int
 	// due is when the current tick should have come. A later tick shows that this machine has
@@ -162,7 +164,7 @@ func (d *Detector) Vouch(now time.Time, peer string, incarnation uint64) {
 // pingDue reports whether a peer has been silent for long enough. Repeated pings slow down with the first
 // ones: they would burden a peer that is late because it is overloaded.
 func (d *Detector) pingDue(now time.Time, w *watched) bool {
-	silence := d.times.Ping * time.Duration(min((len(d.order)+pingShare-1)/pingShare, pingSlowest))
+	silence := d.times.Ping * time.Duration(min((len(d.order)+d.resting+pingShare-1)/pingShare, pingSlowest))
 	return !w.broken && now.Sub(w.heard) >= silence && now.Sub(w.pinged) >= silence/4
 }
 
@@ -242,9 +244,15 @@ func (d *Detector) declare(w *watched, silent time.Duration) {
 		peer: w.peer, incarnation: w.incarnation, health: Gone, reason: reason, broken: w.broken,
 		refused: w.broken && w.refused,
 	})
-	delete(d.peers, w.peer)
-	i, _ := slices.BinarySearch(d.order, w.peer)
-	d.order = slices.Delete(d.order, i, i+1)
+	d.forget(w.peer)
+}
+
+// forget stops watching a peer.
+func (d *Detector) forget(peer string) {
+	delete(d.peers, peer)
+	if i, found := slices.BinarySearch(d.order, peer); found {
+		d.order = slices.Delete(d.order, i, i+1)
+	}
 }
 
 // allowForStall extends all timeouts if the tick is late, because this machine was overloaded or

@@ -45,7 +45,7 @@ type entry struct {
 	load   *Load
 	// sent counts the digests that have carried this load. Those sent least often go first.
 	sent int
-	// quiet counts the calls of buryQuiet since the last news of the peer.
+	// quiet counts the calls of View.quiet since the last news of the peer.
 	quiet int
 }
 
@@ -155,20 +155,17 @@ func (v *View) outlives(l Load) bool {
 	return true
 }
 
-// buryQuiet buries and returns the peers that are not watched, and of which there was no news during
-// so many calls. Nobody else would: a peer that dies before we link to it never reaches the detector.
-func (v *View) buryQuiet(calls int, watched func(peer string) bool) (quiet []string) {
+// quiet returns the peers that are not watched, and of which there was no news during so many calls.
+// A peer that dies before we link to it never reaches the detector.
+func (v *View) quiet(calls int, watched func(peer string) bool) (quiet []string) {
 	for _, p := range v.order {
 		e := v.known[p]
 		if p == v.self || e.advert == nil || watched(p) {
 			continue
 		}
 		if e.quiet++; e.quiet > calls {
-			quiet = append(quiet, p)
+			quiet, e.quiet = append(quiet, p), 0
 		}
-	}
-	for _, p := range quiet {
-		v.Bury(p, v.known[p].advert.Incarnation)
 	}
 	return quiet
 }

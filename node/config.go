@@ -20,6 +20,7 @@ import (
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -87,6 +88,9 @@ type Config struct {
 	// GracePeriod is how long a peer may be frozen or cut off before what it has is given up.
 	// It sets that for the whole cluster. Default: what the other peers have, or 60 s.
 	GracePeriod time.Duration
+	// FullMesh is the size of the largest cluster in which this peer stays connected to all others. In a larger
+	// one it keeps up to 16 neighbours, and dials the others when it needs them. Default 100.
+	FullMesh int
 	// Transient says that this machine may go away at any time, as a laptop does. Its jobs are then owned by
 	// peers that stay. A Client is always transient.
 	Transient bool
@@ -236,7 +240,9 @@ func (c *Config) complete() error {
 		}
 		*field = cmp.Or(*field, d)
 	}
-	for field, d := range map[*int]int{&c.MaxTasks: 4_000_000, &c.MaxEvents: 500_000} {
+	for field, d := range map[*int]int{
+		&c.MaxTasks: 4_000_000, &c.MaxEvents: 500_000, &c.FullMesh: mesh.DefaultFullMesh,
+	} {
 		if *field < 0 {
 			return fmt.Errorf("a limit of %d is negative", *field)
 		}

@@ -132,7 +132,7 @@ func (n *Node) openMesh(handler mesh.Handler, known *mesh.Known) (err error) {
 		Dir: n.dir.Path, Membership: n.self.Membership, Known: known, Bootstrap: c.Bootstrap,
 		Client: c.Client, KeepPort: len(c.Listen) == 0 && !c.Private && !c.Client,
 		KeepListen: !c.Private && !c.Client, RequireIsolation: c.RequireIsolation,
-		Store: n.store, Programs: n.programs.Path, Grace: c.GracePeriod,
+		Store: n.store, Programs: n.programs.Path, Grace: c.GracePeriod, FullMesh: c.FullMesh,
 		Handler: handler, Registerer: n.registry, Logger: n.log,
 		Host: host.Config{
 			Key: n.self.Key, Listen: c.Listen, Announce: c.Announce, QUIC: c.QUIC, Relay: c.Relay,

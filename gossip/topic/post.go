@@ -27,11 +27,12 @@ const (
 	Joined  Kind = iota + 1 // the author is in the cluster
 	Leaving                 // it is leaving on purpose; do not wait for it
 	Draining
-	Denied // Body is a deny list, signed by the cluster
+	Denied   // Body is a deny list, signed by the cluster
+	Suspects // Body names peers that the author has found dead
 )
 
-// Notice is an event that its author tells the cluster. Except for Denied it is about the author
-// itself.
+// Notice is an event that its author tells the cluster. Except for Denied and Suspects it is about
+// the author itself.
 type Notice struct {
 	Kind        Kind   `cbor:"1,keyasint"`
 	Incarnation uint64 `cbor:"2,keyasint,omitempty"` // of the author

@@ -18,22 +18,24 @@ import (
 var (
 	scaleSizes = flag.String("scale", "", "measure idle clusters of these rising sizes, such as 10,50,150")
 	scaleSpan  = flag.Duration("scale-span", 20*time.Second, "how long each size of -scale is watched")
+	scaleMesh  = flag.Int("scale-full-mesh", 100, "the --full-mesh of the peers of -scale")
 )
 
 // measured is how many peers are measured at each size. They are those that join last.
 const measured = 3
 
-// TestScale measures what the full mesh costs a peer, and prints the table of docs/reference/scale.md. One cluster
+// TestScale measures what its cluster costs a peer, and prints the table of docs/reference/scale.md. One cluster
 // grows through all the sizes.
 func TestScale(t *testing.T) {
 	if *scaleSizes == "" {
 		t.Skip("it is a measurement: say -scale 10,50,150")
 	}
-	c := peertest.Cluster(t, 1, peertest.Options{Args: []string{"--http", "127.0.0.1:0"}})
+	args := []string{"--http", "127.0.0.1:0", "--full-mesh", strconv.Itoa(*scaleMesh)}
+	c := peertest.Cluster(t, 1, peertest.Options{Args: args})
 	peers := 1
 	join := func() *peertest.Process {
 		begin, p := time.Now(), c.Add()
-		for peers++; sumOfSeries(t, p.Metrics(), "raygo_links ") < float64(peers-1); {
+		for peers++; links(t, p) < float64(peers-1); {
 			if time.Since(begin) > 2*time.Minute {
 				t.Fatalf("peer %d has no link to some others after %s", peers, time.Since(begin))
 			}
@@ -41,7 +43,7 @@ func TestScale(t *testing.T) {
 		}
 		return p
 	}
-	t.Log("| peers | PSS | of that, private | idle CPU | frames sent | bytes sent | join | its CPU | load |")
+	t.Log("| peers | PSS | of that, private | idle CPU | frames sent | bytes sent | connections | handshakes | join | its CPU | load |")
 	for size := range strings.SplitSeq(*scaleSizes, ",") {
 		n, err := strconv.Atoi(size)
 		if err != nil || n < peers+measured {
@@ -58,6 +60,9 @@ func TestScale(t *testing.T) {
 			joins, joinCPUs = append(joins, time.Since(begin).Seconds()), append(joinCPUs, cpuSeconds(t, p))
 		}
 		time.Sleep(*scaleSpan / 2) // for what the joins have set off
+		if n > *scaleMesh {
+			time.Sleep(40 * time.Second) // for their links to rest
+		}
 		idle := watchIdle(t, last, n)
 		load, _ := os.ReadFile("/proc/loadavg") // it only describes the run
 		lastMinute, _, _ := strings.Cut(string(load), " ")
@@ -67,7 +72,7 @@ func TestScale(t *testing.T) {
 
 // watchIdle returns the cells of a row: what the median peer holds, and spends in a second.
 func watchIdle(t *testing.T, peers []*peertest.Process, n int) string {
-	var pss, private []float64
+	var pss, private, connections, handshakes []float64
 	series := func(name string) func(*peertest.Process) float64 {
 		return func(p *peertest.Process) float64 { return sumOfSeries(t, p.Metrics(), name, `direction="out"`) }
 	}
@@ -83,12 +88,22 @@ func watchIdle(t *testing.T, peers []*peertest.Process, n int) string {
 		text := strings.ReplaceAll(string(rollup), " kB", "")
 		pss = append(pss, sumOfSeries(t, text, "Pss:")/1024)
 		private = append(private, sumOfSeries(t, text, "Pss_Anon:")/1024)
-		if opened := sumOfSeries(t, p.Metrics(), "raygo_links_opened_total"); opened != float64(n-1) {
+		opened := sumOfSeries(t, p.Metrics(), "raygo_links_opened_total")
+		connections = append(connections, sumOfSeries(t, p.Metrics(), "raygo_links "))
+		handshakes = append(handshakes, opened)
+		if n <= *scaleMesh && opened != float64(n-1) {
 			t.Errorf("%d peers: one has opened %.0f links, so the cluster was not at rest", n, opened)
 		}
 	}
-	return fmt.Sprintf("%.0f MiB | %.0f MiB | %.1f ms/s | %.0f /s | %.1f kB/s",
-		middle(pss), middle(private), 1000*middle(cpu), middle(frames), middle(bytes)/1000)
+	return fmt.Sprintf("%.0f MiB | %.0f MiB | %.1f ms/s | %.0f /s | %.1f kB/s | %.0f | %.0f",
+		middle(pss), middle(private), 1000*middle(cpu), middle(frames), middle(bytes)/1000,
+		middle(connections), middle(handshakes))
+}
+
+// links counts a peer's links, with those that rest.
+func links(t *testing.T, p *peertest.Process) float64 {
+	text := p.Metrics()
+	return sumOfSeries(t, text, "raygo_links ") + sumOfSeries(t, text, "raygo_links_resting ")
 }
 
 // rates returns by how much a counter of each peer rises in a second.

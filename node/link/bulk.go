@@ -137,18 +137,14 @@ const bulkOpen = 5 * time.Second
 // is also reset when the link ends. Opening times out after 5 s if ctx has no deadline. The stream
 // itself has no deadline. The error is ErrFull if too many are open.
 func (m *Mesh) OpenBulk(ctx context.Context, p string) (network.Stream, error) {
-	l := m.find(p)
-	if l == nil {
-		return nil, ErrDown
-	}
-	if err := l.bulk.reserve(ours, m.cfg.MaxBulk); err != nil {
-		m.counts.bulkFull.Add(1)
-		return nil, err
-	}
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, bulkOpen)
 		defer cancel()
+	}
+	l, err := m.reserveBulk(ctx, p)
+	if err != nil {
+		return nil, err
 	}
 	s, err := m.cfg.Host.NewStream(network.WithNoDial(ctx, "a link is up"), l.id, BulkProtocol)
 	if err != nil {
@@ -162,6 +158,29 @@ func (m *Mesh) OpenBulk(ctx context.Context, p string) (network.Stream, error) {
 		return nil, err
 	}
 	return t, nil
+}
+
+// reserveBulk counts one more stream of ours on a link, which it wakes if necessary.
+func (m *Mesh) reserveBulk(ctx context.Context, p string) (*link, error) {
+	m.mu.RLock()
+	for m.rests[p] != nil {
+		m.mu.RUnlock()
+		if err := m.awake(ctx, p); err != nil {
+			return nil, err
+		}
+		m.mu.RLock()
+	}
+	defer m.mu.RUnlock()
+	l := m.live[p]
+	if l == nil {
+		return nil, ErrDown
+	}
+	if err := l.bulk.reserve(ours, m.cfg.MaxBulk); err != nil {
+		m.counts.bulkFull.Add(1)
+		return nil, err
+	}
+	l.used.Store(true)
+	return l, nil
 }
 
 // arriving returns the link to a peer, or nil. It waits for a handshake that is under way, because

@@ -69,6 +69,8 @@ type Hello struct {
 	Advert   []byte   `cbor:"6,keyasint,omitempty"`
 	Addrs    []string `cbor:"7,keyasint,omitempty"` // where it can be dialled, without the peer ID
 	Features uint64   `cbor:"8,keyasint,omitempty"` // additions to the wire version, a bit each
+	// Resume is the Session of the sender's resting link to the receiver, or 0.
+	Resume uint64 `cbor:"9,keyasint,omitempty"`
 
 	// Version is the newest version that both sides speak. It is not sent: the mesh sets it in the
 	// Hello that it gives to Handler.Up.
@@ -106,6 +108,8 @@ type Config struct {
 	// Admit can refuse links and bulk streams to a peer that passed the host's handshake. Nil
 	// admits everybody.
 	Admit func(c network.Conn) error
+	// Rest lets idle links give up their connections. With nil they never do.
+	Rest Rester
 	// DialFailed, if set, is told why a kept peer could not be dialled.
 	DialFailed func(p string, err error)
 
@@ -120,6 +124,7 @@ type Config struct {
 	// Silence ends a link when nothing was heard for that long, or when a write or an incoming
 	// frame made no progress for that long. (15 s)
 	Silence   time.Duration
+	Idle      time.Duration    // how long a link is unused before it may rest (30 s)
 	Handshake time.Duration    // the longest that a link takes to come up once there is a connection (10 s)
 	Dial      time.Duration    // the longest that dialling a peer takes (10 s)
 	Retry     [2]time.Duration // backoff between dials to a kept peer (200 ms, 5 s)

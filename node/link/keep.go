@@ -32,18 +32,9 @@ func (m *Mesh) Keep(p string, addrs ...string) error {
 	if id == m.self {
 		return nil
 	}
-	list := make([]ma.Multiaddr, 0, len(addrs))
-	for _, s := range addrs {
-		a, err := ma.NewMultiaddr(s)
-		if err != nil {
-			return fmt.Errorf("link: keep %s at %q: %w", p, s, err)
-		}
-		if rest, last := ma.SplitLast(a); last != nil && last.Protocol().Code == ma.P_P2P {
-			a = rest
-		}
-		if len(a) > 0 {
-			list = append(list, a)
-		}
+	list, err := dialAddrs(addrs)
+	if err != nil {
+		return fmt.Errorf("link: keep %s at %w", p, err)
 	}
 	m.mu.Lock()
 	e, err := m.entry(id)
@@ -55,6 +46,9 @@ func (m *Mesh) Keep(p string, addrs ...string) error {
 			e.dialAt = time.Now().Add(stagger())
 		}
 		e.kept, e.addrs = true, list
+		if r := m.rests[p]; r != nil && r.wakeBy.IsZero() {
+			r.wakeBy = time.Now().Add(m.cfg.Silence)
+		}
 	}
 	m.mu.Unlock()
 	if err != nil {
@@ -64,6 +58,24 @@ func (m *Mesh) Keep(p string, addrs ...string) error {
 	m.cfg.Host.Peerstore().AddAddrs(id, list, peerstore.PermanentAddrTTL)
 	m.kick()
 	return nil
+}
+
+// dialAddrs reads multiaddrs, and leaves out the peer's ID.
+func dialAddrs(addrs []string) ([]ma.Multiaddr, error) {
+	list := make([]ma.Multiaddr, 0, len(addrs))
+	for _, s := range addrs {
+		a, err := ma.NewMultiaddr(s)
+		if err != nil {
+			return nil, fmt.Errorf("%q: %w", s, err)
+		}
+		if rest, last := ma.SplitLast(a); last != nil && last.Protocol().Code == ma.P_P2P {
+			a = rest
+		}
+		if len(a) > 0 {
+			list = append(list, a)
+		}
+	}
+	return list, nil
 }
 
 // stagger is how long the peer with the higher ID waits before it dials. Without it, two peers that
@@ -172,18 +184,20 @@ func (m *Mesh) keepUp(ctx context.Context) {
 		now := time.Now()
 		if now.Sub(last) > tick+late {
 			awake = now
+			m.excuseWaking(now)
 		}
 		last = now
 		ping := !now.Before(nextPing)
 		if ping {
 			nextPing = now.Add(m.cfg.Ping)
 		}
-		links := m.links()
+		links, many := m.links()
 		for _, l := range links {
+			l.mayRest(now)
 			if err := l.health(now, awake); err != nil {
 				l.end(err.Error(), true)
 			} else if ping {
-				if len(links) <= manyLinks || l.needsPing(now) {
+				if !many || l.needsPing(now) {
 					l.pinged = now
 					l.outs[Control].sendNote(notePing, l.trip.out(now))
 					l.outs[Control].flush()
@@ -213,15 +227,15 @@ func (l *link) needsPing(now time.Time) bool {
 	return now.Sub(l.since) < firstPings*period || now.Sub(l.pinged) >= rarePing*period || silent >= l.m.cfg.Silence/3
 }
 
-// links returns the links that are up.
-func (m *Mesh) links() []*link {
+// links returns the links that have a connection, and whether there are many with those that rest.
+func (m *Mesh) links() (list []*link, many bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	list := make([]*link, 0, len(m.live))
+	list = make([]*link, 0, len(m.live))
 	for _, l := range m.live {
 		list = append(list, l)
 	}
-	return list
+	return list, len(m.live)+len(m.rests) > manyLinks
 }
 
 // health returns an error if the link is silent or stuck. Time before awake does not count.
@@ -233,6 +247,9 @@ func (l *link) health(now, awake time.Time) error {
 	busy := l.ins[Control].handling.Load() // we are not reading, so the peer is not to blame
 	if !busy && now.Sub(l.since) > limit && over(l.heard.Load()) {
 		return fmt.Errorf("nothing was heard from it for %s", limit)
+	}
+	if over(l.heldAt.Load()) {
+		return fmt.Errorf("it did not finish putting the link to rest within %s", limit)
 	}
 	for c := range classes {
 		if over(l.outs[c].writing.Load()) {
@@ -259,7 +276,7 @@ func (m *Mesh) look(now time.Time) {
 		}
 	}
 	for name, e := range m.peers {
-		if e.idle(now) {
+		if e.idle(now) && !m.waking(name) {
 			delete(m.peers, name)
 		}
 	}
@@ -270,21 +287,29 @@ func (m *Mesh) begin(ctx context.Context, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, e := range m.peers {
-		if e.link != nil || now.Before(e.banned) {
+		if e.link != nil {
 			continue
 		}
+		waking := m.waking(e.name)
 		switch {
+		case waking && now.After(m.rests[e.name].wakeBy):
+			m.abandon(e.name, fmt.Sprintf("its resting link did not wake within %s", m.cfg.Silence))
+		case now.Before(e.banned):
 		case e.wanted && !e.opening && e.accepting == 0 && !now.Before(e.openAt):
 			if m.slot(m.opens, func() { m.opened(e, m.open(ctx, e.id)) }) {
 				e.opening, e.wanted = true, false
 			}
-		case e.kept && !e.dialing && !e.opening && !now.Before(e.dialAt) && len(m.live) < m.cfg.MaxLinks:
+		case (e.kept || waking) && !e.dialing && !e.opening && !now.Before(e.dialAt) && len(m.live) < m.cfg.MaxLinks:
 			if m.cfg.Host.Network().Connectedness(e.id) == network.Connected {
 				e.dialAt = now.Add(recheck) // the peer with the lower ID opens the link
 				continue
 			}
 			addrs := e.addrs
-			e.dialing = m.slot(m.dials, func() { m.dialed(e, m.dial(ctx, e.id, addrs)) })
+			if waking {
+				e.dialing = m.slot(m.wakes, func() { m.dialed(e, m.dialResting(ctx, e)) })
+			} else {
+				e.dialing = m.slot(m.dials, func() { m.dialed(e, m.dial(ctx, e.id, addrs)) })
+			}
 		}
 	}
 }
@@ -301,6 +326,7 @@ func (m *Mesh) slot(slots chan struct{}, f func()) bool {
 		return false
 	}
 	m.wait.Go(func() {
+		defer m.kick() // others may wait for the slot
 		defer func() { <-slots }()
 		f()
 	})
@@ -353,6 +379,9 @@ func (m *Mesh) dialed(e *entry, err error) {
 	m.counts.failed.Add(1)
 	if e.link == nil {
 		e.err = err
+	}
+	if e.link == nil && !e.opening && e.accepting == 0 && m.waking(e.name) {
+		m.abandon(e.name, "its resting link did not wake: "+lastLine(err))
 	}
 	e.dials++
 	retry := m.cfg.Retry

@@ -32,6 +32,23 @@ type link struct {
 	trip   trip
 	bulk   bulks
 
+	// offered is the Resume of this side's Hello.
+	offered uint64
+	// used says that something was sent since usedAt was set, in Unix nanoseconds.
+	used   atomic.Bool
+	usedAt atomic.Int64
+	// restAsked is when a rest was last considered. Only keepUp uses it.
+	restAsked time.Time
+	// heldAt is when this side said noteRest, in Unix nanoseconds, or 0. restNotes counts the other
+	// side's. agreed says that both have said it, so that the end of the connection loses nothing.
+	heldAt    atomic.Int64
+	restNotes atomic.Int32
+	agreed    atomic.Bool
+	// conns are the connections to close then. ending says that it is too late for a rest. The mesh's
+	// mutex guards both.
+	conns  []network.Conn
+	ending bool
+
 	once   sync.Once
 	reason string        // why it ended; written before gone is closed
 	hangup bool          // close the connection too
@@ -55,12 +72,14 @@ type in struct {
 	// partialAt and read count the bytes read until partial was set, and until now. Only the reader
 	// uses them.
 	partialAt, read int
+	// rests says that the last read has brought a noteRest. Only the reader uses it.
+	rests bool
 }
 
-func newLink(m *Mesh, id peer.ID, h Hello, streams [classes]network.Stream) *link {
+func newLink(m *Mesh, id peer.ID, h Hello, offered uint64, streams [classes]network.Stream) *link {
 	l := &link{
 		m: m, id: id, name: id.String(), hello: h, since: time.Now(), streams: streams, gone: make(chan struct{}),
-		done: make(chan struct{}),
+		done: make(chan struct{}), offered: offered,
 	}
 	for c := range classes {
 		_ = streams[c].SetDeadline(time.Time{})
@@ -71,6 +90,7 @@ func newLink(m *Mesh, id peer.ID, h Hello, streams [classes]network.Stream) *lin
 		l.ins[c] = in{tokens: float64(2 * m.cfg.MaxRate[c]), refilled: l.since}
 	}
 	l.heard.Store(l.since.UnixNano())
+	l.usedAt.Store(l.since.UnixNano())
 	return l
 }
 
@@ -79,7 +99,7 @@ func newLink(m *Mesh, id peer.ID, h Hello, streams [classes]network.Stream) *lin
 func (l *link) run() {
 	defer close(l.done)
 	l.m.cfg.Host.ConnManager().Protect(l.id, protectTag)
-	l.m.up(l)
+	isUp := l.m.up(l)
 	for c := range classes {
 		l.wait.Go(func() { l.fail(l.read(c)) })
 	}
@@ -98,9 +118,14 @@ func (l *link) run() {
 	l.bulk.end()
 	l.wait.Wait()
 	l.m.cfg.Host.ConnManager().Unprotect(l.id, protectTag)
-	l.m.down(l)
+	rests := l.m.down(l, isUp)
 	l.farewell(rest)
-	l.m.remove(l)
+	if rests {
+		for _, c := range l.conns {
+			_ = c.Close()
+		}
+	}
+	l.m.remove(l, rests)
 }
 
 // farewell says why the link ends, if the other side listens, and closes the
@@ -184,6 +209,12 @@ func (l *link) read(c Class) error {
 			i.handling.Store(false)
 		}
 		o.tookIn(r.n)
+		if i.rests {
+			i.rests = false
+			if err := l.heardRest(); err != nil {
+				return err
+			}
+		}
 	}
 }
 
@@ -235,6 +266,10 @@ func (l *link) note(c Class, kind note, body []byte) error {
 			return err
 		}
 		l.trip.back(n, time.Now())
+	case noteRest:
+		l.ins[c].rests = true
+	case noteStay:
+		return l.heardStay()
 	case noteBye:
 		return fmt.Errorf("the peer ended the link: %s", clip(string(body)))
 	case noteHello, noteSession, noteRefuse, noteConfirm:

@@ -22,9 +22,10 @@ type Mesh struct {
 	budget budget
 	counts counts
 	kicked chan struct{} // wakes keepUp
-	// dials and opens are semaphores for dials and for outgoing handshakes. They are separate so
-	// that a handshake never waits behind dials of dead peers.
+	// dials, wakes and opens are semaphores for dials of kept peers, for those of resting ones, and for
+	// outgoing handshakes. They are separate so that the last two never wait behind dials of dead peers.
 	dials chan struct{}
+	wakes chan struct{}
 	opens chan struct{}
 	ctx   context.Context // ends with Run
 	stop  context.CancelFunc
@@ -32,7 +33,9 @@ type Mesh struct {
 	mu    sync.RWMutex
 	hello Hello // what this peer sends
 	peers map[string]*entry
-	live  map[string]*link // the links that are up
+	live  map[string]*link // the links that have a connection
+	// rests has the links that keep frames back. They are in live too while a connection begins or ends.
+	rests map[string]*rest
 	// parked lets the two streams of an incoming link find each other, whichever arrives first.
 	parked  map[parking]chan network.Stream
 	running bool
@@ -63,6 +66,7 @@ func (c *Config) defaults() error {
 	or(&c.MaxRate[Task], 4_000_000)
 	or(&c.Ping, 2*time.Second)
 	or(&c.Silence, 15*time.Second)
+	or(&c.Idle, 30*time.Second)
 	or(&c.Handshake, 10*time.Second)
 	or(&c.Dial, 10*time.Second)
 	or(&c.Retry[0], 200*time.Millisecond)
@@ -86,6 +90,9 @@ func or[T comparable](v *T, standard T) {
 // maxDials bounds the dials, and the openings, that are under way at once.
 const maxDials = 64
 
+// maxWakes is maxDials for resting links. It is higher because frames wait for them.
+const maxWakes = 256
+
 // New makes a mesh without links; nothing comes up before Run.
 func New(cfg Config) (*Mesh, error) {
 	if err := cfg.defaults(); err != nil {
@@ -95,6 +102,7 @@ func New(cfg Config) (*Mesh, error) {
 		cfg: cfg, self: cfg.Host.ID(), name: cfg.Hello.Peer, log: cfg.Logger, hello: cfg.Hello,
 		kicked: make(chan struct{}, 1), dials: make(chan struct{}, maxDials), opens: make(chan struct{}, maxDials),
 		peers: map[string]*entry{}, live: map[string]*link{}, parked: map[parking]chan network.Stream{},
+		wakes: make(chan struct{}, maxWakes), rests: map[string]*rest{},
 	}
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	m.budget.limit = int64(cfg.MaxQueued)
@@ -134,6 +142,9 @@ func (m *Mesh) Run(ctx context.Context) error {
 		h.RemoveStreamHandler(p)
 	}
 	m.mu.Lock()
+	for p := range m.rests {
+		m.abandon(p, "the peer is shutting down")
+	}
 	m.closing = true
 	for _, l := range m.live {
 		l.end("the peer is shutting down", false)
@@ -212,17 +223,42 @@ func (m *Mesh) admit(c network.Conn) error {
 	return m.cfg.Admit(c)
 }
 
-// Send copies a frame into a peer's buffer; Flush sends it. Send never blocks. It returns ErrDown
-// without a link, ErrFull when a queue is full, and ErrTooLong above MaxFrame.
+// Send copies a frame into a peer's buffer, and wakes a resting link; Flush sends it. Send never blocks. It
+// returns ErrDown without a link, ErrFull when a queue is full, and ErrTooLong above MaxFrame.
 func (m *Mesh) Send(p string, c Class, frame []byte) error {
 	if len(frame) > MaxFrame {
 		return fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrTooLong, len(frame), MaxFrame)
 	}
-	l := m.find(p)
+	m.mu.RLock()
+	if m.rests[p] != nil {
+		m.mu.RUnlock()
+		return m.sendLater(p, c, frame)
+	}
+	defer m.mu.RUnlock()
+	return m.live[p].send(c, frame)
+}
+
+// send queues a frame on a link, which may be nil. The caller has the lock, so that no rest begins.
+func (l *link) send(c Class, frame []byte) error {
 	if l == nil {
 		return ErrDown
 	}
+	if !l.used.Load() {
+		l.used.Store(true)
+	}
 	return l.outs[c].send(frame)
+}
+
+// Mention is Send for a control frame that is not worth a connection. It neither wakes a link nor keeps
+// one from resting, and returns ErrDown for one that rests.
+func (m *Mesh) Mention(p string, frame []byte) error {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	l := m.live[p]
+	if l == nil || m.rests[p] != nil {
+		return ErrDown
+	}
+	return l.outs[Control].send(frame)
 }
 
 // Flush sends what was appended for a peer. It never blocks.
@@ -239,7 +275,11 @@ func (m *Mesh) Flush(p string) {
 // Drop ends the link to a peer, if there is one, and closes its connections,
 // without waiting for Down. A kept peer is dialled again.
 func (m *Mesh) Drop(p, reason string) {
-	if l := m.find(p); l != nil {
+	m.mu.Lock()
+	m.abandon(p, reason)
+	l := m.live[p]
+	m.mu.Unlock()
+	if l != nil {
 		l.end(reason, true)
 		return
 	}

@@ -8,7 +8,7 @@ import (
 
 // counts are the mesh's counters. Links that are up have their own.
 type counts struct {
-	ups, failed, refused, bans, dials, bulkFull atomic.Uint64
+	ups, failed, refused, bans, dials, woken, bulkFull atomic.Uint64
 
 	// Totals of links that have ended. The mesh's mutex guards them.
 	framesIn, framesOut, bytesIn, bytesOut [classes]uint64
@@ -29,9 +29,11 @@ func (t *counts) add(l *link) {
 }
 
 var (
-	descLinks  = prometheus.NewDesc("raygo_links", "Links that are up.", nil, nil)
-	descQueued = prometheus.NewDesc("raygo_link_queued_bytes", "Bytes that wait to be sent to all peers.", nil, nil)
-	descFull   = prometheus.NewDesc("raygo_link_refusals_total",
+	descLinks   = prometheus.NewDesc("raygo_links", "Links that have a connection.", nil, nil)
+	descResting = prometheus.NewDesc("raygo_links_resting", "Links that get a connection when they are used.", nil, nil)
+	descWoken   = prometheus.NewDesc("raygo_links_woken_total", "Resting links that got a connection.", nil, nil)
+	descQueued  = prometheus.NewDesc("raygo_link_queued_bytes", "Bytes that wait to be sent to all peers.", nil, nil)
+	descFull    = prometheus.NewDesc("raygo_link_refusals_total",
 		"Frames and bulk streams refused at a bound.", []string{"what"}, nil)
 	descUps   = prometheus.NewDesc("raygo_links_opened_total", "Links that came up.", nil, nil)
 	descDials = prometheus.NewDesc("raygo_link_dials_total",
@@ -52,7 +54,7 @@ var (
 func (m *Mesh) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descLinks, descQueued, descFull, descUps, descDials, descFailed, descRefused, descBans, descFrames,
-		descBytes, descInlined,
+		descBytes, descInlined, descResting, descWoken,
 	} {
 		ch <- d
 	}
@@ -74,6 +76,8 @@ func (m *Mesh) Collect(ch chan<- prometheus.Metric) {
 		t.add(l)
 	}
 	gauge(descLinks, float64(len(m.live)))
+	gauge(descResting, float64(len(m.rests)))
+	count(descWoken, m.counts.woken.Load())
 	gauge(descQueued, float64(m.budget.used.Load()))
 	count(descInlined, t.inlined)
 	count(descFull, m.budget.full.Load(), "frame")

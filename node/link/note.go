@@ -12,14 +12,16 @@ import (
 type note byte
 
 const (
-	noteHello   note = 1 // CBOR of Hello
-	noteSession note = 2 // 8 bytes: the first on a task stream
-	noteRefuse  note = 3 // CBOR of refusal: the last on a control stream
-	noteConfirm note = 4 // 8 bytes: the session
-	notePing    note = 5 // 8 bytes: a number
-	notePong    note = 6 // 8 bytes: that number
-	noteAck     note = 7 // 8 bytes: how many bytes the sender has read from this stream
-	noteBye     note = 8 // text: why the sender ends the link
+	noteHello   note = 1  // CBOR of Hello
+	noteSession note = 2  // 8 bytes: the first on a task stream
+	noteRefuse  note = 3  // CBOR of refusal: the last on a control stream
+	noteConfirm note = 4  // 8 bytes: the session
+	notePing    note = 5  // 8 bytes: a number
+	notePong    note = 6  // 8 bytes: that number
+	noteAck     note = 7  // 8 bytes: how many bytes the sender has read from this stream
+	noteBye     note = 8  // text: why the sender ends the link
+	noteRest    note = 9  // 8 bytes of zero: no frame follows on this stream, unless noteStay is the answer
+	noteStay    note = 10 // 8 bytes of zero: the sender needs the link
 )
 
 // noteBit is set in the length field of a note.

@@ -162,28 +162,58 @@ func stale(got, seen uint64) error {
 	return &refusal{refusedStale, fmt.Sprintf("incarnation %d of the peer is over: %d was seen", got, seen)}
 }
 
-// up tells the handler, and whoever waits.
-func (m *Mesh) up(l *link) {
-	m.log.Info("link is up", "peer", l.name, "addr", l.streams[Control].Conn().RemoteMultiaddr().String(),
-		"incarnation", l.hello.Incarnation, "version", l.hello.Version)
-	m.cfg.Handler.Up(l.name, l.hello)
+// up tells the handler, and whoever waits. It reports false if the connection is of no use.
+func (m *Mesh) up(l *link) bool {
+	switch {
+	case m.continues(l):
+		m.log.Debug("link is awake", "peer", l.name)
+	case l.bothResume(): // The other side must learn that frames were lost.
+		l.end("the link was given up while it woke", false)
+		return false
+	default:
+		m.log.Info("link is up", "peer", l.name, "addr", l.streams[Control].Conn().RemoteMultiaddr().String(),
+			"incarnation", l.hello.Incarnation, "version", l.hello.Version)
+		m.cfg.Handler.Up(l.name, l.hello)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.peers[l.name].settle(nil)
+	return true
 }
 
-// down takes the link out of use and tells the handler.
-func (m *Mesh) down(l *link) {
+// down takes the connection out of use, and tells the handler if that was told of it. It reports whether
+// the link rests now.
+func (m *Mesh) down(l *link, isUp bool) (rests bool) {
+	m.mu.Lock()
+	l.ending = true
+	m.mu.Unlock()
+	r := m.lockRest(l.name)
+	if r != nil {
+		defer r.telling.Unlock()
+	}
 	m.mu.Lock()
 	delete(m.live, l.name)
 	m.counts.add(l)
+	rests = r != nil && r.dropped == "" && l.agreed.Load() && !l.hangup && !m.closing
+	if rests && (m.peers[l.name].kept || m.waking(l.name)) {
+		r.wakeBy = time.Now().Add(m.cfg.Silence)
+	}
 	m.mu.Unlock()
-	m.log.Info("link is down", "peer", l.name, "reason", l.reason)
-	m.cfg.Handler.Down(l.name, l.reason)
+	switch {
+	case rests:
+		m.log.Debug("link rests", "peer", l.name)
+		m.cfg.Rest.Rested(l.name)
+	case r != nil:
+		m.endRest(l.name, r, l.reason)
+	case isUp:
+		m.log.Info("link is down", "peer", l.name, "reason", l.reason)
+		m.cfg.Handler.Down(l.name, l.reason)
+	}
+	return rests
 }
 
 // remove makes room for the peer's next link.
-func (m *Mesh) remove(l *link) {
+func (m *Mesh) remove(l *link, rests bool) {
 	now := time.Now()
 	m.mu.Lock()
 	e := m.peers[l.name]
@@ -195,6 +225,9 @@ func (m *Mesh) remove(l *link) {
 	e.openAt = e.dialAt
 	if !m.lower(e.id) {
 		e.dialAt = e.dialAt.Add(stagger())
+	}
+	if rests {
+		e.err, e.dialAt, e.openAt = nil, time.Time{}, time.Time{}
 	}
 	e.wanted = m.lower(e.id) && m.cfg.Host.Network().Connectedness(e.id) == network.Connected
 	m.mu.Unlock()
@@ -218,6 +251,7 @@ func (m *Mesh) ban(name string, id peer.ID, reason string) {
 	e.bans++
 	e.err = errors.New(reason)
 	e.settle(fmt.Errorf("%w: %s", ErrRefused, reason))
+	m.abandon(name, reason)
 	l := e.link
 	until := e.banned
 	m.mu.Unlock()

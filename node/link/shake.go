@@ -46,13 +46,13 @@ func refuse(s network.Stream, err error) {
 	_ = s.Close()
 }
 
-// greeting is this peer's Hello for a session, encoded.
-func (m *Mesh) greeting(session uint64) ([]byte, error) {
+// greeting is this peer's Hello to another for a session.
+func (m *Mesh) greeting(id peer.ID, session uint64) Hello {
 	m.mu.RLock()
+	defer m.mu.RUnlock()
 	h := m.hello
-	m.mu.RUnlock()
-	h.Session = session
-	return enc.Marshal(h)
+	h.Session, h.Resume = session, m.restingSession(id.String())
+	return h
 }
 
 // judge checks the other side's Hello and sets its Version.
@@ -115,7 +115,8 @@ func (m *Mesh) open(ctx context.Context, id peer.ID) error {
 	if err := m.admit(streams[Control].Conn()); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	h, err := m.greet(streams, id)
+	own := m.greeting(id, rand.Uint64()|1)
+	h, err := greet(streams, &own)
 	if err != nil {
 		return err
 	}
@@ -128,7 +129,7 @@ func (m *Mesh) open(ctx context.Context, id peer.ID) error {
 	if err := say64(streams[Control], noteConfirm, h.Session); err != nil {
 		return fmt.Errorf("confirm: %w", err)
 	}
-	if err := m.install(newLink(m, id, h, streams)); err != nil {
+	if err := m.install(newLink(m, id, h, own.Resume, streams)); err != nil {
 		return err
 	}
 	done = true
@@ -136,9 +137,9 @@ func (m *Mesh) open(ctx context.Context, id peer.ID) error {
 }
 
 // greet sends our Hello and session, and reads the other side's Hello.
-func (m *Mesh) greet(streams [classes]network.Stream, id peer.ID) (Hello, error) {
-	session := rand.Uint64()
-	b, err := m.greeting(session)
+func greet(streams [classes]network.Stream, own *Hello) (Hello, error) {
+	session := own.Session
+	b, err := enc.Marshal(own)
 	if err != nil {
 		return Hello{}, err
 	}
@@ -320,7 +321,8 @@ func (m *Mesh) accept(s network.Stream, id peer.ID) (err error) {
 		refuse(s, err)
 		return err
 	}
-	b, err := m.greeting(h.Session)
+	own := m.greeting(id, h.Session)
+	b, err := enc.Marshal(own)
 	if err != nil {
 		return err
 	}
@@ -336,7 +338,7 @@ func (m *Mesh) accept(s network.Stream, id peer.ID) (err error) {
 	case kind != noteConfirm || len(body) != 8 || binary.BigEndian.Uint64(body) != h.Session:
 		return violation(fmt.Sprintf("it answers a hello with note %d", kind))
 	}
-	return m.install(newLink(m, id, h, [classes]network.Stream{s, task}))
+	return m.install(newLink(m, id, h, own.Resume, [classes]network.Stream{s, task}))
 }
 
 // taskOf waits for a session's task stream. It gives up early enough to still send a refusal.

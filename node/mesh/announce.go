@@ -51,6 +51,8 @@ func (m *Mesh) noticed(from string, e topic.Notice) {
 		}
 	case topic.Leaving:
 		m.roster.left(from, e.Incarnation)
+	case topic.Suspects:
+		m.roster.heardRumour(from, e.Body)
 	}
 }
 

@@ -34,6 +34,8 @@ type target struct {
 	until time.Time // when to give up, unless it is linked or awaited
 	// awaited says that the peer is silent and its grace period is running, so it is dialled often.
 	awaited bool
+	// released says that a configured peer is not dialled for now, because its link may rest.
+	released bool
 }
 
 // dialer decides which peers to keep links to: the configured ones, those of earlier runs, and
@@ -125,21 +127,50 @@ func (s *dialer) want(id string, addrs []string, until time.Time) {
 		return
 	}
 	have.addrs, have.until = addrs, until
-	if err := s.m.Links.Keep(id, slices.Concat(have.configured, addrs)...); err != nil {
+	s.keep(id, have)
+}
+
+func (s *dialer) keep(id string, p *target) {
+	p.released = false
+	if err := s.m.Links.Keep(id, slices.Concat(p.configured, p.addrs)...); err != nil {
 		s.m.log.Warn("dial a peer", "peer", id, "err", err)
+	}
+}
+
+// release stops dialling a peer whose link may rest.
+func (s *dialer) release(id string, p *target) {
+	if !p.released {
+		p.released, p.awaited = true, false
+		s.m.Links.Await(id, false)
+		s.m.Links.Forget(id)
+	}
+	if len(p.configured) == 0 {
+		delete(s.kept, id)
 	}
 }
 
 // look starts dialling peers that gossip names, and stops dialling those that are long gone.
 func (s *dialer) look(now time.Time) {
-	for _, a := range s.m.roster.living() {
+	w := s.m.roster
+	for _, id := range w.choose() {
+		w.assume(id)
+	}
+	w.followUp(now)
+	for _, a := range w.living(now) {
 		if a.until.After(now) {
 			s.want(a.peer, a.addrs, a.until)
 		}
 	}
 	for id, p := range s.kept {
+		if w.mayRest(id) {
+			s.release(id, p)
+			continue
+		}
+		if p.released {
+			s.keep(id, p)
+		}
 		linked := s.m.IsLinked(id)
-		awaited := !linked && s.m.isAwaited(id)
+		awaited := !linked && w.isPursued(id) && s.m.isAwaited(id)
 		if awaited != p.awaited {
 			p.awaited = awaited
 			s.m.Links.Await(id, awaited)

@@ -20,7 +20,7 @@ func (m *Mesh) newLinks() (*link.Mesh, error) {
 	return link.New(link.Config{
 		Host: m.host, Hello: m.hello(), Handler: (*linkHandler)(m), Bulk: m.serveBulk, Admit: m.admit,
 		DialFailed: m.roster.dialFailed, Registerer: m.cfg.Registerer, Logger: m.log,
-		Required: uint64(msg.RequiredFeatures),
+		Required: uint64(msg.RequiredFeatures), Rest: (*linkHandler)(m),
 	})
 }
 
@@ -41,7 +41,7 @@ func (m *Mesh) admit(c network.Conn) error {
 	return nil
 }
 
-// linkHandler implements link.Handler.
+// linkHandler implements link.Handler and link.Rester.
 type linkHandler Mesh
 
 // Up registers a newly linked peer and what it offers.

@@ -55,6 +55,8 @@ type Config struct {
 	Client bool
 	// Grace is the grace period that this peer sets for its cluster, or 0.
 	Grace time.Duration
+	// FullMesh is the size of the largest cluster in which all peers are neighbours. It must be positive.
+	FullMesh int
 	// RequireIsolation is the weakest launch.Tier of a peer whose resources count. Default: any.
 	RequireIsolation string
 
@@ -80,6 +82,8 @@ type Handler interface {
 	// Presence and Presences read the table that the evidence goes into. The mesh holds no lock meanwhile.
 	Presence(peer string) msg.Presence
 	Presences() []msg.Presence
+	// Needs reports whether work depends on a peer, so that its link may not rest.
+	Needs(peer string) bool
 	// GraceChanged takes the grace period that the cluster has agreed on.
 	GraceChanged(grace time.Duration)
 	// Reply returns the last part of the answer to a question. It may block until ctx ends.

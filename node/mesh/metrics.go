@@ -29,6 +29,7 @@ func (m *Mesh) metrics(s scrape.Sink) {
 	const fetched = "Objects and programs fetched from other peers, by outcome."
 	s.Counter("fetches_total", fetched, float64(t.Fetched), "outcome", "ok")
 	s.Counter("fetches_total", fetched, float64(t.Failed), "outcome", "failed")
+	s.Counter("rumours_total", "Peers that another has reported dead.", float64(m.roster.rumours.Load()))
 	s.Counter("peers_refused_dead_total", "Peers declared dead early because their port refused connections.",
 		float64(m.roster.dead.Load()))
 }

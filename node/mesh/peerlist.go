@@ -55,22 +55,37 @@ type dialable struct {
 	until time.Time // it is worth a try until then
 }
 
-// living are the peers to which there should be links.
-func (w *roster) living() []dialable {
+// sightedFor is how long a peer that was lost by a rumour is dialled, after others have had news of it.
+const sightedFor = 3 * time.Second
+
+// living are the peers to which there should be connections.
+func (w *roster) living(now time.Time) (out []dialable) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	out := make([]dialable, 0, len(w.others))
 	for id, o := range w.others {
 		d := dialable{id, o.advert.Addrs, o.learnt.Add(goneFor)}
-		if !o.died.IsZero() {
+		switch linked := w.linked[id] != nil; {
+		case (linked || o.isHearsay()) && !w.isNeighbour(id):
+			continue
+		case linked:
+			d.until = now.Add(goneFor)
+		case o.rumoured:
+			d.until = o.sighted.Add(sightedFor)
+		case !o.died.IsZero():
 			d.until = o.lastNews().Add(goneFor)
-		}
-		if w.linked[id] != nil {
-			d.until = time.Now().Add(goneFor)
 		}
 		out = append(out, d)
 	}
 	return out
+}
+
+// isPursued reports whether this peer has lost another by itself. If all who heard a rumour dialled its
+// peer twice a second, a large cluster would do little else.
+func (w *roster) isPursued(id string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	o := w.others[id]
+	return o == nil || !o.rumoured
 }
 
 // maxHost is the length of the longest name that a machine may have.
@@ -153,7 +168,7 @@ func (w *roster) advertised() (rows []ipc.NodeRow) {
 		}
 		r := rowOf(o.advert)
 		r.Hostname, r.Alive, r.State, r.Presence = o.host, w.linked[id] != nil, "ALIVE", msg.Linked.String()
-		if o.suspect || !o.died.IsZero() {
+		if o.suspect || !o.died.IsZero() || r.Alive && w.linked[id].rests && !o.doubted.IsZero() {
 			r.State = "SUSPECTED"
 		}
 		rows = append(rows, r)

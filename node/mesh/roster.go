@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -40,6 +41,10 @@ type roster struct {
 	tries  chan struct{} // semaphore for tryAddrs
 	// dead counts the peers that were declared dead early, because they refused connections.
 	dead atomic.Uint64
+	// rumours counts the peers that others have reported dead.
+	rumours atomic.Uint64
+	// offering keeps the calls of Handler.PeerChanged in order. It is taken before mu.
+	offering sync.Mutex
 
 	mu     sync.Mutex // guards all below
 	own    gossip.Advert
@@ -50,6 +55,15 @@ type roster struct {
 	// firstUp is when the first link came up.
 	firstUp time.Time
 	grace   time.Duration // the cluster's grace period; 0 is the default
+
+	// neighbours is nil while every peer is one. changed says that a peer has come or gone since they
+	// were chosen, and losses says when some were lost lately.
+	neighbours map[string]bool
+	changed    bool
+	losses     []time.Time
+	// accusing says when to tell the cluster of each peer that was found dead here. checks says when
+	// to dial each peer that may be dead. Both have only keys that others has had.
+	accusing, checks map[string]time.Time
 }
 
 // linkedPeer is a peer to which there is a link. The roster's mutex guards it.
@@ -62,6 +76,9 @@ type linkedPeer struct {
 	// isPeer says that the member has the role of a peer, and is no client.
 	isPeer   bool
 	features msg.Features // that both sides have
+	// rests says that the link has no connection. incarnation is the run of the peer that it leads to.
+	rests       bool
+	incarnation uint64
 }
 
 // otherPeer is a peer of the cluster.
@@ -80,6 +97,12 @@ type otherPeer struct {
 	died time.Time
 	// sighted is when others last had news of the peer, after it was declared dead here.
 	sighted time.Time
+	// met says that this run of the peer has had a link here. After that, only a connection gives it another.
+	met bool
+	// doubted is when a rumour said that the peer is dead. It is zero again after a new advert or connection.
+	doubted time.Time
+	// rumoured says that its link was resting, and ended after such a rumour.
+	rumoured bool
 
 	// listenAddrs are those of its last link. They are cleared once a refusal there has been
 	// reported.
@@ -99,6 +122,7 @@ func newRoster(m *Mesh) (*roster, error) {
 		m: m, events: make(chan gossip.Event, gossipInbox), ended: make(chan struct{}),
 		probes: make(chan struct{}, maxProbes), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{},
 		absent: map[string]*absence{}, others: map[string]*otherPeer{}, grace: m.cfg.Grace,
+		accusing: map[string]time.Time{}, checks: map[string]time.Time{},
 	}
 	w.core = gossip.New(gossip.Config{Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified})
 	return w, w.describe(false)
@@ -123,6 +147,9 @@ func (w *roster) describe(draining bool) error {
 	m, a := w.m, w.m.cfg.Advert
 	a.Incarnation, a.Addrs = m.incarnation, m.Addrs()
 	a.Wire = [2]uint16{wire.Version, wire.Version}
+	if !m.cfg.Client && m.membership.Role() == member.RolePeer && len(a.Addrs) > 0 {
+		a.Rests, a.Renews = uint64(msg.AllFeatures), m.membership.Authority != nil
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	a.Seq, a.Draining = w.own.Seq+1, draining || w.own.Draining
@@ -182,7 +209,7 @@ func (w *roster) step(ev gossip.Event) {
 	for _, e := range w.core.Step(time.Now(), ev) {
 		switch e := e.(type) {
 		case *gossip.Send:
-			if w.m.Links.Send(e.To, link.Control, wire.Gossip(e.Bytes)) == nil {
+			if w.m.Links.Mention(e.To, wire.Gossip(e.Bytes)) == nil {
 				w.m.Links.Flush(e.To)
 			}
 		case *gossip.News:
@@ -195,6 +222,8 @@ func (w *roster) step(ev gossip.Event) {
 			w.sighted(e.Peer)
 		case *gossip.Forgotten:
 			w.forgotten(e.Peer)
+		case *gossip.Quiet:
+			w.m.Links.Wake(e.Peer)
 		case *gossip.Bad:
 			w.m.log.Warn("a peer's gossip", "peer", e.Peer, "err", e.Err)
 			w.m.Links.Ban(e.Peer, e.Err.Error())
@@ -238,16 +267,18 @@ func (w *roster) news(a *gossip.Advert) {
 		o = &otherPeer{}
 		w.others[a.Peer] = o
 	}
+	if o.advert == nil || a.Incarnation != o.advert.Incarnation {
+		o.met, o.rumoured, w.changed = false, false, true
+	}
+	o.doubted = time.Time{}
+	delete(w.checks, a.Peer)
 	if !o.leaves || a.Incarnation != o.advert.Incarnation { // a late advert must not revive a peer that left
 		o.leaves, o.died = false, time.Time{}
 	}
 	o.advert, o.learnt = a, now
-	l := w.linked[a.Peer]
 	w.mu.Unlock()
 	w.m.known.saw(a.Peer, a.Incarnation, a.Addrs, now)
-	if l != nil {
-		w.m.cfg.Handler.PeerChanged(upOf(a, l.features))
-	}
+	w.offerAnew(a.Peer)
 }
 
 // judged handles a verdict of the failure detector.
@@ -266,7 +297,10 @@ func (w *roster) judged(e *gossip.Judged) {
 	o.suspect = e.Health == gossip.Suspected
 	switch {
 	case e.Health == gossip.Gone:
-		o.died = now
+		o.died, w.changed = now, true
+		if w.large() {
+			w.accusing[e.Peer] = now.Add(rand.N(accuseWithin))
+		}
 	case !o.leaves || w.linked[e.Peer] != nil:
 		o.died = time.Time{}
 	}
@@ -309,7 +343,7 @@ func (w *roster) forgotten(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if o := w.others[id]; o != nil && o.died.IsZero() && w.linked[id] == nil {
-		o.died = now
+		o.died, w.changed = now, true
 	}
 	w.forgetDead(now)
 }
@@ -334,14 +368,20 @@ func (w *roster) forgetOld(now time.Time) {
 	w.forgetDead(now)
 }
 
-// up records a new link.
-func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, error) {
+// advertIn returns the advert in a peer's Hello.
+func advertIn(id string, h *link.Hello) (gossip.Advert, error) {
 	a, err := gossip.ParseAdvert(h.Advert)
-	switch {
-	case err != nil:
+	if err == nil && (a.Peer != id || a.Incarnation != h.Incarnation) {
+		err = fmt.Errorf("its advert is of peer %s, incarnation %d", a.Peer, a.Incarnation)
+	}
+	return a, err
+}
+
+// up records a new link, or a resting one's new connection.
+func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, error) {
+	a, err := advertIn(id, h)
+	if err != nil {
 		return nil, err
-	case a.Peer != id || a.Incarnation != h.Incarnation:
-		return nil, fmt.Errorf("its advert is of peer %s, incarnation %d", a.Peer, a.Incarnation)
 	}
 	now := time.Now()
 	offer := w.m.offerOf(&a, role)
@@ -355,15 +395,24 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	}
 	l := &linkedPeer{
 		listenAddrs: sure, isPeer: role == member.RolePeer, features: msg.Features(h.Features) & msg.AllFeatures,
+		incarnation: h.Incarnation,
 	}
 	w.mu.Lock()
 	gone := w.absent[id]
 	delete(w.absent, id)
+	o := &otherPeer{advert: offer, learnt: now, met: true}
+	if was := w.others[id]; was != nil && w.linked[id] != nil { // The link wakes, and gossip may be ahead of it.
+		o.host = was.host
+		if was.advert.Incarnation == a.Incarnation && was.advert.Seq > a.Seq {
+			o.advert = was.advert
+		}
+	}
+	w.changed = w.changed || w.linked[id] == nil
 	w.linked[id] = l
 	if w.firstUp.IsZero() {
 		w.firstUp = now
 	}
-	w.others[id] = &otherPeer{advert: offer, learnt: now}
+	w.others[id] = o
 	w.mu.Unlock()
 	w.m.known.returned(id)
 	w.m.known.saw(id, a.Incarnation, a.Addrs, now)
@@ -396,10 +445,20 @@ func upOf(a *gossip.Advert, features msg.Features) *msg.PeerUp {
 func (w *roster) down(id string) (left bool) {
 	w.mu.Lock()
 	var listenAddrs []ma.Multiaddr
+	down := &gossip.LinkDown{Peer: id}
 	if l := w.linked[id]; l != nil {
 		listenAddrs = l.listenAddrs
+		if o := w.others[id]; l.rests && o != nil && o.advert.Incarnation == l.incarnation {
+			down.Resting, o.rumoured = l.incarnation, !o.doubted.IsZero() && !w.isNeighbour(id)
+		} else if l.rests { // its next run is known already
+			listenAddrs = nil
+		}
+	}
+	if w.neighbours[id] {
+		w.lostNeighbour(time.Now())
 	}
 	delete(w.linked, id)
+	w.changed = true
 	if o := w.others[id]; o != nil {
 		o.listenAddrs = listenAddrs
 	}
@@ -407,7 +466,7 @@ func (w *roster) down(id string) (left bool) {
 		o.died, left = time.Now(), true
 	}
 	w.mu.Unlock()
-	w.tell(&gossip.LinkDown{Peer: id})
+	w.tell(down)
 	if len(listenAddrs) > 0 && !left {
 		w.miss(id, listenAddrs)
 	}
@@ -445,14 +504,20 @@ func (w *roster) left(id string, incarnation uint64) {
 	w.m.known.left(id, incarnation)
 	w.mu.Lock()
 	late := false // the notice arrived after its link ended
+	rests := false
 	if o := w.others[id]; o != nil && o.advert.Incarnation == incarnation {
 		w.m.known.gone(id)
 		o.leaves, late = true, w.linked[id] == nil
 		if late {
-			o.died = time.Now()
+			o.died, w.changed = time.Now(), true
+		} else if w.linked[id].rests {
+			rests, o.doubted = true, time.Now() // the peer itself has told all
 		}
 	}
 	w.mu.Unlock()
+	if rests {
+		w.m.Drop(id, "it left")
+	}
 	if late {
 		w.m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: id, Reason: "it left", Exited: true, Incarnation: incarnation})
 	}

@@ -32,6 +32,7 @@ func (m *Mesh) search(ctx context.Context) error {
 		m.roster.forgetOld(now)
 		m.enterUnmet(now)
 		m.askSoon()
+		m.visitKeyHolder(now)
 		why := m.alone()
 		if why != "" && !wasAlone {
 			m.log.Warn("this peer has no link to its cluster", "why", why)

@@ -50,12 +50,12 @@ func (m *Mesh) Declare(ctx context.Context, members []string, byProvider bool) (
 	return gone, m.known.save()
 }
 
-// tellAll sends news to all linked members, and waits a while for them to confirm it.
+// tellAll sends news to all connected members, and waits a while for them to confirm it.
 func (m *Mesh) tellAll(ctx context.Context, op wire.Op, news any, wait time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	var told sync.WaitGroup
-	for _, id := range m.Linked() {
+	for _, id := range m.connected() {
 		told.Go(func() { _ = m.Ask(ctx, id, op, news, &struct{}{}) }) // one that misses it asks later
 	}
 	told.Wait()
@@ -133,7 +133,7 @@ func (m *Mesh) askWhoLeft(ctx context.Context) {
 	if len(absent) == 0 {
 		return
 	}
-	a := m.askOfLost(ctx, m.Linked(), &wire.LostAsk{Peers: absent})
+	a := m.askOfLost(ctx, m.connected(), &wire.LostAsk{Peers: absent})
 	if a == nil {
 		return
 	}

@@ -293,6 +293,11 @@ type PeerUp struct {
 	Transient bool // see Config
 	// Features are those that both peers have.
 	Features Features
+	// Resting says that the link has no connection, so the first message costs a dial. The core is not told
+	// when a link goes to rest.
+	Resting bool
+	// Doubted says that another peer has found this one dead. It gets no tasks until that is refuted.
+	Doubted bool
 }
 
 // PeerDown says that a peer is dead, has left, or lost its link: all that was in

@@ -57,6 +57,8 @@ type peer struct {
 	platform   string
 	draining   bool
 	distrusted bool
+	doubted    bool // see msg.PeerUp
+	resting    bool
 	older      bool // it lacks msg.FeatureGrace
 
 	rtt        time.Duration
@@ -64,7 +66,7 @@ type peer struct {
 	correction float64 // of estimates, learnt from how they turned out
 }
 
-func (p *peer) takesTasks() bool { return !p.draining && !p.distrusted }
+func (p *peer) takesTasks() bool { return !p.draining && !p.distrusted && !p.doubted }
 
 // anyOf reports whether there is some of any resource.
 func anyOf(totals map[string]raygo.Quantity) bool {
@@ -105,6 +107,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) {
 		pl.peerOrder = slices.Insert(pl.peerOrder, i, p)
 	}
 	p.totals, p.labels, p.platform, p.draining = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform, e.Draining
+	p.resting, p.doubted = e.Resting, e.Doubted
 	p.offers, p.older = anyOf(e.Totals), !e.Features.Has(msg.FeatureGrace)
 	pl.topologyChanged()
 }

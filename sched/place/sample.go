@@ -38,6 +38,9 @@ func (cl *Class) sample(ask []*peer) []*peer {
 
 	pl.step.Rand.Shuffle(len(ask), func(i, k int) { ask[i], ask[k] = ask[k], ask[i] })
 	picked = fill(picked, limit*3/4, ask, cl.ranLatelyAt)
+	if cl.backoff == 0 { // a dial is worth its time only once a round has brought too little
+		picked = fill(picked, limit, ask, func(p *peer) bool { return !p.resting })
+	}
 	picked = fill(picked, limit, ask, func(*peer) bool { return true })
 
 	// A parent that waits for the task has just lent its CPU, which no gossip can know yet.

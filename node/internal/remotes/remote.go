@@ -36,6 +36,9 @@ func (t *Table) Send(e *msg.Send) {
 	if r == nil || r.full {
 		return // the core is about to learn that the link is down
 	}
+	if _, leaving := e.Msg.(*msg.Leaving); leaving && t.Mesh.Rests(r.id) {
+		return // this peer's advert says the same, without a dial
+	}
 	if !r.hold(e.Msg) {
 		r.say(e.Msg)
 	}

@@ -22,3 +22,10 @@ func (h *Handler) Presences() []msg.Presence {
 
 // GraceChanged gives the core the cluster's grace period.
 func (h *Handler) GraceChanged(grace time.Duration) { h.Loop.Do(&msg.GraceSet{Grace: grace}) }
+
+// Needs reports whether a job or a log depends on a peer.
+func (h *Handler) Needs(peer string) bool {
+	h.Loop.Lock()
+	defer h.Loop.Unlock()
+	return h.Loop.Core().Needs(peer)
+}

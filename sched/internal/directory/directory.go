@@ -225,7 +225,8 @@ func (d *Directory) peerUp(e *msg.PeerUp) {
 	if l == nil {
 		l = &link{isClient: e.Totals == nil, transient: e.Transient}
 		d.links[e.Peer] = l
-		if d.isFounded() || d.hasPolled {
+		// The leader tells a resting peer of the charter, or every peer would dial each newcomer.
+		if d.isFounded() && (!e.Resting || d.leader != nil) || d.hasPolled {
 			d.sendStatus(e.Peer)
 		}
 	}

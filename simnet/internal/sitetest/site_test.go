@@ -76,6 +76,7 @@ func (s *site) try(name string, cfg node.Config) error {
 	s.check(os.MkdirAll(filepath.Join(cfg.DataDir, "keys"), 0o700))
 	s.check(os.WriteFile(filepath.Join(cfg.DataDir, "keys", "peer.key"), raw, 0o600))
 	cfg.Socket, cfg.LoopbackDir = filepath.Join(cfg.DataDir, "none.sock"), cfg.DataDir
+	cfg.FullMesh = cmp.Or(cfg.FullMesh, *fullMesh)
 	cfg.CPUs = max(0, cmp.Or(cfg.CPUs, 1))
 	cfg.Memory, cfg.ObjectStoreMemory, cfg.HTTP, cfg.MemoryHigh = 1<<30, 64<<20, "off", 2
 	cfg.Simulation = &node.Simulation{Transport: p.Transport(), Dial: p.Dial, Worker: raygo.ServeOn}

@@ -1,0 +1,390 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/proto"
+)
+
+// Rester lets links rest: see the package's comment. Its calls for one peer are in order with the Handler's.
+type Rester interface {
+	// Needs reports whether a link must keep its connection although it is idle. It must be true
+	// for a peer whose release cannot rest.
+	Needs(p string) bool
+	// Addrs returns the multiaddrs at which a resting peer is dialled.
+	Addrs(p string) []string
+	// Resumes reports whether the peer that says this Hello is what it was taken for while it rested.
+	Resumes(p string, h Hello) bool
+	// Rested reports that a link has given up its connection, and Woke that it has one again.
+	Rested(p string)
+	Woke(p string, h Hello)
+}
+
+// rest is a link without a connection, or one that is about to give it up. The Handler takes it to be up.
+type rest struct {
+	// telling is held while the Handler or the Rester is told of it. It is taken before the mesh's
+	// mutex, which guards the other fields.
+	telling sync.Mutex
+
+	incarnation uint64
+	// session is that of the last connection, or 0 if no frame has passed yet.
+	session uint64
+	// frames wait for the next connection. They take up bytes.
+	frames [classes][][]byte
+	bytes  [classes]int
+	// wakeBy is when the link is given up unless it has a connection. It is zero while none is wanted.
+	wakeBy time.Time
+	// dropped says why the link ends. The Handler is about to be told.
+	dropped string
+}
+
+// Assume begins a resting link to a peer that is known by hearsay, and calls up in the place of Handler.Up.
+// It reports false if there is a link already, or the last one has not quite ended.
+func (m *Mesh) Assume(p string, incarnation uint64, up func()) bool {
+	r := &rest{incarnation: incarnation}
+	r.telling.Lock()
+	defer r.telling.Unlock()
+	m.mu.Lock()
+	e := m.peers[p]
+	free := !m.closing && m.rests[p] == nil && (e == nil || e.link == nil)
+	if free {
+		m.rests[p] = r
+	}
+	if free && e != nil && e.kept {
+		r.wakeBy = time.Now().Add(m.cfg.Silence)
+	}
+	m.mu.Unlock()
+	if free {
+		up()
+	}
+	return free
+}
+
+// Wake has a resting link dial its peer. If that fails, the link goes down.
+func (m *Mesh) Wake(p string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if r := m.rests[p]; r != nil {
+		m.wake(p, r)
+	}
+}
+
+// wake is Wake for a caller that has the lock.
+func (m *Mesh) wake(p string, r *rest) {
+	if !r.wakeBy.IsZero() {
+		return
+	}
+	id, err := peer.Decode(p)
+	var e *entry
+	if err == nil {
+		e, err = m.entry(id)
+	}
+	if err != nil {
+		m.abandon(p, err.Error())
+		return
+	}
+	r.wakeBy, e.dialAt = time.Now().Add(m.cfg.Silence), time.Time{}
+	m.kick()
+}
+
+// waking reports whether a resting link wants a connection. The caller has the lock.
+func (m *Mesh) waking(p string) bool {
+	r := m.rests[p]
+	return r != nil && !r.wakeBy.IsZero() && r.dropped == ""
+}
+
+// excuseWaking gives the links that wake their time anew, after this machine has stalled.
+func (m *Mesh) excuseWaking(now time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for p, r := range m.rests {
+		if m.waking(p) {
+			r.wakeBy = now.Add(m.cfg.Silence)
+		}
+	}
+}
+
+// dialResting dials the peer of a resting link.
+func (m *Mesh) dialResting(ctx context.Context, e *entry) error {
+	addrs, err := dialAddrs(m.cfg.Rest.Addrs(e.name))
+	if err != nil {
+		return fmt.Errorf("dial peer %s at %w", e.name, err)
+	}
+	return m.dial(ctx, e.id, addrs)
+}
+
+// lastLine shortens the error of a dial, which has a line for each address.
+func lastLine(err error) string {
+	text := err.Error()
+	return strings.TrimLeft(text[strings.LastIndexByte(text, '\n')+1:], " *")
+}
+
+// sendLater is Send for a link that rested a moment ago.
+func (m *Mesh) sendLater(p string, c Class, frame []byte) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r, n := m.rests[p], 4+len(frame)
+	switch {
+	case r == nil:
+		return m.live[p].send(c, frame)
+	case r.dropped != "" && c == Control:
+		return ErrDown
+	case r.dropped != "":
+		return nil // as on any link that is about to go down
+	case r.bytes[c]+n > m.cfg.MaxQueue[c] || !m.budget.take(n):
+		m.budget.full.Add(1)
+		return fmt.Errorf("%w: %d bytes wait for a connection to it", ErrFull, r.bytes[c])
+	}
+	r.frames[c], r.bytes[c] = append(r.frames[c], slices.Clone(frame)), r.bytes[c]+n
+	m.wake(p, r)
+	return nil
+}
+
+// awake waits until a resting link has a connection.
+func (m *Mesh) awake(ctx context.Context, p string) error {
+	up := make(chan error, 1)
+	m.mu.Lock()
+	r := m.rests[p]
+	if r != nil {
+		m.wake(p, r)
+	}
+	e, waking := m.peers[p], m.waking(p)
+	if waking {
+		e.waiting = append(e.waiting, up)
+	}
+	m.mu.Unlock()
+	switch {
+	case r == nil:
+		return nil
+	case !waking:
+		return ErrDown
+	}
+	select {
+	case err := <-up:
+		return err
+	case <-ctx.Done():
+		m.unwait(e, up)
+		return fmt.Errorf("link: connect to %s: %w", p, ctx.Err())
+	}
+}
+
+// abandon ends a resting link, if there is one. The caller has the lock.
+func (m *Mesh) abandon(p, reason string) {
+	r := m.rests[p]
+	if r == nil || r.dropped != "" || m.closing {
+		return
+	}
+	r.dropped = reason
+	m.wait.Go(func() {
+		r.telling.Lock()
+		defer r.telling.Unlock()
+		m.mu.RLock()
+		mine := m.rests[p] == r && m.live[p] == nil // otherwise the connection's goroutine sees to it
+		m.mu.RUnlock()
+		if mine {
+			m.endRest(p, r, reason)
+		}
+	})
+}
+
+// endRest tells the Handler that a resting link is down. The caller holds r.telling.
+func (m *Mesh) endRest(p string, r *rest, reason string) {
+	m.mu.Lock()
+	r.dropped = reason
+	m.mu.Unlock()
+	m.log.Info("link is down", "peer", p, "reason", reason)
+	m.cfg.Handler.Down(p, reason)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.forgetRest(p, r)
+	if e := m.peers[p]; e != nil && m.live[p] == nil {
+		e.settle(fmt.Errorf("%w: %s", ErrDown, reason))
+	}
+}
+
+// forgetRest takes a rest and its frames off the books. The caller has the lock.
+func (m *Mesh) forgetRest(p string, r *rest) {
+	delete(m.rests, p)
+	for _, n := range r.bytes {
+		m.budget.used.Add(int64(-n))
+	}
+}
+
+// resume puts a resting link's frames on its connection, and reports whether it was not dropped before.
+func (m *Mesh) resume(l *link, r *rest) bool {
+	m.mu.Lock()
+	if m.rests[l.name] != r || r.dropped != "" {
+		m.mu.Unlock()
+		return false
+	}
+	m.forgetRest(l.name, r)
+	var err error
+	for c := range classes {
+		for i := 0; i < len(r.frames[c]) && err == nil; i++ {
+			err = l.send(c, r.frames[c][i])
+		}
+	}
+	if err != nil {
+		l.end("messages to it were not sent: "+err.Error(), true)
+	}
+	m.mu.Unlock()
+	for _, o := range l.outs {
+		o.flush()
+	}
+	return true
+}
+
+// restingSession is what this peer offers to resume in its Hello. The caller has the lock.
+func (m *Mesh) restingSession(p string) uint64 {
+	if r := m.rests[p]; r != nil && r.dropped == "" {
+		return r.session
+	}
+	return 0
+}
+
+// lockRest returns the rest of a peer with its telling held, or nil.
+func (m *Mesh) lockRest(p string) *rest {
+	m.mu.RLock()
+	r := m.rests[p]
+	m.mu.RUnlock()
+	if r == nil {
+		return nil
+	}
+	r.telling.Lock()
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if m.rests[p] != r {
+		r.telling.Unlock()
+		return nil
+	}
+	return r
+}
+
+// continues gives a new connection to the peer's resting link, and reports whether there was one that
+// could go on. One that cannot goes down.
+func (m *Mesh) continues(l *link) bool {
+	r := m.lockRest(l.name)
+	if r == nil {
+		return false
+	}
+	defer r.telling.Unlock()
+	same := r.incarnation == l.hello.Incarnation && (r.session == 0 || l.bothResume() && r.session == l.offered)
+	if same && m.cfg.Rest.Resumes(l.name, l.hello) && m.resume(l, r) {
+		m.counts.woken.Add(1)
+		m.cfg.Rest.Woke(l.name, l.hello)
+		return true
+	}
+	m.endRest(l.name, r, "it has restarted, or has given the link up while it rested")
+	return false
+}
+
+// bothResume reports whether both sides have offered to go on from the same session.
+func (l *link) bothResume() bool { return l.offered != 0 && l.offered == l.hello.Resume }
+
+// idleFor reports whether this side has sent nothing that needs the link for so long.
+func (l *link) idleFor(d time.Duration, now time.Time) bool {
+	return !l.used.Load() && l.bulk.open() == 0 && now.UnixNano()-l.usedAt.Load() >= int64(d)
+}
+
+// mayRest asks the other side of an idle link to let it rest. Only keepUp calls it.
+func (l *link) mayRest(now time.Time) {
+	m := l.m
+	if l.used.Load() || l.bulk.open() > 0 {
+		l.usedAt.Store(now.UnixNano())
+		l.used.Store(false)
+	}
+	if m.cfg.Rest != nil && m.lower(l.id) && now.Sub(l.restAsked) >= m.cfg.Idle && l.idleFor(m.cfg.Idle, now) {
+		l.restAsked = now
+		m.track(func() { l.hold() })
+	}
+}
+
+// hold stops sending and says so on both streams, unless the link is needed.
+func (l *link) hold() bool {
+	m := l.m
+	if m.cfg.Rest == nil || m.cfg.Rest.Needs(l.name) || l.carriesCircuits() {
+		return false
+	}
+	now, conns := time.Now(), m.cfg.Host.Network().ConnsToPeer(l.id)
+	m.mu.Lock()
+	held := !l.ending && m.rests[l.name] == nil && l.idleFor(m.cfg.Idle/2, now)
+	if held {
+		m.rests[l.name] = &rest{incarnation: l.hello.Incarnation, session: l.hello.Session}
+		l.conns = conns
+		l.heldAt.Store(now.UnixNano())
+		l.agreed.Store(!m.lower(l.id))
+	}
+	m.mu.Unlock()
+	if !held {
+		return false
+	}
+	for _, o := range l.outs {
+		o.sendNote(noteRest, 0)
+		o.flush()
+	}
+	return true
+}
+
+// relayTag is how libp2p protects the connection to a relay at which this peer can be reached.
+const relayTag = "autorelay"
+
+// carriesCircuits reports whether connections of others depend on this one.
+func (l *link) carriesCircuits() bool {
+	h := l.m.cfg.Host
+	isCircuit := func(s network.Stream) bool {
+		return s.Protocol() == proto.ProtoIDv2Hop || s.Protocol() == proto.ProtoIDv2Stop
+	}
+	return h.ConnManager().IsProtected(l.id, relayTag) ||
+		slices.ContainsFunc(h.Network().ConnsToPeer(l.id), func(c network.Conn) bool {
+			return slices.ContainsFunc(c.GetStreams(), isCircuit)
+		})
+}
+
+// errRests is the reason for which the opener ends a connection that both sides can do without.
+var errRests = errors.New("the link rests")
+
+// heardRest follows a noteRest, once the frames before it have been handled.
+func (l *link) heardRest() error {
+	if l.restNotes.Add(1)%int32(classes) != 0 {
+		return nil
+	}
+	switch {
+	case !l.m.lower(l.id):
+		if !l.hold() {
+			l.outs[Control].sendNote(noteStay, 0)
+			l.outs[Control].flush()
+		}
+		return nil
+	case l.heldAt.Load() == 0:
+		return violation("it agrees to a rest that was not asked for")
+	}
+	l.agreed.Store(true)
+	return errRests
+}
+
+// heardStay takes the other side's refusal of a rest.
+func (l *link) heardStay() error {
+	m := l.m
+	if !m.lower(l.id) || l.heldAt.Swap(0) == 0 {
+		return violation("it refuses a rest that was not asked for")
+	}
+	r := m.lockRest(l.name)
+	if r == nil {
+		return nil
+	}
+	defer r.telling.Unlock()
+	if m.resume(l, r) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.peers[l.name].settle(nil)
+	}
+	return nil
+}

@@ -1,0 +1,76 @@
+package link
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// sleeper is a Rester for a link to one other node.
+type sleeper struct {
+	addr   atomic.Value
+	rested atomic.Int32
+}
+
+func (s *sleeper) Needs(string) bool          { return false }
+func (s *sleeper) Addrs(string) []string      { return []string{s.addr.Load().(string)} }
+func (s *sleeper) Resumes(string, Hello) bool { return true }
+func (s *sleeper) Rested(string)              { s.rested.Add(1) }
+func (s *sleeper) Woke(string, Hello)         {}
+
+// restingPair is two nodes whose link rests as soon as it can. rests counts the rests that both have seen.
+func restingPair(t *testing.T) (a, b *node, rests func() int32) {
+	k, atA, atB := keys(t, 2), &sleeper{}, &sleeper{}
+	with := func(s *sleeper) func(*Config) {
+		return func(c *Config) { c.Rest, c.Idle, c.Silence = s, time.Nanosecond, time.Minute }
+	}
+	a, b = newNode(t, k[0], 0, with(atA)), newNode(t, k[1], 0, with(atB))
+	atA.addr.Store(b.addr)
+	atB.addr.Store(a.addr)
+	connect(t, a, b)
+	rests = func() int32 { return min(atA.rested.Load(), atB.rested.Load()) }
+	until(t, "the link rests", func() bool { return rests() > 0 })
+	return a, b, rests
+}
+
+// sayTo sends a frame, and waits until it has arrived.
+func sayTo(t *testing.T, from, to *node, text string) {
+	t.Helper()
+	if err := from.mesh.Send(to.name, Task, []byte(text)); err != nil {
+		t.Fatal(err)
+	}
+	from.mesh.Flush(to.name)
+	until(t, "the frame arrives", func() bool { return slices.Contains(to.got(from.name, Task), text) })
+}
+
+func TestEitherSideWakesALinkUnnoticed(t *testing.T) {
+	a, b, rests := restingPair(t)
+	for i, way := range [][2]*node{{a, b}, {b, a}} {
+		sayTo(t, way[0], way[1], fmt.Sprint(i))
+		until(t, "the link rests again", func() bool { return rests() > int32(i+1) })
+	}
+	for _, n := range []*node{a, b} {
+		if e, downs := n.last(false); downs > 0 {
+			t.Errorf("the link went down: %s", e.reason)
+		}
+	}
+}
+
+func TestARestThatOneSideGaveUpEndsAtBoth(t *testing.T) {
+	a, b, _ := restingPair(t)
+	a.mesh.Drop(b.name, "it is taken for dead")
+	until(t, "the link is down", func() bool { return !a.isUp(b.name) })
+	connect(t, a, b)
+	until(t, "the other side has a new link", func() bool { _, ups := b.last(true); return ups == 2 })
+}
+
+func TestARestingLinkToADeadPeerEndsWhenItIsUsed(t *testing.T) {
+	a, b, _ := restingPair(t)
+	b.close()
+	if err := a.mesh.Send(b.name, Task, []byte("anybody there?")); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "the link is down", func() bool { return !a.isUp(b.name) })
+}

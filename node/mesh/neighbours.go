@@ -1,0 +1,262 @@
+package mesh
+
+import (
+	"hash/fnv"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/raygo/raygo/node/link"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// In a cluster that is larger than Config.FullMesh, a peer keeps connections only to its neighbours. All peers
+// stand on a few rings, each in another order, and its neighbours are those next to it. So both sides choose
+// each other without a message, and a newcomer changes only two links of each ring. Its links to the other
+// peers rest (package link): the core takes them to be up, and they are dialled when it sends something.
+
+// DefaultFullMesh is the default of Config.FullMesh.
+const DefaultFullMesh = 100
+
+const (
+	maxRings = 8
+	// cutOffWithin is the time in which a peer must lose its neighbours twice over to conclude that it is
+	// cut off from most of the cluster.
+	cutOffWithin = 40 * time.Second
+)
+
+// rings keeps a peer's neighbours below half of a full mesh's links.
+func rings(fullMesh int) int { return min(max(fullMesh/4, 1), maxRings) }
+
+// placeOf is what a peer's places on the rings are made from.
+func placeOf(id string) uint64 {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(id)) // never fails
+	return h.Sum64()
+}
+
+// onRing mixes a place as SplitMix64 does, so that the rings have nothing in common.
+func onRing(place uint64, ring int) uint64 {
+	x := place + uint64(ring+1)*0x9e3779b97f4a7c15
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
+
+// nextTo returns the peers that come before and after self on each ring. There must be some.
+func nextTo(self string, peers []string, rings int) map[string]bool {
+	places := make([]uint64, len(peers))
+	for i, id := range peers {
+		places[i] = placeOf(id)
+	}
+	chosen := map[string]bool{}
+	for ring := range rings {
+		own := onRing(placeOf(self), ring)
+		var after, before string
+		var least, most uint64 = math.MaxUint64, 0
+		for i, id := range peers {
+			ahead := onRing(places[i], ring) - own // wraps around
+			if ahead <= least {
+				least, after = ahead, id
+			}
+			if ahead >= most {
+				most, before = ahead, id
+			}
+		}
+		chosen[after], chosen[before] = true, true
+	}
+	return chosen
+}
+
+// canRest reports whether a peer's release lets links rest, and others can dial it.
+func (o *otherPeer) canRest() bool { return o.advert.Rests != 0 && len(o.advert.Addrs) > 0 }
+
+// isHearsay reports whether a peer is said to run, and this run has had no link here.
+func (o *otherPeer) isHearsay() bool { return !o.met && !o.leaves && o.died.IsZero() }
+
+// choose picks the neighbours anew if a peer has come or gone. It returns the peers that should get a
+// resting link.
+func (w *roster) choose() (unmet []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.changed {
+		return nil
+	}
+	w.changed = false
+	var running []string
+	for id, o := range w.others {
+		switch {
+		case !o.canRest():
+		case w.linked[id] != nil:
+			running = append(running, id)
+		case o.isHearsay():
+			running, unmet = append(running, id), append(unmet, id)
+		}
+	}
+	if len(running) < w.m.cfg.FullMesh || w.own.Rests == 0 {
+		w.neighbours = nil
+		return nil
+	}
+	w.neighbours = nextTo(w.m.id, running, rings(w.m.cfg.FullMesh))
+	return unmet
+}
+
+// large reports whether some links may rest, here or at other peers. The mutex is held.
+func (w *roster) large() bool { return len(w.others) >= w.m.cfg.FullMesh }
+
+// isNeighbour reports whether this peer keeps a connection to another. The mutex is held.
+func (w *roster) isNeighbour(id string) bool {
+	o := w.others[id]
+	return w.neighbours == nil || w.neighbours[id] || o == nil || !o.canRest()
+}
+
+// mayRest reports whether a peer has a link, and is no neighbour.
+func (w *roster) mayRest(id string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.linked[id] != nil && !w.isNeighbour(id)
+}
+
+// assume gives a peer that gossip has named a resting link.
+func (w *roster) assume(id string) {
+	w.mu.Lock()
+	o := w.others[id]
+	if o == nil {
+		w.mu.Unlock()
+		return
+	}
+	a := o.advert
+	w.mu.Unlock()
+	l := &linkedPeer{
+		isPeer: true, rests: true, incarnation: a.Incarnation, features: msg.Features(a.Rests) & msg.AllFeatures,
+	}
+	done := w.m.Links.Assume(id, a.Incarnation, func() {
+		w.mu.Lock()
+		w.linked[id], o.met = l, true
+		changed := o.advert != a || !o.doubted.IsZero()
+		w.mu.Unlock()
+		w.rests(id)
+		up := upOf(a, l.features)
+		up.Resting = true
+		w.m.cfg.Handler.LinkUp(id, member.RolePeer, up)
+		if changed {
+			w.offerAnew(id)
+		}
+	})
+	if !done {
+		w.mu.Lock()
+		w.changed = true // the next look tries again
+		w.mu.Unlock()
+	}
+}
+
+// offerAnew tells the core what a linked peer offers now. A resting link to an earlier run of it ends.
+func (w *roster) offerAnew(id string) {
+	w.offering.Lock()
+	defer w.offering.Unlock()
+	w.mu.Lock()
+	l, o := w.linked[id], w.others[id]
+	if l == nil || o == nil {
+		w.mu.Unlock()
+		return
+	}
+	up := upOf(o.advert, l.features)
+	up.Resting, up.Doubted = l.rests, l.rests && !o.doubted.IsZero()
+	restarted := l.rests && l.incarnation != o.advert.Incarnation
+	w.mu.Unlock()
+	if restarted {
+		w.m.Drop(id, "it has restarted")
+		return
+	}
+	w.m.cfg.Handler.PeerChanged(up)
+}
+
+// lostNeighbour notes the end of a neighbour's link. After too many, few peers are left on this side of a
+// partition to tell of the others, so all resting links are checked. The mutex is held.
+func (w *roster) lostNeighbour(now time.Time) {
+	w.losses = slices.DeleteFunc(w.losses, func(at time.Time) bool { return now.Sub(at) > cutOffWithin })
+	w.losses = append(w.losses, now)
+	if len(w.losses) < 4*rings(w.m.cfg.FullMesh) {
+		return
+	}
+	w.losses = nil
+	for id, l := range w.linked {
+		if l.rests {
+			w.checks[id] = now
+		}
+	}
+}
+
+// visitKeyHolder wakes the link to some holder of the cluster's key, if this peer's certificate is half
+// spent. Only a connected one renews it.
+func (m *Mesh) visitKeyHolder(now time.Time) {
+	cert := m.membership.Certificate()
+	if m.membership.Authority != nil || now.Sub(cert.NotBefore) < cert.NotAfter.Sub(now) {
+		return
+	}
+	w, holder := m.roster, ""
+	w.mu.Lock()
+	for id, o := range w.others {
+		if o.advert.Renews && w.linked[id] != nil {
+			holder = id
+			break
+		}
+	}
+	w.mu.Unlock()
+	m.Links.Wake(holder)
+}
+
+// connected lists the peers whose links do not rest.
+func (m *Mesh) connected() []string {
+	return slices.DeleteFunc(m.Linked(), m.Rests)
+}
+
+// Rests reports whether a message to a linked peer has to wait for a dial.
+func (m *Mesh) Rests(peer string) bool {
+	m.roster.mu.Lock()
+	defer m.roster.mu.Unlock()
+	l := m.roster.linked[peer]
+	return l != nil && l.rests
+}
+
+// Needs implements link.Rester.
+func (h *linkHandler) Needs(peer string) bool {
+	return !h.roster.mayRest(peer) || (*Mesh)(h).RoleOf(peer) != member.RolePeer || h.cfg.Handler.Needs(peer)
+}
+
+// Addrs implements link.Rester.
+func (h *linkHandler) Addrs(peer string) []string {
+	h.roster.mu.Lock()
+	defer h.roster.mu.Unlock()
+	if o := h.roster.others[peer]; o != nil {
+		return o.advert.Addrs
+	}
+	return nil
+}
+
+// Resumes implements link.Rester. An advert does not prove a role, so nothing is sent before the handshake has.
+func (h *linkHandler) Resumes(peer string, hello link.Hello) bool {
+	m := (*Mesh)(h)
+	_, err := advertIn(peer, &hello)
+	return err == nil && m.RoleOf(peer) == member.RolePeer &&
+		m.FeaturesOf(peer) == msg.Features(hello.Features)&msg.AllFeatures
+}
+
+// Rested implements link.Rester.
+func (h *linkHandler) Rested(peer string) {
+	w := h.roster
+	w.mu.Lock()
+	w.linked[peer].rests = true
+	w.mu.Unlock()
+	w.rests(peer)
+}
+
+// Woke implements link.Rester.
+func (h *linkHandler) Woke(peer string, hello link.Hello) {
+	if _, err := h.roster.up(peer, member.RolePeer, &hello); err != nil {
+		(*Mesh)(h).Drop(peer, err.Error())
+		return
+	}
+	h.roster.offerAnew(peer)
+}
