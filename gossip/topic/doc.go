@@ -1,6 +1,6 @@
 // Package topic owns a peer's broadcasts to the whole cluster, over go-libp2p-pubsub. A peer
-// broadcasts its advert when that changes, and announces when it joins, leaves, drains or has a new
-// deny list.
+// broadcasts its advert when that changes, and announces when it joins, leaves, drains has a new
+// deny list or, in a large cluster, has found another dead.
 //
 // Pubsub suits only rare messages, because each costs every peer about 0.3 ms. It also drops
 // messages silently when a queue is full or a peer is away, so nothing may depend on one.
@@ -9,7 +9,8 @@
 // # Trust
 //
 // Each message is signed by its author. An advert or event is accepted only if it is about its
-// author. A deny list has its own signature, which the receiver checks. A message is not passed on
+// author, except for a rumour of a death, which the receiver checks by a dial. A deny list has its own
+// signature, which the receiver checks. A message is not passed on
 // if it is malformed, too large, for another cluster, about another peer, replayed or over the rate
 // limit.
 //

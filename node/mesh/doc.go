@@ -18,6 +18,9 @@
 // relay. A paused peer refuses nothing. A firewall can refuse too, so a detached job takes only a
 // goodbye as proof that a process has ended.
 //
+// In a large cluster most links rest (neighbours.go), and nobody watches those. Their peers' deaths
+// arrive as rumours, which each peer checks by a dial of its own (rumours.go).
+//
 // # Roles
 //
 // The receiver decides what a member may do, from the certificate of its handshake (roles.go). A

@@ -207,8 +207,8 @@ func (m *Mesh) visitKeyHolder(now time.Time) {
 	m.Links.Wake(holder)
 }
 
-// connected lists the peers whose links do not rest.
-func (m *Mesh) connected() []string {
+// Connected lists the peers whose links do not rest.
+func (m *Mesh) Connected() []string {
 	return slices.DeleteFunc(m.Linked(), m.Rests)
 }
 

@@ -55,7 +55,7 @@ func (m *Mesh) tellAll(ctx context.Context, op wire.Op, news any, wait time.Dura
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	var told sync.WaitGroup
-	for _, id := range m.connected() {
+	for _, id := range m.Connected() {
 		told.Go(func() { _ = m.Ask(ctx, id, op, news, &struct{}{}) }) // one that misses it asks later
 	}
 	told.Wait()
@@ -133,7 +133,7 @@ func (m *Mesh) askWhoLeft(ctx context.Context) {
 	if len(absent) == 0 {
 		return
 	}
-	a := m.askOfLost(ctx, m.connected(), &wire.LostAsk{Peers: absent})
+	a := m.askOfLost(ctx, m.Connected(), &wire.LostAsk{Peers: absent})
 	if a == nil {
 		return
 	}

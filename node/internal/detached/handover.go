@@ -25,7 +25,7 @@ func (k *Keeper) HandOver(ctx context.Context) error {
 		k.Loop.Lock()
 		left := k.Loop.Core().SoleHere()
 		k.Loop.Unlock()
-		for _, peer := range k.Mesh.Linked() {
+		for _, peer := range k.Mesh.Connected() { // The link to the owner of a job that is open here does not rest.
 			var a wire.SoleAnswer
 			if err := k.Mesh.Ask(ctx, peer, wire.OpSole, struct{}{}, &a); err != nil {
 				k.Logger.Debug("ask what only this peer has", "peer", peer, "err", err)
