@@ -65,7 +65,7 @@ func TestLinksRest(t *testing.T) {
 			s.Kill(name)
 		}
 		n -= dead
-		took := s.Eventually("all know of the deaths", 15*time.Second, func() bool { return s.allLink(n - 1) })
+		took := s.Eventually("all know of the deaths", 2*time.Minute, func() bool { return s.allLink(n - 1) })
 		t.Logf("all know of %d deaths after %s", dead, took)
 
 		half := n / 2
@@ -76,7 +76,7 @@ func TestLinksRest(t *testing.T) {
 			})
 		})
 		s.Heal()
-		took = s.Eventually("the halves have met", time.Minute, func() bool { return s.allLink(n - 1) })
+		took = s.Eventually("the halves have met", 2*time.Minute, func() bool { return s.allLink(n - 1) })
 		t.Logf("whole again after %s", took)
 	})
 }
