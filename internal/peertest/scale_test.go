@@ -43,7 +43,8 @@ func TestScale(t *testing.T) {
 		}
 		return p
 	}
-	t.Log("| peers | PSS | of that, private | idle CPU | frames sent | bytes sent | connections | handshakes | join | its CPU | load |")
+	t.Log("| peers | PSS | of that, private | idle CPU | frames sent | bytes sent | " +
+		"connections | handshakes | join | its CPU | load |")
 	for size := range strings.SplitSeq(*scaleSizes, ",") {
 		n, err := strconv.Atoi(size)
 		if err != nil || n < peers+measured {
