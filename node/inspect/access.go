@@ -4,22 +4,31 @@ import (
 	"strings"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/sched/place"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// seesInto is Book.MayUse with a cache, for the many rows of a list.
-func (in *Inspector) seesInto(w member.Caller) func(job string) bool {
+// mayUse is Book.MayUse. All of this package checks rights through it, so that Asker.Denied is true.
+func (in *Inspector) mayUse(a *Asker, job raygo.JobID) error {
+	err := in.book.MayUse(a.Caller, job)
+	if err != nil {
+		a.denied.Store(true)
+	}
+	return err
+}
+
+// seesInto is mayUse with a cache, for the many rows of a list. Call its result only for a row that has something
+// to hide: in a large cluster, a denial costs the asker a connection to this peer.
+func (in *Inspector) seesInto(a *Asker) func(job string) bool {
 	known := map[string]bool{}
 	return func(job string) bool {
-		if w.HasKey {
+		if a.Caller.HasKey {
 			return true
 		}
 		sees, ok := known[job]
 		if !ok {
 			id, err := raygo.ParseJobID(job)
-			sees = err == nil && w.MayUse(in.book.IdentityOf(id))
+			sees = in.mayUse(a, id) == nil && err == nil
 			known[job] = sees
 		}
 		return sees
@@ -30,7 +39,7 @@ func (in *Inspector) seesInto(w member.Caller) func(job string) bool {
 // a CID gives a small value away. The functions below remove both.
 
 func (in *Inspector) redactTasks(a *Asker) func(*ipc.TaskRow) {
-	sees := in.seesInto(a.Caller)
+	sees := in.seesInto(a)
 	return func(r *ipc.TaskRow) {
 		if (r.ErrorMessage != "" || r.ErrorStack != "") && !sees(r.JobID) {
 			r.ErrorMessage, r.ErrorStack = "", ""
@@ -42,7 +51,7 @@ func (in *Inspector) redactTasks(a *Asker) func(*ipc.TaskRow) {
 }
 
 func (in *Inspector) redactObjects(a *Asker) func(*ipc.ObjectRow) {
-	sees := in.seesInto(a.Caller)
+	sees := in.seesInto(a)
 	return func(r *ipc.ObjectRow) {
 		if r.CID != "" && !sees(r.JobID) {
 			r.CID = ""
@@ -51,9 +60,9 @@ func (in *Inspector) redactObjects(a *Asker) func(*ipc.ObjectRow) {
 }
 
 func (in *Inspector) redactWorkers(a *Asker) func(*ipc.WorkerRow) {
-	sees := in.seesInto(a.Caller)
+	sees := in.seesInto(a)
 	return func(r *ipc.WorkerRow) {
-		if !sees(r.JobID) {
+		if r.Exit != "" && !sees(r.JobID) {
 			r.Exit = ""
 		}
 	}
@@ -61,7 +70,7 @@ func (in *Inspector) redactWorkers(a *Asker) func(*ipc.WorkerRow) {
 
 // redactJobs leaves the reason of an UNKNOWN job, which names only peers.
 func (in *Inspector) redactJobs(a *Asker) func(*ipc.JobRow) {
-	sees := in.seesInto(a.Caller)
+	sees := in.seesInto(a)
 	return func(r *ipc.JobRow) {
 		// The book does not know a job whose log this peer only follows.
 		if a.Caller.MayUse(r.BelongsTo) || sees(r.JobID) {

@@ -107,7 +107,7 @@ func mergeActors(rows []ipc.ActorRow) []ipc.ActorRow {
 }
 
 func (in *Inspector) redactActors(a *Asker) func(*ipc.ActorRow) {
-	sees := in.seesInto(a.Caller)
+	sees := in.seesInto(a)
 	return func(r *ipc.ActorRow) {
 		if !sees(r.JobID) {
 			r.DeathCause, r.Repr = "", ""

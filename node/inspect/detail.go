@@ -43,7 +43,7 @@ func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (
 			redact(&rows[i])
 		}
 	}
-	if kept != nil && in.book.MayUse(a.Caller, id.Job()) == nil {
+	if kept != nil && in.mayUse(a, id.Job()) == nil {
 		d.Replay = "raygo replay " + id.String()
 	}
 	return d, nil

@@ -10,6 +10,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -62,10 +63,25 @@ func (g *gathering) readLog(ctx context.Context, a *Asker, l *peerLog) {
 	}
 }
 
+// mayHaveLog leaves out the peers that would need a dial only to say that they do not know the job or task.
+func (g *gathering) mayHaveLog(ctx context.Context, peers []string) []string {
+	resting := slices.DeleteFunc(slices.Clone(peers), func(peer string) bool { return !g.in.cfg.Peers.Rests(peer) })
+	if len(resting) == 0 {
+		return peers
+	}
+	// Those that know it refuse a caller without rights in another way, and send nothing.
+	q := ipc.Marshal(&ipc.Query{Op: ipc.QueryLogs, ID: g.q.ID, Page: output.Start})
+	errs := g.in.cfg.Peers.AskEach(ctx, resting, wire.OpLook, q, gatherWait, func(string, []byte) error { return nil })
+	return slices.DeleteFunc(slices.Clone(peers), func(peer string) bool {
+		f, refused := errors.AsType[*raygo.Failure](errs[peer])
+		return refused && f.Code == raygo.CodeRefused
+	})
+}
+
 // readLogs passes on the lines that the other peers have.
 func (g *gathering) readLogs(ctx context.Context, a *Asker) (all []*peerLog) {
 	var wg sync.WaitGroup
-	for _, peer := range g.peers {
+	for _, peer := range g.mayHaveLog(ctx, g.peers) {
 		l := &peerLog{peer: peer}
 		all = append(all, l)
 		wg.Go(func() { g.readLog(ctx, a, l) })
@@ -162,7 +178,8 @@ func (g *gathering) followLogs(ctx context.Context, a *Asker) (*ipc.LogChunk, er
 
 // askAll begins to read at each peer that is not being read.
 func (f *following) askAll(ctx context.Context) {
-	for _, peer := range append(f.in.cfg.Peers.Linked(), f.in.id) {
+	idle := slices.DeleteFunc(f.in.cfg.Peers.Linked(), func(peer string) bool { return f.open[peer] })
+	for _, peer := range append(f.mayHaveLog(ctx, idle), f.in.id) {
 		if f.open[peer] || ctx.Err() != nil {
 			continue
 		}

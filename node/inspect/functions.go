@@ -36,9 +36,9 @@ func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 		row := t.Row(now)
 		f.add(&row)
 	})
-	sees := in.seesInto(a.Caller)
+	sees := in.seesInto(a)
 	for _, r := range f {
-		if sees(r.JobID) {
+		if len(r.Failures) == 0 || sees(r.JobID) {
 			continue
 		}
 		for i := range r.Failures {

@@ -14,11 +14,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Bounds of questions to all peers.
-const (
-	gatherWait  = 3 * time.Second // for the answers of others
-	gatherAtAll = 64              // peers asked at the same time
-)
+// gatherWait is how long a question to all peers waits for an answer.
+const gatherWait = 3 * time.Second
 
 // ask finds the answer to a question, with what other peers know if that is
 // wanted.
@@ -104,7 +101,6 @@ type gathering struct {
 	// lost lists the remembered members that could not be asked. It is nil in a side question.
 	lost func() []string
 
-	mu     sync.Mutex // guards all below
 	asked  ipc.Asked
 	silent []string // those that were asked and did not answer
 	err    error    // why the last peer refused
@@ -123,44 +119,30 @@ func here[T any](ctx context.Context, g *gathering, a *Asker) *T {
 // each asks the other peers at the same time and calls add with the parts of
 // their answers, one call at a time.
 func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func(peer string, part *T)) {
-	body := ipc.Marshal(g.q)
-	slots := make(chan struct{}, gatherAtAll)
-	var wg sync.WaitGroup
+	errs := g.in.cfg.Peers.AskEach(ctx, g.peers, g.op, ipc.Marshal(g.q), wait, func(peer string, b []byte) error {
+		part := new(T)
+		if err := ipc.Unmarshal(b, part); err != nil {
+			return err
+		}
+		add(peer, part)
+		return nil
+	})
 	for _, peer := range g.peers {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			ctx, cancel := context.WithTimeout(ctx, wait)
-			defer cancel()
-			err := g.in.cfg.Peers.AskParts(ctx, peer, g.op, body, func(b []byte) error {
-				part := new(T)
-				if err := ipc.Unmarshal(b, part); err != nil {
-					return err
-				}
-				g.mu.Lock()
-				defer g.mu.Unlock()
-				add(peer, part)
-				return nil
-			})
-			g.mu.Lock()
-			defer g.mu.Unlock()
-			var f *raygo.Failure
-			switch {
-			case err == nil:
-				g.asked.Answered++
-			case errors.As(err, &f):
-				g.asked.Answered++
-				// Prefer the error of a peer that knows the job.
-				if g.err == nil || f.Code == raygo.CodeNotYours || f.Code == raygo.CodeNotKnownYet {
-					g.err = f
-				}
-			default:
-				g.silent = append(g.silent, peer)
-				g.in.log.Debug("ask all peers", "peer", peer, "op", g.q.Op, "err", err)
+		f, refused := errors.AsType[*raygo.Failure](errs[peer])
+		switch {
+		case errs[peer] == nil:
+			g.asked.Answered++
+		case refused:
+			g.asked.Answered++
+			// Prefer the error of a peer that knows the job.
+			if g.err == nil || f.Code == raygo.CodeNotYours || f.Code == raygo.CodeNotKnownYet {
+				g.err = f
 			}
-		})
+		default:
+			g.silent = append(g.silent, peer)
+			g.in.log.Debug("ask all peers", "peer", peer, "op", g.q.Op, "err", errs[peer])
+		}
 	}
-	wg.Wait()
 }
 
 // join calls add with this peer's answer, and then with each part of the others'.

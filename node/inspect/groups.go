@@ -72,7 +72,7 @@ func (in *Inspector) groupRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.GroupRow],
 	for i := range groups {
 		rows = append(rows, groupRow(&groups[i]))
 	}
-	sees := in.seesInto(a.Caller)
+	sees := in.seesInto(a)
 	return filteredHere(in, q, mergeGroups(rows), func(r *ipc.GroupRow) {
 		if r.State == msg.GroupRemoved && !sees(r.JobID) { // it may quote how the program ended
 			r.Reason = ""

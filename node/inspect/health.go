@@ -13,7 +13,7 @@ func (in *Inspector) faults(a *Asker) (all []ipc.Fault) {
 	in.state.Lock()
 	faults := in.core.Faults(time.Now())
 	in.state.Unlock()
-	sees := in.seesInto(a.Caller)
+	sees := in.seesInto(a)
 	for _, f := range faults {
 		row := ipc.Fault{JobID: f.Job.String(), What: f.What, Since: f.Since}
 		if sees(row.JobID) {

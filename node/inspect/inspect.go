@@ -16,6 +16,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -68,6 +69,13 @@ type Peers interface {
 	Linked() []string
 	// AskParts asks one peer and calls each with the parts of its answer.
 	AskParts(ctx context.Context, peer string, op wire.Op, body []byte, each func([]byte) error) error
+	// AskEach asks several peers, calls part with the parts of their answers, and returns their errors.
+	AskEach(
+		ctx context.Context, peers []string, op wire.Op, body []byte, wait time.Duration,
+		part func(peer string, body []byte) error,
+	) map[string]error
+	// Rests reports whether a question to that peer alone has to wait for a dial.
+	Rests(peer string) bool
 	// Silent describes the known peers that are not among those that answered.
 	Silent(answered []ipc.NodeRow) []ipc.NodeRow
 	// Absent lists the peers that this one remembers and has no link to.
@@ -208,7 +216,12 @@ type Asker struct {
 	Part func(body []byte)
 	// Gone reports that the answer is no longer wanted.
 	Gone func() bool
+
+	denied atomic.Bool
 }
+
+// Denied reports whether the answer may lack something that another Caller would have got.
+func (a *Asker) Denied() bool { return a.denied.Load() }
 
 // op is how other peers are asked on its behalf.
 func (a *Asker) op() wire.Op {

@@ -20,7 +20,7 @@ func (in *Inspector) answerLogs(ctx context.Context, a *Asker, q *ipc.Query) (*i
 	if err != nil {
 		return nil, err
 	}
-	if err := in.book.MayUse(a.Caller, job); err != nil {
+	if err := in.mayUse(a, job); err != nil {
 		return nil, err
 	}
 	log, running := in.logSource(job, task)

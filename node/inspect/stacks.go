@@ -48,7 +48,7 @@ func (in *Inspector) stacksHere(ctx context.Context, a *Asker, q *ipc.Query) *ip
 	var asking sync.WaitGroup
 	for i := range workers {
 		w := &workers[i]
-		row, refusal := &w.row, in.book.MayUse(a.Caller, w.job)
+		row, refusal := &w.row, in.mayUse(a, w.job)
 		switch {
 		case !isAsked(row, q.ID):
 			row.TaskID = ""
@@ -152,7 +152,7 @@ func (in *Inspector) debug(ctx context.Context, a *Asker, q *ipc.Query) (any, er
 		if w.job != task.Job() {
 			continue
 		}
-		if err := in.book.MayUse(a.Caller, w.job); err != nil {
+		if err := in.mayUse(a, w.job); err != nil {
 			return nil, err
 		}
 		if w.row.TaskID == q.ID {

@@ -93,7 +93,7 @@ func (in *Inspector) stream(a *Asker, q *ipc.Query) (*ipc.Stream, error) {
 	}
 	in.state.Unlock()
 	away := in.linked()
-	s.Book(in.book, away, in.seesInto(a.Caller))
+	s.Book(in.book, away, in.seesInto(a))
 	stream, totals := s.Stream(in.id), in.book.Tallies(nil)
 	if stream.First = totals.First; totals.First.After(stream.From) {
 		if stream.Missing = totals.Missing; totals.Dropped > 0 {

@@ -19,7 +19,8 @@
 // goodbye as proof that a process has ended.
 //
 // In a large cluster most links rest (neighbours.go), and nobody watches those. Their peers' deaths
-// arrive as rumours, which each peer checks by a dial of its own (rumours.go).
+// arrive as rumours, which each peer checks by a dial of its own (rumours.go). A question to many of
+// them travels along a tree of neighbours (survey.go).
 //
 // # Roles
 //

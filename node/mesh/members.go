@@ -3,6 +3,7 @@ package mesh
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/gossip/topic"
 	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -58,9 +60,46 @@ func (m *Mesh) Members() (*ipc.Rows[ipc.MemberRow], error) {
 		}
 	}
 	rows.Rows = slices.AppendSeq(rows.Rows, maps.Values(tokens))
-	slices.SortFunc(rows.Rows, func(x, y ipc.MemberRow) int {
-		return cmp.Or(cmp.Compare(x.PeerID, y.PeerID), cmp.Compare(x.Token, y.Token))
-	})
+	slices.SortFunc(rows.Rows, compareMembers)
+	rows.Total = len(rows.Rows)
+	return rows, nil
+}
+
+func compareMembers(x, y ipc.MemberRow) int {
+	return cmp.Or(cmp.Compare(x.PeerID, y.PeerID), cmp.Compare(x.Token, y.Token))
+}
+
+// AllMembers is Members with the peers whose links rest. Each of those describes itself.
+func (m *Mesh) AllMembers(ctx context.Context) (*ipc.Rows[ipc.MemberRow], error) {
+	rows, err := m.Members()
+	if err != nil {
+		return nil, err
+	}
+	listed := map[string]bool{}
+	for i := range rows.Rows {
+		listed[rows.Rows[i].PeerID] = true
+	}
+	resting := slices.DeleteFunc(m.Linked(), func(id string) bool { return listed[id] || !m.Rests(id) })
+	take := func(id string, body []byte) error {
+		var theirs ipc.Rows[ipc.MemberRow]
+		if err := ipc.Unmarshal(body, &theirs); err != nil {
+			return err
+		}
+		at := slices.IndexFunc(theirs.Rows, func(r ipc.MemberRow) bool { return r.PeerID == id })
+		if at < 0 {
+			return errors.New("it is not in its own list")
+		}
+		theirs.Rows[at].State = memberConnected
+		rows.Rows = append(rows.Rows, theirs.Rows[at])
+		return nil
+	}
+	errs := m.AskEach(ctx, resting, wire.OpLook, ipc.Marshal(&ipc.Query{Op: ipc.QueryMembers}), settleWait, take)
+
+	missing := slices.Sorted(maps.Keys(errs))
+	rows.Peers.Asked += len(resting)
+	rows.Peers.Answered += len(resting) - len(missing)
+	rows.Peers.Missing = missing[:min(len(missing), ipc.MaxMissing)]
+	slices.SortFunc(rows.Rows, compareMembers)
 	rows.Total = len(rows.Rows)
 	return rows, nil
 }
@@ -150,7 +189,7 @@ func (m *Mesh) Renew(ctx context.Context) (*ipc.Rows[ipc.MemberRow], error) {
 		return nil, err
 	}
 	m.settle(ctx)
-	return m.Members()
+	return m.AllMembers(ctx)
 }
 
 // settle exchanges deny lists and certificates with the connected members, and returns how many answered.

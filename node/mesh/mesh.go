@@ -88,6 +88,9 @@ type Handler interface {
 	GraceChanged(grace time.Duration)
 	// Reply returns the last part of the answer to a question. It may block until ctx ends.
 	Reply(ctx context.Context, q *Question) ([]byte, error)
+	// ReplyToSurvey answers a question that others have passed on, as for a member without rights to any job.
+	// If the asker could be told more, it returns ErrAskDirectly.
+	ReplyToSurvey(ctx context.Context, q *Question) ([]byte, error)
 	// MayFetch reports whether a member may have the bytes of an object or a program.
 	MayFetch(peer string, k swarm.Key) bool
 }

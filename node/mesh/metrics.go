@@ -30,6 +30,10 @@ func (m *Mesh) metrics(s scrape.Sink) {
 	s.Counter("fetches_total", fetched, float64(t.Fetched), "outcome", "ok")
 	s.Counter("fetches_total", fetched, float64(t.Failed), "outcome", "failed")
 	s.Counter("rumours_total", "Peers that another has reported dead.", float64(m.roster.rumours.Load()))
+	s.Counter("surveys_total", "Questions that this peer sent to many others along a tree.",
+		float64(m.asks.surveys.Load()))
+	s.Counter("survey_bypasses_total", "Silent peers that a question to many went around.",
+		float64(m.asks.bypasses.Load()))
 	s.Counter("peers_refused_dead_total", "Peers declared dead early because their port refused connections.",
 		float64(m.roster.dead.Load()))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -44,6 +45,9 @@ type Question struct {
 // asks are the questions to other peers that are not answered yet, and those of
 // others that are being answered.
 type asks struct {
+	surveys  atomic.Uint64 // begun here
+	bypasses atomic.Uint64 // peers that a survey went around
+
 	mu     sync.Mutex
 	next   uint32
 	open   map[uint32]*askState
@@ -210,24 +214,32 @@ func (m *Mesh) asked(peer string, q *wire.Ask) {
 		}()
 		ctx, cancel := context.WithTimeout(m.ctx, min(time.Duration(q.Wait)*time.Millisecond, MaxAskWait))
 		defer cancel()
-		var body []byte
-		err := m.mayAsk(peer, q.Op)
-		if err == nil {
-			part := func(b []byte) { m.answer(ctx, peer, &wire.Answer{ID: q.ID, Body: b, More: true}) }
-			body, err = m.cfg.Handler.Reply(ctx, &Question{Ask: q, From: peer, Lists: lists, Part: part})
-		}
-		last := &wire.Answer{ID: q.ID}
-		var f *raygo.Failure
-		switch {
-		case err == nil:
-			last.Body = body
-		case errors.As(err, &f):
-			last.Failure = f
-		default:
-			last.Failure = raygo.Fail(raygo.CodeRefused, "peer %s: %v", m.id, err)
+		part := func(b []byte) { m.answer(ctx, peer, &wire.Answer{ID: q.ID, Body: b, More: true}) }
+		body, err := m.reply(ctx, &Question{Ask: q, From: peer, Lists: lists, Part: part})
+		last := &wire.Answer{ID: q.ID, Body: body}
+		if err != nil {
+			last.Body, last.Failure = nil, m.asFailure(err)
 		}
 		m.answer(ctx, peer, last)
 	})
+}
+
+func (m *Mesh) reply(ctx context.Context, q *Question) ([]byte, error) {
+	if err := m.mayAsk(q.From, q.Op); err != nil {
+		return nil, err
+	}
+	if q.Op == wire.OpSurvey {
+		return m.answerSurvey(ctx, q)
+	}
+	return m.cfg.Handler.Reply(ctx, q)
+}
+
+// asFailure is an error as the peer that asked gets it.
+func (m *Mesh) asFailure(err error) *raygo.Failure {
+	if f, ok := errors.AsType[*raygo.Failure](err); ok {
+		return f
+	}
+	return raygo.Fail(raygo.CodeRefused, "peer %s: %v", m.id, err)
 }
 
 func (m *Mesh) answer(ctx context.Context, peer string, a *wire.Answer) {

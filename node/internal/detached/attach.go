@@ -67,8 +67,7 @@ func (k *Keeper) Show(peer string, q *wire.ShowAsk) (*wire.ShowAnswer, error) {
 		}
 	})
 	if a != nil && !a.Shown {
-		absent := k.Mesh.Absent()
-		a.Absent = absent[:min(len(absent), maxNamed)]
+		a.Absent = k.someAbsent()
 	}
 	return a, err
 }
@@ -280,31 +279,31 @@ func (k *Keeper) seekJob(ctx context.Context, q *wire.ShowAsk, known *jobs.Job) 
 	if k.Mesh == nil {
 		return s.verdict()
 	}
-	var peers []string // the likely owners come first
+	var likely []string
 	if known != nil {
-		peers = append(peers, known.Owner())
+		likely = append(likely, known.Owner())
 	}
 	if record, err := k.Mesh.DHT.Owner(ctx, id); err == nil {
-		peers = append(peers, record.Peer.String())
+		likely = append(likely, record.Peer.String())
 	}
-	peers = append(peers, k.Mesh.Linked()...)
 	s.expect(k.Mesh.Absent()...)
 	asked := map[string]bool{}
-	for _, p := range peers {
-		if asked[p] || !k.Mesh.IsLinked(p) {
-			continue
-		}
-		asked[p] = true
-		var a wire.ShowAnswer
-		switch err := k.Mesh.Ask(ctx, p, wire.OpShow, q, &a); {
-		case a.Shown:
+	for _, peers := range [][]string{slices.Compact(likely), k.Mesh.Linked()} {
+		peers = slices.DeleteFunc(peers, func(p string) bool { return asked[p] || !k.Mesh.IsLinked(p) })
+		answers := k.askToShow(ctx, peers, q)
+		if slices.ContainsFunc(answers, func(a shown) bool { return a.Shown }) {
 			return nil
-		case remotes.FailedWith(err, raygo.CodeRefused, raygo.CodeNotYours):
-			return err
-		case err == nil || remotes.FailedWith(err, raygo.CodeJobEnded):
-			s.add(p, &a, err)
-		case k.Mesh.RoleOf(p) == member.RolePeer:
-			s.expect(p)
+		}
+		for _, a := range answers {
+			asked[a.peer] = true
+			switch {
+			case remotes.FailedWith(a.err, raygo.CodeRefused, raygo.CodeNotYours):
+				return a.err
+			case a.err == nil || remotes.FailedWith(a.err, raygo.CodeJobEnded):
+				s.add(a.peer, &a.ShowAnswer, a.err)
+			case k.Mesh.RoleOf(a.peer) == member.RolePeer:
+				s.expect(a.peer)
+			}
 		}
 	}
 	return s.verdict()

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -24,16 +23,11 @@ func (k *Keeper) IsLost(ctx context.Context, row *ipc.JobRow) bool {
 		return p.GoneForGood() && p.Since.After(row.Started)
 	})
 	k.Loop.Unlock()
-	peers := slices.DeleteFunc(k.Mesh.Linked(), func(p string) bool { return k.Mesh.RoleOf(p) != member.RolePeer })
+	peers := k.linkedPeers()
 	if !someWent || own.Heard || over != nil || k.Client && len(peers) == 0 {
 		return false
 	}
-	for _, peer := range peers {
-		var a wire.ShowAnswer
-		err := k.Mesh.Ask(ctx, peer, wire.OpShow, &wire.ShowAsk{Job: id, CopyOnly: true}, &a)
-		if err != nil || a.Shown || a.Heard || len(a.Absent) > 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(k.askToShow(ctx, peers, &wire.ShowAsk{Job: id, CopyOnly: true}), func(a shown) bool {
+		return a.err != nil || a.Shown || a.Heard || len(a.Absent) > 0
+	})
 }

@@ -55,18 +55,13 @@ func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView) *msg.Recover {
 		return &msg.Recover{Job: l.Job, Outdated: true}
 	}
 	verdict := &msg.Recover{Job: l.Job}
-	for _, peer := range k.Mesh.Linked() {
-		if k.Mesh.RoleOf(peer) != member.RolePeer {
-			continue
-		}
-		var a wire.ShowAnswer
-		err := k.Mesh.Ask(ctx, peer, wire.OpShow, &wire.ShowAsk{Job: l.Job, Actors: true, CopyOnly: true}, &a)
+	for _, a := range k.askToShow(ctx, k.linkedPeers(), &wire.ShowAsk{Job: l.Job, Actors: true, CopyOnly: true}) {
 		order := cmp.Or(cmp.Compare(a.LastTerm, l.LastTerm), cmp.Compare(a.LastIndex, l.LastIndex),
-			cmp.Compare(peer, k.Self.ID))
+			cmp.Compare(a.peer, k.Self.ID))
 		switch {
-		case a.Shown || remotes.FailedWith(err, raygo.CodeJobEnded):
+		case a.Shown || remotes.FailedWith(a.err, raygo.CodeJobEnded):
 			return &msg.Recover{Job: l.Job, Outdated: true}
-		case err != nil || order > 0:
+		case a.err != nil || order > 0:
 			verdict = nil
 		}
 	}

@@ -168,11 +168,17 @@ func (j *Job) askForProgram(ctx context.Context) (a wire.ProgramAnswer, from str
 			return a, from, err
 		}
 	}
-	for _, other := range t.Mesh.Linked() {
-		if other != from && t.Mesh.Ask(ctx, other, wire.OpProgram, q, &a) == nil {
-			return a, other, nil
+	ctx, found := context.WithCancel(ctx)
+	defer found()
+	others := slices.DeleteFunc(t.Mesh.Linked(), func(peer string) bool { return peer == from })
+	t.Mesh.AskEach(ctx, others, wire.OpProgram, wire.Encoded(q), mesh.AskWait, func(peer string, body []byte) error {
+		var theirs wire.ProgramAnswer
+		if ctx.Err() == nil && wire.Decoded(body, &theirs) == nil {
+			a, from, err = theirs, peer, nil
+			found()
 		}
-	}
+		return nil
+	})
 	return a, from, err
 }
 

@@ -39,6 +39,15 @@ func (s *Service) Answer(ctx context.Context, from string, q *wire.NameAsk) (*wi
 	return &wire.NameAnswer{Actors: found}, err
 }
 
+// KnowsNothing reports whether another peer's question changes nothing here, and has an empty answer.
+func (s *Service) KnowsNothing(from string, q *wire.NameAsk) bool {
+	if s.isClient(from) || q.All || q.Step != wire.NameFind && q.Step != wire.NameList {
+		return false
+	}
+	a := s.answer(q)
+	return len(a.Actors) == 0 && len(a.Holders) == 0 && a.Unsure == "" && !a.Owns
+}
+
 // answer is this peer's own part in a survey.
 func (s *Service) answer(q *wire.NameAsk) (a *wire.NameAnswer) {
 	s.Loop.Turn(func() {

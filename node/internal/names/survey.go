@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -22,8 +21,6 @@ const (
 	// answerWait is how long a survey waits for one peer's answer. The next survey asks that peer
 	// again.
 	answerWait = 2 * time.Second
-	// maxAtOnce is how many peers one survey asks at a time.
-	maxAtOnce = 64
 	// maxSurveys is how many surveys this peer runs at a time, since another peer answers only so
 	// many questions at once.
 	maxSurveys = 8
@@ -70,35 +67,23 @@ func (s *Service) askEach(ctx context.Context, peers []string, q *wire.NameAsk) 
 	case <-ctx.Done():
 		return r
 	}
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	room := make(chan struct{}, maxAtOnce)
-	for _, id := range peers {
-		room <- struct{}{}
-		asking.Go(func() {
-			defer func() { <-room }()
-			a, err := s.ask(ctx, id, q)
-			if err != nil {
-				s.Logger.Debug("ask about names", "peer", id, "err", err)
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			r.answers[id] = a
-		})
+	isSelf := func(id string) bool { return id == s.Self }
+	if slices.ContainsFunc(peers, isSelf) {
+		r.answers[s.Self] = s.answer(q)
 	}
-	asking.Wait()
+	take := func(id string, body []byte) error {
+		a := &wire.NameAnswer{}
+		if err := wire.Decoded(body, a); err != nil {
+			return err
+		}
+		r.answers[id] = a
+		return nil
+	}
+	others := slices.DeleteFunc(slices.Clone(peers), isSelf)
+	for id, err := range s.Mesh.AskEach(ctx, others, wire.OpName, wire.Encoded(q), answerWait, take) {
+		s.Logger.Debug("ask about names", "peer", id, "err", err)
+	}
 	return r
-}
-
-func (s *Service) ask(ctx context.Context, id string, q *wire.NameAsk) (*wire.NameAnswer, error) {
-	if id == s.Self {
-		return s.answer(q), nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, answerWait)
-	defer cancel()
-	a := &wire.NameAnswer{}
-	return a, s.Mesh.Ask(ctx, id, wire.OpName, q, a)
 }
 
 // actors are those that were found, each once.

@@ -17,7 +17,7 @@ import (
 func (s *Server) govern(ctx context.Context, a *inspect.Asker, q *ipc.Query) (any, error) {
 	switch {
 	case q.Op == ipc.QueryMembers:
-		return s.Mesh.Members()
+		return s.members(ctx, a)
 	case q.Op == ipc.QueryMembership:
 		return s.Mesh.Membership(), nil
 	case !a.Governs:
@@ -33,6 +33,13 @@ func (s *Server) govern(ctx context.Context, a *inspect.Asker, q *ipc.Query) (an
 	return s.revoke(ctx, q)
 }
 
+func (s *Server) members(ctx context.Context, a *inspect.Asker) (*ipc.Rows[ipc.MemberRow], error) {
+	if a.Wide {
+		return s.Mesh.AllMembers(ctx)
+	}
+	return s.Mesh.Members()
+}
+
 // revoke expels a peer, named by its ID or the unique beginning of a known one, or revokes a token.
 func (s *Server) revoke(ctx context.Context, q *ipc.Query) (*ipc.Revoked, error) {
 	if s.Mesh == nil || s.Self.Membership.Loopback {
@@ -44,7 +51,7 @@ func (s *Server) revoke(ctx context.Context, q *ipc.Query) (*ipc.Revoked, error)
 	}
 	p, err := peer.Decode(q.ID)
 	if err != nil {
-		rows, err := s.Mesh.Members()
+		rows, err := s.Mesh.AllMembers(ctx)
 		if err != nil {
 			return nil, err
 		}

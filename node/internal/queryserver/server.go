@@ -139,7 +139,25 @@ func (s *Server) AnswerPage(ctx context.Context, q *ipc.Query, fn func(body []by
 }
 
 // AnswerPeer answers what a command asked of another peer.
-func (s *Server) AnswerPeer(ctx context.Context, ask *mesh.Question) (last []byte, err error) {
+func (s *Server) AnswerPeer(ctx context.Context, ask *mesh.Question) ([]byte, error) {
+	a := &inspect.Asker{Wide: ask.Op == wire.OpQueryAll}
+	if ask.Op == wire.OpQuery {
+		a.Caller = s.Mesh.CallerAt(ask.From)
+	}
+	return s.answerAs(ctx, a, ask)
+}
+
+// AnswerSurvey is AnswerPeer for a question that other peers have passed on.
+func (s *Server) AnswerSurvey(ctx context.Context, ask *mesh.Question) ([]byte, error) {
+	a := &inspect.Asker{}
+	last, err := s.answerAs(ctx, a, ask)
+	if a.Denied() || remotes.FailedWith(err, raygo.CodeNotYours) {
+		return nil, mesh.ErrAskDirectly
+	}
+	return last, err
+}
+
+func (s *Server) answerAs(ctx context.Context, a *inspect.Asker, ask *mesh.Question) (last []byte, err error) {
 	var q ipc.Query
 	if err := ipc.Unmarshal(ask.Body, &q); err != nil {
 		return nil, err
@@ -147,13 +165,8 @@ func (s *Server) AnswerPeer(ctx context.Context, ask *mesh.Question) (last []byt
 	if err := s.Mesh.MayQuery(ask.From, q.Op); err != nil {
 		return nil, err
 	}
-	a := &inspect.Asker{
-		Wide: ask.Op == wire.OpQueryAll, Lists: ask.Lists, Part: ask.Part,
-		Gone: func() bool { return ctx.Err() != nil },
-	}
-	if ask.Op == wire.OpQuery {
-		a.Caller = s.Mesh.CallerAt(ask.From)
-	}
+	a.Lists, a.Part = ask.Lists, ask.Part
+	a.Gone = func() bool { return ctx.Err() != nil }
 	err = s.inspector.Answer(ctx, a, &q, func(b []byte) error { last = b; return nil })
 	return last, err
 }

@@ -1,0 +1,62 @@
+package detached
+
+import (
+	"context"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/wire"
+)
+
+// Unknown returns the answer to any ShowAsk about a job of which this peer knows nothing, or else nil.
+func (k *Keeper) Unknown(id raygo.JobID) *wire.ShowAnswer {
+	k.Loop.Lock()
+	a, err := k.describeCopy(id, member.Caller{})
+	k.Loop.Unlock()
+	if err != nil || a.Shown || a.Heard || a.Last != "" {
+		return nil
+	}
+	return &wire.ShowAnswer{Absent: k.someAbsent()}
+}
+
+func (k *Keeper) someAbsent() []string {
+	absent := k.Mesh.Absent()
+	return absent[:min(len(absent), maxNamed)]
+}
+
+// shown is one peer's answer to a ShowAsk. It is empty if there is an error.
+type shown struct {
+	wire.ShowAnswer
+	peer string
+	err  error
+}
+
+// askToShow asks peers about a job, all at once. It stops waiting when the job's owner has answered.
+func (k *Keeper) askToShow(ctx context.Context, peers []string, q *wire.ShowAsk) []shown {
+	ctx, ownerFound := context.WithCancel(ctx)
+	defer ownerFound()
+	answers := map[string]wire.ShowAnswer{}
+	errs := k.Mesh.AskEach(ctx, peers, wire.OpShow, wire.Encoded(q), mesh.AskWait, func(peer string, b []byte) error {
+		var a wire.ShowAnswer
+		if err := wire.Decoded(b, &a); err != nil {
+			return err
+		}
+		answers[peer] = a
+		if a.Shown {
+			ownerFound()
+		}
+		return nil
+	})
+	all := make([]shown, len(peers))
+	for i, peer := range peers {
+		all[i] = shown{answers[peer], peer, errs[peer]}
+	}
+	return all
+}
+
+// linkedPeers lists the linked members that are no clients.
+func (k *Keeper) linkedPeers() []string {
+	return slices.DeleteFunc(k.Mesh.Linked(), func(p string) bool { return k.Mesh.RoleOf(p) != member.RolePeer })
+}

@@ -1,0 +1,41 @@
+package router
+
+import (
+	"context"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/wire"
+)
+
+// ReplyToSurvey implements mesh.Handler. Of a job's log, program or names, it only ever says that this peer has
+// none.
+func (h *Handler) ReplyToSurvey(ctx context.Context, q *mesh.Question) ([]byte, error) {
+	switch q.Op {
+	case wire.OpQuery, wire.OpLook:
+		return h.Queries.AnswerSurvey(ctx, q)
+	case wire.OpShow:
+		var ask wire.ShowAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		if a := h.Detached.Unknown(ask.Job); a != nil {
+			return wire.Encoded(a), nil
+		}
+	case wire.OpProgram:
+		_, err := h.Reply(ctx, q)
+		if remotes.FailedWith(err, raygo.CodeJobEnded) {
+			return nil, err
+		}
+	case wire.OpName:
+		var ask wire.NameAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		if h.Names.KnowsNothing(q.From, &ask) {
+			return wire.Encoded(&wire.NameAnswer{}), nil
+		}
+	}
+	return nil, mesh.ErrAskDirectly
+}
