@@ -14,22 +14,22 @@ import (
 // decisions, whatever befell it.
 func TestTranscriptsOfWorldsRepeat(t *testing.T) {
 	for seed := range uint64(6) {
-		type life struct {
+		type incarnation struct {
 			peer string
 			text bytes.Buffer
 			*transcript.Recorder
 		}
-		var lives []*life
+		var incarnations []*incarnation
 		w := world.Random(seed+1, world.Options{Record: func(peer string, made sched.Config) *transcript.Recorder {
-			l := &life{peer: peer}
+			l := &incarnation{peer: peer}
 			l.Recorder = transcript.NewRecorder(&l.text, 64<<20, made)
-			lives = append(lives, l)
+			incarnations = append(incarnations, l)
 			return l.Recorder
 		}})
 		if err := w.Finish(limit); err != nil {
 			t.Fatal(err)
 		}
-		for i, l := range lives {
+		for i, l := range incarnations {
 			if err := l.Err(); err != nil {
 				t.Fatal(err)
 			}

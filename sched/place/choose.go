@@ -154,11 +154,11 @@ func (cl *Class) chooseSpread(fits bool) (best *target) {
 		see(&cl.here, fits)
 	}
 	if best != nil && best.placed > fewest+1 {
-		patience := min(spreadMost, max(2*cl.mean, spreadLeast))
-		if since := cl.wait.since; since.IsZero() || pl.step.Now.Sub(since) < patience {
+		maxWait := min(spreadMost, max(2*cl.mean, spreadLeast))
+		if since := cl.wait.since; since.IsZero() || pl.step.Now.Sub(since) < maxWait {
 			if !pl.step.Now.Before(cl.spreadUntil) { // one timer at a time
-				cl.spreadUntil = pl.step.Now.Add(patience)
-				pl.wake(patience)
+				cl.spreadUntil = pl.step.Now.Add(maxWait)
+				pl.wake(maxWait)
 			}
 			return nil
 		}

@@ -67,7 +67,7 @@ func TestALateComerIsNotOwedWhatOthersHad(t *testing.T) {
 	}
 }
 
-func TestSpreadComesBackWhenItsPatienceEnds(t *testing.T) {
+func TestSpreadComesBackWhenItsWaitEnds(t *testing.T) {
 	r := newRig(t, 4, spread)
 	r.push(1)
 	r.expect("-", "Call:a Call:b")

@@ -18,7 +18,7 @@ const (
 	farMargin   = 2                     // what it takes there may be underestimated so much
 	farHolder   = 4                     // a far holder's bid is awaited if its bytes take so many round trips
 	farWindow   = 256 << 10             // bytes that are on their way at once over a fresh connection
-	farPatience = time.Second           // a task that has waited so long for a near place goes wherever there is room
+	farWaitMost = time.Second           // a task that has waited so long for a near place goes wherever there is room
 )
 
 // nearby is what a class has near by.
@@ -102,7 +102,7 @@ func took(bytes, rate float64) time.Duration {
 func (to *target) worth(t *ready.Ticket, before int, wait time.Duration) bool {
 	cl := to.class
 	waited := cl.waited(cl.pl.step.Now, t)
-	if waited >= farPatience {
+	if waited >= farWaitMost {
 		return true
 	}
 	turn := time.Duration(float64(cl.mean) * float64(before+1) / max(cl.near().slots, 1))
@@ -144,7 +144,7 @@ func (to *target) lookAgain() {
 	if pl.step.Now.Before(cl.farUntil) {
 		return
 	}
-	d := max(answerLeast, min(farPatience, farMargin*to.detour(h))-cl.waited(pl.step.Now, h))
+	d := max(answerLeast, min(farWaitMost, farMargin*to.detour(h))-cl.waited(pl.step.Now, h))
 	cl.farUntil = pl.step.Now.Add(d)
 	pl.wake(d)
 }

@@ -50,7 +50,7 @@ func TestAVeryFarPeerGetsTheNextTaskAfterASecond(t *testing.T) {
 	r.push(2)
 	r.expect("- -", "Call:a")
 	r.bid("a", 0, 1)
-	r.pass(farPatience)
+	r.pass(farWaitMost)
 	sent[*msg.Call](r)
 	r.bid("b", 1, 0)
 	r.expect("b -", "Assign:b")

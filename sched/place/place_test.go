@@ -109,17 +109,17 @@ func (r *rig) expect(fates, sent string) {
 	r.step.Fire()
 	r.pl.ranking.Run()
 	r.pl.Flush()
-	var are, said []string
+	var are, messages []string
 	for _, k := range r.tasks {
 		are = append(are, k.fate)
 	}
 	for _, e := range r.step.Out {
 		if s, ok := e.(*msg.Send); ok {
-			said = append(said, reflect.TypeOf(s.Msg).Elem().Name()+":"+s.To)
+			messages = append(messages, reflect.TypeOf(s.Msg).Elem().Name()+":"+s.To)
 		}
 	}
-	if r.step.Out = nil; strings.Join(are, " ") != fates || strings.Join(said, " ") != sent {
-		r.t.Fatalf("tasks %v, sent %v; want [%s], [%s]", are, said, fates, sent)
+	if r.step.Out = nil; strings.Join(are, " ") != fates || strings.Join(messages, " ") != sent {
+		r.t.Fatalf("tasks %v, sent %v; want [%s], [%s]", are, messages, fates, sent)
 	}
 }
 
@@ -190,7 +190,7 @@ func TestAFarPeerIsAskedOnlyAfterAWait(t *testing.T) {
 	r.push(1)
 	r.expect("-", "Call:a")
 	r.bid("a", 0, 1)
-	r.step.Now = r.step.Now.Add(farPatience)
+	r.step.Now = r.step.Now.Add(farWaitMost)
 	r.expect("-", "Call:b Call:b") // the second says that it is overdue
 	r.bid("b", 1, 0)
 	r.expect("b", "Assign:b")

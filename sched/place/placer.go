@@ -48,25 +48,25 @@ type Placer struct {
 
 // peer is a machine on which tasks may run.
 type peer struct {
-	id         string
-	serial     uint64 // differs from that of every other peer that there has been
-	totals     map[string]raygo.Quantity
-	offers     bool                      // false if it has no resources at all: it then runs no tasks
-	free       map[string]raygo.Quantity // by the last gossip; nil if there was none
-	labels     map[string]string
-	platform   string
-	draining   bool
-	distrusted bool
-	doubted    bool // see msg.PeerUp
-	resting    bool
-	older      bool // it lacks msg.FeatureGrace
+	id           string
+	serial       uint64 // differs from that of every other peer that there has been
+	totals       map[string]raygo.Quantity
+	offers       bool                      // false if it has no resources at all: it then runs no tasks
+	free         map[string]raygo.Quantity // by the last gossip; nil if there was none
+	labels       map[string]string
+	platform     string
+	draining     bool
+	distrusted   bool
+	rumouredDead bool // another peer has found it dead: see msg.PeerUp.Doubted
+	resting      bool
+	older        bool // it lacks msg.FeatureGrace
 
 	rtt        time.Duration
 	rate       float64 // bytes a second from there, measured
 	correction float64 // of estimates, learnt from how they turned out
 }
 
-func (p *peer) takesTasks() bool { return !p.draining && !p.distrusted && !p.doubted }
+func (p *peer) takesTasks() bool { return !p.draining && !p.distrusted && !p.rumouredDead }
 
 // anyOf reports whether there is some of any resource.
 func anyOf(totals map[string]raygo.Quantity) bool {
@@ -107,7 +107,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) {
 		pl.peerOrder = slices.Insert(pl.peerOrder, i, p)
 	}
 	p.totals, p.labels, p.platform, p.draining = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform, e.Draining
-	p.resting, p.doubted = e.Resting, e.Doubted
+	p.resting, p.rumouredDead = e.Resting, e.Doubted
 	p.offers, p.older = anyOf(e.Totals), !e.Features.Has(msg.FeatureGrace)
 	pl.topologyChanged()
 }

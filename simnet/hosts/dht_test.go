@@ -107,7 +107,7 @@ func TestTableOfThirtyPeers(t *testing.T) {
 				w.T.Fatal(err)
 			}
 		}
-		said := w.Eventually("all is announced", 20*time.Second, func() bool {
+		announced := w.Eventually("all is announced", 20*time.Second, func() bool {
 			return holder.Stats().Queued+s.d[29].Stats().Queued == 0
 		})
 		job := raygo.JobID{1}
@@ -150,7 +150,7 @@ func TestTableOfThirtyPeers(t *testing.T) {
 			w.T.Errorf("the owner is %v, %v", r.Peer, err)
 		}
 		w.T.Logf("met in %s, 120 announced in %s, slowest lookup %s, beside ten dead %s (all virtual)",
-			met, said, before, after)
+			met, announced, before, after)
 	})
 	t.Logf("in %s", time.Since(began).Round(time.Millisecond))
 }

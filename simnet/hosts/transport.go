@@ -17,11 +17,11 @@ import (
 // wire is libp2p's TCP transport with the world in the place of the kernel:
 // security, muxer, gater and resource manager are those of the host.
 type wire struct {
-	w        *World
-	p        *Peer
-	life     int
-	upgrader transport.Upgrader
-	rcmgr    network.ResourceManager
+	w           *World
+	p           *Peer
+	incarnation int
+	upgrader    transport.Upgrader
+	rcmgr       network.ResourceManager
 }
 
 // Dial implements transport.Transport.
@@ -58,9 +58,9 @@ func (t *wire) dial(
 // Dial opens a plain connection from this peer's machine, without libp2p.
 func (p *Peer) Dial(ctx context.Context, at ma.Multiaddr) (net.Conn, error) {
 	p.w.mu.Lock()
-	life := p.life
+	incarnation := p.incarnation
 	p.w.mu.Unlock()
-	e, err := p.w.connect(ctx, &wire{w: p.w, p: p, life: life}, at)
+	e, err := p.w.connect(ctx, &wire{w: p.w, p: p, incarnation: incarnation}, at)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (w *World) connect(ctx context.Context, t *wire, raddr ma.Multiaddr) (*end,
 	for {
 		w.mu.Lock()
 		to := w.byAddr[string(raddr.Bytes())]
-		silent := to == nil || to.state == crashed || t.life != t.p.life || parted(t.p, to)
+		silent := to == nil || to.state == crashed || t.incarnation != t.p.incarnation || parted(t.p, to)
 		wait := time.Second // between attempts that nobody answers
 		if !silent {
 			wait = w.roundTrip(t.p, to)

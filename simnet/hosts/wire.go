@@ -33,7 +33,7 @@ type chunk struct {
 type end struct {
 	w             *World
 	peer          *Peer
-	life          int // the peer's incarnation when the connection was made
+	incarnation   int // the peer's, when the connection was made
 	far           *end
 	local, remote ma.Multiaddr
 	here, there   net.Addr
@@ -53,14 +53,14 @@ type end struct {
 }
 
 func (w *World) newEnd(p *Peer, local, remote ma.Multiaddr, here, there net.Addr) *end {
-	e := &end{w: w, peer: p, life: p.life, local: local, remote: remote, here: here, there: there}
+	e := &end{w: w, peer: p, incarnation: p.incarnation, local: local, remote: remote, here: here, there: there}
 	e.readable, e.writable = sync.NewCond(&w.mu), sync.NewCond(&w.mu)
 	w.ends[e] = true
 	return e
 }
 
 // gone reports whether the end's peer crashed since: what it sends goes nowhere.
-func (e *end) gone() bool { return e.life != e.peer.life }
+func (e *end) gone() bool { return e.incarnation != e.peer.incarnation }
 
 // Read implements net.Conn.
 func (e *end) Read(p []byte) (int, error) {

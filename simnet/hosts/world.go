@@ -66,15 +66,15 @@ type Peer struct {
 	ID   peer.ID
 	Host host.Host // made by Add or Restart; nil if the code under test builds it
 
-	w        *World
-	ip       net.IP
-	addr     ma.Multiaddr
-	life     int
-	state    state
-	group    int
-	port     int
-	listener *listener
-	stop     []func()
+	w           *World
+	ip          net.IP
+	addr        ma.Multiaddr
+	incarnation int
+	state       state
+	group       int
+	port        int
+	listener    *listener
+	stop        []func()
 }
 
 // Run runs f in a world of its own, in virtual time. All hosts are closed after
@@ -147,13 +147,13 @@ func (p *Peer) Info() peer.AddrInfo { return peer.AddrInfo{ID: p.ID, Addrs: []ma
 func (p *Peer) Addr() ma.Multiaddr { return p.addr }
 
 // Transport is the wire as a transport of this peer, for hosts that are built by
-// the code under test. Each life of a peer has its own.
+// the code under test. Each incarnation of a peer has its own.
 func (p *Peer) Transport() libp2p.Option {
 	p.w.mu.Lock()
-	life := p.life
+	incarnation := p.incarnation
 	p.w.mu.Unlock()
 	return libp2p.Transport(func(u transport.Upgrader, rcmgr network.ResourceManager) (*wire, error) {
-		return &wire{w: p.w, p: p, life: life, upgrader: u, rcmgr: rcmgr}, nil
+		return &wire{w: p.w, p: p, incarnation: incarnation, upgrader: u, rcmgr: rcmgr}, nil
 	})
 }
 
@@ -228,7 +228,7 @@ func (w *World) end(name string, how state) {
 			}
 		}
 	}
-	p.life++
+	p.incarnation++
 	p.listener = nil // the host closes it
 	w.mu.Unlock()
 	p.close()

@@ -169,13 +169,13 @@ func (c *actorCaller) cancelled(*msg.Cancelled) {}
 // incarnation is a worker that has become a counter. It runs queue[0].
 type incarnation struct {
 	*actorCaller
-	k      *worker
-	life   *msg.Execute
-	actor  int
-	number uint32
-	count  uint32
-	queue  []*msg.Execute
-	last   map[raygo.ProcID]uint32 // of each caller, the last call that it has begun
+	k        *worker
+	creation *msg.Execute
+	actor    int
+	number   uint32
+	count    uint32
+	queue    []*msg.Execute
+	last     map[raygo.ProcID]uint32 // of each caller, the last call that it has begun
 }
 
 // execute takes a constructor or a call, and reports whether the task is one.
@@ -195,7 +195,7 @@ func (s *service) execute(k *worker, e *msg.Execute) bool {
 		return false
 	}
 	k.actor = &incarnation{
-		actorCaller: s.newCaller(k.p, k.proc), k: k, life: e, actor: actor, number: uint32(len(s.incarnations) + 1),
+		actorCaller: s.newCaller(k.p, k.proc), k: k, creation: e, actor: actor, number: uint32(len(s.incarnations) + 1),
 		last: map[raygo.ProcID]uint32{},
 	}
 	s.incarnations = append(s.incarnations, k.actor)
@@ -240,9 +240,9 @@ func (a *incarnation) finish() {
 	}
 }
 
-// stop ends the counter in order, if it is its life that is stopped. Its calls run on.
+// stop ends the counter in order, if its creation task is stopped. Its calls run on.
 func (a *incarnation) stop(e *msg.Stop) {
-	if e.Task == a.life.Task {
+	if e.Task == a.creation.Task {
 		a.later(time.Second, func() { a.k.end("stopped") })
 	}
 }

@@ -101,14 +101,14 @@ func (w *World) took(p *Peer, e *msg.JobTook) {
 	w.trace.note(w.now, "%s takes job %d over", p.Name, j.n)
 	w.lastFault = max(w.lastFault, w.now)
 	w.Stats.Taken++
-	j.owner, j.life, j.reader = p, p.inc, nil
+	j.owner, j.ownerInc, j.reader = p, p.inc, nil
 }
 
 // outlive starts reading the values of detached jobs at their current owners.
 func (l *laws) outlive() {
 	for _, j := range l.w.jobs {
 		if j.detached && j.gone && !j.over && j.reader == nil && l.w.now >= j.readAt && j.owner.answers() &&
-			j.life == j.owner.inc {
+			j.ownerInc == j.owner.inc {
 			j.read()
 		}
 	}

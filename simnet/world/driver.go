@@ -157,9 +157,9 @@ func (j *Job) inner(n *msg.Notify) {
 		if j.over {
 			return
 		}
-		excused := (j.w.faulty || j.w.hides) && (n.Value.Code == raygo.CodeObjectLost ||
+		mayBeLost := (j.w.faulty || j.w.hides) && (n.Value.Code == raygo.CodeObjectLost ||
 			n.Value.Code == raygo.CodeObjectFreed || n.Value.Code == raygo.CodeOwnerDied)
-		if failed && !excused {
+		if failed && !mayBeLost {
 			j.w.Fail("inner object %s failed with %s", show(n.Object), n.Value.Code)
 		}
 		j.owner.step(&msg.Release{Proc: j.proc, Objects: []raygo.ObjectID{n.Object}})

@@ -32,7 +32,7 @@ type Job struct {
 	requests uint32
 	gone     bool          // its driver has left in the middle of it
 	detached bool          // it outlives its driver and its owner
-	life     uint32        // its owner's incarnation
+	ownerInc uint32        // its owner's incarnation
 	readAt   time.Duration // earliest time to read a detached job's values
 	reader   *reader
 	wasRead  bool
@@ -103,7 +103,7 @@ func (j *Job) begin() {
 	if j.over {
 		return
 	}
-	j.begun, j.life = j.w.now, p.inc
+	j.begun, j.ownerInc = j.w.now, p.inc
 	j.proc = p.proc()
 	p.attached[j.proc] = j
 	p.step(&msg.JobStarted{
@@ -240,7 +240,7 @@ func (j *Job) end() {
 // ended is called with the core's JobDone.
 func (j *Job) ended(p *Peer) {
 	if j.detached && !j.wasRead { // its owner has resigned
-		j.life = 0
+		j.ownerInc = 0
 		return
 	}
 	if !j.over {
