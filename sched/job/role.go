@@ -5,8 +5,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// role is what the tasks of a class are for: to compute a value, to be an actor (actor.go), to call one
-// (method.go), or to ask the owner something (request.go).
+// role is what the tasks of a class are for: to compute a value, to be an actor (constructor.go), to
+// call one (method.go), or to ask the owner something (request.go).
 type role interface {
 	// submit takes a call of the class from a process.
 	submit(s *State, e *Submit, from *Proc)

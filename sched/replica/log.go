@@ -1,9 +1,7 @@
 package replica
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -136,66 +134,6 @@ type Log struct {
 	owner
 }
 
-// owner is the part of a log that lasts for one term as its leader.
-type owner struct {
-	// term is the term in which this peer owns the job. It is 0 at a follower, and at a new leader
-	// until its first entry is committed.
-	term uint64
-
-	// last is the index of the last entry that was proposed.
-	last uint64
-
-	// marks and held belong to Log.Batch. marks are those that have moved since the last proposal,
-	// and are proposed with the batch. held are the functions to call once the batch is committed.
-	marks map[string]Mark
-	held  []func()
-
-	// flights has one element for each piece of a batch that is proposed and not committed, oldest
-	// first. pending is the sum of their bytes.
-	flights []flight
-	pending int
-
-	// ending says that the end of the log is still to be proposed, and ended that it has been.
-	ending bool
-	ended  bool
-
-	// changeAt is the index of the last change of members that was proposed. The next one waits
-	// until that is applied.
-	changeAt uint64
-
-	// draft is a snapshot of the owner's state, which is ahead of the commit. It replaces the log's
-	// entries once its index is committed.
-	draft *Snapshot
-
-	// formBy is set while a new job waits for its first followers, and says when that wait ends.
-	// Nothing that is held is released meanwhile.
-	formBy time.Time
-
-	// batchAt is when the batch is due although nobody waits for it, and tickAt is when raft is
-	// next ticked. Each is zero if nothing is due.
-	batchAt time.Time
-	tickAt  time.Time
-
-	news news
-
-	// awaited says that Hold was called for the batch, so it is proposed without waiting for
-	// batchAt.
-	awaited bool
-
-	// lazy says that entries may be put off and left out: see lazy.go. skipping says that Batch
-	// lacks some, so the whole state will be proposed in its place. stateBytes is the size of the
-	// last such state.
-	lazy       bool
-	skipping   bool
-	stateBytes int
-}
-
-// flight is a batch that is proposed and not yet committed.
-type flight struct {
-	bytes int
-	held  []func()
-}
-
 func newLog(host Host, id uint64) *Log {
 	return &Log{
 		host: host, id: id, heard: map[string]Mark{}, store: storage{MemoryStorage: raft.NewMemoryStorage()},
@@ -269,16 +207,6 @@ func (l *Log) Err() error { return l.err }
 // Term is the term in which this peer owns the job, or 0 if it does not.
 func (l *Log) Term() uint64 { return l.term }
 
-// Hold calls release once all entries so far are committed. Calls keep their order. Even without
-// new entries it takes a round trip, which proves that there was no newer owner.
-func (l *Log) Hold(release func()) { l.held, l.awaited = append(l.held, release), true }
-
-// End ends the job. Every member's log closes with ErrEnded once that is committed.
-func (l *Log) End() { l.ending = true }
-
-// Written says that the last record is stored.
-func (l *Log) Written() { l.written = l.writing != nil }
-
 // Next is when Run is due. It is zero for a log at rest.
 func (l *Log) Next() (next time.Time) {
 	if l.err != nil || l.writing != nil {
@@ -317,142 +245,6 @@ func (l *Log) Run(now time.Time) {
 
 func (l *Log) due(t time.Time) bool { return !t.IsZero() && !l.now.Before(t) }
 
-func (l *Log) batchSize() int { return len(l.Batch) + heldBytes*(len(l.held)+len(l.marks)) }
-
-// propose hands the batch to raft. One batch is in flight at a time, so batches grow with the load.
-func (l *Log) propose() {
-	if l.due(l.formBy) || l.ending {
-		l.formBy = time.Time{}
-	}
-	size := l.batchSize()
-	if l.term == 0 || size == 0 && !l.skipping && !l.ending || !l.formBy.IsZero() {
-		return
-	}
-	if l.batchAt.IsZero() {
-		l.batchAt = l.now.Add(l.delay())
-	}
-	wanted := l.awaited || l.due(l.batchAt)
-	if wanted && len(l.flights) == 0 || size >= batchBytes && !l.lazy || l.ending {
-		l.flush()
-	}
-}
-
-// flush proposes the batch now. Raft refuses during a hand-over; then the batch stays.
-func (l *Log) flush() bool {
-	if l.node.BasicStatus().LeadTransferee != raft.None {
-		return false
-	}
-	if l.skipping {
-		l.Batch, l.skipping = l.host.Snapshot(), false
-		l.stateBytes = len(l.Batch)
-	}
-	size, data := l.batchSize(), seal(l.Batch, l.marks)
-	for ; len(data) > pieceBytes+lengthSize; data = data[pieceBytes:] {
-		must(l.node.Propose(append(data[:pieceBytes:pieceBytes], continued...)))
-		l.last, l.flights = l.last+1, append(l.flights, flight{})
-	}
-	must(l.node.Propose(data))
-	l.last++
-	l.pending += size
-	f := flight{bytes: size}
-	if l.formBy.IsZero() {
-		f.held, l.held, l.awaited = l.held, nil, false
-	}
-	l.flights = append(l.flights, f)
-	l.Batch, l.batchAt = l.Batch[:0], time.Time{} // raft has made a copy
-	clear(l.marks)
-	if l.ending {
-		must(l.node.Propose([]byte(endOfLog)))
-		l.last, l.ending, l.ended = l.last+1, false, true
-	}
-	return true
-}
-
-// drain carries out what raft has ready: store, then send, then apply. It reports false if the log
-// is closed or waits for the disk.
-func (l *Log) drain() bool {
-	for l.err == nil {
-		if l.writing == nil {
-			if !l.node.HasReady() {
-				return true
-			}
-			l.writing = new(l.node.Ready())
-			l.written = l.write(l.writing)
-		}
-		if !l.written {
-			break
-		}
-		rd := l.writing
-		l.writing = nil
-		for _, m := range rd.Messages {
-			// A change of members is told at once, and so is all that a new member needs.
-			steady := l.term != 0 && l.applied >= l.changeAt && m.GetCommit() > l.changeAt && l.isVoter(m.GetTo())
-			if !steady || !l.news.keep(m, l.now) {
-				l.sendRaft(m)
-			}
-		}
-		for _, e := range rd.CommittedEntries {
-			l.commit(e)
-		}
-		l.node.Advance(*rd)
-		l.review = l.review || rd.SoftState != nil
-	}
-	return false
-}
-
-// commit applies a committed entry.
-func (l *Log) commit(e *pb.Entry) {
-	if l.err != nil {
-		return
-	}
-	l.applied = e.GetIndex()
-	l.store.grown += len(e.GetData()) + entryOverhead
-	switch {
-	case isChange(e):
-		l.changeMembers(e)
-	case string(e.GetData()) == endOfLog:
-		l.close(ErrEnded)
-	case len(e.GetData()) == 0: // a leader's first entry
-		l.partial = nil
-		if s := l.node.BasicStatus(); s.RaftState == raft.StateLeader && s.GetTerm() == e.GetTerm() {
-			l.owner, l.review = owner{term: e.GetTerm(), last: l.applied, marks: map[string]Mark{}}, true
-			l.host.Lead()
-		}
-	case l.term == 0:
-		l.applyPiece(e.GetData())
-	default:
-		f := l.flights[0]
-		l.flights[0], l.flights = flight{}, l.flights[1:]
-		l.pending -= f.bytes
-		for _, release := range f.held {
-			release()
-		}
-	}
-	if l.draft != nil && l.draft.Index == l.applied {
-		l.compact(l.draft.State)
-	}
-}
-
-// applyPiece applies a batch when its last piece is committed. An empty piece begins a new term, so
-// the rest of an unfinished batch will never come.
-func (l *Log) applyPiece(data []byte) {
-	piece, more := bytes.CutSuffix(data, []byte(continued))
-	if more || l.partial != nil {
-		piece = append(l.partial, piece...)
-	}
-	if l.partial = nil; more {
-		l.partial = piece
-	} else if len(data) > 0 {
-		l.apply(piece)
-	}
-}
-
-func (l *Log) apply(batch []byte) {
-	entries, err := unseal(batch, l.heard)
-	must(err)
-	must(l.host.Apply(entries))
-}
-
 // step gives raft a message, and resigns if that cost this peer the lead.
 func (l *Log) step(m *pb.Message) {
 	led := l.leader() == l.id
@@ -468,11 +260,6 @@ func (l *Log) step(m *pb.Message) {
 	}
 }
 
-func (l *Log) resign() {
-	l.owner, l.Batch = owner{}, nil
-	l.host.Resign()
-}
-
 // close ends this peer's part in the log, and tells the other members.
 func (l *Log) close(why error) {
 	l.err = why
@@ -485,55 +272,3 @@ func (l *Log) close(why error) {
 		l.resign()
 	}
 }
-
-// damage is a panic about the contents of a log. Raft panics when a log contradicts itself, which a
-// lost write or a faulty member can cause. That must cost one copy of one log, not the peer.
-type damage struct{ error }
-
-func must(err error) {
-	if err != nil {
-		panic(damage{err})
-	}
-}
-
-// guarded runs f unless the log is closed, and closes it on damage. Other panics are bugs.
-func (l *Log) guarded(f func()) {
-	defer func() {
-		switch r := recover().(type) {
-		case nil:
-		case damage:
-			l.close(fmt.Errorf("the log is damaged: %w", r.error))
-		default:
-			panic(r)
-		}
-	}()
-	if l.err == nil {
-		f()
-	}
-}
-
-// inRaft runs a call of raft with data from outside. Any panic in there is damage.
-func inRaft(f func()) {
-	defer func() {
-		if r := recover(); r != nil {
-			must(fmt.Errorf("%v", r))
-		}
-	}()
-	f()
-}
-
-// quiet is raft's logger. The core does not log.
-type quiet struct{}
-
-func (quiet) Debug(...any)                {}
-func (quiet) Debugf(string, ...any)       {}
-func (quiet) Info(...any)                 {}
-func (quiet) Infof(string, ...any)        {}
-func (quiet) Warning(...any)              {}
-func (quiet) Warningf(string, ...any)     {}
-func (quiet) Error(...any)                {}
-func (quiet) Errorf(string, ...any)       {}
-func (q quiet) Fatal(v ...any)            { q.Panic(v...) }
-func (q quiet) Fatalf(f string, v ...any) { q.Panicf(f, v...) }
-func (quiet) Panic(v ...any)              { must(errors.New(fmt.Sprint(v...))) }
-func (quiet) Panicf(f string, v ...any)   { must(fmt.Errorf(f, v...)) }

@@ -1,0 +1,94 @@
+package job
+
+import (
+	"cmp"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Removing a placement group is final. It fails what runs in the group or waits for it, and then gives
+// the bundles back.
+
+// RemoveGroup is the entry that ends a group, and all that runs or waits in it.
+type RemoveGroup struct {
+	ID  raygo.TaskID
+	Why string
+}
+
+func (e *RemoveGroup) apply(s *State) { s.Group(e.ID).remove(e.Why) }
+
+// removeGroupsOf removes the groups whose Keeper is a process that has ended.
+func (s *State) removeGroupsOf(p *Proc) {
+	if !s.groups.keepers[p.ID] {
+		return
+	}
+	delete(s.groups.keepers, p.ID)
+	for _, g := range s.Groups() {
+		if g.Keeper == p.ID {
+			g.remove("the process of the detached actor that made it has ended")
+		}
+	}
+}
+
+// remove ends a group, which may be nil or removed already.
+func (g *PlacementGroup) remove(why string) {
+	if g == nil || g.Removed != "" {
+		return
+	}
+	g.Removed = cmp.Or(why, "no reason was given")
+	g.failWork()
+	if g.Foreign() {
+		g.unfollow()
+	} else {
+		g.giveBack()
+	}
+	g.job.emit(GroupChanged{g})
+}
+
+// failWork ends what runs in a removed group or waits for it.
+func (g *PlacementGroup) failWork() {
+	gone := g.job.GroupGone(g.ID)
+	for _, t := range g.tasks() {
+		switch {
+		case t.actor != nil:
+			t.actor.kill(raygo.ReasonGroupRemoved, gone.Message)
+		case t.Settled:
+		case t.At == "":
+			t.fail(gone)
+		default:
+			t.stop(true)
+			t.fail(raygo.Fail(gone.Code, "it was killed, since %s", gone.Message).For(raygo.ReasonKilled))
+		}
+	}
+	for _, w := range g.Waiters {
+		g.job.failObject(w.Object, msg.Fail(gone))
+	}
+	g.Waiters = nil
+}
+
+// giveBack frees the bundles and the name of a removed group.
+func (g *PlacementGroup) giveBack() {
+	s := g.job
+	delete(s.groups.named, g.name())
+	g.lose(func(int) bool { return true })
+	s.groups.removed = append(s.groups.removed, g.ID)
+	if len(s.groups.removed) > keptRemoved {
+		delete(s.groups.byID, s.groups.removed[0])
+		s.groups.removed = s.groups.removed[1:]
+	}
+	if g.Options().KeepAlive {
+		s.keepAlive(-1)
+	}
+}
+
+// GroupGone is why nothing can run in a group; nil if it exists and is not removed.
+func (s *State) GroupGone(id raygo.TaskID) *raygo.Failure {
+	switch g := s.Group(id); {
+	case g == nil:
+		return raygo.Fail(raygo.CodeGroupRemoved, "placement group %s was removed", id)
+	case g.Removed != "":
+		return raygo.Fail(raygo.CodeGroupRemoved, "placement group %s was removed: %s", id, g.Removed)
+	}
+	return nil
+}
