@@ -11,13 +11,13 @@ import (
 func TestVariablesForAnotherExporter(t *testing.T) {
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:4317")
 	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc")
-	var said bytes.Buffer
-	n, err := New(Config{Private: true, CPUs: 1, HTTP: "off", Logger: slog.New(slog.NewTextHandler(&said, nil))})
+	var logged bytes.Buffer
+	n, err := New(Config{Private: true, CPUs: 1, HTTP: "off", Logger: slog.New(slog.NewTextHandler(&logged, nil))})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer n.close()
-	if n.spans != nil || !strings.Contains(said.String(), "http/protobuf") {
-		t.Errorf("the exporter is %+v, the log %s", n.spans, said.String())
+	if n.spans != nil || !strings.Contains(logged.String(), "http/protobuf") {
+		t.Errorf("the exporter is %+v, the log %s", n.spans, logged.String())
 	}
 }

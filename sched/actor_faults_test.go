@@ -42,13 +42,13 @@ func newCountersWith(t *testing.T, options raygo.ActorOptions, owner func(*site)
 	}
 	first := owner(c.sites[0])
 	c.run(time.Second)
-	life := actorOpts(-1, options)
-	life.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: c.sites[1].id, Soft: true}
+	creation := actorOpts(-1, options)
+	creation.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: c.sites[1].id, Soft: true}
 	c.actor = first.submit(first.define("new", &kind{do: func(s *site, e *msg.Execute) {
 		delete(s.queues, e.Worker) // its calls do not wait for it
 		c.state[process{s, e.Worker}] = &count{incarnation: int(e.Attempt)}
 		s.step(&msg.Yield{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcome: msg.Outcome{Value: inline("")}})
-	}}, life)).Task()
+	}}, creation)).Task()
 	c.add = &kind{do: func(s *site, e *msg.Execute) {
 		if c.runs[e.Task] > 1 {
 			t.Fatalf("call %s runs twice", e.Task)

@@ -42,12 +42,12 @@ func TestWhatNoPeerHas(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			now := time.Unix(1, 0)
 			c := New(Config{Self: "here", Seed: 1, Resources: msg.Resources{CPU: cpu(2), Memory: 1 << 29}})
-			var said []string
+			var warnings []string
 			step := func(ev msg.Event) {
 				now = now.Add(time.Millisecond)
 				for _, e := range c.Step(now, ev) {
 					if w, ok := e.(*msg.Warn); ok {
-						said = append(said, w.Text)
+						warnings = append(warnings, w.Text)
 					}
 				}
 			}
@@ -66,8 +66,8 @@ func TestWhatNoPeerHas(t *testing.T) {
 			step(&msg.ClassDefined{Class: 1, Job: job, Function: "f", Options: o})
 			task := raygo.NewTaskID(job, 1, 1)
 			step(&msg.Submit{Task: task, Class: 1, Proc: 1})
-			if len(said) != 1 || !strings.Contains(said[0], tc.want) {
-				t.Errorf("the driver is told %q, want %q", said, tc.want)
+			if len(warnings) != 1 || !strings.Contains(warnings[0], tc.want) {
+				t.Errorf("the driver is told %q, want %q", warnings, tc.want)
 			}
 			if v, _ := c.Task(task); !strings.Contains(v.Reason, tc.want) {
 				t.Errorf("it waits because %q, want %q", v.Reason, tc.want)

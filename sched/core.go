@@ -36,7 +36,7 @@ type Core struct {
 	// package failover, which has the sessions of all jobs, and not only of detached ones.
 	presence *presence.Table
 	ranking  *rank.Queue
-	owners   *owner.Group
+	owners   *owner.Owners
 	placer   *place.Placer
 	exec     *executor.Executor
 	detached *failover.Jobs
@@ -99,7 +99,7 @@ func New(cfg Config) *Core {
 	c.ranking = rank.New(&c.step)
 	c.exec = executor.New(cfg, &c.step, c.ranking, executorHost{c})
 	c.placer = place.New(cfg, &c.step, c.ranking, failoverHost{c}.Introduce)
-	c.owners = owner.NewGroup(cfg, &c.step, ownerHost{c}, c.placer, c.exec)
+	c.owners = owner.NewOwners(cfg, &c.step, ownerHost{c}, c.placer, c.exec)
 	c.detached = failover.New(cfg, &c.step, c.presence, failoverHost{c})
 	c.placer.Awaited = c.isAwaited
 	return c

@@ -78,7 +78,7 @@ func once(o *raygo.Options) { o.MaxRetries = 0 }
 func TestHoldersThatAreOutOfReach(t *testing.T) {
 	for _, tt := range []struct {
 		silent, ran int
-	}{{job.FetchPatience, 1}, {job.FetchPatience + 1, 2}} {
+	}{{job.FetchesBeforeRemake, 1}, {job.FetchesBeforeRemake + 1, 2}} {
 		for _, get := range []bool{true, false} {
 			tw := newCluster(t, 3, 2)
 			a, b, c := tw.sites[0].start(), tw.sites[1], tw.sites[2]

@@ -32,9 +32,9 @@ func TestPlatforms(t *testing.T) {
 	step(&msg.JobStarted{Job: job, Driver: 1, Platforms: []string{"linux/amd64", "darwin/arm64"}})
 	step(&msg.ClassDefined{Class: 1, Job: job, Function: "f", Options: raygo.DefaultOptions()})
 	task := raygo.NewTaskID(job, 1, 1)
-	said := step(&msg.Submit{Task: task, Class: 1, Proc: 1})
-	if !strings.Contains(said, "raygo run --platform linux/arm64") {
-		t.Errorf("the driver is told %q", said)
+	warning := step(&msg.Submit{Task: task, Class: 1, Proc: 1})
+	if !strings.Contains(warning, "raygo run --platform linux/arm64") {
+		t.Errorf("the driver is told %q", warning)
 	}
 	if v, _ := c.Task(task); !strings.Contains(v.Reason, "--platform linux/arm64") {
 		t.Errorf("it waits because %q", v.Reason)

@@ -147,7 +147,7 @@ func (w *worker) marshal(state savable) (b []byte, refs []*handle, err error) {
 
 // checkpoint makes the outcome that has the state, or says why there is none. Release stored once that is sent.
 func (w *worker) checkpoint() (out ipc.Outcome, stored Ref[[]byte], err error) {
-	life := w.actor.task
+	creation := w.actor.task
 	out.Index = words.CheckpointIndex
 	b, refs, err := w.marshal(w.actor.saver.state)
 	for _, h := range refs {
@@ -155,11 +155,11 @@ func (w *worker) checkpoint() (out ipc.Outcome, stored Ref[[]byte], err error) {
 	}
 	form := byte(stateInline)
 	if err == nil && len(b) > w.s.inFrame() {
-		stored.h, err = life.scope.putBytes(life.ctx, ipc.FormatRaw, b, out.Nested)
+		stored.h, err = creation.scope.putBytes(creation.ctx, ipc.FormatRaw, b, out.Nested)
 	}
 	if err != nil {
-		err = fmt.Errorf("save the state of actor %s: %w", life.class.class.Options.Actor.Class, err)
-		failure := ipc.Marshal(life.failure(words.CodeApp, err.Error()))
+		err = fmt.Errorf("save the state of actor %s: %w", creation.class.class.Options.Actor.Class, err)
+		failure := ipc.Marshal(creation.failure(words.CodeApp, err.Error()))
 		out.Value, out.Nested = ipc.Value{Kind: ipc.ValueFailed, Code: words.CodeApp, Bytes: failure}, nil
 		return out, stored, err
 	}
@@ -193,8 +193,8 @@ func (w *worker) sendCheckpoint(index uint32) error {
 	state, stored, err := w.checkpoint()
 	defer Release(stored)
 	state.Index = index
-	life := w.actor.task
-	_ = w.s.out.now(ipc.AppendYield(nil, &ipc.Yield{Task: life.id, Award: life.award, Outcome: state}))
+	creation := w.actor.task
+	_ = w.s.out.now(ipc.AppendYield(nil, &ipc.Yield{Task: creation.id, Award: creation.award, Outcome: state}))
 	return err
 }
 

@@ -163,7 +163,7 @@ func (c *config) bundle(ctx context.Context) (*os.File, error) {
 	const script = "from raygo._program import describe_for_go; describe_for_go()"
 	cmd := exec.CommandContext(ctx, "python3", "-c", script, string(env))
 	cmd.ExtraFiles = []*os.File{file, answer}
-	said, err := cmd.CombinedOutput()
+	output, err := cmd.CombinedOutput()
 	var py *ipc.Python
 	if err == nil {
 		py, err = decodePython(io.NewSectionReader(answer, 0, ipc.MaxInvocation))
@@ -171,7 +171,7 @@ func (c *config) bundle(ctx context.Context) (*os.File, error) {
 	if err != nil {
 		_ = file.Close()
 		return nil, fmt.Errorf("pack %s with the python3 on PATH, which needs the package raygo: %w\n%s",
-			c.pythonDir, cmp.Or(ctx.Err(), err), bytes.TrimSpace(said))
+			c.pythonDir, cmp.Or(ctx.Err(), err), bytes.TrimSpace(output))
 	}
 	py.Bundle, c.python = int(file.Fd()), py
 	return file, nil

@@ -174,7 +174,7 @@ func (s *Session) attachFirst(ctx context.Context) (*attachment, error) {
 
 // awaitSafety waits until a detached job would lose nothing without this program and its machine.
 func (s *attachment) awaitSafety(hurried bool) error {
-	for began, said := time.Now(), false; ; {
+	for began, announced := time.Now(), false; ; {
 		safety, err := s.askSafety(hurried)
 		switch {
 		case errors.Is(err, ErrRefused), errors.Is(err, ErrSessionClosed):
@@ -186,9 +186,9 @@ func (s *attachment) awaitSafety(hurried bool) error {
 			return nil
 		case safety.Safe:
 			return nil
-		case !said && time.Since(began) > confirmWait/2:
+		case !announced && time.Since(began) > confirmWait/2:
 			say("waiting to leave job %s: %s", s.welcome.Job, safety.Text)
-			said = true
+			announced = true
 		}
 	}
 }

@@ -35,7 +35,7 @@ func TestASocketThatWasRemovedComesBack(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, "raygo")); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(testTimeout); ; time.Sleep(50 * time.Millisecond) {
 		c, err := net.Dial("unix", p.ready.Socket)
 		if err == nil {
 			c.Close()

@@ -16,7 +16,7 @@ func TestAPeerWithNothingToDoIsHardlyWoken(t *testing.T) {
 	home(t)
 	p := startReady(t, "--num-cpus", "2")
 	least := 0
-	for range int(patience/time.Second) - 5 {
+	for range int(testTimeout/time.Second) - 5 {
 		before := sleeps(t, p.Process.Pid)
 		time.Sleep(time.Second) // what is counted is what happens in a second
 		if n := sleeps(t, p.Process.Pid) - before; least == 0 || n < least {

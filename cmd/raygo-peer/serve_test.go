@@ -18,8 +18,8 @@ import (
 	"github.com/raygo/raygo/node"
 )
 
-// patience bounds how long a peer may take to do what it was told.
-const patience = 20 * time.Second
+// testTimeout bounds how long a peer may take to do what it was told.
+const testTimeout = 20 * time.Second
 
 // peer is a raygo-peer process.
 type peer struct {
@@ -69,7 +69,7 @@ func start(t *testing.T, args ...string) *peer {
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	timer := time.AfterFunc(patience, func() { _ = p.Process.Kill() })
+	timer := time.AfterFunc(testTimeout, func() { _ = p.Process.Kill() })
 	t.Cleanup(func() {
 		timer.Stop()
 		if p.ProcessState == nil {
@@ -180,9 +180,9 @@ func TestKeysOfANewerReleaseAreRefusedAndLeftAlone(t *testing.T) {
 		}
 		p := start(t, "--data-dir", filepath.Join(dir, "d"), "--cluster-key", key)
 		_ = p.Wait()
-		said := p.stderr.String()
-		if p.ProcessState.Success() || !strings.Contains(said, path+" was written by a newer") {
-			t.Errorf("%s: %s: %s", file, p.ProcessState, said)
+		stderr := p.stderr.String()
+		if p.ProcessState.Success() || !strings.Contains(stderr, path+" was written by a newer") {
+			t.Errorf("%s: %s: %s", file, p.ProcessState, stderr)
 		}
 		if b, _ := os.ReadFile(path); string(b) != newer {
 			t.Errorf("%s became %q", file, b)

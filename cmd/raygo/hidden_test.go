@@ -32,7 +32,7 @@ func TestATaskReadsNothingOfTheCommands(t *testing.T) {
 	}
 	defer func() { _ = f.Stop() }()
 	run := raygoRun(t, "", "wait")
-	said, err := run.StdoutPipe()
+	stdout, err := run.StdoutPipe()
 	if err == nil {
 		err = run.Start()
 	}
@@ -40,7 +40,7 @@ func TestATaskReadsNothingOfTheCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = run.Process.Signal(syscall.SIGTERM); _ = run.Wait() }()
-	if line, err := bufio.NewReader(said).ReadString('\n'); line != "waiting\n" {
+	if line, err := bufio.NewReader(stdout).ReadString('\n'); line != "waiting\n" {
 		t.Fatalf("the program said %q: %v", line, err)
 	}
 

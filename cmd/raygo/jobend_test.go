@@ -55,9 +55,9 @@ func TestHowJobsEnded(t *testing.T) {
 			if err := run.Start(); err != nil {
 				t.Fatal(err)
 			}
-			said := bufio.NewReader(out)
+			stdout := bufio.NewReader(out)
 			if c.end != nil {
-				if line, err := said.ReadString('\n'); line != "waiting\n" {
+				if line, err := stdout.ReadString('\n'); line != "waiting\n" {
 					t.Fatalf("the program said %q: %v", line, err)
 				}
 				job := s.jobs()[0]
@@ -66,7 +66,7 @@ func TestHowJobsEnded(t *testing.T) {
 				}
 				c.end(job, run)
 			}
-			_, _ = io.Copy(io.Discard, said)
+			_, _ = io.Copy(io.Discard, stdout)
 			_ = run.Wait() // what it exits with is another test's
 			var job ipc.JobRow
 			s.until("the job's end", func() bool {

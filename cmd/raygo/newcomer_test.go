@@ -27,11 +27,11 @@ func TestANewcomersWay(t *testing.T) {
 		code <- run(ctx, []string{"demo", goSource(t, 400), "--peers", "3", "--dashboard"}, io.Discard, notes)
 		_ = notes.Close()
 	}()
-	said := bufio.NewScanner(in)
+	printed := bufio.NewScanner(in)
 	hear := func(pattern string) string {
 		t.Helper()
-		for what := regexp.MustCompile(pattern); said.Scan(); {
-			if m := what.FindStringSubmatch(said.Text()); m != nil {
+		for what := regexp.MustCompile(pattern); printed.Scan(); {
+			if m := what.FindStringSubmatch(printed.Text()); m != nil {
 				return m[1]
 			}
 		}

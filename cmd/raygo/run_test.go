@@ -65,11 +65,11 @@ func TestRunKeepsThePageUntilItIsSeen(t *testing.T) {
 		c.Stderr = stderr
 		return c
 	}
-	var said bytes.Buffer
-	c := run(&said)
+	var output bytes.Buffer
+	c := run(&output)
 	if _ = c.Run(); c.ProcessState.ExitCode() != 7 ||
-		!strings.Contains(said.String(), "raygo: dashboard: http://127.0.0.1:") {
-		t.Errorf("exit code %d, want 7: %s", c.ProcessState.ExitCode(), &said)
+		!strings.Contains(output.String(), "raygo: dashboard: http://127.0.0.1:") {
+		t.Errorf("exit code %d, want 7: %s", c.ProcessState.ExitCode(), &output)
 	}
 	term := newTerminal(t)
 	c = run(term.tty)

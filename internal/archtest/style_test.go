@@ -51,19 +51,19 @@ func sources(t *testing.T) (*token.FileSet, []source) {
 func TestEveryPackageHasAComment(t *testing.T) {
 	t.Chdir(moduleRoot)
 	_, all := sources(t)
-	said := map[*pkg]string{}
+	docs := map[*pkg]string{}
 	for _, s := range all {
 		if s.test {
 			continue
 		}
-		if _, ok := said[s.pkg]; !ok {
-			said[s.pkg] = ""
+		if _, ok := docs[s.pkg]; !ok {
+			docs[s.pkg] = ""
 		}
 		if s.file.Doc != nil {
-			said[s.pkg] = s.file.Doc.Text()
+			docs[s.pkg] = s.file.Doc.Text()
 		}
 	}
-	for p, doc := range said {
+	for p, doc := range docs {
 		first, _, _ := strings.Cut(strings.ReplaceAll(doc, "\n", " "), ". ")
 		name := p.Name
 		if name == "main" {

@@ -21,8 +21,8 @@ var (
 		"the release is older than the last: it has no actors, and its peers are refused")
 )
 
-// patience is far more than any command here takes, but for a first build.
-const patience = 10 * time.Minute
+// testTimeout is far more than any command here takes, but for a first build.
+const testTimeout = 10 * time.Minute
 
 // A version is a source tree and the commands built from it.
 type version struct{ tree, bin string }
@@ -107,7 +107,7 @@ func (i invocation) command(ctx context.Context) *exec.Cmd {
 }
 
 func (i invocation) output() (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	cmd := i.command(ctx)
 	var stderr strings.Builder

@@ -21,8 +21,8 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// patience only ends a test that hangs. It is long because the machine may be emulated.
-const patience = 5 * time.Minute
+// testTimeout only ends a test that hangs. It is long because the machine may be emulated.
+const testTimeout = 5 * time.Minute
 
 var peerProgram = flag.String("peer", "", "path of raygo-peer; without it, each test builds one")
 
@@ -57,7 +57,7 @@ func must(t *testing.T, errs ...error) {
 
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); !holds(); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(testTimeout); !holds(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("waited in vain: %s", what)
 		}
@@ -161,7 +161,7 @@ func (u *unit) driver() (ctx context.Context, end func()) {
 	u.t.Helper()
 	ctx, s, err := raygo.Init(context.Background(), raygo.Address("unix://"+u.socket()))
 	must(u.t, err)
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, testTimeout)
 	end = func() { cancel(); _ = s.Close() }
 	u.t.Cleanup(end)
 	return ctx, end

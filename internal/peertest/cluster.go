@@ -401,8 +401,8 @@ func (p *Process) Session(t testing.TB, opts ...raygo.InitOption) (context.Conte
 // On sends tasks to a peer while it is there, and elsewhere when it is gone.
 func On(peer string) raygo.Option { return raygo.Strategy(raygo.NodeAffinity(peer, true)) }
 
-// Said reports whether text is in the first 64 KiB that the process has logged since its start.
-func (p *Process) Said(text string) bool {
+// Logged reports whether text is in the first 64 KiB that the process has logged since its start.
+func (p *Process) Logged(text string) bool {
 	p.stderr.mu.Lock()
 	defer p.stderr.mu.Unlock()
 	return strings.Contains(string(p.stderr.head), text)

@@ -26,7 +26,7 @@ type told struct {
 	Summary   map[string]map[string]int
 	Functions []ipc.FunctionRow
 	Bars      map[string]int // of the timeline, by function
-	Said      []string
+	Output    []string
 }
 
 func tell(t *testing.T, p *peertest.Process, job string) (all told) {
@@ -82,9 +82,9 @@ func tell(t *testing.T, p *peertest.Process, job string) (all told) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	said := p.Logs(job)
-	slices.Sort(said.Lines)
-	all.Said = said.Lines
+	logs := p.Logs(job)
+	slices.Sort(logs.Lines)
+	all.Output = logs.Lines
 	return all
 }
 
@@ -132,7 +132,7 @@ func TestAJobIsSeenAfterItsPeersAreGone(t *testing.T) {
 	c := peertest.Cluster(t, 2)
 	job := ran(t, c)
 	before := tell(t, c.Peer(0), job)
-	if len(before.Tasks) != 10 || before.Job.Tasks != 10 || !slices.Equal(before.Said, []string{"one", "two"}) ||
+	if len(before.Tasks) != 10 || before.Job.Tasks != 10 || !slices.Equal(before.Output, []string{"one", "two"}) ||
 		before.Job.Past {
 		t.Fatalf("%d tasks of %+v", len(before.Tasks), before.Job)
 	}

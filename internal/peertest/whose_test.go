@@ -66,12 +66,12 @@ func TestAJobBelongsToWhoSubmittedIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	there := on(peers[1].Ready.ID)
-	made, said, failed := makeBytes.Options(there).Remote(ctx, 2<<20), say.Options(there).Remote(ctx,
+	made, printed, failed := makeBytes.Options(there).Remote(ctx, 2<<20), say.Options(there).Remote(ctx,
 		"a secret"), failAway.Options(there).Remote(ctx)
 	if _, err := raygo.Get(ctx, made); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := raygo.Get(ctx, said); err != nil {
+	if _, err := raygo.Get(ctx, printed); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := raygo.Get(ctx, failed); err == nil {
@@ -96,7 +96,7 @@ func TestAJobBelongsToWhoSubmittedIt(t *testing.T) {
 			t.Errorf("%s is told that it belongs to %s", who, jobs.Rows[0].BelongsTo)
 		}
 		for op, id := range map[string]string{
-			ipc.QueryCancel: job, ipc.QueryLogs: job, ipc.QueryReplay: said.ID()[:40],
+			ipc.QueryCancel: job, ipc.QueryLogs: job, ipc.QueryReplay: printed.ID()[:40],
 		} {
 			if err := p.Asked(&ipc.Query{Op: op, ID: id}, &struct{}{}); err == nil ||
 				op != ipc.QueryReplay && !strings.Contains(err.Error(), "belongs to user ann") {
@@ -167,7 +167,7 @@ func TestAJobBelongsToWhoSubmittedIt(t *testing.T) {
 }
 
 // fetch asks a peer for bytes as peers do that run tasks, for so long.
-func (l *liar) fetch(p *peertest.Peer, w swarm.Want, patience time.Duration) error {
+func (l *liar) fetch(p *peertest.Peer, w swarm.Want, giveUp time.Duration) error {
 	l.t.Helper()
 	store, err := objects.Open(objects.Config{Limit: 64 << 20})
 	if err != nil {
@@ -179,7 +179,7 @@ func (l *liar) fetch(p *peertest.Peer, w swarm.Want, patience time.Duration) err
 		}
 	}
 	bulk, err := swarm.New(swarm.Config{
-		Self: l.id, Store: store, Programs: l.t.TempDir(), GiveUp: patience,
+		Self: l.id, Store: store, Programs: l.t.TempDir(), GiveUp: giveUp,
 		Dial: func(ctx context.Context, p string) (swarm.Stream, error) { return l.links.OpenBulk(ctx, p) },
 	})
 	if err != nil {

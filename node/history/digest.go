@@ -10,8 +10,8 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// maxGroups bounds a digest. A block with more kinds of attempts is read one by one.
-const maxGroups = 128
+// maxCohorts bounds a digest. A block with more kinds of attempts is read one by one.
+const maxCohorts = 128
 
 // A Digest sums up one block of the history: blockSize attempts that ended in a row. Most
 // questions can count a block, or pass over it, by its digest. So a page that asks every second
@@ -19,7 +19,7 @@ const maxGroups = 128
 // them: tasks pay nothing.
 type Digest struct {
 	block          int
-	Groups         []Group // nil if there are more than maxGroups
+	Groups         []Cohort // one for each kind of attempt; nil if there are more than maxCohorts
 	Began, Ended   Interval
 	Tasks, Parents IDRange
 
@@ -27,13 +27,18 @@ type Digest struct {
 	Sketch atomic.Value
 }
 
-// A Group is the attempts of a block that differ in their IDs, times and messages only.
-type Group struct {
+// Group is the former name of [Cohort].
+//
+// Deprecated: use Cohort.
+type Group = Cohort
+
+// A Cohort counts the attempts of a block that differ in their IDs, times and messages only.
+type Cohort struct {
 	First Attempt
 	Count int
 }
 
-type groupKey struct {
+type cohortKey struct {
 	class      *Class
 	function   string
 	peer       *string
@@ -79,14 +84,14 @@ func (h *attempts) digest(block int) *Digest {
 		block: block, Began: empty, Ended: empty,
 		Tasks: IDRange{first.Task, first.Task}, Parents: IDRange{first.Parent, first.Parent},
 	}
-	groups, last, at := map[groupKey]int{}, groupKey{}, -1
+	cohorts, last, at := map[cohortKey]int{}, cohortKey{}, -1
 	for i := from; i < to; i++ {
 		r := h.at(i)
 		d.Began.add(cmp.Or(r.Started, r.Ended, r.Created))
 		d.Ended.add(r.Ended)
 		d.Tasks.add(&r.Task)
 		d.Parents.add(&r.Parent)
-		k := groupKey{
+		k := cohortKey{
 			class: r.Class, function: r.Function, peer: r.Peer, attempt: r.Number, depth: r.Depth, pid: r.PID,
 			state: r.State,
 		}
@@ -95,15 +100,15 @@ func (h *attempts) digest(block int) *Digest {
 		}
 		if k != last || at < 0 {
 			var known bool
-			if at, known = groups[k]; !known {
+			if at, known = cohorts[k]; !known {
 				at = len(d.Groups)
-				groups[k], d.Groups = at, append(d.Groups, Group{First: *r})
+				cohorts[k], d.Groups = at, append(d.Groups, Cohort{First: *r})
 			}
 			last = k
 		}
 		d.Groups[at].Count++
 	}
-	if len(d.Groups) > maxGroups {
+	if len(d.Groups) > maxCohorts {
 		d.Groups = nil
 	}
 	*kept = d

@@ -17,8 +17,8 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
 )
 
-// patience bounds what is waited for.
-const patience = 10 * time.Second
+// testTimeout bounds what is waited for.
+const testTimeout = 10 * time.Second
 
 // transports are what every rule about handshakes is tested on.
 var transports = map[string]string{"tcp": "/ip4/127.0.0.1/tcp/0", "quic": "/ip4/127.0.0.1/udp/0/quic-v1"}
@@ -114,7 +114,7 @@ func addrsOf(h host.Host) (all []string) {
 // lets the dialler finish first.
 func reach(t testing.TB, from, to host.Host) error {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	if err := from.Connect(ctx, info(to)); err != nil {
 		return err
@@ -124,7 +124,7 @@ func reach(t testing.TB, from, to host.Host) error {
 		return err
 	}
 	defer s.Close()
-	_ = s.SetDeadline(time.Now().Add(patience))
+	_ = s.SetDeadline(time.Now().Add(testTimeout))
 	if _, err := s.Write([]byte("ping")); err != nil {
 		return err
 	}
@@ -135,9 +135,9 @@ func reach(t testing.TB, from, to host.Host) error {
 // eventually waits for a condition.
 func eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); !ok(); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(testTimeout); !ok(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("after %s still not: %s", patience, what)
+			t.Fatalf("after %s still not: %s", testTimeout, what)
 		}
 	}
 }

@@ -175,23 +175,23 @@ func TestPortScannerGetsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	dial := func() net.Conn {
-		c, err := net.DialTimeout("tcp", "127.0.0.1:"+addr, patience)
+		c, err := net.DialTimeout("tcp", "127.0.0.1:"+addr, testTimeout)
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = c.Close() })
-		_ = c.SetDeadline(time.Now().Add(patience))
+		_ = c.SetDeadline(time.Now().Add(testTimeout))
 		return c
 	}
-	for _, said := range []string{
+	for _, greeting := range []string{
 		"GET / HTTP/1.0\r\n\r\n", "\x16\x03\x01\x00\x05hello", strings.Repeat("\xff", 1<<16),
 	} {
 		c := dial()
-		_, _ = io.WriteString(c, said)
+		_, _ = io.WriteString(c, greeting)
 		_ = c.(*net.TCPConn).CloseWrite()
 		b, _ := io.ReadAll(c)
 		if got := strings.TrimPrefix(string(b), "\x13/multistream/1.0.0\n"); got != "" {
-			t.Errorf("after %.20q a scanner reads %q", said, got)
+			t.Errorf("after %.20q a scanner reads %q", greeting, got)
 		}
 	}
 	for _, proto := range []string{"/tls/1.0.0", "/noise", "/plaintext/2.0.0", "/yamux/1.0.0", "/ipfs/id/1.0.0", "ls"} {

@@ -60,9 +60,9 @@ type Keeper struct {
 	log  *slog.Logger
 	busy chan struct{} // requests being answered
 
-	queue  chan peer.ID      // peers to sync with
-	doubts chan network.Conn // that may have been refused
-	served sync.WaitGroup
+	queue       chan peer.ID      // peers to sync with
+	endedAtOnce chan network.Conn // connections that may have been refused
+	served      sync.WaitGroup
 
 	taking  sync.Mutex // one new certificate at a time
 	mu      sync.Mutex // one change of the deny list at a time
@@ -81,7 +81,7 @@ func NewKeeper(cfg KeeperConfig) *Keeper {
 	}
 	return &Keeper{
 		cfg: cfg, m: cfg.Membership, log: cfg.Logger, busy: make(chan struct{}, maxServed),
-		queue: make(chan peer.ID, maxSyncQueue), queued: map[peer.ID]bool{}, doubts: make(chan network.Conn, 1),
+		queue: make(chan peer.ID, maxSyncQueue), queued: map[peer.ID]bool{}, endedAtOnce: make(chan network.Conn, 1),
 	}
 }
 

@@ -295,7 +295,7 @@ func TestBrokenRequests(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_ = s.SetDeadline(time.Now().Add(patience))
+			_ = s.SetDeadline(time.Now().Add(testTimeout))
 			_, _ = s.Write(b)
 			_ = s.CloseWrite()
 			var a syncAnswer

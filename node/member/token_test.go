@@ -267,12 +267,12 @@ func FuzzChain(f *testing.F) {
 
 func TestANewcomerSaysThatNobodyConfirmedItsToken(t *testing.T) {
 	key, _ := testKey(t, 21)
-	var said strings.Builder
+	var out strings.Builder
 	_, err := Open(t.Context(), OpenConfig{
 		Key: key, Dir: t.TempDir(), Invite: testToken(t, testAuthority(1), RolePeer, 0, time.Now()).String(),
-		Logger: slog.New(slog.NewTextHandler(&said, nil)),
+		Logger: slog.New(slog.NewTextHandler(&out, nil)),
 	})
-	if err != nil || !strings.Contains(said.String(), "--bootstrap") || strings.Contains(said.String(), "joined a") {
-		t.Errorf("%v, and the log has: %s", err, &said)
+	if err != nil || !strings.Contains(out.String(), "--bootstrap") || strings.Contains(out.String(), "joined a") {
+		t.Errorf("%v, and the log has: %s", err, &out)
 	}
 }

@@ -96,7 +96,7 @@ func (k *Keeper) ended(_ network.Network, c network.Conn) {
 		return
 	}
 	select {
-	case k.doubts <- c:
+	case k.endedAtOnce <- c:
 	default:
 	}
 }
@@ -107,7 +107,7 @@ func (k *Keeper) inquiring(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case c := <-k.doubts:
+		case c := <-k.endedAtOnce:
 			k.inquire(ctx, c)
 		}
 		if !beat.Sleep(ctx, inquireEvery) {

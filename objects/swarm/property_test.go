@@ -86,8 +86,8 @@ func TestWhatBecomesVisibleIsRight(t *testing.T) {
 			want.CID, want.Maker = cid.Undef, "maker"
 		}
 		one, two := w.join("one", quick, 32<<20), w.join("two", quick, 32<<20)
-		patience := time.Duration(rapid.IntRange(5, 2000).Draw(rt, "patience")) * time.Millisecond
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		timeout := time.Duration(rapid.IntRange(5, 2000).Draw(rt, "timeout")) * time.Millisecond
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		var wg sync.WaitGroup
 		errs := map[*member]error{}

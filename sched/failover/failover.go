@@ -212,7 +212,7 @@ func (f *Jobs) Handle(ev msg.Event) bool {
 		c := f.newCopy(e.Job)
 		c.log = replica.Restore(host{c}, e.Records)
 		if e.Short {
-			c.log.Doubt()
+			c.log.MayLackEntries()
 		}
 	case *msg.LogWritten:
 		if c := f.copies[e.Job]; c != nil && c.write == e.Write {

@@ -92,7 +92,12 @@ func (a *Actor) Class() *Class { return a.job.class(a.Number) }
 // Options are the actor's own.
 func (a *Actor) Options() *raygo.ActorOptions { return a.Class().Options.Actor }
 
-// Life returns the actor's creation task. It is nil only for a dead actor.
+// Creation returns the actor's creation task. It is nil only for a dead actor.
+func (a *Actor) Creation() *Task { return a.creation }
+
+// Life is the former name of [Actor.Creation].
+//
+// Deprecated: use Creation.
 func (a *Actor) Life() *Task { return a.creation }
 
 // Alive reports whether an incarnation takes calls.

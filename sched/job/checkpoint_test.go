@@ -55,7 +55,7 @@ func (c *savedCounter) work(withRef bool) {
 	if !a.Alive() {
 		c.do(&Give{Task: c.actor, Peer: "worker"})
 		var start msg.Assigned
-		a.Life().Assignment(&start)
+		a.Creation().Assignment(&start)
 		c.count = 0
 		for _, checkpoint := range start.Values {
 			c.count = checkpoint.Value.Bytes[0]

@@ -14,12 +14,18 @@ const (
 	// MaxFetches is the number of tries after which the task or process that needs the object
 	// fails.
 	MaxFetches = 10
-	// FetchPatience is the number of tries after which the object is made again, if it can be.
-	FetchPatience = 3
+	// FetchesBeforeRemake is the number of tries after which the object is made again, if it
+	// can be.
+	FetchesBeforeRemake = 3
 	// FetchBackoff is the wait before the second try. It doubles each time, up to FetchBackoffMax.
 	FetchBackoff    = 100 * time.Millisecond
 	FetchBackoffMax = 5 * time.Second
 )
+
+// FetchPatience is the former name of [FetchesBeforeRemake].
+//
+// Deprecated: use FetchesBeforeRemake.
+const FetchPatience = FetchesBeforeRemake
 
 // Copies says where the bytes of a stored object are.
 type Copies struct {
@@ -272,7 +278,7 @@ func (t *Task) missed(from string, ids []raygo.ObjectID, denied []string, why *r
 	switch {
 	case t.Fetches > MaxFetches:
 		t.fail(why)
-	case t.Fetches > FetchPatience && t.job.giveUp(ids...):
+	case t.Fetches > FetchesBeforeRemake && t.job.giveUp(ids...):
 		t.awaitArgs()
 	default: // the holders will be reached, or turn out to be dead
 		t.job.emit(Retry{t, FetchBackoff, FetchBackoffMax, t.Fetches})
@@ -289,7 +295,7 @@ func (e *FetchLost) apply(s *State) {
 		c.Unreached++
 		unreadable := e.Unreadable && o.onlyAtOwner()
 		switch {
-		case (unreadable || c.Unreached > FetchPatience) && s.giveUp(o.ID):
+		case (unreadable || c.Unreached > FetchesBeforeRemake) && s.giveUp(o.ID):
 		case unreadable || c.Unreached > MaxFetches:
 			c.Unreached = 0
 			s.refuse(w, o.ID, msg.Fail(cmp.Or(e.Failure, o.loss(

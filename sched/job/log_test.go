@@ -268,12 +268,12 @@ func FuzzEntries(f *testing.F) {
 
 // BenchmarkLog is what one task costs a detached job: at its owner, and at each follower.
 func BenchmarkLog(b *testing.B) {
-	life := []Entry{submit(1, plain), &Give{taskID(1), "a"}, done(1, "a", 1, inline("value")), release(1)}
-	log := encode(slices.Values(life))
+	entries := []Entry{submit(1, plain), &Give{taskID(1), "a"}, done(1, "a", 1, inline("value")), release(1)}
+	log := encode(slices.Values(entries))
 	b.Run("append", func(b *testing.B) {
 		for b.Loop() {
 			log = log[:0]
-			for _, e := range life {
+			for _, e := range entries {
 				log = Append(log, e)
 			}
 		}

@@ -129,7 +129,7 @@ func (o *Owner) wantLater(w *msg.Want) {
 func (o *Owner) discountFailedFetch(e *job.End) {
 	t := o.State.Awarded(e.Task, e.Award)
 	inGrace := func(id raygo.ObjectID) bool {
-		return o.inFetchGrace(o.State.Object(id), e.Denied, t.Fetches > job.FetchPatience)
+		return o.inFetchGrace(o.State.Object(id), e.Denied, t.Fetches > job.FetchesBeforeRemake)
 	}
 	if t != nil && !t.Settled && slices.ContainsFunc(e.Missing, inGrace) {
 		e.TaskResult = msg.TaskResult{Task: e.Task, Award: e.Award, Status: raygo.StatusNotStarted}

@@ -36,7 +36,7 @@ type actor struct {
 	// so that they do not overtake them.
 	held int
 
-	// dirty is true while the actor is in Group.dirty.
+	// dirty is true while the actor is in Owners.dirty.
 	dirty bool
 
 	// ended is true once the actor's death has been recorded, which happens only once.
@@ -147,7 +147,7 @@ func (t *task) awaitRestart() {
 	}
 	crash := a.Crash
 	t.later(RestartWait, func() {
-		if a.Restarting() && (a.Crash == crash || !a.Life().Serves) {
+		if a.Restarting() && (a.Crash == crash || !a.Creation().Serves) {
 			t.abort(a.Unavailable("the call has waited " + RestartWait.String() + " and has not run"))
 		}
 	})
@@ -188,8 +188,8 @@ func (t *task) unwanted() {
 func (o *Owner) resumeActors() {
 	for _, a := range o.State.Actors() {
 		o.actor(a).ended = a.Death != nil
-		if a.Death != nil && a.Life() != nil {
-			o.task(a.Life()).unwanted()
+		if a.Death != nil && a.Creation() != nil {
+			o.task(a.Creation()).unwanted()
 		}
 		for _, t := range inOrderOfArrival(a.Calls()) {
 			o.task(t).called()
@@ -224,7 +224,7 @@ func (o *Owner) endActors(reason string) {
 
 // ActorView describes an actor.
 func (o *Owner) ActorView(a *job.Actor) msg.Actor {
-	opts, creation := a.Options(), a.Life()
+	opts, creation := a.Options(), a.Creation()
 	v := msg.Actor{
 		ID: a.ID, Class: opts.Class, Name: opts.Name, Namespace: opts.Namespace, KeepAlive: opts.KeepAlive,
 		Options: &a.Class().Options, Created: msg.When(a.Created), Peer: a.Peer, PID: a.PID, Repr: a.Repr,

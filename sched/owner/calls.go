@@ -69,8 +69,8 @@ func (*toActors) WhyTask(tk *ready.Ticket) string {
 	if v := a.o.ActorView(a.state); v.State != msg.ActorAlive {
 		return "its actor is " + v.State + ": " + v.Reason
 	}
-	if !a.o.reaches(a.state.Life().At) {
-		return "its actor is at peer " + a.state.Life().At + ", which is unreachable"
+	if !a.o.reaches(a.state.Creation().At) {
+		return "its actor is at peer " + a.state.Creation().At + ", which is unreachable"
 	}
 	return "it waits behind earlier calls of its actor, which has " + msg.Many(a.state.Pending(), "unfinished call")
 }
@@ -117,7 +117,7 @@ type delivery struct {
 
 // Deliver sends the calls that may leave. It reports whether it did anything, which may have made
 // other tasks ready.
-func (g *Group) Deliver() (did bool) {
+func (g *Owners) Deliver() (did bool) {
 	did = len(g.dirty)+len(g.committed) > 0
 	for i := 0; i < len(g.dirty); i++ { // it may grow
 		a := g.dirty[i]
@@ -145,7 +145,7 @@ func (o *Owner) inventoried(peer string) {
 	o.g.linkCount++
 	o.links[peer] = o.g.linkCount
 	for _, a := range o.State.Actors() {
-		switch creation := a.Life(); {
+		switch creation := a.Creation(); {
 		case creation == nil || creation.At != peer:
 		case a.Dying: // The order to stop it may have been lost.
 			o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: creation.ID, Award: creation.Award, Force: true}})
@@ -158,10 +158,10 @@ func (o *Owner) inventoried(peer string) {
 // give awards to the actor's incarnation all the calls that its mailboxes let go.
 func (a *actor) give() {
 	o, g := a.o, a.o.g
-	if o.ended || !a.state.Alive() || !o.reaches(a.state.Life().At) {
+	if o.ended || !a.state.Alive() || !o.reaches(a.state.Creation().At) {
 		return
 	}
-	creation, d := a.state.Life(), &g.delivery
+	creation, d := a.state.Creation(), &g.delivery
 	*d = delivery{
 		o: o, to: msg.Mark{Task: creation.ID, Award: creation.Award}, peer: creation.At, link: o.links[creation.At],
 		tasks: d.tasks[:0], awards: d.awards[:0],

@@ -20,7 +20,7 @@ const (
 // program, the program's results wait until the change is committed.
 func (a *actor) checkpointed() {
 	o := a.o
-	if creation := a.state.Life(); creation != nil && creation.Lasts && o.log != nil && !o.allLasts() {
+	if creation := a.state.Creation(); creation != nil && creation.Lasts && o.log != nil && !o.allLasts() {
 		o.uncommitted++
 		o.log.Hold(func() { o.uncommitted-- })
 	}
@@ -71,7 +71,7 @@ func (a *actor) secure() {
 // whether there are enough.
 func (a *actor) copyAll(refs []raygo.ObjectID) (enough bool) {
 	o := a.o
-	toDisks := o.copies.saves.irreplaceable != nil && (o.State.Detached || a.state.Life().Lasts)
+	toDisks := o.copies.saves.irreplaceable != nil && (o.State.Detached || a.state.Creation().Lasts)
 	open, seen := slices.Clone(refs), map[*job.Object]bool{}
 	enough = true
 	for i := 0; i < len(open); i++ {
@@ -146,7 +146,7 @@ func (cl *Class) Resting() (n int) {
 		return 0
 	}
 	for _, a := range cl.o.State.Actors() {
-		if a.Class() == cl.state && a.Checkpoint != nil && a.Pending() == 0 && cl.o.task(a.Life()).Queued() {
+		if a.Class() == cl.state && a.Checkpoint != nil && a.Pending() == 0 && cl.o.task(a.Creation()).Queued() {
 			n++
 		}
 	}

@@ -26,7 +26,7 @@ const (
 // leaving. The next owner knows nothing of these requests. It counts what there is and asks anew.
 type copies struct {
 	o *Owner
-	g *Group
+	g *Owners
 
 	// asks has the requests for each object that lacks copies.
 	asks map[raygo.ObjectID]*asks

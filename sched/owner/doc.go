@@ -15,7 +15,7 @@
 //
 //   - which tasks are queued, back off, or wait for a known result (class.go, task.go);
 //   - which peers were asked for copies (copies.go);
-//   - which processes must slow down, because the jobs of a [Group] share its memory (load.go);
+//   - which processes must slow down, because the jobs of [Owners] share one memory (load.go);
 //   - which peers have lost tasks or objects without saying so (trust.go).
 //
 // This package is a part of the peer, and not for programs to import.

@@ -29,7 +29,7 @@ const (
 const SmallInline = 4 << 10
 
 // left is what all jobs together leave of the bounds.
-func (g *Group) left() job.Load {
+func (g *Owners) left() job.Load {
 	return job.Load{
 		Calls:  max(0, g.cfg.MaxTasks-g.load.Calls),
 		Args:   max(0, g.cfg.MaxArgs-g.load.Args),

@@ -40,7 +40,7 @@ type Owner struct {
 	// Gangs reserves the bundles of the job's placement groups.
 	Gangs *gang.Placer
 
-	g *Group
+	g *Owners
 
 	// log gets every entry before it is applied. It is nil for a job without followers, for which
 	// nothing waits to be committed.
@@ -59,7 +59,7 @@ type Owner struct {
 	results []job.Result
 	acting  bool
 
-	// counted is what the job adds to Group.load, as of the last call of weigh.
+	// counted is what the job adds to Owners.load, as of the last call of weigh.
 	counted job.Load
 
 	// tight is true while the job takes so much of the owner's memory that its processes must put
@@ -110,7 +110,7 @@ const maxResults = 1 << 12
 
 // Own makes this peer the owner of a job, new or replayed. log may be nil. The caller then binds the
 // state's classes and calls Resume.
-func (g *Group) Own(state *job.State, term uint64, here *executor.Job, log Log) *Owner {
+func (g *Owners) Own(state *job.State, term uint64, here *executor.Job, log Log) *Owner {
 	o := &Owner{State: state, g: g, log: log, here: here, warnedRefusal: map[string]bool{}}
 	o.full, o.links, o.absent = map[raygo.ProcID][]raygo.TaskID{}, map[string]uint64{}, map[string]bool{}
 	o.unfetched, o.lasting = map[raygo.ObjectID]time.Time{}, map[raygo.ProcID]bool{}

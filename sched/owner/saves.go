@@ -65,7 +65,7 @@ type copyAt struct {
 type disk struct {
 	peer string
 
-	// link is the peer's record in Group.peers when this one was made. It is nil for this peer's
+	// link is the peer's record in Owners.peers when this one was made. It is nil for this peer's
 	// own disk.
 	link *peer
 
@@ -87,7 +87,7 @@ type disk struct {
 }
 
 // isClient reports whether this peer is only there for its programs, and may leave with them.
-func (g *Group) isClient() bool { return g.cfg.Resources.CPU == 0 && g.cfg.Resources.Memory == 0 }
+func (g *Owners) isClient() bool { return g.cfg.Resources.CPU == 0 && g.cfg.Resources.Memory == 0 }
 
 // Keepers tells the owner of a detached job which other peers have its log. Call it whenever they or
 // their links change.

@@ -23,14 +23,14 @@ const (
 	deniedIn  = 10 * time.Second
 )
 
-func (g *Group) rollLater() {
+func (g *Owners) rollLater() {
 	if !g.rollTimed {
 		g.rollTimed = true
 		g.step.After(RollEvery, g.callRoll)
 	}
 }
 
-func (g *Group) callRoll() {
+func (g *Owners) callRoll() {
 	g.rollTimed = false
 	now, long := g.step.Now, map[string]bool{}
 	for _, o := range g.owners {
@@ -58,7 +58,7 @@ func (g *Group) callRoll() {
 }
 
 // Present takes a peer's answer to a roll call.
-func (g *Group) Present(peer string, m *msg.Present) {
+func (g *Owners) Present(peer string, m *msg.Present) {
 	p := g.peers[peer]
 	if p == nil || m.Number == 0 {
 		return
@@ -76,7 +76,7 @@ func (g *Group) Present(peer string, m *msg.Present) {
 }
 
 // endRoll has the tasks tried elsewhere that a peer should have and does not.
-func (g *Group) endRoll(p *peer, present []raygo.TaskID, why string) {
+func (g *Owners) endRoll(p *peer, present []raygo.TaskID, why string) {
 	answered := p.overdue != p.roll
 	p.roll = 0
 	has := make(map[raygo.TaskID]bool, len(present))

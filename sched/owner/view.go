@@ -69,13 +69,13 @@ func (cl *Class) Counts() (pending, ready int) {
 }
 
 // PastBound counts the holds that jobs had no room for.
-func (g *Group) PastBound() int { return g.pastBound }
+func (g *Owners) PastBound() int { return g.pastBound }
 
 // Waits counts the processes that a full mailbox holds back, and the peers that the job waits for.
 func (o *Owner) Waits() (callers, peers int) { return len(o.full), len(o.absent) }
 
 // Check returns the first contradiction within the jobs, or between a job and its owner's notes.
-func (g *Group) Check() error {
+func (g *Owners) Check() error {
 	var load job.Load
 	for _, o := range g.owners {
 		if err := cmp.Or(o.State.Check(), o.check()); err != nil {

@@ -203,7 +203,7 @@ func (p *peer) restart() {
 	if p.disk != nil {
 		p.log = Restore(p, p.disk)
 		if p.short {
-			p.log.Doubt()
+			p.log.MayLackEntries()
 		}
 		p.turn()
 	}

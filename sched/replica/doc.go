@@ -28,7 +28,7 @@
 // is silent. The follower does only when the leader's process has certainly ended, and only if their
 // logs have agreed since they were last apart. That stops a peer that comes back with an old log.
 //
-// A member that may have lost writes with its machine does not vote as if it had them (doubt.go).
+// A member that may have lost writes with its machine does not vote as if it had them (lostwrites.go).
 //
 // # Saying things again
 //

@@ -123,7 +123,7 @@ type Log struct {
 	written bool
 
 	// mayLackEntries says that the log may have lost entries that it had acknowledged. That
-	// restricts its votes until it has caught up with a leader: see doubt.go.
+	// restricts its votes until it has caught up with a leader: see lostwrites.go.
 	mayLackEntries bool
 
 	// leaderCommit is the highest commit index that a leader has named meanwhile, in an append that

@@ -87,8 +87,8 @@ type Record struct {
 	// These say how to write the record, and are no part of it.
 	Sync bool `cbor:"-"` // it must outlive a loss of power, as must every record with a Snapshot
 
-	// Doubt says that the log may still lack entries that it has acknowledged. Call Log.Doubt after
-	// the next Restore too.
+	// Doubt says that the log may still lack entries that it has acknowledged. Call
+	// Log.MayLackEntries after the next Restore too.
 	Doubt bool `cbor:"-"`
 }
 

@@ -96,8 +96,8 @@ func TestPeersThatIsolateLessGetNoTasks(t *testing.T) {
 		return []string{"--isolation", string(launch.TierProcessGroup)}
 	}})
 	const warning = "tasks are not isolated from this user"
-	eventually(t, "the one that isolates nothing says so", func() bool { return c.Peer(1).Said(warning) })
-	if best.Tier.AtLeast(launch.TierNamespaces) && c.Peer(0).Said(warning) {
+	eventually(t, "the one that isolates nothing says so", func() bool { return c.Peer(1).Logged(warning) })
+	if best.Tier.AtLeast(launch.TierNamespaces) && c.Peer(0).Logged(warning) {
 		t.Errorf("a peer of tier %s says that %s", best.Tier, warning)
 	}
 	ids := c.IDs()

@@ -17,8 +17,8 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// patience is when a test that waits for a visitor is given up.
-const patience = 30 * time.Second
+// testTimeout is when a test that waits for a visitor is given up.
+const testTimeout = 30 * time.Second
 
 var (
 	visit      = raygo.Func2(visitFn)
@@ -87,7 +87,7 @@ func (d *desk) next(t *testing.T) *visitor {
 	case v := <-d.visitors:
 		t.Cleanup(func() { _ = v.conn.Close() })
 		return v
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Fatal("nobody comes to the desk")
 		return nil
 	}

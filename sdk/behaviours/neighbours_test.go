@@ -188,9 +188,9 @@ func testOwnPaths(t *testing.T, tier launch.Tier) {
 	keys := []string{theirs.Key, theirs.Dir + "/keys/peer.key"}
 	check("while the peer runs", false, keys...)
 	ctx, _ := attach(t, ours.Socket)
-	said, err := raygo.Get(ctx, shellSays.Remote(ctx, "rm "+theirs.Socket))
+	output, err := raygo.Get(ctx, shellSays.Remote(ctx, "rm "+theirs.Socket))
 	if err != nil || !fileExists(theirs.Socket) {
-		t.Errorf("a task removed the peer's socket: %q, %v", said, err)
+		t.Errorf("a task removed the peer's socket: %q, %v", output, err)
 	}
 	neighbour.kill9(t)
 	peer("third") // a peer that starts drops stale notes

@@ -86,7 +86,7 @@ func TestAGivenAddressWins(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = p.Stop() }()
-	at := func(variable, option string) (peer, said string) {
+	at := func(variable, option string) (peer, note string) {
 		t.Helper()
 		cmd := exec.Command("/proc/self/exe")
 		cmd.Env = append(os.Environ(), "P2P_ROLE=carrier", "P2P_ADDRESS="+option, raygo.AddressEnv+"="+variable)
@@ -98,15 +98,15 @@ func TestAGivenAddressWins(t *testing.T) {
 		}
 		return string(out), stderr.String()
 	}
-	if peer, said := at("unix:///nowhere", p.Address()); peer != p.ID() || said != "" {
-		t.Errorf("with raygo.Address it runs at %s, not %s, and says %q", peer, p.ID(), said)
+	if peer, note := at("unix:///nowhere", p.Address()); peer != p.ID() || note != "" {
+		t.Errorf("with raygo.Address it runs at %s, not %s, and says %q", peer, p.ID(), note)
 	}
-	if peer, said := at(p.Address(), ""); peer != p.ID() || strings.Count(said, "\n") != 1 ||
-		!strings.Contains(said, p.Address()) {
-		t.Errorf("with $%s it runs at %s, not %s, and says %q", raygo.AddressEnv, peer, p.ID(), said)
+	if peer, note := at(p.Address(), ""); peer != p.ID() || strings.Count(note, "\n") != 1 ||
+		!strings.Contains(note, p.Address()) {
+		t.Errorf("with $%s it runs at %s, not %s, and says %q", raygo.AddressEnv, peer, p.ID(), note)
 	}
-	if peer, said := at("", ""); peer == p.ID() || strings.Count(said, "\n") != 1 || !strings.Contains(said, "inside") {
-		t.Errorf("without an address it runs at %s, and says %q", peer, said)
+	if peer, note := at("", ""); peer == p.ID() || strings.Count(note, "\n") != 1 || !strings.Contains(note, "inside") {
+		t.Errorf("without an address it runs at %s, and says %q", peer, note)
 	}
 }
 

@@ -175,12 +175,12 @@ func TestPeersOfTwoPlatforms(t *testing.T) {
 		for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
 			var x ipc.Explanation
 			err := c.Peer(0).Asked(&ipc.Query{Op: ipc.QueryExplain, ID: id}, &x)
-			said := strings.Join(x.Decisions, "\n") + x.Task.Reason
-			if strings.Contains(said, "raygo run --platform "+other) {
+			reasons := strings.Join(x.Decisions, "\n") + x.Task.Reason
+			if strings.Contains(reasons, "raygo run --platform "+other) {
 				break
 			}
 			if time.Now().After(end) {
-				t.Fatalf("explain does not name the command that adds the platform: %q, %v", said, err)
+				t.Fatalf("explain does not name the command that adds the platform: %q, %v", reasons, err)
 			}
 		}
 		if _, err := raygo.Cancel(ctx, ref); err != nil {

@@ -10,7 +10,7 @@ import (
 
 func TestAClientSpeaksToTheDirectoryOnlyForItsUser(t *testing.T) {
 	own, other := msg.Key{User: "ann"}, msg.Key{User: "bob"}
-	said := &msg.Directory{
+	sent := &msg.Directory{
 		Request: &msg.DirectoryRequest{Key: other, Peers: []string{"known", "unknown"}},
 		Checked: &msg.NameChecked{Check: msg.NameCheck{Key: other}},
 		Report:  &msg.NameReport{Names: []msg.ReportedName{{Key: other}, {Key: own}}},
@@ -21,7 +21,7 @@ func TestAClientSpeaksToTheDirectoryOnlyForItsUser(t *testing.T) {
 		Checked: &msg.NameChecked{Check: msg.NameCheck{Key: own}},
 		Report:  &msg.NameReport{Names: []msg.ReportedName{{Key: own}}},
 	}
-	if diff := cmp.Diff(want, ownPart("ann", said, func(peer string) bool { return peer != "known" })); diff != "" {
+	if diff := cmp.Diff(want, ownPart("ann", sent, func(peer string) bool { return peer != "known" })); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -9,8 +9,8 @@
 //  4. The entry that was served longest ago.
 //
 // A program may have a class for each of its tasks, so a step must not look at every entry. Entries
-// that would find room in the same places form a group, of which only the first few are active. The
-// others are suspended until one of those leaves (group.go).
+// that would find room in the same places form a bucket, of which only the first few are active. The
+// others are suspended until one of those leaves (bucket.go).
 package rank
 
 import (
@@ -44,10 +44,10 @@ type Share struct {
 	// than the clock when the job first wanted one. It is never equal for two jobs that want room.
 	served int64
 
-	// groups has the job's entries that want room, by what they need. recent caches the group that
+	// buckets has the job's entries that want room, by what they need. recent caches the bucket that
 	// was last joined, and may be nil.
-	groups map[groupKey]*group
-	recent *group
+	buckets map[bucketKey]*bucket
+	recent  *bucket
 }
 
 // Waiting counts the job's tasks that wait for room at this peer.
@@ -84,9 +84,9 @@ type Entry struct {
 	// failed is the last pass in which its turn found no room. It gets no other turn in that pass.
 	failed uint64
 
-	// An entry has a group exactly while need.Wanted is set. It is then either active, or suspended at
+	// An entry has a bucket exactly while need.Wanted is set. It is then either active, or suspended at
 	// heapIndex.
-	group       *group
+	bucket      *bucket
 	active      bool
 	activeSince int64 // Unix nanoseconds
 	heapIndex   int
@@ -128,13 +128,13 @@ func (q *Queue) Len() int { return len(q.active) }
 // Update says what an entry wants from now on.
 func (q *Queue) Update(e *Entry, need Need) {
 	e.Share.waiting += need.Tasks - e.need.Tasks
-	regroup := need.Wanted != e.need.Wanted || keyOf(&need) != keyOf(&e.need)
+	moves := need.Wanted != e.need.Wanted || keyOf(&need) != keyOf(&e.need)
 	e.need = need
-	if !regroup {
+	if !moves {
 		return
 	}
 	wasActive := e.active
-	if e.group != nil {
+	if e.bucket != nil {
 		q.leave(e)
 	}
 	if !need.Wanted {
@@ -203,7 +203,7 @@ func (q *Queue) turn(e *Entry) {
 	e.served = q.tick()
 	e.Share.served = e.served
 	q.sorted = false
-	if e.group != nil {
+	if e.bucket != nil {
 		q.rotate(e)
 	}
 }

@@ -125,7 +125,7 @@ func TestManyClassesAreServedInOrderAndCostNoMoreTurns(t *testing.T) {
 	}
 }
 
-func TestAFullGroupHoldsUpOnlyItsLikes(t *testing.T) {
+func TestAFullBucketHoldsUpOnlyItsLikes(t *testing.T) {
 	m, share := newMachine(), new(Share)
 	var all []*class
 	for range MaxActive {

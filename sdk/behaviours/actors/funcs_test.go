@@ -150,8 +150,8 @@ func addByNameFn(ctx context.Context, name string) (int, error) {
 
 // Room counts how many calls are in it at once. When it is closed, it leaves a file.
 type Room struct {
-	life   context.Context
-	closed string
+	actorCtx context.Context
+	closed   string
 
 	mu        sync.Mutex
 	now, most int
@@ -163,7 +163,7 @@ var (
 )
 
 func newRoom(ctx context.Context, closed string) (*Room, error) {
-	return &Room{life: ctx, closed: closed}, nil
+	return &Room{actorCtx: ctx, closed: closed}, nil
 }
 
 func (r *Room) Stay(ctx context.Context, d time.Duration) (int, error) {
@@ -175,11 +175,11 @@ func (r *Room) Stay(ctx context.Context, d time.Duration) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.now--
-	return r.most, errors.Join(err, r.life.Err())
+	return r.most, errors.Join(err, r.actorCtx.Err())
 }
 
 func (r *Room) Close() error {
-	<-r.life.Done()
+	<-r.actorCtx.Done()
 	return os.WriteFile(r.closed, nil, 0o600)
 }
 

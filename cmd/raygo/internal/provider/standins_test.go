@@ -73,21 +73,21 @@ func TestAHostThatWasSignalledSaysSoAndKeepsNoFolder(t *testing.T) {
 	s, m, dir, group := startHost(t)
 	syscall.Kill(-group, syscall.SIGTERM)
 	eventually(t, "it has ended", func() bool { return stateOf(t, s, m) == Ended })
-	said, err := s.Remove(t.Context(), m)
+	text, err := s.Remove(t.Context(), m)
 	left, _ := filepath.Glob(filepath.Join(dir, m.Name+"*"))
-	if err != nil || !strings.Contains(said, "enable-linger") || len(left) > 0 {
-		t.Errorf("it says %q, %v, and leaves %v", said, err, left)
+	if err != nil || !strings.Contains(text, "enable-linger") || len(left) > 0 {
+		t.Errorf("it says %q, %v, and leaves %v", text, err, left)
 	}
 }
 
 func TestAHostThatCannotRunThePeerSaysWhy(t *testing.T) {
-	for said, want := range map[string]string{"GLIBC_2.34 not found": "CGO_ENABLED=0", "Permission denied": "noexec"} {
+	for text, want := range map[string]string{"GLIBC_2.34 not found": "CGO_ENABLED=0", "Permission denied": "noexec"} {
 		dir := standIns(t, map[string]string{
-			"ssh": localSSH, "peer": "echo " + said + "; exit 1", "raygo-peer": "false",
+			"ssh": localSSH, "peer": "echo " + text + "; exit 1", "raygo-peer": "false",
 		})
 		err := (&SSH{Peer: filepath.Join(dir, "peer")}).Add(t.Context(), Machine{Name: "m", Host: "h"}, "true")
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v", said, err)
+			t.Errorf("%s: %v", text, err)
 		}
 	}
 }

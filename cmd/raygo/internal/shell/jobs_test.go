@@ -13,9 +13,9 @@ func TestAsManyCommandsFitAsJobsSays(t *testing.T) {
 			t.Errorf("-j %s on four peers of one CPU: %d commands of %g CPUs, want %d", jobs, window, each, want)
 		}
 	}
-	said := ""
-	o := Options{Jobs: "8", CPUs: 2, Note: func(text string) { said = text }}
-	if _, each := o.plan(4); each != 2 || !strings.Contains(said, "room for 2 commands") {
-		t.Errorf("with --num-cpus 2 each has %g, and the note is %q", each, said)
+	note := ""
+	o := Options{Jobs: "8", CPUs: 2, Note: func(text string) { note = text }}
+	if _, each := o.plan(4); each != 2 || !strings.Contains(note, "room for 2 commands") {
+		t.Errorf("with --num-cpus 2 each has %g, and the note is %q", each, note)
 	}
 }

@@ -51,7 +51,7 @@ func (l *loop) observe(ctx context.Context) error {
 	}
 	l.jobs = status.Jobs
 	l.askOfUnlisted(ctx, c, status.Nodes.Rows)
-	l.excuseSilence(now)
+	l.discountOwnOutage(now)
 	l.Demands = scaler.Shortfall(status.Requested, status.Nodes.Rows)
 	for _, d := range status.Demands {
 		if d.Waits == "" {
@@ -190,9 +190,9 @@ func (l *loop) tellEnded(ctx context.Context, c *ask.Client) {
 	}
 }
 
-// excuseSilence keeps the time for which this machine was cut off or asleep from counting against the others.
-// They do not all have their links back at the same moment.
-func (l *loop) excuseSilence(now time.Time) {
+// discountOwnOutage keeps the time for which this machine was cut off or asleep from counting
+// against the others. They do not all have their links back at the same moment.
+func (l *loop) discountOwnOutage(now time.Time) {
 	cutOff, slept := l.CutOff(), now.Sub(l.observed) > askTimeout
 	if cutOff && !l.wasCutOff {
 		l.note("%s", CutOffNote)

@@ -2,10 +2,12 @@ package owner
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -32,8 +34,21 @@ type Host interface {
 	Expire(id raygo.JobID, why string)
 }
 
-// Group is the owners at one peer, with what they share. It is not safe for concurrent use.
-type Group struct {
+// Group is the former name of [Owners].
+//
+// Deprecated: use Owners.
+type Group = Owners
+
+// NewGroup is the former name of [NewOwners].
+//
+// Deprecated: use NewOwners.
+func NewGroup(cfg msg.Config, step *msg.Step, host Host, placer *place.Placer, exec *executor.Executor) *Owners {
+	return NewOwners(cfg, step, host, placer, exec)
+}
+
+// Owners has the Owner of each job that this peer owns, and what they share. It is not safe for
+// concurrent use.
+type Owners struct {
 	cfg    msg.Config
 	step   *msg.Step
 	host   Host
@@ -114,13 +129,13 @@ type peer struct {
 	faulty bool
 }
 
-// NewGroup makes a group without jobs or peers.
-func NewGroup(cfg msg.Config, step *msg.Step, host Host, placer *place.Placer, exec *executor.Executor) *Group {
-	return &Group{cfg: cfg, step: step, host: host, placer: placer, exec: exec, peers: map[string]*peer{}}
+// NewOwners returns Owners without jobs or peers.
+func NewOwners(cfg msg.Config, step *msg.Step, host Host, placer *place.Placer, exec *executor.Executor) *Owners {
+	return &Owners{cfg: cfg, step: step, host: host, placer: placer, exec: exec, peers: map[string]*peer{}}
 }
 
 // PeerUp adds another peer, or changes what is known of it.
-func (g *Group) PeerUp(e *msg.PeerUp) {
+func (g *Owners) PeerUp(e *msg.PeerUp) {
 	p := g.peers[e.Peer]
 	takesMore := p == nil || p.draining && !e.Draining
 	if p == nil {
@@ -150,7 +165,7 @@ func (g *Group) PeerUp(e *msg.PeerUp) {
 }
 
 // PeerDown says that a peer is out of reach. Each job gives up what it has there by [Owner.Lose].
-func (g *Group) PeerDown(id string) {
+func (g *Owners) PeerDown(id string) {
 	delete(g.peers, id)
 	g.order = slices.DeleteFunc(g.order, func(p *peer) bool { return p.id == id })
 	for _, o := range g.owners {
@@ -162,7 +177,7 @@ func (g *Group) PeerDown(id string) {
 }
 
 // Leaving says that a peer drains, which may be this one. What only it has is copied to others.
-func (g *Group) Leaving(id string) {
+func (g *Owners) Leaving(id string) {
 	switch p := g.peers[id]; {
 	case id == g.cfg.Self:
 		g.draining = true
@@ -179,20 +194,20 @@ func (g *Group) Leaving(id string) {
 	}
 }
 
-func (g *Group) send(peer string, m msg.Message) {
+func (g *Owners) send(peer string, m msg.Message) {
 	if g.peers[peer] != nil {
 		g.step.Emit(&msg.Send{To: peer, Msg: m})
 	}
 }
 
-// backoff doubles from base up to limit, with jitter over the upper half.
-func (g *Group) backoff(base, limit time.Duration, tries uint32) time.Duration {
+// backoff doubles from base up to limit, with jitter over the upper half. A limit of 0 is none.
+func (g *Owners) backoff(base, limit time.Duration, tries uint32) time.Duration {
 	if base <= 0 {
 		return 0
 	}
-	d := base << min(max(tries, 1)-1, 30)
-	if d <= 0 || limit > 0 && d > limit {
-		d = max(limit, base)
+	if limit <= 0 {
+		limit = math.MaxInt64
 	}
+	d := backoff.After(int(min(max(tries, 1)-1, 30)), base, max(limit, base))
 	return d/2 + time.Duration(g.step.Rand.Int64N(int64(d/2)+1))
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// MaxActive is how many entries of one group get turns. While they all wait, so do the suspended
+// MaxActive is how many entries of one bucket get turns. While they all wait, so do the suspended
 // ones, though one of those may be up to half as large and fit.
 const MaxActive = 16
 
@@ -19,23 +19,23 @@ const (
 	// timeSlice is how long an entry that is being served stays active while its equals are
 	// suspended.
 	timeSlice = 100 * time.Millisecond
-	// keptGroups is how many groups a job may have before empty ones are dropped.
-	keptGroups = 64
+	// keptBuckets is how many buckets a job may have before empty ones are dropped.
+	keptBuckets = 64
 )
 
-// groupKey is what the entries of a group have in common, besides their job. The next task is part of
+// bucketKey is what the entries of a bucket have in common, besides their job. The next task is part of
 // it because a deeper one, or one that reads stored values, may be what all others wait for.
-type groupKey struct {
+type bucketKey struct {
 	kind uint64
 	next msg.NextTask
 }
 
-func keyOf(n *Need) groupKey { return groupKey{kind: n.Kind, next: n.NextTask} }
+func keyOf(n *Need) bucketKey { return bucketKey{kind: n.Kind, next: n.NextTask} }
 
-// group is the entries of a job that would find room in about the same places. None is suspended
+// bucket is the entries of a job that would find room in about the same places. None is suspended
 // unless MaxActive are active, and none that is suspended has a higher priority than an active one.
-type group struct {
-	key       groupKey
+type bucket struct {
+	key       bucketKey
 	active    []*Entry
 	suspended entryHeap
 }
@@ -64,27 +64,27 @@ func Mix(h, v uint64) uint64 {
 	return h ^ h>>32
 }
 
-// group finds or makes a group of the job.
-func (s *Share) group(key groupKey) *group {
+// bucket finds or makes a bucket of the job.
+func (s *Share) bucket(key bucketKey) *bucket {
 	if s.recent != nil && s.recent.key == key {
 		return s.recent
 	}
-	g := s.groups[key]
+	g := s.buckets[key]
 	if g == nil {
-		if s.groups == nil {
-			s.groups = map[groupKey]*group{}
+		if s.buckets == nil {
+			s.buckets = map[bucketKey]*bucket{}
 		}
-		g = &group{key: key}
-		s.groups[key] = g
+		g = &bucket{key: key}
+		s.buckets[key] = g
 	}
 	s.recent = g
 	return g
 }
 
-// join puts an entry into the group of its need.
+// join puts an entry into the bucket of its need.
 func (q *Queue) join(e *Entry) {
-	g := e.Share.group(keyOf(&e.need))
-	e.group = g
+	g := e.Share.bucket(keyOf(&e.need))
+	e.bucket = g
 	if len(g.active) == MaxActive {
 		last := slices.MaxFunc(g.active, compare)
 		if e.Priority <= last.Priority {
@@ -96,9 +96,9 @@ func (q *Queue) join(e *Entry) {
 	q.activate(e)
 }
 
-// leave takes an entry out of its group.
+// leave takes an entry out of its bucket.
 func (q *Queue) leave(e *Entry) {
-	g := e.group
+	g := e.bucket
 	if e.active {
 		q.deactivate(e)
 		if len(g.suspended) > 0 {
@@ -107,17 +107,17 @@ func (q *Queue) leave(e *Entry) {
 	} else {
 		heap.Remove(&g.suspended, e.heapIndex)
 	}
-	e.group = nil
-	if len(g.active) == 0 && len(e.Share.groups) > keptGroups {
-		delete(e.Share.groups, g.key)
+	e.bucket = nil
+	if len(g.active) == 0 && len(e.Share.buckets) > keptBuckets {
+		delete(e.Share.buckets, g.key)
 		e.Share.recent = nil
 	}
 }
 
 // rotate lets an entry that was just served give way to a suspended equal, once its time is up.
 func (q *Queue) rotate(e *Entry) {
-	g := e.group
-	if !e.active { // its turn has moved it to another group
+	g := e.bucket
+	if !e.active { // its turn has moved it to another bucket
 		heap.Fix(&g.suspended, e.heapIndex)
 		return
 	}
@@ -132,13 +132,13 @@ func (q *Queue) rotate(e *Entry) {
 
 func (q *Queue) suspend(e *Entry) {
 	q.deactivate(e)
-	heap.Push(&e.group.suspended, e)
+	heap.Push(&e.bucket.suspended, e)
 	e.Demand.Suspend()
 }
 
 func (q *Queue) activate(e *Entry) {
 	e.active, e.activeSince = true, q.step.Now.UnixNano()
-	e.group.active = append(e.group.active, e)
+	e.bucket.active = append(e.bucket.active, e)
 	q.active = append(q.active, e)
 	q.sorted = false
 	q.again = true
@@ -146,7 +146,7 @@ func (q *Queue) activate(e *Entry) {
 
 func (q *Queue) deactivate(e *Entry) {
 	e.active = false
-	e.group.active = without(e.group.active, e)
+	e.bucket.active = without(e.bucket.active, e)
 	q.active = without(q.active, e)
 	q.sorted = false
 }
@@ -161,7 +161,7 @@ func without(all []*Entry, e *Entry) []*Entry {
 	return all[:last]
 }
 
-// entryHeap has the suspended entries of a group, the highest in rank first.
+// entryHeap has the suspended entries of a bucket, the highest in rank first.
 type entryHeap []*Entry
 
 // first removes the highest entry.
@@ -173,7 +173,7 @@ func (h *entryHeap) first() *Entry {
 
 func (h entryHeap) Len() int { return len(h) }
 
-// Less leaves out what is equal within a group. An entry that is about to leave has its new depth already.
+// Less leaves out what is equal within a bucket. An entry that is about to leave has its new depth already.
 func (h entryHeap) Less(i, k int) bool {
 	a, b := h[i], h[k]
 	if a.Priority != b.Priority {

@@ -43,7 +43,7 @@ func TestAShortLogElectsNobodyWithoutAllVoters(t *testing.T) {
 	if got := b.log.WaitsFor(); !slices.Equal(got, []string{"a"}) {
 		t.Fatalf("it waits for %v", got)
 	}
-	b.kill() // the doubt outlives a restart
+	b.kill() // it may lack entries after a restart too
 	b.restart()
 	b.mustWait()
 	a.restart()
@@ -53,7 +53,7 @@ func TestAShortLogElectsNobodyWithoutAllVoters(t *testing.T) {
 	b.mustWork()
 }
 
-func TestAPersonMayEndTheDoubt(t *testing.T) {
+func TestAPersonMayOverruleLostWrites(t *testing.T) {
 	_, b, _ := shortFollower(t)
 	b.mustWait()
 	b.seen = nil // what only a had is given up

@@ -10,7 +10,7 @@ import (
 
 // behaviour 113: backoff doubles, has jitter over its upper half, and a limit
 func TestBackoff(t *testing.T) {
-	g := &Group{step: &msg.Step{Rand: rand.New(rand.NewPCG(3, 0))}}
+	g := &Owners{step: &msg.Step{Rand: rand.New(rand.NewPCG(3, 0))}}
 	seen := map[time.Duration]bool{}
 	for n := uint32(1); n < 90; n++ {
 		want := min(time.Second<<min(n-1, 30), 30*time.Second)

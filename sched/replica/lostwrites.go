@@ -20,8 +20,13 @@ func (p position) compare(q position) int {
 	return cmp.Or(cmp.Compare(p.term, q.term), cmp.Compare(p.index, q.index))
 }
 
-// Doubt says that a restored log may lack its last entries.
-func (l *Log) Doubt() { l.mayLackEntries = true }
+// MayLackEntries says that a restored log may lack its last entries.
+func (l *Log) MayLackEntries() { l.mayLackEntries = true }
+
+// Doubt is the former name of [Log.MayLackEntries].
+//
+// Deprecated: use MayLackEntries.
+func (l *Log) Doubt() { l.MayLackEntries() }
 
 func (l *Log) end() position {
 	term, err := l.store.Term(l.store.last())
