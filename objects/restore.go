@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 )
 
 // restore reads an object back into its new range, verifies it, and wakes the Pins that wait for
@@ -60,7 +61,7 @@ func (sp *spiller) readBlock(e *entry, i int, b []byte) error {
 	var last error
 	for try := range readTries {
 		if try > 0 {
-			<-time.After(firstBackoff << (try - 1))
+			<-time.After(backoff.After(try-1, firstBackoff, lastBackoff))
 		}
 		_, err := e.disk.file.ReadAt(b, e.disk.off+int64(i)*BlockSize)
 		if errors.Is(err, io.EOF) {

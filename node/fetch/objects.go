@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/objects/swarm"
 	"github.com/raygo/raygo/sched/msg"
@@ -133,7 +134,6 @@ func (f *Fetcher) CopyHere(e *msg.CopyHere) {
 		return
 	}
 	f.Loop.Go(func() {
-		wait := copyRetry
 		for try := 1; ; try++ {
 			err := f.bring(f.ctx, &src, swarm.ForCopy, true)
 			if err == nil {
@@ -151,8 +151,7 @@ func (f *Fetcher) CopyHere(e *msg.CopyHere) {
 				return
 			}
 			select {
-			case <-time.After(wait):
-				wait *= 2
+			case <-time.After(backoff.After(try-1, copyRetry, copyRetryMost)):
 			case <-f.ctx.Done():
 				return
 			}
@@ -162,8 +161,9 @@ func (f *Fetcher) CopyHere(e *msg.CopyHere) {
 
 // A failed copy is retried with doubling pauses, because a draining peer waits for it.
 const (
-	copyTries = 6
-	copyRetry = 250 * time.Millisecond
+	copyTries     = 6
+	copyRetry     = 250 * time.Millisecond
+	copyRetryMost = 4 * time.Second
 )
 
 // Evicted tells the core of copies that the store dropped.

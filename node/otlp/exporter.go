@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raygo/raygo/internal/backoff"
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
@@ -34,7 +35,7 @@ const (
 	gather     = time.Second // the longest wait for a batch to fill
 	tries      = 5
 	firstPause = 500 * time.Millisecond
-	maxPause   = 2 * time.Minute // of those that a collector asks for
+	maxPause   = 2 * time.Minute // also of those that a collector asks for
 	farewell   = 2 * time.Second // time to flush the queue at shutdown
 )
 
@@ -145,7 +146,7 @@ func (e *Exporter) send(ctx context.Context, spans []Span) {
 	a := e.post(ctx, body)
 	for try := 1; try < tries && a.temporary && ctx.Err() == nil; try++ {
 		// Peers that were refused together should not come back together.
-		pause := firstPause << (try - 1)
+		pause := backoff.After(try-1, firstPause, maxPause)
 		select {
 		case <-time.After(max(pause, a.retryAfter) + rand.N(pause/2)):
 			a = e.post(ctx, body)

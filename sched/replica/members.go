@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/backoff"
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
@@ -226,7 +227,8 @@ func (l *Log) stand() {
 	if !l.due(l.standAt) {
 		return
 	}
-	l.standAt = l.now.Add(time.Duration(copies+turn) * standStep << min(l.stood, 4))
+	round := time.Duration(copies+turn) * standStep
+	l.standAt = l.now.Add(backoff.After(l.stood, round, 16*round))
 	l.stood++
 	if l.isVoter(l.id) && l.mayElect(l.end()) {
 		must(l.node.Campaign())

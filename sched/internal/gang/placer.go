@@ -330,7 +330,8 @@ func (p *Placer) beginRound() {
 		ask(m)
 	}
 	if len(r.silent) > 0 {
-		p.step.AfterIf(answerWait<<min(p.failures/4, 4), func() bool { return p.round == r }, func() {
+		wait := backoff.After(p.failures/4, answerWait, 16*answerWait)
+		p.step.AfterIf(wait, func() bool { return p.round == r }, func() {
 			clear(r.silent)
 			p.run()
 		})
