@@ -16,7 +16,8 @@ func get(t *testing.T, n *Node, path, host, token string) (status int, body stri
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.Host = host; token != "" {
+	r.Host = host
+	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	resp, err := http.DefaultClient.Do(r)

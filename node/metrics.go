@@ -29,7 +29,8 @@ func (n *Node) openMetrics() {
 		return
 	}
 	n.registry.MustRegister(scrape.Func(n.meter.Metrics))
-	if n.spans = tracing.New(n.self.ID, Version, n.log); n.spans != nil {
+	n.spans = tracing.New(n.self.ID, Version, n.log)
+	if n.spans != nil {
 		n.registry.MustRegister(scrape.Func(n.spans.Metrics))
 	}
 }

@@ -42,7 +42,8 @@ func (n *Node) open() (err error) {
 	var identifying sync.WaitGroup // side by side: each takes a millisecond or two
 	identifying.Go(func() { keyErr = n.identify() })
 	n.machine, err = machine.Detect(n.ctx, machine.Options{GPUs: n.cfg.GPUs})
-	if identifying.Wait(); keyErr != nil {
+	identifying.Wait()
+	if keyErr != nil {
 		return keyErr
 	}
 	if err != nil {

@@ -107,7 +107,8 @@ func (s *freeSet) take(n uint64) (Extent, bool) {
 		r = r.next
 	}
 	if r == nil || r.Size < n {
-		if r = s.smallestFrom(bin + 1); r == nil {
+		r = s.smallestFrom(bin + 1)
+		if r == nil {
 			r = s.searchAll(bin, n)
 		}
 	}
@@ -177,7 +178,8 @@ func (s *freeSet) insert(r *freeRange) {
 	s.total += r.Size
 	s.byStart[r.Offset], s.byEnd[r.Offset+r.Size] = r, r
 	bin := binOf(r.Size)
-	if r.next = s.bins[bin]; r.next != nil {
+	r.next = s.bins[bin]
+	if r.next != nil {
 		r.next.prev = r
 	}
 	s.bins[bin] = r

@@ -26,7 +26,8 @@ func (m *model) mark(e Extent, from, to byte, t *rapid.T) {
 func (m *model) longest(state byte) uint64 {
 	var best, run uint64
 	for _, p := range m.page {
-		if run++; p != state {
+		run++
+		if p != state {
 			run = 0
 		}
 		best = max(best, run)

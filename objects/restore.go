@@ -33,7 +33,10 @@ func (sp *spiller) restore(e *entry) {
 	for _, w := range waiters {
 		if err != nil {
 			sp.room.failPin(w, err)
-		} else if w.left--; w.left == 0 && w.err == nil {
+			continue
+		}
+		w.left--
+		if w.left == 0 && w.err == nil {
 			close(w.done)
 		}
 	}

@@ -133,7 +133,8 @@ func TestAPeerThatIsGoneIsNotWaitedFor(t *testing.T) {
 			c.run(20 * time.Second)
 			c.wantAt()
 			c.sites[0].step(&death)
-			if c.run(100 * time.Millisecond); len(c.at()) != 1 {
+			c.run(100 * time.Millisecond)
+			if len(c.at()) != 1 {
 				t.Errorf("after %+v it has processes at %v", death, c.at())
 			}
 		})
@@ -217,7 +218,8 @@ func TestAProcessThatIsCutOffIsHeldBack(t *testing.T) {
 	add := s.define("add", c.add, methodOpts(0))
 	c.isolate(s, 10*time.Second)
 	for !s.c.procs[s.driver].halted {
-		if s.seq++; s.seq > 20 {
+		s.seq++
+		if s.seq > 20 {
 			t.Fatal("it may go on calling")
 		}
 		s.step(&msg.Submit{

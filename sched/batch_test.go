@@ -15,7 +15,8 @@ func (s *site) report(r *msg.Result) {
 		s.step(r)
 		return
 	}
-	if s.unread[r.Worker] = append(s.unread[r.Worker], *r); len(s.unread[r.Worker]) == 1 {
+	s.unread[r.Worker] = append(s.unread[r.Worker], *r)
+	if len(s.unread[r.Worker]) == 1 {
 		s.tw.after(time.Millisecond, func() {
 			batch := &msg.Results{List: s.unread[r.Worker]}
 			delete(s.unread, r.Worker)
@@ -75,7 +76,8 @@ func TestResultsTravelTogether(t *testing.T) {
 			largest, ids := tw.largestDone(), owner.submitMany(300, c.size)
 			owner.want(ids...)
 			tw.run(5 * time.Second)
-			if owner.hasMany(ids); *largest < c.least || *largest > c.most {
+			owner.hasMany(ids)
+			if *largest < c.least || *largest > c.most {
 				t.Errorf("the largest message has %d results, want %d to %d", *largest, c.least, c.most)
 			}
 		})
@@ -90,7 +92,8 @@ func TestBatchesOutliveTheOwner(t *testing.T) {
 		tw.run(time.Second)
 		largest, ids := tw.largestDone(), owner.submitMany(300, 1)
 		for range 10_000 {
-			if tw.run(100 * time.Microsecond); *largest > 1 {
+			tw.run(100 * time.Microsecond)
+			if *largest > 1 {
 				break
 			}
 		}

@@ -124,7 +124,8 @@ func (w *chaos) see(e msg.Effect) {
 		w.cancelled(e)
 	case *msg.Ended:
 		if e.Final {
-			if w.final[e.Task]++; w.final[e.Task] > 1 {
+			w.final[e.Task]++
+			if w.final[e.Task] > 1 {
 				w.fatal("task %d was settled twice", e.Task.Seq())
 			}
 		}
@@ -181,7 +182,8 @@ func (w *chaos) told(e *msg.Notify) {
 // cancelled is law 8.
 func (w *chaos) cancelled(e *msg.Cancelled) {
 	task, ok := w.asked[e.Request]
-	if w.answers[e.Request]++; !ok || w.answers[e.Request] > 1 {
+	w.answers[e.Request]++
+	if !ok || w.answers[e.Request] > 1 {
 		w.fatal("cancel %d was answered %d times", e.Request, w.answers[e.Request])
 	}
 	if e.Outcome != raygo.CancelNeverStarted && e.Outcome != raygo.CancelStopped {

@@ -406,7 +406,8 @@ func (s *site) await(e *msg.Execute, ids []raygo.ObjectID, then func()) {
 	left := len(ids)
 	for _, id := range ids {
 		s.waits[id] = func(msg.Value) {
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				s.resumes[e.Task] = then
 				s.step(&msg.Unblocked{Worker: e.Worker, Task: e.Task, Award: e.Award})
 			}

@@ -290,7 +290,8 @@ func itemLostAgain(t *testing.T, closed, ends bool) {
 		default: // its end comes with the last item that is wanted
 			for i := range uint32(6) {
 				tw.after(time.Duration(i+1)*20*time.Millisecond, func() {
-					if yield(s, e, i); i == 5 {
+					yield(s, e, i)
+					if i == 5 {
 						s.over(&msg.Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Items: 6})
 					}
 				})

@@ -102,7 +102,8 @@ func (s *sim) drive(plan func(raygo.TaskID) int, cl msg.ClassID, level map[raygo
 				}, s.child(id))
 				_ = k
 			}
-			if waits[id] = n; n > 0 {
+			waits[id] = n
+			if n > 0 {
 				s.block(id)
 				continue
 			}
@@ -130,7 +131,8 @@ func (s *sim) take() []msg.Effect {
 func (s *sim) end(id raygo.TaskID, waits map[raygo.TaskID]int, parent map[raygo.TaskID]raygo.TaskID) {
 	s.ok(id, "v")
 	if p, ok := parent[id]; ok {
-		if waits[p]--; waits[p] == 0 {
+		waits[p]--
+		if waits[p] == 0 {
 			s.unblock(p)
 		}
 	}

@@ -71,7 +71,8 @@ func TestASuccessorRunsOnlyWhatItCan(t *testing.T) {
 		t.Fatalf("tasks run by each peer: %v; waiting: %+v", tw.counts(), waits)
 	}
 	able := tw.add("d", 1, nil, func(c *Config) { c.Platform = "linux/amd64+python3.12" })
-	if tw.run(10 * time.Second); tw.where[task] != able {
+	tw.run(10 * time.Second)
+	if tw.where[task] != able {
 		t.Fatalf("tasks run by each peer: %v", tw.counts())
 	}
 }

@@ -202,7 +202,8 @@ func TestMemoryVictimTakesMostBeyondWhatItAskedFor(t *testing.T) {
 			used, ids := map[msg.WorkerID]int64{}, []raygo.TaskID{}
 			for _, r := range tt.runs {
 				id := s.submit(s.define(opts(func(o *raygo.Options) {
-					if o.Memory = r.asked * mib; r.once {
+					o.Memory = r.asked * mib
+					if r.once {
 						o.MaxRetries = 0
 					}
 				})))
@@ -291,10 +292,12 @@ func TestTimeoutsOnOneWorker(t *testing.T) {
 		s.submit(s.define("f", &kind{run: time.Millisecond}, opts(func(o *raygo.Options) { o.Timeout = earlier })))
 		tw.run(time.Second)
 		id := s.submit(s.define("g", &kind{run: time.Hour}, opts(func(o *raygo.Options) { o.Timeout = time.Minute })))
-		if tw.run(time.Minute); s.values[id].Kind != msg.None {
+		tw.run(time.Minute)
+		if s.values[id].Kind != msg.None {
 			t.Fatalf("after one of %s it ended early", earlier)
 		}
-		if tw.run(2 * time.Second); s.values[id].Code != raygo.CodeTaskTimeout {
+		tw.run(2 * time.Second)
+		if s.values[id].Code != raygo.CodeTaskTimeout {
 			t.Fatalf("after one of %s: %+v", earlier, s.values[id])
 		}
 	}

@@ -188,7 +188,8 @@ func (c *call) nestActor(h *handle) (actor words.TaskID) {
 	if c.err != nil {
 		return actor
 	}
-	switch h = c.sc.s.adopt(h); {
+	h = c.sc.s.adopt(h)
+	switch {
 	case h == nil:
 		c.fail(errZeroActor)
 	case h.localError() != nil:

@@ -290,7 +290,8 @@ func (c *codec) decode(p unsafe.Pointer, f ipc.Format, b []byte, view bool) erro
 // false for anything unusual, which the CBOR library then reads or refuses.
 func readRefs(b []byte, to *[]Ref[any]) bool {
 	major, n, at := readHead(b)
-	if b = b[at:]; at == 0 || major != cborArray || len(b)%refSize != 0 || n != uint64(len(b)/refSize) {
+	b = b[at:]
+	if at == 0 || major != cborArray || len(b)%refSize != 0 || n != uint64(len(b)/refSize) {
 		return false
 	}
 	refs := make([]Ref[any], n)

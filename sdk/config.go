@@ -83,7 +83,8 @@ func CleanupTime(d time.Duration) InitOption {
 		if d < 0 || d > ipc.MaxCleanup {
 			return fmt.Errorf("CleanupTime(%s): want 0 to %s", d, ipc.MaxCleanup)
 		}
-		if c.cleanup = d; d == 0 {
+		c.cleanup = d
+		if d == 0 {
 			c.cleanup = -1
 		}
 		return nil

@@ -125,7 +125,8 @@ func (s *attachment) resolve(e *entry, o *outcome) {
 	if e.waiters == nil {
 		return
 	}
-	if e.waiters = fire(e.waiters, e.level(), o.kind == ipc.ValueFailed); e.waiters == nil {
+	e.waiters = fire(e.waiters, e.level(), o.kind == ipc.ValueFailed)
+	if e.waiters == nil {
 		return
 	}
 	e.asked = ipc.WantLocal // those who still wait want more than what came

@@ -191,7 +191,8 @@ func (t *table) drop(e *entry) {
 	seq := e.id.Task().Seq()
 	c := t.chunks[seq>>chunkBits]
 	c.slots[seq&(1<<chunkBits-1)] = nil
-	if c.live--; c.live == 0 {
+	c.live--
+	if c.live == 0 {
 		delete(t.chunks, seq>>chunkBits)
 	}
 }

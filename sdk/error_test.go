@@ -89,7 +89,8 @@ func TestErrorsKeepTheirIdentity(t *testing.T) {
 		!strings.Contains(te.Message, "out of range") {
 		t.Fatalf("panic: %#v", err)
 	}
-	if _, err = raygo.Get(c, goexits.Remote(c)); !errors.As(err, &te) || !strings.Contains(te.Message, "Goexit") {
+	_, err = raygo.Get(c, goexits.Remote(c))
+	if !errors.As(err, &te) || !strings.Contains(te.Message, "Goexit") {
 		t.Fatalf("Goexit: %v", err)
 	}
 	if n, err := raygo.Get(c, square.Remote(c, 4)); err != nil || n != 16 {

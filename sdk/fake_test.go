@@ -156,7 +156,8 @@ func TestSmallValuesAreNotAskedFor(t *testing.T) {
 				t.Error(err)
 			}
 			v := text("a")
-			if got[n] = atOnce; want[n] == afterwards {
+			got[n] = atOnce
+			if want[n] == afterwards {
 				got[n], v = afterwards, long
 			}
 			p.send(ipc.AppendReady(nil, ids[0], inline(v)))

@@ -214,7 +214,8 @@ func (sc *scope) fromStore(e *entry, o *outcome, c *codec, p unsafe.Pointer) (bo
 		err = s.copyOut(o, c, p)
 	}
 	s.mu.Lock()
-	if st.users--; st.users == 0 && st.view == nil && e.out.Load() == o {
+	st.users--
+	if st.users == 0 && st.view == nil && e.out.Load() == o {
 		e.out.Store(&outcome{kind: ipc.ValueElsewhere, format: o.format, size: o.size})
 		s.unpin(e.id)
 	}

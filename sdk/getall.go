@@ -131,7 +131,8 @@ func (sc *scope) wantAhead(i, n int, at func(int) *handle) int {
 		if o == nil || o.kind != ipc.ValueElsewhere || e.asked == ipc.WantValue {
 			continue
 		}
-		if bytes += o.size; bytes > s.welcome.ViewBudget/2 && len(want) > 0 {
+		bytes += o.size
+		if bytes > s.welcome.ViewBudget/2 && len(want) > 0 {
 			break
 		}
 		e.asked = ipc.WantValue

@@ -51,7 +51,8 @@ func (e *entry) handleGone() {
 
 // letGo drops one handle or internal use of e, and forgets e after the last. s.mu is held.
 func (s *attachment) letGo(e *entry) {
-	if e.handles--; e.handles > 0 || e.leaked {
+	e.handles--
+	if e.handles > 0 || e.leaked {
 		return
 	}
 	s.table.drop(e)

@@ -80,7 +80,8 @@ func (h *hints) waiting(id words.ObjectID, own words.ProcID, next uint32) {
 	case t.Proc() != own || seq+1 != next || seq != h.last+1 || seq == h.method.Load():
 		h.waits = 0
 	default:
-		if h.waits++; h.waits == 1 {
+		h.waits++
+		if h.waits == 1 {
 			h.since = time.Now()
 		}
 	}
@@ -103,7 +104,8 @@ func (h *hints) large(function string, b []byte) {
 	if at != h.data || len(b) != h.size || sum != h.sum {
 		h.data, h.size, h.sum, h.times = at, len(b), sum, 0
 	}
-	if h.times++; h.times == hintSame {
+	h.times++
+	if h.times == hintSame {
 		h.tell("large", "%d calls of %s carried the same %d bytes, each a copy: Put the value once and pass the ref",
 			h.times, shortFunction(function), len(b))
 	}

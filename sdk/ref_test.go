@@ -180,7 +180,8 @@ func TestSeveralResults(t *testing.T) {
 		}
 	}
 	one := wrongN.Options(raygo.NumReturns(1))
-	if parts = raygo.Unpack(one.Remote(c, 1)); len(parts) != 1 {
+	parts = raygo.Unpack(one.Remote(c, 1))
+	if len(parts) != 1 {
 		t.Fatalf("%d parts of one", len(parts))
 	}
 	if _, err := raygo.Get(c, parts[0]); err != nil {

@@ -119,7 +119,8 @@ func (n *nudger) nudge() bool {
 	n.s.touched = false
 	n.s.mu.Unlock()
 	var m debug.GCStats
-	if debug.ReadGCStats(&m); !need && n.again == 0 {
+	debug.ReadGCStats(&m)
+	if !need && n.again == 0 {
 		return false
 	}
 	if need {

@@ -45,7 +45,8 @@ func workerConfig(opts []InitOption) config {
 func (sc *scope) spanOf(ctx context.Context) (in ipc.SpanContext) {
 	s := sc.s
 	if s.conf.spans != nil {
-		if in = fromUser(s.conf.spans.Of(ctx)); !in.IsZero() {
+		in = fromUser(s.conf.spans.Of(ctx))
+		if !in.IsZero() {
 			return in
 		}
 	}

@@ -74,7 +74,8 @@ func TestWaitPolls(t *testing.T) {
 	held, stop := context.WithCancel(c)
 	refs := []raygo.Ref[time.Duration]{slow.Remote(held, time.Hour)}
 	ready, _, err := raygo.Wait(c, refs, 1, raygo.WithTimeout(0))
-	if stop(); err != nil || len(ready) != 0 {
+	stop()
+	if err != nil || len(ready) != 0 {
 		t.Fatalf("poll: %v %v", ready, err)
 	}
 	bad := failing.Remote(c, 1)

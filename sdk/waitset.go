@@ -121,7 +121,8 @@ func (sc *scope) newRaw(n int, linkAt func(int) link, elsewhere bool) *waitSet {
 	}
 	set.w = waiter{list: true, bad: -1, left: 1}
 	mode := ipc.WantLocal
-	if set.level = levelLocal; elsewhere {
+	set.level = levelLocal
+	if elsewhere {
 		mode, set.level = ipc.WantExists, levelExists
 	}
 	var want []words.ObjectID

@@ -174,7 +174,8 @@ func TestExecOverACluster(t *testing.T) {
 	}
 	peers := map[string]bool{}
 	for i, r := range rows.Rows {
-		if peers[r.PeerID] = true; r.Input != files[i] || strings.TrimSpace(r.Stdout) != fmt.Sprint(200_000+i) {
+		peers[r.PeerID] = true
+		if r.Input != files[i] || strings.TrimSpace(r.Stdout) != fmt.Sprint(200_000+i) {
 			t.Errorf("row %d: %+v", i, r)
 		}
 	}
@@ -220,7 +221,8 @@ func TestExecInterrupted(t *testing.T) {
 	if err := c.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	if _ = c.Wait(); c.ProcessState.ExitCode() != cli.ExitFailed ||
+	_ = c.Wait()
+	if c.ProcessState.ExitCode() != cli.ExitFailed ||
 		errOut.String() != "raygo: interrupted; running commands were stopped\n" {
 		t.Errorf("it ended with %v: %s", c.ProcessState, &errOut)
 	}

@@ -70,7 +70,8 @@ func read(ctx context.Context, b *testing.B, url string) {
 	resp, err := http.DefaultClient.Do(r)
 	if err == nil {
 		defer resp.Body.Close()
-		if _, err = io.Copy(io.Discard, resp.Body); resp.StatusCode != http.StatusOK {
+		_, err = io.Copy(io.Discard, resp.Body)
+		if resp.StatusCode != http.StatusOK {
 			b.Errorf("%s: %s", url, resp.Status)
 		}
 	}

@@ -50,7 +50,8 @@ func TestRunEndsWithTheProgramsExitCode(t *testing.T) {
 	dir := home(t)
 	for arg, code := range map[string]int{"7": 7, "0": 0, "fail": 1} {
 		c := raygoRun(t, "", arg)
-		if _ = c.Run(); c.ProcessState.ExitCode() != code {
+		_ = c.Run()
+		if c.ProcessState.ExitCode() != code {
 			t.Errorf("%s: exit code %d, want %d", arg, c.ProcessState.ExitCode(), code)
 		}
 	}
@@ -67,7 +68,8 @@ func TestRunKeepsThePageUntilItIsSeen(t *testing.T) {
 	}
 	var output bytes.Buffer
 	c := run(&output)
-	if _ = c.Run(); c.ProcessState.ExitCode() != 7 ||
+	_ = c.Run()
+	if c.ProcessState.ExitCode() != 7 ||
 		!strings.Contains(output.String(), "raygo: dashboard: http://127.0.0.1:") {
 		t.Errorf("exit code %d, want 7: %s", c.ProcessState.ExitCode(), &output)
 	}
@@ -83,7 +85,8 @@ func TestRunKeepsThePageUntilItIsSeen(t *testing.T) {
 	if _, err := term.control.WriteString("\x03"); err != nil {
 		t.Fatal(err)
 	}
-	if _ = c.Wait(); c.ProcessState.ExitCode() != 7 {
+	_ = c.Wait()
+	if c.ProcessState.ExitCode() != 7 {
 		t.Errorf("after Ctrl-C the exit code is %d, want the program's 7", c.ProcessState.ExitCode())
 	}
 	leavesNothing(t, dir)

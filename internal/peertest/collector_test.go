@@ -120,7 +120,8 @@ func fields(b []byte) map[protowire.Number][][]byte {
 			return m
 		}
 		b = b[n:]
-		if n = protowire.ConsumeFieldValue(number, kind, b); n < 0 {
+		n = protowire.ConsumeFieldValue(number, kind, b)
+		if n < 0 {
 			return m
 		}
 		value := b[:n]

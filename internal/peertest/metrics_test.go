@@ -178,7 +178,8 @@ func expressions(t *testing.T) (all []string) {
 			t.Fatalf("%s: %v", path, err)
 		}
 		before := len(all)
-		if walk(v); len(all) == before {
+		walk(v)
+		if len(all) == before {
 			t.Errorf("%s has no expressions", path)
 		}
 	}

@@ -32,7 +32,8 @@ func TestTheStackOfAStuckTaskIsItsUsers(t *testing.T) {
 	seenBy := func(p *peertest.Peer, want string) (row ipc.StackRow) {
 		waitFor(t, "a row with "+want, func() bool {
 			var rows ipc.Rows[ipc.StackRow]
-			if p.Ask(t, &ipc.Query{Op: ipc.QueryStacks, ID: s.JobID()}, &rows); rows.Total == 1 {
+			p.Ask(t, &ipc.Query{Op: ipc.QueryStacks, ID: s.JobID()}, &rows)
+			if rows.Total == 1 {
 				row = rows.Rows[0]
 			}
 			return strings.Contains(row.Stack+row.Error, want)

@@ -104,7 +104,8 @@ func TestAJobBelongsToWhoSubmittedIt(t *testing.T) {
 			}
 		}
 		var x ipc.Explanation
-		if p.Ask(t, &ipc.Query{Op: ipc.QueryExplain, ID: failed.ID()[:40]}, &x); x.Task.ErrorType == "" ||
+		p.Ask(t, &ipc.Query{Op: ipc.QueryExplain, ID: failed.ID()[:40]}, &x)
+		if x.Task.ErrorType == "" ||
 			strings.Contains(x.Task.ErrorMessage+strings.Join(x.Decisions, " "), errAway.Error()) {
 			t.Errorf("%s is told %+v", who, x)
 		}
@@ -120,7 +121,8 @@ func TestAJobBelongsToWhoSubmittedIt(t *testing.T) {
 			t.Errorf("%s is told of functions %s", who, text)
 		}
 		var rows ipc.Rows[ipc.ObjectRow]
-		if p.Ask(t, &ipc.Query{Op: ipc.QueryObject, ID: object}, &rows); rows.Total != 1 || rows.Rows[0].CID != "" {
+		p.Ask(t, &ipc.Query{Op: ipc.QueryObject, ID: object}, &rows)
+		if rows.Total != 1 || rows.Rows[0].CID != "" {
 			t.Errorf("%s sees %+v", who, rows)
 		}
 		if _, err := attach(t, p, job); err == nil || !strings.Contains(err.Error(), "belongs to user ann") {
@@ -132,12 +134,14 @@ func TestAJobBelongsToWhoSubmittedIt(t *testing.T) {
 			t.Errorf("%s reads %q", who, lines)
 		}
 		var x ipc.Explanation
-		if p.Ask(t, &ipc.Query{Op: ipc.QueryExplain, ID: failed.ID()[:40]}, &x); !strings.Contains(x.Task.ErrorMessage,
+		p.Ask(t, &ipc.Query{Op: ipc.QueryExplain, ID: failed.ID()[:40]}, &x)
+		if !strings.Contains(x.Task.ErrorMessage,
 			errAway.Error()) {
 			t.Errorf("%s is told %+v", who, x)
 		}
 		var f ipc.Functions
-		if p.Ask(t, &ipc.Query{Op: ipc.QueryFunctions}, &f); !strings.Contains(fmt.Sprintf("%+v", f.Rows),
+		p.Ask(t, &ipc.Query{Op: ipc.QueryFunctions}, &f)
+		if !strings.Contains(fmt.Sprintf("%+v", f.Rows),
 			errAway.Error()) {
 			t.Errorf("%s is told of functions %+v", who, f.Rows)
 		}

@@ -159,7 +159,8 @@ func lastState(f *os.File, size int64) (st state, _ int64, err error) {
 			break
 		}
 		found = last(kind, body) || found
-		if at = next; found && whole { // the file ends in an intact batch, so its first state will do
+		at = next
+		if found && whole { // the file ends in an intact batch, so its first state will do
 			return st, size, nil
 		}
 	}
@@ -271,7 +272,8 @@ func (a *Files) makeRoom(but *segment) error {
 		k := s.job
 		k.segments = slices.DeleteFunc(k.segments, func(o *segment) bool { return o == s })
 		if len(k.segments) == 0 && (but == nil || but.job != k) {
-			if delete(a.jobs, k.id); k.running && len(a.emptied) < MaxJobs {
+			delete(a.jobs, k.id)
+			if k.running && len(a.emptied) < MaxJobs {
 				a.emptied[k.id] = k
 			}
 		}

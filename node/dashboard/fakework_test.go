@@ -162,7 +162,8 @@ func (f *fake) row(r *run, at time.Duration) ipc.TaskRow {
 	if state == raygo.Failed {
 		why := fn.failures[id("why", r.seq)%uint64(len(fn.failures))]
 		t.ErrorType, t.ErrorMessage = why.Code.String(), why.Message
-		if t.CauseFuncName = why.Function; why.Function != "" { // its argument failed
+		t.CauseFuncName = why.Function
+		if why.Function != "" { // its argument failed
 			t.CauseTaskID = f.taskID(&f.runs[0]).String()
 		}
 	}

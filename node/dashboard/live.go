@@ -66,7 +66,8 @@ func (l *live) get(ctx context.Context, key string, ask func(context.Context) (a
 		if ctx.Err() != nil { // this page was closed: the next one asks
 			return nil, ctx.Err()
 		}
-		if a.told = (&told{err: err}); err == nil {
+		a.told = &told{err: err}
+		if err == nil {
 			a.told.json, a.told.err = json.Marshal(v)
 		}
 		a.last = now
@@ -144,7 +145,8 @@ func (s *server) tell(ctx context.Context, e *events, job string, had map[string
 		default:
 			err = e.send("problem", map[string]string{"error": now.err.Error(), "of": about.event})
 		}
-		if had[about.event] = now; err != nil {
+		had[about.event] = now
+		if err != nil {
 			return err
 		}
 		if now.err != nil && !errors.As(now.err, &refused) { // the peer does not answer, so skip the rest

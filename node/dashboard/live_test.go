@@ -145,7 +145,8 @@ func TestWhatOtherPagesCannotDo(t *testing.T) {
 		w := httptest.NewRecorder()
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/api/cancel/00", nil)
 		r.Header.Set("X-Raygo", header)
-		if h.ServeHTTP(w, r); w.Code != want {
+		h.ServeHTTP(w, r)
+		if w.Code != want {
 			t.Errorf("with X-Raygo: %q a task is cancelled with %d: %s", header, w.Code, w.Body)
 		}
 	}

@@ -192,7 +192,8 @@ func (r *recorder) tasks(ctx context.Context, of []string, functions *ipc.Functi
 			all.Rows = append(all.Rows, others(failed.Rows, all.Rows)...)
 		}
 	}
-	if all.Truncated = all.Total > len(all.Rows); !r.add("api/tasks", "Tasks", all, err) {
+	all.Truncated = all.Total > len(all.Rows)
+	if !r.add("api/tasks", "Tasks", all, err) {
 		return
 	}
 	if all.Truncated {

@@ -58,12 +58,14 @@ func (p *Archiver) recallActors(id raygo.JobID) {
 func (p *Archiver) fillRows(b *Book, id raygo.JobID) error {
 	actors, groups := map[string]*ipc.ActorRow{}, map[string]*ipc.GroupRow{}
 	err := p.archive.ReadRows(id, func(r *ipc.ActorRow) {
-		if actors[r.ActorID] = r; r.State == msg.ActorDead {
+		actors[r.ActorID] = r
+		if r.State == msg.ActorDead {
 			delete(actors, r.ActorID)
 			b.actors.add(*r)
 		}
 	}, func(r *ipc.GroupRow) {
-		if groups[r.GroupID] = r; r.State == msg.GroupRemoved {
+		groups[r.GroupID] = r
+		if r.State == msg.GroupRemoved {
 			delete(groups, r.GroupID)
 			b.groups.add(*r)
 		}

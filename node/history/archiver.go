@@ -254,7 +254,8 @@ func (p *Archiver) writeEnded() {
 	mixed := false
 	for i := range p.records {
 		if id := p.records[i].Task.Job(); k == nil || id != last {
-			if k = p.jobs[id]; k == nil {
+			k = p.jobs[id]
+			if k == nil {
 				continue
 			}
 			mixed, last = mixed || len(p.ended) > 0, id

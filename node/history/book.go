@@ -133,7 +133,8 @@ func (b *Book) tallyOf(e *msg.Ended, cl *Class) *Tally {
 		w := b.whose[id]
 		return w == nil || !w.live
 	})
-	if t.Type = cl.Type(); !e.Actor.IsZero() { // an archived class has no options
+	t.Type = cl.Type()
+	if !e.Actor.IsZero() { // an archived class has no options
 		t.Type = TypeOf(e.Task, e.Actor)
 	}
 	if e.Peer == "" {

@@ -100,7 +100,8 @@ func (h *attempts) digest(block int) *Digest {
 		}
 		if k != last || at < 0 {
 			var known bool
-			if at, known = cohorts[k]; !known {
+			at, known = cohorts[k]
+			if !known {
 				at = len(d.Groups)
 				cohorts[k], d.Groups = at, append(d.Groups, Cohort{First: *r})
 			}

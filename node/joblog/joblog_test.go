@@ -43,7 +43,8 @@ func TestLogsAreFoundAgainUntilRemoved(t *testing.T) {
 	d, _ := written(t, true)
 	must(t, os.WriteFile(d.file(raygo.JobID{2})+draft, nil, 0o600))
 	d, jobs, err := Open(d.path, true)
-	if must(t, err); !slices.Equal(jobs, []raygo.JobID{job}) {
+	must(t, err)
+	if !slices.Equal(jobs, []raygo.JobID{job}) {
 		t.Fatal(jobs)
 	}
 	has(t, d, "one two")
@@ -103,7 +104,8 @@ func TestAProgramIsRememberedWhileItsJobHasALog(t *testing.T) {
 	over := raygo.JobID{2}
 	must(t, d.SetProgram(job, "/programs/a"), d.SetProgram(job, "/programs/a"), d.SetProgram(over, "/programs/b"))
 	names, err := d.Programs(time.Now().Add(2 * linkKept))
-	if must(t, err); !slices.Equal(names, []string{"a"}) || d.Program(over) != "" {
+	must(t, err)
+	if !slices.Equal(names, []string{"a"}) || d.Program(over) != "" {
 		t.Fatal(names, d.Program(over))
 	}
 }

@@ -51,7 +51,8 @@ func TestALogStaysShortUntilItIsWhole(t *testing.T) {
 	must(t, d.Append(job, []byte("four")))
 	_, err := d.Settle(0)
 	must(t, err)
-	if d = restart(t, d, false); !d.MayBeShort(job) {
+	d = restart(t, d, false)
+	if !d.MayBeShort(job) {
 		t.Fatal("a restart has ended the doubt")
 	}
 	must(t, d.AppendSynced(job, []byte("five")), d.Whole(job))

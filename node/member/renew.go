@@ -182,7 +182,8 @@ func (k *Keeper) syncWith(ctx context.Context, p peer.ID) error {
 			return err
 		}
 	}
-	if d = k.m.DenyList(); d.Epoch == 0 || !d.lacks(a.Epoch, a.Tag) {
+	d = k.m.DenyList()
+	if d.Epoch == 0 || !d.lacks(a.Epoch, a.Tag) {
 		return nil
 	}
 	q.Epoch, q.Tag, q.List = d.Epoch, d.tag(), d.Bytes()

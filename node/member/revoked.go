@@ -82,7 +82,8 @@ func (m *Membership) addRival(list DenyList) bool {
 	if adds {
 		m.rivals = slices.DeleteFunc(m.rivals, list.covers)
 	}
-	if adds = adds && len(m.rivals) < maxRivals; adds {
+	adds = adds && len(m.rivals) < maxRivals
+	if adds {
 		m.rivals = append(m.rivals, list)
 	}
 	for p, s := range m.known {

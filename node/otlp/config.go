@@ -38,7 +38,8 @@ func FromEnvironment(get func(string) string) (Config, error) {
 		}
 		return get("OTEL_EXPORTER_OTLP_" + name)
 	}
-	if c.URL = get("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"); c.URL == "" {
+	c.URL = get("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT")
+	if c.URL == "" {
 		if base := get("OTEL_EXPORTER_OTLP_ENDPOINT"); base != "" {
 			c.URL = strings.TrimSuffix(base, "/") + "/v1/traces"
 		}
@@ -97,12 +98,14 @@ func (c *Config) Describe(key, text string) {
 // quote the list: a header may be a secret.
 func pairs(list string) (all []Attribute, err error) {
 	for i, entry := range strings.Split(list, ",") {
-		if entry = strings.TrimSpace(entry); entry == "" {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
 			continue
 		}
 		key, value, ok := strings.Cut(entry, "=")
 		text, err := url.PathUnescape(strings.TrimSpace(value))
-		if key = strings.TrimSpace(key); !ok || key == "" || err != nil {
+		key = strings.TrimSpace(key)
+		if !ok || key == "" || err != nil {
 			return nil, fmt.Errorf("entry %d is not key=value; write commas and percent signs in it as %%XX", i+1)
 		}
 		all = append(all, Attribute{Key: key, Text: text})

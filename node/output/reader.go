@@ -55,7 +55,8 @@ func (l *Files) OfJob(job raygo.JobID) *Reader {
 func (r *Reader) Next() ([]byte, error) {
 	for {
 		if len(r.left) == 0 {
-			if r.left = r.parts(); len(r.left) == 0 {
+			r.left = r.parts()
+			if len(r.left) == 0 {
 				return nil, nil
 			}
 		}
@@ -103,7 +104,8 @@ func (r *Reader) parts() (all []logPart) {
 	if !r.task.IsZero() {
 		wanted = func(f *logFile) bool { return f.actor == r.task }
 	}
-	if r.wholeFiles = r.task.IsZero() || slices.ContainsFunc(r.l.order, wanted); !r.wholeFiles {
+	r.wholeFiles = r.task.IsZero() || slices.ContainsFunc(r.l.order, wanted)
+	if !r.wholeFiles {
 		for _, s := range slices.Concat(r.old, r.l.segments[r.task]) {
 			add(logPart{segment: s})
 		}

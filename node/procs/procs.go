@@ -63,7 +63,8 @@ func adapt(ctx context.Context, meter func() time.Duration) {
 		default:
 			runtime.SetDefaultGOMAXPROCS() // with what control groups allow by now
 		}
-		if at, used = now, u; little && !g.wide {
+		at, used = now, u
+		if little && !g.wide {
 			inUse = nowait.InUse()
 			next.Reset(rest)
 		} else {

@@ -289,7 +289,8 @@ func TestFastReadsSpoiltBytes(t *testing.T) {
 			for i, was := range body {
 				b := slices.Clone(body)
 				for c := 0; c < 256; c += step {
-					if b[i] = byte(c); b[i] != was && agree(t, k, b) {
+					b[i] = byte(c)
+					if b[i] != was && agree(t, k, b) {
 						read++
 					}
 				}

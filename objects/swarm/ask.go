@@ -123,7 +123,8 @@ func (f *flight) pick(h *holder, room int) []int {
 	alone := len(f.order) == 1
 	for k, i, seen := 0, p.cursor, 0; k < 2; k, i = k+1, 0 { // to the end, then from the start
 		for seen < maxScan {
-			if i = p.free.next(i); i < 0 || k == 1 && i >= p.cursor {
+			i = p.free.next(i)
+			if i < 0 || k == 1 && i >= p.cursor {
 				break
 			}
 			if _, no := h.declined[i]; !no && h.has(i) {
@@ -188,7 +189,8 @@ func (f *flight) request(h *holder, picked []int, now time.Time) bool {
 	var sizes []int64
 	for _, i := range picked {
 		n := f.blockLen(i)
-		if enough = f.s.budget.take(&f.wait, n, now); !enough {
+		enough = f.s.budget.take(&f.wait, n, now)
+		if !enough {
 			f.starved = true
 			break
 		}

@@ -74,7 +74,8 @@ func TestASwarmOutlivesItsSource(t *testing.T) {
 			return cut
 		case h.typ == typeBlock:
 			r := reader{b: body}
-			if out[int(r.u32())] = true; len(out) == blocks {
+			out[int(r.u32())] = true
+			if len(out) == blocks {
 				w.mu.Lock()
 				source.down = true
 				w.mu.Unlock()

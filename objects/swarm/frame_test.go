@@ -146,7 +146,8 @@ func TestFramesAreReadAsTheyWereWritten(t *testing.T) {
 				short[0], short[1], short[2], short[3] = 0, 0, byte((n-headLen)>>8), byte(n-headLen)
 			}
 			if h := frameType(0); n > headLen {
-				if h = frameType(short[5]); h == typeBlock {
+				h = frameType(short[5])
+				if h == typeBlock {
 					continue
 				}
 			}

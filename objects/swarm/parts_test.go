@@ -90,7 +90,8 @@ func TestTheLedgerRefersToWhoHasIt(t *testing.T) {
 	if len(l.keys) > maxSpread {
 		t.Errorf("%d objects are kept", len(l.keys))
 	}
-	if l.tidy(now.Add(time.Hour)); len(l.keys) != 0 {
+	l.tidy(now.Add(time.Hour))
+	if len(l.keys) != 0 {
 		t.Errorf("%d objects are kept for ever", len(l.keys))
 	}
 }

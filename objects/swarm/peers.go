@@ -257,7 +257,8 @@ func (s *Swarm) Stats() Stats {
 	}
 	for _, p := range s.peers {
 		st := p.stats
-		if st.Banned = now.Before(p.banned); st.Banned {
+		st.Banned = now.Before(p.banned)
+		if st.Banned {
 			out.BannedNow = append(out.BannedNow, p.name)
 		}
 		out.Peers = append(out.Peers, st)

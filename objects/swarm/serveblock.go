@@ -91,7 +91,8 @@ func (v *served) sendBlock(ctx context.Context, j *job, i int) error {
 	one := refusal{spans: []span{{uint32(i), 1}}}
 	spread := v.s.blocksOf(j.key) >= v.s.cfg.SpreadFrom
 	if spread {
-		if one.peer = v.s.ledger.send(j.key, i, v.from, j.insist, time.Now()); one.peer != "" {
+		one.peer = v.s.ledger.send(j.key, i, v.from, j.insist, time.Now())
+		if one.peer != "" {
 			v.s.countElsewhere()
 			v.answer(j.id, typeElsewhere, one.append)
 			return nil

@@ -102,7 +102,8 @@ func (cl *Class) lackingInBundles(next msg.NextTask) (lacks string) {
 	slices.SortStableFunc(suitable, func(a, b *bundle) int { return cmp.Compare(a.kinds(), b.kinds()) })
 	for _, b := range suitable {
 		cl.led = b.led
-		if lacks = cl.lackingInLedger(next); lacks == "" {
+		lacks = cl.lackingInLedger(next)
+		if lacks == "" {
 			return ""
 		}
 	}

@@ -314,7 +314,8 @@ func (h host) Write(r *replica.Record) bool {
 
 func (h host) Snapshot() (b []byte) {
 	for e := range h.state.Snapshot() {
-		if b = job.Append(b, e); cap(b)-len(b) < len(b)/16 {
+		b = job.Append(b, e)
+		if cap(b)-len(b) < len(b)/16 {
 			b = slices.Grow(b, len(b)) // append grows by a quarter, and would copy everything five times
 		}
 	}

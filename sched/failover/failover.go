@@ -385,7 +385,8 @@ func (f *Jobs) Run() bool {
 	}
 	for i := 0; i < len(f.touched); i++ { // it may grow
 		c := f.touched[i]
-		if c.touched, f.touched[i] = false, nil; f.copies[c.id] == c {
+		c.touched, f.touched[i] = false, nil
+		if f.copies[c.id] == c {
 			ran = c.run() || ran
 		}
 	}

@@ -116,7 +116,8 @@ func TestAnOwnerTakesEachNumberOnce(t *testing.T) {
 	r.Start(theJob, r).StartLog(detachedJob())
 	takes := func(n uint64, want bool) {
 		t.Helper()
-		if r.Receive("a", &msg.Numbered{Job: theJob, N: n}); r.Receive("a", &msg.Release{}) != want {
+		r.Receive("a", &msg.Numbered{Job: theJob, N: n})
+		if r.Receive("a", &msg.Release{}) != want {
 			t.Fatalf("number %d: want %t", n, want)
 		}
 	}

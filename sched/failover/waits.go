@@ -104,7 +104,8 @@ func (w *waits) hold(n uint64, refs int, ids ...raygo.ObjectID) {
 func (w *waits) answered(answer msg.Answer) bool {
 	switch a := answer.(type) {
 	case *msg.Notify:
-		if delete(w.results, a.Object); a.Wanted {
+		delete(w.results, a.Object)
+		if a.Wanted {
 			delete(w.questions, question{object: a.Object, mode: a.Mode})
 		}
 	case *msg.Cancelled:

@@ -134,7 +134,8 @@ func (sh *shape) write(b []byte, v reflect.Value) []byte {
 	case reflect.Pointer:
 		return sh.elem.write(b, v.Elem())
 	case reflect.Slice:
-		if b = binary.AppendUvarint(b, uint64(v.Len())); sh.bytes {
+		b = binary.AppendUvarint(b, uint64(v.Len()))
+		if sh.bytes {
 			return append(b, v.Bytes()...)
 		}
 		for i := range v.Len() {

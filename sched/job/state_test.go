@@ -281,7 +281,8 @@ func TestARetriedGeneratorGoesOnAfterItsLastItem(t *testing.T) {
 	s.do(&PeerLost{Peer: "b"}, "FAILED 1, retry 1")
 	s.do(&Give{taskID(1), "c"}, "")
 	var a msg.Assigned
-	if s.Task(taskID(1)).Assignment(&a); a.From != 1 {
+	s.Task(taskID(1)).Assignment(&a)
+	if a.From != 1 {
 		t.Errorf("the second attempt goes on at item %d", a.From)
 	}
 }

@@ -52,7 +52,8 @@ type Backlog interface {
 // Mean is a moving average of how long the tasks of a class run, after one more took d. It jumps to
 // a much longer time at once, so that no more is sent ahead behind such tasks.
 func Mean(mean, d time.Duration) time.Duration {
-	if d = max(d, time.Microsecond); mean == 0 || d > 8*mean {
+	d = max(d, time.Microsecond)
+	if mean == 0 || d > 8*mean {
 		return d
 	}
 	return mean + (d-mean)/8

@@ -304,7 +304,8 @@ func (o *Owner) warnOnce(warned *bool, format string, args ...any) {
 
 // Join attaches a process at a peer.
 func (o *Owner) Join(proc raygo.ProcID, peer string) {
-	if o.Apply(&job.Join{Proc: proc, Peer: peer}); o.tight {
+	o.Apply(&job.Join{Proc: proc, Peer: peer})
+	if o.tight {
 		o.TellLimits(proc)
 	}
 }

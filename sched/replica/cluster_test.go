@@ -89,7 +89,8 @@ func (c *cluster) run(d time.Duration) {
 		if len(c.events) > 0 && !c.events[0].at.After(next.at) {
 			next, c.events = c.events[0], c.events[1:]
 		}
-		if c.now = next.at; next.do == nil {
+		c.now = next.at
+		if next.do == nil {
 			return
 		}
 		next.do()
@@ -167,7 +168,8 @@ func (p *peer) sees(q *peer, h Health) {
 	if h == Dead { // A silent peer is suspect before it is given up.
 		p.sees(q, Suspect)
 	}
-	if p.health[q.name] = h; h >= Down {
+	p.health[q.name] = h
+	if h >= Down {
 		p.links[q.name]++
 	}
 	if p.log != nil {
@@ -221,7 +223,8 @@ func (p *peer) write(entry string) (released *bool) {
 		if !bytes.HasPrefix(state, before) || !bytes.HasPrefix(state, p.seen) && !bytes.HasPrefix(p.seen, state) {
 			p.t.Fatalf("%s released %.200q after %.200q", p.name, state, p.seen)
 		}
-		if *released = true; len(state) > len(p.seen) {
+		*released = true
+		if len(state) > len(p.seen) {
 			p.seen = state
 		}
 	})
@@ -235,7 +238,8 @@ func (c *cluster) working() *peer {
 	for _, p := range c.peers {
 		if p.owns() {
 			released := p.write(p.name)
-			if c.run(time.Second); *released {
+			c.run(time.Second)
+			if *released {
 				return p
 			}
 		}
@@ -269,7 +273,8 @@ func (c *cluster) mustRest(n int) {
 		if p.log == nil {
 			continue
 		}
-		if have++; !bytes.Equal(p.state, c.seen) || !p.log.Next().IsZero() {
+		have++
+		if !bytes.Equal(p.state, c.seen) || !p.log.Next().IsZero() {
 			c.t.Fatalf("%s has %.99q, not %.99q, or a timer: %v", p.name, p.state, c.seen, p.log.Next())
 		}
 	}

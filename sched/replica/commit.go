@@ -85,7 +85,8 @@ func (l *Log) applyPiece(data []byte) {
 	if more || l.partial != nil {
 		piece = append(l.partial, piece...)
 	}
-	if l.partial = nil; more {
+	l.partial = nil
+	if more {
 		l.partial = piece
 	} else if len(data) > 0 {
 		l.apply(piece)

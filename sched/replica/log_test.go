@@ -37,7 +37,8 @@ func TestTheMajorityGoesOn(t *testing.T) {
 		t.Fatal("the owner goes on alone")
 	}
 	a.link(Up)
-	if c.mustRest(3); *read || *written {
+	c.mustRest(3)
+	if *read || *written {
 		t.Fatal("the owner answered while it was cut off")
 	}
 }

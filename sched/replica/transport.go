@@ -79,7 +79,8 @@ func (n *news) keep(m *pb.Message, now time.Time) bool {
 	if m.GetType() != pb.MsgApp || len(m.GetEntries()) > 0 {
 		return false
 	}
-	if n.drop(m.GetTo()); len(n.messages) == 0 {
+	n.drop(m.GetTo())
+	if len(n.messages) == 0 {
 		n.due = now.Add(batchDelay)
 	}
 	n.messages = append(n.messages, m)

@@ -138,7 +138,8 @@ func (p *parser) value(v reflect.Value, depth int) error {
 }
 
 func (p *parser) end(sign byte) error {
-	if p.space(); !p.take(sign) {
+	p.space()
+	if !p.take(sign) {
 		return fmt.Errorf("%q is missing", sign)
 	}
 	return nil
@@ -151,7 +152,8 @@ func (p *parser) pairs(v reflect.Value, depth int) error {
 	t := v.Type()
 	v.Set(reflect.MakeMap(t))
 	for {
-		if p.space(); p.s == "" || p.s[0] == '}' {
+		p.space()
+		if p.s == "" || p.s[0] == '}' {
 			return p.end('}')
 		}
 		key, value := reflect.New(t.Key()).Elem(), reflect.New(t.Elem()).Elem()
@@ -174,7 +176,8 @@ func (p *parser) list(v reflect.Value, depth int) error {
 	}
 	v.Set(reflect.MakeSlice(v.Type(), 0, 0))
 	for {
-		if p.space(); p.s == "" || p.s[0] == ']' {
+		p.space()
+		if p.s == "" || p.s[0] == ']' {
 			return p.end(']')
 		}
 		item, before := reflect.New(v.Type().Elem()).Elem(), len(p.s)

@@ -287,7 +287,8 @@ func TestDriverThatDoesNotRead(t *testing.T) {
 			t.Fatalf("after %d answers: %v", n, err)
 		}
 		if typ == ipc.TypeReady {
-			if n++; len(b) < size {
+			n++
+			if len(b) < size {
 				t.Fatalf("an answer of %d bytes", len(b))
 			}
 		}

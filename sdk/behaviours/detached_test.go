@@ -113,7 +113,8 @@ func TestTheEndOfADetachedJob(t *testing.T) {
 		ctx, s := c.Peer(0).Session(t, append(opts, raygo.Detached())...)
 		ref := square.Remote(ctx, 5)
 		peertest.Await(ctx, t, ref)
-		if *job = s.JobID(); ref.ID() == "" {
+		*job = s.JobID()
+		if ref.ID() == "" {
 			t.Fatal("no ID")
 		}
 		if err := s.Close(); err != nil {

@@ -179,7 +179,8 @@ func TestGenerators(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got = append(got, v); v == 1 {
+			got = append(got, v)
+			if v == 1 {
 				if err := os.WriteFile(path, nil, 0o600); err != nil {
 					t.Fatal(err)
 				}
@@ -197,7 +198,8 @@ func TestGenerators(t *testing.T) {
 			if err == nil {
 				_, err = raygo.Get(ctx, r)
 			}
-			if last = err; err == nil {
+			last = err
+			if err == nil {
 				refs++
 			}
 		}

@@ -197,7 +197,8 @@ func TestJobsAtOnce(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if counts[name]++; n > counts[name] {
+			counts[name]++
+			if n > counts[name] {
 				t.Fatalf("job %s sees %d calls of %d: a worker was shared", name, n, counts[name])
 			}
 		}

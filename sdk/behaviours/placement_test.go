@@ -123,7 +123,8 @@ func TestPlacement(t *testing.T) {
 		n := map[string]int{}
 		for min(n[ids[0]], n[ids[1]], n[ids[2]]) < 10 {
 			peer, err := raygo.Get(ctx, spread.Remote(ctx, 10*time.Millisecond))
-			if n[peer]++; err != nil {
+			n[peer]++
+			if err != nil {
 				t.Fatalf("tasks that spread landed %v: %v", n, err)
 			}
 		}

@@ -125,7 +125,8 @@ func testGPUs(t *testing.T, p *peertest.Peer) {
 		ids = append(ids, v.GPUIDs...)
 		defer v.leave(t, "")
 	}
-	if slices.Sort(ids); len(slices.Compact(ids)) != 2 {
+	slices.Sort(ids)
+	if len(slices.Compact(ids)) != 2 {
 		t.Errorf("two tasks share a GPU: %v", ids)
 	}
 	_ = refs

@@ -153,7 +153,8 @@ func startAs(t *testing.T, user int, role string, env ...string) *started {
 	if err != nil && !errors.Is(err, io.EOF) {
 		t.Fatal(err)
 	}
-	if line = strings.TrimSpace(line); line == "" {
+	line = strings.TrimSpace(line)
+	if line == "" {
 		t.Fatalf("the %s ended before it was ready", role)
 	}
 	return &started{cmd, line}

@@ -399,7 +399,8 @@ func TestPagesOfTasks(t *testing.T) {
 		if rows.Total != 200+pages {
 			t.Errorf("page %d is of %d rows", pages, rows.Total)
 		}
-		if q.Page = rows.Next; q.Page == "" {
+		q.Page = rows.Next
+		if q.Page == "" {
 			break
 		}
 		if _, err := raygo.Get(ctx, square.Remote(ctx, pages)); err != nil { // which belongs on a page before

@@ -336,7 +336,8 @@ func fillUntil(t *testing.T, ctx context.Context, want error) []raygo.Ref[[]byte
 			}
 			break
 		}
-		if refs = append(refs, r); i > 100 {
+		refs = append(refs, r)
+		if i > 100 {
 			t.Fatal("the store is never full")
 		}
 	}

@@ -210,7 +210,8 @@ func testMaxCalls(t *testing.T, p *peertest.Peer) {
 	calls := map[int]int{}
 	var pids []string
 	for _, in := range infos {
-		if calls[in.PID]++; calls[in.PID] == 1 {
+		calls[in.PID]++
+		if calls[in.PID] == 1 {
 			pids = append(pids, fmt.Sprint(in.PID))
 		}
 		if in.Attempt != 0 {

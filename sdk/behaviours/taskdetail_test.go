@@ -56,15 +56,18 @@ func TestATaskInDetail(t *testing.T) {
 	if len(d.Bids) == 0 || d.Bids[0].PeerID != c.Peer(1).Ready.ID || !d.Bids[0].Won || d.Bids[0].Slots == 0 {
 		t.Errorf("the bids are %+v", d.Bids)
 	}
-	if d = detail("lengthFn"); len(d.Arguments) != 1 || d.Arguments[0].Size < 1<<20 ||
+	d = detail("lengthFn")
+	if len(d.Arguments) != 1 || d.Arguments[0].Size < 1<<20 ||
 		!strings.HasPrefix(d.Replay, "raygo replay ") {
 		t.Errorf("what it was given is %+v, replayed by %q", d.Arguments, d.Replay)
 	}
-	if d = detail("flakyFn"); len(d.Attempts) != 2 || d.Attempts[0].ErrorType != "TASK_ERROR" ||
+	d = detail("flakyFn")
+	if len(d.Attempts) != 2 || d.Attempts[0].ErrorType != "TASK_ERROR" ||
 		d.Attempts[1].State != "FINISHED" || d.Attempts[1].WorkerPID == 0 {
 		t.Errorf("its attempts are %+v", d.Attempts)
 	}
-	if d = detail("fibFn"); d.ChildrenN != 2 || len(d.Children) != 2 ||
+	d = detail("fibFn")
+	if d.ChildrenN != 2 || len(d.Children) != 2 ||
 		!strings.HasSuffix(d.Children[0].FuncName, ".fibFn") {
 		t.Errorf("its %d children are %+v", d.ChildrenN, d.Children)
 	}

@@ -79,7 +79,8 @@ func TestQuantilesAreTimesThatWere(t *testing.T) {
 	}
 	all.Merge(&Histogram{})
 	all.Merge(&same)
-	if all.Close(); all.P50 != 200*time.Millisecond || all.P99 != 200*time.Millisecond {
+	all.Close()
+	if all.P50 != 200*time.Millisecond || all.P99 != 200*time.Millisecond {
 		t.Errorf("of durations that are all 200ms, the median is %s, and 99 of 100 are within %s", all.P50, all.P99)
 	}
 }

@@ -117,7 +117,8 @@ func FuzzSpool(f *testing.F) {
 		_ = worker.Close()
 		read := 0
 		for _, p, err := peer.Read(); err == nil; _, p, err = peer.Read() {
-			if read += headerLen + len(p); read > min(len(content), spoolMost) {
+			read += headerLen + len(p)
+			if read > min(len(content), spoolMost) {
 				t.Fatalf("%d bytes were read from a spool of %d", read, len(content))
 			}
 		}

@@ -47,7 +47,8 @@ func hidden(t types.Type, seen map[types.Type]bool) (owner types.Type, field str
 	case *types.Array:
 		return hidden(u.Elem(), seen)
 	case *types.Map:
-		if owner, field = hidden(u.Key(), seen); field != "" {
+		owner, field = hidden(u.Key(), seen)
+		if field != "" {
 			return owner, field
 		}
 		return hidden(u.Elem(), seen)
@@ -60,7 +61,8 @@ func hidden(t types.Type, seen map[types.Type]bool) (owner types.Type, field str
 			if !f.Exported() && !f.Embedded() {
 				return t, f.Name()
 			}
-			if owner, field = hidden(f.Type(), seen); field != "" {
+			owner, field = hidden(f.Type(), seen)
+			if field != "" {
 				return owner, field
 			}
 		}

@@ -216,7 +216,8 @@ func registers(pass *analysis.Pass, call *ast.CallExpr) (kind string) {
 	if f == nil || f.Signature().Recv() != nil {
 		return ""
 	}
-	switch kind = strings.TrimRight(f.Name(), "012345"); kind {
+	kind = strings.TrimRight(f.Name(), "012345")
+	switch kind {
 	case "Func", "Gen", "Actor", "Method", "GenMethod":
 		return kind
 	}

@@ -85,7 +85,8 @@ func EachPair(s string, fn func(key, value string) error) error {
 			continue
 		}
 		key, value, ok := strings.Cut(part, "=")
-		if key = strings.TrimSpace(key); !ok || key == "" {
+		key = strings.TrimSpace(key)
+		if !ok || key == "" {
 			return fmt.Errorf("%q is not of the form key=value", part)
 		}
 		if err := fn(key, strings.TrimSpace(value)); err != nil {

@@ -76,7 +76,8 @@ func TestARenamedHostKeepsItsDirectory(t *testing.T) {
 	base := t.TempDir()
 	for _, host := range []string{"old", "new"} {
 		dir, l, err := site{host, false, unix.Flock}.lockDefault(base)
-		if l.release(); err != nil || dir != base {
+		l.release()
+		if err != nil || dir != base {
 			t.Fatalf("%s got %s: %v", host, dir, err)
 		}
 		putKey(t, dir)

@@ -44,7 +44,8 @@ func profileCPU(w http.ResponseWriter, r *http.Request) {
 	d := profileTime
 	if s := r.FormValue("seconds"); s != "" {
 		n, err := strconv.ParseUint(s, 10, 16)
-		if d = time.Duration(n) * time.Second; err != nil || d <= 0 || d > profileMost {
+		d = time.Duration(n) * time.Second
+		if err != nil || d <= 0 || d > profileMost {
 			http.Error(w, fmt.Sprintf("seconds=%s: want 1 to %.0f", s, profileMost.Seconds()), http.StatusBadRequest)
 			return
 		}

@@ -189,7 +189,8 @@ func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.Pr
 	unusable := j != nil && j.unusable != ""
 	t.Loop.Unlock()
 	if q.Platform == "" { // an owner that drains asks whether this peer has its own build
-		if q.Platform = Platform; unusable {
+		q.Platform = Platform
+		if unusable {
 			return nil, raygo.Fail(raygo.CodeUnschedulable, "this peer cannot run job %s", q.Job)
 		}
 	}

@@ -25,7 +25,8 @@ func (j *Job) keepProgram() {
 	}
 	held := j.program.Hold()
 	wait, now := t.keepWait()
-	if j.keepNow = now; j.Detached || len(j.binaries) > 0 { // other builds are known only by their paths
+	j.keepNow = now
+	if j.Detached || len(j.binaries) > 0 { // other builds are known only by their paths
 		now()
 	}
 	t.Loop.Lock()

@@ -115,7 +115,8 @@ func (c *Cache) ShareAll(j *jobs.Job, peer string) {
 			rest = rest[1:]
 		}
 	}
-	if send(); len(rest) == 0 {
+	send()
+	if len(rest) == 0 {
 		return
 	}
 	c.Loop.Go(func() {

@@ -35,7 +35,8 @@ func (d *debugger) add(m *ipc.Debug) (dropped int) {
 	d.output, d.end = append(d.output, m.Output...), d.end+int64(len(m.Output))
 	dropped = max(0, len(d.output)-maxOutput)
 	d.output = d.output[dropped:]
-	if d.prompt, d.where = cut(m.Prompt, maxLabel), cut(m.Where, maxLabel); d.prompt != "" {
+	d.prompt, d.where = cut(m.Prompt, maxLabel), cut(m.Where, maxLabel)
+	if d.prompt != "" {
 		close(d.changed)
 		d.changed = make(chan struct{})
 	}

@@ -96,7 +96,8 @@ func (h *Handler) Frames(peer string, frames [][]byte) error {
 			return fmt.Errorf("%T from a member whose role is not to run tasks", m)
 		case h.JobLogs.Ignores(m):
 		case m != nil && r.Client:
-			if m = h.heed(peer, m); m != nil {
+			m = h.heed(peer, m)
+			if m != nil {
 				evs = append(evs, &msg.Received{From: peer, Msg: m})
 			}
 		case m != nil:

@@ -25,7 +25,8 @@ func (w *worker) output(stderr bool, line []byte) {
 	var queued int
 	text := output.Text(line)
 	pool.Loop.Turn(func() {
-		if task, function, _ = pool.Loop.Core().RunsNow(w.id); task != w.printer {
+		task, function, _ = pool.Loop.Core().RunsNow(w.id)
+		if task != w.printer {
 			w.printer = task
 			pool.Loop.Step(&msg.Printed{Worker: w.id})
 		}

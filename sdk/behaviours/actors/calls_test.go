@@ -112,7 +112,8 @@ func TestAMethodThatYields(t *testing.T) {
 		items, after := Count.Options(raygo.Backpressure(2, 1<<20)).Remote(ctx, c, 200), Add.Remote(ctx, c, 0)
 		n := 0
 		for v, err := range items.Values(ctx) {
-			if n++; v != n || err != nil {
+			n++
+			if v != n || err != nil {
 				t.Fatalf("item %d: %d, %v", n, v, err)
 			}
 		}

@@ -24,7 +24,8 @@ func seenFromAnotherPeer(t *testing.T, c *peertest.Processes) {
 	})
 	row := func() ipc.ActorRow {
 		var rows ipc.Rows[ipc.ActorRow]
-		if p.Ask(&ipc.Query{Op: ipc.QueryActors, Filters: ofJob}, &rows); len(rows.Rows) != 1 {
+		p.Ask(&ipc.Query{Op: ipc.QueryActors, Filters: ofJob}, &rows)
+		if len(rows.Rows) != 1 {
 			t.Fatalf("actors: %+v", rows)
 		}
 		return rows.Rows[0]

@@ -61,7 +61,8 @@ func Elsewhere(address string) string {
 	if address == "" {
 		address = os.Getenv(Variable)
 	}
-	if address = hostport.Peer(address); isMultiaddr(address) {
+	address = hostport.Peer(address)
+	if isMultiaddr(address) {
 		return address
 	}
 	return ""

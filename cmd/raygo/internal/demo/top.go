@@ -32,7 +32,8 @@ func mostFrequent(ix *Index, n int) (best []Entry, distinct int64, err error) {
 		}
 		x := Entry{string(e.word), e.count}
 		at, _ := slices.BinarySearchFunc(best, x, byCount)
-		if best = slices.Insert(best, at, x); len(best) > n {
+		best = slices.Insert(best, at, x)
+		if len(best) > n {
 			best = best[:n]
 		}
 	}

@@ -37,7 +37,8 @@ func TestTheRootIsTakenOffPathsAcrossChunks(t *testing.T) {
 	} {
 		got = nil
 		s.send(streamOut, nil, strings.NewReader(sent))
-		if s.flush(); string(got) != want {
+		s.flush()
+		if string(got) != want {
 			t.Errorf("got …%q", got[max(0, len(got)-30):])
 		}
 	}

@@ -135,7 +135,8 @@ func (l *JobLog) ByNumber() bool { return len(l.numbers) > 0 }
 
 // skips reports whether a command ran earlier. It is called once for each, and a nil log skips none.
 func (l *JobLog) skips(seq int, command string) bool {
-	switch command = oneLine(command); {
+	command = oneLine(command)
+	switch {
 	case l == nil:
 		return false
 	case l.commands[command] > 0:

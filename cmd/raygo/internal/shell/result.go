@@ -81,7 +81,8 @@ func (r *Result) await(
 ) {
 	for mixed := 0; ; stream = again() {
 		r.Tries++
-		if r.Fault = errors.Join(r.receive(ctx, stream), r.received.rest()); r.Fault != nil {
+		r.Fault = errors.Join(r.receive(ctx, stream), r.received.rest())
+		if r.Fault != nil {
 			r.forget()
 		}
 		switch {
@@ -125,7 +126,8 @@ func (r *Result) receive(ctx context.Context, stream *raygo.Stream[Piece]) error
 				return err
 			}
 		}
-		if ended = piece.Ended != nil; ended {
+		ended = piece.Ended != nil
+		if ended {
 			r.Ended = *piece.Ended
 		}
 	}

@@ -233,7 +233,8 @@ func positionIn(around []syntax.Node) (p position) {
 		case *syntax.DblQuoted:
 			quoted(doubleQuotes)
 		case *syntax.SglQuoted:
-			if quoted(singleQuotes); n.Dollar {
+			quoted(singleQuotes)
+			if n.Dollar {
 				quoted(dollarQuotes)
 			}
 		case *syntax.ArithmExp, *syntax.ArithmCmd, *syntax.LetClause, *syntax.CStyleLoop:

@@ -119,7 +119,8 @@ func Run(ctx context.Context, o *Options, inputs Inputs, done func(*Result) erro
 		}
 		select {
 		case in, ok := <-take:
-			if inputErr = in.err; !ok || in.err != nil || running.Err() != nil {
+			inputErr = in.err
+			if !ok || in.err != nil || running.Err() != nil {
 				next = nil
 			} else {
 				r.begin(running, &goroutines, in.values)
@@ -194,7 +195,8 @@ func (r *runner) begin(ctx context.Context, goroutines *sync.WaitGroup, input []
 	r.seq++
 	p := &pending{Result: Result{Seq: r.seq, Input: input, shipment: &shipment{}}}
 	p.received.dir = r.o.TempDir
-	if p.slot = slices.Index(r.slots, nil); p.slot < 0 {
+	p.slot = slices.Index(r.slots, nil)
+	if p.slot < 0 {
 		p.slot, r.slots = len(r.slots), append(r.slots, nil)
 	}
 	values, missing := r.shipper.values(input)
@@ -206,7 +208,8 @@ func (r *runner) begin(ctx context.Context, goroutines *sync.WaitGroup, input []
 		return
 	}
 	call := Call{Dir: r.dir, Discard: r.o.Discard, Timeout: r.o.Timeout, Most: r.o.Most}
-	switch p.Fault = errors.Join(missing, err); {
+	p.Fault = errors.Join(missing, err)
+	switch {
 	case p.Fault != nil:
 	case r.o.WorkDir != "":
 		call.Dir, call.InPlace = r.o.WorkDir, true

@@ -185,7 +185,8 @@ func (s *sender) send(stream int, e *Entry, r io.Reader) error {
 		}
 		data := chunk.Bytes()
 		more, held = n == chunkSize, nil
-		if text = text && isText(data); text {
+		text = text && isText(data)
+		if text {
 			if bytes.Contains(data, s.root) {
 				data = bytes.ReplaceAll(data, s.root, nil)
 			}

@@ -96,7 +96,8 @@ func TestLoopGoesOn(t *testing.T) {
 	o := Options{
 		Interval: time.Millisecond, Frames: 3,
 		Ask: func(context.Context) (*Snapshot, error) {
-			if asked++; asked == 2 || asked == 3 {
+			asked++
+			if asked == 2 || asked == 3 {
 				return nil, gone
 			}
 			return snapshot(noon, 1, 1, 1), nil
@@ -104,7 +105,8 @@ func TestLoopGoesOn(t *testing.T) {
 		Again: func(context.Context) error { again++; return nil },
 	}
 	err := loop(ctx, o, nil, func(now, _ *Snapshot) error { shown++; return nil }, func(err error) error {
-		if told++; !errors.Is(err, gone) {
+		told++
+		if !errors.Is(err, gone) {
 			t.Errorf("told of %v", err)
 		}
 		return nil

@@ -73,7 +73,8 @@ func Clean(ctx context.Context, d Dir, notes io.Writer) (err error) {
 		return err
 	}
 	defer lock.Close()
-	switch s, err = d.Load(); {
+	s, err = d.Load()
+	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:

@@ -36,7 +36,8 @@ func Down(ctx context.Context, d Dir, forget bool, notes io.Writer) error {
 		return err
 	}
 	defer lock.Close()
-	switch s, err = d.Load(); {
+	s, err = d.Load()
+	switch {
 	case errors.Is(err, fs.ErrNotExist): // a scaler in the foreground has done it all
 		return nil
 	case err != nil:

@@ -36,7 +36,8 @@ func Run(ctx context.Context, d Dir, c *Config, notes io.Writer) error {
 	}
 	defer lock.Close()
 	var l *loop
-	switch s, err = d.Load(); { // it may have changed before the lock was taken
+	s, err = d.Load() // it may have changed before the lock was taken
+	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		l, err = begin(ctx, d, c, notes)
 	case err == nil:
@@ -133,7 +134,8 @@ func resume(ctx context.Context, d Dir, s *State, c *Config, notes io.Writer) (_
 		return nil, fmt.Errorf("resume the cluster: %w; 'raygo down' ends it", err)
 	}
 	l.note("resuming the cluster whose scaler had ended")
-	if l.local = adoptLocalPeer(ctx, d, s); l.local != nil {
+	l.local = adoptLocalPeer(ctx, d, s)
+	if l.local != nil {
 		return l, nil
 	}
 	if err = socketIsFree(ctx); err == nil {
