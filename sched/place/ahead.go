@@ -14,9 +14,9 @@ const (
 	explainAbove  = time.Millisecond      // shorter tasks are sent ahead without a Decision
 )
 
-// aheadTarget is a target whose slots are all busy but which may have one more task
-// of the class on its way: when tasks are short against the round trip, or when
-// their arguments can be brought meanwhile.
+// aheadTarget picks a peer at which t may wait behind running tasks, though all its slots are busy;
+// nil if there is none. That pays when tasks are short compared with the round trip, or when their
+// arguments can travel meanwhile. The peer with the shortest queue for each slot wins.
 func (cl *Class) aheadTarget(t *ready.Ticket) *target {
 	if cl.opts.MaxCalls > 0 || cl.opts.Generator || cl.needsAllBids() || len(cl.targets) == 0 || cl.mean == 0 {
 		return nil
@@ -64,15 +64,15 @@ func (cl *Class) aheadDepth(t *ready.Ticket, p *peer) int {
 		return 0
 	case cl.mean < aheadRemoteIn:
 		return min(aheadMax, max(1, int((aheadRemote+2*p.rtt)/cl.mean)))
-	case p.rtt > cl.mean/10, cl.inputs(t).missingAt(p) > elsewhere:
+	case p.rtt > cl.mean/10, cl.inputs(t).missingAt(p) > largeInputs:
 		return 1
 	}
 	return 0
 }
 
-// steal asks for tasks back that were sent ahead to busy peers, when there is
-// room for them elsewhere.
-func (cl *Class) steal() {
+// recallAhead asks the peer with the most tasks that were sent ahead to give up to half of them
+// back, if there is room for them elsewhere.
+func (cl *Class) recallAhead() {
 	var most *target
 	over, room := 0, 0
 	for _, p := range cl.feasible() {

@@ -20,13 +20,26 @@ const (
 
 // round is a call for bids that is being answered.
 type round struct {
-	id      uint64
+	// id is the number that the round's calls carry, and that bids repeat. A bid with another
+	// number still offers its slots, but does not help to end this round.
+	id uint64
+
+	// want is how many slots each call asks for. asked counts the peers whose answers the round
+	// waits for, and offered the slots that those have offered so far.
 	want    int
 	asked   int
 	offered int
-	began   time.Time
-	from    map[*peer]bool // who has yet to answer
-	holders []*peer        // of the head's arguments, among those asked
+
+	// began is when the calls were sent.
+	began time.Time
+
+	// from has the asked peers that have yet to answer. A far peer is called too, but is here only
+	// if it holds arguments that are worth the wait.
+	from map[*peer]bool
+
+	// holders are the asked peers that hold large arguments of the next task. The round does not
+	// end early while one of them has yet to answer.
+	holders []*peer
 }
 
 // callForBids opens a round, unless one is open or nobody is left to ask.
@@ -51,8 +64,8 @@ func (cl *Class) callForBids() {
 	h := cl.queue.Head()
 	far := cl.near().limit
 	for _, p := range ask {
-		holds := cl.inputs(h).heldBy(p) > elsewhere
-		if p.rtt <= far || holds && pl.moving(cl.inputs(h), &pl.self) > farHolder*p.rtt {
+		holds := cl.inputs(h).heldBy(p) > largeInputs
+		if p.rtt <= far || holds && pl.transferTime(cl.inputs(h), &pl.self) > farHolder*p.rtt {
 			r.from[p] = true
 			if holds {
 				r.holders = append(r.holders, p)
@@ -67,7 +80,7 @@ func (cl *Class) callForBids() {
 		return
 	}
 	wait := max(2*pl.answerTime, answerLeast)
-	if b := cl.inputs(h).missingAt(&pl.self); b > elsewhere { // its holders are worth waiting for
+	if b := cl.inputs(h).missingAt(&pl.self); b > largeInputs { // its holders are worth waiting for
 		wait = max(wait, took(float64(b), guessRate))
 	}
 	wait = min(wait, answerMost)
@@ -94,6 +107,8 @@ func (to *target) call(m *msg.Call) {
 	pl.send(to.peer, m)
 }
 
+// callStands reports whether the peer still has the last call, and so offers slots as they fall
+// free.
 func (to *target) callStands() bool {
 	return to.wanting > 0 && to.class.pl.step.Now.Before(to.callUntil)
 }
@@ -123,7 +138,7 @@ func (cl *Class) unasked() []*peer {
 		if to := cl.targets[p]; to != nil && (to.free(pl.step.Now) > 0 || to.callStands()) {
 			continue
 		}
-		if p.rtt <= far || cl.targetAt(p).forFar(0) != nil {
+		if p.rtt <= far || cl.targetAt(p).taskForFarPeer(0) != nil {
 			ask = append(ask, p)
 		}
 	}
@@ -154,6 +169,8 @@ func (cl *Class) Bid(id string, m *msg.Bid) {
 	}
 }
 
+// listOpen notes that the target has room: it enters Class.open, and the class gives back at the
+// end of the step what it has not used.
 func (to *target) listOpen() {
 	cl := to.class
 	if !to.open {
@@ -163,8 +180,8 @@ func (to *target) listOpen() {
 	cl.pl.withOffers = append(cl.pl.withOffers, cl)
 }
 
-// roundMayEnd ends a call when enough is offered, by more than one to choose from,
-// or everybody has answered.
+// roundMayEnd ends the open round if everybody has answered, or if askCompare peers have and they
+// offer enough.
 func (cl *Class) roundMayEnd() {
 	r := cl.asking
 	enough := !cl.needsAllBids() && r.asked-len(r.from) >= askCompare && r.offered >= min(r.want, cl.Len())

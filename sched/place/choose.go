@@ -28,19 +28,38 @@ const (
 	spreadMost  = time.Second
 )
 
-// Terms are what an estimate was made of.
+// Terms are the parts of one estimate: how long a task would take at one peer.
 type Terms struct {
-	Peer    string // "" for this one
-	Slots   int
-	Program time.Duration // to bring the program
-	Start   time.Duration // to start a worker
-	Bytes   uint64        // of arguments that it lacks
-	Move    time.Duration // to bring them, and the result back from a far peer
-	Run     time.Duration // the class's mean
-	Load    time.Duration // weight of how busy it is
-	Correct float64       // learnt from past bids
-	Total   time.Duration
-	Placed  int
+	// Peer is the peer's ID, or "" for this peer. Slots is how many tasks could start there at
+	// once.
+	Peer  string
+	Slots int
+
+	// Program is the time to bring the program there, and Start the time to start a worker. Each is
+	// 0 if that is probably not necessary.
+	Program time.Duration
+	Start   time.Duration
+
+	// Bytes is the size of the arguments that the peer lacks. Move is the time to bring them, and
+	// to bring the result back if the peer is far.
+	Bytes uint64
+	Move  time.Duration
+
+	// Run is the mean time that the class's tasks have run, or 0 before the first has ended.
+	Run time.Duration
+
+	// Load is the round trip, plus penalties for a busy peer, a full store and GPUs that the task
+	// does not need.
+	Load time.Duration
+
+	// Correct is a factor that is learnt from how the peer's earlier estimates turned out.
+	Correct float64
+
+	// Total is the estimate: (Program + Start + Move + Run) × Correct + Load.
+	Total time.Duration
+
+	// Placed counts the class's tasks that the peer has had, as SPREAD compares them.
+	Placed int
 }
 
 // estimate is the expected time until a task is done at a target.
@@ -61,26 +80,29 @@ func (cl *Class) estimate(t *ready.Ticket, to *target) Terms {
 	if to.bid.Warm == 0 && to.running == 0 && to.lease == 0 {
 		e.Start = guessStart
 	}
-	e.Load = time.Duration(to.bid.Used*float64(loadWeight)) + crowded(to.bid.Stored) + p.rtt
+	e.Load = time.Duration(to.bid.Used*float64(loadWeight)) + storePenalty(to.bid.Stored) + p.rtt
 	if cl.opts.GPU == 0 && p.totals[raygo.GPU] > 0 {
 		e.Load += gpuWeight
 	}
-	e.Bytes, e.Move = cl.inputs(t).missingAt(p), pl.moving(cl.inputs(t), p)
+	e.Bytes, e.Move = cl.inputs(t).missingAt(p), pl.transferTime(cl.inputs(t), p)
 	if p.rtt >= farAway {
-		e.Move += cl.back(p)
+		e.Move += cl.returnTime(p)
 	}
 	e.Total = time.Duration(float64(e.Program+e.Start+e.Move+e.Run)*e.Correct) + e.Load
 	return e
 }
 
-func crowded(used float64) time.Duration {
+// storePenalty is what an object store counts against its peer when the share used of it is full.
+// It grows from 0 at storeCrowded to storeWeight.
+func storePenalty(used float64) time.Duration {
 	if used <= storeCrowded {
 		return 0
 	}
 	return time.Duration((used - storeCrowded) / (1 - storeCrowded) * float64(storeWeight))
 }
 
-// choose picks the best place for a task among those that have room now; nil if none has.
+// choose picks the best place for a task among those that have room now; nil if none has. fits says
+// whether this peer has room for it.
 func (cl *Class) choose(t *ready.Ticket, fits bool) (best *target) {
 	pl := cl.pl
 	switch cl.opts.Strategy.Kind {

@@ -54,58 +54,123 @@ type Home interface {
 // Class holds the ready tasks of one function with its options, and places them by bids. It is a
 // [rank.Demand] and a [msg.Backlog].
 type Class struct {
-	pl        *Placer
-	index     int // in Placer.classes
-	owner     Owner
-	home      Home
-	id        msg.ClassID
-	job       raygo.JobID
-	function  string
-	opts      raygo.Options
-	builds    []string // platforms that the program runs on; none means all
-	silent    []string // peers that could run it when they lost their links
-	inherited bool     // the job began at another peer
-	closed    bool
+	pl *Placer
 
+	// index is the class's position in Placer.classes, until it is closed.
+	index int
+
+	// owner keeps the class's tasks, and home is its part of the executor on this machine. The
+	// others say which class it is. opts is a copy, in which Define may have changed the strategy.
+	owner    Owner
+	home     Home
+	id       msg.ClassID
+	job      raygo.JobID
+	function string
+	opts     raygo.Options
+
+	// builds are the platforms that the job's program was built for. If it is empty, the program
+	// runs on all.
+	builds []string
+
+	// silent are the peers that could run the class when they lost their links. While one of them
+	// may come back, tasks that all others have refused wait and do not fail.
+	silent []string
+
+	// inherited says that the job began at another peer. Then even this peer may lack a build of
+	// its program.
+	inherited bool
+
+	// closed is set by Close. Lists of the Placer may still name the class until the next Flush.
+	closed bool
+
+	// queue has the ready tasks that have no place yet.
 	queue ready.Queue
-	entry rank.Entry // wants room while queue has tasks that can run somewhere: see rerank
-	size  uint64     // rank.Size of opts
-	uses  uint64     // the resources of this machine that it would take
-	wait  wait
 
-	// Where it can run.
-	confined  *Confinement // nil unless it runs in a placement group
-	selects   bool         // by labels
-	selector  string       // of labels, in force
-	others    []string     // all selectors, if there is a choice
-	chosenAt  uint64       // the topology for which selector was chosen
-	refused   string       // why it cannot run here
-	never     bool         // nor on any other peer
-	warned    bool
-	peers     []*peer // see feasible
-	peersHash uint64  // of size and peers
-	lookedAt  uint64  // the topology for which peers was made
-	nearby    nearby
-	refusals  map[*peer]*refusal
+	// entry is the class's place in the ranking. It wants room exactly while queue has tasks that
+	// can run somewhere: see rerank.
+	entry rank.Entry
 
-	// What it has at other peers, and whom it asks.
-	targets     map[*peer]*target
-	open        []*target     // with room
-	away        int           // tasks at all targets
-	here        target        // this machine; it has no offers or leases
-	asking      *round        // nil: no round is open
-	calling     bool          // calls of it may stand at other peers
-	nextCall    time.Time     // no round begins before
-	backoff     time.Duration // the last pause between rounds; 0 after one that brought enough
-	callTimed   bool
+	// size is a hash of what one task asks for (rank.Size), mixed with its bundle if it has one.
+	// uses has a bit for each resource of this machine that a task would take.
+	size uint64
+	uses uint64
+
+	// wait says for how long the class has found no room: see overdue.go.
+	wait wait
+
+	// confined limits the class to the peers of a placement group. It is nil for other classes.
+	confined *Confinement
+
+	// selects says that the class chooses peers by their labels, and selector is the label selector
+	// in force. If there are fallbacks, others has all selectors in order of preference, and
+	// chosenAt is the Placer.topology for which one was chosen.
+	selects  bool
+	selector string
+	others   []string
+	chosenAt uint64
+
+	// refused says why the class cannot run on this machine, and is "" if it can. never says that
+	// it can run on no other peer either.
+	refused string
+	never   bool
+
+	// warned is true once the driver was told that no peer can run the class. It is told only once.
+	warned bool
+
+	// peers caches the other peers that could run the class, and peersHash is a hash of them and
+	// size. Both are valid while lookedAt equals Placer.topology, so read them by feasible.
+	peers     []*peer
+	peersHash uint64
+	lookedAt  uint64
+
+	// nearby caches which peers count as near. Read it by near.
+	nearby nearby
+
+	// refusals has the last refusal of each peer, this one included, that could not set a task up.
+	refusals map[*peer]*refusal
+
+	// targets has a record for each other peer that was asked for bids or has tasks.
+	targets map[*peer]*target
+
+	// open has every target that has an offer or a lease. It may have others until the next Flush.
+	open []*target
+
+	// away counts the tasks at other peers. It is the sum of inflight over targets.
+	away int
+
+	// here stands for this machine when places are compared. It is not in targets, and has no
+	// offers or leases.
+	here target
+
+	// asking is the round of bids that is being answered, or nil. There is at most one.
+	asking *round
+
+	// calling is true if calls for bids may still stand at other peers: see callOff.
+	calling bool
+
+	// No round begins before nextCall. backoff is the length of the last pause between two rounds,
+	// and is 0 after a round that brought enough.
+	nextCall time.Time
+	backoff  time.Duration
+
+	// callTimed is true while the timer of callLater is set.
+	callTimed bool
+
+	// aheadListed is true while the class is in Placer.aheads.
 	aheadListed bool
 
-	spreadUntil time.Time // SPREAD has a timer for then
-	farUntil    time.Time // far peers are looked at again then
-	nearAt      time.Time // a task last got a place near by
+	// spreadUntil and farUntil are when the timers of chooseSpread and lookAgain fire. Neither sets
+	// another timer before then.
+	spreadUntil time.Time
+	farUntil    time.Time
 
-	mean       time.Duration // of a run
-	resultSize float64       // mean bytes of a task's stored results
+	// nearAt is when a task last got a place here or at a near peer.
+	nearAt time.Time
+
+	// mean and resultSize are moving averages over the tasks that have succeeded: how long one ran,
+	// and how many bytes it stored. Both are 0 before the first.
+	mean       time.Duration
+	resultSize float64
 }
 
 // Define makes a class known. builds are the platforms that its program runs on; none means all.

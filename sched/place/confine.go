@@ -12,13 +12,20 @@ import (
 
 // Confinement limits a class to some peers: those that hold the bundles which it may run in.
 type Confinement struct {
-	Peers []string       // sorted
-	Why   func() string  // why there are none
-	Never *raygo.Failure // set if there will be none
+	// Peers are the IDs of the allowed peers, sorted.
+	Peers []string
 
-	// First are some of Peers, sorted, or none. The others get a task only once these have had no room for one.
-	First   []string
-	widened bool // they have not, and the class has had ready tasks ever since
+	// Why says why Peers is empty, and is called only then. Never is set if it will stay empty, and
+	// is what the class's tasks fail with.
+	Why   func() string
+	Never *raygo.Failure
+
+	// First are the peers to try first: some of Peers, sorted, or none.
+	First []string
+
+	// widened says that the peers in First had no room for a task, so all of Peers are allowed. It
+	// is cleared when the class has no ready task left.
+	widened bool
 }
 
 // Confine puts a confinement in force, in place of the last one.
@@ -48,9 +55,11 @@ func (c *Confinement) allows(peer string) bool {
 	return found
 }
 
+// narrow reports whether only the peers in First are allowed now.
 func (c *Confinement) narrow() bool { return c != nil && len(c.First) > 0 && !c.widened }
 
-// widen follows a turn without room. The ranking must not change during a turn.
+// widen allows all peers of the confinement, after a turn in which those in First had no room. It
+// does so by a timer, because the ranking must not change during a turn.
 func (cl *Class) widen() {
 	c := cl.confined
 	if !c.narrow() || cl.asking != nil {
@@ -62,7 +71,7 @@ func (cl *Class) widen() {
 	})
 }
 
-// narrowAgain follows the last ready task.
+// narrowAgain goes back to the peers in First. Call it when the last ready task has left.
 func (cl *Class) narrowAgain() {
 	if c := cl.confined; c != nil && c.widened {
 		c.widened, cl.lookedAt = false, 0

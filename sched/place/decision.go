@@ -7,13 +7,23 @@ import (
 	"github.com/raygo/raygo/sched/internal/ready"
 )
 
-// Decision is why a task is where it is.
+// Decision records why a task was given to a peer, for raygo explain.
 type Decision struct {
-	At     time.Time
-	Asked  int
-	Winner string // "" for this peer
-	Bids   []Terms
-	Took   time.Duration // what it turned out to be, once it ended
+	// At is when the task was placed. Asked counts the other peers that its class had asked by
+	// then.
+	At    time.Time
+	Asked int
+
+	// Winner is the ID of the peer that got the task, or "" for this peer.
+	Winner string
+
+	// Bids are the estimates of some peers that had room. Another peer that won comes first, and
+	// this peer last.
+	Bids []Terms
+
+	// Took is the time from sending the task until its result. It is set only for a task that
+	// succeeded at another peer and was estimated at a millisecond or more.
+	Took time.Duration
 }
 
 // maxDecisions bounds those that are kept; the oldest go.

@@ -21,14 +21,21 @@ const (
 	farWaitMost = time.Second           // a task that has waited so long for a near place goes wherever there is room
 )
 
-// nearby is what a class has near by.
+// nearby caches which of a class's peers count as near.
 type nearby struct {
-	at    uint64        // the state of topology and distances that it was made from
-	limit time.Duration // peers are far above this round trip
-	slots float64       // tasks of the class that run near by at the same time
+	// at is the sum of Placer.topology and Placer.distances for which the other fields are valid.
+	at uint64
+
+	// limit is the longest round trip of a near peer. It is the largest duration if no peer counts
+	// as far.
+	limit time.Duration
+
+	// slots is how many tasks of the class the near peers can run at once, this one included.
+	slots float64
 }
 
-// near finds out which peers are near to where most of a class's tasks are.
+// near returns which peers are near: those within farAway of the nearest peer that can run the
+// class, which may be this one.
 func (cl *Class) near() *nearby {
 	pl := cl.pl
 	n := &cl.nearby
@@ -73,8 +80,8 @@ func (p *peer) slots(o *raygo.Options) float64 {
 	return n
 }
 
-// back is how long it takes to bring the result of a call back from a far peer.
-func (cl *Class) back(p *peer) time.Duration {
+// returnTime is how long it takes to bring the result of a call back from a far peer.
+func (cl *Class) returnTime(p *peer) time.Duration {
 	if cl.resultSize == 0 {
 		return 0
 	}
@@ -93,13 +100,15 @@ func (p *peer) speed() float64 {
 	return guessRate
 }
 
+// took is how long so many bytes take at a rate in bytes a second.
 func took(bytes, rate float64) time.Duration {
 	return time.Duration(bytes / rate * float64(time.Second))
 }
 
-// worth reports whether a task is done sooner at a far peer, after the tasks that
-// wait for it there, than near by, after so many others of its class.
-func (to *target) worth(t *ready.Ticket, before int, wait time.Duration) bool {
+// finishesSooner reports whether a task should go to this far peer. There it would queue for the
+// time wait. Near by it would wait for before other tasks of its class. A task that has waited for
+// farWaitMost always goes.
+func (to *target) finishesSooner(t *ready.Ticket, before int, wait time.Duration) bool {
 	cl := to.class
 	waited := cl.waited(cl.pl.step.Now, t)
 	if waited >= farWaitMost {
@@ -107,7 +116,7 @@ func (to *target) worth(t *ready.Ticket, before int, wait time.Duration) bool {
 	}
 	turn := time.Duration(float64(cl.mean) * float64(before+1) / max(cl.near().slots, 1))
 	turn = max(turn, waited) // a task is expected to wait as long again
-	turn += cl.pl.moving(cl.inputs(t), &cl.pl.self)
+	turn += cl.pl.transferTime(cl.inputs(t), &cl.pl.self)
 	return farMargin*(to.detour(t)+wait) < turn
 }
 
@@ -122,14 +131,15 @@ func (cl *Class) waited(now time.Time, t *ready.Ticket) time.Duration {
 	return min(now.Sub(cl.nearAt), time.Duration(now.UnixNano()-t.Since))
 }
 
-// forFar picks the task of a class that a far peer is to have, if any: the next one, or
-// else the one that would wait longest.
-func (to *target) forFar(wait time.Duration) *ready.Ticket {
+// taskForFarPeer picks the task that this far peer should have: the next one, or else the one that
+// would wait longest. It is nil if neither is worth the way. wait is how long the task would queue
+// there.
+func (to *target) taskForFarPeer(wait time.Duration) *ready.Ticket {
 	cl := to.class
-	if h := cl.queue.Head(); h == nil || to.worth(h, 0, wait) {
+	if h := cl.queue.Head(); h == nil || to.finishesSooner(h, 0, wait) {
 		return h
 	}
-	if t := cl.queue.Tail(); !cl.owner.Lost(t) && to.worth(t, cl.Len()-1, wait) {
+	if t := cl.queue.Tail(); !cl.owner.Lost(t) && to.finishesSooner(t, cl.Len()-1, wait) {
 		return t
 	}
 	to.lookAgain()
@@ -172,7 +182,7 @@ func (cl *Class) placeFar() bool {
 				continue // it would be sent back
 			}
 		}
-		if t := to.forFar(wait); t != nil {
+		if t := to.taskForFarPeer(wait); t != nil {
 			t.Estimate = 0
 			if wait == 0 {
 				t.Estimate = cl.estimate(t, to).Total

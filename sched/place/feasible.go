@@ -117,11 +117,11 @@ func (cl *Class) chooseSelector() {
 
 // suits reports whether a peer as a whole could run tasks of the class.
 func (cl *Class) suits(p *peer) bool {
-	return p.takesTasks() && p.runs(cl.builds) && cl.hasFor(p) && !cl.avoids(p) && cl.confined.allows(p.id)
+	return p.takesTasks() && p.runs(cl.builds) && cl.hasResources(p) && !cl.avoids(p) && cl.confined.allows(p.id)
 }
 
-// hasFor reports whether a peer has what tasks of the class ask for.
-func (cl *Class) hasFor(p *peer) bool { return p.fits(&cl.opts) && meets(cl, p.labels) }
+// hasResources reports whether a peer has what tasks of the class ask for.
+func (cl *Class) hasResources(p *peer) bool { return p.fits(&cl.opts) && meets(cl, p.labels) }
 
 // fits reports whether a peer's totals are enough for one task. One that offers nothing runs not even
 // what asks for nothing.
@@ -152,7 +152,7 @@ func (cl *Class) atHome() bool {
 		s.Soft && !slices.ContainsFunc(cl.feasible(), func(p *peer) bool { return p.id == s.Peer })
 }
 
-// Shared reports whether a class's tasks may have to go to other peers.
+// Shared reports whether some other peer could run the class's tasks.
 func (cl *Class) Shared() bool {
 	return len(cl.pl.peers) > 0 && len(cl.feasible()) > 0
 }

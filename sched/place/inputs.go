@@ -11,7 +11,8 @@ import (
 // inputs are the stored arguments of a task.
 type inputs []msg.Source
 
-// inputs asks the owner once for all the estimates of a turn.
+// inputs returns the stored arguments of a task. The answer is cached, so the owner is asked once
+// for all the estimates of a turn. It is valid until inputs is called for another task.
 func (cl *Class) inputs(t *ready.Ticket) inputs {
 	pl := cl.pl
 	if pl.inputsOf != t {
@@ -33,8 +34,9 @@ func (in inputs) bytes(p *peer, held bool) (n uint64) {
 	return n
 }
 
-// moving is how long it takes to bring a peer the inputs that it lacks.
-func (pl *Placer) moving(in inputs, to *peer) time.Duration {
+// transferTime estimates how long it takes to bring a peer the inputs that it lacks. That is the
+// time for their bytes, plus the longest round trip to a far peer that takes part.
+func (pl *Placer) transferTime(in inputs, to *peer) time.Duration {
 	bytes := in.missingAt(to)
 	d, way := took(float64(bytes), to.speed()), time.Duration(0)
 	if bytes == 0 || pl.slowestRTT < farAway {

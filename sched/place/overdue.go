@@ -19,14 +19,24 @@ const (
 
 // wait is how long a class has been without room.
 type wait struct {
-	since   time.Time // its turns have placed nothing since; zero if the last one did
-	claimAt time.Time // claims are made or renewed then
-	claimed bool      // they were made during this wait
-	first   int       // chooses the peers; it is drawn for the first claims, so that they stay the same
-	timed   bool      // a timer is set, for claimAt or earlier
+	// since is when the first turn in a row found no room. It is zero if the last turn placed a
+	// task.
+	since time.Time
+
+	// claimAt is when claims are next made or renewed. claimed is true once they were made during
+	// this wait.
+	claimAt time.Time
+	claimed bool
+
+	// first is the index, among the feasible peers, of the first one that gets a claim. It is drawn
+	// once for each wait, so that renewals go to the same peers.
+	first int
+
+	// timed is true while a timer is set, for claimAt or earlier.
+	timed bool
 }
 
-// keepWaiting follows a turn that found no room.
+// keepWaiting notes a turn that found no room, and claims room if the class is overdue.
 func (cl *Class) keepWaiting() {
 	w, step := &cl.wait, cl.pl.step
 	if w.since.IsZero() {
@@ -42,7 +52,8 @@ func (cl *Class) keepWaiting() {
 	}
 }
 
-// endWait follows a placement. Claims at other peers end with their next offer, or with their calls.
+// endWait ends the wait, and the claim at this machine. Claims at other peers end with their next
+// offer, or with their calls.
 func (cl *Class) endWait() {
 	w := &cl.wait
 	if w.claimed {
@@ -51,7 +62,8 @@ func (cl *Class) endWait() {
 	w.since, w.claimed = time.Time{}, false
 }
 
-// placesChanged follows a change of where the class can run.
+// placesChanged brings the class's claim and rank up to date. Call it when the peers that can run
+// the class have changed.
 func (cl *Class) placesChanged() {
 	if cl.wait.claimed && !cl.atHome() {
 		cl.home.Unclaim()

@@ -12,7 +12,7 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Placer is the state machine. It is not safe for concurrent use.
+// Placer places the ready tasks of all jobs that this peer owns. It is not safe for concurrent use.
 type Placer struct {
 	// Awaited reports whether a peer without a link may still come back. If it is nil, none does.
 	Awaited func(peer string) bool
@@ -22,48 +22,94 @@ type Placer struct {
 	ranking   *rank.Queue
 	introduce func(peer string, class msg.ClassID)
 
+	// self is this machine. peers has the other peers that have a link, by ID. peerOrder has the
+	// same ones sorted by ID, for loops that must not depend on the order of a map.
 	self      peer
 	peers     map[string]*peer
-	peerOrder []*peer // by ID
-	topology  uint64  // rises when a peer comes, goes or changes
-	distances uint64  // rises when a peer is nearer or farther than it was
-	draining  bool
+	peerOrder []*peer
 
-	classes    []*Class
-	assigning  []*target // have tasks to be sent at the end of the step
-	withOffers []*Class  // have offers that may be of no use
-	aheads     []*Class  // have tasks that were sent ahead
+	// topology rises when a peer comes, goes or changes, and distances when a far peer's round trip
+	// was measured again. Classes compare them to see whether their caches are valid. topology
+	// starts at 1, so a cache of 0 never is.
+	topology  uint64
+	distances uint64
 
-	inputs   []msg.Source // the stored arguments of inputsOf, during one turn
+	// draining is true once this peer has begun to leave the cluster.
+	draining bool
+
+	// classes has every class that is not closed, in no particular order.
+	classes []*Class
+
+	// These are the work of the next Flush. assigning has the targets with a batch to send, and
+	// withOffers the classes that may hold offers which they do not need; a class may be there
+	// twice. aheads has the classes that have sent tasks ahead, until none of their tasks is at
+	// another peer.
+	assigning  []*target
+	withOffers []*Class
+	aheads     []*Class
+
+	// inputs caches the stored arguments of the task inputsOf, during one turn.
+	inputs   []msg.Source
 	inputsOf *ready.Ticket
 
-	rounds     uint64
-	offers     float64       // slots that a peer usually offers
-	answerTime time.Duration // that bids usually take
-	slowestRTT time.Duration // of any peer so far
+	// rounds is the number of the last round of bids, of any class.
+	rounds uint64
 
+	// offers and answerTime are moving averages: of the slots that an asked peer offers, and of the
+	// time until a near peer's bid. They decide how many peers are asked, and how long they are
+	// awaited.
+	offers     float64
+	answerTime time.Duration
+
+	// slowestRTT is the longest round trip that was ever measured. While it is below farAway no
+	// peer is far, and the rules of far.go are skipped.
+	slowestRTT time.Duration
+
+	// decisions has the last decision about each of the latest maxDecisions tasks. decided has its
+	// keys, the oldest first.
 	decisions map[raygo.TaskID]*Decision
-	decided   []raygo.TaskID // the oldest first
+	decided   []raygo.TaskID
 }
 
 // peer is a machine on which tasks may run.
 type peer struct {
-	id           string
-	serial       uint64 // differs from that of every other peer that there has been
-	totals       map[string]raygo.Quantity
-	offers       bool                      // false if it has no resources at all: it then runs no tasks
-	free         map[string]raygo.Quantity // by the last gossip; nil if there was none
-	labels       map[string]string
-	platform     string
+	id string
+
+	// serial differs from that of every other peer that there has been, also of the same ID.
+	serial uint64
+
+	// totals are the resources that the peer has, free or not. offers is false if it has none at
+	// all, and then it runs no tasks.
+	totals map[string]raygo.Quantity
+	offers bool
+
+	// free is what the peer had free by the last gossip, or nil. It only helps to choose whom to
+	// ask.
+	free map[string]raygo.Quantity
+
+	labels   map[string]string
+	platform string
+
+	// The peer gets no tasks while one of these is set. draining says that it is leaving,
+	// distrusted that Distrust was called, and rumouredDead that another peer has found it dead.
 	draining     bool
 	distrusted   bool
-	rumouredDead bool // another peer has found it dead: see msg.PeerUp.Doubted
-	resting      bool
-	older        bool // it lacks msg.FeatureGrace
+	rumouredDead bool
 
-	rtt        time.Duration
-	rate       float64 // bytes a second from there, measured
-	correction float64 // of estimates, learnt from how they turned out
+	// resting says that its link has no connection now, so a message costs a dial.
+	resting bool
+
+	// older says that it lacks msg.FeatureGrace, and so cannot run actors with checkpoints.
+	older bool
+
+	// rtt is the round trip to the peer, and rate how many bytes a second come from it. Each is 0
+	// until it was measured.
+	rtt  time.Duration
+	rate float64
+
+	// correction multiplies the estimates for this peer. It starts at 1, follows how they turned
+	// out, and stays within a factor of correctionMax.
+	correction float64
 }
 
 func (p *peer) takesTasks() bool { return !p.draining && !p.distrusted && !p.rumouredDead }
@@ -209,7 +255,7 @@ func (pl *Placer) Flush() {
 	pl.aheads = slices.DeleteFunc(pl.aheads, func(cl *Class) bool {
 		cl.aheadListed = !cl.closed && cl.away > 0
 		if cl.aheadListed && cl.Len() == 0 && cl.mean >= aheadRemoteIn/4 {
-			cl.steal()
+			cl.recallAhead()
 		}
 		return !cl.aheadListed
 	})

@@ -21,11 +21,15 @@ const (
 
 // refusal is the last time that a peer could not set up a task of a class.
 type refusal struct {
+	// reason and noWorker are those of the last Refusal, and at is its time.
 	reason   string
-	noWorker bool // see Refusal
+	noWorker bool
 	at       time.Time
-	pause    time.Duration
-	paused   bool // the pause has not run out
+
+	// pause is how long the peer is left out, which doubles with each refusal after a pause. paused
+	// is true until that time has run out.
+	pause  time.Duration
+	paused bool
 
 	// begun are the tasks that failed there after they had begun. Each used up a retry, so the pause
 	// does not run out before their next attempts have ended: one that was sent ahead may come back.

@@ -16,27 +16,53 @@ type target struct {
 	peer  *peer
 	class *Class
 
-	// The last call. It stands, and the peer is full, while wanting is above 0 and until callUntil.
-	wanting   int // slots that it still asks for
+	// wanting is how many slots the last call for bids still asks for. While that is above 0, and
+	// until callUntil, the call stands: the peer offers slots as they fall free, and is not asked
+	// again.
+	wanting   int
 	callUntil time.Time
-	brief     bool
-	claimed   bool // it said that the class is overdue
 
-	bid        msg.Bid   // the last one
-	offered    int       // slots that bids have promised, and that no task was sent for
-	lease      int       // slots that tasks have left behind
-	leaseUntil time.Time // lease is not counted on afterwards
-	open       bool      // it is in class.open
+	// brief and claimed are the flags Brief and Overdue of that call.
+	brief   bool
+	claimed bool
 
-	inflight int            // tasks that were sent there and have not left
-	running  int            // of those, the ones that are taken to have a slot; the rest were sent ahead
-	batch    []msg.Assigned // of those, the ones that go out at the end of the step
-	recalled bool           // a RecallTasks has not been answered
-	stalled  bool           // the last task came back unstarted, so none is sent ahead until one ends
+	// bid is the peer's last bid.
+	bid msg.Bid
 
-	sent   uint64    // tasks in all, to compare with Stand.Seen
-	placed int       // the same for SPREAD, except that a late comer begins level with the others
-	used   time.Time // when the last one was sent
+	// offered counts the slots that bids have promised, and that no task was sent for.
+	offered int
+
+	// lease counts the slots that ended tasks have left reserved for the class. They are not
+	// counted on after leaseUntil.
+	lease      int
+	leaseUntil time.Time
+
+	// open is true while the target is in Class.open.
+	open bool
+
+	// inflight counts the tasks that were sent there and have not left. running is how many of them
+	// are taken to have a slot. The rest were sent ahead.
+	inflight int
+	running  int
+
+	// batch has the tasks that go out at the end of this step. They count in inflight already.
+	batch []msg.Assigned
+
+	// recalled is true from a RecallTasks until the peer's next Stand.
+	recalled bool
+
+	// stalled says that the last task to leave came back unstarted. None is sent ahead meanwhile.
+	stalled bool
+
+	// sent counts all tasks that were ever sent there. What exceeds msg.Stand.Seen is still on its
+	// way.
+	sent uint64
+
+	// placed is the same count for SPREAD, except that a new target begins level with the lowest.
+	placed int
+
+	// used is when the last task was sent.
+	used time.Time
 }
 
 // free is the number of tasks that could start there at once.
@@ -86,7 +112,8 @@ func (cl *Class) dropTarget(p *peer) {
 	}
 }
 
-// Stand takes what an executor says of how the class stands there.
+// Stand takes an executor's count of the class's leases and running tasks. Tasks that it had not
+// seen yet will use up some of those leases, so they are subtracted.
 func (cl *Class) Stand(id string, st msg.Stand) {
 	to := cl.targets[cl.pl.peers[id]]
 	if to == nil || st.Slots < 0 || st.Running < 0 {

@@ -37,7 +37,8 @@ func (cl *Class) award(t *ready.Ticket, peer string, a *msg.Assigned) {
 	cl.owner.Award(t, peer, a)
 }
 
-// rerank must follow each change of the ready tasks, or of where they can run.
+// rerank tells the ranking what the class needs now. Call it after each change of the ready tasks,
+// or of where they can run.
 func (cl *Class) rerank() {
 	need := rank.Need{NextTask: cl.Next(), Tasks: cl.Len()}
 	if need.Tasks > 0 {
@@ -134,7 +135,7 @@ func (cl *Class) nearTarget(t *ready.Ticket, fits bool) *target {
 // if nobody has room that is known of, if the strategy compares all, or if its
 // arguments are somewhere else.
 func (cl *Class) shouldAsk(t *ready.Ticket) bool {
-	if len(cl.open) > 0 && !cl.needsAllBids() && cl.inputs(t).missingAt(&cl.pl.self) <= elsewhere {
+	if len(cl.open) > 0 && !cl.needsAllBids() && cl.inputs(t).missingAt(&cl.pl.self) <= largeInputs {
 		far := cl.near().limit
 		for _, to := range cl.open {
 			if to.free(cl.pl.step.Now) > 0 && to.peer.rtt <= far {
@@ -159,7 +160,7 @@ func (cl *Class) startsHere(t *ready.Ticket) bool {
 	default:
 		return false
 	}
-	if cl.inputs(t).missingAt(&pl.self) > elsewhere {
+	if cl.inputs(t).missingAt(&pl.self) > largeInputs {
 		return false
 	}
 	if pl.cfg.Resources.CPU == 0 || cl.opts.CPU == 0 {
@@ -168,6 +169,6 @@ func (cl *Class) startsHere(t *ready.Ticket) bool {
 	return cl.home.Bid().Used+cl.opts.CPU.Float()/pl.cfg.Resources.CPU.Float() <= 0.5
 }
 
-// elsewhere is how many bytes of arguments must lie on other peers before a task
-// is not started here without asking.
-const elsewhere = 256 << 10
+// largeInputs is the size, in bytes, above which stored arguments are worth placing a task for. A
+// task that lacks more than this here is not started here without a call for bids.
+const largeInputs = 256 << 10

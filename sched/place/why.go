@@ -33,17 +33,17 @@ func (cl *Class) Infeasible() string {
 	if !cl.Refused() || cl.Shared() {
 		return ""
 	}
-	return cmp.Or(cl.unbuilt(), cl.tooLarge(), cl.refused)
+	return cmp.Or(cl.whyNoBuild(), cl.tooLarge(), cl.refused)
 }
 
-// unbuilt is why peers that could run tasks of the class otherwise do not, if it
-// is for want of a build of the program.
-func (cl *Class) unbuilt() string {
+// whyNoBuild names a peer that could run the class if the program were built for its platform. It
+// is "" if there is none.
+func (cl *Class) whyNoBuild() string {
 	for _, p := range cl.pl.peerOrder {
 		if s := &cl.opts.Strategy; s.Kind == raygo.StrategyAffinity && s.Peer != p.id && !s.Soft {
 			continue
 		}
-		if !p.draining && !p.runs(cl.builds) && cl.hasFor(p) {
+		if !p.draining && !p.runs(cl.builds) && cl.hasResources(p) {
 			return msg.Lacks(p.id, p.platform, cl.builds)
 		}
 	}
