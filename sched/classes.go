@@ -67,6 +67,8 @@ func (j *jobHere) classChanged() {
 	}
 }
 
+// sweepClasses frees the job's classes that nothing uses any more, and tells the other peers and
+// the core's caller.
 func (j *jobHere) sweepClasses() {
 	unused := j.unusedClasses()
 	if j.own != nil && len(unused) > 0 {

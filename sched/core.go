@@ -163,6 +163,7 @@ func (c *Core) flush() {
 	c.dirtyPeers = c.dirtyPeers[:0]
 }
 
+// route gives an event to the part of the core that handles it.
 func (c *Core) route(ev msg.Event) {
 	switch e := ev.(type) {
 	case *msg.Tick, msg.DirectoryEvent:

@@ -123,6 +123,8 @@ func (h failoverHost) Introduce(peer string, class msg.ClassID) {
 	h.c.peers[peer].introduce(h.c.classes[class])
 }
 
+// Own makes this peer the owner of a job whose log it now leads. It reports false while an earlier
+// run of the job is still ending here.
 func (h failoverHost) Own(log *failover.Copy, state *job.State) bool {
 	c, j := h.c, h.c.jobs[state.ID]
 	if j != nil && (j.ended || j.session == nil) { // an earlier run here is in the way
@@ -152,6 +154,8 @@ func (h failoverHost) Own(log *failover.Copy, state *job.State) bool {
 	return true
 }
 
+// Yield turns this peer from a job's owner into one of its executors. The processes here note their
+// refs, so that they can tell the next owner.
 func (h failoverHost) Yield(id raygo.JobID, to string, session *failover.Session) {
 	c, j := h.c, h.c.jobs[id]
 	for _, p := range c.sortedProcs() {
@@ -196,6 +200,8 @@ func (h failoverHost) End(id raygo.JobID) {
 	}
 }
 
+// Move gives a job that runs here another owner. The numbers of classes were the old owner's, so
+// the classes are matched anew by their definitions.
 func (h failoverHost) Move(id raygo.JobID, owner string) {
 	j := h.c.jobs[id]
 	j.owner.forgetClasses(j)
@@ -216,6 +222,8 @@ func (h failoverHost) Attempts(id raygo.JobID) []msg.Mark { return h.c.jobs[id].
 // detachedOwner is a job that this peer owns, as package failover sees it.
 type detachedOwner struct{ *jobHere }
 
+// Joined notes whether a peer has the job open. If it has, the job's processes there get records
+// here.
 func (j detachedOwner) Joined(peer string, open bool) {
 	p := j.c.peers[peer]
 	if !open {

@@ -72,13 +72,18 @@ func (c *Core) GroupCounts() (states map[string]int, bundles int) {
 
 // SharedGroup is a placement group that is not removed, in a job that this peer owns or has a copy of.
 type SharedGroup struct {
-	ID      raygo.TaskID
-	Request *raygo.Request // to read
+	ID raygo.TaskID
+
+	// Request has the group's name and options. It is shared, and must not be changed.
+	Request *raygo.Request
+
 	Meta    []byte
 	At      []string
-	Created int64  // Unix nanoseconds
-	Owner   string // as in NamedActor
-	Info    []byte // of its job
+	Created int64 // Unix nanoseconds
+
+	// Owner and Info describe the group's job, as in NamedActor.
+	Owner string
+	Info  []byte
 }
 
 // sharedGroups collects the groups that a function chooses of each job. It may choose nil.

@@ -9,6 +9,9 @@ import (
 // A job that hosts detached actors or placement groups outlives its program: see job.ProgramEnded. To outlive
 // its owner too, it gets a log when the first class that makes one is defined.
 
+// programEnded handles the end of a job's program. The owner keeps the job if it hosts something,
+// and otherwise ends a detached one. Another peer only notes the end, to pass it on when the driver
+// detaches.
 func (c *Core) programEnded(e *msg.ProgramEnded) {
 	j := c.liveJob(e.Job)
 	if j == nil {
@@ -23,8 +26,9 @@ func (c *Core) programEnded(e *msg.ProgramEnded) {
 	}
 }
 
-// becomeHost leaves a job to its detached actors, and reports whether it has. One that got its log late
-// always becomes a host, since only that log can end it.
+// becomeHost keeps a job for its detached actors and groups after its program has ended, and
+// reports whether it does. A job that is not detached but has a log always becomes a host, even of
+// nothing, since only that log can end it.
 func (j *jobHere) becomeHost(e *job.ProgramEnded) bool {
 	s := j.own.State
 	if s.KeptAlive() == 0 && (j.log == nil || s.Detached) {
@@ -35,7 +39,8 @@ func (j *jobHere) becomeHost(e *job.ProgramEnded) bool {
 	return true
 }
 
-// askForLog asks this peer for what a job's log needs.
+// askForLog asks the core's caller to give a log to a job that this peer owns, unless it has one.
+// The answer is a msg.StartLog, which leads to startLog.
 func (j *jobHere) askForLog() {
 	if j.own != nil && j.log == nil {
 		j.c.emit(&msg.JobNeedsLog{Job: j.id})
@@ -49,7 +54,8 @@ func (j *jobHere) seekOwner() {
 	}
 }
 
-// startLog gives a job of this peer a log.
+// startLog gives a log to a running job that this peer owns. info replaces what other peers are
+// told of the job.
 func (j *jobHere) startLog(info []byte) {
 	c := j.c
 	if j.own == nil || j.log != nil || c.detached.Stopped() {

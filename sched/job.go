@@ -123,6 +123,8 @@ func (c *Core) addJob(id raygo.JobID, ownedBy string) *jobHere {
 	return j
 }
 
+// startJob begins a job whose driver is at this peer, and makes this peer its owner. A detached job
+// gets its log at once.
 func (c *Core) startJob(e *msg.JobStarted) {
 	if c.jobs[e.Job] != nil || c.procs[e.Driver] != nil {
 		return
@@ -165,6 +167,8 @@ func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 	o.Resume()
 }
 
+// define makes a class known to the executor here, and to the owner if that is this peer. A class
+// whose actors or groups may outlive this peer makes the job ask for a log.
 func (j *jobHere) define(spec msg.ClassOf) *classHere {
 	spec.Function = cmp.Or(spec.Options.Name, spec.Function)
 	cl := &classHere{spec: spec, job: j}

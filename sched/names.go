@@ -7,11 +7,19 @@ import (
 
 // NamedActor is a living actor with a name, in a job that this peer owns or has a copy of.
 type NamedActor struct {
-	ID      raygo.TaskID
-	Options *raygo.ActorOptions // to read
-	Created int64               // Unix nanoseconds
-	Owner   string              // of its job; empty if none is in reach that can go on with it
-	Info    []byte              // of its job
+	ID raygo.TaskID
+
+	// Options are shared, and must not be changed.
+	Options *raygo.ActorOptions
+
+	Created int64 // Unix nanoseconds
+
+	// Owner is the peer that owns the actor's job. It is empty if no peer in reach can go on with
+	// the job.
+	Owner string
+
+	// Info is what executors are told of that job.
+	Info []byte
 }
 
 // ActorsNamed finds the actors that have a name, whoever they belong to.

@@ -61,6 +61,7 @@ type peer struct {
 	frees  []raygo.ObjectID
 }
 
+// peerUp makes or updates the record of a linked peer, and tells every part of the core.
 func (c *Core) peerUp(e *msg.PeerUp) {
 	if e.Peer == c.cfg.Self || e.Peer == "" {
 		return

@@ -94,6 +94,8 @@ func (p *peer) asOwner(message msg.Message) {
 	}
 }
 
+// assign gives an owner's tasks or calls to the executor here. If their class is not known here,
+// they are handed back unstarted.
 func (p *peer) assign(m *msg.Assign) {
 	switch cl := p.itsClass(m.Class); {
 	case cl != nil && len(m.Actor) > 0:
@@ -196,6 +198,8 @@ func (c *Core) done(from string, m *msg.Done) {
 	}
 }
 
+// jobOpen opens a job of another peer here, so that its tasks can come. It refuses if that peer has
+// too many jobs here, or if the job is still ending or has another owner.
 func (p *peer) jobOpen(m *msg.JobOpen) {
 	switch j := p.c.jobs[m.Job]; {
 	case j == nil && p.jobs() >= maxTheirJobs:

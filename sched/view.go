@@ -12,15 +12,22 @@ import (
 
 // JobView is a job's counts.
 type JobView struct {
-	ID        raygo.JobID
-	Detached  bool
-	KeptAlive int // its detached actors and placement groups
-	Pending   int
-	Finished  int
-	Failed    int
-	Running   int
-	Halted    int      // processes that wait to make more calls
-	Followers []string // that have all of its log
+	ID       raygo.JobID
+	Detached bool
+
+	// KeptAlive counts the job's detached actors and placement groups.
+	KeptAlive int
+
+	Pending  int
+	Finished int
+	Failed   int
+	Running  int
+
+	// Halted counts the processes that must wait before they make more calls.
+	Halted int
+
+	// Followers are the peers that have all of the job's log.
+	Followers []string
 }
 
 // Jobs lists the jobs that are not over.
@@ -31,6 +38,8 @@ func (c *Core) Jobs() (all []JobView) {
 	return all
 }
 
+// view counts a job's tasks: all of them at its owner, and at another peer those that run or ran
+// there.
 func (j *jobHere) view() JobView {
 	v := JobView{ID: j.id}
 	v.Pending, v.Running, v.Finished, v.Failed = j.run.Counts()
@@ -121,14 +130,31 @@ func Shape(o *raygo.Options) map[string]float64 {
 type Counts struct {
 	Unfinished, Ready, Running, OOMKills int
 
-	Actors    int // processes of actors here
-	Classes   int
-	HeldBack  int // processes of our jobs that may not call some actor, since its mailbox is full
-	Awaited   int // peers that are out of reach, for each job of ours that waits for them
-	Impostors int // requests of peers that had no right to them
-	PastBound int // jobs, processes and holds that there was no room for
-	Away      int // tasks of ours that other peers have
-	Yields    int // of Ready and Away, those of jobs that go on elsewhere when this peer ends
+	// Actors counts the processes of actors on this machine.
+	Actors int
+
+	Classes int
+
+	// HeldBack counts the processes of this peer's jobs that may not call some actor, since its
+	// mailbox is full.
+	HeldBack int
+
+	// Awaited counts the peers that are out of reach, once for each job of this peer that waits for
+	// them.
+	Awaited int
+
+	// Impostors counts the requests of peers that had no right to make them.
+	Impostors int
+
+	// PastBound counts the jobs, processes and holds that were refused at a limit.
+	PastBound int
+
+	// Away counts the tasks of this peer's jobs that other peers have.
+	Away int
+
+	// Yields counts those of Ready and Away whose job goes on elsewhere when this peer ends. A peer
+	// that drains does not wait for them.
+	Yields int
 }
 
 // Counts returns the totals.

@@ -42,6 +42,8 @@ func (j *jobHere) given(yield func(*TaskView) bool) {
 	}
 }
 
+// tasks yields a job's unfinished tasks: all of them at its owner, and elsewhere those that this
+// peer was given. The view is reused, so copy what is kept.
 func (j *jobHere) tasks(yield func(*TaskView) bool) {
 	if j.own == nil {
 		j.given(yield)
@@ -169,10 +171,17 @@ func (c *Core) Callers(id msg.WorkerID) []raygo.TaskID { return c.exec.Callers(i
 type ClassCount struct {
 	Class    msg.ClassID
 	Function string
-	States   [raygo.Finished]int // by state, those that this peer has
-	Away     map[string]int      // by peer, those that others have
-	Ran      time.Duration       // how long those in state Running have run by now, added up
-	Waiting  [2]int              // of States, those without a place: PendingArgsAvail and PendingNodeAssignment
+
+	// States counts the tasks at this peer by their state, and Away those at other peers by peer.
+	States [raygo.Finished]int
+	Away   map[string]int
+
+	// Ran is the sum of the times that the tasks in state Running have run so far.
+	Ran time.Duration
+
+	// Waiting counts those in States that have no place: first the ones that wait for arguments,
+	// then the ones that wait for room.
+	Waiting [2]int
 }
 
 // Census counts the unfinished tasks of each class that has any. It does not look at those that wait,
@@ -202,6 +211,7 @@ func (c *Core) Census(now time.Time) (all []ClassCount) {
 	return all
 }
 
+// addGiven counts a task that has a place.
 func (n *ClassCount) addGiven(v *TaskView, now time.Time) {
 	if !v.Foreign {
 		n.States[raygo.PendingArgsAvail]-- // where it was counted at first

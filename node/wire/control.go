@@ -95,9 +95,12 @@ type ShowAnswer struct {
 
 // JobNews says how a detached job or its program ended. One of Driver and Row is set.
 type JobNews struct {
-	Job    raygo.JobID `cbor:"1,keyasint"`
-	Driver []byte      `cbor:"2,keyasint,omitempty"` // an ipc.Goodbye
-	Row    []byte      `cbor:"3,keyasint,omitempty"` // an ipc.JobRow
+	Job raygo.JobID `cbor:"1,keyasint"`
+
+	// Driver is the encoded ipc.Goodbye of a program that has ended. Row is the encoded ipc.JobRow
+	// of a job that has ended.
+	Driver []byte `cbor:"2,keyasint,omitempty"`
+	Row    []byte `cbor:"3,keyasint,omitempty"`
 }
 
 // SafeAsk asks the owner of a detached job whether a driver may leave.
@@ -186,23 +189,43 @@ type JobInfo struct {
 	Binary string `cbor:"2,keyasint,omitempty"` // the program's name, for display
 	// Functions has the hash of each registered function's signature, by name.
 	Functions map[string]string `cbor:"3,keyasint,omitempty"`
-	Dir       string            `cbor:"4,keyasint,omitempty"`
+
+	// Dir is the driver's working directory.
+	Dir string `cbor:"4,keyasint,omitempty"`
+
 	// Logs says that the job's drivers want the output of its tasks.
-	Logs      bool     `cbor:"5,keyasint,omitempty"`
-	Platforms []string `cbor:"6,keyasint,omitempty"` // os/arch of the builds that there are
-	Started   int64    `cbor:"7,keyasint,omitempty"` // Unix nanoseconds
-	PID       int      `cbor:"8,keyasint,omitempty"` // of the driver
-	Detached  bool     `cbor:"9,keyasint,omitempty"` // it outlives its driver
+	Logs bool `cbor:"5,keyasint,omitempty"`
+
+	// Platforms are those for which the program has a build, each as "os/arch".
+	Platforms []string `cbor:"6,keyasint,omitempty"`
+
+	// Started is when the job began, in Unix nanoseconds. PID is its driver's process ID.
+	Started int64 `cbor:"7,keyasint,omitempty"`
+	PID     int   `cbor:"8,keyasint,omitempty"`
+
+	// Detached says that the job outlives its driver.
+	Detached bool `cbor:"9,keyasint,omitempty"`
+
 	// Args and Env are the driver's command line and environment, which workers get too.
-	Args      []string      `cbor:"10,keyasint,omitempty"`
-	Env       []string      `cbor:"11,keyasint,omitempty"`
-	BelongsTo string        `cbor:"12,keyasint,omitempty"` // the identity that submitted it
-	Cleanup   time.Duration `cbor:"13,keyasint,omitempty"` // as in the driver's Hello
+	Args []string `cbor:"10,keyasint,omitempty"`
+	Env  []string `cbor:"11,keyasint,omitempty"`
+
+	// BelongsTo names the identity that submitted the job. It is only a claim: Origin is the proof.
+	BelongsTo string `cbor:"12,keyasint,omitempty"`
+
+	// Cleanup is how long running tasks get to clean up when the job ends, as in ipc.Hello.
+	Cleanup time.Duration `cbor:"13,keyasint,omitempty"`
+
 	// Python is the encoded ipc.Python of a program with Python code.
-	Python    []byte  `cbor:"20,keyasint,omitempty"`
-	Isolation string  `cbor:"24,keyasint,omitempty"` // the weakest tier that it may run in
-	Origin    *Origin `cbor:"25,keyasint,omitempty"`
-	Script    *Script `cbor:"30,keyasint,omitempty"` // set if the job was submitted
+	Python []byte `cbor:"20,keyasint,omitempty"`
+
+	// Isolation is the weakest tier of isolation in which the job's workers may run.
+	Isolation string `cbor:"24,keyasint,omitempty"`
+
+	Origin *Origin `cbor:"25,keyasint,omitempty"`
+
+	// Script is nil unless the job's program was submitted to run on the cluster.
+	Script *Script `cbor:"30,keyasint,omitempty"`
 
 	// Hosts says that the job has a log only for the sake of its detached actors. Detached is then
 	// set too, although programs cannot attach to it.
@@ -211,7 +234,8 @@ type JobInfo struct {
 	// user, and so share their names of actors.
 	ByKey bool `cbor:"32,keyasint,omitempty"`
 
-	MapsRefs bool `cbor:"45,keyasint,omitempty"` // as in the driver's Hello
+	// MapsRefs repeats ipc.Hello.MapsRefs: the program translates refs from other jobs itself.
+	MapsRefs bool `cbor:"45,keyasint,omitempty"`
 
 	// FormerUser is the user that the submitter counted as under the last release, if that differs.
 	// The job can still find that user's names.
@@ -227,7 +251,9 @@ type Script struct {
 	StopTimeout time.Duration     `cbor:"2,keyasint,omitempty"`
 	Command     []string          `cbor:"3,keyasint,omitempty"`
 	Metadata    map[string]string `cbor:"4,keyasint,omitempty"`
-	Submitter   string            `cbor:"5,keyasint,omitempty"` // the peer where it began, unless that is a client
+
+	// Submitter is the peer at which the job was submitted. It is empty if that was a client.
+	Submitter string `cbor:"5,keyasint,omitempty"`
 }
 
 // Memo tells a follower of a job that a task makes a memoized call. Without a Value its result is not
@@ -241,9 +267,11 @@ type Memo struct {
 // Origin proves that the user of a peer submitted a job. It stays valid when the job gets another
 // owner. BelongsTo is no such proof: whoever writes a JobInfo can name anybody there.
 type Origin struct {
+	// Peer is the ID of the submitter's peer, and Signature is by that peer's key. Certificate
+	// proves its membership, and is empty if it is in no cluster.
 	Peer        string `cbor:"1,keyasint"`
-	Certificate []byte `cbor:"2,keyasint,omitempty"` // of its membership; none if it works alone
-	Signature   []byte `cbor:"3,keyasint"`           // by the peer's key
+	Certificate []byte `cbor:"2,keyasint,omitempty"`
+	Signature   []byte `cbor:"3,keyasint"`
 }
 
 // Encoded is a body of this file in CBOR. It panics on a type that cannot be

@@ -20,8 +20,15 @@ type FilesAsk struct {
 
 // FilesAnswer answers a FilesAsk.
 type FilesAnswer struct {
-	Held      bool   `cbor:"1,keyasint,omitempty"`
+	// Held says that the answering peer has the job's files. After an Offer it says that its copy
+	// is of that attempt or a later one.
+	Held bool `cbor:"1,keyasint,omitempty"`
+
+	// BelongsTo is the identity that submitted the job. The asker checks it against its caller's
+	// rights.
 	BelongsTo string `cbor:"2,keyasint,omitempty"`
-	Manifest  []byte `cbor:"3,keyasint,omitempty"` // an ipc.Manifest in CBOR
-	Data      []byte `cbor:"4,keyasint,omitempty"`
+
+	// Manifest is an encoded ipc.Manifest. Data is set instead in the answer to a Read.
+	Manifest []byte `cbor:"3,keyasint,omitempty"`
+	Data     []byte `cbor:"4,keyasint,omitempty"`
 }

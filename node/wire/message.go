@@ -105,6 +105,8 @@ func (*TooLargeError) Error() string {
 }
 func (*TooLargeError) Unwrap() error { return ErrTooLarge }
 
+// encode passes each the frames of one message. A large message is halved while it has a list to
+// halve, and is then cut into parts. One above MaxMessage is added to unsent instead.
 func encode(m msg.Message, each func(frame []byte) error, unsent *[]msg.Message) error {
 	k := kinds[reflect.TypeOf(m)]
 	if k == 0 {
@@ -168,6 +170,8 @@ func Decode(frame []byte) (msg.Message, error) {
 	return decodeBody(k, body)
 }
 
+// decodeBody decodes a message of a kind. It returns neither a message nor an error for a kind that
+// this release does not know, which the caller skips.
 func decodeBody(k Kind, body []byte) (msg.Message, error) {
 	if m := fastBody(k, body); m != nil {
 		return m, nil

@@ -18,10 +18,13 @@ const (
 
 // NameAsk is a question about the names of actors, or of placement groups.
 type NameAsk struct {
-	Step      NameStep `cbor:"1,keyasint"`
-	User      string   `cbor:"2,keyasint,omitempty"` // see JobInfo.User
-	Namespace string   `cbor:"3,keyasint,omitempty"`
-	Name      string   `cbor:"4,keyasint,omitempty"`
+	Step NameStep `cbor:"1,keyasint"`
+
+	// User is the user among whose names to look, as JobInfo.User gives it.
+	User string `cbor:"2,keyasint,omitempty"`
+
+	Namespace string `cbor:"3,keyasint,omitempty"`
+	Name      string `cbor:"4,keyasint,omitempty"`
 
 	// Actor is the actor that is to get the name, or to be ended. In NameList only its job matters:
 	// the names in that job's anonymous namespace are listed too.
@@ -41,8 +44,11 @@ type NameAsk struct {
 	// ID finds a placement group by its ID instead of its name.
 	ID raygo.TaskID `cbor:"10,keyasint,omitempty"`
 
-	Op         raygo.Op `cbor:"11,keyasint,omitempty"`
-	FormerUser string   `cbor:"12,keyasint,omitempty"` // see JobInfo
+	// Op belongs to NameEnd, and is the request by which the actor is ended.
+	Op raygo.Op `cbor:"11,keyasint,omitempty"`
+
+	// FormerUser is the job's JobInfo.FormerUser, whose names are found too.
+	FormerUser string `cbor:"12,keyasint,omitempty"`
 }
 
 // IsAbout reports whether the question is about the actors or groups of a user.
@@ -76,9 +82,12 @@ type NamedActor struct {
 	Name      string       `cbor:"3,keyasint,omitempty"`
 	Created   int64        `cbor:"4,keyasint,omitempty"` // Unix nanoseconds
 	Unordered bool         `cbor:"5,keyasint,omitempty"`
-	Meta      []byte       `cbor:"6,keyasint,omitempty"` // a list has none
 
-	// Of a placement group.
+	// Meta is the creator's own description. It is left out in the answer to NameList.
+	Meta []byte `cbor:"6,keyasint,omitempty"`
+
+	// Bundles and At are set for a placement group. At has the peer of each bundle, or "" for one
+	// that has none.
 	Bundles []raygo.Bundle `cbor:"7,keyasint,omitempty"`
-	At      []string       `cbor:"8,keyasint,omitempty"` // the peer of each bundle; "" for none
+	At      []string       `cbor:"8,keyasint,omitempty"`
 }

@@ -31,6 +31,7 @@ func cut(b []byte, each func([]byte) error) error {
 
 // Joiner reassembles messages from their Parts. Each stream needs its own.
 type Joiner struct {
+	// have is the message's frame so far, and parts counts the Parts that it came in.
 	have  []byte
 	parts int
 }

@@ -35,10 +35,8 @@ type actor struct {
 // concurrencyGroup has the calls of one of an actor's concurrency groups that were sent to its
 // worker, oldest first. The first limit of them run, and the others wait in the worker.
 type concurrencyGroup struct {
-	name string
-
+	name  string
 	limit int
-
 	calls []*attempt
 }
 
@@ -169,6 +167,8 @@ func (h *actor) group(a *attempt) *concurrencyGroup {
 	return g
 }
 
+// execute sends a call to the actor's worker, where it runs at once if its concurrency group has
+// room.
 func (h *actor) execute(a *attempt) {
 	g := h.group(a)
 	a.state = raygo.SubmittedToWorker
@@ -255,6 +255,7 @@ func (x *Executor) handleForActor(ev msg.Event) bool {
 	return false
 }
 
+// atActor calls do if a worker is an actor, and reports whether it is.
 func (x *Executor) atActor(id msg.WorkerID, do func(*actor)) bool {
 	w := x.workers[id]
 	if w == nil || w.actor == nil {
@@ -264,6 +265,8 @@ func (x *Executor) atActor(id msg.WorkerID, do func(*actor)) bool {
 	return true
 }
 
+// atFetchingCall calls do if an attempt is an actor's call that fetches its arguments, and reports
+// whether it is.
 func (x *Executor) atFetchingCall(task raygo.TaskID, mark uint32, do func(*actor, *attempt)) bool {
 	a := x.fetching(task, mark)
 	if a == nil || a.worker.actor == nil {
@@ -273,6 +276,8 @@ func (x *Executor) atFetchingCall(task raygo.TaskID, mark uint32, do func(*actor
 	return true
 }
 
+// yield passes an item from the actor's worker to the owner. An item of the creation task is a
+// checkpoint, or says that the constructor has returned.
 func (h *actor) yield(e *msg.Yield) {
 	x, a := h.w.x, h.find(e.Task, e.Award)
 	if a == h.creation && !a.over && e.Outcome.IsCheckpoint() {
@@ -295,6 +300,7 @@ func (h *actor) yield(e *msg.Yield) {
 	x.host.Send(a.class.job.id, item)
 }
 
+// result takes the worker's result of a call, or that of the creation task, which ends the actor.
 func (h *actor) result(e *msg.Result) {
 	x, a := h.w.x, h.find(e.Task, e.Award)
 	switch {

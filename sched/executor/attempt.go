@@ -251,6 +251,8 @@ func (x *Executor) yield(e *msg.Yield) {
 	x.host.Send(a.class.job.id, &msg.Yielded{Task: a.Task, Award: a.Award, Outcome: e.Outcome})
 }
 
+// result takes a worker's result of an attempt, reports it to the owner, and moves the worker on to
+// its next task. The values of an attempt that is unknown or cancelled are discarded.
 func (x *Executor) result(e *msg.Result) {
 	a := x.onWorker(e.Worker, e.Task, e.Award)
 	if a == nil {

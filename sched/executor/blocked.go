@@ -99,6 +99,8 @@ func (x *Executor) cpuForTasks(l *ledger) raygo.Quantity {
 	return left
 }
 
+// resumeTasks gives tasks that were blocked their CPU back, in the order in which they asked. One
+// that has to wait holds back the later ones of its ledger.
 func (x *Executor) resumeTasks() {
 	waiting := x.resume
 	x.resume = waiting[:0]

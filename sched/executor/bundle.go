@@ -206,6 +206,8 @@ func (x *Executor) tryRequests() {
 	}
 }
 
+// try grants a request for bundles if they fit now, and refuses it if they will not fit soon.
+// Otherwise it claims what falls free, and is tried again.
 func (r *request) try() {
 	cl, x := r.class, r.class.x
 	x.makeRoom(x.led, &cl.demand, nil)
@@ -323,6 +325,8 @@ func (j *Job) close(bundles []*bundle) {
 	}
 }
 
+// close takes a bundle out of its group, so that no further task starts in it. Its resources return
+// to the machine once its last task has ended.
 func (b *bundle) close() {
 	g := b.job.x.groups[b.holding.Group]
 	g.bundles = without(g.bundles, b)

@@ -18,7 +18,7 @@ func (x *Executor) Check() error { return cmp.Or(x.checkLedger(), x.checkWorkers
 func (x *Executor) checkLedger() error {
 	slots := map[*rank.Share]int{}
 	held := map[*ledger][]reservation{}
-	back := func(all ...reservation) {
+	noteHeld := func(all ...reservation) {
 		for _, r := range all {
 			held[r.ledger] = append(held[r.ledger], r)
 			if r.held() && !r.lent {
@@ -28,20 +28,20 @@ func (x *Executor) checkLedger() error {
 	}
 	for w := range x.allWorkers {
 		if a := w.holder(); a != nil {
-			back(a.slot)
+			noteHeld(a.slot)
 		}
 	}
 	for _, j := range x.jobs {
 		for _, cl := range j.classes {
-			back(cl.offers...)
-			back(cl.leases...)
+			noteHeld(cl.offers...)
+			noteHeld(cl.leases...)
 		}
 		if j.share.Slots != slots[&j.share] {
 			return fmt.Errorf("job %s counts %d slots and holds %d", j.id, j.share.Slots, slots[&j.share])
 		}
 	}
 	for _, b := range x.bundles {
-		back(b.slot)
+		noteHeld(b.slot)
 		if b.closed && b.led.slots == 0 || !b.closed && b.job.ended {
 			return fmt.Errorf("bundle %d of group %s has outlived its use", b.index, b.holding.Group)
 		}
@@ -52,6 +52,7 @@ func (x *Executor) checkLedger() error {
 	return x.led.check(held[x.led], wholeGPUs(len(x.led.gpuIDs)))
 }
 
+// check verifies law 3 for one ledger: given back, the held reservations make its totals exactly.
 func (l *ledger) check(held []reservation, gpuTotal []raygo.Quantity) error {
 	sum := l.clone()
 	if slices.ContainsFunc(slices.Concat(l.gpuFree, l.free), func(q raygo.Quantity) bool { return q < 0 }) {
@@ -79,7 +80,7 @@ func (x *Executor) checkWorkers() error {
 			unplaced -= cl.queue.Len()
 		}
 	}
-	see := func(a *attempt) {
+	countOnWorker := func(a *attempt) {
 		running--
 		if !a.over {
 			unplaced--
@@ -93,10 +94,10 @@ func (x *Executor) checkWorkers() error {
 			return fmt.Errorf("worker %d is %s with %d tasks", w.id, WorkerStates()[w.state], len(w.queue))
 		}
 		if w.bound != nil {
-			see(w.bound)
+			countOnWorker(w.bound)
 		}
 		for i, a := range w.queue {
-			see(a)
+			countOnWorker(a)
 			if a.worker != w || a.slot.held() != (i == 0) {
 				return fmt.Errorf("task %s, number %d on worker %d, has the wrong worker or slot", a.Task, i, w.id)
 			}

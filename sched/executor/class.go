@@ -187,6 +187,8 @@ func (cl *Class) room(next msg.NextTask, hasSlot bool) bool {
 	return lacks == ""
 }
 
+// lacking says what keeps the class's next task from starting now, or is "" if nothing does.
+// hasSlot says that an offer or a lease holds its resources already.
 func (cl *Class) lacking(next msg.NextTask, hasSlot bool) string {
 	x := cl.x
 	if cl.crowded(next) {
@@ -207,6 +209,8 @@ func (cl *Class) lacking(next msg.NextTask, hasSlot bool) string {
 	return cl.lackingInLedger(next)
 }
 
+// lackingInLedger is lacking for the resources of cl.led. They may be free and yet be kept for
+// others.
 func (cl *Class) lackingInLedger(next msg.NextTask) string {
 	switch fits, lacks := cl.x.makeRoom(cl.led, &cl.demand, cl); {
 	case !fits:

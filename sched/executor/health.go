@@ -15,10 +15,14 @@ const (
 
 // Fault is a reason why this machine cannot run tasks of a job. A peer with one is unhealthy.
 type Fault struct {
-	Job    raygo.JobID
-	What   string // which tasks
+	Job raygo.JobID
+
+	// What says which of the job's tasks cannot run, and Reason is the error.
+	What   string
 	Reason string
-	Since  time.Time // when it was first met
+
+	// Since is when the fault first happened.
+	Since time.Time
 }
 
 // faultKey says which tasks a fault is about: those of one class, or else all that need a kind of worker.
@@ -30,8 +34,10 @@ type faultKey struct {
 
 type fault struct {
 	Fault
-	key  faultKey
-	last time.Time // when it was last met
+	key faultKey
+
+	// last is when the fault last happened.
+	last time.Time
 }
 
 // Faults lists what is wrong at a time, the oldest first. A fault ends when what failed succeeds. It

@@ -141,6 +141,8 @@ func (j *Job) Stop(m *msg.StopTask) {
 	}
 }
 
+// stop cancels an attempt. One that has not reached its worker is given back. Otherwise the worker
+// is told, and with force it is killed.
 func (a *attempt) stop(force bool) {
 	a.cancelled = true
 	switch w := a.worker; {

@@ -44,7 +44,7 @@ const bundleBit = 1 << 62
 // pass for rivals.
 func usesBit(index int) uint64 { return 1 << min(index, 61) }
 
-// cpuOnly is the CPU of a demand.
+// cpuOnly returns the demand without all resources but its CPU.
 func (d *demand) cpuOnly() demand {
 	return demand{cpu: d.cpu, amounts: []amount{{cpu, d.cpu}}, uses: usesBit(cpu) | d.uses&bundleBit}
 }
@@ -91,6 +91,7 @@ func newLedger(r msg.Resources) *ledger {
 
 func wholeGPUs(n int) []raygo.Quantity { return slices.Repeat([]raygo.Quantity{raygo.Unit}, n) }
 
+// demandOf translates a class's options into this ledger's numbers of resources.
 func (l *ledger) demandOf(o *raygo.Options) demand {
 	d := demand{cpu: o.CPU, gpu: o.GPU, amounts: []amount{{cpu, o.CPU}, {memory, raygo.Quantity(o.Memory)}}}
 	for _, name := range slices.Sorted(maps.Keys(o.Custom)) {
@@ -155,6 +156,7 @@ func (l *ledger) fits(d *demand) (bool, string) {
 
 func (l *ledger) chooseGPUs(q raygo.Quantity) []int { return msg.ChooseGPUs(l.gpuFree, q) }
 
+// of is the amount that the demand has of the resource at an index.
 func (d *demand) of(index int) raygo.Quantity {
 	for _, a := range d.amounts {
 		if a.index == index {

@@ -23,15 +23,26 @@ type TaskView struct {
 	Worker   msg.WorkerID
 	Created  time.Time
 	Started  time.Time
-	Given    time.Time // when it began here, or went to Peer; zero: neither
+
+	// Given is when the task began here, or was sent to Peer. It is zero before either.
+	Given time.Time
+
 	NoEvents bool
 	Demand   map[string]float64
 	Reason   string
-	Peer     string // the peer that has it, "" for this one or none
-	Foreign  bool   // another peer's task
 
-	Actor  raygo.TaskID // that it creates or calls; zero for other tasks
-	Serves bool         // it is an actor whose constructor has returned, and no task for lists
+	// Peer is the other peer that has the task. It is "" if the task is here or has no place.
+	Peer string
+
+	// Foreign says that the task runs here for an owner at another peer.
+	Foreign bool
+
+	// Actor is the actor that the task creates or calls, or zero.
+	Actor raygo.TaskID
+
+	// Serves says that the task is an actor whose constructor has returned. Lists of tasks leave it
+	// out.
+	Serves bool
 }
 
 // Placed reports whether a worker or another peer has the task.
@@ -115,14 +126,21 @@ func (cl *Class) Why(waiting int) string {
 
 // Demand counts the tasks of a class that wait for a slot.
 type Demand struct {
-	Class      msg.ClassID
-	Function   string
-	Shape      map[string]float64
-	Strategy   raygo.Strategy
-	Count      int
-	Infeasible string // only its owner can tell
-	Waits      string // for what, if that is not a resource
-	Apart      bool   // they are bundles that each need a new peer
+	Class    msg.ClassID
+	Function string
+	Shape    map[string]float64
+	Strategy raygo.Strategy
+	Count    int
+
+	// Infeasible says why no peer could run the tasks. Only their owner knows, so it is "" at an
+	// executor.
+	Infeasible string
+
+	// Waits says what the tasks wait for, if that is not a resource.
+	Waits string
+
+	// Apart says that this counts bundles, each of which needs a new peer of its own.
+	Apart bool
 }
 
 // Demand describes the tasks of a backlog, but for Shape and Infeasible. from is as in Start.
@@ -179,12 +197,14 @@ type WorkerView struct {
 	Task  raygo.TaskID
 	Func  string
 	Calls int
-	Actor raygo.TaskID // that it is; zero for a worker of the pool
+
+	// Actor is the actor whose process the worker is. It is zero for a worker of the pool.
+	Actor raygo.TaskID
 
 	// Resting is set for an actor that has checkpoints and no call, to its options. It can move at no loss.
 	Resting *raygo.Options
 
-	// Of the task that it executes.
+	// Class, Attempt and Began describe the task that the worker executes.
 	Class   msg.ClassID
 	Attempt uint32
 	Began   time.Time

@@ -213,6 +213,8 @@ func (cl *Class) startWorker(gpus []string) *worker {
 	return w
 }
 
+// workerStarted takes a worker that has connected, and gives it the attempt for which it was
+// started.
 func (x *Executor) workerStarted(e *msg.WorkerStarted) {
 	w := x.workers[e.Worker]
 	if w == nil || w.state != starting || e.Proc == 0 || !x.host.Attach(w.job.id, e.Proc) {
@@ -287,6 +289,8 @@ func (w *worker) leaveClass() {
 	}
 }
 
+// workerFailed forgets a worker that ended before it connected, and gives its attempt back to the
+// owner.
 func (x *Executor) workerFailed(e *msg.WorkerFailed) {
 	w := x.workers[e.Worker]
 	if w == nil || w.proc != 0 {

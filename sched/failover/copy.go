@@ -236,6 +236,8 @@ func (c *Copy) wake(at time.Time) {
 	}
 }
 
+// drop forgets a copy whose log has closed, and has it deleted from disk. If the log says that the
+// job is over, the job ends here too.
 func (c *Copy) drop(why error) {
 	f := c.f
 	delete(f.copies, c.id)

@@ -189,6 +189,9 @@ func (f *Jobs) rejoin(from string, m *msg.Rejoin) {
 	}
 }
 
+// rejoin takes a peer's answer to the owner's call, which names the session that it has for the
+// job, or 0. A known session goes on with its tasks. A new one means that the tasks of the old one
+// are lost, and one that was given up is told to end.
 func (r *Roster) rejoin(peer string, session uint64) {
 	mark := r.marks.Heard(peer)
 	switch {

@@ -121,6 +121,8 @@ func (s *Session) Report(done *msg.Done) {
 	}
 }
 
+// say numbers a message to the owner, and sends it if an owner is there. now is the message. again
+// is what the outbox keeps, and sends in its place after a broken link or to the next owner.
 func (s *Session) say(now, again msg.Message, options *raygo.Options) {
 	s.objects.Note(now)
 	if s.uninvited() {
@@ -286,6 +288,8 @@ func (s *Session) believes(peer string) bool {
 	return slices.Contains(s.last.Followers, peer) && (!s.joined || s.last.Stalled)
 }
 
+// accept takes a peer's offer to be the job's owner, and repeats to it what its log has not heard.
+// If the outbox cannot supply that, the session is given up.
 func (s *Session) accept(peer string) {
 	m := s.offers[peer]
 	delete(s.offers, peer)

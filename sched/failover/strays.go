@@ -14,7 +14,8 @@ import (
 // closeWait is how long the workers of a job may outlast its closing, to clean up.
 const closeWait = 2 * time.Second
 
-// Later is Hold for something that may let tasks start.
+// Later calls do once the entries so far are committed, as Hold does. It also has the owner review
+// its executors then, so use it for what may let tasks start.
 func (c *Copy) Later(do func()) {
 	c.Hold(func() {
 		c.recheck = true
@@ -22,7 +23,8 @@ func (c *Copy) Later(do func()) {
 	})
 }
 
-// Repeats reports whether an earlier owner may have heard what a peer says now.
+// Repeats reports whether a peer is still repeating to this owner what it told an earlier one. A
+// task that it submits meanwhile may already run as a stray.
 func (c *Copy) Repeats(peer string) bool { return slices.Contains(c.unlisted, peer) }
 
 // MayHaveStrays reports whether some peer may run tasks of which it has not told this owner.
@@ -31,17 +33,21 @@ func (c *Copy) MayHaveStrays() bool {
 		slices.ContainsFunc(c.unlisted, func(peer string) bool { return c.f.peers.Get(peer).State != msg.Left })
 }
 
+// expectList notes that a peer has joined an owner which is not the job's first, and has yet to
+// list its tasks. c may be nil, for a job without a log.
 func (c *Copy) expectList(peer string) {
 	if c != nil && c.Term() > firstTerm && !c.Repeats(peer) {
 		c.unlisted = append(c.unlisted, peer)
 	}
 }
 
+// listed notes that a peer has listed all its tasks, so none of them is a stray.
 func (c *Copy) listed(peer string) {
 	c.unlisted = slices.DeleteFunc(c.unlisted, func(p string) bool { return p == peer })
 }
 
-// closedAt notes that a peer does not have the job open.
+// closedAt notes that a peer which was to list its tasks does not have the job open. Its workers
+// may run on for closeWait. c may be nil.
 func (c *Copy) closedAt(peer string) {
 	if c != nil && c.Repeats(peer) {
 		c.listed(peer)

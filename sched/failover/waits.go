@@ -85,6 +85,8 @@ func (w *waits) asked(n uint64, request msg.Request, options *raygo.Options) {
 	}
 }
 
+// hold adds refs, which may be negative, to the count of each object, and forgets an object whose
+// count is no longer positive. An object keeps the n with which it was first held.
 func (w *waits) hold(n uint64, refs int, ids ...raygo.ObjectID) {
 	for _, id := range ids {
 		r, known := w.results[id]

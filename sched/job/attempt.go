@@ -129,6 +129,8 @@ func (t *Task) reported(e *End) {
 	}
 }
 
+// succeed settles a task with the results that the peer from has reported. If they are not what its
+// class promises, the task fails instead.
 func (t *Task) succeed(from string, outs []msg.Outcome) {
 	s, results := t.job, t.results()
 	if f := results.check(t, outs); f != nil {

@@ -192,6 +192,7 @@ func (t *Task) cancelledInActor(why *raygo.Failure) {
 	t.failWith(msg.Fail(f))
 }
 
+// answerCancels tells everybody who has asked to cancel the task what became of it.
 func (t *Task) answerCancels(outcome raygo.CancelOutcome) {
 	if t.Cancel == nil {
 		return

@@ -80,6 +80,8 @@ func (e *Undefine) apply(s *State) {
 	}
 }
 
+// dropClass takes a freed class out of its placement group's list. The record of a removed foreign
+// group goes with its last class.
 func (gs *groups) dropClass(cl *Class) {
 	m := cl.Options.Group
 	if m == nil {

@@ -86,14 +86,24 @@ func (s *State) Replay(log []byte) (err error) {
 
 // shape is how values of one type are encoded.
 type shape struct {
-	typ    reflect.Type
-	kind   reflect.Kind // Int64 or Uint64 for integers of any size
-	bytes  bool         // an array or slice of bytes
+	typ reflect.Type
+
+	// kind is that of typ, but Int64 or Uint64 for integers of any size. bytes says that typ is an
+	// array or a slice of bytes.
+	kind  reflect.Kind
+	bytes bool
+
+	// elem is the shape of the elements of a pointer, array, slice or map. fields are the encoded
+	// fields of a struct.
 	elem   *shape
 	fields []*shape
-	index  int // in the struct that it is a field of
+
+	// index is the position of this field in its struct, if the shape is that of a field.
+	index int
 }
 
+// shapeOf derives the encoding of a type. Of a struct it takes the exported fields, except
+// interfaces and those tagged "-".
 func shapeOf(t reflect.Type) *shape {
 	sh := &shape{typ: t, kind: t.Kind()}
 	switch zero := reflect.Zero(t); {
@@ -121,6 +131,8 @@ func appendString(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
+// write appends v. A struct begins with a bit for each field that follows, and leaves zero fields
+// out. So a bool needs no bytes of its own.
 func (sh *shape) write(b []byte, v reflect.Value) []byte {
 	switch sh.kind {
 	case reflect.Int64:
@@ -218,6 +230,7 @@ func (r *reader) text() string {
 	return r.last
 }
 
+// read is the reverse of shape.write. Malformed input sets r.bad.
 func (r *reader) read(sh *shape, v reflect.Value) {
 	switch sh.kind {
 	case reflect.Bool:

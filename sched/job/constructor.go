@@ -8,6 +8,8 @@ import (
 // constructor is the role of an actor's creation task.
 type constructor struct{}
 
+// submit makes the actor's record, its handle and its creation task. If a living actor has the
+// name, it makes nothing, and answers with that actor or with a failure.
 func (constructor) submit(s *State, e *Submit, from *Proc) {
 	opts := s.class(uint32(e.Class)).Options.Actor
 	switch other := s.named[actorName{opts.Namespace, opts.Name}]; {
@@ -54,6 +56,8 @@ func (constructor) cancel(t *Task, e *Cancel) {
 	}
 }
 
+// ended takes an executor's report that an incarnation is over. The actor restarts after a crash,
+// and dies if it ended itself or its constructor failed.
 func (constructor) ended(t *Task, e *End) {
 	a, f := t.actor, e.Failure
 	switch {

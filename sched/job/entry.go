@@ -15,13 +15,21 @@ type Entry interface{ apply(s *State) }
 type (
 	// Start is the first entry.
 	Start struct {
+		// Driver is the process that began the job. Detached says that the job outlives it.
 		Driver   raygo.ProcID
 		Detached bool
-		Expire   time.Duration // how long a detached job is kept while nobody uses it; 0: for ever
-		Info     []byte        // what its executors are told
-		Builds   []string      // platforms that its program runs on; none means all
 
-		NoLineage bool // lost objects are not made again
+		// Expire is how long a detached job is kept while nobody uses it. 0 means for ever.
+		Expire time.Duration
+
+		// Info is what the job's executors are told of it. The core never reads it.
+		Info []byte
+
+		// Builds are the platforms that the job's program runs on. If it is empty, it runs on all.
+		Builds []string
+
+		// NoLineage says that lost objects are not made again.
+		NoLineage bool
 
 		// LaterRules is the job's version of Rules, less one. A zero is not written, so the first release
 		// reads the logs of the first rules.
@@ -41,7 +49,9 @@ type (
 	Define struct {
 		Function string
 		Options  raygo.Options
-		Def      []byte // the caller's own description
+
+		// Def is the class as the core's caller has encoded it. The core does not decode it.
+		Def []byte
 	}
 
 	// PeerLost says that a peer is gone, and with it its copies, processes and attempts.
@@ -62,9 +72,16 @@ type (
 	// Submit adds a task. Its Class is the job's own number.
 	Submit struct {
 		msg.Submit
-		Created int64          // Unix nanoseconds
-		Excess  bool           // the job had too many calls already
-		Refused *raygo.Failure // why the task fails at once, if it does
+
+		// Created is when the owner took the call, in Unix nanoseconds.
+		Created int64
+
+		// Excess says that the job had too many calls already, so this one counts in State.Excess
+		// too.
+		Excess bool
+
+		// Refused is why the task fails at once, or nil if it is accepted.
+		Refused *raygo.Failure
 	}
 
 	// Put adds a value.
@@ -99,15 +116,24 @@ type (
 	Yield struct {
 		Peer string
 		msg.Yielded
-		Time int64 // Unix nanoseconds; set only with a checkpoint
+
+		// Time is when the report came, in Unix nanoseconds. It is set only if the item is a
+		// checkpoint.
+		Time int64
 	}
 
 	// End is a peer's report that it has a task no more.
 	End struct {
 		Peer string
 		msg.TaskResult
-		Elsewhere bool  // other peers could run the task, should this one's store be full
-		Time      int64 // Unix nanoseconds; set only with a checkpoint
+
+		// Elsewhere says that other peers could run the task. A task that failed for a full store
+		// is then tried again.
+		Elsewhere bool
+
+		// Time is when the report came, in Unix nanoseconds. It is set only if the report has a
+		// checkpoint.
+		Time int64
 	}
 
 	// Reuse finishes a ready task with the result of an equal call, if that still exists.
@@ -135,7 +161,9 @@ type (
 	Copy struct {
 		Object raygo.ObjectID
 		Peer   string
-		Keeps  bool // it does not drop the copy when memory is short
+
+		// Keeps says that the peer does not drop the copy when its memory is short.
+		Keeps bool
 	}
 
 	// Drop says that a peer has no copy.

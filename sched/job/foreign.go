@@ -14,7 +14,8 @@ import (
 // maxForeign bounds the foreign groups that a job uses at once.
 const maxForeign = 1 << 10
 
-// SeeGroup says where the bundles of a foreign group are.
+// SeeGroup is the entry that says where the bundles of a foreign group are, as the owner of its job
+// last told. At has one element for each of Bundles: its peer, or "" if it has none.
 type SeeGroup struct {
 	ID      raygo.TaskID
 	Bundles []raygo.Bundle

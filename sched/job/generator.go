@@ -33,6 +33,8 @@ func (streamResult) refer(t *Task, id raygo.ObjectID) *Object {
 	return o
 }
 
+// yield adds the next item to the stream. An item that the stream has had is discarded, unless it
+// replaces a lost one. A gap fails the task.
 func (streamResult) yield(t *Task, from string, item msg.Outcome) {
 	s, st := t.job, t.stream
 	switch {
@@ -84,6 +86,8 @@ func (resumeStream) dropAttempt(t *Task) {
 	}
 }
 
+// keepLineage remembers an ended generator's call and how far it got, so that lost items can be
+// made again.
 func (resumeStream) keepLineage(t *Task, outs []msg.Outcome, why msg.Value) {
 	if t.Regen {
 		runAgain{}.keepLineage(t, outs, why)

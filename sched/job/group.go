@@ -203,6 +203,8 @@ func (g *PlacementGroup) apply(s *State) {
 	}
 }
 
+// snapshotGroups adds the records of all groups. The removed ones come in the order of their
+// removal, which restores groups.removed.
 func (s *State) snapshotGroups(add func(Entry)) {
 	for _, g := range s.Groups() {
 		if g.Removed == "" {

@@ -41,6 +41,8 @@ func (s *State) groupRequest(e *Submit, from *Proc, r *raygo.Request) {
 	}
 }
 
+// createGroup makes the record of a group, whose ID is that of the request, and returns the answer.
+// A repeated request changes nothing.
 func (s *State) createGroup(e *Submit, r *raygo.Request) msg.Value {
 	switch other := s.GroupNamed(r.Namespace, r.Name); {
 	case s.Group(e.Task) != nil:
@@ -65,6 +67,8 @@ func (s *State) createGroup(e *Submit, r *raygo.Request) msg.Value {
 	return raw(nil)
 }
 
+// awaitGroup gives the request's result a value once a group is whole, which may be now. It fails
+// if the group is removed first.
 func (s *State) awaitGroup(e *Submit, from *Proc, id raygo.TaskID, value msg.Value) {
 	switch g, gone := s.Group(id), s.GroupGone(id); {
 	case gone != nil:

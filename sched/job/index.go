@@ -34,6 +34,8 @@ type index[V comparable] struct {
 	spare *chunk[V]
 }
 
+// chunkKey names the chunk for a run of one process's tasks: those whose sequence numbers, without
+// their low chunkBits, equal high.
 type chunkKey struct {
 	proc raygo.ProcID
 	high uint32
@@ -42,6 +44,7 @@ type chunkKey struct {
 // chunkBits is small enough that one long-lived object keeps half a KiB.
 const chunkBits = 6
 
+// chunk has a slot for each task of such a run. n counts the slots that are not zero.
 type chunk[V comparable] struct {
 	key   chunkKey
 	n     int
@@ -64,6 +67,7 @@ func (x *index[V]) locate(id *raygo.TaskID) (*chunk[V], uint32) {
 	return *c, seq % (1 << chunkBits)
 }
 
+// cached is the one place in recent where a chunk may be.
 func (x *index[V]) cached(k chunkKey) **chunk[V] {
 	return &x.recent[(k.high+uint32(k.proc))%uint32(len(x.recent))]
 }
@@ -84,6 +88,7 @@ func (x *index[V]) get(id raygo.ObjectID) V {
 	return x.other[id]
 }
 
+// task is what is kept for a task's result 0. It is zero for a task of another job.
 func (x *index[V]) task(id *raygo.TaskID) (v V) {
 	if c, i := x.locate(id); c != nil && raygo.JobID(id[:]) == x.job {
 		return c.slots[i]
@@ -107,6 +112,8 @@ func (x *index[V]) set(id raygo.ObjectID, v V) {
 	x.n += len(x.other)
 }
 
+// setTask sets the value for a task's ID. The zero value deletes it, and a chunk that becomes empty
+// is kept as the spare.
 func (x *index[V]) setTask(id *raygo.TaskID, v V) {
 	c, i := x.locate(id)
 	if c == nil {
@@ -150,8 +157,8 @@ func (x *index[V]) all() iter.Seq2[raygo.ObjectID, V] {
 	}
 }
 
-// parts are the chunks in the order in which processes made their tasks.
-func (x *index[V]) parts() []chunkKey {
+// sortedChunks returns the keys of the chunks, in the order in which processes made their tasks.
+func (x *index[V]) sortedChunks() []chunkKey {
 	return slices.SortedFunc(maps.Keys(x.chunks), func(a, b chunkKey) int {
 		return cmp.Or(cmp.Compare(a.proc, b.proc), cmp.Compare(a.high, b.high))
 	})
@@ -162,7 +169,7 @@ func (x *index[V]) parts() []chunkKey {
 func (x *index[V]) sorted() iter.Seq2[raygo.ObjectID, V] {
 	var zero V
 	return func(yield func(raygo.ObjectID, V) bool) {
-		for _, k := range x.parts() {
+		for _, k := range x.sortedChunks() {
 			for i, v := range x.chunks[k].slots {
 				if v != zero && !yield(raygo.NewTaskID(x.job, k.proc, k.high<<chunkBits|uint32(i)).Object(0), v) {
 					return

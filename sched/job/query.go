@@ -110,7 +110,7 @@ type Part struct {
 
 // Parts cover all unfinished tasks, in the order of Tasks.
 func (s *State) Parts() (all []Part) {
-	for _, k := range s.tasks.parts() {
+	for _, k := range s.tasks.sortedChunks() {
 		all = append(all, Part{s, k})
 	}
 	return all

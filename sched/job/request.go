@@ -17,6 +17,7 @@ type request struct{ function }
 // maxAnswer keeps an answer within a frame.
 const maxAnswer = 8 << 20
 
+// submit carries a request out, and gives its result the answer. No task is made.
 func (request) submit(s *State, e *Submit, from *Proc) {
 	switch r := s.class(uint32(e.Class)).Options.Request; r.Op {
 	case raygo.OpFindActor:

@@ -20,6 +20,7 @@ func (s *State) Snapshot() iter.Seq[Entry] {
 	}
 }
 
+// snapshotRecords adds an entry for every record of the state.
 func (s *State) snapshotRecords(add func(Entry)) {
 	add(&s.Start)
 	add(&s.Progress)
@@ -61,6 +62,8 @@ type (
 	childOf struct{ Task, Parent raygo.TaskID }
 )
 
+// snapshotLinks adds what ties the records together: the processes with their refs, the arguments
+// that tasks wait for, and the tree of tasks.
 func (s *State) snapshotLinks(add func(Entry)) {
 	for _, p := range s.Procs() {
 		add(&Join{p.ID, p.Peer})

@@ -392,6 +392,8 @@ func (t *Task) link(parent *Task) {
 	parent.child = t
 }
 
+// unlink takes the task out of its parent's list of children, so that a cancel of the parent does
+// not reach it.
 func (t *Task) unlink() {
 	switch {
 	case t.parent == nil:

@@ -24,9 +24,13 @@ type Actor struct {
 	Options *raygo.Options
 	Created time.Time
 
-	State  string
-	Reason string         // why it takes no calls yet, or for now
-	Death  *raygo.Failure // nil unless it is dead
+	State string
+
+	// Reason says why the actor takes no calls now, if it is not dead.
+	Reason string
+
+	// Death is the cause of its death. It is nil unless State is ActorDead.
+	Death *raygo.Failure
 
 	// Peer, PID and Repr describe its latest incarnation. Repr is what the actor calls itself in
 	// lists.

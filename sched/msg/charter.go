@@ -42,8 +42,11 @@ func (*Directory) message() {}
 
 // DirectoryLog carries a message between two voters.
 type DirectoryLog struct {
-	Founding uint64          `cbor:"1,keyasint"` // its ID
-	Message  replica.Message `cbor:"2,keyasint"`
+	// Founding is the ID of the founding whose log this is. A voter of another founding ignores the
+	// message.
+	Founding uint64 `cbor:"1,keyasint"`
+
+	Message replica.Message `cbor:"2,keyasint"`
 }
 
 // DirectoryStatus is what a peer tells the linked members about its part in the directory, on each
@@ -87,8 +90,10 @@ type Founding struct {
 
 // Fence numbers a change in a directory. Later changes have higher numbers.
 type Fence struct {
-	Founding uint64 `cbor:"1,keyasint"` // its ID
-	Number   uint64 `cbor:"2,keyasint"`
+	// Founding is the ID of the founding under which the change was made.
+	Founding uint64 `cbor:"1,keyasint"`
+
+	Number uint64 `cbor:"2,keyasint"`
 }
 
 // PollAnswer answers Directory.Poll. Unless it has a Rival or an Objection, it is a promise: the

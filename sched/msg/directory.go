@@ -117,7 +117,9 @@ type NameChecked struct {
 // NameReport tells the directory of names in use. It has no answer but NameLost.
 type NameReport struct {
 	Names []ReportedName `cbor:"1,keyasint,omitempty"`
-	Whole bool           `cbor:"2,keyasint,omitempty"` // With these, the peer has reported all that it has.
+
+	// Whole says that with these names the peer has reported all that it has.
+	Whole bool `cbor:"2,keyasint,omitempty"`
 }
 
 // ReportedName says that an actor or a placement group has a name, or had it until now.
@@ -132,21 +134,29 @@ type ReportNames struct{}
 
 // NameLost says that a reported name has been given to another job. Its former holder has to end.
 type NameLost struct {
-	Name  ReportedName `cbor:"1,keyasint"`
+	Name ReportedName `cbor:"1,keyasint"`
+
+	// To is the actor or group that has the name now, and Fence is the fencing number of its claim.
 	To    raygo.TaskID `cbor:"2,keyasint"`
-	Fence uint64       `cbor:"3,keyasint"` // of that claim
+	Fence uint64       `cbor:"3,keyasint"`
 }
 
 // DirectoryStart makes this peer take part in the directory. It must come before any PeerUp.
 type DirectoryStart struct {
-	Incarnation uint64   // as in PeerUp
-	Client      bool     // This peer only asks.
-	Remembered  []string // the peers of earlier runs that are not known to have ended
+	// Incarnation identifies this run of the peer's process, as in PeerUp.
+	Incarnation uint64
+
+	// Client says that this peer only asks the directory, and never keeps it.
+	Client bool
+
+	// Remembered are the peers that earlier runs have met, and that are not known to have ended.
+	Remembered []string
 
 	// MeetWait is how long this peer founds nothing unless it has met another. Below zero it is for ever.
 	MeetWait time.Duration
 
-	// What earlier runs have stored.
+	// Charter and Records are what earlier runs have stored: the last charter, and this peer's copy
+	// of the log if it was a voter.
 	Charter *Charter
 	Records []replica.Record
 }
@@ -167,8 +177,11 @@ type DirectoryRecover struct{}
 
 // DirectoryFounded says that this peer has founded the directory, or has continued it without its voters.
 type DirectoryFounded struct {
-	Without []string // those voters
-	Emptied bool     // No copy was left, so the values are lost.
+	// Without are the former voters that the directory goes on without.
+	Without []string
+
+	// Emptied says that no copy of the log was left, so the values are lost.
+	Emptied bool
 }
 
 // DirectoryReplaced brings the values that only a copy at this peer had when its directory gave way to
@@ -177,12 +190,19 @@ type DirectoryReplaced struct{ Values []DirectoryRequest }
 
 // DirectoryView describes one peer's part in the directory.
 type DirectoryView struct {
-	Leader string   // empty if none is in reach
-	Voters []string // as far as this peer knows
-	Needed bool     // This peer has a vote that another could take over.
+	// Leader is empty if none is in reach. Voters are the last ones that this peer has heard of.
+	Leader string
+	Voters []string
 
-	Requests           int // of this peer, without an answer yet
-	Names, Keys, Bytes int // in its copy, if it has one
+	// Needed says that this peer has a vote which another peer could take over. A peer that drains
+	// waits until it is false.
+	Needed bool
+
+	// Requests counts this peer's requests that have no answer yet.
+	Requests int
+
+	// Names, Keys and Bytes measure this peer's copy of the directory. They are 0 if it has none.
+	Names, Keys, Bytes int
 }
 
 // DirectoryEvent is an event for the directory alone.

@@ -75,8 +75,11 @@ type Put struct {
 
 // Want asks to be told when objects are ready.
 type Want struct {
-	Proc    raygo.ProcID     `cbor:"1,keyasint"`
-	Mode    raygo.WantMode   `cbor:"2,keyasint,omitempty"` // passed on in Notify
+	Proc raygo.ProcID `cbor:"1,keyasint"`
+
+	// Mode says what counts as ready. The core only repeats it in each Notify.
+	Mode raygo.WantMode `cbor:"2,keyasint,omitempty"`
+
 	Objects []raygo.ObjectID `cbor:"3,keyasint,omitempty"`
 }
 
@@ -232,8 +235,13 @@ type WorkerFailed struct {
 // WorkerGone says that a worker process ended.
 type WorkerGone struct {
 	Worker WorkerID
-	Reason string // exit code or signal, last lines of stderr
-	OOM    string // why it was killed for its memory, if not by KillForMemory, or ""
+
+	// Reason has the exit code or the signal, and the last lines of the worker's stderr.
+	Reason string
+
+	// OOM says why the worker was killed for its memory, if the core did not order that by
+	// KillForMemory. Otherwise it is "".
+	OOM string
 }
 
 // KillForMemory asks for a worker to be killed, since the machine is short of
@@ -285,12 +293,15 @@ type PeerUp struct {
 	// Tag is the upper half of the IDs of the processes at that peer.
 	Tag uint32
 	// Totals are the resources that the peer offers. The map is nil for a client.
-	Totals    map[string]raygo.Quantity
-	Labels    map[string]string
-	Platform  string
-	Tier      string
-	Draining  bool
-	Transient bool // see Config
+	Totals   map[string]raygo.Quantity
+	Labels   map[string]string
+	Platform string
+	Tier     string
+	Draining bool
+
+	// Transient says that the peer's machine may go away at any time: see Config.Transient.
+	Transient bool
+
 	// Features are those that both peers have.
 	Features Features
 	// Resting says that the link has no connection, so the first message costs a dial. The core is not told
@@ -312,7 +323,9 @@ type PeerDown struct {
 type PeerDead struct {
 	Peer   string
 	Reason string
-	Exited bool // it said goodbye; otherwise it may be frozen or cut off
+
+	// Exited says that the peer has said goodbye. Otherwise it may only be frozen or cut off.
+	Exited bool
 
 	// Refused says that its machine refuses connections, or that it was expelled. That proves nothing, since a
 	// firewall refuses too. But such a peer is not waited for.

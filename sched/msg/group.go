@@ -26,9 +26,13 @@ type Group struct {
 	// At has the peer of each bundle, or "" for a bundle that has none.
 	At []string
 
-	Reason     string // why it lacks bundles, or was removed
-	Infeasible bool   // the peers could not hold it even if they were idle
-	TooLarge   bool   // no peer could hold one of its bundles, with those that must be beside it
+	// Reason says why the group lacks bundles, or why it was removed.
+	Reason string
+
+	// Infeasible says that the peers could not hold the group even if they were idle. TooLarge says
+	// that no single peer could hold one of its bundles, with those that must be at the same peer.
+	Infeasible bool
+	TooLarge   bool
 
 	Created time.Time
 	// Latency is the time from its creation until all its bundles were first reserved.
@@ -115,8 +119,11 @@ type Bundle struct {
 
 // Reserve asks a peer for some bundles, all or none. The answer is Reserved.
 type Reserve struct {
-	Holding Holding  `cbor:"1,keyasint"`
-	Bundles []Bundle `cbor:"2,keyasint"` // they choose their GPUs in this order
+	Holding Holding `cbor:"1,keyasint"`
+
+	// Bundles are those to reserve. They choose their GPUs in this order.
+	Bundles []Bundle `cbor:"2,keyasint"`
+
 	// Patience lets the peer wait for tasks to end, as in Survey. With none it answers at once.
 	Patience time.Duration `cbor:"3,keyasint,omitempty"`
 }

@@ -134,11 +134,14 @@ type Assigned struct {
 
 // Source says where the bytes of a stored object are.
 type Source struct {
-	Object  raygo.ObjectID `cbor:"1,keyasint"`
-	Size    uint64         `cbor:"2,keyasint"`
-	Format  raygo.Format   `cbor:"3,keyasint,omitempty"`
-	CID     string         `cbor:"4,keyasint,omitempty"` // once it is known
-	Holders []string       `cbor:"5,keyasint,omitempty"`
+	Object raygo.ObjectID `cbor:"1,keyasint"`
+	Size   uint64         `cbor:"2,keyasint"`
+	Format raygo.Format   `cbor:"3,keyasint,omitempty"`
+
+	// CID is the hash of the object's content, or "" until that is known.
+	CID string `cbor:"4,keyasint,omitempty"`
+
+	Holders []string `cbor:"5,keyasint,omitempty"`
 }
 
 // Free tells an executor that the owner has no use for the slots that were offered for a class. It
@@ -182,15 +185,19 @@ type TaskResult struct {
 	Failure *raygo.Failure `cbor:"7,keyasint,omitempty"`
 	// Cancel is set with StatusCancelled, and says whether the attempt had begun.
 	Cancel raygo.CancelOutcome `cbor:"8,keyasint,omitempty"`
-	// Missing and Denied name the arguments that could not be fetched, as in [ArgsFailed].
+
+	// Missing are the arguments that could not be fetched, and Denied the holders that answered
+	// that they do not have them, as in [ArgsFailed].
 	Missing []raygo.ObjectID `cbor:"9,keyasint,omitempty"`
-	Denied  []string         `cbor:"10,keyasint,omitempty"` // holders that said so
+	Denied  []string         `cbor:"10,keyasint,omitempty"`
+
 	// PID is the process ID of the worker that had the attempt.
 	PID int `cbor:"11,keyasint,omitempty"`
 
-	// Only an owner on the executor's own machine is told these.
+	// Only an owner on the executor's own machine is told these: the worker that had the attempt,
+	// and when the attempt began, in Unix nanoseconds. Started is 0 if it never did.
 	Worker  WorkerID `cbor:"-"`
-	Started int64    `cbor:"-"` // Unix nanoseconds; 0: it never began
+	Started int64    `cbor:"-"`
 }
 
 // Yielded takes one item of a generator from its executor to the owner. With index 0 for an actor's

@@ -61,6 +61,8 @@ func splitTerms(s string) ([]string, error) {
 	return append(terms, s[from:]), nil
 }
 
+// matchTerm reports whether labels meet one term of a selector. A missing label meets only the
+// negated forms, and the value * stands for any.
 func matchTerm(term string, labels map[string]string) (bool, error) {
 	term = strings.TrimSpace(term)
 	if head, list, ok := strings.Cut(term, "("); ok {

@@ -11,11 +11,18 @@ import (
 
 // Config is what a core and its parts are made from. All of it is fixed for the core's life.
 type Config struct {
-	Self      string // this peer's ID; "self" if empty
-	Seed      uint64
+	// Self is this peer's ID. The default is "self".
+	Self string
+
+	// Seed decides all the core's random choices.
+	Seed uint64
+
 	Resources Resources
 	Labels    map[string]string
-	Platform  string // the programs of other peers that it runs, as in Runs; all if empty
+
+	// Platform says which builds of other peers' programs this machine runs: see Runs. If it is
+	// empty, it runs all.
+	Platform string
 
 	// Alone says that no other peer will ever come: what cannot run here fails at once.
 	Alone bool
@@ -24,11 +31,19 @@ type Config struct {
 	// peers that stay.
 	Transient bool
 
-	Grace time.Duration // the grace period until a GraceSet; default DefaultGrace
+	// Grace is how long a silent peer is waited for, until a GraceSet changes it. The default is
+	// DefaultGrace.
+	Grace time.Duration
 
-	Disk        bool // the logs of detached jobs are stored: see WriteLog
-	NoLineage   bool // jobs that begin here do not make lost objects again
-	NoDecisions bool // keep no record of decisions, for worlds of a thousand peers
+	// Disk says that the core's caller stores the logs of detached jobs: see WriteLog.
+	Disk bool
+
+	// NoLineage says that jobs which begin here do not make lost objects again.
+	NoLineage bool
+
+	// NoDecisions keeps no record of where tasks were placed and why. Simulations of a thousand
+	// peers set it to save memory.
+	NoDecisions bool
 
 	// MaxWorkers bounds the worker processes, blocked ones included. Deeper tasks may exceed it.
 	// The default is 64.
@@ -51,13 +66,17 @@ type Config struct {
 // Step is all that the parts of one core share: the time of the event that is being handled, the
 // seeded source of their random numbers, the effects so far, and the timers.
 type Step struct {
-	Now   time.Time
-	Rand  *rand.Rand
-	Out   []Effect
-	Grace time.Duration // the grace period
+	Now  time.Time
+	Rand *rand.Rand
+	Out  []Effect
 
+	// Grace is how long a silent peer is waited for.
+	Grace time.Duration
+
+	// timers has the timers that are set. When there are sweepAt of them, those that no longer
+	// matter are dropped.
 	timers  timers.Heap[timer]
-	sweepAt int // timers that no longer matter are dropped at this count
+	sweepAt int
 }
 
 // Emit adds an effect.
@@ -69,8 +88,10 @@ func (s *Step) Warn(job raygo.JobID, format string, args ...any) {
 }
 
 type timer struct {
-	while func() bool // nil: always
-	do    func()
+	// while reports whether the timer still matters. If it is nil, the timer always does.
+	while func() bool
+
+	do func()
 }
 
 func (t timer) matters() bool { return t.while == nil || t.while() }

@@ -45,6 +45,8 @@ type actor struct {
 	// arrivals counts the calls so far. It gives each call its number in the order of arrival.
 	arrivals uint64
 
+	// warnedStall is true once the driver was told that a caller waits for room in the mailbox in
+	// vain.
 	warnedStall bool
 
 	// securing is true while a timer is set to check the actor's first unsafe checkpoint again.
@@ -53,6 +55,7 @@ type actor struct {
 	// unsafeSince is when the owner first found that one lacking copies, or zero.
 	unsafeSince time.Time
 
+	// warnedUnsafe is true once the driver was told that the wait for those copies is long.
 	warnedUnsafe bool
 }
 
@@ -82,6 +85,7 @@ func (o *Owner) actor(state *job.Actor) *actor {
 	return a
 }
 
+// box finds or makes the mailbox of one of the actor's concurrency groups.
 func (a *actor) box(name string) *mailbox.Box {
 	for _, g := range a.groups {
 		if g.name == name {
@@ -153,6 +157,8 @@ func (t *task) awaitRestart() {
 	})
 }
 
+// changed acts on a change of the actor's state. It records a death, lets calls go to a new
+// incarnation, or bounds their wait for a restart.
 func (a *actor) changed() {
 	switch s := a.state; {
 	case s.Death != nil:
@@ -166,6 +172,7 @@ func (a *actor) changed() {
 	}
 }
 
+// recordEnd tells the core's caller of the actor's death, once, for its history.
 func (a *actor) recordEnd(death *raygo.Failure) {
 	if !a.ended {
 		a.ended = true

@@ -133,6 +133,7 @@ func (h gangHost) Machines() []gang.Machine {
 	return h.o.g.placer.Machines(h.o.State.Builds, h.o.State.Term > 1)
 }
 
+// Send takes a message about bundles to a peer's executor. That of this machine is called directly.
 func (h gangHost) Send(peer string, message msg.Message) {
 	o, g := h.o, h.o.g
 	if peer != g.cfg.Self {
@@ -152,6 +153,8 @@ func (h gangHost) Send(peer string, message msg.Message) {
 	}
 }
 
+// Placed records in the job's state that bundles are reserved. It gives back those that the state
+// has not taken.
 func (h gangHost) Placed(holding msg.Holding, spots []gang.Spot) {
 	g := h.o.State.Group(holding.Group)
 	e := &job.PlaceBundles{Holding: holding, When: h.o.g.step.Now.UnixNano()}

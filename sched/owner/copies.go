@@ -59,12 +59,15 @@ type ask struct {
 	refused bool
 }
 
+// has reports whether a peer was asked, whatever it has answered.
 func (a *asks) has(p *peer) bool { return !a.peers[p].until.IsZero() }
 
+// open reports whether the copy counts as being made.
 func (k ask) open(now time.Time) bool { return !k.refused && now.Before(k.until) }
 
 func (p *peer) takesCopies() bool { return p != nil && p.offers && !p.draining }
 
+// of finds or makes the requests for copies of an object.
 func (c *copies) of(obj *job.Object) *asks {
 	if c.asks[obj.ID] == nil {
 		c.asks[obj.ID] = &asks{peers: map[*peer]ask{}}
@@ -122,6 +125,8 @@ func (o *Owner) Refused(peer string) {
 	}
 }
 
+// refusedBy notes that a peer makes no copy of an object, and looks for another peer. The same one
+// is not asked again for CopyWait.
 func (c *copies) refusedBy(obj *job.Object, peer string) {
 	if p := c.g.peers[peer]; p != nil && obj.Copies.Wanted > 0 {
 		c.of(obj).peers[p] = ask{c.g.step.Now.Add(CopyWait), true}
@@ -129,11 +134,13 @@ func (c *copies) refusedBy(obj *job.Object, peer string) {
 	c.look(obj)
 }
 
+// want records in the job's state that an object is to have n copies, and asks for those that lack.
 func (c *copies) want(obj *job.Object, n int) {
 	c.o.Apply(&job.Replicate{Object: obj.ID, Copies: n})
 	c.spread(obj)
 }
 
+// lacking lists the objects for which there are requests, by ID.
 func (c *copies) lacking() (all []*job.Object) {
 	for _, id := range slices.SortedFunc(maps.Keys(c.asks), job.ByObjectID) {
 		if obj := c.o.State.Object(id); obj != nil {
@@ -183,8 +190,8 @@ func (c *copies) endangered(obj *job.Object) bool {
 	return obj.HasBytes() && !obj.Lost() && obj.Needed() && c.safe(obj, "") == 0 && !c.saved(obj, "")
 }
 
-// look sees to an object whose copies have changed. An endangered one is kept by a peer that has it
-// already, or else here, or else anywhere.
+// look reviews an object whose copies have changed. If it is endangered, it has a peer keep it: one
+// that has it already, or else this one, or else any.
 func (c *copies) look(obj *job.Object) {
 	c.saves.look(obj)
 	c.spread(obj)
@@ -299,6 +306,7 @@ func (c *copies) choose(obj *job.Object) (best *peer) {
 	return best
 }
 
+// deadline is when a copy of so many bytes that is asked for now should be made.
 func (c *copies) deadline(size uint64) time.Time {
 	seconds := min(CopyWait.Seconds()+float64(size)/copyRate, copyWaitMax.Seconds())
 	return c.g.step.Now.Add(time.Duration(seconds * float64(time.Second)))

@@ -178,6 +178,8 @@ func (o *Owner) Apply(e job.Entry) {
 	o.weigh()
 }
 
+// act carries out one result of an entry. Followers drop these results, so all that an owner does
+// beyond changing the state begins here.
 func (o *Owner) act(result job.Result) {
 	switch r := result.(type) {
 	case job.Ready:
@@ -420,6 +422,8 @@ func (o *Owner) Close() {
 	o.weigh()
 }
 
+// openCancels makes the answers to the cancels of this peer's processes that are still open. Only a
+// task on this machine is certain to stop.
 func (o *Owner) openCancels() (answers []msg.Cancelled) {
 	for _, t := range o.State.Given() {
 		if t.Cancel == nil {

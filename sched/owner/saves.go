@@ -159,6 +159,8 @@ func (s *saves) list(d *disk) {
 	s.send(d, &msg.Save{List: true})
 }
 
+// send passes a request to a disk: as an effect for this peer's own, and as a message for
+// another's. It is dropped if that peer has no disk, or the link has changed since d was made.
 func (s *saves) send(d *disk, m *msg.Save) {
 	g := s.o.g
 	m.Job = s.o.State.ID
@@ -370,12 +372,21 @@ func (o *Owner) FreeSaved(peer string, id raygo.ObjectID) {
 
 // Unsaved describes what a detached job could lose with a single peer.
 type Unsaved struct {
-	Objects  int
-	Bytes    uint64
-	Keepers  []string // the peers that stay and have the log, this one included
-	Want     int      // how many such peers there are to be
-	Problem  string   // the last failure of a disk
-	InMemory bool     // it has such objects, and some peer with its log cannot save them
+	// Objects and Bytes measure what is still to be saved.
+	Objects int
+	Bytes   uint64
+
+	// Keepers are the peers that stay and have the log, this one included. Want is how many there
+	// should be.
+	Keepers []string
+	Want    int
+
+	// Problem is the last failure of a disk, or "".
+	Problem string
+
+	// InMemory says that the job has objects that it cannot compute again, and that some peer with
+	// its log has no disk for them.
+	InMemory bool
 }
 
 // Unsaved counts the irreplaceable objects that are not yet on two peers that stay, or on the only one.

@@ -43,6 +43,9 @@ func (a *actor) stageResults(r *job.Report) (enough bool) {
 	return enough
 }
 
+// stage has a second peer copy a result that is only at the peer which made it. It reports true
+// once that copy exists, or if none is needed or possible. Call it again until then: a keeper that
+// is late or gone is replaced.
 func (c *copies) stage(result msg.Source) (enough bool) {
 	g, maker := c.g, result.Holders[0]
 	if c.o.log == nil && maker == g.cfg.Self { // The job would end with that peer.

@@ -137,6 +137,7 @@ func (o *Owner) MemoAnswer(e *msg.MemoAnswer) {
 	o.Apply(&job.Reuse{Task: e.Task, Value: e.Value})
 }
 
+// retry puts a task back among the ready ones after a wait, ahead of those that have not run yet.
 func (t *task) retry(wait time.Duration) {
 	if !t.state.Settled && t.mayLackArgument() {
 		wait = max(wait, holderPause)
@@ -258,6 +259,8 @@ func (t *task) over(e *msg.Ended) {
 	o.g.step.Emit(e)
 }
 
+// stop tells a task's executor to stop it. If the executor has not reported within CancelGrace, or
+// twice that at another peer, the stop is overdue and the job goes on without the report.
 func (o *Owner) stop(r *job.Stop) {
 	if t := o.State.Awarded(r.Task, r.Award); t != nil && r.Force {
 		o.task(t).killed = r.Award

@@ -23,6 +23,7 @@ const (
 	deniedIn  = 10 * time.Second
 )
 
+// rollLater sets the timer for the next round of roll calls, unless it is set.
 func (g *Owners) rollLater() {
 	if !g.rollTimed {
 		g.rollTimed = true
@@ -30,6 +31,9 @@ func (g *Owners) rollLater() {
 	}
 }
 
+// callRoll runs every RollEvery while tasks are at other peers. It asks each peer that has had a
+// task for that long which tasks it has, and ends a roll call that has had no answer for the grace
+// period.
 func (g *Owners) callRoll() {
 	g.rollTimed = false
 	now, long := g.step.Now, map[string]bool{}
@@ -75,7 +79,8 @@ func (g *Owners) Present(peer string, m *msg.Present) {
 	}
 }
 
-// endRoll has the tasks tried elsewhere that a peer should have and does not.
+// endRoll ends a peer's roll call. present are the tasks that it has named, and none if it has not
+// answered. Those that it should have besides are tried elsewhere, and the peer is distrusted.
 func (g *Owners) endRoll(p *peer, present []raygo.TaskID, why string) {
 	answered := p.overdue != p.roll
 	p.roll = 0
@@ -102,6 +107,8 @@ func (t *task) leftBefore(moment time.Time) bool {
 	return t.unsent != t.state.Award && t.Sent < moment.UnixNano()
 }
 
+// denied notes that a peer does not have an object which it has made. After MaxDenied of those
+// within deniedIn, the peer is distrusted.
 func (o *Owner) denied(peer string) {
 	p, now := o.g.peers[peer], o.g.step.Now
 	if p == nil {

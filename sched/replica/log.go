@@ -187,6 +187,7 @@ func Restore(host Host, records []Record) *Log {
 	return l
 }
 
+// open starts raft on what the storage has, from a term, a vote and a commit index.
 func (l *Log) open(hard *pb.HardState) {
 	l.hard = hard
 	must(l.store.SetHardState(hard))

@@ -26,21 +26,26 @@ const (
 // Message is what two members of one log say to each other. From and To are members' numbers. The
 // fields from Type to Hint are those of raftpb.Message.
 type Message struct {
-	Kind     Kind      `cbor:"1,keyasint,omitempty"`
-	From     uint64    `cbor:"2,keyasint,omitempty"`
-	To       uint64    `cbor:"3,keyasint,omitempty"`
-	Type     int32     `cbor:"4,keyasint,omitempty"`
-	Term     uint64    `cbor:"5,keyasint,omitempty"`
-	LogTerm  uint64    `cbor:"6,keyasint,omitempty"`
-	Index    uint64    `cbor:"7,keyasint,omitempty"`
-	Commit   uint64    `cbor:"8,keyasint,omitempty"`
-	Entries  []Entry   `cbor:"9,keyasint,omitempty"`
-	Reject   bool      `cbor:"10,keyasint,omitempty"`
-	Hint     uint64    `cbor:"11,keyasint,omitempty"`
-	Invites  bool      `cbor:"12,keyasint,omitempty"` // a receiver without the log may Join
-	Snapshot *Snapshot `cbor:"13,keyasint,omitempty"` // its State is the piece at Offset
+	Kind    Kind    `cbor:"1,keyasint,omitempty"`
+	From    uint64  `cbor:"2,keyasint,omitempty"`
+	To      uint64  `cbor:"3,keyasint,omitempty"`
+	Type    int32   `cbor:"4,keyasint,omitempty"`
+	Term    uint64  `cbor:"5,keyasint,omitempty"`
+	LogTerm uint64  `cbor:"6,keyasint,omitempty"`
+	Index   uint64  `cbor:"7,keyasint,omitempty"`
+	Commit  uint64  `cbor:"8,keyasint,omitempty"`
+	Entries []Entry `cbor:"9,keyasint,omitempty"`
+	Reject  bool    `cbor:"10,keyasint,omitempty"`
+	Hint    uint64  `cbor:"11,keyasint,omitempty"`
+
+	// Invites says that a receiver without the log may make one: see Join.
+	Invites bool `cbor:"12,keyasint,omitempty"`
+
+	// These carry a snapshot in pieces. Snapshot.State is the piece that begins at Offset, and Size
+	// is the length of the whole state.
+	Snapshot *Snapshot `cbor:"13,keyasint,omitempty"`
 	Offset   uint64    `cbor:"14,keyasint,omitempty"`
-	Size     uint64    `cbor:"15,keyasint,omitempty"` // of the whole State
+	Size     uint64    `cbor:"15,keyasint,omitempty"`
 }
 
 // Refusal is the answer of a peer that does not have the log, or nil if none is due.
@@ -77,15 +82,18 @@ type Snapshot struct {
 
 // Record is one write to disk. A record with a Snapshot replaces all records before it.
 type Record struct {
-	ID       uint64    `cbor:"1,keyasint"` // of this member
+	// ID is the number of the member that writes the record.
+	ID uint64 `cbor:"1,keyasint"`
+
 	Term     uint64    `cbor:"2,keyasint,omitempty"`
 	Vote     uint64    `cbor:"3,keyasint,omitempty"`
 	Commit   uint64    `cbor:"4,keyasint,omitempty"`
 	Snapshot *Snapshot `cbor:"5,keyasint,omitempty"`
 	Entries  []Entry   `cbor:"6,keyasint,omitempty"`
 
-	// These say how to write the record, and are no part of it.
-	Sync bool `cbor:"-"` // it must outlive a loss of power, as must every record with a Snapshot
+	// Sync says that the record must outlive a loss of power, as must every record with a Snapshot.
+	// Sync and Doubt say how to write the record, and are no part of it.
+	Sync bool `cbor:"-"`
 
 	// Doubt says that the log may still lack entries that it has acknowledged. Call
 	// Log.MayLackEntries after the next Restore too.

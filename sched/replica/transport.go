@@ -47,12 +47,14 @@ type contact struct {
 	sendingTerm uint64
 }
 
+// meet makes a contact for a member, unless it has one with the same peer.
 func (l *Log) meet(id uint64, peer string) {
 	if c := l.contacts[id]; c == nil || c.peer != peer {
 		l.contacts[id] = &contact{peer: peer}
 	}
 }
 
+// send sends a message to another member. It is dropped if that member has no link.
 func (l *Log) send(to uint64, m *Message) {
 	if to != l.id && l.health(to) < Down {
 		m.From, m.To = l.id, to
@@ -91,6 +93,8 @@ func (n *news) drop(to uint64) {
 	n.messages = slices.DeleteFunc(n.messages, func(m *pb.Message) bool { return m.GetTo() == to })
 }
 
+// sendRaft sends one of raft's messages to a member. A snapshot goes in pieces, and a message to a
+// new learner invites it to join.
 func (l *Log) sendRaft(m *pb.Message) {
 	to := m.GetTo()
 	if m.GetType() == pb.MsgApp {
@@ -165,6 +169,8 @@ func (l *Log) admit(from string, m *Message) bool {
 	return c != nil && c.peer == from && !c.givenUp && m.From != l.id
 }
 
+// receiveRaft checks a message and gives it to raft. It drops what would make raft panic, a
+// candidacy while there is a leader, and a vote that lostwrites.go forbids.
 func (l *Log) receiveRaft(m *Message) {
 	if m.Term == 0 { // raft would take it for a local command
 		return

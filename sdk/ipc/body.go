@@ -42,9 +42,13 @@ type Hello struct {
 	Attach string `cbor:"10,keyasint,omitempty"`
 	// Binaries has the paths of the program's builds for other platforms, by "os/arch".
 	Binaries map[string]string `cbor:"11,keyasint,omitempty"`
-	Args     []string          `cbor:"12,keyasint,omitempty"` // the driver's command line, which its workers get
-	Dir      string            `cbor:"13,keyasint,omitempty"` // working directory for workers
-	Env      []string          `cbor:"14,keyasint,omitempty"` // the driver's environment, for its workers: KEY=value
+
+	// Args, Dir and Env are a driver's command line, working directory and environment, which its
+	// workers get. Each element of Env is KEY=value.
+	Args []string `cbor:"12,keyasint,omitempty"`
+	Dir  string   `cbor:"13,keyasint,omitempty"`
+	Env  []string `cbor:"14,keyasint,omitempty"`
+
 	// Cleanup is how long running tasks get to clean up when the job ends. See [CleanupOf].
 	Cleanup time.Duration `cbor:"15,keyasint,omitempty"`
 	// Expire is how long an unused detached job is kept; 0 means for ever.
@@ -111,18 +115,29 @@ type Welcome struct {
 	Version uint16      `cbor:"1,keyasint"`
 	Job     raygo.JobID `cbor:"2,keyasint"`
 	// Proc is the ID that the peer gives to this process. It is part of the IDs of its tasks.
-	Proc   raygo.ProcID `cbor:"3,keyasint"`
-	Peer   string       `cbor:"4,keyasint"`
-	Socket string       `cbor:"5,keyasint,omitempty"`
+	Proc raygo.ProcID `cbor:"3,keyasint"`
+
+	// Peer is the peer's ID, and Socket the path of its socket.
+	Peer   string `cbor:"4,keyasint"`
+	Socket string `cbor:"5,keyasint,omitempty"`
+
 	// ArenaSize is the length of the job's arena, the sparse file that comes with this frame.
-	ArenaSize   uint64 `cbor:"6,keyasint,omitempty"`
-	InlineLimit int    `cbor:"7,keyasint"`
+	ArenaSize uint64 `cbor:"6,keyasint,omitempty"`
+
+	// InlineLimit is the size up to which an encoded value travels inside a frame. A larger one
+	// goes into the arena.
+	InlineLimit int `cbor:"7,keyasint"`
+
 	// GPUIDs are the GPUs that a worker may use.
 	GPUIDs []string `cbor:"8,keyasint,omitempty"`
 	// PID is a worker's process ID as the machine sees it, which may differ from what the worker
 	// sees.
-	PID        int    `cbor:"9,keyasint,omitempty"`
+	PID int `cbor:"9,keyasint,omitempty"`
+
+	// ViewBudget is how many bytes of the arena the process may keep pinned by values that point
+	// into it. Beyond that it copies what it reads.
 	ViewBudget uint64 `cbor:"10,keyasint,omitempty"`
+
 	// FirstSeq is where the sequence numbers of the process's tasks begin.
 	FirstSeq uint32 `cbor:"11,keyasint,omitempty"`
 
@@ -131,7 +146,9 @@ type Welcome struct {
 	// Detached says that the job outlives its driver. The process must then send Keep for objects
 	// whose IDs it gives away.
 	Detached bool `cbor:"12,keyasint,omitempty"`
-	Reads    bool `cbor:"14,keyasint,omitempty"` // the peer has the read-only role
+
+	// Reads says that the peer has the read-only role in its cluster.
+	Reads bool `cbor:"14,keyasint,omitempty"`
 
 	// Spans is set if the peer reports spans, so calls should carry a SpanContext. Sampled is the
 	// share of new traces to report, from 0 to 1.
@@ -154,11 +171,19 @@ type Welcome struct {
 
 // Class is a function with the options of its calls.
 type Class struct {
-	Function  string        `cbor:"1,keyasint"`
-	Signature string        `cbor:"2,keyasint"` // hash, compared across programs; see also FromGo
-	Options   raygo.Options `cbor:"3,keyasint"`
-	Caller    string        `cbor:"4,keyasint,omitempty"` // file:line of the registration, for messages
-	Code      []byte        `cbor:"5,keyasint,omitempty"` // a pickled Python function; peers do not read it
+	Function string `cbor:"1,keyasint"`
+
+	// Signature is a hash of the function's types, by which two programs see that they mean the
+	// same function. See also FromGo.
+	Signature string `cbor:"2,keyasint"`
+
+	Options raygo.Options `cbor:"3,keyasint"`
+
+	// Caller is the file and line at which the function was registered, for messages.
+	Caller string `cbor:"4,keyasint,omitempty"`
+
+	// Code is a pickled Python function. Peers pass it on unread.
+	Code []byte `cbor:"5,keyasint,omitempty"`
 }
 
 // Note is what a worker reports about a running task: a named span of time, its progress, or what
@@ -246,8 +271,8 @@ type Query struct {
 
 	// Keys is set for QueryKeys, Debug for QueryDebug, and Part for QueryFiles.
 	Keys  *KeyRequest   `cbor:"40,keyasint,omitempty"`
-	Debug *DebugRequest `cbor:"16,keyasint,omitempty"` // of QueryDebug
-	Part  *FilesPart    `cbor:"30,keyasint,omitempty"` // of QueryFiles
+	Debug *DebugRequest `cbor:"16,keyasint,omitempty"`
+	Part  *FilesPart    `cbor:"30,keyasint,omitempty"`
 }
 
 // The operations of a Query and what the Answer's body is.

@@ -12,6 +12,9 @@ const CapacityLease = time.Minute
 
 // Capacity is what the cluster's machines should have room for, busy or not. The newest one counts.
 type Capacity struct {
-	Made    int64    `cbor:"1,keyasint" json:"made_unix_ns"`
-	Bundles []Demand `cbor:"2,keyasint" json:"bundles"` // with Shape, Count and Selector
+	// Made orders requests for capacity: the one with the highest counts.
+	Made int64 `cbor:"1,keyasint" json:"made_unix_ns"`
+
+	// Bundles are what there should be room for. Only their Shape, Count and Selector are used.
+	Bundles []Demand `cbor:"2,keyasint" json:"bundles"`
 }

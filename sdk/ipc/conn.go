@@ -47,15 +47,19 @@ type Conn struct {
 	spool []byte
 	// away is the size of the batch that writeLoop has taken from out and is still writing.
 	away int
-	// flush says that a goroutine is writing. Only one does at a time, which keeps frames in order.
-	flush bool
+	// writing says that a goroutine is writing. Only one does at a time, which keeps frames in order.
+	writing bool
 	// err is the first error. No frame is accepted once it is set.
 	err error
 	// limit is the size of out above which Append waits. 0 means that it never waits.
-	limit  int
+	limit int
+
+	// closed is closed by the first Close, which once guards. That ends writeLoop, for which writer
+	// waits.
 	closed chan struct{}
 	once   sync.Once
 	writer sync.WaitGroup
+
 	// kick wakes writeLoop.
 	kick chan struct{}
 }
@@ -123,6 +127,8 @@ func (n *Conn) Buffered() bool {
 // SetReadDeadline bounds Read.
 func (n *Conn) SetReadDeadline(t time.Time) error { return n.c.SetReadDeadline(t) }
 
+// next takes one frame from the read buffer, and reports false if no whole one is there. The
+// payload points into the buffer.
 func (n *Conn) next() (Type, []byte, bool, error) {
 	have := n.end - n.start
 	if have < 4 {
@@ -244,15 +250,15 @@ func (n *Conn) Flush() error {
 
 // flushLocked is Flush with mu held. It lets go of mu while it writes.
 func (n *Conn) flushLocked() {
-	for len(n.out) > 0 && !n.flush && n.err == nil {
-		n.flush = true
+	for len(n.out) > 0 && !n.writing && n.err == nil {
+		n.writing = true
 		batch := n.out
 		n.out = n.spare[:0]
 		n.spare = nil
 		n.mu.Unlock()
 		sent, err := n.tryWrite(batch)
 		n.mu.Lock()
-		n.flush = false
+		n.writing = false
 		n.sent += uint64(sent)
 		n.more.Broadcast()
 		switch {
@@ -298,15 +304,15 @@ func (n *Conn) writeLoop() {
 			return
 		}
 		n.mu.Lock()
-		for len(n.out) > 0 && !n.flush && n.err == nil {
-			n.flush = true
+		for len(n.out) > 0 && !n.writing && n.err == nil {
+			n.writing = true
 			batch := n.out
 			n.out, n.away = nil, len(batch)
 			n.mu.Unlock()
 			sent, err := n.c.Write(batch)
 			n.mu.Lock()
 			n.sent += uint64(sent)
-			n.flush, n.away = false, 0
+			n.writing, n.away = false, 0
 			if err != nil {
 				n.fail(err)
 			}
@@ -377,7 +383,7 @@ func (n *Conn) Drain(ctx context.Context) error {
 	defer stop()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for (len(n.out) > 0 || n.flush) && n.err == nil && ctx.Err() == nil {
+	for (len(n.out) > 0 || n.writing) && n.err == nil && ctx.Err() == nil {
 		n.wake()
 		n.more.Wait()
 	}

@@ -27,7 +27,9 @@ type FilesPart struct {
 
 // JobFiles answers QueryFiles.
 type JobFiles struct {
-	Manifest *Manifest `cbor:"1,keyasint,omitempty"` // nil if no peer that answers has one
+	// Manifest is nil if none of the peers that answered has the job's files.
+	Manifest *Manifest `cbor:"1,keyasint,omitempty"`
+
 	// Holders are the peers that have the files.
 	Holders []string `cbor:"2,keyasint,omitempty"`
 	// Data is the only field in the answer to a FilesPart. It is empty at the end of the data.
@@ -39,10 +41,16 @@ type JobFiles struct {
 type Manifest struct {
 	// Job is the job as the program's peer saw it at the program's end. Its state is UNKNOWN if the program
 	// may start again.
-	Job     JobRow    `cbor:"1,keyasint" json:"-"`
-	Attempt uint32    `cbor:"2,keyasint,omitempty" json:"attempt"`
-	Output  JobFile   `cbor:"3,keyasint" json:"-"` // the end of what it printed
-	Files   []JobFile `cbor:"4,keyasint,omitempty" json:"files"`
+	Job JobRow `cbor:"1,keyasint" json:"-"`
+
+	// Attempt is the run of the program that left the files. Of two manifests of one job, the one
+	// with the higher counts.
+	Attempt uint32 `cbor:"2,keyasint,omitempty" json:"attempt"`
+
+	// Output is the last part of what the program printed, and Files are those that it wrote.
+	Output JobFile   `cbor:"3,keyasint" json:"-"`
+	Files  []JobFile `cbor:"4,keyasint,omitempty" json:"files"`
+
 	// Omitted says which files are not kept, and why.
 	Omitted []string `cbor:"5,keyasint,omitempty" json:"omitted,omitempty"`
 	// InPlace is the program's folder, if that was no copy. Its files are still there.
@@ -74,6 +82,8 @@ type FilesReader struct {
 	// Part returns some of the data from an offset on.
 	Part func(offset int64) ([]byte, error)
 
+	// offset is where the next byte is in the manifest's data. ahead has the bytes from there on
+	// that Part has returned already.
 	offset int64
 	ahead  []byte
 }

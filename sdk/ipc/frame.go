@@ -19,7 +19,8 @@ const (
 	MaxFrame = 16 << 20 // bytes of one frame after its length
 	// PushLimit is the size up to which a result is sent to its submitter without a Want.
 	PushLimit = 8 << 10
-	MaxIDs    = raygo.MaxArgs
+	// MaxIDs is the most IDs that one list may have.
+	MaxIDs = raygo.MaxArgs
 	// MaxUnread is how many bytes of frames a process may have queued for its peer. See "Limits" in
 	// the package comment.
 	MaxUnread = 4 << 20
@@ -29,56 +30,57 @@ const (
 // Type says what a frame is. Types are only ever appended.
 type Type uint8
 
-// The frame types; P→ is sent by a process, →P by the peer to a process.
+// The frame types. Each comment says who sends the frame, and then names the type of its payload.
+// IDs is a counted list of object IDs. The package comment says what the frames mean.
 const (
-	TypeHello       Type = 1  // P→ fixed part, CBOR Hello
-	TypeWelcome     Type = 2  // →P CBOR Welcome
-	TypeRefused     Type = 3  // →P CBOR raygo.Failure, then the connection ends
-	TypeClass       Type = 4  // P→ and →P: class ID uint32, CBOR Class
-	TypeSubmit      Type = 5  // P→ Submit
-	TypeExecute     Type = 6  // →P Execute
-	TypeResult      Type = 7  // P→ Result
-	TypeYield       Type = 8  // P→ Yield
-	TypeReady       Type = 9  // →P Ready
-	TypePut         Type = 10 // P→ Put
-	TypeAlloc       Type = 11 // P→ Alloc
-	TypeAlloced     Type = 12 // →P Alloced
-	TypeWant        Type = 13 // P→ Want
-	TypeRelease     Type = 14 // P→ IDs
-	TypeBorrow      Type = 15 // P→ IDs
-	TypeUnpin       Type = 16 // P→ IDs
-	TypeBlocked     Type = 17 // P→ Blocking
-	TypeUnblocked   Type = 18 // P→ Blocking
-	TypeResume      Type = 19 // →P Mark: the CPU is the task's again
-	TypeRecall      Type = 20 // →P empty: give back what has not begun
-	TypeReturned    Type = 21 // P→ list of Marks
-	TypeStop        Type = 22 // →P Mark: cancel this attempt's context
-	TypeCancel      Type = 23 // P→ CancelRequest
-	TypeCancelled   Type = 24 // →P CancelReply
-	TypeStreamOpen  Type = 25 // P→ StreamMark: tell me of this stream's items
-	TypeStreamTaken Type = 26 // P→ StreamMark: items below N are consumed
-	TypeStreamClose Type = 27 // P→ StreamMark: stop the producer, free the rest
-	TypeStreamState Type = 28 // →P StreamState
-	TypeCredit      Type = 29 // →P StreamMark: items below N of your own stream are consumed
-	TypeNote        Type = 30 // P→ CBOR Note: spans and progress
-	TypeLog         Type = 31 // →P CBOR Log: lines of tasks' output
-	TypeQuery       Type = 32 // P→ request uint32, CBOR Query
-	TypeAnswer      Type = 33 // →P request uint32, CBOR Answer
-	TypeShutdown    Type = 34 // →P empty: end when idle
-	TypeAbandon     Type = 35 // P→ IDs: allocated, will never be sealed
-	TypeStarted     Type = 36 // P→ Mark: a task sent ahead begins now
-	TypeReplicate   Type = 37 // P→ Replicate: hold copies of this object on other peers
-	TypeGoodbye     Type = 38 // P→ CBOR Goodbye: the driver ends its session
-	TypeKeep        Type = 39 // P→ IDs: the job itself holds these objects
-	TypeLetGo       Type = 40 // P→ IDs: the job itself holds them no more
-	TypeContextOver Type = 41 // P→ CBOR ContextOver: cancel the calls that were made with it
-	TypeLimits      Type = 42 // →P Limits: what the process may send from now on
-	TypeStack       Type = 43 // →P empty: say where the task is; P→ CBOR Stack
-	TypeDebug       Type = 44 // P→ and →P: CBOR Debug
-	TypeNested      Type = 45 // →P IDs, only to a proxy: the refs inside the value of the next Ready
+	TypeHello       Type = 1  // process: fixed part, CBOR Hello
+	TypeWelcome     Type = 2  // peer: CBOR Welcome
+	TypeRefused     Type = 3  // peer: CBOR raygo.Failure, then the connection ends
+	TypeClass       Type = 4  // both: class ID uint32, CBOR Class
+	TypeSubmit      Type = 5  // process: Submit
+	TypeExecute     Type = 6  // peer: Execute
+	TypeResult      Type = 7  // process: Result
+	TypeYield       Type = 8  // process: Yield
+	TypeReady       Type = 9  // peer: Ready
+	TypePut         Type = 10 // process: Put
+	TypeAlloc       Type = 11 // process: Alloc
+	TypeAlloced     Type = 12 // peer: Alloced
+	TypeWant        Type = 13 // process: Want
+	TypeRelease     Type = 14 // process: IDs
+	TypeBorrow      Type = 15 // process: IDs
+	TypeUnpin       Type = 16 // process: IDs
+	TypeBlocked     Type = 17 // process: Blocking
+	TypeUnblocked   Type = 18 // process: Blocking
+	TypeResume      Type = 19 // peer: Mark; the CPU is the task's again
+	TypeRecall      Type = 20 // peer: empty; give back what has not begun
+	TypeReturned    Type = 21 // process: list of Marks
+	TypeStop        Type = 22 // peer: Mark; cancel this attempt's context
+	TypeCancel      Type = 23 // process: CancelRequest
+	TypeCancelled   Type = 24 // peer: CancelReply
+	TypeStreamOpen  Type = 25 // process: StreamMark; it wants to hear of this stream's items
+	TypeStreamTaken Type = 26 // process: StreamMark; items below N are consumed
+	TypeStreamClose Type = 27 // process: StreamMark; stop the producer, free the rest
+	TypeStreamState Type = 28 // peer: StreamState
+	TypeCredit      Type = 29 // peer: StreamMark; items below N of the worker's own stream are consumed
+	TypeNote        Type = 30 // process: CBOR Note; spans and progress
+	TypeLog         Type = 31 // peer: CBOR Log; lines of tasks' output
+	TypeQuery       Type = 32 // process: request uint32, CBOR Query
+	TypeAnswer      Type = 33 // peer: request uint32, CBOR Answer
+	TypeShutdown    Type = 34 // peer: empty; end when idle
+	TypeAbandon     Type = 35 // process: IDs; these objects were allocated, and will never be sealed
+	TypeStarted     Type = 36 // process: Mark; a task sent ahead begins now
+	TypeReplicate   Type = 37 // process: Replicate; hold copies of this object on other peers
+	TypeGoodbye     Type = 38 // process: CBOR Goodbye; the driver ends its session
+	TypeKeep        Type = 39 // process: IDs; the job itself holds these objects
+	TypeLetGo       Type = 40 // process: IDs; the job itself holds these objects no more
+	TypeContextOver Type = 41 // process: CBOR ContextOver; cancel the calls that were made with it
+	TypeLimits      Type = 42 // peer: Limits; what the process may send from now on
+	TypeStack       Type = 43 // peer: empty; say where the task is; process: CBOR Stack
+	TypeDebug       Type = 44 // both: CBOR Debug
+	TypeNested      Type = 45 // peer: IDs; to a proxy, the refs inside the value of the next Ready
 
-	TypeForget   Type = 50 // P→ and →P: class ID uint32; see longlived.go
-	TypeContinue Type = 51 // P→ CBOR Continue
+	TypeForget   Type = 50 // both: class ID uint32; see longlived.go
+	TypeContinue Type = 51 // process: CBOR Continue
 )
 
 // ErrFrame is wrapped by every error about bytes that are not the protocol.

@@ -73,6 +73,8 @@ func (n *Conn) Handshake(ctx context.Context, h *Hello) (*Welcome, *os.File, err
 	}
 }
 
+// readWelcome decodes the peer's answer to a Hello. A refusal is returned as the error, a
+// *raygo.Failure.
 func readWelcome(t Type, p []byte) (*Welcome, error) {
 	switch t {
 	case TypeWelcome:

@@ -204,10 +204,13 @@ func ParseStreamMark(p []byte) (task raygo.TaskID, n uint32, err error) {
 //
 //	task (20) · produced uint32 · ended uint8 · [failure value if ended == 2]
 type StreamState struct {
-	Task     raygo.TaskID
+	Task raygo.TaskID
+
+	// Produced counts the items so far, and Ended says that no more will come. If the stream ended
+	// with a failure, Failure has it, and its Kind is ValueFailed.
 	Produced uint32
 	Ended    bool
-	Failure  Value // Kind ValueFailed when it ended with a failure
+	Failure  Value
 }
 
 // AppendStreamState writes a StreamState frame.

@@ -24,9 +24,13 @@ const (
 type Arg struct {
 	Kind   ArgKind
 	Format Format
-	Bytes  []byte           // ArgInline
-	Refs   []raygo.ObjectID // ArgRef: one; ArgGather: any number
-	Stream raygo.TaskID     // ArgStream
+
+	// Kind says which of these is set. Bytes is the encoded value of an ArgInline. Refs has the one
+	// object of an ArgRef, or all those of an ArgGather. Stream is the generator's task of an
+	// ArgStream.
+	Bytes  []byte
+	Refs   []raygo.ObjectID
+	Stream raygo.TaskID
 }
 
 // Submit asks for a call.
@@ -36,18 +40,23 @@ type Arg struct {
 // where arguments is count uint8, then each: kind uint8 and its layout, then
 // the refs nested in inline bytes as a counted list.
 type Submit struct {
-	Task   raygo.TaskID
-	Class  uint32
-	Parent raygo.TaskID // zero in a driver
-	Args   Args
+	Task  raygo.TaskID
+	Class uint32
+
+	// Parent is the task that makes the call. It is zero in a driver.
+	Parent raygo.TaskID
+
+	Args Args
 }
 
 // Args is the argument section of a call. Raw is its encoded form, which the peer passes on
 // unchanged. List leaves out the span context; read that with SpanOf.
 type Args struct {
-	Raw    []byte
-	List   []Arg
-	Nested []raygo.ObjectID // refs inside inline bytes
+	Raw  []byte
+	List []Arg
+
+	// Nested are the refs inside the inline arguments.
+	Nested []raygo.ObjectID
 }
 
 const submitHasParent = 1
@@ -239,7 +248,10 @@ type Result struct {
 	Award    uint32
 	Status   Status
 	RunNanos uint64
-	Items    uint32 // generator: how many were yielded in all
+
+	// Items is how many items a generator has yielded in all. It is 0 for other tasks.
+	Items uint32
+
 	Outcomes []Outcome
 }
 

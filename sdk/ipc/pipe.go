@@ -28,9 +28,12 @@ func Pipe(limit int) (*Conn, *Conn) {
 
 // pipe is both directions of a connection.
 type pipe struct {
-	mu      sync.Mutex // guards ways
-	changed sync.Cond  // any of it
-	ways    [2]way
+	mu sync.Mutex // guards ways
+
+	// changed is signalled whenever a way changes.
+	changed sync.Cond
+
+	ways [2]way
 }
 
 // way is one direction: bytes that were written and not yet read, and the
@@ -61,6 +64,8 @@ func (e *pipeEnd) ReadMsgUnix(b, oob []byte) (n, oobn, flags int, addr *net.Unix
 	return n, oobn, 0, nil, err
 }
 
+// receive waits for bytes and reads them, as recvmsg does. If oob is not nil, it gets the
+// descriptors that were sent.
 func (e *pipeEnd) receive(b, oob []byte) (n, oobn int, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

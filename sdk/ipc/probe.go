@@ -29,8 +29,11 @@ type Debug struct {
 	Task   string `cbor:"1,keyasint,omitempty"`
 	Output string `cbor:"2,keyasint,omitempty"`
 	Prompt string `cbor:"3,keyasint,omitempty"`
-	Where  string `cbor:"4,keyasint,omitempty"` // with Prompt: the line at which the task has stopped
-	Input  string `cbor:"5,keyasint,omitempty"` // one line
+
+	// Where comes with a Prompt, and names the line at which the task has stopped.
+	Where string `cbor:"4,keyasint,omitempty"`
+
+	Input string `cbor:"5,keyasint,omitempty"` // one line
 }
 
 // StackRow says where a running task is.
@@ -50,9 +53,15 @@ type StackRow struct {
 // DebugRequest is a turn of a conversation with a debugger. The peer keeps no state about who asks, so
 // a user may leave and come back.
 type DebugRequest struct {
-	Peer   string `cbor:"1,keyasint"`           // that runs the task
-	Offset int64  `cbor:"2,keyasint,omitempty"` // DebugState.Offset of the last turn; negative in the first
-	Input  string `cbor:"3,keyasint,omitempty"` // a line with its newline, or "" only to look
+	// Peer is the peer that runs the task.
+	Peer string `cbor:"1,keyasint"`
+
+	// Offset is the DebugState.Offset of the last turn, so that no output is shown twice. It is
+	// negative in the first turn.
+	Offset int64 `cbor:"2,keyasint,omitempty"`
+
+	// Input is one line for the debugger, with its newline. A turn without one only looks.
+	Input string `cbor:"3,keyasint,omitempty"`
 }
 
 // DebugState is what has happened in a debugger since a DebugRequest's offset. If nothing has, the peer

@@ -23,8 +23,9 @@ const (
 // FunctionRow counts the tasks of one function in one job. As in lists, an attempt that was retried
 // counts as FAILED.
 type FunctionRow struct {
-	// "" for jobs that ended so long ago that they are counted together
-	JobID    string         `cbor:"1,keyasint" json:"job_id"`
+	// JobID is "" for the jobs that ended so long ago that they are counted together.
+	JobID string `cbor:"1,keyasint" json:"job_id"`
+
 	FuncName string         `cbor:"2,keyasint" json:"func_name"`
 	States   map[string]int `cbor:"3,keyasint" json:"state_counts"`
 	Rate     float64        `cbor:"4,keyasint,omitempty" json:"per_second"` // ended per second, over the last 10 s
@@ -41,13 +42,15 @@ type FunctionRow struct {
 
 // FailureGroup is a set of failures whose messages differ only in numbers.
 type FailureGroup struct {
-	// OtherFailures for those beyond the groups that are kept
-	Type    string    `cbor:"1,keyasint" json:"error_type"`
-	Message string    `cbor:"2,keyasint" json:"error_message"` // of the first one; "" if the asker may not see it
-	Count   int       `cbor:"3,keyasint" json:"count"`
-	TaskID  string    `cbor:"4,keyasint" json:"task_id"` // the first one
-	First   time.Time `cbor:"5,keyasint" json:"first"`
-	Last    time.Time `cbor:"6,keyasint" json:"last"`
+	// Type is the kind of error, or OtherFailures for the group that takes all beyond those that
+	// are kept. Message is that of the first failure, or "" if the asker may not see it.
+	Type    string `cbor:"1,keyasint" json:"error_type"`
+	Message string `cbor:"2,keyasint" json:"error_message"`
+
+	Count  int       `cbor:"3,keyasint" json:"count"`
+	TaskID string    `cbor:"4,keyasint" json:"task_id"` // the first one
+	First  time.Time `cbor:"5,keyasint" json:"first"`
+	Last   time.Time `cbor:"6,keyasint" json:"last"`
 	// The task that failed first, if those of this group only failed because an argument did.
 	CauseTaskID   string `cbor:"7,keyasint,omitempty" json:"cause_task_id,omitempty"`
 	CauseFuncName string `cbor:"8,keyasint,omitempty" json:"cause_func_name,omitempty"`
@@ -163,9 +166,11 @@ type Stream struct {
 	Lanes     []Lane    `cbor:"4,keyasint" json:"lanes"`
 	Total     int       `cbor:"5,keyasint" json:"total"`          // lanes; Lanes may have fewer
 	First     time.Time `cbor:"6,keyasint" json:"first,omitzero"` // the end of the oldest attempt that is known
-	// attempts that are no longer known, if From is before First
-	Missing int   `cbor:"7,keyasint,omitempty" json:"missing"`
-	Peers   Asked `cbor:"8,keyasint" json:"peers"`
+
+	// Missing counts the attempts that are no longer known, if From is before First.
+	Missing int `cbor:"7,keyasint,omitempty" json:"missing"`
+
+	Peers Asked `cbor:"8,keyasint" json:"peers"`
 }
 
 // Lane has the bars of one worker, or the transfers to one peer.

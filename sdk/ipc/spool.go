@@ -14,8 +14,8 @@ import (
 // comment has its layout, and says why there is one.
 const (
 	spoolSize  = 64 << 10
-	spoolHead  = 8
-	lengthBits = 16 // of the head; the others are the position
+	spoolHead  = 8  // bytes of the head, one number at the start of the file
+	lengthBits = 16 // the head's low bits count the spooled bytes; the others say where in the stream they begin
 	spoolMost  = spoolSize - spoolHead
 )
 
@@ -54,7 +54,7 @@ func (n *Conn) Keep() error {
 	defer n.mu.Unlock()
 	for tried := false; n.err == nil; tried = true {
 		switch {
-		case n.flush: // how much of its batch will be left is not known yet
+		case n.writing: // how much of its batch will be left is not known yet
 			n.more.Wait()
 		case len(n.out) == 0:
 			return nil

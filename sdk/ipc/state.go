@@ -71,16 +71,21 @@ type TaskRow struct {
 type ObjectRow struct {
 	ObjectID string `cbor:"1,keyasint" json:"object_id"`
 	// PENDING, INLINE, IN_MEMORY, SPILLED, FAILED; RELEASED of a task's argument that is gone
-	State    string `cbor:"2,keyasint" json:"state"`
-	Size     int64  `cbor:"3,keyasint" json:"size"`
-	CID      string `cbor:"4,keyasint,omitempty" json:"cid"`
-	JobID    string `cbor:"5,keyasint" json:"job_id"`
-	TaskID   string `cbor:"6,keyasint" json:"task_id"`
-	PeerID   string `cbor:"7,keyasint" json:"peer_id"`
-	Refs     int    `cbor:"8,keyasint" json:"refs"`          // held by processes
-	TaskPins int    `cbor:"9,keyasint" json:"task_pins"`     // needed by unfinished tasks
-	Contains int    `cbor:"10,keyasint" json:"contained_in"` // live objects it is nested in
-	Mapped   int    `cbor:"11,keyasint" json:"mapped"`       // processes that map it now
+	State  string `cbor:"2,keyasint" json:"state"`
+	Size   int64  `cbor:"3,keyasint" json:"size"`
+	CID    string `cbor:"4,keyasint,omitempty" json:"cid"`
+	JobID  string `cbor:"5,keyasint" json:"job_id"`
+	TaskID string `cbor:"6,keyasint" json:"task_id"`
+	PeerID string `cbor:"7,keyasint" json:"peer_id"`
+
+	// These count what keeps the object. Refs counts the refs that processes hold, TaskPins the
+	// unfinished tasks that need it, Contains the living objects that have a ref to it inside, and
+	// Mapped the processes that map it now.
+	Refs     int `cbor:"8,keyasint" json:"refs"`
+	TaskPins int `cbor:"9,keyasint" json:"task_pins"`
+	Contains int `cbor:"10,keyasint" json:"contained_in"`
+	Mapped   int `cbor:"11,keyasint" json:"mapped"`
+
 	FuncName string `cbor:"12,keyasint,omitempty" json:"func_name"`
 	// Holders lists the peers with a copy. It is set only by QueryObject and QueryLocations.
 	Holders []string `cbor:"13,keyasint,omitempty" json:"holders,omitempty"`
@@ -149,11 +154,14 @@ type LinkRow struct {
 
 // StoreUsage is what an object store holds, in bytes and counts.
 type StoreUsage struct {
-	Limit       int64 `cbor:"1,keyasint" json:"limit"`
-	Used        int64 `cbor:"2,keyasint" json:"used"` // bytes of objects in memory
-	Pinned      int64 `cbor:"3,keyasint" json:"pinned"`
-	Spilled     int64 `cbor:"4,keyasint" json:"spilled"`
-	Objects     int   `cbor:"5,keyasint" json:"objects"`
+	Limit   int64 `cbor:"1,keyasint" json:"limit"`
+	Used    int64 `cbor:"2,keyasint" json:"used"` // bytes of objects in memory
+	Pinned  int64 `cbor:"3,keyasint" json:"pinned"`
+	Spilled int64 `cbor:"4,keyasint" json:"spilled"`
+	Objects int   `cbor:"5,keyasint" json:"objects"`
+
+	// SpilledEver and Restored count all bytes that were ever written to disk and read back.
+	// Waiting counts the requests that wait for room now.
 	SpilledEver int64 `cbor:"6,keyasint" json:"spilled_total"`
 	Restored    int64 `cbor:"7,keyasint" json:"restored_total"`
 	Waiting     int   `cbor:"8,keyasint" json:"waiting_puts"`
@@ -387,13 +395,17 @@ type HostMemory struct {
 // ReplaySpec is what it takes to run an attempt again: the program's file, the
 // class and the resolved arguments.
 type ReplaySpec struct {
-	Program string            `cbor:"1,keyasint" json:"program"` // path of the kept executable
-	CID     string            `cbor:"2,keyasint" json:"program_cid"`
-	Class   Class             `cbor:"3,keyasint" json:"class"`
-	Task    string            `cbor:"4,keyasint" json:"task_id"`
-	Attempt uint32            `cbor:"5,keyasint" json:"attempt"`
-	Args    []byte            `cbor:"6,keyasint" json:"args"`   // argument section
-	Values  map[string][]byte `cbor:"7,keyasint" json:"values"` // object ID to format byte and bytes
+	Program string `cbor:"1,keyasint" json:"program"` // path of the kept executable
+	CID     string `cbor:"2,keyasint" json:"program_cid"`
+	Class   Class  `cbor:"3,keyasint" json:"class"`
+	Task    string `cbor:"4,keyasint" json:"task_id"`
+	Attempt uint32 `cbor:"5,keyasint" json:"attempt"`
+
+	// Args is the call's encoded argument section. Values has each object that it names, by ID: one
+	// byte for its format, and then its bytes.
+	Args   []byte            `cbor:"6,keyasint" json:"args"`
+	Values map[string][]byte `cbor:"7,keyasint" json:"values"`
+
 	Env     map[string]string `cbor:"8,keyasint,omitempty" json:"env,omitempty"`
 	Command []string          `cbor:"9,keyasint,omitempty" json:"command,omitempty"` // the driver's command line
 	Python  *Python           `cbor:"10,keyasint,omitempty" json:"python,omitempty"` // if set, Program is a bundle
@@ -434,7 +446,9 @@ type Revoked struct {
 	Cluster string `cbor:"2,keyasint" json:"cluster_id"`
 	Epoch   uint64 `cbor:"3,keyasint" json:"epoch"` // of the deny list
 	Denied  int    `cbor:"4,keyasint" json:"denied"`
-	Token   string `cbor:"5,keyasint,omitempty" json:"token_id,omitempty"` // in place of PeerID
+
+	// Token is set in place of PeerID if a join token was revoked.
+	Token string `cbor:"5,keyasint,omitempty" json:"token_id,omitempty"`
 }
 
 // MemberRow is one peer that is or was a member of the cluster.

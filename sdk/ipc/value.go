@@ -32,13 +32,23 @@ const (
 type Value struct {
 	Kind   ValueKind
 	Format Format
-	Code   raygo.Code     // ValueFailed
-	Bytes  []byte         // ValueInline; ValueFailed: CBOR raygo.Failure
-	ID     raygo.ObjectID // ValueStored
-	Offset uint64         // ValueStored: in the job's arena
-	Size   uint64         // ValueStored, ValueElsewhere
-	Parts  uint32         // ValueComposite
-	Away   bool           // ValueElsewhere: only other machines have the bytes
+
+	// Bytes is the encoded value of a ValueInline. For a ValueFailed it is a raygo.Failure in CBOR,
+	// and Code repeats that failure's code.
+	Code  raygo.Code
+	Bytes []byte
+
+	// ID and Offset belong to a ValueStored: the object, and where its bytes begin in the job's
+	// arena. Size is their length, which a ValueElsewhere has too.
+	ID     raygo.ObjectID
+	Offset uint64
+	Size   uint64
+
+	// Parts is how many results a ValueComposite stands for.
+	Parts uint32
+
+	// Away belongs to a ValueElsewhere, and says that only other machines have the bytes.
+	Away bool
 }
 
 // awayBit is Value.Away in the byte of the format.
@@ -75,6 +85,7 @@ func (v *Value) Append(b []byte) []byte {
 	return b
 }
 
+// value reads a Value, whose layout depends on its kind.
 func (c *cursor) value() (v Value) {
 	v.Kind = ValueKind(c.u8())
 	switch v.Kind {

@@ -30,7 +30,12 @@ type client struct {
 // leadership is one unbroken time in which a leader serves this peer. A leader remembers nothing
 // from one to the next, so a change of any field means that all must be sent again.
 type leadership struct {
-	peer   string // empty if there is no leader in reach
+	// peer is the leader. It is empty if none is in reach.
+	peer string
+
+	// number is the one that the leader has given to its present time in the lead. link is the link
+	// to it, or nil if this peer leads. A new link is a new leadership, since messages may have
+	// been lost.
 	number uint64
 	link   *link
 }
@@ -42,6 +47,8 @@ type request struct {
 	waits string
 }
 
+// ask sends a request of this peer to the leader, and keeps it until it is answered. An invalid
+// request, or one too many, fails at once.
 func (d *Directory) ask(r msg.DirectoryRequest) {
 	failure := validate(&r)
 	if len(d.requests) >= maxRequests {
@@ -56,6 +63,8 @@ func (d *Directory) ask(r msg.DirectoryRequest) {
 	d.send(d.following.peer, &msg.Directory{Request: &r})
 }
 
+// answered takes the leader's answer to a request. One that only says what the request waits for
+// leaves it open.
 func (d *Directory) answered(a *msg.DirectoryAnswer) {
 	switch r := d.requests[a.ID]; {
 	case r == nil:
@@ -78,6 +87,8 @@ func (d *Directory) Waits(id uint64) string {
 	return "the directory's leader, peer " + d.following.peer + ", has not answered"
 }
 
+// report tells the leader of names that are in use here, in parts. While there is no leader, the
+// names are kept in unreported.
 func (d *Directory) report(r *msg.NameReport) {
 	if d.following.peer == "" {
 		for _, name := range r.Names {

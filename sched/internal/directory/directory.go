@@ -143,6 +143,7 @@ func (d *Directory) handle(ev msg.Event) bool {
 	return true
 }
 
+// received takes a message from another peer, and reports whether it concerns the directory.
 func (d *Directory) received(e *msg.Received) bool {
 	switch m := e.Msg.(type) {
 	case *msg.Directory:
@@ -160,6 +161,8 @@ func (d *Directory) received(e *msg.Received) bool {
 	return true
 }
 
+// receive acts on the one field of m that is set. A client takes only answers and news: it never
+// votes, polls or leads.
 func (d *Directory) receive(from string, m *msg.Directory) {
 	switch {
 	case m.Status != nil:
@@ -213,6 +216,8 @@ func (d *Directory) nextNumber() uint64 {
 // wakeAfter has the directory look again at what is due.
 func (d *Directory) wakeAfter(wait time.Duration) { d.step.After(wait, func() { d.dirty = true }) }
 
+// peerUp notes a link to a peer. One of the older release counts as known, but takes no part in the
+// directory.
 func (d *Directory) peerUp(e *msg.PeerUp) {
 	if e.Peer == d.self {
 		return

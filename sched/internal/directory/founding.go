@@ -66,14 +66,21 @@ type founder struct {
 }
 
 type knownPeer struct {
-	incarnation uint64 // 0 if it has not been met in this run
-	transient   bool
+	// incarnation is the run of the peer that was last met. It is 0 for one that is only remembered
+	// from an earlier run.
+	incarnation uint64
+
+	transient bool
 }
 
 type poll struct {
-	number  uint64
-	answers map[string]*msg.PollAnswer // nil for a peer that has yet to answer
-	won     bool                       // The new log is on its way to disk.
+	number uint64
+
+	// answers has each peer that was asked. The value is nil until it has answered.
+	answers map[string]*msg.PollAnswer
+
+	// won says that the poll has succeeded, and the new log is on its way to disk.
+	won bool
 }
 
 func (d *Directory) remember(e *msg.DirectoryStart) {
@@ -179,6 +186,9 @@ func (d *Directory) objection() string {
 	return ""
 }
 
+// answerPoll answers a peer that wants to found the directory. It promises its help unless it
+// objects, or has promised another peer. It adds how far its own copy goes, and which keepers of
+// the log it knows to have ended.
 func (d *Directory) answerPoll(from string, number uint64) {
 	a := &msg.PollAnswer{Poll: number, Charter: d.charter, Objection: d.objection(), Generation: d.generation}
 	switch {
@@ -314,13 +324,23 @@ func (d *Directory) polled(from string, a *msg.PollAnswer) {
 
 // findings is what all answers to a poll come to.
 type findings struct {
-	generation uint64   // the highest that there may be
-	best       string   // the peer with the longest copy of the log; empty if none has one
-	copies     int      // at peers that the charter names as voters
-	missing    []string // peers that may have a copy, and have not answered
-	ended      map[string]msg.EndedPeer
+	// generation is the highest that any answer or the charter has named. The next founding takes a
+	// higher one.
+	generation uint64
+
+	// best is the peer with the longest copy of the log, or "" if none has one. copies counts the
+	// copies at peers that the charter names as voters.
+	best   string
+	copies int
+
+	// missing are the peers that may have a copy and are not in reach. ended has the best proof
+	// that any answer gave of a peer's end.
+	missing []string
+	ended   map[string]msg.EndedPeer
 }
 
+// tally sums up the answers to this peer's poll. Only copies of the log that its charter names
+// count.
 func (d *Directory) tally() findings {
 	f := findings{generation: d.charter.Founding.Generation, ended: map[string]msg.EndedPeer{}}
 	best := &msg.PollAnswer{}

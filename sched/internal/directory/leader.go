@@ -103,6 +103,8 @@ func (l *leader) lose(peer string) {
 	l.checkNamesAt(peer)
 }
 
+// accept enters a request among the open ones of its peer, and serves it unless it is invalid or
+// one too many.
 func (l *leader) accept(w *waiter) {
 	if l.open[w.from] == nil {
 		l.open[w.from] = map[uint64]*waiter{}
@@ -123,6 +125,8 @@ func (l *leader) accept(w *waiter) {
 // isAbandoned reports whether nobody waits for the answer to a request any more.
 func (l *leader) isAbandoned(w *waiter) bool { return w.reported == nil && l.open[w.from][w.ID] != w }
 
+// serve answers a request if it can, and otherwise has it wait. Nothing is answered before most
+// peers have stored the charter.
 func (l *leader) serve(w *waiter) {
 	switch {
 	case l.isAbandoned(w):

@@ -41,6 +41,8 @@ type check struct {
 	resting bool // The round has come to its result, so a new waiter begins the next.
 }
 
+// serveName claims, finds or lists names. A name that another job has is first checked with that
+// job's owner. No name counts as free while some peer has yet to report the names that it uses.
 func (l *leader) serveName(w *waiter) {
 	c, taken := l.state.names[w.Key]
 	switch {
@@ -91,6 +93,8 @@ func (l *leader) grant(w *waiter, c claim) {
 	l.answer(w, &msg.DirectoryAnswer{Fence: c.fence})
 }
 
+// takeReport registers the names that a peer says are in use, and checks those that it says have
+// ended.
 func (l *leader) takeReport(from string, r *msg.NameReport) {
 	for _, name := range r.Names {
 		switch {
@@ -200,6 +204,8 @@ func (l *leader) askAbout(ck *check, job raygo.JobID, peers []string) {
 	}
 }
 
+// checked takes a peer's answer in the current round of a check. The other peers that it names are
+// asked too.
 func (l *leader) checked(from string, a *msg.NameChecked) {
 	k := a.Check.Key
 	ck, c := l.checks[k], l.state.names[k]

@@ -19,7 +19,8 @@ const (
 	maxList = 4 << 20 // bytes of the keys in one answer
 )
 
-// roomFor says which bound a user would pass with more, or is nil.
+// roomFor returns nil if a user may add more to the directory, and otherwise the failure that names
+// the bound.
 func (s *state) roomFor(user string, more usage) *raygo.Failure {
 	within := func(u usage, share int) bool {
 		return u.names <= maxNames/share && u.keys <= maxKeys/share && u.bytes <= maxBytes/share
@@ -49,6 +50,8 @@ func (s *state) keysWithPrefix(prefix msg.Key) (keys []msg.Key) {
 	return keys
 }
 
+// serveValue carries out a request about values, and returns its answer. A change is logged with a
+// receipt, so a request that is repeated gets the same Count and changes nothing.
 func (l *leader) serveValue(w *waiter) *msg.DirectoryAnswer {
 	s, id := l.state, requestID{w.from, w.ID}
 	if count, done := s.receipts[id]; done {
@@ -92,6 +95,7 @@ func (l *leader) serveValue(w *waiter) *msg.DirectoryAnswer {
 	return a
 }
 
+// listOf answers with the names of keys, or fails if they exceed maxList.
 func listOf(keys []msg.Key) *msg.DirectoryAnswer {
 	a, size := &msg.DirectoryAnswer{Count: len(keys)}, 0
 	for _, k := range keys {

@@ -93,6 +93,8 @@ func (d *Directory) dropCopy() {
 	d.endPoll("")
 }
 
+// hearLog passes a message of the replicated log to this peer's copy. An invitation makes a copy
+// first. Messages of another founding are ignored.
 func (d *Directory) hearLog(from string, m *msg.DirectoryLog) {
 	if m.Founding != d.charter.Founding.ID || d.voter != nil && m.Founding != d.voter.founding {
 		return
@@ -108,6 +110,8 @@ func (d *Directory) hearLog(from string, m *msg.DirectoryLog) {
 	}
 }
 
+// run does what is due in the log, hands the lead over if another peer should have it, and sets the
+// next timer.
 func (v *voter) run() {
 	d := v.d
 	v.log.Run(d.step.Now)

@@ -259,6 +259,8 @@ func (p *Placer) news() {
 	p.run()
 }
 
+// run ends the current round if all peers have answered, and begins the next if one is due. A call
+// from within itself does nothing: the outer one goes on.
 func (p *Placer) run() {
 	if p.busy {
 		return

@@ -66,17 +66,25 @@ func Unmatched(group *raygo.GroupOptions, at []string, machines []Machine) (bund
 
 // problem is a group and the machines, with resources numbered.
 type problem struct {
-	items  []*item // the hardest to place first; those of a kind are neighbours
-	kinds  []*kind
-	bins   []*bin // the better first
+	// items are the bundles to place, the hardest first. Those of one kind are neighbours.
+	items []*item
+
+	kinds []*kind
+
+	// bins are the machines that could take some bundle, the best first.
+	bins []*bin
+
+	// budget is how many more steps the search may take before it gives up.
 	budget int
 }
 
 // item is a bundle without a place.
 type item struct {
 	*kind
+
+	// index is the bundle's position in its group. bin is its place in the plan so far.
 	index int
-	bin   *bin // its place in the plan so far
+	bin   *bin
 }
 
 // kind is what equal bundles ask for.
@@ -84,8 +92,11 @@ type kind struct {
 	amounts  []raygo.Quantity
 	gpu      raygo.Quantity
 	selector string
-	count    int
-	bins     []*bin // that match the selector and had room for one at first
+
+	// count is the number of such bundles. bins are the machines that match selector, and that had
+	// room for one before the search began.
+	count int
+	bins  []*bin
 }
 
 // bin is a machine with what the plan so far has left of it.
@@ -93,12 +104,21 @@ type bin struct {
 	peer    string
 	amounts []raygo.Quantity
 	gpus    []raygo.Quantity
-	bundles int // of the group, placed before or in this plan
 
-	rank  [3]int // the smaller the better
-	match *item  // see apart
+	// bundles counts the group's bundles at this machine, whether they were placed earlier or by
+	// this plan.
+	bundles int
+
+	// rank orders the machines. It is compared element by element, and the smaller is the better.
+	rank [3]int
+
+	// match is the one bundle that this machine gets, when each needs a machine of its own: see
+	// apart.
+	match *item
 }
 
+// newProblem prepares the search for the bundles that have no peer in at. It sorts the machines
+// from the best, and the bundles from the hardest: the one that fits the fewest machines.
 func newProblem(group *raygo.GroupOptions, at []string, machines []Machine) *problem {
 	p := &problem{}
 	names := resourceNames(group)
@@ -140,6 +160,7 @@ func resourceNames(group *raygo.GroupOptions) []string {
 	return append([]string{raygo.CPU, raygo.Memory}, slices.Sorted(maps.Keys(custom))...)
 }
 
+// kindOf finds or adds the kind of a bundle. names are the resources, in the order of kind.amounts.
 func (p *problem) kindOf(b *raygo.Bundle, names []string) *kind {
 	amounts := []raygo.Quantity{b.CPU, raygo.Quantity(b.Memory)}
 	for _, name := range names[len(amounts):] {

@@ -13,6 +13,7 @@ func (p *problem) together() bool {
 	return slices.ContainsFunc(p.bins, func(b *bin) bool { return p.fill(b, p.items) })
 }
 
+// fill puts all items into one bin. If they do not fit, it changes nothing and reports false.
 func (p *problem) fill(b *bin, items []*item) bool {
 	var undo []func()
 	for i, it := range items {
@@ -84,6 +85,8 @@ func (p *problem) search(order func(a, b *bin) int) bool {
 	return p.place(p.items, func(a, b *bin) int { return slices.Compare(a.amounts, b.amounts) })
 }
 
+// place finds a bin for every item by backtracking, and tries bins in the given order. It reports
+// false if there is no way, or the budget runs out.
 func (p *problem) place(items []*item, order func(a, b *bin) int) bool {
 	if len(items) == 0 {
 		return true

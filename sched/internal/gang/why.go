@@ -33,10 +33,14 @@ func (p *Placer) TooLarge(id raygo.TaskID) bool { return p.byID[id] != nil && p.
 
 // verdict is whether idle machines could hold the bundles of a group that have no place.
 type verdict struct {
-	infeasible string // why not; empty if they could
-	tooLarge   bool   // see TooLarge
+	// infeasible says why they could not, and is empty if they could. tooLarge adds that no single
+	// machine is large enough: see TooLarge.
+	infeasible string
+	tooLarge   bool
 }
 
+// verdictOn says whether and why the bundles that have no peer in at could not be placed on
+// machines.
 func verdictOn(group *raygo.GroupOptions, at []string, machines []Machine) (v verdict) {
 	if Plan(group, at, machines) != nil {
 		return v
@@ -74,12 +78,17 @@ func describe(b *raygo.Bundle) string {
 
 // Need is equal bundles for which room is lacking.
 type Need struct {
-	Group      raygo.TaskID
-	Amounts    map[string]raygo.Quantity
-	Selector   string
-	Count      int
-	Apart      bool   // each needs a peer of its own, and none that is there will do
-	Infeasible string // why no peer could hold even one
+	Group    raygo.TaskID
+	Amounts  map[string]raygo.Quantity
+	Selector string
+	Count    int
+
+	// Apart says that each bundle needs a peer of its own, and that none of the present peers will
+	// do.
+	Apart bool
+
+	// Infeasible says why no peer could hold even one of them, or is "".
+	Infeasible string
 }
 
 // Needs says what the waiting groups lack. Bundles that must share a peer count as one.

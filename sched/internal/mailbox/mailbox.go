@@ -192,6 +192,8 @@ func (b *Box) Next() *Call {
 	return c
 }
 
+// nextOfLanes takes the first call that may leave from a woken lane, or is nil. Lanes that cannot
+// go on are put back to sleep, and empty ones are dropped.
 func (b *Box) nextOfLanes() *Call {
 	for len(b.woken) > 0 {
 		l := b.woken[0]
@@ -212,6 +214,8 @@ func (b *Box) nextOfLanes() *Call {
 	return nil
 }
 
+// nextOfQueue takes the first call that may leave from the queue, or is nil. Calls before it that
+// are not ready, or whose caller is held back, move to their caller's lane.
 func (b *Box) nextOfQueue() *Call {
 	for len(b.queue) > 0 {
 		switch c := b.queue[0]; {
