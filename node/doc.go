@@ -6,33 +6,36 @@
 //
 // # The parts
 //
-// These are in node/internal. Each owns its tables, and imports only those above it. One mutex guards
-// the core and all those tables.
+// Each part owns its tables, and imports only the parts above it. One mutex guards the core and all
+// those tables.
 //
-//	loop         that mutex, and the turns in which the core is stepped
-//	remotes      the linked peers, and what is sent to them
-//	logwriter    the logs of detached jobs, to disk and back
-//	jobs         jobs, with their programs, classes and drivers
-//	memoizer     the results of memoized calls
-//	detached     finding and handing over jobs that outlive their driver
-//	names        the names of actors across jobs
-//	gateway      calls to the actors of other jobs
-//	conns        the connections of drivers, workers and commands
-//	workers      worker processes, their isolation and their output
-//	queryserver  questions and commands
-//	router       what arrives from other peers
+//	internal/loop         that mutex, and the turns in which the core is stepped
+//	internal/remotes      the linked peers, and what is sent to them
+//	internal/logwriter    the logs of detached jobs, to disk and back
+//	internal/jobs         jobs, with their programs, classes and drivers
+//	internal/jobfiles     the files that submitted programs leave
+//	internal/memoizer     the results of memoized calls
+//	internal/detached     finding and handing over jobs that outlive their driver
+//	internal/gateway      calls to the actors of other jobs
+//	internal/names        the names of actors across jobs
+//	internal/conns        the connections of drivers, workers and commands
+//	internal/workers      worker processes, their isolation and their output
+//	internal/queryserver  questions and commands
+//	internal/router       what arrives from other peers
 //
-// # What the parts use
+// # The families
 //
-// The other packages below node know nothing of those tables. They come in four families.
+// The other packages below node know nothing of those tables, and import no part. Each family
+// imports only itself and the families above it. They all use the errors in internal/startup to
+// refuse to start.
 //
-//	network      mesh, host, link, wire, member, fetch; internal/identity, internal/socket
-//	workers      launch, cgroup, python, machine, procs; internal/probe
-//	storage      programs, memo, joblog; internal/datadir, internal/saved
-//	observation  inspect, history, archive, output, timeline, usage, tracing, otlp, dashboard;
-//	             internal/httpport
+//	processes    launch cgroup python machine procs internal/probe internal/startup
+//	storage      programs memo joblog internal/datadir internal/saved
+//	network      mesh host link wire member fetch internal/identity internal/socket
+//	observation  inspect history archive output timeline usage tracing otlp dashboard
+//	             internal/httpport internal/appmetrics
 //
-// Package internal/startup has the errors that all of them refuse to start with.
+// Package internal/archtest of this module reads both lists, and holds the imports to them.
 //
 // # Access
 //
