@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,11 +17,7 @@ import (
 // The machines of this test are processes on loopback. A file stands for the bill of each.
 func TestMachinesAreRemovedAfterTheScalerHasDied(t *testing.T) {
 	dir := home(t)
-	peer := peertest.Build(t, "linux/"+runtime.GOARCH, "build", "github.com/raygo/raygo/cmd/raygo-peer")
-	if err := os.Rename(peer, filepath.Join(filepath.Dir(peer), "raygo-peer")); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", filepath.Dir(peer)+":"+os.Getenv("PATH"))
+	t.Setenv("PATH", filepath.Dir(peertest.Command(t))+":"+os.Getenv("PATH"))
 	start := []string{
 		"up", "--min=1", "--idle-timeout=3s", "--listen=127.0.0.1:0", "--peer-flag=--listen=127.0.0.1:0",
 		"--peer-flag=--num-cpus=1", "--peer-flag=--http=off",

@@ -112,7 +112,7 @@ func (c *Processes) Refused(args ...string) (string, error) {
 	c.t.Helper()
 	c.bridges++
 	name := filepath.Join(c.dir, fmt.Sprintf("x%d", c.bridges))
-	cmd := exec.Command(command(c.t),
+	cmd := exec.Command(Command(c.t),
 		append([]string{"--data-dir", name, "--socket", name + ".sock", "--http", "off"}, args...)...)
 	cmd.Env = c.environ()
 	timer := time.AfterFunc(meetTime, func() { _ = cmd.Process.Kill() })
@@ -227,7 +227,7 @@ func (p *Process) Start() {
 			args = append(args, c.opts.Each(p.i)...)
 		}
 	}
-	name := command(t)
+	name := Command(t)
 	if c.opts.Platform != nil && c.opts.Platform(p.i) != "" {
 		name = Build(t, c.opts.Platform(p.i), "build", "github.com/raygo/raygo/cmd/raygo-peer")
 	}
@@ -444,7 +444,9 @@ func Build(t testing.TB, platform, how, pkg string) string {
 // built is the raygo-peer command, built once for all tests of a process.
 var built = sync.OnceValues(build)
 
-func command(t testing.TB) string {
+// Command returns the path of raygo-peer, which all tests of this checkout share. Prefer it to
+// [Build], which turns cgo off and so compiles every package a second time.
+func Command(t testing.TB) string {
 	t.Helper()
 	testmode.NeedsPeer(t)
 	path, err := built()
