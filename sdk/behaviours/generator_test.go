@@ -361,12 +361,12 @@ func TestBackpressure(t *testing.T) {
 	})
 }
 
-// 10,000 items of 1 MiB pass through a store of 64 MiB to a slow consumer, and
+// Many items of 1 MiB pass through a store of 64 MiB to a slow consumer, and
 // neither the peer and the driver (both are this process) nor the worker grow.
 func TestStreamLargerThanTheStore(t *testing.T) {
-	n := 10_000
-	if testmode.Reduced() {
-		n = 500
+	n := 500
+	if testmode.Long() {
+		n = 10_000
 	}
 	p := peertest.Start(t, node.Config{ObjectStoreMemory: 64 << 20, SpillDir: "off"})
 	ctx := p.Driver()

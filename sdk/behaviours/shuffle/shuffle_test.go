@@ -55,8 +55,8 @@ func mergeFn(_ context.Context, reducer int, parts [][]byte) (int, error) {
 func TestShuffleOfTenTimesTheStores(t *testing.T) {
 	for n := 2; n <= 5; n++ {
 		t.Run(fmt.Sprint(n, " peers"), func(t *testing.T) {
-			if n > 2 && testmode.Reduced() {
-				t.Skip("it takes half a minute")
+			if n > 2 {
+				testmode.OnlyLong(t) // the same with more peers, and half a minute for each size
 			}
 			const store, part = 16 << 20, 128 << 10
 			reducers := 24 * n // each takes 6.7 MiB
