@@ -51,7 +51,8 @@ func (p *peer) itsClass(id msg.ClassID) *executor.Class {
 	return nil
 }
 
-// asOwner takes what the peer says as the owner of a job, and passes the rest on.
+// asOwner takes a message that the other peer sends as the owner of a job, and passes any other on
+// to asExecutor.
 func (p *peer) asOwner(message msg.Message) {
 	switch m := message.(type) {
 	case *msg.JobOpen:
@@ -124,7 +125,8 @@ func (p *peer) freeObjects(m *msg.FreeObjects) {
 	}
 }
 
-// asExecutor takes what the peer says about jobs of ours.
+// asExecutor takes a message that the other peer sends as an executor, about a job that this peer
+// owns.
 func (p *peer) asExecutor(message msg.Message) {
 	switch c := p.c; m := message.(type) {
 	case *msg.Bid:

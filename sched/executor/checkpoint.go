@@ -20,7 +20,8 @@ func (j *Job) HandOverActors() {
 	}
 }
 
-// handsOver reports whether the peer has to stay for the actor's last checkpoint.
+// handsOver reports whether the actor still owes its last checkpoint, for which a peer that drains
+// has to stay.
 func (h *actor) handsOver() bool {
 	return h.w.job.handsOver && h.creation.class.opts.Checkpoints() && !h.creation.over && !h.retired
 }
@@ -40,6 +41,8 @@ func (h *actor) scheduleCheckpoint() {
 	}
 }
 
+// ask sends the actor's worker raygo.AskCheckpoint or raygo.AskLastCheckpoint. The request travels
+// as a Credit for the creation task, which has no other use for one.
 func (h *actor) ask(what uint32) {
 	h.w.x.step.Emit(&msg.Credit{Worker: h.w.id, Task: h.creation.Task, N: what})
 }

@@ -8,7 +8,9 @@ import (
 // A ref that comes from another job names a copy in this one. It may have to be passed on before the
 // original has a value, so a process promises the object first and puts its value later.
 
-// promise answers raygo.OpPromise.
+// promise answers raygo.OpPromise. It makes a record without a value for each nested ID that has
+// none yet, which the asking process then holds and has to put. The answer has one byte for each
+// ID: 1 if it was new, else 0.
 func (s *State) promise(e *Submit, from *Proc) {
 	isNew := make([]byte, len(e.Nested))
 	for i, id := range e.Nested {
@@ -38,7 +40,8 @@ func (s *State) keepPromise(from string, id raygo.ObjectID, v msg.Value, nested 
 	s.resolve(from, id, v, nested)
 }
 
-// breakPromises fails what a process that ends has promised.
+// breakPromises fails the objects that a process has promised and not put, because it ends. A job
+// that has had only plain classes has made no request, and so no promise.
 func (s *State) breakPromises(p *Proc) {
 	if s.plain {
 		return

@@ -55,7 +55,8 @@ func (o *Owner) endIfVacant() {
 	})
 }
 
-// commitIf has a lazy log commit now, if the change is one that the next owner needs.
+// commitIf has the log commit now if lasts is true, which says that the next owner needs the last
+// change. A lazy log would put it off otherwise.
 func (o *Owner) commitIf(lasts bool) {
 	if lasts && o.log != nil {
 		o.log.Hold(func() {})

@@ -137,7 +137,7 @@ func (o *Owner) MemoAnswer(e *msg.MemoAnswer) {
 	o.Apply(&job.Reuse{Task: e.Task, Value: e.Value})
 }
 
-// retry puts a task back among the ready ones after a wait, ahead of those that have not run yet.
+// retry puts a task back among the ready ones, after a wait.
 func (t *task) retry(wait time.Duration) {
 	if !t.state.Settled && t.mayLackArgument() {
 		wait = max(wait, holderPause)
