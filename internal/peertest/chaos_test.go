@@ -44,9 +44,13 @@ func sumBoth(_ context.Context, a []byte, n int) (int, error) {
 // peers die, stand still and come back, and those that came back know each other.
 func TestGraphWhilePeersDie(t *testing.T) {
 	if testmode.Reduced() {
-		t.Skip("it takes half a minute")
+		t.Skip("it starts and kills many peers")
 	}
-	const width, depth = 250, 38
+	const width = 250
+	depth := 14
+	if testmode.Long() {
+		depth = 38 // 10,000 tasks, in half a minute
+	}
 	c := peertest.Cluster(t, 4)
 	ctx := c.Peer(0).Driver()
 	stop := make(chan struct{})

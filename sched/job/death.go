@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// An actor's death is final. The job records it at once (die), and the actor's process is stopped
+// An actor ends in two steps. The job records its death at once (die), and its process is stopped
 // afterwards (stopCreation).
 
 // kill ends the actor and its process at once.
