@@ -66,15 +66,16 @@ type Peer struct {
 	ID   peer.ID
 	Host host.Host // made by Add or Restart; nil if the code under test builds it
 
-	w           *World
-	ip          net.IP
-	addr        ma.Multiaddr
-	incarnation int
-	state       state
-	group       int
-	port        int
-	listener    *listener
-	stop        []func()
+	incarnation int // rises each time the peer is stopped
+
+	w        *World
+	ip       net.IP
+	addr     ma.Multiaddr
+	state    state
+	group    int
+	port     int
+	listener *listener
+	stop     []func()
 }
 
 // Run runs f in a world of its own, in virtual time. All hosts are closed after
