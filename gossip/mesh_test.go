@@ -26,7 +26,7 @@ func newMesh(t testing.TB, n int) *world {
 			if other != m {
 				m.c.links[other.id] = true
 				m.c.det.Up(w.now, other.id, 1)
-				m.c.view.add(other.id).advert = other.advert()
+				m.c.view.setAdvert(m.c.view.add(other.id), other.advert())
 			}
 		}
 	}

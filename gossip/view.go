@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"container/list"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -29,7 +30,11 @@ type View struct {
 	// the peer still runs.
 	beats  map[string]uint64
 	buried []string // keys of graves, oldest first
-	turn   int      // where the next Digest starts
+
+	// hashes and queues are kept up to date, so that no comparison and no digest walks all peers.
+	// queues has the entries with a load by entry.sent, the longest waiting first.
+	hashes [buckets]uint64
+	queues [maxSent + 1]list.List
 
 	refused uint64 // adverts for which there was no room
 }
@@ -44,7 +49,9 @@ type entry struct {
 	advert *Advert
 	load   *Load
 	// sent counts the digests that have carried this load. Those sent least often go first.
-	sent int
+	sent   int
+	queued *list.Element // in View.queues[sent]
+	bucket int
 	// quiet counts the calls of View.quiet since the last news of the peer.
 	quiet int
 }
@@ -80,13 +87,37 @@ func (v *View) Put(a *Advert) (news bool, err error) {
 		}
 		e = v.add(a.Peer)
 	}
-	c := *a
-	e.advert, e.quiet = &c, 0
+	v.setAdvert(e, new(*a))
 	return true, nil
 }
 
+// setAdvert replaces an entry's advert, which may be nil before or after.
+func (v *View) setAdvert(e *entry, a *Advert) {
+	v.hashes[e.bucket] ^= hashOf(e.advert) ^ hashOf(a)
+	e.advert, e.quiet = a, 0
+}
+
+// setLoad gives an entry a load that no digest has carried. If the last one still waits, it keeps that place.
+func (v *View) setLoad(e *entry, l *Load) {
+	e.load, e.quiet = l, 0
+	if e.queued == nil || e.sent > 0 {
+		v.requeue(e, 0)
+	}
+}
+
+func (v *View) requeue(e *entry, sent int) {
+	v.unqueue(e)
+	e.sent, e.queued = sent, v.queues[sent].PushBack(e)
+}
+
+func (v *View) unqueue(e *entry) {
+	if e.queued != nil {
+		v.queues[e.sent].Remove(e.queued)
+	}
+}
+
 func (v *View) add(peer string) *entry {
-	e := &entry{}
+	e := &entry{bucket: bucketOf(peer)}
 	v.known[peer] = e
 	i, _ := slices.BinarySearch(v.order, peer)
 	v.order = slices.Insert(v.order, i, peer)
@@ -108,7 +139,7 @@ func (v *View) PutLoad(l Load) (news, wanted bool) {
 		return false, false
 	}
 	l.Other = bounded(l.Other)
-	e.load, e.sent, e.quiet = &l, 0, 0
+	v.setLoad(e, &l)
 	return true, false
 }
 
@@ -118,7 +149,8 @@ func (v *View) SetLoad(l Load) {
 	if e == nil {
 		e = v.add(v.self)
 	}
-	e.load, e.sent = &l, 0
+	v.setLoad(e, &l)
+	v.queues[0].MoveToFront(e.queued) // nobody else can pass it on yet
 }
 
 // Bury marks a peer's incarnation, and all earlier ones, as dead.
@@ -139,6 +171,8 @@ func (v *View) Bury(peer string, incarnation uint64) {
 		if e.load != nil && e.load.Incarnation == incarnation {
 			v.beats[peer] = e.load.Beat
 		}
+		v.setAdvert(e, nil)
+		v.unqueue(e)
 		delete(v.known, peer)
 		i, _ := slices.BinarySearch(v.order, peer)
 		v.order = slices.Delete(v.order, i, i+1)
@@ -207,33 +241,17 @@ func (v *View) Adverts() []*Advert {
 // Digest returns up to n loads that were sent least often, and counts them as sent. Ties take
 // turns.
 func (v *View) Digest(n int) []Load {
-	var count [maxSent + 1]int
-	for _, p := range v.order {
-		if e := v.known[p]; e.load != nil {
-			count[e.sent]++
+	picked := make([]*entry, 0, n)
+	for sent := range v.queues {
+		for at := v.queues[sent].Front(); at != nil && len(picked) < n; at = at.Next() {
+			picked = append(picked, at.Value.(*entry))
 		}
 	}
-	limit, room := 0, n // take all that were sent fewer than limit times, and room of those at limit
-	for limit < maxSent && count[limit] <= room {
-		room -= count[limit]
-		limit++
+	out := make([]Load, len(picked))
+	for i, e := range picked {
+		out[i] = *e.load
+		v.requeue(e, min(e.sent+1, maxSent))
 	}
-	out := make([]Load, 0, n)
-	for i := range v.order {
-		if len(out) == n {
-			break
-		}
-		e := v.known[v.order[(v.turn+i)%len(v.order)]]
-		if e.load == nil || e.sent > limit || e.sent == limit && room == 0 {
-			continue
-		}
-		if e.sent == limit {
-			room--
-		}
-		e.sent = min(e.sent+1, maxSent)
-		out = append(out, *e.load)
-	}
-	v.turn += n
 	return out
 }
 
@@ -246,21 +264,18 @@ func bucketOf(peer string) int {
 	return int(h.Sum32() % buckets)
 }
 
-// Hashes returns one hash per bucket of adverts. Two views with the same hash agree on that bucket.
-func (v *View) Hashes() []uint64 {
-	out := make([]uint64, buckets)
-	for _, p := range v.order {
-		a := v.known[p].advert
-		if a == nil {
-			continue
-		}
-		h := fnv.New64a()
-		_, _ = h.Write([]byte(p))
-		_, _ = h.Write(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, a.Incarnation), a.Seq))
-		out[bucketOf(p)] ^= h.Sum64()
+func hashOf(a *Advert) uint64 {
+	if a == nil {
+		return 0
 	}
-	return out
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(a.Peer))
+	_, _ = h.Write(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, a.Incarnation), a.Seq))
+	return h.Sum64()
 }
+
+// Hashes returns one hash per bucket of adverts. Two views with the same hash agree on that bucket.
+func (v *View) Hashes() []uint64 { return slices.Clone(v.hashes[:]) }
 
 // Stamp names an advert.
 type Stamp struct {
@@ -273,7 +288,7 @@ type Stamp struct {
 // hashes.
 func (v *View) Differing(theirs []uint64) []int {
 	var out []int
-	for i, h := range v.Hashes() {
+	for i, h := range &v.hashes {
 		if i >= len(theirs) || theirs[i] != h {
 			out = append(out, i)
 		}
@@ -284,9 +299,17 @@ func (v *View) Differing(theirs []uint64) []int {
 // Stamps name the adverts in some buckets, at most n.
 func (v *View) Stamps(of []int, n int) []Stamp {
 	var out []Stamp
+	for _, a := range v.advertsIn(of) {
+		out = append(out, Stamp{Peer: a.Peer, Incarnation: a.Incarnation, Seq: a.Seq})
+	}
+	return out[:min(len(out), n)]
+}
+
+// advertsIn returns the adverts in some buckets, sorted by peer.
+func (v *View) advertsIn(of []int) (out []*Advert) {
 	for _, p := range v.order {
-		if a := v.known[p].advert; a != nil && len(out) < n && slices.Contains(of, bucketOf(p)) {
-			out = append(out, Stamp{Peer: p, Incarnation: a.Incarnation, Seq: a.Seq})
+		if e := v.known[p]; e.advert != nil && slices.Contains(of, e.bucket) {
+			out = append(out, e.advert)
 		}
 	}
 	return out
@@ -306,12 +329,8 @@ func (v *View) Compare(of []int, theirs []Stamp) (lacks []*Advert, newer []strin
 			newer = append(newer, s.Peer)
 		}
 	}
-	for _, p := range v.order {
-		a := v.known[p].advert
-		if a == nil || !slices.Contains(of, bucketOf(p)) {
-			continue
-		}
-		s, ok := have[p]
+	for _, a := range v.advertsIn(of) {
+		s, ok := have[a.Peer]
 		if !ok || a.Incarnation > s.Incarnation || a.Incarnation == s.Incarnation && a.Seq > s.Seq {
 			lacks = append(lacks, a)
 		}
