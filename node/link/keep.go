@@ -276,7 +276,11 @@ func (m *Mesh) look(now time.Time) {
 		}
 	}
 	for name, e := range m.peers {
-		if e.idle(now) && !m.waking(name) {
+		age := entryAge
+		if m.rests[name] != nil {
+			age = restingEntryAge
+		}
+		if e.idle(now, age) && !m.waking(name) {
 			delete(m.peers, name)
 		}
 	}

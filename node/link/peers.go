@@ -63,8 +63,9 @@ type entry struct {
 // A peer may start shakeRate handshakes a second, in bursts of up to shakeBurst.
 const shakeRate, shakeBurst = 2, 20
 
-// entryAge is how long a peer is remembered if it has no link and is not kept.
-const entryAge = 15 * time.Minute
+// entryAge is how long a peer is remembered if it has no link and is not kept. A resting link
+// remembers all that matters by itself, and timers walk the entries.
+const entryAge, restingEntryAge = 15 * time.Minute, 30 * time.Second
 
 // entry finds or creates a peer's entry. The caller has the lock.
 func (m *Mesh) entry(id peer.ID) (*entry, error) {
@@ -90,9 +91,9 @@ func (e *entry) settle(err error) {
 }
 
 // idle reports whether nothing would be lost with the entry.
-func (e *entry) idle(now time.Time) bool {
+func (e *entry) idle(now time.Time, age time.Duration) bool {
 	return e.link == nil && !e.kept && !e.dialing && !e.opening && e.accepting == 0 && len(e.waiting) == 0 &&
-		now.After(e.banned) && now.Sub(e.since) > entryAge
+		now.After(e.banned) && now.Sub(e.since) > age
 }
 
 // shake counts an inbound handshake and reports whether it is within the rate limit.

@@ -72,7 +72,6 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 		case <-tick.C:
 			tick.Next()
 			s.look(time.Now())
-			m.agreeOnGrace()
 		case p := <-m.near:
 			var addrs []string
 			for _, a := range p.Addrs {
@@ -149,18 +148,27 @@ func (s *dialer) release(id string, p *target) {
 	}
 }
 
-// look starts dialling peers that gossip names, and stops dialling those that are long gone.
-func (s *dialer) look(now time.Time) {
+// review chooses the neighbours, and starts dialling them. It walks all peers, so only a change leads here.
+func (s *dialer) review(now time.Time) {
 	w := s.m.roster
 	for _, id := range w.choose() {
 		w.assume(id)
 	}
-	w.followUp(now)
 	for _, a := range w.living(now) {
 		if a.until.After(now) {
 			s.want(a.peer, a.addrs, a.until)
 		}
 	}
+	s.m.agreeOnGrace()
+}
+
+// look follows the changes of the cluster, and stops dialling peers that are long gone or no neighbours.
+func (s *dialer) look(now time.Time) {
+	w := s.m.roster
+	if w.takeChange() {
+		s.review(now)
+	}
+	w.followUp(now)
 	for id, p := range s.kept {
 		if w.mayRest(id) {
 			s.release(id, p)
@@ -170,6 +178,9 @@ func (s *dialer) look(now time.Time) {
 			s.keep(id, p)
 		}
 		linked := s.m.IsLinked(id)
+		if linked {
+			p.until = now.Add(goneFor)
+		}
 		awaited := !linked && w.isPursued(id) && s.m.isAwaited(id)
 		if awaited != p.awaited {
 			p.awaited = awaited

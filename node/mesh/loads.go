@@ -15,8 +15,8 @@ func (w *roster) noteLoads(loads []gossip.Load) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i := range loads {
-		if o := w.others[loads[i].Peer]; o != nil {
-			o.newLoad = &loads[i]
+		if id := loads[i].Peer; w.others[id] != nil {
+			w.newLoads[id] = &loads[i]
 		}
 	}
 }
@@ -31,12 +31,10 @@ func (m *Mesh) NewLoads() *msg.PeerLoads {
 		return nil
 	}
 	var list []msg.PeerLoad
-	for id, o := range w.others {
-		if o.newLoad != nil {
-			list = append(list, msg.PeerLoad{Peer: id, Free: o.newLoad.Resources()})
-			o.newLoad = nil
-		}
+	for id, load := range w.newLoads {
+		list = append(list, msg.PeerLoad{Peer: id, Free: load.Resources()})
 	}
+	clear(w.newLoads)
 	if list == nil {
 		return nil
 	}

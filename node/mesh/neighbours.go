@@ -75,15 +75,19 @@ func (o *otherPeer) canRest() bool { return o.advert.Rests != 0 && len(o.advert.
 // isHearsay reports whether a peer is said to run, and this run has had no link here.
 func (o *otherPeer) isHearsay() bool { return !o.met && !o.leaves && o.died.IsZero() }
 
-// choose picks the neighbours anew if a peer has come or gone. It returns the peers that should get a
-// resting link.
+// takeChange reports whether a peer has come, gone or changed since the last call.
+func (w *roster) takeChange() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	changed := w.changed
+	w.changed = false
+	return changed
+}
+
+// choose picks the neighbours anew. It returns the peers that should get a resting link.
 func (w *roster) choose() (unmet []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.changed {
-		return nil
-	}
-	w.changed = false
 	var running []string
 	for id, o := range w.others {
 		switch {

@@ -52,12 +52,16 @@ type roster struct {
 	absent map[string]*absence // peers that lost their link and are being probed
 	// others has every other member that is known, with or without a link.
 	others map[string]*otherPeer
+	// heard has the linked peers whose heard is set. newLoads has the latest loads that the scheduler
+	// has not been told of.
+	heard    []string
+	newLoads map[string]*gossip.Load
 	// firstUp is when the first link came up.
 	firstUp time.Time
 	grace   time.Duration // the cluster's grace period; 0 is the default
 
-	// neighbours is nil while every peer is one. changed says that a peer has come or gone since they
-	// were chosen, and losses says when some were lost lately.
+	// neighbours is nil while every peer is one. changed says that a peer has come, gone or changed
+	// since they were chosen, and losses says when some were lost lately.
 	neighbours map[string]bool
 	changed    bool
 	losses     []time.Time
@@ -86,8 +90,6 @@ type otherPeer struct {
 	advert *gossip.Advert
 	learnt time.Time // when its advert arrived
 	host   string    // its machine's name, from its last answer
-	// newLoad is the latest load that the scheduler has not been told of, or nil.
-	newLoad *gossip.Load
 	// suspect says that the failure detector suspects the peer.
 	suspect bool
 	// leaves says that the peer has said goodbye.
@@ -122,7 +124,7 @@ func newRoster(m *Mesh) (*roster, error) {
 		m: m, events: make(chan gossip.Event, gossipInbox), ended: make(chan struct{}),
 		probes: make(chan struct{}, maxProbes), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{},
 		absent: map[string]*absence{}, others: map[string]*otherPeer{}, grace: m.cfg.Grace,
-		accusing: map[string]time.Time{}, checks: map[string]time.Time{},
+		accusing: map[string]time.Time{}, checks: map[string]time.Time{}, newLoads: map[string]*gossip.Load{},
 	}
 	w.core = gossip.New(gossip.Config{Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified})
 	return w, w.describe(false)
@@ -236,12 +238,13 @@ func (w *roster) heardOf() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var out []string
-	for id, p := range w.linked {
-		if p.heard {
+	for _, id := range w.heard {
+		if p := w.linked[id]; p != nil && p.heard {
 			p.heard = false
 			out = append(out, id)
 		}
 	}
+	w.heard = w.heard[:0]
 	return out
 }
 
@@ -249,8 +252,8 @@ func (w *roster) heardOf() []string {
 func (w *roster) mark(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if p := w.linked[id]; p != nil {
-		p.heard = true
+	if p := w.linked[id]; p != nil && !p.heard {
+		p.heard, w.heard = true, append(w.heard, id)
 	}
 }
 
@@ -268,9 +271,9 @@ func (w *roster) news(a *gossip.Advert) {
 		w.others[a.Peer] = o
 	}
 	if o.advert == nil || a.Incarnation != o.advert.Incarnation {
-		o.met, o.rumoured, w.changed = false, false, true
+		o.met, o.rumoured = false, false
 	}
-	o.doubted = time.Time{}
+	o.doubted, w.changed = time.Time{}, true
 	delete(w.checks, a.Peer)
 	if !o.leaves || a.Incarnation != o.advert.Incarnation { // a late advert must not revive a peer that left
 		o.leaves, o.died = false, time.Time{}
@@ -333,7 +336,7 @@ func (w *roster) sighted(id string) {
 		w.others[id] = &otherPeer{advert: &gossip.Advert{Peer: id, Addrs: addrs}, died: now}
 	}
 	if o := w.others[id]; o != nil {
-		o.sighted = now
+		o.sighted, w.changed = now, true
 	}
 }
 
@@ -357,6 +360,7 @@ func (w *roster) forgetDead(now time.Time) {
 		}
 		if dead++; now.Sub(o.lastNews()) > max(deadShown, msg.GiveUpAfter(w.grace)) || dead > maxDead {
 			delete(w.others, id)
+			delete(w.newLoads, id)
 		}
 	}
 }
@@ -407,8 +411,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 			o.advert = was.advert
 		}
 	}
-	w.changed = w.changed || w.linked[id] == nil
-	w.linked[id] = l
+	w.linked[id], w.changed = l, true
 	if w.firstUp.IsZero() {
 		w.firstUp = now
 	}
