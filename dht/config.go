@@ -8,6 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -35,6 +36,9 @@ type Config struct {
 	// Members lists known members to dial when the routing table is small. If it is nil, others
 	// have to connect to us.
 	Members func() []peer.AddrInfo
+	// Addrs, if set, says where any member is dialled, and that Members lists them all. The routing table is
+	// then filled from that list, and not by lookups, which dial dozens of peers. See [DHT.MembersChanged].
+	Addrs func(peer.ID) []ma.Multiaddr
 	// Peers is the expected size of the cluster; it sets how many peers keep
 	// a record: 8 up to 200 peers, 20 above.
 	Peers int

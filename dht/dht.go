@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	kad "github.com/libp2p/go-libp2p-kad-dht"
@@ -31,6 +32,10 @@ type DHT struct {
 	values    *recordStore
 	metrics   *metrics
 
+	// met wakes stayIn. changed says that it has not seen the latest Config.Members.
+	met     chan struct{}
+	changed atomic.Bool
+
 	announce *announcer
 	owners   *owners
 	handlers sync.WaitGroup // of the withdraw protocol
@@ -51,7 +56,7 @@ func New(cfg Config) (*DHT, error) {
 	m := newMetrics()
 	prefix := protocol.ID("/raygo/" + cfg.Cluster)
 	d := &DHT{
-		cfg: cfg, self: cfg.Host.ID(), metrics: m,
+		cfg: cfg, self: cfg.Host.ID(), metrics: m, met: make(chan struct{}, 1),
 		protocol:  prefix + "/kad/1.0.0",
 		withdraw:  prefix + withdrawProtocol,
 		providers: newRecordStore(cfg.MaxRecords, provider, m.refused.WithLabelValues("provider")),
@@ -75,7 +80,7 @@ func New(cfg Config) (*DHT, error) {
 // was measured in clusters of 2 to 300 peers.
 func (d *DHT) open(prefix protocol.ID) (err error) {
 	c := d.cfg
-	d.kad, err = kad.New(c.Host,
+	options := []kad.Option{
 		kad.Mode(kad.ModeServer), // by itself it stays a client where nothing is publicly reachable
 		kad.ProtocolPrefix(prefix),
 		kad.BucketSize(c.bucket()),
@@ -83,13 +88,13 @@ func (d *DHT) open(prefix protocol.ID) (err error) {
 		kad.Resiliency(3),
 		kad.Validator(validator{cluster: c.Cluster, member: c.Member}),
 		kad.BootstrapPeersFunc(c.Members),
-		kad.RoutingTableRefreshPeriod(5*time.Minute),
-		kad.RoutingTableRefreshQueryTimeout(2*time.Second),
+		kad.RoutingTableRefreshPeriod(5 * time.Minute),
+		kad.RoutingTableRefreshQueryTimeout(2 * time.Second),
 		// Skip dead peers: each can delay a query by 10 s.
 		kad.QueryFilter(func(_ any, ai peer.AddrInfo) bool { return c.Alive(ai.ID) }),
 		kad.RoutingTableFilter(func(_ any, p peer.ID) bool { return c.Member(p) }),
 		kad.MaxRecordAge(c.OwnerAge),
-		kad.ValueGCInterval(c.OwnerAge/4),
+		kad.ValueGCInterval(c.OwnerAge / 4),
 		kad.ProviderDatastore(d.providers),
 		kad.ValueDatastore(d.values),
 		kad.ProviderManagerOpts(
@@ -98,7 +103,11 @@ func (d *DHT) open(prefix protocol.ID) (err error) {
 			records.CleanupInterval(c.Reprovide/2),
 			records.Cache(noCache{}),
 		),
-	)
+	}
+	if c.Addrs != nil {
+		options = append(options, kad.DisableAutoRefresh())
+	}
+	d.kad, err = kad.New(c.Host, options...)
 	if err != nil {
 		return err
 	}

@@ -19,19 +19,30 @@ const (
 	joinAtOnce  = 3                      // members dialled at the same time
 	settled     = 50 * time.Millisecond  // time for a newly connected peer to enter the table
 	fewLast     = time.Minute            // longest pause between searches when it has a few
+
+	// libp2p keeps the address of a peer without a connection for two minutes at least.
+	addressEvery, addressFor = time.Minute, 5 * time.Minute
 )
 
 // stayIn looks for more peers while the routing table is small, and removes dead ones. kad-dht
 // itself searches only at the start and then after two to five minutes. Two peers that joined
 // through a third at the same time would not find each other until then.
 func (d *DHT) stayIn(ctx context.Context) {
-	met := make(chan struct{}, 1)
-	notify := &network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) { poke(met) }}
+	notify := &network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) { poke(d.met) }}
 	d.cfg.Host.Network().Notify(notify)
 	defer d.cfg.Host.Network().StopNotify(notify)
 	pause, look, before := joinFirst, time.Now(), 0
+	var addressed time.Time
 	for {
 		d.tend()
+		if d.cfg.Addrs != nil && d.changed.Swap(false) {
+			d.fill()
+			addressed = time.Time{}
+		}
+		if d.cfg.Addrs != nil && time.Since(addressed) > addressEvery {
+			d.address()
+			addressed = time.Now()
+		}
 		size := d.kad.RoutingTable().Size()
 		if size != before {
 			pause, look = joinFirst, time.Now().Add(joinFirst)
@@ -42,8 +53,7 @@ func (d *DHT) stayIn(ctx context.Context) {
 		}
 		before = size
 		if size < d.cfg.bucket() && !time.Now().Before(look) {
-			d.dial(ctx)
-			d.kad.RefreshRoutingTable()
+			d.search(ctx)
 			pause = backoff.Next(pause, joinFirst, fewLast)
 			if d.kad.RoutingTable().Size() == 0 {
 				pause = min(pause, joinLast)
@@ -54,7 +64,7 @@ func (d *DHT) stayIn(ctx context.Context) {
 		if size < d.cfg.bucket() {
 			wait = min(wait, max(time.Until(look), joinFirst))
 		}
-		why := sleep(ctx, wait, nil, met)
+		why := sleep(ctx, wait, nil, d.met)
 		if why == company { // give the new peer time to identify itself
 			why = sleep(ctx, settled, nil, nil)
 		}
@@ -86,6 +96,37 @@ func (d *DHT) tend() {
 		if ok, err := d.cfg.Host.Peerstore().SupportsProtocols(p, d.protocol); err == nil && len(ok) > 0 {
 			_, _ = table.TryAddPeer(p, true, false) // refused: its bucket is full
 		}
+	}
+}
+
+// MembersChanged says that Config.Members has another answer. It does not block.
+func (d *DHT) MembersChanged() {
+	d.changed.Store(true)
+	poke(d.met)
+}
+
+// fill puts members without a connection into the table, as far as there is room. tend adds the others.
+func (d *DHT) fill() {
+	for _, m := range d.cfg.Members() {
+		connected := d.cfg.Host.Network().Connectedness(m.ID) == network.Connected
+		if !connected && m.ID != d.self && d.cfg.Member(m.ID) {
+			_, _ = d.kad.RoutingTable().TryAddPeer(m.ID, true, false) // refused: its bucket is full
+		}
+	}
+}
+
+// address tells libp2p where the peers of the table are. Lookups dial them there, and pass that on.
+func (d *DHT) address() {
+	for _, p := range d.kad.RoutingTable().ListPeers() {
+		d.cfg.Host.Peerstore().AddAddrs(p, d.cfg.Addrs(p), addressFor)
+	}
+}
+
+// search looks for peers, unless all are known.
+func (d *DHT) search(ctx context.Context) {
+	if d.cfg.Addrs == nil {
+		d.dial(ctx)
+		d.kad.RefreshRoutingTable()
 	}
 }
 

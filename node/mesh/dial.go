@@ -160,6 +160,7 @@ func (s *dialer) review(now time.Time) {
 		}
 	}
 	s.m.agreeOnGrace()
+	s.m.DHT.MembersChanged()
 }
 
 // look follows the changes of the cluster, and stops dialling peers that are long gone or no neighbours.

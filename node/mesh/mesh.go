@@ -175,7 +175,7 @@ func (m *Mesh) openParts() (err error) {
 	}
 	m.DHT, err = dht.New(dht.Config{
 		Host: m.closedToReaders(), Cluster: m.membership.ClusterID(), Alive: m.roster.alivePeer, Member: m.mayStore,
-		Members: m.roster.members, Registerer: m.cfg.Registerer, Logger: m.log,
+		Members: m.roster.members, Addrs: m.roster.addrsOf, Registerer: m.cfg.Registerer, Logger: m.log,
 	})
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/raygo/raygo/gossip"
 	"github.com/raygo/raygo/sched/msg"
@@ -18,27 +19,26 @@ const settled = 250 * time.Millisecond
 // alivePeer reports whether the DHT may query a peer.
 func (w *roster) alivePeer(p peer.ID) bool { return !w.m.reads && w.m.IsLinked(p.String()) }
 
-// members are the peers that the hash table may start from.
-func (w *roster) members() []peer.AddrInfo {
+// members are the peers that the hash table's routing table is filled from. addrsOf has their addresses.
+func (w *roster) members() (all []peer.AddrInfo) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var out []peer.AddrInfo
 	for id := range w.linked {
-		p, err := peer.Decode(id)
-		if err != nil {
-			continue
+		if p, err := peer.Decode(id); err == nil {
+			all = append(all, peer.AddrInfo{ID: p})
 		}
-		info := peer.AddrInfo{ID: p}
-		if o := w.others[id]; o != nil {
-			for _, s := range o.advert.Addrs {
-				if x, err := peer.AddrInfoFromString(s); err == nil {
-					info.Addrs = append(info.Addrs, x.Addrs...)
-				}
-			}
-		}
-		out = append(out, info)
 	}
-	return out
+	return all
+}
+
+// addrsOf returns the addresses in a peer's advert.
+func (w *roster) addrsOf(p peer.ID) (addrs []ma.Multiaddr) {
+	for _, s := range (*linkHandler)(w.m).Addrs(p.String()) {
+		if info, err := peer.AddrInfoFromString(s); err == nil {
+			addrs = append(addrs, info.Addrs...)
+		}
+	}
+	return addrs
 }
 
 // met counts the linked peers, and reports whether gossip knows of no others.
