@@ -27,8 +27,7 @@ type Config struct {
 	// may not. Nil admits everybody.
 	Admit func(p peer.ID) bool
 
-	Gap     time.Duration // between one advert of ours and the next (1 s)
-	Refresh time.Duration // how often an unchanged advert is repeated (10 min)
+	Gap time.Duration // between one advert of ours and the next (1 s)
 
 	Registerer prometheus.Registerer // nil: not counted anywhere
 	Logger     *slog.Logger          // nil: silent
@@ -41,7 +40,7 @@ func (c *Config) defaults() error {
 		return errors.New("topic: no host")
 	case c.Cluster == "":
 		return errors.New("topic: no cluster")
-	case c.Gap < 0 || c.Refresh < 0:
+	case c.Gap < 0:
 		return errors.New("topic: a negative time")
 	}
 	if c.Advert == nil {
@@ -55,9 +54,6 @@ func (c *Config) defaults() error {
 	}
 	if c.Gap == 0 {
 		c.Gap = time.Second
-	}
-	if c.Refresh == 0 {
-		c.Refresh = 10 * time.Minute
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

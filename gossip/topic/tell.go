@@ -3,46 +3,59 @@ package topic
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"time"
+
+	"github.com/raygo/raygo/internal/backoff"
+	"github.com/raygo/raygo/internal/beat"
 )
 
 // publishWait bounds how long a full queue is waited for.
 const publishWait = time.Second
 
-// tell publishes this peer's advert when it has changed, and now and then.
+// streamFirst and streamLast bound the pauses between looks for a stream to a listener.
+const streamFirst, streamLast = 10 * time.Millisecond, 5 * time.Second
+
+// tell publishes each new advert of this peer once. Whoever misses it gets it from a neighbour's gossip.
 func (t *Topic) tell(ctx context.Context) {
-	timer := time.NewTimer(t.refresh())
-	defer timer.Stop()
-	var last time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-t.kick:
-			if wait := t.cfg.Gap - time.Since(last); !last.IsZero() && wait > 0 {
-				timer.Reset(wait)
-				continue
-			}
-		case <-timer.C:
 		}
-		t.mu.Lock()
-		b := t.advert
-		t.mu.Unlock()
-		if b != nil {
-			if err := t.publish(ctx, adverts, b); err != nil && ctx.Err() == nil {
-				t.cfg.Logger.Warn("tell the cluster what this peer is", "err", err)
-			}
-			last = time.Now()
+		err := t.awaitListener(ctx)
+		if err == nil {
+			t.mu.Lock()
+			b := t.advert
+			t.mu.Unlock()
+			err = t.publish(ctx, adverts, b)
 		}
-		timer.Reset(t.refresh())
+		if err != nil && ctx.Err() == nil {
+			t.cfg.Logger.Warn("tell the cluster what this peer is", "err", err)
+		}
+		beat.Sleep(ctx, t.cfg.Gap)
 	}
 }
 
-// refresh returns Config.Refresh with jitter, so that peers do not all repeat their adverts at
-// once.
-func (t *Topic) refresh() time.Duration {
-	return t.cfg.Refresh*3/4 + rand.N(t.cfg.Refresh/2+1)
+// awaitListener returns once another peer listens to adverts. A newcomer has its advert before any connection.
+func (t *Topic) awaitListener(ctx context.Context) error {
+	topic := t.posts[adverts].topic
+	joins, err := topic.EventHandler()
+	if err != nil {
+		return fmt.Errorf("wait for another peer: %w", err)
+	}
+	defer joins.Cancel()
+	if _, err := joins.NextPeerEvent(ctx); err != nil { // Those that have joined already come first.
+		return fmt.Errorf("wait for another peer: %w", err)
+	}
+	// The stream to that peer may open a moment later, which is no event.
+	for pause := time.Duration(0); len(topic.ListPeers()) == 0; {
+		pause = backoff.Next(pause, streamFirst, streamLast)
+		if !beat.Sleep(ctx, pause) {
+			return ctx.Err()
+		}
+	}
+	return nil
 }
 
 // publish hands a message to the pubsub.

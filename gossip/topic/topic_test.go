@@ -176,15 +176,14 @@ func TestAdvertsReachPeersThatAreNotNeighbours(t *testing.T) {
 	}
 }
 
-func TestAnAdvertIsToldAgainNowAndThen(t *testing.T) {
-	a := start(t, func(c *Config) { c.Refresh = 50 * time.Millisecond })
-	if err := a.t.SetAdvert(a.advert(1)); err != nil { // nobody hears it
+func TestAnAdvertWaitsForAListener(t *testing.T) {
+	a := start(t)
+	if err := a.t.SetAdvert(a.advert(1)); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it is told", func() bool { return a.counted(t, published) > 0 })
 	b := start(t)
 	chain(t, a, b)
-	eventually(t, "it is told again", func() bool { return b.hears(a, 1) })
+	eventually(t, "it is told", func() bool { return b.hears(a, 1) })
 }
 
 func TestManyChangesAreToldAsOne(t *testing.T) {
