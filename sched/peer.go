@@ -81,7 +81,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	p.transient = e.Transient || e.Totals == nil
 	c.detached.PeerUp(p.id, failover.Traits{
 		Works: e.Totals[raygo.CPU] > 0, Leaving: e.Draining, Transient: p.transient, Client: e.Totals == nil,
-		Older: !e.Features.Has(msg.FeatureGrace),
+		Older: !e.Features.Has(msg.FeatureGrace), Resting: e.Resting,
 	})
 	c.placer.PeerUp(e)
 	c.owners.PeerUp(e)

@@ -121,6 +121,9 @@ type link struct {
 	// number is the Numbered that has just come. It applies to the next message on this link, and
 	// is nil otherwise.
 	number *msg.Numbered
+
+	// seeksUntil is how long the peer may be waiting for the next owner of some job: see seek.go.
+	seeksUntil time.Time
 }
 
 // New makes the failover of a peer. Call PeerChanged whenever the table reports a change.
@@ -155,7 +158,11 @@ func inOrder[T any](m map[raygo.JobID]T) (all []T) {
 
 // PeerUp says that a peer is in reach, or that it has changed. The table knows it already.
 func (f *Jobs) PeerUp(peer string, traits Traits) {
-	switch l := f.links[peer]; {
+	l := f.links[peer]
+	if l != nil {
+		l.Resting = traits.Resting // No log depends on that.
+	}
+	switch {
 	case l == nil:
 		f.links[peer] = &link{Traits: traits}
 		for _, r := range inOrder(f.rosters) {

@@ -17,6 +17,7 @@ type Traits struct {
 	Transient bool // Its machine may go at any time.
 	Client    bool // It is transient, and may know its own user's jobs only.
 	Older     bool // It lacks msg.FeatureGrace.
+	Resting   bool // A message to it costs a dial.
 }
 
 func (t Traits) stays() bool { return t.Works && !t.Leaving && !t.Transient && !t.Client }

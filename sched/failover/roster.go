@@ -129,7 +129,10 @@ func (r *Roster) expectAnswer(peer string) {
 
 // linked greets a peer on a new link, if it may have the job open.
 func (r *Roster) linked(peer string) {
-	if r.executors[peer] != nil || r.log != nil && (r.announced.Term > firstTerm || r.marks.Heard(peer).Session != 0) {
+	hasSession := r.log != nil && r.marks.Heard(peer).Session != 0
+	isNews := r.log != nil && r.announced.Term > firstTerm &&
+		(r.f.isWorthTelling(peer) || slices.Contains(r.announced.Followers, peer))
+	if r.executors[peer] != nil || hasSession || isNews {
 		r.greet(peer)
 	}
 }
@@ -176,12 +179,14 @@ func (r *Roster) lose(peer, reason string) {
 	r.owner.Lose(peer, reason)
 }
 
-// rejoin handles a Rejoin, which answers Owns or asks whether a session still counts.
+// rejoin handles a Rejoin, which answers Owns, seeks an owner, or asks whether a session still counts.
 func (f *Jobs) rejoin(from string, m *msg.Rejoin) {
 	switch r := f.rosters[m.Job]; {
 	case r != nil && m.Term == r.announced.Term:
 		r.rejoin(from, m.Session)
-	case !m.NoLog || m.Session == 0:
+	case m.Session == 0:
+	case !m.NoLog:
+		f.sought(from, m)
 	case r == nil:
 		f.send(from, &msg.JobOver{Job: m.Job, Session: m.Session, Reason: "it has ended at its owner"})
 	case r.marks.Heard(from).Session != m.Session || r.marks.Heard(from).N == closed:

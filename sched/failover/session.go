@@ -222,11 +222,12 @@ func (s *Session) Answered(a msg.Answer) bool {
 	return w == nil || w.answered(a)
 }
 
-// linked asks an owner that has no successor whether the session still counts.
+// linked asks an owner that has no successor whether the session still counts, or seeks the next one.
 func (s *Session) linked(peer string) {
 	if s.HasNoLog() && s.owner == peer {
 		s.f.send(peer, &msg.Rejoin{Job: s.job, Session: s.id, NoLog: true})
 	}
+	s.seek(peer)
 }
 
 // peerChanged acts on the row of a peer without a link.
@@ -259,14 +260,20 @@ func (s *Session) choose() {
 	}
 }
 
-// awaitOwner keeps the job open until the followers have given its owner up and had time to elect another.
+// ownerWait is how long the followers may take to give an owner up, and to elect another.
+func (f *Jobs) ownerWait() time.Duration { return msg.GiveUpAfter(f.step.Grace) + electionWait }
+
+// awaitOwner keeps the job open for that long.
 func (s *Session) awaitOwner() {
 	step := s.f.step
 	since := step.Now
-	s.ownerless, s.until = since, since.Add(msg.GiveUpAfter(step.Grace)+electionWait)
+	s.ownerless, s.until = since, since.Add(s.f.ownerWait())
 	s.f.timers.Push(s.until, s.job)
 	if s.HasNoLog() { // No program runs here.
 		return
+	}
+	for _, peer := range s.last.Followers {
+		s.seek(peer)
 	}
 	lasts := func() bool { return s.f.sessions[s.job] == s && s.ownerless.Equal(since) }
 	step.AfterIf(warnAfter, lasts, func() {

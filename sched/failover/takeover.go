@@ -2,7 +2,6 @@ package failover
 
 import (
 	"errors"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -47,12 +46,12 @@ func (c *Copy) takeOver() {
 	c.SetHeard(f.self, ownMark)
 }
 
-// Proclaim tells every peer about a new owner. It must come before all else that the owner says.
+// Proclaim tells the peers about a new owner. It must come before all else that the owner says.
 func (c *Copy) Proclaim(owner Owner) *Roster {
 	f := c.f
 	r := f.Start(c.id, owner)
 	c.roster, r.log, r.marks = r, c, c
-	for _, peer := range slices.Concat(c.state.Peers(), slices.Sorted(maps.Keys(f.links))) {
+	for _, peer := range slices.Concat(c.state.Peers(), c.audience()) {
 		if peer != f.self {
 			r.executors[peer] = &executor{}
 		}
@@ -127,7 +126,7 @@ func (c *Copy) handOver(to string) {
 func (c *Copy) stepDown() {
 	last := c.roster.announced
 	last.Stalled, last.GoesOn = true, false
-	for _, peer := range slices.Sorted(maps.Keys(c.f.links)) { // Any may be about to rejoin.
+	for _, peer := range c.audience() { // Any may be about to rejoin.
 		mark := c.log.Heard(peer)
 		last.Session, last.Heard = mark.Session, mark.N
 		c.f.send(peer, new(last))

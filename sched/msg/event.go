@@ -304,8 +304,8 @@ type PeerUp struct {
 
 	// Features are those that both peers have.
 	Features Features
-	// Resting says that the link has no connection, so the first message costs a dial. The core is not told
-	// when a link goes to rest.
+	// Resting says that the link has no connection, so the first message costs a dial. It is a hint:
+	// nothing is lost or reordered when it changes.
 	Resting bool
 	// Doubted says that another peer has found this one dead. It gets no tasks until that is refuted.
 	Doubted bool

@@ -1,0 +1,45 @@
+package failover
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// In a large cluster a message to most peers costs a dial, so a new owner greets only those that may have its
+// job open. The log names nearly all of them. A session that the log has not committed yet makes itself known:
+// when it lacks an owner, it sends the followers a Rejoin with the last term that it knows.
+
+// seek tells a follower that this session waits for an owner.
+func (s *Session) seek(peer string) {
+	if !s.until.IsZero() && peer != s.owner && slices.Contains(s.last.Followers, peer) {
+		s.f.send(peer, &msg.Rejoin{Job: s.job, Term: s.last.Term, Session: s.id})
+	}
+}
+
+// sought handles such a Rejoin. If this peer is not the owner yet, it greets the sender once it is.
+func (f *Jobs) sought(from string, m *msg.Rejoin) {
+	f.links[from].seeksUntil = f.step.Now.Add(f.ownerWait())
+	if r := f.rosters[m.Job]; r != nil && r.log != nil && r.announced.Term > m.Term && r.executors[from] == nil {
+		r.greet(from)
+	}
+}
+
+// audience lists the peers in reach that are told of a change of owner.
+func (c *Copy) audience() []string {
+	named := map[string]bool{}
+	for _, peer := range c.log.Senders() {
+		named[peer] = true
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.f.links)), func(peer string) bool {
+		return !named[peer] && c.roster.executors[peer] == nil && !c.f.isWorthTelling(peer)
+	})
+}
+
+// isWorthTelling reports whether a peer in reach is told of an owner even if the log does not name it. A peer
+// whose release does not seek is, because its link never rests.
+func (f *Jobs) isWorthTelling(peer string) bool {
+	l := f.links[peer]
+	return !l.Resting || f.step.Now.Before(l.seeksUntil)
+}
