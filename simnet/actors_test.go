@@ -65,22 +65,25 @@ func TestActorWorlds(t *testing.T) {
 	for seed := *first; seed < *first+uint64(n); seed++ {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
-			var o world.Options
-			if *words != "" {
-				o.Trace = 1 << 18
-			}
-			w := world.Actors(seed, o)
-			switch err := w.Finish(limit); {
-			case err != nil:
-				t.Error(err)
-			case len(w.Calls) < 20:
-				t.Errorf("the world has made only %d calls", len(w.Calls))
-			case !ofOneCounter(w.Calls):
-				t.Error("law 14: the answers are not those of one counter")
-			}
-			if t.Failed() && *words != "" {
-				t.Logf("transcript:\n%s", w.Transcript(strings.Split(*words, ",")...))
-			}
+			actorWorld(t, seed, world.Options{Neighbours: *neighbours})
 		})
+	}
+}
+
+func actorWorld(t *testing.T, seed uint64, o world.Options) {
+	if *words != "" {
+		o.Trace = 1 << 18
+	}
+	w := world.Actors(seed, o)
+	switch err := w.Finish(limit); {
+	case err != nil:
+		t.Error(err)
+	case len(w.Calls) < 20:
+		t.Errorf("the world has made only %d calls", len(w.Calls))
+	case !ofOneCounter(w.Calls):
+		t.Error("law 14: the answers are not those of one counter")
+	}
+	if t.Failed() && *words != "" {
+		t.Logf("transcript:\n%s", w.Transcript(strings.Split(*words, ",")...))
 	}
 }

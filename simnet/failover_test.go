@@ -82,31 +82,34 @@ func TestFailoverWorlds(t *testing.T) {
 	for seed := *first; seed < *first+uint64(n); seed++ {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
-			var o world.Options
-			if *words != "" {
-				o.Trace = 1 << 18
-			}
-			w := world.Failover(seed, o)
-			if err := w.Finish(limit); err != nil {
-				t.Error(err)
-			}
-			byObject := map[raygo.ObjectID][]world.Op{}
-			for _, op := range w.History {
-				byObject[op.Object] = append(byObject[op.Object], *op)
-			}
-			for _, ops := range byObject {
-				if !linearizable(ops) {
-					t.Errorf("clients saw what no single owner could have said: %+v", ops)
-				}
-			}
-			if t.Logf("%d takeovers, %d Gets", w.Stats.Taken, len(w.History)); w.Stats.Taken == 0 ||
-				len(byObject) == 0 {
-				t.Error("the world has tested nothing")
-			}
-			if t.Failed() && *words != "" {
-				t.Logf("transcript:\n%s", w.Transcript(strings.Split(*words, ",")...))
-			}
+			failoverWorld(t, seed, world.Options{Neighbours: *neighbours})
 		})
+	}
+}
+
+func failoverWorld(t *testing.T, seed uint64, o world.Options) {
+	if *words != "" {
+		o.Trace = 1 << 18
+	}
+	w := world.Failover(seed, o)
+	if err := w.Finish(limit); err != nil {
+		t.Error(err)
+	}
+	byObject := map[raygo.ObjectID][]world.Op{}
+	for _, op := range w.History {
+		byObject[op.Object] = append(byObject[op.Object], *op)
+	}
+	for _, ops := range byObject {
+		if !linearizable(ops) {
+			t.Errorf("clients saw what no single owner could have said: %+v", ops)
+		}
+	}
+	if t.Logf("%d takeovers, %d Gets", w.Stats.Taken, len(w.History)); w.Stats.Taken == 0 ||
+		len(byObject) == 0 {
+		t.Error("the world has tested nothing")
+	}
+	if t.Failed() && *words != "" {
+		t.Logf("transcript:\n%s", w.Transcript(strings.Split(*words, ",")...))
 	}
 }
 

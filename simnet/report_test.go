@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/simnet/world"
 )
 
@@ -18,7 +19,12 @@ var report = flag.Bool("report", false, "measure placement at full size, for the
 
 // loads are what is measured: at full size, or at one that fits into a test run.
 func loads(full bool) (names []string, ls []world.Load) {
-	add := func(name string, l world.Load) { names, ls = append(names, name), append(ls, l) }
+	add := func(name string, l world.Load) {
+		if l.Peers > mesh.DefaultFullMesh {
+			l.Neighbours = 16
+		}
+		names, ls = append(names, name), append(ls, l)
+	}
 	peers, tasks, owners := 60, 6_000, 4
 	if full {
 		peers, tasks, owners = 1000, 100_000, 8

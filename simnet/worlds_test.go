@@ -21,14 +21,16 @@ var (
 	words = flag.String("words", "",
 		"steps that name one of these, separated by commas, are the transcript of a failure")
 	first = flag.Uint64("first", 1, "the first of them")
+
+	neighbours = flag.Int("neighbours", 0, "neighbours of each peer in the worlds; its other links rest; 0: all")
 )
 
 // limit is how long a world's work may take after its last fault.
 const limit = 90 * time.Second
 
 // once runs the world of a seed and fails with a transcript.
-func once(t *testing.T, seed uint64, made world.Age) {
-	o := world.Options{Peers: *peers, Made: made}
+func once(t *testing.T, seed uint64, o world.Options) {
+	o.Peers = *peers
 	if *words != "" {
 		o.Trace = 1 << 18
 	}
@@ -37,9 +39,11 @@ func once(t *testing.T, seed uint64, made world.Age) {
 		if *words != "" {
 			t.Logf("transcript:\n%s", w.Transcript(strings.Split(*words, ",")...))
 		}
-		keep(seed)
-		t.Errorf("%v\nrun it with: go test ./simnet -run 'Worlds/seed=%d$' -first %d -worlds 1 -words ' '",
-			err, seed, seed)
+		if o.Neighbours == 0 {
+			keep(seed)
+		}
+		t.Errorf("%v\nrun it with: go test ./simnet -run 'TestWorlds/seed=%d$' -first %d -worlds 1 -neighbours %d "+
+			"-words ' '", err, seed, seed, o.Neighbours)
 	}
 }
 
@@ -105,7 +109,24 @@ func TestWorlds(t *testing.T) {
 	for _, s := range seeds {
 		t.Run(fmt.Sprintf("seed=%d", s.seed), func(t *testing.T) {
 			t.Parallel()
-			once(t, s.seed, s.made)
+			once(t, s.seed, world.Options{Made: s.made, Neighbours: *neighbours})
+		})
+	}
+}
+
+// The same laws hold where most links rest. .ci/run neighbours has more seeds.
+func TestTwoNeighbours(t *testing.T) {
+	o := world.Options{Neighbours: 2}
+	seeds := uint64(5)
+	if testmode.Reduced() {
+		seeds = 1
+	}
+	for seed := range seeds {
+		t.Run(fmt.Sprintf("seed=%d", seed+1), func(t *testing.T) {
+			t.Parallel()
+			once(t, seed+1, o)
+			actorWorld(t, seed+1, o)
+			failoverWorld(t, seed+1, o)
 		})
 	}
 }

@@ -152,10 +152,20 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) {
 		i, _ := slices.BinarySearchFunc(pl.peerOrder, p, byID)
 		pl.peerOrder = slices.Insert(pl.peerOrder, i, p)
 	}
+	was := *p
 	p.totals, p.labels, p.platform, p.draining = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform, e.Draining
 	p.resting, p.rumouredDead = e.Resting, e.Doubted
 	p.offers, p.older = anyOf(e.Totals), !e.Features.Has(msg.FeatureGrace)
-	pl.topologyChanged()
+	// A call for bids wakes links. If that ended the pause between calls, each would wake more.
+	if was.resting == p.resting || !p.suitsAs(&was) {
+		pl.topologyChanged()
+	}
+}
+
+// suitsAs reports whether two records of a peer allow the same tasks there.
+func (p *peer) suitsAs(q *peer) bool {
+	return p.takesTasks() == q.takesTasks() && p.platform == q.platform &&
+		maps.Equal(p.totals, q.totals) && maps.Equal(p.labels, q.labels)
 }
 
 // PeerDown forgets a peer and its targets. Ready tasks that could run only there fail.

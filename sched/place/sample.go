@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -38,7 +39,8 @@ func (cl *Class) sample(ask []*peer) []*peer {
 
 	pl.step.Rand.Shuffle(len(ask), func(i, k int) { ask[i], ask[k] = ask[k], ask[i] })
 	picked = fill(picked, limit*3/4, ask, cl.ranLatelyAt)
-	if cl.backoff == 0 { // a dial is worth its time only once a round has brought too little
+	// A dial is worth its time only once a round has brought too little, or to spread the tasks.
+	if cl.backoff == 0 && cl.opts.Strategy.Kind != raygo.StrategySpread {
 		picked = fill(picked, limit, ask, func(p *peer) bool { return !p.resting })
 	}
 	picked = fill(picked, limit, ask, func(*peer) bool { return true })

@@ -24,6 +24,8 @@ type Load struct {
 	Latency  time.Duration
 	Gossip   bool          // as in Config
 	Start    time.Duration // a worker's start-up time; 0: 40 ms
+
+	Neighbours int // as in Config
 }
 
 // Measured is the result of a Load.
@@ -118,7 +120,7 @@ func (l *Load) Measure() (*Measured, error) {
 	}
 	cfg := Config{
 		Seed: l.Seed, CheckEvery: 1 << 30, MaxSteps: 1 << 40, Share: true, Sparse: true, KeepTrace: 1000,
-		Net: Net{Latency: l.Latency, Jitter: l.Latency / 2}, Gossip: l.Gossip,
+		Net: Net{Latency: l.Latency, Jitter: l.Latency / 2}, Gossip: l.Gossip, Neighbours: l.Neighbours,
 	}
 	for range l.Peers {
 		cfg.Peers = append(cfg.Peers, Machine{

@@ -44,6 +44,7 @@ type session struct {
 	up     [2]bool // this end knows that it is there
 	down   [2]bool // and that it is gone
 	told   [2]bool // this end knows that it is gone, or has crashed
+	rests  bool    // nothing has been sent, so it has no connection: see rest.go
 	broken bool
 	why    string
 	lines  [2]line // towards a, towards b
@@ -85,7 +86,7 @@ func (w *World) dial(a, b *Peer) {
 		w.after(w.between(redialLow, redialHigh), func() { w.dial(a, b) })
 		return
 	}
-	s := &session{of: of}
+	s := &session{of: of, rests: !w.areNeighbours(of)}
 	w.sessions[of] = s
 	for side, p := range [2]*Peer{w.peers[of.a], w.peers[of.b]} {
 		other := w.peers[of.a+of.b-p.index]
@@ -96,10 +97,19 @@ func (w *World) dial(a, b *Peer) {
 				return
 			}
 			s.up[side] = true
-			p.step(other.advert())
-			p.step(&msg.PeerStats{
-				Peer: other.Name, RTT: 2 * (w.cfg.Net.Latency + p.m.Far + other.m.Far), Rate: w.cfg.Net.Bandwidth,
-			})
+			w.describe(s, p, other)
+		})
+	}
+}
+
+// describe tells a peer of the other end of a session. Only a connection has a round trip.
+func (w *World) describe(s *session, p, other *Peer) {
+	up := other.advert()
+	up.Resting = s.rests
+	p.step(up)
+	if !up.Resting {
+		p.step(&msg.PeerStats{
+			Peer: other.Name, RTT: 2 * (w.cfg.Net.Latency + p.m.Far + other.m.Far), Rate: w.cfg.Net.Bandwidth,
 		})
 	}
 }
@@ -132,6 +142,9 @@ func (w *World) send(from *Peer, to string, message msg.Message) {
 	}
 	if !w.cfg.Share {
 		message = copied(message)
+	}
+	if s.rests {
+		w.wake(s, from, dst)
 	}
 	l := &s.lines[s.side(dst)]
 	l.busy = max(l.busy, w.now) + time.Duration(float64(n)/w.cfg.Net.Bandwidth*float64(time.Second))
@@ -269,6 +282,7 @@ type Stats struct {
 	Dropped  int // copies that went to make room
 	Taken    int // jobs taken over
 	Known    int // calls settled from a memoized result
+	Dials    int // of resting links
 }
 
 func (s *Stats) sent(m msg.Message, n int) {

@@ -32,6 +32,8 @@ type Options struct {
 	Broken bool // some peers are up and cannot run tasks
 	Made   Age  // leaves out later features, to replay a saved seed
 
+	Neighbours int // as in Config
+
 	Record func(peer string, made sched.Config) *transcript.Recorder // as in Config
 }
 
@@ -69,7 +71,7 @@ func Random(seed uint64, o Options) *World {
 	case 1, 2, 3, 4:
 		n = d.n(9, 20)
 	}
-	d.cfg.KeepTrace, d.cfg.Record = o.Trace, o.Record
+	d.cfg.KeepTrace, d.cfg.Record, d.cfg.Neighbours = o.Trace, o.Record, o.Neighbours
 	if o.Peers > 0 {
 		n = o.Peers
 	}

@@ -24,6 +24,7 @@ type Config struct {
 	Sparse     bool          // only peers with drivers have links
 	Gossip     bool          // peers spread their loads
 	KeepTrace  int           // steps that a transcript shows; 0: 400
+	Neighbours int           // of each peer; its other links rest until something is sent; 0: all
 
 	// Record, if set, makes a recorder for each incarnation of a peer.
 	Record func(peer string, made sched.Config) *transcript.Recorder
