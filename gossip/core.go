@@ -19,6 +19,7 @@ const (
 	quietMost    = 4       // periods of compareEvery without news, after which a peer without a link is forgotten
 	bundleMost   = 128     // adverts in one message
 	stampsMost   = 2000    // stamps in one message
+	checksMost   = 4       // peers in a period of compareEvery that are dialled because others have buried them
 	MaxFrame     = 1 << 20 // bytes of a message
 )
 
@@ -77,6 +78,9 @@ type SelfLoad struct {
 // Learnt brings an advert that has arrived by another way than gossip.
 type Learnt struct{ Advert Advert }
 
+// Revive takes back the burial of a peer that was Sighted, and asks the witness for its advert.
+type Revive struct{ Sighted }
+
 // Tick only lets time pass.
 type Tick struct{}
 
@@ -88,6 +92,7 @@ func (*Heard) event()      {}
 func (*SelfAdvert) event() {}
 func (*SelfLoad) event()   {}
 func (*Learnt) event()     {}
+func (*Revive) event()     {}
 func (*Tick) event()       {}
 
 // Effect is something for the caller to do. The types are those of this file.
@@ -117,13 +122,18 @@ type Judged struct {
 	Refused bool
 }
 
-// Sighted reports that others hear a peer that this one gave up. It is a hint to dial it.
-type Sighted struct{ Peer string }
+// Sighted reports that others hear a peer that this one gave up. It is a hint to dial it, or to Revive it.
+type Sighted struct {
+	Peer        string
+	Incarnation uint64
+	Witness     string // the linked peer that passed the news on
+}
 
 // Forgotten reports that a peer which never had a link is given up, because nobody has news of it.
 type Forgotten struct{ Peer string }
 
-// Quiet reports that nobody has had news of a resting link's peer for long. It is a hint to dial it.
+// Quiet reports that nobody has had news of a resting link's peer for long, or that a neighbour has buried it.
+// It is a hint to dial it.
 type Quiet struct{ Peer string }
 
 // Bad reports that a peer sent an invalid message.
@@ -151,6 +161,8 @@ type Core struct {
 	links map[string]bool
 	// resting has those whose link has no connection.
 	resting map[string]bool
+	// checks counts towards checksMost.
+	checks int
 	// order is scratch space for neighbours.
 	order   []string
 	own     Load
@@ -218,6 +230,9 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		}
 	case *Learnt:
 		c.learn(&e.Advert, "")
+	case *Revive:
+		c.view.unbury(e.Peer, e.Incarnation)
+		c.send(e.Witness, &message{Kind: kindNeed, Need: []string{e.Peer}})
 	case *Tick: // judge peers only on a Tick, so that messages that have arrived count first
 		c.advance(now)
 	}
@@ -295,7 +310,7 @@ func (c *Core) advance(now time.Time) {
 		c.roundAt = now.Add(c.jitter(wait))
 	}
 	if !now.Before(c.compAt) {
-		c.compAt = now.Add(c.jitter(compareEvery))
+		c.compAt, c.checks = now.Add(c.jitter(compareEvery)), 0
 		c.checkQuiet()
 		for _, p := range c.neighbours(1) {
 			c.send(p, &message{Kind: kindHashes, Hashes: c.view.Hashes()})

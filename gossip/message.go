@@ -3,6 +3,7 @@ package gossip
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -25,6 +26,7 @@ const (
 	kindStamps                  // stamps of the adverts in the buckets Of; answered by kindAdverts
 	kindAdverts                 // adverts that the receiver lacks, and a request for those in Need
 	kindNeed                    // a request for the adverts in Need
+	kindBuried                  // Stamps that the receiver has sent, and whose peers the sender has found dead
 )
 
 // message holds any kind of message. Unused fields are left out.
@@ -89,13 +91,40 @@ func (c *Core) frame(now time.Time, e *Frame) {
 	case kindStamps:
 		lacks, newer := c.view.Compare(m.Of, m.Stamps)
 		c.bundle(e.From, lacks, newer)
+		c.tellBuried(e.From, m.Stamps)
 	case kindAdverts:
+		stamps := make([]Stamp, len(m.Adverts))
 		for i := range m.Adverts {
 			c.learn(&m.Adverts[i], e.From)
+			stamps[i] = m.Adverts[i].Stamp()
 		}
 		c.needed(e.From, m.Need)
+		c.tellBuried(e.From, stamps)
 	case kindNeed:
 		c.needed(e.From, m.Need)
+	case kindBuried:
+		c.heardBuried(m.Stamps)
+	}
+}
+
+// tellBuried names some of the peers that a neighbour takes for alive, and this one for dead. That is how a
+// peer learns of a death whose rumour it has missed.
+func (c *Core) tellBuried(to string, theirs []Stamp) {
+	buried := slices.DeleteFunc(theirs, func(s Stamp) bool { return s.Incarnation > c.view.graves[s.Peer] })
+	if len(buried) == 0 {
+		return
+	}
+	c.rng.Shuffle(len(buried), func(i, k int) { buried[i], buried[k] = buried[k], buried[i] })
+	c.send(to, &message{Kind: kindBuried, Stamps: buried[:min(len(buried), checksMost)]})
+}
+
+// heardBuried has a few of those dialled. After a partition, a neighbour has buried many that live.
+func (c *Core) heardBuried(stamps []Stamp) {
+	for _, s := range stamps {
+		if c.resting[s.Peer] && c.checks < checksMost {
+			c.checks++
+			c.emit(&Quiet{Peer: s.Peer})
+		}
 	}
 }
 
@@ -106,7 +135,7 @@ func (c *Core) digest(from string, m *message) {
 	var fresh []Load
 	for _, l := range m.Loads {
 		if c.view.outlives(l) {
-			c.emit(&Sighted{Peer: l.Peer})
+			c.emit(&Sighted{Peer: l.Peer, Incarnation: l.Incarnation, Witness: from})
 		}
 		news, wanted := c.view.PutLoad(l)
 		if news {

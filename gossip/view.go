@@ -284,6 +284,9 @@ type Stamp struct {
 	Seq         uint64 `cbor:"3,keyasint,omitempty"`
 }
 
+// Stamp names the advert.
+func (a *Advert) Stamp() Stamp { return Stamp{Peer: a.Peer, Incarnation: a.Incarnation, Seq: a.Seq} }
+
 // Differing are the buckets in which the view differs from one with these
 // hashes.
 func (v *View) Differing(theirs []uint64) []int {
@@ -300,7 +303,7 @@ func (v *View) Differing(theirs []uint64) []int {
 func (v *View) Stamps(of []int, n int) []Stamp {
 	var out []Stamp
 	for _, a := range v.advertsIn(of) {
-		out = append(out, Stamp{Peer: a.Peer, Incarnation: a.Incarnation, Seq: a.Seq})
+		out = append(out, a.Stamp())
 	}
 	return out[:min(len(out), n)]
 }

@@ -32,6 +32,8 @@ type member struct {
 	asleep bool
 	alarm  time.Time
 	moved  int // bytes sent and received
+
+	quiet []string // the peers that it was told to dial
 }
 
 type occasion struct {
@@ -122,6 +124,8 @@ func (m *member) step(ev Event) {
 				lag += 200 * time.Millisecond // sent again
 			}
 			w.after(lag, func() { w.by[e.To].step(&Frame{From: m.id, Bytes: e.Bytes}) })
+		case *Quiet:
+			m.quiet = append(m.quiet, e.Peer)
 		case *Judged:
 			if e.Health == Gone {
 				if w.dead[e.Peer] == nil {

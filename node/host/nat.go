@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/host"
@@ -21,6 +22,9 @@ const (
 	maxCircuits     = 512      // connections of one such peer
 	relayBuffer     = 64 << 10 // bytes per direction
 )
+
+// relayLook is how often a peer that needs relays looks among its connections. The first look finds none.
+const relayLook = 5 * time.Second
 
 // crossesNAT reports whether any kind of NAT traversal is on.
 func (c *Config) crossesNAT() bool {
@@ -43,7 +47,10 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 	if c.PortMap {
 		opts = append(opts, libp2p.NATPortMap())
 	}
-	opts = append(opts, libp2p.EnableRelay(), libp2p.EnableNATService())
+	opts = append(opts, libp2p.EnableRelay())
+	if c.Reach != Private { // libp2p would not start the service, and would never stop its dialer
+		opts = append(opts, libp2p.EnableNATService())
+	}
 	if c.HolePunch {
 		opts = append(opts, libp2p.EnableHolePunching())
 	}
@@ -68,7 +75,7 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 		opts = append(opts, libp2p.EnableAutoRelayWithStaticRelays(infos))
 	case c.Relay:
 		opts = append(opts, libp2p.EnableAutoRelayWithPeerSource(self.connected, autorelay.WithMinCandidates(1),
-			autorelay.WithBootDelay(0)))
+			autorelay.WithBootDelay(0), autorelay.WithMinInterval(relayLook)))
 	}
 	return opts, nil
 }

@@ -60,6 +60,13 @@ func (r *reach) close() {
 	<-r.done
 }
 
+// IsPrivate reports whether this peer was told, or has found out, that it cannot be dialled from outside.
+func (h *Host) IsPrivate() bool {
+	h.reach.mu.Lock()
+	defer h.reach.mu.Unlock()
+	return h.cfg.Reach == Private || h.reach.state == network.ReachabilityPrivate
+}
+
 // Reachability reports how this peer can be reached.
 func (h *Host) Reachability() Report {
 	r := Report{Reachability: unknown, Forced: h.cfg.Reach != "" || !h.cfg.crossesNAT()}

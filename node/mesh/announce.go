@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -96,6 +97,23 @@ func (m *Mesh) Advertise(draining bool) {
 	}
 	m.roster.tell(&gossip.SelfAdvert{Advert: a})
 	m.announce(&a)
+}
+
+// followAddrs advertises anew if others reach this peer differently now, as when it has found a relay. They
+// dial a resting link by the advert.
+func (m *Mesh) followAddrs() {
+	own, addrs := m.roster.ownAdvert(), m.Addrs()
+	same := slices.Equal(slices.Sorted(slices.Values(own.Addrs)), slices.Sorted(slices.Values(addrs)))
+	if !m.cfg.Client && (!same || m.letsRest(addrs) != (own.Rests != 0)) {
+		m.Advertise(false)
+	}
+}
+
+// letsRest reports whether this peer lets its links rest. For that, others must be able to dial it.
+func (m *Mesh) letsRest(addrs []string) bool {
+	isRelayed := func(addr string) bool { return strings.Contains(addr, "/p2p-circuit") }
+	return !m.cfg.Client && m.membership.Role() == member.RolePeer && len(addrs) > 0 &&
+		(!m.host.IsPrivate() || slices.ContainsFunc(addrs, isRelayed))
 }
 
 // nextIncarnation returns a number above that of every earlier run, even if the clock went back.

@@ -20,7 +20,7 @@ import (
 // How other peers are sought.
 const (
 	seekEvery = 250 * time.Millisecond // how often to look for new peers
-	saveEvery = 2 * time.Second        // how often to save the known peers
+	saveEvery = 2 * time.Second        // how often to save the known peers, and look at the own addresses
 	goneFor   = time.Minute            // how long to keep dialling a dead peer; search goes on from there
 	maxKept   = 2048                   // peers that are dialled
 )
@@ -80,6 +80,7 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 			s.want(p.ID.String(), addrs, time.Now().Add(goneFor))
 		case <-save.C:
 			save.Next()
+			m.followAddrs()
 			if err := m.known.save(); err != nil {
 				m.log.Warn("remember the other peers", "err", err)
 			}

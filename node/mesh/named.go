@@ -39,7 +39,10 @@ func (m *Mesh) seekNamed(ctx context.Context) error {
 func (m *Mesh) follow(ctx context.Context, addr string) {
 	warned := false
 	for pause := namedFirst; ; pause = backoff.Next(pause, namedFirst, searchEvery) {
-		err := m.connectNamed(ctx, addr)
+		var err error
+		if m.roster.hasTurn() { // or all peers would stay connected to those at the address
+			err = m.connectNamed(ctx, addr)
+		}
 		if err != nil && !warned && pause == searchEvery && len(m.Linked()) == 0 && ctx.Err() == nil {
 			warned = true
 			m.log.Warn("no member answers at a bootstrap address; still trying", "addr", addr, "err", err)

@@ -3,6 +3,7 @@ package mesh
 import (
 	"hash/fnv"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 // peers rest (package link): the core takes them to be up, and they are dialled when it sends something.
 
 // DefaultFullMesh is the default of Config.FullMesh.
-const DefaultFullMesh = 100
+const DefaultFullMesh = 32
 
 const (
 	maxRings = 8
@@ -108,6 +109,14 @@ func (w *roster) choose() (unmet []string) {
 
 // large reports whether some links may rest, here or at other peers. The mutex is held.
 func (w *roster) large() bool { return len(w.others) >= w.m.cfg.FullMesh }
+
+// hasTurn reports whether this peer does a periodic dial that any peer could do for the cluster. In a large
+// one, about as many do as in a full mesh.
+func (w *roster) hasTurn() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return rand.N(len(w.linked)+1) < max(w.m.cfg.FullMesh, DefaultFullMesh)
+}
 
 // isNeighbour reports whether this peer keeps a connection to another. The mutex is held.
 func (w *roster) isNeighbour(id string) bool {
@@ -254,6 +263,7 @@ func (h *linkHandler) Rested(peer string) {
 	w.linked[peer].rests = true
 	w.mu.Unlock()
 	w.rests(peer)
+	w.offerAnew(peer)
 }
 
 // Woke implements link.Rester.

@@ -103,8 +103,12 @@ type otherPeer struct {
 	met bool
 	// doubted is when a rumour said that the peer is dead. It is zero again after a new advert or connection.
 	doubted time.Time
-	// rumoured says that its link was resting, and ended after such a rumour.
+	// checked says that its resting link is dialled only to see whether it lives.
+	checked bool
+	// rumoured says that its link was resting, and ended after a rumour or a check. Nothing depended on it.
 	rumoured bool
+	// revived is when it last counted again by hearsay alone. It is zero again after a connection.
+	revived time.Time
 
 	// listenAddrs are those of its last link. They are cleared once a refusal there has been
 	// reported.
@@ -149,7 +153,7 @@ func (w *roster) describe(draining bool) error {
 	m, a := w.m, w.m.cfg.Advert
 	a.Incarnation, a.Addrs = m.incarnation, m.Addrs()
 	a.Wire = [2]uint16{wire.Version, wire.Version}
-	if !m.cfg.Client && m.membership.Role() == member.RolePeer && len(a.Addrs) > 0 {
+	if m.letsRest(a.Addrs) {
 		a.Rests, a.Renews = uint64(msg.AllFeatures), m.membership.Authority != nil
 	}
 	w.mu.Lock()
@@ -161,7 +165,7 @@ func (w *roster) describe(draining bool) error {
 	if err := a.Sign(m.cfg.Host.Key.Sign); err != nil {
 		return fmt.Errorf("sign this peer's advert: %w", err)
 	}
-	w.own = a
+	w.own, w.changed = a, true
 	return nil
 }
 
@@ -208,6 +212,7 @@ func (w *roster) run(ctx context.Context) error {
 }
 
 func (w *roster) step(ev gossip.Event) {
+	var revived []*gossip.Revive
 	for _, e := range w.core.Step(time.Now(), ev) {
 		switch e := e.(type) {
 		case *gossip.Send:
@@ -221,15 +226,20 @@ func (w *roster) step(ev gossip.Event) {
 		case *gossip.Judged:
 			w.judged(e)
 		case *gossip.Sighted:
-			w.sighted(e.Peer)
+			if w.sighted(e.Peer) {
+				revived = append(revived, &gossip.Revive{Sighted: *e})
+			}
 		case *gossip.Forgotten:
 			w.forgotten(e.Peer)
 		case *gossip.Quiet:
-			w.m.Links.Wake(e.Peer)
+			w.check(e.Peer)
 		case *gossip.Bad:
 			w.m.log.Warn("a peer's gossip", "peer", e.Peer, "err", e.Err)
 			w.m.Links.Ban(e.Peer, e.Err.Error())
 		}
+	}
+	for _, ev := range revived { // only now, because a Step overwrites the effects of the last
+		w.step(ev)
 	}
 }
 
@@ -271,9 +281,10 @@ func (w *roster) news(a *gossip.Advert) {
 		w.others[a.Peer] = o
 	}
 	if o.advert == nil || a.Incarnation != o.advert.Incarnation {
-		o.met, o.rumoured = false, false
+		o.met = false
 	}
-	o.doubted, w.changed = time.Time{}, true
+	o.rumoured = o.rumoured && o.met
+	o.doubted, o.checked, w.changed = time.Time{}, false, true
 	delete(w.checks, a.Peer)
 	if !o.leaves || a.Incarnation != o.advert.Incarnation { // a late advert must not revive a peer that left
 		o.leaves, o.died = false, time.Time{}
@@ -326,18 +337,26 @@ func (w *roster) judged(e *gossip.Judged) {
 	}
 }
 
-// sighted notes that others hear a peer that was given up here. The dialer then tries it again.
-func (w *roster) sighted(id string) {
+// sighted notes that others hear a peer that was given up here. It reports whether that is enough for
+// a new resting link. Otherwise the dialer tries the peer again.
+func (w *roster) sighted(id string) (revived bool) {
 	now := time.Now()
-	addrs := w.m.known.get(id).Addrs
+	known := w.m.known.get(id)
+	addrs := known.Addrs
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.others[id] == nil && len(addrs) > 0 {
 		w.others[id] = &otherPeer{advert: &gossip.Advert{Peer: id, Addrs: addrs}, died: now}
 	}
-	if o := w.others[id]; o != nil {
+	switch o := w.others[id]; {
+	case o == nil:
+	case !o.mayRevive(now) || known.Left:
 		o.sighted, w.changed = now, true
+	case now.Sub(o.died) > lastLoadsFor:
+		o.met, o.revived = false, now
+		return true
 	}
+	return false
 }
 
 // forgotten gives up a peer that never had a link.
@@ -452,7 +471,7 @@ func (w *roster) down(id string) (left bool) {
 	if l := w.linked[id]; l != nil {
 		listenAddrs = l.listenAddrs
 		if o := w.others[id]; l.rests && o != nil && o.advert.Incarnation == l.incarnation {
-			down.Resting, o.rumoured = l.incarnation, !o.doubted.IsZero() && !w.isNeighbour(id)
+			down.Resting, o.rumoured = l.incarnation, (o.checked || !o.doubted.IsZero()) && !w.isNeighbour(id)
 		} else if l.rests { // its next run is known already
 			listenAddrs = nil
 		}

@@ -12,6 +12,9 @@ import (
 // Nobody watches a resting link. So a peer that finds another dead tells the cluster. That rumour only takes
 // the other out of placement, and a new advert refutes it. If none comes, each peer dials for itself, and only
 // its own failed dial ends its link.
+//
+// A link that ended so begins again without a dial, once others have news of its peer. Otherwise each peer would
+// dial all of the other side after a partition.
 
 const (
 	// accuseWithin spreads the rumours of a dead peer's neighbours in time, so that most need not be told.
@@ -20,6 +23,8 @@ const (
 	refuteWithin = 3 * time.Second
 	// maxAccused bounds the peers of one rumour. The rest go into the next.
 	maxAccused = 256
+	// lastLoadsFor is how long a dead peer's last loads may still go round. They are no news of it.
+	lastLoadsFor = 10 * time.Second
 )
 
 // rests has gossip stop watching a peer.
@@ -30,6 +35,22 @@ func (w *roster) doubt(id string, now time.Time) {
 	if _, listed := w.checks[id]; !listed {
 		w.checks[id] = now.Add(refuteWithin + rand.N(time.Second))
 	}
+}
+
+// check dials the peer of a resting link, to see whether it lives.
+func (w *roster) check(id string) {
+	w.mu.Lock()
+	if o := w.others[id]; o != nil {
+		o.checked = true
+	}
+	w.mu.Unlock()
+	w.m.Links.Wake(id)
+}
+
+// mayRevive reports whether hearsay may give a dead peer a new link. If it could again and again, a peer that
+// only others reach would never be given up.
+func (o *otherPeer) mayRevive(now time.Time) bool {
+	return o.rumoured && !o.leaves && !o.died.IsZero() && now.Sub(o.revived) > deadShown
 }
 
 // heardRumour takes another peer's word that some are dead.
@@ -84,7 +105,7 @@ func (w *roster) followUp(now time.Time) {
 		}
 		delete(w.accusing, id)
 		if o := w.others[id]; o != nil && w.linked[id] == nil && o.met && o.doubted.IsZero() {
-			accused = append(accused, gossip.Stamp{Peer: id, Incarnation: o.advert.Incarnation, Seq: o.advert.Seq})
+			accused = append(accused, o.advert.Stamp())
 		}
 	}
 	for id, at := range w.checks {
@@ -98,7 +119,7 @@ func (w *roster) followUp(now time.Time) {
 	}
 	w.mu.Unlock()
 	for _, id := range unrefuted {
-		w.m.Links.Wake(id)
+		w.check(id)
 	}
 	if len(accused) > 0 {
 		w.m.tell(topic.Notice{Kind: topic.Suspects, Body: wire.Encoded(accused)})

@@ -38,6 +38,9 @@ func (m *Mesh) search(ctx context.Context) error {
 			m.log.Warn("this peer has no link to its cluster", "why", why)
 		}
 		wasAlone = why != ""
+		if !m.roster.hasTurn() {
+			continue
+		}
 		var round []string
 		round, turns = nextRound(m.unlinked(func(p *knownPeer) bool { return !p.ByProvider }), turns)
 		for _, id := range round {

@@ -17,9 +17,10 @@ import (
 )
 
 // A provider or a person gives one peer its word that a member is gone for good. That peer tells all that it
-// has a link to. Whoever was away, or joins later, asks another peer about the members that it lacks, and so
-// learns of words and of goodbyes. Only peers and holders of the cluster's key are believed, and never about
-// a member that is linked here.
+// is connected to, and in a large cluster they do the same. Whoever was away, or joins later, asks another peer
+// about the members that it lacks, and so learns of words and of goodbyes. Only peers and holders of the
+// cluster's key are believed, and never about a member that is linked here. That is why a word is no broadcast:
+// only a handshake proves a role.
 
 const (
 	lostWait = 2 * time.Second // for another peer's answer
@@ -171,6 +172,23 @@ func (m *Mesh) askOfLost(ctx context.Context, members []string, q *wire.LostAsk)
 	return a
 }
 
+// passOn takes words, and tells the connected members of those that are new, if the sender may not have.
+func (m *Mesh) passOn(words map[string]wire.Word) {
+	news := &wire.LostAsk{Gone: map[string]wire.Word{}}
+	for id, word := range words {
+		before := m.known.get(id).ForGood
+		if m.takeWord(id, word) && before.IsZero() && m.known.Has(id) {
+			news.Gone[id] = word
+		}
+	}
+	m.roster.mu.Lock()
+	large := m.roster.large()
+	m.roster.mu.Unlock()
+	if large && len(news.Gone) > 0 && !m.cfg.Client {
+		m.work.Go(func() { m.tellAll(m.ctx, wire.OpLost, news, lostWait) })
+	}
+}
+
 // AnswerLost takes another member's news of absent members, and answers its question about them.
 func (m *Mesh) AnswerLost(from string, q *wire.LostAsk) (*wire.LostAnswer, error) {
 	caller := m.CallerAt(from)
@@ -179,9 +197,7 @@ func (m *Mesh) AnswerLost(from string, q *wire.LostAsk) (*wire.LostAnswer, error
 		return nil, raygo.Fail(raygo.CodeRefused,
 			"only a peer or a holder of the cluster's key may give members up, %d at a time", maxKnown)
 	}
-	for id, word := range q.Gone {
-		m.takeWord(id, word)
-	}
+	m.passOn(q.Gone)
 	a := &wire.LostAnswer{Lost: m.lost(), Gone: map[string]wire.Word{}}
 	for id, theirs := range q.Peers {
 		p := m.known.get(id)
