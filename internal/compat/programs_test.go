@@ -65,6 +65,32 @@ func TestPeersOfBothVersionsFormOneCluster(t *testing.T) {
 	}
 }
 
+// The new peers are more than a full mesh, so some of their links rest. The old peer is connected to them all.
+func TestAnOldPeerWorksInAClusterWhoseLinksRest(t *testing.T) {
+	needsLastRelease(t)
+	first, old := newMachine(t, checkout), newMachine(t, release)
+	key := first.path("key")
+	first.raygo("cluster", "create", key)
+	first.start("--cluster-key", key, "--full-mesh", "2")
+	old.start("--cluster-key", key, "--bootstrap", first.ready.Addrs[0])
+	all := []*machine{first, old}
+	for range 4 {
+		m := newMachine(t, checkout)
+		m.start("--cluster-key", key, "--full-mesh", "2", "--bootstrap", old.ready.Addrs[0])
+		all = append(all, m)
+	}
+	meet(t, all...)
+	ids := []string{"everywhere"}
+	for _, m := range all {
+		ids = append(ids, m.ready.ID)
+	}
+	for _, m := range []*machine{old, all[5]} {
+		equal(t, "the program printed", m.driver(ids...), strings.Repeat("16 <nil>\n2097152 <nil>\n", len(all)))
+	}
+	all[5].kill()
+	meet(t, all[:5]...)
+}
+
 // fields lists the paths of a JSON value's keys, each with the type of its value.
 func fields(path string, value any) []string {
 	var all []string

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,19 +14,21 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/peertest"
+	"github.com/raygo/raygo/node/mesh"
 )
 
 var (
 	scaleSizes = flag.String("scale", "", "measure idle clusters of these rising sizes, such as 10,50,150")
 	scaleSpan  = flag.Duration("scale-span", 20*time.Second, "how long each size of -scale is watched")
-	scaleMesh  = flag.Int("scale-full-mesh", 100, "the --full-mesh of the peers of -scale")
+	scaleMesh  = flag.Int("scale-full-mesh", mesh.DefaultFullMesh, "the --full-mesh of the peers of -scale")
+	scaleJob   = flag.Bool("scale-job", true, "end -scale with a job at all peers, of which a tenth is killed")
 )
 
 // measured is how many peers are measured at each size. They are those that join last.
 const measured = 3
 
 // TestScale measures what its cluster costs a peer, and prints the table of docs/reference/scale.md. One cluster
-// grows through all the sizes.
+// grows through all the sizes. Then it runs a job.
 func TestScale(t *testing.T) {
 	if *scaleSizes == "" {
 		t.Skip("it is a measurement: say -scale 10,50,150")
@@ -50,7 +53,10 @@ func TestScale(t *testing.T) {
 		if err != nil || n < peers+measured {
 			t.Fatalf("-scale %s: give numbers of peers that rise by %d or more", *scaleSizes, measured)
 		}
-		for peers < n-measured {
+		for ; peers < n-measured-1; peers++ {
+			c.Add()
+		}
+		if peers < n-measured {
 			join()
 		}
 		var last []*peertest.Process
@@ -68,6 +74,45 @@ func TestScale(t *testing.T) {
 		load, _ := os.ReadFile("/proc/loadavg") // it only describes the run
 		lastMinute, _, _ := strings.Cut(string(load), " ")
 		t.Logf("| %d | %s | %.1f s | %.1f s | %s |", n, idle, middle(joins), middle(joinCPUs), lastMinute)
+	}
+	if *scaleJob {
+		workAndLoseATenth(t, c, peers)
+	}
+}
+
+// workAndLoseATenth runs a job at all peers, and kills a tenth of them while they work.
+func workAndLoseATenth(t *testing.T, c *peertest.Processes, n int) {
+	program := exec.CommandContext(t.Context(), peertest.Build(t, "", "build", "./testdata/everywhere"))
+	program.Env = append(os.Environ(), "RAYGO_ADDRESS="+c.Peer(0).Ready.Socket)
+	program.Stderr = t.Output()
+	out, err := program.StdoutPipe()
+	if err == nil {
+		err = program.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = program.Wait() }() // What it prints counts.
+	var used, results int
+	begin := time.Now()
+	if _, err := fmt.Fscanln(out, &used); err != nil || used != n {
+		t.Fatalf("the job has used %d of %d peers: %v", used, n, err)
+	}
+	t.Logf("a job has used all %d peers after %.1f s", n, time.Since(begin).Seconds())
+
+	time.Sleep(5 * time.Second)
+	left, killed := n-n/10, time.Now()
+	for i := left; i < n; i++ {
+		c.Peer(i).Kill()
+	}
+	for i := range left { // Asking takes time too, so this is an upper bound.
+		for links(t, c.Peer(i)) > float64(left-1) && time.Since(killed) < 2*time.Minute {
+			time.Sleep(250 * time.Millisecond)
+		}
+	}
+	t.Logf("all know of %d deaths after %.1f s", n-left, time.Since(killed).Seconds())
+	if _, err := fmt.Fscanln(out, &results); err != nil || results != n {
+		t.Errorf("the job has %d of %d results: %v", results, n, err)
 	}
 }
 

@@ -117,6 +117,8 @@ func (w *World) accepted(from, to *Peer, raddr ma.Multiaddr) (*end, error) {
 	a.far, b.far = b, a
 	select {
 	case l.backlog <- b:
+		from.connections++
+		to.connections++
 		return a, nil
 	default:
 		a.close()

@@ -76,6 +76,8 @@ type Peer struct {
 	port     int
 	listener *listener
 	stop     []func()
+
+	connections int // that it has made or accepted
 }
 
 // Run runs f in a world of its own, in virtual time. All hosts are closed after
@@ -258,6 +260,13 @@ func (w *World) Sent(from, to string) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.bytes[pair{w.peer(from), w.peer(to)}]
+}
+
+// Connections is how many connections a machine has made or accepted. Each costs it a handshake.
+func (w *World) Connections(name string) int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.peer(name).connections
 }
 
 // SentInAll is how many bytes have been sent between all peers.

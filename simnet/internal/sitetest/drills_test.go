@@ -2,8 +2,6 @@ package sitetest
 
 import (
 	"context"
-	"flag"
-	"log/slog"
 	"testing"
 	"time"
 
@@ -15,8 +13,6 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/simnet/hosts"
 )
-
-var peerLogs = flag.Bool("peer-logs", false, "show what the peers of TestDrills log")
 
 // drillSample has each start, fault and role, and the drills that have failed once. .ci/run drills draws others.
 var drillSample = []string{
@@ -78,10 +74,6 @@ func (s drillSite) Start(name string, kind drill.Kind) {
 		}
 		cfg.Bootstrap = append(cfg.Bootstrap, s.addr(other))
 		s.SetLink(name, other, linkBetween(name, other))
-	}
-	if *peerLogs {
-		cfg.Logger = slog.New(slog.NewTextHandler(s.T.Output(), nil)).With("at", name)
-		cfg.Logger.Info("starting", "peer", s.id(name))
 	}
 	s.start(name, cfg)
 }

@@ -1,6 +1,7 @@
 package sitetest
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"slices"
@@ -8,14 +9,73 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/node"
+	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/simnet/hosts"
 )
 
 var (
 	fullMesh  = flag.Int("full-mesh", 0, "the FullMesh of peers that set none; 2 lets small clusters rest their links")
-	manyPeers = flag.Int("many", 12, "the peers of TestLinksRest")
+	manyPeers = flag.Int("many", 12, "the peers of the tests in resting_test.go")
 )
+
+var whereAfter = raygo.Func1(whereAfterFn)
+
+func whereAfterFn(ctx context.Context, d time.Duration) (string, error) {
+	_, err := pauseFn(ctx, d)
+	return raygo.Info(ctx).Peer, err
+}
+
+// runLarge runs f at a site whose peers p0, p1 and so on are more than a full mesh, and have come to rest.
+func runLarge(t *testing.T, f func(s *site)) {
+	runSite(t, hosts.Config{Link: hosts.Link{Latency: time.Millisecond}}, func(s *site) {
+		for i := range *manyPeers {
+			s.start(fmt.Sprint("p", i), s.large())
+			time.Sleep(100 * time.Millisecond)
+		}
+		s.allMeet()
+		s.rest()
+		f(s)
+	})
+}
+
+// large is the configuration of one more peer of runLarge.
+func (s *site) large() node.Config {
+	cfg := node.Config{ClusterKeyFile: s.key, FullMesh: max(*fullMesh, 4)}
+	if len(s.running) > 0 {
+		cfg.Bootstrap = []string{s.addr("p0")}
+	}
+	return cfg
+}
+
+// neighbours is how many a peer of runLarge has at most.
+func (s *site) neighbours() int { return 2 * min(s.large().FullMesh/4, 8) }
+
+// rest waits until only neighbours are connected.
+func (s *site) rest() {
+	s.T.Helper()
+	s.Eventually("only neighbours are connected", 4*time.Minute, func() bool {
+		time.Sleep(5 * time.Second)
+		return s.connections() <= len(s.running)*s.neighbours()/2
+	})
+}
+
+// allMeet waits until each peer has as many links as there are others, and returns how long that took.
+func (s *site) allMeet() time.Duration {
+	s.T.Helper()
+	return s.Eventually("each peer has a link to all others", 2*time.Minute, func() bool {
+		time.Sleep(250 * time.Millisecond)
+		return s.allLink(len(s.running) - 1)
+	})
+}
+
+// handshakes counts the connections that all machines together have ever made.
+func (s *site) handshakes() (n int) {
+	for _, name := range s.Names() {
+		n += s.Connections(name)
+	}
+	return n / 2
+}
 
 // connections counts the links that have a connection, by what the peers say of themselves.
 func (s *site) connections() (n int) {
@@ -31,52 +91,143 @@ func (s *site) allLink(others int) bool {
 	return !slices.ContainsFunc(s.names(), func(name string) bool { return len(s.running[name].Linked()) != others })
 }
 
-// In a cluster beyond the full mesh, only neighbours stay connected. All peers still answer, learn of deaths, and
-// find each other after a partition.
+// In a cluster beyond the full mesh, only neighbours stay connected, and a newcomer dials few others. All peers
+// still answer.
 func TestLinksRest(t *testing.T) {
-	runSite(t, hosts.Config{Link: hosts.Link{Latency: time.Millisecond}}, func(s *site) {
-		n, cfg := *manyPeers, node.Config{ClusterKeyFile: s.key, FullMesh: max(*fullMesh, 2)}
-		perPeer := min(max(cfg.FullMesh/4, 1), 8)
-		for i := range n {
-			s.start(fmt.Sprint("p", i), cfg)
-			cfg.Bootstrap = []string{s.addr("p0")}
-			time.Sleep(100 * time.Millisecond)
+	runLarge(t, func(s *site) {
+		const idle = 20 * time.Second
+		n, sent := len(s.running), s.SentInAll()
+		time.Sleep(idle)
+		t.Logf("%d peers have %d connections; each sends %.1f kB/s",
+			n, s.connections(), float64(s.SentInAll()-sent)/float64(n)/idle.Seconds()/1000)
+
+		s.start("newcomer", s.large())
+		took := s.allMeet()
+		time.Sleep(10 * time.Second)
+		t.Logf("all know a newcomer after %s; it has made %d handshakes", took, s.Connections("newcomer"))
+		if got, most := s.Connections("newcomer"), 2*(s.neighbours()+2); got > most {
+			t.Errorf("a newcomer has made %d handshakes, want at most %d", got, most)
 		}
-		s.Eventually("all have met", time.Minute, func() bool { return s.allLink(n - 1) })
-		few := func() bool {
-			time.Sleep(5 * time.Second)
-			return s.connections() <= n*perPeer
-		}
-		s.Eventually("only neighbours are connected", 4*time.Minute, few)
-		t.Logf("%d peers have %d connections", n, s.connections())
 
 		var status ipc.ClusterStatus
 		s.ask("p1", ipc.Query{Op: ipc.QueryStatus}, &status)
-		if got := status.Nodes.Peers; got.Answered != n || len(got.Missing) > 0 {
-			t.Errorf("status of %d peers: %+v", n, got)
+		if got := status.Nodes.Peers; got.Answered != n+1 || len(got.Missing) > 0 {
+			t.Errorf("status of %d peers: %+v", n+1, got)
 		}
-		s.Eventually("the links of the question rest again", 4*time.Minute, few)
-		if !s.allLink(n - 1) {
+		s.rest()
+		if !s.allLink(n) {
 			t.Error("a link has ended by resting")
 		}
+	})
+}
 
-		dead := max(n/10, 1)
-		for _, name := range s.names()[2 : 2+dead] {
+func TestAJobUsesEveryPeerAndOutlivesATenthOfThem(t *testing.T) {
+	runLarge(t, func(s *site) {
+		ctx, _ := s.mustSession("p0")
+		onePerPeer := func() (refs []raygo.Ref[string]) {
+			for range s.running {
+				refs = append(refs, whereAfter.Remote(ctx, 10*time.Second))
+			}
+			return refs
+		}
+		places, err := raygo.GetAll(ctx, onePerPeer())
+		s.check(err)
+		if used := len(slices.Compact(slices.Sorted(slices.Values(places)))); used != len(s.running) {
+			t.Errorf("the job has used %d of %d peers", used, len(s.running))
+		}
+
+		refs := onePerPeer()
+		time.Sleep(5 * time.Second)
+		dead := s.names()[1:][:(len(s.running)+9)/10]
+		killed := time.Now()
+		for _, name := range dead {
 			s.Kill(name)
 		}
-		n -= dead
-		took := s.Eventually("all know of the deaths", 2*time.Minute, func() bool { return s.allLink(n - 1) })
-		t.Logf("all know of %d deaths after %s", dead, took)
+		s.allMeet()
+		took := time.Since(killed)
+		t.Logf("all know of %d deaths after %s", len(dead), took)
+		if took > 15*time.Second {
+			t.Error("that is more than 15 s")
+		}
+		_, err = raygo.GetAll(ctx, refs)
+		s.check(err)
+	})
+}
 
-		half := n / 2
-		s.Partition(s.names()[:half])
-		s.Eventually("the halves have given each other up", 3*time.Minute, func() bool {
+func TestTheHalvesOfALargeClusterFindEachOther(t *testing.T) {
+	runLarge(t, func(s *site) {
+		n := len(s.running)
+		s.Partition(s.names()[:n/2])
+		took := s.Eventually("the halves have given each other up", 5*time.Minute, func() bool {
+			time.Sleep(time.Second)
 			return !slices.ContainsFunc(s.names(), func(name string) bool {
-				return len(s.running[name].Linked()) >= n-half
+				return len(s.running[name].Linked()) >= n-n/2
 			})
 		})
+		time.Sleep(90 * time.Second) // From now on only the search dials the other side.
+		before := s.handshakes()
 		s.Heal()
-		took = s.Eventually("the halves have met", 2*time.Minute, func() bool { return s.allLink(n - 1) })
-		t.Logf("whole again after %s", took)
+		t.Logf("apart after %s, whole again after %s", took, s.allMeet())
+		t.Logf("%d pairs were apart, and %d connections were made", n/2*(n-n/2), s.handshakes()-before)
+	})
+}
+
+func TestAnExpulsionReachesEveryPeer(t *testing.T) {
+	runLarge(t, func(s *site) {
+		s.ask("p1", ipc.Query{Op: ipc.QueryRevoke, ID: s.id("p2")}, &ipc.Revoked{})
+		others := slices.DeleteFunc(s.names(), func(name string) bool { return name == "p2" })
+		s.whole(others...)
+		s.whole("p2")
+		for _, name := range others {
+			var rows []ipc.NodeRow
+			s.ask(name, ipc.Query{Op: ipc.QueryPresence, Filters: []string{s.id("p2")}}, &rows)
+			if len(rows) != 1 || rows[0].State != "EXPELLED" {
+				t.Errorf("%s lists the expelled peer as %+v", name, rows)
+			}
+		}
+	})
+}
+
+func TestTheProvidersWordReachesPeersThatAreNoNeighbours(t *testing.T) {
+	runLarge(t, func(s *site) {
+		s.Kill("p2")
+		s.allMeet()
+		s.rest()
+		s.check(s.provide("p1", "p2"))
+		time.Sleep(5 * time.Second)
+		for _, name := range s.names() {
+			var rows []ipc.NodeRow
+			s.ask(name, ipc.Query{Op: ipc.QueryPresence, Filters: []string{s.id("p2")}}, &rows)
+			if len(rows) != 1 || rows[0].Proof != "provider" {
+				t.Errorf("%s lists the peer whose machine has ended as %+v", name, rows)
+			}
+		}
+	})
+}
+
+// The hidden peers announce an address that no machine has, so only a relay leads to them.
+func TestRestingLinksWakeThroughARelay(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		cfg := s.large()
+		cfg.Relay, cfg.Reach = true, "public"
+		s.start("p0", cfg)
+		for i := range 6 {
+			cfg := s.large()
+			cfg.Relay, cfg.Reach, cfg.Announce = true, "private", []string{fmt.Sprintf("/ip4/1.2.0.%d/tcp/1", i+1)}
+			s.start(fmt.Sprint("hidden", i), cfg)
+		}
+		s.whole()
+		s.Eventually("some links rest", 4*time.Minute, func() bool {
+			time.Sleep(5 * time.Second)
+			return s.connections() <= 6+7 // to the relay, and the ring
+		})
+		ctx, _ := s.mustSession("hidden0")
+		for _, name := range s.names() {
+			there := whereAfter.Options(raygo.Strategy(raygo.NodeAffinity(s.id(name), false)), raygo.MaxRetries(0))
+			got, err := raygo.Get(ctx, there.Remote(ctx, 0))
+			if err != nil || got != s.id(name) {
+				t.Errorf("a task for %s ran at %q: %v", name, got, err)
+			}
+		}
 	})
 }

@@ -3,7 +3,9 @@ package sitetest
 import (
 	"cmp"
 	"context"
+	"flag"
 	"fmt"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -21,6 +23,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/simnet/hosts"
 )
+
+var peerLogs = flag.Bool("peer-logs", false, "show what the peers log")
 
 const day = 24 * time.Hour
 
@@ -82,6 +86,10 @@ func (s *site) try(name string, cfg node.Config) error {
 	cfg.Simulation = &node.Simulation{Transport: p.Transport(), Dial: p.Dial, Worker: raygo.ServeOn}
 	if !cfg.Client {
 		cfg.Listen = []string{p.Addr().String()}
+	}
+	if *peerLogs {
+		cfg.Logger = slog.New(slog.NewTextHandler(s.T.Output(), nil)).With("at", name)
+		cfg.Logger.Info("starting", "peer", s.id(name))
 	}
 	n, err := node.New(cfg)
 	if err != nil {
