@@ -39,10 +39,29 @@ func TestDrills(t *testing.T) {
 	if testmode.Reduced() {
 		sample = sample[:2]
 	}
+	runDrills(t, *fullMesh, sample)
+}
+
+// The laws hold where most links rest. .ci/run neighbours draws more drills.
+func TestDrillsWithTwoNeighbours(t *testing.T) {
+	sample := []string{
+		"peer-submitted,5-peers,everything,power-off,at-owner,1",
+		"laptop-detached,5-peers,everything,long-silence,at-owner,2",
+	}
+	if testmode.Reduced() {
+		sample = sample[:1]
+	}
+	runDrills(t, 2, sample)
+}
+
+func runDrills(t *testing.T, fullMesh int, sample []string) {
 	for _, d := range drill.Chosen(t, sample...) {
 		t.Run(d.String(), func(t *testing.T) {
 			d.Run(t, func(t *testing.T, f func(*testing.T, drill.Cluster)) {
-				runSite(t, hosts.Config{Link: hosts.LAN, Seed: int64(d.Seed)}, func(s *site) { f(s.T, drillSite{s}) })
+				runSite(t, hosts.Config{Link: hosts.LAN, Seed: int64(d.Seed)}, func(s *site) {
+					s.fullMesh = fullMesh
+					f(s.T, drillSite{s})
+				})
 			})
 		})
 	}

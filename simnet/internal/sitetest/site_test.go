@@ -35,6 +35,7 @@ const noCPUs = -1
 type site struct {
 	*hosts.World
 	dir, key string
+	fullMesh int // of the peers that set none
 	running  map[string]*node.Node
 	exit     map[string]func() // ends a peer in order, while its network works
 }
@@ -48,7 +49,7 @@ func TestMain(m *testing.M) {
 func runSite(t *testing.T, cfg hosts.Config, f func(s *site)) {
 	t.Helper()
 	hosts.Run(t, cfg, func(w *hosts.World) {
-		s := &site{World: w, dir: w.T.TempDir(), running: map[string]*node.Node{}}
+		s := &site{World: w, dir: w.T.TempDir(), running: map[string]*node.Node{}, fullMesh: *fullMesh}
 		s.exit = map[string]func(){}
 		var err error
 		s.key, _, err = node.CreateCluster(filepath.Join(s.dir, "cluster.key"))
@@ -80,7 +81,7 @@ func (s *site) try(name string, cfg node.Config) error {
 	s.check(os.MkdirAll(filepath.Join(cfg.DataDir, "keys"), 0o700))
 	s.check(os.WriteFile(filepath.Join(cfg.DataDir, "keys", "peer.key"), raw, 0o600))
 	cfg.Socket, cfg.LoopbackDir = filepath.Join(cfg.DataDir, "none.sock"), cfg.DataDir
-	cfg.FullMesh = cmp.Or(cfg.FullMesh, *fullMesh)
+	cfg.FullMesh = cmp.Or(cfg.FullMesh, s.fullMesh)
 	cfg.CPUs = max(0, cmp.Or(cfg.CPUs, 1))
 	cfg.Memory, cfg.ObjectStoreMemory, cfg.HTTP, cfg.MemoryHigh = 1<<30, 64<<20, "off", 2
 	cfg.Simulation = &node.Simulation{Transport: p.Transport(), Dial: p.Dial, Worker: raygo.ServeOn}
