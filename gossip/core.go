@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"errors"
-	"maps"
 	"math/rand/v2"
 	"time"
 
@@ -11,7 +10,7 @@ import (
 
 // Rounds of the digest.
 const (
-	fanOut       = 3  // neighbours that get a digest in a round
+	fanOut       = 3  // neighbours that get a digest in a round; only one does while no load changes
 	digestMost   = 32 // loads in a digest
 	roundBusy    = 500 * time.Millisecond
 	roundCalm    = 2 * time.Second // when nothing changed here
@@ -31,6 +30,8 @@ type Config struct {
 	Times       Times
 	// Verify checks a signature by a peer's key.
 	Verify func(peer string, msg, sig []byte) bool
+	// UntilTick, if set, says when the next of regular ticks is due, so that they can share other timers' moments.
+	UntilTick func(now time.Time, every time.Duration) time.Duration
 }
 
 // Event is something that happened. The types are those of this file.
@@ -167,6 +168,7 @@ type Core struct {
 	order   []string
 	own     Load
 	changed bool // own has changed since the last round
+	stirred bool // so has another peer's load, or a buried peer was sighted
 	// tickAt, roundAt and compAt are when the detector's next tick, the next digest of loads, and
 	// the next comparison of adverts are due.
 	tickAt  time.Time
@@ -179,6 +181,9 @@ type Core struct {
 
 // New makes a core.
 func New(cfg Config) *Core {
+	if cfg.UntilTick == nil {
+		cfg.UntilTick = func(_ time.Time, every time.Duration) time.Duration { return every }
+	}
 	return &Core{
 		cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0x726f_756e_64)), view: NewView(cfg.Self, cfg.Verify),
 		det: NewDetector(cfg.Times, cfg.Seed), links: map[string]bool{}, resting: map[string]bool{},
@@ -224,7 +229,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case *SelfAdvert:
 		c.learn(&e.Advert, "")
 	case *SelfLoad:
-		if c.own.Free != e.Free || c.own.Queued != e.Queued || !maps.Equal(c.own.Other, e.Other) {
+		if c.own.differs(&Load{Free: e.Free, Queued: e.Queued, Other: e.Other}) {
 			c.own.Free, c.own.Queued, c.own.Other = e.Free, e.Queued, e.Other
 			c.changed = true
 		}
@@ -298,7 +303,7 @@ func (c *Core) advance(now time.Time) {
 				c.send(o, &message{Kind: kindAsk, About: p})
 			}
 		}
-		c.tickAt = now.Add(c.det.times.Ping / 4)
+		c.tickAt = now.Add(c.cfg.UntilTick(now, c.det.times.Ping/4))
 	}
 	if !now.Before(c.roundAt) {
 		c.round()
@@ -306,7 +311,7 @@ func (c *Core) advance(now time.Time) {
 		if c.changed {
 			wait = roundBusy
 		}
-		c.changed = false
+		c.changed, c.stirred = false, false
 		c.roundAt = now.Add(c.jitter(wait))
 	}
 	if !now.Before(c.compAt) {
@@ -321,7 +326,7 @@ func (c *Core) advance(now time.Time) {
 // checkQuiet acts on the peers that are not watched, and of which there is no news.
 func (c *Core) checkQuiet() {
 	// A digest is bounded, so news of each peer gets rarer as the cluster grows.
-	periods := quietMost * (1 + len(c.resting)/(4*digestMost))
+	periods := quietMost * (1 + len(c.resting)/digestMost)
 	for _, p := range c.view.quiet(periods, c.det.watches) {
 		if c.resting[p] {
 			c.emit(&Quiet{Peer: p})
@@ -334,7 +339,11 @@ func (c *Core) checkQuiet() {
 
 // round sends a digest to a few neighbours.
 func (c *Core) round() {
-	to := c.neighbours(fanOut)
+	n := 1
+	if c.changed || c.stirred {
+		n = fanOut
+	}
+	to := c.neighbours(n)
 	if len(to) == 0 {
 		return
 	}

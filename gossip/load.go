@@ -33,6 +33,11 @@ func (l *Load) newer(b *Load) bool {
 	return b == nil || l.Incarnation > b.Incarnation || l.Incarnation == b.Incarnation && l.Beat > b.Beat
 }
 
+// differs reports whether two loads say something else, and not only that time has passed. b may be nil.
+func (l *Load) differs(b *Load) bool {
+	return b == nil || l.Free != b.Free || l.Queued != b.Queued || !maps.Equal(l.Other, b.Other)
+}
+
 // Resources is all that the load says is free.
 func (l *Load) Resources() map[string]raygo.Quantity {
 	all := make(map[string]raygo.Quantity, len(l.Other)+1)

@@ -136,9 +136,12 @@ func (c *Core) digest(from string, m *message) {
 	for _, l := range m.Loads {
 		if c.view.outlives(l) {
 			c.emit(&Sighted{Peer: l.Peer, Incarnation: l.Incarnation, Witness: from})
+			c.stirred = true
 		}
+		before := c.view.Load(l.Peer)
 		news, wanted := c.view.PutLoad(l)
 		if news {
+			c.stirred = c.stirred || l.differs(before)
 			fresh = append(fresh, *c.view.Load(l.Peer))
 		}
 		if wanted {

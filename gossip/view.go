@@ -97,12 +97,16 @@ func (v *View) setAdvert(e *entry, a *Advert) {
 	e.advert, e.quiet = a, 0
 }
 
-// setLoad gives an entry a load that no digest has carried. If the last one still waits, it keeps that place.
+// setLoad gives an entry a load that no digest has carried. A change goes first. A mere beat waits, in the
+// place of the last one if that still does.
 func (v *View) setLoad(e *entry, l *Load) {
-	e.load, e.quiet = l, 0
 	if e.queued == nil || e.sent > 0 {
 		v.requeue(e, 0)
 	}
+	if l.differs(e.load) {
+		v.queues[0].MoveToFront(e.queued)
+	}
+	e.load, e.quiet = l, 0
 }
 
 func (v *View) requeue(e *entry, sent int) {

@@ -21,19 +21,19 @@ type Ticker struct {
 
 // New makes a ticker; every must be positive. Call Next after each receive from C.
 func New(every time.Duration) *Ticker {
-	t := time.NewTimer(until(time.Now(), every))
+	t := time.NewTimer(Until(time.Now(), every))
 	return &Ticker{C: t.C, every: every, timer: t}
 }
 
 // Next schedules the next tick.
-func (t *Ticker) Next() { t.timer.Reset(until(time.Now(), t.every)) }
+func (t *Ticker) Next() { t.timer.Reset(Until(time.Now(), t.every)) }
 
 // Stop stops the ticker.
 func (t *Ticker) Stop() { t.timer.Stop() }
 
-// until returns the time to the next tick. It skips a tick that is very close, because a timer may
+// Until returns the time to the next tick. It skips a tick that is very close, because a timer may
 // have fired slightly early.
-func until(now time.Time, every time.Duration) time.Duration {
+func Until(now time.Time, every time.Duration) time.Duration {
 	d := every - time.Duration(now.UnixNano()+int64(phase))%every
 	if d < every/16 {
 		d += every

@@ -42,7 +42,7 @@ func TestTickersShareTheirMoments(t *testing.T) {
 func TestUntil(t *testing.T) {
 	const every = 250 * time.Millisecond
 	for at := time.Unix(1_700_000_000, 0); at.Before(time.Unix(1_700_000_001, 0)); at = at.Add(time.Millisecond / 3) {
-		if d := until(at, every); d < every/16 || d > every+every/16 {
+		if d := Until(at, every); d < every/16 || d > every+every/16 {
 			t.Fatalf("%s to the next moment of a period of %s", d, every)
 		}
 	}

@@ -297,6 +297,17 @@ func (m *Mesh) Peers() []Status {
 	return list
 }
 
+// RoundTrips returns the shortest round trip of each link that has a connection; 0 if none was measured yet.
+func (m *Mesh) RoundTrips() map[string]time.Duration {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	trips := make(map[string]time.Duration, len(m.live))
+	for p, l := range m.live {
+		_, trips[p] = l.trip.times()
+	}
+	return trips
+}
+
 // status fills in what the link knows.
 func (l *link) status(s *Status) {
 	c := l.streams[Control].Conn()

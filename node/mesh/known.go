@@ -285,12 +285,20 @@ func byOdds(now time.Time) func(a, b *knownPeer) int {
 
 // ranked returns the known peers, the likeliest to run first. The caller must not change their addresses.
 func (k *Known) ranked(now time.Time) []knownPeer {
+	return k.rankedWithout(now, func(string) bool { return false })
+}
+
+// rankedWithout is ranked for the peers that are not left out. The mutex is not held while that is asked.
+func (k *Known) rankedWithout(now time.Time, leftOut func(peer string) bool) []knownPeer {
 	k.mu.Lock()
-	defer k.mu.Unlock()
 	all := make([]knownPeer, 0, len(k.byID))
-	for _, p := range slices.SortedFunc(maps.Values(k.byID), byOdds(now)) {
+	for _, p := range k.byID {
 		all = append(all, *p)
 	}
+	k.mu.Unlock()
+	all = slices.DeleteFunc(all, func(p knownPeer) bool { return leftOut(p.Peer) })
+	order := byOdds(now)
+	slices.SortFunc(all, func(a, b knownPeer) int { return order(&a, &b) })
 	return all
 }
 

@@ -42,8 +42,8 @@ const meetTime = 10 * time.Second
 
 // enterUnmet gives the table the runs of peers that this one knows of, and has had no link to.
 func (m *Mesh) enterUnmet(now time.Time) {
-	for _, p := range m.known.ranked(now) {
-		if m.IsLinked(p.Peer) || now.Sub(p.Seen) < meetTime {
+	for _, p := range m.known.rankedWithout(now, m.IsLinked) {
+		if now.Sub(p.Seen) < meetTime {
 			continue
 		}
 		row := m.cfg.Handler.Presence(p.Peer)

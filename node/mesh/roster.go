@@ -16,6 +16,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/python"
@@ -130,7 +131,9 @@ func newRoster(m *Mesh) (*roster, error) {
 		absent: map[string]*absence{}, others: map[string]*otherPeer{}, grace: m.cfg.Grace,
 		accusing: map[string]time.Time{}, checks: map[string]time.Time{}, newLoads: map[string]*gossip.Load{},
 	}
-	w.core = gossip.New(gossip.Config{Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified})
+	w.core = gossip.New(gossip.Config{
+		Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified, UntilTick: beat.Until,
+	})
 	return w, w.describe(false)
 }
 

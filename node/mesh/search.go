@@ -93,8 +93,8 @@ func (m *Mesh) Absent() []string {
 
 // unlinked lists those of the remembered peers without a link that are wanted, the likeliest to run first.
 func (m *Mesh) unlinked(wanted func(*knownPeer) bool) (ids []string) {
-	for _, p := range m.known.ranked(time.Now()) {
-		if !m.IsLinked(p.Peer) && wanted(&p) {
+	for _, p := range m.known.rankedWithout(time.Now(), m.IsLinked) {
+		if wanted(&p) {
 			ids = append(ids, p.Peer)
 		}
 	}

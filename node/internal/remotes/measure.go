@@ -1,12 +1,11 @@
 package remotes
 
 import (
-	"cmp"
 	"context"
+	"maps"
 	"time"
 
 	"github.com/raygo/raygo/internal/beat"
-	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -30,8 +29,13 @@ func (t *Table) Measure(ctx context.Context) error {
 	defer tick.Stop()
 	for tick.Wait(ctx) {
 		var evs []msg.Event
-		for _, s := range t.Mesh.Links.Peers() {
-			if ev := remeasured(t.Mesh, told, &s); ev != nil {
+		trips := t.Mesh.Links.RoundTrips()
+		maps.DeleteFunc(told, func(peer string, _ measured) bool {
+			_, connected := trips[peer]
+			return !connected
+		})
+		for peer, rtt := range trips {
+			if ev := remeasured(t.Mesh, told, peer, rtt); ev != nil {
 				evs = append(evs, ev)
 			}
 		}
@@ -56,20 +60,16 @@ func (t *Table) Measure(ctx context.Context) error {
 }
 
 // remeasured returns new figures for a peer, or nil if they changed by less than a fifth.
-func remeasured(m *mesh.Mesh, told map[string]measured, s *link.Status) msg.Event {
-	if !s.Up {
-		delete(told, s.Peer)
-		return nil
-	}
-	now := measured{rtt: cmp.Or(s.RTTMin, s.RTT)}
-	if r, ok := m.Swarm.Rate(s.Peer); ok {
+func remeasured(m *mesh.Mesh, told map[string]measured, peer string, rtt time.Duration) msg.Event {
+	now := measured{rtt: rtt}
+	if r, ok := m.Swarm.Rate(peer); ok {
 		now.rate = r.Rate
 	}
-	was := told[s.Peer]
+	was := told[peer]
 	differs := func(a, b float64) bool { return a > 1.2*b || b > 1.2*a }
 	if !differs(float64(now.rtt), float64(was.rtt)) && !differs(now.rate, was.rate) {
 		return nil
 	}
-	told[s.Peer] = now
-	return &msg.PeerStats{Peer: s.Peer, RTT: now.rtt, Rate: now.rate}
+	told[peer] = now
+	return &msg.PeerStats{Peer: peer, RTT: now.rtt, Rate: now.rate}
 }
