@@ -69,6 +69,7 @@ func healths(judged []Judged) (out []string) {
 func TestSilenceIsSuspectedThenDeath(t *testing.T) {
 	b := newBench(3)
 	b.pass(5*time.Second, "p0", "p1", "p2")
+	b.step(&Heard{Peer: "p2"}) // Its silence begins now.
 	if got := b.pass(1900*time.Millisecond, "p0", "p1"); len(got) > 0 {
 		t.Fatalf("after 1.9 s: %v", got)
 	}

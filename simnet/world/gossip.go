@@ -14,7 +14,7 @@ import (
 const (
 	gossipEvery  = 500 * time.Millisecond // a peer samples its load, and has a round if that changed
 	gossipCalm   = 4                      // else it has one after so many samples
-	gossipFanOut = 3
+	gossipFanOut = 3                      // or one, while no load changes
 	gossipDigest = 32
 )
 
@@ -24,6 +24,8 @@ type gossiper struct {
 	own   gossip.Load
 	calm  int            // samples since its last round
 	heard []msg.PeerLoad // that its core has yet to be told
+
+	stirred bool // a load has changed since its last round
 }
 
 // startGossip has all peers spread their loads. It draws from a source of its own, so that a world
@@ -62,15 +64,20 @@ func (g *gossiper) sample(p *Peer, all []*gossiper, rng *rand.Rand) {
 	_, free := p.core.Capacity()
 	now := gossip.NewSelfLoad(free, 0)
 	g.calm++
-	if now.Free == g.own.Free && maps.Equal(now.Other, g.own.Other) && g.calm < gossipCalm {
+	changed := now.Free != g.own.Free || !maps.Equal(now.Other, g.own.Other)
+	if !changed && g.calm < gossipCalm {
 		return
 	}
-	g.calm = 0
+	fanOut := 1
+	if changed || g.stirred {
+		fanOut = gossipFanOut
+	}
+	g.calm, g.stirred = 0, false
 	g.own.Beat++
 	g.own.Free, g.own.Other = now.Free, now.Other
 	g.view.SetLoad(g.own)
 	push := g.view.Digest(gossipDigest)
-	for range gossipFanOut {
+	for range fanOut {
 		i := rng.IntN(len(all))
 		if i == p.index || p.w.blocked(p.index, i) {
 			continue
@@ -82,7 +89,12 @@ func (g *gossiper) sample(p *Peer, all []*gossiper, rng *rand.Rand) {
 
 func (g *gossiper) hear(p *Peer, loads []gossip.Load) {
 	for _, l := range loads {
-		if news, _ := g.view.PutLoad(l); news && p.drives { // other cores have no use for it
+		before := g.view.Load(l.Peer)
+		news, _ := g.view.PutLoad(l)
+		if news && (before == nil || before.Free != l.Free || !maps.Equal(before.Other, l.Other)) {
+			g.stirred = true
+		}
+		if news && p.drives { // other cores have no use for it
 			g.heard = append(g.heard, msg.PeerLoad{Peer: l.Peer, Free: l.Resources()})
 		}
 	}
