@@ -107,7 +107,7 @@ func TestALargeMeshVouches(t *testing.T) {
 	}
 }
 
-// TestScale measures the gossip of a full mesh in virtual time, and prints the table of docs/reference/scale.md.
+// TestScale measures the gossip of a full mesh in virtual time, and prints a table.
 func TestScale(t *testing.T) {
 	if *scaleSizes == "" {
 		t.Skip("it is a measurement: say -scale 10,150,1000")

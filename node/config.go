@@ -89,7 +89,7 @@ type Config struct {
 	// It sets that for the whole cluster. Default: what the other peers have, or 60 s.
 	GracePeriod time.Duration
 	// FullMesh is the size of the largest cluster in which this peer stays connected to all others. In a larger
-	// one it keeps up to 16 neighbours, and dials the others when it needs them. Default 100.
+	// one it keeps up to 16 neighbours, and dials the others when it needs them. Default 32.
 	FullMesh int
 	// Transient says that this machine may go away at any time, as a laptop does. Its jobs are then owned by
 	// peers that stay. A Client is always transient.

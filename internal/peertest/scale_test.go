@@ -75,15 +75,19 @@ func TestScale(t *testing.T) {
 		lastMinute, _, _ := strings.Cut(string(load), " ")
 		t.Logf("| %d | %s | %.1f s | %.1f s | %s |", n, idle, middle(joins), middle(joinCPUs), lastMinute)
 	}
-	if *scaleJob {
-		workAndLoseATenth(t, c, peers)
+	if !*scaleJob {
+		return
+	}
+	for i := range workAndLoseATenth(t, c, peers) { // Goodbyes, one after the other, would take minutes.
+		c.Peer(i).Kill()
 	}
 }
 
-// workAndLoseATenth runs a job at all peers, and kills a tenth of them while they work.
-func workAndLoseATenth(t *testing.T, c *peertest.Processes, n int) {
+// workAndLoseATenth runs a job at all peers, and kills a tenth of them while they work. It returns how
+// many are left.
+func workAndLoseATenth(t *testing.T, c *peertest.Processes, n int) (left int) {
 	program := exec.CommandContext(t.Context(), peertest.Build(t, "", "build", "./testdata/everywhere"))
-	program.Env = append(os.Environ(), "RAYGO_ADDRESS="+c.Peer(0).Ready.Socket)
+	program.Env = append(os.Environ(), "RAYGO_ADDRESS=unix://"+c.Peer(0).Ready.Socket)
 	program.Stderr = t.Output()
 	out, err := program.StdoutPipe()
 	if err == nil {
@@ -114,6 +118,7 @@ func workAndLoseATenth(t *testing.T, c *peertest.Processes, n int) {
 	if _, err := fmt.Fscanln(out, &results); err != nil || results != n {
 		t.Errorf("the job has %d of %d results: %v", results, n, err)
 	}
+	return left
 }
 
 // watchIdle returns the cells of a row: what the median peer holds, and spends in a second.
