@@ -39,6 +39,22 @@ type ActorOptions struct {
 	// Checkpoint has the state saved: every CheckpointEvery, or with each call if that is 0.
 	Checkpoint      bool          `cbor:"14,keyasint,omitempty"`
 	CheckpointEvery time.Duration `cbor:"15,keyasint,omitempty"`
+
+	// Revives has it start again after its last handle has gone, if a result of it has to be made again.
+	Revives bool `cbor:"16,keyasint,omitempty"`
+	// HoldsDrain has a peer that drains wait for its end, as for a task's. Its program replaces it first.
+	HoldsDrain bool `cbor:"17,keyasint,omitempty"`
+}
+
+// Revives reports whether the options are those of an actor that can start again for a lost result. One
+// with a name cannot, since another may have that name by then.
+func (o *Options) Revives() bool {
+	return o.Actor != nil && o.Actor.Revives && o.Actor.Name == "" && !o.Actor.Checkpoint
+}
+
+// Extended reports whether the options have a field that the last release cannot read in a job's log.
+func (o *Options) Extended() bool {
+	return o.Actor != nil && (o.Actor.Checkpoint || o.Actor.Revives || o.Actor.HoldsDrain)
 }
 
 // IsProxy reports whether the actor stands for one of another job.

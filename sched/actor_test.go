@@ -29,6 +29,12 @@ func on(actor raygo.TaskID) func(*msg.Submit) {
 	return func(e *msg.Submit) { e.Nested = []raygo.ObjectID{handleOf(actor)} }
 }
 
+// idleActor is a constructor that returns at once, in a cluster.
+var idleActor = &kind{do: func(s *site, e *msg.Execute) {
+	delete(s.queues, e.Worker) // its calls do not wait for it
+	s.step(&msg.Yield{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcome: msg.Outcome{Value: inline("")}})
+}}
+
 func (s *sim) constructed(actor raygo.TaskID) {
 	s.t.Helper()
 	e := s.exec(actor)
@@ -283,4 +289,25 @@ func TestCallsOfActorsStartNoWorkersAhead(t *testing.T) {
 	s.expect("workers", len(s.c.Workers()), 0)
 	s.define(opts())
 	s.expect("workers with an ordinary class", len(s.c.Workers()), 4)
+}
+
+func TestADrainWaitsOnlyForActorsThatHoldIt(t *testing.T) {
+	for _, holds := range []bool{false, true} {
+		tw := newCluster(t, 2, 1)
+		a, b := tw.sites[0].start(), tw.sites[1]
+		life := actorOpts(0, raygo.ActorOptions{HoldsDrain: holds})
+		life.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id}
+		actor := a.submit(a.define("new", idleActor, life)).Task()
+		tw.run(time.Second)
+		b.step(&msg.Drain{})
+		tw.run(time.Second)
+		if waits := b.c.Counts().Running > 0; waits != holds {
+			t.Errorf("HoldsDrain is %t, and the peer waits: %t", holds, waits)
+		}
+		a.step(&msg.Release{Proc: a.driver, Objects: []raygo.ObjectID{actor.Object(0), handleOf(actor)}})
+		tw.run(2 * raygo.ActorShutdown)
+		if n := b.c.Counts(); n.Running+n.Unfinished > 0 {
+			t.Errorf("the peer still waits after the actor's end: %+v", n)
+		}
+	}
 }

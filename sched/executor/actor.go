@@ -59,6 +59,12 @@ func (w *worker) becomeActor() {
 	creation.reservedAt = 0 // how long an actor lives says nothing about tasks
 }
 
+// holdsDrain reports whether the peer has to stay until the actor's program has ended it. Of a job that
+// ends with this peer, it need not.
+func (h *actor) holdsDrain() bool {
+	return h.w.job.handsOver && h.creation.class.opts.Actor.HoldsDrain && !h.creation.over
+}
+
 // actorID is the actor that the worker is; zero for a worker of the pool.
 func (w *worker) actorID() raygo.TaskID {
 	if w.actor == nil {

@@ -51,8 +51,8 @@ type Actor struct {
 	// the end. The incarnation gets no calls meanwhile.
 	Dying bool
 
-	// Death is nil while the actor lives or may restart. Once set it is final, and all calls of the
-	// actor fail with it.
+	// Death is nil while the actor lives or may restart. Once set, all calls of the actor fail with
+	// it. It is final, unless the actor is revived for a lost result: see revival.go.
 	Death *raygo.Failure
 
 	// Checkpoint is the state from which the next incarnation starts. If it is nil, that one runs

@@ -8,7 +8,7 @@ type Undefine struct{ Numbers []uint32 }
 func (e *Define) apply(s *State) {
 	cl := &Class{Define: *e, Number: s.NextClass()}
 	cl.role = roleOf(&cl.Options)
-	s.extended = s.extended || cl.Options.Checkpoints()
+	s.extended = s.extended || cl.Options.Extended()
 	s.plain = s.plain && cl.Options.Plain()
 	cl.results, cl.recovery = kindsOf(&cl.Options)
 	if len(s.vacant) > 0 {

@@ -27,6 +27,7 @@ func (a *Actor) unwanted() {
 		return
 	}
 	wasAlive := a.Alive()
+	a.keepConstructor()
 	a.die(raygo.ReasonUnwanted, "no handle to it was left", nil)
 	if wasAlive || a.Crash != nil {
 		a.stopCreation(false)

@@ -51,7 +51,12 @@ func (method) link(t *Task) {
 	}
 }
 
-func (m method) rerun(t *Task) { m.admit(t, t.Pins) }
+func (m method) rerun(t *Task) {
+	if t.actor != nil {
+		t.actor.revive()
+	}
+	m.admit(t, t.Pins)
+}
 
 func (method) settled(t *Task, _ msg.Value) {
 	if t.actor != nil {

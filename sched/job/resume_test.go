@@ -27,9 +27,22 @@ func (a *author) nextExtended() Entry {
 	return a.nextWithActors()
 }
 
+// openingWithRevivals is openingWithActors, with actors that start again for lost results.
+func openingWithRevivals() []Entry {
+	entries := openingWithActors()
+	for _, e := range entries {
+		if d, ok := e.(*Define); ok && d.Options.Actor != nil {
+			reviving := *d.Options.Actor
+			reviving.Revives = true
+			d.Options.Actor, d.Options.MaxRetries = &reviving, -1
+		}
+	}
+	return entries
+}
+
 func TestASnapshotKeepsVacantClassesAndDriversThatResume(t *testing.T) {
 	for seed := range uint64(40) {
-		log := encode(slices.Values(openingWithActors()))
+		log := encode(slices.Values(openingWithRevivals()))
 		owner, restored := replay(t, log), replay(t, log)
 		a := &author{Rand: rand.New(rand.NewPCG(seed, 2)), s: owner}
 		for i := range 400 {

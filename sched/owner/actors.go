@@ -39,7 +39,7 @@ type actor struct {
 	// dirty is true while the actor is in Owners.dirty.
 	dirty bool
 
-	// ended is true once the actor's death has been recorded, which happens only once.
+	// ended is true once the actor's death has been recorded, which happens only once for each death.
 	ended bool
 
 	// arrivals counts the calls so far. It gives each call its number in the order of arrival.
@@ -166,6 +166,7 @@ func (a *actor) changed() {
 	case s.Alive():
 		a.touch()
 	case s.Restarting():
+		a.ended = false // It may have been revived.
 		for _, t := range s.Calls() {
 			a.o.task(t).awaitRestart()
 		}

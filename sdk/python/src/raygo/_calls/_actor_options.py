@@ -80,6 +80,7 @@ _TYPES: dict[str, type] = {
     "max_task_retries": int,
     "max_pending_calls": int,
     "_actor_generator_backpressure_num_objects": int,
+    "_holds_drain": bool,
     "enable_tensor_transport": bool,
     "object_store_memory": object,
 }
@@ -97,6 +98,7 @@ _UNLISTED = (
     "object_store_memory",
     "enable_tensor_transport",
     "_actor_generator_backpressure_num_objects",
+    "_holds_drain",
     "_labels",
     "_metadata",
 )
@@ -203,9 +205,13 @@ def encode(
         _wire.NEEDS_CPU: not names_any and not _groups.may_lack_cpu(shared, encoded.get(_groups.GROUP)),
         _wire.META: meta,
     }
+    if given.get("_holds_drain"):
+        encoded[_wire.ACTOR][_wire.HOLDS_DRAIN] = True
     if given.get("checkpoint"):
         overlap = concurrency > 1 or bool(given.get("concurrency_groups"))
         encoded[_wire.ACTOR] |= _encode_checkpoint(session, given["checkpoint"], interface.name, overlap)
+    elif given.get("max_restarts") and given.get("max_task_retries") and "name" not in given:
+        encoded[_wire.ACTOR][_wire.REVIVES] = True  # as in Ray; the pools of Data rely on it
     return encoded
 
 
