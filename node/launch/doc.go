@@ -14,6 +14,7 @@
 //
 // A program may be able to serve as a template (Spec.Forks). Its second worker with the same
 // command and environment, and all later ones, are then forked from one: see template.go.
+// So is the first, if the template is to import packages.
 //
 // # Isolation
 //

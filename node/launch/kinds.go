@@ -5,10 +5,12 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/launch/cell"
 )
@@ -32,6 +34,7 @@ type kindKey struct {
 }
 
 // kind stands for such workers. The first is a new process, so a template is only paid for where workers repeat.
+// If they import heavy packages, the first is forked too: a template costs little beside a second import.
 type kind struct {
 	kindKey
 	template
@@ -69,12 +72,15 @@ func (t *templates) use(r *room, w *cell.Worker) *kind {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	k := t.kinds[key]
+	if k == nil && len(t.kinds) < maxKinds {
+		k = t.add(key)
+		if !slices.ContainsFunc(w.Env, namesImports) {
+			return nil
+		}
+	}
 	switch {
-	case k == nil && len(t.kinds) >= maxKinds, k != nil && !k.admitted && t.live >= maxTemplates:
+	case k == nil, !k.admitted && t.live >= maxTemplates:
 		t.refusals.Add(1)
-		return nil
-	case k == nil:
-		t.add(key)
 		return nil
 	case !k.admitted:
 		k.admitted, k.counted = true, true
@@ -85,8 +91,10 @@ func (t *templates) use(r *room, w *cell.Worker) *kind {
 	return k
 }
 
+func namesImports(variable string) bool { return strings.HasPrefix(variable, raygo.ImportsVariable+"=") }
+
 // add makes a kind. t.mu is held.
-func (t *templates) add(key kindKey) {
+func (t *templates) add(key kindKey) *kind {
 	k := &kind{kindKey: key, template: template{turn: make(chan struct{}, 1)}}
 	k.life, k.end = context.WithCancel(context.Background())
 	k.idle = time.AfterFunc(templateIdle, func() { t.forget(k) })
@@ -94,6 +102,7 @@ func (t *templates) add(key kindKey) {
 		t.kinds = map[kindKey]*kind{}
 	}
 	t.kinds[key] = k
+	return k
 }
 
 // done ends a use.

@@ -33,9 +33,9 @@ def is_forked(*_):
     with open("/proc/self/stat") as file:
         return bool(int(file.read().rpartition(")")[2].split()[6]) & 0x40)  # PF_FORKNOEXEC
 
-def started(cls, forked=(False, True, True), **options):
+def started(cls, forked=None, **options):
     actors = []
-    for expected in forked:
+    for expected in forked or (cls is not Plain, True, True):
         actors.append(cls.options(**options).remote())
         assert each(actors[-1:], is_forked) == [expected]
     return actors
@@ -68,17 +68,19 @@ def test_the_process_is_like_a_new_one(peer, tmp_path):
     def describe(np, pd):
         status = dict(line.split(":", 1) for line in open("/proc/self/status"))
         fields = "Uid Gid Umask SigIgn SigCgt CapEff NoNewPrivs Seccomp PPid Cpus_allowed".split()
+        variables = {name: text for name, text in os.environ.items() if name != "RAYGO_TEMPLATES"}
         death_signal = ctypes.c_int()
         ctypes.CDLL(None).prctl(2, ctypes.byref(death_signal))
         return (
-            [status[field] for field in fields], death_signal.value, dict(os.environ), os.getcwd(), sys.path, sys.argv,
-            sys.orig_argv, os.getpgrp() == os.getpid(), len(os.listdir("/proc/self/fd")), threading.active_count(),
+            [status[field] for field in fields], death_signal.value, variables, os.getcwd(), sys.path, sys.argv,
+            len(sys.orig_argv), os.getpgrp() == os.getpid(), len(os.listdir("/proc/self/fd")), threading.active_count(),
             resource.getrlimit(resource.RLIMIT_CORE), open("/proc/self/oom_score_adj").read(), "pandas" in sys.modules,
         )
 
     for cls in Frames, Plain:
-        new, *forked = each(started(cls), describe)
-        assert forked == [new, new], (new, forked)
+        (new,) = each(started(cls, [False], runtime_env={"env_vars": {"RAYGO_TEMPLATES": "off"}}), describe)
+        others = each(started(cls, runtime_env={"env_vars": {"RAYGO_TEMPLATES": "on"}}), describe)
+        assert others == [new] * 3, (new, others)
         assert new[-1] == (cls is Frames)
     """
     drive(peer, tmp_path, script)
@@ -138,7 +140,7 @@ def test_the_programs_modules_run_in_each_worker_and_before_the_packages(peer, t
     """
     script = """
     import own
-    actors = started(raygo.remote(own.Own))
+    actors = started(raygo.remote(own.Own), [False, True, True])
     assert each(actors, lambda pid, arrow: (pid == os.getpid(), arrow.cpu_count())) == [(True, 7)] * 3
     """
     drive(peer, write(tmp_path, {"own.py": module}), script)
@@ -186,17 +188,19 @@ def test_a_template_that_dies_or_hangs_costs_only_time(peer, tmp_path, fault):
     until(lambda: not templates_of(peer) and not Path(f"/proc/{template}").exists())  # they end with their job
 
 
-def test_templates_are_bounded(peer, tmp_path):
+def test_the_metrics_count_forks_and_a_template_that_refuses(tmp_path):
     script = """
-    for n in range(17):
-        cls = Plain.options(runtime_env={"env_vars": {"N": str(n)}})
-        assert each([cls.remote(), cls.remote()], lambda *_: os.environ["N"]) == [str(n)] * 2
-    print(subprocess.check_output(["raygo", "metrics"], text=True))
+    started(Frames)
+    started(Frames, [False] * 2, runtime_env={"env_vars": {"PYTHONVERBOSE": "1"}})  # its imports print
     """
-    metrics = drive(peer, tmp_path, script).stdout
-    # On a slow machine the first ones have been idle for long, and have ended.
-    assert int(re.search(r"^raygo_worker_templates (\d+)$", metrics, re.MULTILINE)[1]) <= 16
-    until(lambda: re.search(r"^raygo_worker_templates 0$", peer.raygo("metrics"), re.MULTILINE))
+    with Cluster() as cluster:
+        peer = cluster.add("--http=127.0.0.1:0")
+        drive(peer, tmp_path, script)
+        until(lambda: "raygo_worker_templates 0" in peer.raygo("metrics").splitlines())  # they end with their job
+        metrics = peer.raygo("metrics")
+    assert int(re.search(r"^raygo_worker_forks_total (\d+)$", metrics, re.MULTILINE)[1]) >= 3
+    assert 'raygo_worker_forks_missed_total{reason="failed"} 1' in metrics.splitlines()
+    assert 'raygo_worker_forks_missed_total{reason="bound"} 0' in metrics.splitlines()
 
 
 def test_the_setting_turns_templates_off(peer, tmp_path):

@@ -9,15 +9,26 @@ from __future__ import annotations
 import itertools
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from raygo._env import _late, _search
 
 VARIABLE = "RAYGO_IMPORTS"  # raygo.ImportsVariable
 
-# Before you add one, find out what its import reads, draws and starts. Serve is absent since it keeps its process ID,
-# and RLlib since it imports whatever environments and frameworks it finds.
-KNOWN = ("numpy", "pandas", "pyarrow", "torch", "ray.data", "ray.train", "ray.tune")
+# Before you add one, find out what its import reads, draws and starts: `_template._renew` must replace what a
+# process has for itself. RLlib is absent since it imports whatever environments and frameworks it finds.
+KNOWN = ("numpy", "pandas", "pyarrow", "torch", "ray.data", "ray.serve", "ray.train", "ray.tune")
+
+# What the import of a package brings with it. Naming those too would only give its classes different templates.
+_BRINGS = {
+    "pandas": ("numpy",),
+    "ray.data": ("numpy", "pandas", "pyarrow"),
+    "ray.train": ("numpy", "pandas", "pyarrow"),
+    "ray.tune": ("numpy", "pandas", "pyarrow", "ray.train"),
+}
+
+# What each forked worker calls, for packages whose private names only `_libraries` may know.
+renewals: set[Callable[[], object]] = set()
 
 _MAX_OPCODES = 20_000  # the rest of a longer pickle is data
 _SUBIMPORT = ("cloudpickle.cloudpickle", "subimport")
@@ -34,7 +45,8 @@ def variables(pickled: bytes) -> dict[str, str]:
             found[package] = None
         elif not _is_harmless(module):
             break
-    return {VARIABLE: ",".join(found)} if found else {}
+    brought = {name for package in found for name in _BRINGS.get(package, ())}
+    return {VARIABLE: ",".join(name for name in found if name not in brought)} if found else {}
 
 
 def _file_of(module: str) -> str:

@@ -172,3 +172,5 @@ def _renew() -> None:
         torch.default_generator.seed()
     if process := sys.modules.get("multiprocessing.process"):
         process.current_process().authkey = os.urandom(32)
+    for renewal in _heavy.renewals:
+        renewal()
