@@ -32,6 +32,28 @@ def test_a_result_is_made_again_after_its_peer_was_removed(no_session):
     assert "RAYGO_ADDRESS" not in os.environ
 
 
+def test_an_actor_that_has_ended_comes_back_to_make_a_lost_result(no_session):
+    @raygo.remote(num_cpus=1, max_restarts=-1, max_task_retries=-1)
+    class Maker:
+        def __init__(self, part):
+            self.part = part
+
+        def make(self):
+            return raygo.get_runtime_context().get_node_id(), self.part * 2
+
+    def has_ended():
+        return [actor.state for actor in state.list_actors()] == ["DEAD"]
+
+    with Cluster(initialize_head=True, connect=True, head_node_args={"num_cpus": 0}) as cluster:
+        first = cluster.add_node()
+        ref = Maker.remote(b"x" * (1 << 20)).make.remote()
+        eventually(has_ended)
+        cluster.remove_node(first)
+        second = cluster.add_node()
+        assert raygo.get(ref, timeout=DEADLINE) == (second.node_id, b"x" * (2 << 20))
+        eventually(has_ended)
+
+
 def test_a_task_says_that_its_peer_or_its_job_has_ended(no_session, tmp_path):
     nap = raygo.remote(max_retries=0)(lambda: (tmp_path / "runs").touch() or time.sleep(3600))
     with Cluster(initialize_head=True, connect=True, head_node_args={"num_cpus": 0}) as cluster:

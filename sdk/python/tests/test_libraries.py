@@ -111,6 +111,29 @@ def test_the_ends_of_objects_and_actors_are_those_that_the_owner_sees(tmp_path):
     run_text(tmp_path, program)
 
 
+@pytest.mark.parametrize(
+    "package, base, drawn",
+    [
+        ("ray.serve", "Application", "logging.getLogger('ray.serve').handlers[0].formatter.component_log_fmt"),
+        pytest.param("torch", "nn.Module", "torch.rand(1).item()", marks=pytest.mark.long),
+    ],
+)
+def test_forked_workers_do_not_share_what_an_import_has_drawn(tmp_path, package, base, drawn):
+    program = f"""
+        import logging, {package}
+        @ray.remote
+        class Worker({package}.{base}):
+            def __init__(self):
+                pass
+            def draw(self):
+                is_forked = int(open("/proc/self/stat").read().rpartition(")")[2].split()[6]) & 0x40
+                return is_forked and {drawn}
+        drawn = ray.get([Worker.remote().draw.remote() for _ in range(3)])
+        assert all(drawn) and len(set(drawn)) == 3, drawn
+    """
+    run_text(tmp_path, program)
+
+
 def test_the_namespace_reports_a_connection_to_another_address():
     # The address is one for documentation, and the program itself listens on it.
     program = "import socket; s = socket.create_server(('', 81)); socket.create_connection(('192.0.2.1', 81))"

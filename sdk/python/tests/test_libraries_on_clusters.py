@@ -1,8 +1,11 @@
 """Ray's libraries on several peers: from a laptop, submitted, and while machines are lost."""
 
+import contextlib
+import http.client
 import json
 import os
 import subprocess
+import threading
 import time
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
@@ -104,6 +107,80 @@ def test_a_run_survives_the_machine_that_it_works_on(cluster, library):
         assert not run.done(), run.result()
         peer_of(cluster, os.readlink(sprung)).kill()
         run.result()
+
+
+def test_the_blocks_of_a_pool_that_has_ended_are_made_again(cluster):
+    program = """
+        import numpy as np, time
+        from ray.util.state import list_actors
+        class Widen:
+            def __call__(self, batch):
+                return {"id": batch["id"], "wide": np.ones((len(batch["id"]), 50_000))}
+        pool = ray.data.ActorPoolStrategy(size=1)
+        wide = ray.data.range(8, override_num_blocks=4).map_batches(Widen, compute=pool).materialize()
+        while any("Widen" in actor.class_name and actor.state != "DEAD" for actor in list_actors()):
+            time.sleep(0.1)
+        os.symlink("ended", {ended!r})
+        while sum(node["Alive"] for node in ray.nodes()) == 2 and ray.cluster_resources().get("first"):
+            time.sleep(0.1)
+        assert wide.sort("id").sum("id") == 28
+    """
+    driver, first, ended = cluster.add(cpus=0), cluster.add("--resources=first=1", cpus=2), cluster.dir / "ended"
+    with ThreadPoolExecutor() as pool:
+        run = pool.submit(run_text, cluster.shared, program.replace("{ended!r}", repr(str(ended))), env=driver.env)
+        wait_for(lambda: ended.is_symlink() or run.done())
+        first.kill()
+        cluster.add(cpus=2)
+        run.result()
+
+
+@pytest.mark.parametrize("drains", ["the controller's peer", "another"])
+def test_a_draining_machine_fails_no_request(cluster, drains):
+    application = """
+        import asyncio
+        from ray import serve
+        @serve.deployment(num_replicas=2, ray_actor_options={"num_cpus": 1})
+        async def where():
+            await asyncio.sleep(0.2)
+            return ray.get_runtime_context().get_node_id()
+        serve.run(where.bind())
+    """
+
+    def get(proxy, path):
+        proxy.request("GET", path)
+        answer = proxy.getresponse()
+        return answer.status, answer.read().decode()
+
+    def is_healthy(proxy):
+        try:
+            return get(proxy, "/-/healthz")[0] == 200
+        except OSError:
+            return False
+
+    def ask():
+        """All proxies share the port here. As a load balancer does, this uses only those that call themselves well."""
+        while not over.wait(0.1):
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", 8000, timeout=PATIENCE)) as proxy:
+                if is_healthy(proxy):
+                    status, text = get(proxy, "/")
+                    assert status == 200, text
+                    answers.append(text)
+
+    first, second = (cluster.add(f"--drain-timeout={PATIENCE}s") for _ in range(2))
+    run_text(cluster.shared, application, env=first.env)
+    spare, answers, over = cluster.add(), [], threading.Event()
+    with ThreadPoolExecutor() as pool:
+        clients = [pool.submit(ask) for _ in range(4)]
+        try:
+            wait_for(lambda: len(set(answers)) == 2 or any(client.done() for client in clients))
+            (second if drains == "another" else first).stop()
+            enough = len(answers) + 20
+            wait_for(lambda: len(answers) > enough or any(client.done() for client in clients))
+        finally:
+            over.set()
+        for client in clients:
+            client.result()
+    assert spare in [peer_of(cluster, id) for id in answers]
 
 
 def test_an_application_outlives_its_program_and_the_first_machine(cluster):

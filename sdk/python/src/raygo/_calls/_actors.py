@@ -197,7 +197,7 @@ def create(
     meta = interface.encode()
     code = source.code(session, (), False)
     encoded = _actor_options.encode(session, options, interface, meta, source.function.__qualname__)
-    encoded[_wire.ENV] |= code.variables
+    encoded[_wire.ENV] |= code.variables | source.variables
     written = getattr(source.function.__init__, "__code__", None)
     definition = {
         _wire.CLASS_FUNCTION: f"{interface.name}.__init__",

@@ -9,7 +9,7 @@ from typing import Any
 from raygo import remote_function
 from raygo._calls import _cluster, _groups
 from raygo._calls._strategies import NODE_ID, NodeAffinitySchedulingStrategy, PlacementGroupSchedulingStrategy
-from raygo._libraries import _peers
+from raygo._libraries import _peers, _serve
 from raygo._objects import _session
 from raygo.actor import ActorClass
 from raygo.util import get_current_placement_group
@@ -29,6 +29,8 @@ _helpers: dict[str, object] = {}  # the handles of those that this process has s
 def start_actor(original: Callable[..., Any], cls: ActorClass[Any], /, *args: Any, **kwargs: Any) -> Any:
     """Give each job helpers of its own, which end with it. Detached ones would keep a machine for ever."""
     namespace = cls._default_options.get("namespace")
+    if str(cls.__module__).startswith("ray.serve._private."):
+        cls = _serve.prepare_actor(cls)
     if namespace not in _OF_HELPERS:
         _ask_tune(cls.__ray_actor_class__, {"num_cpus": 0, **cls._default_options})
         return original(cls, *args, **kwargs)
@@ -61,6 +63,8 @@ def _ask_tune(target: Any, options: Mapping[str, Any]) -> None:
 
 def find_actor(original: Callable[..., Any], name: str, namespace: str | None = None) -> Any:
     """Look for such a helper where `start_actor` has put it."""
+    if isinstance(name, str) and _serve.INCARNATION in name:
+        return _serve.find_proxy(original, name, namespace)
     return original(name, _session.current().job if namespace in _OF_HELPERS else namespace)
 
 
@@ -87,7 +91,8 @@ def _is_bridge(peer: str) -> bool:
 
 
 def _near_the_owner() -> NodeAffinitySchedulingStrategy:
-    return NodeAffinitySchedulingStrategy(_cluster.head(_peers.rows()), soft=True)
+    """Prefer the job's owner, unless that drains."""
+    return NodeAffinitySchedulingStrategy(_cluster.head(_peers.rows()), soft=True, _spill_on_unavailable=True)
 
 
 def matches(labels: Mapping[str, str], selector: Mapping[str, str]) -> bool:

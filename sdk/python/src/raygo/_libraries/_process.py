@@ -20,6 +20,7 @@ from raygo._objects import _session, _values
 from raygo._objects._refs import ObjectRef
 from raygo._protocol import _wire
 from raygo._protocol._ids import ActorID
+from raygo._worker import _method
 from raygo.runtime_context import RuntimeContext, is_initialized
 
 
@@ -72,6 +73,13 @@ def dumps(obj: object, protocol: int | None = None, buffer_callback: Any = None)
     file = io.BytesIO()
     _KeepsFileNames(file, protocol, buffer_callback).dump(obj)
     return file.getvalue()
+
+
+def leave_call(task_id: None) -> None:
+    """Part this asyncio task from the actor's call that it runs in. That call's cancel then spares its later calls."""
+    if task_id is not None:
+        raise NotImplementedError("raygo cannot move an asyncio task into another call: async_task_id takes only None")
+    _method.current.set(None)
 
 
 class Serialization:

@@ -29,6 +29,7 @@ def _refused_classes(why: str, *names: str) -> dict[str, Any]:
 
 
 _NO_JAVA = "raygo runs no Java."
+_NO_PROCESSES = "it is about Ray's own processes, and none of them runs."
 
 # These have constants and plain helpers. What raygo's module lacks is taken from the wheel's.
 COMPLETED_BY_THE_WHEEL = ("ray._private.ray_constants", "ray.util.annotations", "ray.util.debug")
@@ -36,8 +37,11 @@ COMPLETED_BY_THE_WHEEL = ("ray._private.ray_constants", "ray.util.annotations", 
 # The libraries use modules of these packages without importing them, since Ray's own start has done so.
 IMPORTED_IN_PASSING = ("ray._common", "ray._common.usage", "ray.core", "ray.core.generated")
 
-# Defaults of the libraries' own settings, which keep them away from what is refused.
-VARIABLES = {"RAY_DATA_ENABLE_LINEAGE_RECONSTRUCTION_RESOURCE_ACCOUNTING": "0"}
+# Other defaults for the libraries' own settings.
+VARIABLES = {
+    "RAY_DATA_ENABLE_LINEAGE_RECONSTRUCTION_RESOURCE_ACCOUNTING": "0",  # it is refused
+    "RAY_SERVE_PROXY_MIN_DRAINING_PERIOD_S": "10",  # Serve's 30 would outlast a peer's --drain-timeout
+}
 
 NAMES: dict[str, dict[str, Any]] = {
     # Added to raygo's modules.
@@ -59,6 +63,7 @@ NAMES: dict[str, dict[str, Any]] = {
             "get_local_ongoing_lineage_reconstruction_tasks",
         ),
     },
+    "ray._private.services": _refused_classes(_NO_PROCESSES, "ProcessInfo"),
     "ray._private.state": {"state": _peers.Cluster()},
     "ray._private.worker": {
         "_global_node": Computed(_process.node),
@@ -79,6 +84,7 @@ NAMES: dict[str, dict[str, Any]] = {
         "RAY_NODE_TPU_WORKER_ID_KEY": "ray.io/tpu-worker-id",
         "RESOURCE_UNIT_SCALING": _wire.UNIT,
         "StreamingGeneratorStats": _streams.ItemStats,
+        "async_task_id": SimpleNamespace(set=_process.leave_call),
         "build_address": _network.build_address,
         "get_all_interfaces_ip": _network.any_address,
         "get_authentication_mode": _network.authentication_mode,
@@ -95,6 +101,7 @@ NAMES: dict[str, dict[str, Any]] = {
         **_refused(_network.NO_TOKENS, "validate_authentication_token"),
         **_refused_classes(_network.NO_TOKENS, "AuthenticationTokenLoader"),
         **_refused_classes("peers do not collect Ray's events.", "EventRecorder", "RayEvent"),
+        **_refused_classes(_NO_PROCESSES, "Config", "GcsClientOptions", "GlobalStateAccessor"),
     },
     "ray.actor": {
         "ActorClass.remote": Around(_places.start_actor),
@@ -138,14 +145,22 @@ NAMES: dict[str, dict[str, Any]] = {
     "ray.serve._private.default_impl": {"get_controller_impl": Around(_serve.refuse_tokens)},
     # Replaced, because peers differ from Ray's nodes.
     "ray.data._internal.execution.operators.actor_pool_map_operator": {
-        # Peers never bring back an actor that has ended, to make its results again.
+        # Peers keep no labels of tasks, so an actor that is back to make its results again is not counted.
         "ActorPoolMapOperator._num_lineage_reconstructed_actors": lambda operator, pool: 0,
     },
-    "ray.serve._private.cluster_node_info_cache": {"binary_to_hex": lambda peer: peer.hex()},
+    "ray.serve._private.cluster_node_info_cache": {
+        "ClusterNodeInfoCache.update": Around(_serve.leave_a_draining_peer),
+        "binary_to_hex": lambda peer: peer.hex(),
+    },
     "ray.serve._private.config": {
         "ReplicaConfig._validate_max_replicas_per_node": Around(_serve.refuse_limit_per_node),
     },
     "ray.serve._private.http_util": {"set_socket_reuse_port": Around(_serve.answer_at_once)},
+    "ray.serve._private.logging_utils": {"configure_default_serve_logger": Around(_serve.name_own_process)},
+    "ray.serve._private.proxy_request_response": {
+        "ASGIProxyRequest.serialized_replica_arg": Around(_serve.name_incarnation),
+    },
+    "ray.serve._private.proxy_state": {"ProxyStateManager._start_proxies_if_needed": Around(_serve.adopt_proxies)},
     "ray.serve._private.utils": {"get_head_node_id": Around(_serve.controllers_peer)},
     "ray.util.client.common": _refused_classes("raygo has no Ray Client.", "ClientObjectRef"),
 }

@@ -55,6 +55,10 @@ class FutureSession(Session):
         self.complete(ref, future)
         return future
 
+    def value_of(self, ref: ObjectRef[T]) -> T:
+        """Wait for the ref's value."""
+        return cast(T, _store.get(self, [ref], None)[0])
+
     def complete(self, ref: ObjectRef[T], future: Future[T]) -> None:
         """Give the future the ref's value or error, once there is one."""
         entry = ref._entry

@@ -86,6 +86,8 @@ class ObjectRefGenerator(Generic[T]):
         return self
 
     async def __anext__(self) -> ObjectRef[T]:
+        if (ref := self._take()) is not None:
+            return ref
         import asyncio
 
         loop, changed = asyncio.get_running_loop(), asyncio.Event()

@@ -161,10 +161,14 @@ class ObjectRef(Generic[T]):
     _condition = add_done_callback  # what concurrent.futures.wait asks for
 
     def __await__(self) -> Generator[Any, None, T]:
+        entry = self._entry
+        if entry.value is not None and entry.value[0] == _wire.INLINE:  # no other thread has to fetch it
+            yield  # other tasks get their turn, as at any await of a ref
+            return cast(T, entry.session.value_of(self))
         future = self.as_future()
-        if self._entry.value is not None:
+        if entry.value is not None:
             return (yield from future)
-        with self._entry.session.blocked():
+        with entry.session.blocked():
             return (yield from future)
 
     def __hash__(self) -> int:

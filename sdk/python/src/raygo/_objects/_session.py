@@ -189,6 +189,10 @@ class Session(Connection, abc.ABC):
     def future(self, ref: Any) -> Future[Any]:
         """Make a future that gets the value or error of an ObjectRef."""
 
+    @abc.abstractmethod
+    def value_of(self, ref: Any) -> Any:
+        """Wait for the value of an ObjectRef."""
+
     def new_task_id(self) -> bytes:
         """Make the ID of a call or a put."""
         number = next(self._sequence)

@@ -125,8 +125,9 @@ class Host:
     def serve(self) -> NoReturn:
         """Live until the peer or the actor itself ends it, and then end the process."""
         if self.is_async:
-            from raygo._worker._async_lane import AsyncCall, AsyncLane  # asyncio takes long to import
+            from raygo._worker._async_lane import AsyncCall, AsyncLane, choose_loops  # asyncio takes long to import
 
+            choose_loops()
             self._kind = AsyncCall
             self._lanes[""] = self._loop = AsyncLane(self, self._limit(""))
         elif self._limit("") == 1:

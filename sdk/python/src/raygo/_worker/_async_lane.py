@@ -5,7 +5,10 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import contextvars
+import importlib
+import os
 import threading
+import warnings
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from concurrent.futures import Future
@@ -13,6 +16,7 @@ from time import monotonic_ns
 from types import AsyncGeneratorType, CoroutineType
 from typing import Any, Protocol
 
+from raygo._protocol import _wire
 from raygo._worker import _deadlocks
 from raygo._worker._lanes import allow_signals
 from raygo._worker._method import Call, current
@@ -112,6 +116,14 @@ async def _gathered(generator: Any, most: int) -> Iterator[Any]:
             raise failure
 
     return replay()
+
+
+def choose_loops() -> None:
+    """Have this process use uvloop, if its actor's class asks for that and it is installed."""
+    if os.environ.pop(_wire.UVLOOP, None):
+        with contextlib.suppress(ImportError), warnings.catch_warnings():
+            warnings.simplefilter("ignore", DeprecationWarning)  # only a policy reaches the loops of other threads
+            asyncio.set_event_loop_policy(importlib.import_module("uvloop").EventLoopPolicy())
 
 
 class AsyncLane:

@@ -42,8 +42,8 @@ class Metric:
         return {"name": self._name, "description": self._description, **tags}
 
     def _record(self, value: float, tags: Tags | None = None) -> None:
-        labels = {**self._default_tags, **(tags or {})}
-        _samples.record(self._family, frozenset((key, str(text)) for key, text in labels.items()), float(value))
+        labels = {**self._default_tags, **tags} if tags else self._default_tags
+        _samples.record(self._family, frozenset(zip(labels, map(str, labels.values()), strict=True)), float(value))
 
 
 class Counter(Metric):

@@ -21,7 +21,7 @@ FILES = {
     ".".join(path.relative_to(ROOT.parent).with_suffix("").parts).removesuffix(".__init__"): path
     for path in ROOT.rglob("*.py")
 }
-NOT_FOR_PROGRAMS = re.compile(r"example|test|benchmark|llm|scripts|release")
+NOT_FOR_PROGRAMS = re.compile(r"example|test(?!_utils$)|benchmark|llm|scripts|release")
 CLASSES = {
     ("ray.actor", "ActorHandle"): ray.actor.ActorHandle,
     ("ray._private.object_ref_generator", "ObjectRefGenerator"): ray.ObjectRefGenerator,
