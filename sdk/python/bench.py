@@ -2,7 +2,7 @@
 
 Each turn is a new process with a cluster of its own. A figure is the median of the turns, with the least and
 the most. The array and the sort need numpy, and the data frames pandas.
-Run it on a machine that does nothing else.
+Run it on a machine that does nothing else. `bench.py libraries` measures Ray's libraries instead.
 
 At every start Ray asks the metadata addresses of the clouds, even with its usage statistics off. So turns run in a
 network namespace that has only loopback. Where `unshare` cannot make one, Ray runs only with --network.
@@ -16,6 +16,7 @@ import importlib.util
 import itertools
 import json
 import os
+import re
 import shutil
 import socket
 import statistics
@@ -30,6 +31,9 @@ from types import ModuleType
 MEMORY = "memory of an idle actor"
 PANDAS_MEMORY = "memory of an actor with pandas"
 
+Cases = dict[str, tuple[Callable[[], object], int]]  # for each, its work and how many calls that makes
+Figures = dict[str, tuple[float, int]]  # for each case, its seconds or bytes, and its calls
+
 
 def repeat(work, seconds):
     """Return the seconds that one run of `work` takes, after one run to warm up."""
@@ -41,13 +45,19 @@ def repeat(work, seconds):
     return (time.perf_counter() - start) / runs
 
 
+def measure(cases: Cases, args: argparse.Namespace) -> Figures:
+    """Measure the cases that --only chooses."""
+    chosen = {case: how for case, how in cases.items() if re.search(args.only, case)}
+    return {case: (repeat(work, args.seconds), calls) for case, (work, calls) in chosen.items()}
+
+
 def pss(pid):
     """Return the memory of a process, with its share of what it shares: its PSS."""
     with open(f"/proc/{pid}/smaps_rollup") as file:
         return next(int(line.split()[1]) << 10 for line in file if line.startswith("Pss:"))
 
 
-def actor_cases(ray, seconds):
+def actor_cases(ray, args):
     """Measure actors."""
 
     @ray.remote
@@ -87,11 +97,11 @@ def actor_cases(ray, seconds):
         "groups made, ready and removed": (group, 1),
         "actors started, 20 at a time": (lambda: start(20), 20),
     }
-    results = {case: (repeat(work, seconds), calls) for case, (work, calls) in cases.items()}
-    return results | {MEMORY: (statistics.median(sizes), 0)}
+    results = measure(cases, args)
+    return results | {MEMORY: (statistics.median(sizes), 0)} if sizes else results
 
 
-def pandas_actor_cases(ray: ModuleType, seconds: float) -> dict[str, tuple[float, int]]:
+def pandas_actor_cases(ray: ModuleType, args: argparse.Namespace) -> Figures:
     """Measure the start and the memory of actors whose class uses pandas."""
     import pandas as pd
 
@@ -110,11 +120,11 @@ def pandas_actor_cases(ray: ModuleType, seconds: float) -> dict[str, tuple[float
             ray.kill(actor)
 
     sizes: list[float] = []
-    duration = repeat(start, seconds)
-    return {"actors with pandas started": (duration, 20), PANDAS_MEMORY: (statistics.median(sizes), 0)}
+    results = measure({"actors with pandas started": (start, 20)}, args)
+    return results | {PANDAS_MEMORY: (statistics.median(sizes), 0)} if sizes else results
 
 
-def checkpoint_cases(ray: ModuleType, seconds: float) -> dict[str, tuple[float, int]]:
+def checkpoint_cases(ray: ModuleType, args: argparse.Namespace) -> Figures:
     """Measure a counter that is saved with every call: by raygo, or on Ray by itself, in a file that is not synced."""
 
     class Counter:
@@ -138,10 +148,10 @@ def checkpoint_cases(ray: ModuleType, seconds: float) -> dict[str, tuple[float, 
             "5,000 in flight, a saved counter": (lambda: ray.get([counter.add.remote() for _ in range(5000)]), 5000),
             "one at a time, a saved counter": (lambda: ray.get(counter.add.remote()), 1),
         }
-        return {case: (repeat(work, seconds), calls) for case, (work, calls) in cases.items()}
+        return measure(cases, args)
 
 
-def small_programs(ray: ModuleType, seconds: float) -> dict[str, tuple[float, int]]:
+def small_programs(ray: ModuleType, args: argparse.Namespace) -> Figures:
     """Measure whole programs of small tasks."""
 
     @ray.remote
@@ -168,7 +178,7 @@ def small_programs(ray: ModuleType, seconds: float) -> dict[str, tuple[float, in
         "a tree of 4,000 small tasks": lambda: tree(2000),
         "2,000 tasks of 1 ms": lambda: ray.get([compute.remote(0.001) for _ in range(2000)]),
     }
-    return {case: (repeat(work, seconds), 0) for case, work in programs.items()}
+    return measure({case: (work, 0) for case, work in programs.items()}, args)
 
 
 def sort_program(ray: ModuleType, mib: int) -> Callable[[], None]:
@@ -251,29 +261,29 @@ def turn(args):
         ref = ray.put(array)
         assert ray.get([total.remote(ref) for _ in range(4)]) == [len(array)] * 4
 
-    def measure(case, work, calls=0):
-        results[case] = repeat(work, args.seconds), calls
+    def add(case, work, calls=0):
+        results.update(measure({case: (work, calls)}, args))
 
     in_flight(1)
     results = {"import to first result": (time.perf_counter() - start, 0)}
-    measure("1,000 in flight", lambda: in_flight(1000), 1000)
-    measure("10,000 in flight", lambda: in_flight(10_000), 10_000)
-    measure("one at a time", lambda: ray.get(echo.remote(0)), 1)
+    add("1,000 in flight", lambda: in_flight(1000), 1000)
+    add("10,000 in flight", lambda: in_flight(10_000), 10_000)
+    add("one at a time", lambda: ray.get(echo.remote(0)), 1)
     refs = [echo.remote(i) for i in range(1000)]
-    measure("wait for each of 1,000 ready refs", lambda: wait_for_each(refs))
-    measure("make 1,000 calls, wait for each", lambda: wait_for_each([echo.remote(i) for i in range(1000)]))
-    results |= small_programs(ray, args.seconds)
+    add("wait for each of 1,000 ready refs", lambda: wait_for_each(refs))
+    add("make 1,000 calls, wait for each", lambda: wait_for_each([echo.remote(i) for i in range(1000)]))
+    results |= small_programs(ray, args)
     if importlib.util.find_spec("pandas"):
-        measure("join and sum 64 data frames", frames_program(ray))
+        add("join and sum 64 data frames", frames_program(ray))
     if args.mib and importlib.util.find_spec("numpy"):
         array = importlib.import_module("numpy").ones(args.mib << 17)
-        measure(f"{args.mib:,} MiB array to four tasks", lambda: share(array))
-        measure(f"sort {args.mib // 2:,} MiB", sort_program(ray, args.mib // 2))
+        add(f"{args.mib:,} MiB array to four tasks", lambda: share(array))
+        add(f"sort {args.mib // 2:,} MiB", sort_program(ray, args.mib // 2))
     # Last, because the actors' processes take a while to end.
-    results |= checkpoint_cases(ray, args.seconds)
-    results |= actor_cases(ray, args.seconds)
+    results |= checkpoint_cases(ray, args)
+    results |= actor_cases(ray, args)
     if importlib.util.find_spec("pandas"):
-        results |= pandas_actor_cases(ray, args.seconds)
+        results |= pandas_actor_cases(ray, args)
     ray.shutdown()
     return results
 
@@ -320,9 +330,13 @@ def figure(case: str, amounts: list[float], calls: int) -> str:
 
 
 def main():
+    if sys.argv[1:2] == ["libraries"]:
+        importlib.import_module("bench_libraries").main(sys.argv[2:])
+        return
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--turns", type=int, default=3, help="of each system (default 3)")
     parser.add_argument("--seconds", type=float, default=1.0, help="that a case is repeated for (default 1)")
+    parser.add_argument("--only", default="", metavar="REGEXP", help="measure only the cases that this finds")
     parser.add_argument("--cpus", type=int, default=len(os.sched_getaffinity(0)), help="(default all)")
     parser.add_argument(
         "--mib", type=int, default=1024, help="of the array, and twice the sort; 0: neither (default 1024)"

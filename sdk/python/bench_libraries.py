@@ -15,8 +15,8 @@ import tempfile
 import time
 
 import bench
+from bench import Figures
 
-Figures = dict[str, tuple[float, int]]  # for each case, its seconds and how many calls it makes
 CONNECTIONS = 32
 
 
@@ -73,6 +73,8 @@ async def requests_for(seconds: float) -> list[float]:
         writer.write(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
         answer = await reader.readuntil(b"<end>")
         assert answer.startswith(b"HTTP/1.1 200"), answer
+        if b"transfer-encoding: chunked" in answer:
+            await reader.readuntil(b"0\r\n\r\n")
         times.append(time.perf_counter() - start)
     writer.close()
     return times

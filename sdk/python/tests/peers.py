@@ -56,7 +56,10 @@ class Peer:
         for folder in private.values():
             os.makedirs(folder, exist_ok=True)
         command = ["raygo-peer", f"--data-dir={home}", f"--socket={home}.sock", "--http=off", "--log-level=warn"]
-        self.process = subprocess.Popen([*command, *flags], stdout=subprocess.PIPE, env=os.environ | private)
+        stdin = subprocess.PIPE if "--kept-by=stdin" in flags else None
+        self.process = subprocess.Popen(
+            [*command, *flags], stdin=stdin, stdout=subprocess.PIPE, env=os.environ | private
+        )
         self.env = os.environ | {"RAYGO_ADDRESS": f"unix://{home}.sock"}
 
     def kill(self):

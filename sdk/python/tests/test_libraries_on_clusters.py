@@ -120,17 +120,38 @@ def test_the_blocks_of_a_pool_that_has_ended_are_made_again(cluster):
         wide = ray.data.range(8, override_num_blocks=4).map_batches(Widen, compute=pool).materialize()
         while any("Widen" in actor.class_name and actor.state != "DEAD" for actor in list_actors()):
             time.sleep(0.1)
-        os.symlink("ended", {ended!r})
-        while sum(node["Alive"] for node in ray.nodes()) == 2 and ray.cluster_resources().get("first"):
+        os.symlink("ended", os.environ["ENDED"])
+        while ray.cluster_resources().get("first"):
             time.sleep(0.1)
         assert wide.sort("id").sum("id") == 28
     """
     driver, first, ended = cluster.add(cpus=0), cluster.add("--resources=first=1", cpus=2), cluster.dir / "ended"
     with ThreadPoolExecutor() as pool:
-        run = pool.submit(run_text, cluster.shared, program.replace("{ended!r}", repr(str(ended))), env=driver.env)
+        run = pool.submit(run_text, cluster.shared, program, env=driver.env | {"ENDED": str(ended)})
         wait_for(lambda: ended.is_symlink() or run.done())
         first.kill()
         cluster.add(cpus=2)
+        run.result()
+
+
+def test_helpers_keep_no_machine_and_metrics_reach_the_peer(cluster):
+    program = """
+        import subprocess, time, ray.data
+        from ray import tune
+        assert ray.data.range(8, override_num_blocks=8).map(lambda row: row).count() == 8
+        assert not tune.Tuner(lambda _: None, tune_config=tune.TuneConfig(num_samples=3)).fit().errors
+        os.symlink("done", os.environ["DONE"])
+        while sum(node["Alive"] for node in ray.nodes()) > 1:
+            time.sleep(0.1)
+        while "\\nray_data_" not in subprocess.check_output(["raygo", "metrics"], text=True):
+            time.sleep(0.1)
+    """
+    first, done = cluster.add("--http=127.0.0.1:0"), cluster.dir / "done"
+    second = cluster.add("--idle-timeout=1s", "--kept-by=stdin", cpus=2)
+    with ThreadPoolExecutor() as pool:
+        run = pool.submit(run_text, cluster.shared, program, env=first.env | {"DONE": str(done)})
+        wait_for(lambda: done.is_symlink() or run.done())
+        second.process.communicate(timeout=PATIENCE)  # which closes its stdin
         run.result()
 
 

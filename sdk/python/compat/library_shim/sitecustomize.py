@@ -3,6 +3,7 @@
 import os
 import sys
 from importlib.machinery import ModuleSpec
+from types import ModuleType
 
 
 class _Finder:
@@ -17,3 +18,13 @@ class _Finder:
 
 
 sys.meta_path.append(_Finder())
+
+# The wheel has dropped these. Files import them for a few of their tests, which fail on Ray too.
+_DROPPED = {
+    "ray.data._internal.plan": ("ExecutionPlan",),
+    "ray.data._internal.logical.util": ("_op_name_white_list", "_recorded_operators", "_recorded_operators_lock"),
+}
+if os.environ["COMPAT_LIBRARY"] == "data":
+    for name, attributes in _DROPPED.items():
+        sys.modules[name] = ModuleType(name)
+        vars(sys.modules[name]).update(dict.fromkeys(attributes))
