@@ -15,7 +15,7 @@ import (
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
-// TemplatesVariable, set to "off" for a peer or for a worker, has every worker start as a new process.
+// TemplatesVariable has every worker start as a new process, if it is "off" for a peer or for a worker.
 const TemplatesVariable = "RAYGO_TEMPLATES"
 
 // At these bounds a worker starts as a new process.
@@ -91,7 +91,9 @@ func (t *templates) use(r *room, w *cell.Worker) *kind {
 	return k
 }
 
-func namesImports(variable string) bool { return strings.HasPrefix(variable, raygo.ImportsVariable+"=") }
+func namesImports(variable string) bool {
+	return strings.HasPrefix(variable, raygo.ImportsVariable+"=")
+}
 
 // add makes a kind. t.mu is held.
 func (t *templates) add(key kindKey) *kind {
