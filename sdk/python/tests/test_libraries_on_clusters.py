@@ -138,7 +138,7 @@ def test_helpers_keep_no_machine_and_metrics_reach_the_peer(cluster):
     program = """
         import subprocess, time, ray.data
         from ray import tune
-        assert ray.data.range(8, override_num_blocks=8).map(lambda row: row).count() == 8
+        assert len(ray.data.range(8, override_num_blocks=8).map(lambda row: row).take_all()) == 8
         assert not tune.Tuner(lambda _: None, tune_config=tune.TuneConfig(num_samples=3)).fit().errors
         os.symlink("done", os.environ["DONE"])
         while sum(node["Alive"] for node in ray.nodes()) > 1:
