@@ -72,7 +72,7 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.DurationVar(&n.GracePeriod, "grace-period", n.GracePeriod,
 		"how long a peer may be frozen or cut off before it is given up (default: the cluster's, or 1m)")
 	fs.IntVar(&n.FullMesh, "full-mesh", n.FullMesh,
-		"above this many peers, stay connected only to neighbours and to peers in use (default 100)")
+		"above this many peers, stay connected only to neighbours and to peers in use (default 32)")
 	fs.BoolVar(&n.Transient, "transient", n.Transient,
 		"this machine may go away at any time: hand its jobs to peers that stay")
 

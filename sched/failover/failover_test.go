@@ -122,7 +122,7 @@ func TestAnOwnerTakesEachNumberOnce(t *testing.T) {
 		}
 	}
 	rejoin := &msg.Rejoin{Job: theJob, Term: 1, Session: 7}
-	r.answers("a", &msg.Rejoin{Job: theJob, Session: 7}, "") // for an older term
+	r.answers("a", &msg.Rejoin{Job: theJob, Session: 7}, "Owns") // An older term: it seeks this owner.
 	takes(1, false)
 	r.answers("a", rejoin, "")
 	takes(1, true)
