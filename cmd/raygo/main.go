@@ -43,7 +43,7 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	cmd, started := newCommand(out, errOut)
 	cmd.SetArgs(args)
 	err := cmd.ExecuteContext(ctx)
-	var code cli.ExitCode
+	var code cli.ExitError
 	switch {
 	case err == nil:
 		return cli.ExitDone

@@ -30,10 +30,10 @@ type usageError struct{ cause error }
 func (e usageError) Error() string   { return e.cause.Error() }
 func (e usageError) Unwrap() []error { return []error{ErrUsage, e.cause} }
 
-// ExitCode is an error that only sets the exit code. Its cause has already been printed.
-type ExitCode int
+// ExitError is an error that only sets the exit code. Its cause has already been printed.
+type ExitError int
 
-func (c ExitCode) Error() string { return fmt.Sprintf("exit code %d", int(c)) }
+func (e ExitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
 // SubcommandNeeded is the RunE of a command that only groups others.
 func SubcommandNeeded(cmd *cobra.Command, args []string) error {

@@ -225,7 +225,7 @@ func (f *execFlags) run(cmd *cobra.Command, s *cli.Flags, args []string) error {
 		err = f.execute(cmd, s, args[0], t, inputs, report)
 	}
 	if errors.Is(err, errOutputClosed) {
-		return cli.ExitCode(exitBrokenPipe)
+		return cli.ExitError(exitBrokenPipe)
 	}
 	return err
 }

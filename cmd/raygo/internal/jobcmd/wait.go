@@ -68,10 +68,10 @@ stopped. It is 124 if --timeout passes first.`,
 			row, err := w.await(ctx, args[0])
 			switch {
 			case err != nil && cmd.Context().Err() != nil:
-				return cli.ExitCode(exitStopped)
+				return cli.ExitError(exitStopped)
 			case err != nil && ctx.Err() != nil:
 				fmt.Fprintf(w.notes, "raygo: job %s has not ended within %s\n", args[0], timeout)
-				return cli.ExitCode(exitTimedOut)
+				return cli.ExitError(exitTimedOut)
 			case err != nil:
 				return err
 			}
@@ -94,11 +94,11 @@ func exitOf(row *ipc.JobRow) error {
 	case row.State == ipc.JobFinished:
 		return nil
 	case row.State == ipc.JobStopped:
-		return cli.ExitCode(exitStopped)
+		return cli.ExitError(exitStopped)
 	case row.ExitCode != nil && *row.ExitCode != 0:
-		return cli.ExitCode(*row.ExitCode)
+		return cli.ExitError(*row.ExitCode)
 	}
-	return cli.ExitCode(cli.ExitFailed)
+	return cli.ExitError(cli.ExitFailed)
 }
 
 // jobWatch asks for a job until it has ended. It connects again when it loses its peer.

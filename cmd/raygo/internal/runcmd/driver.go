@@ -61,9 +61,9 @@ func driverResult(err error) error {
 		return err
 	}
 	if ws, ok := exit.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
-		return cli.ExitCode(128 + int(ws.Signal()))
+		return cli.ExitError(128 + int(ws.Signal()))
 	}
-	return cli.ExitCode(exit.ExitCode())
+	return cli.ExitError(exit.ExitCode())
 }
 
 // fromTerminal reports whether the terminal probably sent s to the whole foreground process group.

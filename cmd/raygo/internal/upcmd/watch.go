@@ -69,7 +69,7 @@ func upInBackground(cmd *cobra.Command, dir up.Dir, c *up.Config) error {
 			return errors.New("the cluster is still starting: 'raygo up' shows it, and 'raygo down' ends it")
 		case <-ended:
 			_, _ = io.Copy(cmd.ErrOrStderr(), messages)
-			return cli.ExitCode(cli.ExitFailed)
+			return cli.ExitError(cli.ExitFailed)
 		case <-time.After(100 * time.Millisecond):
 		}
 		state, err := dir.Load()
