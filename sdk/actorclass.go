@@ -173,6 +173,16 @@ func MaxRestarts(n int) Option {
 	})
 }
 
+// Revives lets an actor start again after its last handle has gone, if one of its large results was lost
+// and is needed. The call that made the result needs a retry, and then runs on a new state. The option has no
+// effect on an actor with a name or a [Checkpoint].
+func Revives() Option {
+	return actorOption("Revives", func(s *settings) error {
+		s.actorOptions().Revives = true
+		return nil
+	})
+}
+
 // MaxConcurrency sets how many calls an actor runs at once. The default is 1, and then each caller's calls
 // run in their order. With more, each call has a goroutine, there is no order, and the state needs a lock.
 func MaxConcurrency(n int) Option {

@@ -37,13 +37,31 @@ func (t *tally) UnmarshalBinary(b []byte) error {
 }
 
 func useCheckpoints(ctx context.Context, p Program) (call, error) {
-	a := newTally.Options(p.atHost()).Remote(ctx)
-	_, err := raygo.Get(ctx, tallyUp.Remote(ctx, a, Program{}))
+	return p.tallying(ctx, newTally.Options(p.atHost()).Remote(ctx))
+}
+
+func useForeignCheckpoints(ctx context.Context, p Program) (call, error) {
+	detached := newTally.Options(p.atHost(), raygo.Named(tallyName), raygo.KeepAlive(), raygo.GetIfExists())
+	return p.tallying(ctx, detached.Remote(ctx))
+}
+
+// tallying calls a tally in each round. The answers count from a call before the rounds, since other programs
+// may have called it earlier.
+func (p Program) tallying(ctx context.Context, a raygo.Actor[*tally]) (call, error) {
+	first, err := countOf(ctx, tallyUp.Remote(ctx, a, Program{}))
 	return func(int) answer {
 		ref := tallyUp.Remote(ctx, a, p)
 		return func() (any, error) {
-			count, err := raygo.Get(ctx, ref)
-			return count[:min(4, len(count))], err
+			count, err := countOf(ctx, ref)
+			return count - first, err
 		}
 	}, err
+}
+
+func countOf(ctx context.Context, ref raygo.Ref[[]byte]) (uint32, error) {
+	b, err := raygo.Get(ctx, ref)
+	if err != nil {
+		return 0, err
+	}
+	return binary.BigEndian.Uint32(b), nil
 }

@@ -41,6 +41,12 @@ func (r *run) lostAll() bool { return !r.fault.brief && len(without(r.servers, r
 // lostDriver reports whether the program itself was lost, and nobody starts it again.
 func (r *run) lostDriver() bool { return !r.start.submitted && r.lost(r.home) }
 
+// lostProxy reports whether the program may have lost its way to another job. Its proxies run at its own
+// peer. Those of a laptop's program run at its job's owner.
+func (r *run) lostProxy() bool {
+	return r.lost(r.programAt) || r.lostMajority() || r.kinds[r.programAt] != Server && r.lost(r.owner)
+}
+
 // mayWait reports whether the program may wait until the victims are back. A driver's own work never waits
 // for one other peer, since that of a plain job does not.
 func (r *run) mayWait() bool {
@@ -112,12 +118,14 @@ func (r *run) mayDiffer(u use, n note) bool {
 	switch {
 	case r.fault.brief:
 		return false
+	case u.otherJob && r.lostProxy():
+		return true
 	case n.Err == "":
-		return u.stateful && (r.lost(r.host) || r.lost(r.programAt) || u.otherJob)
+		return u.stateful && (r.lost(r.host) || r.lost(r.programAt) || u.inFlight)
 	case r.lostDriver(), r.lostAll() && !r.start.submitted:
 		return true
 	}
-	return u.otherJob || u.noRetries && r.lost(r.host) || u.majority && n.Undecided && r.lostMajority()
+	return u.inFlight || u.noRetries && r.lost(r.host) || u.majority && n.Undecided && r.lostMajority()
 }
 
 // checkScript looks at where and when a submitted program ran, and at how its job has ended.

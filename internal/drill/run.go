@@ -122,13 +122,10 @@ func (d Drill) begin(t *testing.T, c Cluster, pace time.Duration) *run {
 	if !r.fault.brief {
 		r.program.Retries = 5
 	}
-	if slices.Contains(d.Uses, "foreign-actor") {
-		at := r.anyServer()
-		r.logf("a program at %s leaves an actor", at)
-		r.must("leave an actor", r.visit(r.Address(at), func(ctx context.Context) error {
-			_, err := useForeignActor(ctx, r.program)
-			return err
-		}))
+	for _, name := range d.Uses {
+		if uses[name].otherJob {
+			r.leaveActor(uses[name])
+		}
 	}
 	if r.start.submitted {
 		r.submit()
@@ -138,6 +135,16 @@ func (d Drill) begin(t *testing.T, c Cluster, pace time.Duration) *run {
 	alive := r.awaitNote(noteAlive)
 	r.job, r.programAt = alive.Value, r.nameOf(alive.Peer)
 	return r
+}
+
+// leaveActor has another program make the actor of a use, and end.
+func (r *run) leaveActor(u use) {
+	at := r.anyServer()
+	r.logf("a program at %s leaves an actor", at)
+	r.must("leave an actor", r.visit(r.Address(at), func(ctx context.Context) error {
+		_, err := u.begin(ctx, r.program)
+		return err
+	}))
 }
 
 func (r *run) awaitNote(about string) note {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"iter"
+	"slices"
 
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -25,8 +26,11 @@ type use struct {
 
 	stateful  bool // Its values start over if the host is lost.
 	noRetries bool // It fails if the host is lost.
-	otherJob  bool // Calls that are under way to another job may fail, whichever peer is lost.
+	inFlight  bool // Calls that are under way may fail or count twice, whichever peer is lost.
 	majority  bool // It needs a majority of the peers.
+
+	// otherJob says that its actor is of another job. An earlier program has made it, by calling begin.
+	otherJob bool
 }
 
 var uses = map[string]use{
@@ -40,13 +44,17 @@ var uses = map[string]use{
 	"checkpoints":    {begin: useCheckpoints},
 	"named-actors":   {begin: useNames, majority: true},
 	"detached-actor": {begin: useDetachedActor, stateful: true},
-	"foreign-actor":  {begin: useForeignActor, stateful: true, otherJob: true},
+	"foreign-actor":  {begin: useForeignActor, stateful: true, inFlight: true, otherJob: true},
+
+	"foreign-checkpoints": {begin: useForeignCheckpoints, otherJob: true},
+	"ended-actor":         {begin: useEndedActor},
 }
 
 // The names of detached actors.
 const (
 	ownName       = "own"       // The program makes it.
 	foreignName   = "foreign"   // An earlier program has made it.
+	tallyName     = "tally"     // So has this one, which has checkpoints.
 	contestedName = "contested" // Other programs race for it during the fault.
 )
 
@@ -63,6 +71,7 @@ var (
 	items      = raygo.Gen1(itemsFn, light)
 	newCounter = raygo.Actor0(newCounterFn)
 	countUp    = raygo.Method1((*counter).up)
+	fill       = raygo.Method1((*counter).fill)
 )
 
 func squareFn(ctx context.Context, p Program, n int) (int, error) { return n * n, sleep(ctx, p.Pace) }
@@ -96,6 +105,10 @@ func newCounterFn(context.Context) (*counter, error) { return &counter{}, nil }
 func (c *counter) up(ctx context.Context, p Program) (string, error) {
 	c.n++
 	return fmt.Sprintf("%d after %d restarts", c.n, raygo.Info(ctx).Restarts), sleep(ctx, p.Pace/2)
+}
+
+func (*counter) fill(_ context.Context, with byte) ([]byte, error) {
+	return bytes.Repeat([]byte{with}, largeSize), nil
 }
 
 func get[T any](ctx context.Context, ref raygo.Ref[T]) answer {
@@ -190,6 +203,21 @@ func useDetachedActor(ctx context.Context, p Program) (call, error) {
 
 func useForeignActor(ctx context.Context, p Program) (call, error) {
 	return p.counting(ctx, p.detachedCounter(ctx, foreignName))
+}
+
+// useEndedActor reads large results of an actor that has ended. Only the host has them, so after its loss the
+// actor has to start again.
+func useEndedActor(ctx context.Context, p Program) (call, error) {
+	a := p.counter(ctx, raygo.Revives())
+	var results []raygo.Ref[[]byte]
+	for round := range rounds {
+		results = append(results, fill.Options(raygo.MaxRetries(p.Retries)).Remote(ctx, a, byte(round)))
+	}
+	_, _, err := raygo.Wait(ctx, slices.Clone(results), rounds, raygo.FetchLocal(false))
+	raygo.Release(a)
+	return func(round int) answer {
+		return func() (any, error) { return checksum(ctx, results[round]) }
+	}, err
 }
 
 // useNames gives a name to a new actor in each round, finds the actor by it, and frees it again.

@@ -66,7 +66,8 @@ def _surroundings(monkeypatch, tmp_path):
 def run_file(path, env=None):
     command = [sys.executable, "-m", "raygo", path]
     done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, env=env)
-    assert done.returncode == 0, done.stdout + done.stderr
+    own = [line for line in done.stderr.splitlines() if " pid=" not in line]  # its actors log a great deal
+    assert done.returncode == 0, "\n".join([f"exit code {done.returncode}", *own[-30:], done.stdout, done.stderr])
     return done
 
 
