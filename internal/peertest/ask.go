@@ -2,6 +2,7 @@ package peertest
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -87,21 +88,32 @@ func (p *Peer) Logs(t testing.TB, id string) (all ipc.LogChunk) {
 // Metrics are the peer's, from its HTTP port, as text.
 func (p *Peer) Metrics(t testing.TB) string {
 	t.Helper()
+	b, err := p.Page(t, "/metrics")()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+// Page returns a function that reads a page of the peer's HTTP port. Any goroutine may call it.
+func (p *Peer) Page(t testing.TB, path string) func() ([]byte, error) {
+	t.Helper()
 	var at ipc.HTTPAccess
 	p.Ask(t, &ipc.Query{Op: ipc.QueryHTTP}, &at)
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+at.Addr+"/metrics", nil)
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+at.Addr+path, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	r.Header.Set("Authorization", "Bearer "+at.Token)
-	resp, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
+	return func() ([]byte, error) {
+		resp, err := http.DefaultClient.Do(r)
+		if err != nil {
+			return nil, err
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			return nil, fmt.Errorf("get %s: %s", path, resp.Status)
+		}
+		return io.ReadAll(resp.Body)
 	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("metrics: %s, %v", resp.Status, err)
-	}
-	return string(b)
 }

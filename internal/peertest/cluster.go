@@ -379,6 +379,9 @@ func (p *Process) Logs(id string) ipc.LogChunk { p.c.t.Helper(); return p.asker(
 // Metrics are the peer's, from its HTTP port, as text.
 func (p *Process) Metrics() string { p.c.t.Helper(); return p.asker().Metrics(p.c.t) }
 
+// Page is [Peer.Page].
+func (p *Process) Page(path string) func() ([]byte, error) { return p.asker().Page(p.c.t, path) }
+
 // Driver attaches the test to the peer as a driver of its own job, until the
 // test ends.
 func (p *Process) Driver(opts ...raygo.InitOption) context.Context {

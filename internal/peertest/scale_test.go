@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,6 +23,7 @@ var (
 	scaleSizes = flag.String("scale", "", "measure idle clusters of these rising sizes, such as 10,50,150")
 	scaleSpan  = flag.Duration("scale-span", 20*time.Second, "how long each size of -scale is watched")
 	scaleMesh  = flag.Int("scale-full-mesh", mesh.DefaultFullMesh, "the --full-mesh of the peers of -scale")
+	scaleProf  = flag.String("scale-profiles", "", "write a CPU profile of each idle peer of -scale into this `folder`")
 	scaleJob   = flag.Bool("scale-job", true, "end -scale with a job at all peers, of which a tenth is killed")
 )
 
@@ -75,11 +78,32 @@ func TestScale(t *testing.T) {
 		lastMinute, _, _ := strings.Cut(string(load), " ")
 		t.Logf("| %d | %s | %.1f s | %.1f s | %s |", n, idle, middle(joins), middle(joinCPUs), lastMinute)
 	}
+	if *scaleProf != "" {
+		profileAll(t, c, peers)
+	}
 	if !*scaleJob {
 		return
 	}
 	for i := range workAndLoseATenth(t, c, peers) { // Goodbyes, one after the other, would take minutes.
 		c.Peer(i).Kill()
+	}
+}
+
+// profileAll profiles every peer, because one that is idle gives too few samples. go tool pprof adds them up.
+func profileAll(t *testing.T, c *peertest.Processes, n int) {
+	var profiling sync.WaitGroup
+	defer profiling.Wait()
+	for i := range n {
+		read := c.Peer(i).Page(fmt.Sprintf("/debug/pprof/profile?seconds=%.0f", 4*scaleSpan.Seconds()))
+		profiling.Go(func() {
+			profile, err := read()
+			if err == nil {
+				err = os.WriteFile(filepath.Join(*scaleProf, fmt.Sprint(i, ".pprof")), profile, 0o600)
+			}
+			if err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
 
