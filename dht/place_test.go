@@ -79,7 +79,8 @@ func BenchmarkAnnounce(b *testing.B) {
 				if err := c.peers[1].Provide(key(i)); err != nil {
 					b.Fatal(err)
 				}
-				if i++; i%1000 == 0 {
+				i++
+				if i%1000 == 0 {
 					drain(b, c.peers[1])
 				}
 			}

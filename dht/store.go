@@ -112,7 +112,8 @@ func (s *recordStore) remove(dir, base string) {
 		delete(s.keys, dir)
 	}
 	s.count--
-	if s.byPeer[whose]--; s.byPeer[whose] == 0 {
+	s.byPeer[whose]--
+	if s.byPeer[whose] == 0 {
 		delete(s.byPeer, whose)
 	}
 }

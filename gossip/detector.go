@@ -264,12 +264,14 @@ func (d *Detector) allowForStall(now time.Time) {
 		d.lateTicks = 0
 		return
 	}
-	if d.lateTicks++; d.lateTicks > 20 {
+	d.lateTicks++
+	if d.lateTicks > 20 {
 		return
 	}
 	for _, p := range d.order {
 		if w := d.peers[p]; !w.asked.IsZero() {
-			if w.asked = w.asked.Add(late); w.asked.After(now) {
+			w.asked = w.asked.Add(late)
+			if w.asked.After(now) {
 				w.asked = now
 			}
 		}

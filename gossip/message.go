@@ -177,7 +177,8 @@ func (c *Core) bundle(to string, as []*Advert, need []string) {
 		need = nil
 		size := 0
 		for _, a := range as[:min(len(as), bundleMost)] {
-			if size += len(a.Bytes()); size > MaxFrame/2 && len(m.Adverts) > 0 {
+			size += len(a.Bytes())
+			if size > MaxFrame/2 && len(m.Adverts) > 0 {
 				break
 			}
 			m.Adverts = append(m.Adverts, *a)

@@ -201,7 +201,8 @@ func (v *View) quiet(calls int, watched func(peer string) bool) (quiet []string)
 		if p == v.self || e.advert == nil || watched(p) {
 			continue
 		}
-		if e.quiet++; e.quiet > calls {
+		e.quiet++
+		if e.quiet > calls {
 			quiet, e.quiet = append(quiet, p), 0
 		}
 	}

@@ -155,7 +155,8 @@ func TestAPeerDialsItsBootstrapPeerAtOnce(t *testing.T) {
 			c.Advance(5 * time.Minute) // peer 0 has given up dialling it
 			began := time.Now()
 			c.Restart(1)
-			if c.Meet(); time.Since(began) >= 200*time.Millisecond {
+			c.Meet()
+			if time.Since(began) >= 200*time.Millisecond {
 				t.Errorf("seed %d: the peers met after %s", seed+1, time.Since(began))
 			}
 		})

@@ -104,7 +104,8 @@ func failoverWorld(t *testing.T, seed uint64, o world.Options) {
 			t.Errorf("clients saw what no single owner could have said: %+v", ops)
 		}
 	}
-	if t.Logf("%d takeovers, %d Gets", w.Stats.Taken, len(w.History)); w.Stats.Taken == 0 ||
+	t.Logf("%d takeovers, %d Gets", w.Stats.Taken, len(w.History))
+	if w.Stats.Taken == 0 ||
 		len(byObject) == 0 {
 		t.Error("the world has tested nothing")
 	}

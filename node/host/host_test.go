@@ -227,12 +227,14 @@ func TestTheReportSaysHowAPeerIsReached(t *testing.T) {
 	c := start(t, "", func(c *Config) {
 		c.HolePunch, c.Reach, c.Announce = true, Private, []string{"/ip4/192.0.2.1/tcp/1"}
 	})
-	if r = c.Reachability(); r.Reachability != Private || len(r.Advice) != 1 ||
+	r = c.Reachability()
+	if r.Reachability != Private || len(r.Advice) != 1 ||
 		!strings.Contains(r.Advice[0], "no relay") {
 		t.Errorf("behind a router: %+v", r)
 	}
 	d := start(t, "", func(c *Config) { c.Listen = nil })
-	if r = d.Reachability(); len(r.Advice) != 1 || !strings.Contains(r.Advice[0], "no address") {
+	r = d.Reachability()
+	if len(r.Advice) != 1 || !strings.Contains(r.Advice[0], "no address") {
 		t.Errorf("without an address: %+v", r)
 	}
 }

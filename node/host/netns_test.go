@@ -247,7 +247,8 @@ func TestAPeerBehindARouterIsReachedThroughARelay(t *testing.T) {
 	hidden.SetStreamHandler(echoProtocol, echo)
 	var relayed []string
 	for deadline := time.Now().Add(10 * time.Second); len(relayed) == 0; time.Sleep(10 * time.Millisecond) {
-		if relayed = hidden.Reachability().Relays; time.Now().After(deadline) {
+		relayed = hidden.Reachability().Relays
+		if time.Now().After(deadline) {
 			t.Fatalf("it has no relay: %+v", hidden.Reachability())
 		}
 	}

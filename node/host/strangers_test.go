@@ -58,7 +58,8 @@ func TestStrangersKeepNoMemberOut(t *testing.T) {
 		if err == nil {
 			break
 		}
-		if a.ClearBackoff(b.ID()); try == 10 {
+		a.ClearBackoff(b.ID())
+		if try == 10 {
 			t.Fatalf("it is kept out: %v", err)
 		}
 	}

@@ -124,7 +124,8 @@ func (p *pick) add(r *history.Attempt) (full bool) {
 		p.more = true
 		return true
 	}
-	if p.kept = append(p.kept, picked{at, *r}); len(p.kept) >= 2*p.most+64 {
+	p.kept = append(p.kept, picked{at, *r})
+	if len(p.kept) >= 2*p.most+64 {
 		p.cut()
 	}
 	return false

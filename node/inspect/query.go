@@ -163,7 +163,8 @@ func (in *Inspector) taskAttempts(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow
 		rows.Rows = append(rows.Rows, row)
 	}
 	in.state.Unlock()
-	if rows.Total = len(rows.Rows); rows.Total == 0 {
+	rows.Total = len(rows.Rows)
+	if rows.Total == 0 {
 		return nil, raygo.Fail(raygo.CodeRefused, "there is no task %s here, or its events are turned off", q.ID)
 	}
 	redact := in.redactTasks(a)

@@ -64,7 +64,8 @@ func (p *objectPage) add(v *sched.ObjectView) {
 	if !p.bySize && len(p.views) == p.most || bytesOf(&v.Value) < p.least {
 		return
 	}
-	if p.views = append(p.views, *v); len(p.views) == 2*p.most {
+	p.views = append(p.views, *v)
+	if len(p.views) == 2*p.most {
 		p.cut()
 	}
 }

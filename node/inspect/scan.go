@@ -24,7 +24,8 @@ func (in *Inspector) eachTask(f func(*sched.TaskView)) {
 		if !v.State.Done() { // it ended while others had the loop
 			f(v)
 		}
-		if seen++; seen%tasksAtOnce == 0 {
+		seen++
+		if seen%tasksAtOnce == 0 {
 			in.yield()
 		}
 		return true
@@ -38,7 +39,8 @@ func (in *Inspector) eachObject(f func(*sched.ObjectView)) {
 	seen := 0
 	in.core.Objects(func(v *sched.ObjectView) bool {
 		f(v)
-		if seen++; seen%objectsAtOnce == 0 {
+		seen++
+		if seen%objectsAtOnce == 0 {
 			in.yield()
 		}
 		return true

@@ -54,7 +54,8 @@ func (in *Inspector) stacksHere(ctx context.Context, a *Asker, q *ipc.Query) *ip
 			row.TaskID = ""
 		case q.Op == ipc.QueryBreakpoints:
 			var stopped bool
-			if row.Stack, stopped = w.probe.Stopped(row.TaskID); !stopped || refusal != nil {
+			row.Stack, stopped = w.probe.Stopped(row.TaskID)
+			if !stopped || refusal != nil {
 				row.TaskID = ""
 			}
 		case refusal != nil:
@@ -100,7 +101,8 @@ func boundStacks(rows *ipc.Rows[ipc.StackRow]) *ipc.Rows[ipc.StackRow] {
 	})
 	size := 0
 	for i := range rows.Rows {
-		if size += len(ipc.Marshal(&rows.Rows[i])); size > maxStackBytes {
+		size += len(ipc.Marshal(&rows.Rows[i]))
+		if size > maxStackBytes {
 			rows.Rows = rows.Rows[:i]
 			break
 		}

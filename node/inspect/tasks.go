@@ -216,7 +216,8 @@ func (l *taskList) countBlock(d *history.Digest) bool {
 		if !none && !l.byGroup {
 			return false
 		}
-		if listed += g.Count; !none && l.admits(&g.First) {
+		listed += g.Count
+		if !none && l.admits(&g.First) {
 			wanted += g.Count
 		}
 	}

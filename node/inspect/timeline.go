@@ -95,8 +95,10 @@ func (in *Inspector) stream(a *Asker, q *ipc.Query) (*ipc.Stream, error) {
 	away := in.linked()
 	s.Book(in.book, away, in.seesInto(a))
 	stream, totals := s.Stream(in.id), in.book.Tallies(nil)
-	if stream.First = totals.First; totals.First.After(stream.From) {
-		if stream.Missing = totals.Missing; totals.Dropped > 0 {
+	stream.First = totals.First
+	if totals.First.After(stream.From) {
+		stream.Missing = totals.Missing
+		if totals.Dropped > 0 {
 			stream.Missing += in.forgotten(job, away)
 		}
 	}
@@ -120,7 +122,8 @@ func (g *gathering) stream(ctx context.Context, a *Asker) (*ipc.Stream, error) {
 func sendLanes(a *Asker, s *ipc.Stream) []ipc.Lane {
 	first, bars := 0, 0
 	for i := range s.Lanes {
-		if bars += len(s.Lanes[i].Bars); bars > barsSent && i > first {
+		bars += len(s.Lanes[i].Bars)
+		if bars > barsSent && i > first {
 			a.Part(ipc.Marshal(&ipc.Stream{Functions: s.Functions, Lanes: s.Lanes[first:i]}))
 			first, bars = i, len(s.Lanes[i].Bars)
 		}

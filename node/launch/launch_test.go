@@ -64,7 +64,8 @@ func TestExitIsReported(t *testing.T) {
 		p := start(t, l, Spec{}, "wait")
 		p.Kill()
 		p.Kill()
-		if x = p.Exit(); x.Signal != "killed" || x.Code != -1 {
+		x = p.Exit()
+		if x.Signal != "killed" || x.Code != -1 {
 			t.Errorf("exit of a killed process: %+v", x)
 		}
 		p.Kill() // harmless

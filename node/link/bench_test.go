@@ -91,7 +91,8 @@ func BenchmarkFrames(b *testing.B) {
 		n := 0
 		for b.Loop() {
 			_, _ = w.Write(frame)
-			if n++; n%64 == 0 {
+			n++
+			if n%64 == 0 {
 				_ = w.Flush()
 			}
 		}
@@ -119,7 +120,8 @@ func BenchmarkFrames(b *testing.B) {
 				x.mesh.Flush(y.name)
 				time.Sleep(50 * time.Microsecond)
 			}
-			if n++; n%64 == 0 {
+			n++
+			if n%64 == 0 {
 				x.mesh.Flush(y.name)
 			}
 		}

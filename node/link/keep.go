@@ -357,7 +357,7 @@ func (m *Mesh) opened(e *entry, err error) {
 		e.openAt = now.Add(m.cfg.RetryRefused)
 		m.log.Warn("link refused", "peer", e.name, "err", err)
 	} else {
-		e.openAt = now.Add(backoff(m.cfg.Retry, e.opens))
+		e.openAt = now.Add(retryPause(m.cfg.Retry, e.opens))
 		m.log.Debug("link did not come up", "peer", e.name, "err", err)
 	}
 	e.opens++
@@ -374,7 +374,7 @@ func (m *Mesh) dialed(e *entry, err error) {
 	e.dialing = false
 	if err == nil {
 		// The other end may still refuse us, so only a link ends the backoff.
-		e.dialAt = time.Now().Add(max(recheck, backoff(m.cfg.Retry, e.unlinked)))
+		e.dialAt = time.Now().Add(max(recheck, retryPause(m.cfg.Retry, e.unlinked)))
 		if e.link == nil {
 			e.unlinked++
 		}
@@ -392,7 +392,7 @@ func (m *Mesh) dialed(e *entry, err error) {
 	if e.awaited {
 		retry[1] = min(retry[1], awaitedPause)
 	}
-	e.dialAt = time.Now().Add(backoff(retry, e.dials))
+	e.dialAt = time.Now().Add(retryPause(retry, e.dials))
 	m.log.Debug("peer cannot be dialled", "peer", e.name, "err", err)
 }
 

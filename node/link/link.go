@@ -235,7 +235,8 @@ func (i *in) progress(r *reader, now time.Time) {
 func (i *in) allow(frames, rate int, now time.Time) error {
 	i.tokens = min(i.tokens+now.Sub(i.refilled).Seconds()*float64(rate), float64(2*rate))
 	i.refilled = now
-	if i.tokens -= float64(frames); i.tokens < 0 {
+	i.tokens -= float64(frames)
+	if i.tokens < 0 {
 		return violation(fmt.Sprintf("it sends more than %d frames a second", rate))
 	}
 	return nil

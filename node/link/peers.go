@@ -11,6 +11,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
+
+	"github.com/raygo/raygo/internal/backoff"
 )
 
 // entry is what the mesh knows of one peer. The mesh's mutex guards it.
@@ -107,12 +109,9 @@ func (e *entry) shake(now time.Time) bool {
 	return true
 }
 
-// backoff is how long to wait after so many failures.
-func backoff(bounds [2]time.Duration, failures int) time.Duration {
-	d := bounds[1]
-	if failures < 16 {
-		d = min(bounds[0]<<failures, bounds[1])
-	}
+// retryPause is how long to wait after so many failures. It has jitter, so that peers do not dial in step.
+func retryPause(bounds [2]time.Duration, failures int) time.Duration {
+	d := backoff.After(failures, bounds[0], bounds[1])
 	return time.Duration(float64(d) * (0.5 + rand.Float64()/2))
 }
 
@@ -222,7 +221,7 @@ func (m *Mesh) remove(l *link, rests bool) {
 	if now.Sub(l.since) > 10*time.Second {
 		e.dials = 0
 	}
-	e.dialAt = now.Add(backoff(m.cfg.Retry, e.dials))
+	e.dialAt = now.Add(retryPause(m.cfg.Retry, e.dials))
 	e.openAt = e.dialAt
 	if !m.lower(e.id) {
 		e.dialAt = e.dialAt.Add(stagger())
@@ -248,7 +247,7 @@ func (m *Mesh) ban(name string, id peer.ID, reason string) {
 	if now.Sub(e.banned) > time.Hour {
 		e.bans = 0
 	}
-	e.banned = now.Add(m.cfg.Ban << min(e.bans, 5))
+	e.banned = now.Add(backoff.After(e.bans, m.cfg.Ban, 32*m.cfg.Ban))
 	e.bans++
 	e.err = errors.New(reason)
 	e.settle(fmt.Errorf("%w: %s", ErrRefused, reason))

@@ -137,7 +137,8 @@ func TestBatchJobsDoNotHideALostServer(t *testing.T) {
 	}
 	now = now.Add(2 * forgetAfter)
 	k.saw("neighbour", 1, addrs, now)
-	if k.forget(now); len(k.byID) > likeliest || !k.Has("server") {
+	k.forget(now)
+	if len(k.byID) > likeliest || !k.Has("server") {
 		t.Errorf("a month later %d peers are known; the server: %v", len(k.byID), k.Has("server"))
 	}
 }

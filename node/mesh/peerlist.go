@@ -183,7 +183,8 @@ func rowOf(a *gossip.Advert) ipc.NodeRow {
 		Total:   map[string]float64{}, Free: map[string]float64{},
 	}
 	for name, q := range a.Totals {
-		if r.Total[name] = q.Float(); name == "memory" {
+		r.Total[name] = q.Float()
+		if name == "memory" {
 			r.Total[name] = float64(q)
 		}
 	}

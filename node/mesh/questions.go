@@ -190,7 +190,8 @@ func (m *Mesh) asked(peer string, q *wire.Ask) {
 	a.mu.Lock()
 	busy := a.serves[peer] >= maxPeerAsks
 	if !busy {
-		if a.serves[peer]++; a.serves[peer] == 1 {
+		a.serves[peer]++
+		if a.serves[peer] == 1 {
 			a.lists[peer] = make(chan struct{}, peerLists)
 		}
 	}
@@ -206,7 +207,8 @@ func (m *Mesh) asked(peer string, q *wire.Ask) {
 		}
 		defer func() {
 			a.mu.Lock()
-			if a.serves[peer]--; a.serves[peer] == 0 {
+			a.serves[peer]--
+			if a.serves[peer] == 0 {
 				delete(a.serves, peer)
 				delete(a.lists, peer)
 			}

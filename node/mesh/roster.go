@@ -380,7 +380,8 @@ func (w *roster) forgetDead(now time.Time) {
 		if o.died.IsZero() {
 			continue
 		}
-		if dead++; now.Sub(o.lastNews()) > max(deadShown, msg.GiveUpAfter(w.grace)) || dead > maxDead {
+		dead++
+		if now.Sub(o.lastNews()) > max(deadShown, msg.GiveUpAfter(w.grace)) || dead > maxDead {
 			delete(w.others, id)
 			delete(w.newLoads, id)
 		}

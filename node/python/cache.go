@@ -76,7 +76,8 @@ func (c *Cache) Release(j *Job) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for dir, u := range c.used {
-		if delete(u.jobs, j); len(u.jobs) == 0 {
+		delete(u.jobs, j)
+		if len(u.jobs) == 0 {
 			delete(c.used, dir)
 		}
 	}
@@ -102,16 +103,19 @@ func (c *Cache) Prune() error {
 		if err != nil || unfinished && c.used[name] != nil {
 			continue
 		}
-		if sizes[dir] = c.sizes[dir]; sizes[dir] == 0 {
+		sizes[dir] = c.sizes[dir]
+		if sizes[dir] == 0 {
 			sizes[dir] = sizeOf(dir)
 		}
-		if total += sizes[dir]; c.used[name] == nil {
+		total += sizes[dir]
+		if c.used[name] == nil {
 			unused, last[dir] = append(unused, dir), st.ModTime()
 		}
 	}
 	slices.SortFunc(unused, func(a, b string) int { return last[b].Compare(last[a]) })
 	for i, dir := range unused {
-		if unusedBytes += sizes[dir]; i >= maxUnused || i > 0 && unusedBytes > maxUnusedBytes {
+		unusedBytes += sizes[dir]
+		if i >= maxUnused || i > 0 && unusedBytes > maxUnusedBytes {
 			// A peer that is killed here must not leave half a set under the name of a whole one.
 			err = errors.Join(err, os.Rename(dir, dir+".old"), os.RemoveAll(dir+".old"))
 			total -= sizes[dir]

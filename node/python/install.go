@@ -226,7 +226,8 @@ func (j *Job) install(
 
 // withSetupTimeout applies the Timeout of ipc.Packages.
 func withSetupTimeout(ctx context.Context, seconds int) (context.Context, context.CancelFunc) {
-	if seconds = cmp.Or(seconds, installSeconds); seconds < 0 {
+	seconds = cmp.Or(seconds, installSeconds)
+	if seconds < 0 {
 		return context.WithCancel(ctx)
 	}
 	late := fmt.Errorf("not done after %d s: raise setup_timeout_seconds in the config of runtime_env", seconds)

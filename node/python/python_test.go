@@ -148,7 +148,8 @@ func TestPackagesAreInstalledOnceForEachIdentity(t *testing.T) {
 				}
 			})
 		}
-		if wg.Wait(); runs.Load() != want {
+		wg.Wait()
+		if runs.Load() != want {
 			t.Errorf("%s was installed %d times, want %d", requirement, runs.Load(), want)
 		}
 	}

@@ -118,7 +118,8 @@ func (r *rig) expect(fates, sent string) {
 			messages = append(messages, reflect.TypeOf(s.Msg).Elem().Name()+":"+s.To)
 		}
 	}
-	if r.step.Out = nil; strings.Join(are, " ") != fates || strings.Join(messages, " ") != sent {
+	r.step.Out = nil
+	if strings.Join(are, " ") != fates || strings.Join(messages, " ") != sent {
 		r.t.Fatalf("tasks %v, sent %v; want [%s], [%s]", are, messages, fates, sent)
 	}
 }

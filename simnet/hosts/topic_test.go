@@ -138,7 +138,8 @@ func TestAdvertsReachAllWithinSeconds(t *testing.T) {
 		second := w.Eventually("all know of a change", 3*time.Second, func() bool {
 			return !slices.ContainsFunc(all, func(x *teller) bool { return x.knows(2) != 1 })
 		})
-		if sent = w.SentInAll() - sent; sent > 400<<10 {
+		sent = w.SentInAll() - sent
+		if sent > 400<<10 {
 			w.T.Errorf("one advert to %d peers took %d bytes", n, sent)
 		}
 		if err := all[3].topic.Tell(w.T.Context(), topic.Notice{Kind: topic.Draining, Incarnation: 1}); err != nil {

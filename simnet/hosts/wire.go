@@ -84,7 +84,8 @@ func (e *end) Read(p []byte) (int, error) {
 				return 0, io.EOF
 			case data:
 				n := copy(p, c.bytes)
-				if c.bytes = c.bytes[n:]; len(c.bytes) == 0 {
+				c.bytes = c.bytes[n:]
+				if len(c.bytes) == 0 {
 					e.in = e.in[1:]
 				}
 				e.size -= n

@@ -210,7 +210,8 @@ func (p *Peer) fetch(e *msg.Fetch) {
 				default:
 					p.unpin(id)
 				}
-				if f.left--; f.left == 0 && wanted() {
+				f.left--
+				if f.left == 0 && wanted() {
 					p.fetched(f)
 				}
 			})

@@ -153,7 +153,8 @@ func (r *reader) notify(n *msg.Notify) {
 				r.j.n, r.p.Name, show(n.Value), i, show(n.Object), want)
 		}
 		r.j.nodes[i].done = true
-		if delete(r.left, n.Object); len(r.left) > 0 {
+		delete(r.left, n.Object)
+		if len(r.left) > 0 {
 			return
 		}
 		r.j.wasRead = true

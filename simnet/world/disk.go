@@ -11,7 +11,8 @@ func (d *plan) stores(w *World) {
 		}
 	}
 	for _, p := range w.peers {
-		if p.m.Store = most * uint64(1+d.disk.IntN(3)); d.disk.IntN(4) == 0 {
+		p.m.Store = most * uint64(1+d.disk.IntN(3))
+		if d.disk.IntN(4) == 0 {
 			p.m.Store = 1 << 40
 		}
 	}

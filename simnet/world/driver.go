@@ -141,7 +141,8 @@ func (j *Job) part(i int, n *msg.Notify) {
 			j.fails(i, &n.Value)
 			return
 		}
-		if k.parts--; k.parts == 0 {
+		k.parts--
+		if k.parts == 0 {
 			j.settle(i)
 		}
 	})
@@ -163,7 +164,8 @@ func (j *Job) inner(n *msg.Notify) {
 			j.w.Fail("inner object %s failed with %s", show(n.Object), n.Value.Code)
 		}
 		j.owner.step(&msg.Release{Proc: j.proc, Objects: []raygo.ObjectID{n.Object}})
-		if j.open--; j.open == 0 {
+		j.open--
+		if j.open == 0 {
 			j.end()
 		}
 	})

@@ -159,7 +159,8 @@ func (c *client) notify(n *msg.Notify) {
 		return
 	}
 	delete(c.open, n.Object)
-	if op.To, op.Answered = w.now, true; n.Value.Kind == msg.Inline {
+	op.To, op.Answered = w.now, true
+	if n.Value.Kind == msg.Inline {
 		op.Value = w.parse(&n.Value).sum
 	}
 	if op.Makes {

@@ -83,7 +83,8 @@ func (w *World) Pause(p *Peer, d time.Duration) {
 			return
 		}
 		w.fault("%s goes on", p.Name)
-		if p.asleep--; p.asleep > 0 {
+		p.asleep--
+		if p.asleep > 0 {
 			return
 		}
 		late := p.late

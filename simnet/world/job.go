@@ -220,7 +220,8 @@ func (j *Job) settle(i int) {
 	}
 	n.done = true
 	j.letGo(i)
-	if j.open--; j.open == 0 && !j.over {
+	j.open--
+	if j.open == 0 && !j.over {
 		j.end()
 	}
 }
@@ -258,7 +259,8 @@ func (j *Job) left() string {
 		if j.Program.Tasks[i].Child || n.done {
 			continue
 		}
-		if count++; count <= 3 {
+		count++
+		if count <= 3 {
 			why := "not submitted"
 			if n.sent {
 				why = "no record"

@@ -80,7 +80,8 @@ func (l *laws) ended(p *Peer, e *msg.Ended) {
 	if !e.Final || j == nil || j.owner != p || l.off {
 		return
 	}
-	if l.final[e.Task]++; l.final[e.Task] > 1 && !l.remade(e.Task) {
+	l.final[e.Task]++
+	if l.final[e.Task] > 1 && !l.remade(e.Task) {
 		l.w.Fail("law 2: task %s was settled %d times", show(e.Task), l.final[e.Task])
 	}
 }

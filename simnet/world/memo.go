@@ -71,7 +71,8 @@ func (p *Peer) memoKeep(e *msg.MemoKeep) {
 		} else if o := p.has(e.Value.Store); o != nil {
 			m.nested = o.content.nested
 		}
-		if p.memos[key] = m; len(m.nested) > 0 {
+		p.memos[key] = m
+		if len(m.nested) > 0 {
 			p.nesting = append(p.nesting, m)
 		}
 	}

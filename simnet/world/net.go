@@ -152,7 +152,8 @@ func (w *World) send(from *Peer, to string, message msg.Message) {
 	for wait := resend; w.chance(w.loss); wait *= 2 {
 		arrives += wait
 	}
-	if l.last = max(l.last, arrives); l.last-w.now > 2*w.cfg.Detect { // the failure detector would fire first
+	l.last = max(l.last, arrives)
+	if l.last-w.now > 2*w.cfg.Detect { // the failure detector would fire first
 		w.breakSession(s, "nothing came through", w.between(0, w.cfg.Detect), w.between(0, w.cfg.Detect))
 		return
 	}

@@ -107,7 +107,8 @@ func (w *World) boot(p *Peer) {
 		Disk: true,
 	}
 	p.core = sched.New(cfg)
-	if p.record = nil; w.cfg.Record != nil {
+	p.record = nil
+	if w.cfg.Record != nil {
 		p.record = w.cfg.Record(p.Name, cfg)
 	}
 	p.workers, p.attached = map[msg.WorkerID]*worker{}, map[raygo.ProcID]process{}

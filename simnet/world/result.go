@@ -215,7 +215,8 @@ func (k *worker) credit(e *msg.Credit) {
 		return
 	}
 	r := k.queue[0]
-	if r.taken = max(r.taken, e.N); r.stalled {
+	r.taken = max(r.taken, e.N)
+	if r.stalled {
 		r.stalled = false
 		r.produce()
 	}

@@ -108,7 +108,8 @@ func (p *Peer) has(id raygo.ObjectID) *stored {
 
 func (p *Peer) deleteObject(id raygo.ObjectID) {
 	if o := p.store[id]; o != nil {
-		if o.deleted = true; o.pins == 0 {
+		o.deleted = true
+		if o.pins == 0 {
 			delete(p.store, id)
 		}
 	}
@@ -123,7 +124,8 @@ func (p *Peer) pin(id raygo.ObjectID) (time.Duration, bool) {
 	if o == nil {
 		return 0, false
 	}
-	if o.pins++; !o.disk {
+	o.pins++
+	if !o.disk {
 		return 0, true
 	}
 	o.disk = false
@@ -167,7 +169,8 @@ func (p *Peer) makeRoom() {
 			return
 		}
 		used -= found.size
-		if found.disk = true; found.cached {
+		found.disk = true
+		if found.cached {
 			p.drop(least)
 		}
 	}

@@ -85,7 +85,8 @@ func (p *Peer) stopWorker(e *msg.StopWorker) {
 	if k == nil {
 		return
 	}
-	switch k.leaving = true; {
+	k.leaving = true
+	switch {
 	case k.alive && e.Over != "": // its task cleans up, and nobody hears of it
 		k.hush()
 		p.at(p.w.between(0, 1500*time.Millisecond), func() { k.end("its job is over") })
@@ -120,7 +121,8 @@ func (k *worker) execute(e *msg.Execute) {
 	}
 	i := number(e.Args)
 	r := &run{k: k, x: e, i: i, task: &k.job.Program.Tasks[i], items: e.From, taken: e.Taken}
-	if k.queue = append(k.queue, r); len(k.queue) == 1 {
+	k.queue = append(k.queue, r)
+	if len(k.queue) == 1 {
 		k.begin(false)
 	}
 }
@@ -209,7 +211,8 @@ func (k *worker) notify(n *msg.Notify) {
 		if !failed {
 			r.values[c] = v.sum
 		}
-		if r.left--; r.left == 0 {
+		r.left--
+		if r.left == 0 {
 			k.p.step(&msg.Unblocked{Worker: k.id, Task: r.x.Task, Award: r.x.Award})
 		}
 	})

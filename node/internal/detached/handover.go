@@ -70,7 +70,8 @@ func (k *Keeper) leaveJobs(ctx context.Context) error {
 		for _, l := range logs {
 			switch {
 			case l.Owner == k.Self.ID && l.CanMove:
-				if owned++; !l.Stalled {
+				owned++
+				if !l.Stalled {
 					k.offer(ctx, l.Job, l.Successors)
 					until = time.Now().Add(leaveWait)
 				}

@@ -313,7 +313,8 @@ func TestAStreamGoesOnAfterItsDriverWasOffline(t *testing.T) {
 			if int(item[0]) != next {
 				s.T.Fatalf("item %d comes in the place of %d", item[0], next)
 			}
-			if next++; next == 30 {
+			next++
+			if next == 30 {
 				break
 			}
 			if next%10 == 0 { // first as the job's owner, then attached to another

@@ -35,7 +35,8 @@ func TestListsMissThePeersThatAreOnlyRemembered(t *testing.T) {
 		s.start("b", node.Config{})
 		s.misses("b", "first", "c")
 		var trace ipc.Timeline
-		if s.ask("b", ipc.Query{Op: ipc.QueryTimeline}, &trace); len(trace.Peers.Missing) != 2 {
+		s.ask("b", ipc.Query{Op: ipc.QueryTimeline}, &trace)
+		if len(trace.Peers.Missing) != 2 {
 			t.Errorf("the timeline's peers are %+v", trace.Peers)
 		}
 
@@ -51,7 +52,8 @@ func TestListsMissThePeersThatAreOnlyRemembered(t *testing.T) {
 		time.Sleep(12 * time.Minute)
 		s.misses("b", "first", "c")
 		var nodes ipc.Rows[ipc.NodeRow]
-		if s.ask("b", ipc.Query{Op: ipc.QueryNodes}, &nodes); len(nodes.Rows) != 1 {
+		s.ask("b", ipc.Query{Op: ipc.QueryNodes}, &nodes)
+		if len(nodes.Rows) != 1 {
 			t.Errorf("%d peers are listed, though all others have been dead for over ten minutes", len(nodes.Rows))
 		}
 	})
