@@ -17,6 +17,7 @@ import (
 
 	"github.com/raygo/raygo/internal/peertest"
 	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 var (
@@ -74,6 +75,7 @@ func TestScale(t *testing.T) {
 			time.Sleep(40 * time.Second) // for their links to rest
 		}
 		idle := watchIdle(t, last, n)
+		t.Logf("%d peers: %s", n, askAll(last[0]))
 		load, _ := os.ReadFile("/proc/loadavg") // it only describes the run
 		lastMinute, _, _ := strings.Cut(string(load), " ")
 		t.Logf("| %d | %s | %.1f s | %.1f s | %s |", n, idle, middle(joins), middle(joinCPUs), lastMinute)
@@ -87,6 +89,17 @@ func TestScale(t *testing.T) {
 	for i := range workAndLoseATenth(t, c, peers) { // Goodbyes, one after the other, would take minutes.
 		c.Peer(i).Kill()
 	}
+}
+
+// askAll times the questions behind raygo status and raygo list, which go to every peer.
+func askAll(p *peertest.Process) string {
+	var nodes ipc.Rows[ipc.NodeRow]
+	begin := time.Now()
+	p.Ask(&ipc.Query{Op: ipc.QueryNodes, Detail: true, Limit: 10_000}, &nodes)
+	listed := time.Now()
+	p.Ask(&ipc.Query{Op: ipc.QueryJobs}, &ipc.Rows[ipc.JobRow]{})
+	return fmt.Sprintf("%d are listed in detail after %.2f s, and their jobs after %.2f s",
+		len(nodes.Rows), listed.Sub(begin).Seconds(), time.Since(listed).Seconds())
 }
 
 // profileAll profiles every peer, because one that is idle gives too few samples. go tool pprof adds them up.

@@ -12,6 +12,9 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
+// wave is how many peers fetch the program at once. They all share one machine's CPUs.
+const wave = 10
+
 var whereAfter = raygo.Func1(whereAfterFn)
 
 func whereAfterFn(ctx context.Context, d time.Duration) (string, error) {
@@ -29,7 +32,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	atEach := func(d time.Duration, soft bool) []string {
+	atEach := func(nodes []raygo.NodeInfo, d time.Duration, soft bool) []string {
 		var refs []raygo.Ref[string]
 		for _, n := range nodes {
 			refs = append(refs, whereAfter.Options(raygo.Strategy(raygo.NodeAffinity(n.ID, soft))).Remote(ctx, d))
@@ -40,6 +43,10 @@ func main() {
 		}
 		return places
 	}
-	fmt.Println(len(slices.Compact(slices.Sorted(slices.Values(atEach(0, false))))))
-	fmt.Println(len(atEach(10*time.Second, true)))
+	var used []string
+	for some := range slices.Chunk(nodes, wave) {
+		used = append(used, atEach(some, 0, false)...)
+	}
+	fmt.Println(len(slices.Compact(slices.Sorted(slices.Values(used)))))
+	fmt.Println(len(atEach(nodes, 10*time.Second, true)))
 }
