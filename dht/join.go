@@ -35,9 +35,11 @@ func (d *DHT) stayIn(ctx context.Context) {
 	var addressed time.Time
 	for {
 		d.tend()
-		if d.cfg.Addrs != nil && d.changed.Swap(false) {
-			d.fill()
-			addressed = time.Time{}
+		if d.cfg.Addrs != nil {
+			if changed := d.changed.Swap(false); changed {
+				d.fill()
+				addressed = time.Time{}
+			}
 		}
 		if d.cfg.Addrs != nil && time.Since(addressed) > addressEvery {
 			d.address()

@@ -185,7 +185,7 @@ func (s *Store) seal(e *entry) {
 		return
 	}
 	s.table.dirty.pushBack(e)
-	s.hasher.soon(e)
+	s.hasher.enqueue(e)
 	s.room.advance()
 }
 
@@ -207,7 +207,7 @@ func (s *Store) Delete(id raygo.ObjectID) {
 	if e := s.table.find(id); e != nil {
 		e.deleted = true
 		e.unwanted.Store(true)
-		s.table.weigh(e)
+		s.table.recount(e)
 		s.table.reap(e)
 		s.room.advance()
 	}

@@ -6,8 +6,9 @@ import (
 	"github.com/raygo/raygo"
 )
 
-// Draft returns a new temporary ID to write an object under. If several writers produce the same
-// object, each writes its own draft, and the first one sealed becomes the object.
+// Draft returns a new temporary ID to write an object under. If several writers produce the same object,
+// each writes its own draft, and the first one sealed becomes the object. The ID has the highest process ID,
+// to keep it apart from those of real objects.
 func (s *Store) Draft(job raygo.JobID) raygo.ObjectID {
 	return raygo.NewTaskID(job, ^raygo.ProcID(0), s.drafts.Add(1)).Object(0)
 }
@@ -20,7 +21,7 @@ func (s *Store) Written(draft raygo.ObjectID) {
 	if e, err := s.table.unsealed(draft); err == nil && !e.written && !e.deleted {
 		e.written = true
 		s.table.endWriting(e)
-		s.table.list(e)
+		s.table.markUsed(e)
 		s.room.advance()
 	}
 }
@@ -45,7 +46,7 @@ func (s *Store) SealAs(draft, id raygo.ObjectID) (size uint64, err error) {
 	}
 	if e.written {
 		e.written = false
-		s.hasher.soon(e)
+		s.hasher.enqueue(e)
 	} else {
 		s.seal(e)
 	}
@@ -66,8 +67,8 @@ func (s *Store) Keep(id raygo.ObjectID) bool {
 
 func (s *Store) keep(e *entry) {
 	e.copied = false
-	s.table.weigh(e)
-	s.table.list(e)
+	s.table.recount(e)
+	s.table.markUsed(e)
 	s.room.advance()
 }
 

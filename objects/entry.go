@@ -53,7 +53,7 @@ type entry struct {
 	busy    int  // uses by the store itself: hashing, spilling, reading, restoring
 	deleted bool // removed once it is not pinned, busy or being written
 	copied  bool // another peer has it too: dropped, never spilled
-	fixed   bool // counted in committed: see weigh
+	fixed   bool // counted in committed: see recount
 	damaged bool // its only copy is on disk and failed verification
 	written bool // a complete draft, which may be spilled
 	cold    bool // its range was not touched before it was handed out

@@ -175,8 +175,8 @@ func markCopy(s *Store, id raygo.ObjectID) {
 	defer s.mu.Unlock()
 	if e := s.table.find(id); e != nil && e.state != Writing {
 		e.copied = true
-		s.table.weigh(e)
-		s.table.list(e)
+		s.table.recount(e)
+		s.table.markUsed(e)
 		s.room.advance()
 	}
 }

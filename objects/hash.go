@@ -21,7 +21,7 @@ type hasher struct {
 	queue chan *entry
 }
 
-func (h *hasher) soon(e *entry) {
+func (h *hasher) enqueue(e *entry) {
 	if h.cfg.HashWorkers > 0 {
 		select {
 		case h.queue <- e:

@@ -22,7 +22,7 @@ func (sp *spiller) restore(e *entry) {
 	if err == nil {
 		sp.restored += int64(e.size)
 		e.state, e.damaged = InMemory, false
-		sp.table.list(e)
+		sp.table.markUsed(e)
 	} else {
 		sp.cfg.Logger.Error("restore", "object", e.id, "err", err)
 		if !e.job.closed {

@@ -44,7 +44,10 @@ func (c claim) job() *job {
 // work. Call it after every change that may free memory.
 func (r *room) advance() {
 	r.admit()
-	for len(r.claims) > 0 && r.grant(r.claims[0]) {
+	for len(r.claims) > 0 {
+		if !r.grant(r.claims[0]) {
+			break
+		}
 		r.claims[0] = claim{}
 		r.claims = r.claims[1:]
 		r.admit()
@@ -223,7 +226,7 @@ func (r *room) unpin(e *entry) {
 		return
 	}
 	r.table.pinned -= e.pages()
-	r.table.weigh(e)
+	r.table.recount(e)
 	if e.state == Restoring && e.ext.Size == 0 {
 		r.dropClaim(e)
 	}
@@ -231,7 +234,7 @@ func (r *room) unpin(e *entry) {
 		r.table.reap(e)
 		return
 	}
-	r.table.list(e)
+	r.table.markUsed(e)
 }
 
 // failAllocs fails the waiting Allocs that match, admitted or not.

@@ -119,7 +119,7 @@ func (sp *spiller) spilled(e *entry, at location, m *Manifest) {
 		sp.table.hashed++
 	}
 	sp.written += int64(e.size)
-	sp.table.list(e)
+	sp.table.markUsed(e)
 }
 
 // writeOut copies an object into a spill file of its job, hashing it on the way.

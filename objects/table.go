@@ -15,12 +15,14 @@ type table struct {
 
 	jobs map[raygo.JobID]*job
 
-	// Bytes, in whole pages.
-	committed int64 // cannot be evicted (see weigh) or is promised; see left for its bound
+	// committed counts the bytes that eviction cannot free: those of the entries that are fixed (see
+	// recount), and those promised to admitted requests. left says how far it may grow. pinned and
+	// writing count the bytes of the objects in those states. All three count whole pages.
+	committed int64
 	pinned    int64
 	writing   int64
 
-	// Objects that can be evicted.
+	// The objects that can be evicted are in one of these lists, the least recently used first.
 	dirty  entryList // must be spilled first
 	clean  entryList // are on disk too
 	copies entryList // are on another peer too
@@ -62,27 +64,30 @@ func (t *table) revive(id raygo.ObjectID) *entry {
 		return nil
 	}
 	e := j.entries[id]
-	if e == nil || e.state == Writing || t.replaced(e) {
+	if e == nil || e.state == Writing {
+		return nil
+	}
+	if t.dropIfDamaged(e) {
 		return nil
 	}
 	if e.deleted {
 		e.deleted = false
 		e.unwanted.Store(false)
-		t.weigh(e)
-		t.list(e)
+		t.recount(e)
+		t.markUsed(e)
 	}
 	return e
 }
 
-// replaced deletes e if it is damaged on disk and not pinned, so that the object can be stored
+// dropIfDamaged deletes e if it is damaged on disk and not pinned, so that the object can be stored
 // again. It reports whether it did.
-func (t *table) replaced(e *entry) bool {
+func (t *table) dropIfDamaged(e *entry) bool {
 	if !e.damaged || e.state != Spilled || e.pins > 0 {
 		return false
 	}
 	delete(e.job.entries, e.id)
 	e.deleted = true
-	t.weigh(e)
+	t.recount(e)
 	t.reap(e)
 	return true
 }
@@ -110,7 +115,8 @@ func (t *table) sizeOf(ids []raygo.ObjectID) (fresh, total int64, err error) {
 	return fresh, total, nil
 }
 
-// addWriting makes the entry of an object that is committed and has its range.
+// addWriting makes the entry of an object that is about to be written. The caller has already counted its
+// bytes in committed, and allocated its range.
 func (t *table) addWriting(j *job, id raygo.ObjectID, size uint64, ext Extent, cold bool) *entry {
 	e := &entry{id: id, job: j, size: size, ext: ext, state: Writing, cold: cold, fixed: true}
 	j.entries[id] = e
@@ -121,7 +127,7 @@ func (t *table) addWriting(j *job, id raygo.ObjectID, size uint64, ext Extent, c
 func (t *table) endWriting(e *entry) {
 	e.state = InMemory
 	t.writing -= e.pages()
-	t.weigh(e)
+	t.recount(e)
 }
 
 // rename gives a draft the name of its object.
@@ -144,19 +150,19 @@ func (t *table) discard(e *entry) {
 	if e.state == Writing {
 		t.endWriting(e)
 	} else {
-		t.weigh(e)
+		t.recount(e)
 	}
 	t.reap(e)
 }
 
-// pin is called for objects in memory and for those whose restore is admitted.
+// pin keeps an object from being evicted. The object is in memory, or its restore has been admitted.
 func (t *table) pin(e *entry) {
 	if e.pins == 0 {
 		t.pinned += e.pages()
 		e.unlist()
 	}
 	e.pins++
-	t.weigh(e)
+	t.recount(e)
 }
 
 // reap removes a deleted entry once nothing uses it.
@@ -197,10 +203,10 @@ func (t *table) forget(e *entry) {
 	}
 }
 
-// weigh counts an entry in committed while it cannot be evicted: it is being
+// recount counts an entry in committed while it cannot be evicted: it is being
 // written or pinned, or there is no disk that could take it and no other peer has
 // it. It is called after each change of these.
-func (t *table) weigh(e *entry) {
+func (t *table) recount(e *entry) {
 	stays := t.disk == nil && e.state == InMemory && !e.copied && !e.deleted
 	if fixed := e.state == Writing || e.pins > 0 || stays; fixed != e.fixed {
 		e.fixed = fixed
@@ -249,8 +255,9 @@ func (t *table) fits(j *job, n int64) bool {
 	return left >= 0 && (t.disk != nil || j.committed == 0 || j.committed+n <= mostOfRest*left)
 }
 
-// list moves an evictable object to the end of the right eviction list.
-func (t *table) list(e *entry) {
+// markUsed moves an object to the end of its eviction list, so that it is evicted last. It does nothing for
+// an object that cannot be evicted.
+func (t *table) markUsed(e *entry) {
 	switch {
 	case e.state != InMemory || e.pins > 0 || e.deleted:
 	case e.copied:

@@ -96,7 +96,7 @@ func (s *Store) SealCopy(draft, id raygo.ObjectID, m Manifest, pins int) error {
 	for range pins {
 		s.table.pin(e)
 	}
-	s.table.list(e)
+	s.table.markUsed(e)
 	s.room.advance()
 	return nil
 }

@@ -42,7 +42,8 @@ func (c *Core) NamedActors() (all []NamedActor) {
 	return all
 }
 
-// states yields the jobs whose state this peer has, each with its owner as in NamedActor.
+// states yields the jobs whose state this peer has, each with its owner as in NamedActor. A job with a
+// replicated log is yielded once, from this peer's copy of that log, also if this peer owns it.
 func (c *Core) states(yield func(*job.State, string) bool) {
 	for _, j := range c.ownJobs() {
 		if j.log == nil && !yield(j.own.State, c.cfg.Self) {

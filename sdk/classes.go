@@ -106,7 +106,10 @@ func (t *classTable) newNumber() (id uint32) {
 func (cl *class) use() bool {
 	for {
 		n := cl.users.Load()
-		if n == 0 || cl.users.CompareAndSwap(n, n+1) {
+		if n == 0 {
+			return false
+		}
+		if cl.users.CompareAndSwap(n, n+1) {
 			return n > 0
 		}
 	}

@@ -82,7 +82,10 @@ func (o *outbox) sinceFlush() time.Duration {
 
 // later schedules a flush within flushDelay.
 func (o *outbox) later() {
-	if !o.pending.Load() && o.pending.CompareAndSwap(false, true) {
+	if o.pending.Load() {
+		return
+	}
+	if o.pending.CompareAndSwap(false, true) {
 		select {
 		case o.kick <- struct{}{}:
 		default:

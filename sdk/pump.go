@@ -99,7 +99,11 @@ func (s *attachment) watch() {
 			return
 		}
 		quiet := p.turns.Load() == turns
-		if (quiet || p.parked.Load() > 0) && p.reading.TryLock() {
+		locked := false
+		if quiet || p.parked.Load() > 0 {
+			locked = p.reading.TryLock()
+		}
+		if locked {
 			if !s.watchRead() {
 				return
 			}

@@ -434,7 +434,10 @@ const idleGarbage = 64 << 20
 
 // idle is called when nothing was read or run for a few milliseconds.
 func (s *attachment) idle() {
-	if s.worker == nil || !s.worker.ran.Swap(false) {
+	if s.worker == nil {
+		return
+	}
+	if ran := s.worker.ran.Swap(false); !ran {
 		return
 	}
 	s.mu.Lock()

@@ -46,7 +46,10 @@ func (m *monitor) quiet() bool {
 	if m.armed.Load() {
 		return true
 	}
-	if !m.seldom() && m.armed.CompareAndSwap(false, true) {
+	if m.seldom() {
+		return false
+	}
+	if m.armed.CompareAndSwap(false, true) {
 		time.AfterFunc(within, m.due)
 	}
 	return false
@@ -55,7 +58,10 @@ func (m *monitor) quiet() bool {
 // due runs when the timer fires, and rearms it if there were calls.
 func (m *monitor) due() {
 	m.armed.Store(false)
-	if m.used.Swap(false) && m.armed.CompareAndSwap(false, true) {
+	if used := m.used.Swap(false); !used {
+		return
+	}
+	if m.armed.CompareAndSwap(false, true) {
 		time.AfterFunc(within, m.due)
 		select {
 		case m.inUse <- struct{}{}:

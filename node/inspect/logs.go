@@ -39,8 +39,10 @@ func (in *Inspector) answerLogs(ctx context.Context, a *Asker, q *ipc.Query) (*i
 		if !paged && (full || live) {
 			a.logs(chunk)
 		}
-		if live && !full && !beat.Sleep(ctx, followEvery) {
-			return nil, raygo.Fail(raygo.CodePeerDied, "the peer is stopping")
+		if live && !full {
+			if !beat.Sleep(ctx, followEvery) {
+				return nil, raygo.Fail(raygo.CodePeerDied, "the peer is stopping")
+			}
 		}
 		switch {
 		case !full && !live:

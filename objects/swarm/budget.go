@@ -29,8 +29,9 @@ func (w *waiter) rank(now time.Time) float64 {
 	return float64(w.prio()) - float64(now.Sub(w.since))/float64(aging)
 }
 
-// take reserves n bytes for w. It fails if the budget is used up or a more urgent flight is
-// waiting, and nudges w later to try again.
+// take reserves n bytes for w. It fails if the budget is used up or a more urgent flight is waiting, and
+// nudges w later to try again. w then keeps its place among the waiters, also through later successes, until
+// it calls leave.
 func (b *budget) take(w *waiter, n int64, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

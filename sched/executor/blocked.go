@@ -109,7 +109,11 @@ func (x *Executor) resumeTasks() {
 		if w.state != blocked {
 			continue
 		}
-		if x.resumesIn(a.slot.ledger) || !a.takeCPUBack() {
+		if x.resumesIn(a.slot.ledger) {
+			x.resume = append(x.resume, a)
+			continue
+		}
+		if taken := a.takeCPUBack(); !taken {
 			x.resume = append(x.resume, a)
 			continue
 		}

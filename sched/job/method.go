@@ -11,12 +11,16 @@ type method struct{ function }
 
 func (m method) submit(s *State, e *Submit, from *Proc) {
 	t := s.accept(e, from)
-	if e.Refused != nil || m.admit(t, e.Nested) {
-		t.begin(e)
+	if e.Refused == nil {
+		if admitted := m.admit(t, e.Nested); !admitted {
+			return
+		}
 	}
+	t.begin(e)
 }
 
-// admit fails a call whose actor is dead, and reports whether it has not. nested begins with the handle.
+// admit announces a call to the owner and reports true, or fails the call if its actor is dead or unknown.
+// nested are the refs in the call's arguments, of which the actor's handle is the first.
 func (method) admit(t *Task, nested []raygo.ObjectID) bool {
 	id := actorOf(nested)
 	switch a := t.job.actors[id]; {

@@ -10,8 +10,9 @@ import (
 	"golang.org/x/tools/go/analysis"
 )
 
-// hiddenFields reports unexported fields in a remote function's parameters and results, because
-// they arrive empty. It ignores fields that a tag excludes, and an actor's state, which never travels.
+// hiddenFields reports unexported fields in a remote function's parameters and results, because they arrive
+// empty. It ignores fields that a tag excludes, and an actor's state, which never travels. kind names the
+// function that registers fn, as [registers] returns it.
 func hiddenFields(pass *analysis.Pass, fn ast.Expr, kind string) {
 	sig, ok := pass.TypesInfo.TypeOf(fn).(*types.Signature)
 	if !ok {

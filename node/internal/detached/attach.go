@@ -34,8 +34,8 @@ const (
 	attachBrief = 3 * time.Second
 	// attachRetry is the pause between two searches for the job.
 	attachRetry = 200 * time.Millisecond
-	// shownLook is the pause between two checks whether the owner has opened the job here.
-	shownLook = 2 * time.Millisecond
+	// shownPoll is the pause between two checks whether the owner has opened the job here.
+	shownPoll = 2 * time.Millisecond
 )
 
 // maxNamed bounds the peers that an answer names.
@@ -45,7 +45,8 @@ const maxNamed = 5
 // the job, the answer says what it knows.
 func (k *Keeper) Show(peer string, q *wire.ShowAsk) (*wire.ShowAnswer, error) {
 	id, asker := q.Job, k.Mesh.CallerAt(peer)
-	forProxy := q.Actors && k.Mesh.RoleOf(peer) == member.RolePeer // a peer runs any user's, and checks whose it is
+	// A full peer may ask on behalf of any user's program, and checks for itself who may use the job.
+	forProxy := q.Actors && k.Mesh.RoleOf(peer) == member.RolePeer
 	var a *wire.ShowAnswer
 	var err error
 	k.Loop.Turn(func() {
@@ -54,7 +55,7 @@ func (k *Keeper) Show(peer string, q *wire.ShowAsk) (*wire.ShowAnswer, error) {
 		case q.CopyOnly:
 			a, err = k.describeCopy(id, asker)
 		case j == nil || j.Left() || j.Owner() != "":
-			a, err = k.whatOf(id, asker)
+			a, err = k.knowledgeOf(id, asker)
 		case !j.Detached && !q.Actors:
 			err = notDetached(id)
 		case !forProxy && !asker.MayUse(j.BelongsTo):
@@ -72,9 +73,9 @@ func (k *Keeper) Show(peer string, q *wire.ShowAsk) (*wire.ShowAnswer, error) {
 	return a, err
 }
 
-// whatOf says what this peer knows of a job that it does not own. The error says that the job is over.
+// knowledgeOf says what this peer knows of a job that it does not own. The error says that the job is over.
 // The loop is held.
-func (k *Keeper) whatOf(id raygo.JobID, asker member.Caller) (*wire.ShowAnswer, error) {
+func (k *Keeper) knowledgeOf(id raygo.JobID, asker member.Caller) (*wire.ShowAnswer, error) {
 	a := &wire.ShowAnswer{Heard: k.Jobs.Get(id) != nil}
 	logs := k.Loop.Core().Logs()
 	if i := slices.IndexFunc(logs, func(l sched.LogView) bool { return l.Job == id }); i >= 0 {
@@ -154,8 +155,9 @@ func (k *Keeper) JobToAttach(h *ipc.Hello) (*jobs.Job, error) {
 	return j, nil
 }
 
-// HostOfActors finds a job whose actors are to be called from this peer. It does not check by whom. It
-// outlasts the silence of a peer, which may be the job's owner.
+// HostOfActors finds a job whose actors are to be called from this peer. It does not check that the caller
+// may use them. While some peer is silent it keeps trying, for a limited time, because that peer may be the
+// job's owner.
 func (k *Keeper) HostOfActors(id raygo.JobID) (*jobs.Job, error) {
 	ctx, began := k.Loop.Context(), time.Now()
 	isSilent := func(p msg.Presence) bool { return p.State == msg.Silent }
@@ -197,7 +199,10 @@ func (k *Keeper) jobHere(ctx context.Context, q *wire.ShowAsk, until time.Time) 
 				return j, nil
 			}
 		}
-		if !remotes.FailedWith(err, raygo.CodeNotKnownYet) || time.Now().After(until) || !beat.Sleep(ctx, attachRetry) {
+		if !remotes.FailedWith(err, raygo.CodeNotKnownYet) || time.Now().After(until) {
+			return nil, err
+		}
+		if !beat.Sleep(ctx, attachRetry) {
 			return nil, err
 		}
 	}
@@ -242,6 +247,7 @@ func (s *search) add(peer string, a *wire.ShowAnswer, over error) {
 	}
 }
 
+// expect notes peers that may have the job, unless they have answered already.
 func (s *search) expect(peers ...string) {
 	for _, peer := range peers {
 		if _, listed := s.missing[peer]; !listed {
@@ -273,7 +279,7 @@ func (k *Keeper) seekJob(ctx context.Context, q *wire.ShowAsk, known *jobs.Job) 
 	id := q.Job
 	s := &search{id: id, missing: map[string]bool{}}
 	k.Loop.Lock()
-	own, over := k.whatOf(id, k.Self.Caller())
+	own, over := k.knowledgeOf(id, k.Self.Caller())
 	k.Loop.Unlock()
 	s.add(k.Self.ID, own, over)
 	if k.Mesh == nil {
@@ -291,7 +297,7 @@ func (k *Keeper) seekJob(ctx context.Context, q *wire.ShowAsk, known *jobs.Job) 
 	for _, peers := range [][]string{slices.Compact(likely), k.Mesh.Linked()} {
 		peers = slices.DeleteFunc(peers, func(p string) bool { return asked[p] || !k.Mesh.IsLinked(p) })
 		answers := k.askToShow(ctx, peers, q)
-		if slices.ContainsFunc(answers, func(a shown) bool { return a.Shown }) {
+		if slices.ContainsFunc(answers, func(a showReply) bool { return a.Shown }) {
 			return nil
 		}
 		for _, a := range answers {
@@ -317,7 +323,7 @@ func (k *Keeper) jobShown(ctx context.Context, id raygo.JobID) (*jobs.Job, error
 		if j := k.usable(id); j != nil {
 			return j, nil
 		}
-		if !beat.Sleep(ctx, shownLook) {
+		if !beat.Sleep(ctx, shownPoll) {
 			return nil, jobs.NotKnownYet(id, "its owner has not opened it at this peer")
 		}
 	}

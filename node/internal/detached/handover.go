@@ -25,7 +25,8 @@ func (k *Keeper) HandOver(ctx context.Context) error {
 		k.Loop.Lock()
 		left := k.Loop.Core().SoleHere()
 		k.Loop.Unlock()
-		for _, peer := range k.Mesh.Connected() { // The link to the owner of a job that is open here does not rest.
+		// Only connected peers are asked: the connection to the owner of a job that is open here stays up.
+		for _, peer := range k.Mesh.Connected() {
 			var a wire.SoleAnswer
 			if err := k.Mesh.Ask(ctx, peer, wire.OpSole, struct{}{}, &a); err != nil {
 				k.Logger.Debug("ask what only this peer has", "peer", peer, "err", err)
@@ -70,7 +71,8 @@ func (k *Keeper) leaveJobs(ctx context.Context) error {
 		for _, l := range logs {
 			switch {
 			case l.Owner == k.Self.ID && l.CanMove:
-				if owned++; !l.Stalled {
+				owned++
+				if !l.Stalled {
 					k.offer(ctx, l.Job, l.Successors)
 					until = time.Now().Add(leaveWait)
 				}

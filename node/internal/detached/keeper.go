@@ -1,6 +1,11 @@
 // Package detached looks after the jobs that outlive their driver and their owner. It publishes who owns
 // them, finds them for programs that attach, tells a driver when it may leave, and hands them over when
 // this peer leaves.
+//
+// A job's state is a log that is replicated by Raft. The peer that leads is the job's owner, and the
+// others with a copy are its followers. To "show" a job to a peer is for the owner to open the job there,
+// so that a program at that peer can use it. "The loop is held" means that the caller holds the lock of
+// the peer's event loop (package loop).
 package detached
 
 import (
@@ -142,7 +147,8 @@ func (k *Keeper) AwaitEnd(ctx context.Context, j *jobs.Job) error {
 			return jobs.NotKnownYet(j.ID, "its owner changed before it could be stopped; try again")
 		case i < 0:
 			return nil
-		case !beat.Sleep(ctx, pause):
+		}
+		if !beat.Sleep(ctx, pause) {
 			return jobs.NotKnownYet(j.ID, "it ends once most peers with its log agree, unless they have a new owner; "+
 				cmp.Or(waitingFor(k.Self.ID, logs[i].WaitsFor), "try again"))
 		}

@@ -18,7 +18,7 @@ func (k *Keeper) IsLost(ctx context.Context, row *ipc.JobRow) bool {
 		return false
 	}
 	k.Loop.Lock()
-	own, over := k.whatOf(id, k.Self.Caller())
+	own, over := k.knowledgeOf(id, k.Self.Caller())
 	someWent := slices.ContainsFunc(k.Loop.Core().Presences(), func(p msg.Presence) bool {
 		return p.GoneForGood() && p.Since.After(row.Started)
 	})
@@ -27,7 +27,7 @@ func (k *Keeper) IsLost(ctx context.Context, row *ipc.JobRow) bool {
 	if !someWent || own.Heard || over != nil || k.Client && len(peers) == 0 {
 		return false
 	}
-	return !slices.ContainsFunc(k.askToShow(ctx, peers, &wire.ShowAsk{Job: id, CopyOnly: true}), func(a shown) bool {
+	return !slices.ContainsFunc(k.askToShow(ctx, peers, &wire.ShowAsk{Job: id, CopyOnly: true}), func(a showReply) bool {
 		return a.err != nil || a.Shown || a.Heard || len(a.Absent) > 0
 	})
 }

@@ -16,9 +16,10 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// A log whose other voters are gone for good can never have a majority again, so it goes on without one.
-// But the copy may be outdated: its peer may have been replaced as a voter while it was away. So the peer
-// first asks all others, and only the newest copy goes on.
+// If the other voters of a job's replicated log are gone for good, the log can never have a majority
+// again, so this peer continues the job from its own copy. But that copy may be outdated: this peer may
+// have been replaced as a voter while it was away. So it first asks all other peers, and only the one
+// with the newest copy continues.
 
 // recoverEvery is how often the waiting logs are looked at.
 const recoverEvery = time.Second
@@ -49,7 +50,10 @@ func (k *Keeper) orphanedLogs() []sched.LogView {
 	})
 }
 
-// judgeCopy decides whether a copy goes on or is dropped. It returns nil if that is not known yet.
+// judgeCopy decides whether the job continues from this peer's copy of its log. The copy is Outdated, and to
+// be dropped, if the job has ended or another peer owns it. The verdict is nil, to be sought again later, if
+// a peer has not answered or has a newer copy. Of equal copies, that of the highest peer ID counts as the
+// newest.
 func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView) *msg.Recover {
 	if r := k.Book.Job(l.Job); r != nil && r.PeerID != k.Self.ID && !history.MayGoOn(r) { // It ended elsewhere.
 		return &msg.Recover{Job: l.Job, Outdated: true}
@@ -68,7 +72,8 @@ func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView) *msg.Recover {
 	return verdict
 }
 
-// describeCopy answers judgeCopy. The loop is held.
+// describeCopy answers another peer's judgeCopy or IsLost: this peer owns the job (Shown), or it votes in a
+// log of such a length (Heard), or else whatever it knows of the job. The loop is held.
 func (k *Keeper) describeCopy(id raygo.JobID, asker member.Caller) (*wire.ShowAnswer, error) {
 	l, has := k.logOf(id)
 	switch {
@@ -82,5 +87,5 @@ func (k *Keeper) describeCopy(id raygo.JobID, asker member.Caller) (*wire.ShowAn
 			return nil, jobOver(&row, asker)
 		}
 	}
-	return k.whatOf(id, asker)
+	return k.knowledgeOf(id, asker)
 }

@@ -21,9 +21,9 @@ import (
 const (
 	// safeWait is how long one question of a driver waits for the job to become safe.
 	safeWait = 2 * time.Second
-	// safeLook and safeLookMost are the first and the longest pause between two checks.
-	safeLook     = 5 * time.Millisecond
-	safeLookMost = 50 * time.Millisecond
+	// safePoll and safePollMax are the first and the longest pause between two checks.
+	safePoll    = 5 * time.Millisecond
+	safePollMax = 50 * time.Millisecond
 	// safeTimeout is how long a driver waits without progress before it is told of a failure. The
 	// time to move the remaining bytes at safeRate is added.
 	safeTimeout = 30 * time.Second
@@ -50,12 +50,15 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 	}
 	var a *wire.SafeAnswer
 	until := time.Now().Add(safeWait)
-	for pause := safeLook; ; pause = backoff.Next(pause, safeLook, safeLookMost) {
+	for pause := safePoll; ; pause = backoff.Next(pause, safePoll, safePollMax) {
 		a = k.safety(ctx, j, proc)
 		if a.Lacks == "" {
 			return &ipc.Safety{Safe: true, Text: a.Problem}, nil
 		}
-		if time.Now().After(until) || !beat.Sleep(ctx, pause) {
+		if time.Now().After(until) {
+			break
+		}
+		if !beat.Sleep(ctx, pause) {
 			break
 		}
 	}

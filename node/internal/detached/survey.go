@@ -26,15 +26,15 @@ func (k *Keeper) someAbsent() []string {
 	return absent[:min(len(absent), maxNamed)]
 }
 
-// shown is one peer's answer to a ShowAsk. It is empty if there is an error.
-type shown struct {
+// showReply is one peer's answer to a ShowAsk. It is empty if there is an error.
+type showReply struct {
 	wire.ShowAnswer
 	peer string
 	err  error
 }
 
 // askToShow asks peers about a job, all at once. It stops waiting when the job's owner has answered.
-func (k *Keeper) askToShow(ctx context.Context, peers []string, q *wire.ShowAsk) []shown {
+func (k *Keeper) askToShow(ctx context.Context, peers []string, q *wire.ShowAsk) []showReply {
 	ctx, ownerFound := context.WithCancel(ctx)
 	defer ownerFound()
 	answers := map[string]wire.ShowAnswer{}
@@ -49,9 +49,9 @@ func (k *Keeper) askToShow(ctx context.Context, peers []string, q *wire.ShowAsk)
 		}
 		return nil
 	})
-	all := make([]shown, len(peers))
+	all := make([]showReply, len(peers))
 	for i, peer := range peers {
-		all[i] = shown{answers[peer], peer, errs[peer]}
+		all[i] = showReply{answers[peer], peer, errs[peer]}
 	}
 	return all
 }

@@ -16,7 +16,7 @@ import (
 // The program runs on, and its peer relays for it as an executor does for a task.
 
 const (
-	passOnLook = 250 * time.Millisecond // the longest pause between two tries to hand a job over
+	passOnPollMax = 250 * time.Millisecond // the longest pause between two tries to hand a job over
 	// passOnWait is how long a stopping client waits until its jobs can do without it.
 	passOnWait = 10 * time.Second
 	// driverWait is how much of that time it waits for a program's connection to end.
@@ -36,7 +36,7 @@ func (k *Keeper) logOf(id raygo.JobID) (l sched.LogView, ok bool) {
 // passOn gives a job to a peer that stays. It returns when this peer's term as the owner is over.
 func (k *Keeper) passOn(j *jobs.Job, term uint32) {
 	ctx := k.Loop.Context()
-	for pause := safeLook; beat.Sleep(ctx, pause); pause = backoff.Next(pause, safeLook, passOnLook) {
+	for pause := safePoll; beat.Sleep(ctx, pause); pause = backoff.Next(pause, safePoll, passOnPollMax) {
 		k.Loop.Lock()
 		l, _ := k.logOf(j.ID)
 		owns := j.IsOpen() && j.Followed != nil && j.Followed.Term == term
@@ -64,8 +64,11 @@ func (k *Keeper) PassAllOn() {
 	k.Loop.Unlock()
 	began := time.Now()
 	for _, j := range all {
-		for pause := time.Millisecond; k.needsThisPeer(ctx, j, began) && beat.Sleep(ctx, pause); {
-			pause = backoff.Next(pause, time.Millisecond, safeLookMost)
+		for pause := time.Millisecond; k.needsThisPeer(ctx, j, began); {
+			if !beat.Sleep(ctx, pause) {
+				break
+			}
+			pause = backoff.Next(pause, time.Millisecond, safePollMax)
 		}
 	}
 	// A client that left as a voter would count as the one failure that its job survives, until it was

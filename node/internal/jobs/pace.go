@@ -84,7 +84,10 @@ func (j *Job) pauseIfBehind(peer string) {
 // keepPaused repeats the request until the job's drivers have caught up or are stuck.
 func (j *Job) keepPaused() {
 	queued, since := 0, time.Now()
-	for pause := true; pause && beat.Sleep(j.table.Loop.Context(), pauseRepeat); {
+	for pause := true; pause; {
+		if !beat.Sleep(j.table.Loop.Context(), pauseRepeat) {
+			break
+		}
 		j.table.Loop.Turn(func() {
 			before := queued
 			queued = j.queuedForReaders()

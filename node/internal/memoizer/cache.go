@@ -108,8 +108,12 @@ func (c *Cache) ShareAll(j *jobs.Job, peer string) {
 	})
 	send := func() { // as many as the link has room for
 		for len(rest) > 0 && !c.Remotes.Behind(peer) {
-			if c.Remotes.Usable(peer) != r || r.Send(wire.KindMemo, &rest[0]) != nil {
-				rest = nil // it rejoins on its next link
+			if c.Remotes.Usable(peer) != r {
+				rest = nil // The peer rejoins on its next link, and is then sent all of them again.
+				return
+			}
+			if err := r.Send(wire.KindMemo, &rest[0]); err != nil {
+				rest = nil
 				return
 			}
 			rest = rest[1:]
@@ -120,7 +124,10 @@ func (c *Cache) ShareAll(j *jobs.Job, peer string) {
 		return
 	}
 	c.Loop.Go(func() {
-		for len(rest) > 0 && beat.Sleep(c.Loop.Context(), loop.CatchUpPeriod) {
+		for len(rest) > 0 {
+			if !beat.Sleep(c.Loop.Context(), loop.CatchUpPeriod) {
+				return
+			}
 			c.Loop.Turn(send)
 		}
 	})

@@ -90,7 +90,11 @@ func (s *Service) watch(e *msg.WatchGroup) {
 		for pause := firstPause; ; pause = backoff.Next(pause, firstPause, watchPause) {
 			found, owner, err := s.groupWithID(ctx, raygo.JobID{}, q, last)
 			last = owner
-			if !s.saw(what, found, err) || !beat.Sleep(ctx, pause) {
+			wanted := s.saw(what, found, err)
+			if !wanted {
+				return
+			}
+			if !beat.Sleep(ctx, pause) {
 				return
 			}
 		}

@@ -48,7 +48,7 @@ func (w *worker) actorTitle() string {
 // actor may restart, or nobody may wait for it. The loop is held.
 func (w *worker) tellCrash() {
 	a := w.actor.Load()
-	if a == nil || w.asked {
+	if a == nil || w.stopAsked {
 		return
 	}
 	exit := w.process.Exit()

@@ -18,7 +18,7 @@ import (
 // drivers.
 func (w *worker) output(stderr bool, line []byte) {
 	pool := w.pool
-	w.talks.Store(true)
+	w.hasPrinted.Store(true)
 	var task raygo.TaskID
 	var function string
 	var source output.Worker
@@ -26,8 +26,8 @@ func (w *worker) output(stderr bool, line []byte) {
 	text := output.Text(line)
 	pool.Loop.Turn(func() {
 		task, function, _ = pool.Loop.Core().RunsNow(w.id)
-		if task != w.printer {
-			w.printer = task
+		if task != w.lastPrinter {
+			w.lastPrinter = task
 			pool.Loop.Step(&msg.Printed{Worker: w.id})
 		}
 		if s := w.script.Load(); s != nil {
@@ -57,20 +57,23 @@ func (w *worker) relay(l *ipc.Log) {
 func (w *worker) waitForReader(queued int) {
 	pool := w.pool
 	if queued <= jobs.OutputAhead {
-		w.unheard.Store(false)
+		w.readerStuck.Store(false)
 	}
 	since := time.Now()
-	for queued > jobs.OutputAhead && !w.unheard.Load() && beat.Sleep(pool.Loop.Context(), loop.CatchUpPeriod) {
+	for queued > jobs.OutputAhead && !w.readerStuck.Load() {
+		if !beat.Sleep(pool.Loop.Context(), loop.CatchUpPeriod) {
+			break
+		}
 		before := queued
 		pool.Loop.Lock()
 		queued = w.job.OutputQueued()
-		ending := w.asked
+		ending := w.stopAsked
 		pool.Loop.Unlock()
 		if queued < before || queued == math.MaxInt { // the owner judges its own drivers
 			since = time.Now()
 		}
 		if ending || time.Since(since) > jobs.OutputWait {
-			w.unheard.Store(true)
+			w.readerStuck.Store(true)
 		}
 	}
 }

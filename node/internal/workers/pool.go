@@ -39,9 +39,9 @@ type Config struct {
 	Files   *jobfiles.Store
 	Conns   *conns.Table
 	Fetcher *fetch.Fetcher
-	Book    *history.Book
-	Output  *output.Files
-	Probes  *probe.Counts
+	Book    *history.Book // records how long tasks waited
+	Output  *output.Files // keeps what workers print
+	Probes  *probe.Counts // metrics of the buffers for workers' stacks and debuggers
 
 	Launcher *launch.Launcher // nil in a simulation
 	// Simulate takes the place of a worker process in a simulation.
@@ -95,17 +95,17 @@ func (pool *Pool) Stop(e *msg.StopWorker) {
 	if w == nil {
 		return
 	}
-	w.asked = true
+	w.stopAsked = true
 	script := w.script.Load()
 	switch {
-	case script != nil && script.mayGoOnElsewhere():
+	case script != nil && script.mayGoOnElsewhere(): // Another peer may start a copy, and two must not run.
 		w.process.Kill()
 	case script != nil && script.execs && e.Over != "":
 		script.interrupt()
-	case w.process == nil:
+	case w.process == nil: // It is still starting, and run will kill it.
 		w.doomed = true
-	case e.Over != "" && w.proc != nil && pool.Launcher != nil:
-		w.leaves = true
+	case e.Over != "" && w.proc != nil && pool.Launcher != nil: // The job has ended: its task may clean up.
+		w.cleansUp = true
 		why := raygo.Fail(raygo.CodeJobEnded, "the job is over: %s", e.Over)
 		w.proc.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, why) })
 		w.killAfter(ipc.CleanupOf(w.job.Cleanup))
@@ -118,7 +118,8 @@ func (pool *Pool) Stop(e *msg.StopWorker) {
 	}
 }
 
-// ClassesFreed tells the workers that know some classes to forget them.
+// ClassesFreed tells workers to forget classes that their job no longer uses. A class is a remote function
+// together with its options.
 func (pool *Pool) ClassesFreed(e *msg.ClassesFreed) {
 	for _, w := range pool.workers {
 		if w.job.ID != e.Job {
@@ -133,7 +134,7 @@ func (pool *Pool) ClassesFreed(e *msg.ClassesFreed) {
 	}
 }
 
-// Execute sends a task to its worker, with the class if the worker is new to it.
+// Execute sends a task to its worker. If the worker has not been sent the task's class yet, that goes first.
 func (pool *Pool) Execute(e *msg.Execute) {
 	w := pool.workers[e.Worker]
 	if w == nil || w.proc == nil {

@@ -26,9 +26,10 @@ const (
 	scriptExitWait = time.Second
 	// shareWait is how long the end of a script waits for a second copy of its files. The copying goes on.
 	shareWait = 20 * time.Second
-	// endless is the lease at the only peer, which may be a laptop that sleeps. Nobody else can start a copy.
+	// endless is the length of a script's lease in a cluster of one peer. No other peer could start a copy
+	// there, and a short lease would kill the script of a laptop that sleeps.
 	endless = 365 * 24 * time.Hour
-	// acceptPause follows a failure of a script's socket, as for want of descriptors.
+	// acceptPause is the pause after Accept has failed on a script's socket, as for want of descriptors.
 	acceptPause = 100 * time.Millisecond
 )
 
@@ -108,7 +109,12 @@ func (s *script) serveSocket() {
 		conn, err := s.cell.Accept()
 		if err == nil {
 			s.pool.Loop.Go(func() { s.pool.Conns.AcceptScript(conn, host) })
-		} else if errors.Is(err, net.ErrClosed) || !beat.Sleep(s.pool.Loop.Context(), acceptPause) {
+			continue
+		}
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if !beat.Sleep(s.pool.Loop.Context(), acceptPause) {
 			return
 		}
 	}
@@ -128,17 +134,18 @@ func (s *script) interrupt() {
 	s.killAfter(s.job.StopTimeout())
 }
 
-// mayGoOnElsewhere reports whether the job only ends at this peer. The loop is held.
+// mayGoOnElsewhere reports whether the job is not over, but has left this peer, or this peer is stopping.
+// The loop is held.
 func (s *script) mayGoOnElsewhere() bool { return s.job.HasLeft() || s.pool.Loop.Stopped() }
 
-// KillScripts returns when no script runs here. A peer calls it before its goodbye, at which the next
-// copies start. The loop must not be held.
+// KillScripts kills the scripts that run here, and waits until they have ended. A peer calls it before it
+// says goodbye to the others, because they then start those scripts again. The loop must not be held.
 func (pool *Pool) KillScripts() {
 	var killed []process
 	pool.Loop.Lock()
 	for _, w := range pool.workers {
 		if w.script.Load() != nil {
-			w.asked = true
+			w.stopAsked = true
 			w.process.Kill()
 			killed = append(killed, w.process)
 		}
@@ -238,7 +245,7 @@ func (s *script) keepFiles(m *ipc.Manifest, folder *jobfiles.Folder) {
 // report gives the core the result of the script's task, unless it has one. The loop is held.
 func (s *script) report(code int) {
 	task, _, _ := s.pool.Loop.Core().RunsNow(s.id)
-	if task != s.mark.Task || s.asked || s.pool.Loop.Stopped() {
+	if task != s.mark.Task || s.stopAsked || s.pool.Loop.Stopped() {
 		return
 	}
 	status, value := ipc.StatusOK, msg.Value{Kind: msg.Inline}

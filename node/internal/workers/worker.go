@@ -26,24 +26,42 @@ type worker struct {
 	pool    *Pool
 	id      msg.WorkerID
 	job     *jobs.Job
-	gpus    []string
-	byBus   bool  // see gpuNames
-	memory  int64 // its limit in bytes; 0: none
+	gpus    []string // its GPUs, by the names that the process is given
+	byBus   bool     // gpus are numbers that stand for the peer's own IDs; see gpuNames
+	memory  int64    // its limit in bytes; 0: none
 	started time.Time
-	talks   atomic.Bool // it has written to its output
-	unheard atomic.Bool // the reader of its output is stuck
-	quiet   atomic.Bool // what it runs leaves no events
+
+	// hasPrinted is set for good when the process first writes to stdout or stderr.
+	hasPrinted atomic.Bool
+
+	// readerStuck says that waitForReader has given up on the reader of the job's output. The worker is not
+	// slowed down again until that reader has caught up.
+	readerStuck atomic.Bool
+
+	// quiet mirrors the option NoEvents of the last task that the worker was sent.
+	quiet atomic.Bool
 
 	waitsSince atomic.Int64 // when its task began to wait, in Unix nanoseconds; 0: it does not
 
-	// The loop guards the rest.
+	// process is nil until the process has been started.
 	process process
-	printer raygo.TaskID         // the last task that wrote output
-	proc    *conns.Proc          // once it registered
-	sent    map[msg.ClassID]bool // the classes that it knows
-	asked   bool                 // it was asked to end
-	doomed  bool                 // to be killed as soon as it is there
-	leaves  bool                 // its job is over, and its task has a moment to clean up
+
+	lastPrinter raygo.TaskID // the last task that wrote output
+
+	// proc is the connection with the process. It is nil until the process has registered.
+	proc *conns.Proc
+
+	sent map[msg.ClassID]bool // the classes that it knows
+
+	// stopAsked says that the peer wanted the worker to end, so its exit is not reported as a crash.
+	stopAsked bool
+
+	// doomed says that the worker has been killed, or is to be killed as soon as its process exists.
+	doomed bool
+
+	// cleansUp says that the worker's job is over and its task has a moment to clean up. A timer kills the
+	// process then, so it is not killed for closing its connection.
+	cleansUp bool
 
 	probe *probe.Worker // set with proc
 
@@ -79,6 +97,8 @@ func (w *worker) start(env map[string]string) (process, *ipc.Conn, error) {
 	return w.startProcess(spec)
 }
 
+// run is the whole life of a worker: it starts the process, serves its connection, and tells the core when
+// the process has ended or has failed to start.
 func (w *worker) run(env map[string]string) {
 	pool := w.pool
 	process, conn, err := w.start(env)
@@ -116,9 +136,9 @@ func (w *worker) run(env map[string]string) {
 	// A worker that hung up is killed. The exception is one that cleans up after its job: killAfter
 	// already covers it.
 	pool.Loop.Lock()
-	leaves := w.leaves
+	cleansUp := w.cleansUp
 	pool.Loop.Unlock()
-	if !leaves {
+	if !cleansUp {
 		process.Kill()
 	}
 	<-process.Done()
@@ -145,9 +165,9 @@ func (w *worker) lastRow() *ipc.WorkerRow {
 	tail := exit.StderrTail
 	r := &ipc.WorkerRow{
 		PID: w.process.PID(), JobID: w.job.ID.String(), Program: w.job.Binary, GPUIDs: w.gpus,
-		Started: w.started, Ended: time.Now(), Crashed: !w.asked, Exit: exit.String(),
+		Started: w.started, Ended: time.Now(), Crashed: !w.stopAsked, Exit: exit.String(),
 	}
-	if w.asked && w.pool.Loop.Core().Evicted(w.id) {
+	if w.stopAsked && w.pool.Loop.Core().Evicted(w.id) {
 		r.Exit += "; its placement group was removed, or gave up its bundle here"
 	}
 	if r.Crashed && len(tail) > 0 {
@@ -156,6 +176,7 @@ func (w *worker) lastRow() *ipc.WorkerRow {
 	return r
 }
 
+// failed forgets a worker that did not get as far as to register, and tells the core why.
 func (w *worker) failed(reason string) {
 	pool := w.pool
 	pool.Loop.Lock()
@@ -228,7 +249,7 @@ func (w *worker) killAfter(d time.Duration) {
 func (w *worker) GPUs() []string       { return w.gpus }
 func (w *worker) HasMemoryLimit() bool { return w.memory > 0 }
 func (w *worker) Quiet() bool          { return w.quiet.Load() }
-func (w *worker) Talks() bool          { return w.talks.Load() }
+func (w *worker) Talks() bool          { return w.hasPrinted.Load() }
 func (w *worker) Blocked()             { w.waitsSince.Store(time.Now().UnixNano()) }
 
 func (w *worker) Probed(t ipc.Type, payload []byte) error { return w.probe.Handle(t, payload) }

@@ -37,7 +37,7 @@ func (j *Jobs) Type() string { return "jobs" }
 // usualWorkers is the default of a peer's --max-workers.
 func usualWorkers(cpus int) int { return 64 + 16*cpus }
 
-// count is the number of commands for a cluster of so many CPUs.
+// count is the number of commands for a cluster of so many CPUs. j must not be empty.
 func (j *Jobs) count(cpus int) int {
 	text, isShare := strings.CutSuffix(string(*j), "%")
 	n, _ := strconv.Atoi(text) // Set has checked it
@@ -68,8 +68,8 @@ func usableCPUs(ctx context.Context, selector string) (cpus float64, err error) 
 	return cpus, err
 }
 
-// plan returns how many commands are under way and the CPUs that each reserves, given those of the
-// peers that may run them. It says so if fewer than Jobs can run at once.
+// plan returns how many commands are kept submitted at a time, and the CPUs that each reserves. total is the
+// CPUs of the peers that may run them. It tells the user if fewer than Jobs can run at once.
 func (o *Options) plan(total float64) (window int, each float64) {
 	cpus := max(1, int(total))
 	if o.Jobs == "" {

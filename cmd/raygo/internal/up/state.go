@@ -183,7 +183,10 @@ func (d Dir) lock() (*os.File, error) {
 // awaitLock tries the lock until it gets it or ctx ends. It calls between after each pause.
 func (d Dir) awaitLock(ctx context.Context, pause time.Duration, between func()) (*os.File, error) {
 	lock, err := d.lock()
-	for errors.Is(err, errLocked) && beat.Sleep(ctx, pause) {
+	for errors.Is(err, errLocked) {
+		if !beat.Sleep(ctx, pause) {
+			break
+		}
 		between()
 		lock, err = d.lock()
 	}

@@ -129,7 +129,8 @@ class Cluster:
         self._variables |= variables
         if not settings.pop("enable_object_reconstruction", True):
             settings["no_lineage"] = True
-        if folder := settings.pop("object_spilling_directory", None):
+        folder = settings.pop("object_spilling_directory", None)
+        if folder:
             settings["spill_dir"] = folder
         home = tempfile.mkdtemp(dir=self._folder.name)
         defaults: dict[str, Any] = {

@@ -191,8 +191,10 @@ def create(
     session, name = _current(), options.get("name")
     if name:
         session.tidy()  # the last handle of an actor with that name may have just gone
-    if options.get("get_if_exists") and (living := find(options["name"], options.get("namespace"), keep=True)):
-        return living
+    if options.get("get_if_exists"):
+        living = find(options["name"], options.get("namespace"), keep=True)
+        if living:
+            return living
     _interface.check(f"{interface.name}.__init__", interface.methods["__init__"].parameters, args, kwargs)
     meta = interface.encode()
     code = source.code(session, (), False)

@@ -186,11 +186,13 @@ def _wait(
     first = rest[0]
     if num_returns == 1 and type(first) is ObjectRef and (value := first._entry.value) and value[1] < _wire.AWAY:
         at = 0
-    elif len(found := _wait_for(session, rest, num_returns, timeout, fetch_local)) == 1:
-        first = rest[at := found[0]]
-        value = first._entry.value if type(first) is ObjectRef else None
     else:
-        return _take(rest, found), rest
+        found = _wait_for(session, rest, num_returns, timeout, fetch_local)
+        if len(found) != 1:
+            return _take(rest, found), rest
+        at = found[0]
+        first = rest[at]
+        value = first._entry.value if type(first) is ObjectRef else None
     # `before` holds this ref for one more round, so its value must be small and without IDs of other objects.
     if size > _LONG and value and value[0] == _wire.INLINE and value[2].find(session.job_id) < 0:
         rest.before, rest.taken = given, at

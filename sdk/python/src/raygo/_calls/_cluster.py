@@ -1,7 +1,8 @@
 """What the cluster has, and what it has done.
 
-Ray gives every node resources that only serve to choose it: node:ADDRESS, accelerator_type:NAME, and one
-for the head. Peers do not count them. They are added to the answers here, and `selector_of` reads them.
+Ray gives every node pseudo-resources, which a task asks for only to choose that node: node:ADDRESS,
+accelerator_type:NAME, and one for the head. Peers have no such resources. This module adds them to what it
+reports, and `selector_of` turns a request for one into a label selector.
 """
 
 from __future__ import annotations
@@ -17,8 +18,10 @@ from raygo._calls._strategies import ACCELERATOR_TYPE, NODE_ID
 from raygo._objects import _session
 
 HEAD = "node:__internal_head__"  # stands for the peer that owns the job
-PLACES = ("node:", "accelerator_type:")  # how the names of such resources begin
+PLACES = ("node:", "accelerator_type:")  # the prefixes of the pseudo-resources
 
+# A peer answers with CBOR maps, whose keys are the field numbers of Go's structs in sdk/ipc. A parameter
+# named `which` is _TOTAL or _FREE: it chooses between all of a peer's resources and the unused ones.
 NodeRow = dict[int, Any]
 _ID, _ALIVE, _STATE, _ADDRESSES, _TOTAL, _FREE, _LABELS, _STORE, _HOSTNAME = 1, 2, 3, 4, 5, 6, 7, 14, 16
 _BUNDLES = 41
@@ -42,7 +45,11 @@ def own_row() -> NodeRow:
 
 
 def head(rows: list[NodeRow], owner: str | None = None) -> str:
-    """Return the ID of the peer that owns the job. If that one only leads to the cluster, take the first there."""
+    """Return the ID of the peer that stands for Ray's head node.
+
+    That is the job's owner. If the owner is not among the living peers in `rows`, as a client is not, it is
+    the living peer with the lowest ID.
+    """
     owner = owner or _owner()
     living = [str(row[_ID]) for row in rows if row[_ALIVE]]
     return owner if owner in living else min(living, default=owner)
@@ -204,7 +211,7 @@ def timeline(filename: str | os.PathLike[str] | None = None) -> list[dict[str, A
 
 
 def worker_id(job: str, peer: str, pid: int) -> str:
-    """Name a process by what the rows of both tasks and workers say of it."""
+    """Make up Ray's worker ID from what both a task's row and a worker's row have, so that the two agree."""
     from hashlib import blake2b
 
     return blake2b(f"{job} {peer} {pid}".encode(), digest_size=8).hexdigest()

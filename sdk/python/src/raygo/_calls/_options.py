@@ -172,7 +172,8 @@ def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str], 
     }
     needs = {name: amount / _wire.UNIT for name, amount in encoded[_wire.CUSTOM].items()}
     needs |= {"CPU": encoded[_wire.CPU] / _wire.UNIT, "GPU": encoded[_wire.GPU] / _wire.UNIT}
-    if membership := _groups.membership(options, needs | {"memory": encoded[_wire.MEMORY]}, what):
+    membership = _groups.membership(options, needs | {"memory": encoded[_wire.MEMORY]}, what)
+    if membership:
         encoded[_groups.GROUP] = membership
     if timeout := given.get("timeout"):
         encoded[_wire.TIMEOUT] = math.ceil(min(timeout, _LONGEST) * 1e9)
@@ -196,7 +197,8 @@ def _take_places(custom: dict[str, int]) -> list[dict[str, str]]:
     """Take out the resources that only choose a peer, and return the label selectors that they stand for."""
     selectors = []
     for name in [name for name in custom if name.startswith(_cluster.PLACES)]:
-        if selector := _cluster.selector_of(name):
+        selector = _cluster.selector_of(name)
+        if selector:
             selectors.append(selector)
             if custom.pop(name) >= _wire.UNIT // 10:
                 _notices.warn(f"the resource {name} chooses a peer, but does not limit how many tasks run there")

@@ -179,8 +179,10 @@ def connect(place: Place, stays: bool = False) -> tuple[socket.socket, _peer.Pri
         except ConnectionError as nobody:
             return _bridge_to_joined_cluster(place, nobody)
     if address is None or address == "local":
-        if address is None and not place.own and (sock := _peer.dial_own(_peer.default_address())):
-            return sock, None
+        if address is None and not place.own:
+            sock = _peer.dial_own(_peer.default_address())
+            if sock:
+                return sock, None
     elif address.startswith("unix://"):
         return _peer.dial(address), None
     elif _settings.is_address(address):

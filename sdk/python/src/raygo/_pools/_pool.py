@@ -117,7 +117,8 @@ class IMapIterator(Iterator[T]):
     def _feed(self, everything: bool = False) -> None:
         pool = self._pool
         while self in pool._feeding and (everything or len(self._pending) < _CHUNKS * pool._processes):
-            if chunk := next(self._source, None):
+            chunk = next(self._source, None)
+            if chunk:
                 self._pending.append(pool._executor.submit(_TryEach(self._func), chunk))
             else:
                 pool._feeding.discard(self)

@@ -166,5 +166,6 @@ class Arena:
     def _trim(self) -> None:
         keys = list(self._spare)
         for key in keys[:-_MAX_SPARE] if self._fd >= 0 else keys:
-            if address := self._spare.pop(key, None):
+            address = self._spare.pop(key, None)
+            if address:
                 _libc.munmap(address, key[1])

@@ -50,7 +50,8 @@ class _Pipe(io.FileIO):
     def end_lines(self) -> None:
         """Send what any thread holds back, and end the last line."""
         for thread in list(self.held):
-            if text := self.held.pop(thread, b""):
+            text = self.held.pop(thread, b"")
+            if text:
                 self._send(text + b"\n")
         if self.in_line:
             self._send(b"\n")
