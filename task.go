@@ -57,14 +57,19 @@ type Strategy struct {
 	Kind StrategyKind `cbor:"1,keyasint,omitempty"`
 	Peer string       `cbor:"2,keyasint,omitempty"` // StrategyAffinity: a libp2p peer ID
 	Soft bool         `cbor:"3,keyasint,omitempty"` // StrategyAffinity: elsewhere if that peer cannot
-	// StrategyLabels: "zone=eu,disk!=hdd"; after a semicolon one to fall back on
+
+	// Selector is for StrategyLabels, and names the labels that a peer must have, as in "zone=eu,disk!=hdd".
+	// Further selectors to fall back on may follow, each after a semicolon.
 	Selector string `cbor:"4,keyasint,omitempty"`
 
-	// The rest only chooses among peers that would all do. A job's log leaves it out.
+	// The other fields are only preferences among peers that could all run the task. A job's replicated
+	// log leaves them out, so they are lost when the job changes its owner.
 
-	// StrategyDefault and StrategyLabels: a selector of peers that come first while they have room
+	// Prefer is for StrategyDefault and StrategyLabels. Peers that match this selector are chosen first,
+	// while they have room.
 	Prefer string `cbor:"5,keyasint,omitempty" joblog:"-"`
-	// StrategyLabels: choose among the peers that match as StrategySpread does
+
+	// Spread is for StrategyLabels. It chooses among the matching peers as StrategySpread does.
 	Spread bool `cbor:"6,keyasint,omitempty" joblog:"-"`
 }
 
@@ -79,7 +84,7 @@ const (
 
 // Options is everything about a task that does not change from call to call.
 // The SDK fills it in, the scheduler reads it. Zero values are the defaults
-// except where DefaultOptions says otherwise.
+// except where DefaultOptions says otherwise. A function together with its Options is called a class.
 type Options struct {
 	CPU    Quantity            `cbor:"1,keyasint"`
 	GPU    Quantity            `cbor:"2,keyasint,omitempty"`
@@ -98,11 +103,17 @@ type Options struct {
 	PendingTimeout time.Duration `cbor:"12,keyasint,omitempty"` // waiting for a place; 0: none
 	Priority       int           `cbor:"13,keyasint,omitempty"`
 
-	// 1, or parts of a composite (see Parts); 0: no result is kept
-	NumReturns int  `cbor:"14,keyasint"`
-	Generator  bool `cbor:"15,keyasint,omitempty"` // results are yielded
-	// generator: exactly NumReturns items, ready together at the end
-	FixedYields       bool   `cbor:"16,keyasint,omitempty"`
+	// NumReturns is 1 for an ordinary result, and 0 if no result is kept. Above 1, the task returns that
+	// many values. Each becomes an object of its own, called a part, and the task's result is a composite
+	// that contains them all (see Parts).
+	NumReturns int `cbor:"14,keyasint"`
+
+	Generator bool `cbor:"15,keyasint,omitempty"` // results are yielded
+
+	// FixedYields says that a generator yields exactly NumReturns items, which become ready together when it
+	// ends.
+	FixedYields bool `cbor:"16,keyasint,omitempty"`
+
 	BackpressureItems int    `cbor:"17,keyasint,omitempty"` // generator: unconsumed items before the producer waits
 	BackpressureBytes int64  `cbor:"18,keyasint,omitempty"`
 	NoEvents          bool   `cbor:"19,keyasint,omitempty"` // leave no task events
@@ -112,9 +123,11 @@ type Options struct {
 	MaxCalls int               `cbor:"22,keyasint,omitempty"` // worker is replaced after so many; 0: never
 	Memoize  bool              `cbor:"23,keyasint,omitempty"`
 
-	OnePart bool `cbor:"24,keyasint,omitempty"` // NumReturns is 1, and that is a part of a composite
+	// OnePart goes with a NumReturns of 1. It says that the result is nevertheless a composite, of one part.
+	OnePart bool `cbor:"24,keyasint,omitempty"`
 
-	// At most one of these is set. With none, the class is of ordinary tasks.
+	// At most one of these is set. They say that a call creates an actor, calls a method of one, or is
+	// answered by the job's owner itself. With none, it is an ordinary task.
 	Actor   *ActorOptions  `cbor:"25,keyasint,omitempty"`
 	Method  *MethodOptions `cbor:"26,keyasint,omitempty"`
 	Request *Request       `cbor:"27,keyasint,omitempty"`
@@ -122,7 +135,8 @@ type Options struct {
 	Group *Membership `cbor:"28,keyasint,omitempty"` // nil: it takes its resources from a peer directly
 }
 
-// Parts is of how many objects besides its own the result of a task is composed.
+// Parts is the number of objects that a task's result contains as its parts. It is 0 unless that result is a
+// composite.
 func (o *Options) Parts() int {
 	if o.NumReturns > 1 || o.OnePart {
 		return o.NumReturns

@@ -210,9 +210,9 @@ func (a *announcer) take(now time.Time) []*entry {
 	return batch
 }
 
-// give reschedules an entry after its batch. If it was withdrawn meanwhile, give withdraws it from
-// the peers that just received it.
-func (a *announcer) give(e *entry, placed []peer.ID) {
+// reschedule sets when an entry is announced next, after its batch has reached the peers in placed. If the
+// entry was withdrawn meanwhile, it is withdrawn from those peers instead.
+func (a *announcer) reschedule(e *entry, placed []peer.ID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.entries[string(e.key)] != e {

@@ -17,8 +17,8 @@ const (
 	tellTimeout  = 2 * time.Second // for one message to a peer
 )
 
-// placeAll announces a batch: it finds the peers for each record, then tells
-// each peer all of its records in a row.
+// placeAll announces a batch of provider records. It finds the peers that are to keep each record, and then
+// sends each peer all of its records in a row.
 func (a *announcer) placeAll(ctx context.Context, batch []*entry) {
 	d := a.d
 	for _, e := range batch {
@@ -28,15 +28,15 @@ func (a *announcer) placeAll(ctx context.Context, batch []*entry) {
 		}
 	}
 	targets := a.targets(ctx, batch)
-	jobs := map[peer.ID][]int{} // each peer's records, as indexes into the batch
+	records := map[peer.ID][]int{} // each peer's records, as indexes into the batch
 	for i, list := range targets {
 		for _, p := range list {
-			jobs[p] = append(jobs[p], i)
+			records[p] = append(records[p], i)
 		}
 	}
 	var mu sync.Mutex
 	placed := make([][]peer.ID, len(batch))
-	d.each(jobs, func(p peer.ID, list []int) {
+	d.each(records, func(p peer.ID, list []int) {
 		n := d.tell(ctx, p, batch, list)
 		mu.Lock()
 		defer mu.Unlock()
@@ -45,15 +45,15 @@ func (a *announcer) placeAll(ctx context.Context, batch []*entry) {
 		}
 	})
 	for i, e := range batch {
-		a.give(e, placed[i])
+		a.reschedule(e, placed[i])
 	}
 }
 
 // each calls f for every peer, a bounded number at the same time, and waits.
-func (d *DHT) each(jobs map[peer.ID][]int, f func(peer.ID, []int)) {
+func (d *DHT) each(records map[peer.ID][]int, f func(peer.ID, []int)) {
 	slots := make(chan struct{}, d.cfg.Workers)
 	var wg sync.WaitGroup
-	for p, list := range jobs {
+	for p, list := range records {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
@@ -117,17 +117,21 @@ func (a *announcer) targets(ctx context.Context, batch []*entry) [][]peer.ID {
 	return targets
 }
 
-// living leaves out the dead.
+// living removes the dead peers and this one from list, in place.
 func (d *DHT) living(list []peer.ID) []peer.ID {
 	return slices.DeleteFunc(list, func(p peer.ID) bool { return p == d.self || !d.cfg.Alive(p) })
 }
 
 // region is what a lookup found out about the neighbourhood of one key.
 type region struct {
-	at     [32]byte
-	peers  []peer.ID
-	prefix int // peers includes all that share more than this many bits with at
-	inside int // how many peers share more
+	at    [32]byte  // the key's point in the key space: its SHA-256
+	peers []peer.ID // the living ones among the closest peers
+
+	// prefix is how many leading bits the farthest peer found shares with at. So the lookup has found
+	// every peer that shares more, and inside counts those. After a failed lookup prefix is 256, and the
+	// region covers no other key.
+	prefix int
+	inside int
 }
 
 // explore looks up the peers closest to a record.
@@ -149,7 +153,7 @@ func around(at [32]byte, found, living []peer.ID) region {
 	r := region{at: at, peers: living, prefix: 256}
 	shared := make([]int, len(found))
 	for i, p := range found {
-		shared[i] = common(sha256.Sum256([]byte(p)), at)
+		shared[i] = commonPrefixLen(sha256.Sum256([]byte(p)), at)
 		r.prefix = min(r.prefix, shared[i])
 	}
 	for _, n := range shared {
@@ -163,11 +167,11 @@ func around(at [32]byte, found, living []peer.ID) region {
 // covers reports whether the region can serve another key without a new lookup: it holds at least
 // the closer half of that key's k closest peers.
 func (r region) covers(at [32]byte, k int) bool {
-	return 2*r.inside >= k && common(at, r.at) > r.prefix
+	return 2*r.inside >= k && commonPrefixLen(at, r.at) > r.prefix
 }
 
-// common counts the leading bits that two places share.
-func common(a, b [32]byte) int {
+// commonPrefixLen counts the leading bits that two points of the key space share.
+func commonPrefixLen(a, b [32]byte) int {
 	for i := range a {
 		if x := a[i] ^ b[i]; x != 0 {
 			return 8*i + bits.LeadingZeros8(x)

@@ -60,11 +60,11 @@ func TestARegionServesItsNeighbours(t *testing.T) {
 
 func TestCommonBits(t *testing.T) {
 	var a, b [32]byte
-	if n := common(a, b); n != 256 {
+	if n := commonPrefixLen(a, b); n != 256 {
 		t.Errorf("equal places share %d bits", n)
 	}
 	b[2] = 0x10
-	if n := common(a, b); n != 19 {
+	if n := commonPrefixLen(a, b); n != 19 {
 		t.Errorf("%d bits, want 19", n)
 	}
 }

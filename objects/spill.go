@@ -35,6 +35,8 @@ type spiller struct {
 	writeErrors, readErrors int64
 }
 
+// next picks objects to spill for a shortage of so many bytes, and returns the function that writes them. It
+// returns nil if nothing can or need be spilled now. mu is held, and must not be for that function.
 func (sp *spiller) next(short int64) func() {
 	if short <= 0 || sp.disk == nil || time.Now().Before(sp.notBefore) {
 		return nil
@@ -79,8 +81,11 @@ func (sp *spiller) spill(victims []*entry) {
 			sp.spilled(e, at, m)
 		}
 		sp.room.letGo(e)
-		for sp.room.shortage() > 0 && sp.mem.retained == 0 && sp.room.evict() {
-			continue // those who wait for room need not wait for the other victims
+		for sp.room.shortage() > 0 && sp.mem.retained == 0 {
+			// Evict at once, so that those who wait for room need not wait for the other victims.
+			if !sp.room.evict() {
+				break
+			}
 		}
 		sp.mu.Unlock()
 	}

@@ -20,52 +20,58 @@ import (
 type attachment struct {
 	*lasting
 	conn    *ipc.Conn
-	welcome *ipc.Welcome
-	arena   *arena
-	out     outbox
-	pump    pump
-	release releases
-	overdue overdue
-	worker  *worker // nil in a driver
+	welcome *ipc.Welcome // the peer's answer in the handshake: the job, this process's ID, and limits
+	arena   *arena       // the shared memory with the job's large values
+	out     outbox       // batches the frames to the peer
+	pump    pump         // decides which goroutine reads the connection
+	release releases     // gathers the IDs of dropped refs, to be sent to the peer
+	overdue overdue      // warns about Gets that take long
+	worker  *worker      // nil in a driver
 	conf    config
 
+	// followers cancel calls when the contexts that they were made with end.
 	followers followers
-	firstProc words.ProcID // what the driver was in its first attachment to the job; 0 in that one
+
+	// firstProc is the process ID that the driver had in its first attachment to the job. It is 0 in that
+	// first attachment.
+	firstProc words.ProcID
 
 	ctx       context.Context // ends with the attachment
 	cancel    context.CancelCauseFunc
 	replaced  chan struct{} // closed when its session has the next attachment
 	routines  sync.WaitGroup
 	closeOnce sync.Once
-	seq       atomic.Uint64
-	requests  atomic.Uint32
+	seq       atomic.Uint64 // the number of the next call or Put: see nextTask
+	requests  atomic.Uint32 // the number of the last question in asks
 
-	halted atomic.Bool   // calls wait: see limits.go
-	inline atomic.Uint32 // larger values go to the store
-
-	full atomic.Pointer[[]words.TaskID] // calls of these actors wait
+	// These are the limits that the peer has set (limits.go). While halted is set, all calls wait. full
+	// lists the actors whose mailboxes are full, so that calls of them wait. A value of more than inline
+	// bytes goes into the object store, and not into a frame.
+	halted atomic.Bool
+	inline atomic.Uint32
+	full   atomic.Pointer[[]words.TaskID]
 
 	classes classTable
 	journal *journal // nil unless it is a driver of a detached job
 
 	mu      sync.Mutex // guards everything below; nothing is called while it is held
-	table   table
+	table   table      // the objects that this process knows
 	streams map[words.TaskID]*streamCore
-	touched bool // refs were made since the last nudge of the collector
-	allocs  map[words.ObjectID]*allocWait
-	asks    map[uint32]*ask
-	callers []*waiter  // goroutines that wait to make a call
-	waits   []*waitSet // kept from recent calls of Wait, for reuse
-	dead    error
-	deaths  map[*waiter]struct{} // parked waiters, woken if the attachment fails
+	touched bool                          // refs were made since the garbage collector was last prompted to look for dropped ones
+	allocs  map[words.ObjectID]*allocWait // requests for room in the arena that wait for their answer
+	asks    map[uint32]*ask               // questions to the peer that wait for their answer, by number
+	callers []*waiter                     // goroutines that wait to make a call
+	waits   []*waitSet                    // kept from recent calls of Wait, for reuse
+	dead    error                         // why the attachment has ended; nil while it works, and set only once
+	parked  map[*waiter]struct{}          // parked waiters, woken if the attachment fails
 }
 
 // lasting is the state that a session keeps when it reconnects.
 type lasting struct {
-	last    atomic.Pointer[attachment] // of the session
+	last    atomic.Pointer[attachment] // the session's latest attachment
 	hints   hints
 	pinned  atomic.Int64 // bytes of views that Get gave out; they outlive the peer
-	ballast []byte
+	ballast []byte       // see ballastSize
 
 	beganJob bool // it is the first driver of a detached job
 }
@@ -95,7 +101,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 		table:   table{job: w.Job, proc: w.Proc, chunks: map[uint32]*chunk{}, other: map[words.ObjectID]*entry{}},
 		classes: classTable{byKey: map[string]*class{}},
 		streams: map[words.TaskID]*streamCore{}, allocs: map[words.ObjectID]*allocWait{},
-		asks: map[uint32]*ask{}, deaths: map[*waiter]struct{}{}, lasting: kept, replaced: make(chan struct{}),
+		asks: map[uint32]*ask{}, parked: map[*waiter]struct{}{}, lasting: kept, replaced: make(chan struct{}),
 	}
 	if kept == nil {
 		s.lasting = &lasting{beganJob: conf.detached}
@@ -140,8 +146,9 @@ const (
 	confirmHurried = time.Second
 )
 
-// confirm waits until a detached job has all that was sent, and can keep it. Any answer of the job's
-// owner proves that its log has the calls, so it cancels a task that never was.
+// confirm waits until a detached job has all that this driver has sent, and can keep it without the driver.
+// Any answer from the job's owner proves that its log has the earlier calls. To get one, confirm cancels a
+// task that does not exist.
 func (s *attachment) confirm(hurried bool) error {
 	if s.suspended() {
 		return fmt.Errorf("leave job %s: its last calls may be lost: %w", s.welcome.Job, s.failure())
@@ -208,7 +215,7 @@ func (s *attachment) fail(err error) {
 		s.loseAll()
 	}
 	err = s.dead
-	for w := range s.deaths {
+	for w := range s.parked {
 		w.wake()
 	}
 	if s.worker != nil {
@@ -247,7 +254,7 @@ func (s *attachment) failure() error {
 	return s.dead
 }
 
-// refuse returns the error for using in s a ref or a stream of another attachment, its home.
+// refuse returns the error for a ref or a stream that is used in s, but belongs to the attachment home.
 func (s *attachment) refuse(home *attachment) error {
 	// Refs move to a session's next attachment before its calls do. A call that began in the lost one
 	// meanwhile must end as all of its calls do, so that it is waited for or tried again like them.

@@ -15,10 +15,10 @@ import (
 // When a task is cancelled, the commands that it started and has not ended get SIGINT, then SIGKILL.
 // exec.CommandContext alone would kill a shell and leave what the shell runs.
 const (
-	commandsInterrupt = time.Second
-	commandsKill      = 2 * time.Second        // after SIGINT
-	commandStart      = 200 * time.Microsecond // a task that took less has started none
-	clockTick         = 10 * time.Millisecond
+	commandsInterrupt = time.Second            // from the cancel to SIGINT
+	commandsKill      = 2 * time.Second        // from SIGINT to SIGKILL
+	commandStart      = 200 * time.Microsecond // a task that took less cannot have started a command
+	clockTick         = 10 * time.Millisecond  // the unit of the start times in /proc
 )
 
 // osProcess is a row of /proc. Its ID and its start together name it, since IDs are used again.

@@ -32,9 +32,9 @@ type classTable struct {
 	unused []uint32 // numbers of forgotten classes
 }
 
-// classKey encodes classes canonically. So a million calls of Options with equal options make only
+// canonicalMode encodes classes canonically. So a million calls of Options with equal options make only
 // one class.
-var classKey = must(cbor.CanonicalEncOptions().EncMode())
+var canonicalMode = must(cbor.CanonicalEncOptions().EncMode())
 
 // classIn returns the class of these options in s. The caller releases it.
 func (co *callOptions) classIn(s *attachment) (*class, error) {
@@ -57,7 +57,7 @@ func (co *callOptions) classIn(s *attachment) (*class, error) {
 		opts.Env = co.pythonEnv()
 	}
 	def := &ipc.Class{Function: co.f.name, Signature: co.f.sig, Options: opts, Caller: co.f.caller}
-	key, err := classKey.Marshal(def)
+	key, err := canonicalMode.Marshal(def)
 	if err != nil {
 		return nil, fmt.Errorf("describe the options of %s: %w", co.f.name, err)
 	}

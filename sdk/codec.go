@@ -48,16 +48,25 @@ func must[M any](m M, err error) M {
 
 // codec encodes and decodes the values of one type.
 type codec struct {
-	typ    reflect.Type
-	fast   reflect.Kind // a kind that is written by hand; Invalid: by the CBOR library
-	size   uintptr      // of the type
-	raw    uintptr      // bytes of an element when the type travels as memory, else 0
+	typ reflect.Type
+
+	// fast is the type's kind if it is a bool, a number or a string, which appendFast and readFast handle
+	// without reflection. It is Invalid for a type that needs the CBOR library.
+	fast reflect.Kind
+
+	size uintptr // of the type
+
+	// raw is the size of an element if the type is a slice that travels as raw memory, and otherwise 0.
+	raw uintptr
+
 	traits traits
 	parts  []part // of a tuple
 	stream bool   // a *Stream
 	refs   bool   // a slice of Refs
 
-	came atomic.Bool // the last awaited value was small enough to be pushed, so the next may be too
+	// lastPushed says that the last value of this type that a Get waited for was small enough for the peer
+	// to send it unasked. The next Get then expects the same, and saves its Want frame.
+	lastPushed atomic.Bool
 }
 
 // part is one field of a tuple.
@@ -170,23 +179,28 @@ func (c *codec) isRaw(p unsafe.Pointer) bool {
 
 // encoder gathers encoded values and the objects inside them.
 type encoder struct {
-	s      *attachment // whose refs may be inside; nil outside of a session
-	sorted bool        // equal maps must give equal bytes, since a memoized call is known by them
-	buf    []byte
-	nested []words.ObjectID
-	slow   bytes.Buffer
-	held   []*entry  // refs inside what is being encoded now
-	keep   []*handle // refs that must live until the frame is on its way
+	s      *attachment      // whose refs may be inside; nil outside of a session
+	sorted bool             // equal maps must give equal bytes, since a memoized call is known by them
+	buf    []byte           // the encoded values so far
+	nested []words.ObjectID // the refs inside them
+	slow   bytes.Buffer     // scratch space for the CBOR library
+
+	// held has the refs in the value that is being encoded now. Each counts in its entry's encoding until
+	// letGo. keep has the handles of all refs so far, so that none is collected and released before the
+	// frame is on its way.
+	held []*entry
+	keep []*handle
 }
 
 var encoders = sync.Pool{New: func() any { return new(encoder) }}
 
+// inScript says that this process belongs to a submitted program.
 var inScript = isScript() || submitted()
 
 func newEncoder(s *attachment) *encoder {
 	e := encoders.Get().(*encoder)
 	e.s, e.buf, e.nested = s, e.buf[:0], e.nested[:0]
-	e.sorted = inScript // what it puts may be an argument
+	e.sorted = inScript // A value that it puts may become an argument of a memoized call.
 	return e
 }
 
@@ -271,8 +285,14 @@ func (c *codec) decode(p unsafe.Pointer, f ipc.Format, b []byte, view bool) erro
 	case f != ipc.FormatCBOR:
 		return fmt.Errorf("decode %s: the value has unknown format %d (Go cannot read what Python has pickled)",
 			c.typ, f)
-	case c.fast != reflect.Invalid && readFast(b, c.fast, p), c.refs && readRefs(b, (*[]Ref[any])(p)):
-		return nil
+	case c.fast != reflect.Invalid:
+		if readFast(b, c.fast, p) {
+			return nil
+		}
+	case c.refs:
+		if readRefs(b, (*[]Ref[any])(p)) {
+			return nil
+		}
 	}
 	v := reflect.NewAt(c.typ, p)
 	err := decMode.Unmarshal(b, v.Interface())

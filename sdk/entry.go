@@ -21,23 +21,49 @@ type handle struct {
 
 // entry is one object as this process knows it.
 type entry struct {
-	s        *attachment // nil for a call that failed before it had a session
-	id       words.ObjectID
-	out      atomic.Pointer[outcome] // nil until something is known
-	next     atomic.Pointer[handle]  // stands for the object in a later attachment: see adopt
-	encoding atomic.Int32            // encodings in progress that count this ref
+	s    *attachment // nil for a call that failed before it had a session
+	id   words.ObjectID
+	out  atomic.Pointer[outcome] // nil until something is known
+	next atomic.Pointer[handle]  // stands for the object in a later attachment: see adopt
+
+	// encoding counts raygo's own encodings of this ref that are in progress. At 0, Ref.MarshalCBOR knows
+	// that something else has called it.
+	encoding atomic.Int32
 
 	// The rest is guarded by s.mu.
+	//
+	// waiters lists the goroutines that wait for the object to reach some level.
 	waiters *waitNode
-	self    weak.Pointer[handle] // set when the ID may come back to this process
-	handles int32                // handles alive, internal users counted
-	claims  int32                // Releases that are owed to the peer
-	parts   uint32               // of a composite, when known at submission
-	asked   ipc.WantMode         // what was asked for; askedNothing if nothing
-	pushed  bool                 // the peer sends Ready without being asked
-	leaked  bool                 // left the process uncounted: never released on its own
-	kept    bool                 // the job holds it, because its ID was handed out
-	carried bool                 // an earlier attachment held it
+
+	// self points to the handle once the ID has left this process or come from elsewhere. If the ID arrives
+	// again it gets the same handle, so that refs to one object are equal.
+	self weak.Pointer[handle]
+
+	// handles counts the living handles, and the package's own uses of the entry. At 0 the entry is
+	// forgotten and its claims are released, unless it has leaked.
+	handles int32
+
+	// claims counts the holds that the peer has on the object for this process. Each needs a Release.
+	claims int32
+
+	parts uint32 // of a composite, when known at submission
+
+	// asked is what the peer has been asked for in a Want frame, or askedNothing.
+	asked ipc.WantMode
+
+	// pushed says that the peer announces the object in a Ready frame without being asked. It does so for
+	// this process's own calls and puts, and includes the value if that is small.
+	pushed bool
+
+	// leaked says that the program has encoded the ref by itself, so that copies of it cannot be counted.
+	// The garbage collector then never releases the object.
+	leaked bool
+
+	// kept says that a detached job holds the object itself, because its ID was handed out.
+	kept bool
+
+	// carried says that the ref was taken over from an earlier attachment of the session.
+	carried bool
 }
 
 const askedNothing ipc.WantMode = 255
@@ -54,7 +80,7 @@ type outcome struct {
 	stored *stored
 }
 
-// level says how much is known.
+// level says how close an object's value is to this process. Each level includes those before it.
 type level int8
 
 const (
@@ -85,8 +111,8 @@ type waitNode struct {
 	level level
 }
 
-// fire tells the waiters of a list that the level is reached and returns those
-// that want more. The session's mutex is held.
+// fire tells the waiters of a list that a level is reached. It returns the list of those that wait for a
+// higher one. The session's mutex is held.
 func fire(list *waitNode, l level, failed bool) *waitNode {
 	var keep *waitNode
 	for n := list; n != nil; {

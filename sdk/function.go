@@ -16,16 +16,19 @@ import (
 
 // function is a registered function with its types erased.
 type function struct {
-	name    string // main.square
-	full    string // example.com/program.square
-	sig     string
-	caller  string // file:line of the registration
-	params  []*codec
-	result  *codec
-	yields  bool // a generator
-	python  bool // it is declared here, and written in Python
-	role    role
-	state   reflect.Type // of the actor that it makes, or whose method it is
+	name   string // main.square
+	full   string // example.com/program.square
+	sig    string // stands for the types of its parameters and result; driver and worker must agree on it
+	caller string // file:line of the registration
+	params []*codec
+	result *codec
+	yields bool // a generator
+	python bool // it is declared here, and written in Python
+	role   role
+	state  reflect.Type // of the actor that it makes, or whose method it is
+
+	// prepare decodes the arguments of a call in a worker, and returns the body that runs the function with
+	// them. The generated code sets it, because only that knows the types.
 	prepare func(in *inbound) (body, error)
 }
 
@@ -153,16 +156,27 @@ func callerLine() string {
 // sdkPackage is the import path of this package.
 var sdkPackage = reflect.TypeFor[Session]().PkgPath()
 
-// callOptions are a function's options as a call uses them.
+// callOptions are a function together with its options, as a call uses them. Options makes a changed copy.
 type callOptions struct {
 	f     *function
-	words words.Options
-	retry []error // of RetryOn; named when they are sent, since init functions may register them later
-	err   error   // of .Options; calls fail with it
+	words words.Options // the options in the form that the peer gets
+
+	// retry has the errors of RetryOn. They are turned into their registered names only when the options
+	// are sent, because an init function may register them after the function.
+	retry []error
+
+	// err is the error of a bad option that was given to Options. Every call then fails with it.
+	err error
+
+	// class caches the class under which a peer knows this function with these options. It is valid
+	// only for the attachment that it was defined in.
 	class atomic.Pointer[class]
 
-	packages *ipc.Packages // of PythonPackages
-	cpuGiven bool          // by NumCPUs
+	// packages is set by PythonPackages.
+	packages *ipc.Packages
 
+	// cpuGiven and restartsGiven say that NumCPUs and MaxRestarts were given. An actor's defaults for
+	// these depend on its other options, and apply only if they were not.
+	cpuGiven      bool
 	restartsGiven bool
 }

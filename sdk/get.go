@@ -91,8 +91,9 @@ func (sc *scope) waitValue(ctx context.Context, e *entry, c *codec) error {
 		return nil
 	}
 	n.next, e.waiters = e.waiters, &n
-	// Skip the Want if the value will probably be pushed. If it is not, resolve asks for it.
-	unasked := l == levelNothing && e.pushed && (c.small() || c.came.Load())
+	// The peer sends small results of this process's own calls unasked, so no Want frame is needed if this
+	// one is likely to be small. If it turns out large, resolve asks for it.
+	unasked := l == levelNothing && e.pushed && (c.small() || c.lastPushed.Load())
 	want := e.asked != ipc.WantValue && !unasked
 	if want {
 		e.asked = ipc.WantValue
@@ -102,7 +103,7 @@ func (sc *scope) waitValue(ctx context.Context, e *entry, c *codec) error {
 	if want {
 		_, _ = s.out.append(ipc.AppendWant(nil, ipc.WantValue, []words.ObjectID{e.id}))
 	}
-	if l > levelNothing || !e.pushed {
+	if l > levelNothing || !e.pushed { // Warn if it takes long, unless it is this process's own call that runs.
 		s.overdue.begin(n.w, e.id)
 		defer s.overdue.end(n.w)
 	}
@@ -118,7 +119,7 @@ func (sc *scope) waitValue(ctx context.Context, e *entry, c *codec) error {
 		return err
 	}
 	o := e.out.Load()
-	c.came.Store(o != nil && o.kind == ipc.ValueInline && len(o.bytes) <= ipc.PushLimit)
+	c.lastPushed.Store(o != nil && o.kind == ipc.ValueInline && len(o.bytes) <= ipc.PushLimit)
 	return nil
 }
 
@@ -154,7 +155,8 @@ func waitError(ctx context.Context, what string, err error) error {
 // them.
 func (c *codec) small() bool { return c.fast != reflect.Invalid && c.fast != reflect.String }
 
-// fromEntry stores the value of e at p if it is at hand.
+// fromEntry stores the value of e at p, if it is at hand. It reports false if the caller has to wait for it,
+// and true if the Get is over, with or without an error.
 func (sc *scope) fromEntry(ctx context.Context, e *entry, c *codec, p unsafe.Pointer) (bool, error) {
 	o := e.out.Load()
 	if o == nil {
@@ -188,8 +190,8 @@ func (o *outcome) failure(id words.ObjectID) error {
 	return errorOf(&f)
 }
 
-// fromStore reads the value of e from the arena into p. Raw memory becomes a view if the budget
-// allows. Anything else is copied.
+// fromStore reads the value of e from the arena into p. Raw memory becomes a view if the budget allows.
+// Anything else is copied. It reports false if o is no longer e's outcome, and the caller must start over.
 func (sc *scope) fromStore(e *entry, o *outcome, c *codec, p unsafe.Pointer) (bool, error) {
 	s, st := sc.s, o.stored
 	s.mu.Lock()
@@ -223,8 +225,8 @@ func (sc *scope) fromStore(e *entry, o *outcome, c *codec, p unsafe.Pointer) (bo
 	return true, err
 }
 
-// copies reports whether the value must be copied: it does not fit into the
-// budget of views. s.mu is held.
+// copies reports whether the value must be copied: the scope asks for copies, or a new view would exceed the
+// bytes that the peer lets this process keep pinned. s.mu is held.
 func (sc *scope) copies(st *stored) bool {
 	return sc.copy || st.view == nil && uint64(sc.s.pinned.Load())+st.size > sc.s.welcome.ViewBudget
 }
@@ -269,7 +271,8 @@ func (s *attachment) copyOut(o *outcome, c *codec, p unsafe.Pointer) error {
 	return s.decode(c, p, o.format, b)
 }
 
-// dropView takes back the view of e that was given out.
+// dropView unmaps the view of e's value that Get gave out, if there is one, and lets the peer evict the
+// value.
 func (s *attachment) dropView(e *entry) {
 	s.mu.Lock()
 	o := e.out.Load()

@@ -71,7 +71,7 @@ func (sc *scope) waitAll(ctx context.Context, n int, at func(int) *handle, c *co
 		switch o := e.out.Load(); {
 		case o == nil:
 			if nodes == nil {
-				w = &waiter{bad: -1, fast: true}
+				w = &waiter{bad: -1, failFast: true}
 				nodes = make([]waitNode, 0, n-i)
 			}
 			nodes = append(nodes, waitNode{next: e.waiters, w: w, index: int32(i), level: levelExists})

@@ -19,7 +19,8 @@ var ErrGroupRemoved = errors.New("placement group removed")
 // GroupStrategy says how the bundles of a placement group are laid out over peers.
 type GroupStrategy uint8
 
-// The strategies. The first two are wishes, the strict ones are kept or the group waits.
+// The strategies. The first two are followed as far as there is room. With a strict one, the group waits
+// until it can be laid out that way.
 const (
 	GroupPack         = GroupStrategy(words.GroupPack)         // on as few peers as there is room for
 	GroupSpread       = GroupStrategy(words.GroupSpread)       // on as many as there is room for
@@ -147,8 +148,9 @@ func (b Bundle) convert(to *words.Bundle) error {
 	return nil
 }
 
-// askAboutGroup makes a request and waits for its answer. It also returns the ID of the request. The
-// argument must not be nil: that travels as CBOR, and the peer reads raw bytes.
+// askAboutGroup sends a request to the job's owner and waits for its answer. It also returns the request's
+// task ID, which for OpCreateGroup is the ID of the new group. argument must not be nil, because nil would
+// be encoded as CBOR, and the peer reads raw bytes.
 func askAboutGroup(ctx context.Context, r *words.Request, argument []byte) (words.TaskID, []byte, error) {
 	co := request("raygo.Group", r)
 	co.f.params = []*codec{codecOf[[]byte]()}
@@ -182,7 +184,7 @@ func (g *Group) Remove(ctx context.Context) error {
 }
 
 // MarshalCBOR writes the group's ID.
-func (g *Group) MarshalCBOR() ([]byte, error) { return classKey.Marshal(g.id) }
+func (g *Group) MarshalCBOR() ([]byte, error) { return canonicalMode.Marshal(g.id) }
 
 // UnmarshalCBOR reads what MarshalCBOR wrote.
 func (g *Group) UnmarshalCBOR(b []byte) error {
@@ -236,7 +238,9 @@ var outside = &words.Membership{}
 
 func captures(m *words.Membership) bool { return m != nil && m.Capture }
 
-// capturedBy returns the options of a call that a task makes, which may be nil.
+// capturedBy returns the options for a call that the task parent makes. If parent has CaptureChildren and
+// the call is of a task or constructor that says nothing about groups, they put it into parent's group.
+// Otherwise they are co. parent is nil in a driver.
 func (co *callOptions) capturedBy(parent *running) *callOptions {
 	if parent == nil {
 		return co

@@ -17,6 +17,7 @@ import (
 // becomes the error of the call's ref.
 type Option func(*settings) error
 
+// settings is what an Option changes: a working copy of the fields of callOptions, which documents them.
 type settings struct {
 	words words.Options
 	f     *function

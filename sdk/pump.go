@@ -203,7 +203,7 @@ type waiter struct {
 	ch    chan struct{} // made when it parks; s.mu guards it and all below
 	park  *pump         // set while it parks
 	left  int           // events until done
-	fast  bool          // the first failure is enough
+	failFast bool        // the first failure is enough
 	bad   int32         // index of the failure that ended it, else -1
 	ready []int32       // indices in order of their events, if list is set
 	list  bool
@@ -215,7 +215,7 @@ func (w *waiter) fired(index int32, failed bool) {
 		w.ready = append(w.ready, index)
 	}
 	w.left--
-	if failed && w.fast && w.bad < 0 {
+	if failed && w.failFast && w.bad < 0 {
 		w.bad = index
 		w.left = 0
 	}
@@ -306,7 +306,7 @@ func (s *attachment) park(ctx context.Context, w *waiter) error {
 		w.ch = make(chan struct{}, 1)
 	}
 	w.park = &s.pump
-	s.deaths[w] = struct{}{}
+	s.parked[w] = struct{}{}
 	s.mu.Unlock()
 	var err error
 	select {
@@ -316,7 +316,7 @@ func (s *attachment) park(ctx context.Context, w *waiter) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.deaths, w)
+	delete(s.parked, w)
 	if w.park != nil {
 		w.park = nil
 		s.pump.parked.Add(-1)

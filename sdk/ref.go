@@ -31,7 +31,8 @@ type AnyRef interface {
 	link() link
 }
 
-// link is what an AnyRef leads to.
+// link is what an AnyRef points to, without its type: the handle of an object and, for a Stream, the stream.
+// The zero link is that of the zero Ref.
 type link struct {
 	h  *handle
 	st *streamCore
@@ -65,8 +66,9 @@ func linkOf(r AnyRef) link {
 	return r.link()
 }
 
-// travel returns the ID under which a link leaves the process; the handle is nil
-// for the zero Ref.
+// travel prepares a ref to be encoded inside a value, and returns its handle and its object's ID. The handle
+// is nil for the zero Ref. It fails for a stream, for a released ref, and for that of a call which could not
+// be made.
 func (l link) travel() (*handle, words.ObjectID, error) {
 	if l.st != nil {
 		return nil, words.ObjectID{}, errors.New("a stream must be an argument of its own, not a part of another value")
@@ -94,7 +96,14 @@ func (r Ref[T]) MarshalCBOR() ([]byte, error) {
 	if h == nil {
 		return []byte{cborNull}, nil
 	}
-	if h.e.encoding.Load() == 0 && h.e.s != nil && !h.e.s.noteSaved(h) {
+	// The ref is counted if raygo itself is encoding it, in a value or in an actor's checkpoint. Otherwise
+	// the program is, and nobody knows where the ID will go.
+	leaks := h.e.encoding.Load() == 0 && h.e.s != nil
+	if leaks {
+		inCheckpoint := h.e.s.noteSaved(h)
+		leaks = !inCheckpoint
+	}
+	if leaks {
 		h.keep()
 		h.e.s.mu.Lock()
 		h.e.leaked = true
@@ -145,7 +154,7 @@ func RefOf[T any](ctx context.Context, objectID string) Ref[T] {
 	}
 	h := sc.s.intern(id)
 	sc.s.mu.Lock()
-	h.e.kept = h.e.kept || sc.s.welcome.Detached // by whoever gave the ID away
+	h.e.kept = h.e.kept || sc.s.welcome.Detached // Whoever handed the ID out has made the job keep it.
 	sc.s.mu.Unlock()
 	return Ref[T]{h: h}
 }
@@ -156,9 +165,14 @@ var sessions struct {
 	sync.RWMutex
 	open []*attachment
 
-	decoding sync.Mutex                 // held while decoder is set
-	decoder  atomic.Pointer[attachment] // which of several decodes a value now
-	reading  atomic.Int32               // values that sessions decode now
+	// decoder is the session that gets the refs which are being decoded. It is needed if several are open,
+	// and nil between decodings. decoding is held while it is set.
+	decoding sync.Mutex
+	decoder  atomic.Pointer[attachment]
+
+	// reading counts the values with refs that sessions are decoding. While it is 0, a ref that is decoded
+	// is taken to be decoded by the program itself.
+	reading atomic.Int32
 }
 
 // decode reads a copy of a value, and gives the refs in it to s. That matters where one process has several

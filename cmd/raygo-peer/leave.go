@@ -20,8 +20,8 @@ import (
 const (
 	// keptByInput is the value of --kept-by that stands for the process that holds stdin open.
 	keptByInput = "stdin"
-	// idleLook is how often a peer with --idle-timeout looks whether it has work.
-	idleLook = 250 * time.Millisecond
+	// idlePoll is how often a peer with --idle-timeout looks whether it has work.
+	idlePoll = 250 * time.Millisecond
 	// handOverTries bounds the drains of an idle peer whose objects or jobs no other peer takes.
 	handOverTries = 10
 )
@@ -115,7 +115,7 @@ func hasWriter(in io.Reader) bool {
 
 // waitIdle returns true when nothing has happened and nobody has kept the peer for a whole timeout.
 func waitIdle(ctx context.Context, timeout time.Duration, activity func() node.Activity, kept func() bool) bool {
-	tick := time.NewTicker(idleLook)
+	tick := time.NewTicker(idlePoll)
 	defer tick.Stop()
 	for since, calls := time.Now(), 0; time.Since(since) < timeout; {
 		select {

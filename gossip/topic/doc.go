@@ -1,5 +1,5 @@
 // Package topic owns a peer's broadcasts to the whole cluster, over go-libp2p-pubsub. A peer
-// broadcasts its advert when that changes, and announces when it joins, leaves, drains has a new
+// broadcasts its advert when that changes, and announces when it joins, leaves, drains, has a new
 // deny list or, in a large cluster, has found another dead.
 //
 // Pubsub suits only rare messages, because each costs every peer about 0.3 ms. It also drops

@@ -196,13 +196,13 @@ func (f *Fetcher) Unpin(e *msg.Unpin) {
 	}
 }
 
-// roomLook is how often lendCPU checks whether arguments wait for room.
-const roomLook = 20 * time.Millisecond
+// roomPoll is how often lendCPU checks whether arguments wait for room.
+const roomPoll = 20 * time.Millisecond
 
 // lendCPU tells the core if the arguments of a task wait for room: the task needs no
 // CPU then.
 func (f *Fetcher) lendCPU(ctx context.Context, e *msg.Fetch) {
-	tick := time.NewTicker(roomLook)
+	tick := time.NewTicker(roomPoll)
 	defer tick.Stop()
 	for {
 		select {

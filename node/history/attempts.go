@@ -12,15 +12,15 @@ import (
 // Attempt is one execution of a task. It is compact, because a book keeps hundreds of thousands.
 type Attempt struct {
 	Task, Parent raygo.TaskID
-	Actor        raygo.TaskID // that it creates or calls
+	Actor        raygo.TaskID // the actor that it creates or calls; zero for an ordinary task
 	Class        *Class
 	Failure      *msg.Value
 	Function     string
-	Created      int64 // nanoseconds, 0: never
+	Created      int64 // this and the next two are Unix nanoseconds, or 0 for never
 	Started      int64
 	Ended        int64
-	Number       uint32
-	Depth        int32
+	Number       uint32 // which attempt of its task it is, from 0
+	Depth        int32  // how deeply the task is nested in other tasks
 	PID          int32
 	Peer         *string // nil for this one
 	State        raygo.TaskState
@@ -61,11 +61,19 @@ const blockSize = 1024
 // attempts is a ring of the latest attempts. It grows a block at a time, so it never copies them
 // all.
 type attempts struct {
+	// limit is how many attempts are kept.
 	limit int
-	ever  int
+
+	// ever counts all attempts that were ever added. They are numbered from 0 in that order, and number i is
+	// at position i%limit until it is overwritten.
+	ever int
+
+	// parts are the ring's positions, in blocks. A block is nil until it is first needed.
 	parts []*[blockSize]Attempt
 
-	digests []*Digest // by the number of their block, in a ring
+	// digests caches a summary of each run of blockSize attempts, by which a search skips the runs that
+	// cannot match. It is a ring too, indexed by the number of the run.
+	digests []*Digest
 }
 
 func newAttempts(limit int) attempts {
@@ -114,7 +122,7 @@ func (h *attempts) copy() []Attempt {
 	return all
 }
 
-// before fills part with the attempts before number at, newest first.
+// before appends the attempts before number at to part, newest first, until part is at its capacity.
 func (h *attempts) before(at int, part []Attempt) []Attempt {
 	for i := at - 1; i >= h.dropped() && len(part) < cap(part); i-- {
 		part = append(part, *h.at(i))

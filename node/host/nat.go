@@ -23,8 +23,8 @@ const (
 	relayBuffer     = 64 << 10 // bytes per direction
 )
 
-// relayLook is how often a peer that needs relays looks among its connections. The first look finds none.
-const relayLook = 5 * time.Second
+// relayPoll is how often a peer that needs relays looks among its connections. The first look finds none.
+const relayPoll = 5 * time.Second
 
 // crossesNAT reports whether any kind of NAT traversal is on.
 func (c *Config) crossesNAT() bool {
@@ -75,7 +75,7 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 		opts = append(opts, libp2p.EnableAutoRelayWithStaticRelays(infos))
 	case c.Relay:
 		opts = append(opts, libp2p.EnableAutoRelayWithPeerSource(self.connected, autorelay.WithMinCandidates(1),
-			autorelay.WithBootDelay(0), autorelay.WithMinInterval(relayLook)))
+			autorelay.WithBootDelay(0), autorelay.WithMinInterval(relayPoll)))
 	}
 	return opts, nil
 }

@@ -315,12 +315,12 @@ func (f *flight) nextLook(now time.Time) time.Duration {
 			sooner(now.Add(lookAgain))
 		}
 	}
-	return max(at.Sub(now), leastLook) // work has already done all that is due now
+	return max(at.Sub(now), minPoll) // work has already done all that is due now
 }
 
 const (
 	lookAgain = 25 * time.Millisecond
-	leastLook = 10 * time.Millisecond
+	minPoll = 10 * time.Millisecond
 )
 
 // plan says which blocks are here, and how many holders were asked for the others.

@@ -377,7 +377,7 @@ func (a *attempt) end(r msg.TaskResult) {
 		}
 	}
 	if a.guest {
-		a.class.oweStand()
+		a.class.sendStandLater()
 		switch r.Status {
 		case raygo.StatusNotStarted:
 		case raygo.StatusOK:

@@ -27,11 +27,12 @@ type placementGroup struct {
 	bundles []*bundle
 }
 
-// bundle is open until its holding ends. Its resources go back once nothing runs in it.
+// bundle is one bundle of a placement group on this machine. It is open until the group's owner unreserves
+// it or its job ends. Its resources go back once it is closed and nothing runs in it.
 type bundle struct {
 	job     *Job
-	holding msg.Holding
-	index   int
+	holding msg.Holding // names the try to place the group that has reserved this bundle
+	index   int         // its position in the group
 
 	// slot holds the bundle's resources in the machine's ledger. led hands the same resources out
 	// to the group's tasks.
@@ -77,7 +78,9 @@ func (j *Job) mayUseGroupsOf(other *Job) bool {
 // joinGroup has a new class take its slots from bundles.
 func (cl *Class) joinGroup(m *raygo.Membership) {
 	cl.group = cl.x.group(m.ID)
-	for _, b := range m.ID { // it finds room where no other group's classes do
+	// The ranking assumes that classes of equal size find room in the same places. That does not hold
+	// across groups and bundles, so those are mixed into the size.
+	for _, b := range m.ID {
 		cl.size = rank.Mix(cl.size, uint64(b))
 	}
 	cl.size = rank.Mix(cl.size, uint64(m.Bundle))
@@ -87,8 +90,10 @@ func (cl *Class) joinGroup(m *raygo.Membership) {
 	}
 }
 
-// lackingInBundles points the class to a bundle that has room, or else to the one that it waits for.
-// It tries first those with the least that it has no use for, which other tasks of the group may need.
+// lackingInBundles sets the class's ledger to that of a bundle with room for its next task, and returns "".
+// If none has room, it sets the ledger to the bundle that the class waits for, and says what is lacking.
+// Bundles with the fewest kinds of resources are tried first, because other tasks of the group may need the
+// richer ones.
 func (cl *Class) lackingInBundles(next msg.NextTask) (lacks string) {
 	var suitable []*bundle
 	for _, b := range cl.group.bundles {
@@ -111,8 +116,9 @@ func (cl *Class) lackingInBundles(next msg.NextTask) (lacks string) {
 	return lacks + " in its bundle"
 }
 
-// pacesStarts reports whether a task of a group has to wait for the workers that are starting. Tasks without CPUs
-// fit many bundles at once, and a process for each would take the machine longer than they take a few.
+// pacesStarts reports whether a task of a group has to wait for the workers that are starting. Many tasks
+// without CPUs fit the bundles at once, and starting a process for each would take longer than running them
+// all on a few.
 func (cl *Class) pacesStarts() bool {
 	if cl.group == nil || cl.demand.cpu > 0 || cl.opts.Actor != nil {
 		return false
@@ -219,7 +225,7 @@ func (r *request) try() {
 	case r.Patience <= 0 || !r.fits(x.soon(r.Patience)):
 		r.answer("groups, actors or long-running tasks hold the resources")
 	default:
-		cl.Claim(msg.NextTask{Depth: math.MaxInt32}) // no task of the job is one that it waits for
+		cl.Claim(msg.NextTask{Depth: math.MaxInt32}) // as if deeper than any task, so that it holds back all of its job
 		if !r.timed {
 			r.timed = true
 			x.step.After(reviewWait, func() { r.timed = false })
@@ -239,6 +245,7 @@ func (r *request) fits(l *ledger) bool {
 	return true
 }
 
+// grant reserves the request's bundles, which must fit, and tells the owner.
 func (r *request) grant() {
 	j, x := r.class.job, r.class.x
 	g := x.group(r.Holding.Group)
@@ -252,6 +259,7 @@ func (r *request) grant() {
 	r.answer("")
 }
 
+// answer ends the request and tells the owner. An empty refusal means that it was granted.
 func (r *request) answer(refusal string) {
 	r.withdraw()
 	r.class.x.host.Send(r.class.job.id, &msg.Reserved{Holding: r.Holding, Refusal: refusal})
@@ -333,7 +341,7 @@ func (b *bundle) close() {
 	for _, cl := range g.classes {
 		cl.dismissOwner()
 		if !cl.job.local {
-			cl.oweStand()
+			cl.sendStandLater()
 		}
 	}
 	b.closed = true

@@ -111,7 +111,7 @@ func (cl *Class) Assign(m *msg.Assign) {
 		cl.seen++
 		if j.ended || x.draining || j.attempts[t.Task] != nil || x.guests >= x.cfg.MaxTasks {
 			x.host.Report(msg.TaskResult{Task: t.Task, Award: t.Award, Status: raygo.StatusNotStarted})
-			cl.oweStand()
+			cl.sendStandLater()
 			continue
 		}
 		a := cl.newAttempt()
@@ -167,7 +167,7 @@ func (cl *Class) returnDue() {
 // Recall hands back up to n assigned tasks that have no slot yet, the last ones first.
 func (cl *Class) Recall(n int) {
 	cl.handBack(n)
-	cl.oweStand()
+	cl.sendStandLater()
 }
 
 func (cl *Class) handBack(n int) {

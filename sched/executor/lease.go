@@ -41,7 +41,7 @@ func (cl *Class) offer() {
 	x.step.After(offerFor, func() {
 		if len(cl.offers) > 0 && !x.step.Now.Before(cl.offersUntil) {
 			cl.offers.releaseAll()
-			cl.oweStand()
+			cl.sendStandLater()
 		}
 	})
 	if !cl.mustBid {
@@ -78,7 +78,7 @@ func (x *Executor) Flush() {
 	x.bidding, x.standing = x.bidding[:0], x.standing[:0]
 }
 
-func (cl *Class) oweStand() {
+func (cl *Class) sendStandLater() {
 	if !cl.mustStand {
 		cl.mustStand = true
 		cl.x.standing = append(cl.x.standing, cl)
@@ -188,7 +188,7 @@ func (x *Executor) makeRoom(l *ledger, d *demand, except *Class) (fits bool, lac
 // revokeLeases ends leases before the owner expects it.
 func (cl *Class) revokeLeases() {
 	cl.endLeases()
-	cl.oweStand()
+	cl.sendStandLater()
 }
 
 func (cl *Class) endLeases() {

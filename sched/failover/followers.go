@@ -16,13 +16,16 @@ type Traits struct {
 	Leaving   bool // It drains.
 	Transient bool // Its machine may go at any time.
 	Client    bool // It is transient, and may know its own user's jobs only.
-	Older     bool // It lacks msg.FeatureGrace.
-	Resting   bool // A message to it costs a dial.
+	Older     bool // It is of an older release, without msg.FeatureGrace.
+	Resting   bool // Its connection is closed while idle, so a message to it costs a dial.
 }
 
+// stays reports whether the peer can be expected to remain in the cluster and do work, so that it could own
+// a job for long.
 func (t Traits) stays() bool { return t.Works && !t.Leaving && !t.Transient && !t.Client }
 
-// HealthOf is a row of the table of peers in the words of a log.
+// HealthOf translates what is known of a peer's presence into the health by which a replicated log judges
+// its voters.
 func HealthOf(p msg.Presence) replica.Health {
 	switch {
 	case p.Alive():
@@ -37,6 +40,8 @@ func HealthOf(p msg.Presence) replica.Health {
 	return replica.Down
 }
 
+// Health tells the log how a peer is. A peer that drains counts as leaving, and so does a client whose vote
+// is not needed.
 func (h host) Health(peer string) replica.Health {
 	if l := h.f.links[peer]; l != nil && (l.Leaving || l.Client && !h.needsClient(peer)) {
 		return replica.Leaving
@@ -50,14 +55,15 @@ func (h host) Candidates() []string {
 	peers := h.stayers()
 	for _, peer := range slices.Sorted(maps.Keys(h.f.links)) {
 		l := h.f.links[peer]
-		if !l.Leaving && !h.isTooOld(peer) && (l.Client && h.needsClient(peer) || !l.Client && l.Transient) {
+		if !l.Leaving && !h.cannotReadLog(peer) && (l.Client && h.needsClient(peer) || !l.Client && l.Transient) {
 			return slices.Insert(peers, 0, peer)
 		}
 	}
 	return peers
 }
 
-// driverPeer names the peer of a program with which the job ends; "" if there is none.
+// driverPeer names the peer at which the job's driver runs. It is "" if the driver has gone, or the job is
+// detached and does not depend on it.
 func (c *Copy) driverPeer() string {
 	if s := c.state; s != nil && !s.Detached && s.Proc(s.Driver) != nil {
 		return s.Proc(s.Driver).Peer
@@ -65,8 +71,9 @@ func (c *Copy) driverPeer() string {
 	return ""
 }
 
-// needsClient reports whether a client that runs the job's program should keep its log: as the third vote
-// beside two peers, or for want of any. Beside one peer, each commit would have to travel to the client.
+// needsClient reports whether a client that runs the job's driver should vote in the job's log. It should if
+// no peer that stays can vote, or as the third voter beside two that can. Beside only one it should not: a
+// majority of two is both, so every commit would have to travel to the client.
 func (c *Copy) needsClient(peer string) bool {
 	if peer != c.driverPeer() {
 		return false
@@ -78,18 +85,19 @@ func (c *Copy) needsClient(peer string) bool {
 	return n == 0 || n == 2
 }
 
-// stayers lists the other peers that could own the job for long. An older one cannot serve a program that
-// runs elsewhere, unless the job is detached.
+// stayers lists the other peers that could own the job for long, the best first. Peers of an older release
+// are left out if they cannot read the log, or if a driver would have to go on under them: they cannot own a
+// job whose driver runs at another peer.
 func (c *Copy) stayers() []string {
-	peers := slices.DeleteFunc(c.f.stayers(c.id), c.isTooOld)
+	peers := slices.DeleteFunc(c.f.stayers(c.id), c.cannotReadLog)
 	if c.Tied() || c.driverPeer() == "" {
 		return peers
 	}
 	return slices.DeleteFunc(peers, func(peer string) bool { return c.f.links[peer].Older })
 }
 
-// isTooOld reports whether a linked peer could not read the log.
-func (c *Copy) isTooOld(peer string) bool {
+// cannotReadLog reports whether a linked peer could not read the log.
+func (c *Copy) cannotReadLog(peer string) bool {
 	return c.f.links[peer].Older && c.state != nil && c.state.Extended()
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// streamResult is the result of a generator: items, which are objects from the moment that they are
-// yielded. The task has a stream from promise until it is settled.
+// streamResult is the resultKind of a generator. Its results are items, each of which is an object from the
+// moment that it is yielded. The task has a stream from its submission until it is settled.
 type streamResult struct{}
 
 func (streamResult) promise(t *Task, submitter *Proc) {
@@ -56,8 +56,8 @@ func (streamResult) check(*Task, []msg.Outcome) *raygo.Failure    { return nil }
 func (streamResult) finish(t *Task, from string, _ []msg.Outcome) { t.stream.end(from, msg.Value{}) }
 func (streamResult) fail(t *Task, why msg.Value)                  { t.stream.end("", why) }
 
-// resumeStream is how a generator recovers. Consumers may have seen its items, so each stays what it is
-// unless its bytes are lost.
+// resumeStream is the recovery of a generator. Consumers may have seen its items, so each stays what it is
+// unless its bytes are lost. The last column names the fields of Task that are set in each case.
 //
 //	what happened                     the next attempt         it ends             mark
 //	an attempt failed                 skips the items so far   by itself
@@ -112,10 +112,11 @@ func (resumeStream) rebuild(t *Task, ln *lineage) {
 	}
 }
 
-// lost begins a running generator anew, unless its current attempt has yet to reach the item.
+// lost restarts an unfinished generator from item 0, because one of its items was lost. It does nothing if
+// the current attempt will still yield that item.
 func (resumeStream) lost(t *Task, item uint32) {
 	switch {
-	case t.Regen: // regeneratedItems.finish makes up for what it has passed
+	case t.Regen: // If this run has passed the item already, regeneratedItems.finish starts another.
 		return
 	case item >= t.stream.Produced, t.Redo && item >= t.Reached:
 		return
@@ -138,7 +139,8 @@ func (resumeStream) lost(t *Task, item uint32) {
 	t.job.emit(Retry{Task: t})
 }
 
-// replaceIfLost takes an item that the generator has yielded before, if that one was lost.
+// replaceIfLost handles an item that the generator yields for a second time. It becomes the object's value
+// if the first was lost, and is discarded otherwise.
 func (t *Task) replaceIfLost(from string, item msg.Outcome) {
 	o := t.job.Object(t.ID.Object(item.Index))
 	if o == nil || o.Value.Kind != msg.None && !o.Lost() {
@@ -149,7 +151,7 @@ func (t *Task) replaceIfLost(from string, item msg.Outcome) {
 	o.announce()
 }
 
-// regeneratedItems is the result of a generator that runs again after its stream has ended. The task has
+// regeneratedItems is the resultKind of a generator that runs again after its stream has ended. The task has
 // no stream and makes no new object: it only replaces the items that were lost.
 type regeneratedItems struct{}
 
@@ -170,7 +172,8 @@ func (k regeneratedItems) yield(t *Task, from string, item msg.Outcome) {
 
 func (regeneratedItems) check(*Task, []msg.Outcome) *raygo.Failure { return nil }
 
-// finish fails the items that the run did not reach. Those that were lost behind it are made once more.
+// finish fails the lost items that this run did not reach. Items that were lost after the run had passed
+// them are made again by another run.
 func (regeneratedItems) finish(t *Task, _ string, _ []msg.Outcome) {
 	s := t.job
 	for _, o := range t.itemsToRebuild() {

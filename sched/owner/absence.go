@@ -13,11 +13,13 @@ import (
 // back.
 const holderPause = 500 * time.Millisecond
 
-// Await says that the link to an executor has ended. No call leaves for it until its Inventory.
+// Await says that the link to an executor has ended, and that the job waits for the peer to return. No call
+// of an actor is sent there until the peer's Inventory, its list of what it still has, arrives.
 func (o *Owner) Await(peer string) { o.absent[peer] = true }
 
-// Absent says that a peer is suspect and is waited for. The job keeps what it cannot have elsewhere,
-// until the peer's Inventory or Lose. It gives up the rest as Lose would.
+// Absent says that a peer is suspected to be dead, but is still waited for. Objects that can be made again
+// and tasks that can be retried elsewhere are given up at once. The job keeps the rest there, until the
+// peer's Inventory arrives or Lose is called.
 func (o *Owner) Absent(peer, reason string) {
 	o.absent[peer] = true
 	for _, obj := range o.State.CopiesAt(peer) {

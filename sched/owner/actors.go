@@ -203,7 +203,7 @@ func (o *Owner) resumeActors() {
 			o.task(t).called()
 		}
 		if len(a.Unsafe) > 0 {
-			o.after(secureLookLeast, o.actor(a).secure) // It knows the job's disks by then.
+			o.after(securePollMin, o.actor(a).secure) // It knows the job's disks by then.
 		}
 	}
 }

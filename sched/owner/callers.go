@@ -75,7 +75,7 @@ func (c *caller) putFor(t *job.Task) (size int64) {
 // actor has twice the calls that keep it busy: calls that run at once may wait for each other.
 func (c *caller) fills() bool {
 	n := c.doublings
-	if n > 0 && c.actor.o.tooMany(widenBelow) {
+	if n > 0 && c.actor.o.tooManyCalls(widenBelow) {
 		n = 0
 	}
 	return c.calls >= MailboxCalls<<n || c.bytes >= MailboxBytes<<n ||
@@ -101,7 +101,8 @@ func busyWith(opts *raygo.ActorOptions) int {
 	return n
 }
 
-// countCall adds the call to its caller's, or with -1 takes it away.
+// countCall adds an actor's call to the totals of its caller, or with -1 takes it away. It holds the caller
+// back or lets it go on, if the new totals call for that.
 func (t *task) countCall(n int) {
 	c := t.call.caller
 	c.calls += n
@@ -143,7 +144,7 @@ func (c *caller) letGoOn() {
 	o.TellLimits(c.proc)
 }
 
-// watch looks at a caller for as long as it is held back.
+// watch checks every StallWait, while the caller is held back, whether it has stalled and needs more room.
 func (c *caller) watch() {
 	if c.watched || !c.full {
 		return
@@ -162,7 +163,7 @@ func (c *caller) watch() {
 // widen gives a stalled caller more room. If there is none, the driver is told who waits for whom.
 func (c *caller) widen() {
 	a, o := c.actor, c.actor.o
-	if c.doublings == maxDoublings || o.tooMany(widenBelow) {
+	if c.doublings == maxDoublings || o.tooManyCalls(widenBelow) {
 		o.warnOnce(&a.warnedStall, "a process waits to call %s, which has not ended any of its %d calls for %s, "+
 			"and whose mailbox cannot grow further. If the actor waits for that process, neither can go on: "+
 			"make fewer calls at once, or put their arguments and pass the refs in a list",

@@ -11,8 +11,8 @@ import (
 
 // The owner looks at an unsafe checkpoint after a tenth of the time that it has waited, within these bounds.
 const (
-	secureLookLeast = time.Millisecond
-	secureLookMost  = time.Second
+	securePollMin = time.Millisecond
+	securePollMax  = time.Second
 	secureWarnAfter = 30 * time.Second
 )
 
@@ -60,7 +60,7 @@ func (a *actor) secure() {
 	}
 	if !a.securing {
 		a.securing = true
-		o.after(min(max(waited/10, secureLookLeast), secureLookMost), func() {
+		o.after(min(max(waited/10, securePollMin), securePollMax), func() {
 			a.securing = false
 			a.secure()
 		})

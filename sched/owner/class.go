@@ -68,11 +68,11 @@ func (o *Owner) classes(yield func(*Class) bool) {
 // Submit takes a call of the class.
 func (cl *Class) Submit(r *msg.Submit) {
 	o, e := cl.o, &cl.o.submit
-	e.Submit, e.Created, e.Excess, e.Refused = *r, o.g.step.Now.UnixNano(), o.tooMany(haltAt), cl.refusal(r)
+	e.Submit, e.Created, e.Excess, e.Refused = *r, o.g.step.Now.UnixNano(), o.tooManyCalls(haltAt), cl.refusal(r)
 	e.Class = msg.ClassID(cl.state.Number)
 	o.noteLasting(r)
 	o.Apply(e)
-	if e.Refused == nil && o.tooMany(haltAt) {
+	if e.Refused == nil && o.tooManyCalls(haltAt) {
 		o.halt(r)
 	}
 	if o.State.Term > 1 && o.State.Task(r.Task) != nil && o.log.Repeats(o.peerOf(r.Proc)) {
@@ -80,7 +80,7 @@ func (cl *Class) Submit(r *msg.Submit) {
 	}
 }
 
-// refusal is why a call fails at once; nil if it is taken.
+// refusal is the failure with which a call is rejected at once, or nil if the call is accepted.
 func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
 	o, g := cl.o, cl.o.g
 	calls, args := o.State.Load.Calls+1, o.State.Load.Args+int64(len(r.Args))
@@ -100,7 +100,8 @@ func (o *Owner) outlastsDrain(proc raygo.ProcID) bool {
 	return o.log != nil && (o.peerOf(proc) != o.g.cfg.Self || o.State.Detached && o.g.host.CanMove(o.State.ID))
 }
 
-// tickets is the owner as its dispatchers see it.
+// tickets implements place.Owner. A dispatcher knows a task only by its ready.Ticket, and asks here for the
+// rest.
 type tickets struct{ o *Owner }
 
 func taskOf(tk *ready.Ticket) *task {

@@ -131,7 +131,7 @@ func (c *copies) refusedBy(obj *job.Object, peer string) {
 	if p := c.g.peers[peer]; p != nil && obj.Copies.Wanted > 0 {
 		c.of(obj).peers[p] = ask{c.g.step.Now.Add(CopyWait), true}
 	}
-	c.look(obj)
+	c.review(obj)
 }
 
 // want records in the job's state that an object is to have n copies, and asks for those that lack.
@@ -190,10 +190,10 @@ func (c *copies) endangered(obj *job.Object) bool {
 	return obj.HasBytes() && !obj.Lost() && obj.Needed() && c.safe(obj, "") == 0 && !c.saved(obj, "")
 }
 
-// look reviews an object whose copies have changed. If it is endangered, it has a peer keep it: one
+// review checks an object whose copies have changed. If it is endangered, it has a peer keep it: one
 // that has it already, or else this one, or else any.
-func (c *copies) look(obj *job.Object) {
-	c.saves.look(obj)
+func (c *copies) review(obj *job.Object) {
+	c.saves.review(obj)
 	c.spread(obj)
 	if !c.endangered(obj) {
 		return

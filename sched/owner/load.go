@@ -8,9 +8,10 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// The bounds of msg.Config are for all jobs together. These thresholds compare one job's load with
-// what all jobs leave of those bounds, as a multiple of it. So there is always room for one more
-// job, and a flood of calls harms only its own.
+// A job's load is its unfinished calls, and the bytes of their arguments and of its small values. The
+// bounds in msg.Config are for the loads of all jobs together. Each threshold below is a ratio of one
+// job's load to the room that is still free under those bounds: at 3, the job has three times what is
+// free. So there is always room for one more job, and a flood of calls harms only the job that makes it.
 const (
 	storeAt = 0.5 // Above this, its processes put all but the smallest values into the object store.
 	haltAt  = 3   // Above this, they are told to make no more calls.
@@ -19,16 +20,18 @@ const (
 	widenBelow = 1 // At this or below, the bounds of its mailboxes may double.
 )
 
-// What was under way when a job was halted is still taken. Beyond that, calls and values fail.
+// Processes learn of a halt with a delay, so this much is still accepted beyond haltAt. Further calls
+// and values fail.
 const (
 	UnderWay      = 1 << 16  // calls
 	UnderWayBytes = 32 << 20 // bytes of their arguments, or of values
 )
 
-// SmallInline is how many bytes a value may have in a frame while its job keeps much already.
+// SmallInline is the largest value, in bytes, that a process may send in a frame while its job is above
+// storeAt. Larger ones go into the object store.
 const SmallInline = 4 << 10
 
-// left is what all jobs together leave of the bounds.
+// left is the room that is still free under the bounds, which all jobs share.
 func (g *Owners) left() job.Load {
 	return job.Load{
 		Calls:  max(0, g.cfg.MaxTasks-g.load.Calls),
@@ -37,16 +40,17 @@ func (g *Owners) left() job.Load {
 	}
 }
 
-// weigh brings the group's load up to date, and tells processes if their limits change. Calls past
-// the halt do not count, so that a job which ignores it takes no room from others.
-func (o *Owner) weigh() {
+// updateLoad brings the job's part of Owners.load up to date, and tells processes if their limits change.
+// Calls that were made beyond haltAt do not count, so that a job which ignores a halt takes no room from
+// others.
+func (o *Owner) updateLoad() {
 	g, s := o.g, o.State
 	now := job.Load{Calls: s.Load.Calls - s.Excess.Calls, Args: s.Load.Args - s.Excess.Args, Values: s.Load.Values}
 	g.load.Calls += now.Calls - o.counted.Calls
 	g.load.Args += now.Args - o.counted.Args
 	g.load.Values += now.Values - o.counted.Values
 	o.counted = now
-	if tight := o.tooMuch(storeAt) || o.tight && o.tooMuch(storeAt/2); tight != o.tight {
+	if tight := o.tooManyBytes(storeAt) || o.tight && o.tooManyBytes(storeAt/2); tight != o.tight {
 		o.tight = tight
 		for _, p := range s.Procs() {
 			o.TellLimits(p.ID)
@@ -63,16 +67,16 @@ func (o *Owner) weigh() {
 	}
 }
 
-// tooMuch reports whether the job's bytes of arguments or of values exceed that multiple of what
-// all jobs leave of the bound.
-func (o *Owner) tooMuch(times float64) bool {
+// tooManyBytes reports whether the job's bytes of arguments or of values exceed so many times the room that
+// is still free.
+func (o *Owner) tooManyBytes(times float64) bool {
 	has, left := &o.State.Load, o.g.left()
 	return float64(has.Args) > times*float64(left.Args) || float64(has.Values) > times*float64(left.Values)
 }
 
-// tooMany reports whether the job's calls, or their bytes of arguments, exceed that multiple of
-// what all jobs leave of the bound.
-func (o *Owner) tooMany(times int) bool {
+// tooManyCalls reports whether the job's calls, or their bytes of arguments, exceed so many times the room
+// that is still free.
+func (o *Owner) tooManyCalls(times int) bool {
 	has, left := &o.State.Load, o.g.left()
 	return has.Calls > times*left.Calls || has.Args > int64(times)*left.Args
 }
@@ -118,9 +122,10 @@ type halt struct {
 // lasts reports whether the process has to go on waiting. A task waits at most until its own calls
 // have ended. Those are deeper than it and go first, so there is no deadlock.
 func (h halt) lasts() bool {
-	return h.owner.tooMany(goOnAt) && (h.task == nil || h.task.HasChildren()) && h.owner.State.Proc(h.proc) != nil
+	return h.owner.tooManyCalls(goOnAt) && (h.task == nil || h.task.HasChildren()) && h.owner.State.Proc(h.proc) != nil
 }
 
+// halt tells the process that made a call to make no more, unless it has been told or need not wait.
 func (o *Owner) halt(r *msg.Submit) {
 	h := halt{o, r.Proc, o.State.Task(r.Parent)}
 	if o.Halted(r.Proc) || h.task == nil && !r.Parent.IsZero() || !h.lasts() {

@@ -19,15 +19,18 @@ type Log interface {
 	Append(e job.Entry)
 	// Hold calls f once all entries so far are committed.
 	Hold(f func())
-	// Later is Hold for something after which the core has to schedule again.
+	// Later is Hold for an f that may let tasks start.
 	Later(f func())
-	// Tied reports whether only the job's detached actors and groups would outlive this owner.
+	// Tied reports whether the job's program would end with this owner, so that only the job's detached
+	// actors and groups would go on under another.
 	Tied() bool
-	// Serves reports whether a peer surely takes this one for the job's owner.
+	// Serves reports whether a peer has accepted this one as the job's owner, and has no reason to look for
+	// another.
 	Serves(peer string) bool
-	// Repeats reports whether an earlier owner may have heard what a peer says now.
+	// Repeats reports whether a peer is still repeating to this owner what it told an earlier one.
 	Repeats(peer string) bool
-	// MayHaveStrays reports whether some peer has yet to say what it runs for earlier owners.
+	// MayHaveStrays reports whether some peer may still run attempts that an earlier owner gave it and that
+	// this owner does not know of. Such attempts are called strays.
 	MayHaveStrays() bool
 }
 
@@ -40,6 +43,7 @@ type Owner struct {
 	// Gangs reserves the bundles of the job's placement groups.
 	Gangs *gang.Placer
 
+	// g has what all jobs of this peer share.
 	g *Owners
 
 	// log gets every entry before it is applied. It is nil for a job without followers, for which
@@ -59,7 +63,7 @@ type Owner struct {
 	results []job.Result
 	acting  bool
 
-	// counted is what the job adds to Owners.load, as of the last call of weigh.
+	// counted is what the job adds to Owners.load, as of the last call of updateLoad.
 	counted job.Load
 
 	// tight is true while the job takes so much of the owner's memory that its processes must put
@@ -135,7 +139,7 @@ func (o *Owner) Resume() {
 	}
 	for _, peer := range o.State.Peers() {
 		for _, obj := range o.State.CopiesAt(peer) {
-			o.copies.look(obj)
+			o.copies.review(obj)
 		}
 	}
 	for _, g := range slices.Concat(o.State.Groups(), o.State.ForeignGroups()) {
@@ -147,6 +151,8 @@ func (o *Owner) Resume() {
 		o.watchUse(0)
 	}
 }
+
+// share makes the job keep lineage, once the cluster has had a second peer at which objects could be lost.
 func (o *Owner) share() {
 	if o.g.shared && !o.State.Shared {
 		o.Apply(&job.Share{})
@@ -175,7 +181,7 @@ func (o *Owner) Apply(e job.Entry) {
 	if cap(o.results) > maxResults {
 		o.results = nil
 	}
-	o.weigh()
+	o.updateLoad()
 }
 
 // act carries out one result of an entry. Followers drop these results, so all that an owner does
@@ -195,7 +201,7 @@ func (o *Owner) act(result job.Result) {
 		o.stop(r)
 	case *job.Cancelled:
 		if t := o.task(r.Task); t.stray != 0 || t.inherited && o.log.MayHaveStrays() {
-			r.Answer.Outcome = raygo.CancelUnreachable // law 8
+			r.Answer.Outcome = raygo.CancelUnreachable // An earlier owner's attempt may still run (law 8).
 		}
 		o.tell(&r.Answer)
 	case *job.Credit:
@@ -228,7 +234,7 @@ func (o *Owner) act(result job.Result) {
 		o.free(r)
 		o.copies.freed(r)
 	case job.Moved:
-		o.copies.look(r.Object)
+		o.copies.review(r.Object)
 	case job.Dropped:
 		o.copies.refusedBy(r.Object, r.Peer)
 	case job.Denied:
@@ -247,8 +253,8 @@ func (o *Owner) act(result job.Result) {
 	}
 }
 
-// tell answers a process. What it has seen must never be taken back. So if it can outlive this owner, the
-// answer waits until the entries behind it are committed.
+// tell answers a process. What a process has seen must never be taken back. So if the process can outlive
+// this owner, the answer waits until the entries that led to it are committed.
 func (o *Owner) tell(a msg.Answer) {
 	peer := o.peerOf(a.Reader())
 	_, isValue := a.(*msg.Notify)
@@ -264,8 +270,10 @@ func (o *Owner) tell(a msg.Answer) {
 	})
 }
 
-// endsWithOwner reports whether the processes at a peer cannot go on under another owner. They are the workers
-// beside the owner of a laptop's job, whose calls would else wait for the laptop if it is the only follower.
+// endsWithOwner reports whether the processes at a peer cannot go on under another owner, so that their
+// answers need not wait for the log. That holds for this peer's own processes, if it is not transient and
+// the job is neither detached nor submitted. Otherwise their calls would wait for a laptop that has handed
+// its job over and is the only follower.
 func (o *Owner) endsWithOwner(peer string) bool {
 	return peer == o.g.cfg.Self && !o.g.cfg.Transient && !o.allLasts()
 }
@@ -279,8 +287,8 @@ func (o *Owner) peerOf(id raygo.ProcID) string {
 	return o.g.cfg.Self
 }
 
-// free deletes bytes. That cannot be taken back either, and the peer may have them anew by the time
-// the entry is committed.
+// free has a peer delete the bytes of an object. A deletion cannot be taken back, so it waits for the log as
+// answers do. It is skipped if the job has come to count on that copy again meanwhile.
 func (o *Owner) free(f job.Free) {
 	if o.isTied() && o.uncommitted == 0 {
 		o.g.host.Free(f.Peer, f.Object)
@@ -357,19 +365,20 @@ func (o *Owner) Lose(peer, reason string) {
 	o.copies.retry()
 }
 
-// expiryLooks is how often within its Expire a detached job is checked for use.
-const expiryLooks = 16
+// expiryChecks is how often within its Expire a detached job is checked for use.
+const expiryChecks = 16
 
-// watchUse ends a detached job once it has been unused at so many checks in a row.
+// watchUse ends a detached job once it has been unused for its whole Expire. unused counts the checks in a
+// row that have found it so.
 func (o *Owner) watchUse(unused int) {
 	s := o.State
 	// A worker at another peer passes for a program until it has been idle long enough to end.
 	program := func(p *job.Proc) bool { return p.ID != s.Driver && p.Peer != "" && !o.g.exec.IsWorker(p.ID) }
-	o.after(max(s.Expire, time.Second)/expiryLooks, func() {
+	o.after(max(s.Expire, time.Second)/expiryChecks, func() {
 		switch {
 		case !s.DriverLeft || s.Load.Calls+s.KeptAlive() > 0 || slices.ContainsFunc(s.Procs(), program):
 			o.watchUse(0)
-		case unused < expiryLooks:
+		case unused < expiryChecks:
 			o.watchUse(unused + 1)
 		default:
 			o.g.host.Expire(s.ID, fmt.Sprintf("it had no running task and no attached program for %s", s.Expire))
@@ -382,7 +391,8 @@ func (o *Owner) watchUse(unused int) {
 // are true once the job's workers here are gone.
 func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 	g, s := o.g, o.State
-	// A task that had no place says why. All others share the failure under nil.
+	// The failure of a task that was still queued says why its class found no place. All other tasks
+	// share the failure under the key nil.
 	whys := map[*Class]msg.Value{nil: msg.Fail(raygo.Fail(raygo.CodeJobEnded, "job finished: %s", reason))}
 	g.step.Out = slices.Grow(g.step.Out, s.Load.Calls)
 	o.endActors(reason)
@@ -419,7 +429,7 @@ func (o *Owner) Close() {
 	o.ended, o.State = true, job.New(s.ID)
 	g.owners = slices.DeleteFunc(g.owners, func(other *Owner) bool { return other == o })
 	g.step.Sweep()
-	o.weigh()
+	o.updateLoad()
 }
 
 // openCancels makes the answers to the cancels of this peer's processes that are still open. Only a

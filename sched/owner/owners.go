@@ -189,7 +189,7 @@ func (g *Owners) Leaving(id string) {
 	for _, o := range g.owners {
 		o.Gangs.MachinesChanged()
 		for _, obj := range o.heldBy(id) {
-			o.copies.look(obj)
+			o.copies.review(obj)
 		}
 	}
 }

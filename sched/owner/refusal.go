@@ -26,9 +26,9 @@ func isRefusal(r *msg.TaskResult) bool {
 	return r.Status == raygo.StatusFailed || r.Status == raygo.StatusRetry
 }
 
-// refused rewrites a refusal into the entry for the log. If no task of the class can run anywhere, it
+// rewriteRefusal rewrites a refusal into the entry for the log. If no task of the class can run anywhere, it
 // returns the class's dispatcher, and the entry has the failure for them all.
-func (o *Owner) refused(e *job.End) (hopeless Rerouter) {
+func (o *Owner) rewriteRefusal(e *job.End) (hopeless Rerouter) {
 	state := o.State.Awarded(e.Task, e.Award)
 	if state == nil || state.At != e.Peer {
 		return nil
@@ -64,7 +64,7 @@ func (o *Owner) refused(e *job.End) (hopeless Rerouter) {
 
 // reportRefusal applies a refusal, and fails the tasks that wait for the same in vain.
 func (o *Owner) reportRefusal(e *job.End) {
-	hopeless := o.refused(e)
+	hopeless := o.rewriteRefusal(e)
 	why := e.Failure
 	o.Apply(e)
 	if hopeless != nil {

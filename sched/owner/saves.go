@@ -176,8 +176,8 @@ func (s *saves) send(d *disk, m *msg.Save) {
 	}
 }
 
-// look sees to an object whose copies have changed.
-func (s *saves) look(obj *job.Object) {
+// review sees to an object whose copies have changed.
+func (s *saves) review(obj *job.Object) {
 	switch {
 	case s.irreplaceable == nil:
 	case !obj.HasBytes() || obj.Lost():

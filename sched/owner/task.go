@@ -40,8 +40,8 @@ type task struct {
 	// repeated, it is by force again.
 	killed uint32
 
-	// unsent is the award of a call that waits for the log before it leaves. A roll call does not
-	// expect the executor to have that one.
+	// unsent is the award of an actor's call that is not sent until the log has committed that award. A
+	// roll call (trust.go) does not expect the executor to have it.
 	unsent uint32
 }
 
@@ -70,7 +70,8 @@ func (t *task) later(d time.Duration, do func()) {
 	o.g.step.AfterIf(d, func() bool { return !o.ended && !t.state.Settled && t.state.Attempt == attempt }, do)
 }
 
-// enqueue has a task placed, if it still needs that.
+// enqueue hands a task to its class's dispatcher to be placed, if it still needs a place. A memoized task
+// first asks for a known result. front puts it before the tasks that wait already.
 func (t *task) enqueue(front bool) {
 	s, cl, step := t.state, t.class, t.class.o.g.step
 	if s.Phase() != job.Placing || t.Queued() || t.memo == asked {
@@ -228,6 +229,7 @@ func (t *task) report() *msg.TaskResult {
 	return nil
 }
 
+// left tells the dispatcher that the task's executor no longer has it.
 func (t *task) left() { t.class.dispatcher.Left(&t.Ticket, t.state.ID, t.peer, t.report()) }
 
 // over completes the record of an attempt and emits it.

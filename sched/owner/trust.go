@@ -8,10 +8,10 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// An executor that takes a task and never speaks of it again would hang it. So owners ask now and then
-// which tasks a peer has. Links keep order: a task that was sent before the question, and is neither
-// reported nor in the answer, is lost.
-// A peer that does not answer within the grace period loses them all.
+// If an executor accepted a task and never reported on it, the task would hang. So owners now and then
+// ask a peer which tasks it has, which is called a roll call. Links keep messages in order, so a task is
+// lost if it was sent before the question, and is neither reported nor named in the answer. If a peer
+// does not answer within the grace period, all its tasks count as lost.
 
 // RollEvery is how long a task is elsewhere before it is asked about.
 const RollEvery = 5 * time.Second

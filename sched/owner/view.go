@@ -10,7 +10,7 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// View describes a task, but for its Demand and Reason.
+// View describes a task. It leaves the fields Demand and Reason for the caller to fill in.
 func (o *Owner) View(t *job.Task) executor.TaskView {
 	cl := classOf(t)
 	v := executor.TaskView{
@@ -21,7 +21,7 @@ func (o *Owner) View(t *job.Task) executor.TaskView {
 		v.Actor = a.ID
 	}
 	switch notes, ok := t.Soft.(*task); {
-	case !ok:
+	case !ok: // The owner has no record of it yet, so it still waits for its arguments.
 	case t.At == o.g.cfg.Self:
 		a, _ := o.here.Attempt(t.ID)
 		v.State, v.PID, v.Worker, v.Started, v.Given = a.State, a.PID, a.Worker, a.Started, a.Started
@@ -68,13 +68,16 @@ func (cl *Class) Counts() (pending, ready int) {
 	return cl.state.Pending, cl.dispatcher.Len() + len(cl.backingOff)
 }
 
-// PastBound counts the holds that jobs had no room for.
+// PastBound counts the times that a job was asked to keep one more object for itself, and already kept
+// job.MaxKept.
 func (g *Owners) PastBound() int { return g.pastBound }
 
-// Waits counts the processes that a full mailbox holds back, and the peers that the job waits for.
+// Waits counts the processes that must wait because they have filled an actor's mailbox, and the unreachable
+// peers whose return the job waits for.
 func (o *Owner) Waits() (callers, peers int) { return len(o.full), len(o.absent) }
 
-// Check returns the first contradiction within the jobs, or between a job and its owner's notes.
+// Check verifies the invariants of each job's state and of its owner's records, and returns the first
+// violation.
 func (g *Owners) Check() error {
 	var load job.Load
 	for _, o := range g.owners {
@@ -91,7 +94,8 @@ func (g *Owners) Check() error {
 	return nil
 }
 
-// check makes sure that somebody sees to each task that needs a place, and to no other.
+// check verifies that the tasks which need a place are exactly those that are queued at a dispatcher, back
+// off, or wait for a memoized result, and that the counts of the classes agree.
 func (o *Owner) check() error {
 	pending, ready := o.State.Load.Calls, 0
 	for state := range o.State.Tasks {

@@ -8,9 +8,9 @@ import (
 )
 
 // A class that has placed no task for a while is overdue, and claims room: at this machine directly,
-// and at others by a call that says so. Each executor then sets aside what falls free. That leaves
-// resources idle, so the class claims at only a few peers. It takes more as it goes on waiting, since
-// the first ones may be held by tasks that never end.
+// and at others by a call for bids that says so. Each executor then sets aside what falls free. That
+// leaves resources idle, so the class claims at only a few peers. It claims at more of them as it goes on
+// waiting, since the first ones may be held by tasks that never end.
 const (
 	overdueAfter = time.Second
 	claimEvery   = msg.StandFor * 3 / 4 // claims are renewed before their calls run out

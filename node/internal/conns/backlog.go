@@ -9,8 +9,8 @@ import (
 
 // How often the peer looks whether it may read a process again.
 const (
-	backlogLook = time.Millisecond
-	haltLook    = 20 * time.Millisecond
+	backlogPoll = time.Millisecond
+	haltPoll    = 20 * time.Millisecond
 )
 
 // waitForOwner stops reading a process while the link to its job's owner is backed up. Its socket
@@ -19,7 +19,7 @@ func (p *Proc) waitForOwner() {
 	if p.job == nil || p.job.Owner() == "" {
 		return
 	}
-	p.pause(backlogLook, func() bool { return p.table.Remotes.Behind(p.job.Owner()) })
+	p.pause(backlogPoll, func() bool { return p.table.Remotes.Behind(p.job.Owner()) })
 }
 
 // waitForJob stops reading a driver that ignores the order to stop making calls. Workers are always
@@ -31,7 +31,7 @@ func (p *Proc) waitForJob() {
 	case p.worker == 0 && p.heedless > 2*ipc.MaxUnread:
 		p.table.Logger.Warn("a program keeps making calls past its job's limit: it is blocked until some finish",
 			"proc", p.id, "pid", p.pid)
-		p.pause(haltLook, p.halted.Load)
+		p.pause(haltPoll, p.halted.Load)
 		p.heedless = 0
 	}
 }

@@ -182,7 +182,7 @@ func (p *Proc) read() error {
 		p.waitForJob()
 		// A process that has died has no backlog, and is read to its end.
 		turns++
-		if turns%unreadLook == 0 && p.conn.Backlog() > unreadMost && !p.reads(unreadMost) {
+		if turns%unreadCheckEvery == 0 && p.conn.Backlog() > unreadMost && !p.reads(unreadMost) {
 			return ipc.ErrClosed
 		}
 	}

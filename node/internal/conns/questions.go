@@ -17,7 +17,7 @@ const (
 	maxQueries = 16               // under way at once for one process
 	answerRoom = 4 << 20          // unread bytes after which the next part of an answer waits
 	unreadMost = 4 * softBacklog  // unread bytes after which the peer stops reading a program
-	unreadLook = 64               // reads between checks of unreadMost
+	unreadCheckEvery = 64               // reads between checks of unreadMost
 	readWait   = 10 * time.Minute // for the program to read; somebody may page through a log
 )
 

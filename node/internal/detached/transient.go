@@ -13,7 +13,7 @@ import (
 )
 
 // A transient peer, such as a laptop, owns a job only until a peer that stays has its log and its program.
-// The program runs on, and its peer relays for it as an executor does for a task.
+// The program keeps running where it is, and its peer passes its requests on to the new owner.
 
 const (
 	passOnPollMax = 250 * time.Millisecond // the longest pause between two tries to hand a job over
@@ -87,7 +87,8 @@ func (k *Keeper) PassAllOn() {
 	}
 }
 
-// needsThisPeer reports whether a job would lose something that a little more time can save.
+// needsThisPeer reports whether a job would lose something if this client stopped now, and a little more
+// time could save it. stopping is when the client began to stop.
 func (k *Keeper) needsThisPeer(ctx context.Context, j *jobs.Job, stopping time.Time) bool {
 	k.Loop.Lock()
 	l, _ := k.logOf(j.ID)
@@ -96,11 +97,11 @@ func (k *Keeper) needsThisPeer(ctx context.Context, j *jobs.Job, stopping time.T
 	switch {
 	case !open || !j.HasLog() || !k.Mesh.Joined():
 		return false
-	case j.Owner() == "":
+	case j.Owner() == "": // This client still owns the job, so it waits if some peer could take it over.
 		return l.CanMove
-	case j.Guest:
+	case j.Guest: // The job began at another peer.
 		return false
-	case runs && !j.Detached:
+	case runs && !j.Detached: // The job ends with its program, which gets a moment to disconnect.
 		return time.Since(stopping) < driverWait
 	}
 	return k.safety(ctx, j, 0).Lacks != ""

@@ -27,8 +27,8 @@ func (j *Job) Ended() bool { return j.ended }
 // HasLeft reports whether the job only ends here, and may go on at another peer. The loop is held.
 func (j *Job) HasLeft() bool { return j.left }
 
-// DriverEnded records how a job ends when its driver disconnects, with a goodbye or nil. A detached job
-// keeps running. The loop is held.
+// DriverEnded records how a job ends when its driver disconnects. g is the driver's goodbye, or nil if it
+// sent none. A detached job keeps running. The loop is held.
 func (j *Job) DriverEnded(g *ipc.Goodbye) {
 	if g == nil {
 		g = &ipc.Goodbye{State: ipc.JobFailed, Reason: "its driver disconnected unexpectedly: " +
@@ -83,7 +83,9 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 		t.Book.JobEnded(row)
 		t.Book.JobChanged(id, row)
 		j.shareEnd(&row)
-	} else if j.handed { // Its history here needs an end. In lists, the owner's row takes the place of this one.
+	} else if j.handed {
+		// This peer has handed the job to another owner. Its record here still needs an end, though lists
+		// show the owner's row instead.
 		row := j.Row(&sched.JobView{})
 		row.State, row.Reason, row.Ended = ipc.JobUnknown, "it was handed to peer "+j.Owner(), time.Now()
 		if j.end != nil && !j.left {
@@ -128,7 +130,8 @@ func (j *Job) Dismiss(why *raygo.Failure) {
 // Discard releases the job's resources.
 func (j *Job) Discard() {
 	t := j.table
-	j.WantProgram() // the file can be overwritten once nothing runs it
+	// Have the program's file copied now, if that has not begun: once nothing runs it, it can be overwritten.
+	j.WantProgram()
 	t.Store.CloseJob(j.ID)
 	t.Mesh.WithdrawJob(j.ID)
 	if j.cancel != nil {

@@ -26,8 +26,8 @@ import (
 const (
 	programRetry = 500 * time.Millisecond
 	diskRetry    = 5 * time.Second
-	// fetchLook is how often a worker that waits for the program checks why the last fetch failed.
-	fetchLook = 50 * time.Millisecond
+	// fetchPoll is how often a worker that waits for the program checks why the last fetch failed.
+	fetchPoll = 50 * time.Millisecond
 )
 
 // Opened prepares to run tasks of another peer's job. The loop is held.
@@ -258,7 +258,7 @@ func (j *Job) awaitProgram(ctx context.Context) error {
 				err = fmt.Errorf("%w: %w", err, *last)
 			}
 			return err
-		case <-time.After(fetchLook):
+		case <-time.After(fetchPoll):
 			if last := j.lastFetch.Load(); last != nil && blamesDisk(*last) {
 				return *last
 			}

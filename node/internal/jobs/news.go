@@ -99,8 +99,11 @@ const maxJobRow = 16 << 10
 
 func (t *Table) hearEnd(peer string, news *wire.JobNews) error {
 	var row ipc.JobRow
-	if len(news.Row) > maxJobRow || ipc.Unmarshal(news.Row, &row) != nil || row.JobID != news.Job.String() ||
-		row.PeerID != peer || !isEnd(row.State) {
+	decoded := false
+	if len(news.Row) <= maxJobRow {
+		decoded = ipc.Unmarshal(news.Row, &row) == nil
+	}
+	if !decoded || row.JobID != news.Job.String() || row.PeerID != peer || !isEnd(row.State) {
 		return raygo.Fail(raygo.CodeRefused, "this is not the last row of a job of peer %s", peer)
 	}
 	t.Book.EndedElsewhere(row)

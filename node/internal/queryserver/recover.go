@@ -11,8 +11,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// giveUp takes the word that the peers which q.ID stands for are gone for good. Without an ID it lists the
-// jobs that wait here for a majority.
+// giveUp carries out `raygo recover`: it declares peers gone for good, so that what waits for them goes on
+// without them. q.ID says which peers: see peersMeant. The answer is one row with those that now count as
+// gone. Without an ID it changes nothing, and lists the jobs that wait here for a majority of their voters.
 func (s *Server) giveUp(ctx context.Context, a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, error) {
 	if !a.Governs {
 		return nil, raygo.Fail(raygo.CodeRefused, "only the raygo command on a peer's own machine can recover its jobs")
@@ -30,7 +31,9 @@ func (s *Server) giveUp(ctx context.Context, a *inspect.Asker, q *ipc.Query) ([]
 		return nil, err
 	}
 	job, notJob := raygo.ParseJobID(q.ID)
-	if notJob == nil { // The person has chosen this copy. It goes on before the word lets another do so.
+	if notJob == nil {
+		// The user has chosen this peer's copy of the job's log. It must go on before the declaration
+		// spreads, or another peer's copy might.
 		s.Loop.Do(&msg.Recover{Job: job})
 	}
 	gone, err := s.Mesh.Declare(ctx, peers, byProvider)
@@ -44,6 +47,8 @@ func (s *Server) giveUp(ctx context.Context, a *inspect.Asker, q *ipc.Query) ([]
 	return []ipc.WaitingJob{{JobID: q.ID, Peers: append([]string{}, gone...)}}, err
 }
 
+// peersMeant returns the peers that q.ID stands for. That is the ID of an absent peer, the ID of a job for
+// the peers that it waits for, or one of ipc.RecoverPeers, RecoverNames and RecoverEnded.
 func (s *Server) peersMeant(q *ipc.Query) ([]string, error) {
 	if q.ID == ipc.RecoverEnded {
 		return q.Filters, nil

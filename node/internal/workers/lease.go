@@ -13,8 +13,8 @@ type lease struct {
 	woke    time.Time // when that freeze ended
 }
 
-// leaseLook is how often a lease is renewed.
-func leaseLook(grace time.Duration) time.Duration { return min(grace/60, time.Second) }
+// leasePoll is how often a lease is renewed.
+func leasePoll(grace time.Duration) time.Duration { return min(grace/60, time.Second) }
 
 // renew returns the lease's new end. ownerless is what Core.OwnerlessSince says.
 func (l *lease) renew(now, ownerless time.Time, grace time.Duration) time.Time {

@@ -37,18 +37,31 @@ const (
 const olderScriptVariable = "RAYGO_SCRIPT_WORKER"
 
 // script is the program of a submitted job, in the process of a worker. ipc.ScriptName has the protocol.
+//
+// A script must not run at two peers at once, and its job's owner may start it again elsewhere when this
+// peer has been out of reach for long. So it runs under a lease: a deadline that this peer keeps moving
+// while the job has an owner in reach, and at which the script is killed.
 type script struct {
 	*worker
-	mark    ipc.Mark
+	mark    ipc.Mark // the script's task and award
 	attempt uint32
-	cell    *launch.Script // nil in a simulation
-	// execs says that the program replaces its worker. That of an older SDK runs inside it.
-	execs    bool
-	deadline atomic.Pointer[time.Time] // of its lease
+
+	// cell controls the script through its cell, the process that supervises a job's workers (package cell).
+	// It is nil in a simulation.
+	cell *launch.Script
+
+	// execs says that the program replaces the worker's process image. With an older SDK it runs inside the
+	// worker instead.
+	execs bool
+
+	// deadline is the end of the lease. It is nil before the first renewal.
+	deadline atomic.Pointer[time.Time]
 
 	// The loop guards the rest.
 	interrupted bool
-	tail        []byte // of its output
+
+	// tail is the end of the script's output, which is kept with the job's files.
+	tail []byte
 }
 
 // beginScript makes the worker's next task its job's script. The loop is held.
@@ -65,7 +78,8 @@ func (w *worker) beginScript(e *msg.Execute, o *raygo.Options) {
 	}
 }
 
-// renewLease lets the script run for as long as no other copy can start.
+// renewLease keeps renewing the script's lease until the process ends, and kills the process if the lease
+// has run out.
 func (s *script) renewLease() {
 	var l lease
 	for {
@@ -89,7 +103,7 @@ func (s *script) renewLease() {
 		select {
 		case <-s.process.Done():
 			return
-		case <-time.After(min(leaseLook(grace), time.Until(deadline))):
+		case <-time.After(min(leasePoll(grace), time.Until(deadline))):
 		}
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// leaseLook is how often a cell compares its lease with the clock. A timer would not do: Go's clock
+// leasePoll is how often a cell compares its lease with the clock. A timer would not do: Go's clock
 // stands still while the machine sleeps.
-const leaseLook = 20 * time.Millisecond
+const leasePoll = 20 * time.Millisecond
 
 // sinceBoot reads a clock that all processes share, and that counts the time of a suspended machine.
 func sinceBoot() time.Duration {
@@ -32,7 +32,7 @@ func (c *inside) renew(until time.Duration) {
 	}
 	go func() { // it ends with the process
 		for sinceBoot() < time.Duration(c.until.Load()) {
-			time.Sleep(leaseLook)
+			time.Sleep(leasePoll)
 		}
 		_ = c.conn.Close() // as if the peer had died
 	}()

@@ -37,9 +37,17 @@ func Plan(group *raygo.GroupOptions, at []string, machines []Machine) []Spot {
 	case raygo.GroupStrictSpread:
 		solved = p.apart()
 	case raygo.GroupPack:
-		solved = len(p.items) == len(at) && p.together() || p.search(fullerFirst)
+		if len(p.items) == len(at) { // No bundle has a place yet, so all may fit one machine.
+			solved = p.together()
+		}
+		if !solved {
+			solved = p.search(fullerFirst)
+		}
 	case raygo.GroupSpread:
-		solved = p.apart() || p.search(emptierFirst)
+		solved = p.apart()
+		if !solved {
+			solved = p.search(emptierFirst)
+		}
 	}
 	if !solved {
 		return nil
@@ -182,7 +190,7 @@ func (p *problem) addBin(b *bin, labels map[string]string, preferred bool) {
 	holds, wantsGPU := 0, false
 	for _, k := range p.kinds {
 		wantsGPU = wantsGPU || k.gpu > 0
-		if n := b.holds(k); n > 0 && matches(k.selector, labels) {
+		if n := b.roomFor(k); n > 0 && matches(k.selector, labels) {
 			k.bins = append(k.bins, b)
 			holds += n
 		}
@@ -208,8 +216,8 @@ func matches(selector string, labels map[string]string) bool {
 	return ok && err == nil
 }
 
-// holds counts how many bundles of a kind fit the bin.
-func (b *bin) holds(k *kind) int {
+// roomFor counts how many more bundles of a kind fit the bin.
+func (b *bin) roomFor(k *kind) int {
 	n := raygo.Quantity(math.MaxInt32)
 	for i, q := range k.amounts {
 		if q > 0 {

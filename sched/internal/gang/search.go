@@ -5,12 +5,20 @@ import (
 	"slices"
 )
 
+// The search uses the words of bin packing: an item is a bundle that needs a place, a bin is a machine,
+// and equal bundles share a kind. plan.go has those types.
+
 // maxSteps bounds the machines that a search looks at after it has met a dead end.
 const maxSteps = 200_000
 
-// together puts all items on one machine.
+// together puts all items on the best machine that has room for them, and reports whether there is one.
 func (p *problem) together() bool {
-	return slices.ContainsFunc(p.bins, func(b *bin) bool { return p.fill(b, p.items) })
+	for _, b := range p.bins {
+		if p.fill(b, p.items) {
+			return true
+		}
+	}
+	return false
 }
 
 // fill puts all items into one bin. If they do not fit, it changes nothing and reports false.
@@ -18,7 +26,7 @@ func (p *problem) fill(b *bin, items []*item) bool {
 	var undo []func()
 	for i, it := range items {
 		sameAsLast := i > 0 && items[i-1].kind == it.kind
-		if b.holds(it.kind) == 0 || !sameAsLast && !slices.Contains(it.bins, b) {
+		if b.roomFor(it.kind) == 0 || !sameAsLast && !slices.Contains(it.bins, b) {
 			for _, f := range undo {
 				f()
 			}
@@ -33,9 +41,12 @@ func (p *problem) fill(b *bin, items []*item) bool {
 // whether that is all. It is a matching, by augmenting paths.
 func (p *problem) apart() bool {
 	all := true
-	var hopeless *kind
+	var hopeless *kind // If an item finds no machine, the equal ones that follow it will find none either.
 	for _, it := range p.items {
-		if it.kind == hopeless || !it.augment(map[*bin]bool{}) {
+		if it.kind == hopeless {
+			continue
+		}
+		if matched := it.augment(map[*bin]bool{}); !matched {
 			all, hopeless = false, it.kind
 		}
 	}
@@ -70,7 +81,7 @@ func (p *problem) search(order func(a, b *bin) int) bool {
 	for _, k := range p.kinds {
 		room := 0
 		for _, b := range k.bins {
-			room += b.holds(k)
+			room += b.roomFor(k)
 		}
 		if room < k.count {
 			return false
@@ -80,7 +91,7 @@ func (p *problem) search(order func(a, b *bin) int) bool {
 	if p.place(p.items, order) {
 		return true
 	}
-	// The strategy is only a wish, and the tightest fit wastes least.
+	// The strategy's order is only a preference. Try again with the fullest machines first, which wastes least.
 	p.budget = maxSteps
 	return p.place(p.items, func(a, b *bin) int { return slices.Compare(a.amounts, b.amounts) })
 }
@@ -112,7 +123,7 @@ func (p *problem) place(items []*item, order func(a, b *bin) int) bool {
 // next is the first machine with room for the item that has not been tried; nil if there is none.
 func (it *item) next(tried []*bin, order func(a, b *bin) int) (first *bin) {
 	for _, b := range it.bins {
-		if (first == nil || order(b, first) < 0) && b.holds(it.kind) > 0 && !slices.Contains(tried, b) {
+		if (first == nil || order(b, first) < 0) && b.roomFor(it.kind) > 0 && !slices.Contains(tried, b) {
 			first = b
 		}
 	}

@@ -92,7 +92,9 @@ func (t *Table) Down(peer, reason string) {
 	}
 }
 
-// Dead takes evidence of a death. A link outweighs it, and so does a later run of the peer.
+// Dead takes evidence that a peer has died. It is ignored if the peer is linked, or if it is about an
+// earlier run of the peer than the latest that is known. Evidence that is no proof only makes a silent peer
+// suspect.
 func (t *Table) Dead(e *msg.PeerDead) {
 	if t.Watch(e.Peer).State == msg.Linked {
 		return
@@ -106,6 +108,7 @@ func (t *Table) Dead(e *msg.PeerDead) {
 	}
 	switch {
 	case e.Word == msg.ProofGoodbye && (r.incarnation == 0 || r.incarnation != r.Incarnation):
+		// A goodbye of a run that had no link to this process is no proof: see Presence.TookLeave.
 		r.TookLeave = true
 	case e.Word != msg.NoProof:
 		t.prove(r, e.Word, e.Reason)
@@ -129,6 +132,7 @@ func (t *Table) laterRun(r *row, incarnation uint64) *row {
 	return r
 }
 
+// beginSilence marks a peer as silent, and sets the timer that gives it up after the grace period.
 func (t *Table) beginSilence(r *row, reason string) {
 	r.State, r.Reason, r.Since = msg.Silent, reason, t.step.Now
 	grace := cmp.Or(t.step.Grace, msg.DefaultGrace)
@@ -138,6 +142,8 @@ func (t *Table) beginSilence(r *row, reason string) {
 	})
 }
 
+// prove marks a peer as gone, unless its row has a proof that is at least as strong. A proof that its
+// process has ended makes it Left. After any other it is GivenUp, since it may still be running.
 func (t *Table) prove(r *row, proof msg.Proof, reason string) {
 	r.TookLeave = r.TookLeave || proof == msg.ProofGoodbye
 	if proof <= r.Proof {

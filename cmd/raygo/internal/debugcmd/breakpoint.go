@@ -65,14 +65,14 @@ your programs are asked too.`,
 type debugSession struct {
 	show.Printer
 	peers clients
-	id    string // with which the IDs of the tasks begin
+	id    string // only tasks whose IDs begin with this are debugged
 	in    *bufio.Reader
 	line  chan string // gets the line that is being read; closed at the end of input; nil if none is read
 }
 
 const (
-	// debugLook is how often a prompt checks that its task is still there.
-	debugLook = 250 * time.Millisecond
+	// debugPoll is how often a prompt checks that its task is still there.
+	debugPoll = 250 * time.Millisecond
 	// debugTurn is how long a task may run before another that waits gets the terminal. It may be
 	// waiting for that one.
 	debugTurn = time.Second
@@ -110,7 +110,7 @@ func (d *debugSession) run(ctx context.Context) error {
 // converse relays the debugger of a task, until that has ended or it is another's turn.
 func (d *debugSession) converse(ctx context.Context, c *ask.Client, task *ipc.StackRow) error {
 	request := &ipc.DebugRequest{Peer: task.PeerID, Offset: -1}
-	prompted, lastPrompt := false, time.Now()
+	prompted, lastPrompt := false, time.Now() // prompted: a prompt is shown, and the user has not answered it
 	for {
 		state, err := ask.One[ipc.DebugState](ctx, c, ipc.Query{Op: ipc.QueryDebug, ID: task.TaskID, Debug: request})
 		if prompted && (err != nil || state.Ended) {
@@ -162,7 +162,7 @@ func (d *debugSession) read(ctx context.Context) (string, error) {
 			return "", errLeft
 		}
 		return line, nil
-	case <-time.After(debugLook):
+	case <-time.After(debugPoll):
 		return "", nil
 	case <-ctx.Done():
 		return "", ctx.Err()

@@ -30,8 +30,8 @@ const (
 
 // Times of raygo wait.
 const (
-	firstLook = 50 * time.Millisecond
-	lastLook  = time.Second
+	firstPoll = 50 * time.Millisecond
+	lastPoll  = time.Second
 	// A job is in no list while it changes owners, and a peer does not answer while it restarts.
 	handOverWait = 2 * time.Second
 	absentWait   = 5 * time.Minute
@@ -127,7 +127,7 @@ func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, e
 	var last *ipc.JobRow
 	possible := time.Now() // when some peer may last have had the job
 	_, limited := ctx.Deadline()
-	for pause := firstLook; ; pause = backoff.Next(pause, firstLook, lastLook) {
+	for pause := firstPoll; ; pause = backoff.Next(pause, firstPoll, lastPoll) {
 		row, err := w.look(ctx, id)
 		switch {
 		case errors.Is(err, errNoSuchJob):

@@ -83,11 +83,16 @@ func (in *installer) remove(r *Result, path string, succeeded bool) error {
 	case err != nil:
 	case !in.overwrite:
 		r.Notes = append(r.Notes, in.name(path)+" stays, although the command removed its copy; --overwrite removes it")
-	case succeeded && info.IsDir() && syscall.Rmdir(path) == nil: // which fails unless it is empty
-	case !succeeded || sent == nil || !unchanged(sent, info):
-		r.Notes = append(r.Notes, in.name(path)+" stays, although the command removed its copy")
 	default:
-		return os.Remove(path)
+		if succeeded && info.IsDir() {
+			if err := syscall.Rmdir(path); err == nil { // It fails unless the directory is empty.
+				return nil
+			}
+		}
+		if succeeded && sent != nil && unchanged(sent, info) {
+			return os.Remove(path)
+		}
+		r.Notes = append(r.Notes, in.name(path)+" stays, although the command removed its copy")
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ const (
 	meetTimeout = 2 * time.Minute
 	// silenceTimeout is how long they wait for a first node that has gone without a goodbye.
 	silenceTimeout = 30 * time.Second
-	stepLook       = 100 * time.Millisecond
+	stepPoll       = 100 * time.Millisecond
 )
 
 // Step is this process's place among those that one srun has started. The first node makes a cluster and
@@ -177,7 +177,7 @@ func (s *Step) Follow(ctx context.Context) (err error) {
 	if !poll(ctx, meetTimeout, met) {
 		return cmp.Or(ctx.Err(), fmt.Errorf("the first node does not answer at %v within %s", token.Addrs, meetTimeout))
 	}
-	for seen := time.Now(); ctx.Err() == nil && time.Since(seen) < silenceTimeout; time.Sleep(stepLook) {
+	for seen := time.Now(); ctx.Err() == nil && time.Since(seen) < silenceTimeout; time.Sleep(stepPoll) {
 		if linked() {
 			seen = time.Now()
 		} else if p.sawLeave(ctx, first) {
@@ -201,7 +201,7 @@ func (p *ownPeer) sawLeave(ctx context.Context, peer string) bool {
 
 // poll reports whether done became true in time.
 func poll(ctx context.Context, timeout time.Duration, done func() bool) bool {
-	for until := time.Now().Add(timeout); !done(); time.Sleep(stepLook) {
+	for until := time.Now().Add(timeout); !done(); time.Sleep(stepPoll) {
 		if ctx.Err() != nil || time.Now().After(until) {
 			return false
 		}

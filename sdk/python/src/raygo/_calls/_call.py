@@ -44,7 +44,8 @@ def define(session: Session, definition: dict[int, Any]) -> bytes:
 def is_redefined(session: Session, function: object, digest: str) -> bool:
     """Say whether a function has been pickled with many different contents, as a closure in a loop is.
 
-    Only tasks of one class share leases and are sent ahead. So such functions share one, and travel as objects.
+    Each content would be a class of calls of its own, and only tasks of one class reuse a reserved slot and are
+    queued ahead at a worker. So all such contents share one class, and each call carries its function as an object.
     """
     if session.detached:  # its workers may be of a release that does not know such a class
         return False

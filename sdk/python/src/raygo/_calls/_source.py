@@ -1,4 +1,8 @@
-"""Pickles what a class of calls runs: a function, an actor's class, or the name of a method."""
+"""Pickles what a call runs: a function, an actor's class, or the name of a method.
+
+A "class of calls" is the peer's word for a function together with its options. It is defined once, and
+later calls name it by a number. A small pickle travels in that definition, and any other as an object.
+"""
 
 from __future__ import annotations
 
@@ -18,15 +22,15 @@ _MAX_CLASS_CODE = 32 << 10  # a class is kept until its job ends, so a larger fu
 
 
 class Code(NamedTuple):
-    """A pickled function: `data` if it travels in its class, else `ref`."""
+    """A pickled function. It is in `data` if it travels in the definition of its class of calls, else in `ref`."""
 
-    epoch: object
+    epoch: object  # the session's when it was pickled; it is pickled again once the session has another
     pickled: tuple[bytes, list[ObjectRef[Any]]]  # the function alone, and the refs in it
     additions: bytes  # the modules that travel with it: see `_late`
-    digest: str
+    digest: str  # SHA-256 of the pickle with its additions, or CODE_IN_ARGUMENT: see `_call.is_redefined`
     data: bytes
     ref: ObjectRef[Any] | None
-    variables: dict[str, str]  # tell peers what a worker may import in advance
+    variables: dict[str, str]  # environment variables that tell peers what a worker may import in advance
 
 
 def yields(function: Callable[..., Any]) -> bool:
@@ -43,8 +47,11 @@ class Source:
         self.yields = yields(function)
         self.wraps_generator = yields(inspect.unwrap(function))
         self.decorator: Callable[..., Any] | None = getattr(function, "__ray_invocation_decorator__", None)
-        self.shapes: set[object] = set()  # of the arguments that were found to fit
-        self.variables: dict[str, str] = {}  # of its workers; the calls that it makes do not inherit them
+        # A call's shape is its number of positional arguments and the names of its keywords. These shapes
+        # fit the function's signature, and need no further check.
+        self.shapes: set[object] = set()
+        # Environment variables for the function's workers. The calls that it makes do not inherit them.
+        self.variables: dict[str, str] = {}
         self._codes: dict[object, Code] = {}
 
     def check(self, shape: object, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
@@ -59,7 +66,11 @@ class Source:
             self.shapes.add(shape)
 
     def code(self, session: Session, retry_on: tuple[type, ...], dynamic: bool) -> Code:
-        """Pickle the function, with the options that only its worker understands."""
+        """Pickle the function, or return the cached pickle.
+
+        Two options that only the worker understands are pickled with it: the exceptions to retry on, and
+        whether num_returns is "dynamic".
+        """
         code = self._codes.get((retry_on, dynamic))
         if code is None or code.epoch is not session.epoch:
             pickled, additions = self._pickle(retry_on, dynamic), _late.additions(thorough=True)

@@ -1,7 +1,8 @@
 """Lets a worker import what its driver can.
 
-The driver's modules come as copies, in the bundle's own/. Where their originals are at the same paths and have the
-same bytes, the worker imports those: they have all their data files beside them, and what a task writes there stays.
+The driver's modules come as copies, in the folder own/ of the bundle: the zip file in which the program travels.
+Where their originals are at the same paths and have the same bytes, the worker imports those instead: they have all
+their data files beside them, and what a task writes there stays.
 """
 
 from __future__ import annotations
@@ -33,13 +34,15 @@ class Layout(TypedDict):
 
 
 class _State:
-    first: list[str] = []  # working_dir, py_modules and packages of the runtime_env
-    packages = ""
-    own = ""
-    last: list[str] = []  # the bundle's raygo, for the processes that tasks start
-    originals = False  # they are used, and not the copies
-    at_driver = False  # this is the driver's peer
-    named: dict[str, str] = {}
+    """Where this worker imports from. `set_up` fills it in, and `load` adds to it."""
+
+    first: list[str] = []  # the head of sys.path: working_dir, py_modules and packages of the runtime_env
+    packages = ""  # the folder of the packages that the runtime_env has installed, if any
+    own = ""  # the bundle's folder own/; empty in a process that is no worker
+    last: list[str] = []  # the end of sys.path: the bundle's raygo, for the processes that tasks start
+    originals = False  # whether the driver's original files are imported, and not the copies
+    at_driver = False  # whether this worker is at the driver's own peer
+    named: dict[str, str] = {}  # as in Layout, from all layouts so far
 
 
 _state = _State()
@@ -56,7 +59,7 @@ def layout_of(path: list[str], named: dict[str, str], origins: dict[str, str]) -
 
 
 def _is_library(entry: str) -> bool:
-    """A worker's Python may be another than the driver's."""
+    """Say whether a folder is a standard library. It may be the driver's, whose Python need not be this one."""
     return os.path.isfile(os.path.join(entry, "os.py")) and os.path.isdir(os.path.join(entry, "encodings"))
 
 
@@ -109,7 +112,10 @@ def load(additions: bytes, function: bytes) -> Any:
 
 
 def _has_originals(layout: Layout, own: str) -> bool:
-    """Compare once for all workers of the job, so that they agree."""
+    """Say whether the driver's original files are here, and equal to the copies.
+
+    The answer is kept in a file beside own/, so that all workers of the job agree.
+    """
     verdict = os.path.join(os.path.dirname(own), "originals")
     with contextlib.suppress(OSError), open(verdict, "rb") as file:
         return file.read() == b"yes"
@@ -129,7 +135,7 @@ def _are_equal(origins: Mapping[str, str], own: str) -> bool:
 
 
 def _write(path: str, content: bytes, mode: int) -> None:
-    """Other workers write the same file, and may be reading it."""
+    """Write a file atomically, unless it has that content. Other workers write it too, and may be reading it."""
     with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
         if file.read() == content:
             return
@@ -142,6 +148,7 @@ def _write(path: str, content: bytes, mode: int) -> None:
 
 
 def _arrange(layout: Layout) -> None:
+    """Order sys.path: the runtime_env first, then the driver's originals or their copies around this Python's own."""
     _state.named = _state.named | layout["named"]
     front, back = layout["front"], layout["back"]
     if _state.originals:

@@ -8,7 +8,7 @@ from typing import Any
 
 VERSION = 1
 MAX_FRAME = 16 << 20
-MAX_UNREAD = 4 << 20
+MAX_UNREAD = 4 << 20  # bytes of frames that a process may have queued for its peer
 MAX_REFS = 100_000  # in the arguments of one call, and results of one call
 
 # Types of frame.
@@ -47,10 +47,11 @@ UVLOOP = "RAYGO_UVLOOP"  # in the ENV of an async actor that is to run on uvloop
 
 # An object's ID is its task's ID and an index.
 TASK_ID, OBJECT_ID = 20, 24  # lengths
+# These indexes name a task's own result, a generator's stream, and the list of its items once it has ended.
 FIRST, STREAM, COMPLETED = b"\0\0\0\0", b"\xff\xff\xff\xfe", b"\xff\xff\xff\xff"
 HANDLE = b"\xff\xff\xff\xfd"  # whoever holds this object of a constructor's task keeps the actor alive
-SEQ_LIMIT = (1 << 32) - (1 << 28)
-NO_IDS = b"\0\0\0\0"
+SEQ_LIMIT = (1 << 32) - (1 << 28)  # a process numbers its tasks below this; its peer uses the rest
+NO_IDS = b"\0\0\0\0"  # an empty list of IDs: see `id_list`
 
 HEADER = struct.Struct("<IB")
 U32 = struct.Struct("<I")
@@ -87,7 +88,10 @@ def frame(kind: int, payload: bytes) -> bytes:
 
 
 def task_id(job: bytes, process: int, number: int) -> bytes:
-    """Name a call or a put, as NumberedTask of the Go package does."""
+    """Return the ID of a process's call or put with that number, as NumberedTask of the Go package does.
+
+    Each time the sequence numbers are used up they begin again, and the upper half of `process` counts on.
+    """
     rounds, seq = divmod(number, SEQ_LIMIT)
     return job + struct.pack(">QI", (process + (rounds << 32)) % (1 << 64), seq)
 

@@ -113,7 +113,7 @@ class Host:
         return _wire.object_id(call.id, 0) in self._worker.entries
 
     def note_wait(self, tasks: list[bytes]) -> bool:
-        """Note which tasks this thread waits for. Say whether all threads of its group wait for calls behind them."""
+        """Note which tasks this thread waits for. Say whether that deadlocks its group: see `ThreadLane`."""
         with self._worker.lock:
             for group, lane in self._lanes.items():
                 queued = {c.id for c in self._calls.values() if c.cls.group == group and not c.taken}

@@ -14,7 +14,7 @@ from raygo._worker._method import Call
 
 
 class Lane(Protocol):
-    """The reader calls these with the lock held, so they must not block."""
+    """The thread that reads the connection calls these with the worker's lock held, so they must not block."""
 
     def add(self, call: Call) -> None:
         """Run a call after those that came before it have begun."""
@@ -50,15 +50,16 @@ class ThreadLane:
 
     def __init__(self, name: str, limit: int, run: Callable[[Call], None], context: Context) -> None:
         self._context = context
-        self._own: set[threading.Thread] = set()
-        self._awaited: dict[threading.Thread, set[bytes]] = {}  # by those of them that wait without a timeout
+        self._own: set[threading.Thread] = set()  # the lane's threads
+        # The IDs of the tasks that each of those threads waits for without a timeout: see `note_wait`.
+        self._awaited: dict[threading.Thread, set[bytes]] = {}
         self._name = name
         self._limit = limit
         self._run = run
         self._queue: SimpleQueue[Call] = SimpleQueue()
         self._threads = 0
-        self._added = 0
-        self._finished: list[int] = []  # by thread, so that each number has one writer
+        self._added = 0  # calls so far
+        self._finished: list[int] = []  # calls that each thread has run; one counter for all would need a lock
 
     def add(self, call: Call) -> None:
         """Queue a call."""
@@ -82,7 +83,11 @@ class ThreadLane:
         return self._limit == 1 and threading.current_thread() in self._own
 
     def note_wait(self, tasks: list[bytes], queued: set[bytes]) -> bool:
-        """Note which tasks this thread waits for. Say whether all threads now wait for some of the lane's `queued`."""
+        """Note which tasks this thread waits for, and say whether that is a deadlock.
+
+        It is if the lane has all the threads that it may have, and each waits for one of `queued`: the lane's
+        own calls that have not begun.
+        """
         thread = threading.current_thread()
         if thread not in self._own:
             return False

@@ -31,14 +31,14 @@ _JOIN_WAIT = 30.0  # and then for the token, and to be let in
 _CREDENTIALS = ("RAYGO_JOIN", "RAYGO_JOIN_FILE", "RAYGO_CLUSTER_KEY")
 _OFFERS = ("num_cpus", "num_gpus", "memory", "object_store_memory")  # the peer checks their values
 # These set up processes of Ray that raygo does not have.
-_IDLE_VALUES = """
+_IGNORED_VALUES = """
     redis-username redis-password redis-shard-ports object-manager-port gcs-server-port min-worker-port max-worker-port
     worker-port-list ray-client-server-port include-dashboard dashboard-host dashboard-grpc-port node-name
     dashboard-agent-listen-port dashboard-agent-grpc-port runtime-env-agent-port plasma-directory metrics-export-port
     plasma-store-socket-name raylet-socket-name autoscaling-config storage tracing-startup-hook include-log-monitor
     system-reserved-cpu system-reserved-memory cgroup-path proxy-server-url
 """.split()
-_IDLE_SWITCHES = "no-redirect-output no-monitor ray-debugger-external enable-resource-isolation".split()
+_IGNORED_SWITCHES = "no-redirect-output no-monitor ray-debugger-external enable-resource-isolation".split()
 
 
 def add_commands(add: AddParser) -> None:
@@ -59,9 +59,9 @@ def add_commands(add: AddParser) -> None:
     parser.add_argument("--labels-file", type=mapping_file, default={})
     parser.add_argument("--system-config", type=json_object)
     parser.add_argument("--temp-dir", help="where the peer has its files")
-    for name in _IDLE_VALUES:
+    for name in _IGNORED_VALUES:
         parser.add_argument(f"--{name}", dest=name, help=argparse.SUPPRESS)
-    for name in (*_IDLE_SWITCHES, "disable-usage-stats", "enable-object-reconstruction"):  # these two always hold
+    for name in (*_IGNORED_SWITCHES, "disable-usage-stats", "enable-object-reconstruction"):  # these two always hold
         parser.add_argument(f"--{name}", dest=name, action="store_true", help=argparse.SUPPRESS)
 
 
@@ -82,9 +82,9 @@ def _labels(text: str) -> dict[str, str]:
 
 def start(flags: Flags) -> int:
     """Start a peer, as the first of a cluster or as one more."""
-    idle = [f"--{name}" for name in (*_IDLE_VALUES, *_IDLE_SWITCHES) if getattr(flags, name)]
-    if idle:
-        print(f"ray (raygo): without effect, since Ray's processes do not run: {' '.join(idle)}", file=sys.stderr)
+    ignored = [f"--{name}" for name in (*_IGNORED_VALUES, *_IGNORED_SWITCHES) if getattr(flags, name)]
+    if ignored:
+        print(f"ray (raygo): without effect, since Ray's processes do not run: {' '.join(ignored)}", file=sys.stderr)
     if flags.block:
         return _keep(flags, lambda: None)
     started, tell = os.pipe()
@@ -214,7 +214,7 @@ class _Peer:
             for name in _CREDENTIALS:
                 os.environ.pop(name, None)
             # Launchers count on workers ending with their head. This one finishes its work first.
-            settings += [f"--join-file={self._write_token(head.token)}", f"--kept-by={head.peer}", "--idle-timeout=1m"]
+            settings += [f"--join-file={self._write_token(head.token)}", f"--kept-by={head.peer}", "--ignored-timeout=1m"]
         ips = head.head_ips if head else _started.ips_of(host)
         node = self._run(
             "127.0.0.1" if _started.is_local(ips[0]) else "0.0.0.0", self.flags.node_manager_port, settings
