@@ -63,7 +63,7 @@ type Strategy struct {
 	Selector string `cbor:"4,keyasint,omitempty"`
 
 	// The other fields are only preferences among peers that could all run the task. A job's replicated
-	// log leaves them out, so they are lost when the job changes its owner.
+	// log leaves them out.
 
 	// Prefer is for StrategyDefault and StrategyLabels. Peers that match this selector are chosen first,
 	// while they have room.

@@ -10,16 +10,16 @@ import (
 
 // Rounds of the digest.
 const (
-	fanOut       = 3  // neighbours that get a digest in a round; only one does while no load changes
-	digestMost   = 32 // loads in a digest
-	roundBusy    = 500 * time.Millisecond
-	roundCalm    = 2 * time.Second // when nothing changed here
-	compareEvery = 10 * time.Second
-	quietMost    = 4       // periods of compareEvery without news, after which a peer without a link is forgotten
-	bundleMost   = 128     // adverts in one message
-	stampsMost   = 2000    // stamps in one message
-	checksMost   = 4       // peers in a period of compareEvery that are dialled because others have buried them
-	MaxFrame     = 1 << 20 // bytes of a message
+	fanOut          = 3  // neighbours that get a digest in a round; only one does while no load changes
+	maxDigestLoads  = 32 // loads in a digest
+	roundBusy       = 500 * time.Millisecond
+	roundCalm       = 2 * time.Second // when nothing changed here
+	compareEvery    = 10 * time.Second
+	maxQuietPeriods = 4       // compareEvery periods without news until an unlinked peer is forgotten
+	maxAdverts      = 128     // adverts in one message
+	maxStamps       = 2000    // stamps, which name adverts, in one message
+	maxChecks       = 4       // peers dialled in each compareEvery because others have buried them
+	MaxFrame        = 1 << 20 // bytes of a message
 )
 
 // Config is what a Core is made from.
@@ -79,7 +79,8 @@ type SelfLoad struct {
 // Learnt brings an advert that has arrived by another way than gossip.
 type Learnt struct{ Advert Advert }
 
-// Revive takes back the burial of a peer that was Sighted, and asks the witness for its advert.
+// Revive undoes the burial of a peer that was Sighted, so that it no longer counts as dead, and asks the
+// witness for its advert.
 type Revive struct{ Sighted }
 
 // Tick only lets time pass.
@@ -160,21 +161,26 @@ type Core struct {
 	det  *Detector
 	// links has the peers to which there is a link.
 	links map[string]bool
-	// resting has those whose link has no connection.
+
+	// resting has the peers whose link rests: it counts as up, but has no connection. They are not in links,
+	// and the detector does not watch them.
 	resting map[string]bool
-	// checks counts towards checksMost.
+
+	// checks counts the Quiet effects in this period of compareEvery that a neighbour's burials have caused.
+	// It is at most maxChecks.
 	checks int
+
 	// order is scratch space for neighbours.
-	order   []string
-	own     Load
-	changed bool // own has changed since the last round
-	stirred bool // so has another peer's load, or a buried peer was sighted
-	// tickAt, roundAt and compAt are when the detector's next tick, the next digest of loads, and
+	order         []string
+	own           Load // this peer's load
+	changed       bool // own has changed since the last round
+	othersChanged bool // another peer's load has changed since then, or a buried peer was sighted
+	// tickAt, roundAt and compareAt are when the detector's next tick, the next digest of loads, and
 	// the next comparison of adverts are due.
-	tickAt  time.Time
-	roundAt time.Time
-	compAt  time.Time
-	started bool
+	tickAt    time.Time
+	roundAt   time.Time
+	compareAt time.Time
+	started   bool
 	// out collects the effects of the current Step.
 	out []Effect
 }
@@ -206,7 +212,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	c.out = c.out[:0]
 	if !c.started {
 		c.started = true
-		c.tickAt, c.roundAt, c.compAt = now, now.Add(c.jitter(roundBusy)), now.Add(c.jitter(compareEvery))
+		c.tickAt, c.roundAt, c.compareAt = now, now.Add(c.jitter(roundBusy)), now.Add(c.jitter(compareEvery))
 	}
 	switch e := ev.(type) {
 	case *LinkUp:
@@ -311,11 +317,11 @@ func (c *Core) advance(now time.Time) {
 		if c.changed {
 			wait = roundBusy
 		}
-		c.changed, c.stirred = false, false
+		c.changed, c.othersChanged = false, false
 		c.roundAt = now.Add(c.jitter(wait))
 	}
-	if !now.Before(c.compAt) {
-		c.compAt, c.checks = now.Add(c.jitter(compareEvery)), 0
+	if !now.Before(c.compareAt) {
+		c.compareAt, c.checks = now.Add(c.jitter(compareEvery)), 0
 		c.checkQuiet()
 		for _, p := range c.neighbours(1) {
 			c.send(p, &message{Kind: kindHashes, Hashes: c.view.Hashes()})
@@ -326,7 +332,7 @@ func (c *Core) advance(now time.Time) {
 // checkQuiet acts on the peers that are not watched, and of which there is no news.
 func (c *Core) checkQuiet() {
 	// A digest is bounded, so news of each peer gets rarer as the cluster grows.
-	periods := quietMost * (1 + len(c.resting)/digestMost)
+	periods := maxQuietPeriods * (1 + len(c.resting)/maxDigestLoads)
 	for _, p := range c.view.quiet(periods, c.det.watches) {
 		if c.resting[p] {
 			c.emit(&Quiet{Peer: p})
@@ -340,7 +346,7 @@ func (c *Core) checkQuiet() {
 // round sends a digest to a few neighbours.
 func (c *Core) round() {
 	n := 1
-	if c.changed || c.stirred {
+	if c.changed || c.othersChanged {
 		n = fanOut
 	}
 	to := c.neighbours(n)
@@ -349,7 +355,7 @@ func (c *Core) round() {
 	}
 	c.own.Beat++
 	c.view.SetLoad(c.own)
-	loads := c.view.Digest(digestMost)
+	loads := c.view.Digest(maxDigestLoads)
 	for _, p := range to {
 		c.send(p, &message{Kind: kindPush, Loads: loads})
 	}

@@ -13,6 +13,8 @@
 //     hashes to find missing adverts.
 //   - Detector (detector.go): pings silent peers, asks others about them, and declares them dead.
 //
+// To bury a peer is to record in the view that one run of it, an incarnation, is dead.
+//
 // An advert is trusted because the peer that it describes has signed it. A load is only an unsigned
 // hint.
 //

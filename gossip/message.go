@@ -55,8 +55,8 @@ func parse(b []byte) (*message, error) {
 	if err := decoding.Unmarshal(b[1:], &m); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrFrame, err)
 	}
-	if len(m.Loads) > 4*digestMost || len(m.Hashes) > buckets || len(m.Of) > buckets || len(m.Stamps) > stampsMost ||
-		len(m.Adverts) > bundleMost || len(m.Need) > stampsMost {
+	if len(m.Loads) > 4*maxDigestLoads || len(m.Hashes) > buckets || len(m.Of) > buckets || len(m.Stamps) > maxStamps ||
+		len(m.Adverts) > maxAdverts || len(m.Need) > maxStamps {
 		return nil, fmt.Errorf("%w: more than a message may have", ErrFrame)
 	}
 	return &m, nil
@@ -86,7 +86,7 @@ func (c *Core) frame(now time.Time, e *Frame) {
 		c.digest(e.From, m)
 	case kindHashes:
 		if of := c.view.Differing(m.Hashes); len(of) > 0 {
-			c.send(e.From, &message{Kind: kindStamps, Of: of, Stamps: c.view.Stamps(of, stampsMost)})
+			c.send(e.From, &message{Kind: kindStamps, Of: of, Stamps: c.view.Stamps(of, maxStamps)})
 		}
 	case kindStamps:
 		lacks, newer := c.view.Compare(m.Of, m.Stamps)
@@ -115,13 +115,13 @@ func (c *Core) tellBuried(to string, theirs []Stamp) {
 		return
 	}
 	c.rng.Shuffle(len(buried), func(i, k int) { buried[i], buried[k] = buried[k], buried[i] })
-	c.send(to, &message{Kind: kindBuried, Stamps: buried[:min(len(buried), checksMost)]})
+	c.send(to, &message{Kind: kindBuried, Stamps: buried[:min(len(buried), maxChecks)]})
 }
 
 // heardBuried has a few of those dialled. After a partition, a neighbour has buried many that live.
 func (c *Core) heardBuried(stamps []Stamp) {
 	for _, s := range stamps {
-		if c.resting[s.Peer] && c.checks < checksMost {
+		if c.resting[s.Peer] && c.checks < maxChecks {
 			c.checks++
 			c.emit(&Quiet{Peer: s.Peer})
 		}
@@ -136,12 +136,12 @@ func (c *Core) digest(from string, m *message) {
 	for _, l := range m.Loads {
 		if c.view.outlives(l) {
 			c.emit(&Sighted{Peer: l.Peer, Incarnation: l.Incarnation, Witness: from})
-			c.stirred = true
+			c.othersChanged = true
 		}
 		before := c.view.Load(l.Peer)
 		news, wanted := c.view.PutLoad(l)
 		if news {
-			c.stirred = c.stirred || l.differs(before)
+			c.othersChanged = c.othersChanged || l.differs(before)
 			fresh = append(fresh, *c.view.Load(l.Peer))
 		}
 		if wanted {
@@ -155,7 +155,7 @@ func (c *Core) digest(from string, m *message) {
 		c.send(from, &message{Kind: kindNeed, Need: need})
 	}
 	if m.Kind == kindPush {
-		c.send(from, &message{Kind: kindPull, Loads: c.view.Digest(digestMost)})
+		c.send(from, &message{Kind: kindPull, Loads: c.view.Digest(maxDigestLoads)})
 	}
 }
 
@@ -171,12 +171,12 @@ func (c *Core) needed(from string, peers []string) {
 
 // bundle sends adverts in messages of bounded size. The first message also asks for those in need.
 func (c *Core) bundle(to string, as []*Advert, need []string) {
-	need = need[:min(len(need), stampsMost)]
+	need = need[:min(len(need), maxStamps)]
 	for len(as) > 0 || len(need) > 0 {
 		m := &message{Kind: kindAdverts, Need: need}
 		need = nil
 		size := 0
-		for _, a := range as[:min(len(as), bundleMost)] {
+		for _, a := range as[:min(len(as), maxAdverts)] {
 			if size += len(a.Bytes()); size > MaxFrame/2 && len(m.Adverts) > 0 {
 				break
 			}

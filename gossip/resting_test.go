@@ -28,7 +28,7 @@ func TestOnlyAFewAreDialledOnANeighboursWord(t *testing.T) {
 		buried := &message{Kind: kindBuried, Stamps: []Stamp{other.advert().Stamp()}}
 		m.step(&Frame{From: neighbour.id, Bytes: buried.bytes()})
 	}
-	if len(m.quiet) != checksMost {
-		t.Errorf("it is told to dial %d peers, want %d", len(m.quiet), checksMost)
+	if len(m.quiet) != maxChecks {
+		t.Errorf("it is told to dial %d peers, want %d", len(m.quiet), maxChecks)
 	}
 }

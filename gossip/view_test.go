@@ -154,7 +154,7 @@ func TestBoundsOfAView(t *testing.T) {
 		}
 		v.PutLoad(Load{Peer: a.Peer, Incarnation: 1, Beat: 1})
 	}
-	if n := len(v.Digest(digestMost)); n != digestMost {
+	if n := len(v.Digest(maxDigestLoads)); n != maxDigestLoads {
 		t.Fatalf("a digest of %d", n)
 	}
 }

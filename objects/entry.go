@@ -96,8 +96,12 @@ type job struct {
 	entries map[raygo.ObjectID]*entry
 	spill   *spillFile // takes the next spilled object; nil if none is open
 	busy    int        // uses of the arena by the store itself
-	idle    uint64     // the least that was retained since the last trim
-	closed  bool
+
+	// idle is the least retained memory that the job has had since the last trim. That much has gone unused
+	// for the whole period, so the next trim returns it to the system.
+	idle uint64
+
+	closed bool
 
 	committed int64 // its part of table.committed
 	allocs    []*allocWait

@@ -21,6 +21,7 @@ type hasher struct {
 	queue chan *entry
 }
 
+// enqueue has a sealed object hashed in the background, unless that is turned off or the queue is full.
 func (h *hasher) enqueue(e *entry) {
 	if h.cfg.HashWorkers > 0 {
 		select {

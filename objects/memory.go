@@ -12,6 +12,7 @@ type memory struct {
 	closing  []*job // closed jobs whose arenas still cost memory
 }
 
+// takeWarm takes a range from the job's retained memory, whose pages have been touched already.
 func (m *memory) takeWarm(j *job, n uint64) (Extent, bool) {
 	ext, ok := j.ranges.takeWarm(n)
 	if ok {
@@ -21,6 +22,7 @@ func (m *memory) takeWarm(j *job, n uint64) (Extent, bool) {
 	return ext, ok
 }
 
+// takeCold takes a range of untouched pages, which adds to the memory in use.
 func (m *memory) takeCold(j *job, n uint64) (Extent, bool) {
 	ext, ok := j.ranges.takeCold(n)
 	if ok {
@@ -36,6 +38,8 @@ func (m *memory) free(e *entry) {
 	e.ext = Extent{}
 }
 
+// takeToPunch takes up to n bytes of the job's retained memory, for the caller to return to the system by
+// punching a hole. The caller then calls endPunch.
 func (m *memory) takeToPunch(j *job, n uint64) (Extent, bool) {
 	ext, ok := j.ranges.takeWarmUpTo(n)
 	if ok {

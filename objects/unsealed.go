@@ -82,10 +82,12 @@ func (s *Store) SealCopy(draft, id raygo.ObjectID, m Manifest, pins int) error {
 		err = ErrNotFound
 	case e.size != m.Size:
 		err = fmt.Errorf("%d bytes with the manifest of %d: %w", e.size, m.Size, ErrCorrupt)
-	case s.table.revive(id) != nil:
-		err = ErrExists
 	default:
-		err = s.table.rename(e, id)
+		if old := s.table.revive(id); old != nil {
+			err = ErrExists
+		} else {
+			err = s.table.rename(e, id)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("seal object %s: %w", id, err)

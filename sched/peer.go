@@ -10,8 +10,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// These bound what another peer may make this one keep. A peer takes half as many programs, so
-// honest ones stay below.
+// These bound what another peer may make this one keep. A peer lets only half of maxTheirProcs processes
+// attach to it, so an honest one stays below that.
 const (
 	// maxTheirs bounds the classes that it has told of.
 	maxTheirs = 1 << 17
@@ -97,15 +97,15 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 
 const peerGone = "peer %s, which ran tasks of this job, is gone (%s): its tasks run again elsewhere"
 
-// peerDown voids all that was in flight with a peer. What it has of jobs, and they of it, stays until
-// the table of peers says that it is gone.
+// peerDown handles the end of a link, and voids all that was in flight on it. The peer's tasks, objects and
+// jobs are not given up here, but only when the presence table says that it is gone.
 func (c *Core) peerDown(e *msg.PeerDown) {
 	p := c.peers[e.Peer]
 	if p == nil {
 		return
 	}
 	p.down = true
-	c.step.Out = slices.DeleteFunc(c.step.Out, func(effect msg.Effect) bool { // of timers that fired in this step
+	c.step.Out = slices.DeleteFunc(c.step.Out, func(effect msg.Effect) bool { // Timers may have sent in this step.
 		send, ok := effect.(*msg.Send)
 		return ok && send.To == p.id
 	})
@@ -178,6 +178,7 @@ func (p *peer) flush() {
 	p.dirty, p.done, p.rolled, p.frees = false, msg.Done{}, 0, nil
 }
 
+// present answers the peer's roll call: it names the tasks of the peer's jobs that this executor has.
 func (p *peer) present() *msg.Present {
 	m := &msg.Present{Number: p.rolled}
 	for _, j := range p.c.sortedJobs() {
@@ -211,7 +212,7 @@ func (p *peer) introduce(cl *classHere) {
 	p.send(&cl.spec)
 }
 
-// undefine has the job's classes introduced anew.
+// undefine forgets that the peer was told of the job's classes, so that each is introduced again.
 func (p *peer) undefine(j *jobHere) {
 	for _, cl := range j.classes {
 		delete(p.defined, cl.spec.Class)

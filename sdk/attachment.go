@@ -57,7 +57,7 @@ type attachment struct {
 	mu      sync.Mutex // guards everything below; nothing is called while it is held
 	table   table      // the objects that this process knows
 	streams map[words.TaskID]*streamCore
-	touched bool                          // refs were made since the garbage collector was last prompted to look for dropped ones
+	touched bool                          // refs were made since the garbage collector was last prompted
 	allocs  map[words.ObjectID]*allocWait // requests for room in the arena that wait for their answer
 	asks    map[uint32]*ask               // questions to the peer that wait for their answer, by number
 	callers []*waiter                     // goroutines that wait to make a call

@@ -87,7 +87,7 @@ const (
 // quietWait is how long a concurrent actor first holds new calls back, for the running ones to end.
 const quietWait = time.Second
 
-// saver saves an actor's state: see sdk/ipc/checkpoint.go. Only the executor uses it, but for asked.
+// saver saves an actor's state: see sdk/ipc/checkpoint.go. Only the task goroutine uses it, but for asked.
 type saver struct {
 	state     savable
 	eachCall  bool

@@ -46,7 +46,7 @@ type entry struct {
 	// claims counts the holds that the peer has on the object for this process. Each needs a Release.
 	claims int32
 
-	parts uint32 // of a composite, when known at submission
+	parts uint32 // the number of parts of a composite result, if that was known when the call was made
 
 	// asked is what the peer has been asked for in a Want frame, or askedNothing.
 	asked ipc.WantMode

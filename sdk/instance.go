@@ -14,7 +14,7 @@ import (
 // instance is the actor that lives in a worker. The task of its constructor is the worker's current one
 // until the actor ends, and calls run beside it.
 //
-// The executor runs the constructor, and Close. With one call at a time it runs the calls too, so a state
+// The task goroutine runs the constructor, and Close. With one call at a time it runs the calls too, so a state
 // that is bound to a thread by runtime.LockOSThread stays there.
 type instance struct {
 	task  *running      // the constructor's
@@ -29,7 +29,7 @@ type instance struct {
 	calls map[words.TaskID]*running // guarded by s.mu
 }
 
-// runner says how the executor runs a task, by the role of its function.
+// runner says how the task goroutine runs a task, by the role of its function.
 func (r role) runner() func(*worker, *running) {
 	switch r {
 	case roleConstructor:
@@ -166,7 +166,7 @@ func (w *worker) runCall(r *running) {
 	<-slots
 }
 
-// flushCall sends the result of a call that ran beside the executor. While others run, it may wait a
+// flushCall sends the result of a call that ran beside the task goroutine. While others run, it may wait a
 // moment for theirs.
 func (w *worker) flushCall(last bool) {
 	if last {
@@ -176,7 +176,7 @@ func (w *worker) flushCall(last bool) {
 	}
 }
 
-// takeNoMore makes the executor stop after the task that it runs. s.mu is held.
+// takeNoMore makes the task goroutine stop after the task that it runs. s.mu is held.
 func (w *worker) takeNoMore() {
 	w.shutdown, w.queue = true, nil
 	if w.wakeup != nil {
@@ -187,7 +187,7 @@ func (w *worker) takeNoMore() {
 // retire ends the worker's actor, if it has one that lives: it waits for the running calls, closes the
 // state, and sends the result of the constructor's task.
 func (w *worker) retire() {
-	a := w.actor // only the executor writes it
+	a := w.actor // only the task goroutine writes it
 	if a == nil || a.state == nil || a.retired {
 		return
 	}

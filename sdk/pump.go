@@ -137,7 +137,7 @@ func (s *attachment) watchRead() bool {
 		if s.conn.Buffered() {
 			continue
 		}
-		if poked && s.worker != nil { // the executor wants to read
+		if poked && s.worker != nil { // the task goroutine wants to read
 			p.reading.Unlock()
 			p.turns.Add(1)
 			s.worker.free()
@@ -199,14 +199,14 @@ func (s *attachment) peerDied(text string, err error) error {
 
 // waiter is a goroutine that waits for a number of events.
 type waiter struct {
-	done  atomic.Bool
-	ch    chan struct{} // made when it parks; s.mu guards it and all below
-	park  *pump         // set while it parks
-	left  int           // events until done
-	failFast bool        // the first failure is enough
-	bad   int32         // index of the failure that ended it, else -1
-	ready []int32       // indices in order of their events, if list is set
-	list  bool
+	done     atomic.Bool
+	ch       chan struct{} // made when it parks; s.mu guards it and all below
+	park     *pump         // set while it parks
+	left     int           // events until done
+	failFast bool          // the first failure is enough
+	bad      int32         // index of the failure that ended it, else -1
+	ready    []int32       // indices in order of their events, if list is set
+	list     bool
 }
 
 // fired counts an event. s.mu is held.

@@ -23,17 +23,21 @@ const (
 type running struct {
 	w       *worker
 	id      words.TaskID
-	award   uint32
+	award   uint32 // numbers this placement of the task; the frames about it carry that number
 	attempt uint32
 	class   *classHere
 	actor   *instance // that it makes, or is a call of; nil for an ordinary task
 	body    body
-	refused *words.Failure  // it cannot run: what to answer
-	span    ipc.SpanContext // parent of the task's calls; at first the caller's span
-	ctx     context.Context
-	cancel  context.CancelCauseFunc
 
-	stopTimer context.CancelFunc // of the class's Timeout, after cancel
+	// refused is set if the task cannot run. It is sent as the task's result, and body is not called.
+	refused *words.Failure
+
+	span   ipc.SpanContext // parent of the task's calls; at first the caller's span
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+
+	// stopTimer releases the timer of the option Timeout, and is nil without one. Call it after cancel.
+	stopTimer context.CancelFunc
 
 	stopped  atomic.Bool
 	progress atomic.Int64 // when progress was last sent
@@ -45,8 +49,8 @@ type running struct {
 
 	// Guarded by s.mu.
 	state    blockState
-	blockers int
-	waits    []*waiter // those that wait for Resume
+	blockers int       // the task's goroutines that wait in blocked
+	waits    []*waiter // those that are done with that, and wait for Resume to give the CPU back
 	views    []*entry  // views that Get gave out
 	credit   uint32    // items of the task's stream that were consumed
 	creditor *waiter   // the generator waits for credit
@@ -97,7 +101,7 @@ func (w *worker) begin(frame []byte) *running {
 	return r
 }
 
-// runTask is run on the executor.
+// runTask runs an ordinary task on the task goroutine, with that goroutine's buffer for results.
 func (w *worker) runTask(r *running) { w.run(r, &w.out) }
 
 // run runs a task and sends its result.
@@ -225,7 +229,7 @@ func (r *running) blocked(ctx context.Context, kind ipc.BlockKind, w *waiter) er
 	first := r.state == stateRunning && r.w.current == r
 	if first {
 		r.state = stateBlocked
-		r.w.queue = nil
+		r.w.queue = nil // On Blocked, the peer places the tasks that are queued here anew.
 	}
 	s.mu.Unlock()
 	if first {

@@ -17,16 +17,17 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// worker runs the tasks that the peer sends, one at a time.
+// worker runs the tasks that the peer sends, one at a time. One goroutine runs them, which is called the
+// task goroutine: see execute.
 type worker struct {
 	s *attachment
 
-	// The executor's own. It uses them again for each task.
+	// Only the task goroutine uses these, again for each task.
 	in  inbound
 	out outbound
 
 	unsent atomic.Int32 // results since the last flushResults
-	late   *time.Timer  // calls that if the executor does not come back in time
+	late   *time.Timer  // calls flushResults if the task goroutine does not get to it in time
 
 	// Guarded by s.mu.
 	queue    []queued
@@ -37,7 +38,7 @@ type worker struct {
 	saving   *[]*handle // collects the refs in the actor's state while that is encoded
 	shutdown bool
 	earlier  startMark // processes started before it are not the current task's
-	wakeup   *waiter   // the executor waits for the queue
+	wakeup   *waiter   // the task goroutine waits for the queue
 
 	ran    atomic.Bool // a task ran since the last time the worker was idle
 	hosted *hosted     // set if the worker runs inside another process
@@ -46,7 +47,7 @@ type worker struct {
 	cleaned chan struct{} // signalled when the running task ends after that
 }
 
-// queued is an Execute frame that was read by a goroutine other than the executor.
+// queued is an Execute frame that was read by a goroutine other than the task goroutine.
 type queued struct {
 	frame []byte
 	mark  ipc.Mark
@@ -94,7 +95,7 @@ func (w *worker) peerDrains() bool {
 	return draining.Await()
 }
 
-// execute is the executor: the goroutine that runs tasks. If a task calls runtime.Goexit, a new
+// execute is the task goroutine: the goroutine that runs tasks. If a task calls runtime.Goexit, a new
 // goroutine takes over.
 func (w *worker) execute() {
 	clean := false
@@ -375,7 +376,7 @@ func (w *worker) stop(m ipc.Mark) {
 // may be the actor's, or another call's.
 func (w *worker) ownsCommands(r *running) bool { return w.hosted == nil && r.actor == nil }
 
-// free wakes the executor, which can read for itself again.
+// free wakes the task goroutine, which can read for itself again.
 func (w *worker) free() {
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()

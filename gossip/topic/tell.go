@@ -37,7 +37,8 @@ func (t *Topic) tell(ctx context.Context) {
 	}
 }
 
-// awaitListener returns once another peer listens to adverts. A newcomer has its advert before any connection.
+// awaitListener returns once another peer listens to adverts. A peer that has just started has its advert
+// before it has any connection, and would publish it to nobody.
 func (t *Topic) awaitListener(ctx context.Context) error {
 	topic := t.posts[adverts].topic
 	joins, err := topic.EventHandler()

@@ -320,7 +320,7 @@ func (f *flight) nextLook(now time.Time) time.Duration {
 
 const (
 	lookAgain = 25 * time.Millisecond
-	minPoll = 10 * time.Millisecond
+	minPoll   = 10 * time.Millisecond
 )
 
 // plan says which blocks are here, and how many holders were asked for the others.

@@ -225,7 +225,7 @@ func (r *request) try() {
 	case r.Patience <= 0 || !r.fits(x.soon(r.Patience)):
 		r.answer("groups, actors or long-running tasks hold the resources")
 	default:
-		cl.Claim(msg.NextTask{Depth: math.MaxInt32}) // as if deeper than any task, so that it holds back all of its job
+		cl.Claim(msg.NextTask{Depth: math.MaxInt32}) // as if deeper than any task, so that no task of its job is exempt
 		if !r.timed {
 			r.timed = true
 			x.step.After(reviewWait, func() { r.timed = false })

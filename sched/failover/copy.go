@@ -42,8 +42,9 @@ type Copy struct {
 	elected bool
 	forced  bool
 
-	// older is true once the log has had a member without msg.FeatureGrace, which could not follow
-	// a lazy log.
+	// older is true once the log has had a member of a release without msg.FeatureGrace. Such a member
+	// cannot follow a lazy log: one whose owner puts off the entries that nobody waits for, and may send a
+	// snapshot in their place.
 	older bool
 
 	// roster is set exactly while this peer owns the job. The fields below matter only then.
@@ -94,7 +95,7 @@ func (r *Roster) StartLog(state *job.State) *Copy {
 	return c
 }
 
-// Heard says how far the log has a peer's session.
+// Heard says how many of a peer's numbered messages the log has applied, and of which session.
 func (c *Copy) Heard(peer string) replica.Mark { return c.log.Heard(peer) }
 
 // SetHeard moves that mark, in one batch with the entries that the peer's messages have caused.
@@ -116,7 +117,7 @@ func (c *Copy) End() {
 	}
 }
 
-// Term is the term in which this peer owns the job, or 0.
+// Term is the Raft term in which this peer owns the job, or 0 if it does not.
 func (c *Copy) Term() uint32 { return uint32(c.log.Term()) }
 
 // Stalled reports whether the owner cannot commit now.
@@ -229,6 +230,7 @@ func (c *Copy) run() bool {
 	return changed
 }
 
+// wake sets a timer to run the copy at a time, unless that is zero or an earlier one is set.
 func (c *Copy) wake(at time.Time) {
 	if !at.IsZero() && (c.timer.IsZero() || at.Before(c.timer)) {
 		c.timer = at
@@ -273,7 +275,7 @@ func (c *Copy) recover(outdated bool) {
 	}
 }
 
-// host is a Copy as its log sees it.
+// host is a Copy as its log sees it. It implements replica.Host, which documents the methods.
 type host struct{ *Copy }
 
 func (h host) Reset() { h.state = job.New(h.id) }

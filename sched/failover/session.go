@@ -40,8 +40,8 @@ type Session struct {
 	// ownerless is when the wait for such an owner began. It is zero whenever until is.
 	ownerless time.Time
 
-	// continues says that this peer has sent messages without numbers, before an invitation or
-	// while it was the owner. Those cannot be repeated, so the session can go on only with an owner
+	// continues says that this peer has sent messages without numbers: before the owner's first Owns, or
+	// while it was the owner itself. Those cannot be repeated, so the session can go on only with an owner
 	// that knows of its beginning.
 	continues bool
 
@@ -111,7 +111,8 @@ func (s *Session) timedOut() {
 // It must be one that the wire does not split. For a Submit, options are those of its class.
 func (s *Session) Say(m msg.Message, options *raygo.Options) { s.say(m, m, options) }
 
-// Report is Say for results. The stands travel with them, but are good for the present link only.
+// Report is Say for results. A Done also says how many slots the owner has here. That part is true only for
+// the present link, so it is sent but never repeated.
 func (s *Session) Report(done *msg.Done) {
 	switch {
 	case len(done.Results) > 0:
@@ -142,8 +143,9 @@ func (s *Session) say(now, again msg.Message, options *raygo.Options) {
 	}
 }
 
-// uninvited reports whether the owner expects no numbers yet. One without msg.FeatureGrace asks for them only
-// when the job has actors.
+// uninvited reports whether the job has no log and its owner has not yet sent Owns, which invites this peer
+// to number its messages. An owner of a release without msg.FeatureGrace sends it only once the job has
+// actors.
 func (s *Session) uninvited() bool { return s.last.Term == 0 && s.last.NoLog }
 
 // Asked notes which answers a process here waits for after a message. Say does so by itself.
@@ -222,7 +224,8 @@ func (s *Session) Answered(a msg.Answer) bool {
 	return w == nil || w.answered(a)
 }
 
-// linked asks an owner that has no successor whether the session still counts, or seeks the next one.
+// linked handles a new link to a peer. If that owns the job and the job has no log, the session asks it
+// whether it still counts. The peer may also be the job's next owner: see seek.
 func (s *Session) linked(peer string) {
 	if s.HasNoLog() && s.owner == peer {
 		s.f.send(peer, &msg.Rejoin{Job: s.job, Session: s.id, NoLog: true})
@@ -263,7 +266,7 @@ func (s *Session) choose() {
 // ownerWait is how long the followers may take to give an owner up, and to elect another.
 func (f *Jobs) ownerWait() time.Duration { return msg.GiveUpAfter(f.step.Grace) + electionWait }
 
-// awaitOwner keeps the job open for that long.
+// awaitOwner keeps the job open for ownerWait, and looks among its followers for the next owner.
 func (s *Session) awaitOwner() {
 	step := s.f.step
 	since := step.Now
@@ -282,6 +285,8 @@ func (s *Session) awaitOwner() {
 	})
 }
 
+// believes reports whether a peer's Owns is to be accepted. See "Whom an executor believes" in the package
+// comment. A peer that leads this peer's own copy of the log is believed too, under a later term.
 func (s *Session) believes(peer string) bool {
 	term, c := s.offers[peer].Term, s.f.copies[s.job]
 	switch {
@@ -340,6 +345,8 @@ func (s *Session) heard(mark replica.Mark) uint64 {
 	return mark.N
 }
 
+// canResume reports whether this peer can repeat all that an owner lacks who has applied its messages up to
+// mark.
 func (s *Session) canResume(mark replica.Mark) bool {
 	_, ok := s.outbox.After(s.heard(mark))
 	return ok && (!s.continues || mark.Session == s.id)

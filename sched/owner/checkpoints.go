@@ -11,8 +11,8 @@ import (
 
 // The owner looks at an unsafe checkpoint after a tenth of the time that it has waited, within these bounds.
 const (
-	securePollMin = time.Millisecond
-	securePollMax  = time.Second
+	securePollMin   = time.Millisecond
+	securePollMax   = time.Second
 	secureWarnAfter = 30 * time.Second
 )
 

@@ -271,9 +271,9 @@ func (o *Owner) tell(a msg.Answer) {
 }
 
 // endsWithOwner reports whether the processes at a peer cannot go on under another owner, so that their
-// answers need not wait for the log. That holds for this peer's own processes, if it is not transient and
-// the job is neither detached nor submitted. Otherwise their calls would wait for a laptop that has handed
-// its job over and is the only follower.
+// answers need not wait for the log. That holds for this peer's own processes, if it is not transient, the
+// job is not detached, and its program has not ended. Otherwise their calls would wait for a laptop that has
+// handed its job over and is the only follower.
 func (o *Owner) endsWithOwner(peer string) bool {
 	return peer == o.g.cfg.Self && !o.g.cfg.Transient && !o.allLasts()
 }

@@ -37,8 +37,8 @@ func (cl *Class) award(t *ready.Ticket, peer string, a *msg.Assigned) {
 	cl.owner.Award(t, peer, a)
 }
 
-// rerank tells the ranking what the class needs now. Call it after each change of the ready tasks,
-// or of where they can run.
+// rerank tells the ranking what the class needs now. Call it after each change of the ready tasks, or of
+// where they can run.
 func (cl *Class) rerank() {
 	need := rank.Need{NextTask: cl.Next(), Tasks: cl.Len()}
 	if need.Tasks > 0 {
@@ -47,7 +47,7 @@ func (cl *Class) rerank() {
 		need.Kind = cl.placesHash()
 		if here {
 			need.Uses = cl.uses
-			need.Kind++
+			need.Kind++ // The hash covers only other peers, and must differ if this one can run the tasks too.
 		}
 	} else {
 		cl.narrowAgain()
@@ -61,15 +61,17 @@ func (cl *Class) rerank() {
 // Turn places one ready task, here or at another peer, and reports whether there was room.
 func (cl *Class) Turn() (placed bool) {
 	switch t := cl.queue.Head(); {
-	case cl.owner.Lost(t):
+	case cl.owner.Lost(t): // One of its arguments has been lost, and must be made again first.
 		cl.Remove(t)
 		cl.owner.Rebuild(t)
 		return true
-	case cl.Shared():
+	case cl.Shared(): // Other peers could run it.
 		placed = cl.placeShared(t)
 		cl.pl.inputsOf = nil
 	default:
-		placed = cl.home.Room(cl.Next()) && cl.home.Start(cl)
+		if cl.home.Room(cl.Next()) {
+			placed = cl.home.Start(cl)
+		}
 	}
 	if !placed {
 		cl.keepWaiting()
@@ -81,8 +83,8 @@ func (cl *Class) Turn() (placed bool) {
 // SendAhead lets the executor here queue short tasks behind running ones.
 func (cl *Class) SendAhead() { cl.home.SendAhead(&cl.entry, cl) }
 
-// Suspend gives up what was kept for the class, when it gets no turns or has no use for them. Other
-// peers are told at the end of the step.
+// Suspend gives up the claims and offers that were kept for the class, when it gets no turns or has no use
+// for them. Other peers are told at the end of the step.
 func (cl *Class) Suspend() {
 	cl.endWait()
 	cl.nextCall, cl.backoff = time.Time{}, 0
@@ -94,7 +96,10 @@ func (cl *Class) Suspend() {
 // placeShared places one task on another peer or this one. It reports false when the task has to wait.
 func (cl *Class) placeShared(t *ready.Ticket) bool {
 	pl := cl.pl
-	fits := cl.atHome() && cl.home.Room(cl.Next())
+	fits := false // whether it could start on this peer now
+	if cl.atHome() {
+		fits = cl.home.Room(cl.Next())
+	}
 	to := &cl.here
 	if !fits || !cl.startsHere(t) {
 		to = cl.nearTarget(t, fits)
@@ -109,9 +114,15 @@ func (cl *Class) placeShared(t *ready.Ticket) bool {
 	case to != nil:
 		cl.nearAt = pl.step.Now
 		to.assign(t)
-	case cl.asking != nil || !cl.placeFar():
-		cl.callForBids()
-		return false
+	default: // No peer near by has room. A far one may do, unless bids are still awaited.
+		placed := false
+		if cl.asking == nil {
+			placed = cl.placeFar()
+		}
+		if !placed {
+			cl.callForBids()
+			return false
+		}
 	}
 	return true
 }

@@ -14,11 +14,11 @@ import (
 
 // An answer takes memory until it is read, so answers are made no faster than a program reads.
 const (
-	maxQueries = 16               // under way at once for one process
-	answerRoom = 4 << 20          // unread bytes after which the next part of an answer waits
-	unreadMost = 4 * softBacklog  // unread bytes after which the peer stops reading a program
+	maxQueries       = 16               // under way at once for one process
+	answerRoom       = 4 << 20          // unread bytes after which the next part of an answer waits
+	unreadMost       = 4 * softBacklog  // unread bytes after which the peer stops reading a program
 	unreadCheckEvery = 64               // reads between checks of unreadMost
-	readWait   = 10 * time.Minute // for the program to read; somebody may page through a log
+	readWait         = 10 * time.Minute // for the program to read; somebody may page through a log
 )
 
 // query answers a question in its own goroutine, so that a slow one does not hold up the process's

@@ -27,7 +27,8 @@ func (k *Keeper) IsLost(ctx context.Context, row *ipc.JobRow) bool {
 	if !someWent || own.Heard || over != nil || k.Client && len(peers) == 0 {
 		return false
 	}
-	return !slices.ContainsFunc(k.askToShow(ctx, peers, &wire.ShowAsk{Job: id, CopyOnly: true}), func(a showReply) bool {
+	replies := k.askToShow(ctx, peers, &wire.ShowAsk{Job: id, CopyOnly: true})
+	return !slices.ContainsFunc(replies, func(a showReply) bool {
 		return a.err != nil || a.Shown || a.Heard || len(a.Absent) > 0
 	})
 }

@@ -54,7 +54,7 @@ type Store struct {
 // New makes a store. It does not touch the disk before Open.
 func New(cfg Config) *Store { return &Store{Config: cfg} }
 
-// settleAfter is how long a log has to rest before its last writes are synced.
+// settleAfter is how long a log must go without a write before its last writes are synced.
 const settleAfter = 2 * time.Second
 
 // Open gives the core the logs that an earlier run left. It leaves out one that cannot be read:
@@ -122,7 +122,8 @@ func (s *Store) Ignores(m msg.Message) bool {
 	return ok && s.refused[r.Job] != nil
 }
 
-// Add queues a write. The loop is held.
+// Add queues a write. One without a Record deletes the job's log, and the objects that were saved beside it.
+// The loop is held.
 func (s *Store) Add(e *msg.WriteLog) {
 	if e.Record == nil && s.refused[e.Job] == nil {
 		s.Fetcher.Unsave(e.Job)
@@ -184,9 +185,11 @@ func (s *Store) settle(idle time.Duration) bool {
 	return more
 }
 
-// store carries out a write, and reports whether the log may go on. If the disk fails, the log goes
-// on in memory until its next snapshot. Its file must be removed first: restarting without a log is
-// safe, but restarting with a stale one is not.
+// store carries out a write, and reports whether the core is to be told that it is done. It is not after a
+// deletion, nor if the log has to stop.
+//
+// If the disk fails, the job is noted in failed, and its log goes on in memory until its next snapshot. Its
+// file must be removed first: restarting without a log is safe, but restarting with a stale one is not.
 func (s *Store) store(e *msg.WriteLog, failed map[raygo.JobID]bool) bool {
 	var err error
 	switch {
@@ -200,6 +203,8 @@ func (s *Store) store(e *msg.WriteLog, failed map[raygo.JobID]bool) bool {
 		s.NoteProgram(e.Job, s.ProgramOf(e.Job))
 	case failed[e.Job]:
 	case e.Record.Sync, s.dir.MayBeShort(e.Job) && !e.Record.Doubt:
+		// A log may have lost its end in a crash. The first record without Doubt says that it has caught up,
+		// and must be on disk before Whole clears that mark.
 		err = s.dir.AppendSynced(e.Job, s.encode(e.Record))
 	default:
 		err = s.dir.Append(e.Job, s.encode(e.Record))

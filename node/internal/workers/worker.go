@@ -43,6 +43,8 @@ type worker struct {
 
 	waitsSince atomic.Int64 // when its task began to wait, in Unix nanoseconds; 0: it does not
 
+	// The loop guards the rest.
+	//
 	// process is nil until the process has been started.
 	process process
 

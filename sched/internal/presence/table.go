@@ -143,7 +143,7 @@ func (t *Table) beginSilence(r *row, reason string) {
 }
 
 // prove marks a peer as gone, unless its row has a proof that is at least as strong. A proof that its
-// process has ended makes it Left. After any other it is GivenUp, since it may still be running.
+// process has ended makes it Left, and it stays so. Otherwise it is GivenUp, since it may still be running.
 func (t *Table) prove(r *row, proof msg.Proof, reason string) {
 	r.TookLeave = r.TookLeave || proof == msg.ProofGoodbye
 	if proof <= r.Proof {

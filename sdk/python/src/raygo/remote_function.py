@@ -40,9 +40,12 @@ class RemoteFunction(Generic[Handle]):
         self._function = source.function
         self._source = source
         self._options = options
+        # The arguments and the result of the last call of `options` that could be cached.
         self._variant: tuple[object, RemoteFunction[Any]] | None = None
-        self._class: tuple[object, bytes, ObjectRef[Any] | None] = (None, b"", None)  # epoch, number, code
-        self._additions = b""  # of that code
+        # The peer knows the function with its options by a number: see `_call.define`. This caches the session's
+        # epoch for which that is good, the number, and the ref of the pickled function if it travels as an object.
+        self._class: tuple[object, bytes, ObjectRef[Any] | None] = (None, b"", None)
+        self._additions = b""  # the modules that were pickled with the function: see `_late`
 
     def remote(self, /, *args: Any, **kwargs: Any) -> Handle:
         """Start a task, and return the ref of its result without waiting.

@@ -63,6 +63,8 @@ class Method:
         self.returns: int | str = returns if returns is not None else "streaming" if self._declared.yields else 1
         self._most_pending: int = interface.options.get("max_pending_calls", -1)
         self._variants: dict[object, Method] = {}
+        # What `_define` last returned: the session's epoch and the added modules for which it is good, the number
+        # by which the peer knows the method with its options, and the ref of its code if that travels as an object.
         self._class: tuple[object, bytes, bytes, ObjectRef[Any] | None] = (None, b"", b"", None)
 
     def changed(self, options: Mapping[str, Any]) -> Method:

@@ -36,7 +36,9 @@ class GoFunction:
             raise TypeError("retry_exceptions of a Go function is True or False: Go has no classes of exceptions")
         self._name, self._options = name, options
         self._returns: int | str = 1 if returns is None else returns
-        self._class: tuple[object, bytes] = (None, b"")  # epoch, number
+        # The peer knows the function with its options by a number: see `_call.define`. This caches the number,
+        # after the session's epoch for which it is good.
+        self._class: tuple[object, bytes] = (None, b"")
 
     def remote(self, *args: Any) -> Any:
         """Start a task, and return the ref of its result. Raises TypeError for a value that Go cannot read."""

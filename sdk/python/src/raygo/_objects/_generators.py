@@ -31,14 +31,14 @@ class ObjectRefGenerator(Generic[T]):
     [0, 1, 2]
     """
 
-    _of_method = False
-    _own_limit = False  # its program has said how far it may be ahead
-    _completed: weakref.ref[CompletionRef] | None = None
+    _of_method = False  # whether the task is a call of an actor's method
+    _own_limit = False  # whether the program has set how far the task may be ahead of its consumer
+    _completed: weakref.ref[CompletionRef] | None = None  # what `completed` has returned
 
     def __init__(self, session: Session, task: bytes) -> None:
         self._task = task
         self._stream = session.streams[task] = Stream(session)
-        self._call = Call(1)
+        self._call = Call(1)  # tracks whether the task's failure was read, so that it is shown if not
 
     @property
     def _session(self) -> Session:
@@ -47,7 +47,7 @@ class ObjectRefGenerator(Generic[T]):
     def __del__(self) -> None:
         end = self._completed and self._completed()
         if end and type(end._entry) is Completion:
-            end._entry.hold()  # the task runs on for it
+            end._entry.hold()  # the ref from `completed` is still alive, so the task must run on
         if self._of_method and not self._stream.ended:  # a stop could leave the actor's state half changed
             self._stream.unwanted = True
             self._stream.items.clear()
@@ -86,7 +86,8 @@ class ObjectRefGenerator(Generic[T]):
         return self
 
     async def __anext__(self) -> ObjectRef[T]:
-        if (ref := self._take()) is not None:
+        ref = self._take()
+        if ref is not None:
             return ref
         import asyncio
 
@@ -157,6 +158,7 @@ class ObjectRefGenerator(Generic[T]):
         return self._stream.ended or self.next_ready()
 
     def _take(self) -> ObjectRef[T] | None:
+        """Consume the next item and tell the peer so. Return its ref, or None if there is none now."""
         session, stream = self._session, self._stream
         with session.lock:
             if not self.next_ready() or stream.session is not session:

@@ -150,7 +150,7 @@ class Session(Connection, abc.ABC):
         self.closing = False  # its program has asked for its end
         self.stalls = Stalls()
         self.local_mode = False
-        self.epoch = object()  # replaced when functions are to be pickled anew
+        self.epoch = object()  # a token that is replaced when all functions are to be pickled anew
         self.successor: Future[Session] | None = None  # see `_reach.in_background`
         self.unread = Reporter()
         self.variants: dict[object, set[str]] = {}  # digests of pickled functions, by where they were written

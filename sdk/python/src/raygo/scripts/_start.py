@@ -214,7 +214,7 @@ class _Peer:
             for name in _CREDENTIALS:
                 os.environ.pop(name, None)
             # Launchers count on workers ending with their head. This one finishes its work first.
-            settings += [f"--join-file={self._write_token(head.token)}", f"--kept-by={head.peer}", "--ignored-timeout=1m"]
+            settings += [f"--join-file={self._write_token(head.token)}", f"--kept-by={head.peer}", "--idle-timeout=1m"]
         ips = head.head_ips if head else _started.ips_of(host)
         node = self._run(
             "127.0.0.1" if _started.is_local(ips[0]) else "0.0.0.0", self.flags.node_manager_port, settings
