@@ -53,7 +53,7 @@ type entry struct {
 	busy    int  // uses by the store itself: hashing, spilling, reading, restoring
 	deleted bool // removed once it is not pinned, busy or being written
 	copied  bool // another peer has it too: dropped, never spilled
-	fixed   bool // counted in committed: see weigh
+	fixed   bool // counted in committed: see recount
 	damaged bool // its only copy is on disk and failed verification
 	written bool // a complete draft, which may be spilled
 	cold    bool // its range was not touched before it was handed out
@@ -96,8 +96,12 @@ type job struct {
 	entries map[raygo.ObjectID]*entry
 	spill   *spillFile // takes the next spilled object; nil if none is open
 	busy    int        // uses of the arena by the store itself
-	idle    uint64     // the least that was retained since the last trim
-	closed  bool
+
+	// idle is the least retained memory that the job has had since the last trim. That much has gone unused
+	// for the whole period, so the next trim returns it to the system.
+	idle uint64
+
+	closed bool
 
 	committed int64 // its part of table.committed
 	allocs    []*allocWait

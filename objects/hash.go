@@ -21,7 +21,8 @@ type hasher struct {
 	queue chan *entry
 }
 
-func (h *hasher) soon(e *entry) {
+// enqueue has a sealed object hashed in the background, unless that is turned off or the queue is full.
+func (h *hasher) enqueue(e *entry) {
 	if h.cfg.HashWorkers > 0 {
 		select {
 		case h.queue <- e:

@@ -99,7 +99,11 @@ func (s *attachment) watch() {
 			return
 		}
 		quiet := p.turns.Load() == turns
-		if (quiet || p.parked.Load() > 0) && p.reading.TryLock() {
+		locked := false
+		if quiet || p.parked.Load() > 0 {
+			locked = p.reading.TryLock()
+		}
+		if locked {
 			if !s.watchRead() {
 				return
 			}
@@ -133,7 +137,7 @@ func (s *attachment) watchRead() bool {
 		if s.conn.Buffered() {
 			continue
 		}
-		if poked && s.worker != nil { // the executor wants to read
+		if poked && s.worker != nil { // the task goroutine wants to read
 			p.reading.Unlock()
 			p.turns.Add(1)
 			s.worker.free()
@@ -195,14 +199,14 @@ func (s *attachment) peerDied(text string, err error) error {
 
 // waiter is a goroutine that waits for a number of events.
 type waiter struct {
-	done  atomic.Bool
-	ch    chan struct{} // made when it parks; s.mu guards it and all below
-	park  *pump         // set while it parks
-	left  int           // events until done
-	fast  bool          // the first failure is enough
-	bad   int32         // index of the failure that ended it, else -1
-	ready []int32       // indices in order of their events, if list is set
-	list  bool
+	done     atomic.Bool
+	ch       chan struct{} // made when it parks; s.mu guards it and all below
+	park     *pump         // set while it parks
+	left     int           // events until done
+	failFast bool          // the first failure is enough
+	bad      int32         // index of the failure that ended it, else -1
+	ready    []int32       // indices in order of their events, if list is set
+	list     bool
 }
 
 // fired counts an event. s.mu is held.
@@ -211,7 +215,7 @@ func (w *waiter) fired(index int32, failed bool) {
 		w.ready = append(w.ready, index)
 	}
 	w.left--
-	if failed && w.fast && w.bad < 0 {
+	if failed && w.failFast && w.bad < 0 {
 		w.bad = index
 		w.left = 0
 	}
@@ -302,7 +306,7 @@ func (s *attachment) park(ctx context.Context, w *waiter) error {
 		w.ch = make(chan struct{}, 1)
 	}
 	w.park = &s.pump
-	s.deaths[w] = struct{}{}
+	s.parked[w] = struct{}{}
 	s.mu.Unlock()
 	var err error
 	select {
@@ -312,7 +316,7 @@ func (s *attachment) park(ctx context.Context, w *waiter) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.deaths, w)
+	delete(s.parked, w)
 	if w.park != nil {
 		w.park = nil
 		s.pump.parked.Add(-1)

@@ -13,10 +13,10 @@ import (
 )
 
 // A transient peer, such as a laptop, owns a job only until a peer that stays has its log and its program.
-// The program runs on, and its peer relays for it as an executor does for a task.
+// The program keeps running where it is, and its peer passes its requests on to the new owner.
 
 const (
-	passOnLook = 250 * time.Millisecond // the longest pause between two tries to hand a job over
+	passOnPollMax = 250 * time.Millisecond // the longest pause between two tries to hand a job over
 	// passOnWait is how long a stopping client waits until its jobs can do without it.
 	passOnWait = 10 * time.Second
 	// driverWait is how much of that time it waits for a program's connection to end.
@@ -36,7 +36,7 @@ func (k *Keeper) logOf(id raygo.JobID) (l sched.LogView, ok bool) {
 // passOn gives a job to a peer that stays. It returns when this peer's term as the owner is over.
 func (k *Keeper) passOn(j *jobs.Job, term uint32) {
 	ctx := k.Loop.Context()
-	for pause := safeLook; beat.Sleep(ctx, pause); pause = backoff.Next(pause, safeLook, passOnLook) {
+	for pause := safePoll; beat.Sleep(ctx, pause); pause = backoff.Next(pause, safePoll, passOnPollMax) {
 		k.Loop.Lock()
 		l, _ := k.logOf(j.ID)
 		owns := j.IsOpen() && j.Followed != nil && j.Followed.Term == term
@@ -64,8 +64,11 @@ func (k *Keeper) PassAllOn() {
 	k.Loop.Unlock()
 	began := time.Now()
 	for _, j := range all {
-		for pause := time.Millisecond; k.needsThisPeer(ctx, j, began) && beat.Sleep(ctx, pause); {
-			pause = backoff.Next(pause, time.Millisecond, safeLookMost)
+		for pause := time.Millisecond; k.needsThisPeer(ctx, j, began); {
+			if !beat.Sleep(ctx, pause) {
+				break
+			}
+			pause = backoff.Next(pause, time.Millisecond, safePollMax)
 		}
 	}
 	// A client that left as a voter would count as the one failure that its job survives, until it was
@@ -84,7 +87,8 @@ func (k *Keeper) PassAllOn() {
 	}
 }
 
-// needsThisPeer reports whether a job would lose something that a little more time can save.
+// needsThisPeer reports whether a job would lose something if this client stopped now, and a little more
+// time could save it. stopping is when the client began to stop.
 func (k *Keeper) needsThisPeer(ctx context.Context, j *jobs.Job, stopping time.Time) bool {
 	k.Loop.Lock()
 	l, _ := k.logOf(j.ID)
@@ -93,11 +97,11 @@ func (k *Keeper) needsThisPeer(ctx context.Context, j *jobs.Job, stopping time.T
 	switch {
 	case !open || !j.HasLog() || !k.Mesh.Joined():
 		return false
-	case j.Owner() == "":
+	case j.Owner() == "": // This client still owns the job, so it waits if some peer could take it over.
 		return l.CanMove
-	case j.Guest:
+	case j.Guest: // The job began at another peer.
 		return false
-	case runs && !j.Detached:
+	case runs && !j.Detached: // The job ends with its program, which gets a moment to disconnect.
 		return time.Since(stopping) < driverWait
 	}
 	return k.safety(ctx, j, 0).Lacks != ""

@@ -26,9 +26,10 @@ const (
 	scriptExitWait = time.Second
 	// shareWait is how long the end of a script waits for a second copy of its files. The copying goes on.
 	shareWait = 20 * time.Second
-	// endless is the lease at the only peer, which may be a laptop that sleeps. Nobody else can start a copy.
+	// endless is the length of a script's lease in a cluster of one peer. No other peer could start a copy
+	// there, and a short lease would kill the script of a laptop that sleeps.
 	endless = 365 * 24 * time.Hour
-	// acceptPause follows a failure of a script's socket, as for want of descriptors.
+	// acceptPause is the pause after Accept has failed on a script's socket, as for want of descriptors.
 	acceptPause = 100 * time.Millisecond
 )
 
@@ -36,18 +37,31 @@ const (
 const olderScriptVariable = "RAYGO_SCRIPT_WORKER"
 
 // script is the program of a submitted job, in the process of a worker. ipc.ScriptName has the protocol.
+//
+// A script must not run at two peers at once, and its job's owner may start it again elsewhere when this
+// peer has been out of reach for long. So it runs under a lease: a deadline that this peer keeps moving
+// while the job has an owner in reach, and at which the script is killed.
 type script struct {
 	*worker
-	mark    ipc.Mark
+	mark    ipc.Mark // the script's task and award
 	attempt uint32
-	cell    *launch.Script // nil in a simulation
-	// execs says that the program replaces its worker. That of an older SDK runs inside it.
-	execs    bool
-	deadline atomic.Pointer[time.Time] // of its lease
+
+	// cell controls the script through its cell, the process that supervises a job's workers (package cell).
+	// It is nil in a simulation.
+	cell *launch.Script
+
+	// execs says that the program replaces the worker's process image. With an older SDK it runs inside the
+	// worker instead.
+	execs bool
+
+	// deadline is the end of the lease. It is nil before the first renewal.
+	deadline atomic.Pointer[time.Time]
 
 	// The loop guards the rest.
 	interrupted bool
-	tail        []byte // of its output
+
+	// tail is the end of the script's output, which is kept with the job's files.
+	tail []byte
 }
 
 // beginScript makes the worker's next task its job's script. The loop is held.
@@ -64,7 +78,8 @@ func (w *worker) beginScript(e *msg.Execute, o *raygo.Options) {
 	}
 }
 
-// renewLease lets the script run for as long as no other copy can start.
+// renewLease keeps renewing the script's lease until the process ends, and kills the process if the lease
+// has run out.
 func (s *script) renewLease() {
 	var l lease
 	for {
@@ -88,7 +103,7 @@ func (s *script) renewLease() {
 		select {
 		case <-s.process.Done():
 			return
-		case <-time.After(min(leaseLook(grace), time.Until(deadline))):
+		case <-time.After(min(leasePoll(grace), time.Until(deadline))):
 		}
 	}
 }
@@ -108,7 +123,12 @@ func (s *script) serveSocket() {
 		conn, err := s.cell.Accept()
 		if err == nil {
 			s.pool.Loop.Go(func() { s.pool.Conns.AcceptScript(conn, host) })
-		} else if errors.Is(err, net.ErrClosed) || !beat.Sleep(s.pool.Loop.Context(), acceptPause) {
+			continue
+		}
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if !beat.Sleep(s.pool.Loop.Context(), acceptPause) {
 			return
 		}
 	}
@@ -128,17 +148,18 @@ func (s *script) interrupt() {
 	s.killAfter(s.job.StopTimeout())
 }
 
-// mayGoOnElsewhere reports whether the job only ends at this peer. The loop is held.
+// mayGoOnElsewhere reports whether the job is not over, but has left this peer, or this peer is stopping.
+// The loop is held.
 func (s *script) mayGoOnElsewhere() bool { return s.job.HasLeft() || s.pool.Loop.Stopped() }
 
-// KillScripts returns when no script runs here. A peer calls it before its goodbye, at which the next
-// copies start. The loop must not be held.
+// KillScripts kills the scripts that run here, and waits until they have ended. A peer calls it before it
+// says goodbye to the others, because they then start those scripts again. The loop must not be held.
 func (pool *Pool) KillScripts() {
 	var killed []process
 	pool.Loop.Lock()
 	for _, w := range pool.workers {
 		if w.script.Load() != nil {
-			w.asked = true
+			w.stopAsked = true
 			w.process.Kill()
 			killed = append(killed, w.process)
 		}
@@ -238,7 +259,7 @@ func (s *script) keepFiles(m *ipc.Manifest, folder *jobfiles.Folder) {
 // report gives the core the result of the script's task, unless it has one. The loop is held.
 func (s *script) report(code int) {
 	task, _, _ := s.pool.Loop.Core().RunsNow(s.id)
-	if task != s.mark.Task || s.asked || s.pool.Loop.Stopped() {
+	if task != s.mark.Task || s.stopAsked || s.pool.Loop.Stopped() {
 		return
 	}
 	status, value := ipc.StatusOK, msg.Value{Kind: msg.Inline}
