@@ -8,9 +8,12 @@ const HandleIndex = StreamIndex - 1
 
 // Limits on actors.
 const (
-	MaxName        = 1 << 10  // bytes of a name or a namespace
-	MaxMeta        = 64 << 10 // bytes of ActorOptions.Meta
-	MaxConcurrency = 1 << 20  // calls that one group of an actor runs at once
+	// MaxName bounds the bytes of a name or a namespace.
+	MaxName = 1 << 10
+	// MaxMeta bounds the bytes of ActorOptions.Meta.
+	MaxMeta = 64 << 10
+	// MaxConcurrency bounds the calls that one concurrency group of an actor runs at once.
+	MaxConcurrency = 1 << 20
 )
 
 // ActorShutdown is how long an actor may take for an orderly end. Then its process is killed.
@@ -19,30 +22,42 @@ const ActorShutdown = 30 * time.Second
 // ActorOptions make a class that of a constructor. Its task does not end when the constructor returns,
 // but keeps its worker and its resources for the life of the actor. Options.MaxRetries counts restarts.
 type ActorOptions struct {
-	Class       string `cbor:"1,keyasint,omitempty"` // the name of its type, for people
-	Name        string `cbor:"2,keyasint,omitempty"` // unique in its namespace among living actors
-	Namespace   string `cbor:"3,keyasint,omitempty"` // "" is the job's own
-	GetIfExists bool   `cbor:"4,keyasint,omitempty"` // a living actor of that name is the answer, not an error
-	KeepAlive   bool   `cbor:"5,keyasint,omitempty"` // it needs no handle, and outlives its creator
+	// Class is the name of the actor's type, for people.
+	Class string `cbor:"1,keyasint,omitempty"`
+	// Name is unique among the living actors of its namespace. It is "" for an actor without a name.
+	Name string `cbor:"2,keyasint,omitempty"`
+	// Namespace is the namespace of Name. "" stands for the job's own.
+	Namespace string `cbor:"3,keyasint,omitempty"`
+	// GetIfExists makes a living actor of that name the answer, where it would be an error.
+	GetIfExists bool `cbor:"4,keyasint,omitempty"`
+	// KeepAlive makes a detached actor, which needs no handle and outlives its creator.
+	KeepAlive bool `cbor:"5,keyasint,omitempty"`
 
-	Concurrency int            `cbor:"6,keyasint,omitempty"` // calls at once in the default group; 0 is 1
-	Groups      map[string]int `cbor:"7,keyasint,omitempty"` // the same for other concurrency groups
-	Unordered   bool           `cbor:"8,keyasint,omitempty"` // a call need not wait for its caller's earlier ones
+	// Concurrency is how many calls of the default concurrency group run at once. 0 means 1.
+	Concurrency int `cbor:"6,keyasint,omitempty"`
+	// Groups has the same limit for each other concurrency group, by name.
+	Groups map[string]int `cbor:"7,keyasint,omitempty"`
+	// Unordered says that a call need not wait for its caller's earlier ones.
+	Unordered bool `cbor:"8,keyasint,omitempty"`
 
-	NeedsCPU bool   `cbor:"9,keyasint,omitempty"`  // it holds no CPU, but goes only to a peer that has some
-	Meta     []byte `cbor:"10,keyasint,omitempty"` // what an SDK needs to make a handle; peers do not read it
+	// NeedsCPU says that the actor goes only to a peer that has CPUs, although it holds none.
+	NeedsCPU bool `cbor:"9,keyasint,omitempty"`
+	// Meta is what an SDK needs to make a handle. Peers do not read it.
+	Meta []byte `cbor:"10,keyasint,omitempty"`
 
 	// ProxyOf is set by a peer, for an actor that passes calls on to this one of another job. Programs
 	// never see a proxy: their handles name the actor itself.
 	ProxyOf *TaskID `cbor:"11,keyasint,omitempty"`
 
-	// Checkpoint has the state saved: every CheckpointEvery, or with each call if that is 0.
+	// Checkpoint has the actor's state saved: every CheckpointEvery, or with each call if that is 0.
 	Checkpoint      bool          `cbor:"14,keyasint,omitempty"`
 	CheckpointEvery time.Duration `cbor:"15,keyasint,omitempty"`
 
-	// Revives has it start again after its last handle has gone, if a result of it has to be made again.
+	// Revives lets the actor start again after its last handle has gone, if one of its results is lost
+	// and has to be made again.
 	Revives bool `cbor:"16,keyasint,omitempty"`
-	// HoldsDrain has a peer that drains wait for its end, as for a task's. Its program replaces it first.
+	// HoldsDrain makes a draining peer wait for the actor's end, as it does for a task's. It is for an
+	// actor that its program replaces before it ends it.
 	HoldsDrain bool `cbor:"17,keyasint,omitempty"`
 }
 
@@ -71,7 +86,8 @@ func (o *ActorOptions) ConcurrencyOf(group string) int {
 // MethodOptions make a class that of a method. The first ref nested in a call's arguments is the handle
 // of the actor that runs it. A call takes no resources of its own.
 type MethodOptions struct {
-	Group string `cbor:"1,keyasint,omitempty"` // its concurrency group; "" is the default one
+	// Group is the concurrency group in which the calls run. "" is the default one.
+	Group string `cbor:"1,keyasint,omitempty"`
 
 	// Caller is set by a driver that has attached to its job again, to the ID that it had first. Its
 	// sequence numbers go on, so its calls stay behind those that it made before.
@@ -86,10 +102,15 @@ type Op uint8
 
 // The operations. Their numbers are on the wire.
 const (
-	OpFindActor    Op = 1 // by Name and Namespace
-	OpKillActor    Op = 2 // the first nested ref is its handle; a Name says that it has lost that
-	OpRestartActor Op = 3 // the same, but it may restart
-	OpNamedActors  Op = 4 // lists the names of living actors
+	// OpFindActor finds an actor by Name and Namespace.
+	OpFindActor Op = 1
+	// OpKillActor kills the actor whose handle is the first nested ref. If Name is set, the cause is
+	// that the actor has lost that name to another.
+	OpKillActor Op = 2
+	// OpRestartActor is like OpKillActor, but the actor restarts if it has a restart left.
+	OpRestartActor Op = 3
+	// OpNamedActors lists the names of living actors.
+	OpNamedActors Op = 4
 )
 
 // Request makes a class one whose calls run nowhere: the job's owner answers them itself, as result 0.
@@ -99,7 +120,8 @@ type Request struct {
 	Name      string `cbor:"2,keyasint,omitempty"`
 	Namespace string `cbor:"3,keyasint,omitempty"`
 
-	Group *GroupOptions `cbor:"16,keyasint,omitempty"` // OpCreateGroup
+	// Group describes the placement group that OpCreateGroup creates.
+	Group *GroupOptions `cbor:"16,keyasint,omitempty"`
 }
 
 // Plain reports whether the options are those of an ordinary task, which peers of every release can run.
@@ -115,6 +137,7 @@ func (o *Options) Outlives() bool {
 	return o.Actor != nil && o.Actor.KeepAlive
 }
 
+// actorsInRange is the part of InRange for actors, their methods and requests.
 func (o *Options) actorsInRange() bool {
 	switch {
 	case o.Actor != nil:

@@ -5,8 +5,9 @@ package raygo
 // no value and no such hold. The answer has all the IDs nested in it, and a byte for each: 1 if it is new.
 const OpPromise Op = 24
 
-// In is the ID that an object has in a job: its own, or that of its copy there. It is the same by whichever
-// other jobs the copy has come, so a ref that returns to its job names the object that it did at first.
+// In returns the ID that an object has in a job: its own, or that of its copy there. The ID is the same
+// through whichever other jobs the copy has come, so a ref that returns to its own job names the
+// original again.
 func (o ObjectID) In(job JobID) ObjectID {
 	for i, b := range job {
 		o[len(job)+i] ^= o[i] ^ b

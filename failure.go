@@ -60,8 +60,8 @@ func (c Code) Retriable() bool {
 	return c == CodeWorkerCrashed || c == CodePeerDied || c == CodeObjectLost || c == CodeOutOfMemory
 }
 
-// Failure is an unsuccessful outcome as it travels. Where it was made it is
-// encoded once; everybody between there and the getter passes the bytes on.
+// Failure is an error of a task, an actor or an object, in the form in which it crosses processes. It is
+// encoded once, where it arises. The peers between there and the reader pass the bytes on.
 type Failure struct {
 	Code     Code   `cbor:"1,keyasint"`
 	Message  string `cbor:"2,keyasint,omitempty"`
@@ -71,8 +71,9 @@ type Failure struct {
 	Stack    string `cbor:"6,keyasint,omitempty"`
 	Attempt  int    `cbor:"7,keyasint,omitempty"`
 	PID      int    `cbor:"8,keyasint,omitempty"`
-	Want     int    `cbor:"9,keyasint,omitempty"`  // CodeCountMismatch
-	Got      int    `cbor:"10,keyasint,omitempty"` // CodeCountMismatch
+	// Want and Got are the expected and the actual number of results, with CodeCountMismatch.
+	Want int `cbor:"9,keyasint,omitempty"`
+	Got  int `cbor:"10,keyasint,omitempty"` // CodeCountMismatch
 	// Causes are the user's registered errors in the chain, outermost first.
 	Causes []Cause `cbor:"11,keyasint,omitempty"`
 	// Actor is the ID of the actor that has died or restarts. Inner is the encoded failure that killed it, if

@@ -11,10 +11,14 @@ const AnyBundle = -1
 // The operations on placement groups. A group has the ID of the call that created it. Package sdk/ipc
 // describes the arguments and the answers.
 const (
-	OpCreateGroup Op = 16 // Request.Group describes it; it may have a Name
-	OpAwaitGroup  Op = 17 // is answered once all its bundles are reserved
+	// OpCreateGroup creates the group that Request.Group describes. It may have a Name.
+	OpCreateGroup Op = 16
+	// OpAwaitGroup is answered once all the group's bundles are reserved.
+	OpAwaitGroup Op = 17
+	// OpRemoveGroup removes a group, and ends what runs in it.
 	OpRemoveGroup Op = 18
-	OpFindGroup   Op = 19 // by Name and Namespace, or by ID
+	// OpFindGroup finds a group by Name and Namespace, or by ID.
+	OpFindGroup Op = 19
 )
 
 // GroupStrategy says how the bundles of a placement group are laid out over peers.
@@ -40,11 +44,13 @@ func (s GroupStrategy) String() string {
 
 // Bundle is resources that are reserved together, on one peer.
 type Bundle struct {
-	CPU      Quantity            `cbor:"1,keyasint,omitempty"`
-	GPU      Quantity            `cbor:"2,keyasint,omitempty"` // above 1, only whole ones
-	Memory   int64               `cbor:"3,keyasint,omitempty"` // bytes
-	Custom   map[string]Quantity `cbor:"4,keyasint,omitempty"`
-	Selector string              `cbor:"5,keyasint,omitempty"` // of the peer's labels, as in Strategy
+	CPU Quantity `cbor:"1,keyasint,omitempty"`
+	// GPU must be a whole number if it is above 1.
+	GPU    Quantity            `cbor:"2,keyasint,omitempty"`
+	Memory int64               `cbor:"3,keyasint,omitempty"` // bytes
+	Custom map[string]Quantity `cbor:"4,keyasint,omitempty"`
+	// Selector names the labels that the peer must have, as in Strategy. "" allows any peer.
+	Selector string `cbor:"5,keyasint,omitempty"`
 }
 
 // Amounts are the bundle's resources by name, without those that are zero. Memory is in bytes.
@@ -88,22 +94,27 @@ func (b *Bundle) InRange() bool {
 
 // GroupOptions describe a placement group: bundles that are reserved all together or not at all.
 type GroupOptions struct {
-	Bundles   []Bundle      `cbor:"1,keyasint"`
-	Strategy  GroupStrategy `cbor:"2,keyasint,omitempty"`
-	KeepAlive bool          `cbor:"3,keyasint,omitempty"` // it outlives its creator
-	Prefer    string        `cbor:"4,keyasint,omitempty"` // a peer that comes first if it has room
+	Bundles  []Bundle      `cbor:"1,keyasint"`
+	Strategy GroupStrategy `cbor:"2,keyasint,omitempty"`
+	// KeepAlive makes a detached group, which outlives its creator.
+	KeepAlive bool `cbor:"3,keyasint,omitempty"`
+	// Prefer is the ID of a peer that is chosen first if it has room, or "".
+	Prefer string `cbor:"4,keyasint,omitempty"`
 }
 
 // Membership makes the tasks of a class take their resources from a placement group.
 type Membership struct {
-	ID      TaskID `cbor:"1,keyasint"`
-	Bundle  int    `cbor:"2,keyasint,omitempty"` // its index, or AnyBundle
-	Capture bool   `cbor:"3,keyasint,omitempty"` // what the task submits joins the group; the SDK sees to that
+	ID TaskID `cbor:"1,keyasint"`
+	// Bundle is the index of the bundle to run in, or AnyBundle.
+	Bundle int `cbor:"2,keyasint,omitempty"`
+	// Capture says that the tasks which these tasks submit join the group too. The SDK sees to that.
+	Capture bool `cbor:"3,keyasint,omitempty"`
 }
 
 // Allows reports whether a bundle is one that the class may run in.
 func (m *Membership) Allows(bundle int) bool { return m.Bundle == AnyBundle || m.Bundle == bundle }
 
+// groupsInRange is the part of InRange for placement groups.
 func (o *Options) groupsInRange() bool {
 	if m := o.Group; m != nil {
 		return m.Bundle >= AnyBundle && o.Method == nil && o.Request == nil

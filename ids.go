@@ -62,13 +62,14 @@ func NumberedTask(job JobID, proc ProcID, n uint64) TaskID {
 	return NewTaskID(job, proc+ProcID(n/SeqLimit<<32), uint32(n%SeqLimit))
 }
 
-// Gave reports whether an ID is one that NumberedTask makes for the process.
+// Gave reports whether the process made an ID, that is, whether NumberedTask makes it for the process.
 func (p ProcID) Gave(t TaskID) bool {
 	rounds := t.Proc() - p
 	return uint32(rounds) == 0 && rounds>>32 < maxRounds
 }
 
-// Receipt names no object. A process asks for it to learn how much its job has got: see package sdk/ipc.
+// Receipt returns an ID that names no object. A driver that has attached again asks for it, to learn
+// which of its calls and puts the job has received: see package sdk/ipc.
 func Receipt(job JobID, proc ProcID) ObjectID { return NewTaskID(job, proc, 0).Object(0) }
 
 // Job is the job the task belongs to.

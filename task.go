@@ -55,8 +55,10 @@ const (
 // Strategy is a placement strategy with its parameters.
 type Strategy struct {
 	Kind StrategyKind `cbor:"1,keyasint,omitempty"`
-	Peer string       `cbor:"2,keyasint,omitempty"` // StrategyAffinity: a libp2p peer ID
-	Soft bool         `cbor:"3,keyasint,omitempty"` // StrategyAffinity: elsewhere if that peer cannot
+	// Peer is the libp2p ID of the peer for StrategyAffinity.
+	Peer string `cbor:"2,keyasint,omitempty"`
+	// Soft lets a task with StrategyAffinity run elsewhere if that peer cannot run it.
+	Soft bool `cbor:"3,keyasint,omitempty"`
 
 	// Selector is for StrategyLabels, and names the labels that a peer must have, as in "zone=eu,disk!=hdd".
 	// Further selectors to fall back on may follow, each after a semicolon.
@@ -75,17 +77,24 @@ type Strategy struct {
 
 // Limits on what a task may ask for.
 const (
-	MaxReturns  = 100_000   // parts of one task
-	MaxYields   = 1_000_000 // items of one generator
-	MaxArgs     = 100_000   // refs in the arguments of one task, gathered ones counted one by one
-	MaxCustom   = 32        // custom resources of one task
-	InlineLimit = 100 << 10 // bytes of a value that travels in a frame; larger ones are memory of the store
+	// MaxReturns bounds the parts of one task's result.
+	MaxReturns = 100_000
+	// MaxYields bounds the items of one generator.
+	MaxYields = 1_000_000
+	// MaxArgs bounds the refs in the arguments of one task. Gathered ones count one by one.
+	MaxArgs = 100_000
+	// MaxCustom bounds the custom resources of one task.
+	MaxCustom = 32
+	// InlineLimit bounds the bytes of a value that travels in a frame. Larger ones go to the object
+	// store.
+	InlineLimit = 100 << 10
 )
 
 // Options is everything about a task that does not change from call to call.
 // The SDK fills it in, the scheduler reads it. Zero values are the defaults
 // except where DefaultOptions says otherwise. A function together with its Options is called a class.
 type Options struct {
+	// CPU, GPU, Memory and Custom are the resources that one task holds while it runs.
 	CPU    Quantity            `cbor:"1,keyasint"`
 	GPU    Quantity            `cbor:"2,keyasint,omitempty"`
 	Memory int64               `cbor:"3,keyasint,omitempty"` // bytes; see raygo.Memory
@@ -93,35 +102,53 @@ type Options struct {
 
 	Strategy Strategy `cbor:"5,keyasint,omitempty"`
 
-	MaxRetries      int           `cbor:"6,keyasint"`           // system failures; -1 without end
-	RetryExceptions bool          `cbor:"7,keyasint,omitempty"` // retry every application failure
-	RetryOn         []string      `cbor:"8,keyasint,omitempty"` // retry application failures of these registered names
-	RetryBase       time.Duration `cbor:"9,keyasint,omitempty"` // first backoff; 0: at once
-	RetryMax        time.Duration `cbor:"10,keyasint,omitempty"`
+	// MaxRetries bounds the retries after failures of the system, such as a crash, and separately those
+	// after the program's errors that are to be retried. -1 means no limit.
+	MaxRetries int `cbor:"6,keyasint"`
+	// RetryExceptions has every error of the program retried.
+	RetryExceptions bool `cbor:"7,keyasint,omitempty"`
+	// RetryOn has only the errors retried that are registered under these names.
+	RetryOn []string `cbor:"8,keyasint,omitempty"`
+	// RetryBase is the wait before the first retry, or 0 for none. It doubles up to RetryMax.
+	RetryBase time.Duration `cbor:"9,keyasint,omitempty"`
+	RetryMax  time.Duration `cbor:"10,keyasint,omitempty"`
 
-	Timeout        time.Duration `cbor:"11,keyasint,omitempty"` // per attempt; 0: none
-	PendingTimeout time.Duration `cbor:"12,keyasint,omitempty"` // waiting for a place; 0: none
-	Priority       int           `cbor:"13,keyasint,omitempty"`
+	// Timeout bounds each attempt, or for a call of an actor the time since it was submitted. 0 means no
+	// limit.
+	Timeout time.Duration `cbor:"11,keyasint,omitempty"`
+	// PendingTimeout bounds the wait for a place. 0 means no limit.
+	PendingTimeout time.Duration `cbor:"12,keyasint,omitempty"`
+	// Priority orders the tasks that wait for room at a peer. The higher goes first.
+	Priority int `cbor:"13,keyasint,omitempty"`
 
 	// NumReturns is 1 for an ordinary result, and 0 if no result is kept. Above 1, the task returns that
 	// many values. Each becomes an object of its own, called a part, and the task's result is a composite
 	// that contains them all (see Parts).
 	NumReturns int `cbor:"14,keyasint"`
 
-	Generator bool `cbor:"15,keyasint,omitempty"` // results are yielded
+	// Generator says that the task yields its results one by one, as a stream.
+	Generator bool `cbor:"15,keyasint,omitempty"`
 
 	// FixedYields says that a generator yields exactly NumReturns items, which become ready together when it
 	// ends.
 	FixedYields bool `cbor:"16,keyasint,omitempty"`
 
-	BackpressureItems int    `cbor:"17,keyasint,omitempty"` // generator: unconsumed items before the producer waits
-	BackpressureBytes int64  `cbor:"18,keyasint,omitempty"`
-	NoEvents          bool   `cbor:"19,keyasint,omitempty"` // leave no task events
-	Name              string `cbor:"20,keyasint,omitempty"` // what is shown; "" is the function's own
+	// BackpressureItems and BackpressureBytes bound the items of a generator that no consumer has taken.
+	// At either bound the generator waits.
+	BackpressureItems int   `cbor:"17,keyasint,omitempty"`
+	BackpressureBytes int64 `cbor:"18,keyasint,omitempty"`
+	// NoEvents says that the tasks leave no task events.
+	NoEvents bool `cbor:"19,keyasint,omitempty"`
+	// Name is shown in place of the function's name, unless it is "".
+	Name string `cbor:"20,keyasint,omitempty"`
 
-	Env      map[string]string `cbor:"21,keyasint,omitempty"`
-	MaxCalls int               `cbor:"22,keyasint,omitempty"` // worker is replaced after so many; 0: never
-	Memoize  bool              `cbor:"23,keyasint,omitempty"`
+	// Env has environment variables for the worker. Tasks share workers only if they are equal: see
+	// EnvKey.
+	Env map[string]string `cbor:"21,keyasint,omitempty"`
+	// MaxCalls is the number of tasks after which a worker is replaced. 0 means never.
+	MaxCalls int `cbor:"22,keyasint,omitempty"`
+	// Memoize lets a task take the result of an earlier, equal call instead of running.
+	Memoize bool `cbor:"23,keyasint,omitempty"`
 
 	// OnePart goes with a NumReturns of 1. It says that the result is nevertheless a composite, of one part.
 	OnePart bool `cbor:"24,keyasint,omitempty"`
@@ -132,7 +159,9 @@ type Options struct {
 	Method  *MethodOptions `cbor:"26,keyasint,omitempty"`
 	Request *Request       `cbor:"27,keyasint,omitempty"`
 
-	Group *Membership `cbor:"28,keyasint,omitempty"` // nil: it takes its resources from a peer directly
+	// Group is the placement group from which the tasks take their resources. If it is nil, they take
+	// them from a peer directly.
+	Group *Membership `cbor:"28,keyasint,omitempty"`
 }
 
 // Parts is the number of objects that a task's result contains as its parts. It is 0 unless that result is a

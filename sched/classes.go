@@ -13,7 +13,9 @@ import (
 
 // A sweep looks at all classes and objects of a job, so it waits until enough classes have come or been released.
 const (
-	sweepAfter       = 256
+	// sweepAfter is the least number of classes, and of changes to them, at which a sweep runs.
+	sweepAfter = 256
+	// objectsPerChange delays a sweep at the owner by one more change for so many objects.
 	objectsPerChange = 256
 )
 
@@ -26,6 +28,7 @@ func (c *Core) classDefined(e *msg.ClassDefined) {
 	}
 }
 
+// classesReleased notes that this peer's processes no longer have some classes defined.
 func (c *Core) classesReleased(e *msg.ClassesReleased) {
 	for _, id := range e.Classes {
 		if cl := c.classes[id]; cl != nil {
@@ -35,6 +38,7 @@ func (c *Core) classesReleased(e *msg.ClassesReleased) {
 	}
 }
 
+// classesReleased forgets the other peer's numbers for classes that it has dropped.
 func (p *peer) classesReleased(m *msg.ClassesReleased) {
 	for _, id := range m.Classes {
 		if cl := p.theirs[id]; cl != nil {
@@ -97,7 +101,8 @@ func (j *jobHere) sweepClasses() {
 	c.emit(freed)
 }
 
-// unusedClasses are those that nothing needs, unless the job's state does.
+// unusedClasses returns the classes that no process, peer, attempt or unconfirmed call uses. The job's
+// state may still need them: see undefine.
 func (j *jobHere) unusedClasses() []*classHere {
 	used := j.run.BusyClasses()
 	for _, p := range j.c.peerOrder {

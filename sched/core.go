@@ -22,7 +22,7 @@ import (
 // Config is what a Core is made from.
 type Config = msg.Config
 
-// maxKept bounds the room for effects that is kept from step to step.
+// maxKept bounds the capacity of the slice of effects that is kept from step to step.
 const maxKept = 1 << 16
 
 // Core is the state machine. It is not safe for concurrent use.

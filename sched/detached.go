@@ -51,7 +51,7 @@ func (j *jobHere) finish(e *msg.JobEnded) {
 	}
 }
 
-// leave closes a job at this peer alone.
+// leave ends a job at this peer only. It may go on at other peers.
 func (j *jobHere) leave(reason string, force bool) {
 	if !j.ended && !j.session.HasNoLog() {
 		j.c.emit(&msg.JobLeft{Job: j.id, Reason: reason})
@@ -85,6 +85,7 @@ type reportBatch struct {
 	bytes   int
 }
 
+// add puts a report into the batch. The sizes are upper estimates of the encoding, in bytes.
 func (b *reportBatch) add(s *failover.Session, r msg.TaskResult) {
 	size := 128
 	for i := range r.Outcomes {
@@ -100,6 +101,8 @@ func (b *reportBatch) addStand(s *failover.Session, stand msg.Stand) {
 	b.done.Stands = append(b.done.Stands, stand)
 }
 
+// makeRoom counts size more bytes for a session. It sends the batch first if that is for another
+// session, or would get too large.
 func (b *reportBatch) makeRoom(s *failover.Session, size int) {
 	if s != b.session || b.bytes+size > maxReportBatch {
 		b.flush()
@@ -250,6 +253,7 @@ func (j *jobHere) forgetProcsAt(peer string) {
 	}
 }
 
+// Lose gives up what the job has at a peer, and warns the driver if tasks or objects are affected.
 func (j detachedOwner) Lose(peer, reason string) {
 	j.forgetProcsAt(peer)
 	s, p := j.own.State, j.c.presence.Get(peer)
@@ -260,6 +264,8 @@ func (j detachedOwner) Lose(peer, reason string) {
 	j.own.Lose(peer, reason)
 }
 
+// Absent has the job stop waiting for what can run elsewhere, and warns the driver if the peer had
+// tasks.
 func (j detachedOwner) Absent(peer, reason string) {
 	had := len(j.own.State.GivenTo(peer))
 	j.own.Absent(peer, reason)
@@ -272,7 +278,8 @@ func (j detachedOwner) Absent(peer, reason string) {
 
 func (j detachedOwner) Keepers(voters []string) { j.own.Keepers(voters) }
 
-// Hear takes Awaits, Inventory and Saved from any peer. All else is what this peer told the last owner.
+// Hear applies a message that package failover passes on. Awaits, Inventory and Saved come from any
+// peer. All else is what this peer had sent to the last owner, before it became the owner itself.
 func (j detachedOwner) Hear(peer string, message msg.Message) {
 	switch m := message.(type) {
 	case *msg.Awaits:

@@ -77,16 +77,19 @@ type SharedGroup struct {
 	// Request has the group's name and options. It is shared, and must not be changed.
 	Request *raygo.Request
 
-	Meta    []byte
-	At      []string
-	Created int64 // Unix nanoseconds
+	// Meta and At are those of job.PlacementGroup: the creator's description, and each bundle's peer.
+	Meta []byte
+	At   []string
+	// Created is when the group was requested, in Unix nanoseconds.
+	Created int64
 
 	// Owner and Info describe the group's job, as in NamedActor.
 	Owner string
 	Info  []byte
 }
 
-// sharedGroups collects the groups that a function chooses of each job. It may choose nil.
+// sharedGroups collects the groups that of returns for each job. It leaves out nil, and groups that are
+// removed or belong to another job.
 func (c *Core) sharedGroups(of func(*job.State) []*job.PlacementGroup) (all []SharedGroup) {
 	for s, owner := range c.states {
 		for _, g := range of(s) {

@@ -27,7 +27,8 @@ func (h executorHost) Stand(id raygo.JobID, s msg.Stand) {
 
 func (h executorHost) Send(id raygo.JobID, m msg.Message) { h.c.toOwner(id, m) }
 
-// Discard leaves it to an owner here, since the bytes may be the only ones of an object that is needed.
+// Discard has the stored values of an attempt that does not count deleted. If this peer owns the job,
+// the owner decides, since the bytes may be the only ones of an object that is needed.
 func (h executorHost) Discard(task raygo.TaskID, made []msg.Outcome) {
 	if o := h.c.ownerOf(task.Job()); o != nil {
 		o.Apply(&job.End{Peer: h.c.cfg.Self, TaskResult: msg.TaskResult{Task: task, Outcomes: made}}) // of no award

@@ -206,7 +206,8 @@ func (cl *classHere) byBids(state *job.State) owner.NewDispatcher {
 	}
 }
 
-// The owner would not notice if placement ceased to be this.
+// The owner finds the methods of Rerouter by a type assertion, so check at compile time that they are
+// there.
 var _ owner.Rerouter = (*place.Class)(nil)
 
 // learn defines a class that comes from another peer, under a new number.
@@ -216,7 +217,8 @@ func (j *jobHere) learn(spec msg.ClassOf) *classHere {
 	return j.define(spec)
 }
 
-// toOwner is the one way from this peer's executor, store and processes to the owner of a job.
+// toOwner sends a message from this peer's executor, store or processes to the owner of a job, here or
+// at another peer. It drops the message if the job has ended.
 func (c *Core) toOwner(id raygo.JobID, m msg.Message) {
 	switch j := c.liveJob(id); {
 	case j == nil:
@@ -229,7 +231,8 @@ func (c *Core) toOwner(id raygo.JobID, m msg.Message) {
 	}
 }
 
-// isRepeated reports whether a session says a message again after a break. Others are good for one link only.
+// isRepeated reports whether a message is sent again after a broken link or a change of owner. Others
+// make sense only on the link on which they were sent.
 func isRepeated(m msg.Message) bool {
 	switch m.(type) {
 	case *msg.Bid, *msg.Fetched:

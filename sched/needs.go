@@ -2,8 +2,8 @@ package sched
 
 import "slices"
 
-// Needs reports whether a job or a log depends on a peer. The link to such a peer must be watched, so it
-// may not rest.
+// Needs reports whether a job or a log depends on a peer. The link to such a peer must be watched, so
+// its connection may not be closed while it is idle.
 func (c *Core) Needs(id string) bool {
 	p := c.peers[id]
 	if p == nil {

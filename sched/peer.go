@@ -33,6 +33,8 @@ type peer struct {
 	// features are those that both peers have.
 	features msg.Features
 
+	// draining says that the peer is leaving. transient says that it may vanish at any time, as a laptop
+	// does, or offers no resources.
 	draining  bool
 	transient bool
 
@@ -159,6 +161,7 @@ func (p *peer) touch() {
 	}
 }
 
+// report queues a result for the peer, of a task that this one could not take.
 func (p *peer) report(r msg.TaskResult) {
 	p.done.Results = append(p.done.Results, r)
 	p.touch()
@@ -219,11 +222,13 @@ func (p *peer) undefine(j *jobHere) {
 	}
 }
 
+// forgetClasses forgets the numbers that either side has told the other for a job's classes.
 func (p *peer) forgetClasses(j *jobHere) {
 	p.undefine(j)
 	maps.DeleteFunc(p.theirs, func(_ msg.ClassID, cl *classHere) bool { return cl.job == j })
 }
 
+// forget drops all that the link has of a job, with what is queued to be sent.
 func (p *peer) forget(j *jobHere) {
 	delete(p.opened, j.id)
 	p.forgetClasses(j)

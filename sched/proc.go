@@ -68,7 +68,7 @@ func (c *Core) detach(id raygo.ProcID) {
 	j.procLeft(left)
 }
 
-// procLeft is detach at the owner.
+// procLeft handles the end of a process at the job's owner.
 func (j *jobHere) procLeft(m *msg.ProcLeft) {
 	switch s := j.own.State; {
 	case m.Proc != s.Driver || s.Detached:
@@ -117,6 +117,8 @@ func (c *Core) cancelForPerson(e *msg.Cancel) {
 	c.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: outcome})
 }
 
+// submit gives a process's call to the owner of its job, here or at another peer. It drops a call whose
+// class is unknown or of another job.
 func (p *proc) submit(cl *classHere, r *msg.Submit) {
 	switch {
 	case cl == nil || cl.job != p.job:
@@ -130,6 +132,8 @@ func (p *proc) submit(cl *classHere, r *msg.Submit) {
 	}
 }
 
+// relay sends a process's request to the owner at another peer. It halts the process if too many
+// messages wait for that owner.
 func (p *proc) relay(r msg.Request) {
 	p.refs = max(0, p.refs+refsAdded(r))
 	p.job.c.toOwner(p.job.id, r)

@@ -35,7 +35,7 @@ func (p *peer) receive(message msg.Message) {
 	}
 }
 
-// itsJob finds a job that the peer owns.
+// itsJob finds a job that the other peer owns; nil if there is none.
 func (p *peer) itsJob(id raygo.JobID) *jobHere {
 	if j := p.c.jobs[id]; j != nil && j.owner == p {
 		return j
@@ -187,6 +187,7 @@ func (c *Core) hear(from string, message msg.Message) {
 	}
 }
 
+// done gives the results in a Done to their owners, and its counts of leases and tasks to placement.
 func (c *Core) done(from string, m *msg.Done) {
 	for i := range m.Results {
 		if o := c.ownerOf(m.Results[i].Task.Job()); o != nil {
@@ -230,7 +231,8 @@ func (p *peer) jobs() (n int) {
 	return n
 }
 
-// jobOver ends the peer's job here. Of a job of ours it means that the peer cannot open it yet.
+// jobOver ends the other peer's job here. About a job that this peer owns, the message means that the
+// other cannot open it yet.
 func (p *peer) jobOver(m *msg.JobOver) {
 	switch j := p.c.jobs[m.Job]; {
 	case j == nil:

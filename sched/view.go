@@ -18,6 +18,7 @@ type JobView struct {
 	// KeptAlive counts the job's detached actors and placement groups.
 	KeptAlive int
 
+	// Pending counts the unfinished tasks, and Running those of them that an executor has.
 	Pending  int
 	Finished int
 	Failed   int
@@ -128,6 +129,9 @@ func Shape(o *raygo.Options) map[string]float64 {
 
 // Counts are the core's totals.
 type Counts struct {
+	// Unfinished counts the tasks of this peer's jobs and those that it has for other owners. Ready
+	// counts the tasks that wait for a slot, Running the workers that execute one, and OOMKills the
+	// workers that were killed for memory.
 	Unfinished, Ready, Running, OOMKills int
 
 	// Actors counts the processes of actors on this machine.

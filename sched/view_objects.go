@@ -10,8 +10,9 @@ import (
 
 // ObjectView is an object as lists show it.
 type ObjectView struct {
-	ID        raygo.ObjectID
-	Value     msg.Value
+	ID    raygo.ObjectID
+	Value msg.Value
+	// Refs, TaskPins and Contained count what keeps the object: see job.Object.
 	Refs      int
 	TaskPins  int
 	Contained int
@@ -87,8 +88,8 @@ func (c *Core) HoldersOf(id raygo.ObjectID) []string {
 	return nil
 }
 
-// SoleAt counts the needed objects that would be lost with another peer, as long as somebody could
-// take them.
+// SoleAt counts the needed objects of this peer's jobs that would be lost with another peer. It leaves
+// out those of which no peer could take a copy.
 func (c *Core) SoleAt(peer string) (n int) {
 	for _, j := range c.ownJobs() {
 		n += j.own.SoleAt(peer)

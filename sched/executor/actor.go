@@ -11,6 +11,7 @@ import (
 // MaxActors bounds the actors on one machine. Further ones wait, or go elsewhere.
 const MaxActors = 4096
 
+// whyActors, like the other why constants, ends the sentence "it waits for": see Class.lacks.
 const whyActors = "a process for another actor (limit reached)"
 
 // actor is a worker that has been sent a constructor. That attempt, its creation task, keeps the
@@ -19,6 +20,7 @@ const whyActors = "a process for another actor (limit reached)"
 //
 // Calls need no slot. They go to the worker as they come, since their owner has put them in order.
 type actor struct {
+	// w is the actor's worker, and creation is the attempt that runs its constructor.
 	w        *worker
 	creation *attempt
 
@@ -26,6 +28,7 @@ type actor struct {
 	// concurrency group.
 	fetching []*attempt
 
+	// groups has the concurrency groups that have had a call.
 	groups []*concurrencyGroup
 
 	// retired says that the actor has saved its last checkpoint, and begins no more calls.
@@ -59,8 +62,8 @@ func (w *worker) becomeActor() {
 	creation.reservedAt = 0 // how long an actor lives says nothing about tasks
 }
 
-// holdsDrain reports whether the peer has to stay until the actor's program has ended it. Of a job that
-// ends with this peer, it need not.
+// holdsDrain reports whether a draining peer has to stay until the actor's program has ended the actor.
+// It need not if the job ends with this peer.
 func (h *actor) holdsDrain() bool {
 	return h.w.job.handsOver && h.creation.class.opts.Actor.HoldsDrain && !h.creation.over
 }
@@ -87,7 +90,8 @@ func (w *worker) current() *attempt {
 // maxCallers bounds the answer of Callers.
 const maxCallers = 32
 
-// Callers has one of the calls that a worker's actor runs for each process that made some, the latest first.
+// Callers returns running calls of a worker's actor, one for each calling process and at most
+// maxCallers. Within a concurrency group the latest comes first.
 func (x *Executor) Callers(id msg.WorkerID) (calls []raygo.TaskID) {
 	w := x.workers[id]
 	if w == nil || w.actor == nil {
@@ -127,8 +131,9 @@ func (cl *Class) AssignCalls(m *msg.Assign) {
 	}
 }
 
-// Call passes a call to an incarnation of an actor. If that has ended, its owner hears of the end first,
-// and has taken the call back by the time of this one's report.
+// Call passes a call to the incarnation of an actor that to names. If that has ended, the call is
+// reported as undeliverable. Its owner hears of the actor's end first, and has taken the call back by
+// the time of that report.
 func (cl *Class) Call(to msg.Mark, call *msg.Assigned) {
 	x, j := cl.x, cl.job
 	creation := j.attempts[to.Task]
@@ -161,6 +166,7 @@ func Undeliverable(self string, call *msg.Assigned) msg.TaskResult {
 	}
 }
 
+// group returns the concurrency group of a call, and makes it if need be.
 func (h *actor) group(a *attempt) *concurrencyGroup {
 	name := a.class.opts.Method.Group
 	for _, g := range h.groups {

@@ -60,6 +60,8 @@ func (cl *Class) SendAhead(entry *rank.Entry, from msg.Backlog) {
 	}
 }
 
+// goesAhead reports whether tasks of the class may now be queued on busy workers: they are short, have
+// no option that forbids it, and no blocked task waits for a CPU.
 func (cl *Class) goesAhead() bool {
 	if o := &cl.opts; o.MaxCalls > 0 || o.Generator || o.Timeout > 0 || o.Actor != nil {
 		return false
@@ -68,8 +70,8 @@ func (cl *Class) goesAhead() bool {
 	return short && cl.runs >= cl.aheadFrom && len(cl.workers) > 0 && len(cl.x.resume) == 0
 }
 
-// printed keeps the next tasks of a class from being sent ahead. Output is filed under the task that
-// seems to run, and that is certain only while a worker has just one.
+// printed keeps the next tasks of a class from being sent ahead, because one has written output. Output
+// is filed under the task that seems to run, and that is certain only while a worker has just one.
 func (x *Executor) printed(e *msg.Printed) {
 	if w := x.workers[e.Worker]; w != nil && len(w.queue) > 0 {
 		cl := w.queue[0].class
@@ -77,17 +79,20 @@ func (x *Executor) printed(e *msg.Printed) {
 	}
 }
 
+// takesAhead reports whether more tasks may be queued behind the one that the worker runs.
 func (w *worker) takesAhead() bool {
 	return !w.noAhead && w.state == busy && w.queue[0].state == raygo.Running && w.maxCalls == 0
 }
 
-// nextGoesAhead is false for a task that needs a fetch, so that tasks begin in the order given.
+// nextGoesAhead reports whether the backlog has a next task that may be sent ahead. One that needs a
+// fetch may not, so that tasks begin in the order given.
 func (cl *Class) nextGoesAhead(from msg.Backlog) bool {
 	waiting, next := cl.waiting(from)
 	return waiting > 0 && !next.Reads && (from == nil || from.MayGoAhead())
 }
 
-// recallDue asks for what waits behind a task that turned out to be long.
+// recallDue is a timer. It asks the worker to return its queued tasks if the one in front has run for
+// recallAfter.
 func (w *worker) recallDue() {
 	w.recallTimed = false
 	if len(w.queue) < 2 || w.state != busy {
@@ -117,6 +122,7 @@ func (x *Executor) returned(e *msg.Returned) {
 	}
 }
 
+// takeBack takes an attempt that has not begun off the worker, to be queued again.
 func (w *worker) takeBack(a *attempt) {
 	w.detach(a)
 	w.calls--

@@ -21,7 +21,8 @@ const (
 // queue, bound to a worker that starts, or in a worker's queue.
 type attempt struct {
 	msg.Assigned
-	class  *Class
+	class *Class
+	// ticket is the attempt's element in its class's queue, where it waits for a slot.
 	ticket ready.Ticket
 	state  raygo.TaskState
 
@@ -82,7 +83,8 @@ func (cl *Class) newAttempt() *attempt {
 	return &attempt{class: cl}
 }
 
-// admit enters an attempt whose Assigned is filled in.
+// admit adds an attempt, whose Assigned is filled in, to its job. It replaces an earlier attempt of the
+// same task.
 func (a *attempt) admit() {
 	j := a.class.job
 	a.state, a.mark = raygo.PendingNodeAssignment, a.Award
@@ -128,6 +130,7 @@ func (w *worker) give(a *attempt) {
 	a.fetch()
 }
 
+// fetch asks the peer to bring the attempt's stored arguments here, and to keep them until unpin.
 func (a *attempt) fetch() {
 	a.state, a.pinned = raygo.PendingArgsFetch, true
 	a.class.x.step.Emit(&msg.Fetch{Task: a.Task, Award: a.mark, Objects: a.stored, Sources: a.Sources})
@@ -140,6 +143,7 @@ func (a *attempt) unpin() {
 	}
 }
 
+// execute sends an attempt whose arguments are here to the worker's process.
 func (w *worker) execute(a *attempt) {
 	a.state = raygo.SubmittedToWorker
 	if w.queue[0] == a {
@@ -288,7 +292,7 @@ func ofWorker(status raygo.Status) raygo.Status {
 	return status
 }
 
-// recycle keeps a record to which nothing points any more.
+// recycle keeps the attempt's record for reuse. Nothing may point to it any more.
 func (a *attempt) recycle() {
 	if x := a.class.x; len(x.spare) < spareMost {
 		*a = attempt{}
@@ -390,6 +394,7 @@ func (a *attempt) end(r msg.TaskResult) {
 	a.class.x.host.Report(r)
 }
 
+// failureOf returns the failure to record for a result, or zero if it has none.
 func failureOf(r *msg.TaskResult) msg.Value {
 	switch {
 	case len(r.Outcomes) > 0 && !r.Outcomes[0].IsCheckpoint():
@@ -402,6 +407,8 @@ func failureOf(r *msg.TaskResult) msg.Value {
 	return msg.Value{}
 }
 
+// forget marks the attempt as over, and takes it out of its job and its class's queue. It reports
+// nothing, and leaves the attempt on its worker.
 func (a *attempt) forget() {
 	if a.serves && !a.over {
 		a.class.job.serving--

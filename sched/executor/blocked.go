@@ -9,8 +9,10 @@ import (
 )
 
 const (
-	hintBlocked = 8 // a program is told once when it has so many blocked workers for each CPU
-	crowdReads  = 4 // see crowded
+	// hintBlocked is the number of blocked workers for each CPU at which a program gets a hint, once.
+	hintBlocked = 8
+	// crowdReads multiplies the limit of Class.crowded for tasks that read stored values.
+	crowdReads = 4
 
 	whyCrowded = "room in the object store: other tasks of its job wait for some already"
 	whyPaused  = "CPU (paused generators keep it from other generators until their items are taken)"
@@ -47,6 +49,8 @@ func (x *Executor) argsWait(e *msg.ArgsWait) {
 	}
 }
 
+// block marks the worker as blocked, and lends its task's CPU back to the ledger. awaitsStore says that
+// it waits for room in the object store.
 func (w *worker) block(awaitsStore bool) {
 	w.leaveClass()
 	w.queue[0].slot.lend()
@@ -54,6 +58,7 @@ func (w *worker) block(awaitsStore bool) {
 	setCounted(&w.awaitsStore, &w.x.storeWaiters, awaitsStore)
 }
 
+// unblocked queues a task whose wait is over to get its CPU back: see Resume.
 func (x *Executor) unblocked(e *msg.Unblocked) {
 	a := x.onWorker(e.Worker, e.Task, e.Award)
 	if a != nil && a.worker.state == blocked && !slices.Contains(x.resume, a) {
@@ -77,8 +82,9 @@ func (x *Executor) resumesIn(l *ledger) bool {
 	return slices.ContainsFunc(x.resume, func(a *attempt) bool { return a.slot.ledger == l })
 }
 
-// takeCPUBack reports whether a blocked task may go on. If bundles or actors have taken its CPU, it goes
-// on without one, since it may be the task that is to end them.
+// takeCPUBack gives a blocked task its CPU back if that is free, and reports whether the task may go on.
+// If bundles or actors have taken the CPU, it goes on without one, since it may be the task that is to
+// end them.
 func (a *attempt) takeCPUBack() bool {
 	x, l, lent := a.class.x, a.slot.ledger, a.class.demand.cpuOnly()
 	if fits, _ := x.makeRoom(l, &lent, nil); fits {
@@ -140,9 +146,10 @@ func (cl *Class) crowded(next msg.NextTask) bool {
 	return n >= crowdReads*cl.x.cpus() || n >= cl.x.cpus() && !next.Reads
 }
 
-// keptForPaused reports whether a generator could start only with CPU that paused ones of its job have lent. It
-// would pause too, so the limit that is to bound their memory would bound nothing. Other tasks may have that
-// CPU, because the consumer may need them before it takes the next item.
+// keptForPaused reports whether a generator could start only with CPU that paused generators of its job
+// have lent. Those wait for their consumers. The new one would pause too, so ever more would start and
+// fill the memory. Other tasks may have that CPU, because a consumer may need them before it takes the
+// next item.
 func (cl *Class) keptForPaused() bool {
 	if !cl.opts.Generator || cl.demand.cpu == 0 {
 		return false
@@ -156,6 +163,7 @@ func (cl *Class) keptForPaused() bool {
 	return lent > 0 && cl.led.free[cpu]-lent < cl.demand.cpu
 }
 
+// adviseOnBlocking gives the program a hint, once, if many of its workers are blocked on results.
 func (j *Job) adviseOnBlocking() {
 	limit := hintBlocked * j.x.cpus()
 	if j.advisedBlocked || j.workers < limit {

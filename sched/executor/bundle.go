@@ -30,9 +30,11 @@ type placementGroup struct {
 // bundle is one bundle of a placement group on this machine. It is open until the group's owner unreserves
 // it or its job ends. Its resources go back once it is closed and nothing runs in it.
 type bundle struct {
-	job     *Job
-	holding msg.Holding // names the try to place the group that has reserved this bundle
-	index   int         // its position in the group
+	job *Job
+	// holding names the group, and the try to place it that has reserved this bundle.
+	holding msg.Holding
+	// index is the bundle's position in its group.
+	index int
 
 	// slot holds the bundle's resources in the machine's ledger. led hands the same resources out
 	// to the group's tasks.
@@ -46,14 +48,15 @@ type bundle struct {
 type request struct {
 	msg.Reserve
 
-	// class is a stand-in whose demand is the sum of the bundles, so that the request can have a
-	// claim.
+	// class is a stand-in whose demand is the sum of the bundles, so that resources can be set aside for
+	// the request as for a class: see claim.go.
 	class *Class
 
 	// timed is true while a timer is set to try the request again.
 	timed bool
 }
 
+// group returns the record of a placement group, and makes it if need be.
 func (x *Executor) group(id raygo.TaskID) *placementGroup {
 	if x.groups[id] == nil {
 		x.groups[id] = &placementGroup{}
@@ -129,7 +132,8 @@ func (cl *Class) pacesStarts() bool {
 // kinds counts the resources that the bundle has some of.
 func (b *bundle) kinds() int { return len(b.slot.demand.amounts) + min(1, len(b.slot.gpus)) }
 
-// Survey says how much room there is for bundles.
+// Survey answers an owner that plans a placement group. It says what is free now, counting leases as
+// free, and what will be free once the tasks younger than m.Patience have ended.
 func (x *Executor) Survey(m *msg.Survey) *msg.Room {
 	room := &msg.Room{Job: m.Job, Round: m.Round}
 	if x.draining {
@@ -357,7 +361,7 @@ func (b *bundle) mayGo() {
 	}
 }
 
-// Holdings names the job's open bundles.
+// Holdings names the reservations to which the job's open bundles belong.
 func (j *Job) Holdings() (all []msg.Holding) {
 	for _, b := range j.x.bundles {
 		if b.job == j && !b.closed {

@@ -7,7 +7,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// leastInterval keeps a tiny interval from filling the peer's time with timers.
+// leastInterval is the shortest time between two periodic checkpoints of an actor. It keeps a tiny
+// CheckpointEvery from filling the peer's time with timers.
 const leastInterval = 10 * time.Millisecond
 
 // HandOverActors has the job's actors with checkpoints save their last one, since this peer drains.

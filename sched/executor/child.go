@@ -20,6 +20,7 @@ func (w *worker) awaitChild() {
 	x.childUntil = w.childUntil
 }
 
+// awaitsChild reports whether the CPU that the worker has lent is still kept for a child.
 func (w *worker) awaitsChild() bool { return w.state == blocked && w.x.step.Now.Before(w.childUntil) }
 
 // mayBeChild reports whether a task of a class is deeper in the same job than the worker's.

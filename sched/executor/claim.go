@@ -24,10 +24,11 @@ const (
 	whyClaimed = "resources (the free ones are reserved for a task that has waited longer)"
 )
 
-// claim is a class's right to what falls free.
+// claim is a class's right to the resources that fall free, until there is enough for one task.
 type claim struct {
 	class *Class
-	next  msg.NextTask
+	// next describes the task for which resources are set aside.
+	next msg.NextTask
 
 	// longest is the longest run that has ended here while the claim stood. It is the guess for a
 	// class that has not run yet.
@@ -72,7 +73,8 @@ func (cl *Class) claimMet() {
 	cl.dropClaim()
 }
 
-// slotWasHeld learns how long a task of the class may be in the way of a claim.
+// slotWasHeld notes that a task of the class held its slot for d. The longest such time is the estimate
+// of how long a task would delay a claim: see backfills.
 func (cl *Class) slotWasHeld(d time.Duration) {
 	cl.longest = max(cl.longest, d)
 	for _, c := range cl.x.claims {

@@ -24,7 +24,7 @@ type Class struct {
 	x   *Executor
 	job *Job
 
-	// id is this peer's number for the class. number is the owner's, which bids and stands must
+	// id is this peer's number for the class. number is the owner's, which messages to the owner must
 	// name.
 	id     msg.ClassID
 	number msg.ClassID
@@ -52,6 +52,7 @@ type Class struct {
 	// refusal says why the class can never run on this machine, and is "" if it can.
 	refusal string
 
+	// closed is set by Close. DropClosed then takes the class out of its job.
 	closed bool
 
 	// lacks names what was missing the last time that the class found no room. It serves only to
@@ -88,8 +89,8 @@ type Class struct {
 	// queue has the assigned tasks that have no slot yet.
 	queue ready.Queue
 
-	// seen counts the tasks that this owner has assigned. A Stand names it, so that the owner knows
-	// which of its tasks the Stand accounts for.
+	// seen counts the tasks that this owner has assigned. Each msg.Stand, the report of what the class
+	// has here, names it, so that the owner knows which of its tasks the report accounts for.
 	seen uint64
 
 	// call is the owner's last call for bids, which stands until callUntil. Its Want counts down as
@@ -172,13 +173,14 @@ func (cl *Class) Refuses(selector string) (why string, never bool) {
 	return "", false
 }
 
-// Share is the job's part of this machine, and the resources that the class would take of it.
+// Share returns the counter of the job's slots, and a bit for each resource that the class needs.
 func (cl *Class) Share() (share *rank.Share, uses uint64) { return &cl.job.share, cl.demand.uses }
 
 // Room reports whether a task could start now.
 func (cl *Class) Room(next msg.NextTask) bool { return cl.room(next, cl.hasSlot()) }
 
-// room is the one test behind starts and offers, for any owner. It notes what is lacking.
+// room reports whether a task could start now, and notes in cl.lacks why not. Both starts and offers
+// depend on this one test, for any owner.
 func (cl *Class) room(next msg.NextTask, hasSlot bool) bool {
 	lacks := cl.lacking(next, hasSlot)
 	if lacks != "" {

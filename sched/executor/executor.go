@@ -15,11 +15,11 @@ import (
 type Host interface {
 	// Report tells a task's owner how an attempt ended, once. It must not call the executor.
 	Report(r msg.TaskResult)
-	// Stand tells an owner at another peer what it has here of a class.
+	// Stand sends an owner at another peer the number of leases and tasks that a class has here.
 	Stand(job raygo.JobID, s msg.Stand)
 	// Send gives a job's owner a Bid or a Yielded.
 	Send(job raygo.JobID, m msg.Message)
-	// Discard is given what an attempt made that no longer counts.
+	// Discard takes the values of an attempt that no longer counts, so that stored ones are deleted.
 	Discard(task raygo.TaskID, made []msg.Outcome)
 	// Attach makes a worker a process of its job. It reports false if the ID is taken.
 	Attach(job raygo.JobID, proc raygo.ProcID) bool
@@ -78,9 +78,10 @@ type Executor struct {
 	// leased has exactly the classes that have leases, at most maxLeased.
 	leased []*Class
 
-	// bidding has the classes that owe their owner a Bid, and standing those that owe it a Stand.
-	// Flush sends those at the end of the step, and empties both.
-	bidding  []*Class
+	// bidding has the classes that owe their owner a Bid.
+	bidding []*Class
+	// standing has the classes that owe their owner a Stand, the report of their leases and tasks. Flush
+	// sends both kinds of message at the end of the step, and empties both lists.
 	standing []*Class
 
 	// faults are the reasons why this machine cannot run some tasks, oldest first and at most

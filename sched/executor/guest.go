@@ -38,9 +38,10 @@ func (g guest) SendAhead() {
 	}
 }
 
-// Suspend ends the claim. The next turn makes it again.
+// Suspend stops setting resources aside for the class. Its next turn does so again.
 func (g guest) Suspend() { g.Unclaim() }
 
+// startAssigned starts the first task in the class's queue if there is room, and reports whether it did.
 func (cl *Class) startAssigned() bool { return cl.Room(cl.next()) && cl.Start(nil) }
 
 // next describes the task for which another peer wants room.
@@ -51,7 +52,8 @@ func (cl *Class) next() msg.NextTask {
 	return msg.NextTask{Depth: cl.call.Depth, Reads: cl.call.Reads}
 }
 
-// rerank must follow each change of the queue or the call.
+// rerank tells the ranking what the class needs now. It must follow each change of the queue or the
+// call.
 func (cl *Class) rerank() {
 	wanted := cl.refusal == "" && (cl.queue.Len() > 0 || cl.call.Want > 0)
 	if !wanted {
@@ -87,6 +89,7 @@ func (cl *Class) Called(m *msg.Call) {
 	cl.rerank()
 }
 
+// endCall stops offering slots for the owner's call for bids.
 func (cl *Class) endCall() {
 	cl.call.Want = 0
 	cl.Unclaim()
@@ -131,6 +134,7 @@ func (cl *Class) Assign(m *msg.Assign) {
 	}
 }
 
+// enqueue has an assigned task wait for a slot, and sets the timer that hands it back if none comes.
 func (cl *Class) enqueue(a *attempt, front bool) {
 	a.state = raygo.PendingNodeAssignment
 	cl.queue.Push(&a.ticket, front)
@@ -170,6 +174,7 @@ func (cl *Class) Recall(n int) {
 	cl.sendStandLater()
 }
 
+// handBack reports up to n queued tasks to their owner as not started, the last ones first.
 func (cl *Class) handBack(n int) {
 	for range min(n, cl.queue.Len()) {
 		attemptOf(cl.queue.Tail()).end(msg.TaskResult{Status: raygo.StatusNotStarted})

@@ -9,8 +9,10 @@ import (
 )
 
 const (
-	maxFaults = 16              // that are remembered; the oldest gives way
-	faultTTL  = 5 * time.Minute // a fault of an ended job is shown so long after it was last met
+	// maxFaults bounds the faults that are remembered. The oldest is dropped first.
+	maxFaults = 16
+	// faultTTL is how long a fault of an ended job is shown after it last happened.
+	faultTTL = 5 * time.Minute
 )
 
 // Fault is a reason why this machine cannot run tasks of a job. A peer with one is unhealthy.
@@ -51,6 +53,7 @@ func (x *Executor) Faults(now time.Time) (all []Fault) {
 	return all
 }
 
+// noteFault records a fault, or updates its reason and time if it is known.
 func (x *Executor) noteFault(key faultKey, what, reason string) {
 	i := slices.IndexFunc(x.faults, func(f fault) bool { return f.key == key })
 	if i < 0 {

@@ -127,6 +127,7 @@ func (j *Job) End(reason string, force bool) {
 	j.mayBeVacated()
 }
 
+// mayBeVacated drops the record of a job that has ended and has no worker left, and tells the host.
 func (j *Job) mayBeVacated() {
 	if j.ended && j.workers == 0 && j.x.jobs[j.id] == j {
 		delete(j.x.jobs, j.id)
@@ -187,6 +188,7 @@ func (j *Job) Credit(m *msg.CreditTask) {
 	}
 }
 
+// sorted returns the job's attempts by the ID of their task.
 func (j *Job) sorted() []*attempt {
 	byID := func(a, b *attempt) int { return slices.Compare(a.Task[:], b.Task[:]) }
 	return slices.SortedFunc(maps.Values(j.attempts), byID)

@@ -16,7 +16,7 @@ import (
 // offerFor is how long an offered slot is held.
 const offerFor = 2 * time.Second
 
-// whyNoBid is "" if slots may be offered, now or later.
+// whyNoBid says why this peer offers the class no slots at all. It is "" if it may, now or later.
 func (cl *Class) whyNoBid() string {
 	if cl.x.draining {
 		return "it is draining"
@@ -78,6 +78,7 @@ func (x *Executor) Flush() {
 	x.bidding, x.standing = x.bidding[:0], x.standing[:0]
 }
 
+// sendStandLater has Flush tell the owner how many leases and tasks the class has here.
 func (cl *Class) sendStandLater() {
 	if !cl.mustStand {
 		cl.mustStand = true
@@ -104,12 +105,13 @@ func (cl *Class) Bid() msg.Bid {
 	return b
 }
 
-// dismissOwner ends all that the class's owner has here, apart from its tasks.
+// dismissOwner ends the owner's call for bids, its offers and its leases. Its tasks stay.
 func (cl *Class) dismissOwner() {
 	cl.Free()
 	cl.endLeases()
 }
 
+// hasSlot reports whether an offer or a lease holds resources for the class's next task.
 func (cl *Class) hasSlot() bool { return len(cl.leases)+len(cl.offers) > 0 }
 
 // takeSlot takes an offer, else a lease, else free resources. The owner may have meant the other kind.
@@ -161,6 +163,7 @@ func (cl *Class) freeSlot(slot *reservation) {
 // maxLeased bounds the classes that have leases. Resources do not, since a class may ask for none.
 const maxLeased = 64
 
+// leaseDue is a timer. It ends the class's leases if none was added for msg.LeaseIdle.
 func (cl *Class) leaseDue() {
 	if rest := cl.leasesUntil.Sub(cl.x.step.Now); rest > 0 && len(cl.leases) > 0 {
 		cl.x.step.After(rest, cl.leaseDue)
@@ -170,8 +173,8 @@ func (cl *Class) leaseDue() {
 	cl.endLeases()
 }
 
-// makeRoom is how anybody finds out whether a demand fits, a new task or one that goes on: if it does
-// not, the leases in its way end first. Those of except are kept. It returns what is still lacking.
+// makeRoom reports whether a demand fits the ledger, and if not, which resource is short. If it does not
+// fit at first, the leases that use its resources are ended, but for those of the class except.
 func (x *Executor) makeRoom(l *ledger, d *demand, except *Class) (fits bool, lacks string) {
 	fits, lacks = l.fits(d)
 	if fits || len(x.leased) == 0 {
@@ -185,7 +188,7 @@ func (x *Executor) makeRoom(l *ledger, d *demand, except *Class) (fits bool, lac
 	return l.fits(d)
 }
 
-// revokeLeases ends leases before the owner expects it.
+// revokeLeases ends the class's leases before their time, and tells the owner.
 func (cl *Class) revokeLeases() {
 	cl.endLeases()
 	cl.sendStandLater()

@@ -49,6 +49,7 @@ func (d *demand) cpuOnly() demand {
 	return demand{cpu: d.cpu, amounts: []amount{{cpu, d.cpu}}, uses: usesBit(cpu) | d.uses&bundleBit}
 }
 
+// amount is a quantity of the resource that has this index in the ledger.
 type amount struct {
 	index int
 	q     raygo.Quantity

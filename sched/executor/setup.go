@@ -14,14 +14,18 @@ import (
 //	probing   a probe starts. No slot is offered or given.
 //	refusing  startTries starts in a row have failed. A task that comes is reported at once with
 //	          CodeSetup, which tells its owner to avoid this peer: see place.Class.Refuse.
-//	resting   no probe runs. The next demand starts one.
+//	idle      no probe runs. The next demand starts one.
 //
 // The first worker that starts ends all this.
 const (
-	startTries  = 3               // failed starts in a row before tasks are refused
-	refuseFor   = time.Second     // tasks are refused so long after the first, before the next probe
-	failureTTL  = time.Minute     // a failure that no task has met for so long is checked again
-	programWait = 3 * time.Second // a task waits so long for the job's program before it goes back
+	// startTries is the number of failed starts in a row after which tasks are refused.
+	startTries = 3
+	// refuseFor is how long tasks are refused after the first refusal, before the next probe.
+	refuseFor = time.Second
+	// failureTTL is how long a failure stands if no task meets it.
+	failureTTL = time.Minute
+	// programWait is how long a task waits for the job's program before it goes back to its owner.
+	programWait = 3 * time.Second
 )
 
 // workerKind is the workers of a job that start in the same way: a poolKey without the choice of GPUs.
@@ -43,6 +47,7 @@ func (cl *Class) workerKind() workerKind {
 
 // startFailure is the state of a kind of worker whose last start has failed, or is held up.
 type startFailure struct {
+	// reason says why the last start failed or is held up.
 	reason string
 
 	// tries counts the failed starts in a row. Workers that were started together count as one.
@@ -59,7 +64,8 @@ type startFailure struct {
 	refusedInPass uint64
 }
 
-// startFailure is nil if workers for the class start, or one is idle and so none has to.
+// startFailure returns why workers for the class do not start. It is nil if they do, or if one is idle
+// and so none has to.
 func (cl *Class) startFailure() *startFailure {
 	if len(cl.job.startFailures) == 0 {
 		return nil

@@ -27,9 +27,12 @@ type TaskView struct {
 	// Given is when the task began here, or was sent to Peer. It is zero before either.
 	Given time.Time
 
+	// NoEvents says that the task's class has the option of that name.
 	NoEvents bool
-	Demand   map[string]float64
-	Reason   string
+	// Demand is the resources that the task needs, and Reason says why it waits. The executor leaves
+	// both empty.
+	Demand map[string]float64
+	Reason string
 
 	// Peer is the other peer that has the task. It is "" if the task is here or has no place.
 	Peer string
@@ -128,6 +131,7 @@ func (cl *Class) Why(waiting int) string {
 type Demand struct {
 	Class    msg.ClassID
 	Function string
+	// Shape is the resources that one task needs.
 	Shape    map[string]float64
 	Strategy raygo.Strategy
 	Count    int
@@ -156,7 +160,9 @@ func (cl *Class) Demand(from msg.Backlog) Demand {
 // Waiting counts the job's tasks that wait for a slot, at an owner on this machine too.
 func (j *Job) Waiting() int { return j.share.Waiting() }
 
-// Counts counts the job's attempts: not reported yet, with a slot or sent ahead, and ended for others.
+// Counts returns the numbers of the job's attempts that are not reported yet, that have a slot or were
+// sent ahead, and that have finished and failed here for an owner at another peer. Actors whose
+// constructor has returned are in neither of the first two.
 func (j *Job) Counts() (pending, running, finished, failed int) {
 	return len(j.attempts) - j.serving, max(0, j.running-j.serving), j.finished, j.failed
 }
@@ -201,7 +207,8 @@ type WorkerView struct {
 	// Actor is the actor whose process the worker is. It is zero for a worker of the pool.
 	Actor raygo.TaskID
 
-	// Resting is set for an actor that has checkpoints and no call, to its options. It can move at no loss.
+	// Resting has the options of an idle actor that has checkpoints and is in no placement group, and is
+	// nil for other workers. Such an actor can move to another peer at no loss.
 	Resting *raygo.Options
 
 	// Class, Attempt and Began describe the task that the worker executes.

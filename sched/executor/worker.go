@@ -114,8 +114,10 @@ type worker struct {
 	recallTimed, idleTimed bool
 }
 
+// executes reports whether the worker has begun a task and is not stopping. It may be blocked.
 func (w *worker) executes() bool { return w.state == busy || w.state == blocked }
 
+// count counts the workers of the pool for which is returns true. It leaves out actors.
 func (x *Executor) count(is func(*worker) bool) (n int) {
 	for _, w := range x.order {
 		if is(w) {
@@ -125,10 +127,13 @@ func (x *Executor) count(is func(*worker) bool) (n int) {
 	return n
 }
 
-// cpus is how many workers one pool keeps warm, and keptWarm how many all pools do.
-func (x *Executor) cpus() int     { return max(1, int(x.led.total[cpu]/raygo.Unit)) }
+// cpus is the number of whole CPUs, at least 1. So many idle workers of one poolKey are kept warm.
+func (x *Executor) cpus() int { return max(1, int(x.led.total[cpu]/raygo.Unit)) }
+
+// keptWarm is how many idle workers are kept warm in all.
 func (x *Executor) keptWarm() int { return max(x.cpus(), x.cfg.MaxWorkers/warmShare) }
 
+// pool returns the key of the workers that can run the class on the given GPUs.
 func (cl *Class) pool(gpus []string) poolKey {
 	key := poolKey{job: cl.job.id, env: cl.env, gpus: strings.Join(gpus, ",")}
 	if cl.x.cfg.HoldMemory {
@@ -169,9 +174,10 @@ func (cl *Class) findWorker(key poolKey) (found *worker) {
 	return found
 }
 
-// canStartWorker keeps the bound of processes. At the bound an idle worker of another pool makes
-// room, one without refs if possible. Otherwise a task may exceed the bound only if it is deeper
-// than all that have begun, or all are blocked. So work goes on however many parents wait.
+// canStartWorker reports whether a worker may be started for a task of that depth. At MaxWorkers it
+// stops an idle worker to make room, one without refs if possible. If none is idle, a task may exceed
+// the bound only if it is deeper than all that have begun, or all are blocked. So work goes on however
+// many parents wait.
 func (x *Executor) canStartWorker(depth int32) bool {
 	live, deepest, stuck := 0, int32(-1), true
 	var spare *worker
@@ -229,7 +235,8 @@ func (x *Executor) workerStarted(e *msg.WorkerStarted) {
 	w.next()
 }
 
-// next decides what becomes of a worker that may have run out of tasks.
+// next moves on a worker whose queue may be empty. It stops the worker if that has reached MaxCalls,
+// gives it a task that waits for another worker's start, or else leaves it idle.
 func (w *worker) next() {
 	x := w.x
 	if len(w.queue) > 0 || w.state == stopping {
@@ -343,6 +350,8 @@ func (w *worker) preempted(a *attempt, e *msg.WorkerGone) bool {
 	return w.sawDrain && w.killedFor == nil && e.OOM == "" && a.class.opts.MaxRetries != 0
 }
 
+// causeOfDeath returns the failure of the attempt that a worker ran when its process ended. It also
+// counts a kill for memory by the kernel.
 func (w *worker) causeOfDeath(a *attempt, e *msg.WorkerGone) *raygo.Failure {
 	switch {
 	case w.killedFor != nil:
@@ -354,6 +363,7 @@ func (w *worker) causeOfDeath(a *attempt, e *msg.WorkerGone) *raygo.Failure {
 	return raygo.Fail(raygo.CodeWorkerCrashed, "its worker process %d ended: %s", w.pid, e.Reason)
 }
 
+// forget drops the record of a worker whose process has ended.
 func (w *worker) forget() {
 	setCounted(&w.awaitsStore, &w.x.storeWaiters, false)
 	delete(w.x.workers, w.id)

@@ -53,9 +53,9 @@ type Copy struct {
 	// stalledSince is when the owner last became unable to commit.
 	stalledSince time.Time
 
-	// held queues the actions that a tied job holds back: see Hold. They are kept here, and not in
-	// the log, so that they can be released if the followers die. released counts those that have
-	// left the queue.
+	// held queues the actions that wait for a commit while Tied is true: see Hold. They are kept here,
+	// and not in the log, so that they can be released if the followers die. released counts those that
+	// have left the queue.
 	held     []func()
 	released int
 
@@ -67,6 +67,7 @@ type Copy struct {
 	closedBy time.Time
 }
 
+// newCopy makes the record of a job's log. The caller must set its log.
 func (f *Jobs) newCopy(id raygo.JobID) *Copy {
 	c := &Copy{f: f, id: id, recheck: true}
 	f.copies[id] = c
@@ -254,6 +255,7 @@ func (c *Copy) drop(why error) {
 	}
 }
 
+// peerChanged tells the log that a peer's link or traits have changed, and has the executors reviewed.
 func (c *Copy) peerChanged(peer string) {
 	c.touch().PeerChanged(peer)
 	c.recheck = true
@@ -282,6 +284,8 @@ func (h host) Reset() { h.state = job.New(h.id) }
 
 func (h host) Lead() { h.elected = true }
 
+// MembersChanged has the executors reviewed, and stops the log being lazy if a member is of an older
+// release.
 func (h host) MembersChanged() {
 	h.recheck = true
 	for _, m := range h.log.Members() {

@@ -135,6 +135,7 @@ func New(cfg msg.Config, step *msg.Step, peers *presence.Table, core Core) *Jobs
 	}
 }
 
+// send sends a message to a peer, or drops it if there is no link.
 func (f *Jobs) send(peer string, m msg.Message) {
 	if f.links[peer] != nil {
 		f.step.Emit(&msg.Send{To: peer, Msg: m})
@@ -144,9 +145,10 @@ func (f *Jobs) send(peer string, m msg.Message) {
 // Stopped reports whether this peer has given up its part in all logs.
 func (f *Jobs) Stopped() bool { return f.stopped }
 
-// Copies returns all of them, in order.
+// Copies returns the logs that this peer keeps, by job ID.
 func (f *Jobs) Copies() []*Copy { return inOrder(f.copies) }
 
+// inOrder returns the values of a map by job ID.
 func inOrder[T any](m map[raygo.JobID]T) (all []T) {
 	for _, id := range slices.SortedFunc(maps.Keys(m), func(a, b raygo.JobID) int {
 		return bytes.Compare(a[:], b[:])
@@ -156,7 +158,7 @@ func inOrder[T any](m map[raygo.JobID]T) (all []T) {
 	return all
 }
 
-// PeerUp says that a peer is in reach, or that it has changed. The table knows it already.
+// PeerUp says that a peer is in reach, or that it has changed. The presence table must know it already.
 func (f *Jobs) PeerUp(peer string, traits Traits) {
 	l := f.links[peer]
 	if l != nil {
@@ -194,7 +196,8 @@ func (f *Jobs) Leaving(peer string) {
 	}
 }
 
-// PeerChanged acts on the table's row of a peer without a link.
+// PeerChanged acts on a change in the presence table for a peer without a link: the link has just ended,
+// or the peer has become suspect or is gone.
 func (f *Jobs) PeerChanged(peer string) {
 	hadLink := f.links[peer] != nil
 	delete(f.links, peer)
@@ -348,7 +351,7 @@ func (f *Jobs) saved(e *msg.Saved) {
 	}
 }
 
-// owns handles a peer's word that it owns a job.
+// owns handles a peer's announcement that it owns a job.
 func (f *Jobs) owns(from string, m *msg.Owns) {
 	s := f.sessions[m.Job]
 	if m.NoLog && m.Session == 0 && (s == nil || s.owner != from || s.last.Term != 0) {

@@ -12,12 +12,19 @@ import (
 
 // Traits say what part a linked peer can take in the log of a job.
 type Traits struct {
-	Works     bool // It offers CPUs.
-	Leaving   bool // It drains.
-	Transient bool // Its machine may go at any time.
-	Client    bool // It is transient, and may know its own user's jobs only.
-	Older     bool // It is of an older release, without msg.FeatureGrace.
-	Resting   bool // Its connection is closed while idle, so a message to it costs a dial.
+	// Works says that the peer offers CPUs.
+	Works bool
+	// Leaving says that it drains.
+	Leaving bool
+	// Transient says that its machine may go at any time.
+	Transient bool
+	// Client says that it offers no resources. It is transient too, and may know its own user's jobs
+	// only.
+	Client bool
+	// Older says that it is of a release without msg.FeatureGrace.
+	Older bool
+	// Resting says that its connection is closed while idle, so a message to it costs a dial.
+	Resting bool
 }
 
 // stays reports whether the peer can be expected to remain in the cluster and do work, so that it could own
@@ -113,7 +120,8 @@ func (f *Jobs) stayers(id raygo.JobID) []string {
 	return peers
 }
 
-// weight is FNV-1a, mixed as in MurmurHash3 since FNV leaves the high bits of short inputs alike.
+// weight is a peer's rendezvous score for a job. It is FNV-1a, mixed as in MurmurHash3 since FNV leaves
+// the high bits of short inputs alike.
 func weight(id raygo.JobID, peer string) uint64 {
 	h := uint64(0xcbf29ce484222325)
 	for _, b := range append(id[:], peer...) {

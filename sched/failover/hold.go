@@ -45,8 +45,9 @@ func (c *Copy) release(n int) {
 	}
 }
 
-// unprotected reports whether a tied job lacks a majority only because followers have died. Its program
-// then goes on as one without a log would. Followers that are merely silent may elect another owner.
+// unprotected reports whether the job's program would end with this owner (Tied), and the log lacks a
+// majority only because followers have died. The program then goes on as one without a log would.
+// Followers that are merely silent do not count, since they may elect another owner.
 func (c *Copy) unprotected() bool {
 	mayRun := func(peer string) bool { return c.f.peers.Get(peer).Proof <= msg.ProofGrace }
 	return c.Stalled() && c.Tied() && !slices.ContainsFunc(c.log.WaitsFor(), mayRun)

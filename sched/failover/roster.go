@@ -62,6 +62,7 @@ type executor struct {
 	absent bool
 }
 
+// marks keeps, for each peer, its session and the number of its last message that the owner has applied.
 type marks interface {
 	Heard(peer string) replica.Mark
 	SetHeard(peer string, mark replica.Mark)
@@ -100,7 +101,7 @@ func (r *Roster) Opened(peer string) {
 	r.executors[peer].opening = !r.executors[peer].joined
 }
 
-// greet tells a peer who owns the job, and how far it has been heard.
+// greet sends a peer Owns, which says who owns the job and which of the peer's messages were applied.
 func (r *Roster) greet(peer string) {
 	if r.executors[peer] == nil {
 		r.executors[peer] = &executor{}
@@ -220,7 +221,7 @@ func (r *Roster) rejoin(peer string, session uint64) {
 	r.owner.Joined(peer, true)
 }
 
-// lacksJob handles a peer's word that it does not have the job open.
+// lacksJob handles a peer's answer that it does not have the job open.
 func (r *Roster) lacksJob(peer string) {
 	x := r.executors[peer]
 	r.log.closedAt(peer)
@@ -236,6 +237,7 @@ func (r *Roster) lacksJob(peer string) {
 	}
 }
 
+// admit marks a peer as joined. Its bids count once the log has committed its session.
 func (r *Roster) admit(peer string) {
 	x := &executor{joined: true, committed: r.log == nil || r.log.Tied()}
 	r.executors[peer] = x
@@ -252,6 +254,7 @@ func (r *Roster) Joined(peer string) bool {
 // Admitting reports whether a peer's session is not committed yet. Its bids have to wait: see strays.go.
 func (r *Roster) Admitting(peer string) bool { return r.Joined(peer) && !r.executors[peer].committed }
 
+// hear passes an Awaits or an Inventory of a joined peer to the owner, and drops that of any other.
 func (r *Roster) hear(peer string, m msg.Message) {
 	if !r.Joined(peer) {
 		return

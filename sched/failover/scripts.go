@@ -34,6 +34,7 @@ func (f *Jobs) OwnerlessSince(id raygo.JobID) time.Time {
 	return time.Time{}
 }
 
+// awaitsElection reports whether the job has no owner that can commit, and a follower is in reach.
 func (s *Session) awaitsElection() bool {
 	inReach := func(peer string) bool { return s.f.links[peer] != nil }
 	return !s.ownerless.IsZero() && slices.ContainsFunc(s.last.Followers, inReach)

@@ -18,7 +18,8 @@ func (s *Session) seek(peer string) {
 	}
 }
 
-// sought handles such a Rejoin. If this peer is not the owner yet, it greets the sender once it is.
+// sought handles a Rejoin by which a session looks for its owner. If this peer is not the owner yet, it
+// greets the sender once it is.
 func (f *Jobs) sought(from string, m *msg.Rejoin) {
 	f.links[from].seeksUntil = f.step.Now.Add(f.ownerWait())
 	if r := f.rosters[m.Job]; r != nil && r.log != nil && r.announced.Term > m.Term && r.executors[from] == nil {
@@ -37,8 +38,9 @@ func (c *Copy) audience() []string {
 	})
 }
 
-// isWorthTelling reports whether a peer in reach is told of an owner even if the log does not name it. A peer
-// whose release does not seek is, because its link never rests.
+// isWorthTelling reports whether a peer in reach is told of a new owner even if the log does not name
+// it: its connection is open anyway, or it has looked for an owner lately. That covers peers of a
+// release that does not seek, because their connections are never closed while idle.
 func (f *Jobs) isWorthTelling(peer string) bool {
 	l := f.links[peer]
 	return !l.Resting || f.step.Now.Before(l.seeksUntil)

@@ -96,6 +96,7 @@ func (s *Session) Close() {
 	}
 }
 
+// giveUp closes the job at this peer, and tells the owner that it is no longer open here.
 func (s *Session) giveUp(reason string) {
 	if s.f.sessions[s.job] == s {
 		s.f.send(s.owner, &msg.Rejoin{Job: s.job, Term: s.last.Term})
@@ -103,12 +104,14 @@ func (s *Session) giveUp(reason string) {
 	}
 }
 
+// timedOut closes the job here because no owner has come before until.
 func (s *Session) timedOut() {
 	s.giveUp("its owner, peer " + s.owner + ", is gone or unreachable, and no reachable peer has taken it over")
 }
 
-// Say tells the owner something, now or when there is one. The message is the session's from now on.
-// It must be one that the wire does not split. For a Submit, options are those of its class.
+// Say sends the owner a numbered message, now or when there is an owner, and keeps it until that is
+// confirmed. The caller must not change the message afterwards. It must be one that the wire does not
+// split. For a Submit, options are those of its class.
 func (s *Session) Say(m msg.Message, options *raygo.Options) { s.say(m, m, options) }
 
 // Report is Say for results. A Done also says how many slots the owner has here. That part is true only for
@@ -233,7 +236,7 @@ func (s *Session) linked(peer string) {
 	s.seek(peer)
 }
 
-// peerChanged acts on the row of a peer without a link.
+// peerChanged acts on a change in the presence of a peer without a link.
 func (s *Session) peerChanged(p msg.Presence) {
 	delete(s.offers, p.Peer)
 	switch {
@@ -246,7 +249,7 @@ func (s *Session) peerChanged(p msg.Presence) {
 	}
 }
 
-// choose accepts each offer that it can believe, and starts or stops waiting for an owner.
+// choose accepts each Owns in offers that it can believe, and starts or stops waiting for an owner.
 func (s *Session) choose() {
 	for {
 		peers := slices.Sorted(maps.Keys(s.offers))
@@ -337,7 +340,7 @@ func (s *Session) begin() {
 	s.f.send(s.owner, &msg.Rejoin{Job: s.job, Term: s.last.Term, Session: s.id, NoLog: s.last.NoLog})
 }
 
-// heard is how many of this session's messages a mark covers.
+// heard returns how many of this session's messages an owner with that mark has applied.
 func (s *Session) heard(mark replica.Mark) uint64 {
 	if mark.Session != s.id {
 		return 0

@@ -8,7 +8,7 @@ import (
 // Stored is the objects of another peer's job whose bytes are here. It follows what the owner is told.
 type Stored map[raygo.ObjectID]struct{}
 
-// Note takes a message for the owner.
+// Note updates the set by what a message to the owner says of stored objects.
 func (s Stored) Note(message msg.Message) {
 	switch m := message.(type) {
 	case *msg.Put:
@@ -39,6 +39,7 @@ func (s Stored) NoteResult(r *msg.TaskResult) {
 	}
 }
 
+// made adds an object if its value is stored under its own ID.
 func (s Stored) made(id raygo.ObjectID, v *msg.Value) {
 	if v.Kind == msg.Stored && v.Store == id {
 		s[id] = struct{}{}

@@ -60,7 +60,7 @@ func (c *Copy) Proclaim(owner Owner) *Roster {
 	return r
 }
 
-// announce tells the executors when the term, the followers or the owner's standing have changed.
+// announce sends the executors Owns if the followers, or the owner's ability to commit, have changed.
 func (c *Copy) announce() {
 	r, v := c.roster, c.View()
 	was := r.announced

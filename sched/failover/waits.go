@@ -27,7 +27,8 @@ type question struct {
 	cancel uint32
 }
 
-// asked is the number of the message that asked a question, and how to ask it again.
+// asked is an open question. n is the number of the message that asked it, and again is the message that
+// asks it again.
 type asked struct {
 	n     uint64
 	again msg.Message
@@ -44,7 +45,7 @@ func newWaits() *waits {
 	return &waits{questions: map[question]asked{}, results: map[raygo.ObjectID]result{}}
 }
 
-// asked notes the request with number n.
+// asked notes which answers the request with number n will have.
 func (w *waits) asked(n uint64, request msg.Request, options *raygo.Options) {
 	proc := request.Asker()
 	want := func(id raygo.ObjectID, mode raygo.WantMode) {
@@ -118,7 +119,8 @@ func (w *waits) answered(answer msg.Answer) bool {
 	return true
 }
 
-// again asks once more what messages up to number heard had asked. Later ones are repeated anyway.
+// again returns the messages that ask once more what those up to number heard had asked. Later ones are
+// repeated anyway.
 func (w *waits) again(jobID raygo.JobID, proc raygo.ProcID, heard uint64) (out []msg.Message) {
 	results := slices.SortedFunc(maps.Keys(w.results), job.ByObjectID)
 	results = slices.DeleteFunc(results, func(id raygo.ObjectID) bool { return w.results[id].n > heard })

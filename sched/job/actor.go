@@ -37,8 +37,8 @@ type Actor struct {
 	// incarnation do not count.
 	Restarts uint32
 
-	// Peer, PID and Repr describe the last incarnation whose constructor has returned: where it
-	// runs, its process, and the text by which it describes itself.
+	// Peer, PID and Repr describe the last incarnation whose constructor has returned: where it runs,
+	// its process, and the text by which it describes itself. They are zero before the first.
 	Peer string
 	PID  int
 	Repr string
@@ -81,6 +81,7 @@ type Actor struct {
 	calls map[*Task]struct{}
 }
 
+// actorName is the key under which a named actor or placement group is found.
 type actorName struct{ namespace, name string }
 
 // maxRepr bounds Actor.Repr, in bytes.
@@ -89,7 +90,7 @@ const maxRepr = 256
 // Class is the class of the actor's constructor.
 func (a *Actor) Class() *Class { return a.job.class(a.Number) }
 
-// Options are the actor's own.
+// Options returns the options that are particular to actors, such as the name.
 func (a *Actor) Options() *raygo.ActorOptions { return a.Class().Options.Actor }
 
 // Creation returns the actor's creation task. It is nil only for a dead actor.
@@ -151,7 +152,7 @@ func (s *State) AllNamed() []*Actor {
 	return slices.SortedFunc(maps.Values(s.named), func(a, b *Actor) int { return byTaskID(a.ID, b.ID) })
 }
 
-// Actor is the actor that the task is or calls; nil for other tasks.
+// Actor returns the actor that the task creates or calls, and nil for other tasks.
 func (t *Task) Actor() *Actor { return t.actor }
 
 // addActor enters a record into the tables. It is also how a snapshot restores one.
@@ -180,7 +181,7 @@ func (a *Actor) apply(s *State) {
 	}
 }
 
-// mayGo drops the actor's record once neither its creation task nor its handle is left.
+// mayGo drops the actor's record if neither its creation task nor its handle is left.
 func (a *Actor) mayGo() {
 	if a.creation == nil && a.handle() == nil {
 		delete(a.job.actors, a.ID)

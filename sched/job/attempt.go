@@ -15,11 +15,11 @@ const (
 	killBackoffMax = 20 * time.Second
 )
 
-// termShift puts the term into the high bits of an award. An owner may give a task away and die
-// before that entry is committed; the next owner must not use the same award.
+// termShift puts the owner's term into the high bits of an award. An owner may give a task to an
+// executor and die before that entry is committed, and the next owner must not use the same award.
 const termShift = 20
 
-// placing finds a task that needs an executor.
+// placing returns the task with that ID if it is ready and has no executor, and otherwise nil.
 func (s *State) placing(id raygo.TaskID) *Task {
 	if t := s.Task(id); t != nil && t.Phase() == Placing {
 		return t
@@ -40,6 +40,7 @@ func (e *Give) apply(s *State) {
 	s.addGiven(t)
 }
 
+// addGiven lists a task in State.given. Its At must be set.
 func (s *State) addGiven(t *Task) {
 	t.slot = int32(len(s.given))
 	s.given = append(s.given, t)
@@ -79,8 +80,8 @@ func (t *Task) Assignment(a *msg.Assigned) {
 	t.recovery().startAt(t, a)
 }
 
-// Awarded finds the task that an executor has under an award. Every report passes this check, and
-// all that is stale ends here (law 2).
+// Awarded returns the task if an executor has it under that award, even if it is settled, and otherwise
+// nil. Every report of an executor passes this check, so stale ones change nothing (law 2).
 func (s *State) Awarded(id raygo.TaskID, award uint32) *Task {
 	if t := s.Task(id); t != nil && t.At != "" && t.Award == award {
 		return t
@@ -115,7 +116,7 @@ func (t *Task) ended(e *End) {
 	t.role().ended(t, e)
 }
 
-// reported acts on the status of an attempt.
+// reported settles the task or has it tried again, by the status that its executor has reported.
 func (t *Task) reported(e *End) {
 	switch e.Status {
 	case raygo.StatusOK:
@@ -186,7 +187,8 @@ func (e *Reuse) apply(s *State) {
 // within reports whether a limit allows one more try. A negative limit allows any number.
 func within(used uint32, limit int) bool { return limit < 0 || int(used) < limit }
 
-// raised handles a failure of the program's own.
+// raised handles an attempt in which the program's own code failed. The task is retried if the worker
+// allows that and retries are left, and otherwise fails with the reported error.
 func (t *Task) raised(r *End) {
 	if len(r.Outcomes) == 0 {
 		t.fail(raygo.Fail(raygo.CodeWorkerCrashed, "its worker reported a failure without saying which"))
@@ -204,7 +206,8 @@ func (t *Task) raised(r *End) {
 	t.failWith(v)
 }
 
-// died handles an attempt that failed by no fault of the program's.
+// died handles an attempt that failed by no fault of the program's, such as a crash or a failed fetch.
+// The task is retried if the limit for that cause allows it, and otherwise fails.
 func (t *Task) died(e *End) {
 	f, o := e.Failure, t.options()
 	if f == nil {
@@ -232,8 +235,9 @@ func (t *Task) died(e *End) {
 	}
 }
 
-// retry counts a failed attempt against a budget and begins the next one. The children of the failed
-// attempt are cancelled, since nobody can get their results.
+// retry records an attempt that failed with v, adds one to the counter used, and has the task placed
+// again after a backoff between base and most. The children of the failed attempt are cancelled, since
+// nobody can get their results.
 func (t *Task) retry(v msg.Value, used *uint32, base, most time.Duration) {
 	if v.Failure != nil {
 		v.Failure = t.blame(v.Failure)

@@ -17,7 +17,8 @@ type PlaceBundles struct {
 	When int64
 }
 
-// LoseBundles is the entry that says that a peer does not have the bundles of a holding.
+// LoseBundles is the entry that says that a peer no longer has the bundles which it reserved for a group
+// under the award in Holding. Those bundles need a new place.
 type LoseBundles struct {
 	Holding msg.Holding
 	Peer    string
@@ -60,7 +61,8 @@ func (s *State) loseBundlesAt(peer string) {
 	}
 }
 
-// lose takes some bundles from their peers, which are told in case they do have them.
+// lose marks the chosen bundles as having no peer. Their peers are told to release them, in case they
+// still have them.
 func (g *PlacementGroup) lose(chosen func(bundle int) bool) {
 	told := map[Unreserve]bool{}
 	for i, peer := range g.At {

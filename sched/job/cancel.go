@@ -25,6 +25,7 @@ type Cancellation struct {
 	Asked []msg.Cancelled
 }
 
+// cancellation returns t.Cancel, and makes it first if it is nil. So it marks the task as cancelled.
 func (t *Task) cancellation() *Cancellation {
 	if t.Cancel == nil {
 		t.Cancel = &Cancellation{}
@@ -32,13 +33,15 @@ func (t *Task) cancellation() *Cancellation {
 	return t.Cancel
 }
 
+// ask notes that the process which sent e waits for an answer.
 func (c *Cancellation) ask(e *Cancel) {
 	if a := (msg.Cancelled{Proc: e.Proc, Request: e.Request}); !slices.Contains(c.Asked, a) {
 		c.Asked = append(c.Asked, a)
 	}
 }
 
-// A rebuilt task has finished once, and somebody may have seen that. It cannot be cancelled (law 1).
+// apply cancels the task, or the calls, that the entry names. It leaves out a task that runs again for a
+// lost object, because that has finished once and somebody may have seen it (law 1).
 func (e *Cancel) apply(s *State) {
 	if e.Why != nil {
 		for _, t := range e.calls(s) {
@@ -75,8 +78,8 @@ func (t *Task) cancelFor(e *Cancel) {
 	t.cancel(raygo.Fail(raygo.CodeCancelled, "it was cancelled"), e.Force, e.Recursive)
 }
 
-// calls are the unfinished tasks among e.Calls. It walks the spans or the job's tasks, whichever are
-// fewer.
+// calls returns the unfinished tasks whose sequence numbers are in the spans of e.Calls. It walks the
+// spans or the job's tasks, whichever are fewer.
 func (e *Cancel) calls(s *State) (found []*Task) {
 	n := 0
 	for _, span := range e.Calls {
@@ -101,7 +104,8 @@ func (e *Cancel) calls(s *State) (found []*Task) {
 	return found
 }
 
-// cancel settles a task that no executor has, and tells the executor of any other to stop.
+// cancel fails the task with why at once if no executor has it. Otherwise it tells the executor to stop
+// the task, which is settled when that reports.
 func (t *Task) cancel(why *raygo.Failure, force, recursive bool) {
 	if t.Settled {
 		return
@@ -146,7 +150,8 @@ func (t *Task) stop(force bool) {
 	}
 }
 
-// stopped handles the end of an attempt whose result nobody wants.
+// stopped handles the end of an attempt whose task was cancelled or is settled already. It settles the
+// task if need be, and answers those who asked to cancel it.
 func (t *Task) stopped(r *msg.TaskResult) {
 	switch {
 	case r.Status == raygo.StatusNotStarted, r.Status == raygo.StatusCancelled && r.Cancel == raygo.CancelNeverStarted:
@@ -167,7 +172,8 @@ func (e *Overdue) apply(s *State) {
 	}
 }
 
-// cancelled settles a cancelled task with the program's reason, or else with how it ended.
+// cancelled settles a cancelled task, and answers the requests to cancel it with outcome. The task fails
+// with the reason that the program gave, or else with the message how.
 func (t *Task) cancelled(how string, outcome raygo.CancelOutcome) {
 	if !t.Settled {
 		why := cmp.Or(t.Cancel.Why, raygo.Fail(raygo.CodeCancelled, "%s", how))

@@ -37,7 +37,8 @@ type Checkpoint struct {
 // Report is a checkpoint, the end of a call, or both, as an incarnation has reported them.
 type Report struct {
 	Checkpoint *Checkpoint
-	Call       *msg.TaskResult
+	// Call is the result of the call that has ended. It, or Checkpoint, is nil if the report has none.
+	Call *msg.TaskResult
 
 	// Pins are the refs inside the call's results. They are pinned while the report waits in
 	// Actor.Unsafe.
@@ -51,13 +52,15 @@ type Report struct {
 	Broken bool
 }
 
-// Secure says that the refs in the first of an actor's unsafe checkpoints would outlive its peer.
+// Secure is the entry that applies an actor's oldest waiting reports (see Actor.NextToSecure). The owner
+// appends it once the objects that they depend on would outlive the actor's peer.
 type Secure struct{ Actor raygo.TaskID }
 
-// Checkpointed says that an actor's checkpoint has changed, or that it has a new first one that is unsafe.
-// It comes before the answers that depend on it.
+// Checkpointed is the result that says that an actor's checkpoint has changed, or that new reports are
+// at the front of Actor.Unsafe. It comes before the answers that depend on it.
 type Checkpointed struct{ *Actor }
 
+// saves reports whether the actor has the option Checkpoint. It is false for nil.
 func (a *Actor) saves() bool { return a != nil && a.Options().Checkpoint }
 
 // Bytes is the size of a checkpoint, with that of the values whose refs it has.
@@ -71,6 +74,8 @@ func (c *Checkpoint) Bytes(s *State) uint64 {
 	return size
 }
 
+// newCheckpoint makes a checkpoint of a reported state, and pins the refs in it. It returns nil if the
+// value is not inline, as when the state could not be saved.
 func (s *State) newCheckpoint(out *msg.Outcome, saved int64) *Checkpoint {
 	if out.Value.Kind != msg.Inline {
 		return nil
@@ -96,7 +101,8 @@ func (t *Task) savingActor(e *End) *Actor {
 	return a
 }
 
-// callEnded takes the end of a call, which may have a checkpoint.
+// callEnded turns the end of a call, and the checkpoint that may come with it, into a Report. That is
+// applied at once if it can be, and otherwise waits in Unsafe.
 func (a *Actor) callEnded(t *Task, e *End) {
 	s := a.job
 	r := Report{Call: &msg.TaskResult{Task: e.Task, Award: e.Award, Status: e.Status, Cancel: e.Cancel}}
@@ -176,7 +182,8 @@ func (a *Actor) secondUnsafe() int {
 	return len(a.Unsafe)
 }
 
-// NextToSecure returns the unsafe reports that the next Secure makes count.
+// NextToSecure returns the reports that the next Secure entry applies: those in Unsafe before the next
+// later one with a checkpoint.
 func (a *Actor) NextToSecure() []Report {
 	return a.Unsafe[:a.secondUnsafe()]
 }
@@ -268,7 +275,7 @@ func (a *Actor) drop(r *Report) {
 	}
 }
 
-// dropUnsafe forgets what an incarnation that has ended could not make safe.
+// dropUnsafe drops the reports that still wait in Unsafe, because their incarnation has ended.
 func (a *Actor) dropUnsafe() {
 	for i := range a.Unsafe {
 		a.drop(&a.Unsafe[i])
@@ -296,7 +303,8 @@ func (t *Task) resend(why *raygo.Failure, hadEnded bool) {
 	}
 }
 
-// notRestored fails the waiting calls with the cause. The checkpoint stays, and the actor tries again.
+// notRestored handles an incarnation that could not load its checkpoint. The waiting calls fail with
+// why. The checkpoint stays, and the failure counts as a crash of the actor.
 func (a *Actor) notRestored(why msg.Value) {
 	for _, t := range a.Calls() {
 		t.failWith(why)

@@ -41,7 +41,8 @@ func (s *State) Classes() []*Class {
 	return without(slices.Clone(s.classes), nil)
 }
 
-// NeededClasses has the numbers of the classes that records of the job refer to. It looks at most records.
+// NeededClasses returns the set of the numbers of classes that Undefine must not drop, because records
+// of the job refer to them. It is slow, since it reads most records.
 func (s *State) NeededClasses() map[uint32]bool {
 	needed, plain := map[uint32]bool{}, true
 	for _, cl := range s.Classes() {

@@ -38,6 +38,8 @@ var kinds = []Entry{
 	&Secure{},
 }
 
+// shapes has the encoding of each kind of entry, at its index in kinds. kindOf finds that index by the
+// entry's type.
 var shapes, kindOf = func() (all []*shape, byType map[reflect.Type]byte) {
 	byType = map[reflect.Type]byte{}
 	for i, e := range kinds {
@@ -188,7 +190,7 @@ type reader struct {
 	spare [64]reflect.Value
 }
 
-// entry is valid until the next one is read.
+// entry decodes the next entry. The result is valid only until the next call.
 func (r *reader) entry() Entry {
 	kind := r.number(uint64(len(kinds) - 1))
 	if !r.spare[kind].IsValid() {
@@ -201,6 +203,7 @@ func (r *reader) entry() Entry {
 	return e
 }
 
+// number reads a varint, which must not exceed most.
 func (r *reader) number(most uint64) uint64 {
 	n, size := binary.Uvarint(r.rest)
 	if size <= 0 || n > most {
@@ -211,7 +214,8 @@ func (r *reader) number(most uint64) uint64 {
 	return n
 }
 
-// length is bounded by the bytes that are left, since every element takes at least one.
+// length reads the length of a string, slice or map. It must not exceed the bytes that are left, since
+// every element takes at least one.
 func (r *reader) length() int { return int(r.number(uint64(len(r.rest)))) }
 
 func (r *reader) take(n int) (b []byte) {

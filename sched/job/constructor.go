@@ -109,7 +109,7 @@ func (t *Task) finishCreation(why msg.Value) {
 	}
 }
 
-// serve takes the task out of the job's load while it only keeps a worker, or puts it back.
+// serve sets t.Serves, and keeps the job's Load in step with it.
 func (t *Task) serve(on bool) {
 	t.count(-1)
 	t.Serves = on

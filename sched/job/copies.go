@@ -63,6 +63,7 @@ type Copies struct {
 	Retained uint64
 }
 
+// copies returns o.Copies, and makes it first if it is nil.
 func (o *Object) copies() *Copies {
 	if o.Copies == nil {
 		o.Copies = &Copies{}
@@ -70,10 +71,12 @@ func (o *Object) copies() *Copies {
 	return o.Copies
 }
 
-// HasBytes reports whether the object is stored under its own ID. A reused result is not.
+// HasBytes reports whether the value is of the kind that lies in an object store under the object's own
+// ID, even if every copy is lost. A memoized result is stored under another object's ID.
 func (o *Object) HasBytes() bool { return o.Value.Kind == msg.Stored && o.Value.Store == o.ID }
 
-// Bytes is the object under whose ID this one's value is stored; nil if there is none.
+// Bytes returns the object under whose ID this one's value is stored: itself, or the original of a
+// memoized result. It returns nil if the value is not stored or that record is gone.
 func (o *Object) Bytes() *Object {
 	switch {
 	case o.Value.Kind != msg.Stored:
@@ -98,8 +101,8 @@ func (o *Object) IsAt(peer string) bool { return slices.Contains(o.Holders(), pe
 // Lost reports whether the object is stored and nobody has a copy.
 func (o *Object) Lost() bool { return o.HasBytes() && len(o.Holders()) == 0 }
 
-// onlyAtOwner reports whether the bytes are surely at the owner. A store may drop what others have
-// too, and says so only afterwards.
+// onlyAtOwner reports whether the owner is the only holder. Only then are the bytes surely there,
+// because a store may drop a copy that others have too, and says so only afterwards.
 func (o *Object) onlyAtOwner() bool { return len(o.Holders()) == 1 && o.IsAt(o.job.Owner) }
 
 // Source tells others how to fetch the object.
@@ -119,6 +122,7 @@ func (o *Object) madeAt(peer string) {
 	o.addCopy(c.Maker, true)
 }
 
+// addCopy records that a holder has the bytes. keeps says that it will not evict them.
 func (o *Object) addCopy(peer string, keeps bool) {
 	c := o.copies()
 	if !o.IsAt(peer) {
@@ -167,8 +171,8 @@ func (o *Object) freeBytes() {
 	o.job.emit(Moved{o})
 }
 
-// discard frees the stored values of a report that does not count. They are used after all for an
-// object that has no other bytes.
+// discard has the peer from delete the stored values of a report that does not count. A value is kept
+// instead if its object is lost and has the same size.
 func (s *State) discard(from string, task raygo.TaskID, outs ...msg.Outcome) {
 	for i := range outs {
 		id, v := task.Object(outs[i].Index), &outs[i].Value
@@ -220,9 +224,10 @@ func (e *Replicate) apply(s *State) {
 	}
 }
 
-// deny drops the holders that told the peer from that they do not have the object, and reports whether
-// that was news. A holder may have fetched it again since, so it is told to delete it. About the
-// owner's copy only the owner is believed.
+// deny drops the given peers as holders, because they told the peer from that they lack the object. It
+// reports whether the job has learnt something, or the object is lost, so that another try will differ.
+// A holder may have fetched the object again since, so it is told to delete it. About the owner's copy
+// only the owner is believed.
 func (o *Object) deny(from string, peers []string) (news bool) {
 	if o.Value.Kind != msg.Stored {
 		return true
@@ -245,8 +250,8 @@ func (o *Object) deny(from string, peers []string) (news bool) {
 	return news || o.Lost()
 }
 
-// giveUp frees those of the objects that can be made again, because their holders are out of reach.
-// It reports whether there was one.
+// giveUp frees the bytes of those objects that can be made again, and reports whether there was one. It
+// is for objects whose holders are out of reach, which then count as lost.
 func (s *State) giveUp(ids ...raygo.ObjectID) (some bool) {
 	for _, id := range ids {
 		if o := s.Object(id); o != nil && o.Bytes() != nil && o.Bytes().whyLost() == nil {

@@ -31,8 +31,8 @@ type (
 		// NoLineage says that lost objects are not made again.
 		NoLineage bool
 
-		// LaterRules is the job's version of Rules, less one. A zero is not written, so the first release
-		// reads the logs of the first rules.
+		// LaterRules is the job's version of Rules, less one. A zero is not encoded, so the first
+		// release, which lacks this field, can read logs of version 1.
 		LaterRules uint32
 	}
 
@@ -66,7 +66,8 @@ type (
 		Peer string
 	}
 
-	// Leave says that a process has ended. What it held is released, unless it is the first driver.
+	// Leave says that a process has ended. What it held is released, unless it is the job's first driver
+	// or a driver that may attach again: see State.leave.
 	Leave struct{ Proc raygo.ProcID }
 
 	// Submit adds a task. Its Class is the job's own number.
@@ -84,11 +85,11 @@ type (
 		Refused *raygo.Failure
 	}
 
-	// Put adds a value.
+	// Put adds an object whose value a process supplies.
 	Put msg.Put
-	// Borrow adds holds on objects.
+	// Borrow adds holds of a process on objects, which keep them from being freed.
 	Borrow msg.Borrow
-	// Release takes holds away.
+	// Release takes such holds away.
 	Release msg.Release
 	// Want says that a process waits for objects. Those that are lost are made again.
 	Want msg.Want
@@ -151,7 +152,7 @@ type (
 		Why  raygo.Failure
 	}
 
-	// Overdue says that a cancelled attempt has not stopped in time.
+	// Overdue says that a cancelled attempt has not stopped in time. The task is settled without it.
 	Overdue msg.Mark
 )
 
@@ -175,7 +176,7 @@ type (
 	// Damage says that the owner's copy cannot be read.
 	Damage msg.ObjectLost
 
-	// Name is a holder's report of an object's CID.
+	// Name records the content hash (CID) of an object, as a holder has reported it.
 	Name struct {
 		Object    raygo.ObjectID
 		Peer, CID string

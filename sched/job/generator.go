@@ -12,6 +12,7 @@ import (
 // moment that it is yielded. The task has a stream from its submission until it is settled.
 type streamResult struct{}
 
+// promise makes the generator's stream, and the handle by which the submitter holds that.
 func (streamResult) promise(t *Task, submitter *Proc) {
 	s, opts := t.job, t.options()
 	t.stream = &stream{
@@ -24,6 +25,7 @@ func (streamResult) promise(t *Task, submitter *Proc) {
 	submitter.hold(handle, 1)
 }
 
+// refer makes the record of an item, or of the list of all items, that is still to come.
 func (streamResult) refer(t *Task, id raygo.ObjectID) *Object {
 	if !t.stream.isToCome(id.Index()) {
 		return nil

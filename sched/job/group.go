@@ -165,17 +165,19 @@ func (g *PlacementGroup) Detached() bool {
 	return g.Removed == "" && (g.Options().KeepAlive || g.Keeper != 0)
 }
 
-// Whole reports whether all its bundles are reserved.
+// Whole reports whether every bundle of the group has a peer.
 func (g *PlacementGroup) Whole() bool { return len(g.At) > 0 && !slices.Contains(g.At, "") }
 
 // Classes are those whose tasks run in the group.
 func (g *PlacementGroup) Classes() []*Class { return g.job.groups.classes[g.ID] }
 
-// Holding names the holding that a bundle is part of.
+// Holding names the reservation that a bundle is part of: the group, and the award under which its peer
+// reserved it.
 func (g *PlacementGroup) Holding(bundle int) msg.Holding {
 	return msg.Holding{Group: g.ID, Award: g.Awards[bundle]}
 }
 
+// name returns the group's key in groups.named.
 func (g *PlacementGroup) name() actorName { return actorName{g.Request().Namespace, g.Request().Name} }
 
 // apply enters a record into the tables. It is also how a snapshot restores one.

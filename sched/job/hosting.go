@@ -13,9 +13,11 @@ import (
 
 // ProgramEnded says that the job's program has ended, and that the job stays as a host.
 type ProgramEnded struct {
-	State  string // how the program ended, as lists name it
+	// State says how the program ended, by the name that lists show.
+	State  string
 	Reason string
-	Exit   *int // its exit code, if that is known
+	// Exit is the program's exit code, or nil if that is not known.
+	Exit *int
 }
 
 // Results about hosting.
@@ -26,13 +28,14 @@ type (
 	Vacant struct{}
 )
 
-// KeptAlive counts what needs the job after its program has ended.
+// KeptAlive counts the actors and placement groups with KeepAlive, for which the job outlasts its
+// program.
 func (s *State) KeptAlive() int { return s.keptAlive }
 
 // IsVacant reports whether the job has nothing left to host.
 func (s *State) IsVacant() bool { return s.Program != nil && s.keptAlive == 0 }
 
-// keepAlive counts something that needs the job, or with -1 takes it away.
+// keepAlive adds n to State.keptAlive, and tells the owner if the job has nothing left to host.
 func (s *State) keepAlive(n int) {
 	s.keptAlive += n
 	if s.IsVacant() {
@@ -40,8 +43,9 @@ func (s *State) keepAlive(n int) {
 	}
 }
 
-// inherit marks a new task that goes on when the job's program ends. Calls of such an actor do, whoever
-// has made them: a program may well end with a call whose result it does not need.
+// inherit sets Lasts on a new task that is to go on when the job's program ends. These are actors with
+// KeepAlive, proxies, and the children of such tasks. Calls of such an actor go on too, whoever has made
+// them: a program may well end with a call whose result it does not need.
 func (t *Task) inherit() {
 	switch o := t.options().Actor; {
 	case o != nil && (o.KeepAlive || o.IsProxy()), t.parent != nil && t.parent.Lasts:

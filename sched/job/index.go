@@ -11,9 +11,9 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// index maps the IDs of one job's objects to something; a task goes by its result 0. A process numbers
-// its tasks in sequence, so results 0 lie side by side in chunks, where a map of them all would miss
-// the CPU's cache at each look. Parts and items are in a map.
+// index is a map from the IDs of one job's objects to values. A task is stored under the ID of its
+// result 0. A process numbers its tasks in sequence, so results 0 lie side by side in chunks, where a
+// plain map would miss the CPU's cache at each lookup. Parts and items are in a plain map.
 type index[V comparable] struct {
 	job raygo.JobID
 
@@ -72,7 +72,7 @@ func (x *index[V]) cached(k chunkKey) **chunk[V] {
 	return &x.recent[(k.high+uint32(k.proc))%uint32(len(x.recent))]
 }
 
-// first is the ID of the task whose result 0 an object is; nil for any other object.
+// first returns the ID of the object's task if the object is its result 0, and otherwise nil.
 func first(id *raygo.ObjectID) *raygo.TaskID {
 	if binary.BigEndian.Uint32(id[len(raygo.TaskID{}):]) != 0 {
 		return nil
@@ -96,7 +96,7 @@ func (x *index[V]) task(id *raygo.TaskID) (v V) {
 	return v
 }
 
-// set keeps v for id, of the index's own job; zero removes.
+// set stores v under id, which must be of the index's job. The zero value deletes.
 func (x *index[V]) set(id raygo.ObjectID, v V) {
 	if t := first(&id); t != nil {
 		x.setTask(t, v)

@@ -32,6 +32,7 @@ type lineage struct {
 	Cut bool
 }
 
+// size is what the call adds to Load.Lineage, in bytes.
 func (c *Call) size() int64 { return int64(len(c.Args) + len(c.Deps)*len(raygo.ObjectID{})) }
 
 // remember keeps the lineage of a task whose results could be lost, unless it has one already.
@@ -66,6 +67,7 @@ func (s *State) remember(ln lineage) {
 	}
 }
 
+// forget drops a lineage, and its pins on the task's arguments.
 func (s *State) forget(ln *lineage) {
 	delete(s.lineage, ln.ID)
 	s.Load.Lineage -= ln.size()
@@ -77,8 +79,9 @@ func (s *State) forget(ln *lineage) {
 	}
 }
 
-// retain reports whether the bytes of an object that nothing needs are kept all the same, and counts
-// them. They are if a task would need them to run again and nothing could make them, as for a put.
+// retain reports whether the bytes of an object that nothing needs are kept all the same, and updates
+// Progress.Retained. They are kept, up to MaxRetained, if a task would need them to run again and no
+// task could make them again, as for a put.
 func (o *Object) retain() bool {
 	s, c := o.job, o.Copies
 	if c == nil {
@@ -212,7 +215,7 @@ func (o *Object) whyLost() *raygo.Failure {
 		lost+", and cannot be recomputed: it came from Put, or its task was cancelled or has MaxRetries(0)", o.ID)
 }
 
-// awaitRebuild takes the value from an object that is to be made again.
+// awaitRebuild clears the value of an object that is to be made again, and lists it in State.rebuilding.
 func (o *Object) awaitRebuild() {
 	o.set(msg.Value{})
 	o.listRebuilding()

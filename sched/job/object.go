@@ -96,8 +96,8 @@ func (s *State) newObject(id raygo.ObjectID, maker uint32) *Object {
 	return o
 }
 
-// refer finds the record of an object that somebody names. Parts and items get theirs only then. It
-// returns nil if the object is gone or never was.
+// refer returns the record of an object that somebody names, and makes it if that is a part or an item
+// which has none yet. It returns nil if the object is gone or never existed.
 func (s *State) refer(id raygo.ObjectID) *Object {
 	if o := s.Object(id); o != nil {
 		return o
@@ -108,7 +108,8 @@ func (s *State) refer(id raygo.ObjectID) *Object {
 	return s.referToSettled(id)
 }
 
-// referToSettled makes a record for what a settled task did not make, if it has an answer; else nil.
+// referToSettled makes the record of an object that a settled task did not make: an item past the end of
+// its stream, the list of the items, or a part of a failed result. It returns nil for others.
 func (s *State) referToSettled(id raygo.ObjectID) *Object {
 	if st := s.streams[id.Task()]; st != nil && st.Ended {
 		return st.late(id)
@@ -132,6 +133,7 @@ func InlineBytes(v *msg.Value) int64 {
 	return 0
 }
 
+// set replaces the value, and keeps Load.Values and State.rebuilding in step. It tells nobody.
 func (o *Object) set(v msg.Value) {
 	o.job.Load.Values += InlineBytes(&v) - InlineBytes(&o.Value)
 	o.Value = v
@@ -153,7 +155,8 @@ func (s *State) resolve(from string, id raygo.ObjectID, v msg.Value, nested []ra
 // failObject resolves an object to a failure.
 func (s *State) failObject(id raygo.ObjectID, why msg.Value) { s.resolve(s.Owner, id, why, nil) }
 
-// fill takes a value that a peer has just made.
+// fill gives the object a value that the peer from has just made, and keeps the objects that it refers
+// to. It tells no waiter: see announce.
 func (o *Object) fill(from string, v msg.Value, nested []raygo.ObjectID) {
 	o.set(v)
 	if o.HasBytes() {
@@ -166,6 +169,7 @@ func (o *Object) fill(from string, v msg.Value, nested []raygo.ObjectID) {
 	}
 }
 
+// contain records that the object's value has a ref to in, which keeps that from being freed.
 func (o *Object) contain(in *Object) {
 	in.Contained++
 	o.Nested = append(o.Nested, in.ID)
@@ -181,7 +185,7 @@ func (o *Object) announce() {
 	o.wake()
 }
 
-// tell notifies the waiters, and other processes that have not asked.
+// tell sends the value to the waiters, and to the processes in others, which have not asked for it.
 func (o *Object) tell(others ...raygo.ProcID) {
 	for _, w := range o.Waiters {
 		o.notify(w, true)
@@ -200,7 +204,8 @@ func (o *Object) notify(w Waiter, wanted bool) {
 	}
 }
 
-// Notice tells a process the object's value, and where its bytes are.
+// Notice returns the message that tells a process the object's value, and where its bytes are. wanted
+// says that the process has asked for it.
 func (o *Object) Notice(w Waiter, wanted bool) *msg.Notify {
 	s := o.job
 
@@ -249,7 +254,7 @@ func (o *Object) wake() {
 	o.mayGo()
 }
 
-// mayGo has the object collected at the end of the entry, unless something needs it by then.
+// mayGo has the object freed at the end of the entry, unless something needs it by then.
 func (o *Object) mayGo() {
 	if !o.listed && !o.Needed() {
 		o.listed = true

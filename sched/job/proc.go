@@ -70,7 +70,8 @@ func (s *State) leave(p *Proc, peerLost bool) {
 	}
 }
 
-// forgetProc ends what a process waits for. With wholly, its holds and its record go too.
+// forgetProc removes a process from the waiters of the objects that it holds, and from the consumers of
+// streams. With wholly, its holds and its record go too.
 func (s *State) forgetProc(p *Proc, wholly bool) {
 	for id, n := range p.refs.sorted() {
 		o := s.Object(id)
@@ -176,6 +177,7 @@ func (e *Want) apply(s *State) {
 	}
 }
 
+// want sends a process the value now, or makes it a waiter. A lost object is made again first.
 func (o *Object) want(w Waiter) {
 	o.rebuildIfLost()
 	if o.Value.Kind != msg.None {

@@ -101,8 +101,9 @@ func (s *State) CallOf(id raygo.TaskID) *Call {
 	return nil
 }
 
-// Part is a few tasks that one process submitted in a row. It stays valid while entries are applied,
-// so that millions of tasks can be listed bit by bit.
+// Part is a run of up to 64 tasks that one process submitted in a row. It stays valid while entries are
+// applied, so that millions of tasks can be listed bit by bit. It has nothing to do with the parts of a
+// result.
 type Part struct {
 	job *State
 	key chunkKey
@@ -119,7 +120,7 @@ func (s *State) Parts() (all []Part) {
 // Job is the job that the part is of.
 func (p Part) Job() *State { return p.job }
 
-// Follows reports whether two parts are of the same process.
+// Follows reports whether two parts are of the same process and job, in either order.
 func (p Part) Follows(q Part) bool { return p.job == q.job && p.key.proc == q.key.proc }
 
 // Tasks yields the part's tasks that are still unfinished, the oldest first.

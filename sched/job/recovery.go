@@ -33,7 +33,8 @@ func (runAgain) dropAttempt(*Task)            {}
 func (runAgain) rebuild(*Task, *lineage)      {}
 func (runAgain) lost(*Task, uint32)           {} // the task makes all its objects when it ends
 
-// Only stored values can be lost. The others are in the state.
+// keepLineage keeps the lineage if some result is in an object store. Other values are in the job's
+// state, and cannot be lost.
 func (runAgain) keepLineage(t *Task, outs []msg.Outcome, _ msg.Value) {
 	if slices.ContainsFunc(outs, func(out msg.Outcome) bool { return out.Value.Kind == msg.Stored }) {
 		t.job.remember(lineage{Call: t.Call, Last: uint32(t.options().NumReturns)})

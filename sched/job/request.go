@@ -50,6 +50,7 @@ func (request) submit(s *State, e *Submit, from *Proc) {
 	}
 }
 
+// raw makes an inline value of bytes that have no encoding.
 func raw(b []byte) msg.Value {
 	return msg.Value{Kind: msg.Inline, Format: raygo.FormatRaw, Bytes: b, Size: uint64(len(b))}
 }
@@ -87,7 +88,7 @@ func (s *State) actorNames() msg.Value {
 	return raw(b)
 }
 
-// whoAsks names the source of a request for people.
+// whoAsks describes the task or program that made a request, for a message that people read.
 func (s *State) whoAsks(proc raygo.ProcID, parent raygo.TaskID) string {
 	switch t := s.Task(parent); {
 	case t != nil:

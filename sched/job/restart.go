@@ -17,6 +17,7 @@ const (
 	restartBackoffMax = 10 * time.Second
 )
 
+// mayRestart reports whether the actor may have another incarnation when this one ends.
 func (a *Actor) mayRestart() bool {
 	return a.Retired || within(a.Restarts, a.Class().Options.MaxRetries)
 }
@@ -45,6 +46,7 @@ func (a *Actor) crashed(why *raygo.Failure) {
 	t.serve(false)
 }
 
+// restartsUsed is the end of a message about the actor's death. It is "" if it never restarted.
 func (a *Actor) restartsUsed() string {
 	if a.Restarts == 0 {
 		return ""
@@ -82,7 +84,7 @@ func (a *Actor) interrupt(why *raygo.Failure) {
 	a.job.emit(ActorChanged{a})
 }
 
-// Unavailable is the failure of a call that met a restart.
+// Unavailable returns the failure for a call that met a restart. what says what became of the call.
 func (a *Actor) Unavailable(what string) *raygo.Failure {
 	f := raygo.Fail(raygo.CodeActorUnavailable, "%s is restarting, and %s; the cause: %s", a, what, a.Crash.Message)
 	f.Actor, f.PID = a.ID.String(), a.Crash.PID

@@ -25,7 +25,7 @@ type (
 		Tries     uint32
 	}
 
-	// Left says that a task is at its executor no more.
+	// Left says that the task's executor no longer has it.
 	Left struct{ Task *Task }
 
 	// Over says that an attempt is over; if the record is Final, so is the task. The owner adds to the
@@ -35,20 +35,22 @@ type (
 		Record msg.Ended
 	}
 
-	// Stop is for the executor of a task. With Grace, the owner appends Overdue if no End comes soon.
+	// Stop tells the executor of a task to stop it. With Grace, the owner appends Overdue if no End
+	// comes soon.
 	Stop struct {
 		Peer string
 		msg.StopTask
 		Grace bool
 	}
 
-	// Cancelled is the answer to a cancel, as far as the log knows where the task ran.
+	// Cancelled is the answer to a request to cancel a task. It reflects only the attempts that the log
+	// knows of.
 	Cancelled struct {
 		Task   *Task
 		Answer msg.Cancelled
 	}
 
-	// Credit is for the executor of a generator.
+	// Credit tells the executor of a generator how many items count as taken, so that it may go on.
 	Credit struct {
 		Peer string
 		msg.CreditTask
@@ -85,7 +87,7 @@ type (
 		Object *Object
 	}
 
-	// Denied says that a peer does not have an object which it has made itself.
+	// Denied says that a peer has denied having an object that it made itself, so it has lost data.
 	Denied struct{ Peer string }
 
 	// Unreached says that processes wait to fetch an object again. The owner appends Remind later.

@@ -7,9 +7,9 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// resultKind is how the tasks of a class hand over what they make. The life of a task is the same for
-// all kinds; it calls these methods where the objects are concerned. In each, from is the peer that
-// reported, and so has the bytes.
+// resultKind is how the tasks of a class hand over what they make. A task goes through the same phases
+// whatever its kind, and calls these methods where its objects are concerned. In each, from is the peer
+// that reported, and so has the bytes.
 type resultKind interface {
 	// promise makes the object that the submitter holds from the start, if there is one.
 	promise(t *Task, submitter *Proc)

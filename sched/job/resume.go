@@ -65,7 +65,8 @@ func (e *Resume) apply(s *State) {
 	}
 }
 
-// asker finds a process whose requests count. Those of a driver's earlier process may come late, and do not.
+// asker returns the record of a process whose requests count, or nil. Those of a driver's earlier
+// process may come late, and do not count.
 func (s *State) asker(id raygo.ProcID) *Proc {
 	if p := s.procs[id]; p != nil && (p.First == 0 || p.Peer != "") {
 		return p
@@ -89,7 +90,8 @@ func (s *State) received(p *Proc, id raygo.TaskID) *Proc {
 	return p
 }
 
-// receipt is the value of raygo.Receipt for a process that is to send again what the job lacks.
+// receipt answers a resending process that asks for the object raygo.Receipt. The value is the ID of the
+// last Submit or Put that the job has from its driver. ok is false for any other request.
 func (s *State) receipt(p *Proc, id raygo.ObjectID) (v msg.Value, ok bool) {
 	first := s.procs[p.First]
 	if !p.Resends || first == nil || id != raygo.Receipt(s.ID, p.ID) {
@@ -99,7 +101,8 @@ func (s *State) receipt(p *Proc, id raygo.ObjectID) (v msg.Value, ok bool) {
 	return raw(last[:]), true
 }
 
-// suspend ends a process of a driver, and leaves its holds to the first one.
+// suspend ends the process p of a driver, and moves its holds to the record of the driver's first
+// process, where they wait for the next one.
 func (s *State) suspend(p, first *Proc) {
 	if p != first {
 		for id, n := range p.refs.sorted() {
@@ -152,13 +155,15 @@ func (s *State) MayGive(proc raygo.ProcID, id raygo.TaskID) bool {
 	return proc.Gave(id) || s.procs[proc] != nil && s.procs[proc].Resends
 }
 
-// MayHaveGiven reports whether an ID may be of a process, or of an earlier one of the same driver.
+// MayHaveGiven reports whether an ID may have been made by a process, or by an earlier process of the
+// same driver.
 func (s *State) MayHaveGiven(proc raygo.ProcID, id raygo.TaskID) bool {
 	p := s.procs[proc]
 	return proc.Gave(id) || p != nil && p.First != 0 && p.First != proc
 }
 
-// Giver is the process that made an ID. For one that is gone, it is what the ID says.
+// Giver returns the process that made a task's ID. If that process is gone, it returns the number that
+// is in the ID.
 func (s *State) Giver(id raygo.TaskID) raygo.ProcID {
 	switch {
 	case s.procs[id.Proc()] != nil:

@@ -22,7 +22,7 @@ type role interface {
 	settled(t *Task, why msg.Value)
 
 	// tied reports whether a failure spreads to and from the task: it is cancelled when its parent
-	// fails, and its children are when it fails. Actors and their calls are not tied, because an
+	// fails, and its children are when it fails. That is not so for actors and their calls, because an
 	// actor may keep refs, or be called for an effect.
 	tied() bool
 }

@@ -48,17 +48,20 @@ func (s *State) snapshotRecords(add func(Entry)) {
 
 // The links between records are pointers in memory, and entries of their own in a snapshot.
 type (
+	// holds restores the number of refs that a process has to an object.
 	holds struct {
 		Proc   raygo.ProcID
 		Object raygo.ObjectID
 		Times  int32
 	}
 
+	// awaits restores that a task waits for the value of an argument.
 	awaits struct {
 		Task   raygo.TaskID
 		Object raygo.ObjectID
 	}
 
+	// childOf restores the place of a task in the tree of tasks.
 	childOf struct{ Task, Parent raygo.TaskID }
 )
 

@@ -202,6 +202,7 @@ func (s *State) Apply(e Entry, out []Result) []Result {
 	return out
 }
 
+// emit adds a result of the entry that is being applied.
 func (s *State) emit(r Result) {
 	if !s.quiet {
 		s.out = append(s.out, r)
@@ -214,7 +215,8 @@ type doom struct {
 	why  msg.Value
 }
 
-// sweep follows lost arguments, fails the tasks whose arguments failed, and frees what nothing needs.
+// sweep drains the work lists at the end of an entry. It has rebuilt tasks wait for their arguments,
+// fails the tasks whose arguments failed, and frees the objects that nothing needs.
 func (s *State) sweep() {
 	for {
 		switch {

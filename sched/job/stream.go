@@ -62,8 +62,9 @@ const maxListed = 500_000
 // unlimitedCredit lets a producer run to its end.
 const unlimitedCredit = raygo.StreamIndex
 
-// credit is how many items count as taken. A producer must not wait if its items were asked for by
-// ID, or as a list.
+// credit returns how many items count as taken, which limits how far the producer may run ahead. There
+// is no limit if the stream is released or fixed, or its list was asked for. Items that were asked for
+// by ID count as taken.
 func (st *stream) credit() uint32 {
 	if st.Released || st.Fixed || st.All {
 		return unlimitedCredit
@@ -79,7 +80,7 @@ func (t *Task) Credit() (n uint32, ok bool) {
 	return t.stream.credit(), true
 }
 
-// grant tells the producer of its credit, if that has changed.
+// grant sends the producer its credit, if that differs from before.
 func (st *stream) grant(before uint32) {
 	if n := st.credit(); n != before && st.task != nil && st.task.At != "" {
 		st.job.emit(&Credit{st.task.At, msg.CreditTask{Task: st.ID, N: n}})
@@ -110,7 +111,8 @@ func (st *stream) isToCome(index uint32) bool {
 	return st.Produced <= index && index < raygo.MaxYields
 }
 
-// expect notes a ref to something that is still to come.
+// expect counts a new record of an item, or of the list, that is still to come, and lets the producer
+// run far enough to make it.
 func (st *stream) expect(o *Object) {
 	st.Expected++
 	defer st.grant(st.credit())
@@ -166,6 +168,7 @@ func (st *stream) publish(from string, out msg.Outcome) {
 	o.wake()
 }
 
+// tell sends processes the number of items so far, and whether the stream has ended.
 func (st *stream) tell(procs ...raygo.ProcID) {
 	for _, p := range procs {
 		st.job.emit(&msg.StreamState{Proc: p, Task: st.ID, Produced: st.Produced, Ended: st.Ended, Failure: st.Failure})
@@ -238,6 +241,7 @@ func (st *stream) release() {
 	}
 }
 
+// stopProducer cancels the generator because nobody wants more of its items.
 func (st *stream) stopProducer() {
 	if t := st.task; t != nil {
 		if t.Cancel == nil {
@@ -306,6 +310,7 @@ func (st *stream) publishHeld(from string, v msg.Value) msg.Value {
 	return v
 }
 
+// dropHeld discards the items that a fixed stream has so far, so that it begins again at item 0.
 func (st *stream) dropHeld() {
 	for _, out := range st.Held {
 		if out.Value.Kind == msg.Stored {
@@ -323,7 +328,8 @@ func (st *stream) heldBytes() (n int64) {
 	return n
 }
 
-// late makes a record after the stream has ended: of its list, or of an item that never came.
+// late makes the record of the list of items, or of an item that never came, after the stream has ended.
+// It returns nil for any other index.
 func (st *stream) late(id raygo.ObjectID) *Object {
 	i := id.Index()
 	if i != raygo.CompletedIndex && (i < st.Produced || i >= raygo.StreamIndex) {

@@ -221,7 +221,8 @@ func (t *Task) count(n int) {
 	}
 }
 
-// pin keeps objects for a task. It returns those that exist.
+// pin adds one to the TaskPins of each object. It returns the IDs of those that exist, and does not
+// change ids.
 func (s *State) pin(ids []raygo.ObjectID) []raygo.ObjectID {
 	all := true
 	for _, id := range ids {
@@ -313,8 +314,11 @@ func (t *Task) Record(r *msg.Ended, v msg.Value) {
 	}
 }
 
+// attemptOver emits the record of the current attempt, which is final if the task is settled.
 func (t *Task) attemptOver(v msg.Value) { t.recordEnd(v, t.Settled) }
 
+// recordEnd emits an Over for the current attempt, with the failure v or none. An actor whose
+// constructor has returned had its record then, and gets no other.
 func (t *Task) recordEnd(v msg.Value, final bool) {
 	if !t.job.quiet && !t.Serves {
 		r := t.job.overs.New()
@@ -384,6 +388,7 @@ func (t *Task) settle(v msg.Value) {
 	t.role().settled(t, v)
 }
 
+// link makes the task the youngest child of parent.
 func (t *Task) link(parent *Task) {
 	t.parent, t.next = parent, parent.child
 	if t.next != nil {
@@ -419,7 +424,8 @@ func (t *Task) children() (all []*Task) {
 	return all
 }
 
-// leaveTree hands the task's unfinished children to its parent, if they were tied to it.
+// leaveTree takes a settled task out of the tree. Its unfinished children pass to its parent if failures
+// spread through the task (see role), and otherwise have no parent any more.
 func (t *Task) leaveTree() {
 	for k := t.child; k != nil; k = t.child {
 		k.unlink()

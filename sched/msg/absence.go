@@ -4,7 +4,7 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// scriptName is ipc.ScriptName. Two copies of a submitted script must never run at once.
+// scriptName is the name of the class that runs a submitted program. It must equal ipc.ScriptName.
 const scriptName = "raygo.script"
 
 // Movable reports whether a task can start again elsewhere when its peer is out of reach. Others stay where

@@ -118,7 +118,7 @@ type NameChecked struct {
 type NameReport struct {
 	Names []ReportedName `cbor:"1,keyasint,omitempty"`
 
-	// Whole says that with these names the peer has reported all that it has.
+	// Whole says that this is the last part of the report, so the peer has now reported all its names.
 	Whole bool `cbor:"2,keyasint,omitempty"`
 }
 
@@ -129,7 +129,7 @@ type ReportedName struct {
 	Ended  bool         `cbor:"3,keyasint,omitempty"`
 }
 
-// ReportNames asks for a whole NameReport.
+// ReportNames asks the core's caller for a NameReport of all names that this peer's jobs use.
 type ReportNames struct{}
 
 // NameLost says that a reported name has been given to another job. Its former holder has to end.
@@ -172,7 +172,7 @@ type DirectoryWrite struct {
 // DirectoryWritten answers DirectoryWrite.
 type DirectoryWritten struct{ Number uint64 }
 
-// DirectoryRecover is a person's word that the peers out of reach are gone for good.
+// DirectoryRecover passes on an operator's statement that the peers out of reach are gone for good.
 type DirectoryRecover struct{}
 
 // DirectoryFounded says that this peer has founded the directory, or has continued it without its voters.

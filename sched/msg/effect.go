@@ -138,7 +138,7 @@ type Limits struct {
 	Full []raygo.TaskID `cbor:"4,keyasint,omitempty"`
 }
 
-// Delete frees the bytes of a stored object.
+// Delete frees the bytes of a stored object in this peer's store.
 type Delete struct{ Object raygo.ObjectID }
 
 // Ended is the record of an attempt that is over.
@@ -179,7 +179,7 @@ type JobDone struct {
 	Expired string
 }
 
-// Send says something to another peer's core.
+// Send sends a message to another peer's core.
 type Send struct {
 	To  string
 	Msg Message
@@ -193,7 +193,8 @@ type JobOpened struct {
 	Info  []byte
 }
 
-// ClassKnown tells the caller of a class that another peer defined.
+// ClassKnown tells the core's caller of a class that another peer has defined, and of this peer's number
+// for it.
 type ClassKnown struct {
 	Class ClassID
 	Job   raygo.JobID
@@ -203,11 +204,12 @@ type ClassKnown struct {
 // CopyHere asks for a copy of an object on this peer; the answer is Copied.
 type CopyHere struct{ Source Source }
 
-// Warn is for the job's driver and the log.
+// Warn is a warning about a job, to be shown to its driver and written to the peer's log.
 type Warn struct {
 	Job  raygo.JobID
 	Text string
-	Hint bool // advice on how the program is written, not a fault
+	// Hint says that Text is advice on how the program is written, and not about a fault.
+	Hint bool
 }
 
 // OOMKill records that the memory guard has killed a worker. Worker is zero if there was none to

@@ -38,7 +38,8 @@ type JobAttached struct {
 type JobEnded struct {
 	Job    raygo.JobID
 	Reason string
-	Force  bool // its tasks have no time to clean up
+	// Force says that the job's tasks get no time to clean up.
+	Force bool
 }
 
 // ProcGone says that a driver's connection ended. Workers end by WorkerGone.
@@ -105,13 +106,15 @@ type Release struct {
 	ForJob bool `cbor:"3,keyasint,omitempty"`
 }
 
-// Result ends an attempt.
+// Result is a worker's report that an attempt has ended.
 type Result struct {
-	Worker   WorkerID
-	Task     raygo.TaskID
-	Award    uint32
-	Status   raygo.Status
-	Run      time.Duration
+	Worker WorkerID
+	Task   raygo.TaskID
+	Award  uint32
+	Status raygo.Status
+	// Run is how long the attempt ran, as the worker has measured it, or 0.
+	Run time.Duration
+	// Items is how many items a generator has yielded in all.
 	Items    uint32
 	Outcomes []Outcome
 
@@ -127,7 +130,7 @@ type Results struct{ List []Result }
 // Submits are calls of one class that one process sent in a row. The core schedules once for all.
 type Submits struct{ List []Submit }
 
-// Yield is an item of a generator.
+// Yield is a worker's report of an item of a generator, or of an actor's checkpoint.
 type Yield struct {
 	Worker  WorkerID
 	Task    raygo.TaskID
@@ -141,7 +144,7 @@ type Started OnWorker
 // Printed says that the task which a worker runs has written output.
 type Printed struct{ Worker WorkerID }
 
-// OnWorker names an execution at a worker.
+// OnWorker names one attempt of a task at a worker.
 type OnWorker struct {
 	Worker WorkerID
 	Task   raygo.TaskID
@@ -187,9 +190,9 @@ type Cancel struct {
 	Force     bool         `cbor:"4,keyasint,omitempty"`
 	Recursive bool         `cbor:"5,keyasint,omitempty"`
 
-	// Calls stand in place of Task for the calls that Proc made with a context which
-	// has ended, for the reason Why. There is no answer. If their IDs do not have Proc
-	// in them, Task is an ID that begins as they do.
+	// Calls is set instead of Task to cancel the calls that Proc made with a context which has ended.
+	// Why is then the reason, and there is no answer. If the IDs of those calls do not have Proc in
+	// them, Task is an ID that begins as they do.
 	Calls []Span         `cbor:"6,keyasint,omitempty"`
 	Why   *raygo.Failure `cbor:"7,keyasint,omitempty"`
 }
@@ -206,7 +209,7 @@ type StreamOpen struct {
 	Task raygo.TaskID `cbor:"2,keyasint"`
 }
 
-// StreamTaken says that items below N are consumed.
+// StreamTaken says that a consumer has taken the items below N.
 type StreamTaken struct {
 	Proc raygo.ProcID `cbor:"1,keyasint"`
 	Task raygo.TaskID `cbor:"2,keyasint"`
@@ -307,7 +310,8 @@ type PeerUp struct {
 	// Resting says that the link has no connection, so the first message costs a dial. It is a hint:
 	// nothing is lost or reordered when it changes.
 	Resting bool
-	// Doubted says that another peer has found this one dead. It gets no tasks until that is refuted.
+	// Doubted says that gossip reports another peer to have found this one dead. It gets no tasks until
+	// that is refuted.
 	Doubted bool
 }
 
@@ -331,8 +335,9 @@ type PeerDead struct {
 	// firewall refuses too. But such a peer is not waited for.
 	Refused bool
 
-	// Word is ProofProvider or ProofPerson if one of these says that the peer is gone for good. It is
-	// ProofGoodbye for a goodbye that this process did not hear itself.
+	// Word is evidence from outside. It is ProofProvider or ProofPerson if the machine's provider or an
+	// operator says that the peer is gone for good, and ProofGoodbye for a goodbye that this process did
+	// not hear itself.
 	Word Proof
 	// Incarnation is the run of the peer that this is about, or 0 for its latest.
 	Incarnation uint64
@@ -345,7 +350,8 @@ type JobShown struct {
 	Peer string
 }
 
-// PeerStats is what was measured of a peer: a round trip, and bytes a second.
+// PeerStats is what was measured of the link to a peer: RTT is the round trip, and Rate the speed in
+// bytes a second. A zero leaves the last measurement in force.
 type PeerStats struct {
 	Peer string
 	RTT  time.Duration
@@ -367,28 +373,28 @@ type StoreUsed struct{ Used float64 }
 // Copied says that this peer has got a copy of an object's bytes.
 type Copied struct{ Object raygo.ObjectID }
 
-// Evicted says that a copy was dropped.
+// Evicted says that this peer's store has dropped its copy of an object.
 type Evicted struct{ Object raygo.ObjectID }
 
-// Named tells an object's CID.
+// Named says that this peer has computed the content hash (CID) of an object.
 type Named NamedAs
 
-// FetchLost says that an object that a process was told of could not be brought;
-// Denied are the peers that say they do not have it, this one too if its store has
-// nothing. The process is told again when there is something to tell.
+// FetchLost says that a process could not fetch an object that it was told of. Denied are the peers that
+// said that they do not have it, this one too if its store has nothing. The process is told again when
+// there is something to tell.
 type FetchLost struct {
 	Proc   raygo.ProcID   `cbor:"1,keyasint"`
 	Object raygo.ObjectID `cbor:"2,keyasint"`
 	Mode   raygo.WantMode `cbor:"3,keyasint,omitempty"`
 	Denied []string       `cbor:"4,keyasint,omitempty"`
-	// Failure is what the process is told if that goes on.
+	// Failure is what the process is told if the fetches keep failing.
 	Failure *raygo.Failure `cbor:"5,keyasint,omitempty"`
-	// Unreadable says that the process was told that the bytes are here alone: they are,
-	// and cannot be read.
+	// Unreadable says that the process was told that only its own peer has the bytes, and that they are
+	// there but cannot be read.
 	Unreadable bool `cbor:"6,keyasint,omitempty"`
 }
 
-// Replicate asks for copies of an object on n peers in all.
+// Replicate asks for an object to be kept at Copies peers in all.
 type Replicate struct {
 	Proc   raygo.ProcID   `cbor:"1,keyasint"`
 	Object raygo.ObjectID `cbor:"2,keyasint"`

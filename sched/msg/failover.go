@@ -37,7 +37,8 @@ type Owns struct {
 	// one.
 	NoLog bool `cbor:"7,keyasint,omitempty"`
 
-	// GoesOn says that a stalled owner still serves its program, so the receiver should keep the job open.
+	// GoesOn says that a stalled owner still serves its program, so the receiver should keep the job
+	// open.
 	GoesOn bool `cbor:"8,keyasint,omitempty"`
 }
 
@@ -129,8 +130,9 @@ type HandOver struct {
 
 // Recover goes on with a job from this peer's copy of its log, since the other voters are gone for good.
 type Recover struct {
-	Job      raygo.JobID
-	Outdated bool // The job has gone on or ended elsewhere, so the copy is dropped instead.
+	Job raygo.JobID
+	// Outdated says that the job has gone on or ended elsewhere, so the copy is dropped instead.
+	Outdated bool
 }
 
 // Stopping says that this peer is about to stop. Its logs stay as they are, whatever happens next.
@@ -138,9 +140,11 @@ type Stopping struct{}
 
 // JobTook says that this peer owns a job from now on. From was its last owner.
 type JobTook struct {
-	Job    raygo.JobID
-	From   string
-	Handed bool // From is transient and in reach, so this is the usual course and no failure.
+	Job  raygo.JobID
+	From string
+	// Handed says that From is in reach, and that it or this peer is transient. The change of owner is
+	// then a planned handover and no failure.
+	Handed bool
 	Term   uint32
 }
 

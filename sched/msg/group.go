@@ -59,7 +59,8 @@ type GroupSeen struct {
 	Job     raygo.JobID
 	Group   raygo.TaskID
 	Bundles []raygo.Bundle
-	At      []string // the peer of each; "" for none
+	// At has the peer of each bundle, or "" for a bundle that has none.
+	At []string
 }
 
 // JobBelongs names the user of a job that is open here. Only jobs of one user share placement groups.
@@ -67,7 +68,8 @@ type JobBelongs struct {
 	Job  raygo.JobID
 	User string
 
-	// FormerUser is who its submitter was under the last release, if another. It may use that one's groups too.
+	// FormerUser is the name that the last release gave to the same submitter, or "" if that is no
+	// other. The job may use that user's groups too.
 	FormerUser string
 }
 
@@ -104,7 +106,7 @@ type Space struct {
 	GPUs []raygo.Quantity `cbor:"2,keyasint,omitempty"`
 }
 
-// Holding names the bundles that one try to place a group has put on a peer.
+// Holding names one reservation: the bundles that one try to place a group has put on a peer.
 type Holding struct {
 	Group raygo.TaskID `cbor:"1,keyasint"`
 	// Award numbers the try. No owner of the job uses the same number again.

@@ -11,10 +11,12 @@ type ProgramEnded struct {
 	// State is the final state of the program, such as FINISHED or FAILED.
 	State  string
 	Reason string
-	Exit   *int // its exit code, if that is known
+	// Exit is the program's exit code, or nil if that is not known.
+	Exit *int
 }
 
-// JobHosts says that the program of a job that this peer owns has ended, and how.
+// JobHosts says that the program of a job that this peer owns has ended, and that the job goes on to
+// host detached actors or placement groups.
 type JobHosts ProgramEnded
 
 // JobNeedsLog says that a job that this peer owns may get an actor that is to outlive this peer. The answer,

@@ -33,8 +33,10 @@ const (
 
 // NextTask describes the task for which a class wants room.
 type NextTask struct {
-	Depth int32 // 0 for a driver's task, 1 for its children, and so on
-	Reads bool  // some of its arguments are in an object store
+	// Depth is 0 for a driver's task, 1 for its children, and so on.
+	Depth int32
+	// Reads says that some of the task's arguments are in an object store.
+	Reads bool
 }
 
 // Backlog is the ready tasks of a class, as an owner shows them to the executor on its own machine.
@@ -45,7 +47,7 @@ type Backlog interface {
 	Next() NextTask
 	// MayGoAhead reports whether the first may wait behind another one on a worker.
 	MayGoAhead() bool
-	// Take awards the first to this machine.
+	// Take gives the first task to this machine, and fills in a.
 	Take(a *Assigned)
 }
 
@@ -59,7 +61,7 @@ func Mean(mean, d time.Duration) time.Duration {
 	return mean + (d-mean)/8
 }
 
-// Many is "1 task" or "2 tasks".
+// Many writes a count with its noun, as in "1 task" or "2 tasks".
 func Many(n int, thing string) string {
 	if n != 1 {
 		thing += "s"
@@ -67,7 +69,7 @@ func Many(n int, thing string) string {
 	return fmt.Sprint(n, " ", thing)
 }
 
-// When is a time that is kept in Unix nanoseconds, where 0 stands for none.
+// When converts Unix nanoseconds to a time. It turns 0 into the zero time.
 func When(ns int64) time.Time {
 	if ns == 0 {
 		return time.Time{}
@@ -75,7 +77,7 @@ func When(ns int64) time.Time {
 	return time.Unix(0, ns)
 }
 
-// Amount is so much of a resource, for people.
+// Amount formats a quantity of a resource for people: memory as a size, and others as a number.
 func Amount(resource string, q raygo.Quantity) string {
 	if resource == raygo.Memory {
 		return raygo.SizeText(int64(q))

@@ -262,7 +262,7 @@ type Drops struct {
 	Objects []raygo.ObjectID `cbor:"1,keyasint"`
 }
 
-// NamedAs tells an owner an object's CID.
+// NamedAs tells a job's owner the content hash (CID) of an object.
 type NamedAs struct {
 	Object raygo.ObjectID `cbor:"1,keyasint"`
 	CID    string         `cbor:"2,keyasint"`

@@ -49,11 +49,14 @@ func (p Proof) String() string {
 
 // Presence is one row of the table that says who is there and who is gone.
 type Presence struct {
-	Peer   string
-	State  PeerState
-	Proof  Proof     // Set if the peer is gone.
-	Reason string    // The evidence, for people.
-	Since  time.Time // When its link began or ended. It is zero for a peer that the table does not have.
+	Peer  string
+	State PeerState
+	// Proof is why the peer counts as gone, or NoProof if it does not.
+	Proof Proof
+	// Reason describes the evidence, for people.
+	Reason string
+	// Since is when the peer's link began or ended. It is zero for a peer that the table does not have.
+	Since time.Time
 
 	// Suspect says that a silent peer has missed the failure detector's deadline too. Work that may be done
 	// twice then starts elsewhere.

@@ -25,9 +25,11 @@ type Saved struct {
 	// All says that Objects is the complete list.
 	All bool `cbor:"3,keyasint,omitempty"`
 	// Gone lists the objects that were deleted, are damaged, or could not be written.
-	Gone    []raygo.ObjectID `cbor:"4,keyasint,omitempty"`
-	Problem string           `cbor:"5,keyasint,omitempty"` // why the Save, or a part of it, failed
-	NoDisk  bool             `cbor:"6,keyasint,omitempty"` // the peer keeps detached jobs in memory only
+	Gone []raygo.ObjectID `cbor:"4,keyasint,omitempty"`
+	// Problem says why the Save, or a part of it, failed. It is "" if nothing did.
+	Problem string `cbor:"5,keyasint,omitempty"`
+	// NoDisk says that the peer keeps detached jobs in memory only.
+	NoDisk bool `cbor:"6,keyasint,omitempty"`
 }
 
 func (*Save) message()  {}

@@ -66,6 +66,7 @@ type Config struct {
 // Step is all that the parts of one core share: the time of the event that is being handled, the
 // seeded source of their random numbers, the effects so far, and the timers.
 type Step struct {
+	// Now is the time of the current step, which never goes back. Out collects the step's effects.
 	Now  time.Time
 	Rand *rand.Rand
 	Out  []Effect

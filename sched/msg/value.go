@@ -17,14 +17,19 @@ const (
 // Value is what is known of an object. Kind says which of the other fields are set. Peers never
 // decode Bytes: only the processes that write and read the value do.
 type Value struct {
-	Kind    ValueKind      `cbor:"1,keyasint,omitempty"`
-	Format  raygo.Format   `cbor:"2,keyasint,omitempty"`
+	// Kind is None in the zero Value.
+	Kind   ValueKind    `cbor:"1,keyasint,omitempty"`
+	Format raygo.Format `cbor:"2,keyasint,omitempty"`
+	// Code is the code of the failure, if Kind is Failed.
 	Code    raygo.Code     `cbor:"3,keyasint,omitempty"`
 	Bytes   []byte         `cbor:"4,keyasint,omitempty"`
 	Failure *raygo.Failure `cbor:"5,keyasint,omitempty"`
 	Size    uint64         `cbor:"6,keyasint,omitempty"`
-	Parts   uint32         `cbor:"7,keyasint,omitempty"`
-	Store   raygo.ObjectID `cbor:"8,keyasint,omitempty"`
+	// Parts is the number of parts of a Composite.
+	Parts uint32 `cbor:"7,keyasint,omitempty"`
+	// Store is the ID under which a Stored value lies in object stores. It is the object's own, except
+	// for a memoized result.
+	Store raygo.ObjectID `cbor:"8,keyasint,omitempty"`
 }
 
 // Fail is the value of an object that failed.
@@ -42,7 +47,8 @@ func Sound(id raygo.ObjectID, v Value) Value {
 	return Fail(raygo.Fail(raygo.CodeRefused, "a process sent a value of kind %d where one is given", v.Kind))
 }
 
-// Outcome is one result of an attempt.
+// Outcome is one result of an attempt. Index is its index among the task's objects, and Nested are the
+// refs inside its value.
 type Outcome struct {
 	Index  uint32           `cbor:"1,keyasint,omitempty"`
 	Value  Value            `cbor:"2,keyasint,omitempty"`

@@ -38,7 +38,7 @@ func (o *Owner) Absent(peer, reason string) {
 	o.copies.retry()
 }
 
-// IsAbsent reports whether a peer is waited for.
+// IsAbsent reports whether a peer has lost its link, and the job still waits for it to return.
 func (o *Owner) IsAbsent(peer string) bool { return o.absent[peer] }
 
 // awaitsHolder reports whether the bytes of an object are only at peers that are waited for. Tries to fetch
@@ -106,7 +106,8 @@ func (t *task) mayLackArgument() bool {
 	return false
 }
 
-// fetchLost takes a process's word that it could not fetch an object.
+// fetchLost handles a process's report that it could not fetch an object. During the grace period the
+// process is only told to try again later, and the try does not count.
 func (o *Owner) fetchLost(r *msg.FetchLost) {
 	if !r.Unreadable && o.inFetchGrace(o.State.Object(r.Object), r.Denied, false) {
 		o.wantLater(&msg.Want{Proc: r.Proc, Mode: r.Mode, Objects: []raygo.ObjectID{r.Object}})

@@ -76,6 +76,7 @@ type call struct {
 	put int64
 }
 
+// actor returns the owner's record of an actor, and makes it if need be.
 func (o *Owner) actor(state *job.Actor) *actor {
 	a, ok := state.Soft.(*actor)
 	if !ok {
@@ -106,7 +107,8 @@ func (a *actor) touch() {
 	}
 }
 
-// called gives a new call its place in its actor's mailbox.
+// called gives a new call its place in its actor's mailbox, counts it against its caller's bounds, and
+// starts its timers.
 func (t *task) called() {
 	s, o, opts := t.state, t.class.o, &t.class.state.Options
 	if s.Settled {
@@ -143,7 +145,8 @@ func (t *task) watchTimeout(limit time.Duration) {
 	})
 }
 
-// awaitRestart bounds the wait of a call without retries.
+// awaitRestart fails a call without retries if its actor still restarts after RestartWait. The calls of
+// an actor with checkpoints wait without a limit.
 func (t *task) awaitRestart() {
 	a := t.state.Actor()
 	if t.class.state.Options.MaxRetries != 0 || a.Options().Checkpoint {

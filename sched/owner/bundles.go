@@ -99,7 +99,8 @@ func plainestPeers(g *job.PlacementGroup, opts *raygo.Options) (plainest []strin
 	return plainest
 }
 
-// compareBundles mends the difference between the bundles that a peer holds and those that it should.
+// compareBundles compares the reservations that a peer reports with the job's state. The peer is told to
+// release those that nothing needs, and bundles that it lacks are recorded as lost.
 func (o *Owner) compareBundles(peer string, held []msg.Holding) {
 	has, should := map[msg.Holding]bool{}, map[msg.Holding]bool{}
 	for _, h := range held {

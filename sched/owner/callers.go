@@ -124,6 +124,7 @@ func (t *task) countCall(n int) {
 	}
 }
 
+// holdBack tells the caller to make no more calls of the actor, and warns the driver once.
 func (c *caller) holdBack() {
 	a, o := c.actor, c.actor.o
 	c.full, c.stalled = true, o.g.step.Now
@@ -134,6 +135,7 @@ func (c *caller) holdBack() {
 	c.watch()
 }
 
+// letGoOn undoes holdBack.
 func (c *caller) letGoOn() {
 	a, o := c.actor, c.actor.o
 	c.full = false

@@ -22,7 +22,9 @@ import (
 // toActors is the Dispatcher of a method. The order of calls is not a matter of one class, so it only
 // passes them on to the mailboxes of their actors.
 type toActors struct {
-	here    *executor.Class
+	// here is the class at this peer's executor.
+	here *executor.Class
+	// waiting has the calls that are ready and not sent. It serves only to count them.
 	waiting ready.Queue
 }
 
@@ -75,7 +77,8 @@ func (*toActors) WhyTask(tk *ready.Ticket) string {
 	return "it waits behind earlier calls of its actor, which has " + msg.Many(a.state.Pending(), "unfinished call")
 }
 
-// Fetched takes a peer's word that a call has its stored arguments, and so cannot be overtaken any more.
+// Fetched handles a peer's report that a call has its stored arguments. Later calls cannot overtake it
+// any more, so they may be sent.
 func (o *Owner) Fetched(peer string, m *msg.Fetched) {
 	if t := o.State.Awarded(m.Task, m.Award); t != nil && t.At == peer && o.task(t).call != nil {
 		c := o.task(t).call
@@ -134,7 +137,8 @@ func (g *Owners) Deliver() (did bool) {
 	return did
 }
 
-// reaches reports whether calls may leave for a peer.
+// reaches reports whether calls of actors may be sent to a peer now: it is this one, or it has a link
+// and, if the job has a log, has sent its Inventory on that link.
 func (o *Owner) reaches(peer string) bool {
 	return peer == o.g.cfg.Self || o.g.peers[peer] != nil && !o.absent[peer] && (o.log == nil || o.links[peer] != 0)
 }
@@ -238,6 +242,7 @@ func (d *delivery) send() {
 	d.flush(run)
 }
 
+// flush sends a batch of calls of one class, if it is not nil.
 func (d *delivery) flush(run *msg.Assign) {
 	if run != nil {
 		d.o.g.host.Introduce(d.peer, run.Class)

@@ -9,10 +9,12 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// The owner looks at an unsafe checkpoint after a tenth of the time that it has waited, within these bounds.
+// The owner checks whether an unsafe checkpoint has its copies after a tenth of the time that it has
+// waited so far, within these bounds.
 const (
-	securePollMin   = time.Millisecond
-	securePollMax   = time.Second
+	securePollMin = time.Millisecond
+	securePollMax = time.Second
+	// secureWarnAfter is the wait for those copies after which the driver is warned.
 	secureWarnAfter = 30 * time.Second
 )
 
@@ -27,7 +29,8 @@ func (a *actor) checkpointed() {
 	a.secure()
 }
 
-// secure makes the first unsafe checkpoint count once the bytes that it needs are at two peers.
+// secure applies the actor's oldest waiting reports (job.Actor.Unsafe) once the bytes that they need are
+// at two peers. Until then it asks for the copies, and checks again by a timer.
 func (a *actor) secure() {
 	o := a.o
 	if len(a.state.Unsafe) == 0 {
@@ -132,15 +135,15 @@ func (t *task) copyResults() {
 	}
 }
 
-// secureActorOf looks again at the unsafe reports of the actor of a call.
+// secureActorOf calls actor.secure for the actor of a call, if the call's report waits for copies.
 func (o *Owner) secureActorOf(id raygo.TaskID) {
 	if t := o.State.Task(id); t != nil && t.Unsafe {
 		o.actor(t.Actor()).secure()
 	}
 }
 
-// Resting counts the actors of the class that wait for a place, have a checkpoint, and have no call. No
-// machine needs to be started for those.
+// Resting counts the actors of the class that wait for a place, have a checkpoint, and have no call.
+// They are idle, so no machine needs to be started for them.
 func (cl *Class) Resting() (n int) {
 	if cl == nil || !cl.state.Options.Checkpoints() {
 		return 0

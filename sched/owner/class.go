@@ -29,7 +29,8 @@ func (o *Owner) Define(spec *msg.ClassOf, dispatch NewDispatcher) *Class {
 	return o.Bind(o.State.Class(number), spec.Class, dispatch)
 }
 
-// Bind takes up a class that the job has already, under this peer's number for it.
+// Bind makes the owner's record of a class that is in the job's state already. id is this peer's number
+// for it.
 func (o *Owner) Bind(state *job.Class, id msg.ClassID, dispatch NewDispatcher) *Class {
 	cl := &Class{o: o, id: id, state: state, backingOff: map[*task]bool{}}
 	cl.dispatcher = dispatch(tickets{o})
@@ -142,6 +143,7 @@ func (ts tickets) Award(tk *ready.Ticket, peer string, a *msg.Assigned) {
 	t.state.Assignment(a)
 }
 
+// giveTo records in the job's state that a peer has the task, under a new award. It sends nothing.
 func (o *Owner) giveTo(t *task, peer string) {
 	o.give = job.Give{Task: t.state.ID, Peer: peer}
 	o.Apply(&o.give)

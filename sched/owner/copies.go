@@ -65,6 +65,7 @@ func (a *asks) has(p *peer) bool { return !a.peers[p].until.IsZero() }
 // open reports whether the copy counts as being made.
 func (k ask) open(now time.Time) bool { return !k.refused && now.Before(k.until) }
 
+// takesCopies reports whether the peer may be asked to keep a copy. It is false for nil.
 func (p *peer) takesCopies() bool { return p != nil && p.offers && !p.draining }
 
 // of finds or makes the requests for copies of an object.
@@ -75,7 +76,8 @@ func (c *copies) of(obj *job.Object) *asks {
 	return c.asks[obj.ID]
 }
 
-// Copied takes a peer's word that it has a copy. It keeps the copy if it was asked for one.
+// Copied handles a peer's report that it has a copy. The copy counts as one that will not be evicted if
+// the peer was asked for it.
 func (o *Owner) Copied(peer string, id raygo.ObjectID) {
 	if s := o.copies.stagedAt(peer, id); s != nil {
 		s.made = true
@@ -95,7 +97,7 @@ func (o *Owner) Copied(peer string, id raygo.ObjectID) {
 	o.Apply(e)
 }
 
-// Dropped takes a peer's word that it has no copy, or could not make one.
+// Dropped handles a peer's report that it has no copy, or could not make one.
 func (o *Owner) Dropped(peer string, id raygo.ObjectID) {
 	if s := o.copies.stagedAt(peer, id); s != nil {
 		s.made, s.until = false, o.g.step.Now.Add(stageAgain)
@@ -150,7 +152,7 @@ func (c *copies) lacking() (all []*job.Object) {
 	return all
 }
 
-// retry looks again at the objects that lack copies.
+// retry asks again for copies of the objects that lack some.
 func (c *copies) retry() {
 	for _, obj := range c.lacking() {
 		c.spread(obj)
@@ -312,19 +314,22 @@ func (c *copies) deadline(size uint64) time.Time {
 	return c.g.step.Now.Add(time.Duration(seconds * float64(time.Second)))
 }
 
+// ask has another peer fetch an object, and keep it.
 func (c *copies) ask(obj *job.Object, p *peer) {
 	c.of(obj).peers[p] = ask{until: c.deadline(obj.Value.Size)}
 	c.g.host.Open(c.o.State.ID, p.id)
 	c.g.send(p.id, &msg.CopyObject{Source: obj.Source()})
 }
 
+// askHere has this peer fetch an object, and keep it.
 func (c *copies) askHere(obj *job.Object) {
 	a := c.of(obj)
 	a.here, a.hereUntil = true, c.deadline(obj.Value.Size)
 	c.g.step.Emit(&msg.CopyHere{Source: obj.Source()})
 }
 
-// SoleAt counts the needed objects that would be lost with a peer, as long as somebody could take them.
+// SoleAt counts the needed objects that would be lost with a peer. It returns 0 if no peer could take a
+// copy, since waiting for copies would then be of no use.
 func (o *Owner) SoleAt(id string) (n int) {
 	if !o.copies.stays(o.g.cfg.Self) && !slices.ContainsFunc(o.g.order, (*peer).takesCopies) {
 		return 0

@@ -11,7 +11,8 @@ import (
 // is twice as long as a program tries to attach again. Those of the job's first driver stay.
 const DriverWait = 10 * time.Minute
 
-// borrow takes a Borrow, which may be a driver's of all that it held before it attached again.
+// borrow applies a Borrow. One with Resumes comes from a driver that has attached again, and becomes a
+// job.Resume entry, if all followers can read that.
 func (o *Owner) borrow(r *msg.Borrow) {
 	switch {
 	case r.Resumes == nil:
@@ -21,7 +22,8 @@ func (o *Owner) borrow(r *msg.Borrow) {
 	}
 }
 
-// cancel takes a Cancel. The entry for the calls of a context names the ProcID that their IDs have.
+// cancel applies a Cancel. For the calls of a context, the entry names the process that is in their IDs,
+// which may be an earlier process of the same driver.
 func (o *Owner) cancel(r *msg.Cancel) {
 	e := job.Cancel(*r)
 	if e.Why != nil && !e.Task.IsZero() {
@@ -40,6 +42,7 @@ func (o *Owner) awaitDriver(first *job.Proc) {
 	})
 }
 
+// resumeDrivers starts the wait for each driver that was away when this owner took over.
 func (o *Owner) resumeDrivers() {
 	for _, p := range o.State.Procs() {
 		if p.ID != o.State.Driver && o.State.IsAway(p) {

@@ -56,7 +56,7 @@ func (o *Owner) endIfVacant() {
 }
 
 // commitIf has the log commit now if lasts is true, which says that the next owner needs the last
-// change. A lazy log would put it off otherwise.
+// change. The log of a job that is not detached would put that off.
 func (o *Owner) commitIf(lasts bool) {
 	if lasts && o.log != nil {
 		o.log.Hold(func() {})

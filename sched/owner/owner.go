@@ -22,7 +22,8 @@ type Log interface {
 	// Later is Hold for an f that may let tasks start.
 	Later(f func())
 	// Tied reports whether the job's program would end with this owner, so that only the job's detached
-	// actors and groups would go on under another.
+	// actors and groups would go on under another. Answers to the program need not wait for the log
+	// then.
 	Tied() bool
 	// Serves reports whether a peer has accepted this one as the job's owner, and has no reason to look for
 	// another.
@@ -280,6 +281,8 @@ func (o *Owner) endsWithOwner(peer string) bool {
 
 // isTied reports whether the job's program would end with this owner.
 func (o *Owner) isTied() bool { return o.log == nil || o.log.Tied() }
+
+// peerOf returns the peer at which a process is attached, or this peer if that is not known.
 func (o *Owner) peerOf(id raygo.ProcID) string {
 	if p := o.State.Proc(id); p != nil && p.Peer != "" {
 		return p.Peer
@@ -301,6 +304,7 @@ func (o *Owner) free(f job.Free) {
 	})
 }
 
+// after calls do after d, unless the owner has ended by then.
 func (o *Owner) after(d time.Duration, do func()) {
 	o.g.step.AfterIf(d, func() bool { return !o.ended }, do)
 }
@@ -320,7 +324,7 @@ func (o *Owner) Join(proc raygo.ProcID, peer string) {
 	}
 }
 
-// Request takes what a process asks, but for a Submit: that goes to its class.
+// Request applies what a process asks of its job. A Submit goes to Class.Submit instead.
 func (o *Owner) Request(request msg.Request) {
 	switch r := request.(type) {
 	case *msg.Release:

@@ -194,6 +194,7 @@ func (g *Owners) Leaving(id string) {
 	}
 }
 
+// send sends a message to another peer, or drops it if there is no link.
 func (g *Owners) send(peer string, m msg.Message) {
 	if g.peers[peer] != nil {
 		g.step.Emit(&msg.Send{To: peer, Msg: m})

@@ -11,7 +11,8 @@ import (
 // An executor with a session rejoins after a change of owner or a broken link. It repeats what it
 // said. What it was told may be lost too, and the owner derives that from the state again.
 
-// Awaits tells a process of the results that it may have missed.
+// Awaits tells a process that has rejoined the values of those objects that it waits for and that are
+// ready. It may have missed the first notice.
 func (o *Owner) Awaits(peer string, m *msg.Awaits) {
 	if p := o.State.Proc(m.Proc); p == nil || p.Peer != peer {
 		return

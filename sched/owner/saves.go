@@ -75,8 +75,8 @@ type disk struct {
 	// listed is true once the disk has said which objects it has. It is asked to save only then.
 	listed bool
 
-	// resting is true for saveRetry after a failure. problem describes the last failure, until a
-	// write succeeds.
+	// resting is true for saveRetry after a failure, while the disk is asked for nothing. problem
+	// describes the last failure, until a write succeeds.
 	resting bool
 	problem string
 
@@ -127,6 +127,7 @@ func (s *saves) checkDisks() {
 	}
 }
 
+// begin starts saving for a job, and checks which of its objects must be saved.
 func (s *saves) begin(o *Owner) {
 	*s = saves{
 		o: o, irreplaceable: map[raygo.ObjectID]bool{}, unjudged: map[raygo.ObjectID]bool{},
@@ -142,6 +143,7 @@ func (s *saves) sorted() []raygo.ObjectID {
 	return slices.SortedFunc(maps.Keys(s.irreplaceable), job.ByObjectID)
 }
 
+// open makes the record of a peer's disk, unless there is one, and asks which objects it has.
 func (s *saves) open(id string, link *peer, canSave bool) {
 	if s.disks[id] != nil {
 		return
@@ -176,7 +178,7 @@ func (s *saves) send(d *disk, m *msg.Save) {
 	}
 }
 
-// review sees to an object whose copies have changed.
+// review decides, now or by a timer, whether an object whose copies have changed must be saved.
 func (s *saves) review(obj *job.Object) {
 	switch {
 	case s.irreplaceable == nil:
@@ -206,7 +208,7 @@ func (s *saves) judgeLater() {
 	}
 }
 
-// judge finds the results that are irreplaceable.
+// judge decides which of the unjudged objects must be saved, and queues them for the disks.
 func (s *saves) judge() {
 	if s.irreplaceable == nil || !s.o.State.Detached && s.o.State.KeptAlive() == 0 {
 		return
@@ -240,6 +242,7 @@ func (s *saves) judge() {
 	}
 }
 
+// add marks an object as irreplaceable, and queues it for every disk that is ready.
 func (s *saves) add(obj *job.Object) {
 	s.irreplaceable[obj.ID] = true
 	s.keepInMemory(obj)
@@ -251,7 +254,7 @@ func (s *saves) add(obj *job.Object) {
 	}
 }
 
-// keepInMemory is all that can be done with peers that have no disk for it.
+// keepInMemory has object stores keep safeCopies copies of an object, if some peer has no disk.
 func (s *saves) keepInMemory(obj *job.Object) {
 	n := safeCopies
 	if s.o.g.isClient() {
@@ -262,7 +265,7 @@ func (s *saves) keepInMemory(obj *job.Object) {
 	}
 }
 
-// ask fills a disk's window from its queue.
+// ask asks a disk to save queued objects, until saveWindow requests are open.
 func (s *saves) ask(d *disk) {
 	var sources []msg.Source
 	for ; len(d.queue) > 0 && len(d.asked) < saveWindow; d.queue = d.queue[1:] {
@@ -277,7 +280,7 @@ func (s *saves) ask(d *disk) {
 	}
 }
 
-// Saved takes a peer's word about its disk.
+// Saved handles a peer's report of which objects its disk has, has written or has lost.
 func (o *Owner) Saved(peer string, m *msg.Saved) {
 	s, holder := &o.copies.saves, job.DiskOf(peer)
 	d := s.disks[peer]
@@ -326,7 +329,7 @@ func (o *Owner) Saved(peer string, m *msg.Saved) {
 	}
 }
 
-// missing lists the objects that the log has on a disk, and its list has not.
+// missing lists the objects that the job's state has on a disk, and that the disk has not listed.
 func (s *saves) missing(holder string, listed []raygo.ObjectID) (ids []raygo.ObjectID) {
 	has := make(map[raygo.ObjectID]bool, len(listed))
 	for _, id := range listed {
@@ -340,6 +343,7 @@ func (s *saves) missing(holder string, listed []raygo.ObjectID) (ids []raygo.Obj
 	return ids
 }
 
+// written records that a disk has saved an object. The copy counts as safe once that is committed.
 func (s *saves) written(d *disk, id raygo.ObjectID) {
 	delete(d.asked, id)
 	d.problem = ""
@@ -349,7 +353,7 @@ func (s *saves) written(d *disk, id raygo.ObjectID) {
 	s.o.log.Hold(func() { delete(s.pending, at) })
 }
 
-// rest leaves a disk alone for a while after a failure, and then starts over with it.
+// rest asks nothing of a disk for saveRetry after a failure, and then starts over with it.
 func (s *saves) rest(d *disk, problem string) {
 	d.problem, d.listed = problem, false
 	if d.resting {
@@ -448,7 +452,8 @@ func (s *saves) counts(id string) bool {
 	return p == nil || p.takesCopies()
 }
 
-// count is how many peers that stay have an object as safely as they can.
+// count is the number of peers that stay and have an object safely: on disk, or kept in the store if the
+// peer cannot save.
 func (s *saves) count(obj *job.Object) (n int) {
 	for _, holder := range obj.Holders() {
 		peer, isDisk := job.PeerOf(holder)

@@ -45,7 +45,7 @@ type task struct {
 	unsent uint32
 }
 
-// memo says whether this peer was asked for a memoized result of the task, and has answered.
+// memo says how far the lookup of a memoized result for the task has come.
 type memo uint8
 
 const (
@@ -54,6 +54,7 @@ const (
 	answered
 )
 
+// task returns the owner's record of a task, and makes it if need be.
 func (o *Owner) task(state *job.Task) *task {
 	t, ok := state.Soft.(*task)
 	if !ok {
@@ -113,6 +114,7 @@ func readsStored(t *job.Task) bool {
 	return false
 }
 
+// pendingTimeout is a timer. It fails the task unless that has been placed.
 func (t *task) pendingTimeout() {
 	if o := t.class.o; !o.View(t.state).Placed() {
 		t.abort(raygo.Fail(raygo.CodePendingTimeout, "it was not scheduled within %s: %s",
@@ -160,6 +162,7 @@ func (t *task) retry(wait time.Duration) {
 	t.later(wait, t.endBackoff)
 }
 
+// endBackoff is a timer. It queues the task again, unless an argument is still out of reach.
 func (t *task) endBackoff() {
 	if t.awaitsHolder() {
 		t.later(holderPause, t.endBackoff)
@@ -232,7 +235,8 @@ func (t *task) report() *msg.TaskResult {
 // left tells the dispatcher that the task's executor no longer has it.
 func (t *task) left() { t.class.dispatcher.Left(&t.Ticket, t.state.ID, t.peer, t.report()) }
 
-// over completes the record of an attempt and emits it.
+// over completes the record of an attempt that has ended with what only the owner knows, and emits it.
+// It also takes the task out of its dispatcher.
 func (t *task) over(e *msg.Ended) {
 	o, started := t.class.o, t.Sent
 	e.Class, e.Ended = t.class.id, o.g.step.Now

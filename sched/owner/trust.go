@@ -102,7 +102,7 @@ func (g *Owners) endRoll(p *peer, present []raygo.TaskID, why string) {
 	}
 }
 
-// leftBefore reports whether the current attempt was on its link before a moment.
+// leftBefore reports whether the current attempt was sent to its executor before a moment.
 func (t *task) leftBefore(moment time.Time) bool {
 	return t.unsent != t.state.Award && t.Sent < moment.UnixNano()
 }

@@ -8,10 +8,15 @@ import (
 )
 
 const (
-	aheadRemote   = 10 * time.Millisecond // work kept ahead at an executor for each slot
-	aheadRemoteIn = 20 * time.Millisecond // classes slower than this are not sent ahead for speed alone
-	aheadMax      = 256                   // tasks ahead for each slot
-	explainAbove  = time.Millisecond      // shorter tasks are sent ahead without a Decision
+	// aheadRemote is how much work is queued at another peer for each of its slots.
+	aheadRemote = 10 * time.Millisecond
+	// aheadRemoteIn is the mean run time from which tasks are sent ahead only to hide a transfer or a
+	// long round trip.
+	aheadRemoteIn = 20 * time.Millisecond
+	// aheadMax bounds the tasks that are sent ahead for each slot.
+	aheadMax = 256
+	// explainAbove is the mean run time above which a task that is sent ahead gets a Decision.
+	explainAbove = time.Millisecond
 )
 
 // aheadTarget picks a peer at which t may wait behind running tasks, though all its slots are busy;

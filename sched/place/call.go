@@ -8,13 +8,18 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// How an owner asks.
+// These time the calls for bids.
 const (
-	askCompare   = 3                      // answers that are waited for even if fewer offer enough
-	answerFirst  = 20 * time.Millisecond  // the usual answer time before one was seen
-	answerLeast  = 5 * time.Millisecond   // bids are waited for at least so long
-	answerMost   = 250 * time.Millisecond // and at most
-	backoffFirst = 10 * time.Millisecond  // a call that brought too little is repeated after this; doubles
+	// askCompare is how many bids a round waits for, even if fewer offer enough.
+	askCompare = 3
+	// answerFirst is the assumed time until a bid, before one was measured.
+	answerFirst = 20 * time.Millisecond
+	// answerLeast and answerMost bound how long a round waits for bids.
+	answerLeast = 5 * time.Millisecond
+	answerMost  = 250 * time.Millisecond
+	// backoffFirst and backoffMost shape the pause after a round that brought too little. It doubles
+	// from half of backoffFirst, up to backoffMost at most.
+	backoffFirst = 10 * time.Millisecond
 	backoffMost  = 500 * time.Millisecond
 )
 
@@ -125,8 +130,8 @@ func (cl *Class) callLater() {
 	}
 }
 
-// unasked are the peers with neither a standing call nor an unused offer. There are none while the
-// class pauses between rounds.
+// unasked returns the peers that a new round would ask: those with no call in force and no unused offer
+// or lease. There are none while the class pauses between rounds.
 func (cl *Class) unasked() []*peer {
 	pl := cl.pl
 	if pl.step.Now.Before(cl.nextCall) {
@@ -145,7 +150,7 @@ func (cl *Class) unasked() []*peer {
 	return ask
 }
 
-// Bid takes a peer's answer to a call. A peer that has no target is not heard.
+// Bid takes a peer's answer to a call for bids. It is ignored if the class has no target there.
 func (cl *Class) Bid(id string, m *msg.Bid) {
 	pl := cl.pl
 	from := pl.peers[id]

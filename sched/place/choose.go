@@ -8,17 +8,26 @@ import (
 	"github.com/raygo/raygo/sched/internal/ready"
 )
 
-// What estimates are made of when nothing was measured yet.
+// These are the guesses and penalties of which an estimate is made: see Terms.
 const (
-	guessRate     = 300e6                  // bytes a second between peers
-	guessStart    = 30 * time.Millisecond  // a worker's start
-	guessProgram  = 200 * time.Millisecond // bringing a program
-	loadWeight    = 20 * time.Millisecond  // what a fully used peer counts more than an idle one
-	gpuWeight     = 50 * time.Millisecond  // what a peer's GPUs count against it for tasks that want none
-	storeWeight   = 100 * time.Millisecond // what a full object store counts
-	storeCrowded  = 0.7
-	tieShare      = 1.1 // estimates within a tenth are ties
-	tieAtLeast    = time.Millisecond
+	// guessRate is the speed between peers, in bytes a second, until one is measured.
+	guessRate = 300e6
+	// guessStart is the time to start a worker.
+	guessStart = 30 * time.Millisecond
+	// guessProgram is the time to bring the job's program to a peer.
+	guessProgram = 200 * time.Millisecond
+	// loadWeight is the penalty for a peer whose CPUs are all in use.
+	loadWeight = 20 * time.Millisecond
+	// gpuWeight is the penalty for a peer with GPUs, if the task needs none.
+	gpuWeight = 50 * time.Millisecond
+	// storeWeight is the penalty for a full object store. There is none up to the share storeCrowded.
+	storeWeight  = 100 * time.Millisecond
+	storeCrowded = 0.7
+	// tieShare and tieAtLeast say when two estimates are equal: if they differ by no more than that
+	// factor, or by no more than that time.
+	tieShare   = 1.1
+	tieAtLeast = time.Millisecond
+	// correctionMax bounds Terms.Correct, and its inverse.
 	correctionMax = 4.0
 )
 

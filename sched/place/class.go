@@ -43,7 +43,7 @@ type Home interface {
 	Room(next msg.NextTask) bool
 	Start(from msg.Backlog) bool
 	SendAhead(entry *rank.Entry, from msg.Backlog)
-	// Claim has room set aside for a task, until Start or Unclaim.
+	// Claim has resources set aside for the next task as they fall free, until Start or Unclaim.
 	Claim(next msg.NextTask)
 	Unclaim()
 
@@ -72,8 +72,9 @@ type Class struct {
 	// runs on all.
 	builds []string
 
-	// silent are the peers that could run the class when they lost their links. While one of them
-	// may come back, tasks that all others have refused wait and do not fail.
+	// silent are the peers that had the resources for the class, and had not refused it, when they lost
+	// their links. While one of them may come back, tasks that all others have refused wait and do not
+	// fail.
 	silent []string
 
 	// inherited says that the job began at another peer. Then even this peer may lack a build of

@@ -37,7 +37,7 @@ func (cl *Class) Confine(c *Confinement) {
 		cl.size = rank.Mix(cl.size, uint64(m.Bundle))
 	}
 	cl.confined, cl.lookedAt = c, 0
-	cl.warned = true // the group is what its driver is warned of
+	cl.warned = true // Its driver is warned of the group instead.
 	cl.placesChanged()
 	cl.nextCall, cl.backoff = time.Time{}, 0
 }

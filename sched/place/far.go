@@ -14,11 +14,17 @@ import (
 // a long queue. So it helps, and the end of a job does not wait for it.
 
 const (
-	farAway     = 10 * time.Millisecond // there and back, beyond the nearest place
-	farMargin   = 2                     // what it takes there may be underestimated so much
-	farHolder   = 4                     // a far holder's bid is awaited if its bytes take so many round trips
-	farWindow   = 256 << 10             // bytes that are on their way at once over a fresh connection
-	farWaitMost = time.Second           // a task that has waited so long for a near place goes wherever there is room
+	// farAway is how much longer than to the nearest place the round trip to a far peer is.
+	farAway = 10 * time.Millisecond
+	// farMargin is the factor by which the extra time at a far peer must be less than the wait near by.
+	farMargin = 2
+	// farHolder says when the bid of a far peer with a task's arguments is awaited: if bringing those
+	// here takes more than so many round trips.
+	farHolder = 4
+	// farWindow is the bytes that are assumed to be in flight at once on a new connection.
+	farWindow = 256 << 10
+	// farWaitMost is the wait for a near place after which a task goes wherever there is room.
+	farWaitMost = time.Second
 )
 
 // nearby caches which of a class's peers count as near.
@@ -146,8 +152,8 @@ func (to *target) taskForFarPeer(wait time.Duration) *ready.Ticket {
 	return nil
 }
 
-// lookAgain has the class looked at when its next task has waited long enough for a
-// far peer.
+// lookAgain sets a timer for another turn, at the time when the class's next task has waited long enough
+// to go to this far peer.
 func (to *target) lookAgain() {
 	cl, pl := to.class, to.class.pl
 	h := cl.queue.Head()

@@ -59,8 +59,8 @@ func (p *peer) runs(builds []string) bool {
 		slices.ContainsFunc(builds, func(b string) bool { return msg.Runs(p.platform, b) })
 }
 
-// feasible are the peers on which tasks of a class could run, by their totals,
-// labels and the strategy.
+// feasible returns the other peers that could run the class, by their total resources, their labels and
+// the strategy. It ignores what is free now. The slice is cached, and must not be changed.
 func (cl *Class) feasible() []*peer {
 	pl := cl.pl
 	cl.chooseSelector()

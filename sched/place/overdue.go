@@ -12,9 +12,13 @@ import (
 // leaves resources idle, so the class claims at only a few peers. It claims at more of them as it goes on
 // waiting, since the first ones may be held by tasks that never end.
 const (
+	// overdueAfter is how long a class must find no room before it claims some.
 	overdueAfter = time.Second
-	claimEvery   = msg.StandFor * 3 / 4 // claims are renewed before their calls run out
-	claimsLeast  = 2                    // peers for each waiting task; twice as many after four times the wait
+	// claimEvery is how often claims are renewed, which is before their calls run out.
+	claimEvery = msg.StandFor * 3 / 4
+	// claimsLeast is the number of peers that get a claim for each waiting task. It doubles each time
+	// that the wait has grown fourfold.
+	claimsLeast = 2
 )
 
 // wait is how long a class has been without room.

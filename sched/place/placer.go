@@ -17,9 +17,10 @@ type Placer struct {
 	// Awaited reports whether a peer without a link may still come back. If it is nil, none does.
 	Awaited func(peer string) bool
 
-	cfg       msg.Config
-	step      *msg.Step
-	ranking   *rank.Queue
+	cfg     msg.Config
+	step    *msg.Step
+	ranking *rank.Queue
+	// introduce is described at New.
 	introduce func(peer string, class msg.ClassID)
 
 	// self is this machine. peers has the other peers that have a link, by ID. peerOrder has the
@@ -96,7 +97,7 @@ type peer struct {
 	distrusted   bool
 	rumouredDead bool
 
-	// resting says that its link has no connection now, so a message costs a dial.
+	// resting says that the peer's link is idle and has no connection now, so a message costs a dial.
 	resting bool
 
 	// older says that it lacks msg.FeatureGrace, and so cannot run actors with checkpoints.
@@ -185,6 +186,7 @@ func (pl *Placer) PeerDown(id string) {
 	}
 }
 
+// awaits reports whether a peer has no link and may still come back.
 func (pl *Placer) awaits(peer string) bool {
 	return pl.peers[peer] == nil && pl.Awaited != nil && pl.Awaited(peer)
 }
@@ -247,7 +249,8 @@ func (pl *Placer) Trust(id string) {
 	}
 }
 
-// topologyChanged has every class look again: a task that fitted nowhere may fit now.
+// topologyChanged makes the cached peers of all classes invalid, and lets those with ready tasks call
+// for bids at once. A task that fitted nowhere may fit now.
 func (pl *Placer) topologyChanged() {
 	pl.topology++
 	for _, cl := range pl.classes {

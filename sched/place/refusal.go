@@ -14,9 +14,12 @@ import (
 )
 
 const (
-	pauseFirst  = 2 * time.Second  // a peer that has refused a task gets none of its class for so long
-	pauseMost   = 30 * time.Second // the pause doubles with each further refusal, up to this
-	reasonsMost = 5                // different reasons in one message
+	// pauseFirst is how long a peer that has refused a task gets none of its class.
+	pauseFirst = 2 * time.Second
+	// pauseMost bounds that pause, which doubles with each further refusal.
+	pauseMost = 30 * time.Second
+	// reasonsMost bounds the different reasons that one message names.
+	reasonsMost = 5
 )
 
 // refusal is the last time that a peer could not set up a task of a class.
@@ -98,6 +101,8 @@ func (pl *Placer) peerOrSelf(id string) *peer {
 	return pl.peers[id]
 }
 
+// endPauseLater sets the timer that ends a peer's pause. It is set again while a task in r.begun waits
+// or runs.
 func (cl *Class) endPauseLater(p *peer, r *refusal) {
 	stands := func() bool { return !cl.closed && cl.refusals[p] == r }
 	cl.pl.step.AfterIf(max(r.pause, pauseFirst), stands, func() {

@@ -11,13 +11,20 @@ import (
 
 // Whom an owner asks in a large cluster.
 const (
-	askAll     = msg.ManyPeers // below so many peers all are asked
-	askAtMost  = 64            // peers in one sample
-	askLeast   = 4             // but for very few tasks, at least so many
-	askSurplus = 1.3           // slots asked for above the need, by what peers usually offer
-	askHolders = 3             // peers asked for the argument bytes they hold
-	warmFor    = time.Second   // a peer that got a task is taken to have a worker so long
-	fewIn      = 4             // room is scarce if gossip finds it at no more than one peer in so many
+	// askAll is the number of other peers from which a round asks only a sample.
+	askAll = msg.ManyPeers
+	// askAtMost bounds the size of a sample, before the peers that are asked besides.
+	askAtMost = 64
+	// askLeast is the smallest sample, unless a single task waits.
+	askLeast = 4
+	// askSurplus is the factor by which the expected offers should exceed the ready tasks.
+	askSurplus = 1.3
+	// askHolders is how many peers are asked because they hold arguments of the next task.
+	askHolders = 3
+	// warmFor is how long a peer that got a task is assumed to keep a worker for the class.
+	warmFor = time.Second
+	// fewIn says when room is scarce: if gossip finds it at no more than one peer in so many.
+	fewIn = 4
 )
 
 // sample chooses whom to ask. In a small cluster that is everybody. In a large one it is the peers
@@ -86,6 +93,7 @@ func (cl *Class) addHolders(picked, from []*peer, t *ready.Ticket) []*peer {
 	return picked
 }
 
+// ranLatelyAt reports whether a peer got a task of the class within warmFor.
 func (cl *Class) ranLatelyAt(p *peer) bool {
 	to := cl.targets[p]
 	return to != nil && cl.pl.step.Now.Sub(to.used) < warmFor

@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// leaseTrust is how long a lease is counted on: less than its executor keeps it.
+// leaseTrust is how long an owner counts on a lease. It is less than the executor keeps it.
 const leaseTrust = msg.LeaseIdle * 8 / 10
 
 // target is what an owner has at one executor for one class: a call, slots and tasks.
@@ -48,7 +48,7 @@ type target struct {
 	// batch has the tasks that go out at the end of this step. They count in inflight already.
 	batch []msg.Assigned
 
-	// recalled is true from a RecallTasks until the peer's next Stand.
+	// recalled is true from a RecallTasks until the peer next reports its leases and tasks (msg.Stand).
 	recalled bool
 
 	// stalled says that the last task to leave came back unstarted. None is sent ahead meanwhile.
@@ -77,7 +77,7 @@ func (to *target) free(now time.Time) int {
 	return n
 }
 
-// targetAt is the class's target at a peer.
+// targetAt returns the class's target at a peer, and makes it if need be.
 func (cl *Class) targetAt(p *peer) *target {
 	to := cl.targets[p]
 	if to == nil {
@@ -191,8 +191,8 @@ func (pl *Placer) flushTargets() {
 	pl.withOffers = pl.withOffers[:0]
 }
 
-// callOff ends the calls of a class that has no use for offers. In a small cluster with nothing else
-// to place, they are left to run out: that saves messages, and delays nobody.
+// callOff withdraws the calls for bids of a class that has no use for offers. In a small cluster with
+// nothing else to place, they are left to run out: that saves messages, and delays nobody.
 func (cl *Class) callOff() {
 	pl := cl.pl
 	if !cl.calling {

@@ -93,6 +93,7 @@ func (l *Log) applyPiece(data []byte) {
 	}
 }
 
+// apply gives the host the entries of a whole batch, and notes the marks in it.
 func (l *Log) apply(batch []byte) {
 	entries, err := unseal(batch, l.heard)
 	must(err)

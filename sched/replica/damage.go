@@ -9,6 +9,7 @@ import (
 // lost write or a faulty member can cause. That must cost one copy of one log, not the peer.
 type damage struct{ error }
 
+// must panics with damage if err is not nil. Log.guarded turns that into a closed log.
 func must(err error) {
 	if err != nil {
 		panic(damage{err})

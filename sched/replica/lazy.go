@@ -5,8 +5,10 @@ import "time"
 // Most entries of a busy job are about tasks that are over a moment later. If nobody waits for them, it is
 // cheaper to leave them out and to send the state that they have led to.
 const (
-	lazyDelay = 5 * time.Second // A lazy log collects entries that nobody waits for so long.
-	lazyBytes = 32 << 10        // A shorter batch is never replaced by the state.
+	// lazyDelay is how long a lazy log collects entries that nobody waits for.
+	lazyDelay = 5 * time.Second
+	// lazyBytes is the size up to which a batch is never replaced by the state.
+	lazyBytes = 32 << 10
 )
 
 // SetLazy says whether the owner may put off and leave out entries. Host.Apply of every member must then take
@@ -26,7 +28,8 @@ func (l *Log) TakesEntries() bool {
 	return !l.skipping
 }
 
-// AfterCommit is Hold for a caller that is in no hurry.
+// AfterCommit calls release once all entries so far are committed. Unlike Hold, it does not hurry the
+// batch.
 func (l *Log) AfterCommit(release func()) { l.held = append(l.held, release) }
 
 // delay is how long entries that nobody waits for are collected.

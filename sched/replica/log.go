@@ -30,7 +30,7 @@ const (
 	maxSnapshot = 4 << 30
 	// tickEvery is how often a leader sends heartbeats while some follower is behind.
 	tickEvery = 500 * time.Millisecond
-	// standStep is the time between the candidacies of two followers.
+	// standStep is the time between the moments at which two followers start an election.
 	standStep = 200 * time.Millisecond
 	// formWait is the longest that a new job's answers wait for its first followers.
 	formWait = 5 * time.Second
@@ -108,7 +108,7 @@ type Log struct {
 	// stands there. The owner's state is ahead, because it applies entries before it proposes them.
 	applied uint64
 
-	// heard has each sender's mark, as of the host's state.
+	// heard has, for each sender, how many of its messages have gone into the host's state: see Mark.
 	heard map[string]Mark
 
 	// partial collects the committed pieces of a large batch, which is applied with its last piece.

@@ -28,6 +28,7 @@ func (l *Log) MayLackEntries() { l.mayLackEntries = true }
 // Deprecated: use MayLackEntries.
 func (l *Log) Doubt() { l.MayLackEntries() }
 
+// end returns the position of the log's last entry.
 func (l *Log) end() position {
 	term, err := l.store.Term(l.store.last())
 	must(err)

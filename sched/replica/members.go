@@ -41,7 +41,7 @@ type membership struct {
 	// again. No election is started while that one may be right back.
 	lastLeader uint64
 
-	// standAt is when this member next stands for election, or zero. stood counts its tries that
+	// standAt is when this member next starts an election, or zero. stood counts its elections that
 	// found no leader, and lengthens the wait.
 	standAt time.Time
 	stood   int
@@ -79,7 +79,7 @@ func (l *Log) Position() (term, index uint64) {
 	return end.term, end.index
 }
 
-// Dismiss closes a copy that the job has left behind.
+// Dismiss closes a copy of which the job has no more need, because it has gone on or ended elsewhere.
 func (l *Log) Dismiss() { l.guarded(func() { l.close(ErrDismissed) }) }
 
 // HandOver asks a voter to take the lead. If it has not after three seconds, this peer goes on.
@@ -92,7 +92,7 @@ func (l *Log) HandOver(peer string) {
 	}
 }
 
-// Depose tells an owner that there is a later term.
+// Depose makes an owner resign if term is later than its own.
 func (l *Log) Depose(term uint64) {
 	if l.term != 0 && term > l.term {
 		l.guarded(func() { l.stepAs(l.id, Message{Type: int32(pb.MsgAppResp), Term: l.term + 1}) })
@@ -114,8 +114,8 @@ func (l *Log) WaitsFor() (peers []string) {
 	return peers
 }
 
-// Force goes on without the voters that are out of reach, on a person's word that they are gone for
-// good. Entries that only they had are lost.
+// Force goes on without the voters that are out of reach, because an operator says that they are gone
+// for good. Entries that only they had are lost.
 func (l *Log) Force() {
 	if l.err != nil || l.WaitsFor() == nil {
 		return
@@ -133,8 +133,10 @@ func (l *Log) Force() {
 	l.forced, l.review = true, true
 }
 
+// leader returns the number of the member that raft takes for the leader, or raft.None.
 func (l *Log) leader() uint64 { return l.node.BasicStatus().Lead }
 
+// health returns a member's health. One that is unknown, lacks the log or is given up counts as Exited.
 func (l *Log) health(id uint64) Health {
 	c := l.contacts[id]
 	switch {
@@ -169,7 +171,8 @@ func (l *Log) reachesMajority() bool {
 	return 2*l.count(func(m Member) bool { return m.Voter && l.health(m.ID) < Down }) > l.voters()
 }
 
-// reviewMembers acts on the health of the members.
+// reviewMembers acts on the health of the members. A leader replaces those that have failed, a follower
+// without a leader starts an election, and a member that nobody needs closes its log.
 func (l *Log) reviewMembers() {
 	if l.due(l.retryAt) {
 		clear(l.refused)
@@ -202,6 +205,7 @@ func (l *Log) reviewMembers() {
 	}
 }
 
+// forgetLostLeader makes raft forget a leader that is out of reach, so that this member may vote.
 func (l *Log) forgetLostLeader() {
 	if lead := l.leader(); lead != raft.None && l.health(lead) >= Down {
 		l.lastLeader = lead
@@ -209,8 +213,8 @@ func (l *Log) forgetLostLeader() {
 	}
 }
 
-// stand stands for election when it is this member's turn. Turns go by the order of the members,
-// which keeps votes from splitting without any chance involved.
+// stand starts an election when it is this member's turn. Turns go by the order of the members, which
+// keeps votes from splitting without any chance involved.
 func (l *Log) stand() {
 	others := l.count(func(m Member) bool { return m.ID != l.id && l.health(m.ID) < Down })
 	if l.isSilent(l.lastLeader) || others == 0 && !l.reachesMajority() {

@@ -76,8 +76,9 @@ type Snapshot struct {
 	Index   uint64   `cbor:"1,keyasint"`
 	Term    uint64   `cbor:"2,keyasint"`
 	Members []Member `cbor:"3,keyasint"`
-	LastID  uint64   `cbor:"4,keyasint"` // the highest number that a member ever had
-	State   []byte   `cbor:"5,keyasint,omitempty"`
+	// LastID is the highest number that a member has ever had.
+	LastID uint64 `cbor:"4,keyasint"`
+	State  []byte `cbor:"5,keyasint,omitempty"`
 }
 
 // Record is one write to disk. A record with a Snapshot replaces all records before it.
@@ -152,8 +153,10 @@ func (s *Snapshot) raft() *pb.Snapshot {
 const (
 	lengthSize = 4
 	markSize   = 8 + 8 + lengthSize
-	continued  = "\xff\xff\xff\xff" // ends each piece of a large batch but the last
-	endOfLog   = "end"              // in place of a batch, which is always longer
+	// continued ends each piece of a large batch but the last.
+	continued = "\xff\xff\xff\xff"
+	// endOfLog is the data of the entry that ends the log. A batch is always longer.
+	endOfLog = "end"
 )
 
 var errBatch = errors.New("a batch is cut short")

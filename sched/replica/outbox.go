@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Mark says how far the owner has heard one sender: N messages of a session. A peer begins a new
-// session each time that it opens the job.
+// Mark says how many of one sender's messages the owner has applied: the first N of the session with
+// that ID. A peer begins a new session each time that it opens the job.
 type Mark struct {
 	Session uint64
 	N       uint64

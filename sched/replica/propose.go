@@ -49,6 +49,7 @@ type owner struct {
 	batchAt time.Time
 	tickAt  time.Time
 
+	// news has the messages that only tell followers of a commit, and are held back.
 	news news
 
 	// awaited says that Hold was called for the batch, so it is proposed without waiting for
@@ -63,7 +64,8 @@ type owner struct {
 	stateBytes int
 }
 
-// flight is a batch that is proposed and not yet committed.
+// flight is a piece of a batch that is proposed and not yet committed. bytes and held are set in the
+// last piece only: the batch's size, and the functions to call once it is committed.
 type flight struct {
 	bytes int
 	held  []func()
@@ -76,6 +78,7 @@ func (l *Log) Hold(release func()) { l.held, l.awaited = append(l.held, release)
 // End ends the job. Every member's log closes with ErrEnded once that is committed.
 func (l *Log) End() { l.ending = true }
 
+// batchSize is what the current batch counts toward maxPending, in bytes.
 func (l *Log) batchSize() int { return len(l.Batch) + heldBytes*(len(l.held)+len(l.marks)) }
 
 // propose hands the batch to raft. One batch is in flight at a time, so batches grow with the load.
@@ -127,6 +130,7 @@ func (l *Log) flush() bool {
 	return true
 }
 
+// resign drops all that this peer had as the owner, with what was held, and tells the host.
 func (l *Log) resign() {
 	l.owner, l.Batch = owner{}, nil
 	l.host.Resign()

@@ -118,6 +118,7 @@ func (l *Log) install(s *Snapshot) {
 	}
 }
 
+// rebase makes a snapshot the beginning of the log, which is yet to be written to disk.
 func (s *storage) rebase(base *Snapshot) {
 	s.base, s.grown, s.outdated, s.wanted, s.unsaved = base, 0, false, false, true
 }

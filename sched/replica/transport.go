@@ -72,7 +72,8 @@ func (l *Log) broadcast(kind Kind) {
 // Nobody waits for that, and the next batch says it too. This halves the messages of a single call.
 // Raft allows any message to be late or lost.
 type news struct {
-	messages []*pb.Message // the latest for each follower
+	// messages has the latest such message for each follower, and due is when they are sent after all.
+	messages []*pb.Message
 	due      time.Time
 }
 

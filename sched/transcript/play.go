@@ -36,16 +36,21 @@ func checkVersion(line string) error {
 
 // Step is one line of a transcript, and what the core made of it.
 type Step struct {
-	Line    int
-	At      time.Duration // since the beginning
-	Event   msg.Event     // nil for a comment or an empty line, which is in Text
-	Text    string
-	Effects []msg.Effect // valid until the next step
-	Core    *sched.Core  // as it is now
+	// Line is the number of the line, from 1.
+	Line int
+	// At is the time of the event since the beginning of the transcript.
+	At time.Duration
+	// Event is nil for a line that is no event, such as a comment. Text is the line as it was read.
+	Event msg.Event
+	Text  string
+	// Effects are what the core decided. They are valid until the next step.
+	Effects []msg.Effect
+	// Core is the core after the step. It is nil before the line that makes it.
+	Core *sched.Core
 }
 
-// Play makes a core and steps it through a transcript. Decisions that stand in it are
-// passed over: they are made anew. Each line is given to see once it has happened.
+// Play makes a core and steps it through a transcript. It skips the recorded decisions, which the core
+// makes anew. It calls see for every other line, after that has happened.
 func Play(r io.Reader, see func(*Step) error) error {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, maxLine)

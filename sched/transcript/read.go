@@ -18,8 +18,10 @@ var ErrText = errors.New("not a transcript")
 
 // Bounds of what text may ask for: a line is read into memory.
 const (
+	// maxDepth bounds how deeply values are nested.
 	maxDepth = 16
-	maxBytes = 256 << 20 // that one field stands for
+	// maxBytes bounds the bytes that the fields of one line stand for together.
+	maxBytes = 256 << 20
 )
 
 // parseNamed reads what appendNamed wrote, up to the end of the text.
@@ -37,13 +39,14 @@ func parseNamed(s string, kinds map[string]reflect.Type) (reflect.Value, error) 
 
 // parser reads values from the beginning of s, each by its type.
 type parser struct {
-	s    string
-	left int // bytes that fields may still stand for, set by the first
+	s string
+	// left counts the bytes that the fields so far stand for. It is at most maxBytes.
+	left int
 }
 
 func (p *parser) space() { p.s = strings.TrimLeft(p.s, " ") }
 
-// take takes a sign away if it is next.
+// take consumes the character sign if it is next, and reports whether it was.
 func (p *parser) take(sign byte) bool {
 	if p.s == "" || p.s[0] != sign {
 		return false
@@ -52,7 +55,7 @@ func (p *parser) take(sign byte) bool {
 	return true
 }
 
-// token is what stands before the next space or sign.
+// token consumes and returns the text before the next space, equals sign or bracket.
 func (p *parser) token() string {
 	i := strings.IndexAny(p.s, " =[]{}()")
 	if i < 0 {
@@ -63,6 +66,7 @@ func (p *parser) token() string {
 	return t
 }
 
+// named reads the name of one of the kinds and then its fields, and returns a pointer to the struct.
 func (p *parser) named(kinds map[string]reflect.Type, depth int) (reflect.Value, error) {
 	name := p.token()
 	t := kinds[name]
@@ -100,6 +104,7 @@ func fieldOf(t reflect.Type, name string) int {
 	return -1
 }
 
+// value reads into v whatever its type calls for. depth is how deeply v is nested.
 func (p *parser) value(v reflect.Value, depth int) error {
 	if depth > maxDepth {
 		return errors.New("values lie too deep in one another")
@@ -137,6 +142,7 @@ func (p *parser) value(v reflect.Value, depth int) error {
 	return fmt.Errorf("no text stands for a %s", v.Type())
 }
 
+// end consumes the bracket that must close a value.
 func (p *parser) end(sign byte) error {
 	p.space()
 	if !p.take(sign) {
@@ -265,6 +271,7 @@ func (p *parser) plain(v reflect.Value) (bool, error) {
 	return false, nil
 }
 
+// word reads a string, which may be quoted.
 func (p *parser) word() (string, error) {
 	if !strings.HasPrefix(p.s, `"`) {
 		return p.token(), nil
@@ -362,7 +369,7 @@ func (p *parser) bytes(s string) ([]byte, error) {
 // sumSize is how many bytes a sum has.
 const sumSize = 4
 
-// fill makes n bytes that stand for others: their sum, and nothing.
+// fill makes n bytes that stand in for the recorded ones: their hexadecimal sum, and then zeros.
 func fill(n int, sum string) ([]byte, error) {
 	b := make([]byte, n)
 	s, err := hex.DecodeString(sum)

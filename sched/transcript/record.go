@@ -13,12 +13,15 @@ import (
 // Recorder writes a transcript. It is for one goroutine at a time, the one that steps the
 // core.
 type Recorder struct {
-	w     io.Writer
-	left  int64 // bytes that may still be written
+	w io.Writer
+	// left is how many bytes may still be written.
+	left int64
+	// start is the time of the first event, and last that of the latest event since then.
 	start time.Time
 	last  time.Duration
-	line  []byte
-	err   error
+	// line is a buffer for reuse. err is the error of the last write, which ends the recording.
+	line []byte
+	err  error
 }
 
 // NewRecorder begins a transcript of a core that is made from cfg, of limit bytes at most.

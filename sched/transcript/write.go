@@ -86,7 +86,7 @@ func appendValue(b []byte, v reflect.Value) []byte {
 	panic(fmt.Sprintf("transcript: no text for %s", v.Type())) // one of our own types has a field of a new kind
 }
 
-// scalar is the text of what has no parts.
+// scalar returns the text of a value that has no parts, and false for any other.
 func scalar(v reflect.Value) (string, bool) {
 	switch x := v.Interface().(type) {
 	case raygo.JobID:

@@ -10,8 +10,10 @@ import (
 )
 
 const (
-	maxRequests = 1 << 12 // of one peer without an answer; further ones fail
-	reportPart  = 512     // names in one message
+	// maxRequests bounds one peer's requests without an answer. Further ones fail.
+	maxRequests = 1 << 12
+	// reportPart bounds the names in one message of a report.
+	reportPart = 512
 )
 
 // client is the part of every peer that asks the leader.
@@ -40,6 +42,7 @@ type leadership struct {
 	link   *link
 }
 
+// request is a request of this peer that has no answer yet.
 type request struct {
 	msg.DirectoryRequest
 
@@ -130,8 +133,9 @@ func (d *Directory) leaderInReach() (best leadership) {
 	return best
 }
 
-// follow tells a new leader all that it needs of this peer. The charter is on disk before that, since the
-// report counts as this peer's word that it will help no other founding.
+// follow turns to a new leader, if there is one, and sends it this peer's names and open requests. The
+// charter must be on disk before that, since the report counts as this peer's promise to help no other
+// founding.
 func (d *Directory) follow() {
 	next := d.leaderInReach()
 	if next == d.following {

@@ -101,6 +101,7 @@ func (d *Directory) Step(ev msg.Event) {
 	}
 }
 
+// start begins the directory's work, from what earlier runs of this peer have stored.
 func (d *Directory) start(e *msg.DirectoryStart) {
 	d.running, d.dirty, d.isClient, d.rand = true, true, e.Client, rand.New(rand.NewPCG(e.Incarnation, d.seed))
 	d.numbers = uint64(d.rand.Uint32())
@@ -190,8 +191,8 @@ func (d *Directory) receive(from string, m *msg.Directory) {
 	}
 }
 
-// send drops a message to a peer out of reach. Every new link begins with a status, and what was lost is
-// repeated after that.
+// send sends a message to a peer, which may be this one. It drops one to a peer out of reach: every new
+// link begins with a status, and what was lost is repeated after that.
 func (d *Directory) send(to string, m *msg.Directory) {
 	switch {
 	case to == d.self:
@@ -203,7 +204,8 @@ func (d *Directory) send(to string, m *msg.Directory) {
 
 func (d *Directory) reaches(peer string) bool { return peer == d.self || d.links[peer] != nil }
 
-// linkedPeers leaves out the clients.
+// linkedPeers lists the other peers in reach that take part in the directory, sorted and without
+// clients.
 func (d *Directory) linkedPeers() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.links)), func(p string) bool { return d.links[p].isClient })
 }
@@ -213,7 +215,7 @@ func (d *Directory) nextNumber() uint64 {
 	return d.numbers
 }
 
-// wakeAfter has the directory look again at what is due.
+// wakeAfter has Step run the directory's parts after a wait.
 func (d *Directory) wakeAfter(wait time.Duration) { d.step.After(wait, func() { d.dirty = true }) }
 
 // peerUp notes a link to a peer. One of the older release counts as known, but takes no part in the
@@ -261,6 +263,7 @@ func (d *Directory) peerChanged(peer string) {
 
 func (d *Directory) isFounded() bool { return d.charter.Founding.ID != 0 }
 
+// compareFoundings orders two foundings. The greater one stays when they meet.
 func compareFoundings(a, b msg.Founding) int {
 	return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Peers, b.Peers), cmp.Compare(a.ID, b.ID))
 }
@@ -286,12 +289,14 @@ func (d *Directory) learn(c msg.Charter) {
 	}
 }
 
+// write asks for a change on disk, and returns the number that its confirmation will have.
 func (d *Directory) write(w *msg.DirectoryWrite) uint64 {
 	w.Number = d.nextNumber()
 	d.step.Emit(w)
 	return w.Number
 }
 
+// written handles the confirmation of a write of the charter or of the log.
 func (d *Directory) written(number uint64) {
 	switch v := d.voter; {
 	case number == d.charterWrite:
@@ -312,12 +317,14 @@ func (d *Directory) sendStatus(peer string) {
 	}
 }
 
+// announce sends this peer's status to every link.
 func (d *Directory) announce() {
 	for _, peer := range slices.Sorted(maps.Keys(d.links)) {
 		d.sendStatus(peer)
 	}
 }
 
+// hearStatus takes a peer's status: its charter, whether it leads, and whether it still polls.
 func (d *Directory) hearStatus(from string, s *msg.DirectoryStatus) {
 	d.learn(s.Charter)
 	l := d.links[from]

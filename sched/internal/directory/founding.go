@@ -14,13 +14,16 @@ import (
 )
 
 const (
+	// firstPollPause is the first pause between two polls. It doubles up to longPollPause.
 	firstPollPause = 20 * time.Millisecond
 	longPollPause  = time.Second
 
 	// electionTime is how long voters that look able to elect a leader are left to do so.
 	electionTime = 10 * time.Second
 
-	maxInherits = 16 // earlier foundings that a charter names; a copy of a still older one hands over all its values
+	// maxInherits bounds the earlier foundings that a charter names. A copy of a still older one hands
+	// over all its values.
+	maxInherits = 16
 
 	recoverAdvice = "if the missing peers are gone for good, run 'raygo recover names'"
 )
@@ -65,6 +68,7 @@ type founder struct {
 	obstacle string
 }
 
+// knownPeer is what counts of a peer when majorities are taken.
 type knownPeer struct {
 	// incarnation is the run of the peer that was last met. It is 0 for one that is only remembered
 	// from an earlier run.
@@ -73,6 +77,7 @@ type knownPeer struct {
 	transient bool
 }
 
+// poll is this peer's question to all linked peers whether it may found the directory.
 type poll struct {
 	number uint64
 
@@ -83,6 +88,7 @@ type poll struct {
 	won bool
 }
 
+// remember enters the peers that earlier runs have met among the known ones.
 func (d *Directory) remember(e *msg.DirectoryStart) {
 	d.incarnation, d.mustMeet = e.Incarnation, e.MeetWait != 0
 	for _, peer := range e.Remembered {
@@ -94,6 +100,7 @@ func (d *Directory) remember(e *msg.DirectoryStart) {
 	}
 }
 
+// meet enters a peer that has a link among the known ones, unless it is a client.
 func (d *Directory) meet(e *msg.PeerUp) {
 	delete(d.known, e.Peer)
 	if e.Totals == nil {
@@ -105,7 +112,9 @@ func (d *Directory) meet(e *msg.PeerUp) {
 	}
 }
 
-// lose takes note of a peer without a link. Only a majority forgets one that has merely been silent.
+// lose handles a peer without a link. Once it is gone, a promise to it ends and it stops counting toward
+// majorities. If its silence is the only proof, it stops counting only where the peers in reach are a
+// majority.
 func (d *Directory) lose(peer string) {
 	if d.poll != nil {
 		delete(d.poll.answers, peer)
@@ -148,6 +157,7 @@ func (d *Directory) missing() []string {
 	})
 }
 
+// recover gives up all missing peers, because an operator says that they are gone for good.
 func (d *Directory) recover() {
 	d.mustMeet, d.pollAt = false, time.Time{}
 	for _, peer := range d.missing() {
@@ -210,7 +220,8 @@ func (d *Directory) answerPoll(from string, number uint64) {
 	d.send(from, &msg.Directory{Polled: a})
 }
 
-// found polls the peers every so often while this one needs the directory and has no leader.
+// found takes the next step toward a directory: it polls the peers every so often while this one needs
+// the directory and has no leader.
 func (d *Directory) found() {
 	switch {
 	case d.poll != nil && d.poll.won:
@@ -268,6 +279,7 @@ func (d *Directory) delegate() {
 	d.send(peers[d.rand.IntN(len(peers))], &msg.Directory{Wanted: true})
 }
 
+// pollLater sets the time of the next poll, after a random pause that doubles.
 func (d *Directory) pollLater() {
 	d.pause = backoff.Next(d.pause, firstPollPause, longPollPause)
 	wait := d.pause/2 + time.Duration(d.rand.Int64N(int64(d.pause)))
@@ -275,7 +287,8 @@ func (d *Directory) pollLater() {
 	d.wakeAfter(wait)
 }
 
-// endPoll gives the promises back.
+// endPoll ends this peer's poll, if it has one, and releases the peers from their promises. obstacle
+// says why it has founded nothing, or is "".
 func (d *Directory) endPoll(obstacle string) {
 	d.obstacle = obstacle
 	if d.poll != nil {
@@ -432,7 +445,7 @@ func union(a, b []string) []string {
 	return all
 }
 
-// some names peers in a message.
+// some lists up to three peers for a message, and counts the rest.
 func some(peers []string) string {
 	const most = 3
 	switch {

@@ -29,7 +29,8 @@ type leader struct {
 	sweepAt int
 }
 
-// waiter is a request, or a reported name that another job has.
+// waiter is something that the leader has yet to serve for the peer from. It has either a request, or in
+// reported a name that the peer says is in use.
 type waiter struct {
 	from string
 	*msg.DirectoryRequest
@@ -76,6 +77,7 @@ func (d *Directory) nameVoters() {
 	}
 }
 
+// resign stops serving requests, and tells the other peers.
 func (d *Directory) resign() {
 	if d.leader != nil {
 		d.leader, d.dirty = nil, true
@@ -141,11 +143,14 @@ func (l *leader) serve(w *waiter) {
 	}
 }
 
+// postpone keeps a request in early, and tells its sender why.
 func (l *leader) postpone(w *waiter, why string) {
 	l.early = append(l.early, w)
 	l.explain(w, why)
 }
 
+// serveEarly ratifies the directory once most peers have its charter, and tries the postponed requests
+// again.
 func (l *leader) serveEarly() {
 	// A linked peer of an older release stores no charter, and founds nothing either.
 	knows := func(peer string) bool { return l.reported[peer] || l.d.isAlive(peer) && l.d.links[peer] == nil }
@@ -178,12 +183,14 @@ func (l *leader) sendCommitted(to string, m *msg.Directory) {
 	})
 }
 
+// answer closes a request, and sends its answer once all changes so far are committed.
 func (l *leader) answer(w *waiter, a *msg.DirectoryAnswer) {
 	a.ID = w.ID
 	delete(l.open[w.from], w.ID)
 	l.sendCommitted(w.from, &msg.Directory{Answer: a})
 }
 
+// explain tells the sender of a request why it waits, unless that is what it was told last.
 func (l *leader) explain(w *waiter, why string) {
 	if w.reported == nil && w.told != why {
 		w.told = why
@@ -207,4 +214,5 @@ func validate(r *msg.DirectoryRequest) *raygo.Failure {
 	return nil
 }
 
+// fits reports whether no part of a key is longer than maxKey.
 func fits(k msg.Key) bool { return max(len(k.User), len(k.Namespace), len(k.Name)) <= maxKey }

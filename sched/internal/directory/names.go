@@ -12,12 +12,18 @@ import (
 )
 
 const (
+	// firstCheckPause is the first pause between two rounds of a check.
 	firstCheckPause = 10 * time.Millisecond
-	longCheckPause  = time.Second // A check that nobody waits for ends when its pause has grown to this.
+	// longCheckPause is the longest. A check that nobody waits for ends when its pause has grown to
+	// this.
+	longCheckPause = time.Second
 
-	firstSweep = 256 // names
-	maxPeers   = 8   // that one message may name for a job
-	maxPeerID  = 128 // bytes
+	// firstSweep is the number of names below which sweep checks none.
+	firstSweep = 256
+	// maxPeers bounds the peers that one message may name for a job.
+	maxPeers = 8
+	// maxPeerID bounds the bytes of each such peer's ID.
+	maxPeerID = 128
 )
 
 // check finds out whether the job that has a name still uses it. It asks in rounds.
@@ -37,8 +43,10 @@ type check struct {
 	waiters []*waiter
 	later   []*waiter
 
-	pause   time.Duration
-	resting bool // The round has come to its result, so a new waiter begins the next.
+	// pause is the last pause between two rounds, or 0.
+	pause time.Duration
+	// resting says that the round has come to its result, so a new waiter begins the next.
+	resting bool
 }
 
 // serveName claims, finds or lists names. A name that another job has is first checked with that
@@ -66,10 +74,12 @@ func (l *leader) serveName(w *waiter) {
 	}
 }
 
+// unreported lists the peers in reach, this one included, that have yet to report all their names.
 func (l *leader) unreported() []string {
 	return slices.DeleteFunc(append(l.d.linkedPeers(), l.d.self), func(p string) bool { return l.reported[p] })
 }
 
+// ownersOf lists the peers that own the jobs with a user's named actors, sorted.
 func (s *state) ownersOf(user string) (owners []string) {
 	for k, c := range s.names {
 		if k.User == user && k.Kind == msg.ActorKey && len(c.peers) > 0 {
@@ -86,6 +96,7 @@ func bounded(peers []string) []string {
 	return slices.DeleteFunc(peers, func(p string) bool { return p == "" || len(p) > maxPeerID })
 }
 
+// grant gives a name to the job of a request, under a new fencing number, and answers the request.
 func (l *leader) grant(w *waiter, c claim) {
 	c.fence = l.state.fence + 1
 	c.claimants, c.peers = union(c.claimants, []string{w.from}), bounded(union(w.Peers, c.peers))
@@ -179,7 +190,8 @@ func (l *leader) await(k msg.Key, w *waiter) {
 	}
 }
 
-// checkAnew begins a round, which voids the one before.
+// checkAnew begins a new round of asking whether a name is in use. Answers to the round before are
+// ignored from then on. It does nothing for a name that no job has.
 func (l *leader) checkAnew(k msg.Key) {
 	c, taken := l.state.names[k]
 	if !taken {
@@ -195,6 +207,7 @@ func (l *leader) checkAnew(k msg.Key) {
 	l.judge(ck)
 }
 
+// askAbout sends the round's question to those of the peers that have not had it.
 func (l *leader) askAbout(ck *check, job raygo.JobID, peers []string) {
 	for _, peer := range peers {
 		if _, asked := ck.answers[peer]; !asked {
@@ -226,7 +239,8 @@ func (l *leader) isOut(peer string) bool {
 	return !l.d.reaches(peer) && l.d.presence.Watch(peer).State != msg.Silent
 }
 
-// judge concludes a round as soon as its answers allow.
+// judge concludes a round as soon as its answers allow: the name is in use, is free, or must be checked
+// again.
 func (l *leader) judge(ck *check) {
 	c := l.state.names[ck.key]
 	var owner *msg.NameChecked
@@ -283,6 +297,7 @@ func (l *leader) judge(ck *check) {
 	}
 }
 
+// update records the claimants and the peers of a name, if they have changed.
 func (l *leader) update(k msg.Key, claimants, peers []string) {
 	c := l.state.names[k]
 	if !slices.Equal(c.claimants, claimants) || !slices.Equal(c.peers, peers) {
@@ -313,7 +328,8 @@ func (l *leader) inUse(ck *check, holder *msg.NameHolder, awaitsClaimants bool) 
 	}
 }
 
-// rest sets the timer for the next round, once no answer to this one is on its way.
+// rest tells the waiters why they wait and sets the timer for the next round, once no answer to this one
+// is on its way. It ends a long check that nobody waits for.
 func (l *leader) rest(ck *check, awaited []string, why string) {
 	if ck.resting || slices.ContainsFunc(awaited, l.d.reaches) {
 		return

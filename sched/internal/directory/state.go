@@ -54,17 +54,20 @@ type claim struct {
 	peers []string
 }
 
+// value is the bytes under a key, with the number of the change that wrote them.
 type value struct {
 	data  []byte
 	fence msg.Fence
 }
 
+// usage counts names, keys of values, and the bytes of those keys and values.
 type usage struct{ names, keys, bytes int }
 
 func (u usage) plus(v usage) usage {
 	return usage{u.names + v.names, u.keys + v.keys, u.bytes + v.bytes}
 }
 
+// requestID names a request among those of all peers.
 type requestID struct {
 	peer string
 	id   uint64

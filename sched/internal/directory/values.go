@@ -10,13 +10,16 @@ import (
 
 // The bounds of the directory. A request that would pass one fails. One user may have a quarter of the first three.
 const (
-	maxNames  = 1 << 18
-	maxKeys   = 1 << 16
-	maxBytes  = 128 << 20 // of keys and values
+	maxNames = 1 << 18
+	maxKeys  = 1 << 16
+	// maxBytes bounds the bytes of all keys and values together.
+	maxBytes  = 128 << 20
 	userShare = 4
 
-	maxKey  = 2 << 10 // bytes of a key, and of a namespace
-	maxList = 4 << 20 // bytes of the keys in one answer
+	// maxKey bounds the bytes of a key, of a namespace and of a user's name.
+	maxKey = 2 << 10
+	// maxList bounds the bytes of the keys in one answer.
+	maxList = 4 << 20
 )
 
 // roomFor returns nil if a user may add more to the directory, and otherwise the failure that names

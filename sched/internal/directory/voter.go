@@ -52,6 +52,7 @@ func (d *Directory) begin(f msg.Founding) {
 	d.voter, d.dirty = v, true
 }
 
+// restore makes this peer's copy from the records that an earlier run has stored.
 func (d *Directory) restore(records []replica.Record) {
 	v := &voter{d: d, state: newState()}
 	v.log = replica.Restore(v, records)
@@ -86,6 +87,7 @@ func (d *Directory) giveWay() {
 	d.dropCopy()
 }
 
+// dropCopy deletes this peer's copy of the log, in memory and on disk.
 func (d *Directory) dropCopy() {
 	d.voter = nil
 	d.write(&msg.DirectoryWrite{})
@@ -146,7 +148,7 @@ func (v *voter) heir() string {
 // isWhole reports whether the copy has had its first snapshot.
 func (v *voter) isWhole() bool { return v.state.founding.ID != 0 && v.log.Err() == nil }
 
-// members includes those that are about to become voters.
+// members lists the peers that keep the log, with those that are about to become voters.
 func (v *voter) members() (peers []string) {
 	for _, m := range v.log.Members() {
 		peers = append(peers, m.Peer)

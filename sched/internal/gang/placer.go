@@ -207,6 +207,7 @@ func (p *Placer) Close() {
 	p.round = nil
 }
 
+// drop forgets a group, and gives back what its try has reserved.
 func (p *Placer) drop(w *want) {
 	delete(p.byID, w.id)
 	p.waiting.Remove(w.inWaiting)
@@ -253,7 +254,8 @@ func (p *Placer) Tries(h msg.Holding) bool {
 	return w != nil && w.try != nil && w.try.holding == h
 }
 
-// news begins a round at once, or as soon as the present one is over.
+// news handles a change that may let a group fit. It begins a round at once, or as soon as the present
+// one is over.
 func (p *Placer) news() {
 	p.failures, p.due = 0, true
 	p.run()
@@ -279,6 +281,7 @@ func (p *Placer) run() {
 	p.busy = false
 }
 
+// nextRoundIn sets the timer for the next round, unless an earlier one is set.
 func (p *Placer) nextRoundIn(d time.Duration) {
 	at := p.step.Now.Add(d)
 	if !p.nextAt.IsZero() && !at.Before(p.nextAt) {
@@ -291,7 +294,8 @@ func (p *Placer) nextRoundIn(d time.Duration) {
 	})
 }
 
-// pause follows a round or a try that has left a group waiting.
+// pause schedules the next round after a random, growing pause. It follows a round or a try that has
+// left a group waiting. asked is the number of peers that were asked.
 func (p *Placer) pause(asked int) {
 	d := max(backoff.After(p.failures, pauseFirst, pauseMost), time.Duration(asked)*pausePerPeer)
 	p.failures++
@@ -340,6 +344,8 @@ func (p *Placer) beginRound() {
 	}
 }
 
+// packsHere reports whether a new group that is to be packed fits this peer, so that no other has to be
+// asked.
 func packsHere(w *want, here []Machine) bool {
 	packs := w.options.Strategy == raygo.GroupPack || w.options.Strategy == raygo.GroupStrictPack
 	firstTry := !w.repair && w.refusal == ""

@@ -95,7 +95,7 @@ type item struct {
 	bin   *bin
 }
 
-// kind is what equal bundles ask for.
+// kind is what equal bundles ask for. amounts has the resources but GPUs, in the order of resourceNames.
 type kind struct {
 	amounts  []raygo.Quantity
 	gpu      raygo.Quantity

@@ -12,8 +12,11 @@ import (
 
 // How many shapes a round plans beside the new ones. So it costs the same however many groups wait.
 const (
-	oldestShapes = 16   // in every round
-	shapesInTurn = 1024 // in a round that follows a pause; the others have their turn in later ones
+	// oldestShapes is how many of the oldest shapes every round plans.
+	oldestShapes = 16
+	// shapesInTurn is how many further ones a round plans that follows a pause. The others have their
+	// turn in later rounds.
+	shapesInTurn = 1024
 )
 
 // maxWarned bounds the shapes that are remembered as reported. Beyond it, one may be reported again.
@@ -21,6 +24,7 @@ const maxWarned = 1024
 
 // shape is the waiting groups that lack equal bundles. If the oldest of them finds no room, none does.
 type shape struct {
+	// key is the shape's key in Placer.shapes.
 	key     string
 	options *raygo.GroupOptions
 	at      []string
@@ -76,7 +80,8 @@ func (p *Placer) shapeOf(id raygo.TaskID, options *raygo.GroupOptions, at []stri
 	return p.shapes[key]
 }
 
-// judge puts the shape of a group in line if idle machines could hold it, and else takes it out.
+// judge decides whether idle machines could hold a group. Its shape is put into Placer.feasible if so,
+// and otherwise taken out and reported once.
 func (p *Placer) judge(w *want) {
 	s := w.shape
 	s.verdict = verdictOn(s.options, s.at, p.machines)
@@ -108,6 +113,7 @@ func (p *Placer) judgeAll() {
 	}
 }
 
+// leaveLine takes a shape out of Placer.feasible.
 func (p *Placer) leaveLine(s *shape) {
 	if s.inLine == nil {
 		return

@@ -167,6 +167,7 @@ func (b *Box) End(c *Call) {
 	}
 }
 
+// compact drops the ended calls from the queue and the lanes.
 func (b *Box) compact() {
 	ended := func(c *Call) bool { return c.ended }
 	b.queue = slices.DeleteFunc(b.queue, ended)
@@ -237,6 +238,7 @@ func (b *Box) nextOfQueue() *Call {
 // actor's store. One more than can run is let go, so that its arguments travel meanwhile.
 func (b *Box) tooManyReaders(c *Call) bool { return c.reads && b.readers > b.limit }
 
+// unlist counts a call as taken out of the queue or its lane.
 func (b *Box) unlist(c *Call) {
 	c.listed = false
 	b.listed--
@@ -245,6 +247,8 @@ func (b *Box) unlist(c *Call) {
 	}
 }
 
+// send counts a call as being at the actor. In an ordered box, one with stored arguments holds back its
+// caller's later calls until Fetched.
 func (b *Box) send(c *Call) {
 	c.sent, c.ready = true, false
 	b.count(c, 1)
@@ -254,6 +258,7 @@ func (b *Box) send(c *Call) {
 	}
 }
 
+// leave undoes send, for a call that has ended or has come back.
 func (b *Box) leave(c *Call) {
 	c.sent = false
 	b.count(c, -1)
@@ -270,6 +275,7 @@ func (b *Box) count(c *Call, n int) {
 	}
 }
 
+// lane returns a caller's lane, and makes it if need be.
 func (b *Box) lane(caller raygo.ProcID) *lane {
 	l := b.lanes[caller]
 	if l == nil {
@@ -279,6 +285,7 @@ func (b *Box) lane(caller raygo.ProcID) *lane {
 	return l
 }
 
+// wake has Next check a caller's lane again, if it has one.
 func (b *Box) wake(caller raygo.ProcID) {
 	if l := b.lanes[caller]; l != nil && !l.woken {
 		l.woken = true

@@ -130,6 +130,7 @@ func (q *Queue) rotate(e *Entry) {
 	}
 }
 
+// suspend stops giving an active entry turns, and tells its Demand.
 func (q *Queue) suspend(e *Entry) {
 	q.deactivate(e)
 	heap.Push(&e.bucket.suspended, e)

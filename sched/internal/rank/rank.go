@@ -86,9 +86,10 @@ type Entry struct {
 
 	// An entry has a bucket exactly while need.Wanted is set. It is then either active, or suspended at
 	// heapIndex.
-	bucket      *bucket
-	active      bool
-	activeSince int64 // Unix nanoseconds
+	bucket *bucket
+	active bool
+	// activeSince is when the entry last became active, in Unix nanoseconds.
+	activeSince int64
 	heapIndex   int
 }
 
@@ -195,6 +196,7 @@ func (q *Queue) Retry() {
 	q.again = true
 }
 
+// turn gives an entry one turn, and moves it and its job back in the order if it found room.
 func (q *Queue) turn(e *Entry) {
 	if !e.Demand.Turn() {
 		e.failed = q.pass

@@ -28,8 +28,9 @@ type Ticket struct {
 	// Reads says that some of its arguments are in an object store.
 	Reads bool
 
-	queued     bool
-	prev, next *Ticket // its neighbours in its level; nil at the ends
+	queued bool
+	// prev and next are the ticket's neighbours in its level, and nil at the ends.
+	prev, next *Ticket
 }
 
 // Queued reports whether the task waits in a queue.
