@@ -55,12 +55,12 @@ type peer struct {
 	procs int
 
 	// These collect what the peer is sent at the end of the step, and dirty is true while it is in
-	// Core.dirtyPeers for that. done has the results of tasks that could not be taken. rolled is
+	// Core.dirtyPeers for that. done has the results of tasks that could not be taken. rollCall is
 	// the number of a roll call to answer, or 0. frees are the objects that it may delete.
-	dirty  bool
-	done   msg.Done
-	rolled uint64
-	frees  []raygo.ObjectID
+	dirty    bool
+	done     msg.Done
+	rollCall uint64
+	frees    []raygo.ObjectID
 }
 
 // peerUp makes or updates the record of a linked peer, and tells every part of the core.
@@ -172,18 +172,18 @@ func (p *peer) flush() {
 	if done := p.done; len(done.Results) > 0 {
 		p.send(&done)
 	}
-	if p.rolled != 0 {
+	if p.rollCall != 0 {
 		p.send(p.present())
 	}
 	if len(p.frees) > 0 {
 		p.send(&msg.FreeObjects{Objects: p.frees})
 	}
-	p.dirty, p.done, p.rolled, p.frees = false, msg.Done{}, 0, nil
+	p.dirty, p.done, p.rollCall, p.frees = false, msg.Done{}, 0, nil
 }
 
 // present answers the peer's roll call: it names the tasks of the peer's jobs that this executor has.
 func (p *peer) present() *msg.Present {
-	m := &msg.Present{Number: p.rolled}
+	m := &msg.Present{Number: p.rollCall}
 	for _, j := range p.c.sortedJobs() {
 		if j.owner == p {
 			for _, a := range j.run.Attempts() {

@@ -80,7 +80,7 @@ func (p *peer) asOwner(message msg.Message) {
 			j.run.Credit(m)
 		}
 	case *msg.RollCall:
-		p.rolled = m.Number
+		p.rollCall = m.Number
 		p.touch()
 	case *msg.FreeObjects:
 		p.freeObjects(m)

@@ -381,7 +381,7 @@ func (a *attempt) end(r msg.TaskResult) {
 		}
 	}
 	if a.guest {
-		a.class.sendStandLater()
+		a.class.reportSlotsLater()
 		switch r.Status {
 		case raygo.StatusNotStarted:
 		case raygo.StatusOK:

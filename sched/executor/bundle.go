@@ -147,26 +147,26 @@ func (x *Executor) Survey(m *msg.Survey) *msg.Room {
 			}
 		}
 	}
-	room.Free, room.Soon = free.space(), x.soon(m.Patience).space()
+	room.Free, room.Soon = free.space(), x.ledgerSoon(m.Patience).space()
 	return room
 }
 
-// soon returns the ledger as it will be once those tasks have ended that have run for less than
+// ledgerSoon returns the ledger as it will be once those tasks have ended that have run for less than
 // longRun. The CPU of a blocked task counts as free, since that task may be waiting for the very
 // group.
-func (x *Executor) soon(longRun time.Duration) *ledger {
+func (x *Executor) ledgerSoon(longRun time.Duration) *ledger {
 	later, longAgo := x.led.emptied(), x.step.Now.Add(-longRun).UnixNano()
 	for w := range x.allWorkers {
 		a := w.holder()
-		if a != nil && a.slot.ledger == x.led && w.state != stopping && (a.reservedAt < longAgo || a.class.lasts()) {
+		if a != nil && a.slot.ledger == x.led && w.state != stopping && (a.reservedAt < longAgo || a.class.isActor()) {
 			later.add(&a.slot, -1)
 		}
 	}
 	return later
 }
 
-// lasts reports whether the class's tasks keep their slots until somebody ends them.
-func (cl *Class) lasts() bool { return cl.opts.Actor != nil }
+// isActor reports whether the class creates actors, which keep their slots until somebody ends them.
+func (cl *Class) isActor() bool { return cl.opts.Actor != nil }
 
 // Reserve takes an owner's request for bundles. It is answered at once, or by a later Resume.
 func (j *Job) Reserve(m *msg.Reserve) {
@@ -226,7 +226,7 @@ func (r *request) try() {
 		r.answer("it is draining, or the job has ended there")
 	case r.fits(x.led.clone()) && !cl.yields(msg.NextTask{}, false):
 		r.grant()
-	case r.Patience <= 0 || !r.fits(x.soon(r.Patience)):
+	case r.Patience <= 0 || !r.fits(x.ledgerSoon(r.Patience)):
 		r.answer("groups, actors or long-running tasks hold the resources")
 	default:
 		cl.Claim(msg.NextTask{Depth: math.MaxInt32}) // as if deeper than any task, so that no task of its job is exempt
@@ -345,7 +345,7 @@ func (b *bundle) close() {
 	for _, cl := range g.classes {
 		cl.dismissOwner()
 		if !cl.job.local {
-			cl.sendStandLater()
+			cl.reportSlotsLater()
 		}
 	}
 	b.closed = true

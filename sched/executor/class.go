@@ -109,9 +109,9 @@ type Class struct {
 	leases      reservations
 	leasesUntil time.Time
 
-	// mustBid and mustStand say that Flush has to send the owner a Bid, even one without slots, and
+	// mustBid and mustReportSlots say that Flush has to send the owner a Bid, even one without slots, and
 	// a Stand.
-	mustBid, mustStand bool
+	mustBid, mustReportSlots bool
 
 	// leaseTimed and returnTimed are true while the timers for leaseDue and returnDue are set.
 	leaseTimed, returnTimed bool

@@ -43,5 +43,13 @@
 // When workers do not start, their tasks go back and the class gets no room until a probe has started
 // (setup.go). Why this machine cannot run some tasks is kept for raygo status (health.go).
 //
+// # Words
+//
+// A class is a remote function together with its options. An award is the owner's numbered grant of
+// one task to one executor: a report that names an earlier award is ignored. A ledger counts free
+// resources. A guest is a task, or a class, whose owner is another peer. A Stand is the message that
+// tells such an owner how many leases and tasks its class has here. "Call" means an owner's call for
+// bids, except in actor.go, where it is a call of an actor.
+//
 // This package is a part of the peer, and not for programs to import.
 package executor

@@ -80,9 +80,9 @@ type Executor struct {
 
 	// bidding has the classes that owe their owner a Bid.
 	bidding []*Class
-	// standing has the classes that owe their owner a Stand, the report of their leases and tasks. Flush
+	// reporting has the classes that owe their owner a Stand, the report of their leases and tasks. Flush
 	// sends both kinds of message at the end of the step, and empties both lists.
-	standing []*Class
+	reporting []*Class
 
 	// faults are the reasons why this machine cannot run some tasks, oldest first and at most
 	// maxFaults.
@@ -99,8 +99,8 @@ type Executor struct {
 	executes slab.Of[msg.Execute]
 	records  slab.Of[msg.Ended]
 
-	// nextWorker is the ID of the last worker that was started.
-	nextWorker msg.WorkerID
+	// lastWorker is the ID of the last worker that was started.
+	lastWorker msg.WorkerID
 
 	// guests counts the attempts whose guest is set, and storeWaiters the workers whose awaitsStore
 	// is. setCounted keeps each in step with its flags.

@@ -114,7 +114,7 @@ func (cl *Class) Assign(m *msg.Assign) {
 		cl.seen++
 		if j.ended || x.draining || j.attempts[t.Task] != nil || x.guests >= x.cfg.MaxTasks {
 			x.host.Report(msg.TaskResult{Task: t.Task, Award: t.Award, Status: raygo.StatusNotStarted})
-			cl.sendStandLater()
+			cl.reportSlotsLater()
 			continue
 		}
 		a := cl.newAttempt()
@@ -171,7 +171,7 @@ func (cl *Class) returnDue() {
 // Recall hands back up to n assigned tasks that have no slot yet, the last ones first.
 func (cl *Class) Recall(n int) {
 	cl.handBack(n)
-	cl.sendStandLater()
+	cl.reportSlotsLater()
 }
 
 // handBack reports up to n queued tasks to their owner as not started, the last ones first.

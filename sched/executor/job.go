@@ -58,8 +58,8 @@ type Job struct {
 	// HandOverActors.
 	handsOver bool
 
-	// hurried says that the job was ended by force, so its tasks have no time to clean up.
-	hurried bool
+	// endedByForce says that the job was ended by force, so its tasks have no time to clean up.
+	endedByForce bool
 
 	// These record that the program has had the hint about short tasks, and the one about blocked
 	// workers.
@@ -97,10 +97,10 @@ func (j *Job) SetOwner(owner string) {
 // End drops the job's attempts without a report and stops its workers. Tasks have a moment to clean
 // up, unless force is set. A second End with force cuts that moment short.
 func (j *Job) End(reason string, force bool) {
-	if j.ended && (j.hurried || !force) {
+	if j.ended && (j.endedByForce || !force) {
 		return
 	}
-	j.ended, j.hurried = true, force
+	j.ended, j.endedByForce = true, force
 	j.closeBundles()
 	for _, cl := range j.classes {
 		cl.dismissOwner()

@@ -41,7 +41,7 @@ func (cl *Class) offer() {
 	x.step.After(offerFor, func() {
 		if len(cl.offers) > 0 && !x.step.Now.Before(cl.offersUntil) {
 			cl.offers.releaseAll()
-			cl.sendStandLater()
+			cl.reportSlotsLater()
 		}
 	})
 	if !cl.mustBid {
@@ -51,7 +51,7 @@ func (cl *Class) offer() {
 
 // Flush ends a step: it answers calls, and tells owners what they have here.
 func (x *Executor) Flush() {
-	if len(x.bidding)+len(x.standing) == 0 {
+	if len(x.bidding)+len(x.reporting) == 0 {
 		return
 	}
 	for _, cl := range x.bidding {
@@ -66,23 +66,23 @@ func (x *Executor) Flush() {
 		cl.mustBid, cl.newOffers = false, 0
 		x.host.Send(cl.job.id, &b)
 	}
-	for _, cl := range x.standing {
-		cl.mustStand = false
+	for _, cl := range x.reporting {
+		cl.mustReportSlots = false
 		if !cl.job.ended && !cl.job.local {
 			s := msg.Stand{Class: cl.number, Slots: len(cl.leases), Running: cl.active, Seen: cl.seen}
 			x.host.Stand(cl.job.id, s)
 		}
 	}
 	clear(x.bidding)
-	clear(x.standing)
-	x.bidding, x.standing = x.bidding[:0], x.standing[:0]
+	clear(x.reporting)
+	x.bidding, x.reporting = x.bidding[:0], x.reporting[:0]
 }
 
-// sendStandLater has Flush tell the owner how many leases and tasks the class has here.
-func (cl *Class) sendStandLater() {
-	if !cl.mustStand {
-		cl.mustStand = true
-		cl.x.standing = append(cl.x.standing, cl)
+// reportSlotsLater has Flush tell the owner how many leases and tasks the class has here.
+func (cl *Class) reportSlotsLater() {
+	if !cl.mustReportSlots {
+		cl.mustReportSlots = true
+		cl.x.reporting = append(cl.x.reporting, cl)
 	}
 }
 
@@ -191,7 +191,7 @@ func (x *Executor) makeRoom(l *ledger, d *demand, except *Class) (fits bool, lac
 // revokeLeases ends the class's leases before their time, and tells the owner.
 func (cl *Class) revokeLeases() {
 	cl.endLeases()
-	cl.sendStandLater()
+	cl.reportSlotsLater()
 }
 
 func (cl *Class) endLeases() {

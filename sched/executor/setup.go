@@ -125,7 +125,7 @@ func (a *attempt) refuse() {
 func (w *worker) startFailed(reason string) {
 	x, j := w.x, w.job
 	w.state = stopping
-	f := w.holdUp(reason)
+	f := w.noteStartFailure(reason)
 	if j.hasWorker(w.key.kind(), starting) {
 		return
 	}
@@ -149,12 +149,12 @@ func (w *worker) startFailed(reason string) {
 func (w *worker) watchProgram() {
 	waits := func() bool { return w.state == starting && !w.job.program && w.x.workers[w.id] == w }
 	if waits() {
-		w.x.step.AfterIf(programWait, waits, func() { w.holdUp("the job's program has not arrived") })
+		w.x.step.AfterIf(programWait, waits, func() { w.noteStartFailure("the job's program has not arrived") })
 	}
 }
 
-// holdUp notes why workers like this one do not start, and hands back the tasks that wait for one.
-func (w *worker) holdUp(reason string) *startFailure {
+// noteStartFailure notes why workers like this one do not start, and hands back the tasks that wait for one.
+func (w *worker) noteStartFailure(reason string) *startFailure {
 	x, j, kind := w.x, w.job, w.key.kind()
 	f := j.startFailures[kind]
 	if f == nil {

@@ -209,8 +209,8 @@ func (x *Executor) canStartWorker(depth int32) bool {
 
 func (cl *Class) startWorker(gpus []string) *worker {
 	x, j, key := cl.x, cl.job, cl.pool(gpus)
-	x.nextWorker++
-	w := &worker{x: x, id: x.nextWorker, key: key, job: j, startedFor: cl, gpus: gpus}
+	x.lastWorker++
+	w := &worker{x: x, id: x.lastWorker, key: key, job: j, startedFor: cl, gpus: gpus}
 	x.workers[w.id] = w
 	x.order = append(x.order, w)
 	j.workers++

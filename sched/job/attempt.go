@@ -216,7 +216,7 @@ func (t *Task) died(e *End) {
 	crashed := f.Code == raygo.CodeWorkerCrashed || f.Code == raygo.CodePeerDied || f.Code == raygo.CodeObjectLost
 	switch {
 	case len(e.Missing) > 0:
-		t.missed(e.Peer, e.Missing, e.Denied, f)
+		t.fetchFailed(e.Peer, e.Missing, e.Denied, f)
 	case f.Code == raygo.CodeStoreFull && e.Elsewhere && t.Fetches < MaxFetches:
 		t.Fetches++
 		t.job.emit(Retry{t, FetchBackoff, FetchBackoffMax, t.Fetches})
@@ -240,7 +240,7 @@ func (t *Task) died(e *End) {
 // nobody can get their results.
 func (t *Task) retry(v msg.Value, used *uint32, base, most time.Duration) {
 	if v.Failure != nil {
-		v.Failure = t.blame(v.Failure)
+		v.Failure = t.attribute(v.Failure)
 	}
 	t.attemptOver(v)
 	if t.child != nil {

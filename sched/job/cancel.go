@@ -132,11 +132,11 @@ func (t *Task) cancelChildren(why *raygo.Failure, force bool) {
 
 // abandonChildren cancels the children whose results nobody can get after a failed attempt.
 func (t *Task) abandonChildren(why *raygo.Failure) {
-	if !t.role().tied() {
+	if !t.role().sharesFailure() {
 		return
 	}
 	for _, k := range t.children() {
-		if !k.Settled && k.role().tied() {
+		if !k.Settled && k.role().sharesFailure() {
 			k.abandonChildren(why)
 			k.cancel(why, false, false)
 		}
@@ -191,7 +191,7 @@ func (t *Task) cancelledInActor(why *raygo.Failure) {
 	if !t.Cancel.Alone && !t.Cancel.Closed {
 		t.cancelChildren(why, false) // it may have submitted some before it heard of the cancel
 	}
-	f := t.blame(why)
+	f := t.attribute(why)
 	if a := t.actor; a != nil {
 		f.Actor, f.Peer, f.PID = a.ID.String(), a.Peer, a.PID
 	}

@@ -41,8 +41,8 @@ func (constructor) link(t *Task) {
 	t.actor.creation = t
 }
 
-func (constructor) rerun(*Task) {}
-func (constructor) tied() bool  { return false }
+func (constructor) rerun(*Task)         {}
+func (constructor) sharesFailure() bool { return false }
 
 // cancel kills the actor. The end of the context in which it was made does not.
 func (constructor) cancel(t *Task, e *Cancel) {

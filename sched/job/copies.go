@@ -250,9 +250,9 @@ func (o *Object) deny(from string, peers []string) (news bool) {
 	return news || o.Lost()
 }
 
-// giveUp frees the bytes of those objects that can be made again, and reports whether there was one. It
+// freeToRemake frees the bytes of those objects that can be made again, and reports whether there was one. It
 // is for objects whose holders are out of reach, which then count as lost.
-func (s *State) giveUp(ids ...raygo.ObjectID) (some bool) {
+func (s *State) freeToRemake(ids ...raygo.ObjectID) (some bool) {
 	for _, id := range ids {
 		if o := s.Object(id); o != nil && o.Bytes() != nil && o.Bytes().whyLost() == nil {
 			o.Bytes().freeBytes()
@@ -262,9 +262,9 @@ func (s *State) giveUp(ids ...raygo.ObjectID) (some bool) {
 	return some
 }
 
-// missed handles arguments that the task's executor could not fetch: see msg.ArgsFailed. A try
+// fetchFailed handles arguments that the task's executor could not fetch: see msg.ArgsFailed. A try
 // counts against MaxFetches only if it has told the job nothing new about who holds them.
-func (t *Task) missed(from string, ids []raygo.ObjectID, denied []string, why *raygo.Failure) {
+func (t *Task) fetchFailed(from string, ids []raygo.ObjectID, denied []string, why *raygo.Failure) {
 	news := false
 	for i, id := range ids {
 		peers := denied // more peers than objects: each denies all
@@ -283,7 +283,7 @@ func (t *Task) missed(from string, ids []raygo.ObjectID, denied []string, why *r
 	switch {
 	case t.Fetches > MaxFetches:
 		t.fail(why)
-	case t.Fetches > FetchesBeforeRemake && t.job.giveUp(ids...):
+	case t.Fetches > FetchesBeforeRemake && t.job.freeToRemake(ids...):
 		t.awaitArgs()
 	default: // the holders will be reached, or turn out to be dead
 		t.job.emit(Retry{t, FetchBackoff, FetchBackoffMax, t.Fetches})
@@ -300,7 +300,7 @@ func (e *FetchLost) apply(s *State) {
 		c.Unreached++
 		unreadable := e.Unreadable && o.onlyAtOwner()
 		switch {
-		case (unreadable || c.Unreached > FetchesBeforeRemake) && s.giveUp(o.ID):
+		case (unreadable || c.Unreached > FetchesBeforeRemake) && s.freeToRemake(o.ID):
 		case unreadable || c.Unreached > MaxFetches:
 			c.Unreached = 0
 			s.refuse(w, o.ID, msg.Fail(cmp.Or(e.Failure, o.loss(

@@ -41,7 +41,7 @@ func (a *Actor) unwanted() {
 func (a *Actor) stopCreation(force bool) {
 	if t := a.creation; t != nil {
 		t.stop(force)
-		t.finishCreation(msg.Fail(t.blame(a.Death)))
+		t.finishCreation(msg.Fail(t.attribute(a.Death)))
 	}
 }
 

@@ -53,5 +53,13 @@
 // in codec.go. Logs and snapshots then carry it without further work. What the next owner could learn
 // again does not belong here, but in package owner.
 //
+// # Words
+//
+// A class is a remote function together with its options. An award is the owner's numbered grant of
+// one task to one executor: a report that names an earlier award is ignored. A task is settled once
+// its outcome is decided. An incarnation is one process of an actor, from a start to the next restart.
+// A hold is one ref that a process has to an object, and a pin is one that a task has. "Law 8" and the
+// like are the numbered invariants in ARCHITECTURE.md.
+//
 // This package is a part of the peer, and not for programs to import.
 package job

@@ -104,7 +104,7 @@ func (resumeStream) keepLineage(t *Task, outs []msg.Outcome, why msg.Value) {
 			return
 		}
 	}
-	t.job.remember(lineage{Call: t.Call, Last: st.Produced, Cut: failed})
+	t.job.addLineage(lineage{Call: t.Call, Last: st.Produced, Cut: failed})
 }
 
 func (resumeStream) rebuild(t *Task, ln *lineage) {

@@ -35,8 +35,8 @@ type lineage struct {
 // size is what the call adds to Load.Lineage, in bytes.
 func (c *Call) size() int64 { return int64(len(c.Args) + len(c.Deps)*len(raygo.ObjectID{})) }
 
-// remember keeps the lineage of a task whose results could be lost, unless it has one already.
-func (s *State) remember(ln lineage) {
+// addLineage keeps the lineage of a task whose results could be lost, unless it has one already.
+func (s *State) addLineage(ln lineage) {
 	if !s.Shared || s.NoLineage || s.class(ln.Number).Options.MaxRetries == 0 || s.lineage[ln.ID] != nil {
 		return
 	}
@@ -67,8 +67,8 @@ func (s *State) remember(ln lineage) {
 	}
 }
 
-// forget drops a lineage, and its pins on the task's arguments.
-func (s *State) forget(ln *lineage) {
+// dropLineage drops a lineage, and its pins on the task's arguments.
+func (s *State) dropLineage(ln *lineage) {
 	delete(s.lineage, ln.ID)
 	s.Load.Lineage -= ln.size()
 	for _, id := range slices.Concat(ln.Deps, ln.Pins) {

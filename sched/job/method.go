@@ -68,7 +68,7 @@ func (method) settled(t *Task, _ msg.Value) {
 	}
 }
 
-func (method) tied() bool { return false }
+func (method) sharesFailure() bool { return false }
 
 // interrupt takes a call away from an incarnation that has ended. If the actor restarts, the call is tried
 // again out of the same budget as for its errors.

@@ -290,7 +290,7 @@ func (o *Object) collect() {
 	if ln := s.lineage[o.ID.Task()]; ln != nil {
 		ln.Live--
 		if ln.Live <= 0 {
-			s.forget(ln)
+			s.dropLineage(ln)
 		}
 	}
 	for _, w := range o.Waiters {

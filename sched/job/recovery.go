@@ -37,6 +37,6 @@ func (runAgain) lost(*Task, uint32)           {} // the task makes all its objec
 // state, and cannot be lost.
 func (runAgain) keepLineage(t *Task, outs []msg.Outcome, _ msg.Value) {
 	if slices.ContainsFunc(outs, func(out msg.Outcome) bool { return out.Value.Kind == msg.Stored }) {
-		t.job.remember(lineage{Call: t.Call, Last: uint32(t.options().NumReturns)})
+		t.job.addLineage(lineage{Call: t.Call, Last: uint32(t.options().NumReturns)})
 	}
 }

@@ -28,7 +28,7 @@ func (a *Actor) crashed(why *raygo.Failure) {
 	if a.Death != nil || !a.mayRestart() {
 		a.die(reasonOfDeath(why), why.Message+a.restartsUsed(), nil)
 		a.failGroupWaits()
-		t.finishCreation(msg.Fail(t.blame(why)))
+		t.finishCreation(msg.Fail(t.attribute(why)))
 		return
 	}
 	if !a.Dying {

@@ -10,7 +10,7 @@ import raygo "github.com/raygo/raygo"
 // keepConstructor keeps the lineage of an actor that is about to end for lack of a handle.
 func (a *Actor) keepConstructor() {
 	if a.Class().Options.Revives() && a.handle().LineagePins > 0 {
-		a.job.remember(lineage{Call: a.creation.Call, Live: 1}) // The handle, which is no result.
+		a.job.addLineage(lineage{Call: a.creation.Call, Live: 1}) // The handle, which is no result.
 	}
 }
 

@@ -21,10 +21,10 @@ type role interface {
 	// settled is told that the task's outcome is decided. why is its failure, if it has one.
 	settled(t *Task, why msg.Value)
 
-	// tied reports whether a failure spreads to and from the task: it is cancelled when its parent
+	// sharesFailure reports whether a failure spreads to and from the task: it is cancelled when its parent
 	// fails, and its children are when it fails. That is not so for actors and their calls, because an
 	// actor may keep refs, or be called for an effect.
-	tied() bool
+	sharesFailure() bool
 }
 
 func roleOf(o *raygo.Options) role {
@@ -50,4 +50,4 @@ func (function) rerun(*Task)                            {}
 func (function) cancel(t *Task, e *Cancel)              { t.cancelFor(e) }
 func (function) ended(t *Task, e *End)                  { t.reported(e) }
 func (function) settled(*Task, msg.Value)               {}
-func (function) tied() bool                             { return true }
+func (function) sharesFailure() bool                    { return true }

@@ -338,13 +338,13 @@ func (e *Abort) apply(s *State) {
 
 // fail settles the task with a failure that is not the program's own.
 func (t *Task) fail(why *raygo.Failure) {
-	f := t.blame(why)
+	f := t.attribute(why)
 	f.Peer = t.job.Owner
 	t.failWith(msg.Fail(f))
 }
 
-// blame returns a copy of a failure with the task's ID, function and attempt filled in.
-func (t *Task) blame(why *raygo.Failure) *raygo.Failure {
+// attribute returns a copy of a failure with the task's ID, function and attempt filled in.
+func (t *Task) attribute(why *raygo.Failure) *raygo.Failure {
 	f := *why
 	f.TaskID, f.Function, f.Attempt = t.ID.String(), t.Class().Function, int(t.Attempt)
 	return &f
@@ -429,7 +429,7 @@ func (t *Task) children() (all []*Task) {
 func (t *Task) leaveTree() {
 	for k := t.child; k != nil; k = t.child {
 		k.unlink()
-		if t.parent != nil && t.role().tied() {
+		if t.parent != nil && t.role().sharesFailure() {
 			k.link(t.parent)
 		}
 	}

@@ -16,5 +16,12 @@
 //	Assign            ------->             tasks, each under a new award
 //	                  <-------   Done      results, and the slots that the owner may keep
 //
+// # Words
+//
+// A class is a remote function together with its options. An award is the owner's numbered grant of
+// one task to one executor: a report that names an earlier award is ignored. A job's owner is the peer
+// that has its state, and an executor is a peer that runs its tasks. A slot is the resources for one
+// task. A CID is the hash of an object's content.
+//
 // This package is a part of the peer, and not for programs to import.
 package msg

@@ -18,5 +18,13 @@
 //   - which processes must slow down, because the jobs of [Owners] share one memory (load.go);
 //   - which peers have lost tasks or objects without saying so (trust.go).
 //
+// # Words
+//
+// A class is a remote function together with its options. An award is the owner's numbered grant of
+// one task to one executor: a report that names an earlier award is ignored. An incarnation is one
+// process of an actor. A peer is absent while its link is down and the job still waits for it, and its
+// Inventory is the list of what it still has when it is back. An actor's report is unsafe while bytes
+// that it needs are at one peer only (checkpoints.go).
+//
 // This package is a part of the peer, and not for programs to import.
 package owner

@@ -60,7 +60,7 @@ func (o *Owner) endIfVacant() {
 func (o *Owner) commitIf(lasts bool) {
 	if lasts && o.log != nil {
 		o.log.Hold(func() {})
-		o.after(0, o.copies.saves.judge)
+		o.after(0, o.copies.saves.classify)
 	}
 }
 

@@ -259,7 +259,7 @@ func (o *Owner) act(result job.Result) {
 func (o *Owner) tell(a msg.Answer) {
 	peer := o.peerOf(a.Reader())
 	_, isValue := a.(*msg.Notify)
-	endsWithOwner := o.isTied() && !o.lasting[a.Reader()] || o.endsWithOwner(peer)
+	endsWithOwner := o.programEndsWithOwner() && !o.lasting[a.Reader()] || o.endsWithOwner(peer)
 	if endsWithOwner && (!isValue || o.uncommitted == 0) {
 		o.g.host.Tell(peer, a)
 		return
@@ -279,8 +279,8 @@ func (o *Owner) endsWithOwner(peer string) bool {
 	return peer == o.g.cfg.Self && !o.g.cfg.Transient && !o.allLasts()
 }
 
-// isTied reports whether the job's program would end with this owner.
-func (o *Owner) isTied() bool { return o.log == nil || o.log.Tied() }
+// programEndsWithOwner reports whether the job's program would end with this owner.
+func (o *Owner) programEndsWithOwner() bool { return o.log == nil || o.log.Tied() }
 
 // peerOf returns the peer at which a process is attached, or this peer if that is not known.
 func (o *Owner) peerOf(id raygo.ProcID) string {
@@ -293,7 +293,7 @@ func (o *Owner) peerOf(id raygo.ProcID) string {
 // free has a peer delete the bytes of an object. A deletion cannot be taken back, so it waits for the log as
 // answers do. It is skipped if the job has come to count on that copy again meanwhile.
 func (o *Owner) free(f job.Free) {
-	if o.isTied() && o.uncommitted == 0 {
+	if o.programEndsWithOwner() && o.uncommitted == 0 {
 		o.g.host.Free(f.Peer, f.Object)
 		return
 	}

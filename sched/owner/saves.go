@@ -18,9 +18,9 @@ const (
 	saveWindow = 16
 	// saveRetry is how long a disk is left alone after a failure.
 	saveRetry = time.Second
-	// judgeAfter delays the check whether a result must be saved. One that is freed sooner is not
+	// classifyAfter delays the check whether a result must be saved. One that is freed sooner is not
 	// worth saving.
-	judgeAfter = 2 * time.Second
+	classifyAfter = 2 * time.Second
 )
 
 // saves has the irreplaceable objects of a detached job written to the disks of the peers that keep its
@@ -32,12 +32,12 @@ type saves struct {
 	// again. It is nil until Keepers is first called, and nothing is saved before that.
 	irreplaceable map[raygo.ObjectID]bool
 
-	// unjudged has the stored objects of which judge has yet to decide whether they must be saved.
-	// judgeAll makes it check every stored object, which is necessary at first and whenever lineage
-	// has lost an argument. timed is true while the timer for judge is set.
-	unjudged map[raygo.ObjectID]bool
-	judgeAll bool
-	timed    bool
+	// unclassified has the stored objects of which classify has yet to decide whether they must be saved.
+	// classifyAll makes it check every stored object, which is necessary at first and whenever lineage
+	// has lost an argument. timed is true while the timer for classify is set.
+	unclassified map[raygo.ObjectID]bool
+	classifyAll  bool
+	timed        bool
 
 	// voters are the other peers that have the whole log.
 	voters []string
@@ -75,9 +75,9 @@ type disk struct {
 	// listed is true once the disk has said which objects it has. It is asked to save only then.
 	listed bool
 
-	// resting is true for saveRetry after a failure, while the disk is asked for nothing. problem
+	// paused is true for saveRetry after a failure, while the disk is asked for nothing. problem
 	// describes the last failure, until a write succeeds.
-	resting bool
+	paused  bool
 	problem string
 
 	// queue has the objects that the disk is still to be asked for. asked has those that it was
@@ -130,13 +130,13 @@ func (s *saves) checkDisks() {
 // begin starts saving for a job, and checks which of its objects must be saved.
 func (s *saves) begin(o *Owner) {
 	*s = saves{
-		o: o, irreplaceable: map[raygo.ObjectID]bool{}, unjudged: map[raygo.ObjectID]bool{},
-		disks: map[string]*disk{}, pending: map[copyAt]bool{}, judgeAll: true,
+		o: o, irreplaceable: map[raygo.ObjectID]bool{}, unclassified: map[raygo.ObjectID]bool{},
+		disks: map[string]*disk{}, pending: map[copyAt]bool{}, classifyAll: true,
 	}
 	if o.g.cfg.Disk && !o.State.Shared {
 		o.Apply(&job.Share{}) // a restart empties the store, so the job needs lineage even if it is alone
 	}
-	s.judge()
+	s.classify()
 }
 
 func (s *saves) sorted() []raygo.ObjectID {
@@ -156,7 +156,7 @@ func (s *saves) open(id string, link *peer, canSave bool) {
 
 // list starts over with a disk. Its answer says which objects remain to be saved.
 func (s *saves) list(d *disk) {
-	d.listed, d.resting = false, false
+	d.listed, d.paused = false, false
 	d.queue, d.asked = nil, map[raygo.ObjectID]bool{}
 	s.send(d, &msg.Save{List: true})
 }
@@ -184,46 +184,46 @@ func (s *saves) review(obj *job.Object) {
 	case s.irreplaceable == nil:
 	case !obj.HasBytes() || obj.Lost():
 		if obj.LineagePins > 0 && obj.HasBytes() && obj.Irreplaceable() {
-			s.judgeAll = true
-			s.judgeLater()
+			s.classifyAll = true
+			s.classifyLater()
 		}
 		delete(s.irreplaceable, obj.ID)
-		delete(s.unjudged, obj.ID)
+		delete(s.unclassified, obj.ID)
 	case s.irreplaceable[obj.ID]:
 	case obj.Put && s.o.allLasts():
 		s.add(obj)
 	default:
-		s.unjudged[obj.ID] = true
-		s.judgeLater()
+		s.unclassified[obj.ID] = true
+		s.classifyLater()
 	}
 }
 
-func (s *saves) judgeLater() {
+func (s *saves) classifyLater() {
 	if !s.timed {
 		s.timed = true
-		s.o.after(judgeAfter, func() {
+		s.o.after(classifyAfter, func() {
 			s.timed = false
-			s.judge()
+			s.classify()
 		})
 	}
 }
 
-// judge decides which of the unjudged objects must be saved, and queues them for the disks.
-func (s *saves) judge() {
+// classify decides which of the unclassified objects must be saved, and queues them for the disks.
+func (s *saves) classify() {
 	if s.irreplaceable == nil || !s.o.State.Detached && s.o.State.KeptAlive() == 0 {
 		return
 	}
 	state := s.o.State
-	if s.judgeAll {
+	if s.classifyAll {
 		for obj := range state.Objects {
 			if obj.HasBytes() {
-				s.unjudged[obj.ID] = true
+				s.unclassified[obj.ID] = true
 			}
 		}
 	}
-	ids := slices.SortedFunc(maps.Keys(s.unjudged), job.ByObjectID)
-	s.judgeAll = false
-	clear(s.unjudged)
+	ids := slices.SortedFunc(maps.Keys(s.unclassified), job.ByObjectID)
+	s.classifyAll = false
+	clear(s.unclassified)
 	var lasts func(*job.Object) bool
 	for _, id := range ids {
 		obj := state.Object(id)
@@ -236,8 +236,8 @@ func (s *saves) judge() {
 		if lasts(obj) {
 			s.add(obj)
 		} else { // It may yet be passed to a detached actor.
-			s.unjudged[id] = true
-			s.judgeLater()
+			s.unclassified[id] = true
+			s.classifyLater()
 		}
 	}
 }
@@ -312,7 +312,7 @@ func (o *Owner) Saved(peer string, m *msg.Saved) {
 	// An object that was freed meanwhile cannot be fetched, and that is no fault of the disk.
 	mustSave := func(id raygo.ObjectID) bool { return s.irreplaceable[id] }
 	if m.Problem != "" && (len(m.Gone) == 0 || slices.ContainsFunc(m.Gone, mustSave)) {
-		s.rest(d, m.Problem)
+		s.pause(d, m.Problem)
 		return
 	}
 	for _, id := range m.Gone {
@@ -321,7 +321,7 @@ func (o *Owner) Saved(peer string, m *msg.Saved) {
 			d.queue = append(d.queue, id)
 		}
 	}
-	if m.All && !d.resting {
+	if m.All && !d.paused {
 		d.listed, d.queue = true, s.sorted()
 	}
 	if d.listed {
@@ -353,13 +353,13 @@ func (s *saves) written(d *disk, id raygo.ObjectID) {
 	s.o.log.Hold(func() { delete(s.pending, at) })
 }
 
-// rest asks nothing of a disk for saveRetry after a failure, and then starts over with it.
-func (s *saves) rest(d *disk, problem string) {
+// pause asks nothing of a disk for saveRetry after a failure, and then starts over with it.
+func (s *saves) pause(d *disk, problem string) {
 	d.problem, d.listed = problem, false
-	if d.resting {
+	if d.paused {
 		return
 	}
-	d.resting = true
+	d.paused = true
 	s.o.after(saveRetry, func() {
 		if s.disks[d.peer] == d {
 			s.list(d)
@@ -402,7 +402,7 @@ func (o *Owner) Unsaved(proc raygo.ProcID) (u Unsaved) {
 	}
 	u.Keepers, u.Want = s.keepers()
 	u.InMemory = s.inMemory && len(s.irreplaceable) > 0
-	for _, ids := range []map[raygo.ObjectID]bool{s.irreplaceable, s.unjudged} {
+	for _, ids := range []map[raygo.ObjectID]bool{s.irreplaceable, s.unclassified} {
 		for id := range ids {
 			obj := o.State.Object(id)
 			if obj == nil || proc != 0 && !o.State.MayHaveGiven(proc, id.Task()) || s.count(obj) >= u.Want {

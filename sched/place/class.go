@@ -104,11 +104,11 @@ type Class struct {
 
 	// selects says that the class chooses peers by their labels, and selector is the label selector
 	// in force. If there are fallbacks, others has all selectors in order of preference, and
-	// chosenAt is the Placer.topology for which one was chosen.
-	selects  bool
-	selector string
-	others   []string
-	chosenAt uint64
+	// selectorTopology is the Placer.topology for which one was chosen.
+	selects          bool
+	selector         string
+	others           []string
+	selectorTopology uint64
 
 	// refused says why the class cannot run on this machine, and is "" if it can. never says that
 	// it can run on no other peer either.
@@ -119,10 +119,10 @@ type Class struct {
 	warned bool
 
 	// peers caches the other peers that could run the class, and peersHash is a hash of them and
-	// size. Both are valid while lookedAt equals Placer.topology, so read them by feasible.
-	peers     []*peer
-	peersHash uint64
-	lookedAt  uint64
+	// size. Both are valid while peersTopology equals Placer.topology, so read them by feasible.
+	peers         []*peer
+	peersHash     uint64
+	peersTopology uint64
 
 	// nearby caches which peers count as near. Read it by near.
 	nearby nearby
@@ -160,7 +160,7 @@ type Class struct {
 	// aheadListed is true while the class is in Placer.aheads.
 	aheadListed bool
 
-	// spreadUntil and farUntil are when the timers of chooseSpread and lookAgain fire. Neither sets
+	// spreadUntil and farUntil are when the timers of chooseSpread and wakeForFarPeer fire. Neither sets
 	// another timer before then.
 	spreadUntil time.Time
 	farUntil    time.Time

@@ -36,7 +36,7 @@ func (cl *Class) Confine(c *Confinement) {
 		}
 		cl.size = rank.Mix(cl.size, uint64(m.Bundle))
 	}
-	cl.confined, cl.lookedAt = c, 0
+	cl.confined, cl.peersTopology = c, 0
 	cl.warned = true // Its driver is warned of the group instead.
 	cl.placesChanged()
 	cl.nextCall, cl.backoff = time.Time{}, 0
@@ -74,7 +74,7 @@ func (cl *Class) widen() {
 // narrowAgain goes back to the peers in First. Call it when the last ready task has left.
 func (cl *Class) narrowAgain() {
 	if c := cl.confined; c != nil && c.widened {
-		c.widened, cl.lookedAt = false, 0
+		c.widened, cl.peersTopology = false, 0
 	}
 }
 

@@ -30,5 +30,12 @@
 //
 // The last 8,192 decisions are kept with the terms of each bid, for raygo explain (decision.go).
 //
+// # Words
+//
+// A class is a remote function together with its options. A slot is the resources for one task. An
+// offer is a slot that a bid has promised, and a lease is one that an executor keeps briefly after its
+// task has ended. A call stands while the executor goes on offering slots for it. To award a task is
+// to give it to a peer. Home is the executor on this machine.
+//
 // This package is a part of the peer, and not for programs to import.
 package place

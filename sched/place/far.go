@@ -148,13 +148,13 @@ func (to *target) taskForFarPeer(wait time.Duration) *ready.Ticket {
 	if t := cl.queue.Tail(); !cl.owner.Lost(t) && to.finishesSooner(t, cl.Len()-1, wait) {
 		return t
 	}
-	to.lookAgain()
+	to.wakeForFarPeer()
 	return nil
 }
 
-// lookAgain sets a timer for another turn, at the time when the class's next task has waited long enough
+// wakeForFarPeer sets a timer for another turn, at the time when the class's next task has waited long enough
 // to go to this far peer.
-func (to *target) lookAgain() {
+func (to *target) wakeForFarPeer() {
 	cl, pl := to.class, to.class.pl
 	h := cl.queue.Head()
 	if pl.step.Now.Before(cl.farUntil) {

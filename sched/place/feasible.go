@@ -64,10 +64,10 @@ func (p *peer) runs(builds []string) bool {
 func (cl *Class) feasible() []*peer {
 	pl := cl.pl
 	cl.chooseSelector()
-	if cl.lookedAt == pl.topology {
+	if cl.peersTopology == pl.topology {
 		return cl.peers
 	}
-	cl.lookedAt = pl.topology
+	cl.peersTopology = pl.topology
 	cl.peers = cl.peers[:0]
 	for _, p := range pl.peerOrder {
 		if cl.suits(p) {
@@ -100,10 +100,10 @@ func (cl *Class) placesHash() uint64 {
 // or another one meets; the first one if nobody meets any.
 func (cl *Class) chooseSelector() {
 	pl := cl.pl
-	if cl.others == nil || cl.chosenAt == pl.topology {
+	if cl.others == nil || cl.selectorTopology == pl.topology {
 		return
 	}
-	cl.chosenAt = pl.topology
+	cl.selectorTopology = pl.topology
 	for _, s := range cl.others {
 		cl.selector = s
 		cl.refused, cl.never = cl.homeRefuses()

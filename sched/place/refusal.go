@@ -160,7 +160,7 @@ func (cl *Class) avoid(which func(*refusal) bool) bool {
 	for _, p := range cl.refusers() {
 		cl.refusals[p].avoided = which(cl.refusals[p])
 	}
-	cl.lookedAt, cl.chosenAt, cl.nearby.at = 0, 0, 0
+	cl.peersTopology, cl.selectorTopology, cl.nearby.at = 0, 0, 0
 	cl.refused, cl.never = cl.homeRefuses()
 	cl.placesChanged()
 	return cl.atHome() || len(cl.feasible()) > 0

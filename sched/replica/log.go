@@ -30,8 +30,8 @@ const (
 	maxSnapshot = 4 << 30
 	// tickEvery is how often a leader sends heartbeats while some follower is behind.
 	tickEvery = 500 * time.Millisecond
-	// standStep is the time between the moments at which two followers start an election.
-	standStep = 200 * time.Millisecond
+	// campaignStep is the time between the moments at which two followers start an election.
+	campaignStep = 200 * time.Millisecond
 	// formWait is the longest that a new job's answers wait for its first followers.
 	formWait = 5 * time.Second
 	// inviteAgain is how long a peer that turned an invitation down is left alone.
@@ -213,7 +213,7 @@ func (l *Log) Next() (next time.Time) {
 	if l.err != nil || l.writing != nil {
 		return next
 	}
-	for _, t := range [...]time.Time{l.batchAt, l.formBy, l.tickAt, l.news.due, l.standAt, l.retryAt} {
+	for _, t := range [...]time.Time{l.batchAt, l.formBy, l.tickAt, l.news.due, l.campaignAt, l.retryAt} {
 		if t.After(l.now) && (next.IsZero() || t.Before(next)) {
 			next = t
 		}
@@ -229,7 +229,7 @@ func (l *Log) Run(now time.Time) {
 			l.Depose(l.term + 1)
 		}
 		for l.drain() {
-			if l.review || l.due(l.retryAt) || l.due(l.standAt) || l.due(l.tickAt) {
+			if l.review || l.due(l.retryAt) || l.due(l.campaignAt) || l.due(l.tickAt) {
 				l.reviewMembers()
 			}
 			for len(l.news.messages) > 0 && l.due(l.news.due) {

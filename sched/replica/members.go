@@ -41,10 +41,10 @@ type membership struct {
 	// again. No election is started while that one may be right back.
 	lastLeader uint64
 
-	// standAt is when this member next starts an election, or zero. stood counts its elections that
+	// campaignAt is when this member next starts an election, or zero. campaigns counts its elections that
 	// found no leader, and lengthens the wait.
-	standAt time.Time
-	stood   int
+	campaignAt time.Time
+	campaigns  int
 }
 
 // Members lists the peers that keep the log, this one included. Voters have a whole copy. The slice
@@ -189,7 +189,7 @@ func (l *Log) reviewMembers() {
 		l.store.base == nil && lead == raft.None:
 		l.close(ErrDismissed) // the job has ended or moved on without this peer
 	case lead == l.id:
-		l.standAt, l.stood, l.lastLeader = time.Time{}, 0, raft.None
+		l.campaignAt, l.campaigns, l.lastLeader = time.Time{}, 0, raft.None
 		l.tick()
 		if l.term != 0 && l.last <= l.pairedAt && l.voters() == 2 && !l.ended {
 			l.Hold(func() {}) // an entry for the other to acknowledge
@@ -198,10 +198,10 @@ func (l *Log) reviewMembers() {
 			l.repair()
 		}
 	case lead != raft.None || alone:
-		l.standAt, l.stood, l.tickAt, l.lastLeader = time.Time{}, 0, time.Time{}, raft.None
+		l.campaignAt, l.campaigns, l.tickAt, l.lastLeader = time.Time{}, 0, time.Time{}, raft.None
 	default:
 		l.tickAt = time.Time{}
-		l.stand()
+		l.campaign()
 	}
 }
 
@@ -213,27 +213,27 @@ func (l *Log) forgetLostLeader() {
 	}
 }
 
-// stand starts an election when it is this member's turn. Turns go by the order of the members, which
+// campaign starts an election when it is this member's turn. Turns go by the order of the members, which
 // keeps votes from splitting without any chance involved.
-func (l *Log) stand() {
+func (l *Log) campaign() {
 	others := l.count(func(m Member) bool { return m.ID != l.id && l.health(m.ID) < Down })
 	if l.isSilent(l.lastLeader) || others == 0 && !l.reachesMajority() {
-		l.standAt = time.Time{} // the leader may be right back, or there is nobody to ask
+		l.campaignAt = time.Time{} // the leader may be right back, or there is nobody to ask
 		return
 	}
 	turn := l.count(func(m Member) bool { return m.ID < l.id && l.health(m.ID) < Down })
-	if l.standAt.IsZero() {
+	if l.campaignAt.IsZero() {
 		if l.health(l.lastLeader) < Down || l.lastLeader == raft.None && others > 0 {
 			turn += copies // a leader or a candidate may be about to speak
 		}
-		l.standAt = l.now.Add(time.Duration(turn) * standStep)
+		l.campaignAt = l.now.Add(time.Duration(turn) * campaignStep)
 	}
-	if !l.due(l.standAt) {
+	if !l.due(l.campaignAt) {
 		return
 	}
-	round := time.Duration(copies+turn) * standStep
-	l.standAt = l.now.Add(backoff.After(l.stood, round, 16*round))
-	l.stood++
+	round := time.Duration(copies+turn) * campaignStep
+	l.campaignAt = l.now.Add(backoff.After(l.campaigns, round, 16*round))
+	l.campaigns++
 	if l.isVoter(l.id) && l.mayElect(l.end()) {
 		must(l.node.Campaign())
 	} else {

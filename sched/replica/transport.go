@@ -243,7 +243,7 @@ func (l *Log) PeerChanged(peer string) {
 			continue
 		}
 		c := l.contacts[m.ID]
-		l.standAt, l.stood = time.Time{}, 0
+		l.campaignAt, l.campaigns = time.Time{}, 0
 		if down || c.was >= Down { // what was on its way is lost
 			c.sending = nil
 			l.node.ReportSnapshot(m.ID, raft.SnapshotFailure)

@@ -40,8 +40,8 @@ func parseNamed(s string, kinds map[string]reflect.Type) (reflect.Value, error) 
 // parser reads values from the beginning of s, each by its type.
 type parser struct {
 	s string
-	// left counts the bytes that the fields so far stand for. It is at most maxBytes.
-	left int
+	// spent counts the bytes that the fields so far stand for. It is at most maxBytes.
+	spent int
 }
 
 func (p *parser) space() { p.s = strings.TrimLeft(p.s, " ") }
@@ -359,10 +359,10 @@ func (p *parser) bytes(s string) ([]byte, error) {
 	switch {
 	case err != nil || !strings.HasPrefix(s, "#") || n < 0:
 		return nil, fmt.Errorf("bytes are written as #LENGTH, #LENGTH:SUM or 0xHEX, not %.40q", s)
-	case int(n) > maxBytes-p.left:
+	case int(n) > maxBytes-p.spent:
 		return nil, fmt.Errorf("a line that stands for more than %d bytes", maxBytes)
 	}
-	p.left += int(n)
+	p.spent += int(n)
 	return fill(int(n), sum)
 }
 

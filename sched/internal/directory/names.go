@@ -45,8 +45,8 @@ type check struct {
 
 	// pause is the last pause between two rounds, or 0.
 	pause time.Duration
-	// resting says that the round has come to its result, so a new waiter begins the next.
-	resting bool
+	// roundDone says that the round has come to its result, so a new waiter begins the next.
+	roundDone bool
 }
 
 // serveName claims, finds or lists names. A name that another job has is first checked with that
@@ -185,7 +185,7 @@ func (l *leader) await(k msg.Key, w *waiter) {
 		ck.waiters, ck.later = slices.DeleteFunc(ck.waiters, isRepeat), slices.DeleteFunc(ck.later, isRepeat)
 	}
 	ck.later = append(ck.later, w)
-	if ck.resting {
+	if ck.roundDone {
 		l.checkAnew(k)
 	}
 }
@@ -201,7 +201,7 @@ func (l *leader) checkAnew(k msg.Key) {
 		l.checks[k] = &check{key: k}
 	}
 	ck := l.checks[k]
-	ck.round, ck.fence, ck.answers, ck.resting = l.d.nextNumber(), c.fence, map[string]*msg.NameChecked{}, false
+	ck.round, ck.fence, ck.answers, ck.roundDone = l.d.nextNumber(), c.fence, map[string]*msg.NameChecked{}, false
 	ck.waiters, ck.later = slices.DeleteFunc(append(ck.waiters, ck.later...), l.isAbandoned), nil
 	l.askAbout(ck, c.job, union(c.peers, c.claimants))
 	l.judge(ck)
@@ -273,15 +273,16 @@ func (l *leader) judge(ck *check) {
 	case !isCurrent:
 		l.checkAnew(ck.key)
 	case len(claiming) > 0:
-		l.rest(ck, awaited, fmt.Sprintf("job %s is about to use it at %s", c.job, some(claiming)))
+		l.scheduleRound(ck, awaited, fmt.Sprintf("job %s is about to use it at %s", c.job, some(claiming)))
 	case len(c.claimants) > 0:
 		// The owner may have answered this round before it heard from a claimant. So only the next one counts.
 		l.update(ck.key, nil, union(c.peers, slices.Sorted(maps.Keys(ck.answers))))
 		l.checkAnew(ck.key)
 	case owner == nil && len(awaited) > 0:
-		l.rest(ck, awaited, fmt.Sprintf("job %s has had it, and there is no answer from %s", c.job, some(awaited)))
+		l.scheduleRound(ck, awaited,
+			fmt.Sprintf("job %s has had it, and there is no answer from %s", c.job, some(awaited)))
 	case owner == nil && hasLog:
-		l.rest(ck, nil, fmt.Sprintf("job %s has had it, and has no owner now; see 'raygo status'", c.job))
+		l.scheduleRound(ck, nil, fmt.Sprintf("job %s has had it, and has no owner now; see 'raygo status'", c.job))
 	default:
 		l.change(entries{}.delete(ck.key))
 		delete(l.checks, ck.key)
@@ -319,7 +320,7 @@ func (l *leader) inUse(ck *check, holder *msg.NameHolder, awaitsClaimants bool) 
 			l.d.send(w.from, &msg.Directory{Answer: &msg.DirectoryAnswer{ID: w.ID, Holder: holder}})
 		}
 	}
-	ck.waiters, ck.resting = nil, true
+	ck.waiters, ck.roundDone = nil, true
 	switch {
 	case len(ck.later) > 0:
 		l.checkAnew(ck.key)
@@ -328,10 +329,10 @@ func (l *leader) inUse(ck *check, holder *msg.NameHolder, awaitsClaimants bool) 
 	}
 }
 
-// rest tells the waiters why they wait and sets the timer for the next round, once no answer to this one
+// scheduleRound tells the waiters why they wait and sets the timer for the next round, once no answer to this one
 // is on its way. It ends a long check that nobody waits for.
-func (l *leader) rest(ck *check, awaited []string, why string) {
-	if ck.resting || slices.ContainsFunc(awaited, l.d.reaches) {
+func (l *leader) scheduleRound(ck *check, awaited []string, why string) {
+	if ck.roundDone || slices.ContainsFunc(awaited, l.d.reaches) {
 		return
 	}
 	if len(ck.waiters)+len(ck.later) == 0 && ck.pause == longCheckPause {
@@ -341,7 +342,7 @@ func (l *leader) rest(ck *check, awaited []string, why string) {
 	for _, w := range ck.waiters {
 		l.explain(w, why)
 	}
-	ck.resting = true
+	ck.roundDone = true
 	ck.pause = backoff.Next(ck.pause, firstCheckPause, longCheckPause)
 	round := ck.round
 	isDue := func() bool { return l.d.leader == l && l.checks[ck.key] == ck && ck.round == round }

@@ -182,7 +182,7 @@ func (p *Placer) Want(id raygo.TaskID, options *raygo.GroupOptions, at []string,
 	}
 	if !w.blocked { // else it waits behind its like, for whom a round is due
 		p.fresh = append(p.fresh, w.shape)
-		p.news()
+		p.roundNow()
 	}
 }
 
@@ -194,7 +194,7 @@ func (p *Placer) Forget(id raygo.TaskID) {
 		p.drop(w)
 	}
 	if held {
-		p.news()
+		p.roundNow()
 	}
 }
 
@@ -254,9 +254,9 @@ func (p *Placer) Tries(h msg.Holding) bool {
 	return w != nil && w.try != nil && w.try.holding == h
 }
 
-// news handles a change that may let a group fit. It begins a round at once, or as soon as the present
+// roundNow handles a change that may let a group fit. It begins a round at once, or as soon as the present
 // one is over.
-func (p *Placer) news() {
+func (p *Placer) roundNow() {
 	p.failures, p.due = 0, true
 	p.run()
 }
