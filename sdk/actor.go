@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"unsafe"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -47,6 +47,8 @@ func (a Actor[S]) Err() error {
 	return nil
 }
 
+// link returns the actor's handle without its type. The three methods after it make an Actor an
+// [Arg].
 func (a Actor[S]) link() link     { return link{h: a.h.adopted()} }
 func (a Actor[S]) linkedType()    {}
 func (a Actor[S]) argOf(Actor[S]) {}
@@ -69,7 +71,8 @@ func (a *Actor[S]) UnmarshalCBOR(b []byte) error {
 	return nil
 }
 
-func (h *handle) isActor() bool { return h.e.id.Index() == words.HandleIndex }
+// isActor reports whether h stands for an actor, and not for a value.
+func (h *handle) isActor() bool { return h.e.id.Index() == shared.HandleIndex }
 
 // GetActor returns the living actor that was made with Named(name) in the job's namespace. If there is
 // none, the error is ErrNoActor. It is an error, too, if the actor's type is not S.
@@ -81,7 +84,7 @@ func GetActor[S any](ctx context.Context, name string) (Actor[S], error) {
 	if err != nil {
 		return Actor[S]{}, err
 	}
-	find := &words.Request{Op: words.OpFindActor, Name: name, Namespace: sc.s.namespace()}
+	find := &shared.Request{Op: shared.OpFindActor, Name: name, Namespace: sc.s.namespace()}
 	h, err := awaitActor(ctx, request("raygo.GetActor", find).call(ctx).submit(), reflect.TypeFor[S]())
 	if err != nil {
 		return Actor[S]{}, fmt.Errorf("get actor %q: %w", name, err)
@@ -102,17 +105,18 @@ func Kill[S any](ctx context.Context, a Actor[S]) error {
 	return nil
 }
 
-var killRequest = request("raygo.Kill", &words.Request{Op: words.OpKillActor})
+var killRequest = request("raygo.Kill", &shared.Request{Op: shared.OpKillActor})
 
 // request returns the options of a call that the job's owner answers itself.
-func request(name string, r *words.Request) *callOptions {
+func request(name string, r *shared.Request) *callOptions {
 	return &callOptions{
-		f:     &function{name: name, result: codecOf[[]byte]()},
-		words: words.Options{NumReturns: 1, NoEvents: true, Request: r},
+		f:    &function{name: name, result: codecOf[[]byte]()},
+		wire: shared.Options{NumReturns: 1, NoEvents: true, Request: r},
 	}
 }
 
-// metaOf is what an actor's options say of its type, so that a handle of another type is never made.
+// metaOf returns the tag that names a state's Go type in an actor's options. GetActor compares it,
+// so that a handle of another type is never made.
 func metaOf(state reflect.Type) []byte { return []byte("go:" + state.String()) }
 
 // awaitActor waits for the owner's answer about a name, and returns the handle in it.
@@ -130,9 +134,10 @@ func awaitActor(ctx context.Context, answer *handle, state reflect.Type) (*handl
 	if string(found.Meta) != string(metaOf(state)) {
 		return nil, fmt.Errorf("the actor of that name is %s, not a %s", describeMeta(found.Meta), state)
 	}
-	return answer.latest().e.s.intern(found.Actor.Object(words.HandleIndex)), nil
+	return answer.latest().e.s.intern(found.Actor.Object(shared.HandleIndex)), nil
 }
 
+// describeMeta turns a tag from metaOf into words for an error message.
 func describeMeta(meta []byte) string {
 	if len(meta) > 3 && string(meta[:3]) == "go:" {
 		return "a " + string(meta[3:])
@@ -147,8 +152,8 @@ func (c *call) create() *handle {
 	if err != nil {
 		return failedHandle(c.session(), err)
 	}
-	s, name := c.sc.s, c.co.words.Actor.Name
-	own := s.made(s.newEntry(c.task.Object(words.HandleIndex)))
+	s, name := c.sc.s, c.co.wire.Actor.Name
+	own := s.made(s.newEntry(c.task.Object(shared.HandleIndex)))
 	own.escape()
 	var answer *handle
 	if name != "" {
@@ -178,13 +183,13 @@ func (co *callOptions) method(ctx context.Context, actor *handle) *call {
 	c := co.call(ctx)
 	if id := c.nestActor(actor); c.err == nil {
 		c.sc.s.hints.method.Store(c.task.Seq())
-		c.err = c.sc.mayCallActor(ctx, id)
+		c.err = c.sc.awaitMailbox(ctx, id)
 	}
 	return c
 }
 
 // nestActor makes a handle the first nested ref of the call, and returns its actor.
-func (c *call) nestActor(h *handle) (actor words.TaskID) {
+func (c *call) nestActor(h *handle) (actor shared.TaskID) {
 	if c.err != nil {
 		return actor
 	}

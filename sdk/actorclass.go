@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 )
 
 // role is what a registered function is for.
@@ -25,7 +25,7 @@ func (r role) String() string {
 }
 
 // roleOf is the role of the function that calls with these options run.
-func roleOf(o *words.Options) role {
+func roleOf(o *shared.Options) role {
 	switch {
 	case o.Actor != nil:
 		return roleConstructor
@@ -68,14 +68,14 @@ func (f *function) shortName() (string, error) {
 func className(state reflect.Type) string { return strings.TrimLeft(state.String(), "*") }
 
 // defaults changes a task's default options into those of the function's role.
-func (f *function) defaults(o *words.Options) {
+func (f *function) defaults(o *shared.Options) {
 	switch f.role {
 	case roleConstructor:
 		o.MaxRetries = 0
-		o.Actor = &words.ActorOptions{Class: clip(className(f.state), words.MaxName), Meta: metaOf(f.state)}
+		o.Actor = &shared.ActorOptions{Class: clip(className(f.state), shared.MaxName), Meta: metaOf(f.state)}
 	case roleMethod:
 		o.CPU, o.MaxRetries = 0, 0
-		o.Method = &words.MethodOptions{}
+		o.Method = &shared.MethodOptions{}
 	}
 }
 
@@ -90,8 +90,10 @@ func (s *settings) settle() error {
 	return nil
 }
 
+// settleConstructor refuses options that an actor cannot have, and derives its number of results
+// and its CPUs from the others.
 func (s *settings) settleConstructor() error {
-	o := &s.words
+	o := &s.wire
 	switch {
 	case o.Timeout != 0:
 		return errors.New("Timeout: an actor has none: give it to a method, or limit the wait for resources " +
@@ -111,20 +113,21 @@ func (s *settings) settleConstructor() error {
 	if !s.cpuGiven {
 		o.CPU = 0
 		if o.GPU > 0 || len(o.Custom) > 0 {
-			o.CPU = words.Unit
+			o.CPU = shared.Unit
 		}
 	}
 	actor.NeedsCPU = !s.cpuGiven && o.CPU == 0 && o.Group == nil
 	return s.settleCheckpoint()
 }
 
+// checkMethod refuses options that a method cannot have.
 func (s *settings) checkMethod() error {
-	o := &s.words
+	o := &s.wire
 	var option string
 	switch {
 	case s.cpuGiven || o.GPU != 0 || o.Memory != 0 || len(o.Custom) > 0:
 		option = "NumCPUs, NumGPUs, Memory, Resource"
-	case o.Strategy != words.Strategy{}:
+	case o.Strategy != shared.Strategy{}:
 		option = "Strategy"
 	case len(o.Env) > 0:
 		option = "Env"
@@ -144,9 +147,9 @@ func (s *settings) checkMethod() error {
 }
 
 // actorOptions returns the options of the actor, as a copy that may be changed.
-func (s *settings) actorOptions() *words.ActorOptions {
-	own := *s.words.Actor
-	s.words.Actor = &own
+func (s *settings) actorOptions() *shared.ActorOptions {
+	own := *s.wire.Actor
+	s.wire.Actor = &own
 	return &own
 }
 
@@ -168,7 +171,7 @@ func MaxRestarts(n int) Option {
 		if n < -1 {
 			return fmt.Errorf("MaxRestarts: %d: want -1 (no limit), 0 or more", n)
 		}
-		s.words.MaxRetries, s.restartsGiven = n, true
+		s.wire.MaxRetries, s.restartsGiven = n, true
 		return nil
 	})
 }
@@ -187,8 +190,8 @@ func Revives() Option {
 // run in their order. With more, each call has a goroutine, there is no order, and the state needs a lock.
 func MaxConcurrency(n int) Option {
 	return actorOption("MaxConcurrency", func(s *settings) error {
-		if n < 1 || n > words.MaxConcurrency {
-			return fmt.Errorf("MaxConcurrency: %d: want 1 to %d", n, words.MaxConcurrency)
+		if n < 1 || n > shared.MaxConcurrency {
+			return fmt.Errorf("MaxConcurrency: %d: want 1 to %d", n, shared.MaxConcurrency)
 		}
 		actor := s.actorOptions()
 		actor.Concurrency, actor.Unordered = n, n > 1
@@ -239,15 +242,16 @@ func checkName(what, name string) error {
 	switch {
 	case name == "":
 		return fmt.Errorf("%s: the name is empty", what)
-	case len(name) > words.MaxName:
-		return fmt.Errorf("%s: the name has %d bytes, the limit is %d", what, len(name), words.MaxName)
+	case len(name) > shared.MaxName:
+		return fmt.Errorf("%s: the name has %d bytes, the limit is %d", what, len(name), shared.MaxName)
 	case name != strings.ToValidUTF8(name, ""):
 		return fmt.Errorf("%s: the name %q is not valid UTF-8", what, name)
 	}
 	return nil
 }
 
-// namespace is that of the names which this process gives and looks for.
+// namespace returns the namespace in which this process gives and looks up the names of actors and
+// placement groups.
 func (s *attachment) namespace() string {
 	if s.conf.namespace != "" {
 		return s.conf.namespace
@@ -255,8 +259,9 @@ func (s *attachment) namespace() string {
 	return s.welcome.Namespace
 }
 
-// completeActors adds to the options of a class what only the attachment knows, or says why it cannot be used.
-func (s *attachment) completeActors(o *words.Options) error {
+// completeActors fills in the options of a constructor or a method that only the attachment knows:
+// the namespace and the caller's ID. It fails if the peer is too old for the options.
+func (s *attachment) completeActors(o *shared.Options) error {
 	switch {
 	case o.Plain():
 	case !s.welcome.Actors:
@@ -272,7 +277,7 @@ func (s *attachment) completeActors(o *words.Options) error {
 		own.Namespace = s.namespace()
 		o.Actor = &own
 	case o.Method != nil:
-		o.Method = &words.MethodOptions{ReadOnly: o.Method.ReadOnly, Caller: s.firstProc}
+		o.Method = &shared.MethodOptions{ReadOnly: o.Method.ReadOnly, Caller: s.firstProc}
 	}
 	return nil
 }

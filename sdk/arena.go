@@ -14,20 +14,29 @@ import (
 // value. Writes go through windows that stay mapped, so reused memory costs no page faults. Reads
 // map just one value, read-only.
 type arena struct {
-	open sync.RWMutex // held while file is used, so that close waits; guards over
-	over error        // why it is closed
+	// open is held for reading while file is used, so that close waits for that. It guards over.
+	open sync.RWMutex
+	// over is the reason why the arena was closed. It is nil while the arena is open.
+	over error
 
+	// file is nil if the peer gave this process no arena.
 	file *os.File
-	size uint64
+	size uint64 // bytes
 
-	mu      sync.Mutex // guards windows and use
+	mu sync.Mutex // guards windows and use
+	// windows has the mapped windows, by their offset divided by windowSize.
 	windows map[uint64]*window
-	use     uint64
+	// use counts the uses of windows. It is the clock by which the least recently used one is
+	// found.
+	use uint64
 }
 
+// window is a part of the arena, of up to windowSize bytes, that is mapped for writing.
 type window struct {
-	mem     []byte
-	users   int
+	mem []byte
+	// users counts the writes in progress. The window may be unmapped only at 0.
+	users int
+	// used is the value of arena.use when the window was last used.
 	used    uint64
 	written pages
 }
@@ -40,9 +49,12 @@ const (
 // stored is the location of a value in the arena.
 type stored struct {
 	offset, size uint64
-	// Guarded by the session's mutex.
-	users int    // reads in progress
-	view  []byte // mapped and given out
+	// Guarded by attachment.mu.
+	//
+	// users counts the reads in progress. The value must stay pinned while there are any.
+	users int
+	// view is the read-only mapping of the value that Get has handed to the program, or nil.
+	view []byte
 }
 
 func newArena(file *os.File, size uint64) *arena {
@@ -142,12 +154,14 @@ func (a *arena) window(offset, size uint64) (_ *window, warm bool, err error) {
 	return w, w.written.wrote(offset%windowSize, size), nil
 }
 
+// done ends a use of w that the method window began.
 func (a *arena) done(w *window) {
 	a.mu.Lock()
 	w.users--
 	a.mu.Unlock()
 }
 
+// trim unmaps the least recently used idle window, if there are maxWindows. a.mu is held.
 func (a *arena) trim() {
 	if len(a.windows) < maxWindows {
 		return

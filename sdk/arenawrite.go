@@ -32,7 +32,7 @@ func (p *pages) wrote(offset, size uint64) bool {
 
 // Large first writes are split among goroutines, because allocating pages takes most of the time.
 const (
-	splitWrite = 8 << 20 // bytes for each of them
+	splitWrite = 8 << 20 // least bytes for each goroutine
 	mostSplits = 4
 )
 
@@ -56,6 +56,7 @@ func (a *arena) writeFile(offset uint64, src []byte) error {
 	return errors.Join(errs...)
 }
 
+// pwrite writes all of src at offset, also if the system call is interrupted or writes only a part.
 func (a *arena) pwrite(offset uint64, src []byte) error {
 	for len(src) > 0 {
 		n, err := unix.Pwrite(int(a.file.Fd()), src, int64(offset))

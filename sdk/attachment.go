@@ -11,12 +11,22 @@ import (
 	"sync/atomic"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // attachment is a process's connection to a peer, with the job state that depends on it. A session
 // has one at a time. Its refs, classes and arena are lost with the peer.
+//
+// These terms are used throughout the package:
+//   - A frame is one message on the connection. Package ipc describes them: Submit, Want, Ready and
+//     so on.
+//   - A class is a function together with its options. It is sent once, and calls give its number.
+//   - The job's owner is the peer that keeps the state of the job's tasks and objects.
+//   - A hold is a counted reference that keeps an object alive for this process. A call, a Put or a
+//     Borrow frame takes one, and a Release frame gives it up.
+//   - A stored value is pinned while the peer must leave it in its place in the arena.
+//   - A view is a slice that points into the arena instead of the heap.
 type attachment struct {
 	*lasting
 	conn    *ipc.Conn
@@ -34,11 +44,12 @@ type attachment struct {
 
 	// firstProc is the process ID that the driver had in its first attachment to the job. It is 0 in that
 	// first attachment.
-	firstProc words.ProcID
+	firstProc shared.ProcID
 
-	ctx       context.Context // ends with the attachment
-	cancel    context.CancelCauseFunc
-	replaced  chan struct{} // closed when its session has the next attachment
+	ctx      context.Context // ends with the attachment
+	cancel   context.CancelCauseFunc
+	replaced chan struct{} // closed when its session has the next attachment
+	// routines counts the background goroutines, for which end waits.
 	routines  sync.WaitGroup
 	closeOnce sync.Once
 	seq       atomic.Uint64 // the number of the next call or Put: see nextTask
@@ -49,31 +60,34 @@ type attachment struct {
 	// bytes goes into the object store, and not into a frame.
 	halted atomic.Bool
 	inline atomic.Uint32
-	full   atomic.Pointer[[]words.TaskID]
+	full   atomic.Pointer[[]shared.TaskID]
 
 	classes classTable
 	journal *journal // nil unless it is a driver of a detached job
 
 	mu      sync.Mutex // guards everything below; nothing is called while it is held
 	table   table      // the objects that this process knows
-	streams map[words.TaskID]*streamCore
-	touched bool                          // refs were made since the garbage collector was last prompted
-	allocs  map[words.ObjectID]*allocWait // requests for room in the arena that wait for their answer
-	asks    map[uint32]*ask               // questions to the peer that wait for their answer, by number
-	callers []*waiter                     // goroutines that wait to make a call
-	waits   []*waitSet                    // kept from recent calls of Wait, for reuse
-	dead    error                         // why the attachment has ended; nil while it works, and set only once
-	parked  map[*waiter]struct{}          // parked waiters, woken if the attachment fails
+	streams map[shared.TaskID]*streamCore
+	// touched says that refs were made since gcPrompter last checked.
+	touched bool
+	allocs  map[shared.ObjectID]*allocWait // requests for room in the arena that wait for their answer
+	asks    map[uint32]*ask                // questions to the peer that wait for their answer, by number
+	callers []*waiter                      // goroutines that wait to make a call
+	waits   []*waitSet                     // kept from recent calls of Wait, for reuse
+	dead    error                          // why the attachment has ended; nil while it works, and set only once
+	parked  map[*waiter]struct{}           // parked waiters, woken if the attachment fails
 }
 
-// lasting is the state that a session keeps when it reconnects.
+// lasting is the state that a session keeps when it reconnects. All its attachments share it.
 type lasting struct {
 	last    atomic.Pointer[attachment] // the session's latest attachment
 	hints   hints
 	pinned  atomic.Int64 // bytes of views that Get gave out; they outlive the peer
 	ballast []byte       // see ballastSize
 
-	beganJob bool // it is the first driver of a detached job
+	// beganJob says that this process created a detached job, and did not attach to an existing
+	// one.
+	beganJob bool
 }
 
 // ballastSize is the size of an unused allocation that makes garbage collections rarer. It is never
@@ -90,7 +104,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 	w, file, err := conn.Handshake(ctx, hello)
 	if err != nil {
 		_ = conn.Close()
-		var f *words.Failure
+		var f *shared.Failure
 		if errors.As(err, &f) {
 			return nil, fmt.Errorf("attach to the peer: %w", errorOf(f))
 		}
@@ -98,9 +112,9 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 	}
 	s := &attachment{
 		conn: conn, welcome: w, conf: conf, arena: newArena(file, w.ArenaSize),
-		table:   table{job: w.Job, proc: w.Proc, chunks: map[uint32]*chunk{}, other: map[words.ObjectID]*entry{}},
+		table:   table{job: w.Job, proc: w.Proc, chunks: map[uint32]*chunk{}, other: map[shared.ObjectID]*entry{}},
 		classes: classTable{byKey: map[string]*class{}},
-		streams: map[words.TaskID]*streamCore{}, allocs: map[words.ObjectID]*allocWait{},
+		streams: map[shared.TaskID]*streamCore{}, allocs: map[shared.ObjectID]*allocWait{},
 		asks: map[uint32]*ask{}, parked: map[*waiter]struct{}{}, lasting: kept, replaced: make(chan struct{}),
 	}
 	if kept == nil {
@@ -115,7 +129,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 	earlier := s.last.Load()
 	s.seq.Store(uint64(w.FirstSeq))
 	s.continueAfter(earlier)
-	s.inline.Store(words.InlineLimit)
+	s.inline.Store(shared.InlineLimit)
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	s.out.init(conn)
 	s.pump.init()
@@ -146,9 +160,9 @@ const (
 	confirmHurried = time.Second
 )
 
-// confirm waits until a detached job has all that this driver has sent, and can keep it without the driver.
-// Any answer from the job's owner proves that its log has the earlier calls. To get one, confirm cancels a
-// task that does not exist.
+// confirm waits until a detached job has all that this driver has sent, and can keep it without the
+// driver. Any answer from the job's owner proves that its log has the earlier calls. To get one,
+// confirm cancels a task that does not exist. hurried shortens the waits, after a signal.
 func (s *attachment) confirm(hurried bool) error {
 	if s.suspended() {
 		return fmt.Errorf("leave job %s: its last calls may be lost: %w", s.welcome.Job, s.failure())
@@ -176,7 +190,8 @@ func (s *attachment) confirm(hurried bool) error {
 	return s.awaitSafety(hurried)
 }
 
-// releaseAll releases what the process does not leave to its job.
+// releaseAll sends the pending releases, and gives up the streams and refs that a detached job
+// would otherwise keep after this process has ended.
 func (s *attachment) releaseAll() {
 	s.sendReleases()
 	s.closeStreams()
@@ -185,7 +200,8 @@ func (s *attachment) releaseAll() {
 	}
 }
 
-// end ends the attachment, and says how the job ended.
+// end sends g, which tells the peer how the job ended, closes the connection and waits for the
+// background goroutines. A second call does nothing.
 func (s *attachment) end(g *ipc.Goodbye) {
 	s.closeOnce.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
@@ -265,6 +281,6 @@ func (s *attachment) refuse(home *attachment) error {
 }
 
 // nextTask draws the ID of the next call or Put.
-func (s *attachment) nextTask() words.TaskID {
-	return words.NumberedTask(s.welcome.Job, s.welcome.Proc, s.seq.Add(1)-1)
+func (s *attachment) nextTask() shared.TaskID {
+	return shared.NumberedTask(s.welcome.Job, s.welcome.Proc, s.seq.Add(1)-1)
 }

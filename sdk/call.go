@@ -11,7 +11,7 @@ import (
 	"sync"
 	"unsafe"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -20,19 +20,26 @@ const callInline = 1 << 20
 
 // call is one call of a remote function while its frame is written.
 type call struct {
-	sc     *scope
-	ctx    context.Context
-	co     *callOptions
-	class  *class
-	task   words.TaskID
+	sc  *scope
+	ctx context.Context
+	// co is the function that is called, with its options.
+	co    *callOptions
+	class *class
+	// task is the ID of the task that the call creates.
+	task   shared.TaskID
 	enc    *encoder
 	frame  int // where the frame begins in enc.buf
 	next   int // index of the next argument
 	inline int // bytes of inline arguments
-	refs   int
-	stored []*handle // large arguments, held until the call is on its way
-	held   []any     // streams among the arguments, likewise
-	err    error
+	// refs counts the objects whose values are arguments. Refs nested inside values are in
+	// enc.nested.
+	refs int
+	// stored has the objects that were made of large arguments. free releases them.
+	stored []*handle
+	// held keeps the streams among the arguments from being collected until the call is sent.
+	held []any
+	// err is the first error. Once it is set, further arguments are ignored and nothing is sent.
+	err error
 }
 
 var calls = sync.Pool{New: func() any { return new(call) }}
@@ -54,8 +61,10 @@ func (co *callOptions) call(ctx context.Context) *call {
 	return c
 }
 
+// begin waits until the peer accepts calls, draws the task's ID, and writes the Submit frame up to
+// its first argument.
 func (c *call) begin() error {
-	for err := c.sc.mayCall(c.ctx); err != nil; err = c.sc.mayCall(c.ctx) {
+	for err := c.sc.awaitCallLimit(c.ctx); err != nil; err = c.sc.awaitCallLimit(c.ctx) {
 		next, err := c.sc.resume(c.ctx, err)
 		if next == nil {
 			return err
@@ -69,7 +78,7 @@ func (c *call) begin() error {
 	}
 	c.class, c.task = cl, s.nextTask()
 	c.enc = newEncoder(s)
-	c.enc.sorted = c.enc.sorted || c.co.words.Memoize
+	c.enc.sorted = c.enc.sorted || c.co.wire.Memoize
 	b, at := ipc.Begin(c.enc.buf, ipc.TypeSubmit)
 	c.frame = at
 	b = append(b, c.task[:]...)
@@ -114,7 +123,7 @@ func (c *call) value(p unsafe.Pointer) {
 	}
 	inFrame := c.sc.s.inFrame()
 	if cd.isRaw(p) && len(cd.rawBytes(p)) > inFrame {
-		if len(cd.rawBytes(p)) > words.InlineLimit {
+		if len(cd.rawBytes(p)) > shared.InlineLimit {
 			c.sc.s.hints.large(c.co.f.name, cd.rawBytes(p))
 		}
 		if c.object(ipc.FormatRaw, cd.rawBytes(p), nil) {
@@ -132,7 +141,7 @@ func (c *call) value(p unsafe.Pointer) {
 	n := len(e.buf) - at - 6
 	if n > inFrame || c.inline+n > callInline {
 		body := append([]byte(nil), e.buf[at+6:]...)
-		inside := append([]words.ObjectID(nil), e.nested[nested:]...)
+		inside := append([]shared.ObjectID(nil), e.nested[nested:]...)
 		e.buf, e.nested = e.buf[:at], e.nested[:nested]
 		if c.object(format, body, inside) {
 			return
@@ -146,13 +155,13 @@ func (c *call) value(p unsafe.Pointer) {
 
 // object adds an argument that travels through the store. It returns false if the store is full and
 // the argument fits in the frame instead.
-func (c *call) object(f ipc.Format, b []byte, nested []words.ObjectID) bool {
+func (c *call) object(f ipc.Format, b []byte, nested []shared.ObjectID) bool {
 	h, err := c.sc.putBytes(c.ctx, f, b, nested)
 	switch {
 	case err == nil:
 		c.stored = append(c.stored, h)
 		c.id(h.e.id)
-	case c.inline+len(b) <= callInline && c.sc.s.travels(len(b), err):
+	case c.inline+len(b) <= callInline && c.sc.s.fallBackToFrame(len(b), err):
 		return false
 	default:
 		c.fail(err)
@@ -160,7 +169,8 @@ func (c *call) object(f ipc.Format, b []byte, nested []words.ObjectID) bool {
 	return true
 }
 
-func (c *call) id(id words.ObjectID) {
+// id adds an argument that is the value of the object id.
+func (c *call) id(id shared.ObjectID) {
 	c.refs++
 	c.enc.buf = append(append(c.enc.buf, byte(ipc.ArgRef)), id[:]...)
 }
@@ -171,14 +181,14 @@ func (c *call) ref(h *handle) {
 		return
 	}
 	c.next++
-	if id, ok := c.object24(h); ok {
+	if id, ok := c.refArgument(h); ok {
 		c.id(id)
 	}
 }
 
-// object24 returns the ID of a ref that is an argument, and holds the ref until
-// the call is on its way.
-func (c *call) object24(h *handle) (words.ObjectID, bool) {
+// refArgument returns the ID of a ref that is an argument, and holds the ref until the call is sent.
+// If the ref cannot be used, it fails the call and reports false.
+func (c *call) refArgument(h *handle) (shared.ObjectID, bool) {
 	h = c.sc.s.adopt(h)
 	switch {
 	case h == nil:
@@ -191,9 +201,11 @@ func (c *call) object24(h *handle) (words.ObjectID, bool) {
 		c.enc.keep = append(c.enc.keep, h)
 		return h.e.id, true
 	}
-	return words.ObjectID{}, false
+	return shared.ObjectID{}, false
 }
 
+// failureAsArgument returns the error of a call that is passed h, which was released or is the ref
+// of a call that could not be made.
 func (h *handle) failureAsArgument() error {
 	if h.e.out.Load() == freed {
 		return freedError(h.e.id)
@@ -210,7 +222,7 @@ func (c *call) gather(n int, at func(int) *handle) {
 	b := append(c.enc.buf, byte(ipc.ArgGather))
 	b = binary.LittleEndian.AppendUint32(b, uint32(n))
 	for i := range n {
-		id, ok := c.object24(at(i))
+		id, ok := c.refArgument(at(i))
 		if !ok {
 			return
 		}
@@ -242,8 +254,8 @@ func (c *call) finish() ([]byte, error) {
 		return nil, c.err
 	}
 	e := c.enc
-	if n := c.refs + len(e.nested); n > words.MaxArgs {
-		return nil, fmt.Errorf("%d refs in the arguments, the limit is %d", n, words.MaxArgs)
+	if n := c.refs + len(e.nested); n > shared.MaxArgs {
+		return nil, fmt.Errorf("%d refs in the arguments, the limit is %d", n, shared.MaxArgs)
 	}
 	b := binary.LittleEndian.AppendUint32(e.buf, uint32(len(e.nested)))
 	for i := range e.nested {
@@ -260,7 +272,7 @@ func (c *call) submit() *handle {
 	if err != nil {
 		return failedHandle(c.session(), err)
 	}
-	s, opts := c.sc.s, &c.co.words
+	s, opts := c.sc.s, &c.co.wire
 	e := s.newEntry(c.task.Object(0))
 	e.pushed = true
 	e.parts = uint32(opts.Parts())
@@ -287,6 +299,7 @@ func (c *call) send(frame []byte) error {
 
 var errNoResult = errors.New("the task was declared with NumReturns(0): it keeps no result")
 
+// session returns the call's attachment, or nil if its context had none.
 func (c *call) session() *attachment {
 	if c.sc == nil {
 		return nil
@@ -294,6 +307,7 @@ func (c *call) session() *attachment {
 	return c.sc.s
 }
 
+// free releases what the call has held, and returns it to the pool. c must not be used afterwards.
 func (c *call) free() {
 	if c.enc != nil {
 		c.enc.free()

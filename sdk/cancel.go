@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -44,7 +44,7 @@ func Cancel(ctx context.Context, ref AnyRef, opts ...CancelOption) (Outcome, err
 	if err != nil {
 		return Unreachable, err
 	}
-	var task words.TaskID
+	var task shared.TaskID
 	switch l := linkOf(ref); {
 	case l.st != nil && l.st.err != nil:
 		return NeverStarted, l.st.err

@@ -31,8 +31,8 @@ func isLinked(t reflect.Type) bool {
 	return t.Implements(typeLinked) && t.Kind() != reflect.Interface
 }
 
-// carriesItself reports whether values of t are encoded by their own methods.
-func carriesItself(t reflect.Type) bool {
+// encodesItself reports whether values of t are encoded by their own methods.
+func encodesItself(t reflect.Type) bool {
 	if t == typeTime || t == typeBigInt {
 		return true
 	}
@@ -47,8 +47,9 @@ func checkType(t reflect.Type) error {
 	return checkTypeAt(t, t.String(), map[reflect.Type]bool{})
 }
 
+// checkTypeAt is checkType for a part of a type. at is the path to that part, for errors.
 func checkTypeAt(t reflect.Type, at string, seen map[reflect.Type]bool) error {
-	if seen[t] || isLinked(t) || carriesItself(t) {
+	if seen[t] || isLinked(t) || encodesItself(t) {
 		return nil
 	}
 	seen[t] = true
@@ -94,7 +95,7 @@ func checkStruct(t reflect.Type, at string, seen map[reflect.Type]bool) error {
 // hiddenField returns the name of an unexported field anywhere in t, or "". It ignores fields that
 // a tag excludes on purpose.
 func hiddenField(t reflect.Type, seen map[reflect.Type]bool) string {
-	if seen[t] || isLinked(t) || carriesItself(t) {
+	if seen[t] || isLinked(t) || encodesItself(t) {
 		return ""
 	}
 	seen[t] = true
@@ -152,6 +153,8 @@ func traitsOf(t reflect.Type) traits {
 	return tr
 }
 
+// findTraits computes the traits of t. above has the types that enclose t, to detect recursive
+// ones.
 func findTraits(t reflect.Type, above map[reflect.Type]bool) (tr traits) {
 	if isLinked(t) {
 		return traits{links: true}
@@ -159,7 +162,7 @@ func findTraits(t reflect.Type, above map[reflect.Type]bool) (tr traits) {
 	if above[t] {
 		return traits{deep: true}
 	}
-	if carriesItself(t) {
+	if encodesItself(t) {
 		return traits{}
 	}
 	above[t] = true

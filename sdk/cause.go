@@ -9,7 +9,7 @@ import (
 	"reflect"
 	"sync"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 )
 
 var contextDeadline = context.DeadlineExceeded
@@ -128,10 +128,10 @@ func matchCause(err error) *causeKind {
 
 // causesIn walks err's tree and encodes the registered errors in it, outermost
 // first.
-func causesIn(err error) []words.Cause {
+func causesIn(err error) []shared.Cause {
 	causes.RLock()
 	defer causes.RUnlock()
-	var out []words.Cause
+	var out []shared.Cause
 	walkErrors(err, 0, func(e error) {
 		if te, ok := e.(*TaskError); ok {
 			out = append(out, te.failures...)
@@ -141,7 +141,7 @@ func causesIn(err error) []words.Cause {
 		if k == nil {
 			return
 		}
-		c := words.Cause{Name: k.name, Text: e.Error()}
+		c := shared.Cause{Name: k.name, Text: e.Error()}
 		if k.typ != nil {
 			if b, encErr := encMode.Marshal(e); encErr == nil {
 				c.Value = b
@@ -169,7 +169,7 @@ func walkErrors(err error, depth int, visit func(error)) {
 }
 
 // causesOf decodes the errors that causesIn encoded.
-func causesOf(cs []words.Cause) []error {
+func causesOf(cs []shared.Cause) []error {
 	causes.RLock()
 	defer causes.RUnlock()
 	var out []error

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -44,15 +44,17 @@ func ReadOnly() Option {
 		if s.f.role != roleMethod {
 			return fmt.Errorf("ReadOnly is an option of an actor's method, and %s is %s", s.f.name, s.f.role)
 		}
-		s.words.Method = &words.MethodOptions{ReadOnly: true}
+		s.wire.Method = &shared.MethodOptions{ReadOnly: true}
 		return nil
 	}
 }
 
+// settleCheckpoint makes restarts unlimited for an actor with checkpoints, unless MaxRestarts was
+// given. It refuses Checkpoint(0) for an actor that runs several calls at once.
 func (s *settings) settleCheckpoint() error {
-	actor := s.words.Actor
+	actor := s.wire.Actor
 	if actor.Checkpoint && !s.restartsGiven {
-		s.words.MaxRetries = -1
+		s.wire.MaxRetries = -1
 	}
 	if actor.Checkpoint && actor.CheckpointEvery == 0 && actor.Concurrency > 1 {
 		return errors.New("Checkpoint(0) and MaxConcurrency: the state cannot be saved after one call while others " +
@@ -84,17 +86,25 @@ const (
 	stateStored
 )
 
-// quietWait is how long a concurrent actor first holds new calls back, for the running ones to end.
-const quietWait = time.Second
+// pauseWait is how long a concurrent actor first holds new calls back, for the running ones to end.
+const pauseWait = time.Second
 
-// saver saves an actor's state: see sdk/ipc/checkpoint.go. Only the task goroutine uses it, but for asked.
+// saver is what a worker needs to save its actor's state: see sdk/ipc/checkpoint.go. Its fields
+// that are not atomic are written only by the task goroutine.
 type saver struct {
-	state     savable
-	eachCall  bool
-	asked     atomic.Uint32 // by the peer; 0 if no checkpoint is due
-	changed   atomic.Bool   // a call may have changed the state since the last checkpoint
-	restored  bool
-	retired   bool // the last checkpoint is saved
+	state savable
+	// eachCall says that the state is saved with the result of each call, and not at intervals.
+	eachCall bool
+	// asked is the peer's pending request for a checkpoint, such as AskLastCheckpoint. It is 0 if
+	// none is due.
+	asked   atomic.Uint32
+	changed atomic.Bool // a call may have changed the state since the last checkpoint
+	// restored says that the state came from a checkpoint, and not from the constructor.
+	restored bool
+	// retired says that the final checkpoint was taken. The actor then takes no more calls here.
+	retired bool
+	// extraWait is added to pauseWait. It grows each time that the running calls do not end in
+	// time.
 	extraWait time.Duration
 }
 
@@ -108,7 +118,8 @@ func (w *worker) handedOver() bool {
 	return w.actor != nil && w.actor.saver != nil && w.actor.saver.retired
 }
 
-// askCheckpoint takes a Credit for the constructor's task. s.mu is held.
+// askCheckpoint notes the peer's request for a checkpoint, and wakes the task goroutine. The
+// request comes as a Credit frame for the constructor's task. s.mu is held.
 func (w *worker) askCheckpoint(what uint32) {
 	w.actor.saver.asked.Store(what)
 	if w.wakeup != nil {
@@ -145,10 +156,12 @@ func (w *worker) marshal(state savable) (b []byte, refs []*handle, err error) {
 	return b, refs, err
 }
 
-// checkpoint makes the outcome that has the state, or says why there is none. Release stored once that is sent.
+// checkpoint encodes the actor's state as an outcome. If that fails, the outcome holds the failure.
+// A large state is put into the store as the object stored, which the caller releases after sending
+// the outcome.
 func (w *worker) checkpoint() (out ipc.Outcome, stored Ref[[]byte], err error) {
 	creation := w.actor.task
-	out.Index = words.CheckpointIndex
+	out.Index = shared.CheckpointIndex
 	b, refs, err := w.marshal(w.actor.saver.state)
 	for _, h := range refs {
 		out.Nested = append(out.Nested, h.e.id)
@@ -159,12 +172,12 @@ func (w *worker) checkpoint() (out ipc.Outcome, stored Ref[[]byte], err error) {
 	}
 	if err != nil {
 		err = fmt.Errorf("save the state of actor %s: %w", creation.class.class.Options.Actor.Class, err)
-		failure := ipc.Marshal(creation.failure(words.CodeApp, err.Error()))
-		out.Value, out.Nested = ipc.Value{Kind: ipc.ValueFailed, Code: words.CodeApp, Bytes: failure}, nil
+		failure := ipc.Marshal(creation.failure(shared.CodeApp, err.Error()))
+		out.Value, out.Nested = ipc.Value{Kind: ipc.ValueFailed, Code: shared.CodeApp, Bytes: failure}, nil
 		return out, stored, err
 	}
 	if stored.h != nil {
-		form, b, out.Nested = stateStored, stored.h.e.id[:], []words.ObjectID{stored.h.e.id}
+		form, b, out.Nested = stateStored, stored.h.e.id[:], []shared.ObjectID{stored.h.e.id}
 	}
 	out.Value = ipc.Value{Kind: ipc.ValueInline, Format: ipc.FormatRaw, Bytes: append([]byte{form}, b...)}
 	return out, stored, nil
@@ -188,7 +201,7 @@ func (out *outbound) addCheckpoint() (stored Ref[[]byte]) {
 	return stored
 }
 
-// sendCheckpoint saves the state between calls.
+// sendCheckpoint saves the state between calls. index is CheckpointIndex or LastCheckpointIndex.
 func (w *worker) sendCheckpoint(index uint32) error {
 	state, stored, err := w.checkpoint()
 	defer Release(stored)
@@ -201,7 +214,7 @@ func (w *worker) sendCheckpoint(index uint32) error {
 // saveAsAsked saves the checkpoint that is due, once no call runs.
 func (w *worker) saveAsAsked() {
 	a := w.actor
-	last := a.saver.asked.Swap(0) == words.AskLastCheckpoint
+	last := a.saver.asked.Swap(0) == shared.AskLastCheckpoint
 	resume, err := w.pauseCalls(last)
 	defer resume()
 	switch {
@@ -210,9 +223,9 @@ func (w *worker) saveAsAsked() {
 		w.s.mu.Lock()
 		a.saver.retired, w.queue = true, nil
 		w.s.mu.Unlock()
-		err = w.sendCheckpoint(words.LastCheckpointIndex)
+		err = w.sendCheckpoint(shared.LastCheckpointIndex)
 	case a.saver.changed.Swap(false):
-		err = w.sendCheckpoint(words.CheckpointIndex)
+		err = w.sendCheckpoint(shared.CheckpointIndex)
 	}
 	if err != nil {
 		a.saver.changed.Store(true)
@@ -229,7 +242,7 @@ func (w *worker) pauseCalls(last bool) (resume func(), err error) {
 			<-a.slots
 		}
 	}
-	wait := quietWait + a.saver.extraWait
+	wait := pauseWait + a.saver.extraWait
 	var limit <-chan time.Time
 	if !last {
 		limit = time.After(wait)
@@ -239,7 +252,7 @@ func (w *worker) pauseCalls(last bool) (resume func(), err error) {
 		case a.slots <- struct{}{}:
 			taken++
 		case <-limit:
-			a.saver.extraWait = min(a.saver.extraWait+wait, words.ActorShutdown)
+			a.saver.extraWait = min(a.saver.extraWait+wait, shared.ActorShutdown)
 			return resume, fmt.Errorf("this actor cannot be saved, since some call has run for over %s", wait)
 		}
 	}
@@ -252,7 +265,7 @@ func (in *inbound) restorer() body {
 	if !r.class.class.Options.Checkpoints() {
 		return nil
 	}
-	v, err := in.valueOf(r.id.Object(words.CheckpointIndex))
+	v, err := in.valueOf(r.id.Object(shared.CheckpointIndex))
 	if err != nil || len(v.Bytes) == 0 {
 		return nil
 	}
@@ -265,9 +278,11 @@ func (in *inbound) restorer() body {
 	}
 }
 
+// restore makes the actor's state from a checkpoint. form is stateInline if b is the encoded state,
+// and stateStored if b is the ID of an object that has it.
 func (r *running) restore(ctx context.Context, form byte, b []byte) (err error) {
 	if form == stateStored {
-		stored := Ref[[]byte]{h: r.w.s.intern(words.ObjectID(b))}
+		stored := Ref[[]byte]{h: r.w.s.intern(shared.ObjectID(b))}
 		defer Release(stored)
 		b, err = Get(ctx, stored)
 		if err != nil {

@@ -33,6 +33,8 @@ type startMark struct {
 	lastPID int // decides within one tick
 }
 
+// markNow returns the mark of this moment. The last field of /proc/loadavg is the newest process
+// ID.
 func markNow() startMark {
 	var now unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // every Linux has this clock

@@ -13,14 +13,18 @@ import (
 // keptClasses is how many classes stay defined without a call. An older one is defined again when it is used.
 const keptClasses = 512
 
-// class is a function with its options, under its number in one attachment.
+// class is a function with its options, which the peer has been sent once. Calls give only its
+// number, id, which is valid in the attachment s.
 type class struct {
 	s   *attachment
 	id  uint32
 	def *ipc.Class
+	// key is the canonical encoding of def, by which equal classes are found.
 	key string
 
-	users atomic.Int32 // calls that are being written, and the table; at 0 the peer is told to forget it
+	// users counts the calls that are being written, plus one while the class is in the table. At 0
+	// the peer is told to forget the class, and the count never rises again.
+	users atomic.Int32
 }
 
 // classTable has the classes that an attachment has defined.
@@ -41,7 +45,7 @@ func (co *callOptions) classIn(s *attachment) (*class, error) {
 	if cl := co.class.Load(); cl != nil && cl.s == s && cl.use() {
 		return cl, nil
 	}
-	opts := co.words
+	opts := co.wire
 	names, err := causeNames(co.retry)
 	if err != nil {
 		return nil, err
@@ -93,6 +97,7 @@ func (s *attachment) define(key string, def *ipc.Class) (cl *class, isNew bool) 
 	return cl, true
 }
 
+// newNumber returns a free class number, preferably that of a forgotten class. t.mu is held.
 func (t *classTable) newNumber() (id uint32) {
 	if n := len(t.unused); n > 0 {
 		id, t.unused = t.unused[n-1], t.unused[:n-1]
@@ -115,6 +120,7 @@ func (cl *class) use() bool {
 	}
 }
 
+// release drops a user, and forgets the class after the last one.
 func (cl *class) release() {
 	if cl.users.Add(-1) == 0 {
 		cl.s.classes.mu.Lock()

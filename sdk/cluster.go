@@ -70,7 +70,8 @@ func sumNodes(ctx context.Context, of func(*NodeInfo) map[string]float64) (map[s
 
 // ask is a question to the peer that waits for its answer.
 type ask struct {
-	w       waiter
+	w waiter
+	// answer is set for a Query frame, and outcome for a Cancel frame.
 	answer  ipc.Answer
 	outcome ipc.CancelOutcome
 }
@@ -96,6 +97,7 @@ func (s *attachment) ask(ctx context.Context, frame func(number uint32) []byte) 
 	return k, nil
 }
 
+// answered has fill store the answer to request n, and wakes the asker, if that still waits.
 func (s *attachment) answered(n uint32, fill func(*ask)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,6 +107,7 @@ func (s *attachment) answered(n uint32, fill func(*ask)) {
 	}
 }
 
+// query sends q to the peer of the session in ctx, and decodes the answer into into.
 func query(ctx context.Context, q *ipc.Query, into any) error {
 	sc, err := scopeOf(ctx)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -100,7 +100,7 @@ func codecFor(t reflect.Type) *codec {
 	switch k := t.Kind(); {
 	case isLinked(t):
 		c.stream = k == reflect.Pointer
-	case carriesItself(t):
+	case encodesItself(t):
 	case k >= reflect.Bool && k <= reflect.Uint64, k == reflect.Float32, k == reflect.Float64, k == reflect.String:
 		c.fast = k
 	case k == reflect.Slice:
@@ -124,7 +124,7 @@ func isRef(t reflect.Type) bool {
 
 // rawSize returns the size of t if slices of t travel as raw memory, else 0.
 func rawSize(t reflect.Type) uintptr {
-	if carriesItself(t) || narrow(t) {
+	if encodesItself(t) || narrow(t) {
 		return 0
 	}
 	switch t.Kind() {
@@ -142,6 +142,7 @@ func narrow(t reflect.Type) bool {
 	return (t.Kind() == reflect.Int || t.Kind() == reflect.Uint) && t.Size() < 8
 }
 
+// decodeNarrow stores at p a slice of 32-bit int or uint, from raw memory with 64-bit elements.
 func (c *codec) decodeNarrow(p unsafe.Pointer, b []byte) error {
 	s, kind := reflect.MakeSlice(c.typ, len(b)/8, len(b)/8), c.typ.Elem().Kind()
 	for i := range s.Len() {
@@ -179,11 +180,11 @@ func (c *codec) isRaw(p unsafe.Pointer) bool {
 
 // encoder gathers encoded values and the objects inside them.
 type encoder struct {
-	s      *attachment      // whose refs may be inside; nil outside of a session
-	sorted bool             // equal maps must give equal bytes, since a memoized call is known by them
-	buf    []byte           // the encoded values so far
-	nested []words.ObjectID // the refs inside them
-	slow   bytes.Buffer     // scratch space for the CBOR library
+	s      *attachment       // whose refs may be inside; nil outside of a session
+	sorted bool              // equal maps must give equal bytes, since a memoized call is known by them
+	buf    []byte            // the encoded values so far
+	nested []shared.ObjectID // the refs inside them
+	slow   bytes.Buffer      // scratch space for the CBOR library
 
 	// held has the refs in the value that is being encoded now. Each counts in its entry's encoding until
 	// letGo. keep has the handles of all refs so far, so that none is collected and released before the
@@ -204,6 +205,7 @@ func newEncoder(s *attachment) *encoder {
 	return e
 }
 
+// free returns the encoder to the pool, unless its buffers have grown large.
 func (e *encoder) free() {
 	clear(e.keep)
 	e.s, e.keep = nil, e.keep[:0]
@@ -226,6 +228,7 @@ func (e *encoder) append(c *codec, p unsafe.Pointer) (ipc.Format, error) {
 	return ipc.FormatCBOR, e.appendSlow(c, p)
 }
 
+// appendSlow encodes the value at p with the CBOR library, and records the refs inside it.
 func (e *encoder) appendSlow(c *codec, p unsafe.Pointer) error {
 	v := reflect.NewAt(c.typ, p)
 	if c.traits.links || c.traits.deep {
@@ -268,6 +271,7 @@ func (e *encoder) collect(r AnyRef) error {
 	return nil
 }
 
+// letGo undoes collect's counts in entry.encoding, once the current value is encoded.
 func (e *encoder) letGo() {
 	for _, x := range e.held {
 		x.encoding.Add(-1)
@@ -325,8 +329,10 @@ func readRefs(b []byte, to *[]Ref[any]) bool {
 }
 
 // refSize is the length of a ref in CBOR: a head of two bytes, and the ID.
-const refSize = 2 + len(words.ObjectID{})
+const refSize = 2 + len(shared.ObjectID{})
 
+// decodeRaw stores at p the slice whose memory is b. With view it points into b, if that is
+// aligned.
 func (c *codec) decodeRaw(p unsafe.Pointer, b []byte, view bool) error {
 	if c.raw == 0 && c.typ.Kind() == reflect.Slice && narrow(c.typ.Elem()) && len(b)%8 == 0 {
 		return c.decodeNarrow(p, b)

@@ -18,31 +18,41 @@ type InitOption func(*config) error
 // function to call when the session is over. stop may be nil.
 type Dialer func(ctx context.Context) (socket string, stop func() error, err error)
 
+// config is what the options of Main and Init have set.
 type config struct {
-	address     string
-	conn        func(context.Context) (*ipc.Conn, error)
-	inside      bool // in a simulation, where GC cleanups would run outside virtual time
-	dialer      Dialer
-	own         Dialer // starts the embedded peer, if no address is given
-	place       string // where the program runs, for the user; "" if it named its peer
+	address string
+	// conn is set by WithConn. It takes precedence over all other ways to find a peer.
+	conn func(context.Context) (*ipc.Conn, error)
+	// inside says that the program runs in a simulation. Nothing is then left to the garbage
+	// collector, whose cleanups would run outside virtual time.
+	inside bool
+	dialer Dialer
+	own    Dialer // starts the embedded peer, if no address is given
+	// place describes the peer that connect chose, for the user. It is "" if the program named its
+	// peer.
+	place       string
 	jobName     string
 	namespace   string
 	logToDriver bool
-	binaries    map[string]string
-	python      *ipc.Python // what bundle made of pythonDir
-	pythonDir   string
-	detached    bool
-	attach      string
-	script      *ipc.Script   // set if the program submits itself
-	private     []string      // patterns of variables that tasks do not get
-	cleanup     time.Duration // as in ipc.Hello
-	reconnect   time.Duration // as in Reconnect
-	expire      time.Duration // as in ExpireAfter
-	spans       Spans         // nil if the program has no tracing
+	// binaries has the paths of other builds of the program, by os/arch.
+	binaries map[string]string
+	// python describes the packed copy of pythonDir. The method bundle sets it.
+	python    *ipc.Python
+	pythonDir string
+	detached  bool
+	// attach is the ID of the detached job to join, or "" for a new job.
+	attach  string
+	script  *ipc.Script // set if the program submits itself
+	private []string    // patterns of variables that tasks do not get
+	// cleanup is set by CleanupTime. 0 means the default, and a negative value no time at all.
+	cleanup   time.Duration
+	reconnect time.Duration // as in Reconnect
+	expire    time.Duration // as in ExpireAfter
+	spans     Spans         // nil if the program has no tracing
 }
 
 func newConfig(opts []InitOption) (config, error) {
-	c := config{logToDriver: true, reconnect: returnWait, expire: unusedFor}
+	c := config{logToDriver: true, reconnect: reconnectWait, expire: defaultExpiry}
 	if err := c.keepPrivate(strings.Fields(strings.ReplaceAll(os.Getenv(PrivateEnv), ",", " "))); err != nil {
 		return c, fmt.Errorf("$%s: %w", PrivateEnv, err)
 	}
@@ -139,8 +149,8 @@ func Detached() InitOption {
 	return func(c *config) error { c.detached = true; return nil }
 }
 
-// unusedFor is how long a detached job is kept unless ExpireAfter says otherwise.
-const unusedFor = 7 * 24 * time.Hour
+// defaultExpiry is how long a detached job is kept unless ExpireAfter says otherwise.
+const defaultExpiry = 7 * 24 * time.Hour
 
 // ExpireAfter ends a detached job, and frees its objects, when no task has run and no program has
 // been attached for this long. The default is a week; 0 means never, and less than a second counts as

@@ -67,12 +67,13 @@ func connect(ctx context.Context, c *config) (*ipc.Conn, func() error, error) {
 	return dialBy(ctx, c.dialer)
 }
 
+// dialBy has d find or start a peer, and connects to it. It also returns d's stop function.
 func dialBy(ctx context.Context, d Dialer) (*ipc.Conn, func() error, error) {
 	socket, stop, err := d(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	return dialOr(ctx, socket, stop)
+	return dialOrStop(ctx, socket, stop)
 }
 
 // places holds the places that sayPlace has already printed.
@@ -96,6 +97,8 @@ func sayPlace(place, address string) {
 // autoAddress is the peer at the default socket, or else the cluster that this machine has joined.
 const autoAddress = "auto"
 
+// connectTo connects to the peer at address. For one on another machine it starts a local peer as a
+// bridge, and returns the function that stops that.
 func connectTo(ctx context.Context, c *config, address string) (*ipc.Conn, func() error, error) {
 	if path, ok := strings.CutPrefix(address, "unix://"); ok {
 		conn, err := dialSocket(ctx, path)
@@ -118,10 +121,11 @@ func connectTo(ctx context.Context, c *config, address string) (*ipc.Conn, func(
 	if err != nil {
 		return nil, nil, err
 	}
-	return dialOr(ctx, socket, stop)
+	return dialOrStop(ctx, socket, stop)
 }
 
-func dialOr(ctx context.Context, socket string, stop func() error) (*ipc.Conn, func() error, error) {
+// dialOrStop connects to socket, and returns stop with the connection. If it fails, it calls stop.
+func dialOrStop(ctx context.Context, socket string, stop func() error) (*ipc.Conn, func() error, error) {
 	conn, err := dialSocket(ctx, strings.TrimPrefix(socket, "unix://"))
 	if err != nil {
 		if stop != nil {

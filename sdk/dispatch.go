@@ -3,14 +3,14 @@ package raygo
 import (
 	"fmt"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // freed is the outcome of an object that this process released.
 var freed = &outcome{kind: ipc.ValueFailed, err: ErrObjectFreed}
 
-func freedError(id words.ObjectID) error {
+func freedError(id shared.ObjectID) error {
 	return &systemError{
 		kinds: []error{ErrObjectFreed}, text: fmt.Sprintf("%v: %s was released by this process", ErrObjectFreed, id),
 	}
@@ -64,7 +64,7 @@ func (s *attachment) handle(t ipc.Type, p []byte) error {
 		}
 		s.answered(n, func(k *ask) { k.outcome = o })
 	case ipc.TypeRefused:
-		var f words.Failure
+		var f shared.Failure
 		if err := ipc.Unmarshal(p, &f); err != nil {
 			return err
 		}
@@ -96,7 +96,7 @@ func (s *attachment) ready(r *ipc.Resolved) {
 		}
 		return
 	}
-	if e.carried && v.Kind == ipc.ValueFailed && v.Code == words.CodeObjectFreed {
+	if e.carried && v.Kind == ipc.ValueFailed && v.Code == shared.CodeObjectFreed {
 		*v = lostWhileAway(r.ID)
 	}
 	s.resolve(e, outcomeOf(v))
@@ -135,7 +135,7 @@ func (s *attachment) resolve(e *entry, o *outcome) {
 			e.asked = ipc.WantValue
 		}
 	}
-	_, _ = s.out.append(ipc.AppendWant(nil, e.asked, []words.ObjectID{e.id}))
+	_, _ = s.out.append(ipc.AppendWant(nil, e.asked, []shared.ObjectID{e.id}))
 	s.out.later()
 }
 
@@ -153,7 +153,7 @@ func outcomeOf(v *ipc.Value) *outcome {
 }
 
 // unpin tells the peer that this process no longer reads a stored value.
-func (s *attachment) unpin(id words.ObjectID) {
-	_, _ = s.out.append(ipc.AppendIDs(nil, ipc.TypeUnpin, []words.ObjectID{id}))
+func (s *attachment) unpin(id shared.ObjectID) {
+	_, _ = s.out.append(ipc.AppendIDs(nil, ipc.TypeUnpin, []shared.ObjectID{id}))
 	s.out.later()
 }

@@ -56,5 +56,5 @@
 // passes through a small store.
 //
 // After a lost connection the session attaches again, but does not repeat calls: only the program
-// knows whether they may run twice.
+// knows whether they may run twice. A detached job is sent again the calls that it never got.
 package raygo

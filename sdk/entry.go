@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"weak"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -22,7 +22,7 @@ type handle struct {
 // entry is one object as this process knows it.
 type entry struct {
 	s    *attachment // nil for a call that failed before it had a session
-	id   words.ObjectID
+	id   shared.ObjectID
 	out  atomic.Pointer[outcome] // nil until something is known
 	next atomic.Pointer[handle]  // stands for the object in a later attachment: see adopt
 
@@ -40,11 +40,12 @@ type entry struct {
 	self weak.Pointer[handle]
 
 	// handles counts the living handles, and the package's own uses of the entry. At 0 the entry is
-	// forgotten and its claims are released, unless it has leaked.
+	// forgotten and its holds are released, unless it has leaked.
 	handles int32
 
-	// claims counts the holds that the peer has on the object for this process. Each needs a Release.
-	claims int32
+	// holds counts the references that the peer keeps to the object for this process. Each needs a
+	// Release.
+	holds int32
 
 	parts uint32 // the number of parts of a composite result, if that was known when the call was made
 
@@ -66,17 +67,23 @@ type entry struct {
 	carried bool
 }
 
+// askedNothing is the value of entry.asked while no Want frame awaits an answer.
 const askedNothing ipc.WantMode = 255
 
 // outcome is what is known of an object's value.
 type outcome struct {
 	kind   ipc.ValueKind
 	format ipc.Format
-	away   bool   // only other machines have the bytes
-	bytes  []byte // inline; failed: CBOR of the failure
-	err    error  // failed here, never sent
-	size   uint64
-	parts  uint32
+	away   bool // only other machines have the bytes
+	// bytes is the encoded value if kind is ValueInline, and the CBOR of the failure if it is
+	// ValueFailed.
+	bytes []byte
+	// err is a failure that arose in this process. It is nil for one that the peer sent.
+	err  error
+	size uint64 // bytes
+	// parts is the number of parts of a ValueComposite.
+	parts uint32
+	// stored is the location in the arena of a ValueStored, and otherwise nil.
 	stored *stored
 }
 
@@ -105,14 +112,16 @@ func (e *entry) level() level {
 
 // waitNode links a waiter into the list of an entry or a stream.
 type waitNode struct {
-	next  *waitNode
-	w     *waiter
+	next *waitNode
+	w    *waiter
+	// index is passed to w.fired, so that w can tell which of its objects is ready.
 	index int32
+	// level is the level that the object must reach.
 	level level
 }
 
 // fire tells the waiters of a list that a level is reached. It returns the list of those that wait for a
-// higher one. The session's mutex is held.
+// higher one. attachment.mu is held.
 func fire(list *waitNode, l level, failed bool) *waitNode {
 	var keep *waitNode
 	for n := list; n != nil; {
@@ -142,25 +151,31 @@ func remove(list **waitNode, n *waitNode) {
 // table finds entries by ID. Results of this process's own calls have consecutive IDs, so they are
 // stored in chunks. All others are in a map.
 type table struct {
-	job    words.JobID
-	proc   words.ProcID
+	// job and proc identify this process's own calls.
+	job  shared.JobID
+	proc shared.ProcID
+	// chunks is indexed by a call's sequence number, shifted right by chunkBits.
 	chunks map[uint32]*chunk
-	other  map[words.ObjectID]*entry
-	live   int
+	other  map[shared.ObjectID]*entry
+	// live counts the entries in chunks and other together.
+	live int
 }
 
 const chunkBits = 9
 
+// chunk has the entries of consecutive calls. live counts its slots that are not nil.
 type chunk struct {
 	live  int
 	slots [1 << chunkBits]*entry
 }
 
-func (t *table) own(id *words.ObjectID) bool {
+// own reports whether id is the first object of a call or Put of this process, and so belongs in a
+// chunk.
+func (t *table) own(id *shared.ObjectID) bool {
 	return id.Index() == 0 && id.Task().Proc() == t.proc && id.Job() == t.job
 }
 
-func (t *table) get(id words.ObjectID) *entry {
+func (t *table) get(id shared.ObjectID) *entry {
 	if !t.own(&id) {
 		return t.other[id]
 	}
@@ -205,6 +220,7 @@ func (t *table) put(e *entry) {
 	c.live++
 }
 
+// drop removes e, unless it was removed before or another entry has taken its place.
 func (t *table) drop(e *entry) {
 	if t.get(e.id) != e {
 		return

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -77,8 +77,10 @@ type TaskError struct {
 	Attempt  int
 	PID      int
 
+	// causes are the registered errors inside the function's error, decoded. failures are the same
+	// as they arrived, so that a task that returns this error passes them on.
 	causes   []error
-	failures []words.Cause
+	failures []shared.Cause
 }
 
 // Error is the function's name and its message.
@@ -111,42 +113,43 @@ func timeoutError(what string) error {
 	return &systemError{kinds: []error{ErrGetTimeout, contextDeadline}, text: what + ": " + ErrGetTimeout.Error()}
 }
 
-var codeErrors = map[words.Code][]error{
-	words.CodeCancelled:      {ErrTaskCancelled},
-	words.CodeTaskTimeout:    {ErrTaskTimeout},
-	words.CodePendingTimeout: {ErrTaskTimeout, ErrUnschedulable},
-	words.CodeUnschedulable:  {ErrUnschedulable},
-	words.CodeWorkerCrashed:  {ErrWorkerCrashed},
-	words.CodePeerDied:       {ErrPeerDied},
-	words.CodeOwnerDied:      {ErrOwnerDied},
-	words.CodeObjectLost:     {ErrObjectLost},
-	words.CodeObjectFreed:    {ErrObjectFreed},
-	words.CodeOutOfMemory:    {ErrOutOfMemory},
-	words.CodeStoreFull:      {ErrStoreFull},
-	words.CodeOutOfDisk:      {ErrOutOfDisk},
-	words.CodeSetup:          {ErrSetup},
-	words.CodeRefused:        {ErrRefused},
-	words.CodeQueueFull:      {ErrRefused},
-	words.CodeNotYours:       {ErrRefused},
-	words.CodeNotKnownYet:    {ErrNotKnownYet, ErrPeerDied},
-	words.CodeJobEnded:       {ErrSessionClosed},
+// codeErrors has, for the code of a failure, the sentinels that its Go error matches.
+var codeErrors = map[shared.Code][]error{
+	shared.CodeCancelled:      {ErrTaskCancelled},
+	shared.CodeTaskTimeout:    {ErrTaskTimeout},
+	shared.CodePendingTimeout: {ErrTaskTimeout, ErrUnschedulable},
+	shared.CodeUnschedulable:  {ErrUnschedulable},
+	shared.CodeWorkerCrashed:  {ErrWorkerCrashed},
+	shared.CodePeerDied:       {ErrPeerDied},
+	shared.CodeOwnerDied:      {ErrOwnerDied},
+	shared.CodeObjectLost:     {ErrObjectLost},
+	shared.CodeObjectFreed:    {ErrObjectFreed},
+	shared.CodeOutOfMemory:    {ErrOutOfMemory},
+	shared.CodeStoreFull:      {ErrStoreFull},
+	shared.CodeOutOfDisk:      {ErrOutOfDisk},
+	shared.CodeSetup:          {ErrSetup},
+	shared.CodeRefused:        {ErrRefused},
+	shared.CodeQueueFull:      {ErrRefused},
+	shared.CodeNotYours:       {ErrRefused},
+	shared.CodeNotKnownYet:    {ErrNotKnownYet, ErrPeerDied},
+	shared.CodeJobEnded:       {ErrSessionClosed},
 
-	words.CodeActorDied:        {ErrActorDied},
-	words.CodeActorUnavailable: {ErrActorUnavailable},
-	words.CodeNoActor:          {ErrNoActor},
-	words.CodeNameTaken:        {ErrNameTaken},
-	words.CodeGroupRemoved:     {ErrGroupRemoved},
+	shared.CodeActorDied:        {ErrActorDied},
+	shared.CodeActorUnavailable: {ErrActorUnavailable},
+	shared.CodeNoActor:          {ErrNoActor},
+	shared.CodeNameTaken:        {ErrNameTaken},
+	shared.CodeGroupRemoved:     {ErrGroupRemoved},
 }
 
 // errorOf is the Go error that a failure becomes in the process that gets it.
-func errorOf(f *words.Failure) error {
+func errorOf(f *shared.Failure) error {
 	switch f.Code {
-	case words.CodeApp:
+	case shared.CodeApp:
 		return &TaskError{
 			Function: f.Function, TaskID: f.TaskID, Peer: f.Peer, Message: f.Message, Stack: f.Stack,
 			Attempt: f.Attempt, PID: f.PID, causes: causesOf(f.Causes), failures: f.Causes,
 		}
-	case words.CodeCountMismatch:
+	case shared.CodeCountMismatch:
 		return &CountMismatchError{Want: f.Want, Got: f.Got}
 	}
 	kinds := codeErrors[f.Code]
@@ -157,7 +160,7 @@ func errorOf(f *words.Failure) error {
 	if len(f.Causes) > 0 {
 		kinds = append(slices.Clip(kinds), causesOf(f.Causes)...)
 	}
-	var inner words.Failure
+	var inner shared.Failure
 	if len(f.Inner) > 0 && ipc.Unmarshal(f.Inner, &inner) == nil {
 		kinds = append(slices.Clip(kinds), errorOf(&inner))
 		if !strings.Contains(text, inner.Message) {

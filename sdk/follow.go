@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -20,21 +20,29 @@ import (
 
 // follower knows the calls that are to be cancelled when a context ends.
 type follower struct {
-	s       *attachment
-	base    context.Context // of the scope that the calls were made in; nil if it had ended before
-	session context.Context // as in scope
-	ctx     context.Context
+	s *attachment
+	// base is the own context of the scope that made the calls: see spared. It is nil in the driver
+	// of an ordinary job, and in that of a detached job if it had ended before the first call.
+	base context.Context
+	// session ends when the session does. It is nil except in the driver of a detached job.
+	session context.Context
+	// ctx is the context whose end cancels the calls.
+	ctx context.Context
 	followed
 
-	mu    sync.Mutex // guards calls, over
-	calls []uint32   // sequence numbers: pairs of the first and the one after the last
-	over  *words.Failure
+	mu sync.Mutex // guards calls, over
+	// calls has the calls' sequence numbers as ranges: pairs of the first and the one after the
+	// last.
+	calls []uint32
+	// over is the failure that the calls get. It is nil until they have been cancelled.
+	over *shared.Failure
 }
 
-// followed is what the calls of one follower share.
+// followed is the key of a follower: the Done channel of its context, and the process ID in the
+// task IDs of its calls.
 type followed struct {
 	done <-chan struct{}
-	proc words.ProcID // in their IDs
+	proc shared.ProcID // in their IDs
 }
 
 // followers holds the followers of a session.
@@ -59,7 +67,7 @@ const cancelDelay = time.Second
 // follow arranges for a submitted call to be cancelled when ctx ends. There are two exceptions. A
 // task's calls survive its return, because they may be its result. A driver's calls in a detached
 // job survive the driver's end.
-func (sc *scope) follow(ctx context.Context, task words.TaskID) {
+func (sc *scope) follow(ctx context.Context, task shared.TaskID) {
 	done := ctx.Done()
 	if done == nil || sc.task != nil && done == sc.base.Done() {
 		return
@@ -74,6 +82,7 @@ func (sc *scope) follow(ctx context.Context, task words.TaskID) {
 	f.add(task.Seq())
 }
 
+// of returns the follower for key, and makes it if there is none.
 func (fs *followers) of(ctx context.Context, sc *scope, key followed) *follower {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -109,7 +118,8 @@ func (f *follower) add(seq uint32) {
 	}
 }
 
-// ended is called when the context ends.
+// ended is called when the context ends. The driver of a detached job holds a cancel back for
+// cancelDelay, but not a deadline.
 func (f *follower) ended() {
 	if f.session != nil && !f.expired() {
 		time.AfterFunc(cancelDelay, f.end)
@@ -177,9 +187,9 @@ func (f *follower) contextOver(calls []uint32) {
 }
 
 // whyOver is the failure of calls whose context has ended.
-func whyOver(ctx context.Context) *words.Failure {
+func whyOver(ctx context.Context) *shared.Failure {
 	cause := context.Cause(ctx)
-	f := words.Fail(words.CodeCancelled, "the context that it was called with has ended: %v", cause)
+	f := shared.Fail(shared.CodeCancelled, "the context that it was called with has ended: %v", cause)
 	f.Causes = causesIn(errors.Join(cause, ctx.Err()))
 	if len(ipc.Marshal(f)) > ipc.MaxWhy {
 		f.Message, f.Causes = clip(f.Message, ipc.MaxReason), causesIn(ctx.Err())
@@ -210,7 +220,7 @@ func (f *follower) unfinished(calls []uint32, forget bool) (left []uint32) {
 	defer s.mu.Unlock()
 	for i := 0; i < len(calls); i += 2 {
 		for seq := calls[i]; seq < calls[i+1]; seq++ {
-			task := words.NewTaskID(s.welcome.Job, f.proc, seq)
+			task := shared.NewTaskID(s.welcome.Job, f.proc, seq)
 			over := forget
 			if st := s.streams[task]; st != nil {
 				over = st.ended

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -47,6 +47,7 @@ func functionNamed(name string) *function {
 	return registry.byName[name]
 }
 
+// functionHashes returns the signatures of all registered functions, by name.
 func functionHashes() map[string]string {
 	registry.RLock()
 	defer registry.RUnlock()
@@ -158,8 +159,8 @@ var sdkPackage = reflect.TypeFor[Session]().PkgPath()
 
 // callOptions are a function together with its options, as a call uses them. Options makes a changed copy.
 type callOptions struct {
-	f     *function
-	words words.Options // the options in the form that the peer gets
+	f    *function
+	wire shared.Options // the options in the form that the peer gets
 
 	// retry has the errors of RetryOn. They are turned into their registered names only when the options
 	// are sent, because an init function may register them after the function.

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"unsafe"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -51,7 +51,7 @@ func (sc *scope) waitAll(ctx context.Context, n int, at func(int) *handle, c *co
 	s := sc.s
 	var w *waiter
 	var nodes []waitNode
-	var want []words.ObjectID
+	var want []shared.ObjectID
 	mode := ipc.WantExists
 	if c.small() {
 		mode = ipc.WantValue
@@ -119,7 +119,7 @@ func (sc *scope) waitAll(ctx context.Context, n int, at func(int) *handle, c *co
 // the index where it stopped.
 func (sc *scope) wantAhead(i, n int, at func(int) *handle) int {
 	s := sc.s
-	var want []words.ObjectID
+	var want []shared.ObjectID
 	var bytes uint64
 	s.mu.Lock()
 	for ; i < n && len(want) < 1000; i++ {

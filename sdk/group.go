@@ -9,7 +9,7 @@ import (
 	"slices"
 	"unsafe"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -22,10 +22,10 @@ type GroupStrategy uint8
 // The strategies. The first two are followed as far as there is room. With a strict one, the group waits
 // until it can be laid out that way.
 const (
-	GroupPack         = GroupStrategy(words.GroupPack)         // on as few peers as there is room for
-	GroupSpread       = GroupStrategy(words.GroupSpread)       // on as many as there is room for
-	GroupStrictPack   = GroupStrategy(words.GroupStrictPack)   // all on one peer
-	GroupStrictSpread = GroupStrategy(words.GroupStrictSpread) // each on a peer of its own
+	GroupPack         = GroupStrategy(shared.GroupPack)         // on as few peers as there is room for
+	GroupSpread       = GroupStrategy(shared.GroupSpread)       // on as many as there is room for
+	GroupStrictPack   = GroupStrategy(shared.GroupStrictPack)   // all on one peer
+	GroupStrictSpread = GroupStrategy(shared.GroupStrictSpread) // each on a peer of its own
 )
 
 // Bundle is resources that are reserved on one peer, by name: "CPU", "GPU", "memory" in bytes, or a custom one.
@@ -33,7 +33,7 @@ type Bundle map[string]float64
 
 // Group is a placement group: bundles that are reserved all together or not at all. It lasts until Remove or
 // the end of its program. It can be an argument or a result of a task.
-type Group struct{ id words.TaskID }
+type Group struct{ id shared.TaskID }
 
 // GroupSpec describes a placement group in full.
 type GroupSpec struct {
@@ -69,16 +69,16 @@ func (spec GroupSpec) Reserve(ctx context.Context) (*Group, error) {
 	return &Group{id}, nil
 }
 
-func (spec *GroupSpec) request(ctx context.Context) (r *words.Request, err error) {
+func (spec *GroupSpec) request(ctx context.Context) (r *shared.Request, err error) {
 	switch n := len(spec.Bundles); {
 	case spec.Strategy > GroupStrictSpread:
 		return nil, fmt.Errorf("%d is no GroupStrategy", spec.Strategy)
-	case n == 0 || n > words.MaxBundles:
-		return nil, fmt.Errorf("%d bundles: want 1 to %d", n, words.MaxBundles)
+	case n == 0 || n > shared.MaxBundles:
+		return nil, fmt.Errorf("%d bundles: want 1 to %d", n, shared.MaxBundles)
 	case len(spec.Labels) > 0 && len(spec.Labels) != n:
 		return nil, fmt.Errorf("%d Labels for %d bundles: want one for each, or none", len(spec.Labels), n)
 	}
-	bundles := make([]words.Bundle, len(spec.Bundles))
+	bundles := make([]shared.Bundle, len(spec.Bundles))
 	for i, b := range spec.Bundles {
 		if len(spec.Labels) > 0 && spec.Labels[i] != "" {
 			bundles[i].Selector, err = spec.Labels[i], checkSelector(spec.Labels[i])
@@ -87,8 +87,8 @@ func (spec *GroupSpec) request(ctx context.Context) (r *words.Request, err error
 			return nil, fmt.Errorf("bundle %d: %w", i, err)
 		}
 	}
-	r = &words.Request{Op: words.OpCreateGroup, Group: &words.GroupOptions{
-		Strategy: words.GroupStrategy(spec.Strategy), Bundles: bundles, KeepAlive: spec.KeepAlive,
+	r = &shared.Request{Op: shared.OpCreateGroup, Group: &shared.GroupOptions{
+		Strategy: shared.GroupStrategy(spec.Strategy), Bundles: bundles, KeepAlive: spec.KeepAlive,
 	}}
 	if spec.Name != "" {
 		err = nameGroup(ctx, r, spec.Name)
@@ -97,7 +97,7 @@ func (spec *GroupSpec) request(ctx context.Context) (r *words.Request, err error
 }
 
 // nameGroup makes a request one about a name in the job's namespace.
-func nameGroup(ctx context.Context, r *words.Request, name string) error {
+func nameGroup(ctx context.Context, r *shared.Request, name string) error {
 	sc, err := scopeOf(ctx)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func nameGroup(ctx context.Context, r *words.Request, name string) error {
 // GetGroup returns the placement group that has a name in the job's namespace. It may be of another job of
 // the same user. If there is none, the error is ErrGroupRemoved.
 func GetGroup(ctx context.Context, name string) (*Group, error) {
-	r := &words.Request{Op: words.OpFindGroup}
+	r := &shared.Request{Op: shared.OpFindGroup}
 	if err := nameGroup(ctx, r, name); err != nil {
 		return nil, err
 	}
@@ -124,18 +124,19 @@ func GetGroup(ctx context.Context, name string) (*Group, error) {
 	return &Group{found.Group}, nil
 }
 
-func (b Bundle) convert(to *words.Bundle) error {
-	to.Custom = map[string]words.Quantity{}
+// convert writes b to to, with exact quantities. It fails for an amount that is out of range.
+func (b Bundle) convert(to *shared.Bundle) error {
+	to.Custom = map[string]shared.Quantity{}
 	for _, name := range slices.Sorted(maps.Keys(b)) {
-		q, err := words.QuantityOf(b[name])
+		q, err := shared.QuantityOf(b[name])
 		switch {
-		case name == words.Memory && b[name] >= 0 && b[name] <= float64(words.MaxQuantity):
+		case name == shared.Memory && b[name] >= 0 && b[name] <= float64(shared.MaxQuantity):
 			to.Memory = int64(b[name])
 		case err != nil:
 			return fmt.Errorf("%s: %w", name, err)
-		case name == words.CPU:
+		case name == shared.CPU:
 			to.CPU = q
-		case name == words.GPU:
+		case name == shared.GPU:
 			to.GPU = q
 		default:
 			to.Custom[name] = q
@@ -143,7 +144,7 @@ func (b Bundle) convert(to *words.Bundle) error {
 	}
 	if !to.InRange() {
 		return fmt.Errorf("%v: want some of at least one resource, at most %d custom ones, and whole GPUs above 1",
-			b, words.MaxCustom)
+			b, shared.MaxCustom)
 	}
 	return nil
 }
@@ -151,7 +152,7 @@ func (b Bundle) convert(to *words.Bundle) error {
 // askAboutGroup sends a request to the job's owner and waits for its answer. It also returns the request's
 // task ID, which for OpCreateGroup is the ID of the new group. argument must not be nil, because nil would
 // be encoded as CBOR, and the peer reads raw bytes.
-func askAboutGroup(ctx context.Context, r *words.Request, argument []byte) (words.TaskID, []byte, error) {
+func askAboutGroup(ctx context.Context, r *shared.Request, argument []byte) (shared.TaskID, []byte, error) {
 	co := request("raygo.Group", r)
 	co.f.params = []*codec{codecOf[[]byte]()}
 	c := co.call(ctx)
@@ -168,7 +169,7 @@ func (g *Group) ID() string { return g.id.String() }
 
 // Ready waits until all bundles are reserved. If the group is removed, the error is ErrGroupRemoved.
 func (g *Group) Ready(ctx context.Context) error {
-	if _, _, err := askAboutGroup(ctx, &words.Request{Op: words.OpAwaitGroup}, g.id[:]); err != nil {
+	if _, _, err := askAboutGroup(ctx, &shared.Request{Op: shared.OpAwaitGroup}, g.id[:]); err != nil {
 		return fmt.Errorf("wait for placement group %s: %w", g.id, err)
 	}
 	return nil
@@ -177,7 +178,7 @@ func (g *Group) Ready(ctx context.Context) error {
 // Remove gives the bundles back and kills what runs in them. Its unfinished and later tasks fail with
 // ErrGroupRemoved. It is no error to remove a group again.
 func (g *Group) Remove(ctx context.Context) error {
-	if _, _, err := askAboutGroup(ctx, &words.Request{Op: words.OpRemoveGroup}, g.id[:]); err != nil {
+	if _, _, err := askAboutGroup(ctx, &shared.Request{Op: shared.OpRemoveGroup}, g.id[:]); err != nil {
 		return fmt.Errorf("remove placement group %s: %w", g.id, err)
 	}
 	return nil
@@ -203,12 +204,12 @@ func InGroup(g *Group, bundle int) Option {
 		switch {
 		case g == nil || g.id.IsZero():
 			return errors.New("InGroup: there is no group: get one from Reserve")
-		case bundle < words.AnyBundle:
+		case bundle < shared.AnyBundle:
 			return fmt.Errorf("InGroup: bundle %d: want its index, or -1 for any", bundle)
 		case s.f.role == roleMethod:
 			return errors.New("InGroup: a method runs where its actor does: give the option to the constructor")
 		}
-		s.words.Group = &words.Membership{ID: g.id, Bundle: bundle, Capture: captures(s.words.Group)}
+		s.wire.Group = &shared.Membership{ID: g.id, Bundle: bundle, Capture: captures(s.wire.Group)}
 		return nil
 	}
 }
@@ -217,10 +218,10 @@ func InGroup(g *Group, bundle int) Option {
 // group, and so on, unless it says InGroup or OutsideGroup itself.
 func CaptureChildren() Option {
 	return func(s *settings) error {
-		if s.words.Group == nil || s.words.Group == outside {
+		if s.wire.Group == nil || s.wire.Group == outside {
 			return errors.New("CaptureChildren: there is no group: give InGroup before it")
 		}
-		s.words.Group = &words.Membership{ID: s.words.Group.ID, Bundle: s.words.Group.Bundle, Capture: true}
+		s.wire.Group = &shared.Membership{ID: s.wire.Group.ID, Bundle: s.wire.Group.Bundle, Capture: true}
 		return nil
 	}
 }
@@ -228,15 +229,15 @@ func CaptureChildren() Option {
 // OutsideGroup has a task or an actor run in no placement group, even if its parent captures children.
 func OutsideGroup() Option {
 	return func(s *settings) error {
-		s.words.Group = outside
+		s.wire.Group = outside
 		return nil
 	}
 }
 
 // outside is the membership of OutsideGroup. It is never sent.
-var outside = &words.Membership{}
+var outside = &shared.Membership{}
 
-func captures(m *words.Membership) bool { return m != nil && m.Capture }
+func captures(m *shared.Membership) bool { return m != nil && m.Capture }
 
 // capturedBy returns the options for a call that the task parent makes. If parent has CaptureChildren and
 // the call is of a task or constructor that says nothing about groups, they put it into parent's group.
@@ -248,9 +249,9 @@ func (co *callOptions) capturedBy(parent *running) *callOptions {
 	if parent.actor != nil {
 		parent = parent.actor.task
 	}
-	m, o := parent.class.class.Options.Group, &co.words
+	m, o := parent.class.class.Options.Group, &co.wire
 	if !captures(m) || o.Group != nil || o.Method != nil || o.Request != nil {
 		return co
 	}
-	return co.with([]Option{InGroup(&Group{m.ID}, words.AnyBundle), CaptureChildren()})
+	return co.with([]Option{InGroup(&Group{m.ID}, shared.AnyBundle), CaptureChildren()})
 }

@@ -5,25 +5,26 @@ import (
 	"slices"
 	"weak"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // newEntry makes the entry of an object that this process made, without a
 // handle.
-func (s *attachment) newEntry(id words.ObjectID) *entry {
+func (s *attachment) newEntry(id shared.ObjectID) *entry {
 	e := &entry{s: s, id: id, asked: askedNothing}
-	if id.Index() == words.HandleIndex {
+	if id.Index() == shared.HandleIndex {
 		e.out.Store(noValue)
 	}
 	return e
 }
 
-// noValue is the outcome of an actor's handle, so that nobody asks the peer for it.
+// noValue is the outcome of an actor's handle. It counts as arrived, so that nobody asks the peer
+// for it.
 var noValue = &outcome{kind: ipc.ValueInline, format: ipc.FormatCBOR, bytes: []byte{cborNull}}
 
 // found makes the entry of an object that is known by its ID. s.mu is held.
-func (s *attachment) found(id words.ObjectID) *entry {
+func (s *attachment) found(id shared.ObjectID) *entry {
 	e := s.newEntry(id)
 	if s.dead != nil {
 		e.out.Store(s.lostOutcome())
@@ -61,15 +62,15 @@ func (s *attachment) letGo(e *entry) {
 		e.out.Store(&outcome{kind: ipc.ValueElsewhere, format: o.format, size: o.size})
 		s.unpin(e.id)
 	}
-	if n := e.claims; n > 0 {
-		e.claims = 0
+	if n := e.holds; n > 0 {
+		e.holds = 0
 		s.release.add(e.id, int(n))
 	}
 }
 
 // made registers the entry of an object that this process submitted or put.
 func (s *attachment) made(e *entry) *handle {
-	e.handles, e.claims = 1, 1
+	e.handles, e.holds = 1, 1
 	s.mu.Lock()
 	s.table.put(e)
 	s.touch()
@@ -79,7 +80,7 @@ func (s *attachment) made(e *entry) *handle {
 
 // intern returns the handle for an ID that came from elsewhere, and creates one if none is alive.
 // It sends a Borrow if this process did not hold the object yet.
-func (s *attachment) intern(id words.ObjectID) *handle {
+func (s *attachment) intern(id shared.ObjectID) *handle {
 	s.mu.Lock()
 	h, fresh := s.internLocked(id)
 	s.mu.Unlock()
@@ -91,7 +92,8 @@ func (s *attachment) intern(id words.ObjectID) *handle {
 	return h
 }
 
-func (s *attachment) internLocked(id words.ObjectID) (h *handle, fresh bool) {
+// internLocked is intern with s.mu held. fresh says that h is new and still needs its GC cleanup.
+func (s *attachment) internLocked(id shared.ObjectID) (h *handle, fresh bool) {
 	e := s.table.get(id)
 	if e == nil {
 		e = s.found(id)
@@ -99,8 +101,8 @@ func (s *attachment) internLocked(id words.ObjectID) (h *handle, fresh bool) {
 	} else if h := e.self.Value(); h != nil {
 		return h, false
 	}
-	if e.claims == 0 {
-		e.claims = 1
+	if e.holds == 0 {
+		e.holds = 1
 		s.borrow(id)
 	}
 	h = &handle{e: e}
@@ -111,7 +113,7 @@ func (s *attachment) internLocked(id words.ObjectID) (h *handle, fresh bool) {
 
 // useLocked finds or creates the entry of id for internal use, without telling the peer. The entry
 // stays in the table until unuse. s.mu is held.
-func (s *attachment) useLocked(id words.ObjectID) *entry {
+func (s *attachment) useLocked(id shared.ObjectID) *entry {
 	e := s.table.get(id)
 	if e == nil {
 		e = s.found(id)
@@ -120,6 +122,7 @@ func (s *attachment) useLocked(id words.ObjectID) *entry {
 	return e
 }
 
+// unuse ends uses that useLocked began.
 func (s *attachment) unuse(es ...*entry) {
 	s.mu.Lock()
 	for _, e := range es {
@@ -128,7 +131,8 @@ func (s *attachment) unuse(es ...*entry) {
 	s.mu.Unlock()
 }
 
-// escape makes the handle findable by its ID, which is about to leave.
+// escape makes the handle findable by its ID. It is called before the ID leaves this process, so
+// that the ID gives an equal ref if it comes back.
 func (h *handle) escape() {
 	e := h.e
 	if e.s == nil {
@@ -155,7 +159,7 @@ func (h *handle) keep() {
 	if next := s.successor(); next != nil {
 		next.adopt(h)
 	} else if !kept {
-		_ = s.send(record{frame: ipc.AppendIDs(nil, ipc.TypeKeep, []words.ObjectID{h.e.id})})
+		_ = s.send(record{frame: ipc.AppendIDs(nil, ipc.TypeKeep, []shared.ObjectID{h.e.id})})
 	}
 	runtime.KeepAlive(h) // the handle must hold the object until Keep is queued
 }
@@ -164,13 +168,13 @@ func (h *handle) keep() {
 // whose IDs were handed out stay, because the job holds them.
 func (s *attachment) releaseUnnamed() {
 	s.mu.Lock()
-	var ids []words.ObjectID
+	var ids []shared.ObjectID
 	for e := range s.table.all() {
 		if !e.leaked && s.dead == nil { // else the next attachment holds them
-			for range e.claims {
+			for range e.holds {
 				ids = append(ids, e.id)
 			}
-			e.claims = 0
+			e.holds = 0
 		}
 	}
 	s.mu.Unlock()
@@ -210,7 +214,8 @@ func (h *handle) localError() error {
 	return nil
 }
 
-// touch notes that refs were made, which may be dropped. s.mu is held.
+// touch notes that refs were made, so that releaseLoop will prompt a garbage collection to find the
+// dropped ones. s.mu is held.
 func (s *attachment) touch() {
 	if s.touched {
 		return

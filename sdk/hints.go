@@ -11,7 +11,7 @@ import (
 	"time"
 	"unsafe"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -28,18 +28,24 @@ const (
 // hints detects common performance mistakes. Each hint is printed once per session, on stderr. The
 // checks run only on paths that are slow anyway.
 type hints struct {
-	mu   sync.Mutex
+	mu sync.Mutex
+	// told has the subjects of the hints that were printed.
 	told map[string]bool
 
-	last  uint32 // sequence number of the last call that was waited for
-	waits int    // how many were, one by one, without another call between
+	last uint32 // sequence number of the last call that was waited for
+	// waits counts the calls in a row that were each waited for before the next was made. since is
+	// when the first of those waits began.
+	waits int
 	since time.Time
 
 	method atomic.Uint32 // sequence number of the last call of an actor, which may well be waited for at once
 
-	data  uintptr // address of the last large argument; never dereferenced
-	size  int
-	sum   uint64 // hash of samples, to notice a refilled buffer
+	// data, size and sum identify the last large argument: its address, which is never
+	// dereferenced, its length in bytes, and a hash of samples, to notice a refilled buffer.
+	data uintptr
+	size int
+	sum  uint64
+	// times counts the calls in a row that have carried that argument.
 	times int
 }
 
@@ -71,7 +77,7 @@ func (h *hints) tell(about, format string, args ...any) {
 }
 
 // waiting records that a Get starts to wait for id. next is the sequence number of the next call.
-func (h *hints) waiting(id words.ObjectID, own words.ProcID, next uint32) {
+func (h *hints) waiting(id shared.ObjectID, own shared.ProcID, next uint32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	t := id.Task()
@@ -112,7 +118,7 @@ func (h *hints) large(function string, b []byte) {
 }
 
 // leaked notes that a ref was encoded by other means than raygo's calls.
-func (h *hints) leaked(id words.ObjectID) {
+func (h *hints) leaked(id shared.ObjectID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tell("leaked", "ref %s was encoded outside of raygo's calls: raygo cannot track its use, "+

@@ -7,7 +7,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// hosted is the state of a worker that runs inside another process.
+// hosted is the state of a worker that runs inside another process. over is closed where a worker
+// with a process of its own would exit.
 type hosted struct {
 	once sync.Once
 	over chan struct{}

@@ -5,15 +5,16 @@ import (
 	"reflect"
 	"unsafe"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // inbound is a task's arguments as they arrived.
 type inbound struct {
-	r     *running
-	exec  ipc.Execute
-	index map[words.ObjectID]*ipc.Value // of exec.Values, when there are many
+	r    *running
+	exec ipc.Execute
+	// index finds exec.Values by ID. It is nil until valueOf has to search more than 8 of them.
+	index map[shared.ObjectID]*ipc.Value
 }
 
 // reset lets go of the frame, and keeps the room of its list of arguments.
@@ -30,6 +31,7 @@ func argument[T any](in *inbound, i int) (T, error) {
 	return v, err
 }
 
+// into decodes argument i and stores it at p.
 func (in *inbound) into(i int, p unsafe.Pointer) error {
 	c, a := in.r.class.f.params[i], &in.exec.Args.List[i]
 	var err error
@@ -50,10 +52,10 @@ func (in *inbound) into(i int, p unsafe.Pointer) error {
 }
 
 // valueOf finds the delivered value of an object.
-func (in *inbound) valueOf(id words.ObjectID) (*ipc.Value, error) {
+func (in *inbound) valueOf(id shared.ObjectID) (*ipc.Value, error) {
 	vs := in.exec.Values
 	if len(vs) > 8 && in.index == nil {
-		in.index = make(map[words.ObjectID]*ipc.Value, len(vs))
+		in.index = make(map[shared.ObjectID]*ipc.Value, len(vs))
 		for i := range vs {
 			in.index[vs[i].ID] = &vs[i].Value
 		}
@@ -73,7 +75,7 @@ func (in *inbound) valueOf(id words.ObjectID) (*ipc.Value, error) {
 }
 
 // object decodes the value of an object that came with the task.
-func (in *inbound) object(id words.ObjectID, c *codec, p unsafe.Pointer) error {
+func (in *inbound) object(id shared.ObjectID, c *codec, p unsafe.Pointer) error {
 	v, err := in.valueOf(id)
 	if err != nil {
 		return err
@@ -111,7 +113,7 @@ func (in *inbound) stored(v *ipc.Value, c *codec, p unsafe.Pointer) error {
 }
 
 // gather decodes the values of many objects into one slice.
-func (in *inbound) gather(ids []words.ObjectID, c *codec, p unsafe.Pointer) error {
+func (in *inbound) gather(ids []shared.ObjectID, c *codec, p unsafe.Pointer) error {
 	if c.typ.Kind() != reflect.Slice {
 		return fmt.Errorf("All(refs) needs a slice parameter, not a %s", c.typ)
 	}

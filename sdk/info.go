@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -48,16 +48,17 @@ func Info(ctx context.Context) TaskInfo {
 	return in
 }
 
-func resourcesOf(o *words.Options) map[string]float64 {
+// resourcesOf returns the resources that o asks for, by name.
+func resourcesOf(o *shared.Options) map[string]float64 {
 	m := map[string]float64{}
 	if o.CPU > 0 {
-		m[words.CPU] = o.CPU.Float()
+		m[shared.CPU] = o.CPU.Float()
 	}
 	if o.GPU > 0 {
-		m[words.GPU] = o.GPU.Float()
+		m[shared.GPU] = o.GPU.Float()
 	}
 	if o.Memory > 0 {
-		m[words.Memory] = float64(o.Memory)
+		m[shared.Memory] = float64(o.Memory)
 	}
 	for k, q := range o.Custom {
 		m[k] = q.Float()
@@ -95,6 +96,7 @@ func Progress(ctx context.Context, done, total int64) {
 // progressEvery is how often progress is sent on; more would only be noise.
 const progressEvery = 50 * time.Millisecond
 
+// note sends the peer a span or a progress report of the scope's task.
 func (sc *scope) note(n *ipc.Note) {
 	n.Task, n.Attempt = sc.task.id, sc.task.attempt
 	if n.Span != "" && sc.task.span.Sampled && sc.s.welcome.Spans {

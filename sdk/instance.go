@@ -7,7 +7,7 @@ import (
 	"os"
 	"runtime/debug"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -17,16 +17,22 @@ import (
 // The task goroutine runs the constructor, and Close. With one call at a time it runs the calls too, so a state
 // that is bound to a thread by runtime.LockOSThread stays there.
 type instance struct {
-	task  *running      // the constructor's
-	out   outbound      // of that task
-	state any           // an *S, once the constructor has returned
-	close io.Closer     // the state, if it is one
-	slots chan struct{} // a token for each call that runs in a goroutine of its own
-	saver *saver        // nil without checkpoints
+	// task is the task of the constructor, and out gathers its result.
+	task  *running
+	out   outbound
+	state any       // an *S, once the constructor has returned
+	close io.Closer // the state, if it is one
+	// slots has a token for each call that runs in a goroutine of its own. It is nil if the actor
+	// runs one call at a time.
+	slots chan struct{}
+	saver *saver // nil without checkpoints
 
-	retired bool // Close was called, and must not be again if it ends its goroutine
+	// retired says that retire has begun, so that Close is not called again if it ends its
+	// goroutine.
+	retired bool
 
-	calls map[words.TaskID]*running // guarded by s.mu
+	// calls has the calls of methods that have begun and not ended. It is guarded by s.mu.
+	calls map[shared.TaskID]*running
 }
 
 // runner says how the task goroutine runs a task, by the role of its function.
@@ -40,14 +46,15 @@ func (r role) runner() func(*worker, *running) {
 	return (*worker).runTask
 }
 
-// admit notes a task that begins. s.mu is held.
+// admit records a task that begins: as a call of the worker's actor, as the constructor of a new
+// actor, or as an ordinary task. s.mu is held.
 func (w *worker) admit(r *running) {
 	switch {
 	case w.actor != nil:
 		r.actor = w.actor
 		w.actor.calls[r.id] = r
 	case r.class != nil && r.class.class.Options.Actor != nil:
-		r.actor = &instance{task: r, calls: map[words.TaskID]*running{}}
+		r.actor = &instance{task: r, calls: map[shared.TaskID]*running{}}
 		if opts := r.class.class.Options.Actor; opts.Checkpoint {
 			r.actor.saver = &saver{eachCall: opts.CheckpointEvery == 0}
 		}
@@ -68,7 +75,7 @@ func (w *worker) dismiss(r *running) (idle bool) {
 }
 
 // find returns the task or call with that ID, if it has begun and not ended. s.mu is held.
-func (w *worker) find(task words.TaskID) *running {
+func (w *worker) find(task shared.TaskID) *running {
 	switch {
 	case w.current != nil && w.current.id == task:
 		return w.current
@@ -107,7 +114,7 @@ func (w *worker) construct(r *running) {
 		return
 	}
 	if a.saver != nil && !a.saver.restored {
-		if err := w.sendCheckpoint(words.CheckpointIndex); err != nil {
+		if err := w.sendCheckpoint(shared.CheckpointIndex); err != nil {
 			a.state = nil
 			a.out.failWith(err)
 			return

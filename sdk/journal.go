@@ -9,7 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -21,32 +21,38 @@ const (
 	recordSize   = 128       // what a record takes beside its contents
 )
 
-// journal keeps what the driver of a detached job has sent, until the job's log has it. The next attachment
-// sends again what the log lacks: see longlived.go in package ipc.
+// journal keeps what the driver of a detached job has sent, until a receipt confirms that the job's
+// log has it. The next attachment sends again what the log lacks: see longlived.go in package ipc.
 type journal struct {
-	first words.ProcID // the attachment by which the job knows this driver
-	size  atomic.Int64
+	// first is the process ID by which the job knows this driver. Later attachments inherit it.
+	first shared.ProcID
+	// size is the sum of the records' sizes, in bytes.
+	size atomic.Int64
 
 	sending sync.Mutex // keeps records in the order of their frames, and guards sealed
 	sealed  bool       // the next attachment has taken the records
 
 	// Guarded by s.mu.
 	records []record
-	asked   int // so many of them are covered by the receipt that is awaited
+	// asked is how many records, from the first on, the awaited receipt covers. It is 0 if none is
+	// awaited.
+	asked int
 }
 
 // record is a Submit, a Put, or a frame that does no harm if it is repeated.
 type record struct {
-	task  words.TaskID // zero for the third kind
+	// task is the ID of the call or the Put. It is zero for any other frame.
+	task  shared.TaskID
 	frame []byte
 	class *class      // of a Submit
 	large *largeValue // of a Put whose frame names a place in the store
 }
 
+// largeValue is a copy of a value that was put into the store, kept so that it can be stored again.
 type largeValue struct {
 	format ipc.Format
 	bytes  []byte // nil above journalValue
-	nested []words.ObjectID
+	nested []shared.ObjectID
 }
 
 func (r *record) size() int64 {
@@ -57,9 +63,12 @@ func (r *record) size() int64 {
 	return int64(n)
 }
 
-func (s *attachment) receipt() words.ObjectID { return words.Receipt(s.welcome.Job, s.welcome.Proc) }
+// receipt returns the ID of a pseudo-object. The peer answers a Want for it once the job's log has
+// all that this attachment has sent before.
+func (s *attachment) receipt() shared.ObjectID { return shared.Receipt(s.welcome.Job, s.welcome.Proc) }
 
-// sendContinue ignores errors, since the reader notices a broken connection.
+// sendContinue sends a Continue frame, which ties this attachment to the driver's earlier ones. It
+// ignores errors, since the reader notices a broken connection.
 func (s *attachment) sendContinue(c ipc.Continue) {
 	_ = s.out.soon(ipc.AppendBody(nil, ipc.TypeContinue, &c))
 }
@@ -90,7 +99,7 @@ func (s *attachment) send(r record) error {
 }
 
 // keepLarge copies a value that goes into the store, if the attachment has a journal.
-func (s *attachment) keepLarge(f ipc.Format, b []byte, nested []words.ObjectID) *largeValue {
+func (s *attachment) keepLarge(f ipc.Format, b []byte, nested []shared.ObjectID) *largeValue {
 	switch {
 	case s.journal == nil:
 		return nil
@@ -110,7 +119,7 @@ func (s *attachment) askReceipt() {
 	}
 	s.mu.Unlock()
 	if ask {
-		_ = s.out.soon(ipc.AppendWant(nil, ipc.WantValue, []words.ObjectID{s.receipt()}))
+		_ = s.out.soon(ipc.AppendWant(nil, ipc.WantValue, []shared.ObjectID{s.receipt()}))
 	}
 }
 
@@ -196,7 +205,7 @@ func (s *attachment) lackingOf(ctx context.Context, earlier *attachment) ([]reco
 }
 
 // classInSubmit is where a Submit frame has the number of its class: after the header and the task.
-const classInSubmit = 5 + len(words.TaskID{})
+const classInSubmit = 5 + len(shared.TaskID{})
 
 // resend sends a Submit or a Put of an earlier attachment, and skips other records.
 func (s *attachment) resend(ctx context.Context, r record) error {
@@ -219,7 +228,7 @@ func (s *attachment) resend(ctx context.Context, r record) error {
 }
 
 // storeAgain writes a value into the new attachment's store. If it cannot, it returns the object's failure.
-func (s *attachment) storeAgain(ctx context.Context, id words.ObjectID, v *largeValue) ipc.Value {
+func (s *attachment) storeAgain(ctx context.Context, id shared.ObjectID, v *largeValue) ipc.Value {
 	const lost = "object %s was put just before this program lost its peer, and had not reached the job: "
 	if v.bytes == nil {
 		return lostValue(lost+"a value above %d MiB is not kept to be sent again, so put it anew", id, journalValue>>20)
@@ -232,12 +241,12 @@ func (s *attachment) storeAgain(ctx context.Context, id words.ObjectID, v *large
 }
 
 func lostValue(format string, args ...any) ipc.Value {
-	f := words.Fail(words.CodeObjectLost, format, args...)
+	f := shared.Fail(shared.CodeObjectLost, format, args...)
 	return ipc.Value{Kind: ipc.ValueFailed, Code: f.Code, Bytes: ipc.Marshal(f)}
 }
 
 // lostWhileAway is the failure of an object that the program has held all along, and that its job does not have.
-func lostWhileAway(id words.ObjectID) ipc.Value {
+func lostWhileAway(id shared.ObjectID) ipc.Value {
 	return lostValue("object %s, or an argument of its call, was lost while this program was cut off from its job. "+
 		"It could not be sent again: a peer is of an older release, the program was away for too long, "+
 		"or the job went on from an older log. Make the call or the put again", id)
@@ -248,7 +257,7 @@ func (s *attachment) adoptEverything(earlier *attachment) {
 	var held []*entry
 	earlier.mu.Lock()
 	for e := range earlier.table.all() {
-		if e.claims > 0 {
+		if e.holds > 0 {
 			held = append(held, e)
 		}
 	}

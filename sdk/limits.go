@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"slices"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // limit applies a Limits frame from the peer.
 func (s *attachment) limit(l ipc.Limits) {
 	if l.Inline == 0 {
-		l.Inline = words.InlineLimit
+		l.Inline = shared.InlineLimit
 	}
 	s.inline.Store(l.Inline)
 	s.mu.Lock()
@@ -23,7 +23,8 @@ func (s *attachment) limit(l ipc.Limits) {
 	s.wakeCallers()
 }
 
-// wakeCallers lets those in waitToCall look again. s.mu is held.
+// wakeCallers wakes the goroutines in waitToCall, which then check their conditions again. s.mu is
+// held.
 func (s *attachment) wakeCallers() {
 	for _, w := range s.callers {
 		w.fired(0, false)
@@ -31,7 +32,8 @@ func (s *attachment) wakeCallers() {
 	s.callers = nil
 }
 
-// waitToCall waits for wakeCallers, if heldBack is true. That is called with s.mu held.
+// waitToCall waits for the next wakeCallers, unless heldBack reports false. It calls heldBack with
+// s.mu held.
 func (sc *scope) waitToCall(ctx context.Context, heldBack func() bool) error {
 	s, w := sc.s, &waiter{left: 1, bad: -1}
 	s.mu.Lock()
@@ -50,8 +52,8 @@ func (sc *scope) waitToCall(ctx context.Context, heldBack func() bool) error {
 	return err
 }
 
-// mayCall waits while the job is at its limit of unfinished calls.
-func (sc *scope) mayCall(ctx context.Context) error {
+// awaitCallLimit waits while the job is at its limit of unfinished calls.
+func (sc *scope) awaitCallLimit(ctx context.Context) error {
 	for sc.s.halted.Load() {
 		if err := sc.waitToCall(ctx, sc.s.halted.Load); err != nil {
 			return waitError(ctx, "wait to make a call: the job has reached its peer's limit of unfinished calls", err)
@@ -60,8 +62,8 @@ func (sc *scope) mayCall(ctx context.Context) error {
 	return sc.awaitJournal(ctx)
 }
 
-// mayCallActor waits while the actor has as many unfinished calls of this process as it may.
-func (sc *scope) mayCallActor(ctx context.Context, actor words.TaskID) error {
+// awaitMailbox waits while the actor has as many unfinished calls of this process as it may.
+func (sc *scope) awaitMailbox(ctx context.Context, actor shared.TaskID) error {
 	s := sc.s
 	for s.isFull(actor) {
 		if r := sc.task; r != nil && r.actor != nil && r.actor.task.id == actor {
@@ -75,18 +77,20 @@ func (sc *scope) mayCallActor(ctx context.Context, actor words.TaskID) error {
 	return nil
 }
 
-func (s *attachment) isFull(actor words.TaskID) bool {
+// isFull reports whether the peer has said that the actor's mailbox is full.
+func (s *attachment) isFull(actor shared.TaskID) bool {
 	full := s.full.Load()
 	return full != nil && slices.Contains(*full, actor)
 }
 
-// travels reports whether a value that could not be stored should go in a frame instead. That is so
-// if it is small enough and the store is full. The peer then applies its own memory limit.
-func (s *attachment) travels(size int, err error) bool {
-	if size > words.InlineLimit || !errors.Is(err, ErrStoreFull) && !errors.Is(err, ErrOutOfDisk) {
+// fallBackToFrame reports whether a value that could not be stored should go in a frame instead. That is so
+// if it is small enough and the store is full. It then also resets the limit of values in frames to
+// the default. The peer applies its own memory limit to those.
+func (s *attachment) fallBackToFrame(size int, err error) bool {
+	if size > shared.InlineLimit || !errors.Is(err, ErrStoreFull) && !errors.Is(err, ErrOutOfDisk) {
 		return false
 	}
-	s.inline.Store(words.InlineLimit)
+	s.inline.Store(shared.InlineLimit)
 	return true
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
+// logMutex keeps this package's messages on stderr from interleaving.
 var logMutex sync.Mutex
 
 // printLog writes lines of tasks' output, or of the peer itself, to stderr.

@@ -67,6 +67,8 @@ func Main(driver func(ctx context.Context) error, opts ...InitOption) {
 // signalled is the exit code of a driver that a signal ended.
 const signalled = 130
 
+// runDriver opens a session, runs driver in it and closes it. After ctx has ended it waits at most
+// driverLimit for driver, except in a submitted program.
 func runDriver(ctx context.Context, driver func(ctx context.Context) error, opts []InitOption) (err error) {
 	sctx, s, err := Init(ctx, opts...)
 	if err != nil {
@@ -156,6 +158,7 @@ func serveWorker(fd string, opts []InitOption) {
 	s.worker.serve()
 }
 
+// attachWorker attaches as a worker, over the inherited socket whose descriptor is fd.
 func attachWorker(fd string, conf config) (*attachment, error) {
 	n, err := strconv.Atoi(fd)
 	if err != nil {

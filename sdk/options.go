@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -19,7 +19,7 @@ type Option func(*settings) error
 
 // settings is what an Option changes: a working copy of the fields of callOptions, which documents them.
 type settings struct {
-	words words.Options
+	wire  shared.Options
 	f     *function
 	retry []error
 
@@ -29,22 +29,24 @@ type settings struct {
 	restartsGiven bool
 }
 
+// newCallOptions returns the default options of f with opts applied.
 func newCallOptions(f *function, opts []Option) *callOptions {
-	base := words.DefaultOptions()
+	base := shared.DefaultOptions()
 	base.Generator = f.yields
 	if f.yields {
-		base.BackpressureItems, base.BackpressureBytes = words.DefaultBackpressureItems, words.DefaultBackpressureBytes
+		base.BackpressureItems = shared.DefaultBackpressureItems
+		base.BackpressureBytes = shared.DefaultBackpressureBytes
 	}
 	if n := len(f.result.parts); n > 0 && !f.yields {
 		base.NumReturns = n
 	}
 	f.defaults(&base)
-	return (&callOptions{f: f, words: base}).with(opts)
+	return (&callOptions{f: f, wire: base}).with(opts)
 }
 
 // with returns a copy with opts applied.
 func (co *callOptions) with(opts []Option) *callOptions {
-	st := settings{words: co.words, f: co.f, retry: co.retry, packages: co.packages, cpuGiven: co.cpuGiven}
+	st := settings{wire: co.wire, f: co.f, retry: co.retry, packages: co.packages, cpuGiven: co.cpuGiven}
 	st.restartsGiven = co.restartsGiven
 	out := &callOptions{f: co.f, err: co.err}
 	for _, o := range opts {
@@ -58,13 +60,14 @@ func (co *callOptions) with(opts []Option) *callOptions {
 	if err := st.settle(); err != nil && out.err == nil {
 		out.err = fmt.Errorf("option: %w", err)
 	}
-	out.words, out.retry, out.packages, out.cpuGiven = st.words, st.retry, st.packages, st.cpuGiven
+	out.wire, out.retry, out.packages, out.cpuGiven = st.wire, st.retry, st.packages, st.cpuGiven
 	out.restartsGiven = st.restartsGiven
 	return out
 }
 
-func quantity(name string, v float64, into *words.Quantity) error {
-	q, err := words.QuantityOf(v)
+// quantity converts v and stores it in into. name is the option's, for the error.
+func quantity(name string, v float64, into *shared.Quantity) error {
+	q, err := shared.QuantityOf(v)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -78,7 +81,7 @@ func quantity(name string, v float64, into *words.Quantity) error {
 func NumCPUs(n float64) Option {
 	return func(s *settings) error {
 		s.cpuGiven = true
-		return quantity("NumCPUs", n, &s.words.CPU)
+		return quantity("NumCPUs", n, &s.wire.CPU)
 	}
 }
 
@@ -89,7 +92,7 @@ func NumGPUs(n float64) Option {
 		if n > 1 && n != math.Trunc(n) {
 			return fmt.Errorf("NumGPUs: %v: above 1, only whole GPUs are allowed", n)
 		}
-		return quantity("NumGPUs", n, &s.words.GPU)
+		return quantity("NumGPUs", n, &s.wire.GPU)
 	}
 }
 
@@ -100,7 +103,7 @@ func Memory(bytes int64) Option {
 		if bytes < 0 {
 			return fmt.Errorf("Memory: %d bytes is negative", bytes)
 		}
-		s.words.Memory = bytes
+		s.wire.Memory = bytes
 		return nil
 	}
 }
@@ -112,16 +115,16 @@ func Resource(name string, qty float64) Option {
 		switch {
 		case name == "":
 			return errors.New("Resource: the name is empty")
-		case strings.EqualFold(name, words.CPU), strings.EqualFold(name, words.GPU),
-			strings.EqualFold(name, words.Memory):
+		case strings.EqualFold(name, shared.CPU), strings.EqualFold(name, shared.GPU),
+			strings.EqualFold(name, shared.Memory):
 			return fmt.Errorf("Resource: %q has an option of its own: use NumCPUs, NumGPUs or Memory", name)
 		}
-		var q words.Quantity
+		var q shared.Quantity
 		if err := quantity("Resource "+name, qty, &q); err != nil {
 			return err
 		}
-		custom := map[string]words.Quantity{name: q}
-		for k, v := range s.words.Custom {
+		custom := map[string]shared.Quantity{name: q}
+		for k, v := range s.wire.Custom {
 			if k != name {
 				custom[k] = v
 			}
@@ -129,10 +132,10 @@ func Resource(name string, qty float64) Option {
 		if q == 0 {
 			delete(custom, name)
 		}
-		if len(custom) > words.MaxCustom {
-			return fmt.Errorf("Resource: a task can ask for at most %d custom resources", words.MaxCustom)
+		if len(custom) > shared.MaxCustom {
+			return fmt.Errorf("Resource: a task can ask for at most %d custom resources", shared.MaxCustom)
 		}
-		s.words.Custom = custom
+		s.wire.Custom = custom
 		return nil
 	}
 }
@@ -150,7 +153,7 @@ func MaxRetries(n int) Option {
 		if n < -1 {
 			return fmt.Errorf("MaxRetries: %d: want -1 (no limit), 0 or more", n)
 		}
-		s.words.MaxRetries = n
+		s.wire.MaxRetries = n
 		return nil
 	}
 }
@@ -159,7 +162,7 @@ func MaxRetries(n int) Option {
 // MaxRetries times. The default is false. It replaces an earlier RetryOn.
 func RetryExceptions(on bool) Option {
 	return func(s *settings) error {
-		s.words.RetryExceptions, s.retry = on, nil
+		s.wire.RetryExceptions, s.retry = on, nil
 		return nil
 	}
 }
@@ -171,7 +174,7 @@ func RetryOn(errs ...error) Option {
 		if slices.Contains(errs, nil) {
 			return errors.New("RetryOn: cannot retry on a nil error")
 		}
-		s.words.RetryExceptions, s.retry = false, errs
+		s.wire.RetryExceptions, s.retry = false, errs
 		return nil
 	}
 }
@@ -183,7 +186,7 @@ func RetryBackoff(base, most time.Duration) Option {
 		if base < 0 || most < base {
 			return fmt.Errorf("RetryBackoff: %s to %s: want 0 <= base <= max", base, most)
 		}
-		s.words.RetryBase, s.words.RetryMax = base, most
+		s.wire.RetryBase, s.wire.RetryMax = base, most
 		return nil
 	}
 }
@@ -196,7 +199,7 @@ func Timeout(d time.Duration) Option {
 		if d < 0 {
 			return fmt.Errorf("Timeout: %s is negative", d)
 		}
-		s.words.Timeout = d
+		s.wire.Timeout = d
 		return nil
 	}
 }
@@ -208,14 +211,14 @@ func PendingTimeout(d time.Duration) Option {
 		if d < 0 {
 			return fmt.Errorf("PendingTimeout: %s is negative", d)
 		}
-		s.words.PendingTimeout = d
+		s.wire.PendingTimeout = d
 		return nil
 	}
 }
 
 // Priority orders the waiting tasks of a job; higher goes first. The default is 0.
 func Priority(n int) Option {
-	return func(s *settings) error { s.words.Priority = n; return nil }
+	return func(s *settings) error { s.wire.Priority = n; return nil }
 }
 
 // NumReturns declares that the task returns a slice of exactly n values, at most 100,000. Each
@@ -228,10 +231,10 @@ func NumReturns(n int) Option {
 		switch {
 		case s.f.role == roleConstructor:
 			return errors.New("NumReturns: a constructor returns one actor")
-		case n < 0 || n > words.MaxReturns:
-			return fmt.Errorf("NumReturns: %d: want 0 to %d", n, words.MaxReturns)
+		case n < 0 || n > shared.MaxReturns:
+			return fmt.Errorf("NumReturns: %d: want 0 to %d", n, shared.MaxReturns)
 		case s.f.yields:
-			s.words.NumReturns, s.words.FixedYields = n, true
+			s.wire.NumReturns, s.wire.FixedYields = n, true
 			return nil
 		case len(s.f.result.parts) > 0:
 			if n != len(s.f.result.parts) {
@@ -241,8 +244,8 @@ func NumReturns(n int) Option {
 			return fmt.Errorf("NumReturns: %d: %s returns a %s, not a slice of that many values",
 				n, s.f.name, s.f.result.typ)
 		}
-		s.words.NumReturns = n
-		s.words.OnePart = n == 1 && s.f.result.typ.Kind() == reflect.Slice
+		s.wire.NumReturns = n
+		s.wire.OnePart = n == 1 && s.f.result.typ.Kind() == reflect.Slice
 		return nil
 	}
 }
@@ -258,7 +261,7 @@ func Backpressure(items int, bytes int64) Option {
 			return fmt.Errorf("Backpressure: %d items and %d bytes: "+
 				"want at least 1 of each, or nothing could be yielded", items, bytes)
 		}
-		s.words.BackpressureItems, s.words.BackpressureBytes = items, bytes
+		s.wire.BackpressureItems, s.wire.BackpressureBytes = items, bytes
 		return nil
 	}
 }
@@ -266,12 +269,12 @@ func Backpressure(items int, bytes int64) Option {
 // EnableTaskEvents sets whether the task is recorded for lists and the timeline. The default is
 // true. Tasks that it submits do not inherit the setting.
 func EnableTaskEvents(on bool) Option {
-	return func(s *settings) error { s.words.NoEvents = !on; return nil }
+	return func(s *settings) error { s.wire.NoEvents = !on; return nil }
 }
 
 // Name is what is shown for the task instead of the function's own name.
 func Name(name string) Option {
-	return func(s *settings) error { s.words.Name = name; return nil }
+	return func(s *settings) error { s.wire.Name = name; return nil }
 }
 
 // Env sets environment variables of the task. Workers are not shared between
@@ -285,7 +288,7 @@ func Env(vars map[string]string) Option {
 			}
 			env[k] = v
 		}
-		s.words.Env = env
+		s.wire.Env = env
 		return nil
 	}
 }
@@ -297,7 +300,7 @@ func MaxCalls(n int) Option {
 		if n < 0 {
 			return fmt.Errorf("MaxCalls: %d is negative", n)
 		}
-		s.words.MaxCalls = n
+		s.wire.MaxCalls = n
 		return nil
 	}
 }
@@ -309,7 +312,7 @@ func Memoize() Option {
 		if s.f.yields {
 			return errors.New("Memoize: a generator cannot be memoized")
 		}
-		s.words.Memoize = true
+		s.wire.Memoize = true
 		return nil
 	}
 }

@@ -9,23 +9,26 @@ import (
 	"time"
 	"unsafe"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // outbound gathers the result of a task.
 type outbound struct {
-	r         *running
-	ctx       context.Context
-	enc       *encoder
-	res       ipc.Result
-	spans     []span // where each outcome's bytes are in enc
+	r     *running
+	ctx   context.Context
+	enc   *encoder
+	res   ipc.Result
+	spans []span // where each outcome's bytes are in enc
+	// concluded says that res has its status. It stays false if the function ends its goroutine.
 	concluded bool
 
-	// Of a generator: bytes of the items that were yielded and not consumed.
-	sizes   []int64
-	ahead   int64
-	counted uint32 // items that are not in sizes any more
+	// sizes has the size in bytes of each item that a generator has yielded and that is not known
+	// to be consumed, oldest first. ahead is their sum.
+	sizes []int64
+	ahead int64
+	// counted is the number of consumed items that have been taken out of sizes.
+	counted uint32
 }
 
 // frameInline limits the inline bytes of one frame. Further values go through the store, however
@@ -38,6 +41,8 @@ type span struct{ from, to, nestedFrom, nestedTo int }
 // result takes the function's value.
 func result[R any](out *outbound, v R) error { return out.take(unsafe.Pointer(&v)) }
 
+// take encodes the function's result, which is at p: as one object, or as one for each of its
+// parts.
 func (out *outbound) take(p unsafe.Pointer) error {
 	c, opts := out.r.class.f.result, &out.r.class.class.Options
 	switch {
@@ -57,6 +62,7 @@ func (out *outbound) take(p unsafe.Pointer) error {
 	return out.add(0, c, p)
 }
 
+// composite adds the outcome which says that the result consists of n parts.
 func (out *outbound) composite(n int) {
 	out.res.Outcomes = append(out.res.Outcomes,
 		ipc.Outcome{Value: ipc.Value{Kind: ipc.ValueComposite, Parts: uint32(n)}})
@@ -90,6 +96,8 @@ func (out *outbound) add(index uint32, c *codec, p unsafe.Pointer) error {
 	return nil
 }
 
+// encode encodes the value at p as the task's object of that index. A small value stays in out.enc,
+// where the span locates it. A large one is written into the store.
 func (out *outbound) encode(index uint32, c *codec, p unsafe.Pointer) (ipc.Outcome, span, error) {
 	e := out.enc
 	o := ipc.Outcome{Index: index, Value: ipc.Value{Kind: ipc.ValueInline}}
@@ -97,7 +105,7 @@ func (out *outbound) encode(index uint32, c *codec, p unsafe.Pointer) (ipc.Outco
 	s := out.r.w.s
 	if c.isRaw(p) && len(c.rawBytes(p)) > s.inFrame() {
 		v, err := out.store(index, ipc.FormatRaw, c.rawBytes(p))
-		if err == nil || !s.travels(len(c.rawBytes(p)), err) {
+		if err == nil || !s.fallBackToFrame(len(c.rawBytes(p)), err) {
 			o.Value = v
 			return o, span{}, err
 		}
@@ -111,7 +119,7 @@ func (out *outbound) encode(index uint32, c *codec, p unsafe.Pointer) (ipc.Outco
 	sp.to, sp.nestedTo = len(e.buf), len(e.nested)
 	if n := sp.to - sp.from; n > s.inFrame() || sp.to > frameInline {
 		v, err := out.store(index, format, e.buf[sp.from:])
-		if err != nil && sp.to <= frameInline && s.travels(n, err) {
+		if err != nil && sp.to <= frameInline && s.fallBackToFrame(n, err) {
 			return o, sp, nil
 		}
 		o.Value = v
@@ -143,10 +151,10 @@ func (out *outbound) conclude(ctx context.Context, err error) {
 	out.concluded = true
 	switch cause := context.Cause(ctx); {
 	case r.stopped.Load() || errors.Is(cause, ErrTaskCancelled):
-		out.fail(r.failure(words.CodeCancelled, "the task was cancelled"))
+		out.fail(r.failure(shared.CodeCancelled, "the task was cancelled"))
 		out.res.Status = ipc.StatusCancelled
 	case errors.Is(cause, ErrTaskTimeout):
-		out.fail(r.failure(words.CodeTaskTimeout,
+		out.fail(r.failure(shared.CodeTaskTimeout,
 			fmt.Sprintf("ran longer than its Timeout of %s", r.class.class.Options.Timeout)))
 	case err == nil:
 		out.res.Status = ipc.StatusOK
@@ -155,33 +163,33 @@ func (out *outbound) conclude(ctx context.Context, err error) {
 	}
 }
 
-// failWith is the failure of a function that returned err.
+// failWith makes err the task's failure, and asks for a retry if the options allow one for err.
 func (out *outbound) failWith(err error) {
 	r, opts := out.r, &out.r.class.class.Options
 	var count *CountMismatchError
 	if errors.As(err, &count) && err == error(count) { //nolint:errorlint // this very error, not one that wraps it
-		f := r.failure(words.CodeCountMismatch, count.Error())
+		f := r.failure(shared.CodeCountMismatch, count.Error())
 		f.Want, f.Got = count.Want, count.Got
 		out.fail(f)
 		return
 	}
-	f := r.failure(words.CodeApp, err.Error())
+	f := r.failure(shared.CodeApp, err.Error())
 	var p *panicError
 	if errors.As(err, &p) {
 		f.Stack = p.stack
 	}
 	f.Causes = causesIn(err)
 	out.fail(f)
-	matches := slices.ContainsFunc(f.Causes, func(c words.Cause) bool { return slices.Contains(opts.RetryOn, c.Name) })
+	matches := slices.ContainsFunc(f.Causes, func(c shared.Cause) bool { return slices.Contains(opts.RetryOn, c.Name) })
 	if opts.RetryExceptions || matches {
 		out.res.Status = ipc.StatusRetry
 	}
 }
 
 // fail replaces what was gathered by a failure.
-func (out *outbound) fail(f *words.Failure) {
+func (out *outbound) fail(f *shared.Failure) {
 	out.concluded = true
-	var stored []words.ObjectID
+	var stored []shared.ObjectID
 	for i := range out.res.Outcomes {
 		if o := &out.res.Outcomes[i]; o.Value.Kind == ipc.ValueStored {
 			stored = append(stored, o.Value.ID)

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -20,16 +20,22 @@ const (
 // outbox batches a session's outgoing frames. After a pause, a frame is sent at once, from the
 // caller's goroutine. A burst is sent in batches.
 type outbox struct {
-	conn    *ipc.Conn
-	start   time.Time
-	last    atomic.Int64 // when the last flush was, since start
-	pending atomic.Bool  // a flush is scheduled
-	kick    chan struct{}
+	conn *ipc.Conn
+	// start is the time from which last counts.
+	start time.Time
+	// last is the time of the last flush, in nanoseconds since start.
+	last    atomic.Int64
+	pending atomic.Bool // a flush is scheduled
+	// kick wakes the goroutine in run when a flush is scheduled.
+	kick chan struct{}
 
+	// hasBorrows says whether borrows is not empty, and can be read without mu.
 	hasBorrows atomic.Bool
 	mu         sync.Mutex // guards borrows, and their order before what is appended
-	borrows    []words.ObjectID
-	marks      []*streamCore // streams with consumed items that are not reported yet
+	// borrows has the IDs of refs that came into this process, for which no Borrow frame is
+	// appended yet.
+	borrows []shared.ObjectID
+	marks   []*streamCore // streams with consumed items that are not reported yet
 }
 
 func (o *outbox) init(conn *ipc.Conn) {
@@ -42,8 +48,8 @@ func (o *outbox) append(b []byte) (int, error) {
 	return o.conn.AppendFrames(b)
 }
 
-// appendBorrows comes before any other frame. Otherwise the release of a containing object could
-// overtake them.
+// appendBorrows appends the pending Borrow frames. It must precede any other frame, or the release
+// of an object could overtake the borrowing of the refs inside it.
 func (o *outbox) appendBorrows() {
 	if !o.hasBorrows.Load() {
 		return
@@ -67,6 +73,8 @@ func (o *outbox) soon(b []byte) error {
 	return nil
 }
 
+// nudge flushes at once if n, the number of bytes that wait, fills a batch, or if the last flush is
+// more than flushIdle ago. Otherwise it schedules a flush.
 func (o *outbox) nudge(n int) {
 	if now := int64(time.Since(o.start)); n >= flushBytes || now-o.last.Load() > int64(flushIdle) {
 		o.last.Store(now)
@@ -117,7 +125,8 @@ func (o *outbox) mark(st *streamCore) {
 	o.later()
 }
 
-// run is the flusher.
+// run does the scheduled flushes until done is closed. Each comes flushDelay after it was asked
+// for.
 func (o *outbox) run(done <-chan struct{}) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -145,8 +154,9 @@ func (o *outbox) run(done <-chan struct{}) {
 	}
 }
 
-// borrow notes that a ref came into this process.
-func (s *attachment) borrow(id words.ObjectID) {
+// borrow takes a hold on an object whose ref came into this process. The peer is told before the
+// next frame.
+func (s *attachment) borrow(id shared.ObjectID) {
 	s.out.mu.Lock()
 	s.out.borrows = append(s.out.borrows, id)
 	s.out.hasBorrows.Store(true)

@@ -6,13 +6,14 @@ import (
 	"iter"
 	"unsafe"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // resume says where a retried generator continues.
 type resume struct {
-	from   uint32 // items that earlier attempts yielded
+	from uint32 // items that earlier attempts yielded
+	// credit is the number of items that are known to be consumed.
 	credit uint32
 }
 
@@ -39,8 +40,8 @@ func (out *outbound) yield(ctx context.Context, p unsafe.Pointer) error {
 		return context.Cause(ctx)
 	}
 	r, i := out.r, out.res.Items
-	if i >= words.MaxYields {
-		return fmt.Errorf("a generator can yield at most %d items", words.MaxYields)
+	if i >= shared.MaxYields {
+		return fmt.Errorf("a generator can yield at most %d items", shared.MaxYields)
 	}
 	if i < r.from {
 		out.res.Items++
@@ -93,7 +94,7 @@ func (out *outbound) await(ctx context.Context, size int64) error {
 			return nil
 		}
 		w := &waiter{left: 1, bad: -1}
-		r.creditor = w
+		r.creditWait = w
 		s.mu.Unlock()
 		if err := r.blocked(ctx, ipc.BlockGet, w); err != nil {
 			return err
@@ -102,7 +103,7 @@ func (out *outbound) await(ctx context.Context, size int64) error {
 }
 
 // credit handles a Credit frame, which says how many items were consumed.
-func (w *worker) credit(task words.TaskID, n uint32) {
+func (w *worker) credit(task shared.TaskID, n uint32) {
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
 	if a := w.actor; a != nil && a.saver != nil && a.task.id == task {
@@ -111,9 +112,9 @@ func (w *worker) credit(task words.TaskID, n uint32) {
 	}
 	if r := w.find(task); r != nil {
 		r.credit = max(r.credit, n)
-		if r.creditor != nil {
-			r.creditor.fired(0, false)
-			r.creditor = nil
+		if r.creditWait != nil {
+			r.creditWait.fired(0, false)
+			r.creditWait = nil
 		}
 		return
 	}

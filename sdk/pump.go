@@ -21,11 +21,13 @@ type pump struct {
 	reading sync.Mutex    // held by the reader
 	turns   atomic.Uint64 // how often the reader changed
 	parked  atomic.Int32  // goroutines that wait for another reader's work
-	served  atomic.Bool   // one of them was woken
-	asleep  atomic.Bool   // the watch sleeps until it is kicked
-	kick    chan struct{}
-	quit    chan struct{}
-	once    sync.Once
+	// served says that a parked goroutine was woken since the watch began to read.
+	served atomic.Bool
+	asleep atomic.Bool // the watch sleeps until it is kicked
+	// kick wakes the watch. quit is closed, through once, to end it.
+	kick chan struct{}
+	quit chan struct{}
+	once sync.Once
 }
 
 func (p *pump) init() {
@@ -65,7 +67,9 @@ func (p *pump) wake() {
 // watchTick is how long frames may stay unread when nobody waits for them.
 const watchTick = time.Millisecond
 
-// watch reads when nobody else has for a tick.
+// watch is the background goroutine that reads the connection when nobody else has for a watchTick,
+// or when goroutines are parked. While another goroutine keeps reading, it sleeps until that one
+// stops.
 func (s *attachment) watch() {
 	p := &s.pump
 	timer := time.NewTimer(time.Hour)
@@ -199,14 +203,17 @@ func (s *attachment) peerDied(text string, err error) error {
 
 // waiter is a goroutine that waits for a number of events.
 type waiter struct {
-	done     atomic.Bool
-	ch       chan struct{} // made when it parks; s.mu guards it and all below
-	park     *pump         // set while it parks
-	left     int           // events until done
-	failFast bool          // the first failure is enough
-	bad      int32         // index of the failure that ended it, else -1
-	ready    []int32       // indices in order of their events, if list is set
-	list     bool
+	done atomic.Bool
+	ch   chan struct{} // made when it parks; s.mu guards it and all below
+	park *pump         // set while it parks
+	left int           // events until done
+	// failFast says that the first failed object ends the wait.
+	failFast bool
+	// bad is the index of the failure that ended the wait, or -1.
+	bad   int32
+	ready []int32 // indices in order of their events, if list is set
+	// list says that the indices of the events are recorded in ready.
+	list bool
 }
 
 // fired counts an event. s.mu is held.
@@ -329,13 +336,17 @@ func (s *attachment) park(ctx context.Context, w *waiter) error {
 
 // interrupt ends a read when a context ends.
 type interrupt struct {
-	mu     sync.Mutex
+	mu sync.Mutex
+	// active says that the read may still be interrupted.
 	active bool
-	fired  bool
-	conn   *ipc.Conn
-	stop   func() bool
+	// fired says that the read deadline was set, so that end has to clear it.
+	fired bool
+	conn  *ipc.Conn
+	stop  func() bool
 }
 
+// interruptOn arranges for reads of conn to fail when ctx ends, until end is called. It returns
+// nil, on which end may be called too, if ctx can never end.
 func interruptOn(ctx context.Context, conn *ipc.Conn) *interrupt {
 	if ctx.Done() == nil {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"time"
 	"unsafe"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -51,6 +51,7 @@ func Put[T any](ctx context.Context, v T, opts ...PutOption) (Ref[T], error) {
 // maxReplicas bounds the copies of one value.
 const maxReplicas = 1024
 
+// putValue encodes the value at p and makes an object of it.
 func (sc *scope) putValue(ctx context.Context, c *codec, p unsafe.Pointer) (*handle, error) {
 	if isLinked(c.typ) {
 		return nil, fmt.Errorf(
@@ -61,7 +62,7 @@ func (sc *scope) putValue(ctx context.Context, c *codec, p unsafe.Pointer) (*han
 	}
 	if c.isRaw(p) && len(c.rawBytes(p)) > sc.s.inFrame() {
 		h, err := sc.putBytes(ctx, ipc.FormatRaw, c.rawBytes(p), nil)
-		if err == nil || !sc.s.travels(len(c.rawBytes(p)), err) {
+		if err == nil || !sc.s.fallBackToFrame(len(c.rawBytes(p)), err) {
 			return h, err
 		}
 	}
@@ -72,14 +73,14 @@ func (sc *scope) putValue(ctx context.Context, c *codec, p unsafe.Pointer) (*han
 		return nil, fmt.Errorf("put: %w", err)
 	}
 	h, err := sc.putBytes(ctx, f, e.buf, e.nested)
-	if err != nil && sc.s.travels(len(e.buf), err) {
+	if err != nil && sc.s.fallBackToFrame(len(e.buf), err) {
 		return sc.putBytes(ctx, f, e.buf, e.nested)
 	}
 	return h, err
 }
 
 // putBytes makes an object of encoded bytes.
-func (sc *scope) putBytes(ctx context.Context, f ipc.Format, b []byte, nested []words.ObjectID) (*handle, error) {
+func (sc *scope) putBytes(ctx context.Context, f ipc.Format, b []byte, nested []shared.ObjectID) (*handle, error) {
 	s := sc.s
 	if err := sc.awaitJournal(ctx); err != nil {
 		return nil, err
@@ -137,7 +138,7 @@ func (sc *scope) room(ctx context.Context, a *allocWait) error {
 }
 
 // store writes bytes into the arena as the object id.
-func (sc *scope) store(ctx context.Context, id words.ObjectID, f ipc.Format, b []byte) (ipc.Value, error) {
+func (sc *scope) store(ctx context.Context, id shared.ObjectID, f ipc.Format, b []byte) (ipc.Value, error) {
 	s := sc.s
 	a := &allocWait{w: waiter{left: 1, bad: -1}}
 	s.mu.Lock()
@@ -157,18 +158,20 @@ func (sc *scope) store(ctx context.Context, id words.ObjectID, f ipc.Format, b [
 	s.mu.Unlock()
 	if err != nil {
 		if ctx.Err() != nil {
-			_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []words.ObjectID{id}))
+			_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []shared.ObjectID{id}))
 			return ipc.Value{}, waitError(ctx, "wait for room in the object store", err)
 		}
 		return ipc.Value{}, err
 	}
 	if err := s.arena.write(a.value.Offset, b); err != nil {
-		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []words.ObjectID{id}))
+		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []shared.ObjectID{id}))
 		return ipc.Value{}, err
 	}
 	return ipc.Value{Kind: ipc.ValueStored, Format: f, ID: id, Offset: a.value.Offset, Size: uint64(len(b))}, nil
 }
 
+// alloced handles the peer's answer to an Alloc frame. Room that nobody waits for any more is given
+// back.
 func (s *attachment) alloced(r *ipc.Resolved) {
 	s.mu.Lock()
 	a := s.allocs[r.ID]
@@ -185,7 +188,7 @@ func (s *attachment) alloced(r *ipc.Resolved) {
 	}
 	s.mu.Unlock()
 	if a == nil && r.Value.Kind == ipc.ValueStored {
-		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []words.ObjectID{r.ID}))
+		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []shared.ObjectID{r.ID}))
 	}
 }
 
@@ -205,12 +208,14 @@ func Release(refs ...AnyRef) {
 	}
 }
 
+// releaseHandle gives up all of this process's holds on h's object, and its view. Later uses of the
+// ref fail with ErrObjectFreed.
 func (s *attachment) releaseHandle(h *handle) {
 	e := h.e
 	s.dropView(e)
 	s.mu.Lock()
-	claims, kept := e.claims, e.kept
-	e.claims, e.kept = 0, false
+	holds, kept := e.holds, e.kept
+	e.holds, e.kept = 0, false
 	s.table.drop(e)
 	if e.out.Load() != freed {
 		if o := e.out.Load(); o != nil && o.kind == ipc.ValueStored {
@@ -222,14 +227,14 @@ func (s *attachment) releaseHandle(h *handle) {
 		s.resolve(e, freed)
 	}
 	s.mu.Unlock()
-	if claims > 0 {
-		ids := make([]words.ObjectID, claims)
+	if holds > 0 {
+		ids := make([]shared.ObjectID, holds)
 		for i := range ids {
 			ids[i] = e.id
 		}
 		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeRelease, ids))
 	}
 	if kept {
-		_ = s.send(record{frame: ipc.AppendIDs(nil, ipc.TypeLetGo, []words.ObjectID{e.id})})
+		_ = s.send(record{frame: ipc.AppendIDs(nil, ipc.TypeLetGo, []shared.ObjectID{e.id})})
 	}
 }

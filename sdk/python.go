@@ -17,7 +17,7 @@ import (
 	"slices"
 	"strings"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/rawjson"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -84,7 +84,7 @@ func declarePython(name string, yields bool, result reflect.Type, params []refle
 // pythonEnv is the Env of a class that runs in Python workers.
 func (co *callOptions) pythonEnv() map[string]string {
 	vars := map[string]rawjson.String{}
-	for name, value := range co.words.Env {
+	for name, value := range co.wire.Env {
 		vars[name] = rawjson.String(value)
 	}
 	env := must(json.Marshal(struct {
@@ -96,27 +96,29 @@ func (co *callOptions) pythonEnv() map[string]string {
 
 // forPython adapts f for calls from Python. Python does not know the result's type, so a slice of
 // numbers is sent as a list, not as raw memory.
-func (f *function) forPython(o *words.Options) (*function, *words.Failure) {
+func (f *function) forPython(o *shared.Options) (*function, *shared.Failure) {
 	want := fmt.Sprint(max(1, len(f.result.parts)))
 	fits := !o.Generator && o.Parts() == len(f.result.parts)
 	if f.yields {
 		want, fits = `"streaming"`, o.Generator
 	}
 	if !fits {
-		return nil, words.Fail(words.CodeSetup, "call the Go function %s with num_returns=%s", f.name, want)
+		return nil, shared.Fail(shared.CodeSetup, "call the Go function %s with num_returns=%s", f.name, want)
 	}
 	g := *f
-	g.result = f.result.described()
+	g.result = f.result.selfDescribing()
 	return &g, nil
 }
 
-func (c *codec) described() *codec {
+// selfDescribing returns a copy of c that sends slices of numbers as CBOR arrays, which Python can read
+// without knowing their type. Bytes stay raw.
+func (c *codec) selfDescribing() *codec {
 	d := &codec{typ: c.typ, fast: c.fast, size: c.size, traits: c.traits, stream: c.stream}
 	if c.raw > 0 && c.typ.Elem().Kind() == reflect.Uint8 {
 		d.raw = c.raw
 	}
 	for _, p := range c.parts {
-		d.parts = append(d.parts, part{p.codec.described(), p.offset})
+		d.parts = append(d.parts, part{p.codec.selfDescribing(), p.offset})
 	}
 	return d
 }

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -69,18 +69,19 @@ func linkOf(r AnyRef) link {
 // travel prepares a ref to be encoded inside a value, and returns its handle and its object's ID. The handle
 // is nil for the zero Ref. It fails for a stream, for a released ref, and for that of a call which could not
 // be made.
-func (l link) travel() (*handle, words.ObjectID, error) {
+func (l link) travel() (*handle, shared.ObjectID, error) {
 	if l.st != nil {
-		return nil, words.ObjectID{}, errors.New("a stream must be an argument of its own, not a part of another value")
+		return nil, shared.ObjectID{},
+			errors.New("a stream must be an argument of its own, not a part of another value")
 	}
 	if l.h == nil {
-		return nil, words.ObjectID{}, nil
+		return nil, shared.ObjectID{}, nil
 	}
 	if err := l.h.localError(); err != nil {
-		return nil, words.ObjectID{}, err
+		return nil, shared.ObjectID{}, err
 	}
 	if o := l.h.e.out.Load(); o != nil && o == freed {
-		return nil, words.ObjectID{}, freedError(l.h.e.id)
+		return nil, shared.ObjectID{}, freedError(l.h.e.id)
 	}
 	l.h.escape()
 	return l.h, l.h.e.id, nil
@@ -121,7 +122,7 @@ func (r *Ref[T]) UnmarshalCBOR(b []byte) error {
 		return nil
 	}
 	major, n, at := readHead(b)
-	var id words.ObjectID
+	var id shared.ObjectID
 	if major != cborBytes || n != uint64(len(id)) || len(b) != at+len(id) {
 		return fmt.Errorf("decode a ref: want %d bytes, have %x", len(id), b)
 	}
@@ -142,7 +143,7 @@ func RefOf[T any](ctx context.Context, objectID string) Ref[T] {
 	if err != nil {
 		return Ref[T]{h: failedHandle(nil, err)}
 	}
-	id, err := words.ParseObjectID(objectID)
+	id, err := shared.ParseObjectID(objectID)
 	if err != nil {
 		return Ref[T]{h: failedHandle(sc.s, err)}
 	}
@@ -201,8 +202,8 @@ func (s *attachment) decodeRefs() (done func()) {
 
 // copyOf returns the ID that a ref has in the job whose value is being decoded. If the value came from another
 // job, that is the ID of the ref's copy. A ref that the program decodes by itself keeps its ID.
-func copyOf(id words.ObjectID) words.ObjectID {
-	if sessions.reading.Load() == 0 || id.Index() == words.HandleIndex || id.Index() == words.StreamIndex {
+func copyOf(id shared.ObjectID) shared.ObjectID {
+	if sessions.reading.Load() == 0 || id.Index() == shared.HandleIndex || id.Index() == shared.StreamIndex {
 		return id
 	}
 	if s := sessions.decoder.Load(); s != nil {
@@ -223,8 +224,8 @@ func severalSessions() bool {
 }
 
 // sessionFor returns the session that gets a decoded ref, or nil. Only an actor's handle may be of another job.
-func sessionFor(id words.ObjectID) *attachment {
-	isActor := id.Index() == words.HandleIndex
+func sessionFor(id shared.ObjectID) *attachment {
+	isActor := id.Index() == shared.HandleIndex
 	if s := sessions.decoder.Load(); s != nil && (isActor || s.welcome.Job == id.Job()) {
 		return cmp.Or(s.successor(), s)
 	}

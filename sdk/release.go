@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -18,18 +18,21 @@ const (
 
 // releases gathers the IDs of dropped refs.
 type releases struct {
-	mu   sync.Mutex
-	ids  []words.ObjectID
-	kick chan struct{} // something came
-	full chan struct{} // a batch is full
-	made chan struct{} // refs were made since the last nudge
+	mu  sync.Mutex
+	ids []shared.ObjectID
+	// kick is signalled when ids gets its first element, and full when it has releaseBatch of them.
+	kick chan struct{}
+	full chan struct{}
+	// made is signalled when refs were made, so that a garbage collection is scheduled.
+	made chan struct{}
 }
 
 func (r *releases) init() {
 	r.kick, r.full, r.made = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 }
 
-func (r *releases) add(id words.ObjectID, n int) {
+// add queues the release of n holds on id.
+func (r *releases) add(id shared.ObjectID, n int) {
 	r.mu.Lock()
 	for range n {
 		r.ids = append(r.ids, id)
@@ -48,7 +51,7 @@ func (r *releases) add(id words.ObjectID, n int) {
 	}
 }
 
-func (r *releases) take() []words.ObjectID {
+func (r *releases) take() []shared.ObjectID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	ids := r.ids
@@ -69,7 +72,7 @@ func (s *attachment) sendReleases() {
 // releaseLoop sends batches of releases, and triggers garbage collections. Otherwise a program that
 // allocates little would never free its dropped refs.
 func (s *attachment) releaseLoop() {
-	n := nudger{s: s, pause: nudgeLeast}
+	n := gcPrompter{s: s, pause: nudgeLeast}
 	var due, nudge <-chan time.Time
 	for {
 		select {
@@ -97,13 +100,16 @@ func (s *attachment) releaseLoop() {
 	}
 }
 
-// nudger runs the garbage collector when refs were made since it last ran, at
+// gcPrompter runs the garbage collector when refs were made since it last ran, at
 // most every half second and for at most a twentieth of the time.
-type nudger struct {
-	s     *attachment
+type gcPrompter struct {
+	s *attachment
+	// pause is the time until the next collection.
 	pause time.Duration
+	// cycle is the runtime's count of collections when nudge last looked at it.
 	cycle uint32
-	again int // runs to come after the last ref was made
+	// again is how many more times nudge acts if no further ref is made.
+	again int
 }
 
 const (
@@ -113,7 +119,7 @@ const (
 
 // nudge runs a collection if one is due. It reports whether to call it again even if no new refs
 // are made.
-func (n *nudger) nudge() bool {
+func (n *gcPrompter) nudge() bool {
 	n.s.mu.Lock()
 	need := n.s.touched && n.s.table.live+len(n.s.streams) > 0
 	n.s.touched = false

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -41,8 +41,9 @@ func (sc *scope) resume(ctx context.Context, err error) (*scope, error) {
 	return nil, err
 }
 
-// adopt returns the handle that stands for h's object here. That is h, unless it is of an earlier
-// attachment to the same detached job.
+// adopt returns the handle that stands for h's object in s. That is h, unless it is of an earlier
+// attachment to the same detached job. Then s takes a hold on the object, and h is linked to the
+// new handle.
 func (s *attachment) adopt(h *handle) *handle {
 	h = h.adopted()
 	if h == nil || h.e.s == s || h.e.s == nil {
@@ -132,7 +133,7 @@ func (s *attachment) adoptStream(st *streamCore) *streamCore {
 			s.streams[st.task] = next
 			s.touch()
 			s.mu.Unlock()
-			s.borrow(st.task.Object(words.StreamIndex))
+			s.borrow(st.task.Object(shared.StreamIndex))
 			_ = s.out.soon(ipc.AppendStreamMark(nil, ipc.TypeStreamOpen, st.task, 0))
 		}
 		st.later.Store(next)
@@ -167,7 +168,7 @@ func (s *Session) attachFirst(ctx context.Context) (*attachment, error) {
 		select {
 		case <-ctx.Done():
 			return nil, fmt.Errorf("%w; %w", unknown, context.Cause(ctx))
-		case <-time.After(returnFirst):
+		case <-time.After(firstRedial):
 		}
 	}
 }
@@ -193,6 +194,8 @@ func (s *attachment) awaitSafety(hurried bool) error {
 	}
 }
 
+// askSafety asks the peer whether the detached job can do without this machine. hurried shortens
+// the wait.
 func (s *attachment) askSafety(hurried bool) (safety ipc.Safety, err error) {
 	wait := 3 * confirmWait
 	if hurried {

@@ -14,11 +14,11 @@ import (
 
 // Timing of reconnection.
 const (
-	returnWait  = 5 * time.Minute       // in all, unless Reconnect says otherwise
-	returnFirst = 50 * time.Millisecond // first pause between attempts
-	returnMost  = 2 * time.Second       // longest pause
-	returnTry   = 30 * time.Second      // limit of one attempt
-	refusedFor  = 20 * time.Second      // retry refusals this long: a detached job may be changing owner
+	reconnectWait = 5 * time.Minute       // in all, unless Reconnect says otherwise
+	firstRedial   = 50 * time.Millisecond // first pause between attempts
+	maxRedial     = 2 * time.Second       // longest pause
+	attachTimeout = 30 * time.Second      // limit of one attempt
+	refusedFor    = 20 * time.Second      // retry refusals this long: a detached job may be changing owner
 )
 
 // openSession attaches a driver, and starts the goroutine that reconnects it.
@@ -94,7 +94,7 @@ func (s *Session) keep() {
 			s.over(why)
 			return
 		}
-		next, err := s.comeBack(a)
+		next, err := s.reattach(a)
 		if err != nil {
 			s.over(fmt.Errorf("%w; %w", why, err))
 			return
@@ -109,8 +109,8 @@ func (s *Session) keep() {
 	}
 }
 
-// comeBack reconnects to the address that a used.
-func (s *Session) comeBack(a *attachment) (*attachment, error) {
+// reattach reconnects to the address that a used.
+func (s *Session) reattach(a *attachment) (*attachment, error) {
 	a.end(&ipc.Goodbye{State: ipc.JobFailed}) // frees what it has here
 	if a.suspended() {
 		say("%v; waiting up to %s", a.failure(), s.conf.reconnect)
@@ -124,13 +124,13 @@ func (s *Session) comeBack(a *attachment) (*attachment, error) {
 	defer cancel()
 	var refused time.Time
 	err := errors.New("the session did not try to reconnect")
-	for pause := returnFirst; ; pause = backoff.Next(pause, returnFirst, returnMost) {
+	for pause := firstRedial; ; pause = backoff.Next(pause, firstRedial, maxRedial) {
 		select {
 		case <-ctx.Done():
 			return nil, fmt.Errorf("it was not back after %s: %w", s.conf.reconnect, err)
 		case <-time.After(pause/2 + rand.N(pause)):
 		}
-		try, stop := context.WithTimeout(ctx, returnTry)
+		try, stop := context.WithTimeout(ctx, attachTimeout)
 		var next *attachment
 		next, err = s.attach(try, a.lasting)
 		stop()

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -21,16 +21,18 @@ const (
 
 // running is the task that a worker runs.
 type running struct {
-	w       *worker
-	id      words.TaskID
-	award   uint32 // numbers this placement of the task; the frames about it carry that number
+	w  *worker
+	id shared.TaskID
+	// award numbers this placement of the task on a worker. Frames about the task carry it, so that
+	// those about an earlier placement are ignored.
+	award   uint32
 	attempt uint32
-	class   *classHere
+	class   *workerClass
 	actor   *instance // that it makes, or is a call of; nil for an ordinary task
 	body    body
 
 	// refused is set if the task cannot run. It is sent as the task's result, and body is not called.
-	refused *words.Failure
+	refused *shared.Failure
 
 	span   ipc.SpanContext // parent of the task's calls; at first the caller's span
 	ctx    context.Context
@@ -39,13 +41,17 @@ type running struct {
 	// stopTimer releases the timer of the option Timeout, and is nil without one. Call it after cancel.
 	stopTimer context.CancelFunc
 
-	stopped  atomic.Bool
-	progress atomic.Int64 // when progress was last sent
+	// stopped says that the peer has cancelled the task with a Stop frame.
+	stopped atomic.Bool
+	// progress is when Progress last sent an update that was not the final one, in Unix
+	// nanoseconds.
+	progress atomic.Int64
 	start    time.Time
 	maps     [][]byte // views of arguments, unmapped at the end
-	streams  []*streamCore
-	from     uint32 // items that earlier attempts yielded
-	scope    scope
+	// streams has the streams among the arguments, which are closed when the task ends.
+	streams []*streamCore
+	from    uint32 // items that earlier attempts yielded
+	scope   scope
 
 	// Guarded by s.mu.
 	state    blockState
@@ -53,7 +59,9 @@ type running struct {
 	waits    []*waiter // those that are done with that, and wait for Resume to give the CPU back
 	views    []*entry  // views that Get gave out
 	credit   uint32    // items of the task's stream that were consumed
-	creditor *waiter   // the generator waits for credit
+	// creditWait is the generator's wait for items to be consumed. It is nil while the generator
+	// runs.
+	creditWait *waiter
 }
 
 // begin decodes an Execute frame and makes it the current task, so that the next reader can apply a
@@ -82,11 +90,12 @@ func (w *worker) begin(frame []byte) *running {
 	r.scope = scope{s: w.s, task: r, copy: r.actor != nil} // an actor may keep and change what it is given
 	switch {
 	case r.class == nil:
-		r.refused = words.Fail(words.CodeSetup, "the peer sent a task of class %d without defining that class", e.Class)
+		r.refused = shared.Fail(shared.CodeSetup,
+			"the peer sent a task of class %d without defining that class", e.Class)
 	case r.class.err != nil:
 		r.refused = r.class.err
 	case len(e.Args.List) != len(r.class.f.params):
-		r.refused = words.Fail(words.CodeSetup, "%s takes %d arguments and was sent %d",
+		r.refused = shared.Fail(shared.CodeSetup, "%s takes %d arguments and was sent %d",
 			r.class.f.name, len(r.class.f.params), len(e.Args.List))
 	default:
 		in.r = r
@@ -95,7 +104,7 @@ func (w *worker) begin(frame []byte) *running {
 			r.body, err = r.class.f.prepare(in)
 		}
 		if err != nil {
-			r.refused = words.Fail(words.CodeApp, "decode the arguments: %v", err)
+			r.refused = shared.Fail(shared.CodeApp, "decode the arguments: %v", err)
 		}
 	}
 	return r
@@ -147,7 +156,7 @@ func (r *running) call(ctx context.Context, out *outbound) (err error) {
 func (w *worker) ended(r *running, out *outbound) {
 	s := w.s
 	if !out.concluded {
-		out.fail(r.failure(words.CodeApp, "the function ended its goroutine (runtime.Goexit) without returning"))
+		out.fail(r.failure(shared.CodeApp, "the function ended its goroutine (runtime.Goexit) without returning"))
 	}
 	r.cancel(errReturned)
 	if r.stopTimer != nil {
@@ -187,8 +196,8 @@ func (w *worker) ended(r *running, out *outbound) {
 }
 
 // failure makes a failure of this attempt.
-func (r *running) failure(code words.Code, message string) *words.Failure {
-	f := &words.Failure{
+func (r *running) failure(code shared.Code, message string) *shared.Failure {
+	f := &shared.Failure{
 		Code: code, Message: message, TaskID: r.id.String(), Peer: r.w.s.welcome.Peer,
 		Attempt: int(r.attempt), PID: r.w.s.pid(),
 	}
@@ -198,7 +207,8 @@ func (r *running) failure(code words.Code, message string) *words.Failure {
 	return f
 }
 
-func (k *classHere) shown() string {
+// shown returns the name for failures: that of the option Name, or else the function's.
+func (k *workerClass) shown() string {
 	if k.class.Options.Name != "" {
 		return k.class.Options.Name
 	}

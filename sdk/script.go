@@ -183,6 +183,7 @@ func enterFolder(folder *ipc.Folder) error {
 	return errors.Join(os.Rename(draft, dir), os.Chdir(dir))
 }
 
+// hasFiles reports whether the working directory has all these files, with the same contents.
 func hasFiles(files []ipc.File) bool {
 	for _, f := range files {
 		have, err := os.ReadFile(f.Name)

@@ -17,6 +17,8 @@ var script struct {
 	ended chan error
 }
 
+// runInWorker lets the program's driver run with the task's context, and returns the driver's
+// error.
 func runInWorker(ctx context.Context, folder *ipc.Folder) error {
 	if len(folder.Command) > 0 {
 		return errors.New("this peer's release cannot run a submitted command: upgrade it")

@@ -27,14 +27,18 @@ type Session struct {
 	conf config
 	now  atomic.Pointer[scope] // the scope for new calls
 
-	base      context.Context // what Init was given
-	ctx       context.Context // ends when the session is over
-	over      context.CancelCauseFunc
-	keeper    sync.WaitGroup // for keep
+	base context.Context // what Init was given
+	ctx  context.Context // ends when the session is over
+	// over ends ctx, with the reason that Err returns.
+	over context.CancelCauseFunc
+	// keeper waits for the goroutine keep, which reconnects.
+	keeper    sync.WaitGroup
 	closeOnce sync.Once
-	jobEnded  atomic.Bool  // by EndJob
-	stopPeer  func() error // stops a peer that the session started; used by keep, then by end
-	ownSocket string       // of that peer
+	// jobEnded says that EndJob has ended the job, so that Close has nothing to wait for.
+	jobEnded atomic.Bool
+	stopPeer func() error // stops a peer that the session started; used by keep, then by end
+	// ownSocket is the socket of the peer that stopPeer stops.
+	ownSocket string
 }
 
 // JobID returns the session's job in hexadecimal. It changes if the session starts a new job after
@@ -156,6 +160,8 @@ func scopeNow(ctx context.Context) (*scope, error) {
 // connLimit bounds what a process has submitted and its peer has not read.
 const connLimit = ipc.MaxUnread
 
+// hello returns the first message of the handshake, which describes this process and the job it
+// wants.
 func (c *config) hello(role ipc.Role) (*ipc.Hello, error) {
 	dir, _ := os.Getwd()
 	h := &ipc.Hello{

@@ -34,7 +34,7 @@ func describe(b *strings.Builder, t reflect.Type, above []reflect.Type) {
 	switch {
 	case t == typeTime:
 		b.WriteString("time")
-	case isLinked(t) || carriesItself(t):
+	case isLinked(t) || encodesItself(t):
 		b.WriteString(t.String())
 	case t.Kind() == reflect.Pointer:
 		b.WriteByte('*')

@@ -6,15 +6,18 @@ import (
 	"regexp"
 	"strings"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 )
 
 // SchedulingStrategy says how to choose the peer for a task. Pass it to Strategy. The zero value is
 // not valid.
 type SchedulingStrategy struct {
-	words words.Strategy
-	set   bool
-	err   error
+	// wire is the strategy in the form that the peer gets.
+	wire shared.Strategy
+	// set is false only in the zero value.
+	set bool
+	// err is the error of a bad argument. The option Strategy returns it.
+	err error
 }
 
 // Strategy sets how the task's peer is chosen. The default is Default().
@@ -26,7 +29,7 @@ func Strategy(st SchedulingStrategy) Option {
 		if !st.set {
 			return errors.New("Strategy: unknown strategy: use Default, Spread, Pack, NodeAffinity or Labels")
 		}
-		s.words.Strategy = st.words
+		s.wire.Strategy = st.wire
 		return nil
 	}
 }
@@ -34,23 +37,23 @@ func Strategy(st SchedulingStrategy) Option {
 // Default places a task where it is expected to finish first, counting the time to move its
 // arguments.
 func Default() SchedulingStrategy {
-	return SchedulingStrategy{set: true, words: words.Strategy{Kind: words.StrategyDefault}}
+	return SchedulingStrategy{set: true, wire: shared.Strategy{Kind: shared.StrategyDefault}}
 }
 
 // Spread places tasks on as many peers as possible.
 func Spread() SchedulingStrategy {
-	return SchedulingStrategy{set: true, words: words.Strategy{Kind: words.StrategySpread}}
+	return SchedulingStrategy{set: true, wire: shared.Strategy{Kind: shared.StrategySpread}}
 }
 
 // Pack places tasks on as few peers as possible.
 func Pack() SchedulingStrategy {
-	return SchedulingStrategy{set: true, words: words.Strategy{Kind: words.StrategyPack}}
+	return SchedulingStrategy{set: true, wire: shared.Strategy{Kind: shared.StrategyPack}}
 }
 
 // NodeAffinity places a task on the peer with the given ID, as in NodeInfo. With soft, the task
 // runs elsewhere if that peer cannot run it. Without, it fails if that peer is gone or too small.
 func NodeAffinity(peerID string, soft bool) SchedulingStrategy {
-	st := SchedulingStrategy{set: true, words: words.Strategy{Kind: words.StrategyAffinity, Peer: peerID, Soft: soft}}
+	st := SchedulingStrategy{set: true, wire: shared.Strategy{Kind: shared.StrategyAffinity, Peer: peerID, Soft: soft}}
 	if peerID == "" {
 		st.err = errors.New("NodeAffinity: the peer ID is empty")
 	}
@@ -62,21 +65,21 @@ func NodeAffinity(peerID string, soft bool) SchedulingStrategy {
 // key !in (a,b). key=* holds where the label exists, key!=* where it does not.
 func Labels(selector string) SchedulingStrategy {
 	return SchedulingStrategy{
-		set: true, words: words.Strategy{Kind: words.StrategyLabels, Selector: selector}, err: checkSelector(selector),
+		set: true, wire: shared.Strategy{Kind: shared.StrategyLabels, Selector: selector}, err: checkSelector(selector),
 	}
 }
 
 // Fallback adds selectors to Labels. A task uses the first selector that matches a peer with enough
 // resources, even if that peer is busy. The choice changes as peers come and go.
 func (st SchedulingStrategy) Fallback(selectors ...string) SchedulingStrategy {
-	if st.err == nil && st.words.Kind != words.StrategyLabels {
+	if st.err == nil && st.wire.Kind != shared.StrategyLabels {
 		st.err = errors.New("Fallback: only Labels can fall back on other selectors")
 	}
 	for _, s := range selectors {
 		if st.err == nil {
 			st.err = checkSelector(s)
 		}
-		st.words.Selector += ";" + s
+		st.wire.Selector += ";" + s
 	}
 	return st
 }
@@ -84,6 +87,7 @@ func (st SchedulingStrategy) Fallback(selectors ...string) SchedulingStrategy {
 var selectorTerm = regexp.MustCompile(
 	`^[\w./-]+\s*(!?=\s*([\w./:-]*|\*)|\s!?in\s*\(\s*[\w./:-]+(\s*,\s*[\w./:-]+)*\s*\))$`)
 
+// checkSelector checks the syntax of a selector: see Labels.
 func checkSelector(selector string) error {
 	if strings.TrimSpace(selector) == "" {
 		return errors.New("Labels: the selector is empty")

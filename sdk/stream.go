@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -25,23 +25,31 @@ type Stream[T any] struct {
 // streamCore is a stream without its type.
 type streamCore struct {
 	s    *attachment
-	task words.TaskID
+	task shared.TaskID
 	err  error // the call could not be made
 
-	// A stream of a detached job goes on in the session's next attachment: see adoptStream.
-	resumed  bool // this is how it goes on
+	// resumed says that this core continues one of an earlier attachment. A stream of a detached
+	// job goes on in the session's next attachment: see adoptStream.
+	resumed bool
+	// adopting makes sure that later is set once. later is the core that continues this one, or
+	// nil.
 	adopting sync.Once
 	later    atomic.Pointer[streamCore]
 
 	// Guarded by s.mu.
-	next     uint32 // index of the next item
+	next uint32 // index of the next item
+	// produced is the number of items that the producer is known to have yielded.
 	produced uint32
-	ended    bool
-	failure  *outcome
-	told     uint32 // items that the peer knows to be taken
-	closed   bool
-	waiters  []*waitNode
-	items    map[uint32]*outcome // values that the peer pushed
+	// ended says that no more items will come. failure is then the reason, or nil for a normal end.
+	ended   bool
+	failure *outcome
+	// told is the number of consumed items that were reported to the peer.
+	told uint32
+	// closed says that this process has closed the stream.
+	closed  bool
+	waiters []*waitNode
+	// items has the values that the peer sent unasked and that are not consumed yet, by index.
+	items map[uint32]*outcome
 }
 
 func (st *Stream[T]) linkedType() {}
@@ -59,7 +67,7 @@ func (st *Stream[T]) ID() string {
 	if st.core.err != nil {
 		return ""
 	}
-	return st.core.task.Object(words.StreamIndex).String()
+	return st.core.task.Object(shared.StreamIndex).String()
 }
 
 // String is the stream's ID.
@@ -117,6 +125,7 @@ func (st *Stream[T]) closeWhenDropped() {
 	}
 }
 
+// submitStream sends the call of a generator, and returns its stream. An error is kept in that.
 func (c *call) submitStream() *streamCore {
 	defer c.free()
 	frame, err := c.finish()
@@ -132,7 +141,8 @@ func (c *call) submitStream() *streamCore {
 	return st
 }
 
-func (s *attachment) openStream(task words.TaskID) *streamCore {
+// openStream registers the stream of a task, so that frames about it find it.
+func (s *attachment) openStream(task shared.TaskID) *streamCore {
 	st := &streamCore{s: s, task: task, items: map[uint32]*outcome{}}
 	s.mu.Lock()
 	s.streams[task] = st
@@ -143,9 +153,9 @@ func (s *attachment) openStream(task words.TaskID) *streamCore {
 
 // stream makes the stream that a task gets as an argument. It is closed when
 // the task ends, or when the actor that got it has dropped it.
-func (in *inbound) stream(task words.TaskID, c *codec, p unsafe.Pointer) error {
+func (in *inbound) stream(task shared.TaskID, c *codec, p unsafe.Pointer) error {
 	s := in.r.w.s
-	s.borrow(task.Object(words.StreamIndex))
+	s.borrow(task.Object(shared.StreamIndex))
 	st := s.openStream(task)
 	_ = s.out.soon(ipc.AppendStreamMark(nil, ipc.TypeStreamOpen, task, 0))
 	keepable := in.r.actor != nil && c.stream
@@ -181,8 +191,8 @@ func (s *attachment) streamState(m *ipc.StreamState) {
 	st.produced = max(st.produced, m.Produced)
 	st.ended = st.ended || m.Ended
 	if m.Failure.Kind == ipc.ValueFailed {
-		if st.resumed && m.Failure.Code == words.CodeObjectFreed {
-			m.Failure = lostWhileAway(m.Task.Object(words.StreamIndex))
+		if st.resumed && m.Failure.Code == shared.CodeObjectFreed {
+			m.Failure = lostWhileAway(m.Task.Object(shared.StreamIndex))
 		}
 		st.failure = outcomeOf(&m.Failure)
 	}
@@ -201,13 +211,15 @@ func (st *streamCore) fire() {
 	st.waiters = nil
 }
 
+// readyLocked reports whether a read would not wait: an item, the end or an error is there. s.mu is
+// held.
 func (st *streamCore) readyLocked() bool {
 	return st.err != nil || st.closed || st.next < st.produced || st.ended
 }
 
 // stash keeps the value of an item that nobody has taken yet. s.mu is held.
 func (st *streamCore) stash(index uint32, o *outcome) {
-	if index >= st.next && !st.closed && index < words.StreamIndex {
+	if index >= st.next && !st.closed && index < shared.StreamIndex {
 		st.items[index] = o
 	}
 }
@@ -271,6 +283,7 @@ func (st *streamCore) await(ctx context.Context, sc *scope) (uint32, bool, error
 	}
 }
 
+// forget takes n off the list of waiters.
 func (st *streamCore) forget(n *waitNode) {
 	st.s.mu.Lock()
 	defer st.s.mu.Unlock()
@@ -416,7 +429,7 @@ func (st *Stream[T]) Completed() Ref[[]Ref[T]] {
 		return Ref[[]Ref[T]]{h: failedHandle(st.core.s, st.core.err)}
 	}
 	defer runtime.KeepAlive(st)
-	return Ref[[]Ref[T]]{h: st.core.latest().s.intern(st.core.task.Object(words.CompletedIndex))}
+	return Ref[[]Ref[T]]{h: st.core.latest().s.intern(st.core.task.Object(shared.CompletedIndex))}
 }
 
 // Close stops the producer, unless another process consumes the stream too, and
@@ -446,7 +459,7 @@ func (st *streamCore) close() {
 	}
 	frames := ipc.AppendStreamMark(nil, ipc.TypeStreamClose, st.task, 0)
 	if st.resumed { // the job has kept what its first driver held
-		frames = ipc.AppendIDs(frames, ipc.TypeLetGo, []words.ObjectID{st.task.Object(words.StreamIndex)})
+		frames = ipc.AppendIDs(frames, ipc.TypeLetGo, []shared.ObjectID{st.task.Object(shared.StreamIndex)})
 	}
 	_ = s.out.soon(frames)
 }

@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"unsafe"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -73,6 +73,8 @@ func Unpack[T any](r Ref[[]T]) []Ref[T] {
 	return refs
 }
 
+// partCount returns the number of parts of e's object, or 0 if it has none. It may wait for the
+// task.
 func (e *entry) partCount() int {
 	if e.parts > 0 {
 		return int(e.parts)
@@ -121,7 +123,7 @@ func (sc *scope) gather(ctx context.Context, e *entry, o *outcome, c *codec, p u
 	}
 	es := make([]*entry, n)
 	s.mu.Lock()
-	var want []words.ObjectID
+	var want []shared.ObjectID
 	for i := range es {
 		es[i] = s.useLocked(task.Object(uint32(i + 1)))
 		if es[i].level() == levelNothing && es[i].asked == askedNothing {

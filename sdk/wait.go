@@ -14,8 +14,10 @@ import (
 type WaitOption func(*waitSettings)
 
 type waitSettings struct {
-	timeout   time.Duration
-	bounded   bool
+	timeout time.Duration
+	// bounded says that timeout applies, even if it is 0.
+	bounded bool
+	// elsewhere says that a ref is ready even if its value is only on another machine.
 	elsewhere bool
 }
 
@@ -150,7 +152,7 @@ func AsCompleted[R AnyRef](ctx context.Context, refs []R) iter.Seq[R] {
 		for _, r := range refs {
 			sc.s.adopt(linkOf(r).h)
 		}
-		set := sc.newRaw(len(refs), func(i int) link { return linkOf(refs[i]) }, true)
+		set := sc.enrollWaitSet(len(refs), func(i int) link { return linkOf(refs[i]) }, true)
 		defer set.leave()
 		for range refs {
 			i, err := sc.nextOf(ctx, set)

@@ -7,23 +7,31 @@ import (
 	"fmt"
 	"slices"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // waitSet is a set of awaited refs. It is kept between calls of Wait, so that a call on the
 // remaining refs need not visit each one again.
 type waitSet struct {
-	s       *attachment
-	links   []waitLink
-	nodes   []waitNode
-	w       waiter
-	ready   indexHeap
+	s *attachment
+	// links has the members, in the order of the slice that the set was made from. nodes has, at
+	// the same index, each one's place in the list of waiters of its entry or stream.
+	links []waitLink
+	nodes []waitNode
+	w     waiter
+	// ready has the members that are ready and were not returned yet.
+	ready indexHeap
+	// removed counts the members that were returned. It turns an index of links into one of the
+	// caller's remaining slice.
 	removed fenwick
-	key     waitKey
-	level   level // at which a member is ready
-	inUse   bool
-	left    bool // off all lists
+	// key identifies the slice of pending refs that Wait last returned for this set.
+	key   waitKey
+	level level // at which a member is ready
+	// inUse says that a call is working on the set.
+	inUse bool
+	// left says that leave has taken the set off all lists of waiters.
+	left bool
 }
 
 // waitKey recognizes a slice that Wait returned.
@@ -33,7 +41,8 @@ type waitKey struct {
 	elsewhere bool
 }
 
-// waitLink is one member: an entry or a stream. gone says that it was given out.
+// waitLink is one member of a waitSet: an entry or a stream. gone says that it was returned as
+// ready.
 type waitLink struct {
 	e    *entry
 	st   *streamCore
@@ -43,6 +52,7 @@ type waitLink struct {
 // keptWaits is how many sets a session keeps for the next call.
 const keptWaits = 4
 
+// errChanged means that the caller's slice no longer matches the set that was kept for it.
 var errChanged = errors.New("the slice was changed")
 
 // indexHeap is the indices of members that are ready, lowest first.
@@ -71,7 +81,7 @@ func (h *indexHeap) takeLowest() int32 {
 	return lowest
 }
 
-// fenwick counts the members given out before an index.
+// fenwick is a Fenwick tree that counts, for any index, the members before it that were returned.
 type fenwick []int32
 
 func (f fenwick) add(i int32) {
@@ -111,11 +121,12 @@ func (sc *scope) newWaitSet(n int, linkAt func(int) link, elsewhere bool) (*wait
 		}
 		seen[k] = i
 	}
-	return sc.newRaw(n, linkAt, elsewhere), nil
+	return sc.enrollWaitSet(n, linkAt, elsewhere), nil
 }
 
-// newRaw makes a set and puts it on the lists of its members.
-func (sc *scope) newRaw(n int, linkAt func(int) link, elsewhere bool) *waitSet {
+// enrollWaitSet makes a set without checking the refs, and asks the peer to report those that are not
+// ready.
+func (sc *scope) enrollWaitSet(n int, linkAt func(int) link, elsewhere bool) *waitSet {
 	set := &waitSet{
 		s: sc.s, links: make([]waitLink, n), nodes: make([]waitNode, n), removed: make(fenwick, n), inUse: true,
 	}
@@ -125,7 +136,7 @@ func (sc *scope) newRaw(n int, linkAt func(int) link, elsewhere bool) *waitSet {
 	if elsewhere {
 		mode, set.level = ipc.WantExists, levelExists
 	}
-	var want []words.ObjectID
+	var want []shared.ObjectID
 	sc.s.mu.Lock()
 	for i := range n {
 		l := linkAt(i)
@@ -242,16 +253,17 @@ func (sc *scope) waitFor(
 		verified = true
 		if err = sc.wait(wctx, ipc.BlockWait, &set.w, pollGrace); err != nil && conf.bounded && ctx.Err() == nil &&
 			wctx.Err() != nil {
-			err = errTimeUp
+			err = errWaitTimeout
 		}
 	}
-	if errors.Is(err, errTimeUp) {
+	if errors.Is(err, errWaitTimeout) {
 		err = nil
 	}
 	return set.give(got, linkAt, err)
 }
 
-var errTimeUp = errors.New("time is up")
+// errWaitTimeout marks, inside waitFor, that WithTimeout's time has passed. Wait does not return it.
+var errWaitTimeout = errors.New("time is up")
 
 // give removes members from the set and returns their indices in the caller's slice.
 func (set *waitSet) give(got []int32, linkAt func(int) link, err error) ([]int, error) {
@@ -271,6 +283,7 @@ func (set *waitSet) give(got []int32, linkAt func(int) link, err error) ([]int, 
 	return at, err
 }
 
+// restore puts members that pop has taken back among the ready ones.
 func (set *waitSet) restore(got []int32) {
 	set.s.mu.Lock()
 	for _, i := range got {
@@ -279,6 +292,7 @@ func (set *waitSet) restore(got []int32) {
 	set.s.mu.Unlock()
 }
 
+// is reports whether the member is the object or the stream that l points to.
 func (m *waitLink) is(l link) bool {
 	if l.h != nil {
 		return m.e == l.h.e

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/draining"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -30,12 +30,19 @@ type worker struct {
 	late   *time.Timer  // calls flushResults if the task goroutine does not get to it in time
 
 	// Guarded by s.mu.
-	queue    []queued
-	current  *running
-	actor    *instance // set for good once a constructor has begun
-	classes  map[uint32]*classHere
-	resume   map[words.TaskID]resume
-	saving   *[]*handle // collects the refs in the actor's state while that is encoded
+	//
+	// queue has the tasks that the peer has sent ahead and that have not begun.
+	queue []queued
+	// current is the running task or, in an actor, the task of its constructor. It is nil in an
+	// idle worker.
+	current *running
+	actor   *instance // set for good once a constructor has begun
+	// classes has the functions and options that the peer has defined, by their number.
+	classes map[uint32]*workerClass
+	// resume says, for retried generators that have not begun yet, where they continue.
+	resume map[shared.TaskID]resume
+	saving *[]*handle // collects the refs in the actor's state while that is encoded
+	// shutdown says that the worker takes no new tasks, and ends once its queue is empty.
 	shutdown bool
 	earlier  startMark // processes started before it are not the current task's
 	wakeup   *waiter   // the task goroutine waits for the queue
@@ -43,8 +50,9 @@ type worker struct {
 	ran    atomic.Bool // a task ran since the last time the worker was idle
 	hosted *hosted     // set if the worker runs inside another process
 
-	leaving atomic.Bool   // the session is over, and soon the process
-	cleaned chan struct{} // signalled when the running task ends after that
+	leaving atomic.Bool // the session is over, and soon the process
+	// cleaned is signalled when the running task ends after leaving was set.
+	cleaned chan struct{}
 }
 
 // queued is an Execute frame that was read by a goroutine other than the task goroutine.
@@ -53,17 +61,19 @@ type queued struct {
 	mark  ipc.Mark
 }
 
-// classHere is a class as the worker knows it.
-type classHere struct {
+// workerClass is a function with its options as the peer has defined it, resolved in this program.
+type workerClass struct {
 	class ipc.Class
 	f     *function
-	err   *words.Failure // the program lacks the function
-	run   func(*worker, *running)
+	// err says why tasks of the class cannot run, as when the program lacks the function. f is then
+	// nil.
+	err *shared.Failure
+	run func(*worker, *running)
 }
 
 func newWorker(s *attachment) *worker {
 	w := &worker{
-		s: s, classes: map[uint32]*classHere{}, resume: map[words.TaskID]resume{}, cleaned: make(chan struct{}, 1),
+		s: s, classes: map[uint32]*workerClass{}, resume: map[shared.TaskID]resume{}, cleaned: make(chan struct{}, 1),
 	}
 	w.earlier = markNow()
 	w.late = time.AfterFunc(time.Hour, w.flushResults)
@@ -288,20 +298,22 @@ func (w *worker) handle(t ipc.Type, p []byte) error {
 	return nil
 }
 
-func resolveClass(c ipc.Class) *classHere {
-	k := &classHere{class: c, f: functionNamed(c.Function), run: roleOf(&c.Options).runner()}
+// resolveClass finds the function of c in this program, and checks its role and its signature.
+func resolveClass(c ipc.Class) *workerClass {
+	k := &workerClass{class: c, f: functionNamed(c.Function), run: roleOf(&c.Options).runner()}
 	switch {
 	case k.f == nil:
-		k.err = words.Fail(words.CodeSetup, "the worker's program has no function %q: register it in a package-level "+
-			"variable of a package that the program always imports, not after the start", c.Function)
+		k.err = shared.Fail(shared.CodeSetup, "the worker's program has no function %q: register it in a "+
+			"package-level variable of a package that the program always imports, not after the start", c.Function)
 	case k.f.role != roleOf(&c.Options):
-		k.err = words.Fail(words.CodeSetup, "%s is %s, and was called as %s", c.Function, k.f.role, roleOf(&c.Options))
+		k.err = shared.Fail(shared.CodeSetup, "%s is %s, and was called as %s",
+			c.Function, k.f.role, roleOf(&c.Options))
 		k.f = nil
 	case c.Signature == "":
 		k.f, k.err = k.f.forPython(&c.Options)
 	case k.f.sig != c.Signature:
-		k.err = words.Fail(words.CodeSetup, "function %q has other types in the worker's program (signature %s) than "+
-			"in the driver's (%s): they are different builds", c.Function, k.f.sig, c.Signature)
+		k.err = shared.Fail(shared.CodeSetup, "function %q has other types in the worker's program (signature %s) "+
+			"than in the driver's (%s): they are different builds", c.Function, k.f.sig, c.Signature)
 		k.f = nil
 	}
 	return k
@@ -433,7 +445,8 @@ func (w *worker) leave() {
 // idleGarbage is the heap size above which an idle worker returns memory to the system.
 const idleGarbage = 64 << 20
 
-// idle is called when nothing was read or run for a few milliseconds.
+// idle gives memory back to the system if a worker has run tasks, is idle now, and has a large
+// heap. The watch calls it when nothing has happened for a few milliseconds.
 func (s *attachment) idle() {
 	if s.worker == nil {
 		return

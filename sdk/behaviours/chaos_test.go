@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/peertest"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
@@ -213,7 +213,7 @@ func TestWorkerWritesRubbish(t *testing.T) {
 		"zeros":     make([]byte, 64),
 		"too large": {0xff, 0xff, 0xff, 0xff, 1, 2, 3},
 		"text":      []byte(strings.Repeat("GET / HTTP/1.1\r\n", 100)),
-		"no task":   ipc.AppendResult(nil, &ipc.Result{Task: words.NewTaskID(words.NewJobID(), 7, 7), Award: 3}),
+		"no task":   ipc.AppendResult(nil, &ipc.Result{Task: shared.NewTaskID(shared.NewJobID(), 7, 7), Award: 3}),
 	} {
 		t.Run(name, func(t *testing.T) {
 			bad := rubbish.Options(raygo.MaxRetries(0)).Remote(ctx, junk)
@@ -255,9 +255,9 @@ func TestDriverThatDoesNotRead(t *testing.T) {
 	t.Cleanup(func() { _ = arena.Close() })
 	const objects, rounds, size = 100, 30, 90 << 10
 	value := ipc.Value{Kind: ipc.ValueInline, Bytes: bytes.Repeat([]byte{7}, size)}
-	var ids []words.ObjectID
+	var ids []shared.ObjectID
 	for i := range objects {
-		ids = append(ids, words.NewTaskID(w.Job, w.Proc, uint32(i+1)).Object(0))
+		ids = append(ids, shared.NewTaskID(w.Job, w.Proc, uint32(i+1)).Object(0))
 	}
 	err = conn.Send(func(b []byte) []byte {
 		for _, id := range ids {

@@ -14,6 +14,8 @@ const most = 5
 // arity is what the template needs to know of a number of parameters.
 type arity struct{ N int }
 
+// each writes form once for each parameter, separated by join. In form, $T is the parameter's type,
+// $v its variable and $i its index.
 func (a arity) each(join, form string) string {
 	var parts []string
 	for i := range a.N {

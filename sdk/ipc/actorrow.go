@@ -16,7 +16,7 @@ const (
 type ActorRow struct {
 	ActorID   string `cbor:"1,keyasint" json:"actor_id"`
 	ClassName string `cbor:"2,keyasint" json:"class_name"`
-	// DEPENDENCIES_UNREADY, PENDING_CREATION, ALIVE, RESTARTING, DEAD
+	// State is DEPENDENCIES_UNREADY, PENDING_CREATION, ALIVE, RESTARTING or DEAD.
 	State      string             `cbor:"3,keyasint" json:"state"`
 	JobID      string             `cbor:"4,keyasint" json:"job_id"`
 	Name       string             `cbor:"5,keyasint,omitempty" json:"name"`
@@ -36,6 +36,8 @@ type ActorRow struct {
 	// Selector is as in Demand.
 	Selector string `cbor:"19,keyasint,omitempty" json:"label_selector,omitempty"`
 
+	// CheckpointTime and CheckpointBytes are the time and the size of the actor's latest
+	// checkpoint.
 	CheckpointTime  time.Time `cbor:"30,keyasint,omitempty" json:"checkpoint_time,omitzero"`
 	CheckpointBytes int64     `cbor:"31,keyasint,omitempty" json:"checkpoint_bytes,omitempty"`
 }

@@ -288,6 +288,7 @@ func (n *Conn) tryWrite(b []byte) (sent int, err error) {
 	return n.sock.WriteSome(b)
 }
 
+// wake has writeLoop send what is in out.
 func (n *Conn) wake() {
 	select {
 	case n.kick <- struct{}{}:

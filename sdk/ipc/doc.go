@@ -67,10 +67,10 @@
 // value when it is at most PushLimit bytes or was asked for by Want, with
 // ValueElsewhere otherwise.
 //
-// A worker may be sent several tasks of one class ahead; it runs them one at a
-// time in order. Recall asks it to give back those that it has not begun, and it
-// answers Returned. Every Execute has an award number. A Result, Yield or Returned
-// whose award is not the current one is ignored.
+// A worker may be sent several tasks of one class ahead; it runs them one at a time in order.
+// Recall asks it to give back those that it has not begun, and it answers Returned. Every Execute
+// has an award, a number that identifies this placement of the task on a worker. A Result, Yield or
+// Returned whose award is not the current one is ignored.
 //
 // When a worker dies, the peer blames its first task without a Result. So a worker
 // must not begin a task while a crash could lose the last Result. It can send that

@@ -114,6 +114,7 @@ type cursor struct {
 	err error
 }
 
+// take consumes the next n bytes. It returns nil, and sets err, if there are fewer.
 func (c *cursor) take(n int) []byte {
 	if c.err != nil {
 		return nil
@@ -148,6 +149,7 @@ func (c *cursor) u64() uint64 {
 	return 0
 }
 
+// bytes reads a uint32 length and that many bytes. They point into the payload.
 func (c *cursor) bytes() []byte { return c.take(int(c.u32())) }
 
 func (c *cursor) task() (t raygo.TaskID) {

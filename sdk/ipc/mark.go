@@ -11,7 +11,8 @@ import (
 //
 //	task (20) · award uint32 · arg uint8
 type Mark struct {
-	Task  raygo.TaskID
+	Task raygo.TaskID
+	// Award identifies the placement of the task that the mark is about: see Execute.
 	Award uint32
 	// Arg is the BlockKind in Blocked. In Stop it is 1 if the stop is forced, so that the worker
 	// need not answer.
@@ -85,6 +86,7 @@ func AppendUnblocked(b []byte, m Mark) []byte { return AppendMark(b, TypeUnblock
 //
 //	request uint32 · task (20) · flags uint8 (1 force, 2 recursive)
 type CancelRequest struct {
+	// Request is a number of the sender's choice, which the Cancelled frame repeats.
 	Request   uint32
 	Task      raygo.TaskID
 	Force     bool

@@ -40,7 +40,8 @@ type Arg struct {
 // where arguments is count uint8, then each: kind uint8 and its layout, then
 // the refs nested in inline bytes as a counted list.
 type Submit struct {
-	Task  raygo.TaskID
+	Task raygo.TaskID
+	// Class is the number under which a Class frame has defined the function and its options.
 	Class uint32
 
 	// Parent is the task that makes the call. It is zero in a driver.
@@ -172,12 +173,17 @@ func ParseArgs(raw []byte) (a Args, err error) {
 //	task (20) · attempt uint32 · award uint32 · class uint32 · arguments ·
 //	count uint32 · count × (object ID (24) · value)
 type Execute struct {
-	Task    raygo.TaskID
+	Task raygo.TaskID
+	// Attempt numbers the runs of the task, from 0.
 	Attempt uint32
-	Award   uint32
-	Class   uint32
-	Args    Args
-	Values  []Resolved
+	// Award identifies this placement of the task. The worker repeats it in its frames about the
+	// task, so that the peer can ignore those about an earlier placement.
+	Award uint32
+	// Class is the number under which a Class frame has defined the function and its options.
+	Class uint32
+	Args  Args
+	// Values has the values of the objects that the task is given.
+	Values []Resolved
 }
 
 // Resolved is an object with its value.
@@ -244,7 +250,8 @@ const (
 //	task (20) · award uint32 · status uint8 · run uint64 (nanoseconds) · items uint32 ·
 //	count uint32 · count × (index uint32 · value · nested refs, a counted list)
 type Result struct {
-	Task     raygo.TaskID
+	Task raygo.TaskID
+	// Award repeats that of the Execute.
 	Award    uint32
 	Status   Status
 	RunNanos uint64
@@ -257,6 +264,7 @@ type Result struct {
 
 // Outcome is one result of a task with the refs inside it.
 type Outcome struct {
+	// Index is the index of the result among the task's objects.
 	Index  uint32
 	Value  Value
 	Nested []raygo.ObjectID
@@ -317,7 +325,8 @@ func (r *Result) Parse(p []byte) error {
 //
 //	task (20) · award uint32 · outcome (as in Result)
 type Yield struct {
-	Task    raygo.TaskID
+	Task raygo.TaskID
+	// Award repeats that of the Execute.
 	Award   uint32
 	Outcome Outcome
 }

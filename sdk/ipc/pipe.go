@@ -39,11 +39,14 @@ type pipe struct {
 // way is one direction: bytes that were written and not yet read, and the
 // descriptors that go with them.
 type way struct {
-	buf     []byte
-	oob     []byte
+	buf []byte
+	// oob is the control message with the descriptors that the reader has not taken yet.
+	oob []byte
+	// closed says that the writing end has closed.
 	closed  bool
 	expired bool // a read deadline has passed
-	timer   *time.Timer
+	// timer sets expired at the read deadline. It is nil if none is ahead.
+	timer *time.Timer
 }
 
 // pipeEnd is one side of a pipe.

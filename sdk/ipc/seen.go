@@ -176,7 +176,8 @@ type Stream struct {
 // Lane has the bars of one worker, or the transfers to one peer.
 type Lane struct {
 	PeerID string `cbor:"1,keyasint" json:"peer_id"`
-	// 0 for transfers; below 0 for a worker of a lost peer, whose process is not known
+	// PID is the worker's process ID. It is 0 for transfers, and negative for a worker of a lost
+	// peer, whose process is not known.
 	PID  int   `cbor:"2,keyasint,omitempty" json:"pid"`
 	Bars []Bar `cbor:"3,keyasint" json:"bars"`
 }

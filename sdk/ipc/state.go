@@ -70,7 +70,8 @@ type TaskRow struct {
 // ObjectRow is one object.
 type ObjectRow struct {
 	ObjectID string `cbor:"1,keyasint" json:"object_id"`
-	// PENDING, INLINE, IN_MEMORY, SPILLED, FAILED; RELEASED of a task's argument that is gone
+	// State is PENDING, INLINE, IN_MEMORY, SPILLED or FAILED, or RELEASED for a task's argument
+	// that is gone.
 	State  string `cbor:"2,keyasint" json:"state"`
 	Size   int64  `cbor:"3,keyasint" json:"size"`
 	CID    string `cbor:"4,keyasint,omitempty" json:"cid"`
@@ -95,7 +96,7 @@ type ObjectRow struct {
 type NodeRow struct {
 	PeerID string `cbor:"1,keyasint" json:"peer_id"`
 	Alive  bool   `cbor:"2,keyasint" json:"alive"`
-	// ALIVE, DRAINING, SUSPECTED, UNREACHABLE, DEAD, LEFT, EXPELLED
+	// State is ALIVE, DRAINING, SUSPECTED, UNREACHABLE, DEAD, LEFT or EXPELLED.
 	State    string             `cbor:"3,keyasint" json:"state"`
 	Addrs    []string           `cbor:"4,keyasint,omitempty" json:"addrs"`
 	Total    map[string]float64 `cbor:"5,keyasint" json:"resources_total"`
@@ -171,7 +172,7 @@ type StoreUsage struct {
 	MostJob   string `cbor:"9,keyasint,omitempty" json:"most_job,omitempty"`
 	MostBytes int64  `cbor:"10,keyasint,omitempty" json:"most_bytes,omitempty"`
 
-	// bytes of free memory that is kept a while for the next objects
+	// Retained is the bytes of free memory that are kept a while for the next objects.
 	Retained int64 `cbor:"11,keyasint,omitempty" json:"retained"`
 }
 
@@ -231,9 +232,9 @@ type JobRow struct {
 	PeerID   string    `cbor:"12,keyasint" json:"peer_id"` // the owner
 	// Followers have copies of the job's log. One takes over if the owner dies.
 	Followers []string `cbor:"13,keyasint,omitempty" json:"followers,omitempty"`
-	// why it failed, was stopped, or is held back
+	// Reason says why the job failed, was stopped, or is held back.
 	Reason string `cbor:"14,keyasint,omitempty" json:"reason,omitempty"`
-	// who submitted it: a peer, or "user NAME"
+	// BelongsTo says who submitted the job: a peer, or "user NAME".
 	BelongsTo string `cbor:"15,keyasint,omitempty" json:"belongs_to"`
 	// Stopped counts the failed tasks that were unfinished when the job ended.
 	Stopped int `cbor:"17,keyasint,omitempty" json:"stopped"`
@@ -341,7 +342,8 @@ type LogChunk struct {
 // LogSource says who wrote a run of consecutive lines, and when the run began.
 type LogSource struct {
 	Lines int `cbor:"1,keyasint" json:"lines"`
-	// "" between tasks, or before the peer was started
+	// Function is the function that wrote the lines. It is "" for lines written between tasks, or
+	// before the peer was started.
 	Function string    `cbor:"2,keyasint,omitempty" json:"func_name"`
 	PID      int       `cbor:"3,keyasint,omitempty" json:"worker_pid"`
 	Peer     string    `cbor:"4,keyasint" json:"peer_id"`
@@ -436,7 +438,7 @@ type HTTPAccess struct {
 	Addr  string `cbor:"1,keyasint" json:"addr"`
 	Token string `cbor:"2,keyasint" json:"token"`
 	File  string `cbor:"3,keyasint" json:"token_file"`
-	// address of the page, for a browser of this machine
+	// Page is the address of the dashboard, for a browser on this machine.
 	Page string `cbor:"4,keyasint,omitempty" json:"page,omitempty"`
 }
 

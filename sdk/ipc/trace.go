@@ -26,6 +26,7 @@ func AppendSpan(b []byte, c *SpanContext) []byte {
 	return append(b, 0)
 }
 
+// hasSpan reports whether an argument section begins with a span context.
 func hasSpan(raw []byte) bool {
 	return len(raw) >= 2+spanLen && raw[0] > 0 && ArgKind(raw[1]) == ArgSpan
 }

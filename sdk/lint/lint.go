@@ -152,6 +152,7 @@ func inTurn(body *ast.BlockStmt, f func(ast.Node)) {
 	})
 }
 
+// functionBodies returns the bodies of the functions that the package declares.
 func functionBodies(pass *analysis.Pass) map[types.Object]*ast.BlockStmt {
 	m := map[types.Object]*ast.BlockStmt{}
 	for _, file := range pass.Files {
@@ -191,6 +192,7 @@ func callee(pass *analysis.Pass, call *ast.CallExpr) *types.Func {
 	return f
 }
 
+// isSDK reports whether call is of the SDK's package-level function with that name.
 func isSDK(pass *analysis.Pass, call *ast.CallExpr, name string) bool {
 	f := callee(pass, call)
 	return f != nil && f.Name() == name && f.Signature().Recv() == nil

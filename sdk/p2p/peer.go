@@ -16,8 +16,9 @@ type Peer struct {
 	ready node.Ready
 	stop  context.CancelFunc
 	done  chan struct{} // closed when the peer has ended
-	err   error         // how; read after done
-	once  sync.Once
+	// err is what the peer ended with. It may be read only after done is closed.
+	err  error
+	once sync.Once
 }
 
 // Start runs a peer inside this process, and returns when programs can connect to it. ctx limits
@@ -55,6 +56,7 @@ func advice(c node.Config, err error) string {
 		"ClusterKeyFile) or an invite or token (--join, $RAYGO_JOIN, Join)"
 }
 
+// start runs a peer with c in a goroutine, and waits until it is ready, has ended, or ctx ends.
 func start(ctx context.Context, c node.Config) (*Peer, error) {
 	n, err := node.New(c)
 	if err != nil {
@@ -78,6 +80,8 @@ func start(ctx context.Context, c node.Config) (*Peer, error) {
 	}
 }
 
+// errNotServed returns the error for a peer that ended before it was ready without giving one. It
+// is nil if err is not.
 func errNotServed(err error) error {
 	if err != nil {
 		return nil
