@@ -17,6 +17,8 @@ type allocWait struct {
 	id   raygo.ObjectID
 	size uint64
 	job  *job
+	// done is closed when the wait is over. Then either got is the new object, or err says why
+	// there is none.
 	done chan struct{}
 	got  *entry
 	err  error
@@ -74,6 +76,7 @@ func (s *Store) Back(id raygo.ObjectID) error {
 	return allocate(arena, ext, unix.FALLOC_FL_KEEP_SIZE)
 }
 
+// alloc queues a request for room and waits for it, until ctx ends or PutWait has passed.
 func (s *Store) alloc(ctx context.Context, id raygo.ObjectID, size uint64) (*entry, error) {
 	w, err := s.enqueueAlloc(id, size)
 	if err != nil {
@@ -97,6 +100,7 @@ func (s *Store) alloc(ctx context.Context, id raygo.ObjectID, size uint64) (*ent
 	return w.got, w.err
 }
 
+// enqueueAlloc adds a request to its job's queue, and grants it at once if there is room.
 func (s *Store) enqueueAlloc(id raygo.ObjectID, size uint64) (*allocWait, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -122,6 +126,7 @@ func (s *Store) enqueueAlloc(id raygo.ObjectID, size uint64) (*allocWait, error)
 	return w, nil
 }
 
+// existsError returns the ErrExists for an ID that e has already.
 func existsError(e *entry) error {
 	if e.deleted {
 		return fmt.Errorf("%w: it was deleted, but %d readers still have it", ErrExists, e.pins)
@@ -177,6 +182,8 @@ func (s *Store) Seal(id raygo.ObjectID) error {
 	return nil
 }
 
+// seal makes a written object evictable and has it hashed, or removes it if it was deleted
+// meanwhile. mu is held.
 func (s *Store) seal(e *entry) {
 	s.table.endWriting(e)
 	if e.deleted {

@@ -28,6 +28,7 @@ func punch(f *os.File, e Extent) error {
 	return allocate(f, e, unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE)
 }
 
+// allocate calls fallocate with mode on a range of f, again if it is interrupted.
 func allocate(f *os.File, e Extent, mode uint32) error {
 	conn, err := f.SyscallConn()
 	if err != nil {

@@ -39,6 +39,7 @@ func ManifestOf(r io.ReaderAt, size int64) (Manifest, error) {
 // node/procs lowers it while the process is idle.
 var hashers = runtime.GOMAXPROCS(0)
 
+// manifestOf is ManifestOf with at most so many goroutines.
 func manifestOf(r io.ReaderAt, size int64, workers int) (Manifest, error) {
 	if size < 0 || uint64(size) > MaxBlocks*BlockSize {
 		return Manifest{}, fmt.Errorf("hash %d bytes: the largest object has %d", size, uint64(MaxBlocks*BlockSize))
@@ -81,6 +82,7 @@ func (m *Manifest) hashParallel(r io.ReaderAt, workers int) error {
 	return errors.Join(errs...)
 }
 
+// hashBlock reads block i of r into buf, and stores its digest in m.
 func (m *Manifest) hashBlock(r io.ReaderAt, i int, buf []byte) error {
 	b := buf[:m.blockLen(i)]
 	if n, err := r.ReadAt(b, int64(i)*BlockSize); n < len(b) {
@@ -101,6 +103,7 @@ func digestCID(codec uint64, digest [sha256.Size]byte) cid.Cid {
 	return cid.NewCidV1(codec, h)
 }
 
+// blocks pools buffers of BlockSize bytes.
 var blocks = sync.Pool{New: func() any { b := make([]byte, BlockSize); return &b }}
 
 func takeBlock() *[]byte  { return blocks.Get().(*[]byte) }

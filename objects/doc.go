@@ -30,13 +30,13 @@
 // when the limit is reached, after they have been idle, and when the job closes.
 //
 // A request that has to wait for room must first be admitted. That happens when it fits beside the
-// memory that cannot be evicted: objects being written, pinned objects, bytes promised to earlier
-// requests and, without a disk, objects that no other peer has. An admitted request is promised its
-// bytes. Eviction alone can free them, so admitted requests never deadlock. Each job has its own
-// queue, and the job that holds least goes first. Without a disk, a job may hold seven times what
-// it leaves free. A Pin is admitted as a whole and holds nothing until then, so waiting Pins do not
-// evict each other's objects. Writers go before Pins, because they are running tasks that will
-// release their own pins when they finish.
+// committed memory, which cannot be evicted: objects being written, pinned objects, bytes promised
+// to earlier requests and, without a disk, objects that no other peer has. An admitted request is
+// promised its bytes. Eviction alone can free them, so admitted requests never deadlock. Each job
+// has its own queue, and the job that holds least goes first. Without a disk, a job may hold seven
+// times what it leaves free. A Pin is admitted as a whole and holds nothing until then, so waiting
+// Pins do not evict each other's objects. Writers go before Pins, because they are running tasks
+// that will release their own pins when they finish.
 //
 // The fastest way to fill a range depends on its pages. If the writer has already mapped and
 // touched them, it should copy through that mapping. Otherwise pwrite is faster: 2.8 GB/s into

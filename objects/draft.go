@@ -65,6 +65,7 @@ func (s *Store) Keep(id raygo.ObjectID) bool {
 	return e != nil
 }
 
+// keep is Keep for an entry. mu is held.
 func (s *Store) keep(e *entry) {
 	e.copied = false
 	s.table.recount(e)

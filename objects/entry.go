@@ -44,19 +44,31 @@ type Info struct {
 
 // entry is one object. Store.mu guards it.
 type entry struct {
-	id      raygo.ObjectID
-	job     *job
-	size    uint64
-	ext     Extent // whole pages; Size 0 when it has no range
-	state   State
-	pins    int
-	busy    int  // uses by the store itself: hashing, spilling, reading, restoring
-	deleted bool // removed once it is not pinned, busy or being written
-	copied  bool // another peer has it too: dropped, never spilled
-	fixed   bool // counted in committed: see recount
-	damaged bool // its only copy is on disk and failed verification
-	written bool // a complete draft, which may be spilled
-	cold    bool // its range was not touched before it was handed out
+	id   raygo.ObjectID
+	job  *job
+	size uint64
+	// ext is the object's range of the arena, in whole pages. Its Size is 0 while the object has
+	// none.
+	ext   Extent
+	state State
+	// pins counts the callers' pins. While there are any, the object is not evicted.
+	pins int
+	// busy counts the store's own uses: hashing, spilling, reading and restoring. While there are
+	// any, the object is neither evicted nor removed.
+	busy int
+	// deleted says that the entry is to be removed once it is not pinned, busy or being written.
+	deleted bool
+	// copied says that this is a copy of another peer's object. Eviction drops it instead of
+	// spilling it.
+	copied bool
+	// unevictable says that the object cannot be evicted, and is counted in table.committed: see recount.
+	unevictable bool
+	// damaged says that the object's only copy is on disk, and has failed verification.
+	damaged bool
+	// written marks a complete draft that is not sealed yet. It may be spilled.
+	written bool
+	// cold says that the pages of the object's first range were untouched when it was allocated.
+	cold bool
 
 	manifest *Manifest     // nil until hashed
 	name     string        // the manifest's CID; empty until somebody asked for it
@@ -75,7 +87,8 @@ func (e *entry) pages() int64 { return int64(roundUp(e.size)) }
 // extent is the object's range with its exact size.
 func (e *entry) extent() Extent { return Extent{e.ext.Offset, e.size} }
 
-// hold keeps an entry's bytes where they are while the store itself uses them.
+// hold keeps an entry's bytes where they are while the store itself uses them. room.letGo ends
+// that.
 func (e *entry) hold() {
 	e.busy++
 	e.job.busy++
@@ -89,8 +102,9 @@ type location struct {
 
 // job is one job's arena and objects. Store.mu guards it.
 type job struct {
-	id      raygo.JobID
-	arena   *os.File
+	id    raygo.JobID
+	arena *os.File
+	// window is this process's own mapping of the arena.
 	window  window
 	ranges  *ranges
 	entries map[raygo.ObjectID]*entry
@@ -101,11 +115,14 @@ type job struct {
 	// for the whole period, so the next trim returns it to the system.
 	idle uint64
 
+	// closed says that CloseJob was called. The arena is freed once busy is 0.
 	closed bool
 
-	committed int64 // its part of table.committed
-	allocs    []*allocWait
-	pins      []*pinWait // allocs and pins wait to be admitted, in order of arrival
+	// committed is this job's part of table.committed, in bytes.
+	committed int64
+	// allocs and pins are the job's calls that wait to be admitted, in order of arrival.
+	allocs []*allocWait
+	pins   []*pinWait
 }
 
 // entryList is a list of sealed, unpinned objects in memory, least recently used first.

@@ -76,6 +76,8 @@ func (h *hasher) begin(e *entry) bool {
 	return true
 }
 
+// end records the result of a hash that begin has started, and wakes those who wait for it. It
+// takes mu.
 func (h *hasher) end(e *entry, m Manifest, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -31,6 +31,7 @@ const (
 	linkLen  = len(linkHead) + sha256.Size
 )
 
+// blocksOf returns how many blocks an object of that size has. An empty object has one.
 func blocksOf(size uint64) int {
 	return max(1, int((size+BlockSize-1)/BlockSize))
 }

@@ -5,7 +5,9 @@ import "slices"
 // memory hands out ranges of the jobs' arenas and counts what they cost, in bytes of whole pages.
 // It does no I/O. Callers hold the store's mutex.
 type memory struct {
-	used     int64  // touched pages: live, retained or being punched; at most Config.Limit
+	// used counts the touched pages: those of objects, the retained ones, and those being punched.
+	// It is at most table.ceiling.
+	used     int64
 	retained int64  // free ranges whose pages have been touched
 	punching int64  // part of used that is being given back now
 	punched  int64  // given back so far

@@ -10,13 +10,15 @@ import (
 
 // pinWait is a Pin that waits. Store.mu guards it until done is closed.
 type pinWait struct {
-	job      *job // of the first of ids
-	ids      []raygo.ObjectID
+	job *job // of the first of ids
+	ids []raygo.ObjectID
+	// admitted is closed when the Pin has been promised its memory.
 	admitted chan struct{}
 	pinned   []*entry // set on admission, in the order of ids
-	left     int      // restores that have not ended
-	done     chan struct{}
-	err      error
+	// left counts the objects whose restore has not ended. The Pin succeeds at 0.
+	left int
+	done chan struct{}
+	err  error
 }
 
 // TryPin pins all of the objects or none. It reports false if it would have to wait.
@@ -26,11 +28,12 @@ func (s *Store) TryPin(ids []raygo.ObjectID) ([]Extent, bool) {
 	return s.tryPin(ids)
 }
 
+// tryPin is TryPin with mu held.
 func (s *Store) tryPin(ids []raygo.ObjectID) ([]Extent, bool) {
 	out := make([]Extent, len(ids))
 	for i, id := range ids {
 		e := s.table.find(id)
-		if e == nil || e.state != InMemory || (!e.fixed && e.pages() > s.table.left(e.job)) {
+		if e == nil || e.state != InMemory || (!e.unevictable && e.pages() > s.table.left(e.job)) {
 			for _, done := range ids[:i] {
 				s.room.unpin(s.table.find(done))
 			}
@@ -57,6 +60,8 @@ func (s *Store) Pin(ctx context.Context, ids []raygo.ObjectID) ([]Extent, error)
 	return out, nil
 }
 
+// enqueuePin pins the objects at once and returns their extents, or else queues the Pin and returns
+// that.
 func (s *Store) enqueuePin(ids []raygo.ObjectID) (*pinWait, []Extent, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,6 +91,8 @@ func (s *Store) enqueuePin(ids []raygo.ObjectID) (*pinWait, []Extent, error) {
 	return w, nil, nil
 }
 
+// waitPin waits for a queued Pin. Only ctx limits the wait for admission. After that, the Pin fails
+// if an object still has no range after PutWait.
 func (s *Store) waitPin(ctx context.Context, w *pinWait) ([]Extent, error) {
 	admitted, timeout := w.admitted, (<-chan time.Time)(nil)
 	for {

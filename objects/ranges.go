@@ -14,7 +14,7 @@ type Extent struct{ Offset, Size uint64 }
 // touched, so it costs memory and no page fault; or cold, which costs nothing.
 type ranges struct {
 	warm, cold freeSet
-	held       uint64
+	held       uint64 // bytes
 }
 
 func newRanges(size uint64) *ranges {
@@ -69,7 +69,7 @@ func (r *ranges) used() uint64 { return r.held + r.warm.total }
 // freeSet is a set of free ranges, neighbours merged, found by size in constant
 // time: ranges are binned by the two leading bits of their number of pages.
 type freeSet struct {
-	total   uint64
+	total   uint64 // bytes
 	byStart map[uint64]*freeRange
 	byEnd   map[uint64]*freeRange
 	bins    [128]*freeRange // heads of doubly linked lists
@@ -128,6 +128,7 @@ func (s *freeSet) searchAll(bin int, n uint64) *freeRange {
 	return nil
 }
 
+// smallestFrom returns a range from the first bin, counting from bin, that is not empty, or nil.
 func (s *freeSet) smallestFrom(bin int) *freeRange {
 	for w := bin / 64; w < len(s.filled); w++ {
 		word := s.filled[w]

@@ -43,6 +43,7 @@ func (sp *spiller) restore(e *entry) {
 	sp.room.letGo(e)
 }
 
+// readBack copies a spilled object into its range of the arena, and verifies each block.
 func (sp *spiller) readBack(e *entry) error {
 	buf := takeBlock()
 	defer giveBlock(buf)
@@ -131,6 +132,7 @@ func (s *Store) Read(ctx context.Context, id raygo.ObjectID, off int64, p []byte
 	return n, nil
 }
 
+// readDisk fills p from a spilled object, starting at off. It reads and verifies whole blocks.
 func (sp *spiller) readDisk(ctx context.Context, e *entry, off int64, p []byte) (int, error) {
 	buf := takeBlock()
 	defer giveBlock(buf)

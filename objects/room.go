@@ -14,18 +14,24 @@ type room struct {
 	files *spillFiles
 	table *table
 
-	waiting  []*job   // jobs with calls that wait to be admitted
-	claims   []claim  // admitted, each for one range, in order
-	promised int64    // bytes of all claims; counted in table.committed too
-	restores []*entry // have their range and wait for an I/O worker
+	waiting []*job // jobs with calls that wait to be admitted
+	// claims has the admitted requests that still lack their range, in the order in which they get
+	// one.
+	claims   []claim
+	promised int64 // bytes of all claims; counted in table.committed too
+	// restores has the spilled objects that have got a range, and wait for an I/O worker to read
+	// them back.
+	restores []*entry
 }
 
-// claim is an admitted request for one range: for an Alloc or for a restore.
+// claim is a request for one range that has been admitted, and so is promised its bytes. It is for
+// an Alloc or for a restore: exactly one field is set.
 type claim struct {
 	alloc   *allocWait
 	restore *entry
 }
 
+// pages returns the size of the range in bytes, rounded up to whole pages.
 func (c claim) pages() int64 {
 	if c.alloc != nil {
 		return int64(roundUp(c.alloc.size))
@@ -90,6 +96,7 @@ func (r *room) least(may func(*job) bool) *job {
 	return found
 }
 
+// allocFits reports whether the job's first waiting Alloc can be admitted.
 func (r *room) allocFits(j *job) bool {
 	return len(j.allocs) > 0 && r.table.fits(j, int64(roundUp(j.allocs[0].size)))
 }
@@ -103,6 +110,8 @@ func (r *room) pinFits(j *job) bool {
 	return err != nil || fresh == 0 || fresh <= r.table.left(j)
 }
 
+// admitAlloc promises the job's first waiting Alloc its bytes, or fails it if its ID is in use by
+// now.
 func (r *room) admitAlloc(j *job) {
 	w := j.allocs[0]
 	j.allocs = slices.Delete(j.allocs, 0, 1)
@@ -140,7 +149,8 @@ func (r *room) admitPin(w *pinWait) {
 	}
 }
 
-// grant gives a claim its range if there is one.
+// grant gives a claim its range. It reports false if none is free yet, and the claim has to stay
+// queued.
 func (r *room) grant(c claim) bool {
 	n := uint64(c.pages())
 	j := c.job()
@@ -179,11 +189,11 @@ func (r *room) queue(j *job) {
 	}
 }
 
-// mayWait reports whether a job may queue one more call. its counts the job's waiting calls, and
-// all those of every job.
+// mayWait reports whether a job may queue one more call. its is the number of that job's waiting
+// calls, and all the number for all jobs.
 func (r *room) mayWait(its, all int) bool {
 	left := r.cfg.MaxWaiting - all
-	return left > 0 && its < mostOfRest*left
+	return left > 0 && its < shareOfFree*left
 }
 
 // waits counts the calls that wait to be admitted.
@@ -213,6 +223,7 @@ func (r *room) evict() bool {
 	return true
 }
 
+// letGo undoes entry.hold, and removes the entry if it was deleted and this was its last use.
 func (r *room) letGo(e *entry) {
 	e.busy--
 	e.job.busy--
@@ -220,6 +231,8 @@ func (r *room) letGo(e *entry) {
 	r.advance()
 }
 
+// unpin drops one pin. After the last, the object becomes evictable, or is removed if it was
+// deleted. A restore that has no range yet is cancelled.
 func (r *room) unpin(e *entry) {
 	e.pins--
 	if e.pins > 0 {

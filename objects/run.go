@@ -59,6 +59,7 @@ func (s *Store) unused(j *job) bool {
 	return j.busy == 0
 }
 
+// removeAll closes all arenas and removes all spill files, once the workers have ended.
 func (s *Store) removeAll() error {
 	s.mu.Lock()
 	files := map[*spillFile]bool{}
@@ -207,6 +208,7 @@ func (s *Store) trimLoop(ctx context.Context) {
 	}
 }
 
+// trim returns to the system each job's retained memory that has gone unused since the last trim.
 func (s *Store) trim(ctx context.Context) {
 	s.mu.Lock()
 	jobs := make([]*job, 0, len(s.table.jobs))

@@ -10,7 +10,8 @@ import (
 // Callers of place, drop and dropPart hold mu; callers of the other methods do not.
 type spillFiles struct {
 	*shared
-	trash    []trash // waits for an I/O worker
+	trash []trash // waits for an I/O worker
+	// nextFile is the number in the name of the last file that was made.
 	nextFile uint64
 	count    int   // files that exist
 	removed  int64 // files removed so far
@@ -24,6 +25,7 @@ type spillFile struct {
 	size int64
 	live int // objects in it, those being written included
 
+	// closing closes the file only once, and failed keeps the error of that.
 	closing sync.Once
 	failed  error
 }
@@ -40,6 +42,7 @@ type trash struct {
 	whole  bool
 }
 
+// checkDisk fails with ErrOutOfDisk if the disk is filled up to DiskHigh.
 func (sf *spillFiles) checkDisk() error {
 	used, err := sf.disk.used()
 	if err == nil && used >= sf.cfg.DiskHigh {
@@ -70,6 +73,8 @@ func (sf *spillFiles) reserve(e *entry) (*spillFile, int64, error) {
 	return f, sf.place(e, f), nil
 }
 
+// place reserves room for e at the end of f, and returns its offset. A full file takes no more
+// objects.
 func (sf *spillFiles) place(e *entry, f *spillFile) int64 {
 	off := f.size
 	f.size += e.pages()
@@ -101,6 +106,8 @@ func (sf *spillFiles) drop(e *entry) {
 	sf.dropPart(e.job, f, t)
 }
 
+// dropPart notes that f holds one object less, and queues t for an I/O worker to discard. If that
+// was the last object, it queues the whole file instead.
 func (sf *spillFiles) dropPart(j *job, f *spillFile, t trash) {
 	f.live--
 	if f.live == 0 {
@@ -115,6 +122,7 @@ func (sf *spillFiles) dropPart(j *job, f *spillFile, t trash) {
 	}
 }
 
+// emptyTrash frees the disk space of parts, and removes the files that are trash as a whole.
 func (sf *spillFiles) emptyTrash(parts []trash) {
 	var removed int
 	for _, t := range parts {

@@ -95,6 +95,7 @@ func removeStale(parent string, names lockdir.Names) error {
 	return nil
 }
 
+// lockDir locks a directory without waiting. The lock lasts until the returned file is closed.
 func lockDir(path string) (*os.File, error) {
 	f, err := os.Open(path)
 	if err != nil {

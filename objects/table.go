@@ -15,7 +15,7 @@ type table struct {
 
 	jobs map[raygo.JobID]*job
 
-	// committed counts the bytes that eviction cannot free: those of the entries that are fixed (see
+	// committed counts the bytes that eviction cannot free: those of the unevictable entries (see
 	// recount), and those promised to admitted requests. left says how far it may grow. pinned and
 	// writing count the bytes of the objects in those states. All three count whole pages.
 	committed int64
@@ -31,7 +31,7 @@ type table struct {
 	hashed  int64            // objects hashed so far
 }
 
-// find returns a live entry.
+// find returns an object's entry, or nil if there is none or it is deleted.
 func (t *table) find(id raygo.ObjectID) *entry {
 	if j := t.jobs[id.Job()]; j != nil {
 		if e := j.entries[id]; e != nil && !e.deleted {
@@ -107,7 +107,7 @@ func (t *table) sizeOf(ids []raygo.ObjectID) (fresh, total int64, err error) {
 			return 0, 0, fmt.Errorf("object %s: %w", id, ErrNotFound)
 		case e.state == Writing:
 			return 0, 0, fmt.Errorf("object %s: %w", id, ErrNotSealed)
-		case !e.fixed:
+		case !e.unevictable:
 			fresh += e.pages()
 		}
 		total += e.pages()
@@ -118,12 +118,13 @@ func (t *table) sizeOf(ids []raygo.ObjectID) (fresh, total int64, err error) {
 // addWriting makes the entry of an object that is about to be written. The caller has already counted its
 // bytes in committed, and allocated its range.
 func (t *table) addWriting(j *job, id raygo.ObjectID, size uint64, ext Extent, cold bool) *entry {
-	e := &entry{id: id, job: j, size: size, ext: ext, state: Writing, cold: cold, fixed: true}
+	e := &entry{id: id, job: j, size: size, ext: ext, state: Writing, cold: cold, unevictable: true}
 	j.entries[id] = e
 	t.writing += e.pages()
 	return e
 }
 
+// endWriting moves an entry from the state Writing to InMemory.
 func (t *table) endWriting(e *entry) {
 	e.state = InMemory
 	t.writing -= e.pages()
@@ -186,7 +187,7 @@ func (t *table) reap(e *entry) {
 // forget ends an entry whose job is closed, without giving back its range: that
 // goes with the arena.
 func (t *table) forget(e *entry) {
-	if e.fixed {
+	if e.unevictable {
 		t.commit(e.job, -e.pages())
 	}
 	if e.pins > 0 {
@@ -195,7 +196,7 @@ func (t *table) forget(e *entry) {
 	if e.state == Writing {
 		t.writing -= e.pages()
 	}
-	e.pins, e.deleted, e.fixed = 0, true, false
+	e.pins, e.deleted, e.unevictable = 0, true, false
 	e.unwanted.Store(true)
 	e.unlist()
 	if e.busy == 0 {
@@ -208,31 +209,32 @@ func (t *table) forget(e *entry) {
 // it. It is called after each change of these.
 func (t *table) recount(e *entry) {
 	stays := t.disk == nil && e.state == InMemory && !e.copied && !e.deleted
-	if fixed := e.state == Writing || e.pins > 0 || stays; fixed != e.fixed {
-		e.fixed = fixed
+	if unevictable := e.state == Writing || e.pins > 0 || stays; unevictable != e.unevictable {
+		e.unevictable = unevictable
 		n := e.pages()
-		if !fixed {
+		if !unevictable {
 			n = -n
 		}
 		t.commit(e.job, n)
 	}
 }
 
+// commit adds n bytes, which may be negative, to what the job and the store cannot evict.
 func (t *table) commit(j *job, n int64) {
 	t.committed += n
 	j.committed += n
 }
 
-// mostOfRest limits a job's share of a common resource to this multiple of what remains free. So
+// shareOfFree limits a job's share of a common resource to this multiple of what remains free. So
 // one job alone can use most of it, and something is always left for the next job. (Choudhury and
 // Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998.)
-const mostOfRest = 7
+const shareOfFree = 7
 
 // left is how many more bytes a job may commit. One task's arguments may take the whole store, and
 // pins cannot be taken back. So what another job holds beyond seven eighths does not count here.
 // The store may then exceed its limit by up to an eighth.
 func (t *table) left(j *job) int64 {
-	left, share := t.cfg.Limit-t.committed, t.cfg.Limit-t.cfg.Limit/(mostOfRest+1)
+	left, share := t.cfg.Limit-t.committed, t.cfg.Limit-t.cfg.Limit/(shareOfFree+1)
 	switch others := t.committed - j.committed; {
 	case t.disk != nil && others <= t.cfg.Limit-share: // the others' eighth does not count against j
 		left += others
@@ -252,7 +254,7 @@ func (t *table) ceiling() int64 { return max(t.cfg.Limit, t.committed) }
 // object.
 func (t *table) fits(j *job, n int64) bool {
 	left := t.left(j) - n
-	return left >= 0 && (t.disk != nil || j.committed == 0 || j.committed+n <= mostOfRest*left)
+	return left >= 0 && (t.disk != nil || j.committed == 0 || j.committed+n <= shareOfFree*left)
 }
 
 // markUsed moves an object to the end of its eviction list, so that it is evicted last. It does nothing for

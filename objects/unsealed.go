@@ -62,6 +62,7 @@ func (s *Store) holdUnsealed(id raygo.ObjectID, off int64, n int) (*entry, error
 	return e, nil
 }
 
+// release undoes entry.hold. It takes mu.
 func (s *Store) release(e *entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -61,7 +61,8 @@ func (c *session) readBlock(ctx context.Context, in io.Reader, h head) error {
 	return nil
 }
 
-// took notes that a block of a request is here.
+// took notes that block i of r, of n bytes, has been read. It ends r after its last block, and
+// measures the holder's rate.
 func (c *session) took(r *request, i, n int) {
 	c.mu.Lock()
 	delete(r.left, i)
@@ -133,6 +134,8 @@ func (c *session) manifest(r *request, body []byte) error {
 	return nil
 }
 
+// refused handles a refusal of r, or of some of its blocks, and tells the flight which will not
+// come.
 func (c *session) refused(r *request, typ frameType, body []byte) error {
 	v, err := parseRefusal(body)
 	if err != nil {

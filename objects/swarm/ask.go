@@ -7,10 +7,11 @@ import (
 	"github.com/raygo/raygo/objects"
 )
 
-// Times after which a block is asked of a second holder.
+// Limits for choosing what to ask of whom. A block that is overdue at one holder is asked of a
+// second one too, which is called overtaking.
 const (
-	leastOvertake = 400 * time.Millisecond
-	blindOvertake = 500 * time.Millisecond // when the holder's rate is not known
+	leastOvertake = 400 * time.Millisecond // least wait before a block is overtaken
+	blindOvertake = 500 * time.Millisecond // that wait if the holder's rate is not known
 	maxScan       = 256                    // blocks that are compared to find the rarest
 	manifestRate  = 100 << 20              // the lowest hashing speed expected of a holder, in bytes per second
 )
@@ -145,6 +146,8 @@ func (f *flight) pick(h *holder, room int) []int {
 	return picked
 }
 
+// holdersOf counts the connected holders that have block i. alone says that only one holder is
+// known.
 func (f *flight) holdersOf(i int, alone bool) (n int) {
 	if alone {
 		return 1

@@ -12,15 +12,17 @@ const aging = 2 * time.Second
 // budget limits the bytes that all flights together have requested and not yet received.
 type budget struct {
 	mu      sync.Mutex
-	limit   int64
-	used    int64
+	limit   int64 // bytes
+	used    int64 // bytes
 	waiting []*waiter
 }
 
 // waiter is a flight that found the budget used up.
 type waiter struct {
-	prio  func() Priority
-	nudge func() // must not block
+	prio func() Priority
+	// nudge tells the flight to try again. It must not block.
+	nudge func()
+	// since is when the flight began to ask for bytes. It is zero after leave.
 	since time.Time
 }
 

@@ -3,11 +3,13 @@
 //
 // # Fetching
 //
-// A fetch is called a flight, and all callers that want the same object share one. It takes blocks
-// from several holders at once and checks each against the manifest before writing it. The object
-// becomes visible when all blocks are there. Verified blocks are kept if their holder goes away. A
-// peer that is still fetching serves the blocks it has, and a holder that has just sent a block of
-// a large object refers other peers to the receiver. So a broadcast spreads from peer to peer.
+// A fetch is called a flight, and all callers that want the same object share one. A holder is a
+// peer that has the object or a part of it, and a session is the stream to a holder, which all
+// flights share. A flight takes blocks from several holders at once, checks each against the
+// manifest, and writes it into a [Sink]. The object becomes visible when all blocks are there.
+// Verified blocks are kept if their holder goes away. A peer that is still fetching serves the
+// blocks it has, and a holder that has just sent a block of a large object refers other peers to
+// the receiver. So a broadcast spreads from peer to peer.
 //
 // # Trust
 //

@@ -26,9 +26,11 @@ type fileShelf struct {
 	hashing slots // one file at a time, since a hash takes all cores
 	hashed  atomic.Int64
 
-	mu   sync.Mutex // guards the fields below
+	mu sync.Mutex // guards the fields below
+	// lent has the files of LendProgram, which are served in preference to those in dir.
 	lent []*lentFile
-	m    map[cid.Cid]objects.Manifest
+	// m caches the manifests of files. It is emptied when it has maxShelf of them.
+	m map[cid.Cid]objects.Manifest
 }
 
 // lentFile is a program that is not in the directory.
@@ -41,6 +43,8 @@ func newFileShelf(dir string) *fileShelf {
 	return &fileShelf{dir: dir, hashing: make(slots, 1), m: map[cid.Cid]objects.Manifest{}}
 }
 
+// open opens the file with that CID and returns its size. The error is objects.ErrNotFound if there
+// is none.
 func (s *fileShelf) open(c cid.Cid) (*os.File, int64, error) {
 	if s.dir == "" || checkCID(c) != nil {
 		return nil, 0, objects.ErrNotFound
@@ -119,6 +123,7 @@ func (s *fileShelf) manifest(ctx context.Context, c cid.Cid) (objects.Manifest, 
 	return m, nil
 }
 
+// known returns the cached manifest of a file, if there is one for that size.
 func (s *fileShelf) known(c cid.Cid, size int64) (objects.Manifest, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -205,6 +210,7 @@ func (s *Swarm) blockFor(ctx context.Context, k Key, i int, b []byte) (int, erro
 	return n, err
 }
 
+// wholeBlock reads block i of a complete file or object into b, and returns its length.
 func (s *Swarm) wholeBlock(ctx context.Context, k Key, i int, b []byte) (int, error) {
 	if k.Object.IsZero() {
 		return s.files.block(k.CID, i, b)

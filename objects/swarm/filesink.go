@@ -11,6 +11,7 @@ import (
 	"github.com/raygo/raygo/objects"
 )
 
+// fileSink is the Sink of FileSink. file is the temporary file, and nil before Open.
 type fileSink struct {
 	dir  string
 	cid  cid.Cid

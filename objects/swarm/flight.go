@@ -15,11 +15,11 @@ import (
 // Bounds of a flight.
 const (
 	inboxLen    = 256
-	maxHolders  = 16  // holders in use at a time
-	maxKnown    = 256 // holders known
-	maxHinted   = 64  // above this many known holders, hints from peers are ignored
-	unsizedMax  = 1 << 16
-	maxCallback = 4 // callers whose Holders are asked at a time
+	maxHolders  = 16      // holders in use at a time
+	maxKnown    = 256     // holders known
+	maxHinted   = 64      // above this many known holders, hints from peers are ignored
+	unsizedMax  = 1 << 16 // blocks that a manifest may have if the size is not known
+	maxCallback = 4       // callers whose Holders are asked at a time
 )
 
 // flight is one fetch. One goroutine owns its state; sessions and helpers send it events through
@@ -34,30 +34,43 @@ type flight struct {
 	ctx   context.Context
 	stop  context.CancelFunc
 	inbox chan event
+	// nudge wakes the flight's goroutine when the budget may have room.
 	nudge chan struct{}
 	done  chan struct{} // closed after res and err are set
 	res   Result
 	err   error
-	prio  atomic.Uint32
-	wait  waiter
+	// prio is the Priority of the most urgent caller.
+	prio atomic.Uint32
+	// wait is the flight's place in the queue for the budget.
+	wait waiter
 
 	// Swarm.mu guards these.
 	waiters map[*caller]struct{}
 	closing bool // the flight is ending and takes no new waiters
 
-	// The goroutine owns the rest.
+	// The flight's goroutine owns the rest.
+	//
+	// helpers counts the goroutines that dial, search or open the sink for the flight.
 	helpers sync.WaitGroup
-	over    bool
+	// over says that the flight has succeeded or failed, and its goroutine is to finish.
+	over bool
+	// opening says that the sink's Open has been called, and opened that it has succeeded. No block
+	// is asked for before that.
 	opening bool
 	opened  bool
+	// holders has the known holders by name, and order the same in a random order, to spread the
+	// load.
 	holders map[string]*holder
 	order   []*holder
 	blocks  plan
-	moved   time.Time // when the last block arrived, or the flight began
-	bad     int       // holders that were banned for this object
-	starved bool      // the budget was used up
-	urgency Priority  // prio, as it was when this round of work began
-	asking  *holder   // the holder that was asked for the manifest
+	// moved is when the flight last made progress: it began, opened its sink, or got a block.
+	moved   time.Time
+	bad     int      // holders that were banned for this object
+	starved bool     // the budget was used up
+	urgency Priority // prio, as it was when this round of work began
+	// asking is the holder whose manifest is awaited, or nil. askedAt and askedAs are the time and
+	// the priority of that request.
+	asking  *holder
 	askedAt time.Time
 	askedAs Priority
 	search  search
@@ -98,16 +111,16 @@ func (f *flight) run() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	if f.want.Maker != "" {
-		f.know(f.want.Maker, false)
+		f.addHolder(f.want.Maker, false)
 	}
-	f.lookHere()
+	f.endIfPresent()
 	for !f.over {
 		now := time.Now()
 		f.work(now)
 		if f.over {
 			break
 		}
-		timer.Reset(f.nextLook(now))
+		timer.Reset(f.sleepTime(now))
 		select {
 		case ev := <-f.inbox:
 			ev.apply(f)
@@ -128,8 +141,8 @@ func (f *flight) run() {
 	f.finish()
 }
 
-// lookHere ends the flight if the object is already here.
-func (f *flight) lookHere() {
+// endIfPresent ends the flight if the object is already here.
+func (f *flight) endIfPresent() {
 	if k, ok := f.sink.(interface{ here() bool }); ok && !f.over && k.here() {
 		f.res.Present, f.over = true, true
 	}
@@ -146,7 +159,7 @@ func (f *flight) whyStopped() error {
 func (f *flight) work(now time.Time) {
 	f.urgency = Priority(f.prio.Load())
 	f.lookForHolders(now)
-	f.makeRoom()
+	f.openSink()
 	if f.over {
 		return
 	}
@@ -158,14 +171,14 @@ func (f *flight) work(now time.Time) {
 	if !f.starved {
 		f.s.budget.leave(&f.wait, now)
 	}
-	f.judge(now)
+	f.failIfHopeless(now)
 }
 
-// makeRoom opens the sink as soon as the size is known.
-func (f *flight) makeRoom() {
+// openSink opens the sink as soon as the size is known.
+func (f *flight) openSink() {
 	p := f.part
 	p.mu.Lock()
-	size, ok := p.size, p.sized || p.loose()
+	size, ok := p.size, p.sized || p.unsizedBlock()
 	p.mu.Unlock()
 	if f.opening || !ok {
 		return
@@ -181,6 +194,7 @@ func (f *flight) makeRoom() {
 	})
 }
 
+// evOpened reports the result of the sink's Open.
 type evOpened struct{ err error }
 
 func (e evOpened) apply(f *flight) {
@@ -272,7 +286,8 @@ func (f *flight) commit() {
 	f.res.CID, f.res.Size = m.CID(), m.Size
 }
 
-// took notes that a block is here.
+// took notes that block i is verified and written. It cancels requests that wait only for that
+// block, and ends the flight after the last one.
 func (f *flight) took(i int) {
 	f.blocks.finish(i)
 	f.moved = time.Now()
@@ -286,8 +301,8 @@ func (f *flight) took(i int) {
 	}
 }
 
-// nextLook is how long the flight may sleep.
-func (f *flight) nextLook(now time.Time) time.Duration {
+// sleepTime returns how long the flight may sleep until a retry, a search or a time limit is due.
+func (f *flight) sleepTime(now time.Time) time.Duration {
 	at := f.search.at
 	if f.search.busy {
 		at = now.Add(time.Minute)
@@ -312,24 +327,29 @@ func (f *flight) nextLook(now time.Time) time.Duration {
 		case h.state == holderIdle && active < maxHolders:
 			sooner(h.retry)
 		case h.state == holderUp && (now.Before(h.retry) || len(h.declined) > 0 || f.blocks.none() && len(h.asked) > 0):
-			sooner(now.Add(lookAgain))
+			sooner(now.Add(recheckEvery))
 		}
 	}
 	return max(at.Sub(now), minPoll) // work has already done all that is due now
 }
 
 const (
-	lookAgain = 25 * time.Millisecond
-	minPoll   = 10 * time.Millisecond
+	// recheckEvery is how often a flight checks on refused and overdue blocks. minPoll is its shortest
+	// sleep.
+	recheckEvery = 25 * time.Millisecond
+	minPoll      = 10 * time.Millisecond
 )
 
 // plan says which blocks are here, and how many holders were asked for the others.
 type plan struct {
+	// n is the number of blocks, and left the number of those that are not here yet.
 	n, left int
 	done    bits
 	free    bits // neither here nor asked for
-	asked   []uint8
-	cursor  int
+	// asked counts, for each block, the holders that have been asked for it and have not answered.
+	asked []uint8
+	// cursor is the block at which the search for the next ones to ask for begins.
+	cursor int
 }
 
 // newPlan starts at a random block, so that peers that fetch at the same time get different blocks
@@ -342,11 +362,13 @@ func newPlan(n int) plan {
 	return p
 }
 
+// ask notes that one more holder was asked for block i.
 func (p *plan) ask(i int) {
 	p.asked[i]++
 	p.free.clear(i)
 }
 
+// release undoes ask. A missing block that nobody is asked for is free again.
 func (p *plan) release(i int) {
 	p.asked[i]--
 	if p.asked[i] == 0 && !p.done.has(i) {
@@ -354,6 +376,7 @@ func (p *plan) release(i int) {
 	}
 }
 
+// finish notes that block i is here.
 func (p *plan) finish(i int) {
 	if !p.done.has(i) {
 		p.done.set(i)
@@ -369,7 +392,7 @@ func (p *plan) none() bool { return p.free.next(0) < 0 }
 func (f *flight) blockLen(i int) int64 {
 	f.part.mu.Lock()
 	defer f.part.mu.Unlock()
-	if f.part.loose() {
+	if f.part.unsizedBlock() {
 		return objects.BlockSize
 	}
 	return int64(blockLen(f.part.size, i))

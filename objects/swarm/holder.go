@@ -27,25 +27,33 @@ const (
 	lastRetry    = 5 * time.Second
 	manifestTime = time.Second            // until another holder is asked for the manifest
 	declinedTime = 150 * time.Millisecond // until a block that went elsewhere is asked for again
-	missingTime  = 500 * time.Millisecond
+	missingTime  = 500 * time.Millisecond // until a block that the holder lacked is asked for again
 )
 
 // holder is a peer that has the object or parts of it.
 type holder struct {
-	name     string
-	listed   bool // named by Holders or Find, not just by another peer
-	state    holderState
-	session  *session
-	all      bool // has every block, or so we think
-	have     bits
-	told     bool // it was asked which blocks it has
+	name    string
+	listed  bool // named by Holders or Find, not just by another peer
+	state   holderState
+	session *session
+	// all says that the holder is taken to have every block. Otherwise have lists those that it has
+	// reported.
+	all  bool
+	have bits
+	// told says that the holder was sent a Have request, which asks which blocks it has.
+	told bool
+	// asked has the blocks that were requested from the holder and have not arrived.
 	asked    map[int]*asked
 	declined map[int]time.Time // refused blocks, and when to ask again
-	avoid    string            // an unusable peer that it referred us to; if set, we insist
-	retry    time.Time
-	fails    int
-	got      int   // new blocks received from it
-	err      error // its last error
+	// avoid names an unusable peer to which the holder has referred us. If it is set, requests
+	// insist that the holder send the blocks itself.
+	avoid string
+	// retry is the time before which the holder is neither dialled nor asked.
+	retry time.Time
+	// fails counts the failures since the holder's last good block. It sets the pause until retry.
+	fails int
+	got   int   // new blocks received from it
+	err   error // its last error
 }
 
 // asked is a requested block that has not arrived.
@@ -57,8 +65,8 @@ type asked struct {
 
 func (h *holder) has(i int) bool { return h.all || h.have.has(i) }
 
-// know finds or adds a holder. It returns nil for this peer itself, or if too many are known.
-func (f *flight) know(name string, listed bool) *holder {
+// addHolder finds or adds a holder. It returns nil for this peer itself, or if too many are known.
+func (f *flight) addHolder(name string, listed bool) *holder {
 	if name == "" || name == f.s.cfg.Self {
 		return nil
 	}
@@ -102,6 +110,7 @@ func (f *flight) dial(now time.Time) {
 	}
 }
 
+// evDialed reports the end of a dial: a session, or an error.
 type evDialed struct {
 	h   *holder
 	c   *session
@@ -275,22 +284,24 @@ func (e evHas) apply(f *flight) {
 		h.have.or(int(e.has.from), e.has.bits)
 	}
 	for _, p := range e.has.peers {
-		f.know(p, false)
+		f.addHolder(p, false)
 	}
 }
 
 // evMeet tells of a peer that asks for the same object here: it will have blocks.
 type evMeet struct{ peer string }
 
-func (e evMeet) apply(f *flight) { f.know(e.peer, false) }
+func (e evMeet) apply(f *flight) { f.addHolder(e.peer, false) }
 
 // evRefused reports that a holder refused a request, or some blocks of it.
 type evRefused struct {
-	h      *holder
+	h *holder
+	// asked is the type of the request, and why that of the refusal.
 	asked  frameType
 	why    frameType
 	blocks []int
-	peer   string
+	// peer is, for Elsewhere, the peer that the blocks went to.
+	peer string
 }
 
 func (e evRefused) apply(f *flight) {
@@ -317,7 +328,7 @@ func (e evRefused) apply(f *flight) {
 			h.declined[i] = now.Add(missingTime)
 		}
 	case typeElsewhere:
-		f.know(e.peer, false)
+		f.addHolder(e.peer, false)
 		for _, i := range e.blocks {
 			h.declined[i] = now.Add(declinedTime + rand.N(declinedTime))
 		}

@@ -25,9 +25,12 @@ type ledger struct {
 // of which the older is dropped after freshFor.
 type spread struct {
 	cur, old map[int]sentTo
-	turned   time.Time
-	used     time.Time
-	askers   map[string]time.Time
+	// turned is when cur was begun, and the generation before it became old.
+	turned time.Time
+	// used is when the record was last used.
+	used time.Time
+	// askers has the peers that asked which blocks are here, and when each last did.
+	askers map[string]time.Time
 }
 
 type sentTo struct {
@@ -37,6 +40,8 @@ type sentTo struct {
 
 func newLedger() *ledger { return &ledger{keys: map[Key]*spread{}} }
 
+// spread finds or makes the record of an object, and begins a new generation if one is due. l.mu is
+// held.
 func (l *ledger) spread(k Key, now time.Time) *spread {
 	x := l.keys[k]
 	if x == nil {
@@ -123,6 +128,7 @@ func (l *ledger) forget(peer string) {
 	}
 }
 
+// tidy forgets the objects that nobody has asked for within askersFor.
 func (l *ledger) tidy(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

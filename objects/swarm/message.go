@@ -151,7 +151,8 @@ type askBlocks struct {
 	insist bool // send them even if they went elsewhere just now
 	key    Key
 	spans  []span
-	total  int
+	// total is the number of blocks in spans. Only parsing sets it.
+	total int
 }
 
 func (a askBlocks) append(b []byte) []byte {
@@ -224,9 +225,11 @@ func blockLen(size uint64, i int) int {
 
 // has is the body of Has.
 type has struct {
-	all   bool
-	from  uint32
-	bits  []byte
+	all bool
+	// from is the block that the first bit of bits stands for. It is a multiple of 8.
+	from uint32
+	bits []byte
+	// peers names other peers that have lately asked for the object.
 	peers []string
 }
 

@@ -22,13 +22,16 @@ type partial struct {
 	size  uint64
 	sized bool // size is certain
 
-	mu       sync.Mutex
-	quiet    sync.Cond // signalled when a write ends
-	m        *objects.Manifest
-	sink     Sink // nil until there is room
-	have     bits
-	busy     map[int]bool // being written
-	left     int
+	mu    sync.Mutex
+	quiet sync.Cond // signalled when a write ends
+	m     *objects.Manifest
+	sink  Sink // nil until there is room
+	// have is the set of blocks that are verified and written, and left counts the others.
+	have bits
+	busy map[int]bool // being written
+	left int
+	// ended says that the fetch is over and no block is taken any more. complete says that it
+	// succeeded.
 	ended    bool
 	complete bool
 	subs     map[*subscription]struct{}
@@ -59,15 +62,15 @@ func newPartial(w *Want) *partial {
 func (p *partial) manifest() (m objects.Manifest, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.m == nil || (p.loose() && !p.complete) {
+	if p.m == nil || (p.unsizedBlock() && !p.complete) {
 		return objects.Manifest{}, false
 	}
 	return *p.m, true
 }
 
-// loose reports whether the object is a single block of unknown size. The size is learnt when the
+// unsizedBlock reports whether the object is a single block of unknown size. The size is learnt when the
 // block arrives.
-func (p *partial) loose() bool { return !p.sized && p.m != nil && len(p.m.Digests) == 1 }
+func (p *partial) unsizedBlock() bool { return !p.sized && p.m != nil && len(p.m.Digests) == 1 }
 
 // offer takes a manifest that a peer sent, or says what is wrong with it.
 func (p *partial) offer(from string, m objects.Manifest) error {
@@ -103,12 +106,12 @@ func (p *partial) open(sink Sink, blocks int) {
 // verify compares a block with its digest.
 func (p *partial) verify(i int, b []byte) error {
 	p.mu.Lock()
-	m, loose := p.m, p.loose()
+	m, unsizedBlock := p.m, p.unsizedBlock()
 	p.mu.Unlock()
 	switch {
 	case m == nil:
 		return fmt.Errorf("block %d came before the manifest: %w", i, ErrProtocol)
-	case loose && i == 0:
+	case unsizedBlock && i == 0:
 		if sha256.Sum256(b) == m.Digests[0] {
 			return nil
 		}
@@ -143,7 +146,7 @@ func (p *partial) accept(i int, b []byte) (fresh bool, err error) {
 	if err != nil {
 		return false, &sinkError{err}
 	}
-	if p.loose() {
+	if p.unsizedBlock() {
 		p.m.Size, p.size, p.sized = uint64(len(b)), uint64(len(b)), true
 	}
 	p.have.set(i)
@@ -168,7 +171,7 @@ func (p *partial) wake() {
 func (p *partial) read(i int, b []byte) (n int, ok bool) {
 	p.mu.Lock()
 	sink, size := p.sink, p.size
-	ok = sink != nil && !p.loose() && p.have.has(i)
+	ok = sink != nil && !p.unsizedBlock() && p.have.has(i)
 	p.mu.Unlock()
 	if !ok {
 		return 0, false

@@ -19,14 +19,19 @@ const (
 
 // peer is what the swarm knows of another one. Swarm.mu guards it.
 type peer struct {
-	name    string
+	name string
+	// session is the stream on which we fetch from the peer, or nil.
 	session *session
 	dialing chan struct{} // closed when the dial under way has ended
+	// dialErr is the result of the last dial.
 	dialErr error
 	stats   PeerStats
+	// strikes counts the peer's offences. It starts over after a ban, or after strikesTime without
+	// one.
 	strikes int
 	struck  time.Time // time of the last strike
 	banned  time.Time // when the ban ends
+	// streams has the streams on which we serve the peer.
 	streams map[Stream]struct{}
 }
 
@@ -166,6 +171,7 @@ func (s *Swarm) tidy(now time.Time) {
 	s.ledger.tidy(now)
 }
 
+// errIdle ends a session that was unused for Config.Idle. The holder may be dialled again at once.
 var errIdle = errors.New("nothing is asked")
 
 // received counts a block that came from a peer.

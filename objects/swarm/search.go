@@ -10,8 +10,10 @@ import (
 
 // search is the state of a flight's search for holders.
 type search struct {
-	busy   bool      // a search is running
-	at     time.Time // when to ask again
+	busy bool      // a search is running
+	at   time.Time // when to ask again
+	// every is the pause between searches. It grows from Config.Poll to ten times that while they
+	// find nobody new.
 	every  time.Duration
 	since  time.Time // when the latest search began
 	needed time.Time // when a holder was lost last
@@ -52,20 +54,22 @@ func (f *flight) lookForHolders(now time.Time) {
 	})
 }
 
+// evSearched reports a finished search. names came from Holders and more from Find, which was
+// called only if deep is set.
 type evSearched struct {
 	names, more []string
 	deep        bool
 }
 
 func (e evSearched) apply(f *flight) {
-	f.lookHere()
+	f.endIfPresent()
 	q := &f.search
 	q.busy = false
 	q.asked = q.since
 	q.found = e.deep
 	before := len(f.holders)
 	for _, name := range slices.Concat(e.names, e.more) {
-		f.know(name, true)
+		f.addHolder(name, true)
 	}
 	f.dropUnlisted(slices.Concat(e.names, e.more))
 	if len(f.holders) > before {
@@ -91,8 +95,8 @@ func (f *flight) dropUnlisted(names []string) {
 	}
 }
 
-// drip times GiveUp is how long a fetch waits for a block that is trickling in.
-const drip = 3
+// trickleFactor times GiveUp is how long a fetch waits for a block that is trickling in.
+const trickleFactor = 3
 
 // stuckFor is how long a fetch with no outstanding blocks waits before it calls Find.
 const stuckFor = time.Second
@@ -124,8 +128,8 @@ func (f *flight) hopeful() bool {
 	})
 }
 
-// judge fails the flight if no holder is left or no block has arrived for too long.
-func (f *flight) judge(now time.Time) {
+// failIfHopeless fails the flight if no holder is left or no block has arrived for too long.
+func (f *flight) failIfHopeless(now time.Time) {
 	q := &f.search
 	if f.over || f.opening && !f.opened {
 		return
@@ -135,18 +139,18 @@ func (f *flight) judge(now time.Time) {
 		if f.bad > 0 {
 			kind = ErrCorrupt
 		}
-		f.fail(f.lament(kind))
+		f.fail(f.goneError(kind))
 		return
 	}
 	quiet := now.Sub(f.moved)
 	idle := !f.expecting() && !f.starved && (f.asking == nil || now.Sub(f.askedAt) > f.s.cfg.GiveUp)
-	if idle && quiet >= f.s.cfg.GiveUp || !f.starved && f.asking == nil && quiet >= drip*f.s.cfg.GiveUp {
-		f.fail(f.lament(ErrUnreachable))
+	if idle && quiet >= f.s.cfg.GiveUp || !f.starved && f.asking == nil && quiet >= trickleFactor*f.s.cfg.GiveUp {
+		f.fail(f.goneError(ErrUnreachable))
 	}
 }
 
-// lament builds the error of a failed flight, with what happened at each holder.
-func (f *flight) lament(kind error) error {
+// goneError builds the error of a failed flight, with what happened at each holder.
+func (f *flight) goneError(kind error) error {
 	if len(f.order)+len(f.gone) == 0 {
 		return &GoneError{err: fmt.Errorf("%w: no holder is known", kind)}
 	}

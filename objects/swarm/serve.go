@@ -87,6 +87,7 @@ func (s *Swarm) admit(st Stream, from string) error {
 	return nil
 }
 
+// dismiss undoes admit.
 func (s *Swarm) dismiss(st Stream, from string) {
 	s.mu.Lock()
 	p := s.peer(from)
@@ -123,7 +124,8 @@ type served struct {
 	credit  int    // blocks in the queue
 	refused int    // Busy answers since the last block
 	notes   []byte // answers that are not blocks, to be written next
-	subs    map[uint32]*standing
+	// subs has the open Have requests, by their number.
+	subs map[uint32]*standing
 }
 
 // job is one request that waits for its answer.
@@ -137,7 +139,8 @@ type job struct {
 // standing is an open Have request for an object that is still being fetched.
 type standing struct {
 	subscription
-	part  *partial
+	part *partial
+	// dirty says that the peer may have news to be told. served.mu guards it.
 	dirty bool
 }
 
@@ -205,6 +208,7 @@ func (v *served) take(h head, body []byte) (err error) {
 	return nil
 }
 
+// refuse counts a Busy answer.
 func (s *Swarm) refuse() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -224,6 +228,7 @@ func (v *served) note(id uint32, typ frameType, body func([]byte) []byte) {
 	v.kick()
 }
 
+// answer is note for a caller that does not hold mu.
 func (v *served) answer(id uint32, typ frameType, body func([]byte) []byte) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -22,9 +22,9 @@ const leadBytes = 32 << 10
 
 var leadPool = sync.Pool{New: func() any { return new(lead) }}
 
-// quick is the write timeout when sending straight from the store. It is short because the object
+// directWriteTimeout is the write timeout when sending straight from the store. It is short because the object
 // cannot be evicted meanwhile.
-const quick = 250 * time.Millisecond
+const directWriteTimeout = 250 * time.Millisecond
 
 // lend sends a block straight from the store's memory. If the peer reads slowly, the rest of the
 // block and all later blocks are copied first. If ok is false, nothing was sent and the caller
@@ -54,7 +54,7 @@ func (v *served) lend(j *job, i int) (n int, ok bool, err error) {
 			piece = &first
 		}
 		var sent int
-		_ = v.st.SetWriteDeadline(time.Now().Add(quick))
+		_ = v.st.SetWriteDeadline(time.Now().Add(directWriteTimeout))
 		sent, err = v.st.Write((*piece)[:min(len(*piece), writePiece)])
 		*piece = (*piece)[sent:]
 	}
@@ -140,7 +140,7 @@ func (v *served) have(ctx context.Context, j *job) {
 			v.mu.Unlock()
 			v.kick()
 		}
-		if v.stands(j.id, sub) && part.subscribe(&sub.subscription) {
+		if v.addSubscription(j.id, sub) && part.subscribe(&sub.subscription) {
 			v.answer(j.id, typeHas, has{peers: peers}.append)
 			f.meet(v.from)
 			return
@@ -175,8 +175,8 @@ func (s *Swarm) here(k Key) bool {
 	return ok && info.State != objects.Writing
 }
 
-// stands registers a subscription. It fails if there are too many or the ID is in use.
-func (v *served) stands(id uint32, sub *standing) bool {
+// addSubscription registers a subscription. It fails if there are too many or the ID is in use.
+func (v *served) addSubscription(id uint32, sub *standing) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(v.subs) >= maxSubs || v.subs[id] != nil {

@@ -27,16 +27,21 @@ type session struct {
 
 	accepting sync.WaitGroup // blocks that came and are being verified
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// pending has the frames that wait to be written. wake tells the writer of them.
 	pending []byte
 	wake    chan struct{}
 	users   map[*flight]*holder // told when the session ends
-	reqs    map[uint32]*request
-	waiting int // requests of reqs that are still to be answered
-	nextID  uint32
-	owed    int   // blocks of cancelled requests, which may still arrive
-	err     error // why it ended
-	rate    meter
+	// reqs has the open requests, by their number.
+	reqs map[uint32]*request
+	// waiting counts the open requests other than Have. While there are any, the holder must not
+	// stay silent.
+	waiting int
+	// nextID is the number of the last request that was made.
+	nextID uint32
+	owed   int   // blocks of cancelled requests, which may still arrive
+	err    error // why it ended
+	rate   meter
 }
 
 // request is something that a flight asked a holder.
@@ -45,10 +50,12 @@ type request struct {
 	flight *flight
 	holder *holder
 	left   map[int]bool // of GetBlocks: blocks to come
-	grace  time.Duration
-	sent   time.Time
-	alone  bool // no other request was outstanding, so it measures the round trip
-	id     uint32
+	// grace is how much longer than Config.Stall the holder may stay silent, as it may have to hash
+	// the object.
+	grace time.Duration
+	sent  time.Time
+	alone bool // no other request was outstanding, so it measures the round trip
+	id    uint32
 }
 
 // standing reports whether a request stays open after its first answer.
@@ -209,6 +216,7 @@ func (c *session) silenceLimit() time.Duration {
 	return d
 }
 
+// write sends the pending frames until ctx ends or the stream breaks.
 func (c *session) write(ctx context.Context) {
 	var buf []byte
 	for {

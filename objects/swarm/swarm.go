@@ -29,10 +29,12 @@ type Swarm struct {
 	closed  bool
 	flights map[Key]*flight
 	peers   map[string]*peer
+	// serving counts the streams that are served.
 	serving int
 	count   Counters
 }
 
+// maxSending is how many blocks are sent at a time, to all peers together.
 const maxSending = 64
 
 // New makes a swarm that is ready for use. Run cleans up after it and shuts it down.
@@ -172,6 +174,7 @@ func (s *Swarm) join(w *Want) (*flight, *caller, error) {
 	return f, c, nil
 }
 
+// sinkFor returns the Sink that takes the bytes for w.
 func (s *Swarm) sinkFor(w *Want) (Sink, error) {
 	switch {
 	case w.Into != nil:
@@ -252,6 +255,7 @@ func (s *Swarm) endFlight(f *flight) {
 	close(f.done)
 }
 
+// banned counts that a holder was given up for one object, and gives that peer a strike.
 func (s *Swarm) banned(name string) {
 	s.mu.Lock()
 	s.count.Bans++
@@ -259,6 +263,7 @@ func (s *Swarm) banned(name string) {
 	s.strike(name, "sent what differs from its CID")
 }
 
+// overtaken counts n blocks that were chosen to be asked of a second holder.
 func (s *Swarm) overtaken(n int) {
 	if n == 0 {
 		return
