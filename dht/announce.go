@@ -20,37 +20,50 @@ const (
 	maxBatch   = 256                    // announcements in a batch
 	aloneFirst = 50 * time.Millisecond  // how soon a peer without others looks again
 	retryFirst = 200 * time.Millisecond // after a batch that nobody took
-	retryLast  = 5 * time.Second
-	soon       = time.Second      // delay before announcing again after new peers appear
-	forming    = 30 * time.Second // how long a routing table counts as unsettled after it grew
+	retryLast  = 5 * time.Second        // longest pause between such retries
+	soon       = time.Second            // delay before announcing again after new peers appear
+	forming    = 30 * time.Second       // how long a routing table counts as unsettled after it grew
 )
 
 // announcer owns this peer's announcements, made and pending. Only run sends anything; the other
 // methods queue work for it.
 type announcer struct {
-	d    *DHT
-	wake chan struct{} // something is due earlier than run thinks
-	met  chan struct{} // there are more peers in the table, or fewer
+	d *DHT
+	// wake tells run that something is due earlier than it thinks.
+	wake chan struct{}
+	// met tells run that the size of the routing table has changed.
+	met chan struct{}
 
-	mu       sync.Mutex
-	closed   bool
-	entries  map[string]*entry // by multihash
-	due      dueHeap
-	queued   int // entries never announced
-	unsaid   []withdrawal
-	lastSize int       // of the routing table, when run last looked
-	grownAt  time.Time // when it last grew while it was small
+	mu     sync.Mutex
+	closed bool
+	// entries has all that this peer provides, by multihash.
+	entries map[string]*entry
+	// due has the entries that are not in a running batch, the next to be announced first.
+	due dueHeap
+	// queued counts the entries that no peer has been told of yet.
+	queued int
+	// withdrawals has those that wait to be sent.
+	withdrawals []withdrawal
+	// lastSize is the size of the routing table when run last checked it.
+	lastSize int
+	// grownAt is when the routing table last grew while it had fewer peers than keep a record.
+	grownAt time.Time
 }
 
 // entry is one thing that this peer provides.
 type entry struct {
-	key       []byte   // multihash
-	at        [32]byte // its place in the key space
-	due       time.Time
-	index     int // in the heap; -1 while a batch has it
-	placed    []peer.ID
-	announced bool // at least once
-	fails     int
+	key []byte   // multihash
+	at  [32]byte // its place in the key space
+	// due is when the entry is to be announced next.
+	due time.Time
+	// index is the entry's position in announcer.due, or -1 while a batch has it.
+	index int
+	// placed lists the peers that took its last successful announcement. A withdrawal goes to them.
+	placed []peer.ID
+	// announced says that some peer has been told of it at least once.
+	announced bool
+	// fails counts the announcements in a row that reached nobody.
+	fails int
 }
 
 // withdrawal is a record to withdraw, with the peers that keep it.
@@ -59,8 +72,8 @@ type withdrawal struct {
 	peers []peer.ID
 }
 
-// maxUnsaid bounds the withdrawals that wait. Those beyond it expire instead.
-const maxUnsaid = 8192
+// maxPendingWithdrawals bounds the withdrawals that wait. Those beyond it expire instead.
+const maxPendingWithdrawals = 8192
 
 func newAnnouncer(d *DHT) *announcer {
 	return &announcer{d: d, wake: make(chan struct{}, 1), met: make(chan struct{}, 1), entries: map[string]*entry{}}
@@ -120,19 +133,19 @@ func (d *DHT) Withdraw(c cid.Cid) {
 	}
 	d.metrics.withdrawn.Inc()
 	d.providers.forget(key, d.self)
-	a.unsay(e.key, e.placed)
+	a.queueWithdrawal(e.key, e.placed)
 }
 
-// unsay queues a withdrawal; a.mu is held.
-func (a *announcer) unsay(key []byte, peers []peer.ID) {
+// queueWithdrawal queues a withdrawal; a.mu is held.
+func (a *announcer) queueWithdrawal(key []byte, peers []peer.ID) {
 	if len(peers) == 0 {
 		return
 	}
-	if len(a.unsaid) >= maxUnsaid {
+	if len(a.withdrawals) >= maxPendingWithdrawals {
 		a.d.metrics.unsaid.Inc()
 		return
 	}
-	a.unsaid = append(a.unsaid, withdrawal{key, peers})
+	a.withdrawals = append(a.withdrawals, withdrawal{key, peers})
 	poke(a.wake)
 }
 
@@ -142,6 +155,7 @@ func (a *announcer) close() {
 	a.closed = true
 }
 
+// len returns the number of entries, and how many of them were never announced.
 func (a *announcer) len() (held, queued int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -154,7 +168,7 @@ func (a *announcer) run(ctx context.Context) {
 	for {
 		wait := a.next(time.Now())
 		if a.d.kad.RoutingTable().Size() == 0 {
-			// Nobody to tell, until stayIn finds somebody.
+			// Nobody to tell, until maintainTable finds somebody.
 			wait, alone = alone, backoff.Next(alone, aloneFirst, retryLast)
 		} else {
 			alone = aloneFirst
@@ -167,7 +181,7 @@ func (a *announcer) run(ctx context.Context) {
 				if sleep(ctx, gather, nil, nil) == stopped {
 					return
 				}
-			case company:
+			case peersChanged:
 				alone = aloneFirst
 			case slept:
 			}
@@ -176,7 +190,7 @@ func (a *announcer) run(ctx context.Context) {
 		if a.d.kad.RoutingTable().Size() == 0 {
 			continue
 		}
-		a.sayWithdrawals(ctx)
+		a.flushWithdrawals(ctx)
 		if batch := a.take(time.Now()); len(batch) > 0 {
 			a.placeAll(ctx, batch)
 		}
@@ -190,7 +204,7 @@ func (a *announcer) run(ctx context.Context) {
 func (a *announcer) next(now time.Time) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.unsaid) > 0 {
+	if len(a.withdrawals) > 0 {
 		return 0
 	}
 	if len(a.due) == 0 {
@@ -217,7 +231,7 @@ func (a *announcer) reschedule(e *entry, placed []peer.ID) {
 	defer a.mu.Unlock()
 	if a.entries[string(e.key)] != e {
 		a.d.providers.forget(e.key, a.d.self)
-		a.unsay(e.key, placed)
+		a.queueWithdrawal(e.key, placed)
 		return
 	}
 	now := time.Now()
@@ -277,10 +291,10 @@ func poke(ch chan struct{}) {
 type reason int
 
 const (
-	slept reason = iota
-	woken
-	company
-	stopped
+	slept        reason = iota // the time has passed
+	woken                      // there is work
+	peersChanged               // a peer has connected, or the routing table has changed
+	stopped                    // the context has ended
 )
 
 // sleep waits for a time, for work, or for a peer.
@@ -293,7 +307,7 @@ func sleep(ctx context.Context, d time.Duration, wake, met <-chan struct{}) reas
 	case <-wake:
 		return woken
 	case <-met:
-		return company
+		return peersChanged
 	case <-ctx.Done():
 		return stopped
 	}

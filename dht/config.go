@@ -47,13 +47,14 @@ type Config struct {
 	// has a new owner. It must not block.
 	Superseded func(OwnerRecord)
 
-	// how often a holding is announced again (10 min); a record expires after three times that
+	// Reprovide is how often an announcement is repeated (10 min). A record expires after three
+	// times that.
 	Reprovide     time.Duration
 	OwnerAge      time.Duration // how long peers keep a record of ownership that is not put again (1 h)
 	LookupTimeout time.Duration // the longest a Providers or Owner takes (1 s)
 
-	MaxProvided int // holdings of this peer (32,768)
-	MaxQueue    int // of them, not announced yet (16,384)
+	MaxProvided int // CIDs that this peer announces (32,768)
+	MaxQueue    int // how many of those may wait for their first announcement (16,384)
 	MaxOwners   int // jobs whose record this peer keeps alive (4,096)
 	MaxRecords  int // records kept for all peers, of each kind (262,144); one peer may have an eighth
 	Workers     int // peers told, and lookups made, at the same time (4)
@@ -110,7 +111,7 @@ func (c *Config) check() error {
 	return nil
 }
 
-// bucket is how many peers keep a record.
+// bucket returns Kademlia's k: the size of a bucket, and the number of peers that keep a record.
 func (c *Config) bucket() int {
 	if c.Peers > 200 {
 		return 20

@@ -28,24 +28,28 @@ type DHT struct {
 	messenger *pb.ProtocolMessenger
 	protocol  protocol.ID // kad-dht's
 	withdraw  protocol.ID // see withdrawProtocol
+	// providers has the records of who holds what, and values those of who owns a job. This peer
+	// keeps both for the cluster.
 	providers *recordStore
 	values    *recordStore
 	metrics   *metrics
 
-	// met wakes stayIn. changed says that it has not seen the latest Config.Members.
+	// met wakes maintainTable. changed says that it has not seen the latest Config.Members.
 	met     chan struct{}
 	changed atomic.Bool
 
 	announce *announcer
 	owners   *owners
-	handlers sync.WaitGroup // of the withdraw protocol
+	// handlers counts the streams of withdrawals that are being served.
+	handlers sync.WaitGroup
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 	closed sync.Once
 	err    error          // of Close
 	runs   sync.WaitGroup // calls of Run
-	runMu  sync.Mutex     // orders runs.Add before runs.Wait
+	// runMu makes sure that nothing is added to runs or handlers after Close has ended ctx.
+	runMu sync.Mutex
 }
 
 // New joins the hash table and starts answering other peers. Announcements need Run.
@@ -135,7 +139,7 @@ func (d *DHT) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	wg.Go(func() { d.announce.run(ctx) })
 	wg.Go(func() { d.owners.run(ctx) })
-	wg.Go(func() { d.stayIn(ctx) })
+	wg.Go(func() { d.maintainTable(ctx) })
 	wg.Wait()
 	return context.Cause(ctx)
 }
@@ -152,8 +156,8 @@ func (d *DHT) Remove(p peer.ID) {
 // Stats is what the DHT has in its tables.
 type Stats struct {
 	Peers    int // in the routing table
-	Provided int // holdings of this peer
-	Queued   int // of them not announced yet
+	Provided int // CIDs that this peer announces
+	Queued   int // those of them that wait for their first announcement
 	Records  int // provider records kept for the cluster
 	Owners   int // jobs whose record this peer keeps alive
 }

@@ -24,17 +24,17 @@ const (
 	addressEvery, addressFor = time.Minute, 5 * time.Minute
 )
 
-// stayIn looks for more peers while the routing table is small, and removes dead ones. kad-dht
+// maintainTable looks for more peers while the routing table is small, and removes dead ones. kad-dht
 // itself searches only at the start and then after two to five minutes. Two peers that joined
 // through a third at the same time would not find each other until then.
-func (d *DHT) stayIn(ctx context.Context) {
+func (d *DHT) maintainTable(ctx context.Context) {
 	notify := &network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) { poke(d.met) }}
 	d.cfg.Host.Network().Notify(notify)
 	defer d.cfg.Host.Network().StopNotify(notify)
 	pause, look, before := joinFirst, time.Now(), 0
 	var addressed time.Time
 	for {
-		d.tend()
+		d.syncTable()
 		if d.cfg.Addrs != nil {
 			if changed := d.changed.Swap(false); changed {
 				d.fill()
@@ -50,7 +50,7 @@ func (d *DHT) stayIn(ctx context.Context) {
 			pause, look = joinFirst, time.Now().Add(joinFirst)
 			poke(d.announce.met)
 			if size > before {
-				d.owners.stir(before < d.cfg.bucket())
+				d.owners.refreshSoon(before < d.cfg.bucket())
 			}
 		}
 		before = size
@@ -67,7 +67,7 @@ func (d *DHT) stayIn(ctx context.Context) {
 			wait = min(wait, max(time.Until(look), joinFirst))
 		}
 		why := sleep(ctx, wait, nil, d.met)
-		if why == company { // give the new peer time to identify itself
+		if why == peersChanged { // give the new peer time to identify itself
 			why = sleep(ctx, settled, nil, nil)
 		}
 		if why == stopped {
@@ -82,9 +82,9 @@ func jitter(d time.Duration) time.Duration {
 	return time.Duration((0.8 + 0.4*rand.Float64()) * float64(d))
 }
 
-// tend removes dead peers from the table and adds connected peers that speak the protocol. kad-dht
+// syncTable removes dead peers from the table and adds connected peers that speak the protocol. kad-dht
 // considers a peer only when it connects, so one that was missed then would stay out.
-func (d *DHT) tend() {
+func (d *DHT) syncTable() {
 	table := d.kad.RoutingTable()
 	for _, p := range table.ListPeers() {
 		if !d.cfg.Alive(p) || !d.cfg.Member(p) {
@@ -107,7 +107,7 @@ func (d *DHT) MembersChanged() {
 	poke(d.met)
 }
 
-// fill puts members without a connection into the table, as far as there is room. tend adds the others.
+// fill puts members without a connection into the table, as far as there is room. syncTable adds the others.
 func (d *DHT) fill() {
 	for _, m := range d.cfg.Members() {
 		connected := d.cfg.Host.Network().Connectedness(m.ID) == network.Connected
@@ -124,7 +124,8 @@ func (d *DHT) address() {
 	}
 }
 
-// search looks for peers, unless all are known.
+// search dials some members and refreshes the routing table. It does nothing if Config.Addrs is
+// set, because all members are known then.
 func (d *DHT) search(ctx context.Context) {
 	if d.cfg.Addrs == nil {
 		d.dial(ctx)
@@ -147,7 +148,7 @@ func (d *DHT) dial(ctx context.Context) {
 		wg.Go(func() { d.connect(ctx, m) })
 	}
 	wg.Wait()
-	d.tend()
+	d.syncTable()
 }
 
 func (d *DHT) connect(ctx context.Context, m peer.AddrInfo) {

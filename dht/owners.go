@@ -21,22 +21,28 @@ type owners struct {
 	d    *DHT
 	wake chan struct{}
 
-	mu      sync.Mutex
-	closed  bool
-	kept    map[raygo.JobID]*kept
-	stirred time.Time // when all were last made due because there are more peers
-	grownAt time.Time // when the table last grew while it was small
+	mu     sync.Mutex
+	closed bool
+	// kept has the records that this peer republishes, by job.
+	kept map[raygo.JobID]*kept
+	// refreshedAt is when refreshSoon last brought all records forward.
+	refreshedAt time.Time
+	// grownAt is when the routing table last grew while it had fewer peers than keep a record.
+	grownAt time.Time
 }
 
-// stirEvery limits how often new peers trigger a refresh of all records.
-const stirEvery = 30 * time.Second
+// refreshEvery limits how often new peers trigger a refresh of all records.
+const refreshEvery = 30 * time.Second
 
 // kept is one record that is put again and again.
 type kept struct {
 	record OwnerRecord
-	value  []byte
-	due    time.Time
-	fails  int
+	// value is the encoded record.
+	value []byte
+	// due is when the record is put next.
+	due time.Time
+	// fails counts the puts in a row that have failed.
+	fails int
 }
 
 func newOwners(d *DHT) *owners {
@@ -144,7 +150,7 @@ func (o *owners) again(ctx context.Context, k *kept) error {
 	return o.put(ctx, k)
 }
 
-// lost stops keeping a record that another one beats.
+// lost stops republishing k, which better beats, and tells Config.Superseded. It returns ErrStale.
 func (o *owners) lost(k *kept, better OwnerRecord) error {
 	o.mu.Lock()
 	current := o.kept[k.record.Job] == k
@@ -172,18 +178,18 @@ func (o *owners) best(ctx context.Context, job raygo.JobID, quorum routing.Optio
 	return r, err == nil
 }
 
-// stir refreshes all records soon, because new peers have appeared. After a partition they may have
+// refreshSoon refreshes all records soon, because new peers have appeared. After a partition they may have
 // better records, and in a small cluster they change where records belong.
-func (o *owners) stir(small bool) {
+func (o *owners) refreshSoon(small bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := time.Now()
 	if small {
 		o.grownAt = now
-	} else if now.Sub(o.stirred) < stirEvery {
+	} else if now.Sub(o.refreshedAt) < refreshEvery {
 		return
 	}
-	o.stirred = now
+	o.refreshedAt = now
 	for _, k := range o.kept {
 		if t := now.Add(jitter(soon)); t.Before(k.due) {
 			k.due = t
@@ -225,7 +231,8 @@ func (d *DHT) Owner(ctx context.Context, job raygo.JobID) (OwnerRecord, error) {
 	return r, nil
 }
 
-// owner is one lookup.
+// owner looks a job's record up once. quorum says after how many answers kad-dht may stop; 0 waits
+// for all.
 func (d *DHT) owner(ctx context.Context, job raygo.JobID, quorum routing.Option) (OwnerRecord, error) {
 	value, _ := d.kad.GetValue(ctx, ownerKey(job), quorum)
 	switch {

@@ -21,13 +21,15 @@ var errFull = errors.New("table of records is full")
 // recordStore is kad-dht's datastore. It is a two-level map, so that the providers of one key are
 // found without a scan. It limits the records in total and per peer.
 type recordStore struct {
-	max, quota int                                    // records in all, and of one peer
+	// max limits the number of all records, and quota those of one peer.
+	max, quota int
 	whose      func(base string, value []byte) string // names the peer that a record counts for
 	refused    prometheus.Counter
 
-	mu     sync.Mutex
-	keys   map[string]map[string]stored // by a key's prefix, then by its last part
-	count  int
+	mu    sync.Mutex
+	keys  map[string]map[string]stored // by a key's prefix, then by its last part
+	count int
+	// byPeer counts the records of each peer, as whose names it.
 	byPeer map[string]int
 }
 
@@ -60,6 +62,8 @@ func signer(_ string, value []byte) string {
 	return string(r.Peer)
 }
 
+// split cuts a key at its last slash. For a provider record, that separates the content from the
+// peer.
 func split(k ds.Key) (string, string) {
 	s := k.String()
 	i := strings.LastIndexByte(s, '/')

@@ -26,11 +26,11 @@ const (
 	withdrawnTime = 5 * time.Second
 )
 
-// sayWithdrawals tells peers what they need no longer keep.
-func (a *announcer) sayWithdrawals(ctx context.Context) {
+// flushWithdrawals tells peers what they need no longer keep.
+func (a *announcer) flushWithdrawals(ctx context.Context) {
 	a.mu.Lock()
-	list := a.unsaid
-	a.unsaid = nil
+	list := a.withdrawals
+	a.withdrawals = nil
 	a.mu.Unlock()
 	jobs := map[peer.ID][]int{}
 	for i, w := range list {
@@ -53,8 +53,8 @@ func (a *announcer) sayWithdrawals(ctx context.Context) {
 	})
 }
 
-// sendWithdrawals tells one peer. It dials nobody for that: a peer that is not
-// connected keeps the record until it expires.
+// sendWithdrawals sends one peer the withdrawals of list at the indexes in places. It does not
+// dial: a peer that is not connected keeps the records until they expire.
 func (d *DHT) sendWithdrawals(ctx context.Context, p peer.ID, list []withdrawal, places []int) error {
 	ctx, cancel := context.WithTimeout(network.WithNoDial(ctx, "withdrawals"), tellTimeout)
 	defer cancel()
