@@ -37,7 +37,7 @@ type Advert struct {
 	Tier      string                    `cbor:"8,keyasint,omitempty"` // how workers are isolated
 	Version   string                    `cbor:"9,keyasint,omitempty"`
 	Draining  bool                      `cbor:"10,keyasint,omitempty"`
-	Wire      [2]uint16                 `cbor:"11,keyasint"` // versions it speaks
+	Wire      [2]uint16                 `cbor:"11,keyasint"` // protocol versions it speaks
 	HTTP      string                    `cbor:"12,keyasint,omitempty"`
 	Left      bool                      `cbor:"13,keyasint,omitempty"` // it has left on purpose
 	Pythons   []string                  `cbor:"14,keyasint,omitempty"` // versions, as 3.12
@@ -45,7 +45,8 @@ type Advert struct {
 	Transient bool                      `cbor:"16,keyasint,omitempty"` // its machine may go away at any time
 	Grace     time.Duration             `cbor:"17,keyasint,omitempty"` // the grace period, if not the default
 	SetsGrace bool                      `cbor:"18,keyasint,omitempty"` // Grace is its own setting, not adopted
-	// Rests has the features of a peer that lets its links rest. It is 0 for one that keeps them all.
+	// Rests has the feature bits of a peer that lets its links rest, that is, go without a
+	// connection. It is 0 for a peer that keeps them all connected.
 	Rests uint64 `cbor:"19,keyasint,omitempty"`
 	// Renews says that the peer has the cluster's key, and renews the certificates of those that connect.
 	Renews bool `cbor:"20,keyasint,omitempty"`
@@ -154,6 +155,8 @@ func ParseAdvert(b []byte) (a Advert, err error) {
 	return a, a.check()
 }
 
+// check reports an error if the advert lacks its peer or incarnation, or exceeds a bound. It does
+// not check the signature.
 func (a *Advert) check() error {
 	switch {
 	case a.Peer == "" || len(a.Peer) > 128:

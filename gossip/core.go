@@ -10,20 +10,21 @@ import (
 
 // Rounds of the digest.
 const (
-	fanOut          = 3  // neighbours that get a digest in a round; only one does while no load changes
-	maxDigestLoads  = 32 // loads in a digest
-	roundBusy       = 500 * time.Millisecond
-	roundCalm       = 2 * time.Second // when nothing changed here
-	compareEvery    = 10 * time.Second
-	maxQuietPeriods = 4       // compareEvery periods without news until an unlinked peer is forgotten
-	maxAdverts      = 128     // adverts in one message
-	maxStamps       = 2000    // stamps, which name adverts, in one message
-	maxChecks       = 4       // peers dialled in each compareEvery because others have buried them
-	MaxFrame        = 1 << 20 // bytes of a message
+	fanOut          = 3                      // neighbours that get a digest in a round; one if no load changes
+	maxDigestLoads  = 32                     // loads in a digest
+	roundBusy       = 500 * time.Millisecond // pause between rounds after this peer's load has changed
+	roundCalm       = 2 * time.Second        // that pause when it has not
+	compareEvery    = 10 * time.Second       // pause between comparisons of adverts with a neighbour
+	maxQuietPeriods = 4                      // compareEvery periods without news until an unlinked peer is forgotten
+	maxAdverts      = 128                    // adverts in one message
+	maxStamps       = 2000                   // stamps, which name adverts, in one message
+	maxChecks       = 4                      // peers dialled in each compareEvery because others have buried them
+	MaxFrame        = 1 << 20                // bytes of a message
 )
 
 // Config is what a Core is made from.
 type Config struct {
+	// Self is this peer's ID, and Incarnation the number of this run of its process.
 	Self        string
 	Incarnation uint64
 	Seed        uint64
@@ -180,7 +181,8 @@ type Core struct {
 	tickAt    time.Time
 	roundAt   time.Time
 	compareAt time.Time
-	started   bool
+	// started says that the first Step has set those three times.
+	started bool
 	// out collects the effects of the current Step.
 	out []Effect
 }
@@ -263,16 +265,19 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 
 func (c *Core) emit(e Effect) { c.out = append(c.out, e) }
 
+// send emits a message for a peer, and drops it if there is no connected link.
 func (c *Core) send(to string, m *message) {
 	if c.links[to] {
 		c.emit(&Send{To: to, Bytes: m.bytes()})
 	}
 }
 
+// jitter returns a random duration between three and five quarters of d.
 func (c *Core) jitter(d time.Duration) time.Duration {
 	return d*3/4 + time.Duration(c.rng.Int64N(int64(d/2)+1))
 }
 
+// linkUp starts to watch a newly linked peer, and begins a comparison of adverts with it.
 func (c *Core) linkUp(now time.Time, e *LinkUp) {
 	c.links[e.Peer] = true
 	delete(c.resting, e.Peer)
@@ -329,7 +334,9 @@ func (c *Core) advance(now time.Time) {
 	}
 }
 
-// checkQuiet acts on the peers that are not watched, and of which there is no news.
+// checkQuiet acts on the peers that the detector does not watch, and of which there has long been
+// no news. One whose link rests is reported as Quiet. Any other is buried and reported as
+// Forgotten.
 func (c *Core) checkQuiet() {
 	// A digest is bounded, so news of each peer gets rarer as the cluster grows.
 	periods := maxQuietPeriods * (1 + len(c.resting)/maxDigestLoads)

@@ -218,7 +218,7 @@ func (d *Detector) tick(now time.Time) (ping, askAbout []string) {
 		switch silent := now.Sub(w.asked); {
 		case silent >= d.times.Dead, w.broken && silent >= d.times.Broken, w.broken && w.refused &&
 			silent >= d.times.Broken/3:
-			d.declare(w, silent)
+			d.declareDead(w, silent)
 		case w.health == Alive && (w.broken || silent >= d.times.Suspect):
 			w.health = Suspected
 			d.verdicts = append(d.verdicts, verdict{
@@ -232,7 +232,8 @@ func (d *Detector) tick(now time.Time) (ping, askAbout []string) {
 	return ping, askAbout
 }
 
-func (d *Detector) declare(w *watched, silent time.Duration) {
+// declareDead records that a peer is dead, after it was silent for so long, and stops watching it.
+func (d *Detector) declareDead(w *watched, silent time.Duration) {
 	reason := "no answer for " + silent.Round(time.Millisecond).String()
 	switch {
 	case w.broken && w.refused:

@@ -13,7 +13,16 @@
 //     hashes to find missing adverts.
 //   - Detector (detector.go): pings silent peers, asks others about them, and declares them dead.
 //
-// To bury a peer is to record in the view that one run of it, an incarnation, is dead.
+// Terms:
+//   - A link is the lasting relation between two peers, over which they gossip. A neighbour is a
+//     linked peer.
+//   - A link rests while it counts as up but has no connection. The detector does not watch its
+//     peer.
+//   - An incarnation is one run of a peer's process. A later run has a higher number.
+//   - To bury a peer is to record in the view that an incarnation is dead. That record, a
+//     tombstone, is called a grave.
+//   - A beat is a heartbeat counter in a load, which shows that its peer still runs.
+//   - A stamp is the version of an advert: its peer, incarnation and sequence number.
 //
 // An advert is trusted because the peer that it describes has signed it. A load is only an unsigned
 // hint.

@@ -29,6 +29,7 @@ type Load struct {
 	Other map[string]raygo.Quantity `cbor:"6,keyasint,omitempty"`
 }
 
+// newer reports whether l replaces b, which may be nil.
 func (l *Load) newer(b *Load) bool {
 	return b == nil || l.Incarnation > b.Incarnation || l.Incarnation == b.Incarnation && l.Beat > b.Beat
 }

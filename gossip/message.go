@@ -44,6 +44,7 @@ type message struct {
 
 func (m *message) bytes() []byte { return append([]byte{version}, encode(m)...) }
 
+// parse decodes a message, and checks its version and its bounds.
 func parse(b []byte) (*message, error) {
 	switch {
 	case len(b) == 0 || len(b) > MaxFrame:
@@ -90,7 +91,7 @@ func (c *Core) frame(now time.Time, e *Frame) {
 		}
 	case kindStamps:
 		lacks, newer := c.view.Compare(m.Of, m.Stamps)
-		c.bundle(e.From, lacks, newer)
+		c.sendAdverts(e.From, lacks, newer)
 		c.tellBuried(e.From, m.Stamps)
 	case kindAdverts:
 		stamps := make([]Stamp, len(m.Adverts))
@@ -98,17 +99,17 @@ func (c *Core) frame(now time.Time, e *Frame) {
 			c.learn(&m.Adverts[i], e.From)
 			stamps[i] = m.Adverts[i].Stamp()
 		}
-		c.needed(e.From, m.Need)
+		c.sendNeeded(e.From, m.Need)
 		c.tellBuried(e.From, stamps)
 	case kindNeed:
-		c.needed(e.From, m.Need)
+		c.sendNeeded(e.From, m.Need)
 	case kindBuried:
 		c.heardBuried(m.Stamps)
 	}
 }
 
-// tellBuried names some of the peers that a neighbour takes for alive, and this one for dead. That is how a
-// peer learns of a death whose rumour it has missed.
+// tellBuried tells a neighbour which of its stamps, theirs, are of peers that this one has buried;
+// at most maxChecks of them. That is how a peer learns of a death whose rumour it has missed.
 func (c *Core) tellBuried(to string, theirs []Stamp) {
 	buried := slices.DeleteFunc(theirs, func(s Stamp) bool { return s.Incarnation > c.view.graves[s.Peer] })
 	if len(buried) == 0 {
@@ -118,7 +119,9 @@ func (c *Core) tellBuried(to string, theirs []Stamp) {
 	c.send(to, &message{Kind: kindBuried, Stamps: buried[:min(len(buried), maxChecks)]})
 }
 
-// heardBuried has a few of those dialled. After a partition, a neighbour has buried many that live.
+// heardBuried asks for a few of the peers that a neighbour has buried to be dialled, if their links
+// rest. The report is not simply believed: after a partition, a neighbour has buried many that
+// live.
 func (c *Core) heardBuried(stamps []Stamp) {
 	for _, s := range stamps {
 		if c.resting[s.Peer] && c.checks < maxChecks {
@@ -159,18 +162,19 @@ func (c *Core) digest(from string, m *message) {
 	}
 }
 
-func (c *Core) needed(from string, peers []string) {
+// sendNeeded answers a request for the adverts of peers, with those that are known here.
+func (c *Core) sendNeeded(from string, peers []string) {
 	var as []*Advert
 	for _, p := range peers {
 		if a := c.view.Advert(p); a != nil {
 			as = append(as, a)
 		}
 	}
-	c.bundle(from, as, nil)
+	c.sendAdverts(from, as, nil)
 }
 
-// bundle sends adverts in messages of bounded size. The first message also asks for those in need.
-func (c *Core) bundle(to string, as []*Advert, need []string) {
+// sendAdverts sends adverts in messages of bounded size. The first message also asks for those in need.
+func (c *Core) sendAdverts(to string, as []*Advert, need []string) {
 	need = need[:min(len(need), maxStamps)]
 	for len(as) > 0 || len(need) > 0 {
 		m := &message{Kind: kindAdverts, Need: need}

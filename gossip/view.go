@@ -49,8 +49,10 @@ type entry struct {
 	advert *Advert
 	load   *Load
 	// sent counts the digests that have carried this load. Those sent least often go first.
-	sent   int
-	queued *list.Element // in View.queues[sent]
+	sent int
+	// queued is the entry's element in View.queues[sent]. It is nil while the entry has no load.
+	queued *list.Element
+	// bucket is the index in View.hashes that covers the peer's advert.
 	bucket int
 	// quiet counts the calls of View.quiet since the last news of the peer.
 	quiet int
@@ -97,8 +99,9 @@ func (v *View) setAdvert(e *entry, a *Advert) {
 	e.advert, e.quiet = a, 0
 }
 
-// setLoad gives an entry a load that no digest has carried. A change goes first. A mere beat waits, in the
-// place of the last one if that still does.
+// setLoad gives an entry a load that no digest has carried. A load that has changed goes to the
+// front of the queue. One with only a higher beat goes to the back, or keeps the place of the
+// previous one if that was not sent yet.
 func (v *View) setLoad(e *entry, l *Load) {
 	if e.queued == nil || e.sent > 0 {
 		v.requeue(e, 0)
@@ -109,6 +112,7 @@ func (v *View) setLoad(e *entry, l *Load) {
 	e.load, e.quiet = l, 0
 }
 
+// requeue moves e to the back of the queue of the loads that were sent so often.
 func (v *View) requeue(e *entry, sent int) {
 	v.unqueue(e)
 	e.sent, e.queued = sent, v.queues[sent].PushBack(e)
@@ -120,6 +124,7 @@ func (v *View) unqueue(e *entry) {
 	}
 }
 
+// add makes an entry, without advert or load, for a peer that has none.
 func (v *View) add(peer string) *entry {
 	e := &entry{bucket: bucketOf(peer)}
 	v.known[peer] = e
@@ -269,6 +274,7 @@ func bucketOf(peer string) int {
 	return int(h.Sum32() % buckets)
 }
 
+// hashOf hashes an advert's stamp, and is 0 for nil. The hash of a bucket is the XOR of these.
 func hashOf(a *Advert) uint64 {
 	if a == nil {
 		return 0

@@ -22,6 +22,7 @@ const (
 
 // author is one sender's token bucket and replay window.
 type author struct {
+	// tokens is how many more messages the sender could send at the time at.
 	tokens float64
 	at     time.Time
 	high   uint64 // highest sequence number of its messages

@@ -61,7 +61,7 @@ func (t *Topic) awaitListener(ctx context.Context) error {
 
 // publish hands a message to the pubsub.
 func (t *Topic) publish(ctx context.Context, which int, b []byte) error {
-	if t.life.Err() != nil {
+	if t.pubsubCtx.Err() != nil {
 		return ErrClosed
 	}
 	ctx, cancel := context.WithTimeout(ctx, publishWait)

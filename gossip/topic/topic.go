@@ -30,16 +30,19 @@ var ErrClosed = errors.New("topic: closed")
 
 // Topic sends and receives the cluster's broadcasts. It is safe for concurrent use.
 type Topic struct {
-	cfg        Config
-	self       peer.ID
-	metrics    *metrics
+	cfg     Config
+	self    peer.ID
+	metrics *metrics
+	// authors limits the rate of each message's author, and neighbours that of each peer that
+	// passes messages on.
 	authors    *authors
 	neighbours *authors
 	kick       chan struct{} // signals a new advert
 
-	life  context.Context // of the pubsub
-	stop  context.CancelFunc
-	posts [2]stream // adverts, events
+	// pubsubCtx ends with Close, and stops pubsub.
+	pubsubCtx context.Context
+	stop      context.CancelFunc
+	posts     [2]stream // adverts, events
 
 	mu     sync.Mutex // guards what is below
 	advert []byte     // this peer's, as a post
@@ -75,7 +78,7 @@ func New(cfg Config) (*Topic, error) {
 		cfg: cfg, self: cfg.Host.ID(), metrics: m, kick: make(chan struct{}, 1),
 		authors: newAuthors(authorBurst, authorRate), neighbours: newAuthors(neighbourBurst, neighbourRate),
 	}
-	t.life, t.stop = context.WithCancel(context.Background())
+	t.pubsubCtx, t.stop = context.WithCancel(context.Background())
 	if err := t.join(); err != nil {
 		t.Close()
 		return nil, fmt.Errorf("join the topics of cluster %s: %w", cfg.Cluster, err)
@@ -83,9 +86,10 @@ func New(cfg Config) (*Topic, error) {
 	return t, nil
 }
 
+// join starts pubsub, and subscribes to both topics.
 func (t *Topic) join() error {
 	names := names(t.cfg.Cluster)
-	ps, err := pubsub.NewGossipSub(t.life, t.cfg.Host, t.options(names)...)
+	ps, err := pubsub.NewGossipSub(t.pubsubCtx, t.cfg.Host, t.options(names)...)
 	if err != nil {
 		return err
 	}
@@ -174,7 +178,7 @@ func (t *Topic) read(ctx context.Context, sub *pubsub.Subscription) {
 
 // Neighbours counts the connected peers that have joined the topics.
 func (t *Topic) Neighbours() int {
-	if t.life.Err() != nil {
+	if t.pubsubCtx.Err() != nil {
 		return 0
 	}
 	return len(t.posts[events].topic.ListPeers())
