@@ -1,4 +1,4 @@
-"""Pickled exceptions that a detached job keeps name this function by this module."""
+"""Keeps `_without_init` importable from here, since the pickled exceptions that a detached job keeps name it so."""
 
 from typing import Any
 

@@ -149,7 +149,7 @@ class ActorHandle(Generic[T]):
 if not TYPE_CHECKING:
     ActorProxy = ActorHandle  # for annotations: with it, type checkers see the methods that `method` has decorated
 
-# Libraries look for these on any object, and call what they find.
+# Methods that a handle never forwards to its actor. Libraries look for these on any object, and call what they find.
 _OF_HANDLES = frozenset({"__array__", "__getnewargs__", "__getnewargs_ex__", "__setstate__"})
 
 

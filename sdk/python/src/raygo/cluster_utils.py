@@ -74,12 +74,14 @@ class Cluster:
         if not shutdown_at_exit:
             _notices.no_effect("shutdown_at_exit=False", "the peers of a Cluster end with the process that made it")
         self._nodes: list[Node] = []
-        self._common: dict[str, Any] = {}  # settings of all peers
+        # The settings from `_system_config`, which every later peer gets too.
+        self._common: dict[str, Any] = {}
         parent = tempfile.gettempdir()
         if len(parent) > _MAX_PARENT or not parent.isascii():
             parent = "/tmp"
         self._folder = tempfile.TemporaryDirectory(prefix="raygo-cluster-", dir=parent, ignore_cleanup_errors=True)
         self._variables: dict[str, str] = {}  # that drivers get while the cluster has a peer
+        # The environment from before the cluster, from which `_announce` restores variables.
         self._outer = dict(os.environ)
         if initialize_head:
             self.add_node(**(head_node_args or {}))
@@ -195,6 +197,7 @@ class Cluster:
         self.shutdown()
 
     def _announce(self) -> None:
+        """Point $RAYGO_ADDRESS at the head and set the drivers' variables. Without a peer, restore them all."""
         if self._nodes:
             os.environ.update(self._variables, RAYGO_ADDRESS=self.address)
             return

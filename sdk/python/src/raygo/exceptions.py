@@ -288,7 +288,7 @@ class PendingCallsLimitExceeded(RayError):
     """The handle has `max_pending_calls` unfinished calls, or an actor has called itself with its mailbox full."""
 
 
-# Nothing raises the classes below. They are about parts of Ray that raygo does not have.
+# The classes below are about parts of Ray that raygo does not have. Only TaskPlacementGroupRemoved is raised.
 
 
 class ActorHandleNotFoundError(ValueError, RayError):

@@ -1,4 +1,4 @@
-"""What Ray has under this name."""
+"""The part of `ray.internal` that raygo has."""
 
 from raygo._private.internal_api import free
 

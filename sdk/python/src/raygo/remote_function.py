@@ -116,6 +116,7 @@ class RemoteFunction(Generic[Handle]):
         return self.options(**options).remote(*(args or ()), **(kwargs or {}))
 
     def _define(self, session: Session) -> tuple[object, bytes, ObjectRef[Any] | None]:
+        """Define the function with its options at the peer, and return what `_class` caches."""
         retry = self._options.get("retry_exceptions")
         retry_on = tuple(retry) if isinstance(retry, (list, tuple)) else ()
         code = self._source.code(session, retry_on, self._returns == "dynamic")

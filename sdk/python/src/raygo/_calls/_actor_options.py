@@ -84,6 +84,7 @@ _TYPES: dict[str, type] = {
     "enable_tensor_transport": bool,
     "object_store_memory": object,
 }
+# The lowest value that each of these options may have.
 _LEAST = {
     "max_concurrency": 1,
     "max_restarts": -1,
@@ -91,6 +92,7 @@ _LEAST = {
     "max_pending_calls": -1,
     "_actor_generator_backpressure_num_objects": -1,
 }
+# The options that are accepted although ActorOptions, and so an error's list of options, does not have them.
 _UNLISTED = (
     "placement_group",
     "placement_group_bundle_index",
@@ -102,6 +104,7 @@ _UNLISTED = (
     "_labels",
     "_metadata",
 )
+# The options of an actor that apply to the calls of its methods.
 _OF_CALLS = ("max_task_retries", "max_pending_calls", "enable_task_events", "_actor_generator_backpressure_num_objects")
 
 

@@ -34,8 +34,11 @@ class Actor:
 
     def __init__(self, id: bytes, meta: bytes, ref: ObjectRef[Any] | None) -> None:
         self.id = id
+        # The ID of the object whose holders keep the actor alive.
         self.handle = id + HANDLE
+        # The encoded `Interface` of its class.
         self.meta = meta
+        # This handle's ref to the object `handle`. It is None if the handle does not keep the actor alive.
         self.ref = ref
         self.pending: set[object] = set()  # its unfinished calls, if it has max_pending_calls
 
@@ -45,7 +48,7 @@ class Actor:
 
     @property
     def interface(self) -> Interface:
-        """Its class."""
+        """The methods of the actor's class, and the options that hold for their calls."""
         return _interface.parse(self.meta)
 
 
@@ -62,6 +65,7 @@ class Method:
         returns = options.get("num_returns")
         self.returns: int | str = returns if returns is not None else "streaming" if self._declared.yields else 1
         self._most_pending: int = interface.options.get("max_pending_calls", -1)
+        # What `changed` has returned, by the options that it was given.
         self._variants: dict[object, Method] = {}
         # What `_define` last returned: the session's epoch and the added modules for which it is good, the number
         # by which the peer knows the method with its options, and the ref of its code if that travels as an object.
@@ -222,7 +226,10 @@ def create(
 
 
 def _found(session: Session, answer: ObjectRef[bytes], keep: bool) -> Actor:
-    """Wait for an answer that names an actor. It holds that actor meanwhile, if that is of this job."""
+    """Wait for an answer that names an actor, and return that actor.
+
+    With `keep`, the result keeps the actor alive if it is of this job. Until then the answer does.
+    """
     (found,) = _store.get(session, [answer], None)
     id = found[:TASK_ID]
     counted = keep and id.startswith(session.job_id)

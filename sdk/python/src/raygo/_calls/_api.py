@@ -95,15 +95,17 @@ def _begin(refs: object) -> Session:
 
 
 class _Rest(list[Any]):
-    """What `wait` left over. A loop passes it back, and it needs no new check unless it was changed.
+    """The list of refs that were not ready, as `wait` returns it. If it comes back unchanged, it needs no new check.
 
-    Copying the list in every round would be most of such a loop's work. So a long list remembers the one that it
-    was made from. If the caller has dropped that by the next round, `wait` fills it again, as `zip` does its tuple.
+    Copying the list in every round would be most of such a loop's work. So a long list remembers the one that it was
+    made from. If the caller has dropped that by the next round, `wait` fills it again, as `zip` does its tuple.
     """
 
     __slots__ = ("before", "session", "taken")
-    session: Session | None  # that the items were checked for; None once the list is changed
-    before: _Rest | None  # this list, with one more item at index `taken`
+    # The session that the items were checked for. It is None once the list has been changed.
+    session: Session | None
+    # The list of the previous round, or None. It equals this one, except for one more item at index `taken`.
+    before: _Rest | None
     taken: int
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -111,6 +113,8 @@ class _Rest(list[Any]):
 
 
 def _forgetting(change: Callable[..., Any]) -> Callable[..., Any]:
+    """Wrap a method that changes a list, so that a `_Rest` is checked anew after it."""
+
     def method(self: _Rest, *args: Any, **kwargs: Any) -> Any:
         self.session = self.before = None
         return change(self, *args, **kwargs)
@@ -241,6 +245,7 @@ def _prepare(session: Session, items: list[Any], count: int) -> bool:
 
 
 def _find_ready(items: list[Any], count: int, fetch: bool) -> list[int]:
+    """Return the indexes of up to `count` ready items. With `fetch`, a value on another machine is sent for instead."""
     found = []
     for i, item in enumerate(items):
         if item._ready() if type(item) is ObjectRefGenerator else item._entry.value:

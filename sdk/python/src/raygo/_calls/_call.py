@@ -36,7 +36,10 @@ Arguments = tuple[bytes, Sequence[ObjectRef[Any]]]
 
 
 def define(session: Session, definition: dict[int, Any]) -> bytes:
-    """Return the encoded number of a class. It is good for as long as this very object lives."""
+    """Define a class of calls at the peer, unless it has it, and return its encoded number.
+
+    The number is valid only for as long as the returned object lives.
+    """
     key = _cbor.dumps(definition | {_wire.CLASS_CODE: None})  # the signature stands for the code
     return session.classes.define(key, lambda: _cbor.dumps(definition))
 
@@ -62,7 +65,11 @@ def is_redefined(session: Session, function: object, digest: str) -> bool:
 def pack(
     session: Session, args: tuple[Any, ...], kwargs: dict[str, Any], code: ObjectRef[Any] | None, first: bytes = b""
 ) -> Arguments:
-    """Encode the arguments for a pickled function. The object `first` goes before the refs nested in them."""
+    """Encode the arguments for a pickled function.
+
+    `code` is the function, if it travels as an object. `first` is the ID of an object to list before the refs nested in
+    the arguments: a call of a method names its actor's handle so.
+    """
     if not kwargs and code is None and (not args or SCALARS.issuperset(map(type, args))):
         data = pickle.dumps((args, kwargs, ()), 5)
         if len(data) <= session.inline:

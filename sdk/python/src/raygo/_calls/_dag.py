@@ -221,6 +221,7 @@ class MultiOutputNode(DAGNode):
 
 
 def _replaced(value: Any, replace: Callable[[DAGNode], Any]) -> Any:
+    """Return a copy of a value in which each node, also inside lists, tuples and dicts, is `replace(node)`."""
     if isinstance(value, DAGNode):
         return replace(value)
     if type(value) in (list, tuple):

@@ -77,7 +77,7 @@ class PlacementGroup:
 
 
 def ask(request: dict[int, Any], argument: bytes) -> ObjectRef[Any]:
-    """Send a request, and return the ref of its answer."""
+    """Send a request about a placement group to the job's owner, and return the ref of its answer."""
     session = _session.current()
     if not session.has_actors:
         raise RaySystemError("the raygo-peer of this machine runs a release without placement groups: upgrade it")
@@ -91,7 +91,7 @@ def ask(request: dict[int, Any], argument: bytes) -> ObjectRef[Any]:
 
 
 def get(answer: ObjectRef[Any]) -> bytes:
-    """Wait for an answer."""
+    """Wait for the answer that `ask` has returned a ref of."""
     return bytes(_store.get(_session.current(), [answer], None)[0])
 
 
@@ -142,6 +142,7 @@ def current(session: Session) -> Mapping[int, Any]:
 
 
 def _choice(options: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the mapping that has the placement_group options: the strategy's fields, or else the options."""
     strategy = options.get("scheduling_strategy")
     return vars(strategy) if isinstance(strategy, _strategies.PlacementGroupSchedulingStrategy) else options
 

@@ -164,7 +164,7 @@ def resident() -> Resident:
 
 
 class Named:
-    """Stands for a method in a class of calls. The actor's worker unpickles it as that method."""
+    """Takes the place of a function when a method is called. The actor's worker unpickles it as the bound method."""
 
     def __init__(self, owner: str, method: str) -> None:
         self.__name__ = f"{owner}.{method}"

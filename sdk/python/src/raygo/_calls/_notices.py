@@ -6,7 +6,8 @@ import functools
 from collections.abc import Callable
 from typing import NoReturn
 
-unsaid: set[str] = set()  # what has no effect, but is not worth a warning in this process
+# The settings that `no_effect` does not warn about in this process.
+unsaid: set[str] = set()
 
 
 @functools.lru_cache(256)

@@ -53,8 +53,10 @@ _TYPES = {
     "memoize": bool,
     "_labels": Mapping,
 }
+# The lowest value that each of these options may have.
 _LEAST = {"max_retries": -1, "max_calls": 0, "_generator_backpressure_num_objects": -1}
 _IGNORED = ("_metadata", "_labels")
+# Options of Ray that are accepted only with this value, or None.
 _DEFAULT_ONLY = {
     "object_store_memory": 0,
 }
@@ -63,7 +65,8 @@ _LONGEST = 100 * 365 * 86400  # seconds; Go counts them in nanoseconds
 _UNAVAILABLE_AFTER = 2 * 10**9  # nanoseconds in which a peer that has room has said so
 _AHEAD_ITEMS, _AHEAD_BYTES = 64, 16 << 20
 
-adjust: Callable[[Mapping[str, Any]], Mapping[str, Any]] | None = None  # set once one of Ray's libraries is loaded
+# A hook that rewrites options before they are encoded. `_libraries` sets it once one of Ray's libraries is loaded.
+adjust: Callable[[Mapping[str, Any]], Mapping[str, Any]] | None = None
 
 
 def check(options: Mapping[str, Any], yields: bool) -> None:
@@ -154,7 +157,7 @@ def _resources(options: Mapping[str, Any]) -> dict[int, Any]:
 
 
 def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str], what: str = "a task") -> dict[int, Any]:
-    """Encode checked options. `env` chooses the workers, and errors name `what` is called."""
+    """Encode checked options. `env` has the variables that choose the workers. `what` names the call in errors."""
     options = adjust(options) if adjust else options
     given = {name: value for name, value in options.items() if value is not None}
     encoded = _resources(given)

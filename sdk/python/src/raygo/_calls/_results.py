@@ -12,7 +12,9 @@ from typing import Any
 LAZY = (GeneratorType, AsyncGeneratorType, CoroutineType)
 _WAYS_OUT = 'return a list, or have a remote function yield the items with num_returns="streaming"'
 
-# Set once one of Ray's libraries is loaded. For a generator that expects `yield` to return something, it gives a
+# A hook that `_libraries` sets once one of Ray's libraries is loaded. It is given a generator. If that expects `yield`
+# to return something, the hook returns a function that makes the reply from the seconds that storing the item took.
+# Otherwise it returns None.
 # function that makes this of the seconds that storing the item took.
 reply_for: Callable[[object], Callable[[float], object] | None] | None = None
 

@@ -36,8 +36,11 @@ Labels = frozenset[tuple[str, str]]
 
 @dataclasses.dataclass
 class _Series:
+    # The number of recorded values in each bucket of a histogram. The last bucket is for those above all bounds.
     counts: list[int]
+    # The latest value of a gauge, or the sum of the values of a counter or a histogram.
     value: float = 0.0
+    # Whether a value was recorded since the last report.
     changed: bool = True
 
 

@@ -39,10 +39,13 @@ class Driver(FutureSession):
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
+        # Whether this process has got SIGTERM.
         self.terminated = False
+        # The uncaught exception from before this job began, if any. It does not count as the job's failure.
         self._earlier_error = getattr(sys, "last_value", None)
         _runtime_env.begin_job(settings.runtime_env)
         sock, self.private = connect(settings.place, stays=bool(settings.detached or settings.attach))
+        # The values that the job's variables had before, or None for an unset one. They are restored at its end.
         self._outer = {name: os.environ.get(name) for name in settings.variables}
         try:
             os.environ.update(settings.variables)
@@ -131,6 +134,7 @@ class Driver(FutureSession):
             raise unsafe
 
     def _goodbye(self, exiting: bool) -> dict[int, str]:
+        """Return the body of the Goodbye frame: the job's final state, and the reason if it did not finish."""
         error = getattr(sys, "last_value", None)  # the exception that nobody caught
         if not exiting or error is self._earlier_error or hasattr(sys, "ps1"):
             error = None
@@ -171,7 +175,7 @@ def _bridge_to_joined_cluster(place: Place, nobody: ConnectionError) -> tuple[so
 
 
 def connect(place: Place, stays: bool = False) -> tuple[socket.socket, _peer.PrivatePeer | None]:
-    """Connect to a peer. Also return it, if it had to be started."""
+    """Connect to a peer. Also return the peer if it had to be started. `stays` says that the job is detached."""
     address, flags = place.address, place.flags
     if address == "auto":
         try:
@@ -198,7 +202,7 @@ def connect(place: Place, stays: bool = False) -> tuple[socket.socket, _peer.Pri
     return _peer.dial(peer.address), peer
 
 
-_places_said: set[str] = set()
+_places_announced: set[str] = set()
 
 
 def _say_place(driver: Driver) -> None:
@@ -217,9 +221,9 @@ def _say_place(driver: Driver) -> None:
         place = "on a private peer; $RAYGO_ADDRESS selects another"
     else:
         place = f"on a private peer, since none listens at {default}"
-    if place == "told" or place in _places_said or os.environ.get("RAYGO_HINTS") == "off":
+    if place == "told" or place in _places_announced or os.environ.get("RAYGO_HINTS") == "off":
         return
-    _places_said.add(place)
+    _places_announced.add(place)
     address = named or driver.address
     see = "raygo dashboard" if address == default else f"raygo dashboard --address {address}"
     with contextlib.suppress(Exception):  # a closed stream must not end the session
@@ -288,7 +292,8 @@ class RayContext(dict[str, Any]):
         shutdown()
 
 
-kind: type[Driver] = Driver  # of this process's sessions; a submitted program has another
+# The class of this process's sessions. In a submitted program `_in_script` replaces it.
+kind: type[Driver] = Driver
 _lock = threading.RLock()  # guards which session is active
 
 

@@ -14,7 +14,7 @@ _QUIET = 5.0  # seconds of waiting after which the user is told why
 
 
 def confirm(session: Session) -> None:
-    """Wait until the job's log has all calls. Any answer of the job's owner proves that."""
+    """Wait until the job's log has all calls, and warn if it may not. Any answer of the job's owner is proof."""
     try:
         safe = session.catch_up(_CONFIRM)
     except RayError as error:
@@ -24,13 +24,16 @@ def confirm(session: Session) -> None:
 
 
 def warn_of_last_calls(session: Session) -> None:
-    """Say that the program leaves without that proof."""
+    """Warn that the job may not have received the program's last calls."""
     print(f"raygo: the last calls of job {session.job} may be lost: see raygo list tasks", file=sys.stderr)
 
 
 def await_safety(session: Session, hurried: bool) -> RayError | None:
-    """Wait until two peers have the job's program and large values. Return the error if they do not get them."""
-    began, said = time.monotonic(), False
+    """Wait until two peers have the job's program and large values. Return the error if they do not get them.
+
+    With `hurried`, as after Ctrl-C, it asks only once.
+    """
+    began, announced = time.monotonic(), False
     while True:
         try:
             answer = session.query("safe") or {}
@@ -45,9 +48,9 @@ def await_safety(session: Session, hurried: bool) -> RayError | None:
             return None
         if hurried:
             return _unsafe(session, text)
-        if not said and time.monotonic() - began > _QUIET:
+        if not announced and time.monotonic() - began > _QUIET:
             print(f"raygo: waiting to leave job {session.job}: {text}", file=sys.stderr)
-            said = True
+            announced = True
 
 
 def _unsafe(session: Session, why: str) -> RayError:

@@ -112,8 +112,8 @@ class PrivatePeer:
                     line = out.readline() if poller.poll(_START * 1000) else b""
                 if not line:
                     log.seek(0)
-                    said = log.read()[-4096:].decode(errors="replace").strip()
-                    raise ConnectionError(f"{' '.join(command)} did not start: {said}")
+                    output = log.read()[-4096:].decode(errors="replace").strip()
+                    raise ConnectionError(f"{' '.join(command)} did not start: {output}")
                 self.ready = json.loads(line)
             except BaseException:
                 self.stop()

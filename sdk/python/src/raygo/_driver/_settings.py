@@ -20,13 +20,18 @@ _HOST_PORT = re.compile(r"([\w.-]+|\[[\da-fA-F:.]+\]):(?!6379$)\d+")  # 6379 is 
 
 
 class Place(NamedTuple):
-    """The peer of a job."""
+    """Which peer a job is to run at, and how to start that if it is private."""
 
+    # The address, "auto" or "local". None means this user's peer if one runs, and else a private one.
     address: str | None
-    variable: str  # that the address was taken from, if any
-    unnamed: bool  # the program left the choice open
-    own: bool  # it gave settings that only a private peer can have
-    flags: list[str]  # of a private peer
+    # The environment variable that the address came from. It is empty if there was none.
+    variable: str
+    # Whether the program named no peer, or "auto". The user is then told which one was chosen.
+    unnamed: bool
+    # Whether the program gave settings that only a private peer can have, such as num_cpus.
+    own: bool
+    # The command-line flags for a private peer.
+    flags: list[str]
     temp_dir: str | None  # in which a private peer has its files
 
 
@@ -38,9 +43,11 @@ class Settings(NamedTuple):
     log_to_driver: bool
     namespace: str
     logging_config: LoggingConfig | None
-    variables: dict[str, str]  # of this process and its workers, while the job lasts
+    # Environment variables that this process and its workers have while the job lasts.
+    variables: dict[str, str]
     local_mode: bool
     detached: bool
+    # The ID of the detached job to go on with. It is empty for a new job.
     attach: str
     script: dict[int, Any] | None = None  # that this driver submits: Script of sdk/ipc
     actor_lifetime: str = "non_detached"
@@ -72,7 +79,11 @@ def from_variables(address: str | None) -> tuple[str | None, str]:
 def place(
     address: str | None, offer: Mapping[str, Any], config: Mapping[str, Any], temp_dir: str | None, stays: bool
 ) -> Place:
-    """Choose the peer. `offer` and `config` are settings for a private one. `stays` asks for one that outlives us."""
+    """Choose the peer of a job.
+
+    `offer` has the resources and labels for a private peer, and `config` its other flags. `stays` asks for a peer that
+    outlives this program.
+    """
     if stays:
         if address == "local":
             raise ValueError("a detached job needs a peer that outlives this program: start raygo-peer")

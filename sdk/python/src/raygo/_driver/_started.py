@@ -22,7 +22,9 @@ _ADDRESS = re.compile(r"(?P<web>https?://)?(?P<host>[\w.-]+|\[[\da-fA-F:.]+\]):(
 class Node(NamedTuple):
     """The record of one peer."""
 
+    # The name of the peer's machine.
     host: str
+    # The ID of the Slurm job that started it. It is empty outside Slurm.
     slurm_job: str
     started: float
     pid: int
@@ -31,10 +33,12 @@ class Node(NamedTuple):
     cwd: str
     peer: str
     address: str  # of its socket
+    # The addresses and the port of the head, which is the peer of `ray start --head`. They identify the cluster.
     head_ips: list[str]
     head_port: int
     dashboard_port: int  # only a name for the cluster: nothing listens there
-    token: str  # empty except at a head
+    # The token by which other machines join the cluster. It is empty except at a head.
+    token: str
 
     @property
     def file(self) -> str:

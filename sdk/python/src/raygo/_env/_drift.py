@@ -7,7 +7,9 @@ import sys
 from collections.abc import Mapping
 from time import monotonic
 
-_FOLDER_EVERY = 0.0001  # seconds; a burst of calls shares one look
+# The seconds between two checks of the working directory, so that a burst of calls shares one.
+_FOLDER_EVERY = 0.0001
+# The least seconds between two scans of the modules' files.
 _FILES_EVERY = 1.0
 _SCANNING = 0.01  # the share of its time that a driver may spend on them, as on a slow file system
 
@@ -21,7 +23,8 @@ class Drift:
     def __init__(self, shares_folder: bool) -> None:
         self._folder = _folder() if shares_folder else None
         self._stamps: dict[str, tuple[str, object]] = {}  # the file of each module, and its state
-        self._next_look = self._next_scan = 0.0
+        # The earliest times, by monotonic(), of the next check of the folder and of the next scan of the files.
+        self._next_check = self._next_scan = 0.0
         sys.meta_path[:] = [self, *(finder for finder in sys.meta_path if not isinstance(finder, Drift))]
 
     def add(self, modules: Mapping[str, str]) -> None:
@@ -31,14 +34,14 @@ class Drift:
     def find_spec(self, name: str, path: object = None, target: object = None) -> None:
         """Have the next call look at the files, if a module is imported once more."""
         if name in self._stamps:
-            self._next_look = self._next_scan = 0.0
+            self._next_check = self._next_scan = 0.0
 
     def check(self, thorough: bool) -> None:
         """Warn, once, of each thing that has changed. This runs for every call."""
         now = monotonic()
-        if now < self._next_look and not thorough:
+        if now < self._next_check and not thorough:
             return
-        self._next_look = now + _FOLDER_EVERY
+        self._next_check = now + _FOLDER_EVERY
         if self._folder and _folder() != self._folder:
             _warn(
                 f"the driver has changed its working directory to {_folder()}, and tasks do not follow: the job "

@@ -19,7 +19,8 @@ VARIABLE = "RAYGO_IMPORTS"  # raygo.ImportsVariable
 # process has for itself. RLlib is absent since it imports whatever environments and frameworks it finds.
 KNOWN = ("numpy", "pandas", "pyarrow", "torch", "ray.data", "ray.serve", "ray.train", "ray.tune")
 
-# What the import of a package brings with it. Naming those too would only give its classes different templates.
+# The packages that importing each of these imports too. They are left out of the variable, since naming them would only
+# give classes of calls different templates.
 _BRINGS = {
     "pandas": ("numpy",),
     "ray.data": ("numpy", "pandas", "pyarrow"),
@@ -27,7 +28,7 @@ _BRINGS = {
     "ray.tune": ("numpy", "pandas", "pyarrow", "ray.train"),
 }
 
-# What each forked worker calls, for packages whose private names only `_libraries` may know.
+# Functions that each worker calls after a template has forked it. `_libraries` adds those that Ray's libraries need.
 renewals: set[Callable[[], object]] = set()
 
 _MAX_OPCODES = 20_000  # the rest of a longer pickle is data

@@ -27,38 +27,47 @@ class Watch:
     """Knows what a job's bundle has of the driver's modules, and notices when there are more."""
 
     def __init__(self, env: Mapping[str, Any], with_files: bool) -> None:
-        """Without files, workers read the modules where they are."""
+        """`env` is the job's runtime_env. Without `with_files` nothing is sent: workers read modules in place."""
         self._excludes = tuple(env.get("excludes", ()))
         self._work = os.path.abspath(os.path.expanduser(env["working_dir"])) if "working_dir" in env else None
         self._with_files = with_files
         self._drift = Drift(shares_folder=self._work is None)
-        self._seen: set[str] = set()  # in sys.modules
+        # The names that were in sys.modules at the last scan.
+        self._seen: set[str] = set()
+        # The files of the program's own modules that were imported so far, by module name.
         self._modules: dict[str, str] = {}
         self._sys_path: list[str] = []
-        self._count = 0  # of sys.modules
-        self._folders: tuple[list[str], list[frozenset[str]]] = ([], [])  # `_search.own_path`, and what each has
+        # The length of sys.modules at the last scan. With `_sys_path` it shows cheaply that nothing has changed.
+        self._count = 0
+        # `_search.own_path` at the last scan, and the importable names in each of its folders.
+        self._folders: tuple[list[str], list[frozenset[str]]] = ([], [])
+        # The pickled layout and files that workers need beside the bundle. It is empty if they need none.
         self.additions = b""
+        # The files that the bundle has, by their names in its folder own/.
         self.files: dict[str, Source] = {}
-        self._look()
+        self._scan()
+        # The search path, and the modules that are not on it, as they were when the job began.
         self.path = self._path
         self.named = self._named() if with_files else {}
         self.files = self._choose(self.named)
         self.in_work: Collection[str] = ()  # the names of the files that travel as working_dir
-        self._stale = not with_files  # without a bundle's layout, workers know of no named modules yet
+        # Whether `additions` must be packed even if a scan finds nothing new. Without a bundle's layout, workers know
+        # of no modules outside sys.path yet.
+        self._stale = not with_files
 
     def current(self, thorough: bool) -> bytes:
-        """See `additions`. This runs for every call, so the usual answer must be quick."""
+        """Return the additions, brought up to date. This runs for every call, so the usual answer must be quick."""
         self._drift.check(thorough)
         if thorough or self._stale or len(sys.modules) != self._count or sys.path != self._sys_path:
-            if self._look() or self._stale:
+            if self._scan() or self._stale:
                 self._stale = False
                 additions = self._pack()
                 if additions != self.additions:
                     self.additions = additions
         return self.additions
 
-    def _look(self) -> bool:
-        """Report whether the driver may have other modules than at the last look."""
+    def _scan(self) -> bool:
+        """Scan sys.modules and sys.path, and say whether the driver may have other modules than at the last scan."""
         names, self._sys_path = set(sys.modules.copy()), list(sys.path)
         new = _search.own_modules(sorted(names - self._seen))
         if new:
@@ -85,6 +94,7 @@ class Watch:
         return _own.choose(self._path, self._modules, named, self._excludes, self._work)
 
     def _pack(self) -> bytes:
+        """Pickle the layout and the files that the bundle lacks, for `_imports.load`. Return b"" if nothing differs."""
         named = self._named()
         sources = {name: source for name, source in self._choose(named).items() if self._is_new(name, source)}
         if self._path == self.path and named == self.named and not sources:

@@ -53,14 +53,18 @@ def _archive(path: str, _changed: int) -> zipfile.ZipFile:
 
 
 class _Place(NamedTuple):
-    """A folder on the way down."""
+    """A folder that is being searched for files, and the rules that apply in it."""
 
     folder: Path
-    name: str  # in own/, with a slash at its end
+    # The folder's path in own/, with a slash at its end. It is empty for an entry of sys.path.
+    name: str
+    # The `excludes` of the runtime_env, which leave a file out even if it is imported.
     excluded: Patterns
+    # The patterns of .gitignore and .rayignore, which leave code out unless it is imported.
     ignored: Patterns
     above: tuple[Path, ...] = ()  # the real folders that it lies in
-    only_code: bool = False  # Git ignores it
+    # Whether Git ignores the folder, so that only code travels from it and no data.
+    only_code: bool = False
 
 
 def choose(
@@ -87,11 +91,14 @@ def choose(
 
 
 class _Choice:
+    """Collects in `files` what `choose` returns."""
+
     def __init__(self, excludes: list[str]) -> None:
         self.files: dict[str, Source] = {}
         self._excludes = excludes
         self._excluded = _ignore.excluded(Path("/"), excludes)  # for names in own/
-        self._is_package: dict[str, bool] = {}  # of the top-level names that earlier entries have
+        # The top-level names that earlier entries of sys.path provide, and whether each is a package.
+        self._is_package: dict[str, bool] = {}
         self._unread: list[str] = []  # source files whose import statements were not followed yet
         # What travels if it is imported: by a top-level name, or by "." and the last part of a name.
         self._if_imported: dict[str, list[Callable[[], None]]] = {}

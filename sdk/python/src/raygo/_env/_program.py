@@ -36,7 +36,7 @@ def described(env: Mapping[str, Any], local: bool) -> Iterator[dict[int, Any]]:
 
 
 def describe_for_go() -> None:
-    """The same for a Go driver (sdk/python.go): the bundle goes to descriptor 3, JSON to 4."""
+    """Describe the program for a Go driver (sdk/python.go): the bundle goes to descriptor 3, and JSON to 4."""
     import json
 
     sys.path[:] = filter(None, sys.path)  # not the folder that the Go program was started in

@@ -1,7 +1,7 @@
-"""Gives the tasks of a submitted program what that has changed since the job's bundle travelled.
+"""Gives the tasks of a submitted program the changes that the program has made since the job's bundle was sent.
 
-The job was described on the submitter's machine. Variables, entries of sys.path and modules that the program has
-gained on the cluster go with its calls.
+The job was described on the submitter's machine. Variables, entries of sys.path and modules that the program has gained
+on the cluster go with its calls.
 """
 
 from __future__ import annotations

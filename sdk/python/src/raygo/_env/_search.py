@@ -26,7 +26,10 @@ def is_interpreters(path: str) -> bool:
 
 
 def is_installed(path: str) -> bool:
-    """The same, or in another folder of installed packages. Those belong to their machine, and do not travel."""
+    """Report whether a path lies in the interpreter's folders or in another folder of installed packages.
+
+    Those belong to their machine, and do not travel.
+    """
     return is_interpreters(path) or "/site-packages/" in f"{path}/" or "/dist-packages/" in f"{path}/"
 
 

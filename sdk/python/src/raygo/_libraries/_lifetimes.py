@@ -41,7 +41,7 @@ def actor_state(handle: ActorHandle[Any]) -> int | None:
 
 
 class Ends:
-    """Calls back when objects are freed. It has one entry for each living object, and a thread while it has any."""
+    """Calls back when objects are freed. A thread polls the job's owner for as long as any object is watched."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()

@@ -1,4 +1,4 @@
-"""Puts the names of the table where the libraries look for them."""
+"""Sets the names that `_table` lists in the modules where Ray's libraries look for them."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def prepare() -> None:
 
 
 def amend(name: str, module: ModuleType) -> None:
-    """Give a module its rows."""
+    """Set in a module the names that `_table.NAMES` has for it."""
     computed = {}
     for path, value in _table.NAMES.get(name, {}).items():
         *classes, attribute = path.split(".")

@@ -69,10 +69,10 @@ def find_actor(original: Callable[..., Any], name: str, namespace: str | None = 
 
 
 def adjust(options: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Loosen two ties that the libraries take for safe.
+    """Rewrite the options of a call that a library has pinned to Ray's head or to the driver's peer.
 
-    They put their controllers on the head because it cannot be lost. Here any peer can, so those may restart
-    elsewhere. And they put helpers beside the driver, whose peer may only lead to the cluster.
+    The libraries put their controllers on the head because it cannot be lost. Here any peer can, so those may restart
+    elsewhere. And they put helpers beside the driver, whose peer may be only a bridge to the cluster.
     """
     resources, strategy = dict(options.get("resources") or {}), options.get("scheduling_strategy")
     if _cluster.HEAD in resources and strategy in (None, "DEFAULT"):

@@ -31,7 +31,10 @@ def total(serieses: Sequence[Sequence[Point]]) -> list[tuple[float, float]]:
 
 
 def average(series: Sequence[Point], start: float, end: float, last_lasts: float) -> float | None:
-    """Return the mean over a window, if it has a length. A bound of minus infinity is that of the series."""
+    """Return the time-weighted mean over a window, or None if the window or the series is empty.
+
+    A bound of minus infinity stands for that of the series, whose last point holds for `last_lasts` seconds.
+    """
     if not series:
         return None
     start = series[0].timestamp if start == -math.inf else start

@@ -1,4 +1,4 @@
-"""What the code that a task calls can know of that task."""
+"""Describes the running task and actor, for the code that a task calls, such as `get_runtime_context`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ class Function(NamedTuple):
     """A function as its caller pickled it."""
 
     call: Callable[..., Any]
+    # The exceptions after which the task is tried again, from a list in `retry_exceptions`.
     retry_on: tuple[type[BaseException], ...]
+    # Whether the function has num_returns="dynamic".
     dynamic: bool
 
 
@@ -30,13 +32,17 @@ class Attempt:
     """One execution of a task."""
 
     id: bytes  # of the task
-    parent_id: bytes  # of the task whose children its calls are
-    attempt: int  # 0 for the first
+    # The ID of the task that becomes the parent of the calls that this one makes.
+    parent_id: bytes
+    # The number of this attempt, which is 0 for the first.
+    attempt: int
+    # The task's function and options, which the protocol calls its class.
     cls: Definition
     function: Function | None = None  # None until it is unpickled
     span = b""  # its trace context; empty if it is not traced
     cancelled = False
-    over = False  # its Result is on its way
+    # Whether the attempt has ended: its Result frame is sent or about to be.
+    over = False
 
     @property
     def host(self) -> Attempt:

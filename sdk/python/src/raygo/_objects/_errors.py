@@ -87,14 +87,20 @@ def encode(
 
 
 class Packer:
-    """Takes one exception apart. What it returns becomes that exception when it is unpickled."""
+    """Takes one exception apart into fields that are pickled separately.
+
+    Its methods return placeholders. Unpickling a placeholder gives the exception, or the field, that it was made from.
+    """
 
     def __init__(self, session: Session | None = None) -> None:
         """With a session, fields that a failure has no room for go to its store."""
-        self.lost: list[str] = []  # says what does not travel, and why
+        # A sentence for each part that could not be sent, with the reason. They are added to the traceback.
+        self.lost: list[str] = []
         self._session = session
+        # The bytes of fields that the failure can still carry itself. It may become negative.
         self._room = _MAX_INLINE
-        self._packed: dict[int, tuple[object, object]] = {}  # by id: the value, and what stands for it
+        # Each value that was packed, by id(), and its placeholder. Keeping the value keeps its id() unique.
+        self._packed: dict[int, tuple[object, object]] = {}
         self._depth = 0
 
     def exception(self, error: BaseException) -> object:
@@ -115,6 +121,7 @@ class Packer:
         return [self._field("its class", cls) for cls in type(error).__mro__ if issubclass(cls, BaseException)]
 
     def _by_its_own_rule(self, error: BaseException) -> object:
+        """Pack an exception that defines its own pickling. Return None if it does not, or if that fails."""
         if not _reducers.has_own_rule(error):
             return None
         try:
@@ -127,6 +134,7 @@ class Packer:
             return None
 
     def _by_fields(self, error: BaseException) -> object:
+        """Pack an exception as its class, its args and its attributes, so that no constructor has to run."""
         args, slots, fields = _state(error)
         if members := _members(error):
             members = members[0], [self.exception(member) for member in members[1]]
@@ -138,6 +146,7 @@ class Packer:
         return _Later(_rebuild, self.classes(error), _short(error), members, state)
 
     def _field(self, name: str, value: object) -> object:
+        """Pack one field. If it cannot be pickled, it becomes an `Unsent`, and `name` is noted in `lost`."""
         if isinstance(value, BaseException):
             return self.exception(value)
         if value is None or type(value) in (bool, int, float):
@@ -152,6 +161,7 @@ class Packer:
         return self._packed[id(value)][1]
 
     def _loaded(self, data: bytes, value: object) -> _Later:
+        """Return the placeholder for `data`, the pickle of `value`. A large one is compressed, and may be stored."""
         if compressed := len(data) > _COMPRESS_ABOVE:
             data = zlib.compress(data, 1)
         if self._session and compressed and len(data) > self._room:
@@ -169,6 +179,7 @@ def _pickled(value: object) -> bytes:
 
 
 def _short(value: object) -> str:
+    """Return a short text for a value, which is shown if the value itself does not arrive."""
     if isinstance(value, (str, bytes, bytearray)):
         value = value[:200]
     try:
@@ -195,6 +206,7 @@ def _load_stored(id: bytes, text: str) -> object:
 
 
 def _rebuild(classes: list[Any], text: str, members: tuple[Any, ...], state: _State) -> BaseException:
+    """Make an exception of the first of `classes`, or else of a substitute derived from a later one, a base."""
     for cls in classes:
         try:
             if cls is not classes[0]:
@@ -213,6 +225,7 @@ def _rebuild(classes: list[Any], text: str, members: tuple[Any, ...], state: _St
 
 
 def _or_stand_in(error: object, classes: list[Any], text: str, notes: object) -> BaseException:
+    """Return `error` with its notes. If it could not be unpickled, return a substitute instead."""
     if not isinstance(error, BaseException):
         error = _rebuild([None, *classes], text, (), ((text,), {}, {}))
     if isinstance(notes, list):

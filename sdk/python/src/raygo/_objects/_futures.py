@@ -45,7 +45,8 @@ def _without_cancelled(callbacks: Iterable[Callable[[], object]]) -> Iterator[Ca
 class FutureSession(Session):
     """A session that completes futures."""
 
-    _ready: _Ready | None = None  # guarded by the lock
+    # The queue of the thread that completes futures, or None until that is started. The lock guards it.
+    _ready: _Ready | None = None
 
     def future(self, ref: ObjectRef[T]) -> Future[T]:
         """Make a future that gets the ref's value or error."""
@@ -78,6 +79,7 @@ class FutureSession(Session):
         ready: _Ready = SimpleQueue()
         threading.Thread(target=_serve, args=(ready,), name="raygo-futures", daemon=True).start()
         self._ready = ready
+        # The condition never holds, so this stops the thread when the session ends.
         self.when(lambda: False, lambda: ready.put(None))
         return ready
 

@@ -69,6 +69,7 @@ class ObjectRefGenerator(Generic[T]):
         return ref
 
     def _block(self, timeout: float | None) -> bool:
+        """Wait until `next` would not block. Return False after `timeout` seconds."""
         if not self._session.detached:
             return self._session.block(self._ready, timeout, needs=lambda: [self._task])
         try:

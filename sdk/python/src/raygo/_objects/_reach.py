@@ -32,9 +32,12 @@ _limit = _Limit()
 
 
 def patiently(attach: Callable[[], T], again: tuple[type[Exception], ...] = ()) -> T:
-    """Call `attach` until the state of its job is known, also after the errors in `again`."""
+    """Call `attach` until it raises neither NotKnownYetError nor one of `again`, and return its result.
+
+    It gives up after `_PATIENCE` seconds, or earlier if the `get` or `wait` that this thread is in times out.
+    """
     passing: tuple[type[Exception], ...] = (NotKnownYetError, *again)
-    until, said = time.monotonic() + _PATIENCE, _limit.at < math.inf
+    until, announced = time.monotonic() + _PATIENCE, _limit.at < math.inf
     while True:
         try:
             return attach()
@@ -43,9 +46,9 @@ def patiently(attach: Callable[[], T], again: tuple[type[Exception], ...] = ()) 
                 raise GetTimeoutError(f"timed out while the job was unreachable: {error}") from None
             if time.monotonic() > until:
                 raise
-            if not said:
+            if not announced:
                 print(f"raygo: {error}; waiting up to {_PATIENCE:.0f} s", file=sys.stderr)
-                said = True
+                announced = True
         time.sleep(_PAUSE)
 
 
@@ -72,7 +75,7 @@ def repeating(session: Session, timeout: float | None, wait: Callable[[Session, 
 
 
 def is_suspended(session: Session) -> bool:
-    """Say whether a session has ended because its detached job is out of reach."""
+    """Say whether a session has ended because its detached job is out of reach, so that another may follow it."""
     return session.detached and isinstance(session.error, NotKnownYetError)
 
 

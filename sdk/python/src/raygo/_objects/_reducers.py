@@ -22,9 +22,12 @@ CACHED = type(functools.cache(abs))
 _DISPATCHING = cast(FunctionType, functools.singledispatch(abs)).__code__
 _SLACK = 4 << 10  # bytes beside an Arrow slice that are not worth a copy
 
-# Classes that travel by value, as those of a script do.
-_sent: weakref.WeakSet[type] = weakref.WeakSet()  # defined in this process
-received: weakref.WeakValueDictionary[str, type] = weakref.WeakValueDictionary()  # the latest of each name
+# These track the classes that are pickled by value, as those of a script are. A class in `_sent` was defined in this
+# process, so an arriving copy must not overwrite it.
+_sent: weakref.WeakSet[type] = weakref.WeakSet()
+# The classes that have arrived by value: the latest of each qualified name.
+received: weakref.WeakValueDictionary[str, type] = weakref.WeakValueDictionary()
+# All classes that have arrived by value. Sending one on does not make it this process's own.
 _copies: weakref.WeakSet[type] = weakref.WeakSet()
 
 Reducer = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented

@@ -20,12 +20,14 @@ if TYPE_CHECKING:
 
 T = TypeVar("T", covariant=True)
 
+# The ID of the ref that names no object.
 _NIL = b"\xff" * _wire.OBJECT_ID
 _STREAM = b"\xff\xff\xff\xfe"  # the index that stands for a whole stream
 
 
 class _Pickling(threading.local):
-    refs: list[ObjectRef[Any]] | None = None  # those met in the value that this thread encodes
+    # While this thread encodes a value, the refs found in it so far. It is None at other times.
+    refs: list[ObjectRef[Any]] | None = None
     reads = False  # whether this thread decodes a value
 
 
@@ -214,7 +216,7 @@ def _copy_of(id: bytes, job: bytes) -> bytes:
 
 
 class _NoSession:
-    """What a placeholder has for its session. `get`, `wait` and calls refuse it as one of another job."""
+    """Takes the place of a placeholder's session. `get`, `wait` and calls refuse the ref as one of another job."""
 
     error = None
     forked = False
@@ -280,7 +282,10 @@ def check_out_of_band(ref: ObjectRef[Any]) -> None:
 
 
 def ids_in(session: Session, refs: list[ObjectRef[Any]]) -> list[bytes]:
-    """Return the IDs of refs that are passed on. Raises ValueError if one is from another session."""
+    """Return the IDs of refs that are passed on. Raises ValueError if one is from another session.
+
+    The receiver may read them, so their failures no longer count as unread here.
+    """
     for ref in refs:
         if ref._entry.session is not session:
             raise stale(ref)

@@ -24,13 +24,13 @@ _folder = ""  # the working directory with a final slash; empty unless this proc
 
 
 def variables(job: str, restarts: int) -> dict[str, str]:
-    """Return the variables of the script's worker. No other class has them, so it runs nothing else."""
+    """Return the environment variables of the script's worker. No other task has them, so it runs nothing else."""
     seed = {"PYTHONHASHSEED": os.environ.get("PYTHONHASHSEED") or str(int(job[:8], 16))} if restarts else {}
     return {"RAYGO_SCRIPT": "exec", **seed}
 
 
 def begin(job: str, folder: str) -> None:
-    """Call this in a process of the script, before it pickles anything."""
+    """Make this process's pickles repeatable. A process of the script calls this before it pickles anything."""
     global _folder
     if _folder:
         return

@@ -42,16 +42,23 @@ def _matches(variable: str, line: str) -> bool:
 
 @dataclass
 class _Seen:
+    # The worker that printed this kind of line first in the window. Its own lines are never held back.
     source: str
+    # The number of such lines from other workers that were held back.
     held: int = 0
+    # The latest of those, with its worker's prefix.
     last: str = ""
 
 
 class Repeats:
-    """Lines count as the same if they differ in numbers only. The first worker's are all shown."""
+    """Holds back the lines that repeat another worker's within a window of time, and then prints their number.
+
+    Lines count as the same if they differ in numbers only. The first worker's are all shown.
+    """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()  # guards the fields below
+        # The kinds of line in this window, by stream and by text with each number replaced by 0.
         self._seen: dict[tuple[TextIO, str], _Seen] = {}
         self._timer: threading.Timer | None = None
         self._note = _NOTE

@@ -15,7 +15,10 @@ _VALUE_AT = _wire.HEADER.size + _wire.OBJECT_ID  # in a Put
 
 
 def calls_and_puts(earlier: Session, session: Session) -> list[Record]:
-    """Send those that the job lacks. Return the other records, which are due once the refs have moved."""
+    """Send again the calls and puts of `earlier` that the job's log lacks.
+
+    Return the other records that it lacks. The caller sends those once the refs belong to `session`.
+    """
     if not earlier.journal or not session.journal:
         return []
     session.journal.announce(earlier.journal.first)

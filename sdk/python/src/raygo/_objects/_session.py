@@ -1,4 +1,4 @@
-"""A process's place in a job: which objects it holds, and what the peer has said of them."""
+"""The state of a process in a job: which objects it holds, and what its peer has reported about them."""
 
 from __future__ import annotations
 
@@ -41,14 +41,21 @@ class Entry:
     def __init__(self, session: Session, id: bytes, asked: bool) -> None:
         self.session = session
         self.id = id
-        self.asked = asked  # the peer will say when it is ready
-        self.refs = 1  # 0 while it is held only to learn whether its call fails
-        # If this process made the call. Most calls have one ref, and `unread` spares those a Call.
+        # Whether the object's outcome will arrive without a further request.
+        self.asked = asked
+        # The number of refs that share this entry. It is 0 while the entry is kept only to learn whether its call
+        # fails.
+        self.refs = 1
+        # These two track whether the failure of a call that this process made still has to be shown. `unread` does so
+        # for a call with one ref. The refs of a call with several share a `Call`.
         self.unread = False
         self.call: Call | None = None
         self.of_method = False  # it is the result of a call of an actor
         self.coming = False  # the peer was asked to bring its bytes to this machine
-        self.value: Value | None = None  # never STORED, which would pin the bytes
+        # The object's value or failure, or None until it is ready. A value in the store is recorded as ELSEWHERE, with
+        # its size, because a STORED one would pin the bytes.
+        self.value: Value | None = None
+        # These are called once, with the lock held, when the object is ready or the session ends.
         self.callbacks: tuple[Callable[[], object], ...] = ()
 
     def mark_read(self) -> None:
@@ -69,10 +76,11 @@ class Completion(Entry):
 
     def __init__(self, session: Session, task: bytes, asked: bool) -> None:
         super().__init__(session, task + _wire.COMPLETED, asked)
+        # Whether this process has taken the hold at the peer.
         self.held = False
 
     def hold(self) -> None:
-        """Make it an object like any other. A finalizer may call this."""
+        """Take the hold at the peer and ask for the object, which lifts the backpressure. A finalizer may call this."""
         if not self.held:
             self.held = True
             self.session.send_later(_wire.id_frames(_wire.BORROW, [self.id]))
@@ -80,17 +88,21 @@ class Completion(Entry):
 
 
 class Stream:
-    """How far a generator has come."""
+    """The consumer's record of a generator task: how many items it has yielded and how many were taken."""
 
     def __init__(self, session: Session) -> None:
-        self.session = session  # a later one, once a detached job has been out of reach
-        self.resumed = False  # in such a one
+        # The session that has the stream. It changes when a driver attaches to its detached job again.
+        self.session = session
+        # Whether the stream was begun in an earlier session.
+        self.resumed = False
         self.produced = 0
         self.taken = 0
         self.ended = False
-        self.unwanted = False  # nobody takes its items, but its producer runs on
+        # Whether the generator object was dropped while its producer, an actor's method, runs on.
+        self.unwanted = False
         self.failure: Value | None = None
-        self.items: dict[bytes, Value] = {}  # announced and not yet taken
+        # The values of the items that have arrived and are not yet taken, by object ID.
+        self.items: dict[bytes, Value] = {}
         self.reader = _thread.get_ident()  # the thread that last took an item
 
     def outcome(self) -> Value:
@@ -114,17 +126,21 @@ class Session(Connection, abc.ABC):
 
     is_worker = False
     runs_script = False  # it is the worker of a submitted script
-    awaits_init = False  # and that has not called `init`, or has called `shutdown` since
+    # Whether that script has yet to call `init`, or has called `shutdown` since.
+    awaits_init = False
 
     def __init__(self, sock: socket.socket, hello: dict[int, Any]) -> None:
+        # The numbers below are those of the fields of ipc.Welcome in Go, which describes each.
         welcome, self.descriptors = handshake(sock, hello)
         super().__init__(sock)
         self.job_id: bytes = welcome[2]  # begins the ID of each task and object
         self.job: str = self.job_id.hex()
-        self.process: bytes = welcome[2] + welcome[3].to_bytes(8, "big")  # how its task IDs begin
+        # The prefix of the IDs of this process's calls and puts.
+        self.process: bytes = welcome[2] + welcome[3].to_bytes(8, "big")
         self._process_id: int = welcome[3]
         self.peer: str = welcome[4]
         self.address: str = "unix://" + welcome.get(5, "")
+        # The largest value, in bytes, that may travel in a frame instead of through the store.
         self.inline_limit: int = welcome[7]
         self.gpu_ids: list[str] = welcome.get(8, [])
         self.pid: int = welcome.get(9, os.getpid())
@@ -138,37 +154,54 @@ class Session(Connection, abc.ABC):
         self.has_checkpoints: bool = welcome.get(35, False)
         self.has_actors: bool = welcome.get(18, False)
         long_lived = welcome.get(25, False)
-        self.notes_waits: bool = long_lived  # an older peer would take such a note for progress
+        # Whether the peer may be told which tasks a long wait is for. An older peer would take that for progress.
+        self.notes_waits: bool = long_lived
         resends = long_lived and self.detached and not self.is_worker
+        # What was sent and may have to be sent again. Only the driver of a detached job has a journal.
         self.journal = _journal.Journal(self, self.job_id, self._process_id) if resends else None
 
         self.namespace: str = welcome.get(19, "")
-        self.actor_lifetime = "non_detached"  # of actors that name none
-        self.first_process = 0  # the number that a driver had in its first session of this job; 0 in that one
+        # The lifetime of actors whose options give none.
+        self.actor_lifetime = "non_detached"
+        # The process number that this driver had in its first session of the job. It is 0 during that first session.
+        self.first_process = 0
         self.actor: Resident | None = None  # if this process is one
-        self.may_stall = False  # it has made something that holds resources: see `_stalls`
-        self.closing = False  # its program has asked for its end
+        # Whether this process has made something that holds resources while idle. If so, `stalls` watches its waits.
+        self.may_stall = False
+        # Whether the program has asked to end the session.
+        self.closing = False
         self.stalls = Stalls()
         self.local_mode = False
         self.epoch = object()  # a token that is replaced when all functions are to be pickled anew
-        self.successor: Future[Session] | None = None  # see `_reach.in_background`
+        # The future of the session that follows this one, once `_reach.in_background` has begun to attach again.
+        self.successor: Future[Session] | None = None
         self.unread = Reporter()
         self.variants: dict[object, set[str]] = {}  # digests of pickled functions, by where they were written
-        self.dropped: deque[Entry] = deque()  # one for each ref that was collected
+        # The entry of each ref that was collected. Finalizers append without the lock, and `tidy` counts them off.
+        self.dropped: deque[Entry] = deque()
 
         # Guarded by the lock.
+        # The objects that this process holds, by object ID.
         self.entries: dict[bytes, Entry] = {}
+        # The generators that it consumes, by task ID.
         self.streams: dict[bytes, Stream] = {}
         self.classes = Classes(self, forgets=long_lived)
         self.carried: frozenset[bytes] = frozenset()  # the objects that an earlier session held
-        self.rooms: dict[bytes, list[Value]] = {}  # requests for room; the answer goes into the list
+        # The pending requests for room in the store, by object ID. The peer's answer is appended to the list.
+        self.rooms: dict[bytes, list[Value]] = {}
+        # The pending requests for the bytes of objects, which are answered in the same way.
         self._fetches: dict[bytes, list[Value]] = {}
+        # The parts of the answers to pending queries, by request number.
         self._answers: dict[bytes, list[_queries.Part]] = {}
-        self.arrivals = 0  # these two let a condition skip its scan when nothing has changed
+        # The first counts updates to objects and streams, and the second those that were failures. A waiting thread
+        # compares them with what it saw last, and skips its scan if nothing has changed.
+        self.arrivals = 0
         self.failures = 0
         self.halted = False  # the peer has asked for no more calls for now
         self.full: frozenset[bytes] = frozenset()  # actors that take no more calls of this process for now
-        self.inline = _lowered(self.inline_limit)  # larger values should go to the store
+        # The size in bytes above which values should go to the store now. The peer and the user may set it below
+        # `inline_limit`.
+        self.inline = _lowered(self.inline_limit)
 
         self.handlers |= {
             _wire.READY: self._on_ready,
@@ -178,11 +211,12 @@ class Session(Connection, abc.ABC):
             _wire.ANSWER: self._on_answer,
             _wire.LOG: _logs.show,
         }
+        # The condition never holds, so `_on_end` runs when the connection ends.
         self.when(lambda: False, self._on_end)
 
     @property
     def task(self) -> Attempt | None:
-        """What the calling code is part of, in a worker."""
+        """The task that the calling code is part of. It is None in a driver."""
         return None
 
     @abc.abstractmethod
@@ -201,7 +235,7 @@ class Session(Connection, abc.ABC):
         return _wire.task_id(self.job_id, self._process_id, number)
 
     def tell_job(self, frame: bytes) -> None:
-        """Send a frame now that the job must not miss, and that does no harm if it is repeated."""
+        """Send a frame now, and journal it if there is a journal. It must do no harm if it arrives twice."""
         if self.journal:
             self.journal.send(_journal.Record(frame))
             self.flush()
@@ -209,7 +243,7 @@ class Session(Connection, abc.ABC):
             self.send(frame)
 
     def continue_after(self, earlier: Session) -> None:
-        """Keep the calls of actors behind those that this process made in an earlier session of the job."""
+        """Number this session's calls after those of `earlier`, so that actors run them in the order they were made."""
         self.first_process = earlier.first_process or earlier._process_id
         self._sequence = itertools.count(max(next(self._sequence), next(earlier._sequence)))
 
@@ -219,7 +253,10 @@ class Session(Connection, abc.ABC):
         return entry
 
     def borrow(self, id: bytes) -> Entry:
-        """Count one more ref to an object that something else holds at this moment."""
+        """Count one more ref to an object, and take a hold on it if this process has none.
+
+        Something else must keep the object alive at this moment.
+        """
         with self.lock:
             entry = self.entries.get(id)
             if entry is None:
@@ -302,7 +339,10 @@ class Session(Connection, abc.ABC):
     def block(
         self, condition: Condition, timeout: float | None = None, why: int = _wire.IN_GET, needs: Needs | None = None
     ) -> bool:
-        """Wait as `until` does. A task lends its CPU to others meanwhile."""
+        """Wait as `until` does. A task lends its CPU to others meanwhile.
+
+        `why` tells the peer what kind of wait it is. `needs` lists the tasks waited for, so that deadlocks are found.
+        """
         if self.task is None or timeout == 0:
             return self._wait(condition, timeout)
         if self.until(condition, 0):
@@ -364,6 +404,7 @@ class Session(Connection, abc.ABC):
         self._arrive(id, value)
 
     def _arrive(self, id: bytes, value: Value) -> None:
+        """Record an object's value in its entry, or else in its stream, and run the entry's callbacks."""
         entry = self.entries.get(id)
         if entry is None:
             if (stream := self.streams.get(id[:TASK_ID])) and not stream.unwanted:
@@ -425,6 +466,7 @@ class Session(Connection, abc.ABC):
         return stream is not None
 
     def _on_limits(self, payload: bytes) -> None:
+        """Apply the peer's backpressure: whether to stop calling, the inline size, and which actors are full."""
         self.halted = bool(payload[0] & 1)
         self.inline = _lowered(U32.unpack_from(payload, 1)[0] or self.inline_limit)
         self.full = frozenset(payload[at : at + TASK_ID] for at in range(9, len(payload), TASK_ID))
@@ -448,11 +490,12 @@ def _call_back(entry: Entry) -> None:
 
 _active: Session | None = None
 _begin: Callable[[], Session] = NotImplemented  # importing raygo sets it
-_parents: dict[bytes, Session] = {}  # by job: those that processes had from which this one was forked
+# The sessions that this process inherited through forks, by job ID. None of them is usable here.
+_parents: dict[bytes, Session] = {}
 
 
 def begin_with(begin: Callable[[], Session]) -> Callable[[], Session]:
-    """Say how `current` gets a session when there is none that works. Return how it did so far."""
+    """Set the function that `current` calls when there is no working session. Return the previous one."""
     global _begin
     earlier, _begin = _begin, begin
     return earlier

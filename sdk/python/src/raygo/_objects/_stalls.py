@@ -1,7 +1,7 @@
-"""Long waits of a process that has made actors, placement groups, or generators with a limit of its own.
+"""Watches the long waits of a process that has made actors, placement groups, or generators with a set limit.
 
-These keep their resources while idle. So what the process waits for may never start: the last handle of an actor
-is in a cycle of garbage, or the program has made more of them than fit.
+These keep their resources while idle. So what the process waits for may never start: the last handle of an actor is in
+a cycle of garbage, or the program has made more of them than fit.
 """
 
 from __future__ import annotations
@@ -17,8 +17,11 @@ from raygo._objects._repeats import write
 from raygo._protocol._connection import Condition
 from raygo.exceptions import RayError
 
-_COLLECT_AFTER = 1.0  # seconds of one wait
-_WARN_AFTER = 15.0  # likewise; each later look takes twice as long to come
+# A wait collects garbage once, after this many seconds.
+_COLLECT_AFTER = 1.0
+# A driver warns of work that has not started after this many seconds of a wait, and checks again each time the wait has
+# doubled.
+_WARN_AFTER = 15.0
 _COLLECTING = 0.01  # the share of its time that a process may spend collecting garbage while it waits
 _ANSWER = 1.0  # seconds that the peer gets for each list
 _MAX_ROWS = _MAX_WARNINGS = 100
@@ -45,11 +48,12 @@ class Stalls:
     """Collects garbage during a long wait, and has a driver name what has not started."""
 
     def __init__(self) -> None:
+        # The time, by monotonic(), before which no garbage should be collected again.
         self.next_collection = 0.0
         self._warned: set[str] = set()  # classes and functions
 
     def collect_garbage(self) -> None:
-        """Do what a waiting interpreter never would. Callers wait for `next_collection`, which bounds the cost."""
+        """Collect garbage, which an idle interpreter never does. `next_collection` then bounds the cost."""
         start = monotonic()
         gc.collect()
         self.next_collection = start + (monotonic() - start) / _COLLECTING
@@ -59,9 +63,9 @@ class Stalls:
         start = monotonic()
         deadline = math.inf if timeout is None else start + timeout
         collection = max(start + _COLLECT_AFTER, self.next_collection)
-        look = math.inf if session.is_worker else start + _WARN_AFTER
+        warning = math.inf if session.is_worker else start + _WARN_AFTER
         while True:
-            due = min(deadline, collection, look)
+            due = min(deadline, collection, warning)
             if session.until(condition, due - monotonic()):
                 return True
             if due == deadline:
@@ -72,7 +76,7 @@ class Stalls:
             else:
                 with contextlib.suppress(RayError, TimeoutError):  # the wait tells if the session is over
                     self._warn(session, min(_ANSWER, deadline - due))
-                look += look - start
+                warning += warning - start
 
     def _warn(self, session: Session, timeout: float) -> None:
         def rows(what: str, *filters: str) -> list[dict[int, Any]]:

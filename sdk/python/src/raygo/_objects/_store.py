@@ -16,7 +16,7 @@ from raygo._protocol import _failures, _journal, _wire
 from raygo._protocol._wire import COMPLETED, ELSEWHERE, FAILED, INLINE, STORED, Value
 from raygo.exceptions import GetTimeoutError, ObjectStoreFullError, OutOfDiskError, RaySystemError
 
-_PATIENCE = 0.1  # seconds that a task waits for the store before it lends its CPU
+_LEND_CPU_AFTER = 0.1  # seconds that a task waits for the store before it lends its CPU
 _FETCH_AHEAD = 8 << 20  # bytes that `get` asks for at once, unless one value is larger
 
 
@@ -31,7 +31,7 @@ def put(session: Session, encoded: Encoded, inline: int = 0) -> ObjectRef[Any]:
 
 
 def put_placed(session: Session, id: bytes, placed: bytes, parts: Sequence[bytes | memoryview] = ()) -> ObjectRef[Any]:
-    """Make an object of what `place` returned for the bytes in `parts`."""
+    """Make the object `id` and return its ref. `placed` is what `place` returned for the bytes in `parts`."""
     ref: ObjectRef[Any] = ObjectRef(session.own(id))
     (kind, form, payload), _ = _wire.read_value(placed, 0)
     ref._entry.value = (ELSEWHERE, form, payload.size) if kind == STORED else (kind, form, payload)
@@ -71,11 +71,12 @@ def place(session: Session, id: bytes, encoded: Encoded, crowded: bool = False, 
 
 
 def _store(session: Session, id: bytes, parts: list[bytes | memoryview], size: int) -> int:
+    """Get room from the peer, write the parts there, and return their offset in the arena."""
     session.tidy()  # what was dropped makes room
     answer = session.rooms[id] = []
     try:
         session.send(_wire.frame(_wire.ALLOC, id + _wire.U64.pack(size)))
-        if not session.until(answer.__len__, _PATIENCE):
+        if not session.until(answer.__len__, _LEND_CPU_AFTER):
             gc.collect()  # arrays in cycles of garbage may be what fills the store
             session.block(answer.__len__, why=_wire.IN_ROOM)
         kind, _, payload = answer[0]
@@ -126,6 +127,7 @@ def get(session: Session, refs: Sequence[ObjectRef[Any]], timeout: float | None)
 
 
 def _load_all(session: Session, refs: Sequence[ObjectRef[Any]], entries: list[Entry], until: float | None) -> list[Any]:
+    """Fetch and decode the values of objects that `_settle` has waited for. `until` is a time by monotonic()."""
     results: list[Any] = []
     coming: dict[bytes, list[Value]] = {}
     for ref in refs:
@@ -188,6 +190,7 @@ def _fetch_from(session: Session, entries: list[Entry], start: int) -> dict[byte
 
 
 def _fetched(session: Session, ref: ObjectRef[Any], answer: list[Value], deadline: float | None) -> Value:
+    """Wait for the answer to a fetch and return its value. Raises GetTimeoutError at `deadline`."""
     # The object is ready. Lending the CPU for a short read from disk would only start more workers.
     if not session.until(answer.__len__, ROUND_TRIP):
         timeout = None if deadline is None else max(deadline - monotonic(), 0)

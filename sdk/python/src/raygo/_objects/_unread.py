@@ -13,12 +13,14 @@ _HEAD = "Unhandled error, in a result that nobody read (RAY_IGNORE_UNHANDLED_ERR
 
 
 class Call:
-    """What the refs of a call with several results share."""
+    """Tracks whether the failure of a call was read. The refs of a call with several results share one."""
 
     __slots__ = ("failure", "read", "refs")
 
     def __init__(self, refs: int, failure: bytes = b"") -> None:
-        self.refs = refs  # that are not released yet
+        # The number of the call's results that this process has not released yet.
+        self.refs = refs
+        # The encoded failure. It is empty unless the call is known to have failed.
         self.failure = failure
         self.read = False  # its failure was raised or shown, or a ref went to somebody who will see it
 
@@ -28,6 +30,7 @@ class Reporter:
 
     def __init__(self) -> None:
         self._shown: set[str] = set()
+        # The number of failures that were not shown, because they repeat one or too many were shown already.
         self._more = 0
 
     def report(self, call: Call) -> None:

@@ -69,6 +69,7 @@ def _unwrap(fn: object) -> object:
 
 
 def _run(setup: list[Any], fn: Callable[..., T], kwargs: dict[str, Any], *args: Any) -> T:
+    """Run one call in a worker. `setup` is empty, or has the ref of the initializer and its arguments."""
     global _initializer
     if setup:
         if _initializer is None:
@@ -163,11 +164,15 @@ class Executor(concurrent.futures.Executor):
         self._pid = os.getpid()
         self._id = os.urandom(8).hex()
 
-        # A lane runs one call at a time. Only the dispatcher's thread touches lanes: other
+        # There are `max_workers` lanes, numbered from 0, and each runs one call at a time. Only the dispatcher's thread
+        # touches them: other threads send it events. `_idle` is an ordered set of those without a call.
         # threads send it events.
         self._idle = dict.fromkeys(range(self._max_workers))
+        # The ref of the call that each busy lane runs.
         self._running: dict[int, ObjectRef[Any]] = {}
-        self._waiting: dict[int | None, deque[_Call]] = {}  # by lane; None for any
+        # The calls that have not begun, by the lane that they must run in. Under None are those for any lane.
+        self._waiting: dict[int | None, deque[_Call]] = {}
+        # The remote function for each function name, and with an initializer for each lane: see `_variant`.
         self._variants: dict[tuple[str, int | None], Any] = {}
         self._events: queue.SimpleQueue[Callable[[], None]] = queue.SimpleQueue()
 

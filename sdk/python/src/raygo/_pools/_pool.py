@@ -57,6 +57,7 @@ class AsyncResult(Generic[T]):
         self._outcome: concurrent.futures.Future[T] = concurrent.futures.Future()
         self._ready = threading.Event()  # set after the callback has run
         self._lock = threading.Lock()  # guards _left
+        # The number of parts that are not done, and one more until the constructor has registered them all.
         self._left = len(parts) + 1
         for part in parts:
             part.add_done_callback(self._count)
@@ -115,6 +116,7 @@ class IMapIterator(Iterator[T]):
         self._feed()
 
     def _feed(self, everything: bool = False) -> None:
+        """Submit chunks of the input until enough are pending, or with `everything` until there are no more."""
         pool = self._pool
         while self in pool._feeding and (everything or len(self._pending) < _CHUNKS * pool._processes):
             chunk = next(self._source, None)

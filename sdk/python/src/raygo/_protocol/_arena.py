@@ -58,12 +58,17 @@ class Arena:
         if fd >= 0:
             os.set_inheritable(fd, False)
         self._fd = fd
+        # The bytes that lasting views may cover in all: see `may_keep`.
         self._budget = budget
         self._mapping = RLock()  # two threads must not map the same value
-        self._viewed = 0  # bytes of _views
-        self._views: dict[int, weakref.ref[_Memory]] = {}  # by offset
-        self._sizes: dict[int, int] = {}  # by address
-        # Addresses by offset, size and protection. Finalizers change it, so each step is atomic.
+        # The bytes that the live views cover.
+        self._viewed = 0
+        # The memory of each live view, by its offset in the arena.
+        self._views: dict[int, weakref.ref[_Memory]] = {}
+        # The size of each live view's mapping, by its address.
+        self._sizes: dict[int, int] = {}
+        # The addresses of unused mappings that are kept for reuse, by offset, size and protection, oldest first.
+        # Finalizers change it without a lock, so each change must be one atomic operation.
         self._spare: dict[tuple[int, int, int], int] = {}
 
     def write(self, extent: Extent, parts: Iterable[bytes | memoryview]) -> None:
@@ -155,15 +160,18 @@ class Arena:
         self._put_back(extent, mmap.PROT_READ, address)
 
     def _take(self, extent: Extent, protection: int, flags: int = 0) -> int:
+        """Return the address of a mapping of the extent: a spare one if there is one, or else a new one."""
         spare = self._spare.pop((extent.offset, extent.size, protection), None)
         return spare or _map(extent.size, protection, mmap.MAP_SHARED | flags, self._fd, extent.offset)
 
     def _put_back(self, extent: Extent, protection: int, address: int) -> None:
+        """Keep a mapping that is no longer used as a spare, or unmap it if there is an equal one."""
         if self._spare.setdefault((extent.offset, extent.size, protection), address) != address:
             _libc.munmap(address, extent.size)
         self._trim()
 
     def _trim(self) -> None:
+        """Unmap the oldest spare mappings above the limit, or all of them once the file is closed."""
         keys = list(self._spare)
         for key in keys[:-_MAX_SPARE] if self._fd >= 0 else keys:
             address = self._spare.pop(key, None)

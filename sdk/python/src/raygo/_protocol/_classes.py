@@ -11,7 +11,7 @@ from raygo._protocol._connection import Connection
 from raygo.exceptions import RaySystemError
 
 _KEPT = 256  # classes that stay defined although nothing refers to them
-_MOST_FOR_GOOD = 131_072  # a peer that cannot forget classes hangs up on a process that defines more
+_MAX_UNFORGOTTEN = 131_072  # a peer that cannot forget classes hangs up on a process that defines more
 
 
 class Number(bytes):
@@ -30,14 +30,18 @@ class Number(bytes):
 
 
 class Classes:
-    """Gives equal classes one number."""
+    """Numbers the classes (a function with its options) of one connection. Equal classes get the same number."""
 
     def __init__(self, connection: Connection, forgets: bool) -> None:
         self._connection = connection
+        # Whether the peer can forget a class. If it cannot, every class stays in `_recent`.
         self._forgets = forgets
+        # The classes by key, least recently used first. Being listed here keeps a class defined.
         self._recent: OrderedDict[bytes, Number] = OrderedDict()
         self._numbers = itertools.count(1)
+        # The numbers of forgotten classes, which are used again.
         self._unused: list[bytes] = []
+        # The header of a Forget frame. It is made now, since `forget` may run when modules are gone.
         self._forget = _wire.HEADER.pack(1 + _wire.U32.size, _wire.FORGET)
 
     def __len__(self) -> int:
@@ -51,9 +55,9 @@ class Classes:
                 return self._recent[key]
             if self._forgets and len(self._recent) >= _KEPT:
                 self._recent.popitem(last=False)
-            if len(self._recent) >= _MOST_FOR_GOOD:
+            if len(self._recent) >= _MAX_UNFORGOTTEN:
                 raise RaySystemError(
-                    f"this process has called {_MOST_FOR_GOOD} different pairs of function and options: "
+                    f"this process has called {_MAX_UNFORGOTTEN} different pairs of function and options: "
                     "upgrade raygo-peer, or pass what changes from call to call as an argument"
                 )
             number = Number(self._unused.pop() if self._unused else _wire.U32.pack(next(self._numbers)))

@@ -69,26 +69,37 @@ class Connection:
         # The lock guards _watches and all that handlers change. Handlers and conditions run under it.
         self.lock = RLock()
         self.handlers: dict[int, Callable[[bytes], None]] = {_wire.REFUSED: self._on_refused}
-        self.error: RayError | None = None  # why the connection is over
-        self.ending: RayError | None = None  # what error is to be, if this side ends it
+        # Why the connection has ended. It is None while the connection is open.
+        self.error: RayError | None = None
+        # If it is set before the connection ends, it becomes `error` instead of what the reader observed.
+        self.ending: RayError | None = None
         self.forked = False  # this is the copy in a child process
+        # The bytes of frames that are queued for the socket. Any thread may append whole frames without a lock.
         self.unsent = bytearray()
+        # The pending actions of `when`, each with its condition.
         self._watches: dict[Callable[[], object], Condition] = {}
         self._sock = sock
+        # The received beginning of a frame that is not complete yet.
         self._unread = bytearray()
         self._writing = RLock()  # guards _written and the front of unsent
+        # At most one number: the bytes at the front of `unsent` that were written but not removed yet.
         self._written: list[int] = []
+        # The time of the latest `send_soon`, by monotonic().
         self._last_send = 0.0
-        self._ticking = False  # the reader will tick without being woken
-        self._bell, self._ear = socket.socketpair()
-        for end in (sock, self._bell, self._ear):
+        # Whether the reader will tick, that is call `tidy` and `flush`, without being woken.
+        self._ticking = False
+        # A byte that is sent to `_wake_sender` wakes the reader, which polls `_wake_receiver`.
+        self._wake_sender, self._wake_receiver = socket.socketpair()
+        for end in (sock, self._wake_sender, self._wake_receiver):
             end.setblocking(False)
         self._poller, self._readable = select.epoll(), select.poll()
         self._poller.register(sock, select.EPOLLIN)
-        self._poller.register(self._ear, select.EPOLLIN)
+        self._poller.register(self._wake_receiver, select.EPOLLIN)
         self._readable.register(sock, select.POLLIN)
+        # The thread ID of the reader, or 0 before `start`.
         self._reader = 0
-        self._relief = 0  # the thread that reads in the reader's place, if any; guarded by the lock
+        # The ID of the thread that reads in the reader's place during `read_here`, or 0. The lock guards it.
+        self._inline_reader = 0
 
     def start(self) -> None:
         """Start the reader. It ends with the connection, and tasks do not see it in `threading`."""
@@ -119,7 +130,7 @@ class Connection:
         if not self._ticking:
             try:
                 self._ticking = True
-                self._bell.send(b"\0")
+                self._wake_sender.send(b"\0")
             except OSError:
                 pass  # the connection is over
 
@@ -159,8 +170,8 @@ class Connection:
         """Wait for a condition. Return False after `timeout` seconds; raise if the connection ends."""
         gate = _thread.allocate_lock()
         gate.acquire()
-        if self._relief and self._relief == _thread.get_ident():  # in a signal handler or a finalizer
-            self._end_relief()
+        if self._inline_reader and self._inline_reader == _thread.get_ident():  # in a signal handler or a finalizer
+            self._end_inline_read()
         try:
             self.when(condition, gate.release)
             if self.unsent:
@@ -195,7 +206,7 @@ class Connection:
         self._close(RaySystemError(FORKED))
 
     def tidy(self) -> None:
-        """Queue what finalizers have left to be said. The reader calls this at each tick."""
+        """Queue the frames that finalizers could not queue themselves. The reader calls this at each tick."""
 
     def _on_refused(self, payload: bytes) -> None:
         raise _failures.decode(payload)
@@ -219,25 +230,25 @@ class Connection:
         self.error = why
         self._ticking = True
         with self._writing:
-            for end in (self._sock, self._bell, self._ear, self._poller):
+            for end in (self._sock, self._wake_sender, self._wake_receiver, self._poller):
                 end.close()
 
     def _serve(self) -> None:
-        ear, due = self._ear.fileno(), 0.0
+        wake_fd, due = self._wake_receiver.fileno(), 0.0
         while True:
             for fd, events in self._poller.poll(_TICK if self._ticking else None, 2):
-                if fd == ear:
-                    self._ear.recv(64)
+                if fd == wake_fd:
+                    self._wake_receiver.recv(64)
                     due = monotonic() + _TICK
                 elif events == select.EPOLLOUT:
                     self._poller.modify(self._sock, select.EPOLLIN)
                     due = 0.0
                 else:
                     with self.lock:
-                        if not self._relief:
+                        if not self._inline_reader:
                             self._read()
             if self._ticking and (now := monotonic()) >= due:
-                self._ticking = now - self._last_send < _TICK  # while calls keep coming, none need ring
+                self._ticking = now - self._last_send < _TICK  # while calls keep coming, none has to wake it
                 due = now + _TICK
                 self.tidy()
                 self.flush()
@@ -255,19 +266,20 @@ class Connection:
             with self.lock:
                 if condition():
                     return
-                self._relief = _thread.get_ident()
+                self._inline_reader = _thread.get_ident()
             self._poller.modify(self._sock, 0)
             self._readable.poll(timeout * 1000)
             with self.lock:
-                self._relief = 0
+                self._inline_reader = 0
                 self._read()
             self._poller.modify(self._sock, select.EPOLLIN)
         except (OSError, ValueError, RayError):
             self.hang_up()
         self._notify()
 
-    def _end_relief(self) -> None:
-        self._relief = 0
+    def _end_inline_read(self) -> None:
+        """Give the socket back to the reader, since the thread in `read_here` is about to wait for something else."""
+        self._inline_reader = 0
         with contextlib.suppress(OSError, ValueError):  # the connection is over
             self._poller.modify(self._sock, select.EPOLLIN)
 
@@ -299,6 +311,7 @@ class Connection:
         unread[:] = data[at:]
 
     def _notify(self) -> None:
+        """Run the actions of `when` whose conditions hold, or all of them if the connection has ended."""
         with self.lock:
             for action, condition in self._watches.copy().items():
                 if (self.error or condition()) and self._watches.pop(action, None):

@@ -105,7 +105,7 @@ def encode_exit(why: str, actor: str = "") -> bytes:
 
 
 def cause_of(error: BaseException) -> BaseException:
-    """Return what was raised at first, in whichever task."""
+    """Return the original exception, also if it has come through other tasks inside a RayTaskError."""
     return error.cause if isinstance(error, RayTaskError) else error
 
 

@@ -23,20 +23,25 @@ class Record(NamedTuple):
 
 
 class Journal:
-    """The records of one session. The connection's lock guards it."""
+    """The records that one session has sent and that the job's log may still lack. The connection's lock guards it."""
 
     def __init__(self, connection: Connection, job: bytes, process: int) -> None:
-        self.first = process  # the session by which the job knows this driver
+        # The process number of the session by which the job knows this driver.
+        self.first = process
+        # The ID of a pseudo-object. The answer to a request for it, a receipt, confirms that the job's log has
+        # everything that was sent before the request.
         self.receipt = _wire.task_id(job, process, 0) + _wire.FIRST
         self.records: list[Record] = []
         self._connection = connection
         self._sealed = False  # the next session has taken the records
+        # The approximate bytes that `records` take.
         self._size = 0
-        self._asked = self._asked_size = 0  # what the receipt covers that is awaited
+        # The number and the bytes of the records that the awaited receipt covers. Both are 0 if none is awaited.
+        self._asked = self._asked_size = 0
         self.announce(process)
 
     def announce(self, first: int, done: bool = False) -> None:
-        """Send a Continue."""
+        """Send a Continue frame, which tells the job that this session continues the one with the number `first`."""
         self._connection.send_later(_wire.frame(_wire.CONTINUE, _cbor.dumps({1: first, 2: done})))
 
     def send(self, record: Record) -> None:

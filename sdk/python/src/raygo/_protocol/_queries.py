@@ -50,7 +50,7 @@ def ask(sock: socket.socket, op: str, **question: Any) -> Any:
 
 
 def follow(sock: socket.socket, op: str, id: str) -> Iterator[Any]:
-    """Ask likewise for an answer that goes on, and yield the body of each part as it comes."""
+    """Ask, on a connection of its own, for an answer that goes on. Yield the body of each part as it comes."""
     sock.sendall(_wire.frame(_wire.QUERY, bytes(4) + _cbor.dumps({1: op, 2: id, 6: True})))
     return (joined([part]) for part in _parts(sock))
 

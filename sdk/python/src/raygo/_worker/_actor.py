@@ -40,8 +40,10 @@ _SHUTDOWN = 30.0  # seconds that running calls may delay an end: raygo.ActorShut
 # The same after an async actor has ended itself. Ray drops its coroutines, so programs leave endless ones running.
 _ASYNC_EXIT = 5.0
 _QUIET_WAIT = 1.0  # seconds that a checkpoint first holds new calls back, for the running ones to end
-_QUIET_LOOK = 0.002
+# The seconds between two checks whether the running calls have ended.
+_QUIET_POLL = 0.002
 _MAX_TITLE = 200  # characters
+# A mark names one attempt in frames: the task's ID and a number of four bytes. This is its length.
 _MARK = _wire.TASK_ID + 4
 _EXIT_ACTOR = "exit_actor() was called"
 
@@ -60,23 +62,32 @@ class Host:
         self.has_groups = bool(self._options.get(_wire.GROUPS))
         self.context = contextvars.Context()  # as the constructor left it; each thread and async call gets a copy
         self._instance: Any = None
+        # Makes the actor's checkpoints. It is None if the actor has none.
         self.saver: Saver | None = None
         if self._options.get(_wire.CHECKPOINT):
             self.saver = Saver(worker, each_call=not self._options.get(_wire.CHECKPOINT_EVERY))
         self.restored = False
+        # The seconds for which the next checkpoint holds new calls back. It doubles whenever that was not enough.
         self._quiet_wait = _QUIET_WAIT
+        # The type of this actor's calls, which is AsyncCall in an async actor.
         self._kind = Call
         self._main = MainLane()
         self._loop: AsyncLane | None = None  # the main thread's, in an async actor
         # Guarded by the worker's lock.
+        # The lane of each concurrency group, by the group's name. The default group's name is "".
         self._lanes: dict[str, Lane] = {}
         self._calls: dict[bytes, Call] = {}  # queued or running, by mark
         self.generators: dict[bytes, Call] = {}  # those of them that stream, by ID
+        # The number of calls that have begun and not finished.
         self._running = 0
-        self._pause: Future[None] | None = None  # no call begins until it is done
-        self._ending = False  # no more calls begin
-        self._deadline = 0.0  # for those that run
-        self._last_word = ""  # the cause of an end by the actor's own will
+        # While a checkpoint is being made, a future that calls must wait for before they begin.
+        self._pause: Future[None] | None = None
+        # Whether the actor has begun to end. No more calls begin then.
+        self._ending = False
+        # Once it is ending, the time by monotonic() after which running calls are no longer waited for.
+        self._deadline = 0.0
+        # Why the actor has ended itself, by `exit_actor` or `sys.exit(0)`. It is empty if it has not.
+        self._exit_reason = ""
         self._terminated = False  # it ends because of a SIGTERM
 
     def task(self) -> Call:
@@ -136,7 +147,7 @@ class Host:
         if not result:
             if self._terminated:
                 self._crash(128 + signal.SIGTERM)
-            result = self.constructor.farewell(_failures.encode_exit(self._last_word) if self._last_word else b"")
+            result = self.constructor.farewell(_failures.encode_exit(self._exit_reason) if self._exit_reason else b"")
         self._worker.check()
         _flush()
         self._worker.send(result)
@@ -144,6 +155,7 @@ class Host:
         raise SystemExit(0)
 
     def _limit(self, group: str) -> int:
+        """Return how many calls of a concurrency group may run at once."""
         limit: int = (
             self._options.get(_wire.GROUPS, {}).get(group, 1) if group else self._options.get(_wire.CONCURRENCY, 1)
         )
@@ -165,7 +177,7 @@ class Host:
         return failure
 
     def _chore(self) -> Coroutine[Any, Any, None] | None:
-        """Return what the loop has to do beside the calls, now that there is news. None ends it."""
+        """Return the work that the main loop has to do once `_has_news` holds: a checkpoint, or None to stop."""
         return self._save_as_asked(self.saver) if self.saver and not self._is_done() else None
 
     async def _construct(self) -> bytes:
@@ -173,7 +185,7 @@ class Host:
         start, construction = time.monotonic_ns(), self._initialize()
         error = await construction if self._loop else _without_loop(construction)
         self.context = contextvars.copy_context()
-        if self._last_word:
+        if self._exit_reason:
             return b""
         if error is not None:
             # No call may ever tell of it.
@@ -184,6 +196,7 @@ class Host:
         return b""
 
     async def _initialize(self) -> BaseException | None:
+        """Make the instance, or restore it from a checkpoint. Return the exception if that fails."""
         try:
             checkpoint = self.constructor.checkpoint() if self.saver else b""
             cls, args, kwargs = self.constructor.prepare()
@@ -239,21 +252,26 @@ class Host:
             pause.set_result(None)
 
     async def _await_quiet(self, last: bool) -> None:
-        """Wait for the running calls. They may need one that is held back, so only the last checkpoint insists."""
+        """Wait until no call runs, or raise TimeoutError.
+
+        The running calls may need one that is held back, so only the last checkpoint waits until the actor ends.
+        """
         wait, began = self._quiet_wait, time.monotonic()
         while self._running:
             if self._is_done() or (not last and time.monotonic() - began > wait):
                 self._quiet_wait = min(2 * wait, _SHUTDOWN)
                 raise TimeoutError(f"some call has run for over {wait:g} s, and an actor is saved while none does")
             if self._loop:
-                await self._loop.sleep(_QUIET_LOOK)
+                await self._loop.sleep(_QUIET_POLL)
             else:
-                time.sleep(_QUIET_LOOK)
+                time.sleep(_QUIET_POLL)
 
     def _is_done(self) -> bool:
+        """Say whether to stop serving: the connection is over, or the actor is ending and waits for no more calls."""
         return bool(self._worker.error) or (self._ending and (not self._running or time.monotonic() > self._deadline))
 
     def _has_news(self) -> object:
+        """Return something true if the main thread has work: a queued call, a checkpoint, or the actor's end."""
         return self._main.queue or self._is_done() or (self.saver and self.saver.asked)
 
     def _await_news(self) -> None:
@@ -289,7 +307,10 @@ class Host:
             self._worker.until(lambda: not self._worker.unsent or self._worker.error)
 
     def begin(self, call: Call) -> bool | Future[None]:
-        """Say whether a call may begin, and count it as running if so. After a future, ask again."""
+        """Say whether a call may begin, and count it as running if so.
+
+        During a checkpoint it returns a future instead. The caller waits for that, and then asks again.
+        """
         with self._worker.lock:
             if call.cancelled:
                 return False
@@ -318,11 +339,14 @@ class Host:
             worker.flush()
 
     def _early_failure(self, call: Call) -> bytes:
-        """Return a Result for a call that would fail with the actor, if running calls delay that. Else nothing."""
-        if not self._last_word or not self._running:
+        """Return the Result of a call that the actor's own exit will fail, so that its caller need not wait.
+
+        It is empty unless the actor has ended itself and running calls still delay that end.
+        """
+        if not self._exit_reason or not self._running:
             return b""
         id = self.constructor.id.hex()
-        why = f"actor {self._options[_wire.ACTOR_CLASS]} ({id}) ends once its running calls finish: {self._last_word}"
+        why = f"actor {self._options[_wire.ACTOR_CLASS]} ({id}) ends once its running calls finish: {self._exit_reason}"
         return call.fail_with(_failures.encode_exit(why, id))
 
     def _forget(self, call: Call) -> None:
@@ -399,15 +423,18 @@ class Host:
         self._worker.flush()
         os._exit(status)
 
-    def _end(self, last_word: str = "") -> None:
+    def _end(self, exit_reason: str = "") -> None:
+        """Begin the orderly end. `exit_reason` is empty unless the actor's own code has asked for it."""
         worker = self._worker
-        patience = _ASYNC_EXIT if last_word and self.is_async else _SHUTDOWN
+        grace = _ASYNC_EXIT if exit_reason and self.is_async else _SHUTDOWN
         with worker.lock:
             if self._ending:
                 return
-            self._ending, self._last_word, self._deadline = True, last_word, time.monotonic() + patience
-        if (last_word or self._terminated) and self._running:  # the peer does not know of this end, so it sets no limit
-            _later(patience, worker.tick_soon)
+            self._ending, self._exit_reason, self._deadline = True, exit_reason, time.monotonic() + grace
+        if (
+            exit_reason or self._terminated
+        ) and self._running:  # the peer does not know of this end, so it sets no limit
+            _later(grace, worker.tick_soon)
         worker.tick_soon()  # has the reader look at what the main thread waits for
 
     def _clean_up(self) -> None:

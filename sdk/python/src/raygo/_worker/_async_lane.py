@@ -135,9 +135,12 @@ class AsyncLane:
         self._loop = asyncio.new_event_loop()
         self._queue: deque[AsyncCall] = deque()
         self._tasks: dict[Call, asyncio.Task[None]] = {}
-        self._unbegun = 0  # of those tasks
-        self._woken = False  # the loop is about to look at the queue
-        self._watched = False  # a look at the full lane is due, or one has told of it
+        # The number of those tasks that the loop has not started yet.
+        self._unbegun = 0
+        # Whether a call of `_on_wake` is scheduled, so that `add` need not schedule another.
+        self._woken = False
+        # Whether a call of `_check_stall` is scheduled, or one has reported a stall, which is done only once.
+        self._watched = False
 
     def add(self, call: Any) -> None:
         """Queue an AsyncCall."""
@@ -227,16 +230,20 @@ class AsyncLane:
         self._fill()
 
     def _fill(self) -> None:
+        """Start queued calls while there is room. If some stay queued, schedule a check for a stall."""
         while self._queue and len(self._tasks) < self._limit:
             call = self._queue.popleft()
             self._tasks[call] = self._host.context.copy().run(self._loop.create_task, self._run(call))
             self._unbegun += 1
         if self._queue and not self._watched:
             self._watched = True
-            self._loop.call_later(_deadlocks.LONG_STALL, self._look, self._queue[0].id)
+            self._loop.call_later(_deadlocks.LONG_STALL, self._check_stall, self._queue[0].id)
 
-    def _look(self, first: bytes) -> None:
-        """Tell of an own call that has long found no room. The calls that fill the lane may well await it."""
+    def _check_stall(self, first: bytes) -> None:
+        """Report a likely deadlock if `first` still heads the queue, and the actor holds the ref of a queued call.
+
+        The calls that fill the lane may well be awaiting that one.
+        """
         stalled = self._queue.copy() if self._queue and self._queue[0].id == first else ()  # `add` may run meanwhile
         own = next(filter(self._host.expects, stalled), None)
         if own:

@@ -16,7 +16,10 @@ from raygo._worker import _commands, _streams
 
 
 class Baseline:
-    """Only the main thread may use it, except that any may read `earlier`."""
+    """Records the state of the process, and restores it after each task.
+
+    Only the main thread may use it, except that any may read `earlier`.
+    """
 
     def __init__(self, handlers: dict[int, Callable[..., None]]) -> None:
         _streams.unbuffer_c()
@@ -38,9 +41,9 @@ class Baseline:
         self.earlier = _commands.Mark.now()
 
     def restore(self, nanoseconds: int) -> None:
-        """Undo what a task has left behind that ran for so long.
+        """Undo what a task has left behind. `nanoseconds` is how long it ran: a short task is spared some steps.
 
-        Native code can change all of this unseen, and asking the kernel costs as much as telling it.
+        Native code can change all of this unseen, and asking the kernel costs as much as setting it.
         """
         _signal.setitimer(_signal.ITIMER_REAL, 0)
         _signal.setitimer(_signal.ITIMER_VIRTUAL, 0)

@@ -65,13 +65,16 @@ class Saver:
 
     def __init__(self, worker: Session, each_call: bool) -> None:
         self._worker = worker
+        # Whether a checkpoint goes with the result of every call that may have changed the instance.
         self.each_call = each_call
         self.asked = 0  # what the peer has asked for; 0 if no checkpoint is due
         self.changed = False  # a call may have changed the instance since the last checkpoint
+        # Whether each method that has run is marked read-only, by its name.
         self._read_only: dict[str, bool] = {}
         self._file = io.BytesIO()
         self._buffers: list[pickle.PickleBuffer] = []
-        self._room = 0  # for buffers inside the pickle that is being made
+        # The bytes of buffers that the pickle being made may still contain. Further ones go to `_buffers`.
+        self._room = 0
         self._pickler = _Pickler(self._file, 5, self._stays_inline)
 
     def restore(self, cls: type, checkpoint: bytes) -> Any:
@@ -83,7 +86,7 @@ class Saver:
             raise RuntimeError(f"{cls.__name__} cannot be restored from its checkpoint: {error!r}") from error
 
     def watch(self, instance: Any) -> None:
-        """Take the instance to save."""
+        """Make `instance` the object that checkpoints save."""
         self.instance, _Pickler.cls = instance, type(instance)
 
     def needed_after(self, name: str, method: Any) -> bool:
@@ -97,7 +100,10 @@ class Saver:
         return self.each_call and not read_only
 
     def save(self, index: int, keep: list[ObjectRef[Any]]) -> bytes:
-        """Return the outcome that has the state. The refs added to `keep` must live until that is queued."""
+        """Return a checkpoint, encoded as the outcome with this index for a Result or a Yield frame.
+
+        The refs that are added to `keep` must live until that frame is queued.
+        """
         try:
             data, buffers, refs = self._pickle(self.instance)
         except Exception as error:
@@ -115,6 +121,7 @@ class Saver:
         return _INLINE.pack(index, _wire.INLINE, _values.PICKLE, len(data)) + data + nested
 
     def _stays_inline(self, buffer: pickle.PickleBuffer) -> bool:
+        """Tell pickle whether a buffer goes inside the pickle. Those that do not fit are collected in `_buffers`."""
         self._room -= buffer.raw().nbytes
         if self._room < 0:
             self._buffers.append(buffer)

@@ -20,7 +20,8 @@ from raygo._objects._session import Needs, Session
 from raygo._protocol import _cbor, _wire
 from raygo.exceptions import RayError
 
-LONG = 2.0  # seconds after which a wait is looked at; later looks come ever more rarely
+# The seconds after which a wait is first checked for a deadlock. The interval then doubles, up to _RAREST.
+LONG = 2.0
 _RAREST = 60.0
 LONG_STALL = 15.0  # seconds for which a consumer takes no item, or a full async actor begins no call
 _ANSWER = 5.0  # seconds that the peer gets for each question
@@ -45,7 +46,7 @@ class Actor(Protocol):
 
 
 def refuse_own_call(actor: Actor, task: Attempt, needs: Needs) -> None:
-    """Raise if the wait is for a call that this thread would have to run, or one that waits likewise."""
+    """Raise if the wait is for a call that only this thread could run, or if all threads of its group wait so."""
     behind = actor.kept_from_running()
     for id in needs():
         if id in behind:
@@ -93,7 +94,10 @@ def watch(
     wait: Callable[[float], bool],
     timeout: float | None,
 ) -> bool:
-    """Go on with a long wait that holds up the whole process. Return False after `timeout`."""
+    """Go on with a long wait that holds up the whole process, and check it for deadlocks now and then.
+
+    `wait` waits for at most so many seconds, and says whether the wait is over. Return False after `timeout`.
+    """
     deadline, pause = math.inf if timeout is None else monotonic() + timeout, LONG
     try:
         while True:
@@ -123,6 +127,7 @@ def watch_thread(task: Attempt, actor: Actor, needs: Needs, wait: Callable[[floa
 
 
 def _note(session: Session, task: Attempt, awaits: list[bytes]) -> None:
+    """Tell the peer which tasks this one waits for. An empty list says that the wait is over."""
     session.send_later(_wire.frame(_wire.NOTE, _cbor.dumps({1: task.id, 2: task.attempt, 9: awaits})))
 
 

@@ -33,12 +33,13 @@ def debugger_for(worker: Session | None, frame: FrameType, header: str | None) -
 
 
 class _Terminal(io.TextIOBase):
-    """The other end is `raygo debug`, through the peers."""
+    """The debugger's input and output. The other end is `raygo debug`, through the peers."""
 
     def __init__(self, worker: Session, task: Attempt) -> None:
         self._worker = worker
         self._task = task
         self._unfinished = ""  # the last line of output; before a read it is the prompt
+        # The source line at which the task has stopped, as pdb shows it. It is sent with each prompt.
         self.where = ""
 
     def write(self, text: str) -> int:

@@ -10,7 +10,7 @@ import os
 import time
 
 _WAIT = 1.0  # seconds that the peer may take to act on its own signal
-_LOOK = 0.01
+_POLL = 0.01
 
 # Both are read at the start: tasks may change the environment, and an orphan gets another parent.
 _FILE = os.environ.get("RAYGO_WORKER_DRAIN_FILE")
@@ -25,5 +25,5 @@ def begins() -> bool:
             return True
         if time.monotonic() > end:
             break
-        time.sleep(_LOOK)
+        time.sleep(_POLL)
     return False

@@ -10,11 +10,12 @@ _MAX_REDEFINED_BYTES = 64 << 20  # of their pickles; the last two stay whatever 
 
 
 class Functions:
-    """Only the main thread uses it."""
+    """A cache of unpickled functions, which drops the oldest first. Only the main thread uses it."""
 
     def __init__(self) -> None:
         self.by_signature: dict[str, Function] = {}
-        # Those that came as arguments, by the ID of their object, with its size. Most are called once.
+        # The functions that came as an argument of their call, by the ID of their object, each with the size of its
+        # pickle. Most are called once.
         self.redefined: dict[bytes, tuple[Function, int]] = {}
 
     def add(self, signature: str, function: Function) -> None:

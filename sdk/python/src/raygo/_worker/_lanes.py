@@ -14,7 +14,10 @@ from raygo._worker._method import Call
 
 
 class Lane(Protocol):
-    """The thread that reads the connection calls these with the worker's lock held, so they must not block."""
+    """Runs the calls of one concurrency group.
+
+    The thread that reads the connection calls `add` and `cancel` with the worker's lock held, so they must not block.
+    """
 
     def add(self, call: Call) -> None:
         """Run a call after those that came before it have begun."""

@@ -42,7 +42,7 @@ class Call(Task):
         return self.outcome(start, None)
 
     def outcome(self, start: int, error: BaseException | None) -> bytes:
-        """Return the Result frame of a call that began at `start`. One that was cancelled fails whatever it did."""
+        """Return the Result frame of a call that began at `start`, by monotonic_ns(). A cancelled call always fails."""
         if error is not None and self._worker.forked:
             raise error
         if self.cancelled:
@@ -67,7 +67,7 @@ class Call(Task):
         return self._result(_wire.STATUS_FAILED, monotonic_ns())
 
     def note_cancel(self) -> None:
-        """Let what the method calls from now on, to clean up, outlast this call's cancellation."""
+        """Make the constructor the parent of the method's further calls, so that they survive this cancellation."""
         self.parent_id = self.constructor.id
 
     def release(self) -> None:

@@ -25,9 +25,11 @@ class _Pipe(io.FileIO):
     def __init__(self, fd: int, name: str) -> None:
         super().__init__(fd, "w", closefd=False)
         self.name = name
-        self.in_line = False  # the last byte was no newline
+        # Whether the output ends in the middle of a line.
+        self.in_line = False
         self._forked = False
-        self.held: dict[int, bytes] = {}  # by thread
+        # The unfinished line that each thread holds back, by thread ID.
+        self.held: dict[int, bytes] = {}
         os.register_at_fork(after_in_child=self._after_fork)
 
     def _after_fork(self) -> None:
@@ -75,7 +77,10 @@ class Stream:
     def __init__(self, name: str, fd: int) -> None:
         self._name, self._fd = name, fd
         self._pipe = _Pipe(fd, f"<{name}>")
+        # A duplicate of the descriptor, from which `restore` brings it back.
         self._saved = os.dup(fd)
+        # `_own` is the text stream that writes to the pipe. `_kept` is what `restore` puts into `sys`: the same object,
+        # unless `keep` has found another there.
         self._own = self._kept = self._open()
 
     def _open(self) -> Any:
@@ -130,7 +135,10 @@ def standard() -> tuple[Stream, Stream]:
 
 
 def claim() -> None:
-    """In a worker that a template has forked: it has the streams to itself, unlike the child of a task."""
+    """Mark the streams as this process's own, in a worker that a template has forked.
+
+    The fork has made them hold unfinished lines back, which only the child of a task needs to do.
+    """
     if standard.cache_info().currsize:
         for stream in standard():
             stream._pipe._forked = False

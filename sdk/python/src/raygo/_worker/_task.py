@@ -28,28 +28,36 @@ from raygo._worker._from_go import Caller
 from raygo._worker._functions import Functions
 from raygo.exceptions import ObjectStoreFullError, RayError, TaskTimeoutError
 
-_EXECUTE = struct.Struct("<20sI4sI")  # task, attempt, award, class
+# How an Execute frame begins: the task's ID, the attempt's number, the number of the award (the owner's grant of the
+# task to this peer), and the number of the class.
+_EXECUTE = struct.Struct("<20sI4sI")
 RESULT = struct.Struct("<24sBQII")  # task and award, status, nanoseconds, items, outcomes
 _INLINE = struct.Struct("<IBBI")  # an outcome's index, kind, format and length
 _ONE_PICKLE = bytes([1, ARG_INLINE, _values.PICKLE])  # how the arguments of a call without refs begin
 _MAX_INLINE = 4 << 20  # bytes of values in one Result
 _UNSHARED_VIEWS = 1 / 8  # of the budget, for arguments given by value: no other process would share those views
-_PATIENCE = 0.01  # seconds that a generator waits for its consumer before it lends its CPU
+_LEND_CPU_AFTER = 0.01  # seconds that a generator waits for its consumer before it lends its CPU
 
 
 class Class(Definition):
-    """A definition, with what a worker needs to run its calls."""
+    """A class of calls, which is a function with its options, and what a worker needs to run them."""
 
     def __init__(self, definition: dict[int, Any], replay: bool) -> None:
         super().__init__(definition)
         self.code: bytes = definition.get(_wire.CLASS_CODE, b"")
+        # The task's num_returns.
         self.returns: int = self.options[_wire.NUM_RETURNS]
+        # Whether the task is a generator whose items are sent as they are yielded.
         self.streams: bool = self.options.get(_wire.GENERATOR, False)
-        self.own_limit = self.options.get(_wire.AHEAD_BYTES) == _wire.UNBOUNDED  # only the default limit counts bytes
+        # Whether the program has set the generator's backpressure itself. Only the default limit counts bytes.
+        self.own_limit = self.options.get(_wire.AHEAD_BYTES) == _wire.UNBOUNDED
         self.cpus: float = self.options.get(_wire.CPU, 0) / _wire.UNIT
+        # Whether the task is an actor's constructor.
         self.constructs = _wire.ACTOR in self.options
+        # The concurrency group of a method. It is "" for the default group.
         self.group: str = self.options.get(_wire.METHOD, {}).get(_wire.METHOD_GROUP, "")
         self.encode: Callable[[Any], _values.Encoded] = _printable if replay else _values.encode
+        # How to convert arguments and results if the caller is Go code. It is None if the caller is Python.
         self.go: Caller | None = None
         if self.signature.startswith("go:"):
             self.go = Caller(self.function, self.signature[3:])
@@ -62,31 +70,42 @@ def _printable(value: Any) -> _values.Encoded:
 
 
 class Task(Attempt):
-    """An attempt. The main thread runs it; the reader sets `cancelled`, `credit` and `sent`."""
+    """One attempt of a task. The main thread runs it, and the reader sets `cancelled`, `credit` and `sent`."""
 
     cls: Class
-    interrupt_later = False  # an interrupt came during an import, and was not raised
-    interruptible = False  # a KeyboardInterrupt now would end up in the Result
+    # Whether an interrupt came during an import, and has to be raised again after it.
+    interrupt_later = False
+    # Whether a KeyboardInterrupt may be raised now, because `run` would catch it and put it into the Result.
+    interruptible = False
     begun = False  # the function was called
-    late = False  # its timeout is why it was cancelled
+    # Whether the attempt was cancelled because its timeout ran out.
+    late = False
     unloadable: Exception | None = None  # why the function could not be loaded
-    items = 0  # that a generator has yielded
-    sent = 0  # items that earlier attempts have sent
-    credit = 0  # items that the consumer has taken
-    _ahead: deque[int]  # sizes of the items that the consumer has not taken
+    # The number of items that the generator has yielded in this attempt.
+    items = 0
+    # The number of items that earlier attempts have sent. This attempt yields them again, but does not send them.
+    sent = 0
+    # The number of items that the consumer has taken.
+    credit = 0
+    # The size in bytes of each item that was sent and not yet taken, oldest first. `_ahead_bytes` is their sum.
+    _ahead: deque[int]
     _ahead_bytes = 0
 
     def __init__(self, worker: Session, frame: bytes, classes: dict[int, Class], functions: Functions) -> None:
         id, self.attempt, award, number = _EXECUTE.unpack_from(frame)
         self.id = self.parent_id = id
+        # The task's ID and the award's number, by which frames name this attempt.
         self.mark: bytes = id + award
         self.cls = classes[number]
         self._functions = functions
         self._worker = worker
         self.frame = frame
+        # The encoded outcomes for the Result frame. Each is the index of a result, with its value or failure.
         self._outcomes: list[bytes] = []
-        self._refs: list[ObjectRef[Any]] = []  # inside the outcomes; they live until the Result is queued
-        self._stored: list[tuple[bytes, weakref.ref[_wire.Extent]]] = []  # arguments in the arena
+        # The refs inside the outcomes. They must live until the Result is queued.
+        self._refs: list[ObjectRef[Any]] = []
+        # The arguments that lie in the arena, each with its object ID: see `_pin_survivors`.
+        self._stored: list[tuple[bytes, weakref.ref[_wire.Extent]]] = []
 
     def run(self, baseline: Baseline, interrupt: Callable[[Task], None]) -> bytes:
         """Run the function, and return the Result frame. `interrupt` is called if its time runs out."""
@@ -216,6 +235,7 @@ class Task(Attempt):
         return args
 
     def _import(self, given: list[Any], values: dict[bytes, Value]) -> Function:
+        """Unpickle or import the function, and cache it. Raises RuntimeError if that fails."""
         cls, functions = self.cls, self._functions
         if cls.signature == _wire.CODE_IN_ARGUMENT and given[2] in functions.redefined:
             return functions.redefined[given[2]][0]
@@ -239,6 +259,7 @@ class Task(Attempt):
         return function
 
     def _outcome(self, index: int, value: Any, crowded: bool = False) -> bytes:
+        """Encode a value as the result with this index. `crowded` sends even a small one through the store."""
         form, parts, size, refs = encoded = self.cls.encode(value)
         if size <= self._worker.inline and not refs and not crowded:  # most results need no more than this
             return _INLINE.pack(index, INLINE, form, size) + b"".join(parts) + NO_IDS
@@ -263,7 +284,7 @@ class Task(Attempt):
                 self._send_item(item)
                 took = monotonic_ns() - start
                 del item
-                if not self._may_go_on() and not self._worker.until(self._may_go_on, _PATIENCE):
+                if not self._may_go_on() and not self._worker.until(self._may_go_on, _LEND_CPU_AFTER):
                     self._worker.pause(self._may_go_on, _wire.IN_ITEM if self.cls.own_limit else _wire.IN_GET)
 
     def _begin_stream(self) -> None:
@@ -326,7 +347,7 @@ class Task(Attempt):
         return _wire.STATUS_CANCELLED if cancelled else _wire.STATUS_RETRY if retry else _wire.STATUS_FAILED
 
     def _refusal(self, error: BaseException) -> _failures.Refusal | None:
-        """Tell whether another peer might not fail like this."""
+        """Return a Refusal if the error may be this peer's alone, such as a missing module. Otherwise return None."""
         if self.unloadable:
             return _failures.Refusal(self.unloadable, begun=False)
         if isinstance(error, ImportError) and not isinstance(error, RayError):  # not that of a nested task

@@ -1,7 +1,10 @@
-"""A process from which workers are forked. node/launch/template.go has the protocol.
+"""The template: a process from which workers are forked. node/launch/template.go has the protocol.
 
-It has started just as its workers would, with their directory, environment and isolation. It runs none of the
-user's code. Whenever a worker might differ from a new interpreter it exits, and the peer starts one.
+It has started just as its workers would, with their directory, environment and isolation. It runs none of the user's
+code. Whenever a worker might differ from a new interpreter it exits, and the peer starts one.
+
+The *cell* is the helper process that isolates a job, and is the parent of its workers. A worker's *mark* is a number in
+its RLIMIT_LOCKS, which the processes that it starts inherit.
 """
 
 from __future__ import annotations
@@ -41,13 +44,13 @@ def serve(start: Mapping[str, Any], packages: Sequence[str]) -> None:
     libc, death_signal = ctypes.CDLL(None), ctypes.c_int()
     libc.prctl(_PR_GET_PDEATHSIG, ctypes.byref(death_signal))
     directory, folders = os.getcwd(), [*sys.path, *start["first"], *start["path"]]
-    found = _look_at(directory, folders)
+    found = _fingerprint(directory, folders)
     gc.freeze()  # a collection would write to every object, and so copy the pages that workers share
     peer = socket.socket(fileno=_CONNECTION)
     peer.sendall(b"\0")
     while True:
         request, descriptors, _, _ = socket.recv_fds(peer, _MARK.size, _CONNECTION + 1)
-        if not request or _look_at(directory, folders) != found:
+        if not request or _fingerprint(directory, folders) != found:
             os._exit(0)
         pid = _fork_orphan()
         if not pid:
@@ -115,7 +118,7 @@ def _refuse(why: str) -> NoReturn:
     os._exit(1)
 
 
-def _look_at(directory: str, folders: Sequence[str]) -> list[object]:
+def _fingerprint(directory: str, folders: Sequence[str]) -> list[object]:
     """Return what changes when packages are installed, a folder appears, or the working directory is replaced."""
     found: list[object] = [os.stat(directory).st_ino]
     for folder in folders:

@@ -40,9 +40,13 @@ if TYPE_CHECKING:
 
 _IDLE = 0.5  # seconds without a task after which a worker counts as idle
 _IMPORT = 5.0  # seconds that an import may delay a cancel; then the worker ends
-_LOOK = 0.01
+# The seconds between two checks whether that import has ended.
+_POLL = 0.01
+# A mark names one attempt in frames: the task's ID and a number of four bytes. This is its length.
 _MARK = TASK_ID + 4
-_HELD, _LENT, _ASKED_BACK = range(3)  # where the task's CPU is
+# The states of the running task's CPU: the task holds it, has lent it out while it waits, or has asked the peer for it
+# again and awaits the Resume frame.
+_HELD, _LENT, _ASKED_BACK = range(3)
 
 
 class Worker(FutureSession):
@@ -57,15 +61,22 @@ class Worker(FutureSession):
         self._has_run = False
         self._title = _title.Title()
         self._main = threading.get_ident()
+        # The actor that this worker has become. It is None in a worker of tasks.
         self._host: Host | None = None
+        # Whether the actor has warned that a paused generator keeps other calls waiting. It does so once.
         self._told_of_pause = False
         # Guarded by the lock.
         self._running: Task | None = None
+        # The classes of calls that the peer has defined here, by number.
         self.known: dict[int, Class] = {}
+        # The tasks that the peer has sent ahead, and that have not begun.
         self._queue: deque[Task] = deque()
-        self._resumed: dict[bytes, tuple[int, int]] = {}  # sent and credit of a generator about to come
+        # How far a generator had come whose Execute frame is about to arrive: its `sent` and `credit`, by task ID.
+        self._resumed: dict[bytes, tuple[int, int]] = {}
         self._cpu = _HELD
-        self._waiting = 0  # threads of the task that are blocked
+        # The number of the running task's threads that are inside `blocked`.
+        self._waiting = 0
+        # Whether the peer has told this worker to end once its queue is empty.
         self._dismissed = False
         self.handlers |= {
             _wire.CLASS: self._on_class,
@@ -168,6 +179,7 @@ class Worker(FutureSession):
                 self._take_cpu_back(task)
 
     def _wait(self, condition: Condition, timeout: float | None, needs: _session.Needs | None = None) -> bool:
+        """Wait as a session does, and check a long wait for deadlocks if `needs` says what it is for."""
         wait, task, host = functools.partial(super()._wait, condition), self.task, self._host
         if needs is None or task is None or (timeout is not None and timeout <= _deadlocks.LONG):
             return wait(timeout)
@@ -228,6 +240,7 @@ class Worker(FutureSession):
             self._queue.append(task)
 
     def _resume(self, task: Task) -> None:
+        """Tell a generator's new attempt how many items earlier ones have sent, and how many were taken."""
         if self._resumed:
             task.sent, task.credit = self._resumed.get(task.id, (0, 0))
             self._resumed.clear()
@@ -241,6 +254,7 @@ class Worker(FutureSession):
             self.send(_wire.frame(_wire.RESULT, RESULT.pack(mark, _wire.STATUS_NOT_STARTED, 0, 0, 0)))
 
     def _on_recall(self, _payload: bytes) -> None:
+        """Give the queued tasks back to the peer."""
         self.send(_wire.frame(_wire.RETURNED, _wire.id_list([task.mark + b"\0" for task in self._queue])))
         self._queue.clear()
 
@@ -251,6 +265,7 @@ class Worker(FutureSession):
             self._resumed = {id: (U32.unpack_from(payload, TASK_ID)[0], 0)}
 
     def _on_credit(self, payload: bytes) -> None:
+        """Record how many items of a generator were taken. For an actor's constructor it asks for a checkpoint."""
         id, (credit,) = payload[:TASK_ID], U32.unpack_from(payload, TASK_ID)
         if self._host and self._host.saver and id == self._host.constructor.id:
             self._host.saver.asked = credit
@@ -282,7 +297,7 @@ class Worker(FutureSession):
             _thread.start_new_thread(_commands.kill_later, (commands,))
         deadline = time.monotonic() + _IMPORT
         while task.interruptible:
-            time.sleep(_LOOK)
+            time.sleep(_POLL)
             with self.lock:
                 if not (task.interruptible and task.interrupt_later):
                     continue

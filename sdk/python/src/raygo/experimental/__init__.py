@@ -1,4 +1,4 @@
-"""What Ray has under this name and needs tasks alone."""
+"""The parts of `ray.experimental` that raygo has."""
 
 from raygo import _lazy
 from raygo._calls._notices import refusing

@@ -176,6 +176,7 @@ class JobSubmissionClient:
         return True
 
     def _note(self, name: str, under_way: bool) -> None:
+        """Record whether a job was last seen to run. At most `_MOST` such jobs are remembered."""
         self._under_way.discard(name)
         if len(self._under_way) == _MOST:
             self._under_way.pop()

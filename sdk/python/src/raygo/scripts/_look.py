@@ -27,7 +27,7 @@ _COLUMNS = {  # without --detail
 
 
 def add_commands(add: AddParser) -> None:
-    """Add the commands that only look."""
+    """Add the commands that change nothing."""
     runs = {"status": status, "list": list_rows, "get": get_row, "summary": summary, "health-check": health_check}
     parsers = {name: command(add, name, run) for name, run in runs.items()}
     for parser in parsers.values():

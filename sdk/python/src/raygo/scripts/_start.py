@@ -106,7 +106,7 @@ def start(flags: Flags) -> int:
 
 
 def _keep(flags: Flags, on_ready: Callable[[], None]) -> int:
-    """Run the peer to its end, and return its exit code."""
+    """Run the peer to its end, and return 0 if it succeeded, else 1. `on_ready` is called once it serves."""
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
         signal.signal(signal.SIGHUP, signal.default_int_handler)
@@ -139,6 +139,7 @@ def _host_port(host: str, port: int) -> str:
 
 
 def _within(seconds: float, done: Callable[[], object]) -> bool:
+    """Poll `done` for up to so many seconds, and say whether it became true."""
     deadline = time.monotonic() + seconds
     while not done():
         if time.monotonic() > deadline:
@@ -232,6 +233,7 @@ class _Peer:
         return file
 
     def _offer(self) -> list[str]:
+        """Return the peer's flags for its resources, its labels and its system settings."""
         flags = self.flags
         given = {name: getattr(flags, name) for name in _OFFERS} | {"resources": flags.resources}
         given |= {"spill_dir": flags.object_spilling_directory, "labels": flags.labels_file | flags.labels}
@@ -241,7 +243,10 @@ class _Peer:
         return _peer.flags(**_config.overridden(config | {name: value for name, value in given.items() if value}))
 
     def _listen_at(self, default_ip: str, port: int) -> str:
-        """Check the address. Peers share ports, so a second head would not notice the first."""
+        """Return the HOST:PORT to listen at, or raise if it is taken.
+
+        Peers bind so that they can share a port, so a second head would not notice the first by itself.
+        """
         host = (self.flags.node_ip_address or default_ip).strip()
         ip = next(iter(_started.ips_of(host)), host)
         try:

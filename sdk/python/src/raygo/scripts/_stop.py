@@ -43,7 +43,10 @@ def forget(node: Node) -> None:
 
 
 def sweep() -> None:
-    """Forget this machine's peers that have ended. One in another container is out of sight, but still answers."""
+    """Remove the files of this machine's peers that have ended.
+
+    A peer in another container has no visible process, so it is spared if its socket still answers.
+    """
     for node in _started.nodes():
         if node.host == os.uname().nodename and not _runs(node) and not node.answers():
             forget(node)
@@ -54,11 +57,11 @@ def stop(flags: Flags) -> None:
     nodes = list(filter(_runs, _started.own_nodes()))
     grace = 0 if flags.force else flags.grace_period
     # A peer drains at the first signal and stops at the second. Two of one kind could merge.
-    for number, patience in ((signal.SIGTERM, grace), (signal.SIGINT, _CLEAN_UP), (signal.SIGKILL, _CLEAN_UP)):
+    for number, seconds in ((signal.SIGTERM, grace), (signal.SIGINT, _CLEAN_UP), (signal.SIGKILL, _CLEAN_UP)):
         for node in filter(_runs, nodes):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(node.pid, number)
-        deadline = time.monotonic() + patience
+        deadline = time.monotonic() + seconds
         while any(map(_runs, nodes)) and time.monotonic() < deadline:
             time.sleep(0.02)
     sweep()

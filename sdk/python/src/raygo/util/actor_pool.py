@@ -32,7 +32,8 @@ class ActorPool:
     [2, 4, 6]
     """
 
-    _dead: Any = None  # the actor that died last
+    # The actor that died last, or None. If it is still in the pool, `push` removes it.
+    _dead: Any = None
 
     def __init__(self, actors: Iterable[Any]) -> None:
         # Libraries derive from this class and use these attributes, so they have Ray's names and types.

@@ -65,22 +65,22 @@ class Queue:
 
     def put(self, item: Any, block: bool = True, timeout: float | None = None) -> None:
         """Add an item. Raises Full if there is no room after `timeout` seconds, or without `block` at once."""
-        for patience in _tries(block, timeout):
-            if get(self.actor.offer.remote(item, patience)):
+        for max_wait in _tries(block, timeout):
+            if get(self.actor.offer.remote(item, max_wait)):
                 return
         raise Full
 
     async def put_async(self, item: Any, block: bool = True, timeout: float | None = None) -> None:
         """Do what `put` does, without holding up the event loop."""
-        for patience in _tries(block, timeout):
-            if await self.actor.offer.remote(item, patience):
+        for max_wait in _tries(block, timeout):
+            if await self.actor.offer.remote(item, max_wait):
                 return
         raise Full
 
     def get(self, block: bool = True, timeout: float | None = None) -> Any:
         """Take the oldest item. Raises Empty if there is none after `timeout` seconds, or without `block` at once."""
-        for patience in _tries(block, timeout):
-            with self._taking(patience) as answer:
+        for max_wait in _tries(block, timeout):
+            with self._taking(max_wait) as answer:
                 taken = get(answer)
             if taken:
                 return taken[0]
@@ -88,17 +88,17 @@ class Queue:
 
     async def get_async(self, block: bool = True, timeout: float | None = None) -> Any:
         """Do what `get` does, without holding up the event loop."""
-        for patience in _tries(block, timeout):
-            with self._taking(patience) as answer:
+        for max_wait in _tries(block, timeout):
+            with self._taking(max_wait) as answer:
                 taken = await answer
             if taken:
                 return taken[0]
         raise Empty
 
     @contextlib.contextmanager
-    def _taking(self, patience: float) -> Iterator[Any]:
+    def _taking(self, max_wait: float) -> Iterator[Any]:
         """Ask for an item, and give it back if the wait for the answer is interrupted."""
-        answer = self.actor.take.remote(patience)
+        answer = self.actor.take.remote(max_wait)
         try:
             yield answer
         except (asyncio.CancelledError, KeyboardInterrupt):
@@ -147,7 +147,7 @@ def _tries(block: bool, timeout: float | None) -> Iterator[float]:
 
 
 class _Line:
-    """Calls that wait for a condition, the oldest first."""
+    """The calls that wait for a condition, the oldest first."""
 
     def __init__(self, condition: Callable[[], bool]) -> None:
         self._condition = condition
@@ -219,16 +219,18 @@ class _QueueActor:
     def full(self) -> bool:
         return self.queue.full()
 
-    async def offer(self, item: Any, patience: float) -> bool:
+    async def offer(self, item: Any, max_wait: float) -> bool:
+        """Add the item if there is room. If not, wait up to `max_wait` seconds for room, and return False."""
         if self.queue.full():
-            await self.queue.givers.wait(patience)
+            await self.queue.givers.wait(max_wait)
             return False
         self.queue.put_nowait(item)
         return True
 
-    async def take(self, patience: float) -> list[Any]:
+    async def take(self, max_wait: float) -> list[Any]:
+        """Return a list of the oldest item. If there is none, wait up to `max_wait` seconds for one, and return []."""
         if self.queue.empty():
-            await self.queue.takers.wait(patience)
+            await self.queue.takers.wait(max_wait)
             return []
         return [self.queue.get_nowait()]
 

@@ -87,6 +87,7 @@ class _List(Generic[R]):
         return self.__name__  # by its name, as a function is
 
     def _fetch(self, ask: _source.Ask, filters: list[Filter], limit: int, complete: bool) -> list[R]:
+        """Ask for pages until there are `limit` rows. With `complete`, raise if a living peer did not answer."""
         kind, fields = self._kind, self._fields
         here = [(name, op, value) for name, op, value in filters if not fields[name]["column"]]
         at_peer = [f"{fields[name]['column']}{op}{value}" for name, op, value in filters if fields[name]["column"]]

@@ -29,6 +29,8 @@ _PROGRAM_STATE = 32  # of a JobRow
 SUBMISSION_ID, ENTRYPOINT = "raygo.submission_id", "raygo.entrypoint"  # the metadata that JobSubmissionClient adds
 _COMMAND = 40  # of a JobRow
 _DERIVED = 0  # a key that no row has, for a field that `_derive` sets, or that stays None
+# The fields of an ObjectRow that tell what holds the object, each with Ray's name for that. The first one that is set
+# counts.
 _HOLDS = {11: "PINNED_IN_MEMORY", 9: "USED_BY_PENDING_TASK", 8: "LOCAL_REFERENCE", 10: "CAPTURED_IN_OBJECT"}
 
 Filter = tuple[str, str, object]
@@ -36,7 +38,10 @@ Peers = Mapping[str, _cluster.NodeRow]
 
 
 def _key(number: int, convert: Callable[[Any], Any] = lambda value: value, column: str | None = None) -> Any:
-    """A field made from a key of a row in sdk/ipc/state.go. The peer can filter it by column."""
+    """Declare a field whose value is `convert` of field `number` of a row in sdk/ipc/state.go.
+
+    `column` is the name by which the peer can filter on it. Without one, filters are applied here.
+    """
     return dataclasses.field(metadata={"key": number, "convert": convert, "column": column})
 
 
