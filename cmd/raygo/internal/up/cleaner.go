@@ -22,6 +22,7 @@ import (
 // CleanerFlag makes raygo up the cleaner of the folder that it names.
 const CleanerFlag = "cleaner"
 
+// cleanerArg is the argument that makes a process the cleaner of d, and by which runs recognizes it.
 func (d Dir) cleanerArg() string { return "--" + CleanerFlag + "=" + string(d) }
 
 // keepCleaner starts the cleaner if the cluster needs one and it does not run.
@@ -51,6 +52,7 @@ func (l *loop) keepCleaner() error {
 	return nil
 }
 
+// stopCleaner ends the cleaner if it runs.
 func (s *State) stopCleaner(d Dir) error { return stopProcess(s.CleanerPID, d.cleanerArg()) }
 
 // Clean is the cleaner. It returns when no machine is left, or ctx ends.
@@ -88,7 +90,7 @@ func Clean(ctx context.Context, d Dir, notes io.Writer) (err error) {
 	return errors.Join(l.run(ctx), d.save(s))
 }
 
-// carryOn finishes what the machines' last scaler or cleaner had begun.
+// carryOn restarts the removals that the previous scaler or cleaner had begun, and each machine's time to join.
 func (l *loop) carryOn(ctx context.Context) {
 	for _, m := range l.Machines {
 		// One that was being added may be there or not. If it does not join in time, it is removed.

@@ -54,7 +54,8 @@ func Down(ctx context.Context, d Dir, forget bool, notes io.Writer) error {
 	return nil
 }
 
-// end stops all that the state names. The caller has the lock.
+// end stops the cleaner, the jobs, the peer of this machine and all machines, and then clears the folder. If something
+// fails, it saves the state instead, with the machines that are left. The caller has the lock.
 func (s *State) end(ctx context.Context, d Dir, notes io.Writer) error {
 	var failures []error
 	if err := s.stopCleaner(d); err != nil {
@@ -114,7 +115,7 @@ func (s *State) stopJobs(ctx context.Context) {
 			_, _ = ask.One[ipc.CancelReport](ctx, c, ipc.Query{Op: ipc.QueryCancel, ID: job.JobID})
 		}
 	}
-	keepEnds(ctx, c)
+	recordJobEnds(ctx, c)
 }
 
 // clear deletes all of a cluster but its logs, and what the peer of this machine remembers of jobs: the

@@ -17,12 +17,14 @@ import (
 const (
 	// A provider is asked only while some machine is not in the cluster. Slurm's controller serves a whole site,
 	// so it is asked ever more rarely while nothing changes.
-	lookEvery, lookRarely = 5 * time.Second, time.Minute
+	pollEvery, pollRarely = 5 * time.Second, time.Minute
 	// askTimeout bounds the questions of one step. After a longer gap this process has been asleep.
 	askTimeout = 30 * time.Second
-	listEvery  = 20 * time.Second // see keepEnds
-	// suddenly is less than the silence after which a peer drops a link itself.
-	suddenly = 4 * time.Second
+	// listEvery is the longest time between two calls of recordJobEnds.
+	listEvery = 20 * time.Second
+	// crashWindow is how soon after its last answer a peer's port must refuse for that to count as a crash. It is less
+	// than the silence after which a peer drops a link itself.
+	crashWindow = 4 * time.Second
 	// maxEnded bounds State.Ended. Beyond it the oldest are left to raygo recover.
 	maxEnded = 1024
 )
@@ -47,7 +49,7 @@ func (l *loop) observe(ctx context.Context) error {
 	}
 	if status.Jobs < l.jobs || now.Sub(l.listed) > listEvery {
 		l.listed = now
-		keepEnds(ctx, c)
+		recordJobEnds(ctx, c)
 	}
 	l.jobs = status.Jobs
 	l.askOfUnlisted(ctx, c, status.Nodes.Rows)
@@ -66,13 +68,13 @@ func (l *loop) observe(ctx context.Context) error {
 	return nil
 }
 
-// keepEnds lists the jobs. The peer of this machine then records the ends that it has missed, which would
-// otherwise go with the machines.
-func keepEnds(ctx context.Context, c *ask.Client) {
+// recordJobEnds lists the jobs, which makes the peer of this machine record the ends that it has missed. They would
+// otherwise be lost with the machines.
+func recordJobEnds(ctx context.Context, c *ask.Client) {
 	_, _ = ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs}) // a job that this misses is listed as UNKNOWN
 }
 
-// update notes what the cluster says of a machine.
+// update sets what is known of a machine from its peer's row among rows. The first such row marks it as joined.
 func (l *loop) update(now time.Time, m *scaler.Machine, rows []ipc.NodeRow) {
 	m.Present, m.Awaited, m.Free = false, false, nil
 	i := slices.IndexFunc(rows, func(r ipc.NodeRow) bool {
@@ -91,7 +93,7 @@ func (l *loop) update(now time.Time, m *scaler.Machine, rows []ipc.NodeRow) {
 	}
 	m.Present, m.Left = row.Alive, row.State == "LEFT"
 	m.Awaited = row.Presence == msg.Silent.String() && !row.AbsentSince.IsZero()
-	m.Crashed = row.Proof == msg.ProofRefusal.String() && (m.Crashed || now.Sub(m.Answered) < suddenly)
+	m.Crashed = row.Proof == msg.ProofRefusal.String() && (m.Crashed || now.Sub(m.Answered) < crashWindow)
 	if row.Reach != "" {
 		m.Answered = now
 	}
@@ -122,8 +124,8 @@ func (l *loop) askOfUnlisted(ctx context.Context, c *ask.Client, listed []ipc.No
 	}
 }
 
-// look asks the provider about the machines that are not in the cluster.
-func (l *loop) look(ctx context.Context) {
+// pollProvider starts to ask the provider about the machines that are not in the cluster, if that is due.
+func (l *loop) pollProvider(ctx context.Context) {
 	var absent []provider.Machine
 	for _, m := range l.Machines {
 		if !m.Present && !m.Adding && !m.Removing {
@@ -131,16 +133,16 @@ func (l *loop) look(ctx context.Context) {
 		}
 	}
 	if !l.Config.Slurm || !slices.Equal(absent, l.absent) {
-		l.absent, l.lookPause = absent, lookEvery
+		l.absent, l.pollPause = absent, pollEvery
 	}
-	if len(absent) == 0 || l.looking || time.Since(l.looked) < l.lookPause {
+	if len(absent) == 0 || l.polling || time.Since(l.polled) < l.pollPause {
 		return
 	}
-	l.looking = true
+	l.polling = true
 	l.call(ctx, func(ctx context.Context) func() {
 		states, err := l.from.Look(ctx, absent)
 		return func() {
-			l.looking, l.looked, l.lookPause = false, time.Now(), min(l.lookPause*3/2, lookRarely)
+			l.polling, l.polled, l.pollPause = false, time.Now(), min(l.pollPause*3/2, pollRarely)
 			if err != nil {
 				l.note("%s", err)
 				return
@@ -150,21 +152,22 @@ func (l *loop) look(ctx context.Context) {
 					continue
 				}
 				if m.State == provider.Queued { // its time to join begins when it leaves the queue
-					m.Seen = l.looked
+					m.Seen = l.polled
 				}
 				if m.State != states[m.Name] {
-					m.State, l.lookPause = states[m.Name], lookEvery
+					m.State, l.pollPause = states[m.Name], pollEvery
 				}
 				if m.State == provider.Ended {
-					l.ended(m)
+					l.noteEnded(m)
 				}
 			}
 		}
 	})
 }
 
-// ended notes that a machine's peer cannot come back, since its folder went with the machine.
-func (l *loop) ended(m *scaler.Machine) {
+// noteEnded adds a machine's peer to State.Ended, since the peer's identity was deleted with the machine. A peer that
+// the user has given a --data-dir may come back, and is left out.
+func (l *loop) noteEnded(m *scaler.Machine) {
 	if m.Peer == "" || l.Config.hasPeerFlag("--data-dir") || slices.Contains(l.Ended, m.Peer) {
 		return
 	}
@@ -175,7 +178,8 @@ func (l *loop) ended(m *scaler.Machine) {
 	l.Ended = append(l.Ended, m.Peer)
 }
 
-// tellEnded gives the cluster the provider's word. A peer whose link has not ended yet stays for the next time.
+// tellEnded tells the cluster that the peers in State.Ended are gone for good. A peer whose link has not ended yet
+// stays in the list for the next time.
 func (l *loop) tellEnded(ctx context.Context, c *ask.Client) {
 	if len(l.Ended) == 0 {
 		return

@@ -29,8 +29,8 @@ func TestSlurmIsAskedRarelyAboutAJobThatStaysQueued(t *testing.T) {
 		l := newLoop(Dir(t.TempDir()), s, io.Discard)
 		l.from = queue
 		for range time.Hour / time.Second {
-			l.look(t.Context())
-			if l.looking {
+			l.pollProvider(t.Context())
+			if l.polling {
 				(<-l.results)()
 			}
 			time.Sleep(time.Second)

@@ -50,7 +50,8 @@ rm -rf "$dir"
 exit $code
 `
 
-// script is what a machine runs. A kept one stays while the peer of this machine does.
+// script returns the shell script that runs a peer on the named machine. A kept peer does not leave for idleness while
+// the peer of this machine is there.
 func (s *State) script(name string, kept bool, token string) string {
 	flags := []string{"--labels=" + machineLabel + "=" + name}
 	if s.Idle > 0 {
@@ -78,12 +79,17 @@ func (c *Config) hasPeerFlag(name string) bool {
 // localPeer is the peer on this machine. It is a process of its own, so that jobs outlive the scaler.
 type localPeer struct {
 	node.Ready
-	pid   int
-	keep  io.Closer // its stdin: once that is closed, it leaves when it is idle
+	pid int
+	// keep is the peer's stdin. Once it is closed, the peer leaves when it is idle. It is nil if an adopted peer's
+	// stdin could not be opened.
+	keep io.Closer
+	// ended is closed when the process has ended.
 	ended chan struct{}
-	log   string
+	// log is the path of the file that has its stderr.
+	log string
 }
 
+// startLocalPeer starts the peer of this machine, and waits until it is ready.
 func startLocalPeer(d Dir, c *Config) (*localPeer, error) {
 	log, err := os.OpenFile(d.peerLog(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
@@ -131,7 +137,7 @@ func startLocalPeer(d Dir, c *Config) (*localPeer, error) {
 	return p, nil
 }
 
-// dial tries the default socket too, because that moves when the user logs out or in.
+// dial connects to the peer. It tries the default socket too, because that moves when the user logs out or in.
 func (p *localPeer) dial(ctx context.Context) (c *ask.Client, err error) {
 	for _, address := range []string{"unix://" + p.Socket, ask.Local} {
 		if c, err = ask.Dial(ctx, address); err != nil {

@@ -27,28 +27,43 @@ const (
 // provider hand their results back as functions.
 type loop struct {
 	*State
-	dir   Dir
+	// dir is the cluster's folder.
+	dir Dir
+	// notes gets the messages for the user.
 	notes io.Writer
-	from  provider.Provider
+	// from adds and removes the machines.
+	from provider.Provider
+	// key signs the tokens by which machines join. It is nil in the cleaner.
 	key   *member.Authority
 	local *localPeer
 
+	// results carries functions that the goroutine of run is to call.
 	results chan func()
-	turns   chan struct{}
-	calls   sync.WaitGroup
+	// turns is a semaphore that admits atOnce calls of the provider.
+	turns chan struct{}
+	calls sync.WaitGroup
 
-	cleaning bool   // this is the cleaner: it adds no machine, and ends with the last one
-	lastNote string // not repeated
+	// cleaning says that this process is the cleaner: it adds no machine, and ends with the last one.
+	cleaning bool
+	// lastNote is the latest message. One that equals it is not printed again.
+	lastNote string
 
-	observed  time.Time // when the cluster last answered
+	// observed is when the cluster last answered. The next two fields are as of that time.
+	observed time.Time
+	// wasCutOff is what CutOff reported.
 	wasCutOff bool
-	jobs      int       // that ran then
-	listed    time.Time // when the jobs were last listed
+	// jobs is the number of running jobs. When it falls, a job has ended.
+	jobs int
+	// listed is when recordJobEnds last ran.
+	listed time.Time
 
-	looking   bool // the provider is being asked
-	looked    time.Time
-	lookPause time.Duration
-	absent    []provider.Machine // that it is asked about
+	// polling says that a call of the provider's Look is under way.
+	polling bool
+	// polled is when the last one returned, and pollPause is the least time from then to the next.
+	polled    time.Time
+	pollPause time.Duration
+	// absent are the machines that it was last due to be asked about. A change resets pollPause.
+	absent []provider.Machine
 }
 
 func newLoop(d Dir, s *State, notes io.Writer) *loop {
@@ -58,6 +73,8 @@ func newLoop(d Dir, s *State, notes io.Writer) *loop {
 	}
 }
 
+// run takes a step every second, and applies the provider's results, until ctx ends or a cleaner has no machine left.
+// It restarts the peer of this machine if that ends.
 func (l *loop) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer l.calls.Wait()
@@ -98,7 +115,7 @@ func (l *loop) step(ctx context.Context) error {
 	if err := l.observe(ctx); err != nil {
 		return errors.Join(fmt.Errorf("ask the peer of this machine: %w", err), l.dir.save(l.State))
 	}
-	l.look(ctx)
+	l.pollProvider(ctx)
 	plan := scaler.Decide(time.Now(), &l.Cluster)
 	for _, r := range plan.Remove {
 		l.remove(ctx, r)
@@ -129,6 +146,7 @@ func (l *loop) step(ctx context.Context) error {
 	return nil
 }
 
+// add has the provider start a machine that is in the saved state already. If that fails, it is removed again.
 func (l *loop) add(ctx context.Context, m *scaler.Machine) {
 	l.note("adding %s", m.Machine)
 	token, err := l.key.NewToken("", member.RolePeer, tokenTTL, time.Now(), l.local.Addrs)
@@ -148,6 +166,7 @@ func (l *loop) add(ctx context.Context, m *scaler.Machine) {
 	})
 }
 
+// failed records in its pool that a machine did not start, and tells the user when the next try is.
 func (l *loop) failed(m *scaler.Machine, why string) {
 	pool := &l.Pools[m.Pool]
 	pool.Failed(time.Now(), m.String()+" "+why)
@@ -178,7 +197,7 @@ func (l *loop) remove(ctx context.Context, r scaler.Removal) {
 			if err != nil && m.Host == "" {
 				l.note("%s has not started, and could not be removed: %s", m.Machine, err)
 			}
-			l.ended(m)
+			l.noteEnded(m)
 			l.Machines = slices.DeleteFunc(l.Machines, func(other *scaler.Machine) bool { return other == m })
 		}
 	})
@@ -192,16 +211,17 @@ func (l *loop) call(ctx context.Context, work func(context.Context) func()) {
 		apply := work(limited)
 		cancel()
 		<-l.turns
-		l.hand(ctx, apply)
+		l.post(ctx, apply)
 	})
 }
 
 // later has the loop run a function after a pause.
 func (l *loop) later(ctx context.Context, pause time.Duration, apply func()) {
-	time.AfterFunc(pause, func() { l.hand(ctx, apply) })
+	time.AfterFunc(pause, func() { l.post(ctx, apply) })
 }
 
-func (l *loop) hand(ctx context.Context, apply func()) {
+// post has the loop run a function, unless ctx ends first.
+func (l *loop) post(ctx context.Context, apply func()) {
 	if ctx.Err() != nil {
 		return
 	}
@@ -211,6 +231,7 @@ func (l *loop) hand(ctx context.Context, apply func()) {
 	}
 }
 
+// reportUnfit replaces State.Unfit, and tells the user of the demands that are new in it.
 func (l *loop) reportUnfit(demands []scaler.Demand) {
 	reported := l.Unfit
 	l.Unfit = nil
@@ -226,6 +247,7 @@ func (l *loop) reportUnfit(demands []scaler.Demand) {
 	}
 }
 
+// note prints a message with the time, unless it repeats the last one.
 func (l *loop) note(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); text != l.lastNote {
 		l.lastNote = text

@@ -147,6 +147,7 @@ func resume(ctx context.Context, d Dir, s *State, c *Config, notes io.Writer) (_
 	return l, nil
 }
 
+// socketIsFree returns an error if a peer answers at the default socket.
 func socketIsFree(ctx context.Context) error {
 	c, err := ask.Dial(ctx, ask.Local)
 	if err != nil {

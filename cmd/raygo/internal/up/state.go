@@ -1,6 +1,10 @@
-// Package up runs the cluster of 'raygo up': a peer on this machine that has the cluster's key, and the
-// machines that package scaler asks for. What it starts is first written down in a folder, so Down can end
-// it all whatever has happened to the scaler.
+// Package up runs the cluster of 'raygo up': a peer on this machine that has the cluster's key, and the machines that
+// package scaler asks for. What it starts is first written down in a folder, so Down can end it all whatever has
+// happened to the scaler.
+//
+// The scaler is the process that adds and removes machines (run.go). The cleaner is a second process that removes
+// rented machines if the scaler dies (cleaner.go). Apart from these, a [Step] makes a cluster of the nodes that one
+// srun has started.
 package up
 
 import (
@@ -26,26 +30,33 @@ type Config struct {
 	Hosts      []string `json:"ssh,omitempty"`
 	Slurm      bool     `json:"slurm,omitempty"`
 	SbatchArgs []string `json:"sbatch_args,omitempty"`
-	Add        string   `json:"add,omitempty"`
-	Remove     string   `json:"remove,omitempty"`
-	StateOf    string   `json:"state,omitempty"`
-	WorkDir    string   `json:"work_dir"`
-	Command    string   `json:"command,omitempty"` // that asks for all this, for messages
+	// Add, Remove and StateOf are the user's shell commands for a machine, and WorkDir is where they run.
+	Add     string `json:"add,omitempty"`
+	Remove  string `json:"remove,omitempty"`
+	StateOf string `json:"state,omitempty"`
+	WorkDir string `json:"work_dir"`
+	// Command is the command line that asks for all this. Messages quote it.
+	Command string `json:"command,omitempty"`
 
 	// SlurmClusters are kept, because Down may run in a shell that has other variables.
 	SlurmClusters *string `json:"slurm_clusters,omitempty"`
 	// PythonDir has the user's python3. Hosts that share it then offer its version.
 	PythonDir string `json:"python_dir,omitempty"`
 
+	// Peer is the path of raygo-peer, and PeerFlags are the user's flags for the machines' peers.
 	Peer      string   `json:"raygo_peer"`
 	PeerFlags []string `json:"peer_flags,omitempty"`
-	Listen    string   `json:"listen"`
-	LocalCPUs float64  `json:"local_cpus"`
+	// Listen and LocalCPUs are the address and the CPUs of the peer on this machine.
+	Listen    string  `json:"listen"`
+	LocalCPUs float64 `json:"local_cpus"`
 
-	Min   int           `json:"-"`
-	Max   int           `json:"-"`
-	Idle  time.Duration `json:"-"` // 0: peers stay until Down
-	Grace time.Duration `json:"-"` // 0: the default
+	// Min and Max bound the number of machines. State saves them, and the next two, in scaler.Cluster.
+	Min int `json:"-"`
+	Max int `json:"-"`
+	// Idle is how long a peer is idle before it leaves. With 0, peers stay until Down.
+	Idle time.Duration `json:"-"`
+	// Grace is the cluster's grace period for silent peers. 0 means the default.
+	Grace time.Duration `json:"-"`
 
 	// Background leaves the cluster up when the scaler is stopped, as it is when its machine shuts down.
 	Background bool `json:"-"`
@@ -68,12 +79,12 @@ type State struct {
 	PID     int    `json:"scaler_pid"`
 	// CleanerPID is that of the process that removes machines after the scaler's death, if there is one.
 	CleanerPID int `json:"cleaner_pid,omitempty"`
-	// These are of the peer on this machine.
+	// These are the ID, the process ID, the socket and the addresses of the peer on this machine.
 	Peer       string   `json:"peer_id"`
 	PeerPID    int      `json:"peer_pid"`
 	PeerSocket string   `json:"peer_socket,omitempty"`
 	PeerAddrs  []string `json:"peer_addrs,omitempty"`
-	// Named counts the names that machines were given.
+	// Named is the number in the name of the latest machine, so that no name is used twice.
 	Named int `json:"named,omitempty"`
 	// Unfit are the needs of waiting tasks that no machine meets.
 	Unfit []string `json:"unfit,omitempty"`
@@ -81,6 +92,7 @@ type State struct {
 	Ended []string `json:"ended_peers,omitempty"`
 	scaler.Cluster
 
+	// saved is what this process last wrote to the state file. An equal state is not written again.
 	saved []byte
 }
 
@@ -217,6 +229,7 @@ func (c *Config) provider(d Dir) provider.Provider {
 	}
 }
 
+// pools returns a pool of one machine for each SSH host, or else a single pool of Max machines.
 func (c *Config) pools() (pools []scaler.Pool) {
 	for _, host := range c.Hosts {
 		pools = append(pools, scaler.Pool{Host: host, Size: 1})

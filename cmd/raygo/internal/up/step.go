@@ -30,7 +30,9 @@ const (
 // Step is this process's place among those that one srun has started. The first node makes a cluster and
 // leaves a token in the shared home. One process on each other node joins by it.
 type Step struct {
-	Name         string
+	// Name identifies the step: the job's ID, the step's ID and the restart count.
+	Name string
+	// Nodes and Tasks are the numbers of machines and of processes in the step.
 	Nodes, Tasks int
 	Node         int  // the number of this one
 	First        bool // this process runs the program
@@ -187,6 +189,7 @@ func (s *Step) Follow(ctx context.Context) (err error) {
 	return nil
 }
 
+// sawLeave reports whether p knows that a peer has left or is dead.
 func (p *ownPeer) sawLeave(ctx context.Context, peer string) bool {
 	c, err := ask.Dial(ctx, "unix://"+p.ready.Socket)
 	if err != nil {

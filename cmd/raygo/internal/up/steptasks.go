@@ -40,9 +40,11 @@ func parentAndTerminal(proc fs.FS, pid string) (parent string, hasTerminal bool)
 	return fields[1], fields[4] != "0"
 }
 
-// surplusTimeout is how long a surplus task looks for its node's first, which may have ended already.
+// surplusTimeout is how long a surplus task, one that is not the first on its node, looks for that first task, which
+// may have ended already.
 const surplusTimeout = 5 * time.Second
 
+// socket is the path at which this node's surplus tasks wait for its first.
 func (s *Step) socket() string {
 	return filepath.Join(filepath.Dir(ipc.DefaultSocket()), fmt.Sprintf("step-%s.%d", s.Name, s.Node))
 }
