@@ -41,14 +41,17 @@ type Labels = map[string]string
 
 // Pool is a source of machines that are alike: one SSH host, or all the jobs of Slurm.
 type Pool struct {
-	Host   string    `json:"host,omitempty"`
-	Size   int       `json:"size"`             // how many machines it can give at once
-	Offer  Resources `json:"offer,omitempty"`  // of one machine; nil until one has joined
-	Labels Labels    `json:"labels,omitempty"` // that its next machine will have
+	Host  string    `json:"host,omitempty"`
+	Size  int       `json:"size"`            // how many machines it can give at once
+	Offer Resources `json:"offer,omitempty"` // of one machine; nil until one has joined
+	// Labels are those that its next machine will have, as learnt from the last one that joined.
+	Labels Labels `json:"labels,omitempty"`
 
-	Failures int       `json:"failures,omitempty"` // since a machine last joined
-	Failure  string    `json:"failure,omitempty"`  // the latest
-	Retry    time.Time `json:"retry,omitzero"`
+	// Failures counts the failures since a machine last joined, and Failure describes the latest.
+	Failures int    `json:"failures,omitempty"`
+	Failure  string `json:"failure,omitempty"`
+	// Retry is the time before which the pool gives no machine, after a failure.
+	Retry time.Time `json:"retry,omitzero"`
 }
 
 // Failed notes that a machine did not start. Machines that fail in one pause count once.
@@ -69,21 +72,30 @@ func (p *Pool) Joined(offer Resources, labels Labels) {
 // Machine is a machine that was asked for and is not removed yet.
 type Machine struct {
 	provider.Machine
-	Pool  int            `json:"pool"` // an index of Cluster.Pools
-	Kept  bool           `json:"kept"`
+	Pool int `json:"pool"` // an index of Cluster.Pools
+	// Kept says that it is one of the Min machines, which do not leave when they are idle.
+	Kept bool `json:"kept"`
+	// State is what its provider last said. It is reset to Unknown while the peer is present.
 	State provider.State `json:"state,omitempty"`
 
-	Peer     string    `json:"peer_id,omitempty"` // set when it joins
-	Present  bool      `json:"present"`           // its peer is in the cluster
-	Left     bool      `json:"left,omitempty"`    // its peer has said goodbye
-	Awaited  bool      `json:"-"`                 // its peer is silent, and the grace period runs
-	Crashed  bool      `json:"-"`                 // its link ended without a silence, and its port refuses
-	Answered time.Time `json:"-"`                 // when its peer last answered a question
-	Free     Resources `json:"-"`                 // nil if it takes no tasks
-	Labels   Labels    `json:"-"`                 // with Free
-	Seen     time.Time `json:"-"`                 // when it was last added, queued or present
+	// Peer is the ID of its peer. It is empty until that has joined.
+	Peer    string `json:"peer_id,omitempty"`
+	Present bool   `json:"present"`        // its peer is in the cluster
+	Left    bool   `json:"left,omitempty"` // its peer has said goodbye
+	// Awaited says that its peer is silent, and that the cluster's grace period for it still runs.
+	Awaited bool `json:"-"`
+	// Crashed says that its peer's port began to refuse connections right after the peer's last answer.
+	Crashed  bool      `json:"-"`
+	Answered time.Time `json:"-"` // when its peer last answered a question
+	// Free are its unused resources. It is nil while the machine takes no tasks.
+	Free Resources `json:"-"`
+	// Labels are its peer's. They are current only while Free is set.
+	Labels Labels `json:"-"`
+	// Seen is when it was last added, queued or present. Timeouts count from then.
+	Seen time.Time `json:"-"`
 
-	Retry    bool `json:"retry,omitempty"` // it was added after a failure of its pool
+	Retry bool `json:"retry,omitempty"` // it was added after a failure of its pool
+	// Adding and Removing say that the provider has been asked to, and has not finished.
 	Adding   bool `json:"adding,omitempty"`
 	Removing bool `json:"removing,omitempty"`
 	// Unstarted says that the provider could not add it. Then it is no failure if it cannot remove it either.
@@ -92,6 +104,7 @@ type Machine struct {
 
 // Demand is a number of waiting tasks that each need the same.
 type Demand struct {
+	// Shape is the resources that each of them needs.
 	Shape Resources
 	// Selector is what a machine's labels must match, with others to fall back on after semicolons.
 	Selector string
@@ -100,22 +113,27 @@ type Demand struct {
 	Refused bool
 	// Apart says that they are bundles which each need a new machine of their own.
 	Apart bool
-	// Beyond says that they are what is left of a request once the present machines are counted.
+	// Beyond says that they are the Shortfall of a request for capacity, so present machines must not be counted for
+	// them again.
 	Beyond bool
 }
 
 // Cluster is all that a decision depends on.
 type Cluster struct {
-	Min      int           `json:"min"`
-	Max      int           `json:"max"`
+	// Min and Max bound the number of machines.
+	Min int `json:"min"`
+	Max int `json:"max"`
+	// Idle is how long there must be no demand before a machine that is still queued is given up.
 	Idle     time.Duration `json:"idle_timeout_ns"`
 	Pools    []Pool        `json:"pools"`
 	Machines []*Machine    `json:"machines"`
 
-	Grace time.Duration `json:"grace_period_ns,omitempty"` // 0 is the default
+	// Grace is the cluster's grace period for silent peers. 0 means the default.
+	Grace time.Duration `json:"grace_period_ns,omitempty"`
 
-	Demands []Demand  `json:"-"`
-	Since   time.Time `json:"-"` // since when there have been demands, or none, without a break
+	Demands []Demand `json:"-"`
+	// Since is when Demands last changed between empty and not empty.
+	Since time.Time `json:"-"`
 }
 
 // CutOff reports whether more machines are silent than present. A firewall can look like a crash of all at once,
@@ -153,7 +171,8 @@ type Addition struct {
 type Removal struct {
 	Machine *Machine
 	Why     string
-	Failure bool // it did not start
+	// Failure says that the machine did not start, which counts against its pool.
+	Failure bool
 }
 
 // Decide returns what to do. It changes nothing.
@@ -181,7 +200,7 @@ func Decide(now time.Time, c *Cluster) Plan {
 		}
 	}
 	for pool := range c.Pools {
-		for ; kept < c.Min && d.open(pool); kept++ {
+		for ; kept < c.Min && d.mayAdd(pool); kept++ {
 			d.add(pool, true)
 		}
 	}
@@ -197,12 +216,18 @@ func Decide(now time.Time, c *Cluster) Plan {
 type decision struct {
 	*Cluster
 	Plan
-	now            time.Time
-	count          int
-	used, starting []int  // machines by pool
-	room           []room // of each machine that is there or will be
-	cutOff         bool
-	probing        bool // a machine of unknown size is on its way
+	now time.Time
+	// count is the number of machines, with those that the plan adds and those that are being removed.
+	count int
+	// used counts those machines by pool, and starting counts those of them that have not joined.
+	used, starting []int
+	// room has what is still free on each machine that takes tasks, or that is expected and of known size.
+	room []room
+	// cutOff is what Cluster.CutOff reports.
+	cutOff bool
+	// probing says that a machine of unknown size is on its way. No other of unknown size is added for demand
+	// meanwhile.
+	probing bool
 }
 
 // room is what is free on a machine, and for whom.
@@ -215,6 +240,7 @@ type room struct {
 // nextLabels are the labels of the pool's next machine. Nobody can have asked for its ID.
 func (p *Pool) nextLabels() Labels { return msg.LabelsOf("(new)", p.Labels) }
 
+// removal reports whether a machine is to be removed now, and why.
 func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 	r = Removal{Machine: m, Failure: m.Peer == ""}
 	timeout := JoinTimeout
@@ -250,8 +276,8 @@ func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 	return r, r.Why != ""
 }
 
-// open reports whether a pool may give another machine. After a failure it gives one at a time.
-func (d *decision) open(pool int) bool {
+// mayAdd reports whether a pool may give another machine. After a failure it gives one at a time.
+func (d *decision) mayAdd(pool int) bool {
 	p := &d.Pools[pool]
 	return d.count < d.Max && d.used[pool] < p.Size && !d.now.Before(p.Retry) &&
 		(p.Failures == 0 || d.starting[pool] == 0)
@@ -264,7 +290,7 @@ func (d *decision) add(pool int, kept bool) {
 	d.expect(pool)
 }
 
-// expect counts on a machine that has not joined yet.
+// expect counts a machine that has not joined yet, and adds its room if the size of its pool is known.
 func (d *decision) expect(pool int) {
 	d.starting[pool]++
 	if offer := d.Pools[pool].Offer; offer != nil {
@@ -295,7 +321,7 @@ func (d *decision) serve(demand Demand) {
 		if demand.Refused && d.present(pool) {
 			continue // it is refused for another reason, such as its Python, and more of the same would not help
 		}
-		for left > 0 && d.open(pool) {
+		for left > 0 && d.mayAdd(pool) {
 			d.add(pool, false)
 			left -= take(d.room[len(d.room)-1].free, demand.Shape, min(left, perMachine))
 		}
@@ -305,7 +331,7 @@ func (d *decision) serve(demand Demand) {
 			continue
 		}
 		possible = true
-		if left > 0 && !d.probing && d.open(pool) {
+		if left > 0 && !d.probing && d.mayAdd(pool) {
 			d.add(pool, false)
 		}
 	}
@@ -314,8 +340,8 @@ func (d *decision) serve(demand Demand) {
 	}
 }
 
-// selector chooses as the tasks' owner does: the first that a machine meets. Failing that it is the first
-// that a new machine would meet.
+// selector chooses among a demand's selectors as the tasks' owner does: the first that a present machine of sufficient
+// size meets. Failing that it is the first that a new machine would meet, or else the very first.
 func (d *decision) selector(demand Demand) string {
 	all := strings.Split(demand.Selector, ";")
 	for _, s := range all {
@@ -359,6 +385,7 @@ func namesPeers(selectors string) bool {
 	return true
 }
 
+// present reports whether a machine of the pool takes tasks now.
 func (d *decision) present(pool int) bool {
 	return slices.ContainsFunc(d.Machines, func(m *Machine) bool { return m.Pool == pool && m.Free != nil })
 }
