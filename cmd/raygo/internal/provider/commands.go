@@ -58,7 +58,8 @@ func (c *Commands) Remove(ctx context.Context, m Machine) (string, error) {
 	return output, err
 }
 
-// run gives the command files and no pipes, so that it may leave processes in the background.
+// run runs the shell command text with the file script as its stdin. what names it in errors. The command gets files
+// and no pipes, so that it may leave processes in the background.
 func (c *Commands) run(ctx context.Context, m Machine, what, text, script string) error {
 	in, err := os.Open(script)
 	if err != nil {

@@ -51,6 +51,7 @@ func Hosts(lists []string) (all []string, err error) {
 	return all, nil
 }
 
+// addHosts appends hosts to all. It fails if one is there already, or if there would be too many.
 func addHosts(all, hosts []string) ([]string, error) {
 	if len(all)+len(hosts) > maxHosts {
 		return nil, errTooManyHosts
@@ -83,6 +84,7 @@ func readText(path string) (string, error) {
 	return string(utf16.Decode(units)), err
 }
 
+// hostsOnLines returns the hosts that a text names, with their ranges expanded.
 func hostsOnLines(text string) (all []string, err error) {
 	seen := map[string]bool{"": true} // the node files of batch systems repeat a line for each CPU
 	text = strings.NewReplacer("\ufeff", "", "\r", "\n").Replace(text)
@@ -102,7 +104,7 @@ func hostsOnLines(text string) (all []string, err error) {
 	return all, nil
 }
 
-// splitAtCommas leaves the commas in brackets alone.
+// splitAtCommas splits a line at the commas that are not in brackets.
 func splitAtCommas(line string) (parts []string) {
 	start, inside := 0, false
 	for i, r := range line {

@@ -29,9 +29,12 @@ type Slurm struct {
 	// environment says.
 	Clusters *string
 
-	mu        sync.Mutex
-	cancelled map[Machine]State // the jobs whose end Remove has not seen yet
-	looked    time.Time         // at those
+	// mu guards the fields below, which let the Removes that wait share one squeue.
+	mu sync.Mutex
+	// cancelled has the last known state of each cancelled job whose end Remove has not seen yet.
+	cancelled map[Machine]State
+	// looked is when squeue last answered about those jobs.
+	looked time.Time
 }
 
 // flagsOf yields the flags among sbatch's arguments, each with what would be its value.
@@ -124,6 +127,7 @@ func (s *Slurm) Add(ctx context.Context, m Machine, script string) error {
 		"--job-name="+m.Name, "--output="+strings.ReplaceAll(s.log(m), "%", "%%"))
 }
 
+// ownJobs is the flag that limits a command of Slurm to this user's jobs.
 func ownJobs() string { return "--user=" + strconv.Itoa(os.Getuid()) }
 
 // Look asks squeue once for all machines.
@@ -175,8 +179,8 @@ func (s *Slurm) Remove(ctx context.Context, m Machine) (string, error) {
 	}
 }
 
-// hasEnded looks at a cancelled job. One squeue answers for all such jobs, and none runs if the last is younger
-// than age: the controller serves a whole site.
+// hasEnded reports whether a cancelled job has ended. One squeue answers for all such jobs, and none runs if the last
+// is younger than age: the controller serves a whole site.
 func (s *Slurm) hasEnded(ctx context.Context, m Machine, age time.Duration) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -23,7 +23,8 @@ type SSH struct {
 // answer begins the line that counts in a host's output. Start-up files may print others.
 const answer = "raygo-answer:"
 
-// ssh runs a command on a host. Nobody is there to type a password.
+// ssh runs a command on a host, and returns what it printed after the marker answer. It never asks for a password,
+// since nobody is there to type one.
 func ssh(ctx context.Context, host string, stdin io.Reader, remote string) (string, error) {
 	out, err := output(ctx, stdin, "ssh", "-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20",
 		"-o", "ServerAliveInterval=10", "-o", "RemoteCommand=none", "--", host, remote)
@@ -37,8 +38,9 @@ func script(ctx context.Context, m Machine, text string) (string, error) {
 	return ssh(ctx, m.Host, strings.NewReader(names+text), "sh")
 }
 
-// The script has a session of its own, so that it outlives the connection and can be signalled as a
-// group. Its folder stays only after a failure or a signal, for the log. systemd-tmpfiles spares a locked one.
+// sshStart starts the script that is put in for %s. That has a session of its own, so that it outlives the connection
+// and can be signalled as a group. Its folder stays only after a failure or a signal, for the log. systemd-tmpfiles
+// spares a locked one.
 const sshStart = OutliveLogin + `set -e
 mkdir -m 700 "$dir"
 cat >"$dir/start" <<'RAYGO_SCRIPT'
@@ -63,6 +65,7 @@ done
 runs() { is "$pid"; }
 `
 
+// sshLook answers whether the script is running or has ended.
 const sshLook = sshRuns + `if runs; then echo ` + answer + ` running; else echo ` + answer + ` ended; fi
 `
 
@@ -105,6 +108,8 @@ func (s *SSH) Add(ctx context.Context, m Machine, text string) error {
 	return err
 }
 
+// sshTry answers "runs" if the copy of raygo-peer at %s works, "installed" if only one on the PATH does, and otherwise
+// with the copy's error.
 const sshTry = `if output=$("$HOME"/%s version 2>&1 </dev/null); then output=runs
 elif raygo-peer version >/dev/null 2>&1 </dev/null; then output=installed
 fi
@@ -125,7 +130,8 @@ func runsThere(ctx context.Context, m Machine, path string) (bool, error) {
 	return false, fmt.Errorf("the host cannot run its copy of raygo-peer (%s); %s", output, cause)
 }
 
-// install returns where raygo-peer is in the host's home. The path names the file's content.
+// install copies raygo-peer to the host unless it is there, and returns its path in the host's home. The path has a
+// hash of the file's content.
 func (s *SSH) install(ctx context.Context, m Machine) (string, error) {
 	f, err := os.Open(s.Peer)
 	if err != nil {
@@ -160,7 +166,7 @@ func (s *SSH) install(ctx context.Context, m Machine) (string, error) {
 // unames is what uname -sm prints on the platforms that can be told apart by it.
 var unames = map[string]string{"amd64": "Linux x86_64", "arm64": "Linux aarch64"}
 
-// has reports whether a host has the file, and fails if it could not run it.
+// has reports whether a host has the file. It fails if the host is of another platform than this machine.
 func has(ctx context.Context, m Machine, path string) (bool, error) {
 	output, err := script(ctx, m, `echo "`+answer+`$(uname -sm),$([ -f "$HOME"/`+path+` ] && echo there)"`)
 	if err != nil {
