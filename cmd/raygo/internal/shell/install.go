@@ -20,8 +20,9 @@ import (
 type installer struct {
 	dir       string // the user's working directory
 	overwrite bool
-	written   map[string]int  // the command of this run that wrote each file
-	links     map[string]bool // symbolic links that commands of this run made
+	// written has, by path, the number of the command of this run that last wrote each file.
+	written map[string]int
+	links   map[string]bool // symbolic links that commands of this run made
 }
 
 // returned is an entry that came back from a command.
@@ -62,7 +63,8 @@ func (in *installer) install(r *Result) {
 
 func (in *installer) name(path string) string { return relative(in.dir, path) }
 
-// allows keeps a peer from writing wherever it likes, be it directly or through a link of its making.
+// allows reports whether a command may change a path: a file that it was sent, or one within its shipment's scope. That
+// keeps a peer from writing wherever it likes, be it directly or through a link of its making.
 func (in *installer) allows(sh *shipment, path string) bool {
 	if path != filepath.Clean(path) || !filepath.IsAbs(path) {
 		return false

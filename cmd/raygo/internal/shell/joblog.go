@@ -32,9 +32,11 @@ const jobLogHeader = "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\t
 // GNU parallel resumes by a command's number, and so skips the wrong ones if the list of inputs has
 // changed. A JobLog goes by the command's text, and by number only if the command itself was changed.
 type JobLog struct {
-	file     *os.File
-	commands map[string]int // how often each is to be skipped
-	numbers  map[int]bool   // to be skipped, of lines that have another command
+	file *os.File
+	// commands counts how many more times each command is to be skipped, by its text.
+	commands map[string]int
+	// numbers are the sequence numbers to skip. They come from lines that do not match this run's template.
+	numbers map[int]bool
 }
 
 // logEntry identifies a command in a log.
@@ -56,6 +58,8 @@ func OpenJobLog(path string, resume Resume, t *Template) (_ *JobLog, err error) 
 	return l, nil
 }
 
+// begin locks the log, finds the commands to skip, and leaves the file ready for new lines. shape matches the commands
+// of this run.
 func (l *JobLog) begin(resume Resume, shape *regexp.Regexp) error {
 	info, err := l.file.Stat()
 	if err != nil {

@@ -20,8 +20,8 @@ func watchPreemption() preemption {
 	return p
 }
 
-// settle ends the watch. If that signal made the command fail, it ends the worker too: a peer that
-// drains hands the task of a dead worker back, and the command runs again without a try being counted.
+// settle ends the watch. If SIGTERM made the command fail and the peer drains, it ends the worker too: such a peer
+// hands the task of a dead worker back, and the command runs again without a try being counted.
 func (p preemption) settle(e *Ended) {
 	signal.Stop(p)
 	signalled := e.Code == terminated || e.Code != 0 && len(p) > 0

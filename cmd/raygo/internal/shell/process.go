@@ -19,8 +19,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// finish is how long a command gets to end after SIGTERM, and its background processes after it.
-const finish = 2 * time.Second
+// endGrace is how long a command gets to end after SIGTERM, and its background processes after it.
+const endGrace = 2 * time.Second
 
 // execute runs a command in dir. When it returns, no process of the command is left, and all that
 // they wrote is in out and errOut.
@@ -54,7 +54,7 @@ func execute(ctx context.Context, c *Call, root, dir string, out, errOut io.Writ
 			endRest(syscall.SIGTERM)
 			return os.ErrProcessDone // let Wait report the exit status
 		}
-		cmd.WaitDelay = finish
+		cmd.WaitDelay = endGrace
 		// A parent-death signal is sent when the thread that started the process ends.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
@@ -74,7 +74,7 @@ func execute(ctx context.Context, c *Call, root, dir string, out, errOut io.Writ
 	e.TimedOut = e.TimedOut || errors.Is(err, context.Canceled)
 	e.describe(err, c.Args[0])
 
-	e.Orphans = !stdout.closedWithin(finish) || !stderr.closedWithin(finish)
+	e.Orphans = !stdout.closedWithin(endGrace) || !stderr.closedWithin(endGrace)
 	e.Orphans = endRest(syscall.SIGKILL) || e.Orphans
 	if err := errors.Join(stdout.close(), stderr.close()); err != nil {
 		return e, fmt.Errorf("keep the command's output on the peer: %w", err)
@@ -184,7 +184,8 @@ type capture struct {
 	copied         chan struct{}
 	close          func() error // ends the copy, with all that was written until now
 
-	cut bool // set before copied is closed
+	// cut says that bytes were dropped for lack of room. It and err may be read once copied is closed.
+	cut bool
 	err error
 }
 

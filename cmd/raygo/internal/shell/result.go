@@ -23,8 +23,10 @@ type Result struct {
 	Files []string // that came back
 	Notes []string // what the user should know, although it is no failure
 
-	shipment    *shipment
-	sent        int64
+	// shipment is the files that the command was sent, and sent is their size in bytes.
+	shipment *shipment
+	sent     int64
+	// received holds all bytes that came back. out, errOut and the content of files are ranges of it.
 	received    spool
 	out, errOut []extent
 	files       []returned
@@ -81,7 +83,7 @@ func (r *Result) await(
 ) {
 	for mixed := 0; ; stream = again() {
 		r.Tries++
-		r.Fault = errors.Join(r.receive(ctx, stream), r.received.rest())
+		r.Fault = errors.Join(r.receive(ctx, stream), r.received.endWrites())
 		if r.Fault != nil {
 			r.forget()
 		}
@@ -108,6 +110,7 @@ func (r *Result) forget() {
 	r.Ended, r.out, r.errOut, r.files = Ended{}, nil, nil, nil
 }
 
+// receive reads one run of the command from its stream into r.
 func (r *Result) receive(ctx context.Context, stream *raygo.Stream[Piece]) error {
 	defer stream.Close()
 	run, ended := "", false
@@ -137,6 +140,7 @@ func (r *Result) receive(ctx context.Context, stream *raygo.Stream[Piece]) error
 	return nil
 }
 
+// keep adds a part to the spool, and to the stream or file that it continues.
 func (r *Result) keep(p *Part) error {
 	if p.Entry != nil {
 		r.files = append(r.files, returned{Entry: *p.Entry})

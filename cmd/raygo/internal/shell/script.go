@@ -30,9 +30,11 @@ const (
 // position is where a marker stands in shell code.
 type position struct {
 	quoting quoting
-	outer   []quoting // of each script around this one, as in sh -c '…', from the inside out
-	line    string    // in a quoted document: the line with the marker
-	end     string    // and the document's delimiter
+	// outer has the quoting in each script around this one, as in sh -c '…', from the inside out.
+	outer []quoting
+	// line is the line with the marker, and end the delimiter of the here-document that it is in, if any.
+	line string
+	end  string
 }
 
 // script fills the holes of shell code. It returns the code to run, and an equivalent that has the

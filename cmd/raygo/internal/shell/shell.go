@@ -33,7 +33,8 @@ var Forms = []string{AsAuto, AsFile, AsText}
 
 // Options say what is run, and how.
 type Options struct {
-	Template  *Template
+	Template *Template
+	// As is one of Forms.
 	As        string
 	BaseFiles []string // sent with every command
 	WorkDir   string   // if set, commands run in this directory of their peer, and no file travels
@@ -41,15 +42,17 @@ type Options struct {
 	Discard   bool     // no file comes back
 	Jobs      Jobs
 	CPUs      float64 // that each command reserves
-	ShareCPUs bool    // it reserves less, if Jobs needs that
-	Retries   int     // of a command that failed
-	Timeout   time.Duration
-	Most      int64             // bytes of each stream that are kept; 0 means all
-	Halt      bool              // the first one that fails ends all
-	Labels    string            // selects the peers
-	Log       *JobLog           // may be nil
-	TempDir   string            // for output that waits for its turn
-	Note      func(text string) // tells the user something about the whole run
+	// ShareCPUs lets a command reserve another share of a CPU than CPUs, so that Jobs commands fit at once.
+	ShareCPUs bool
+	// Retries is how often a command that failed runs again.
+	Retries int
+	Timeout time.Duration
+	Most    int64             // bytes of each stream that are kept; 0 means all
+	Halt    bool              // the first one that fails ends all
+	Labels  string            // selects the peers
+	Log     *JobLog           // may be nil
+	TempDir string            // for output that waits for its turn
+	Note    func(text string) // tells the user something about the whole run
 }
 
 // ErrHalted is the fault of commands that Options.Halt cancelled.
@@ -65,19 +68,25 @@ const (
 // runner owns the state of a run. Each command under way has a goroutine, which owns its Result until
 // it sends the command to ended.
 type runner struct {
-	o       *Options
-	task    *raygo.Generator1[Call, Piece]
+	o    *Options
+	task *raygo.Generator1[Call, Piece]
+	// dir is the user's working directory, with its links resolved.
 	dir     string
 	shipper *shipper
-	window  int
-	cpus    int
+	// window is the most commands that are under way at once.
+	window int
+	// cpus is the number of CPUs of the peers that may run commands, and at least 1.
+	cpus int
 
-	seq      int
-	slots    []*pending // the commands under way, by their {%}; nil for a free slot
+	// seq is the number of inputs that have been taken.
+	seq   int
+	slots []*pending // the commands under way, by their {%}; nil for a free slot
+	// underWay counts the commands in slots, and shipped the bytes of the files that were sent with them.
 	underWay int
-	shipped  int64      // bytes of their files
-	queue    []*pending // in the order of the inputs, until they are delivered
-	ended    chan *pending
+	shipped  int64
+	// queue has the commands that are not delivered yet, in the order of their inputs.
+	queue []*pending
+	ended chan *pending
 }
 
 // pending is a command that has not been delivered.
@@ -186,6 +195,7 @@ func readAhead(ctx context.Context, inputs Inputs) <-chan input {
 	return next
 }
 
+// hasRoom reports whether another command may begin.
 func (r *runner) hasRoom() bool {
 	return r.underWay < r.window && len(r.queue) < maxWindow && (r.underWay < r.cpus || r.shipped < aheadBytes)
 }

@@ -31,12 +31,16 @@ const (
 
 // shipper finds the local files of commands, and puts them into the object store.
 type shipper struct {
-	dir    string // the user's working directory
-	as     string
-	base   []Entry
-	note   func(string)
-	named  map[string][]Entry // directories that the command names, as they were at first
-	stored map[string]*stored // files of the commands under way
+	dir string // the user's working directory
+	// as is Options.As.
+	as string
+	// base are the entries of Options.BaseFiles, which every command gets.
+	base []Entry
+	note func(string)
+	// named has the content of each directory that a command names, as it was when first listed.
+	named map[string][]Entry
+	// stored has the latest version of each file that commands under way have in the object store, by path.
+	stored map[string]*stored
 }
 
 // stored is the content of a file that commands share.
@@ -44,7 +48,8 @@ type stored struct {
 	path   string
 	info   fs.FileInfo
 	chunks []raygo.Ref[[]byte]
-	users  int
+	// users counts the shipments that have it. The last one to be released frees the chunks.
+	users int
 }
 
 // shipment is the files of one command.
@@ -88,7 +93,7 @@ func (s *shipper) values(input []string) ([]value, error) {
 		case err == nil && info.Mode().IsRegular():
 			values[i].shipped = true
 		case err == nil && info.IsDir():
-			values[i].shipped = s.as == AsFile || !filepath.IsAbs(text) && !s.contains(text)
+			values[i].shipped = s.as == AsFile || !filepath.IsAbs(text) && !s.isWorkDirOrAbove(text)
 		case err != nil && s.as == AsAuto && text != strings.TrimSpace(text) && isRegular(strings.TrimSpace(text)):
 			s.note(fmt.Sprintf("the input %q is text; without the spaces around it, it would name a file", text))
 		case s.as == AsFile && err == nil:
@@ -100,10 +105,13 @@ func (s *shipper) values(input []string) ([]value, error) {
 	return values, problem
 }
 
-// contains reports whether a relative path is the working directory or above it. Such a word is more
-// often text, as in "jq .", than a wish to send all that is there.
-func (s *shipper) contains(path string) bool { return within(s.dir, filepath.Join(s.dir, path)) }
+// isWorkDirOrAbove reports whether a relative path is the working directory or above it. Such a word is more often
+// text, as in "jq .", than a wish to send all that is there.
+func (s *shipper) isWorkDirOrAbove(path string) bool {
+	return within(s.dir, filepath.Join(s.dir, path))
+}
 
+// within reports whether path is dir or lies below it.
 func within(path, dir string) bool {
 	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
 }
@@ -331,7 +339,8 @@ func staysIn(dir, link string) bool {
 	return err == nil && !filepath.IsAbs(target) && within(filepath.Join(filepath.Dir(link), target), dir)
 }
 
-// load gives a file its content.
+// load gives a file its content: in f.Data if it is small and mayInline is set, and otherwise as chunks in the object
+// store, which commands share.
 func (s *shipper) load(ctx context.Context, sh *shipment, f *File, mayInline bool) error {
 	file, err := os.Open(f.Path)
 	if errors.Is(err, fs.ErrNotExist) { // an earlier command has removed it

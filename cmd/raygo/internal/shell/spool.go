@@ -10,13 +10,15 @@ import (
 // spoolMemory is the size above which a spool moves to a file.
 const spoolMemory = 8 << 10
 
-// spool keeps bytes of any size until they are needed. It is written, rests, and is then read.
+// spool keeps bytes of any size until they are needed: in memory if they are few, and else in a file. It is written
+// first, and read after endWrites.
 type spool struct {
 	dir    string // for its file
 	size   int64
 	memory []byte
-	path   string
-	file   *os.File // open only while the spool is written
+	// path is that of its file. It is empty while the bytes are in memory.
+	path string
+	file *os.File // open only while the spool is written
 }
 
 // extent is a range of a spool.
@@ -43,8 +45,8 @@ func (s *spool) Write(b []byte) (int, error) {
 	return s.file.Write(b)
 }
 
-// rest ends the writing. A spool that rests needs no descriptor.
-func (s *spool) rest() error {
+// endWrites closes the spool's file, so that a spool that waits to be read needs no descriptor.
+func (s *spool) endWrites() error {
 	if s.file == nil {
 		return nil
 	}
@@ -84,7 +86,7 @@ func (s *spool) copyTo(w io.Writer, extents []extent) error {
 
 // discard frees the bytes.
 func (s *spool) discard() error {
-	err := s.rest()
+	err := s.endWrites()
 	if s.path != "" {
 		err = errors.Join(err, os.Remove(s.path))
 	}

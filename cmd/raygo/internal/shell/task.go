@@ -109,11 +109,14 @@ var errUnwanted = errors.New("the consumer has stopped")
 // sender packs the outcome of a command into pieces.
 type sender struct {
 	yield func(Piece, error) bool
+	// piece is the one being filled, and size estimates its bytes.
 	piece Piece
 	size  int
-	root  []byte
+	// root is the workspace's temporary root, which send takes out of text.
+	root []byte
 }
 
+// run lays out the files of a call, runs its command, and sends the outcome.
 func (s *sender) run(ctx context.Context, c *Call) error {
 	tmp, err := os.MkdirTemp("", "exec-")
 	if err == nil {
@@ -136,7 +139,7 @@ func (s *sender) run(ctx context.Context, c *Call) error {
 	preempted := watchPreemption()
 	ended, err := execute(ctx, c, w.root, dir, out, errOut)
 	preempted.settle(&ended)
-	if err = errors.Join(err, out.rest(), errOut.rest()); err != nil {
+	if err = errors.Join(err, out.endWrites(), errOut.endWrites()); err != nil {
 		return err
 	}
 	ended.Peer, ended.User = raygo.Info(ctx).Peer, os.Getuid()
@@ -156,6 +159,7 @@ func (s *sender) run(ctx context.Context, c *Call) error {
 	return s.flush()
 }
 
+// sendChanges sends each file that the command has made, changed or removed, as a stream of its own.
 func (s *sender) sendChanges(w *workspace) error {
 	stream := streamFiles - 1
 	return w.changes(func(e *Entry) error {

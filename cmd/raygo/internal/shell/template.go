@@ -12,9 +12,10 @@ import (
 
 // Template is a command with placeholders.
 type Template struct {
-	words       []string
-	line        bool           // words[0] is a line for a shell; otherwise words are a program and its arguments
-	shell       string         // the user's
+	words []string
+	line  bool // words[0] is a line for a shell; otherwise words are a program and its arguments
+	// shell is the name of the user's shell.
+	shell       string
 	placeholder *regexp.Regexp // its groups are a column and a modifier
 	whole       string         // the placeholder for the input as it is
 	columns     int            // of each input; 0 if that differs from line to line
@@ -91,6 +92,7 @@ type command struct {
 	env   []string // the values that shell code in args refers to
 	shown string   // an equivalent line for a shell
 	names []name   // words that may name local files
+	// holes has what fills each placeholder, by its marker.
 	holes map[string]hole
 
 	portable bool // see Call.Portable
@@ -98,8 +100,10 @@ type command struct {
 
 // name is a word of a command that may be a path.
 type name struct {
-	path      string
-	use       use
+	path string
+	// use is what the command does with the path.
+	use use
+	// fromInput says that a placeholder has filled a part of the word.
 	fromInput bool
 }
 

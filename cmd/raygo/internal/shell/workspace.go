@@ -16,8 +16,9 @@ import (
 
 // workspace is a command's copy of the user's files, on the peer that runs it.
 type workspace struct {
-	root   string
-	before map[string]fs.FileInfo // what the command found, by the user's paths
+	root string
+	// before has everything that was there when the command began, by the user's paths.
+	before map[string]fs.FileInfo
 }
 
 // furnish writes the files of a call.
@@ -122,7 +123,7 @@ func (w *workspace) changes(visit func(*Entry) error) error {
 	return err
 }
 
-// unchanged reports whether two looks at a path saw the same version of a file.
+// unchanged reports whether two results of Stat describe the same version of a file.
 func unchanged(a, b fs.FileInfo) bool {
 	return os.SameFile(a, b) && a.Size() == b.Size() && a.Mode() == b.Mode() && a.ModTime().Equal(b.ModTime())
 }
