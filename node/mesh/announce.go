@@ -19,7 +19,7 @@ import (
 	"github.com/raygo/raygo/node/wire"
 )
 
-// farewell bounds the time to publish a notice, such as that this peer leaves.
+// farewell bounds the time to publish a notice, such as that this peer leaves, and to have a goodbye confirmed.
 const farewell = 500 * time.Millisecond
 
 // newTopic joins the cluster's broadcast topic.
@@ -57,7 +57,7 @@ func (m *Mesh) noticed(from string, e topic.Notice) {
 	}
 }
 
-// announce broadcasts this peer's advert.
+// announce broadcasts this peer's advert. A client does not.
 func (m *Mesh) announce(a *gossip.Advert) {
 	if m.cfg.Client {
 		return
@@ -87,7 +87,7 @@ func (m *Mesh) Advertise(draining bool) {
 	}
 	m.advertising.Lock()
 	defer m.advertising.Unlock()
-	if err := m.roster.describe(draining); err != nil {
+	if err := m.roster.signAdvert(draining); err != nil {
 		m.log.Error("describe this peer", "err", err)
 		return
 	}
@@ -99,8 +99,8 @@ func (m *Mesh) Advertise(draining bool) {
 	m.announce(&a)
 }
 
-// followAddrs advertises anew if others reach this peer differently now, as when it has found a relay. They
-// dial a resting link by the advert.
+// followAddrs spreads a new advert if this peer's addresses have changed, as when it has found a relay, or if its
+// ability to rest has. Other peers wake a resting link by dialling the addresses in the advert.
 func (m *Mesh) followAddrs() {
 	own, addrs := m.roster.ownAdvert(), m.Addrs()
 	same := slices.Equal(slices.Sorted(slices.Values(own.Addrs)), slices.Sorted(slices.Values(addrs)))
@@ -149,5 +149,5 @@ func (m *Mesh) Leave() {
 	told.Wait()
 }
 
-// Left takes the goodbye of a linked peer.
+// Left handles the goodbye that a linked peer sends when the given run of it stops.
 func (m *Mesh) Left(peer string, incarnation uint64) { m.roster.left(peer, incarnation) }

@@ -9,8 +9,9 @@ import (
 
 // Limits of the clock comparison.
 const (
-	skewTold = 2 * time.Second // a larger difference is logged
-	skewWait = 2 * time.Second // for a peer to say what time it is
+	skewWarnAbove = 2 * time.Second // a larger difference is logged
+	// skewWait is how long a peer may take to report its time.
+	skewWait = 2 * time.Second
 )
 
 // compareClocks warns if a peer's clock differs from ours. Scheduling never compares two machines'
@@ -25,7 +26,7 @@ func (m *Mesh) compareClocks(peer string) {
 	}
 	took := time.Since(asked)
 	skew := time.Unix(0, a.Now).Sub(asked.Add(took / 2))
-	if skew.Abs() > skewTold+took {
+	if skew.Abs() > skewWarnAbove+took {
 		m.log.Warn("a peer's clock differs from this machine's: check that both are set by NTP",
 			"peer", peer, "ahead", skew.Round(time.Millisecond))
 	}

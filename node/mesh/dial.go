@@ -31,7 +31,8 @@ type target struct {
 	configured []string
 	// addrs are the addresses that the peer has announced itself.
 	addrs []string
-	until time.Time // when to give up, unless it is linked or awaited
+	// until is when dialling stops. It has no effect on a peer that is configured, linked or awaited.
+	until time.Time
 	// awaited says that the peer is silent and its grace period is running, so it is dialled often.
 	awaited bool
 	// released says that a configured peer is not dialled for now, because its link may rest.
@@ -41,11 +42,12 @@ type target struct {
 // dialer decides which peers to keep links to: the configured ones, those of earlier runs, and
 // those that gossip names. One goroutine owns it.
 type dialer struct {
-	m    *Mesh
+	m *Mesh
+	// kept has the peers that are dialled, by peer ID.
 	kept map[string]*target
 }
 
-// keepLinks keeps links until ctx ends.
+// keepLinks runs the dialer until ctx ends. It also saves the known peers and follows this peer's own addresses.
 func (m *Mesh) keepLinks(ctx context.Context) error {
 	s := &dialer{m: m, kept: map[string]*target{}}
 	now := time.Now()
@@ -71,7 +73,7 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 			tick.Next()
-			s.look(time.Now())
+			s.reconcile(time.Now())
 		case p := <-m.near:
 			var addrs []string
 			for _, a := range p.Addrs {
@@ -109,7 +111,7 @@ func (s *dialer) configured(addr string) {
 	}
 }
 
-// want keeps dialling a peer until the given time.
+// want keeps dialling a peer until the given time. A new peer is ignored once maxKept are dialled.
 func (s *dialer) want(id string, addrs []string, until time.Time) {
 	if id == s.m.id || len(addrs) == 0 {
 		return
@@ -130,6 +132,7 @@ func (s *dialer) want(id string, addrs []string, until time.Time) {
 	s.keep(id, have)
 }
 
+// keep has package link dial a peer at all its addresses whenever there is no link to it.
 func (s *dialer) keep(id string, p *target) {
 	p.released = false
 	if err := s.m.Links.Keep(id, slices.Concat(p.configured, p.addrs)...); err != nil {
@@ -149,13 +152,14 @@ func (s *dialer) release(id string, p *target) {
 	}
 }
 
-// review chooses the neighbours, and starts dialling them. It walks all peers, so only a change leads here.
+// review chooses the neighbours, starts dialling them, and gives the other peers resting links. It also updates the
+// grace period and the DHT. It walks all peers, so it runs only after the roster has changed.
 func (s *dialer) review(now time.Time) {
 	w := s.m.roster
 	for _, id := range w.choose() {
 		w.assume(id)
 	}
-	for _, a := range w.living(now) {
+	for _, a := range w.dialTargets(now) {
 		if a.until.After(now) {
 			s.want(a.peer, a.addrs, a.until)
 		}
@@ -164,8 +168,9 @@ func (s *dialer) review(now time.Time) {
 	s.m.DHT.MembersChanged()
 }
 
-// look follows the changes of the cluster, and stops dialling peers that are long gone or no neighbours.
-func (s *dialer) look(now time.Time) {
+// reconcile brings the set of dialled peers in line with the roster. It stops dialling peers that are long gone or are
+// no neighbours, and has silent ones dialled often during their grace period.
+func (s *dialer) reconcile(now time.Time) {
 	w := s.m.roster
 	if w.takeChange() {
 		s.review(now)
@@ -183,7 +188,7 @@ func (s *dialer) look(now time.Time) {
 		if linked {
 			p.until = now.Add(goneFor)
 		}
-		awaited := !linked && w.isPursued(id) && s.m.isAwaited(id)
+		awaited := !linked && w.lostDirectly(id) && s.m.isAwaited(id)
 		if awaited != p.awaited {
 			p.awaited = awaited
 			s.m.Links.Await(id, awaited)

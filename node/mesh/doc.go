@@ -1,6 +1,16 @@
-// Package mesh owns a peer's dealings with other peers: finding them, keeping links to them, asking
-// them questions, and noticing who is gone. It assembles node/host, node/link, node/member, gossip,
-// dht and objects/swarm. It knows nothing of jobs: what arrives goes to a [Handler].
+// Package mesh owns a peer's dealings with other peers: finding them, keeping links to them, asking them questions, and
+// noticing who is gone. It assembles node/host, node/link, node/member, gossip, dht and objects/swarm. It knows nothing
+// of jobs: what arrives goes to a [Handler].
+//
+// # Terms
+//
+// The core is the scheduler's state machine (package sched), and its table is its record of which peers are present. An
+// advert is a peer's signed description of itself: its addresses, resources and labels. An incarnation is a number that
+// identifies one run of a peer's process, and rises with each start. A link rests when it has closed its connection but
+// still counts as up; the next message wakes it by a dial. A rumour is a broadcast that some peer is dead. A word is
+// the declaration of a cloud provider or a person that a peer is gone for good. A bridge is a short-lived client
+// through which a command or a program reaches a cluster. The grace period is how long the cluster waits for a silent
+// peer.
 //
 // # Evidence of who is gone
 //

@@ -8,9 +8,9 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// The grace period is one setting of the cluster, because a cut-off script must stop before another peer
-// starts it again. It is the longest that a linked peer sets. While no such peer is linked, it is the longest
-// that one has adopted, so it outlasts the peer that set it. Clients have no say.
+// The grace period is one setting of the cluster, because a cut-off script must stop before another peer starts it
+// again. Its value is the longest that this peer or a linked one is configured with. If none of them is, it is the
+// longest that one has adopted from others, so it outlasts the peer that set it. Clients have no say.
 
 // maxGrace keeps sums of an advertised grace period from overflowing.
 const maxGrace = 366 * 24 * time.Hour
@@ -31,6 +31,8 @@ func (m *Mesh) agreeOnGrace() {
 	}
 }
 
+// chooseGrace computes the cluster's grace period from the adverts of the linked peers, and stores it. Zero stands for
+// the default. A client without a link to a peer keeps the value that it has.
 func (w *roster) chooseGrace() (grace time.Duration, changed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -70,7 +70,8 @@ type Known struct {
 	// newer is set if a later release wrote the file. The file is then never overwritten.
 	newer error
 
-	mu   sync.Mutex // guards all below
+	mu sync.Mutex // guards all below
+	// byID has at most maxKnown peers, by peer ID.
 	byID map[string]*knownPeer
 	// changed says that the list differs from the file.
 	changed bool
@@ -187,7 +188,8 @@ func (k *Known) saw(peer string, incarnation uint64, addrs []string, now time.Ti
 	k.changed = true
 }
 
-// alive notes that a peer runs. The file follows once an hour. The mutex is held.
+// alive records that a peer runs. To spare writes, a new Seen alone makes the file stale only once an hour. The caller
+// holds the mutex.
 func (k *Known) alive(p *knownPeer, now time.Time) {
 	k.changed = k.changed || p.Gone || !now.Truncate(time.Hour).Equal(p.Seen.Truncate(time.Hour))
 	if p.First.IsZero() {
@@ -215,7 +217,7 @@ func (k *Known) remove(peer string) {
 	delete(k.byID, peer)
 }
 
-// gone notes that a peer's process has ended.
+// gone records that a peer's process has probably ended, so that it ranks last.
 func (k *Known) gone(peer string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -233,7 +235,7 @@ func (k *Known) left(peer string, incarnation uint64) {
 	}
 }
 
-// returned notes a new link to a peer, which a user may have given up too early.
+// returned withdraws the record that a peer has left or is gone for good, because it has a new link.
 func (k *Known) returned(peer string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -243,6 +245,7 @@ func (k *Known) returned(peer string) {
 	}
 }
 
+// forgetEnd clears the record that the peer has left or is gone for good.
 func (p *knownPeer) forgetEnd() { p.Left, p.ForGood, p.ByProvider = false, time.Time{}, false }
 
 // goneForGood records that a provider or a person has declared that a peer will not come back.
@@ -288,7 +291,7 @@ func (k *Known) ranked(now time.Time) []knownPeer {
 	return k.rankedWithout(now, func(string) bool { return false })
 }
 
-// rankedWithout is ranked for the peers that are not left out. The mutex is not held while that is asked.
+// rankedWithout is like ranked, but omits the peers for which leftOut is true. It calls leftOut without the mutex.
 func (k *Known) rankedWithout(now time.Time, leftOut func(peer string) bool) []knownPeer {
 	k.mu.Lock()
 	all := make([]knownPeer, 0, len(k.byID))

@@ -65,7 +65,8 @@ func (h *linkHandler) Up(peer string, hello link.Hello) {
 	m.work.Go(func() { m.compareClocks(peer) })
 }
 
-// Down handles the end of a link.
+// Down handles the end of a link: it fails the open questions to the peer and tells the Handler. It reports the peer
+// dead if that has said goodbye or was expelled.
 func (h *linkHandler) Down(peer, reason string) {
 	m := (*Mesh)(h)
 	left := m.roster.down(peer)
@@ -87,7 +88,7 @@ func (h *linkHandler) Frames(peer string, c link.Class, frames [][]byte) {
 	m := (*Mesh)(h)
 	var err error
 	if c == link.Task {
-		m.roster.mark(peer)
+		m.roster.markHeard(peer)
 		err = m.cfg.Handler.Frames(peer, frames)
 	} else {
 		for _, frame := range frames {

@@ -18,7 +18,7 @@ import (
 	"github.com/raygo/raygo/node/host"
 )
 
-// openHost starts listening. The port of the last run is tried first, so that
+// openHost starts listening. With Config.KeepPort it first tries the addresses or the port of the last run, so that
 // those who knew this peer find it again.
 func (m *Mesh) openHost() error {
 	cfg, usual := m.cfg.Host, m.cfg.KeepPort
@@ -30,7 +30,7 @@ func (m *Mesh) openHost() error {
 		cfg.OrListen = []string{"/ip4/127.0.0.1/tcp/0"}
 	}
 	remembers := m.cfg.KeepListen && !m.membership.Loopback
-	again := usual && remembers && m.asBefore(&cfg)
+	again := usual && remembers && m.useLastListen(&cfg)
 	h, err := host.New(cfg)
 	if err != nil {
 		return fmt.Errorf("listen for other peers: %w", err)
@@ -59,7 +59,7 @@ type listening struct {
 	Announce []string `json:"announce,omitempty"`
 }
 
-// lastListen returns no addresses if none were ever given.
+// lastListen reads the addresses that keepListen saved. It returns none if none were ever given.
 func (m *Mesh) lastListen() (last listening, err error) {
 	path := filepath.Join(m.cfg.Dir, listenFile)
 	b, err := os.ReadFile(path)
@@ -75,6 +75,7 @@ func (m *Mesh) lastListen() (last listening, err error) {
 	return last, err
 }
 
+// keepListen saves the addresses for the next start. It does not overwrite the file of a newer release.
 func (m *Mesh) keepListen(now listening) error {
 	if _, err := m.lastListen(); errors.Is(err, format.ErrNewer) {
 		return err
@@ -86,9 +87,9 @@ func (m *Mesh) keepListen(now listening) error {
 	return atomicfile.Write(filepath.Join(m.cfg.Dir, listenFile), append(b, '\n'))
 }
 
-// asBefore puts the addresses that a member was last given before the default ones, and reports whether
-// there are any.
-func (m *Mesh) asBefore(cfg *host.Config) bool {
+// useLastListen replaces the default addresses in cfg with those that this member was last given, and reports whether
+// there were any.
+func (m *Mesh) useLastListen(cfg *host.Config) bool {
 	last, err := m.lastListen()
 	if err != nil {
 		m.log.Warn("this peer cannot tell where it listened last time, so it listens on loopback only: "+
@@ -138,6 +139,7 @@ func lastPort(path string) string {
 	return port
 }
 
+// keepPort saves the first TCP port among addrs for the next start.
 func keepPort(path string, addrs []ma.Multiaddr) error {
 	for _, a := range addrs {
 		if port, err := a.ValueForProtocol(ma.P_TCP); err == nil {

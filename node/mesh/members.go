@@ -112,6 +112,7 @@ type terms struct {
 	addrs []string
 }
 
+// termsOf parses the terms of a query, which has the role in its ID and the rest in its filters.
 func termsOf(q *ipc.Query) (t terms, err error) {
 	if t.role, err = member.ParseRole(q.ID); err != nil {
 		return t, err
@@ -133,7 +134,8 @@ func termsOf(q *ipc.Query) (t terms, err error) {
 	return t, nil
 }
 
-// needKey returns an error unless this peer holds the key of a cluster. otherwise is one more way out.
+// needKey returns an error unless this peer holds the key of a cluster. The error's text ends with otherwise, which
+// tells the user what else to try.
 func (m *Mesh) needKey(otherwise string) error {
 	switch {
 	case m == nil || m.membership.Loopback:
@@ -231,7 +233,7 @@ func (m *Mesh) Revoke(ctx context.Context, token string, members bool) (*ipc.Rev
 		func() (member.DenyList, error) { return m.keeper.Revoke(token, members) })
 }
 
-// deny spreads the list that sign makes, and completes the answer.
+// deny calls sign for a new deny list, spreads that list, and fills in the rest of r from it.
 func (m *Mesh) deny(ctx context.Context, r *ipc.Revoked, sign func() (member.DenyList, error)) (*ipc.Revoked, error) {
 	if m.inviter == nil {
 		return nil, fmt.Errorf("%w, or %s", member.ErrNoAuthority, giveKey)

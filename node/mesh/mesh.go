@@ -102,32 +102,41 @@ type Mesh struct {
 	DHT   *dht.DHT     // who holds what, and who owns which job
 	Swarm *swarm.Swarm // transfers of objects and programs
 
-	cfg         Config
-	ctx         context.Context // ends when the peer stops
-	log         *slog.Logger
-	id          string
+	cfg Config
+	// ctx ends when the peer begins to stop, which may be before the links end.
+	ctx context.Context
+	log *slog.Logger
+	// id is this peer's ID.
+	id string
+	// incarnation identifies this run of the peer. It is higher than that of every earlier run.
 	incarnation uint64
 	// reads says that this member has the read-only role.
 	reads bool
 
 	membership *member.Opened
-	keeper     *member.Keeper
-	inviter    *member.Inviter // nil unless this peer has the cluster's key
-	host       *host.Host
-	topic      *topic.Topic
-	known      *Known
-	asks       *asks
-	roster     *roster
-	provided   provided
+	// keeper renews certificates and exchanges deny lists with other members.
+	keeper  *member.Keeper
+	inviter *member.Inviter // nil unless this peer has the cluster's key
+	host    *host.Host
+	// topic is the cluster's broadcast channel for adverts and notices.
+	topic    *topic.Topic
+	known    *Known
+	asks     *asks
+	roster   *roster
+	provided provided
 	// seekErr is the error of the latest failed dial of a lost peer, for warnings.
 	seekErr atomic.Pointer[error]
 
 	advertising sync.Mutex // keeps this peer's adverts in order
 
-	askDue chan struct{} // see askSoon
-	drops  chan drop
-	near   chan peer.AddrInfo // found on the local network
-	work   sync.WaitGroup     // answers, probes, and whatever else a link starts
+	// askDue wakes keepAsking, which asks another peer what became of the absent members.
+	askDue chan struct{}
+	// drops queues the calls of Drop for dropLinks.
+	drops chan drop
+	// near queues the peers that mDNS found on the local network for the dialer.
+	near chan peer.AddrInfo
+	// work counts the goroutines that links start, such as answers and probes. Run waits for them.
+	work sync.WaitGroup
 }
 
 // drop is a request to end a link, from a caller that must not block.
@@ -153,6 +162,7 @@ func New(ctx context.Context, cfg Config) (*Mesh, error) {
 	return m, nil
 }
 
+// openParts creates everything that runs on the host, each part after those that it needs.
 func (m *Mesh) openParts() (err error) {
 	if err := m.newKeeper(); err != nil {
 		return err
@@ -220,7 +230,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 	}
 }
 
-// Close gives back the host of a mesh that did not run.
+// Close releases the host of a mesh on which Run was never called.
 func (m *Mesh) Close() {
 	if m != nil {
 		if m.topic != nil {
@@ -243,6 +253,7 @@ func (m *Mesh) Drop(peer, reason string) {
 	}
 }
 
+// dropLinks carries out the requests of Drop until ctx ends.
 func (m *Mesh) dropLinks(ctx context.Context) error {
 	for {
 		select {

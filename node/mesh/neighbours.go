@@ -30,14 +30,15 @@ const (
 // rings keeps a peer's neighbours below half of a full mesh's links.
 func rings(fullMesh int) int { return min(max(fullMesh/4, 1), maxRings) }
 
-// placeOf is what a peer's places on the rings are made from.
+// placeOf hashes a peer's ID. onRing derives the peer's position on each ring from that hash.
 func placeOf(id string) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(id)) // never fails
 	return h.Sum64()
 }
 
-// onRing mixes a place as SplitMix64 does, so that the rings have nothing in common.
+// onRing returns a peer's position on one ring. It mixes the hash as SplitMix64 does, so that the orders of the rings
+// are independent.
 func onRing(place uint64, ring int) uint64 {
 	x := place + uint64(ring+1)*0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -73,7 +74,8 @@ func nextTo(self string, peers []string, rings int) map[string]bool {
 // canRest reports whether a peer's release lets links rest, and others can dial it.
 func (o *otherPeer) canRest() bool { return o.advert.Rests != 0 && len(o.advert.Addrs) > 0 }
 
-// isHearsay reports whether a peer is said to run, and this run has had no link here.
+// isHearsay reports whether the peer is known only from gossip: its current run has had no link here, and is not known
+// to have ended.
 func (o *otherPeer) isHearsay() bool { return !o.met && !o.leaves && o.died.IsZero() }
 
 // takeChange reports whether a peer has come, gone or changed since the last call.
@@ -85,7 +87,8 @@ func (w *roster) takeChange() bool {
 	return changed
 }
 
-// choose picks the neighbours anew. It returns the peers that should get a resting link.
+// choose picks the neighbours anew. It returns the peers that are known only from gossip, which should get a resting
+// link. In a small cluster every peer is a neighbour, and it returns none.
 func (w *roster) choose() (unmet []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -110,8 +113,8 @@ func (w *roster) choose() (unmet []string) {
 // large reports whether some links may rest, here or at other peers. The mutex is held.
 func (w *roster) large() bool { return len(w.others) >= w.m.cfg.FullMesh }
 
-// hasTurn reports whether this peer does a periodic dial that any peer could do for the cluster. In a large
-// one, about as many do as in a full mesh.
+// hasTurn decides at random whether this peer makes a periodic dial that any peer could make for the cluster. In a
+// small cluster it always does. In a large one, about as many peers do as a full mesh has.
 func (w *roster) hasTurn() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -131,7 +134,8 @@ func (w *roster) mayRest(id string) bool {
 	return w.linked[id] != nil && !w.isNeighbour(id)
 }
 
-// assume gives a peer that gossip has named a resting link.
+// assume gives a resting link to a peer that is known only from gossip, and tells the Handler that it is up. Nothing is
+// dialled.
 func (w *roster) assume(id string) {
 	w.mu.Lock()
 	o := w.others[id]
@@ -147,7 +151,7 @@ func (w *roster) assume(id string) {
 	done := w.m.Links.Assume(id, a.Incarnation, func() {
 		w.mu.Lock()
 		w.linked[id], o.met = l, true
-		changed := o.advert != a || !o.doubted.IsZero()
+		changed := o.advert != a || !o.accusedAt.IsZero()
 		w.mu.Unlock()
 		w.rests(id)
 		up := upOf(a, l.features)
@@ -159,7 +163,7 @@ func (w *roster) assume(id string) {
 	})
 	if !done {
 		w.mu.Lock()
-		w.changed = true // the next look tries again
+		w.changed = true // the next reconcile tries again
 		w.mu.Unlock()
 	}
 }
@@ -175,7 +179,7 @@ func (w *roster) offerAnew(id string) {
 		return
 	}
 	up := upOf(o.advert, l.features)
-	up.Resting, up.Doubted = l.rests, l.rests && !o.doubted.IsZero()
+	up.Resting, up.Doubted = l.rests, l.rests && !o.accusedAt.IsZero()
 	restarted := l.rests && l.incarnation != o.advert.Incarnation
 	w.mu.Unlock()
 	if restarted {
@@ -185,8 +189,9 @@ func (w *roster) offerAnew(id string) {
 	w.m.cfg.Handler.PeerChanged(up)
 }
 
-// lostNeighbour notes the end of a neighbour's link. After too many, few peers are left on this side of a
-// partition to tell of the others, so all resting links are checked. The mutex is held.
+// lostNeighbour records the end of a neighbour's link. Many such losses in a short time suggest a partition, with too
+// few peers on this side to spread rumours about the rest. All resting links are then checked by a dial. The caller
+// holds the mutex.
 func (w *roster) lostNeighbour(now time.Time) {
 	w.losses = slices.DeleteFunc(w.losses, func(at time.Time) bool { return now.Sub(at) > cutOffWithin })
 	w.losses = append(w.losses, now)
@@ -201,8 +206,8 @@ func (w *roster) lostNeighbour(now time.Time) {
 	}
 }
 
-// visitKeyHolder wakes the link to some holder of the cluster's key, if this peer's certificate is half
-// spent. Only a connected one renews it.
+// visitKeyHolder wakes the link to some holder of the cluster's key, once half of the lifetime of this peer's
+// certificate has passed. A key holder renews only the certificates of members that are connected to it.
 func (m *Mesh) visitKeyHolder(now time.Time) {
 	cert := m.membership.Certificate()
 	if m.membership.Authority != nil || now.Sub(cert.NotBefore) < cert.NotAfter.Sub(now) {

@@ -13,13 +13,13 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// settled is how long gossip needs after the first link to name all other peers.
-const settled = 250 * time.Millisecond
+// gossipSettles is how long gossip needs after the first link to name all other peers.
+const gossipSettles = 250 * time.Millisecond
 
 // alivePeer reports whether the DHT may query a peer.
 func (w *roster) alivePeer(p peer.ID) bool { return !w.m.reads && w.m.IsLinked(p.String()) }
 
-// members are the peers that the hash table's routing table is filled from. addrsOf has their addresses.
+// members returns the linked peers, from which the DHT fills its routing table. addrsOf has their addresses.
 func (w *roster) members() (all []peer.AddrInfo) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -41,25 +41,27 @@ func (w *roster) addrsOf(p peer.ID) (addrs []ma.Multiaddr) {
 	return addrs
 }
 
-// met counts the linked peers, and reports whether gossip knows of no others.
+// met counts the linked peers. all reports that every known peer is linked, and that gossip has had time to name them.
 func (w *roster) met() (linked int, all bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.linked), len(w.linked) > 0 && len(w.linked) == len(w.others) && time.Since(w.firstUp) > settled
+	return len(w.linked), len(w.linked) > 0 && len(w.linked) == len(w.others) && time.Since(w.firstUp) > gossipSettles
 }
 
 // dialable is a peer with addresses.
 type dialable struct {
 	peer  string
 	addrs []string
-	until time.Time // it is worth a try until then
+	// until is when dialling the peer is no longer worth it.
+	until time.Time
 }
 
-// sightedFor is how long a peer that was lost by a rumour is dialled, after others have had news of it.
+// sightedFor is how long a peer that was lost by a rumour is dialled again, once others have had news of it.
 const sightedFor = 3 * time.Second
 
-// living are the peers to which there should be connections.
-func (w *roster) living(now time.Time) (out []dialable) {
+// dialTargets lists the peers to which there should be connections, each with the time until which to dial it. That
+// time may have passed.
+func (w *roster) dialTargets(now time.Time) (out []dialable) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for id, o := range w.others {
@@ -69,7 +71,7 @@ func (w *roster) living(now time.Time) (out []dialable) {
 			continue
 		case linked:
 			d.until = now.Add(goneFor)
-		case o.rumoured:
+		case o.lostByRumour:
 			d.until = o.sighted.Add(sightedFor)
 		case !o.died.IsZero():
 			d.until = o.lastNews().Add(goneFor)
@@ -79,13 +81,13 @@ func (w *roster) living(now time.Time) (out []dialable) {
 	return out
 }
 
-// isPursued reports whether this peer has lost another by itself. If all who heard a rumour dialled its
-// peer twice a second, a large cluster would do little else.
-func (w *roster) isPursued(id string) bool {
+// lostDirectly reports whether this peer did not lose the other merely by a rumour. Only then is the other dialled
+// twice a second: if all who heard a rumour did that, a large cluster would do little else.
+func (w *roster) lostDirectly(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	o := w.others[id]
-	return o == nil || !o.rumoured
+	return o == nil || !o.lostByRumour
 }
 
 // maxHost is the length of the longest name that a machine may have.
@@ -124,7 +126,7 @@ func (w *roster) rows() []ipc.NodeRow {
 	return rows
 }
 
-// States answers ipc.QueryPresence.
+// States returns a row with the state of each of the given peers. It answers ipc.QueryPresence.
 func (m *Mesh) States(peers []string) (rows []ipc.NodeRow) {
 	if m == nil {
 		return nil
@@ -158,7 +160,8 @@ func (m *Mesh) describeAbsent(r *ipc.NodeRow) {
 	}
 }
 
-// advertised is rows without the states of peers that have no link.
+// advertised returns a row for each known peer that offers resources. The caller has to correct the state of those
+// without a link.
 func (w *roster) advertised() (rows []ipc.NodeRow) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -168,7 +171,7 @@ func (w *roster) advertised() (rows []ipc.NodeRow) {
 		}
 		r := rowOf(o.advert)
 		r.Hostname, r.Alive, r.State, r.Presence = o.host, w.linked[id] != nil, "ALIVE", msg.Linked.String()
-		if o.suspect || !o.died.IsZero() || r.Alive && w.linked[id].rests && !o.doubted.IsZero() {
+		if o.suspect || !o.died.IsZero() || r.Alive && w.linked[id].rests && !o.accusedAt.IsZero() {
 			r.State = "SUSPECTED"
 		}
 		rows = append(rows, r)
@@ -176,6 +179,7 @@ func (w *roster) advertised() (rows []ipc.NodeRow) {
 	return rows
 }
 
+// rowOf describes a peer from its advert alone.
 func rowOf(a *gossip.Advert) ipc.NodeRow {
 	r := ipc.NodeRow{
 		PeerID: a.Peer, Addrs: a.Addrs, Labels: a.Labels, Platform: a.Platform, Version: a.Version, Tier: a.Tier,

@@ -26,7 +26,7 @@ func (m *Mesh) Recall() {
 	}
 }
 
-// evidence is what the table is told of a remembered peer without a link.
+// evidence returns the event that tells the core's table why a remembered peer has no link, as far as is known.
 func (p *knownPeer) evidence() *msg.PeerDead {
 	switch {
 	case !p.ForGood.IsZero():
@@ -40,7 +40,8 @@ func (p *knownPeer) evidence() *msg.PeerDead {
 // meetTime is how long a link may take to a peer that gossip has named.
 const meetTime = 10 * time.Second
 
-// enterUnmet gives the table the runs of peers that this one knows of, and has had no link to.
+// enterUnmet tells the core's table of remembered peers without a link, if the table lacks their latest run or their
+// goodbye. Peers seen within meetTime are skipped, because their link may still come.
 func (m *Mesh) enterUnmet(now time.Time) {
 	for _, p := range m.known.rankedWithout(now, m.IsLinked) {
 		if now.Sub(p.Seen) < meetTime {
@@ -59,8 +60,9 @@ func (m *Mesh) isAwaited(id string) bool {
 	return p.State == msg.Silent && !p.Since.IsZero() && !p.TookLeave
 }
 
-// lost lists the remembered members that are missed. One of them may run jobs behind a partition, or have their
-// history on its disk. A file of the first release has no incarnations, and does not say who has left.
+// lost lists the remembered members that are absent without an explanation, sorted. One of them may run jobs behind a
+// partition, or have their history on its disk. Entries without an incarnation are skipped: the first release wrote
+// them, and did not record who has left.
 func (m *Mesh) lost() []string {
 	lost := m.unlinked(func(p *knownPeer) bool {
 		return p.Incarnation != 0 && m.cfg.Handler.Presence(p.Peer).Missed() && !m.isExpelled(p.Peer)

@@ -36,7 +36,8 @@ const (
 	tryWithin = time.Second
 	// manyLinks is the number of links below which that delay is shorter in proportion.
 	manyLinks = 64
-	tryFor    = time.Second
+	// tryFor is the timeout for trying one address.
+	tryFor = time.Second
 	// maxTries bounds the peers whose addresses are tried at once.
 	maxTries = 8
 )
@@ -50,6 +51,7 @@ type absence struct {
 	over bool
 }
 
+// end stops the probe. It reports nothing after end has returned.
 func (a *absence) end() {
 	a.mu.Lock()
 	a.over = true

@@ -14,10 +14,12 @@ const maxProvided = 32_768
 
 // provided holds the objects announced in the DHT. It is safe for concurrent use.
 type provided struct {
-	mu    sync.Mutex
+	mu sync.Mutex
+	// names has the CID under which each object is announced.
 	names map[raygo.ObjectID]cid.Cid
 }
 
+// add records an object. It reports false if the object is there already, or maxProvided are.
 func (p *provided) add(id raygo.ObjectID, c cid.Cid) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

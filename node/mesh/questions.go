@@ -45,14 +45,20 @@ type Question struct {
 // asks are the questions to other peers that are not answered yet, and those of
 // others that are being answered.
 type asks struct {
-	surveys  atomic.Uint64 // begun here
-	bypasses atomic.Uint64 // peers that a survey went around
+	// surveys counts the surveys that this peer has begun.
+	surveys atomic.Uint64
+	// bypasses counts the slow or silent peers that a survey went around.
+	bypasses atomic.Uint64
 
-	mu     sync.Mutex
-	next   uint32
-	open   map[uint32]*askState
-	serves map[string]int           // questions of each peer under way
-	lists  map[string]chan struct{} // each peer's semaphore for long answers
+	mu sync.Mutex
+	// next is the ID of the latest question that this peer has asked.
+	next uint32
+	// open has this peer's unanswered questions, by ID.
+	open map[uint32]*askState
+	// serves counts, for each other peer, its questions that are being answered here.
+	serves map[string]int
+	// lists has the Question.Lists of each peer in serves.
+	lists map[string]chan struct{}
 }
 
 // askState is one question under way.
@@ -67,6 +73,7 @@ func newAsks() *asks {
 	return &asks{open: map[uint32]*askState{}, serves: map[string]int{}, lists: map[string]chan struct{}{}}
 }
 
+// begin registers a question to a peer and returns its ID. The caller must call end.
 func (a *asks) begin(peer string) (uint32, *askState, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -226,6 +233,7 @@ func (m *Mesh) asked(peer string, q *wire.Ask) {
 	})
 }
 
+// reply checks that the asker's role allows a question, and returns the last part of the answer.
 func (m *Mesh) reply(ctx context.Context, q *Question) ([]byte, error) {
 	if err := m.mayAsk(q.From, q.Op); err != nil {
 		return nil, err
@@ -244,6 +252,7 @@ func (m *Mesh) asFailure(err error) *raygo.Failure {
 	return raygo.Fail(raygo.CodeRefused, "peer %s: %v", m.id, err)
 }
 
+// answer sends one part of an answer. If the part cannot be encoded, it sends a failure instead.
 func (m *Mesh) answer(ctx context.Context, peer string, a *wire.Answer) {
 	frame, err := wire.Frame(wire.KindAnswer, a)
 	if err != nil {

@@ -81,7 +81,7 @@ func (m *Mesh) mayAsk(peer string, op wire.Op) error {
 	return m.notOpen(role)
 }
 
-// MayQuery is mayAsk for what commands ask.
+// MayQuery returns an error if a member's role does not allow an operation of ipc.Query.
 func (m *Mesh) MayQuery(peer, op string) error {
 	role := m.RoleOf(peer)
 	switch {
@@ -99,6 +99,7 @@ func (m *Mesh) MayQuery(peer, op string) error {
 	return m.notOpen(role)
 }
 
+// notOpen returns the error for a question that a role does not allow.
 func (m *Mesh) notOpen(role member.Role) error {
 	if role == "" {
 		return raygo.Fail(raygo.CodeRefused, "peer %s refuses: the caller is no longer a member", m.id)
@@ -107,7 +108,7 @@ func (m *Mesh) notOpen(role member.Role) error {
 		"the role %s is read-only: an invite of role client or peer is needed", role)
 }
 
-// CallerAt is the member at the other end of a link.
+// CallerAt returns the identity and rights in a member's certificate, or the zero Caller for a malformed ID.
 func (m *Mesh) CallerAt(id string) member.Caller {
 	p, err := peer.Decode(id)
 	if err != nil {
@@ -117,8 +118,8 @@ func (m *Mesh) CallerAt(id string) member.Caller {
 	return c.Caller()
 }
 
-// Submitter returns the identity that another member's job belongs to. A client without the
-// cluster's key cannot name anyone but itself.
+// Submitter returns the identity that a job of the member owner belongs to. says is the identity that the owner states.
+// It is believed only from a peer or a holder of the cluster's key; otherwise the owner's own counts.
 func (m *Mesh) Submitter(owner, says string) string {
 	if w := m.CallerAt(owner); says == "" || m.RoleOf(owner) != member.RolePeer && !w.HasKey {
 		return w.Identity

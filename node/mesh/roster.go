@@ -34,9 +34,12 @@ const (
 // roster tracks the other peers. One goroutine owns its gossip core. Others send it events, and
 // read the results under the mutex.
 type roster struct {
-	m      *Mesh
-	core   *gossip.Core
+	m *Mesh
+	// core is the failure detector and gossip state machine. Only the goroutine of run touches it.
+	core *gossip.Core
+	// events queues the input for core.
 	events chan gossip.Event
+	// ended is closed when run has returned, so that senders to events do not block.
 	ended  chan struct{}
 	probes chan struct{} // semaphore for probe
 	tries  chan struct{} // semaphore for tryAddrs
@@ -47,28 +50,32 @@ type roster struct {
 	// offering keeps the calls of Handler.PeerChanged in order. It is taken before mu.
 	offering sync.Mutex
 
-	mu     sync.Mutex // guards all below
-	own    gossip.Advert
+	mu sync.Mutex // guards all below
+	// own is this peer's latest signed advert.
+	own gossip.Advert
+	// linked has the peers and clients whose link is up or resting, by peer ID. Readers are not among them.
 	linked map[string]*linkedPeer
 	absent map[string]*absence // peers that lost their link and are being probed
 	// others has every other member that is known, with or without a link.
 	others map[string]*otherPeer
-	// heard has the linked peers whose heard is set. newLoads has the latest loads that the scheduler
-	// has not been told of.
-	heard    []string
+	// heard lists the linked peers whose field heard is set, so that a tick need not walk all of them.
+	heard []string
+	// newLoads has the latest load of each peer that the scheduler has not been told of yet.
 	newLoads map[string]*gossip.Load
 	// firstUp is when the first link came up.
 	firstUp time.Time
 	grace   time.Duration // the cluster's grace period; 0 is the default
 
-	// neighbours is nil while every peer is one. changed says that a peer has come, gone or changed
-	// since they were chosen, and losses says when some were lost lately.
+	// neighbours is the set of peers that are next to this one on the rings. It is nil while no link may rest, and
+	// every peer is then a neighbour.
 	neighbours map[string]bool
-	changed    bool
-	losses     []time.Time
-	// accusing says when to tell the cluster of each peer that was found dead here. checks says when
-	// to dial each peer that may be dead. Both have only keys that others has had.
-	accusing, checks map[string]time.Time
+	// changed says that a peer has come, gone or changed since the dialer last chose the neighbours.
+	changed bool
+	// losses has the times at which links to neighbours ended lately. See lostNeighbour.
+	losses []time.Time
+	// rumoursDue says, for each peer that was found dead here, when to tell the cluster. checks says, for each peer
+	// that may be dead, when to dial it. An entry is removed when its time has come.
+	rumoursDue, checks map[string]time.Time
 }
 
 // linkedPeer is a peer to which there is a link. The roster's mutex guards it.
@@ -79,15 +86,19 @@ type linkedPeer struct {
 	// refusal at one of these is evidence that its process has ended.
 	listenAddrs []ma.Multiaddr
 	// isPeer says that the member has the role of a peer, and is no client.
-	isPeer   bool
-	features msg.Features // that both sides have
-	// rests says that the link has no connection. incarnation is the run of the peer that it leads to.
-	rests       bool
+	isPeer bool
+	// features are the protocol features that both sides have.
+	features msg.Features
+	// rests says that the link has no connection at present.
+	rests bool
+	// incarnation is the run of the peer that the link leads to.
 	incarnation uint64
 }
 
 // otherPeer is a peer of the cluster.
 type otherPeer struct {
+	// advert is the peer's latest advert, and is never nil. It is only a stub if no advert has arrived, and lacks the
+	// resources if they do not count (see offerOf).
 	advert *gossip.Advert
 	learnt time.Time // when its advert arrived
 	host   string    // its machine's name, from its last answer
@@ -100,15 +111,19 @@ type otherPeer struct {
 	died time.Time
 	// sighted is when others last had news of the peer, after it was declared dead here.
 	sighted time.Time
-	// met says that this run of the peer has had a link here. After that, only a connection gives it another.
+	// met says that this run of the peer has had a link here. Once that link has ended, gossip alone does not give it
+	// another, unless sighted clears the flag.
 	met bool
-	// doubted is when a rumour said that the peer is dead. It is zero again after a new advert or connection.
-	doubted time.Time
+	// accusedAt is when a rumour said that the peer is dead, or it said goodbye over a resting link. It is zero
+	// otherwise, and again after a new advert or connection.
+	accusedAt time.Time
 	// checked says that its resting link is dialled only to see whether it lives.
 	checked bool
-	// rumoured says that its link was resting, and ended after a rumour or a check. Nothing depended on it.
-	rumoured bool
-	// revived is when it last counted again by hearsay alone. It is zero again after a connection.
+	// lostByRumour says that the peer's link was resting, and ended after a rumour or a check. Nothing depended on that
+	// link, so the peer is dialled again only when others have news of it.
+	lostByRumour bool
+	// revived is when gossip alone last gave the peer a new link after its death. It is zero if that has not happened
+	// since the last connection.
 	revived time.Time
 
 	// listenAddrs are those of its last link. They are cleared once a refusal there has been
@@ -129,12 +144,12 @@ func newRoster(m *Mesh) (*roster, error) {
 		m: m, events: make(chan gossip.Event, gossipInbox), ended: make(chan struct{}),
 		probes: make(chan struct{}, maxProbes), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{},
 		absent: map[string]*absence{}, others: map[string]*otherPeer{}, grace: m.cfg.Grace,
-		accusing: map[string]time.Time{}, checks: map[string]time.Time{}, newLoads: map[string]*gossip.Load{},
+		rumoursDue: map[string]time.Time{}, checks: map[string]time.Time{}, newLoads: map[string]*gossip.Load{},
 	}
 	w.core = gossip.New(gossip.Config{
 		Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified, UntilTick: beat.Until,
 	})
-	return w, w.describe(false)
+	return w, w.signAdvert(false)
 }
 
 // verified checks a peer's signature. Its ID contains its public key.
@@ -151,8 +166,8 @@ func verified(id string, message, sig []byte) bool {
 	return err == nil && ok
 }
 
-// describe makes this peer's advert anew.
-func (w *roster) describe(draining bool) error {
+// signAdvert builds and signs this peer's next advert. Once one has said that the peer drains, all later ones do.
+func (w *roster) signAdvert(draining bool) error {
 	m, a := w.m, w.m.cfg.Advert
 	a.Incarnation, a.Addrs = m.incarnation, m.Addrs()
 	a.Wire = [2]uint16{wire.Version, wire.Version}
@@ -205,7 +220,7 @@ func (w *roster) run(ctx context.Context) error {
 				w.step(<-w.events)
 			}
 		case <-timer.C:
-			for _, p := range w.heardOf() {
+			for _, p := range w.takeHeard() {
 				w.step(&gossip.Heard{Peer: p})
 			}
 			w.step(&gossip.Tick{})
@@ -214,6 +229,7 @@ func (w *roster) run(ctx context.Context) error {
 	}
 }
 
+// step feeds one event to the gossip core and carries out its effects. Only run may call it.
 func (w *roster) step(ev gossip.Event) {
 	var revived []*gossip.Revive
 	for _, e := range w.core.Step(time.Now(), ev) {
@@ -246,8 +262,8 @@ func (w *roster) step(ev gossip.Event) {
 	}
 }
 
-// heardOf lists the peers that sent something since the last call.
-func (w *roster) heardOf() []string {
+// takeHeard lists the peers that sent something since the last call.
+func (w *roster) takeHeard() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var out []string
@@ -261,8 +277,8 @@ func (w *roster) heardOf() []string {
 	return out
 }
 
-// mark notes that something came from a peer.
-func (w *roster) mark(id string) {
+// markHeard records that a frame came from a peer. The next tick passes that to the failure detector.
+func (w *roster) markHeard(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if p := w.linked[id]; p != nil && !p.heard {
@@ -270,7 +286,7 @@ func (w *roster) mark(id string) {
 	}
 }
 
-// news handles a new advert.
+// news records a peer's new advert, which refutes any rumour about it, and tells the Handler what it offers.
 func (w *roster) news(a *gossip.Advert) {
 	if a.Peer == w.m.id {
 		return
@@ -286,8 +302,8 @@ func (w *roster) news(a *gossip.Advert) {
 	if o.advert == nil || a.Incarnation != o.advert.Incarnation {
 		o.met = false
 	}
-	o.rumoured = o.rumoured && o.met
-	o.doubted, o.checked, w.changed = time.Time{}, false, true
+	o.lostByRumour = o.lostByRumour && o.met
+	o.accusedAt, o.checked, w.changed = time.Time{}, false, true
 	delete(w.checks, a.Peer)
 	if !o.leaves || a.Incarnation != o.advert.Incarnation { // a late advert must not revive a peer that left
 		o.leaves, o.died = false, time.Time{}
@@ -316,7 +332,7 @@ func (w *roster) judged(e *gossip.Judged) {
 	case e.Health == gossip.Gone:
 		o.died, w.changed = now, true
 		if w.large() {
-			w.accusing[e.Peer] = now.Add(rand.N(accuseWithin))
+			w.rumoursDue[e.Peer] = now.Add(rand.N(accuseWithin))
 		}
 	case !o.leaves || w.linked[e.Peer] != nil:
 		o.died = time.Time{}
@@ -340,8 +356,8 @@ func (w *roster) judged(e *gossip.Judged) {
 	}
 }
 
-// sighted notes that others hear a peer that was given up here. It reports whether that is enough for
-// a new resting link. Otherwise the dialer tries the peer again.
+// sighted records that others hear a peer that was found dead here. It reports whether that is enough for a new resting
+// link. If hearsay may not revive the peer, the dialer tries it again.
 func (w *roster) sighted(id string) (revived bool) {
 	now := time.Now()
 	known := w.m.known.get(id)
@@ -362,7 +378,7 @@ func (w *roster) sighted(id string) (revived bool) {
 	return false
 }
 
-// forgotten gives up a peer that never had a link.
+// forgotten marks as dead a peer without a link that gossip has dropped.
 func (w *roster) forgotten(id string) {
 	now := time.Now()
 	w.mu.Lock()
@@ -388,7 +404,7 @@ func (w *roster) forgetDead(now time.Time) {
 	}
 }
 
-// forgetOld is forgetDead for a cluster in which nothing happens.
+// forgetOld takes the mutex and calls forgetDead. It runs periodically, for a cluster in which nothing happens.
 func (w *roster) forgetOld(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -404,7 +420,8 @@ func advertIn(id string, h *link.Hello) (gossip.Advert, error) {
 	return a, err
 }
 
-// up records a new link, or a resting one's new connection.
+// up records a new link, or a resting one's new connection. It returns the event for the scheduler, or an error if the
+// Hello has no valid advert.
 func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, error) {
 	a, err := advertIn(id, h)
 	if err != nil {
@@ -475,7 +492,7 @@ func (w *roster) down(id string) (left bool) {
 	if l := w.linked[id]; l != nil {
 		listenAddrs = l.listenAddrs
 		if o := w.others[id]; l.rests && o != nil && o.advert.Incarnation == l.incarnation {
-			down.Resting, o.rumoured = l.incarnation, (o.checked || !o.doubted.IsZero()) && !w.isNeighbour(id)
+			down.Resting, o.lostByRumour = l.incarnation, (o.checked || !o.accusedAt.IsZero()) && !w.isNeighbour(id)
 		} else if l.rests { // its next run is known already
 			listenAddrs = nil
 		}
@@ -494,13 +511,13 @@ func (w *roster) down(id string) (left bool) {
 	w.mu.Unlock()
 	w.tell(down)
 	if len(listenAddrs) > 0 && !left {
-		w.miss(id, listenAddrs)
+		w.startProbe(id, listenAddrs)
 	}
 	return left
 }
 
-// miss starts to probe a peer whose link has ended.
-func (w *roster) miss(id string, listenAddrs []ma.Multiaddr) {
+// startProbe starts to probe a peer whose link has ended.
+func (w *roster) startProbe(id string, listenAddrs []ma.Multiaddr) {
 	if w.m.ctx.Err() != nil || w.m.reads {
 		return
 	}
@@ -537,7 +554,7 @@ func (w *roster) left(id string, incarnation uint64) {
 		if late {
 			o.died, w.changed = time.Now(), true
 		} else if w.linked[id].rests {
-			rests, o.doubted = true, time.Now() // the peer itself has told all
+			rests, o.accusedAt = true, time.Now() // the peer itself has told all
 		}
 	}
 	w.mu.Unlock()
@@ -549,7 +566,7 @@ func (w *roster) left(id string, incarnation uint64) {
 	}
 }
 
-// TagOf is the tag of a peer's processes.
+// TagOf derives a nonzero 32-bit tag from the bytes of a peer's ID. The IDs of the peer's processes carry it.
 func TagOf(raw []byte) uint32 {
 	if len(raw) < 4 {
 		return 1
@@ -557,7 +574,7 @@ func TagOf(raw []byte) uint32 {
 	return binary.BigEndian.Uint32(raw[len(raw)-4:]) | 1
 }
 
-// Joined reports whether there is any other peer.
+// Joined reports whether this peer has a link to any other.
 func (m *Mesh) Joined() bool {
 	linked, _ := m.roster.met()
 	return linked > 0

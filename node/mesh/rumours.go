@@ -17,21 +17,22 @@ import (
 // dial all of the other side after a partition.
 
 const (
-	// accuseWithin spreads the rumours of a dead peer's neighbours in time, so that most need not be told.
+	// accuseWithin bounds the random delay before a rumour is spread. A dead peer's neighbours all notice at once, and
+	// those that hear another's rumour first need not send their own.
 	accuseWithin = time.Second
 	// refuteWithin is how long a peer has to refute a rumour before it is dialled.
 	refuteWithin = 3 * time.Second
 	// maxAccused bounds the peers of one rumour. The rest go into the next.
 	maxAccused = 256
-	// lastLoadsFor is how long a dead peer's last loads may still go round. They are no news of it.
+	// lastLoadsFor is how long gossip may still carry a dead peer's last load reports. They are no sign of life.
 	lastLoadsFor = 10 * time.Second
 )
 
-// rests has gossip stop watching a peer.
+// rests tells the failure detector that a peer's link rests, so that it stops watching the peer.
 func (w *roster) rests(id string) { w.tell(&gossip.LinkRests{Peer: id}) }
 
-// doubt has a resting link checked soon. The mutex is held.
-func (w *roster) doubt(id string, now time.Time) {
+// scheduleCheck has a peer dialled after it has had time to refute a rumour. The caller holds the mutex.
+func (w *roster) scheduleCheck(id string, now time.Time) {
 	if _, listed := w.checks[id]; !listed {
 		w.checks[id] = now.Add(refuteWithin + rand.N(time.Second))
 	}
@@ -50,10 +51,11 @@ func (w *roster) check(id string) {
 // mayRevive reports whether hearsay may give a dead peer a new link. If it could again and again, a peer that
 // only others reach would never be given up.
 func (o *otherPeer) mayRevive(now time.Time) bool {
-	return o.rumoured && !o.leaves && !o.died.IsZero() && now.Sub(o.revived) > deadShown
+	return o.lostByRumour && !o.leaves && !o.died.IsZero() && now.Sub(o.revived) > deadShown
 }
 
-// heardRumour takes another peer's word that some are dead.
+// heardRumour handles another peer's broadcast that some peers are dead. Each is marked as accused and checked later,
+// unless a newer advert of it is known. A rumour about this peer is refuted.
 func (w *roster) heardRumour(from string, body []byte) {
 	var accused []gossip.Stamp
 	if err := wire.Decoded(body, &accused); err != nil || len(accused) > maxAccused {
@@ -68,10 +70,10 @@ func (w *roster) heardRumour(from string, body []byte) {
 		}
 		w.mu.Lock()
 		o := w.others[s.Peer]
-		isNews := o != nil && o.doubted.IsZero() && o.advert.Incarnation == s.Incarnation && o.advert.Seq <= s.Seq
+		isNews := o != nil && o.accusedAt.IsZero() && o.advert.Incarnation == s.Incarnation && o.advert.Seq <= s.Seq
 		if isNews {
-			o.doubted = now
-			w.doubt(s.Peer, now)
+			o.accusedAt = now
+			w.scheduleCheck(s.Peer, now)
 		}
 		w.mu.Unlock()
 		if isNews {
@@ -99,12 +101,12 @@ func (w *roster) followUp(now time.Time) {
 	var accused []gossip.Stamp
 	var unrefuted []string
 	w.mu.Lock()
-	for id, at := range w.accusing {
+	for id, at := range w.rumoursDue {
 		if now.Before(at) || len(accused) == maxAccused {
 			continue
 		}
-		delete(w.accusing, id)
-		if o := w.others[id]; o != nil && w.linked[id] == nil && o.met && o.doubted.IsZero() {
+		delete(w.rumoursDue, id)
+		if o := w.others[id]; o != nil && w.linked[id] == nil && o.met && o.accusedAt.IsZero() {
 			accused = append(accused, o.advert.Stamp())
 		}
 	}

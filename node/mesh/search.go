@@ -50,6 +50,7 @@ func (m *Mesh) search(ctx context.Context) error {
 	return nil
 }
 
+// forgetExpelled removes the expelled peers without a link from the remembered ones.
 func (m *Mesh) forgetExpelled() {
 	for _, id := range m.unlinked(func(p *knownPeer) bool { return m.isExpelled(p.Peer) }) {
 		m.known.remove(id)
@@ -101,5 +102,5 @@ func (m *Mesh) unlinked(wanted func(*knownPeer) bool) (ids []string) {
 	return ids
 }
 
-// IsGone reports whether a remembered peer has taken leave, or its machine refuses connections.
+// IsGone reports whether a remembered peer has said goodbye, or its machine refuses connections or has ended.
 func (m *Mesh) IsGone(peer string) bool { return m.known.get(peer).Gone }

@@ -30,8 +30,8 @@ const (
 // ErrAskDirectly is a Handler's reply to a survey if the answer is not for other peers to carry.
 var ErrAskDirectly = errors.New("ask this peer directly")
 
-// AskEach puts one question to several peers at the same time, and waits so long for each. It calls part with
-// the parts of their answers, one call at a time. It returns the errors of those that refused or did not answer.
+// AskEach puts one question to several peers at the same time, and waits up to wait for each. It calls part with the
+// parts of their answers, one call at a time. It returns the errors of those that refused or did not answer.
 func (m *Mesh) AskEach(
 	ctx context.Context, peers []string, op wire.Op, body []byte, wait time.Duration,
 	part func(peer string, body []byte) error,
@@ -106,12 +106,15 @@ func (m *Mesh) AskEach(
 type collector struct {
 	m        *Mesh
 	question *wire.SurveyAsk
-	asking   sync.WaitGroup
-	slots    chan struct{}
-	done     context.CancelFunc // ends what is under way once all have replied
+	// asking counts the questions to children that are under way, and slots limits them to maxAskedAtOnce.
+	asking sync.WaitGroup
+	slots  chan struct{}
+	done   context.CancelFunc // ends what is under way once all have replied
 
-	mu      sync.Mutex      // guards missing, and is held while take runs
-	missing map[string]bool // a reply may come twice: through a slow peer, and around it
+	mu sync.Mutex // guards missing, and is held while take runs
+	// missing has the asked peers that have not replied yet. It also filters duplicates: a reply may come twice,
+	// through a slow peer and around it.
+	missing map[string]bool
 	take    func(*wire.Reply)
 }
 
@@ -165,6 +168,7 @@ func (c *collector) ask(ctx context.Context, tree []wire.Branch) {
 	}
 }
 
+// takePart passes on the new replies in one part of a child's answer, and ends the survey when none is missing.
 func (c *collector) takePart(body []byte) error {
 	var a wire.SurveyAnswer
 	if err := wire.Decoded(body, &a); err != nil {

@@ -14,7 +14,7 @@ func (w *roster) surveyTree(asked []string) []wire.Branch {
 	w.mu.Lock()
 	for id, l := range w.linked {
 		o := w.others[id]
-		if l.rests || o != nil && o.canRest() && o.doubted.IsZero() {
+		if l.rests || o != nil && o.canRest() && o.accusedAt.IsZero() {
 			peers = append(peers, id)
 		}
 	}

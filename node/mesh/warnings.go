@@ -60,7 +60,7 @@ func (m *Mesh) Warnings() (all []ipc.Warning) {
 	return all
 }
 
-// shutOut returns why members refuse this peer, if all of them will.
+// shutOut returns why a member has refused this peer, if the reason is one for which every member will.
 func (m *Mesh) shutOut() error {
 	for _, r := range m.membership.Refusals() {
 		if r.There && member.Final(r.Err) {

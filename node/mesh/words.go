@@ -16,11 +16,11 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// A provider or a person gives one peer its word that a member is gone for good. That peer tells all that it
-// is connected to, and in a large cluster they do the same. Whoever was away, or joins later, asks another peer
-// about the members that it lacks, and so learns of words and of goodbyes. Only peers and holders of the
-// cluster's key are believed, and never about a member that is linked here. That is why a word is no broadcast:
-// only a handshake proves a role.
+// A cloud provider or a person declares to one peer that a member is gone for good. Such a declaration is called a word
+// (wire.Word). That peer tells all that it is connected to, and in a large cluster they do the same. Whoever was away,
+// or joins later, asks another peer about the members that it lacks, and so learns of words and of goodbyes. Only peers
+// and holders of the cluster's key are believed, and never about a member that is linked here. That is why a word is
+// not broadcast: only a handshake proves a role.
 
 const (
 	lostWait = 2 * time.Second // for another peer's answer
@@ -30,8 +30,9 @@ const (
 	lingering = 15 * time.Second
 )
 
-// Declare takes the word of a provider or else a person that these members are gone for good, and spreads it.
-// It returns those that are gone now. One that has a link is not, and one that gets a link counts again.
+// Declare records that these members are gone for good, and tells the cluster. byProvider says that a cloud provider
+// declares it, not a person. It returns the members for which the declaration holds. It does not hold for one that has
+// a link, and is withdrawn for one that gets a link later.
 func (m *Mesh) Declare(ctx context.Context, members []string, byProvider bool) (gone []string, err error) {
 	if m == nil {
 		return nil, nil
@@ -89,6 +90,7 @@ func (m *Mesh) takeWord(id string, word wire.Word) (holds bool) {
 	return true
 }
 
+// goneByWord returns the event that tells the core's table of a declaration.
 func goneByWord(id string, word wire.Word) *msg.PeerDead {
 	death := &msg.PeerDead{
 		Peer: id, Incarnation: word.Incarnation, Word: msg.ProofPerson, Reason: "raygo recover has given it up",
@@ -99,6 +101,7 @@ func goneByWord(id string, word wire.Word) *msg.PeerDead {
 	return death
 }
 
+// word returns the declaration that the peer is gone for good, to pass it on. ForGood must be set.
 func (p *knownPeer) word() wire.Word {
 	return wire.Word{Provider: p.ByProvider, Incarnation: p.Incarnation, Age: time.Since(p.ForGood)}
 }
@@ -172,7 +175,8 @@ func (m *Mesh) askOfLost(ctx context.Context, members []string, q *wire.LostAsk)
 	return a
 }
 
-// passOn takes words, and tells the connected members of those that are new, if the sender may not have.
+// passOn records declarations that another member sent. In a large cluster, where the sender is not connected to
+// everybody, it forwards the new ones to the connected members.
 func (m *Mesh) passOn(words map[string]wire.Word) {
 	news := &wire.LostAsk{Gone: map[string]wire.Word{}}
 	for id, word := range words {
