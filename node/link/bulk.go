@@ -10,10 +10,11 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 )
 
-// bulks are the bulk streams of a link.
+// bulks tracks the streams on which objects travel beside a link, so that they are limited and end with it.
 type bulks struct {
-	in, out atomic.Uint64 // bytes
-	writing atomic.Int32  // writes under way
+	// in and out count the bytes that all the streams have read and written.
+	in, out atomic.Uint64
+	writing atomic.Int32 // writes under way
 
 	mu sync.Mutex
 	// ended says that the link has ended, so that no new stream is accepted.
@@ -127,7 +128,7 @@ func (s *bulkStream) ResetWithError(code network.StreamErrorCode) error {
 	return s.Stream.ResetWithError(code)
 }
 
-// The two sides that open bulk streams.
+// theirs and ours say which side opened a bulk stream: the other peer or this one.
 const theirs, ours = 0, 1
 
 // bulkOpen is the longest that OpenBulk takes without a deadline.
@@ -183,8 +184,8 @@ func (m *Mesh) reserveBulk(ctx context.Context, p string) (*link, error) {
 	return l, nil
 }
 
-// arriving returns the link to a peer, or nil. It waits for a handshake that is under way, because
-// the other side may see the link up a moment before we do.
+// arriving returns the link to a peer, or nil. It waits for an incoming handshake that is under way, because the other
+// side may see the link up a moment before we do.
 func (m *Mesh) arriving(name string) *link {
 	m.mu.Lock()
 	if e := m.peers[name]; e != nil && e.accepting > 0 && m.live[name] == nil {

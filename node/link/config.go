@@ -22,14 +22,17 @@ var (
 	ErrClosed  = errors.New("link: closed")
 )
 
-// Class is which of a link's streams a frame travels on. Frames of one class arrive in the order in
-// which they were sent; there is no order between classes.
+// Class says which of a link's two streams a frame travels on. Frames of one class arrive in the order in which they
+// were sent; there is no order between classes.
 type Class int
 
 // The classes.
 const (
-	Control Class = iota // gossip, detector, bids: small, never behind the rest
-	Task                 // tasks, results, refs
+	// Control carries gossip, failure detection and other small messages that must not wait behind tasks.
+	Control Class = iota
+	// Task carries tasks, results and reference counts.
+	Task
+	// classes is the number of classes.
 	classes
 )
 

@@ -112,7 +112,7 @@ func (m *Mesh) await(e *entry, up chan error) error {
 	return fmt.Errorf("connected, but no link came up in %s", 2*m.cfg.Handshake)
 }
 
-// unwait removes a waiter.
+// unwait removes a channel from entry.waiting, for a caller that has given up.
 func (m *Mesh) unwait(e *entry, up chan error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,5 +1,6 @@
-// Package link owns the long-lived streams between this peer and others: how they are opened,
-// checked for health, put to rest and closed.
+// Package link owns the long-lived streams between this peer and others: how they are opened, checked for health, put
+// to rest and closed. A link rests when it has closed its connection but still counts as up. A peer is kept when it is
+// redialled whenever it has no link ([Mesh.Keep]).
 //
 // Two peers have at most one link. It is a pair of streams that the peer with the lower ID opens
 // over whatever connection there is, whoever dialled it: /raygo/ctl/1 for urgent messages and

@@ -21,8 +21,8 @@ type reader struct {
 	n int
 }
 
-// next reads once and returns the complete frames, which may be none. The caller may keep them. It
-// calls note for each note among them. The error is io.EOF only between frames.
+// next reads once and returns the complete frames, which may be none. The caller may keep them. It calls note for each
+// of this package's own frames, and does not return those. The error is io.EOF only between frames.
 func (r *reader) next(note func(kind note, body []byte) error) ([][]byte, error) {
 	if err := r.fill(); err != nil {
 		return nil, err

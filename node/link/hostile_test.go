@@ -56,10 +56,10 @@ func (x *liar) hello(t *testing.T, b *node, change func(*Hello)) (note, []byte, 
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := say(x.ctl, noteHello, body); err != nil {
+	if err := writeNote(x.ctl, noteHello, body); err != nil {
 		return 0, nil, err
 	}
-	if err := say64(x.task, noteSession, 42); err != nil {
+	if err := writeNumber(x.task, noteSession, 42); err != nil {
 		return 0, nil, err
 	}
 	_ = x.ctl.SetReadDeadline(time.Now().Add(5 * time.Second))
@@ -73,7 +73,7 @@ func (x *liar) join(t *testing.T, b *node) {
 	if err != nil || kind != noteHello {
 		t.Fatalf("hello is answered with note %d, %v", kind, err)
 	}
-	if err := say64(x.ctl, noteConfirm, 42); err != nil {
+	if err := writeNumber(x.ctl, noteConfirm, 42); err != nil {
 		t.Fatal(err)
 	}
 	until(t, "the link has come up", func() bool { // it may be down again by now
@@ -111,8 +111,8 @@ func TestAPeerThatBreaksTheProtocolIsBanned(t *testing.T) {
 			func(x *liar) { _, _ = x.task.Write(append(length(10), "half"...)); _ = x.task.CloseWrite() },
 			"cut off after 8 bytes",
 		},
-		"false ack":    {func(x *liar) { _ = say64(x.ctl, noteAck, 1<<40) }, "it acknowledges"},
-		"second hello": {func(x *liar) { _ = say(x.ctl, noteHello, nil) }, "in the middle of a link"},
+		"false ack":    {func(x *liar) { _ = writeNumber(x.ctl, noteAck, 1<<40) }, "it acknowledges"},
+		"second hello": {func(x *liar) { _ = writeNote(x.ctl, noteHello, nil) }, "in the middle of a link"},
 		"flood of frames": {
 			func(x *liar) { _, _ = x.task.Write(bytes.Repeat(length(0), 5000)) }, "more than 1000 frames a second",
 		},
@@ -120,7 +120,7 @@ func TestAPeerThatBreaksTheProtocolIsBanned(t *testing.T) {
 			func(x *liar) { _, _ = x.ctl.Write(bytes.Repeat(appendNumber(nil, notePing, 1), 5000)) },
 			"more than 1000 frames a second",
 		},
-		"number of no number": {func(x *liar) { _ = say(x.ctl, notePing, []byte("five!")) }, "a note of a number"},
+		"number of no number": {func(x *liar) { _ = writeNote(x.ctl, notePing, []byte("five!")) }, "a note of a number"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := newLiar(t, b)
@@ -167,7 +167,7 @@ func TestAFrameThatDoesNotGoOnEndsTheLink(t *testing.T) {
 	x.join(t, b)
 	_, _ = x.task.Write(append(length(MaxFrame), "begun"...))
 	go func() { // it lives otherwise
-		for i := uint64(0); say64(x.ctl, notePing, i) == nil; i++ {
+		for i := uint64(0); writeNumber(x.ctl, notePing, i) == nil; i++ {
 			time.Sleep(20 * time.Millisecond)
 		}
 	}()

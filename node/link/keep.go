@@ -106,7 +106,8 @@ func (m *Mesh) Forget(p string) {
 	}
 }
 
-// Alive tells the mesh that a peer is alive. A kept peer without a link is dialled at once.
+// Alive tells the mesh that a peer is alive. A kept peer without a link is then dialled at once, and its backoff starts
+// again.
 func (m *Mesh) Alive(p string) {
 	m.mu.Lock()
 	e := m.peers[p]
@@ -170,7 +171,7 @@ func (m *Mesh) keepUp(ctx context.Context) {
 	defer ticker.Stop()
 	last := time.Now()
 	awake := last // the end of this machine's last stall
-	nextPing, nextLook := last, last
+	nextPing, nextSweep := last, last
 	for {
 		select {
 		case <-ctx.Done():
@@ -184,7 +185,7 @@ func (m *Mesh) keepUp(ctx context.Context) {
 		now := time.Now()
 		if now.Sub(last) > tick+late {
 			awake = now
-			m.excuseWaking(now)
+			m.extendWakeDeadlines(now)
 		}
 		last = now
 		ping := !now.Before(nextPing)
@@ -207,9 +208,9 @@ func (m *Mesh) keepUp(ctx context.Context) {
 				}
 			}
 		}
-		if !now.Before(nextLook) {
-			nextLook = now.Add(10 * tick)
-			m.look(now)
+		if !now.Before(nextSweep) {
+			nextSweep = now.Add(10 * tick)
+			m.sweep(now)
 		}
 		m.begin(ctx, now)
 	}
@@ -238,7 +239,8 @@ func (m *Mesh) links() (list []*link, many bool) {
 	return list, len(m.live)+len(m.rests) > manyLinks
 }
 
-// health returns an error if the link is silent or stuck. Time before awake does not count.
+// health returns an error if the link is silent or stuck. awake is when this machine's last stall ended, and the time
+// before it does not count against the peer.
 func (l *link) health(now, awake time.Time) error {
 	limit := l.m.cfg.Silence
 	over := func(since int64) bool {
@@ -262,8 +264,8 @@ func (l *link) health(now, awake time.Time) error {
 	return nil
 }
 
-// look finds connections without a link, in case an event was missed, and forgets idle peers.
-func (m *Mesh) look(now time.Time) {
+// sweep finds connections without a link, in case an event was missed, and forgets idle peers.
+func (m *Mesh) sweep(now time.Time) {
 	ids := m.cfg.Host.Network().Peers()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -318,8 +320,8 @@ func (m *Mesh) begin(ctx context.Context, now time.Time) {
 	}
 }
 
-// slot runs f in a goroutine if not too many are under way. The caller has the
-// lock.
+// slot runs f in a goroutine that holds a place in the semaphore slots. It reports false, without waiting, if there is
+// no place or the mesh is closing. The caller has the lock.
 func (m *Mesh) slot(slots chan struct{}, f func()) bool {
 	if m.closing {
 		return false

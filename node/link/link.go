@@ -12,12 +12,15 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// link is one link while it is up.
+// link is one link for as long as it has one connection. A link that rests and wakes gets a new value.
 type link struct {
-	m     *Mesh
-	id    peer.ID
-	name  string
-	hello Hello // the other side's
+	m  *Mesh
+	id peer.ID
+	// name is id as a string, which is the key of the mesh's maps.
+	name string
+	// hello is what the other side sent in the handshake.
+	hello Hello
+	// since is when the handshake ended.
 	since time.Time
 
 	streams [classes]network.Stream
@@ -32,26 +35,31 @@ type link struct {
 	trip   trip
 	bulk   bulks
 
-	// offered is the Resume of this side's Hello.
+	// offered is the session of a resting link that this side offered to resume in its Hello, or 0.
 	offered uint64
-	// used says that something was sent since usedAt was set, in Unix nanoseconds.
-	used   atomic.Bool
+	// used says that a frame was sent or a bulk stream opened since mayRest last checked.
+	used atomic.Bool
+	// usedAt is when mayRest last found the link in use, in Unix nanoseconds. It starts as since.
 	usedAt atomic.Int64
 	// restAsked is when a rest was last considered. Only keepUp uses it.
 	restAsked time.Time
-	// heldAt is when this side said noteRest, in Unix nanoseconds, or 0. restNotes counts the other
-	// side's. agreed says that both have said it, so that the end of the connection loses nothing.
-	heldAt    atomic.Int64
+	// heldAt is when this side stopped sending and sent noteRest, in Unix nanoseconds. It is 0 if it has not, or the
+	// other side has refused.
+	heldAt atomic.Int64
+	// restNotes counts the noteRest that have arrived. One request or agreement is a note on each stream.
 	restNotes atomic.Int32
-	agreed    atomic.Bool
-	// conns are the connections to close then. ending says that it is too late for a rest. The mesh's
-	// mutex guards both.
-	conns  []network.Conn
+	// agreed says that both sides have sent noteRest, so that closing the connection loses no frame.
+	agreed atomic.Bool
+	// conns are the connections to close when the link rests. The mesh's mutex guards it.
+	conns []network.Conn
+	// ending says that the link is going down, so that no rest may begin. The mesh's mutex guards it.
 	ending bool
 
+	// once lets only the first call of end set reason and hangup, and close gone.
 	once   sync.Once
-	reason string        // why it ended; written before gone is closed
-	hangup bool          // close the connection too
+	reason string // why it ended; written before gone is closed
+	// hangup says that all connections to the peer are closed with the link.
+	hangup bool
 	gone   chan struct{} // closed to end the link
 	done   chan struct{} // closed when run returns
 }
@@ -69,7 +77,7 @@ type in struct {
 	// reader uses them.
 	tokens   float64
 	refilled time.Time
-	// partialAt and read count the bytes read until partial was set, and until now. Only the reader
+	// read counts all bytes read from the stream, and partialAt is its value when partial was last set. Only the reader
 	// uses them.
 	partialAt, read int
 	// rests says that the last read has brought a noteRest. Only the reader uses it.
@@ -128,8 +136,7 @@ func (l *link) run() {
 	l.m.remove(l, rests)
 }
 
-// farewell says why the link ends, if the other side listens, and closes the
-// streams.
+// farewell writes the unsent bytes in rest and the reason why the link ends, and closes the streams.
 func (l *link) farewell(rest [classes][]byte) {
 	deadline := time.Now().Add(farewell)
 	for c, s := range l.streams {
@@ -156,7 +163,7 @@ const farewell = 100 * time.Millisecond
 // protectTag keeps libp2p from closing connections that have a link.
 const protectTag = "raygo-link"
 
-// fail ends the link; the first reason counts. It does not wait.
+// fail ends the link without waiting, and bans the peer if err is a violation of the protocol.
 func (l *link) fail(err error) {
 	var bad violation
 	if errors.As(err, &bad) {
@@ -208,7 +215,7 @@ func (l *link) read(c Class) error {
 			l.heard.Store(time.Now().UnixNano())
 			i.handling.Store(false)
 		}
-		o.tookIn(r.n)
+		o.countRead(r.n)
 		if i.rests {
 			i.rests = false
 			if err := l.heardRest(); err != nil {
@@ -299,13 +306,14 @@ func broke(err error) error { return fmt.Errorf("the link broke: %w", err) }
 type trip struct {
 	mu sync.Mutex
 	// number is that of the latest ping. A pong with another number is ignored.
-	number   uint64
-	sent     time.Time // zero: nothing is under way
+	number uint64
+	sent   time.Time // zero: nothing is under way
+	// mean is the moving average of the round trips, and shortest their minimum. Both are 0 before the first pong.
 	mean     time.Duration
 	shortest time.Duration
 }
 
-// out starts a measurement and abandons the previous one.
+// out starts a measurement, abandons the previous one, and returns the number for the ping.
 func (t *trip) out(now time.Time) uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -314,7 +322,7 @@ func (t *trip) out(now time.Time) uint64 {
 	return t.number
 }
 
-// back ends measurement n.
+// back ends a measurement when the pong with number n arrives.
 func (t *trip) back(n uint64, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -15,8 +15,9 @@ import (
 
 // Mesh is this peer's links. It is safe for concurrent use.
 type Mesh struct {
-	cfg    Config
-	self   peer.ID
+	cfg  Config
+	self peer.ID
+	// name is self as a string.
 	name   string
 	log    *slog.Logger
 	budget budget
@@ -32,12 +33,15 @@ type Mesh struct {
 
 	mu    sync.RWMutex
 	hello Hello // what this peer sends
+	// peers has the state of dials, handshakes and bans for each peer, by peer ID.
 	peers map[string]*entry
 	live  map[string]*link // the links that have a connection
-	// rests has the links that keep frames back. They are in live too while a connection begins or ends.
+	// rests has the resting links, whose frames wait for a connection. Such a link is in live too while its connection
+	// begins or ends.
 	rests map[string]*rest
 	// parked lets the two streams of an incoming link find each other, whichever arrives first.
-	parked  map[parking]chan network.Stream
+	parked map[parking]chan network.Stream
+	// running says that Run was called, and closing that it is ending, so that no goroutine may start.
 	running bool
 	closing bool
 	wait    sync.WaitGroup // all goroutines; only added to under mu, when not closing
@@ -249,8 +253,8 @@ func (l *link) send(c Class, frame []byte) error {
 	return l.outs[c].send(frame)
 }
 
-// Mention is Send for a control frame that is not worth a connection. It neither wakes a link nor keeps
-// one from resting, and returns ErrDown for one that rests.
+// Mention is like Send, for a control frame that is not worth a connection. It neither wakes a link nor keeps one from
+// resting, and returns ErrDown for one that rests.
 func (m *Mesh) Mention(p string, frame []byte) error {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

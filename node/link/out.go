@@ -34,11 +34,14 @@ const keepSpare, keepIdle = 4 << 20, 32 << 10
 // stream. From the other end's acknowledgements it knows when a write cannot block, and may be made
 // "inline", in the caller's goroutine.
 type out struct {
-	s     io.Writer
+	s io.Writer
+	// limit is the most bytes that may be queued on this stream.
 	limit int
+	// total is the limit that all links share.
 	total *budget
 	// bulk returns the bytes that the link's bulk streams wrote, and whether one is writing now.
-	bulk    func() (bytes uint64, now bool)
+	bulk func() (bytes uint64, now bool)
+	// fail ends the link after a write error.
 	fail    func(error)
 	wait    *sync.WaitGroup // the link's; writers join it
 	writing atomic.Int64    // when the write that is under way began, in nanoseconds; 0: none is
@@ -48,7 +51,8 @@ type out struct {
 	mu sync.Mutex
 	// buf has the frames that wait for a flush. Unless it is empty, its first ackSize bytes are
 	// left free for an acknowledgement.
-	buf    []byte
+	buf []byte
+	// spare is an empty buffer that is kept to become the next buf, or nil.
 	spare  []byte
 	queued int // bytes in buf and in the write that is under way
 	// active says that a write is under way. There is at most one, which keeps frames in order.
@@ -84,6 +88,7 @@ type budget struct {
 	full  atomic.Uint64 // times that a frame was refused
 }
 
+// take reserves n bytes, and reports false if that would exceed the limit.
 func (b *budget) take(n int) bool {
 	if b.used.Add(int64(n)) <= b.limit {
 		return true
@@ -116,8 +121,7 @@ func (o *out) send(frame []byte) error {
 	return nil
 }
 
-// sendNote appends a ping or pong. It drops the note if the queue is full: only a measurement is
-// lost.
+// sendNote appends a note that holds a number. It drops the note if the queue is over its limit.
 func (o *out) sendNote(kind note, n uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -154,7 +158,7 @@ func (o *out) flush() {
 		return
 	}
 	o.active = true
-	if o.sent-o.acked+uint64(len(o.buf)+ackSize) > inlineBytes || o.pending == len(o.ends) || o.crowded() {
+	if o.sent-o.acked+uint64(len(o.buf)+ackSize) > inlineBytes || o.pending == len(o.ends) || o.behindBulk() {
 		o.write()
 		o.mu.Unlock()
 		return
@@ -181,9 +185,9 @@ func (o *out) flush() {
 	}
 }
 
-// crowded reports whether bulk data may be queued ahead of us on the connection. That data is known
+// behindBulk reports whether bulk data may be queued ahead of us on the connection. That data is known
 // to have left once the other end acknowledges something sent after it. The caller has the lock.
-func (o *out) crowded() bool {
+func (o *out) behindBulk() bool {
 	if n, now := o.bulk(); now || n != o.beside {
 		o.beside, o.clear = n, o.sent+1
 	}
@@ -259,8 +263,8 @@ func (o *out) put(b []byte) error {
 	return err
 }
 
-// tookIn counts n bytes that our reader has read, and sends an acknowledgement if one is due.
-func (o *out) tookIn(n int) {
+// countRead counts n bytes that our reader has read, and sends an acknowledgement if one is due.
+func (o *out) countRead(n int) {
 	o.mu.Lock()
 	o.taken += uint64(n)
 	o.reads++

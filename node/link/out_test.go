@@ -184,17 +184,17 @@ func TestReadingIsAcknowledged(t *testing.T) {
 	g := &gate{}
 	o, _ := newOut(g)
 	for range ackReads - 1 {
-		o.tookIn(10)
+		o.countRead(10)
 	}
 	if n := g.wrote.Len(); n != 0 {
 		t.Fatalf("%d bytes are written", n)
 	}
-	o.tookIn(10)
+	o.countRead(10)
 	want := appendNumber(nil, noteAck, 10*ackReads)
 	if got := g.bytes(); !bytes.Equal(got, want) {
 		t.Fatalf("%x is written, not %x", got, want)
 	}
-	o.tookIn(5)
+	o.countRead(5)
 	if err := o.send([]byte("answer")); err != nil {
 		t.Fatal(err)
 	}

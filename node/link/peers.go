@@ -33,9 +33,11 @@ type entry struct {
 	waiting []chan error
 
 	// kept says that the peer is dialled, at addrs, whenever it has no link. See Keep.
-	kept    bool
-	awaited bool // see Await
+	kept bool
+	// awaited says that the peer is expected back at any moment, so that the pause between dials stays short.
+	awaited bool
 	addrs   []ma.Multiaddr
+	// dialing says that a dial of a kept or waking peer is under way.
 	dialing bool
 	dials   int // failed dials in a row
 	// unlinked counts the successful dials since the last link. It makes the backoff grow for a
@@ -84,7 +86,7 @@ func (m *Mesh) entry(id peer.ID) (*entry, error) {
 	return e, nil
 }
 
-// settle tells those who wait for a link to the peer.
+// settle gives every caller that waits for a link to the peer its result, which is nil if the link is up.
 func (e *entry) settle(err error) {
 	for _, w := range e.waiting {
 		w <- err // buffered
@@ -92,14 +94,14 @@ func (e *entry) settle(err error) {
 	e.waiting = nil
 }
 
-// idle reports whether nothing would be lost with the entry.
+// idle reports whether the entry can be forgotten: nothing is under way, and nothing has changed for age.
 func (e *entry) idle(now time.Time, age time.Duration) bool {
 	return e.link == nil && !e.kept && !e.dialing && !e.opening && e.accepting == 0 && len(e.waiting) == 0 &&
 		now.After(e.banned) && now.Sub(e.since) > age
 }
 
-// shake counts an inbound handshake and reports whether it is within the rate limit.
-func (e *entry) shake(now time.Time) bool {
+// allowHandshake counts an inbound handshake and reports whether it is within the rate limit.
+func (e *entry) allowHandshake(now time.Time) bool {
 	e.shakes = min(e.shakes+now.Sub(e.shakeAt).Seconds()*shakeRate, shakeBurst)
 	e.shakeAt = now
 	if e.shakes < 1 {
@@ -152,17 +154,21 @@ func (m *Mesh) install(l *link) error {
 	}
 }
 
+// fullLocked returns the refusal for a link beyond Config.MaxLinks. The caller has the lock.
 func (m *Mesh) fullLocked() error {
 	return &refusal{
 		refusedFull, fmt.Sprintf("peer %s has %d links, at most %d may be", m.name, len(m.live), m.cfg.MaxLinks),
 	}
 }
 
+// stale returns the refusal for a Hello from an earlier run of a peer than one that was seen.
 func stale(got, seen uint64) error {
 	return &refusal{refusedStale, fmt.Sprintf("incarnation %d of the peer is over: %d was seen", got, seen)}
 }
 
-// up tells the handler, and whoever waits. It reports false if the connection is of no use.
+// up reports a new connection: to the Rester if it continues a resting link, and otherwise to the Handler. Then it
+// releases the callers that wait for the link. It ends the link and reports false if the other side expects to resume a
+// rest that this side has given up.
 func (m *Mesh) up(l *link) bool {
 	switch {
 	case m.continues(l):
@@ -181,8 +187,8 @@ func (m *Mesh) up(l *link) bool {
 	return true
 }
 
-// down takes the connection out of use, and tells the handler if that was told of it. It reports whether
-// the link rests now.
+// down takes the connection out of use, and reports whether the link rests now. If not, it calls Handler.Down, provided
+// that the Handler takes the link to be up. isUp is what up returned.
 func (m *Mesh) down(l *link, isUp bool) (rests bool) {
 	m.mu.Lock()
 	l.ending = true
@@ -212,7 +218,7 @@ func (m *Mesh) down(l *link, isUp bool) (rests bool) {
 	return rests
 }
 
-// remove makes room for the peer's next link.
+// remove makes room for the peer's next link, and sets the earliest times for its dial and handshake.
 func (m *Mesh) remove(l *link, rests bool) {
 	now := time.Now()
 	m.mu.Lock()

@@ -30,24 +30,26 @@ type Rester interface {
 
 // rest is a link without a connection, or one that is about to give it up. The Handler takes it to be up.
 type rest struct {
-	// telling is held while the Handler or the Rester is told of it. It is taken before the mesh's
-	// mutex, which guards the other fields.
+	// telling is held during calls of the Handler or the Rester about this link, to keep them in order. It is taken
+	// before the mesh's mutex, which guards the other fields.
 	telling sync.Mutex
 
+	// incarnation is the run of the peer that the link leads to. The link cannot resume with another run.
 	incarnation uint64
-	// session is that of the last connection, or 0 if no frame has passed yet.
+	// session is the Hello.Session of the last connection, or 0 if the link began at rest and has had none.
 	session uint64
-	// frames wait for the next connection. They take up bytes.
+	// frames wait for the next connection, by class.
 	frames [classes][][]byte
-	bytes  [classes]int
+	// bytes is the size of frames with their length fields. It counts against the mesh's budget.
+	bytes [classes]int
 	// wakeBy is when the link is given up unless it has a connection. It is zero while none is wanted.
 	wakeBy time.Time
-	// dropped says why the link ends. The Handler is about to be told.
+	// dropped is the reason why the link ends, or "" while it lives. Once it is set, the Handler is about to be told.
 	dropped string
 }
 
-// Assume begins a resting link to a peer that is known by hearsay, and calls up in the place of Handler.Up.
-// It reports false if there is a link already, or the last one has not quite ended.
+// Assume begins a resting link to a peer that is known only from others, and calls up in the place of Handler.Up. It
+// reports false if there is a link already, or the last one has not quite ended.
 func (m *Mesh) Assume(p string, incarnation uint64, up func()) bool {
 	r := &rest{incarnation: incarnation}
 	r.telling.Lock()
@@ -101,8 +103,8 @@ func (m *Mesh) waking(p string) bool {
 	return r != nil && !r.wakeBy.IsZero() && r.dropped == ""
 }
 
-// excuseWaking gives the links that wake their time anew, after this machine has stalled.
-func (m *Mesh) excuseWaking(now time.Time) {
+// extendWakeDeadlines restarts the timeout of every link that is waking, after this machine has stalled.
+func (m *Mesh) extendWakeDeadlines(now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for p, r := range m.rests {
@@ -127,7 +129,8 @@ func lastLine(err error) string {
 	return strings.TrimLeft(text[strings.LastIndexByte(text, '\n')+1:], " *")
 }
 
-// sendLater is Send for a link that rested a moment ago.
+// sendLater queues a frame on a resting link and wakes it. If the link has stopped resting since Send checked, it sends
+// the frame as usual.
 func (m *Mesh) sendLater(p string, c Class, frame []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -210,7 +213,7 @@ func (m *Mesh) endRest(p string, r *rest, reason string) {
 	}
 }
 
-// forgetRest takes a rest and its frames off the books. The caller has the lock.
+// forgetRest removes a resting link, and returns the bytes of its frames to the budget. The caller has the lock.
 func (m *Mesh) forgetRest(p string, r *rest) {
 	delete(m.rests, p)
 	for _, n := range r.bytes {
@@ -218,7 +221,7 @@ func (m *Mesh) forgetRest(p string, r *rest) {
 	}
 }
 
-// resume puts a resting link's frames on its connection, and reports whether it was not dropped before.
+// resume ends a rest and sends its queued frames on l. It reports false if the rest was dropped before.
 func (m *Mesh) resume(l *link, r *rest) bool {
 	m.mu.Lock()
 	if m.rests[l.name] != r || r.dropped != "" {
@@ -250,7 +253,7 @@ func (m *Mesh) restingSession(p string) uint64 {
 	return 0
 }
 
-// lockRest returns the rest of a peer with its telling held, or nil.
+// lockRest returns a peer's resting link, or nil if there is none. The caller must unlock its mutex telling.
 func (m *Mesh) lockRest(p string) *rest {
 	m.mu.RLock()
 	r := m.rests[p]
@@ -289,12 +292,13 @@ func (m *Mesh) continues(l *link) bool {
 // bothResume reports whether both sides have offered to go on from the same session.
 func (l *link) bothResume() bool { return l.offered != 0 && l.offered == l.hello.Resume }
 
-// idleFor reports whether this side has sent nothing that needs the link for so long.
+// idleFor reports whether this side has sent nothing that needs the link for d, and no bulk stream is open.
 func (l *link) idleFor(d time.Duration, now time.Time) bool {
 	return !l.used.Load() && l.bulk.open() == 0 && now.UnixNano()-l.usedAt.Load() >= int64(d)
 }
 
-// mayRest asks the other side of an idle link to let it rest. Only keepUp calls it.
+// mayRest updates usedAt. If the link is idle and this side opened it, it asks the other side to let it rest. Only
+// keepUp calls it.
 func (l *link) mayRest(now time.Time) {
 	m := l.m
 	if l.used.Load() || l.bulk.open() > 0 {
@@ -307,7 +311,8 @@ func (l *link) mayRest(now time.Time) {
 	}
 }
 
-// hold stops sending and says so on both streams, unless the link is needed.
+// hold keeps new frames back and sends noteRest on both streams. It reports false, and does nothing, if the link is
+// needed or was used lately.
 func (l *link) hold() bool {
 	m := l.m
 	if m.cfg.Rest == nil || m.cfg.Rest.Needs(l.name) || l.carriesCircuits() {
@@ -351,7 +356,8 @@ func (l *link) carriesCircuits() bool {
 // errRests is the reason for which the opener ends a connection that both sides can do without.
 var errRests = errors.New("the link rests")
 
-// heardRest follows a noteRest, once the frames before it have been handled.
+// heardRest handles a noteRest, after the frames before it. It acts once both streams have brought one: the acceptor
+// agrees or refuses, and the opener, for which this is the agreement, ends the connection.
 func (l *link) heardRest() error {
 	if l.restNotes.Add(1)%int32(classes) != 0 {
 		return nil
@@ -370,7 +376,7 @@ func (l *link) heardRest() error {
 	return errRests
 }
 
-// heardStay takes the other side's refusal of a rest.
+// heardStay handles the other side's refusal to rest, and sends the frames that were kept back meanwhile.
 func (l *link) heardStay() error {
 	m := l.m
 	if !m.lower(l.id) || l.heldAt.Swap(0) == 0 {

@@ -22,14 +22,14 @@ var enc = func() cbor.EncMode {
 	return mode
 }()
 
-// say writes a note.
-func say(s network.Stream, kind note, body []byte) error {
+// writeNote writes a note.
+func writeNote(s network.Stream, kind note, body []byte) error {
 	_, err := s.Write(appendNote(nil, kind, body))
 	return err
 }
 
-// say64 writes a note that is a number.
-func say64(s network.Stream, kind note, n uint64) error {
+// writeNumber writes a note that is a number.
+func writeNumber(s network.Stream, kind note, n uint64) error {
 	_, err := s.Write(appendNumber(nil, kind, n))
 	return err
 }
@@ -39,14 +39,14 @@ func refuse(s network.Stream, err error) {
 	r := &refusal{refusedOther, err.Error()}
 	errors.As(err, &r)
 	b, _ := enc.Marshal(refusal{r.Why, clip(r.Text)}) // a number and a string always encode
-	if say(s, noteRefuse, b) != nil {
+	if writeNote(s, noteRefuse, b) != nil {
 		_ = s.Reset()
 		return
 	}
 	_ = s.Close()
 }
 
-// greeting is this peer's Hello to another for a session.
+// greeting returns the Hello that this peer sends to another for a session.
 func (m *Mesh) greeting(id peer.ID, session uint64) Hello {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -55,8 +55,8 @@ func (m *Mesh) greeting(id peer.ID, session uint64) Hello {
 	return h
 }
 
-// judge checks the other side's Hello and sets its Version.
-func (m *Mesh) judge(id peer.ID, h *Hello) error {
+// checkHello checks the other side's Hello and sets its Version.
+func (m *Mesh) checkHello(id peer.ID, h *Hello) error {
 	if h.Peer != id.String() {
 		return violation(fmt.Sprintf("it says that it is peer %q", h.Peer))
 	}
@@ -120,13 +120,13 @@ func (m *Mesh) open(ctx context.Context, id peer.ID) error {
 	if err != nil {
 		return err
 	}
-	if err := m.judge(id, &h); err != nil {
+	if err := m.checkHello(id, &h); err != nil {
 		done = true
 		_ = streams[Task].Reset()
 		refuse(streams[Control], err)
 		return err
 	}
-	if err := say64(streams[Control], noteConfirm, h.Session); err != nil {
+	if err := writeNumber(streams[Control], noteConfirm, h.Session); err != nil {
 		return fmt.Errorf("confirm: %w", err)
 	}
 	if err := m.install(newLink(m, id, h, own.Resume, streams)); err != nil {
@@ -143,10 +143,10 @@ func greet(streams [classes]network.Stream, own *Hello) (Hello, error) {
 	if err != nil {
 		return Hello{}, err
 	}
-	if err := say(streams[Control], noteHello, b); err != nil {
+	if err := writeNote(streams[Control], noteHello, b); err != nil {
 		return Hello{}, fmt.Errorf("say hello: %w", err)
 	}
-	if err := say64(streams[Task], noteSession, session); err != nil {
+	if err := writeNumber(streams[Task], noteSession, session); err != nil {
 		return Hello{}, fmt.Errorf("say hello: %w", err)
 	}
 	kind, body, err := readNote(streams[Control], MaxHello)
@@ -166,8 +166,7 @@ func greet(streams [classes]network.Stream, own *Hello) (Hello, error) {
 	return Hello{}, violation(fmt.Sprintf("it answers a hello with note %d", kind))
 }
 
-// parking names a task stream that waits for its control stream, or the other
-// way round.
+// parking identifies an incoming handshake, so that its control stream and its task stream find each other.
 type parking struct {
 	peer    peer.ID
 	session uint64
@@ -199,7 +198,7 @@ func (m *Mesh) unpark(k parking) {
 	delete(m.parked, k)
 }
 
-// acceptTask takes a task stream to its control stream.
+// acceptTask hands an incoming task stream to the goroutine that handles the control stream of its session.
 func (m *Mesh) acceptTask(s network.Stream) {
 	id := s.Conn().RemotePeer()
 	defer m.limit(s)()
@@ -277,7 +276,7 @@ func (m *Mesh) mayBegin(id peer.ID, c network.Conn) error {
 			refusedBanned, fmt.Sprintf("peer %s refuses links for %s more: %v",
 				m.name, e.banned.Sub(now).Round(time.Second), e.err),
 		}
-	case !e.shake(now):
+	case !e.allowHandshake(now):
 		return &refusal{
 			refusedFull, fmt.Sprintf("peer %s takes at most %d links a second from one peer", m.name, shakeRate),
 		}
@@ -311,7 +310,7 @@ func (m *Mesh) accept(s network.Stream, id peer.ID) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := m.judge(id, &h); err != nil {
+	if err := m.checkHello(id, &h); err != nil {
 		told = true
 		refuse(s, err)
 		return err
@@ -326,7 +325,7 @@ func (m *Mesh) accept(s network.Stream, id peer.ID) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := say(s, noteHello, b); err != nil {
+	if err := writeNote(s, noteHello, b); err != nil {
 		return fmt.Errorf("say hello: %w", err)
 	}
 	kind, body, err = readNote(s, MaxHello)
