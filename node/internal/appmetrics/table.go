@@ -36,11 +36,15 @@ var identifier = regexp.MustCompile(`^[a-zA-Z_]\w*$`)
 
 // Table holds the series. Its zero value is empty and ready.
 type Table struct {
-	mu       sync.Mutex
+	mu sync.Mutex
+	// families has the series by the name of their metric.
 	families map[string]*family
-	count    int
-	refused  int
-	swept    time.Time
+	// count is the number of series, at most maxSeries.
+	count int
+	// refused counts the samples that were malformed or past that limit.
+	refused int
+	// swept is when old series were last removed.
+	swept time.Time
 }
 
 // family is the series of one name. The first of them has set the kind and the help.
@@ -49,6 +53,7 @@ type family struct {
 	series     map[string]series // by their labels
 }
 
+// series is the latest sample of one metric with one set of labels, and the time at which it arrived.
 type series struct {
 	metric prometheus.Metric
 	seen   time.Time
@@ -151,7 +156,7 @@ func metricOf(s *ipc.Sample, help string) (prometheus.Metric, error) {
 	return prometheus.NewConstHistogram(desc, below+s.Counts[len(s.Bounds)], value, buckets)
 }
 
-// sweep forgets the series of processes that have ended.
+// sweep forgets the series that nobody has repeated for lifetime, as those of processes that have ended.
 func (t *Table) sweep(now time.Time) {
 	if now.Sub(t.swept) < lifetime/10 {
 		return
