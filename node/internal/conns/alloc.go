@@ -11,8 +11,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// room is space in which a process writes an object. It has a draft name, because the object itself
-// may already be here, on its way, or being written by another attempt.
+// room is space in the job's shared-memory arena, in which a process writes an object. It is allocated under a
+// temporary ID, draft, because the object itself may already be here, on its way, or being written by another attempt.
 type room struct {
 	draft raygo.ObjectID
 	size  uint64
@@ -34,7 +34,7 @@ func (p *Proc) alloc(b []byte) error {
 			t.Store.Written(last.draft) // results of a task are written one after another
 		}
 		p.part = id
-		if p.held() {
+		if p.hasMemoryLimit() {
 			p.allocLater(id, r)
 		} else if x, ok := t.Store.TryAlloc(r.draft, size); ok {
 			p.allocated(id, r, x, nil)
@@ -45,10 +45,10 @@ func (p *Proc) alloc(b []byte) error {
 	return nil
 }
 
-// held reports whether the process is a worker with a memory limit.
-func (p *Proc) held() bool { return p.self != nil && p.self.HasMemoryLimit() }
+// hasMemoryLimit reports whether the process is a worker with a memory limit.
+func (p *Proc) hasMemoryLimit() bool { return p.self != nil && p.self.HasMemoryLimit() }
 
-// allocLater waits for room. The loop is held.
+// allocLater allocates room in a goroutine, which may wait for memory, and then answers the process. The loop is held.
 func (p *Proc) allocLater(id raygo.ObjectID, r room) {
 	t := p.table
 	ctx, cancel := context.WithCancel(t.Loop.Context())
@@ -56,7 +56,7 @@ func (p *Proc) allocLater(id raygo.ObjectID, r room) {
 	t.Loop.Go(func() {
 		defer cancel()
 		x, err := t.Store.Alloc(ctx, r.draft, r.size)
-		if err == nil && p.held() {
+		if err == nil && p.hasMemoryLimit() {
 			err = t.Store.Back(r.draft) // or it would count as the task's memory
 		}
 		t.Loop.Turn(func() {
@@ -66,6 +66,8 @@ func (p *Proc) allocLater(id raygo.ObjectID, r room) {
 	})
 }
 
+// allocated tells the process where its room is, or why it got none. The room is given back if the process has gone, or
+// already has room for that object. The loop is held.
 func (p *Proc) allocated(id raygo.ObjectID, r room, x objects.Extent, err error) {
 	if _, has := p.allocs[id]; err == nil && (has || p.gone) {
 		p.table.Store.Abort(r.draft)
@@ -83,6 +85,8 @@ func (p *Proc) allocated(id raygo.ObjectID, r room, x objects.Extent, err error)
 	p.Send(func(b []byte) []byte { return ipc.AppendAlloced(b, id, &v) })
 }
 
+// seal turns the room that the process has filled into the immutable object id, and returns its value for the core. It
+// takes the loop.
 func (p *Proc) seal(id raygo.ObjectID, v *ipc.Value) (msg.Value, error) {
 	p.table.Loop.Lock()
 	r, ok := p.allocs[id]

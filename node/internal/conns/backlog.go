@@ -7,7 +7,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// How often the peer looks whether it may read a process again.
+// These are the intervals at which the peer checks whether it may read a process again.
 const (
 	backlogPoll = time.Millisecond
 	haltPoll    = 20 * time.Millisecond
@@ -27,19 +27,19 @@ func (p *Proc) waitForOwner() {
 func (p *Proc) waitForJob() {
 	switch {
 	case !p.halted.Load():
-		p.heedless = 0
-	case p.worker == 0 && p.heedless > 2*ipc.MaxUnread:
+		p.haltedBytes = 0
+	case p.worker == 0 && p.haltedBytes > 2*ipc.MaxUnread:
 		p.table.Logger.Warn("a program keeps making calls past its job's limit: it is blocked until some finish",
 			"proc", p.id, "pid", p.pid)
 		p.pause(haltPoll, p.halted.Load)
-		p.heedless = 0
+		p.haltedBytes = 0
 	}
 }
 
-// pause blocks while wait is true and the process is still connected.
-func (p *Proc) pause(look time.Duration, wait func() bool) {
+// pause blocks while wait is true and the process is still connected. It checks at the given interval.
+func (p *Proc) pause(every time.Duration, wait func() bool) {
 	for wait() && !p.conn.HungUp() {
-		if !beat.Sleep(p.table.Loop.Context(), look) {
+		if !beat.Sleep(p.table.Loop.Context(), every) {
 			return
 		}
 	}

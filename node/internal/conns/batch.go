@@ -19,12 +19,13 @@ type batch struct {
 	resultFrame ipc.Result
 }
 
+// submit returns an empty Submit in the batch's slab. The caller must add it to events.
 func (b *batch) submit() *msg.Submit {
 	b.submits = append(b.submits, msg.Submit{})
 	return &b.submits[len(b.submits)-1] // earlier pointers stay valid when the slab grows
 }
 
-// result gives a result with room for n outcomes.
+// result returns an empty Result with n outcomes in the batch's slab. The caller must add it to events.
 func (b *batch) result(n int) *msg.Result {
 	at := len(b.outcomes)
 	for range n {
@@ -60,6 +61,7 @@ func (b *batch) joined() []msg.Event {
 	return out
 }
 
+// alike reports whether two events can be joined into one.
 func alike(a, b msg.Event) bool {
 	switch a := a.(type) {
 	case *msg.Submit:

@@ -15,7 +15,7 @@ func (p *Proc) decodeForget(b []byte) error {
 	return err
 }
 
-// forgetClass frees one of the process's own numbers, if that is in use.
+// forgetClass frees one of the process's own class numbers, if that is in use, and releases the job's class.
 func (p *Proc) forgetClass(local uint32) {
 	id, defined := p.classes[local]
 	if !defined {
@@ -29,7 +29,7 @@ func (p *Proc) forgetClass(local uint32) {
 	p.table.Loop.Turn(func() { p.job.ReleaseClasses(id) })
 }
 
-// releaseClasses follows the end of the connection.
+// releaseClasses releases all classes that the process has defined, once its connection has ended.
 func (p *Proc) releaseClasses() {
 	if ids := slices.Sorted(maps.Values(p.classes)); len(ids) > 0 {
 		p.table.Loop.Turn(func() { p.job.ReleaseClasses(ids...) })

@@ -73,6 +73,7 @@ func (p *Proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 	return nil, nil // of a later minor version
 }
 
+// decodeSubmit decodes a call. It returns no event if this peer takes the call over: see beyondJob.
 func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 	s := &p.batch.submitFrame
 	if err := s.Parse(b); err != nil {
@@ -82,7 +83,7 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 		s.Parent = p.parent
 	}
 	if p.halted.Load() {
-		p.heedless += len(b)
+		p.haltedBytes += len(b)
 	}
 	cl, ok := p.classes[s.Class]
 	if !ok {
@@ -163,6 +164,7 @@ func (p *Proc) decodeYield(b []byte) (msg.Event, error) {
 	return &msg.Yield{Worker: p.worker, Task: y.Task, Award: y.Award, Outcome: out}, err
 }
 
+// outcome converts one result of a worker's task for the core.
 func (p *Proc) outcome(task raygo.TaskID, o *ipc.Outcome) (msg.Outcome, error) {
 	if o.Value.Kind == ipc.ValueFailed {
 		o.Value.Bytes = p.self.Explain(o.Value.Code, o.Value.Bytes)
@@ -200,6 +202,8 @@ func (p *Proc) take(id raygo.ObjectID, v *ipc.Value) (msg.Value, error) {
 	return msg.Value{}, p.bad("object %s: a value of kind %d where one is given", id, v.Kind)
 }
 
+// decodeIDs handles the frames that are a list of object IDs. Changes of reference counts become events. Unpins and
+// abandoned allocations concern only the store, and are carried out here.
 func (p *Proc) decodeIDs(t ipc.Type, b []byte) (msg.Event, error) {
 	ids, err := ipc.ParseIDs(b)
 	if err != nil {
@@ -235,6 +239,7 @@ func (p *Proc) decodeIDs(t ipc.Type, b []byte) (msg.Event, error) {
 	return nil, nil
 }
 
+// decodeMark decodes a worker's notice that a task has started, has blocked or goes on.
 func (p *Proc) decodeMark(t ipc.Type, b []byte) (msg.Event, error) {
 	m, err := ipc.ParseMark(b)
 	if err != nil || p.worker == 0 {
@@ -255,6 +260,7 @@ func (p *Proc) decodeMark(t ipc.Type, b []byte) (msg.Event, error) {
 	}
 }
 
+// decodeReturned decodes the list of tasks that a worker gives back without having begun them.
 func (p *Proc) decodeReturned(b []byte) (msg.Event, error) {
 	ms, err := ipc.ParseReturned(b)
 	ev := &msg.Returned{Worker: p.worker}
@@ -276,6 +282,7 @@ func (p *Proc) decodeStream(t ipc.Type, b []byte) (msg.Event, error) {
 	}
 }
 
+// defineClass records a class under the number that the process has chosen, replacing any class with that number.
 func (p *Proc) defineClass(b []byte) error {
 	var def ipc.Class
 	local, err := ipc.ParseNumbered(b, &def)
@@ -310,7 +317,7 @@ func (p *Proc) defineClass(b []byte) error {
 	return nil
 }
 
-// note decodes what a worker says of its task.
+// note records what a worker reports about its task, such as a span, in the history and for tracing.
 func (p *Proc) note(b []byte) error {
 	var note ipc.Note
 	if err := ipc.Unmarshal(b, &note); err != nil {
@@ -351,8 +358,8 @@ func (p *Proc) contextOver(b []byte) (msg.Event, error) {
 	return ev, nil
 }
 
-// decodeContinue ties a driver to its earlier attachments. A submitted script has none: it starts anew when
-// its peer is lost, and what it held must not wait for it.
+// decodeContinue tells the core that a driver continues an earlier connection to its job. That is ignored for a
+// submitted script: it starts anew when its peer is lost, and what it held must not wait for it.
 func (p *Proc) decodeContinue(b []byte) (msg.Event, error) {
 	var c ipc.Continue
 	if err := ipc.Unmarshal(b, &c); err != nil || p.worker != 0 || p.job.Script != nil {
@@ -362,10 +369,11 @@ func (p *Proc) decodeContinue(b []byte) (msg.Event, error) {
 	return &msg.Borrow{Proc: p.id, Resumes: new(msg.Resumption(c))}, nil
 }
 
-// mayGive reports whether the process may use an ID for a call or a put.
+// mayGive reports whether the process may use an ID for a call or a put. It may use IDs made from its own process ID,
+// and any while it resends what earlier connections had sent.
 func (p *Proc) mayGive(id raygo.TaskID) bool { return p.id.Gave(id) || p.resends }
 
-// farewell handles a driver's Goodbye.
+// farewell keeps a driver's Goodbye, which says how its job ends once the connection closes.
 func (p *Proc) farewell(b []byte) error {
 	var g ipc.Goodbye
 	if err := ipc.Unmarshal(b, &g); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// groupBeyondJob is beyondJob for a request about a placement group.
+// groupBeyondJob does for a request about a placement group what beyondJob does for actors.
 func (p *Proc) groupBeyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 	var group raygo.TaskID
 	if len(s.Args.List) == 1 {
@@ -29,7 +29,8 @@ func (p *Proc) groupBeyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 	return false
 }
 
-// findGroup answers unless the job itself has the group.
+// findGroup looks up a placement group by ID, or by name if group is zero. It answers the call and reports true, unless
+// the group belongs to the process's own job.
 func (p *Proc) findGroup(ctx context.Context, task raygo.TaskID, o *raygo.Options, group raygo.TaskID) (answered bool) {
 	t := p.table
 	var found *msg.NameHolder

@@ -51,7 +51,7 @@ func closedToWorkers(c *ipc.Conn) error {
 // end.
 func (t *Table) Serve(c *ipc.Conn) { t.NewProc(c).serveDriver() }
 
-// serveDriver serves any process but a worker.
+// serveDriver serves any process but a worker, from the handshake to the end of its connection.
 func (p *Proc) serveDriver() {
 	t := p.table
 	defer func() { _ = p.conn.Close() }()
@@ -188,7 +188,7 @@ func (p *Proc) register() {
 	t.procs[p.id] = p
 }
 
-// barred says why no process may enter now. The loop is held.
+// barred returns why no process may attach now, or nil. j is nil for a command. The loop is held.
 func (p *Proc) barred(j *jobs.Job) *raygo.Failure {
 	if p.table.Loop.Stopped() || p.table.Loop.Draining() && j != nil {
 		return raygo.Fail(raygo.CodePeerDied, "the peer is stopping")
@@ -230,8 +230,8 @@ func (p *Proc) welcome() error {
 	return err
 }
 
-// forProgram puts a failure in the words of a process's SDK. One that does not know the answer "not
-// known yet" tries again after it has lost its peer.
+// forProgram replaces CodeNotKnownYet by CodePeerDied for an SDK that does not know that code. Such an SDK tries again
+// when it has lost its peer, which has the same effect.
 func (p *Proc) forProgram(f *raygo.Failure) *raygo.Failure {
 	if f.Code == raygo.CodeNotKnownYet && !p.hello.Waits {
 		return raygo.Fail(raygo.CodePeerDied, "%s", f.Message)

@@ -16,8 +16,8 @@ import (
 // maxAnswer keeps a list of names within a frame.
 const maxAnswer = 8 << 20
 
-// beyondJob looks at a Submit of a class that is not plain. It reports whether it has taken it over. Otherwise
-// the Submit, which it may have changed, goes to the job's owner.
+// beyondJob handles a Submit about an actor or a placement group if it concerns other jobs. It reports whether it has
+// taken the call over. Otherwise the Submit, which it may have changed, goes to the job's owner.
 func (p *Proc) beyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 	var actor raygo.TaskID
 	if nested := s.Args.Nested; len(nested) > 0 && nested[0].Index() == raygo.HandleIndex {
@@ -58,7 +58,8 @@ func (p *Proc) nameIn(o *raygo.Options) msg.Key {
 	return k
 }
 
-// claim gets the name for a new actor or placement group, or answers in its owner's place.
+// claim reserves the name of a new actor or placement group across jobs. If that succeeds it reports false, and the
+// call goes on to the job's owner. Otherwise it answers the call itself, with an error or the existing actor.
 func (p *Proc) claim(ctx context.Context, task raygo.TaskID, o *raygo.Options) (answered bool) {
 	t := p.table
 	k := p.nameIn(o)
@@ -92,7 +93,8 @@ func (p *Proc) claimSettled(answer raygo.ObjectID) {
 	}
 }
 
-// find answers unless the job itself has the actor. Its owner can tell whether that still lives.
+// find looks up an actor by name and answers the call. If the actor belongs to the process's own job it reports false
+// instead, because the job's owner can tell whether the actor still lives.
 func (p *Proc) find(ctx context.Context, task raygo.TaskID, o *raygo.Options) (answered bool) {
 	t, r := p.table, o.Request
 	switch found, err := t.Names.Find(ctx, p.job, p.nameIn(o)); {
@@ -109,6 +111,7 @@ func (p *Proc) find(ctx context.Context, task raygo.TaskID, o *raygo.Options) (a
 	return true
 }
 
+// list answers a request for the names of actors.
 func (p *Proc) list(ctx context.Context, task raygo.TaskID, o *raygo.Options) (answered bool) {
 	p.answerCall(task, o, p.listNames(ctx))
 	return true
@@ -143,6 +146,7 @@ func (p *Proc) answerKeys(ctx context.Context, question uint32, r *ipc.KeyReques
 	}
 }
 
+// kill kills or restarts an actor of another job, as op says, and returns the result of the request.
 func (p *Proc) kill(actor raygo.TaskID, op raygo.Op) msg.Value {
 	t := p.table
 	p.stepEarlier()
@@ -156,7 +160,7 @@ func rawValue(b []byte) msg.Value {
 	return msg.Value{Kind: msg.Inline, Format: raygo.FormatRaw, Bytes: b, Size: uint64(len(b))}
 }
 
-// answerWith answers with an ipc.FoundActor.
+// answerWith answers a call with an actor that was found by its name, encoded as an ipc.FoundActor.
 func (p *Proc) answerWith(task raygo.TaskID, o *raygo.Options, a *msg.NameHolder) {
 	if a.Unordered {
 		p.table.Loop.Turn(func() { p.proxies.noteUnordered(a.ID) })
@@ -176,7 +180,8 @@ func (p *Proc) answerCall(task raygo.TaskID, o *raygo.Options, v msg.Value, nest
 	})
 }
 
-// stepEarlier steps what the process has sent before the Submit that is being decoded, and keeps that one.
+// stepEarlier gives the core the events that the process has sent before the Submit that is being decoded. That
+// Submit's frame stays valid.
 func (p *Proc) stepEarlier() {
 	current := p.batch.submitFrame
 	p.batch.submitFrame = ipc.Submit{}

@@ -88,11 +88,13 @@ func (p *Proc) brought(e *msg.Notify, x objects.Extent) {
 	p.ready(e.Object, ValueOf(&e.Value))
 }
 
+// ready sends the process the value of an object, or its description. The loop is held.
 func (p *Proc) ready(id raygo.ObjectID, v ipc.Value) {
 	p.Send(func(b []byte) []byte { return ipc.AppendReady(b, id, &v) })
 }
 
-// miss keeps a notice for later. A process that misses too many is cut off.
+// miss queues a notice for a process that is too far behind in reading. A process with maxMissed of them is
+// disconnected. The loop is held.
 func (p *Proc) miss(e *msg.Notify) {
 	switch {
 	case p.deaf:

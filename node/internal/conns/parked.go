@@ -15,20 +15,25 @@ import (
 // maxParked bounds the parked calls of a process. With more, it is not read until the next one is answered.
 const maxParked = 256
 
+// parkedCall is a call whose lookup runs in a goroutine.
 type parkedCall struct {
 	ctx    context.Context // It ends with the call.
 	cancel context.CancelFunc
-	done   chan struct{}
+	// done is closed when that goroutine has ended.
+	done chan struct{}
 
-	// The loop guards these.
+	// stepped says that the call has been answered or given to the core. The loop guards it.
 	stepped bool
-	want    *msg.Want // of its result, which the job does not know before that
+	// want is the process's request for the call's result, or nil. It is kept back until stepped, because the job does
+	// not know the call before that. The loop guards it.
+	want *msg.Want
 }
 
 // A lookup asks about a name for a call. Unless it has answered the call, that goes on to the job's owner.
 type lookup func(ctx context.Context, task raygo.TaskID, o *raygo.Options) (answered bool)
 
-// park runs a lookup, and reports whether the reader is done with its Submit.
+// park runs a lookup in a goroutine, and reports true. If calls must stay in order, or too many are parked, it runs the
+// lookup at once and reports whether that has answered the call. On false the caller submits the call.
 func (p *Proc) park(s *ipc.Submit, o *raygo.Options, look lookup) bool {
 	loop := p.table.Loop
 	p.stepEarlier()
@@ -87,6 +92,8 @@ func (p *Proc) besideParked(ev msg.Event) msg.Event {
 	return ev
 }
 
+// parkWant keeps a Want back until its call has been stepped. It reports false if that has happened, or if another Want
+// is kept already.
 func (p *Proc) parkWant(c *parkedCall, want *msg.Want) bool {
 	p.table.Loop.Lock()
 	defer p.table.Loop.Unlock()
@@ -103,6 +110,7 @@ func (p *Proc) unparkAll() {
 	}
 }
 
+// unpark cancels the lookup of a parked call, if there is one, and waits for it to end.
 func (p *Proc) unpark(task raygo.TaskID) {
 	if c := p.parked[task]; c != nil {
 		c.cancel()

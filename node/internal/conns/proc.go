@@ -26,59 +26,89 @@ const (
 
 // Proc is an attached process: a driver, a worker, or a command.
 type Proc struct {
-	table   *Table
-	id      raygo.ProcID
-	conn    *ipc.Conn
-	pid     int
-	job     *jobs.Job
-	worker  msg.WorkerID
-	self    Worker // nil unless it is one
+	table *Table
+	id    raygo.ProcID
+	conn  *ipc.Conn
+	pid   int
+	job   *jobs.Job
+	// worker is the core's ID of the worker, or 0 if the process is no worker.
+	worker msg.WorkerID
+	// self is the worker's side in package workers, or nil if the process is no worker.
+	self    Worker
 	hello   ipc.Hello
 	version uint16 // of the protocol, as agreed
 
-	classes  map[uint32]msg.ClassID // by the process's own numbers; only the reader uses it
-	keeps    map[uint32]bool        // classes whose results the job keeps, for a script that starts again
-	requests map[uint32]bool        // classes whose calls the owner answers itself
-	defined  int                    // classes so far, also under one number; the reader's
-	batch    batch                  // likewise
+	// classes maps the numbers that the process has chosen for its classes to the peer's. Only the goroutine that reads
+	// the connection, the reader, uses it and the other maps by class number.
+	classes map[uint32]msg.ClassID
+	// keeps has the classes whose results the job keeps, for a script that may start again.
+	keeps map[uint32]bool
+	// requests has the classes whose calls run no task: the job's owner answers them itself.
+	requests map[uint32]bool
+	// defined counts the classes that the process has defined, including those that replaced another.
+	defined int
+	// batch has the decoded events that the core has not got yet. Only the reader uses it.
+	batch batch
 
-	actorClasses map[uint32]*raygo.Options // of the classes that are not plain; the reader's
+	// actorClasses has the options of the classes about actors or placement groups, whose calls may concern other jobs.
+	actorClasses map[uint32]*raygo.Options
 	proxies      proxies
-	guest        *guest // nil unless it is one
-	copies       bool   // it is a proxy, as a worker or as a guest
+	// guest is set if the process is another job's proxy that calls an actor of this job.
+	guest *guest
+	// copies says that the process is one end of a proxy, which copies objects between jobs. It may put objects under
+	// IDs that are not its own, and is told of the refs inside values.
+	copies bool
 
-	// These are set if it came by the socket of a submitted program: see script.go.
+	// script is set if the process came by the socket of a submitted program (script.go), and socket is then the path
+	// of that socket.
 	script *Script
 	socket string
-	parent raygo.TaskID // of its calls, if it has joined the script's job
-	probe  *probe.Worker
+	// parent is the script's task, which is the parent of the process's calls. It is zero unless the process has joined
+	// the script's job.
+	parent raygo.TaskID
+	// probe asks such a process for its stacks, or is nil.
+	probe *probe.Worker
 
-	undrained bool // its batch has a result, and its output was not read since; the reader's
-	unshown   int  // lines of output that it missed and was not told of; the loop guards it
+	// undrained says that the batch has a result, and the worker's output was not read since. Only the reader uses it.
+	undrained bool
+	// unshown counts the lines of output that were dropped, and that the process was not told of. The loop guards it.
+	unshown int
 
-	halted   atomic.Bool // it was told to make no calls
-	heedless int         // bytes of calls made while halted; only the reader uses it
+	// halted says that the process was told to stop making calls, because its job is at its limit.
+	halted atomic.Bool
+	// haltedBytes counts the bytes of the calls that it has made nevertheless. Only the reader uses it.
+	haltedBytes int
 
 	asking  atomic.Int32  // questions under way
 	listing chan struct{} // semaphore: one long answer at a time
 	hungUp  atomic.Bool   // the connection has ended
 
 	goodbye *ipc.Goodbye // its Goodbye, or nil; only the reader uses it
-	resends bool         // it sends what earlier attachments had sent; likewise
+	// resends says that the driver sends again what its earlier connections had sent. Only the reader uses it.
+	resends bool
 
-	parked map[raygo.TaskID]*parkedCall // likewise
+	// parked has the calls that wait for a lookup of a name, and some that have ended. Only the reader uses it.
+	parked map[raygo.TaskID]*parkedCall
 
 	// The loop guards the rest.
-	outbox  loop.Outbox
-	pins    map[raygo.ObjectID]int
-	allocs  map[raygo.ObjectID]room               // given, not sealed yet
-	part    raygo.ObjectID                        // the object of its last alloc
+	outbox loop.Outbox
+	// pins counts, for each stored object, the pins that the process holds. A pinned object stays in place in the
+	// arena.
+	pins map[raygo.ObjectID]int
+	// allocs has the room that the process was given and has not sealed yet, by object.
+	allocs map[raygo.ObjectID]room
+	// part is the object for which the process last asked for room.
+	part    raygo.ObjectID
 	waiting map[raygo.ObjectID]context.CancelFunc // requests for room that wait, by draft
 	missed  []missed                              // notices and answers that wait until it reads
-	claims  map[raygo.ObjectID]func()             // ends the reservation of a name, by the answer that is awaited
-	leaving detached.Progress                     // its wait for the safety of a detached job
-	deaf    bool                                  // it missed too many and is being cut off
-	gone    bool
+	// claims has a function that ends the reservation of a name, under the result of the call that has reserved it.
+	claims map[raygo.ObjectID]func()
+	// leaving is the progress of a driver's wait until its detached job can go on without it.
+	leaving detached.Progress
+	// deaf says that the process has missed too many notices, and is being disconnected.
+	deaf bool
+	// gone says that the connection has ended, and the process has left the table.
+	gone bool
 }
 
 // missed is a notice, or an answer to a Want, that its process was too slow for.
@@ -137,7 +167,7 @@ func (p *Proc) Send(fn func([]byte) []byte) {
 	p.table.Loop.FlushConn(&p.outbox)
 }
 
-// Signal sends a frame without a payload.
+// Signal sends a frame without a payload. The loop is held.
 func (p *Proc) Signal(t ipc.Type) {
 	p.Send(func(b []byte) []byte { return ipc.End(ipc.Begin(b, t)) })
 }
@@ -182,7 +212,7 @@ func (p *Proc) read() error {
 		p.waitForJob()
 		// A process that has died has no backlog, and is read to its end.
 		turns++
-		if turns%unreadCheckEvery == 0 && p.conn.Backlog() > unreadMost && !p.reads(unreadMost) {
+		if turns%unreadCheckEvery == 0 && p.conn.Backlog() > unreadMost && !p.awaitReader(unreadMost) {
 			return ipc.ErrClosed
 		}
 	}
@@ -207,7 +237,8 @@ func (p *Proc) drainOutput(coming int) {
 	p.self.DrainOutput(len(p.batch.results) + coming)
 }
 
-// Serve reads to the end and says why it ended if that was the process's fault.
+// Serve reads the connection to its end, and then releases what the process held. A process that broke the protocol is
+// told why it is disconnected.
 func (p *Proc) Serve() {
 	err := p.read()
 	if !errors.Is(err, io.EOF) && errors.Is(err, ipc.ErrFrame) {
@@ -249,6 +280,7 @@ func (p *Proc) forget() {
 	p.allocs, p.pins = nil, nil
 }
 
+// bad returns the error for a frame that breaks the protocol, which ends the connection.
 func (p *Proc) bad(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ipc.ErrFrame, fmt.Sprintf(format, args...))
 }

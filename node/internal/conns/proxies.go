@@ -17,10 +17,15 @@ const maxProxies = 256
 // proxies are the actors through which a process calls those of other jobs: see package gateway. Only the
 // process's reader uses them.
 type proxies struct {
-	of        map[raygo.TaskID]*proxy // by the actor that each stands for
-	unordered map[raygo.TaskID]bool   // actors of which a lookup has said so; the loop guards this one
-	made      uint32
-	calls     uint64
+	// of has each proxy under the ID of the actor that it stands for.
+	of map[raygo.TaskID]*proxy
+	// unordered has the actors whose calls need not run in order, as lookups have reported. Unlike the other fields, it
+	// is guarded by the loop.
+	unordered map[raygo.TaskID]bool
+	// made counts the proxies that were made, and gives each its ID.
+	made uint32
+	// calls counts the calls through proxies. It is the clock by which the least recently used one is found.
+	calls uint64
 }
 
 type proxy struct {
@@ -28,6 +33,7 @@ type proxy struct {
 	used uint64 // proxies.calls at its last call
 }
 
+// noteUnordered remembers that an actor's calls need not run in order. A full set is emptied first.
 func (x *proxies) noteUnordered(actor raygo.TaskID) {
 	if x.unordered == nil || len(x.unordered) >= maxProxies {
 		x.unordered = map[raygo.TaskID]bool{}
@@ -35,7 +41,8 @@ func (x *proxies) noteUnordered(actor raygo.TaskID) {
 	x.unordered[actor] = true
 }
 
-// proxyOf returns the process's proxy for an actor. The first call makes it, as if the process had.
+// proxyOf returns the ID of the process's proxy for an actor. On the first call it submits the proxy's creation in the
+// process's name.
 func (p *Proc) proxyOf(actor raygo.TaskID) raygo.TaskID {
 	x := &p.proxies
 	x.calls++
@@ -62,7 +69,7 @@ func (p *Proc) proxyOf(actor raygo.TaskID) raygo.TaskID {
 	return id
 }
 
-// evict forgets the proxy that was used longest ago. It ends after its last call.
+// evict forgets the proxy that was used longest ago, and returns its ID for the caller to release.
 func (x *proxies) evict() raygo.TaskID {
 	var actor raygo.TaskID
 	oldest := &proxy{used: math.MaxUint64}
@@ -78,7 +85,8 @@ func (x *proxies) evict() raygo.TaskID {
 // MarkProxy says that the process is the worker of a proxy. Call it before the process is served.
 func (p *Proc) MarkProxy() { p.copies = true }
 
-// tellNested precedes a Ready. A proxy reads no values, so it has to be told of the refs in them.
+// tellNested tells a proxy which refs a value contains, before the value is sent. A proxy does not decode values, so it
+// cannot find them itself.
 func (p *Proc) tellNested(e *msg.Notify) {
 	if p.copies && len(e.Nested) > 0 {
 		p.Send(func(b []byte) []byte { return ipc.AppendIDs(b, ipc.TypeNested, e.Nested) })
@@ -96,13 +104,13 @@ func (p *Proc) counted(ids []raygo.ObjectID) []raygo.ObjectID {
 	return ids
 }
 
-// guest is a proxy's attachment to the job of its actor.
+// guest describes a connection by which a proxy has attached to the job of the actor that it stands for.
 type guest struct {
 	job   raygo.JobID
 	users []string // of the job that calls: its present one, and any former one
 }
 
-// GuestOf lets the jobs of a user reach the actors of the same user's other jobs.
+// GuestOf returns the function by which a proxy connects to its actor's job. That job must belong to one of users.
 func (t *Table) GuestOf(users ...string) gateway.Dial {
 	return func(job raygo.JobID) *ipc.Conn {
 		ours, theirs := ipc.Pipe(0)

@@ -72,22 +72,22 @@ func (p *Proc) query(b []byte) error {
 
 // answer sends a part of an answer once the earlier ones have been read.
 func (p *Proc) answer(id uint32, a *ipc.Answer) {
-	if !p.reads(answerRoom) {
+	if !p.awaitReader(answerRoom) {
 		return
 	}
 	_ = p.conn.Send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeAnswer, id, a) })
 }
 
-// reads waits until the unread bytes are within the given limit. It disconnects a process that
-// takes too long.
-func (p *Proc) reads(but int) bool {
-	if p.conn.Room(but, readWait) {
+// awaitReader waits until at most limit bytes are unread. It disconnects a process that takes longer than readWait, and
+// reports false.
+func (p *Proc) awaitReader(limit int) bool {
+	if p.conn.Room(limit, readWait) {
 		return true
 	}
 	if !p.hungUp.Swap(true) {
 		p.table.cutOff.Inc()
 		p.hangUp(raygo.Fail(raygo.CodeRefused,
-			"this program does not read: more than %d bytes have waited for it for %s", but, readWait))
+			"this program does not read: more than %d bytes have waited for it for %s", limit, readWait))
 	}
 	return false
 }

@@ -39,7 +39,8 @@ func (t *Table) AcceptScript(c *net.UnixConn, s *Script) {
 	p.probe.Close()
 }
 
-// admitForScript is admit for a process of a script.
+// admitForScript checks a process that came by a script's socket, and welcomes it. A driver with the code of the
+// script's job joins that job.
 func (p *Proc) admitForScript() (err error) {
 	h, own := &p.hello, p.script.Job
 	var j *jobs.Job
@@ -66,6 +67,7 @@ func (p *Proc) admitForScript() (err error) {
 	return err
 }
 
+// joinScriptsJob attaches the process to the script's job as a driver.
 func (p *Proc) joinScriptsJob() (err error) {
 	s := p.script
 	p.parent, p.hello.Attach = s.Task, s.Job.ID.String()

@@ -11,6 +11,11 @@
 //	script.go             the processes of a submitted program
 //	backlog.go            when a process is not read
 //
+// A class is a remote function together with its options, which a process defines once and then names by a
+// number. A job's owner is the peer that schedules it. A script is the program of a submitted job, and a proxy
+// is a local stand-in for an actor of another job (package gateway). "The loop is held" means that the caller
+// holds the peer's one mutex (package loop).
+//
 // A program that does not read fills only its own bounded buffer. Further notices are kept as small
 // marks and sent when it reads again, so nobody else waits. A job with too many unfinished calls is
 // told to stop. A driver that ignores this is not read. A worker always is, because its results free room.
@@ -71,8 +76,10 @@ type Table struct {
 	cutOff prometheus.Counter
 
 	// The loop guards the rest.
-	procs    map[raygo.ProcID]*Proc
-	late     map[*Proc]struct{} // those for which something waits until they read
+	procs map[raygo.ProcID]*Proc
+	// late has the processes for which notices or a count of dropped lines wait until they read again.
+	late map[*Proc]struct{}
+	// nextProc is the lower half of the latest process ID.
 	nextProc uint32
 }
 
