@@ -33,13 +33,14 @@ type Dir struct {
 	scratch  string
 	tempLock *os.File // held if scratch is temporary
 
-	unspare func() // see lockdir.Spare; nil unless scratch is in a temporary directory
+	// unspare ends the lock that keeps cleaners of /tmp away from scratch (lockdir.Spare). It is nil if there is none.
+	unspare func()
 
 	removeSocketDir func() error // nil unless OwnSocket was called
 }
 
-// Open takes a data directory, and furnishes it. Without a path that is the default one, or a
-// temporary one if it is private.
+// Open locks a data directory, and makes its subdirectories. Without a path that is the default one, or a temporary one
+// if it is private.
 func Open(path string, private bool) (*Dir, error) {
 	d := &Dir{Private: private, named: path != ""}
 	if err := d.take(path); err != nil {

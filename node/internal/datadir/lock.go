@@ -40,7 +40,9 @@ var errOtherHost = errors.New("on host")
 
 // site is a host's view of the file system that has a data directory.
 type site struct {
-	host    string
+	// host is this machine's name.
+	host string
+	// network says that the file system is a network one, whose locks may not reach other hosts.
 	network bool
 	flock   func(fd, how int) error
 }
@@ -175,6 +177,7 @@ func holderOf(f *os.File) (pid int, fresh bool) {
 	return pid, pid > 0 && err == nil && time.Since(info.ModTime()) < freshFor
 }
 
+// inUse returns the error for a data directory that another process has, naming that process and its host.
 func (s site) inUse(dir string, f *os.File) error {
 	const advice = "stop that one, or choose another with --data-dir"
 	pid, _ := holderOf(f)

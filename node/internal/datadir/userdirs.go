@@ -21,11 +21,14 @@ import (
 // userDirs are the directories where this user's peers and commands keep secrets by default. Every
 // peer hides all of them from its tasks, so a new one belongs in prepare.
 type userDirs struct {
+	// warn limits the warning about the directory of private peers to one.
 	warn sync.Once
 	tmp  string // takes the place of $TMPDIR, if set
 
-	mu      sync.Mutex
-	private *lockdir.Shared // held, because removing it would also remove the mounts that hide it
+	mu sync.Mutex
+	// private is the parent of private peers' directories. It is held against removal, which would also remove the
+	// mounts that hide it.
+	private *lockdir.Shared
 }
 
 // Default is the default data directory. Hosts that share it have one each: see OfHost.
@@ -125,6 +128,7 @@ func socketIn(dir string) (path string, remove func() error, err error) {
 	return short, remove, nil
 }
 
+// tempDirIn is like TempDir, but uses tmp in place of $TMPDIR unless it is empty.
 func tempDirIn(tmp string) (path string, remove func() error, err error) {
 	u := &userDirs{tmp: tmp}
 	dir, lock, err := u.makePrivate()
