@@ -73,8 +73,8 @@ func (k *Keeper) Show(peer string, q *wire.ShowAsk) (*wire.ShowAnswer, error) {
 	return a, err
 }
 
-// knowledgeOf says what this peer knows of a job that it does not own. The error says that the job is over.
-// The loop is held.
+// knowledgeOf says what this peer knows of a job that it does not own. An error says that the job is over. The loop is
+// held.
 func (k *Keeper) knowledgeOf(id raygo.JobID, asker member.Caller) (*wire.ShowAnswer, error) {
 	a := &wire.ShowAnswer{Heard: k.Jobs.Get(id) != nil}
 	logs := k.Loop.Core().Logs()
@@ -104,6 +104,7 @@ func waitingFor(peer string, missing []string) string {
 		somePeers(missing), peer)
 }
 
+// somePeers names up to maxNamed peers for a message.
 func somePeers(ids []string) string {
 	switch {
 	case len(ids) == 1:
@@ -123,7 +124,8 @@ func jobOver(r *ipc.JobRow, asker member.Caller) *raygo.Failure {
 	return raygo.Fail(raygo.CodeJobEnded, "job %s is over, %s", r.JobID, how)
 }
 
-// lastSeen is the answer about a job that left a peer, if it turns out to be at no other.
+// lastSeen returns the answer about a job whose last row here says that it may go on elsewhere. That answer counts only
+// if no other peer has the job.
 func lastSeen(r *ipc.JobRow, asker member.Caller) *raygo.Failure {
 	if r.State != ipc.JobUnknown {
 		return jobOver(r, asker)
@@ -176,8 +178,8 @@ func (k *Keeper) HostOfActors(id raygo.JobID) (*jobs.Job, error) {
 	}
 }
 
-// jobHere returns a job once it is known here. While its state is not known, it asks again
-// until the given time.
+// jobHere returns a job once it is open at this peer, and asks its owner to open it here. While the job's state is not
+// known, it asks again until the given time.
 func (k *Keeper) jobHere(ctx context.Context, q *wire.ShowAsk, until time.Time) (*jobs.Job, error) {
 	id := q.Job
 	ctx, cancel := context.WithTimeout(ctx, attachWait)
@@ -234,7 +236,7 @@ type search struct {
 	last error
 }
 
-// add takes the answer of a peer.
+// add records the answer of a peer. over is that peer's statement that the job has ended, or nil.
 func (s *search) add(peer string, a *wire.ShowAnswer, over error) {
 	s.missing[peer] = false
 	s.heard, s.why = s.heard || a.Heard, cmp.Or(s.why, a.Why)
@@ -256,7 +258,7 @@ func (s *search) expect(peers ...string) {
 	}
 }
 
-// verdict is the answer if no peer has shown the job.
+// verdict returns the error for the program, given that no peer has shown the job.
 func (s *search) verdict() error {
 	maps.DeleteFunc(s.missing, func(_ string, missing bool) bool { return !missing })
 	switch {
@@ -274,7 +276,8 @@ func (s *search) verdict() error {
 		"there is no job %s on this peer or on others that it knows of; see 'raygo list jobs'", s.id)
 }
 
-// seekJob asks the owner of a job to make it known here. It returns nil if the owner will.
+// seekJob looks for the owner of a job, the likeliest peers first, and asks it to open the job here. It returns nil if
+// the owner will. known is the job if it is open here already, or nil.
 func (k *Keeper) seekJob(ctx context.Context, q *wire.ShowAsk, known *jobs.Job) error {
 	id := q.Job
 	s := &search{id: id, missing: map[string]bool{}}
@@ -329,7 +332,7 @@ func (k *Keeper) jobShown(ctx context.Context, id raygo.JobID) (*jobs.Job, error
 	}
 }
 
-// registryDiff compares what two programs register; "" when the same.
+// registryDiff lists how the functions that a program registers differ from the job's, or returns "".
 func registryDiff(want, have map[string]string) string {
 	var d []string
 	for _, name := range slices.Sorted(maps.Keys(want)) {

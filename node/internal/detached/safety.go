@@ -80,7 +80,7 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 	return &ipc.Safety{Text: text}, nil
 }
 
-// safety asks a job's owner what is missing of what a process brought into the job.
+// safety asks a job's owner which parts of what a process brought into the job still lack their copies.
 func (k *Keeper) safety(ctx context.Context, j *jobs.Job, proc raygo.ProcID) *wire.SafeAnswer {
 	owner := j.Owner()
 	if owner == "" {
@@ -93,7 +93,7 @@ func (k *Keeper) safety(ctx context.Context, j *jobs.Job, proc raygo.ProcID) *wi
 	return a
 }
 
-// AnswerSafe is safety for a driver at another peer.
+// AnswerSafe tells a driver at another peer what its job still lacks before that driver may leave.
 func (k *Keeper) AnswerSafe(ctx context.Context, peer string, q *wire.SafeAsk) (*wire.SafeAnswer, error) {
 	j := k.usable(q.Job)
 	if j == nil {
@@ -105,7 +105,7 @@ func (k *Keeper) AnswerSafe(ctx context.Context, peer string, q *wire.SafeAsk) (
 	return k.safetyHere(ctx, j, q.Proc), nil
 }
 
-// safetyHere is safety at the owner. With process 0 it is about the whole job.
+// safetyHere computes at the job's owner what the job still lacks. With process 0 it is about the whole job.
 func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID) *wire.SafeAnswer {
 	k.Loop.Lock()
 	u, owns := k.Loop.Core().Unsaved(j.ID, proc)
@@ -145,7 +145,7 @@ func (k *Keeper) isDraining() bool {
 	return k.Loop.Draining()
 }
 
-// withProgram counts the peers that have a job's program, or could never run it.
+// withProgram counts, up to two, the peers that have a job's program or could never run it.
 func (k *Keeper) withProgram(ctx context.Context, j *jobs.Job, peers []string) (count int) {
 	if k.Simulated {
 		return len(peers)

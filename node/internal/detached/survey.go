@@ -21,6 +21,7 @@ func (k *Keeper) Unknown(id raygo.JobID) *wire.ShowAnswer {
 	return &wire.ShowAnswer{Absent: k.someAbsent()}
 }
 
+// someAbsent lists up to maxNamed remembered peers without a link, any of which may have a job.
 func (k *Keeper) someAbsent() []string {
 	absent := k.Mesh.Absent()
 	return absent[:min(len(absent), maxNamed)]
