@@ -65,6 +65,7 @@ func (p *proxy) refsOf(c *call) (refs []raygo.ObjectID) {
 	return refs
 }
 
+// submit sends a call to the host, after its class if the host does not know that yet.
 func (p *proxy) submit(c *call) {
 	if !p.defined[c.Class] {
 		p.defined[c.Class] = true
@@ -79,6 +80,7 @@ func (p *proxy) submit(c *call) {
 	}
 }
 
+// releaseCopies gives up the proxy's holds on the copies of a call's arguments.
 func (p *proxy) releaseCopies(c *call) {
 	p.host.sendIDs(ipc.TypeRelease, c.copies...)
 	c.copies = nil

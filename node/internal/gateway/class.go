@@ -29,6 +29,7 @@ func ProxyClass(actor raygo.TaskID, unordered bool) *ipc.Class {
 	}
 }
 
+// requestClass returns the class of a call that runs no task, and that the job's owner answers itself.
 func requestClass(r raygo.Request) *ipc.Class {
 	return &ipc.Class{Function: "request", Options: raygo.Options{NumReturns: 1, Request: &r}}
 }

@@ -161,7 +161,8 @@ func (k *copier) readyAtSource(id raygo.ObjectID, v *value) bool {
 	return true
 }
 
-// room takes the target's answer to an Alloc, and reports whether it was for the copier.
+// room handles the target's answer to an Alloc: it copies the pinned value there. It reports whether the answer was for
+// the copier.
 func (k *copier) room(room *ipc.Resolved) bool {
 	if k.pinned == nil || room.ID != k.large[0].In(k.to.welcome.Job) {
 		return false
@@ -172,6 +173,7 @@ func (k *copier) room(room *ipc.Resolved) bool {
 	return true
 }
 
+// unpin releases the value that the copier has pinned in the source, if there is one.
 func (k *copier) unpin() {
 	if k.pinned != nil {
 		k.from.sendIDs(ipc.TypeUnpin, k.pinned.ID)
@@ -195,7 +197,8 @@ func (k *copier) put(original raygo.ObjectID, v *value) {
 	delete(k.owed, original)
 }
 
-// loseSource fails the copies that have no value. Those that are being promised fail when they have been.
+// loseSource fails the copies that have no value yet, because the source job is out of reach. Copies whose promise is
+// still unanswered fail when the answer comes.
 func (k *copier) loseSource(why *raygo.Failure) {
 	owed := slices.Collect(maps.Keys(k.owed))
 	k.lost, k.large, k.pinned = why, nil, nil

@@ -19,7 +19,8 @@ const idSize = len(raygo.ObjectID{})
 // renaming replaces the refs inside a value by those of their copies. An actor's handle stays as it is.
 type renaming struct {
 	from, to raygo.JobID
-	refs     map[raygo.ObjectID]bool
+	// refs has the IDs to replace. It is empty if the target job maps refs by itself.
+	refs map[raygo.ObjectID]bool
 }
 
 func newRenaming(from, to *session, nested []raygo.ObjectID) renaming {
@@ -51,7 +52,7 @@ func (r renaming) apply(b []byte) {
 	}
 }
 
-// copy is io.Copy with apply.
+// copy copies size bytes in chunks, and replaces the refs in them, also those that span two chunks.
 func (r renaming) copy(to io.Writer, from io.Reader, size uint64) error {
 	buffer, kept := make([]byte, min(size, copyChunk)), 0
 	for size > 0 {

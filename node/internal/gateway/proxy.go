@@ -14,6 +14,7 @@ import (
 // host is the actor's. Only one goroutine uses it.
 type proxy struct {
 	dial Dial
+	// show passes on what the actor prints during the proxy's calls.
 	show func(*ipc.Log)
 	home *session // the caller's job
 	// creation is the attempt of the proxy's own constructor, which lasts as long as the proxy. A
@@ -44,7 +45,8 @@ type proxy struct {
 	// outward copies the objects behind arguments to the host, and inward copies those behind
 	// results back. Both are nil while there is no host.
 	outward *copier
-	inward  *copier // from the host; likewise
+	// inward copies from the host to home.
+	inward *copier
 	// former are the inward copiers of lost connections. Each stays until home has answered its
 	// promises, so that it can fail them.
 	former []*copier
@@ -52,6 +54,7 @@ type proxy struct {
 	waiting []*call
 }
 
+// credit says that the caller has taken n items of a generator's call.
 type credit struct {
 	task raygo.TaskID
 	n    uint32
@@ -61,6 +64,7 @@ type credit struct {
 type call struct {
 	ipc.Execute
 	options *raygo.Options
+	// stopped says that the host has been asked to cancel the call.
 	stopped bool
 	arguments
 	results
@@ -129,6 +133,7 @@ func (p *proxy) step(ctx context.Context) (err error) {
 	return err
 }
 
+// fromHome handles one frame from the caller's job. It returns errOver if the proxy is to end.
 func (p *proxy) fromHome(f frame) error {
 	switch f.kind {
 	case ipc.TypeClass:
@@ -189,7 +194,7 @@ func (p *proxy) readyAtHome(id raygo.ObjectID, v *value) bool {
 	return p.host != nil && (p.inward.readyAtTarget(id, v) || p.outward.readyAtSource(id, v))
 }
 
-// fromHost returns an error if the connection ends.
+// fromHost handles one frame from the actor's job. An error ends the connection to that job.
 func (p *proxy) fromHost(f frame) error {
 	switch f.kind {
 	case ipc.TypeReady:
@@ -307,7 +312,7 @@ func (p *proxy) leaveHost() {
 	}
 }
 
-// failAll fails calls of which the present host, if there is one, knows nothing.
+// failAll fails calls that the present host connection, if there is one, knows nothing of.
 func (p *proxy) failAll(calls map[raygo.TaskID]*call, why *raygo.Failure) {
 	for _, c := range slices.Collect(maps.Values(calls)) {
 		delete(p.sent, c.atHost)
@@ -337,6 +342,7 @@ func jobIsGone(f *raygo.Failure) bool {
 	return f.Code == raygo.CodeJobEnded || f.Code == raygo.CodeRefused
 }
 
+// unavailable returns the failure of a call that may or may not have run, because the actor's job was lost.
 func unavailable(actor raygo.TaskID, why error) *raygo.Failure {
 	f := raygo.Fail(raygo.CodeActorUnavailable,
 		"the actor's job is unreachable, and the call may or may not have run: %v", why)

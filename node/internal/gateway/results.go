@@ -61,6 +61,7 @@ func (p *proxy) ready(id raygo.ObjectID, v *value) bool {
 	return true
 }
 
+// streamGrew handles the host's report of how many items a generator has produced, and whether it has ended.
 func (p *proxy) streamGrew(s *ipc.StreamState) {
 	if c := p.sent[s.Task]; c != nil {
 		c.count, c.complete, c.failure = s.Produced, s.Ended, s.Failure
@@ -158,6 +159,7 @@ func (p *proxy) releaseHolds(c *call) {
 	c.holds = nil
 }
 
+// credited records how many items of a generator the caller has taken.
 func (p *proxy) credited(taken credit) {
 	if c := p.calls[taken.task]; c == nil {
 		p.early = taken
@@ -176,6 +178,7 @@ func (p *proxy) passCredit(c *call) {
 	}
 }
 
+// fail ends a call with a failure, and gives back the room of the results that were copied already.
 func (p *proxy) fail(c *call, why ipc.Value) {
 	for _, out := range c.outcomes {
 		if out.Value.Kind == ipc.ValueStored {

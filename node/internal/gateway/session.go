@@ -30,6 +30,7 @@ type session struct {
 	promises bool
 
 	frames chan frame // closed when the connection ends
+	// done is closed by close, so that the reader does not block on frames.
 	done   chan struct{}
 	reader sync.WaitGroup
 }
@@ -56,6 +57,7 @@ func open(ctx context.Context, conn *ipc.Conn, role ipc.Role) (*session, error) 
 	return s, nil
 }
 
+// read passes the connection's frames to the channel frames, until the connection or the session ends.
 func (s *session) read() {
 	defer close(s.frames)
 	var nested []raygo.ObjectID
@@ -109,6 +111,7 @@ func (s *session) ignore(v *ipc.Value) {
 	}
 }
 
+// newTask returns a fresh task ID in the session's job.
 func (s *session) newTask() raygo.TaskID {
 	s.seq++
 	return raygo.NumberedTask(s.welcome.Job, s.welcome.Proc, s.seq-1)
