@@ -16,10 +16,11 @@ type Peer struct {
 	ID         string
 	Key        crypto.PrivKey
 	Membership *member.Opened // nil for a peer that works alone
-	Reads      bool           // it is a member that may only look
+	// Reads says that the member has the read-only role.
+	Reads bool
 }
 
-// Caller is this machine's user.
+// Caller returns the identity and the rights of this machine's user.
 func (p *Peer) Caller() member.Caller {
 	if p.Membership == nil {
 		return member.Caller{Identity: p.ID, HasKey: true}
