@@ -17,8 +17,10 @@ import (
 )
 
 const (
-	partSize    = 512 << 10
-	partWait    = 30 * time.Second
+	// partSize is the most bytes of a job's files in one answer, and partWait the timeout for that answer.
+	partSize = 512 << 10
+	partWait = 30 * time.Second
+	// findWait bounds the search for a job's manifest, in which askedAtOnce peers are asked at a time.
 	findWait    = 5 * time.Second
 	askedAtOnce = 64
 )
@@ -37,7 +39,7 @@ func (s *Store) AnswerPeer(peer string, q *wire.FilesAsk) (*wire.FilesAnswer, er
 	return a, err
 }
 
-// answerHere, like ask, returns an answer also with an error.
+// answerHere answers a question from this peer's own copy. Like ask, it never returns a nil answer.
 func (s *Store) answerHere(q *wire.FilesAsk) (*wire.FilesAnswer, error) {
 	e, held := s.entry(q.Job)
 	a := &wire.FilesAnswer{Held: held, BelongsTo: e.belongsTo}
@@ -68,7 +70,7 @@ func (s *Store) ask(ctx context.Context, peer string, q *wire.FilesAsk) (*wire.F
 	return a, s.Mesh.Ask(ctx, peer, wire.OpFiles, q, a)
 }
 
-// manifestAt returns nil if the peer has no copy.
+// manifestAt fetches and checks a peer's manifest of a job's files. It returns nil if the peer has no copy.
 func (s *Store) manifestAt(ctx context.Context, peer string, id raygo.JobID) (*ipc.Manifest, error) {
 	a, err := s.ask(ctx, peer, &wire.FilesAsk{Job: id})
 	if err != nil || !a.Held {

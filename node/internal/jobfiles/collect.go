@@ -31,7 +31,8 @@ const (
 type Folder struct {
 	jobDir string
 	path   string
-	began  time.Time // by the file system's clock
+	// began is when the program started, by the file system's clock. Only files that changed since are kept.
+	began time.Time
 }
 
 // FindFolder reads the ipc.ScriptMarker in the directory of a job. It returns nil if there is none.
@@ -90,17 +91,21 @@ func (s *Store) Collect(id raygo.JobID, m *ipc.Manifest, folder *Folder, output 
 	})
 }
 
-// collection is a manifest in the making.
+// collection is the state of gathering a program's files into a manifest and its data file.
 type collection struct {
 	manifest *ipc.Manifest
 	data     *os.File
-	began    time.Time
-	root     *os.Root
-	found    []ipc.JobFile
-	walked   int
-	omitted  int
+	// began is Folder.began.
+	began time.Time
+	root  *os.Root
+	// found has the changed files that walk has found, for pack.
+	found []ipc.JobFile
+	// walked counts the directory entries that were read, and omitted the files that were left out.
+	walked  int
+	omitted int
 }
 
+// gather copies the changed files of a folder. A folder outside the job's directory is only named in the manifest.
 func (c *collection) gather(folder *Folder) error {
 	inside, err := filepath.Rel(folder.jobDir, folder.path)
 	if err != nil || !filepath.IsLocal(inside) {
@@ -178,6 +183,7 @@ func (c *collection) pack() error {
 	return c.data.Truncate(m.Output.Size + size)
 }
 
+// copy copies one file of at most room bytes, and fills in its description.
 func (c *collection) copy(to io.Writer, file *ipc.JobFile, room int64) error {
 	f, info, err := openRegular(c.root, file.Name)
 	if err != nil {
@@ -192,6 +198,7 @@ func (c *collection) copy(to io.Writer, file *ipc.JobFile, room int64) error {
 	return err
 }
 
+// omit records that a file is left out. Only the first maxOmitted are named.
 func (c *collection) omit(name string, why error) {
 	c.omitted++
 	if c.omitted <= maxOmitted {

@@ -86,6 +86,7 @@ func (s *Store) Awaited() bool {
 	return false
 }
 
+// awaited reports whether the submitter still lacks these files, and is still waited for.
 func (e *entry) awaited() bool { return !e.delivered && time.Since(e.ended) < awaitAtMost }
 
 // Run delivers files to the submitters that come back, until ctx ends.
@@ -129,7 +130,8 @@ type pull struct {
 	err  error
 }
 
-// accept pulls what a peer offers, and reports whether that has ended within offerWait.
+// accept starts to pull the files that a peer offers, unless they are here already. It reports whether the pull has
+// ended within offerWait.
 func (s *Store) accept(peer string, q *wire.FilesAsk) (bool, error) {
 	s.mu.Lock()
 	e, held := s.held[q.Job]
@@ -150,8 +152,8 @@ func (s *Store) accept(peer string, q *wire.FilesAsk) (bool, error) {
 	}
 }
 
-// startPull returns a pull that never ends if too many are under way, so that the peer offers again.
-// s.mu is held.
+// startPull copies a job's files from a peer in the background. If too many pulls are under way, it returns one that
+// never ends, so that the peer offers again. s.mu is held.
 func (s *Store) startPull(peer string, id raygo.JobID) *pull {
 	p := &pull{done: make(chan struct{})}
 	if len(s.pulling) >= maxPulls {
@@ -168,6 +170,7 @@ func (s *Store) startPull(peer string, id raygo.JobID) *pull {
 	return p
 }
 
+// pull copies a job's files from a peer to this one's disk.
 func (s *Store) pull(ctx context.Context, peer string, id raygo.JobID) error {
 	m, err := s.manifestAt(ctx, peer, id)
 	if m == nil {

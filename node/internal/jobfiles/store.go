@@ -66,16 +66,19 @@ type Store struct {
 	dropped prometheus.Counter
 	size    prometheus.Gauge
 
-	mu      sync.Mutex // guards the maps, and the folders of jobs
+	mu sync.Mutex // guards the maps, and the folders of jobs
+	// held describes the copies on this peer's disk, and pulling has those that are on their way.
 	held    map[raygo.JobID]entry
 	pulling map[raygo.JobID]*pull
 }
 
 // entry is what stays in memory of a manifest.
 type entry struct {
-	attempt   uint32
-	size      int64
-	ended     time.Time
+	// attempt is the run of the program that left the files. A later one replaces an earlier one.
+	attempt uint32
+	size    int64
+	ended   time.Time
+	// belongsTo is the identity of the job's user, and submitter the peer that submitted the job.
 	belongsTo string
 	submitter string
 	delivered bool // the submitter is known to have a copy, or needs none
@@ -106,6 +109,7 @@ func New(cfg Config) *Store {
 	return s
 }
 
+// load enters the copy that an earlier run left in a folder, or removes the folder if it is unfinished.
 func (s *Store) load(folder string) error {
 	if strings.HasPrefix(folder, draftPrefix) {
 		return os.RemoveAll(filepath.Join(s.Dir, folder))
@@ -153,6 +157,7 @@ func check(m *ipc.Manifest) error {
 	return nil
 }
 
+// enter records a copy that is on disk. s.mu is held, unless New is the caller.
 func (s *Store) enter(id raygo.JobID, m *ipc.Manifest) {
 	s.held[id] = entry{
 		attempt: m.Attempt, size: m.Size(), ended: m.Job.Ended, belongsTo: m.Job.BelongsTo, submitter: m.Submitter,
