@@ -24,7 +24,8 @@ func (t *Table) Class(id msg.ClassID) *history.Class { return t.classes[id] }
 // ClassCount counts the classes that the job has at this peer.
 func (j *Job) ClassCount() int { return len(j.classes) }
 
-// InternClass gives equal classes of a job one number, which is good until ReleaseClasses.
+// InternClass returns the number of a class, which is the same for equal classes of a job. The number is valid until
+// the caller passes it to ReleaseClasses.
 func (j *Job) InternClass(def *ipc.Class) msg.ClassID {
 	t, key := j.table, string(ipc.Marshal(def))
 	id, known := j.interned[key]
@@ -42,6 +43,7 @@ func (j *Job) InternClass(def *ipc.Class) msg.ClassID {
 	return id
 }
 
+// newClassID returns the next number that no class has. The numbers wrap around.
 func (t *Table) newClassID() msg.ClassID {
 	for {
 		t.nextClass = t.nextClass.Next()
@@ -51,7 +53,7 @@ func (t *Table) newClassID() msg.ClassID {
 	}
 }
 
-// HoldClass is one more InternClass of a class that is held.
+// HoldClass adds a holder to a class that has one already. ReleaseClasses undoes it.
 func (j *Job) HoldClass(id msg.ClassID) { j.classes[id].holders++ }
 
 // ReleaseClasses undoes one InternClass for each number.
@@ -68,6 +70,7 @@ func (j *Job) ReleaseClasses(ids ...msg.ClassID) {
 	}
 }
 
+// addClass enters a class, as yet without holders, into the job and the table.
 func (j *Job) addClass(id msg.ClassID, def *ipc.Class) {
 	if j.classes == nil {
 		j.classes = map[msg.ClassID]*classUse{}

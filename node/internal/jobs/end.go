@@ -18,13 +18,13 @@ func (j *Job) EndsAs(state, reason string) {
 	}
 }
 
-// Ending reports whether it is known how the job ends. The loop is held.
+// Ending reports whether the job's final state has been decided. The loop is held.
 func (j *Job) Ending() bool { return j.end != nil }
 
 // Ended reports whether the job's last task here has stopped. The loop is held.
 func (j *Job) Ended() bool { return j.ended }
 
-// HasLeft reports whether the job only ends here, and may go on at another peer. The loop is held.
+// HasLeft reports whether the job closes at this peer only, and may go on at another. The loop is held.
 func (j *Job) HasLeft() bool { return j.left }
 
 // DriverEnded records how a job ends when its driver disconnects. g is the driver's goodbye, or nil if it

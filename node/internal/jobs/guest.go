@@ -67,11 +67,11 @@ func (t *Table) Opened(e *msg.JobOpened) {
 	t.Loop.Go(func() { j.bringProgram(ctx) })
 }
 
-// errForGood marks errors about a program that a retry cannot fix.
+// errForGood marks errors about a program that a retry cannot fix. Its text is the middle of a sentence.
 var errForGood = errors.New("is unavailable")
 
-// bringProgram gets the program of another peer's job, trying until the job
-// ends.
+// bringProgram fetches the program of another peer's job, and closes kept. It tries again until it succeeds, the error
+// is permanent, or the job ends.
 func (j *Job) bringProgram(ctx context.Context) {
 	for {
 		prog, name, err := j.programFrom(ctx)
@@ -110,7 +110,8 @@ func (j *Job) bringProgram(ctx context.Context) {
 	}
 }
 
-// programFrom asks for the program's CID and fetches the program.
+// programFrom opens the job's program and returns it with its CID. Unless the program is cached here, it asks other
+// peers for the CID and fetches it.
 func (j *Job) programFrom(ctx context.Context) (*launch.Program, string, error) {
 	t := j.table
 	if t.Simulated {
@@ -266,7 +267,7 @@ func (j *Job) awaitProgram(ctx context.Context) error {
 	}
 }
 
-// blamesDisk reports whether an error is one of this machine's files.
+// blamesDisk reports whether an error comes from this machine's file system.
 func blamesDisk(err error) bool {
 	_, ok := errors.AsType[*fs.PathError](err)
 	return ok

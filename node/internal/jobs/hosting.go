@@ -12,10 +12,10 @@ import (
 // A job with detached actors stays as their host when its program has ended, and has a log as a detached
 // job does. Programs cannot attach to it, and its processes take it for an ordinary job.
 
-// HasLog reports whether the job can go on at another peer.
+// HasLog reports whether the job has a log of its events, from which it can go on after its owner is lost.
 func (j *Job) HasLog() bool { return j.Detached || j.logged.Load() }
 
-// NeedsLog gives a job of this peer a log, if there is a disk or another peer to keep it. The loop is held.
+// NeedsLog starts a log for a job of this peer, if there is a disk or another peer to keep it. The loop is held.
 func (t *Table) NeedsLog(e *msg.JobNeedsLog) {
 	j := t.running[e.Job]
 	if j == nil || t.Mesh == nil && t.Private {
@@ -47,7 +47,8 @@ func (t *Table) Logged(e *msg.JobLogged) {
 	})
 }
 
-// programEnded ends the job as its program did, unless it hosts detached actors. The loop is held.
+// programEnded records how the job's program has ended, and returns the event for the core. The core then ends the job,
+// unless it hosts detached actors. The loop is held.
 func (j *Job) programEnded(end ipc.Goodbye, exitCode *int) *msg.ProgramEnded {
 	j.end, j.exitCode = &end, exitCode
 	return &msg.ProgramEnded{Job: j.ID, State: end.State, Reason: end.Reason, Exit: exitCode}

@@ -33,8 +33,9 @@ type Job struct {
 	// Own says that the job's workers run as this peer's user. See package identity.
 	Own        bool
 	PythonCode *ipc.Python // JobInfo.Python, decoded; if set, the program is a bundle
-	Arena      *os.File
-	ArenaSize  uint64
+	// Arena is the shared-memory file that holds the job's objects at this peer, and ArenaSize its size in bytes.
+	Arena     *os.File
+	ArenaSize uint64
 
 	// Followed has the term and the followers of a job that this peer owns, as published in the
 	// DHT. It is nil if there are none to publish. The loop guards it.
@@ -42,8 +43,10 @@ type Job struct {
 
 	table *Table
 	// owner is the ID of the peer that owns the job, or nil if this peer does.
-	owner   atomic.Pointer[string]
+	owner atomic.Pointer[string]
+	// program is the open executable or Python bundle. For another peer's job it is nil until it has been fetched.
 	program *launch.Program
+	// drivers are the programs that are attached to the job at this peer.
 	drivers []Driver
 	// readers is kept at the owner. It has the other peers whose drivers want the job's output.
 	readers map[string]bool
@@ -81,7 +84,8 @@ type Job struct {
 	// lastDriver is how the latest program of a detached job ended; nil if that is not known.
 	lastDriver *ipc.Goodbye
 
-	// These are set before kept is closed, if the program could not be kept: see lendProgram.
+	// takeBackProgram ends the loan of the driver's own file to other peers, and lentSize is the size of that file.
+	// They are set, before kept is closed, only if the program could not be stored: see lendProgram.
 	takeBackProgram func()
 	lentSize        uint64
 
@@ -109,8 +113,8 @@ type Driver interface {
 	ForgetObjects()
 }
 
-// NewJob makes a job for a driver, the process pid of the user uid. It begins with Attach. Otherwise it must
-// be discarded.
+// NewJob makes a job for a driver, the process pid of the user uid. The caller must start it with Attach, or release it
+// with Discard.
 func (t *Table) NewJob(h *ipc.Hello, pid, uid int) (*Job, error) {
 	if err := h.CheckInvocation(); err != nil {
 		return nil, raygo.Fail(raygo.CodeRefused, "%v", err)
@@ -164,7 +168,7 @@ func openProgram(pid int, py *ipc.Python) (*launch.Program, error) {
 	return launch.OpenFile(path)
 }
 
-// Attach adds a driver to the job. A job from NewJob begins with that. The loop is held.
+// Attach adds a driver to the job. The first call on a job from NewJob starts that job. The loop is held.
 func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
 	t := j.table
 	j.drivers = append(j.drivers, d)

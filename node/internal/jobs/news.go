@@ -66,7 +66,7 @@ func (t *Table) tell(peers []string, news *wire.JobNews) {
 	}
 }
 
-// Hear takes another peer's news. The loop must not be held.
+// Hear handles another peer's report of how a detached job, or a program of it, has ended. The loop must not be held.
 func (t *Table) Hear(peer string, news *wire.JobNews) error {
 	if t.Mesh.RoleOf(peer) != member.RolePeer {
 		if err := t.Book.MayUse(t.Mesh.CallerAt(peer), news.Job); err != nil {
@@ -97,6 +97,7 @@ func (t *Table) Hear(peer string, news *wire.JobNews) error {
 // maxJobRow bounds the encoded row of another peer's job.
 const maxJobRow = 16 << 10
 
+// hearEnd records the final row of a job that the sending peer owned.
 func (t *Table) hearEnd(peer string, news *wire.JobNews) error {
 	var row ipc.JobRow
 	decoded := false

@@ -21,7 +21,7 @@ func (j *Job) Print(l *ipc.Log) {
 	}
 }
 
-// Warn tells the job's drivers and the log. The loop is held.
+// Warn shows a warning to the job's drivers, and logs it. A hint is only shown. The loop is held.
 func (t *Table) Warn(id raygo.JobID, text string, hint bool) {
 	if !hint {
 		t.Logger.Warn(text, "job", id)
@@ -72,8 +72,8 @@ func (j *Job) logToDrivers(l *ipc.Log) {
 	}
 }
 
-// askForOutput tells the owner of a job whether there are drivers of it here. The loop
-// is held.
+// askForOutput tells the owner of another peer's job whether a driver here wants its output, if that has changed. The
+// loop is held.
 func (j *Job) askForOutput() {
 	owner := j.Owner()
 	reads := ""

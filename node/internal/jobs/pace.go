@@ -13,6 +13,7 @@ import (
 const (
 	OutputAhead = 1 << 20         // bytes queued for a reader, above which tasks wait
 	OutputWait  = 5 * time.Second // without any progress, after which a reader counts as stuck
+	// pauseRepeat is how often a request for a pause is sent again, and pauseLapse how long one holds.
 	pauseRepeat = 100 * time.Millisecond
 	pauseLapse  = 2 * time.Second
 )
@@ -44,7 +45,8 @@ func (j *Job) OutputQueued() int {
 	return j.table.Remotes.Queued(owner)
 }
 
-// queuedForReaders is OutputQueued for the drivers here, and at the owner for those at other peers too.
+// queuedForReaders returns the longest queue of output, in bytes, among the drivers here. At the job's owner it
+// includes the peers that have drivers.
 func (j *Job) queuedForReaders() (most int) {
 	for _, d := range j.drivers {
 		if d.WantsOutput() {
@@ -81,7 +83,7 @@ func (j *Job) pauseIfBehind(peer string) {
 	j.askPause(peer, true)
 }
 
-// keepPaused repeats the request until the job's drivers have caught up or are stuck.
+// keepPaused repeats the request for a pause until the job's drivers have caught up or are stuck.
 func (j *Job) keepPaused() {
 	queued, since := 0, time.Now()
 	for pause := true; pause; {

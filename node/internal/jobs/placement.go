@@ -19,7 +19,8 @@ func (t *Table) PlaceScript(s *ipc.Script, o *raygo.Options) {
 	}
 }
 
-// scriptSelector ranks the peers. It names those to avoid, so that one which joins later is among the best.
+// scriptSelector returns a label selector that ranks the peers for a submitted program. Its alternatives, best first,
+// are separated by semicolons. Each names the peers to avoid, so that one which joins later is among the best.
 func scriptSelector(s *ipc.Script, self string, peers []msg.PeerUp) string {
 	var never, last, second []string
 	if s.Elsewhere {

@@ -74,8 +74,8 @@ func (j *Job) lendProgram(p *launch.Program) {
 	}
 }
 
-// keepWait ends when a program should be copied although nobody has asked for it. A private peer
-// that works alone has neither other peers nor a later run to prepare for.
+// keepWait returns a context that ends when a program should be copied although nobody has asked for it. A private peer
+// that works alone has neither other peers nor a later run to prepare for, so it waits until it is asked.
 func (t *Table) keepWait() (context.Context, context.CancelFunc) {
 	if t.Private && t.Mesh == nil {
 		return context.WithCancel(t.Loop.Context())
@@ -152,7 +152,7 @@ func (t *Table) ProgramOf(ctx context.Context, id raygo.JobID) (path, cid string
 	return path, cid
 }
 
-// CID names the job's program. It is "" until that is kept.
+// CID returns the content ID of the job's program, or "" until the program has been stored or fetched.
 func (j *Job) CID() string {
 	if id := j.cid.Load(); id != nil {
 		return *id

@@ -14,7 +14,7 @@ import (
 // A submitted job is a detached job whose program runs as one of its tasks, the script. The core treats
 // that task like any other: a restart is a retry. This file ends the job with it.
 
-// submitted makes a new job a submitted one.
+// submitted marks a new job as a submitted one, with the settings of its script.
 func (j *Job) submitted(s *ipc.Script) {
 	j.Name = cmp.Or(s.Name, j.Name)
 	j.Script = &wire.Script{Restarts: s.Restarts, StopTimeout: s.StopTimeout, Command: s.Command, Metadata: s.Metadata}

@@ -1,5 +1,10 @@
-// Package jobs keeps what a peer knows of a job and its core does not: the job's program, its classes, its
-// drivers, and how it ends.
+// Package jobs keeps what a peer knows of a job and its core does not: the job's program, its classes, its drivers, and
+// how it ends.
+//
+// A class is a remote function together with its options. A driver is a user's program that is attached to a job. A
+// job's owner is the peer that schedules it, and its followers are the peers that replicate its log. A detached job
+// outlives its drivers, and a script is the program of a submitted job. "The loop is held" means that the caller holds
+// the peer's one mutex (package loop).
 //
 //	table.go, job.go     the jobs at this peer, and how one begins
 //	classes.go           its functions with their options
@@ -61,13 +66,16 @@ type Config struct {
 // Table has the jobs that run at a peer: its own, and those of other peers.
 type Table struct {
 	Config
+	// taken counts the jobs that this peer took over from owners that were gone.
 	taken prometheus.Counter
 
 	// The loop guards the rest.
 	running map[raygo.JobID]*Job
 	// keeping has the jobs whose programs are still being copied, even if they have ended.
-	keeping    map[raygo.JobID]*Job
-	classes    map[msg.ClassID]*history.Class
+	keeping map[raygo.JobID]*Job
+	// classes has the classes of all running jobs, whose numbers are unique at this peer.
+	classes map[msg.ClassID]*history.Class
+	// nextClass is the number that newClassID gave out last.
 	nextClass  msg.ClassID
 	endedHere  uint64 // attempts that ended at this peer
 	failedHere uint64 // those that failed
