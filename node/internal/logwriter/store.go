@@ -40,7 +40,8 @@ type Config struct {
 // Store writes the logs of detached jobs, outside the loop.
 type Store struct {
 	Config
-	dir  *joblog.Dir // nil if logs are in memory only
+	dir *joblog.Dir // nil if logs are in memory only
+	// wake tells Run that queue has work.
 	wake chan struct{}
 	buf  []byte // Run's, for the record that it writes
 
@@ -102,7 +103,7 @@ func (s *Store) read(id raygo.JobID) (*msg.LogFound, error) {
 	return found, err
 }
 
-// knownRules refuses a log that this release would not replay as its writer did.
+// knownRules checks a log's first record, and refuses a log that this release would not replay as its writer did.
 func knownRules(first []byte) error {
 	var r replica.Record
 	if err := wire.Decoded(first, &r); err != nil || r.Snapshot == nil {
@@ -176,7 +177,7 @@ func (s *Store) Run(ctx context.Context) error {
 	return nil
 }
 
-// settle syncs the logs that have rested so long, and reports whether others are left.
+// settle syncs the logs that have had no write for idle, and reports whether unsynced ones are left.
 func (s *Store) settle(idle time.Duration) bool {
 	more, err := s.dir.Settle(idle)
 	if err != nil {
