@@ -40,11 +40,14 @@ type Loop struct {
 
 	mu sync.Mutex // guards the rest
 
-	core         *sched.Core
-	record       recording
-	pending      []msg.Event // what effects gave rise to; stepped in the same turn
-	links, conns []*Outbox   // those with unflushed frames
-	timer        *time.Timer
+	core    *sched.Core
+	record  recording
+	pending []msg.Event // what effects gave rise to; stepped in the same turn
+	// links and conns have the outboxes of peers and of processes that are flushed after this turn.
+	links, conns []*Outbox
+	// timer fires when the core wants its next Tick.
+	timer *time.Timer
+	// armed is the time that timer is set for, or zero if the core waits for no Tick.
 	armed        time.Time
 	catchUpTimer *time.Timer
 	catchUpAt    time.Time // when it fires; zero: nothing waits
@@ -55,10 +58,11 @@ type Loop struct {
 // An Outbox stands for a connection whose frames are flushed after the turn that queued them.
 type Outbox struct {
 	Flush func() // called without the loop
+	// dirty says that the outbox is in one of the loop's lists for this turn.
 	dirty bool
 }
 
-// New makes a core and its loop. ctx ends when the peer stops at once.
+// New makes a core and its loop. ctx ends when the peer stops for good, which is after any draining.
 func New(ctx context.Context, cfg Config) (*Loop, error) {
 	record, err := startRecording(cfg.Record, cfg.Core)
 	if err != nil {
@@ -138,6 +142,7 @@ func (l *Loop) StepAll(evs []msg.Event) {
 	}
 }
 
+// stepOnce records one event, gives it to the core and carries out the effects.
 func (l *Loop) stepOnce(now time.Time, ev msg.Event) {
 	if l.record.Recorder != nil {
 		l.record.Event(now, ev)
@@ -150,6 +155,7 @@ func (l *Loop) stepOnce(now time.Time, ev msg.Event) {
 // Later queues an event for the end of the step that is being carried out.
 func (l *Loop) Later(ev msg.Event) { l.pending = append(l.pending, ev) }
 
+// afterTurn sets the timer for the core's next Tick, and closes idle once a draining peer has nothing left to run.
 func (l *Loop) afterTurn() {
 	if next := l.core.Next(); !next.IsZero() && (l.armed.IsZero() || next.Before(l.armed)) {
 		l.armed = next
@@ -200,7 +206,7 @@ func (l *Loop) CatchUpIn(d time.Duration) {
 	}
 }
 
-// Context ends when the peer stops at once.
+// Context ends when the peer stops for good. It does not end while the peer only drains.
 func (l *Loop) Context() context.Context { return l.ctx }
 
 // Go starts a goroutine that the peer waits for when it stops.
