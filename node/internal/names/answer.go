@@ -10,7 +10,7 @@ import (
 	"github.com/raygo/raygo/sched"
 )
 
-// Answer answers another member's question.
+// Answer answers another member's question about names. With q.All, this peer asks the cluster on its behalf.
 func (s *Service) Answer(ctx context.Context, from string, q *wire.NameAsk) (*wire.NameAnswer, error) {
 	if s.isClient(from) {
 		q.FormerUser = ""
@@ -48,10 +48,10 @@ func (s *Service) KnowsNothing(from string, q *wire.NameAsk) bool {
 	return len(a.Actors) == 0 && len(a.Holders) == 0 && a.Unsure == "" && !a.Owns
 }
 
-// answer is this peer's own part in a survey.
+// answer returns this peer's own answer to a survey. For an older peer's claim it also makes or ends a reservation.
 func (s *Service) answer(q *wire.NameAsk) (a *wire.NameAnswer) {
 	s.Loop.Turn(func() {
-		a = s.look(q)
+		a = s.findLocal(q)
 		switch {
 		case q.Step == wire.NameRelease:
 			s.release(q, a.Actors)
@@ -62,8 +62,8 @@ func (s *Service) answer(q *wire.NameAsk) (a *wire.NameAnswer) {
 	return a
 }
 
-// look finds what a question is about in the jobs that this peer owns or has a copy of. The loop is held.
-func (s *Service) look(q *wire.NameAsk) *wire.NameAnswer {
+// findLocal finds what a question is about in the jobs that this peer owns or has a copy of. The loop is held.
+func (s *Service) findLocal(q *wire.NameAsk) *wire.NameAnswer {
 	a, core := &wire.NameAnswer{}, s.Loop.Core()
 	switch {
 	case q.Step == wire.NameList:
@@ -97,8 +97,8 @@ func (s *Service) addActors(a *wire.NameAnswer, q *wire.NameAsk, actors []sched.
 	}
 }
 
-// isHere reports whether this peer owns the job of an actor or a group. If not, the answer says who has to
-// be asked, or that nobody can be.
+// isHere reports whether this peer owns the job of an actor or a group. If not, it adds to a who has to be asked, or
+// that nobody can be.
 func (s *Service) isHere(a *wire.NameAnswer, id raygo.TaskID, owner string) bool {
 	switch {
 	case owner == "":

@@ -63,6 +63,7 @@ func (d *disk) read(start *msg.DirectoryStart) {
 	}
 }
 
+// readFile decodes one of the two files into start.
 func (d *disk) readFile(id raygo.JobID, start *msg.DirectoryStart) error {
 	var first []byte
 	records, err := d.dir.ReadIf(id, func(b []byte) (err error) {
@@ -100,6 +101,7 @@ func (d *disk) add(w *msg.DirectoryWrite) {
 	d.queue = append(d.queue, w)
 }
 
+// run carries out the queued writes in order, and reports each to the core, until the queue is empty.
 func (d *disk) run() {
 	for more := true; more; {
 		d.loop.Lock()
@@ -138,6 +140,7 @@ func (d *disk) store(w *msg.DirectoryWrite) bool {
 	return true
 }
 
+// write appends a record to the log, or replaces the log or the charter. A write with neither removes the log.
 func (d *disk) write(w *msg.DirectoryWrite) (err error) {
 	isAppend := w.Record != nil && w.Record.Snapshot == nil
 	if isAppend && d.failed {

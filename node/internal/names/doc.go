@@ -1,6 +1,11 @@
-// Package names is a peer's client of the directory, which has the names of actors and placement groups and the
-// users' values. A name is a user, a namespace and a text. The anonymous namespace of a job never comes here.
-// Package sched/internal/directory decides; this one waits for it and does its I/O.
+// Package names is a peer's client of the directory: the cluster's replicated table of the names of actors and
+// placement groups, and of the users' keys and values. A name is a user, a namespace and a text. The anonymous
+// namespace of a job never comes here. Package sched/internal/directory decides; this one waits for it and does its
+// I/O.
+//
+// To claim a name is to ask for it for a new actor or group, and its holder is the one that has it. A survey puts one
+// question to many peers. The charter is the record of the directory's founding. "The loop is held" means that the
+// caller holds the peer's one mutex (package loop).
 //
 //	service.go  the directory's requests and effects
 //	lookup.go   finding, claiming and listing names

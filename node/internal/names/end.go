@@ -24,6 +24,7 @@ func (s *Service) End(ctx context.Context, j *jobs.Job, id raygo.TaskID, op rayg
 	return err
 }
 
+// end attaches to the job of an actor or a group as one of users, and makes the request there.
 func (s *Service) end(ctx context.Context, id raygo.TaskID, r raygo.Request, users ...string) error {
 	switch r.Op {
 	case raygo.OpRemoveGroup:

@@ -24,11 +24,13 @@ func (s *Service) FindGroup(ctx context.Context, j *jobs.Job, id raygo.TaskID) (
 	return holderOf(found), err
 }
 
+// askForGroup returns the question for the placement group with an ID, on behalf of a job's user.
 func askForGroup(j *jobs.Job, id raygo.TaskID) *wire.NameAsk {
 	return &wire.NameAsk{Step: wire.NameFind, User: j.User(), FormerUser: j.FormerUser, Group: true, ID: id}
 }
 
-// groupWithID finds one group or none, and the owner of its job. It first asks the last owner, if that is given.
+// groupWithID finds one group or none, and the owner of its job. If last names the owner that an earlier call found,
+// that peer is asked first.
 func (s *Service) groupWithID(ctx context.Context, job raygo.JobID, q *wire.NameAsk, last string) (
 	found []wire.NamedActor, owner string, err error,
 ) {
@@ -65,6 +67,7 @@ func (s *Service) groupWithID(ctx context.Context, job raygo.JobID, q *wire.Name
 	return found, owner, err
 }
 
+// silentPeers lists the peers that do not answer, and have not been given up yet.
 func (s *Service) silentPeers() (peers []string) {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()
@@ -76,8 +79,7 @@ func (s *Service) silentPeers() (peers []string) {
 	return peers
 }
 
-// watch keeps a job of this peer told of another job's placement group, while it has use for that. The loop
-// is held.
+// watch polls another job's placement group for as long as a job of this peer uses it. The loop is held.
 func (s *Service) watch(e *msg.WatchGroup) {
 	j, what := s.Jobs.Get(e.Job), *e
 	if j == nil || s.watched[what] || s.Loop.Stopped() {

@@ -22,7 +22,8 @@ const electionWait = 30 * time.Second
 
 // Find returns the living actor or the placement group that has a name, or nil.
 //
-// One from the time when the job's machine was a user of its own is found while no other has its name.
+// If the job's machine was once a user of its own (Job.FormerUser), a name that is free is also looked up under that
+// user.
 func (s *Service) Find(ctx context.Context, j *jobs.Job, k msg.Key) (*msg.NameHolder, error) {
 	holder, err := s.find(ctx, j.ID, k)
 	if holder != nil || err != nil || j.FormerUser == "" || s.Client {
@@ -44,8 +45,9 @@ func (s *Service) find(ctx context.Context, job raygo.JobID, k msg.Key) (*msg.Na
 	return w.resolve(msg.DirectoryRequest{Op: msg.FindName, Key: k}, askAbout(wire.NameFind, k))
 }
 
-// Claim gets a name for the job of a new actor or placement group, or returns the one that has it. The job's
-// owner decides between those of one job. Call settled inside a step of the core, when it has answered.
+// Claim reserves a name for the job of a new actor or placement group, or returns the name's holder. Between claims of
+// one job, the job's owner decides. If the claim succeeds, holder is nil, and the caller must call settled inside a
+// step of the core once the owner has answered.
 func (s *Service) Claim(ctx context.Context, j *jobs.Job, id raygo.TaskID, k msg.Key) (
 	holder *msg.NameHolder, settled func(), err error,
 ) {
@@ -104,7 +106,8 @@ func (s *Service) endClaim(name jobName, id raygo.TaskID, granted bool) *msg.Nam
 	return &msg.NameReport{Names: []msg.ReportedName{{Key: name.key, Holder: id, Ended: !granted}}}
 }
 
-// resolve puts a request about a name to the directory, and then the same question to the peers that have none.
+// resolve puts a request about a name to the directory. If that knows no holder, it puts the same question to the
+// members of the older release, which have no directory.
 func (w *wait) resolve(r msg.DirectoryRequest, q *wire.NameAsk) (*msg.NameHolder, error) {
 	if !w.reachesOnlyOlder() {
 		holder, err := w.askDirectory(r)
@@ -165,6 +168,7 @@ func (s *Service) list(ctx context.Context, job raygo.JobID, q *wire.NameAsk) ([
 	return r.actors(), err
 }
 
+// whoHas words the question about a name for wait.question.
 func whoHas(k msg.Key) string {
 	return fmt.Sprintf("whether %s has the name %q in namespace %q", kindOf(k), k.Name, k.Namespace)
 }

@@ -32,6 +32,7 @@ type older struct {
 	reserved map[msg.Key]reservation
 }
 
+// reservation promises a name to one actor until a time.
 type reservation struct {
 	actor raygo.TaskID
 	until time.Time
@@ -50,6 +51,7 @@ func (s *Service) LinkUp(up *msg.PeerUp, role member.Role) {
 	}
 }
 
+// forgetGone drops the older members that are gone, or that the core no longer knows. The loop is held.
 func (s *Service) forgetGone() {
 	maps.DeleteFunc(s.older.members, func(id, _ string) bool {
 		p := s.Loop.Core().Presence(id)
@@ -70,6 +72,7 @@ func (s *Service) olderMembers(user string) (ids []string) {
 	return ids
 }
 
+// isOlder reports whether a member runs the release without a directory, or has no link.
 func (s *Service) isOlder(id string) bool { return !s.Mesh.FeaturesOf(id).Has(msg.FeatureGrace) }
 
 // reachesOnlyOlder reports whether this is a client of a cluster in which no peer could keep a directory.
@@ -141,6 +144,7 @@ func (s *Service) releaseAtOlder(claim *wire.NameAsk) {
 	}
 }
 
+// releaseEverywhere sends the release q to all who may have reserved the name.
 func (s *Service) releaseEverywhere(ctx context.Context, q *wire.NameAsk) {
 	switch {
 	case s.Client:
@@ -152,7 +156,8 @@ func (s *Service) releaseEverywhere(ctx context.Context, q *wire.NameAsk) {
 	}
 }
 
-// reserve reports whether the name is reserved for the asker's actor.
+// reserve reserves a name for the asker's actor, or renews that. It reports false if another actor has the name
+// reserved, or the table is full.
 func (o *older) reserve(q *wire.NameAsk) bool {
 	now := time.Now()
 	if len(o.reserved) >= maxReserved {

@@ -169,6 +169,7 @@ func (s *Service) Carry(effect msg.Effect) {
 	}
 }
 
+// founded logs that this peer has founded the directory, and warns the jobs if its contents were lost.
 func (s *Service) founded(e *msg.DirectoryFounded) {
 	switch {
 	case e.Emptied:
@@ -215,12 +216,14 @@ type wait struct {
 	explainAt time.Time
 }
 
+// timeout returns how long a question may take: until a silent peer has been given up and replaced.
 func (s *Service) timeout() time.Duration {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()
 	return msg.GiveUpAfter(s.Loop.Core().Grace()) + takeoverTime
 }
 
+// begin starts the wait for one question. The caller must call the CancelFunc.
 func (s *Service) begin(ctx context.Context, job raygo.JobID, question string) (*wait, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout())
 	return &wait{s, ctx, job, question, time.Now().Add(explainAfter)}, cancel
@@ -235,6 +238,7 @@ func (w *wait) explain(why string) {
 	w.Loop.Turn(func() { w.Jobs.Warn(w.job, fmt.Sprintf("waiting to learn %s: %s", w.question, why), false) })
 }
 
+// fail returns the error for a question that has found no answer, with the reason why.
 func (w *wait) fail(why string) error {
 	if errors.Is(w.ctx.Err(), context.DeadlineExceeded) {
 		w.unknown.Inc()

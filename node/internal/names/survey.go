@@ -30,6 +30,7 @@ const (
 // no entry.
 type survey struct{ answers map[string]*wire.NameAnswer }
 
+// askAbout returns the question that other peers are asked about a name. keyOf is its inverse.
 func askAbout(step wire.NameStep, k msg.Key) *wire.NameAsk {
 	return &wire.NameAsk{Step: step, User: k.User, Namespace: k.Namespace, Name: k.Name, Group: k.Kind == msg.GroupKey}
 }

@@ -38,6 +38,7 @@ func (s *Service) Keys(ctx context.Context, j *jobs.Job, q *ipc.KeyRequest) (*ip
 	return &ipc.KeyAnswer{Count: a.Count, Value: a.Value, Keys: a.List}, nil
 }
 
+// value sends one request about keys and values to the directory, once fewer than maxValueCalls are under way.
 func (s *Service) value(ctx context.Context, job raygo.JobID, r msg.DirectoryRequest) (*msg.DirectoryAnswer, error) {
 	w, cancel := s.begin(ctx, job, fmt.Sprintf("what the directory has under the key %q", r.Key.Name))
 	defer cancel()
