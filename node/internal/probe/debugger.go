@@ -19,11 +19,16 @@ const (
 
 // debugger is the conversation with the debugger of a worker's task.
 type debugger struct {
-	task    string
-	prompt  string // "" while the task runs
-	where   string
-	output  []byte        // the end of what it has printed
-	end     int64         // the offset after output
+	// task is the ID of the task that is being debugged.
+	task string
+	// prompt is the debugger's prompt while it waits for input, and "" while the task runs.
+	prompt string
+	// where describes the line at which the task has stopped.
+	where string
+	// output is the last maxOutput bytes that the debugger has printed for this task.
+	output []byte
+	// end counts all bytes that were ever printed, so it is the offset after output.
+	end     int64
 	changed chan struct{} // closed and replaced at each prompt
 }
 
@@ -75,7 +80,8 @@ func (w *Worker) Output(task string, offset int64) string {
 	return w.debugger.since(offset)
 }
 
-// Debug takes one turn with the debugger of a task. It does not know whether the task has ended.
+// Debug passes a line of input, if r has one, to the debugger of a task, waits briefly for the next prompt, and returns
+// the new output. It does not know whether the task has ended.
 func (w *Worker) Debug(ctx context.Context, task string, r *ipc.DebugRequest) (*ipc.DebugState, error) {
 	d := &w.debugger
 	w.mu.Lock()

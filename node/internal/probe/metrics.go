@@ -8,7 +8,9 @@ import (
 
 // Counts is what the Workers of one peer keep and drop. The zero value is ready for use.
 type Counts struct {
-	kept                 atomic.Int64
+	// kept is the bytes of debugger output that living workers hold.
+	kept atomic.Int64
+	// outputCut and stacksCut count the bytes of debugger output and of stacks that were dropped at a bound.
 	outputCut, stacksCut atomic.Int64
 }
 

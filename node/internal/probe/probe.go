@@ -18,14 +18,17 @@ import (
 type Worker struct {
 	conn   *ipc.Conn
 	counts *Counts
-	dump   *os.File       // our end of the socket that ipc.Stack describes; may be nil
-	theirs *os.File       // until the Welcome is sent
-	turn   chan struct{}  // held by the one who asks for the stack
+	dump   *os.File // our end of the socket that ipc.Stack describes; may be nil
+	// theirs is the worker's end of that socket, which stays open here until the Welcome is sent.
+	theirs *os.File
+	// turn is a lock that is held while the stacks are asked for.
+	turn   chan struct{}
 	stacks chan ipc.Stack // the last answer
 
 	mu       sync.Mutex
 	debugger debugger
-	closed   bool
+	// closed says that Close has taken the debugger's output out of counts.
+	closed bool
 }
 
 // New prepares to look into the worker at conn, which has not been welcomed yet. dumps is its

@@ -24,8 +24,8 @@ const (
 
 var errSilent = errors.New("its worker does not answer: the process is stopped, or was built with an older raygo")
 
-// Stack returns where the worker's threads are. A dump does not say which task runs, so task is
-// assumed.
+// Stack returns where the worker's threads are. If the worker does not answer, it falls back on a dump by Python's
+// faulthandler. A dump does not say which task runs, so task is assumed.
 func (w *Worker) Stack(ctx context.Context, task string) (ipc.Stack, error) {
 	ctx, cancel := context.WithTimeout(ctx, StackWait)
 	defer cancel()
