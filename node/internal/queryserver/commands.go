@@ -13,7 +13,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// command carries out the queries that do more than look.
+// command carries out the queries that package inspect does not answer itself, most of which change something.
 func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (any, error) {
 	switch q.Op {
 	case ipc.QueryCancel:
@@ -109,6 +109,8 @@ func (s *Server) owns(id raygo.JobID) bool {
 	return s.Book.Job(id) != nil
 }
 
+// cancelTask has the core cancel one task, and waits up to wait for the outcome. Without one, the task is reported as
+// unreachable.
 func (s *Server) cancelTask(ctx context.Context, e *msg.Cancel, wait time.Duration) *ipc.CancelReport {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()

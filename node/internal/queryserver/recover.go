@@ -71,6 +71,7 @@ func (s *Server) peersMeant(q *ipc.Query) ([]string, error) {
 		"'raygo recover' lists the jobs that wait, and 'raygo status' the peers", q.ID)
 }
 
+// waitingJobs lists the jobs whose log here lacks a majority, each with the peers that it waits for.
 func (s *Server) waitingJobs() []ipc.WaitingJob {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()

@@ -40,6 +40,7 @@ func (s *Server) replay(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 	return spec, nil
 }
 
+// replayValue returns an argument's format as one byte, followed by its bytes.
 func (s *Server) replayValue(ctx context.Context, r *msg.Resolved) ([]byte, error) {
 	switch r.Value.Kind {
 	case msg.Inline:

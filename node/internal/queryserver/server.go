@@ -76,10 +76,13 @@ const pageLists = 4
 type Server struct {
 	Config
 	inspector *inspect.Inspector
-	paging    chan struct{} // semaphore of pageLists
-	recorded  appmetrics.Table
+	// paging is the semaphore that bounds the long answers for the HTTP port to pageLists.
+	paging chan struct{}
+	// recorded has the metrics that programs record.
+	recorded appmetrics.Table
 
-	// The loop guards these.
+	// cancels has a channel for each cancellation that a command waits for, by the number of its request. The loop
+	// guards it and nextCancel, the latest such number.
 	cancels    map[uint32]chan raygo.CancelOutcome // those that commands wait for
 	nextCancel uint32
 }
@@ -147,7 +150,8 @@ func (s *Server) AnswerPeer(ctx context.Context, ask *mesh.Question) ([]byte, er
 	return s.answerAs(ctx, a, ask)
 }
 
-// AnswerSurvey is AnswerPeer for a question that other peers have passed on.
+// AnswerSurvey answers a question that other peers have passed on, with no rights to any job. If the asker could be
+// told more, it returns mesh.ErrAskDirectly.
 func (s *Server) AnswerSurvey(ctx context.Context, ask *mesh.Question) ([]byte, error) {
 	a := &inspect.Asker{}
 	last, err := s.answerAs(ctx, a, ask)
@@ -157,6 +161,7 @@ func (s *Server) AnswerSurvey(ctx context.Context, ask *mesh.Question) ([]byte, 
 	return last, err
 }
 
+// answerAs answers another member's question with the rights of a, and returns the last part of the answer.
 func (s *Server) answerAs(ctx context.Context, a *inspect.Asker, ask *mesh.Question) (last []byte, err error) {
 	var q ipc.Query
 	if err := ipc.Unmarshal(ask.Body, &q); err != nil {
