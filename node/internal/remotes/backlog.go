@@ -21,8 +21,8 @@ func (t *Table) Behind(peer string) bool {
 	return t.Queued(peer) > linkBacklog
 }
 
-// hold queues an answer for a process at a slow peer. Later answers queue behind it to keep their
-// order. The loop is held.
+// hold queues an answer for a process at a slow peer, and reports whether it has taken the message. Later answers queue
+// behind it to keep their order. The loop is held.
 func (r *Remote) hold(m msg.Message) bool {
 	if _, ok := m.(msg.Answer); !ok || len(r.held) == 0 && !r.table.Behind(r.id) {
 		return false
@@ -62,7 +62,7 @@ func (r *Remote) pace(frame []byte) error {
 // sendPaced gives the link as many frames as it has room for. The loop is held.
 func (r *Remote) sendPaced() {
 	t := r.table
-	for len(r.paced) > 0 && !r.full && !t.Behind(r.id) {
+	for len(r.paced) > 0 && !r.dropping && !t.Behind(r.id) {
 		frame := r.paced[0]
 		r.paced[0], r.paced, t.pacedBytes = nil, r.paced[1:], t.pacedBytes-len(frame)
 		if err := r.sendFrame(frame); err != nil {
@@ -80,10 +80,10 @@ func (t *Table) CatchUp() (left bool) {
 			r.flushLogs()
 		}
 		r.sendPaced()
-		for len(r.held) > 0 && !r.full && !t.Behind(r.id) {
+		for len(r.held) > 0 && !r.dropping && !t.Behind(r.id) {
 			m := r.held[0]
 			r.held = r.held[1:]
-			r.say(m)
+			r.sendNow(m)
 		}
 		if len(r.held) == 0 {
 			r.held = nil

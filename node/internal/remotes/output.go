@@ -67,7 +67,7 @@ func (r *Remote) flushLogs() {
 	t := r.table
 	logs := r.logs
 	r.logs, r.logged = nil, 0
-	if r.full || t.Behind(r.id) {
+	if r.dropping || t.Behind(r.id) {
 		for i := range logs {
 			t.LinesDropped.Add(float64(len(logs[i].log.Lines)))
 			if r.unshown == nil {

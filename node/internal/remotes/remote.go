@@ -18,34 +18,39 @@ type Remote struct {
 	table *Table
 	id    string
 
-	// The loop guards the rest.
-	offer   msg.PeerUp
-	outbox  loop.Outbox
-	full    bool // its queue overflowed: the link is being dropped, and nothing more is sent
-	logs    []jobLog
-	logged  int                 // bytes of logs
-	unshown map[raygo.JobID]int // lines that were dropped, of which it was not told
-	held    []msg.Message       // answers to its processes, while it does not keep up
-	paced   [][]byte            // frames that wait for room on the link; later messages queue behind them
+	// offer is what the peer last said that it offers.
+	offer  msg.PeerUp
+	outbox loop.Outbox
+	// dropping says that the link is being dropped, as after its queue has overflowed. Nothing more is sent.
+	dropping bool
+	// logs has the output of tasks that waits to be sent in one batch.
+	logs []jobLog
+	// logged is roughly the size of logs in bytes.
+	logged int
+	// unshown counts, for each job, the lines that were dropped and that the peer was not told of.
+	unshown map[raygo.JobID]int
+	// held has the answers to the peer's processes that wait while its link is backed up.
+	held  []msg.Message
+	paced [][]byte // frames that wait for room on the link; later messages queue behind them
 }
 
 // Send sends a message to another core. If the queue is full the link is dropped, so both cores
 // know that messages were lost. The loop is held.
 func (t *Table) Send(e *msg.Send) {
 	r := t.linked[e.To]
-	if r == nil || r.full {
+	if r == nil || r.dropping {
 		return // the core is about to learn that the link is down
 	}
 	if _, leaving := e.Msg.(*msg.Leaving); leaving && t.Mesh.Rests(r.id) {
 		return // this peer's advert says the same, without a dial
 	}
 	if !r.hold(e.Msg) {
-		r.say(e.Msg)
+		r.sendNow(e.Msg)
 	}
 }
 
-// say sends one message. The loop is held.
-func (r *Remote) say(m msg.Message) {
+// sendNow encodes a message and queues its frames, after any output that waits. The loop is held.
+func (r *Remote) sendNow(m msg.Message) {
 	if len(r.logs) > 0 {
 		r.flushLogs()
 	}
@@ -71,7 +76,7 @@ func (r *Remote) say(m msg.Message) {
 
 // drop ends the link, and sends nothing more on it. The loop is held.
 func (r *Remote) drop(reason string) {
-	r.full = true
+	r.dropping = true
 	r.table.Mesh.Drop(r.id, reason)
 }
 

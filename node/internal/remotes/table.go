@@ -34,8 +34,10 @@ type Config struct {
 type Table struct {
 	Config
 	linked map[string]*Remote
-	dead   map[string]*msg.PeerDead // linked peers that have been declared dead
+	// dead has the deaths of peers that are still linked. The core gets each when the link is down.
+	dead map[string]*msg.PeerDead
 
+	// pacedBytes is the size of the frames in Remote.paced of all peers, at most maxPaced.
 	pacedBytes int
 }
 
@@ -47,9 +49,9 @@ func New(cfg Config) *Table {
 // Get returns a linked peer, or nil.
 func (t *Table) Get(peer string) *Remote { return t.linked[peer] }
 
-// Usable is Get, but nil too if the link is being dropped.
+// Usable is like Get, but also returns nil if the link is being dropped.
 func (t *Table) Usable(peer string) *Remote {
-	if r := t.linked[peer]; r != nil && !r.full {
+	if r := t.linked[peer]; r != nil && !r.dropping {
 		return r
 	}
 	return nil
@@ -104,7 +106,8 @@ func (t *Table) Down(peer, reason string) {
 	}
 }
 
-// Dead makes a peer's death known to the core, once its link is down.
+// Dead makes a peer's death known to the core. If the peer is still linked, that waits until the link is down. A
+// refused dial or a declaration about a linked peer is dropped, because it may be older than the link.
 func (t *Table) Dead(death *msg.PeerDead) {
 	switch {
 	case t.linked[death.Peer] == nil:
@@ -117,7 +120,7 @@ func (t *Table) Dead(death *msg.PeerDead) {
 // Stop ends all links for the core, and so what runs here for others.
 func (t *Table) Stop() {
 	for id, r := range t.linked {
-		r.full = true // send it nothing more
+		r.dropping = true // send it nothing more
 		t.Loop.Step(&msg.PeerDown{Peer: id, Reason: "this peer stopped"})
 		delete(t.linked, id)
 	}
