@@ -34,21 +34,21 @@ func (h *Handler) MayFetch(id string, k swarm.Key) bool {
 	return false
 }
 
-// heed filters a client's message. About another identity's job, a client may only say that it has
-// no part in it, which a new owner waits to hear.
-func (h *Handler) heed(client string, m msg.Message) msg.Message {
+// filterClient returns the part of a client's message that the core may get, or nil. About another identity's job, a
+// client may only say that it has no part in it, which a new owner waits to hear.
+func (h *Handler) filterClient(client string, m msg.Message) msg.Message {
 	if d, ok := m.(*msg.Directory); ok {
 		return ownPart(h.Mesh.CallerAt(client).User(), d, h.isUnknown)
 	}
 	if holds, ok := m.(*msg.Holds); ok {
 		for _, id := range holds.Objects {
-			if !h.heeds(client, id.Job()) {
+			if !h.clientMayUse(client, id.Job()) {
 				return nil
 			}
 		}
 		return m
 	}
-	if id := aboutJob(m); id.IsZero() || h.heeds(client, id) {
+	if id := aboutJob(m); id.IsZero() || h.clientMayUse(client, id) {
 		return m
 	}
 	if m, ok := m.(*msg.Rejoin); ok {
@@ -57,8 +57,9 @@ func (h *Handler) heed(client string, m msg.Message) msg.Message {
 	return nil
 }
 
-// ownPart returns what a client may say to the directory. It may ask and report about its own user, and has
-// no part in the log or in a founding. It cannot make this peer wait for one that does not exist.
+// ownPart returns the part of a message to the directory of names that a client may send. It may ask and report about
+// its own user, and has no part in replicating or founding the directory. Unknown peers are removed, so that it cannot
+// make this peer wait for one that does not exist.
 func ownPart(user string, m *msg.Directory, isUnknown func(peer string) bool) *msg.Directory {
 	own := &msg.Directory{Cancel: m.Cancel, Wanted: m.Wanted, Request: m.Request, Checked: m.Checked, Report: m.Report}
 	if m.Request != nil {
@@ -73,13 +74,15 @@ func ownPart(user string, m *msg.Directory, isUnknown func(peer string) bool) *m
 	return own
 }
 
+// isUnknown reports whether the core has never heard of a peer.
 func (h *Handler) isUnknown(peer string) bool {
 	h.Loop.Lock()
 	defer h.Loop.Unlock()
 	return peer != h.Self && h.Loop.Core().Presence(peer).Since.IsZero()
 }
 
-func (h *Handler) heeds(client string, id raygo.JobID) bool {
+// clientMayUse reports whether a client may speak about a job. It may about any job that does not run here.
+func (h *Handler) clientMayUse(client string, id raygo.JobID) bool {
 	j := h.Jobs.Find(id)
 	return j == nil || h.Mesh.CallerAt(client).MayUse(j.BelongsTo)
 }
@@ -104,7 +107,7 @@ func aboutJob(m msg.Message) raygo.JobID {
 	return raygo.JobID{}
 }
 
-// ofExecutor reports whether only an executor sends this message.
+// ofExecutor reports whether only a peer that runs tasks sends this kind of message.
 func ofExecutor(m msg.Message) bool {
 	switch m.(type) {
 	case *msg.Bid, *msg.Done, *msg.Yielded, *msg.Fetched, *msg.Room, *msg.Reserved:

@@ -24,8 +24,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Handler is the peer as the mesh sees it: a mesh.Handler. The mesh needs it to be made, and its parts need
-// the mesh, so its fields are set in between, before the mesh runs.
+// Handler implements mesh.Handler. The mesh cannot be made without it, and its parts need the mesh. So it is made
+// empty, and its fields are set before the mesh runs.
 type Handler struct {
 	Self     string // this peer's ID
 	Version  string
@@ -96,7 +96,7 @@ func (h *Handler) Frames(peer string, frames [][]byte) error {
 			return fmt.Errorf("%T from a member whose role is not to run tasks", m)
 		case h.JobLogs.Ignores(m):
 		case m != nil && r.Client:
-			m = h.heed(peer, m)
+			m = h.filterClient(peer, m)
 			if m != nil {
 				evs = append(evs, &msg.Received{From: peer, Msg: m})
 			}
