@@ -19,7 +19,8 @@ import (
 const Version = 1
 
 const (
-	kind     = "object"
+	kind = "object"
+	// sizeSize and sumSize are the lengths in bytes of a file's fields for the object's size and the checksum.
 	sizeSize = 8
 	sumSize  = 4
 )
@@ -46,6 +47,7 @@ func blockLen(m objects.Manifest, i int) int {
 	return int(min(objects.BlockSize, m.Size-uint64(i)*objects.BlockSize))
 }
 
+// writeFile writes and syncs an object's file. read fills a buffer with the object's bytes from an offset.
 func writeFile(path string, m objects.Manifest, read func(b []byte, offset int64) error) (err error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -108,7 +110,8 @@ func readHead(path string) (m objects.Manifest, err error) {
 	return m, nil
 }
 
-// readBlock opens the file each time, so that objects at rest hold no descriptors.
+// readBlock reads block i into b and verifies it. It opens the file each time, so that stored objects hold no
+// descriptors.
 func readBlock(path string, m objects.Manifest, i int, b []byte) (int, error) {
 	f, err := os.Open(path)
 	if err != nil {

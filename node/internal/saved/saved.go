@@ -48,9 +48,11 @@ type Config struct {
 type Dir struct {
 	cfg Config
 
-	mu      sync.Mutex // guards all below
-	jobs    map[raygo.JobID]map[raygo.ObjectID]objects.Manifest
-	newer   map[raygo.ObjectID]error // files that a later release wrote
+	mu sync.Mutex // guards all below
+	// jobs has the manifest of each object that has a file, by job.
+	jobs  map[raygo.JobID]map[raygo.ObjectID]objects.Manifest
+	newer map[raygo.ObjectID]error // files that a later release wrote
+	// bytes is the total size of the objects in jobs.
 	bytes   uint64
 	writing uint64 // bytes of the writes under way
 }
@@ -111,6 +113,7 @@ func (d *Dir) Sweep(wanted func(raygo.JobID) bool) error {
 	return err
 }
 
+// enter records that an object has a file.
 func (d *Dir) enter(id raygo.ObjectID, m objects.Manifest) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
