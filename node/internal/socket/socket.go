@@ -94,6 +94,7 @@ func makeSocketDir(path string) error {
 	return os.MkdirAll(filepath.Dir(path), 0o700)
 }
 
+// removeSocket removes a stale socket file, and refuses to remove anything else.
 func removeSocket(path string) error {
 	st, err := os.Lstat(path)
 	if err != nil {
