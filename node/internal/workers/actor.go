@@ -11,14 +11,14 @@ import (
 // maxTitle bounds what stands before each line of an actor's output, in bytes.
 const maxTitle = 256
 
-// actor is what a worker has become by a constructor. It is never changed, only replaced.
+// actor describes the actor that a worker hosts. A value is never changed, only replaced.
 type actor struct {
 	id    raygo.TaskID
 	class string
 	title string // what it calls itself once its constructor has returned, or else its class
 }
 
-// becomeActor notes that the worker is sent a constructor.
+// becomeActor records that the worker hosts an actor, as it is sent the constructor. Proxies do not count.
 func (w *worker) becomeActor(id raygo.TaskID, opts *raygo.ActorOptions) {
 	if !opts.IsProxy() {
 		w.actor.Store(&actor{id: id, class: opts.Class, title: opts.Class})
@@ -26,7 +26,8 @@ func (w *worker) becomeActor(id raygo.TaskID, opts *raygo.ActorOptions) {
 	}
 }
 
-// Yielded looks for the item by which a constructor says what to call its actor.
+// Yielded checks whether an item comes from the constructor of the worker's actor. Such an item is the title that the
+// actor's output is shown under.
 func (w *worker) Yielded(task raygo.TaskID, item []byte) {
 	a := w.actor.Load()
 	if a == nil || a.id != task || len(item) == 0 {

@@ -19,8 +19,8 @@ const (
 	failureStackKey   = 6
 )
 
-// Explain adds to a task's error why it may not have got at a file. The kernel only says
-// "permission denied" or "no such file", and only the peer knows what it keeps from the task.
+// Explain appends a hint to a task's encoded error if isolation may have kept a file from the task. The kernel only
+// says "permission denied" or "no such file", and only the peer knows what it hides.
 func (w *worker) Explain(code raygo.Code, failure []byte) []byte {
 	process, isolated := w.process.(*launch.Process)
 	var f raygo.Failure

@@ -13,11 +13,15 @@ import (
 
 // Isolation is what a peer's user has asked for, as the fields of node.Config have it.
 type Isolation struct {
-	Most     string // Isolation
-	Required string // RequireIsolation
-	Hide     []string
-	Private  bool
-	Alone    bool // no other peer can join
+	// Most is the strongest tier of isolation to use: node.Config.Isolation.
+	Most string
+	// Required is the weakest tier that is acceptable: node.Config.RequireIsolation.
+	Required string
+	// Hide has the paths that tasks must not see.
+	Hide []string
+	// Private says that the peer was started for one program, and ends with it.
+	Private bool
+	Alone   bool // no other peer can join
 }
 
 // oneProgram reports whether the peer serves only the program that it belongs to.

@@ -8,15 +8,20 @@ import (
 // lease says how long a script may run. Its job's owner starts it elsewhere a sixth of the grace period
 // after the lease has run out: see msg.GiveUpAfter.
 type lease struct {
+	// renewed is when renew was last called, or zero before the first call.
 	renewed time.Time
-	froze   time.Time // when a silence began that the core did not see, since this peer was frozen
-	woke    time.Time // when that freeze ended
+	// froze is when the other peers may have begun to miss this one, because it was frozen and its core noticed
+	// nothing. It is zero if there was no freeze, or the job had an owner in reach after it.
+	froze time.Time
+	// woke is when the last freeze ended.
+	woke time.Time
 }
 
 // leasePoll is how often a lease is renewed.
 func leasePoll(grace time.Duration) time.Duration { return min(grace/60, time.Second) }
 
-// renew returns the lease's new end. ownerless is what Core.OwnerlessSince says.
+// renew returns the lease's new end, which is one grace period after this peer fell silent or could do so. ownerless is
+// since when the job's owner has been out of reach (Core.OwnerlessSince), or zero.
 func (l *lease) renew(now, ownerless time.Time, grace time.Duration) time.Time {
 	slack := grace / 12
 	if !l.renewed.IsZero() && now.Sub(l.renewed) > slack {

@@ -24,8 +24,8 @@ type MemoryGuard struct {
 	Probe func() (total, available int64) // nil asks the machine
 }
 
-// GuardMemory kills a worker when the machine is about to run out of memory, rather than let the
-// kernel choose. One kill a cycle; the next one waits until the victim is gone and memory was read again.
+// GuardMemory has the core kill a worker when the machine is about to run out of memory, rather than let the kernel
+// choose. It runs until ctx ends. After a kill it waits until the victim is gone and memory was read again.
 func (pool *Pool) GuardMemory(ctx context.Context, guard MemoryGuard) error {
 	if guard.High > 1 {
 		<-ctx.Done()

@@ -78,8 +78,8 @@ func (w *worker) waitForReader(queued int) {
 	}
 }
 
-// DrainOutput passes on what a worker has written. A line without an end goes too, unless another
-// task follows, which may be in the middle of it.
+// DrainOutput passes on what a worker has written. An unfinished line goes too, unless another task follows, which may
+// be writing it. results counts the worker's results that the core has yet to get.
 func (w *worker) DrainOutput(results int) {
 	w.process.DrainOutput()
 	if !w.process.InLine() {

@@ -1,5 +1,9 @@
-// Package workers starts the worker processes that the core asks for, gives them their tasks, and tells
-// the core of their end. Package launch makes and isolates the processes; package conns reads what they send.
+// Package workers starts the worker processes that the core asks for, gives them their tasks, and tells the core of
+// their end. Package launch makes and isolates the processes; package conns reads what they send.
+//
+// A class is a remote function together with its options. An award identifies one assignment of a task to a peer. A
+// script is the program of a submitted job, and a proxy is a stand-in for an actor of another job (package gateway).
+// "The loop is held" means that the caller holds the peer's one mutex (package loop).
 //
 //	pool.go                   the core's effects on workers
 //	worker.go, simulated.go   the life of one process
@@ -58,7 +62,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Pool has the worker processes of a peer. The loop is held for all its methods but GuardMemory.
+// Pool has the worker processes of a peer. The loop is held for all its methods but GuardMemory and KillScripts.
 type Pool struct {
 	Config
 	workers    map[msg.WorkerID]*worker

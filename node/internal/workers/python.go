@@ -42,8 +42,9 @@ func (p *Pythons) Versions() []string { return python.Versions(p.offered) }
 // pythonJob is what a peer keeps of a job with Python code, once the job needs a worker.
 type pythonJob struct {
 	python.Job
-	over     context.Context // ends with the job
-	end      context.CancelFunc
+	over context.Context // ends with the job
+	end  context.CancelFunc
+	// starting counts the workers that are being started. The job's packages are released only after them.
 	starting sync.WaitGroup
 }
 

@@ -57,7 +57,7 @@ type script struct {
 	// deadline is the end of the lease. It is nil before the first renewal.
 	deadline atomic.Pointer[time.Time]
 
-	// The loop guards the rest.
+	// interrupted says that the script has been asked to end. The loop guards it and tail.
 	interrupted bool
 
 	// tail is the end of the script's output, which is kept with the job's files.
@@ -108,6 +108,7 @@ func (s *script) renewLease() {
 	}
 }
 
+// expired reports whether the script's lease has run out.
 func (s *script) expired() bool {
 	deadline := s.deadline.Load()
 	return deadline != nil && !time.Now().Before(*deadline)
@@ -179,6 +180,7 @@ func (s *script) printed(line string) {
 	}
 }
 
+// say adds a line of the peer's own to the script's stderr.
 func (s *script) say(format string, args ...any) {
 	s.output(true, fmt.Appendf(nil, "raygo: "+format, args...))
 }
@@ -228,7 +230,8 @@ func (s *script) failure(code int) *raygo.Failure {
 	return raygo.Fail(raygo.CodeApp, "%s", strings.ToValidUTF8(reason, "?"))
 }
 
-// manifest begins the record of the script's end. The loop is held.
+// manifest returns the record of how the script has ended, as yet without its files. lost says that it was killed or
+// told to leave, so that code is not its own verdict. The loop is held.
 func (s *script) manifest(code int, lost bool) *ipc.Manifest {
 	m := &ipc.Manifest{Job: s.job.BareRow(), Attempt: s.attempt, Submitter: s.job.Script.Submitter}
 	end, restarts := ipc.Goodbye{State: ipc.JobUnknown}, s.job.Script.Restarts
@@ -244,6 +247,8 @@ func (s *script) manifest(code int, lost bool) *ipc.Manifest {
 	return m
 }
 
+// keepFiles stores the files that the script wrote and the end of its output, and waits a while for a copy at another
+// peer.
 func (s *script) keepFiles(m *ipc.Manifest, folder *jobfiles.Folder) {
 	if err := s.pool.Files.Collect(s.job.ID, m, folder, s.tail); err != nil {
 		s.say("the files that the program wrote are lost: %v", err)

@@ -11,7 +11,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// process is a worker process, or what stands for one.
+// process is a worker process, or a goroutine that stands for one. launch.Process documents the methods.
 type process interface {
 	PID() int
 	Kill()
@@ -42,6 +42,7 @@ func (w *worker) startProxy() (process, *ipc.Conn, error) {
 	})
 }
 
+// startGoroutine runs serve as a worker inside this process, connected by an in-memory pipe.
 func (w *worker) startGoroutine(pid int, serve func(context.Context, *ipc.Conn) error) (process, *ipc.Conn, error) {
 	ours, theirs := ipc.Pipe(0)
 	ctx, cancel := context.WithCancel(w.pool.Loop.Context())
@@ -65,6 +66,7 @@ type simulated struct {
 	exit   launch.Exit
 }
 
+// end records how the goroutine has returned, unless it was killed before.
 func (p *simulated) end(err error) {
 	p.once.Do(func() {
 		if err != nil && !errors.Is(err, context.Canceled) {
