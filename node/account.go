@@ -39,9 +39,12 @@ func (n *Node) Account() Account {
 
 // Activity says whether a peer has work.
 type Activity struct {
-	Busy    bool // a driver is attached, or a task runs or has resources
-	Awaited bool // it has the files of a submitted job, and their submitter has not
-	Calls   int  // of the living workers; it shows tasks that began and ended between two looks
+	Busy bool // a driver is attached, or a task runs or has resources
+	// Awaited says that the peer has files of a submitted job which their submitter has not fetched yet.
+	Awaited bool
+	// Calls is the number of calls that the living workers have had. A change between two calls of Activity shows tasks
+	// that began and ended in between.
+	Calls int
 }
 
 // Activity returns what the peer does at this moment. Tasks that only wait do not count: they may

@@ -15,9 +15,10 @@ import (
 	"github.com/raygo/raygo/node/mesh"
 )
 
-// A client machine has one membership, in ClientDir, and any number of bridges. The first runs in that
-// directory, with its key. While it does, each other one is a private peer with a key of its own, to
-// which the client's key delegates. All of them act as the same client.
+// A bridge is a client peer through which a program or a command reaches a cluster. A client machine has one
+// membership, in ClientDir, and any number of bridges. The first runs in that directory, with its key. While it does,
+// each other one is a private peer with a key of its own, to which the client's key delegates. All of them act as the
+// same client.
 
 // maxRemembered bounds the addresses that a bridge starts from. It seeks the other known peers too.
 const maxRemembered = 8
@@ -75,6 +76,7 @@ func (c *Config) useClientDir() {
 	}
 }
 
+// sharesDataDir reports whether the peer is a bridge whose data directory is ClientDir, which others want too.
 func (c *Config) sharesDataDir() bool {
 	return c.Client && !c.Private && c.DataDir != "" && c.DataDir == ClientDir()
 }
@@ -123,7 +125,8 @@ func (c *Config) mayBorrow() bool {
 	return err == nil && time.Now().Before(joined.Cert.NotAfter) && (c.Join == "" || c.joinedIn(c.DataDir))
 }
 
-// borrowDataDir makes c that of a private peer which acts as the client in c.DataDir.
+// borrowDataDir turns c into the configuration of a private peer that acts as the client in c.DataDir, and opens a
+// temporary directory for it.
 func borrowDataDir(c *Config) (*datadir.Dir, error) {
 	client := c.DataDir
 	c.DataDir, c.Private, c.JobLog = "", true, JobLogOff

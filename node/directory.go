@@ -33,7 +33,8 @@ func (n *Node) openNames() {
 	n.names = names.New(cfg)
 }
 
-// meetWait says how long this peer founds no directory unless it has met another: see msg.DirectoryStart.
+// meetWait returns how long this peer waits to meet another before it founds a directory of names by itself. A negative
+// time means that it never founds one alone. See msg.DirectoryStart.
 func (n *Node) meetWait() time.Duration {
 	if n.mesh == nil {
 		return 0

@@ -2,7 +2,7 @@ package node
 
 import "github.com/raygo/raygo/sched/msg"
 
-// carry does what the core decided. Nothing here blocks; the loop is held.
+// carry gives an effect of the core to the part that carries it out. Nothing here blocks; the loop is held.
 func (n *Node) carry(e msg.Effect) {
 	switch e := e.(type) {
 	case *msg.Execute:
@@ -38,6 +38,7 @@ func (n *Node) carry(e msg.Effect) {
 	}
 }
 
+// carryRare handles the effects that do not occur for every task.
 func (n *Node) carryRare(e msg.Effect) {
 	switch e := e.(type) {
 	case *msg.StartWorker:

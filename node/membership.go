@@ -119,16 +119,16 @@ func (n *Node) joinCluster() (*mesh.Known, error) {
 	if err != nil {
 		n.log.Warn("start without the peers of the last run", "err", err)
 	}
-	stand, err := n.enroll(n.ctx, known.Addrs())
+	membership, err := n.enroll(n.ctx, known.Addrs())
 	if err != nil {
 		return nil, err
 	}
-	if role := stand.Role(); role != member.RolePeer && !n.cfg.Client {
+	if role := membership.Role(); role != member.RolePeer && !n.cfg.Client {
 		n.log.Info("this peer offers no resources, because its role does not run tasks", "role", role)
 		n.cfg.Client = true
 	}
-	n.self.Reads = stand.Role() == member.RoleRead
-	n.self.Membership = stand
+	n.self.Reads = membership.Role() == member.RoleRead
+	n.self.Membership = membership
 	return known, nil
 }
 

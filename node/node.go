@@ -50,13 +50,15 @@ var ErrConfig = startup.ErrConfig
 
 // Node is a peer. Its fields do not change after New: the parts have the state.
 type Node struct {
-	cfg  Config
-	log  *slog.Logger
+	cfg Config
+	log *slog.Logger
+	// born is when New was called.
 	born time.Time
 	self identity.Peer
 	tag  uint32 // see mesh.TagOf
 
-	ctx    context.Context // ends when the peer stops at once
+	// ctx ends when the peer stops for good. It does not end while the peer only drains.
+	ctx    context.Context
 	cancel context.CancelFunc
 
 	// What the peer has of its machine: see open.go.
@@ -72,7 +74,7 @@ type Node struct {
 	port     *httpport.Port
 	socket   *socket.Socket
 
-	// What only watches.
+	// These parts only observe.
 	book     *history.Book
 	meter    *usage.Meter
 	spans    *tracing.Tracer // nil if nobody wants them
@@ -93,6 +95,7 @@ type Node struct {
 	workers  *workers.Pool
 	queries  *queryserver.Server
 
+	// ballast is never read: see ballastSize.
 	ballast []byte
 }
 
@@ -117,7 +120,7 @@ func New(cfg Config) (*Node, error) {
 // ID is the peer's libp2p peer ID.
 func (n *Node) ID() string { return n.self.ID }
 
-// Reads reports whether the peer is a member that may only look.
+// Reads reports whether the peer is a member with the read-only role.
 func (n *Node) Reads() bool { return n.self.Reads }
 
 // Run serves until ctx ends and everything the peer started has ended too. ready

@@ -103,6 +103,7 @@ func (n *Node) identify() error {
 	return nil
 }
 
+// openStore opens the object store, and sets Config.ObjectStoreMemory to its real limit.
 func (n *Node) openStore() error {
 	spill, err := n.dir.Spill(n.cfg.SpillDir)
 	if err != nil {

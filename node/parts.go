@@ -42,6 +42,7 @@ import (
 // The parts of a peer know each other only as this file tells them. A part is made after those that it
 // uses. Where it needs a later one, it gets a function, which is not called before Run.
 
+// openLoop makes the core and its loop.
 func (n *Node) openLoop() (err error) {
 	core := sched.Config{
 		Self: n.self.ID, Seed: uint64(n.tag), Resources: n.res, Labels: n.cfg.Labels,
@@ -63,7 +64,7 @@ func (n *Node) openLoop() (err error) {
 	return err
 }
 
-// openParts makes all that works with the loop.
+// openParts makes the parts that use the loop. known has the peers of earlier runs.
 func (n *Node) openParts(known *mesh.Known) error {
 	n.openDisk()
 	n.openMetrics()
@@ -230,6 +231,7 @@ func (n *Node) openProcesses(linesDropped prometheus.Counter) {
 	n.workers = workers.New(pool)
 }
 
+// openQueries makes the part that answers questions and commands.
 func (n *Node) openQueries() (err error) {
 	c := &n.cfg
 	cfg := queryserver.Config{
