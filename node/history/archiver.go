@@ -41,19 +41,26 @@ type Archiver struct {
 
 	archive *archive.Files
 	missed  prometheus.Counter
-	written int          // attempts of the book that were looked at
-	rows    endedRows    // likewise
-	living  archive.Rows // that have changed, and are not written yet
-	jobs    map[raygo.JobID]*keeping
+	// written is the number of the book's next attempt to copy. All earlier ones are written, or were dropped.
+	written int
+	// rows counts the book's dead actors and ended groups that have been copied.
+	rows endedRows
+	// living has the rows of living actors and groups that have changed, and are not written yet.
+	living archive.Rows
+	// jobs has the jobs whose start is in the archive, and whose end is not.
+	jobs    map[raygo.JobID]*openJob
 	records []Attempt         // scratch space for attempts copied from the book
 	ended   []archive.Attempt // and for their archived form
-	ran     archive.Running   // the last that was written
-	failed  bool              // the last write failed
+	// ran is the snapshot of unfinished tasks that was written last.
+	ran    archive.Running
+	failed bool // the last write failed
 }
 
-// keeping is the archiver's state for a running job.
-type keeping struct {
-	told    int // attempts that the archive has
+// openJob is the archiver's state for a running job.
+type openJob struct {
+	// told counts the job's attempts that were given to the archive.
+	told int
+	// classes caches the archive's form of each class.
 	classes map[classKey]*archive.Class
 }
 
@@ -64,7 +71,7 @@ type classKey struct {
 	actor    raygo.TaskID
 }
 
-// maxClasses bounds keeping.classes. It is a cache, and starts again when it is full.
+// maxClasses bounds openJob.classes. It is a cache, and starts again when it is full.
 const maxClasses = 4096
 
 // ArchiveConfig says what an Archiver writes, and where.
@@ -75,7 +82,7 @@ type ArchiveConfig struct {
 	Book *Book
 	// Running describes the unfinished tasks of this peer's jobs, in case the peer is killed.
 	Running func() *archive.Running
-	// Changed describes likewise their living actors and their groups, if they differ from its last call.
+	// Changed describes the living actors and the placement groups that have changed since its last call.
 	Changed    func() archive.Rows
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
@@ -89,7 +96,7 @@ func OpenArchiver(cfg ArchiveConfig) (*Archiver, error) {
 	}
 	p := &Archiver{
 		book: cfg.Book, log: cfg.Logger, running: cfg.Running, changed: cfg.Changed, self: cfg.Self, archive: files,
-		jobs: map[raygo.JobID]*keeping{}, missed: prometheus.NewCounter(prometheus.CounterOpts{
+		jobs: map[raygo.JobID]*openJob{}, missed: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_history_missed_total", Help: "Ended attempts that are not in the history on disk, " +
 				"since it could not be written as fast as they ended.",
 		}),
@@ -142,7 +149,7 @@ func (p *Archiver) Load(id raygo.JobID, identity string) (b *Book, err error) {
 	return b, nil
 }
 
-// fill reads a job's archived attempts into a book, and calls f with each.
+// fill reads a job's archived attempts into a book, and calls f with each. It returns how many the archive lacks.
 func (p *Archiver) fill(b *Book, id raygo.JobID, f func(*archive.Attempt)) (missing int, err error) {
 	classes := map[*archive.Class]*Class{}
 	return p.archive.Read(id, func(a *archive.Attempt) {
@@ -209,7 +216,7 @@ func (p *Archiver) write() {
 	jobs, ever, rows := p.book.news(&p.rows)
 	begun := slices.DeleteFunc(slices.Clone(jobs), func(j jobNews) bool { return !j.row.Ended.IsZero() })
 	for i := range begun {
-		p.jobs[begun[i].id] = &keeping{classes: map[classKey]*archive.Class{}}
+		p.jobs[begun[i].id] = &openJob{classes: map[classKey]*archive.Class{}}
 	}
 	if len(begun) > 0 {
 		p.writeOpen()
@@ -250,7 +257,7 @@ func (p *Archiver) write() {
 func (p *Archiver) writeEnded() {
 	p.ended = p.ended[:0]
 	var last raygo.JobID
-	var k *keeping
+	var k *openJob
 	mixed := false
 	for i := range p.records {
 		if id := p.records[i].Task.Job(); k == nil || id != last {
@@ -291,7 +298,7 @@ func (p *Archiver) wrote(err error) {
 }
 
 // attempt converts an attempt to the archive's form.
-func (k *keeping) attempt(r *Attempt) archive.Attempt {
+func (k *openJob) attempt(r *Attempt) archive.Attempt {
 	key := classKey{r.Class, r.Function, r.Actor}
 	cl := k.classes[key]
 	if cl == nil {
@@ -362,8 +369,8 @@ func (b *Book) JobChanged(id raygo.JobID, row ipc.JobRow) {
 	b.jobNews = append(b.jobNews, news)
 }
 
-// news returns the job changes since the last call, the number of attempts so far, and the rows that
-// came after those counted in seen, which it updates.
+// news returns the starts and ends of jobs since the last call, the number of attempts so far, and the rows of actors
+// and groups that ended after those counted in seen, which it updates.
 func (b *Book) news(seen *endedRows) (jobs []jobNews, ever int, rows archive.Rows) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -1,5 +1,6 @@
-// Package history owns a peer's memory of what has ended: attempts, counts by function, spans, waits,
-// transfers and jobs. The core forgets a task when it ends; lists and charts read it here.
+// Package history owns a peer's memory of what has ended: attempts, counts by function, spans, waits, transfers and
+// jobs. The core forgets a task when it ends; lists and charts read it here. An attempt is one execution of a task, and
+// a class is a remote function together with its options.
 //
 // The [Book] is in memory, and everything in it is bounded: the oldest goes first. Counts ([Tally])
 // stay exact when the attempts behind them are gone. An [Archiver] copies the book to disk in the
@@ -18,11 +19,13 @@ import (
 
 // Bounds of a book, beside its number of attempts.
 const (
-	maxSpans      = 50_000
-	maxProgress   = 100_000
-	maxEndedJobs  = 1_000
-	maxReplays    = 1_000
-	maxWhose      = 10_000
+	maxSpans     = 50_000
+	maxProgress  = 100_000
+	maxEndedJobs = 1_000
+	maxReplays   = 1_000
+	// maxWhose bounds the ended jobs whose users are remembered.
+	maxWhose = 10_000
+	// maxReplaySize bounds the bytes of arguments that are kept of one attempt, and maxReplayAll those of all.
 	maxReplaySize = 64 << 10
 	maxReplayAll  = 32 << 20
 )
@@ -37,29 +40,43 @@ type Book struct {
 	spans     ring[Span]
 	waits     ring[Wait]
 	transfers ring[Transfer]
+	// jobs has the last rows of the jobs that ended at this peer, or left it.
 	jobs      ring[ipc.JobRow]
 	elsewhere ring[ipc.JobRow] // jobs that this peer followed, as their owners said they ended
-	progress  map[raygo.TaskID]ipc.Note
-	awaits    map[raygo.TaskID][]string
-	peers     map[string]*string // interned peer names
-	runs      map[string]uint64  // incarnations of peers
-	replays   ring[*msg.Ended]
-	replayed  ring[*Class] // the class of each of them
-	outlines  map[outlineKey]*Class
-	kept      int                        // bytes of replays
-	whose     map[raygo.JobID]*belonging // identities of running and recently ended jobs
-	over      ring[raygo.JobID]          // the recently ended jobs
+	// progress has the latest progress report of each unfinished task.
+	progress map[raygo.TaskID]ipc.Note
+	// awaits has, for each running task, the IDs of the tasks that it has said it waits for.
+	awaits map[raygo.TaskID][]string
+	peers  map[string]*string // interned peer names
+	// runs has the latest known incarnation of each peer, by which a restart is noticed.
+	runs map[string]uint64
+	// replays has the latest attempts with their arguments. One that was dropped for its size is empty.
+	replays ring[*msg.Ended]
+	// replayed has the class of each of replays, at the same position.
+	replayed ring[*Class]
+	// outlines caches the results of outlineOf.
+	outlines map[outlineKey]*Class
+	// kept is the size in bytes of the arguments in replays.
+	kept  int
+	whose map[raygo.JobID]*belonging // identities of running and recently ended jobs
+	over  ring[raygo.JobID]          // the recently ended jobs
 
-	actors        ring[ipc.ActorRow] // dead ones
-	recalled      ring[ipc.ActorRow] // those that had died before their job came back to this peer
-	groups        ring[ipc.GroupRow] // of jobs that have ended
-	ended         endedRows          // all that these two were ever given
-	actorRestarts int                // of all actors that have died
+	// actors has the last rows of dead actors.
+	actors ring[ipc.ActorRow]
+	// recalled has those of actors that had died before their job came back to this peer.
+	recalled ring[ipc.ActorRow]
+	// groups has the last rows of the placement groups of ended jobs.
+	groups ring[ipc.GroupRow]
+	// ended counts all rows that were ever added to actors and groups.
+	ended         endedRows
+	actorRestarts int // of all actors that have died
 
-	wake    chan struct{} // wakes the archiver before attempts are dropped; nil without one
-	wakeAt  int           // the value of attempts.ever at which to wake it
-	jobNews []jobNews     // that the archive was not told of
-	missing int           // attempts that the archive did not have
+	wake   chan struct{} // wakes the archiver before attempts are dropped; nil without one
+	wakeAt int           // the value of attempts.ever at which to wake it
+	// jobNews has the starts and ends of jobs that the archiver has not taken yet.
+	jobNews []jobNews
+	// missing counts the attempts that the archive lacked, in a book that was loaded from one.
+	missing int
 }
 
 // Span is a stretch of time that a task named.
@@ -124,7 +141,7 @@ func (b *Book) enter(e *msg.Ended, cl *Class) {
 	}
 }
 
-// tallyOf is where an attempt is counted.
+// tallyOf returns the tally that counts an attempt, and makes it if necessary. The book is locked.
 func (b *Book) tallyOf(e *msg.Ended, cl *Class) *Tally {
 	if e.Peer == "" && cl.here != nil {
 		return cl.here
@@ -217,13 +234,17 @@ func (b *Book) Note(pid int, n *ipc.Note) {
 
 // Class is a function with its options, as a job's processes defined it.
 type Class struct {
-	ID      msg.ClassID
-	Job     raygo.JobID
-	Def     ipc.Class
+	ID  msg.ClassID
+	Job raygo.JobID
+	Def ipc.Class
+	// Demand is the amount of each resource that one task asks for.
 	Demand  map[string]float64
-	Command []string    // the driver's command line, with which a replay starts the program
-	Python  *ipc.Python // likewise
+	Command []string // the driver's command line, with which a replay starts the program
+	// Python describes the job's Python code for a replay, or is nil.
+	Python *ipc.Python
 
-	here    *Tally // of its attempts that ended here; the book guards it
-	outline *Class // likewise
+	// here caches the tally of the class's attempts at this peer. The book's mutex guards it.
+	here *Tally
+	// outline caches the result of Book.outlineOf. The book's mutex guards it.
+	outline *Class
 }

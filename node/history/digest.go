@@ -18,9 +18,12 @@ const maxCohorts = 128
 // reads each attempt once, not each time. Digests are made by the first question that needs
 // them: tasks pay nothing.
 type Digest struct {
-	block          int
-	Groups         []Cohort // one for each kind of attempt; nil if there are more than maxCohorts
-	Began, Ended   Interval
+	// block is the number of the block: its attempts are numbered from block*blockSize.
+	block  int
+	Groups []Cohort // one for each kind of attempt; nil if there are more than maxCohorts
+	// Began and Ended span the times at which the attempts began and ended.
+	Began, Ended Interval
+	// Tasks and Parents span the IDs of their tasks and of those tasks' parents.
 	Tasks, Parents IDRange
 
 	// Sketch caches a drawing of the block for package timeline. No other field changes.

@@ -9,7 +9,8 @@ import (
 // belonging records whom a job belongs to.
 type belonging struct {
 	identity string
-	live     bool
+	// live says that the job is at this peer now.
+	live bool
 }
 
 // Belongs notes the identity of a job that starts here.

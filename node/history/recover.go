@@ -34,7 +34,7 @@ func MayGoOn(r *ipc.JobRow) bool {
 // cutReason is the Reason of a job whose end is missing from a damaged archive.
 const cutReason = "its history on disk is truncated: its final state is unknown, and its counts are too low"
 
-// mend gives an end to each archived job that has none, and marks those whose history is cut.
+// mend gives an end to each archived job that has none, and marks those whose history is truncated.
 func (p *Archiver) mend(files *archive.Files) error {
 	ran, rows := files.Ran(), files.Jobs()
 	for _, id := range files.Cut() {
@@ -59,9 +59,9 @@ func (p *Archiver) mend(files *archive.Files) error {
 		switch {
 		case lostEnd:
 			row.State, row.Reason = ipc.JobUnknown, cutReason
-			err = errors.Join(p.archive.Job(row), p.lost(id, row, &archive.Running{}))
+			err = errors.Join(p.archive.Job(row), p.endInterrupted(id, row, &archive.Running{}))
 		case endless:
-			err = p.lost(id, row, &ran)
+			err = p.endInterrupted(id, row, &ran)
 		case cut:
 			counts, _ := files.Counts(id) // without them they are made from the attempts
 			err = p.archive.Job(row, counts...)
@@ -73,9 +73,9 @@ func (p *Archiver) mend(files *archive.Files) error {
 	return nil
 }
 
-// lost marks as failed a job that was running when this peer died. Its end is the last sign of life
-// in the archive. Of a detached job it knows nothing more: neither the job nor its tasks have failed.
-func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) error {
+// endInterrupted records as failed a job that was running when this peer died. Its end is the last sign of life in the
+// archive. A detached job is recorded as unknown instead, since it may go on elsewhere.
+func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) error {
 	left, detached := ran.Jobs[id.String()], row.State == ipc.JobDetached || row.Submitted
 	if detached {
 		left = archive.Unfinished{}

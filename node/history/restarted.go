@@ -27,12 +27,12 @@ func (b *Book) runsAs(peer string, run uint64) {
 	}
 	b.runs[peer] = run
 	if known && last != run {
-		b.forgets(peer)
+		b.markEarlierRun(peer)
 	}
 }
 
-// forgets marks all attempts of a peer as those of an earlier run. The book is locked.
-func (b *Book) forgets(peer string) {
+// markEarlierRun marks all attempts of a peer as those of an earlier run. The book is locked.
+func (b *Book) markEarlierRun(peer string) {
 	name := b.peers[peer]
 	if name == nil {
 		return

@@ -9,7 +9,8 @@ import (
 type ring[T any] struct {
 	limit int
 	all   []T
-	next  int
+	// next is the index in all of the oldest value, which add overwrites once the ring is full.
+	next int
 }
 
 // add appends v. If the ring was full, it returns the value that was dropped.

@@ -39,7 +39,7 @@ func (b *Book) Settle(end *ipc.JobRow) {
 	})
 }
 
-// SettleAll is Settle for the ends that other peers have told this one, and for those in a list.
+// SettleAll calls Settle with the ends that other peers have told this one, and with the listed rows.
 func (b *Book) SettleAll(listed []ipc.JobRow) {
 	open := map[string]bool{}
 	for _, r := range b.Jobs() {
@@ -57,7 +57,8 @@ func (b *Book) SettleAll(listed []ipc.JobRow) {
 	}
 }
 
-// keepIfOpen keeps the end of a job that still waits for its owner here, until the job has a row to settle.
+// keepIfOpen remembers the end of a job that is still open at this peer, so that SettleAll can apply it once the job
+// has left and has a row.
 func (b *Book) keepIfOpen(end ipc.JobRow) {
 	id, _ := raygo.ParseJobID(end.JobID) // no job has the zero ID
 	b.mu.Lock()

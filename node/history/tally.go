@@ -26,12 +26,15 @@ type Tally struct {
 	Finished, Failed int
 	retries          int // attempts that were not a task's first
 	stopped          int // attempts that failed because their job ended
-	Run, Wait        ipc.Histogram
-	lately           pace
-	failures         Failures
+	// Run has how long the attempts ran, and Wait how long they took from their creation to their start.
+	Run, Wait ipc.Histogram
+	// lately counts the attempts that ended in each of the last seconds, for the rate.
+	lately   pace
+	failures Failures
 }
 
-// lacksBuckets is true of a tally with one attempt. Buckets take a kilobyte, and each call may have its own name.
+// lacksBuckets reports whether the tally has timed only one attempt, and so has no buckets yet. Buckets take a
+// kilobyte, and each call may have a name, and so a tally, of its own.
 func (t *Tally) lacksBuckets() bool { return t.Run.Count == 1 && t.Run.Counts == nil }
 
 // whole returns the tally, or a copy, with buckets in its histograms.
@@ -104,7 +107,8 @@ func (t *Tally) take(o *Tally) {
 // one for its function.
 type tallies struct {
 	all map[tallyKey]*Tally
-	old []*Tally // those of jobs, by age
+	// old has the tallies of single jobs, oldest first. The merged ones are only in all.
+	old []*Tally
 }
 
 // of finds a tally, or makes one. over reports whether a job has ended.
