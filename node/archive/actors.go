@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// member is what a batch does not say of a class: its actor and its placement group.
+// member is what a batch does not say of a class: the actor and the placement group that its tasks belong to.
 type member struct {
 	Actor raygo.TaskID `cbor:"1,keyasint,omitzero"`
 	Group raygo.TaskID `cbor:"2,keyasint,omitzero"`

@@ -31,7 +31,7 @@ type Archive interface {
 	Read(job raygo.JobID, f func(*Attempt)) (missing int, err error)
 	// Counts returns the counts from the last call of Job.
 	Counts(job raygo.JobID) ([]Count, error)
-	// Runs replaces the record of unfinished tasks. Ran reads it back.
+	// Runs replaces the snapshot of unfinished tasks, and Ran reads it back.
 	Runs(*Running) error
 	Ran() Running
 }

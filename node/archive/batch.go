@@ -51,8 +51,9 @@ type writer struct {
 	classes  map[*Class]uint64
 	peers    map[string]uint64
 	failures map[Failure]uint64
-	members  []member // by the number of the class
-	last     last
+	// members has the actor and the group of each class, by the class's number.
+	members []member
+	last    last
 }
 
 func newWriter(b []byte) *writer {
@@ -63,6 +64,7 @@ func (w *writer) uint(v uint64)   { w.b = binary.AppendUvarint(w.b, v) }
 func (w *writer) text(s string)   { w.uint(uint64(len(s))); w.b = append(w.b, s...) }
 func (w *writer) float(v float64) { w.b = binary.LittleEndian.AppendUint64(w.b, math.Float64bits(v)) }
 
+// class returns the number of a class in this batch, and writes the class at its first use.
 func (w *writer) class(c *Class) uint64 {
 	n, ok := w.classes[c]
 	if !ok {
@@ -80,6 +82,7 @@ func (w *writer) class(c *Class) uint64 {
 	return n
 }
 
+// peer returns the number of a peer in this batch, which is 0 for this peer. It writes the ID at its first use.
 func (w *writer) peer(p string) uint64 {
 	if p == "" {
 		return 0
@@ -169,7 +172,8 @@ func (w *writer) attempt(a *Attempt) {
 
 // reader decodes a batch. It stops at the first error.
 type reader struct {
-	b        []byte
+	b []byte
+	// bad says that the batch is malformed. Later reads return values that mean nothing.
 	bad      bool
 	classes  []*Class
 	peers    []string

@@ -61,6 +61,7 @@ type state struct {
 	Counts []Count    `cbor:"3,keyasint,omitempty"`
 }
 
+// onDisk returns the bytes that a segment counts against the archive's limit.
 func (s *segment) onDisk() int64 { return max(s.size, leastOnDisk) }
 
 func (a *Files) path(s *segment) string {
@@ -187,7 +188,8 @@ func (a *Files) Job(row *ipc.JobRow, counts ...Count) error {
 	return a.write(k, k.state(nil, counts))
 }
 
-// toWrite finds a job that is about to get a segment. mu is held.
+// toWrite returns a job that is about to be written to, or nil if it is unknown. It brings back one whose segments were
+// all removed. mu is held.
 func (a *Files) toWrite(id raygo.JobID) *kept {
 	if k := a.emptied[id]; k != nil {
 		delete(a.emptied, id)
@@ -196,6 +198,7 @@ func (a *Files) toWrite(id raygo.JobID) *kept {
 	return a.jobs[id]
 }
 
+// state appends the record of the job's present state to b.
 func (k *kept) state(b []byte, counts []Count) []byte {
 	return appendCBOR(b, kindState, &state{Row: k.row, Before: k.told, Counts: counts})
 }
@@ -259,8 +262,8 @@ func (a *Files) write(k *kept, record []byte) error {
 	return a.makeRoom(s)
 }
 
-// makeRoom removes the oldest segments until the archive is within its limits. It stops at the
-// segment but. mu is held, except in Open.
+// makeRoom removes the oldest segments until the archive is within its limits. It never removes the segment but, which
+// may be nil, or a later one. mu is held, except in Open.
 func (a *Files) makeRoom(but *segment) error {
 	for len(a.order) > 0 && a.order[0] != but && (a.size > a.limit || len(a.jobs) > MaxJobs) {
 		s := a.order[0]
@@ -314,8 +317,8 @@ func (a *Files) Read(job raygo.JobID, f func(*Attempt)) (missing int, err error)
 	return r.missing, err
 }
 
-// eachRecord calls f with the records of a job, and returns how many attempts it has been given. It
-// leaves a segment at the first damage, or when f returns false.
+// eachRecord calls f with the records of a job, and returns how many attempts the archive was told of. It leaves a
+// segment at the first damage, or when f returns false.
 func (a *Files) eachRecord(job raygo.JobID, f func(kind byte, body []byte) bool) (told int, err error) {
 	a.mu.Lock()
 	k := a.jobs[job]
@@ -393,6 +396,7 @@ func (r *reading) record(kind byte, body []byte) bool {
 	return true
 }
 
+// batch reads a record of attempts, which begins with the number of those that were lost before it.
 func (r *reading) batch(body []byte, members []member) error {
 	lost := reader{b: body}
 	n := lost.uint()
