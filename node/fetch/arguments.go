@@ -168,12 +168,16 @@ func sourceOf(all []msg.Source, id raygo.ObjectID) *msg.Source {
 
 // arguments tracks a task's stored arguments while they are fetched and pinned.
 type arguments struct {
-	award   uint32
+	// award is the number of the assignment that the arguments are for. An Unpin of another one is ignored.
+	award uint32
+	// extents says where each argument lies in the arena. It is nil until all are pinned.
 	extents map[raygo.ObjectID]objects.Extent
-	cancel  context.CancelFunc // while they are on their way
-	ids     []raygo.ObjectID
+	// cancel stops the fetch. It is nil unless that is under way.
+	cancel context.CancelFunc
+	ids    []raygo.ObjectID
 }
 
+// pinned records where the arguments lie. xs is in the order of ids.
 func (args *arguments) pinned(xs []objects.Extent) {
 	args.extents = make(map[raygo.ObjectID]objects.Extent, len(xs))
 	for i, id := range args.ids {
@@ -199,8 +203,8 @@ func (f *Fetcher) Unpin(e *msg.Unpin) {
 // roomPoll is how often lendCPU checks whether arguments wait for room.
 const roomPoll = 20 * time.Millisecond
 
-// lendCPU tells the core if the arguments of a task wait for room: the task needs no
-// CPU then.
+// lendCPU tells the core once the arguments of a task wait for room in the store, so that other tasks can have its CPU
+// meanwhile.
 func (f *Fetcher) lendCPU(ctx context.Context, e *msg.Fetch) {
 	tick := time.NewTicker(roomPoll)
 	defer tick.Stop()

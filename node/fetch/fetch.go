@@ -55,16 +55,21 @@ type Fetcher struct {
 	Config
 	ctx context.Context
 
-	gathering  *semaphore.Weighted // bytes of arguments that are pinned one by one
-	gatherMost int64               // its size
+	// gathering is a semaphore of gatherMost bytes, for the arguments that are being pinned one by one.
+	gathering *semaphore.Weighted
+	// gatherMost is half of the store.
+	gatherMost int64
 
-	writing   *semaphore.Weighted // bytes of objects that are being saved
-	writeMost int64               // its size
+	// writing is a semaphore of writeMost bytes, for the objects that are pinned while they are saved.
+	writing *semaphore.Weighted
+	// writeMost is a quarter of the store.
+	writeMost int64
 	loading   *semaphore.Weighted // held while a saved object is read back
 
-	// The loop guards these.
+	// fetches has the arguments of each task that are pinned or on their way. The loop guards it.
 	fetches map[raygo.TaskID]*arguments
-	saving  map[raygo.JobID]*saving
+	// saving has the jobs whose files a goroutine is working on. The loop guards it.
+	saving map[raygo.JobID]*saving
 }
 
 // New returns a Fetcher whose transfers end with ctx.
@@ -77,6 +82,7 @@ func New(ctx context.Context, cfg Config) *Fetcher {
 	}
 }
 
+// do takes the loop and gives the core one event.
 func (f *Fetcher) do(ev msg.Event) { f.Loop.Turn(func() { f.Loop.Step(ev) }) }
 
 // Program brings a program into the directory of programs, from a peer or from other holders. Then

@@ -22,7 +22,7 @@ var errNoHolder = errors.New("no peer that can be reached has it")
 func (f *Fetcher) bring(ctx context.Context, src *msg.Source, p swarm.Priority, pin bool) error {
 	switch err := f.load(ctx, src, pin); {
 	case err == nil:
-		f.tellWhether(src.Object)
+		f.reportPresence(src.Object)
 		return nil
 	case NoRoom(err) || ctx.Err() != nil:
 		return err
@@ -53,17 +53,16 @@ func (f *Fetcher) bring(ctx context.Context, src *msg.Source, p swarm.Priority, 
 	if !got.Present {
 		f.Brought(src.Object, src.Size, began)
 	}
-	f.tellWhether(src.Object)
+	f.reportPresence(src.Object)
 	if !got.Present {
 		f.Mesh.Provide(src.Object, got.CID)
 	}
 	return nil
 }
 
-// tellWhether tells the core whether each object is here now. The store adds and drops objects
-// outside the loop, so its reports come late and out of order. Reading the store under the loop
-// makes the last report the true one.
-func (f *Fetcher) tellWhether(ids ...raygo.ObjectID) {
+// reportPresence tells the core whether each object is here now. The store adds and drops objects outside the loop, so
+// its reports come late and out of order. Reading the store under the loop makes the last report the true one.
+func (f *Fetcher) reportPresence(ids ...raygo.ObjectID) {
 	f.Loop.Turn(func() {
 		for _, id := range ids {
 			if _, ok := f.Store.Info(id); ok {
@@ -147,7 +146,7 @@ func (f *Fetcher) CopyHere(e *msg.CopyHere) {
 			f.Logger.Warn("keep a copy of an object",
 				"object", src.Object, "holders", src.Holders, "try", try, "err", err)
 			if try == copyTries {
-				f.tellWhether(src.Object) // so that the owner asks another peer
+				f.reportPresence(src.Object) // so that the owner asks another peer
 				return
 			}
 			select {
@@ -171,7 +170,7 @@ func (f *Fetcher) Evicted(ids []raygo.ObjectID) {
 	for _, id := range ids {
 		f.Mesh.Withdraw(id)
 	}
-	f.tellWhether(ids...)
+	f.reportPresence(ids...)
 }
 
 // Named tells the core the CID of a value made here, and others that it is here.
@@ -196,7 +195,7 @@ func storeCode(err error) raygo.Code {
 	}
 }
 
-// Failure turns an error of the store into what a program is told; what is a verb.
+// Failure turns an error of the store into what a program is told. what is the verb that failed, such as "bring".
 func Failure(what string, id raygo.ObjectID, err error) *raygo.Failure {
 	if id.IsZero() {
 		return raygo.Fail(storeCode(err), "%s this task: %v", what, err)

@@ -42,6 +42,7 @@ func (f *Fetcher) Unsave(job raygo.JobID) {
 	f.enqueue(job, nil)
 }
 
+// enqueue adds a request to a job's queue, and starts its goroutine if there is none. The loop is held.
 func (f *Fetcher) enqueue(job raygo.JobID, e *msg.Save) {
 	s := f.saving[job]
 	if s == nil {
@@ -203,6 +204,7 @@ func (f *Fetcher) load(ctx context.Context, src *msg.Source, pin bool) error {
 	}
 }
 
+// copyIn reads an object's file into the store, block by block.
 func (f *Fetcher) copyIn(ctx context.Context, id raygo.ObjectID, m objects.Manifest, pin bool) (err error) {
 	sink := swarm.StoreSink(f.Store, id)
 	if err := sink.Open(ctx, m.Size); err != nil {
