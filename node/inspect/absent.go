@@ -37,7 +37,7 @@ func (g *gathering) answered() ipc.Asked {
 	return a
 }
 
-// absent lists some of those peers.
+// absent lists up to ipc.MaxMissing peers that did not answer or have no link, and so may know more.
 func (g *gathering) absent() []string {
 	all := slices.Concat(g.answered().Missing, g.in.cfg.Peers.Absent())
 	slices.Sort(all)
@@ -82,7 +82,7 @@ func (g *gathering) jobs(ctx context.Context, a *Asker) (*ipc.Rows[ipc.JobRow], 
 	return rows, err
 }
 
-// failLost ends the jobs that peers have only seen leave, if no copy of them is left.
+// failLost gives a final state to the listed jobs that peers have only seen leave, if no copy of them is left.
 func (g *gathering) failLost(ctx context.Context, rows []ipc.JobRow) {
 	ctx, cancel := context.WithTimeout(ctx, gatherWait)
 	defer cancel()
@@ -140,8 +140,8 @@ func (g *gathering) uncancelled(ctx context.Context, a *Asker) (*ipc.CancelRepor
 		"the state of job %s is not known yet, so cancel it again later: %s", g.q.ID, why)
 }
 
-// mayHaveRun returns the peers that do not answer, if the job's owner is one of them. Only the owner knows
-// where all tasks ran.
+// mayHaveRun returns the peers that do not answer, if the job's owner may be one of them. Only the owner knows where
+// all tasks ran, so any of them may have output.
 func (g *gathering) mayHaveRun(ctx context.Context, a *Asker) []string {
 	missing := g.answered().Missing
 	if len(missing) == 0 {

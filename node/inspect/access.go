@@ -17,8 +17,9 @@ func (in *Inspector) mayUse(a *Asker, job raygo.JobID) error {
 	return err
 }
 
-// seesInto is mayUse with a cache, for the many rows of a list. Call its result only for a row that has something
-// to hide: in a large cluster, a denial costs the asker a connection to this peer.
+// seesInto returns a function that reports whether the asker may see a job's data. It caches mayUse for the many rows
+// of a list. Call it only for a row that has something to hide: in a large cluster, a denial costs the asker a
+// connection to this peer.
 func (in *Inspector) seesInto(a *Asker) func(job string) bool {
 	known := map[string]bool{}
 	return func(job string) bool {

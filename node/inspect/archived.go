@@ -23,10 +23,12 @@ const keptBook = time.Minute
 
 // lookback caches the archived job that was loaded last.
 type lookback struct {
-	mu   sync.Mutex // guards all below; held while a book is filled
-	job  raygo.JobID
+	mu  sync.Mutex // guards all below; held while a book is filled
+	job raygo.JobID
+	// past is the Inspector that knows only job, or nil.
 	past *Inspector
-	end  *time.Timer
+	// end drops past when it has not been used for keptBook.
+	end *time.Timer
 }
 
 // askedOf returns the single job that a question is about, if an archive could answer it. Otherwise

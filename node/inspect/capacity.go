@@ -11,13 +11,14 @@ import (
 
 const maxCapacity = 64 << 10 // bytes of JSON
 
-// capacity is the newest request for machines that a process of this peer has made.
+// capacity is the newest request for machines that a process of this peer has made. It is void after ends.
 type capacity struct {
 	mu      sync.Mutex
 	request *ipc.Capacity
 	ends    time.Time
 }
 
+// set stores a request in JSON and renews its lease, unless a newer request is still in force.
 func (c *capacity) set(now time.Time, text string) error {
 	if len(text) > maxCapacity {
 		return fmt.Errorf("the request has %d bytes, and the limit is %d: ask for fewer kinds of bundle",

@@ -55,8 +55,8 @@ func childrenOf(task *ipc.TaskRow) *ipc.Query {
 	return &ipc.Query{Op: ipc.QueryTasks, Filters: filters, Limit: detailMost}
 }
 
-// objectKnown returns an object's row. If the object was released, kept may still know its size.
-// The loop is held.
+// objectKnown returns an object's row. If the object was released, its size comes from the attempt kept, which may be
+// nil. The loop is held.
 func (in *Inspector) objectKnown(id raygo.ObjectID, kept *msg.Ended) ipc.ObjectRow {
 	if v, ok := in.core.Object(id); ok {
 		r := in.objectRow(&v)

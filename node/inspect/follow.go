@@ -24,13 +24,15 @@ const (
 
 // peerLog is how far the output at one peer has been passed on.
 type peerLog struct {
-	peer   string
-	next   string   // see ipc.LogChunk
-	spent  bool     // it has sent lines without saying where they end, so a second answer would repeat them
-	known  bool     // it knew the job or task
-	ran    []string // see ipc.LogChunk
-	silent bool     // it did not answer the last time
-	err    error    // why it refused
+	peer string
+	// next is the position at which the next page begins, or "" before the first: see ipc.LogChunk.
+	next  string
+	spent bool // it has sent lines without saying where they end, so a second answer would repeat them
+	known bool // it knew the job or task
+	// ran lists the other peers that have run attempts, according to this one.
+	ran    []string
+	silent bool  // it did not answer the last time
+	err    error // why it refused
 }
 
 // readLog passes on the lines of one peer, which may be this one. It asks for a page only when the one
@@ -120,6 +122,7 @@ type following struct {
 	asker *Asker
 	logs  []*peerLog
 	open  map[string]bool // the peers that are being read; only their goroutines touch their logs
+	// ended gets the ID of each peer whose goroutine has finished reading.
 	ended chan string
 
 	outlives bool      // the job may go on without its owner

@@ -12,8 +12,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// askKeeper forwards a question about an unknown job to the peer that has it archived. It returns
-// nil, nil if there is no such peer.
+// askKeeper forwards a question about an unknown job to its keeper: the peer that has it archived. It returns nil, nil
+// if there is no such peer.
 func (in *Inspector) askKeeper(ctx context.Context, a *Asker, q *ipc.Query) (answer any, err error) {
 	id := askedOf(q)
 	if id.IsZero() || in.runs(id) || in.book.Job(id) != nil {

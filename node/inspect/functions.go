@@ -78,7 +78,8 @@ func (in *Inspector) eachCount(
 	})
 }
 
-// liveStates counts a class's unfinished tasks by state, without those at the peers in away.
+// liveStates counts a class's unfinished tasks by state. It leaves out those at the peers in away, which report their
+// own.
 func liveStates(k *sched.ClassCount, away map[string]bool) map[string]int {
 	states := map[string]int{}
 	for s, tasks := range k.States {

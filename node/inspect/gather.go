@@ -48,6 +48,7 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 	return answer, err
 }
 
+// answer asks all peers and merges their answers, in the way that the kind of question needs.
 func (g *gathering) answer(ctx context.Context, a *Asker) (any, error) {
 	switch g.q.Op {
 	case ipc.QueryStatus:
@@ -94,19 +95,22 @@ func (g *gathering) answer(ctx context.Context, a *Asker) (any, error) {
 
 // gathering is one question to all peers.
 type gathering struct {
-	in    *Inspector
+	in *Inspector
+	// peers are the other peers that are asked.
 	peers []string
 	q     *ipc.Query
 	op    wire.Op // by which others are asked
-	// lost lists the remembered members that could not be asked. It is nil in a side question.
+	// lost lists the remembered members that could not be asked. It is nil in a question that only serves another.
 	lost func() []string
 
+	// asked counts the peers that were asked and have answered so far.
 	asked  ipc.Asked
 	silent []string // those that were asked and did not answer
 	err    error    // why the last peer refused
 }
 
-// here answers for this peer alone. A refusal is kept: others may know more.
+// here answers for this peer alone. On a refusal it returns nil and keeps the error in g.err, since other peers may
+// know more.
 func here[T any](ctx context.Context, g *gathering, a *Asker) *T {
 	body, err := g.in.askHere(ctx, &Asker{Part: a.Part, Gone: a.Gone, Caller: a.Caller}, g.q)
 	if err != nil {

@@ -129,20 +129,26 @@ type Inspector struct {
 	state State
 	core  *sched.Core
 	book  *history.Book
+	// names has the functions that have their own series of metrics.
 	names functionNames
-	dead  []ipc.WorkerRow // guarded by the lock of state
+	// dead has the rows of the workers that ended last, oldest first. The lock of state guards it.
+	dead []ipc.WorkerRow
 
-	// Long answers under way. Those for the cluster wait for parts from other peers, so the two
-	// must not share a bound.
+	// lists and parts bound the long answers under way: for the whole cluster, and for this peer alone. The former wait
+	// for the latter at other peers, so the two must not share a bound.
 	lists, parts lists
 
 	capacity capacity
 
-	archiver *history.Archiver        // nil without an archive
-	written  map[raygo.TaskID]version // of the actors and groups that it has; its goroutine owns this
+	archiver *history.Archiver // nil without an archive
+	// written has the version of each living actor and group that the archive was last given. Only the archiver's
+	// goroutine uses it.
+	written  map[raygo.TaskID]version
 	lookback lookback
-	archived bool // it knows one archived job and nothing else: see openArchived
-	cut      bool // and the history of that job is damaged
+	// archived says that the Inspector knows one archived job and nothing else: see openArchived.
+	archived bool
+	// cut says that the history of that job is incomplete.
+	cut bool
 }
 
 // New returns an Inspector. It fails if the archive cannot be opened.
@@ -217,13 +223,14 @@ type Asker struct {
 	// Gone reports that the answer is no longer wanted.
 	Gone func() bool
 
+	// denied says that a check of rights has failed while the answer was made.
 	denied atomic.Bool
 }
 
 // Denied reports whether the answer may lack something that another Caller would have got.
 func (a *Asker) Denied() bool { return a.denied.Load() }
 
-// op is how other peers are asked on its behalf.
+// op returns the operation by which other peers are asked on the asker's behalf.
 func (a *Asker) op() wire.Op {
 	if a.Caller == (member.Caller{}) {
 		return wire.OpLook // or they would answer with this peer's rights

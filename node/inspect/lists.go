@@ -27,7 +27,7 @@ func isList(op string) bool {
 	return false
 }
 
-// enter waits for the turn of a long answer, which leave ends.
+// enter waits for a place in the asker's own semaphore, and then in l. leave gives both back.
 func (l lists) enter(ctx context.Context, own chan struct{}) *raygo.Failure {
 	ctx, cancel := context.WithTimeout(ctx, listWait)
 	defer cancel()

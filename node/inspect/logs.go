@@ -79,6 +79,7 @@ const pageWait = time.Minute
 // logAnswer is the size at which a part of a log is sent. A single read may make it larger.
 const logAnswer = 256 << 10
 
+// logs sends a chunk of output as a part of the answer, unless it is empty.
 func (a *Asker) logs(c *ipc.LogChunk) {
 	if len(c.Lines) > 0 {
 		a.Part(ipc.Marshal(c))

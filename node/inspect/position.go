@@ -17,6 +17,7 @@ import (
 // position orders attempts in a list, the same way at every peer. Started attempts come first,
 // latest start on top, and keep their place when they end. Waiting ones follow, oldest first.
 type position struct {
+	// waits says that the attempt has neither started nor ended.
 	waits   bool
 	at      int64 // of its start or, if it waits, its submission, in Unix nanoseconds
 	task    raygo.TaskID
@@ -102,11 +103,14 @@ func parsePage(s string) (*position, error) {
 
 // pick keeps the first attempts after a position, as many as a page has.
 type pick struct {
+	// after is the last position of the previous page, or nil for the first page.
 	after *position
-	most  int
-	kept  []picked
-	last  *position // the page's last position, once it is full
-	more  bool
+	// most is the size of the page. kept may be longer and unsorted until cut is called.
+	most int
+	kept []picked
+	last *position // the page's last position, once it is full
+	// more says that some attempt lies past the page's end.
+	more bool
 }
 
 type picked struct {

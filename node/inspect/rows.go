@@ -70,6 +70,7 @@ func (p *objectPage) add(v *sched.ObjectView) {
 	}
 }
 
+// cut sorts a page by size and trims it to most. It does nothing unless bySize is set.
 func (p *objectPage) cut() {
 	if !p.bySize {
 		return

@@ -13,12 +13,13 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// summing counts tasks of functions, or objects of their makers, by state. With apart, each
+// summing counts tasks by function and state, or objects by the function that made them and by state. With apart, each
 // job has groups of its own.
 type summing struct {
 	ipc.Summary
 	apart bool
-	at    map[functionKey]int
+	// at has the index in Groups of each job and function.
+	at map[functionKey]int
 }
 
 func newSumming(q *ipc.Query) *summing {

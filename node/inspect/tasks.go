@@ -51,9 +51,12 @@ type taskList struct {
 	in *Inspector
 	*filter[ipc.TaskRow]
 	pick
-	tests   []func(*history.Attempt) bool
-	byClass bool            // the conditions are met by all tasks of a class and state, or by none
-	byGroup bool            // likewise by all attempts of a digest's group
+	// tests are the conditions that can be checked on an attempt without building its row: see plan.
+	tests []func(*history.Attempt) bool
+	// byClass says that the conditions are met by all tasks of a class and state, or by none.
+	byClass bool
+	// byGroup says that they are met by all attempts of a history.Cohort, or by none.
+	byGroup bool
 	away    map[string]bool // peers that report their own tasks
 
 	task   raygo.TaskID // from a task_id filter, if any
@@ -62,6 +65,7 @@ type taskList struct {
 	listed int          // the job's ended attempts that the book still has
 
 	waits bool // some unplaced tasks may match
+	// class caches the class of the last task that record was given.
 	class *history.Class
 }
 
