@@ -4,7 +4,7 @@
 // I/O.
 //
 // To claim a name is to ask for it for a new actor or group, and its holder is the one that has it. A survey puts one
-// question to many peers. The charter is the record of the directory's founding. "The loop is held" means that the
+// question to many peers. The charter is the record of the directory's voters. "The loop is held" means that the
 // caller holds the peer's one mutex (package loop).
 //
 //	service.go  the directory's requests and effects
