@@ -18,12 +18,12 @@
 //
 // # Isolation
 //
-// The workers of a job live in a cell (package cell), which starts with the first of them and ends
-// with the job. Namespaces, Landlock and control groups are each missing somewhere: in containers,
-// on old kernels, without root. So [New] tries what works, and reports it as a [Tier]. Peers
-// advertise their tier, and owners can demand one. That tier is for other members' jobs. A job
-// of the peer's own user keeps that user, so it may get a weaker one. In the weakest a cell hides
-// nothing, but still cleans up.
+// The workers of a job live in a cell (package cell): a sandbox with a supervising process, which starts with
+// the first of them and ends with the job. A job's cell and its directory together are its room. Namespaces,
+// Landlock and control groups are each missing somewhere: in containers, on old kernels, without root. So [New]
+// tries what works, and reports it as a [Tier]. Peers advertise their tier, and owners can demand one. That tier
+// is for other members' jobs. A job of the peer's own user keeps that user, so it may get a weaker one. In the
+// weakest a cell hides nothing, but still cleans up.
 //
 // This package is a part of the peer, and not for programs to import.
 package launch

@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// ofMachine are machine-specific variables. Workers get the peer's values, unless the driver is on
-// the same machine.
+// ofMachine are machine-specific variables. Workers get the peer's values, unless the driver is on the same machine.
 var ofMachine = []string{
 	"PATH", "HOME", "USER", "LOGNAME", "SHELL", "LD_LIBRARY_PATH", "GOROOT", "GOPATH", "GOCACHE", "GOMODCACHE",
 	"GOCOVERDIR", "SSL_CERT_FILE", "SSL_CERT_DIR", "PYTHONPATH", "CUDA_DEVICE_ORDER",
@@ -40,7 +39,7 @@ func (s *Spec) withLimit() *Spec {
 // command was denied a file.
 const TierVariable = "RAYGO_TASK_ISOLATION"
 
-// withVariable sets a variable, unless Env has it.
+// withVariable returns a copy of s that sets a variable, unless Env has it.
 func (s *Spec) withVariable(name, value string) *Spec {
 	own := *s
 	own.Env = map[string]string{name: value}

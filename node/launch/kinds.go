@@ -33,14 +33,17 @@ type kindKey struct {
 	command [sha256.Size]byte
 }
 
-// kind stands for such workers. The first is a new process, so a template is only paid for where workers repeat.
-// If they import heavy packages, the first is forked too: a template costs little beside a second import.
+// kind is the state for the workers of one kindKey. The first is a new process, so a template is only paid for where
+// workers repeat. If they import heavy packages, the first is forked too: a template costs little beside a second
+// import.
 type kind struct {
 	kindKey
 	template
-	forks int             // the template's turn guards it
-	life  context.Context // the template is killed when this ends
-	end   context.CancelFunc
+	// forks counts the workers that were forked from the template. template.turn guards it.
+	forks int
+	// life ends when end is called, and the template's process is then killed.
+	life context.Context
+	end  context.CancelFunc
 
 	// templates.mu guards the rest.
 	idle     *time.Timer
@@ -51,11 +54,14 @@ type kind struct {
 
 // templates is a launcher's table of kinds. The zero value is ready for use.
 type templates struct {
+	// forks counts the forked workers, failures the templates that broke, and refusals the workers that were not forked
+	// because a bound was reached.
 	forks, failures, refusals atomic.Int64
 
 	mu    sync.Mutex // guards the fields below
 	kinds map[kindKey]*kind
-	live  int
+	// live counts the kinds that hold a place among maxTemplates.
+	live int
 }
 
 // mayFork reports whether a worker can come from a template. Drivers of GPUs do not survive a fork, and a control
@@ -91,6 +97,7 @@ func (t *templates) use(r *room, w *cell.Worker) *kind {
 	return k
 }
 
+// namesImports reports whether an environment variable lists packages for a template to import.
 func namesImports(variable string) bool {
 	return strings.HasPrefix(variable, raygo.ImportsVariable+"=")
 }

@@ -21,7 +21,8 @@ import (
 
 // Launcher starts workers and tracks them until they end.
 type Launcher struct {
-	targets sync.Map // of the hidden paths that go through a link
+	// targets maps each hidden path that goes through a symbolic link to where it first led.
+	targets sync.Map
 
 	cfg    Config
 	log    *slog.Logger
@@ -38,8 +39,10 @@ type Launcher struct {
 	starting sync.WaitGroup // calls of Start and Visit under way
 	watchers sync.WaitGroup // one for each process and each room
 	rooms    map[raygo.JobID]*room
-	serial   uint64
-	spare    *cell.Blank // for the next job
+	// serial is the latest number that was given to a room's directory or a script's socket.
+	serial uint64
+	// spare is a cell that was started in advance for the next job, or nil.
+	spare *cell.Blank
 
 	taken chan struct{} // signals that the spare was taken
 }
@@ -140,6 +143,7 @@ func (l *Launcher) Start(ctx context.Context, s Spec) (*Process, error) {
 	return p, nil
 }
 
+// start starts a worker in its job's room, which it makes if necessary.
 func (l *Launcher) start(ctx context.Context, s *Spec) (*Process, error) {
 	r, err := l.enter(ctx, s)
 	if err != nil {
@@ -155,6 +159,7 @@ func (l *Launcher) start(ctx context.Context, s *Spec) (*Process, error) {
 	return p, err
 }
 
+// startIn completes a worker's environment and directory for a room, and starts it there.
 func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, error) {
 	var script *Script
 	if s.Script != "" {
@@ -204,6 +209,7 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 	return p, nil
 }
 
+// forkOrExecute forks a worker from a template if it can, and otherwise starts a new process.
 func (l *Launcher) forkOrExecute(ctx context.Context, r *room, s *Spec, w cell.Worker, sc *Script) (*Process, error) {
 	if mayFork(s, os.Environ(), w.Env) {
 		if k := l.templates.use(r, &w); k != nil {
@@ -240,7 +246,7 @@ func (l *Launcher) execute(ctx context.Context, r *room, s *Spec, worker cell.Wo
 func (l *Launcher) watch(r *room, s *Spec, started *cell.Started, w *wires, sc *Script) *Process {
 	p := newProcess(l, r, s, started, w)
 	p.script = sc
-	p.hold(s.Memory)
+	p.limitMemory(s.Memory)
 	l.watchers.Add(1)
 	p.begin()
 	return p

@@ -15,6 +15,7 @@ import (
 // becomes the ".1" file and a fresh one begins.
 type logFile struct {
 	path string
+	// half is the size in bytes at which the file is full.
 	half int64
 	log  *slog.Logger
 	file *os.File

@@ -183,6 +183,7 @@ func (o *output) endLine() {
 	o.buf = o.buf[:copy(o.buf, o.cut(o.buf))]
 }
 
+// inLine reports whether the beginning of a line waits for its end.
 func (o *output) inLine() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -198,6 +199,7 @@ func (p *Process) EndLines() {
 	p.err.endLine()
 }
 
+// line passes one line on to the caller and, for stderr, to the tail.
 func (o *output) line(b []byte) {
 	if o.stderr {
 		o.tail.add(b)

@@ -47,8 +47,8 @@ func newProcess(l *Launcher, r *room, s *Spec, started *cell.Started, w *wires) 
 // itself, and its page tables for the store.
 const workerNeeds = 64 << 20
 
-// hold limits the memory of a worker that has just started and has no task yet.
-func (p *Process) hold(bytes int64) {
+// limitMemory puts a worker that has just started, and has no task yet, into a control group with a memory limit.
+func (p *Process) limitMemory(bytes int64) {
 	if bytes <= 0 || p.l.cfg.Groups == nil {
 		return
 	}
@@ -58,9 +58,8 @@ func (p *Process) hold(bytes int64) {
 	}
 }
 
-// letGo removes the process's control group, and reports whether it was killed for exceeding its
-// limit.
-func (p *Process) letGo() (exceeded bool) {
+// removeLimit removes the process's control group, and reports whether it was killed for exceeding its limit.
+func (p *Process) removeLimit() (exceeded bool) {
 	if p.limit == nil {
 		return false
 	}
@@ -132,7 +131,7 @@ func (p *Process) watch() {
 	p.out.endBy(until)
 	p.err.endBy(until)
 	p.exit = exitOf(status)
-	p.exit.OutOfMemory = p.letGo()
+	p.exit.OutOfMemory = p.removeLimit()
 	p.exit.StderrTail = p.err.tail.lines()
 	pruneLogs(p.l.cfg.LogDir, MaxLogFiles)
 	close(p.done)

@@ -23,9 +23,11 @@ type room struct {
 	show  []string      // what they may read all the same
 	// landlock says that Landlock denies what is hidden, rather than mounts.
 	landlock bool
-	plan     cell.Plan
-	cell     *cell.Cell
-	err      error
+	// plan is what the room's cell was opened with. A script's cell gets the same.
+	plan cell.Plan
+	cell *cell.Cell
+	// err is why the room could not be set up. cell is nil then.
+	err error
 
 	// Launcher.mu guards the rest.
 	workers int  // running or starting

@@ -25,9 +25,11 @@ var shortDirs = []string{"/tmp", "/var/tmp"}
 // ownDir is a launcher's directory. Its lock tells others that it lives; what a
 // killed launcher left is removed by the next one.
 type ownDir struct {
-	path    string
-	lock    *os.File
-	release func() // see lockdir.Spare
+	path string
+	// lock is the open lock file, which is held while the launcher lives.
+	lock *os.File
+	// release ends the protection against cleaners of temporary directories: see lockdir.Spare.
+	release func()
 }
 
 func makeDir(parent string, mode fs.FileMode) (*ownDir, error) {

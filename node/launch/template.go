@@ -38,7 +38,8 @@ const (
 type template struct {
 	turn    chan struct{} // has a value while a worker uses the fields below
 	process *Process      // nil until a worker has started it
-	broken  bool
+	// broken says that the template has failed, so that workers start as new processes.
+	broken bool
 }
 
 // forkFrom returns a worker that is forked from a template, which it starts if necessary. It returns nil if the

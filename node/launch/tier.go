@@ -101,6 +101,7 @@ func (r Report) ForOwn(least Tier) Tier {
 // Probe finds out what this machine allows by trying it.
 func Probe(ctx context.Context) Report { return allows(ctx, TierUser) }
 
+// allows returns the report for tiers up to best, and ends the cell that it has tried.
 func allows(ctx context.Context, best Tier) Report {
 	r, tried := probe(ctx, best)
 	if tried != nil {
@@ -109,7 +110,8 @@ func allows(ctx context.Context, best Tier) Report {
 	return r
 }
 
-// probe also returns the cell that it tried namespaces with, if a job can use it. The caller owns it.
+// probe tries the tiers up to best. It also returns the cell that it tried namespaces with, if a job can use it. The
+// caller owns that cell.
 func probe(ctx context.Context, best Tier) (_ Report, tried *cell.Blank) {
 	abi, abiErr := cell.LandlockABI()
 	if abiErr == nil && abi < cell.ScopeABI {

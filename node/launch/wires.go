@@ -10,10 +10,14 @@ import (
 
 // wires are the descriptors between the peer and one worker.
 type wires struct {
-	conn             *net.UnixConn // ours
-	out, err         *os.File      // ours: what it writes
-	null, sock       *os.File      // theirs
-	outWrite, errEnd *os.File      // theirs
+	// conn is the peer's end of the worker's connection.
+	conn *net.UnixConn
+	// out and err are the ends from which the peer reads the worker's stdout and stderr.
+	out, err *os.File
+	// null is the worker's stdin, and sock its end of the connection.
+	null, sock *os.File
+	// outWrite and errEnd are the worker's stdout and stderr.
+	outWrite, errEnd *os.File
 }
 
 func openWires() (*wires, error) {
