@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	admissionWords = "raygo admission key 1\x00" // before what is signed
+	// admissionWords precedes what is signed, so that the signature is valid for nothing else.
+	admissionWords = "raygo admission key 1\x00"
 	maxAdmission   = 256
 	// renewGain is by how much a certificate must outlast the present one to be worth issuing.
 	renewGain = 24 * time.Hour
@@ -71,7 +72,7 @@ func (m *Membership) admissionKey() *admission {
 	return m.admission
 }
 
-// setAdmissionKey reports whether the key is the first.
+// setAdmissionKey stores the admission key, and reports whether this peer had none before.
 func (m *Membership) setAdmissionKey(k *admission) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -8,11 +8,12 @@ package member
 type Caller struct {
 	Identity string
 	HasKey   bool // it holds the cluster's key
-	Shares   bool // it has the names of the key's holders, without their rights to jobs
+	// Shares says that the caller shares the names of actors with the key's holders, without their rights to jobs.
+	Shares bool
 }
 
-// ClusterUser is the user of the members that have the names of the key's holders. A peer that joined by a token
-// without a user has them too: such machines are what one person makes a cluster of.
+// ClusterUser is the user of the members that share the names of actors with the key's holders. A peer that joined by a
+// token without a user shares them too: such machines are what one person makes a cluster of.
 const ClusterUser = "cluster"
 
 // Caller is the identity that the certificate's holder acts as.
@@ -29,7 +30,7 @@ func (c Caller) MayUse(identity string) bool {
 	return c.HasKey || c.Identity != "" && c.Identity == identity
 }
 
-// IsClusters reports whether the caller has the names of the key's holders.
+// IsClusters reports whether the caller shares the names of actors with the key's holders.
 func (c Caller) IsClusters() bool { return c.HasKey || c.Shares }
 
 // FormerUser is what User was under the last release if that differs, and is empty otherwise.
@@ -40,8 +41,8 @@ func (c Caller) FormerUser() string {
 	return ""
 }
 
-// User names whose actors' names the caller shares. The holders of the cluster's key may use each other's
-// jobs, so they are one user.
+// User returns the user under which the names of the caller's actors are kept. The holders of the cluster's key may use
+// each other's jobs, so they are one user.
 func (c Caller) User() string {
 	if c.IsClusters() {
 		return "key holder" // no identity: a peer's ID has no space, and a user's begins with "user"

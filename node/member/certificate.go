@@ -168,9 +168,9 @@ func (w wireCertificate) certificate() (Certificate, error) {
 	return c, nil
 }
 
-// again returns the fields that a renewal keeps. Governs is dropped: a member that asks another to
-// renew it does not hold the cluster's key.
-func (c Certificate) again() Certificate {
+// renewable returns the fields that a renewal keeps. Governs is dropped: a member that asks another to renew it does
+// not hold the cluster's key.
+func (c Certificate) renewable() Certificate {
 	return Certificate{Peer: c.Peer, Role: c.Role, User: c.User, Token: c.Token}
 }
 

@@ -16,10 +16,10 @@
 //
 // # Tokens
 //
-// A [Token] is a secret signing key, with a [Grant] in which the cluster's key gives it a role, a user
-// and an expiry. Its holder signs its own certificate, which ends with the token. A member then
-// countersigns that with the admission key, and so it outlasts the token. chain.go has all chains,
-// and docs/cluster/security.md says what they protect.
+// A [Token] is a secret signing key, with a [Grant] in which the cluster's key gives it a role, a user and an expiry.
+// Its holder signs its own certificate, which is called provisional and ends with the token. A member then countersigns
+// that with the admission key, and so it outlasts the token. chain.go has all chains, and docs/cluster/security.md says
+// what they protect.
 //
 // # Invites
 //
@@ -35,8 +35,8 @@
 // # Expulsion
 //
 // The [DenyList] is signed and numbered. Members exchange it when they connect, and disconnect the
-// peers on it. If two key holders expel at once, members obey both lists until a key holder
-// merges them.
+// peers on it. If two key holders expel at once, members obey both lists until a key holder merges them. A list that
+// counts besides the one in force is called a rival.
 //
 // # One machine
 //

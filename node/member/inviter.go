@@ -147,7 +147,7 @@ func (i *Inviter) save() error {
 	return i.cfg.Store.saveInvites(i.cfg.Membership.ClusterID(), all)
 }
 
-// proves checks a newcomer's proof. It does not use up the invite.
+// proves checks that a newcomer has the secret of an invite that was made here. It does not use up the invite.
 func (i *Inviter) proves(proof joinProof, p peer.ID) error {
 	i.mu.Lock()
 	_, ok := i.all[string(proof.Invite)]

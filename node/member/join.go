@@ -92,14 +92,15 @@ func Rejoin(
 
 // joiner is a newcomer.
 type joiner struct {
-	key   crypto.PrivKey
-	self  peer.ID
+	key  crypto.PrivKey
+	self peer.ID
+	// pub is the cluster's public key.
 	pub   []byte
 	proof joinProof
 	dial  Dialer // nil: TCP
 }
 
-// joiner returns this member as one who shows a certificate to the protocol for newcomers.
+// joiner returns a joiner that shows cert, for a member that uses the protocol for newcomers to get another.
 func (m *Membership) joiner(cert Certificate) joiner {
 	return joiner{key: m.key, self: m.self, pub: m.pub, proof: joinProof{Lapsed: cert.Bytes()}, dial: m.dial}
 }
@@ -153,6 +154,7 @@ func (j joiner) ask(ctx context.Context, addrs []string) (Certificate, error) {
 	return Certificate{}, errors.Join(errs...)
 }
 
+// askAt asks the member at one address for a certificate.
 func (j joiner) askAt(ctx context.Context, s string) (Certificate, error) {
 	a, err := parseMemberAddr(s)
 	if WithoutID(s) { // any member will do, and the handshake checks that it is one

@@ -103,7 +103,7 @@ func (m *Membership) readmit(cert Certificate) (Certificate, error) {
 	if err != nil {
 		return Certificate{}, errNoKey
 	}
-	return i.issue(cert.again())
+	return i.issue(cert.renewable())
 }
 
 // decide returns the certificate for a newcomer whose proof holds.

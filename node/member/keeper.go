@@ -55,20 +55,24 @@ type KeeperConfig struct {
 // and disconnects former members. If it holds the cluster's key, it also renews the certificates of
 // others.
 type Keeper struct {
-	cfg  KeeperConfig
-	m    *Membership
-	log  *slog.Logger
-	busy chan struct{} // requests being answered
+	cfg KeeperConfig
+	m   *Membership
+	log *slog.Logger
+	// busy is a semaphore for the requests that are being answered.
+	busy chan struct{}
 
 	queue       chan peer.ID      // peers to sync with
 	endedAtOnce chan network.Conn // connections that may have been refused
-	served      sync.WaitGroup
+	// served counts the requests that are being answered. Run waits for them.
+	served sync.WaitGroup
 
 	taking  sync.Mutex // one new certificate at a time
 	mu      sync.Mutex // one change of the deny list at a time
 	waiting sync.Mutex // guards queued and closed
-	queued  map[peer.ID]bool
-	closed  bool
+	// queued has the peers in queue, so that none is there twice.
+	queued map[peer.ID]bool
+	// closed says that Run is ending, so that no more requests are answered.
+	closed bool
 }
 
 // NewKeeper makes a Keeper; Run does its work.

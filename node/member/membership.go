@@ -31,21 +31,30 @@ type Membership struct {
 	pub     []byte // the cluster's
 	cluster string
 	now     func() time.Time
-	joining chan struct{} // newcomers being answered
+	// joining is a semaphore for the newcomers that are being answered.
+	joining chan struct{}
 	count   counts
 	dial    Dialer // nil: TCP
 
-	mu        sync.Mutex
-	cert      Certificate
-	identity  *libp2ptls.Identity // made from cert
-	denied    DenyList
-	rivals    []DenyList // see addRival
-	admission *admission // or nil
-	refusals  map[peer.ID]Refusal
-	known     map[peer.ID]shown
-	ousted    map[peer.ID]time.Time       // when they were taken out of known; at most MaxMembers
-	renewed   map[*quicTransport]struct{} // to be told of a new identity
-	admits    *Inviter
+	mu       sync.Mutex
+	cert     Certificate
+	identity *libp2ptls.Identity // made from cert
+	// denied is the deny list in force.
+	denied DenyList
+	// rivals are other deny lists that name somebody whom denied does not, and count too: see addRival.
+	rivals []DenyList
+	// admission is the key that countersigns provisional certificates, or nil if this peer has not got it.
+	admission *admission
+	// refusals has the latest failed handshake with each peer, for warnings.
+	refusals map[peer.ID]Refusal
+	// known has the certificates that members have shown. None of them is revoked.
+	known map[peer.ID]shown
+	// ousted says when a deny list took each member out of known. It has at most MaxMembers.
+	ousted map[peer.ID]time.Time
+	// renewed has the QUIC transports, which must be told of each new certificate.
+	renewed map[*quicTransport]struct{}
+	// admits decides about newcomers with an invite. It is nil unless this peer holds the cluster's key.
+	admits *Inviter
 }
 
 // shown is the certificate that a member last presented, and when.

@@ -157,7 +157,7 @@ func (o *Opened) holdKey(cfg OpenConfig) error {
 	return nil
 }
 
-// borrow makes the peer one more process of a client.
+// borrow makes the peer one more process of a client, with a certificate that the client's key delegates to it.
 func (o *Opened) borrow(cfg OpenConfig) error {
 	j, err := Kept(cfg.DelegatorDir)
 	if err != nil {

@@ -60,7 +60,8 @@ func (m *Membership) QUIC() libp2p.Option {
 type quicTransport struct {
 	m     *Membership
 	reuse *quicreuse.ConnManager
-	make  func() (transport.Transport, error)
+	// make creates an inner transport that shows the current certificate.
+	make func() (transport.Transport, error)
 
 	mu        sync.Mutex
 	inner     transport.Transport

@@ -109,7 +109,7 @@ func (k *Keeper) answerRenew(s network.Stream) error {
 	if !ok || last.delegated() {
 		return ErrDenied
 	}
-	cert, err := k.cfg.Authority.issue(last.again(), k.cfg.TTL, k.m.now())
+	cert, err := k.cfg.Authority.issue(last.renewable(), k.cfg.TTL, k.m.now())
 	if err != nil {
 		return errors.Join(err, writeFrame(s, renewAnswer{Error: err.Error()}))
 	}
@@ -213,8 +213,8 @@ func (k *Keeper) request(ctx context.Context, p peer.ID, proto protocol.ID, q an
 	return s.Close()
 }
 
-// renewAt is when this peer sees to its next certificate. A key holder does so daily, which keeps
-// the one for a start without the key fresh.
+// renewAt is when this peer gets its next certificate. A key holder does so daily, which keeps the one for a start
+// without the key fresh.
 func (k *Keeper) renewAt() time.Time {
 	cert := k.m.Certificate()
 	if daily := cert.NotBefore.Add(day); k.cfg.Authority != nil && daily.Before(cert.renewAt()) {

@@ -59,7 +59,7 @@ func (k *Keeper) shareFor(p peer.ID) (share, error) {
 	case has.provisional():
 		s.Certificate = k.m.admit(has).Bytes()
 	default:
-		next, err := k.cfg.Authority.issue(has.again(), k.cfg.TTL, k.m.now())
+		next, err := k.cfg.Authority.issue(has.renewable(), k.cfg.TTL, k.m.now())
 		if err != nil {
 			return share{}, err
 		}

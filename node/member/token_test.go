@@ -137,7 +137,7 @@ func TestAnExpiredTokenCannotBeBackdated(t *testing.T) {
 func TestRevocationFollowsTheChain(t *testing.T) {
 	a, now := testAuthority(1), time.Now()
 	c := newChains(t, a, now)
-	renewed := must(a.issue(c.admitted.again(), 0, now))
+	renewed := must(a.issue(c.admitted.renewable(), 0, now))
 	id := c.token.ID()
 	for name, want := range map[string]struct {
 		entry   Denied

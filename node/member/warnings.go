@@ -20,7 +20,9 @@ const (
 
 	maxRefusals  = 64 // remembered; more are only counted
 	refusalShown = 3 * time.Minute
-	shortLived   = 5 * time.Second // a connection that ends sooner may have been refused
+	// shortLived is the age below which a connection that ends may have been refused.
+	shortLived = 5 * time.Second
+	// inquireEvery is the least time between two questions why that happened.
 	inquireEvery = 5 * time.Second
 )
 
@@ -116,6 +118,8 @@ func (k *Keeper) inquiring(ctx context.Context) {
 	}
 }
 
+// inquire asks the member at the other end of an ended connection why it refuses this peer, and records the answer. If
+// the member issues a certificate in place of a lapsed one, it takes that.
 func (k *Keeper) inquire(ctx context.Context, c network.Conn) {
 	p, own := c.RemotePeer(), k.m.Certificate()
 	if k.m.Denied(p) {
