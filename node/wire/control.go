@@ -129,7 +129,7 @@ type LeaveAsk struct {
 	Incarnation uint64 `cbor:"1,keyasint"`
 }
 
-// LostAsk compares notes about absent members with another peer.
+// LostAsk asks another peer what became of absent members, or tells it that some are gone for good.
 type LostAsk struct {
 	// Peers are the members to which the asker has no link, each with its last known incarnation.
 	Peers map[string]uint64 `cbor:"1,keyasint,omitempty"`
@@ -158,7 +158,8 @@ type Word struct {
 	Age time.Duration `cbor:"3,keyasint,omitempty"`
 }
 
-// SoleAnswer counts the objects that are needed and that only the asker has.
+// SoleAnswer counts the objects that the answering peer's jobs need, and that only the asker has. A draining peer waits
+// until there are none.
 type SoleAnswer struct {
 	Objects int `cbor:"1,keyasint"`
 }
@@ -242,7 +243,7 @@ type JobInfo struct {
 	FormerUser string `cbor:"46,keyasint,omitempty"`
 }
 
-// User is whose names the job's actors have.
+// User returns the user under which the names of the job's actors are kept.
 func (j *JobInfo) User() string { return member.Caller{Identity: j.BelongsTo, HasKey: j.ByKey}.User() }
 
 // Script describes the program of a submitted job, which runs as one of its tasks.

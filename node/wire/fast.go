@@ -62,11 +62,11 @@ func fastFrame(k Kind, body any) ([]byte, bool) {
 	return w.b, !w.odd
 }
 
-// fastWriter appends CBOR items to b. It sets odd when it meets something that only the library can
-// encode, and the result must then be discarded.
+// fastWriter appends CBOR items to b. It sets odd when it meets something that only the library can encode, and the
+// result must then be discarded.
 //
-// A map of these messages has fewer than 24 keys, all below 24, so its head is one byte, and so is
-// each key. The method key counts each field in that head.
+// A map of these messages has fewer than 24 keys, all below 24, so its head is one byte, and so is each key. The method
+// key counts each field in that head.
 type fastWriter struct {
 	b   []byte
 	odd bool
@@ -78,6 +78,7 @@ func (w *fastWriter) open() int {
 	return len(w.b) - 1
 }
 
+// key writes the key of a field, and counts the field in the head of the map, which is at the offset at.
 func (w *fastWriter) key(at int, key byte) {
 	w.b[at]++
 	w.b = append(w.b, key)

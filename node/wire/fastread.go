@@ -97,6 +97,7 @@ func (r *fastReader) head(want byte) uint64 {
 	return r.longHead(want)
 }
 
+// longHead is the slow path of head, for a head of several bytes or of the wrong type.
 func (r *fastReader) longHead(want byte) uint64 {
 	major, v := r.item()
 	if major != want {
@@ -106,6 +107,7 @@ func (r *fastReader) longHead(want byte) uint64 {
 	return v
 }
 
+// unsigned reads an unsigned integer, and fails if it does not fit T. signed does the same for one with a sign.
 func unsigned[T ~uint8 | ~uint32 | ~uint64](r *fastReader) T {
 	v := r.head(majorUint)
 	if uint64(T(v)) != v {
