@@ -108,8 +108,9 @@ type Host struct {
 	cfg   Config
 	reach *reach
 	mdns  mdns.Service // or nil
-	once  sync.Once
-	err   error
+	// once makes Close act only once, and err is its result.
+	once sync.Once
+	err  error
 }
 
 // New makes and starts a host.
@@ -250,7 +251,7 @@ func (c *Config) options(self *late) ([]libp2p.Option, error) {
 	if err != nil {
 		return nil, err
 	}
-	opts = append(opts, libp2p.AddrsFactory(c.told(announce, self)))
+	opts = append(opts, libp2p.AddrsFactory(c.advertised(announce, self)))
 	if c.Member == nil {
 		return append(opts, c.Transport), nil
 	}

@@ -83,10 +83,9 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 // relayTag is libp2p's tag for connections to relays where this peer has a reservation.
 const relayTag = "autorelay"
 
-// told returns the function that picks the addresses to advertise. announce, if given, replaces the
-// listen addresses. Addresses through relays on private networks are added, because libp2p leaves
-// them out.
-func (c *Config) told(announce []ma.Multiaddr, self *late) func([]ma.Multiaddr) []ma.Multiaddr {
+// advertised returns the function that picks the addresses to advertise. announce, if given, replaces the listen
+// addresses. Addresses through relays on private networks are added, because libp2p leaves them out.
+func (c *Config) advertised(announce []ma.Multiaddr, self *late) func([]ma.Multiaddr) []ma.Multiaddr {
 	return func(known []ma.Multiaddr) []ma.Multiaddr {
 		var all []ma.Multiaddr
 		for _, a := range known {

@@ -25,6 +25,7 @@ type doorkeeper struct {
 	door *door.Door
 }
 
+// keepDoor wraps a gater with the limit on connections that have not finished their handshake.
 func (c *Config) keepDoor(g connmgr.ConnectionGater) connmgr.ConnectionGater {
 	k := &doorkeeper{g, door.New(c.Strangers, shakeTime)}
 	if c.Registerer != nil {
