@@ -23,7 +23,9 @@ import (
 const (
 	maxLogFile  = 4 << 20
 	maxLogFiles = 256
-	maxSpared   = 32 // files of scripts that outlast younger ones
+	// maxSpared is how many of the oldest files firstToGo examines for one that is not a script's latest.
+	maxSpared = 32
+	// maxSegments bounds the tasks whose output is indexed in memory.
 	maxSegments = 100_000
 	maxBursts   = 200_000
 	burstTime   = 100 * time.Millisecond // after which a line begins another burst
@@ -43,27 +45,34 @@ type Worker struct {
 type Files struct {
 	dir string
 
-	mu       sync.Mutex // guards all below
-	files    map[msg.WorkerID]*logFile
-	order    []*logFile
+	mu sync.Mutex // guards all below
+	// files has the file that each worker writes to now.
+	files map[msg.WorkerID]*logFile
+	// order has all kept files, oldest first.
+	order []*logFile
+	// segments says where the output of each task of this run is.
 	segments map[raygo.TaskID][]segment
 	tasks    []raygo.TaskID         // in order of their first segment
 	whose    map[raygo.JobID]string // identities of the jobs that have logs from earlier runs
-	bursts   int                    // of all files
-	// firstPart is above the part of every file that went. Readers know a file by its name, so none is reused.
+	// bursts counts the bursts of all files, which maxBursts bounds.
+	bursts int
+	// firstPart is above the part number of every file that was removed. Readers know a file by its name, so no name
+	// may be used again.
 	firstPart int
 }
 
 // logFile is a part of a worker's output. When it is full the next one begins.
 type logFile struct {
 	worker msg.WorkerID
+	// script says that the worker runs the program of a submitted job.
 	script bool
-	part   int
-	path   string
-	job    raygo.JobID
-	actor  raygo.TaskID // whose process wrote the whole file; zero for none
-	f      *os.File
-	size   int64
+	// part numbers the files of one worker.
+	part  int
+	path  string
+	job   raygo.JobID
+	actor raygo.TaskID // whose process wrote the whole file; zero for none
+	f     *os.File
+	size  int64
 
 	pid    int
 	bursts []burst      // by which the output of a job is put in order
@@ -173,6 +182,7 @@ func (l *Files) burst(f *logFile, task raygo.TaskID, function string, from int64
 	f.bursts = append(f.bursts, burst{from, now, function})
 }
 
+// attribute records that a task wrote a segment, and joins it to the one before if they touch. The mutex is held.
 func (l *Files) attribute(task raygo.TaskID, s segment) {
 	segs := l.segments[task]
 	if k := len(segs); k > 0 && segs[k-1].file == s.file && segs[k-1].to == s.from {

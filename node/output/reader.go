@@ -24,11 +24,14 @@ const logGone = "(raygo: older output is no longer stored)\n"
 type Reader struct {
 	l    *Files
 	task raygo.TaskID
-	job  raygo.JobID      // when the task is zero
-	old  []segment        // of the task, before this peer was started
-	done map[string]int64 // by the name of the file
-	left []logPart        // unread parts; refilled when empty
-	by   *burst           // who wrote the piece that was read last, of a job
+	job  raygo.JobID // when the task is zero
+	// old has the segments that the task wrote before this peer was started.
+	old []segment
+	// done has the offset up to which each file has been read, by the file's name.
+	done map[string]int64
+	left []logPart // unread parts; refilled when empty
+	// by is the burst of the piece that was read last, and pid the process that wrote it.
+	by   *burst
 	pid  int
 	gone bool // logGone has been returned
 
