@@ -120,7 +120,9 @@ func TestAPeerThatBreaksTheProtocolIsBanned(t *testing.T) {
 			func(x *liar) { _, _ = x.ctl.Write(bytes.Repeat(appendNumber(nil, notePing, 1), 5000)) },
 			"more than 1000 frames a second",
 		},
-		"number of no number": {func(x *liar) { _ = writeNote(x.ctl, notePing, []byte("five!")) }, "a note of a number"},
+		"number of no number": {func(x *liar) {
+			_ = writeNote(x.ctl, notePing, []byte("five!"))
+		}, "a note of a number"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := newLiar(t, b)
