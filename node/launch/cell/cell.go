@@ -23,7 +23,8 @@ type Cell struct {
 
 	sending sync.Mutex // one message at a time
 
-	mu      sync.Mutex // guards the fields below
+	mu sync.Mutex // guards the fields below
+	// serial is the ID of the latest worker.
 	serial  uint64
 	asked   map[uint64]chan *answer         // for each worker's start
 	workers map[uint64]chan unix.WaitStatus // for each worker's end; buffered
@@ -65,7 +66,8 @@ type Blank struct {
 	proc       *os.Process
 	conn       *net.UnixConn
 	namespaces bool
-	ready      bool
+	// ready is set once Ready has been called.
+	ready bool
 }
 
 // Begin starts the process of a cell, with or without namespaces.

@@ -25,6 +25,7 @@ func (c *Cell) TieDescendants(s *Started) {
 	_ = send(c.conn, &Order{ID: s.id, Tie: true}) // a cell that has ended has no workers
 }
 
+// tie marks a worker so that its descendants are killed when it ends, or kills them now if it has ended.
 func (c *inside) tie(id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -76,7 +77,7 @@ func killMarked(id uint64) {
 // nearestCell is the first cell among a process and its ancestors; 0 if there is none.
 func nearestCell(pid int) int {
 	for at := pid; at > 0; {
-		p, err := look(at)
+		p, err := readProcess(at)
 		switch {
 		case err != nil:
 			return 0

@@ -25,17 +25,21 @@ func init() {
 
 // inside is the cell as it sees itself.
 type inside struct {
-	conn   *net.UnixConn
-	plan   Plan
+	conn *net.UnixConn
+	plan Plan
+	// starts queues workers for the thread that forks them.
 	starts chan *started
 
 	mu      sync.Mutex      // guards workers, and keeps forks, exits and their reports in order
 	workers map[int]uint64  // IDs by process
 	tied    map[uint64]bool // the workers whose descendants end with them
 
-	interrupted bool         // see Cell.Interrupt; mu guards it and the next
-	withheld    []Report     // the ends of workers since then
-	until       atomic.Int64 // when its lease runs out; 0 without one
+	// interrupted is set by Cell.Interrupt. It and withheld are guarded by mu.
+	interrupted bool
+	// withheld holds back the reports of the workers that have ended since the interrupt.
+	withheld []Report
+	// until is when the cell's lease runs out, or 0 if it has no lease.
+	until atomic.Int64
 
 	fewer chan struct{} // told when a worker has ended
 }
@@ -78,7 +82,7 @@ func run() int {
 		return 1
 	}
 	if send(conn, &Report{Started: true, PID: os.Getpid()}) == nil && !c.obey() {
-		c.bide()
+		c.awaitWorkers()
 	}
 	c.endAll()
 	return 0
@@ -149,8 +153,8 @@ func (p *Plan) limit() error {
 	return nil
 }
 
-// bide gives workers Plan.Patience to exit by themselves after the peer has died.
-func (c *inside) bide() {
+// awaitWorkers gives workers Plan.Patience to exit by themselves after the peer has died.
+func (c *inside) awaitWorkers() {
 	limit := time.After(c.plan.Patience)
 	for {
 		c.mu.Lock()
@@ -167,7 +171,8 @@ func (c *inside) bide() {
 	}
 }
 
-// obey carries out orders until the connection ends, or it is told to end itself.
+// obey carries out orders until the connection ends or the cell is ordered to end. It reports whether it was ordered
+// to.
 func (c *inside) obey() (told bool) {
 	for {
 		var o Order

@@ -15,7 +15,8 @@ type process struct {
 	parent int
 }
 
-func look(pid int) (process, error) {
+// readProcess reads what /proc says about the process pid.
+func readProcess(pid int) (process, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return process{}, err
@@ -43,7 +44,7 @@ func descendants(of int) []int {
 		if err != nil {
 			continue
 		}
-		if p, err := look(pid); err == nil {
+		if p, err := readProcess(pid); err == nil {
 			children[p.parent] = append(children[p.parent], pid)
 		}
 	}
@@ -68,7 +69,7 @@ func descendants(of int) []int {
 func line(pid int) (all map[int]string, whole bool, err error) {
 	all = map[int]string{}
 	for at, child := pid, 0; at > 1; {
-		p, err := look(at)
+		p, err := readProcess(at)
 		if err == nil {
 			all[at] = p.name
 			at, child = p.parent, at
@@ -77,7 +78,7 @@ func line(pid int) (all map[int]string, whole bool, err error) {
 		if at == pid {
 			return nil, false, fmt.Errorf("look at process %d: %w", at, err)
 		}
-		if p, err := look(child); err == nil && p.parent == at {
+		if p, err := readProcess(child); err == nil && p.parent == at {
 			return all, false, nil
 		}
 		at = pid // an ancestor has just ended: start over
