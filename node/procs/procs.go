@@ -76,8 +76,9 @@ func adapt(ctx context.Context, meter func() time.Duration) {
 
 // governor chooses between one CPU and all, from samples of CPU use.
 type governor struct {
-	wide  bool // on all CPUs
-	quiet int  // looks in a row that found little in use
+	wide bool // on all CPUs
+	// quiet counts the consecutive samples that found little CPU in use.
+	quiet int
 }
 
 // look takes how much CPU time was used over a time, and reports whether the
