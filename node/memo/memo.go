@@ -80,6 +80,7 @@ func (m *Table) Learn(task raygo.TaskID, key Key, v msg.Value) {
 	}
 }
 
+// ask remembers the key of a task that has to run, so that its result can be kept under that key.
 func (m *Table) ask(task raygo.TaskID, key scoped) {
 	if len(m.asked) >= maxMemos {
 		for t := range m.asked { // most likely of a task that failed
