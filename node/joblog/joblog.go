@@ -51,8 +51,9 @@ type Dir struct {
 	path string
 	sync bool
 
-	unsynced map[raygo.JobID]time.Time // when each such log was last written
-	short    map[raygo.JobID]bool      // see MayBeShort
+	// unsynced holds, for each log with writes that are not yet synced, when it was last written.
+	unsynced map[raygo.JobID]time.Time
+	short    map[raygo.JobID]bool // see MayBeShort
 }
 
 // Open makes the directory if need be, and lists the jobs in it. With sync, Append returns when its

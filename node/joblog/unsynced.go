@@ -28,6 +28,7 @@ var thisBoot = sync.OnceValue(func() string {
 	return string(bytes.TrimSpace(id))
 })
 
+// mark returns the path of the link that marks a job's log as having unsynced writes.
 func (d *Dir) mark(job raygo.JobID) string { return filepath.Join(d.path, job.String()+unsyncedSuffix) }
 
 // findMark notes what an earlier run has left unsynced.
@@ -67,6 +68,7 @@ func (d *Dir) beforeUnsynced(job raygo.JobID) error {
 	return nil
 }
 
+// unmark forgets that a job's log has unsynced writes and removes the link that says so.
 func (d *Dir) unmark(job raygo.JobID) error {
 	delete(d.unsynced, job)
 	delete(d.short, job)
