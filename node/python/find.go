@@ -19,8 +19,9 @@ type Interpreter struct {
 	// Dirs are the directories that it reads: its installation, and its virtual environment.
 	Dirs []string
 
-	real   string // Path without links
-	closed bool   // jobs with a user of their own cannot read it
+	real string // Path without links
+	// closed is set if jobs that run as a user of their own cannot read the interpreter.
+	closed bool
 }
 
 // ofSystem reports whether it came with the machine. Its path then says nothing about its packages,
@@ -131,6 +132,7 @@ func Versions(list []Interpreter) []string {
 	return slices.Compact(versions)
 }
 
+// closed returns the error for an interpreter that the users of jobs cannot read.
 func closed(in *Interpreter) error {
 	return fmt.Errorf("tasks run as other users, who cannot read %s: use a Python in a directory that is open "+
 		"to all, such as /opt, or start the peer with --isolation namespaces", in.Path)

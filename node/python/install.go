@@ -32,6 +32,7 @@ const (
 	constraintsFile = "raygo-constraints.txt"
 )
 
+// failed records an installation that failed, and when.
 type failed struct {
 	err error
 	at  time.Time
@@ -105,6 +106,7 @@ func withPeersSettings(c Command) *Command {
 	return &c
 }
 
+// unlessFailed runs install, unless it failed for dir within failureKept, in which case it returns that error again.
 func (j *Job) unlessFailed(dir string, install func() error) error {
 	j.mu.Lock()
 	last := j.failed[dir]

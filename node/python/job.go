@@ -71,8 +71,9 @@ type Job struct {
 	Cache    *Cache
 	Identity string
 
-	mu     sync.Mutex        // guards the fields below, and is held while the bundle is unpacked
-	listed map[string]string // see installed
+	mu sync.Mutex // guards the fields below, and is held while the bundle is unpacked
+	// listed caches the results of installed.
+	listed map[string]string
 	failed map[string]failed // installations, by their directory in the cache
 }
 
@@ -293,7 +294,7 @@ func (j *Job) startOf(room Room, files string) *start {
 	return s
 }
 
-// write names the file by its content, so that the workers of a class share one.
+// write stores s in a file and returns its path. The file is named by its content, so the workers of a class share one.
 func (s *start) write(room Room) (string, error) {
 	b, err := json.Marshal(s)
 	if err != nil {
