@@ -94,6 +94,7 @@ func (m *Meter) Run(ctx context.Context, count func() Counts) error {
 	}
 }
 
+// times records a reading of the CPU times and keeps the previous one to compare it with.
 func (m *Meter) times(t machine.Times) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
