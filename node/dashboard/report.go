@@ -35,7 +35,8 @@ var reportWidths = []int{10_000, 3_000, 1_000}
 type recorder struct {
 	src     Source
 	answers map[string]any
-	left    []string // what was left out
+	// left holds a sentence for each thing that was left out of the report.
+	left []string
 }
 
 // WriteReport writes the page for one job as a file that opens without a peer. job must be the full
@@ -59,6 +60,7 @@ func WriteReport(ctx context.Context, w io.Writer, src Source, job string, o Opt
 	return r.left, err
 }
 
+// lack notes something that was left out of the report.
 func (r *recorder) lack(format string, args ...any) {
 	r.left = append(r.left, fmt.Sprintf(format, args...))
 }
