@@ -72,6 +72,7 @@ func (d *drawing) smooth() {
 	d.marks = kept
 }
 
+// alike reports whether two neighbouring narrow marks are similar enough to be drawn as one.
 func (d *drawing) alike(a, b *mark) bool {
 	differ := a.full() - b.full()
 	return a.narrow && b.narrow && a.function == b.function && a.kind == b.kind && b.start-a.end < d.column &&
@@ -84,6 +85,7 @@ func (m *mark) over() bool { return m.kind != ipc.BarRunning }
 // full is the share of a mark that is filled.
 func (m *mark) full() float64 { return min(float64(m.busy)/float64(max(m.end-m.start, 1)), 1) }
 
+// join extends m to cover o as well.
 func (m *mark) join(o *mark) {
 	m.start, m.end = min(m.start, o.start), max(m.end, o.end)
 	m.count += o.count

@@ -28,13 +28,16 @@ const (
 
 // Scene is a stream that is being drawn: what happened here between two moments.
 type Scene struct {
-	from, to, now, column int64 // Unix nanoseconds
-	most                  int   // bars
-	job                   raygo.JobID
-	lanes                 map[laneKey]*lane
-	order                 []*lane // most recently active first
-	functions             map[string]int
-	stream                *ipc.Stream
+	// from, to and now are Unix times in nanoseconds. column is the width of one column, also in nanoseconds.
+	from, to, now, column int64
+	// most is the greatest number of bars to draw.
+	most  int
+	job   raygo.JobID
+	lanes map[laneKey]*lane
+	order []*lane // most recently active first
+	// functions maps a function's name to its index in stream.Functions.
+	functions map[string]int
+	stream    *ipc.Stream
 
 	// What was looked up last. Attempts in a row mostly have one worker and one function.
 	lastLane     *lane
@@ -127,6 +130,7 @@ func (s *Scene) lane(k laneKey) *lane {
 	return l
 }
 
+// function returns the index of name in the stream's list of functions, adding it if it is new.
 func (s *Scene) function(name string) int {
 	if names := s.stream.Functions; len(names) > 0 && names[s.lastFunction] == name {
 		return s.lastFunction
