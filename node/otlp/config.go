@@ -113,6 +113,7 @@ func pairs(list string) (all []Attribute, err error) {
 	return all, nil
 }
 
+// sampled returns the fraction of traces that an OpenTelemetry sampler and its argument select.
 func sampled(sampler, arg string) (float64, error) {
 	switch strings.TrimPrefix(sampler, "parentbased_") {
 	case "", "always_on":
