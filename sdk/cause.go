@@ -45,6 +45,7 @@ func init() {
 		"raygo.ErrRefused": ErrRefused, "raygo.ErrSessionClosed": ErrSessionClosed,
 		"raygo.ErrActorDied": ErrActorDied, "raygo.ErrActorUnavailable": ErrActorUnavailable,
 		"raygo.ErrNoActor": ErrNoActor, "raygo.ErrNameTaken": ErrNameTaken,
+		"raygo.ErrGroupRemoved": ErrGroupRemoved, "raygo.ErrNotKnownYet": ErrNotKnownYet,
 	} {
 		_ = RegisterSentinel(name, err)
 	}

@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestAPartialTimelineSaysSo(t *testing.T) {
-	addr := fakePeer(t, func(ipc.Query) (any, *words.Failure) {
+	addr := fakePeer(t, func(ipc.Query) (any, *shared.Failure) {
 		return ipc.Timeline{Peers: ipc.Asked{Asked: 2, Answered: 1, Missing: []string{"far"}}}, nil
 	})
 	_, out, errOut := try(t, "timeline", "--address", addr)
@@ -20,7 +20,7 @@ func TestAPartialTimelineSaysSo(t *testing.T) {
 }
 
 func TestStatusSaysWhatToDoAboutARememberedPeer(t *testing.T) {
-	addr := fakePeer(t, func(ipc.Query) (any, *words.Failure) {
+	addr := fakePeer(t, func(ipc.Query) (any, *shared.Failure) {
 		peers := ipc.Asked{Asked: 2, Answered: 1, Missing: []string{"far"}}
 		return ipc.ClusterStatus{Nodes: ipc.Rows[ipc.NodeRow]{Peers: peers}}, nil
 	})

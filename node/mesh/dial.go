@@ -67,6 +67,7 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 	defer tick.Stop()
 	save := beat.New(saveEvery)
 	defer save.Stop()
+	warned := false // The last save has failed, and the log says so.
 	for {
 		select {
 		case <-ctx.Done():
@@ -83,9 +84,11 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 		case <-save.C:
 			save.Next()
 			m.followAddrs()
-			if err := m.known.save(); err != nil {
+			err := m.known.save()
+			if err != nil && !warned {
 				m.log.Warn("remember the other peers", "err", err)
 			}
+			warned = err != nil
 		}
 	}
 }

@@ -319,6 +319,9 @@ func (k *Known) save() error {
 		err = atomicfile.Write(k.path, b)
 	}
 	if err != nil {
+		k.mu.Lock()
+		k.changed = true // so that the next call tries again
+		k.mu.Unlock()
 		return fmt.Errorf("keep the known peers: %w", err)
 	}
 	return nil

@@ -37,6 +37,21 @@ func TestKnownPeersOutliveTheRun(t *testing.T) {
 	}
 }
 
+func TestAFailedSaveOfKnownPeersIsRepeated(t *testing.T) {
+	path := filepath.Join(t.TempDir(), KnownFile)
+	k, _ := OpenKnown(path, time.Now())
+	k.saw("a", 1, []string{"/ip4/127.0.0.1/tcp/1"}, time.Now())
+	os.MkdirAll(filepath.Join(path, "in the way"), 0o700)
+	if k.save() == nil {
+		t.Fatal("it has saved over a folder")
+	}
+	os.RemoveAll(path)
+	k.save()
+	if again, err := OpenKnown(path, time.Now()); !again.Has("a") {
+		t.Errorf("the peer is not in the file: %v", err)
+	}
+}
+
 func TestKnownPeersAreBounded(t *testing.T) {
 	k, _ := OpenKnown(filepath.Join(t.TempDir(), KnownFile), time.Now())
 	begin := time.Now()

@@ -146,7 +146,9 @@ func (s *Store) accept(peer string, q *wire.FilesAsk) (bool, error) {
 	}
 	select {
 	case <-p.done:
-		return true, p.err
+		// A pull that was under way already may have brought an earlier attempt's files. The peer then offers again.
+		e, held = s.entry(q.Job)
+		return p.err != nil || held && e.attempt >= q.Attempt, p.err
 	case <-time.After(offerWait):
 		return false, nil
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
@@ -38,7 +38,7 @@ func (s *site) agedSession(at string, left uint32, opts ...raygo.InitOption) con
 			return
 		}
 		defer arena.Close()
-		welcome.FirstSeq = words.SeqLimit - left
+		welcome.FirstSeq = shared.SeqLimit - left
 		toDriver.SendWelcome(welcome, arena)
 		go pass(toPeer, toDriver)
 		pass(toDriver, toPeer)

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -118,8 +118,8 @@ func (w *world) named(ctx context.Context, object string) error {
 	defer c.Close()
 	for {
 		rows, err := ask.List[ipc.ObjectRow](ctx, c, ipc.Query{Op: ipc.QueryObject, ID: object})
-		var f *words.Failure
-		if err != nil && (!errors.As(err, &f) || f.Code != words.CodeObjectFreed) {
+		var f *shared.Failure
+		if err != nil && (!errors.As(err, &f) || f.Code != shared.CodeObjectFreed) {
 			return fmt.Errorf("ask for the name of an object: %w", err)
 		}
 		for i := range rows.Rows {

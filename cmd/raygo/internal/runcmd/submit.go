@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/node"
@@ -38,7 +38,7 @@ type submission struct {
 
 // Submit returns the command raygo submit.
 func Submit(s *cli.Flags) *cobra.Command {
-	sub := &submission{script: ipc.Script{Custom: map[string]words.Quantity{}, Metadata: map[string]string{}}}
+	sub := &submission{script: ipc.Script{Custom: map[string]shared.Quantity{}, Metadata: map[string]string{}}}
 	cmd := &cobra.Command{
 		Use:   "submit [flags] PACKAGE|SCRIPT.py|-- COMMAND [ARGUMENT]...",
 		Short: "Run a program on the cluster, without this machine, and print its job's ID",

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	words "github.com/raygo/raygo"
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/internal/flagtext"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/sched/msg"
@@ -45,13 +45,13 @@ func (sub *submission) addFlags(flags *pflag.FlagSet) {
 		"also build for `OS/ARCH`, such as linux/arm64 (default the platforms of the cluster's peers)")
 }
 
-func quantityFlag(into *words.Quantity) func(string) error {
+func quantityFlag(into *shared.Quantity) func(string) error {
 	return func(text string) error {
 		n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
 		if err != nil {
 			return cli.Usagef("want a number, such as 2 or 0.5")
 		}
-		*into, err = words.QuantityOf(n)
+		*into, err = shared.QuantityOf(n)
 		return err
 	}
 }
@@ -62,7 +62,7 @@ func (sub *submission) addResources(text string) error {
 		return err
 	}
 	for name, n := range amounts {
-		amount, err := words.QuantityOf(n)
+		amount, err := shared.QuantityOf(n)
 		if err != nil {
 			return err
 		}
@@ -126,7 +126,7 @@ func (sub *submission) check() (err error) {
 	case sub.kind == goPackage && sub.runtimeEnv+sub.workingDir != "":
 		return cli.Usagef("--runtime-env and --working-dir are for Python scripts and commands, and %s is taken for "+
 			"a Go package; put -- before a command", program)
-	case s.GPU > words.Unit && s.GPU%words.Unit != 0:
+	case s.GPU > shared.Unit && s.GPU%shared.Unit != 0:
 		return cli.Usagef("--num-gpus %s: above 1 only whole GPUs can be reserved", s.GPU)
 	case sub.tags != "":
 		sub.flags = []string{"-tags", sub.tags}
