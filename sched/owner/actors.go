@@ -206,7 +206,7 @@ func (o *Owner) resumeActors() {
 			o.task(t).called()
 		}
 		if len(a.Unsafe) > 0 {
-			o.after(securePollMin, o.actor(a).secure) // It knows the job's disks by then.
+			o.after(shortestSecurePoll, o.actor(a).secure) // It knows the job's disks by then.
 		}
 	}
 }

@@ -12,8 +12,8 @@ import (
 // The owner checks whether an unsafe checkpoint has its copies after a tenth of the time that it has
 // waited so far, within these bounds.
 const (
-	securePollMin = time.Millisecond
-	securePollMax = time.Second
+	shortestSecurePoll = time.Millisecond
+	longestSecurePoll  = time.Second
 	// secureWarnAfter is the wait for those copies after which the driver is warned.
 	secureWarnAfter = 30 * time.Second
 )
@@ -63,7 +63,7 @@ func (a *actor) secure() {
 	}
 	if !a.securing {
 		a.securing = true
-		o.after(min(max(waited/10, securePollMin), securePollMax), func() {
+		o.after(min(max(waited/10, shortestSecurePoll), longestSecurePoll), func() {
 			a.securing = false
 			a.secure()
 		})
