@@ -59,7 +59,7 @@ def test_a_program_that_names_no_peer_says_once_where_it_runs(monkeypatch, capsy
         with raygo.init(*address, **offer):
             return capsys.readouterr().err.removeprefix("(raygo) this program runs ")
 
-    monkeypatch.setattr("raygo._driver._driver._places_said", set())
+    monkeypatch.setattr("raygo._driver._driver._places_announced", set())
     assert said().startswith(f"on a private peer, since none listens at {_peer.default_address()}; see it: ")
     assert said(num_cpus=1).startswith("on a private peer; $RAYGO_ADDRESS selects another; see it: ")
 
