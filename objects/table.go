@@ -116,7 +116,7 @@ func (t *table) sizeOf(ids []raygo.ObjectID) (fresh, total int64, err error) {
 }
 
 // addWriting makes the entry of an object that is about to be written. The caller has already counted its
-// bytes in committed, and allocated its range.
+// bytes in committed, and allocated its range. cold says that the pages of that range are untouched.
 func (t *table) addWriting(j *job, id raygo.ObjectID, size uint64, ext Extent, cold bool) *entry {
 	e := &entry{id: id, job: j, size: size, ext: ext, state: Writing, cold: cold, unevictable: true}
 	j.entries[id] = e
@@ -258,7 +258,7 @@ func (t *table) fits(j *job, n int64) bool {
 }
 
 // markUsed moves an object to the end of its eviction list, so that it is evicted last. It does nothing for
-// an object that cannot be evicted.
+// an object that is pinned, deleted or not in memory.
 func (t *table) markUsed(e *entry) {
 	switch {
 	case e.state != InMemory || e.pins > 0 || e.deleted:

@@ -135,6 +135,17 @@ func TestACrashRestartsAnActorAndRunsNoCallTwice(t *testing.T) {
 	s.free()
 }
 
+func TestTheCallThatRanAtACrashUsesUpARetry(t *testing.T) {
+	s := newSim(t, 1)
+	a := s.actor(-1, raygo.ActorOptions{})
+	call := s.submit(s.define(methodOpts(1)), on(a))
+	s.crash(s.exec(a).Worker, "signal: killed")
+	s.constructed(a)
+	s.expect("attempt", s.exec(call).Attempt, uint32(1))
+	s.crash(s.exec(a).Worker, "signal: killed")
+	s.says(call, raygo.CodeActorUnavailable, "signal: killed")
+}
+
 func TestAFailedConstructorIsTheCauseOfDeath(t *testing.T) {
 	s := newSim(t, 1)
 	a := s.submit(s.define(actorOpts(3, raygo.ActorOptions{})))

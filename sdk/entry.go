@@ -9,8 +9,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// handle is what a Ref points to. Two Refs are equal if they have the same handle. Only Refs point
-// to it, so its cleanup runs when the last Ref is gone. All other state is in the entry.
+// handle is what a Ref points to. Two Refs are equal if they have the same handle. Its cleanup runs
+// when the last Ref, and the last call that uses one, is gone. All other state is in the entry.
 //
 // The padding makes runtime.AddCleanup faster. It scans all cleanups in the same 8 KiB span, which
 // would otherwise be a thousand.
@@ -63,7 +63,8 @@ type entry struct {
 	// kept says that a detached job holds the object itself, because its ID was handed out.
 	kept bool
 
-	// carried says that the ref was taken over from an earlier attachment of the session.
+	// carried says that the ref was taken over from an earlier attachment of the session. If the
+	// peer says that its object was freed, it is reported as lost while the program was cut off.
 	carried bool
 }
 

@@ -224,7 +224,7 @@ func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
 	return s
 }
 
-// seriesHere answers for this peer.
+// seriesHere returns this peer's figures over time, from the last hour. A client has none.
 func (in *Inspector) seriesHere(q *ipc.Query) *ipc.Series {
 	s := &ipc.Series{Rows: []ipc.PeerSeries{}, Peers: ipc.Asked{Asked: 1, Answered: 1}}
 	if !in.cfg.Client {

@@ -250,3 +250,18 @@ func TestAWorkerThatDiesInADrainCostsNoRetry(t *testing.T) {
 		r.expect("status", r.results[0].Status, want)
 	}
 }
+
+func TestACallReachesOnlyTheIncarnationThatItWasGivenTo(t *testing.T) {
+	r := newRig(t, 1)
+	constructor := r.class(func(o *raygo.Options) { o.Actor = &raygo.ActorOptions{Class: "Counter"} })
+	actor := r.assign(constructor, 0)
+	method := constructor.job.Define(&msg.ClassOf{Class: 100, Options: raygo.Options{Method: &raygo.MethodOptions{}}})
+	call := msg.Assigned{Task: raygo.NewTaskID(constructor.job.id, 1, 100), Award: award}
+
+	r.do(func() { method.Call(msg.Mark{Task: actor, Award: award - 1}, &call) })
+	r.expect("the last to run", r.last().Task, actor)
+	r.expect("results", r.results, []msg.TaskResult{Undeliverable("self", &call)})
+
+	r.do(func() { method.Call(msg.Mark{Task: actor, Award: award}, &call) })
+	r.expect("the last to run", r.last().Task, call.Task)
+}

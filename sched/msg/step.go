@@ -45,8 +45,8 @@ type Config struct {
 	// peers set it to save memory.
 	NoDecisions bool
 
-	// MaxWorkers bounds the worker processes, blocked ones included. Deeper tasks may exceed it.
-	// The default is 64.
+	// MaxWorkers bounds the worker processes, blocked ones included. Actors do not count. A task
+	// may exceed it if it is nested more deeply than all that have begun. The default is 64.
 	MaxWorkers int
 	// MaxTasks bounds the unfinished tasks of all jobs together. The default is 4 million.
 	MaxTasks int
@@ -58,8 +58,8 @@ type Config struct {
 	// HoldMemory limits each worker to the Memory that its tasks ask for. Tasks that ask for
 	// different amounts then need different workers.
 	HoldMemory bool
-	// WorkerIdle is how long idle workers are kept, up to one for each CPU. The default is a
-	// minute.
+	// WorkerIdle is how long idle workers are kept, up to one for each CPU in each pool. The
+	// default is a minute.
 	WorkerIdle time.Duration
 }
 

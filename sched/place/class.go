@@ -92,6 +92,7 @@ type Class struct {
 	entry rank.Entry
 
 	// size is a hash of what one task asks for (rank.Size), mixed with its bundle if it has one.
+	// It lets the ranking recognise classes that need the same room.
 	// uses has a bit for each resource of this machine that a task would take.
 	size uint64
 	uses uint64

@@ -60,7 +60,8 @@ func (cl *Class) decide(t *ready.Ticket, best *target) {
 	pl.decisions[id] = d
 }
 
-// Explain is the last decision about a task, if it was not simply started here.
+// Explain is the last decision about a task. There is none for a task that was simply started here, for a
+// very short one that was sent ahead, or after many later decisions.
 func (pl *Placer) Explain(id raygo.TaskID) (Decision, bool) {
 	if d := pl.decisions[id]; d != nil {
 		return *d, true

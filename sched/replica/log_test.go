@@ -28,6 +28,21 @@ func TestTheFirstAnswerOutlivesTheOwner(t *testing.T) {
 	}
 }
 
+func TestWhatDoesNotHurryStillWaitsForTheMajority(t *testing.T) {
+	c := newCluster(t, 3, 0)
+	owner, released := c.mustWork(), false
+	owner.write("entry")
+	owner.log.AfterCommit(func() { released = true })
+	if released {
+		t.Fatal("it is released before any follower has the entry")
+	}
+	owner.turn()
+	c.run(time.Minute)
+	if !released {
+		t.Fatal("it is never released")
+	}
+}
+
 func TestTheMajorityGoesOn(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	a := c.mustWork()

@@ -27,7 +27,7 @@ type worker struct {
 	id      msg.WorkerID
 	job     *jobs.Job
 	gpus    []string // its GPUs, by the names that the process is given
-	byBus   bool     // gpus are numbers that stand for the peer's own IDs; see gpuNames
+	byBus   bool     // gpus are numbered in the order of the PCI bus; see gpuNames
 	memory  int64    // its limit in bytes; 0: none
 	started time.Time
 
@@ -65,7 +65,8 @@ type worker struct {
 	// process then, so it is not killed for closing its connection.
 	cleansUp bool
 
-	probe *probe.Worker // set with proc
+	// probe asks the worker for its stacks, and relays its debugger. It is set with proc.
+	probe *probe.Worker
 
 	script atomic.Pointer[script] // nil unless it runs the program of a submitted job
 	actor  atomic.Pointer[actor]  // nil unless it is one

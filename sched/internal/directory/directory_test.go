@@ -182,6 +182,38 @@ func TestNamesFromBeforeTheDirectoryAreKept(t *testing.T) {
 	}
 }
 
+func TestNoNameIsGivenBeforeASlowPeerHasReported(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	m := w.machines[2]
+	old := raygo.NewTaskID(m.job, 1, 1)
+	m.actors[nameKey("a")], m.slow = old, time.Second
+	var got raygo.TaskID
+	w.machines[0].getOrCreate(nameKey("a"), func(actor raygo.TaskID, _ bool) { got = actor })
+	w.run(10 * time.Second)
+	if got != old {
+		t.Fatalf("the name is of actor %s, and was of %s", got, old)
+	}
+}
+
+// A process of the job claims the name again, at another peer, while the owner's "not in use" is on its way.
+func TestALateAnswerDoesNotFreeANewClaim(t *testing.T) {
+	w, k := newWorld(t, 1, 3), nameKey("a")
+	rival, owner, claimant := w.machines[0], w.machines[1], w.machines[2]
+	owner.actor("a")
+	w.run(5 * time.Second)
+	owner.slow = time.Second
+	owner.kill(k)
+	w.run(100 * time.Millisecond)
+
+	claimant.job, claimant.claims[k] = owner.job, 1
+	claim := msg.DirectoryRequest{Op: msg.ClaimName, Key: k, Job: owner.job, Peers: []string{owner.id}}
+	if a, why := claimant.try(claim, 500*time.Millisecond); a == nil {
+		t.Fatalf("the claim has no answer: %s", why)
+	}
+	rival.getOrCreate(k, func(raygo.TaskID, bool) { t.Error("another job has got the name") })
+	w.run(10 * time.Second)
+}
+
 func TestANameWaitsOnlyForItsOwnPeer(t *testing.T) {
 	w := newWorld(t, 1, 5)
 	m, silent := w.machines[0], w.machines[4]

@@ -38,6 +38,7 @@ type machine struct {
 	transient bool
 	side      int // Machines of different sides cannot reach each other.
 	meetWait  time.Duration
+	slow      time.Duration // how long its answers about names take to reach its directory
 
 	charter    *msg.Charter
 	records    []replica.Record
@@ -287,13 +288,13 @@ func (m *machine) carry(effect msg.Effect) (events []msg.Event) {
 		if id, lives := m.actors[e.Key]; lives && a.Owns {
 			a.Holder = &msg.NameHolder{ID: id}
 		}
-		return []msg.Event{a}
+		return m.answer(a)
 	case *msg.ReportNames:
 		r := &msg.NameReport{Whole: true}
 		for _, k := range sortedKeys(m.actors) {
 			r.Names = append(r.Names, msg.ReportedName{Key: k, Holder: m.actors[k]})
 		}
-		return []msg.Event{r}
+		return m.answer(r)
 	case *msg.NameLost:
 		if m.actors[e.Name.Key] == e.Name.Holder {
 			delete(m.actors, e.Name.Key)
@@ -309,6 +310,15 @@ func (m *machine) carry(effect msg.Effect) (events []msg.Event) {
 		}
 	}
 	return events
+}
+
+// answer returns the events that follow at once, and has that of a slow machine follow later.
+func (m *machine) answer(e msg.Event) []msg.Event {
+	if m.slow == 0 {
+		return []msg.Event{e}
+	}
+	m.later(m.slow, func() { m.do(e) })
+	return nil
 }
 
 func (m *machine) store(e *msg.DirectoryWrite) {

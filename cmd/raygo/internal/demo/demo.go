@@ -32,7 +32,7 @@ type Result struct {
 	Distinct int64          `json:"identifiers"`
 	Top      []Entry        `json:"top"`
 	Word     Entry          `json:"check"` // how often the top word is anywhere in the text
-	Where    map[string]int `json:"where"`
+	Where    map[string]int `json:"where"` // how many tasks each worker has run
 	Tasks    int            `json:"tasks"`
 	Objects  int            `json:"objects_put"`
 	Put      int64          `json:"bytes_put"`
@@ -164,8 +164,7 @@ func mergeTree(ctx context.Context, parts []raygo.Ref[Index]) (root raygo.Ref[In
 	return parts[0], all
 }
 
-// watch shows tasks as they end. Partial indexes are released as soon as they
-// are merged: the tree holds what it still needs.
+// watch shows tasks as they end.
 func watch(ctx context.Context, p *progress, maps, merges []raygo.Ref[Index]) error {
 	all := append(append([]raygo.Ref[Index]{}, maps...), merges...)
 	step := p.begin("index and merge", len(all))

@@ -55,8 +55,8 @@ func clusterPlatforms(ctx context.Context, address string) ([]string, error) {
 	return all, nil
 }
 
-// builds cross-compiles the program into files next to binary, and returns the value for
-// $RAYGO_BINARIES. If a platform does not build, it is skipped with a note, unless the user asked
+// builds cross-compiles the program into files next to binary, and returns the environment's entry for
+// RAYGO_BINARIES. If a platform does not build, it is skipped with a note, unless the user asked
 // for it by name.
 func (b *building) builds(ctx context.Context, pkg, binary string, platforms []string, byName bool) (string, error) {
 	var made []string

@@ -1,0 +1,49 @@
+package gang
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// onePeer is the host of a placer whose cluster is a peer with one CPU. It only notes what it is told.
+type onePeer struct {
+	survey  *msg.Survey
+	reserve *msg.Reserve
+	placed  bool
+}
+
+var oneCPU = msg.Space{Amounts: map[string]raygo.Quantity{raygo.CPU: raygo.Unit}}
+
+func (*onePeer) Machines() []Machine             { return []Machine{{Peer: "peer", Room: oneCPU}} }
+func (h *onePeer) Placed(msg.Holding, []Spot)    { h.placed = true }
+func (*onePeer) Infeasible(raygo.TaskID, string) {}
+
+func (h *onePeer) Send(_ string, m msg.Message) {
+	switch m := m.(type) {
+	case *msg.Survey:
+		h.survey = m
+	case *msg.Reserve:
+		h.reserve = m
+	}
+}
+
+func TestAGroupIsPlacedOnlyWhenItsPeerHasReserved(t *testing.T) {
+	host, step := &onePeer{}, &msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}
+	p := New(step, host, raygo.JobID{1}, "self", 1)
+	options := &raygo.GroupOptions{Bundles: []raygo.Bundle{{CPU: raygo.Unit}}}
+	p.Want(raygo.NewTaskID(raygo.JobID{1}, 1, 1), options, []string{""}, false)
+
+	for _, refusal := range []string{"another job was quicker", ""} {
+		step.Now = step.Now.Add(pauseFirst * 4)
+		step.Fire()
+		p.Room("peer", &msg.Room{Round: host.survey.Round, Free: oneCPU, Soon: oneCPU})
+		p.Reserved("peer", &msg.Reserved{Holding: host.reserve.Holding, Refusal: refusal})
+		if host.placed != (refusal == "") {
+			t.Fatalf("after the refusal %q, placed is %t", refusal, host.placed)
+		}
+	}
+}
