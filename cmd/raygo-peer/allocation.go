@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// leaveMargin is the time between the end of a drain and that of the allocation.
+	// leaveMargin is the time that is left spare between the latest end of a drain and the end of the allocation.
 	leaveMargin = 10 * time.Second
 	// squeueWait bounds one question to Slurm's controller, and squeueAgain is the pause after a failed one.
 	squeueWait  = 5 * time.Second
@@ -22,8 +22,8 @@ const (
 
 // allocation is the Slurm job that a peer runs in.
 type allocation struct {
-	end time.Time // as its variables say; zero if they do not
-	// ask returns the time that is left. A job without a limit has none.
+	end time.Time // from $SLURM_JOB_END_TIME; zero if that is unset or in the past
+	// ask asks Slurm how much time the job has left. limited is false if it has no time limit.
 	ask func(context.Context) (left time.Duration, limited bool, err error)
 }
 
@@ -87,6 +87,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
+// askSqueue runs Slurm's squeue to find the time that a job has left. limited is false if it has no time limit.
 func askSqueue(ctx context.Context, job string) (left time.Duration, limited bool, err error) {
 	if job == "" {
 		return 0, false, errors.New("$SLURM_JOB_ID is not set")

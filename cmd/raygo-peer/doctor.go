@@ -79,6 +79,8 @@ func checkFiles(cfg *node.Config) error {
 	return err
 }
 
+// printFindings prints the findings as a table, then what each isolation tier means, and then the advice for each
+// problem.
 func printFindings(w io.Writer, findings []machine.Finding) {
 	lacks := 0
 	show.Rows(w, findings, []show.Column[machine.Finding]{

@@ -22,14 +22,20 @@ const (
 	keptByInput = "stdin"
 	// idlePoll is how often a peer with --idle-timeout looks whether it has work.
 	idlePoll = 250 * time.Millisecond
-	// handOverTries bounds the drains of an idle peer whose objects or jobs no other peer takes.
+	// handOverTries is how many drains may fail, because no other peer takes this one's objects or jobs, before an idle
+	// peer stops anyway.
 	handOverTries = 10
 )
 
-// leaving says when a peer leaves by itself.
+// leaving holds the flags that decide when an idle peer stops by itself.
 type leaving struct {
-	idle     time.Duration // 0 is never
-	keptBy   string
+	// idle is how long the peer must be without work before it leaves. 0 means that it never does.
+	idle time.Duration
+	// keptBy is the ID of a peer, or keptByInput. This peer stays while it has a link to that one, or while stdin is
+	// open.
+	keptBy string
+	// scaledBy is the ID of the peer of the scaler that started this one. While there is no link to it, this peer stays
+	// as long as any peer has work.
 	scaledBy string
 }
 
@@ -92,7 +98,8 @@ func (l *leaving) run(ctx context.Context, n *node.Node, in io.Reader, stop func
 	stop()
 }
 
-// hasWriter reports whether in is a pipe that a process holds open. A new scaler opens its peer's again.
+// hasWriter reports whether in is a pipe that some process has open for writing. That can be true after the end of
+// input, because a new scaler opens the stdin of its peer again.
 func hasWriter(in io.Reader) bool {
 	f, ok := in.(*os.File)
 	if !ok {
@@ -113,7 +120,8 @@ func hasWriter(in io.Reader) bool {
 	return err == nil && pipe[0].Revents&unix.POLLHUP == 0
 }
 
-// waitIdle returns true when nothing has happened and nobody has kept the peer for a whole timeout.
+// waitIdle returns true once the peer has had no work, and kept has been false, for a whole timeout. It returns false
+// if ctx ends first.
 func waitIdle(ctx context.Context, timeout time.Duration, activity func() node.Activity, kept func() bool) bool {
 	tick := time.NewTicker(idlePoll)
 	defer tick.Stop()

@@ -16,7 +16,8 @@ import (
 // bridgeAuto is the value of --bridge that stands for the cluster that this machine has joined.
 const bridgeAuto = "auto"
 
-// findCluster turns --bridge auto into addresses.
+// findCluster replaces --bridge auto by the addresses that this machine remembers of its cluster. The first becomes the
+// bridge's address, and the rest are added to --bootstrap.
 func (s *settings) findCluster() error {
 	cfg := &s.node
 	if s.bridge != bridgeAuto {
@@ -37,8 +38,9 @@ func (s *settings) findCluster() error {
 	return nil
 }
 
-// membership reports what the peer at socket warns of, or else what its data directory says. It adds
-// this machine's membership as a client.
+// membership returns the doctor's findings about cluster membership. They are the warnings of the peer at socket or, if
+// none answers, the state of the certificate in dataDir. It also checks the certificate that this machine has as a
+// client.
 func membership(ctx context.Context, socket, dataDir string) []machine.Finding {
 	client := keptMembership("client's membership", node.ClientDir())
 	var own ipc.Membership
@@ -58,6 +60,8 @@ func membership(ctx context.Context, socket, dataDir string) []machine.Finding {
 	return slices.Concat(all, client)
 }
 
+// keptMembership checks the membership certificate that is stored in dataDir, and returns a finding with the given
+// name. It returns none if there is no certificate.
 func keptMembership(name, dataDir string) []machine.Finding {
 	kept, err := node.KeptMembership(dataDir)
 	switch {

@@ -31,7 +31,7 @@ func reachability(ctx context.Context, socket string) []machine.Finding {
 	}, crossings(row)...)
 }
 
-// askPeer puts a question to the running peer.
+// askPeer sends the query op to the peer at socket, and decodes its reply into answer.
 func askPeer(ctx context.Context, socket, op string, answer any) error {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
@@ -71,7 +71,7 @@ func askPeer(ctx context.Context, socket, op string, answer any) error {
 	}
 }
 
-// interfaces are the addresses at which other machines may see this one.
+// interfaces returns a finding with the IP addresses at which other machines may reach this one.
 func interfaces() machine.Finding {
 	f := machine.Finding{Name: "addresses", OK: true, Value: "loopback only"}
 	all, err := net.InterfaceAddrs()
@@ -96,6 +96,7 @@ func interfaces() machine.Finding {
 	return f
 }
 
+// listens returns a finding with the peer's addresses, which is a problem if there are none.
 func listens(r *ipc.NodeRow) machine.Finding {
 	f := machine.Finding{Name: "listens at", OK: len(r.Addrs) > 0, Value: "no address"}
 	if f.OK {

@@ -65,7 +65,8 @@ func serve(ctx context.Context, cfg node.Config, leave leaving, in io.Reader, ou
 	return err
 }
 
-// announce prints the ready line.
+// announce prints the line of JSON that tells the parent process that the peer is ready. If that fails, it stops the
+// peer.
 func announce(out io.Writer, r node.Ready, log *slog.Logger, stop func()) {
 	if r.Addrs == nil {
 		r.Addrs = []string{}
@@ -113,7 +114,8 @@ func stopOnSignal(
 	stop()
 }
 
-// endWithInput stops a private peer when the program that started it is gone.
+// endWithInput calls stop when in ends. For stdin, that means that the process which started this peer has closed it or
+// is gone.
 func endWithInput(in io.Reader, stop func()) {
 	_, _ = io.Copy(io.Discard, in)
 	stop()

@@ -14,21 +14,22 @@ import (
 	"github.com/raygo/raygo/node/member"
 )
 
-// settings is what flags, variables and the config file say.
+// settings holds the values of flags, environment variables and the config file. Most flags write to node directly. The
+// method configuration checks them, and adds the others.
 type settings struct {
 	node node.Config
-	cpus float64
-	gpus float64
+	cpus float64 // --num-cpus; -1 means all that are found
+	gpus float64 // --num-gpus, a whole number; -1 means all that are found
 
-	config    string
+	config    string // the path of the config file
 	logLevel  string
 	logFormat string
 
-	bridge string
+	bridge string // --bridge: the address of a peer in the cluster that local programs are to run on, or ""
 	leave  leaving
 }
 
-// newSettings are the defaults.
+// newSettings returns the default settings.
 func newSettings() *settings {
 	return &settings{
 		cpus: -1, gpus: -1, logLevel: "info", logFormat: "text",
@@ -206,7 +207,7 @@ func (s *settings) network(cfg *node.Config) error {
 	return nil
 }
 
-// isLoopback reports whether a multiaddr is a loopback address.
+// isLoopback reports whether a multiaddr is a loopback address. If it is malformed, the error names flag.
 func isLoopback(flag, multiaddr string) (bool, error) {
 	parts := strings.Split(multiaddr, "/")
 	if len(parts) < 3 || parts[0] != "" {

@@ -35,9 +35,10 @@ func fillIn(fs *pflag.FlagSet, lookup func(string) (string, bool)) error {
 	return fromFile(fs, expanded)
 }
 
-// commandLineOnly are flags that make no sense elsewhere.
+// commandLineOnly reports whether a flag cannot be set by a variable or by the config file.
 func commandLineOnly(name string) bool { return name == "help" || name == "version" }
 
+// fromEnvironment sets each flag that is not set yet from its variable. An empty variable counts as unset.
 func fromEnvironment(fs *pflag.FlagSet, lookup func(string) (string, bool)) error {
 	var errs []error
 	fs.VisitAll(func(f *pflag.Flag) {

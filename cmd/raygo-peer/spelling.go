@@ -11,7 +11,7 @@ import (
 	"github.com/raygo/raygo/internal/hostport"
 )
 
-// respell turns paths and addresses as people write them into what the peer takes.
+// respell normalizes the settings in place: it expands ~ in paths, and turns host:port into multiaddrs.
 func (s *settings) respell() error {
 	n := &s.node
 	paths := []*string{&n.DataDir, &n.Socket, &n.SpillDir, &n.Record, &n.ClusterKeyFile, &n.JoinFile}

@@ -17,7 +17,9 @@ import (
 // looksPerTimeout is how often such a peer asks the others within one idle timeout.
 const looksPerTimeout = 3
 
-// unattended returns a function that reports whether the peer should stay for that reason.
+// unattended returns a function that reports whether an idle peer should stay for that reason: it has no link to its
+// scaler's peer, and some peer may have work. Between two queries of the cluster the function returns false, which is
+// safe because one true restarts the whole idle timeout.
 func (l *leaving) unattended(ctx context.Context, n *node.Node) func() bool {
 	var looked time.Time
 	return func() bool {
@@ -31,7 +33,8 @@ func (l *leaving) unattended(ctx context.Context, n *node.Node) func() bool {
 	}
 }
 
-// mayWork reports whether a peer runs something, or is silent within the grace period and so may do that.
+// mayWork reports whether a peer runs tasks or has resources in use. A silent peer that is still within its grace
+// period counts too, because it may.
 func mayWork(r ipc.NodeRow) bool {
 	if !r.Alive {
 		return r.Presence == msg.Silent.String() && r.State != "LEFT"

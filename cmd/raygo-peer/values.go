@@ -33,7 +33,7 @@ func (v sizeValue) Set(s string) (err error) {
 	return err
 }
 
-// offValue is a sizeValue that may be off, which is -1.
+// offValue is a sizeValue that also takes the word "off", which it stores as -1.
 type offValue struct{ sizeValue }
 
 func (v offValue) Type() string { return "size|off" }
@@ -55,9 +55,9 @@ func (v offValue) Set(s string) error {
 
 // countValue is a flag that is a number or a word for "as many as there are".
 type countValue struct {
-	n     *float64
-	whole bool
-	auto  string
+	n     *float64 // -1 stands for auto
+	whole bool     // fractions are refused
+	auto  string   // the word for "as many as there are"
 }
 
 func (v countValue) Type() string { return "number" }
@@ -87,10 +87,10 @@ func (v countValue) Set(s string) error {
 	return nil
 }
 
-// shareValue is a flag that is a share: 0.95, or 95%.
+// shareValue is a flag that is a fraction above 0, written as 0.95 or as 95%.
 type shareValue struct {
 	share *float64
-	max   float64
+	max   float64 // the largest value allowed, where 1 is 100%
 }
 
 func (v shareValue) Type() string { return "share" }
