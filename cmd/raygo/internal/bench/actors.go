@@ -21,9 +21,10 @@ var (
 	callerFunc   = raygo.Func2(callMirror)
 )
 
-// actorWindow is how many calls of actors are under way.
+// actorWindow is how many actor calls the asynchronous workloads keep in flight.
 const actorWindow = 1000
 
+// actorWorkloads measure actors and placement groups on a single peer.
 func actorWorkloads() []workload {
 	const beside = "the same with tasks"
 	single := func(st *stage) int { return st.size(4000, 1000) }
@@ -58,8 +59,9 @@ func actorWorkloads() []workload {
 	}
 }
 
-// ownerOfActors shows at which rate a job's owner binds, through which all calls of its actors pass. On one
-// machine the other processes take most of the CPUs, so the calls are counted against the owner's CPU time.
+// ownerOfActors measures the highest rate of actor calls that a job's owner can forward, since all of them pass through
+// it. On one machine the other processes take most of the CPUs, so the figure is calls per second of the owner's CPU
+// time.
 func ownerOfActors(peers int) workload {
 	return workload{
 		name: "actor_calls_owner", what: "calls between peers that pass through the owner in a second of its CPU time",
@@ -95,6 +97,7 @@ func ownerOfActors(peers int) workload {
 	}
 }
 
+// callMirror is a task that calls an actor n times, so that the calls come from a worker instead of the driver.
 func callMirror(ctx context.Context, a raygo.Actor[*mirror], n int) (int, error) {
 	return n, callsOfMirrors(ctx, []raygo.Actor[*mirror]{a}, n, actorWindow)
 }
@@ -128,7 +131,8 @@ func killAll(ctx context.Context, mirrors []raygo.Actor[*mirror]) error {
 	return nil
 }
 
-// actorCalls times calls of actors that are up.
+// actorCalls times calls of actors that have started and are warmed up, with up to window in flight. timed is rate or
+// micros, and calls returns how many calls to make.
 func actorCalls(timed func(int, func() error) (float64, error), actors, window int, calls func(*stage) int) sample {
 	return func(ctx context.Context, st *stage) (figure float64, err error) {
 		if ctx, err = st.driver(ctx); err != nil {
@@ -146,6 +150,7 @@ func actorCalls(timed func(int, func() error) (float64, error), actors, window i
 	}
 }
 
+// actorsStarted returns how many actors per second are created, called once and killed.
 func actorsStarted(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {
@@ -163,6 +168,8 @@ func actorsStarted(ctx context.Context, st *stage) (float64, error) {
 	})
 }
 
+// actorsIdle returns the milliseconds of CPU time per second that a peer and its workers use while many actors wait for
+// calls.
 func actorsIdle(ctx context.Context, st *stage) (figure float64, err error) {
 	if ctx, err = st.driver(ctx); err != nil {
 		return 0, err
@@ -181,6 +188,7 @@ func actorsIdle(ctx context.Context, st *stage) (figure float64, err error) {
 	return figure, errors.Join(err, st.settle())
 }
 
+// groupsMade returns how many placement groups per second are reserved and removed, one at a time.
 func groupsMade(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {

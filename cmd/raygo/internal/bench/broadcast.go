@@ -49,6 +49,7 @@ func broadcast(n int, o *Options) []workload {
 	}
 }
 
+// mib formats a size in bytes as whole MiB or GiB, for a workload's name.
 func mib(size int) string {
 	if size >= 1<<30 {
 		return strconv.Itoa(size>>30) + "GiB"

@@ -11,6 +11,7 @@ import (
 // batchSize is how many calls a batch has, as in Ray's suite.
 const batchSize = 1000
 
+// callWorkloads measure the latency and the throughput of one driver's tasks on a single peer.
 func callWorkloads() []workload {
 	return []workload{
 		{
@@ -34,6 +35,7 @@ func callWorkloads() []workload {
 	}
 }
 
+// asyncWorkload measures tasks per second, with up to window in flight.
 func asyncWorkload(name string, window int) workload {
 	return workload{
 		name: name, what: "calls with " + strconv.Itoa(window) + " in flight", unit: "tasks/s", higher: true,
@@ -56,7 +58,8 @@ func asyncWorkload(name string, window int) workload {
 	}
 }
 
-// eventCalls uses long runs, because the cost of events is smaller than the noise of short ones.
+// eventCalls measures calls of f per second, to compare them with and without task events. It uses long runs, because
+// the cost of events is smaller than the noise of short ones.
 func eventCalls(f *raygo.Task1[Message, Message]) sample {
 	return func(ctx context.Context, st *stage) (float64, error) {
 		ctx, err := st.driver(ctx)
@@ -68,6 +71,7 @@ func eventCalls(f *raygo.Task1[Message, Message]) sample {
 	}
 }
 
+// asyncCalls returns how many calls one run of an asynchronous workload makes.
 func asyncCalls(st *stage) int { return st.size(60_000, 12_000) }
 
 // rate times do, which does n operations, and returns operations per second.
@@ -113,6 +117,7 @@ func inFlight(ctx context.Context, n, window int, call func(Message) raygo.Ref[M
 	return nil
 }
 
+// syncCalls returns the microseconds that a call and the Get of its result take, one at a time.
 func syncCalls(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {
@@ -122,6 +127,7 @@ func syncCalls(ctx context.Context, st *stage) (float64, error) {
 	return micros(n, func() error { return taskCalls(ctx, n, 1) })
 }
 
+// syncEcho is the floor of syncCalls.
 func syncEcho(_ context.Context, st *stage) (float64, error) {
 	if err := st.startEcho(); err != nil {
 		return 0, err
@@ -130,6 +136,7 @@ func syncEcho(_ context.Context, st *stage) (float64, error) {
 	return micros(n, func() error { return st.client.calls(n, 1) })
 }
 
+// batchCalls returns how many batches of calls per second are submitted and then awaited as a whole.
 func batchCalls(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {
@@ -156,6 +163,7 @@ func batchCalls(ctx context.Context, st *stage) (float64, error) {
 	})
 }
 
+// batchEcho is the floor of batchCalls.
 func batchEcho(_ context.Context, st *stage) (float64, error) {
 	if err := st.startEcho(); err != nil {
 		return 0, err

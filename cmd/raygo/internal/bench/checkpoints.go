@@ -10,7 +10,8 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// slate is an actor whose state is some bytes. Each call changes the first.
+// slate is an actor whose state is a byte slice of a chosen size, which its checkpoints save. Each call of mark
+// increments the first byte.
 type slate struct{ bytes []byte }
 
 func newSlate(_ context.Context, size int) (*slate, error) { return &slate{make([]byte, size)}, nil }
@@ -20,7 +21,8 @@ func (s *slate) mark(_ context.Context, m Message) (Message, error) {
 	return m, nil
 }
 
-// crashOnce ends the first incarnation.
+// crashOnce kills the actor's process, unless the actor was restored from a checkpoint. The repeated call then returns
+// the number of marks.
 func (s *slate) crashOnce(ctx context.Context) (byte, error) {
 	if !raygo.Info(ctx).Restored {
 		os.Exit(1)
@@ -38,7 +40,7 @@ func (s *slate) sight(ctx context.Context) (sighting, error) {
 	return sighting{Peer: raygo.Info(ctx).Peer, Marks: s.bytes[0]}, nil
 }
 
-// put stores what a checkpoint does.
+// put stores the state as an object. It moves as many bytes as a checkpoint, and so is the floor for one.
 func (s *slate) put(ctx context.Context, m Message) (Message, error) {
 	ref, err := raygo.Put(ctx, s.bytes)
 	raygo.Release(ref)
@@ -62,8 +64,10 @@ var (
 	sightSlate = raygo.Method0((*slate).sight, raygo.ReadOnly())
 )
 
+// smallState is the size, in bytes, of the state in all workloads but checkpoint_large.
 const smallState = 64
 
+// checkpointWorkloads measure what checkpoints add to an actor's calls, and how long a restart from one takes.
 func checkpointWorkloads() []workload {
 	const beside = "the same without checkpoints"
 	single := func(st *stage) int { return st.size(4000, 1000) }
@@ -87,7 +91,7 @@ func checkpointWorkloads() []workload {
 	}
 }
 
-// withSlate measures something with an actor that has answered one call.
+// withSlate starts a slate of size bytes and marks it once. It returns what measure finds, and kills the actor.
 func withSlate(
 	ctx context.Context, st *stage, size int, measure func(context.Context, raygo.Actor[*slate]) (float64, error),
 ) (float64, error) {
@@ -103,6 +107,8 @@ func withSlate(
 	return figure, errors.Join(err, raygo.Kill(ctx, a), st.settle())
 }
 
+// slateCalls times calls that each take a checkpoint, with up to window in flight. timed is rate or micros, and calls
+// returns how many calls to make.
 func slateCalls(timed func(int, func() error) (float64, error), window int, calls func(*stage) int) sample {
 	return func(ctx context.Context, st *stage) (float64, error) {
 		return withSlate(ctx, st, smallState, func(ctx context.Context, a raygo.Actor[*slate]) (float64, error) {
@@ -115,6 +121,7 @@ func slateCalls(timed func(int, func() error) (float64, error), window int, call
 	}
 }
 
+// largeSlate measures the microseconds per call of method, on a slate of 256 MiB.
 func largeSlate(method func(context.Context, raygo.Actor[*slate], Message) raygo.Ref[Message]) sample {
 	return func(ctx context.Context, st *stage) (float64, error) {
 		return withSlate(ctx, st, 256<<20, func(ctx context.Context, a raygo.Actor[*slate]) (float64, error) {
@@ -126,6 +133,7 @@ func largeSlate(method func(context.Context, raygo.Actor[*slate], Message) raygo
 	}
 }
 
+// slateRestart returns the milliseconds from a call that crashes the actor to the restored actor's answer.
 func slateRestart(ctx context.Context, st *stage) (float64, error) {
 	return withSlate(ctx, st, smallState, func(ctx context.Context, a raygo.Actor[*slate]) (float64, error) {
 		began := time.Now()
@@ -145,6 +153,8 @@ func failoverWorkload() workload {
 	}
 }
 
+// slateFailover adds a peer, starts a slate on it and kills the peer. It returns the milliseconds until the actor
+// answers from another peer, with its state intact.
 func slateFailover(ctx context.Context, st *stage) (float64, error) {
 	w, err := st.world(ctx, 2)
 	if err != nil {

@@ -12,16 +12,16 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// LeastPeers is the smallest cluster that can be measured.
+// LeastPeers is the smallest value of Options.Peers that measures a cluster.
 const LeastPeers = 2
 
 // world is a cluster on loopback with a driver. One peer owns the job and offers no CPUs. The
 // others run the tasks.
 type world struct {
-	fleet   *fleet.Fleet
-	ctx     context.Context
+	fleet   *fleet.Fleet    // all peers, of which the first owns the job
+	ctx     context.Context // carries session
 	session *raygo.Session
-	peers   []*fleet.Peer // those that run tasks
+	peers   []*fleet.Peer // the peers that run tasks
 }
 
 // world returns a cluster with n peers that run tasks. It reuses the current one if the size
@@ -76,7 +76,7 @@ func (w *world) close() {
 // on binds a task to a peer.
 func on(p *fleet.Peer) raygo.Option { return raygo.Strategy(raygo.NodeAffinity(p.ID, false)) }
 
-// bare starts the floors once.
+// bare returns the libp2p connection that the floors use, which has nothing of raygo in it. The first call starts it.
 func (st *stage) bare(ctx context.Context) (*streams, error) {
 	if st.streams != nil {
 		return st.streams, nil
@@ -86,7 +86,7 @@ func (st *stage) bare(ctx context.Context) (*streams, error) {
 	return st.streams, err
 }
 
-// checksumFunc reads all of its argument.
+// checksumFunc is a task that reads every byte of its argument, and returns the CRC.
 var checksumFunc = raygo.Func1(checksum)
 
 func checksum(_ context.Context, b []byte) (uint32, error) {

@@ -24,7 +24,8 @@ func detachedWorkloads() []workload {
 	}
 }
 
-// jobCalls times calls in a new job, with up to window in flight.
+// jobCalls times calls in a new job that is started with opts, with up to window in flight. timed is rate or micros,
+// and so decides the unit.
 func jobCalls(timed func(int, func() error) (float64, error), window int, opts ...raygo.InitOption) sample {
 	return func(ctx context.Context, st *stage) (_ float64, err error) {
 		w, err := st.world(ctx, 2)

@@ -18,15 +18,16 @@ import (
 // the driver's number and the call's number, padded to the size of raygo's header. The body
 // follows.
 const (
-	echoHead    = 4 + 4 + 17
-	echoMost    = 64 // processes of a kind
-	echoLimit   = 64 << 20
-	echoDriver  = 'd'
-	echoWorker  = 'w'
-	echoWorkers = 2
+	echoHead    = 4 + 4 + 17 // the size of the header in bytes
+	echoMost    = 64         // the most drivers, and the most workers, that the peer tells apart
+	echoLimit   = 64 << 20   // drivers and workers wait while more than this many bytes are unsent
+	echoDriver  = 'd'        // the first byte of a driver's hello
+	echoWorker  = 'w'        // the first byte of a worker's hello
+	echoWorkers = 2          // how many workers are started
 )
 
-// echoPeer passes frames on.
+// echoPeer stands in for a raygo peer: it forwards frames between drivers and workers without decoding their bodies. It
+// finds each connection by the number in its hello.
 type echoPeer struct {
 	drivers, workers [echoMost]atomic.Pointer[ipc.Conn]
 }
@@ -52,7 +53,8 @@ func serveEcho(socket string) error {
 	}
 }
 
-// pass forwards the frames of one process. The first frame identifies the process.
+// pass forwards the frames of one process until its connection ends. The first frame identifies the process. Calls go
+// to the worker that the driver's number selects, and results go back to that driver.
 func (p *echoPeer) pass(c *ipc.Conn) {
 	_, hello, err := c.Read()
 	if err != nil || len(hello) != 5 {
@@ -65,7 +67,7 @@ func (p *echoPeer) pass(c *ipc.Conn) {
 	}
 	own.Store(c)
 	_ = c.Send(func(b []byte) []byte { b, at := ipc.Begin(b, ipc.TypeWelcome); return ipc.End(b, at) })
-	var waiting []*ipc.Conn
+	var waiting []*ipc.Conn // the connections that have frames which are not flushed yet
 	for {
 		t, frame, err := c.Read()
 		if err != nil || len(frame) < echoHead {
@@ -73,7 +75,7 @@ func (p *echoPeer) pass(c *ipc.Conn) {
 		}
 		switch t {
 		case ipc.TypePut:
-			continue // is for the peer itself
+			continue // a put is one-way, and ends at the peer
 		case ipc.TypeQuery:
 			size := binary.LittleEndian.Uint32(frame[8:]) % ipc.MaxFrame
 			_ = c.Send(func(b []byte) []byte {
@@ -99,7 +101,7 @@ func (p *echoPeer) pass(c *ipc.Conn) {
 	}
 }
 
-// dialEcho attaches to the peer of an echo.
+// dialEcho connects to the echo's peer, and waits for its welcome. The role is echoDriver or echoWorker.
 func dialEcho(socket string, role byte, number uint32) (*ipc.Conn, error) {
 	c, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket, Net: "unix"})
 	if err != nil {
@@ -159,9 +161,9 @@ func workEcho(socket string, number uint32) error {
 type echoClient struct {
 	conn   *ipc.Conn
 	body   *body
-	number uint32
-	seq    uint32
-	out    []byte
+	number uint32 // identifies this driver, so that results come back to it
+	seq    uint32 // the number of the next frame
+	out    []byte // the buffer in which each frame is built
 }
 
 func newEchoClient(socket string, number uint32) (*echoClient, error) {
@@ -172,6 +174,7 @@ func newEchoClient(socket string, number uint32) (*echoClient, error) {
 	return &echoClient{conn: conn, body: newBody(), number: number}, nil
 }
 
+// send queues a call with m as its argument, and does not flush.
 func (e *echoClient) send(m *Message) error {
 	b, at := e.head(ipc.TypeSubmit, 0)
 	b, err := e.body.append(b, m)
@@ -183,6 +186,7 @@ func (e *echoClient) send(m *Message) error {
 	return err
 }
 
+// receive reads and decodes one result. It flushes the queued calls first, unless input is buffered already.
 func (e *echoClient) receive() error {
 	if !e.conn.Buffered() {
 		if err := e.conn.Flush(); err != nil {
@@ -197,7 +201,8 @@ func (e *echoClient) receive() error {
 	return err
 }
 
-// head begins a frame in e.out.
+// head begins a frame in e.out and writes the header. size is the length of the answer that a query asks for. The
+// caller finishes the frame with ipc.End(b, at).
 func (e *echoClient) head(t ipc.Type, size uint32) (b []byte, at int) {
 	b, at = ipc.Begin(e.out[:0], t)
 	b = binary.LittleEndian.AppendUint32(b, e.number)
@@ -241,7 +246,7 @@ func (e *echoClient) put(n int, m *Message) error {
 	return e.ask(0)
 }
 
-// putBatch is how many bytes of one-way messages gather.
+// putBatch is how many bytes of one-way messages are queued before they are flushed.
 const putBatch = 32 << 10
 
 // calls makes n calls, with up to window in flight.

@@ -18,6 +18,7 @@ var (
 	holdFunc   = raygo.Gen0(hold)
 )
 
+// manyReturns is the number of separate results that one call of manyFunc has.
 const manyReturns = 3000
 
 func returnMessage(_ context.Context, m Message) (Message, error) { return m, nil }
@@ -28,6 +29,7 @@ func makeBytes(_ context.Context, n int) ([]byte, error) { return make([]byte, n
 
 func countArgs(_ context.Context, all []int) (int, error) { return len(all), nil }
 
+// makeMany returns manyReturns consecutive numbers, beginning with first.
 func makeMany(_ context.Context, first int) ([]int, error) {
 	all := make([]int, manyReturns)
 	for i := range all {

@@ -34,8 +34,8 @@ func spin(_ context.Context, rounds int) (int, error) {
 	return int(x & 1), nil // or the compiler would drop the work
 }
 
-// grainWorkload measures METG on the given number of remote peers. With 0 it uses the driver's
-// peer.
+// grainWorkload measures METG on the given number of remote peers. With 0 it uses the driver's peer. aim is the target,
+// in microseconds.
 func grainWorkload(name string, peers int, aim float64) workload {
 	return workload{
 		name: name, what: "the shortest task that uses the CPUs at half efficiency, overhead included", unit: "µs",
@@ -62,6 +62,8 @@ func grainWorkload(name string, peers int, aim float64) workload {
 // work.
 type efficiency func(work float64) (float64, error)
 
+// efficiencyOf returns a function that measures the efficiency of the session in ctx, which has cpus CPUs. each is
+// roughly how much work a trial gives every CPU. It is less if the tasks are very short.
 func efficiencyOf(ctx context.Context, cpus int, each time.Duration) efficiency {
 	return func(work float64) (float64, error) {
 		perMicro := peak(ctx, cpus, each/2)
@@ -99,8 +101,9 @@ func peak(ctx context.Context, cpus int, each time.Duration) float64 {
 // longestGrain is the work of a task, in microseconds, at which the search gives up.
 const longestGrain = 8192
 
-// halfEfficiency doubles the work until half is reached, and interpolates between the last two
-// figures. On a machine that is so busy that no task reaches half, it returns the longest tried.
+// halfEfficiency returns METG in microseconds. It doubles the work per task until the efficiency reaches one half, and
+// interpolates between the last two trials. On a machine that is so busy that none reaches it, the result is
+// longestGrain.
 func halfEfficiency(of efficiency) (float64, error) {
 	last := 0.0
 	for work := 1.0; work < longestGrain; work *= 2 {

@@ -14,6 +14,7 @@ import (
 // largeBytes is the size of a large value, chosen so that copies miss the CPU's caches.
 const largeBytes = 64 << 20
 
+// largeWorkloads measure Put and Get of values that go through shared memory.
 func largeWorkloads() []workload {
 	ws := []workload{
 		{
@@ -56,7 +57,7 @@ func largeWorkloads() []workload {
 	return ws
 }
 
-// buffers makes and touches what is copied.
+// buffers allocates st.source and st.target once. It writes to every page, so that no page fault is timed later.
 func (st *stage) buffers() {
 	if st.source == nil {
 		st.source, st.target = make([]byte, largeBytes), make([]byte, largeBytes)
@@ -73,6 +74,7 @@ func gigabytes(n int, do func() error) (float64, error) {
 	return r * largeBytes / 1e9, err
 }
 
+// copyLarge is the floor of putRecycled: the GB/s of a copy between two buffers.
 func copyLarge(_ context.Context, st *stage) (float64, error) {
 	st.buffers()
 	n := st.size(16, 2)
@@ -84,6 +86,7 @@ func copyLarge(_ context.Context, st *stage) (float64, error) {
 	})
 }
 
+// putRecycled returns the GB/s of Put when each value is released at once, so that the store reuses its memory.
 func putRecycled(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {
@@ -107,6 +110,7 @@ func putRecycled(ctx context.Context, st *stage) (float64, error) {
 	return gigabytes(n, func() error { return put(n) })
 }
 
+// putFresh returns the GB/s of Put in a new job that keeps all its values, so that each needs new pages.
 func putFresh(ctx context.Context, st *stage) (float64, error) {
 	st.buffers()
 	ctx, s, err := st.attach(ctx)
@@ -127,7 +131,7 @@ func putFresh(ctx context.Context, st *stage) (float64, error) {
 	})
 }
 
-// writeFresh writes files in memory that are new.
+// writeFresh is the floor of putFresh: the GB/s of writes to new files in memory.
 func writeFresh(_ context.Context, st *stage) (float64, error) {
 	st.buffers()
 	n := st.size(8, 2)
@@ -156,8 +160,8 @@ func writeFresh(_ context.Context, st *stage) (float64, error) {
 	})
 }
 
-// getMapped puts a value of some size n times and times the first Get of it,
-// with the peer at rest.
+// getMapped puts n values of size bytes, and times the first Get of each while the peer is idle. It returns the median,
+// in microseconds.
 func getMapped(ctx context.Context, st *stage, size, n int) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {
@@ -185,7 +189,8 @@ func getMapped(ctx context.Context, st *stage, size, n int) (float64, error) {
 	return quantile(took, 0.5), nil
 }
 
-// mapFile asks the echo's peer a question and maps a file of 1 MiB.
+// mapFile is the floor of getMapped. It returns the microseconds that it takes to ask the echo's peer a question, map a
+// file of 1 MiB and read a byte of it.
 func mapFile(_ context.Context, st *stage) (float64, error) {
 	if err := st.startEcho(); err != nil {
 		return 0, err

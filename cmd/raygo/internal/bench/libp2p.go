@@ -24,14 +24,15 @@ import (
 const (
 	echoProtocol protocol.ID = "/raygo-bench/echo/1" // echoes length-prefixed frames
 	copyProtocol protocol.ID = "/raygo-bench/copy/1" // sends the requested number of bytes
-	copyChunk                = 256 << 10
+	copyChunk                = 256 << 10             // the size of buffers and writes, and the largest frame, in bytes
 
 	// echoAhead limits an echo's bytes in flight. The other end answers before it reads more. So
 	// both ends could block if this exceeded the stream's initial window of 256 KiB.
 	echoAhead = 192 << 10
 )
 
-// bareHost is libp2p with nothing of raygo's.
+// bareHost returns a libp2p host with the transport that peers use, but none of raygo's protocols. Without addresses it
+// does not listen.
 func bareHost(listen ...string) (host.Host, error) {
 	opts := []libp2p.Option{
 		libp2p.Transport(tcp.NewTCPTransport), libp2p.Security(libp2ptls.ID, libp2ptls.New),
@@ -60,6 +61,7 @@ func serveStreams() error {
 	return nil
 }
 
+// endStream closes a stream whose handler has returned err, or resets it if the handler failed.
 func endStream(s network.Stream, err error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		_ = s.Reset()
@@ -88,6 +90,7 @@ func echoStream(s network.Stream) error {
 	}
 }
 
+// readFrame reads a frame that is preceded by its length. It reuses into if that is large enough.
 func readFrame(r *bufio.Reader, into []byte) ([]byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -114,6 +117,7 @@ func writeFrame(w *bufio.Writer, frame []byte) error {
 	return err
 }
 
+// sendCopy reads a count of bytes from the stream, and answers with that many zeros.
 func sendCopy(s network.Stream) error {
 	var n [8]byte
 	if _, err := io.ReadFull(s, n[:]); err != nil {
@@ -132,12 +136,13 @@ func sendCopy(s network.Stream) error {
 
 // streams is the client side of the libp2p floors.
 type streams struct {
-	other *process
+	other *process // the process that runs serveStreams
 	host  host.Host
-	to    peer.ID
+	to    peer.ID // the ID of its host
 	body  *body
 }
 
+// startStreams starts the server in a process of its own, and connects to it.
 func startStreams(ctx context.Context) (*streams, error) {
 	p, addr, err := startProcess("streams")
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 
 // Several drivers at once.
 const (
-	multiDrivers = 4
-	multiWindow  = 1000
+	multiDrivers = 4    // driver processes
+	multiWindow  = 1000 // calls that each of them keeps in flight
 )
 
 func multiWorkloads() []workload {

@@ -12,12 +12,12 @@ import (
 
 func (p *process) pid() int { return p.cmd.Process.Pid }
 
-// residentOf reads a field of a process's status in bytes.
+// residentOf returns a memory figure from /proc/PID/status in bytes. The field is named with its colon, as in "VmRSS:".
 func residentOf(pid int, field string) (int64, error) {
 	return fieldOf(fmt.Sprintf("/proc/%d/status", pid), field)
 }
 
-// fieldOf adds up the lines of a file that begin with field, in bytes.
+// fieldOf adds up the lines of a /proc file that begin with field. They count KiB, and the sum is in bytes.
 func fieldOf(path, field string) (int64, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -39,7 +39,7 @@ func fieldOf(path, field string) (int64, error) {
 	return sum, nil
 }
 
-// privateOfWorker is the private memory of a peer's worker.
+// privateOfWorker returns the private memory, in bytes, of the first worker found below the peer with this PID.
 func privateOfWorker(peer int) (int64, error) {
 	for _, child := range below(peer) {
 		if name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", child)); err != nil || string(name) == "raygo-cell\n" {
@@ -77,8 +77,8 @@ func below(pid int) []int {
 	return all
 }
 
-// cpuTime is what this process, the peer and its workers have used, in
-// nanoseconds; 0 before there is a peer.
+// cpuTime returns the CPU time that this process, the peer and its workers have used, in nanoseconds. It is 0 before
+// the peer has started.
 func (st *stage) cpuTime() int64 {
 	if st.peer == nil {
 		return 0
@@ -90,7 +90,7 @@ func (st *stage) cpuOfPeerAndWorkers() int64 {
 	return cpuOfAll(append(below(st.peer.pid()), st.peer.pid())...)
 }
 
-// cpuOfAll is what these processes have used, in nanoseconds.
+// cpuOfAll returns the CPU time that these processes have used, in nanoseconds. Those that have exited are left out.
 func cpuOfAll(pids ...int) int64 {
 	var sum int64
 	for _, pid := range pids {
@@ -108,9 +108,9 @@ const ticksPerSecond = 100
 
 // How settle decides that the peer is idle.
 const (
-	settleStep  = 30 * time.Millisecond
-	settleSteps = 3 // without CPU time
-	settleMost  = 10 * time.Second
+	settleStep  = 30 * time.Millisecond // the time between two readings of the peer's CPU time
+	settleSteps = 3                     // this many steps in a row without CPU time mean that it is idle
+	settleMost  = 10 * time.Second      // after this long, settle returns even if the peer is busy
 )
 
 // settle waits until the peer is idle, so that its background work does not affect the next
@@ -133,7 +133,7 @@ func (st *stage) settle() error {
 	return nil
 }
 
-// cpuOf is what a process has used of CPUs, in the kernel's ticks.
+// cpuOf returns the user and system time of a process, in units of 1/ticksPerSecond seconds.
 func cpuOf(pid int) (int64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {

@@ -19,10 +19,11 @@ type process struct {
 	out *bufio.Reader
 }
 
-// endTime is how long a process may take to end when it was asked to.
+// endTime is how long a process may take to exit after its stdin was closed. Then it is killed.
 const endTime = 10 * time.Second
 
-// startProcess starts a role and returns with the first line it says.
+// startProcess starts this binary in a role, and returns the first line that it prints, which says that it is ready.
+// The arguments must not contain white space.
 func startProcess(role string, args ...string) (*process, string, error) {
 	path, err := os.Executable()
 	if err != nil {
@@ -51,7 +52,7 @@ func startProcess(role string, args ...string) (*process, string, error) {
 	return p, line, nil
 }
 
-// line reads what the process says next.
+// line waits for the next line on the process's stdout.
 func (p *process) line() (string, error) {
 	s, err := p.out.ReadString('\n')
 	if err != nil {

@@ -22,8 +22,8 @@ var (
 	workerProfile bytes.Buffer // of this process, when it is a worker
 )
 
-// everyWorker is long enough for one task per CPU to overlap, so that each runs in a different
-// worker.
+// everyWorker is how long a profiling task sleeps. That makes the tasks of all CPUs overlap, so that each runs in a
+// different worker.
 const everyWorker = 50 * time.Millisecond
 
 func beginProfile(context.Context) (int, error) {
@@ -38,7 +38,8 @@ func endProfile(context.Context) ([]byte, error) {
 	return workerProfile.Bytes(), nil
 }
 
-// profileAll begins profiles of this process and of all workers of the session.
+// profileAll starts CPU profiles of this process and of all workers of the session. stop ends them and writes them to
+// dir. If dir is empty, nothing is profiled.
 func profileAll(ctx context.Context, dir string) (stop func(), err error) {
 	if dir == "" {
 		return func() {}, nil

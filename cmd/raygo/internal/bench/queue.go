@@ -12,10 +12,14 @@ import (
 
 // queueTimes is the result of queueMany.
 type queueTimes struct {
+	// submit is the time until the peer had all tasks, and drain the time from then on that it took to run them and get
+	// their results.
 	submit, drain time.Duration
-	perTask       float64 // bytes of the peer's memory
+	// perTask is how much the peer's memory grew for each queued task, in bytes.
+	perTask float64
 }
 
+// queueWorkloads measure the time and the memory that a million queued tasks take.
 func queueWorkloads() []workload {
 	fresh := func(ctx context.Context, st *stage) error {
 		n := st.size(1_000_000, 20_000)
@@ -106,8 +110,8 @@ func queueMany(ctx context.Context, st *stage, n int) (_ *queueTimes, err error)
 
 // holders are tasks that hold every CPU.
 type holders struct {
-	streams []*raygo.Stream[int]
-	done    raygo.Ref[int]
+	streams []*raygo.Stream[int] // one for each task; closing it ends the task
+	done    raygo.Ref[int]       // a finished task, which barrier can cancel without effect
 }
 
 // occupy has tasks hold every CPU and returns when they run.
@@ -135,8 +139,8 @@ func occupy(ctx context.Context) (*holders, error) {
 	return h, nil
 }
 
-// barrier returns when the peer has read everything that was sent to it: it
-// answers in order.
+// barrier returns when the peer has read everything that was sent to it. It makes a request without effect, which the
+// peer handles after all earlier ones.
 func (h *holders) barrier(ctx context.Context) error {
 	_, err := raygo.Cancel(ctx, h.done)
 	return err

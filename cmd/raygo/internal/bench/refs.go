@@ -9,11 +9,12 @@ import (
 
 // Numbers of refs, as in Ray's suites.
 const (
-	waitRefs   = 1000
-	nestedRefs = 10_000
-	manyArgs   = 10_000
+	waitRefs   = 1000   // refs that Wait is called with
+	nestedRefs = 10_000 // refs inside one object
+	manyArgs   = 10_000 // refs that are the arguments of one call
 )
 
+// refWorkloads measure operations that handle thousands of refs at once.
 func refWorkloads() []workload {
 	return []workload{
 		{
@@ -77,6 +78,7 @@ func times(n int, do func() error) error {
 	return nil
 }
 
+// smallCalls submits n tasks, of which the i-th returns i, and does not wait for them.
 func smallCalls(ctx context.Context, n int) []raygo.Ref[int] {
 	refs := make([]raygo.Ref[int], n)
 	for i := range refs {
@@ -96,6 +98,7 @@ func consume(ctx context.Context, refs []raygo.Ref[int]) error {
 	return nil
 }
 
+// waitReady returns how many times per second Wait goes through waitRefs results that are ready already.
 func waitReady(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {
@@ -111,6 +114,7 @@ func waitReady(ctx context.Context, st *stage) (float64, error) {
 	})
 }
 
+// waitTasks is like waitReady, but each round submits its tasks and so also waits for them to run.
 func waitTasks(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {
@@ -122,6 +126,7 @@ func waitTasks(ctx context.Context, st *stage) (float64, error) {
 	})
 }
 
+// getRefs returns how many times per second Get reads an object that contains nestedRefs refs.
 func getRefs(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {
@@ -143,6 +148,7 @@ func getRefs(ctx context.Context, st *stage) (float64, error) {
 	})
 }
 
+// tenThousandArgs returns the milliseconds that one call with manyArgs refs as arguments takes.
 func tenThousandArgs(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {
@@ -164,6 +170,7 @@ func tenThousandArgs(ctx context.Context, st *stage) (float64, error) {
 	return us / 1e3, err
 }
 
+// threeThousandReturns returns the milliseconds that it takes to make a call with manyReturns results and get them all.
 func threeThousandReturns(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {

@@ -55,6 +55,7 @@ func remoteSync(ctx context.Context, st *stage) (float64, error) {
 	})
 }
 
+// streamSync is the floor of remoteSync: the microseconds of one round trip over a bare libp2p stream.
 func streamSync(ctx context.Context, st *stage) (float64, error) {
 	s, err := st.bare(ctx)
 	if err != nil {
@@ -90,7 +91,8 @@ func remoteRate(n int) workload {
 	}
 }
 
-// transfer measures moving an argument from the driver's peer to a task on another peer.
+// transfer measures moving an argument of size bytes from the driver's peer to a task on another peer. most caps the
+// number of runs, unless it is 0.
 func transfer(size, most int) workload {
 	return workload{
 		name: "transfer_" + mib(size), what: "an argument on one peer, fetched by a task on another",
@@ -121,7 +123,7 @@ func transfer(size, most int) workload {
 	}
 }
 
-// sizeFunc does not read its argument: bringing it is what is measured.
+// sizeFunc is a task that does not read its argument, so that only the transfer is timed.
 var sizeFunc = raygo.Func1(sizeOf)
 
 func sizeOf(_ context.Context, b []byte) (int, error) { return len(b), nil }

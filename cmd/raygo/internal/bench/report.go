@@ -23,7 +23,9 @@ type Report struct {
 	Rows   []Row     `json:"rows"`
 }
 
-// Row is one workload's result.
+// Row is one workload's result. Value has raygo's figures, in Unit. Floor describes the baseline that they are compared
+// with, FloorValue has its figures, and Ratio has the quotient of each pair. Those three are empty for a workload
+// without a floor.
 type Row struct {
 	Name           string   `json:"name"`
 	What           string   `json:"what"`
@@ -34,9 +36,10 @@ type Row struct {
 	FloorValue     *Figures `json:"floor_value,omitempty"`
 	Ratio          *Figures `json:"ratio,omitempty"`
 	// CPU is the CPU time of driver, peer and workers together, in µs per operation.
-	CPU    *Figures `json:"cpu_us,omitempty"`
-	Target string   `json:"target,omitempty"`
-	OK     bool     `json:"ok"`
+	CPU *Figures `json:"cpu_us,omitempty"`
+	// Target is the bound that the median should meet, as text. OK says that it does, or that there is no target.
+	Target string `json:"target,omitempty"`
+	OK     bool   `json:"ok"`
 }
 
 // Print writes the report as a table.
@@ -85,6 +88,8 @@ func (r *Row) ratio() string {
 	return fmt.Sprintf("%.3g×", r.Ratio.Median)
 }
 
+// verdict says whether the row meets its target, or is empty if it has none. A miss is "below" even where lower figures
+// are better.
 func (r *Row) verdict() string {
 	switch {
 	case r.Target == "":
@@ -102,6 +107,7 @@ func median(f *Figures) string {
 	return figure(f.Median)
 }
 
+// span formats the range from the 10th to the 90th percentile.
 func span(f *Figures) string { return figure(f.P10) + "–" + figure(f.P90) }
 
 // figure formats v with at least three significant digits.

@@ -37,13 +37,15 @@ func ServeRole() {
 	os.Exit(0)
 }
 
+// serve runs this process in the given role, and returns when the role is over. Each role prints one line on stdout
+// when it is ready, which its parent waits for.
 func serve(role string, args []string) error {
 	arg := func(i int) string { return append(args, "", "")[i] }
 	number, _ := strconv.Atoi(arg(1)) // 0 if the role takes no number
 	switch role {
 	case "peer":
 		return servePeer(arg(0))
-	case "first": // says something and ends
+	case "first": // prints a line and exits, to time the start of a process
 		fmt.Fprintln(os.Stdout, "ready")
 		return nil
 	case "streams":
@@ -70,7 +72,8 @@ func untilStdinEnds() context.Context {
 	return ctx
 }
 
-// servePeer is a peer in a process of its own, as users run it.
+// servePeer runs a peer in this process until stdin closes, and prints the address that drivers attach to. If profile
+// is not empty, a CPU profile is written to that directory.
 func servePeer(profile string) error {
 	ctx, cancel := context.WithCancel(untilStdinEnds())
 	var adapting sync.WaitGroup
@@ -91,8 +94,8 @@ func servePeer(profile string) error {
 	return p.Stop()
 }
 
-// commands calls do for each line of standard input, which is a number of
-// calls, and says when it is done.
+// commands prints "ready", and then reads a number of calls from each line of stdin. It passes the number to do, and
+// prints "done" when that returns.
 func commands(do func(n int) error) error {
 	fmt.Fprintln(os.Stdout, "ready")
 	in := bufio.NewScanner(os.Stdin)
@@ -109,7 +112,8 @@ func commands(do func(n int) error) error {
 	return in.Err()
 }
 
-// driveEcho is one of several drivers of an echo.
+// driveEcho runs one of several concurrent drivers of the echo, the floor of calls. It makes as many calls as stdin
+// asks for. Each driver needs a number of its own.
 func driveEcho(socket string, number uint32) error {
 	e, err := newEchoClient(socket, number)
 	if err != nil {
@@ -118,7 +122,7 @@ func driveEcho(socket string, number uint32) error {
 	return commands(func(n int) error { return e.calls(n, multiWindow) })
 }
 
-// drive is one of several drivers of a peer.
+// drive runs one of several concurrent drivers of the peer at address. It makes as many calls as stdin asks for.
 func drive(address string) (err error) {
 	ctx, s, err := raygo.Init(context.Background(), raygo.Address(address), raygo.JobName("raygo bench"))
 	if err != nil {

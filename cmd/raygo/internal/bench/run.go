@@ -16,10 +16,13 @@ import (
 // Options say what to measure.
 type Options struct {
 	Only  string // a regular expression that names match; "" for all
-	Runs  int    // pairs of workload and floor; 0 for the default
-	Quick bool   // small and few, to see that everything works
-	Full  bool   // include the slow, large sizes
-	Peers int    // measure between so many peers, instead of on one; 0 for one
+	Runs  int    // how often each workload and its floor are measured; 0 for the default
+	Quick bool   // use small sizes and few operations, only to check that everything works
+	Full  bool   // broadcast 1 GiB instead of 256 MiB
+	// Peers selects the workloads between peers, with up to this many that run tasks. 0 selects the workloads on a
+	// single peer.
+	Peers int
+	// Notes gets a line for each finished workload. It must not be nil.
 	Notes io.Writer
 	// Profile is a directory for CPU profiles of this process and of the peer;
 	// "" for none.
@@ -82,7 +85,8 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	return rep, nil
 }
 
-// measure takes floor and workload in turns.
+// measure runs the floor and the workload alternately, so that both see the same load on the machine, and returns their
+// row of the report.
 func (w *workload) measure(ctx context.Context, st *stage, runs int) (*Row, error) {
 	if w.most > 0 {
 		runs = min(runs, w.most)

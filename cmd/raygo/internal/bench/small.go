@@ -6,6 +6,7 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
+// smallWorkloads measure Put and Get of small values.
 func smallWorkloads() []workload {
 	return []workload{
 		{
@@ -67,9 +68,11 @@ func putCalls(ctx context.Context, st *stage) (float64, error) {
 	})
 }
 
-// keptBytes is the size of a result that is not pushed to its submitter.
+// keptBytes is the size of a result that is too large to be sent to its caller unasked, so that Get has to ask the peer
+// for it.
 const keptBytes = 16 << 10
 
+// getCalls returns how many finished results per second Get fetches from the peer, one at a time.
 func getCalls(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {
@@ -93,6 +96,7 @@ func getCalls(ctx context.Context, st *stage) (float64, error) {
 	})
 }
 
+// getAtHand returns how many times per second Get returns a value that this process has already.
 func getAtHand(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {

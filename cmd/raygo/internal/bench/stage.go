@@ -10,30 +10,33 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// stage holds the peers and buffers that workloads share. Each is created on first use.
+// stage holds the processes and buffers that workloads share. Each is created on first use and kept for later
+// workloads, so that its start is not timed.
 type stage struct {
-	quick   bool
-	dir     string
-	profile string
+	quick   bool   // see Options.Quick
+	dir     string // a temporary directory for sockets, which close removes
+	profile string // see Options.Profile
 
-	address string // of the peer
+	// The peer of the single-peer workloads, and the driver's session at it that most of them use.
+	address string
 	peer    *process
-	sctx    context.Context
+	sctx    context.Context // carries session
 	session *raygo.Session
-	unprof  func()
+	unprof  func() // stops the CPU profiles of driver and workers, and writes them
 
-	echo        string // socket of the echo
-	echoParts   []*process
-	client      *echoClient
-	drivers     []*process
-	echoDrivers []*process
+	// The echo, which is the floor of calls: processes that pass frames as a peer and its workers do.
+	echo        string      // the path of the socket that the echo's peer listens on
+	echoParts   []*process  // the echo's peer, followed by its workers
+	client      *echoClient // this process as a driver of the echo
+	drivers     []*process  // drivers of the real peer, for the workload with several drivers
+	echoDrivers []*process  // drivers of the echo, for that workload's floor
 
-	source, target []byte      // of copies
-	queued         *queueTimes // of the last million
+	source, target []byte      // the buffers that large values are copied from and to
+	queued         *queueTimes // the result of the last run of the queue workload, or nil
 
-	at      *world   // several peers
-	streams *streams // the floors beside them
-	landing []byte   // where copies of the floor go
+	at      *world   // the cluster of the workloads between peers, or nil
+	streams *streams // the bare libp2p connection that their floors use, or nil
+	landing []byte   // the buffer that receives a copy over that connection
 }
 
 // size returns full, or the smaller number in a quick run.
@@ -76,7 +79,7 @@ func (st *stage) driver(ctx context.Context) (context.Context, error) {
 	return st.sctx, err
 }
 
-// attach opens a session of its own, which is a job of its own.
+// attach opens a new session, and so a new job, at the stage's peer. The caller must close it.
 func (st *stage) attach(ctx context.Context) (context.Context, *raygo.Session, error) {
 	if err := st.startPeer(); err != nil {
 		return nil, nil, err
@@ -92,7 +95,7 @@ func warm(ctx context.Context) error {
 	return nil
 }
 
-// startEcho starts the echo once.
+// startEcho starts the echo's peer and workers, connects st.client, and warms them up. Later calls do nothing.
 func (st *stage) startEcho() error {
 	if st.client != nil {
 		return nil

@@ -9,6 +9,7 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
+// processWorkloads measure how long peers and workers take to start, and how much memory they use when idle.
 func processWorkloads() []workload {
 	idle := func(_ context.Context, st *stage) (float64, error) {
 		if err := st.startEcho(); err != nil {
@@ -67,6 +68,7 @@ func millis(do func() error) (float64, error) {
 	return us / 1e3, err
 }
 
+// coldStart times the first call of a new job, which has to wait for a worker to start.
 func coldStart(ctx context.Context, st *stage) (ms float64, err error) {
 	sctx, s, err := st.attach(ctx)
 	if err != nil {
@@ -89,6 +91,7 @@ func one(ctx context.Context) error {
 	return nil
 }
 
+// peerReady times a new peer process from its start until it prints its address.
 func peerReady(context.Context, *stage) (float64, error) {
 	var p *process
 	ms, err := millis(func() (err error) {
@@ -101,6 +104,7 @@ func peerReady(context.Context, *stage) (float64, error) {
 	return ms, err
 }
 
+// peerToResult returns the milliseconds from the start of a new peer until a driver has its first result.
 func peerToResult(ctx context.Context, _ *stage) (float64, error) {
 	start := time.Now()
 	own := &stage{}
@@ -114,7 +118,8 @@ func peerToResult(ctx context.Context, _ *stage) (float64, error) {
 	return float64(time.Since(start)) / 1e6, err
 }
 
-// idleMemory starts a peer, runs a task, and measures memory once the peer is idle.
+// idleMemory starts a peer, runs a task, and waits until the peer is idle. Then it calls look with the peer's PID, and
+// converts the bytes that look returns to MiB.
 func idleMemory(ctx context.Context, look func(peer int) (int64, error)) (float64, error) {
 	own := &stage{}
 	defer own.close()

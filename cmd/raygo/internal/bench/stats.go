@@ -13,6 +13,7 @@ type Figures struct {
 	Samples []float64 `json:"samples"`
 }
 
+// figuresOf computes the quantiles of samples. It returns nil if there are none.
 func figuresOf(samples []float64) *Figures {
 	if len(samples) == 0 {
 		return nil
@@ -21,7 +22,7 @@ func figuresOf(samples []float64) *Figures {
 	return &Figures{Median: quantile(s, 0.5), P10: quantile(s, 0.1), P90: quantile(s, 0.9), Samples: samples}
 }
 
-// quantile interpolates in sorted samples.
+// quantile returns the q-quantile of sorted, for q from 0 to 1, by linear interpolation. The slice must not be empty.
 func quantile(sorted []float64, q float64) float64 {
 	at := q * float64(len(sorted)-1)
 	low := int(math.Floor(at))

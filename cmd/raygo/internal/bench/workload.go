@@ -5,27 +5,30 @@ import (
 	"fmt"
 )
 
-// workload is one measurement with its floor.
+// workload is one row of the report: a measurement of raygo, and the floor that it is compared with. The floor is a
+// baseline, usually the simplest code that does the same work without raygo.
 type workload struct {
-	name   string
-	what   string // what one operation is
-	unit   string
-	higher bool // a higher figure is better
+	name   string // identifies the row, and is what Options.Only matches
+	what   string // describes the measured operation in the report
+	unit   string // the unit of the figures of both run and floor
+	higher bool   // a higher figure is better
 	target target
-	most   int // runs at most; 0: as many as asked for
-	run    sample
-	beside string              // what the floor is
-	floor  sample              // nil: there is none
-	ops    func(st *stage) int // operations in a run, where their CPU time is of interest
+	most   int    // caps the number of runs of a slow workload; 0 means no cap
+	run    sample // measures raygo
+	beside string // describes the floor in the report
+	floor  sample // measures the floor; nil if the workload has none
+	// ops returns the number of operations in one run. If it is set, the report has the CPU time per operation.
+	ops func(st *stage) int
 }
 
-// sample takes one figure.
+// sample runs a measurement once and returns the result, in the workload's unit.
 type sample func(ctx context.Context, st *stage) (float64, error)
 
-// target is what a workload has to reach; zero fields ask for nothing.
+// target is the bound that a workload's median should meet. It is a lower bound if higher figures are better, and an
+// upper bound otherwise. A field that is zero is not checked.
 type target struct {
-	ratio float64 // to the floor
-	value float64
+	ratio float64 // bounds the workload's figure divided by its floor's
+	value float64 // bounds the figure itself, in the workload's unit
 }
 
 // met reports whether a figure and its ratio reach the target.
