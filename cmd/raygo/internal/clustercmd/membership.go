@@ -63,7 +63,8 @@ too. So can one that has the cluster's key: create a new cluster.`,
 	return cmd
 }
 
-// revokedID returns the ID of the token that an argument is or names, or else the argument.
+// revokedID returns the ID to revoke. If arg is a token, or a file that has one, that is the token's ID. Otherwise arg
+// is taken to be an ID itself.
 func revokedID(arg string) string {
 	text := arg
 	if saved, err := node.JoinText("", arg); err == nil {
@@ -75,6 +76,8 @@ func revokedID(arg string) string {
 	return strings.TrimSpace(arg)
 }
 
+// printRevoked says which peer was expelled or which token revoked. before lists the members as they were until then,
+// and members says that those who joined by the token were expelled too.
 func printRevoked(w io.Writer, r ipc.Revoked, before []ipc.MemberRow, members bool) {
 	if r.Token == "" {
 		fmt.Fprintf(w, "expelled %s; the deny list (epoch %d) names %s\n", r.PeerID, r.Epoch, show.Count(r.Denied))
@@ -147,7 +150,7 @@ var memberColumns = []show.Column[ipc.MemberRow]{
 	{Head: "token", Cell: func(r ipc.MemberRow) string { return r.Token }},
 }
 
-// date is a time as a person reads it, or nothing.
+// date formats t in local time. It is empty for the zero time.
 func date(t time.Time) string {
 	if t.IsZero() {
 		return ""

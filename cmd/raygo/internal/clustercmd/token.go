@@ -18,14 +18,15 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// tokenPeers is how many peers a token names. A newcomer needs one that answers.
+// tokenPeers bounds how many peers are picked for a token, and how many addresses of each. A new member needs only one
+// that answers.
 const tokenPeers = 4
 
 // tokenRequest is what the flags of cluster token ask for.
 type tokenRequest struct {
 	role, user string
 	ttl        time.Duration
-	addrs      []string
+	addrs      []string // the addresses that new members dial; if empty, make picks those of running peers
 }
 
 func newClusterToken(s *cli.Flags) *cobra.Command {
@@ -97,6 +98,7 @@ func (q *tokenRequest) make(cmd *cobra.Command, s *cli.Flags) (ipc.Token, error)
 	return ask.One[ipc.Token](ctx, c, ipc.Query{Op: ipc.QueryToken, ID: q.role, Filters: filters})
 }
 
+// sign makes the token in this process, with the cluster's key from its file. No peer has to run.
 func (q *tokenRequest) sign(ctx context.Context, s *cli.Flags) (ipc.Token, error) {
 	a, warning, err := member.LoadGivenAuthority(s.KeyFile())
 	if err != nil {
