@@ -18,7 +18,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// newBreakpoint is raygo debug itself, without a subcommand.
+// newBreakpoint returns the command raygo debug without its subcommands. It connects the terminal to tasks that wait at
+// a breakpoint.
 func newBreakpoint(s *cli.Flags) *cobra.Command {
 	list, quiet := false, false
 	cmd := &cobra.Command{
@@ -67,25 +68,30 @@ type debugSession struct {
 	peers clients
 	id    string // only tasks whose IDs begin with this are debugged
 	in    *bufio.Reader
-	line  chan string // gets the line that is being read; closed at the end of input; nil if none is read
+	// line delivers the result of the read of stdin that is in progress, and is nil if there is none. It is closed
+	// without a value at the end of input.
+	line chan string
 }
 
 const (
-	// debugPoll is how often a prompt checks that its task is still there.
+	// debugPoll is how long a prompt waits for input before it checks that its task is still there.
 	debugPoll = 250 * time.Millisecond
-	// debugTurn is how long a task may run before another that waits gets the terminal. It may be
-	// waiting for that one.
+	// debugTurn is how long a task may run without a prompt before the terminal goes to another task that is at a
+	// breakpoint. The first task may be waiting for the result of the second.
 	debugTurn = time.Second
 )
 
+// errLeft says that stdin has ended, as it does with Ctrl-D.
 var errLeft = errors.New("the user left")
 
-// peerEnded recognises the usual end of a session: a private peer ends with its program.
+// peerEnded reports whether err says that the peer is gone. That is the usual end of a session, because a private peer
+// ends with its program.
 func peerEnded(err error) bool {
 	f, ok := errors.AsType[*raygo.Failure](err)
 	return ok && f.Code == raygo.CodePeerDied || errors.Is(err, ask.ErrNoPeer)
 }
 
+// run debugs one waiting task after another, until none waits or the user leaves.
 func (d *debugSession) run(ctx context.Context) error {
 	for {
 		rows, through, err := d.peers.stacks(ctx, ipc.QueryBreakpoints, d.id)
@@ -107,7 +113,8 @@ func (d *debugSession) run(ctx context.Context) error {
 	}
 }
 
-// converse relays the debugger of a task, until that has ended or it is another's turn.
+// converse relays input and output between the terminal and a task's debugger. It returns nil when the task has ended,
+// or when the task runs on while another waits at a breakpoint.
 func (d *debugSession) converse(ctx context.Context, c *ask.Client, task *ipc.StackRow) error {
 	request := &ipc.DebugRequest{Peer: task.PeerID, Offset: -1}
 	prompted, lastPrompt := false, time.Now() // prompted: a prompt is shown, and the user has not answered it

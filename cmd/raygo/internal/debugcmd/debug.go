@@ -50,7 +50,8 @@ output into sched/testdata to make it a test.
 	return cmd
 }
 
-// replayTask prints what happened to one task, and how its place was chosen.
+// replayTask replays the recording f, and prints the events and effects that mention one task. It also prints the first
+// decision about where to run it.
 func replayTask(w io.Writer, f io.Reader, name string) error {
 	id, err := transcript.ParseTask(name)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// metricsWait bounds the answer of the peer's HTTP port.
+// metricsWait is how long the peer's HTTP port may take to answer.
 const metricsWait = 30 * time.Second
 
 // Metrics returns the command raygo metrics.
@@ -54,6 +54,7 @@ The user that runs Prometheus must be able to read the token file, or a copy.`,
 	return cmd
 }
 
+// printAccess prints a scrape configuration for Prometheus. Other ways to reach the port come first, as YAML comments.
 func printAccess(w io.Writer, at *ipc.HTTPAccess) {
 	if at.Page != "" {
 		fmt.Fprintf(w, "# in a browser of this machine: %s\n", at.Page)

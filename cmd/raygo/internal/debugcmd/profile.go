@@ -61,6 +61,8 @@ can fetch the same profiles at /debug/pprof/.`,
 	return cmd
 }
 
+// writeProfile downloads the URL path from of the peer's HTTP port into the file path. It removes the file if that
+// fails.
 func writeProfile(ctx context.Context, path string, at *ipc.HTTPAccess, from string) error {
 	f, err := os.Create(path)
 	if err != nil {

@@ -55,6 +55,7 @@ Without an address, the private peers of your programs are asked too.`,
 	}
 }
 
+// printStacks prints each row with its stack, and then their count. what names the rows in that count, in the plural.
 func printStacks(w io.Writer, what string, rows *ipc.Rows[ipc.StackRow]) {
 	idle := 0
 	for i := range rows.Rows {
@@ -88,13 +89,15 @@ func describeTask(r *ipc.StackRow) string {
 	return fmt.Sprintf("%s (task %s%s, pid %d, peer %s)", r.FuncName, r.TaskID, actor, r.WorkerPID, shortPeer(r.PeerID))
 }
 
+// shortPeer returns the end of a peer's ID, because all IDs begin alike.
 func shortPeer(id string) string { return id[max(0, len(id)-8):] }
 
 // clients are connections to peers that may be in different clusters.
 type clients []*ask.Client
 
-// dialAll is dial, but without an address it also connects to the user's private peers. A program
-// that hangs has often started one, and has not said where.
+// dialAll connects to the peer that the flags select. Without an explicit address it also connects to the user's
+// private peers, which programs start for themselves: a program that hangs has often done so, and has not said where.
+// It fails only if no peer is reached.
 func dialAll(cmd *cobra.Command, s *cli.Flags) (clients, error) {
 	var all clients
 	c, err := s.Dial(cmd)
@@ -130,8 +133,8 @@ func (all clients) actorOrPrefix(ctx context.Context, text string) (string, erro
 	return text, nil
 }
 
-// stacks joins the answers to QueryStacks or QueryBreakpoints. through has the client that knows each
-// task.
+// stacks sends op, which is QueryStacks or QueryBreakpoints, to all peers and joins their answers. through maps each
+// task's ID to the client that reported it. It fails only if every client does.
 func (all clients) stacks(
 	ctx context.Context, op, id string,
 ) (rows ipc.Rows[ipc.StackRow], through map[string]*ask.Client, err error) {
