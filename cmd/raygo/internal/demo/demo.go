@@ -19,34 +19,35 @@ import (
 // Options say what the demo works on and how it shows its progress.
 type Options struct {
 	Folder string    // "" for Go's own source
-	Top    int       // identifiers shown
+	Top    int       // how many of the most frequent identifiers to report; at least 1
 	Notes  io.Writer // progress goes here
-	Bars   bool      // Notes is a terminal
+	Bars   bool      // draw progress bars, because Notes is a terminal
 }
 
 // Result is what the demo found.
 type Result struct {
 	Folder   string         `json:"folder"`
-	Golang   bool           `json:"go"`
+	Golang   bool           `json:"go"` // the files were scanned as Go source, not as plain text
 	Totals   Totals         `json:"totals"`
-	Distinct int64          `json:"identifiers"`
-	Top      []Entry        `json:"top"`
-	Word     Entry          `json:"check"` // how often the top word is anywhere in the text
-	Where    map[string]int `json:"where"` // how many tasks each worker has run
+	Distinct int64          `json:"identifiers"` // the number of different identifiers
+	Top      []Entry        `json:"top"`         // the most frequent identifiers, in descending order
+	Word     Entry          `json:"check"`       // how often the top word is anywhere in the text
+	Where    map[string]int `json:"where"`       // how many index and merge tasks each worker has run
 	Tasks    int            `json:"tasks"`
-	Objects  int            `json:"objects_put"`
-	Put      int64          `json:"bytes_put"`
+	Objects  int            `json:"objects_put"` // the batches of files that were stored as objects
+	Put      int64          `json:"bytes_put"`   // the bytes in those objects
 	Seconds  float64        `json:"seconds"`
-	Job      string         `json:"job_id"`
-	Peer     string         `json:"peer_id"` // the driver's
-	Peers    []Share        `json:"peers"`
+	// Job, Peer and Peers are filled in by the caller of Run. Peer is the one that the driver is attached to.
+	Job   string  `json:"job_id"`
+	Peer  string  `json:"peer_id"` // the driver's
+	Peers []Share `json:"peers"`
 }
 
-// Share is what one peer did.
+// Share is one peer's part in the work.
 type Share struct {
 	Peer    string    `json:"peer_id"`
 	Driver  bool      `json:"driver"` // the driver is attached to it
-	Bridge  bool      `json:"bridge"` // it offers nothing and ends with the command
+	Bridge  bool      `json:"bridge"` // it only connects the command to a cluster, and runs no tasks
 	Tasks   int       `json:"tasks"`
 	PIDs    []int     `json:"worker_pids"`
 	Fetched []Fetched `json:"fetched"`
@@ -129,8 +130,8 @@ func (j *Job) Run(ctx context.Context) (*Result, error) {
 	return res, nil
 }
 
-// load puts the files and submits a map task for each batch as soon as it is
-// there, so that workers begin while the rest is read.
+// load stores each batch of files as an object, and at once submits the task that indexes it, so that workers begin
+// while the rest is read. It returns the refs of the objects and of their indexes.
 func (j *Job) load(
 	ctx context.Context, batches [][]file, p *progress,
 ) (texts []raygo.Ref[[]byte], maps []raygo.Ref[Index], err error) {
@@ -151,7 +152,8 @@ func (j *Job) load(
 	return texts, maps, nil
 }
 
-// mergeTree submits the merge tasks, each of which waits for its parts.
+// mergeTree submits a tree of tasks that merge parts, which must not be empty. It returns the ref of the whole index,
+// and those of all merge tasks.
 func mergeTree(ctx context.Context, parts []raygo.Ref[Index]) (root raygo.Ref[Index], all []raygo.Ref[Index]) {
 	for len(parts) > 1 {
 		var next []raygo.Ref[Index]
@@ -164,7 +166,7 @@ func mergeTree(ctx context.Context, parts []raygo.Ref[Index]) (root raygo.Ref[In
 	return parts[0], all
 }
 
-// watch shows tasks as they end.
+// watch waits until all index and merge tasks have ended, and shows their progress.
 func watch(ctx context.Context, p *progress, maps, merges []raygo.Ref[Index]) error {
 	all := append(append([]raygo.Ref[Index]{}, maps...), merges...)
 	step := p.begin("index and merge", len(all))
@@ -177,7 +179,7 @@ func watch(ctx context.Context, p *progress, maps, merges []raygo.Ref[Index]) er
 	return nil
 }
 
-// stream reads the result from a generator.
+// stream runs the generator task on the whole index, and puts the totals and the most frequent identifiers in res.
 func (j *Job) stream(ctx context.Context, root raygo.Ref[Index], res *Result) error {
 	items := topTask.RemoteArgs(ctx, root, raygo.Val(j.o.Top))
 	defer items.Close()

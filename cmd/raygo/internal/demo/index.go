@@ -14,9 +14,9 @@ import (
 // are kept as bytes, so that an index of a million words decodes at once.
 type Index struct {
 	Words  []byte // sorted, each followed by a newline
-	Counts []byte // of each word, as uvarints
+	Counts []byte // the count of each word, as uvarints in the order of Words
 	Totals Totals
-	Where  map[string]int // tasks that made it, by worker
+	Where  map[string]int // how many of the tasks that built this index each worker ran
 }
 
 // Totals are the counts that are summed when indexes merge.
@@ -25,7 +25,7 @@ type Totals struct {
 	Lines       int64 `json:"lines"`
 	Bytes       int64 `json:"bytes"`
 	Occurrences int64 `json:"occurrences"`
-	Moved       int64 `json:"index_bytes"` // bytes of all partial indexes
+	Moved       int64 `json:"index_bytes"` // the bytes of all indexes that tasks have returned
 }
 
 func (t *Totals) add(u Totals) {
@@ -42,7 +42,8 @@ type entry struct {
 	count int64
 }
 
-// indexText counts the identifiers of the files that are concatenated in text.
+// indexText counts the identifiers of the files that are concatenated in text. ends has the offset at which each file
+// ends, and golang says that they are Go source.
 func indexText(text []byte, ends []int, golang bool) Index {
 	counts := map[string]*int64{}
 	totals := Totals{Files: int64(len(ends)), Lines: int64(bytes.Count(text, []byte{'\n'})), Bytes: int64(len(text))}
@@ -129,6 +130,7 @@ func countWord(text, word []byte) int64 {
 	}
 }
 
+// append adds an entry, whose word must sort after all that the index has.
 func (ix *Index) append(e entry) {
 	ix.Words = append(append(ix.Words, e.word...), '\n')
 	ix.Counts = binary.AppendUvarint(ix.Counts, uint64(e.count))

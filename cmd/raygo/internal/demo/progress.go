@@ -11,8 +11,8 @@ import (
 // progress shows bars on a terminal, and occasional lines otherwise.
 type progress struct {
 	w    io.Writer
-	bars *mpb.Progress // nil: lines
-	open []*mpb.Bar
+	bars *mpb.Progress // nil if lines are printed instead
+	open []*mpb.Bar    // all bars that were begun, so that stop can end the unfinished ones
 }
 
 func newProgress(w io.Writer, bars bool) *progress {
@@ -28,10 +28,11 @@ type step struct {
 	p     *progress
 	name  string
 	total int
-	n     int
-	bar   *mpb.Bar
+	n     int      // the pieces that are done
+	bar   *mpb.Bar // nil if lines are printed instead
 }
 
+// begin starts to show a step that has total pieces.
 func (p *progress) begin(name string, total int) *step {
 	s := &step{p: p, name: name, total: total}
 	if p.bars != nil && total > 0 {

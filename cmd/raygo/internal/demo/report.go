@@ -55,7 +55,8 @@ func (s *Share) print(w io.Writer, number int) {
 	fmt.Fprintf(w, "  peer %d, %s%s: %s (%s)\n", number, s.Peer, where, show.Many(s.Tasks, "tasks"), pids)
 }
 
-// printFetched says what peers got from each other.
+// printFetched prints how many bytes the peers fetched from each other. number maps a peer's ID to the number by which
+// the report calls it.
 func (r *Result) printFetched(w io.Writer, number map[string]int) {
 	var all int64
 	var lines []string

@@ -30,7 +30,7 @@ type source struct {
 	dir    string
 	golang bool // files are Go: they are read with Go's own scanner
 	files  []file
-	bytes  int64
+	bytes  int64 // the total size of files
 }
 
 // findSource lists the files of folder, or of Go's own source when folder is
@@ -87,8 +87,8 @@ func findGoroot(ctx context.Context) (string, error) {
 	return root, nil
 }
 
-// list takes the regular files that keep accepts. What cannot be read is left
-// out, as it is by find.
+// list adds the regular files under s.dir that keep accepts to s.files. What cannot be read is left out, as it is by
+// find.
 func (s *source) list(keep func(path string) bool) error {
 	err := filepath.WalkDir(s.dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() || !keep(path) {

@@ -48,14 +48,15 @@ func count(_ context.Context, text []byte, word string) (int64, error) {
 	return countWord(text, []byte(word)), nil
 }
 
-// Report is what is known of an index as a whole.
+// Report has the figures about an index as a whole. Distinct is its number of different words, and the other fields are
+// those of Index.
 type Report struct {
 	Distinct int64
 	Totals   Totals
 	Where    map[string]int
 }
 
-// Item is what the generator yields: the report first, then the entries.
+// Item is a value that the generator task yields. The first has only a Report, and each later one only an Entry.
 type Item struct {
 	Report *Report
 	Entry  Entry

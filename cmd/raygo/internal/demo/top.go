@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Entry is one line of the result.
+// Entry is an identifier with the number of its occurrences.
 type Entry struct {
 	Word  string `json:"identifier"`
 	Count int64  `json:"count"`
 }
 
-// mostFrequent is the n most frequent words of an index, and how many words it
-// has.
+// mostFrequent returns the n most frequent words of an index in descending order, and the number of different words in
+// it. n must be at least 1.
 func mostFrequent(ix *Index, n int) (best []Entry, distinct int64, err error) {
 	r := reader{ix.Words, ix.Counts}
 	byCount := func(a, b Entry) int {
