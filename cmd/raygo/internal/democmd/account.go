@@ -10,10 +10,10 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// pair is two peers between which bytes went.
+// pair names one direction of transfer between two peers, by their IDs.
 type pair struct{ to, from string }
 
-// moved returns the bytes fetched between each pair of peers so far, and the list of peers.
+// moved returns the bytes that each peer has fetched from each other so far, and the IDs of the live peers.
 func moved(ctx context.Context, address string) (got map[pair]int64, peers []string, err error) {
 	c, err := ask.Dial(ctx, address)
 	if err != nil {
@@ -39,8 +39,8 @@ func moved(ctx context.Context, address string) (got map[pair]int64, peers []str
 	return got, peers, nil
 }
 
-// account asks where the tasks of the demo ran and what was fetched from whom
-// meanwhile.
+// account fills in res.Peers: how many of the job's tasks each peer ran, and what it fetched from the others. before is
+// what moved returned before the job began.
 func account(ctx context.Context, address string, before map[pair]int64, res *demo.Result) error {
 	after, peers, err := moved(ctx, address)
 	if err != nil {

@@ -83,7 +83,8 @@ to a peer, it uses that cluster instead, unless you pass --peers.`,
 // defaultPeers is how many peers the demo runs.
 const defaultPeers = 3
 
-// runAndPrint runs the job and prints its result.
+// runAndPrint runs the job and prints its result. watched says that the dashboard is served already, so that it is not
+// suggested.
 func runAndPrint(cmd *cobra.Command, s *cli.Flags, h *cli.Hosted, job *demo.Job, watched bool) error {
 	res, err := runDemo(cmd.Context(), h.Address, job)
 	if err != nil {
@@ -95,7 +96,8 @@ func runAndPrint(cmd *cobra.Command, s *cli.Flags, h *cli.Hosted, job *demo.Job,
 	})
 }
 
-// watchDemo serves the dashboard, and repeats the work until it is interrupted.
+// watchDemo serves the dashboard and calls work once. Then it runs the job more again and again, without printing
+// results, until it is interrupted or three runs in a row have failed.
 func watchDemo(ctx context.Context, h *cli.Hosted, notes io.Writer, work func() error, more *demo.Job) error {
 	p, err := page.Serve(ctx, h.Address, 0)
 	if err != nil {
@@ -133,7 +135,8 @@ func interrupted(ctx context.Context, err error) error {
 	return err
 }
 
-// demoPeers returns the running peers, or starts new ones.
+// demoPeers returns the cluster that is running already. If there is none, or if own is set, it starts the given number
+// of peers on this machine.
 func demoPeers(ctx context.Context, at *cli.Place, peers int, own bool, notes io.Writer) (*cli.Hosted, error) {
 	if !own {
 		h, err := cli.ServingPeers(ctx, at, notes)
@@ -173,7 +176,8 @@ func runDemo(ctx context.Context, address string, job *demo.Job) (res *demo.Resu
 	return res, account(ctx, address, before, res)
 }
 
-// printNext says what to try after the demo.
+// printNext suggests commands to try after the demo. own says that the demo started its own peers, and watched that it
+// serves the dashboard.
 func printNext(w io.Writer, own, watched bool) {
 	fmt.Fprintln(w, "\nTo try next")
 	if !watched {
