@@ -39,6 +39,7 @@ var actorColumns = []show.Column[ipc.ActorRow]{
 	{Head: "death_cause", Detail: true, Cell: func(r ipc.ActorRow) string { return r.DeathCause }},
 }
 
+// checkpointOf formats the size and age of an actor's last checkpoint. It is empty if there is none.
 func checkpointOf(r ipc.ActorRow) string {
 	if r.CheckpointTime.IsZero() {
 		return ""
@@ -46,12 +47,13 @@ func checkpointOf(r ipc.ActorRow) string {
 	return show.Bytes(r.CheckpointBytes) + ", " + show.Duration(time.Since(r.CheckpointTime)) + " old"
 }
 
-// actorExplanation is what explain says of an actor whose constructor has no record.
+// actorExplanation is what raygo explain prints for an actor when the task that created it cannot be explained.
 type actorExplanation struct {
 	Actor ipc.ActorRow `json:"actor"`
 }
 
-// explainActor returns nil if there is no actor with that ID, prefix or name.
+// explainActor looks up the actor that text is the ID, ID prefix or name of. It returns nil if there is none, or if the
+// query fails.
 func explainActor(ctx context.Context, c *ask.Client, text string) *actorExplanation {
 	id, err := ids.ResolveOrActor(ctx, c, text, ids.Actors)
 	if err != nil {
@@ -66,10 +68,11 @@ func explainActor(ctx context.Context, c *ask.Client, text string) *actorExplana
 
 func (e *actorExplanation) print(w io.Writer) { show.Fields(w, e.Actor, actorColumns) }
 
-// maxSummed is the most rows that a peer gives.
+// maxSummed is the most actors that summarizeActors can count, because a peer lists no more rows than this.
 const maxSummed = 100_000
 
-// summarizeActors counts actors by class and state. A class stands where a summary of tasks has a function.
+// summarizeActors lists the actors and counts them by class and state. In the result, FuncName holds the name of the
+// class.
 func summarizeActors(ctx context.Context, c *ask.Client, filters []string) (ipc.Summary, error) {
 	rows, err := ask.List[ipc.ActorRow](ctx, c, ipc.Query{Op: ipc.QueryActors, Filters: filters, Limit: maxSummed})
 	if err != nil {

@@ -142,7 +142,7 @@ func linksText(links []ipc.LinkRow) string {
 	return strings.Join(parts, "; ")
 }
 
-// jobState also says if a job's counts cannot be trusted.
+// jobState returns a job's state, with a note if its stored history was damaged and its counts may be too low.
 func jobState(r ipc.JobRow) string {
 	if r.Cut {
 		return r.State + " (history cut)"

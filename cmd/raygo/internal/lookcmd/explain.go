@@ -49,6 +49,7 @@ For a placement group, show where its bundles are, or why it waits for them.`,
 	}
 }
 
+// explainTask asks why a task is where it is. text is the task's ID or a prefix of it, or an actor's name.
 func explainTask(ctx context.Context, c *ask.Client, text string) (ipc.Explanation, error) {
 	id, err := ids.ResolveOrActor(ctx, c, text, ids.Tasks)
 	if err != nil {
@@ -57,6 +58,8 @@ func explainTask(ctx context.Context, c *ask.Client, text string) (ipc.Explanati
 	return ask.One[ipc.Explanation](ctx, c, ipc.Query{Op: ipc.QueryExplain, ID: id, Detail: true})
 }
 
+// printExplanation prints a task and the decisions about it. If several peers offered to run it, a table shows how long
+// each was expected to need.
 func printExplanation(w io.Writer, e *ipc.Explanation) {
 	taskFields(w, e.Task)
 	fmt.Fprintln(w)

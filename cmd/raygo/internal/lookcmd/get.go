@@ -34,10 +34,13 @@ func Get(s *cli.Flags) *cobra.Command {
 	return cmd
 }
 
+// fields returns a function that prints the columns of one row as a list of names and values.
 func fields[R any](columns []show.Column[R]) func(io.Writer, R) {
 	return func(w io.Writer, r R) { show.Fields(w, r, columns) }
 }
 
+// getOne returns the subcommand "raygo get WHAT ID". It completes the ID among those of one kind, sends the query op,
+// and prints each row of the answer with print.
 func getOne[R any](s *cli.Flags, what, op string, print func(io.Writer, R), among ids.Kind) *cobra.Command {
 	return &cobra.Command{
 		Use:   what + " ID",

@@ -77,7 +77,8 @@ type groupExplanation struct {
 	Decisions []string     `json:"decisions"`
 }
 
-// explainGroup returns nil if an ID, or the beginning of one, is not that of exactly one group.
+// explainGroup explains the placement group whose ID begins with prefix. It returns nil unless there is exactly one, or
+// if the query fails.
 func explainGroup(ctx context.Context, c *ask.Client, prefix string) *groupExplanation {
 	id, err := ids.Resolve(ctx, c, prefix, ids.Groups)
 	if err != nil {
@@ -91,6 +92,7 @@ func explainGroup(ctx context.Context, c *ask.Client, prefix string) *groupExpla
 	return &groupExplanation{Group: rows.Rows[0], Decisions: []string{groupDecision(&rows.Rows[0])}}
 }
 
+// groupDecision says in a sentence what state a placement group is in, and why.
 func groupDecision(r *ipc.GroupRow) string {
 	lacking := 0
 	for _, b := range r.Bundles {

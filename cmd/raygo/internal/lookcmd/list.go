@@ -18,7 +18,7 @@ type listFlags struct {
 	filters []string
 	limit   int
 	detail  bool
-	page    string // of tasks
+	page    string // where to continue an earlier list; only 'list tasks' has this flag
 }
 
 // List returns the command raygo list.
@@ -52,6 +52,7 @@ func List(s *cli.Flags) *cobra.Command {
 	return cmd
 }
 
+// listOf returns the subcommand "raygo list WHAT", which sends the query op and prints its rows.
 func listOf[R any](s *cli.Flags, f *listFlags, what, op string, columns []show.Column[R]) *cobra.Command {
 	things := strings.ReplaceAll(what, "-", " ")
 	return &cobra.Command{
@@ -96,6 +97,7 @@ func checkFilters[R any](filters []string) error {
 	return nil
 }
 
+// jsonKeys returns the JSON names of a struct's fields, which are the keys that a filter may use.
 func jsonKeys(t reflect.Type) []string {
 	var keys []string
 	for i := range t.NumField() {

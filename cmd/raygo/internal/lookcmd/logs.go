@@ -85,7 +85,8 @@ come first, without the function. -f prints new lines as they are written.`,
 	return cmd
 }
 
-// noteMissingLines names the peers that may still give their lines, and only counts those that have left.
+// noteMissingLines warns that the output of the missing peers is not shown. It names those that may answer later, and
+// only counts those that states shows to have left.
 func noteMissingLines(w io.Writer, missing []string, states []ipc.NodeRow) {
 	silent := slices.DeleteFunc(slices.Clone(missing), func(id string) bool {
 		return slices.ContainsFunc(states, func(r ipc.NodeRow) bool { return r.PeerID == id && r.State == "LEFT" })
@@ -100,22 +101,28 @@ func noteMissingLines(w io.Writer, missing []string, states []ipc.NodeRow) {
 	}
 }
 
-// maxSorted is how many bytes of lines are put in order together.
+// maxSorted bounds the bytes of output that are buffered for sorting. Longer output is sorted and printed in pieces of
+// about this size.
 const maxSorted = 64 << 20
 
-// logLines sorts the lines of several peers by time, unless atOnce is set.
+// logLines buffers the output of several peers, and prints it in the order of time.
 type logLines struct {
-	out         io.Writer
+	out io.Writer
+	// raw leaves out the prefix that says who wrote a line. atOnce prints each chunk as it arrives, so that lines are
+	// sorted only within a chunk.
 	raw, atOnce bool
-	size        int
-	spells      []logSpell
+	size        int        // the bytes of the buffered lines
+	spells      []logSpell // the lines that are not printed yet
 }
 
+// logSpell is a run of consecutive lines from one source. Sorting keeps it together. In the output of a single task, by
+// is zero.
 type logSpell struct {
 	by    ipc.LogSource
 	lines []string
 }
 
+// add splits a chunk by source and buffers it. It prints if the buffer is full or atOnce is set.
 func (l *logLines) add(c *ipc.LogChunk) error {
 	lines := c.Lines
 	for _, by := range c.By {
@@ -123,7 +130,7 @@ func (l *logLines) add(c *ipc.LogChunk) error {
 		l.spells = append(l.spells, logSpell{by, lines[:n]})
 		lines = lines[n:]
 	}
-	if len(lines) > 0 { // of a task
+	if len(lines) > 0 { // a task's output names no sources
 		l.spells = append(l.spells, logSpell{lines: lines})
 	}
 	for _, line := range c.Lines {
@@ -135,6 +142,7 @@ func (l *logLines) add(c *ipc.LogChunk) error {
 	return nil
 }
 
+// print sorts the buffered lines by time, writes them, and empties the buffer.
 func (l *logLines) print() error {
 	slices.SortStableFunc(l.spells, func(a, b logSpell) int { return a.by.Time.Compare(b.by.Time) })
 	var b strings.Builder
@@ -164,8 +172,8 @@ func writtenBy(by *ipc.LogSource) string {
 	return "(" + strings.Join(append(words, "peer="+by.Peer[max(0, len(by.Peer)-8):]), " ") + ") "
 }
 
-// keptOutput returns what a submitted program printed, if its own peer is not among those that were
-// heard. Otherwise it returns nil.
+// keptOutput returns the stored output of a submitted job's program, for when the peer that ran it has sent no lines.
+// It returns nil if that peer is in heard, or if no output is stored under id.
 func keptOutput(ctx context.Context, c *ask.Client, id string, heard map[string]bool) *ipc.LogChunk {
 	kept, _ := results.Find(ctx, c, id) // the ID need not be that of a submitted job
 	if kept == nil || kept.Output.Size == 0 || heard[kept.Job.PeerID] {

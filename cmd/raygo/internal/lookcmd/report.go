@@ -43,6 +43,8 @@ left out.`,
 	return cmd
 }
 
+// writeReport writes the dashboard of the job in args, or of the newest job, to path as one HTML file. The path "-"
+// means standard output.
 func writeReport(cmd *cobra.Command, s *cli.Flags, args []string, path string) (err error) {
 	ctx, notes := cmd.Context(), cmd.ErrOrStderr()
 	h, err := cli.FindPeer(ctx, &s.Place)

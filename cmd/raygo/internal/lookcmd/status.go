@@ -85,7 +85,8 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 	}
 }
 
-// printAbsent says of each peer without a link what is held of it, and by what proof.
+// printAbsent lists the peers that the answering peer has no link to. Each line says since when, whether the peer is
+// still waited for or counts as gone, and why.
 func printAbsent(w io.Writer, nodes []ipc.NodeRow) {
 	heading := "\nWithout a link:\n"
 	for i := range nodes {
@@ -102,7 +103,8 @@ func printAbsent(w io.Writer, nodes []ipc.NodeRow) {
 	}
 }
 
-// printRemembered names the missing peers that have no row.
+// printRemembered lists the peers that did not answer and that have no row in the table, so that only their IDs are
+// known.
 func printRemembered(w io.Writer, nodes *ipc.Rows[ipc.NodeRow]) {
 	peers := slices.DeleteFunc(slices.Clone(nodes.Peers.Missing), func(id string) bool {
 		return slices.ContainsFunc(nodes.Rows, func(r ipc.NodeRow) bool { return r.PeerID == id })
@@ -124,7 +126,8 @@ func inUse(r *ipc.NodeRow, name string) string {
 	return show.Quantity(name, r.Total[name]-r.Free[name]) + "/" + show.Quantity(name, r.Total[name])
 }
 
-// firstAddr is an address without the ID that is in its row already.
+// firstAddr returns a peer's first address and the number of its others. It cuts off the peer's ID, which has a column
+// of its own.
 func firstAddr(addrs []string) string {
 	if len(addrs) == 0 {
 		return ""
@@ -173,7 +176,7 @@ func printAdvice(w io.Writer, nodes []ipc.NodeRow) {
 	}
 }
 
-// sharedMachine is the machine with the most live peers, by its name.
+// sharedMachine returns the host name that the most live peers have, and how many they are.
 func sharedMachine(nodes []ipc.NodeRow) (host string, most int) {
 	on := map[string]int{}
 	for i := range nodes {

@@ -38,12 +38,14 @@ func Summary(s *cli.Flags) *cobra.Command {
 // summarizer counts what meets the filters.
 type summarizer func(ctx context.Context, c *ask.Client, filters []string) (ipc.Summary, error)
 
+// summaryAtPeer returns a summarizer that lets the peer do the counting. what is "tasks" or "objects".
 func summaryAtPeer(what string) summarizer {
 	return func(ctx context.Context, c *ask.Client, filters []string) (ipc.Summary, error) {
 		return ask.One[ipc.Summary](ctx, c, ipc.Query{Op: ipc.QuerySummary, ID: what, Filters: filters})
 	}
 }
 
+// summaryOf returns the subcommand "raygo summary WHAT". by names what the counts are grouped by, for the help text.
 func summaryOf(s *cli.Flags, what, by string, count summarizer, print func(io.Writer, *ipc.Summary)) *cobra.Command {
 	return &cobra.Command{
 		Use:   what + " [JOB]",
@@ -76,7 +78,8 @@ func summaryOf(s *cli.Flags, what, by string, count summarizer, print func(io.Wr
 	}
 }
 
-// noteRetries keeps a reader from taking FAILED attempts for failed tasks.
+// noteRetries points out that the counts are of attempts, if any task was retried. Otherwise a reader would take a
+// FAILED attempt for a failed task.
 func noteRetries(w io.Writer, sum *ipc.Summary) {
 	retries := 0
 	for _, g := range sum.Groups {
@@ -126,7 +129,7 @@ func summaryHeader(w io.Writer, what string, at time.Time) {
 		what, at.Local().Format("2006-01-02 15:04:05.000000"), summaryRule)
 }
 
-// stateCounts is one state a line, in the order of their names.
+// stateCounts formats a line "STATE: count" for each state, sorted by name.
 func stateCounts(m map[string]int) string {
 	var lines []string
 	for _, k := range slices.Sorted(maps.Keys(m)) {

@@ -70,14 +70,15 @@ its tasks. Without a terminal, or with --format json or yaml, print one frame;
 	return cmd
 }
 
-// watch is the connection that a live view asks on, made anew when it is lost.
+// watch is the connection on which raygo top asks for snapshots. It can be made anew when it is lost.
 type watch struct {
 	s     *cli.Flags
 	cmd   *cobra.Command
-	c     *ask.Client
-	tasks []string // filters
+	c     *ask.Client // nil while there is no connection
+	tasks []string    // the filters that select the tasks to count; nil for all
 }
 
+// find closes the connection, if there is one, and dials the peer anew.
 func (w *watch) find(context.Context) (err error) {
 	w.close()
 	w.c, err = w.s.Dial(w.cmd)
@@ -94,6 +95,7 @@ func (w *watch) close() {
 // askFor limits one query. After that, the view reconnects.
 const askFor = 15 * time.Second
 
+// ask fetches the cluster's status and the summary of tasks for one frame.
 func (w *watch) ask(ctx context.Context) (*top.Snapshot, error) {
 	if w.c == nil {
 		return nil, ask.ErrNoPeer

@@ -9,7 +9,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// printUnhealthy says why peers hand tasks back, with the newest fault of each.
+// printUnhealthy lists the peers that cannot run some job's tasks and return them to its owner. It shows the newest
+// fault of each.
 func printUnhealthy(w io.Writer, nodes []ipc.NodeRow) {
 	var lines []string
 	for i := range nodes {
