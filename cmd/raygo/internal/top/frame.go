@@ -20,19 +20,20 @@ type Snapshot struct {
 	Tasks  ipc.Summary       `json:"tasks"`
 }
 
-// size is the space for a frame; 0 means unlimited.
+// size is the room for a frame, in columns and lines. 0 means unlimited.
 type size struct{ width, height int }
 
 // count counts tasks by state, for one function or for all.
 type count struct {
 	name                            string
-	running, waiting, ended, failed int
-	rate                            float64 // ended and failed in a second, since the snapshot before
+	running, waiting, ended, failed int     // ended counts only those that succeeded
+	rate                            float64 // tasks that ended or failed per second, since the previous snapshot
 }
 
 // running reports whether state is one of the running states.
 func running(state string) bool { return strings.HasPrefix(state, raygo.Running.String()) }
 
+// countOf sums a function's counts by task state into the four that are shown.
 func countOf(name string, states map[string]int) count {
 	c := count{name: name}
 	for state, n := range states {
@@ -50,7 +51,8 @@ func countOf(name string, states map[string]int) count {
 	return c
 }
 
-// counts returns the counts of each function, busiest first, and their sum.
+// counts returns the counts of each function, busiest first, and their sum. before is the previous snapshot. If it is
+// nil, the rates are 0.
 func counts(now, before *Snapshot) (each []count, all count) {
 	was := map[string]count{}
 	var over time.Duration
@@ -119,7 +121,8 @@ func split(lines, a, b int) (int, int) {
 	return half, lines - half
 }
 
-// rank puts peers that run something first, those that are gone last.
+// rank returns the key by which peers are sorted, highest first: the number of running tasks, or -1 for a peer that is
+// not alive.
 func rank(r *ipc.NodeRow) int {
 	if !r.Alive {
 		return -1
@@ -127,6 +130,7 @@ func rank(r *ipc.NodeRow) int {
 	return r.Running
 }
 
+// head returns the lines above the tables, with the cluster's totals of peers, tasks and resources.
 func head(s *ipc.ClusterStatus, all *count) []string {
 	alive := 0
 	var used, total [3]float64 // CPU, GPU, memory
@@ -172,6 +176,7 @@ func perSecond(r float64) string {
 	return show.Count(int64(r + 0.5))
 }
 
+// used formats a peer's resource as used/total. It is empty for a peer that is not alive.
 func used(r *ipc.NodeRow, name string) string {
 	if !r.Alive {
 		return ""
@@ -208,7 +213,8 @@ var functionColumns = []show.Column[count]{
 	{Head: "per second", Cell: func(c count) string { return perSecond(c.rate) }},
 }
 
-// table is an empty line, the first rows, and how many are left out.
+// table renders an empty line and a table of the first most rows. If there are more, a last line counts them, and calls
+// them what.
 func table[R any](what string, rows []R, most int, columns []show.Column[R]) []string {
 	lines := []string{""}
 	var b bytes.Buffer

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/term"
 )
 
-// LeastInterval bounds how often a cluster is asked.
+// LeastInterval is the shortest Options.Interval that callers should allow, so that the view does not load the cluster.
 const LeastInterval = 100 * time.Millisecond
 
 // Options say what is asked, and how it is shown.
@@ -51,8 +51,8 @@ func Run(ctx context.Context, in *os.File, out io.Writer, o Options) error {
 	return loop(ctx, o, nil, show, func(error) error { return nil })
 }
 
-// loop fetches and shows snapshots. A signal on redraw shows the last one again. If a query fails,
-// it calls failed and keeps trying.
+// loop fetches and shows snapshots. A signal on redraw shows the last one again. If the first query fails, loop returns
+// its error. After a later failure it reconnects, calls failed and keeps trying.
 func loop(
 	ctx context.Context, o Options, redraw <-chan os.Signal, show func(now, before *Snapshot) error,
 	failed func(error) error,
@@ -101,11 +101,11 @@ func loop(
 
 // Terminal escape sequences.
 const (
-	enter   = "\x1b[?1049h\x1b[?25l" // another screen, no cursor
-	leave   = "\x1b[?25h\x1b[?1049l"
-	home    = "\x1b[H"
-	endLine = "\x1b[K\r\n" // clear the rest of the line
-	rest    = "\x1b[J"     // clear the rest of the screen
+	enter   = "\x1b[?1049h\x1b[?25l" // switch to the alternate screen, and hide the cursor
+	leave   = "\x1b[?25h\x1b[?1049l" // undo enter
+	home    = "\x1b[H"               // move the cursor to the top left corner
+	endLine = "\x1b[K\r\n"           // clear the rest of the line
+	rest    = "\x1b[J"               // clear the rest of the screen
 )
 
 // onScreen shows frames on a terminal, and restores it afterwards.
