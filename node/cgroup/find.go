@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// Dirs returns the directories of this process's control group and all its parents, for version 2
-// and for a controller of version 1. The paths are relative to root, the root of the file system.
+// Dirs returns the directories of this process's control group and all its parents, its own first, for version 2 and
+// for a controller of version 1. The paths are relative to root, the root of the file system. A list is empty if that
+// hierarchy is not mounted.
 func Dirs(root, controller string) (v2, v1 []string) {
 	own := map[string]string{}
 	for line := range strings.Lines(read(root, "proc/self/cgroup")) {

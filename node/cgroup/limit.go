@@ -11,13 +11,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Limit is the group of one worker.
+// Limit is the control group that enforces the memory limit of one worker. Call Remove when the worker has ended.
 type Limit struct {
 	tree *Tree
 	dir  string
 }
 
-// limitName names a worker's group after the PIDs of its peer and itself. Peers can share a tree.
+// limitName is the format of the name of a worker's group, with the PIDs of the peer and of the worker. The first is
+// needed because several peers can share a tree.
 const limitName = "raygo-%d-%d"
 
 // Limit moves a process into its own group with a memory limit, which its future children share. If

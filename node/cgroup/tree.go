@@ -12,7 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// leaf is the group that the peer moves into.
+// leaf is the name of the child group that the peer moves into, because a group whose children have limits may not hold
+// processes itself.
 const leaf = "raygo-peer"
 
 // Errors of Find and Take.
@@ -22,8 +23,8 @@ var (
 	ErrNotGiven = errors.New("the control group that this process is in was not delegated to it")
 )
 
-// Find gives the group that may be divided between the peer and its workers, and
-// changes nothing.
+// Find returns the directory of the control group that may be divided between the peer and its workers, or an error
+// that says why there is none. root is the root of the file system. Find changes nothing.
 func Find(root string) (dir string, err error) {
 	dirs, _ := Dirs(root, "")
 	if len(dirs) == 0 {
@@ -61,13 +62,14 @@ func given(dir string) bool {
 	return os.Getuid() != 0 && !slices.ContainsFunc(in, func(pid string) bool { return pid != fmt.Sprint(os.Getpid()) })
 }
 
-// Tree is a group that is divided between the peer and its workers.
+// Tree is a control group that is divided into one child for the peer and one for each worker with a memory limit. It
+// is safe for concurrent use.
 type Tree struct {
 	dir string
 
 	mu sync.Mutex // guards needed, and is held while groups are removed
-	// needed has the groups between Limit and Remove. Even an empty one still tells why its worker
-	// ended.
+	// needed has the directories of the workers' groups from Limit until Remove, which Sweep must leave alone. Even an
+	// empty group still records whether its worker was killed for lack of memory.
 	needed map[string]bool
 }
 
@@ -75,8 +77,8 @@ type Tree struct {
 // meanwhile.
 const moveTries = 10
 
-// Take divides the group that this process was started in. Call it only in a dedicated peer
-// process.
+// Take divides the group that this process was started in: it moves all its processes into a child, and enables memory
+// limits for the children. Call it only in a dedicated peer process.
 func Take(root string) (*Tree, error) {
 	dir, err := Find(root)
 	if err != nil {
