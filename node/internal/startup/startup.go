@@ -15,7 +15,8 @@ var ErrInUse = errors.New("in use by another peer")
 // ErrConfig is wrapped by errors about the configuration.
 var ErrConfig = errors.New("bad configuration")
 
-// OrChoose adds advice to an error from listening on an address.
+// OrChoose adds advice to an error from listening, if the address is in use or is not this machine's. The advice is to
+// choose another with the given flag. Other errors, and nil, are returned unchanged.
 func OrChoose(err error, flag string) error {
 	switch {
 	case errors.Is(err, unix.EADDRINUSE):
