@@ -26,6 +26,7 @@ var amdModels = map[int64]string{
 	0x75a3: "AMD-Instinct-MI355X-OAM",
 }
 
+// kfdNodes is where AMD's compute driver has a numbered directory for each CPU and GPU.
 const kfdNodes = "sys/class/kfd/kfd/topology/nodes"
 
 // amdGPUs reads the topology of AMD's compute driver. As ROCm does, it numbers the GPUs in the order
@@ -49,8 +50,8 @@ func (r root) amdGPUs() []gpu {
 	return all
 }
 
-// applyROCrVisible applies ROCR_VISIBLE_DEVICES, which acts first: HIP numbers what it leaves from
-// 0. It also names the variable that selects among those.
+// applyROCrVisible returns the GPUs that ROCR_VISIBLE_DEVICES leaves, and the name of the variable that selects among
+// those. AMD's runtime applies ROCR_VISIBLE_DEVICES first, and HIP numbers the remaining GPUs from 0.
 func (o *Options) applyROCrVisible(all []gpu) (left []gpu, variable string) {
 	visible, narrowed := o.Env("ROCR_VISIBLE_DEVICES")
 	if !narrowed {

@@ -31,7 +31,7 @@ func (r root) cpus() float64 {
 	return n
 }
 
-// share is quota/period, or infinite when there is none.
+// share converts a control group's CPU quota and period to a number of CPUs. It is infinite if there is no quota.
 func share(quota, period string) float64 {
 	q, errQ := strconv.ParseFloat(quota, 64)
 	p, errP := strconv.ParseFloat(period, 64)

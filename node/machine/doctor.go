@@ -16,7 +16,8 @@ import (
 	"github.com/raygo/raygo/node/launch"
 )
 
-// Finding is one line of the doctor.
+// Finding is the result of one check of 'raygo-peer doctor'. Name says what was checked, Value what was found, and OK
+// is false if that is a problem.
 type Finding struct {
 	Name   string `json:"name"`
 	OK     bool   `json:"ok"`
@@ -54,6 +55,7 @@ func DoctorFor(ctx context.Context, dirs ...string) []Finding {
 
 func cores(m Machine) Finding { return Finding{"cores", true, fmt.Sprintf("%g", m.CPUs), ""} }
 
+// gpus lists the GPUs, and checks that isolated tasks can use them. Having none is no problem.
 func gpus(m Machine) Finding {
 	if m.GPUWarning != "" {
 		return Finding{"GPUs", false, fmt.Sprint(len(m.GPUIDs)), m.GPUWarning}
@@ -71,6 +73,7 @@ func gpus(m Machine) Finding {
 	return f
 }
 
+// memory checks that there is enough memory. err is the error of Detect.
 func memory(m Machine, err error) Finding {
 	if err != nil {
 		return Finding{"memory", false, err.Error(), "mount /proc"}
@@ -82,6 +85,7 @@ func memory(m Machine, err error) Finding {
 	}
 }
 
+// sharedMemory describes /dev/shm. It is never a problem, because raygo does not use it.
 func sharedMemory() Finding {
 	d, err := DiskUsage("/dev/shm")
 	if err != nil {
@@ -94,6 +98,7 @@ func sharedMemory() Finding {
 	}
 }
 
+// memfd checks that a large sparse file can be made in memory, as the object store needs.
 func memfd() Finding {
 	const advice = "objects need memfd_create and a sparse file of 1 TiB: " +
 		"allow both in the container's seccomp profile, and lift the limit of file size (ulimit -f)"
@@ -108,6 +113,7 @@ func memfd() Finding {
 	return Finding{"memory files", true, "memfd works", ""}
 }
 
+// hugePages checks whether shared memory can use transparent huge pages.
 func (r root) hugePages() Finding {
 	mode := chosen(r.read("sys/kernel/mm/transparent_hugepage/shmem_enabled"))
 	ok := mode == "always" || mode == "advise" || mode == "within_size" || mode == "force"
@@ -121,7 +127,7 @@ func (r root) hugePages() Finding {
 	}
 }
 
-// chosen finds the word in brackets.
+// chosen returns the word in brackets, by which a file in /sys marks the selected option: "always [never]".
 func chosen(s string) string {
 	_, s, _ = strings.Cut(s, "[")
 	s, _, _ = strings.Cut(s, "]")
@@ -158,6 +164,7 @@ func landlockFinding(r launch.Report) Finding {
 	return Finding{"Landlock", true, fmt.Sprintf("version %d", r.LandlockABI), ""}
 }
 
+// namespaces checks whether jobs can get Linux namespaces of their own.
 func namespaces(r launch.Report) Finding {
 	const name = "namespaces"
 	for _, m := range r.Missing {
@@ -180,6 +187,7 @@ func namespaces(r launch.Report) Finding {
 	return Finding{name, true, "processes, mounts and shared memory of each job's own", ""}
 }
 
+// loopback checks that a TCP connection over 127.0.0.1 works.
 func loopback(ctx context.Context) Finding {
 	const name = "ports"
 	var cfg net.ListenConfig
@@ -197,6 +205,7 @@ func loopback(ctx context.Context) Finding {
 	return Finding{name, true, "loopback works; other machines were not tried", ""}
 }
 
+// clock checks that the time of day is plausible and does not jump. It asks no time server.
 func clock(m Machine) Finding {
 	const name = "clock"
 	const advice = "set the clock and keep it with NTP: times of events and certificates need it"
@@ -215,7 +224,7 @@ func clock(m Machine) Finding {
 // Tiers are the ways in which tasks can be isolated, the strongest first.
 func Tiers() []launch.Tier { return launch.Tiers }
 
-// isolation is the tier that peers use.
+// isolation reports the tier that a peer would use here. One below namespaces is a problem.
 func isolation(r launch.Report) Finding {
 	f := Finding{Name: "isolation tier", OK: r.Tier.AtLeast(launch.TierNamespaces), Value: string(r.Tier)}
 	if own := r.ForOwn(""); own != r.Tier {
@@ -227,6 +236,7 @@ func isolation(r launch.Report) Finding {
 	return f
 }
 
+// disk checks that dir, or its nearest parent that exists, is writable and on a disk that is not nearly full.
 func disk(dir string) Finding {
 	nearest := dir
 	for unix.Access(nearest, unix.F_OK) != nil && nearest != filepath.Dir(nearest) {
@@ -246,6 +256,7 @@ func disk(dir string) Finding {
 	}
 }
 
+// files checks the hard limit on open files.
 func files() Finding {
 	var lim unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &lim); err != nil {
@@ -258,6 +269,7 @@ func files() Finding {
 	}
 }
 
+// advise returns the advice what if when is true, and "" otherwise.
 func advise(when bool, what string) string {
 	if when {
 		return what

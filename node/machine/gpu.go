@@ -22,7 +22,8 @@ type gpu struct {
 	model string // as accelerator_type names it, such as A100; "" if that is not known
 }
 
-// findGPUs fills in the GPUs to offer: those that this process may use, after the override.
+// findGPUs fills in the GPUs to offer: those that this process may use, cut or padded to o.GPUs if that is positive. It
+// fails if o.GPUs is more than the vendor's variable allows.
 func (m *Machine) findGPUs(ctx context.Context, o *Options) error {
 	if o.GPUs == 0 { // none are wanted; a negative number asks for all that are found
 		return nil
@@ -81,8 +82,8 @@ func allowedGPUs(visible string) (ids []string) {
 	return ids
 }
 
-// commonModel is the model of the GPUs that ids name, or "" if they differ. An ID is a position in
-// found or the beginning of a UUID. One that names none of them may be any.
+// commonModel returns the model of the GPUs that ids name, or "" if they differ. An ID is a position in found or the
+// beginning of a UUID. An ID that matches no GPU is taken to stand for any of them.
 func commonModel(found []gpu, ids []string) string {
 	models := map[string]bool{}
 	for _, id := range ids {

@@ -10,8 +10,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// ReadGPUs asks smi, NVIDIA's own program, what the GPUs do. That costs some ten
-// milliseconds of a CPU. It is killed when it takes longer than timeout.
+// ReadGPUs runs smi, which is nvidia-smi, to get the load and the memory use of each GPU. That costs some ten
+// milliseconds of CPU time. The program is killed when it takes longer than timeout.
 func ReadGPUs(ctx context.Context, smi string, timeout time.Duration) ([]ipc.GPUUse, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -45,21 +45,22 @@ type Machine struct {
 	// Memory is the bytes this process may use at most.
 	Memory int64
 	// GPUIDs are the IDs for CUDA_VISIBLE_DEVICES, or for HIP_VISIBLE_DEVICES if GPUVendor is AMD.
-	GPUIDs    []string
+	GPUIDs []string
+	// GPUVendor says which of those variables applies.
 	GPUVendor Vendor
-	// GPUsNamed says that the IDs are the user's own, from that variable.
+	// GPUsNamed says that the IDs were chosen by the user, in that variable, or by Slurm.
 	GPUsNamed bool
 	// GPUModel is the model of all those GPUs, such as A100; "" if they differ or it is unknown.
 	GPUModel string
 	// GPULimit has variables, as NAME=VALUE, that keep a process to those GPUs where Slurm has set none.
 	GPULimit []string
-	// GPUWarning says why they may not be those that the user expects, or is "".
+	// GPUWarning says why the GPUs found may not be those that the user expects. It is "" if there is no such doubt.
 	GPUWarning string
 	// Platform is like "linux/amd64".
 	Platform string
 	// Hostname is the machine's name.
 	Hostname string
-	// Boot is when it started, zero when unknown.
+	// Boot is when the machine started, or zero if that is unknown.
 	Boot time.Time
 	// ClockOK is false when the time of day cannot be right.
 	ClockOK bool
@@ -90,6 +91,7 @@ func Detect(ctx context.Context, o Options) (Machine, error) {
 	return m, ctx.Err()
 }
 
+// complete fills in the defaults.
 func (o *Options) complete() {
 	if o.Root == "" {
 		o.Root = "/"
@@ -108,7 +110,7 @@ func (o *Options) complete() {
 	}
 }
 
-// root is a file system to read the machine's files from.
+// root is the directory under which /proc, /sys and /dev are read. It is "/", except in tests.
 type root string
 
 // read gives a file's content without surrounding space, "" when there is none.
@@ -145,7 +147,9 @@ func clockError(now, boot time.Time) error {
 
 // Disk is the state of the disk that a path lies on.
 type Disk struct {
-	Total, Free int64 // Free is what this user may still write
+	// Total and Free are in bytes. Free is what an ordinary user may still write. Blocks that are reserved for root are
+	// in neither.
+	Total, Free int64
 }
 
 // Used is the used share, 0 to 1.

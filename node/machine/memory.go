@@ -43,7 +43,7 @@ func (r root) memory() (total, available int64, err error) {
 	return total, available, nil
 }
 
-// number reads a decimal; words such as "max" are 0.
+// number parses a decimal integer. Anything else, such as the word "max" for no limit, is 0.
 func number(s string) int64 {
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil {
@@ -52,8 +52,9 @@ func number(s string) int64 {
 	return n
 }
 
-// pageCache is the part of a group's usage that goes as soon as somebody needs the memory. A file
-// that was read twice is "active", and can go all the same. Shared memory is in neither list.
+// pageCache returns the bytes of a control group's usage that the kernel reclaims when memory is needed. That includes
+// "active" file pages, which were merely read twice, but not shared memory. prefix is what the keys in memory.stat
+// begin with: "total_" in version 1.
 func (r root) pageCache(dir, prefix string) (bytes int64) {
 	for line := range strings.Lines(r.read(dir, "memory.stat")) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), " ")

@@ -14,9 +14,9 @@ import (
 	"time"
 )
 
-// nvidiaGPUs asks nvidia-smi first: the driver's files list all GPUs of the host, also those that a
-// container or a device control group does not let this process open.
-// The warning says why the list may be wrong.
+// nvidiaGPUs lists NVIDIA's GPUs. It prefers nvidia-smi, because the driver's files list all GPUs of the host, even
+// those that a container or a device control group does not let this process open. The warning says why the list may be
+// wrong.
 func (r root) nvidiaGPUs(ctx context.Context, o *Options) (found []gpu, warning string) {
 	listing, err := askTool(ctx, o.SMITimeout, o.SMI, "-L")
 	found = parseSMI(listing)
@@ -49,7 +49,8 @@ var (
 	smiMIG = regexp.MustCompile(`^\s+MIG .*\(UUID: (MIG-[^)\s]+)\)`)
 )
 
-// parseSMI lists a partitioned GPU as its MIG instances, since a process cannot use it whole.
+// parseSMI parses the output of nvidia-smi -L. A GPU that is partitioned (Multi-Instance GPU, MIG) is listed as its
+// instances, since a process cannot use it whole.
 func parseSMI(listing string) []gpu {
 	var all []gpu
 	for line := range strings.Lines(listing) {

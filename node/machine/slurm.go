@@ -39,8 +39,9 @@ func (o *Options) askedPerNode(ctx context.Context) bool {
 	return err == nil && strings.Contains(description, " MinMemoryNode=")
 }
 
-// allottedGPUs lists those of the GPUs found that Slurm gave this job, where no vendor's variable does.
-// Slurm sets none in a job without GPUs, and by default it hides no device either.
+// allottedGPUs returns those of the GPUs found that Slurm gave this job, as a value for CUDA_VISIBLE_DEVICES, and sets
+// m.GPULimit. It is for when that variable is unset: Slurm sets none in a job without GPUs, and by default hides no
+// device either. limited is false if Slurm does not narrow the choice.
 func (m *Machine) allottedGPUs(o *Options, found []string) (visible string, limited bool) {
 	_, byROCr := o.Env("ROCR_VISIBLE_DEVICES")
 	if o.getenv("SLURM_CPUS_ON_NODE") == "" || byROCr && m.GPUVendor == AMD {

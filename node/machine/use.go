@@ -12,11 +12,11 @@ import (
 // Times is the CPU time used so far by the machine and by this process. Since compares two
 // readings.
 type Times struct {
-	At   time.Time
-	CPUs int           // of the machine, whether this process may use them or not
-	busy uint64        // of all CPUs, in ticks of the kernel
-	all  uint64        // busy or not
-	own  time.Duration // of this process
+	At   time.Time     // when the reading was taken
+	CPUs int           // the machine's CPUs, whether this process may use them or not
+	busy uint64        // the time that all CPUs together have worked, in the kernel's ticks
+	all  uint64        // busy plus their idle time
+	own  time.Duration // the CPU time of this process
 }
 
 // ReadTimes reads the current Times.
@@ -51,8 +51,8 @@ func (r root) times() Times {
 	return t
 }
 
-// Since is what was used since an earlier reading: the share of the machine's CPUs, 0
-// to 1, and how many CPUs this process had.
+// Since returns the load since an earlier reading. cpu is the busy share of the machine's CPUs, from 0 to 1, and own is
+// the average number of CPUs that this process used.
 func (t Times) Since(before Times) (cpu, own float64) {
 	if t.all > before.all && t.busy >= before.busy {
 		cpu = float64(t.busy-before.busy) / float64(t.all-before.all)
