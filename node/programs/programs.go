@@ -22,23 +22,27 @@ import (
 	"github.com/raygo/raygo/objects"
 )
 
-// maxPrograms bounds the programs kept for replay and for other peers. The oldest go first.
+// maxPrograms bounds the programs that are kept, apart from those that Dir.Needed names. The least recently used are
+// removed first.
 const maxPrograms = 64
 
-// fetchLeft is the age at which a half-fetched program counts as abandoned.
+// fetchLeft is the age at which a temporary file, whose name begins with a dot, counts as left behind by an unfinished
+// copy or fetch, and is removed.
 const fetchLeft = time.Hour
 
-// Dir is the directory. It is safe for concurrent use.
+// Dir is the directory of programs. A program's name in it is its content ID (CID), which is a hash of its bytes. All
+// fields must be set. Dir is safe for concurrent use.
 type Dir struct {
 	Path string
 	// Needed names the programs that must stay, however old they are.
 	Needed func(now time.Time) ([]string, error)
-	// Checked is told of each file that was found to match its name, so that nobody hashes it again.
+	// Checked is called with the manifest of each program that Keep or Open has hashed, so that the peer need not hash
+	// the file again.
 	Checked func(objects.Manifest)
 	Logger  *slog.Logger
 }
 
-// File is where a program is, if it is kept.
+// File returns the path of the program with this name, whether or not it exists.
 func (d *Dir) File(name string) string { return filepath.Join(d.Path, name) }
 
 // Keep copies a program into the directory, unless it is there, and returns its name.
@@ -72,7 +76,8 @@ func (d *Dir) Open(name string) (*launch.Program, error) {
 		path, objects.ErrCorrupt), os.Remove(path))
 }
 
-// nameInto returns a function that gives a program's CID in text, and leaves its manifest in m.
+// nameInto returns a function that hashes a program and returns its CID as text. That function also stores the
+// program's manifest in m.
 func nameInto(m *objects.Manifest) func(r io.ReaderAt, size int64) (string, error) {
 	return func(r io.ReaderAt, size int64) (name string, err error) {
 		if *m, err = objects.ManifestOf(r, size); err != nil {
@@ -82,8 +87,8 @@ func nameInto(m *objects.Manifest) func(r io.ReaderAt, size int64) (string, erro
 	}
 }
 
-// prune removes the least recently used programs. A running job is not harmed: this peer
-// holds its program open, and others can fetch it again.
+// prune removes the least recently used programs beyond maxPrograms, except those that are needed, and old temporary
+// files. A running job is not harmed: this peer holds its program open, and others can fetch it again.
 func prune(dir string, now time.Time, needed ...string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -112,7 +117,8 @@ func prune(dir string, now time.Time, needed ...string) error {
 	return nil
 }
 
-// Used notes that a kept program is used now, and makes room.
+// Used marks a program as just used, by setting its modification time, and removes old programs if there are too many.
+// Errors are only logged.
 func (d *Dir) Used(name string) {
 	now := time.Now()
 	if err := os.Chtimes(d.File(name), now, now); err != nil {
