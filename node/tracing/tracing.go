@@ -43,8 +43,9 @@ func New(peer, version string, log *slog.Logger) *Tracer {
 	return nil
 }
 
-// Attempt queues the span of an ended attempt. The executor reports it, or the owner if the
-// executor died. The loop is held, so the span is built later, by the exporter.
+// Attempt queues the span of an ended attempt, which is one execution of a task, if its trace is sampled. The peer that
+// ran it reports it, or the job's owner if that peer died. The caller holds the peer's main lock, so the span is built
+// later, by the exporter.
 func (t *Tracer) Attempt(e *msg.Ended, cl *history.Class) {
 	in := ipc.SpanOf(e.Args)
 	if !in.Sampled || cl.Def.Options.NoEvents || e.Peer != "" && e.Failure.Code != raygo.CodePeerDied {
@@ -71,7 +72,8 @@ func (t *Tracer) Attempt(e *msg.Ended, cl *history.Class) {
 	})
 }
 
-// attemptSpan is the span of an attempt: the time that it ran, or waited if it never did.
+// attemptSpan builds the span of an attempt that peer had, as a child of the caller's span in. It covers the time that
+// the attempt ran, or the time that it waited if it never started. A retry links to the attempt before it.
 func attemptSpan(r *history.Attempt, peer string, in ipc.SpanContext) otlp.Span {
 	s := otlp.Span{
 		Trace: in.Trace, ID: ipc.AttemptSpan(r.Task, r.Number), Parent: in.Span, Kind: otlp.Asked, Name: r.Function,
@@ -102,7 +104,7 @@ func attemptSpan(r *history.Attempt, peer string, in ipc.SpanContext) otlp.Span 
 	return s
 }
 
-// Part queues a span that a task made with raygo.Span.
+// Part queues a span that a task made with raygo.Span, as a child of its attempt's span. note.In must not be nil.
 func (t *Tracer) Part(note *ipc.Note) {
 	in, name := *note.In, otlp.Clip(note.Span)
 	start, end, task := note.Start, note.End, note.Task
@@ -116,7 +118,7 @@ func (t *Tracer) Part(note *ipc.Note) {
 	})
 }
 
-// Metrics counts what the collector of traces was sent.
+// Metrics writes the counters of exported and dropped spans to s.
 func (t *Tracer) Metrics(s scrape.Sink) {
 	sent, noRoom, refused := t.Counts()
 	s.Counter("spans_exported_total", "Spans of tasks that the collector accepted.", float64(sent))
