@@ -7,7 +7,8 @@ import (
 	"path/filepath"
 )
 
-// Write writes a file so that a reader sees the old or the new one whole.
+// Write replaces a file so that a reader sees the old or the new one whole. The new file has mode
+// 0600. It is not synced, so it may not survive a loss of power.
 func Write(path string, b []byte) error {
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
 	if err != nil {
