@@ -30,7 +30,9 @@ type Page struct {
 	t   testing.TB
 	ctx context.Context
 
-	mu         sync.Mutex
+	mu sync.Mutex
+
+	// complaints are the errors and warnings that Complaints has not returned yet. mu guards them.
 	complaints []string
 }
 
