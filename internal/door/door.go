@@ -26,16 +26,28 @@ const shareOf = 4
 
 // Door limits the unauthenticated connections of a port. It is safe for concurrent use.
 type Door struct {
+	// most is how many connections may be inside at once.
 	most int
+
+	// stay is the age at which a connection is taken to have ended. It is then forgotten, not
+	// closed.
 	stay time.Duration
 
-	mu     sync.Mutex // guards all below
-	in     map[any]*list.Element
-	order  *list.List // of *stranger, oldest first
-	from   map[netip.Addr]int
+	mu sync.Mutex // guards all below
+
+	// in finds a connection's element of order by its key.
+	in map[any]*list.Element
+
+	order *list.List // of *stranger, oldest first
+
+	// from counts the connections inside by their remote address.
+	from map[netip.Addr]int
+
+	// turned counts the connections that were refused or closed.
 	turned int
 }
 
+// stranger is a connection that has not authenticated yet. came is when it entered.
 type stranger struct {
 	key  any
 	addr netip.Addr
@@ -109,6 +121,8 @@ func (d *Door) forget(now time.Time) {
 	}
 }
 
+// leave removes the connection under key, if there is one, without closing it. The caller holds
+// d.mu.
 func (d *Door) leave(key any) {
 	e := d.in[key]
 	if e == nil {

@@ -18,16 +18,27 @@ import (
 // Bounds of a Port.
 const (
 	maxStrangers = 256 // connections that have not shown the token
-	maxKnown     = 256 // and that have
+
+	// maxKnown limits the connections that have shown the token.
+	maxKnown = 256
+
+	// strangerStay is how long a connection without the token counts against maxStrangers.
 	strangerStay = time.Hour
-	idleStay     = time.Minute
-	headerWait   = 5 * time.Second
-	requestWait  = 30 * time.Second // to read a whole request
-	answerWait   = 5 * time.Minute  // to write an answer; slower handlers extend it
-	maxHeader    = 16 << 10
-	maxBody      = 64 << 10
-	passStay     = time.Minute
-	maxPasses    = 16
+
+	// idleStay is how long a connection is kept open between requests.
+	idleStay = time.Minute
+
+	headerWait  = 5 * time.Second
+	requestWait = 30 * time.Second // to read a whole request
+	answerWait  = 5 * time.Minute  // to write an answer; slower handlers extend it
+	maxHeader   = 16 << 10
+	maxBody     = 64 << 10
+
+	// passStay is how long a pass is valid.
+	passStay = time.Minute
+
+	// maxPasses limits the unused passes. At the limit, a new pass makes all earlier ones invalid.
+	maxPasses = 16
 )
 
 // Port serves HTTP on loopback. Every local user can reach that, and so can web pages in a local
@@ -42,10 +53,16 @@ type Port struct {
 	known atomic.Int32 // authenticated connections
 	door  *Door
 
-	mu     sync.Mutex // guards all below
+	mu sync.Mutex // guards all below
+
+	// passes maps the code of each unused pass to the time when it was made.
 	passes map[string]time.Time
-	ended  bool
-	busy   sync.WaitGroup // requests; none is added once ended
+
+	// ended is set once Serve has stopped accepting connections.
+	ended bool
+
+	// busy counts the running requests, for Serve to wait on. None is added once ended is set.
+	busy sync.WaitGroup
 }
 
 // ThisMachine reports whether host is localhost or a loopback address.
@@ -99,7 +116,8 @@ func (p *Port) begin() bool {
 	return !p.ended
 }
 
-// guest is a connection; known is set by the goroutine that serves it.
+// guest is a connection to a Port. The goroutine that serves it sets known once a request has shown
+// the token.
 type guest struct {
 	net.Conn
 	known bool
@@ -178,6 +196,8 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.Own.ServeHTTP(w, r)
 }
 
+// is reports whether token is the port's token. The time that it takes does not show how much of it
+// is right.
 func (p *Port) is(token string) bool {
 	return subtle.ConstantTimeCompare([]byte(token), []byte(p.Token)) == 1
 }
@@ -198,6 +218,7 @@ func (p *Port) Pass() string {
 	return "/" + passPath + "/" + code
 }
 
+// passed uses up the pass with this code, and reports whether it was valid.
 func (p *Port) passed(code string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
