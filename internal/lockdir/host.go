@@ -57,7 +57,10 @@ func Host() string {
 // Names makes and recognizes the names of this host's temporary directories in one parent.
 type Names struct {
 	prefix, host string
-	network      bool
+
+	// network is true if the parent is on a network file system. Only then do names contain a hash
+	// of host.
+	network bool
 }
 
 // hostMark begins the host's part of a name.
@@ -74,8 +77,9 @@ func (n Names) Prefix() string {
 	return fmt.Sprintf("%s%s%08x-", n.prefix, hostMark, crc32.ChecksumIEEE([]byte(n.host)))
 }
 
-// Own reports whether this host made a directory, so that its lock shows whether it is in use. A file
-// server finds the directories of its clients on a local disk.
+// Own reports whether this host made a directory, so that its lock shows whether it is in use. A
+// name with another host's mark is refused on a local disk too, because this host may be the file
+// server.
 func (n Names) Own(name string) bool {
 	rest, ok := strings.CutPrefix(name, n.Prefix())
 	return ok && !strings.HasPrefix(rest, hostMark)

@@ -42,6 +42,8 @@ func Share(path string) (*Shared, error) {
 	}
 }
 
+// hold checks that the open directory is private to this user, and takes a shared lock on it. It
+// returns fs.ErrNotExist if another process has removed the directory meanwhile.
 func (s *Shared) hold() error {
 	var st unix.Stat_t
 	if err := unix.Fstat(int(s.dir.Fd()), &st); err != nil {
