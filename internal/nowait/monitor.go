@@ -12,7 +12,8 @@ const within = 20 * time.Millisecond
 // messages the timer is not worth it: it wakes the process twice more.
 const few = 12
 
-// looksSoon is global because a process has one runtime.
+// looksSoon decides whether a system call may be a raw one. It is global because a process has one
+// runtime.
 var looksSoon = monitor{inUse: make(chan struct{}, 1)}
 
 // InUse returns a channel that signals every 20 ms while sockets are busy. One goroutine can watch
@@ -25,10 +26,15 @@ func InUse() <-chan struct{} { return looksSoon.inUse }
 type monitor struct {
 	armed atomic.Bool // there is a timer
 	used  atomic.Bool // there was a call since the timer was set
+
+	// inUse is the channel of [InUse]. It holds at most one signal.
 	inUse chan struct{}
 
-	since atomic.Int64 // when told was last reset
-	told  atomic.Int32
+	// since is when the current period of counting began, in Unix nanoseconds.
+	since atomic.Int64
+
+	// told counts the ordinary calls of that period: those that Go's scheduler was told of.
+	told atomic.Int32
 }
 
 // seldom counts an ordinary call and reports whether there have been only a few lately.

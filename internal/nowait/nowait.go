@@ -34,12 +34,19 @@ type Socket struct {
 
 // call is the state of a read or write. It is reused to avoid allocations.
 type call struct {
+	// trap is the number of the system call: SYS_READ or SYS_WRITE.
 	trap uintptr
+
 	wait bool // for a write: block until all of b is written
-	b    []byte
-	n    int
-	err  error
-	try  func(fd uintptr) (done bool)
+
+	// b is the caller's buffer during a call, and n counts the bytes of it that have been moved.
+	b   []byte
+	n   int
+	err error
+
+	// try is the method read or write, bound once so that passing it to syscall.RawConn does not
+	// allocate. If it returns false, RawConn waits until the socket is ready and calls it again.
+	try func(fd uintptr) (done bool)
 }
 
 // New wraps a connection in a Socket. A connection that is not a socket is returned unchanged.
