@@ -36,6 +36,7 @@ type Processes struct {
 	opts  Options
 	peers []*Process
 
+	// bridges numbers the processes of Bridge and Refused, which are not in peers.
 	bridges int
 }
 
@@ -54,12 +55,16 @@ type Options struct {
 
 // Process is one raygo-peer process.
 type Process struct {
+	// Ready is what the process printed at its latest start: its ID, addresses and socket.
 	Ready node.Ready
 
-	c      *Processes
-	i      int
-	args   []string // if set, replaces --bootstrap and the flags of Options
-	cmd    *exec.Cmd
+	c *Processes
+	// i is the peer's index in c, or above 1000 for a bridge. It names its directory and socket.
+	i    int
+	args []string // if set, replaces --bootstrap and the flags of Options
+	// cmd is nil once the process has been killed, drained or ended.
+	cmd *exec.Cmd
+	// ended receives the result of cmd.Wait, once.
 	ended  chan error
 	paused bool
 	stderr *prefixed
@@ -359,6 +364,7 @@ func (p *Process) end() {
 	p.cmd = nil
 }
 
+// asker returns a Peer without a node, which is good only for the methods that use the socket.
 func (p *Process) asker() *Peer { return &Peer{Ready: p.Ready, t: p.c.t} }
 
 // Asked is like Ask, but returns the error.
@@ -416,8 +422,10 @@ type prefixed struct {
 	t      testing.TB
 	prefix string
 
-	mu   sync.Mutex
-	head []byte // for Said
+	mu sync.Mutex
+
+	// head is the first 64 KiB of the log, for Process.Logged. mu guards it.
+	head []byte
 }
 
 func (w *prefixed) Write(b []byte) (int, error) {

@@ -22,7 +22,9 @@ type Peer struct {
 	Ready  node.Ready
 	t      testing.TB
 	cancel context.CancelFunc
-	ended  chan error
+
+	// ended receives the result of the node's Run. It is nil once Stop has taken that.
+	ended chan error
 }
 
 // Start runs a private peer until the test ends, and checks then that it gave everything back. A
@@ -99,6 +101,7 @@ func (p *Peer) DriverFor(t testing.TB, opts ...raygo.InitOption) context.Context
 	return ctx
 }
 
+// session attaches a driver whose job ends with t. Its context expires after two minutes.
 func (p *Peer) session(t testing.TB, opts ...raygo.InitOption) (context.Context, *raygo.Session) {
 	t.Helper()
 	ctx, s, err := raygo.Init(context.Background(),
