@@ -30,6 +30,8 @@ func (s Sink) Counter(name, help string, v float64, labels ...string) {
 	s <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, values...)
 }
 
+// describe makes a metric's descriptor, and returns the values of labels, which has names and
+// values in turn.
 func describe(name, help string, labels []string) (d *prometheus.Desc, values []string) {
 	var names []string
 	for i := 0; i < len(labels); i += 2 {
