@@ -1,7 +1,8 @@
 // Package slab owns the allocation of small, short-lived structs, several at a time.
 package slab
 
-// size is small because one struct that is kept keeps its neighbours and all that they point to.
+// size is how many structs one allocation holds. It is small because a struct that is still in use
+// keeps the others of its allocation, and all that they point to, from being collected.
 const size = 16
 
 // Of hands out structs. None is handed out twice, so a receiver may keep it. The zero value is
