@@ -34,7 +34,7 @@ func (h *Heap[T]) Push(at time.Time, v T) {
 	}
 }
 
-// Pop removes the first timer, which must be there.
+// Pop removes the earliest timer and returns its value. The heap must not be empty.
 func (h *Heap[T]) Pop() T {
 	a, last := h.all, len(h.all)-1
 	first := a[0].v
@@ -66,7 +66,8 @@ func (h *Heap[T]) Keep(matters func(T) bool) {
 	}
 }
 
-// Earlier is the earlier of two results of Next.
+// Earlier returns the earlier of two results of Next. A zero time means no timer, so the other one
+// is returned.
 func Earlier(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b
