@@ -20,6 +20,7 @@ import (
 // Spans returns the option for raygo.Main or raygo.Init. It applies to the driver and its workers.
 func Spans() raygo.InitOption { return raygo.WithSpans(spans{}) }
 
+// spans implements raygo.Spans with the span context that OpenTelemetry keeps in a context.Context.
 type spans struct{}
 
 // Of implements raygo.Spans.
