@@ -1,4 +1,4 @@
-"""Constants that libraries read, and Ray's readers of variables."""
+"""Constants of Ray that libraries read, and its functions for reading environment variables."""
 
 from __future__ import annotations
 

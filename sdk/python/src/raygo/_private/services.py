@@ -1,4 +1,4 @@
-"""Modin imports this."""
+"""Offers `get_node_ip_address` under the private path of Ray from which Modin imports it."""
 
 from raygo.util import get_node_ip_address
 

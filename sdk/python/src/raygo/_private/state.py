@@ -1,4 +1,4 @@
-"""The state of the cluster, by the names that libraries know."""
+"""Describes the cluster under the names that libraries import from `ray._private.state`."""
 
 from __future__ import annotations
 
@@ -18,7 +18,8 @@ from raygo._protocol._ids import JobID
 if TYPE_CHECKING:
     from raygo.util.state import ActorState
 
-_ALL = 100_000  # rows
+# The limit on rows for a listing that is meant to be complete.
+_ALL = 100_000
 
 __all__ = [
     "actors",
@@ -35,7 +36,10 @@ __all__ = [
 
 
 def actors(actor_id: str | None = None, job_id: object = None, actor_state_name: str | None = None) -> dict[str, Any]:
-    """Describe one actor, or by their IDs all of a job or in a state. Times are in milliseconds, 0 for never."""
+    """Describe the actor `actor_id`, or else return a dict by actor ID of all that match the job and the state.
+
+    An actor that is not found gives an empty dict. Times are in milliseconds, and 0 means never.
+    """
     from raygo.util import state  # it imports the driver, which a worker need not load
 
     job = job_id.hex() if isinstance(job_id, JobID) else job_id
@@ -47,6 +51,7 @@ def actors(actor_id: str | None = None, job_id: object = None, actor_state_name:
 
 
 def _entry(actor: ActorState, hosts: dict[str, str]) -> dict[str, Any]:
+    """Return an actor's row with the keys that Ray uses. `hosts` maps node IDs to their addresses."""
     started = (actor.creation_time_ms or 0) if actor.pid else 0
     return {
         "ActorID": actor.actor_id,
@@ -90,5 +95,5 @@ def current_node_id() -> str:
 
 
 def node_ids() -> list[str]:
-    """Return such a resource for each living peer."""
+    """Return, for each living peer, the resource that chooses its machine, as `current_node_id` does."""
     return [f"node:{node['NodeManagerAddress']}" for node in nodes() if node["Alive"]]

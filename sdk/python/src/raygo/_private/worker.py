@@ -1,4 +1,4 @@
-"""This process, by the names that libraries know."""
+"""Describes this process under the names that libraries import from `ray._private.worker`."""
 
 from raygo import cloudpickle as pickle
 from raygo._driver._driver import RayContext
