@@ -1,4 +1,4 @@
-"""Requests to the scaler of `raygo up`: Capacity of sdk/ipc."""
+"""Sends requests for capacity to the scaler of `raygo up`. Their form is the Go type `Capacity` of sdk/ipc."""
 
 from __future__ import annotations
 
@@ -13,11 +13,14 @@ from raygo._calls import _cluster, _notices, _strategies
 from raygo._objects import _session
 from raygo.exceptions import RayError
 
-_RENEW = 20.0  # seconds; a third of the lease
-_NOT_OFFERED = (*_cluster.PLACES, "object_store_memory")  # what nodes() shows beside a peer's resources
+# Seconds between two repeats of a request. A peer forgets a request that has not been repeated for a minute.
+_RENEW = 20.0
+# Prefixes of the names that nodes() shows beside a peer's real resources. Requests leave them out.
+_NOT_OFFERED = (*_cluster.PLACES, "object_store_memory")
 
 _lock = threading.Lock()
-_replaced = threading.Event()  # of this process's latest request
+# Setting this event stops the thread that repeats this process's latest request. _lock guards its replacement.
+_replaced = threading.Event()
 
 
 def request_resources(
@@ -50,11 +53,13 @@ def request_resources(
 
 
 def _kind(bundle: Mapping[str, float], selector: Mapping[str, str]) -> tuple[frozenset[tuple[str, float]], str]:
+    """Return a bundle's resources and label selector in a hashable form, so that equal bundles can be counted."""
     shape = frozenset((name, float(amount)) for name, amount in bundle.items() if not name.startswith(_NOT_OFFERED))
     return shape, ",".join(_strategies._terms(selector or {}))
 
 
 def _renew(job: str, request: str, replaced: threading.Event) -> None:
+    """Repeat a request until a newer one replaces it or this process leaves the job."""
     while not replaced.wait(_RENEW):
         session = _session.active()
         if session is None or session.job != job:
