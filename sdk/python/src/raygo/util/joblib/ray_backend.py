@@ -27,7 +27,10 @@ _MAX_NBYTES = 1 << 20
 
 
 def joblib_batch(pickled: bytes, writable: bool, *arrays: Any) -> bytes:
-    """Runs a batch of calls in a worker."""
+    """Runs a batch of calls in a worker, and returns the pickle of its results.
+
+    `arrays` are the large arrays that the batch's pickle refers to by index. With `writable`, the calls get copies.
+    """
     if writable:
         arrays = tuple(array.copy() for array in arrays)
 
@@ -96,7 +99,9 @@ class RayBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
     def __init__(self, ray_remote_args: Mapping[str, Any] | None = None, **kwargs: Any) -> None:
         super().__init__(**kwargs)
         self._options = dict(ray_remote_args or {})
-        self._shared: dict[int, tuple[weakref.ref[Any], raygo.ObjectRef[Any]]] = {}  # by id of the array
+        # The large arrays that are in the object store, by id(). The weak reference removes an entry when its
+        # array is collected, because another array may then get the same id.
+        self._shared: dict[int, tuple[weakref.ref[Any], raygo.ObjectRef[Any]]] = {}
 
     def effective_n_jobs(self, n_jobs: int | None) -> int:
         """-1 and None are all CPUs of the cluster, -2 all but one, and so on."""
@@ -140,7 +145,11 @@ class RayBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
     apply_async = submit  # its name before joblib 1.5
 
     def _executor(self, here: bool) -> Executor:
-        """With here, that for calls which write to a file: machines do not share the pages of one."""
+        """Returns the executor for a batch, which it makes on first use.
+
+        With `here`, its tasks run at this process's peer. Batches that write to a mapped file need that, because
+        machines do not share a file's pages.
+        """
         if here not in self._executors:
             settings = dict(self._settings)
             if here:
@@ -151,6 +160,7 @@ class RayBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
 
     @functools.cached_property
     def _runs_tasks_here(self) -> bool:
+        """Whether this process's peer offers CPUs, so that a batch can be sent to it."""
         me = raygo.get_runtime_context().get_node_id()
         return any(node["NodeID"] == me and node["Resources"].get("CPU") for node in raygo.nodes())
 
