@@ -66,11 +66,16 @@ type Cluster struct {
 
 // machine is the simulated machine of one peer.
 type machine struct {
-	name  string
-	home  string
-	mu    sync.Mutex // guards what is below
-	node  *node.Node // nil while it is dead
-	stop  context.CancelFunc
+	// name is the machine's name in the simulated network, and home is its peer's data directory.
+	name string
+	home string
+	mu   sync.Mutex // guards what is below
+	node *node.Node // nil while it is dead
+
+	// stop ends the node's Run, whose error then comes on ended. Both are nil while the peer is
+	// dead.
+	stop context.CancelFunc
+
 	ended chan error
 }
 
@@ -100,6 +105,8 @@ func Run(t testing.TB, cfg Config, test func(c *Cluster)) {
 	})
 }
 
+// complete returns cfg with its defaults and its seed filled in. It fails the test if a value is
+// out of range.
 func (cfg Config) complete(t testing.TB) Config {
 	t.Helper()
 	if s := os.Getenv(SeedVariable); s != "" {
@@ -216,6 +223,8 @@ func (c *Cluster) end(i int) {
 	}
 }
 
+// running returns the node of peer i, or nil if it is dead. It fails the test if there is no peer
+// i, and some callers use it for that check alone.
 func (c *Cluster) running(i int) *node.Node {
 	c.t.Helper()
 	if i < 0 || i >= len(c.peers) {
