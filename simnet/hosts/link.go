@@ -69,7 +69,8 @@ func (w *World) Heal() { w.Partition() }
 // parted reports whether nothing passes between two peers; w.mu is held.
 func parted(a, b *Peer) bool { return a.group != b.group }
 
-// settle marks what has arrived by now: a partition does not take it back.
+// settle marks the chunks that have arrived by now, so that a new partition does not hold them
+// back. The caller holds w.mu.
 func (w *World) settle() {
 	now := time.Now()
 	for e := range w.ends {

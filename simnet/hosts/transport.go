@@ -17,11 +17,15 @@ import (
 // wire is libp2p's TCP transport with the world in the place of the kernel:
 // security, muxer, gater and resource manager are those of the host.
 type wire struct {
-	w           *World
-	p           *Peer
+	w *World
+	p *Peer
+
+	// incarnation is that of p when the transport was made. Once p has stopped, this transport's
+	// dials get no answer.
 	incarnation int
-	upgrader    transport.Upgrader
-	rcmgr       network.ResourceManager
+
+	upgrader transport.Upgrader
+	rcmgr    network.ResourceManager
 }
 
 // Dial implements transport.Transport.
@@ -156,10 +160,14 @@ func (t *wire) Proxy() bool { return false }
 
 // listener implements manet.Listener.
 type listener struct {
-	w       *World
-	p       *Peer
-	backlog chan *end // closed with the listener
-	closed  bool
+	w *World
+	p *Peer
+
+	// backlog holds the connections that wait for Accept. Dials are refused while it is full, and
+	// Close closes it.
+	backlog chan *end
+
+	closed bool
 }
 
 // Accept implements manet.Listener.

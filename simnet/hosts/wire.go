@@ -22,34 +22,61 @@ const (
 
 // chunk is one write under way to an end, or there and not read yet.
 type chunk struct {
-	kind    kind
-	at      time.Time // when it arrives
-	arrived bool      // it was there before a partition
-	bytes   []byte
+	kind kind
+	at   time.Time // when it arrives
+
+	// arrived is set once the chunk is known to have reached its end. A partition no longer holds
+	// it back.
+	arrived bool
+
+	bytes []byte
 }
 
 // end is one side of a connection; it implements manet.Conn. All fields are
 // guarded by the world's mutex.
 type end struct {
-	w             *World
-	peer          *Peer
-	incarnation   int // the peer's, when the connection was made
-	far           *end
+	w    *World
+	peer *Peer
+
+	// incarnation is that of peer when the connection was made.
+	incarnation int
+
+	// far is the other end of the connection.
+	far *end
+
+	// local and remote are the addresses of this end and the other. here and there are the same as
+	// net.Addr.
 	local, remote ma.Multiaddr
 	here, there   net.Addr
 
-	in      []chunk // in the order of their times
-	size    int     // bytes of data in it
-	last    time.Time
-	closed  bool
-	failed  error // the reset
+	// in holds the chunks that are on their way to this end or unread, in the order of their
+	// arrival.
+	in []chunk
+
+	// size is the number of data bytes in those chunks. The other end's writes wait while it has
+	// reached window.
+	size int
+
+	// last is the arrival time of the latest chunk. Later ones may not arrive before it.
+	last time.Time
+
+	closed bool
+
+	// failed is set once a reset has been read. Reads and writes return it from then on.
+	failed error
+
+	// readBy and writeBy are the deadlines. The zero time means none.
 	readBy  time.Time
 	writeBy time.Time
 
+	// readable and writable wake the blocked calls of Read and Write.
 	readable, writable *sync.Cond
-	due                *time.Timer // fires when the first chunk arrives
-	readTimer          *time.Timer
-	writeTimer         *time.Timer
+
+	// due wakes them when the first chunk arrives, and readTimer and writeTimer at the deadlines.
+	// Each is nil until it is first needed.
+	due        *time.Timer
+	readTimer  *time.Timer
+	writeTimer *time.Timer
 }
 
 func (w *World) newEnd(p *Peer, local, remote ma.Multiaddr, here, there net.Addr) *end {
@@ -59,7 +86,8 @@ func (w *World) newEnd(p *Peer, local, remote ma.Multiaddr, here, there net.Addr
 	return e
 }
 
-// gone reports whether the end's peer crashed since: what it sends goes nowhere.
+// gone reports whether the end's peer has crashed or was killed since the connection was made. What
+// this end sends then goes nowhere.
 func (e *end) gone() bool { return e.incarnation != e.peer.incarnation }
 
 // Read implements net.Conn.
@@ -197,6 +225,8 @@ func (e *end) Close() error {
 	return nil
 }
 
+// close closes this end, and sends the other a fin if it still can. The caller holds the world's
+// mutex.
 func (e *end) close() {
 	if e.closed {
 		return
@@ -231,6 +261,7 @@ func (e *end) SetReadDeadline(t time.Time) error { return e.deadline(&e.readBy, 
 // SetWriteDeadline implements net.Conn.
 func (e *end) SetWriteDeadline(t time.Time) error { return e.deadline(&e.writeBy, &e.writeTimer, t) }
 
+// deadline stores t in by, and replaces timer with one that wakes blocked calls at t.
 func (e *end) deadline(by *time.Time, timer **time.Timer, t time.Time) error {
 	e.w.mu.Lock()
 	defer e.w.mu.Unlock()

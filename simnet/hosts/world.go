@@ -36,18 +36,31 @@ type Config struct {
 // World is some peers and the wire between them. Its methods are safe for
 // concurrent use within Run.
 type World struct {
-	T   *testing.T // the test inside the bubble: its Context, Fatal and Cleanup are the ones to use
+	// T is the test inside the synctest bubble. Use its Context, Fatal and Cleanup, not those of
+	// the outer test.
+	T *testing.T
+
 	cfg Config
 
-	mu     sync.Mutex
+	// mu guards the fields below, and the changing state of all peers, listeners and connections.
+	mu sync.Mutex
+
 	rand   *rand.Rand
 	peers  []*Peer
 	names  map[string]*Peer
 	byAddr map[string]*Peer // by multiaddr
-	links  map[pair]Link
-	busy   map[pair]time.Time
-	bytes  map[pair]int64
-	ends   map[*end]bool
+
+	// links has the directions that SetLink has changed. The others use cfg.Link.
+	links map[pair]Link
+
+	// busy has the time until which earlier writes use up each direction's bandwidth.
+	busy map[pair]time.Time
+
+	// bytes counts what has been sent in each direction.
+	bytes map[pair]int64
+
+	// ends is the set of connection ends that are not closed.
+	ends map[*end]bool
 }
 
 // state is how a peer's machine answers.
@@ -68,14 +81,22 @@ type Peer struct {
 
 	incarnation int // rises each time the peer is stopped
 
-	w        *World
-	ip       net.IP
-	addr     ma.Multiaddr
-	state    state
-	group    int
-	port     int
+	w     *World
+	ip    net.IP
+	addr  ma.Multiaddr
+	state state
+
+	// group is the peer's side of a partition. Only peers with equal numbers reach each other.
+	group int
+
+	// port rises with each connection that the peer opens, and determines its local port.
+	port int
+
+	// listener is the latest listener of the current incarnation, or nil.
 	listener *listener
-	stop     []func()
+
+	// stop holds the functions given to OnStop that have not run yet.
+	stop []func()
 
 	connections int // that it has made or accepted
 }
@@ -169,6 +190,7 @@ func (w *World) Add(name string, opts ...libp2p.Option) *Peer {
 	return p
 }
 
+// open builds the peer's host on the simulated wire, and has it closed when the peer stops.
 func (p *Peer) open(opts []libp2p.Option) {
 	p.w.T.Helper()
 	all := []libp2p.Option{
@@ -196,6 +218,7 @@ func (p *Peer) OnStop(f func()) {
 	p.stop = append(p.stop, f)
 }
 
+// close runs the functions given to OnStop, the latest first and without the world's mutex.
 func (p *Peer) close() {
 	for {
 		p.w.mu.Lock()
@@ -220,6 +243,7 @@ func (w *World) Crash(name string) { w.end(name, crashed) }
 // refuses new ones.
 func (w *World) Kill(name string) { w.end(name, killed) }
 
+// end stops a peer and leaves its machine in the state how, which is killed or crashed.
 func (w *World) end(name string, how state) {
 	w.mu.Lock()
 	p := w.peer(name)
