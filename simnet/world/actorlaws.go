@@ -8,7 +8,9 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// begins checks law 14 as a counter begins a call: at most once, and in its caller's order.
+// begins checks law 14 when a counter (the actor of these worlds) begins a call: a call runs at
+// most once, and in its caller's order. It also checks that the call's stored arguments are in the
+// peer's store.
 func (s *service) begins(a *incarnation, e *msg.Execute) {
 	w, call := s.w, s.w.Calls[number(e.Args)]
 	call.runs++
@@ -30,7 +32,8 @@ func (s *service) begins(a *incarnation, e *msg.Execute) {
 	}
 }
 
-// failed checks law 16 for a call: a link that comes back costs none.
+// failed records that a call has failed, and checks law 16: no call may fail while only links have
+// broken, unless its counter was killed on purpose.
 func (s *service) failed(call *Call, v *msg.Value) {
 	call.Failed = v.Code
 	if s.keepsCalls() && !s.counters[call.Actor].killed {
@@ -38,11 +41,13 @@ func (s *service) failed(call *Call, v *msg.Value) {
 	}
 }
 
-// keepsCalls reports whether every call must succeed. An owner that is replaced takes its programs and their
-// values with it.
+// keepsCalls reports whether every call must succeed. That ends when another peer takes the job
+// over, because the programs at the old owner and their values are lost with it.
 func (s *service) keepsCalls() bool { return s.harmless && s.w.Stats.Taken == 0 }
 
-// mayStall reports whether the owner may lack the majority of its log. It frees nothing then.
+// mayStall reports whether the owner of a detached job may be cut off from the majority of its
+// log's replicas. It frees no objects then. The result is false in a world without actors, where s
+// is nil.
 func (s *service) mayStall() bool {
 	return s != nil && s.j.detached &&
 		slices.ContainsFunc(s.w.peers, func(p *Peer) bool { return p != s.j.owner && !s.w.linked(p, s.j.owner) })
@@ -106,7 +111,9 @@ func (s *service) killed(c *actorCaller) bool {
 	})
 }
 
-// checkCounters wants one process of each living counter, and none of the others. It adds up their CPUs.
+// checkCounters checks that each living counter has exactly one process, at the peer that the owner
+// names, and that dead ones have none. It adds the CPUs of the living counters outside groups to
+// held.
 func (s *service) checkCounters(held map[*Peer]float64) {
 	for i, c := range s.counters {
 		v, _ := s.j.owner.core.Actor(c.id)
@@ -133,7 +140,8 @@ func (s *service) checkCounters(held map[*Peer]float64) {
 	}
 }
 
-// checkBundles wants every group whole at its peers, or absent from all. It adds up their CPUs.
+// checkBundles checks that the peers hold exactly the bundles that the owner has placed with them.
+// It adds the CPUs of those bundles to held.
 func (s *service) checkBundles(held map[*Peer]float64) {
 	var have, want []string
 	for _, p := range s.w.peers {

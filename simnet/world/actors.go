@@ -57,39 +57,62 @@ func Actors(seed uint64, o Options) *World {
 	return w
 }
 
-// large is the size of values that are stored.
+// large is a size in bytes at which a value goes into the store and not into a message.
 const large = 2 * raygo.InlineLimit
 
-// service is the actors and groups of a world.
+// service holds the actors and placement groups of a world made by [Actors], and the programs that
+// call them. All belong to the one job j.
 type service struct {
-	w        *World
-	j        *Job
-	harmless bool // nothing has happened that may cost an actor or a bundle
-	argument int  // the task of the program that makes arguments for calls
-	seq      uint32
+	w *World
+	j *Job
 
-	counters     []*counter
-	groups       []*placementGroup
-	methods      [2]int // their classes: without retries, and with
-	kill, remove int    // the classes of requests
-	callers      map[*Peer]*actorCaller
+	// harmless is true while only faults happen that must not cost an actor, a call or a bundle.
+	harmless bool
+
+	// argument is the index, in the program's Tasks, of the task that makes arguments for calls.
+	argument int
+
+	// seq is the sequence number of the driver's latest request for a counter or a group.
+	seq uint32
+
+	counters []*counter
+	groups   []*placementGroup
+
+	// methods are the classes of a counter's method, as indexes into the program's Classes. The
+	// first has no retries, and the second has unlimited ones.
+	methods [2]int
+
+	// kill and remove are the classes of the requests that kill an actor and remove a group.
+	kill, remove int
+
+	// callers has the latest calling program of each peer. It may have been detached since.
+	callers map[*Peer]*actorCaller
+
+	// incarnations are all processes that have been a counter, dead ones too, in the order of their
+	// starts.
 	incarnations []*incarnation
 }
 
-// counter is an actor.
+// counter is an actor that answers each call with the number of calls that it has run.
 type counter struct {
-	id     raygo.TaskID
-	killed bool // somebody has asked for that
+	id raygo.TaskID
+
+	// killed is set once a program has asked to kill the counter.
+	killed bool
 }
 
-// placementGroup is what the world has seen of one.
+// placementGroup is what the world has observed of a placement group.
 type placementGroup struct {
-	id      raygo.TaskID
-	at      []string // when it was first whole
-	removed bool     // somebody has asked for that
+	id raygo.TaskID
+
+	// at names the peer of each bundle when all were first seen placed. It is nil until then.
+	at []string
+
+	// removed is set once a program has asked to remove the group.
+	removed bool
 }
 
-// define adds a class to the program.
+// define adds a class to the program and returns its index.
 func (s *service) define(o raygo.Options) int {
 	g := s.j.Program
 	g.Classes = append(g.Classes, Class{Options: o})
@@ -130,7 +153,7 @@ func (d *plan) create(s *service) {
 	s.remove = s.define(raygo.Options{Request: &raygo.Request{Op: raygo.OpRemoveGroup}})
 }
 
-// outage is a fault with its time.
+// outage is a planned fault that begins at the moment at. Its kind is one of the constants below.
 type outage struct {
 	at, lasts time.Duration
 	kind      int
@@ -186,6 +209,7 @@ func (d *plan) schedule(s *service, f outage) {
 	}
 }
 
+// befallService makes an outage happen now, to peers that it draws.
 func (d *plan) befallService(s *service, f outage) {
 	w, owner := s.w, s.j.owner
 	victim := w.peers[d.n(0, len(w.peers)-1)]
@@ -205,7 +229,7 @@ func (d *plan) befallService(s *service, f outage) {
 	case killsWorker:
 		w.KillWorker(victim)
 	default:
-		if !s.j.detached { // its end is for the last fault
+		if !s.j.detached { // spare the owner: the job would end with it, which endDuringFault tests
 			victim = other
 		}
 		w.Crash(victim, f.kind == killsMachine)

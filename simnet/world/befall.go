@@ -2,7 +2,8 @@ package world
 
 import "time"
 
-// befall schedules one random fault.
+// befall schedules one fault of a random kind, at a random moment before maxFaults. A job's owner
+// is hit less often than other peers, because its crash leaves the job unchecked.
 func (d *plan) befall(w *World) {
 	at := d.time(200*time.Millisecond, maxFaults-time.Second)
 	victim := w.peers[d.n(0, len(w.peers)-1)]

@@ -11,22 +11,36 @@ import (
 
 // This file models how packages node and swarm fetch objects.
 
-// flight brings one object here, however many wait for it.
+// flight is the transfer of one object to peer p. All who need the object there share one flight.
 type flight struct {
-	p       *Peer
-	id      raygo.ObjectID
-	size    uint64
-	named   bool   // its CID is known, so any holder's bytes can be verified
-	maker   string // otherwise only this peer is trusted
+	p    *Peer
+	id   raygo.ObjectID
+	size uint64
+
+	// named is true if the object's content hash (CID) is known, so that any holder's bytes can be
+	// verified.
+	named bool
+
+	// maker is the only holder that is trusted if the hash is not known.
+	maker string
+
+	// holders are the peers that may have the object, from the sources of all callers.
 	holders []string
-	lacks   []string // those that said they do not have it
+
+	// lacks are the holders that have answered that they do not have it.
+	lacks []string
+
 	callers []caller
 }
 
 // caller waits for the end of a flight.
 type caller struct {
-	pin    bool
-	wanted func() bool // nil: always
+	// pin asks that the object be pinned for this caller when it arrives.
+	pin bool
+
+	// wanted reports whether the caller still needs the object. If it is nil, the caller always
+	// does.
+	wanted func() bool
 
 	// done is told whether the object arrived, and which peers said that they lack it.
 	done func(ok bool, lacks []string)
@@ -58,6 +72,7 @@ func (p *Peer) bring(src *msg.Source, c caller) {
 	f.look()
 }
 
+// join adds a caller to the flight, and the holders that its source names.
 func (f *flight) join(src *msg.Source, c caller) {
 	for _, name := range src.Holders {
 		if !slices.Contains(f.holders, name) {
@@ -73,7 +88,8 @@ func (f *flight) wanted() bool {
 		slices.ContainsFunc(f.callers, func(c caller) bool { return c.wanted == nil || c.wanted() })
 }
 
-// look asks the next holder.
+// look picks a random holder that is trusted and has not denied the object, and asks it. The flight
+// fails if there is none, or if nobody wants the object any more.
 func (f *flight) look() {
 	p, w := f.p, f.p.w
 	if !f.wanted() {
@@ -99,6 +115,8 @@ func (f *flight) look() {
 	p.at(2*w.latency(p, h), func() { f.ask(h) })
 }
 
+// ask simulates the request to holder h and the transfer, which waits its turn on h's uplink. If
+// either fails, the flight looks for a holder again.
 func (f *flight) ask(h *Peer) {
 	p, w := f.p, f.p.w
 	if w.blocked(p.index, h.index) {
@@ -172,10 +190,17 @@ func (p *Peer) knows(job raygo.JobID) bool {
 	return p.programs[job] != nil || j != nil && j.owner == p && !j.over
 }
 
-// fetching is a Fetch that is under way or answered.
+// fetching is the state of a msg.Fetch, the core's request for the stored arguments of a task.
+// After a success it stays until the core has the arguments unpinned.
 type fetching struct {
+	// pinned are the arguments that have arrived. Each holds one pin for this fetch.
 	pinned []raygo.ObjectID
-	left   int // objects on their way
+
+	// left counts the arguments that have neither arrived nor failed.
+	left int
+
+	// failed is the answer for the core if an argument is missing. It also names the task and
+	// award.
 	failed msg.ArgsFailed
 }
 
@@ -240,6 +265,8 @@ func (f *fetching) missing(id raygo.ObjectID, lacks []string) {
 	}
 }
 
+// fetched answers the core once every argument has arrived or failed. If one is missing, it unpins
+// the others.
 func (p *Peer) fetched(f *fetching) {
 	e := &f.failed
 	if len(e.Missing) == 0 {
@@ -282,7 +309,8 @@ const (
 	copyRetry = 250 * time.Millisecond
 )
 
-// copyHere fetches a copy that is kept even when memory is short.
+// copyHere fetches a copy that is kept even when memory is short. try counts the attempts from 1,
+// and wait is the pause before the next one.
 func (p *Peer) copyHere(src *msg.Source, try int, wait time.Duration) {
 	if o := p.has(src.Object); o != nil {
 		o.cached = false

@@ -11,10 +11,13 @@ import (
 
 // Broken describes a peer that is up and cannot run tasks. The zero value is a healthy one.
 type Broken struct {
-	Until time.Duration // it is mended then
+	// Until is the moment from which the peer is healthy.
+	Until time.Duration
 
-	// Hangs is how long a worker takes to fail. With LacksModule workers start, and no task can be loaded.
-	Hangs       time.Duration
+	// Hangs is how long a worker takes to fail at its start.
+	Hangs time.Duration
+
+	// LacksModule lets workers start, and makes the loading of every task fail instead.
 	LacksModule bool
 }
 

@@ -8,22 +8,41 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Call is a call of a counter, and what its caller saw.
+// Call is one call of a counter, the actor of the worlds made by [Actors], with what its caller
+// saw.
 type Call struct {
-	Actor    int
-	From, To time.Duration
-	Answered bool       // if not, it has failed, or its caller has gone
-	Failed   raygo.Code // 0 if it has not
+	// Actor is the index of the counter.
+	Actor int
 
-	// The answer: which incarnation ran it, numbered by their starts, and how many calls that had run.
+	// From is the moment of the call, and To that of its answer or failure. To is 0 until then.
+	From, To time.Duration
+
+	// Answered is true once the caller has a value. It stays false if the call fails or the caller
+	// goes.
+	Answered bool
+
+	// Failed is the code that the call failed with, or 0.
+	Failed raygo.Code
+
+	// Incarnation and Count are the answer. Incarnation numbers the process that ran the call, from
+	// 1 in the order of all counters' starts. Count is how many calls that process had begun, this
+	// one included.
 	Incarnation, Count uint32
 
-	id      raygo.TaskID
-	by      *actorCaller
+	id raygo.TaskID
+	by *actorCaller
+
+	// retries is true if the call may be run again after a failure.
 	retries bool
-	large   bool // its result is stored
-	deps    []raygo.ObjectID
-	runs    int
+
+	// large is true if the result goes into the store.
+	large bool
+
+	// deps are the objects that the call takes as arguments.
+	deps []raygo.ObjectID
+
+	// runs counts how often a counter has begun the call.
+	runs int
 }
 
 // actorCaller is a process that calls counters: a program, or a counter.
@@ -31,7 +50,11 @@ type actorCaller struct {
 	s    *service
 	p    *Peer
 	proc raygo.ProcID
-	seq  uint32
+
+	// seq is the sequence number in the latest task ID that this process has made.
+	seq uint32
+
+	// open maps the result of each unanswered call to the function that takes its notification.
 	open map[raygo.ObjectID]func(*msg.Notify)
 }
 
@@ -75,7 +98,8 @@ func (s *service) someCaller() *actorCaller {
 	return nil
 }
 
-// calls has programs make runs of calls at n moments within some time.
+// calls schedules n random moments between now and within from now. At each, one program makes one
+// to three calls of one counter.
 func (s *service) calls(n int, within time.Duration) {
 	w := s.w
 	for range n {
@@ -124,7 +148,8 @@ func (c *actorCaller) someArguments() []raygo.ObjectID {
 	return nil
 }
 
-// call calls a counter and gets the result.
+// call calls a counter, and runs then when the result or a failure has come. parent is the call
+// that a counter is serving while it makes this one, and zero for a program.
 func (c *actorCaller) call(actor int, parent raygo.TaskID, then func()) {
 	s, w := c.s, c.s.w
 	retries := w.rng.IntN(4) / 3
@@ -166,19 +191,34 @@ func (c *actorCaller) notify(n *msg.Notify) {
 func (c *actorCaller) stream(*msg.StreamState)  {}
 func (c *actorCaller) cancelled(*msg.Cancelled) {}
 
-// incarnation is a worker that has become a counter. It runs queue[0].
+// incarnation is one life of a counter: a worker that has run its constructor. It can call other
+// counters.
 type incarnation struct {
 	*actorCaller
-	k        *worker
+	k *worker
+
+	// creation is the constructor's task, which lasts as long as the incarnation.
 	creation *msg.Execute
-	actor    int
-	number   uint32
-	count    uint32
-	queue    []*msg.Execute
-	last     map[raygo.ProcID]uint32 // of each caller, the last call that it has begun
+
+	// actor is the counter's index in service.counters.
+	actor int
+
+	// number identifies the incarnation among those of all counters, counting from 1.
+	number uint32
+
+	// count is how many calls it has begun.
+	count uint32
+
+	// queue holds the calls that it has not answered. The first one is running.
+	queue []*msg.Execute
+
+	// last has, for each caller, the sequence number of the latest call that was begun for the
+	// first time.
+	last map[raygo.ProcID]uint32
 }
 
-// execute takes a constructor or a call, and reports whether the task is one.
+// execute handles a task if it is a counter's constructor or a call of a counter, and reports
+// whether it was.
 func (s *service) execute(k *worker, e *msg.Execute) bool {
 	if s == nil {
 		return false
@@ -206,6 +246,7 @@ func (s *service) execute(k *worker, e *msg.Execute) bool {
 	return true
 }
 
+// later runs f after d, unless the worker has died by then.
 func (a *incarnation) later(d time.Duration, f func()) {
 	a.p.at(d, func() {
 		if a.k.alive {
@@ -227,6 +268,7 @@ func (a *incarnation) begin() {
 	}
 }
 
+// finish answers the running call with the incarnation's number and count, and begins the next.
 func (a *incarnation) finish() {
 	e, answer := a.queue[0], content{sum: uint64(a.number)<<32 | uint64(a.count)}
 	v := inline(answer)

@@ -55,8 +55,8 @@ func Contest(seed uint64) *World {
 	return w
 }
 
-// flood is a program of one-CPU tasks that add up to so much work. They have one class, or each its
-// own, or are the children of one task.
+// flood draws a program of one-CPU tasks whose run times add up to at least work, and are each
+// below longest. The tasks share one class, or each has its own, or all are children of one task.
 func (d *plan) flood(work, longest time.Duration) *Program {
 	g := &Program{Classes: []Class{Ordinary()}}
 	style := d.n(0, 2)
@@ -78,6 +78,7 @@ func (d *plan) flood(work, longest time.Duration) *Program {
 	return g
 }
 
+// nests reports whether some task of the program is called by another task.
 func (g *Program) nests() bool {
 	return slices.ContainsFunc(g.Tasks, func(t Task) bool { return t.Child })
 }

@@ -7,11 +7,13 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// replicated is an object that copies were asked for.
+// replicated is an object of which a process has asked for n copies.
 type replicated struct {
-	id    raygo.ObjectID
-	n     int
-	short time.Duration // since when there are too few copies; 0: there are enough
+	id raygo.ObjectID
+	n  int
+
+	// short is the moment since which there have been too few copies, or 0 if none are owed.
+	short time.Duration
 }
 
 // copiesIn is how long making copies may take without faults.

@@ -11,6 +11,8 @@ func copied(m msg.Message) msg.Message {
 	return deep(reflect.ValueOf(m)).Interface().(msg.Message)
 }
 
+// deep returns a deep copy of v. Structs must have only exported fields, and what an interface
+// holds is shared.
 func deep(v reflect.Value) reflect.Value {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -53,12 +55,14 @@ func deep(v reflect.Value) reflect.Value {
 	}
 }
 
-// frameHead is what the stream adds to a message: length and type.
+// frameHead is how many bytes the stream adds to a message, for its length and type.
 const frameHead = 4
 
-// size is the length of a message on the wire: CBOR with whole numbers as keys.
+// size estimates the bytes of a message on the wire, without encoding it.
 func size(m msg.Message) int { return frameHead + encoded(reflect.ValueOf(m)) }
 
+// encoded estimates the length of v in CBOR, where a struct is a map with one-byte keys that leaves
+// out empty fields.
 func encoded(v reflect.Value) int {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:

@@ -8,8 +8,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// depart adds jobs whose driver leaves in the middle of them: a detached one, whose
-// owner may die after that, and one that ends with its driver.
+// depart adds, to every second world, two jobs whose driver leaves in the middle of them. One is
+// detached, and its owner may die afterwards. The other ends with its driver.
 func (d *plan) depart(w *World) {
 	rng := d.latest
 	if rng.IntN(2) > 0 {
@@ -88,7 +88,8 @@ func (j *Job) stays() {
 	}
 }
 
-// took notes that a job has a new owner.
+// took notes that p has taken a job over. That breaks the rules unless the job is detached, a fault
+// has happened, and no other owner has the same term.
 func (w *World) took(p *Peer, e *msg.JobTook) {
 	j := w.byJob[e.Job]
 	if !j.detached || !w.faulty || e.Term == j.term {
@@ -119,9 +120,13 @@ type reader struct {
 	j    *Job
 	p    *Peer
 	proc raygo.ProcID
-	left map[raygo.ObjectID]int // calls without a value
+
+	// left maps each result that has not been read yet to the index of its call.
+	left map[raygo.ObjectID]int
 }
 
+// read attaches a reader at the job's owner, and asks for the result of every call that the driver
+// submitted.
 func (j *Job) read() {
 	p := j.owner
 	r := &reader{j: j, p: p, proc: p.proc(), left: map[raygo.ObjectID]int{}}
@@ -139,6 +144,7 @@ func (j *Job) read() {
 	p.step(&msg.Want{Proc: r.proc, Objects: ids})
 }
 
+// notify checks one value. After the last one, the reader detaches and ends the job.
 func (r *reader) notify(n *msg.Notify) {
 	if n.Value.Kind == msg.Stored && !n.Wanted {
 		return

@@ -2,7 +2,8 @@ package world
 
 import "time"
 
-// stores gives the peers realistic stores: they take time, and most have room for only a few calls.
+// stores limits the size of the peers' stores: most get room for one to three of the largest calls.
+// A limit also makes a store's work take time. In some worlds one peer gets extra latency too.
 func (d *plan) stores(w *World) {
 	most := uint64(1 << 20)
 	for _, j := range w.jobs {
@@ -59,9 +60,14 @@ func (d *plan) shuffle(g *Program) {
 
 // strike is a fault that comes in the middle of a transfer.
 type strike struct {
-	holder  bool // it hits the sender, not the receiver
-	restart bool // it comes back on the same disk; else it freezes
-	long    time.Duration
+	// holder is true if the fault hits the sender, and false if it hits the receiver.
+	holder bool
+
+	// restart is true if the peer crashes and comes back on the same disk, and false if it freezes.
+	restart bool
+
+	// long is how long the peer stays down or frozen.
+	long time.Duration
 }
 
 // strike draws faults that hit transfers. In some worlds it also freezes every peer without a

@@ -2,6 +2,8 @@
 // and its links lose messages and break. Workers, stores and drivers are simulated too. Everything
 // runs in virtual time from one seed, and the laws of the design are checked throughout.
 //
+// The laws are numbered as in ARCHITECTURE.md. A moment is a time.Duration since the world began.
+//
 // Some worlds without other faults have a detached job. Its driver leaves midway, its owners may
 // die, and its values are read at the last owner.
 //

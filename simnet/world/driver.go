@@ -7,8 +7,9 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// value resolves a Notify as a process would, fetching the bytes if necessary. If that fails it
-// tells the core, which notifies again.
+// value resolves a Notify as process proc would, and calls f with the content or the failure. It
+// fetches stored bytes if necessary. If that fails, it does not call f but tells the core, which
+// notifies again.
 func (p *Peer) value(n *msg.Notify, proc raygo.ProcID, f func(c content, failed bool)) {
 	switch n.Value.Kind {
 	case msg.Inline:
@@ -38,7 +39,7 @@ func (p *Peer) value(n *msg.Notify, proc raygo.ProcID, f func(c content, failed 
 	})
 }
 
-// index is which of the driver's calls makes an object, -1 for none.
+// index returns the index of the driver's call that makes an object, or -1 if there is none.
 func (j *Job) index(id raygo.ObjectID) int {
 	i := int(id.Task().Seq()) - 1
 	if id.Task().Proc() != j.proc || i >= len(j.nodes) {
@@ -47,7 +48,8 @@ func (j *Job) index(id raygo.ObjectID) int {
 	return i
 }
 
-// notify is told of a value.
+// notify handles the core's news that an object is ready. It checks the value against the expected
+// one, and settles the call once the driver has all that it wanted of it.
 func (j *Job) notify(n *msg.Notify) {
 	i := j.index(n.Object)
 	if i < 0 {
@@ -123,7 +125,7 @@ func (j *Job) tookReleased(i int) bool {
 	})
 }
 
-// part checks one value of several.
+// part checks one result of call i, which returns several. The call is settled after the last.
 func (j *Job) part(i int, n *msg.Notify) {
 	k := &j.nodes[i]
 	if k.items == nil {
@@ -204,7 +206,8 @@ func (j *Job) item(i int, n *msg.Notify) {
 	})
 }
 
-// stream is told how far a generator is.
+// stream handles the core's news of a generator. Only its end matters: then the number of items is
+// checked.
 func (j *Job) stream(s *msg.StreamState) {
 	i := j.index(s.Task.Object(0))
 	if i < 0 || j.nodes[i].done || !s.Ended {
@@ -234,7 +237,7 @@ func (j *Job) streamOver(i int) {
 	j.settle(i)
 }
 
-// cancelled is the answer to a cancel.
+// cancelled takes the answer to a cancel, and checks that it is the only one and that it is true.
 func (j *Job) cancelled(c *msg.Cancelled) {
 	i, ok := j.asked[c.Request]
 	if !ok {

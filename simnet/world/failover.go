@@ -79,11 +79,21 @@ func (d *plan) unseat(j *Job, at time.Duration) time.Duration {
 
 // Op is what a client asked about an object, and what it saw.
 type Op struct {
-	Object   raygo.ObjectID
-	Makes    bool // the client made the call, and had the job keep its result
+	Object raygo.ObjectID
+
+	// Makes is true if this client made the call and had the job keep its result. Otherwise it only
+	// reads.
+	Makes bool
+
+	// From is the moment of the question, and To that of the answer.
 	From, To time.Duration
-	Answered bool   // if not, the client's peer died or lost the job first
-	Value    uint64 // 0: there is no such object
+
+	// Answered stays false if the client's peer died or lost the job before the answer.
+	Answered bool
+
+	// Value is the value that the client got, or 0 if it got a failure, as for an object that does
+	// not exist.
+	Value uint64
 }
 
 // client is a program that is attached to a detached job at some peer.
@@ -91,11 +101,17 @@ type client struct {
 	j    *Job
 	p    *Peer
 	proc raygo.ProcID
-	seq  uint32
+
+	// seq is the sequence number of the client's latest call.
+	seq uint32
+
+	// open has the questions that wait for an answer, at most one for each object.
 	open map[raygo.ObjectID]*Op
 }
 
-// useAt has the client at a peer make a call or read a recent one. It attaches first if need be.
+// useAt has the client at a peer make a call or read a recent result. If the peer has no client,
+// useAt takes one step towards having one instead: it has the owner show the job to the peer, or
+// attaches the client.
 func (j *Job) useAt(p *Peer) {
 	w, c := j.w, p.client
 	switch {
@@ -145,6 +161,8 @@ func (j *Job) readHistory() {
 	})
 }
 
+// get asks for an object and adds the question to the world's History, unless the client already
+// waits for it.
 func (c *client) get(id raygo.ObjectID, makes bool) {
 	if w := c.j.w; c.open[id] == nil {
 		c.open[id] = &Op{Object: id, Makes: makes, From: w.now}
@@ -171,7 +189,9 @@ func (c *client) notify(n *msg.Notify) {
 func (c *client) stream(*msg.StreamState)  {}
 func (c *client) cancelled(*msg.Cancelled) {}
 
-// writeLog stores a record of a job's log. That takes a while, and a crash before then loses it.
+// writeLog stores a record of a job's log. That takes a while, and a crash before then loses it. A
+// snapshot replaces the earlier records, and a nil record deletes the log and the job's saved
+// objects.
 func (p *Peer) writeLog(e *msg.WriteLog) {
 	p.diskBusy = max(p.diskBusy, p.w.now) + p.w.between(100*time.Microsecond, 3*time.Millisecond)
 	p.at(p.diskBusy-p.w.now, func() {
@@ -188,8 +208,8 @@ func (p *Peer) writeLog(e *msg.WriteLog) {
 	})
 }
 
-// judge makes p declare other dead if their link does not come back. That is never certain: a peer that
-// crashes says no goodbye.
+// judge plays the failure detector: it tells p's core that other is dead unless their link is back
+// after Config.Detect. That is never proof, because a peer that crashes says no goodbye.
 func (p *Peer) judge(other *Peer) {
 	w := p.w
 	p.at(w.cfg.Detect, func() {

@@ -6,13 +6,15 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// fault notes that something fails on purpose.
+// fault notes that a planned fault begins or ends now. From then on the laws allow for what faults
+// may cause.
 func (w *World) fault(format string, args ...any) {
 	w.faulty = true
 	w.lastFault = max(w.lastFault, w.now)
 	w.trace.note(w.now, format, args...)
 }
 
+// of returns a filter that matches the links of p.
 func (w *World) of(p *Peer) func(pair) bool {
 	return func(x pair) bool { return x.a == p.index || x.b == p.index }
 }
@@ -51,6 +53,8 @@ func (w *World) Crash(p *Peer, machine bool) {
 	}
 }
 
+// sortedWorkers returns the peer's workers in the core's order, since the order of a map would make
+// runs differ.
 func (p *Peer) sortedWorkers() []*worker {
 	var ks []*worker
 	for _, v := range p.core.Workers() {

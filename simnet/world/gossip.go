@@ -12,20 +12,35 @@ import (
 // Loads spread through the views of package gossip, at the pace of its rounds, and so are as stale as
 // in a real cluster. The digests take no time and are not counted as messages.
 const (
-	gossipEvery  = 500 * time.Millisecond // a peer samples its load, and has a round if that changed
-	gossipCalm   = 4                      // else it has one after so many samples
-	gossipFanOut = 3                      // or one, while no load changes
+	// gossipEvery is how often a peer samples its load. It starts a round of gossip if the load has
+	// changed.
+	gossipEvery = 500 * time.Millisecond
+
+	// gossipCalm is the number of samples after which a round starts without a change.
+	gossipCalm = 4
+
+	// gossipFanOut is how many peers a round goes to. While no load changes, it goes to one.
+	gossipFanOut = 3
+
+	// gossipDigest is the most loads that one digest carries.
 	gossipDigest = 32
 )
 
-// gossiper is one peer's part in that.
+// gossiper is the gossip state of one peer.
 type gossiper struct {
-	view  *gossip.View
-	own   gossip.Load
-	calm  int            // samples since its last round
-	heard []msg.PeerLoad // that its core has yet to be told
+	view *gossip.View
 
-	stirred bool // a load has changed since its last round
+	// own is the load that the peer announced in its last round.
+	own gossip.Load
+
+	// calm counts the samples since its last round.
+	calm int
+
+	// heard are the loads that its core will be told at the next sample.
+	heard []msg.PeerLoad
+
+	// stirred is true if it has heard of a changed load since its last round.
+	stirred bool
 }
 
 // startGossip has all peers spread their loads. It draws from a source of its own, so that a world
@@ -87,6 +102,7 @@ func (g *gossiper) sample(p *Peer, all []*gossiper, rng *rand.Rand) {
 	}
 }
 
+// hear merges a digest into the view of p, whose gossiper g is.
 func (g *gossiper) hear(p *Peer, loads []gossip.Load) {
 	for _, l := range loads {
 		before := g.view.Load(l.Peer)

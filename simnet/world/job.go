@@ -12,42 +12,105 @@ import (
 type Job struct {
 	ID      raygo.JobID
 	Program *Program
-	Void    bool // its owner went down, so its outcome is not checked
 
-	w        *World
-	n        int
-	owner    *Peer
-	proc     raygo.ProcID
-	begun    time.Duration
-	lastAt   time.Duration // when the last task is submitted
-	nodes    []node
-	users    []int // of each call: dependents not yet submitted
-	sums     []uint64
-	shaky    []bool
-	open     int // calls and values that are not over
-	sent     bool
-	over     bool
-	started  bool
-	asked    map[uint32]int // cancels by request
+	// Void is set if the driver's peer went down before the job was over. Its outcome is not
+	// checked then.
+	Void bool
+
+	w *World
+
+	// n is the job's index in World.jobs.
+	n int
+
+	// owner is the peer that owns the job now. It changes when a detached job is taken over.
+	owner *Peer
+
+	// proc is the driver's process, and begun the moment when it attached. Both are 0 until then.
+	proc  raygo.ProcID
+	begun time.Duration
+
+	// lastAt is the moment of the job's last planned activity, usually its last submission. The
+	// time limit of World.Finish does not start earlier.
+	lastAt time.Duration
+
+	// nodes has the driver's state of each call. It and the next three slices are indexed like
+	// Program.Tasks.
+	nodes []node
+
+	// users counts the calls that take this call's value and have not been submitted. The driver
+	// keeps the ref until there are none.
+	users []int
+
+	// sums are the values that the calls must return.
+	sums []uint64
+
+	// shaky marks the calls that may fail without breaking a law.
+	shaky []bool
+
+	// open counts the calls and nested values that the driver still waits for. At 0 it exits.
+	open int
+
+	// sent is set once the driver's regular exit has been scheduled.
+	sent bool
+
+	// over is set once the job has ended at its owner, or is void.
+	over bool
+
+	// started is set at the job's starting time, even if its peer is down then.
+	started bool
+
+	// asked maps the request number of each unanswered cancel to the index of its call.
+	asked map[uint32]int
+
+	// requests is the number of the latest cancel.
 	requests uint32
-	gone     bool          // its driver has left in the middle of it
-	detached bool          // it outlives its driver and its owner
-	ownerInc uint32        // its owner's incarnation
-	readAt   time.Duration // earliest time to read a detached job's values
-	reader   *reader
-	wasRead  bool
-	term     uint32 // of its owner, once that has changed
+
+	// gone is set if the driver has left in the middle of the job.
+	gone bool
+
+	// detached is true if the job outlives its driver and its owner.
+	detached bool
+
+	// ownerInc is the incarnation in which owner got the job, or 0 after it has resigned.
+	ownerInc uint32
+
+	// readAt is the earliest moment to read the values of a detached job.
+	readAt time.Duration
+
+	// reader reads those values at the current owner. It is nil until one has attached there.
+	reader *reader
+
+	// wasRead is set once a reader has checked all values.
+	wasRead bool
+
+	// term is the term of the latest takeover, or 0 if there was none.
+	term uint32
 }
 
 // node is what the driver knows of one of its calls.
 type node struct {
+	// sent is set when the call is submitted, and done when the driver waits for nothing more of
+	// it.
 	sent, done bool
-	failed     raygo.Code
-	parts      int // that are still to come
-	taken      uint32
-	items      map[uint32]bool
-	held       bool
-	At         time.Duration
+
+	// failed is the code that the call failed with, or 0.
+	failed raygo.Code
+
+	// parts counts the results still to come of a call that returns several. For a generator it is
+	// 0 until the stream ends, and then the number of items plus one.
+	parts int
+
+	// taken is how many of a generator's items have been received without a gap.
+	taken uint32
+
+	// items has the object indexes of the items or results that have been received.
+	items map[uint32]bool
+
+	// held is true while the driver holds the call's ref.
+	held bool
+
+	// At is the moment of the submission.
+	At time.Duration
 }
 
 // Start has a driver attach to a peer and run a program.
@@ -98,6 +161,7 @@ func (j *Job) dead() {
 	}
 }
 
+// begin attaches the driver, defines the program's classes, and schedules its calls and cancels.
 func (j *Job) begin() {
 	p := j.owner
 	if j.over {
@@ -131,6 +195,7 @@ func (j *Job) id(i int) raygo.TaskID { return raygo.NewTaskID(j.ID, j.proc, uint
 // function returns a name for a class that is unique across jobs.
 func (j *Job) function(class int) string { return fmt.Sprintf("j%d.c%d", j.n, class) }
 
+// submit makes the driver's call i, and releases the refs of arguments that no later call needs.
 func (j *Job) submit(i int) {
 	t := &j.Program.Tasks[i]
 	n := &j.nodes[i]
@@ -238,7 +303,8 @@ func (j *Job) end() {
 	})
 }
 
-// ended is called with the core's JobDone.
+// ended handles the JobDone of the owner's core. It fails the world if the driver was still waiting
+// for something.
 func (j *Job) ended(p *Peer) {
 	if j.detached && !j.wasRead { // its owner has resigned
 		j.ownerInc = 0
@@ -252,6 +318,7 @@ func (j *Job) ended(p *Peer) {
 	}
 }
 
+// left describes the calls that are not done, for an error message.
 func (j *Job) left() string {
 	text, count := "", 0
 	for i := range j.nodes {
@@ -288,7 +355,8 @@ func (j *Job) Object(i int) raygo.ObjectID { return j.id(i).Object(0) }
 // Places are the executions of a call, in order.
 func (j *Job) Places(i int) []Place { return j.w.laws.places[j.id(i)] }
 
-// Waited is how long a call that began waited for its first execution.
+// Waited returns the time from a call's submission to its first execution, or -1 if it has not
+// begun.
 func (j *Job) Waited(i int) time.Duration {
 	ps := j.Places(i)
 	if len(ps) == 0 {

@@ -9,29 +9,60 @@ import (
 )
 
 const (
-	lawEvery  = 250 * time.Millisecond // how often the time-based laws are checked
-	goneAfter = 5 * time.Second        // law 6
+	lawEvery = 250 * time.Millisecond // how often the time-based laws are checked
+
+	// goneAfter is how long an object or a job that nobody needs may stay at a peer (law 6).
+	goneAfter = 5 * time.Second
 )
 
 // laws records what happens in a world and checks it against the laws of the design.
 type laws struct {
-	w        *World
-	told     map[raygo.ObjectID]told
-	final    map[raygo.TaskID]int
-	begun    map[raygo.TaskID]int
-	running  map[raygo.TaskID][]*run
-	dead     map[raygo.TaskID]bool // a cancel said that it runs nowhere
-	gifts    map[gift]bool         // what was assigned to liars
-	fits     map[chance]*waiting
-	known    map[raygo.TaskID]bool // settled from a memoized result
-	copies   []*replicated
-	inMemos  map[raygo.ObjectID][]parting // what memoized calls have put
-	progress map[string]int               // starts by class and by peer
-	places   map[raygo.TaskID][]Place
-	off      bool // nothing is kept: for worlds that measure
-	waits    func(r *run)
+	w *World
+
+	// told has the latest outcome that any process was told of each object (law 1).
+	told map[raygo.ObjectID]told
+
+	// final counts how often the owner has settled each task (law 2).
+	final map[raygo.TaskID]int
+
+	// begun counts the executions of each task that have begun, and running has those that are not
+	// over.
+	begun   map[raygo.TaskID]int
+	running map[raygo.TaskID][]*run
+
+	// dead marks the tasks of which a cancel has said that they run nowhere (law 8).
+	dead map[raygo.TaskID]bool
+
+	// gifts marks the tasks that were assigned to a lying peer. It forges no messages about those.
+	gifts map[gift]bool
+
+	// fits tracks how long each waiting class has had room at a peer (law 4).
+	fits map[chance]*waiting
+
+	// known marks the tasks that were settled from a memoized result, and so must never begin.
+	known map[raygo.TaskID]bool
+
+	// copies are the objects of which copies were requested.
+	copies []*replicated
+
+	// inMemos has a key for each object that a memoized call has put, and lists who has released
+	// it.
+	inMemos map[raygo.ObjectID][]parting
+
+	// progress counts the executions that have begun, by function name and by peer name.
+	progress map[string]int
+
+	// places lists where and when the executions of each task began.
+	places map[raygo.TaskID][]Place
+
+	// off turns most of the recording and checking off, in worlds that only measure.
+	off bool
+
+	// waits, if set, is called for each execution that begins, even when off is true.
+	waits func(r *run)
 }
 
+// told is an object's outcome as a process was told it. sum is set only for an inline value.
 type told struct {
 	failed bool
 	code   raygo.Code
@@ -45,6 +76,7 @@ type Place struct {
 	At   time.Duration
 }
 
+// gift is the assignment of a task to a lying peer.
 type gift struct {
 	peer *Peer
 	task raygo.TaskID

@@ -14,12 +14,14 @@ type Lie struct {
 	Garbage float64 // chance that it forges a message, for each one it receives
 }
 
+// any reports whether the peer lies at all.
 func (l *Lie) any() bool { return *l != Lie{} }
 
-// send passes on what the core says.
+// send passes a message of the core on unchanged: lies are added beside the core's messages.
 func (l *Lie) send(p *Peer, e *msg.Send) { p.w.send(p, e.To, e.Msg) }
 
-// receive reports whether a message is kept from the core.
+// receive lets a lying peer p act on an incoming message. It reports true if p refuses or drops an
+// assignment, which its core must then not see.
 func (l *Lie) receive(p, from *Peer, message msg.Message) bool {
 	if !l.any() {
 		return false
@@ -86,6 +88,7 @@ func (l *Lie) slander(p *Peer) {
 	p.say(to, m)
 }
 
+// garbage draws a message of a random type, with false or absurd claims about a job and its task.
 func (l *Lie) garbage(w *World, j *Job, task raygo.TaskID) msg.Message {
 	n := func(k int) uint32 { return uint32(w.rng.IntN(k)) }
 	object := task.Object(n(2))

@@ -12,33 +12,52 @@ import (
 
 // Load describes a world for measurements: many peers, several owners, ordinary tasks in bursts.
 type Load struct {
-	Seed     uint64
-	Peers    int
-	CPUs     int
-	Owners   int
-	Tasks    int
+	Seed  uint64
+	Peers int
+
+	// CPUs is the number of CPUs of each peer.
+	CPUs int
+
+	// Owners is the number of jobs. Their drivers are spread evenly over the peers.
+	Owners int
+
+	// Tasks is the number of tasks of all jobs together.
+	Tasks int
+
 	Shortest time.Duration // run times are drawn evenly between these
 	Longest  time.Duration
 	Share    float64 // offered load, as a share of all CPUs
-	Burst    int     // tasks that come at once; 0: all at the beginning
-	Latency  time.Duration
-	Gossip   bool          // as in Config
-	Start    time.Duration // a worker's start-up time; 0: 40 ms
+
+	// Burst is the mean number of tasks that come at once. With 0, all come at the beginning, and
+	// Share has no effect.
+	Burst int
+
+	Latency time.Duration
+	Gossip  bool          // as in Config
+	Start   time.Duration // a worker's start-up time; 0: 40 ms
 
 	Neighbours int // as in Config
 }
 
 // Measured is the result of a Load.
 type Measured struct {
-	Tasks     int
-	Makespan  time.Duration // from the first task's submission to the last one's end
-	Best      time.Duration // makespan of a scheduler that sees everything at no cost
+	Tasks    int
+	Makespan time.Duration // from the first task's submission to the last one's end
+	Best     time.Duration // makespan of a scheduler that sees everything at no cost
+
+	// Waits has each task's time from submission to start, and BestWaits the same under the
+	// scheduler of Best.
 	Waits     []time.Duration
 	BestWaits []time.Duration
-	Messages  map[string]int
-	Bytes     map[string]int
-	Steps     int
-	Took      time.Duration // of real time
+
+	// Messages and Bytes count what the peers sent, by message type.
+	Messages map[string]int
+	Bytes    map[string]int
+
+	// Steps counts the events that all cores handled.
+	Steps int
+
+	Took time.Duration // of real time
 }
 
 // Percentile is the value below which a share of durations lies.
@@ -56,6 +75,7 @@ type arrival struct {
 	owner   int
 }
 
+// arrivals draws all submissions, in the order of their times. Bursts come as a Poisson process.
 func (l *Load) arrivals() []arrival {
 	rng := rand.New(rand.NewPCG(l.Seed, 0x6c6f6164))
 	rate := l.Share * float64(l.Peers*l.CPUs) / ((l.Shortest + l.Longest).Seconds() / 2) // tasks a second

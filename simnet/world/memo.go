@@ -62,7 +62,8 @@ func (p *Peer) memoLookup(e *msg.Memo) {
 	})
 }
 
-// memoKeep memoizes a result.
+// memoKeep memoizes the result of a call, under the key that its lookup missed. Failures are not
+// kept.
 func (p *Peer) memoKeep(e *msg.MemoKeep) {
 	if key, ok := p.asked[e.Task]; ok && (e.Value.Kind == msg.Inline || e.Value.Kind == msg.Stored) {
 		m := &memo{value: e.Value, task: e.Task}

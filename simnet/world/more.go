@@ -40,7 +40,7 @@ func (d *plan) nestKnown(g *Program) {
 	}
 }
 
-// span is the time in which the driver of a program makes its calls.
+// span returns the time from the job's beginning to the driver's last call.
 func (g *Program) span() time.Duration {
 	last := time.Duration(0)
 	for i := range g.Tasks {

@@ -28,6 +28,8 @@ func (n *Net) fill() {
 const (
 	resend     = 200 * time.Millisecond // first delay of a message that was lost; doubles
 	stuckEvery = 20 * time.Millisecond  // how often a blocked message is retried
+
+	// redialLow and redialHigh bound the random pause before a peer dials again.
 	redialLow  = 50 * time.Millisecond
 	redialHigh = 500 * time.Millisecond
 )
@@ -40,29 +42,54 @@ func pairOf(a, b int) pair { return pair{min(a, b), max(a, b)} }
 // session is a reliable ordered connection between two peers. Each end learns separately that it is
 // up, and that it has broken.
 type session struct {
-	of     pair
-	up     [2]bool // this end knows that it is there
-	down   [2]bool // and that it is gone
-	told   [2]bool // this end knows that it is gone, or has crashed
-	rests  bool    // nothing has been sent, so it has no connection: see rest.go
+	of pair
+
+	// up, down and told have an element for each end, indexed by side. up is set once that end's
+	// core has been told of the session, and stays set.
+	up [2]bool
+
+	// down is set once that end has learnt that the session has broken.
+	down [2]bool
+
+	// told is set once that end has learnt so or has crashed. A new session can start when both
+	// have.
+	told [2]bool
+
+	// rests is true while the session has no connection because nothing has been sent. See rest.go.
+	rests bool
+
+	// broken is set when the session breaks, before either end knows. why is the reason that they
+	// are given.
 	broken bool
 	why    string
-	lines  [2]line // towards a, towards b
+
+	// lines are the two directions, indexed by the side of the receiver.
+	lines [2]line
 }
 
 // line is one direction of a session.
 type line struct {
+	// waiting are the messages in flight, in the order of their arrival.
 	waiting []parcel
+
+	// pumping is true while the arrival of the first of them is scheduled.
 	pumping bool
-	last    time.Duration // arrival of what was sent last
-	busy    time.Duration // until what was sent last is on the wire
+
+	// last is the moment at which the latest message arrives. No later message may arrive before
+	// it.
+	last time.Duration
+
+	// busy is the moment until which earlier messages use up the bandwidth.
+	busy time.Duration
 }
 
+// parcel is a message in flight, with the moment at which it is due.
 type parcel struct {
 	at      time.Duration
 	message msg.Message
 }
 
+// side returns 0 if p is the end with the lower index, and 1 if it is the other end.
 func (s *session) side(p *Peer) int {
 	if s.of.a == p.index {
 		return 0
@@ -102,7 +129,8 @@ func (w *World) dial(a, b *Peer) {
 	}
 }
 
-// describe tells a peer of the other end of a session. Only a connection has a round trip.
+// describe tells p's core that other is up. It adds the link's round trip and rate, unless the
+// session rests and so has no connection to measure.
 func (w *World) describe(s *session, p, other *Peer) {
 	up := other.advert()
 	up.Resting = s.rests
@@ -171,6 +199,7 @@ func (w *World) pump(s *session, from, dst *Peer) {
 	w.At(l.waiting[0].at, func() { w.arrive(s, from, dst) })
 }
 
+// arrive delivers the first message of a line. During a partition or a cut it tries again later.
 func (w *World) arrive(s *session, from, dst *Peer) {
 	l := &s.lines[s.side(dst)]
 	if s.broken {

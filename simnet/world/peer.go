@@ -14,45 +14,101 @@ import (
 
 // Peer is a simulated peer process with its machine: core, workers, store.
 type Peer struct {
-	Name  string
-	w     *World
+	Name string
+	w    *World
+
+	// index is the peer's position in World.peers.
 	index int
-	m     *Machine
 
-	core    *sched.Core
-	record  *transcript.Recorder // nil: none is kept
-	up      bool
-	refuses bool // its process has crashed, and its machine has not
-	asleep  int  // how many Pauses are in effect
-	late    []func()
-	inc     uint32 // incarnation
-	procs   uint32
-	drives  bool // a driver is attached to it, or will be
+	m *Machine
 
-	workers   map[msg.WorkerID]*worker
-	attached  map[raygo.ProcID]process
-	store     map[raygo.ObjectID]*stored
-	dropped   map[raygo.ObjectID]time.Duration // when each object was evicted or could not be copied
-	fetches   map[execution]*fetching
-	flights   map[raygo.ObjectID]*flight
-	drafts    uint64        // bytes of the store that are being written
-	turn      uint64        // counts uses of objects, for the order of eviction
-	uplink    time.Duration // busy until
-	classes   map[msg.ClassID]classKey
-	classIDs  map[classKey]msg.ClassID
-	programs  map[raygo.JobID]*program
-	memos     map[string]*memo        // results by what they were computed from
-	nesting   []*memo                 // memos that contain refs
-	asked     map[raygo.TaskID]string // keys of the calls that missed the memo
+	core *sched.Core
+
+	// record records the core's events and decisions for replay. It is nil without Config.Record.
+	record *transcript.Recorder
+
+	// up is true while the peer's process exists, even if it is paused.
+	up bool
+
+	// refuses is true if the latest crash left the machine up, so that it refuses connections.
+	refuses bool
+
+	// asleep counts the Pauses that are in effect.
+	asleep int
+
+	// late holds what fell due during a pause. It runs in order when the peer goes on.
+	late []func()
+
+	// inc is the peer's incarnation: 1 after its first start, and one more after each restart.
+	inc uint32
+
+	// procs is the lower half of the latest process ID that the peer gave out.
+	procs uint32
+
+	// drives is true if a job's driver is attached to the peer, or will be.
+	drives bool
+
+	workers  map[msg.WorkerID]*worker
+	attached map[raygo.ProcID]process
+	store    map[raygo.ObjectID]*stored
+
+	// dropped has the moment at which each object was last evicted, or could not be copied.
+	dropped map[raygo.ObjectID]time.Duration
+
+	// fetches has the arguments that are being fetched or are pinned, for each execution.
+	fetches map[execution]*fetching
+
+	// flights are the transfers of objects to this peer that are under way.
+	flights map[raygo.ObjectID]*flight
+
+	// drafts is how many bytes of the store are reserved for objects that are being written or
+	// fetched.
+	drafts uint64
+
+	// turn rises with each use of an object, and gives the order of eviction.
+	turn uint64
+
+	// uplink is the moment until which the peer is busy sending objects.
+	uplink time.Duration
+
+	// classes and classIDs translate between the core's class IDs and the classes of the programs.
+	classes  map[msg.ClassID]classKey
+	classIDs map[classKey]msg.ClassID
+
+	// programs has the jobs of other owners that the core has opened here.
+	programs map[raygo.JobID]*program
+
+	// memos are the memoized results, by memoKey.
+	memos map[string]*memo
+
+	// nesting lists those memoized results that contain refs.
+	nesting []*memo
+
+	// asked has the key of each call whose lookup missed, until its result comes.
+	asked map[raygo.TaskID]string
+
+	// nextClass is the latest class ID that the peer gave out.
 	nextClass msg.ClassID
-	next      time.Duration // when its core is to be ticked
-	steps     int
-	draining  bool
 
-	logs     map[raygo.JobID]*msg.LogFound // on its disk
+	// next is the moment of the core's next scheduled Tick, or math.MaxInt64 if there is none.
+	next time.Duration
+
+	// steps counts the events that the peer's cores have handled, for Config.CheckEvery.
+	steps int
+
+	draining bool
+
+	// logs are the logs of jobs on the peer's disk. They survive a restart.
+	logs map[raygo.JobID]*msg.LogFound
+
+	// diskBusy is the moment at which the latest write of a log ends.
 	diskBusy time.Duration
-	saved    map[raygo.ObjectID]*stored // likewise
-	client   *client
+
+	// saved are the objects that owners had the peer write to its disk. They survive a restart too.
+	saved map[raygo.ObjectID]*stored
+
+	// client is the program that uses the detached job here in a Failover world, or nil.
+	client *client
 }
 
 // classKey names a class of a job's program.
@@ -61,9 +117,12 @@ type classKey struct {
 	class int
 }
 
-// program is a job as an executor knows it.
+// program is the executable of another peer's job, which must be fetched before a worker can start.
 type program struct {
-	here    bool
+	// here is set once the program has arrived.
+	here bool
+
+	// waiting are the starts of workers that wait for that.
 	waiting []func()
 }
 
@@ -147,6 +206,7 @@ func (p *Peer) advert() *msg.PeerUp {
 	}
 }
 
+// answers reports whether the peer is up and not paused.
 func (p *Peer) answers() bool { return p.up && p.asleep == 0 }
 
 // clock is the time that the peer's core is told.
@@ -163,6 +223,7 @@ func (p *Peer) at(d time.Duration, f func()) {
 	})
 }
 
+// run calls f now, or at the end of the pause if the peer is paused.
 func (p *Peer) run(f func()) {
 	if p.asleep > 0 {
 		p.late = append(p.late, f)
@@ -205,6 +266,8 @@ func (p *Peer) step(ev msg.Event) {
 	p.tickWhenDue()
 }
 
+// tickWhenDue schedules a Tick for the core's next deadline, unless one is scheduled for then or
+// earlier.
 func (p *Peer) tickWhenDue() {
 	t := p.core.Next()
 	if t.IsZero() {
@@ -278,6 +341,7 @@ func (p *Peer) carry(e msg.Effect) {
 
 const ipcDelay = 30 * time.Microsecond // between a peer and its processes
 
+// toWorker calls f with a worker after ipcDelay, if the worker is alive then.
 func (p *Peer) toWorker(id msg.WorkerID, f func(*worker)) {
 	p.at(ipcDelay, func() {
 		if k := p.workers[id]; k != nil && k.alive {
@@ -286,6 +350,7 @@ func (p *Peer) toWorker(id msg.WorkerID, f func(*worker)) {
 	})
 }
 
+// toProcess calls f with a process after ipcDelay, if the process is attached then.
 func (p *Peer) toProcess(id raygo.ProcID, f func(process)) {
 	p.at(ipcDelay, func() {
 		if x := p.attached[id]; x != nil {
@@ -294,6 +359,7 @@ func (p *Peer) toProcess(id raygo.ProcID, f func(process)) {
 	})
 }
 
+// receive gives another peer's message to the core, unless this peer lies and withholds it.
 func (p *Peer) receive(from *Peer, message msg.Message) {
 	if !p.m.Lie.receive(p, from, message) {
 		p.step(&msg.Received{From: from.Name, Msg: message})

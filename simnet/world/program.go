@@ -19,31 +19,44 @@ type Class struct{ Options raygo.Options }
 // Task is one call. Its value follows from its number and from the values of
 // what it takes and of what it calls.
 type Task struct {
-	Class    int
+	// Class is an index into Program.Classes. Deps and Children are indexes into Program.Tasks.
+	Class int
+
 	At       time.Duration // when the driver submits it, after the job began
 	Deps     []int         // earlier calls of the driver whose values it takes
 	Run      time.Duration
-	Size     uint64        // of its value; above raygo.InlineLimit it is stored
-	Children []int         // calls that it makes itself, and gets
-	Items    int           // of a generator
-	Puts     uint64        // it stores an object of that size and returns a ref in its value
-	Child    bool          // called by another task, not by the driver
-	Get      bool          // the driver gets a stored value, rather than only hearing of it
-	Put      bool          // the driver stores the value itself, of Size bytes
-	Hold     time.Duration // how long the driver holds a value that it put
-	Copies   int           // copies to request of what Put or Puts stores; 0: none
-	Same     int           // 1 + the index of the call that it repeats exactly; 0: none
+	Size     uint64 // of its value; above raygo.InlineLimit it is stored
+	Children []int  // calls that it makes itself, and gets
+
+	// Items is how many items the call yields, if its class is a generator.
+	Items int
+
+	Puts   uint64        // it stores an object of that size and returns a ref in its value
+	Child  bool          // called by another task, not by the driver
+	Get    bool          // the driver gets a stored value, rather than only hearing of it
+	Put    bool          // the driver stores the value itself, of Size bytes
+	Hold   time.Duration // how long the driver holds a value that it put
+	Copies int           // copies to request of what Put or Puts stores; 0: none
+	Same   int           // 1 + the index of the call that it repeats exactly; 0: none
 
 	StartWithin time.Duration // the world fails if a call of the driver waits longer to begin; 0: no bound
 
-	Lot        bool    // each execution draws another value
+	// Lot makes each execution return a new random value, so that readers can tell executions
+	// apart.
+	Lot bool
+
 	CrashFirst int     // this many attempts crash their worker
 	FailFirst  int     // this many attempts return an error that is retried
 	Crash      float64 // an attempt's chance to crash its worker
 	Deaf       bool    // it ignores its context
-	CancelAt   time.Duration
-	Force      bool
-	MayFail    bool // a failure is acceptable
+
+	// CancelAt is how long after its submission the driver cancels the call. 0 means never.
+	CancelAt time.Duration
+
+	// Force makes that cancel a forced one.
+	Force bool
+
+	MayFail bool // a failure is acceptable
 }
 
 // Ordinary is a class with the default options, changed by set.
@@ -55,6 +68,8 @@ func Ordinary(set ...func(*raygo.Options)) Class {
 	return Class{Options: o}
 }
 
+// args encodes the index of a task as the arguments of its call. That is how a worker knows what to
+// run.
 func args(i int) []byte { return binary.BigEndian.AppendUint32(nil, uint32(i)) }
 
 // base is the call that a call repeats, or the call itself.
@@ -65,6 +80,7 @@ func (g *Program) base(i int) int {
 	return i
 }
 
+// number decodes the index that args has encoded.
 func number(args []byte) int { return int(binary.BigEndian.Uint32(args)) }
 
 // mix is a step of splitmix64.
@@ -125,6 +141,7 @@ func (g *Program) seen(i int, sum uint64) uint64 {
 	return h
 }
 
+// part derives the value of a call's result or item number k from the value of the whole call.
 func part(sum uint64, k int) uint64 { return mix(sum, uint64(1000+k)) }
 
 // shaky reports for each call whether it may fail by itself, or because of what

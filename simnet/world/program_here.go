@@ -27,6 +27,8 @@ func (p *Peer) openJob(e *msg.JobOpened) {
 	})
 }
 
+// knowClass notes which class of a program the core's class ID stands for. A class's definition is
+// one byte: its index in the program.
 func (p *Peer) knowClass(e *msg.ClassKnown) {
 	key := classKey{e.Job, int(e.Def[0])}
 	p.classes[e.Class] = key
@@ -35,7 +37,8 @@ func (p *Peer) knowClass(e *msg.ClassKnown) {
 	}
 }
 
-// classID defines a class of a job for the processes of this peer.
+// classID returns this peer's ID for a class of a job's program. On first use it defines the class
+// at the core.
 func (p *Peer) classID(j *Job, class int) msg.ClassID {
 	key := classKey{j.ID, class}
 	if id, ok := p.classIDs[key]; ok {
@@ -51,6 +54,8 @@ func (p *Peer) classID(j *Job, class int) msg.ClassID {
 	return id
 }
 
+// discardJob drops the program, callers, stored objects and classes of a job that the core is done
+// with.
 func (p *Peer) discardJob(job raygo.JobID) {
 	delete(p.programs, job)
 	p.w.service.jobDone(p)

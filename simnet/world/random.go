@@ -14,14 +14,27 @@ import (
 // plan draws a world from a seed. It has its own sources of randomness, so what happens in a world
 // never changes its setup. Each Age adds a source, so that old seeds keep their worlds.
 type plan struct {
-	rng    *rand.Rand
-	more   *rand.Rand // for the features of Second
-	latest *rand.Rand // for those of Third
-	disk   *rand.Rand // for stores
-	cfg    Config
-	plain  bool // nothing asks for what only some peers have
-	lies   bool
+	// rng is the source that the methods n, one and time draw from.
+	rng *rand.Rand
+
+	// more, latest and disk are the sources for the features of the ages Second, Third and Newest.
+	// Those of Newest are limited stores and faults during transfers.
+	more   *rand.Rand
+	latest *rand.Rand
+	disk   *rand.Rand
+
+	cfg Config
+
+	// plain is true if no task asks for resources or labels that only some peers have.
+	plain bool
+
+	// lies is true if some peers may be dishonest.
+	lies bool
+
+	// faults is how many random faults are scheduled.
 	faults int
+
+	// owners has the indexes of the peers that own one of the random programs.
 	owners map[int]bool
 }
 
@@ -125,14 +138,18 @@ func Random(seed uint64, o Options) *World {
 
 const maxFaults = 6 * time.Second // no fault begins later
 
+// n draws a whole number from low to high, both included.
 func (d *plan) n(low, high int) int { return low + d.rng.IntN(high-low+1) }
 
+// one returns true with a chance of one in of.
 func (d *plan) one(of int) bool { return d.rng.IntN(of) == 0 }
 
+// time draws a duration that is at least low and less than high.
 func (d *plan) time(low, high time.Duration) time.Duration {
 	return low + time.Duration(d.rng.Int64N(int64(high-low)))
 }
 
+// net draws the network's latency, jitter, bandwidth and loss.
 func (d *plan) net() {
 	net := &d.cfg.Net
 	net.Latency = d.time(50*time.Microsecond, time.Millisecond)
@@ -148,6 +165,8 @@ func (d *plan) net() {
 	}
 }
 
+// machine draws peer i and adds it to the configuration. Peer 0 always has the custom resource and
+// two CPUs or more, and peer 1 has GPUs.
 func (d *plan) machine(i int) {
 	m := Machine{
 		Resources:  msg.Resources{CPU: raygo.Unit * raygo.Quantity(d.n(1, 6)), Memory: 1 << 30},
@@ -180,7 +199,7 @@ func (d *plan) machine(i int) {
 	d.cfg.Peers = append(d.cfg.Peers, m)
 }
 
-// classes of a program, by number.
+// These are the indexes of a random program's classes. The method classes gives each its options.
 const (
 	cPlain = iota
 	cHalf
@@ -274,7 +293,8 @@ func (d *plan) program(int) *Program {
 	return g
 }
 
-// argument draws an earlier call of the driver that others may take.
+// argument draws an earlier call of the driver whose value another call may take. It returns -1 if
+// it finds none in four tries.
 func (d *plan) argument(g *Program) int {
 	for range 4 {
 		if len(g.Tasks) == 0 {
@@ -288,6 +308,7 @@ func (d *plan) argument(g *Program) int {
 	return -1
 }
 
+// call draws a task that runs for less than longest, as yet without arguments or children.
 func (d *plan) call(g *Program, longest time.Duration) Task {
 	last := classCount - 1
 	if d.plain {
@@ -316,7 +337,7 @@ func (d *plan) call(g *Program, longest time.Duration) Task {
 	return t
 }
 
-// nest gives a task children.
+// nest adds children of t to the program, down to depth levels.
 func (d *plan) nest(g *Program, t *Task, longest time.Duration, depth int) {
 	for range d.n(1, 4) {
 		k := d.call(g, longest)

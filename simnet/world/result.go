@@ -61,7 +61,8 @@ func (r *run) sum() uint64 {
 	return h
 }
 
-// finish reports the task's values.
+// finish ends a run whose time is over. It reports a child's failure or a planned one, or else
+// writes and reports the task's values.
 func (r *run) finish() {
 	k := r.k
 	switch {
@@ -163,7 +164,8 @@ func (r *run) forget() {
 	r.drafts = nil
 }
 
-// report ends the run.
+// report ends the run and gives the core its result. The worker then releases the refs that the run
+// held, and goes on with its next task.
 func (r *run) report(status raygo.Status, outs []msg.Outcome) {
 	k := r.k
 	r.end()
@@ -210,6 +212,8 @@ func (r *run) produce() {
 	}
 }
 
+// credit tells the running generator how many items its consumer has taken, and lets it go on if it
+// was waiting.
 func (k *worker) credit(e *msg.Credit) {
 	if len(k.queue) == 0 || k.queue[0].x.Task != e.Task {
 		return

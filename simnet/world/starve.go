@@ -22,14 +22,17 @@ type chance struct {
 type waiting struct {
 	since         time.Duration
 	class, onPeer int
-	seen          time.Duration
+
+	// seen is the moment of the latest sweep that found the chance. A sweep drops the records that
+	// it did not renew.
+	seen time.Duration
 }
 
 // demandsChecked bounds the classes of one owner that a sweep looks at, since each task may have its own.
 const demandsChecked = 64
 
-// starving checks law 4: a waiting task that fits a live peer starts within 2 s. It skips classes
-// that may be waiting for another class on purpose.
+// starving checks law 4: a waiting task that fits a live peer starts within Config.StarveAfter. It
+// skips classes that may be waiting for another class on purpose, and the time just after a fault.
 func (l *laws) starving() {
 	w := l.w
 	if w.now-w.lastFault < 3*w.cfg.Detect && w.faulty {
@@ -87,6 +90,8 @@ func (l *laws) setAside(p *Peer, o *raygo.Options) bool {
 	return false
 }
 
+// waits1 notes that a chance exists now. It fails the world if the chance has lasted too long, with
+// no start of that class and none at that peer.
 func (l *laws) waits1(k chance) {
 	now := l.w.now
 	x := l.fits[k]
@@ -210,6 +215,7 @@ func (l *laws) once() {
 	}
 }
 
+// lies reports whether any peer of the world is dishonest.
 func (l *laws) lies() bool {
 	for _, p := range l.w.peers {
 		if p.m.Lie.any() {

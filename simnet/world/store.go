@@ -29,6 +29,7 @@ func inline(c content) msg.Value {
 	return msg.Value{Kind: msg.Inline, Bytes: b}
 }
 
+// parse decodes a value that inline has made. Any other bytes fail the world.
 func (w *World) parse(v *msg.Value) content {
 	if len(v.Bytes) < 8 || (len(v.Bytes)-8)%24 != 0 {
 		w.Fail("a value of %d bytes came through: %x", len(v.Bytes), v.Bytes)
@@ -47,10 +48,15 @@ type stored struct {
 	content content
 	disk    bool // it is on disk only, and read back for whoever needs it
 	cached  bool // a copy of another peer's object: dropped instead of spilled
-	pins    int
-	deleted bool          // it goes with the last pin
-	used    uint64        // Peer.turn at its last use
-	idle    time.Duration // since when nobody needs it; 0: it is needed
+
+	// pins counts the object's current users. A pinned object is neither evicted nor removed.
+	pins int
+
+	// deleted is set when the core deletes a pinned object. It is removed with its last pin.
+	deleted bool
+
+	used uint64        // Peer.turn at its last use
+	idle time.Duration // since when nobody needs it; 0: it is needed
 }
 
 // room reserves n bytes for a draft. A negative n frees them.
@@ -72,7 +78,7 @@ func (p *Peer) seal(id raygo.ObjectID, size uint64, c content, cached bool, pins
 	p.letGo(id, o)
 }
 
-// letGo is called when somebody is done with an object.
+// letGo marks an object as just used, removes it if it is deleted and has no pins, and makes room.
 func (p *Peer) letGo(id raygo.ObjectID, o *stored) {
 	p.turn++
 	o.used = p.turn
@@ -82,7 +88,7 @@ func (p *Peer) letGo(id raygo.ObjectID, o *stored) {
 	p.makeRoom()
 }
 
-// keep stores a value of a process's own.
+// keep stores a value that a process here has made, and returns the msg.Value that refers to it.
 func (p *Peer) keep(id raygo.ObjectID, size uint64, c content) msg.Value {
 	p.seal(id, size, c, false, 0)
 	p.name(id)
@@ -204,6 +210,7 @@ func (p *Peer) lag() time.Duration {
 	return p.w.between(0, 5*time.Millisecond)
 }
 
+// evicted tells the core that the object is not here.
 func (p *Peer) evicted(id raygo.ObjectID) {
 	p.dropped[id] = p.w.now
 	p.step(&msg.Evicted{Object: id})

@@ -13,11 +13,18 @@ import (
 // trace keeps the last steps for a transcript. It also hashes all steps, to test that runs are
 // deterministic.
 type trace struct {
+	// ring holds the latest entries. Entry number i is at i modulo its length.
 	ring []entry
-	n    int
-	sum  uint64
+
+	// n counts all entries so far.
+	n int
+
+	// sum is a hash of each step's moment and number of effects, and of each note's text.
+	sum uint64
 }
 
+// entry is one step of a core, with its event and effects. If note is set, it is a remark of the
+// world instead, such as a fault.
 type entry struct {
 	at   time.Duration
 	peer string
@@ -42,6 +49,8 @@ func (t *trace) note(at time.Duration, format string, args ...any) {
 	t.sum = t.sum*1099511628211 + h.Sum64()
 }
 
+// text prints the kept entries, oldest first. If there are words, it prints only entries that
+// contain one.
 func (t *trace) text(words []string) string {
 	var b strings.Builder
 	for i := max(0, t.n-len(t.ring)); i < t.n; i++ {

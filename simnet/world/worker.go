@@ -8,38 +8,70 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// worker is a simulated worker process. queue[0] is what it executes.
+// worker is a simulated worker process.
 type worker struct {
-	p       *Peer
-	id      msg.WorkerID
-	job     *Job
-	proc    raygo.ProcID
-	alive   bool
-	leaving bool // it ends when it is idle
-	over    bool // its job has ended, but the process is still there
-	waiting bool // it is blocked, and drops tasks sent to it until it is resumed
-	queue   []*run
-	seq     uint32       // of its calls and puts
-	actor   *incarnation // nil unless it has become one
+	p    *Peer
+	id   msg.WorkerID
+	job  *Job
+	proc raygo.ProcID
+
+	// alive is true from the end of the worker's start-up until it ends or is detached.
+	alive bool
+
+	// leaving is set once the core has asked it to stop. It ends when it is idle.
+	leaving bool
+
+	// over is set when a living worker is detached. After its job's end the process lingers in that
+	// state.
+	over bool
+
+	// waiting is true while its task is blocked on children. It drops the tasks that it is sent
+	// meanwhile.
+	waiting bool
+
+	// queue has the running task first, and then those that the core has sent ahead.
+	queue []*run
+
+	// seq is the sequence number of its latest call or put.
+	seq uint32
+
+	// actor is set once the worker has been given an actor's constructor.
+	actor *incarnation
 }
 
 // run is one execution of a task.
 type run struct {
-	k     *worker
-	x     *msg.Execute
-	i     int // which task of the program
+	k *worker
+	x *msg.Execute
+
+	// i is the index of task in the program's Tasks.
+	i int
+
 	task  *Task
 	began time.Duration
 	over  bool
 
+	// children are the calls that the run has made, and values their results. A value is 0 until it
+	// has come.
 	children []raygo.TaskID
 	values   []uint64
-	left     int  // children without a value
-	unlucky  bool // one of them failed
-	items    uint32
-	taken    uint32
-	stalled  bool // waits for its consumer
-	drafts   []draft
+
+	// left counts the children whose result has not come.
+	left int
+
+	// unlucky is set if a child has failed, which fails this task too.
+	unlucky bool
+
+	// items counts the items that a generator has produced, and taken those that its consumer has
+	// taken.
+	items uint32
+	taken uint32
+
+	// stalled is true while a generator waits for its consumer.
+	stalled bool
+
+	// drafts are the large results that it is writing, for which the store has reserved room.
+	drafts []draft
 }
 
 // end marks an execution as over, whatever its outcome.
@@ -49,6 +81,8 @@ func (r *run) end() {
 	r.forget()
 }
 
+// startWorker starts a worker once its job's program is here, and tells the core after the start-up
+// time.
 func (p *Peer) startWorker(e *msg.StartWorker) {
 	k := &worker{p: p, id: e.Worker, job: p.w.byJob[e.Job]}
 	p.workers[e.Worker] = k
@@ -80,6 +114,8 @@ func (p *Peer) startWorker(e *msg.StartWorker) {
 	begin()
 }
 
+// stopWorker ends a worker at once if it is idle or is to be killed, and otherwise after its tasks.
+// A worker whose job is over is detached at once, and ends a little later.
 func (p *Peer) stopWorker(e *msg.StopWorker) {
 	k := p.workers[e.Worker]
 	if k == nil {
@@ -115,6 +151,7 @@ func (k *worker) end(reason string) {
 	k.p.at(k.p.w.between(0, 2*time.Millisecond), func() { k.p.step(&msg.WorkerGone{Worker: k.id, Reason: reason}) })
 }
 
+// execute queues a task that the core has sent, and begins it if the worker is idle.
 func (k *worker) execute(e *msg.Execute) {
 	if k.waiting || k.p.w.service.execute(k, e) {
 		return
@@ -127,7 +164,8 @@ func (k *worker) execute(e *msg.Execute) {
 	}
 }
 
-// begin starts the first task of the queue.
+// begin starts the first task of the queue. ahead says that the task had to wait there, so the core
+// must be told that it has started.
 func (k *worker) begin(ahead bool) {
 	r := k.queue[0]
 	r.began = k.p.w.now
@@ -152,6 +190,7 @@ func (k *worker) begin(ahead bool) {
 	}
 }
 
+// length returns the task's run time on this machine.
 func (r *run) length() time.Duration {
 	if s := r.k.p.m.Slow; s > 0 {
 		return time.Duration(float64(r.task.Run) * s)
@@ -187,13 +226,15 @@ func (r *run) call() {
 	k.p.step(&msg.Blocked{Worker: k.id, Task: r.x.Task, Award: r.x.Award})
 }
 
+// dropAhead forgets the tasks that were sent ahead, as a worker does when its task blocks.
 func (k *worker) dropAhead() {
 	if len(k.queue) > 1 {
 		k.queue = k.queue[:1]
 	}
 }
 
-// notify is told of a child's value.
+// notify takes the value of a child of the running task. After the last one it tells the core that
+// the task can go on.
 func (k *worker) notify(n *msg.Notify) {
 	if len(k.queue) == 0 || !n.Wanted {
 		return
@@ -218,6 +259,7 @@ func (k *worker) notify(n *msg.Notify) {
 	})
 }
 
+// resume lets a task that waited for its children run the second half of its time.
 func (k *worker) resume(e *msg.Resume) {
 	if len(k.queue) == 0 || !k.waiting || k.queue[0].x.Task != e.Task || k.queue[0].x.Award != e.Award {
 		return

@@ -24,7 +24,10 @@ type Config struct {
 	Sparse     bool          // only peers with drivers have links
 	Gossip     bool          // peers spread their loads
 	KeepTrace  int           // steps that a transcript shows; 0: 400
-	Neighbours int           // of each peer; its other links rest until something is sent; 0: all
+
+	// Neighbours is how many peers each peer is connected to from the start. Its other links rest
+	// until something is sent. With 0, no link rests.
+	Neighbours int
 
 	// Record, if set, makes a recorder for each incarnation of a peer.
 	Record func(peer string, made sched.Config) *transcript.Recorder
@@ -54,34 +57,60 @@ type World struct {
 	History []*Op   // what the clients of Failover saw
 	Calls   []*Call // what the callers of Actors saw
 
-	cfg   Config
-	rng   *rand.Rand
+	cfg Config
+
+	// rng decides all that is random during the run.
+	rng *rand.Rand
+
+	// now is the virtual time since the world began, and queue holds what is scheduled from then
+	// on.
 	now   time.Duration
 	queue queue
 
 	peers    []*Peer
 	byName   map[string]*Peer
 	sessions map[pair]*session
-	cuts     map[pair]int // links that carry nothing, counted
-	group    []int        // sides of a partition
-	loss     float64
+
+	// cuts counts the Cuts that are in effect on each link.
+	cuts map[pair]int
+
+	// group has each peer's side of a partition, by index. Only peers with equal numbers reach each
+	// other.
+	group []int
+
+	// loss is the share of messages that are lost at present.
+	loss float64
 
 	jobs  []*Job
 	byJob map[raygo.JobID]*Job
 
 	service *service // nil unless the world has actors
 
-	strikes []strike // that are still to come
+	// strikes are the planned faults that still wait for a transfer to hit.
+	strikes []strike
 
-	faulty    bool // something has failed on purpose
-	hides     bool // a peer denies having bytes that it has: they may be lost for good
+	// faulty is set by the first fault, and stays set.
+	faulty bool
+
+	// hides is true if some peer may deny having an object, so that values can be lost without a
+	// fault.
+	hides bool
+
+	// lastFault is the latest moment at which a fault began or ended. Checks that need a calm
+	// cluster wait for some time after it.
 	lastFault time.Duration
-	laws      laws
-	trace     trace
-	err       error
-	serial    uint32
+
+	laws  laws
+	trace trace
+
+	// err is the first failure. It stops the run.
+	err error
+
+	// serial counts the partitions, to give each a number of its own in group.
+	serial uint32
 }
 
+// epoch is the wall-clock time at which every world begins.
 var epoch = time.Unix(1_700_000_000, 0)
 
 // New makes a world. Its peers have not met yet: Run begins with that.
@@ -208,6 +237,7 @@ func (w *World) lastSubmit() time.Duration {
 	return last
 }
 
+// over reports whether all jobs are over.
 func (w *World) over() bool {
 	for _, j := range w.jobs {
 		if !j.over {
@@ -217,6 +247,7 @@ func (w *World) over() bool {
 	return true
 }
 
+// left describes the unfinished jobs, for an error message.
 func (w *World) left() string {
 	text := ""
 	for _, j := range w.jobs {
@@ -227,6 +258,7 @@ func (w *World) left() string {
 	return text
 }
 
+// chance returns true with probability p.
 func (w *World) chance(p float64) bool { return p > 0 && w.rng.Float64() < p }
 
 // between draws a duration.
