@@ -31,6 +31,10 @@ func (w *worker) sendStack() error {
 func usersGoroutines(dump string) string {
 	sdk := reflect.TypeFor[worker]().PkgPath()
 	system := []string{sdk + ".", sdk + "/ipc.", "os/signal.", "runtime."}
+	isUsers := func(function string) bool {
+		isPrefix := func(prefix string) bool { return strings.HasPrefix(function, prefix) }
+		return function != "" && !slices.ContainsFunc(system, isPrefix)
+	}
 	var kept []string
 	for goroutine := range strings.SplitSeq(strings.TrimSpace(dump), "\n\n") {
 		above, _, isTask := strings.Cut(goroutine, "\n"+sdk+".(*running).call(")
@@ -38,21 +42,23 @@ func usersGoroutines(dump string) string {
 		case isTask:
 			kept = slices.Insert(kept, 0, above)
 		case !strings.Contains(goroutine, "\ncreated by "): // main, which waits for a signal
-		case !slices.ContainsFunc(system, func(prefix string) bool { return startedIn(goroutine, prefix) }):
+		case isUsers(outermostFunction(goroutine)):
 			kept = append(kept, goroutine)
 		}
 	}
 	return strings.Join(kept, "\n\n") + "\n"
 }
 
-// startedIn reports whether the outermost function of a goroutine's stack begins with prefix. It looks
-// through WaitGroup.Go and time.AfterFunc.
-func startedIn(goroutine, prefix string) bool {
-	for _, line := range slices.Backward(strings.Split(goroutine, "\n")) {
+// outermostFunction returns the line of the function in which a goroutine began. It looks through WaitGroup.Go and
+// time.AfterFunc, so it returns "" for a goroutine of theirs that has not run yet: nobody can tell whose that is.
+func outermostFunction(goroutine string) string {
+	_, frames, _ := strings.Cut(goroutine, "\n") // the first line has the goroutine's number and state
+	for _, line := range slices.Backward(strings.Split(frames, "\n")) {
 		function := strings.TrimPrefix(line, "created by ")
-		if pkg, _, _ := strings.Cut(function, "."); !strings.HasPrefix(line, "\t") && pkg != "sync" && pkg != "time" {
-			return strings.HasPrefix(function, prefix)
+		pkg, _, _ := strings.Cut(function, ".")
+		if !strings.HasPrefix(line, "\t") && pkg != "sync" && pkg != "time" {
+			return function
 		}
 	}
-	return false
+	return ""
 }
