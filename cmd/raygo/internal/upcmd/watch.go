@@ -109,8 +109,18 @@ func givenFlags(cmd *cobra.Command) (args []string) {
 	return args
 }
 
-// settled reports whether no machine is on its first try, except in a queue that takes long.
+// settled reports whether the first machines were asked for, and none is on its first try, except in a queue that
+// takes long. A scaler that takes over from another may have to remove that one's machines before it can ask.
 func settled(s *up.State, waited time.Duration) bool {
+	staying := 0
+	for _, m := range s.Machines {
+		if m.Kept && !isLeaving(m) {
+			staying++
+		}
+	}
+	if staying < s.Min && !hasFailures(s) && waited <= queueWait {
+		return false
+	}
 	return !slices.ContainsFunc(s.Machines, func(m *scaler.Machine) bool {
 		queued := m.State == provider.Queued && waited > queueWait
 		failed := m.Removing && s.Pools[m.Pool].Failures > 0
@@ -118,17 +128,23 @@ func settled(s *up.State, waited time.Duration) bool {
 	})
 }
 
+func isLeaving(m *scaler.Machine) bool { return m.Removing || m.Left }
+
+func hasFailures(s *up.State) bool {
+	return slices.ContainsFunc(s.Pools, func(p scaler.Pool) bool { return p.Failures > 0 })
+}
+
 // reportStart says how the start went. A new cluster of which no machine could start or queue is ended.
 func reportStart(cmd *cobra.Command, dir up.Dir, s *up.State, isNew bool) error {
 	joined, queued := 0, 0
 	for _, m := range s.Machines {
-		if m.Peer != "" {
+		if m.Peer != "" && !isLeaving(m) {
 			joined++
 		} else if m.State == provider.Queued && !m.Removing {
 			queued++
 		}
 	}
-	failed := joined < s.Min && slices.ContainsFunc(s.Pools, func(p scaler.Pool) bool { return p.Failures > 0 })
+	failed := joined < s.Min && hasFailures(s)
 	switch {
 	case failed && joined+queued == 0 && isNew:
 		return errors.Join(errors.New("no machine has started, so there is no cluster"),
@@ -204,7 +220,7 @@ func showUp(cmd *cobra.Command, s *cli.Flags, dir up.Dir) error {
 
 func machineState(m *scaler.Machine) string {
 	switch {
-	case m.Removing || m.Left:
+	case isLeaving(m):
 		return "LEAVING"
 	case m.Present:
 		return "JOINED"

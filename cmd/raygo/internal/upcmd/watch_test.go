@@ -25,3 +25,13 @@ func TestOneRefusedMachineDoesNotEndThoseThatAreQueued(t *testing.T) {
 		t.Errorf("with one job queued: %v", err)
 	}
 }
+
+func TestTheStartIsNotJudgedBeforeAMachineWasAskedFor(t *testing.T) {
+	old := &scaler.Machine{Kept: true, Peer: "of the last scaler", Removing: true}
+	for _, machines := range [][]*scaler.Machine{nil, {old}} {
+		s := &up.State{Cluster: scaler.Cluster{Min: 1, Pools: []scaler.Pool{{}}, Machines: machines}}
+		if settled(s, 0) || !settled(s, 2*queueWait) {
+			t.Errorf("with %d machines it does not wait, or waits for ever", len(machines))
+		}
+	}
+}
