@@ -37,9 +37,10 @@ func (t *Tree) Limit(pid int, bytes int64) (*Limit, error) {
 		err = write(l.dir, "memory.max", fmt.Sprint(bytes))
 	}
 	for _, f := range [][2]string{{"memory.oom.group", "1"}, {"memory.swap.max", "0"}} {
-		if err == nil {
-			err = write(l.dir, f[0], f[1])
+		if err != nil {
+			break
 		}
+		err = write(l.dir, f[0], f[1])
 		if errors.Is(err, os.ErrPermission) { // an older kernel, or one without swap
 			err = nil
 		}
