@@ -199,7 +199,7 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // is reports whether token is the port's token. The time that it takes does not show how much of it
 // is right.
 func (p *Port) is(token string) bool {
-	return subtle.ConstantTimeCompare([]byte(token), []byte(p.Token)) == 1
+	return token != "" && subtle.ConstantTimeCompare([]byte(token), []byte(p.Token)) == 1
 }
 
 // passPath begins the path of a pass.
