@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -190,7 +191,7 @@ func (d *plan) outages(s *service) (all []outage) {
 		}
 		all = append(all, f)
 	}
-	slices.SortStableFunc(all, func(a, b outage) int { return int(a.until() - b.until()) })
+	slices.SortStableFunc(all, func(a, b outage) int { return cmp.Compare(a.until(), b.until()) })
 	return all
 }
 

@@ -2,6 +2,7 @@ package world
 
 import (
 	"container/heap"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -173,7 +174,7 @@ func (l *Load) Measure() (*Measured, error) {
 	err := w.Run(warmUp+10*m.Best+time.Hour, w.over)
 	m.Took = time.Since(begin)
 	if err == nil && !w.over() {
-		err = w.err
+		err = fmt.Errorf("the load was not done after %s of virtual time", w.now)
 	}
 	m.Makespan, m.Steps, m.Messages, m.Bytes = last-warmUp, w.Stats.Steps, w.Stats.Messages, w.Stats.Bytes
 	return m, err
