@@ -9,6 +9,7 @@ import (
 
 	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/fleet"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -25,26 +26,32 @@ func broadcast(n int, o *Options) []workload {
 	}
 	name := fmt.Sprintf("broadcast_%s_%d_peers", mib(size), n)
 	copies := 0.0
+	measure := func(ctx context.Context, st *stage) (gbs float64, err error) {
+		w, err := st.world(ctx, n)
+		if err != nil {
+			return 0, err
+		}
+		gbs, copies, err = w.broadcast(ctx, size)
+		return gbs, err
+	}
 	return []workload{
 		{
 			name: name, what: "a value of the driver's, read and summed by a task on each peer at once; " +
 				"bytes of all copies", unit: "GB/s", higher: true, most: 3,
 			beside: "copy of one over a bare libp2p stream",
-			run: func(ctx context.Context, st *stage) (gbs float64, err error) {
-				w, err := st.world(ctx, n)
-				if err != nil {
-					return 0, err
-				}
-				gbs, copies, err = w.broadcast(ctx, size)
-				return gbs, err
-			},
-			floor: func(ctx context.Context, st *stage) (float64, error) { return st.bareCopy(ctx, size) },
+			run:    measure,
+			floor:  func(ctx context.Context, st *stage) (float64, error) { return st.bareCopy(ctx, size) },
 		},
 		{
 			name: name + "_source", what: "what the driver's peer sent in the last of those, in copies",
 			unit: "copies", most: 1,
 			target: target{value: 2.5},
-			run:    func(context.Context, *stage) (float64, error) { return copies, nil },
+			run: func(ctx context.Context, st *stage) (_ float64, err error) {
+				if copies == 0 { // this row was asked for alone
+					_, err = measure(ctx, st)
+				}
+				return copies, err
+			},
 		},
 	}
 }
@@ -152,12 +159,17 @@ func joinWorkload() workload {
 			made++
 			resource := fmt.Sprint("newcomer", made)
 			ref := smallFunc.Options(raygo.Resource(resource, 1)).Remote(w.ctx, 3)
-			return millis(func() error {
-				p, err := w.fleet.Add(ctx, resource)
+			var p *fleet.Peer
+			defer func() {
+				if p != nil {
+					w.fleet.Remove(p) // after the clock has stopped
+				}
+			}()
+			return millis(func() (err error) {
+				p, err = w.fleet.Add(ctx, resource)
 				if err != nil {
 					return err
 				}
-				defer w.fleet.Remove(p)
 				if v, err := raygo.Get(w.ctx, ref); err != nil || v != 3 {
 					return wrong(err)
 				}

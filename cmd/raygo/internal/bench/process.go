@@ -30,7 +30,7 @@ func startProcess(role string, args ...string) (*process, string, error) {
 		return nil, "", fmt.Errorf("find this program: %w", err)
 	}
 	p := &process{cmd: exec.Command(path)}
-	p.cmd.Env = append(os.Environ(), RoleVariable+"="+strings.Join(append([]string{role}, args...), " "))
+	p.cmd.Env = append(os.Environ(), RoleVariable+"="+strings.Join(append([]string{role}, args...), "\n"))
 	p.cmd.Stderr = os.Stderr
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // the terminal's signals are for us
 	if p.in, err = p.cmd.StdinPipe(); err != nil {

@@ -19,14 +19,14 @@ import (
 )
 
 // RoleVariable names the environment variable that makes this binary one of the
-// processes of a measurement: a role and its arguments, separated by spaces.
+// processes of a measurement: a role and its arguments, a line each.
 const RoleVariable = "RAYGO_BENCH_ROLE"
 
 // ServeRole runs the role in RoleVariable and exits. If the variable is not set, it returns at
 // once.
 func ServeRole() {
-	words := strings.Fields(os.Getenv(RoleVariable))
-	if len(words) == 0 {
+	words := strings.Split(os.Getenv(RoleVariable), "\n")
+	if words[0] == "" {
 		return
 	}
 	_ = os.Unsetenv(RoleVariable)

@@ -53,13 +53,15 @@ func processWorkloads() []workload {
 
 // execFloor times the start of this binary.
 func execFloor(context.Context, *stage) (float64, error) {
-	return millis(func() error {
-		p, _, err := startProcess("first")
-		if err == nil {
-			p.stop()
-		}
+	var p *process
+	ms, err := millis(func() (err error) {
+		p, _, err = startProcess("first")
 		return err
 	})
+	if err == nil {
+		p.stop()
+	}
+	return ms, err
 }
 
 // millis is how many milliseconds something took.
