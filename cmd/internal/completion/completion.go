@@ -10,8 +10,8 @@ import (
 
 var shells = []string{"bash", "fish", "powershell", "zsh"}
 
-// Command prints the script that completes root's commands and flags in a
-// shell.
+// Command returns the command that prints a shell's completion script for root. It replaces cobra's
+// default one.
 func Command(root *cobra.Command) *cobra.Command {
 	root.CompletionOptions.DisableDefaultCmd = true
 	name := root.Name()
