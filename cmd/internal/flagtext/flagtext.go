@@ -14,7 +14,8 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
-// thousands is the one use of commas in a size that is not taken for a decimal comma.
+// thousands matches a size whose commas separate thousands, such as 1,024MiB. Any other comma is
+// probably a decimal comma, which Size refuses.
 var thousands = regexp.MustCompile(`^[1-9]\d{0,2}(,\d{3})+([^,\d][^,]*)?$`)
 
 // Size reads a number of bytes above 0: 512MiB, 2GB, 1073741824.
@@ -33,7 +34,8 @@ func Size(s string) (int64, error) {
 	return int64(n), nil
 }
 
-// Resources reads custom resources, such as disk=2,licence=1.
+// Resources parses custom resources, such as disk=2,licence=1 or a JSON object, and stores them in
+// into.
 func Resources(s string, into map[string]float64) error {
 	return EachPair(s, func(key, value string) error {
 		n, err := strconv.ParseFloat(value, 64)
