@@ -14,6 +14,7 @@ import (
 )
 
 var (
+	// fenced, indented and inline match Markdown's fenced blocks, indented blocks and code spans.
 	fenced   = regexp.MustCompile("(?s)```.*?```")
 	indented = regexp.MustCompile(`\n\n((?:    .*\n)+)`)
 	inline   = regexp.MustCompile("`([^`]+)`")
@@ -21,8 +22,9 @@ var (
 	output = regexp.MustCompile(`^raygo (job log|directory) \d|^\(raygo `)
 )
 
-// CheckExamples fails if the manual or the help shows a line that the command would refuse. newRoot
-// returns a new command each time. The test runs in cmd/NAME.
+// CheckExamples fails the test if the manual or the help shows a command line that the command
+// would refuse. newRoot must return a new command at each call. The test must run in cmd/NAME,
+// since the manual is found from there.
 func CheckExamples(t *testing.T, newRoot func() *cobra.Command) {
 	t.Helper()
 	name, checked := newRoot().Name(), 0
@@ -60,8 +62,8 @@ func CheckExamples(t *testing.T, newRoot func() *cobra.Command) {
 	}
 }
 
-// calls returns the arguments of each call of a program in lines for the shell. The program may follow
-// srun, or a "--". Lines of other languages have no calls.
+// calls parses each line of text as shell code, and returns the arguments of each call of program.
+// The program may follow srun, or a "--". Lines that are not valid shell code are skipped.
 func calls(text, program string) (all [][]string) {
 	for line := range strings.Lines(text) {
 		file, err := syntax.NewParser().Parse(strings.NewReader(line), "")
@@ -104,7 +106,8 @@ func find(root *cobra.Command, args []string) (*cobra.Command, []string, error) 
 	return cmd, rest, nil
 }
 
-// acceptLine does all that the command does before it runs.
+// acceptLine checks a whole command line: it finds the command, parses the flags and validates the
+// arguments. It does not run the command.
 func acceptLine(root *cobra.Command, args []string) error {
 	cmd, rest, err := find(root, args)
 	if err != nil {

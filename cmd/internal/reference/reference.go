@@ -1,5 +1,5 @@
-// Package reference holds the manual to a command: its page in docs/reference, and the lines that call
-// it. Only tests import it.
+// Package reference checks that the manual agrees with a command: both its page in docs/reference,
+// and the examples that call it. Only tests import it.
 package reference
 
 import (
@@ -17,7 +17,8 @@ import (
 
 var update = flag.Bool("update-reference", false, "write the command's page in docs/reference")
 
-// Check fails unless the page is what the command's help gives. The test runs in cmd/NAME.
+// Check fails the test unless the command's page in docs/reference equals the one that is generated
+// from its help. With -update-reference it writes the page first. The test must run in cmd/NAME.
 func Check(t *testing.T, root *cobra.Command) {
 	t.Helper()
 	how := fmt.Sprintf("go test ./cmd/%s -run TestReference -update-reference", root.Name())
@@ -35,6 +36,7 @@ func Check(t *testing.T, root *cobra.Command) {
 	}
 }
 
+// write appends the Markdown section for cmd, and those for its subcommands.
 func write(page *strings.Builder, cmd *cobra.Command) {
 	level := "#"
 	if cmd.HasParent() {
