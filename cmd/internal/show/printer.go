@@ -20,12 +20,15 @@ var Formats = []string{Table, JSON, YAML}
 
 // Printer writes answers in the format that was asked for.
 type Printer struct {
-	Out    io.Writer
-	Notes  io.Writer // for remarks that are not part of the answer
+	// Out gets the answer.
+	Out io.Writer
+	// Notes gets remarks that are not part of the answer.
+	Notes io.Writer
+	// Format is one of Formats.
 	Format string
 }
 
-// Value prints v as JSON or YAML, or calls table with the output.
+// Value prints v if the format is JSON or YAML. Otherwise it prints what table writes.
 func (p Printer) Value(v any, table func(w io.Writer)) error {
 	var b []byte
 	var err error

@@ -13,13 +13,17 @@ import (
 
 // Column is one column of a list of R.
 type Column[R any] struct {
-	Head   string
-	Detail bool // shown with --detail only
-	Short  bool // a peer's ID, shortened unless all is shown
-	Cell   func(R) string
+	Head string
+	// Detail says that a table has the column only with --detail.
+	Detail bool
+	// Short says that the cells are peers' IDs, which a table shortens unless --detail is given.
+	Short bool
+	// Cell returns the column's text for a row.
+	Cell func(R) string
 }
 
-// List prints rows as a table with a footer.
+// List prints rows in p's format. A table gets a footer, in which what is the plural noun for the
+// rows.
 func List[R any](p Printer, what string, rows ipc.Rows[R], columns []Column[R], detail bool) error {
 	return p.Value(rows, func(w io.Writer) {
 		Rows(w, rows.Rows, columns, detail)
@@ -120,9 +124,10 @@ func Answered(peers ipc.Asked) string {
 	return s
 }
 
+// widestCell is the most characters that a cell of a table shows.
 const widestCell = 120
 
-// oneLine keeps a cell to a line of the table.
+// oneLine collapses the white space in a cell, and truncates it to widestCell.
 func oneLine(s string) string {
 	s = strings.Join(strings.Fields(s), " ")
 	if r := []rune(s); len(r) > widestCell {

@@ -12,7 +12,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// Bytes is a size as people read it.
+// Bytes formats a size in binary units, such as 1.5 MiB.
 func Bytes(n int64) string {
 	if n < 0 {
 		return "-" + Bytes(-n)
@@ -20,7 +20,7 @@ func Bytes(n int64) string {
 	return humanize.IBytes(uint64(n))
 }
 
-// Count is a number with thousands marked.
+// Count formats a number with commas between the thousands.
 func Count[N int | int64](n N) string { return humanize.Comma(int64(n)) }
 
 // Many formats a count with a noun, given in the plural: 1 task, 2,000 tasks.
@@ -74,7 +74,7 @@ func Quantities(m map[string]float64) string {
 	return strings.Join(parts, " ")
 }
 
-// Quantity is an amount of the named resource; memory is bytes.
+// Quantity formats an amount of the named resource. An amount of memory is a size in bytes.
 func Quantity(name string, v float64) string {
 	if name == "memory" {
 		return strings.ReplaceAll(Bytes(int64(v)), " ", "")
@@ -91,7 +91,7 @@ func Labels(m map[string]string) string {
 	return strings.Join(parts, " ")
 }
 
-// ID shortens a peer's ID that is shown among others.
+// ID shortens a peer's ID to its first and last characters. It returns any other text unchanged.
 func ID(s string) string {
 	if len(s) > 16 && strings.HasPrefix(s, "12D3") {
 		return s[:6] + "…" + s[len(s)-8:]
@@ -99,7 +99,7 @@ func ID(s string) string {
 	return s
 }
 
-// Int is n, "" for 0.
+// Int formats n, but returns "" for 0.
 func Int(n int) string {
 	if n == 0 {
 		return ""
