@@ -14,9 +14,10 @@ import (
 // Every command accepts the shared flags, and scripts pass one set to all. So a flag that a command has no
 // use for is a warning and no error.
 
+// placeFlags are the shared flags that say which peer to reach, and with which credentials.
 var placeFlags = []string{"address", "cluster-key", "join", "join-file"}
 
-// unusedBy are the shared flags that commands never read.
+// unusedBy lists, by the name of a command, the shared flags that the command never reads.
 var unusedBy = map[string][]string{
 	"bench":          placeFlags,
 	"cluster create": {"address", "join", "join-file"},

@@ -10,9 +10,11 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// serveTasks runs this process as a worker if a peer started it as one, and then never returns.
-// This binary has the functions of demo, bench and exec. It also carries a submitted command to peers without
-// Python, and then submits itself here.
+// serveTasks runs this process as a worker if a peer started it as one, and then never returns. The
+// tasks that it serves are those of raygo demo, bench and exec.
+//
+// raygo submit also uses this binary as the program of a job that runs a shell command without
+// Python. It starts the binary with ipc.SubmitVariable set, and raygo.Init then submits the job.
 func serveTasks() {
 	if os.Getenv(raygo.WorkerEnv) == "" && os.Getenv(ipc.SubmitVariable) == "" {
 		return
