@@ -15,11 +15,11 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Variable names the address of the peer in the environment.
+// Variable is the environment variable that gives the peer's address when no flag does.
 const Variable = "RAYGO_ADDRESS"
 
-// Addresses that stand for the default socket. If no peer answers there, Auto goes on to the cluster
-// that this machine has joined, as no address does, and Local does not.
+// Auto and Local both stand for the default socket. They differ when no peer answers there: with
+// Auto, as with no address, commands then try the cluster that this machine has joined.
 const (
 	Auto  = "auto"
 	Local = "local"
@@ -31,8 +31,9 @@ var ErrNoPeer = errors.New("no peer answers")
 // ErrAddress is wrapped by errors about an address that cannot be used.
 var ErrAddress = errors.New("bad address")
 
-// Socket returns the socket path of address, else of $RAYGO_ADDRESS, else the default socket.
-// explicit is false for the default.
+// Socket returns the path of the Unix socket that address names. An empty address stands for
+// $RAYGO_ADDRESS, and if that is empty too, for the default socket. explicit is false for the
+// default socket. The address of a remote peer is an error.
 func Socket(address string) (path string, explicit bool, err error) {
 	if address == "" {
 		address = os.Getenv(Variable)
@@ -55,8 +56,8 @@ func Socket(address string) (path string, explicit bool, err error) {
 		"or host:port", ErrAddress, address)
 }
 
-// Elsewhere returns the multiaddr that address is or stands for, else "". An empty address stands for
-// $RAYGO_ADDRESS.
+// Elsewhere returns the multiaddr of a remote peer if address is a multiaddr, host:port or a DNS
+// name with a dot, and "" otherwise. An empty address stands for $RAYGO_ADDRESS.
 func Elsewhere(address string) string {
 	if address == "" {
 		address = os.Getenv(Variable)
@@ -80,7 +81,8 @@ func isMultiaddr(s string) bool {
 // handshakeLimit bounds how long a peer may take to say who it is.
 const handshakeLimit = 10 * time.Second
 
-// Dial connects to the peer at an address as Socket reads it.
+// Dial connects to a peer on this machine, at the socket that [Socket] returns for address. The
+// error wraps ErrNoPeer if no peer answers there.
 func Dial(ctx context.Context, address string) (*Client, error) {
 	path, _, err := Socket(address)
 	if err != nil {

@@ -13,14 +13,20 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Client is a connection to a peer on which one question is asked at a time.
+// Client is a connection to a peer. It sends one query at a time, and is not safe for concurrent
+// use.
 type Client struct {
-	conn    *ipc.Conn
-	Peer    string // the peer's ID
-	Socket  string // the path it was reached at
-	Reads   bool   // the peer has the read-only role
+	conn *ipc.Conn
+	// Peer is the ID of the peer.
+	Peer string
+	// Socket is the path of the Unix socket at which the peer was reached.
+	Socket string
+	// Reads says that the peer's role in its cluster only lets it read.
+	Reads bool
+	// request is the number of the latest query. Answers carry the number of their query.
 	request uint32
-	after   func() error
+	// after is the function that was given to After, or nil.
+	after func() error
 }
 
 // Close closes the connection, then calls the function given to After.
@@ -32,10 +38,12 @@ func (c *Client) Close() error {
 	return err
 }
 
-// After sets a function for Close to call.
+// After sets a function that Close calls once the connection is closed. It serves to stop a peer
+// that was started only for this client.
 func (c *Client) After(end func() error) { c.after = end }
 
-// Each asks q and gives the body of each answer to fn, in order.
+// Each sends q and calls fn with the body of each answer, in order. If the peer refuses the query,
+// the error is a *raygo.Failure. If ctx ends meanwhile, the client cannot be used again.
 func (c *Client) Each(ctx context.Context, q ipc.Query, fn func(body []byte) error) error {
 	stop := context.AfterFunc(ctx, func() { _ = c.conn.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
@@ -81,13 +89,14 @@ func (c *Client) Each(ctx context.Context, q ipc.Query, fn func(body []byte) err
 	}
 }
 
-// One asks q and reads the answer into a T.
+// One sends a query that has a single answer, and decodes that into a T.
 func One[T any](ctx context.Context, c *Client, q ipc.Query) (v T, err error) {
 	err = c.Each(ctx, q, func(body []byte) error { return ipc.Unmarshal(body, &v) })
 	return v, err
 }
 
-// List asks q and joins the rows of all its answers.
+// List sends a query for a list, and joins the rows of all its answers. The other fields of the
+// result are those of the last answer.
 func List[R any](ctx context.Context, c *Client, q ipc.Query) (all ipc.Rows[R], err error) {
 	all.Rows = []R{}
 	err = c.Each(ctx, q, func(body []byte) error {
@@ -103,7 +112,8 @@ func List[R any](ctx context.Context, c *Client, q ipc.Query) (all ipc.Rows[R], 
 	return all, err
 }
 
-// handshakeError tells a peer that refuses from one that is not there.
+// handshakeError describes a failed handshake. The result wraps ErrNoPeer, unless the peer is there
+// and has refused the connection.
 func handshakeError(path string, err error) error {
 	var refused *raygo.Failure
 	if errors.As(err, &refused) {

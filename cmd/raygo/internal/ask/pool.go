@@ -12,26 +12,32 @@ import (
 
 // Bounds of a Pool.
 const (
-	maxAsking = 80 // questions under way
-	maxIdle   = 4  // connections kept that nobody uses
+	// maxAsking is the most queries that are in flight at once. Further ones wait.
+	maxAsking = 80
+	// maxIdle is the most unused connections that are kept open for later queries.
+	maxIdle = 4
 )
 
 // Pool sends concurrent queries to a peer. Each has its own connection, so closing that cancels the
 // query. The pool reconnects after the peer restarts.
 type Pool struct {
 	address string
-	slots   chan struct{} // has one for each question under way
+	// slots is a semaphore that holds one element for each query in flight.
+	slots chan struct{}
 
-	mu   sync.Mutex // guards idle
+	// mu guards idle, the open connections that no query uses.
+	mu   sync.Mutex
 	idle []*Client
 }
 
-// NewPool makes a pool of connections to the peer at an address, as Dial reads it.
+// NewPool returns a pool for the peer at address, which has the same form as for Dial. It connects
+// only when a query needs a connection.
 func NewPool(address string) *Pool {
 	return &Pool{address: address, slots: make(chan struct{}, maxAsking)}
 }
 
-// Ask asks q and gives the body of each answer to fn, in order.
+// Ask sends q and calls fn with the body of each answer, in order. If an idle connection proves
+// dead before any answer has come, Ask sends q once more on a new connection.
 func (p *Pool) Ask(ctx context.Context, q *ipc.Query, fn func(body []byte) error) error {
 	select {
 	case p.slots <- struct{}{}:
@@ -56,7 +62,8 @@ func (p *Pool) Ask(ctx context.Context, q *ipc.Query, fn func(body []byte) error
 	return p.ask(ctx, c, q, tell)
 }
 
-// ask asks on a connection, and keeps that if it is still good for the next question.
+// ask sends q on c. Afterwards it keeps c as an idle connection if that is still usable and there
+// is room, and closes it otherwise.
 func (p *Pool) ask(ctx context.Context, c *Client, q *ipc.Query, fn func([]byte) error) error {
 	err := c.Each(ctx, *q, fn)
 	var refused *raygo.Failure
@@ -73,6 +80,7 @@ func (p *Pool) ask(ctx context.Context, c *Client, q *ipc.Query, fn func([]byte)
 	return err
 }
 
+// take removes an idle connection from the pool and returns it, or nil if there is none.
 func (p *Pool) take() (c *Client) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -82,13 +90,14 @@ func (p *Pool) take() (c *Client) {
 	return c
 }
 
+// drop closes all idle connections.
 func (p *Pool) drop() {
 	for c := p.take(); c != nil; c = p.take() {
 		_ = c.Close()
 	}
 }
 
-// Close ends the connections. No question may be under way.
+// Close closes the connections. No query may be in flight.
 func (p *Pool) Close() error {
 	p.drop()
 	return nil
