@@ -1,2 +1,2 @@
-// Package benchcmd is raygo bench: its flags. Package bench has the workloads.
+// Package benchcmd defines the command raygo bench and its flags. Package bench has the workloads.
 package benchcmd
