@@ -25,6 +25,7 @@ func Usage(cause error) error { return usageError{cause} }
 // Usagef is Usage with the arguments of fmt.Errorf.
 func Usagef(format string, args ...any) error { return Usage(fmt.Errorf(format, args...)) }
 
+// usageError has the message of its cause, and matches both that cause and ErrUsage in errors.Is.
 type usageError struct{ cause error }
 
 func (e usageError) Error() string   { return e.cause.Error() }
@@ -35,7 +36,8 @@ type ExitError int
 
 func (e ExitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
-// SubcommandNeeded is the RunE of a command that only groups others.
+// SubcommandNeeded returns a usage error that lists the subcommands of cmd. It is the RunE of
+// commands that only group others.
 func SubcommandNeeded(cmd *cobra.Command, args []string) error {
 	var names []string
 	for _, c := range cmd.Commands() {

@@ -1,5 +1,9 @@
-// Package cli has what all commands of raygo share: the flags that each of them takes, the way from
-// those flags to a peer, and the errors that decide the exit code. It knows no command.
+// Package cli has what all commands of raygo share: their common flags, the code that finds a peer
+// from those flags, and the errors that decide the exit code. It depends on no command.
+//
+// Commands talk to a peer only through its Unix socket. To reach a remote cluster they start a
+// bridge: a peer inside the command's own process that connects to the cluster and offers no
+// resources.
 package cli
 
 import (
@@ -24,13 +28,13 @@ func (f *Flags) Printer(cmd *cobra.Command) show.Printer {
 	return show.Printer{Out: cmd.OutOrStdout(), Notes: cmd.ErrOrStderr(), Format: f.Format}
 }
 
-// Dial connects to the peer. For a remote peer it starts a bridge, which stops when the client is
-// closed.
+// Dial connects to the peer that the flags name. For a remote peer it starts a bridge, a peer in
+// this process that forwards to the cluster. The bridge stops when the client is closed.
 func (f *Flags) Dial(cmd *cobra.Command) (*ask.Client, error) {
 	return f.Connect(cmd.Context())
 }
 
-// IsTerminal reports whether w is a terminal on which bars can be drawn.
+// IsTerminal reports whether w is a terminal of known width on which progress bars can be drawn.
 func IsTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	if !ok || os.Getenv("TERM") == "dumb" {

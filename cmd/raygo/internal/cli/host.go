@@ -13,18 +13,24 @@ import (
 	"github.com/raygo/raygo/sdk/p2p"
 )
 
-// Hosted is the peer for a program that raygo starts. It was either running already or started by
-// this command.
+// Hosted is the peer on this machine to which a program that raygo starts will connect. It was
+// either running already, or this command started it and must call Stop.
 type Hosted struct {
-	Address string       // of its socket
-	bridged string       // the address of the cluster that own is a bridge to
-	own     *p2p.Peer    // nil if the peer was running already
-	adapt   func()       // stops procs.Adapt
-	Fleet   *fleet.Fleet // set instead of own if we started several peers
+	// Address is that of the peer's socket, as unix:///PATH.
+	Address string
+	// bridged is the multiaddr of a remote peer if own is a bridge, that is, a peer without
+	// resources which forwards work to that peer's cluster. Otherwise it is empty.
+	bridged string
+	// own is the peer if it runs inside this process, and nil otherwise.
+	own *p2p.Peer
+	// adapt stops the goroutine that adjusts GOMAXPROCS for own. It is set whenever own is.
+	adapt func()
+	// Fleet is set instead of own if this command started a cluster of several local processes.
+	Fleet *fleet.Fleet
 }
 
-// HostPeer finds a peer as ServingPeers does; where none answers it starts one
-// in this process.
+// HostPeer returns the peer that ServingPeers finds. If there is none, it starts a private peer
+// inside this process.
 func HostPeer(ctx context.Context, at *Place, notes io.Writer) (*Hosted, error) {
 	h, err := ServingPeers(ctx, at, notes)
 	if h != nil || err != nil {
@@ -37,7 +43,8 @@ func HostPeer(ctx context.Context, at *Place, notes io.Writer) (*Hosted, error) 
 	return ownPeer(p), nil
 }
 
-// ownPeer wraps a peer that runs in this process, and adapts the process's CPU use to it.
+// ownPeer returns the Hosted for a peer that runs in this process. Until Stop, the process's
+// GOMAXPROCS follows its load.
 func ownPeer(p *p2p.Peer) *Hosted {
 	ctx, stop := context.WithCancel(context.Background())
 	var adapting sync.WaitGroup
@@ -45,8 +52,9 @@ func ownPeer(p *p2p.Peer) *Hosted {
 	return &Hosted{Address: p.Address(), own: p, adapt: func() { stop(); adapting.Wait() }}
 }
 
-// ServingPeers is like FindPeer, but returns nil if no peer answers at the default socket. An
-// explicit address must answer, and so must the cluster that this machine has joined.
+// ServingPeers is like FindPeer, but returns nil and no error if the default socket has no usable
+// peer. It is still an error if an explicit address does not answer, or the cluster that this
+// machine has joined.
 func ServingPeers(ctx context.Context, at *Place, notes io.Writer) (*Hosted, error) {
 	if h, err := bridgedPeer(ctx, at); h != nil || err != nil {
 		return h, err
@@ -62,7 +70,7 @@ func ServingPeers(ctx context.Context, at *Place, notes io.Writer) (*Hosted, err
 	return nil, nil
 }
 
-// FindPeer finds the peer of a place. For a remote peer it starts a bridge.
+// FindPeer returns the running peer that at names, or starts a bridge if that peer is remote.
 func FindPeer(ctx context.Context, at *Place) (*Hosted, error) {
 	if h, err := bridgedPeer(ctx, at); h != nil || err != nil {
 		return h, err
@@ -70,7 +78,7 @@ func FindPeer(ctx context.Context, at *Place) (*Hosted, error) {
 	return localPeer(ctx, at)
 }
 
-// bridgedPeer starts a bridge if the place is elsewhere, and returns nil otherwise.
+// bridgedPeer starts a bridge if at leads to a remote cluster, and returns nil otherwise.
 func bridgedPeer(ctx context.Context, at *Place) (*Hosted, error) {
 	addrs, err := at.elsewhere(ctx)
 	if err != nil || len(addrs) == 0 {
@@ -85,6 +93,7 @@ func bridgedPeer(ctx context.Context, at *Place) (*Hosted, error) {
 	return h, nil
 }
 
+// localPeer checks that a peer answers at the socket that at names, and returns it.
 func localPeer(ctx context.Context, at *Place) (*Hosted, error) {
 	c, err := ask.Dial(ctx, at.Address)
 	if err != nil {
@@ -109,7 +118,8 @@ func (h *Hosted) Stop() error {
 	return nil
 }
 
-// Where says where a program at this peer runs, for its first line.
+// Where describes where a program runs if it connects to this peer. The program prints the phrase
+// in its first line of output.
 func (h *Hosted) Where() string {
 	switch {
 	case h.bridged != "":

@@ -23,10 +23,14 @@ const (
 
 // Place holds a peer's address and the credentials to reach it.
 type Place struct {
-	Address    string // of the peer; "" leaves the choice to the environment
-	ClusterKey string // the file of the cluster's key
-	Join       string // an invite or a token
-	JoinFile   string // a file that has one
+	// Address is the peer's socket or network address. If it is empty, $RAYGO_ADDRESS applies.
+	Address string
+	// ClusterKey is the path of the file that has the cluster's key.
+	ClusterKey string
+	// Join is an invite or a token by which this machine becomes a member of a cluster.
+	Join string
+	// JoinFile is the path of a file that has such an invite or token.
+	JoinFile string
 }
 
 // KeyFile is the file of the cluster's key that a flag or the environment names, or "".
@@ -45,8 +49,9 @@ func (p *Place) joinText() (string, error) {
 	return text, nil
 }
 
-// elsewhere returns the addresses of the cluster to bridge to, or none for a peer of this machine.
-// Without an address, a peer at the default socket comes first, unless a flag says what to join.
+// elsewhere returns addresses of the remote cluster that p leads to, or none if p means a peer on
+// this machine. Without an address, a peer at the default socket is preferred to the cluster that
+// this machine has joined, unless --join or --join-file was given.
 func (p *Place) elsewhere(ctx context.Context) ([]string, error) {
 	if addr := ask.Elsewhere(p.Address); addr != "" {
 		return []string{addr}, nil
@@ -75,8 +80,9 @@ func (p *Place) elsewhere(ctx context.Context) ([]string, error) {
 	return addrs, err
 }
 
-// bridge starts a bridge to a cluster. Its credentials are the cluster's key, an invite or token, the
-// saved membership, or else the key of this user's local peers.
+// bridge starts a peer in this process that offers no resources and forwards to the cluster at
+// addrs. It authenticates with the first that it has of: the cluster's key, an invite or token, the
+// saved membership, and the key of this user's local peers.
 func (p *Place) bridge(ctx context.Context, addrs []string) (*p2p.Peer, error) {
 	cfg := p2p.Config{Bootstrap: addrs[1:], ClusterKeyFile: p.KeyFile()}
 	if cfg.ClusterKeyFile == "" {
@@ -112,6 +118,8 @@ func (p *Place) Connect(ctx context.Context) (*ask.Client, error) {
 	return p.connectAt(ctx, addrs)
 }
 
+// connectAt starts a bridge to the cluster at addrs and connects to it. Closing the client stops
+// the bridge.
 func (p *Place) connectAt(ctx context.Context, addrs []string) (*ask.Client, error) {
 	b, err := p.bridge(ctx, addrs)
 	if err != nil {
@@ -125,8 +133,9 @@ func (p *Place) connectAt(ctx context.Context, addrs []string) (*ask.Client, err
 	return c, nil
 }
 
-// ConnectWithKey is Connect for commands that need the cluster's key. If one is given, it stays in this
-// process: a bridge holds it, also where the peer is on this machine.
+// ConnectWithKey is Connect for commands that need the cluster's key. If a key is given, it
+// connects through a bridge that holds the key, even if the peer is on this machine. So the key
+// never leaves this process.
 func (p *Place) ConnectWithKey(ctx context.Context) (*ask.Client, error) {
 	addrs, err := p.elsewhere(ctx)
 	if err != nil {
