@@ -1,3 +1,3 @@
-// Package execcmd is raygo exec: its flags, its lists of inputs and its output. Package shell runs
-// the commands.
+// Package execcmd defines the command raygo exec. It parses the flags and the lists of inputs, and
+// prints the results. Package shell runs the commands.
 package execcmd

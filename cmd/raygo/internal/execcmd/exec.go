@@ -21,16 +21,18 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// execFlags are those of raygo exec.
+// execFlags holds the flags of raygo exec. New binds each field to its flag, whose help text
+// describes it.
 type execFlags struct {
-	as, labels, workDir  string
-	replace, colsep      string
-	jobLog               string
-	baseFiles, argFiles  []string
-	cpus                 float64
-	jobs                 shell.Jobs
-	retries              int
-	timeout              secondsOrDuration
+	as, labels, workDir string
+	replace, colsep     string
+	jobLog              string
+	baseFiles, argFiles []string
+	cpus                float64
+	jobs                shell.Jobs
+	retries             int
+	timeout             secondsOrDuration
+	// keep is --max-output: the bytes that are kept of each of stdout and stderr. 0 keeps all.
 	keep                 int64
 	halt, null, tag      bool
 	overwrite, discard   bool
@@ -128,10 +130,12 @@ func (d *secondsOrDuration) Set(text string) error {
 	return err
 }
 
-// haltPolicy is what GNU parallel's --halt takes. Here it would be the first word of the command.
+// haltPolicy matches the values of GNU parallel's --halt. Our --halt takes no value, so such a word
+// would be taken for the command, and check refuses it.
 var haltPolicy = regexp.MustCompile(`^((now|soon|never)(,|$)|[012]$)`)
 
-// columnZero is a placeholder to GNU parallel. Here it is text, as format strings need it.
+// columnZero matches {0}, which GNU parallel replaces. raygo exec leaves it as it is, because
+// format strings use it, and tells the user so.
 var columnZero = regexp.MustCompile(`(^|[^$])\{0\}`)
 
 // check validates the flags. It runs before any peer is contacted.
@@ -159,6 +163,7 @@ func (f *execFlags) check(cmd *cobra.Command, words []string) error {
 	return nil
 }
 
+// options converts the flags into the options for running t.
 func (f *execFlags) options(t *shell.Template) (o *shell.Options, err error) {
 	o = &shell.Options{
 		Template: t, As: f.as, BaseFiles: f.baseFiles, Overwrite: f.overwrite, Discard: f.discard,
@@ -172,6 +177,8 @@ func (f *execFlags) options(t *shell.Template) (o *shell.Options, err error) {
 	return o, err
 }
 
+// openJobLog opens the file of --joblog. The resume flags, and a + before the path, decide whether
+// its earlier lines stay and which commands are skipped.
 func (f *execFlags) openJobLog(t *shell.Template) (*shell.JobLog, error) {
 	path, appends := strings.CutPrefix(f.jobLog, "+")
 	resume := shell.ResumeNone
@@ -189,6 +196,7 @@ func (f *execFlags) openJobLog(t *shell.Template) (*shell.JobLog, error) {
 // exitBrokenPipe is how a shell reports a program that SIGPIPE ended.
 const exitBrokenPipe = 128 + int(syscall.SIGPIPE)
 
+// run carries out raygo exec. args are the words of the command, followed by the lists of inputs.
 func (f *execFlags) run(cmd *cobra.Command, s *cli.Flags, args []string) error {
 	end := slices.IndexFunc(args, isListSeparator)
 	if end < 0 {
@@ -230,6 +238,8 @@ func (f *execFlags) run(cmd *cobra.Command, s *cli.Flags, args []string) error {
 	return err
 }
 
+// execute finds or starts a peer, and runs t for each input in a new job. name is the first word of
+// the command, which becomes part of the job's name.
 func (f *execFlags) execute(
 	cmd *cobra.Command, s *cli.Flags, name string, t *shell.Template, inputs shell.Inputs, report *execReport,
 ) (err error) {

@@ -19,16 +19,23 @@ func isListSeparator(arg string) bool {
 // inputLists reads the lists of inputs on the command line of raygo exec.
 type inputLists struct {
 	stdin io.Reader
-	null  bool
+	// null says that inputs in files end in a NUL byte instead of a newline.
+	null bool
 
+	// stdinUsed says that a list reads standard input. Only one list may.
 	stdinUsed bool
-	files     []*os.File
-	lists     []shell.Inputs // of which every combination is run
-	columns   int
+	// files are the open files from which lists are read while commands run.
+	files []*os.File
+	// lists has the lists so far, and a command runs for every combination of their inputs. Lists
+	// that :::+ or ::::+ has paired are one element.
+	lists []shell.Inputs
+	// columns is the number of values that each command gets: one from every list, paired or not.
+	columns int
 }
 
-// parse takes the files of --arg-file and the arguments from the first separator on. columns is 0 if
-// the number of columns depends on the input.
+// parse returns the inputs of all commands. argFiles are the files of --arg-file, and args are the
+// arguments from the first separator on. With neither, it reads standard input. columns is the
+// number of values in each input, or 0 if colsep makes that vary.
 func (l *inputLists) parse(argFiles, args []string, colsep string) (_ shell.Inputs, columns int, _ error) {
 	if len(argFiles) == 0 && len(args) == 0 {
 		argFiles = []string{"-"}
@@ -64,7 +71,8 @@ func (l *inputLists) parse(argFiles, args []string, colsep string) (_ shell.Inpu
 	return shell.Columns(inputs, separator), 0, nil
 }
 
-// addGroup adds what follows one separator.
+// addGroup adds the lists for the arguments that follow one separator. After ::: the arguments are
+// one list, and after :::: each names a file that has a list.
 func (l *inputLists) addGroup(separator string, args []string) error {
 	separator, linked := strings.CutSuffix(separator, "+")
 	switch {
@@ -86,6 +94,7 @@ func (l *inputLists) addGroup(separator string, args []string) error {
 	return nil
 }
 
+// add adds a list. If linked is set, its inputs are paired in order with those of the list before.
 func (l *inputLists) add(list shell.Inputs, linked bool) {
 	l.columns++
 	if last := len(l.lists) - 1; linked {
@@ -95,6 +104,7 @@ func (l *inputLists) add(list shell.Inputs, linked bool) {
 	}
 }
 
+// open returns the list in the file at path, or on standard input if path is "-".
 func (l *inputLists) open(path string) (shell.Inputs, error) {
 	if path == "-" {
 		if l.stdinUsed {

@@ -16,20 +16,24 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// execRow is a command in JSON and YAML. Text in these formats is Unicode, so bytes that are not UTF-8
-// are also given in base64.
+// execRow is the result of one command as it appears in JSON and YAML. Text in these formats is
+// Unicode, so the fields that end in Base64 repeat a text if it is not valid UTF-8.
 type execRow struct {
-	Input        string   `json:"input"`
-	PeerID       string   `json:"peer_id"`
-	ExitCode     int      `json:"exit_code"`
-	Seconds      float64  `json:"seconds"`
-	Tries        int      `json:"tries"`
-	Stdout       string   `json:"stdout"`
-	Stderr       string   `json:"stderr"`
-	Cut          bool     `json:"output_cut"`
-	Error        string   `json:"error"`
-	Seq          int      `json:"seq"`
-	Inputs       []string `json:"inputs"`
+	// Input is the values of Inputs, joined by spaces.
+	Input    string  `json:"input"`
+	PeerID   string  `json:"peer_id"`
+	ExitCode int     `json:"exit_code"`
+	Seconds  float64 `json:"seconds"`
+	Tries    int     `json:"tries"`
+	Stdout   string  `json:"stdout"`
+	Stderr   string  `json:"stderr"`
+	// Cut says that output was dropped because of --max-output.
+	Cut   bool   `json:"output_cut"`
+	Error string `json:"error"`
+	// Seq is the position of the input, counted from 1.
+	Seq    int      `json:"seq"`
+	Inputs []string `json:"inputs"`
+	// Files are the paths of the files that were copied back.
 	Files        []string `json:"files"`
 	InputBase64  string   `json:"input_base64,omitempty"`
 	StdoutBase64 string   `json:"stdout_base64,omitempty"`
@@ -46,6 +50,7 @@ func base64IfBinary(text string) string {
 // errOutputClosed means that nobody reads the output any more, as after "| head".
 var errOutputClosed = errors.New("the output was closed")
 
+// outputError wraps an error from writing the output. A broken pipe becomes errOutputClosed.
 func outputError(err error) error {
 	switch {
 	case err == nil:
@@ -59,20 +64,27 @@ func outputError(err error) error {
 // execReport prints the results of raygo exec.
 type execReport struct {
 	show.Printer
+	// tag says that each line of a command's output begins with its input and a tab.
 	tag bool
 
-	rows                  []execRow
+	// rows collects the results for JSON and YAML, which end prints as one document.
+	rows []execRow
+	// total counts all commands so far, halted those that --halt cancelled, and failed the others
+	// that did not succeed.
 	total, failed, halted int
-	hint                  string // about the first failure that has one
+	// hint is the advice for the first failed command that has any. end prints it.
+	hint string
 }
 
 func (e *execReport) note(text string) { fmt.Fprintf(e.Notes, "raygo: %s\n", text) }
 
+// command prints the line of a command for --dry-run.
 func (e *execReport) command(line string) error {
 	_, err := fmt.Fprintln(e.Out, line)
 	return outputError(err)
 }
 
+// add counts the result of a command, and prints its output or keeps it in rows.
 func (e *execReport) add(r *shell.Result) error {
 	e.total++
 	switch {
@@ -108,7 +120,8 @@ func (e *execReport) add(r *shell.Result) error {
 	return outputError(err)
 }
 
-// end prints what is left, and returns the error of the whole run.
+// end prints the collected rows and the hint. It returns err, which is the error of the run itself,
+// or else an error that counts the failed commands.
 func (e *execReport) end(err error) error {
 	if e.Format != show.Table && (err == nil || e.total > 0) {
 		all := ipc.Rows[execRow]{
@@ -149,6 +162,7 @@ func reason(r *shell.Result) string {
 	return strings.Join(parts, ": ")
 }
 
+// tagged returns a writer to w that puts input before each line if --tag is set.
 func (e *execReport) tagged(w io.Writer, input string) io.Writer {
 	if !e.tag {
 		return w
@@ -158,8 +172,9 @@ func (e *execReport) tagged(w io.Writer, input string) io.Writer {
 
 // tagWriter begins each line with a tag.
 type tagWriter struct {
-	w      io.Writer
-	tag    string
+	w   io.Writer
+	tag string
+	// inLine says that the last write ended inside a line, so the next begins without a tag.
 	inLine bool
 }
 
