@@ -20,19 +20,24 @@ import (
 
 // Limits of a fleet.
 const (
-	MaxPeers = 16               // in a fleet as it is started
-	meetTime = 30 * time.Second // for all peers to see each other
+	// MaxPeers is the most peers that Start starts. Add may go beyond it.
+	MaxPeers = 16
+	// meetTime is how long Meet waits for all peers to see each other.
+	meetTime = 30 * time.Second
+	// lookStep is the pause between two queries while Meet waits.
 	lookStep = 5 * time.Millisecond
-	endTime  = 10 * time.Second // for a process to end when it was asked to
+	// endTime is how long a peer may take to exit before it is killed.
+	endTime = 10 * time.Second
 )
 
-// Options say which peers there are.
+// Options describe the peers of a fleet.
 type Options struct {
+	// Peers is how many peers Start starts, from 1 to MaxPeers.
 	Peers int
-	// CPUs of each peer; 0 means an equal share of the machine's, but at least 1.
+	// CPUs is what each peer offers. 0 means an equal share of the machine's CPUs, but at least 1.
 	CPUs float64
-	// Store is each peer's memory for objects; 0 means an equal share of 30 % of
-	// the machine's.
+	// Store is the size of each peer's object store in bytes. 0 means an equal share of 30 % of the
+	// machine's memory, but at least 128 MiB.
 	Store int64
 	// FirstIdle gives the first peer no CPUs, so that all tasks of its drivers run on other peers.
 	FirstIdle bool
@@ -40,18 +45,22 @@ type Options struct {
 	Profile string
 }
 
-// Fleet is a set of peers that run.
+// Fleet is a running cluster of peer processes on this machine.
 type Fleet struct {
-	o      Options
+	o Options
+	// dir is the temporary directory that has the sockets and data of all peers. remove deletes it.
 	dir    string
-	remove func() error // removes dir
+	remove func() error
 
-	mu    sync.Mutex
+	// mu guards peers and made.
+	mu sync.Mutex
+	// peers are those that have started and were not removed. New peers join through the first.
 	peers []*Peer
-	made  int
+	// made counts the calls of Add. It gives each peer a name that no other has had.
+	made int
 }
 
-// Start starts the peers and returns when each sees all.
+// Start starts the peers, and returns when each of them sees all the others.
 func Start(ctx context.Context, o Options) (*Fleet, error) {
 	if o.Peers < 1 || o.Peers > MaxPeers {
 		return nil, fmt.Errorf("start %d peers: from 1 to %d are possible", o.Peers, MaxPeers)
@@ -67,7 +76,7 @@ func Start(ctx context.Context, o Options) (*Fleet, error) {
 	return f, nil
 }
 
-// start begins with the first peer, whose address all others are told.
+// start starts the first peer alone, since the others need its address, and then all the rest.
 func (f *Fleet) start(ctx context.Context) error {
 	if _, err := f.Add(ctx); err != nil {
 		return err
@@ -84,8 +93,8 @@ func (f *Fleet) start(ctx context.Context) error {
 	return f.Meet(ctx)
 }
 
-// Add starts one more peer, with custom resources. It does not wait until the
-// others see it.
+// Add starts one more peer, which offers one unit of each of the named custom resources. It does
+// not wait until the others see it.
 func (f *Fleet) Add(ctx context.Context, resources ...string) (*Peer, error) {
 	f.mu.Lock()
 	i := f.made
@@ -136,8 +145,8 @@ func (f *Fleet) Peers() []*Peer {
 	return append([]*Peer{}, f.peers...)
 }
 
-// Dir returns the peers' XDG_RUNTIME_DIR. A process that uses the same one shares their loopback
-// key.
+// Dir returns the peers' XDG_RUNTIME_DIR. A process that uses the same directory finds the cluster
+// key of these local peers, and so can join them.
 func (f *Fleet) Dir() string { return f.dir }
 
 // Meet waits until every peer sees all.
@@ -216,5 +225,6 @@ func storeShare(n int) int64 {
 	return max(leastStore, int64(si.Totalram*uint64(si.Unit)*3/10)/int64(n))
 }
 
-// place is a file or folder of one peer.
+// place returns the path of one of the peer's files. kind is the suffix after the peer's name:
+// ".sock" for its socket, and "" for its data directory.
 func (s *settings) place(kind string) string { return filepath.Join(s.Dir, s.Name+kind) }

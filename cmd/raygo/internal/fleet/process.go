@@ -21,38 +21,50 @@ import (
 // fleet: its settings, in JSON.
 const Variable = "RAYGO_FLEET_PEER"
 
-// settings are what one process is told.
+// settings configure one peer process. The parent passes them in Variable.
 type settings struct {
-	Name      string
-	Dir       string
-	CPUs      float64
-	Store     int64
+	// Name is the peer's number in its fleet. Its files are named after it.
+	Name string
+	// Dir is the directory that all peers of the fleet share.
+	Dir string
+	// CPUs is how many CPUs the peer offers. A negative number means none.
+	CPUs float64
+	// Store is the size of the object store in bytes.
+	Store int64
+	// Bootstrap has the multiaddrs of the peer to join through. It is empty for the first peer.
 	Bootstrap []string
-	Resources []string // one of each
-	Profile   string
+	// Resources names custom resources, of which the peer offers one unit each.
+	Resources []string
+	// Profile is the directory for a CPU profile, or "" for none.
+	Profile string
 }
 
-// ready is the line that a peer prints when it is ready.
+// ready is the line of JSON that a peer prints on stdout once it accepts connections. Its fields
+// are copied into Peer.
 type ready struct {
 	ID      string
 	Address string
 	Addrs   []string
 }
 
-// Peer is one process.
+// Peer is the process of one peer in a fleet.
 type Peer struct {
-	ID      string
-	Address string   // for programs of this machine: unix:///PATH
-	Addrs   []string // for other peers
+	ID string
+	// Address is where programs on this machine connect, as unix:///PATH.
+	Address string
+	// Addrs are the multiaddrs at which other peers connect.
+	Addrs []string
 
 	cmd *exec.Cmd
-	in  io.WriteCloser
+	// in is the process's stdin. Closing it asks the peer to stop.
+	in io.WriteCloser
 }
 
 // PID is its process ID.
 func (p *Peer) PID() int { return p.cmd.Process.Pid }
 
-// Kill ends its process without a goodbye. The fleet lists it until it is removed.
+// Kill kills the process, so the peer cannot tell the others that it leaves. Fleet.Peers still
+// lists it until Fleet.Remove is called.
 func (p *Peer) Kill() error { return p.cmd.Process.Kill() }
 
 // startPeer starts a peer process and waits until it is ready. The peer exits when its stdin
@@ -99,7 +111,7 @@ func startPeer(ctx context.Context, s settings) (*Peer, error) {
 	return p, nil
 }
 
-// stop ends the process and waits for it.
+// stop asks the peer to exit and waits for that. It kills the process after endTime.
 func (p *Peer) stop() {
 	_ = p.in.Close()
 	kill := time.AfterFunc(endTime, func() { _ = p.cmd.Process.Kill() })

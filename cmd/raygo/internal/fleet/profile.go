@@ -7,8 +7,8 @@ import (
 	"runtime/pprof"
 )
 
-// Profile writes a CPU profile of this process into dir, if there is one, until
-// it is stopped.
+// Profile starts a CPU profile of this process, in a new file in dir whose name begins with name.
+// The file is complete once stop is called. If dir is empty, Profile does nothing.
 func Profile(dir, name string) (stop func(), err error) {
 	if dir == "" {
 		return func() {}, nil
