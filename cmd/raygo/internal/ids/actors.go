@@ -9,8 +9,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// ActorNamed returns the ID of the living actor that has a name, or else of the latest dead one. It
-// returns "" if no actor has had the name, or if that is empty or a whole ID.
+// ActorNamed returns the ID of the living actor with the given name, or else of the latest dead
+// one. It returns "" if no actor has had the name, or if name is empty or is a whole ID itself. It
+// is an error if several living actors have the name.
 func ActorNamed(ctx context.Context, c *ask.Client, name string) (string, error) {
 	_, notHex := hex.DecodeString(name)
 	if name == "" || notHex == nil && (len(name) == Jobs.whole || len(name) == Tasks.whole) {
@@ -32,8 +33,8 @@ func ActorNamed(ctx context.Context, c *ask.Client, name string) (string, error)
 	return rows.Rows[0].ActorID, nil
 }
 
-// ResolveOrActor is Resolve for a command that takes an actor too, by its ID or by its name. A name comes
-// before a prefix of an ID, since it is whole.
+// ResolveOrActor is Resolve for commands that also take an actor, by its ID or by its name. If text
+// is both an actor's name and a prefix of an ID, the name wins.
 func ResolveOrActor(ctx context.Context, c *ask.Client, text string, kinds ...Kind) (string, error) {
 	if id, err := ActorNamed(ctx, c, text); id != "" || err != nil {
 		return id, err

@@ -12,16 +12,19 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Kind is a kind of thing that has IDs: how long they are, and how to list
-// them.
+// Kind describes one kind of thing that has IDs, such as tasks or jobs.
 type Kind struct {
-	What  string // its name in messages
-	Key   string // the column that has its ID, for filters
-	whole int    // characters of a whole ID; 0: they vary
+	// What is the noun for it in messages.
+	What string
+	// Key is the name of the column that has the ID, for use in filters.
+	Key string
+	// whole is the length of a whole ID in characters, or 0 if the length varies.
+	whole int
 	list  lister
 }
 
-// lister returns IDs, and the peers that did not answer.
+// A lister asks the cluster for the IDs of one kind, and returns them sorted. missing names the
+// peers that did not answer.
 type lister func(ctx context.Context, c *ask.Client) (ids, missing []string, err error)
 
 // prefixRows limits how many rows are searched for an ID prefix.
@@ -42,6 +45,7 @@ var (
 	Jobs  = Kind{"job", "job_id", 16, idsOf(ipc.QueryJobs, func(r ipc.JobRow) string { return r.JobID })}
 )
 
+// idsOf returns a lister that sends the query op, and takes the ID from each row with id.
 func idsOf[R any](op string, id func(R) string) lister {
 	return func(ctx context.Context, c *ask.Client) ([]string, []string, error) {
 		rows, err := ask.List[R](ctx, c, ipc.Query{Op: op, Limit: prefixRows})
