@@ -66,6 +66,8 @@ the oldest. A file of yours with other content is replaced only with --overwrite
 	return cmd
 }
 
+// findResults finds the files of the job whose ID begins with prefix. It is an error if no peer
+// that answers keeps any record of them.
 func findResults(ctx context.Context, c *ask.Client, prefix string) (*results.Kept, error) {
 	id, err := ids.Resolve(ctx, c, prefix, ids.Jobs)
 	if err != nil {
@@ -88,7 +90,7 @@ func printFiles(w io.Writer, files []ipc.JobFile) {
 	}
 }
 
-// noteOmitted says what cannot be fetched.
+// noteOmitted tells the user which of a job's files the cluster did not keep.
 func noteOmitted(notes io.Writer, m *ipc.Manifest) {
 	for _, omitted := range m.Omitted {
 		fmt.Fprintln(notes, "raygo: not kept:", omitted)
@@ -99,10 +101,11 @@ func noteOmitted(notes io.Writer, m *ipc.Manifest) {
 	}
 }
 
-// namedFiles is how many of a job's files raygo wait names.
+// namedFiles is the most files of a job that raygo wait lists by name.
 const namedFiles = 5
 
-// noteResults says which files an ended job has left. An error is left for raygo fetch to report.
+// noteResults tells the user which files an ended job has left. It prints nothing if the query
+// fails, since raygo fetch will report that.
 func noteResults(ctx context.Context, c *ask.Client, notes io.Writer, id string) {
 	kept, _ := results.Find(ctx, c, id)
 	if kept == nil {

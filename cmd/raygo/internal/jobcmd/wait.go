@@ -30,14 +30,22 @@ const (
 
 // Times of raygo wait.
 const (
+	// The pause between two queries for the job grows from firstPoll to lastPoll.
 	firstPoll = 50 * time.Millisecond
 	lastPoll  = time.Second
-	// A job is in no list while it changes owners, and a peer does not answer while it restarts.
+	// handOverWait is how long a job may be missing before the user is told, since it is in no list
+	// while it changes owners. The wait fails after this time if all peers have answered every
+	// query, and none has ever listed the job.
 	handOverWait = 2 * time.Second
-	absentWait   = 5 * time.Minute
-	// A job that was never listed most likely has a wrong ID. An election takes less.
+	// absentWait is how long the wait goes on without news of a job that probably exists, as while
+	// the peer restarts.
+	absentWait = 5 * time.Minute
+	// unlistedWait is how long a wait without --timeout goes on if the job was never listed and
+	// some peers do not answer. The ID is then most likely wrong, since an election of a new owner
+	// takes less time.
 	unlistedWait = 5 * time.Second
-	// A job that was listed has gone with its peers, if for this long all that are left answer and none has it.
+	// vanishedWait is how long all peers must answer without listing a job that was listed before.
+	// The job then counts as failed, because it was lost with its peers.
 	vanishedWait = 15 * time.Second
 )
 
@@ -88,7 +96,8 @@ stopped. It is 124 if --timeout passes first.`,
 	return cmd
 }
 
-// exitOf is the exit code that stands for the end of a job, or nil for 0.
+// exitOf returns the cli.ExitError with which raygo wait ends for an ended job, or nil if the job
+// finished.
 func exitOf(row *ipc.JobRow) error {
 	switch {
 	case row.State == ipc.JobFinished:
@@ -103,18 +112,21 @@ func exitOf(row *ipc.JobRow) error {
 
 // jobWatch asks for a job until it has ended. It connects again when it loses its peer.
 type jobWatch struct {
-	dial     func() (*ask.Client, error)
-	client   *ask.Client // nil while it is not connected
+	dial   func() (*ask.Client, error)
+	client *ask.Client // nil while it is not connected
+	// notes gets the messages for the user, and lastNote is the latest of them.
 	notes    io.Writer
 	lastNote string
 }
 
 var (
-	errNoSuchJob    = errors.New("no peer of the cluster knows it")
+	// errNoSuchJob means that all peers answered, and none listed the job.
+	errNoSuchJob = errors.New("no peer of the cluster knows it")
+	// errNotAllAnswer means that no peer listed the job, but some did not answer.
 	errNotAllAnswer = errors.New("it is not known to the peers that answer")
 )
 
-// await returns the last row of the job whose ID begins with prefix.
+// await polls until the job whose ID begins with prefix has ended, and returns its final row.
 func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, err error) {
 	if w.client, err = w.dial(); err != nil {
 		return nil, err
@@ -123,9 +135,12 @@ func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, e
 	if err != nil {
 		return nil, err
 	}
+	// seen is when the job was last listed, or else when the wait began. The wait fails if queries
+	// still fail giveUpAfter later.
 	seen, giveUpAfter := time.Now(), handOverWait
 	var last *ipc.JobRow
-	possible := time.Now() // when some peer may last have had the job
+	// possible is the last time at which it could not be ruled out that some peer had the job.
+	possible := time.Now()
 	_, limited := ctx.Deadline()
 	for pause := firstPoll; ; pause = backoff.Next(pause, firstPoll, lastPoll) {
 		row, err := w.look(ctx, id)
@@ -172,7 +187,8 @@ func hasEnded(row *ipc.JobRow) bool {
 	return slices.Contains([]string{ipc.JobFinished, ipc.JobFailed, ipc.JobStopped}, row.State)
 }
 
-// look asks for the job once.
+// look asks for the job's row once, and connects first if necessary. If the lists do not know the
+// job's state, it tries the record that is kept with the job's files.
 func (w *jobWatch) look(ctx context.Context, id string) (row *ipc.JobRow, err error) {
 	if w.client == nil {
 		if w.client, err = w.dial(); err != nil {
@@ -207,6 +223,7 @@ func (w *jobWatch) note(text string) {
 	}
 }
 
+// hangUp closes the connection, if there is one. The next look makes a new one.
 func (w *jobWatch) hangUp() {
 	if w.client != nil {
 		_ = w.client.Close()
