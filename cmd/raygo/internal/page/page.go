@@ -17,14 +17,21 @@ import (
 
 // Server serves a cluster's dashboard on loopback.
 type Server struct {
-	URL  string // with the token
-	Pass string // a single-use URL for the browser's command line
+	// URL is the address of the dashboard. It contains the secret token that grants access.
+	URL string
+	// Pass is a URL that redirects to the dashboard, once and within a minute. Unlike URL, it is
+	// safe on a browser's command line, which other users can read.
+	Pass string
+	// pool carries the dashboard's queries to the peer.
 	pool *ask.Pool
+	// stop makes the HTTP server end, and done then receives its error. Wait puts back what it
+	// takes from done, so that Close finds it.
 	stop context.CancelFunc
 	done chan error
 }
 
-// Serve serves the page of the peer at an address. Port 0 is any that is free.
+// Serve starts to serve the dashboard of the peer at address, and keeps serving until Close, even
+// if ctx ends. Port 0 chooses a free port.
 func Serve(ctx context.Context, address string, port int) (*Server, error) {
 	c, err := ask.Dial(ctx, address)
 	if err != nil {
