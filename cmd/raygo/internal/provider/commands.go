@@ -8,18 +8,22 @@ import (
 	"sync"
 )
 
-// Commands runs the user's own shell commands. All get the machine's name in $RAYGO_MACHINE. The one
-// that adds gets the script on stdin, and as the file $RAYGO_SCRIPT until the machine is removed.
+// Commands is the Provider that runs the user's own shell commands. Each gets the machine's name in
+// $RAYGO_MACHINE. AddCommand gets the machine's script on stdin, and also as the file
+// $RAYGO_SCRIPT, which stays until the machine is removed.
 type Commands struct {
 	AddCommand, RemoveCommand string
-	StateCommand              string // prints the machine's State; it may be empty
-	Dir                       string // the commands' working directory
-	Logs                      string // the folder for scripts and output
+	// StateCommand prints the machine's State. If it is empty, all machines are Unknown.
+	StateCommand string
+	// Dir is the working directory of the commands.
+	Dir string
+	// Logs is the folder that has each machine's script, and the output of its commands.
+	Logs string
 }
 
 func (c *Commands) file(m Machine, suffix string) string { return filepath.Join(c.Logs, m.Name+suffix) }
 
-// Add runs the command that adds.
+// Add writes the script to a file, and runs AddCommand.
 func (c *Commands) Add(ctx context.Context, m Machine, script string) error {
 	path := c.file(m, ".sh")
 	if err := os.WriteFile(path, []byte("#!/bin/sh\n"+script), 0o700); err != nil {
@@ -28,7 +32,8 @@ func (c *Commands) Add(ctx context.Context, m Machine, script string) error {
 	return c.run(ctx, m, "the command of --add", c.AddCommand, path)
 }
 
-// Look runs the command that prints a state, if there is one. A machine for which it fails is Unknown.
+// Look runs StateCommand for each machine. A machine for which it fails is Unknown, and it is an
+// error if that is so for all of them.
 func (c *Commands) Look(ctx context.Context, machines []Machine) (map[string]State, error) {
 	if c.StateCommand == "" {
 		return map[string]State{}, nil
@@ -50,7 +55,8 @@ func (c *Commands) Look(ctx context.Context, machines []Machine) (map[string]Sta
 	return states, nil
 }
 
-// Remove runs the command that removes.
+// Remove runs RemoveCommand and deletes the script. It returns the end of what the machine's
+// earlier commands have printed.
 func (c *Commands) Remove(ctx context.Context, m Machine) (string, error) {
 	output := Tail(c.file(m, ".log"))
 	err := c.run(ctx, m, "the command of --remove", c.RemoveCommand, os.DevNull)

@@ -23,12 +23,15 @@ const (
 var (
 	errTooManyHosts = fmt.Errorf("there are more than %d hosts", maxHosts)
 
+	// hostRange matches a list of numbers and ranges in brackets, such as [01-03,07].
 	hostRange = regexp.MustCompile(`\[([0-9, -]+)\]`)
-	ipv6      = regexp.MustCompile(`\[[^\[\]]*:[^\[\]]*:[^\[\]]*\]`)
+	// ipv6 matches an IPv6 address in brackets, which is the only other use of brackets in a host.
+	ipv6 = regexp.MustCompile(`\[[^\[\]]*:[^\[\]]*:[^\[\]]*\]`)
 )
 
-// Hosts reads lists of hosts as people have them: separated by commas or on lines, with ranges such as
-// node[01-03,07], and with comments after #. A list that is @FILE, or begins with / or ./, names a file.
+// Hosts parses lists of hosts, and returns all hosts in order. Hosts are separated by commas or
+// line ends, may have ranges such as node[01-03,07], and may be followed by a comment after #. A
+// list that is @FILE, or begins with / or ./, names a file to read.
 func Hosts(lists []string) (all []string, err error) {
 	for _, list := range lists {
 		path, isFile := strings.CutPrefix(list, "@")
@@ -118,7 +121,8 @@ func splitAtCommas(line string) (parts []string) {
 	return append(parts, line[start:])
 }
 
-// expand appends the hosts that a pattern stands for. Numbers keep the width of their range's first.
+// expand appends to all the hosts that a pattern with ranges stands for. Numbers are padded with
+// zeros to the width of the first number of their range.
 func expand(all []string, pattern string) (_ []string, err error) {
 	if len(all) >= maxHosts {
 		return nil, errTooManyHosts
@@ -147,6 +151,7 @@ func expand(all []string, pattern string) (_ []string, err error) {
 	return all, nil
 }
 
+// checkHost refuses text that cannot be one host, or that ssh would take for an option.
 func checkHost(host string) error {
 	odd := func(r rune) bool { return !unicode.IsPrint(r) || strings.ContainsRune(" []{};", r) }
 	if host == "" || host[0] == '-' || strings.ContainsFunc(ipv6.ReplaceAllString(host, ""), odd) {

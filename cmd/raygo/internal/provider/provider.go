@@ -19,10 +19,10 @@ import (
 	"time"
 )
 
-// Provider is a source of machines. Its methods may be called at once for different machines.
+// Provider is a source of machines. Its methods may be called concurrently for different machines.
 type Provider interface {
-	// Add has a machine run a POSIX shell script, and does not wait for the script. $peer is set for
-	// it if the provider knows where raygo-peer is on that machine.
+	// Add makes a machine run a POSIX shell script, and does not wait for the script to end. If the
+	// provider knows where raygo-peer is on that machine, the script finds the path in $peer.
 	Add(ctx context.Context, m Machine, script string) error
 	// Look returns the state of each of the machines, by name.
 	Look(ctx context.Context, machines []Machine) (map[string]State, error)
@@ -31,10 +31,12 @@ type Provider interface {
 	Remove(ctx context.Context, m Machine) (output string, err error)
 }
 
-// Machine names one run of the script.
+// Machine identifies one run of a script. A host that is added again is a new Machine.
 type Machine struct {
-	Name string `json:"name"`           // letters, digits and dashes; never used twice
-	Host string `json:"host,omitempty"` // for SSH
+	// Name consists of letters, digits and dashes. The caller chooses it, and never uses it twice.
+	Name string `json:"name"`
+	// Host is the destination for ssh. It is empty with other providers.
+	Host string `json:"host,omitempty"`
 }
 
 // String is what messages call the machine.
@@ -59,7 +61,8 @@ const (
 // lookAtOnce bounds the programs that one Look runs at a time.
 const lookAtOnce = 32
 
-// lookAtEach asks about each machine apart. One whose answer does not begin with a state is Unknown.
+// lookAtEach calls ask concurrently for each machine, and returns the states by the machines'
+// names. A machine whose answer does not begin with a state is left out, and so is Unknown.
 func lookAtEach(machines []Machine, ask func(Machine) string) map[string]State {
 	states, turns := map[string]State{}, make(chan struct{}, lookAtOnce)
 	var mu sync.Mutex
@@ -80,15 +83,16 @@ func lookAtEach(machines []Machine, ask func(Machine) string) map[string]State {
 	return states
 }
 
-// OutliveLogin is shell code that sets $outlive to a prefix for a command that must outlive the user's login.
-// With KillUserProcesses, logind ends all processes of a session, also after setsid. Those of the user's own
-// service manager stay, but only if the user lingers.
+// OutliveLogin is shell code that sets $outlive to a prefix with which a command outlives the
+// user's login, or to nothing if that is not needed or not possible. With KillUserProcesses, logind
+// ends all processes of a session, even after setsid. Those under the user's own service manager
+// stay, but only if lingering is enabled for the user.
 const OutliveLogin = `outlive='systemd-run --user --scope --quiet'
 [ -n "${XDG_SESSION_ID:-}" ] && [ -e "/var/lib/systemd/linger/$(id -un)" ] &&
 	$outlive true </dev/null >/dev/null 2>&1 || outlive=
 `
 
-// LingerAdvice is for a process that may have been ended by logind.
+// LingerAdvice is the message for a user whose process may have been ended by logind at logout.
 const LingerAdvice = "if the machine ends processes at logout (KillUserProcesses), run 'loginctl enable-linger' on it"
 
 // Quote makes text one word for a POSIX shell.
@@ -109,6 +113,7 @@ func output(ctx context.Context, stdin io.Reader, name string, args ...string) (
 	return outputOf(command(ctx, name, args...), stdin)
 }
 
+// outputOf is like output, for a command that the caller has prepared.
 func outputOf(c *exec.Cmd, stdin io.Reader) (string, error) {
 	var out, errOut bytes.Buffer
 	c.Stdin, c.Stdout, c.Stderr = stdin, &out, &errOut
@@ -119,6 +124,7 @@ func outputOf(c *exec.Cmd, stdin io.Reader) (string, error) {
 	return out.String(), nil
 }
 
+// failed returns the error for a program named what, with its output if it printed any.
 func failed(what string, err error, output string) error {
 	if output == "" {
 		return fmt.Errorf("%s: %w", what, err)
@@ -126,13 +132,14 @@ func failed(what string, err error, output string) error {
 	return fmt.Errorf("%s: %w: %s", what, err, output)
 }
 
-// lastLines joins the last two lines of a text: programs tend to put advice after their error.
+// lastLines joins the last two lines of a text into one. The last alone is not enough, because
+// programs tend to print advice after their error.
 func lastLines(text string) string {
 	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
 	return strings.Join(lines[max(0, len(lines)-2):], "; ")
 }
 
-// Tail returns the last lines of a file as one, or "" if it cannot be read.
+// Tail returns the last two lines of a file joined into one, or "" if it cannot be read.
 func Tail(path string) string {
 	const most = 1024
 	f, err := os.Open(path)

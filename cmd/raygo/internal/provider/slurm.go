@@ -21,15 +21,19 @@ import (
 
 // Slurm runs each script as a batch job on one node. The job has the machine's name.
 type Slurm struct {
-	Args []string // the user's, for sbatch
-	Peer string   // raygo-peer, which the nodes have at the same path or else on their PATH
-	Logs string   // the folder for the jobs' output
+	// Args are the user's arguments for sbatch.
+	Args []string
+	// Peer is the path of raygo-peer. The nodes must have it at the same path, or else on their
+	// PATH.
+	Peer string
+	// Logs is the folder for the jobs' output.
+	Logs string
 
-	// Clusters are those that the jobs may go to, separated by commas: "" is the local one. If it is nil, the
-	// environment says.
+	// Clusters names the Slurm clusters that jobs may go to, separated by commas, where "" means
+	// the local one. If it is nil, Args and the environment decide.
 	Clusters *string
 
-	// mu guards the fields below, which let the Removes that wait share one squeue.
+	// mu guards the fields below, by which concurrent calls of Remove share one run of squeue.
 	mu sync.Mutex
 	// cancelled has the last known state of each cancelled job whose end Remove has not seen yet.
 	cancelled map[Machine]State
@@ -37,7 +41,8 @@ type Slurm struct {
 	looked time.Time
 }
 
-// flagsOf yields the flags among sbatch's arguments, each with what would be its value.
+// flagsOf yields each of sbatch's arguments as if it were a flag with a value. The value is the
+// rest of the argument, as in --nodes=1 or -N1, or else the next argument.
 func flagsOf(args []string) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for i, arg := range args {
@@ -66,7 +71,8 @@ func ClustersOf(args []string) string {
 	return clusters
 }
 
-// CheckArgs refuses arguments of sbatch with which a job would not be one machine of a known name.
+// CheckArgs refuses arguments of sbatch that conflict with how machines are managed: each job must
+// be one node, and must have the name that raygo gives it.
 func CheckArgs(args []string) error {
 	if ClustersOf(args) == "all" {
 		return errors.New("sbatch's --clusters=all: name the clusters, since scancel needs them one by one")
@@ -86,7 +92,9 @@ func CheckArgs(args []string) error {
 
 func (s *Slurm) log(m Machine) string { return filepath.Join(s.Logs, m.Name+".log") }
 
-// hidingVariables begin the names of variables that filter jobs, ask questions, or set what CheckArgs refuses.
+// hidingVariables are prefixes of the environment variables that Slurm's commands do not get. Such
+// variables could hide jobs from squeue, make scancel prompt, choose other clusters, or set what
+// CheckArgs refuses.
 var hidingVariables = []string{
 	"SQUEUE_", "SCANCEL_", "SBATCH_WAIT=", "SBATCH_ARRAY_INX=", "SBATCH_CLUSTERS=", "SLURM_CLUSTERS=",
 }
@@ -179,8 +187,8 @@ func (s *Slurm) Remove(ctx context.Context, m Machine) (string, error) {
 	}
 }
 
-// hasEnded reports whether a cancelled job has ended. One squeue answers for all such jobs, and none runs if the last
-// is younger than age: the controller serves a whole site.
+// hasEnded reports whether a cancelled job has ended. Slurm's controller serves a whole site, so
+// one squeue answers for all cancelled jobs, and its answer is reused while it is younger than age.
 func (s *Slurm) hasEnded(ctx context.Context, m Machine, age time.Duration) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

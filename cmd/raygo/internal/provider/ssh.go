@@ -13,14 +13,17 @@ import (
 
 // SSH runs scripts on hosts through the user's ssh, with its config and agent.
 type SSH struct {
-	Peer string // the raygo-peer to copy to the hosts
-	Path string // a folder to append to the PATH there, or ""
+	// Peer is the local path of the raygo-peer that is copied to the hosts.
+	Peer string
+	// Path is a folder to append to the script's PATH on the hosts, or "".
+	Path string
 
 	// copying keeps hosts that share a home from all getting the same file at once.
 	copying sync.Mutex
 }
 
-// answer begins the line that counts in a host's output. Start-up files may print others.
+// answer is the marker that remote scripts print before their result. What comes before it is
+// ignored, because the shell's start-up files may print text too.
 const answer = "raygo-answer:"
 
 // ssh runs a command on a host, and returns what it printed after the marker answer. It never asks for a password,
@@ -32,15 +35,18 @@ func ssh(ctx context.Context, host string, stdin io.Reader, remote string) (stri
 	return strings.TrimSpace(output), err
 }
 
-// script runs a script with sh, whatever the user's login shell is. $dir is the folder of the machine $name.
+// script runs text on the machine's host with sh, whatever the user's login shell is, and returns
+// what it printed after the marker. The text finds the machine's name in $name, and the path of the
+// machine's folder on the host in $dir.
 func script(ctx context.Context, m Machine, text string) (string, error) {
 	names := "name=" + Quote(m.Name) + `; dir="${TMPDIR:-/tmp}/$name.ssh"` + "\n"
 	return ssh(ctx, m.Host, strings.NewReader(names+text), "sh")
 }
 
-// sshStart starts the script that is put in for %s. That has a session of its own, so that it outlives the connection
-// and can be signalled as a group. Its folder stays only after a failure or a signal, for the log. systemd-tmpfiles
-// spares a locked one.
+// sshStart is shell code that starts the script given for %s in the background. The script gets a
+// session of its own, so that it outlives the connection and can be signalled as a group. Its
+// folder is locked against systemd-tmpfiles, and is deleted at the end unless a failure or a signal
+// makes the log worth keeping.
 const sshStart = OutliveLogin + `set -e
 mkdir -m 700 "$dir"
 cat >"$dir/start" <<'RAYGO_SCRIPT'
@@ -53,8 +59,9 @@ echo $! >"$1/pid"
 RAYGO_LAUNCH
 `
 
-// sshRuns defines a test of whether the script runs. Its process ID may have gone to another process, and
-// its file may have been cleaned away, so the command lines decide.
+// sshRuns is shell code that sets $pid to the script's process, and defines runs, which tests
+// whether that is alive. The saved ID may have gone to another process, and its file may have been
+// cleaned away, so the process is recognized by its command line.
 const sshRuns = `is() {
 	[ -O "/proc/$1" ] && grep -qsF "/$name.ssh" "/proc/$1/cmdline" && grep -qsF '"$0/start"' "/proc/$1/cmdline"
 }
@@ -65,12 +72,13 @@ done
 runs() { is "$pid"; }
 `
 
-// sshLook answers whether the script is running or has ended.
+// sshLook is shell code that prints whether the script is running or has ended.
 const sshLook = sshRuns + `if runs; then echo ` + answer + ` running; else echo ` + answer + ` ended; fi
 `
 
-// sshRemove lets the peer drain. A second signal stops it at once. After a crash, the script's own folder
-// is still there with its secrets.
+// sshRemove is shell code that ends the script, deletes its folders and prints the end of its log.
+// The first SIGTERM lets the peer drain, the second stops it at once, and SIGKILL comes last. It
+// also deletes the folder that the script made for itself, which still holds secrets after a crash.
 const sshRemove = sshRuns + `end() {
 	runs && kill "-$1" "-$pid"
 	tenths=$2
@@ -116,7 +124,8 @@ fi
 echo "` + answer + `$output"
 `
 
-// runsThere reports whether the host can run the copy of raygo-peer. It fails if the host has no other either.
+// runsThere reports whether the host can run the copy of raygo-peer at path. It is an error if the
+// host can run neither that copy nor a raygo-peer on its PATH.
 func runsThere(ctx context.Context, m Machine, path string) (bool, error) {
 	output, err := script(ctx, m, fmt.Sprintf(sshTry, path))
 	output, _, _ = strings.Cut(output, "\n")
@@ -163,7 +172,8 @@ func (s *SSH) install(ctx context.Context, m Machine) (string, error) {
 	return path, nil
 }
 
-// unames is what uname -sm prints on the platforms that can be told apart by it.
+// unames maps a GOARCH to what uname -sm prints on that platform. On other architectures the hosts'
+// platform is not checked.
 var unames = map[string]string{"amd64": "Linux x86_64", "arm64": "Linux aarch64"}
 
 // has reports whether a host has the file. It fails if the host is of another platform than this machine.
