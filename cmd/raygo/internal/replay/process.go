@@ -20,16 +20,19 @@ import (
 
 // process is a worker of the program, started as a peer starts one.
 type process struct {
-	cmd  *exec.Cmd
+	cmd *exec.Cmd
+	// conn is our end of the socket on which the worker talks to what it takes for its peer.
 	conn *ipc.Conn
-	done chan error // takes how it ended, once
+	// done receives the result of cmd.Wait. Whoever takes it puts it back for the next reader.
+	done chan error
 }
 
-// workerFD is the first descriptor that os/exec passes on beside the standard
-// ones.
+// workerFD is the descriptor at which the worker finds its socket. It is the first that os/exec
+// passes on after the standard ones.
 const workerFD = 3
 
-// workerCommand is how a worker of the program is started. Files that it needs go to dir.
+// workerCommand returns the command that starts a worker of the program. It may write files that
+// the worker needs into dir.
 func workerCommand(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut io.Writer) (*exec.Cmd, error) {
 	if spec.Python != nil {
 		return pythonWorker(ctx, spec, dir, errOut)
@@ -42,6 +45,7 @@ func workerCommand(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut
 	return cmd, nil
 }
 
+// startProcess starts cmd as a worker, connected to us by a socket pair. The caller must call end.
 func startProcess(cmd *exec.Cmd, out, errOut io.Writer) (*process, error) {
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -118,8 +122,7 @@ func environment(task map[string]string) []string {
 	return append(env, fmt.Sprintf("RAYGO_WORKER_FD=%d", workerFD))
 }
 
-// end makes sure that the process and what it started are gone, and says how
-// the process ended.
+// end kills the process and its process group, and returns the result of waiting for it.
 func (p *process) end() error {
 	_ = p.conn.Close()
 	_ = unix.Kill(-p.cmd.Process.Pid, unix.SIGKILL)
@@ -128,7 +131,8 @@ func (p *process) end() error {
 	return err
 }
 
-// exited says how the process ended by itself, for people.
+// exited waits until the process has ended by itself, and returns an error that tells the user how.
+// It never returns nil, since a worker should not exit during a call.
 func (p *process) exited() error {
 	err := <-p.done
 	p.done <- err

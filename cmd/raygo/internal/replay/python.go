@@ -13,8 +13,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// pythonWorker returns the worker command for a program with Python code. It runs the modules as
-// they are in the bundle, not as they are now. Its files go to dir.
+// pythonWorker returns the worker command for a program with Python code. The worker runs the
+// modules as they were packed into the job's bundle, not as they are on disk now. Its files go to
+// dir.
 func pythonWorker(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut io.Writer) (*exec.Cmd, error) {
 	f, err := os.Open(spec.Program)
 	if err != nil {
@@ -43,9 +44,12 @@ func pythonWorker(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut 
 	return r.command(ctx, c), nil
 }
 
-// room is a python.Room without isolation. A replay runs with the user's own rights.
+// room is the python.Room, or place where workers run, of a replay. It has no isolation: a replay
+// runs with the user's own rights.
 type room struct {
-	dir    string
+	// dir is the temporary directory for the worker's files.
+	dir string
+	// env is the environment of each command, before the command's own adjustments.
 	env    []string
 	errOut io.Writer
 }
@@ -66,6 +70,8 @@ func (r *room) Run(ctx context.Context, c *python.Command) error {
 	return nil
 }
 
+// command converts c into a process. It runs through env(1), so that the program is looked up on
+// the command's PATH and not on ours.
 func (r *room) command(ctx context.Context, c *python.Command) *exec.Cmd {
 	vars := map[string]string{}
 	for _, kv := range r.env {

@@ -67,7 +67,8 @@ func Run(ctx context.Context, spec *ipc.ReplaySpec, in io.Reader, out, errOut io
 	return err
 }
 
-// newCall is the Execute frame of the attempt.
+// newCall builds the message that asks the worker to run the attempt. It writes large arguments
+// into a.
 func newCall(spec *ipc.ReplaySpec, task raygo.TaskID, a *arena) (*ipc.Execute, error) {
 	args, err := ipc.ParseArgs(spec.Args)
 	if err != nil {
@@ -88,24 +89,31 @@ func newCall(spec *ipc.ReplaySpec, task raygo.TaskID, a *arena) (*ipc.Execute, e
 	return e, nil
 }
 
-// The one award and the one class of the conversation.
+// A replay has one task, so the numbers that identify its placement (award) and its function with
+// options (class) are fixed.
 const (
 	award = 1
 	class = 1
 )
 
-// session is the conversation with the worker.
+// session plays the part of the peer towards the worker, for one call.
 type session struct {
-	spec   *ipc.ReplaySpec
-	task   raygo.TaskID
-	arena  *arena
-	p      *process
-	out    io.Writer
-	values map[raygo.ObjectID]ipc.Value // what the call itself put
-	calls  map[uint32]raygo.Options     // of the classes that the call defined
-	items  uint32
+	spec *ipc.ReplaySpec
+	task raygo.TaskID
+	// arena is the memory that is shared with the worker.
+	arena *arena
+	p     *process
+	out   io.Writer
+	// values has the objects that the call has stored with Put. It can get no others.
+	values map[raygo.ObjectID]ipc.Value
+	// calls has the options of each class that the worker has declared, by the class's number. They
+	// say which results a submitted task would have, all of which must be failed.
+	calls map[uint32]raygo.Options
+	// items counts the items that a generator has yielded.
+	items uint32
 }
 
+// run sends the call to the worker, and answers its messages until the call or the process ends.
 func (s *session) run(call *ipc.Execute) error {
 	if err := s.welcome(); err != nil {
 		return err
@@ -129,6 +137,8 @@ func (s *session) run(call *ipc.Execute) error {
 	}
 }
 
+// welcome performs the peer's side of the handshake. It fails if a Go program lacks the task's
+// function, or has it with another signature.
 func (s *session) welcome() error {
 	t, payload, err := s.p.conn.Read()
 	if err != nil {
@@ -237,6 +247,7 @@ func (s *session) refuse(b []byte, task raygo.TaskID, o raygo.Options) []byte {
 	return s.appendReady(b, ids)
 }
 
+// refusal returns the failure that stands for any result of another task.
 func refusal(task raygo.TaskID) ipc.Value {
 	f := raygo.Fail(raygo.CodeRefused, "a replay runs one call alone; task %s is another, which is not run here", task)
 	return ipc.Value{Kind: ipc.ValueFailed, Code: f.Code, Bytes: ipc.Marshal(f)}
@@ -300,7 +311,7 @@ func printFailure(w io.Writer, f *raygo.Failure) {
 	}
 }
 
-// Kept reports whether the program of spec is on this machine.
+// Kept returns an error unless the program of spec is still stored on this machine.
 func Kept(spec *ipc.ReplaySpec) error {
 	if _, err := os.Stat(spec.Program); err != nil {
 		return fmt.Errorf("the program is no longer stored on this machine: %w", err)

@@ -14,16 +14,17 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// arenaSize is the length of the sparse file; only what is written takes
-// memory.
+// arenaSize is the size of the shared memory in bytes. Its file is sparse, so only what is written
+// takes memory.
 const arenaSize = 1 << 40
 
 const pageSize = 4096
 
-// arena is the shared memory of the one worker. Nothing is ever given back: it
-// lasts for one call.
+// arena is the memory that is shared with the worker, for values too large for a message. Nothing
+// in it is ever freed, since it lasts for one call.
 type arena struct {
 	file *os.File
+	// next is the offset of the first byte that is not allocated. It is a multiple of pageSize.
 	next uint64
 }
 
@@ -40,7 +41,7 @@ func newArena() (*arena, error) {
 	return a, nil
 }
 
-// room takes a range for size bytes.
+// room allocates size bytes for the object id, and returns the value that refers to them.
 func (a *arena) room(id raygo.ObjectID, f ipc.Format, size uint64) (ipc.Value, error) {
 	if size > arenaSize-a.next {
 		return ipc.Value{}, fmt.Errorf("no room for %d bytes", size)
@@ -50,7 +51,8 @@ func (a *arena) room(id raygo.ObjectID, f ipc.Format, size uint64) (ipc.Value, e
 	return v, nil
 }
 
-// value converts a value of a ReplaySpec: a format byte, followed by the bytes.
+// value converts an argument as an ipc.ReplaySpec stores it, a format byte followed by the data,
+// into a value for the worker. Large data is copied into the arena.
 func (a *arena) value(id raygo.ObjectID, b []byte) (ipc.Value, error) {
 	if len(b) == 0 {
 		return ipc.Value{}, fmt.Errorf("the value of %s is no longer stored", id)
