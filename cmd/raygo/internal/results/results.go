@@ -1,4 +1,5 @@
-// Package results brings what a submitted program has left from the peers that keep it.
+// Package results downloads the files and the output of a submitted program from the peers that
+// keep them.
 package results
 
 import (
@@ -19,16 +20,23 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Kept is what the cluster keeps of one job.
+// Kept gives access to the files and the output that the cluster keeps of one job. A peer that
+// keeps them serves them as one run of bytes: the output first, then each file in the order of the
+// manifest.
 type Kept struct {
 	*ipc.Manifest
-	client  *ask.Client
-	holders []string // those that have not failed yet
+	client *ask.Client
+	// holders are the peers that keep the data. The first is the one to read from, and it is
+	// dropped when a read fails.
+	holders []string
+	// offsets has the position of each file in the data, by the file's name.
 	offsets map[string]int64
-	reader  ipc.FilesReader
+	// reader reads from the first holder. It keeps bytes that it has read ahead for the next file.
+	reader ipc.FilesReader
 }
 
-// Find returns nil if no peer that answers keeps anything of the job.
+// Find asks the cluster what it keeps of the job with that ID. It returns nil and no error if no
+// peer that answers keeps anything.
 func Find(ctx context.Context, c *ask.Client, job string) (*Kept, error) {
 	found, err := ask.One[ipc.JobFiles](ctx, c, ipc.Query{Op: ipc.QueryFiles, ID: job})
 	if err != nil || found.Manifest == nil {
@@ -43,7 +51,8 @@ func Find(ctx context.Context, c *ask.Client, job string) (*Kept, error) {
 	return k, nil
 }
 
-// Select returns the files that any of the paths stands for, or all without a path.
+// Select returns the files that match any of paths, or all files if there is no path. A path is a
+// file, a directory or a pattern, and it is an error if one matches nothing.
 func (k *Kept) Select(paths []string) ([]ipc.JobFile, error) {
 	for _, path := range paths {
 		if !slices.ContainsFunc(k.Files, func(f ipc.JobFile) bool { return matches(path, f.Name) }) {
@@ -72,8 +81,9 @@ func matches(pattern, name string) bool {
 	return pattern == "."
 }
 
-// Save writes files below dir. Without overwrite it fails with fs.ErrExist, before it has written any, if one
-// is there with other content.
+// Save downloads files into dir, and skips those that are there with the same content. If one is
+// there with other content and overwrite is not set, Save writes no file and fails with
+// fs.ErrExist.
 func (k *Kept) Save(ctx context.Context, files []ipc.JobFile, dir string, overwrite bool) error {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
@@ -104,6 +114,7 @@ func (k *Kept) Save(ctx context.Context, files []ipc.JobFile, dir string, overwr
 	return nil
 }
 
+// hashOf returns the SHA-256 of a file in hexadecimal.
 func hashOf(root *os.Root, name string) (string, error) {
 	f, err := root.Open(name)
 	if err != nil {
@@ -115,7 +126,7 @@ func hashOf(root *os.Root, name string) (string, error) {
 	return hex.EncodeToString(hash.Sum(nil)), err
 }
 
-// save gives a file its name only when it is whole.
+// save downloads one file under a temporary name, and renames it once it is complete.
 func (k *Kept) save(ctx context.Context, root *os.Root, f *ipc.JobFile) error {
 	if err := root.MkdirAll(filepath.Dir(f.Name), 0o777); err != nil {
 		return err
@@ -145,7 +156,8 @@ func (k *Kept) ReadOutput(ctx context.Context) (string, error) {
 	return text.String(), err
 }
 
-// copy tries one holder after the other. Each try writes to what begin returns.
+// copy downloads f, trying one holder after the other. Each try calls begin, which must return a
+// writer that starts again at the beginning.
 func (k *Kept) copy(ctx context.Context, f *ipc.JobFile, begin func() io.Writer) error {
 	err := errors.New("no peer has it")
 	for ; len(k.holders) > 0; k.holders, k.reader = k.holders[1:], (ipc.FilesReader{}) {
