@@ -16,8 +16,8 @@ import (
 	"github.com/raygo/raygo/internal/hangup"
 )
 
-// runDriver runs a program with our own standard streams, hands signals on to
-// it, and ends with its exit code.
+// runDriver runs a program with our own standard streams, and forwards signals to it. If the
+// program fails, the error is a cli.ExitError with its exit code.
 func runDriver(ctx context.Context, binary string, args, env []string) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -54,7 +54,8 @@ func runDriver(ctx context.Context, binary string, args, env []string) error {
 	return driverResult(err)
 }
 
-// driverResult turns a program's exit status into an exitCode, as a shell would report it.
+// driverResult turns the error of a failed program into a cli.ExitError, with the code that a shell
+// would report. Other errors, and nil, pass unchanged.
 func driverResult(err error) error {
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) {

@@ -19,7 +19,7 @@ import (
 // ownPlatform is what the driver itself is built for.
 const ownPlatform = runtime.GOOS + "/" + runtime.GOARCH
 
-// parsePlatforms reads --platform: os/arch, several separated by commas.
+// parsePlatforms checks that each value of --platform has the form os/arch, and drops duplicates.
 func parsePlatforms(list []string) ([]string, error) {
 	var all []string
 	for _, p := range list {
@@ -34,7 +34,8 @@ func parsePlatforms(list []string) ([]string, error) {
 	return all, nil
 }
 
-// clusterPlatforms are the platforms of the live peers behind an address.
+// clusterPlatforms returns the sorted platforms of all live peers, as the peer at address lists
+// them.
 func clusterPlatforms(ctx context.Context, address string) ([]string, error) {
 	c, err := ask.Dial(ctx, address)
 	if err != nil {
@@ -55,9 +56,9 @@ func clusterPlatforms(ctx context.Context, address string) ([]string, error) {
 	return all, nil
 }
 
-// builds cross-compiles the program into files next to binary, and returns the environment's entry for
-// RAYGO_BINARIES. If a platform does not build, it is skipped with a note, unless the user asked
-// for it by name.
+// builds cross-compiles the program into files next to binary, and returns the entry
+// RAYGO_BINARIES=… that lists them, or "" if there are none. A platform that does not build is
+// skipped with a note, unless byName says that the user asked for it.
 func (b *building) builds(ctx context.Context, pkg, binary string, platforms []string, byName bool) (string, error) {
 	var made []string
 	for _, p := range platforms {
@@ -84,9 +85,11 @@ func (b *building) builds(ctx context.Context, pkg, binary string, platforms []s
 	return raygo.BinariesEnv + "=" + strings.Join(made, string(os.PathListSeparator)), nil
 }
 
-// building is how programs are built.
+// building holds the settings with which Go programs are built.
 type building struct {
-	flags []string // of go build
+	// flags are passed to go build.
+	flags []string
+	// notes gets the messages for the user, and those of the compiler.
 	notes io.Writer
 }
 

@@ -80,7 +80,8 @@ raygo. The script may say "import ray".`,
 	return cmd
 }
 
-// run builds a program and runs it as the driver; show serves the page meanwhile.
+// run builds the program that args begin with, unless it is a Python script, and runs it as the
+// driver. platforms are those of --platform. If show is set, it serves the dashboard meanwhile.
 func (b *building) run(ctx context.Context, s *cli.Flags, args, platforms []string, show bool) (err error) {
 	dir, remove, err := node.TempDir()
 	if err != nil {

@@ -11,8 +11,9 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/up"
 )
 
-// inStep calls run. If srun has started this command several times and no peer is named, only the first
-// does, with the peers of all nodes as its cluster.
+// inStep calls run, but only once for a whole Slurm job step. If srun has started several copies of
+// this command and no peer is named, one copy on each node runs a peer, and these form a cluster.
+// The very first copy calls run with that cluster, and the others wait for its end.
 func inStep(ctx context.Context, s *cli.Flags, notes io.Writer, run func() error) error {
 	step := up.FindStep(os.Getenv)
 	named := s.Place != cli.Place{} ||

@@ -22,18 +22,23 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// submission is what raygo submit was asked for.
+// submission holds the arguments and flags of raygo submit.
 type submission struct {
 	building
-	args       []string // the program, and its arguments
-	kind       programKind
-	script     ipc.Script
+	// args are the program and its arguments.
+	args []string
+	kind programKind
+	// script has the settings that are sent with the job, whatever the kind of its program.
+	script ipc.Script
+	// These five are the flags --platform, --metadata, --tags, --runtime-env and --working-dir.
 	platforms  []string
 	metadata   []string
 	tags       string
 	runtimeEnv string
 	workingDir string
-	python     string // the version that the job needs, if any
+	// python is the version of Python that the job needs, such as "3.12", or "" if it needs none.
+	// The method command sets it.
+	python string
 }
 
 // Submit returns the command raygo submit.
@@ -81,7 +86,9 @@ whatever its exit code.`,
 	return cmd
 }
 
-// submit has the program begin its own job, since a peer takes a program from the process that runs it.
+// submit submits the job and returns its ID. A peer accepts a program only from a process that runs
+// it, so submit starts the program with variables that make it submit itself instead of running.
+// The program writes the job's ID into a file.
 func (sub *submission) submit(ctx context.Context, at *cli.Place) (id string, err error) {
 	dir, remove, err := node.TempDir()
 	if err != nil {
@@ -143,7 +150,8 @@ func (sub *submission) command(ctx context.Context, dir, address string, peer *a
 	return c, err
 }
 
-// carrier makes this binary the job's program, for a command that cannot travel with the Python package.
+// carrier returns a process of this binary that submits a shell command, with the files of its
+// folder. It is used where this machine or the cluster lacks the Python that normally does that.
 func (sub *submission) carrier(ctx context.Context, dir string) (*exec.Cmd, error) {
 	files, err := readFolder(ctx, cmp.Or(sub.workingDir, "."), true)
 	if err != nil {
@@ -158,6 +166,8 @@ func (sub *submission) carrier(ctx context.Context, dir string) (*exec.Cmd, erro
 	return c, os.WriteFile(folder, ipc.Marshal(&ipc.Folder{Files: files, Command: sub.args}), 0o600)
 }
 
+// goCommand builds a Go program into dir for all platforms that are needed, and returns the process
+// in which it submits itself.
 func (sub *submission) goCommand(ctx context.Context, dir, address string) (*exec.Cmd, error) {
 	binary := filepath.Join(dir, programName(sub.args[0]))
 	err := sub.build(ctx, sub.args[0], binary)

@@ -45,6 +45,7 @@ func (sub *submission) addFlags(flags *pflag.FlagSet) {
 		"also build for `OS/ARCH`, such as linux/arm64 (default the platforms of the cluster's peers)")
 }
 
+// quantityFlag returns the parser of a flag that stores a number of CPUs or GPUs in into.
 func quantityFlag(into *shared.Quantity) func(string) error {
 	return func(text string) error {
 		n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
@@ -71,7 +72,7 @@ func (sub *submission) addResources(text string) error {
 	return nil
 }
 
-// setStopTimeout takes a duration, or a number of seconds.
+// setStopTimeout parses --stop-timeout, which is a duration or a number of seconds.
 func (sub *submission) setStopTimeout(text string) error {
 	text = strings.TrimSpace(text)
 	d, err := time.ParseDuration(text)
@@ -94,8 +95,8 @@ const (
 	anyCommand
 )
 
-// kindOf tells a command from a package. afterDashes says that -- came before it: then the command
-// need not exist on this machine.
+// kindOf guesses whether program is a Go package, a Python script or any other command. afterDashes
+// says that -- came before it, and then a command need not exist on this machine.
 func kindOf(program string, afterDashes bool) programKind {
 	info, err := os.Stat(program)
 	host, _, isPath := strings.Cut(program, "/")
@@ -152,7 +153,8 @@ func (sub *submission) check() (err error) {
 	return err
 }
 
-// shownCommand cuts a command line to what lists show of it.
+// shownCommand shortens a command line for display in lists of jobs, so that it takes about a third
+// of ipc.MaxScript at most.
 func shownCommand(args []string) (shown []string) {
 	room := ipc.MaxScript / 3
 	for _, arg := range args {

@@ -21,8 +21,9 @@ const (
 
 var errFolderTooLarge = fmt.Errorf("it has over %d MiB or %d files", maxFolderBytes>>20, maxFolderFiles)
 
-// packFolder writes the files of the current directory to path, for a Go program that is in it. A folder
-// that is too large stays behind with a note, since the peers may share it.
+// packFolder writes to path the files that are sent with a Go program. They are those of the
+// current directory if the program's source is in it, and otherwise none. A directory that is too
+// large is left out with a note, since the peers may share the file system.
 func (sub *submission) packFolder(ctx context.Context, path string) error {
 	folder := &ipc.Folder{}
 	_, missing := os.Stat(sub.args[0])
@@ -39,7 +40,8 @@ func (sub *submission) packFolder(ctx context.Context, path string) error {
 	return os.WriteFile(path, ipc.Marshal(folder), 0o600)
 }
 
-// readFolder reads the files of a directory, with or without Go's sources.
+// readFolder reads the regular files that folderNames lists for dir. It leaves .go files out unless
+// sources is set.
 func readFolder(ctx context.Context, dir string, sources bool) (files []ipc.File, err error) {
 	names, err := folderNames(ctx, dir)
 	if err != nil {
@@ -69,7 +71,8 @@ func readFolder(ctx context.Context, dir string, sources bool) (files []ipc.File
 	return files, nil
 }
 
-// folderNames lists what Git does not ignore. Outside a repository it lists what is not hidden.
+// folderNames returns the relative paths of the files below dir that Git does not ignore. Outside a
+// repository it returns those that are not hidden.
 func folderNames(ctx context.Context, dir string) (names []string, err error) {
 	git := exec.CommandContext(ctx, "git", "-C", dir, "ls-files", "-z", "--cached", "--others", "--exclude-standard")
 	out, err := git.Output()

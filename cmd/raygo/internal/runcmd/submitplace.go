@@ -14,7 +14,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// canGrow reports whether a scaler of this machine starts machines for a peer's cluster.
+// canGrow reports whether the peer with that ID belongs to a cluster of raygo up on this machine,
+// whose scaler runs and can add machines.
 func canGrow(peer string) bool {
 	dir, err := up.Here()
 	if err != nil {
@@ -24,7 +25,7 @@ func canGrow(peer string) bool {
 	return err == nil && state != nil && state.Peer == peer && state.Max > 0 && dir.Scaling(state)
 }
 
-// lacksPython reports whether the cluster has peers that compute, and none of them a Python for this job.
+// lacksPython reports whether there are other live peers with CPUs, and none of them has Python.
 func lacksPython(ctx context.Context, c *ask.Client) bool {
 	nodes, _ := ask.List[ipc.NodeRow](ctx, c, ipc.Query{Op: ipc.QueryNodes, Limit: ask.AllRows})
 	others := slices.DeleteFunc(nodes.Rows, func(n ipc.NodeRow) bool {
@@ -33,8 +34,9 @@ func lacksPython(ctx context.Context, c *ask.Client) bool {
 	return len(others) > 0 && !slices.ContainsFunc(others, func(n ipc.NodeRow) bool { return len(n.Pythons) > 0 })
 }
 
-// warn says if the job that was just submitted still needs this machine, or lacks what was asked for. The
-// job runs, so a question that fails is no error of the command.
+// warn tells the user if the job that was just submitted still depends on this machine, fits no
+// peer, or may ignore some flags. The job has begun by then, so a failed query is not reported as
+// an error.
 func (sub *submission) warn(ctx context.Context, c *ask.Client, id string) {
 	jobs, _ := ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + id}})
 	if len(jobs.Rows) > 0 && len(jobs.Rows[0].Command) == 0 {
@@ -78,7 +80,8 @@ func (sub *submission) fits(n *ipc.NodeRow) bool {
 	return n.Alive && float64(s.Memory) <= n.Total[shared.Memory] && (matches || s.Selector == "")
 }
 
-// pythonVersion is how peers name an interpreter, or "" if it does not run.
+// pythonVersion returns the version of an interpreter as peers list it, such as "3.12", or "3.13t"
+// for a free-threaded build. It returns "" if the interpreter does not run.
 func pythonVersion(ctx context.Context, python string) string {
 	const code = "import sys; print('%d.%d' % sys.version_info[:2] + 't' * ('t' in sys.abiflags), end='')"
 	out, _ := exec.CommandContext(ctx, python, "-IS", "-c", code).Output()
