@@ -1,13 +1,16 @@
-// Package scaler decides which machines a cluster should get and lose. It does no I/O and has no clock.
+// Package scaler decides which machines to add to a cluster, and which to remove. It does no I/O
+// and has no clock.
 //
-// It never takes away a machine that works. Peers leave by themselves when they are idle, so they do that
-// also when the scaler is dead. Only the first Min machines are kept: they stay while the scaler's own peer does.
+// It never removes a machine whose peer is in the cluster. Peers leave by themselves when they are
+// idle, so the cluster shrinks even if the scaler is dead. Min of the machines are kept: they stay
+// as long as the peer on the scaler's own machine does.
 //
-// It cannot tell silent machines from its own loss of the network. So while most are silent, it removes only
-// those that have said goodbye, or that their provider knows about.
+// The scaler cannot tell silent machines from a loss of its own network. So while most machines are
+// silent, it removes only those whose peers have announced that they leave, or whose state the
+// provider knows.
 //
-// What a machine offers, and its labels, are learnt from the first of its pool that joins. Until then a pool gets one
-// machine for the tasks that wait.
+// Machines come from pools. The resources and labels of a pool's machines are learnt when one of
+// them joins. Until then the pool gets a single machine for the tasks that wait.
 package scaler
 
 import (
@@ -27,23 +30,27 @@ const (
 	ScaleUpDelay = 2 * time.Second
 	// JoinTimeout is how long a machine that is not queued may stay outside the cluster.
 	JoinTimeout = 5 * time.Minute
-	// hostTimeout is that for an SSH host, which does not have to boot.
+	// hostTimeout replaces JoinTimeout for an SSH host, which does not have to boot.
 	hostTimeout = time.Minute
-	// After a failure a pool pauses for firstPause, and twice as long after each further one.
+	// After a failure a pool pauses for firstPause. Each further failure doubles the pause, up to
+	// longestPause.
 	firstPause, longestPause = 10 * time.Second, 10 * time.Minute
 )
 
-// Resources are amounts by name.
+// Resources are amounts of resources by their names, such as "CPU".
 type Resources = map[string]float64
 
-// Labels are those of a peer.
+// Labels are the keys and values by which tasks select peers.
 type Labels = map[string]string
 
 // Pool is a source of machines that are alike: one SSH host, or all the jobs of Slurm.
 type Pool struct {
-	Host  string    `json:"host,omitempty"`
-	Size  int       `json:"size"`            // how many machines it can give at once
-	Offer Resources `json:"offer,omitempty"` // of one machine; nil until one has joined
+	// Host is the SSH host. It is empty for other providers.
+	Host string `json:"host,omitempty"`
+	// Size is the most machines that the pool can have at once.
+	Size int `json:"size"`
+	// Offer is the total resources of one machine. It is nil until a machine has joined.
+	Offer Resources `json:"offer,omitempty"`
 	// Labels are those that its next machine will have, as learnt from the last one that joined.
 	Labels Labels `json:"labels,omitempty"`
 
@@ -64,7 +71,8 @@ func (p *Pool) Failed(now time.Time, why string) {
 	p.Failures++
 }
 
-// Joined notes that a machine has started, and what it offers.
+// Joined records the resources and labels of a machine that has joined, and forgets the pool's
+// failures.
 func (p *Pool) Joined(offer Resources, labels Labels) {
 	p.Offer, p.Labels, p.Failures, p.Failure, p.Retry = offer, labels, 0, "", time.Time{}
 }
@@ -79,9 +87,11 @@ type Machine struct {
 	State provider.State `json:"state,omitempty"`
 
 	// Peer is the ID of its peer. It is empty until that has joined.
-	Peer    string `json:"peer_id,omitempty"`
-	Present bool   `json:"present"`        // its peer is in the cluster
-	Left    bool   `json:"left,omitempty"` // its peer has said goodbye
+	Peer string `json:"peer_id,omitempty"`
+	// Present says that its peer is alive in the cluster now.
+	Present bool `json:"present"`
+	// Left says that its peer has left the cluster in an orderly way.
+	Left bool `json:"left,omitempty"`
 	// Awaited says that its peer is silent, and that the cluster's grace period for it still runs.
 	Awaited bool `json:"-"`
 	// Crashed says that its peer's port began to refuse connections right after the peer's last answer.
@@ -94,31 +104,34 @@ type Machine struct {
 	// Seen is when it was last added, queued or present. Timeouts count from then.
 	Seen time.Time `json:"-"`
 
-	Retry bool `json:"retry,omitempty"` // it was added after a failure of its pool
-	// Adding and Removing say that the provider has been asked to, and has not finished.
+	// Retry says that it was added after a failure of its pool.
+	Retry bool `json:"retry,omitempty"`
+	// Adding and Removing say that the provider has been asked to add or to remove the machine, and
+	// has not finished.
 	Adding   bool `json:"adding,omitempty"`
 	Removing bool `json:"removing,omitempty"`
 	// Unstarted says that the provider could not add it. Then it is no failure if it cannot remove it either.
 	Unstarted bool `json:"unstarted,omitempty"`
 }
 
-// Demand is a number of waiting tasks that each need the same.
+// Demand is a number of waiting tasks, or of bundles of a placement group, that have the same
+// needs.
 type Demand struct {
 	// Shape is the resources that each of them needs.
 	Shape Resources
-	// Selector is what a machine's labels must match, with others to fall back on after semicolons.
+	// Selector is what a machine's labels must match. Fallbacks may follow after semicolons.
 	Selector string
 	Count    int
 	// Refused says that no peer can run them, whether for their size or for another reason.
 	Refused bool
 	// Apart says that they are bundles which each need a new machine of their own.
 	Apart bool
-	// Beyond says that they are the Shortfall of a request for capacity, so present machines must not be counted for
-	// them again.
+	// Beyond says that the demand comes from Shortfall, which has counted the present machines
+	// already. Only new machines can meet it.
 	Beyond bool
 }
 
-// Cluster is all that a decision depends on.
+// Cluster is the state from which Decide makes a plan. The caller keeps it up to date.
 type Cluster struct {
 	// Min and Max bound the number of machines.
 	Min int `json:"min"`
@@ -131,13 +144,15 @@ type Cluster struct {
 	// Grace is the cluster's grace period for silent peers. 0 means the default.
 	Grace time.Duration `json:"grace_period_ns,omitempty"`
 
+	// Demands are the tasks that wait now.
 	Demands []Demand `json:"-"`
 	// Since is when Demands last changed between empty and not empty.
 	Since time.Time `json:"-"`
 }
 
-// CutOff reports whether more machines are silent than present. A firewall can look like a crash of all at once,
-// so only one that has crashed is not counted.
+// CutOff reports whether more machines are silent than present, which suggests that the scaler
+// itself has lost the network. One machine that has crashed does not count as silent. Further ones
+// do, because a firewall can look like a crash of all at once.
 func (c *Cluster) CutOff() bool {
 	present, silent, crashed := 0, 0, 0
 	for _, m := range c.Machines {
@@ -154,28 +169,31 @@ func (c *Cluster) CutOff() bool {
 	return silent+max(crashed-1, 0) > present
 }
 
-// Plan is a decision.
+// Plan is what Decide asks the caller to do.
 type Plan struct {
 	Add    []Addition
 	Remove []Removal
-	Unfit  []Demand // waiting tasks that no pool's machines fit
+	// Unfit are the demands that no peer can run, and that the machines of no pool would fit
+	// either.
+	Unfit []Demand
 }
 
-// Addition asks for a machine.
+// Addition asks for one more machine from the pool with that index. Kept is for Machine.Kept.
 type Addition struct {
 	Pool int
 	Kept bool
 }
 
-// Removal gives a machine up.
+// Removal asks to remove a machine.
 type Removal struct {
 	Machine *Machine
-	Why     string
+	// Why is the reason, as a phrase that follows the machine's name in a message.
+	Why string
 	// Failure says that the machine did not start, which counts against its pool.
 	Failure bool
 }
 
-// Decide returns what to do. It changes nothing.
+// Decide returns the machines to add and to remove at the time now. It does not change c.
 func Decide(now time.Time, c *Cluster) Plan {
 	d := decision{Cluster: c, now: now, used: make([]int, len(c.Pools)), starting: make([]int, len(c.Pools))}
 	d.cutOff = c.CutOff()
@@ -212,7 +230,7 @@ func Decide(now time.Time, c *Cluster) Plan {
 	return d.Plan
 }
 
-// decision is a plan in the making.
+// decision is the working state of one call of Decide.
 type decision struct {
 	*Cluster
 	Plan
@@ -230,14 +248,17 @@ type decision struct {
 	probing bool
 }
 
-// room is what is free on a machine, and for whom.
+// room is the resources that are still free on one machine, with the labels that decide which tasks
+// may use them.
 type room struct {
-	free    Resources
-	labels  Labels
-	present bool // its machine has joined
+	free   Resources
+	labels Labels
+	// present says that the machine has joined, and is not merely expected.
+	present bool
 }
 
-// nextLabels are the labels of the pool's next machine. Nobody can have asked for its ID.
+// nextLabels returns the labels that the pool's next machine will have. A placeholder stands for
+// its peer's ID, which no selector can name yet.
 func (p *Pool) nextLabels() Labels { return msg.LabelsOf("(new)", p.Labels) }
 
 // removal reports whether a machine is to be removed now, and why.
@@ -283,6 +304,7 @@ func (d *decision) mayAdd(pool int) bool {
 		(p.Failures == 0 || d.starting[pool] == 0)
 }
 
+// add plans one more machine from a pool.
 func (d *decision) add(pool int, kept bool) {
 	d.Add = append(d.Add, Addition{Pool: pool, Kept: kept})
 	d.count++
@@ -300,7 +322,8 @@ func (d *decision) expect(pool int) {
 	}
 }
 
-// serve packs tasks into the room that there is, and adds machines for the rest.
+// serve packs the tasks of a demand into the free room of present and expected machines, and adds
+// machines for the rest. Pools of known size come first.
 func (d *decision) serve(demand Demand) {
 	left, selector := demand.Count, d.selector(demand)
 	perMachine := demand.Count
@@ -374,7 +397,8 @@ func matches(selector string, labels Labels) bool {
 	return ok
 }
 
-// namesPeers reports whether tasks can run only on peers that they name, and so on no new machine.
+// namesPeers reports whether all of the selectors name peers by their IDs, so that no new machine
+// can match.
 func namesPeers(selectors string) bool {
 	for s := range strings.SplitSeq(selectors, ";") {
 		byID := strings.HasPrefix(s, msg.PeerLabel+" in ") || strings.HasPrefix(s, msg.PeerLabel+"=")
@@ -390,12 +414,14 @@ func (d *decision) present(pool int) bool {
 	return slices.ContainsFunc(d.Machines, func(m *Machine) bool { return m.Pool == pool && m.Free != nil })
 }
 
-// rounding is less than the smallest amount that a task can ask for.
+// rounding absorbs floating-point errors when amounts are compared. It is less than the smallest
+// amount that a task can ask for.
 const rounding = 1e-6
 
 func fits(room, shape Resources) bool { return take(maps.Clone(room), shape, 1) == 1 }
 
-// take puts up to n tasks into room, and returns how many fit.
+// take subtracts from room the resources of up to n tasks that each need shape, and returns how
+// many fit.
 func take(room, shape Resources, n int) int {
 	for name, need := range shape {
 		if need > 0 {

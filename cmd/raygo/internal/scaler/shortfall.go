@@ -7,7 +7,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Shortfall returns the part of a request that the peers would not fit even if they were idle.
+// Shortfall returns the part of a program's request for capacity that the live peers could not hold
+// even if they were idle. request may be nil.
 func Shortfall(request *ipc.Capacity, peers []ipc.NodeRow) []Demand {
 	if request == nil {
 		return nil
