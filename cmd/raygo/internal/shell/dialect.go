@@ -10,9 +10,9 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// callersShell names the shell that GNU parallel would take: $PARALLEL_SHELL, else the nearest among
-// the processes that started this one, else $SHELL. Only shells of sh's family count, since inputs
-// are kept from being code by its rules of quoting.
+// callersShell returns the name of the shell that GNU parallel would use: $PARALLEL_SHELL, else the
+// nearest shell among this process's ancestors, else $SHELL, else bash. Only shells of sh's family
+// count, because it takes their rules of quoting to keep inputs from being run as code.
 func callersShell() string {
 	names := []string{os.Getenv("PARALLEL_SHELL")}
 	for pid := strconv.Itoa(os.Getppid()); pid != "0"; {
@@ -37,7 +37,8 @@ var (
 	parentLine = regexp.MustCompile(`\nPPid:\s*(\d+)`)
 	// misreadBySh matches syntax of bash that is valid for sh too, with another meaning.
 	misreadBySh = regexp.MustCompile(`&>|\[\[ |(^|[^$])\(\(|\$'|\$\{?(RANDOM|PIPESTATUS)|\{\S*(\.\.|,)\S*\}`)
-	inQuotes    = regexp.MustCompile(`'[^']*'`)
+	// inQuotes matches text in single quotes, which isPortable does not search for syntax of bash.
+	inQuotes = regexp.MustCompile(`'[^']*'`)
 )
 
 // isPortable reports whether any sh reads a line as bash does.
@@ -46,7 +47,8 @@ func isPortable(line string) bool {
 	return err == nil && !misreadBySh.MatchString(inQuotes.ReplaceAllString(line, "''"))
 }
 
-// shellCommand returns the arguments that run code. bash takes over what a plain sh would misread.
+// shellCommand returns the arguments that run code with the named shell. If the code is not
+// portable and the shell is a plain sh, bash runs it instead.
 func shellCommand(shell, code string, portable bool) []string {
 	if shell == "bash" || !portable && shell != "zsh" && shell != "ksh" {
 		return []string{"bash", "--norc", "-c", code} // under sshd it would read ~/.bashrc
@@ -57,5 +59,6 @@ func shellCommand(shell, code string, portable bool) []string {
 // isFunction reports whether the user's bash has exported a function of that name.
 func isFunction(name string) bool { return os.Getenv("BASH_FUNC_"+name+"%%") != "" }
 
-// isBuiltin reports whether a word looks commands up, which only a shell can. Most systems have no such program.
+// isBuiltin reports whether name is one of the shell's builtins that look commands up. These need a
+// shell, because most systems have no program of that name.
 func isBuiltin(name string) bool { return name == "command" || name == "type" || name == "hash" }

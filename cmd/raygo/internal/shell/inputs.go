@@ -18,7 +18,7 @@ import (
 // Inputs yields the values of each command, one for each column. An error is the last element.
 type Inputs = iter.Seq2[[]string, error]
 
-// longestInput bounds a line of a list.
+// longestInput is the limit in bytes for one input that is read from a file.
 const longestInput = 1 << 20
 
 // Words returns inputs of one column.
@@ -32,8 +32,8 @@ func Words(words []string) Inputs {
 	}
 }
 
-// List reads inputs of one column: lines, of which blank ones are skipped, or with null, items that
-// end in a NUL byte. name is for errors.
+// List reads inputs of one column from r. Each line is an input, and blank lines are skipped. If
+// null is set, each input ends in a NUL byte instead. name stands for r in errors.
 func List(r io.Reader, name string, null bool) Inputs {
 	return func(yield func([]string, error) bool) {
 		sc := bufio.NewScanner(r)
@@ -61,13 +61,15 @@ func List(r io.Reader, name string, null bool) Inputs {
 	}
 }
 
-// textLines scans text as any editor may have saved it. CRLF gives an additional, empty line.
+// textLines returns a scanner for the lines of r, whatever its line ends and byte order mark. CRLF
+// yields an additional, empty line.
 func textLines(r io.Reader) *bufio.Scanner {
 	sc := bufio.NewScanner(&withoutBOM{r: bufio.NewReader(r)})
 	sc.Split(splitAt("\r\n"))
 	return sc
 }
 
+// splitAt returns a split function that ends a token at any of the bytes in separators.
 func splitAt(separators string) bufio.SplitFunc {
 	return func(data []byte, atEOF bool) (int, []byte, error) {
 		if i := bytes.IndexAny(data, separators); i >= 0 {
@@ -83,11 +85,13 @@ func splitAt(separators string) bufio.SplitFunc {
 // withoutBOM drops a byte order mark, and decodes UTF-16 if the mark says so. Other bytes pass
 // unchanged, whether or not they are UTF-8.
 type withoutBOM struct {
-	r       *bufio.Reader
+	r *bufio.Reader
+	// decoded yields the text after the mark. It is nil until Read has seen the first bytes.
 	decoded io.Reader
 }
 
-// Read does not wait for more than the first byte unless that could begin a mark.
+// Read reads decoded text. To find a mark it waits for more than the first byte only if that byte
+// could begin one, so a short line on a pipe is not held up.
 func (w *withoutBOM) Read(b []byte) (int, error) {
 	if w.decoded == nil {
 		first, err := w.r.Peek(1)

@@ -16,22 +16,27 @@ import (
 	"time"
 )
 
-// installer puts what commands have written among the user's files.
+// installer applies to the user's files the changes that commands have made to their copies.
 type installer struct {
-	dir       string // the user's working directory
+	dir string // the user's working directory
+	// overwrite allows it to replace and remove the user's files.
 	overwrite bool
 	// written has, by path, the number of the command of this run that last wrote each file.
 	written map[string]int
-	links   map[string]bool // symbolic links that commands of this run made
+	// links has the paths of the symbolic links that commands of this run have made. Nothing is
+	// written through them.
+	links map[string]bool
 }
 
-// returned is an entry that came back from a command.
+// returned is a file, directory or link that a command has made, changed or removed.
 type returned struct {
 	Entry
+	// content locates the file's bytes in Result.received.
 	content []extent
 }
 
-// install applies the changes of a command. It adds to the result's files, notes and fault.
+// install applies the changes of one command. It records the paths that it wrote in r.Files,
+// remarks in r.Notes, and errors in r.Fault.
 func (in *installer) install(r *Result) {
 	var problems []string
 	for i := range r.files {
@@ -61,6 +66,7 @@ func (in *installer) install(r *Result) {
 	}
 }
 
+// name returns a path as messages show it: relative, if it is in the working directory.
 func (in *installer) name(path string) string { return relative(in.dir, path) }
 
 // allows reports whether a command may change a path: a file that it was sent, or one within its shipment's scope. That
@@ -77,7 +83,9 @@ func (in *installer) allows(sh *shipment, path string) bool {
 	return sh.sent[path] != nil || slices.ContainsFunc(sh.scope, func(dir string) bool { return within(path, dir) })
 }
 
-// remove removes a file or directory whose copy the command has removed, if that is allowed and loses nothing else.
+// remove removes a path whose copy the command has removed, but only with overwrite and if the
+// command succeeded. A directory must be empty, and a file must be unchanged since it was sent.
+// Otherwise the path stays, and r gets a note.
 func (in *installer) remove(r *Result, path string, succeeded bool) error {
 	info, err := os.Stat(path)
 	sent := r.shipment.sent[path]
@@ -99,6 +107,7 @@ func (in *installer) remove(r *Result, path string, succeeded bool) error {
 	return nil
 }
 
+// appendTo appends to the user's file what the command has written to it with >>.
 func (in *installer) appendTo(r *Result, f *returned) error {
 	if in.links[f.Path] {
 		return errors.New("it is a link that another command made")
@@ -111,7 +120,9 @@ func (in *installer) appendTo(r *Result, f *returned) error {
 	return errors.Join(r.received.copyTo(file, f.content), file.Close())
 }
 
-// write brings back a file or a link. If another is in its way, it gets a name beside that one.
+// write creates a file or a link that a command has returned. If a different one is at its path and
+// overwrite is not set, the new one gets the suffix .raygo-N, and write returns an error that says
+// so.
 func (in *installer) write(r *Result, f *returned) error {
 	path, earlier := f.Path, in.written[f.Path]
 	var conflict error

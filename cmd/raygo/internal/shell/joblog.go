@@ -19,10 +19,14 @@ type Resume int
 
 // The ways to begin with a job log.
 const (
-	ResumeNone   Resume = iota // none: the log is emptied
-	ResumeAppend               // none, but its lines stay
-	ResumeLogged               // all that it lists
-	ResumeFailed               // those that succeeded
+	// ResumeNone skips no command, and empties the log.
+	ResumeNone Resume = iota
+	// ResumeAppend skips no command, but keeps the log's lines.
+	ResumeAppend
+	// ResumeLogged skips all commands that the log lists.
+	ResumeLogged
+	// ResumeFailed skips the commands that succeeded, so that those that failed run again.
+	ResumeFailed
 )
 
 const jobLogHeader = "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCommand"
@@ -110,6 +114,7 @@ func (l *JobLog) begin(resume Resume, shape *regexp.Regexp) error {
 
 var (
 	lineEnd = regexp.MustCompile(`\r\n?|\n`)
+	// logLine matches a line of a log up to its command. Its groups are Seq, Exitval and Signal.
 	logLine = regexp.MustCompile(`^ *([0-9]{1,15})\t(?:[^\t]*\t){5} *(-?[0-9]+)\t *([0-9]+)\t`)
 )
 
@@ -137,7 +142,8 @@ func parseJobLog(text string) (lines []string, succeeded map[logEntry]bool, err 
 // ByNumber reports whether the log has lines of another command, whose numbers decide what is skipped.
 func (l *JobLog) ByNumber() bool { return len(l.numbers) > 0 }
 
-// skips reports whether a command ran earlier. It is called once for each, and a nil log skips none.
+// skips reports whether the log says to skip a command. It must be called only once for each
+// command, because it uses up the matching line. A nil log skips nothing.
 func (l *JobLog) skips(seq int, command string) bool {
 	command = oneLine(command)
 	switch {
@@ -150,6 +156,7 @@ func (l *JobLog) skips(seq int, command string) bool {
 	return l.numbers[seq]
 }
 
+// oneLine escapes the line ends in a command, as the log stores it.
 func oneLine(command string) string {
 	return strings.NewReplacer("\n", `\n`, "\r", `\r`).Replace(command)
 }

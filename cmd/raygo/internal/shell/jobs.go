@@ -13,8 +13,9 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// Jobs is how many commands run at once, as GNU parallel's -j takes it. The zero value leaves that to
-// the CPUs. It is a flag's value.
+// Jobs is the value of the flag -j: how many commands run at once. As in GNU parallel, it is a
+// number, a difference from the number of CPUs (+2, -1), a percentage of them (200%), or 0 for as
+// many as possible. If it is empty, the free CPUs decide.
 type Jobs string
 
 var jobsForms = regexp.MustCompile(`^([-+]?\d{1,6}|\d{1,6}%)$`)
@@ -34,10 +35,11 @@ func (j *Jobs) String() string { return string(*j) }
 // Type names the kind of value.
 func (j *Jobs) Type() string { return "jobs" }
 
-// usualWorkers is the default of a peer's --max-workers.
+// usualWorkers returns the default of --max-workers for a peer with that many CPUs.
 func usualWorkers(cpus int) int { return 64 + 16*cpus }
 
-// count is the number of commands for a cluster of so many CPUs. j must not be empty.
+// count returns how many commands j asks for in a cluster with that many CPUs, and at least 1. j
+// must not be empty.
 func (j *Jobs) count(cpus int) int {
 	text, isShare := strings.CutSuffix(string(*j), "%")
 	n, _ := strconv.Atoi(text) // Set has checked it
@@ -52,7 +54,8 @@ func (j *Jobs) count(cpus int) int {
 	return max(n, 1)
 }
 
-// usableCPUs counts those of the peers that a selector of labels matches.
+// usableCPUs returns the total CPUs of the live peers whose labels match selector. An empty
+// selector matches all.
 func usableCPUs(ctx context.Context, selector string) (cpus float64, err error) {
 	if selector == "" {
 		all, err := raygo.ClusterResources(ctx)

@@ -20,8 +20,9 @@ func watchPreemption() preemption {
 	return p
 }
 
-// settle ends the watch. If SIGTERM made the command fail and the peer drains, it ends the worker too: such a peer
-// hands the task of a dead worker back, and the command runs again without a try being counted.
+// settle ends the watch. If SIGTERM made the command fail and the peer is shutting down, settle
+// exits the worker's process too. A peer that shuts down returns the task of a dead worker to the
+// job's owner, so the command runs again without using up a retry.
 func (p preemption) settle(e *Ended) {
 	signal.Stop(p)
 	signalled := e.Code == terminated || e.Code != 0 && len(p) > 0

@@ -19,11 +19,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// endGrace is how long a command gets to end after SIGTERM, and its background processes after it.
+// endGrace is how long a command may take to exit after SIGTERM. It is also how long its background
+// processes may keep each of its output streams open after it has exited.
 const endGrace = 2 * time.Second
 
-// execute runs a command in dir. When it returns, no process of the command is left, and all that
-// they wrote is in out and errOut.
+// execute runs a command in dir, with root in place of each rootMark. When it returns, the
+// processes of the command have been killed, and their output is in out and errOut. A command that
+// fails is not an error: the result describes it.
 func execute(ctx context.Context, c *Call, root, dir string, out, errOut io.Writer) (Ended, error) {
 	if _, err := os.Stat(dir); err != nil {
 		return Ended{}, fmt.Errorf("enter the working directory on the peer: %w", err)
@@ -104,7 +106,8 @@ func (e *Ended) describe(err error, program string) {
 	}
 }
 
-// findProgram prefers the PATH, and otherwise takes a file in dir.
+// findProgram returns the name by which to start program. A bare name that is not on the PATH, but
+// is a file in dir, gets the prefix "./".
 func findProgram(program, dir string) string {
 	if strings.Contains(program, "/") {
 		return program
@@ -120,7 +123,8 @@ func isRegular(path string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// rooted replaces rootMark.
+// rooted returns a copy of words in which root, the directory that has the copies of the user's
+// files, replaces each rootMark.
 func rooted(words []string, root string) []string {
 	out := make([]string, len(words))
 	for i, word := range words {
@@ -175,20 +179,28 @@ func isAlive(dir string) bool {
 	return err == nil && flags&exiting == 0
 }
 
-// capture copies one stream of a command from a pipe. A file in its place would hide a full disk from
-// us, and "tee /dev/stderr" would truncate it.
+// capture collects the stdout or stderr of a command through a pipe. If the command wrote to a file
+// instead, we would not notice a full disk, and "tee /dev/stderr" would truncate the file.
 type capture struct {
+	// reader and writer are the ends of the pipe. The command inherits writer.
 	reader, writer *os.File
 	to             io.Writer
-	room           int64 // bytes that are still kept; negative for all
-	copied         chan struct{}
-	close          func() error // ends the copy, with all that was written until now
+	// room is how many more bytes are passed on to the writer to. It is negative if there is no
+	// limit.
+	room int64
+	// copied is closed when the goroutine that reads the pipe has ended.
+	copied chan struct{}
+	// close ends the copying once all that was written so far has been read, and returns err. It
+	// may be called more than once.
+	close func() error
 
 	// cut says that bytes were dropped for lack of room. It and err may be read once copied is closed.
 	cut bool
 	err error
 }
 
+// newCapture starts to copy from a new pipe into to. It keeps the first most bytes, or all if most
+// is 0.
 func newCapture(to io.Writer, most int64) (*capture, error) {
 	reader, writer, err := os.Pipe()
 	if err != nil {
@@ -208,6 +220,7 @@ func newCapture(to io.Writer, most int64) (*capture, error) {
 	return c, nil
 }
 
+// copy reads the pipe until all writers have closed it, or until close interrupts it.
 func (c *capture) copy() {
 	defer close(c.copied)
 	defer c.reader.Close()
@@ -222,7 +235,8 @@ func (c *capture) copy() {
 	}
 }
 
-// closedWithin reports whether all processes close the stream in time.
+// closedWithin closes our own writing end, and reports whether all processes of the command close
+// theirs within d.
 func (c *capture) closedWithin(d time.Duration) bool {
 	_ = c.writer.Close()
 	select {

@@ -12,16 +12,26 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// Result is what became of one input.
+// Result is the outcome of the command for one input.
 type Result struct {
-	Seq     int // counts inputs from 1
-	Input   []string
-	Command string // as a line for a shell
+	// Seq is the position of the input, counted from 1.
+	Seq int
+	// Input has one value for each column.
+	Input []string
+	// Command is the command with its placeholders filled, as a line for a shell.
+	Command string
+	// Ended describes the last run. It is zero if that run did not report its end.
 	Ended
+	// Tries counts the first run and the retries after it. Runs that a lost peer caused do not
+	// count.
 	Tries int
-	Fault error    // why it did not run to its end, or why its files did not come back
-	Files []string // that came back
-	Notes []string // what the user should know, although it is no failure
+	// Fault says why the command did not run to its end, or why its files did not come back. An
+	// exit code other than 0 is not a Fault.
+	Fault error
+	// Files are the paths of the files that were copied back.
+	Files []string
+	// Notes are remarks for the user that are not failures.
+	Notes []string
 
 	// shipment is the files that the command was sent, and sent is their size in bytes.
 	shipment *shipment
@@ -69,15 +79,16 @@ func (r *Result) Hint() string {
 	return ""
 }
 
-// errMixedRuns means that a peer was lost while it sent an outcome. raygo continues a stream with the
-// items of another attempt, but a command need not write the same twice.
+// errMixedRuns means that a peer was lost while it sent a command's output. raygo then continues
+// the stream with the items of another attempt. These cannot be joined to the earlier ones, because
+// a command need not write the same bytes twice.
 var errMixedRuns = errors.New("its peer was lost repeatedly while sending the output")
 
 // maxMixedRuns bounds how often a command runs again for that reason.
 const maxMixedRuns = 3
 
-// await receives the outcome of a call from its stream. After a failure it calls again, up to retries
-// times.
+// await reads the outcome of a command from stream into r. If the command fails or times out, await
+// submits it anew by calling again, up to o.Retries times.
 func (r *Result) await(
 	ctx context.Context, stream *raygo.Stream[Piece], again func() *raygo.Stream[Piece], o *Options,
 ) {

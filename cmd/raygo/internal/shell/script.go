@@ -18,16 +18,23 @@ import (
 type quoting int
 
 const (
+	// bare is text outside of all quotes.
 	bare quoting = iota
 	singleQuotes
-	dollarQuotes // $'…'
+	// dollarQuotes is text in $'…'.
+	dollarQuotes
 	doubleQuotes
-	document       // a here-document
-	quotedDocument // one whose delimiter is quoted, so that nothing expands in it
+	// document is the body of a here-document.
+	document
+	// quotedDocument is a here-document whose delimiter is quoted, so that nothing expands in it.
+	quotedDocument
+	// arithmetic is text that the shell evaluates as an expression, as in $((…)) or an array's
+	// index.
 	arithmetic
 )
 
-// position is where a marker stands in shell code.
+// position describes the context of a marker, the word that stands for a placeholder while shell
+// code is parsed.
 type position struct {
 	quoting quoting
 	// outer has the quoting in each script around this one, as in sh -c '…', from the inside out.
@@ -37,8 +44,9 @@ type position struct {
 	end  string
 }
 
-// script fills the holes of shell code. It returns the code to run, and an equivalent that has the
-// values written out.
+// script replaces the markers in shell code with the values of their placeholders. code is what
+// runs: it refers to the values by variables, which are added to c.env. shown is an equivalent for
+// the user, with the values written out.
 func (c *command) script(marked string) (code, shown string, err error) {
 	positions, err := c.analyze(marked)
 	if err != nil {
@@ -81,9 +89,11 @@ func (c *command) script(marked string) (code, shown string, err error) {
 	return code + marked[done:], shown + marked[done:], nil
 }
 
+// number matches the inputs that are safe in arithmetic: numbers and operators, but no names.
 var number = regexp.MustCompile(`^([-+*/%(). 0-9]+|0[xX][[:xdigit:]]+)$`)
 
-// check refuses the two kinds of input that no quoting keeps from being code.
+// check refuses the two kinds of input that would be run as code in spite of any quoting: one in
+// arithmetic that is not numeric, and one that would end a quoted here-document.
 func (c *command) check(h hole, p position) error {
 	switch p.quoting {
 	case arithmetic:
@@ -103,7 +113,9 @@ func (c *command) check(h hole, p position) error {
 	return nil
 }
 
-// reference returns code that expands to value, and nothing else.
+// reference adds a variable for value to c.env, and returns code that expands to exactly that value
+// within quoting q. Nothing expands in a quoted here-document, so there it returns the value
+// itself.
 func (c *command) reference(value string, q quoting) string {
 	if q == quotedDocument {
 		return value
@@ -121,7 +133,7 @@ func (c *command) reference(value string, q quoting) string {
 	return "${" + variable + "}"
 }
 
-// literal returns code that means text.
+// literal escapes text so that a shell reads it unchanged within quoting q.
 func literal(text string, q quoting) string {
 	switch {
 	case q == bare:
@@ -166,7 +178,8 @@ func disarm(code string, q quoting) string {
 	return code
 }
 
-// analyze finds the position of each marker in shell code, and notes the words that may be paths.
+// analyze parses shell code and the scripts inside it, and returns the position of each marker. It
+// also adds the words that may be paths to c.names.
 func (c *command) analyze(code string) (map[string]position, error) {
 	code = strings.ReplaceAll(strings.ToValidUTF8(code, "?"), "\r", "?") // the parser is stricter than sh
 	file, err := syntax.NewParser().Parse(strings.NewReader(code), "")
@@ -210,7 +223,8 @@ func (c *command) analyze(code string) (map[string]position, error) {
 	return positions, nil
 }
 
-// locate records the position of the markers in text, which is that of the last node of around.
+// locate records the position of each marker in text. around is the path from the root of the
+// syntax tree to the node that has the text.
 func locate(positions map[string]position, text string, around []syntax.Node) {
 	for line := range strings.SplitSeq(text, "\n") {
 		for _, m := range marker.FindAllString(line, -1) {
@@ -221,7 +235,8 @@ func locate(positions map[string]position, text string, around []syntax.Node) {
 	}
 }
 
-// positionIn follows a path from the root of the syntax tree to a leaf.
+// positionIn returns the quoting that holds at the last node of around, which is a path from the
+// root of the syntax tree.
 func positionIn(around []syntax.Node) (p position) {
 	quoted := func(q quoting) {
 		if p.quoting != arithmetic { // which evaluates quoted text too
@@ -266,13 +281,17 @@ func positionIn(around []syntax.Node) (p position) {
 }
 
 var (
-	anyEscape    = regexp.MustCompile(`(?s)\\(.)`)
+	// anyEscape matches a backslash and the character that it escapes outside of quotes.
+	anyEscape = regexp.MustCompile(`(?s)\\(.)`)
+	// quotedEscape matches the few escapes that count within double quotes.
 	quotedEscape = regexp.MustCompile("\\\\([\"$\\\\`])")
 )
 
 // textOf returns a word without its quotes. An expansion, whose value is not known, becomes "_".
 func textOf(word *syntax.Word) string { return joinParts(word.Parts, anyEscape) }
 
+// joinParts is textOf for the parts of a word. escape matches the escapes to remove from their
+// literal text.
 func joinParts(parts []syntax.WordPart, escape *regexp.Regexp) string {
 	var b strings.Builder
 	for _, part := range parts {
@@ -290,7 +309,7 @@ func joinParts(parts []syntax.WordPart, escape *regexp.Regexp) string {
 	return b.String()
 }
 
-// noteName adds a word to the names if it stands where a path can.
+// noteName adds a word to c.names, with its placeholders filled, if it stands where a path can.
 func (c *command) noteName(word *syntax.Word, parent syntax.Node) {
 	use := useAny
 	if slices.ContainsFunc(word.Parts, isPattern) {
@@ -316,6 +335,7 @@ func (c *command) noteName(word *syntax.Word, parent syntax.Node) {
 	}
 }
 
+// isPattern reports whether a part of a word has a wildcard that the shell would expand.
 func isPattern(part syntax.WordPart) bool {
 	lit, ok := part.(*syntax.Lit)
 	return ok && strings.ContainsAny(anyEscape.ReplaceAllString(lit.Value, ""), "*?[")

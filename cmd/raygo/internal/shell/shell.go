@@ -23,8 +23,11 @@ import (
 
 // How an input is understood.
 const (
-	AsAuto = "auto" // a file if there is one of that name, else text
+	// AsAuto takes an input for a file if there is one of that name, and otherwise for text.
+	AsAuto = "auto"
+	// AsFile requires each input to be a file or directory, which is sent with its command.
 	AsFile = "file"
+	// AsText never sends the file that an input names.
 	AsText = "text"
 )
 
@@ -35,24 +38,39 @@ var Forms = []string{AsAuto, AsFile, AsText}
 type Options struct {
 	Template *Template
 	// As is one of Forms.
-	As        string
-	BaseFiles []string // sent with every command
-	WorkDir   string   // if set, commands run in this directory of their peer, and no file travels
-	Overwrite bool     // commands may replace and remove the user's files
-	Discard   bool     // no file comes back
-	Jobs      Jobs
-	CPUs      float64 // that each command reserves
-	// ShareCPUs lets a command reserve another share of a CPU than CPUs, so that Jobs commands fit at once.
+	As string
+	// BaseFiles are files and directories that are sent with every command.
+	BaseFiles []string
+	// WorkDir, if set, is the directory on the peers in which commands run. No files are copied
+	// then.
+	WorkDir string
+	// Overwrite lets commands replace and remove the user's files.
+	Overwrite bool
+	// Discard says that the files which commands write are not copied back.
+	Discard bool
+	// Jobs is how many commands run at once.
+	Jobs Jobs
+	// CPUs is how many CPUs each command reserves.
+	CPUs float64
+	// ShareCPUs says that, if Jobs is set, each command reserves the fraction of a CPU at which
+	// that many fit at once, instead of CPUs.
 	ShareCPUs bool
 	// Retries is how often a command that failed runs again.
 	Retries int
+	// Timeout limits each run of a command. 0 means no limit.
 	Timeout time.Duration
-	Most    int64             // bytes of each stream that are kept; 0 means all
-	Halt    bool              // the first one that fails ends all
-	Labels  string            // selects the peers
-	Log     *JobLog           // may be nil
-	TempDir string            // for output that waits for its turn
-	Note    func(text string) // tells the user something about the whole run
+	// Most is how many bytes are kept of each of a command's stdout and stderr. 0 keeps all.
+	Most int64
+	// Halt says that the first command that fails cancels all others.
+	Halt bool
+	// Labels is a selector for the peers that may run commands. If it is empty, all may.
+	Labels string
+	// Log records the commands that end, and says which to skip. It may be nil.
+	Log *JobLog
+	// TempDir is where the output of a command waits until all earlier ones are delivered.
+	TempDir string
+	// Note prints a remark about the whole run. It must not be nil.
+	Note func(text string)
 }
 
 // ErrHalted is the fault of commands that Options.Halt cancelled.
@@ -61,14 +79,16 @@ var ErrHalted = errors.New("cancelled because another command failed")
 const (
 	// maxWindow bounds the commands that are under way or wait for their turn to be printed.
 	maxWindow = 10_000
-	// aheadBytes bounds the files that are sent for commands beyond one for each CPU.
+	// aheadBytes limits sending files ahead. Once there is a command under way for each CPU,
+	// another begins only while the files of those under way are smaller than this in total.
 	aheadBytes = 1 << 30
 )
 
 // runner owns the state of a run. Each command under way has a goroutine, which owns its Result until
 // it sends the command to ended.
 type runner struct {
-	o    *Options
+	o *Options
+	// task is the remote function that runs one command, with this run's CPUs and labels.
 	task *raygo.Generator1[Call, Piece]
 	// dir is the user's working directory, with its links resolved.
 	dir     string
@@ -79,20 +99,25 @@ type runner struct {
 	cpus int
 
 	// seq is the number of inputs that have been taken.
-	seq   int
-	slots []*pending // the commands under way, by their {%}; nil for a free slot
+	seq int
+	// slots has the commands under way. An index plus 1 is the command's {%}, and nil is a free
+	// slot.
+	slots []*pending
 	// underWay counts the commands in slots, and shipped the bytes of the files that were sent with them.
 	underWay int
 	shipped  int64
 	// queue has the commands that are not delivered yet, in the order of their inputs.
 	queue []*pending
+	// ended receives each command that has ended. It has room for window, so a send never blocks.
 	ended chan *pending
 }
 
-// pending is a command that has not been delivered.
+// pending is a command that has begun, and whose Result has not been passed on yet.
 type pending struct {
 	Result
-	slot  int
+	// slot is its index in runner.slots while it is under way.
+	slot int
+	// ended says that finish has seen it, so its Result may be delivered.
 	ended bool
 }
 
@@ -173,6 +198,7 @@ func newRunner(ctx context.Context, o *Options) (*runner, error) {
 	return r, err
 }
 
+// input is one element of Inputs, in a form that a channel can carry.
 type input struct {
 	values []string
 	err    error
@@ -245,7 +271,8 @@ func (r *runner) begin(ctx context.Context, goroutines *sync.WaitGroup, input []
 	})
 }
 
-// finish frees the place of a command that has ended.
+// finish frees the slot and the stored files of a command that has ended. If the run was cancelled
+// before the command reported its end, its fault becomes ErrHalted or errInterrupted.
 func (r *runner) finish(ctx context.Context, p *pending) {
 	if p.Fault != nil && p.Peer == "" && ctx.Err() != nil {
 		p.Fault = errInterrupted
@@ -259,6 +286,8 @@ func (r *runner) finish(ctx context.Context, p *pending) {
 	r.shipper.release(p.shipment)
 }
 
+// errInterrupted is the fault of commands that were cut short because the run's context ended.
+// Their results are not delivered.
 var errInterrupted = errors.New("interrupted")
 
 // deliver brings back the files of each result, passes it to done, and logs it.

@@ -25,17 +25,20 @@ const (
 
 // Small files travel inside the call.
 const (
-	inlineFile  = 16 << 10
+	// inlineFile is the size in bytes of the largest such file.
+	inlineFile = 16 << 10
+	// inlineTotal is the sum of bytes from which a call takes no more of them.
 	inlineTotal = 1 << 20
 )
 
 // shipper finds the local files of commands, and puts them into the object store.
 type shipper struct {
 	dir string // the user's working directory
-	// as is Options.As.
+	// as is Options.As, which says whether inputs are files or text.
 	as string
 	// base are the entries of Options.BaseFiles, which every command gets.
 	base []Entry
+	// note prints a remark for the user.
 	note func(string)
 	// named has the content of each directory that a command names, as it was when first listed.
 	named map[string][]Entry
@@ -43,23 +46,32 @@ type shipper struct {
 	stored map[string]*stored
 }
 
-// stored is the content of a file that commands share.
+// stored is one version of a file in the object store. All commands that need it share it.
 type stored struct {
-	path   string
+	path string
+	// info identifies the version, so that a file that has changed is stored anew.
 	info   fs.FileInfo
 	chunks []raygo.Ref[[]byte]
 	// users counts the shipments that have it. The last one to be released frees the chunks.
 	users int
 }
 
-// shipment is the files of one command.
+// shipment describes the files that are sent with one command, and where its changes may be
+// applied.
 type shipment struct {
-	files   []File
-	size    int64
-	stored  []*stored
-	sent    map[string]fs.FileInfo // the version of each regular file
-	appends map[string]bool        // paths after >>
-	scope   []string               // directories in which the command may leave files
+	// files are the entries to send. They are moved into the Call when the command is submitted.
+	files []File
+	// size is the total of the regular files in bytes.
+	size int64
+	// stored are the files in the object store that it uses, until shipper.release.
+	stored []*stored
+	// sent has the version of each regular file that was sent, by its absolute path.
+	sent map[string]fs.FileInfo
+	// appends has the paths that the command appends to with >>. They are not sent, and what comes
+	// back is appended to the user's file.
+	appends map[string]bool
+	// scope lists the directories in which the command may leave files.
+	scope []string
 }
 
 func newShipper(dir string, o *Options) (*shipper, error) {
@@ -116,7 +128,8 @@ func within(path, dir string) bool {
 	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
 }
 
-// absolute returns the place of a path in the command's copy.
+// absolute returns the clean absolute form of path, which is where the command's copy has the file.
+// It fails if cleaning would lead to another file, as with .. after a symbolic link.
 func (s *shipper) absolute(path string) (string, error) {
 	abs := filepath.Clean(path)
 	if !filepath.IsAbs(path) {
@@ -130,7 +143,7 @@ func (s *shipper) absolute(path string) (string, error) {
 	return abs, nil
 }
 
-// manifest is what a command is to find, by absolute paths.
+// manifest collects the entries that are to be sent with a command, by their absolute paths.
 type manifest map[string]Entry
 
 func (m manifest) add(entries ...Entry) {
@@ -186,12 +199,14 @@ func (s *shipper) ship(ctx context.Context, c *command, input []value) (*shipmen
 	return sh, nil
 }
 
-// is returns a test for the value that names a path.
+// is returns a function that reports whether a value of an input is sent as the file at the
+// absolute path.
 func (s *shipper) is(path string) func(value) bool {
 	return func(v value) bool { return v.shipped && (v.text == path || filepath.Join(s.dir, v.text) == path) }
 }
 
-// addParents adds the directories that lead to a path, as far as they exist.
+// addParents adds to m the directories that lead to path, as far as they exist. The deepest of them
+// is added to the shipment's scope.
 func (s *shipper) addParents(m manifest, sh *shipment, path string) {
 	last := ""
 	for i := range len(path) {
@@ -212,8 +227,9 @@ func (s *shipper) addParents(m manifest, sh *shipment, path string) {
 	}
 }
 
-// addName adds what a word of the command refers to. Absolute paths are the peer's, unless they come
-// from an input.
+// addName adds to m the files that a word of the command may name. In a word such as --in=FILE, the
+// part after = counts too. An absolute path means a file of the peer and is not sent, unless it
+// comes from an input.
 func (s *shipper) addName(m manifest, sh *shipment, n name) error {
 	words := []string{n.path}
 	if _, operand, ok := strings.Cut(n.path, "="); ok {
@@ -241,7 +257,7 @@ func (s *shipper) addName(m manifest, sh *shipment, n name) error {
 	return nil
 }
 
-// expand returns a word, and what a shell would expand it to.
+// expand returns the word itself, followed by the paths that it matches if it is a pattern.
 func expand(word string, u use) []string {
 	words := []string{word}
 	if u != usePattern {
@@ -256,8 +272,9 @@ func expand(word string, u use) []string {
 	return words
 }
 
-// addNamed adds a path if there is something at it. A directory that is derived from an input, such as
-// {//}, is only made.
+// addNamed adds to m the file or directory at path, if there is one. A directory is sent without
+// its content if it is derived from an input, as {//} is, or if it is the working directory or
+// above it.
 func (s *shipper) addNamed(m manifest, sh *shipment, path string, derived bool) {
 	info, err := os.Stat(path)
 	switch {
@@ -291,7 +308,9 @@ func relative(dir, path string) string {
 	return path
 }
 
-// listTree lists a file, or a directory and all that is in it. A link to a file counts as that file.
+// listTree lists a file, or a directory and all that is in it. A link to a regular file is listed
+// as that file, unless it is relative and stays within top. If bounded is set, a tree beyond
+// namedDirEntries or namedDirBytes is an error.
 func listTree(top string, bounded bool) ([]Entry, error) {
 	info, err := os.Stat(top)
 	if err != nil {
@@ -375,6 +394,7 @@ func (s *shipper) load(ctx context.Context, sh *shipment, f *File, mayInline boo
 	return nil
 }
 
+// put copies a file into the object store, in chunks of at most chunkSize.
 func (st *stored) put(ctx context.Context, file io.Reader) error {
 	var chunk bytes.Buffer
 	for {

@@ -13,8 +13,11 @@ const spoolMemory = 8 << 10
 // spool keeps bytes of any size until they are needed: in memory if they are few, and else in a file. It is written
 // first, and read after endWrites.
 type spool struct {
-	dir    string // for its file
-	size   int64
+	// dir is the directory in which its file is made.
+	dir string
+	// size counts the bytes that have been written.
+	size int64
+	// memory has all the bytes, until they are more than spoolMemory.
 	memory []byte
 	// path is that of its file. It is empty while the bytes are in memory.
 	path string

@@ -17,10 +17,11 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// runTask runs one command in a worker, which is this same binary.
+// runTask is the remote function that runs one command in a worker, which is this same binary.
 //
-// It has no backpressure: a generator that waits lends its CPU to the next command, and then its output
-// would wait until that has ended. The object store spills what the driver has not fetched yet.
+// Its backpressure limits are so high that it never waits for the driver. A generator that waits
+// lends its CPU to the next command, and its remaining output would then wait until that has ended.
+// The object store spills to disk what the driver has not fetched yet.
 var runTask = raygo.Gen1(runCommand, raygo.Name("exec"), raygo.Backpressure(1<<20, 1<<50))
 
 // chunkSize bounds the bytes of files and output in one object.
@@ -29,26 +30,37 @@ const chunkSize = 4 << 20
 // Call is one command to run. The worker makes a temporary root, and lays the user's files out under
 // it at their absolute paths. In Args and Env, rootMark stands for that root.
 type Call struct {
-	Args    []string
-	Env     []string
-	Dir     string // the working directory
-	InPlace bool   // Dir is the peer's own, and no file travels
-	Discard bool   // files that the command writes stay behind
+	Args []string
+	// Env has variables to add to the worker's environment, as NAME=VALUE.
+	Env []string
+	// Dir is the absolute path of the working directory. It is below the root unless InPlace is
+	// set.
+	Dir string
+	// InPlace says that the command runs in the peer's own Dir, and that no files are copied.
+	InPlace bool
+	// Discard says that the files which the command writes are not sent back.
+	Discard bool
 	Files   []File
+	// Timeout limits the command's running time. 0 means no limit.
 	Timeout time.Duration
-	Most    int64 // bytes of each stream that are kept; 0 means all
+	// Most is how many bytes are kept of each of stdout and stderr. 0 keeps all.
+	Most int64
 
-	// Portable says that Args are a shell and end in its code, and that sh will do where that shell is missing.
+	// Portable says that Args start a shell, and that their last element is code which any sh can
+	// run. If the peer lacks that shell, sh runs the code.
 	Portable bool
 }
 
 // Entry describes a file, directory or symbolic link.
 type Entry struct {
-	Path     string // absolute, on the user's machine
+	// Path is the absolute path on the user's machine.
+	Path     string
 	Mode     fs.FileMode
 	Modified time.Time
-	Target   string // of a link
-	Removed  bool   // by the command
+	// Target is what a symbolic link points to.
+	Target string
+	// Removed says that the file is gone. In a command's outcome, the command has removed it.
+	Removed bool
 }
 
 // File is an entry that a command is given. Its content is Data, followed by Chunks.
@@ -58,18 +70,23 @@ type File struct {
 	Chunks []raygo.Ref[[]byte]
 }
 
-// Piece is a portion of a command's outcome.
+// Piece is one item of the stream in which a worker sends a command's output and files.
 type Piece struct {
-	Run   string // differs between runs, whose pieces must not be mixed
+	// Run is a random ID of this run of the command. If the task runs again in the middle of its
+	// stream, the driver sees the ID change, and does not mix the pieces of both runs.
+	Run   string
 	Parts []Part
-	Ended *Ended // set in the last piece
+	// Ended is set in the last piece only.
+	Ended *Ended
 }
 
-// Part continues a stream or a file. The streams are stdout, stderr, and then one for each entry.
+// Part is the next bytes of a command's stdout, its stderr, or a file that it has changed.
 type Part struct {
+	// Stream says which: streamOut, streamErr, or streamFiles plus the index of the file.
 	Stream int
-	Entry  *Entry // set in the first part of an entry's stream
-	Data   []byte
+	// Entry describes the file. It is set only in a file's first part.
+	Entry *Entry
+	Data  []byte
 }
 
 const (
@@ -80,17 +97,26 @@ const (
 
 // Ended is how a command ended.
 type Ended struct {
-	Code     int // exit code; 128 and the signal's number if a signal ended it
-	Signal   int
-	Why      string // details of an abnormal end
-	Peer     string
-	User     int    // the ID that it ran as
-	Tier     string // of its isolation; "" for none
-	Began    time.Time
-	Took     time.Duration
-	Cutoff   bool // it wrote more than is kept
+	// Code is the exit code, as a shell reports it: 128 plus the signal's number after a signal,
+	// 127 if the program was not found, and 126 if it could not be started.
+	Code int
+	// Signal is the number of the signal that ended it, or 0.
+	Signal int
+	// Why explains a signal or a failure to start, and is empty otherwise.
+	Why string
+	// Peer is the ID of the peer that ran it.
+	Peer string
+	// User is the Unix user ID that it ran as.
+	User int
+	// Tier names the kind of isolation that the peer applied, or is "" for none.
+	Tier  string
+	Began time.Time
+	Took  time.Duration
+	// Cutoff says that it wrote more output than Call.Most allows to keep.
+	Cutoff   bool
 	TimedOut bool
-	Orphans  bool // it left processes in the background
+	// Orphans says that it left processes in the background.
+	Orphans bool
 }
 
 // runCommand runs one command in a worker, and then yields its output and files. A failed command is
@@ -104,6 +130,7 @@ func runCommand(ctx context.Context, c Call) iter.Seq2[Piece, error] {
 	}
 }
 
+// errUnwanted means that yield has returned false, so nothing more may be sent.
 var errUnwanted = errors.New("the consumer has stopped")
 
 // sender packs the outcome of a command into pieces.
@@ -176,8 +203,9 @@ func (s *sender) sendChanges(w *workspace) error {
 	})
 }
 
-// send sends one stream. In text, it takes the temporary root off paths, so that the output of
-// "sha256sum /data/a" names /data/a. Binary data stays as it is, because it may record lengths.
+// send adds all of r to the outcome as one stream, whose first part carries e. In text it removes
+// the temporary root from paths, so that the output of "sha256sum /data/a" names /data/a. Binary
+// data stays as it is, because it may record lengths.
 func (s *sender) send(stream int, e *Entry, r io.Reader) error {
 	var held []byte // the end of the last chunk, where the root may begin
 	text := true
@@ -213,9 +241,10 @@ func (s *sender) send(stream int, e *Entry, r io.Reader) error {
 	return nil
 }
 
-// partOverhead is a generous size of a part without data.
+// partOverhead is a generous estimate, in bytes, of an encoded Part without its data.
 const partOverhead = 512
 
+// flush yields the current piece, and begins the next.
 func (s *sender) flush() error {
 	if !s.yield(s.piece, nil) {
 		return errUnwanted

@@ -13,12 +13,18 @@ import (
 // Template is a command with placeholders.
 type Template struct {
 	words []string
-	line  bool // words[0] is a line for a shell; otherwise words are a program and its arguments
+	// line says that words is a single line of shell code. Otherwise words are a program and its
+	// arguments.
+	line bool
 	// shell is the name of the user's shell.
-	shell       string
-	placeholder *regexp.Regexp // its groups are a column and a modifier
-	whole       string         // the placeholder for the input as it is
-	columns     int            // of each input; 0 if that differs from line to line
+	shell string
+	// placeholder matches any placeholder. Group 1 is the number of its column, if it has one. Its
+	// modifier, such as "/." or "#", is group 2 after a column and group 4 otherwise.
+	placeholder *regexp.Regexp
+	// whole is the placeholder for the unchanged input, usually "{}".
+	whole string
+	// columns is the number of values in each input, or 0 if that varies.
+	columns int
 }
 
 // NewTemplate checks a command. whole is the placeholder for the unchanged input, usually "{}".
@@ -39,9 +45,12 @@ func NewTemplate(words []string, whole string, columns int) (*Template, error) {
 }
 
 var (
+	// perlExpression matches GNU parallel's {= … =}, which is refused.
 	perlExpression = regexp.MustCompile(`\{-?[0-9]*=.+=\}`)
-	shellSyntax    = regexp.MustCompile("^[A-Za-z_][A-Za-z0-9_]*=|[ \t\n;|&<>()$`]")
-	shellWords     = strings.Fields(
+	// shellSyntax matches an assignment, white space, or a character that is special to a shell.
+	shellSyntax = regexp.MustCompile("^[A-Za-z_][A-Za-z0-9_]*=|[ \t\n;|&<>()$`]")
+	// shellWords are the keywords and builtins that only a shell can run.
+	shellWords = strings.Fields(
 		"! . : { [[ case cd eval exec exit export for if set source ulimit umask until while")
 )
 
@@ -63,39 +72,47 @@ func (t *Template) Operator() string {
 
 // value is one column of an input.
 type value struct {
-	text    string
-	shipped bool // it names a file or directory that is sent with the command
+	text string
+	// shipped says that text names a file or directory that is sent with the command.
+	shipped bool
 }
 
-// rootMark stands for the directory on the peer under which the user's files lie. No argument can
-// contain this byte.
+// rootMark stands for the temporary directory on the peer that has the copies of the user's files.
+// The worker replaces it. No real argument can contain this byte.
 const rootMark = "\x00"
 
 // hole is one occurrence of a placeholder, and what fills it.
 type hole struct {
-	values []string // as the command gets them
-	shown  []string // as the user would type them
+	// values are what the command gets: one for each column that the placeholder selects.
+	values []string
+	// shown are the same values as the user would type them, for messages and the job log.
+	shown []string
 }
 
-// markerOf is the text that stands for a hole while a command is parsed. To a shell it is a name.
+// markerOf returns the marker of the hole with that number: the text that stands for the hole while
+// the command is parsed. A shell's parser reads it as a plain word.
 func markerOf(hole int) string { return fmt.Sprintf("RAYGOHOLE%dX", hole) }
 
 var marker = regexp.MustCompile(`RAYGOHOLE([0-9]+)X`)
 
-// isMarker reports whether a script is nothing but a placeholder. With "sh -c {}" the user asks to run
-// the inputs, and there is no code for them to be data in.
+// isMarker reports whether a script is nothing but one marker. With "sh -c {}" the user asks to run
+// the inputs as code, so they are passed on as they are.
 func isMarker(script string) bool { return script != "" && marker.FindString(script) == script }
 
 // command is a template that is filled with one input.
 type command struct {
-	args  []string
-	env   []string // the values that shell code in args refers to
-	shown string   // an equivalent line for a shell
-	names []name   // words that may name local files
+	args []string
+	// env has variables as NAME=VALUE. They include the inputs, to which shell code in args refers.
+	env []string
+	// shown is an equivalent line for a shell, for the user and the job log.
+	shown string
+	// names are the words that may name local files, which are then sent with the command.
+	names []name
 	// holes has what fills each placeholder, by its marker.
 	holes map[string]hole
 
-	portable bool // see Call.Portable
+	// portable says that args run shell code which any sh reads as bash does.
+	portable bool
 }
 
 // name is a word of a command that may be a path.
@@ -111,13 +128,17 @@ type name struct {
 type use int
 
 const (
-	useAny     use = iota
-	usePattern     // the shell expands it
-	useWrite       // after >
-	useAppend      // after >>
+	// useAny means that the syntax does not tell.
+	useAny use = iota
+	// usePattern is a word with wildcards, which the shell expands.
+	usePattern
+	// useWrite is the target of >.
+	useWrite
+	// useAppend is the target of >>.
+	useAppend
 )
 
-// fill makes the command for one input.
+// fill makes the command for one input. seq and slot are the values of {#} and {%}.
 func (t *Template) fill(input []value, seq, slot int) (*command, error) {
 	c := &command{holes: map[string]hole{}}
 	script := 0
@@ -159,8 +180,9 @@ func (t *Template) fill(input []value, seq, slot int) (*command, error) {
 	return c, nil
 }
 
-// marked returns the words with a marker for each placeholder, and records the holes in c. Without a
-// placeholder, the input is appended.
+// marked returns the template's words with a marker in place of each placeholder, and records the
+// holes in c. If there is no placeholder, it appends one for the whole input. script is the index
+// of the word that is shell code, or -1.
 func (t *Template) marked(c *command, script int, input []value, seq, slot int) ([]string, error) {
 	words := slices.Clone(t.words)
 	guardDash := !slices.Contains(strings.Fields(strings.Join(words, " ")), "--")
@@ -209,12 +231,15 @@ func (t *Template) marked(c *command, script int, input []value, seq, slot int) 
 }
 
 var (
+	// endsInAtom matches text after which {2} may be a repetition count of a regular expression.
 	endsInAtom = regexp.MustCompile(`[[:alnum:]\]).\\]$`)
+	// startsWord matches text after which a placeholder is the beginning of a word.
 	startsWord = regexp.MustCompile(`(^|\s)["']?$`)
 )
 
-// choose returns the values that a placeholder's column selects: all for "", and from the end for a
-// negative one.
+// choose returns the values that a placeholder's column selects: all for "", and one counted from
+// the end for a negative number. A column that the input lacks gives an empty value. The result is
+// then false, unless the number of columns varies.
 func (t *Template) choose(input []value, column string) ([]value, bool) {
 	if column == "" {
 		return input, true
@@ -229,7 +254,9 @@ func (t *Template) choose(input []value, column string) ([]value, bool) {
 	return input[n-1 : n], true
 }
 
-// holeOf applies a modifier to values. With guardDash, a file's name cannot be taken for an option.
+// holeOf returns the hole for values, with a modifier such as "/." applied to each. The absolute
+// path of a file that is sent gets rootMark in front. With guardDash, such a file's name that
+// begins with a dash gets "./", so that it is not taken for an option.
 func holeOf(values []value, modifier string, guardDash bool) hole {
 	var h hole
 	for _, v := range values {
@@ -274,7 +301,8 @@ func modify(text, modifier string) string {
 	return text
 }
 
-// split fills the holes of a word. Each further value of a hole begins a new word.
+// split replaces the markers in a word with what values returns for their holes. If a hole has
+// several values, each after the first begins a new word.
 func (c *command) split(word string, values func(hole) []string) []string {
 	words, done := []string{""}, 0
 	for _, at := range marker.FindAllStringIndex(word, -1) {
@@ -290,7 +318,8 @@ func (c *command) split(word string, values func(hole) []string) []string {
 	return words
 }
 
-// shape matches the shown form of this command for any input.
+// shape returns a pattern that matches this template's command for any input, once unquoted has
+// been applied to it. It tells which lines of a job log come from this template.
 func (t *Template) shape() *regexp.Regexp {
 	text := t.placeholder.ReplaceAllString(strings.Join(t.words, " "), rootMark)
 	parts := strings.Split(unquoted(oneLine(text)), rootMark)

@@ -16,12 +16,13 @@ import (
 
 // workspace is a command's copy of the user's files, on the peer that runs it.
 type workspace struct {
+	// root is a temporary directory. The user's file /a/b is at root/a/b.
 	root string
 	// before has everything that was there when the command began, by the user's paths.
 	before map[string]fs.FileInfo
 }
 
-// furnish writes the files of a call.
+// furnish writes the files of a call below the root, and records their state in before.
 func (w *workspace) furnish(ctx context.Context, c *Call) error {
 	if err := os.MkdirAll(w.root+c.Dir, 0o777); err != nil {
 		return err
@@ -97,7 +98,8 @@ func (w *workspace) walk(visit func(path string, info fs.FileInfo) error) error 
 	})
 }
 
-// changes visits what the command has made or changed, and then what it has removed.
+// changes visits what the command has made or changed, and then what it has removed. It uses up
+// before, so it can be called only once.
 func (w *workspace) changes(visit func(*Entry) error) error {
 	err := w.walk(func(path string, info fs.FileInfo) error {
 		old := w.before[path]
