@@ -19,7 +19,8 @@ import (
 // command of --remove. So with that provider a second process, the cleaner, waits beside the scaler. When the
 // scaler dies, it removes each machine whose peer has left, and adds none.
 
-// CleanerFlag makes raygo up the cleaner of the folder that it names.
+// CleanerFlag is the hidden flag that makes raygo up run as the cleaner. Its value is the cluster's
+// Dir.
 const CleanerFlag = "cleaner"
 
 // cleanerArg is the argument that makes a process the cleaner of d, and by which runs recognizes it.
@@ -55,7 +56,9 @@ func (l *loop) keepCleaner() error {
 // stopCleaner ends the cleaner if it runs.
 func (s *State) stopCleaner(d Dir) error { return stopProcess(s.CleanerPID, d.cleanerArg()) }
 
-// Clean is the cleaner. It returns when no machine is left, or ctx ends.
+// Clean runs this process as the cleaner of d. It waits for the scaler's lock, which becomes free
+// when the scaler ends, and then removes machines as their peers leave. It returns when no machine
+// is left, or ctx ends.
 func Clean(ctx context.Context, d Dir, notes io.Writer) (err error) {
 	s, err := d.Load()
 	if err != nil {

@@ -118,8 +118,8 @@ func (s *State) stopJobs(ctx context.Context) {
 	recordJobEnds(ctx, c)
 }
 
-// clear deletes all of a cluster but its logs, and what the peer of this machine remembers of jobs: the
-// next cluster's shows that. Without the key, the tokens admit to nothing.
+// clear deletes the files of a cluster. It keeps the logs, and the local peer's history of jobs,
+// which the next cluster shows. Deleting the key makes all tokens of the cluster useless.
 func (d Dir) clear() error {
 	var errs []error
 	entries, _ := os.ReadDir(d.path(peerDir)) // there may be none

@@ -20,16 +20,18 @@ const (
 	pollEvery, pollRarely = 5 * time.Second, time.Minute
 	// askTimeout bounds the questions of one step. After a longer gap this process has been asleep.
 	askTimeout = 30 * time.Second
-	// listEvery is the longest time between two calls of recordJobEnds.
+	// listEvery is how often recordJobEnds is called while no job is seen to end.
 	listEvery = 20 * time.Second
 	// crashWindow is how soon after its last answer a peer's port must refuse for that to count as a crash. It is less
 	// than the silence after which a peer drops a link itself.
 	crashWindow = 4 * time.Second
-	// maxEnded bounds State.Ended. Beyond it the oldest are left to raygo recover.
+	// maxEnded bounds State.Ended. Beyond it the oldest entry is dropped, and the user is told to
+	// run raygo recover.
 	maxEnded = 1024
 )
 
-// observe asks the cluster about its machines and its waiting tasks.
+// observe queries the peer of this machine, and updates the machines and the demands that the
+// scaler decides on.
 func (l *loop) observe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -105,7 +107,9 @@ func (l *loop) update(now time.Time, m *scaler.Machine, rows []ipc.NodeRow) {
 	}
 }
 
-// askOfUnlisted learns which machines have left, among those that have been away for too long to be listed.
+// askOfUnlisted updates the machines whose peers are not in listed. The cluster's status drops
+// peers that have been away for long, so it takes a query of its own to learn whether they have
+// left.
 func (l *loop) askOfUnlisted(ctx context.Context, c *ask.Client, listed []ipc.NodeRow) {
 	q := ipc.Query{Op: ipc.QueryPresence}
 	for _, m := range l.Machines {
@@ -194,8 +198,9 @@ func (l *loop) tellEnded(ctx context.Context, c *ask.Client) {
 	}
 }
 
-// discountOwnOutage keeps the time for which this machine was cut off or asleep from counting
-// against the others. They do not all have their links back at the same moment.
+// discountOwnOutage restarts the timeouts of machines while this machine seems cut off, and after
+// it has been asleep. Otherwise machines whose links come back a little later than the rest would
+// be removed at once.
 func (l *loop) discountOwnOutage(now time.Time) {
 	cutOff, slept := l.CutOff(), now.Sub(l.observed) > askTimeout
 	if cutOff && !l.wasCutOff {

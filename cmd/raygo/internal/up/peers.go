@@ -27,12 +27,16 @@ const machineLabel = "raygo-machine"
 // AnyAddress is where peers listen unless the user says otherwise.
 const AnyAddress = "/ip4/0.0.0.0/tcp/0"
 
-// otherCluster are variables that would make a peer a member of another cluster.
+// otherCluster names the environment variables that would make a peer join another cluster. They
+// are removed for the peer of this machine and for the machines' peers.
 var otherCluster = []string{"RAYGO_CLUSTER_KEY", "RAYGO_JOIN", "RAYGO_JOIN_FILE", "RAYGO_BOOTSTRAP", "RAYGO_BRIDGE"}
 
-// machineScript runs a peer in a folder of its own, and deletes that afterwards. The shell outlives a
-// signal to all processes, to clean up. The peer drains for less than the 30 s that Slurm usually grants.
-// The lock keeps systemd-tmpfiles out of the folder.
+// machineScript is the shell script that runs a peer in a temporary folder, and deletes the folder
+// afterwards. Its format arguments are the variables to unset, the machine's name, the token and
+// the peer's flags.
+//
+// The shell survives a signal to all processes, so that it can clean up. The peer drains for less
+// than the 30 s that Slurm usually grants. The lock keeps systemd-tmpfiles out of the folder.
 const machineScript = `[ -x "${peer:-}" ] || peer=raygo-peer
 unset %s
 [ -w "${TMPDIR:-}" ] || unset TMPDIR
@@ -72,12 +76,14 @@ func (s *State) script(name string, kept bool, token string) string {
 		fmt.Sprintf(machineScript, strings.Join(otherCluster, " "), name, token, strings.Join(flags, " "))
 }
 
+// hasPeerFlag reports whether one of the user's flags for the machines' peers begins with name.
 func (c *Config) hasPeerFlag(name string) bool {
 	return slices.ContainsFunc(c.PeerFlags, func(f string) bool { return strings.HasPrefix(f, name) })
 }
 
 // localPeer is the peer on this machine. It is a process of its own, so that jobs outlive the scaler.
 type localPeer struct {
+	// Ready is the peer's ID, socket and addresses, as it printed them at its start.
 	node.Ready
 	pid int
 	// keep is the peer's stdin. Once it is closed, the peer leaves when it is idle. It is nil if an adopted peer's
@@ -151,7 +157,8 @@ func (p *localPeer) dial(ctx context.Context) (c *ask.Client, err error) {
 	return nil, err
 }
 
-// localPeer is the peer on this machine as far as the state knows it, which is enough to dial it.
+// localPeer returns the peer of this machine as the state records it. The result can be dialled,
+// but does not watch the process.
 func (s *State) localPeer() *localPeer {
 	return &localPeer{Ready: node.Ready{ID: s.Peer, Socket: s.PeerSocket, Addrs: s.PeerAddrs}, pid: s.PeerPID}
 }

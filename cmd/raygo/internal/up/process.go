@@ -10,14 +10,16 @@ import (
 	"time"
 )
 
-// runs reports whether a process runs that has this argument. Its ID may have gone to another process.
+// runs reports whether process pid is alive and has arg among its arguments. The argument is
+// checked because the ID may have gone to another process.
 func runs(pid int, arg string) bool {
 	args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	return slices.Contains(strings.Split(string(args), "\x00"), arg)
 }
 
-// stopProcess ends the process if it runs with this argument. For a peer the first signal drains, and the
-// second stops at once.
+// stopProcess ends process pid if it has arg among its arguments, and waits for that. It sends
+// SIGTERM twice, and then SIGKILL. A peer drains at the first signal, and stops at once at the
+// second.
 func stopProcess(pid int, arg string) error {
 	for _, step := range []struct {
 		signal syscall.Signal

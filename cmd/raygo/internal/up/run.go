@@ -16,11 +16,16 @@ import (
 )
 
 const (
+	// decideEvery is the time between two steps of the loop.
 	decideEvery = time.Second
+	// callTimeout bounds one call of the provider.
 	callTimeout = 10 * time.Minute
-	removePause = 30 * time.Second // before a removal that failed is tried again
-	atOnce      = 32               // calls of the provider
-	tokenTTL    = 30 * 24 * time.Hour
+	// removePause is the time before a removal that failed is tried again.
+	removePause = 30 * time.Second
+	// atOnce is the most calls of the provider that run concurrently.
+	atOnce = 32
+	// tokenTTL is how long the token with which a machine joins is valid.
+	tokenTTL = 30 * 24 * time.Hour
 )
 
 // loop carries out the scaler's decisions. Only the goroutine of run touches the state: calls of the
@@ -34,13 +39,15 @@ type loop struct {
 	// from adds and removes the machines.
 	from provider.Provider
 	// key signs the tokens by which machines join. It is nil in the cleaner.
-	key   *member.Authority
+	key *member.Authority
+	// local is the peer on this machine through which the loop sees the cluster.
 	local *localPeer
 
 	// results carries functions that the goroutine of run is to call.
 	results chan func()
 	// turns is a semaphore that admits atOnce calls of the provider.
 	turns chan struct{}
+	// calls counts the goroutines that call the provider. run waits for them before it returns.
 	calls sync.WaitGroup
 
 	// cleaning says that this process is the cleaner: it adds no machine, and ends with the last one.
@@ -174,7 +181,8 @@ func (l *loop) failed(m *scaler.Machine, why string) {
 		pool.Failure, pool.Failures, time.Until(pool.Retry).Round(time.Second))
 }
 
-// remove gives a machine up. It counts towards the maximum until the provider has confirmed that.
+// remove has the provider remove a machine, and tries again after a failure, unless the machine
+// never started. The machine counts towards the maximum until then.
 func (l *loop) remove(ctx context.Context, r scaler.Removal) {
 	m := r.Machine
 	m.Removing = true
@@ -203,7 +211,8 @@ func (l *loop) remove(ctx context.Context, r scaler.Removal) {
 	})
 }
 
-// call runs work beside the loop, and then has the loop run the function that it returns.
+// call runs work in a new goroutine, within the limits atOnce and callTimeout. work must not touch
+// the state. It returns a function that may, and the loop's goroutine calls that.
 func (l *loop) call(ctx context.Context, work func(context.Context) func()) {
 	l.calls.Go(func() {
 		l.turns <- struct{}{}

@@ -73,7 +73,9 @@ func (d Dir) Orphaned(c *Config) (*State, error) {
 	return s, s.askedFor(c)
 }
 
-// askedFor fails unless c describes this cluster. Its machines were started with the flags of that time.
+// askedFor returns an error unless c has the source of machines, the limits and the peers' settings
+// with which this cluster was started. These cannot change when it is resumed, because its machines
+// already run with them.
 func (s *State) askedFor(c *Config) error {
 	was := &s.Config
 	if slices.Equal(was.Hosts, c.Hosts) && was.Slurm == c.Slurm && slices.Equal(was.SbatchArgs, c.SbatchArgs) &&

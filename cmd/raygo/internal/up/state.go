@@ -38,9 +38,11 @@ type Config struct {
 	// Command is the command line that asks for all this. Messages quote it.
 	Command string `json:"command,omitempty"`
 
-	// SlurmClusters are kept, because Down may run in a shell that has other variables.
+	// SlurmClusters names the Slurm clusters that the jobs go to. It is saved because Down may run
+	// in a shell whose variables would choose others.
 	SlurmClusters *string `json:"slurm_clusters,omitempty"`
-	// PythonDir has the user's python3. Hosts that share it then offer its version.
+	// PythonDir is the folder of the user's python3. It is added to the PATH on SSH hosts, so that
+	// a host which shares the folder offers the same version.
 	PythonDir string `json:"python_dir,omitempty"`
 
 	// Peer is the path of raygo-peer, and PeerFlags are the user's flags for the machines' peers.
@@ -62,21 +64,23 @@ type Config struct {
 	Background bool `json:"-"`
 }
 
-// What a Dir has, besides logs and a lock.
+// The names of the state file, the cluster's key and the local peer's data directory within a Dir.
 const (
 	stateName = "state.json"
 	keyName   = "cluster.key"
 	peerDir   = "peer"
 )
 
-// stateVersion is that of state.json.
+// stateVersion is the version of the format of state.json. Load refuses any other.
 const stateVersion = 1
 
-// State is what is known of the cluster.
+// State is what is known of the cluster. It is saved as state.json, from which other commands and a
+// later scaler read it.
 type State struct {
 	Version int    `json:"version"`
 	Config  Config `json:"config"`
-	PID     int    `json:"scaler_pid"`
+	// PID is the process ID of the latest scaler. Dir.Scaling says whether that still runs.
+	PID int `json:"scaler_pid"`
 	// CleanerPID is that of the process that removes machines after the scaler's death, if there is one.
 	CleanerPID int `json:"cleaner_pid,omitempty"`
 	// These are the ID, the process ID, the socket and the addresses of the peer on this machine.
@@ -108,7 +112,8 @@ func dataDir() (string, error) {
 	return filepath.Join(home, ".local", "share", "raygo"), err
 }
 
-// Here returns this machine's folder. Machines may share a home, so it has the machine's name.
+// Here returns this machine's folder. Its path has the host name, because machines may share a home
+// directory.
 func Here() (Dir, error) {
 	data, err := dataDir()
 	if err != nil {
@@ -126,7 +131,7 @@ func (d Dir) Logs() string { return d.path("logs") }
 // Log is the file of the scaler's messages, if it runs in the background.
 func (d Dir) Log() string { return filepath.Join(d.Logs(), "scaler.log") }
 
-// Others names the other machines with this home that have started a cluster.
+// Others returns the names of other machines that share this home directory and have a cluster up.
 func (d Dir) Others() (hosts []string) {
 	parent := filepath.Dir(string(d))
 	entries, _ := os.ReadDir(parent) // this only adds to a message
@@ -156,6 +161,7 @@ func (d Dir) Load() (*State, error) {
 	return s, nil
 }
 
+// save replaces the state file atomically, unless s is unchanged since it was last saved.
 func (d Dir) save(s *State) error {
 	b, err := json.MarshalIndent(s, "", " ")
 	if err != nil || bytes.Equal(b, s.saved) {
@@ -205,7 +211,8 @@ func (d Dir) awaitLock(ctx context.Context, pause time.Duration, between func())
 	return lock, err
 }
 
-// Scaling reports whether the scaler of s runs. The scaler itself must not ask: it would lose its lock.
+// Scaling reports whether the scaler of s runs. The scaler itself must not call it, because closing
+// any descriptor of the lock file releases the process's lock.
 func (d Dir) Scaling(s *State) bool {
 	f, err := os.Open(d.path("lock"))
 	if err != nil {
@@ -217,6 +224,7 @@ func (d Dir) Scaling(s *State) bool {
 	return err == nil && holder.Type != unix.F_UNLCK && int(holder.Pid) == s.PID
 }
 
+// provider returns the source of machines that c asks for.
 func (c *Config) provider(d Dir) provider.Provider {
 	switch {
 	case c.Slurm:

@@ -22,21 +22,27 @@ import (
 const (
 	// meetTimeout is how long the nodes of a step wait for each other.
 	meetTimeout = 2 * time.Minute
-	// silenceTimeout is how long they wait for a first node that has gone without a goodbye.
+	// silenceTimeout is how long the other nodes keep running after they have lost their link to
+	// the first node, unless they learn that it has left.
 	silenceTimeout = 30 * time.Second
-	stepPoll       = 100 * time.Millisecond
+	// stepPoll is the pause between two checks of a condition.
+	stepPoll = 100 * time.Millisecond
 )
 
-// Step is this process's place among those that one srun has started. The first node makes a cluster and
-// leaves a token in the shared home. One process on each other node joins by it.
+// Step describes this process's place in a Slurm job step, the processes that one srun has started.
+// The first node makes a cluster and leaves a token in the shared home directory. One process on
+// each other node joins with that token.
 type Step struct {
 	// Name identifies the step: the job's ID, the step's ID and the restart count.
 	Name string
 	// Nodes and Tasks are the numbers of machines and of processes in the step.
 	Nodes, Tasks int
-	Node         int  // the number of this one
-	First        bool // this process runs the program
-	FirstOnNode  bool // this process runs its node's peer
+	// Node is the index of this machine in the step, from 0.
+	Node int
+	// First says that this process is the step's first task, which runs the program.
+	First bool
+	// FirstOnNode says that this process is the first task on its node, which runs the node's peer.
+	FirstOnNode bool
 }
 
 // FindStep reads Slurm's variables. It returns nil unless srun has started several copies of this process.
@@ -56,6 +62,7 @@ func FindStep(getenv func(string) string) *Step {
 	return s
 }
 
+// tokenFile returns the path at which the first node leaves the token, and makes its directory.
 func (s *Step) tokenFile() (string, error) {
 	data, err := dataDir()
 	if err != nil {
@@ -69,10 +76,12 @@ func (s *Step) tokenFile() (string, error) {
 type ownPeer struct {
 	*node.Node
 	ready node.Ready
-	stop  func() error
+	// stop ends the peer and waits for it. It must be called only once.
+	stop func() error
 }
 
-// startStepPeer starts a peer that offers what Slurm has given to this node, and keeps nothing.
+// startStepPeer starts a peer that offers the CPUs and GPUs which Slurm has given to this node. It
+// leaves no files behind.
 func startStepPeer(cfg node.Config) (*ownPeer, error) {
 	cfg.CPUs, cfg.GPUs, cfg.Listen = -1, -1, []string{AnyAddress}
 	return startOwnPeer(cfg)
@@ -123,7 +132,8 @@ func (s *Step) Lead(ctx context.Context, notes io.Writer, run func(address strin
 	return run("unix://" + p.ready.Socket)
 }
 
-// gather offers a token until all nodes have joined.
+// gather writes a token to the shared file, waits until all nodes have joined, and deletes the
+// file.
 func (s *Step) gather(ctx context.Context, key *member.Authority, p *ownPeer) error {
 	token, err := key.NewToken("", member.RolePeer, 0, time.Now(), p.ready.Addrs)
 	if err != nil {
@@ -145,7 +155,8 @@ func (s *Step) gather(ctx context.Context, key *member.Authority, p *ownPeer) er
 	return nil
 }
 
-// Follow runs this node's peer until the first node's has ended.
+// Follow joins the cluster with the first node's token, and runs this node's peer until the first
+// node's has ended.
 func (s *Step) Follow(ctx context.Context) (err error) {
 	file, err := s.tokenFile()
 	if err != nil {

@@ -15,9 +15,10 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// runsOnce reports whether this process has only inherited the variables of a step's first task: it
-// was typed in the shell of srun --pty, or is in a batch job that was submitted from a step. The
-// variables cannot tell, since Slurm hands all of them on to later steps and jobs.
+// runsOnce reports whether this process has merely inherited the variables of a step's first task,
+// and so has no other copies. That is so if it was typed in the shell of srun --pty, or is in a
+// batch job that was submitted from a step. The variables alone cannot tell, since Slurm hands them
+// all on to later steps and jobs.
 func runsOnce(getenv func(string) string, proc fs.FS) bool {
 	task := getenv("SLURM_TASK_PID")
 	daemon, _ := parentAndTerminal(proc, task)
@@ -49,7 +50,8 @@ func (s *Step) socket() string {
 	return filepath.Join(filepath.Dir(ipc.DefaultSocket()), fmt.Sprintf("step-%s.%d", s.Name, s.Node))
 }
 
-// HoldSurplus keeps this node's other tasks in Idle until the result is closed.
+// HoldSurplus is called by the first task on a node. It keeps the node's other tasks waiting in
+// Idle until the result is closed.
 func (s *Step) HoldSurplus() (io.Closer, error) {
 	if err := os.MkdirAll(filepath.Dir(s.socket()), 0o700); err != nil {
 		return nil, err
@@ -60,8 +62,9 @@ func (s *Step) HoldSurplus() (io.Closer, error) {
 	return net.Listen("unix", s.socket()) // they wait in its backlog
 }
 
-// Idle waits until this node's first task has ended. With WaitTime or --wait, srun kills a whole step
-// soon after any of its tasks ends.
+// Idle makes a surplus task wait until the first task on its node has ended. The task must not exit
+// earlier, because with WaitTime or --wait, srun kills a whole step soon after any of its tasks
+// ends.
 func (s *Step) Idle(ctx context.Context) {
 	var first net.Conn
 	found := poll(ctx, surplusTimeout, func() bool {
