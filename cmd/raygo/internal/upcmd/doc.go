@@ -1,3 +1,3 @@
-// Package upcmd is raygo up and raygo down: their flags and their output. Package up runs the
-// cluster.
+// Package upcmd defines the commands raygo up and raygo down, with their flags and their output.
+// Package up runs the cluster.
 package upcmd

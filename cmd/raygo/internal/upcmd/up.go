@@ -106,7 +106,7 @@ func Up(s *cli.Flags) *cobra.Command {
 	return cmd
 }
 
-// upCommand spells the command for a user to run again.
+// upCommand returns the command line of this raygo up, quoted so that the user can run it again.
 func upCommand(cmd *cobra.Command, sbatchArgs []string) string {
 	words := slices.DeleteFunc(givenFlags(cmd), func(f string) bool { return f == "--background=true" })
 	if len(sbatchArgs) > 0 {
@@ -170,6 +170,7 @@ func completeUp(c *up.Config, flags *pflag.FlagSet) (err error) {
 	return err
 }
 
+// checkSource checks that the flags name exactly one source of machines, and describe it fully.
 func checkSource(c *up.Config) error {
 	sources := []bool{len(c.Hosts) > 0, c.Slurm, c.Add+c.Remove != ""}
 	if len(slices.DeleteFunc(sources, func(given bool) bool { return !given })) != 1 {
@@ -187,7 +188,8 @@ func checkSource(c *up.Config) error {
 	return nil
 }
 
-// FindPeerProgram prefers the raygo-peer that was installed with this command.
+// FindPeerProgram returns the absolute path of raygo-peer. It prefers the one beside this
+// executable to one on the PATH.
 func FindPeerProgram() (string, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -239,6 +241,8 @@ This works also if the scaler has died.`,
 	return cmd
 }
 
+// nothingUp returns the message that this machine has no cluster. It names the machines with the
+// same home directory that have one.
 func nothingUp(dir up.Dir) string {
 	text := "'raygo up' has started no cluster on this machine"
 	if others := dir.Others(); len(others) > 0 {
@@ -247,7 +251,9 @@ func nothingUp(dir up.Dir) string {
 	return text
 }
 
-// NoPeerAdvice says how to get a peer. A bare raygo-peer would take the socket of a cluster of raygo up.
+// NoPeerAdvice returns what to tell a user when no peer answers. If a cluster of raygo up has lost
+// its scaler, it advises to resume that, since a raygo-peer started by hand would take the
+// cluster's socket.
 func NoPeerAdvice() string {
 	const bare = "Start a peer with 'raygo-peer', or name the socket of one with --address unix:///PATH " +
 		"or $RAYGO_ADDRESS."

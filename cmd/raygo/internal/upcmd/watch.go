@@ -25,8 +25,8 @@ import (
 // queueWait is how long raygo up waits for machines that are queued.
 const queueWait = 15 * time.Second
 
-// upInBackground starts this command again with --background, in a session of its own. It shows that
-// one's messages until the first machines have joined or failed.
+// upInBackground starts the scaler, which is this command again with --background, in a session of
+// its own. It prints the scaler's messages until the first machines have joined or failed.
 func upInBackground(cmd *cobra.Command, dir up.Dir, c *up.Config) error {
 	orphaned, err := dir.Orphaned(c)
 	if err := errors.Join(err, os.MkdirAll(dir.Logs(), 0o700)); err != nil {
@@ -95,7 +95,7 @@ func outlivingCommand(program string, args []string) *exec.Cmd {
 	return cmd
 }
 
-// givenFlags spells the flags that a command was given.
+// givenFlags returns the flags that were set on cmd, each as --name=value.
 func givenFlags(cmd *cobra.Command) (args []string) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		values := []string{f.Value.String()}
@@ -109,8 +109,10 @@ func givenFlags(cmd *cobra.Command) (args []string) {
 	return args
 }
 
-// settled reports whether the first machines were asked for, and none is on its first try, except in a queue that
-// takes long. A scaler that takes over from another may have to remove that one's machines before it can ask.
+// settled reports whether raygo up can stop waiting and report the start. That is when the Min
+// machines have been asked for, and each has joined, has failed, or is still queued after
+// queueWait. A scaler that takes over from another may have to remove that one's machines before it
+// asks for any.
 func settled(s *up.State, waited time.Duration) bool {
 	staying := 0
 	for _, m := range s.Machines {
@@ -160,12 +162,14 @@ func reportStart(cmd *cobra.Command, dir up.Dir, s *up.State, isNew bool) error 
 
 // upReport is what raygo up shows without flags.
 type upReport struct {
+	// Scaling says that the scaler runs. If it does not, the report is what the scaler saw last.
 	Scaling  bool         `json:"scaler_runs"`
 	Min      int          `json:"min"`
 	Max      int          `json:"max"`
 	Machines []machineRow `json:"machines"`
 	Problems []string     `json:"problems"`
-	Logs     string       `json:"logs"`
+	// Logs is the path of the folder that has the logs.
+	Logs string `json:"logs"`
 }
 
 type machineRow struct {
@@ -175,6 +179,7 @@ type machineRow struct {
 	Peer  string `json:"peer_id,omitempty"`
 }
 
+// showUp prints the machines and problems of the cluster, from its state file.
 func showUp(cmd *cobra.Command, s *cli.Flags, dir up.Dir) error {
 	state, err := dir.Load()
 	if errors.Is(err, fs.ErrNotExist) {
