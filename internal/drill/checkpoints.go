@@ -7,8 +7,9 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// tally is a counter with checkpoints. No fault may change its answers, so its count never starts over, and no
-// call counts twice. Every third checkpoint is large, and so is every second answer.
+// tally is an actor that counts its calls, with a checkpoint after each. No fault may change its
+// answers: its count never starts over, and no call counts twice. Every third checkpoint and every
+// second answer is padded, so that it is too large to travel in a message.
 type tally struct{ n uint32 }
 
 var (
@@ -36,10 +37,12 @@ func (t *tally) UnmarshalBinary(b []byte) error {
 	return nil
 }
 
+// useCheckpoints calls a tally of the program's own job.
 func useCheckpoints(ctx context.Context, p Program) (call, error) {
 	return p.tallying(ctx, newTally.Options(p.atHost()).Remote(ctx))
 }
 
+// useForeignCheckpoints calls a detached tally that an earlier program has made.
 func useForeignCheckpoints(ctx context.Context, p Program) (call, error) {
 	detached := newTally.Options(p.atHost(), raygo.Named(tallyName), raygo.KeepAlive(), raygo.GetIfExists())
 	return p.tallying(ctx, detached.Remote(ctx))
@@ -58,6 +61,7 @@ func (p Program) tallying(ctx context.Context, a raygo.Actor[*tally]) (call, err
 	}, err
 }
 
+// countOf waits for an answer of tally.up, and returns the count in its first four bytes.
 func countOf(ctx context.Context, ref raygo.Ref[[]byte]) (uint32, error) {
 	b, err := raygo.Get(ctx, ref)
 	if err != nil {

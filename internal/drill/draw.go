@@ -11,20 +11,31 @@ import (
 	"testing"
 )
 
-// A Drill is one program in one cluster with one fault. Its words are keys of this package's tables.
+// A Drill is one program in one cluster with one fault. Its strings are keys of this package's
+// tables.
 type Drill struct {
+	// Start is the key in starts that says how the program is started.
 	Start string
-	Peers int // that run tasks
-	Uses  []string
+	// Peers is the number of peers that run tasks, from 1 to 5.
+	Peers int
+	// Uses are the keys in uses of the features that the program uses.
+	Uses []string
+	// Fault is the key in faults of what goes wrong.
 	Fault string
-	Role  string
-	Seed  uint64 // decides the moment and the length of the fault, and where actors run
+	// Role is the key in roles that says which machines suffer the fault.
+	Role string
+	// Seed decides the moment and the length of the fault, and where actors run.
+	Seed uint64
 }
 
 // A start is a way to start a program.
 type start struct {
-	from      Kind
-	detached  bool
+	// from is the kind of machine on which the program is started or submitted.
+	from Kind
+	// detached says that the job outlives its driver.
+	detached bool
+	// submitted says that the program is submitted to run in the cluster, and is not a local
+	// driver.
 	submitted bool
 }
 
@@ -39,6 +50,7 @@ var starts = map[string]start{
 	"up-submitted":    {from: Transient, submitted: true},
 }
 
+// sizes maps the words for a cluster's size in a drill's name to Drill.Peers.
 var sizes = map[string]int{"1-peers": 1, "2-peers": 2, "3-peers": 3, "4-peers": 4, "5-peers": 5}
 
 // String is the drill's name, from which Draw makes it again.
@@ -50,8 +62,9 @@ func (d Drill) String() string {
 	return fmt.Sprintf("%s,%d-peers,%s,%s,%s,%d", d.Start, d.Peers, used, d.Fault, d.Role, d.Seed)
 }
 
-// Draw makes the drill that has the words of a name. The seed draws what they leave open, unless one of
-// them is a seed itself.
+// Draw returns the drill that a name describes. A name is a comma-separated list of keys of the
+// tables, in any order. What it leaves open is chosen at random from seed, and a number in the name
+// replaces that seed.
 func Draw(name string, seed uint64) (Drill, error) {
 	var words, used []string
 	for word := range strings.SplitSeq(name, ",") {
@@ -100,7 +113,8 @@ var (
 	first = flag.Uint64("first", 1, "the seed of the first of them")
 )
 
-// Chosen returns the drills that the flags ask for. Without flags it returns those that the sample names.
+// Chosen returns the drills that the test's flags -drill and -drills ask for. Without those flags
+// it returns one drill for each name in sample.
 func Chosen(t *testing.T, sample ...string) (all []Drill) {
 	t.Helper()
 	if *names != "" || *count > 0 {

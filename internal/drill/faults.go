@@ -5,12 +5,19 @@ import (
 	"time"
 )
 
-// A fault befalls the victims of a run. Those that it leaves down come back when the program has ended.
+// A fault is something that goes wrong at the machines in run.victims. Peers that it leaves down
+// are started again later in the run.
 type fault struct {
-	do    func(r *run)
-	brief bool // It is a silence below the grace period.
-	early bool // It comes while the program begins, before the job has settled at its peers.
-	stops bool // It ends the victims' processes.
+	// do injects the fault, and returns when it is over or the victims are down.
+	do func(r *run)
+	// brief says that machines are unreachable for less than the grace period, so no result may
+	// change.
+	brief bool
+	// early says that the fault comes while the program begins, before the job has settled at its
+	// peers.
+	early bool
+	// stops says that the fault ends the victims' processes.
+	stops bool
 }
 
 var faults = map[string]fault{
@@ -43,7 +50,8 @@ var faults = map[string]fault{
 	}},
 }
 
-// roles list the machines that have a role, of which one is drawn. If none has it, any peer is.
+// roles maps each role to a function that lists the machines which have it. The function of
+// "at-all" is nil, which stands for all servers at once.
 var roles = map[string]func(r *run) []string{
 	"at-program":  func(r *run) []string { return []string{r.programAt} },
 	"at-home":     func(r *run) []string { return []string{r.home} },
@@ -56,6 +64,8 @@ var roles = map[string]func(r *run) []string{
 	"at-all": nil,
 }
 
+// chooseVictims returns the machines that suffer the fault. Except for "at-all", that is one
+// running machine with the drill's role, or any server if none has the role.
 func (r *run) chooseVictims() []string {
 	role := roles[r.drill.Role]
 	if role == nil {
@@ -73,6 +83,7 @@ func (r *run) wait(least, most float64) {
 	time.Sleep(time.Duration((least + (most-least)*r.rand.Float64()) * float64(r.Grace())))
 }
 
+// silence cuts each victim off from all other machines, for between least and most grace periods.
 func (r *run) silence(least, most float64) {
 	r.logf("%v fall silent", r.victims)
 	r.Silence(slices.Collect(slices.Chunk(r.victims, 1))...)
@@ -82,7 +93,9 @@ func (r *run) silence(least, most float64) {
 	r.logf("the silence ends")
 }
 
-// breakLink parts a victim from one other machine only, if possible from the owner. Either may be given up.
+// breakLink breaks the link between the first victim and one other machine, if possible the job's
+// owner, for between least and most grace periods. Both become victims, since the cluster may give
+// up either.
 func (r *run) breakLink(least, most float64) {
 	victim := r.victims[0]
 	others := without(append([]string{r.owner, r.programAt, r.host}, r.servers...), []string{victim})
@@ -98,6 +111,8 @@ func (r *run) breakLink(least, most float64) {
 	r.logf("the link is back")
 }
 
+// stop ends the peer of each victim by calling how, and marks it as down. A driver on such a
+// machine ends with it.
 func (r *run) stop(how func(name string)) {
 	for _, name := range r.victims {
 		r.logf("%s stops", name)

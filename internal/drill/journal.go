@@ -11,8 +11,8 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// A Journal is the path of a file in which programs and tasks note what they see. The laws read that, so
-// nothing that they judge by has passed through the cluster.
+// A Journal is the path of a file in which programs and tasks note what they see. The checks of a
+// drill read that file, so their evidence does not depend on the cluster under test.
 type Journal string
 
 // What a note is about, if not about a round of a use.
@@ -24,22 +24,32 @@ const (
 	noteNamed = "named" // The value is a name, and the ID of the actor that a program got for it.
 )
 
+// A note is one line of a journal, in JSON.
 type note struct {
+	// About is one of the constants above, or the name of a use. It must stay the first field,
+	// because read finds lines by their beginning.
 	About string
+	// Round is the round of the use, from 0.
 	Round int
+	// Value is the answer as text. If there was an error, it is empty and Err has the message.
 	Value string
 	Err   string
 	// Undecided says that the error is ErrNotKnownYet.
 	Undecided bool
 
 	Time time.Time
+	// Peer is the ID of the peer at which the note was written.
 	Peer string
-	Copy uint64 // tells the runs of a submitted program apart
+	// Copy is a random ID of one run of the program, since a submitted program may start again. It
+	// is 0 in the notes of tasks.
+	Copy uint64
 }
 
+// copyKey is the context key for note.Copy.
 type copyKey struct{}
 
-// write adds a note. A process whose context has ended counts as dead, since a simulated one cannot be killed.
+// write appends n, with failure as its error if that is not nil. It writes nothing once ctx has
+// ended: a simulated process cannot be killed, so it counts as dead from then on.
 func (j Journal) write(ctx context.Context, n note, failure error) {
 	if ctx.Err() != nil {
 		return

@@ -13,16 +13,22 @@ import (
 // rounds is how often a program calls each of its uses.
 const rounds = 20
 
-// Namespace is that of all programs of a drill.
+// Namespace is the option that gives all programs of a drill the same namespace for actors' names.
 var Namespace = raygo.Namespace("drill")
 
 // A Program is what a drill runs. It is a value, so that it can be submitted.
 type Program struct {
 	Journal Journal
-	Uses    []string
-	Pace    time.Duration // between rounds, and about the length of a task
-	Host    string        // the peer for its actors, and for its tasks without retries
-	Retries int           // of its actors, of their calls, and of itself if it is submitted
+	// Uses names the features that the program calls in each round. They are keys of uses.
+	Uses []string
+	// Pace is the time between two rounds, and about the length of a task.
+	Pace time.Duration
+	// Host is the ID of the peer that is preferred for its actors, its stream and its tasks without
+	// retries.
+	Host string
+	// Retries is how often its actors may restart and their calls be retried. It also limits the
+	// restarts of the program itself, if that is submitted.
+	Retries int
 }
 
 // Run runs the program, in a driver or as a submitted script.
@@ -64,6 +70,8 @@ func (p Program) Run(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// collect waits for the answers of one use in the order of their rounds, and notes each in the
+// journal.
 func (p Program) collect(ctx context.Context, use string, answers <-chan answer) {
 	round := 0
 	for await := range answers {

@@ -26,16 +26,20 @@ const (
 	Transient             // It is a peer without CPUs, as on the machine of raygo up.
 )
 
-// A Cluster is machines that go by names. Only the test's own goroutine calls it.
+// A Cluster is a set of machines, real or simulated, which a drill addresses by names of its
+// choice. Only the test's own goroutine calls it.
 type Cluster interface {
+	// Grace returns how long the cluster waits for a silent peer. A drill measures its times in it.
 	Grace() time.Duration
 	// Start starts a machine's peer, with what its disk has of earlier runs.
 	Start(name string, kind Kind)
 	// Meet waits until the running peers are linked.
 	Meet()
+	// ID returns the ID of a machine's peer.
 	ID(name string) string
 	// Address makes a program connect to a machine's peer.
 	Address(name string) raygo.InitOption
+	// Ask sends a query to a machine's peer, and decodes the answer into into.
 	Ask(name string, q ipc.Query, into any) error
 	// Submit does at a machine what raygo submit does.
 	Submit(name string, p Program) error
@@ -63,19 +67,33 @@ type run struct {
 	fault   fault
 	program Program
 	rand    *rand.Rand
-	began   time.Time
+	// began is the time from which the log's timestamps count.
+	began time.Time
 
-	kinds            map[string]Kind
-	servers          []string
-	home             string // where the program was started or submitted
-	host             string
-	job              string
-	programAt, owner string // before the fault
-	followers        []string
-	victims, down    []string
+	// kinds has the kind of every machine, running or not.
+	kinds map[string]Kind
+	// servers are the machines that run tasks.
+	servers []string
+	// home is the machine on which the program was started or submitted.
+	home string
+	// host is the server that the program prefers for its actors.
+	host string
+	// job is the ID of the program's job.
+	job string
+	// programAt is the machine that ran the program before the fault, and owner the one that owned
+	// its job. With an early fault, owner and followers stay empty.
+	programAt, owner string
+	// followers are the machines that had a copy of the job's log before the fault.
+	followers []string
+	// victims are the machines that suffer the fault, and down are those whose peers are stopped
+	// now.
+	victims, down []string
 
+	// endDriver cancels the driver, as the loss of its machine would. It does nothing for a
+	// submitted program.
 	endDriver context.CancelFunc
-	rivals    sync.WaitGroup
+	// rivals counts the other programs that ask for actors' names during the fault.
+	rivals sync.WaitGroup
 }
 
 // Run runs the drill without its fault and with it, and fails the test if a law is broken.
@@ -109,7 +127,8 @@ func (d Drill) Run(t *testing.T, rig Rig) {
 	})
 }
 
-// begin starts the cluster and the program, and returns when that runs.
+// begin starts the cluster and the program, and returns once the program runs. pace is the time
+// between its rounds.
 func (d Drill) begin(t *testing.T, c Cluster, pace time.Duration) *run {
 	r := &run{
 		Cluster: c, t: t, drill: d, start: starts[d.Start], fault: faults[d.Fault], began: time.Now(),
@@ -147,6 +166,8 @@ func (r *run) leaveActor(u use) {
 	}))
 }
 
+// awaitNote waits for the first note about something. It fails the test if the program ends first,
+// or three grace periods pass.
 func (r *run) awaitNote(about string) note {
 	r.await(3, func() bool { return r.noted(about) || r.noted(noteEnded) })
 	if !r.noted(about) {
@@ -155,6 +176,7 @@ func (r *run) awaitNote(about string) note {
 	return r.program.Journal.read(about)[0]
 }
 
+// startMachines chooses home and host, starts all peers, and waits until they are linked.
 func (r *run) startMachines() {
 	r.servers = []string{"a", "b", "c", "d", "e"}[:r.drill.Peers]
 	for _, name := range r.servers {
@@ -177,6 +199,7 @@ func (r *run) startMachines() {
 
 func (r *run) anyServer() string { return r.servers[r.rand.IntN(len(r.servers))] }
 
+// submit submits the program at home. A client then leaves, as the command raygo submit does.
 func (r *run) submit() {
 	r.must("submit", r.Submit(r.home, r.program))
 	if r.start.from == Client {
@@ -185,6 +208,7 @@ func (r *run) submit() {
 	}
 }
 
+// startDriver runs the program in a goroutine, as a driver that is connected to home.
 func (r *run) startDriver() {
 	opts := []raygo.InitOption{r.Address(r.home), Namespace, raygo.LogToDriver(false)}
 	if r.start.detached {
@@ -203,7 +227,7 @@ func (r *run) startDriver() {
 	}()
 }
 
-// visit runs another, short program.
+// visit runs f as another, short program with a job of its own, at the peer that address names.
 func (r *run) visit(address raygo.InitOption, f func(ctx context.Context) error) error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), 3*r.Grace())
 	defer cancel()
@@ -231,6 +255,8 @@ func (r *run) awaitMoment() {
 	time.Sleep(time.Until(moment))
 }
 
+// findRoles sets owner and followers from the job's row. It fails the test if the owner is not a
+// server.
 func (r *run) findRoles() {
 	row, err := r.jobRow()
 	r.must("list the job", err)
@@ -278,7 +304,8 @@ func (r *run) await(periods int, ok func() bool) bool {
 	return true
 }
 
-// awaitEnd gives the program the time to lose a peer, and to run again from its start.
+// awaitEnd reports whether the program ends within five grace periods. That is enough time to give
+// up a peer, and to run again from the start.
 func (r *run) awaitEnd() bool { return r.await(5, func() bool { return r.noted(noteEnded) }) }
 
 func (r *run) noted(about string) bool { return len(r.program.Journal.read(about)) > 0 }

@@ -20,14 +20,21 @@ type (
 	answer func() (any, error)
 )
 
-// A use is a feature as a program uses it. Its flags say what the loss of a peer may do to it.
+// A use is one feature of raygo, as a drill's program exercises it. Its flags say how the loss of a
+// peer may change its answers. The host is the peer that Program.Host names.
 type use struct {
+	// begin makes what the feature needs, such as an actor, and returns the function for each
+	// round.
 	begin func(ctx context.Context, p Program) (call, error)
 
-	stateful  bool // Its values start over if the host is lost.
-	noRetries bool // It fails if the host is lost.
-	inFlight  bool // Calls that are under way may fail or count twice, whichever peer is lost.
-	majority  bool // It needs a majority of the peers.
+	// stateful says that its values start over if the host is lost.
+	stateful bool
+	// noRetries says that its calls may fail if the host is lost.
+	noRetries bool
+	// inFlight says that calls under way may fail or count twice, whichever peer is lost.
+	inFlight bool
+	// majority says that it needs a majority of the peers.
+	majority bool
 
 	// otherJob says that its actor is of another job. An earlier program has made it, by calling begin.
 	otherJob bool
@@ -58,7 +65,9 @@ const (
 	contestedName = "contested" // Other programs race for it during the fault.
 )
 
-const largeSize = 150 << 10 // too large to travel in a message
+// largeSize is the size in bytes of a value that is too large to travel in a message, and so goes
+// through the object store.
+const largeSize = 150 << 10
 
 var (
 	light  = raygo.NumCPUs(0.25)
@@ -80,6 +89,7 @@ func delegateFn(ctx context.Context, p Program, n int) (int, error) {
 	return raygo.Get(ctx, square.Options(spread).Remote(ctx, p, n))
 }
 
+// onceFn is squareFn with a note in the journal, which shows how often a task without retries ran.
 func onceFn(ctx context.Context, p Program, n int) (int, error) {
 	p.Journal.write(ctx, note{About: noteRan, Round: n}, nil)
 	return squareFn(ctx, p, n)
@@ -98,6 +108,7 @@ func itemsFn(ctx context.Context, p Program) iter.Seq2[[]byte, error] {
 	}
 }
 
+// counter is an actor without checkpoints, so its count starts over when it restarts.
 type counter struct{ n int }
 
 func newCounterFn(context.Context) (*counter, error) { return &counter{}, nil }
@@ -107,6 +118,7 @@ func (c *counter) up(ctx context.Context, p Program) (string, error) {
 	return fmt.Sprintf("%d after %d restarts", c.n, raygo.Info(ctx).Restarts), sleep(ctx, p.Pace/2)
 }
 
+// fill returns a large value in which every byte is with.
 func (*counter) fill(_ context.Context, with byte) ([]byte, error) {
 	return bytes.Repeat([]byte{with}, largeSize), nil
 }
@@ -120,6 +132,8 @@ func checksum(ctx context.Context, ref raygo.Ref[[]byte]) (any, error) {
 	return crc32.ChecksumIEEE(b), err
 }
 
+// atHost returns the option that places a task or actor at p.Host, or elsewhere if that peer is
+// gone.
 func (p Program) atHost() raygo.Option { return raygo.Strategy(raygo.NodeAffinity(p.Host, true)) }
 
 func useTasks(ctx context.Context, p Program) (call, error) {
@@ -175,11 +189,13 @@ func useGroup(ctx context.Context, p Program) (call, error) {
 	}, g.Ready(ctx)
 }
 
+// counter starts a counter at the host, which may restart p.Retries times.
 func (p Program) counter(ctx context.Context, opts ...raygo.Option) raygo.Actor[*counter] {
 	return newCounter.Options(append(opts, p.atHost(), raygo.MaxRestarts(p.Retries))...).Remote(ctx)
 }
 
-// detachedCounter gets or makes the actor of a name, and notes which it is.
+// detachedCounter returns the detached counter with that name, and makes it if there is none. It
+// notes the actor's ID in the journal, so that a drill can check that all programs got the same.
 func (p Program) detachedCounter(ctx context.Context, name string) raygo.Actor[*counter] {
 	a := p.counter(ctx, raygo.Named(name), raygo.KeepAlive(), raygo.GetIfExists())
 	if a.Err() == nil {
@@ -188,7 +204,8 @@ func (p Program) detachedCounter(ctx context.Context, name string) raygo.Actor[*
 	return a
 }
 
-// counting calls an actor in each round, and once before them to see it run.
+// counting returns a call that counts a up in each round. It first makes one call and waits for it,
+// so that the actor runs before the rounds begin.
 func (p Program) counting(ctx context.Context, a raygo.Actor[*counter]) (call, error) {
 	up := countUp.Options(raygo.MaxRetries(p.Retries))
 	_, err := raygo.Get(ctx, up.Remote(ctx, a, Program{}))
@@ -237,6 +254,8 @@ func useNames(ctx context.Context, p Program) (call, error) {
 	}, nil
 }
 
+// nameAndFind makes an actor with a name, looks the name up, and kills the actor. It reports
+// whether the lookup found that actor.
 func (p Program) nameAndFind(ctx context.Context, name string) (same bool, err error) {
 	made := p.counter(ctx, raygo.Named(name))
 	if made.Err() != nil {
