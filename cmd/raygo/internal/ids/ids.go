@@ -63,6 +63,9 @@ func idsOf[R any](op string, id func(R) string) lister {
 
 // Resolve expands a prefix to a full ID, trying the kinds in order. A full ID is not looked up.
 func Resolve(ctx context.Context, c *ask.Client, id string, kinds ...Kind) (string, error) {
+	if id == "" { // It would be a prefix of every ID, and is most often a shell variable that is not set.
+		return "", fmt.Errorf("the ID of the %s is empty: give an ID, or its beginning", kinds[0].What)
+	}
 	for _, k := range kinds {
 		if k.whole > 0 && len(id) == k.whole {
 			return strings.ToLower(id), nil
@@ -74,7 +77,11 @@ func Resolve(ctx context.Context, c *ask.Client, id string, kinds ...Kind) (stri
 		if err != nil {
 			return "", err
 		}
-		switch found := fits(ids, id); {
+		prefix := id
+		if k.whole > 0 { // IDs of a fixed length are hexadecimal.
+			prefix = strings.ToLower(id)
+		}
+		switch found := fits(ids, prefix); {
 		case len(found) == 1, slices.Contains(found, id):
 			return found[0], nil
 		case len(found) > 1:
