@@ -43,4 +43,15 @@ const (
 	WantValue  WantMode = 0 // the value itself; stored bytes are pinned for the process
 	WantLocal  WantMode = 1 // to know that it is ready and its bytes are on this machine
 	WantExists WantMode = 2 // to know that it is ready somewhere
+	WantLogged WantMode = 3 // to know that no later owner of the job will take it for unfinished; only for proxies
+)
+
+// VisitState is what a job tells a proxy that has attached in the name of a visitor: see ipc.Visit.
+type VisitState uint8
+
+// The states of a visit.
+const (
+	VisitOpen       VisitState = 0 // The proxy may call.
+	VisitLasting    VisitState = 1 // It may call, and the actor can outlive its program.
+	VisitSuperseded VisitState = 2 // A later incarnation of the proxy has attached.
 )

@@ -118,7 +118,7 @@ func (r *run) mayDiffer(u use, n note) bool {
 	switch {
 	case r.fault.brief:
 		return false
-	case u.otherJob && r.lostProxy():
+	case u.otherJob && u.stateful && r.lostProxy():
 		return true
 	case n.Err == "":
 		return u.stateful && (r.lost(r.host) || r.lost(r.programAt) || u.inFlight)

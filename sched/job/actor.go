@@ -178,6 +178,7 @@ func (s *State) addActor(record Actor) *Actor {
 func (a *Actor) apply(s *State) {
 	if cl := s.class(a.Number); cl != nil && cl.Options.Actor != nil && s.actors[a.ID] == nil {
 		s.addActor(*a)
+		s.extended = s.extended || a.Checkpoint != nil
 	}
 }
 

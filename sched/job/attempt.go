@@ -152,7 +152,8 @@ func (e *Yield) apply(s *State) {
 		s.discard(e.Peer, e.Task, item)
 		return
 	}
-	if item.IsCheckpoint() && t.options().Checkpoints() {
+	if o := t.options().Actor; item.IsCheckpoint() && o != nil && (o.Checkpoint || o.IsProxy()) {
+		s.extended = true
 		t.actor.saved(e)
 		return
 	}

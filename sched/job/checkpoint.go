@@ -60,8 +60,16 @@ type Secure struct{ Actor raygo.TaskID }
 // at the front of Actor.Unsafe. It comes before the answers that depend on it.
 type Checkpointed struct{ *Actor }
 
-// saves reports whether the actor has the option Checkpoint. It is false for nil.
-func (a *Actor) saves() bool { return a != nil && a.Options().Checkpoint }
+// Saves reports whether the actor has the option Checkpoint, or is a proxy that has sent a checkpoint: see
+// Visiting. It is false for nil.
+func (a *Actor) Saves() bool { return a != nil && (a.Options().Checkpoint || a.Checkpoint != nil) }
+
+// resendable reports whether an interrupted call can go to the actor's next incarnation, and count once. A
+// proxy can have only a call with a result answered again.
+func (t *Task) resendable() bool {
+	o := t.options()
+	return t.actor.Saves() && (!t.actor.Options().IsProxy() || !o.Generator && o.NumReturns != 0)
+}
 
 // Bytes is the size of a checkpoint, with that of the values whose refs it has.
 func (c *Checkpoint) Bytes(s *State) uint64 {
@@ -95,7 +103,7 @@ func (t *Task) savingActor(e *End) *Actor {
 		return nil
 	}
 	a := t.job.actors[actorOf(t.Pins)]
-	if !a.saves() || !a.Alive() || a.creation.At != e.Peer {
+	if !a.Saves() || !a.Alive() || a.creation.At != e.Peer {
 		return nil
 	}
 	return a
@@ -293,7 +301,7 @@ func (t *Task) resend(why *raygo.Failure, hadEnded bool) {
 		used, limit = &t.Kills, maxCallLosses
 	}
 	switch {
-	case hadEnded || a.Retired || a.Dying:
+	case (hadEnded || a.Retired || a.Dying) && !a.Options().IsProxy(): // A proxy must see that it is a new attempt.
 		t.recovery().dropAttempt(t)
 		t.job.emit(Retry{Task: t})
 	case within(*used, limit):

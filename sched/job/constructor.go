@@ -123,7 +123,7 @@ func (a *Actor) constructed(repr []byte) {
 	s.Finished++
 	t.serve(true)
 	a.Peer, a.Repr = t.At, string(repr[:min(len(repr), maxRepr)])
-	if t.options().MaxRetries == 0 && !a.saves() { // the worker has borrowed what it keeps
+	if t.options().MaxRetries == 0 && !a.Saves() { // the worker has borrowed what it keeps
 		s.unpin(t.Pins)
 		t.Pins = nil
 	}

@@ -40,7 +40,7 @@ func (s *State) addLineage(ln lineage) {
 	if !s.Shared || s.NoLineage || s.class(ln.Number).Options.MaxRetries == 0 || s.lineage[ln.ID] != nil {
 		return
 	}
-	if s.class(ln.Number).Options.Method != nil && s.actors[actorOf(ln.Pins)].saves() {
+	if s.class(ln.Number).Options.Method != nil && s.actors[actorOf(ln.Pins)].Saves() {
 		return // Running it again would change the state twice.
 	}
 	if s.Load.Lineage+ln.size() > MaxLineage {

@@ -80,7 +80,7 @@ func (t *Task) interrupt(why *raygo.Failure) {
 	switch {
 	case t.Cancel != nil:
 		t.cancelled("cancelled; "+why.Message, raygo.CancelStopped)
-	case why.Code == raygo.CodeActorUnavailable && t.actor.saves():
+	case why.Code == raygo.CodeActorUnavailable && t.resendable():
 		t.resend(why, hadEnded)
 	case why.Code == raygo.CodeActorUnavailable && within(t.Errors, t.options().MaxRetries):
 		t.retry(msg.Fail(why), &t.Errors, 0, 0)

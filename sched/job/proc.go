@@ -16,10 +16,11 @@ type Proc struct {
 	ID raygo.ProcID
 
 	// Peer is the peer at which the process is attached. It is "" for a driver's first process that
-	// has ended, and whose record stays.
+	// has ended, and whose record stays, and for a visitor.
 	Peer string
 
 	Resumable
+	Visiting
 
 	// refs counts the process's holds on each object. Object.Refs is the sum over all processes.
 	refs *index[int32]
@@ -57,6 +58,9 @@ func (e *Leave) apply(s *State) {
 func (s *State) leave(p *Proc, peerLost bool) {
 	s.removeGroupsOf(p)
 	s.breakPromises(p)
+	if v := s.visitorOf(p); v != nil {
+		s.emit(GuestLeft{v})
+	}
 	switch {
 	case p.First != 0 && s.procs[p.First] != nil:
 		s.leaveResumable(p, s.procs[p.First], peerLost)
@@ -86,6 +90,9 @@ func (s *State) forgetProc(p *Proc, wholly bool) {
 	}
 	if wholly {
 		delete(s.procs, p.ID)
+		if p.IsVisitor() {
+			s.visitors--
+		}
 	}
 }
 
@@ -105,11 +112,13 @@ func (e *Put) apply(s *State) {
 }
 
 // holder is the record that counts the holds which a process asks for: its own, or the first
-// driver's for those of a detached job itself.
+// driver's for those of a detached job itself. For a guest, its visitor stands in the place of the job.
 func (s *State) holder(id raygo.ProcID, forJob bool) *Proc {
 	switch p := s.asker(id); {
 	case p == nil || !forJob:
 		return p
+	case p.Visitor != 0:
+		return s.visitorOf(p)
 	case s.Detached:
 		return s.procs[s.Driver]
 	}
@@ -118,7 +127,7 @@ func (s *State) holder(id raygo.ProcID, forJob bool) *Proc {
 
 func (e *Borrow) apply(s *State) {
 	p := s.holder(e.Proc, e.ForJob)
-	if p == nil {
+	if p == nil || p.IsVisitor() { // A visitor holds only the results of its calls.
 		return
 	}
 	for _, id := range e.Objects {
@@ -148,6 +157,9 @@ func (e *Release) apply(s *State) {
 		o, n := s.Object(id), p.refs.get(id)
 		switch {
 		case n == 0:
+			continue
+		case p.IsVisitor():
+			p.hold(o, -n)
 			continue
 		case e.ForJob && s.DriverLeft: // nobody else can release what the first driver held
 			p.hold(o, -n)

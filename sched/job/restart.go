@@ -78,7 +78,7 @@ func (a *Actor) interrupt(why *raygo.Failure) {
 			t.interrupt(a.Unavailable("the call may or may not have run"))
 		}
 	}
-	if !a.saves() { // Else its checkpoint may have their handles.
+	if !a.Saves() { // Else its checkpoint may have their handles.
 		a.killCreated()
 	}
 	a.job.emit(ActorChanged{a})

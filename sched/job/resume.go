@@ -50,7 +50,7 @@ func (e *Resume) apply(s *State) {
 	s.extended = true
 	p, first := s.asker(e.Proc), s.procs[e.First]
 	switch {
-	case p == nil || first == nil || !s.Detached:
+	case p == nil || first == nil || !s.Detached || p.Visitor != 0:
 	case p == first && p.First == 0:
 		p.First, p.Current = p.ID, p.ID
 	case p == first || first.First != first.ID:
@@ -91,8 +91,12 @@ func (s *State) received(p *Proc, id raygo.TaskID) *Proc {
 }
 
 // receipt answers a resending process that asks for the object raygo.Receipt. The value is the ID of the
-// last Submit or Put that the job has from its driver. ok is false for any other request.
+// last Submit or Put that the job has from its driver. A guest has a receipt of its own kind. ok is false
+// for any other request.
 func (s *State) receipt(p *Proc, id raygo.ObjectID) (v msg.Value, ok bool) {
+	if p.Visitor != 0 {
+		return s.visitReceipt(p, id)
+	}
 	first := s.procs[p.First]
 	if !p.Resends || first == nil || id != raygo.Receipt(s.ID, p.ID) {
 		return v, false
@@ -152,7 +156,11 @@ func (s *State) releaseEarlier(first *Proc) {
 
 // MayGive reports whether a process may use an ID for a call or a put.
 func (s *State) MayGive(proc raygo.ProcID, id raygo.TaskID) bool {
-	return proc.Gave(id) || s.procs[proc] != nil && s.procs[proc].Resends
+	if proc.Gave(id) {
+		return true
+	}
+	p := s.procs[proc]
+	return p != nil && (p.Resends || s.visitorOf(p) != nil && p.Visitor.Gave(id))
 }
 
 // MayHaveGiven reports whether an ID may have been made by a process, or by an earlier process of the

@@ -73,6 +73,9 @@ func (s *State) snapshotLinks(add func(Entry)) {
 		if p.First != 0 {
 			add(&resumableProc{p.ID, p.Resumable})
 		}
+		if p.Visitor != 0 {
+			add(&visitingProc{p.ID, p.Visiting})
+		}
 		for id, n := range p.refs.sorted() {
 			add(&holds{p.ID, id, n})
 		}

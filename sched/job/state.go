@@ -39,6 +39,8 @@ type State struct {
 	// procs are the attached processes. The record of a driver's first process may stay after that
 	// process has ended, to keep what it held: see State.leave.
 	procs map[raygo.ProcID]*Proc
+	// visitors counts the records in procs that are visitors: see Visiting.
+	visitors int
 
 	// tasks are the tasks that are not settled. A settled task that an executor still has is in
 	// lingering instead.

@@ -151,10 +151,15 @@ func (t *Task) options() *raygo.Options { return &t.Class().Options }
 
 func (e *Submit) apply(s *State) {
 	p := s.asker(e.Proc)
-	if p == nil || s.class(uint32(e.Class)) == nil || e.Task.Job() != s.ID || s.knows(e.Task) {
+	if p == nil || s.class(uint32(e.Class)) == nil || e.Task.Job() != s.ID {
+		return
+	}
+	if s.knows(e.Task) {
+		s.submittedAgain(p, e.Task)
 		return
 	}
 	s.class(uint32(e.Class)).role.submit(s, e, s.received(p, e.Task))
+	s.retain(p, e.Task)
 }
 
 // accept makes the record of a call, and keeps its arguments.

@@ -96,6 +96,8 @@ type Borrow struct {
 	// Resumes is set instead of Objects by a driver that has attached again. It is about all that
 	// the driver's earlier attachments held. An owner may ignore it.
 	Resumes *Resumption `cbor:"4,keyasint,omitempty" joblog:"-"`
+	// Visits is set instead of Objects by a proxy of another job. An owner may ignore it.
+	Visits *Visit `cbor:"5,keyasint,omitempty" joblog:"-"`
 }
 
 // Release takes holds of a process away.

@@ -149,7 +149,7 @@ func (t *task) watchTimeout(limit time.Duration) {
 // an actor with checkpoints wait without a limit.
 func (t *task) awaitRestart() {
 	a := t.state.Actor()
-	if t.class.state.Options.MaxRetries != 0 || a.Options().Checkpoint {
+	if t.class.state.Options.MaxRetries != 0 || a.Saves() {
 		return
 	}
 	crash := a.Crash
@@ -241,7 +241,7 @@ func (o *Owner) ActorView(a *job.Actor) msg.Actor {
 		Options: &a.Class().Options, Created: msg.When(a.Created), Peer: a.Peer, PID: a.PID, Repr: a.Repr,
 		Restarts: int(a.Restarts), Calls: a.Pending(), Death: a.Death,
 	}
-	if c := a.Checkpoint; c != nil {
+	if c := a.Checkpoint; c != nil && !opts.IsProxy() {
 		v.Saved, v.SavedBytes = msg.When(c.Saved), c.Bytes(o.State)
 	}
 	switch {

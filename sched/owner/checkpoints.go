@@ -18,15 +18,22 @@ const (
 	secureWarnAfter = 30 * time.Second
 )
 
-// checkpointed handles a change of the actor's checkpoints. If the actor outlives the job's
-// program, the program's results wait until the change is committed.
+// checkpointed handles a change of the actor's checkpoints.
 func (a *actor) checkpointed() {
+	if !a.state.Options().IsProxy() {
+		a.holdValuesUntilCommit()
+	}
+	a.secure()
+}
+
+// holdValuesUntilCommit has the program's results wait until the last change is committed, if the actor outlives the
+// job's program.
+func (a *actor) holdValuesUntilCommit() {
 	o := a.o
 	if creation := a.state.Creation(); creation != nil && creation.Lasts && o.log != nil && !o.allLasts() {
 		o.uncommitted++
 		o.log.Hold(func() { o.uncommitted-- })
 	}
-	a.secure()
 }
 
 // secure applies the actor's oldest waiting reports (job.Actor.Unsafe) once the bytes that they need are

@@ -8,13 +8,16 @@ import (
 )
 
 // DriverWait is how long a job keeps the refs of a driver that had attached to it, and has lost its peer. That
-// is twice as long as a program tries to attach again. Those of the job's first driver stay.
+// is twice as long as a program tries to attach again. Those of the job's first driver stay. A visitor
+// waits as long for its proxy.
 const DriverWait = 10 * time.Minute
 
 // borrow applies a Borrow. One with Resumes comes from a driver that has attached again, and becomes a
 // job.Resume entry, if all followers can read that.
 func (o *Owner) borrow(r *msg.Borrow) {
 	switch {
+	case r.Visits != nil:
+		o.visit(r.Proc, r.Visits)
 	case r.Resumes == nil:
 		o.Apply((*job.Borrow)(r))
 	case o.g.host.MayExtendLog(o.State.ID):

@@ -145,11 +145,16 @@ func (o *Owner) Halted(proc raygo.ProcID) bool {
 // TellLimits tells a process what it may send. Limits are no fact of the job, so they wait for no
 // commit.
 func (o *Owner) TellLimits(proc raygo.ProcID) {
-	l := &msg.Limits{Proc: proc, Halt: o.Halted(proc), Full: slices.Clone(o.full[proc])}
+	p := o.State.Proc(proc)
+	if p != nil && p.IsVisitor() { // Mailboxes count a guest's calls under its visitor's ID.
+		p = o.State.Proc(p.Guest)
+	}
+	if p == nil {
+		return
+	}
+	l := &msg.Limits{Proc: p.ID, Halt: o.Halted(p.ID), Full: slices.Concat(o.full[p.ID], o.full[p.Visitor])}
 	if o.tight {
 		l.Inline = SmallInline
 	}
-	if o.State.Proc(proc) != nil {
-		o.g.host.Tell(o.peerOf(proc), l)
-	}
+	o.g.host.Tell(o.peerOf(p.ID), l)
 }

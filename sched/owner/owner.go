@@ -91,8 +91,8 @@ type Owner struct {
 	// unfetched says, by object, when fetches of it began to fail: see inFetchGrace.
 	unfetched map[raygo.ObjectID]time.Time
 
-	// uncommitted counts the checkpoints of detached actors that the log has yet to commit. They outlive the
-	// program, so meanwhile even its own results wait.
+	// uncommitted counts the checkpoints and visits of detached actors that the log has yet to commit. They
+	// outlive the program, so meanwhile even its own results wait.
 	uncommitted int
 
 	// These record which warnings the driver has had, so that it gets each once. warnedRefusal is
@@ -148,6 +148,7 @@ func (o *Owner) Resume() {
 	}
 	o.resumeHosting()
 	o.resumeDrivers()
+	o.resumeVisitors()
 	if o.State.Detached && o.State.Expire > 0 {
 		o.watchUse(0)
 	}
@@ -227,6 +228,8 @@ func (o *Owner) act(result job.Result) {
 		gangHost{o}.Send(r.Peer, new(msg.Unreserve(r.Holding)))
 	case job.Away:
 		o.awaitDriver(r.First)
+	case job.GuestLeft:
+		o.awaitGuest(r.Visitor)
 	case job.Abandoned:
 		o.abandoned()
 	case job.Vacant:
@@ -258,9 +261,8 @@ func (o *Owner) act(result job.Result) {
 // this owner, the answer waits until the entries that led to it are committed.
 func (o *Owner) tell(a msg.Answer) {
 	peer := o.peerOf(a.Reader())
-	_, isValue := a.(*msg.Notify)
 	endsWithOwner := o.programEndsWithOwner() && !o.lasting[a.Reader()] || o.endsWithOwner(peer)
-	if endsWithOwner && (!isValue || o.uncommitted == 0) {
+	if endsWithOwner && !o.mustBeLogged(a) {
 		o.g.host.Tell(peer, a)
 		return
 	}

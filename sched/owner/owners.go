@@ -75,7 +75,8 @@ type Owners struct {
 	// halts are the processes that were told to make no calls, because their job has too many.
 	halts []halt
 
-	// pastBound counts the holds that jobs were refused because of job.MaxKept.
+	// pastBound counts the holds that jobs were refused because of job.MaxKept, and the visits beyond
+	// maxVisitors.
 	pastBound int
 
 	// dirty has the actors that may have calls to send, each once. committed has the deliveries

@@ -216,6 +216,9 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 func (o *Owner) Yielded(peer string, m *msg.Yielded) {
 	e := &job.Yield{Peer: peer, Yielded: *m}
 	if m.Outcome.IsCheckpoint() {
+		if !o.keepsCheckpoint(m.Task) {
+			return
+		}
 		e.Time = o.g.step.Now.UnixNano()
 	}
 	if !o.hasRoom(job.InlineBytes(&e.Outcome.Value)) {
@@ -256,7 +259,7 @@ func (t *task) over(e *msg.Ended) {
 		a, _ := o.here.Attempt(e.Task)
 		e.PID, e.Worker, e.Started = a.PID, a.Worker, a.Started
 	}
-	if t.call != nil && e.Final && t.call.actor.state.Options().Checkpoint {
+	if t.call != nil && e.Final && t.call.actor.state.Saves() {
 		t.copyResults()
 	}
 	t.Since = 0

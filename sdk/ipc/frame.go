@@ -81,6 +81,8 @@ const (
 
 	TypeForget   Type = 50 // both: class ID uint32; see longlived.go
 	TypeContinue Type = 51 // process: CBOR Continue
+	TypeVisit    Type = 52 // process: CBOR Visit; see visit.go
+	TypeLogged   Type = 53 // peer: IDs; to a proxy, the answer to a Want with raygo.WantLogged
 )
 
 // ErrFrame is wrapped by every error about bytes that are not the protocol.

@@ -51,6 +51,8 @@ func (p *Proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 		return nil, p.decodeForget(b)
 	case ipc.TypeContinue:
 		return p.decodeContinue(b)
+	case ipc.TypeVisit:
+		return p.decodeVisit(b)
 	case ipc.TypeNote:
 		return nil, p.note(b)
 	case ipc.TypeContextOver:
@@ -370,8 +372,8 @@ func (p *Proc) decodeContinue(b []byte) (msg.Event, error) {
 }
 
 // mayGive reports whether the process may use an ID for a call or a put. It may use IDs made from its own process ID,
-// and any while it resends what earlier connections had sent.
-func (p *Proc) mayGive(id raygo.TaskID) bool { return p.id.Gave(id) || p.resends }
+// or from its visitor's, and any while it resends what earlier connections had sent.
+func (p *Proc) mayGive(id raygo.TaskID) bool { return p.gave(id) || p.resends }
 
 // farewell keeps a driver's Goodbye, which says how its job ends once the connection closes.
 func (p *Proc) farewell(b []byte) error {

@@ -28,6 +28,8 @@ func (t *Table) Notify(e *msg.Notify) {
 	}
 	away := e.Value.Kind == msg.Stored && e.Source != nil && !slices.Contains(e.Source.Holders, t.Self.ID)
 	switch {
+	case e.Wanted && e.Mode == raygo.WantLogged:
+		p.Send(func(b []byte) []byte { return ipc.AppendIDs(b, ipc.TypeLogged, []raygo.ObjectID{e.Object}) })
 	case wantsValue && e.Value.Kind == msg.Stored, away && e.Wanted && e.Mode == ipc.WantLocal:
 		p.deliver(e)
 	case !wantsValue && e.Value.Kind == msg.Inline && len(e.Value.Bytes) > ipc.PushLimit:

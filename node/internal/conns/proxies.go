@@ -108,6 +108,27 @@ func (p *Proc) counted(ids []raygo.ObjectID) []raygo.ObjectID {
 type guest struct {
 	job   raygo.JobID
 	users []string // of the job that calls: its present one, and any former one
+	// visitor is the ID in whose name the proxy calls, or zero: see ipc.Visit. Only the reader writes it, and holds the
+	// loop for that.
+	visitor raygo.ProcID
+}
+
+// decodeVisit tells the core that a guest calls in the name of a visitor.
+func (p *Proc) decodeVisit(b []byte) (msg.Event, error) {
+	if p.guest == nil {
+		return nil, p.bad("a visit by a process that is no proxy")
+	}
+	var v ipc.Visit
+	if err := ipc.Unmarshal(b, &v); err != nil {
+		return nil, err
+	}
+	p.table.Loop.Turn(func() { p.guest.visitor = v.Visitor })
+	return &msg.Borrow{Proc: p.id, Visits: new(msg.Visit(v))}, nil
+}
+
+// gave reports whether an ID is one of the process's own, or of the visitor in whose name it calls.
+func (p *Proc) gave(id raygo.TaskID) bool {
+	return p.id.Gave(id) || p.guest != nil && p.guest.visitor != 0 && p.guest.visitor.Gave(id)
 }
 
 // GuestOf returns the function by which a proxy connects to its actor's job. That job must belong to one of users.
@@ -115,7 +136,7 @@ func (t *Table) GuestOf(users ...string) gateway.Dial {
 	return func(job raygo.JobID) *ipc.Conn {
 		ours, theirs := ipc.Pipe(0)
 		p := t.NewProc(ours)
-		p.guest, p.copies = &guest{job, users}, true
+		p.guest, p.copies = &guest{job: job, users: users}, true
 		t.Loop.Go(p.serveDriver)
 		return theirs
 	}

@@ -30,6 +30,9 @@ func (p *proxy) submitQueued() {
 			p.fail(c, failed(why))
 			continue
 		}
+		if c.allocating { // Room that was asked for before the host was lost has to come back first.
+			return
+		}
 		if !c.begun {
 			c.begun, c.copies = true, p.outward.begin(p.refsOf(c))
 		}
@@ -71,10 +74,17 @@ func (p *proxy) submit(c *call) {
 		p.defined[c.Class] = true
 		p.host.send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeClass, c.Class, p.classes[c.Class]) })
 	}
-	s := ipc.Submit{Task: p.host.newTask(), Class: c.Class, Args: ipc.Args{Raw: p.argsAtHost(c)}}
+	s := ipc.Submit{Task: p.idAtHost(c), Class: c.Class, Args: ipc.Args{Raw: p.argsAtHost(c)}}
 	p.host.send(func(b []byte) []byte { return ipc.AppendSubmit(b, &s) })
 	p.releaseCopies(c)
-	c.atHost, p.sent[s.Task] = s.Task, c
+	c.atHost, p.sent[s.Task], p.hasSubmitted = s.Task, c, true
+	if p.visiting() && c.repeatable() && !c.awaitsLog {
+		c.awaitsLog = true
+		p.awaitLogged(c)
+	}
+	if c.stopped {
+		p.cancelAtHost(c)
+	}
 	if c.options.NumReturns == 0 && !c.options.Generator { // its end is told to nobody
 		p.end(c, ipc.StatusOK, nil)
 	}

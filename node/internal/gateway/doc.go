@@ -5,7 +5,9 @@
 // attaches to the actor's job as a guest, submits each call there, and copies arguments and results
 // between the two jobs' shared memory. It speaks package ipc to both, as any program does.
 //
-//	proxy.go       the life of a proxy, and of its connection to the actor's job
+//	proxy.go       the life of a proxy
+//	host.go        its connection to the actor's job
+//	visit.go       calls of an actor with checkpoints, which count once
 //	arguments.go   a call on its way to the actor
 //	results.go     its results and items on their way back
 //	copier.go      the objects behind the refs in both
@@ -14,6 +16,7 @@
 //	kill.go        killing an actor of another job, and removing its placement group
 //	session.go     a connection to one job
 //
-// A proxy serves one process and one actor. It submits calls in the order in which they reach it, and
-// never twice: if it loses the actor's job, the calls that were under way fail.
+// A proxy serves one process and one actor. It submits calls in the order in which they reach it. If
+// it loses the actor's job, the calls that were under way fail, unless the actor has checkpoints: that job
+// then remembers them, and they are sent again.
 package gateway

@@ -51,29 +51,9 @@ func request(ctx context.Context, conn *ipc.Conn, r raygo.Request, args []byte) 
 	host.send(func(b []byte) []byte {
 		return ipc.AppendSubmit(ipc.AppendNumbered(b, ipc.TypeClass, call.Class, requestClass(r)), &call)
 	})
-	host.flush()
-	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case f, open := <-host.frames:
-			switch {
-			case !open:
-				return ipc.ErrClosed
-			case f.kind == ipc.TypeRefused:
-				return refusal(f.payload)
-			case f.kind == ipc.TypeReady:
-				return failureIn(f.payload)
-			}
-		}
-	}
-}
-
-// failureIn returns the failure that a Ready frame tells of, or nil.
-func failureIn(payload []byte) error {
-	r, err := ipc.ParseReady(payload)
-	if err != nil || r.Value.Kind != ipc.ValueFailed {
+	answer, err := host.await(ctx)
+	if err != nil || answer.Kind != ipc.ValueFailed {
 		return err
 	}
-	return refusal(r.Value.Bytes)
+	return refusal(answer.Bytes)
 }

@@ -3,8 +3,8 @@ package gateway
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -32,15 +32,26 @@ type proxy struct {
 	queue []*call
 	// sent has the submitted calls, by their IDs in the host.
 	sent map[raygo.TaskID]*call
+	// arrivals counts the calls so far, and hasSubmitted says that one has gone to a host.
+	arrivals     uint64
+	hasSubmitted bool
+
+	visit
 
 	// early is the last Credit for an unknown call. A generator's first Credit comes just before
 	// its Execute.
 	early credit
 
-	host    *session        // the actor's job; nil until a call needs it
+	host    *session        // the actor's job; nil while the proxy is not attached to it
 	defined map[uint32]bool // classes that the host knows
 	// halted says that the host's last Limits forbid further calls.
 	halted bool
+	// unreached is when the present series of failures to attach began, or zero. While retry is not nil, the
+	// next try waits for it.
+	unreached time.Time
+	retry     <-chan time.Time
+	// refused is why the constructor could not attach. The first calls fail with it, so that they do not wait twice.
+	refused error
 
 	// outward copies the objects behind arguments to the host, and inward copies those behind
 	// results back. Both are nil while there is no host.
@@ -64,8 +75,16 @@ type credit struct {
 type call struct {
 	ipc.Execute
 	options *raygo.Options
-	// stopped says that the host has been asked to cancel the call.
+	// number is the call's place in the order of arrival.
+	number uint64
+	// stopped says that home has cancelled the call. The host is told once it has the call.
 	stopped bool
+	// mayHaveRun says that the host may have got the call before, on another connection.
+	mayHaveRun bool
+	// awaitsLog says that home was asked to tell when the call's end is in its log: see awaitLogged.
+	awaitsLog bool
+	// allocating is true from an Alloc at home for a result until its answer.
+	allocating bool
 	arguments
 	results
 }
@@ -116,7 +135,10 @@ func (p *proxy) step(ctx context.Context) (err error) {
 		if !open {
 			return errOver
 		}
-		err = p.fromHome(f)
+		err = p.fromHome(ctx, f)
+	case <-p.retry:
+		p.retry = nil
+		p.reachHost(ctx)
 	case f, open := <-fromHost:
 		lost := ipc.ErrClosed
 		if open {
@@ -134,7 +156,7 @@ func (p *proxy) step(ctx context.Context) (err error) {
 }
 
 // fromHome handles one frame from the caller's job. It returns errOver if the proxy is to end.
-func (p *proxy) fromHome(f frame) error {
+func (p *proxy) fromHome(ctx context.Context, f frame) error {
 	switch f.kind {
 	case ipc.TypeClass:
 		class := &ipc.Class{}
@@ -152,7 +174,7 @@ func (p *proxy) fromHome(f frame) error {
 	case ipc.TypeExecute:
 		x, err := ipc.ParseExecute(f.payload)
 		if err == nil {
-			p.execute(&x)
+			p.execute(ctx, &x)
 		}
 		return err
 	case ipc.TypeStop:
@@ -176,6 +198,10 @@ func (p *proxy) fromHome(f frame) error {
 		if err == nil && !p.readyAtHome(r.ID, &value{r.Value, f.nested}) {
 			p.home.ignore(&r.Value)
 		}
+		return err
+	case ipc.TypeLogged:
+		ids, err := ipc.ParseIDs(f.payload)
+		p.logged(ids)
 		return err
 	case ipc.TypeRefused, ipc.TypeShutdown:
 		return errOver
@@ -234,21 +260,46 @@ func (p *proxy) fromHost(f frame) error {
 }
 
 // execute takes the proxy's constructor, or a call.
-func (p *proxy) execute(x *ipc.Execute) {
-	c := &call{Execute: *x, options: &p.classes[x.Class].Options}
+func (p *proxy) execute(ctx context.Context, x *ipc.Execute) {
+	p.arrivals++
+	c := &call{Execute: *x, options: &p.classes[x.Class].Options, number: p.arrivals}
+	c.mayHaveRun = x.Attempt > 0 && p.visitor != 0 && c.repeatable()
 	switch o := c.options; {
 	case o.Actor != nil && o.Actor.IsProxy():
-		p.creation, p.actor = ipc.Mark{Task: x.Task, Award: x.Award}, *o.Actor.ProxyOf
-		alive := ipc.Yield{Task: x.Task, Award: x.Award, Outcome: ipc.Outcome{Value: ipc.Value{Kind: ipc.ValueInline}}}
-		p.home.send(func(b []byte) []byte { return ipc.AppendYield(b, &alive) })
-	case o.Method != nil:
+		p.construct(ctx, c)
+	case o.Method == nil:
+		p.fail(c, failed(raygo.Fail(raygo.CodeRefused, "the variable %s is for the peer's own use", WorkerMark)))
+	case c.mayHaveRun && p.expired && o.MaxRetries == 0:
+		p.fail(c, failed(unavailable(p.actor, errExpired)))
+	default:
 		if p.early.task == x.Task {
 			c.credit = p.early.n
 		}
 		p.calls[x.Task], p.queue = c, append(p.queue, c)
-	default:
-		p.fail(c, failed(raygo.Fail(raygo.CodeRefused, "the variable %s is for the peer's own use", WorkerMark)))
 	}
+}
+
+// construct begins an incarnation. It attaches to the host first, so that home has the checkpoint that names
+// the visitor before it sends a call.
+func (p *proxy) construct(ctx context.Context, c *call) {
+	p.creation, p.actor = ipc.Mark{Task: c.Task, Award: c.Award}, *c.options.Actor.ProxyOf
+	for i := range c.Values {
+		if c.Values[i].ID.Index() == raygo.CheckpointIndex {
+			p.restore(c.Values[i].Value.Bytes)
+		}
+	}
+	err := p.attach(ctx)
+	if c.Attempt == 0 { // Only the first incarnation is sure to get a call at once.
+		p.refused = err
+	}
+	p.yield(0, nil)
+}
+
+// yield sends an item of the constructor: a checkpoint, or with index 0 the news that the proxy takes calls.
+func (p *proxy) yield(index uint32, value []byte) {
+	out := ipc.Outcome{Index: index, Value: ipc.Value{Kind: ipc.ValueInline, Bytes: value}}
+	item := ipc.Yield{Task: p.creation.Task, Award: p.creation.Award, Outcome: out}
+	p.home.send(func(b []byte) []byte { return ipc.AppendYield(b, &item) })
 }
 
 // stop cancels a call, or ends the proxy.
@@ -260,92 +311,18 @@ func (p *proxy) stop(task raygo.TaskID) error {
 	}
 	switch c := p.calls[task]; {
 	case c == nil || c.stopped:
-	case c.atHost.IsZero():
-		p.end(c, ipc.StatusNotStarted, nil)
-	default:
+	case !c.atHost.IsZero():
 		c.stopped = true
-		cancel := ipc.CancelRequest{Task: c.atHost, Recursive: true}
-		p.host.send(func(b []byte) []byte { return ipc.AppendCancel(b, cancel) })
+		p.cancelAtHost(c)
+	case c.mayHaveRun:
+		c.stopped = true
+	default:
+		p.end(c, ipc.StatusNotStarted, nil)
 	}
 	return nil
 }
 
-// reachHost attaches to the actor's job, unless the proxy is attached. If it cannot, all calls fail.
-func (p *proxy) reachHost(ctx context.Context) bool {
-	if p.host != nil {
-		return true
-	}
-	p.home.flush()
-	host, err := open(ctx, p.dial(p.actor.Job()), ipc.RoleDriver)
-	if err != nil {
-		p.failAll(p.calls, outOfReach(p.actor, err))
-		return false
-	}
-	p.host, p.defined, p.halted = host, map[uint32]bool{}, false
-	p.outward, p.inward = newCopier(p.home, host), newCopier(host, p.home)
-	return true
-}
-
-// loseHost fails the calls that were under way, since they may have run. The job closes at this peer
-// whether it has ended or a link has broken. Only another try to attach tells which.
-func (p *proxy) loseHost(ctx context.Context, why error) {
-	p.outward.loseTarget()
-	p.inward.loseSource(raygo.Fail(raygo.CodeObjectLost,
-		"the object is of job %s, which ended or became unreachable before it was copied", p.actor.Job()))
-	if !p.inward.idle() {
-		p.former = append(p.former, p.inward)
-	}
-	p.outward, p.inward, p.waiting = nil, nil, nil
-	p.leaveHost()
-	for _, c := range p.queue {
-		c.arguments = arguments{}
-	}
-	if len(p.sent) > 0 && p.reachHost(ctx) {
-		p.failAll(p.sent, unavailable(p.actor, why))
-	}
-}
-
-func (p *proxy) leaveHost() {
-	if p.host != nil {
-		p.host.close()
-		p.host = nil
-	}
-}
-
-// failAll fails calls that the present host connection, if there is one, knows nothing of.
-func (p *proxy) failAll(calls map[raygo.TaskID]*call, why *raygo.Failure) {
-	for _, c := range slices.Collect(maps.Values(calls)) {
-		delete(p.sent, c.atHost)
-		c.arguments = arguments{}
-		p.fail(c, failed(why))
-	}
-}
-
-// outOfReach is the failure of a call whose actor's job cannot be attached to.
-func outOfReach(actor raygo.TaskID, err error) *raygo.Failure {
-	f, _ := errors.AsType[*raygo.Failure](err)
-	switch {
-	case f == nil:
-	case f.Code == raygo.CodeNotYours:
-		return f
-	case jobIsGone(f):
-		return &raygo.Failure{
-			Code: raygo.CodeActorDied, Actor: actor.String(), Message: "the actor has ended with its job: " + f.Message,
-			Reason: raygo.ReasonCreatorEnded,
-		}
-	}
-	return unavailable(actor, err)
-}
-
-// jobIsGone reports whether a failure to attach to a job says that it has ended, or never was.
-func jobIsGone(f *raygo.Failure) bool {
-	return f.Code == raygo.CodeJobEnded || f.Code == raygo.CodeRefused
-}
-
-// unavailable returns the failure of a call that may or may not have run, because the actor's job was lost.
-func unavailable(actor raygo.TaskID, why error) *raygo.Failure {
-	f := raygo.Fail(raygo.CodeActorUnavailable,
-		"the actor's job is unreachable, and the call may or may not have run: %v", why)
-	f.Actor = actor.String()
-	return f
+func (p *proxy) cancelAtHost(c *call) {
+	cancel := ipc.CancelRequest{Task: c.atHost, Recursive: true}
+	p.host.send(func(b []byte) []byte { return ipc.AppendCancel(b, cancel) })
 }

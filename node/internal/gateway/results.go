@@ -89,7 +89,7 @@ func (p *proxy) bring(c *call) {
 			c.nested, c.copying, c.holds = true, true, append(c.holds, p.inward.begin(v.nested)...)
 			p.waiting = append(p.waiting, c)
 		case v.Kind == ipc.ValueStored:
-			c.copying = true
+			c.copying, c.allocating = true, true
 			p.home.send(func(b []byte) []byte { return ipc.AppendAlloc(b, c.Task.Object(c.next), v.Size) })
 		default:
 			newRenaming(p.host, p.home, v.nested).apply(v.Bytes)
@@ -122,7 +122,10 @@ func (p *proxy) bringWaiting() {
 // roomForResult takes the answer to an Alloc at home.
 func (p *proxy) roomForResult(room *ipc.Resolved) {
 	c := p.calls[room.ID.Task()]
-	if c == nil || !c.copying { // the call has failed meanwhile
+	if c != nil {
+		c.allocating = false
+	}
+	if c == nil || !c.copying { // the call has failed meanwhile, or is to be sent again
 		p.home.sendIDs(ipc.TypeAbandon, room.ID)
 		return
 	}
@@ -178,14 +181,20 @@ func (p *proxy) passCredit(c *call) {
 	}
 }
 
-// fail ends a call with a failure, and gives back the room of the results that were copied already.
+// fail ends a call with a failure.
 func (p *proxy) fail(c *call, why ipc.Value) {
+	p.abandonResults(c)
+	p.end(c, ipc.StatusFailed, []ipc.Outcome{{Value: why}})
+}
+
+// abandonResults gives back what a call's results have taken at home so far.
+func (p *proxy) abandonResults(c *call) {
 	for _, out := range c.outcomes {
 		if out.Value.Kind == ipc.ValueStored {
 			p.home.sendIDs(ipc.TypeAbandon, out.Value.ID)
 		}
 	}
-	p.end(c, ipc.StatusFailed, []ipc.Outcome{{Value: why}})
+	p.releaseHolds(c)
 }
 
 // end reports the end of a call, and lets go of it at the host.

@@ -80,6 +80,27 @@ func (s *session) read() {
 	}
 }
 
+// await sends what is queued, and returns the value of the next Ready. It drops other frames.
+func (s *session) await(ctx context.Context) (ipc.Value, error) {
+	s.flush()
+	for {
+		select {
+		case <-ctx.Done():
+			return ipc.Value{}, ctx.Err()
+		case f, open := <-s.frames:
+			switch {
+			case !open:
+				return ipc.Value{}, ipc.ErrClosed
+			case f.kind == ipc.TypeRefused:
+				return ipc.Value{}, refusal(f.payload)
+			case f.kind == ipc.TypeReady:
+				r, err := ipc.ParseReady(f.payload)
+				return r.Value, err
+			}
+		}
+	}
+}
+
 func (s *session) close() {
 	close(s.done)
 	_ = s.conn.Close()

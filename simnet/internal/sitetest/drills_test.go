@@ -32,6 +32,7 @@ var drillSample = []string{
 	"peer-submitted,5-peers,foreign-actor,named-actors,lost-link,at-program,549",
 	"up-submitted,4-peers,foreign-actor,groups,named-actors,no-retries,streams,long-silence,at-all,1798402842163",
 	"laptop,3-peers,foreign-checkpoints,ended-actor,kill,at-host,126",
+	"foreign-checkpoints,ended-actor,110",
 }
 
 // Package drill has the laws, and the flags that choose other drills.

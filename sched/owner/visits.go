@@ -1,0 +1,62 @@
+package owner
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// maxVisitors bounds the visitors of a job: see job.Visiting. Further proxies call as they do an actor
+// without checkpoints.
+const maxVisitors = 1 << 14
+
+// visit applies a proxy's Visit, if its actor has checkpoints and all followers can read the entry. The proxy
+// learns from its receipt whether it has a visitor.
+func (o *Owner) visit(guest raygo.ProcID, v *msg.Visit) {
+	a := o.State.Actor(v.Actor)
+	switch {
+	case v.Begins && !a.Saves(), !o.g.host.MayExtendLog(o.State.ID):
+	case v.Begins && o.State.Visitors() >= maxVisitors:
+		o.g.pastBound++
+	default:
+		o.Apply(&job.Visit{Proc: guest, Visit: *v})
+		if a != nil {
+			o.actor(a).holdValuesUntilCommit() // The next owner must know of every visitor that a proxy relies on.
+		}
+	}
+}
+
+// awaitGuest gives a visitor up, with the results that it holds, unless another guest comes in time.
+func (o *Owner) awaitGuest(visitor *job.Proc) {
+	last := visitor.Guest
+	o.after(DriverWait, func() {
+		if visitor.Guest == last {
+			o.Apply(&job.Leave{Proc: visitor.ID})
+		}
+	})
+}
+
+// resumeVisitors starts the wait for each visitor that had no guest when this owner took over.
+func (o *Owner) resumeVisitors() {
+	for _, p := range o.State.Procs() {
+		if p.IsVisitor() && o.State.Proc(p.Guest) == nil {
+			o.awaitGuest(p)
+		}
+	}
+}
+
+// keepsCheckpoint reports whether the job takes a checkpoint that a task has sent. That of a proxy names its
+// visitor, and has its calls sent again when it restarts. This is of use only if the callers can outlive the
+// proxy, and safe only if each call waits for the log before it leaves.
+func (o *Owner) keepsCheckpoint(task raygo.TaskID) bool {
+	if a := o.State.Actor(task); a == nil || !a.Options().IsProxy() {
+		return true
+	}
+	return !o.programEndsWithOwner() && o.g.host.MayExtendLog(o.State.ID)
+}
+
+// mustBeLogged reports whether an answer waits for the log even if its reader would end with this owner.
+func (o *Owner) mustBeLogged(a msg.Answer) bool {
+	n, isValue := a.(*msg.Notify)
+	return isValue && (o.uncommitted > 0 || n.Mode == raygo.WantLogged && !o.programEndsWithOwner())
+}
