@@ -7,7 +7,7 @@ import time
 
 import numpy as np
 import pytest
-from peers import Cluster, Peer
+from peers import Cluster, Peer, until
 from waiting import DEADLINE, eventually
 
 import raygo
@@ -215,3 +215,32 @@ def test_a_detached_actor_outlives_all_peers(no_session, peers):
             cluster.callback(peer.kill)
             peer.process.stdout.readline()
         assert get([counter.add.remote() for counter in find(again[-1])]) == [4, 4]
+
+
+@pytest.mark.parametrize("victim", ["the caller's owner", "the actor's owner"])
+def test_calls_from_a_laptop_count_once_at_an_actor_of_another_job(no_session, victim):
+    calls = 1500  # more than a proxy has under way
+    with Cluster() as cluster:
+        servers = {peer.ready["id"]: peer for peer in [cluster.add() for _ in range(3)]}
+        first, *_, last = servers.values()
+        raygo.init(first.env["RAYGO_ADDRESS"], namespace="shop")
+        counter = Counter.options(name="counter", lifetime="detached").remote()
+        assert get(counter.add.remote()) == 1
+        raygo.shutdown()
+
+        laptop = Peer(cluster.dir / "laptop", [f"--bridge={last.ready['addrs'][0]}"])
+        cluster.callback(laptop.kill)
+        laptop.process.stdout.readline()
+        raygo.init(laptop.env["RAYGO_ADDRESS"], namespace="shop")
+        job = raygo.get_runtime_context().get_job_id()
+
+        def callers_owner():
+            return next((servers.get(row["peer_id"]) for row in last.rows("jobs") if row["job_id"] == job), None)
+
+        doomed = until(callers_owner) if victim == "the caller's owner" else first
+        counter = raygo.get_actor("counter")
+        refs = [counter.add.remote(0.002) for _ in range(calls)]
+        get(refs[100])
+        doomed.kill()
+        assert get(refs) == list(range(2, calls + 2))
+        assert get(counter.add.remote()) == calls + 2
