@@ -29,7 +29,7 @@ from collections.abc import Callable
 from types import ModuleType
 
 MEMORY = "memory of an idle actor"
-PANDAS_MEMORY = "memory of an actor with pandas"
+HEAVY = {"pandas": "DataFrame", "torch": "Tensor"}  # packages that take long to import, and a class of each
 
 Cases = dict[str, tuple[Callable[[], object], int]]  # for each, its work and how many calls that makes
 Figures = dict[str, tuple[float, int]]  # for each case, its seconds or bytes, and its calls
@@ -101,27 +101,30 @@ def actor_cases(ray, args):
     return results | {MEMORY: (statistics.median(sizes), 0)} if sizes else results
 
 
-def pandas_actor_cases(ray: ModuleType, args: argparse.Namespace) -> Figures:
-    """Measure the start and the memory of actors whose class uses pandas."""
-    import pandas as pd
+def heavy_actor_cases(ray: ModuleType, args: argparse.Namespace, package: str) -> Figures:
+    """Measure the start and the memory of actors whose class uses one of HEAVY."""
+    case = f"actors with {package} started"
+    if not re.search(args.only, case) or not importlib.util.find_spec(package):
+        return {}
+    container = getattr(importlib.import_module(package), HEAVY[package])
 
     @ray.remote
-    class Frames:
+    class Holder:
         def __init__(self) -> None:
-            self.frame = pd.DataFrame({"value": range(10)})
+            self.values = container([1.0, 2.0, 3.0])
 
         def pid(self) -> int:
             return os.getpid()
 
     def start() -> None:
-        actors = [Frames.remote() for _ in range(20)]
+        actors = [Holder.remote() for _ in range(20)]
         sizes.append(statistics.median(map(pss, ray.get([actor.pid.remote() for actor in actors]))))
         for actor in actors:
             ray.kill(actor)
 
     sizes: list[float] = []
-    results = measure({"actors with pandas started": (start, 20)}, args)
-    return results | {PANDAS_MEMORY: (statistics.median(sizes), 0)} if sizes else results
+    results = measure({case: (start, 20)}, args)
+    return results | {f"memory of an actor with {package}": (statistics.median(sizes), 0)}
 
 
 def checkpoint_cases(ray: ModuleType, args: argparse.Namespace) -> Figures:
@@ -282,8 +285,8 @@ def turn(args):
     # Last, because the actors' processes take a while to end.
     results |= checkpoint_cases(ray, args)
     results |= actor_cases(ray, args)
-    if importlib.util.find_spec("pandas"):
-        results |= pandas_actor_cases(ray, args)
+    for package in HEAVY:
+        results |= heavy_actor_cases(ray, args, package)
     ray.shutdown()
     return results
 
@@ -318,7 +321,7 @@ def run_turn(system, prefix):
 
 def figure(case: str, amounts: list[float], calls: int) -> str:
     """Return what the turns of a case measured, as text: the median, the least and the most."""
-    if case in (MEMORY, PANDAS_MEMORY):
+    if case.startswith("memory of"):
         values, unit = [amount / (1 << 20) for amount in amounts], "MiB"
     elif calls:
         values, unit = [calls / amount for amount in amounts], "/s"
