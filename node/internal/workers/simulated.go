@@ -11,19 +11,24 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// process is a worker process, or a goroutine that stands for one. launch.Process documents the methods.
+// process is a worker process, or a goroutine that stands for one. *launch.Process is the real one.
 type process interface {
 	PID() int
 	Kill()
+	// TieDescendants makes every process that the worker starts end with it.
 	TieDescendants()
 	Done() <-chan struct{}
 	Exit() launch.Exit
+	// DrainOutput passes on every whole line that the worker has written to stdout and stderr so far.
 	DrainOutput()
+	// InLine reports whether output is held back because its line has no newline yet.
 	InLine() bool
+	// EndLines passes that output on without waiting for the newline.
 	EndLines()
 }
 
-// startProcess starts a worker process and gives the connection with it.
+// startProcess starts a worker process and returns the connection to it. A simulation has no Launcher, and gets a
+// goroutine instead.
 func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
 	if w.pool.Launcher != nil {
 		p, err := w.pool.launch(w.job, spec)
@@ -35,7 +40,8 @@ func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
 	return w.startGoroutine(os.Getpid(), w.pool.Simulate)
 }
 
-// startProxy starts the worker of a proxy. It has no process ID, since the peer's memory is not its own.
+// startProxy starts the worker of a proxy: an actor that forwards its calls to an actor of another job. The worker is
+// a goroutine of the peer. Its process ID is 0, so that the peer's memory is not counted as the worker's.
 func (w *worker) startProxy() (process, *ipc.Conn, error) {
 	return w.startGoroutine(0, func(ctx context.Context, conn *ipc.Conn) error {
 		return gateway.Serve(ctx, conn, w.pool.Conns.GuestOf(w.job.User(), w.job.FormerUser), w.relay)
