@@ -8,7 +8,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// mayUse is Book.MayUse. All of this package checks rights through it, so that Asker.Denied is true.
+// mayUse returns an error unless the asker may see the job's data, and records a refusal for Asker.Denied. Every
+// check of Book.MayUse in this package must go through it, or Denied would miss that refusal.
 func (in *Inspector) mayUse(a *Asker, job raygo.JobID) error {
 	err := in.book.MayUse(a.Caller, job)
 	if err != nil {

@@ -15,7 +15,8 @@ const detailMost = 100
 // detail collects a task's children, arguments and results.
 func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (*ipc.TaskDetail, error) {
 	d := &ipc.TaskDetail{Attempts: attempts}
-	if a.Wide || in.archived { // nobody else is asked; otherwise the peer that asks gathers them
+	// Children are listed here only if no other peer is asked. Otherwise the asking peer gathers them from all.
+	if a.Wide || in.archived {
 		children, err := in.taskRows(a, childrenOf(&attempts[0]))
 		if err != nil {
 			return nil, err
@@ -55,8 +56,8 @@ func childrenOf(task *ipc.TaskRow) *ipc.Query {
 	return &ipc.Query{Op: ipc.QueryTasks, Filters: filters, Limit: detailMost}
 }
 
-// objectKnown returns an object's row. If the object was released, its size comes from the attempt kept, which may be
-// nil. The loop is held.
+// objectKnown returns an object's row. If the object was released, its size comes from kept: the task's last attempt,
+// whose arguments the history keeps for raygo replay. kept may be nil. The caller holds in.state.
 func (in *Inspector) objectKnown(id raygo.ObjectID, kept *msg.Ended) ipc.ObjectRow {
 	if v, ok := in.core.Object(id); ok {
 		r := in.objectRow(&v)

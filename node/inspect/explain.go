@@ -29,7 +29,7 @@ func (in *Inspector) explain(a *Asker, q *ipc.Query) (*ipc.Explanation, error) {
 		}
 	}
 	x.Detail.Bids = in.bids(id)
-	if a.Wide { // nobody else is asked
+	if a.Wide { // no other peer is asked, so this is the whole answer and not a part to be joined
 		inWords(x, q.Detail)
 	}
 	return x, nil

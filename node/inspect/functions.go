@@ -20,8 +20,8 @@ const (
 	functionsSent = 100
 )
 
-// functions counts unfinished tasks and ended attempts by function. It leaves out those at linked
-// peers, which report their own.
+// functions counts unfinished tasks and ended attempts by function. It leaves out those at the peers
+// that this one can ask (its linked peers): they report their own, which would then be counted twice.
 func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 	job, err := jobIn(q)
 	if err != nil {
@@ -45,7 +45,7 @@ func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 			r.Failures[i].Message = "" // it may contain the job's data
 		}
 	}
-	if a.Wide { // nobody else is asked
+	if a.Wide { // no other peer is asked, so this is the whole answer and not a part to be joined
 		x := f.answer(now, q)
 		x.Peers = in.alone()
 		return x, nil
@@ -53,8 +53,8 @@ func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 	return f.answer(now, &ipc.Query{Limit: len(f)}), nil
 }
 
-// eachCount calls live for the unfinished tasks of each class and done for each tally. It holds the
-// loop throughout, so the counts agree.
+// eachCount calls live for the unfinished tasks of each class and done for each tally. A class is a function
+// with its options, and a tally counts ended attempts. It holds the peer's lock throughout, so the counts agree.
 func (in *Inspector) eachCount(
 	job raygo.JobID, live func(cl *history.Class, function string, states map[string]int, ran time.Duration),
 	done func(*history.Tally),
