@@ -5,14 +5,17 @@ import raygo "github.com/raygo/raygo"
 // NameStep is what a NameAsk is for.
 type NameStep uint8
 
-// The steps. Package node/internal/names has the protocol.
+// The steps. Package node/internal/names has the protocol. Names are given out by the directory, a replicated table,
+// and not by these messages. NameClaim and NameRelease serve the older release, which has no directory: there an
+// actor gets a name once every peer has reserved it.
 const (
 	NameFind    NameStep = iota + 1 // who has the name?
 	NameClaim                       // the same, and if nobody has, reserve it for Actor
 	NameRelease                     // end that reservation
 	NameList                        // which names does the user have?
 	NameHolds                       // the sender's jobs have the names in Keys; only older peers send and read it
-	// NameEnd asks a peer to apply Op to Actor on behalf of a client. It needs msg.FeatureGrace.
+	// NameEnd asks a peer to kill or restart an actor, or to remove a placement group, on behalf of a client. The
+	// peer must have msg.FeatureGrace.
 	NameEnd
 )
 
@@ -26,10 +29,10 @@ type NameAsk struct {
 	Namespace string `cbor:"3,keyasint,omitempty"`
 	Name      string `cbor:"4,keyasint,omitempty"`
 
-	// Actor is the actor that is to get the name, or to be ended. In NameList only its job matters:
+	// Actor is the actor or group that is to get the name, or to be ended. In NameList only its job matters:
 	// the names in that job's anonymous namespace are listed too.
 	Actor raygo.TaskID `cbor:"5,keyasint,omitempty"`
-	// Owner is the peer that owns the job of Actor.
+	// Owner is the peer that owns the job of Actor. A NameList is not complete until that peer has answered.
 	Owner string `cbor:"6,keyasint,omitempty"`
 
 	// Keys belongs to NameHolds, which only peers of the older release use.
@@ -44,10 +47,11 @@ type NameAsk struct {
 	// ID finds a placement group by its ID instead of its name.
 	ID raygo.TaskID `cbor:"10,keyasint,omitempty"`
 
-	// Op belongs to NameEnd, and is the request by which the actor is ended.
+	// Op says what NameEnd does: it is OpKillActor, OpRestartActor or OpRemoveGroup.
 	Op raygo.Op `cbor:"11,keyasint,omitempty"`
 
-	// FormerUser is the job's JobInfo.FormerUser, whose names are found too.
+	// FormerUser is a second user whose names are found too, or "". A machine that shares the cluster's names counted
+	// as a user of its own in the older release, and may still have names as that user. See JobInfo.FormerUser.
 	FormerUser string `cbor:"12,keyasint,omitempty"`
 }
 
