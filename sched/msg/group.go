@@ -68,8 +68,8 @@ type JobBelongs struct {
 	Job  raygo.JobID
 	User string
 
-	// FormerUser is the name that the last release gave to the same submitter, or "" if that is no
-	// other. The job may use that user's groups too.
+	// FormerUser is the user that the same submitter counted as in the last release, or "" if that is
+	// User too. The job may use that user's groups too.
 	FormerUser string
 }
 

@@ -31,7 +31,8 @@ type JobOver struct {
 	// Force says that running tasks get no time to clean up.
 	Force bool `cbor:"4,keyasint,omitempty"`
 
-	// Session is set in the answer to a Rejoin. The job then ends only if that is still its session.
+	// Session is 0, or repeats that of the [Rejoin] which this answers. An executor begins a new session each time
+	// that it opens the job. If Session is set, the job ends only in that session, so a late answer does no harm.
 	Session uint64 `cbor:"5,keyasint,omitempty"`
 }
 
@@ -54,13 +55,14 @@ type Call struct {
 	Round uint64  `cbor:"1,keyasint"`
 	Class ClassID `cbor:"2,keyasint"`
 	Want  int     `cbor:"3,keyasint"`
-	// Depth is that of the first waiting task. See [NextTask].
+	// Depth is how deeply the first waiting task is nested: 0 for a driver's task, 1 for its children, and so on.
 	Depth int32 `cbor:"4,keyasint,omitempty"`
 	// Quiet asks the executor not to answer until it has a slot, unless it can never offer one.
 	Quiet bool `cbor:"5,keyasint,omitempty"`
 	// Brief makes the call last for BriefFor instead of StandFor.
 	Brief bool `cbor:"6,keyasint,omitempty"`
-	// Reads says that the first waiting task has arguments in an object store.
+	// Reads says that the first waiting task has arguments in an object store. An executor whose store is full
+	// admits more such tasks than others, because their end can free room.
 	Reads bool `cbor:"7,keyasint,omitempty"`
 
 	// Overdue says that the tasks have waited too long: what falls free is to be set aside until one
@@ -114,7 +116,8 @@ type Assigned struct {
 	// Award is the number of this placement. Every report repeats it, and the owner ignores reports
 	// whose award is not the current one.
 	Award uint32 `cbor:"4,keyasint"`
-	Depth int32  `cbor:"5,keyasint,omitempty"`
+	// Depth is how deeply the task is nested, as in [Call].
+	Depth int32 `cbor:"5,keyasint,omitempty"`
 	// Args is the encoded argument section, as it was submitted.
 	Args []byte `cbor:"6,keyasint,omitempty"`
 	// Values has the values of the refs among the arguments.
@@ -181,7 +184,8 @@ type TaskResult struct {
 	// Items is how many items a generator has yielded in all.
 	Items    uint32    `cbor:"5,keyasint,omitempty"`
 	Outcomes []Outcome `cbor:"6,keyasint,omitempty"`
-	// Failure is the cause of StatusDied, or the Refusal of the worker's [Result].
+	// Failure is the cause of StatusDied. With another status it is the Refusal of the worker's [Result]: the attempt
+	// lacked something that other machines may have.
 	Failure *raygo.Failure `cbor:"7,keyasint,omitempty"`
 	// Cancel is set with StatusCancelled, and says whether the attempt had begun.
 	Cancel raygo.CancelOutcome `cbor:"8,keyasint,omitempty"`
@@ -210,8 +214,9 @@ type Yielded struct {
 	PID int `cbor:"4,keyasint,omitempty"`
 }
 
-// Fetched says that a call of an actor has its stored arguments and is in the worker's queue. An owner that
-// does not hear it waits for the call's end, so it needs no number in a session.
+// Fetched tells an owner that a call of an actor, named by its task and award, has its stored arguments and is in the
+// worker's queue. The owner can then send the same caller's later calls, which would have overtaken it. Fetched is not
+// repeated after a broken link: if it is lost, those calls wait until this one has ended.
 type Fetched Mark
 
 // StopTask is an owner's order to cancel an attempt. With Force, the executor kills its worker.
