@@ -2,6 +2,7 @@ package lookcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -63,7 +64,10 @@ come first, without the function. -f prints new lines as they are written.`,
 				return add(&chunk)
 			})
 			if kept := keptOutput(cmd.Context(), c, id, heard); kept != nil {
-				err = add(kept)
+				if len(heard) == 0 {
+					err = nil // No peer remembers the job, but its output was kept.
+				}
+				err = errors.Join(err, add(kept))
 			}
 			if printed := l.print(); err == nil {
 				err = printed

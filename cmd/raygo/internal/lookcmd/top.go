@@ -61,7 +61,7 @@ its tasks. Without a terminal, or with --format json or yaml, print one frame;
 			if w.tasks, err = ids.OfJob(cmd.Context(), w.c, args); err != nil {
 				return err
 			}
-			o.Ask, o.Again = w.ask, w.find
+			o.Ask, o.Again, o.Notes = w.ask, w.find, cmd.ErrOrStderr()
 			return top.Run(cmd.Context(), os.Stdin, cmd.OutOrStdout(), o)
 		},
 	}

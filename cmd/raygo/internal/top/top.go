@@ -30,6 +30,8 @@ type Options struct {
 	Frames int
 	// Value, if set, writes a snapshot in place of a frame.
 	Value func(s *Snapshot) error
+	// Notes, if set, is told of each failure after the first frame, unless a screen shows that.
+	Notes io.Writer
 }
 
 // Run shows frames on out, as a screen of its own if that is a terminal. It
@@ -48,7 +50,12 @@ func Run(ctx context.Context, in *os.File, out io.Writer, o Options) error {
 		}
 		return plain(out, lines)
 	}
-	return loop(ctx, o, nil, show, func(error) error { return nil })
+	return loop(ctx, o, nil, show, func(err error) error {
+		if o.Notes != nil {
+			fmt.Fprintln(o.Notes, "raygo: no answer, trying again:", err)
+		}
+		return nil
+	})
 }
 
 // loop fetches and shows snapshots. A signal on redraw shows the last one again. If the first query fails, loop returns
