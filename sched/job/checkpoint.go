@@ -140,6 +140,10 @@ func (a *Actor) saved(e *Yield) {
 	if a.Death != nil || a.Dying {
 		return
 	}
+	if a.Options().IsProxy() && len(e.Outcome.Value.Bytes) == 0 { // It has no visitor any more.
+		a.Checkpoint = nil
+		return
+	}
 	r := Report{Checkpoint: a.job.newCheckpoint(&e.Outcome, e.Time), Last: e.Outcome.Index == raygo.LastCheckpointIndex}
 	if !a.takeNow(&r) {
 		a.takeLater(&r)

@@ -154,6 +154,9 @@ func (e *Submit) apply(s *State) {
 	if p == nil || s.class(uint32(e.Class)) == nil || e.Task.Job() != s.ID {
 		return
 	}
+	if p.Visitor != 0 && !s.MayGive(p.ID, e.Task) { // A later guest has superseded it.
+		return
+	}
 	if s.knows(e.Task) {
 		s.submittedAgain(p, e.Task)
 		return

@@ -99,9 +99,12 @@ func TestOnlyTheLatestIncarnationOfAProxyActsForItsVisitor(t *testing.T) {
 	c.do(&Join{Proc: late, Peer: "guest"}, &Visit{late, msg.Visit{Visitor: visitor, Actor: c.actor}})
 	for _, stale := range []raygo.ProcID{earlier, late} {
 		c.do(&Release{Proc: stale, Objects: result, ForJob: true})
+		again := raygo.NewTaskID(c.s.ID, visitor, 7)
+		handle := []raygo.ObjectID{c.actor.Object(raygo.HandleIndex)}
+		c.do(&Submit{Submit: msg.Submit{Task: again, Class: 2, Proc: stale, Nested: handle}})
 		receipt, _ := c.s.receipt(c.s.Proc(stale), raygo.Receipt(c.s.ID, stale))
 		isTold := slices.Equal(receipt.Bytes, []byte{byte(raygo.VisitSuperseded)})
-		if !isTold || c.s.MayGive(stale, c.calls[0]) || c.s.Proc(visitor).Holds() != 1 {
+		if !isTold || c.s.Task(again) != nil || c.s.Proc(visitor).Holds() != 1 {
 			t.Errorf("process %d still acts for the visitor; its receipt is %+v", stale, receipt)
 		}
 	}

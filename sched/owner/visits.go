@@ -55,8 +55,35 @@ func (o *Owner) keepsCheckpoint(task raygo.TaskID) bool {
 	return !o.programEndsWithOwner() && o.g.host.MayExtendLog(o.State.ID)
 }
 
-// mustBeLogged reports whether an answer waits for the log even if its reader would end with this owner.
+// dropVisitorAt takes a proxy's checkpoint away if its new incarnation is at a peer of the last release, which
+// knows no visitors. That proxy would submit the interrupted calls as new ones, so they fail.
+func (o *Owner) dropVisitorAt(peer string, m *msg.Yielded) {
+	a := o.State.Actor(m.Task)
+	isCurrent := o.State.Awarded(m.Task, m.Award) != nil
+	if !a.Saves() || !a.Options().IsProxy() || !isCurrent || !o.g.placer.IsOlder(peer) {
+		return
+	}
+	for _, t := range a.Calls() {
+		if t.Attempt > 0 && t.Class().Options.MaxRetries == 0 {
+			o.task(t).abort(a.Unavailable("the call may or may not have run"))
+		}
+	}
+	none := msg.Outcome{Index: raygo.CheckpointIndex, Value: msg.Value{Kind: msg.Inline}}
+	o.Apply(&job.Yield{Peer: peer, Yielded: msg.Yielded{Task: m.Task, Award: m.Award, Outcome: none}})
+}
+
+// mustBeLogged reports whether an answer waits for the log even if its reader would end with this owner. What
+// a proxy learns lives on in the other job.
 func (o *Owner) mustBeLogged(a msg.Answer) bool {
 	n, isValue := a.(*msg.Notify)
-	return isValue && (o.uncommitted > 0 || n.Mode == raygo.WantLogged && !o.programEndsWithOwner())
+	switch {
+	case !isValue:
+		return false
+	case o.uncommitted > 0:
+		return true
+	case o.programEndsWithOwner():
+		return false
+	}
+	p := o.State.Proc(n.Proc)
+	return n.Mode == raygo.WantLogged || p != nil && p.Visitor != 0
 }

@@ -10,6 +10,12 @@ func (p *peer) hosts(o *raygo.Options) bool {
 	return o.Actor == nil || !o.Actor.NeedsCPU || p.totals[raygo.CPU] > 0
 }
 
+// IsOlder reports whether a linked peer is of the last release, which knows no checkpoints.
+func (pl *Placer) IsOlder(id string) bool {
+	p := pl.peers[id]
+	return p != nil && p.older
+}
+
 // spreadIdleActors spreads actors that hold no CPU. Any number of them fit one peer, and they would all
 // start at their owner, to compete for its CPUs later.
 func spreadIdleActors(o *raygo.Options) {

@@ -18,8 +18,7 @@ func (p *proxy) reachHost(ctx context.Context) bool {
 		return p.host != nil
 	}
 	err := p.refused
-	p.refused = nil
-	if err == nil {
+	if err == nil || time.Since(p.refusedAt) > hostRetry {
 		err = p.attach(ctx)
 	}
 	switch {
@@ -27,6 +26,7 @@ func (p *proxy) reachHost(ctx context.Context) bool {
 	case p.waitsForHost(err):
 		p.retry = time.After(hostRetry)
 	default:
+		p.unreached = time.Time{}
 		p.failAll(p.calls, outOfReach(p.actor, err))
 	}
 	return err == nil

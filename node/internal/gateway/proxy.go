@@ -50,8 +50,10 @@ type proxy struct {
 	// next try waits for it.
 	unreached time.Time
 	retry     <-chan time.Time
-	// refused is why the constructor could not attach. The first calls fail with it, so that they do not wait twice.
-	refused error
+	// refused is why the constructor could not attach, at refusedAt. Calls that come right after it fail with that,
+	// so that they do not wait twice.
+	refused   error
+	refusedAt time.Time
 
 	// outward copies the objects behind arguments to the host, and inward copies those behind
 	// results back. Both are nil while there is no host.
@@ -83,6 +85,8 @@ type call struct {
 	mayHaveRun bool
 	// awaitsLog says that home was asked to tell when the call's end is in its log: see awaitLogged.
 	awaitsLog bool
+	// isSettled says that home has told so. The host may have forgotten the call since.
+	isSettled bool
 	// allocating is true from an Alloc at home for a result until its answer.
 	allocating bool
 	arguments
@@ -279,8 +283,8 @@ func (p *proxy) execute(ctx context.Context, x *ipc.Execute) {
 	}
 }
 
-// construct begins an incarnation. It attaches to the host first, so that home has the checkpoint that names
-// the visitor before it sends a call.
+// construct begins an incarnation. The first one attaches to the host before it takes calls, so that home has the
+// checkpoint that names the visitor by then. Later ones hurry, since calls wait only briefly for a restart.
 func (p *proxy) construct(ctx context.Context, c *call) {
 	p.creation, p.actor = ipc.Mark{Task: c.Task, Award: c.Award}, *c.options.Actor.ProxyOf
 	for i := range c.Values {
@@ -288,11 +292,13 @@ func (p *proxy) construct(ctx context.Context, c *call) {
 			p.restore(c.Values[i].Value.Bytes)
 		}
 	}
-	err := p.attach(ctx)
-	if c.Attempt == 0 { // Only the first incarnation is sure to get a call at once.
-		p.refused = err
+	if c.Attempt == 0 {
+		p.refused, p.refusedAt = p.attach(ctx), time.Now()
 	}
 	p.yield(0, nil)
+	if p.visiting() { // Its visitor would expire while it is idle.
+		p.reachHost(ctx)
+	}
 }
 
 // yield sends an item of the constructor: a checkpoint, or with index 0 the news that the proxy takes calls.

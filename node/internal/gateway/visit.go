@@ -35,6 +35,8 @@ type visit struct {
 	// expired says that the host has given the visitor up. No call can be sent again since then.
 	expired bool
 	// over has the results at the host that the visitor need not hold any more, while there is no host to tell.
+	// If the news is lost with a connection or an incarnation, they stay until the visitor ends. That concerns
+	// at most the calls that were under way.
 	over []raygo.ObjectID
 }
 
@@ -60,6 +62,7 @@ func (v *visit) restore(b []byte) {
 var (
 	errSuperseded = errors.New("a later incarnation of the proxy has taken over")
 	errExpired    = errors.New("it has been out of reach for so long that it has forgotten the call")
+	errSettled    = errors.New("its caller has given it up meanwhile")
 )
 
 // greet tells a new connection to the host for which visitor it stands, or asks for one. A visitor begins
@@ -136,6 +139,9 @@ func (p *proxy) awaitLogged(c *call) {
 // logged lets the host forget the calls with these results, whose end is in home's log.
 func (p *proxy) logged(results []raygo.ObjectID) {
 	p.home.sendIDs(ipc.TypeRelease, results...)
+	for _, id := range results {
+		p.settled(p.calls[id.Task()])
+	}
 	if !p.visiting() {
 		return
 	}
@@ -148,11 +154,22 @@ func (p *proxy) logged(results []raygo.ObjectID) {
 	}
 }
 
+// settled makes sure that a call is not submitted again, if home has ended it without the proxy, as after a timeout.
+func (p *proxy) settled(c *call) {
+	if c == nil {
+		return
+	}
+	c.isSettled = true
+	if c.atHost.IsZero() {
+		p.fail(c, failed(unavailable(p.actor, errSettled)))
+	}
+}
+
 // requeue puts the calls that were under way back in front of the queue, if they can be sent again.
 func (p *proxy) requeue() {
 	var again []*call
 	for _, c := range slices.Collect(maps.Values(p.sent)) {
-		if p.visiting() && c.repeatable() {
+		if p.visiting() && c.repeatable() && !c.isSettled {
 			delete(p.sent, c.atHost)
 			p.abandonResults(c)
 			c.arguments, c.results, c.mayHaveRun = arguments{}, results{}, true
