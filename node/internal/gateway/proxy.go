@@ -77,8 +77,9 @@ type credit struct {
 type call struct {
 	ipc.Execute
 	options *raygo.Options
-	// number is the call's place in the order of arrival.
-	number uint64
+	// number is the call's place in the order of arrival, and arrived is the time of that.
+	number  uint64
+	arrived time.Time
 	// stopped says that home has cancelled the call. The host is told once it has the call.
 	stopped bool
 	// mayHaveRun says that the host may have got the call before, on another connection.
@@ -266,7 +267,7 @@ func (p *proxy) fromHost(f frame) error {
 // execute takes the proxy's constructor, or a call.
 func (p *proxy) execute(ctx context.Context, x *ipc.Execute) {
 	p.arrivals++
-	c := &call{Execute: *x, options: &p.classes[x.Class].Options, number: p.arrivals}
+	c := &call{Execute: *x, options: &p.classes[x.Class].Options, number: p.arrivals, arrived: time.Now()}
 	c.mayHaveRun = x.Attempt > 0 && p.visitor != 0 && c.repeatable()
 	switch o := c.options; {
 	case o.Actor != nil && o.Actor.IsProxy():

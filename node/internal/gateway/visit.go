@@ -99,10 +99,15 @@ func (p *proxy) greet(ctx context.Context, host *session) error {
 	return nil
 }
 
-// expire fails the unfinished calls, since the host cannot say any more which of them have run.
+// expire fails the calls that may have run, since the host cannot say any more whether they have. An old call
+// may have run through a later incarnation, if this one's machine was frozen.
 func (p *proxy) expire() {
 	p.expired = true
-	p.failAll(p.calls, unavailable(p.actor, errExpired))
+	unknown := maps.Clone(p.calls)
+	maps.DeleteFunc(unknown, func(_ raygo.TaskID, c *call) bool {
+		return c.atHost.IsZero() && !c.mayHaveRun && time.Since(c.arrived) < hostWait
+	})
+	p.failAll(unknown, unavailable(p.actor, errExpired))
 }
 
 // repeatable reports whether the host can answer a call a second time. It keeps results, but no streams.
