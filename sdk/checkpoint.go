@@ -87,7 +87,11 @@ const (
 )
 
 // pauseWait is how long a concurrent actor first holds new calls back, for the running ones to end.
-const pauseWait = time.Second
+// The checkpoint before a handover waits lastPauseWait longer, because it has few tries.
+const (
+	pauseWait     = time.Second
+	lastPauseWait = 9 * time.Second
+)
 
 // saver is what a worker needs to save its actor's state: see sdk/ipc/checkpoint.go. Its fields
 // that are not atomic are written only by the task goroutine.
@@ -106,11 +110,16 @@ type saver struct {
 	// extraWait is added to pauseWait. It grows each time that the running calls do not end in
 	// time.
 	extraWait time.Duration
+	// notBefore is when the next checkpoint may hold calls back, after one has done so in vain. s.mu guards it.
+	notBefore time.Time
 }
 
 // checkpointDue reports whether the peer has asked the worker's actor for a checkpoint.
 func (w *worker) checkpointDue() bool {
-	return w.actor != nil && w.actor.saver != nil && w.actor.saver.asked.Load() != 0
+	if w.actor == nil || w.actor.saver == nil || w.actor.saver.asked.Load() == 0 {
+		return false
+	}
+	return !time.Now().Before(w.actor.saver.notBefore)
 }
 
 // handedOver reports whether the worker's actor has saved its last checkpoint. Its calls then run elsewhere.
@@ -122,6 +131,9 @@ func (w *worker) handedOver() bool {
 // request comes as a Credit frame for the constructor's task. s.mu is held.
 func (w *worker) askCheckpoint(what uint32) {
 	w.actor.saver.asked.Store(what)
+	if what == shared.AskLastCheckpoint {
+		w.actor.saver.notBefore = time.Time{}
+	}
 	if w.wakeup != nil {
 		w.wakeup.wake()
 	}
@@ -219,6 +231,7 @@ func (w *worker) saveAsAsked() {
 	defer resume()
 	switch {
 	case err != nil:
+		w.holdOff(last)
 	case last:
 		w.s.mu.Lock()
 		a.saver.retired, w.queue = true, nil
@@ -233,8 +246,32 @@ func (w *worker) saveAsAsked() {
 	}
 }
 
+// holdOff lets the calls run that a checkpoint has held back in vain. The running ones may wait for them. A
+// last checkpoint is tried again after that.
+func (w *worker) holdOff(last bool) {
+	saver := w.actor.saver
+	w.s.mu.Lock()
+	defer w.s.mu.Unlock()
+	if last {
+		saver.asked.Store(shared.AskLastCheckpoint)
+	}
+	wait := pauseWait
+	if saver.asked.Load() != shared.AskLastCheckpoint {
+		wait += saver.extraWait
+	}
+	saver.notBefore = time.Now().Add(wait)
+	time.AfterFunc(wait, func() {
+		w.s.mu.Lock()
+		if w.wakeup != nil {
+			w.wakeup.wake()
+		}
+		w.s.mu.Unlock()
+		w.s.poke() // The task goroutine may be reading, and no frame need come.
+	})
+}
+
 // pauseCalls waits until no call of a concurrent actor runs. Those may wait for a call that is held back, so
-// it gives up after a time that doubles with each failure, unless it is the last checkpoint.
+// it gives up after a time that doubles with each failure.
 func (w *worker) pauseCalls(last bool) (resume func(), err error) {
 	a, taken := w.actor, 0
 	resume = func() {
@@ -243,10 +280,10 @@ func (w *worker) pauseCalls(last bool) (resume func(), err error) {
 		}
 	}
 	wait := pauseWait + a.saver.extraWait
-	var limit <-chan time.Time
-	if !last {
-		limit = time.After(wait)
+	if last {
+		wait += lastPauseWait
 	}
+	limit := time.After(wait)
 	for taken < cap(a.slots) {
 		select {
 		case a.slots <- struct{}{}:

@@ -401,6 +401,8 @@ func (h *actor) gone(e *msg.WorkerGone) {
 		calls = append(calls, g.calls...)
 		if g.limit == 1 && len(g.calls) > 0 && !creation.class.opts.Actor.Unordered {
 			unbegun = append(unbegun, g.calls[1:]...)
+		} else if creation.class.opts.Checkpoints() { // They are sent again, so it does no harm if one had begun.
+			unbegun = append(unbegun, g.calls[min(g.limit, len(g.calls)):]...)
 		}
 	}
 	for _, a := range unbegun {

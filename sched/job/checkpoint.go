@@ -287,6 +287,13 @@ func (a *Actor) drop(r *Report) {
 	}
 }
 
+// takeUnsafe applies the reports that wait in Unsafe without their copies, because no incarnation will follow.
+func (a *Actor) takeUnsafe() {
+	for len(a.Unsafe) > 0 {
+		(&Secure{a.ID}).apply(a.job)
+	}
+}
+
 // dropUnsafe drops the reports that still wait in Unsafe, because their incarnation has ended.
 func (a *Actor) dropUnsafe() {
 	for i := range a.Unsafe {
@@ -322,6 +329,17 @@ func (a *Actor) notRestored(why msg.Value) {
 		t.failWith(why)
 	}
 	a.crashed(raygo.Fail(raygo.CodeWorkerCrashed, "its checkpoint could not be restored"))
+}
+
+// crashedInRestore charges the waiting calls with a crash of an incarnation that was loading the checkpoint. They
+// would wait for ever if every one crashes.
+func (a *Actor) crashedInRestore() {
+	for _, t := range a.Calls() {
+		t.Crashes++
+		if !within(t.Crashes-1, MaxCallCrashes) {
+			t.fail(a.Unavailable("its process ends whenever it loads the checkpoint, which stays"))
+		}
+	}
 }
 
 // pinWeight is the weight of what the actor's checkpoints and unsafe reports pin: see checkRefs.

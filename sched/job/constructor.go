@@ -60,6 +60,9 @@ func (constructor) cancel(t *Task, e *Cancel) {
 // and dies if it ended itself or its constructor failed.
 func (constructor) ended(t *Task, e *End) {
 	a, f := t.actor, e.Failure
+	if t.Serves && e.Status == raygo.StatusFailed { // It has ended itself, and what it did before that counts.
+		a.takeUnsafe()
+	}
 	switch {
 	case a.Dying:
 		a.crashed(a.Crash)

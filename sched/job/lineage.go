@@ -144,6 +144,12 @@ func (o *Object) rebuildIfLost() {
 // rebuild runs the task of a lost object again, once for all who wait. If it cannot, the object fails.
 func (o *Object) rebuild() {
 	s, id := o.job, o.ID.Task()
+	if t := s.Task(id); t != nil && t.options().Generator && t.actor.Saves() {
+		o.set(msg.Fail(o.loss("item %s was lost with the peers that held it, and making it again would "+
+			"change the state of %s twice", o.ID, t.actor)))
+		o.announce()
+		return
+	}
 	if t := s.Task(id); t != nil {
 		o.awaitRebuild()
 		t.recovery().lost(t, o.ID.Index())

@@ -42,6 +42,9 @@ func (a *Actor) crashed(why *raygo.Failure) {
 	if !t.Serves {
 		wait = restartBackoff
 	}
+	if !t.Serves && a.Checkpoint != nil && why.Code != raygo.CodePeerDied {
+		a.crashedInRestore()
+	}
 	t.retry(msg.Fail(why), &t.Crashes, wait, restartBackoffMax)
 	t.serve(false)
 }

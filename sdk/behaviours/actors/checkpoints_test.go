@@ -208,3 +208,30 @@ func TestACallWhoseStateCannotBeSavedChangesNothing(t *testing.T) {
 		}
 	})
 }
+
+// await returns once the ledger has so many transfers.
+func (l *ledger) await(_ context.Context, count int) (bool, error) {
+	for {
+		l.mu.Lock()
+		has := l.saved.Books.Count
+		l.mu.Unlock()
+		if has >= count {
+			return true, nil
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+var awaitTransfers = raygo.Method1((*ledger).await)
+
+func TestACheckpointDoesNotHoldBackTheCallThatARunningOneWaitsFor(t *testing.T) {
+	simnet.Run(t, simnet.Config{Peers: 1}, func(c *simnet.Cluster) {
+		ctx, cancel := context.WithTimeout(c.Driver(0), time.Minute)
+		defer cancel()
+		l := newLedger.Options(raygo.Checkpoint(200*time.Millisecond), raygo.MaxConcurrency(4)).Remote(ctx, 0)
+		waiting := awaitTransfers.Remote(ctx, l, 1)
+		c.Advance(5 * time.Second)
+		book.Remote(ctx, l, transfer{})
+		want(ctx, t, waiting, true)
+	})
+}

@@ -11,7 +11,7 @@ from peers import Cluster, Peer, until
 from waiting import DEADLINE, eventually
 
 import raygo
-from raygo.exceptions import ActorUnavailableError
+from raygo.exceptions import ActorUnavailableError, ObjectLostError
 from raygo.util import placement_group
 from raygo.util.scheduling_strategies import PlacementGroupSchedulingStrategy
 from raygo.util.state import get_actor
@@ -132,6 +132,101 @@ def test_a_busy_actor_is_saved_at_its_interval(session, cls, at_once):
     restart(counter)
     get(busy)
     assert get(counter.use.remote(len)) == 5000
+
+
+class Waiting(Counting):
+    def wait_for(self, count):
+        while self.counts[-1] < count:
+            time.sleep(0.01)
+
+
+class AsyncWaiting(AsyncCounting):
+    async def wait_for(self, count):
+        while self.counts[-1] < count:
+            await asyncio.sleep(0.01)
+
+
+@pytest.mark.parametrize("cls", [Waiting, AsyncWaiting])
+def test_a_checkpoint_does_not_hold_back_the_call_that_a_running_one_waits_for(session, cls):
+    counter = raygo.remote(checkpoint=0.1, max_concurrency=4)(cls).remote()
+    waiting = counter.wait_for.remote(2)
+    get(counter.add.remote())
+    time.sleep(0.5)  # by then a checkpoint waits, and the next is due
+    get([counter.add.remote(), waiting])
+
+
+def test_what_a_thread_of_the_actor_changes_is_saved(session):
+    class Growing(Counting):
+        def start(self):
+            threading.Timer(0.5, lambda: (self.keep(lambda: bytes(5000)), time.sleep(DEADLINE))).start()
+
+    counter = raygo.remote(checkpoint=0.1)(Growing).remote()
+    get(counter.start.remote())
+    eventually(lambda: get_actor(counter._actor_id.hex()).checkpoint_bytes > 5000)
+    raygo.kill(counter)
+
+
+def test_an_instance_of_a_subclass_is_restored_as_one(session):
+    class Base(Counting):
+        def __new__(cls, *sizes):
+            return object.__new__(type("Sub", (cls,), {"add": lambda self: "sub"}) if sizes else cls)
+
+    counter = raygo.remote(checkpoint=True)(Base).remote(1)
+    assert get(counter.add.remote()) == "sub"
+    restart(counter)
+    assert get(counter.add.remote()) == "sub"
+
+
+def test_calls_fail_if_every_restore_crashes(session):
+    class Fragile(Counting):
+        def __setstate__(self, state):
+            os._exit(1)
+
+    counter = raygo.remote(checkpoint=True)(Fragile).remote()
+    get(counter.add.remote())
+    with pytest.raises(ActorUnavailableError, match="whenever it loads the checkpoint"):
+        restart(counter)
+    raygo.kill(counter)
+
+
+def test_a_call_that_crashes_an_async_actor_fails_none_that_wait_behind_it(session):
+    counter = AsyncCounter.options(max_concurrency=1).remote()
+    crashing, *others = counter.keep.remote(lambda: os._exit(1)), counter.add.remote(), counter.add.remote()
+    with pytest.raises(ActorUnavailableError):
+        get(crashing)
+    assert sorted(get(others)) == [1, 2]
+
+
+def test_calls_before_exit_actor_are_answered(no_session):
+    with Cluster() as cluster:
+        raygo.init(cluster.add(cpus=0).env["RAYGO_ADDRESS"])
+        cluster.add()
+        counter = Counter.options(num_cpus=1).remote(20 * LARGE)
+        refs = [counter.add.remote() for _ in range(3)]
+        counter.keep.remote(raygo.actor.exit_actor)
+        assert get(refs) == [1, 2, 3]
+
+
+def test_a_generator_does_not_run_again_for_a_lost_item(no_session):
+    class Painter(Counting):
+        def paint(self):
+            for _ in range(6):
+                yield np.full(LARGE, self.add(0.3))
+
+    with Cluster() as cluster:
+        raygo.init(cluster.add(cpus=0).env["RAYGO_ADDRESS"])
+        doomed = cluster.add()
+        painter = raygo.remote(checkpoint=True, num_cpus=1, max_task_retries=-1)(Painter).remote()
+        get(painter.place.remote())
+        cluster.add()
+        items = painter.paint.remote()
+        first = next(items)
+        doomed.kill()
+        next(items), next(items)
+        with pytest.raises(ObjectLostError):
+            get(first)
+        list(items)
+        assert get(painter.add.remote()) == 7
 
 
 def test_what_cannot_be_promised_is_refused(session):

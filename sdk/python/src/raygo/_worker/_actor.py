@@ -40,6 +40,7 @@ _SHUTDOWN = 30.0  # seconds that running calls may delay an end: raygo.ActorShut
 # The same after an async actor has ended itself. Ray drops its coroutines, so programs leave endless ones running.
 _ASYNC_EXIT = 5.0
 _QUIET_WAIT = 1.0  # seconds that a checkpoint first holds new calls back, for the running ones to end
+_LAST_QUIET_WAIT = 9.0  # seconds more for the checkpoint before a handover, which has few tries
 # The seconds between two checks whether the running calls have ended.
 _QUIET_POLL = 0.002
 _MAX_TITLE = 200  # characters
@@ -203,12 +204,12 @@ class Host:
             if self.saver and checkpoint:
                 self.restored = True
                 self._instance = self.saver.restore(cls, checkpoint)
-                self.saver.watch(self._instance)
+                self.saver.watch(cls, self._instance)
                 return None
             _process.explain_pid(cls.__init__, self._worker.pid)
             self._instance = await _instantiate(cls, args, kwargs)
             if self.saver:
-                self.saver.watch(self._instance)
+                self.saver.watch(cls, self._instance)
                 self.constructor.save(self.saver, INDEX)
         except SystemExit as exit:
             self.on_system_exit(exit)
@@ -220,7 +221,7 @@ class Host:
         queue = self._main.queue
         while not self._is_done():
             try:
-                if self.saver and self.saver.asked:
+                if self.saver and self.saver.is_due():
                     _without_loop(self._save_as_asked(self.saver))
                 elif queue:
                     self._run_in_main(queue.popleft())
@@ -235,31 +236,39 @@ class Host:
 
         with self._worker.lock:
             last, saver.asked = saver.asked == ASK_LAST, 0
-            if not (last or saver.changed or self.is_async):  # an event loop can change the instance without a call
+            # An event loop can change the instance without a call.
+            if not (last or self.is_async or saver.may_have_changed()):
                 return
             pause = self._pause = Future()
+        is_quiet = False
         try:
-            await self._await_quiet(last)
+            await self._await_quiet(saver, last)
+            is_quiet = True
             self.constructor.save(saver, LAST_INDEX if last else INDEX)
             saver.changed = False
         except Exception as error:
             print(f"No checkpoint was saved, and the last one stays: {error}", file=sys.stderr, flush=True)
         finally:  # a method may cancel all tasks of its loop
-            if last:
+            if last and is_quiet:
                 self._worker.until(self._is_done)
             with self._worker.lock:
                 self._pause = None
+                if last and not is_quiet:
+                    saver.asked = ASK_LAST
             pause.set_result(None)
 
-    async def _await_quiet(self, last: bool) -> None:
+    async def _await_quiet(self, saver: Saver, last: bool) -> None:
         """Wait until no call runs, or raise TimeoutError.
 
-        The running calls may need one that is held back, so only the last checkpoint waits until the actor ends.
+        The running calls may need one that is held back, so the next try leaves them some time.
         """
-        wait, began = self._quiet_wait, time.monotonic()
+        wait, began = self._quiet_wait + (_LAST_QUIET_WAIT if last else 0.0), time.monotonic()
         while self._running:
-            if self._is_done() or (not last and time.monotonic() - began > wait):
+            if self._is_done() or time.monotonic() - began > wait:
                 self._quiet_wait = min(2 * wait, _SHUTDOWN)
+                rest = _QUIET_WAIT if last or saver.asked == ASK_LAST else self._quiet_wait
+                saver.not_before = time.monotonic() + rest
+                _later(rest, self._worker.tick_soon)
                 raise TimeoutError(f"some call has run for over {wait:g} s, and an actor is saved while none does")
             if self._loop:
                 await self._loop.sleep(_QUIET_POLL)
@@ -272,7 +281,7 @@ class Host:
 
     def _has_news(self) -> object:
         """Return something true if the main thread has work: a queued call, a checkpoint, or the actor's end."""
-        return self._main.queue or self._is_done() or (self.saver and self.saver.asked)
+        return self._main.queue or self._is_done() or (self.saver and self.saver.is_due())
 
     def _await_news(self) -> None:
         worker = self._worker
@@ -497,7 +506,7 @@ def _later(seconds: float, action: Callable[[], None]) -> None:
     import threading
 
     timer = threading.Timer(seconds, action)
-    timer.daemon = True
+    timer.name, timer.daemon = "raygo-timer", True
     timer.start()
 
 

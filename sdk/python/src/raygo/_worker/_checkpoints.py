@@ -7,6 +7,8 @@ import inspect
 import io
 import pickle
 import struct
+import sys
+import time
 from typing import Any
 
 from raygo._calls._interface import READ_ONLY
@@ -68,6 +70,8 @@ class Saver:
         # Whether a checkpoint goes with the result of every call that may have changed the instance.
         self.each_call = each_call
         self.asked = 0  # what the peer has asked for; 0 if no checkpoint is due
+        # The time by monotonic() from which a checkpoint may hold calls back, after one has done so in vain.
+        self.not_before = 0.0
         self.changed = False  # a call may have changed the instance since the last checkpoint
         # Whether each method that has run is marked read-only, by its name.
         self._read_only: dict[str, bool] = {}
@@ -77,6 +81,22 @@ class Saver:
         self._room = 0
         self._pickler = _Pickler(self._file, 5, self._stays_inline)
 
+    def ask(self, what: int) -> None:
+        """Note the peer's request for a checkpoint."""
+        self.asked = what
+        if what == ASK_LAST:
+            self.not_before = 0.0
+
+    def is_due(self) -> bool:
+        """Say whether it is time for a checkpoint that belongs to no call."""
+        return bool(self.asked) and time.monotonic() >= self.not_before
+
+    def may_have_changed(self) -> bool:
+        """Say whether a call, or a thread of the user's, may have changed the instance since the last checkpoint."""
+        threading = sys.modules.get("threading")
+        others = [] if threading is None else [t for t in threading.enumerate() if t is not threading.main_thread()]
+        return self.changed or any(not thread.name.startswith("raygo") for thread in others)
+
     def restore(self, cls: type, checkpoint: bytes) -> Any:
         """Return the instance that a checkpoint has."""
         _Pickler.cls = cls
@@ -85,9 +105,9 @@ class Saver:
         except Exception as error:
             raise RuntimeError(f"{cls.__name__} cannot be restored from its checkpoint: {error!r}") from error
 
-    def watch(self, instance: Any) -> None:
-        """Make `instance` the object that checkpoints save."""
-        self.instance, _Pickler.cls = instance, type(instance)
+    def watch(self, cls: type, instance: Any) -> None:
+        """Make `instance` the object that checkpoints save. It may be of a subclass of the actor's class."""
+        self.instance, _Pickler.cls = instance, cls
 
     def needed_after(self, name: str, method: Any) -> bool:
         """Note that a method has run, and say whether its result needs a checkpoint."""

@@ -268,7 +268,7 @@ class Worker(FutureSession):
         """Record how many items of a generator were taken. For an actor's constructor it asks for a checkpoint."""
         id, (credit,) = payload[:TASK_ID], U32.unpack_from(payload, TASK_ID)
         if self._host and self._host.saver and id == self._host.constructor.id:
-            self._host.saver.asked = credit
+            self._host.saver.ask(credit)
         for task in (self._host.generators.get(id),) if self._host else (self._running, *self._queue):
             if task and task.id == id:
                 task.credit = max(task.credit, credit)
