@@ -5,12 +5,12 @@
 // wait, and talks to executors, the one on its own machine among them (placer.go):
 //
 //  1. It asks the peers that could hold a waiting bundle how much room they have (Survey, Room). One round
-//     serves many groups of the job. A group to be packed that fits this peer needs none.
+//     serves many groups of the job. A group to be packed that fits this peer needs none (round.go).
 //  2. It plans each group on what is free, else on what will be free once short tasks have ended.
 //  3. It asks each peer of the plan for its bundles (Reserve). A peer that has to wait for tasks sets aside
 //     what falls free, so a stream of small tasks cannot starve a group.
 //  4. If all agree (Reserved), the group is placed. If one refuses or is lost, all give their bundles back
-//     (Unreserve), and the next round follows after a random pause.
+//     (Unreserve), and the next round follows after a random pause (try.go).
 //
 // Groups that lack equal bundles wait in one line, and a round looks at a bounded number of such lines
 // (shape.go). So the work for a group does not depend on how many wait.

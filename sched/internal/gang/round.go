@@ -1,0 +1,234 @@
+package gang
+
+import (
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	// minShortRun is the least time for which a running task counts as short, and so is waited for.
+	minShortRun = time.Second
+	// answerWait is how long a round waits before it ends with the answers that it has.
+	answerWait = 250 * time.Millisecond
+
+	// pauseFirst is the first pause between rounds. It doubles up to pauseMost.
+	pauseFirst = 10 * time.Millisecond
+	pauseMost  = 500 * time.Millisecond
+	// pausePerPeer is the least pause for each peer that was asked.
+	pausePerPeer = 2 * time.Millisecond
+
+	// A first round asks askLeast peers, or askPerBundle for each bundle if that is more. Each
+	// further round asks twice as many.
+	askLeast     = 32
+	askPerBundle = 4
+)
+
+// round is a survey that is being answered.
+type round struct {
+	number uint64
+
+	// shortRun is how long a task may have run and still count as short in this round.
+	shortRun time.Duration
+
+	shapes []*shape
+
+	// asked counts the peers that were asked, and silent has those that have not answered. The
+	// round ends when it is empty.
+	asked  int
+	silent map[string]Machine
+
+	// free and soon have each peer that has answered, at the same index. free has its room now, and
+	// soon its room once short tasks have ended.
+	free, soon []Machine
+}
+
+// roundNow handles a change that may let a group fit. It begins a round at once, or as soon as the present
+// one is over.
+func (p *Placer) roundNow() {
+	p.failures, p.due = 0, true
+	p.run()
+}
+
+// run ends the current round if all peers have answered, and begins the next if one is due. A call
+// from within itself does nothing: the outer one goes on.
+func (p *Placer) run() {
+	if p.busy {
+		return
+	}
+	p.busy = true
+	for {
+		if r := p.round; r != nil && len(r.silent) == 0 {
+			p.endRound(r)
+		}
+		if p.round != nil || !p.due {
+			break
+		}
+		p.due = false
+		p.beginRound()
+	}
+	p.busy = false
+}
+
+// nextRoundIn sets the timer for the next round, unless an earlier one is set.
+func (p *Placer) nextRoundIn(d time.Duration) {
+	at := p.step.Now.Add(d)
+	if !p.nextAt.IsZero() && !at.Before(p.nextAt) {
+		return
+	}
+	p.nextAt = at
+	p.step.AfterIf(d, func() bool { return p.nextAt.Equal(at) }, func() {
+		p.nextAt, p.due, p.paused = time.Time{}, true, true
+		p.run()
+	})
+}
+
+// pause schedules the next round after a random, growing pause. It follows a round or a try that has
+// left a group waiting. asked is the number of peers that were asked.
+func (p *Placer) pause(asked int) {
+	d := max(backoff.After(p.failures, pauseFirst, pauseMost), time.Duration(asked)*pausePerPeer)
+	p.failures++
+	p.nextRoundIn(d/2 + time.Duration(p.step.Rand.Int64N(int64(d))))
+}
+
+// beginRound asks peers for their room. A first round asks only this peer, if that will probably do.
+func (p *Placer) beginRound() {
+	p.judgeAll()
+	shapes := p.chooseShapes()
+	wants := nextOf(shapes)
+	if len(wants) == 0 {
+		if p.feasible.Len() > oldestShapes {
+			p.pause(0)
+		}
+		return
+	}
+	oldest := slices.MinFunc(wants, func(a, b *want) int { return a.since.Compare(b.since) })
+	p.number++
+	r := &round{
+		number: p.number, shortRun: max(minShortRun, p.step.Now.Sub(oldest.since)/2), silent: map[string]Machine{},
+		shapes: shapes,
+	}
+	p.round = r
+	survey := &msg.Survey{Job: p.job, Round: r.number, Patience: r.shortRun}
+	ask := func(m Machine) {
+		r.silent[m.Peer] = m
+		r.asked++
+		p.host.Send(m.Peer, survey)
+	}
+	if i := slices.IndexFunc(p.machines, func(m Machine) bool { return m.Peer == p.self }); i >= 0 {
+		ask(p.machines[i])
+		if len(wants) == 1 && wants[0].inShape.Next() == nil && packsHere(wants[0], r.free) {
+			return
+		}
+	}
+	for _, m := range p.sample(wants) {
+		ask(m)
+	}
+	if len(r.silent) > 0 {
+		wait := backoff.After(p.failures/4, answerWait, 16*answerWait)
+		p.step.AfterIf(wait, func() bool { return p.round == r }, func() {
+			clear(r.silent)
+			p.run()
+		})
+	}
+}
+
+// packsHere reports whether a new group that is to be packed fits this peer, so that no other has to be
+// asked.
+func packsHere(w *want, here []Machine) bool {
+	packs := w.options.Strategy == raygo.GroupPack || w.options.Strategy == raygo.GroupStrictPack
+	firstTry := !w.repair && w.refusal == ""
+	return packs && firstTry && w.options.Prefer == "" && Plan(w.options, w.at, here) != nil
+}
+
+// sample chooses the other peers to ask, among those that could hold a bundle of some group.
+func (p *Placer) sample(wants []*want) []Machine {
+	useful, preferred, bundles := map[string]bool{}, map[string]bool{}, 0
+	for _, w := range wants {
+		bundles += len(w.at) * w.wants.Len()
+		preferred[w.options.Prefer] = true
+		for _, b := range newProblem(w.options, w.at, p.machines).bins {
+			useful[b.peer] = true
+		}
+	}
+	all := slices.DeleteFunc(slices.Clone(p.machines), func(m Machine) bool {
+		return m.Peer == p.self || !useful[m.Peer]
+	})
+	p.step.Rand.Shuffle(len(all), func(i, k int) { all[i], all[k] = all[k], all[i] })
+	most := max(askLeast, askPerBundle*bundles) << min(p.failures, 10)
+	var chosen []Machine
+	for i, m := range all {
+		if i < most || preferred[m.Peer] {
+			chosen = append(chosen, m)
+		}
+	}
+	return chosen
+}
+
+// Room takes a peer's answer to a survey.
+func (p *Placer) Room(peer string, m *msg.Room) {
+	r := p.round
+	if r == nil || r.number != m.Round {
+		return
+	}
+	machine, asked := r.silent[peer]
+	if !asked {
+		return
+	}
+	delete(r.silent, peer)
+	r.free = append(r.free, Machine{Peer: peer, Labels: machine.Labels, Room: within(&m.Free, &machine.Room)})
+	r.soon = append(r.soon, Machine{Peer: peer, Labels: machine.Labels, Room: within(&m.Soon, &machine.Room)})
+	p.run()
+}
+
+// within is a copy of what a peer says it has, cut to what it could have.
+func within(reported, total *msg.Space) msg.Space {
+	room := msg.Space{Amounts: map[string]raygo.Quantity{}}
+	for name, most := range total.Amounts {
+		room.Amounts[name] = max(0, min(reported.Amounts[name], most))
+	}
+	for _, q := range reported.GPUs[:min(len(reported.GPUs), len(total.GPUs))] {
+		room.GPUs = append(room.GPUs, max(0, min(q, raygo.Unit)))
+	}
+	return room
+}
+
+// endRound plans the groups in their order, each on what those before it have left.
+func (p *Placer) endRound(r *round) {
+	p.round, p.last = nil, r.free
+	p.judgeAll()
+	someWait := p.feasible.Len() > oldestShapes
+	for wants := nextOf(slices.Concat(r.shapes, p.fresh)); len(wants) > 0; {
+		w := wants[0]
+		wants = wants[1:]
+		if p.byID[w.id] != w {
+			someWait = true // others of its shape may
+			continue
+		}
+		spots := Plan(w.options, w.at, r.free)
+		if spots == nil {
+			spots = Plan(w.options, w.at, r.soon)
+		}
+		w.blocked = spots == nil
+		if w.blocked {
+			someWait = true
+			continue
+		}
+		for _, s := range spots {
+			i := slices.IndexFunc(r.free, func(m Machine) bool { return m.Peer == s.Peer })
+			deduct(&r.free[i].Room, &w.options.Bundles[s.Bundle])
+			deduct(&r.soon[i].Room, &w.options.Bundles[s.Bundle])
+		}
+		if next := untriedFrom(w.inShape.Next()); next != nil {
+			i, _ := slices.BinarySearchFunc(wants, next, byTurn)
+			wants = slices.Insert(wants, i, next)
+		}
+		p.reserve(w, spots, r.shortRun)
+	}
+	if someWait {
+		p.pause(r.asked)
+	}
+}
