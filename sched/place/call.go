@@ -216,6 +216,10 @@ func (cl *Class) endRound() {
 	}
 	cl.backoff = min(max(2*cl.backoff, backoffFirst/2), limit)
 	cl.nextCall = pl.step.Now.Add(cl.backoff/2 + time.Duration(pl.step.Rand.Int64N(int64(cl.backoff))))
+	// The peers outside the sample have no call, so nothing of theirs would bring the next step.
+	if len(pl.peers) >= askAll {
+		pl.wake(cl.nextCall.Sub(pl.step.Now))
+	}
 }
 
 // needsAllBids reports whether the strategy has to know all offers before it chooses.

@@ -327,3 +327,22 @@ func TestNothingIsRecalledThatHasStarted(t *testing.T) {
 	r.used = 0
 	r.expect("a a - - - - - - -", "")
 }
+
+// starved has a class in a large cluster whose first round has brought nothing. It returns the peers of
+// the second round, which is open.
+func starved(t *testing.T, s raygo.Strategy) (*rig, []string) {
+	r := newRig(t, 4, s)
+	r.many()
+	r.push(8)
+	sent[*msg.Call](r)
+	for end := r.step.Now.Add(overdueAfter / 2); r.step.Next().Before(end); {
+		r.step.Now = r.step.Next()
+		if asked := sent[*msg.Call](r); len(asked) > 0 {
+			return r, asked
+		}
+	}
+	t.Fatal("no second round follows unless something else happens")
+	return nil, nil
+}
+
+func TestASampleWithoutRoomIsFollowedByAnother(t *testing.T) { starved(t, raygo.Strategy{}) }
