@@ -222,6 +222,18 @@ func (cl *Class) endRound() {
 	}
 }
 
+// awaitsBids reports whether tasks must wait for the open round, so that its bids can be compared. In a
+// large cluster one round follows another while room is short. Every slot is needed then, and one that
+// waited for the end of a round would only stand idle.
+func (cl *Class) awaitsBids() bool {
+	r := cl.asking
+	if r == nil {
+		return false
+	}
+	short := len(cl.pl.peers) >= askAll && cl.backoff > 0
+	return !short || cl.needsAllBids() || len(r.holders) > 0
+}
+
 // needsAllBids reports whether the strategy has to know all offers before it chooses.
 func (cl *Class) needsAllBids() bool {
 	k := cl.opts.Strategy.Kind

@@ -346,3 +346,13 @@ func starved(t *testing.T, s raygo.Strategy) (*rig, []string) {
 }
 
 func TestASampleWithoutRoomIsFollowedByAnother(t *testing.T) { starved(t, raygo.Strategy{}) }
+
+func TestAnOfferIsTakenDuringARoundWhileRoomIsShort(t *testing.T) {
+	for kind, want := range map[raygo.StrategyKind]int{raygo.StrategyDefault: 1, raygo.StrategyPack: 0} {
+		r, asked := starved(t, raygo.Strategy{Kind: kind})
+		r.bid(asked[0], 1, 0.75)
+		if got := sent[*msg.Assign](r); len(got) != want {
+			t.Errorf("strategy %v: %v got tasks, want %d", kind, got, want)
+		}
+	}
+}

@@ -132,7 +132,7 @@ func (cl *Class) nearTarget(t *ready.Ticket, fits bool) *target {
 	if cl.asking == nil && cl.shouldAsk(t) {
 		cl.callForBids()
 	}
-	if cl.asking != nil {
+	if cl.awaitsBids() {
 		return nil
 	}
 	if to := cl.choose(t, fits); to != nil {
