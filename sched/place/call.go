@@ -167,7 +167,10 @@ func (cl *Class) Bid(id string, m *msg.Bid) {
 	if r := cl.asking; r != nil && r.id == m.Round && r.from[from] {
 		delete(r.from, from)
 		r.offered += m.Slots
-		if from.rtt <= cl.near().limit {
+		// A quiet call that stands is answered when a task ends there. Counting that would make each
+		// round last longer than the one before.
+		prompt := to.brief || len(pl.peers) < askAll
+		if prompt && from.rtt <= cl.near().limit {
 			pl.answerTime += (pl.step.Now.Sub(r.began) - pl.answerTime) / 8
 		}
 		cl.roundMayEnd()

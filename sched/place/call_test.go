@@ -356,3 +356,12 @@ func TestAnOfferIsTakenDuringARoundWhileRoomIsShort(t *testing.T) {
 		}
 	}
 }
+
+func TestASlotThatFallsFreeSaysNothingOfTheAnswerTime(t *testing.T) {
+	r, asked := starved(t, raygo.Strategy{})
+	r.step.Now = r.step.Now.Add(answerFirst * 3 / 2)
+	r.bid(asked[0], 1, 0.75)
+	if r.pl.answerTime != answerFirst {
+		t.Errorf("answers are taken to need %s", r.pl.answerTime)
+	}
+}
