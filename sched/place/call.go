@@ -102,7 +102,7 @@ func (to *target) call(m *msg.Call) {
 	cl, pl := to.class, to.class.pl
 	next := cl.Next()
 	m.Class, m.Depth, m.Reads = cl.id, next.Depth, next.Reads
-	cl.calling = true
+	cl.calling, cl.allStandUntil = true, time.Time{}
 	to.wanting, to.brief, to.claimed = m.Want, m.Brief, m.Overdue
 	to.callUntil = pl.step.Now.Add(msg.StandFor)
 	if m.Brief {
@@ -117,6 +117,9 @@ func (to *target) call(m *msg.Call) {
 func (to *target) callStands() bool {
 	return to.wanting > 0 && to.class.pl.step.Now.Before(to.callUntil)
 }
+
+// endCall notes that the peer has no call of the class any more.
+func (to *target) endCall() { to.wanting, to.class.allStandUntil = 0, time.Time{} }
 
 // callLater asks for another turn when the class may call again, or its calls have run out.
 func (cl *Class) callLater() {
@@ -137,15 +140,27 @@ func (cl *Class) unasked() []*peer {
 	if pl.step.Now.Before(cl.nextCall) {
 		return nil
 	}
+	peers := cl.feasible()
+	if pl.step.Now.Before(cl.allStandUntil) {
+		return nil
+	}
 	var ask []*peer
 	far := cl.near().limit
-	for _, p := range cl.feasible() {
-		if to := cl.targets[p]; to != nil && (to.free(pl.step.Now) > 0 || to.callStands()) {
-			continue
-		}
-		if p.rtt <= far || cl.targetAt(p).taskForFarPeer(0) != nil {
+	standing, until := 0, pl.step.Now.Add(msg.StandFor)
+	for _, p := range peers {
+		switch to := cl.targets[p]; {
+		case to != nil && to.callStands():
+			standing++
+			if to.callUntil.Before(until) {
+				until = to.callUntil
+			}
+		case to != nil && to.free(pl.step.Now) > 0:
+		case p.rtt <= far || cl.targetAt(p).taskForFarPeer(0) != nil:
 			ask = append(ask, p)
 		}
+	}
+	if standing == len(peers) {
+		cl.allStandUntil = until
 	}
 	return ask
 }
@@ -160,7 +175,10 @@ func (cl *Class) Bid(id string, m *msg.Bid) {
 	}
 	to.bid = *m
 	to.offered += m.Slots
-	to.wanting = max(0, to.wanting-m.Slots)
+	to.wanting -= m.Slots
+	if to.wanting <= 0 {
+		to.endCall()
+	}
 	if m.Slots > 0 {
 		to.listOpen()
 	}

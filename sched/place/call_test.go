@@ -365,3 +365,27 @@ func TestASlotThatFallsFreeSaysNothingOfTheAnswerTime(t *testing.T) {
 		t.Errorf("answers are taken to need %s", r.pl.answerTime)
 	}
 }
+
+func TestWhoIsAskedAgainAfterAllCallsStood(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(r *rig)
+		want   int
+	}{
+		"nothing happens": {func(*rig) {}, 0},
+		"a call is used up": {func(r *rig) {
+			r.bid("a", 2, 0)
+			r.cl.targets[r.pl.peers["a"]].offered = 0
+		}, 1},
+		"the calls run out": {func(r *rig) { r.step.Now = r.step.Now.Add(msg.StandFor) }, 2},
+		"a peer comes":      {func(r *rig) { r.label("c", "z") }, 1},
+	} {
+		r := newRig(t, 4, raygo.Strategy{})
+		r.push(2)
+		r.expect("- -", "Call:a Call:b")
+		r.cl.unasked()
+		c.change(r)
+		if got := len(r.cl.unasked()); got != c.want {
+			t.Errorf("%s: %d peers would be asked, want %d", name, got, c.want)
+		}
+	}
+}

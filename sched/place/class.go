@@ -155,6 +155,10 @@ type Class struct {
 	nextCall time.Time
 	backoff  time.Duration
 
+	// allStandUntil is a time before which a call stands at every feasible peer. It saves each turn of a
+	// long queue a walk over all peers. Whatever makes or ends a call, or changes those peers, clears it.
+	allStandUntil time.Time
+
 	// callTimed is true while the timer of callLater is set.
 	callTimed bool
 

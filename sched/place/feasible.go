@@ -2,6 +2,7 @@ package place
 
 import (
 	"slices"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/internal/rank"
@@ -67,7 +68,7 @@ func (cl *Class) feasible() []*peer {
 	if cl.peersTopology == pl.topology {
 		return cl.peers
 	}
-	cl.peersTopology = pl.topology
+	cl.peersTopology, cl.allStandUntil = pl.topology, time.Time{}
 	cl.peers = cl.peers[:0]
 	for _, p := range pl.peerOrder {
 		if cl.suits(p) {

@@ -77,7 +77,8 @@ func (cl *Class) Refuse(t *ready.Ticket, why Refusal) (elsewhere bool) {
 		r.begun = append(r.begun, t)
 	}
 	if to := cl.targets[p]; to != nil && to.offered+to.wanting > 0 {
-		to.offered, to.wanting = 0, 0
+		to.offered = 0
+		to.endCall()
 		cl.pl.send(p, &msg.Free{Class: cl.id})
 	}
 

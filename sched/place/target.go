@@ -160,7 +160,7 @@ func (pl *Placer) flushTargets() {
 		if len(to.batch) > 0 && !to.class.closed {
 			more := to.class.Len() > 0
 			if !more {
-				to.wanting = 0
+				to.endCall()
 			}
 			pl.send(to.peer, &msg.Assign{Class: to.class.id, Tasks: to.batch, More: more})
 		}
@@ -180,7 +180,8 @@ func (pl *Placer) flushTargets() {
 		cl.open = slices.DeleteFunc(cl.open, func(to *target) bool {
 			spare := idle || to.free(pl.step.Now) > cl.Len() && !cl.needsAllBids()
 			if to.offered > 0 && (spare || to.peer.rtt > far) {
-				to.offered, to.wanting = 0, 0
+				to.offered = 0
+				to.endCall()
 				pl.send(to.peer, &msg.Free{Class: cl.id})
 			}
 			to.open = to.offered+to.lease > 0
@@ -205,7 +206,7 @@ func (cl *Class) callOff() {
 		if to == nil || to.wanting <= 0 || to.offered > 0 || !inTheWay && !to.claimed {
 			continue
 		}
-		to.wanting = 0
+		to.endCall()
 		if pl.step.Now.Before(to.callUntil) && !to.brief {
 			pl.send(p, &msg.Free{Class: cl.id})
 		}
