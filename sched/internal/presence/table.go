@@ -11,15 +11,19 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// MaxRows bounds the table. At the bound it forgets the older half of the peers without a link. A
-// forgotten peer that is needed again is silent anew, so it is only given up later.
-const MaxRows = 1 << 13
+// MaxRows bounds the rows of peers without a link: a new row first has some forgotten. The mesh bounds
+// the linked ones. Three quarters of it must hold the largest cluster, which may fall silent all at once.
+// A forgotten peer that is needed again is silent anew, so it is only given up later.
+const MaxRows = 1 << 14
 
 // Table is what one peer holds to be true of the others.
 type Table struct {
 	step    *msg.Step
 	changed func(peer string)
 	rows    map[string]*row
+
+	// linked counts the rows whose state is Linked.
+	linked int
 }
 
 type row struct {
@@ -68,11 +72,15 @@ func (t *Table) All() []msg.Presence {
 
 // Up notes a new link. If it leads to another process than the last one did, that one has left first.
 func (t *Table) Up(peer string, incarnation uint64) {
+	if t.Get(peer).Alive() {
+		t.linked--
+	}
 	if r := t.rows[peer]; r != nil && r.incarnation != 0 && r.incarnation != incarnation {
 		t.prove(r, msg.ProofRestart, "it has restarted")
 	}
 	r := t.add(peer)
 	r.State, r.Incarnation, r.incarnation = msg.Linked, incarnation, incarnation
+	t.linked++
 }
 
 // Goodbye notes that a linked peer stops. It has left when its link ends.
@@ -81,15 +89,17 @@ func (t *Table) Goodbye(peer string) { t.rows[peer].saidGoodbye = true }
 // Down notes the end of a link.
 func (t *Table) Down(peer, reason string) {
 	r := t.rows[peer]
-	switch {
-	case r == nil || r.State != msg.Linked:
-	case r.saidGoodbye:
+	if r == nil || r.State != msg.Linked {
+		return
+	}
+	t.linked--
+	if r.saidGoodbye {
 		r.Since = t.step.Now
 		t.prove(r, msg.ProofGoodbye, "it left")
-	default:
-		t.beginSilence(r, reason)
-		t.changed(peer)
+		return
 	}
+	t.beginSilence(r, reason)
+	t.changed(peer)
 }
 
 // Dead takes evidence that a peer has died. It is ignored if the peer is linked, or if it is about an
@@ -161,13 +171,26 @@ func (t *Table) prove(r *row, proof msg.Proof, reason string) {
 
 // add gives a peer a new row, which ends the timer of its last one.
 func (t *Table) add(peer string) *row {
-	if len(t.rows) >= MaxRows {
-		unlinked := slices.DeleteFunc(t.All(), msg.Presence.Alive)
-		slices.SortStableFunc(unlinked, func(a, b msg.Presence) int { return a.Since.Compare(b.Since) })
-		for _, p := range unlinked[:len(unlinked)/2] {
-			delete(t.rows, p.Peer)
-		}
+	if len(t.rows)-t.linked >= MaxRows {
+		t.forget()
 	}
 	t.rows[peer] = &row{Presence: msg.Presence{Peer: peer, Since: t.step.Now}}
 	return t.rows[peer]
+}
+
+// forget drops the oldest rows of peers that are gone, up to half of MaxRows. A silent peer's row has the
+// timer for which jobs wait. So the oldest of those go only as far as a quarter of MaxRows must be freed.
+func (t *Table) forget() {
+	unlinked := slices.DeleteFunc(t.All(), msg.Presence.Alive)
+	slices.SortStableFunc(unlinked, func(a, b msg.Presence) int { return a.Since.Compare(b.Since) })
+	for _, p := range unlinked {
+		if p.Gone() && len(t.rows)-t.linked > MaxRows/2 {
+			delete(t.rows, p.Peer)
+		}
+	}
+	for _, p := range unlinked {
+		if len(t.rows)-t.linked > MaxRows*3/4 {
+			delete(t.rows, p.Peer)
+		}
+	}
 }

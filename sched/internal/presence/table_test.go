@@ -84,3 +84,40 @@ func TestTheTableForgetsOnlyPeersWithoutALink(t *testing.T) {
 		t.Errorf("%d rows, and the oldest is %+v", n, table.Get("linked"))
 	}
 }
+
+// A forgotten row has no timer, so the jobs that wait for that peer would wait for ever.
+func TestSilentPeersOfALargeClusterAreGivenUp(t *testing.T) {
+	const peers = 10_000
+	table := newTable()
+	for i := range peers {
+		table.Up(strconv.Itoa(i), 1)
+	}
+	for i := range peers {
+		table.Down(strconv.Itoa(i), "cut")
+	}
+	table.pass(time.Second)
+	for i := range 2 * MaxRows {
+		id := "passing " + strconv.Itoa(i)
+		table.Up(id, 1)
+		table.Goodbye(id)
+		table.Down(id, "closed")
+	}
+	table.pass(msg.GiveUpAfter(0))
+	for i := range peers {
+		if p := table.Get(strconv.Itoa(i)); p.State != msg.GivenUp {
+			t.Fatalf("peer %d is %+v", i, p)
+		}
+	}
+}
+
+func TestLinkedPeersDoNotCountTowardsTheBound(t *testing.T) {
+	table := newTable()
+	table.Watch("a")
+	table.Watch("b")
+	for i := range MaxRows + 10 {
+		table.Up(strconv.Itoa(i), 1)
+	}
+	if n := len(table.All()); n != MaxRows+12 {
+		t.Errorf("%d rows, want %d", n, MaxRows+12)
+	}
+}
