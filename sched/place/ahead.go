@@ -26,7 +26,7 @@ func (cl *Class) aheadTarget(t *ready.Ticket) *target {
 	if cl.opts.MaxCalls > 0 || cl.opts.Generator || cl.needsAllBids() || len(cl.targets) == 0 || cl.mean == 0 {
 		return nil
 	}
-	if cl.mean >= aheadRemoteIn && len(cl.inputs(t)) == 0 && cl.pl.slowestRTT <= cl.mean/10 {
+	if cl.mean >= aheadRemoteIn && cl.inputs(t).size() <= largeInputs && cl.pl.slowestRTT <= cl.mean/10 {
 		return nil // aheadDepth is 0 for every peer
 	}
 	var best *target

@@ -389,3 +389,16 @@ func TestWhoIsAskedAgainAfterAllCallsStood(t *testing.T) {
 		}
 	}
 }
+
+func TestALeaseThatHasRunOutIsNotWalkedAgain(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	for _, id := range []string{"a", "b"} {
+		r.step.Now = r.step.Now.Add(leaseTrust)
+		r.cl.targetAt(r.pl.peers[id])
+		r.cl.Stand(id, msg.Stand{Slots: 1})
+		r.expect("", "")
+	}
+	if len(r.cl.open) != 1 || r.cl.open[0].peer.id != "b" {
+		t.Errorf("%d targets are open, want only b", len(r.cl.open))
+	}
+}

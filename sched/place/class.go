@@ -134,7 +134,8 @@ type Class struct {
 	// targets has a record for each other peer that was asked for bids or has tasks.
 	targets map[*peer]*target
 
-	// open has every target that has an offer or a lease. It may have others until the next Flush.
+	// open has every target that has an offer or a lease. It may have others until the next Flush after
+	// a bid or a new lease.
 	open []*target
 
 	// away counts the tasks at other peers. It is the sum of inflight over targets.

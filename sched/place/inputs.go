@@ -21,6 +21,14 @@ func (cl *Class) inputs(t *ready.Ticket) inputs {
 	return pl.inputs
 }
 
+// size is the bytes of all of them.
+func (in inputs) size() (n uint64) {
+	for i := range in {
+		n += in[i].Size
+	}
+	return n
+}
+
 // heldBy are the bytes that a peer has, and missingAt those that it lacks.
 func (in inputs) heldBy(p *peer) uint64    { return in.bytes(p, true) }
 func (in inputs) missingAt(p *peer) uint64 { return in.bytes(p, false) }

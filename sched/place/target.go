@@ -184,7 +184,7 @@ func (pl *Placer) flushTargets() {
 				to.endCall()
 				pl.send(to.peer, &msg.Free{Class: cl.id})
 			}
-			to.open = to.offered+to.lease > 0
+			to.open = to.offered > 0 || to.lease > 0 && pl.step.Now.Before(to.leaseUntil)
 			return !to.open
 		})
 	}
