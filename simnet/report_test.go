@@ -48,6 +48,11 @@ func loads(full bool) (names []string, ls []world.Load) {
 	return names, ls
 }
 
+// makespanAim is by how many per cent a makespan may exceed the omniscient one in a large cluster.
+const makespanAim = 3.0
+
+func percentOver(m *world.Measured) float64 { return 100 * (float64(m.Makespan)/float64(m.Best) - 1) }
+
 // Placement against a scheduler that sees everything, and what it costs in
 // messages.
 func TestReport(t *testing.T) {
@@ -64,8 +69,12 @@ func TestReport(t *testing.T) {
 		}
 		t.Log(section(names[i], l, m))
 		text.WriteString(row(names[i], l, m))
-		if over := float64(m.Makespan)/float64(m.Best) - 1; over > 0.1 {
-			t.Errorf("%s: makespan is %.1f %% over the omniscient one, 10 are allowed", names[i], 100*over)
+		allowed := 10.0 // The other loads are so short that starting the workers weighs more.
+		if l.Peers >= 1000 {
+			allowed = makespanAim
+		}
+		if over := percentOver(m); over > allowed {
+			t.Errorf("%s: makespan is %.1f %% over the omniscient one, %g are allowed", names[i], over, allowed)
 		}
 		if place, carry := messages(m, aboutPlace), messages(m, carrying); place+carry > 4.5 || place > 2.7 {
 			t.Errorf("%s: %.2f messages a task about places and %.2f with tasks and results: "+
@@ -77,7 +86,7 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// tableHead begins the table with which docs/develop/placement.md ends.
+// tableHead begins the table of docs/develop/placement.md that the report replaces.
 const tableHead = `| load | peers | tasks | makespan | wait p50 | wait p99 | messages a task |
 |---|---|---|---|---|---|---|
 `
@@ -88,8 +97,9 @@ func writeTable(t *testing.T, rows string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	prose, _, _ := strings.Cut(string(page), tableHead)
-	if err := os.WriteFile(path, []byte(prose+tableHead+rows), 0o644); err != nil {
+	before, rest, _ := strings.Cut(string(page), tableHead)
+	_, after, _ := strings.Cut(rest, "\n\n")
+	if err := os.WriteFile(path, []byte(before+tableHead+rows+"\n"+after), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -104,7 +114,7 @@ func row(name string, l *world.Load, m *world.Measured) string {
 			world.Percentile(m.Waits, share).Milliseconds(), world.Percentile(m.BestWaits, share).Milliseconds())
 	}
 	return fmt.Sprintf("| %s | %d | %d of %s | %+.1f %% | %s | %s | %.1f |\n", name, l.Peers, m.Tasks, tasks,
-		100*(float64(m.Makespan)/float64(m.Best)-1), wait(0.5), wait(0.99), messages(m, nil))
+		percentOver(m), wait(0.5), wait(0.99), messages(m, nil))
 }
 
 // Messages that settle where tasks go, and those that take them there and bring
@@ -136,7 +146,7 @@ func section(name string, l *world.Load, m *world.Measured) string {
 		strings.ToUpper(name[:1])+name[1:], l.Peers, l.CPUs, l.Owners, m.Tasks, l.Shortest, l.Longest)
 	fmt.Fprintf(&b, "| | raygo | omniscient |\n|---|---|---|\n")
 	fmt.Fprintf(&b, "| makespan | %.2f s (+%.1f %%) | %.2f s |\n",
-		m.Makespan.Seconds(), 100*(float64(m.Makespan)/float64(m.Best)-1), m.Best.Seconds())
+		m.Makespan.Seconds(), percentOver(m), m.Best.Seconds())
 	for _, p := range []float64{0.5, 0.9, 0.99} {
 		fmt.Fprintf(&b, "| wait, p%.0f | %.1f ms | %.1f ms |\n",
 			100*p, world.Percentile(m.Waits, p).Seconds()*1e3, world.Percentile(m.BestWaits, p).Seconds()*1e3)

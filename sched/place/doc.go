@@ -14,8 +14,9 @@
 //     resources, the labels and a build of the program (feasible.go). Of 32 peers or more it asks a
 //     sample: first those that hold the arguments, then those where it ran lately. If few have room,
 //     gossip says which (call.go, sample.go).
-//  3. The round ends when enough is offered, or after twice the usual answer time. What a class has
-//     at one peer is its target there: offered slots, leases, and tasks (target.go).
+//  3. The round ends when enough is offered, or after twice the usual answer time. Tasks wait for
+//     that, unless the last sample had too little room. What a class has at one peer is its target
+//     there: offered slots, leases, and tasks (target.go).
 //  4. Each task goes to the target where it is expected to be done first. The estimate adds up
 //     bringing the program, starting a worker, moving the arguments, and the mean run. It is
 //     corrected by how the peer's earlier estimates turned out. Load, unwanted GPUs and a full store

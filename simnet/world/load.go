@@ -58,6 +58,9 @@ type Measured struct {
 	// Steps counts the events that all cores handled.
 	Steps int
 
+	// Dials counts the resting links that a message has woken.
+	Dials int
+
 	Took time.Duration // of real time
 }
 
@@ -177,5 +180,6 @@ func (l *Load) Measure() (*Measured, error) {
 		err = fmt.Errorf("the load was not done after %s of virtual time", w.now)
 	}
 	m.Makespan, m.Steps, m.Messages, m.Bytes = last-warmUp, w.Stats.Steps, w.Stats.Messages, w.Stats.Bytes
+	m.Dials = w.Stats.Dials
 	return m, err
 }
