@@ -178,8 +178,12 @@ func (f *flight) end(ok bool) {
 	}
 }
 
-// sees reports whether a peer believes that it has a link to another.
+// sees reports whether a peer believes that it has a link to another. Peers that a sparse world
+// does not tell of each other fetch from each other all the same.
 func (p *Peer) sees(q *Peer) bool {
+	if !p.w.mayLink(p, q) {
+		return q.up
+	}
 	s := p.w.sessions[pairOf(p.index, q.index)]
 	return s != nil && s.up[s.side(p)] && !s.down[s.side(p)]
 }

@@ -38,8 +38,9 @@ func (w *World) Crash(p *Peer, machine bool) {
 			j.dead()
 		}
 	}
-	for _, s := range w.sorted() {
-		if s.of.a != p.index && s.of.b != p.index {
+	for _, s := range w.sessionsOf(p) {
+		if w.cfg.Rumours && s.rests && !s.broken {
+			w.rumour(s, p)
 			continue
 		}
 		after := func() time.Duration {
@@ -161,15 +162,13 @@ func (w *World) Drain(p *Peer) {
 	w.trace.note(w.now, "%s drains", p.Name)
 	p.draining = true
 	p.step(&msg.Drain{})
-	for _, s := range w.sorted() {
-		if s.of.a == p.index || s.of.b == p.index {
-			other := w.peers[s.of.a+s.of.b-p.index]
-			other.at(w.latency(p, other), func() {
-				if side := s.side(other); s.up[side] && !s.down[side] {
-					other.step(p.advert())
-				}
-			})
-		}
+	for _, s := range w.sessionsOf(p) {
+		other := w.peers[s.of.a+s.of.b-p.index]
+		other.at(w.latency(p, other), func() {
+			if side := s.side(other); s.up[side] && !s.down[side] {
+				other.step(p.advert())
+			}
+		})
 	}
 }
 

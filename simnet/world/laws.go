@@ -58,6 +58,9 @@ type laws struct {
 	// off turns most of the recording and checking off, in worlds that only measure.
 	off bool
 
+	// unswept leaves out the checks of sweep, each of which walks all peers.
+	unswept bool
+
 	// waits, if set, is called for each execution that begins, even when off is true.
 	waits func(r *run)
 }
@@ -216,7 +219,7 @@ func (l *laws) notFound(p *Peer, ids []raygo.ObjectID) {
 
 // sweep checks the time-based laws and schedules itself again.
 func (l *laws) sweep() {
-	if l.off || l.w.err != nil {
+	if l.off || l.unswept || l.w.err != nil {
 		return
 	}
 	l.starving()

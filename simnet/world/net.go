@@ -1,7 +1,10 @@
 package world
 
 import (
+	"cmp"
+	"maps"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/raygo/raygo/sched/msg"
@@ -58,6 +61,9 @@ type session struct {
 	// rests is true while the session has no connection because nothing has been sent. See rest.go.
 	rests bool
 
+	// rumoured is true if one end crashed while the session rested, so that only a dial tells the other.
+	rumoured bool
+
 	// broken is set when the session breaks, before either end knows. why is the reason that they
 	// are given.
 	broken bool
@@ -102,11 +108,17 @@ func (w *World) blocked(a, b int) bool {
 	return w.group[a] != w.group[b] || w.cuts[pairOf(a, b)] > 0 || !w.peers[a].answers() || !w.peers[b].answers()
 }
 
+// mayLink reports whether the cores of two peers are told of each other. In a sparse world most are not,
+// so that its memory does not grow with the square of the peers.
+func (w *World) mayLink(a, b *Peer) bool {
+	return !w.cfg.Sparse || a.drives || a.watches || b.drives || b.watches
+}
+
 // dial opens a session between two peers. It retries while they are cut off from each other and
 // both are up.
 func (w *World) dial(a, b *Peer) {
 	of := pairOf(a.index, b.index)
-	if w.sessions[of] != nil || !a.up || !b.up || a == b || w.cfg.Sparse && !a.drives && !b.drives {
+	if w.sessions[of] != nil || !a.up || !b.up || a == b || !w.mayLink(a, b) {
 		return
 	}
 	if w.blocked(a.index, b.index) {
@@ -166,6 +178,9 @@ func (w *World) send(from *Peer, to string, message msg.Message) {
 	n := size(message)
 	w.Stats.sent(message, n)
 	if s.broken {
+		if s.rumoured {
+			w.dialInVain(s, from, dst)
+		}
 		return
 	}
 	if !w.cfg.Share {
@@ -286,12 +301,17 @@ func (w *World) detect(of func(pair) bool) {
 
 // sorted returns the sessions in a deterministic order.
 func (w *World) sorted() []*session {
+	return slices.SortedFunc(maps.Values(w.sessions), func(x, y *session) int {
+		return cmp.Or(cmp.Compare(x.of.a, y.of.a), cmp.Compare(x.of.b, y.of.b))
+	})
+}
+
+// sessionsOf returns the sessions of one peer, in the order of sorted.
+func (w *World) sessionsOf(p *Peer) []*session {
 	var all []*session
-	for a := range w.peers {
-		for b := a + 1; b < len(w.peers); b++ {
-			if s := w.sessions[pair{a, b}]; s != nil {
-				all = append(all, s)
-			}
+	for i := range w.peers {
+		if s := w.sessions[pairOf(p.index, i)]; s != nil {
+			all = append(all, s)
 		}
 	}
 	return all
@@ -313,6 +333,7 @@ type Stats struct {
 	Taken    int // jobs taken over
 	Known    int // calls settled from a memoized result
 	Dials    int // of resting links
+	Rumours  int // of deaths, that cores were told
 }
 
 func (s *Stats) sent(m msg.Message, n int) {

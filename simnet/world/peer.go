@@ -48,6 +48,9 @@ type Peer struct {
 	// drives is true if a job's driver is attached to the peer, or will be.
 	drives bool
 
+	// watches is true if the peer has a link to every other even in a sparse world, without a driver.
+	watches bool
+
 	workers  map[msg.WorkerID]*worker
 	attached map[raygo.ProcID]process
 	store    map[raygo.ObjectID]*stored
@@ -184,8 +187,10 @@ func (w *World) boot(p *Peer) {
 		}
 	}
 	for _, q := range w.peers {
-		w.replace(p, q)
-		w.dial(p, q)
+		if w.mayLink(p, q) {
+			w.replace(p, q)
+			w.dial(p, q)
+		}
 	}
 }
 

@@ -3,11 +3,21 @@ package world
 import "time"
 
 // With Config.Neighbours, most links begin at rest, as in a large cluster. The first message waits for a dial.
-// Unlike real ones, they never rest again, and a peer learns as soon of a death as over any other link.
+// Unlike real ones, they never rest again, and any number of dials run at once without taking time from tasks.
 
 const (
 	dialTrips   = 6                     // round trips until a link carries messages
 	dialCPUTime = 10 * time.Millisecond // of the handshakes, at both ends together
+)
+
+// These are the times of node/mesh and node/link, for Config.Rumours.
+const (
+	// accuseWithin bounds the delay before a neighbour that has found a peer dead tells the cluster.
+	accuseWithin = time.Second
+	// refuteWithin is how long a rumour may be refuted. Each peer dials up to a second after that.
+	refuteWithin = 3 * time.Second
+	// wakeWithin is how long a dial waits for a machine that does not answer.
+	wakeWithin = 15 * time.Second
 )
 
 // areNeighbours reports whether two peers stand near each other on a ring.
@@ -31,4 +41,30 @@ func (w *World) wake(s *session, a, b *Peer) {
 			}
 		})
 	}
+}
+
+// rumour breaks a resting session of a peer that has just crashed. The other end hears a rumour once the
+// neighbours have noticed, and dials when nobody has refuted it.
+func (w *World) rumour(s *session, dead *Peer) {
+	s.broken, s.rumoured, s.why = true, true, "its resting link did not wake"
+	w.endKnows(s, s.side(dead))
+	p := w.peers[s.of.a+s.of.b-dead.index]
+	doubt := dead.advert()
+	doubt.Resting, doubt.Doubted = true, true
+	p.at(w.cfg.Detect+w.between(0, accuseWithin), func() {
+		if side := s.side(p); s.up[side] && !s.down[side] {
+			w.Stats.Rumours++
+			p.step(doubt)
+		}
+		p.at(refuteWithin+w.between(0, time.Second), func() { w.dialInVain(s, p, dead) })
+	})
+}
+
+// dialInVain has p learn that a resting session has broken, when its dial has failed.
+func (w *World) dialInVain(s *session, p, dead *Peer) {
+	took := wakeWithin
+	if dead.refuses {
+		took = 2 * w.latency(p, dead)
+	}
+	p.at(took, func() { w.learn(s, s.side(p)) })
 }

@@ -21,13 +21,17 @@ type Config struct {
 	CheckEvery int           // steps of a core between two calls of Check; 0: each
 	MaxSteps   int           // the world fails after this many steps; 0: 20 million
 	Share      bool          // hand messages over as they are instead of as copies
-	Sparse     bool          // only peers with drivers have links
+	Sparse     bool          // only peers with drivers, and watchers, have links
 	Gossip     bool          // peers spread their loads
 	KeepTrace  int           // steps that a transcript shows; 0: 400
 
 	// Neighbours is how many peers each peer is connected to from the start. Its other links rest
 	// until something is sent. With 0, no link rests.
 	Neighbours int
+
+	// Rumours has the crash of a peer reach the other end of a resting link as in a large cluster: first as
+	// a rumour, and then by a dial that fails. Without it, the link breaks as any other does.
+	Rumours bool
 
 	// Record, if set, makes a recorder for each incarnation of a peer.
 	Record func(peer string, made sched.Config) *transcript.Recorder
