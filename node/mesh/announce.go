@@ -1,7 +1,9 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"os"
 	"slices"
@@ -17,6 +19,7 @@ import (
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // farewell bounds the time to publish a notice, such as that this peer leaves, and to have a goodbye confirmed.
@@ -55,6 +58,34 @@ func (m *Mesh) noticed(from string, e topic.Notice) {
 	case topic.Suspects:
 		m.roster.heardRumour(from, e.Body)
 	}
+}
+
+// signAdvert builds and signs this peer's next advert. Once one has said that the peer drains, all later ones do.
+func (w *roster) signAdvert(draining bool) error {
+	m, a := w.m, w.m.cfg.Advert
+	a.Incarnation, a.Addrs = m.incarnation, m.Addrs()
+	a.Wire = [2]uint16{wire.Version, wire.Version}
+	if m.letsRest(a.Addrs) {
+		a.Rests, a.Renews = uint64(msg.AllFeatures), m.membership.Authority != nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	a.Seq, a.Draining = w.own.Seq+1, draining || w.own.Draining
+	if !m.cfg.Client {
+		a.Grace, a.SetsGrace = cmp.Or(m.cfg.Grace, w.grace), m.cfg.Grace > 0
+	}
+	if err := a.Sign(m.cfg.Host.Key.Sign); err != nil {
+		return fmt.Errorf("sign this peer's advert: %w", err)
+	}
+	w.own, w.changed = a, true
+	return nil
+}
+
+// ownAdvert returns this peer's advert.
+func (w *roster) ownAdvert() gossip.Advert {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.own
 }
 
 // announce broadcasts this peer's advert. A client does not.

@@ -122,6 +122,32 @@ func (w *roster) tryAddrs(l *linkedPeer, listenAddrs []ma.Multiaddr) {
 	}
 }
 
+// startProbe starts to probe a peer whose link has ended.
+func (w *roster) startProbe(id string, listenAddrs []ma.Multiaddr) {
+	if w.m.ctx.Err() != nil || w.m.reads {
+		return
+	}
+	select {
+	case w.probes <- struct{}{}:
+	default:
+		return // the detector waits a little longer
+	}
+	ctx, cancel := context.WithTimeout(w.m.ctx, probeFor)
+	a := &absence{cancel: cancel}
+	w.mu.Lock()
+	w.absent[id] = a
+	w.mu.Unlock()
+	w.m.work.Go(func() {
+		defer cancel()
+		w.probe(ctx, id, a, listenAddrs)
+		w.mu.Lock()
+		if w.absent[id] == a {
+			delete(w.absent, id)
+		}
+		w.mu.Unlock()
+	})
+}
+
 // probe dials a peer whose link has ended. If its machine refuses, the process is most likely gone,
 // and the failure detector need not wait. That is no proof: a firewall or a tunnel refuses too.
 func (w *roster) probe(ctx context.Context, id string, a *absence, listenAddrs []ma.Multiaddr) {

@@ -1,0 +1,138 @@
+package mesh
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// This file records what gossip finds out about other peers: who is new, who is dead, and who is back.
+
+// news records a peer's new advert, which refutes any rumour about it, and tells the Handler what it offers.
+func (w *roster) news(a *gossip.Advert) {
+	if a.Peer == w.m.id {
+		return
+	}
+	now := time.Now()
+	a = w.m.offerOf(a, w.m.RoleOf(a.Peer))
+	w.mu.Lock()
+	o := w.others[a.Peer]
+	if o == nil {
+		o = &otherPeer{}
+		w.others[a.Peer] = o
+	}
+	if o.advert == nil || a.Incarnation != o.advert.Incarnation {
+		o.met = false
+	}
+	o.lostByRumour = o.lostByRumour && o.met
+	o.accusedAt, o.checked, w.changed = time.Time{}, false, true
+	delete(w.checks, a.Peer)
+	if !o.leaves || a.Incarnation != o.advert.Incarnation { // a late advert must not revive a peer that left
+		o.leaves, o.died = false, time.Time{}
+	}
+	o.advert, o.learnt = a, now
+	w.mu.Unlock()
+	w.m.known.saw(a.Peer, a.Incarnation, a.Addrs, now)
+	w.offerAnew(a.Peer)
+}
+
+// judged handles a verdict of the failure detector.
+func (w *roster) judged(e *gossip.Judged) {
+	now := time.Now()
+	w.mu.Lock()
+	if e.Broken && w.linked[e.Peer] != nil { // it has a new link, which the gossip core has not seen yet
+		w.mu.Unlock()
+		return
+	}
+	o := w.others[e.Peer]
+	if o == nil {
+		o = &otherPeer{advert: &gossip.Advert{Peer: e.Peer}, learnt: now}
+		w.others[e.Peer] = o
+	}
+	o.suspect = e.Health == gossip.Suspected
+	switch {
+	case e.Health == gossip.Gone:
+		o.died, w.changed = now, true
+		if w.large() {
+			w.rumoursDue[e.Peer] = now.Add(rand.N(accuseWithin))
+		}
+	case !o.leaves || w.linked[e.Peer] != nil:
+		o.died = time.Time{}
+	}
+	w.forgetDead(now)
+	w.mu.Unlock()
+	w.m.log.Info("a peer's health",
+		"peer", e.Peer, "health", [...]string{"alive", "suspected", "dead"}[e.Health], "why", e.Reason)
+	if e.Health != gossip.Gone {
+		return
+	}
+	if e.Refused {
+		w.dead.Add(1)
+		w.m.known.gone(e.Peer)
+	}
+	w.m.Drop(e.Peer, "it is dead: "+e.Reason)
+	// A firewall or a tunnel also refuses connections, so only a goodbye proves that a process has ended.
+	w.m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: e.Peer, Reason: e.Reason, Refused: e.Refused})
+	if id, err := peer.Decode(e.Peer); err == nil {
+		w.m.DHT.Remove(id)
+	}
+}
+
+// sighted records that others hear a peer that was found dead here. It reports whether that is enough for a new resting
+// link. If hearsay may not revive the peer, the dialer tries it again.
+func (w *roster) sighted(id string) (revived bool) {
+	now := time.Now()
+	known := w.m.known.get(id)
+	addrs := known.Addrs
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.others[id] == nil && len(addrs) > 0 {
+		w.others[id] = &otherPeer{advert: &gossip.Advert{Peer: id, Addrs: addrs}, died: now}
+	}
+	switch o := w.others[id]; {
+	case o == nil:
+	case !o.mayRevive(now) || known.Left:
+		o.sighted, w.changed = now, true
+	case now.Sub(o.died) > lastLoadsFor:
+		o.met, o.revived = false, now
+		return true
+	}
+	return false
+}
+
+// forgotten marks as dead a peer without a link that gossip has dropped.
+func (w *roster) forgotten(id string) {
+	now := time.Now()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if o := w.others[id]; o != nil && o.died.IsZero() && w.linked[id] == nil {
+		o.died, w.changed = now, true
+	}
+	w.forgetDead(now)
+}
+
+// forgetDead drops those that died long ago. The mutex is held.
+func (w *roster) forgetDead(now time.Time) {
+	dead := 0
+	for id, o := range w.others {
+		if o.died.IsZero() {
+			continue
+		}
+		dead++
+		if now.Sub(o.lastNews()) > max(deadShown, msg.GiveUpAfter(w.grace)) || dead > maxDead {
+			delete(w.others, id)
+			delete(w.newLoads, id)
+		}
+	}
+}
+
+// forgetOld takes the mutex and calls forgetDead. It runs periodically, for a cluster in which nothing happens.
+func (w *roster) forgetOld(now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.forgetDead(now)
+}
