@@ -230,6 +230,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		delete(c.links, e.Peer)
 		c.resting[e.Peer] = true
 		c.det.forget(e.Peer)
+		c.view.unwatched(e.Peer)
 	case *Frame:
 		c.frame(now, e)
 	case *Heard:
@@ -253,6 +254,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		if v.health == Gone {
 			delete(c.links, v.peer)
 			c.view.Bury(v.peer, v.incarnation)
+			c.view.unwatched(v.peer) // Its next run may be known already.
 		}
 		c.emit(&Judged{
 			Peer: v.peer, Incarnation: v.incarnation, Health: v.health, Reason: v.reason, Broken: v.broken,

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"container/list"
 	"encoding/binary"
 	"errors"
@@ -22,7 +23,9 @@ type View struct {
 	self   string
 	verify func(peer string, msg, sig []byte) bool
 	known  map[string]*entry
-	order  []string // keys of known, sorted
+	// inBucket has the entries of known by entry.bucket, sorted by peer. So a comparison reads only the
+	// buckets that differ.
+	inBucket [buckets][]*entry
 	// graves has the latest incarnation of each peer that was declared dead. Adverts and loads of
 	// that incarnation or an earlier one are ignored, so that gossip cannot bring the peer back.
 	graves map[string]uint64
@@ -35,6 +38,9 @@ type View struct {
 	// queues has the entries with a load by entry.sent, the longest waiting first.
 	hashes [buckets]uint64
 	queues [maxSent + 1]list.List
+	// byNews has all entries, first the one that has gone longest without news. period counts the calls of quiet.
+	byNews list.List
+	period int
 
 	refused uint64 // adverts for which there was no room
 }
@@ -46,6 +52,7 @@ var ErrFull = errors.New("gossip: no room for another peer")
 func (v *View) Refused() uint64 { return v.refused }
 
 type entry struct {
+	peer   string
 	advert *Advert
 	load   *Load
 	// sent counts the digests that have carried this load. Those sent least often go first.
@@ -54,8 +61,9 @@ type entry struct {
 	queued *list.Element
 	// bucket is the index in View.hashes that covers the peer's advert.
 	bucket int
-	// quiet counts the calls of View.quiet since the last news of the peer.
-	quiet int
+	// newsIn is the View.period of the last news of the peer, and place is the entry's element in View.byNews.
+	newsIn int
+	place  *list.Element
 }
 
 // NewView makes the view of peer self. verify checks a signature by a peer's key;
@@ -96,7 +104,21 @@ func (v *View) Put(a *Advert) (news bool, err error) {
 // setAdvert replaces an entry's advert, which may be nil before or after.
 func (v *View) setAdvert(e *entry, a *Advert) {
 	v.hashes[e.bucket] ^= hashOf(e.advert) ^ hashOf(a)
-	e.advert, e.quiet = a, 0
+	e.advert = a
+	v.touch(e)
+}
+
+// touch restarts the time for which there has been no news of a peer.
+func (v *View) touch(e *entry) {
+	e.newsIn = v.period
+	v.byNews.MoveToBack(e.place)
+}
+
+// unwatched restarts that time for a peer that the detector has watched until now.
+func (v *View) unwatched(peer string) {
+	if e := v.known[peer]; e != nil {
+		v.touch(e)
+	}
 }
 
 // setLoad gives an entry a load that no digest has carried. A load that has changed goes to the
@@ -109,7 +131,8 @@ func (v *View) setLoad(e *entry, l *Load) {
 	if l.differs(e.load) {
 		v.queues[0].MoveToFront(e.queued)
 	}
-	e.load, e.quiet = l, 0
+	e.load = l
+	v.touch(e)
 }
 
 // requeue moves e to the back of the queue of the loads that were sent so often.
@@ -126,11 +149,27 @@ func (v *View) unqueue(e *entry) {
 
 // add makes an entry, without advert or load, for a peer that has none.
 func (v *View) add(peer string) *entry {
-	e := &entry{bucket: bucketOf(peer)}
-	v.known[peer] = e
-	i, _ := slices.BinarySearch(v.order, peer)
-	v.order = slices.Insert(v.order, i, peer)
+	e := &entry{peer: peer, bucket: bucketOf(peer), newsIn: v.period}
+	v.known[peer], e.place = e, v.byNews.PushBack(e)
+	v.inBucket[e.bucket] = slices.Insert(v.inBucket[e.bucket], v.indexOf(e), e)
 	return e
+}
+
+// remove undoes add.
+func (v *View) remove(e *entry) {
+	v.setAdvert(e, nil)
+	v.unqueue(e)
+	v.byNews.Remove(e.place)
+	delete(v.known, e.peer)
+	i := v.indexOf(e)
+	v.inBucket[e.bucket] = slices.Delete(v.inBucket[e.bucket], i, i+1)
+}
+
+// indexOf returns where an entry is in its bucket, or belongs.
+func (v *View) indexOf(e *entry) int {
+	byPeer := func(x, y *entry) int { return cmp.Compare(x.peer, y.peer) }
+	i, _ := slices.BinarySearchFunc(v.inBucket[e.bucket], e, byPeer)
+	return i
 }
 
 // PutLoad merges a load of a peer whose advert is known. It reports whether that
@@ -180,11 +219,7 @@ func (v *View) Bury(peer string, incarnation uint64) {
 		if e.load != nil && e.load.Incarnation == incarnation {
 			v.beats[peer] = e.load.Beat
 		}
-		v.setAdvert(e, nil)
-		v.unqueue(e)
-		delete(v.known, peer)
-		i, _ := slices.BinarySearch(v.order, peer)
-		v.order = slices.Delete(v.order, i, i+1)
+		v.remove(e)
 	}
 }
 
@@ -201,14 +236,15 @@ func (v *View) outlives(l Load) bool {
 // quiet returns the peers that are not watched, and of which there was no news during so many calls.
 // A peer that dies before we link to it never reaches the detector.
 func (v *View) quiet(calls int, watched func(peer string) bool) (quiet []string) {
-	for _, p := range v.order {
-		e := v.known[p]
-		if p == v.self || e.advert == nil || watched(p) {
-			continue
+	v.period++
+	for v.byNews.Len() > 0 {
+		e := v.byNews.Front().Value.(*entry)
+		if v.period-e.newsIn <= calls {
+			break
 		}
-		e.quiet++
-		if e.quiet > calls {
-			quiet, e.quiet = append(quiet, p), 0
+		v.touch(e)
+		if e.peer != v.self && e.advert != nil && !watched(e.peer) {
+			quiet = append(quiet, e.peer)
 		}
 	}
 	return quiet
@@ -239,12 +275,13 @@ func (v *View) Load(peer string) *Load {
 
 // Adverts returns all known adverts, sorted by peer.
 func (v *View) Adverts() []*Advert {
-	out := make([]*Advert, 0, len(v.order))
-	for _, p := range v.order {
-		if a := v.known[p].advert; a != nil {
-			out = append(out, a)
+	out := make([]*Advert, 0, len(v.known))
+	for _, e := range v.known {
+		if e.advert != nil {
+			out = append(out, e.advert)
 		}
 	}
+	slices.SortFunc(out, func(a, b *Advert) int { return cmp.Compare(a.Peer, b.Peer) })
 	return out
 }
 
@@ -319,11 +356,16 @@ func (v *View) Stamps(of []int, n int) []Stamp {
 	return out[:min(len(out), n)]
 }
 
-// advertsIn returns the adverts in some buckets, sorted by peer.
+// advertsIn returns the adverts in some buckets. Another peer names those, so they may repeat or not exist.
 func (v *View) advertsIn(of []int) (out []*Advert) {
-	for _, p := range v.order {
-		if e := v.known[p]; e.advert != nil && slices.Contains(of, e.bucket) {
-			out = append(out, e.advert)
+	for bucket, entries := range &v.inBucket {
+		if !slices.Contains(of, bucket) {
+			continue
+		}
+		for _, e := range entries {
+			if e.advert != nil {
+				out = append(out, e.advert)
+			}
 		}
 	}
 	return out
