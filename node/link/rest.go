@@ -107,9 +107,9 @@ func (m *Mesh) waking(p string) bool {
 func (m *Mesh) extendWakeDeadlines(now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for p, r := range m.rests {
+	for p := range m.peers { // Each waking link has an entry, and most resting ones have none.
 		if m.waking(p) {
-			r.wakeBy = now.Add(m.cfg.Silence)
+			m.rests[p].wakeBy = now.Add(m.cfg.Silence)
 		}
 	}
 }

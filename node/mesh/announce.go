@@ -77,7 +77,7 @@ func (w *roster) signAdvert(draining bool) error {
 	if err := a.Sign(m.cfg.Host.Key.Sign); err != nil {
 		return fmt.Errorf("sign this peer's advert: %w", err)
 	}
-	w.own, w.changed = a, true
+	w.own, w.index.changed[m.id] = a, true
 	return nil
 }
 

@@ -45,6 +45,8 @@ type dialer struct {
 	m *Mesh
 	// kept has the peers that are dialled, by peer ID.
 	kept map[string]*target
+	// overflowed says that a peer was ignored because of maxKept. A review takes all peers once there is room.
+	overflowed bool
 }
 
 // keepLinks runs the dialer until ctx ends. It also saves the known peers and follows this peer's own addresses.
@@ -123,6 +125,7 @@ func (s *dialer) want(id string, addrs []string, until time.Time) {
 	have := s.kept[id]
 	switch {
 	case have == nil && len(s.kept) >= maxKept:
+		s.overflowed = true
 		return
 	case have == nil:
 		have = &target{}
@@ -156,13 +159,16 @@ func (s *dialer) release(id string, p *target) {
 }
 
 // review chooses the neighbours, starts dialling them, and gives the other peers resting links. It also updates the
-// grace period and the DHT. It walks all peers, so it runs only after the roster has changed.
+// grace period and the DHT. It looks only at the peers that have changed.
 func (s *dialer) review(now time.Time) {
 	w := s.m.roster
-	for _, id := range w.choose() {
+	all := s.overflowed && len(s.kept) < maxKept
+	s.overflowed = s.overflowed && !all
+	changed, unmet := w.choose(all)
+	for _, id := range unmet {
 		w.assume(id)
 	}
-	for _, a := range w.dialTargets(now) {
+	for _, a := range w.dialTargets(changed, now) {
 		if a.until.After(now) {
 			s.want(a.peer, a.addrs, a.until)
 		}
@@ -175,7 +181,7 @@ func (s *dialer) review(now time.Time) {
 // no neighbours, and has silent ones dialled often during their grace period.
 func (s *dialer) reconcile(now time.Time) {
 	w := s.m.roster
-	if w.takeChange() {
+	if w.hasChanged() {
 		s.review(now)
 	}
 	w.followUp(now)

@@ -15,6 +15,42 @@ import (
 // maxGrace keeps sums of an advertised grace period from overflowing.
 const maxGrace = 366 * 24 * time.Hour
 
+// graceVote is the grace period in a peer's advert. isSetting says that the peer has not adopted it from others.
+type graceVote struct {
+	grace     time.Duration
+	isSetting bool
+}
+
+// graceVotes counts equal votes together, because a cluster of any size has only a few different ones.
+type graceVotes struct {
+	// of has each peer's vote, and count how many peers have cast each.
+	of    map[string]graceVote
+	count map[graceVote]int
+}
+
+func newGraceVotes() graceVotes {
+	return graceVotes{of: map[string]graceVote{}, count: map[graceVote]int{}}
+}
+
+// cast records the vote of a peer that has none.
+func (g graceVotes) cast(id string, vote graceVote) {
+	g.of[id] = vote
+	g.count[vote]++
+}
+
+// withdraw removes a peer's vote, if it has one.
+func (g graceVotes) withdraw(id string) {
+	vote, voted := g.of[id]
+	if !voted {
+		return
+	}
+	delete(g.of, id)
+	g.count[vote]--
+	if g.count[vote] == 0 {
+		delete(g.count, vote)
+	}
+}
+
 // agreeOnGrace adopts the cluster's grace period if that has changed.
 func (m *Mesh) agreeOnGrace() {
 	grace, changed := m.roster.chooseGrace()
@@ -41,14 +77,10 @@ func (w *roster) chooseGrace() (grace time.Duration, changed bool) {
 		set, adopted = w.m.cfg.Grace, w.grace
 	}
 	heard := !w.m.cfg.Client
-	for id, l := range w.linked {
-		o := w.others[id]
-		if o == nil || !l.isPeer {
-			continue
-		}
-		heard, adopted = true, max(adopted, o.advert.Grace)
-		if o.advert.SetsGrace {
-			set = max(set, o.advert.Grace)
+	for vote := range w.index.votes.count {
+		heard, adopted = true, max(adopted, vote.grace)
+		if vote.isSetting {
+			set = max(set, vote.grace)
 		}
 	}
 	grace = min(cmp.Or(set, adopted), maxGrace)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -73,6 +72,11 @@ type Known struct {
 	mu sync.Mutex // guards all below
 	// byID has at most maxKnown peers, by peer ID.
 	byID map[string]*knownPeer
+	// linked has the members with a link, remembered or not. The roster bounds it. away has the other peers of byID,
+	// so that timers need not walk those that are there.
+	linked, away map[string]bool
+	// confirmed is when the linked peers were last noted as alive. Their field Seen lags behind it: see catchUp.
+	confirmed time.Time
 	// changed says that the list differs from the file.
 	changed bool
 }
@@ -80,7 +84,7 @@ type Known struct {
 // OpenKnown reads the file of an earlier run. On an error it still returns a usable, empty list.
 // That list is never saved over a file of a newer version.
 func OpenKnown(path string, now time.Time) (*Known, error) {
-	k := &Known{path: path, byID: map[string]*knownPeer{}}
+	k := &Known{path: path, byID: map[string]*knownPeer{}, linked: map[string]bool{}, away: map[string]bool{}}
 	st, err := os.Stat(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return k, nil
@@ -107,7 +111,7 @@ func OpenKnown(path string, now time.Time) (*Known, error) {
 	}
 	for i := range all {
 		if all[i].Peer != "" && len(all[i].Addrs) > 0 {
-			k.byID[all[i].Peer] = &all[i]
+			k.add(&all[i])
 		}
 	}
 	k.forget(now)
@@ -127,6 +131,9 @@ func newerKnown(path string, b []byte) error {
 // forget drops the peers that have been away for long. Time during which no peer at all was seen
 // counts for nothing: then it was this machine that was away.
 func (k *Known) forget(now time.Time) {
+	if !k.anyAwaySince(now.Add(-forgetAfter)) {
+		return
+	}
 	ranked := k.ranked(now)
 	var latest time.Time
 	for _, p := range ranked {
@@ -142,10 +149,33 @@ func (k *Known) forget(now time.Time) {
 			limit = keepLikely
 		}
 		if latest.Sub(p.Seen) > limit {
-			delete(k.byID, p.Peer)
+			k.drop(p.Peer)
 			k.changed = true
 		}
 	}
+}
+
+// anyAwaySince reports whether some peer without a link was last seen before a time.
+func (k *Known) anyAwaySince(then time.Time) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for peer := range k.away {
+		if k.byID[peer].Seen.Before(then) {
+			return true
+		}
+	}
+	return false
+}
+
+// add enters a peer into the list, and drop takes one out. The caller holds the mutex.
+func (k *Known) add(p *knownPeer) {
+	k.byID[p.Peer] = p
+	include(k.away, p.Peer, !k.linked[p.Peer])
+}
+
+func (k *Known) drop(peer string) {
+	delete(k.byID, peer)
+	delete(k.away, peer)
 }
 
 // Has reports whether a peer is known.
@@ -182,9 +212,9 @@ func (k *Known) saw(peer string, incarnation uint64, addrs []string, now time.Ti
 		return
 	}
 	if len(k.byID) >= maxKnown {
-		delete(k.byID, slices.MaxFunc(slices.Collect(maps.Values(k.byID)), byOdds(now)).Peer)
+		k.drop(slices.MaxFunc(k.all(), byOdds(now)).Peer)
 	}
-	k.byID[peer] = &knownPeer{Peer: peer, Addrs: slices.Clone(addrs), Seen: now, First: now, Incarnation: incarnation}
+	k.add(&knownPeer{Peer: peer, Addrs: slices.Clone(addrs), Seen: now, First: now, Incarnation: incarnation})
 	k.changed = true
 }
 
@@ -198,15 +228,42 @@ func (k *Known) alive(p *knownPeer, now time.Time) {
 	p.Seen, p.Gone = now, false
 }
 
-// linked notes that these peers are alive.
-func (k *Known) linked(peers []string, now time.Time) {
+// setLinked notes whether a member has a link.
+func (k *Known) setLinked(peer string, linked bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, peer := range peers {
-		if p := k.byID[peer]; p != nil && !p.Left {
-			k.alive(p, now)
-		}
+	if p := k.byID[peer]; p != nil {
+		k.catchUp(p)
+		include(k.away, peer, !linked)
 	}
+	include(k.linked, peer, linked)
+}
+
+// confirmLinks notes that all linked peers are alive. As in alive, that makes the file stale only once an hour.
+func (k *Known) confirmLinks(now time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	anyLinked := len(k.byID) > len(k.away)
+	k.changed = k.changed || anyLinked && !now.Truncate(time.Hour).Equal(k.confirmed.Truncate(time.Hour))
+	k.confirmed = now
+}
+
+// catchUp applies the last confirmLinks to a peer. It must come before Seen is read, and before the peer's link ends
+// or it leaves. The caller holds the mutex.
+func (k *Known) catchUp(p *knownPeer) {
+	if k.linked[p.Peer] && !p.Left && p.Seen.Before(k.confirmed) {
+		p.Seen, p.Gone = k.confirmed, false
+	}
+}
+
+// all returns the entries in no order. The caller holds the mutex.
+func (k *Known) all() []*knownPeer {
+	all := make([]*knownPeer, 0, len(k.byID))
+	for _, p := range k.byID {
+		k.catchUp(p)
+		all = append(all, p)
+	}
+	return all
 }
 
 // remove forgets a peer for good.
@@ -214,7 +271,7 @@ func (k *Known) remove(peer string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.changed = k.changed || k.byID[peer] != nil
-	delete(k.byID, peer)
+	k.drop(peer)
 }
 
 // gone records that a peer's process has probably ended, so that it ranks last.
@@ -231,6 +288,7 @@ func (k *Known) left(peer string, incarnation uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if p := k.byID[peer]; p != nil && !p.Left && p.Incarnation <= incarnation {
+		k.catchUp(p)
 		p.Incarnation, p.Left, k.changed = incarnation, true, true
 	}
 }
@@ -262,6 +320,7 @@ func (k *Known) get(peer string) knownPeer {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if p := k.byID[peer]; p != nil {
+		k.catchUp(p)
 		return *p
 	}
 	return knownPeer{}
@@ -288,21 +347,30 @@ func byOdds(now time.Time) func(a, b *knownPeer) int {
 
 // ranked returns the known peers, the likeliest to run first. The caller must not change their addresses.
 func (k *Known) ranked(now time.Time) []knownPeer {
-	return k.rankedWithout(now, func(string) bool { return false })
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return rank(k.all(), now)
 }
 
-// rankedWithout is like ranked, but omits the peers for which leftOut is true. It calls leftOut without the mutex.
-func (k *Known) rankedWithout(now time.Time, leftOut func(peer string) bool) []knownPeer {
+// rankedAway is like ranked, but has only the peers without a link.
+func (k *Known) rankedAway(now time.Time) []knownPeer {
 	k.mu.Lock()
-	all := make([]knownPeer, 0, len(k.byID))
-	for _, p := range k.byID {
-		all = append(all, *p)
+	defer k.mu.Unlock()
+	away := make([]*knownPeer, 0, len(k.away))
+	for peer := range k.away {
+		away = append(away, k.byID[peer])
 	}
-	k.mu.Unlock()
-	all = slices.DeleteFunc(all, func(p knownPeer) bool { return leftOut(p.Peer) })
-	order := byOdds(now)
-	slices.SortFunc(all, func(a, b knownPeer) int { return order(&a, &b) })
-	return all
+	return rank(away, now)
+}
+
+// rank returns copies of entries, the likeliest to run first.
+func rank(entries []*knownPeer, now time.Time) []knownPeer {
+	slices.SortFunc(entries, byOdds(now))
+	ranked := make([]knownPeer, len(entries))
+	for i, p := range entries {
+		ranked[i] = *p
+	}
+	return ranked
 }
 
 // save writes the list if it has changed.

@@ -43,11 +43,11 @@ func (m *Mesh) follow(ctx context.Context, addr string) {
 		if m.roster.hasTurn() { // or all peers would stay connected to those at the address
 			err = m.connectNamed(ctx, addr)
 		}
-		if err != nil && !warned && pause == searchEvery && len(m.Linked()) == 0 && ctx.Err() == nil {
+		if err != nil && !warned && pause == searchEvery && !m.Joined() && ctx.Err() == nil {
 			warned = true
 			m.log.Warn("no member answers at a bootstrap address; still trying", "addr", addr, "err", err)
 		}
-		if err == nil && len(m.Linked()) > 0 {
+		if err == nil && m.Joined() {
 			pause = min(4*pause, searchEvery)
 		}
 		if !beat.Sleep(ctx, pause) {

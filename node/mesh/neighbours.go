@@ -1,8 +1,7 @@
 package mesh
 
 import (
-	"hash/fnv"
-	"math"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -20,56 +19,9 @@ import (
 // DefaultFullMesh is the default of Config.FullMesh.
 const DefaultFullMesh = 32
 
-const (
-	maxRings = 8
-	// cutOffWithin is the time in which a peer must lose its neighbours twice over to conclude that it is
-	// cut off from most of the cluster.
-	cutOffWithin = 40 * time.Second
-)
-
-// rings keeps a peer's neighbours below half of a full mesh's links.
-func rings(fullMesh int) int { return min(max(fullMesh/4, 1), maxRings) }
-
-// placeOf hashes a peer's ID. onRing derives the peer's position on each ring from that hash.
-func placeOf(id string) uint64 {
-	h := fnv.New64a()
-	_, _ = h.Write([]byte(id)) // never fails
-	return h.Sum64()
-}
-
-// onRing returns a peer's position on one ring. It mixes the hash as SplitMix64 does, so that the orders of the rings
-// are independent.
-func onRing(place uint64, ring int) uint64 {
-	x := place + uint64(ring+1)*0x9e3779b97f4a7c15
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
-}
-
-// nextTo returns the peers that come before and after self on each ring. There must be some.
-func nextTo(self string, peers []string, rings int) map[string]bool {
-	places := make([]uint64, len(peers))
-	for i, id := range peers {
-		places[i] = placeOf(id)
-	}
-	chosen := map[string]bool{}
-	for ring := range rings {
-		own := onRing(placeOf(self), ring)
-		var after, before string
-		var least, most uint64 = math.MaxUint64, 0
-		for i, id := range peers {
-			ahead := onRing(places[i], ring) - own // wraps around
-			if ahead <= least {
-				least, after = ahead, id
-			}
-			if ahead >= most {
-				most, before = ahead, id
-			}
-		}
-		chosen[after], chosen[before] = true, true
-	}
-	return chosen
-}
+// cutOffWithin is the time in which a peer must lose its neighbours twice over to conclude that it is
+// cut off from most of the cluster.
+const cutOffWithin = 40 * time.Second
 
 // canRest reports whether a peer's release lets links rest, and others can dial it.
 func (o *otherPeer) canRest() bool { return o.advert.Rests != 0 && len(o.advert.Addrs) > 0 }
@@ -78,36 +30,42 @@ func (o *otherPeer) canRest() bool { return o.advert.Rests != 0 && len(o.advert.
 // to have ended.
 func (o *otherPeer) isHearsay() bool { return !o.met && !o.leaves && o.died.IsZero() }
 
-// takeChange reports whether a peer has come, gone or changed since the last call.
-func (w *roster) takeChange() bool {
+// hasChanged reports whether a peer has come, gone or changed since the last call of choose.
+func (w *roster) hasChanged() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	changed := w.changed
-	w.changed = false
-	return changed
+	return len(w.index.changed) > 0
 }
 
-// choose picks the neighbours anew. It returns the peers that are known only from gossip, which should get a resting
-// link. In a small cluster every peer is a neighbour, and it returns none.
-func (w *roster) choose() (unmet []string) {
+// choose picks the neighbours anew. It returns the peers to review: those that have changed or become neighbours, or
+// all if that is asked for. unmet are those of them that are known only from gossip, and should get a resting link.
+// In a small cluster every peer is a neighbour, and none is unmet.
+func (w *roster) choose(all bool) (changed, unmet []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var running []string
-	for id, o := range w.others {
-		switch {
-		case !o.canRest():
-		case w.linked[id] != nil:
-			running = append(running, id)
-		case o.isHearsay():
-			running, unmet = append(running, id), append(unmet, id)
+	before, due := w.neighbours, w.index.changed
+	w.neighbours, w.index.changed = nil, map[string]bool{}
+	if len(w.index.rings.places) >= w.m.cfg.FullMesh && w.own.Rests != 0 {
+		w.neighbours = w.index.rings.neighbours()
+	}
+	if all || (before == nil) != (w.neighbours == nil) {
+		for id := range w.others {
+			due[id] = true
 		}
 	}
-	if len(running) < w.m.cfg.FullMesh || w.own.Rests == 0 {
-		w.neighbours = nil
-		return nil
+	for id := range w.neighbours {
+		if !before[id] {
+			due[id] = true
+		}
 	}
-	w.neighbours = nextTo(w.m.id, running, rings(w.m.cfg.FullMesh))
-	return unmet
+	for id := range due {
+		changed = append(changed, id)
+		o := w.others[id]
+		if w.neighbours != nil && o != nil && o.canRest() && w.linked[id] == nil && o.isHearsay() {
+			unmet = append(unmet, id)
+		}
+	}
+	return changed, unmet
 }
 
 // large reports whether some links may rest, here or at other peers. The mutex is held.
@@ -151,6 +109,7 @@ func (w *roster) assume(id string) {
 	done := w.m.Links.Assume(id, a.Incarnation, func() {
 		w.mu.Lock()
 		w.linked[id], o.met = l, true
+		w.reindex(id)
 		changed := o.advert != a || !o.accusedAt.IsZero()
 		w.mu.Unlock()
 		w.rests(id)
@@ -163,7 +122,7 @@ func (w *roster) assume(id string) {
 	})
 	if !done {
 		w.mu.Lock()
-		w.changed = true // the next reconcile tries again
+		w.index.changed[id] = true // the next reconcile tries again
 		w.mu.Unlock()
 	}
 }
@@ -215,19 +174,21 @@ func (m *Mesh) visitKeyHolder(now time.Time) {
 	}
 	w, holder := m.roster, ""
 	w.mu.Lock()
-	for id, o := range w.others {
-		if o.advert.Renews && w.linked[id] != nil {
-			holder = id
-			break
-		}
+	for holder = range w.index.keyHolders {
+		break
 	}
 	w.mu.Unlock()
 	m.Links.Wake(holder)
 }
 
-// Connected lists the peers whose links do not rest.
+// Connected lists the peers whose links do not rest, sorted.
 func (m *Mesh) Connected() []string {
-	return slices.DeleteFunc(m.Linked(), m.Rests)
+	if m == nil {
+		return nil
+	}
+	m.roster.mu.Lock()
+	defer m.roster.mu.Unlock()
+	return slices.Sorted(maps.Keys(m.roster.index.connected))
 }
 
 // Rests reports whether a message to a linked peer has to wait for a dial.
@@ -266,6 +227,7 @@ func (h *linkHandler) Rested(peer string) {
 	w := h.roster
 	w.mu.Lock()
 	w.linked[peer].rests = true
+	w.reindex(peer)
 	w.mu.Unlock()
 	w.rests(peer)
 	w.offerAnew(peer)

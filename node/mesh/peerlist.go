@@ -59,12 +59,16 @@ type dialable struct {
 // sightedFor is how long a peer that was lost by a rumour is dialled again, once others have had news of it.
 const sightedFor = 3 * time.Second
 
-// dialTargets lists the peers to which there should be connections, each with the time until which to dial it. That
-// time may have passed.
-func (w *roster) dialTargets(now time.Time) (out []dialable) {
+// dialTargets lists those of the peers to which there should be connections, each with the time until which to dial
+// it. That time may have passed.
+func (w *roster) dialTargets(peers []string, now time.Time) (out []dialable) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for id, o := range w.others {
+	for _, id := range peers {
+		o := w.others[id]
+		if o == nil {
+			continue
+		}
 		d := dialable{id, o.advert.Addrs, o.learnt.Add(goneFor)}
 		switch linked := w.linked[id] != nil; {
 		case (linked || o.isHearsay()) && !w.isNeighbour(id):

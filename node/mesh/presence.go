@@ -43,7 +43,7 @@ const meetTime = 10 * time.Second
 // enterUnmet tells the core's table of remembered peers without a link, if the table lacks their latest run or their
 // goodbye. Peers seen within meetTime are skipped, because their link may still come.
 func (m *Mesh) enterUnmet(now time.Time) {
-	for _, p := range m.known.rankedWithout(now, m.IsLinked) {
+	for _, p := range m.known.rankedAway(now) {
 		if now.Sub(p.Seen) < meetTime {
 			continue
 		}
@@ -81,7 +81,7 @@ func (m *Mesh) Lost(ctx context.Context, responsive []string) []string {
 		if a := m.askOfLost(ctx, responsive, &wire.LostAsk{}); a != nil {
 			return slices.DeleteFunc(a.Lost, m.IsLinked)
 		}
-		if len(m.Linked()) > 0 {
+		if m.Joined() {
 			return nil
 		}
 	}

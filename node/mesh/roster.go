@@ -48,6 +48,8 @@ type roster struct {
 	absent map[string]*absence // peers that lost their link and are being probed
 	// others has every other member that is known, with or without a link.
 	others map[string]*otherPeer
+	// index follows linked and others. See reindex.
+	index index
 	// heard lists the linked peers whose field heard is set, so that a tick need not walk all of them.
 	heard []string
 	// newLoads has the latest load of each peer that the scheduler has not been told of yet.
@@ -59,8 +61,6 @@ type roster struct {
 	// neighbours is the set of peers that are next to this one on the rings. It is nil while no link may rest, and
 	// every peer is then a neighbour.
 	neighbours map[string]bool
-	// changed says that a peer has come, gone or changed since the dialer last chose the neighbours.
-	changed bool
 	// losses has the times at which links to neighbours ended lately. See lostNeighbour.
 	losses []time.Time
 	// rumoursDue says, for each peer that was found dead here, when to tell the cluster. checks says, for each peer
@@ -135,6 +135,7 @@ func newRoster(m *Mesh) (*roster, error) {
 		probes: make(chan struct{}, maxProbes), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{},
 		absent: map[string]*absence{}, others: map[string]*otherPeer{}, grace: m.cfg.Grace,
 		rumoursDue: map[string]time.Time{}, checks: map[string]time.Time{}, newLoads: map[string]*gossip.Load{},
+		index: newIndex(m.id, m.cfg.FullMesh),
 	}
 	w.core = gossip.New(gossip.Config{
 		Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified, UntilTick: beat.Until,

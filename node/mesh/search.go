@@ -25,14 +25,7 @@ func (m *Mesh) search(ctx context.Context) error {
 	var turns []string
 	wasAlone := false
 	for beat.Sleep(ctx, searchEvery*3/4+rand.N(searchEvery/2)) {
-		now := time.Now()
-		m.known.linked(m.Linked(), now)
-		m.known.forget(now)
-		m.forgetExpelled()
-		m.roster.forgetOld(now)
-		m.enterUnmet(now)
-		m.askSoon()
-		m.visitKeyHolder(now)
+		m.tidy(time.Now())
 		why := m.alone()
 		if why != "" && !wasAlone {
 			m.log.Warn("this peer has no link to its cluster", "why", why)
@@ -48,6 +41,17 @@ func (m *Mesh) search(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// tidy does what is due in each round of the search, apart from its dials. It looks only at absent peers.
+func (m *Mesh) tidy(now time.Time) {
+	m.known.confirmLinks(now)
+	m.known.forget(now)
+	m.forgetExpelled()
+	m.roster.forgetOld(now)
+	m.enterUnmet(now)
+	m.askSoon()
+	m.visitKeyHolder(now)
 }
 
 // forgetExpelled removes the expelled peers without a link from the remembered ones.
@@ -94,7 +98,7 @@ func (m *Mesh) Absent() []string {
 
 // unlinked lists those of the remembered peers without a link that are wanted, the likeliest to run first.
 func (m *Mesh) unlinked(wanted func(*knownPeer) bool) (ids []string) {
-	for _, p := range m.known.rankedWithout(time.Now(), m.IsLinked) {
+	for _, p := range m.known.rankedAway(time.Now()) {
 		if wanted(&p) {
 			ids = append(ids, p.Peer)
 		}

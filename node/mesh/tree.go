@@ -61,7 +61,7 @@ func spanningTree(peers, asked []string, rings int) []wire.Branch {
 	return tree
 }
 
-// ringNeighbours does for all peers at once what nextTo does for one. It names them by their indexes.
+// ringNeighbours does for all peers at once what a ringSet does for one. It names them by their indexes.
 func ringNeighbours(peers []string, rings int) [][]int {
 	places, order := make([]uint64, len(peers)), make([]int, len(peers))
 	for i, id := range peers {

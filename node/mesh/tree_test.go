@@ -15,6 +15,15 @@ func namedPeers(n int) (peers []string) {
 	return peers
 }
 
+// nextTo returns the neighbours that a peer chooses among others.
+func nextTo(self string, others []string, rings int) map[string]bool {
+	r := newRingSet(self, rings)
+	for _, id := range others {
+		r.set(id, true)
+	}
+	return r.neighbours()
+}
+
 // walk calls visit with each branch below the root, its parent and its depth.
 func walk(tree []wire.Branch, depth int, visit func(b wire.Branch, parent string, depth int)) {
 	for _, child := range subtrees(tree) {

@@ -57,11 +57,12 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 			o.advert = was.advert
 		}
 	}
-	w.linked[id], w.changed = l, true
+	w.linked[id] = l
 	if w.firstUp.IsZero() {
 		w.firstUp = now
 	}
 	w.others[id] = o
+	w.reindex(id)
 	w.mu.Unlock()
 	w.m.known.returned(id)
 	w.m.known.saw(id, a.Incarnation, a.Addrs, now)
@@ -107,13 +108,13 @@ func (w *roster) down(id string) (left bool) {
 		w.lostNeighbour(time.Now())
 	}
 	delete(w.linked, id)
-	w.changed = true
 	if o := w.others[id]; o != nil {
 		o.listenAddrs = listenAddrs
 	}
 	if o := w.others[id]; o != nil && o.leaves {
 		o.died, left = time.Now(), true
 	}
+	w.reindex(id)
 	w.mu.Unlock()
 	w.tell(down)
 	if len(listenAddrs) > 0 && !left {
@@ -132,10 +133,11 @@ func (w *roster) left(id string, incarnation uint64) {
 		w.m.known.gone(id)
 		o.leaves, late = true, w.linked[id] == nil
 		if late {
-			o.died, w.changed = time.Now(), true
+			o.died = time.Now()
 		} else if w.linked[id].rests {
 			rests, o.accusedAt = true, time.Now() // the peer itself has told all
 		}
+		w.reindex(id)
 	}
 	w.mu.Unlock()
 	if rests {

@@ -29,12 +29,13 @@ func (w *roster) news(a *gossip.Advert) {
 		o.met = false
 	}
 	o.lostByRumour = o.lostByRumour && o.met
-	o.accusedAt, o.checked, w.changed = time.Time{}, false, true
+	o.accusedAt, o.checked = time.Time{}, false
 	delete(w.checks, a.Peer)
 	if !o.leaves || a.Incarnation != o.advert.Incarnation { // a late advert must not revive a peer that left
 		o.leaves, o.died = false, time.Time{}
 	}
 	o.advert, o.learnt = a, now
+	w.reindex(a.Peer)
 	w.mu.Unlock()
 	w.m.known.saw(a.Peer, a.Incarnation, a.Addrs, now)
 	w.offerAnew(a.Peer)
@@ -56,14 +57,15 @@ func (w *roster) judged(e *gossip.Judged) {
 	o.suspect = e.Health == gossip.Suspected
 	switch {
 	case e.Health == gossip.Gone:
-		o.died, w.changed = now, true
+		o.died = now
 		if w.large() {
 			w.rumoursDue[e.Peer] = now.Add(rand.N(accuseWithin))
 		}
 	case !o.leaves || w.linked[e.Peer] != nil:
 		o.died = time.Time{}
 	}
-	w.forgetDead(now)
+	w.reindex(e.Peer)
+	w.limitDead(now)
 	w.mu.Unlock()
 	w.m.log.Info("a peer's health",
 		"peer", e.Peer, "health", [...]string{"alive", "suspected", "dead"}[e.Health], "why", e.Reason)
@@ -90,13 +92,14 @@ func (w *roster) sighted(id string) (revived bool) {
 	addrs := known.Addrs
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	defer w.reindex(id)
 	if w.others[id] == nil && len(addrs) > 0 {
 		w.others[id] = &otherPeer{advert: &gossip.Advert{Peer: id, Addrs: addrs}, died: now}
 	}
 	switch o := w.others[id]; {
 	case o == nil:
 	case !o.mayRevive(now) || known.Left:
-		o.sighted, w.changed = now, true
+		o.sighted = now
 	case now.Sub(o.died) > lastLoadsFor:
 		o.met, o.revived = false, now
 		return true
@@ -110,27 +113,33 @@ func (w *roster) forgotten(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if o := w.others[id]; o != nil && o.died.IsZero() && w.linked[id] == nil {
-		o.died, w.changed = now, true
+		o.died = now
+		w.reindex(id)
 	}
-	w.forgetDead(now)
+	w.limitDead(now)
 }
 
-// forgetDead drops those that died long ago. The mutex is held.
+// limitDead keeps the dead peers within maxDead. The mutex is held.
+func (w *roster) limitDead(now time.Time) {
+	if len(w.index.died) > maxDead {
+		w.forgetDead(now)
+	}
+}
+
+// forgetDead drops those that died long ago, and any beyond maxDead. The mutex is held.
 func (w *roster) forgetDead(now time.Time) {
 	dead := 0
-	for id, o := range w.others {
-		if o.died.IsZero() {
-			continue
-		}
+	for id := range w.index.died {
 		dead++
-		if now.Sub(o.lastNews()) > max(deadShown, msg.GiveUpAfter(w.grace)) || dead > maxDead {
+		if now.Sub(w.others[id].lastNews()) > max(deadShown, msg.GiveUpAfter(w.grace)) || dead > maxDead {
 			delete(w.others, id)
 			delete(w.newLoads, id)
+			w.reindex(id)
 		}
 	}
 }
 
-// forgetOld takes the mutex and calls forgetDead. It runs periodically, for a cluster in which nothing happens.
+// forgetOld takes the mutex and calls forgetDead. It runs periodically.
 func (w *roster) forgetOld(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -73,7 +73,9 @@ func (m *Mesh) shutOut() error {
 
 // alone says why this peer has no link to the peers that it expects, or returns "".
 func (m *Mesh) alone() string {
-	if slices.ContainsFunc(m.Linked(), func(p string) bool { return m.RoleOf(p) == member.RolePeer }) {
+	isPeer := func(p string) bool { return m.RoleOf(p) == member.RolePeer }
+	// A connected peer is nearly always found, which spares listing all resting links.
+	if slices.ContainsFunc(m.Connected(), isPeer) || slices.ContainsFunc(m.Linked(), isPeer) {
 		return ""
 	}
 	expected := m.known.expected()

@@ -1,0 +1,50 @@
+package mesh
+
+// index has what timers ask of the roster, so that none of them walks all peers. Each of its sets has only peers of
+// roster.others or roster.linked, which bound it. The roster's mutex guards it.
+type index struct {
+	// rings has the peers that run and let their links rest.
+	rings *ringSet
+	// votes has what the linked peers say of the grace period.
+	votes graceVotes
+	// connected has the linked members whose links do not rest.
+	connected map[string]bool
+	// keyHolders has the linked peers that renew certificates.
+	keyHolders map[string]bool
+	// died has the peers whose field died is set.
+	died map[string]bool
+	// changed has the peers that the dialer has not reviewed since their last change. It may name this peer, and peers
+	// that were forgotten meanwhile. Each review empties it.
+	changed map[string]bool
+}
+
+func newIndex(self string, fullMesh int) index {
+	return index{
+		rings: newRingSet(self, rings(fullMesh)), votes: newGraceVotes(), connected: map[string]bool{},
+		keyHolders: map[string]bool{}, died: map[string]bool{}, changed: map[string]bool{},
+	}
+}
+
+// reindex must follow each change of a peer's link, advert, death or goodbye, before the mutex is released.
+func (w *roster) reindex(id string) {
+	o, l := w.others[id], w.linked[id]
+	w.index.rings.set(id, o != nil && o.canRest() && (l != nil || o.isHearsay()))
+	w.index.votes.withdraw(id)
+	if o != nil && l != nil && l.isPeer {
+		w.index.votes.cast(id, graceVote{grace: o.advert.Grace, isSetting: o.advert.SetsGrace})
+	}
+	include(w.index.connected, id, l != nil && !l.rests)
+	include(w.index.keyHolders, id, l != nil && o != nil && o.advert.Renews)
+	include(w.index.died, id, o != nil && !o.died.IsZero())
+	w.index.changed[id] = true
+	w.m.known.setLinked(id, l != nil)
+}
+
+// include adds a peer to a set, or removes it.
+func include(set map[string]bool, id string, belongs bool) {
+	if belongs {
+		set[id] = true
+	} else {
+		delete(set, id)
+	}
+}
