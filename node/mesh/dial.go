@@ -86,6 +86,9 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 		case <-save.C:
 			save.Next()
 			m.followAddrs()
+			if !m.known.saveIsDue(time.Now()) {
+				continue
+			}
 			err := m.known.save()
 			if err != nil && !warned {
 				m.log.Warn("remember the other peers", "err", err)

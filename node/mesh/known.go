@@ -25,6 +25,8 @@ const (
 	knownKind    = "peers" // the file's format, of which there is version 1
 	maxAddrs     = 16
 	maxKnownFile = 4 << 20
+	// peersPerPause paces the writes of a long list: see Known.saveIsDue.
+	peersPerPause = 32
 )
 
 // knownPeer is a peer that was met, as it is kept on disk.
@@ -79,6 +81,9 @@ type Known struct {
 	confirmed time.Time
 	// changed says that the list differs from the file.
 	changed bool
+	// grown says that the file lacks some peers, and saved is when it was last written. See saveIsDue.
+	grown bool
+	saved time.Time
 }
 
 // OpenKnown reads the file of an earlier run. On an error it still returns a usable, empty list.
@@ -215,7 +220,7 @@ func (k *Known) saw(peer string, incarnation uint64, addrs []string, now time.Ti
 		k.drop(slices.MaxFunc(k.all(), byOdds(now)).Peer)
 	}
 	k.add(&knownPeer{Peer: peer, Addrs: slices.Clone(addrs), Seen: now, First: now, Incarnation: incarnation})
-	k.changed = true
+	k.grown = true
 }
 
 // alive records that a peer runs. To spare writes, a new Seen alone makes the file stale only once an hour. The caller
@@ -373,11 +378,30 @@ func rank(entries []*knownPeer, now time.Time) []knownPeer {
 	return ranked
 }
 
+// connected notes that some peer has a new connection. Work may come to depend on that peer, so the file must not lack
+// it for long.
+func (k *Known) connected() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.changed = k.changed || k.grown
+}
+
+// saveIsDue reports whether the file should be written now. Every peer hears of every newcomer, and a write costs more
+// than all else that it does about one. So peers that are known only from gossip wait one saveEvery for each
+// peersPerPause that are remembered.
+func (k *Known) saveIsDue(now time.Time) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.changed || k.grown && now.Sub(k.saved) >= saveEvery*time.Duration(len(k.byID)/peersPerPause)
+}
+
 // save writes the list if it has changed.
 func (k *Known) save() error {
 	k.mu.Lock()
-	changed := k.changed
-	k.changed = false
+	changed := k.changed || k.grown
+	if changed {
+		k.changed, k.grown, k.saved = false, false, time.Now()
+	}
 	k.mu.Unlock()
 	if !changed || k.newer != nil {
 		return nil

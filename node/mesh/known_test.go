@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raygo/raygo/internal/format"
@@ -49,6 +50,59 @@ func TestAFailedSaveOfKnownPeersIsRepeated(t *testing.T) {
 	k.save()
 	if again, err := OpenKnown(path, time.Now()); !again.Has("a") {
 		t.Errorf("the peer is not in the file: %v", err)
+	}
+}
+
+func TestNewcomersOfALargeClusterAreSavedTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, _ := OpenKnown(filepath.Join(t.TempDir(), KnownFile), time.Now())
+		peers := 0
+		// joins lets a peer join before each look at the list, and counts the writes.
+		joins := func(n int, also func()) (writes int) {
+			for range n {
+				peers++
+				k.saw(fmt.Sprint(peers), 1, []string{"/ip4/10.0.0.2/tcp/1"}, time.Now())
+				also()
+				time.Sleep(saveEvery)
+				if k.saveIsDue(time.Now()) && k.save() == nil {
+					writes++
+				}
+			}
+			return writes
+		}
+		if got := joins(DefaultFullMesh, func() {}); got != DefaultFullMesh {
+			t.Errorf("a small cluster's joins made %d writes, want one each", got)
+		}
+		joins(224, func() {})
+		if got := joins(32, func() {}); got != 4 {
+			t.Errorf("32 joins among 256 peers made %d writes, want 4", got)
+		}
+		if got := joins(3, k.connected); got != 3 {
+			t.Errorf("3 connected newcomers made %d writes", got)
+		}
+		if got := joins(3, func() { k.left(fmt.Sprint(peers-1), 1) }); got != 3 {
+			t.Errorf("3 goodbyes made %d writes", got)
+		}
+	})
+}
+
+// A peer's rank and its expiry depend on when it was last seen.
+func TestALinkedPeerIsSeenUntilItsLinkEnds(t *testing.T) {
+	begin := time.Now()
+	k, _ := OpenKnown(filepath.Join(t.TempDir(), KnownFile), begin)
+	for _, id := range []string{"stays", "goes"} {
+		k.setLinked(id, true)
+		k.saw(id, 1, []string{"/ip4/10.0.0.2/tcp/1"}, begin)
+	}
+	k.confirmLinks(begin.Add(time.Hour))
+	k.setLinked("goes", false)
+	k.confirmLinks(begin.Add(2 * time.Hour))
+	away := k.rankedAway(begin.Add(2 * time.Hour))
+	if len(away) != 1 || away[0].Peer != "goes" || away[0].Seen.Sub(begin) != time.Hour {
+		t.Errorf("away are %+v", away)
+	}
+	if seen := k.get("stays").Seen.Sub(begin); seen != 2*time.Hour {
+		t.Errorf("the linked peer was last seen after %s", seen)
 	}
 }
 

@@ -66,6 +66,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	w.mu.Unlock()
 	w.m.known.returned(id)
 	w.m.known.saw(id, a.Incarnation, a.Addrs, now)
+	w.m.known.connected()
 	if gone != nil {
 		gone.end()
 	}
