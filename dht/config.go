@@ -37,7 +37,7 @@ type Config struct {
 	// have to connect to us.
 	Members func() []peer.AddrInfo
 	// Addrs, if set, says where any member is dialled, and that Members lists them all. The routing table is
-	// then filled from that list, and not by lookups, which dial dozens of peers. See [DHT.MembersChanged].
+	// then filled from that list, and not by lookups, which dial dozens of peers. See [DHT.MemberChanged].
 	Addrs func(peer.ID) []ma.Multiaddr
 	// Peers is the expected size of the cluster; it sets how many peers keep
 	// a record: 8 up to 200 peers, 20 above.

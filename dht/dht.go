@@ -34,9 +34,9 @@ type DHT struct {
 	values    *recordStore
 	metrics   *metrics
 
-	// met wakes maintainTable. changed says that it has not seen the latest Config.Members.
+	// met wakes maintainTable. vacated says that a peer was removed from the table since it last looked.
 	met     chan struct{}
-	changed atomic.Bool
+	vacated atomic.Bool
 
 	announce *announcer
 	owners   *owners
@@ -147,10 +147,13 @@ func (d *DHT) Run(ctx context.Context) error {
 // Remove takes a dead peer out of the routing table. The caller must first make Config.Alive false
 // for the peer, and close its connection.
 func (d *DHT) Remove(p peer.ID) {
-	if d.kad.RoutingTable().Find(p) != "" {
-		d.metrics.removed.Inc()
+	if d.kad.RoutingTable().Find(p) == "" {
+		return
 	}
+	d.metrics.removed.Inc()
 	d.kad.RoutingTable().RemovePeer(p)
+	d.vacated.Store(true)
+	poke(d.met)
 }
 
 // Stats is what the DHT has in its tables.

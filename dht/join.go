@@ -35,11 +35,10 @@ func (d *DHT) maintainTable(ctx context.Context) {
 	var addressed time.Time
 	for {
 		d.syncTable()
-		if d.cfg.Addrs != nil {
-			if changed := d.changed.Swap(false); changed {
-				d.fill()
-				addressed = time.Time{}
-			}
+		// kad-dht also removes peers by itself, which only the size shows.
+		hasRoom := d.vacated.Swap(false) || d.kad.RoutingTable().Size() < before
+		if d.cfg.Addrs != nil && hasRoom {
+			d.fill()
 		}
 		if d.cfg.Addrs != nil && time.Since(addressed) > addressEvery {
 			d.address()
@@ -101,28 +100,49 @@ func (d *DHT) syncTable() {
 	}
 }
 
-// MembersChanged says that Config.Members has another answer. It does not block.
-func (d *DHT) MembersChanged() {
-	d.changed.Store(true)
-	poke(d.met)
+// MemberChanged says that a peer has entered or left Config.Members, or has other addresses. It needs Config.Addrs.
+// It does not block, and its cost does not depend on the number of members.
+func (d *DHT) MemberChanged(p peer.ID) {
+	switch listed := d.kad.RoutingTable().Find(p) != ""; {
+	case !d.cfg.Alive(p):
+		d.Remove(p)
+	case listed:
+		d.addressOf(p)
+	case d.offer(p):
+		poke(d.met)
+	}
 }
 
-// fill puts members without a connection into the table, as far as there is room. syncTable adds the others.
+// fill offers all members to the table. It runs only when the table has lost one, which is as much rarer than a death
+// as the table is smaller than the cluster.
 func (d *DHT) fill() {
 	for _, m := range d.cfg.Members() {
-		connected := d.cfg.Host.Network().Connectedness(m.ID) == network.Connected
-		if !connected && m.ID != d.self && d.cfg.Member(m.ID) {
-			_, _ = d.kad.RoutingTable().TryAddPeer(m.ID, true, false) // refused: its bucket is full
-		}
+		d.offer(m.ID)
 	}
+}
+
+// offer puts a member without a connection into the table, and reports whether it is new there. It is left out if its
+// bucket is full. syncTable adds those with a connection.
+func (d *DHT) offer(p peer.ID) bool {
+	connected := d.cfg.Host.Network().Connectedness(p) == network.Connected
+	if p == d.self || connected || !d.cfg.Alive(p) || !d.cfg.Member(p) {
+		return false
+	}
+	added, _ := d.kad.RoutingTable().TryAddPeer(p, true, false)
+	if added {
+		d.addressOf(p)
+	}
+	return added
 }
 
 // address tells libp2p where the peers of the table are. Lookups dial them there, and pass that on.
 func (d *DHT) address() {
 	for _, p := range d.kad.RoutingTable().ListPeers() {
-		d.cfg.Host.Peerstore().AddAddrs(p, d.cfg.Addrs(p), addressFor)
+		d.addressOf(p)
 	}
 }
+
+func (d *DHT) addressOf(p peer.ID) { d.cfg.Host.Peerstore().AddAddrs(p, d.cfg.Addrs(p), addressFor) }
 
 // search dials some members and refreshes the routing table. It does nothing if Config.Addrs is
 // set, because all members are known then.

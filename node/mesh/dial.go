@@ -177,7 +177,11 @@ func (s *dialer) review(now time.Time) {
 		}
 	}
 	s.m.agreeOnGrace()
-	s.m.DHT.MembersChanged()
+	for _, id := range changed {
+		if p, err := peer.Decode(id); err == nil {
+			s.m.DHT.MemberChanged(p)
+		}
+	}
 }
 
 // reconcile brings the set of dialled peers in line with the roster. It stops dialling peers that are long gone or are
