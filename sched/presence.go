@@ -13,6 +13,9 @@ func (c *Core) Presence(peer string) msg.Presence { return c.presence.Get(peer) 
 // Presences lists the Presence of every peer that this one knows.
 func (c *Core) Presences() []msg.Presence { return c.presence.All() }
 
+// Unmet lists the Presence of the peers that the core depends on, but of which it knows no run.
+func (c *Core) Unmet() []msg.Presence { return c.presence.Unmet() }
+
 // Grace is the grace period.
 func (c *Core) Grace() time.Duration { return c.step.Grace }
 

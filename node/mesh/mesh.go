@@ -82,6 +82,8 @@ type Handler interface {
 	// Presence and Presences read the table that the evidence goes into. The mesh holds no lock meanwhile.
 	Presence(peer string) msg.Presence
 	Presences() []msg.Presence
+	// Unmet reads only the rows of the peers of which no run is known.
+	Unmet() []msg.Presence
 	// Needs reports whether work depends on a peer, so that its link may not rest.
 	Needs(peer string) bool
 	// GraceChanged takes the grace period that the cluster has agreed on.

@@ -95,8 +95,8 @@ func (m *Mesh) MayReturn() []string {
 		return nil
 	}
 	all := m.Absent()
-	for _, p := range m.cfg.Handler.Presences() {
-		if p.Incarnation == 0 && !p.Alive() && !p.GoneForGood() && !m.known.Has(p.Peer) {
+	for _, p := range m.cfg.Handler.Unmet() {
+		if !p.GoneForGood() && !m.known.Has(p.Peer) {
 			all = append(all, p.Peer)
 		}
 	}

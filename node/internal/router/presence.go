@@ -20,6 +20,13 @@ func (h *Handler) Presences() []msg.Presence {
 	return h.Loop.Core().Presences()
 }
 
+// Unmet reads the rows of the peers of which no run is known.
+func (h *Handler) Unmet() []msg.Presence {
+	h.Loop.Lock()
+	defer h.Loop.Unlock()
+	return h.Loop.Core().Unmet()
+}
+
 // GraceChanged gives the core the cluster's grace period.
 func (h *Handler) GraceChanged(grace time.Duration) { h.Loop.Do(&msg.GraceSet{Grace: grace}) }
 

@@ -24,6 +24,8 @@ type Table struct {
 
 	// linked counts the rows whose state is Linked.
 	linked int
+	// unmet has the keys of the rows whose peers have had no link, and of which no run was reported.
+	unmet map[string]bool
 }
 
 type row struct {
@@ -40,7 +42,7 @@ type row struct {
 
 // New makes an empty table. It calls changed after each change to the row of a peer without a link.
 func New(step *msg.Step, changed func(peer string)) *Table {
-	return &Table{step: step, changed: changed, rows: map[string]*row{}}
+	return &Table{step: step, changed: changed, rows: map[string]*row{}, unmet: map[string]bool{}}
 }
 
 // Get returns a peer's row. An unknown peer is silent.
@@ -70,6 +72,14 @@ func (t *Table) All() []msg.Presence {
 	return all
 }
 
+// Unmet returns the rows of the peers of which no run is known, in the order of their IDs. It reads no other row.
+func (t *Table) Unmet() (rows []msg.Presence) {
+	for _, peer := range slices.Sorted(maps.Keys(t.unmet)) {
+		rows = append(rows, t.rows[peer].Presence)
+	}
+	return rows
+}
+
 // Up notes a new link. If it leads to another process than the last one did, that one has left first.
 func (t *Table) Up(peer string, incarnation uint64) {
 	if t.Get(peer).Alive() {
@@ -81,6 +91,7 @@ func (t *Table) Up(peer string, incarnation uint64) {
 	r := t.add(peer)
 	r.State, r.Incarnation, r.incarnation = msg.Linked, incarnation, incarnation
 	t.linked++
+	delete(t.unmet, peer)
 }
 
 // Goodbye notes that a linked peer stops. It has left when its link ends.
@@ -139,6 +150,7 @@ func (t *Table) laterRun(r *row, incarnation uint64) *row {
 		t.beginSilence(r, "it has started again, out of this peer's reach")
 	}
 	r.Incarnation, r.TookLeave = incarnation, false
+	delete(t.unmet, r.Peer)
 	return r
 }
 
@@ -175,6 +187,7 @@ func (t *Table) add(peer string) *row {
 		t.forget()
 	}
 	t.rows[peer] = &row{Presence: msg.Presence{Peer: peer, Since: t.step.Now}}
+	t.unmet[peer] = true
 	return t.rows[peer]
 }
 
@@ -186,11 +199,13 @@ func (t *Table) forget() {
 	for _, p := range unlinked {
 		if p.Gone() && len(t.rows)-t.linked > MaxRows/2 {
 			delete(t.rows, p.Peer)
+			delete(t.unmet, p.Peer)
 		}
 	}
 	for _, p := range unlinked {
 		if len(t.rows)-t.linked > MaxRows*3/4 {
 			delete(t.rows, p.Peer)
+			delete(t.unmet, p.Peer)
 		}
 	}
 }

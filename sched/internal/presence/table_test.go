@@ -15,6 +15,25 @@ func (t *Table) pass(d time.Duration) {
 	t.step.Fire()
 }
 
+func TestAPeerIsUnmetUntilARunOfItIsKnown(t *testing.T) {
+	table := newTable()
+	for _, peer := range []string{"linked", "reported", "unknown"} {
+		table.Watch(peer)
+	}
+	table.Up("linked", 1)
+	table.Down("linked", "it broke")
+	table.Dead(&msg.PeerDead{Peer: "reported", Incarnation: 1})
+	if got := table.Unmet(); len(got) != 1 || got[0].Peer != "unknown" {
+		t.Errorf("unmet are %+v", got)
+	}
+	for i := range 2 * MaxRows {
+		table.Watch(strconv.Itoa(i))
+	}
+	if got := len(table.Unmet()); got > MaxRows {
+		t.Errorf("%d are unmet", got)
+	}
+}
+
 func TestWhatEvidenceProves(t *testing.T) {
 	type evidence = []msg.PeerDead
 	for name, c := range map[string]struct {
