@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -29,6 +30,9 @@ const (
 
 // settleWait bounds how long a command of a key holder waits for members.
 const settleWait = 5 * time.Second
+
+// connectAllWait bounds how long a renewal dials members.
+const connectAllWait = 2 * time.Minute
 
 // Members lists this peer, those connected to it, and the peers and tokens on the deny list.
 func (m *Mesh) Members() (*ipc.Rows[ipc.MemberRow], error) {
@@ -185,13 +189,38 @@ func (m *Mesh) Token(q *ipc.Query) (*ipc.Token, error) {
 	}, nil
 }
 
-// Renew renews the certificates of all connected members, and lists the members. It needs the cluster's key.
+// Renew renews the certificates of all members that can be reached, and lists the members. It needs the cluster's key.
 func (m *Mesh) Renew(ctx context.Context) (*ipc.Rows[ipc.MemberRow], error) {
 	if err := m.needKey(giveKey); err != nil {
 		return nil, err
 	}
+	m.connectAll(ctx)
 	m.settle(ctx)
 	return m.AllMembers(ctx)
+}
+
+// connectAll dials each running peer that has no connection. The keeper renews whom this peer has dialled. A failed
+// dial ends no resting link: the list of members shows that the peer was not renewed.
+func (m *Mesh) connectAll(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, connectAllWait)
+	defer cancel()
+	var dials sync.WaitGroup
+	defer dials.Wait()
+	slots := make(chan struct{}, maxAskedAtOnce)
+	for _, p := range m.roster.unconnected() {
+		slots <- struct{}{}
+		if ctx.Err() != nil {
+			return
+		}
+		dials.Go(func() {
+			defer func() { <-slots }()
+			ctx, cancel := context.WithTimeout(ctx, settleWait)
+			defer cancel()
+			if err := m.Links.Connect(ctx, p.addrs...); err != nil {
+				m.log.Debug("dial a member to renew it", "peer", p.peer, "err", err)
+			}
+		})
+	}
 }
 
 // settle exchanges deny lists and certificates with the connected members, and returns how many answered.

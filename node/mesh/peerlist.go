@@ -85,6 +85,19 @@ func (w *roster) dialTargets(peers []string, now time.Time) (out []dialable) {
 	return out
 }
 
+// unconnected lists the peers that are taken to run and have addresses, but no connection.
+func (w *roster) unconnected() (out []dialable) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for id, o := range w.others {
+		runs := w.linked[id] != nil || o.isHearsay()
+		if runs && !w.index.connected[id] && len(o.advert.Addrs) > 0 {
+			out = append(out, dialable{peer: id, addrs: o.advert.Addrs})
+		}
+	}
+	return out
+}
+
 // lostDirectly reports whether this peer did not lose the other merely by a rumour. Only then is the other dialled
 // twice a second: if all who heard a rumour did that, a large cluster would do little else.
 func (w *roster) lostDirectly(id string) bool {

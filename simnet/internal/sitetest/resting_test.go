@@ -188,6 +188,39 @@ func TestAnExpulsionReachesEveryPeer(t *testing.T) {
 	})
 }
 
+// No member visits a holder of the key by itself here, because its certificate is far from its end.
+func TestARenewalReachesPeersWhoseLinksRest(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.start("p0", s.large())
+		token := s.token("p0", day)
+		for i := 1; i < *manyPeers; i++ {
+			cfg := s.by(token, "p0")
+			cfg.FullMesh = s.large().FullMesh
+			s.start(fmt.Sprint("p", i), cfg)
+		}
+		s.allMeet()
+		s.rest()
+
+		// A key with a longer lifetime for certificates has something to give to every member.
+		cfg := s.large()
+		cfg.CertificateTTL = 300 * day
+		s.start("holder", cfg)
+		s.allMeet()
+		s.rest()
+		var rows ipc.Rows[ipc.MemberRow]
+		s.ask("holder", ipc.Query{Op: ipc.QueryRenew}, &rows)
+		if len(rows.Rows) != len(s.running) {
+			t.Errorf("%d of %d members are listed", len(rows.Rows), len(s.running))
+		}
+		for _, row := range rows.Rows {
+			if row.PeerID != s.id("p0") && time.Until(row.Until) < 299*day { // p0 has the key, and renews itself.
+				t.Errorf("the membership of %s ends on %s", row.PeerID, row.Until)
+			}
+		}
+		s.rest()
+	})
+}
+
 func TestTheProvidersWordReachesPeersThatAreNoNeighbours(t *testing.T) {
 	runLarge(t, func(s *site) {
 		s.Kill("p2")
