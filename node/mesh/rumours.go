@@ -54,6 +54,21 @@ func (o *otherPeer) mayRevive(now time.Time) bool {
 	return o.lostByRumour && !o.leaves && !o.died.IsZero() && now.Sub(o.revived) > deadShown
 }
 
+// splitRumoured separates the peers that hearsay may revive from the others, and keeps their order.
+func (w *roster) splitRumoured(lost []string) (rumoured, others []string) {
+	now := time.Now()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, id := range lost {
+		if o := w.others[id]; o != nil && o.mayRevive(now) {
+			rumoured = append(rumoured, id)
+		} else {
+			others = append(others, id)
+		}
+	}
+	return rumoured, others
+}
+
 // heardRumour handles another peer's broadcast that some peers are dead. Each is marked as accused and checked later,
 // unless a newer advert of it is known. A rumour about this peer is refuted.
 func (w *roster) heardRumour(from string, body []byte) {

@@ -14,11 +14,13 @@ import (
 const (
 	searchEvery = 20 * time.Second
 	searchOther = 24 // dialled in each round besides the likeliest, in turns
+	// searchRumoured is how many of the peers that gossip can bring back are dialled in a round.
+	searchRumoured = 2
 )
 
 // search dials the known peers that have no link, for as long as they are known. It is what heals a
 // cluster after an outage of any length. One link across a former partition is enough: gossip then
-// names everybody behind it.
+// names everybody behind it. So of the peers whose links can begin again without a dial, it tries only a few.
 func (m *Mesh) search(ctx context.Context) error {
 	var dials sync.WaitGroup
 	defer dials.Wait()
@@ -35,7 +37,7 @@ func (m *Mesh) search(ctx context.Context) error {
 			continue
 		}
 		var round []string
-		round, turns = nextRound(m.unlinked(func(p *knownPeer) bool { return !p.ByProvider }), turns)
+		round, turns = m.searchRound(turns)
 		for _, id := range round {
 			dials.Go(func() { m.seek(ctx, id) })
 		}
@@ -59,6 +61,14 @@ func (m *Mesh) forgetExpelled() {
 	for _, id := range m.unlinked(func(p *knownPeer) bool { return m.isExpelled(p.Peer) }) {
 		m.known.remove(id)
 	}
+}
+
+// searchRound picks whom to dial in one round. turns and later are as for nextRound.
+func (m *Mesh) searchRound(turns []string) (round, later []string) {
+	rumoured, lost := m.roster.splitRumoured(m.unlinked(func(p *knownPeer) bool { return !p.ByProvider }))
+	rand.Shuffle(len(rumoured), func(i, j int) { rumoured[i], rumoured[j] = rumoured[j], rumoured[i] })
+	round, later = nextRound(lost, turns)
+	return slices.Concat(round, rumoured[:min(len(rumoured), searchRumoured)]), later
 }
 
 // nextRound picks whom to dial among the lost peers, which are ranked. turns are those whose turn has
