@@ -37,6 +37,9 @@ func (w *roster) reindex(id string) {
 	include(w.index.keyHolders, id, l != nil && o != nil && o.advert.Renews)
 	include(w.index.died, id, o != nil && !o.died.IsZero())
 	w.index.changed[id] = true
+	if o != nil {
+		delete(w.rumoured, id)
+	}
 	w.m.known.setLinked(id, l != nil)
 }
 

@@ -50,6 +50,9 @@ type roster struct {
 	others map[string]*otherPeer
 	// index follows linked and others. See reindex.
 	index index
+	// rumoured has up to maxDead peers that were lost by a rumour, and so long ago that others no longer has them.
+	// Their links too can begin again without a dial.
+	rumoured map[string]bool
 	// heard lists the linked peers whose field heard is set, so that a tick need not walk all of them.
 	heard []string
 	// newLoads has the latest load of each peer that the scheduler has not been told of yet.
@@ -135,7 +138,7 @@ func newRoster(m *Mesh) (*roster, error) {
 		probes: make(chan struct{}, maxProbes), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{},
 		absent: map[string]*absence{}, others: map[string]*otherPeer{}, grace: m.cfg.Grace,
 		rumoursDue: map[string]time.Time{}, checks: map[string]time.Time{}, newLoads: map[string]*gossip.Load{},
-		index: newIndex(m.id, m.cfg.FullMesh),
+		index: newIndex(m.id, m.cfg.FullMesh), rumoured: map[string]bool{},
 	}
 	w.core = gossip.New(gossip.Config{
 		Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified, UntilTick: beat.Until,

@@ -3,6 +3,7 @@ package mesh
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/raygo/raygo/gossip"
 )
@@ -29,5 +30,23 @@ func TestTheSearchLeavesToGossipWhomThatCanBringBack(t *testing.T) {
 	if len(round) != len(needed)+searchRumoured || slices.ContainsFunc(needed, isMissed) {
 		t.Errorf("a round dials %d peers, want the %d that only a dial brings back and %d more",
 			len(round), len(needed), searchRumoured)
+	}
+}
+
+func TestALinkThatEndedByARumourLongAgoNeedsNoDial(t *testing.T) {
+	c := newCrowd(t, 100)
+	w := c.m.roster
+	rumoured, direct := c.lose(2, true), c.lose(1, false)[0]
+	w.forgetOld(time.Now().Add(time.Hour))
+	c.m.known.goneForGood(rumoured[1], true, time.Now())
+	if !w.sighted(rumoured[0]) {
+		t.Error("news of a peer that was lost by a rumour does not revive it")
+	}
+	if w.sighted(rumoured[1]) || w.sighted(direct) {
+		t.Error("hearsay revives a peer that is gone for good, or that was lost while it was needed")
+	}
+	c.reconcile(time.Now())
+	if c.kept[rumoured[0]] != nil || c.kept[direct] == nil {
+		t.Error("only the peer that was needed should be dialled")
 	}
 }

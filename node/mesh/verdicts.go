@@ -92,6 +92,10 @@ func (w *roster) sighted(id string) (revived bool) {
 	addrs := known.Addrs
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.rumoured[id] && !known.Left {
+		delete(w.rumoured, id)
+		return true
+	}
 	defer w.reindex(id)
 	if w.others[id] == nil && len(addrs) > 0 {
 		w.others[id] = &otherPeer{advert: &gossip.Advert{Peer: id, Addrs: addrs}, died: now}
@@ -131,12 +135,28 @@ func (w *roster) forgetDead(now time.Time) {
 	dead := 0
 	for id := range w.index.died {
 		dead++
-		if now.Sub(w.others[id].lastNews()) > max(deadShown, msg.GiveUpAfter(w.grace)) || dead > maxDead {
+		o := w.others[id]
+		if now.Sub(o.lastNews()) > max(deadShown, msg.GiveUpAfter(w.grace)) || dead > maxDead {
+			if o.mayRevive(now) {
+				w.keepRumoured(id)
+			}
 			delete(w.others, id)
 			delete(w.newLoads, id)
 			w.reindex(id)
 		}
 	}
+}
+
+// keepRumoured adds a peer to roster.rumoured. At the bound it takes the place of any other, which then needs a dial.
+// The mutex is held.
+func (w *roster) keepRumoured(id string) {
+	for other := range w.rumoured {
+		if len(w.rumoured) < maxDead {
+			break
+		}
+		delete(w.rumoured, other)
+	}
+	w.rumoured[id] = true
 }
 
 // forgetOld takes the mutex and calls forgetDead. It runs periodically.

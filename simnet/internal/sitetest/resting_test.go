@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -155,6 +156,17 @@ func TestAJobUsesEveryPeerAndOutlivesATenthOfThem(t *testing.T) {
 }
 
 func TestTheHalvesOfALargeClusterFindEachOther(t *testing.T) {
+	partAndHeal(t, 90*time.Second) // After that time only the search dials the other side.
+}
+
+// A peer lists the dead for ten minutes.
+func TestHalvesThatNoLongerListEachOtherFindEachOther(t *testing.T) {
+	testmode.OnlyLong(t)
+	partAndHeal(t, 12*time.Minute)
+}
+
+// partAndHeal splits a large cluster in two, until some time after the halves have given each other up.
+func partAndHeal(t *testing.T, apart time.Duration) {
 	runLarge(t, func(s *site) {
 		n := len(s.running)
 		s.Partition(s.names()[:n/2])
@@ -164,7 +176,7 @@ func TestTheHalvesOfALargeClusterFindEachOther(t *testing.T) {
 				return len(s.running[name].Linked()) >= n-n/2
 			})
 		})
-		time.Sleep(90 * time.Second) // From now on only the search dials the other side.
+		time.Sleep(apart)
 		before := s.handshakes()
 		s.Heal()
 		t.Logf("apart after %s, whole again after %s", took, s.allMeet())
