@@ -30,7 +30,8 @@
 //
 // In a large cluster most links rest (neighbours.go), and nobody watches those. Their peers' deaths
 // arrive as rumours, which each peer checks by a dial of its own (rumours.go). A question to many of
-// them travels along a tree of neighbours (survey.go).
+// them travels along a tree of neighbours (survey.go). No timer walks the resting links: the roster keeps an
+// index of what timers ask (index.go).
 //
 // # Roles
 //
