@@ -47,7 +47,8 @@ func TestACallCountsOnceWhileItsCallerIsCutOffFromTheActorsJob(t *testing.T) {
 			runSite(t, hosts.Config{}, func(s *site) {
 				s.cluster("second", "third", "fourth")
 				makers, maker := s.mustSession("first", inShop)
-				s.check(newSavedTally.Options(raygo.Strategy(raygo.NodeAffinity(s.id("first"), true))).Remote(makers).Err())
+				atFirst := raygo.Strategy(raygo.NodeAffinity(s.id("first"), true))
+				s.check(newSavedTally.Options(atFirst).Remote(makers).Err())
 				s.check(maker.Close())
 				ctx, _ := s.mustSession("fourth", inShop)
 				a, err := raygo.GetActor[*savedTally](ctx, "saved")
