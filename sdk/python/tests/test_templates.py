@@ -3,8 +3,10 @@
 import os
 import re
 import signal
+import site
 import subprocess
 import sys
+import venv
 from pathlib import Path
 
 import pytest
@@ -201,6 +203,25 @@ def test_the_metrics_count_forks_and_a_template_that_refuses(tmp_path):
     assert int(re.search(r"^raygo_worker_forks_total (\d+)$", metrics, re.MULTILINE)[1]) >= 3
     assert 'raygo_worker_forks_missed_total{reason="failed"} 1' in metrics.splitlines()
     assert 'raygo_worker_forks_missed_total{reason="bound"} 0' in metrics.splitlines()
+
+
+@pytest.mark.parametrize(
+    "file, code",
+    [
+        ("sitecustomize.py", "import os; os.started_as = os.getpid()"),
+        ("thread.pth", "import _thread, os, time; _thread.start_new_thread(time.sleep, (999,))"),
+        ("file.pth", "import os; os.open(os.devnull, os.O_RDONLY)"),
+    ],
+)
+def test_what_the_start_of_an_interpreter_leaves_is_not_shared(tmp_path, file, code):
+    with Cluster() as cluster:
+        # A virtual environment ignores the user's .pth files, so one of this test's own stands before it.
+        venv.create(cluster.shared, symlinks=True)
+        (packages,) = cluster.shared.glob("lib/*/site-packages")
+        write(packages, {file: code, "outer.pth": "\n".join(site.getsitepackages())})
+        program = "import raygo\n" + PROGRAM + "started(Plain, forked=[False] * 3)"
+        peer = cluster.add(cpus=3)
+        run(cluster.shared / "bin/python", write(tmp_path, {"main.py": program}) / "main.py", env=peer.env)
 
 
 def test_the_setting_turns_templates_off(peer, tmp_path):

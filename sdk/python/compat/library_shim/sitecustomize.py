@@ -5,6 +5,11 @@ import sys
 from importlib.machinery import ModuleSpec
 from types import ModuleType
 
+_FOLDER = os.path.dirname(__file__)
+# This module keeps nothing of its process, and the tests should run in forked workers as users' programs do. A template
+# refuses to fork if it finds a sitecustomize with a file.
+del __file__
+
 
 class _Finder:
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
@@ -13,7 +18,7 @@ class _Finder:
         spec = ModuleSpec(name, None, is_package=True)
         spec.submodule_search_locations = [os.path.join(os.environ["RAY_SOURCE"], "python", *name.split("."))]
         if name == "ray.tests":  # its conftest.py needs Ray's own processes
-            spec.submodule_search_locations.insert(0, os.path.join(os.path.dirname(__file__), "ray_tests"))
+            spec.submodule_search_locations.insert(0, os.path.join(_FOLDER, "ray_tests"))
         return spec
 
 

@@ -1,7 +1,7 @@
 """The template: a process from which workers are forked. node/launch/template.go has the protocol.
 
-It has started just as its workers would, with their directory, environment and isolation. It runs none of the user's
-code. Whenever a worker might differ from a new interpreter it exits, and the peer starts one.
+It has started just as its workers would, with their directory, environment and isolation. It imports none of the user's
+modules. Whenever a worker might differ from a new interpreter it exits, and the peer starts one.
 
 The *cell* is the helper process that isolates a job, and is the parent of its workers. A worker's *mark* is a number in
 its RLIMIT_LOCKS, which the processes that it starts inherit.
@@ -37,10 +37,13 @@ _ALLOCATOR_THREAD = "jemalloc_bg_thd"  # Arrow starts it, also where it uses ano
 def serve(start: Mapping[str, Any], packages: Sequence[str]) -> None:
     """Fork workers until the peer hangs up. This returns in each of them."""
     _title.Title().show("raygo template")
+    _check_start()
     importlib.import_module("raygo._worker._actor")
     packages = [name for name in packages if name in _heavy.KNOWN]
     if packages and _is_plain(start["env"]):
         _import(packages, start["packages"])
+    if threading.active_count() > 1 or _native_threads():
+        _refuse("an import or a .pth file has started a thread")
     libc, death_signal = ctypes.CDLL(None), ctypes.c_int()
     libc.prctl(_PR_GET_PDEATHSIG, ctypes.byref(death_signal))
     directory, folders = os.getcwd(), [*sys.path, *start["first"], *start["path"]]
@@ -62,6 +65,16 @@ def serve(start: Mapping[str, Any], packages: Sequence[str]) -> None:
     _take(descriptors, *_MARK.unpack(request))
     libc.prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(death_signal.value))
     _renew()
+
+
+def _check_start() -> None:
+    """Exit if the interpreter's start has run a module that expects to run in every process, or left a file open."""
+    for name in ("sitecustomize", "usercustomize"):
+        file = getattr(sys.modules.get(name), "__file__", None)
+        if file and os.path.dirname(file) != _search.LIBRARY:  # Debian has one in its standard library
+            _refuse(f"{file} must run in each worker")
+    if len(os.listdir("/proc/self/fd")) > _CONNECTION + 2:  # the listing has a descriptor too
+        _refuse("a .pth file has left a file open")
 
 
 def _is_plain(setup: Mapping[str, Any]) -> bool:
@@ -87,8 +100,6 @@ def _import(packages: Sequence[str], installed: str) -> None:
             _refuse(f"{name} is a module of the program")
     if len(os.listdir("/proc/self/fd")) != descriptors:
         _refuse("an import has left a file open")
-    if threading.active_count() > 1 or _native_threads():
-        _refuse("an import has started a thread")
 
 
 def _native_threads() -> list[str]:
@@ -129,7 +140,7 @@ def _fingerprint(directory: str, folders: Sequence[str]) -> list[object]:
 
 def _fork() -> int:
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)  # of other threads, which `_import` has judged
+        warnings.simplefilter("ignore", DeprecationWarning)  # of other threads, which `serve` has judged
         return os.fork()
 
 
