@@ -14,6 +14,8 @@ VARIABLE = "RAYGO_PYTHON_JOB"
 _NAMESPACE = "RAYGO_NAMESPACE"  # for the peer, which tells Go workers and later drivers
 
 after_init: list[Callable[[], object]] = []  # Tune stores with these what was registered before there was a job
+# These are called while a session still works, before `shutdown` ends it or its worker leaves. None may raise.
+before_end: set[Callable[[Session], object]] = set()
 
 
 def encode(namespace: str, logging_config: dict[str, Any] | None, actor_lifetime: str) -> dict[str, str]:
@@ -43,3 +45,10 @@ def adopt(worker: Session) -> None:
         from raygo._calls._logging import LoggingConfig
 
         LoggingConfig.from_dict(settings["logging"])._apply()
+
+
+def leave(session: Session) -> None:
+    """Let the modules that have something left to tell the peer do so."""
+    for hook in list(before_end):
+        if not session.error:
+            hook(session)

@@ -108,6 +108,7 @@ class Driver(FutureSession):
         try:
             if not exiting:
                 self.arena.detach()
+            _job.leave(self)
             if self.detached and not self.error:
                 _leave.confirm(self)
                 unsafe = _leave.await_safety(self, hurried=self._goodbye(exiting)[1] == "STOPPED")

@@ -7,10 +7,16 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from raygo._protocol import _cbor, _failures, _wire
+from raygo.exceptions import RaySystemError
 
 Part = dict[int, Any]
 _FAILURE, _BODY, _MORE = 1, 2, 3
 _ROWS = 1  # of a body that comes in parts
+_QUEUE_FULL = 16  # the code of a failure
+
+
+class FullError(RaySystemError):
+    """The question has met a bound, as that on the questions in flight. It may succeed later."""
 
 
 def frame(
@@ -36,7 +42,8 @@ def is_whole(parts: list[Part]) -> bool:
 def joined(parts: list[Part]) -> Any:
     """Return the body of a whole answer, with the rows or lines of all parts. Raises the answer's failure."""
     if failure := parts[-1].get(_FAILURE):
-        raise _failures.error_of(failure)
+        error = _failures.error_of(failure)
+        raise FullError(*error.args) if failure[_failures._CODE] == _QUEUE_FULL else error
     body: Any = parts[-1].get(_BODY)
     if len(parts) > 1:
         body[_ROWS] = [row for part in parts for row in part[_BODY].get(_ROWS) or ()]

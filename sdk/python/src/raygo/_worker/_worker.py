@@ -103,6 +103,7 @@ class Worker(FutureSession):
             if self._queue:
                 self._run_next()
             elif self._dismissed:
+                _job.leave(self)
                 self.until(lambda: not self.unsent, _IDLE)
                 return
             else:

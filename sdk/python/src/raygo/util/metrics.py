@@ -43,7 +43,10 @@ class Metric:
 
     def _record(self, value: float, tags: Tags | None = None) -> None:
         labels = {**self._default_tags, **tags} if tags else self._default_tags
-        _samples.record(self._family, frozenset(zip(labels, map(str, labels.values()), strict=True)), float(value))
+        pairs = frozenset(zip(labels, map(str, labels.values()), strict=True))
+        if "" in labels.values():  # to Prometheus, that is the same as no label
+            pairs = frozenset(pair for pair in pairs if pair[1])
+        _samples.record(self._family, pairs, float(value))
 
 
 class Counter(Metric):
