@@ -280,10 +280,11 @@ func (g *gathering) status(ctx context.Context, a *Asker) (*ipc.ClusterStatus, e
 	each(ctx, g, gatherWait, func(_ string, part *ipc.ClusterStatus) {
 		s.Nodes.Rows = append(s.Nodes.Rows, part.Nodes.Rows...)
 		s.Demands = append(s.Demands, part.Demands...)
-		s.Requested = newerCapacity(s.Requested, part.Requested)
+		s.Requests = append(s.Requests, part.Requests...)
 		s.Jobs += part.Jobs
 		s.Warnings = append(s.Warnings, part.Warnings...)
 	})
+	addUpRequests(s)
 	s.Nodes.Rows = append(s.Nodes.Rows, g.in.cfg.Peers.Silent(s.Nodes.Rows)...)
 	s.Nodes.Total, s.Nodes.Peers = len(s.Nodes.Rows), g.answered()
 	s.Warnings = joinWarnings(append(s.Warnings, disagreements(s.Nodes.Rows, s.Time)...))

@@ -198,7 +198,8 @@ func (in *Inspector) nodeRows(a *Asker) []ipc.NodeRow {
 }
 
 func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
-	s := &ipc.ClusterStatus{Time: time.Now(), Demands: []ipc.Demand{}, Requested: in.capacity.get(time.Now())}
+	s := &ipc.ClusterStatus{Time: time.Now(), Demands: []ipc.Demand{}, Requests: in.capacity.get(time.Now())}
+	addUpRequests(s)
 	rows := in.nodeRows(a)
 	s.Nodes = ipc.Rows[ipc.NodeRow]{Rows: rows, Total: len(rows), Peers: in.alone()}
 	if in.cfg.Peers != nil {

@@ -10,11 +10,15 @@ const QueryCapacity = "capacity"
 // so a request must not outlive the program that made it for long.
 const CapacityLease = time.Minute
 
-// Capacity is what the cluster's machines should have room for, busy or not. The newest one counts.
+// Capacity is what the cluster's machines should have room for, busy or not. Of the requests with the same Job
+// the newest one counts, and those of different Jobs are added up.
 type Capacity struct {
-	// Made orders requests for capacity: the one with the highest counts.
+	// Made orders requests for capacity. In a sum it is that of the request without a Job, or 0.
 	Made int64 `cbor:"1,keyasint" json:"made_unix_ns"`
 
 	// Bundles are what there should be room for. Only their Shape, Count and Selector are used.
 	Bundles []Demand `cbor:"2,keyasint" json:"bundles"`
+
+	// Job is set if the request is only for what this job needs. Otherwise it is for the cluster as a whole.
+	Job string `cbor:"3,keyasint,omitempty" json:"job_id,omitempty"`
 }

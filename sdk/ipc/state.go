@@ -269,8 +269,10 @@ type ClusterStatus struct {
 	Jobs    int           `cbor:"4,keyasint" json:"jobs"`
 	// Warnings are about membership and links: what ends soon, who is refused, who does not see whom.
 	Warnings []Warning `cbor:"10,keyasint,omitempty" json:"warnings,omitempty"`
-	// Requested is the size that a program has asked the scaler for, if any.
+	// Requested is the size that programs have asked the scaler for, if any: the sum of Requests.
 	Requested *Capacity `cbor:"30,keyasint,omitempty" json:"requested,omitempty"`
+	// Requests are those that count. The peer that gathers needs them, since one job may have asked at two peers.
+	Requests []Capacity `cbor:"31,keyasint,omitempty" json:"-"`
 }
 
 // Warning is something that an operator should know, and the peers that it is about.

@@ -12,6 +12,7 @@ from raygo._calls._strategies import NODE_ID, NodeAffinitySchedulingStrategy, Pl
 from raygo._libraries import _peers, _serve
 from raygo._objects import _session
 from raygo.actor import ActorClass
+from raygo.autoscaler import sdk
 from raygo.util import get_current_placement_group
 
 # The namespaces of the helpers that Data and Train start unasked, as detached actors that never end.
@@ -34,6 +35,8 @@ def start_actor(original: Callable[..., Any], cls: ActorClass[Any], /, *args: An
     if namespace not in _OF_HELPERS:
         _ask_tune(cls.__ray_actor_class__, {"num_cpus": 0, **cls._default_options})
         return original(cls, *args, **kwargs)
+    if namespace == "AutoscalingCoordinator":  # with request_resources, those of two jobs would undo each other
+        kwargs.setdefault("send_resources_request", sdk._request_for_job)
     handle = original(cls.options(namespace=_session.current().job, lifetime="non_detached"), *args, **kwargs)
     if _helpers.get(namespace) != handle:  # only the first handle keeps it alive
         _helpers[namespace] = handle

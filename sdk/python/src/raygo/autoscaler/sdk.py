@@ -8,15 +8,18 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from typing import Any
 
 from raygo._calls import _cluster, _notices, _strategies
 from raygo._objects import _session
+from raygo._protocol._queries import FullError
 from raygo.exceptions import RayError
 
 # Seconds between two repeats of a request. A peer forgets a request that has not been repeated for a minute.
 _RENEW = 20.0
 # Prefixes of the names that nodes() shows beside a peer's real resources. Requests leave them out.
 _NOT_OFFERED = (*_cluster.PLACES, "object_store_memory")
+_REQUESTED, _MADE = 30, 1  # fields of ipc.ClusterStatus and ipc.Capacity
 
 _lock = threading.Lock()
 # Setting this event stops the thread that repeats this process's latest request. _lock guards its replacement.
@@ -30,26 +33,50 @@ def request_resources(
 ) -> None:
     """Ask for a cluster that would fit these CPUs and bundles if it were idle. Nothing is reserved.
 
-    The request replaces earlier ones, and ends a minute after this process or its job. Without `raygo up`, no
-    machine comes of it.
+    The request replaces earlier ones of any program, and ends a minute after this process or its job. What Data and
+    Train ask for comes on top. Without `raygo up`, no machine comes of it.
     """
     global _replaced
+    wanted, session = _wanted(num_cpus, bundles, bundle_label_selectors), _session.current()
+    with _lock:
+        request = {"made_unix_ns": time.time_ns(), "bundles": wanted}
+        if _send(session, request):
+            _replaced.set()
+            _replaced = threading.Event()
+            threading.Thread(target=_renew, args=(session.job, request, _replaced), daemon=True).start()
+
+
+def _request_for_job(
+    bundles: Sequence[Mapping[str, float]], label_selectors: Sequence[Mapping[str, str]] | None = None
+) -> None:
+    """Ask for what this job needs, beside what others have asked for. The caller must repeat it within a minute."""
+    session = _session.current()
+    wanted = _wanted(0, bundles, label_selectors)
+    _send(session, {"made_unix_ns": time.time_ns(), "bundles": wanted, "job_id": session.job})
+
+
+def _wanted(
+    num_cpus: int | None, bundles: Sequence[Mapping[str, float]] | None, selectors: Sequence[Mapping[str, str]] | None
+) -> list[dict[str, Any]]:
     bundles = bundles or ()
-    selectors = bundle_label_selectors or [{}] * len(bundles)
+    selectors = selectors or [{}] * len(bundles)
     if len(selectors) != len(bundles):
         raise ValueError(f"there are {len(bundles)} bundles and {len(selectors)} label selectors: give one for each")
     kinds = Counter(map(_kind, bundles, selectors)) + Counter({_kind({"CPU": 1}, {}): int(num_cpus or 0)})
-    wanted = [{"shape": dict(shape), "label_selector": terms, "count": n} for (shape, terms), n in kinds.items()]
-    session, request = _session.current(), json.dumps({"made_unix_ns": time.time_ns(), "bundles": wanted})
-    with _lock:
-        try:
-            session.query("capacity", request)
-        except RayError as error:  # as from a peer of an earlier release
+    return [{"shape": dict(shape), "label_selector": terms, "count": n} for (shape, terms), n in kinds.items()]
+
+
+def _send(session: _session.Session, request: Mapping[str, Any]) -> bool:
+    """Say whether the request is worth repeating."""
+    try:
+        session.query("capacity", json.dumps(request))
+    except FullError:  # other threads have many questions in flight
+        return True
+    except RayError as error:  # as from a peer of an earlier release
+        if not session.error:  # the end of the job is no news
             _notices.no_effect("request_resources()", str(error))
-            return
-        _replaced.set()
-        _replaced = threading.Event()
-        threading.Thread(target=_renew, args=(session.job, request, _replaced), daemon=True).start()
+        return False
+    return True
 
 
 def _kind(bundle: Mapping[str, float], selector: Mapping[str, str]) -> tuple[frozenset[tuple[str, float]], str]:
@@ -58,11 +85,14 @@ def _kind(bundle: Mapping[str, float], selector: Mapping[str, str]) -> tuple[fro
     return shape, ",".join(_strategies._terms(selector or {}))
 
 
-def _renew(job: str, request: str, replaced: threading.Event) -> None:
+def _renew(job: str, request: Mapping[str, Any], replaced: threading.Event) -> None:
     """Repeat a request until a newer one replaces it or this process leaves the job."""
     while not replaced.wait(_RENEW):
         session = _session.active()
         if session is None or session.job != job:
             return
         with contextlib.suppress(RayError):  # the next round tries again
-            session.query("capacity", request)
+            session.query("capacity", json.dumps(request))
+            # If another process has made a newer one, this one must not come back when that has ended.
+            if session.query("status").get(_REQUESTED, {}).get(_MADE, 0) > request["made_unix_ns"]:
+                return
