@@ -23,6 +23,10 @@ AFTER = {
         assert total == 25_000
         assert not [actor.class_name for actor in ray.util.state.list_actors() if actor.is_detached]
         assert ray.data.Dataset.deserialize_lineage(ray.data.range(3).serialize_lineage()).count() == 3
+        import time, raygo._objects._session as session
+        while not (requests := session.current().query("status").get(31)):  # ClusterStatus.Requests
+            time.sleep(0.1)
+        assert [request.get(3) for request in requests] == [session.current().job]  # it undoes no other job's
     """,
     "Tune": """
         assert best == {"x": 3} and not results.errors
@@ -80,11 +84,83 @@ def run_text(folder, *parts, env=None):
 def test_the_example_of_the_manual(tmp_path, library):
     no_core = "assert '_raylet' not in open('/proc/self/maps').read()"
     done = run_text(tmp_path, "ray.init(num_cpus=3)", EXAMPLES[library], AFTER[library], no_core)
-    assert not re.search("has no effect|did not take a metric", done.stderr)
+    assert not re.findall(".*(?:has no effect|did not take a metric).*", done.stderr)
 
 
 def test_the_table_has_every_private_name_that_the_libraries_use():
     assert run_file(PROGRAMS / "private_names.py").stdout.split() == []
+
+
+def test_tunes_registry_takes_a_large_trainable_and_goes_with_its_job(tmp_path):
+    program = """
+        import subprocess, sys
+        from ray import tune
+        from ray.cluster_utils import Cluster
+        from ray.experimental.internal_kv import _internal_kv_del, _internal_kv_list, _internal_kv_put
+        import pytest
+
+        def other_program(end):
+            start = "import os, ray; from ray import tune; ray.init(); tune.register_env('e', print); "
+            before = set(_internal_kv_list("Tune"))
+            subprocess.run([sys.executable, "-m", "raygo", "-c", start + end])
+            return set(_internal_kv_list("Tune")) - before
+
+        with Cluster() as cluster:
+            cluster.add_node(num_cpus=2)
+            ray.init(cluster.address)
+            assert not other_program("ray.shutdown()")
+            keeper = "ray.remote(type('K', (), {})).options(lifetime='detached').remote()"
+            (kept,) = other_program(f"ray.get({keeper}.__ray_ready__.remote()); ray.shutdown()")
+            (left,) = other_program("os._exit(0)")
+            while ray.util.state.get_job(left.decode().split(":")[1]).status == "RUNNING":
+                pass
+            large = bytes(5 << 20)
+            assert tune.Tuner(lambda _: {"size": len(large)}).fit()[0].metrics["size"] == len(large)
+            assert {kept, left} & set(_internal_kv_list("Tune")) == {kept}
+
+            for number in range(8):
+                _internal_kv_put(f"ballast{number}", bytes(4_000_000))
+            with pytest.raises(ray.exceptions.RaySystemError, match="directory is full"):
+                tune.register_env("large", lambda _, data=bytes(3 << 20): data)
+            tune.register_env("small", print)
+            _internal_kv_del("ballast", del_by_prefix=True)
+    """
+    run_text(tmp_path, program)
+
+
+def test_serve_keeps_large_arguments_and_refuses_too_large_ones(tmp_path):
+    program = """
+        import pytest
+        from ray import serve
+        from ray.experimental.internal_kv import _internal_kv_list
+
+        @serve.deployment(ray_actor_options={"num_cpus": 0})
+        class Model:
+            def __init__(self, weights):
+                self.weights = weights
+            def __call__(self):
+                return len(self.weights)
+
+        def deploy(name, size):
+            assert serve.run(Model.bind(bytes(size)), name=name, route_prefix=None).remote().result() == size
+
+        ray.init(num_cpus=2)
+        serve.start(proxy_location="Disabled")
+        deploy("large", 8 << 20)
+        with pytest.raises(ValueError, match="bind the path"):
+            deploy("more", 2 << 20)
+        ray.kill(ray.get_actor("SERVE_CONTROLLER_ACTOR", "serve"), no_restart=False)
+        while True:
+            try:
+                assert list(serve.status().applications) == ["large"]
+                break
+            except ray.exceptions.RayActorError:
+                pass
+        deploy("small", 1)
+        serve.shutdown()
+        assert not _internal_kv_list("", namespace="raygo-serve-pieces")
+    """
+    run_text(tmp_path, program)
 
 
 def test_the_ends_of_objects_and_actors_are_those_that_the_owner_sees(tmp_path):

@@ -12,7 +12,18 @@ from typing import Any
 
 from raygo._calls import _job, _strategies
 from raygo._calls._notices import refusing
-from raygo._libraries import _lifetimes, _network, _peers, _places, _process, _series, _serve, _streams
+from raygo._libraries import (
+    _lifetimes,
+    _network,
+    _peers,
+    _places,
+    _process,
+    _series,
+    _serve,
+    _serve_state,
+    _streams,
+    _tune,
+)
 from raygo._libraries._rows import Around, Computed
 from raygo._objects import _bars
 from raygo._protocol import _wire
@@ -163,4 +174,14 @@ NAMES: dict[str, dict[str, Any]] = {
     "ray.serve._private.proxy_state": {"ProxyStateManager._start_proxies_if_needed": Around(_serve.adopt_proxies)},
     "ray.serve._private.utils": {"get_head_node_id": Around(_serve.controllers_peer)},
     "ray.util.client.common": _refused_classes("raygo has no Ray Client.", "ClientObjectRef"),
+    # Replaced, because the directory has bounds.
+    "ray.serve._private.application_state": {
+        "ApplicationStateManager.deploy_apps": Around(_serve_state.refuse_too_much),
+    },
+    "ray.serve._private.storage.kv_store": {
+        "RayInternalKVStore.delete": Around(_serve_state.delete),
+        "RayInternalKVStore.get": Around(_serve_state.get),
+        "RayInternalKVStore.put": Around(_serve_state.put),
+    },
+    "ray.tune.registry": {"_Registry.prefix": property(_tune.prefix), "_internal_kv_put": Around(_tune.store)},
 }

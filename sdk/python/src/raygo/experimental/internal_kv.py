@@ -26,7 +26,12 @@ def _as_bytes(what: str, given: str | bytes) -> bytes:
 
 
 def _ask(
-    op: str, key: str | bytes, namespace: str | bytes | None, timeout: float | None, value: str | bytes = b""
+    op: str,
+    key: str | bytes,
+    namespace: str | bytes | None,
+    timeout: float | None,
+    value: str | bytes = b"",
+    session: _session.Session | None = None,
 ) -> dict[int, Any]:
     data = _as_bytes("value", value)
     if len(data) > _MAX_VALUE:
@@ -40,7 +45,8 @@ def _ask(
         _KEY: _as_bytes("key", key).decode(_ANY_BYTES),
         _VALUE: data,
     }
-    answer: dict[int, Any] = _session.current().query("keys", timeout=timeout, fields={_REQUEST: request})
+    session = session or _session.current()
+    answer: dict[int, Any] = session.query("keys", timeout=timeout, fields={_REQUEST: request})
     return answer
 
 
