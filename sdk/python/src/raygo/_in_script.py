@@ -39,7 +39,7 @@ class _Driver(_driver.Driver):
 
     def __init__(self, settings: Settings) -> None:
         super().__init__(settings)
-        _repeatable.begin(self.job, self.setup["folder"])
+        _repeatable.begin(self.job, self.setup["folder"], _script_env.roll())
         if threading.current_thread() is threading.main_thread():
             worker: Any = _AsWorker(self)
             _stacks.install(worker, dumps=False)

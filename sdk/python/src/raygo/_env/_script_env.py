@@ -52,6 +52,11 @@ def read() -> Setup:
     return setup
 
 
+def roll() -> str:
+    """Return the file in which the program's processes count themselves. Each start of the program empties it."""
+    return os.environ[SETUP] + "-roll"
+
+
 def join(setup: Setup, runtime_env: Mapping[str, Any], variables: Mapping[str, str]) -> None:
     """Have this process's calls inherit the job's runtime_env, and on top of it another and these variables."""
     _runtime_env.inherited = dict(setup["inherited"])

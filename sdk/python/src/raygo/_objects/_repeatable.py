@@ -12,13 +12,17 @@ between two runs of the script in four ways:
 
 from __future__ import annotations
 
+import enum
 import itertools
 import os
+import re
 import sys
 import zlib
 from typing import Any
 
 import cloudpickle
+
+_MAX_ROLL = 1 << 20  # bytes, at nine for each process
 
 _folder = ""  # the working directory with a final slash; empty unless this process runs a script
 
@@ -29,24 +33,61 @@ def variables(job: str, restarts: int) -> dict[str, str]:
     return {"RAYGO_SCRIPT": "exec", **seed}
 
 
-def begin(job: str, folder: str) -> None:
-    """Make this process's pickles repeatable. A process of the script calls this before it pickles anything."""
+def begin(job: str, folder: str, roll: str | None = None) -> None:
+    """Make this process's pickles repeatable. A process of the script calls this before it pickles anything.
+
+    A worker takes classes with one ID for one class. So the processes of one start of the script must not share IDs,
+    and they count themselves in the file `roll`. It is None if there can be no other process.
+    """
     global _folder
     if _folder:
         return
     _folder = os.path.join(folder, "")
-    program = zlib.crc32(os.fsencode(" ".join(map(path, sys.argv))))  # a command may run several
+    program = f"{zlib.crc32(os.fsencode(' '.join(map(path, sys.argv)))):08x}"
+    ordinal = _enrol(roll, program) if roll else 1
+    if ordinal is None:
+        return  # random IDs only keep a restart from recognizing some calls
     module, pid = cloudpickle.cloudpickle, os.getpid()
     random_id = module._get_or_create_tracker_id
 
     def id_of(cls: Any) -> Any:
         if cls not in module._DYNAMIC_CLASS_TRACKER_BY_CLASS and os.getpid() == pid:  # a fork would count alike
-            names = (f"{job}:{program}:{cls.__module__}.{cls.__name__}#{n}" for n in itertools.count())
+            stem = f"{job}:{program}.{ordinal}:{cls.__module__}.{cls.__name__}:{_outline(cls):08x}"
+            names = (f"{stem}#{n}" for n in itertools.count())
             while module._lookup_class_or_track(next(names), cls) is not cls:
                 pass  # another class has that name
         return random_id(cls)
 
     module._get_or_create_tracker_id = id_of
+
+
+def _enrol(roll: str, program: str) -> int | None:
+    """Add this process to the roll, and count those with its command line. Return None if the roll is full or gone."""
+    line = f"{program}\n".encode()
+    try:
+        with open(os.open(roll, os.O_RDWR | os.O_APPEND), "r+b", buffering=0) as file:
+            if os.fstat(file.fileno()).st_size >= _MAX_ROLL or file.write(line) != len(line):
+                return None
+            return os.pread(file.fileno(), file.tell(), 0).count(line)
+    except OSError:
+        return None
+
+
+def _outline(cls: Any) -> int:
+    """Return a checksum of what a worker cannot change in its copy of a class, which may be from an earlier start.
+
+    The values of attributes do not count, since each pickle of the class sets them again.
+    """
+    if isinstance(cls, enum.EnumMeta):
+        members: Any = cls.__members__
+        parts = [f"{name}={member.value!r}" for name, member in members.items()]
+    else:
+        parts = [repr(getattr(cls, "__slots__", ""))]
+    if isinstance(cls, type):
+        parts += sorted(map(str, vars(cls)))
+        parts += (f"{base.__module__}.{base.__qualname__}" for base in (type(cls), *cls.__bases__))
+    text = re.sub(r" at 0x[0-9a-f]+", "", " ".join(parts)).replace(_folder, "")
+    return zlib.crc32(text.encode(errors="backslashreplace"))
 
 
 def path(file: Any) -> Any:

@@ -68,6 +68,7 @@ def _export(socket: str, setup_file: Path) -> None:
     os.environ.update(RAYGO_ADDRESS=f"unix://{socket}", RAYGO_PLACE="told", PWD=os.getcwd())
     os.environ.update({_script_env.SETUP: str(setup_file), _script_env.TASK: task.id.hex()})
     setup_file.write_text(json.dumps(_script_env.describe()))
+    Path(_script_env.roll()).write_bytes(b"")
 
 
 def _execute(argv: list[str]) -> NoReturn:
