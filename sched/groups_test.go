@@ -169,6 +169,36 @@ func TestAGroupSurvivesItsOwnerOnlyInADetachedJob(t *testing.T) {
 	}
 }
 
+// The next owner knows from the log alone whose the group was.
+func TestAScriptsGroupEndsWithItsProcessWhenTheOwnerDiesToo(t *testing.T) {
+	tw := newCluster(t, 4, 2)
+	s := tw.sites[0]
+	s.job, s.driver = raygo.JobID{1}, raygo.ProcID(uint64(s.tag)<<32|1000)
+	s.step(&msg.JobStarted{Job: s.job, Driver: s.driver, Detached: true})
+	o := raygo.DefaultOptions()
+	o.Name = "raygo.script"
+	script, group := raygo.NewTaskID(s.job, s.driver, 1), raygo.NewTaskID(s.job, s.driver+1, 1)
+	s.step(&msg.Submit{Task: script, Class: s.define(o.Name, &kind{run: time.Hour}, o), Proc: s.driver})
+	s.step(&msg.JobAttached{Job: s.job, Driver: s.driver + 1})
+	s.nextC++
+	r := &raygo.Request{Op: raygo.OpCreateGroup, Group: &raygo.GroupOptions{Bundles: []raygo.Bundle{{CPU: q(1)}}}}
+	s.step(&msg.ClassDefined{Class: s.nextC, Job: s.job, Options: raygo.Options{NumReturns: 1, Request: r}})
+	s.step(&msg.Submit{Task: group, Class: s.nextC, Proc: s.driver + 1, Parent: script})
+	tw.run(2 * time.Second)
+	if state := s.groupView(group).State; state != msg.GroupCreated {
+		t.Fatalf("the group is %s", state)
+	}
+	tw.crash(s)
+	tw.run(2 * time.Minute)
+	var views []GroupView
+	for _, other := range tw.sites[1:] {
+		views = append(views, other.c.Groups()...)
+	}
+	if len(views) != 1 || views[0].State != msg.GroupRemoved {
+		t.Fatalf("the groups are %+v", views)
+	}
+}
+
 func TestAJobEntersOnlyTheBundlesOfItsOwnUser(t *testing.T) {
 	for _, user := range []string{"ann", "bob"} {
 		tw := newCluster(t, 2, 1)

@@ -29,8 +29,8 @@ type PlacementGroup struct {
 	// Meta is the creator's own description of the group. Whoever looks the group up gets it back.
 	Meta []byte
 
-	// Keeper is the process of the detached actor that created the group, or 0. The group is
-	// removed when that process ends.
+	// Keeper is the process of the detached actor or the submitted program that created the group,
+	// or 0. The group is removed when that process ends.
 	Keeper raygo.ProcID
 
 	// Created is when the group was requested, in Unix nanoseconds.
@@ -61,6 +61,10 @@ type PlacementGroup struct {
 	Theirs []raygo.Bundle
 
 	job *State
+
+	// keeperKind names a Keeper that is no detached actor. It only words the reason for the removal,
+	// so snapshots, whose form is that of the last release, do without it.
+	keeperKind string
 }
 
 // GroupWaiter is an object that gets a value once a group is whole.
@@ -159,8 +163,8 @@ func (g *PlacementGroup) Bundles() []raygo.Bundle {
 	return g.Options().Bundles
 }
 
-// Detached reports whether the group is to outlive the job's driver: it is detached itself, or a detached
-// actor has made it.
+// Detached reports whether the group is to outlive the job's driver: it is detached itself, or it ends with
+// its Keeper instead.
 func (g *PlacementGroup) Detached() bool {
 	return g.Removed == "" && (g.Options().KeepAlive || g.Keeper != 0)
 }
@@ -180,7 +184,8 @@ func (g *PlacementGroup) Holding(bundle int) msg.Holding {
 // name returns the group's key in groups.named.
 func (g *PlacementGroup) name() actorName { return actorName{g.Request().Namespace, g.Request().Name} }
 
-// apply enters a record into the tables. It is also how a snapshot restores one.
+// apply enters a record into the tables. It is also how a snapshot restores one, and how a group gets a
+// Keeper afterwards: see State.KeptByScript.
 func (g *PlacementGroup) apply(s *State) {
 	own := *g
 	own.job = s
@@ -189,6 +194,11 @@ func (g *PlacementGroup) apply(s *State) {
 	}
 	if own.Foreign() {
 		s.restoreForeign(&own)
+		return
+	}
+	if known := s.groups.byID[g.ID]; known != nil { // The owner has pointers to it.
+		known.Keeper, known.keeperKind = g.Keeper, "submitted program"
+		s.groups.keepers[g.Keeper] = true
 		return
 	}
 	s.groups.byID[g.ID] = &own

@@ -18,6 +18,51 @@ type RemoveGroup struct {
 
 func (e *RemoveGroup) apply(s *State) { s.Group(e.ID).remove(e.Why) }
 
+// maxCallDepth bounds the search for the process from which a request descends.
+const maxCallDepth = 64
+
+// KeptByScript returns an entry that ends a new group with the process of the submitted program that has
+// asked for it, itself or through its tasks and actors. It returns nil for any other request.
+//
+// Such a process is a whole program, but its job goes on with the next process or after a restart. The entry is
+// the group's own record, because logs of the last release must keep their meaning, and its peers can replay that.
+func (s *State) KeptByScript(r *msg.Submit) Entry {
+	g := s.groups.byID[r.Task]
+	if g == nil || g.Removed != "" || g.Detached() {
+		return nil
+	}
+	kept := *g
+	kept.Keeper = s.scriptProcOf(r)
+	if kept.Keeper == 0 {
+		return nil
+	}
+	return &kept
+}
+
+// scriptProcOf returns the running process of a submitted program from which a request descends. It returns 0
+// if there is none, or if a task in between has ended or outlives the program.
+func (s *State) scriptProcOf(r *msg.Submit) raygo.ProcID {
+	proc, t := r.Proc, s.Task(r.Parent)
+	for range maxCallDepth {
+		if t != nil && t.actor != nil {
+			t = t.actor.creation
+		}
+		switch {
+		case t == nil, t.Lasts:
+			return 0
+		case t.actor != nil && !t.actor.Creator.IsZero():
+			t = s.Task(t.actor.Creator)
+		case !t.Parent.IsZero():
+			proc, t = t.ID.Proc(), s.Task(t.Parent)
+		case msg.IsScript(t.options()) && s.procs[proc] != nil:
+			return proc
+		default:
+			return 0
+		}
+	}
+	return 0
+}
+
 // removeGroupsOf removes the groups whose Keeper is a process that has ended.
 func (s *State) removeGroupsOf(p *Proc) {
 	if !s.groups.keepers[p.ID] {
@@ -26,7 +71,7 @@ func (s *State) removeGroupsOf(p *Proc) {
 	delete(s.groups.keepers, p.ID)
 	for _, g := range s.Groups() {
 		if g.Keeper == p.ID {
-			g.remove("the process of the detached actor that made it has ended")
+			g.remove("the process of the " + cmp.Or(g.keeperKind, "detached actor") + " that made it has ended")
 		}
 	}
 }

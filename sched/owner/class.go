@@ -73,6 +73,11 @@ func (cl *Class) Submit(r *msg.Submit) {
 	e.Class = msg.ClassID(cl.state.Number)
 	o.noteLasting(r)
 	o.Apply(e)
+	if cl.state.Options.Request != nil {
+		if kept := o.State.KeptByScript(r); kept != nil {
+			o.Apply(kept)
+		}
+	}
 	if e.Refused == nil && o.tooManyCalls(haltAt) {
 		o.halt(r)
 	}
