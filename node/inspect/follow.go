@@ -125,13 +125,17 @@ type following struct {
 	// ended gets the ID of each peer whose goroutine has finished reading.
 	ended chan string
 
-	outlives bool      // the job may go on without its owner
-	seen     time.Time // when it was last known to run
+	outlives  bool      // the job may go on without its owner
+	listed    bool      // a peer has listed the job, so submitted is known
+	submitted bool      // the job is a submitted one, so it may stay open when its program has ended
+	over      bool      // a peer has listed the job as ended
+	seen      time.Time // when it was last known to run
 }
 
-// followLogs passes on what the workers of every peer write, until the job or task has ended at all.
-func (g *gathering) followLogs(ctx context.Context, a *Asker) (*ipc.LogChunk, error) {
-	ctx, cancel := context.WithCancel(ctx)
+// followLogs passes on what the workers of every peer write, until the job or task has ended at all. A
+// submitted job counts as ended with its program.
+func (g *gathering) followLogs(whole context.Context, a *Asker) (*ipc.LogChunk, error) {
+	ctx, cancel := context.WithCancel(whole)
 	defer cancel()
 	f := &following{gathering: g, asker: a, open: map[string]bool{}, ended: make(chan string), seen: time.Now()}
 	gone, again := time.NewTicker(followEvery), time.NewTicker(askAgainEvery)
@@ -140,6 +144,10 @@ func (g *gathering) followLogs(ctx context.Context, a *Asker) (*ipc.LogChunk, er
 	f.askAll(ctx)
 	f.jobGoesOn(ctx) // learns what kind of job it is while that can be known
 	for lastRound := false; len(f.open) > 0 || ctx.Err() == nil; {
+		if f.submitted && f.over && ctx.Err() == nil {
+			cancel()
+			return f.readRest(whole)
+		}
 		select {
 		case <-gone.C:
 			if a.Gone() {
@@ -148,6 +156,9 @@ func (g *gathering) followLogs(ctx context.Context, a *Asker) (*ipc.LogChunk, er
 		case <-again.C:
 			if len(f.open) > 0 { // only a peer that runs the job takes so long
 				f.seen = time.Now()
+				if f.submitted || !f.listed {
+					f.jobGoesOn(ctx)
+				}
 			}
 			f.askAll(ctx)
 		case peer := <-f.ended:
@@ -179,6 +190,28 @@ func (g *gathering) followLogs(ctx context.Context, a *Asker) (*ipc.LogChunk, er
 	return nil, ctx.Err()
 }
 
+// readRest passes on what has been written so far, and waits for no more. Peers keep a submitted job open for
+// its detached actors, so their answers would not end. The context of the readers has been cancelled.
+func (f *following) readRest(ctx context.Context) (*ipc.LogChunk, error) {
+	f.awaitReaders()
+	once := *f.q
+	once.Follow = false
+	f.q = &once
+	f.askAll(ctx)
+	f.awaitReaders()
+	known, ran := f.sumUp(f.logs)
+	if !known || ctx.Err() != nil {
+		return nil, cmp.Or(ctx.Err(), f.err)
+	}
+	return &ipc.LogChunk{Lines: []string{}, Missing: f.missing(ran)}, nil
+}
+
+func (f *following) awaitReaders() {
+	for len(f.open) > 0 {
+		delete(f.open, <-f.ended)
+	}
+}
+
 // askAll begins to read at each peer that is not being read.
 func (f *following) askAll(ctx context.Context) {
 	idle := slices.DeleteFunc(f.in.cfg.Peers.Linked(), func(peer string) bool { return f.open[peer] })
@@ -207,6 +240,9 @@ func (f *following) askAll(ctx context.Context) {
 // while it changes owners or is out of reach.
 func (f *following) jobGoesOn(ctx context.Context) bool {
 	row, absent := f.findJob(ctx, f.asker)
+	if row != nil {
+		f.listed, f.submitted = true, row.Submitted
+	}
 	switch {
 	case row == nil:
 		return f.outlives && absent
@@ -217,5 +253,6 @@ func (f *following) jobGoesOn(ctx context.Context) bool {
 		f.outlives, f.seen = row.Submitted || row.State == ipc.JobDetached, time.Now()
 		return true
 	}
+	f.over = true
 	return false
 }
