@@ -45,6 +45,10 @@ func (j *Job) DriverEnded(g *ipc.Goodbye) {
 
 // howEnded returns the final state of a job that has stopped running. The loop is held.
 func (j *Job) howEnded() *ipc.Goodbye {
+	if j.Script != nil && j.programEnd != nil && !j.left {
+		// Whoever waited has been told this already. What ends the job's detached actors later does not change it.
+		j.end = j.programEnd
+	}
 	if j.table.Loop.Stopped() {
 		j.EndsAs(ipc.JobStopped, history.PeerStopped)
 	}
