@@ -22,6 +22,9 @@ func (p *Proc) Show(l *ipc.Log) {
 	if p.guest != nil && !slices.ContainsFunc(l.Calls, p.gave) {
 		return // another job sees only what its own calls write
 	}
+	if !p.parent.IsZero() && !p.script.isFor(p, l) {
+		return
+	}
 	if p.conn.Backlog() < softBacklog {
 		p.tellUnshown()
 		p.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeLog, l) })

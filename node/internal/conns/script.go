@@ -71,7 +71,6 @@ func (p *Proc) admitForScript() (err error) {
 func (p *Proc) joinScriptsJob() (err error) {
 	s := p.script
 	p.parent, p.hello.Attach = s.Task, s.Job.ID.String()
-	p.hello.LogToDriver = false // what tasks print is in the job's output already
 	if p.probe, err = probe.New(p.conn, p.hello.Dumps, s.Probes); err != nil {
 		return err
 	}
@@ -84,6 +83,13 @@ func (p *Proc) joinScriptsJob() (err error) {
 		}
 	})
 	return err
+}
+
+// isFor reports whether a driver of the script is to show lines. What it shows goes to the job's output. That has
+// the lines of tasks already, and needs each warning once. The loop is held.
+func (s *Script) isFor(p *Proc, l *ipc.Log) bool {
+	first := slices.IndexFunc(s.drivers, (*Proc).WantsOutput)
+	return (l.Warning || l.Hint) && first >= 0 && s.drivers[first] == p
 }
 
 // welcomeForScript amends the Welcome of a script's process. The job ends with the script, so its drivers

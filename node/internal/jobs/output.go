@@ -21,13 +21,17 @@ func (j *Job) Print(l *ipc.Log) {
 	}
 }
 
+// showsWarnings reports whether the job's drivers get the peers' warnings. Those of a submitted program do, although
+// they are not sent what tasks print.
+func (j *Job) showsWarnings() bool { return j.Logs || j.Script != nil }
+
 // Warn shows a warning to the job's drivers, and logs it. A hint is only shown. The loop is held.
 func (t *Table) Warn(id raygo.JobID, text string, hint bool) {
 	if !hint {
 		t.Logger.Warn(text, "job", id)
 	}
 	j := t.running[id]
-	if j == nil || !j.Logs {
+	if j == nil || !j.showsWarnings() {
 		return
 	}
 	j.logToDrivers(&ipc.Log{Peer: t.Self.ID, Warning: !hint, Hint: hint, Lines: []string{text}})
@@ -44,7 +48,7 @@ func (t *Table) ReceiveLog(from string, body []byte) {
 	isPeer := t.Mesh.RoleOf(from) == member.RolePeer
 	t.Loop.Turn(func() {
 		switch j := t.running[m.Job]; {
-		case j == nil || !j.Logs:
+		case j == nil || !j.showsWarnings():
 		case j.Owner() == "":
 			l.Peer = from
 			j.logToDrivers(&l)
@@ -80,7 +84,7 @@ func (j *Job) askForOutput() {
 	if slices.ContainsFunc(j.drivers, Driver.WantsOutput) {
 		reads = owner
 	}
-	if owner == "" || j.ended || !j.Logs || reads == j.outputFrom {
+	if owner == "" || j.ended || !j.showsWarnings() || reads == j.outputFrom {
 		return
 	}
 	r := j.table.Remotes.Usable(owner)
