@@ -19,6 +19,10 @@ import (
 // joins them to the job.
 const ScriptName = "raygo.script"
 
+// CommandName is the name of the task that runs a command of raygo exec. All that its worker starts ends with
+// that worker, also outside its process group.
+const CommandName = "exec"
+
 // What a script's worker and its peer tell each other.
 const (
 	// ScriptVariable is ScriptExecs. An older SDK, whose program runs inside the worker, has another value.

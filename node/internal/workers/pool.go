@@ -157,6 +157,9 @@ func (pool *Pool) Execute(e *msg.Execute) {
 	}
 	if cl != nil && !w.sent[e.Class] {
 		w.sent[e.Class] = true
+		if cl.Def.Options.Name == ipc.CommandName && w.job.PythonCode == nil {
+			w.process.TieDescendants()
+		}
 		p.Send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeClass, uint32(e.Class), &cl.Def) })
 	}
 	x := ipc.Execute{

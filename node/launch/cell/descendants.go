@@ -47,13 +47,26 @@ func markChildren(id uint64) {
 	_ = unix.Setrlimit(unix.RLIMIT_LOCKS, &unix.Rlimit{Cur: firstMark + id, Max: unix.RLIM_INFINITY})
 }
 
+// CanBeTied reports whether this process is a worker whose descendants its cell can find. The cells of the last
+// release cannot.
+func CanBeTied() bool {
+	var limit unix.Rlimit
+	err := unix.Getrlimit(unix.RLIMIT_LOCKS, &limit)
+	return err == nil && limit.Cur >= firstMark && limit.Cur != unix.RLIM_INFINITY && seesOwnProcesses()
+}
+
+// seesOwnProcesses reports whether /proc is that of this process's namespace.
+func seesOwnProcesses() bool {
+	shown, _ := os.Readlink("/proc/self")
+	return shown == strconv.Itoa(os.Getpid())
+}
+
 // killMarked kills the processes of this cell that have a worker's mark.
 func killMarked(id uint64) {
-	self := os.Getpid()
-	shown, _ := os.Readlink("/proc/self")
-	if shown != strconv.Itoa(self) {
-		return // this is the /proc of another namespace
+	if !seesOwnProcesses() {
+		return
 	}
+	self := os.Getpid()
 	seen := map[int]bool{self: true}
 	for range killRounds {
 		before := len(seen)

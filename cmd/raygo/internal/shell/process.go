@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/raygo/raygo/node/launch/cell"
 )
 
 // endGrace is how long a command may take to exit after SIGTERM. It is also how long its background
@@ -47,20 +49,30 @@ func execute(ctx context.Context, c *Call, root, dir string, out, errOut io.Writ
 		defer time.AfterFunc(c.Timeout, cancel).Stop()
 	}
 	var e Ended
+	var cmd *exec.Cmd
+	// In a group of its own, a command's "kill 0" spares the worker. But it must not outlive the worker there.
+	apart := cell.CanBeTied()
+	signalRest := func(sig syscall.Signal) bool {
+		if apart {
+			return cmd.Process != nil && signalGroup(cmd.Process.Pid, sig)
+		}
+		// Only a worker leads its group, which then has only the processes of its task.
+		return syscall.Getpgrp() == os.Getpid() && signalGroup(os.Getpid(), sig)
+	}
 	run := func(args []string) error {
-		cmd := exec.CommandContext(limited, args[0], args[1:]...)
+		cmd = exec.CommandContext(limited, args[0], args[1:]...)
 		cmd.Dir, cmd.Stdout, cmd.Stderr = dir, stdout.writer, stderr.writer
 		cmd.Env = slices.Concat(environ(os.Environ()), rooted(c.Env, root), []string{"PWD=" + dir})
 		cmd.Cancel = func() error {
 			e.TimedOut = true
-			endRest(syscall.SIGTERM)
+			signalRest(syscall.SIGTERM)
 			return os.ErrProcessDone // let Wait report the exit status
 		}
 		cmd.WaitDelay = endGrace
 		// A parent-death signal is sent when the thread that started the process ends.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: apart}
 		return cmd.Run()
 	}
 	args := rooted(c.Args, root)
@@ -77,7 +89,7 @@ func execute(ctx context.Context, c *Call, root, dir string, out, errOut io.Writ
 	e.describe(err, c.Args[0])
 
 	e.Orphans = !stdout.closedWithin(endGrace) || !stderr.closedWithin(endGrace)
-	e.Orphans = endRest(syscall.SIGKILL) || e.Orphans
+	e.Orphans = signalRest(syscall.SIGKILL) || e.Orphans
 	if err := errors.Join(stdout.close(), stderr.close()); err != nil {
 		return e, fmt.Errorf("keep the command's output on the peer: %w", err)
 	}
@@ -138,13 +150,9 @@ func environ(all []string) []string {
 	return slices.DeleteFunc(all, func(kv string) bool { return strings.HasPrefix(kv, "RAYGO_") })
 }
 
-// endRest signals the processes that the command started, and reports whether one was alive. A
-// worker's process group contains only the worker and its task's processes.
-func endRest(sig syscall.Signal) (found bool) {
-	self, group := os.Getpid(), syscall.Getpgrp()
-	if group != self {
-		return false // not a worker, so the group is not ours to signal
-	}
+// signalGroup signals the processes of a group but this one, and reports whether one was alive.
+func signalGroup(group int, sig syscall.Signal) (found bool) {
+	self := os.Getpid()
 	dirs, _ := filepath.Glob("/proc/[0-9]*")
 	for _, dir := range dirs {
 		pid, err := strconv.Atoi(filepath.Base(dir))

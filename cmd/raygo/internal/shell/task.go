@@ -15,6 +15,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // runTask is the remote function that runs one command in a worker, which is this same binary.
@@ -22,7 +23,7 @@ import (
 // Its backpressure limits are so high that it never waits for the driver. A generator that waits
 // lends its CPU to the next command, and its remaining output would then wait until that has ended.
 // The object store spills to disk what the driver has not fetched yet.
-var runTask = raygo.Gen1(runCommand, raygo.Name("exec"), raygo.Backpressure(1<<20, 1<<50))
+var runTask = raygo.Gen1(runCommand, raygo.Name(ipc.CommandName), raygo.Backpressure(1<<20, 1<<50))
 
 // chunkSize bounds the bytes of files and output in one object.
 const chunkSize = 4 << 20
