@@ -4,13 +4,14 @@ import asyncio
 import json
 import os
 import re
+import socket
 import subprocess
 import sys
 import sysconfig
 from pathlib import Path
 
 import pytest
-from peers import Cluster, run, until, write
+from peers import PATIENCE, Cluster, run, until, write
 
 from raygo._driver import _started
 from raygo.job_submission import JobStatus, JobSubmissionClient
@@ -121,6 +122,20 @@ def test_stop_ends_only_what_start_began(head):
             from_a_job, from_here = ray("stop", SLURM_JOB_ID="8"), ray("stop")
         assert "No peer" in from_a_job and "stopped: 2" in from_here
         assert blocking.returncode == 0 and bystander.rows("nodes")
+
+
+def test_stop_ends_a_start_that_waits_for_its_head(head):
+    with socket.socket() as deaf:  # it keeps the port, and does not listen
+        deaf.bind(("127.0.0.1", 0))
+        address = f"--address=127.0.0.1:{deaf.getsockname()[1]}"
+        with subprocess.Popen([sys.executable, "-m", "raygo.scripts.scripts", "start", address]) as waiting:
+            try:
+                until(lambda: len(_started.nodes()) == 2)
+                assert ray("status").count("node_") == 1
+                assert "stopped: 2" in ray("stop")
+                assert waiting.wait(PATIENCE) == 130
+            finally:
+                waiting.kill()
 
 
 def test_a_job_without_a_working_dir_runs_where_the_head_began(head):

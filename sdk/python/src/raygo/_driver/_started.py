@@ -20,7 +20,7 @@ _ADDRESS = re.compile(r"(?P<web>https?://)?(?P<host>[\w.-]+|\[[\da-fA-F:.]+\]):(
 
 
 class Node(NamedTuple):
-    """The record of one peer."""
+    """The record of one peer. Until that is in its cluster, it has the process of `ray start`, and no address."""
 
     # The name of the peer's machine.
     host: str
@@ -43,7 +43,7 @@ class Node(NamedTuple):
     @property
     def file(self) -> str:
         """The path of the record."""
-        return os.path.join(home(), f"{self.peer}.json")
+        return os.path.join(home(), f"{os.path.basename(self.folder)}.json")
 
     def save(self) -> None:
         """Write the record, whole or not at all."""
@@ -54,7 +54,7 @@ class Node(NamedTuple):
 
     def answers(self) -> bool:
         """Say whether the peer runs on this machine."""
-        sock = _peer.dial_own(self.address) if self.host == socket.gethostname() else None
+        sock = _peer.dial_own(self.address) if self.address and self.host == socket.gethostname() else None
         if sock:
             sock.close()
         return sock is not None and os.path.isdir(self.folder)

@@ -112,14 +112,15 @@ def _keep(flags: Flags, on_ready: Callable[[], None]) -> int:
         signal.signal(signal.SIGHUP, signal.default_int_handler)
     _stop.sweep()
     with contextlib.closing(_Peer(flags)) as peer:
-        node = peer.lead() if flags.head else peer.join()
-        node.save()
         try:
+            peer.record.save()  # a worker may wait minutes for its head, and `ray stop` must end that too
+            node = peer.lead() if flags.head else peer.join()
+            node.save()
             print(_greeting(node), flush=True)
             on_ready()
             return peer.wait()
         finally:
-            Path(node.file).unlink(missing_ok=True)
+            Path(peer.record.file).unlink(missing_ok=True)
 
 
 def _greeting(node: Node) -> str:
@@ -192,6 +193,22 @@ class _Peer:
         self.keys = self.folder / "keys"
         self.keys.mkdir(0o700)
         self.process: subprocess.Popen[bytes] | None = None
+        # This stands for the peer until it serves, and is then replaced in the same file.
+        self.record = Node(
+            host=socket.gethostname(),
+            slurm_job=os.environ.get("SLURM_JOB_ID", ""),
+            started=time.time(),
+            pid=os.getpid(),
+            birth=_stop.birth_of(os.getpid()),
+            folder=str(self.folder),
+            cwd=os.getcwd(),
+            peer="",
+            address="",
+            head_ips=[],
+            head_port=0,
+            dashboard_port=0,
+            token="",
+        )
 
     def lead(self) -> Node:
         """Start it as a head."""
@@ -287,20 +304,15 @@ class _Peer:
         sys.stderr.write(self._log())
         ready = json.loads(line)
         addresses = [address.split("/") for address in ready["addrs"]]  # /ip4/IP/tcp/PORT/...
-        return Node(
-            host=socket.gethostname(),
-            slurm_job=os.environ.get("SLURM_JOB_ID", ""),
+        return self.record._replace(
             started=time.time(),
             pid=self.process.pid,
             birth=_stop.birth_of(self.process.pid),
-            folder=str(self.folder),
-            cwd=os.getcwd(),
             peer=ready["id"],
             address="unix://" + ready["socket"],
             head_ips=sorted((parts[2] for parts in addresses), key=_started.is_local),
             head_port=int(addresses[0][4]),
             dashboard_port=self.flags.dashboard_port,
-            token="",
         )
 
     def _log(self) -> str:
