@@ -183,3 +183,105 @@ def test_a_command_runs_where_there_is_no_python(cluster, tmp_path):
     assert output_of(peer, job).startswith("task\n")
     peer.raygo("fetch", job, "-o", tmp_path / "got")
     assert {file.name: file.read_text() for file in (tmp_path / "got").iterdir()} == {"out": "!"}
+
+
+def test_processes_and_restarts_do_not_take_each_others_classes_for_their_own(cluster, tmp_path):
+    script = """
+        import enum, subprocess, sys, ray
+
+        class Config:
+            pass
+
+        Config.name = open("name").read().strip()
+        Label = enum.Enum("Label", {"A": Config.name})
+        look = ray.remote(resources={"desk": 1})(lambda: (Config.name, Label.A.value))
+        print(*ray.get(look.remote()), flush=True)
+        if Config.name == "cat":
+            print("dog", file=open("name", "w"), flush=True)
+            subprocess.run([sys.executable, *sys.argv], check=True)
+            print(*ray.get(look.remote()))
+    """
+    write(tmp_path, {"main.py": script})
+    once = tmp_path / "once"
+    line = f"if mkdir {once} 2>&-; then echo cat >name; python main.py; kill -9 $$; fi; echo owl >name; python main.py"
+    peer = cluster.peers[0]
+    job = submit(peer, tmp_path, "--restarts=1", "--", "sh", "-c", line)
+    assert sorted(output_of(peer, job).splitlines()) == ["cat cat", "cat cat", "dog dog", "owl owl"]
+
+
+def test_placement_groups_end_with_the_process_that_they_were_made_for(cluster, tmp_path):
+    script = """
+        import os, sys, ray
+        from ray.util.placement_group import placement_group
+
+        def reserve(resource):
+            ray.get(placement_group([{resource: 1}]).ready())
+
+        @ray.remote(num_cpus=0)
+        class Trainer:
+            def reserve(self):
+                reserve("shelf")
+
+        for again in (True, False):
+            ray.init()
+            reserve("desk")
+            ray.get(Trainer.remote().reserve.remote())
+            print("reserved", file=open(sys.argv[1], "a"), flush=True)
+            if again:
+                ray.shutdown()
+        if len(open(sys.argv[1]).readlines()) == 2:
+            os.kill(os.getpid(), 9)
+    """
+    write(tmp_path, {"main.py": script})
+    peer = cluster.peers[0]
+    output_of(peer, submit(peer, tmp_path, "--restarts=1", "main.py", tmp_path / "log"))
+    assert (tmp_path / "log").read_text() == 4 * "reserved\n"
+
+
+@pytest.mark.parametrize("code", [0, 3])
+def test_a_detached_actor_changes_nothing_about_the_programs_end(cluster, tmp_path, code):
+    script = """
+        import os, sys, time, ray
+
+        @ray.remote(num_cpus=0)
+        class Service:
+            def greet(self):
+                print("hello")
+
+        ray.get(Service.options(lifetime="detached", name="service").remote().greet.remote())
+        while not os.path.exists(sys.argv[1]):
+            time.sleep(0.05)
+        print("last")
+        sys.exit(int(sys.argv[2]))
+    """
+    write(tmp_path, {"main.py": script})
+    peer = cluster.peers[0]
+    job = submit(peer, tmp_path, "main.py", tmp_path / "go", code)
+    command = ["raygo", "logs", "--raw", "--follow", job]
+    with subprocess.Popen(command, env=peer.env, stdout=subprocess.PIPE, text=True) as follower:
+        try:
+            assert follower.stdout.readline() == "hello\n"
+            (tmp_path / "go").touch()
+            assert follower.communicate(timeout=PATIENCE)[0] == "last\n" and follower.returncode == 0
+        finally:
+            follower.kill()
+    assert sorted(raygo(peer, *command[1:]).stdout.split()) == ["hello", "last"]
+    peer.raygo("cancel", job)
+    until(lambda: peer.rows("jobs", "--detail", f"--filter=job_id={job}")[0].get("end_time"))
+    output_of(peer, job, code)
+
+
+@pytest.mark.parametrize("where", ["desk", "shelf"])
+def test_a_program_is_told_why_its_task_waits(cluster, tmp_path, where):
+    """One of the two places is the job's owner."""
+    script = """
+        import ray
+        ray.get(ray.remote(lambda: print("from a task")).remote())
+        ray.get(ray.remote(resources={"unicorn": 1})(lambda: 1).remote())
+    """
+    write(tmp_path, {"main.py": script})
+    peer = cluster.peers[0]
+    job = submit(peer, tmp_path, f"--resources={where}=1", "main.py")
+    until(lambda: "unicorn" in peer.raygo("logs", job))
+    assert peer.raygo("logs", job).count("from a task") == 1
+    peer.raygo("cancel", "--force", job)
