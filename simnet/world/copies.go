@@ -1,6 +1,7 @@
 package world
 
 import (
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -39,8 +40,13 @@ func (l *laws) spread() {
 			continue
 		}
 		o, ok := j.owner.core.Object(r.id)
-		if have, could, sending := l.copiesOf(j, r.id); !ok || o.Value.Kind != msg.Stored || sending ||
-			have >= min(r.n, could) {
+		have, could, sending := l.copiesOf(j, r.id)
+		isAwaited := func(holder string) bool { // The copy of a silent peer counts until that is given up.
+			p := w.byName[holder]
+			return p != nil && p != j.owner && !w.linked(p, j.owner) && !j.owner.core.Presence(holder).Gone()
+		}
+		if !ok || o.Value.Kind != msg.Stored || sending || have >= min(r.n, could) ||
+			slices.ContainsFunc(j.owner.core.HoldersOf(r.id), isAwaited) {
 			r.short = 0
 		} else if r.short == 0 {
 			r.short = w.now
