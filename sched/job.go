@@ -245,11 +245,12 @@ func isRepeated(m msg.Message) bool {
 // unless force is set, even by a later call. JobDone follows when the last worker is gone.
 func (j *jobHere) end(reason string, force bool) {
 	if !j.ended {
+		var greeted []string
 		v := j.view()
 		j.ended, j.done.Finished, j.done.Failed, j.done.Stopped = true, v.Finished, v.Failed+v.Pending, v.Pending
 		if j.own != nil {
 			j.cancels = j.own.End(reason)
-			j.own = nil
+			j.own, greeted = nil, j.roster.Greeted()
 			j.roster.Close()
 		}
 		if j.session != nil {
@@ -257,16 +258,19 @@ func (j *jobHere) end(reason string, force bool) {
 			j.session.Close()
 		}
 		j.roster, j.log, j.session = nil, nil, nil
-		j.forget(&msg.JobOver{Job: j.id, Reason: reason, Force: force})
+		j.forget(&msg.JobOver{Job: j.id, Reason: reason, Force: force}, greeted...)
 	}
 	j.run.End(reason, force)
 }
 
 // forget takes the job's processes and classes out of the tables, and tells the peers that know it.
-func (j *jobHere) forget(over *msg.JobOver) {
+// Those in greeted may know it from an earlier owner.
+func (j *jobHere) forget(over *msg.JobOver, greeted ...string) {
 	c := j.c
 	for _, p := range c.peerOrder {
-		if _, ok := p.opened[j.id]; ok {
+		_, isOpen := p.opened[j.id]
+		_, isGreeted := slices.BinarySearch(greeted, p.id)
+		if isOpen || isGreeted {
 			p.send(over)
 		}
 		p.forget(j)

@@ -96,6 +96,9 @@ type Jobs struct {
 	rosters  map[raygo.JobID]*Roster
 	sessions map[raygo.JobID]*Session
 
+	// farewells has the jobs that this peer has stopped owning within the last ownerWait.
+	farewells map[raygo.JobID]*farewell
+
 	// touched has the copies that must run, and full the sessions whose outbox has passed
 	// maxOutbox. Run empties both at the end of the step.
 	touched []*Copy
@@ -132,6 +135,7 @@ func New(cfg msg.Config, step *msg.Step, peers *presence.Table, core Core) *Jobs
 		step: step, peers: peers, core: core, self: cfg.Self, disk: cfg.Disk, transient: cfg.Transient,
 		links:  map[string]*link{},
 		copies: map[raygo.JobID]*Copy{}, rosters: map[raygo.JobID]*Roster{}, sessions: map[raygo.JobID]*Session{},
+		farewells: map[raygo.JobID]*farewell{},
 	}
 }
 
@@ -172,6 +176,11 @@ func (f *Jobs) PeerUp(peer string, traits Traits) {
 		}
 		for _, s := range inOrder(f.sessions) {
 			s.linked(peer)
+		}
+		for _, last := range inOrder(f.farewells) {
+			if m := last.to[peer]; m != nil {
+				f.send(peer, new(*m))
+			}
 		}
 	case l.Traits == traits:
 		return

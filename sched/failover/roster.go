@@ -84,6 +84,7 @@ func (f *Jobs) Start(id raygo.JobID, owner Owner) *Roster {
 		r.Local = f.newSession(id, f.self)
 	}
 	f.rosters[id] = r
+	delete(f.farewells, id)
 	return r
 }
 
@@ -93,6 +94,11 @@ func (r *Roster) Close() {
 		delete(r.f.rosters, r.id)
 	}
 	clear(r.executors)
+}
+
+// Greeted lists the peers that were told of this owner and have not answered yet. They may have the job open.
+func (r *Roster) Greeted() []string {
+	return slices.DeleteFunc(r.sortedPeers(), r.Joined)
 }
 
 // Opened begins a session with a peer that has just been sent JobOpen.

@@ -131,9 +131,26 @@ func (c *Copy) stepDown() {
 		last.Session, last.Heard = mark.Session, mark.N
 		c.f.send(peer, new(last))
 	}
+	c.keepFarewell(last)
 	c.roster.Close()
 	c.roster, c.held, c.recheck = nil, nil, true
 }
+
+// keepFarewell has the last Owns of this owner repeated on its executors' next links. One that is silent now may
+// not know the present followers, and so would believe none of them.
+func (c *Copy) keepFarewell(last msg.Owns) {
+	f, id, kept := c.f, c.id, &farewell{to: map[string]*msg.Owns{}}
+	for peer := range c.roster.executors {
+		mark := c.log.Heard(peer)
+		last.Session, last.Heard = mark.Session, mark.N
+		kept.to[peer] = new(last)
+	}
+	f.farewells[id] = kept
+	f.step.AfterIf(f.ownerWait(), func() bool { return f.farewells[id] == kept }, func() { delete(f.farewells, id) })
+}
+
+// farewell has the last Owns of a former owner, for each of its executors.
+type farewell struct{ to map[string]*msg.Owns }
 
 // Resign closes the job here. The owner's own processes go with it, since the next owner may not know what
 // they have asked.
