@@ -102,8 +102,11 @@ func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
 }
 
 // outlastsDrain reports whether the calls of a process can go on at another owner when this peer has left.
+// A visitor's do, because its proxy starts again elsewhere.
 func (o *Owner) outlastsDrain(proc raygo.ProcID) bool {
-	return o.log != nil && (o.peerOf(proc) != o.g.cfg.Self || o.State.Detached && o.g.host.CanMove(o.State.ID))
+	p := o.State.Proc(proc)
+	isGuest := p != nil && p.Visitor != 0
+	return o.log != nil && (isGuest || o.peerOf(proc) != o.g.cfg.Self || o.State.Detached && o.g.host.CanMove(o.State.ID))
 }
 
 // tickets implements place.Owner. A dispatcher knows a task only by its ready.Ticket, and asks here for the

@@ -14,7 +14,7 @@ import (
 // reachHost reports whether the proxy is attached to the actor's job, and attaches if it is time for a try. If
 // that fails, all calls fail or wait for the next one.
 func (p *proxy) reachHost(ctx context.Context) bool {
-	if p.host != nil || p.retry != nil {
+	if p.host != nil || p.retry != nil || p.mustMove {
 		return p.host != nil
 	}
 	err := p.refused
@@ -23,6 +23,8 @@ func (p *proxy) reachHost(ctx context.Context) bool {
 	}
 	switch {
 	case err == nil:
+	case p.visiting() && isStopping(err):
+		p.mustMove = true
 	case p.waitsForHost(err):
 		p.retry = time.After(hostRetry)
 	default:
@@ -30,6 +32,12 @@ func (p *proxy) reachHost(ctx context.Context) bool {
 		p.failAll(p.calls, outOfReach(p.actor, err))
 	}
 	return err == nil
+}
+
+// isStopping reports whether a failure to attach comes from the proxy's own peer, which drains.
+func isStopping(err error) bool {
+	f, _ := errors.AsType[*raygo.Failure](err)
+	return f != nil && f.Code == raygo.CodePeerDied
 }
 
 // attach connects to the actor's job.

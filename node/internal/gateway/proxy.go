@@ -54,6 +54,9 @@ type proxy struct {
 	// so that they do not wait twice.
 	refused   error
 	refusedAt time.Time
+	// mustMove says that the proxy's peer drains and lets it attach no more. The proxy then ends as if it had
+	// crashed, so that its calls go to an incarnation at another peer.
+	mustMove bool
 
 	// outward copies the objects behind arguments to the host, and inward copies those behind
 	// results back. Both are nil while there is no host.
@@ -156,6 +159,9 @@ func (p *proxy) step(ctx context.Context) (err error) {
 	p.bringWaiting()
 	if err == nil && len(p.queue) > 0 && p.reachHost(ctx) {
 		p.submitQueued()
+	}
+	if err == nil && p.mustMove {
+		return errOver
 	}
 	return err
 }

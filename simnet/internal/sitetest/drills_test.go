@@ -33,6 +33,8 @@ var drillSample = []string{
 	"up-submitted,4-peers,foreign-actor,groups,named-actors,no-retries,streams,long-silence,at-all,1798402842163",
 	"laptop,3-peers,foreign-checkpoints,ended-actor,kill,at-host,126",
 	"foreign-checkpoints,ended-actor,110",
+	"laptop,2-peers,foreign-checkpoints,drain,at-host,1798503391046",
+	"up,4-peers,everything,early-silence,at-all,1798503391106",
 }
 
 // Package drill has the laws, and the flags that choose other drills.
