@@ -168,8 +168,9 @@ func (k *Kept) copy(ctx context.Context, f *ipc.JobFile, begin func() io.Writer)
 		}
 		k.reader.MoveTo(k.offsets[f.Name])
 		err = k.reader.Copy(begin(), f)
-		if err == nil {
-			return nil
+		_, isLocal := errors.AsType[*fs.PathError](err) // No other holder can mend this machine's disk.
+		if err == nil || isLocal {
+			return err
 		}
 	}
 	return err
