@@ -140,7 +140,7 @@ func (c *Copy) stepDown() {
 // not know the present followers, and so would believe none of them.
 func (c *Copy) keepFarewell(last msg.Owns) {
 	f, id, kept := c.f, c.id, &farewell{to: map[string]*msg.Owns{}}
-	for peer := range c.roster.executors {
+	for _, peer := range c.roster.sortedPeers() {
 		mark := c.log.Heard(peer)
 		last.Session, last.Heard = mark.Session, mark.N
 		kept.to[peer] = new(last)
