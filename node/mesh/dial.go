@@ -70,6 +70,13 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 	save := beat.New(saveEvery)
 	defer save.Stop()
 	warned := false // The last save has failed, and the log says so.
+	saveKnown := func() {
+		err := m.known.save()
+		if err != nil && !warned {
+			m.log.Warn("remember the other peers", "err", err)
+		}
+		warned = err != nil
+	}
 	for {
 		select {
 		case <-ctx.Done():
@@ -86,14 +93,11 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 		case <-save.C:
 			save.Next()
 			m.followAddrs()
-			if !m.known.saveIsDue(time.Now()) {
-				continue
+			if m.known.saveIsDue(time.Now()) {
+				saveKnown()
 			}
-			err := m.known.save()
-			if err != nil && !warned {
-				m.log.Warn("remember the other peers", "err", err)
-			}
-			warned = err != nil
+		case <-m.known.urgent:
+			saveKnown()
 		}
 	}
 }

@@ -84,12 +84,15 @@ type Known struct {
 	// grown says that the file lacks some peers, and saved is when it was last written. See saveIsDue.
 	grown bool
 	saved time.Time
+	// urgent asks for a write before the next turn of saveEvery.
+	urgent chan struct{}
 }
 
 // OpenKnown reads the file of an earlier run. On an error it still returns a usable, empty list.
 // That list is never saved over a file of a newer version.
 func OpenKnown(path string, now time.Time) (*Known, error) {
 	k := &Known{path: path, byID: map[string]*knownPeer{}, linked: map[string]bool{}, away: map[string]bool{}}
+	k.urgent = make(chan struct{}, 1)
 	st, err := os.Stat(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return k, nil
@@ -379,11 +382,17 @@ func rank(entries []*knownPeer, now time.Time) []knownPeer {
 }
 
 // connected notes that some peer has a new connection. Work may come to depend on that peer, so the file must not lack
-// it for long.
+// it for long. In a small cluster it may be a voter within a moment, which a restart of all peers has to find.
 func (k *Known) connected() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.changed = k.changed || k.grown
+	if k.grown && len(k.byID) < peersPerPause {
+		select {
+		case k.urgent <- struct{}{}:
+		default:
+		}
+	}
 }
 
 // saveIsDue reports whether the file should be written now. Every peer hears of every newcomer, and a write costs more
