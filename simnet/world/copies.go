@@ -45,8 +45,9 @@ func (l *laws) spread() {
 			p := w.byName[holder]
 			return p != nil && p != j.owner && !w.linked(p, j.owner) && !j.owner.core.Presence(holder).Gone()
 		}
+		holders := j.owner.core.HoldersOf(r.id) // Without any, there is nothing to copy.
 		if !ok || o.Value.Kind != msg.Stored || sending || have >= min(r.n, could) ||
-			slices.ContainsFunc(j.owner.core.HoldersOf(r.id), isAwaited) {
+			len(holders) == 0 || slices.ContainsFunc(holders, isAwaited) {
 			r.short = 0
 		} else if r.short == 0 {
 			r.short = w.now
@@ -65,7 +66,8 @@ func (l *laws) copiesOf(j *Job, id raygo.ObjectID) (have, could int, sending boo
 		if !p.answers() || p != j.owner && !l.w.linked(p, j.owner) {
 			continue
 		}
-		if at, had := p.dropped[id]; !p.draining && (p.has(id) != nil || !had || l.w.now-at > askAgain) {
+		refused := max(p.dropped[id], p.refusedJob)
+		if !p.draining && (p.has(id) != nil || refused == 0 || l.w.now-refused > askAgain) {
 			could++
 		}
 		if o := p.has(id); o != nil {

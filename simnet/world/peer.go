@@ -57,6 +57,8 @@ type Peer struct {
 
 	// dropped has the moment at which each object was last evicted, or could not be copied.
 	dropped map[raygo.ObjectID]time.Duration
+	// refusedJob is when the peer last could not open a job, or 0. Its owner then takes it to refuse copies.
+	refusedJob time.Duration
 
 	// fetches has the arguments that are being fetched or are pinned, for each execution.
 	fetches map[execution]*fetching
@@ -296,6 +298,9 @@ func (p *Peer) tickWhenDue() {
 func (p *Peer) carry(e msg.Effect) {
 	switch e := e.(type) {
 	case *msg.Send:
+		if over, ok := e.Msg.(*msg.JobOver); ok && over.Reason == "it cannot be opened yet" {
+			p.refusedJob = p.w.now
+		}
 		p.m.Lie.send(p, e)
 	case *msg.StartWorker:
 		p.startWorker(e)
