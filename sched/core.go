@@ -95,7 +95,7 @@ func New(cfg Config) *Core {
 	}
 	c.step.Grace = cmp.Or(max(cfg.Grace, 0), msg.DefaultGrace)
 	c.presence = presence.New(&c.step, c.presenceChanged)
-	c.directory = directory.New(cfg, &c.step, c.presence)
+	c.directory = directory.New(cfg, &c.step, c.presence, c.hasNames)
 	c.ranking = rank.New(&c.step)
 	c.exec = executor.New(cfg, &c.step, c.ranking, executorHost{c})
 	c.placer = place.New(cfg, &c.step, c.ranking, failoverHost{c}.Introduce)

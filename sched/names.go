@@ -1,6 +1,8 @@
 package sched
 
 import (
+	"slices"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
 )
@@ -40,6 +42,13 @@ func (c *Core) NamedActors() (all []NamedActor) {
 		}
 	}
 	return all
+}
+
+// hasNames reports whether a job whose state this peer has uses a name that the directory keeps. It keeps those that
+// have a namespace.
+func (c *Core) hasNames() bool {
+	return slices.ContainsFunc(c.NamedActors(), func(a NamedActor) bool { return a.Options.Namespace != "" }) ||
+		slices.ContainsFunc(c.NamedGroups(), func(g SharedGroup) bool { return g.Request.Namespace != "" })
 }
 
 // states yields the jobs whose state this peer has, each with its owner as in NamedActor. A job with a

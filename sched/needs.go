@@ -2,7 +2,7 @@ package sched
 
 import "slices"
 
-// Needs reports whether a job or a log depends on a peer. The link to such a peer must be watched, so
+// Needs reports whether a job, a log or a name depends on a peer. The link to such a peer must be watched, so
 // its connection may not be closed while it is idle.
 func (c *Core) Needs(id string) bool {
 	p := c.peers[id]
@@ -17,6 +17,5 @@ func (c *Core) Needs(id string) bool {
 			return true
 		}
 	}
-	voters := c.directory.View().Voters
-	return slices.Contains(voters, id) && slices.Contains(voters, c.cfg.Self)
+	return c.directory.Needs(id)
 }

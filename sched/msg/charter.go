@@ -31,11 +31,14 @@ type Directory struct {
 	// of the sender's try, which the answer in Polled repeats.
 	Poll   uint64      `cbor:"10,keyasint,omitempty"`
 	Polled *PollAnswer `cbor:"11,keyasint,omitempty"`
-	// Wanted asks the receiver to hold a poll, because the sender is a client, or because the
+	// Wanted asks the receiver to hold a poll, because the sender holds none itself, or because the
 	// receiver has the best copy of the log.
 	Wanted bool `cbor:"12,keyasint,omitempty"`
 	// Waiting answers Wanted. It says, for people, why the sender has founded nothing so far.
 	Waiting string `cbor:"13,keyasint,omitempty"`
+
+	// Wakes says nothing. It gives a resting link a connection, on which the receiver sends its status.
+	Wakes bool `cbor:"14,keyasint,omitempty"`
 }
 
 func (*Directory) message() {}

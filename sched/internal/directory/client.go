@@ -112,25 +112,16 @@ func (d *Directory) report(r *msg.NameReport) {
 	}
 }
 
-// leaderInReach returns the leadership of the leader with the highest term.
-func (d *Directory) leaderInReach() (best leadership) {
-	var serving []string
-	for peer, l := range d.links {
-		if l.serves != 0 {
-			serving = append(serving, peer)
-		}
-	}
-	slices.Sort(serving)
-	var term uint64
+// leaderInReach returns the leadership of the peer that serves in the term of this peer's charter, if there is one.
+func (d *Directory) leaderInReach() leadership {
 	if d.leader != nil {
-		best, term = leadership{peer: d.self, number: d.leader.leadership}, d.voter.log.Term()
+		return leadership{peer: d.self, number: d.leader.leadership}
 	}
-	for _, peer := range serving {
-		if l := d.links[peer]; l.term > term {
-			best, term = leadership{peer, l.serves, l}, l.term
-		}
+	if len(d.serving) == 0 {
+		return leadership{}
 	}
-	return best
+	peer := slices.Sorted(maps.Keys(d.serving))[0] // A term has one leader, unless a peer lies.
+	return leadership{peer, d.links[peer].serves, d.links[peer]}
 }
 
 // follow turns to a new leader, if there is one, and sends it this peer's names and open requests. The

@@ -2,9 +2,7 @@ package directory
 
 import (
 	"cmp"
-	"maps"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/raygo/raygo/sched/internal/presence"
@@ -18,6 +16,9 @@ type Directory struct {
 	self      string
 	seed      uint64
 	transient bool
+
+	// hasNames reports whether a job that this peer owns, or has a copy of, uses a name.
+	hasNames func() bool
 
 	// running is true from DirectoryStart until the peer stops.
 	running bool
@@ -40,6 +41,13 @@ type Directory struct {
 	// links has the peers and clients in reach whose release has a directory.
 	links map[string]*link
 
+	// resting counts the links that rest. serving has the peers whose link.serves is not 0.
+	resting int
+	serving map[string]bool
+
+	// edition rises with each change of this peer's status. It is 0 while there is nothing to tell.
+	edition uint64
+
 	// inbox queues this peer's messages to itself.
 	inbox []*msg.Directory
 
@@ -58,20 +66,11 @@ type Directory struct {
 	leader *leader
 }
 
-// link is a peer or a client in reach.
-type link struct {
-	isClient, transient, draining bool
-
-	// serves and term are from the peer's last status. serves is the number of its leadership, or 0
-	// if it does not lead this directory.
-	serves, term uint64
-}
-
 // New makes a peer's part in the directory.
-func New(cfg msg.Config, step *msg.Step, table *presence.Table) *Directory {
+func New(cfg msg.Config, step *msg.Step, table *presence.Table, hasNames func() bool) *Directory {
 	return &Directory{
-		step: step, presence: table, self: cfg.Self, seed: cfg.Seed, transient: cfg.Transient,
-		links:   map[string]*link{},
+		step: step, presence: table, self: cfg.Self, seed: cfg.Seed, transient: cfg.Transient, hasNames: hasNames,
+		links: map[string]*link{}, serving: map[string]bool{},
 		client:  client{requests: map[uint64]*request{}, unreported: map[msg.Key]msg.ReportedName{}},
 		founder: founder{known: map[string]knownPeer{}},
 	}
@@ -97,6 +96,7 @@ func (d *Directory) Step(ev msg.Event) {
 		}
 		d.lead()
 		d.follow()
+		d.seek()
 		d.found()
 	}
 }
@@ -107,7 +107,7 @@ func (d *Directory) start(e *msg.DirectoryStart) {
 	d.numbers = uint64(d.rand.Uint32())
 	d.remember(e)
 	if e.Charter != nil {
-		d.charter = *e.Charter
+		d.charter, d.edition = *e.Charter, 1
 	}
 	if len(e.Records) > 0 {
 		d.restore(e.Records)
@@ -176,7 +176,7 @@ func (d *Directory) receive(from string, m *msg.Directory) {
 		d.step.Emit(m.Lost)
 	case m.Waiting != "":
 		d.obstacle = m.Waiting
-	case d.isClient:
+	case d.isClient, m.Wakes:
 	case m.Log != nil:
 		d.hearLog(from, m.Log)
 	case m.Poll != 0:
@@ -191,25 +191,6 @@ func (d *Directory) receive(from string, m *msg.Directory) {
 	}
 }
 
-// send sends a message to a peer, which may be this one. It drops one to a peer out of reach: every new
-// link begins with a status, and what was lost is repeated after that.
-func (d *Directory) send(to string, m *msg.Directory) {
-	switch {
-	case to == d.self:
-		d.inbox, d.dirty = append(d.inbox, m), true
-	case d.links[to] != nil:
-		d.step.Emit(&msg.Send{To: to, Msg: m})
-	}
-}
-
-func (d *Directory) reaches(peer string) bool { return peer == d.self || d.links[peer] != nil }
-
-// linkedPeers lists the other peers in reach that take part in the directory, sorted and without
-// clients.
-func (d *Directory) linkedPeers() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.links)), func(p string) bool { return d.links[p].isClient })
-}
-
 func (d *Directory) nextNumber() uint64 {
 	d.numbers++
 	return d.numbers
@@ -218,49 +199,6 @@ func (d *Directory) nextNumber() uint64 {
 // wakeAfter has Step run the directory's parts after a wait.
 func (d *Directory) wakeAfter(wait time.Duration) { d.step.After(wait, func() { d.dirty = true }) }
 
-// peerUp notes a link to a peer. One of the older release counts as known, but takes no part in the
-// directory.
-func (d *Directory) peerUp(e *msg.PeerUp) {
-	if e.Peer == d.self {
-		return
-	}
-	d.meet(e)
-	if !e.Features.Has(msg.FeatureGrace) {
-		return
-	}
-	l := d.links[e.Peer]
-	if l == nil {
-		l = &link{isClient: e.Totals == nil, transient: e.Transient}
-		d.links[e.Peer] = l
-		// The leader tells a resting peer of the charter, or every peer would dial each newcomer.
-		if d.isFounded() && (!e.Resting || d.leader != nil) || d.hasPolled {
-			d.sendStatus(e.Peer)
-		}
-	}
-	l.draining = l.draining || e.Draining
-	d.peerChanged(e.Peer)
-}
-
-// PresenceChanged says that a peer has lost its link, is suspect, or is gone.
-func (d *Directory) PresenceChanged(peer string) {
-	if !d.running {
-		return
-	}
-	delete(d.links, peer)
-	d.lose(peer)
-	if d.leader != nil {
-		d.leader.lose(peer)
-	}
-	d.peerChanged(peer)
-}
-
-func (d *Directory) peerChanged(peer string) {
-	d.dirty = true
-	if d.voter != nil {
-		d.voter.log.PeerChanged(peer)
-	}
-}
-
 func (d *Directory) isFounded() bool { return d.charter.Founding.ID != 0 }
 
 // compareFoundings orders two foundings. The greater one stays when they meet.
@@ -268,25 +206,28 @@ func compareFoundings(a, b msg.Founding) int {
 	return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Peers, b.Peers), cmp.Compare(a.ID, b.ID))
 }
 
-// learn keeps a charter if it is newer than this peer's.
+// learn keeps a charter if it is newer than this peer's, and passes it on.
 func (d *Directory) learn(c msg.Charter) {
 	order := compareFoundings(c.Founding, d.charter.Founding)
 	if cmp.Or(order, cmp.Compare(c.Term, d.charter.Term), cmp.Compare(c.Change, d.charter.Change)) <= 0 {
 		return
 	}
+	isLaterTerm := order > 0 || c.Term > d.charter.Term
 	d.charter, d.dirty = c, true
 	if !d.isClient {
 		d.charterWrite = d.write(&msg.DirectoryWrite{Charter: &c})
 	}
-	if order == 0 {
-		return
+	if isLaterTerm { // Whoever has served until now has been replaced, even if it has not said so.
+		d.leader = nil
+		for peer := range d.serving {
+			d.links[peer].serves = 0
+		}
+		clear(d.serving)
 	}
-	for _, l := range d.links {
-		l.serves = 0
-	}
-	if d.voter != nil && d.voter.founding != c.Founding.ID {
+	if order > 0 && d.voter != nil && d.voter.founding != c.Founding.ID {
 		d.giveWay()
 	}
+	d.announce()
 }
 
 // write asks for a change on disk, and returns the number that its confirmation will have.
@@ -304,37 +245,6 @@ func (d *Directory) written(number uint64) {
 	case v != nil && number == v.write:
 		v.log.Written()
 		d.proclaim()
-	}
-}
-
-func (d *Directory) sendStatus(peer string) {
-	status := &msg.DirectoryStatus{Charter: d.charter, Polls: d.poll != nil}
-	if d.leader != nil {
-		status.Serves = d.leader.leadership
-	}
-	if !d.isClient {
-		d.send(peer, &msg.Directory{Status: status})
-	}
-}
-
-// announce sends this peer's status to every link.
-func (d *Directory) announce() {
-	for _, peer := range slices.Sorted(maps.Keys(d.links)) {
-		d.sendStatus(peer)
-	}
-}
-
-// hearStatus takes a peer's status: its charter, whether it leads, and whether it still polls.
-func (d *Directory) hearStatus(from string, s *msg.DirectoryStatus) {
-	d.learn(s.Charter)
-	l := d.links[from]
-	l.serves, l.term = s.Serves, s.Charter.Term
-	if s.Charter.Founding.ID != d.charter.Founding.ID {
-		l.serves = 0
-		d.sendStatus(from)
-	}
-	if d.promised == from && !s.Polls {
-		d.promised = ""
 	}
 }
 

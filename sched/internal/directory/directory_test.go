@@ -312,3 +312,48 @@ func FuzzEntries(f *testing.F) {
 		}
 	})
 }
+
+// inLargeWorld founds the directory among peers whose links rest, and gives one of them a name.
+func inLargeWorld(t *testing.T) (w *world, holder *machine) {
+	w = startWorld(t, 1, 40, true)
+	holder = w.machines[20]
+	holder.getOrCreate(nameKey("a"), func(raygo.TaskID, bool) {})
+	w.run(time.Minute)
+	w.restIdle()
+	w.dials = 0
+	return w, holder
+}
+
+func TestANewLeaderDialsOnlyThePeersThatUseTheDirectory(t *testing.T) {
+	w, holder := inLargeWorld(t)
+	old := w.machine(holder.d.View().Leader)
+	w.end(msg.PeerDead{Word: msg.ProofProvider}, old)
+	for _, asker := range w.machines[30:32] {
+		if found := asker.ask(msg.FindName, nameKey("a"), "").Holder; found == nil {
+			t.Errorf("%s does not find the name", asker.id)
+		}
+	}
+	w.run(time.Minute)
+	if most := 4 * wantedVoters; w.dials > most { // for the new voter, the holder and the two that ask
+		t.Errorf("%d links were woken, want at most %d", w.dials, most)
+	}
+	for _, m := range w.running() {
+		if voters := m.charter.Voters; len(voters) != wantedVoters || slices.Contains(voters, old.id) {
+			t.Errorf("%s has stored the voters %v", m.id, voters)
+		}
+	}
+}
+
+func TestAPeerWithANameKeepsItsLinkToTheLeaderConnected(t *testing.T) {
+	w, holder := inLargeWorld(t)
+	leader := w.machine(holder.d.View().Leader)
+	if w.wires[[2]*machine{holder, leader}].rests {
+		t.Error("the link rests while the name is in use")
+	}
+	holder.kill(nameKey("a"))
+	w.run(time.Second)
+	w.restIdle()
+	if !w.wires[[2]*machine{holder, leader}].rests {
+		t.Error("the link is connected after the name has ended")
+	}
+}

@@ -2,9 +2,11 @@
 // small values for each user. Tasks and unnamed actors never come here, and a cluster that uses no name and no
 // value has no directory.
 //
-//	directory.go  one peer's part: its events, its links and the charter
+//	directory.go  one peer's part: its events and the charter
+//	links.go      the peers in reach, and what each has been told
 //	client.go     the requests of this peer, until a leader has answered them
 //	founding.go   agreeing that there is no directory, and beginning one
+//	delegate.go   who holds a poll in a large cluster
 //	voter.go      a copy of the log, and who should have one
 //	leader.go     serving requests
 //	names.go      giving names, and finding out whether one is still in use

@@ -26,6 +26,7 @@ const (
 	maxInherits = 16
 
 	recoverAdvice = "if the missing peers are gone for good, run 'raygo recover names'"
+	votersElect   = "the directory's voters are electing a leader"
 )
 
 // founder is the part of a peer that agrees with the others on founding.
@@ -200,6 +201,7 @@ func (d *Directory) objection() string {
 // objects, or has promised another peer. It adds how far its own copy goes, and which keepers of
 // the log it knows to have ended.
 func (d *Directory) answerPoll(from string, number uint64) {
+	d.wake(d.leaderInReach().peer) // It may have resigned while its link rested.
 	a := &msg.PollAnswer{Poll: number, Charter: d.charter, Objection: d.objection(), Generation: d.generation}
 	switch {
 	case a.Objection != "":
@@ -231,10 +233,13 @@ func (d *Directory) found() {
 	case d.poll != nil:
 		d.continuePoll()
 	case !d.needsLeader() || d.step.Now.Before(d.pollAt):
-	case d.isClient:
+	case !d.mayPoll():
 		d.delegate()
 	case d.promised != "":
 		d.obstacle = foundingAt(d.promised)
+	case d.awaitsElection():
+		d.wanted, d.obstacle = false, votersElect
+		d.pollLater()
 	case d.objection() != "":
 		d.wanted, d.obstacle = false, d.objection()
 		d.pollLater()
@@ -254,6 +259,8 @@ func (d *Directory) needsLeader() bool {
 	}
 	least := msg.ProofGoodbye
 	switch {
+	case d.resting > 0 && !d.isVoter() && len(d.votersInReach()) > 0: // Those have the same reason.
+		return false
 	case d.voter == nil:
 		least = msg.ProofPerson
 	case len(d.charter.Voters) <= 2:
@@ -268,17 +275,6 @@ func foundingAt(peer string) string {
 	return fmt.Sprintf("peer %s has begun to found the directory", peer)
 }
 
-// delegate asks a peer to poll in a client's place.
-func (d *Directory) delegate() {
-	d.pollLater()
-	peers := d.linkedPeers()
-	if len(peers) == 0 {
-		d.obstacle = "no peer is in reach whose release has a directory"
-		return
-	}
-	d.send(peers[d.rand.IntN(len(peers))], &msg.Directory{Wanted: true})
-}
-
 // pollLater sets the time of the next poll, after a random pause that doubles.
 func (d *Directory) pollLater() {
 	d.pause = backoff.Next(d.pause, firstPollPause, longPollPause)
@@ -291,11 +287,16 @@ func (d *Directory) pollLater() {
 // says why it has founded nothing, or is "".
 func (d *Directory) endPoll(obstacle string) {
 	d.obstacle = obstacle
-	if d.poll != nil {
-		d.poll, d.promised, d.dirty = nil, "", true
-		d.announce()
-		d.pollLater()
+	if d.poll == nil {
+		return
 	}
+	asked := slices.Sorted(maps.Keys(d.poll.answers))
+	d.poll, d.promised, d.dirty = nil, "", true
+	d.announce()
+	for _, peer := range asked {
+		d.tell(peer)
+	}
+	d.pollLater()
 }
 
 // continuePoll asks the peers that have not been asked, and concludes when all have agreed.
@@ -396,7 +397,7 @@ func (d *Directory) conclude() {
 	case obstacle != "":
 		d.endPoll(obstacle)
 	case canElect && d.step.Now.Sub(d.electing) < electionTime:
-		d.endPoll("the directory's voters are electing a leader")
+		d.endPoll(votersElect)
 	case f.best != "" && f.best != d.self:
 		d.endPoll(foundingAt(f.best))
 		d.send(f.best, &msg.Directory{Wanted: true})

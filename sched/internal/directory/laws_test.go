@@ -115,7 +115,11 @@ type programs struct {
 var contested = []msg.Key{nameKey("a"), nameKey("b"), nameKey("c")}
 
 func tryLaws(t *testing.T, seed uint64, f faults) *world {
-	w := newWorld(t, seed, 1+int(seed%6))
+	size, rests := 1+int(seed%6), seed/6%2 == 1
+	if rests {
+		size += 2
+	}
+	w := startWorld(t, seed, size, rests)
 	p := &programs{world: w, faults: f, answered: map[msg.Key]int{}, putting: map[msg.Key]bool{}}
 	w.clock.After(w.aWhile(time.Minute), p.act)
 	for range 12 {
@@ -135,6 +139,7 @@ func (p *programs) act() {
 		return
 	}
 	p.clock.After(p.aWhile(10*time.Second), p.act)
+	p.restIdle()
 	for _, m := range p.someOf(p.running()) {
 		switch name := contested[p.rand.IntN(len(contested))]; p.rand.IntN(5) {
 		case 0:

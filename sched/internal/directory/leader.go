@@ -17,10 +17,12 @@ type leader struct {
 	// open has each peer's requests that have no answer yet, by their IDs.
 	open map[string]map[uint64]*waiter
 
-	// reported has the peers that have reported all their names to this leader. early has the
-	// requests that wait for those reports, or for the directory to be ratified.
-	reported map[string]bool
-	early    []*waiter
+	// reported has the peers that have reported all their names to this leader. awaited has the others that were
+	// told of it, this one included. A peer that was not told has no names, or is about to wake its link.
+	reported, awaited map[string]bool
+
+	// early has the requests that wait for those reports, or for the directory to be ratified.
+	early []*waiter
 
 	// checks has the names whose use is being checked.
 	checks map[msg.Key]*check
@@ -47,14 +49,14 @@ func (d *Directory) lead() {
 	if v != nil && v.log.Term() != 0 && v.founding == d.charter.Founding.ID {
 		d.nameVoters()
 	}
-	if v == nil || !v.log.CanCommit() || d.promised != "" {
+	if v == nil || !v.log.CanCommit() || v.log.Term() < d.charter.Term || d.promised != "" {
 		d.resign()
 		return
 	}
 	if d.leader == nil {
 		d.leader = &leader{
 			voter: v, leadership: d.nextNumber(), open: map[string]map[uint64]*waiter{}, reported: map[string]bool{},
-			checks: map[msg.Key]*check{},
+			awaited: map[string]bool{d.self: true}, checks: map[msg.Key]*check{},
 		}
 		d.announce()
 		d.leader.checkAll() // Peers may have gone while there was no leader.
@@ -73,7 +75,6 @@ func (d *Directory) nameVoters() {
 	term := d.voter.log.Term()
 	if term > d.charter.Term || term == d.charter.Term && !slices.Equal(voters, d.charter.Voters) {
 		d.learn(msg.Charter{Founding: d.charter.Founding, Term: term, Change: d.charter.Change + 1, Voters: voters})
-		d.announce()
 	}
 }
 
@@ -102,6 +103,7 @@ func (l *leader) receive(from string, m *msg.Directory) {
 func (l *leader) lose(peer string) {
 	delete(l.open, peer)
 	delete(l.reported, peer)
+	delete(l.awaited, peer)
 	l.checkNamesAt(peer)
 }
 

@@ -58,8 +58,8 @@ func (l *leader) serveName(w *waiter) {
 		l.grant(w, c)
 	case taken && w.Op != msg.ListOwners:
 		l.await(w.Key, w)
-	case len(l.unreported()) > 0:
-		l.postpone(w, "the directory waits to hear of the names at "+some(l.unreported()))
+	case len(l.awaited) > 0:
+		l.postpone(w, "the directory waits to hear of the names at "+some(slices.Sorted(maps.Keys(l.awaited))))
 	case w.Op == msg.ListOwners:
 		l.answer(w, &msg.DirectoryAnswer{List: l.state.ownersOf(w.Key.User)})
 	case w.Op == msg.FindName:
@@ -72,11 +72,6 @@ func (l *leader) serveName(w *waiter) {
 		}
 		l.grant(w, claim{job: w.Job})
 	}
-}
-
-// unreported lists the peers in reach, this one included, that have yet to report all their names.
-func (l *leader) unreported() []string {
-	return slices.DeleteFunc(append(l.d.linkedPeers(), l.d.self), func(p string) bool { return l.reported[p] })
 }
 
 // ownersOf lists the peers that own the jobs with a user's named actors, sorted.
@@ -118,6 +113,7 @@ func (l *leader) takeReport(from string, r *msg.NameReport) {
 	}
 	if r.Whole {
 		l.reported[from] = true
+		delete(l.awaited, from)
 		l.checkNamesAt(from)
 	}
 }

@@ -27,10 +27,18 @@ type world struct {
 	fences    map[raygo.TaskID]uint64 // of the claim behind each actor
 	lost      []*msg.NameLost
 	emptied   int
+
+	// rests says that only neighbours keep their links connected, as in a large cluster. dials counts the others
+	// that were woken.
+	rests bool
+	dials int
 }
 
 // wire is one direction of a link.
-type wire struct{ free time.Time }
+type wire struct {
+	free  time.Time
+	rests bool
+}
 
 type machine struct {
 	w         *world
@@ -62,9 +70,12 @@ type process struct {
 	waiting map[uint64]func(*msg.DirectoryAnswer)
 }
 
-func newWorld(t *testing.T, seed uint64, size int) *world {
+func newWorld(t *testing.T, seed uint64, size int) *world { return startWorld(t, seed, size, false) }
+
+func startWorld(t *testing.T, seed uint64, size int, rests bool) *world {
 	w := &world{
-		t: t, clock: msg.Step{Now: time.Unix(1e9, 0)}, rand: rand.New(rand.NewPCG(seed, 0)),
+		rests: rests,
+		t:     t, clock: msg.Step{Now: time.Unix(1e9, 0)}, rand: rand.New(rand.NewPCG(seed, 0)),
 		wires: map[[2]*machine]*wire{}, foundings: map[uint64]msg.Founding{}, fences: map[raygo.TaskID]uint64{},
 	}
 	for range size {
@@ -131,6 +142,8 @@ func (w *world) rewire() {
 				a.notice(b)
 			case !linked && a.canReach(b):
 				w.clock.After(w.upTo(time.Second), func() { w.link(a, b) })
+			case linked && w.rests && w.areNeighbours(a, b):
+				w.clock.After(w.upTo(3*time.Second), func() { w.setResting(a, b, false) })
 			}
 		}
 	}
@@ -150,14 +163,57 @@ func (w *world) link(a, b *machine) {
 	if !a.canReach(b) || w.wires[[2]*machine{a, b}] != nil {
 		return
 	}
+	rests := w.rests && !w.areNeighbours(a, b)
 	for _, ends := range [][2]*machine{{a, b}, {b, a}} {
 		m, o := ends[0], ends[1]
 		m.do(&msg.PeerDown{Peer: o.id})
-		w.wires[ends], m.remembered[o.id], m.meetWait = &wire{}, true, 3*time.Second
-		m.do(&msg.PeerUp{
-			Peer: o.id, Incarnation: o.incarnation, Totals: map[string]raygo.Quantity{}, Transient: o.transient,
-			Draining: o.d.draining, Features: msg.AllFeatures,
-		})
+		m.remembered[o.id], m.meetWait = true, 3*time.Second
+	}
+	w.wires[[2]*machine{a, b}], w.wires[[2]*machine{b, a}] = &wire{rests: rests}, &wire{rests: rests}
+	a.describe(b)
+	b.describe(a)
+}
+
+// describe tells a machine of its link to another.
+func (m *machine) describe(o *machine) {
+	m.do(&msg.PeerUp{
+		Peer: o.id, Incarnation: o.incarnation, Totals: map[string]raygo.Quantity{}, Transient: o.transient,
+		Draining: o.d.draining, Features: msg.AllFeatures, Resting: m.w.wires[[2]*machine{m, o}].rests,
+	})
+}
+
+// areNeighbours reports whether two machines are next to each other among those that they can reach.
+func (w *world) areNeighbours(a, b *machine) bool {
+	i, k := slices.Index(w.machines, a), slices.Index(w.machines, b)
+	return !slices.ContainsFunc(w.machines[min(i, k)+1:max(i, k)], a.canReach)
+}
+
+// setResting takes the connection from a link, or gives it one.
+func (w *world) setResting(a, b *machine, rests bool) {
+	there, back := w.wires[[2]*machine{a, b}], w.wires[[2]*machine{b, a}]
+	if there == nil || there.rests == rests {
+		return
+	}
+	there.rests, back.rests = rests, rests
+	if !rests {
+		w.dials++
+	}
+	a.describe(b)
+	b.describe(a)
+}
+
+// restIdle lets the links rest that have nothing under way, and that neither side needs.
+func (w *world) restIdle() {
+	isIdle := func(m, o *machine) bool {
+		line := m.w.wires[[2]*machine{m, o}]
+		return line != nil && line.free.Before(w.clock.Now) && !m.d.Needs(o.id)
+	}
+	for _, a := range w.running() {
+		for _, b := range w.running() {
+			if w.rests && isIdle(a, b) && isIdle(b, a) && !w.areNeighbours(a, b) {
+				w.setResting(a, b, true)
+			}
+		}
 	}
 }
 
@@ -179,7 +235,8 @@ func (m *machine) start() {
 	}
 	copy(p.job[:], fmt.Sprint(p.incarnation))
 	p.table = presence.New(&p.step, func(peer string) { p.d.PresenceChanged(peer) })
-	p.d = New(msg.Config{Self: m.id, Seed: m.w.rand.Uint64(), Transient: m.transient}, &p.step, p.table)
+	hasNames := func() bool { return len(p.actors) > 0 }
+	p.d = New(msg.Config{Self: m.id, Seed: m.w.rand.Uint64(), Transient: m.transient}, &p.step, p.table, hasNames)
 	m.process = p
 	m.do(&msg.DirectoryStart{
 		Incarnation: p.incarnation, Remembered: slices.Sorted(maps.Keys(m.remembered)), MeetWait: m.meetWait,
@@ -232,6 +289,7 @@ func (m *machine) send(to *machine, message msg.Message) {
 	if line := m.w.wires[ends]; line != nil {
 		m.w.inTurn(&line.free, func() {
 			if m.w.wires[ends] == line {
+				m.w.setResting(m, to, false)
 				to.do(&msg.Received{From: m.id, Msg: message})
 			}
 		})
