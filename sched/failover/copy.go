@@ -50,8 +50,9 @@ type Copy struct {
 	// roster is set exactly while this peer owns the job. The fields below matter only then.
 	roster *Roster
 
-	// stalledSince is when the owner last became unable to commit.
-	stalledSince time.Time
+	// stalledSince is when the owner last became unable to commit. backSince is when it last got its majority back
+	// after more than warnAfter.
+	stalledSince, backSince time.Time
 
 	// held queues the actions that wait for a commit while Tied is true: see Hold. They are kept here,
 	// and not in the log, so that they can be released if the followers die. released counts those that

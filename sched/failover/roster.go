@@ -4,6 +4,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
@@ -162,7 +163,7 @@ func (r *Roster) judge(peer string) {
 		return
 	}
 	p, mark := r.f.peers.Watch(peer), r.marks.Heard(peer)
-	switch wait := r.scriptTimeLeft(p); {
+	switch wait := max(r.scriptTimeLeft(p), r.returnTimeLeft(p)); {
 	case mark.Session == 0 || mark.N == closed: // It has no session to come back to.
 		r.lose(peer, p.Reason)
 	case wait > 0:
@@ -173,6 +174,15 @@ func (r *Roster) judge(peer string) {
 		x.absent = true
 		r.owner.Absent(peer, p.Reason)
 	}
+}
+
+// returnTimeLeft says how much longer a peer is waited for whose silence may have been this owner's own. Links come
+// back one after the other, so the majority's may be first.
+func (r *Roster) returnTimeLeft(p msg.Presence) time.Duration {
+	if r.log == nil || r.log.backSince.IsZero() || p.Proof != msg.ProofGrace {
+		return 0
+	}
+	return r.log.backSince.Add(returnWait).Sub(r.f.step.Now)
 }
 
 func (r *Roster) sortedPeers() []string { return slices.Sorted(maps.Keys(r.executors)) }

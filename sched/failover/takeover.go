@@ -74,8 +74,11 @@ func (c *Copy) announce() {
 		return
 	}
 	r.announced = now
-	if now.Stalled && !was.Stalled {
+	switch {
+	case now.Stalled && !was.Stalled:
 		c.beginStall()
+	case was.Stalled && !now.Stalled && c.f.step.Now.Sub(c.stalledSince) > warnAfter:
+		c.backSince = c.f.step.Now
 	}
 	for _, peer := range r.sortedPeers() {
 		r.greet(peer)
