@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/job"
 )
 
@@ -45,9 +46,10 @@ func (c *Core) NamedActors() (all []NamedActor) {
 }
 
 // hasNames reports whether a job whose state this peer has uses a name that the directory keeps. It keeps those that
-// have a namespace.
+// have a namespace. A log without an owner counts too, because its last entries have not been applied.
 func (c *Core) hasNames() bool {
-	return slices.ContainsFunc(c.NamedActors(), func(a NamedActor) bool { return a.Options.Namespace != "" }) ||
+	return slices.ContainsFunc(c.Logs(), func(log failover.View) bool { return log.Owner == "" }) ||
+		slices.ContainsFunc(c.NamedActors(), func(a NamedActor) bool { return a.Options.Namespace != "" }) ||
 		slices.ContainsFunc(c.NamedGroups(), func(g SharedGroup) bool { return g.Request.Namespace != "" })
 }
 

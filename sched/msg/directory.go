@@ -120,6 +120,10 @@ type NameReport struct {
 
 	// Whole says that this is the last part of the report, so the peer has now reported all its names.
 	Whole bool `cbor:"2,keyasint,omitempty"`
+
+	// Logs are jobs whose logs the sender keeps. Such a job may have names that the sender does not know of yet,
+	// because it applies an entry only when it hears that it is committed.
+	Logs []raygo.JobID `cbor:"3,keyasint,omitempty"`
 }
 
 // ReportedName says that an actor or a placement group has a name, or had it until now.

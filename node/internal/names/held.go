@@ -42,6 +42,24 @@ func (s *Service) reportJob(job raygo.JobID) {
 	}
 }
 
+// logsOf lists the jobs whose logs this peer keeps for an owner, or for any if that is "".
+func (s *Service) logsOf(owner string) (jobs []raygo.JobID) {
+	for _, log := range s.Loop.Core().Logs() {
+		if owner == "" || log.Owner == owner {
+			jobs = append(jobs, log.Job)
+		}
+	}
+	return jobs
+}
+
+// LinkDown tells the directory of the logs that this peer keeps for a lost one. That owner may have died before the
+// directory heard of its followers, and its names would count as free until the next owner reports them.
+func (s *Service) LinkDown(peer string) {
+	if logs := s.logsOf(peer); len(logs) > 0 {
+		s.Loop.Later(&msg.NameReport{Logs: logs})
+	}
+}
+
 // reportEnd lets the directory forget a name, so that the next claim does not depend on this peer.
 func (s *Service) reportEnd(id raygo.TaskID, k msg.Key) {
 	if j := s.Jobs.Get(id.Job()); j != nil && k.Name != "" && k.Namespace != "" {

@@ -151,7 +151,7 @@ func (s *Service) Carry(effect msg.Effect) {
 	case *msg.NameLost:
 		s.endHolder(e)
 	case *msg.ReportNames:
-		s.Loop.Later(&msg.NameReport{Names: s.held(raygo.JobID{}), Whole: true})
+		s.Loop.Later(&msg.NameReport{Names: s.held(raygo.JobID{}), Logs: s.logsOf(""), Whole: true})
 	case *msg.JobTook:
 		s.reportJob(e.Job)
 	case *msg.JobFollowed:

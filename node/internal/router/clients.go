@@ -70,6 +70,7 @@ func ownPart(user string, m *msg.Directory, isUnknown func(peer string) bool) *m
 	}
 	if m.Report != nil {
 		m.Report.Names = slices.DeleteFunc(m.Report.Names, func(n msg.ReportedName) bool { return n.Key.User != user })
+		m.Report.Logs = nil // They could be of any user.
 	}
 	return own
 }

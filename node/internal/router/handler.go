@@ -64,6 +64,7 @@ func (h *Handler) LinkDown(peer, reason string) {
 	h.Loop.Turn(func() {
 		if h.Remotes.Get(peer) != nil {
 			h.Jobs.LinkDown(peer)
+			h.Names.LinkDown(peer)
 			h.Remotes.Down(peer, reason)
 		}
 	})

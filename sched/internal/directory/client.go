@@ -107,6 +107,9 @@ func (d *Directory) report(r *msg.NameReport) {
 	for part := range slices.Chunk(r.Names, reportPart) {
 		d.send(d.following.peer, &msg.Directory{Report: &msg.NameReport{Names: part}})
 	}
+	for part := range slices.Chunk(r.Logs, reportPart) {
+		d.send(d.following.peer, &msg.Directory{Report: &msg.NameReport{Logs: part}})
+	}
 	if r.Whole {
 		d.send(d.following.peer, &msg.Directory{Report: &msg.NameReport{Whole: true}})
 	}
@@ -121,7 +124,7 @@ func (d *Directory) leaderInReach() leadership {
 		return leadership{}
 	}
 	peer := slices.Sorted(maps.Keys(d.serving))[0] // A term has one leader, unless a peer lies.
-	return leadership{peer, d.links[peer].serves, d.links[peer]}
+	return leadership{peer, d.serving[peer], d.links[peer]}
 }
 
 // follow turns to a new leader, if there is one, and sends it this peer's names and open requests. The

@@ -17,7 +17,7 @@ type Directory struct {
 	seed      uint64
 	transient bool
 
-	// hasNames reports whether a job that this peer owns, or has a copy of, uses a name.
+	// hasNames reports whether a job that this peer owns, or has a copy of, uses a name or may.
 	hasNames func() bool
 
 	// running is true from DirectoryStart until the peer stops.
@@ -41,9 +41,12 @@ type Directory struct {
 	// links has the peers and clients in reach whose release has a directory.
 	links map[string]*link
 
-	// resting counts the links that rest. serving has the peers whose link.serves is not 0.
+	// resting counts the links that rest.
 	resting int
-	serving map[string]bool
+
+	// serving has the peers in reach that lead in the term of the charter, by their last status. The value is the
+	// number of the leadership.
+	serving map[string]uint64
 
 	// edition rises with each change of this peer's status. It is 0 while there is nothing to tell.
 	edition uint64
@@ -70,7 +73,7 @@ type Directory struct {
 func New(cfg msg.Config, step *msg.Step, table *presence.Table, hasNames func() bool) *Directory {
 	return &Directory{
 		step: step, presence: table, self: cfg.Self, seed: cfg.Seed, transient: cfg.Transient, hasNames: hasNames,
-		links: map[string]*link{}, serving: map[string]bool{},
+		links: map[string]*link{}, serving: map[string]uint64{},
 		client:  client{requests: map[uint64]*request{}, unreported: map[msg.Key]msg.ReportedName{}},
 		founder: founder{known: map[string]knownPeer{}},
 	}
@@ -219,9 +222,6 @@ func (d *Directory) learn(c msg.Charter) {
 	}
 	if isLaterTerm { // Whoever has served until now has been replaced, even if it has not said so.
 		d.leader = nil
-		for peer := range d.serving {
-			d.links[peer].serves = 0
-		}
 		clear(d.serving)
 	}
 	if order > 0 && d.voter != nil && d.voter.founding != c.Founding.ID {

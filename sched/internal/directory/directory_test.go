@@ -357,3 +357,17 @@ func TestAPeerWithANameKeepsItsLinkToTheLeaderConnected(t *testing.T) {
 		t.Error("the link is connected after the name has ended")
 	}
 }
+
+// The leader owns a job, and dies before the directory has heard of that job's follower.
+func TestANameStaysWhileAPeerHasItsJobsLog(t *testing.T) {
+	w, holder := inLargeWorld(t)
+	owner, follower := w.machine(holder.d.View().Leader), w.machines[30]
+	owner.getOrCreate(nameKey("b"), func(raygo.TaskID, bool) {})
+	w.run(time.Second)
+	follower.logs = append(follower.logs, owner.job)
+	w.end(msg.PeerDead{Refused: true}, owner)
+	a, why := holder.try(msg.DirectoryRequest{Op: msg.FindName, Key: nameKey("b")}, 10*time.Second)
+	if a != nil || !strings.Contains(why, "has no owner now") {
+		t.Errorf("the answer is %+v, and the reason to wait %q", a, why)
+	}
+}

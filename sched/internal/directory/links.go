@@ -20,10 +20,6 @@ type link struct {
 
 	// told is the edition of this peer's status that the other was last sent.
 	told uint64
-
-	// serves is the number of the peer's leadership, from its last status. It is 0 unless the peer leads in the term
-	// of this peer's charter.
-	serves uint64
 }
 
 // peerUp notes a link to a peer, or a change of it. A peer of the older release counts as known, but takes no part in
@@ -196,14 +192,12 @@ func (d *Directory) sendStatus(peer string) {
 // hearStatus takes a peer's status: its charter, whether it leads, and whether it still polls.
 func (d *Directory) hearStatus(from string, s *msg.DirectoryStatus) {
 	d.learn(s.Charter)
-	l := d.links[from]
-	l.serves = 0
 	delete(d.serving, from)
 	switch {
 	case s.Charter.Founding.ID != d.charter.Founding.ID:
 		d.sendStatus(from)
 	case s.Serves != 0 && s.Charter.Term == d.charter.Term:
-		l.serves, d.serving[from] = s.Serves, true
+		d.serving[from] = s.Serves
 	}
 	if d.promised == from && !s.Polls {
 		d.promised = ""

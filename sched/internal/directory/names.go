@@ -59,7 +59,7 @@ func (l *leader) serveName(w *waiter) {
 	case taken && w.Op != msg.ListOwners:
 		l.await(w.Key, w)
 	case len(l.awaited) > 0:
-		l.postpone(w, "the directory waits to hear of the names at "+some(slices.Sorted(maps.Keys(l.awaited))))
+		l.postpone(w, l.whoseReports())
 	case w.Op == msg.ListOwners:
 		l.answer(w, &msg.DirectoryAnswer{List: l.state.ownersOf(w.Key.User)})
 	case w.Op == msg.FindName:
@@ -72,6 +72,11 @@ func (l *leader) serveName(w *waiter) {
 		}
 		l.grant(w, claim{job: w.Job})
 	}
+}
+
+// whoseReports says, for the programs that wait, which peers have yet to report their names.
+func (l *leader) whoseReports() string {
+	return "the directory waits to hear of the names at " + some(slices.Sorted(maps.Keys(l.awaited)))
 }
 
 // ownersOf lists the peers that own the jobs with a user's named actors, sorted.
@@ -111,10 +116,25 @@ func (l *leader) takeReport(from string, r *msg.NameReport) {
 			l.register(&waiter{from: from, reported: &name})
 		}
 	}
+	l.addKeeper(from, r.Logs)
 	if r.Whole {
 		l.reported[from] = true
 		delete(l.awaited, from)
 		l.checkNamesAt(from)
+	}
+}
+
+// addKeeper notes that a peer keeps the logs of some jobs, so that it is asked about their names.
+func (l *leader) addKeeper(peer string, jobs []raygo.JobID) {
+	if len(jobs) == 0 {
+		return
+	}
+	for _, k := range sortedKeys(l.state.names) {
+		c := l.state.names[k]
+		if slices.Contains(jobs, c.job) && !slices.Contains(c.peers, peer) {
+			l.update(k, c.claimants, union(c.peers, []string{peer}))
+			l.checkAnew(k)
+		}
 	}
 }
 
@@ -279,6 +299,8 @@ func (l *leader) judge(ck *check) {
 			fmt.Sprintf("job %s has had it, and there is no answer from %s", c.job, some(awaited)))
 	case owner == nil && hasLog:
 		l.scheduleRound(ck, nil, fmt.Sprintf("job %s has had it, and has no owner now; see 'raygo status'", c.job))
+	case owner == nil && len(l.awaited) > 0: // One of those may have the job's log.
+		l.scheduleRound(ck, nil, l.whoseReports())
 	default:
 		l.change(entries{}.delete(ck.key))
 		delete(l.checks, ck.key)

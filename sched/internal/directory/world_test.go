@@ -67,6 +67,7 @@ type process struct {
 	job     raygo.JobID
 	actors  map[msg.Key]raygo.TaskID
 	claims  map[msg.Key]int
+	logs    []raygo.JobID // of other machines' jobs
 	waiting map[uint64]func(*msg.DirectoryAnswer)
 }
 
@@ -235,7 +236,7 @@ func (m *machine) start() {
 	}
 	copy(p.job[:], fmt.Sprint(p.incarnation))
 	p.table = presence.New(&p.step, func(peer string) { p.d.PresenceChanged(peer) })
-	hasNames := func() bool { return len(p.actors) > 0 }
+	hasNames := func() bool { return len(p.actors)+len(p.logs) > 0 }
 	p.d = New(msg.Config{Self: m.id, Seed: m.w.rand.Uint64(), Transient: m.transient}, &p.step, p.table, hasNames)
 	m.process = p
 	m.do(&msg.DirectoryStart{
@@ -339,7 +340,7 @@ func (m *machine) carry(effect msg.Effect) (events []msg.Event) {
 		delete(m.waiting, e.ID)
 		m.later(1, func() { then(e) })
 	case *msg.NameCheck:
-		a := &msg.NameChecked{Check: *e}
+		a := &msg.NameChecked{Check: *e, HasLog: slices.Contains(m.logs, e.Job)}
 		if e.Job == m.job {
 			a.Owns, a.Claims, a.Peers = true, m.claims[e.Key] > 0, []string{m.id}
 		}
@@ -348,7 +349,7 @@ func (m *machine) carry(effect msg.Effect) (events []msg.Event) {
 		}
 		return m.answer(a)
 	case *msg.ReportNames:
-		r := &msg.NameReport{Whole: true}
+		r := &msg.NameReport{Logs: m.logs, Whole: true}
 		for _, k := range sortedKeys(m.actors) {
 			r.Names = append(r.Names, msg.ReportedName{Key: k, Holder: m.actors[k]})
 		}
