@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -205,6 +206,9 @@ func newNodeOn(t testing.TB, h testHost, change func(*Config)) *node {
 		}
 	})
 	t.Cleanup(n.close)
+	for !slices.Contains(n.host.Mux().Protocols(), BulkProtocol) { // Run sets that handler last.
+		time.Sleep(time.Millisecond)
+	}
 	return n
 }
 
