@@ -50,15 +50,27 @@ type Advert struct {
 	Rests uint64 `cbor:"19,keyasint,omitempty"`
 	// Renews says that the peer has the cluster's key, and renews the certificates of those that connect.
 	Renews bool `cbor:"20,keyasint,omitempty"`
+	// Client is set by a member that offers nothing. Its advert is passed on only if it lets its links rest.
+	Client *Client `cbor:"21,keyasint,omitempty"`
 
 	later map[uint64]cbor.RawMessage // fields of a later version, which the signature also covers
 }
+
+// Client is what a client says of its certificate. A handshake proves it.
+type Client struct {
+	Role string `cbor:"1,keyasint"`
+	User string `cbor:"2,keyasint"`
+}
+
+// isForLinksOnly reports whether only those that have a link to the advert's peer need to know of it. Most clients are
+// commands that end within a second.
+func (a *Advert) isForLinksOnly() bool { return a.Client != nil && a.Rests == 0 }
 
 // fields is Advert without its custom encoding methods.
 type fields Advert
 
 // lastField is the highest key that this version knows.
-const lastField = 20
+const lastField = 21
 
 // MarshalCBOR includes the fields of later versions, so that peers pass on what they do not
 // understand.

@@ -52,6 +52,9 @@ type LinkDown struct {
 	Refused bool
 	// Resting is the peer's incarnation if the link was resting, and otherwise 0.
 	Resting uint64
+	// Rumoured says that the resting link was ended on the word of others. Nobody dials the peer, so it is not waited
+	// for.
+	Rumoured bool
 }
 
 // LinkRests says that a link has no connection, so that its peer is no longer watched.
@@ -80,9 +83,12 @@ type SelfLoad struct {
 // Learnt brings an advert that has arrived by another way than gossip.
 type Learnt struct{ Advert Advert }
 
-// Revive undoes the burial of a peer that was Sighted, so that it no longer counts as dead, and asks the
-// witness for its advert.
+// Revive undoes the burial of a peer that was Sighted, so that it no longer counts as dead. It takes the advert of the
+// sighting, or asks the witness for one.
 type Revive struct{ Sighted }
+
+// Warn tells a linked peer of a rumour about it, which it may have missed.
+type Warn struct{ Stamp Stamp }
 
 // Tick only lets time pass.
 type Tick struct{}
@@ -96,6 +102,7 @@ func (*SelfAdvert) event() {}
 func (*SelfLoad) event()   {}
 func (*Learnt) event()     {}
 func (*Revive) event()     {}
+func (*Warn) event()       {}
 func (*Tick) event()       {}
 
 // Effect is something for the caller to do. The types are those of this file.
@@ -129,7 +136,16 @@ type Judged struct {
 type Sighted struct {
 	Peer        string
 	Incarnation uint64
-	Witness     string // the linked peer that passed the news on
+	Witness     string // the linked peer that passed the news on, if one did
+
+	// Advert is set if the news is a later advert than the buried one. Otherwise it is a load.
+	Advert *Advert
+}
+
+// Accused reports that others take this peer for dead, by the word of a linked one. A new advert refutes that.
+type Accused struct {
+	Stamp Stamp
+	By    string
 }
 
 // Forgotten reports that a peer which never had a link is given up, because nobody has news of it.
@@ -149,6 +165,7 @@ func (*Send) effect()      {}
 func (*News) effect()      {}
 func (*Loads) effect()     {}
 func (*Judged) effect()    {}
+func (*Accused) effect()   {}
 func (*Quiet) effect()     {}
 func (*Bad) effect()       {}
 func (*Sighted) effect()   {}
@@ -181,6 +198,8 @@ type Core struct {
 	tickAt    time.Time
 	roundAt   time.Time
 	compareAt time.Time
+	// isUnknown says that this peer's advert is not passed on, so its load is of no use to others.
+	isUnknown bool
 	// started says that the first Step has set those three times.
 	started bool
 	// out collects the effects of the current Step.
@@ -220,12 +239,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case *LinkUp:
 		c.linkUp(now, e)
 	case *LinkDown:
-		delete(c.links, e.Peer)
-		delete(c.resting, e.Peer)
-		if e.Resting != 0 {
-			c.det.Up(now, e.Peer, e.Resting)
-		}
-		c.det.Down(now, e.Peer, e.Refused)
+		c.linkDown(now, e)
 	case *LinkRests:
 		delete(c.links, e.Peer)
 		c.resting[e.Peer] = true
@@ -236,6 +250,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case *Heard:
 		c.det.Heard(now, e.Peer)
 	case *SelfAdvert:
+		c.isUnknown = e.Advert.isForLinksOnly()
 		c.learn(&e.Advert, "")
 	case *SelfLoad:
 		if c.own.differs(&Load{Free: e.Free, Queued: e.Queued, Other: e.Other}) {
@@ -245,8 +260,9 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case *Learnt:
 		c.learn(&e.Advert, "")
 	case *Revive:
-		c.view.unbury(e.Peer, e.Incarnation)
-		c.send(e.Witness, &message{Kind: kindNeed, Need: []string{e.Peer}})
+		c.revive(e)
+	case *Warn:
+		c.warn(e.Stamp)
 	case *Tick: // judge peers only on a Tick, so that messages that have arrived count first
 		c.advance(now)
 	}
@@ -283,7 +299,11 @@ func (c *Core) jitter(d time.Duration) time.Duration {
 func (c *Core) linkUp(now time.Time, e *LinkUp) {
 	c.links[e.Peer] = true
 	delete(c.resting, e.Peer)
-	c.view.unbury(e.Peer, e.Incarnation) // it was declared dead, but is alive after all
+	// It was declared dead, but is alive after all. Where links rest, only its refutation tells the others.
+	buried, wasDead := c.view.unbury(e.Peer, e.Incarnation)
+	if wasDead && len(c.resting) > 0 {
+		c.warn(buried)
+	}
 	c.det.Up(now, e.Peer, e.Incarnation)
 	if e.Advert != nil && e.Advert.Peer == e.Peer {
 		c.learn(e.Advert, e.Peer)
@@ -291,8 +311,36 @@ func (c *Core) linkUp(now time.Time, e *LinkUp) {
 	c.send(e.Peer, &message{Kind: kindHashes, Hashes: c.view.Hashes()})
 }
 
+// linkDown gives the peer of an ended link a short time to come back, unless nobody dials it.
+func (c *Core) linkDown(now time.Time, e *LinkDown) {
+	delete(c.links, e.Peer)
+	delete(c.resting, e.Peer)
+	if e.Resting != 0 {
+		c.det.Up(now, e.Peer, e.Resting)
+	}
+	c.det.Down(now, e.Peer, e.Refused)
+	if e.Rumoured {
+		c.det.believeDead(e.Peer)
+	}
+}
+
+func (c *Core) revive(e *Revive) {
+	c.view.unbury(e.Peer, e.Incarnation)
+	if e.Advert != nil {
+		c.learn(e.Advert, e.Witness)
+		return
+	}
+	c.send(e.Witness, &message{Kind: kindNeed, Need: []string{e.Peer}})
+}
+
+func (c *Core) warn(s Stamp) { c.send(s.Peer, &message{Kind: kindBuried, Stamps: []Stamp{s}}) }
+
 // learn merges an advert that from passed on.
 func (c *Core) learn(a *Advert, from string) {
+	if c.view.refutes(a) {
+		c.emit(&Sighted{Peer: a.Peer, Incarnation: a.Incarnation, Witness: from, Advert: a})
+		return
+	}
 	news, err := c.view.Put(a)
 	switch {
 	case errors.Is(err, ErrFull): // not the sender's fault
@@ -362,8 +410,10 @@ func (c *Core) round() {
 	if len(to) == 0 {
 		return
 	}
-	c.own.Beat++
-	c.view.SetLoad(c.own)
+	if !c.isUnknown {
+		c.own.Beat++
+		c.view.SetLoad(c.own)
+	}
 	loads := c.view.Digest(maxDigestLoads)
 	for _, p := range to {
 		c.send(p, &message{Kind: kindPush, Loads: loads})

@@ -248,6 +248,19 @@ func (d *Detector) declareDead(w *watched, silent time.Duration) {
 	d.forget(w.peer)
 }
 
+// believeDead declares a peer dead on the word of others.
+func (d *Detector) believeDead(peer string) {
+	if w := d.peers[peer]; w != nil {
+		d.verdicts = append(d.verdicts, verdict{
+			peer: peer, incarnation: w.incarnation, health: Gone, reason: Unrefuted, broken: true,
+		})
+		d.forget(peer)
+	}
+}
+
+// Unrefuted is the reason of a verdict that rests on a rumour.
+const Unrefuted = "another peer has found it dead, and it has not refuted that"
+
 // forget stops watching a peer.
 func (d *Detector) forget(peer string) {
 	delete(d.peers, peer)

@@ -26,7 +26,7 @@ const (
 	kindStamps                  // stamps of the adverts in the buckets Of; answered by kindAdverts
 	kindAdverts                 // adverts that the receiver lacks, and a request for those in Need
 	kindNeed                    // a request for the adverts in Need
-	kindBuried                  // Stamps that the receiver has sent, and whose peers the sender has found dead
+	kindBuried                  // Stamps of peers that the sender takes for dead, or that a rumour does
 )
 
 // message holds any kind of message. Unused fields are left out.
@@ -104,14 +104,14 @@ func (c *Core) frame(now time.Time, e *Frame) {
 	case kindNeed:
 		c.sendNeeded(e.From, m.Need)
 	case kindBuried:
-		c.heardBuried(m.Stamps)
+		c.heardBuried(e.From, m.Stamps)
 	}
 }
 
 // tellBuried tells a neighbour which of its stamps, theirs, are of peers that this one has buried;
 // at most maxChecks of them. That is how a peer learns of a death whose rumour it has missed.
 func (c *Core) tellBuried(to string, theirs []Stamp) {
-	buried := slices.DeleteFunc(theirs, func(s Stamp) bool { return s.Incarnation > c.view.graves[s.Peer] })
+	buried := slices.DeleteFunc(theirs, func(s Stamp) bool { return !c.view.isBuried(s.Peer, s.Incarnation) })
 	if len(buried) == 0 {
 		return
 	}
@@ -121,10 +121,13 @@ func (c *Core) tellBuried(to string, theirs []Stamp) {
 
 // heardBuried asks for a few of the peers that a neighbour has buried to be dialled, if their links
 // rest. The report is not simply believed: after a partition, a neighbour has buried many that
-// live.
-func (c *Core) heardBuried(stamps []Stamp) {
+// live. This peer may be one of them.
+func (c *Core) heardBuried(from string, stamps []Stamp) {
 	for _, s := range stamps {
-		if c.resting[s.Peer] && c.checks < maxChecks {
+		switch {
+		case s.Peer == c.cfg.Self:
+			c.emit(&Accused{Stamp: s, By: from})
+		case c.resting[s.Peer] && c.checks < maxChecks:
 			c.checks++
 			c.emit(&Quiet{Peer: s.Peer})
 		}

@@ -28,10 +28,7 @@ type View struct {
 	inBucket [buckets][]*entry
 	// graves has the latest incarnation of each peer that was declared dead. Adverts and loads of
 	// that incarnation or an earlier one are ignored, so that gossip cannot bring the peer back.
-	graves map[string]uint64
-	// beats has the highest Load.Beat heard of each incarnation in graves. A higher one shows that
-	// the peer still runs.
-	beats  map[string]uint64
+	graves map[string]grave
 	buried []string // keys of graves, oldest first
 
 	// hashes and queues are kept up to date, so that no comparison and no digest walks all peers.
@@ -69,19 +66,17 @@ type entry struct {
 // NewView makes the view of peer self. verify checks a signature by a peer's key;
 // the peer's ID is its key.
 func NewView(self string, verify func(peer string, msg, sig []byte) bool) *View {
-	return &View{
-		self: self, verify: verify, known: map[string]*entry{}, graves: map[string]uint64{}, beats: map[string]uint64{},
-	}
+	return &View{self: self, verify: verify, known: map[string]*entry{}, graves: map[string]grave{}}
 }
 
-// Put merges an advert and reports whether it was new. An advert with a bad signature, or of a dead
-// incarnation, changes nothing.
+// Put merges an advert and reports whether it was new. An advert with a bad signature, of a dead
+// incarnation, or of a client that is only for its links, changes nothing.
 func (v *View) Put(a *Advert) (news bool, err error) {
 	if err := a.check(); err != nil {
 		return false, err
 	}
 	e := v.known[a.Peer]
-	if e != nil && !a.newer(e.advert) || a.Incarnation <= v.graves[a.Peer] {
+	if e != nil && !a.newer(e.advert) || v.isBuried(a.Peer, a.Incarnation) || a.isForLinksOnly() {
 		return false, nil
 	}
 	if n := len(a.Bytes()); n > MaxAdvert {
@@ -176,7 +171,7 @@ func (v *View) indexOf(e *entry) int {
 // is news, and whether the advert is wanted: it is unknown, or of an earlier
 // incarnation.
 func (v *View) PutLoad(l Load) (news, wanted bool) {
-	if l.Peer == v.self || l.Incarnation <= v.graves[l.Peer] {
+	if l.Peer == v.self || v.isBuried(l.Peer, l.Incarnation) {
 		return false, false
 	}
 	e := v.known[l.Peer]
@@ -201,38 +196,6 @@ func (v *View) SetLoad(l Load) {
 	v.queues[0].MoveToFront(e.queued) // nobody else can pass it on yet
 }
 
-// Bury marks a peer's incarnation, and all earlier ones, as dead.
-func (v *View) Bury(peer string, incarnation uint64) {
-	if peer == v.self || incarnation <= v.graves[peer] {
-		return
-	}
-	if v.graves[peer] == 0 {
-		v.buried = append(v.buried, peer)
-		if len(v.buried) > maxGraves {
-			delete(v.graves, v.buried[0])
-			delete(v.beats, v.buried[0])
-			v.buried = v.buried[1:]
-		}
-	}
-	v.graves[peer], v.beats[peer] = incarnation, 0
-	if e := v.known[peer]; e != nil && (e.advert == nil || e.advert.Incarnation <= incarnation) {
-		if e.load != nil && e.load.Incarnation == incarnation {
-			v.beats[peer] = e.load.Beat
-		}
-		v.remove(e)
-	}
-}
-
-// outlives reports whether a load shows that a buried peer has run since it was last heard of.
-func (v *View) outlives(l Load) bool {
-	grave, buried := v.graves[l.Peer]
-	if !buried || l.Incarnation != grave || l.Beat <= v.beats[l.Peer] {
-		return false
-	}
-	v.beats[l.Peer] = l.Beat
-	return true
-}
-
 // quiet returns the peers that are not watched, and of which there was no news during so many calls.
 // A peer that dies before we link to it never reaches the detector.
 func (v *View) quiet(calls int, watched func(peer string) bool) (quiet []string) {
@@ -248,13 +211,6 @@ func (v *View) quiet(calls int, watched func(peer string) bool) (quiet []string)
 		}
 	}
 	return quiet
-}
-
-// unbury undoes Bury for one incarnation.
-func (v *View) unbury(peer string, incarnation uint64) {
-	if g, ok := v.graves[peer]; ok && g == incarnation {
-		v.graves[peer] = incarnation - 1
-	}
 }
 
 // Advert returns a peer's advert, or nil.
@@ -377,7 +333,7 @@ func (v *View) Compare(of []int, theirs []Stamp) (lacks []*Advert, newer []strin
 	have := map[string]Stamp{}
 	for _, s := range theirs {
 		have[s.Peer] = s
-		if s.Peer == v.self || s.Incarnation <= v.graves[s.Peer] {
+		if s.Peer == v.self || v.isBuried(s.Peer, s.Incarnation) {
 			continue
 		}
 		a := v.Advert(s.Peer)

@@ -111,7 +111,10 @@ func New(cfg Config) (*Node, error) {
 	}
 	n := &Node{
 		cfg: cfg, log: cfg.Logger, born: time.Now(), book: history.NewBook(cfg.MaxEvents),
-		registry: prometheus.NewRegistry(), ballast: make([]byte, ballastSize),
+		registry: prometheus.NewRegistry(),
+	}
+	if cfg.Simulation == nil { // Simulated peers share one heap.
+		n.ballast = make([]byte, ballastSize)
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	return n, n.open()

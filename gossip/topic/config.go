@@ -23,8 +23,8 @@ type Config struct {
 	Advert func(gossip.Advert)
 	Notice func(from string, n Notice)
 
-	// Admit reports whether to accept and pass on a member's messages. Peers may broadcast, clients
-	// may not. Nil admits everybody.
+	// Admit reports whether to accept and pass on all of a member's messages. Any other member may say only that it
+	// is there as a client, and that it leaves. Nil admits everybody.
 	Admit func(p peer.ID) bool
 
 	Gap time.Duration // between one advert of ours and the next (1 s)

@@ -76,6 +76,14 @@ type parsed struct {
 	notice *Notice
 }
 
+// isOpenToClients reports whether a post says only that a client is there, or leaves.
+func (p *parsed) isOpenToClients() bool {
+	if a := p.advert; a != nil {
+		return a.Client != nil && len(a.Totals) == 0 && a.Grace == 0 && !a.Renews
+	}
+	return p.notice.Kind == Leaving
+}
+
 // parse reads a message of a topic and checks that it is one that author may send
 // there.
 func parse(b []byte, cluster, author string, adverts bool) (*parsed, error) {

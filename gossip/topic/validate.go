@@ -14,11 +14,11 @@ import (
 func (t *Topic) validator(adverts bool) pubsub.ValidatorEx {
 	return func(_ context.Context, via peer.ID, msg *pubsub.Message) pubsub.ValidationResult {
 		from := msg.GetFrom()
-		if from != t.self && !t.cfg.Admit(from) {
+		p, err := parse(msg.GetData(), t.cfg.Cluster, from.String(), adverts)
+		if from != t.self && !t.cfg.Admit(from) && (err != nil || !p.isOpenToClients()) {
 			t.metrics.count(strangerKind)
 			return pubsub.ValidationIgnore
 		}
-		p, err := parse(msg.GetData(), t.cfg.Cluster, from.String(), adverts)
 		if err != nil {
 			// The neighbour should not have passed it on. It may run a newer version, so it stays
 			// connected.

@@ -19,8 +19,9 @@ type Rester interface {
 	// Needs reports whether a link must keep its connection although it is idle. It must be true
 	// for a peer whose release cannot rest.
 	Needs(p string) bool
-	// Addrs returns the multiaddrs at which a resting peer is dialled.
+	// Addrs returns the multiaddrs at which a resting peer is dialled. If there are none, CallBack asks it to dial.
 	Addrs(p string) []string
+	CallBack(ctx context.Context, p string) error
 	// Resumes reports whether the peer that says this Hello is what it was taken for while it rested.
 	Resumes(p string, h Hello) bool
 	// Rested reports that a link has given up its connection, and Woke that it has one again.
@@ -114,13 +115,25 @@ func (m *Mesh) extendWakeDeadlines(now time.Time) {
 	}
 }
 
-// dialResting dials the peer of a resting link.
+// dialResting dials the peer of a resting link, or has it dial this one.
 func (m *Mesh) dialResting(ctx context.Context, e *entry) error {
 	addrs, err := dialAddrs(m.cfg.Rest.Addrs(e.name))
-	if err != nil {
+	switch {
+	case err != nil:
 		return fmt.Errorf("dial peer %s at %w", e.name, err)
+	case len(addrs) == 0:
+		return m.cfg.Rest.CallBack(ctx, e.name)
 	}
 	return m.dial(ctx, e.id, addrs)
+}
+
+// DropResting ends a resting link without a dial. It does nothing to one that has a connection, or is getting one.
+func (m *Mesh) DropResting(p, reason string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.live[p] == nil && !m.waking(p) {
+		m.abandon(p, reason)
+	}
 }
 
 // lastLine shortens the error of a dial, which has a line for each address.

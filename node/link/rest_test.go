@@ -1,6 +1,7 @@
 package link
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -14,11 +15,12 @@ type sleeper struct {
 	rested atomic.Int32
 }
 
-func (s *sleeper) Needs(string) bool          { return false }
-func (s *sleeper) Addrs(string) []string      { return []string{s.addr.Load().(string)} }
-func (s *sleeper) Resumes(string, Hello) bool { return true }
-func (s *sleeper) Rested(string)              { s.rested.Add(1) }
-func (s *sleeper) Woke(string, Hello)         {}
+func (s *sleeper) Needs(string) bool                      { return false }
+func (s *sleeper) Addrs(string) []string                  { return []string{s.addr.Load().(string)} }
+func (s *sleeper) CallBack(context.Context, string) error { return ErrDown }
+func (s *sleeper) Resumes(string, Hello) bool             { return true }
+func (s *sleeper) Rested(string)                          { s.rested.Add(1) }
+func (s *sleeper) Woke(string, Hello)                     {}
 
 // restingPair is two nodes whose link rests as soon as it can. rests counts the rests that both have seen.
 func restingPair(t *testing.T) (a, b *node, rests func() int32) {

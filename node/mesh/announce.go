@@ -35,8 +35,7 @@ func (m *Mesh) newTopic() (err error) {
 	return err
 }
 
-// mayAnnounce reports whether a member may broadcast its advert. Clients may not: they offer
-// nothing.
+// mayAnnounce reports whether a member may broadcast an offer of resources, a rumour or an expulsion. Clients may not.
 func (m *Mesh) mayAnnounce(p peer.ID) bool {
 	cert, known := m.membership.CertificateOf(p)
 	return !known || cert.Role == member.RolePeer
@@ -65,8 +64,9 @@ func (w *roster) signAdvert(draining bool) error {
 	m, a := w.m, w.m.cfg.Advert
 	a.Incarnation, a.Addrs = m.incarnation, m.Addrs()
 	a.Wire = [2]uint16{wire.Version, wire.Version}
+	a.Client = m.clientOf()
 	if m.letsRest(a.Addrs) {
-		a.Rests, a.Renews = uint64(msg.AllFeatures), m.membership.Authority != nil
+		a.Rests, a.Renews = uint64(msg.AllFeatures), m.membership.Authority != nil && !m.cfg.Client
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -88,9 +88,9 @@ func (w *roster) ownAdvert() gossip.Advert {
 	return w.own
 }
 
-// announce broadcasts this peer's advert. A client does not.
+// announce broadcasts this peer's advert.
 func (m *Mesh) announce(a *gossip.Advert) {
-	if m.cfg.Client {
+	if !m.isAnnounced() {
 		return
 	}
 	if err := m.topic.SetAdvert(a); err != nil {
@@ -100,7 +100,7 @@ func (m *Mesh) announce(a *gossip.Advert) {
 
 // tell broadcasts a notice. Delivery is not certain: peers that miss it learn the same over links.
 func (m *Mesh) tell(e topic.Notice) {
-	if m == nil || m.cfg.Client || !m.Joined() {
+	if m == nil || !m.isAnnounced() || m.cfg.Client && e.Kind != topic.Leaving || !m.Joined() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), farewell)
@@ -140,10 +140,14 @@ func (m *Mesh) followAddrs() {
 	}
 }
 
-// letsRest reports whether this peer lets its links rest. For that, others must be able to dial it.
+// letsRest reports whether this peer lets its links rest. For that, others must be able to dial it, or to have it
+// call back.
 func (m *Mesh) letsRest(addrs []string) bool {
+	if m.cfg.Client {
+		return m.stays.Load()
+	}
 	isRelayed := func(addr string) bool { return strings.Contains(addr, "/p2p-circuit") }
-	return !m.cfg.Client && m.membership.Role() == member.RolePeer && len(addrs) > 0 &&
+	return m.membership.Role() == member.RolePeer && len(addrs) > 0 &&
 		(!m.host.IsPrivate() || slices.ContainsFunc(addrs, isRelayed))
 }
 

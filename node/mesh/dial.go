@@ -151,6 +151,9 @@ func (s *dialer) keep(id string, p *target) {
 	if err := s.m.Links.Keep(id, slices.Concat(p.configured, p.addrs)...); err != nil {
 		s.m.log.Warn("dial a peer", "peer", id, "err", err)
 	}
+	if s.m.cfg.Client {
+		s.m.Links.Alive(id) // No peer dials a client, so there is nobody to wait for.
+	}
 }
 
 // release stops dialling a peer whose link may rest.
@@ -196,6 +199,7 @@ func (s *dialer) reconcile(now time.Time) {
 		s.review(now)
 	}
 	w.followUp(now)
+	s.m.announceIfStaying(now)
 	for id, p := range s.kept {
 		if w.mayRest(id) {
 			s.release(id, p)

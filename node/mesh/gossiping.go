@@ -63,9 +63,11 @@ func (w *roster) step(ev gossip.Event) {
 		case *gossip.Judged:
 			w.judged(e)
 		case *gossip.Sighted:
-			if w.sighted(e.Peer) {
+			if w.sighted(e.Peer, e.Advert != nil) {
 				revived = append(revived, &gossip.Revive{Sighted: *e})
 			}
+		case *gossip.Accused:
+			w.m.work.Go(func() { w.refute(e.By, e.Stamp) }) // It sends an event to this goroutine.
 		case *gossip.Forgotten:
 			w.forgotten(e.Peer)
 		case *gossip.Quiet:

@@ -28,7 +28,7 @@ func newIndex(self string, fullMesh int) index {
 // reindex must follow each change of a peer's link, advert, death or goodbye, before the mutex is released.
 func (w *roster) reindex(id string) {
 	o, l := w.others[id], w.linked[id]
-	w.index.rings.set(id, o != nil && o.canRest() && (l != nil || o.isHearsay()))
+	w.index.rings.set(id, o != nil && o.standsOnRings() && (l != nil || o.isHearsay()))
 	w.index.votes.withdraw(id)
 	if o != nil && l != nil && l.isPeer {
 		w.index.votes.cast(id, graceVote{grace: o.advert.Grace, isSetting: o.advert.SetsGrace})

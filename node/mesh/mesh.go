@@ -51,7 +51,7 @@ type Config struct {
 
 	// Advert is what the peer is and offers. The mesh adds addresses, numbers and the signature.
 	Advert gossip.Advert
-	// Client marks a peer that offers nothing and does not announce itself.
+	// Client marks a peer that offers nothing. It announces itself only in a large cluster (clients.go).
 	Client bool
 	// Grace is the grace period that this peer sets for its cluster, or 0.
 	Grace time.Duration
@@ -84,6 +84,8 @@ type Handler interface {
 	Presences() []msg.Presence
 	// Unmet reads only the rows of the peers of which no run is known.
 	Unmet() []msg.Presence
+	// HasJobs reports whether a job runs at this peer.
+	HasJobs() bool
 	// Needs reports whether work depends on a peer, so that its link may not rest.
 	Needs(peer string) bool
 	// GraceChanged takes the grace period that the cluster has agreed on.
@@ -114,6 +116,8 @@ type Mesh struct {
 	incarnation uint64
 	// reads says that this member has the read-only role.
 	reads bool
+	// stays says that this member is a client which has announced itself.
+	stays atomic.Bool
 
 	membership *member.Opened
 	// keeper renews certificates and exchanges deny lists with other members.

@@ -23,8 +23,10 @@ const DefaultFullMesh = 32
 // cut off from most of the cluster.
 const cutOffWithin = 40 * time.Second
 
-// canRest reports whether a peer's release lets links rest, and others can dial it.
-func (o *otherPeer) canRest() bool { return o.advert.Rests != 0 && len(o.advert.Addrs) > 0 }
+// standsOnRings reports whether a member is a peer whose release lets links rest, and that others can dial.
+func (o *otherPeer) standsOnRings() bool {
+	return o.advert.Rests != 0 && len(o.advert.Addrs) > 0 && o.advert.Client == nil
+}
 
 // isHearsay reports whether the peer is known only from gossip: its current run has had no link here, and is not known
 // to have ended.
@@ -39,13 +41,13 @@ func (w *roster) hasChanged() bool {
 
 // choose picks the neighbours anew. It returns the peers to review: those that have changed or become neighbours, or
 // all if that is asked for. unmet are those of them that are known only from gossip, and should get a resting link.
-// In a small cluster every peer is a neighbour, and none is unmet.
+// In a small cluster every peer is a neighbour.
 func (w *roster) choose(all bool) (changed, unmet []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	before, due := w.neighbours, w.index.changed
 	w.neighbours, w.index.changed = nil, map[string]bool{}
-	if len(w.index.rings.places) >= w.m.cfg.FullMesh && w.own.Rests != 0 {
+	if w.hasNeighbours() {
 		w.neighbours = w.index.rings.neighbours()
 	}
 	if all || (before == nil) != (w.neighbours == nil) {
@@ -61,11 +63,20 @@ func (w *roster) choose(all bool) (changed, unmet []string) {
 	for id := range due {
 		changed = append(changed, id)
 		o := w.others[id]
-		if w.neighbours != nil && o != nil && o.canRest() && w.linked[id] == nil && o.isHearsay() {
+		canRest := o != nil && (w.neighbours != nil && o.standsOnRings() || w.callsBack(o))
+		if canRest && w.linked[id] == nil && o.isHearsay() {
 			unmet = append(unmet, id)
 		}
 	}
 	return changed, unmet
+}
+
+// hasNeighbours reports whether this member keeps connections only to some of the peers. The mutex is held.
+func (w *roster) hasNeighbours() bool {
+	if w.m.cfg.Client { // It is not on the rings, and so does not count.
+		return len(w.index.rings.places) > w.m.cfg.FullMesh && !w.m.reads
+	}
+	return len(w.index.rings.places) >= w.m.cfg.FullMesh && w.own.Rests != 0
 }
 
 // large reports whether some links may rest, here or at other peers. The mutex is held.
@@ -82,7 +93,10 @@ func (w *roster) hasTurn() bool {
 // isNeighbour reports whether this peer keeps a connection to another. The mutex is held.
 func (w *roster) isNeighbour(id string) bool {
 	o := w.others[id]
-	return w.neighbours == nil || w.neighbours[id] || o == nil || !o.canRest()
+	if o != nil && w.callsBack(o) {
+		return false
+	}
+	return w.neighbours == nil || w.neighbours[id] || o == nil || !o.standsOnRings()
 }
 
 // mayRest reports whether a peer has a link, and is no neighbour.
@@ -103,8 +117,10 @@ func (w *roster) assume(id string) {
 	}
 	a := o.advert
 	w.mu.Unlock()
+	role := roleIn(a.Client)
 	l := &linkedPeer{
-		isPeer: true, rests: true, incarnation: a.Incarnation, features: msg.Features(a.Rests) & msg.AllFeatures,
+		isPeer: role == member.RolePeer, rests: true, incarnation: a.Incarnation,
+		features: msg.Features(a.Rests) & msg.AllFeatures,
 	}
 	done := w.m.Links.Assume(id, a.Incarnation, func() {
 		w.mu.Lock()
@@ -115,7 +131,7 @@ func (w *roster) assume(id string) {
 		w.rests(id)
 		up := upOf(a, l.features)
 		up.Resting = true
-		w.m.cfg.Handler.LinkUp(id, member.RolePeer, up)
+		w.m.cfg.Handler.LinkUp(id, role, up)
 		if changed {
 			w.offerAnew(id)
 		}
@@ -201,14 +217,20 @@ func (m *Mesh) Rests(peer string) bool {
 
 // Needs implements link.Rester.
 func (h *linkHandler) Needs(peer string) bool {
-	return !h.roster.mayRest(peer) || (*Mesh)(h).RoleOf(peer) != member.RolePeer || h.cfg.Handler.Needs(peer)
+	return !h.roster.mayRest(peer) || !(*Mesh)(h).isAsAdvertised(peer) || h.cfg.Handler.Needs(peer)
+}
+
+// isAsAdvertised reports whether a connected member's certificate has the role and the user of its advert.
+func (m *Mesh) isAsAdvertised(id string) bool {
+	c := m.roster.clientAdvert(id)
+	return m.RoleOf(id) == roleIn(c) && (c == nil || c.User == m.CallerAt(id).User())
 }
 
 // Addrs implements link.Rester.
 func (h *linkHandler) Addrs(peer string) []string {
 	h.roster.mu.Lock()
 	defer h.roster.mu.Unlock()
-	if o := h.roster.others[peer]; o != nil {
+	if o := h.roster.others[peer]; o != nil && !h.roster.callsBack(o) {
 		return o.advert.Addrs
 	}
 	return nil
@@ -218,8 +240,7 @@ func (h *linkHandler) Addrs(peer string) []string {
 func (h *linkHandler) Resumes(peer string, hello link.Hello) bool {
 	m := (*Mesh)(h)
 	_, err := advertIn(peer, &hello)
-	return err == nil && m.RoleOf(peer) == member.RolePeer &&
-		m.FeaturesOf(peer) == msg.Features(hello.Features)&msg.AllFeatures
+	return err == nil && m.isAsAdvertised(peer) && m.FeaturesOf(peer) == msg.Features(hello.Features)&msg.AllFeatures
 }
 
 // Rested implements link.Rester.
@@ -235,7 +256,7 @@ func (h *linkHandler) Rested(peer string) {
 
 // Woke implements link.Rester.
 func (h *linkHandler) Woke(peer string, hello link.Hello) {
-	if _, err := h.roster.up(peer, member.RolePeer, &hello); err != nil {
+	if _, err := h.roster.up(peer, (*Mesh)(h).RoleOf(peer), &hello); err != nil {
 		(*Mesh)(h).Drop(peer, err.Error())
 		return
 	}

@@ -16,8 +16,14 @@ import (
 // gossipSettles is how long gossip needs after the first link to name all other peers.
 const gossipSettles = 250 * time.Millisecond
 
-// alivePeer reports whether the DHT may query a peer.
-func (w *roster) alivePeer(p peer.ID) bool { return !w.m.reads && w.m.IsLinked(p.String()) }
+// alivePeer reports whether the DHT may query a peer. It cannot dial a client.
+func (w *roster) alivePeer(p peer.ID) bool {
+	id := p.String()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	l, o := w.linked[id], w.others[id]
+	return !w.m.reads && l != nil && (o == nil || !w.callsBack(o))
+}
 
 // members returns the linked peers, from which the DHT fills its routing table. addrsOf has their addresses.
 func (w *roster) members() (all []peer.AddrInfo) {
@@ -45,7 +51,16 @@ func (w *roster) addrsOf(p peer.ID) (addrs []ma.Multiaddr) {
 func (w *roster) met() (linked int, all bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.linked), len(w.linked) > 0 && len(w.linked) == len(w.others) && time.Since(w.firstUp) > gossipSettles
+	linked = len(w.linked)
+	if linked == 0 || time.Since(w.firstUp) <= gossipSettles {
+		return linked, false
+	}
+	for id, o := range w.others {
+		if w.linked[id] == nil && o.advert.Client == nil {
+			return linked, false
+		}
+	}
+	return linked, true
 }
 
 // dialable is a peer with addresses.

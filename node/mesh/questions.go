@@ -238,8 +238,11 @@ func (m *Mesh) reply(ctx context.Context, q *Question) ([]byte, error) {
 	if err := m.mayAsk(q.From, q.Op); err != nil {
 		return nil, err
 	}
-	if q.Op == wire.OpSurvey {
+	switch q.Op {
+	case wire.OpSurvey:
 		return m.answerSurvey(ctx, q)
+	case wire.OpCallBack:
+		return m.answerCallBack(ctx, q)
 	}
 	return m.cfg.Handler.Reply(ctx, q)
 }

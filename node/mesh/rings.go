@@ -46,7 +46,19 @@ type nearest struct {
 }
 
 func newRingSet(self string, rings int) *ringSet {
-	return &ringSet{self: placeOf(self), places: map[string]uint64{}, nearest: make([]nearest, rings), outdated: true}
+	r := &ringSet{self: placeOf(self), places: map[string]uint64{}, nearest: make([]nearest, rings)}
+	r.findNearest()
+	return r
+}
+
+func (r *ringSet) findNearest() {
+	r.outdated = false
+	for ring := range r.nearest {
+		r.nearest[ring] = nearest{least: math.MaxUint64}
+	}
+	for id, place := range r.places {
+		r.consider(id, place)
+	}
 }
 
 // set puts a peer on the rings, or takes it off.
@@ -80,13 +92,7 @@ func (r *ringSet) consider(id string, place uint64) {
 // neighbours returns the peers that come before and after this one on each ring. There must be some.
 func (r *ringSet) neighbours() map[string]bool {
 	if r.outdated {
-		r.outdated = false
-		for ring := range r.nearest {
-			r.nearest[ring] = nearest{least: math.MaxUint64}
-		}
-		for id, place := range r.places {
-			r.consider(id, place)
-		}
+		r.findNearest()
 	}
 	chosen := map[string]bool{}
 	for _, n := range r.nearest {

@@ -17,8 +17,8 @@ import (
 // The receiver decides what a member may do. It uses the role in the member's certificate, never
 // what the member says about itself.
 
-// RoleOf returns a member's role, or "" if it is no longer a member. One that we never met counts
-// as a peer: its messages come through members that checked it.
+// RoleOf returns a member's role, or "" if it is no longer a member. One that we never met has
+// the role of its advert: its messages come through members that checked it.
 func (m *Mesh) RoleOf(id string) member.Role {
 	p, err := peer.Decode(id)
 	if err != nil {
@@ -30,7 +30,15 @@ func (m *Mesh) RoleOf(id string) member.Role {
 	if m.host.Network().Connectedness(p) == network.Connected {
 		return "" // expelled, or its certificate has lapsed
 	}
-	return member.RolePeer
+	return roleIn(m.roster.clientAdvert(id))
+}
+
+// roleIn returns the role of a member whose advert has c, which is nil for a peer.
+func roleIn(c *gossip.Client) member.Role {
+	if c == nil || c.Role == string(member.RolePeer) {
+		return member.RolePeer
+	}
+	return member.RoleClient
 }
 
 // mayStore reports whether a peer may keep records of the hash table and sign

@@ -67,7 +67,7 @@ type roster struct {
 	// losses has the times at which links to neighbours ended lately. See lostNeighbour.
 	losses []time.Time
 	// rumoursDue says, for each peer that was found dead here, when to tell the cluster. checks says, for each peer
-	// that may be dead, when to dial it. An entry is removed when its time has come.
+	// that may be dead, when to act on that. An entry is removed when its time has come.
 	rumoursDue, checks map[string]time.Time
 }
 
@@ -112,11 +112,13 @@ type otherPeer struct {
 	accusedAt time.Time
 	// checked says that its resting link is dialled only to see whether it lives.
 	checked bool
+	// believedDead says that its resting link is ended without a dial, because it has not refuted a rumour.
+	believedDead bool
 	// lostByRumour says that the peer's link was resting, and ended after a rumour or a check. Nothing depended on that
 	// link, so the peer is dialled again only when others have news of it.
 	lostByRumour bool
-	// revived is when gossip alone last gave the peer a new link after its death. It is zero if that has not happened
-	// since the last connection.
+	// revived is when gossip alone last gave the peer a new link after a dial of it had failed. It is zero if that has
+	// not happened since the last connection.
 	revived time.Time
 
 	// listenAddrs are those of its last link. They are cleared once a refusal there has been
@@ -148,8 +150,9 @@ func newRoster(m *Mesh) (*roster, error) {
 
 // Joined reports whether this peer has a link to any other.
 func (m *Mesh) Joined() bool {
-	linked, _ := m.roster.met()
-	return linked > 0
+	m.roster.mu.Lock()
+	defer m.roster.mu.Unlock()
+	return len(m.roster.linked) > 0
 }
 
 // IsLinked reports whether there is a link to a peer.

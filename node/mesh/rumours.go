@@ -1,7 +1,6 @@
 package mesh
 
 import (
-	"math/rand/v2"
 	"time"
 
 	"github.com/raygo/raygo/gossip"
@@ -10,18 +9,18 @@ import (
 )
 
 // Nobody watches a resting link. So a peer that finds another dead tells the cluster. That rumour only takes
-// the other out of placement, and a new advert refutes it. If none comes, each peer dials for itself, and only
-// its own failed dial ends its link.
+// the other out of placement, and a new advert refutes it. If none comes, the resting links to that peer end
+// without a dial. Nothing depends on them: a link that is in use ends only by this peer's own evidence.
 //
-// A link that ended so begins again without a dial, once others have news of its peer. Otherwise each peer would
-// dial all of the other side after a partition.
+// A link that ended so begins again without a dial, by a late refutation or other news of its peer. Otherwise each peer
+// would dial all of the other side after a partition.
 
 const (
 	// accuseWithin bounds the random delay before a rumour is spread. A dead peer's neighbours all notice at once, and
 	// those that hear another's rumour first need not send their own.
 	accuseWithin = time.Second
-	// refuteWithin is how long a peer has to refute a rumour before it is dialled.
-	refuteWithin = 3 * time.Second
+	// refuteWithin is how long a peer has to refute a rumour before it is believed.
+	refuteWithin = 4 * time.Second
 	// maxAccused bounds the peers of one rumour. The rest go into the next.
 	maxAccused = 256
 	// lastLoadsFor is how long gossip may still carry a dead peer's last load reports. They are no sign of life.
@@ -30,13 +29,6 @@ const (
 
 // rests tells the failure detector that a peer's link rests, so that it stops watching the peer.
 func (w *roster) rests(id string) { w.tell(&gossip.LinkRests{Peer: id}) }
-
-// scheduleCheck has a peer dialled after it has had time to refute a rumour. The caller holds the mutex.
-func (w *roster) scheduleCheck(id string, now time.Time) {
-	if _, listed := w.checks[id]; !listed {
-		w.checks[id] = now.Add(refuteWithin + rand.N(time.Second))
-	}
-}
 
 // check dials the peer of a resting link, to see whether it lives.
 func (w *roster) check(id string) {
@@ -88,7 +80,7 @@ func (w *roster) heardRumour(from string, body []byte) {
 		isNews := o != nil && o.accusedAt.IsZero() && o.advert.Incarnation == s.Incarnation && o.advert.Seq <= s.Seq
 		if isNews {
 			o.accusedAt = now
-			w.scheduleCheck(s.Peer, now)
+			w.checks[s.Peer] = now.Add(refuteWithin)
 		}
 		w.mu.Unlock()
 		if isNews {
@@ -111,10 +103,10 @@ func (w *roster) refute(accuser string, s gossip.Stamp) {
 	w.m.Links.Wake(accuser)
 }
 
-// followUp spreads the rumours that are due, and dials the peers that have not refuted theirs.
+// followUp spreads the rumours that are due, and acts on those that were not refuted.
 func (w *roster) followUp(now time.Time) {
 	var accused []gossip.Stamp
-	var unrefuted []string
+	var doubted []string
 	w.mu.Lock()
 	for id, at := range w.rumoursDue {
 		if now.Before(at) || len(accused) == maxAccused {
@@ -126,19 +118,40 @@ func (w *roster) followUp(now time.Time) {
 		}
 	}
 	for id, at := range w.checks {
-		if now.Before(at) {
-			continue
-		}
-		delete(w.checks, id)
-		if l := w.linked[id]; l != nil && l.rests {
-			unrefuted = append(unrefuted, id)
+		if !now.Before(at) {
+			delete(w.checks, id)
+			doubted = append(doubted, id)
 		}
 	}
 	w.mu.Unlock()
-	for _, id := range unrefuted {
-		w.check(id)
+	for _, id := range doubted {
+		w.settleDoubt(id)
 	}
 	if len(accused) > 0 {
 		w.m.tell(topic.Notice{Kind: topic.Suspects, Body: wire.Encoded(accused)})
+	}
+}
+
+// settleDoubt believes a rumour about a peer whose link rests and is not needed. If the link is needed, or the doubt is
+// this peer's own, a dial decides. A peer that is still connected may have missed the rumour, and is told of it.
+func (w *roster) settleDoubt(id string) {
+	needed := w.m.cfg.Handler.Needs(id)
+	w.mu.Lock()
+	l, o := w.linked[id], w.others[id]
+	if l == nil || o == nil {
+		w.mu.Unlock()
+		return
+	}
+	rests, isAccused, stamp := l.rests, !o.accusedAt.IsZero(), o.advert.Stamp()
+	believed := rests && isAccused && !needed && !w.isNeighbour(id)
+	o.believedDead = believed
+	w.mu.Unlock()
+	switch {
+	case believed:
+		w.m.Links.DropResting(id, gossip.Unrefuted)
+	case rests:
+		w.check(id)
+	case isAccused:
+		w.tell(&gossip.Warn{Stamp: stamp})
 	}
 }

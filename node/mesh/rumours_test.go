@@ -39,10 +39,10 @@ func TestALinkThatEndedByARumourLongAgoNeedsNoDial(t *testing.T) {
 	rumoured, direct := c.lose(2, true), c.lose(1, false)[0]
 	w.forgetOld(time.Now().Add(time.Hour))
 	c.m.known.goneForGood(rumoured[1], true, time.Now())
-	if !w.sighted(rumoured[0]) {
+	if !w.sighted(rumoured[0], false) {
 		t.Error("news of a peer that was lost by a rumour does not revive it")
 	}
-	if w.sighted(rumoured[1]) || w.sighted(direct) {
+	if w.sighted(rumoured[1], false) || w.sighted(direct, false) {
 		t.Error("hearsay revives a peer that is gone for good, or that was lost while it was needed")
 	}
 	c.reconcile(time.Now())

@@ -10,22 +10,32 @@ import (
 // surveyTree returns a tree in which a question from this peer reaches the asked ones. It follows the
 // connections that neighbours keep anyway. Where this peer's view of them is outdated, a link is woken.
 func (w *roster) surveyTree(asked []string) []wire.Branch {
-	peers := []string{w.m.id}
+	peers, clients := []string{w.m.id}, map[string][]string{}
 	w.mu.Lock()
 	for id, l := range w.linked {
-		o := w.others[id]
-		if l.rests || o != nil && o.canRest() && o.accusedAt.IsZero() {
+		switch o := w.others[id]; {
+		case o == nil:
+		case l.rests && w.callsBack(o):
+			clients[id] = w.anchorsOf(id)
+		case l.rests || o.standsOnRings() && o.accusedAt.IsZero():
 			peers = append(peers, id)
 		}
 	}
 	w.mu.Unlock()
-	return spanningTree(peers, asked, rings(w.m.cfg.FullMesh))
+	return spanningTree(peers, clients, asked, rings(w.m.cfg.FullMesh))
 }
 
 // spanningTree joins the first of the peers to the asked ones by the shortest ways from neighbour to
-// neighbour. It leaves out those that are not on such a way.
-func spanningTree(peers, asked []string, rings int) []wire.Branch {
+// neighbour. It leaves out those that are not on such a way. clients has the anchors of each client.
+func spanningTree(peers []string, clients map[string][]string, asked []string, rings int) []wire.Branch {
 	neighbours := ringNeighbours(peers, rings)
+	for client, anchors := range clients {
+		for _, anchor := range anchors {
+			at := max(slices.Index(peers, anchor), 0) // The root stands in for one that has no link yet.
+			neighbours[at] = append(neighbours[at], len(peers))
+		}
+		peers, neighbours = append(slices.Clip(peers), client), append(neighbours, nil)
+	}
 	children := make([][]int, len(peers))
 	reached := make([]bool, len(peers))
 	reached[0] = true

@@ -35,7 +35,7 @@ func walk(tree []wire.Branch, depth int, visit func(b wire.Branch, parent string
 func TestASurveyReachesEachPeerOnceAndFromANeighbour(t *testing.T) {
 	peers := namedPeers(1000)
 	var reached []string
-	walk(spanningTree(peers, peers[1:], maxRings), 1, func(b wire.Branch, parent string, depth int) {
+	walk(spanningTree(peers, nil, peers[1:], maxRings), 1, func(b wire.Branch, parent string, depth int) {
 		reached = append(reached, b.Peer)
 		others := slices.DeleteFunc(slices.Clone(peers), func(id string) bool { return id == parent })
 		if !b.Asked || depth > 4 || !nextTo(parent, others, maxRings)[b.Peer] {
@@ -50,7 +50,7 @@ func TestASurveyReachesEachPeerOnceAndFromANeighbour(t *testing.T) {
 
 func TestASurveyOfFewPeersLeavesTheRestAlone(t *testing.T) {
 	peers := namedPeers(1000)
-	tree := spanningTree(peers, peers[5:7], maxRings)
+	tree := spanningTree(peers, nil, peers[5:7], maxRings)
 	var asked []string
 	walk(tree, 1, func(b wire.Branch, _ string, _ int) {
 		if b.Asked {
@@ -66,7 +66,7 @@ func TestASurveyOfFewPeersLeavesTheRestAlone(t *testing.T) {
 // Whatever counts another peer sends, each peer of its tree is asked once.
 func FuzzSubtrees(f *testing.F) {
 	peers := namedPeers(9)
-	f.Add(wire.Encoded(&wire.SurveyAsk{Tree: spanningTree(peers, peers[1:], 1)}))
+	f.Add(wire.Encoded(&wire.SurveyAsk{Tree: spanningTree(peers, nil, peers[1:], 1)}))
 	f.Add(wire.Encoded(&wire.SurveyAsk{Tree: []wire.Branch{{}, {Below: 1<<32 - 1}, {Below: 7}}}))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		var q wire.SurveyAsk

@@ -100,7 +100,9 @@ func (w *roster) down(id string) (left bool) {
 	if l := w.linked[id]; l != nil {
 		listenAddrs = l.listenAddrs
 		if o := w.others[id]; l.rests && o != nil && o.advert.Incarnation == l.incarnation {
-			down.Resting, o.lostByRumour = l.incarnation, (o.checked || !o.accusedAt.IsZero()) && !w.isNeighbour(id)
+			down.Resting, down.Rumoured = l.incarnation, o.believedDead
+			doubted := o.checked || !o.accusedAt.IsZero()
+			o.lostByRumour = doubted && !w.isNeighbour(id) || w.callsBack(o) // No dial can bring a client back.
 		} else if l.rests { // its next run is known already
 			listenAddrs = nil
 		}
@@ -118,7 +120,7 @@ func (w *roster) down(id string) (left bool) {
 	w.reindex(id)
 	w.mu.Unlock()
 	w.tell(down)
-	if len(listenAddrs) > 0 && !left {
+	if len(listenAddrs) > 0 && !left && !down.Rumoured {
 		w.startProbe(id, listenAddrs)
 	}
 	return left

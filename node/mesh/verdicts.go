@@ -29,7 +29,7 @@ func (w *roster) news(a *gossip.Advert) {
 		o.met = false
 	}
 	o.lostByRumour = o.lostByRumour && o.met
-	o.accusedAt, o.checked = time.Time{}, false
+	o.accusedAt, o.checked, o.believedDead = time.Time{}, false, false
 	delete(w.checks, a.Peer)
 	if !o.leaves || a.Incarnation != o.advert.Incarnation { // a late advert must not revive a peer that left
 		o.leaves, o.died = false, time.Time{}
@@ -58,7 +58,7 @@ func (w *roster) judged(e *gossip.Judged) {
 	switch {
 	case e.Health == gossip.Gone:
 		o.died = now
-		if w.large() {
+		if w.large() && o.advert.Rests != 0 { // Anybody else is watched by all that know of it.
 			w.rumoursDue[e.Peer] = now.Add(rand.N(accuseWithin))
 		}
 	case !o.leaves || w.linked[e.Peer] != nil:
@@ -85,8 +85,8 @@ func (w *roster) judged(e *gossip.Judged) {
 }
 
 // sighted records that others hear a peer that was found dead here. It reports whether that is enough for a new resting
-// link. If hearsay may not revive the peer, the dialer tries it again.
-func (w *roster) sighted(id string) (revived bool) {
+// link. If hearsay may not revive the peer, the dialer tries it again. refuted says that the news is an advert.
+func (w *roster) sighted(id string, refuted bool) (revived bool) {
 	now := time.Now()
 	known := w.m.known.get(id)
 	addrs := known.Addrs
@@ -104,8 +104,11 @@ func (w *roster) sighted(id string) (revived bool) {
 	case o == nil:
 	case !o.mayRevive(now) || known.Left:
 		o.sighted = now
-	case now.Sub(o.died) > lastLoadsFor:
-		o.met, o.revived = false, now
+	case refuted || now.Sub(o.died) > lastLoadsFor:
+		o.met = false
+		if !o.believedDead {
+			o.revived = now
+		}
 		return true
 	}
 	return false

@@ -38,3 +38,12 @@ type Reply struct {
 	// on who asks.
 	Directly bool `cbor:"4,keyasint,omitempty"`
 }
+
+// OpCallBack has a CallBackAsk as its Body, and an empty answer. Only members that let their links rest get it.
+const OpCallBack Op = 22
+
+// CallBackAsk asks a client to dial a peer. The peer sends it to a neighbour of the client, which passes it on.
+type CallBackAsk struct {
+	Client string `cbor:"1,keyasint"`
+	Peer   string `cbor:"2,keyasint"`
+}

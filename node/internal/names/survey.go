@@ -55,7 +55,7 @@ func (s *Service) isClient(id string) bool { return s.Mesh.RoleOf(id) != member.
 
 // everyone lists this peer, the linked peers, and the linked clients of a user.
 func (s *Service) everyone(user string) []string {
-	isStranger := func(id string) bool { return s.isClient(id) && s.Mesh.CallerAt(id).User() != user }
+	isStranger := func(id string) bool { return s.isClient(id) && s.Mesh.UserOf(id) != user }
 	return append(slices.DeleteFunc(s.Mesh.Linked(), isStranger), s.Self)
 }
 

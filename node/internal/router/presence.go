@@ -36,3 +36,13 @@ func (h *Handler) Needs(peer string) bool {
 	defer h.Loop.Unlock()
 	return h.Loop.Core().Needs(peer)
 }
+
+// HasJobs reports whether a job runs at this peer.
+func (h *Handler) HasJobs() bool {
+	h.Loop.Lock()
+	defer h.Loop.Unlock()
+	for range h.Jobs.All() {
+		return true
+	}
+	return false
+}
