@@ -319,7 +319,7 @@ func TestAPeerThatCameBackIsInTheTableAgain(t *testing.T) {
 	back := c.peers[2].self
 	c.kill(back)
 	eventually(t, "it is out of the table", func() bool { // kad-dht may have been about to put it in
-		c.peers[0].syncTable()
+		c.peers[0].prune()
 		return c.peers[0].kad.RoutingTable().Find(back) == ""
 	})
 	// It connects before the detector believes in it, and is put in once it does.
@@ -335,7 +335,7 @@ func TestAPeerThatCameBackIsInTheTableAgain(t *testing.T) {
 	delete(c.dead, back)
 	c.mu.Unlock()
 	eventually(t, "it is in the table", func() bool {
-		c.peers[0].syncTable()
+		c.peers[0].addConnected()
 		return c.peers[0].kad.RoutingTable().Find(back) != ""
 	})
 }

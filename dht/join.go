@@ -20,6 +20,10 @@ const (
 	settled     = 50 * time.Millisecond  // time for a newly connected peer to enter the table
 	fewLast     = time.Minute            // longest pause between searches when it has a few
 
+	// pruneEvery is how often all peers of the table are checked although MemberChanged reports deaths. kad-dht may
+	// add a peer just after that report.
+	pruneEvery = 30 * time.Second
+
 	// libp2p keeps the address of a peer without a connection for two minutes at least.
 	addressEvery, addressFor = time.Minute, 5 * time.Minute
 )
@@ -32,9 +36,13 @@ func (d *DHT) maintainTable(ctx context.Context) {
 	d.cfg.Host.Network().Notify(notify)
 	defer d.cfg.Host.Network().StopNotify(notify)
 	pause, look, before := joinFirst, time.Now(), 0
-	var addressed time.Time
+	var addressed, pruned time.Time
 	for {
-		d.syncTable()
+		if d.cfg.Addrs == nil || time.Since(pruned) > pruneEvery {
+			d.prune()
+			pruned = time.Now()
+		}
+		d.addConnected()
 		// kad-dht also removes peers by itself, which only the size shows.
 		hasRoom := d.vacated.Swap(false) || d.kad.RoutingTable().Size() < before
 		if d.cfg.Addrs != nil && hasRoom {
@@ -81,15 +89,19 @@ func jitter(d time.Duration) time.Duration {
 	return time.Duration((0.8 + 0.4*rand.Float64()) * float64(d))
 }
 
-// syncTable removes dead peers from the table and adds connected peers that speak the protocol. kad-dht
-// considers a peer only when it connects, so one that was missed then would stay out.
-func (d *DHT) syncTable() {
-	table := d.kad.RoutingTable()
-	for _, p := range table.ListPeers() {
+// prune removes dead peers from the table.
+func (d *DHT) prune() {
+	for _, p := range d.kad.RoutingTable().ListPeers() {
 		if !d.cfg.Alive(p) || !d.cfg.Member(p) {
 			d.Remove(p)
 		}
 	}
+}
+
+// addConnected adds connected peers that speak the protocol. kad-dht considers a peer only when it connects, so one
+// that was missed then would stay out.
+func (d *DHT) addConnected() {
+	table := d.kad.RoutingTable()
 	for _, p := range d.cfg.Host.Network().Peers() {
 		if p == d.self || table.Find(p) != "" || !d.cfg.Alive(p) || !d.cfg.Member(p) {
 			continue
@@ -122,7 +134,7 @@ func (d *DHT) fill() {
 }
 
 // offer puts a member without a connection into the table, and reports whether it is new there. It is left out if its
-// bucket is full. syncTable adds those with a connection.
+// bucket is full. addConnected adds those with a connection.
 func (d *DHT) offer(p peer.ID) bool {
 	connected := d.cfg.Host.Network().Connectedness(p) == network.Connected
 	if p == d.self || connected || !d.cfg.Alive(p) || !d.cfg.Member(p) {
@@ -168,7 +180,7 @@ func (d *DHT) dial(ctx context.Context) {
 		wg.Go(func() { d.connect(ctx, m) })
 	}
 	wg.Wait()
-	d.syncTable()
+	d.addConnected()
 }
 
 func (d *DHT) connect(ctx context.Context, m peer.AddrInfo) {

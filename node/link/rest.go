@@ -127,11 +127,13 @@ func (m *Mesh) dialResting(ctx context.Context, e *entry) error {
 	return m.dial(ctx, e.id, addrs)
 }
 
-// DropResting ends a resting link without a dial. It does nothing to one that has a connection, or is getting one.
-func (m *Mesh) DropResting(p, reason string) {
+// DropUnused ends a resting link without waiting for a dial. It does nothing to one that has a connection, or for which
+// a frame or a caller waits.
+func (m *Mesh) DropUnused(p, reason string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.live[p] == nil && !m.waking(p) {
+	r, e := m.rests[p], m.peers[p]
+	if r != nil && r.bytes == [classes]int{} && m.live[p] == nil && (e == nil || len(e.waiting) == 0) {
 		m.abandon(p, reason)
 	}
 }

@@ -30,14 +30,18 @@ const (
 // rests tells the failure detector that a peer's link rests, so that it stops watching the peer.
 func (w *roster) rests(id string) { w.tell(&gossip.LinkRests{Peer: id}) }
 
-// check dials the peer of a resting link, to see whether it lives.
+// check dials the peer of a resting link, to see whether it lives. It leaves one alone that still has time to refute a
+// rumour.
 func (w *roster) check(id string) {
 	w.mu.Lock()
-	if o := w.others[id]; o != nil {
+	_, isDoubted := w.checks[id]
+	if o := w.others[id]; o != nil && !isDoubted {
 		o.checked = true
 	}
 	w.mu.Unlock()
-	w.m.Links.Wake(id)
+	if !isDoubted {
+		w.m.Links.Wake(id)
+	}
 }
 
 // mayRevive reports whether hearsay may give a dead peer a new link. If it could again and again, a peer that
@@ -143,12 +147,12 @@ func (w *roster) settleDoubt(id string) {
 		return
 	}
 	rests, isAccused, stamp := l.rests, !o.accusedAt.IsZero(), o.advert.Stamp()
-	believed := rests && isAccused && !needed && !w.isNeighbour(id)
+	believed := rests && isAccused && !needed
 	o.believedDead = believed
 	w.mu.Unlock()
 	switch {
 	case believed:
-		w.m.Links.DropResting(id, gossip.Unrefuted)
+		w.m.Links.DropUnused(id, gossip.Unrefuted)
 	case rests:
 		w.check(id)
 	case isAccused:

@@ -73,6 +73,7 @@ func (p *Peer) Dial(ctx context.Context, at ma.Multiaddr) (net.Conn, error) {
 
 // connect opens a connection, which takes one round trip. It retries while nobody answers.
 func (w *World) connect(ctx context.Context, t *wire, raddr ma.Multiaddr) (*end, error) {
+	w.dials.Add(1)
 	for {
 		w.mu.Lock()
 		to := w.byAddr[string(raddr.Bytes())]

@@ -7,6 +7,7 @@ import (
 	"net"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,6 +42,9 @@ type World struct {
 	T *testing.T
 
 	cfg Config
+
+	// dials counts the attempts to connect.
+	dials atomic.Int64
 
 	// mu guards the fields below, and the changing state of all peers, listeners and connections.
 	mu sync.Mutex
@@ -292,6 +296,9 @@ func (w *World) Connections(name string) int {
 	defer w.mu.Unlock()
 	return w.peer(name).connections
 }
+
+// Dials is how often all machines together have tried to connect, with or without success.
+func (w *World) Dials() int { return int(w.dials.Load()) }
 
 // SentInAll is how many bytes have been sent between all peers.
 func (w *World) SentInAll() int64 {

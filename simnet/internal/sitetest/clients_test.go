@@ -24,29 +24,6 @@ func (s *site) linkedTo(name string) []string {
 	})
 }
 
-func TestACommandDialsFewPeersAndLeavesNoTrace(t *testing.T) {
-	runLarge(t, func(s *site) {
-		peers := len(s.running)
-		s.startClient("command")
-		var status ipc.ClusterStatus
-		s.ask("command", ipc.Query{Op: ipc.QueryStatus}, &status)
-		if got := status.Nodes.Peers; got.Answered != peers || len(status.Nodes.Rows) != peers {
-			t.Errorf("the status has %d of %d peers, and %+v", len(status.Nodes.Rows), peers, got)
-		}
-		t.Logf("a command has made %d handshakes", s.Connections("command"))
-		if got, most := s.Connections("command"), s.neighbours()+1; got > most {
-			t.Errorf("that is more than %d", most)
-		}
-		s.exit["command"]()
-		time.Sleep(time.Minute)
-		s.whole()
-		s.ask("p1", ipc.Query{Op: ipc.QueryStatus}, &status)
-		if got := status.Nodes.Peers; got.Asked != peers || len(got.Missing) > 0 {
-			t.Errorf("after the command: %+v", got)
-		}
-	})
-}
-
 // failAtClient starts the client "laptop" with a job that has a failed task, and waits until its links rest.
 func (s *site) failAtClient() (far string) {
 	s.T.Helper()
@@ -117,14 +94,6 @@ func TestAClientsJobUsesEveryPeer(t *testing.T) {
 		peers := len(s.running)
 		s.startClient("laptop")
 		ctx, _ := s.mustSession("laptop")
-		var refs []raygo.Ref[string]
-		for range peers {
-			refs = append(refs, whereAfter.Remote(ctx, 10*time.Second))
-		}
-		places, err := raygo.GetAll(ctx, refs)
-		s.check(err)
-		if used := len(slices.Compact(slices.Sorted(slices.Values(places)))); used != peers {
-			t.Errorf("the job has used %d of %d peers", used, peers)
-		}
+		s.usesEveryPeer(ctx, peers)
 	})
 }

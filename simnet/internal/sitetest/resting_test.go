@@ -17,7 +17,7 @@ import (
 
 var (
 	fullMesh  = flag.Int("full-mesh", 0, "the FullMesh of peers that set none; 2 lets small clusters rest their links")
-	manyPeers = flag.Int("many", 12, "the peers of the tests in resting_test.go")
+	manyPeers = flag.Int("many", 12, "the peers of the tests of large clusters")
 )
 
 var whereAfter = raygo.Func1(whereAfterFn)
@@ -55,9 +55,15 @@ func (s *site) neighbours() int { return 2 * min(s.large().FullMesh/4, 8) }
 // rest waits until only neighbours are connected.
 func (s *site) rest() {
 	s.T.Helper()
+	s.restBut(0)
+}
+
+// restBut is rest where so many other links may be in use.
+func (s *site) restBut(inUse int) {
+	s.T.Helper()
 	s.Eventually("only neighbours are connected", 4*time.Minute, func() bool {
 		time.Sleep(5 * time.Second)
-		return s.connections() <= len(s.running)*s.neighbours()/2
+		return s.connections() <= len(s.running)*s.neighbours()/2+inUse
 	})
 }
 
@@ -90,69 +96,6 @@ func (s *site) connections() (n int) {
 
 func (s *site) allLink(others int) bool {
 	return !slices.ContainsFunc(s.names(), func(name string) bool { return len(s.running[name].Linked()) != others })
-}
-
-// In a cluster beyond the full mesh, only neighbours stay connected, and a newcomer dials few others. All peers
-// still answer.
-func TestLinksRest(t *testing.T) {
-	runLarge(t, func(s *site) {
-		const idle = 20 * time.Second
-		n, sent := len(s.running), s.SentInAll()
-		time.Sleep(idle)
-		t.Logf("%d peers have %d connections; each sends %.1f kB/s",
-			n, s.connections(), float64(s.SentInAll()-sent)/float64(n)/idle.Seconds()/1000)
-
-		s.start("newcomer", s.large())
-		took := s.allMeet()
-		time.Sleep(10 * time.Second)
-		t.Logf("all know a newcomer after %s; it has made %d handshakes", took, s.Connections("newcomer"))
-		if got, most := s.Connections("newcomer"), 2*(s.neighbours()+2); got > most {
-			t.Errorf("a newcomer has made %d handshakes, want at most %d", got, most)
-		}
-
-		var status ipc.ClusterStatus
-		s.ask("p1", ipc.Query{Op: ipc.QueryStatus}, &status)
-		if got := status.Nodes.Peers; got.Answered != n+1 || len(got.Missing) > 0 {
-			t.Errorf("status of %d peers: %+v", n+1, got)
-		}
-		s.rest()
-		if !s.allLink(n) {
-			t.Error("a link has ended by resting")
-		}
-	})
-}
-
-func TestAJobUsesEveryPeerAndOutlivesATenthOfThem(t *testing.T) {
-	runLarge(t, func(s *site) {
-		ctx, _ := s.mustSession("p0")
-		onePerPeer := func() (refs []raygo.Ref[string]) {
-			for range s.running {
-				refs = append(refs, whereAfter.Remote(ctx, 10*time.Second))
-			}
-			return refs
-		}
-		places, err := raygo.GetAll(ctx, onePerPeer())
-		s.check(err)
-		if used := len(slices.Compact(slices.Sorted(slices.Values(places)))); used != len(s.running) {
-			t.Errorf("the job has used %d of %d peers", used, len(s.running))
-		}
-
-		refs := onePerPeer()
-		time.Sleep(5 * time.Second)
-		dead := s.names()[1:][:(len(s.running)+9)/10]
-		killed := time.Now()
-		for _, name := range dead {
-			s.Kill(name)
-		}
-		s.allMeet()
-		took := time.Since(killed)
-		t.Logf("all know of %d deaths after %s", len(dead), took)
-		if took > 15*time.Second && s.neighbours() > 2 { // The deaths cut a single ring, and so can lose a rumour.
-			t.Error("that is more than 15 s")
-		}
-		_, err = raygo.GetAll(ctx, refs)
-		s.check(err)
-	})
 }
 
 func TestTheHalvesOfALargeClusterFindEachOther(t *testing.T) {
