@@ -188,7 +188,11 @@ func (d *Directory) receive(from string, m *msg.Directory) {
 		d.polled(from, m.Polled)
 	case m.Wanted:
 		d.wanted = true
-		d.send(from, &msg.Directory{Waiting: d.obstacle})
+		why := d.obstacle
+		if d.leaderInReach().peer != "" {
+			why = d.objection() // It matters only to a sender that does not reach that leader.
+		}
+		d.send(from, &msg.Directory{Waiting: why})
 	case d.leader != nil:
 		d.leader.receive(from, m)
 	}

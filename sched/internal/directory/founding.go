@@ -18,6 +18,12 @@ const (
 	firstPollPause = 20 * time.Millisecond
 	longPollPause  = time.Second
 
+	// pausePerPeer lengthens that pause for each peer beyond msg.ManyPeers that was asked.
+	pausePerPeer = 10 * time.Millisecond
+
+	// sameFailure is how much later than the voters a peer may fall silent by the same cause.
+	sameFailure = 15 * time.Second
+
 	// electionTime is how long voters that look able to elect a leader are left to do so.
 	electionTime = 10 * time.Second
 
@@ -49,9 +55,8 @@ type founder struct {
 	// promise: see msg.PollAnswer.
 	generation uint64
 
-	// poll is this peer's own open poll, or nil. hasPolled is true once it has had one.
-	poll      *poll
-	hasPolled bool
+	// poll is this peer's own open poll, or nil.
+	poll *poll
 
 	// wanted says that another peer has asked this one to poll.
 	wanted bool
@@ -85,8 +90,21 @@ type poll struct {
 	// answers has each peer that was asked. The value is nil until it has answered.
 	answers map[string]*msg.PollAnswer
 
+	// open counts the peers that have not answered. hasAskedAll says that no peer is left to ask.
+	open        int
+	hasAskedAll bool
+
 	// won says that the poll has succeeded, and the new log is on its way to disk.
 	won bool
+}
+
+// forget drops a peer's answer, so that it is asked again if it is in reach.
+func (p *poll) forget(peer string) {
+	if answer, asked := p.answers[peer]; asked && answer == nil {
+		p.open--
+	}
+	delete(p.answers, peer)
+	p.hasAskedAll = false
 }
 
 // remember enters the peers that earlier runs have met among the known ones.
@@ -118,7 +136,7 @@ func (d *Directory) meet(e *msg.PeerUp) {
 // majority.
 func (d *Directory) lose(peer string) {
 	if d.poll != nil {
-		delete(d.poll.answers, peer)
+		d.poll.forget(peer)
 	}
 	p := d.presence.Get(peer)
 	if !p.Gone() {
@@ -188,13 +206,32 @@ func (d *Directory) objection() string {
 	}
 	// A peer that was met would have asked for a directory if it had names. So only one that was never met, or
 	// one that an earlier directory has served, can have names that the new one would lack.
+	until := d.awaitsSilentUntil()
 	for _, peer := range slices.Sorted(maps.Keys(d.known)) {
 		mayHaveNames := d.known[peer].incarnation == 0 || d.isFounded() && !d.known[peer].transient
-		if mayHaveNames && d.presence.Watch(peer).State == msg.Silent {
+		if !mayHaveNames {
+			continue
+		}
+		if p := d.presence.Watch(peer); p.State == msg.Silent && !p.Since.After(until) {
 			return fmt.Sprintf("peer %s is silent, and is waited for until the grace period ends", peer)
 		}
 	}
 	return ""
+}
+
+// awaitsSilentUntil returns the latest time at which a peer may have fallen silent to hold up a founding. In a large
+// cluster some peer is nearly always silent. There only those count that went with the voters, or before.
+func (d *Directory) awaitsSilentUntil() time.Time {
+	var until time.Time
+	for _, peer := range d.charter.Voters {
+		if since := d.presence.Get(peer).Since; !d.reaches(peer) && since.After(until) {
+			until = since
+		}
+	}
+	if len(d.known) < msg.ManyPeers || until.IsZero() {
+		return d.step.Now
+	}
+	return until.Add(sameFailure)
 }
 
 // answerPoll answers a peer that wants to found the directory. It promises its help unless it
@@ -245,7 +282,7 @@ func (d *Directory) found() {
 		d.pollLater()
 	default:
 		d.poll = &poll{number: d.nextNumber(), answers: map[string]*msg.PollAnswer{}}
-		d.wanted, d.hasPolled, d.promised = false, true, d.self
+		d.wanted, d.promised = false, d.self
 		d.continuePoll()
 	}
 }
@@ -278,7 +315,10 @@ func foundingAt(peer string) string {
 // pollLater sets the time of the next poll, after a random pause that doubles.
 func (d *Directory) pollLater() {
 	d.pause = backoff.Next(d.pause, firstPollPause, longPollPause)
-	wait := d.pause/2 + time.Duration(d.rand.Int64N(int64(d.pause)))
+	d.pollIn(d.pause/2 + time.Duration(d.rand.Int64N(int64(d.pause))))
+}
+
+func (d *Directory) pollIn(wait time.Duration) {
 	d.pollAt = d.step.Now.Add(wait)
 	d.wakeAfter(wait)
 }
@@ -297,20 +337,25 @@ func (d *Directory) endPoll(obstacle string) {
 		d.tell(peer)
 	}
 	d.pollLater()
+	if many := len(asked) - msg.ManyPeers; many > 0 {
+		d.pollIn(d.pollAt.Sub(d.step.Now) + time.Duration(many)*pausePerPeer)
+	}
 }
 
 // continuePoll asks the peers that have not been asked, and concludes when all have agreed.
 func (d *Directory) continuePoll() {
-	complete := true
-	for _, peer := range append(d.linkedPeers(), d.self) {
-		answer, asked := d.poll.answers[peer]
-		if !asked {
-			d.poll.answers[peer] = nil
-			d.send(peer, &msg.Directory{Poll: d.poll.number})
+	p := d.poll
+	if !p.hasAskedAll {
+		p.hasAskedAll = true
+		for _, peer := range append(d.linkedPeers(), d.self) {
+			if _, asked := p.answers[peer]; !asked {
+				p.answers[peer] = nil
+				p.open++
+				d.send(peer, &msg.Directory{Poll: p.number})
+			}
 		}
-		complete = complete && answer != nil
 	}
-	if complete {
+	if p.open == 0 {
 		d.conclude()
 	}
 }
@@ -325,12 +370,15 @@ func (d *Directory) polled(from string, a *msg.PollAnswer) {
 		d.electing = time.Time{}
 		d.endPoll(a.Objection)
 	case a.Rival == "":
-		p.answers[from] = a
+		if earlier, asked := p.answers[from]; asked && earlier == nil {
+			p.answers[from] = a
+			p.open--
+		}
 	case a.Rival < d.self || !d.reaches(a.Rival):
 		d.endPoll(foundingAt(a.Rival))
 	default:
 		d.step.After(firstPollPause, func() {
-			delete(p.answers, from)
+			p.forget(from)
 			d.dirty = true
 		})
 	}

@@ -33,15 +33,16 @@ func (d *Directory) peerUp(e *msg.PeerUp) {
 		return
 	}
 	l := d.links[e.Peer]
-	isNew := l == nil
-	if isNew {
+	if l == nil {
 		l = &link{isClient: e.Totals == nil, transient: e.Transient}
 		d.links[e.Peer] = l
+		if d.poll != nil {
+			d.poll.hasAskedAll = false
+		}
 	}
 	d.setResting(l, e.Resting)
 	l.draining = l.draining || e.Draining
-	// The peer may have promised its help to a poll of this one, and missed the end of that poll.
-	if d.isOwedStatus(l) || isNew && d.hasPolled && !l.isClient {
+	if d.isOwedStatus(l) {
 		d.tell(e.Peer)
 	}
 	d.peerChanged(e.Peer)
@@ -98,10 +99,10 @@ func (d *Directory) votersInReach() []string {
 
 // Needs reports whether the link to a peer must keep its connection. Voters need each other. A peer with names or
 // requests needs the leader, and the voters while it knows of none. So it hears of each new leader at once, and a
-// leader that gives it up has watched it.
+// leader that gives it up has watched it. A peer that has promised its help to a poll needs the one that holds it.
 func (d *Directory) Needs(peer string) bool {
 	isVoter := slices.Contains(d.charter.Voters, peer)
-	if isVoter && slices.Contains(d.charter.Voters, d.self) {
+	if peer == d.promised || isVoter && slices.Contains(d.charter.Voters, d.self) {
 		return true
 	}
 	leader := d.leaderInReach().peer
@@ -110,8 +111,9 @@ func (d *Directory) Needs(peer string) bool {
 
 func (d *Directory) isInUse() bool { return len(d.requests) > 0 || d.hasNames() }
 
-// seek wakes the links to the voters while this peer uses the directory and knows of no leader.
+// seek wakes the links that this peer needs, and on which it may have missed a status.
 func (d *Directory) seek() {
+	d.wake(d.promised)
 	if d.leaderInReach().peer != "" {
 		return
 	}
