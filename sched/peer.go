@@ -85,8 +85,9 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 		Works: e.Totals[raygo.CPU] > 0, Leaving: e.Draining, Transient: p.transient, Client: e.Totals == nil,
 		Older: !e.Features.Has(msg.FeatureGrace), Resting: e.Resting,
 	})
-	c.placer.PeerUp(e)
-	c.owners.PeerUp(e)
+	if changed := c.placer.PeerUp(e); changed {
+		c.owners.PeerUp(e)
+	}
 	if c.cfg.Transient {
 		for _, j := range c.ownJobs() {
 			j.seekOwner()

@@ -134,6 +134,9 @@ func (h gangHost) Machines() []gang.Machine {
 	return h.o.g.placer.Machines(h.o.State.Builds, h.o.State.Term > 1)
 }
 
+// Prospect implements gang.Host.
+func (h gangHost) Prospect(peer string) gang.Prospect { return h.o.g.placer.Prospect(peer) }
+
 // Send takes a message about bundles to a peer's executor. That of this machine is called directly.
 func (h gangHost) Send(peer string, message msg.Message) {
 	o, g := h.o, h.o.g

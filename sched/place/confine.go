@@ -92,6 +92,14 @@ func (pl *Placer) Machines(builds []string, inherited bool) []gang.Machine {
 	return all
 }
 
+// Prospect says what is known of another peer without asking it.
+func (pl *Placer) Prospect(id string) gang.Prospect {
+	if p := pl.peers[id]; p != nil {
+		return gang.Prospect{Rests: p.resting, Free: p.free}
+	}
+	return gang.Prospect{}
+}
+
 func (p *peer) machine() gang.Machine {
 	// A peer's own figures cannot be trusted to be small.
 	gpus := int(max(0, min(p.totals[raygo.GPU]/raygo.Unit, maxGPUs)))

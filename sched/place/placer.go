@@ -144,10 +144,12 @@ func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, introduce func(pee
 	}
 }
 
-// PeerUp adds another peer, or changes what is known of it.
-func (pl *Placer) PeerUp(e *msg.PeerUp) {
+// PeerUp adds another peer, or changes what is known of it. It reports false if only its link has woken, or come to
+// rest.
+func (pl *Placer) PeerUp(e *msg.PeerUp) (changed bool) {
 	p := pl.peers[e.Peer]
-	if p == nil {
+	isNew := p == nil
+	if isNew {
 		p = &peer{id: e.Peer, serial: pl.topology, correction: 1}
 		pl.peers[p.id] = p
 		i, _ := slices.BinarySearchFunc(pl.peerOrder, p, byID)
@@ -158,9 +160,11 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) {
 	p.resting, p.rumouredDead = e.Resting, e.Doubted
 	p.offers, p.older = anyOf(e.Totals), !e.Features.Has(msg.FeatureGrace)
 	// A call for bids wakes links. If that ended the pause between calls, each would wake more.
-	if was.resting == p.resting || !p.suitsAs(&was) {
+	changed = isNew || was.resting == p.resting || !p.suitsAs(&was) || was.draining != p.draining
+	if changed {
 		pl.topologyChanged()
 	}
+	return changed
 }
 
 // suitsAs reports whether two records of a peer allow the same tasks there.

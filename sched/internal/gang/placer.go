@@ -14,6 +14,8 @@ import (
 type Host interface {
 	// Machines are the peers that take bundles of the job, with all their resources.
 	Machines() []Machine
+	// Prospect says what is known of one of them without asking it.
+	Prospect(peer string) Prospect
 	// Send gives a peer a Survey, a Reserve or an Unreserve.
 	Send(peer string, m msg.Message)
 	// Placed says that all bundles of a try are reserved. The Placer has forgotten the group.

@@ -18,6 +18,7 @@ type onePeer struct {
 
 var oneCPU = msg.Space{Amounts: map[string]raygo.Quantity{raygo.CPU: raygo.Unit}}
 
+func (*onePeer) Prospect(string) Prospect        { return Prospect{} }
 func (*onePeer) Machines() []Machine             { return []Machine{{Peer: "peer", Room: oneCPU}} }
 func (h *onePeer) Placed(msg.Holding, []Spot)    { h.placed = true }
 func (*onePeer) Infeasible(raygo.TaskID, string) {}

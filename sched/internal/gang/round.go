@@ -20,11 +20,6 @@ const (
 	pauseMost  = 500 * time.Millisecond
 	// pausePerPeer is the least pause for each peer that was asked.
 	pausePerPeer = 2 * time.Millisecond
-
-	// A first round asks askLeast peers, or askPerBundle for each bundle if that is more. Each
-	// further round asks twice as many.
-	askLeast     = 32
-	askPerBundle = 4
 )
 
 // round is a survey that is being answered.
@@ -142,30 +137,6 @@ func packsHere(w *want, here []Machine) bool {
 	packs := w.options.Strategy == raygo.GroupPack || w.options.Strategy == raygo.GroupStrictPack
 	firstTry := !w.repair && w.refusal == ""
 	return packs && firstTry && w.options.Prefer == "" && Plan(w.options, w.at, here) != nil
-}
-
-// sample chooses the other peers to ask, among those that could hold a bundle of some group.
-func (p *Placer) sample(wants []*want) []Machine {
-	useful, preferred, bundles := map[string]bool{}, map[string]bool{}, 0
-	for _, w := range wants {
-		bundles += len(w.at) * w.wants.Len()
-		preferred[w.options.Prefer] = true
-		for _, b := range newProblem(w.options, w.at, p.machines).bins {
-			useful[b.peer] = true
-		}
-	}
-	all := slices.DeleteFunc(slices.Clone(p.machines), func(m Machine) bool {
-		return m.Peer == p.self || !useful[m.Peer]
-	})
-	p.step.Rand.Shuffle(len(all), func(i, k int) { all[i], all[k] = all[k], all[i] })
-	most := max(askLeast, askPerBundle*bundles) << min(p.failures, 10)
-	var chosen []Machine
-	for i, m := range all {
-		if i < most || preferred[m.Peer] {
-			chosen = append(chosen, m)
-		}
-	}
-	return chosen
 }
 
 // Room takes a peer's answer to a survey.

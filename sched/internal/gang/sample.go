@@ -1,0 +1,89 @@
+package gang
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+)
+
+const (
+	// A first round asks askLeast peers, or askPerBundle for each bundle if that is more. Each
+	// further round asks twice as many.
+	askLeast     = 32
+	askPerBundle = 4
+
+	// Where links rest, rounds grow only to askMostTimes the first. askBlind of the peers are then chosen at random,
+	// because gossip does not say where short tasks run.
+	askMostTimes = 4
+	askBlind     = 2
+)
+
+// Prospect is what an owner knows of a peer that it has not asked.
+type Prospect struct {
+	// Rests says that a question to the peer costs a dial.
+	Rests bool
+	// Free is what was free there by the last gossip, or nil.
+	Free map[string]raygo.Quantity
+}
+
+// sample chooses the other peers to ask, among those that could hold a bundle of some group.
+func (p *Placer) sample(wants []*want) []Machine {
+	useful, preferred, bundles := map[string]bool{}, map[string]bool{}, 0
+	for _, w := range wants {
+		bundles += len(w.at) * w.wants.Len()
+		preferred[w.options.Prefer] = true
+		for _, b := range newProblem(w.options, w.at, p.machines).bins {
+			useful[b.peer] = true
+		}
+	}
+	all := slices.DeleteFunc(slices.Clone(p.machines), func(m Machine) bool {
+		return m.Peer == p.self || !useful[m.Peer]
+	})
+	connected := slices.DeleteFunc(slices.Clone(all), func(m Machine) bool { return p.host.Prospect(m.Peer).Rests })
+	p.step.Rand.Shuffle(len(all), func(i, k int) { all[i], all[k] = all[k], all[i] })
+	first := max(askLeast, askPerBundle*bundles)
+	most := first << min(p.failures, 10)
+	if len(connected) < len(all) {
+		most = min(most, askMostTimes*first)
+	}
+	if len(connected) < len(all) && most < len(all) {
+		all = p.fewestDials(wants, all, connected)
+	}
+	var chosen []Machine
+	for i, m := range all {
+		if i < most || preferred[m.Peer] {
+			chosen = append(chosen, m)
+		}
+	}
+	return chosen
+}
+
+// fewestDials reorders shuffled peers, so that a group which waits long does not connect its owner to all of them.
+// After a few at random come those that had room, and then the connected ones. These keep their order, so the same
+// are asked in each round and the links to the others can rest.
+func (p *Placer) fewestDials(wants []*want, shuffled, connected []Machine) (ordered []Machine) {
+	needs := make([]map[string]raygo.Quantity, len(wants))
+	for i, w := range wants {
+		needs[i] = w.options.Bundles[max(slices.Index(w.at, ""), 0)].Amounts()
+	}
+	hadRoom := slices.DeleteFunc(slices.Clone(shuffled), func(m Machine) bool {
+		return !slices.ContainsFunc(needs, p.host.Prospect(m.Peer).covers)
+	})
+	listed := map[string]bool{}
+	for _, m := range slices.Concat(shuffled[:askBlind], hadRoom, connected, shuffled) {
+		if !listed[m.Peer] {
+			listed[m.Peer], ordered = true, append(ordered, m)
+		}
+	}
+	return ordered
+}
+
+func (p Prospect) covers(needs map[string]raygo.Quantity) bool {
+	short := 0
+	for name, q := range needs {
+		if q > p.Free[name] {
+			short++
+		}
+	}
+	return short == 0
+}
