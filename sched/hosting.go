@@ -49,7 +49,7 @@ func (j *jobHere) askForLog() {
 
 // seekOwner gives the job of a transient peer followers, so that one of them can take it over.
 func (j *jobHere) seekOwner() {
-	if j.c.cfg.Transient && j.c.detached.CanHandOver(j.id) {
+	if j.c.cfg.Transient && j.c.detached.CanHandOver() {
 		j.askForLog()
 	}
 }

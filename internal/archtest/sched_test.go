@@ -42,6 +42,7 @@ var anyOrder = map[string]string{
 	"checkLedger":  "the same",
 	"checkWorkers": "the same",
 	"fits":         "it reports whether all of them fit",
+	"countLinks":   "it counts up to a bound, whichever peers it meets first",
 	"allHeard":     "it copies maps",
 	"Objects":      "a query for lists, which sort; it changes nothing and makes no effects",
 	"all":          "the order is its caller's affair, whose loops over it are checked",

@@ -176,11 +176,12 @@ func (c *Copy) View() View {
 		v.Info, v.Pending, v.Finished, v.Failed = s.Info, s.Load.Calls, s.Finished, s.Failed
 	}
 	v.LastTerm, v.LastIndex = c.log.Position()
-	candidates := c.stayers()
-	if len(candidates) == 0 && !c.f.transient {
-		candidates = host{c}.Candidates()
+	isCandidate := c.mayOwn
+	v.CanMove = c.f.countLinks(1, isCandidate) > 0
+	if !v.CanMove && !c.f.transient {
+		others := host{c}.Candidates()
+		v.CanMove, isCandidate = len(others) > 0, func(peer string) bool { return slices.Contains(others, peer) }
 	}
-	v.CanMove = len(candidates) > 0
 	for _, m := range c.log.Members() {
 		switch {
 		case m.Peer == c.f.self:
@@ -189,7 +190,7 @@ func (c *Copy) View() View {
 			v.Joining = append(v.Joining, m.Peer)
 		default:
 			v.Voters = append(v.Voters, m.Peer)
-			if slices.Contains(candidates, m.Peer) {
+			if isCandidate(m.Peer) {
 				v.Successors = append(v.Successors, m.Peer)
 			}
 		}

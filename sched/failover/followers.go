@@ -85,22 +85,41 @@ func (c *Copy) needsClient(peer string) bool {
 	if peer != c.driverPeer() {
 		return false
 	}
-	n := len(c.stayers())
+	n := c.f.countLinks(3, c.mayOwn)
 	if !c.f.transient && !c.f.draining {
 		n++
 	}
 	return n == 0 || n == 2
 }
 
-// stayers lists the other peers that could own the job for long, the best first. Peers of an older release
-// are left out if they cannot read the log, or if a driver would have to go on under them: they cannot own a
-// job whose driver runs at another peer.
+// stayers lists the peers for which mayOwn holds, the best first. They are ranked by rendezvous hashing, which spreads
+// jobs evenly.
 func (c *Copy) stayers() []string {
-	peers := slices.DeleteFunc(c.f.stayers(c.id), c.cannotReadLog)
-	if c.Tied() || c.driverPeer() == "" {
-		return peers
+	peers := slices.DeleteFunc(slices.Sorted(maps.Keys(c.f.links)), func(p string) bool { return !c.mayOwn(p) })
+	slices.SortStableFunc(peers, func(a, b string) int { return cmp.Compare(weight(c.id, b), weight(c.id, a)) })
+	return peers
+}
+
+// mayOwn reports whether a peer is in reach, and could own the job for long. One of an older release could not if it
+// cannot read the log, or if a driver would have to go on under it: it cannot own a job whose driver runs at another
+// peer.
+func (c *Copy) mayOwn(peer string) bool {
+	l := c.f.links[peer]
+	return l != nil && l.stays() && !c.cannotReadLog(peer) && (!l.Older || c.Tied() || c.driverPeer() == "")
+}
+
+// countLinks counts the peers in reach for which a condition holds, up to most. So it seldom reads all of a large
+// cluster.
+func (f *Jobs) countLinks(most int, holds func(peer string) bool) (n int) {
+	for peer := range f.links {
+		if holds(peer) {
+			n++
+		}
+		if n == most {
+			break
+		}
 	}
-	return slices.DeleteFunc(peers, func(peer string) bool { return c.f.links[peer].Older })
+	return n
 }
 
 // cannotReadLog reports whether a linked peer could not read the log.
@@ -109,15 +128,8 @@ func (c *Copy) cannotReadLog(peer string) bool {
 }
 
 // CanHandOver reports whether some peer that stays could own a job whose program runs here.
-func (f *Jobs) CanHandOver(id raygo.JobID) bool {
-	return slices.ContainsFunc(f.stayers(id), func(peer string) bool { return !f.links[peer].Older })
-}
-
-// stayers ranks the peers that stay by rendezvous hashing, which spreads jobs evenly.
-func (f *Jobs) stayers(id raygo.JobID) []string {
-	peers := slices.DeleteFunc(slices.Sorted(maps.Keys(f.links)), func(p string) bool { return !f.links[p].stays() })
-	slices.SortStableFunc(peers, func(a, b string) int { return cmp.Compare(weight(id, b), weight(id, a)) })
-	return peers
+func (f *Jobs) CanHandOver() bool {
+	return f.countLinks(1, func(peer string) bool { return f.links[peer].stays() && !f.links[peer].Older }) > 0
 }
 
 // weight is a peer's rendezvous score for a job. It is FNV-1a, mixed as in MurmurHash3 since FNV leaves

@@ -213,9 +213,13 @@ func sizeOf(message msg.Message) int {
 // Freed says that the bytes of an object are no longer here.
 func (s *Session) Freed(id raygo.ObjectID) { delete(s.objects, id) }
 
+// HasObjects reports whether there is a session, and bytes of its job's objects are here.
+func (s *Session) HasObjects() bool { return s != nil && len(s.objects) > 0 }
+
 // Unaccounted counts the objects here while there is no owner to say whether they are needed.
 func (s *Session) Unaccounted() int {
-	if s.HasNoLog() || s.until.IsZero() || len(s.f.stayers(s.job)) == 0 {
+	stays := func(peer string) bool { return s.f.links[peer].stays() }
+	if s.HasNoLog() || s.until.IsZero() || s.f.countLinks(1, stays) == 0 {
 		return 0
 	}
 	return len(s.objects)
