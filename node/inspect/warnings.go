@@ -14,36 +14,39 @@ const (
 	linkingTime = 15 * time.Second
 )
 
-// disagreements names the peers that some of those who answered have a link to, and others have not.
+// disagreements names the peers that some of those who answered are connected to, and others have no link to. A peer
+// whose links rest says which it lacks.
 func disagreements(rows []ipc.NodeRow, now time.Time) (all []ipc.Warning) {
-	links := map[string]map[string]bool{} // of those who answered
+	isNew := func(r *ipc.NodeRow) bool { return r.Reach != "" && now.Sub(r.Started) < linkingTime }
+	seeing, blind := map[string]int{}, map[string][]string{}
 	for i := range rows {
 		r := &rows[i]
-		if r.Reach == "" || now.Sub(r.Started) < linkingTime {
+		if r.Reach == "" || isNew(r) {
 			continue
 		}
-		links[r.PeerID] = map[string]bool{}
+		linked := map[string]bool{r.PeerID: true}
 		for _, l := range r.Links {
-			links[r.PeerID][l.PeerID] = l.Addr != "" // a row without one counts bytes of a former link
+			if l.Addr != "" { // a row without one counts bytes of a former link
+				linked[l.PeerID] = true
+				seeing[l.PeerID]++
+			}
+		}
+		for _, about := range r.Lost {
+			blind[about] = append(blind[about], r.PeerID)
+		}
+		if r.Resting > 0 {
+			continue
+		}
+		for k := range rows {
+			if about := rows[k].PeerID; !linked[about] {
+				blind[about] = append(blind[about], r.PeerID)
+			}
 		}
 	}
 	for i := range rows {
-		about := rows[i].PeerID
-		if rows[i].Reach != "" && links[about] == nil {
-			continue
-		}
-		var seeing int
-		var blind []string
-		for peer, linked := range links {
-			if linked[about] {
-				seeing++
-			} else if peer != about {
-				blind = append(blind, peer)
-			}
-		}
-		if seeing > 0 && len(blind) > 0 {
-			all = append(all, ipc.Warning{Peers: blind, Text: fmt.Sprintf(
-				"peers disagree about who is alive: no link to %s, which has one to %d others", about, seeing)})
+		if about := rows[i].PeerID; !isNew(&rows[i]) && seeing[about] > 0 && len(blind[about]) > 0 {
+			all = append(all, ipc.Warning{Peers: blind[about], Text: fmt.Sprintf(
+				"peers disagree about who is alive: no link to %s, which has one to %d others", about, seeing[about])})
 		}
 	}
 	return all
