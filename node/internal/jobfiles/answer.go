@@ -1,13 +1,12 @@
 package jobfiles
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"os"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/history"
@@ -20,9 +19,8 @@ const (
 	// partSize is the most bytes of a job's files in one answer, and partWait the timeout for that answer.
 	partSize = 512 << 10
 	partWait = 30 * time.Second
-	// findWait bounds the search for a job's manifest, in which askedAtOnce peers are asked at a time.
-	findWait    = 5 * time.Second
-	askedAtOnce = 64
+	// findWait bounds the search for a job's manifest.
+	findWait = 5 * time.Second
 )
 
 // AnswerPeer answers another member. A peer may read all files, since it keeps them for any user.
@@ -37,6 +35,12 @@ func (s *Store) AnswerPeer(peer string, q *wire.FilesAsk) (*wire.FilesAnswer, er
 		return nil, history.NotYours(q.Job, a.BelongsTo)
 	}
 	return a, err
+}
+
+// LacksCopy reports whether a question only asks for files of which this peer has no copy.
+func (s *Store) LacksCopy(q *wire.FilesAsk) bool {
+	_, held := s.entry(q.Job)
+	return !held && !q.Offer
 }
 
 // answerHere answers a question from this peer's own copy. Like ask, it never returns a nil answer.
@@ -73,8 +77,16 @@ func (s *Store) ask(ctx context.Context, peer string, q *wire.FilesAsk) (*wire.F
 // manifestAt fetches and checks a peer's manifest of a job's files. It returns nil if the peer has no copy.
 func (s *Store) manifestAt(ctx context.Context, peer string, id raygo.JobID) (*ipc.Manifest, error) {
 	a, err := s.ask(ctx, peer, &wire.FilesAsk{Job: id})
-	if err != nil || !a.Held {
+	if err != nil {
 		return nil, err
+	}
+	return manifestIn(a)
+}
+
+// manifestIn is manifestAt for an answer that has arrived.
+func manifestIn(a *wire.FilesAnswer) (*ipc.Manifest, error) {
+	if !a.Held {
+		return nil, nil
 	}
 	m := &ipc.Manifest{}
 	if err := errors.Join(ipc.Unmarshal(a.Manifest, m), check(m)); err != nil {
@@ -105,29 +117,33 @@ func (s *Store) Answer(ctx context.Context, caller member.Caller, q *ipc.Query) 
 
 // find asks all peers for the manifest of the latest attempt. It fails only if none has any.
 func (s *Store) find(ctx context.Context, id raygo.JobID) (*ipc.JobFiles, error) {
-	peers := []string{s.Self}
+	var others []string
 	for _, p := range s.peers() {
-		peers = append(peers, p.Peer)
+		others = append(others, p.Peer)
 	}
-	ctx, cancel := context.WithTimeout(ctx, findWait)
-	defer cancel()
-	manifests := make([]*ipc.Manifest, len(peers))
-	var asking errgroup.Group
-	asking.SetLimit(askedAtOnce)
-	for i, peer := range peers {
-		asking.Go(func() (err error) {
-			manifests[i], err = s.manifestAt(ctx, peer, id)
+	own, err := s.manifestAt(ctx, s.Self, id)
+	manifests := map[string]*ipc.Manifest{s.Self: own}
+	take := func(peer string, body []byte) (err error) {
+		var a wire.FilesAnswer
+		if err := wire.Decoded(body, &a); err != nil {
 			return err
-		})
+		}
+		manifests[peer], err = manifestIn(&a)
+		return err
 	}
-	found, err := &ipc.JobFiles{}, asking.Wait()
-	for i, m := range manifests {
+	errs := s.Mesh.AskEach(ctx, others, wire.OpFiles, wire.Encoded(&wire.FilesAsk{Job: id}), findWait, take)
+	for _, peer := range others {
+		err = cmp.Or(err, errs[peer])
+	}
+	found := &ipc.JobFiles{}
+	for _, peer := range append([]string{s.Self}, others...) {
+		m := manifests[peer]
 		switch {
 		case m == nil:
 		case found.Manifest == nil || m.Attempt > found.Manifest.Attempt:
-			found, err = &ipc.JobFiles{Manifest: m, Holders: []string{peers[i]}}, nil
+			found, err = &ipc.JobFiles{Manifest: m, Holders: []string{peer}}, nil
 		case m.Attempt == found.Manifest.Attempt:
-			found.Holders = append(found.Holders, peers[i])
+			found.Holders = append(found.Holders, peer)
 		}
 	}
 	return found, err

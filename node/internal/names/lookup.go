@@ -3,6 +3,7 @@ package names
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -14,8 +15,9 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// surveyAfter is how long a lookup waits for the directory alone.
-const surveyAfter = 500 * time.Millisecond
+// surveyAfter is how long a lookup waits for the directory alone. It waits up to surveyPerPeer longer for each resting
+// link, because the tasks of a large job may all look a name up during one election.
+const surveyAfter, surveyPerPeer = 500 * time.Millisecond, 30 * time.Millisecond
 
 // electionWait is how long a peer keeps a job's calls for the next owner, after it has given the last one up.
 const electionWait = 30 * time.Second
@@ -126,7 +128,9 @@ func (w *wait) askDirectory(r msg.DirectoryRequest) (*msg.NameHolder, error) {
 	defer surveying.Wait()
 	defer cancel()
 	surveying.Go(func() {
-		for pause := surveyAfter; beat.Sleep(ctx, pause); pause = backoff.Next(pause, surveyAfter, explainAfter) {
+		later := rand.N(1 + time.Duration(w.Mesh.Resting())*surveyPerPeer)
+		pause := surveyAfter
+		for ; beat.Sleep(ctx, pause+later); pause = backoff.Next(pause, surveyAfter, explainAfter) {
 			actors := w.askEach(ctx, w.everyone(r.Key.User), askAbout(wire.NameFind, r.Key)).actors()
 			if len(actors) == 1 { // Between two, only the directory can decide.
 				found <- holderOf(actors)

@@ -9,8 +9,8 @@ import (
 	"github.com/raygo/raygo/node/wire"
 )
 
-// ReplyToSurvey implements mesh.Handler. Of a job's log, program or names, it only ever says that this peer has
-// none.
+// ReplyToSurvey implements mesh.Handler. Of a job's log, program, files or names, it only ever says that this
+// peer has none.
 func (h *Handler) ReplyToSurvey(ctx context.Context, q *mesh.Question) ([]byte, error) {
 	switch q.Op {
 	case wire.OpQuery, wire.OpLook:
@@ -27,6 +27,14 @@ func (h *Handler) ReplyToSurvey(ctx context.Context, q *mesh.Question) ([]byte, 
 		_, err := h.Reply(ctx, q)
 		if remotes.FailedWith(err, raygo.CodeJobEnded) {
 			return nil, err
+		}
+	case wire.OpFiles:
+		var ask wire.FilesAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		if h.Files.LacksCopy(&ask) {
+			return wire.Encoded(&wire.FilesAnswer{}), nil
 		}
 	case wire.OpName:
 		var ask wire.NameAsk
