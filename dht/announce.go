@@ -82,7 +82,10 @@ func newAnnouncer(d *DHT) *announcer {
 // Provide announces that this peer holds c, and keeps doing so until Withdraw. It does not block.
 // At MaxProvided or MaxQueue it returns ErrFull; the object can then still be found through its
 // owner.
-func (d *DHT) Provide(c cid.Cid) error {
+func (d *DHT) Provide(c cid.Cid) error { return d.ProvideAfter(c, 0) }
+
+// ProvideAfter is Provide with a delay of the first announcement. What is withdrawn before that costs no message.
+func (d *DHT) ProvideAfter(c cid.Cid, delay time.Duration) error {
 	if !c.Defined() {
 		return fmt.Errorf("dht: provide an undefined CID")
 	}
@@ -103,7 +106,7 @@ func (d *DHT) Provide(c cid.Cid) error {
 		d.metrics.full.WithLabelValues("queue").Inc()
 		return fmt.Errorf("provide %s: %d announcements wait: %w", c, a.queued, ErrFull)
 	}
-	e := &entry{key: key, at: sha256.Sum256(key), due: time.Now()}
+	e := &entry{key: key, at: sha256.Sum256(key), due: time.Now().Add(delay)}
 	a.entries[string(key)] = e
 	a.queued++
 	heap.Push(&a.due, e)

@@ -56,11 +56,17 @@ type Advert struct {
 	later map[uint64]cbor.RawMessage // fields of a later version, which the signature also covers
 }
 
-// Client is what a client says of its certificate. A handshake proves it.
+// Client is what a client says of itself.
 type Client struct {
+	// Role and User are those of its certificate. A handshake proves them.
 	Role string `cbor:"1,keyasint"`
 	User string `cbor:"2,keyasint"`
+	// Anchors are peers that it stays connected to, through which others reach it.
+	Anchors []string `cbor:"3,keyasint,omitempty"`
 }
+
+// MaxAnchors bounds Client.Anchors.
+const MaxAnchors = 2
 
 // isForLinksOnly reports whether only those that have a link to the advert's peer need to know of it. Most clients are
 // commands that end within a second.
@@ -178,6 +184,8 @@ func (a *Advert) check() error {
 	case len(a.Addrs) > maxAddrs || len(a.Labels) > maxLabels || len(a.Totals) > maxLabels:
 		return fmt.Errorf("%w: %d addresses, %d labels, %d resources",
 			ErrAdvert, len(a.Addrs), len(a.Labels), len(a.Totals))
+	case a.Client != nil && len(a.Client.Anchors) > MaxAnchors:
+		return fmt.Errorf("%w: %d anchors", ErrAdvert, len(a.Client.Anchors))
 	}
 	for _, q := range a.Totals {
 		if q < 0 {

@@ -54,7 +54,7 @@ func (f *Fetcher) bring(ctx context.Context, src *msg.Source, p swarm.Priority, 
 		f.Brought(src.Object, src.Size, began)
 	}
 	f.reportPresence(src.Object)
-	if !got.Present {
+	if !got.Present && f.Mesh.AnnouncesCopy() {
 		f.Mesh.Provide(src.Object, got.CID)
 	}
 	return nil

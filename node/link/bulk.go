@@ -166,7 +166,7 @@ func (m *Mesh) reserveBulk(ctx context.Context, p string) (*link, error) {
 	m.mu.RLock()
 	for m.rests[p] != nil {
 		m.mu.RUnlock()
-		if err := m.awake(ctx, p); err != nil {
+		if err := m.Awake(ctx, p); err != nil {
 			return nil, err
 		}
 		m.mu.RLock()

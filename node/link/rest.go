@@ -166,8 +166,8 @@ func (m *Mesh) sendLater(p string, c Class, frame []byte) error {
 	return nil
 }
 
-// awake waits until a resting link has a connection.
-func (m *Mesh) awake(ctx context.Context, p string) error {
+// Awake wakes a link if it rests, and waits until it has a connection.
+func (m *Mesh) Awake(ctx context.Context, p string) error {
 	up := make(chan error, 1)
 	m.mu.Lock()
 	r := m.rests[p]

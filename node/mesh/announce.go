@@ -64,13 +64,12 @@ func (w *roster) signAdvert(draining bool) error {
 	m, a := w.m, w.m.cfg.Advert
 	a.Incarnation, a.Addrs = m.incarnation, m.Addrs()
 	a.Wire = [2]uint16{wire.Version, wire.Version}
-	a.Client = m.clientOf()
 	if m.letsRest(a.Addrs) {
 		a.Rests, a.Renews = uint64(msg.AllFeatures), m.membership.Authority != nil && !m.cfg.Client
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	a.Seq, a.Draining = w.own.Seq+1, draining || w.own.Draining
+	a.Seq, a.Draining, a.Client = w.own.Seq+1, draining || w.own.Draining, w.asClient()
 	if !m.cfg.Client {
 		a.Grace, a.SetsGrace = cmp.Or(m.cfg.Grace, w.grace), m.cfg.Grace > 0
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/raygo/raygo/gossip"
@@ -13,32 +15,63 @@ import (
 // In a large cluster a client too keeps connections only to its neighbours: the peers next to its place on the rings.
 // It does not stand on the rings itself, so no peer chooses it. At first only the peers that it dials know of it, which
 // is enough for a command. A client that stays announces itself, and then every peer has a resting link to it. Nobody
-// can dial it, so a peer wakes that link by asking one of the client's neighbours to have it call back.
+// can dial it, so a peer wakes that link by asking an anchor to have it call back. Anchors are two of the client's
+// neighbours, which its advert names.
 
 // staysAfter is how long a client without a job runs before it announces itself.
 const staysAfter = 10 * time.Second
 
-// clientOf returns what this member's advert says of it as a client, or nil if it is none.
-func (m *Mesh) clientOf() *gossip.Client {
-	if !m.cfg.Client {
+// asClient returns what this member's advert says of it as a client, or nil if it is none. The mutex is held.
+func (w *roster) asClient() *gossip.Client {
+	if !w.m.cfg.Client {
 		return nil
 	}
-	cert := m.membership.Certificate()
-	return &gossip.Client{Role: string(cert.Role), User: cert.Caller().User()}
+	cert := w.m.membership.Certificate()
+	return &gossip.Client{Role: string(cert.Role), User: cert.Caller().User(), Anchors: w.anchors}
 }
 
 // announceIfStaying announces a client that is not connected to every peer, once it has a job or has run for a while.
+// It does so again whenever the client has other anchors.
 func (m *Mesh) announceIfStaying(now time.Time) {
-	if !m.cfg.Client || m.reads || m.stays.Load() {
+	if !m.cfg.Client || m.reads {
 		return
 	}
 	w := m.roster
 	w.mu.Lock()
 	restsLinks, joined := w.neighbours != nil, w.firstUp
 	w.mu.Unlock()
-	if restsLinks && (now.Sub(joined) >= staysAfter || m.cfg.Handler.HasJobs()) {
+	stays := m.stays.Load() || restsLinks && (now.Sub(joined) >= staysAfter || m.cfg.Handler.HasJobs())
+	if stays && w.chooseAnchors() {
 		m.stays.Store(true)
 		m.Advertise(false)
+	}
+}
+
+// chooseAnchors replaces this client's anchors that are no connected neighbours any more, and reports whether it has a
+// new one.
+func (w *roster) chooseAnchors() (changed bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	suits := func(id string) bool {
+		return w.index.connected[id] && w.isNeighbour(id) && w.others[id].standsOnRings()
+	}
+	anchors := slices.DeleteFunc(slices.Clone(w.anchors), func(id string) bool { return !suits(id) })
+	for id := range w.index.connected {
+		if len(anchors) < gossip.MaxAnchors && suits(id) && !slices.Contains(anchors, id) {
+			anchors, changed = append(anchors, id), true
+		}
+	}
+	if changed {
+		w.anchors = anchors
+	}
+	return changed
+}
+
+// addKeyHolder makes a holder of the cluster's key one more neighbour of a client that has no key. Only a connection
+// to one renews its certificate, and a command ends before visitKeyHolder runs. The mutex is held.
+func (w *roster) addKeyHolder() {
+	if w.m.cfg.Client && w.m.membership.Authority == nil && len(w.index.keyHolders) > 0 {
+		w.neighbours[slices.Min(slices.Collect(maps.Keys(w.index.keyHolders)))] = true
 	}
 }
 
@@ -51,28 +84,14 @@ func (w *roster) callsBack(o *otherPeer) bool {
 	return o.advert.Client != nil && o.advert.Rests != 0 && !w.m.cfg.Client && w.own.Rests != 0
 }
 
-// anchorsOf returns the two neighbours that a client has on the first ring, whatever its Config.FullMesh. This peer may
-// be one of them. The mutex is held.
-func (w *roster) anchorsOf(client string) []string {
-	ring := newRingSet(client, 1)
-	ring.consider(w.m.id, w.index.rings.self)
-	for id, place := range w.index.rings.places {
-		if w.others[id].accusedAt.IsZero() {
-			ring.consider(id, place)
-		}
-	}
-	if n := ring.nearest[0]; n.before != n.after {
-		return []string{n.before, n.after}
-	}
-	return []string{ring.nearest[0].after}
-}
-
 // CallBack implements link.Rester. It returns when the client has been asked.
 func (h *linkHandler) CallBack(ctx context.Context, client string) error {
 	m := (*Mesh)(h)
-	h.roster.mu.Lock()
-	anchors := h.roster.anchorsOf(client)
-	h.roster.mu.Unlock()
+	c := h.roster.clientAdvert(client)
+	if c == nil || len(c.Anchors) == 0 {
+		return fmt.Errorf("peer %s has no address", client)
+	}
+	anchors := c.Anchors
 	ctx, cancel := context.WithTimeout(ctx, AskWait)
 	defer cancel()
 	results := make(chan error, len(anchors))

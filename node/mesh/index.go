@@ -9,7 +9,7 @@ type index struct {
 	votes graceVotes
 	// connected has the linked members whose links do not rest.
 	connected map[string]bool
-	// keyHolders has the linked peers that renew certificates.
+	// keyHolders has the running peers that renew certificates.
 	keyHolders map[string]bool
 	// died has the peers whose field died is set.
 	died map[string]bool
@@ -34,7 +34,7 @@ func (w *roster) reindex(id string) {
 		w.index.votes.cast(id, graceVote{grace: o.advert.Grace, isSetting: o.advert.SetsGrace})
 	}
 	include(w.index.connected, id, l != nil && !l.rests)
-	include(w.index.keyHolders, id, l != nil && o != nil && o.advert.Renews)
+	include(w.index.keyHolders, id, o != nil && o.advert.Renews && (l != nil || o.isHearsay()))
 	include(w.index.died, id, o != nil && !o.died.IsZero())
 	w.index.changed[id] = true
 	if o != nil {

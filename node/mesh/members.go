@@ -216,7 +216,11 @@ func (m *Mesh) connectAll(ctx context.Context) {
 			defer func() { <-slots }()
 			ctx, cancel := context.WithTimeout(ctx, settleWait)
 			defer cancel()
-			if err := m.Links.Connect(ctx, p.addrs...); err != nil {
+			connect := func() error { return m.Links.Connect(ctx, p.addrs...) }
+			if len(p.addrs) == 0 {
+				connect = func() error { return m.Links.Awake(ctx, p.peer) }
+			}
+			if err := connect(); err != nil {
 				m.log.Debug("dial a member to renew it", "peer", p.peer, "err", err)
 			}
 		})
@@ -250,6 +254,14 @@ func (m *Mesh) newKeeper() (err error) {
 
 // Expel puts a peer on the deny list and tells the cluster. It needs the cluster's key.
 func (m *Mesh) Expel(ctx context.Context, p peer.ID) (*ipc.Revoked, error) {
+	if m.roster.clientAdvert(p.String()) != nil {
+		ctx, cancel := context.WithTimeout(ctx, settleWait)
+		defer cancel()
+		if err := m.Links.Awake(ctx, p.String()); err != nil {
+			return nil, raygo.Fail(raygo.CodeRefused,
+				"client %s does not answer, so it is not known whose bridge it is: try again (%v)", p, err)
+		}
+	}
 	if cert, ok := m.membership.CertificateOf(p); ok {
 		p = cert.Member() // a client could replace any one of its bridges
 	}

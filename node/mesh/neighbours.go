@@ -49,6 +49,7 @@ func (w *roster) choose(all bool) (changed, unmet []string) {
 	w.neighbours, w.index.changed = nil, map[string]bool{}
 	if w.hasNeighbours() {
 		w.neighbours = w.index.rings.neighbours()
+		w.addKeyHolder()
 	}
 	if all || (before == nil) != (w.neighbours == nil) {
 		for id := range w.others {
@@ -80,7 +81,20 @@ func (w *roster) hasNeighbours() bool {
 }
 
 // large reports whether some links may rest, here or at other peers. The mutex is held.
-func (w *roster) large() bool { return len(w.others) >= w.m.cfg.FullMesh }
+func (w *roster) large() bool { return len(w.others) >= w.m.cfg.FullMesh || w.resting() > 0 }
+
+// resting counts the links that rest. The mutex is held.
+func (w *roster) resting() int { return len(w.linked) - len(w.index.connected) }
+
+// Resting counts the links that rest. It is 0 in a small cluster.
+func (m *Mesh) Resting() int {
+	if m == nil {
+		return 0
+	}
+	m.roster.mu.Lock()
+	defer m.roster.mu.Unlock()
+	return m.roster.resting()
+}
 
 // hasTurn decides at random whether this peer makes a periodic dial that any peer could make for the cluster. In a
 // small cluster it always does. In a large one, about as many peers do as a full mesh has.

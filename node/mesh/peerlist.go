@@ -100,13 +100,13 @@ func (w *roster) dialTargets(peers []string, now time.Time) (out []dialable) {
 	return out
 }
 
-// unconnected lists the peers that are taken to run and have addresses, but no connection.
+// unconnected lists the peers that are taken to run and can be reached, but have no connection.
 func (w *roster) unconnected() (out []dialable) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for id, o := range w.others {
 		runs := w.linked[id] != nil || o.isHearsay()
-		if runs && !w.index.connected[id] && len(o.advert.Addrs) > 0 {
+		if runs && !w.index.connected[id] && (len(o.advert.Addrs) > 0 || w.callsBack(o)) {
 			out = append(out, dialable{peer: id, addrs: o.advert.Addrs})
 		}
 	}
@@ -258,6 +258,28 @@ func (m *Mesh) DescribeLinks(r *ipc.NodeRow) {
 		r.Links = append(r.Links, row)
 	}
 	slices.SortFunc(r.Links, func(a, b ipc.LinkRow) int { return strings.Compare(a.PeerID, b.PeerID) })
+	m.roster.describeResting(r)
+}
+
+// maxLostListed bounds NodeRow.Lost.
+const maxLostListed = 16
+
+// describeResting counts the resting links in this peer's row. If there are any, it names the peers that it has lost
+// by its own evidence, the latest first.
+func (w *roster) describeResting(r *ipc.NodeRow) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r.Resting = w.resting()
+	if r.Resting == 0 {
+		return
+	}
+	for id := range w.index.died {
+		if o := w.others[id]; !o.leaves && !o.believedDead && w.linked[id] == nil {
+			r.Lost = append(r.Lost, id)
+		}
+	}
+	slices.SortFunc(r.Lost, func(a, b string) int { return w.others[b].died.Compare(w.others[a].died) })
+	r.Lost = r.Lost[:min(len(r.Lost), maxLostListed)]
 }
 
 // fromElsewhere reports whether an address is not a loopback address.

@@ -3,6 +3,7 @@ package mesh
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/ipfs/go-cid"
 
@@ -11,6 +12,10 @@ import (
 
 // maxProvided bounds the objects that this peer announces in the DHT.
 const maxProvided = 32_768
+
+// provideAfter is how long an object exists before it is announced, where links rest. An announcement dials a dozen
+// peers there, and most objects are freed sooner. The owner knows the holders anyway.
+const provideAfter = 30 * time.Second
 
 // provided holds the objects announced in the DHT. It is safe for concurrent use.
 type provided struct {
@@ -58,11 +63,19 @@ func (m *Mesh) Provide(id raygo.ObjectID, c cid.Cid) {
 	if m == nil || !c.Defined() || !m.provided.add(id, c) {
 		return
 	}
-	if err := m.DHT.Provide(c); err != nil {
+	var delay time.Duration
+	if m.Resting() > 0 {
+		delay = provideAfter
+	}
+	if err := m.DHT.ProvideAfter(c, delay); err != nil {
 		m.provided.drop(id)
 		m.log.Debug("announce an object", "object", id, "err", err)
 	}
 }
+
+// AnnouncesCopy decides whether this peer announces what it has fetched. In a large cluster only a few dozen do, or a
+// program or a broadcast would make all peers dial the few that keep its record.
+func (m *Mesh) AnnouncesCopy() bool { return m.roster.hasTurn() }
 
 // Withdraw stops announcing an object.
 func (m *Mesh) Withdraw(id raygo.ObjectID) {

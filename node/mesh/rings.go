@@ -46,19 +46,7 @@ type nearest struct {
 }
 
 func newRingSet(self string, rings int) *ringSet {
-	r := &ringSet{self: placeOf(self), places: map[string]uint64{}, nearest: make([]nearest, rings)}
-	r.findNearest()
-	return r
-}
-
-func (r *ringSet) findNearest() {
-	r.outdated = false
-	for ring := range r.nearest {
-		r.nearest[ring] = nearest{least: math.MaxUint64}
-	}
-	for id, place := range r.places {
-		r.consider(id, place)
-	}
+	return &ringSet{self: placeOf(self), places: map[string]uint64{}, nearest: make([]nearest, rings), outdated: true}
 }
 
 // set puts a peer on the rings, or takes it off.
@@ -92,7 +80,13 @@ func (r *ringSet) consider(id string, place uint64) {
 // neighbours returns the peers that come before and after this one on each ring. There must be some.
 func (r *ringSet) neighbours() map[string]bool {
 	if r.outdated {
-		r.findNearest()
+		r.outdated = false
+		for ring := range r.nearest {
+			r.nearest[ring] = nearest{least: math.MaxUint64}
+		}
+		for id, place := range r.places {
+			r.consider(id, place)
+		}
 	}
 	chosen := map[string]bool{}
 	for _, n := range r.nearest {

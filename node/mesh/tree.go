@@ -16,7 +16,7 @@ func (w *roster) surveyTree(asked []string) []wire.Branch {
 		switch o := w.others[id]; {
 		case o == nil:
 		case l.rests && w.callsBack(o):
-			clients[id] = w.anchorsOf(id)
+			clients[id] = o.advert.Client.Anchors
 		case l.rests || o.standsOnRings() && o.accusedAt.IsZero():
 			peers = append(peers, id)
 		}
@@ -31,8 +31,9 @@ func spanningTree(peers []string, clients map[string][]string, asked []string, r
 	neighbours := ringNeighbours(peers, rings)
 	for client, anchors := range clients {
 		for _, anchor := range anchors {
-			at := max(slices.Index(peers, anchor), 0) // The root stands in for one that has no link yet.
-			neighbours[at] = append(neighbours[at], len(peers))
+			if at := slices.Index(peers, anchor); at >= 0 {
+				neighbours[at] = append(neighbours[at], len(peers))
+			}
 		}
 		peers, neighbours = append(slices.Clip(peers), client), append(neighbours, nil)
 	}

@@ -25,6 +25,10 @@ func (w *roster) news(a *gossip.Advert) {
 		o = &otherPeer{}
 		w.others[a.Peer] = o
 	}
+	if o.advert != nil && a.Incarnation < o.advert.Incarnation { // Gossip does not know each run of a client.
+		w.mu.Unlock()
+		return
+	}
 	if o.advert == nil || a.Incarnation != o.advert.Incarnation {
 		o.met = false
 	}
@@ -53,6 +57,10 @@ func (w *roster) judged(e *gossip.Judged) {
 	if o == nil {
 		o = &otherPeer{advert: &gossip.Advert{Peer: e.Peer}, learnt: now}
 		w.others[e.Peer] = o
+	}
+	if o.advert.Client != nil && e.Incarnation < o.advert.Incarnation { // No dial could correct that.
+		w.mu.Unlock()
+		return
 	}
 	o.suspect = e.Health == gossip.Suspected
 	switch {

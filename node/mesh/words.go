@@ -176,8 +176,8 @@ func (m *Mesh) askOfLost(ctx context.Context, members []string, q *wire.LostAsk)
 }
 
 // passOn records declarations that another member sent. In a large cluster, where the sender is not connected to
-// everybody, it forwards the new ones to the connected members.
-func (m *Mesh) passOn(words map[string]wire.Word) {
+// everybody, it forwards the new ones to the connected members. A client may take the cluster for large sooner.
+func (m *Mesh) passOn(from string, words map[string]wire.Word) {
 	news := &wire.LostAsk{Gone: map[string]wire.Word{}}
 	for id, word := range words {
 		before := m.known.get(id).ForGood
@@ -185,8 +185,9 @@ func (m *Mesh) passOn(words map[string]wire.Word) {
 			news.Gone[id] = word
 		}
 	}
+	fromClient := m.roster.clientAdvert(from) != nil
 	m.roster.mu.Lock()
-	large := m.roster.large()
+	large := m.roster.large() || fromClient && len(m.roster.others) > DefaultFullMesh
 	m.roster.mu.Unlock()
 	if large && len(news.Gone) > 0 && !m.cfg.Client {
 		m.work.Go(func() { m.tellAll(m.ctx, wire.OpLost, news, lostWait) })
@@ -201,7 +202,7 @@ func (m *Mesh) AnswerLost(from string, q *wire.LostAsk) (*wire.LostAnswer, error
 		return nil, raygo.Fail(raygo.CodeRefused,
 			"only a peer or a holder of the cluster's key may give members up, %d at a time", maxKnown)
 	}
-	m.passOn(q.Gone)
+	m.passOn(from, q.Gone)
 	a := &wire.LostAnswer{Lost: m.lost(), Gone: map[string]wire.Word{}}
 	for id, theirs := range q.Peers {
 		p := m.known.get(id)

@@ -1,12 +1,14 @@
 package sitetest
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/simnet/hosts"
 )
 
 // startClient starts a client at a site of runLarge.
@@ -95,5 +97,48 @@ func TestAClientsJobUsesEveryPeer(t *testing.T) {
 		s.startClient("laptop")
 		ctx, _ := s.mustSession("laptop")
 		s.usesEveryPeer(ctx, peers)
+	})
+}
+
+// Only p0 has the key. The laptop is not told of it, and is gone before any timer could visit it.
+func TestACommandConnectsToAPeerThatCanRenewIt(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.start("p0", s.large())
+		token := s.token("p0", day)
+		for i := 1; i < *manyPeers; i++ {
+			cfg := s.by(token, "p0")
+			cfg.FullMesh = s.large().FullMesh
+			s.start(fmt.Sprint("p", i), cfg)
+		}
+		s.allMeet()
+		var forClients ipc.Token
+		s.ask("p0", ipc.Query{Op: ipc.QueryToken, ID: "client"}, &forClients)
+		cfg := s.by(forClients, "p5")
+		cfg.Client, cfg.FullMesh = true, s.large().FullMesh
+		s.start("laptop", cfg)
+		time.Sleep(time.Second)
+		if slices.Contains(s.restingAt("laptop"), "p0") {
+			t.Error("it has no connection to the holder of the key")
+		}
+	})
+}
+
+func TestAClientIsReachedAfterItsAnchorsHaveDied(t *testing.T) {
+	runLarge(t, func(s *site) {
+		s.startClient("dashboard")
+		time.Sleep(2 * time.Minute)
+		far := append(s.restingAt("dashboard"), "dashboard")
+		for _, name := range s.names() {
+			if !slices.Contains(far, name) {
+				s.Kill(name)
+			}
+		}
+		s.whole()
+		time.Sleep(10 * time.Second)
+		var status ipc.ClusterStatus
+		s.ask(s.restingAt("dashboard")[0], ipc.Query{Op: ipc.QueryStatus}, &status)
+		if got := status.Nodes.Peers; got.Answered != len(s.running) {
+			t.Errorf("of %d members: %+v", len(s.running), got)
+		}
 	})
 }

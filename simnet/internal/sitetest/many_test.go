@@ -52,6 +52,9 @@ func (s *site) answersACommand() {
 		if got := status.Nodes.Peers; got.Asked != peers || got.Answered != peers || len(status.Nodes.Rows) != peers {
 			s.T.Errorf("the status at %s has %d of %d peers, and %+v", at, len(status.Nodes.Rows), peers, got)
 		}
+		if len(status.Warnings) > 0 {
+			s.T.Errorf("the status at %s warns: %s", at, status.Warnings[0].Text)
+		}
 	}
 	s.startClient("command")
 	askAll("command")

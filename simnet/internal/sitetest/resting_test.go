@@ -219,3 +219,43 @@ func TestRestingLinksWakeThroughARelay(t *testing.T) {
 		}
 	})
 }
+
+func TestALongJobKeepsOnlyTheLinksThatItUses(t *testing.T) {
+	runLarge(t, func(s *site) {
+		ctx, _ := s.mustSession("p0")
+		s.usesEveryPeer(ctx, len(s.running))
+		s.rest()
+		host := s.restingAt("p0")[0]
+		there := raygo.Strategy(raygo.NodeAffinity(s.id(host), false))
+		a := newTally.Options(there, raygo.NumCPUs(0)).Remote(ctx)
+		s.counts(ctx, a, 1)
+		time.Sleep(2 * time.Minute)
+		s.restBut(1)
+		if slices.Contains(s.restingAt("p0"), host) {
+			t.Error("the link to the actor's peer rests")
+		}
+		s.usesEveryPeer(ctx, len(s.running))
+		s.counts(ctx, a, 2)
+	})
+}
+
+func TestStatusSaysWhenNeighboursDisagree(t *testing.T) {
+	runLarge(t, func(s *site) {
+		isFar := func(name string) bool { return name == "p1" || slices.Contains(s.restingAt("p1"), name) }
+		neighbour := slices.DeleteFunc(s.names(), isFar)[0]
+		s.SetLink("p1", neighbour, hosts.Link{Latency: time.Hour})
+		time.Sleep(time.Minute)
+		s.warns("p1", "peers disagree", s.id(neighbour), "[p1]")
+	})
+}
+
+func TestLookingForAJobsFilesWakesNoLink(t *testing.T) {
+	runLarge(t, func(s *site) {
+		dials := s.Dials()
+		var files ipc.JobFiles
+		s.ask("p1", ipc.Query{Op: ipc.QueryFiles, ID: "0123456789abcdef"}, &files)
+		if files.Manifest != nil || s.Dials() > dials {
+			t.Errorf("%d dials have found %+v", s.Dials()-dials, files)
+		}
+	})
+}
