@@ -237,8 +237,8 @@ func (j detachedOwner) Joined(peer string, open bool) {
 		return
 	}
 	p.opened[j.id] = true
-	for _, known := range j.own.State.Procs() {
-		if known.Peer == peer && j.c.procs[known.ID] == nil && p.procs < maxTheirProcs {
+	for _, known := range j.own.State.ProcsAt(peer) {
+		if j.c.procs[known.ID] == nil && p.procs < maxTheirProcs {
 			j.c.procs[known.ID] = &proc{id: known.ID, job: j.jobHere, peer: p}
 			p.procs++
 		}

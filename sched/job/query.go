@@ -35,6 +35,17 @@ func (s *State) Procs() []*Proc {
 	return slices.SortedFunc(maps.Values(s.procs), func(a, b *Proc) int { return cmp.Compare(a.ID, b.ID) })
 }
 
+// ProcsAt is Procs for those at one peer.
+func (s *State) ProcsAt(peer string) (procs []*Proc) {
+	for _, p := range s.procs {
+		if p.Peer == peer {
+			procs = append(procs, p)
+		}
+	}
+	slices.SortFunc(procs, func(a, b *Proc) int { return cmp.Compare(a.ID, b.ID) })
+	return procs
+}
+
 // Tasks yields the unfinished tasks, those of each process from the oldest on. No entry may be applied
 // meanwhile.
 func (s *State) Tasks(yield func(*Task) bool) {

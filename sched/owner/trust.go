@@ -2,6 +2,7 @@ package owner
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -36,11 +37,12 @@ func (g *Owners) rollLater() {
 // period.
 func (g *Owners) callRoll() {
 	g.rollTimed = false
-	now, long := g.step.Now, map[string]bool{}
+	now, long, given := g.step.Now, map[string]bool{}, map[string][]raygo.TaskID{}
 	for _, o := range g.owners {
 		for _, t := range o.State.Given() {
 			if t.At != g.cfg.Self {
 				g.rollLater()
+				given[t.At] = append(given[t.At], t.ID)
 				long[t.At] = long[t.At] || now.UnixNano()-o.task(t).Sent >= int64(RollEvery)
 			}
 		}
@@ -50,7 +52,7 @@ func (g *Owners) callRoll() {
 		case !long[p.id]:
 		case p.roll == 0:
 			g.rolls++
-			p.roll, p.rollAt, p.rollWaited = g.rolls, now, RollEvery
+			p.roll, p.rollAt, p.rollWaited, p.called = g.rolls, now, RollEvery, given[p.id]
 			g.send(p.id, &msg.RollCall{Number: p.roll})
 		case p.rollWaited < g.step.Grace:
 			p.rollWaited += RollEvery
@@ -88,9 +90,16 @@ func (g *Owners) endRoll(p *peer, present []raygo.TaskID, why string) {
 	for _, id := range present {
 		has[id] = true
 	}
+	absent := slices.DeleteFunc(p.called, func(id raygo.TaskID) bool { return has[id] })
+	p.called = nil
 	lost := raygo.Fail(raygo.CodePeerDied, "%s", why)
 	for _, o := range g.owners {
-		if o.log != nil && !o.log.Serves(p.id) {
+		isStillThere := func(id raygo.TaskID) bool {
+			t := o.State.Task(id)
+			return t != nil && t.At == p.id
+		}
+		// GivenTo reads the tasks of all peers, so it is spared while nothing is amiss.
+		if !slices.ContainsFunc(absent, isStillThere) || o.log != nil && !o.log.Serves(p.id) {
 			continue
 		}
 		for _, t := range o.State.GivenTo(p.id) {
