@@ -61,7 +61,7 @@ type session struct {
 	// rests is true while the session has no connection because nothing has been sent. See rest.go.
 	rests bool
 
-	// rumoured is true if one end crashed while the session rested, so that only a dial tells the other.
+	// rumoured is true if one end crashed while the session rested, so that a rumour or a dial must tell.
 	rumoured bool
 
 	// broken is set when the session breaks, before either end knows. why is the reason that they

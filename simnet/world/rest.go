@@ -14,8 +14,8 @@ const (
 const (
 	// accuseWithin bounds the delay before a neighbour that has found a peer dead tells the cluster.
 	accuseWithin = time.Second
-	// refuteWithin is how long a rumour may be refuted. Each peer dials up to a second after that.
-	refuteWithin = 3 * time.Second
+	// refuteWithin is how long a rumour may be refuted.
+	refuteWithin = 4 * time.Second
 	// wakeWithin is how long a dial waits for a machine that does not answer.
 	wakeWithin = 15 * time.Second
 )
@@ -44,9 +44,9 @@ func (w *World) wake(s *session, a, b *Peer) {
 }
 
 // rumour breaks a resting session of a peer that has just crashed. The other end hears a rumour once the
-// neighbours have noticed, and dials when nobody has refuted it.
+// neighbours have noticed, and believes it when nobody has refuted it.
 func (w *World) rumour(s *session, dead *Peer) {
-	s.broken, s.rumoured, s.why = true, true, "its resting link did not wake"
+	s.broken, s.rumoured, s.why = true, true, "a rumour says that it is dead"
 	w.endKnows(s, s.side(dead))
 	p := w.peers[s.of.a+s.of.b-dead.index]
 	doubt := dead.advert()
@@ -56,7 +56,7 @@ func (w *World) rumour(s *session, dead *Peer) {
 			w.Stats.Rumours++
 			p.step(doubt)
 		}
-		p.at(refuteWithin+w.between(0, time.Second), func() { w.dialInVain(s, p, dead) })
+		p.at(refuteWithin, func() { w.learn(s, s.side(p)) })
 	})
 }
 

@@ -30,7 +30,7 @@ type Config struct {
 	Neighbours int
 
 	// Rumours has the crash of a peer reach the other end of a resting link as in a large cluster: first as
-	// a rumour, and then by a dial that fails. Without it, the link breaks as any other does.
+	// a rumour, which it believes after a while. Without it, the link breaks as any other does.
 	Rumours bool
 
 	// Record, if set, makes a recorder for each incarnation of a peer.
