@@ -55,6 +55,7 @@ type server struct {
 	options Options
 	files   fs.FS
 	live    *live
+	jobs    liveJobs
 	streams chan struct{} // semaphore for open streams
 }
 

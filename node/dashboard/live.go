@@ -129,9 +129,7 @@ func (s *server) tell(ctx context.Context, e *events, job string, had map[string
 		{"functions", "functions " + job, func(ctx context.Context) (any, error) {
 			return one[ipc.Functions](ctx, s.src, &ipc.Query{Op: ipc.QueryFunctions, ID: job})
 		}},
-		{"jobs", "jobs", func(ctx context.Context) (any, error) {
-			return rows[ipc.JobRow](ctx, s.src, &ipc.Query{Op: ipc.QueryJobs, Limit: liveRows})
-		}},
+		{"jobs", "jobs", func(ctx context.Context) (any, error) { return s.jobs.list(ctx, s.src) }},
 	} {
 		now, err := s.live.get(ctx, about.key, about.ask)
 		if err != nil {

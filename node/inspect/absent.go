@@ -71,7 +71,7 @@ func (g *gathering) jobs(ctx context.Context, a *Asker) (*ipc.Rows[ipc.JobRow], 
 			g.failLost(ctx, rows.Rows)
 		}
 		if a.Governs { // others get rows without their reasons
-			g.in.book.SettleAll(rows.Rows)
+			g.settle(ctx, a, rows.Rows)
 		}
 	}
 	if err == nil && len(rows.Rows) == 0 && slices.ContainsFunc(g.q.Filters, byID) {
@@ -80,6 +80,44 @@ func (g *gathering) jobs(ctx context.Context, a *Asker) (*ipc.Rows[ipc.JobRow], 
 		rows.Peers.Asked += len(rows.Peers.Missing) - named
 	}
 	return rows, err
+}
+
+// settle records the listed ends of jobs that have been at this peer. A brief row lacks the reason, which tells the
+// end of a job from that of its owner. So a brief list that has such news is asked for again in full.
+func (g *gathering) settle(ctx context.Context, a *Asker, rows []ipc.JobRow) {
+	if !g.q.Brief {
+		g.in.book.SettleAll(rows)
+		return
+	}
+	g.in.book.SettleAll(nil)
+	var news []string
+	for i := range rows {
+		if g.in.isNews(&rows[i]) {
+			news = append(news, "job_id="+rows[i].JobID)
+		}
+	}
+	if len(news) == 0 {
+		return
+	}
+	q := *g.q
+	q.Brief = false
+	if len(news) == 1 {
+		q.Filters = news
+	}
+	full := &gathering{in: g.in, peers: g.peers, q: &q, op: g.op, lost: g.lost}
+	_, _ = full.jobs(ctx, a) // after an error, the next list has the same news
+}
+
+// isNews reports whether a row has the end of a job that is or was at this peer, which has not recorded that end.
+func (in *Inspector) isNews(r *ipc.JobRow) bool {
+	if r.Ended.IsZero() || r.State == ipc.JobUnknown {
+		return false
+	}
+	id, _ := raygo.ParseJobID(r.JobID) // no job has the zero ID
+	if own := in.book.Job(id); own != nil {
+		return history.MayGoOn(own) && own.State != r.State
+	}
+	return in.runs(id)
 }
 
 // failLost gives a final state to the listed jobs that peers have only seen leave, if no copy of them is left.

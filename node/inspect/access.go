@@ -74,8 +74,9 @@ func (in *Inspector) redactWorkers(a *Asker) func(*ipc.WorkerRow) {
 func (in *Inspector) redactJobs(a *Asker) func(*ipc.JobRow) {
 	sees := in.seesInto(a)
 	return func(r *ipc.JobRow) {
+		hides := len(r.Command) > 0 || len(r.Metadata) > 0 || r.Reason != "" && r.State != ipc.JobUnknown
 		// The book does not know a job whose log this peer only follows.
-		if a.Caller.MayUse(r.BelongsTo) || sees(r.JobID) {
+		if !hides || a.Caller.MayUse(r.BelongsTo) || sees(r.JobID) {
 			return
 		}
 		r.Command, r.Metadata = nil, nil

@@ -109,10 +109,10 @@ func mergeActors(rows []ipc.ActorRow) []ipc.ActorRow {
 func (in *Inspector) redactActors(a *Asker) func(*ipc.ActorRow) {
 	sees := in.seesInto(a)
 	return func(r *ipc.ActorRow) {
-		if !sees(r.JobID) {
-			r.DeathCause, r.Repr = "", ""
-			r.Reason, _, _ = strings.Cut(r.Reason, place.WhoRefused)
-			r.Reason, _, _ = strings.Cut(r.Reason, ";") // what follows is why it restarts
+		reason, _, _ := strings.Cut(r.Reason, place.WhoRefused)
+		reason, _, _ = strings.Cut(reason, ";") // what follows is why it restarts
+		if (r.DeathCause != "" || r.Repr != "" || reason != r.Reason) && !sees(r.JobID) {
+			r.DeathCause, r.Repr, r.Reason = "", "", reason
 		}
 	}
 }

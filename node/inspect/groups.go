@@ -74,7 +74,7 @@ func (in *Inspector) groupRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.GroupRow],
 	}
 	sees := in.seesInto(a)
 	return filteredHere(in, q, mergeGroups(rows), func(r *ipc.GroupRow) {
-		if r.State == msg.GroupRemoved && !sees(r.JobID) { // it may quote how the program ended
+		if r.State == msg.GroupRemoved && r.Reason != "" && !sees(r.JobID) { // it may quote how the program ended
 			r.Reason = ""
 		}
 	})

@@ -171,7 +171,23 @@ func (in *Inspector) jobRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.JobRow], err
 	}
 	rows = append(rows, in.book.Jobs()...)
 	rows = append(rows, in.book.JobsElsewhere()...)
-	return filtered(q, mergeJobs(rows), in.redactJobs(a))
+	rows = mergeJobs(rows)
+	if q.Brief {
+		abridge(rows)
+	}
+	return filtered(q, rows, in.redactJobs(a))
+}
+
+// abridge removes from jobs what only some members may see for as long as they are listed. A survey can then carry
+// the rows. Why a running job is held back stays, since that passes.
+func abridge(rows []ipc.JobRow) {
+	for i := range rows {
+		r := &rows[i]
+		r.Command, r.Metadata = nil, nil
+		if r.State == ipc.JobFailed || r.State == ipc.JobStopped {
+			r.Reason = ""
+		}
+	}
 }
 
 // StoreUsage is how full a store is, as answers show it.

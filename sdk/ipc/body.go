@@ -269,6 +269,10 @@ type Query struct {
 	To    time.Time `cbor:"10,keyasint,omitempty"`
 	Width int       `cbor:"11,keyasint,omitempty"`
 
+	// Brief is for those who poll, and lets a peer leave out what is costly in a large cluster. Jobs may then lack
+	// Command, Metadata and the Reason of their end. Nodes may lack Links, and may be a moment old in a large cluster.
+	Brief bool `cbor:"12,keyasint,omitempty"`
+
 	// Keys is set for QueryKeys, Debug for QueryDebug, and Part for QueryFiles.
 	Keys  *KeyRequest   `cbor:"40,keyasint,omitempty"`
 	Debug *DebugRequest `cbor:"16,keyasint,omitempty"`

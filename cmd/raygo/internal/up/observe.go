@@ -73,7 +73,8 @@ func (l *loop) observe(ctx context.Context) error {
 // recordJobEnds lists the jobs, which makes the peer of this machine record the ends that it has missed. They would
 // otherwise be lost with the machines.
 func recordJobEnds(ctx context.Context, c *ask.Client) {
-	_, _ = ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs}) // a job that this misses is listed as UNKNOWN
+	// A job that this misses is listed as UNKNOWN.
+	_, _ = ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs, Brief: true})
 }
 
 // update sets what is known of a machine from its peer's row among rows. The first such row marks it as joined.
