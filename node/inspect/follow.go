@@ -20,6 +20,8 @@ const (
 	askAgainEvery = 2 * time.Second
 	// outOfReachWait is how long a job is followed while no peer says that it runs.
 	outOfReachWait = 5 * time.Minute
+	// maxReaders bounds the peers that one question reads at the same time, unless it follows them.
+	maxReaders = 64
 )
 
 // peerLog is how far the output at one peer has been passed on.
@@ -41,6 +43,9 @@ func (g *gathering) readLog(ctx context.Context, a *Asker, l *peerLog) {
 	more, wait := true, gatherWait
 	if g.q.Follow {
 		wait = followWait
+	} else {
+		g.readers <- struct{}{}
+		defer func() { <-g.readers }()
 	}
 	pass := func(_ string, part *ipc.LogChunk) {
 		l.known, l.next, more = true, cmp.Or(part.Next, l.next), part.More
@@ -60,7 +65,7 @@ func (g *gathering) readLog(ctx context.Context, a *Asker, l *peerLog) {
 		} else if page := here[ipc.LogChunk](ctx, one, a); page != nil {
 			pass(l.peer, page)
 		}
-		l.silent, l.err = len(one.silent) > 0, one.err
+		l.silent, l.err = len(one.silent) > 0 || isBusy(one.err), one.err
 		wait = max(wait, throughWait) // it has shown that it answers
 	}
 }
@@ -116,14 +121,20 @@ func notYours(err error) bool {
 	return ok && f.Code == raygo.CodeNotYours
 }
 
+// isBusy reports whether a question was refused at a bound, so that the peer may well have had an answer.
+func isBusy(err error) bool {
+	f, ok := errors.AsType[*raygo.Failure](err)
+	return ok && f.Code == raygo.CodeQueueFull
+}
+
 // following reads the output of all peers, those that come later too.
 type following struct {
 	*gathering
 	asker *Asker
 	logs  []*peerLog
 	open  map[string]bool // the peers that are being read; only their goroutines touch their logs
-	// ended gets the ID of each peer whose goroutine has finished reading.
-	ended chan string
+	// ended gets the log of each peer whose goroutine has finished reading.
+	ended chan *peerLog
 
 	outlives  bool      // the job may go on without its owner
 	listed    bool      // a peer has listed the job, so submitted is known
@@ -137,7 +148,7 @@ type following struct {
 func (g *gathering) followLogs(whole context.Context, a *Asker) (*ipc.LogChunk, error) {
 	ctx, cancel := context.WithCancel(whole)
 	defer cancel()
-	f := &following{gathering: g, asker: a, open: map[string]bool{}, ended: make(chan string), seen: time.Now()}
+	f := &following{gathering: g, asker: a, open: map[string]bool{}, ended: make(chan *peerLog), seen: time.Now()}
 	gone, again := time.NewTicker(followEvery), time.NewTicker(askAgainEvery)
 	defer gone.Stop()
 	defer again.Stop()
@@ -161,8 +172,13 @@ func (g *gathering) followLogs(whole context.Context, a *Asker) (*ipc.LogChunk, 
 				}
 			}
 			f.askAll(ctx)
-		case peer := <-f.ended:
-			delete(f.open, peer)
+		case l := <-f.ended:
+			delete(f.open, l.peer)
+			if isBusy(l.err) { // to go on would hide that this peer's lines are missing
+				cancel()
+				f.awaitReaders()
+				return nil, l.err
+			}
 			if len(f.open) > 0 || ctx.Err() != nil {
 				continue
 			}
@@ -208,7 +224,8 @@ func (f *following) readRest(ctx context.Context) (*ipc.LogChunk, error) {
 
 func (f *following) awaitReaders() {
 	for len(f.open) > 0 {
-		delete(f.open, <-f.ended)
+		l := <-f.ended
+		delete(f.open, l.peer)
 	}
 }
 
@@ -230,7 +247,7 @@ func (f *following) askAll(ctx context.Context) {
 			f.open[peer] = true
 			go func() {
 				f.readLog(ctx, f.asker, l)
-				f.ended <- peer
+				f.ended <- l
 			}()
 		}
 	}

@@ -102,6 +102,8 @@ type gathering struct {
 	op    wire.Op // by which others are asked
 	// lost lists the remembered members that could not be asked. It is nil in a question that only serves another.
 	lost func() []string
+	// readers is the semaphore for maxReaders, in a question for logs.
+	readers chan struct{}
 
 	// asked counts the peers that were asked and have answered so far.
 	asked  ipc.Asked
@@ -377,6 +379,7 @@ func addUsage(to, u *ipc.StoreUsage) {
 
 // logs passes on what the workers of every peer wrote, as it comes.
 func (g *gathering) logs(ctx context.Context, a *Asker) (*ipc.LogChunk, error) {
+	g.readers = make(chan struct{}, maxReaders)
 	if g.q.Follow {
 		return g.followLogs(ctx, a)
 	}

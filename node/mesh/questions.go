@@ -21,6 +21,11 @@ const (
 	maxOpenAsks = 1024
 	// maxPeerAsks bounds the questions of one other peer that are being answered here.
 	maxPeerAsks = 32
+	// A question that may wait longer than pollsAbove is a long poll, as for a followed log. Those have bounds of their
+	// own, so that they leave room for all other questions. One log takes a poll at each peer of its job.
+	pollsAbove   = MaxAskWait / 2
+	maxOpenPolls = 8192
+	maxPeerPolls = 256
 	// AskWait is how long a question waits for its answer, if its context has no deadline.
 	AskWait     = 5 * time.Second
 	MaxAskWait  = 10 * time.Minute // the longest that a peer may request, to follow a log
@@ -55,34 +60,50 @@ type asks struct {
 	next uint32
 	// open has this peer's unanswered questions, by ID.
 	open map[uint32]*askState
-	// serves counts, for each other peer, its questions that are being answered here.
-	serves map[string]int
-	// lists has the Question.Lists of each peer in serves.
-	lists map[string]chan struct{}
+	// polls counts the long polls in open.
+	polls int
+	// serves has the other peers whose questions are being answered here.
+	serves map[string]*served
+}
+
+// served counts the questions of one other peer that are being answered.
+type served struct {
+	asks, polls int
+	// lists is the Question.Lists of them all.
+	lists chan struct{}
 }
 
 // askState is one question under way.
 type askState struct {
 	peer  string
+	poll  bool
 	parts chan *wire.Answer
 	// gone is closed when the link has ended, or when the asker has let parts overflow.
 	gone chan struct{}
 }
 
 func newAsks() *asks {
-	return &asks{open: map[uint32]*askState{}, serves: map[string]int{}, lists: map[string]chan struct{}{}}
+	return &asks{open: map[uint32]*askState{}, serves: map[string]*served{}}
 }
 
 // begin registers a question to a peer and returns its ID. The caller must call end.
-func (a *asks) begin(peer string) (uint32, *askState, error) {
+func (a *asks) begin(peer string, wait time.Duration) (uint32, *askState, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.open) >= maxOpenAsks {
+	poll := wait > pollsAbove
+	switch {
+	case poll && a.polls >= maxOpenPolls:
+		return 0, nil, raygo.Fail(raygo.CodeQueueFull,
+			"this peer follows output at other peers %d times, which is the limit: follow fewer logs here",
+			maxOpenPolls)
+	case poll:
+		a.polls++
+	case len(a.open)-a.polls >= maxOpenAsks:
 		return 0, nil, raygo.Fail(raygo.CodeQueueFull, "%d queries to other peers are in flight, which is the limit",
 			maxOpenAsks)
 	}
 	a.next++
-	s := &askState{peer: peer, parts: make(chan *wire.Answer, answerParts), gone: make(chan struct{})}
+	s := &askState{peer: peer, poll: poll, parts: make(chan *wire.Answer, answerParts), gone: make(chan struct{})}
 	a.open[a.next] = s
 	return a.next, s, nil
 }
@@ -90,6 +111,14 @@ func (a *asks) begin(peer string) (uint32, *askState, error) {
 func (a *asks) end(id uint32) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.remove(id)
+}
+
+// remove forgets a question, if it is still open. The mutex is held.
+func (a *asks) remove(id uint32) {
+	if s := a.open[id]; s != nil && s.poll {
+		a.polls--
+	}
 	delete(a.open, id)
 }
 
@@ -105,7 +134,7 @@ func (a *asks) answered(peer string, m *wire.Answer) {
 	select {
 	case s.parts <- m:
 	default:
-		delete(a.open, m.ID)
+		a.remove(m.ID)
 		close(s.gone)
 	}
 }
@@ -116,7 +145,7 @@ func (a *asks) peerGone(peer string) {
 	defer a.mu.Unlock()
 	for id, s := range a.open {
 		if s.peer == peer {
-			delete(a.open, id)
+			a.remove(id)
 			close(s.gone)
 		}
 	}
@@ -124,15 +153,15 @@ func (a *asks) peerGone(peer string) {
 
 // AskParts puts a question to a peer and calls each with the parts of the answer.
 func (m *Mesh) AskParts(ctx context.Context, peer string, op wire.Op, body []byte, each func([]byte) error) error {
-	id, s, err := m.asks.begin(peer)
-	if err != nil {
-		return err
-	}
-	defer m.asks.end(id)
 	wait := AskWait
 	if t, ok := ctx.Deadline(); ok {
 		wait = time.Until(t)
 	}
+	id, s, err := m.asks.begin(peer, wait)
+	if err != nil {
+		return err
+	}
+	defer m.asks.end(id)
 	frame, err := wire.Frame(wire.KindAsk,
 		&wire.Ask{ID: id, Op: op, Wait: uint32(max(wait, 0).Milliseconds()), Body: body})
 	if err == nil {
@@ -191,37 +220,45 @@ func (m *Mesh) sendControl(ctx context.Context, peer string, frame []byte) error
 	}
 }
 
+// serve counts a question of another peer until done is called. At the bound it returns a refusal instead.
+func (a *asks) serve(self, peer string, wait time.Duration) (lists chan struct{}, done func(), _ *raygo.Failure) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	s := a.serves[peer]
+	if s == nil {
+		s = &served{lists: make(chan struct{}, peerLists)}
+		a.serves[peer] = s
+	}
+	count, most, what := &s.asks, maxPeerAsks, "questions"
+	if wait > pollsAbove {
+		count, most, what = &s.polls, maxPeerPolls, "requests to follow output"
+	}
+	if *count >= most {
+		return nil, nil, raygo.Fail(raygo.CodeQueueFull,
+			"peer %s is already answering %d %s from this peer, its limit", self, most, what)
+	}
+	*count++
+	return s.lists, func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		*count--
+		if s.asks+s.polls == 0 {
+			delete(a.serves, peer)
+		}
+	}, nil
+}
+
 // asked answers a peer's question in a goroutine of its own.
 func (m *Mesh) asked(peer string, q *wire.Ask) {
-	a := m.asks
-	a.mu.Lock()
-	busy := a.serves[peer] >= maxPeerAsks
-	if !busy {
-		a.serves[peer]++
-		if a.serves[peer] == 1 {
-			a.lists[peer] = make(chan struct{}, peerLists)
-		}
-	}
-	lists := a.lists[peer]
-	a.mu.Unlock()
+	wait := min(time.Duration(q.Wait)*time.Millisecond, MaxAskWait)
+	lists, done, refusal := m.asks.serve(m.id, peer, wait)
 	m.work.Go(func() {
-		if busy {
-			m.answer(m.ctx, peer, &wire.Answer{
-				ID: q.ID, Failure: raygo.Fail(raygo.CodeQueueFull,
-					"peer %s is already answering %d questions from this peer, its limit", m.id, maxPeerAsks),
-			})
+		if refusal != nil {
+			m.answer(m.ctx, peer, &wire.Answer{ID: q.ID, Failure: refusal})
 			return
 		}
-		defer func() {
-			a.mu.Lock()
-			a.serves[peer]--
-			if a.serves[peer] == 0 {
-				delete(a.serves, peer)
-				delete(a.lists, peer)
-			}
-			a.mu.Unlock()
-		}()
-		ctx, cancel := context.WithTimeout(m.ctx, min(time.Duration(q.Wait)*time.Millisecond, MaxAskWait))
+		defer done()
+		ctx, cancel := context.WithTimeout(m.ctx, wait)
 		defer cancel()
 		part := func(b []byte) { m.answer(ctx, peer, &wire.Answer{ID: q.ID, Body: b, More: true}) }
 		body, err := m.reply(ctx, &Question{Ask: q, From: peer, Lists: lists, Part: part})

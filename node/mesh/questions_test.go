@@ -8,7 +8,7 @@ import (
 
 func TestAnswersOfOthersAreNotTaken(t *testing.T) {
 	a := newAsks()
-	id, s, err := a.begin("p")
+	id, s, err := a.begin("p", AskWait)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,8 +25,8 @@ func TestAnswersOfOthersAreNotTaken(t *testing.T) {
 
 func TestQuestionsEndWithThePeer(t *testing.T) {
 	a := newAsks()
-	_, s, _ := a.begin("p")
-	_, other, _ := a.begin("q")
+	_, s, _ := a.begin("p", AskWait)
+	_, other, _ := a.begin("q", AskWait)
 	a.peerGone("p")
 	select {
 	case <-s.gone:
@@ -43,15 +43,15 @@ func TestQuestionsEndWithThePeer(t *testing.T) {
 func TestQuestionsAreBounded(t *testing.T) {
 	a := newAsks()
 	for range maxOpenAsks {
-		if _, _, err := a.begin("p"); err != nil {
+		if _, _, err := a.begin("p", AskWait); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, _, err := a.begin("p"); err == nil {
+	if _, _, err := a.begin("p", AskWait); err == nil {
 		t.Errorf("more than %d questions are under way", maxOpenAsks)
 	}
 	a = newAsks()
-	id, s, _ := a.begin("p")
+	id, s, _ := a.begin("p", AskWait)
 	for range answerParts + 1 {
 		a.answered("p", &wire.Answer{ID: id, More: true})
 	}
@@ -59,5 +59,23 @@ func TestQuestionsAreBounded(t *testing.T) {
 	case <-s.gone:
 	default:
 		t.Error("an answer that nobody reads is kept for ever")
+	}
+}
+
+func TestLongPollsLeaveRoomForOtherQuestions(t *testing.T) {
+	a := newAsks()
+	for range 2 { // The end of a link gives the places back.
+		for range maxOpenPolls {
+			if _, _, err := a.begin("p", MaxAskWait); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, _, err := a.begin("p", MaxAskWait); err == nil {
+			t.Errorf("more than %d long polls are under way", maxOpenPolls)
+		}
+		if _, _, err := a.begin("p", AskWait); err != nil {
+			t.Error(err)
+		}
+		a.peerGone("p")
 	}
 }
