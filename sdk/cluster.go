@@ -25,10 +25,11 @@ type NodeInfo struct {
 	Started  time.Time
 }
 
-// Nodes lists up to 10,000 peers of the cluster, including recently dead ones.
+// Nodes lists up to 10,000 peers of the cluster, including recently dead ones. In a large cluster, what it says of
+// other peers may be a few seconds old.
 func Nodes(ctx context.Context) ([]NodeInfo, error) {
 	var rows ipc.Rows[ipc.NodeRow]
-	if err := query(ctx, &ipc.Query{Op: ipc.QueryNodes, Limit: 10_000}, &rows); err != nil {
+	if err := query(ctx, &ipc.Query{Op: ipc.QueryNodes, Limit: 10_000, Brief: true}, &rows); err != nil {
 		return nil, fmt.Errorf("list nodes: %w", err)
 	}
 	nodes := make([]NodeInfo, len(rows.Rows))

@@ -19,6 +19,9 @@ import (
 // answered counts the peers that answered and names the missing ones: silent, dead, unreachable, or only
 // remembered. A peer that left in good order is not missing.
 func (g *gathering) answered() ipc.Asked {
+	if g.few {
+		return g.asked
+	}
 	var unasked []string
 	if g.lost != nil {
 		unasked = slices.Clone(g.lost())
@@ -63,6 +66,9 @@ func (g *gathering) withAbsent(err error) error {
 
 // jobs lists the jobs of all peers.
 func (g *gathering) jobs(ctx context.Context, a *Asker) (*ipc.Rows[ipc.JobRow], error) {
+	if row := g.runningJob(ctx, a); row != nil {
+		return row, nil
+	}
 	rows, err := gatherRows(ctx, g, a, mergeJobs)
 	byID := func(filter string) bool { return strings.HasPrefix(filter, "job_id=") }
 	if err == nil {

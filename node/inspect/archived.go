@@ -137,6 +137,7 @@ type ended struct{ sync.Mutex }
 func (*ended) Class(msg.ClassID) *history.Class         { return nil }
 func (*ended) Worker(msg.WorkerID) (Worker, bool)       { return Worker{}, false }
 func (*ended) Jobs() map[raygo.JobID]bool               { return nil }
+func (*ended) Owner(raygo.JobID) (string, bool)         { return "", false }
 func (*ended) JobRow(*sched.JobView) (ipc.JobRow, bool) { return ipc.JobRow{}, false }
 func (*ended) Linked() map[string]bool                  { return nil }
 

@@ -94,6 +94,17 @@ func idAsked(q *ipc.Query, column string) raygo.TaskID {
 	return raygo.TaskID{}
 }
 
+// valueAsked is the value that a question's filters require in a column, or "".
+func valueAsked(q *ipc.Query, column string) string {
+	for _, filter := range q.Filters {
+		c, _ := parseCondition(filter) // newFilter reports a malformed one
+		if c.column == column && !c.not {
+			return c.value
+		}
+	}
+	return ""
+}
+
 // fixedWords maps the columns with a fixed vocabulary to their letter case, so that filters ignore
 // case.
 var fixedWords = map[string]func(string) string{

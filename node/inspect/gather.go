@@ -33,19 +33,22 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 	if answer, err := in.askKeeper(ctx, a, q); answer != nil || err != nil {
 		return answer, err
 	}
-	self := 1
-	if in.cfg.Client {
-		self = 0 // a bridge does not count as a peer
-	}
-	g := &gathering{
-		in: in, peers: peers, q: q, op: a.op(), asked: ipc.Asked{Asked: self + len(peers), Answered: self},
-	}
+	g := &gathering{in: in, peers: peers, q: q, op: a.op(), asked: in.noneAnswered(peers)}
 	g.lost = sync.OnceValue(func() []string { return in.cfg.Peers.Lost(ctx, g.responsive()) })
 	answer, err := g.answer(ctx, a)
 	if err != nil && q.ID != "" {
 		err = g.withAbsent(err)
 	}
 	return answer, err
+}
+
+// noneAnswered counts the peers behind a question to this one and the others, before any of those has answered.
+func (in *Inspector) noneAnswered(others []string) ipc.Asked {
+	self := 1
+	if in.cfg.Client {
+		self = 0 // a bridge does not count as a peer
+	}
+	return ipc.Asked{Asked: self + len(others), Answered: self}
 }
 
 // answer asks all peers and merges their answers, in the way that the kind of question needs.
@@ -56,15 +59,17 @@ func (g *gathering) answer(ctx context.Context, a *Asker) (any, error) {
 	case ipc.QueryTasks:
 		return g.tasks(ctx, a)
 	case ipc.QueryTask:
-		return gatherRows(ctx, g, a, mergeTasks)
-	case ipc.QueryObjects, ipc.QueryObject, ipc.QueryLocations:
+		return g.task(ctx, a)
+	case ipc.QueryLocations:
+		return g.locations(ctx, a)
+	case ipc.QueryObjects, ipc.QueryObject:
 		return gatherRows[ipc.ObjectRow](ctx, g, a, nil)
 	case ipc.QueryNodes:
 		return g.nodes(ctx, a)
 	case ipc.QueryWorkers:
 		return gatherRows[ipc.WorkerRow](ctx, g, a, nil)
 	case ipc.QueryActors:
-		return gatherRows(ctx, g, a, mergeActors)
+		return g.actors(ctx, a)
 	case ipc.QueryGroups:
 		return g.groups(ctx, a)
 	case ipc.QueryJobs:
@@ -102,6 +107,8 @@ type gathering struct {
 	op    wire.Op // by which others are asked
 	// lost lists the remembered members that could not be asked. It is nil in a question that only serves another.
 	lost func() []string
+	// few says that no other peer can know the answer, so none is missing from it.
+	few bool
 	// readers is the semaphore for maxReaders, in a question for logs.
 	readers chan struct{}
 
@@ -123,9 +130,10 @@ func here[T any](ctx context.Context, g *gathering, a *Asker) *T {
 }
 
 // each asks the other peers at the same time and calls add with the parts of
-// their answers, one call at a time.
+// their answers, one call at a time. It does not wait again for those that have been silent.
 func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func(peer string, part *T)) {
-	errs := g.in.cfg.Peers.AskEach(ctx, g.peers, g.op, ipc.Marshal(g.q), wait, func(peer string, b []byte) error {
+	peers := g.responsive()
+	errs := g.in.cfg.Peers.AskEach(ctx, peers, g.op, ipc.Marshal(g.q), wait, func(peer string, b []byte) error {
 		part := new(T)
 		if err := ipc.Unmarshal(b, part); err != nil {
 			return err
@@ -133,7 +141,7 @@ func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func
 		add(peer, part)
 		return nil
 	})
-	for _, peer := range g.peers {
+	for _, peer := range peers {
 		f, refused := errors.AsType[*raygo.Failure](errs[peer])
 		switch {
 		case errs[peer] == nil:
@@ -256,22 +264,6 @@ func mergeJobs(rows []ipc.JobRow) []ipc.JobRow {
 	})
 	slices.SortStableFunc(kept, func(a, b ipc.JobRow) int { return b.Started.Compare(a.Started) })
 	return kept
-}
-
-// nodes lists all known peers, including those that do not answer.
-func (g *gathering) nodes(ctx context.Context, a *Asker) (*ipc.Rows[ipc.NodeRow], error) {
-	limited := *g.q
-	// Filters are for all rows, those of the dead too.
-	g.q = &ipc.Query{Op: ipc.QueryNodes, Limit: maxRows, Detail: limited.Detail}
-	rows, err := gatherRows[ipc.NodeRow](ctx, g, a, nil)
-	if err != nil {
-		return nil, err
-	}
-	rows, err = filtered(&limited, append(rows.Rows, g.in.cfg.Peers.Silent(rows.Rows)...), nil)
-	if err == nil {
-		rows.Peers = g.answered()
-	}
-	return rows, err
 }
 
 func (g *gathering) status(ctx context.Context, a *Asker) (*ipc.ClusterStatus, error) {

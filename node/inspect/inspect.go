@@ -4,7 +4,8 @@
 //
 // [Inspector.Answer] is the way in. query.go answers for this peer alone, from the core and from the
 // [history.Book]. gather.go asks all peers and merges their answers. Each attempt is reported
-// once: by the peer that ran it while that peer is linked, and by the job's owner afterwards.
+// once: by the peer that ran it while that peer is linked, and by the job's owner afterwards. In a large cluster,
+// what programs poll for is asked only of those who know it (owners.go), or once for many askers (nodes.go).
 //
 // Long scans release the loop every so often (scan.go), so a question never stalls scheduling.
 //
@@ -46,6 +47,8 @@ type State interface {
 	Worker(msg.WorkerID) (Worker, bool)
 	// Jobs returns a new map of the jobs that run here: true for those that this peer owns.
 	Jobs() map[raygo.JobID]bool
+	// Owner returns the peer that owns a job, which is "" for this one. It reports false unless the job runs here.
+	Owner(raygo.JobID) (string, bool)
 	// JobRow describes a job if this peer owns it.
 	JobRow(*sched.JobView) (ipc.JobRow, bool)
 	// Linked returns a new set of the peers that the core has a link to.
@@ -74,6 +77,8 @@ type Peers interface {
 		ctx context.Context, peers []string, op wire.Op, body []byte, wait time.Duration,
 		part func(peer string, body []byte) error,
 	) map[string]error
+	// IsLarge reports whether the cluster is too large for every peer to be connected to every other.
+	IsLarge() bool
 	// Rests reports whether a question to that peer alone has to wait for a dial.
 	Rests(peer string) bool
 	// Silent describes the known peers that are not among those that answered.
@@ -139,6 +144,8 @@ type Inspector struct {
 	lists, parts lists
 
 	capacity capacity
+	// censuses has the other peers' latest rows, for each way to ask for them. The map itself never changes.
+	censuses map[censusKind]*census
 
 	archiver *history.Archiver // nil without an archive
 	// written has the version of each living actor and group that the archive was last given. Only the archiver's
@@ -155,7 +162,7 @@ type Inspector struct {
 func New(cfg Config) (in *Inspector, err error) {
 	in = &Inspector{
 		cfg: cfg, log: cfg.Logger, id: cfg.Self, born: cfg.Started, state: cfg.State, core: cfg.Core, book: cfg.Book,
-		lists: make(lists, maxLists), parts: make(lists, maxLists),
+		lists: make(lists, maxLists), parts: make(lists, maxLists), censuses: newCensuses(),
 	}
 	for job, identity := range cfg.Output.Earlier() {
 		in.book.Belongs(job, identity)

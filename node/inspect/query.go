@@ -73,7 +73,7 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 	case ipc.QueryObjects:
 		return in.objectRows(a, q)
 	case ipc.QueryNodes:
-		return filtered(q, in.withBundles(q, in.nodeRows(a)), nil)
+		return filtered(q, in.withBundles(q, withoutLinks(q, in.nodeRows(a))), nil)
 	case ipc.QueryWorkers:
 		return in.workerRows(a, q)
 	case ipc.QueryActors:

@@ -213,6 +213,16 @@ func (in *Inspector) nodeRows(a *Asker) []ipc.NodeRow {
 	return []ipc.NodeRow{row}
 }
 
+// withoutLinks removes the larger part of each row, if the question is brief.
+func withoutLinks(q *ipc.Query, rows []ipc.NodeRow) []ipc.NodeRow {
+	if q.Brief {
+		for i := range rows {
+			rows[i].Links = nil
+		}
+	}
+	return rows
+}
+
 func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
 	s := &ipc.ClusterStatus{Time: time.Now(), Demands: []ipc.Demand{}, Requests: in.capacity.get(time.Now())}
 	addUpRequests(s)

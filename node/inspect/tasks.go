@@ -362,10 +362,20 @@ func isNumber(text string, of func(*history.Attempt) int) func(*history.Attempt)
 
 // tasks joins the pages of all peers.
 func (g *gathering) tasks(ctx context.Context, a *Asker) (*ipc.Rows[ipc.TaskRow], error) {
+	if few := g.runningCalls(ctx, a); few != nil {
+		rows, err := few.pageOfTasks(ctx, a)
+		if err == nil && g.heardAll(few) {
+			return rows, nil
+		}
+	}
+	return g.pageOfTasks(ctx, a)
+}
+
+func (g *gathering) pageOfTasks(ctx context.Context, a *Asker) (*ipc.Rows[ipc.TaskRow], error) {
 	found := 0
 	rows, err := gatherRows(ctx, g, a, func(all []ipc.TaskRow) []ipc.TaskRow {
 		all = mergeTasks(all)
-		found = len(all)
+		found = max(found, len(all))
 		return all
 	})
 	if err != nil {

@@ -39,6 +39,13 @@ func (s *state) Jobs() map[raygo.JobID]bool {
 	return own
 }
 
+func (s *state) Owner(id raygo.JobID) (string, bool) {
+	if j := s.jobs.Get(id); j != nil {
+		return j.Owner(), true
+	}
+	return "", false
+}
+
 func (s *state) JobRow(v *sched.JobView) (ipc.JobRow, bool) {
 	if j := s.jobs.Get(v.ID); j != nil && j.Owner() == "" {
 		j.WantProgram() // a later list has its CID

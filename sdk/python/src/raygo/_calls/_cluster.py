@@ -27,6 +27,7 @@ _ID, _ALIVE, _STATE, _ADDRESSES, _TOTAL, _FREE, _LABELS, _STORE, _HOSTNAME = 1, 
 _BUNDLES = 41
 _GROUP, _INDEX, _OF_BUNDLE = 1, 2, {_TOTAL: 3, _FREE: 4}  # of a HeldBundle
 _BUNDLE_UNITS = 1000.0  # of the resource "bundle" that Ray gives each
+_BRIEF = 12  # of a Query
 _OWNER = 12  # of a JobRow
 _EVENTS, _PEERS = 1, 2  # of a Timeline
 _MISSING = 3  # of Asked
@@ -35,7 +36,7 @@ _EVENT = dict(enumerate(("name", "cat", "ph", "ts", "dur", "pid", "tid", "id", "
 
 
 def _rows(with_bundles: bool = False) -> list[NodeRow]:
-    return _session.current().query("nodes", limit=10_000, detail=with_bundles)[1] or []
+    return _session.current().query("nodes", limit=10_000, detail=with_bundles, fields={_BRIEF: True})[1] or []
 
 
 def own_row() -> NodeRow:
@@ -63,7 +64,7 @@ def _owner() -> str:
 
 
 def _ask_for_owner(session: _session.Session) -> str:
-    jobs = session.query("jobs", filters=[f"job_id={session.job}"])[1]
+    jobs = session.query("jobs", filters=[f"job_id={session.job}"], fields={_BRIEF: True})[1]
     return str(jobs[0][_OWNER]) if jobs else session.peer
 
 
