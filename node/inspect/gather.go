@@ -180,7 +180,15 @@ func (in *Inspector) alone() ipc.Asked {
 	return ipc.Asked{Asked: 1, Answered: 1, Kept: in.archived, Cut: in.cut}
 }
 
-// gatherRows joins the rows of all peers. merge, if not nil, sorts them and removes duplicates.
+// minGathered is how many rows may pile up before they are cut to the limit. A row that is cut is forgotten, so the
+// total counts it twice if another peer then reports it too. Below this number, totals are exact.
+const minGathered = 20_000
+
+// pilesUp reports whether it is time to cut gathered rows to the limit.
+func pilesUp(rows, limit int) bool { return rows > max(2*limit, minGathered) }
+
+// gatherRows joins the rows of all peers. merge, if not nil, sorts them and removes duplicates. It may be called
+// several times.
 func gatherRows[R any](ctx context.Context, g *gathering, a *Asker, merge func([]R) []R) (*ipc.Rows[R], error) {
 	limit := cmp.Or(g.q.Limit, defaultRows)
 	all := here[ipc.Rows[R]](ctx, g, a)
@@ -188,9 +196,20 @@ func gatherRows[R any](ctx context.Context, g *gathering, a *Asker, merge func([
 	if !known {
 		all = &ipc.Rows[R]{Rows: []R{}}
 	}
+	cut := func() {
+		if merge != nil {
+			before := len(all.Rows)
+			all.Rows = merge(all.Rows)
+			all.Total -= before - len(all.Rows)
+		}
+		all.Rows = first(all.Rows, limit)
+	}
 	totals, forgotten := map[string]int{}, map[string]int{} // by peer, since every part repeats them
 	each(ctx, g, gatherWait, func(peer string, part *ipc.Rows[R]) {
 		all.Rows = append(all.Rows, part.Rows...)
+		if pilesUp(len(all.Rows), limit) {
+			cut()
+		}
 		totals[peer] = part.Total
 		forgotten[peer] = part.Forgotten
 		all.Next = cmp.Or(all.Next, part.Next)
@@ -203,18 +222,14 @@ func gatherRows[R any](ctx context.Context, g *gathering, a *Asker, merge func([
 	if !known && g.err != nil {
 		return nil, g.err
 	}
-	if merge != nil {
-		before := len(all.Rows)
-		all.Rows = merge(all.Rows)
-		all.Total -= before - len(all.Rows)
-	}
-	if len(all.Rows) > limit {
-		all.Rows = all.Rows[:limit]
-	}
+	cut()
 	all.Truncated = all.Total > len(all.Rows)
 	all.Peers = g.answered()
 	return all, nil
 }
+
+// first keeps at most n rows.
+func first[R any](rows []R, n int) []R { return rows[:min(len(rows), max(n, 0))] }
 
 // mergeTasks keeps one row of each attempt, the executor's if there is one, and
 // orders them as one peer does.
@@ -341,20 +356,30 @@ func (g *gathering) memory(ctx context.Context, a *Asker) (*ipc.MemoryReport, er
 	if m == nil {
 		return nil, g.err
 	}
+	limit := cmp.Or(g.q.Limit, defaultRows)
 	each(ctx, g, gatherWait, func(_ string, part *ipc.MemoryReport) {
 		m.Objects.Rows = append(m.Objects.Rows, part.Objects.Rows...)
 		m.Objects.Total += part.Objects.Total
 		m.Workers = append(m.Workers, part.Workers...)
 		m.Host.OOMKills += part.Host.OOMKills
 		addUsage(&m.Store, &part.Store)
+		if pilesUp(len(m.Objects.Rows), limit) || pilesUp(len(m.Workers), rowsPerAnswer) {
+			keepLargest(m, limit)
+		}
 	})
-	slices.SortStableFunc(m.Objects.Rows, func(a, b ipc.ObjectRow) int { return cmp.Compare(b.Size, a.Size) })
-	limit := cmp.Or(g.q.Limit, defaultRows)
-	if len(m.Objects.Rows) > limit {
-		m.Objects.Rows = m.Objects.Rows[:limit]
-	}
+	keepLargest(m, limit)
 	m.Objects.Truncated, m.Objects.Peers = m.Objects.Total > len(m.Objects.Rows), g.answered()
 	return m, nil
+}
+
+// keepLargest cuts a report to so many objects, and to the workers that fit one answer.
+func keepLargest(m *ipc.MemoryReport, objects int) {
+	slices.SortStableFunc(m.Objects.Rows, func(a, b ipc.ObjectRow) int { return cmp.Compare(b.Size, a.Size) })
+	m.Objects.Rows = first(m.Objects.Rows, objects)
+	if more := len(m.Workers) - rowsPerAnswer; more > 0 {
+		slices.SortStableFunc(m.Workers, func(a, b ipc.WorkerRow) int { return cmp.Compare(b.RSS, a.RSS) })
+		m.Workers, m.MoreWorkers = m.Workers[:rowsPerAnswer], m.MoreWorkers+more
+	}
 }
 
 func addUsage(to, u *ipc.StoreUsage) {

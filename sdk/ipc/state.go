@@ -387,6 +387,8 @@ type MemoryReport struct {
 	Objects Rows[ObjectRow] `cbor:"2,keyasint" json:"objects"`
 	Workers []WorkerRow     `cbor:"3,keyasint" json:"workers"`
 	Host    HostMemory      `cbor:"4,keyasint" json:"host"`
+	// MoreWorkers counts those that Workers has no room for. It then has the largest.
+	MoreWorkers int `cbor:"5,keyasint,omitempty" json:"more_workers,omitempty"`
 }
 
 // HostMemory is the machine's memory in bytes.

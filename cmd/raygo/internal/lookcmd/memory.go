@@ -60,6 +60,10 @@ func printMemory(w io.Writer, m *ipc.MemoryReport) {
 		fmt.Fprintln(w, "\nWorkers")
 		show.Rows(w, m.Workers, workerColumns, false)
 	}
+	if m.MoreWorkers > 0 {
+		fmt.Fprintf(w, "These are the largest of %s: 'raygo list workers' has them all.\n",
+			show.Many(len(m.Workers)+m.MoreWorkers, "workers"))
+	}
 	fmt.Fprintln(w, "\nObjects")
 	show.Rows(w, m.Objects.Rows, objectColumns, false)
 	fmt.Fprintln(w, show.Footer("objects", len(m.Objects.Rows), m.Objects.Total, m.Objects.Truncated, m.Objects.Peers))
