@@ -166,7 +166,7 @@ func series(ctx context.Context, src Source, q *ipc.Query) (*ipc.Series, error) 
 		if err := ipc.Unmarshal(body, &part); err != nil {
 			return err
 		}
-		all.Rows, all.Peers = append(all.Rows, part.Rows...), part.Peers
+		all.Rows, all.Peers, all.Width = append(all.Rows, part.Rows...), part.Peers, part.Width
 		return nil
 	})
 	return all, err

@@ -254,19 +254,35 @@ func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
 // seriesHere returns this peer's figures over time, from the last hour. A client has none.
 func (in *Inspector) seriesHere(q *ipc.Query) *ipc.Series {
 	s := &ipc.Series{Rows: []ipc.PeerSeries{}, Peers: ipc.Asked{Asked: 1, Answered: 1}}
-	if !in.cfg.Client {
+	if !in.cfg.Client && cmp.Or(valueAsked(q, "peer_id"), in.id) == in.id {
 		s.Rows = append(s.Rows, in.cfg.Meter.After(in.id, q.From, q.Width))
 	}
 	return s
 }
 
+// Up to finePeers send every point of their series. More share coarsePoints, but each sends at least minPoints.
+const (
+	finePeers    = 100
+	coarsePoints = 36_000
+	minPoints    = 12
+)
+
 // series passes on the figures of each peer as they come.
 func (g *gathering) series(ctx context.Context, a *Asker) (*ipc.Series, error) {
+	width := 0
+	if peer := valueAsked(g.q, "peer_id"); peer != "" {
+		g.peers = slices.DeleteFunc(g.peers, func(other string) bool { return other != peer })
+		g.asked = g.in.noneAnswered(g.peers)
+	} else if g.q.Width == 0 && g.asked.Asked > finePeers {
+		coarse := *g.q
+		width = max(coarsePoints/g.asked.Asked, minPoints)
+		coarse.Width, g.q = width, &coarse
+	}
 	last := here[ipc.Series](ctx, g, a)
 	if last == nil {
 		return nil, g.err
 	}
 	each(ctx, g, gatherWait, func(_ string, part *ipc.Series) { a.Part(ipc.Marshal(&ipc.Series{Rows: part.Rows})) })
-	last.Peers = g.answered()
+	last.Peers, last.Width = g.answered(), width
 	return last, nil
 }

@@ -309,7 +309,7 @@ const (
 	QueryFunctions = "functions" // Functions; of the job in ID, if any
 	QueryStream    = "stream"    // Stream; of the job in ID, if any
 	QueryLocations = "locations" // Rows[ObjectRow] with Holders, of the objects whose IDs are in Filters
-	QuerySeries    = "series"    // Series; points after From
+	QuerySeries    = "series"    // Series; points after From; Filters may have "peer_id=ID"
 )
 
 // A QueryRecover with an ID says that peers are gone for good. The ID is that of a peer, or of a job that

@@ -210,6 +210,8 @@ type Bar struct {
 type Series struct {
 	Rows  []PeerSeries `cbor:"1,keyasint" json:"series"`
 	Peers Asked        `cbor:"2,keyasint" json:"peers"`
+	// Width is set if the question had none, and the cluster is so large that each peer sent at most so many points.
+	Width int `cbor:"3,keyasint,omitempty" json:"width,omitempty"`
 }
 
 // PeerSeries has one value of each figure for each point in time. A figure that this

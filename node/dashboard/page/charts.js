@@ -5,7 +5,7 @@ import { peerName } from './data.js';
 import { bytes, clock, count, digits, short } from './format.js';
 import { Empty, Peer, Wrong } from './parts.js';
 import { Plot } from './plot.js';
-import { grid, series, seriesProblem, useSeries } from './series.js';
+import { cluster, feed, grid, series } from './series.js';
 
 const share = (v) => `${Math.round(v * 100)} %`;
 const each = (v) => `${v >= 1000 ? short(v) : digits(v)}/s`;
@@ -57,9 +57,8 @@ function band(times, rows) {
   return [most, least, middle];
 }
 
-function Figure({ name, ids, chosen }) {
+function Figure({ all, name, ids, chosen }) {
   const at = useSignal(null);
-  const all = series.value;
   const data = useMemo(() => grid(all, ids, name), [all, ids, name]);
   const [title, write, says] = figures[name];
   const line = ids.indexOf(chosen);
@@ -89,18 +88,19 @@ function Figure({ name, ids, chosen }) {
   </figure>`;
 }
 
-/** Charts shows the figures of some peers; `chosen` is one whose line stands out. */
-export function Charts({ ids, chosen }) {
-  useSeries();
-  const all = series.value;
-  if (!all) return html`<${Wrong} error=${seriesProblem.value} />`;
+/** Charts shows the figures of some peers; `chosen` is one whose line stands out. With `peer`, only that one is asked. */
+export function Charts({ ids, chosen, peer }) {
+  const source = useMemo(() => (peer ? feed(peer) : cluster), [peer]);
+  source.use();
+  const all = source.series.value;
+  if (!all) return html`<${Wrong} error=${source.problem.value} />`;
   const has = (name) => ids.some((id) => all.get(id)?.values[name]?.some((v) => v !== null));
   const seen = groups.map(([title, names]) => [title, names.filter(has)]).filter(([, names]) => names.length);
   if (!seen.length) return html`<${Empty} title="No data yet"><p>Peers take a sample every few seconds.</p><//>`;
-  return html`<${Wrong} error=${seriesProblem.value} />
+  return html`<${Wrong} error=${source.problem.value} />
     ${seen.map(([title, names]) => html`<section class="part" key=${title}>
       <div class="head"><h2>${title}</h2>${title === 'Machines' && html`<span class="soft">all processes, not only tasks</span>`}</div>
-      <div class="plots">${names.map((name) => html`<${Figure} key=${name} name=${name} ids=${ids} chosen=${chosen} />`)}</div>
+      <div class="plots">${names.map((name) => html`<${Figure} key=${name} all=${all} name=${name} ids=${ids} chosen=${chosen} />`)}</div>
     </section>`)}`;
 }
 

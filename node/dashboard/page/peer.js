@@ -88,5 +88,5 @@ export function OnePeer({ id, n }) {
     <${Facts} n=${n} />
     ${n.alive && !recorded && html`<${Workers} id=${id} />`}
     ${n.links?.length > 0 && html`<${Links} links=${n.links} />`}
-    <${Charts} ids=${[id]} />`;
+    <${Charts} ids=${[id]} peer=${id} />`;
 }

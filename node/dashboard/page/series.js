@@ -6,53 +6,70 @@ import { get, recorded } from './data.js';
 const hour = 3600_000;
 const every = 5000;
 
-/** series has, by peer ID, { times, values: { name: […] } }; null before the first answer. Names are those of api/series. */
-export const series = signal(null);
+// A large cluster answers with a few averages of each peer. Newer points do not fit those, so the hour is asked for anew.
+const everyCoarse = 30_000;
 
-/** seriesProblem says why there is nothing new, and what to do. */
-export const seriesProblem = signal('');
+/**
+ * feed makes the figures of all peers, or of one. Its series has, by peer ID, { times, values: { name: […] } }; null before
+ * the first answer. Names are those of api/series. Its problem says why there is nothing new, and what to do. Its use keeps
+ * the figures up to date while a view is there that calls it.
+ */
+export function feed(peer = '') {
+  const series = signal(null), problem = signal('');
+  let users = 0, timer, asking = false, whole = true, coarse = false;
 
-let users = 0, timer, asking = false;
-
-/** useSeries keeps the figures up to date while a view is there that calls it. */
-export function useSeries() {
-  useEffect(() => {
-    if (users++ === 0) ask();
-    return () => {
-      if (--users === 0) clearTimeout(timer);
-    };
-  }, []);
-}
-
-async function ask() {
-  clearTimeout(timer);
-  if (asking) return;
-  asking = true;
-  try {
-    if (!document.hidden) {
-      const from = latest();
-      const path = from && !recorded ? `api/series?from=${from}` : 'api/series';
-      merge((await get(path)).series ?? []);
-      seriesProblem.value = '';
-    }
-  } catch (err) {
-    seriesProblem.value = err.message;
+  function use() {
+    useEffect(() => {
+      if (users++ === 0) ask();
+      return () => {
+        if (--users === 0) clearTimeout(timer);
+      };
+    }, [peer]);
   }
-  asking = false;
-  if (users && !recorded) timer = setTimeout(ask, every);
+
+  async function ask() {
+    clearTimeout(timer);
+    if (asking) return;
+    asking = true;
+    try {
+      if (!document.hidden) {
+        const had = series.peek() ?? new Map(), from = whole ? 0 : latest(had);
+        const query = String(new URLSearchParams({ ...from && { from }, ...peer && { filter: `peer_id=${peer}` } }));
+        const answer = await get(query ? `api/series?${query}` : 'api/series');
+        const rows = (answer.series ?? []).filter(({ times }) => times.length);
+        coarse = answer.width > 0;
+        // A peer that was late for earlier answers has points before these.
+        whole = coarse || (from > 0 && rows.some(({ peer_id: id }) => !(had.get(id)?.times.at(-1) >= from)));
+        series.value = merge(had, rows, !from);
+        problem.value = '';
+      }
+    } catch (err) {
+      problem.value = err.message;
+    }
+    asking = false;
+    if (users && !recorded) timer = setTimeout(ask, coarse ? everyCoarse : every);
+  }
+
+  return { series, problem, use };
 }
+
+/** cluster has the figures of all peers. */
+export const cluster = feed();
+export const { series, use: useSeries } = cluster;
 
 // latest is the moment after which something may be new. Peers that tell nothing any more do not hold it back.
-function latest() {
-  const ends = [...series.peek()?.values() ?? []].map(({ times }) => times.at(-1));
+function latest(all) {
+  const ends = [...all.values()].map(({ times }) => times.at(-1));
   const last = Math.max(...ends, 0);
   return Math.min(...ends.filter((at) => at > last - 60_000), last);
 }
 
-function merge(rows) {
-  const all = new Map(series.peek());
+// merge adds rows to what the page had. Rows of the whole hour replace the points from their first one on.
+function merge(had, rows, whole) {
+  const all = new Map(had);
   for (const { peer_id: id, times, values } of rows) {
-    const old = all.get(id) ?? { times: [], values: {} };
+    let old = all.get(id) ?? { times: [], values: {} };
+    if (whole) old = earlier(old, times[0]);
     const last = old.times.at(-1) ?? -Infinity;
     const fresh = times.findIndex((at) => at > last);
     if (fresh >= 0) all.set(id, join(old, times.slice(fresh), values, fresh));
@@ -61,7 +78,13 @@ function merge(rows) {
   for (const [id, { times }] of all) {
     if (times.at(-1) < newest - hour) all.delete(id);
   }
-  series.value = all;
+  return all;
+}
+
+// earlier is the part of a peer's points before a moment. A peer that has restarted no longer has them itself.
+function earlier({ times, values }, moment) {
+  const kept = times.filter((at) => at < moment);
+  return { times: kept, values: Object.fromEntries(Object.entries(values).map(([name, row]) => [name, row.slice(0, kept.length)])) };
 }
 
 // join adds new points to those of a peer, and drops what is older than an hour.
