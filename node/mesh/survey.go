@@ -74,19 +74,17 @@ func (m *Mesh) AskEach(
 		})
 	}
 
-	var resting []string
+	tree, surveyed := m.planSurvey(peers, op)
 	for _, peer := range peers {
-		if len(peers) > 1 && m.Rests(peer) {
-			resting = append(resting, peer)
-		} else {
+		if !surveyed[peer] {
 			askDirectly(peer)
 		}
 	}
-	if len(resting) > 0 {
+	if len(surveyed) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, wait)
 		defer cancel()
 		m.asks.surveys.Add(1)
-		q := &wire.SurveyAsk{Op: op, Body: body, Tree: m.roster.surveyTree(resting)}
+		q := &wire.SurveyAsk{Op: op, Body: body, Tree: tree}
 		replied := map[string]bool{}
 		m.collect(ctx, q, func(r *wire.Reply) {
 			replied[r.Peer] = true
@@ -99,7 +97,7 @@ func (m *Mesh) AskEach(
 				end(r.Peer, take(r.Peer, r.Body))
 			}
 		})
-		for _, peer := range resting {
+		for peer := range surveyed {
 			if !replied[peer] {
 				end(peer, fmt.Errorf("ask peer %s through its neighbours: no reply within %s", peer, wait))
 			}
@@ -107,6 +105,31 @@ func (m *Mesh) AskEach(
 	}
 	asking.Wait()
 	return errs
+}
+
+// planSurvey chooses which of the peers are asked along a tree, and returns the tree and those peers. Queries are
+// polled, so they also spare a link that only waits to rest: each direct question would begin its idle time anew.
+func (m *Mesh) planSurvey(peers []string, op wire.Op) (tree []wire.Branch, surveyed map[string]bool) {
+	if len(peers) < 2 {
+		return nil, nil
+	}
+	polled := op == wire.OpQuery || op == wire.OpLook
+	var spared []string
+	for _, peer := range peers {
+		if m.Rests(peer) || polled && !(*linkHandler)(m).Needs(peer) {
+			spared = append(spared, peer)
+		}
+	}
+	if len(spared) == 0 {
+		return nil, nil
+	}
+	tree, surveyed = m.roster.surveyTree(spared), map[string]bool{}
+	for _, branch := range tree {
+		if branch.Asked {
+			surveyed[branch.Peer] = true
+		}
+	}
+	return tree, surveyed
 }
 
 // collector gets the replies of the peers below this one in the tree of a survey.
