@@ -70,7 +70,8 @@ func rowsAmong[R any](
 func rowsOfOwner[R any](
 	ctx context.Context, g *gathering, a *Asker, q *ipc.Query, merge func([]R) []R, job raygo.JobID,
 ) (rows *ipc.Rows[R], owner string) {
-	if owner = g.ownerOf(job); owner == "" {
+	owner = g.ownerOf(job)
+	if owner == "" {
 		return nil, ""
 	}
 	rows = rowsAmong(ctx, g, a, q, merge, owner)

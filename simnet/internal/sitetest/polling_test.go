@@ -55,6 +55,27 @@ func TestPollingTheJobsWakesNoLink(t *testing.T) {
 	})
 }
 
+// The scaler lists the jobs so that its peer keeps their ends when the other machines have gone.
+func TestABriefListRecordsTheEndOfAJob(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("b", "c", "home")
+		job := s.submit(s.mustSession("home", raygo.Detached())).job
+		s.Partition([]string{"home"})
+		time.Sleep(3 * time.Minute)
+		s.ask("first", ipc.Query{Op: ipc.QueryCancel, ID: job}, new(ipc.CancelReport))
+		time.Sleep(time.Minute)
+		s.Heal()
+		s.whole()
+		time.Sleep(2 * time.Minute) // The job leaves it meanwhile.
+		s.ask("home", ipc.Query{Op: ipc.QueryJobs, Brief: true}, new(ipc.Rows[ipc.JobRow]))
+		s.Partition([]string{"home"})
+		if state := s.stateOf("home", job); state != "STOPPED: it was cancelled" {
+			t.Errorf("alone, the first owner lists its job as %s", state)
+		}
+		s.Heal()
+	})
+}
+
 func TestFollowedLogsLeaveRoomForOtherQuestions(t *testing.T) {
 	runSite(t, hosts.Config{}, func(s *site) {
 		s.found("other")
