@@ -33,19 +33,22 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 	if answer, err := in.askKeeper(ctx, a, q); answer != nil || err != nil {
 		return answer, err
 	}
-	self := 1
-	if in.cfg.Client {
-		self = 0 // a bridge does not count as a peer
-	}
-	g := &gathering{
-		in: in, peers: peers, q: q, op: a.op(), asked: ipc.Asked{Asked: self + len(peers), Answered: self},
-	}
+	g := &gathering{in: in, peers: peers, q: q, op: a.op(), asked: in.noneAnswered(peers)}
 	g.lost = sync.OnceValue(func() []string { return in.cfg.Peers.Lost(ctx, g.responsive()) })
 	answer, err := g.answer(ctx, a)
 	if err != nil && q.ID != "" {
 		err = g.withAbsent(err)
 	}
 	return answer, err
+}
+
+// noneAnswered counts the peers behind a question to this one and the others, before any of those has answered.
+func (in *Inspector) noneAnswered(others []string) ipc.Asked {
+	self := 1
+	if in.cfg.Client {
+		self = 0 // a bridge does not count as a peer
+	}
+	return ipc.Asked{Asked: self + len(others), Answered: self}
 }
 
 // answer asks all peers and merges their answers, in the way that the kind of question needs.
@@ -56,15 +59,17 @@ func (g *gathering) answer(ctx context.Context, a *Asker) (any, error) {
 	case ipc.QueryTasks:
 		return g.tasks(ctx, a)
 	case ipc.QueryTask:
-		return gatherRows(ctx, g, a, mergeTasks)
-	case ipc.QueryObjects, ipc.QueryObject, ipc.QueryLocations:
+		return g.task(ctx, a)
+	case ipc.QueryLocations:
+		return g.locations(ctx, a)
+	case ipc.QueryObjects, ipc.QueryObject:
 		return gatherRows[ipc.ObjectRow](ctx, g, a, nil)
 	case ipc.QueryNodes:
 		return g.nodes(ctx, a)
 	case ipc.QueryWorkers:
 		return gatherRows[ipc.WorkerRow](ctx, g, a, nil)
 	case ipc.QueryActors:
-		return gatherRows(ctx, g, a, mergeActors)
+		return g.actors(ctx, a)
 	case ipc.QueryGroups:
 		return g.groups(ctx, a)
 	case ipc.QueryJobs:
@@ -102,6 +107,10 @@ type gathering struct {
 	op    wire.Op // by which others are asked
 	// lost lists the remembered members that could not be asked. It is nil in a question that only serves another.
 	lost func() []string
+	// few says that no other peer can know the answer, so none is missing from it.
+	few bool
+	// readers is the semaphore for maxReaders, in a question for logs.
+	readers chan struct{}
 
 	// asked counts the peers that were asked and have answered so far.
 	asked  ipc.Asked
@@ -121,9 +130,10 @@ func here[T any](ctx context.Context, g *gathering, a *Asker) *T {
 }
 
 // each asks the other peers at the same time and calls add with the parts of
-// their answers, one call at a time.
+// their answers, one call at a time. It does not wait again for those that have been silent.
 func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func(peer string, part *T)) {
-	errs := g.in.cfg.Peers.AskEach(ctx, g.peers, g.op, ipc.Marshal(g.q), wait, func(peer string, b []byte) error {
+	peers := g.responsive()
+	errs := g.in.cfg.Peers.AskEach(ctx, peers, g.op, ipc.Marshal(g.q), wait, func(peer string, b []byte) error {
 		part := new(T)
 		if err := ipc.Unmarshal(b, part); err != nil {
 			return err
@@ -131,7 +141,7 @@ func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func
 		add(peer, part)
 		return nil
 	})
-	for _, peer := range g.peers {
+	for _, peer := range peers {
 		f, refused := errors.AsType[*raygo.Failure](errs[peer])
 		switch {
 		case errs[peer] == nil:
@@ -170,7 +180,15 @@ func (in *Inspector) alone() ipc.Asked {
 	return ipc.Asked{Asked: 1, Answered: 1, Kept: in.archived, Cut: in.cut}
 }
 
-// gatherRows joins the rows of all peers. merge, if not nil, sorts them and removes duplicates.
+// minGathered is how many rows may pile up before they are cut to the limit. A row that is cut is forgotten, so the
+// total counts it twice if another peer then reports it too. Below this number, totals are exact.
+const minGathered = 20_000
+
+// pilesUp reports whether it is time to cut gathered rows to the limit.
+func pilesUp(rows, limit int) bool { return rows > max(2*limit, minGathered) }
+
+// gatherRows joins the rows of all peers. merge, if not nil, sorts them and removes duplicates. It may be called
+// several times.
 func gatherRows[R any](ctx context.Context, g *gathering, a *Asker, merge func([]R) []R) (*ipc.Rows[R], error) {
 	limit := cmp.Or(g.q.Limit, defaultRows)
 	all := here[ipc.Rows[R]](ctx, g, a)
@@ -178,9 +196,20 @@ func gatherRows[R any](ctx context.Context, g *gathering, a *Asker, merge func([
 	if !known {
 		all = &ipc.Rows[R]{Rows: []R{}}
 	}
+	cut := func() {
+		if merge != nil {
+			before := len(all.Rows)
+			all.Rows = merge(all.Rows)
+			all.Total -= before - len(all.Rows)
+		}
+		all.Rows = first(all.Rows, limit)
+	}
 	totals, forgotten := map[string]int{}, map[string]int{} // by peer, since every part repeats them
 	each(ctx, g, gatherWait, func(peer string, part *ipc.Rows[R]) {
 		all.Rows = append(all.Rows, part.Rows...)
+		if pilesUp(len(all.Rows), limit) {
+			cut()
+		}
 		totals[peer] = part.Total
 		forgotten[peer] = part.Forgotten
 		all.Next = cmp.Or(all.Next, part.Next)
@@ -193,18 +222,14 @@ func gatherRows[R any](ctx context.Context, g *gathering, a *Asker, merge func([
 	if !known && g.err != nil {
 		return nil, g.err
 	}
-	if merge != nil {
-		before := len(all.Rows)
-		all.Rows = merge(all.Rows)
-		all.Total -= before - len(all.Rows)
-	}
-	if len(all.Rows) > limit {
-		all.Rows = all.Rows[:limit]
-	}
+	cut()
 	all.Truncated = all.Total > len(all.Rows)
 	all.Peers = g.answered()
 	return all, nil
 }
+
+// first keeps at most n rows.
+func first[R any](rows []R, n int) []R { return rows[:min(len(rows), max(n, 0))] }
 
 // mergeTasks keeps one row of each attempt, the executor's if there is one, and
 // orders them as one peer does.
@@ -254,22 +279,6 @@ func mergeJobs(rows []ipc.JobRow) []ipc.JobRow {
 	})
 	slices.SortStableFunc(kept, func(a, b ipc.JobRow) int { return b.Started.Compare(a.Started) })
 	return kept
-}
-
-// nodes lists all known peers, including those that do not answer.
-func (g *gathering) nodes(ctx context.Context, a *Asker) (*ipc.Rows[ipc.NodeRow], error) {
-	limited := *g.q
-	// Filters are for all rows, those of the dead too.
-	g.q = &ipc.Query{Op: ipc.QueryNodes, Limit: maxRows, Detail: limited.Detail}
-	rows, err := gatherRows[ipc.NodeRow](ctx, g, a, nil)
-	if err != nil {
-		return nil, err
-	}
-	rows, err = filtered(&limited, append(rows.Rows, g.in.cfg.Peers.Silent(rows.Rows)...), nil)
-	if err == nil {
-		rows.Peers = g.answered()
-	}
-	return rows, err
 }
 
 func (g *gathering) status(ctx context.Context, a *Asker) (*ipc.ClusterStatus, error) {
@@ -347,20 +356,30 @@ func (g *gathering) memory(ctx context.Context, a *Asker) (*ipc.MemoryReport, er
 	if m == nil {
 		return nil, g.err
 	}
+	limit := cmp.Or(g.q.Limit, defaultRows)
 	each(ctx, g, gatherWait, func(_ string, part *ipc.MemoryReport) {
 		m.Objects.Rows = append(m.Objects.Rows, part.Objects.Rows...)
 		m.Objects.Total += part.Objects.Total
 		m.Workers = append(m.Workers, part.Workers...)
 		m.Host.OOMKills += part.Host.OOMKills
 		addUsage(&m.Store, &part.Store)
+		if pilesUp(len(m.Objects.Rows), limit) || pilesUp(len(m.Workers), rowsPerAnswer) {
+			keepLargest(m, limit)
+		}
 	})
-	slices.SortStableFunc(m.Objects.Rows, func(a, b ipc.ObjectRow) int { return cmp.Compare(b.Size, a.Size) })
-	limit := cmp.Or(g.q.Limit, defaultRows)
-	if len(m.Objects.Rows) > limit {
-		m.Objects.Rows = m.Objects.Rows[:limit]
-	}
+	keepLargest(m, limit)
 	m.Objects.Truncated, m.Objects.Peers = m.Objects.Total > len(m.Objects.Rows), g.answered()
 	return m, nil
+}
+
+// keepLargest cuts a report to so many objects, and to the workers that fit one answer.
+func keepLargest(m *ipc.MemoryReport, objects int) {
+	slices.SortStableFunc(m.Objects.Rows, func(a, b ipc.ObjectRow) int { return cmp.Compare(b.Size, a.Size) })
+	m.Objects.Rows = first(m.Objects.Rows, objects)
+	if more := len(m.Workers) - rowsPerAnswer; more > 0 {
+		slices.SortStableFunc(m.Workers, func(a, b ipc.WorkerRow) int { return cmp.Compare(b.RSS, a.RSS) })
+		m.Workers, m.MoreWorkers = m.Workers[:rowsPerAnswer], m.MoreWorkers+more
+	}
 }
 
 func addUsage(to, u *ipc.StoreUsage) {
@@ -377,6 +396,7 @@ func addUsage(to, u *ipc.StoreUsage) {
 
 // logs passes on what the workers of every peer wrote, as it comes.
 func (g *gathering) logs(ctx context.Context, a *Asker) (*ipc.LogChunk, error) {
+	g.readers = make(chan struct{}, maxReaders)
 	if g.q.Follow {
 		return g.followLogs(ctx, a)
 	}

@@ -171,7 +171,23 @@ func (in *Inspector) jobRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.JobRow], err
 	}
 	rows = append(rows, in.book.Jobs()...)
 	rows = append(rows, in.book.JobsElsewhere()...)
-	return filtered(q, mergeJobs(rows), in.redactJobs(a))
+	rows = mergeJobs(rows)
+	if q.Brief {
+		abridge(rows)
+	}
+	return filtered(q, rows, in.redactJobs(a))
+}
+
+// abridge removes from jobs what only some members may see for as long as they are listed. A survey can then carry
+// the rows. Why a running job is held back stays, since that passes.
+func abridge(rows []ipc.JobRow) {
+	for i := range rows {
+		r := &rows[i]
+		r.Command, r.Metadata = nil, nil
+		if r.State == ipc.JobFailed || r.State == ipc.JobStopped {
+			r.Reason = ""
+		}
+	}
 }
 
 // StoreUsage is how full a store is, as answers show it.
@@ -195,6 +211,16 @@ func (in *Inspector) nodeRows(a *Asker) []ipc.NodeRow {
 	row := in.cfg.Row()
 	row.Unhealthy = in.faults(a)
 	return []ipc.NodeRow{row}
+}
+
+// withoutLinks removes the larger part of each row, if the question is brief.
+func withoutLinks(q *ipc.Query, rows []ipc.NodeRow) []ipc.NodeRow {
+	if q.Brief {
+		for i := range rows {
+			rows[i].Links = nil
+		}
+	}
+	return rows
 }
 
 func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
@@ -228,19 +254,35 @@ func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
 // seriesHere returns this peer's figures over time, from the last hour. A client has none.
 func (in *Inspector) seriesHere(q *ipc.Query) *ipc.Series {
 	s := &ipc.Series{Rows: []ipc.PeerSeries{}, Peers: ipc.Asked{Asked: 1, Answered: 1}}
-	if !in.cfg.Client {
+	if !in.cfg.Client && cmp.Or(valueAsked(q, "peer_id"), in.id) == in.id {
 		s.Rows = append(s.Rows, in.cfg.Meter.After(in.id, q.From, q.Width))
 	}
 	return s
 }
 
+// Up to finePeers send every point of their series. More share coarsePoints, but each sends at least minPoints.
+const (
+	finePeers    = 100
+	coarsePoints = 36_000
+	minPoints    = 12
+)
+
 // series passes on the figures of each peer as they come.
 func (g *gathering) series(ctx context.Context, a *Asker) (*ipc.Series, error) {
+	width := 0
+	if peer := valueAsked(g.q, "peer_id"); peer != "" {
+		g.peers = slices.DeleteFunc(g.peers, func(other string) bool { return other != peer })
+		g.asked = g.in.noneAnswered(g.peers)
+	} else if g.q.Width == 0 && g.asked.Asked > finePeers {
+		coarse := *g.q
+		width = max(coarsePoints/g.asked.Asked, minPoints)
+		coarse.Width, g.q = width, &coarse
+	}
 	last := here[ipc.Series](ctx, g, a)
 	if last == nil {
 		return nil, g.err
 	}
 	each(ctx, g, gatherWait, func(_ string, part *ipc.Series) { a.Part(ipc.Marshal(&ipc.Series{Rows: part.Rows})) })
-	last.Peers = g.answered()
+	last.Peers, last.Width = g.answered(), width
 	return last, nil
 }

@@ -269,6 +269,10 @@ type Query struct {
 	To    time.Time `cbor:"10,keyasint,omitempty"`
 	Width int       `cbor:"11,keyasint,omitempty"`
 
+	// Brief is for those who poll, and lets a peer leave out what is costly in a large cluster. Jobs may then lack
+	// Command, Metadata and the Reason of their end. Nodes may lack Links, and may be a moment old in a large cluster.
+	Brief bool `cbor:"12,keyasint,omitempty"`
+
 	// Keys is set for QueryKeys, Debug for QueryDebug, and Part for QueryFiles.
 	Keys  *KeyRequest   `cbor:"40,keyasint,omitempty"`
 	Debug *DebugRequest `cbor:"16,keyasint,omitempty"`
@@ -305,7 +309,7 @@ const (
 	QueryFunctions = "functions" // Functions; of the job in ID, if any
 	QueryStream    = "stream"    // Stream; of the job in ID, if any
 	QueryLocations = "locations" // Rows[ObjectRow] with Holders, of the objects whose IDs are in Filters
-	QuerySeries    = "series"    // Series; points after From
+	QuerySeries    = "series"    // Series; points after From; Filters may have "peer_id=ID"
 )
 
 // A QueryRecover with an ID says that peers are gone for good. The ID is that of a peer, or of a job that
