@@ -20,9 +20,9 @@ const (
 	settled     = 50 * time.Millisecond  // time for a newly connected peer to enter the table
 	fewLast     = time.Minute            // longest pause between searches when it has a few
 
-	// pruneEvery is how often all peers of the table are checked although MemberChanged reports deaths. kad-dht may
-	// add a peer just after that report.
-	pruneEvery = 30 * time.Second
+	// reviewEvery is how often a large table is filled up. All its peers are checked then too, although MemberChanged
+	// reports deaths: kad-dht may add a peer just after that report.
+	reviewEvery = 30 * time.Second
 
 	// libp2p keeps the address of a peer without a connection for two minutes at least.
 	addressEvery, addressFor = time.Minute, 5 * time.Minute
@@ -36,17 +36,20 @@ func (d *DHT) maintainTable(ctx context.Context) {
 	d.cfg.Host.Network().Notify(notify)
 	defer d.cfg.Host.Network().StopNotify(notify)
 	pause, look, before := joinFirst, time.Now(), 0
-	var addressed, pruned time.Time
+	var addressed, reviewed time.Time
+	hasRoom := false
 	for {
-		if d.cfg.Addrs == nil || time.Since(pruned) > pruneEvery {
+		reviews := d.cfg.Addrs == nil || time.Since(reviewed) > reviewEvery
+		if reviews {
 			d.prune()
-			pruned = time.Now()
+			reviewed = time.Now()
 		}
 		d.addConnected()
 		// kad-dht also removes peers by itself, which only the size shows.
-		hasRoom := d.vacated.Swap(false) || d.kad.RoutingTable().Size() < before
-		if d.cfg.Addrs != nil && hasRoom {
+		hasRoom = d.vacated.Swap(false) || d.kad.RoutingTable().Size() < before || hasRoom
+		if d.cfg.Addrs != nil && hasRoom && (reviews || d.kad.RoutingTable().Size() < 2*d.cfg.bucket()) {
 			d.fill()
+			hasRoom = false
 		}
 		if d.cfg.Addrs != nil && time.Since(addressed) > addressEvery {
 			d.address()
