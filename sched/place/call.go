@@ -21,6 +21,9 @@ const (
 	// from half of backoffFirst, up to backoffMost at most.
 	backoffFirst = 10 * time.Millisecond
 	backoffMost  = 500 * time.Millisecond
+	// backoffGrowing takes the place of backoffMost while peers that the class has never used offer room. Then it is
+	// the sample that was too small, and not the cluster.
+	backoffGrowing = 50 * time.Millisecond
 )
 
 // round is a call for bids that is being answered.
@@ -181,6 +184,9 @@ func (cl *Class) Bid(id string, m *msg.Bid) {
 	}
 	if m.Slots > 0 {
 		to.listOpen()
+	}
+	if m.Slots > 0 && to.sent == 0 && len(pl.peers) >= askAll {
+		cl.backoff = min(cl.backoff, backoffGrowing)
 	}
 	if r := cl.asking; r != nil && r.id == m.Round && r.from[from] {
 		delete(r.from, from)

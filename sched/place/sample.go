@@ -48,8 +48,9 @@ func (cl *Class) sample(ask []*peer) []*peer {
 	picked = fill(picked, limit*3/4, ask, cl.ranLatelyAt)
 	// A dial is worth its time only once a round has brought too little, or to spread the tasks.
 	if cl.backoff == 0 && cl.opts.Strategy.Kind != raygo.StrategySpread {
-		picked = fill(picked, limit, ask, func(p *peer) bool { return !p.resting })
+		picked = fill(picked, limit, ask, func(p *peer) bool { return !p.resting && !cl.hasFilled(p) })
 	}
+	picked = fill(picked, limit, ask, func(p *peer) bool { return !cl.hasFilled(p) })
 	picked = fill(picked, limit, ask, func(*peer) bool { return true })
 
 	// A parent that waits for the task has just lent its CPU, which no gossip can know yet.
@@ -97,6 +98,12 @@ func (cl *Class) addHolders(picked, from []*peer, t *ready.Ticket) []*peer {
 func (cl *Class) ranLatelyAt(p *peer) bool {
 	to := cl.targets[p]
 	return to != nil && cl.pl.step.Now.Sub(to.used) < warmFor
+}
+
+// hasFilled reports whether a peer has tasks of the class, and has offered less than the last call wanted.
+func (cl *Class) hasFilled(p *peer) bool {
+	to := cl.targets[p]
+	return to != nil && to.inflight > 0 && to.wanting > 0
 }
 
 // hadRoomAt reports whether a task fitted what was free at a peer, by the last gossip.
