@@ -9,7 +9,7 @@
 // # Trust
 //
 // Each message is signed by its author. An advert or event is accepted only if it is about its
-// author, except for a rumour of a death, which the receiver checks by a dial. A deny list has its own
+// author, except for a rumour of a death, which its subject can refute. A deny list has its own
 // signature, which the receiver checks. A message is not passed on
 // if it is malformed, too large, for another cluster, about another peer, replayed or over the rate
 // limit.

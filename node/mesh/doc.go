@@ -29,9 +29,9 @@
 // goodbye as proof that a process has ended.
 //
 // In a large cluster most links rest (neighbours.go), and nobody watches those. Their peers' deaths
-// arrive as rumours, which each peer checks by a dial of its own (rumours.go). A question to many of
-// them travels along a tree of neighbours (survey.go). No timer walks the resting links: the roster keeps an
-// index of what timers ask (index.go).
+// arrive as rumours, which are believed unless they are refuted (rumours.go). A question to many of them
+// travels along a tree of neighbours (survey.go), and a client calls back when it is wanted (clients.go).
+// No timer walks the resting links: the roster keeps an index of what timers ask (index.go).
 //
 // # Roles
 //

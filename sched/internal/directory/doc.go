@@ -26,15 +26,16 @@
 // Each claim has a fencing number, and an answer about one claim never ends a later one.
 //
 // A name is also free when all peers that could have its job are given up. If one of them was only cut off, it
-// reports its names when it is back. Those that have a later claim are lost, and their holders end. Peers report
-// to every new leader, which is also how a new directory learns of names that are older than itself.
+// reports its names when it is back. Those that have a later claim are lost, and their holders end. A peer with
+// names reports to every new leader, which gives no name away until all connected peers have reported. A new
+// directory hears from all, and so learns of names that are older than itself.
 //
 // # Founding
 //
-// A peer that needs the directory and finds no leader polls all linked peers. Each promises to help only one
-// such peer at a time, and objects unless it reaches most of the peers that it knows of. The new directory
-// answers nothing until most of them have stored its charter. Two majorities share a peer, so there is no second
-// founding.
+// A peer that needs the directory and finds no leader polls all linked peers, or has another do so (delegate.go).
+// Each promises to help only one such peer at a time, and objects unless it reaches most of the peers that it knows
+// of. The new directory answers nothing until most of them have stored its charter. Two majorities share a peer, so
+// there is no second founding.
 //
 // The same poll continues a directory whose voters have ended: the peer with the best copy begins a new
 // generation from it. That needs proof of each missing voter's end, and silence is none. A firewall's refusal or

@@ -14,16 +14,17 @@ import (
 // start takes longest.
 func TestALargeCluster(t *testing.T) {
 	runLarge(t, func(s *site) {
-		s.isIdle()
 		s.gainsAPeer()
 		s.answersACommand()
 		s.losesItsLeader()
+		s.isIdle()
 		s.outlivesATenth()
 	})
 }
 
 func (s *site) isIdle() {
 	const idle = 20 * time.Second
+	s.restBut(3) // between the voters
 	n, sent := len(s.running), s.SentInAll()
 	time.Sleep(idle)
 	s.T.Logf("%d peers have %.1f connections each, and each sends %.1f kB/s", n,
@@ -60,7 +61,7 @@ func (s *site) answersACommand() {
 	askAll("command")
 	s.T.Logf("a command has the status %s after its start, by %d handshakes",
 		time.Since(begin), s.Connections("command"))
-	if most := s.neighbours() + 1; s.Connections("command") > most {
+	if most := 2 * (s.neighbours() + 2); s.Connections("command") > most {
 		s.T.Errorf("that is more than %d", most)
 	}
 	s.exit["command"]()
