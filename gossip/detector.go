@@ -32,9 +32,9 @@ func (t Times) withDefaults() Times {
 
 // Limits of the detector's traffic.
 const (
-	// For every pingShare peers, a peer may be silent for one more Times.Ping before it is pinged, up to
-	// pingSlowest in all. That is below the silence after which links and connections ping by themselves.
-	pingShare, pingSlowest = 32, 4
+	// Among more than manyPeers, a peer may be silent for pingSlower times Times.Ping before it is pinged. That is
+	// below the silence after which links and connections ping by themselves.
+	manyPeers, pingSlower = 32, 4
 
 	pingsARound = 64 // peers pinged in one period
 	askOthers   = 3  // peers asked about one that is suspected
@@ -164,7 +164,10 @@ func (d *Detector) Vouch(now time.Time, peer string, incarnation uint64) {
 // pingDue reports whether a peer has been silent for long enough. Repeated pings slow down with the first
 // ones: they would burden a peer that is late because it is overloaded.
 func (d *Detector) pingDue(now time.Time, w *watched) bool {
-	silence := d.times.Ping * time.Duration(min((len(d.order)+d.resting+pingShare-1)/pingShare, pingSlowest))
+	silence := d.times.Ping
+	if len(d.order)+d.resting > manyPeers {
+		silence *= pingSlower
+	}
 	return !w.broken && now.Sub(w.heard) >= silence && now.Sub(w.pinged) >= silence/4
 }
 
