@@ -70,8 +70,7 @@ type roster struct {
 	losses []time.Time
 	// rumoursDue says, for each peer that was found dead here, when to tell the cluster. checks says, for each peer
 	// that may be dead, when to act on that. An entry is removed when its time has come.
-	rumoursDue map[string]dueRumour
-	checks     map[string]time.Time
+	rumoursDue, checks map[string]time.Time
 }
 
 // linkedPeer is a peer to which there is a link. The roster's mutex guards it.
@@ -142,7 +141,7 @@ func newRoster(m *Mesh) (*roster, error) {
 		m: m, events: make(chan gossip.Event, gossipInbox), ended: make(chan struct{}),
 		probes: make(chan struct{}, maxProbes), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{},
 		absent: map[string]*absence{}, others: map[string]*otherPeer{}, grace: m.cfg.Grace,
-		rumoursDue: map[string]dueRumour{}, checks: map[string]time.Time{}, newLoads: map[string]*gossip.Load{},
+		rumoursDue: map[string]time.Time{}, checks: map[string]time.Time{}, newLoads: map[string]*gossip.Load{},
 		index: newIndex(m.id, m.cfg.FullMesh), rumoured: map[string]bool{},
 	}
 	w.core = gossip.New(gossip.Config{

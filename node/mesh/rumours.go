@@ -19,8 +19,6 @@ const (
 	// accuseWithin bounds the random delay before a rumour is spread. A dead peer's neighbours all notice at once, and
 	// those that hear another's rumour first need not send their own.
 	accuseWithin = time.Second
-	// repeatAfter is when a rumour is spread a second time. The first goes out while pubsub still counts on the dead.
-	repeatAfter = 1500 * time.Millisecond
 	// refuteWithin is how long a peer has to refute a rumour before it is believed.
 	refuteWithin = 4 * time.Second
 	// maxAccused bounds the peers of one rumour. The rest go into the next.
@@ -28,12 +26,6 @@ const (
 	// lastLoadsFor is how long gossip may still carry a dead peer's last load reports. They are no sign of life.
 	lastLoadsFor = 10 * time.Second
 )
-
-// dueRumour says when to tell the cluster of a death.
-type dueRumour struct {
-	at       time.Time
-	isRepeat bool
-}
 
 // rests tells the failure detector that a peer's link rests, so that it stops watching the peer.
 func (w *roster) rests(id string) { w.tell(&gossip.LinkRests{Peer: id}) }
@@ -120,18 +112,13 @@ func (w *roster) followUp(now time.Time) {
 	var accused []gossip.Stamp
 	var doubted []string
 	w.mu.Lock()
-	for id, due := range w.rumoursDue {
-		if now.Before(due.at) || len(accused) == maxAccused {
+	for id, at := range w.rumoursDue {
+		if now.Before(at) || len(accused) == maxAccused {
 			continue
 		}
 		delete(w.rumoursDue, id)
-		o := w.others[id]
-		if o == nil || w.linked[id] != nil || !o.met || !o.accusedAt.IsZero() && !due.isRepeat {
-			continue
-		}
-		accused = append(accused, o.advert.Stamp())
-		if !due.isRepeat {
-			w.rumoursDue[id] = dueRumour{at: now.Add(repeatAfter), isRepeat: true}
+		if o := w.others[id]; o != nil && w.linked[id] == nil && o.met && o.accusedAt.IsZero() {
+			accused = append(accused, o.advert.Stamp())
 		}
 	}
 	for id, at := range w.checks {

@@ -67,7 +67,7 @@ func (w *roster) judged(e *gossip.Judged) {
 	case e.Health == gossip.Gone:
 		o.died = now
 		if w.large() && o.advert.Rests != 0 { // Anybody else is watched by all that know of it.
-			w.rumoursDue[e.Peer] = dueRumour{at: now.Add(rand.N(accuseWithin))}
+			w.rumoursDue[e.Peer] = now.Add(rand.N(accuseWithin))
 		}
 	case !o.leaves || w.linked[e.Peer] != nil:
 		o.died = time.Time{}
