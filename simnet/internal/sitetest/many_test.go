@@ -3,6 +3,7 @@ package sitetest
 import (
 	"context"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -114,9 +115,12 @@ func (s *site) outlivesATenth() {
 	refs := s.onePerPeer(ctx, len(s.running))
 	time.Sleep(5 * time.Second)
 	dead, ended := s.names()[1:][:(len(s.running)+9)/10], time.Now()
+	var ending sync.WaitGroup // A peer takes virtual time to stop, and all are to end at once.
 	for i, name := range dead {
-		[]func(string){s.Kill, s.Crash}[i%2](name)
+		end := []func(string){s.Kill, s.Crash}[i%2]
+		ending.Go(func() { end(name) })
 	}
+	ending.Wait()
 	s.allMeet()
 	took := time.Since(ended)
 	s.T.Logf("all know of %d deaths after %s", len(dead), took)

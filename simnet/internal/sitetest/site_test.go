@@ -38,6 +38,7 @@ type site struct {
 	fullMesh int // of the peers that set none
 	running  map[string]*node.Node
 	exit     map[string]func() // ends a peer in order, while its network works
+	exiting  sync.Mutex        // lets several peers end at once
 }
 
 // TestMain trades memory for time. Whole peers have thousands of stacks, which each collection scans.
@@ -107,7 +108,9 @@ func (s *site) try(name string, cfg node.Config) error {
 	}
 	s.running[name] = n
 	s.exit[name] = sync.OnceFunc(func() {
+		s.exiting.Lock()
 		delete(s.running, name)
+		s.exiting.Unlock()
 		stop()
 		<-ended
 	})
