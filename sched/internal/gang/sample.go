@@ -1,6 +1,7 @@
 package gang
 
 import (
+	"maps"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
@@ -16,6 +17,9 @@ const (
 	// because gossip does not say where short tasks run.
 	askMostTimes = 4
 	askBlind     = 2
+
+	// maxKinds bounds the different bundles for which a round looks for promising peers.
+	maxKinds = 16
 )
 
 // Prospect is what an owner knows of a peer that it has not asked.
@@ -59,23 +63,55 @@ func (p *Placer) sample(wants []*want) []Machine {
 }
 
 // fewestDials reorders shuffled peers, so that a group which waits long does not connect its owner to all of them.
-// After a few at random come those that had room, and then the connected ones. These keep their order, so the same
+// After a few at random come the promising ones, and then the connected ones. These keep their order, so the same
 // are asked in each round and the links to the others can rest.
 func (p *Placer) fewestDials(wants []*want, shuffled, connected []Machine) (ordered []Machine) {
-	needs := make([]map[string]raygo.Quantity, len(wants))
-	for i, w := range wants {
-		needs[i] = w.options.Bundles[max(slices.Index(w.at, ""), 0)].Amounts()
-	}
-	hadRoom := slices.DeleteFunc(slices.Clone(shuffled), func(m Machine) bool {
-		return !slices.ContainsFunc(needs, p.host.Prospect(m.Peer).covers)
-	})
 	listed := map[string]bool{}
-	for _, m := range slices.Concat(shuffled[:askBlind], hadRoom, connected, shuffled) {
+	for _, m := range slices.Concat(shuffled[:askBlind], p.promising(wants, shuffled), connected, shuffled) {
 		if !listed[m.Peer] {
 			listed[m.Peer], ordered = true, append(ordered, m)
 		}
 	}
 	return ordered
+}
+
+// promising lists the peers that had room for a bundle, and all that could hold one which few peers can. The kinds of
+// bundle take turns, because a plan needs peers for all of them in one round.
+func (p *Placer) promising(wants []*want, among []Machine) (all []Machine) {
+	var lists [][]Machine
+	for _, b := range kindsOf(wants) {
+		could := map[string]bool{}
+		for _, bin := range newProblem(&raygo.GroupOptions{Bundles: []raygo.Bundle{b}}, []string{""}, among).bins {
+			could[bin.peer] = true
+		}
+		needs := b.Amounts()
+		lists = append(lists, slices.DeleteFunc(slices.Clone(among), func(m Machine) bool {
+			return !could[m.Peer] || len(could) > askLeast && !p.host.Prospect(m.Peer).covers(needs)
+		}))
+	}
+	for i := range among {
+		for _, list := range lists {
+			if i < len(list) {
+				all = append(all, list[i])
+			}
+		}
+	}
+	return all
+}
+
+// kindsOf returns up to maxKinds different bundles that have no place.
+func kindsOf(wants []*want) (kinds []raygo.Bundle) {
+	for _, w := range wants {
+		for i, b := range w.options.Bundles {
+			isAlike := func(k raygo.Bundle) bool {
+				return k.Selector == b.Selector && maps.Equal(k.Amounts(), b.Amounts())
+			}
+			if w.at[i] == "" && len(kinds) < maxKinds && !slices.ContainsFunc(kinds, isAlike) {
+				kinds = append(kinds, b)
+			}
+		}
+	}
+	return kinds
 }
 
 func (p Prospect) covers(needs map[string]raygo.Quantity) bool {

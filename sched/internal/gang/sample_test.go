@@ -81,3 +81,30 @@ func TestAGroupThatWaitsLongKeepsFewLinksAwakeAndFindsRoom(t *testing.T) {
 		t.Error("the group has not found the peer of which gossip tells")
 	}
 }
+
+// mixedCluster has room everywhere, and a special resource at eight peers.
+type mixedCluster struct{ fullCluster }
+
+func (h *mixedCluster) Machines() []Machine {
+	all := h.fullCluster.Machines()
+	for i := range 8 {
+		all[100*i].Room = msg.Space{Amounts: map[string]raygo.Quantity{raygo.CPU: raygo.Unit, "tape": raygo.Unit}}
+	}
+	return all
+}
+
+func (*mixedCluster) Prospect(string) Prospect { return Prospect{Rests: true, Free: oneCPU.Amounts} }
+
+func TestARoundAsksAllPeersThatAScarceBundleFits(t *testing.T) {
+	step := &msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}
+	host := &mixedCluster{fullCluster{step: step, asked: map[string]time.Time{}, surveys: map[string]uint64{}}}
+	tape := raygo.Bundle{Custom: map[string]raygo.Quantity{"tape": raygo.Unit}}
+	options := &raygo.GroupOptions{Bundles: append([]raygo.Bundle{{CPU: raygo.Unit}}, tape, tape, tape)}
+	p := New(step, host, raygo.JobID{1}, "self", 1)
+	p.Want(raygo.NewTaskID(raygo.JobID{1}, 1, 1), options, make([]string, 4), false)
+	for i := range 8 {
+		if peer := fmt.Sprint("peer", 100*i); host.surveys[peer] == 0 {
+			t.Errorf("%s was not asked", peer)
+		}
+	}
+}
