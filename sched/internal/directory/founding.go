@@ -220,7 +220,8 @@ func (d *Directory) objection() string {
 }
 
 // awaitsSilentUntil returns the latest time at which a peer may have fallen silent to hold up a founding. In a large
-// cluster some peer is nearly always silent. There only those count that went with the voters, or before.
+// cluster some peer is nearly always silent. There only those count that went with the voters, or before, provided that
+// a voter is left whose copy has the names of the others.
 func (d *Directory) awaitsSilentUntil() time.Time {
 	var until time.Time
 	for _, peer := range d.charter.Voters {
@@ -228,7 +229,7 @@ func (d *Directory) awaitsSilentUntil() time.Time {
 			until = since
 		}
 	}
-	if len(d.known) < msg.ManyPeers || until.IsZero() {
+	if len(d.known) < msg.ManyPeers || until.IsZero() || !slices.ContainsFunc(d.charter.Voters, d.reaches) {
 		return d.step.Now
 	}
 	return until.Add(sameFailure)
