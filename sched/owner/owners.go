@@ -121,8 +121,8 @@ type peer struct {
 	rollAt     time.Time
 	rollWaited time.Duration
 
-	// called are the tasks that the peer had been given when the open roll call was sent.
-	called []raygo.TaskID
+	// called are the attempts that the peer had been given when the open roll call was sent.
+	called []msg.Mark
 
 	// overdue is the number of the last roll call that the peer did not answer within the grace
 	// period. It is 0 again once the peer has answered that one or a later one.

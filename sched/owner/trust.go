@@ -37,12 +37,12 @@ func (g *Owners) rollLater() {
 // period.
 func (g *Owners) callRoll() {
 	g.rollTimed = false
-	now, long, given := g.step.Now, map[string]bool{}, map[string][]raygo.TaskID{}
+	now, long, given := g.step.Now, map[string]bool{}, map[string][]msg.Mark{}
 	for _, o := range g.owners {
 		for _, t := range o.State.Given() {
 			if t.At != g.cfg.Self {
 				g.rollLater()
-				given[t.At] = append(given[t.At], t.ID)
+				given[t.At] = append(given[t.At], msg.Mark{Task: t.ID, Award: t.Award})
 				long[t.At] = long[t.At] || now.UnixNano()-o.task(t).Sent >= int64(RollEvery)
 			}
 		}
@@ -90,14 +90,11 @@ func (g *Owners) endRoll(p *peer, present []raygo.TaskID, why string) {
 	for _, id := range present {
 		has[id] = true
 	}
-	absent := slices.DeleteFunc(p.called, func(id raygo.TaskID) bool { return has[id] })
+	absent := slices.DeleteFunc(p.called, func(m msg.Mark) bool { return has[m.Task] })
 	p.called = nil
 	lost := raygo.Fail(raygo.CodePeerDied, "%s", why)
 	for _, o := range g.owners {
-		isStillThere := func(id raygo.TaskID) bool {
-			t := o.State.Task(id)
-			return t != nil && t.At == p.id
-		}
+		isStillThere := func(m msg.Mark) bool { return o.State.Awarded(m.Task, m.Award) != nil }
 		// GivenTo reads the tasks of all peers, so it is spared while nothing is amiss.
 		if !slices.ContainsFunc(absent, isStillThere) || o.log != nil && !o.log.Serves(p.id) {
 			continue
