@@ -33,7 +33,7 @@ func (l *liveJobs) list(ctx context.Context, src Source) (*ipc.Rows[ipc.JobRow],
 	kept, unknown := map[jobEnd]string{}, map[jobEnd]*ipc.JobRow{}
 	for i := range jobs.Rows {
 		r := &jobs.Rows[i]
-		if r.Reason != "" || r.State != ipc.JobFailed && r.State != ipc.JobStopped {
+		if r.Reason != "" || r.State != ipc.JobFailed && r.State != ipc.JobStopped && r.ProgramState == "" {
 			continue
 		}
 		if reason, known := l.reasons[endOf(r)]; known {

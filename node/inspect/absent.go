@@ -96,13 +96,14 @@ func (g *gathering) settle(ctx context.Context, a *Asker, rows []ipc.JobRow) {
 		return
 	}
 	g.in.book.SettleAll(nil)
-	var news []string
+	var news, ends []string
 	for i := range rows {
-		if g.in.isNews(&rows[i]) {
-			news = append(news, "job_id="+rows[i].JobID)
+		if r := &rows[i]; g.in.isNews(r) {
+			news, ends = append(news, "job_id="+r.JobID), append(ends, r.JobID+r.State+r.Ended.String())
 		}
 	}
-	if len(news) == 0 {
+	fetched, _ := g.in.fetchedEnds.Load().([]string)
+	if !slices.ContainsFunc(ends, func(end string) bool { return !slices.Contains(fetched, end) }) {
 		return
 	}
 	q := *g.q
@@ -111,7 +112,9 @@ func (g *gathering) settle(ctx context.Context, a *Asker, rows []ipc.JobRow) {
 		q.Filters = news
 	}
 	full := &gathering{in: g.in, peers: g.peers, q: &q, op: g.op, lost: g.lost}
-	_, _ = full.jobs(ctx, a) // after an error, the next list has the same news
+	if _, err := full.jobs(ctx, a); err == nil && len(full.silent) == 0 { // or the next list tries again
+		g.in.fetchedEnds.Store(ends)
+	}
 }
 
 // isNews reports whether a row has the end of a job that is or was at this peer, which has not recorded that end.

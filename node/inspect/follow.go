@@ -20,6 +20,8 @@ const (
 	askAgainEvery = 2 * time.Second
 	// outOfReachWait is how long a job is followed while no peer says that it runs.
 	outOfReachWait = 5 * time.Minute
+	// busyWait is how long a follower that has begun asks a busy peer again.
+	busyWait = 2 * time.Minute
 	// maxReaders bounds the peers that one question reads at the same time, unless it follows them.
 	maxReaders = 64
 )
@@ -35,6 +37,21 @@ type peerLog struct {
 	ran    []string
 	silent bool  // it did not answer the last time
 	err    error // why it refused
+	// busySince is when it began to refuse at a bound, or zero.
+	busySince time.Time
+}
+
+// staysBusy notes how a read has ended, and reports whether a follower that began at a time should give up. To go on
+// for ever would hide that the peer's lines are missing.
+func (l *peerLog) staysBusy(began time.Time) bool {
+	if !isBusy(l.err) {
+		l.busySince = time.Time{}
+		return false
+	}
+	if l.busySince.IsZero() {
+		l.busySince = time.Now()
+	}
+	return l.busySince.Sub(began) < askAgainEvery || time.Since(l.busySince) > busyWait
 }
 
 // readLog passes on the lines of one peer, which may be this one. It asks for a page only when the one
@@ -65,14 +82,17 @@ func (g *gathering) readLog(ctx context.Context, a *Asker, l *peerLog) {
 		} else if page := here[ipc.LogChunk](ctx, one, a); page != nil {
 			pass(l.peer, page)
 		}
-		l.silent, l.err = len(one.silent) > 0 || isBusy(one.err), one.err
+		l.silent, l.err = len(one.silent) > 0 || isBusy(one.err), cmp.Or(one.err, one.busy)
 		wait = max(wait, throughWait) // it has shown that it answers
 	}
 }
 
-// mayHaveLog leaves out the peers that would need a dial only to say that they do not know the job or task.
+// mayHaveLog leaves out the peers that would need a connection only to say that they do not know the job or task.
 func (g *gathering) mayHaveLog(ctx context.Context, peers []string) []string {
-	resting := slices.DeleteFunc(slices.Clone(peers), func(peer string) bool { return !g.in.cfg.Peers.Rests(peer) })
+	resting := peers // A link that is awake would never rest if it were asked in each round.
+	if !g.in.cfg.Peers.IsLarge() {
+		resting = slices.DeleteFunc(slices.Clone(peers), func(p string) bool { return !g.in.cfg.Peers.Rests(p) })
+	}
 	if len(resting) == 0 {
 		return peers
 	}
@@ -153,6 +173,7 @@ func (g *gathering) followLogs(whole context.Context, a *Asker) (*ipc.LogChunk, 
 	defer gone.Stop()
 	defer again.Stop()
 	f.askAll(ctx)
+	began := time.Now()
 	f.jobGoesOn(ctx) // learns what kind of job it is while that can be known
 	for lastRound := false; len(f.open) > 0 || ctx.Err() == nil; {
 		if f.submitted && f.over && ctx.Err() == nil {
@@ -174,7 +195,7 @@ func (g *gathering) followLogs(whole context.Context, a *Asker) (*ipc.LogChunk, 
 			f.askAll(ctx)
 		case l := <-f.ended:
 			delete(f.open, l.peer)
-			if isBusy(l.err) { // to go on would hide that this peer's lines are missing
+			if l.staysBusy(began) {
 				cancel()
 				f.awaitReaders()
 				return nil, l.err

@@ -33,6 +33,10 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 	if answer, err := in.askKeeper(ctx, a, q); answer != nil || err != nil {
 		return answer, err
 	}
+	if q.Op == ipc.QueryJobs && q.Brief && !in.cfg.Peers.IsLarge() { // There are no connections to spare.
+		whole := *q
+		q, whole.Brief = &whole, false
+	}
 	g := &gathering{in: in, peers: peers, q: q, op: a.op(), asked: in.noneAnswered(peers)}
 	g.lost = sync.OnceValue(func() []string { return in.cfg.Peers.Lost(ctx, g.responsive()) })
 	answer, err := g.answer(ctx, a)
@@ -116,6 +120,7 @@ type gathering struct {
 	asked  ipc.Asked
 	silent []string // those that were asked and did not answer
 	err    error    // why the last peer refused
+	busy   error    // the refusal of a peer that was at a bound; it counts as silent
 }
 
 // here answers for this peer alone. On a refusal it returns nil and keeps the error in g.err, since other peers may
@@ -146,6 +151,8 @@ func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func
 		switch {
 		case errs[peer] == nil:
 			g.asked.Answered++
+		case isBusy(errs[peer]):
+			g.silent, g.busy = append(g.silent, peer), f
 		case refused:
 			g.asked.Answered++
 			// Prefer the error of a peer that knows the job.

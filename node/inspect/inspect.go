@@ -146,6 +146,9 @@ type Inspector struct {
 	capacity capacity
 	// censuses has the other peers' latest rows, for each way to ask for them. The map itself never changes.
 	censuses map[censusKind]*census
+	// fetchedEnds is a []string with the ends of jobs that gathering.settle has last asked for in full. Some are never
+	// recorded, such as the loss of an owner, and must not be asked for with each list.
+	fetchedEnds atomic.Value
 
 	archiver *history.Archiver // nil without an archive
 	// written has the version of each living actor and group that the archive was last given. Only the archiver's

@@ -3,6 +3,7 @@ package inspect
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/raygo/raygo/node/wire"
@@ -18,10 +19,15 @@ const (
 
 // census is what the other peers last said of themselves. Brief questions in a large cluster share it.
 type census struct {
+	// begun counts the surveys that have begun.
+	begun atomic.Uint64
+
 	// turn is held while the fields below are read or made, so that askers at the same time wait for one survey.
 	turn chan struct{}
 
-	until time.Time
+	// number is begun as of the survey that the fields below are of.
+	number uint64
+	until  time.Time
 	// peers were asked. The census is void once a link has begun or ended.
 	peers  []string
 	rows   []ipc.NodeRow
@@ -72,23 +78,26 @@ func (g *gathering) otherNodes(ctx context.Context) ([]ipc.NodeRow, error) {
 		return g.askNodes(ctx), nil
 	}
 	c := g.in.censuses[censusKind{g.op, g.q.Detail}]
+	arrival := c.begun.Load()
 	select {
 	case c.turn <- struct{}{}:
 		defer func() { <-c.turn }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	// The links may have changed during the wait. With an older list, each waiting asker would begin a survey.
 	g.peers = g.in.cfg.Peers.Linked()
-	if time.Now().Before(c.until) && slices.Equal(c.peers, g.peers) {
-		g.asked, g.silent = c.asked, c.silent
+	// A survey that began during the wait is as good as a new one. Otherwise, while links change, each asker would wait
+	// for the surveys of all before it.
+	if c.number > arrival || time.Now().Before(c.until) && slices.Equal(c.peers, g.peers) {
+		g.peers, g.asked, g.silent = c.peers, c.asked, c.silent
 		return c.rows, nil
 	}
 	g.asked = g.in.noneAnswered(g.peers)
+	number := c.begun.Add(1)
 	rows := g.askNodes(ctx)
 	if ctx.Err() == nil { // or peers would be silent for everybody because one asker has left
 		c.until = time.Now().Add(min(time.Duration(len(g.peers))*keptPerPeer, keptAtMost))
-		c.peers, c.rows, c.asked, c.silent = g.peers, rows, g.asked, g.silent
+		c.number, c.peers, c.rows, c.asked, c.silent = number, g.peers, rows, g.asked, g.silent
 	}
 	return rows, nil
 }

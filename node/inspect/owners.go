@@ -47,7 +47,7 @@ func (g *gathering) among(q *ipc.Query, named ...string) *gathering {
 
 // heardAll reports whether all of a few peers have answered. It notes the others as silent.
 func (g *gathering) heardAll(few *gathering) bool {
-	g.silent = append(g.silent, few.silent...)
+	g.silent, g.busy = append(g.silent, few.silent...), cmp.Or(g.busy, few.busy)
 	return len(few.silent) == 0
 }
 
@@ -118,7 +118,8 @@ func (g *gathering) locations(ctx context.Context, a *Asker) (*ipc.Rows[ipc.Obje
 	if rows, _ := rowsOfOwner[ipc.ObjectRow](ctx, g, a, g.q, nil, jobOfAll(g.q.Filters)); rows != nil {
 		return rows, nil
 	}
-	return gatherRows[ipc.ObjectRow](ctx, g, a, nil)
+	rows, err := gatherRows[ipc.ObjectRow](ctx, g, a, nil)
+	return rows, cmp.Or(err, g.busy) // A program takes an object without a row for freed.
 }
 
 // jobOfAll is the one job that all these objects are of, or zero.
@@ -145,7 +146,11 @@ func (g *gathering) actors(ctx context.Context, a *Asker) (*ipc.Rows[ipc.ActorRo
 			return rows, nil
 		}
 	}
-	return gatherRows(ctx, g, a, mergeActors)
+	rows, err := gatherRows(ctx, g, a, mergeActors)
+	if living { // A program takes an actor without a row for dead.
+		err = cmp.Or(err, g.busy)
+	}
+	return rows, err
 }
 
 // task lists the attempts of one task.

@@ -184,7 +184,7 @@ func abridge(rows []ipc.JobRow) {
 	for i := range rows {
 		r := &rows[i]
 		r.Command, r.Metadata = nil, nil
-		if r.State == ipc.JobFailed || r.State == ipc.JobStopped {
+		if r.State == ipc.JobFailed || r.State == ipc.JobStopped || r.ProgramState != "" {
 			r.Reason = ""
 		}
 	}
