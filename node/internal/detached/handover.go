@@ -8,6 +8,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -25,19 +26,7 @@ func (k *Keeper) HandOver(ctx context.Context) error {
 		k.Loop.Lock()
 		left := k.Loop.Core().SoleHere()
 		k.Loop.Unlock()
-		// Only connected peers are asked: the connection to the owner of a job that is open here stays up.
-		for _, peer := range k.Mesh.Connected() {
-			var a wire.SoleAnswer
-			if err := k.Mesh.Ask(ctx, peer, wire.OpSole, struct{}{}, &a); err != nil {
-				k.Logger.Debug("ask what only this peer has", "peer", peer, "err", err)
-				var refused *raygo.Failure
-				if !errors.As(err, &refused) {
-					left++
-				}
-				continue
-			}
-			left += a.Objects
-		}
+		left += k.soleForOthers(ctx)
 		if left != logged {
 			logged = left
 			k.Logger.Debug("handing over what only this peer has", "objects", left)
@@ -113,4 +102,23 @@ func (k *Keeper) offer(ctx context.Context, id raygo.JobID, followers []string) 
 			return
 		}
 	}
+}
+
+// soleForOthers asks the other owners how many of their objects only this peer has. One that does not answer counts as
+// one object. Only connected peers are asked: the connection to an owner stays up while its job has objects here.
+func (k *Keeper) soleForOthers(ctx context.Context) (objects int) {
+	add := func(_ string, body []byte) error {
+		var a wire.SoleAnswer
+		err := wire.Decoded(body, &a)
+		objects += a.Objects
+		return err
+	}
+	errs := k.Mesh.AskEach(ctx, k.Mesh.Connected(), wire.OpSole, wire.Encoded(struct{}{}), mesh.AskWait, add)
+	for peer, err := range errs {
+		k.Logger.Debug("ask what only this peer has", "peer", peer, "err", err)
+		if _, refused := errors.AsType[*raygo.Failure](err); !refused {
+			objects++
+		}
+	}
+	return objects
 }
