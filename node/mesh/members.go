@@ -257,9 +257,10 @@ func (m *Mesh) Expel(ctx context.Context, p peer.ID) (*ipc.Revoked, error) {
 	if m.roster.clientAdvert(p.String()) != nil {
 		ctx, cancel := context.WithTimeout(ctx, settleWait)
 		defer cancel()
-		if err := m.Links.Awake(ctx, p.String()); err != nil {
+		_ = m.Links.Awake(ctx, p.String()) // Only the certificate counts.
+		if _, known := m.membership.CertificateOf(p); !known {
 			return nil, raygo.Fail(raygo.CodeRefused,
-				"client %s does not answer, so it is not known whose bridge it is: try again (%v)", p, err)
+				"client %s does not answer, so it is not known whose bridge it is: try again while it runs", p)
 		}
 	}
 	if cert, ok := m.membership.CertificateOf(p); ok {

@@ -86,6 +86,8 @@ type Handler interface {
 	Unmet() []msg.Presence
 	// HasJobs reports whether a job runs at this peer.
 	HasJobs() bool
+	// Owners lists the other peers whose jobs are open here.
+	Owners() []string
 	// Needs reports whether work depends on a peer, so that its link may not rest.
 	Needs(peer string) bool
 	// GraceChanged takes the grace period that the cluster has agreed on.

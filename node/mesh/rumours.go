@@ -103,6 +103,9 @@ func (w *roster) refute(accuser string, s gossip.Stamp) {
 	if s.Seq >= own.Seq {
 		w.m.log.Info("another peer takes this one for dead", "peer", accuser)
 		w.m.Advertise(false)
+		for _, owner := range w.m.cfg.Handler.Owners() { // They may have ended their links, and then their jobs.
+			w.m.Links.Wake(owner)
+		}
 	}
 	w.m.Links.Wake(accuser)
 }

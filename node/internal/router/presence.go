@@ -46,3 +46,15 @@ func (h *Handler) HasJobs() bool {
 	}
 	return false
 }
+
+// Owners lists the other peers whose jobs are open here. One may be listed several times.
+func (h *Handler) Owners() (owners []string) {
+	h.Loop.Lock()
+	defer h.Loop.Unlock()
+	for j := range h.Jobs.All() {
+		if owner := j.Owner(); owner != "" && owner != h.Self {
+			owners = append(owners, owner)
+		}
+	}
+	return owners
+}

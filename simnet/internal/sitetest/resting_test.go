@@ -259,3 +259,24 @@ func TestLookingForAJobsFilesWakesNoLink(t *testing.T) {
 		}
 	})
 }
+
+// The cut peer has the job open, and nothing of it. Its owner ends their resting link on a rumour, and then the job.
+func TestAnIdleExecutorThatWasCutOffLearnsOfTheJobsEnd(t *testing.T) {
+	runLarge(t, func(s *site) {
+		ctx, session := s.mustSession("p0")
+		s.usesEveryPeer(ctx, len(s.running))
+		s.rest()
+		far := s.restingAt("p0")[0]
+		s.Partition([]string{far})
+		s.Eventually("the owner has no link to it", time.Minute, func() bool {
+			return !slices.Contains(s.linkedTo(far), "p0")
+		})
+		s.check(session.Close())
+		s.Heal()
+		s.whole()
+		time.Sleep(10 * time.Second)
+		if jobs := s.running[far].Account().Jobs; jobs > 0 {
+			t.Errorf("%d jobs are still open there", jobs)
+		}
+	})
+}
