@@ -100,10 +100,11 @@ func (cl *Class) ranLatelyAt(p *peer) bool {
 	return to != nil && cl.pl.step.Now.Sub(to.used) < warmFor
 }
 
-// hasFilled reports whether a peer has tasks of the class, and has offered less than the last call wanted.
+// hasFilled reports whether a peer has tasks of the class, and has offered less than the last call wanted. Tasks that
+// are known to be short do not count, because they end while a new call stands.
 func (cl *Class) hasFilled(p *peer) bool {
-	to := cl.targets[p]
-	return to != nil && to.inflight > 0 && to.wanting > 0
+	to, areShort := cl.targets[p], cl.mean > 0 && cl.mean < msg.StandFor
+	return to != nil && to.inflight > 0 && to.wanting > 0 && !areShort
 }
 
 // hadRoomAt reports whether a task fitted what was free at a peer, by the last gossip.
