@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -220,12 +223,20 @@ func TestPlacement(t *testing.T) {
 	// behaviours 181, 172, 174
 	t.Run("Cancel", func(t *testing.T) {
 		ctx := driver(t, 0)
-		there := whereAfter.Options(raygo.Strategy(raygo.NodeAffinity(ids[2], false)))
-		var refs []raygo.Ref[string]
-		for range 3 {
-			refs = append(refs, there.Remote(ctx, time.Hour))
+		at, dir := raygo.Strategy(raygo.NodeAffinity(ids[2], false)), t.TempDir()
+		there := whereAfter.Options(at)
+		var refs []raygo.Ref[bool]
+		for i := range 3 {
+			// A task is listed as running a moment before its function begins, so only the function can tell.
+			began := filepath.Join(dir, strconv.Itoa(i))
+			refs = append(refs, beginAndStay.Options(at).Remote(ctx, began))
+			if i < 2 {
+				eventually(t, "the task has begun", func() bool {
+					_, err := os.Stat(began)
+					return err == nil
+				})
+			}
 		}
-		runAt(t, c, ids[2], 2)
 		for _, i := range []int{2, 0, 1} { // the one that waits first: it would begin when another ends
 			want := raygo.Stopped
 			if i == 2 {
@@ -304,6 +315,17 @@ func TestPlacement(t *testing.T) {
 			time.Sleep(50 * time.Millisecond)
 		}
 	})
+}
+
+var beginAndStay = raygo.Func1(beginAndStayFn)
+
+// beginAndStayFn makes a file, and runs until it is cancelled.
+func beginAndStayFn(ctx context.Context, path string) (bool, error) {
+	if err := os.WriteFile(path, nil, 0o600); err != nil {
+		return false, err
+	}
+	<-ctx.Done()
+	return false, ctx.Err()
 }
 
 // runAt waits until n tasks run on a peer.
