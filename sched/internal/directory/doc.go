@@ -7,6 +7,7 @@
 //	client.go     the requests of this peer, until a leader has answered them
 //	founding.go   agreeing that there is no directory, and beginning one
 //	delegate.go   who holds a poll in a large cluster
+//	tally.go      what the answers to a poll come to
 //	voter.go      a copy of the log, and who should have one
 //	leader.go     serving requests
 //	names.go      giving names, and finding out whether one is still in use
