@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import signal
 import subprocess
 import sys
 import tempfile
@@ -69,6 +70,11 @@ class Peer:
     def stop(self):
         self.process.terminate()
         self.process.communicate()
+
+    def freeze(self):
+        """Returns when every thread has stopped. They run on until one of them has taken the signal."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
 
     def raygo(self, *args, ok=True):
         return run("raygo", *args, env=self.env, ok=ok).stdout

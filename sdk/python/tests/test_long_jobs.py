@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import gc
 import itertools
-import signal
 import subprocess
 import sys
 
@@ -140,7 +139,7 @@ def test_a_driver_sends_again_what_its_restarted_peer_had_not_passed_on(driver, 
             until(lambda peer=home: sum(row["alive"] for row in peer.rows("nodes")) == 3)
             if killed:
                 until(lambda: other.rows("jobs", "--detail")[0].get("followers", [])[0 if job else 1 :])
-                home.process.send_signal(signal.SIGSTOP)
+                home.freeze()
             program.stdin.write(b"\n")
             assert program.stdout.readline() == b"sent\n"
             (home.kill if killed else home.stop)()

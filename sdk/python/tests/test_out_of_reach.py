@@ -75,7 +75,7 @@ def test_refs_futures_generators_and_actors_go_on_when_the_drivers_peer_loses_th
     until(lambda: len(home.rows("jobs", "--detail")[0].get("followers", [])) == 2)
     until(lambda: sum(1 for peer in cluster.peers[1:] for _ in peer.home.glob("detached/*.objects/*")) == 2)
     until(lambda: len(home.rows("tasks", "--filter=state=RUNNING")) == 3)
-    home.process.send_signal(signal.SIGSTOP)
+    home.freeze()
     try:
         until(lambda: any(row["state"] != "UNKNOWN" for row in other.rows("jobs", f"--filter=job_id={job}")))
     finally:
