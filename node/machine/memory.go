@@ -7,38 +7,69 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
+	"time"
 )
 
 // Memory returns the total and the available memory in bytes, within the limits of this process's
-// control groups.
-func Memory() (total, available int64, err error) { return root("/").memory() }
+// control groups. A peer with running tasks calls it several times a second.
+func Memory() (total, available int64, err error) { return root("/").memoryWithin(ownGroups.dirs()) }
 
-func (r root) memory() (total, available int64, err error) {
+// groupsValid is how long the list of this process's control groups is reused. Their limits are read each time.
+const groupsValid = time.Minute
+
+// ownGroups remembers the control groups for memory, because finding them means reading all mounts.
+var ownGroups groupCache
+
+type groupCache struct {
+	mu     sync.Mutex // guards all below
+	v2, v1 []string
+	read   time.Time
+}
+
+func (c *groupCache) dirs() (v2, v1 []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.read).Abs() > groupsValid {
+		c.v2, c.v1 = root("/").groups("memory")
+		c.read = time.Now()
+	}
+	return c.v2, c.v1
+}
+
+func (r root) memory() (total, available int64, err error) { return r.memoryWithin(r.groups("memory")) }
+
+// memoryWithin is Memory for the directories of some control groups, of version 2 and of version 1.
+func (r root) memoryWithin(v2, v1 []string) (total, available int64, err error) {
 	for line := range strings.Lines(r.read("proc/meminfo")) {
-		var kib int64
-		if n, _ := fmt.Sscanf(line, "MemTotal: %d kB", &kib); n == 1 {
-			total = kib << 10
-		}
-		if n, _ := fmt.Sscanf(line, "MemAvailable: %d kB", &kib); n == 1 {
-			available = kib << 10
+		key, value, _ := strings.Cut(line, ":")
+		value = strings.TrimSuffix(strings.TrimSpace(value), " kB")
+		switch key {
+		case "MemTotal":
+			total = number(value) << 10
+		case "MemAvailable":
+			available = number(value) << 10
 		}
 	}
 	if total == 0 {
 		return 0, 0, errors.New("/proc/meminfo does not say how much memory there is")
 	}
-	bound := func(limit, used int64) {
-		if limit > 0 && used >= 0 {
+	installed := total
+	bound := func(dir, limitFile, usedFile, prefix string) {
+		limit := number(r.read(dir, limitFile))
+		if limit <= 0 || limit > installed { // Most groups have no limit, and their use is costly to read.
+			return
+		}
+		if used := number(r.read(dir, usedFile)) - r.pageCache(dir, prefix); used >= 0 {
 			total = min(total, limit)
 			available = min(available, max(0, limit-used))
 		}
 	}
-	v2, v1 := r.groups("memory")
 	for _, d := range v2 {
-		bound(number(r.read(d, "memory.max")), number(r.read(d, "memory.current"))-r.pageCache(d, ""))
+		bound(d, "memory.max", "memory.current", "")
 	}
 	for _, d := range v1 {
-		bound(number(r.read(d, "memory.limit_in_bytes")),
-			number(r.read(d, "memory.usage_in_bytes"))-r.pageCache(d, "total_"))
+		bound(d, "memory.limit_in_bytes", "memory.usage_in_bytes", "total_")
 	}
 	return total, available, nil
 }
