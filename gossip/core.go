@@ -33,6 +33,8 @@ type Config struct {
 	Verify func(peer string, msg, sig []byte) bool
 	// UntilTick, if set, says when the next of regular ticks is due, so that they can share other timers' moments.
 	UntilTick func(now time.Time, every time.Duration) time.Duration
+	// Needs, if set, reports whether work depends on a peer. The timeouts of such a peer ignore Tick.Strain.
+	Needs func(peer string) bool
 }
 
 // Event is something that happened. The types are those of this file.
@@ -90,8 +92,12 @@ type Revive struct{ Sighted }
 // Warn tells a linked peer of a rumour about it, which it may have missed.
 type Warn struct{ Stamp Stamp }
 
-// Tick only lets time pass.
-type Tick struct{}
+// Tick lets time pass.
+type Tick struct {
+	// Strain above 1 says that this machine is overloaded. Timeouts and the pauses between rounds are so many times as
+	// long.
+	Strain int
+}
 
 func (*LinkUp) event()     {}
 func (*LinkDown) event()   {}
@@ -211,9 +217,11 @@ func New(cfg Config) *Core {
 	if cfg.UntilTick == nil {
 		cfg.UntilTick = func(_ time.Time, every time.Duration) time.Duration { return every }
 	}
+	det := NewDetector(cfg.Times, cfg.Seed)
+	det.needs = cfg.Needs
 	return &Core{
 		cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0x726f_756e_64)), view: NewView(cfg.Self, cfg.Verify),
-		det: NewDetector(cfg.Times, cfg.Seed), links: map[string]bool{}, resting: map[string]bool{},
+		det: det, links: map[string]bool{}, resting: map[string]bool{},
 		own: Load{Peer: cfg.Self, Incarnation: cfg.Incarnation},
 	}
 }
@@ -264,6 +272,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case *Warn:
 		c.warn(e.Stamp)
 	case *Tick: // judge peers only on a Tick, so that messages that have arrived count first
+		c.det.strain = time.Duration(max(e.Strain, 1))
 		c.advance(now)
 	}
 	for _, v := range c.det.verdicts {
@@ -373,10 +382,10 @@ func (c *Core) advance(now time.Time) {
 			wait = roundBusy
 		}
 		c.changed, c.othersChanged = false, false
-		c.roundAt = now.Add(c.jitter(wait))
+		c.roundAt = now.Add(c.jitter(wait * c.det.strain))
 	}
 	if !now.Before(c.compareAt) {
-		c.compareAt, c.checks = now.Add(c.jitter(compareEvery)), 0
+		c.compareAt, c.checks = now.Add(c.jitter(compareEvery*c.det.strain)), 0
 		c.checkQuiet()
 		for _, p := range c.neighbours(1) {
 			c.send(p, &message{Kind: kindHashes, Hashes: c.view.Hashes()})

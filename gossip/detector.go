@@ -96,6 +96,9 @@ type Detector struct {
 	due time.Time
 	// lateTicks counts the ticks in a row that came late.
 	lateTicks int
+	// strain is the factor of the last Tick.Strain, and needs is Config.Needs.
+	strain time.Duration
+	needs  func(peer string) bool
 	// verdicts collects changes of health, until the Core turns them into effects.
 	verdicts []verdict
 }
@@ -104,6 +107,7 @@ type Detector struct {
 func NewDetector(times Times, seed uint64) *Detector {
 	return &Detector{
 		times: times.withDefaults(), rng: rand.New(rand.NewPCG(seed, 0x676f_7373_6970)), peers: map[string]*watched{},
+		strain: 1,
 	}
 }
 
@@ -218,11 +222,12 @@ func (d *Detector) tick(now time.Time) (ping, askAbout []string) {
 		if w.asked.IsZero() {
 			continue
 		}
-		switch silent := now.Sub(w.asked); {
-		case silent >= d.times.Dead, w.broken && silent >= d.times.Broken, w.broken && w.refused &&
-			silent >= d.times.Broken/3:
+		silent := now.Sub(w.asked)
+		switch counts := silent / d.patience(p); {
+		case counts >= d.times.Dead, w.broken && counts >= d.times.Broken, w.broken && w.refused &&
+			silent >= d.times.Broken/3: // No overload makes a machine refuse connections.
 			d.declareDead(w, silent)
-		case w.health == Alive && (w.broken || silent >= d.times.Suspect):
+		case w.health == Alive && (w.broken || counts >= d.times.Suspect):
 			w.health = Suspected
 			d.verdicts = append(d.verdicts, verdict{
 				peer: p, incarnation: w.incarnation, health: Suspected, reason: "no answer for " + silent.String(),
@@ -233,6 +238,14 @@ func (d *Detector) tick(now time.Time) (ping, askAbout []string) {
 		}
 	}
 	return ping, askAbout
+}
+
+// patience is the factor by which a peer's timeouts are stretched.
+func (d *Detector) patience(peer string) time.Duration {
+	if d.strain > 1 && d.needs != nil && d.needs(peer) {
+		return 1
+	}
+	return d.strain
 }
 
 // declareDead records that a peer is dead, after it was silent for so long, and stops watching it.

@@ -77,6 +77,35 @@ func TestCrashesAmongTheBusyAreNoticed(t *testing.T) {
 	}
 }
 
+// Under strain, answers that take twice the usual limit end only the links that are needed. Deaths are still found, and
+// at once if the machine refuses.
+func TestStrainSparesOnlyWhatIsNotNeeded(t *testing.T) {
+	w := newWorld(t, 20)
+	w.run(w.now.Add(10 * time.Second))
+	executor, owner, silent, refusing := w.peers[0], w.peers[1], w.peers[2], w.peers[3]
+	executor.c.det.needs = func(peer string) bool { return peer == owner.id }
+	for _, m := range w.peers {
+		m.strain = 8
+	}
+	owner.asleep = true
+	w.run(w.now.Add(12 * time.Second))
+	owner.wake()
+	if _, ok := w.dead[owner.id][executor.id]; !ok || len(w.dead) != 1 || len(w.dead[owner.id]) != 1 {
+		t.Fatalf("judged dead: %v, want only the owner, by the peer that needs it", w.dead)
+	}
+
+	silent.gone, refusing.gone = true, true
+	executor.step(&LinkDown{Peer: refusing.id, Refused: true})
+	w.run(w.now.Add(2 * time.Second))
+	if len(w.dead[refusing.id]) != 1 {
+		t.Error("a peer whose machine refuses is not found dead within two seconds")
+	}
+	w.run(w.now.Add(time.Minute))
+	if found := len(w.dead[silent.id]); found != len(w.peers)-2 {
+		t.Errorf("%d peers have found the silent one dead, want all that live", found)
+	}
+}
+
 // Adverts that others forged are refused with who passed them on, and change
 // nothing.
 func TestForgedAdvertsAreRefused(t *testing.T) {

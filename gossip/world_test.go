@@ -31,6 +31,7 @@ type member struct {
 	gone   bool
 	asleep bool
 	alarm  time.Time
+	strain int // what its ticks say
 	moved  int // bytes sent and received
 
 	quiet []string // the peers that it was told to dial
@@ -139,7 +140,7 @@ func (m *member) step(ev Event) {
 		m.alarm = next
 		w.after(max(0, next.Sub(w.now)), func() {
 			if m.alarm.Equal(next) {
-				m.step(&Tick{})
+				m.step(&Tick{Strain: m.strain})
 			}
 		})
 	}
@@ -148,7 +149,7 @@ func (m *member) step(ev Event) {
 // wake lets a peer that slept go on.
 func (m *member) wake() {
 	m.asleep = false
-	m.step(&Tick{})
+	m.step(&Tick{Strain: m.strain})
 }
 
 func (w *world) linkedTo(p *member) (out []*member) {

@@ -113,6 +113,9 @@ type Config struct {
 	Admit func(c network.Conn) error
 	// Rest lets idle links give up their connections. With nil they never do.
 	Rest Rester
+	// Strain, if set, returns a number above 1 while this machine is overloaded. Fewer peers are then dialled at once,
+	// and less often. It is called under the mesh's lock.
+	Strain func() int
 	// DialFailed, if set, is told why a kept peer could not be dialled.
 	DialFailed func(p string, err error)
 

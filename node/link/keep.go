@@ -310,14 +310,33 @@ func (m *Mesh) begin(ctx context.Context, now time.Time) {
 				e.dialAt = now.Add(recheck) // the peer with the lower ID opens the link
 				continue
 			}
-			addrs := e.addrs
-			if waking {
-				e.dialing = m.slot(m.wakes, func() { m.dialed(e, m.dialResting(ctx, e)) })
-			} else {
-				e.dialing = m.slot(m.dials, func() { m.dialed(e, m.dial(ctx, e.id, addrs)) })
-			}
+			m.beginDial(ctx, e, now)
 		}
 	}
+}
+
+// beginDial dials a kept peer or that of a waking link, if there is room. The caller has the lock.
+//
+// Under strain, handshakes that run side by side take so long that all time out. The room then shrinks, and the time
+// for which a link waits for it does not count against its peer.
+func (m *Mesh) beginDial(ctx context.Context, e *entry, now time.Time) {
+	strain, addrs := m.cfg.Strain(), e.addrs
+	isCrowded := func(slots chan struct{}, most int) bool { return strain > 1 && len(slots) >= most/(strain*strain) }
+	if !m.waking(e.name) {
+		if e.awaited || !isCrowded(m.dials, maxDials) {
+			e.dialing = m.slot(m.dials, func() { m.dialed(e, m.dial(ctx, e.id, addrs)) })
+		}
+		return
+	}
+	r, most := m.rests[e.name], maxDials
+	if r.bytes != [classes]int{} || len(e.waiting) > 0 {
+		most = maxWakes
+	}
+	if isCrowded(m.wakes, most) {
+		r.wakeBy = now.Add(m.cfg.Silence)
+		return
+	}
+	e.dialing = m.slot(m.wakes, func() { m.dialed(e, m.dialResting(ctx, e)) })
 }
 
 // slot runs f in a goroutine that holds a place in the semaphore slots. It reports false, without waiting, if there is
@@ -393,6 +412,9 @@ func (m *Mesh) dialed(e *entry, err error) {
 	retry := m.cfg.Retry
 	if e.awaited {
 		retry[1] = min(retry[1], awaitedPause)
+	} else {
+		strain := time.Duration(m.cfg.Strain())
+		retry[0], retry[1] = retry[0]*strain, retry[1]*strain
 	}
 	e.dialAt = time.Now().Add(retryPause(retry, e.dials))
 	m.log.Debug("peer cannot be dialled", "peer", e.name, "err", err)

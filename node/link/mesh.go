@@ -77,6 +77,9 @@ func (c *Config) defaults() error {
 	or(&c.Retry[1], 5*time.Second)
 	or(&c.RetryRefused, 30*time.Second)
 	or(&c.Ban, 10*time.Second)
+	if c.Strain == nil {
+		c.Strain = func() int { return 1 }
+	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}

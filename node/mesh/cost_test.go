@@ -26,6 +26,7 @@ func (deafHandler) LinkUp(string, member.Role, *msg.PeerUp) {}
 func (deafHandler) PeerChanged(*msg.PeerUp)                 {}
 func (deafHandler) PeerDead(*msg.PeerDead)                  {}
 func (deafHandler) Presence(string) msg.Presence            { return msg.Presence{} }
+func (deafHandler) Needs(string) bool                       { return false }
 func (deafHandler) Unmet() []msg.Presence                   { return nil }
 
 // crowd is a mesh that knows many peers from gossip. It does not run, so it dials none of them.

@@ -212,7 +212,7 @@ func (s *dialer) reconcile(now time.Time) {
 		if linked {
 			p.until = now.Add(goneFor)
 		}
-		awaited := !linked && w.lostDirectly(id) && s.m.isAwaited(id)
+		awaited := !linked && w.isMissed(id) && s.m.isAwaited(id)
 		if awaited != p.awaited {
 			p.awaited = awaited
 			s.m.Links.Await(id, awaited)

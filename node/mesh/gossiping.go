@@ -28,6 +28,7 @@ func (w *roster) run(ctx context.Context) error {
 	w.m.announce(&own)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	var meter strainMeter
 	for {
 		select {
 		case <-ctx.Done():
@@ -38,10 +39,11 @@ func (w *roster) run(ctx context.Context) error {
 				w.step(<-w.events)
 			}
 		case <-timer.C:
+			w.setStrain(meter.note(time.Now(), time.Since(w.core.Next())))
 			for _, p := range w.takeHeard() {
 				w.step(&gossip.Heard{Peer: p})
 			}
-			w.step(&gossip.Tick{})
+			w.step(&gossip.Tick{Strain: w.strain()})
 			timer.Reset(max(time.Until(w.core.Next()), time.Millisecond))
 		}
 	}

@@ -20,7 +20,7 @@ func (m *Mesh) newLinks() (*link.Mesh, error) {
 	return link.New(link.Config{
 		Host: m.host, Hello: m.hello(), Handler: (*linkHandler)(m), Bulk: m.serveBulk, Admit: m.admit,
 		DialFailed: m.roster.dialFailed, Registerer: m.cfg.Registerer, Logger: m.log,
-		Required: uint64(msg.RequiredFeatures), Rest: (*linkHandler)(m),
+		Required: uint64(msg.RequiredFeatures), Rest: (*linkHandler)(m), Strain: m.roster.strain,
 	})
 }
 

@@ -30,6 +30,8 @@ func (m *Mesh) metrics(s scrape.Sink) {
 	s.Counter("fetches_total", fetched, float64(t.Fetched), "outcome", "ok")
 	s.Counter("fetches_total", fetched, float64(t.Failed), "outcome", "failed")
 	s.Counter("rumours_total", "Peers that another has reported dead.", float64(m.roster.rumours.Load()))
+	s.Gauge("strain", "By how much this peer slows what can wait, because it is overloaded; from 1 to 8.",
+		float64(m.roster.strain()))
 	s.Counter("surveys_total", "Questions that this peer sent to many others along a tree.",
 		float64(m.asks.surveys.Load()))
 	s.Counter("survey_bypasses_total", "Silent peers that a question to many went around.",

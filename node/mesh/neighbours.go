@@ -179,12 +179,12 @@ func (w *roster) offerAnew(id string) {
 }
 
 // lostNeighbour records the end of a neighbour's link. Many such losses in a short time suggest a partition, with too
-// few peers on this side to spread rumours about the rest. All resting links are then checked by a dial. The caller
-// holds the mutex.
+// few peers on this side to spread rumours about the rest. All resting links are then checked by a dial. Under strain
+// the losses say little, and those dials would add to them. The caller holds the mutex.
 func (w *roster) lostNeighbour(now time.Time) {
 	w.losses = slices.DeleteFunc(w.losses, func(at time.Time) bool { return now.Sub(at) > cutOffWithin })
 	w.losses = append(w.losses, now)
-	if len(w.losses) < 4*rings(w.m.cfg.FullMesh) {
+	if len(w.losses) < 4*rings(w.m.cfg.FullMesh)*w.strain() {
 		return
 	}
 	w.losses = nil

@@ -113,13 +113,15 @@ func (w *roster) unconnected() (out []dialable) {
 	return out
 }
 
-// lostDirectly reports whether this peer did not lose the other merely by a rumour. Only then is the other dialled
-// twice a second: if all who heard a rumour did that, a large cluster would do little else.
-func (w *roster) lostDirectly(id string) bool {
+// isMissed reports whether a silent peer is worth a dial twice a second. One that was lost by a rumour is not: if all
+// who heard it did that, a large cluster would do little else. Nor is a spare link worth it under strain, or when the
+// peer's machine refuses.
+func (w *roster) isMissed(id string) bool {
+	isCostly := w.strain() > 1 || w.m.IsGone(id)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	o := w.others[id]
-	return o == nil || !o.lostByRumour
+	return o == nil || !o.lostByRumour && !(o.wasSpare && isCostly)
 }
 
 // maxHost is the length of the longest name that a machine may have.

@@ -3,6 +3,7 @@ package mesh
 import (
 	"hash/fnv"
 	"math"
+	"math/rand/v2"
 )
 
 // maxRings bounds the rings, and so a peer's neighbours to twice as many.
@@ -75,6 +76,21 @@ func (r *ringSet) consider(id string, place uint64) {
 			n.most, n.before = ahead, id
 		}
 	}
+}
+
+// turn numbers the neighbours of another peer, which may have left the rings, and returns this one's number. Each of
+// them finds its own without a message. Peers that are no neighbours come after them, at random.
+func (r *ringSet) turn(id string) int {
+	place := placeOf(id)
+	for ring, n := range r.nearest {
+		switch ahead := onRing(place, ring) - onRing(r.self, ring); {
+		case ahead <= n.least:
+			return 2 * ring
+		case ahead >= n.most:
+			return 2*ring + 1
+		}
+	}
+	return 2*len(r.nearest) + rand.N(len(r.nearest))
 }
 
 // neighbours returns the peers that come before and after this one on each ring. There must be some.

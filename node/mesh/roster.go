@@ -37,6 +37,8 @@ type roster struct {
 	dead atomic.Uint64
 	// rumours counts the peers that others have reported dead.
 	rumours atomic.Uint64
+	// strainNow is read by strain.
+	strainNow atomic.Int32
 	// offering keeps the calls of Handler.PeerChanged in order. It is taken before mu.
 	offering sync.Mutex
 
@@ -119,6 +121,8 @@ type otherPeer struct {
 	// lostByRumour says that the peer's link was resting, and ended after a rumour or a check. Nothing depended on that
 	// link, so the peer is dialled again only when others have news of it.
 	lostByRumour bool
+	// wasSpare says that its last link ended in a large cluster, while this peer did not need it.
+	wasSpare bool
 	// revived is when gossip alone last gave the peer a new link after a dial of it had failed. It is zero if that has
 	// not happened since the last connection.
 	revived time.Time
@@ -146,6 +150,7 @@ func newRoster(m *Mesh) (*roster, error) {
 	}
 	w.core = gossip.New(gossip.Config{
 		Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified, UntilTick: beat.Until,
+		Needs: w.needs,
 	})
 	return w, w.signAdvert(false)
 }

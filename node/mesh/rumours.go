@@ -16,9 +16,9 @@ import (
 // would dial all of the other side after a partition.
 
 const (
-	// accuseWithin bounds the random delay before a rumour is spread. A dead peer's neighbours all notice at once, and
-	// those that hear another's rumour first need not send their own.
-	accuseWithin = time.Second
+	// accuseTurn is how long each neighbour of a dead peer has to spread the rumour, before it is the next one's turn.
+	// They all notice at once, and those that hear another's rumour first need not send their own.
+	accuseTurn = 250 * time.Millisecond
 	// refuteWithin is how long a peer has to refute a rumour before it is believed.
 	refuteWithin = 4 * time.Second
 	// maxAccused bounds the peers of one rumour. The rest go into the next.
@@ -63,6 +63,11 @@ func (w *roster) splitRumoured(lost []string) (rumoured, others []string) {
 		}
 	}
 	return rumoured, others
+}
+
+// accuseAfter is how long this peer waits before it tells the cluster of a death. The mutex is held.
+func (w *roster) accuseAfter(id string) time.Duration {
+	return accuseTurn * time.Duration(w.index.rings.turn(id)*w.strain())
 }
 
 // heardRumour handles another peer's broadcast that some peers are dead. Each is marked as accused and checked later,
@@ -112,18 +117,9 @@ func (w *roster) refute(accuser string, s gossip.Stamp) {
 
 // followUp spreads the rumours that are due, and acts on those that were not refuted.
 func (w *roster) followUp(now time.Time) {
-	var accused []gossip.Stamp
 	var doubted []string
 	w.mu.Lock()
-	for id, at := range w.rumoursDue {
-		if now.Before(at) || len(accused) == maxAccused {
-			continue
-		}
-		delete(w.rumoursDue, id)
-		if o := w.others[id]; o != nil && w.linked[id] == nil && o.met && o.accusedAt.IsZero() {
-			accused = append(accused, o.advert.Stamp())
-		}
-	}
+	accused := w.takeRumours(now)
 	for id, at := range w.checks {
 		if !now.Before(at) {
 			delete(w.checks, id)
@@ -137,6 +133,27 @@ func (w *roster) followUp(now time.Time) {
 	if len(accused) > 0 {
 		w.m.tell(topic.Notice{Kind: topic.Suspects, Body: wire.Encoded(accused)})
 	}
+}
+
+// takeRumours returns the peers to tell the cluster of. Once one is due, those that still wait go along, which costs
+// nothing and spares others a broadcast. The mutex is held.
+func (w *roster) takeRumours(now time.Time) (accused []gossip.Stamp) {
+	anyDue := false
+	for id, at := range w.rumoursDue {
+		o := w.others[id]
+		if o == nil || !o.met || !o.accusedAt.IsZero() || w.linked[id] != nil && o.died.IsZero() {
+			delete(w.rumoursDue, id)
+			continue
+		}
+		anyDue = anyDue || !now.Before(at)
+	}
+	for id := range w.rumoursDue {
+		if anyDue && len(accused) < maxAccused && w.linked[id] == nil { // A link ends a moment after the verdict.
+			delete(w.rumoursDue, id)
+			accused = append(accused, w.others[id].advert.Stamp())
+		}
+	}
+	return accused
 }
 
 // settleDoubt believes a rumour about a peer whose link rests and is not needed. If the link is needed, or the doubt is

@@ -38,7 +38,7 @@ func (m *Mesh) search(ctx context.Context) error {
 		}
 		var round []string
 		round, turns = m.searchRound(turns)
-		for _, id := range round {
+		for _, id := range thinned(round, m.roster.strain()) {
 			dials.Go(func() { m.seek(ctx, id) })
 		}
 	}
@@ -83,6 +83,15 @@ func nextRound(lost, turns []string) (round, later []string) {
 	}
 	n := min(len(turns), searchOther)
 	return slices.Concat(lost[:likeliest], turns[:n]), turns[n:]
+}
+
+// thinned picks the few of a round that are dialled under strain.
+func thinned(round []string, strain int) []string {
+	if strain == 1 || len(round) == 0 {
+		return round
+	}
+	rand.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
+	return round[:max(len(round)/(strain*strain), 1)]
 }
 
 // seek dials a lost peer once.

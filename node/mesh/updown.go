@@ -94,6 +94,7 @@ func upOf(a *gossip.Advert, features msg.Features) *msg.PeerUp {
 
 // down records the end of a link. It reports whether the peer had said that it leaves.
 func (w *roster) down(id string) (left bool) {
+	needed := w.needs(id)
 	w.mu.Lock()
 	var listenAddrs []ma.Multiaddr
 	down := &gossip.LinkDown{Peer: id}
@@ -112,7 +113,7 @@ func (w *roster) down(id string) (left bool) {
 	}
 	delete(w.linked, id)
 	if o := w.others[id]; o != nil {
-		o.listenAddrs = listenAddrs
+		o.listenAddrs, o.wasSpare = listenAddrs, !needed && w.large()
 	}
 	if o := w.others[id]; o != nil && o.leaves {
 		o.died, left = time.Now(), true

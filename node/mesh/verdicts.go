@@ -1,7 +1,6 @@
 package mesh
 
 import (
-	"math/rand/v2"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -67,7 +66,7 @@ func (w *roster) judged(e *gossip.Judged) {
 	case e.Health == gossip.Gone:
 		o.died = now
 		if w.large() && o.advert.Rests != 0 { // Anybody else is watched by all that know of it.
-			w.rumoursDue[e.Peer] = now.Add(rand.N(accuseWithin))
+			w.rumoursDue[e.Peer] = now.Add(w.accuseAfter(e.Peer))
 		}
 	case !o.leaves || w.linked[e.Peer] != nil:
 		o.died = time.Time{}
