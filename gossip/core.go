@@ -14,12 +14,14 @@ const (
 	maxDigestLoads  = 32                     // loads in a digest
 	roundBusy       = 500 * time.Millisecond // pause between rounds after this peer's load has changed
 	roundCalm       = 2 * time.Second        // that pause when it has not
-	compareEvery    = 10 * time.Second       // pause between comparisons of adverts with a neighbour
-	maxQuietPeriods = 4                      // compareEvery periods without news until an unlinked peer is forgotten
-	maxAdverts      = 128                    // adverts in one message
-	maxStamps       = 2000                   // stamps, which name adverts, in one message
-	maxChecks       = 4                      // peers dialled in each compareEvery because others have buried them
-	MaxFrame        = 1 << 20                // bytes of a message
+	roundIdle       = 6 * time.Second        // that pause in a large cluster in which nothing has changed for idleAfter
+	idleAfter       = 20 * time.Second
+	compareEvery    = 10 * time.Second // pause between comparisons of adverts with a neighbour
+	maxQuietPeriods = 4                // compareEvery periods without news until an unlinked peer is forgotten
+	maxAdverts      = 128              // adverts in one message
+	maxStamps       = 2000             // stamps, which name adverts, in one message
+	maxChecks       = 4                // peers dialled in each compareEvery because others have buried them
+	MaxFrame        = 1 << 20          // bytes of a message
 )
 
 // Config is what a Core is made from.
@@ -204,6 +206,9 @@ type Core struct {
 	tickAt    time.Time
 	roundAt   time.Time
 	compareAt time.Time
+	// changedAt is when a load or a link last changed, or a buried peer was sighted, and ownChangedAt is the same for
+	// this peer's load alone.
+	changedAt, ownChangedAt time.Time
 	// isUnknown says that this peer's advert is not passed on, so its load is of no use to others.
 	isUnknown bool
 	// started says that the first Step has set those three times.
@@ -232,7 +237,7 @@ func (c *Core) View() *View { return c.view }
 // Health returns a peer's health, or false if the peer is not monitored.
 func (c *Core) Health(peer string) (Health, bool) { return c.det.Health(peer) }
 
-// Next is when a Tick is due.
+// Next is when a Tick is due. Any Step may bring that forward.
 func (c *Core) Next() time.Time { return c.tickAt }
 
 // Step lets one event happen at now and returns what is to be done. The slice is
@@ -246,8 +251,11 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	switch e := ev.(type) {
 	case *LinkUp:
 		c.linkUp(now, e)
+		c.noteChange(now)
 	case *LinkDown:
 		c.linkDown(now, e)
+		c.noteChange(now)
+		c.tickSoon(now)
 	case *LinkRests:
 		delete(c.links, e.Peer)
 		c.resting[e.Peer] = true
@@ -255,6 +263,9 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		c.view.unwatched(e.Peer)
 	case *Frame:
 		c.frame(now, e)
+		if c.othersChanged {
+			c.noteChange(now)
+		}
 	case *Heard:
 		c.det.Heard(now, e.Peer)
 	case *SelfAdvert:
@@ -263,7 +274,9 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case *SelfLoad:
 		if c.own.differs(&Load{Free: e.Free, Queued: e.Queued, Other: e.Other}) {
 			c.own.Free, c.own.Queued, c.own.Other = e.Free, e.Queued, e.Other
-			c.changed = true
+			c.changed, c.ownChangedAt = true, now
+			c.noteChange(now)
+			c.tickSoon(now)
 		}
 	case *Learnt:
 		c.learn(&e.Advert, "")
@@ -373,16 +386,12 @@ func (c *Core) advance(now time.Time) {
 				c.send(o, &message{Kind: kindAsk, About: p})
 			}
 		}
-		c.tickAt = now.Add(c.cfg.UntilTick(now, c.det.times.Ping/4))
+		c.tickAt = now.Add(c.cfg.UntilTick(now, c.tickEvery(now)))
 	}
 	if !now.Before(c.roundAt) {
 		c.round()
-		wait := roundCalm
-		if c.changed {
-			wait = roundBusy
-		}
+		c.roundAt = now.Add(c.jitter(c.roundEvery(now) * c.det.strain))
 		c.changed, c.othersChanged = false, false
-		c.roundAt = now.Add(c.jitter(wait * c.det.strain))
 	}
 	if !now.Before(c.compareAt) {
 		c.compareAt, c.checks = now.Add(c.jitter(compareEvery*c.det.strain)), 0

@@ -63,6 +63,9 @@ type watched struct {
 	asked time.Time
 	// pinged is when the latest ping was sent.
 	pinged time.Time
+	// asker is the peer on whose behalf it was pinged at probed, or "".
+	asker  string
+	probed time.Time
 	health Health
 	// broken says that its link has ended.
 	broken  bool
@@ -169,10 +172,20 @@ func (d *Detector) Vouch(now time.Time, peer string, incarnation uint64) {
 // ones: they would burden a peer that is late because it is overloaded.
 func (d *Detector) pingDue(now time.Time, w *watched) bool {
 	silence := d.times.Ping
-	if len(d.order)+d.resting > manyPeers {
-		silence *= pingSlower
+	if d.hasMany() {
+		silence = silence*pingSlower - silence/8 // The answer to the last ping came just after a tick.
 	}
 	return !w.broken && now.Sub(w.heard) >= silence && now.Sub(w.pinged) >= silence/4
+}
+
+func (d *Detector) hasMany() bool { return len(d.order)+d.resting > manyPeers }
+
+// isWaiting reports whether a timeout runs, apart from those that the pings of this moment have begun.
+func (d *Detector) isWaiting(now time.Time) bool {
+	return slices.ContainsFunc(d.order, func(p string) bool {
+		w := d.peers[p]
+		return !w.asked.IsZero() && (w.broken || now.Sub(w.asked) > d.times.Ping)
+	})
 }
 
 // Knows reports whether this peer has heard from another lately, and from which
@@ -184,6 +197,27 @@ func (d *Detector) Knows(now time.Time, peer string) (incarnation uint64, ok boo
 		return 0, false
 	}
 	return w.incarnation, true
+}
+
+// noteAsker records that asker waits for news of a peer, and reports whether to ping that. Among many peers, few have
+// heard one just when they are asked about it.
+func (d *Detector) noteAsker(now time.Time, peer, asker string) (ping bool) {
+	w := d.peers[peer]
+	if w == nil || w.broken || !w.asked.IsZero() || now.Sub(w.probed) < d.times.Ping {
+		return false
+	}
+	w.asker, w.probed = asker, now
+	return true
+}
+
+// takeAsker returns who still waits for news of a peer that was just heard, or "".
+func (d *Detector) takeAsker(now time.Time, peer string) (asker string, incarnation uint64) {
+	w := d.peers[peer]
+	if w == nil || now.Sub(w.probed) > d.times.Suspect {
+		return "", 0
+	}
+	asker, w.asker = w.asker, ""
+	return asker, w.incarnation
 }
 
 // Health returns a peer's health, or false if the peer is not monitored.

@@ -92,7 +92,7 @@ func TestALargeMeshIsQuiet(t *testing.T) {
 	}
 }
 
-// In a large mesh few have heard a peer just when they are asked about it. They must be enough.
+// In a large mesh few have heard a peer just when they are asked about it. The others ping it.
 func TestALargeMeshVouches(t *testing.T) {
 	w := newMesh(t, 100)
 	a, b := w.peers[0], w.peers[1]

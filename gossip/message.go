@@ -69,6 +69,9 @@ func (c *Core) frame(now time.Time, e *Frame) {
 		return
 	}
 	c.det.Heard(now, e.From)
+	if asker, incarnation := c.det.takeAsker(now, e.From); asker != "" {
+		c.send(asker, &message{Kind: kindVouch, About: e.From, Incarnation: incarnation})
+	}
 	m, err := parse(e.Bytes)
 	if err != nil {
 		c.emit(&Bad{Peer: e.From, Err: err})
@@ -80,6 +83,8 @@ func (c *Core) frame(now time.Time, e *Frame) {
 	case kindAsk:
 		if inc, ok := c.det.Knows(now, m.About); ok {
 			c.send(e.From, &message{Kind: kindVouch, About: m.About, Incarnation: inc})
+		} else if c.det.noteAsker(now, m.About, e.From) {
+			c.send(m.About, &message{Kind: kindPing})
 		}
 	case kindVouch:
 		c.det.Vouch(now, m.About, m.Incarnation)

@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/internal/beat"
 )
 
 // Sizes of queues. Pubsub's own are 32 each, which one join of a large cluster
@@ -115,6 +116,7 @@ func (t *Topic) options(names [2]string) []pubsub.Option {
 	params := pubsub.DefaultGossipSubParams()
 	params.D, params.Dlo, params.Dhi, params.Dout = 4, 3, 6, 1
 	params.Dscore, params.Dlazy, params.GossipFactor = 4, 3, 0.1
+	params.HeartbeatInitialDelay = beat.Until(time.Now(), params.HeartbeatInterval) // to wake with the other timers
 	return []pubsub.Option{
 		pubsub.WithGossipSubParams(params),
 		pubsub.WithFloodPublish(true), // otherwise nothing arrives before the first heartbeat

@@ -47,3 +47,30 @@ func TestUntil(t *testing.T) {
 		}
 	}
 }
+
+func TestALazyTickerIsFastOnlyAfterAStir(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const every = 250 * time.Millisecond
+		tick := NewLazy(every)
+		defer tick.Stop()
+		pause := func() time.Duration {
+			begin := time.Now()
+			tick.Wait(t.Context())
+			return time.Since(begin)
+		}
+		for range 3 {
+			for begin := time.Now(); time.Since(begin) < stirredFor+2*Calm; {
+				pause()
+			}
+			if got := pause(); got != Calm {
+				t.Fatalf("%s between ticks while nothing happens, want %s", got, Calm)
+			}
+			tick.Stir()
+			for range stirredFor / every {
+				if got := pause(); got != every {
+					t.Fatalf("%s between ticks after a stir, want %s", got, every)
+				}
+			}
+		}
+	})
+}

@@ -90,6 +90,8 @@ const (
 	// as long as others, because a VPN can be far away. Callers that cannot wait set a deadline.
 	dialTimeout = 10 * time.Second
 	keepAlive   = 5 * time.Second // of yamux: a host that is gone is noticed in 15 s
+	// measureEvery is how often yamux measures a round trip again, after the first. That only sizes its windows.
+	measureEvery = 5 * time.Minute
 )
 
 // maxMessage is the largest yamux message. With libp2p's 64 KiB, hand-offs between goroutines cost
@@ -227,6 +229,7 @@ func (c *Config) options(self *late) ([]libp2p.Option, error) {
 	}
 	mux := *yamux.DefaultTransport // copied: all hosts of this process share the default
 	mux.KeepAliveInterval = keepAlive
+	mux.MeasureRTTInterval = measureEvery
 	mux.MaxMessageSize = maxMessage
 	opts := []libp2p.Option{
 		libp2p.Identity(c.Key),

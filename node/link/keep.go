@@ -167,9 +167,9 @@ const recheck = 500 * time.Millisecond
 // keepUp maintains the links until ctx is done. It opens missing links, measures round trips and
 // ends links that are silent.
 func (m *Mesh) keepUp(ctx context.Context) {
-	ticker := beat.New(tick)
+	ticker := beat.NewLazy(tick)
 	defer ticker.Stop()
-	last := time.Now()
+	last, period := time.Now(), tick
 	awake := last // the end of this machine's last stall
 	nextPing, nextSweep := last, last
 	for {
@@ -177,13 +177,13 @@ func (m *Mesh) keepUp(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-m.kicked:
+			ticker.Stir()
 			m.begin(ctx, time.Now())
 			continue
 		case <-ticker.C:
-			ticker.Next()
 		}
 		now := time.Now()
-		if now.Sub(last) > tick+late {
+		if now.Sub(last) > period+late {
 			awake = now
 			m.extendWakeDeadlines(now)
 		}
@@ -193,6 +193,9 @@ func (m *Mesh) keepUp(ctx context.Context) {
 			nextPing = now.Add(m.cfg.Ping)
 		}
 		links, many := m.links()
+		if !many {
+			ticker.Stir()
+		}
 		for _, l := range links {
 			l.mayRest(now)
 			if err := l.health(now, awake); err != nil {
@@ -212,20 +215,28 @@ func (m *Mesh) keepUp(ctx context.Context) {
 			nextSweep = now.Add(10 * tick)
 			m.sweep(now)
 		}
-		m.begin(ctx, now)
+		if m.begin(ctx, now) {
+			ticker.Stir()
+		}
+		period = ticker.Next()
 	}
 }
 
 // With more than manyLinks, a link's round trip is measured in its first firstPings periods, and then
-// once in rarePing periods. An idle peer would otherwise spend most of its CPU time on that.
-const manyLinks, firstPings, rarePing = 32, 3, 15
+// once in rarePing periods, or in idlePing if the link is unused. An idle peer would otherwise spend most of its CPU
+// time on that.
+const manyLinks, firstPings, rarePing, idlePing = 32, 3, 15, 150
 
 // needsPing reports whether one of many links must be pinged: for its round trip, or to keep it from
 // ending as silent.
 func (l *link) needsPing(now time.Time) bool {
 	silent := time.Duration(now.UnixNano() - l.heard.Load())
 	period := l.m.cfg.Ping
-	return now.Sub(l.since) < firstPings*period || now.Sub(l.pinged) >= rarePing*period || silent >= l.m.cfg.Silence/3
+	pause := idlePing * period
+	if l.usedAt.Load() > l.pinged.UnixNano() {
+		pause = rarePing * period
+	}
+	return now.Sub(l.since) < firstPings*period || now.Sub(l.pinged) >= pause || silent >= l.m.cfg.Silence/3
 }
 
 // links returns the links that have a connection, and whether there are many with those that rest.
@@ -288,8 +299,8 @@ func (m *Mesh) sweep(now time.Time) {
 	}
 }
 
-// begin starts the handshakes and dials that are due.
-func (m *Mesh) begin(ctx context.Context, now time.Time) {
+// begin starts the handshakes and dials that are due. It reports whether any link is yet to come.
+func (m *Mesh) begin(ctx context.Context, now time.Time) (pending bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, e := range m.peers {
@@ -297,6 +308,7 @@ func (m *Mesh) begin(ctx context.Context, now time.Time) {
 			continue
 		}
 		waking := m.waking(e.name)
+		pending = pending || waking || e.kept || e.wanted
 		switch {
 		case waking && now.After(m.rests[e.name].wakeBy):
 			m.abandon(e.name, fmt.Sprintf("its resting link did not wake within %s", m.cfg.Silence))
@@ -313,6 +325,7 @@ func (m *Mesh) begin(ctx context.Context, now time.Time) {
 			m.beginDial(ctx, e, now)
 		}
 	}
+	return pending
 }
 
 // beginDial dials a kept peer or that of a waking link, if there is room. The caller has the lock.

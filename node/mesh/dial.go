@@ -65,7 +65,7 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 	for _, p := range known[:min(len(known), likeliest)] { // gossip names the others that run
 		s.want(p.Peer, p.Addrs, now.Add(goneFor))
 	}
-	tick := beat.New(seekEvery)
+	tick := m.roster.reviews
 	defer tick.Stop()
 	save := beat.New(saveEvery)
 	defer save.Stop()
@@ -82,8 +82,8 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-			tick.Next()
 			s.reconcile(time.Now())
+			tick.Next()
 		case p := <-m.near:
 			var addrs []string
 			for _, a := range p.Addrs {
@@ -211,6 +211,9 @@ func (s *dialer) reconcile(now time.Time) {
 		linked := s.m.IsLinked(id)
 		if linked {
 			p.until = now.Add(goneFor)
+		}
+		if !linked || s.m.cfg.Client { // A client also waits for its first job.
+			w.reviews.Stir()
 		}
 		awaited := !linked && w.isMissed(id) && s.m.isAwaited(id)
 		if awaited != p.awaited {

@@ -34,9 +34,13 @@ func (w *roster) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case ev := <-w.events:
+			due := w.core.Next()
 			w.step(ev)
 			for more := len(w.events); more > 0; more-- {
 				w.step(<-w.events)
+			}
+			if next := w.core.Next(); next.Before(due) {
+				timer.Reset(time.Until(next))
 			}
 		case <-timer.C:
 			w.setStrain(meter.note(time.Now(), time.Since(w.core.Next())))

@@ -37,6 +37,7 @@ func (w *roster) reindex(id string) {
 	include(w.index.keyHolders, id, o != nil && o.advert.Renews && (l != nil || o.isHearsay()))
 	include(w.index.died, id, o != nil && !o.died.IsZero())
 	w.index.changed[id] = true
+	w.reviews.Stir()
 	if o != nil {
 		delete(w.rumoured, id)
 	}

@@ -30,9 +30,11 @@ type roster struct {
 	// events queues the input for core.
 	events chan gossip.Event
 	// ended is closed when run has returned, so that senders to events do not block.
-	ended  chan struct{}
-	probes chan struct{} // semaphore for probe
-	tries  chan struct{} // semaphore for tryAddrs
+	ended chan struct{}
+	// reviews paces the dialer. Whatever gives that work stirs it.
+	reviews *beat.Lazy
+	probes  chan struct{} // semaphore for probe
+	tries   chan struct{} // semaphore for tryAddrs
 	// dead counts the peers that were declared dead early, because they refused connections.
 	dead atomic.Uint64
 	// rumours counts the peers that others have reported dead.
@@ -146,7 +148,7 @@ func newRoster(m *Mesh) (*roster, error) {
 		probes: make(chan struct{}, maxProbes), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{},
 		absent: map[string]*absence{}, others: map[string]*otherPeer{}, grace: m.cfg.Grace,
 		rumoursDue: map[string]time.Time{}, checks: map[string]time.Time{}, newLoads: map[string]*gossip.Load{},
-		index: newIndex(m.id, m.cfg.FullMesh), rumoured: map[string]bool{},
+		index: newIndex(m.id, m.cfg.FullMesh), rumoured: map[string]bool{}, reviews: beat.NewLazy(seekEvery),
 	}
 	w.core = gossip.New(gossip.Config{
 		Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified, UntilTick: beat.Until,

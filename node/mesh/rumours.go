@@ -94,6 +94,7 @@ func (w *roster) heardRumour(from string, body []byte) {
 		w.mu.Unlock()
 		if isNews {
 			w.rumours.Add(1)
+			w.reviews.Stir()
 			w.offerAnew(s.Peer)
 		}
 	}
@@ -119,6 +120,9 @@ func (w *roster) refute(accuser string, s gossip.Stamp) {
 func (w *roster) followUp(now time.Time) {
 	var doubted []string
 	w.mu.Lock()
+	if len(w.rumoursDue)+len(w.checks) > 0 {
+		w.reviews.Stir()
+	}
 	accused := w.takeRumours(now)
 	for id, at := range w.checks {
 		if !now.Before(at) {

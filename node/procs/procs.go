@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/nowait"
 )
 
@@ -66,7 +67,7 @@ func adapt(ctx context.Context, meter func() time.Duration) {
 		at, used = now, u
 		if little && !g.wide {
 			inUse = nowait.InUse()
-			next.Reset(rest)
+			next.Reset(beat.Until(now, rest))
 		} else {
 			inUse = nil
 			next.Reset(look)

@@ -25,7 +25,8 @@ type measured struct {
 func (t *Table) Measure(ctx context.Context) error {
 	told := map[string]measured{}
 	used := 0.0
-	tick := beat.New(measureEvery)
+	var wasFree map[string]float64
+	tick := beat.NewLazy(measureEvery)
 	defer tick.Stop()
 	for tick.Wait(ctx) {
 		var evs []msg.Event
@@ -44,12 +45,17 @@ func (t *Table) Measure(ctx context.Context) error {
 		queued := t.Loop.Core().Counts().Ready
 		t.Loop.Unlock()
 		t.Mesh.SetLoad(free, queued)
+		if queued > 0 || !maps.Equal(free, wasFree) {
+			tick.Stir()
+		}
+		wasFree = free
 		if loads := t.Mesh.NewLoads(); loads != nil {
 			evs = append(evs, loads)
 		}
 		u := t.Store.Usage()
 		if now := min(float64(u.Used)/float64(max(u.Limit, 1)), 1); now-used > 0.02 || used-now > 0.02 {
 			used = now
+			tick.Stir()
 			evs = append(evs, &msg.StoreUsed{Used: now})
 		}
 		if len(evs) > 0 {

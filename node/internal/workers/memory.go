@@ -41,12 +41,16 @@ func (pool *Pool) GuardMemory(ctx context.Context, guard MemoryGuard) error {
 			return total, available
 		}
 	}
-	tick := beat.New(guard.Every)
+	tick := beat.NewLazy(guard.Every)
 	defer tick.Stop()
+	pool.Loop.Lock()
+	pool.guardTick = tick
+	pool.Loop.Unlock()
 	for tick.Wait(ctx) {
-		if !pool.busy() { // skip the probe, which reads a dozen files
+		if !pool.busy() { // skip the probe, which reads several files
 			continue
 		}
+		tick.Stir()
 		total, available := probe()
 		if total <= 0 {
 			continue

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/inspect"
@@ -67,6 +68,8 @@ type Pool struct {
 	Config
 	workers    map[msg.WorkerID]*worker
 	pythonJobs map[*jobs.Job]*pythonJob
+	// guardTick paces GuardMemory. It is nil until that runs.
+	guardTick *beat.Lazy
 }
 
 // New makes an empty pool.
@@ -144,6 +147,7 @@ func (pool *Pool) Execute(e *msg.Execute) {
 	if w == nil || w.proc == nil {
 		return
 	}
+	pool.guardTick.Stir()
 	p := w.proc
 	cl := pool.Jobs.Class(e.Class)
 	if cl != nil && cl.Def.Options.NoEvents != w.quiet.Load() {

@@ -1,0 +1,41 @@
+package gossip
+
+import "time"
+
+// This file says how often the core wants to be woken. In a large cluster that is rare while nothing happens, because
+// waking up is most of what an idle peer costs. A small cluster pings too often for that to matter.
+
+// tickEvery is the pause until the next Tick.
+func (c *Core) tickEvery(now time.Time) time.Duration {
+	if c.det.hasMany() && !c.det.isWaiting(now) && now.Sub(c.ownChangedAt) > 2*roundCalm {
+		return c.det.times.Ping
+	}
+	return c.det.times.Ping / 4
+}
+
+// tickSoon ends a long pause between ticks.
+func (c *Core) tickSoon(now time.Time) {
+	if soon := now.Add(c.cfg.UntilTick(now, c.det.times.Ping/4)); soon.Before(c.tickAt) {
+		c.tickAt = soon
+	}
+}
+
+// roundEvery is the pause until the next digest of loads. roundIdle needs many resting links, with which checkQuiet
+// waits longer for news.
+func (c *Core) roundEvery(now time.Time) time.Duration {
+	switch {
+	case c.changed:
+		return roundBusy
+	case len(c.resting) >= maxDigestLoads && now.Sub(c.changedAt) > idleAfter:
+		return roundIdle
+	}
+	return roundCalm
+}
+
+// noteChange ends a long pause between rounds.
+func (c *Core) noteChange(now time.Time) {
+	if soon := now.Add(roundCalm * c.det.strain); now.Sub(c.changedAt) > idleAfter && soon.Before(c.roundAt) {
+		c.roundAt = soon
+	}
+	c.changedAt = now
+}
