@@ -297,6 +297,9 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 	case *msg.JobOver:
 		s := f.sessions[m.Job]
 		if s.HasNoLog() && s.owner == from && s.id == m.Session {
+			if m.Reason == GivenUp && s.joined { // The owner has admitted the session since it wrote that.
+				f.send(from, &msg.Rejoin{Job: m.Job, Term: s.last.Term})
+			}
 			f.core.Close(m.Job, m.Reason, m.Force)
 		}
 		return m.Session == 0

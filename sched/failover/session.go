@@ -236,6 +236,9 @@ func (s *Session) Answered(a msg.Answer) bool {
 func (s *Session) linked(peer string) {
 	if s.HasNoLog() && s.owner == peer {
 		s.f.send(peer, &msg.Rejoin{Job: s.job, Session: s.id, NoLog: true})
+		if !s.until.IsZero() { // Each link begins the grace period anew, as it does at the owner.
+			s.awaitOwner()
+		}
 	}
 	s.seek(peer)
 }

@@ -61,6 +61,15 @@ func TestAnExecutorThatWasGivenUpClosesTheJob(t *testing.T) {
 	r.wait(0, "job")
 }
 
+// The owner answers a session's question before it reads the session's answer to its greeting.
+func TestASessionThatEndsOnAnOutdatedWordSaysSo(t *testing.T) {
+	r := newRig(t)
+	s := r.Jobs.Open(theJob, "a", false)
+	r.answers("a", &msg.Owns{Job: theJob, Term: 1, NoLog: true, Session: s.id - 1}, "Rejoin")
+	r.answers("a", &msg.JobOver{Job: theJob, Session: s.id, Reason: GivenUp, Force: true}, "Rejoin")
+	r.wait(0, "job")
+}
+
 func TestOnlyItsOwnerLetsASessionForget(t *testing.T) {
 	r, s := joinedSession(t)
 	s.Say(&msg.Put{Proc: 1}, nil)
