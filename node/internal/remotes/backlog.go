@@ -66,7 +66,7 @@ func (r *Remote) sendPaced() {
 		frame := r.paced[0]
 		r.paced[0], r.paced, t.pacedBytes = nil, r.paced[1:], t.pacedBytes-len(frame)
 		if err := r.sendFrame(frame); err != nil {
-			r.drop("messages to it were not sent: " + err.Error())
+			r.sendFailed(err)
 		}
 		t.Loop.FlushLink(&r.outbox)
 	}

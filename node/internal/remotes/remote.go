@@ -67,11 +67,21 @@ func (r *Remote) sendNow(m msg.Message) {
 			r.tooLarge(part, err)
 		}
 	case err != nil:
-		r.table.Logger.Warn("a message to a peer was not sent: its link is dropped", "peer", r.id, "err", err)
-		r.drop("messages to it were not sent: " + err.Error())
+		r.sendFailed(err)
 		return
 	}
 	r.table.Loop.FlushLink(&r.outbox)
+}
+
+// sendFailed ends a link that has lost a message. If it has ended already, a drop could hit the next link. The loop is
+// held.
+func (r *Remote) sendFailed(err error) {
+	if errors.Is(err, link.ErrDown) {
+		r.dropping = true
+		return
+	}
+	r.table.Logger.Warn("a message to a peer was not sent: its link is dropped", "peer", r.id, "err", err)
+	r.drop("messages to it were not sent: " + err.Error())
 }
 
 // drop ends the link, and sends nothing more on it. The loop is held.
