@@ -4,11 +4,12 @@ import "slices"
 
 // Needs reports whether a job, a log or a name depends on a peer. The link to such a peer must be watched, so its
 // connection may not be closed while it is idle. That takes the consent of both sides, so an executor speaks for its
-// owners too: only it can tell quickly whether a job has anything here.
+// owners too: only it can tell quickly whether a job has anything here. A peer without a link is needed if tasks
+// wait for it alone.
 func (c *Core) Needs(id string) bool {
 	p := c.peers[id]
 	if p == nil {
-		return false
+		return c.placer.IsPinnedTo(id)
 	}
 	if p.procs > 0 || slices.ContainsFunc(c.sortedJobs(), func(j *jobHere) bool { return j.needsOwner(id) }) {
 		return true

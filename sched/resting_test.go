@@ -66,3 +66,36 @@ func TestASessionThatNoLogNamesFindsTheNewOwner(t *testing.T) {
 		t.Error("the new owner does not know the session")
 	}
 }
+
+// doubt tells a site of a rumour about another, or of its refutation.
+func (s *site) doubt(other *site, doubted bool) {
+	up := other.up(other.c.cfg)
+	up.Resting, up.Doubted = true, doubted
+	s.step(up)
+}
+
+func TestARumourAboutTheOnlyHealthyPeerFailsNoTask(t *testing.T) {
+	tw := newCluster(t, 2, 1)
+	tw.sites[0].broken = "no such file"
+	a, b := tw.sites[0].start(), tw.sites[1]
+	a.doubt(b, true)
+	ids := a.calls(a.define("f", &kind{}, opts()), 3)
+	tw.run(3 * time.Second)
+	a.expectOutcomes(ids, 0, 0)
+	a.doubt(b, false)
+	tw.run(time.Second)
+	a.expectOutcomes(ids, 3, 0)
+}
+
+func TestAPeerWithoutALinkIsNeededByTheTasksThatArePinnedToIt(t *testing.T) {
+	tw := newCluster(t, 3, 1)
+	a, b, c := tw.sites[0].start(), tw.sites[1], tw.sites[2]
+	tw.isolate(a, 30*time.Second)
+	ids := a.calls(a.define("pinned", &kind{}, onPeer(b)), 1)
+	tw.run(10 * time.Second)
+	if !a.c.Needs(b.id) || a.c.Needs(c.id) {
+		t.Errorf("it needs the peer of the affinity: %v, and the other: %v", a.c.Needs(b.id), a.c.Needs(c.id))
+	}
+	tw.run(30 * time.Second)
+	a.expectOutcomes(ids, 1, 0)
+}

@@ -40,6 +40,7 @@ func (f *Fetcher) bring(ctx context.Context, src *msg.Source, p swarm.Priority, 
 	if alive := want.Holders(); len(alive) > 0 { // a disk stays a holder while its peer is away
 		want.Maker = alive[0]
 	} else if len(src.Holders) > 0 {
+		f.Mesh.Want(src.Holders)
 		want.Maker = src.Holders[0]
 	}
 	if name.Defined() {

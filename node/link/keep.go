@@ -303,6 +303,7 @@ func (m *Mesh) sweep(now time.Time) {
 func (m *Mesh) begin(ctx context.Context, now time.Time) (pending bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	room := m.roomForDials(now)
 	for _, e := range m.peers {
 		if e.link != nil {
 			continue
@@ -322,34 +323,10 @@ func (m *Mesh) begin(ctx context.Context, now time.Time) (pending bool) {
 				e.dialAt = now.Add(recheck) // the peer with the lower ID opens the link
 				continue
 			}
-			m.beginDial(ctx, e, now)
+			m.beginDial(ctx, e, &room, now)
 		}
 	}
 	return pending
-}
-
-// beginDial dials a kept peer or that of a waking link, if there is room. The caller has the lock.
-//
-// Under strain, handshakes that run side by side take so long that all time out. The room then shrinks, and the time
-// for which a link waits for it does not count against its peer.
-func (m *Mesh) beginDial(ctx context.Context, e *entry, now time.Time) {
-	strain, addrs := m.cfg.Strain(), e.addrs
-	isCrowded := func(slots chan struct{}, most int) bool { return strain > 1 && len(slots) >= most/(strain*strain) }
-	if !m.waking(e.name) {
-		if e.awaited || !isCrowded(m.dials, maxDials) {
-			e.dialing = m.slot(m.dials, func() { m.dialed(e, m.dial(ctx, e.id, addrs)) })
-		}
-		return
-	}
-	r, most := m.rests[e.name], maxDials
-	if r.bytes != [classes]int{} || len(e.waiting) > 0 {
-		most = maxWakes
-	}
-	if isCrowded(m.wakes, most) {
-		r.wakeBy = now.Add(m.cfg.Silence)
-		return
-	}
-	e.dialing = m.slot(m.wakes, func() { m.dialed(e, m.dialResting(ctx, e)) })
 }
 
 // slot runs f in a goroutine that holds a place in the semaphore slots. It reports false, without waiting, if there is

@@ -44,6 +44,8 @@ type entry struct {
 	// peer that takes connections and refuses links.
 	unlinked int
 	dialAt   time.Time // earliest time of the next dial
+	// dialBegan is when the last dial began.
+	dialBegan time.Time
 
 	accepting int // inbound handshakes under way
 

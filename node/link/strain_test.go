@@ -2,7 +2,6 @@ package link
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,6 +16,7 @@ type slowCaller struct {
 	end   chan struct{}
 }
 
+func (s *slowCaller) Needs(string) bool     { return true }
 func (s *slowCaller) Addrs(string) []string { return nil }
 
 func (s *slowCaller) CallBack(ctx context.Context, _ string) error {
@@ -29,32 +29,26 @@ func (s *slowCaller) CallBack(ctx context.Context, _ string) error {
 }
 
 func TestUnderStrainLinksWakeInTurns(t *testing.T) {
-	const links, silence = 6, 300 * time.Millisecond
+	const links = 3
 	rester := &slowCaller{end: make(chan struct{})}
-	endAll := sync.OnceFunc(func() { close(rester.end) })
-	defer endAll()
-	var strain atomic.Int32
-	strain.Store(8)
+	defer close(rester.end)
 	n := newNode(t, newKey(t), 0, func(c *Config) {
-		c.Rest, c.Silence, c.Strain = rester, silence, func() int { return int(strain.Load()) }
+		c.Rest, c.Silence, c.Dial, c.Strain = rester, 4*time.Second, time.Hour, func() int { return 8 }
 	})
-	var names []string
+	connect(t, n, newNode(t, newKey(t), 0, nil)) // A peer without any connection dials without restraint.
+	begin := time.Now()
 	for _, key := range keys(t, links) {
 		id, err := peer.IDFromPrivateKey(key)
 		if err != nil {
 			t.Fatal(err)
 		}
-		names = append(names, id.String())
 		n.mesh.Assume(id.String(), 1, func() { n.Up(id.String(), Hello{}) })
+		n.mesh.Wake(id.String())
 	}
-	for _, name := range names {
-		n.mesh.Wake(name)
+	until(t, "all are dialled, the last after its link would have timed out", func() bool {
+		return rester.tries.Load() == links
+	})
+	if took := time.Since(begin); took < (links-1)*dialCountsFor {
+		t.Errorf("all were dialled within %s", took)
 	}
-	until(t, "the link that is dialled times out", func() bool { _, downs := n.last(false); return downs > 0 })
-	<-time.After(2 * silence) // what is tested is that nothing happens meanwhile
-	if _, downs := n.last(false); downs != 1 || rester.tries.Load() != 1 {
-		t.Fatalf("%d links were dialled and %d have ended, want one, while the others wait", rester.tries.Load(), downs)
-	}
-	strain.Store(1)
-	until(t, "all are dialled at once", func() bool { return rester.tries.Load() == links })
 }

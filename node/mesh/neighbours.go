@@ -51,6 +51,9 @@ func (w *roster) choose(all bool) (changed, unmet []string) {
 		w.neighbours = w.index.rings.neighbours()
 		w.addKeyHolder()
 	}
+	if before != nil && w.neighbours == nil {
+		w.shrunk = time.Now()
+	}
 	if all || (before == nil) != (w.neighbours == nil) {
 		for id := range w.others {
 			due[id] = true
@@ -180,11 +183,16 @@ func (w *roster) offerAnew(id string) {
 
 // lostNeighbour records the end of a neighbour's link. Many such losses in a short time suggest a partition, with too
 // few peers on this side to spread rumours about the rest. All resting links are then checked by a dial. Under strain
-// the losses say little, and those dials would add to them. The caller holds the mutex.
+// the losses say little while others are still connected, and those dials would add to them. The caller holds the
+// mutex.
 func (w *roster) lostNeighbour(now time.Time) {
 	w.losses = slices.DeleteFunc(w.losses, func(at time.Time) bool { return now.Sub(at) > cutOffWithin })
 	w.losses = append(w.losses, now)
-	if len(w.losses) < 4*rings(w.m.cfg.FullMesh)*w.strain() {
+	enough := 4 * rings(w.m.cfg.FullMesh)
+	if len(w.index.connected) > 1 { // The link that has ended may still be among them.
+		enough *= w.strain()
+	}
+	if len(w.losses) < enough {
 		return
 	}
 	w.losses = nil

@@ -26,7 +26,7 @@ const (
 	// redial first.
 	probeFirst = 100 * time.Millisecond
 	probeEvery = 200 * time.Millisecond
-	// probeFor is how long a peer is probed. The failure detector has decided by then.
+	// probeFor is how long a peer is probed, unless there is strain. The failure detector has decided by then.
 	probeFor = 2 * time.Second
 	// maxProbes bounds the peers that are probed at once. If more links end together, it is
 	// probably this peer's own network that is down.
@@ -132,7 +132,7 @@ func (w *roster) startProbe(id string, listenAddrs []ma.Multiaddr) {
 	default:
 		return // the detector waits a little longer
 	}
-	ctx, cancel := context.WithTimeout(w.m.ctx, probeFor)
+	ctx, cancel := context.WithTimeout(w.m.ctx, probeFor*time.Duration(w.strain()))
 	a := &absence{cancel: cancel}
 	w.mu.Lock()
 	w.absent[id] = a

@@ -68,6 +68,8 @@ type roster struct {
 	// neighbours is the set of peers that are next to this one on the rings. It is nil while no link may rest, and
 	// every peer is then a neighbour.
 	neighbours map[string]bool
+	// shrunk is when neighbours last became nil.
+	shrunk time.Time
 	// anchors are the neighbours that this member names in its advert, if it is a client that stays.
 	anchors []string
 	// losses has the times at which links to neighbours ended lately. See lostNeighbour.

@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"slices"
 	"time"
 
 	"github.com/raygo/raygo/gossip"
@@ -48,6 +49,38 @@ func (w *roster) check(id string) {
 // only others reach would never be given up.
 func (o *otherPeer) mayRevive(now time.Time) bool {
 	return o.lostByRumour && !o.leaves && !o.died.IsZero() && now.Sub(o.revived) > deadShown
+}
+
+// Want says that work waits for some peers. One whose link has ended while nothing depended on it is dialled from now
+// on like any other silent peer. So no work fails on a rumour alone.
+func (m *Mesh) Want(peers []string) {
+	w := m.roster
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, id := range peers {
+		if o := w.others[id]; o != nil && w.isUnwanted(id, o) {
+			o.lostByRumour, o.wasSpare, o.sighted = false, false, time.Now()
+			w.reindex(id)
+		}
+	}
+}
+
+// isUnwanted reports whether a peer without a link could be dialled, but is so rarely or never. The mutex is held.
+func (w *roster) isUnwanted(id string, o *otherPeer) bool {
+	return w.linked[id] == nil && o.standsOnRings() && !o.leaves && (o.lostByRumour || o.wasSpare)
+}
+
+// wantNeeded calls Want for the dead peers that the core has come to need.
+func (w *roster) wantNeeded() {
+	var lost []string
+	w.mu.Lock()
+	for id := range w.index.died {
+		if w.isUnwanted(id, w.others[id]) {
+			lost = append(lost, id)
+		}
+	}
+	w.mu.Unlock()
+	w.m.Want(slices.DeleteFunc(lost, func(id string) bool { return !w.m.cfg.Handler.Needs(id) }))
 }
 
 // splitRumoured separates the peers that hearsay may revive from the others, and keeps their order.

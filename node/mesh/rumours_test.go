@@ -50,3 +50,16 @@ func TestALinkThatEndedByARumourLongAgoNeedsNoDial(t *testing.T) {
 		t.Error("only the peer that was needed should be dialled")
 	}
 }
+
+func TestAPeerThatWasLostByARumourIsDialledOnceWorkWaitsForIt(t *testing.T) {
+	c := newCrowd(t, 100)
+	lost := c.lose(3, true)
+	holder, pinned, other := lost[0], lost[1], lost[2]
+	c.m.Want([]string{holder})
+	c.m.cfg.Handler = needyHandler{peer: pinned}
+	c.m.tidy(time.Now())
+	c.reconcile(time.Now())
+	if c.kept[holder] == nil || c.kept[pinned] == nil || c.kept[other] != nil {
+		t.Error("exactly the two peers that work waits for should be dialled")
+	}
+}

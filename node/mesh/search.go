@@ -51,6 +51,7 @@ func (m *Mesh) tidy(now time.Time) {
 	m.known.forget(now)
 	m.forgetExpelled()
 	m.roster.forgetOld(now)
+	m.roster.wantNeeded()
 	m.enterUnmet(now)
 	m.askSoon()
 	m.visitKeyHolder(now)

@@ -43,20 +43,29 @@ func (s *strainMeter) note(now time.Time, delay time.Duration) int {
 func (w *roster) setStrain(measured int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.large() {
+	if !w.wasLarge() {
 		measured = 1
 	}
 	w.strainNow.Store(int32(measured))
 }
 
+// wasLarge reports whether this peer has neighbours, or has had them lately. An overload may leave it so few links
+// that the cluster looks small. The mutex is held.
+func (w *roster) wasLarge() bool { return w.neighbours != nil || time.Since(w.shrunk) < deadShown }
+
 // strain is 1 unless this peer is overloaded in a large cluster. It takes no lock.
 func (w *roster) strain() int { return max(int(w.strainNow.Load()), 1) }
 
-// needs reports whether work depends on a link, or only this peer may be able to renew it. No mutex is held.
+// needs reports whether work depends on a link, or only this peer may be able to renew it. For a link that has ended,
+// it says what held at its end. No mutex is held.
 func (w *roster) needs(id string) bool {
 	w.mu.Lock()
-	o := w.others[id]
-	bothDial := o != nil && o.standsOnRings() && w.own.Rests != 0 && !w.m.cfg.Client
+	o, isLinked := w.others[id], w.linked[id] != nil
+	maySpare := o != nil && o.standsOnRings() && w.own.Rests != 0 && !w.m.cfg.Client
+	wasSpare := maySpare && o.wasSpare
 	w.mu.Unlock()
-	return !bothDial || w.m.cfg.Handler.Needs(id)
+	if !isLinked {
+		return !wasSpare
+	}
+	return !maySpare || w.m.cfg.Handler.Needs(id)
 }

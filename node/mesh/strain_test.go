@@ -58,6 +58,10 @@ func TestUnderStrainOnlyNeededPeersAreDialledOften(t *testing.T) {
 	c.m.cfg.Handler = needyHandler{peer: needed}
 	w.down(needed)
 	w.down(spare)
+	c.m.cfg.Handler = deafHandler{} // The core forgets a peer with its link.
+	if !w.needs(needed) || w.needs(spare) {
+		t.Error("what was needed does not outlast the link")
+	}
 	if !w.isMissed(needed) || !w.isMissed(spare) {
 		t.Error("without strain, a silent peer is not dialled often")
 	}

@@ -113,7 +113,7 @@ func (w *roster) down(id string) (left bool) {
 	}
 	delete(w.linked, id)
 	if o := w.others[id]; o != nil {
-		o.listenAddrs, o.wasSpare = listenAddrs, !needed && w.large()
+		o.listenAddrs, o.wasSpare = listenAddrs, !needed && w.wasLarge()
 	}
 	if o := w.others[id]; o != nil && o.leaves {
 		o.died, left = time.Now(), true

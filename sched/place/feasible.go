@@ -35,6 +35,14 @@ func (cl *Class) affineToNobody() bool {
 		!cl.pl.awaits(s.Peer)
 }
 
+// IsPinnedTo reports whether ready tasks can run on no other peer than this one.
+func (pl *Placer) IsPinnedTo(peer string) bool {
+	return slices.ContainsFunc(pl.classes, func(cl *Class) bool {
+		s := &cl.opts.Strategy
+		return s.Kind == raygo.StrategyAffinity && !s.Soft && s.Peer == peer && cl.Len() > 0
+	})
+}
+
 // affineToUnfit reports whether the class can run on one peer only, and that can never hold a task of it.
 // Waiting is of no use: a peer keeps its resources for as long as it runs.
 func (cl *Class) affineToUnfit() bool {

@@ -141,8 +141,11 @@ func (cl *Class) awaitHealthy(p *peer) {
 	}
 }
 
-// awaitsReturn reports whether a peer that had not refused is silent, and may come back.
-func (cl *Class) awaitsReturn() bool { return slices.ContainsFunc(cl.silent, cl.pl.awaits) }
+// awaitsReturn reports whether a peer that had not refused is silent or rumoured dead, and may come back.
+func (cl *Class) awaitsReturn() bool {
+	isDoubted := func(p *peer) bool { return p.rumouredDead && cl.refusals[p] == nil && p.fits(&cl.opts) }
+	return slices.ContainsFunc(cl.silent, cl.pl.awaits) || slices.ContainsFunc(cl.pl.peerOrder, isDoubted)
+}
 
 // chooseAvoided avoids the peers whose pause has not run out. If that would leave none, it avoids only
 // those without a worker, or else nobody. Each task then goes to a peer that runs it or tells it why not.

@@ -12,7 +12,7 @@ const (
 
 // These are the times of node/mesh and node/link, for Config.Rumours.
 const (
-	// accuseWithin bounds the delay before a neighbour that has found a peer dead tells the cluster.
+	// accuseWithin bounds the delay before one of the first four neighbours of a dead peer tells the cluster.
 	accuseWithin = time.Second
 	// refuteWithin is how long a rumour may be refuted.
 	refuteWithin = 4 * time.Second
