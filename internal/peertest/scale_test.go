@@ -1,6 +1,7 @@
 package peertest_test
 
 import (
+	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -37,6 +38,7 @@ func TestScale(t *testing.T) {
 	if *scaleSizes == "" {
 		t.Skip("it is a measurement: say -scale 10,50,150")
 	}
+	raygo := peertest.Build(t, "", "build", "github.com/raygo/raygo/cmd/raygo")
 	args := []string{"--http", "127.0.0.1:0", "--full-mesh", strconv.Itoa(*scaleMesh)}
 	c := peertest.Cluster(t, 1, peertest.Options{Args: args})
 	peers := 1
@@ -75,7 +77,7 @@ func TestScale(t *testing.T) {
 			time.Sleep(40 * time.Second) // for their links to rest
 		}
 		idle := watchIdle(t, last, n)
-		t.Logf("%d peers: %s", n, askAll(last[0]))
+		t.Logf("%d peers: %s", n, askAll(t, c, last[0], raygo, n))
 		load, _ := os.ReadFile("/proc/loadavg") // it only describes the run
 		lastMinute, _, _ := strings.Cut(string(load), " ")
 		t.Logf("| %d | %s | %.1f s | %.1f s | %s |", n, idle, middle(joins), middle(joinCPUs), lastMinute)
@@ -91,15 +93,55 @@ func TestScale(t *testing.T) {
 	}
 }
 
-// askAll times the questions behind raygo status and raygo list, which go to every peer.
-func askAll(p *peertest.Process) string {
-	var nodes ipc.Rows[ipc.NodeRow]
-	begin := time.Now()
-	p.Ask(&ipc.Query{Op: ipc.QueryNodes, Detail: true, Limit: 10_000}, &nodes)
-	listed := time.Now()
-	p.Ask(&ipc.Query{Op: ipc.QueryJobs}, &ipc.Rows[ipc.JobRow]{})
-	return fmt.Sprintf("%d are listed in detail after %.2f s, and their jobs after %.2f s",
-		len(nodes.Rows), listed.Sub(begin).Seconds(), time.Since(listed).Seconds())
+// askAll times the questions that go to every peer, and fails if one lacks a peer. raygo is the path of the command.
+func askAll(t *testing.T, c *peertest.Processes, p *peertest.Process, raygo string, n int) string {
+	var times []string
+	timed := func(what string, ask func() (answered int)) {
+		begin := time.Now()
+		answered := ask()
+		times = append(times, fmt.Sprintf("%s %.2f s", what, time.Since(begin).Seconds()))
+		if answered != n {
+			t.Errorf("%s: %d of %d peers have answered", what, answered, n)
+		}
+	}
+	answeredIn := func(text []byte, err error) int {
+		var status ipc.ClusterStatus
+		if err == nil {
+			err = json.Unmarshal(text, &status)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return status.Nodes.Peers.Answered
+	}
+	statusAt := func(address string) int {
+		command := exec.CommandContext(t.Context(), raygo, "status", "--format=json", "--address", address)
+		command.Env = append(os.Environ(), "XDG_RUNTIME_DIR="+c.Dir(), "XDG_DATA_HOME="+filepath.Join(c.Dir(), "data"))
+		command.Stderr = t.Output()
+		return answeredIn(command.Output())
+	}
+	timed("list of peers", func() int {
+		var nodes ipc.Rows[ipc.NodeRow]
+		p.Ask(&ipc.Query{Op: ipc.QueryNodes, Detail: true, Limit: 10_000}, &nodes)
+		return nodes.Peers.Answered
+	})
+	timed("raygo status", func() int { return statusAt("unix://" + p.Ready.Socket) })
+	timed("dashboard", func() int { // what an open page is sent first
+		for _, path := range []string{"/api/functions", "/api/jobs"} {
+			if _, err := p.Page(path)(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return answeredIn(p.Page("/api/status")())
+	})
+	timed("scaler", func() int { // what it asks in one step
+		var status ipc.ClusterStatus
+		p.Ask(&ipc.Query{Op: ipc.QueryStatus}, &status)
+		p.Ask(&ipc.Query{Op: ipc.QueryJobs, Brief: true}, &ipc.Rows[ipc.JobRow]{})
+		return status.Nodes.Peers.Answered
+	})
+	timed("raygo status from afar", func() int { return statusAt(p.Ready.Addrs[0]) })
+	return strings.Join(times, ", ")
 }
 
 // profileAll profiles every peer, because one that is idle gives too few samples. go tool pprof adds them up.
