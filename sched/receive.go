@@ -217,9 +217,12 @@ func (p *peer) jobOpen(m *msg.JobOpen) {
 		if j.ended { // its last run here is in the way
 			j.end("", true)
 		}
-		p.send(&msg.JobOver{Job: m.Job, Reason: "it cannot be opened yet"})
+		p.send(&msg.JobOver{Job: m.Job, Reason: notYet})
 	}
 }
+
+// notYet is the reason of a JobOver that refuses a JobOpen for now. Other peers know it by this text.
+const notYet = "it cannot be opened yet"
 
 // jobs counts the peer's jobs that are kept here, those from earlier links too.
 func (p *peer) jobs() (n int) {
@@ -236,6 +239,7 @@ func (p *peer) jobs() (n int) {
 func (p *peer) jobOver(m *msg.JobOver) {
 	switch j := p.c.jobs[m.Job]; {
 	case j == nil:
+	case j.owner == p && (m.Full || m.Reason == notYet): // It answers a JobOpen from when the job was this peer's.
 	case j.owner == p && j.session != nil && m.Reason == failover.GivenUp:
 		j.leave(m.Reason, m.Force)
 	case j.owner == p:

@@ -122,3 +122,17 @@ func TestRejoinAsTheOwnerResigns(t *testing.T) {
 		x.all([]raygo.ObjectID{id})
 	}
 }
+
+// An owner that returns from a silence opens its job at the peer that has taken it over, which refuses. That refusal
+// may arrive when the job is open under its new owner.
+func TestALateRefusalIsNotTheEndOfAJob(t *testing.T) {
+	tw := newCluster(t, 3, 1)
+	owner, former := tw.sites[0].startDetached(), tw.sites[1]
+	tw.run(time.Second)
+	for _, refusal := range []*msg.JobOver{{Job: owner.job, Reason: notYet}, {Job: owner.job, Full: true}} {
+		former.step(&msg.Received{From: owner.id, Msg: refusal})
+		if former.c.liveJob(owner.job) == nil {
+			t.Fatalf("%+v has ended the job", refusal)
+		}
+	}
+}
