@@ -152,6 +152,18 @@ func TestAffinityToABrokenPeer(t *testing.T) {
 	a.expectOutcomes(soft, 5, 0)
 }
 
+func TestAPinnedTaskDoesNotWaitForOtherPeers(t *testing.T) {
+	tw := newCluster(t, 4, 1)
+	a, b := tw.sites[0].start(), tw.sites[1]
+	b.broken = "no such file"
+	pinned := a.define("pinned", &kind{}, onPeer(b))
+	tw.cut(a, tw.sites[2], time.Hour)
+	a.doubt(tw.sites[3], true)
+	ids := a.calls(pinned, 2)
+	tw.run(time.Second)
+	a.expectOutcomes(ids, 0, 2)
+}
+
 func TestTasksFailWhenTheOnlyHealthyPeerDies(t *testing.T) {
 	tw := newCluster(t, 2, 1)
 	tw.sites[0].broken = "no such file"

@@ -37,10 +37,15 @@ func (cl *Class) affineToNobody() bool {
 
 // IsPinnedTo reports whether ready tasks can run on no other peer than this one.
 func (pl *Placer) IsPinnedTo(peer string) bool {
-	return slices.ContainsFunc(pl.classes, func(cl *Class) bool {
-		s := &cl.opts.Strategy
-		return s.Kind == raygo.StrategyAffinity && !s.Soft && s.Peer == peer && cl.Len() > 0
-	})
+	return slices.ContainsFunc(pl.classes, func(cl *Class) bool { return cl.pinnedTo() == peer && cl.Len() > 0 })
+}
+
+// pinnedTo is the ID of the peer of a hard affinity, or "".
+func (cl *Class) pinnedTo() string {
+	if s := &cl.opts.Strategy; s.Kind == raygo.StrategyAffinity && !s.Soft {
+		return s.Peer
+	}
+	return ""
 }
 
 // affineToUnfit reports whether the class can run on one peer only, and that can never hold a task of it.

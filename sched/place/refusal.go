@@ -136,14 +136,20 @@ func (cl *Class) reviewRefusals() {
 // rather than fail at the others.
 func (cl *Class) awaitHealthy(p *peer) {
 	cl.silent = slices.DeleteFunc(cl.silent, func(id string) bool { return id == p.id || !cl.pl.awaits(id) })
-	if cl.refusals[p] == nil && p.fits(&cl.opts) {
+	if cl.mayYetRun(p) {
 		cl.silent = append(cl.silent, p.id)
 	}
 }
 
+// mayYetRun reports whether a peer that is out of reach could run the class once it is back.
+func (cl *Class) mayYetRun(p *peer) bool {
+	return cl.refusals[p] == nil && (cl.pinnedTo() == "" || cl.pinnedTo() == p.id) &&
+		p.runs(cl.builds) && cl.hasResources(p) && cl.confined.allows(p.id)
+}
+
 // awaitsReturn reports whether a peer that had not refused is silent or rumoured dead, and may come back.
 func (cl *Class) awaitsReturn() bool {
-	isDoubted := func(p *peer) bool { return p.rumouredDead && cl.refusals[p] == nil && p.fits(&cl.opts) }
+	isDoubted := func(p *peer) bool { return p.rumouredDead && cl.mayYetRun(p) }
 	return slices.ContainsFunc(cl.silent, cl.pl.awaits) || slices.ContainsFunc(cl.pl.peerOrder, isDoubted)
 }
 
