@@ -73,18 +73,18 @@ func TestAnActorOutlastsABrokenLink(t *testing.T) {
 
 // Each link ends before a message has crossed it.
 func TestAnActorOutlastsALinkThatFlaps(t *testing.T) {
-	c := newCounters(t, (*site).start)
-	call := c.caller(c.sites[0], rand.New(rand.NewPCG(1, 8)))
-	call()
-	c.run(time.Second)
-	for range 10 {
-		c.cut(c.sites[0], c.sites[1], 30*time.Second)
-		c.run(30*time.Second + c.lag/2)
-	}
-	c.run(time.Second)
-	call()
-	c.run(time.Second)
-	c.wantLast(count{n: 2})
+	forBothKinds(t, func(_ *testing.T, c *counters, call func()) {
+		call()
+		c.run(time.Second)
+		for range 10 {
+			c.cut(c.sites[0], c.sites[1], 30*time.Second)
+			c.run(30*time.Second + c.lag/2)
+		}
+		c.run(time.Second)
+		call()
+		c.run(time.Second)
+		c.wantLast(count{n: 2})
+	})
 }
 
 func TestASilentPeerIsGivenUpAfterTheGracePeriod(t *testing.T) {

@@ -236,9 +236,10 @@ func (s *Session) Answered(a msg.Answer) bool {
 func (s *Session) linked(peer string) {
 	if s.HasNoLog() && s.owner == peer {
 		s.f.send(peer, &msg.Rejoin{Job: s.job, Session: s.id, NoLog: true})
-		if !s.until.IsZero() { // Each link begins the grace period anew, as it does at the owner.
-			s.awaitOwner()
-		}
+	}
+	if s.owner == peer && !s.until.IsZero() && !s.last.Stalled { // Each link begins the wait anew, as at the owner.
+		s.until = s.f.step.Now.Add(s.f.ownerWait())
+		s.f.timers.Push(s.until, s.job)
 	}
 	s.seek(peer)
 }

@@ -87,7 +87,17 @@ func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 			return &ipc.CancelReport{Unreachable: report.Stopped + report.NeverStarted}, nil
 		}
 	}
-	s.Loop.Do(&msg.JobEnded{Job: job, Reason: "it was cancelled", Force: q.Force})
+	hasMoved := false
+	s.Loop.Turn(func() {
+		now := s.Jobs.Get(job)
+		hasMoved = now != nil && now.Owner() != ""
+		if !hasMoved { // An executor would close only its own part, unknown to the owner.
+			s.Loop.Step(&msg.JobEnded{Job: job, Reason: "it was cancelled", Force: q.Force})
+		}
+	})
+	if hasMoved {
+		return nil, jobs.NotKnownYet(job, "another peer has just taken it over; cancel it again")
+	}
 	if j != nil && j.HasLog() {
 		if err := s.Detached.AwaitEnd(ctx, j); err != nil {
 			return nil, err
