@@ -13,6 +13,8 @@
 //     hashes to find missing adverts.
 //   - Detector (detector.go): pings silent peers, asks others about them, and declares them dead.
 //
+// pace.go says how often all that is due.
+//
 // Terms:
 //   - A link is the lasting relation between two peers, over which they gossip. A neighbour is a
 //     linked peer.

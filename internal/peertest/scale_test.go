@@ -185,6 +185,9 @@ func workAndLoseATenth(t *testing.T, c *peertest.Processes, n int) (left int) {
 
 	time.Sleep(5 * time.Second)
 	left, killed := n-n/10, time.Now()
+	for i := left; i < n; i++ { // Kill waits for each, so they would not end at once.
+		_ = unix.Kill(c.Peer(i).PID(), unix.SIGKILL)
+	}
 	for i := left; i < n; i++ {
 		c.Peer(i).Kill()
 	}

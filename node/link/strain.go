@@ -56,11 +56,13 @@ func (m *Mesh) beginDial(ctx context.Context, e *entry, room *dialRoom, now time
 		}
 		return
 	}
-	room[kind]--
 	e.dialBegan = now
 	if waking {
 		e.dialing = m.slot(m.wakes, func() { m.dialed(e, m.dialResting(ctx, e)) })
 	} else {
 		e.dialing = m.slot(m.dials, func() { m.dialed(e, m.dial(ctx, e.id, addrs)) })
+	}
+	if e.dialing && !e.awaited {
+		room[kind]--
 	}
 }

@@ -20,7 +20,7 @@ import (
 // How other peers are sought.
 const (
 	seekEvery = 250 * time.Millisecond // how often to look for new peers
-	saveEvery = 2 * time.Second        // how often to save the known peers, and look at the own addresses
+	saveEvery = 2 * time.Second        // how often to save the known peers, and look at addresses and needs
 	goneFor   = time.Minute            // how long to keep dialling a dead peer; search goes on from there
 	maxKept   = 2048                   // peers that are dialled
 )
@@ -93,6 +93,7 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 		case <-save.C:
 			save.Next()
 			m.followAddrs()
+			m.roster.wantNeeded(time.Now())
 			if m.known.saveIsDue(time.Now()) {
 				saveKnown()
 			}

@@ -32,6 +32,7 @@
 // arrive as rumours, which are believed unless they are refuted (rumours.go). A question to many of them
 // travels along a tree of neighbours (survey.go), and a client calls back when it is wanted (clients.go).
 // No timer walks the resting links: the roster keeps an index of what timers ask (index.go).
+// An overloaded peer slows what can wait (strain.go).
 //
 // # Roles
 //

@@ -7,6 +7,7 @@ import (
 	"github.com/raygo/raygo/gossip"
 	"github.com/raygo/raygo/gossip/topic"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Nobody watches a resting link. So a peer that finds another dead tells the cluster. That rumour only takes
@@ -70,12 +71,12 @@ func (w *roster) isUnwanted(id string, o *otherPeer) bool {
 	return w.linked[id] == nil && o.standsOnRings() && !o.leaves && (o.lostByRumour || o.wasSpare)
 }
 
-// wantNeeded calls Want for the dead peers that the core has come to need.
-func (w *roster) wantNeeded() {
+// wantNeeded calls Want for the dead peers that the core still waits for, and has come to need.
+func (w *roster) wantNeeded(now time.Time) {
 	var lost []string
 	w.mu.Lock()
 	for id := range w.index.died {
-		if w.isUnwanted(id, w.others[id]) {
+		if o := w.others[id]; w.isUnwanted(id, o) && now.Sub(o.died) < msg.GiveUpAfter(w.grace) {
 			lost = append(lost, id)
 		}
 	}

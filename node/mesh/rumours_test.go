@@ -57,7 +57,7 @@ func TestAPeerThatWasLostByARumourIsDialledOnceWorkWaitsForIt(t *testing.T) {
 	holder, pinned, other := lost[0], lost[1], lost[2]
 	c.m.Want([]string{holder})
 	c.m.cfg.Handler = needyHandler{peer: pinned}
-	c.m.tidy(time.Now())
+	c.m.roster.wantNeeded(time.Now())
 	c.reconcile(time.Now())
 	if c.kept[holder] == nil || c.kept[pinned] == nil || c.kept[other] != nil {
 		t.Error("exactly the two peers that work waits for should be dialled")

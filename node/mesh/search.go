@@ -51,7 +51,6 @@ func (m *Mesh) tidy(now time.Time) {
 	m.known.forget(now)
 	m.forgetExpelled()
 	m.roster.forgetOld(now)
-	m.roster.wantNeeded()
 	m.enterUnmet(now)
 	m.askSoon()
 	m.visitKeyHolder(now)
