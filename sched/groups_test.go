@@ -1,6 +1,7 @@
 package sched
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -134,6 +135,50 @@ func TestGroupsCompeteWithEachOtherAndWithSmallTasks(t *testing.T) {
 		busy.step(&msg.ProcGone{Proc: busy.driver})
 		tw.run(3 * time.Second)
 		tw.wantNothingReserved()
+	}
+}
+
+// awaitingTasks has a group wait for the tasks of 40 s that keep a peer busy.
+func awaitingTasks(t *testing.T) (*cluster, *site, raygo.TaskID) {
+	tw := newCluster(t, 1, 4)
+	busy := tw.sites[0].start()
+	long := busy.define("long", &kind{run: 40 * time.Second}, onPeer(busy))
+	for range 4 {
+		busy.submit(long)
+		tw.run(10 * time.Second)
+	}
+	busy.calls(long, 200)
+	owner := tw.add("owner", 0, nil).start()
+	return tw, owner, owner.reserve(raygo.GroupPack, 1, 4)
+}
+
+func TestNewcomersThatCannotHoldAGroupDoNotStarveIt(t *testing.T) {
+	tw, owner, id := awaitingTasks(t)
+	for i := range 30 {
+		tw.run(10 * time.Second)
+		tw.add(fmt.Sprint("small", i), 1, nil)
+	}
+	if v := owner.groupView(id); v.State != "CREATED" {
+		t.Errorf("after five minutes: %+v", v)
+	}
+}
+
+func TestAGroupThatWaitsForTasksGoesToANewcomer(t *testing.T) {
+	tw, owner, id := awaitingTasks(t)
+	reserves := false
+	tw.onSend = func(_ string, m msg.Message) {
+		if _, ok := m.(*msg.Reserve); ok {
+			reserves = true
+		}
+	}
+	for !reserves {
+		tw.run(time.Second)
+	}
+	tw.run(2 * time.Second)
+	tw.add("large", 4, nil)
+	tw.run(100 * time.Millisecond)
+	if v := owner.groupView(id); v.State != "CREATED" || v.At[0] != "large" {
+		t.Errorf("just after the newcomer has come: %+v", v)
 	}
 }
 

@@ -47,6 +47,9 @@ type Placer struct {
 	// fresh are the shapes that have got a group since the last round, and may find room for it.
 	fresh []*shape
 
+	// beatable are the groups with a try for which the next round seeks a quicker plan, because a peer has come.
+	beatable []*want
+
 	// turn is the element of feasible at which the next round after a pause goes on: see
 	// shapesInTurn.
 	turn *list.Element
@@ -176,11 +179,13 @@ func (p *Placer) MachinesChanged() {
 	}
 }
 
-// Joined says that a peer has come. Groups that have waited long for tasks to end may fit there at once.
+// Joined says that a peer has come. Groups that have waited long for tasks to end may fit there at once. The next
+// round sees to that. They keep what is set aside for them until then, or a stream of newcomers would starve them.
 func (p *Placer) Joined() {
+	p.beatable = nil
 	for w := range values[*want](&p.waiting) {
 		if w.try != nil && p.step.Now.Sub(w.try.began) > minShortRun {
-			p.abort(w, "")
+			p.beatable = append(p.beatable, w)
 		}
 	}
 	p.MachinesChanged()

@@ -30,6 +30,8 @@ type round struct {
 	shortRun time.Duration
 
 	shapes []*shape
+	// beatable is what Placer.beatable was when the round began.
+	beatable []*want
 
 	// asked counts the peers that were asked, and silent has those that have not answered. The
 	// round ends when it is empty.
@@ -93,7 +95,9 @@ func (p *Placer) pause(asked int) {
 func (p *Placer) beginRound() {
 	p.judgeAll()
 	shapes := p.chooseShapes()
-	wants := nextOf(shapes)
+	beatable := slices.DeleteFunc(p.beatable, func(w *want) bool { return w.try == nil })
+	p.beatable = nil
+	wants := slices.Concat(beatable, nextOf(shapes))
 	if len(wants) == 0 {
 		if p.feasible.Len() > oldestShapes {
 			p.pause(0)
@@ -104,7 +108,7 @@ func (p *Placer) beginRound() {
 	p.number++
 	r := &round{
 		number: p.number, shortRun: max(minShortRun, p.step.Now.Sub(oldest.since)/2), silent: map[string]Machine{},
-		shapes: shapes,
+		shapes: shapes, beatable: beatable,
 	}
 	p.round = r
 	survey := &msg.Survey{Job: p.job, Round: r.number, Patience: r.shortRun}
@@ -171,6 +175,9 @@ func within(reported, total *msg.Space) msg.Space {
 func (p *Placer) endRound(r *round) {
 	p.round, p.last = nil, r.free
 	p.judgeAll()
+	for _, w := range r.beatable {
+		p.beat(w, r)
+	}
 	someWait := p.feasible.Len() > oldestShapes
 	for wants := nextOf(slices.Concat(r.shapes, p.fresh)); len(wants) > 0; {
 		w := wants[0]
@@ -188,11 +195,7 @@ func (p *Placer) endRound(r *round) {
 			someWait = true
 			continue
 		}
-		for _, s := range spots {
-			i := slices.IndexFunc(r.free, func(m Machine) bool { return m.Peer == s.Peer })
-			deduct(&r.free[i].Room, &w.options.Bundles[s.Bundle])
-			deduct(&r.soon[i].Room, &w.options.Bundles[s.Bundle])
-		}
+		r.take(w, spots)
 		if next := untriedFrom(w.inShape.Next()); next != nil {
 			i, _ := slices.BinarySearchFunc(wants, next, byTurn)
 			wants = slices.Insert(wants, i, next)
@@ -201,5 +204,14 @@ func (p *Placer) endRound(r *round) {
 	}
 	if someWait {
 		p.pause(r.asked)
+	}
+}
+
+// take deducts the planned bundles of a group from the room that the round has found.
+func (r *round) take(w *want, spots []Spot) {
+	for _, s := range spots {
+		i := slices.IndexFunc(r.free, func(m Machine) bool { return m.Peer == s.Peer })
+		deduct(&r.free[i].Room, &w.options.Bundles[s.Bundle])
+		deduct(&r.soon[i].Room, &w.options.Bundles[s.Bundle])
 	}
 }

@@ -77,6 +77,25 @@ func (p *Placer) Reserved(peer string, m *msg.Reserved) {
 	}
 }
 
+// beat replaces a group's try if the bundles that still wait for tasks fit into room that is free now.
+func (p *Placer) beat(w *want, r *round) {
+	if w.try == nil {
+		return
+	}
+	won := slices.DeleteFunc(slices.Clone(w.try.spots), func(s Spot) bool { return w.try.silent[s.Peer] })
+	at := slices.Clone(w.at)
+	for _, s := range won {
+		at[s.Bundle] = s.Peer
+	}
+	spots := Plan(w.options, at, r.free)
+	if spots == nil {
+		return
+	}
+	r.take(w, spots)
+	p.abort(w, "")
+	p.reserve(w, slices.Concat(won, spots), r.shortRun)
+}
+
 // abort ends a group's try, if it has one, and gives back what that has won.
 func (p *Placer) abort(w *want, why string) {
 	t := w.try
