@@ -384,3 +384,34 @@ func TestALargeClusterWhosePeersKeepFallingSilentContinuesItsDirectory(t *testin
 		t.Errorf("the answer is %+v, and the reason to wait %q", a, why)
 	}
 }
+
+func TestNewcomersDoNotKeepALargeClusterFromContinuingItsDirectory(t *testing.T) {
+	w, holder := inLargeWorld(t)
+	voters := holder.d.View().Voters
+	w.end(msg.PeerDead{Refused: true}, w.machine(voters[0]), w.machine(voters[1]))
+	w.clock.After(10*time.Second, w.add().start)
+	for i := range 3 {
+		w.clock.After(time.Duration(i+1)*msg.DefaultGrace/2, w.machines[35+i].powerOff)
+	}
+	find := msg.DirectoryRequest{Op: msg.FindName, Key: nameKey("a")}
+	if a, why := w.machines[30].try(find, msg.DefaultGrace+20*time.Second); a == nil || a.Holder == nil {
+		t.Errorf("the answer is %+v, and the reason to wait %q", a, why)
+	}
+}
+
+func TestARestartedPeerDoesNotHoldUpTheFirstNameOfALargeCluster(t *testing.T) {
+	w := startWorld(t, 1, 40, true)
+	w.run(5 * time.Minute)
+	restarted := w.machines[10]
+	for i := range 100 {
+		restarted.remembered[fmt.Sprint("long gone ", i)] = true
+	}
+	restarted.powerOff()
+	w.run(time.Second)
+	restarted.start()
+	w.run(time.Second)
+	find := msg.DirectoryRequest{Op: msg.FindName, Key: nameKey("a")}
+	if a, why := w.machines[30].try(find, 10*time.Second); a == nil {
+		t.Errorf("there is no answer, and the reason to wait is %q", why)
+	}
+}

@@ -168,6 +168,21 @@ func (d *Directory) isMajority(isWith func(peer string) bool) bool {
 	return 2*len(with) > len(peers) || 2*len(with) == len(peers) && with[0] == peers[0]
 }
 
+// deferToElders forgets the peers that are only remembered, if many in reach have run for a grace period longer than
+// this one. Each of those can object for itself, and knows better who is gone. In a large cluster some peer has nearly
+// always just restarted, and would otherwise hold up every founding.
+func (d *Directory) deferToElders() {
+	longer, elders := uint64(msg.GiveUpAfter(d.step.Grace)), 0 // An incarnation is about the time of a start.
+	for _, peer := range slices.Sorted(maps.Keys(d.known)) {
+		if k := d.known[peer]; k.incarnation != 0 && k.incarnation+longer < d.incarnation && d.isAlive(peer) {
+			elders++
+		}
+	}
+	if elders >= msg.ManyPeers {
+		maps.DeleteFunc(d.known, func(_ string, k knownPeer) bool { return k.incarnation == 0 })
+	}
+}
+
 // missing lists the peers out of reach that the directory may be waiting for.
 func (d *Directory) missing() []string {
 	peers := union(slices.Sorted(maps.Keys(d.known)), d.keepers())
@@ -194,6 +209,7 @@ func (d *Directory) keepers() []string {
 
 // objection says why this peer agrees to no founding now, or is empty.
 func (d *Directory) objection() string {
+	d.deferToElders()
 	leader := d.leaderInReach().peer
 	switch {
 	case leader != "":
@@ -221,7 +237,7 @@ func (d *Directory) objection() string {
 
 // awaitsSilentUntil returns the latest time at which a peer may have fallen silent to hold up a founding. In a large
 // cluster some peer is nearly always silent. There only those count that went with the voters, or before, provided that
-// a voter is left whose copy has the names of the others.
+// a voter is left whose copy has the names of the others. None counts if the voters went before this peer came.
 func (d *Directory) awaitsSilentUntil() time.Time {
 	var until time.Time
 	for _, peer := range d.charter.Voters {
@@ -229,7 +245,8 @@ func (d *Directory) awaitsSilentUntil() time.Time {
 			until = since
 		}
 	}
-	if len(d.known) < msg.ManyPeers || until.IsZero() || !slices.ContainsFunc(d.charter.Voters, d.reaches) {
+	reached := len(d.charter.Voters) - len(slices.DeleteFunc(slices.Clone(d.charter.Voters), d.reaches))
+	if len(d.known) < msg.ManyPeers || reached == 0 || reached == len(d.charter.Voters) {
 		return d.step.Now
 	}
 	return until.Add(sameFailure)

@@ -231,10 +231,12 @@ func (w *world) cut(side ...*machine) {
 
 func (m *machine) start() {
 	p := &process{
-		step: msg.Step{Grace: msg.DefaultGrace}, incarnation: m.w.number(), actors: map[msg.Key]raygo.TaskID{},
+		step: msg.Step{Grace: msg.DefaultGrace}, actors: map[msg.Key]raygo.TaskID{},
 		claims: map[msg.Key]int{}, waiting: map[uint64]func(*msg.DirectoryAnswer){},
 	}
-	copy(p.job[:], fmt.Sprint(p.incarnation))
+	number := m.w.number()
+	p.incarnation = uint64(m.w.clock.Now.UnixNano()) + number
+	copy(p.job[:], fmt.Sprint(number))
 	p.table = presence.New(&p.step, func(peer string) { p.d.PresenceChanged(peer) })
 	hasNames := func() bool { return len(p.actors)+len(p.logs) > 0 }
 	p.d = New(msg.Config{Self: m.id, Seed: m.w.rand.Uint64(), Transient: m.transient}, &p.step, p.table, hasNames)
