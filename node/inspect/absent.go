@@ -33,18 +33,20 @@ func (g *gathering) answered() ipc.Asked {
 	}
 	slices.Sort(unasked)
 	unasked = slices.DeleteFunc(slices.Compact(unasked), func(id string) bool { return slices.Contains(g.peers, id) })
-	a, missing := g.asked, slices.Concat(g.silent, unasked)
+	// Those that were asked come first: in a large cluster the long gone would fill the list.
+	a, missing := g.asked, slices.Concat(slices.Sorted(slices.Values(g.silent)), unasked)
 	a.Asked += len(unasked)
-	slices.Sort(missing)
 	a.Missing = missing[:min(len(missing), ipc.MaxMissing)]
 	return a
 }
 
 // absent lists up to ipc.MaxMissing peers that did not answer or have no link, and so may know more.
 func (g *gathering) absent() []string {
-	all := slices.Concat(g.answered().Missing, g.in.cfg.Peers.Absent())
-	slices.Sort(all)
-	all = slices.Compact(all)
+	missing := g.answered().Missing
+	others := slices.DeleteFunc(slices.Sorted(slices.Values(g.in.cfg.Peers.Absent())), func(id string) bool {
+		return slices.Contains(missing, id)
+	})
+	all := slices.Concat(missing, others)
 	return all[:min(len(all), ipc.MaxMissing)]
 }
 

@@ -97,3 +97,17 @@ func TestManyPeersSendFewerPoints(t *testing.T) {
 		}
 	}
 }
+
+func TestThePeerThatDidNotAnswerIsNamedBeforeTheLongGone(t *testing.T) {
+	g := askCrowd(2, &ipc.Query{}, nil)
+	g.silent = []string{"slow"}
+	g.lost = func() (gone []string) {
+		for i := range 2 * ipc.MaxMissing {
+			gone = append(gone, "gone "+strconv.Itoa(i))
+		}
+		return gone
+	}
+	if missing := g.answered().Missing; len(missing) != ipc.MaxMissing || missing[0] != "slow" {
+		t.Errorf("it names %q", missing)
+	}
+}

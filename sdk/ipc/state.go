@@ -20,7 +20,7 @@ type Rows[R any] struct {
 type Asked struct {
 	Asked    int `cbor:"1,keyasint" json:"asked"` // known peers, including dead ones, but not those that left
 	Answered int `cbor:"2,keyasint" json:"answered"`
-	// Missing are the IDs of those that did not answer, the first MaxMissing.
+	// Missing are the IDs of those that did not answer, the first MaxMissing. Those that were taken to run come first.
 	Missing []string `cbor:"3,keyasint,omitempty" json:"missing,omitempty"`
 	// Kept is set if the answer came from the stored history of an ended job. It is then complete,
 	// although only one peer gave it.
