@@ -26,8 +26,11 @@ const recoverEvery = time.Second
 
 // Run continues the jobs that wait for peers which will not come back, until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {
+	var since map[raygo.JobID]time.Time
 	for beat.Sleep(ctx, recoverEvery) {
-		for _, l := range k.orphanedLogs() {
+		var due []sched.LogView
+		due, since = k.orphanedLogs(since)
+		for _, l := range due {
 			if verdict := k.judgeCopy(ctx, &l); verdict != nil {
 				k.Loop.Do(verdict)
 			}
@@ -36,18 +39,28 @@ func (k *Keeper) Run(ctx context.Context) error {
 	return nil
 }
 
-// orphanedLogs lists the logs that wait only for peers that are gone for good. It lists none while some
-// peer is silent, since that may have a newer copy.
-func (k *Keeper) orphanedLogs() []sched.LogView {
+// orphanedLogs lists the logs that wait only for peers that are gone for good. It leaves them out while some peer is
+// silent, since that may have a newer copy. In a large cluster some peer nearly always is, so only those count that
+// were silent when the log was first found so. since has that time for each such log, and before is the last call's.
+func (k *Keeper) orphanedLogs(before map[raygo.JobID]time.Time) (due []sched.LogView, since map[raygo.JobID]time.Time) {
+	now, isLarge := time.Now(), k.Mesh != nil && k.Mesh.IsLarge()
 	k.Loop.Lock()
 	defer k.Loop.Unlock()
 	core := k.Loop.Core()
 	mayReturn := func(peer string) bool { return !core.Presence(peer).GoneForGood() }
-	isSilent := func(p msg.Presence) bool { return p.State == msg.Silent }
-	return slices.DeleteFunc(core.Logs(), func(l sched.LogView) bool {
-		return len(l.WaitsFor) == 0 || slices.ContainsFunc(l.WaitsFor, mayReturn) ||
-			slices.ContainsFunc(core.Presences(), isSilent)
-	})
+	since = map[raygo.JobID]time.Time{}
+	for _, l := range core.Logs() {
+		if len(l.WaitsFor) == 0 || slices.ContainsFunc(l.WaitsFor, mayReturn) {
+			continue
+		}
+		found := cmp.Or(before[l.Job], now)
+		since[l.Job] = found
+		isAwaited := func(p msg.Presence) bool { return p.State == msg.Silent && !(isLarge && p.Since.After(found)) }
+		if !slices.ContainsFunc(core.Presences(), isAwaited) {
+			due = append(due, l)
+		}
+	}
+	return due, since
 }
 
 // judgeCopy decides whether the job continues from this peer's copy of its log. The copy is Outdated, and to
