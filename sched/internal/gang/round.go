@@ -175,15 +175,18 @@ func within(reported, total *msg.Space) msg.Space {
 func (p *Placer) endRound(r *round) {
 	p.round, p.last = nil, r.free
 	p.judgeAll()
-	for _, w := range r.beatable {
-		p.beat(w, r)
-	}
 	someWait := p.feasible.Len() > oldestShapes
-	for wants := nextOf(slices.Concat(r.shapes, p.fresh)); len(wants) > 0; {
+	wants := slices.Concat(r.beatable, nextOf(slices.Concat(r.shapes, p.fresh)))
+	slices.SortFunc(wants, byTurn)
+	for wants = slices.Compact(wants); len(wants) > 0; {
 		w := wants[0]
 		wants = wants[1:]
 		if p.byID[w.id] != w {
 			someWait = true // others of its shape may
+			continue
+		}
+		if w.try != nil {
+			p.beat(w, r)
 			continue
 		}
 		spots := Plan(w.options, w.at, r.free)

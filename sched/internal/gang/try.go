@@ -79,10 +79,8 @@ func (p *Placer) Reserved(peer string, m *msg.Reserved) {
 
 // beat replaces a group's try if the bundles that still wait for tasks fit into room that is free now.
 func (p *Placer) beat(w *want, r *round) {
-	if w.try == nil {
-		return
-	}
-	won := slices.DeleteFunc(slices.Clone(w.try.spots), func(s Spot) bool { return w.try.silent[s.Peer] })
+	old := w.try
+	won := slices.DeleteFunc(slices.Clone(old.spots), func(s Spot) bool { return old.silent[s.Peer] })
 	at := slices.Clone(w.at)
 	for _, s := range won {
 		at[s.Bundle] = s.Peer
@@ -92,8 +90,15 @@ func (p *Placer) beat(w *want, r *round) {
 		return
 	}
 	r.take(w, spots)
+
+	// A Reserve swaps what a peer holds in one step. An Unreserve before it would let tasks start there.
+	holders := slices.DeleteFunc(slices.Clone(old.peers), func(peer string) bool { return old.silent[peer] })
+	old.peers = slices.Sorted(maps.Keys(old.silent))
 	p.abort(w, "")
 	p.reserve(w, slices.Concat(won, spots), r.shortRun)
+	for _, peer := range holders { // in case one has refused
+		p.host.Send(peer, new(msg.Unreserve(old.holding)))
+	}
 }
 
 // abort ends a group's try, if it has one, and gives back what that has won.
