@@ -155,7 +155,11 @@ func (d *Directory) isAlive(peer string) bool { return d.presence.Get(peer).Aliv
 // isMajority reports whether this peer and those that are with it are most of the known ones. Transient peers
 // count only where there are no others. Of two halves, the majority has the peer that has run longest.
 func (d *Directory) isMajority(isWith func(peer string) bool) bool {
-	all := maps.Clone(d.known)
+	return d.isMajorityOf(d.known, isWith)
+}
+
+func (d *Directory) isMajorityOf(known map[string]knownPeer, isWith func(peer string) bool) bool {
+	all := maps.Clone(known)
 	all[d.self] = knownPeer{d.incarnation, d.transient}
 	peers := slices.SortedFunc(maps.Keys(all), func(a, b string) int {
 		return cmp.Or(cmp.Compare(all[a].incarnation, all[b].incarnation), cmp.Compare(a, b))
@@ -168,19 +172,22 @@ func (d *Directory) isMajority(isWith func(peer string) bool) bool {
 	return 2*len(with) > len(peers) || 2*len(with) == len(peers) && with[0] == peers[0]
 }
 
-// deferToElders forgets the peers that are only remembered, if many in reach have run for a grace period longer than
-// this one. Each of those can object for itself, and knows better who is gone. In a large cluster some peer has nearly
-// always just restarted, and would otherwise hold up every founding.
-func (d *Directory) deferToElders() {
+// counted returns the known peers on whose behalf this one objects. It leaves out those that are only remembered, if
+// many that can object for themselves have run for a grace period longer, and so know better who is gone. In a large
+// cluster some peer has nearly always just restarted, and would otherwise hold up every founding.
+func (d *Directory) counted() map[string]knownPeer {
 	longer, elders := uint64(msg.GiveUpAfter(d.step.Grace)), 0 // An incarnation is about the time of a start.
 	for _, peer := range slices.Sorted(maps.Keys(d.known)) {
-		if k := d.known[peer]; k.incarnation != 0 && k.incarnation+longer < d.incarnation && d.isAlive(peer) {
+		if k := d.known[peer]; k.incarnation != 0 && k.incarnation+longer < d.incarnation && d.reaches(peer) {
 			elders++
 		}
 	}
-	if elders >= msg.ManyPeers {
-		maps.DeleteFunc(d.known, func(_ string, k knownPeer) bool { return k.incarnation == 0 })
+	if elders < msg.ManyPeers {
+		return d.known
 	}
+	met := maps.Clone(d.known)
+	maps.DeleteFunc(met, func(_ string, k knownPeer) bool { return k.incarnation == 0 })
+	return met
 }
 
 // missing lists the peers out of reach that the directory may be waiting for.
@@ -209,21 +216,20 @@ func (d *Directory) keepers() []string {
 
 // objection says why this peer agrees to no founding now, or is empty.
 func (d *Directory) objection() string {
-	d.deferToElders()
-	leader := d.leaderInReach().peer
+	leader, counted := d.leaderInReach().peer, d.counted()
 	switch {
 	case leader != "":
 		return fmt.Sprintf("the directory's leader, peer %s, is out of reach", leader)
 	case d.mustMeet:
 		return fmt.Sprintf("peer %s has not met its cluster yet; %s there", d.self, recoverAdvice)
-	case !d.isMajority(d.isAlive):
+	case !d.isMajorityOf(counted, d.isAlive):
 		return fmt.Sprintf("peer %s reaches too few of the cluster: it misses %s; %s there",
 			d.self, some(d.missing()), recoverAdvice)
 	}
 	// A peer that was met would have asked for a directory if it had names. So only one that was never met, or
 	// one that an earlier directory has served, can have names that the new one would lack.
 	until := d.awaitsSilentUntil()
-	for _, peer := range slices.Sorted(maps.Keys(d.known)) {
+	for _, peer := range slices.Sorted(maps.Keys(counted)) {
 		mayHaveNames := d.known[peer].incarnation == 0 || d.isFounded() && !d.known[peer].transient
 		if !mayHaveNames {
 			continue
