@@ -3,6 +3,7 @@ package detached
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,48 +27,68 @@ const recoverEvery = time.Second
 
 // Run continues the jobs that wait for peers which will not come back, until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {
-	var since map[raygo.JobID]time.Time
+	var before map[raygo.JobID]clearedPeers
 	for beat.Sleep(ctx, recoverEvery) {
-		var due []sched.LogView
-		due, since = k.orphanedLogs(since)
-		for _, l := range due {
-			if verdict := k.judgeCopy(ctx, &l); verdict != nil {
+		now := map[raygo.JobID]clearedPeers{}
+		for _, l := range k.orphanedLogs() {
+			cleared := before[l.Job]
+			if cleared == nil && k.Mesh != nil && k.Mesh.IsLarge() {
+				cleared = clearedPeers{}
+			}
+			now[l.Job] = cleared
+			if verdict := k.judgeInTime(ctx, &l, cleared); verdict != nil {
 				k.Loop.Do(verdict)
 			}
 		}
+		before = now
 	}
 	return nil
 }
 
-// orphanedLogs lists the logs that wait only for peers that are gone for good. It leaves them out while some peer is
-// silent, since that may have a newer copy. In a large cluster some peer nearly always is, so only those count that
-// were silent when the log was first found so. since has that time for each such log, and before is the last call's.
-func (k *Keeper) orphanedLogs(before map[raygo.JobID]time.Time) (due []sched.LogView, since map[raygo.JobID]time.Time) {
-	now, isLarge := time.Now(), k.Mesh != nil && k.Mesh.IsLarge()
+// clearedPeers has the peers whose last answer was that they have no newer copy of a log. Their silence holds nothing
+// up: in a large cluster some peer is nearly always silent. It is nil in a small one. The table of presence bounds it.
+type clearedPeers map[string]bool
+
+// orphanedLogs lists the logs that wait only for peers that are gone for good.
+func (k *Keeper) orphanedLogs() []sched.LogView {
 	k.Loop.Lock()
 	defer k.Loop.Unlock()
 	core := k.Loop.Core()
 	mayReturn := func(peer string) bool { return !core.Presence(peer).GoneForGood() }
-	since = map[raygo.JobID]time.Time{}
-	for _, l := range core.Logs() {
-		if len(l.WaitsFor) == 0 || slices.ContainsFunc(l.WaitsFor, mayReturn) {
-			continue
-		}
-		found := cmp.Or(before[l.Job], now)
-		since[l.Job] = found
-		isAwaited := func(p msg.Presence) bool { return p.State == msg.Silent && !(isLarge && p.Since.After(found)) }
-		if !slices.ContainsFunc(core.Presences(), isAwaited) {
-			due = append(due, l)
-		}
+	return slices.DeleteFunc(core.Logs(), func(l sched.LogView) bool {
+		return len(l.WaitsFor) == 0 || slices.ContainsFunc(l.WaitsFor, mayReturn)
+	})
+}
+
+// judgeInTime is judgeCopy, but has no verdict while a silent peer may have a newer copy.
+func (k *Keeper) judgeInTime(ctx context.Context, l *sched.LogView, cleared clearedPeers) *msg.Recover {
+	awaited := k.awaitsSilent(cleared)
+	if awaited && cleared == nil {
+		return nil
 	}
-	return due, since
+	verdict := k.judgeCopy(ctx, l, cleared)
+	if awaited || k.awaitsSilent(cleared) {
+		return nil
+	}
+	return verdict
+}
+
+// awaitsSilent reports whether a peer is silent that is not cleared. It also takes those that are gone out of cleared.
+func (k *Keeper) awaitsSilent(cleared clearedPeers) bool {
+	k.Loop.Lock()
+	defer k.Loop.Unlock()
+	core := k.Loop.Core()
+	maps.DeleteFunc(cleared, func(peer string, _ bool) bool { return core.Presence(peer).Gone() })
+	return slices.ContainsFunc(core.Presences(), func(p msg.Presence) bool {
+		return p.State == msg.Silent && !cleared[p.Peer]
+	})
 }
 
 // judgeCopy decides whether the job continues from this peer's copy of its log. The copy is Outdated, and to
 // be dropped, if the job has ended or another peer owns it. The verdict is nil, to be sought again later, if
 // a peer has not answered or has a newer copy. Of equal copies, that of the highest peer ID counts as the
-// newest.
-func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView) *msg.Recover {
+// newest. It keeps cleared up to date, unless that is nil.
+func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView, cleared clearedPeers) *msg.Recover {
 	if r := k.Book.Job(l.Job); r != nil && r.PeerID != k.Self.ID && !history.MayGoOn(r) { // It ended elsewhere.
 		return &msg.Recover{Job: l.Job, Outdated: true}
 	}
@@ -78,8 +99,12 @@ func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView) *msg.Recover {
 		switch {
 		case a.Shown || remotes.FailedWith(a.err, raygo.CodeJobEnded):
 			return &msg.Recover{Job: l.Job, Outdated: true}
+		case a.err != nil && cleared[a.peer]:
 		case a.err != nil || order > 0:
 			verdict = nil
+			delete(cleared, a.peer)
+		case cleared != nil:
+			cleared[a.peer] = true
 		}
 	}
 	return verdict

@@ -172,6 +172,37 @@ func TestAJobGoesOnByTheProvidersWord(t *testing.T) {
 	})
 }
 
+func TestAJobOfALargeClusterGoesOnThoughSomePeerIsAlwaysSilent(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.fullMesh = 4
+		s.cluster("b", "c", "d", "e", "f", "g", "h", "i", "j", "k")
+		a := s.submit(s.mustSession("b", raygo.Detached()))
+		time.Sleep(10 * time.Second)
+		var jobs ipc.Rows[ipc.JobRow]
+		s.ask("first", ipc.Query{Op: ipc.QueryJobs}, &jobs)
+		follows := func(name string) bool { return slices.Contains(jobs.Rows[0].Followers, s.id(name)) }
+		followers := slices.DeleteFunc(s.names(), func(name string) bool { return !follows(name) || name == "first" })
+		others := slices.DeleteFunc(s.names(), func(name string) bool {
+			return follows(name) || name == "first" || name == "b"
+		})
+		lost := []string{"b", followers[0]}
+		for _, name := range lost {
+			s.Crash(name)
+		}
+		s.Partition(others[:1])
+		time.Sleep(20 * time.Second)
+		s.check(s.provide("first", lost...))
+		for i := 2; i <= 3; i++ {
+			time.Sleep(30 * time.Second)
+			s.Partition(others[:i])
+		}
+		time.Sleep(30 * time.Second)
+		if state := s.stateOf("first", a.job); !strings.HasPrefix(state, ipc.JobDetached) {
+			s.T.Errorf("the job is %s", state)
+		}
+	})
+}
+
 func TestAJobFailsWhenEveryCopyIsGoneForGood(t *testing.T) {
 	runSite(t, hosts.Config{}, func(s *site) {
 		s.cluster("b", "c", "d")
