@@ -209,8 +209,8 @@ func (p *peer) refuse(request msg.Request) {
 		"peer %s has %d processes attached to jobs of this one, the limit, or had when this one came",
 		p.id, maxTheirProcs))
 	answer := func(about raygo.JobID, a msg.Answer) {
-		j := p.c.jobs[about] // A peer that has not joined this term of a log asks again when it does.
-		if p.c.ownerOf(about) != nil && (j.log == nil || j.roster.Joined(p.id)) {
+		j := p.c.jobs[about] // A peer that has yet to join this term of a log asks again when it does.
+		if p.c.ownerOf(about) != nil && (j.log == nil || !j.roster.IsGreeted(p.id)) {
 			p.send(a)
 		}
 	}

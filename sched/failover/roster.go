@@ -102,6 +102,9 @@ func (r *Roster) Greeted() []string {
 	return slices.DeleteFunc(r.sortedPeers(), r.Joined)
 }
 
+// IsGreeted reports whether a peer is among Greeted.
+func (r *Roster) IsGreeted(peer string) bool { return r.executors[peer] != nil && !r.Joined(peer) }
+
 // Opened begins a session with a peer that has just been sent JobOpen.
 func (r *Roster) Opened(peer string) {
 	r.greet(peer)
