@@ -285,7 +285,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case *Warn:
 		c.warn(e.Stamp)
 	case *Tick: // judge peers only on a Tick, so that messages that have arrived count first
-		c.det.strain = time.Duration(max(e.Strain, 1))
+		c.det.strain = max(e.Strain, 1)
 		c.advance(now)
 	}
 	for _, v := range c.det.verdicts {
@@ -390,11 +390,11 @@ func (c *Core) advance(now time.Time) {
 	}
 	if !now.Before(c.roundAt) {
 		c.round()
-		c.roundAt = now.Add(c.jitter(c.roundEvery(now) * c.det.strain))
+		c.roundAt = now.Add(c.jitter(c.stretched(c.roundEvery(now))))
 		c.changed, c.othersChanged = false, false
 	}
 	if !now.Before(c.compareAt) {
-		c.compareAt, c.checks = now.Add(c.jitter(compareEvery*c.det.strain)), 0
+		c.compareAt, c.checks = now.Add(c.jitter(c.stretched(compareEvery))), 0
 		c.checkQuiet()
 		for _, p := range c.neighbours(1) {
 			c.send(p, &message{Kind: kindHashes, Hashes: c.view.Hashes()})

@@ -100,7 +100,7 @@ type Detector struct {
 	// lateTicks counts the ticks in a row that came late.
 	lateTicks int
 	// strain is the factor of the last Tick.Strain, and needs is Config.Needs.
-	strain time.Duration
+	strain int
 	needs  func(peer string) bool
 	// verdicts collects changes of health, until the Core turns them into effects.
 	verdicts []verdict
@@ -279,7 +279,7 @@ func (d *Detector) patience(peer string) time.Duration {
 	if d.strain > 1 && d.needs != nil && d.needs(peer) {
 		return 1
 	}
-	return d.strain
+	return time.Duration(d.strain)
 }
 
 // declareDead records that a peer is dead, after it was silent for so long, and stops watching it.

@@ -34,8 +34,13 @@ func (c *Core) roundEvery(now time.Time) time.Duration {
 
 // noteChange ends a long pause between rounds.
 func (c *Core) noteChange(now time.Time) {
-	if soon := now.Add(roundCalm * c.det.strain); now.Sub(c.changedAt) > idleAfter && soon.Before(c.roundAt) {
+	if soon := now.Add(c.stretched(roundCalm)); now.Sub(c.changedAt) > idleAfter && soon.Before(c.roundAt) {
 		c.roundAt = soon
 	}
 	c.changedAt = now
+}
+
+// stretched is a pause under the present strain.
+func (c *Core) stretched(pause time.Duration) time.Duration {
+	return pause * time.Duration(c.det.strain)
 }

@@ -403,8 +403,8 @@ func (m *Mesh) dialed(e *entry, err error) {
 	if e.awaited {
 		retry[1] = min(retry[1], awaitedPause)
 	} else {
-		strain := time.Duration(m.cfg.Strain())
-		retry[0], retry[1] = retry[0]*strain, retry[1]*strain
+		strain := m.cfg.Strain()
+		retry[0], retry[1] = retry[0]*time.Duration(strain), retry[1]*time.Duration(strain)
 	}
 	e.dialAt = time.Now().Add(retryPause(retry, e.dials))
 	m.log.Debug("peer cannot be dialled", "peer", e.name, "err", err)

@@ -121,7 +121,7 @@ func (w *roster) isMissed(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	o := w.others[id]
-	return o == nil || !o.lostByRumour && !(o.wasSpare && isCostly)
+	return o == nil || !o.lostByRumour && (!o.wasSpare || !isCostly)
 }
 
 // maxHost is the length of the longest name that a machine may have.
