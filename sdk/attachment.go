@@ -149,7 +149,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 		return nil, fmt.Errorf("send again what job %s lacks: %w", w.Job, err)
 	}
 	sessions.Lock()
-	sessions.open = append(sessions.open, s)
+	setOpenSessions(append(sessions.open, s))
 	sessions.Unlock()
 	return s, nil
 }
@@ -216,7 +216,7 @@ func (s *attachment) end(g *ipc.Goodbye) {
 		s.overdue.stop()
 		s.routines.Wait()
 		sessions.Lock()
-		sessions.open = slices.DeleteFunc(sessions.open, func(x *attachment) bool { return x == s })
+		setOpenSessions(slices.DeleteFunc(sessions.open, func(x *attachment) bool { return x == s }))
 		sessions.Unlock()
 		s.arena.close(s.failure())
 	})

@@ -127,8 +127,11 @@ func (r *Ref[T]) UnmarshalCBOR(b []byte) error {
 		return fmt.Errorf("decode a ref: want %d bytes, have %x", len(id), b)
 	}
 	copy(id[:], b[at:])
-	id = copyOf(id)
-	s := sessionFor(id)
+	s := sessions.sole.Load()
+	if s == nil || s.welcome.Job != id.Job() || sessions.decoder.Load() != nil { // A value may have many thousand refs.
+		id = copyOf(id)
+		s = sessionFor(id)
+	}
 	if s == nil {
 		return fmt.Errorf("decode ref %s: this process has no session of its job", id)
 	}
@@ -165,6 +168,8 @@ func RefOf[T any](ctx context.Context, objectID string) Ref[T] {
 var sessions struct {
 	sync.RWMutex
 	open []*attachment
+	// sole is the only one of open, or nil. It is read without the lock.
+	sole atomic.Pointer[attachment]
 
 	// decoder is the session that gets the refs which are being decoded. It is needed if several are open,
 	// and nil between decodings. decoding is held while it is set.
@@ -174,6 +179,15 @@ var sessions struct {
 	// reading counts the values with refs that sessions are decoding. While it is 0, a ref that is decoded
 	// is taken to be decoded by the program itself.
 	reading atomic.Int32
+}
+
+// setOpenSessions replaces sessions.open. The caller has its lock.
+func setOpenSessions(open []*attachment) {
+	sessions.open = open
+	sessions.sole.Store(nil)
+	if len(open) == 1 {
+		sessions.sole.Store(open[0])
+	}
 }
 
 // decode reads a copy of a value, and gives the refs in it to s. That matters where one process has several
