@@ -145,7 +145,7 @@ func (d *Directory) lose(peer string) {
 	if d.promised == peer {
 		d.promised, d.generation = "", max(d.generation, d.charter.Founding.Generation)+1
 	}
-	if p.Proof > msg.ProofGrace || d.isMajority(d.isAlive) {
+	if p.Proof > msg.ProofGrace || d.isMajority(d.known, d.isAlive) {
 		delete(d.known, peer)
 	}
 }
@@ -154,11 +154,7 @@ func (d *Directory) isAlive(peer string) bool { return d.presence.Get(peer).Aliv
 
 // isMajority reports whether this peer and those that are with it are most of the known ones. Transient peers
 // count only where there are no others. Of two halves, the majority has the peer that has run longest.
-func (d *Directory) isMajority(isWith func(peer string) bool) bool {
-	return d.isMajorityOf(d.known, isWith)
-}
-
-func (d *Directory) isMajorityOf(known map[string]knownPeer, isWith func(peer string) bool) bool {
+func (d *Directory) isMajority(known map[string]knownPeer, isWith func(peer string) bool) bool {
 	all := maps.Clone(known)
 	all[d.self] = knownPeer{d.incarnation, d.transient}
 	peers := slices.SortedFunc(maps.Keys(all), func(a, b string) int {
@@ -222,7 +218,7 @@ func (d *Directory) objection() string {
 		return fmt.Sprintf("the directory's leader, peer %s, is out of reach", leader)
 	case d.mustMeet:
 		return fmt.Sprintf("peer %s has not met its cluster yet; %s there", d.self, recoverAdvice)
-	case !d.isMajorityOf(counted, d.isAlive):
+	case !d.isMajority(counted, d.isAlive):
 		return fmt.Sprintf("peer %s reaches too few of the cluster: it misses %s; %s there",
 			d.self, some(d.missing()), recoverAdvice)
 	}

@@ -156,7 +156,7 @@ func (l *leader) postpone(w *waiter, why string) {
 func (l *leader) serveEarly() {
 	// A linked peer of an older release stores no charter, and founds nothing either.
 	knows := func(peer string) bool { return l.reported[peer] || l.d.isAlive(peer) && l.d.links[peer] == nil }
-	if !l.state.ratified && l.d.isMajority(knows) {
+	if !l.state.ratified && l.d.isMajority(l.d.counted(), knows) {
 		l.change(entries{}.number(ratifyEntry))
 	}
 	early := l.early
