@@ -60,14 +60,24 @@ func (k *Keeper) orphanedLogs() []sched.LogView {
 	})
 }
 
-// judgeInTime is judgeCopy, but has no verdict while a silent peer may have a newer copy.
+// judgeInTime is judgeCopy, but has no verdict while a silent peer may have a newer copy. Meanwhile it clears the peers
+// of a large cluster, so that their silence will not make it wait anew.
 func (k *Keeper) judgeInTime(ctx context.Context, l *sched.LogView, cleared clearedPeers) *msg.Recover {
-	awaited := k.awaitsSilent(cleared)
-	if awaited && cleared == nil {
+	if cleared != nil {
+		for _, id := range k.Mesh.Linked() {
+			if k.Mesh.RoleOf(id) == member.RoleClient { // It is never asked for a copy.
+				cleared[id] = true
+			}
+		}
+	}
+	if k.awaitsSilent(cleared) {
+		if cleared != nil {
+			k.judgeCopy(ctx, l, slices.DeleteFunc(k.linkedPeers(), func(p string) bool { return cleared[p] }), cleared)
+		}
 		return nil
 	}
-	verdict := k.judgeCopy(ctx, l, cleared)
-	if awaited || k.awaitsSilent(cleared) {
+	verdict := k.judgeCopy(ctx, l, k.linkedPeers(), cleared)
+	if k.awaitsSilent(cleared) {
 		return nil
 	}
 	return verdict
@@ -86,21 +96,22 @@ func (k *Keeper) awaitsSilent(cleared clearedPeers) bool {
 
 // judgeCopy decides whether the job continues from this peer's copy of its log. The copy is Outdated, and to
 // be dropped, if the job has ended or another peer owns it. The verdict is nil, to be sought again later, if
-// a peer has not answered or has a newer copy. Of equal copies, that of the highest peer ID counts as the
+// one of peers has not answered or has a newer copy. Of equal copies, that of the highest peer ID counts as the
 // newest. It keeps cleared up to date, unless that is nil.
-func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView, cleared clearedPeers) *msg.Recover {
+func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView, peers []string, cleared clearedPeers) *msg.Recover {
 	if r := k.Book.Job(l.Job); r != nil && r.PeerID != k.Self.ID && !history.MayGoOn(r) { // It ended elsewhere.
 		return &msg.Recover{Job: l.Job, Outdated: true}
 	}
 	verdict := &msg.Recover{Job: l.Job}
-	for _, a := range k.askToShow(ctx, k.linkedPeers(), &wire.ShowAsk{Job: l.Job, Actors: true, CopyOnly: true}) {
+	for _, a := range k.askToShow(ctx, peers, &wire.ShowAsk{Job: l.Job, Actors: true, CopyOnly: true}) {
 		order := cmp.Or(cmp.Compare(a.LastTerm, l.LastTerm), cmp.Compare(a.LastIndex, l.LastIndex),
 			cmp.Compare(a.peer, k.Self.ID))
 		switch {
 		case a.Shown || remotes.FailedWith(a.err, raygo.CodeJobEnded):
 			return &msg.Recover{Job: l.Job, Outdated: true}
-		case a.err != nil && cleared[a.peer]:
-		case a.err != nil || order > 0:
+		case a.err != nil:
+			verdict = nil
+		case order > 0:
 			verdict = nil
 			delete(cleared, a.peer)
 		case cleared != nil:
