@@ -2,11 +2,16 @@ package world
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 )
+
+// commitWithin is how long a log that has its followers may take to commit a call.
+const commitWithin = 300 * time.Millisecond
 
 // depart adds, to every second world, two jobs whose driver leaves in the middle of them. One is
 // detached, and its owner may die afterwards. The other ends with its driver.
@@ -22,12 +27,20 @@ func (d *plan) depart(w *World) {
 	j.leaves(at + gone)
 	k := w.Start(rng.IntN(len(w.peers)), at, departing(rng))
 	k.leaves(at + gone)
-	died := at + gone + time.Duration(300+rng.IntN(1500))*time.Millisecond
+	died := at + gone + commitWithin + time.Duration(rng.IntN(1500))*time.Millisecond
+
+	// A real driver leaves once the log has its calls. This one does not wait, and a new log takes none before its
+	// followers have joined. So an owner that is slow to get them is spared.
+	spared := false
+	w.At(died-commitWithin, func() {
+		isForming := func(l sched.LogView) bool { return l.Job == j.ID && len(l.Joining) > 0 }
+		spared = j.owner.up && slices.ContainsFunc(j.owner.core.Logs(), isForming)
+	})
 	for range rng.IntN(3) {
 		machine := rng.IntN(2) > 0
 		w.At(died, func() {
 			p := j.owner
-			if j.over || !p.up {
+			if j.over || !p.up || spared {
 				return
 			}
 			w.Crash(p, machine)
