@@ -121,7 +121,8 @@ func (r *run) mayDiffer(u use, n note) bool {
 	case u.otherJob && u.stateful && r.lostProxy():
 		return true
 	case n.Err == "":
-		return u.stateful && (r.lost(r.host) || r.lost(r.programAt) || u.inFlight)
+		// Peers close a job that has had no owner for the grace period, and so end its actors.
+		return u.stateful && (r.lost(r.host) || r.lost(r.programAt) || u.inFlight || r.lostMajority() && r.lost(r.owner))
 	case r.lostDriver(), r.lostAll() && !r.start.submitted:
 		return true
 	}
