@@ -121,8 +121,8 @@ func (r *run) mayDiffer(u use, n note) bool {
 	case u.otherJob && u.stateful && r.lostProxy():
 		return true
 	case n.Err == "":
-		// Peers close a job that has had no owner for the grace period, and so end its actors.
-		return u.stateful && (r.lost(r.host) || r.lost(r.programAt) || u.inFlight || r.lostMajority() && r.lost(r.owner))
+		wasClosed := r.lostMajority() && r.lost(r.owner) // Peers close a job that has long had no owner.
+		return u.stateful && (r.lost(r.host) || r.lost(r.programAt) || u.inFlight || wasClosed)
 	case r.lostDriver(), r.lostAll() && !r.start.submitted:
 		return true
 	}
