@@ -231,4 +231,4 @@ def test_own_files_are_those_that_git_would_keep(tmp_path):
     run("git", "init", tmp_path)
     listed = subprocess.check_output(["git", "ls-files", "-z", "--others", "--exclude-standard"], cwd=source, text=True)
     kept = {name for name in listed.split("\0") if name and not name.endswith(".gitignore")}
-    assert set(_own.choose([str(source), _search.LIBRARY], {}, {}, [], None)) == kept
+    assert set(_own.choose([str(source), _search.STDLIB], {}, {}, [], None)) == kept

@@ -53,7 +53,7 @@ received = b""
 
 def layout_of(path: list[str], named: dict[str, str], origins: dict[str, str]) -> Layout:
     """Make a layout from a path as `_search.own_path` gives it, on this machine."""
-    libraries = (index for index, entry in enumerate(path) if entry == _search.LIBRARY or _is_library(entry))
+    libraries = (index for index, entry in enumerate(path) if entry == _search.STDLIB or _is_library(entry))
     split = next(libraries, len(path))
     return Layout(front=path[:split], back=path[split + 1 :], named=named, origins=origins)
 

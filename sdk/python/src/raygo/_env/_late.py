@@ -74,7 +74,7 @@ class Watch:
             self._drift.add(new)
         self._seen, self._count, self._modules = names, len(names), self._modules | new
         self._path = _search.own_path()
-        listed = [_importable_in(entry) for entry in self._path if self._with_files and entry != _search.LIBRARY]
+        listed = [_importable_in(entry) for entry in self._path if self._with_files and entry != _search.STDLIB]
         before, self._folders = self._folders, (self._path, listed)
         return before != self._folders or not all(map(self._is_in_bundle, new, new.values()))
 

@@ -80,7 +80,7 @@ def choose(
         choice.add_named(name, file)
     behind = False
     for entry in path:
-        if entry == _search.LIBRARY:
+        if entry == _search.STDLIB:
             behind = True
         elif entry != work and not _search.is_installed(entry):
             choice.add_entry(entry, behind)

@@ -77,7 +77,7 @@ class _Gains(_late.Watch):
     def _pack(self) -> bytes:
         from raygo._env._own import Source
 
-        entries = [entry for entry in self._path if entry != _search.LIBRARY]
+        entries = [entry for entry in self._path if entry != _search.STDLIB]
         added = [_repeatable.path(entry) for entry in entries if entry not in self._setup["path"]]
         modules = {name: file for name, file in sorted(self._modules.items()) if self._is_gained(file)}
         files = _late.read({_search.place_of(name, file): Source(file) for name, file in modules.items()})

@@ -10,13 +10,13 @@ from collections.abc import Iterable, Mapping
 from types import ModuleType
 from typing import Any
 
-LIBRARY = os.path.dirname(os.__file__)
+STDLIB = os.path.dirname(os.__file__)
 PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
 
 @functools.cache
 def _interpreters_folders() -> tuple[str, ...]:
-    folders = (LIBRARY, site.getusersitepackages(), *site.getsitepackages(), PACKAGE)
+    folders = (STDLIB, site.getusersitepackages(), *site.getsitepackages(), PACKAGE)
     return tuple(os.path.join(folder, "") for folder in folders)
 
 
@@ -34,14 +34,14 @@ def is_installed(path: str) -> bool:
 
 
 def own_path() -> list[str]:
-    """sys.path, absolute and without what the interpreter adds. LIBRARY stays, to show what comes before it."""
+    """sys.path, absolute and without what the interpreter adds. STDLIB stays, to show what comes before it."""
     entries = []
     for entry in sys.path:
         try:
             entry = os.path.abspath(entry) if isinstance(entry, str) else ""
         except FileNotFoundError:  # the working directory was removed
             continue
-        if entry == LIBRARY or entry and not is_interpreters(entry) and (os.path.isdir(entry) or archive_of(entry)):
+        if entry == STDLIB or entry and not is_interpreters(entry) and (os.path.isdir(entry) or archive_of(entry)):
             entries.append(entry)
     return list(dict.fromkeys(entries))
 

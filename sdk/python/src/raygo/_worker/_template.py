@@ -71,7 +71,7 @@ def _check_start() -> None:
     """Exit if the interpreter's start has run a module that expects to run in every process, or left a file open."""
     for name in ("sitecustomize", "usercustomize"):
         file = getattr(sys.modules.get(name), "__file__", None)
-        if file and os.path.dirname(file) != _search.LIBRARY:  # Debian has one in its standard library
+        if file and os.path.dirname(file) != _search.STDLIB:  # Debian has one in its standard library
             _refuse(f"{file} must run in each worker")
     if len(os.listdir("/proc/self/fd")) > _CONNECTION + 2:  # the listing has a descriptor too
         _refuse("a .pth file has left a file open")
