@@ -216,7 +216,7 @@ func (s *dialer) reconcile(now time.Time) {
 		if !linked || s.m.cfg.Client { // A client also waits for its first job.
 			w.reviews.Stir()
 		}
-		awaited := !linked && w.isMissed(id) && s.m.isAwaited(id)
+		awaited := !linked && w.redialsOften(id) && s.m.isAwaited(id)
 		if awaited != p.awaited {
 			p.awaited = awaited
 			s.m.Links.Await(id, awaited)

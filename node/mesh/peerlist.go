@@ -113,10 +113,10 @@ func (w *roster) unconnected() (out []dialable) {
 	return out
 }
 
-// isMissed reports whether a silent peer is worth a dial twice a second. One that was lost by a rumour is not: if all
-// who heard it did that, a large cluster would do little else. Nor is a spare link worth it under strain, or when the
-// peer's machine refuses.
-func (w *roster) isMissed(id string) bool {
+// redialsOften reports whether a silent peer is worth a dial twice a second. One that was lost by a rumour is not: if
+// all who heard it did that, a large cluster would do little else. Nor is a spare link worth it under strain, or when
+// the peer's machine refuses.
+func (w *roster) redialsOften(id string) bool {
 	isCostly := w.strain() > 1 || w.m.IsGone(id)
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -62,11 +62,11 @@ func TestUnderStrainOnlyNeededPeersAreDialledOften(t *testing.T) {
 	if !w.needs(needed) || w.needs(spare) {
 		t.Error("what was needed does not outlast the link")
 	}
-	if !w.isMissed(needed) || !w.isMissed(spare) {
+	if !w.redialsOften(needed) || !w.redialsOften(spare) {
 		t.Error("without strain, a silent peer is not dialled often")
 	}
 	w.setStrain(2)
-	if !w.isMissed(needed) || w.isMissed(spare) {
+	if !w.redialsOften(needed) || w.redialsOften(spare) {
 		t.Error("under strain, exactly the needed peer should be dialled often")
 	}
 }
