@@ -373,29 +373,20 @@ func TestANameStaysWhileAPeerHasItsJobsLog(t *testing.T) {
 }
 
 func TestALargeClusterWhosePeersKeepFallingSilentContinuesItsDirectory(t *testing.T) {
-	w, holder := inLargeWorld(t)
-	voters := holder.d.View().Voters
-	w.end(msg.PeerDead{Refused: true}, w.machine(voters[0]), w.machine(voters[1]))
-	for i := range 3 {
-		w.clock.After(time.Duration(i+1)*msg.DefaultGrace/2, w.machines[35+i].powerOff)
-	}
-	find := msg.DirectoryRequest{Op: msg.FindName, Key: nameKey("a")}
-	if a, why := w.machines[30].try(find, msg.DefaultGrace+20*time.Second); a == nil || a.Holder == nil {
-		t.Errorf("the answer is %+v, and the reason to wait %q", a, why)
-	}
-}
-
-func TestNewcomersDoNotKeepALargeClusterFromContinuingItsDirectory(t *testing.T) {
-	w, holder := inLargeWorld(t)
-	voters := holder.d.View().Voters
-	w.end(msg.PeerDead{Refused: true}, w.machine(voters[0]), w.machine(voters[1]))
-	w.clock.After(10*time.Second, w.add().start)
-	for i := range 3 {
-		w.clock.After(time.Duration(i+1)*msg.DefaultGrace/2, w.machines[35+i].powerOff)
-	}
-	find := msg.DirectoryRequest{Op: msg.FindName, Key: nameKey("a")}
-	if a, why := w.machines[30].try(find, msg.DefaultGrace+20*time.Second); a == nil || a.Holder == nil {
-		t.Errorf("the answer is %+v, and the reason to wait %q", a, why)
+	for _, hasNewcomer := range []bool{false, true} {
+		w, holder := inLargeWorld(t)
+		voters := holder.d.View().Voters
+		w.end(msg.PeerDead{Refused: true}, w.machine(voters[0]), w.machine(voters[1]))
+		if hasNewcomer { // It has never met the two voters.
+			w.clock.After(10*time.Second, w.add().start)
+		}
+		for i := range 3 {
+			w.clock.After(time.Duration(i+1)*msg.DefaultGrace/2, w.machines[35+i].powerOff)
+		}
+		find := msg.DirectoryRequest{Op: msg.FindName, Key: nameKey("a")}
+		if a, why := w.machines[30].try(find, msg.DefaultGrace+20*time.Second); a == nil || a.Holder == nil {
+			t.Errorf("with a newcomer %v: the answer is %+v, and the reason to wait %q", hasNewcomer, a, why)
+		}
 	}
 }
 
