@@ -11,15 +11,26 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/mod/semver"
 )
 
 var (
 	commit = flag.String("release", "", "the `COMMIT` of the release to test against")
 	python = flag.String("python", "", "an interpreter that has the package's dependencies, joblib, dask and tqdm")
+	number = flag.String("number", "", "the release's `VERSION`, such as 0.3.0")
 
-	earlier = flag.Bool("earlier", false,
-		"the release is older than the last: it has no actors, and its peers are refused")
+	earlier = flag.Bool("earlier", false, "the release is not the checkout's neighbour, so its peers are refused")
 )
+
+// The releases that first had these features.
+const (
+	withActors      = "0.2.0" // also groups, tokens, raygo submit and raygo up
+	withCheckpoints = "0.3.0" // also the directory and a job's files
+)
+
+// isAtLeast reports whether the release under test is the given one or a later one.
+func isAtLeast(first string) bool { return semver.Compare("v"+*number, "v"+first) >= 0 }
 
 // testTimeout is far more than any command here takes, but for a first build.
 const testTimeout = 10 * time.Minute
@@ -39,6 +50,10 @@ func TestMain(m *testing.M) {
 	if *commit == "" {
 		fmt.Println("skipped: -release names no commit")
 		return
+	}
+	if !semver.IsValid("v" + *number) {
+		fmt.Fprintln(os.Stderr, "-release needs -number, the version of that commit: see CHANGELOG.md")
+		os.Exit(2)
 	}
 	// Go's build cache knows a package by its directory, so each run uses the same one.
 	dir := filepath.Join(os.TempDir(), fmt.Sprint("raygo-compat-", os.Getuid()))
@@ -71,8 +86,11 @@ func build(dir string) error {
 		return err
 	}
 	programs := []string{"./internal/programs/driver"}
-	if !*earlier {
+	if isAtLeast(withActors) {
 		programs = append(programs, "./internal/programs/actors")
+	}
+	if isAtLeast(withCheckpoints) {
+		programs = append(programs, "./internal/programs/ledger")
 	}
 	archive := filepath.Join(dir, "release.tar")
 	commands := []string{"./cmd/raygo", "./cmd/raygo-peer"}
@@ -148,9 +166,16 @@ func needsPython(t *testing.T) {
 	}
 }
 
-func needsLastRelease(t *testing.T) {
+func needsRelease(t *testing.T, first string) {
+	t.Helper()
+	if !isAtLeast(first) {
+		t.Skipf("it needs what came with %s", first)
+	}
+}
+
+func needsNeighbour(t *testing.T) {
 	t.Helper()
 	if *earlier {
-		t.Skip("it is for the last release only")
+		t.Skipf("%s is not the checkout's neighbour", *number)
 	}
 }

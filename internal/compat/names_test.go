@@ -15,7 +15,7 @@ const module = "github.com/raygo/raygo"
 var stable = []string{"", "/sdk", "/sdk/p2p", "/sdk/otelraygo", "/sdk/lint", "/simnet"}
 
 func TestStablePackagesOnlyGrow(t *testing.T) {
-	needsLastRelease(t) // which has passed this test against the one before
+	needsNeighbour(t) // which has passed this test against the one before
 	find := []string{"go", "tool", "-modfile=.ci/tools.mod", "-n", "apidiff"}
 	apidiff := strings.TrimSpace(invocation{dir: checkout.tree, args: find}.run(t))
 	for _, path := range stable {

@@ -43,7 +43,7 @@ func TestTheReleasedCommandAsksAPeer(t *testing.T) {
 }
 
 func TestPeersOfBothVersionsFormOneCluster(t *testing.T) {
-	needsLastRelease(t)
+	needsNeighbour(t)
 	for name, pair := range map[string][2]version{"new joins": {release, checkout}, "old joins": {checkout, release}} {
 		t.Run(name, func(t *testing.T) {
 			first, second := newMachine(t, pair[0]), newMachine(t, pair[1])
@@ -67,7 +67,7 @@ func TestPeersOfBothVersionsFormOneCluster(t *testing.T) {
 
 // The new peers are more than a full mesh, so some of their links rest. The old peer is connected to them all.
 func TestAnOldPeerWorksInAClusterWhoseLinksRest(t *testing.T) {
-	needsLastRelease(t)
+	needsNeighbour(t)
 	first, old := newMachine(t, checkout), newMachine(t, release)
 	key := first.path("key")
 	first.raygo("cluster", "create", key)
@@ -128,7 +128,7 @@ func output(t *testing.T, v version) (keys, metrics, served []string) {
 		"status", "memory", "list jobs --detail", "list tasks --detail", "list nodes --detail",
 		"list workers --detail", "list objects --detail", "summary tasks", "summary objects", "metrics --access",
 	}
-	if !*earlier {
+	if isAtLeast(withActors) {
 		m.actors("make", "one")
 		m.actors("reserve", "one")
 		commands = append(commands, "list actors --detail", "list placement-groups --detail")

@@ -54,7 +54,7 @@ func (m *machine) awaitOutput(job, text string) {
 }
 
 func TestReleasedProgramsAreSubmitted(t *testing.T) {
-	needsLastRelease(t)
+	needsRelease(t, withActors)
 	for name, command := range map[string]version{"old command": release, "new command": checkout} {
 		t.Run(name, func(t *testing.T) {
 			m := newMachine(t, checkout)
@@ -67,7 +67,7 @@ func TestReleasedProgramsAreSubmitted(t *testing.T) {
 
 // The release's peers are killed while they work, and the checkout starts in their directories.
 func TestStoredActorsGroupsScriptsAndTokensGoOn(t *testing.T) {
-	needsLastRelease(t)
+	needsRelease(t, withActors)
 	first, second := newMachine(t, release), newMachine(t, release)
 	first.raygo("cluster", "create", first.path("key"))
 	first.start("--cluster-key", first.path("key"))
@@ -95,15 +95,8 @@ func TestStoredActorsGroupsScriptsAndTokensGoOn(t *testing.T) {
 
 // At each stage, every peer finds the actor and the group from before, and agrees on the actor of a new name.
 func TestNamesHoldThroughARollingUpgrade(t *testing.T) {
-	needsLastRelease(t)
-	all := []*machine{newMachine(t, release), newMachine(t, release), newMachine(t, release)}
-	key := all[0].path("key")
-	all[0].raygo("cluster", "create", key)
-	all[0].start("--cluster-key", key)
-	for _, m := range all[1:] {
-		m.start("--cluster-key", key, "--bootstrap", all[0].ready.Addrs[0])
-	}
-	meet(t, all...)
+	needsNeighbour(t)
+	all, key := releasedCluster(t)
 	kept := all[0].actors("make", "kept") + all[1].actors("reserve", "kept")
 	given := map[string]string{}
 	for stage, upgraded := range all {
@@ -125,7 +118,7 @@ func TestNamesHoldThroughARollingUpgrade(t *testing.T) {
 
 // The machine is a process on loopback, and a file stands for its bill.
 func TestAClusterOfTheReleasedUpIsTakenOverAndEnded(t *testing.T) {
-	needsLastRelease(t)
+	needsRelease(t, withActors)
 	m := newMachine(t, release)
 	bill := m.path("$RAYGO_MACHINE.bill")
 	up := []string{
@@ -145,9 +138,11 @@ func TestAClusterOfTheReleasedUpIsTakenOverAndEnded(t *testing.T) {
 	if shown := m.raygo("up"); !strings.Contains(shown, strings.TrimSuffix(filepath.Base(rented), ".bill")) {
 		t.Errorf("raygo up does not show the machine of %q:\n%s", rented, shown)
 	}
-	m.raygo(up...)
-	equal(t, "the program printed", m.driver("calls"), callsOutput)
-	equal(t, "the bills under the new scaler", bills(), rented)
+	if !*earlier { // the machine of an earlier release can only be ended
+		m.raygo(up...)
+		equal(t, "the program printed", m.driver("calls"), callsOutput)
+		equal(t, "the bills under the new scaler", bills(), rented)
+	}
 	m.raygo("down")
 	equal(t, "the bills after raygo down", bills(), "")
 }
@@ -171,7 +166,7 @@ func (m *machine) killScaler() {
 
 func TestAPeerOfAnEarlierReleaseIsToldToUpgrade(t *testing.T) {
 	if !*earlier {
-		t.Skip("peers of the last release are welcome")
+		t.Skip("peers of the neighbouring release are welcome")
 	}
 	recent, old := newMachine(t, checkout), newMachine(t, release)
 	recent.raygo("cluster", "create", recent.path("key"))

@@ -1,4 +1,4 @@
-// Command actors is a user's program with actors and groups. It is built against the last release.
+// Command actors is a user's program with actors and groups. It is built against 0.2.0 or later.
 //
 //	actors everywhere PEER…  an actor at each peer, and a group over all
 //	actors make NAME         gets or makes a detached actor; prints its ID
