@@ -1,21 +1,16 @@
-"""Runs Ray's libraries on raygo and on Ray, in turns, and prints the ratio. `init` and imports are not timed.
+"""Ray's libraries on one node, on raygo and on Ray. `init` and imports are not timed.
 
-It needs the extras data, rllib, serve, train and tune, and torch. Each library gets a new process and a new cluster,
-in a network namespace that has only loopback. Run it on a machine that does nothing else.
+It needs the extras data, rllib, serve, train and tune, and torch.
 """
 
 import argparse
 import asyncio
-import json
 import os
 import statistics
-import subprocess
-import sys
-import tempfile
 import time
 
-import bench
-from bench import Figures
+import turns
+from turns import Figures
 
 CONNECTIONS = 32
 
@@ -140,63 +135,26 @@ def rllib_cases(args: argparse.Namespace, folder: str) -> Figures:
 LIBRARIES = {"tune": tune_cases, "data": data_cases, "serve": serve_cases, "train": train_cases, "rllib": rllib_cases}
 
 
-def turn(args: argparse.Namespace) -> None:
+def turn(args: argparse.Namespace) -> Figures:
     """Measure one library on whatever `import ray` gives."""
-    bench.raise_loopback()
     import ray
 
     ray.init("local", num_cpus=args.cpus, include_dashboard=False, _node_ip_address="127.0.0.1")
-    figures = LIBRARIES[args.turn](args, args.folder)
+    figures = LIBRARIES[args.part](args, args.folder)
     ray.shutdown()
-    with open(f"{args.folder}/figures.json", "w") as out:
-        json.dump(figures, out)
+    return figures
 
 
-def run_turn(system: str, library: str, words: list[str]) -> Figures:
-    """Run `turn` in a process of its own."""
-    prefix = bench.without_network()
-    if not prefix:
-        sys.exit("unshare cannot make a network namespace here, and without one Ray asks metadata addresses")
-    python = [sys.executable, "-m", "raygo"] if system == "raygo" else [sys.executable]
-    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
-        env = {**os.environ, "HOME": folder, "RAY_USAGE_STATS_ENABLED": "0", "no_proxy": "*"}
-        env.setdefault("RAY_SERVE_PROXY_READY_CHECK_TIMEOUT_S", "60")  # its imports can outlast the default of 5
-        env.pop("PYTHONDONTWRITEBYTECODE", None)  # or each start would measure the compiler
-        command = [*prefix, *python, os.path.abspath(__file__), *words, "--turn", library, "--folder", folder]
-        done = subprocess.run(command, env=env, capture_output=True, text=True)
-        if done.returncode:
-            sys.exit(f"{library} failed on {system}:\n{done.stderr}")
-        with open(f"{folder}/figures.json") as out:
-            return json.load(out)
-
-
-def main(words: list[str]) -> None:
-    """Run the turns that the words of a command line ask for."""
-    parser = argparse.ArgumentParser(description=__doc__)
+def main() -> None:
+    parser = turns.parser(__doc__)
     parser.add_argument("--only", nargs="+", choices=LIBRARIES, default=LIBRARIES, help="libraries (default all)")
-    parser.add_argument("--systems", nargs="+", choices=("raygo", "ray"), default=["raygo", "ray"])
-    parser.add_argument("--turns", type=int, default=1, help="of each system (default 1)")
     parser.add_argument("--trials", type=int, default=100, help="of Tune (default 100)")
     parser.add_argument("--seconds", type=float, default=4.0, help="of each case of Serve (default 4)")
     parser.add_argument("--cpus", type=int, default=max(len(os.sched_getaffinity(0)), 2), help="(default all)")
-    parser.add_argument("--turn", help=argparse.SUPPRESS)
-    parser.add_argument("--folder", help=argparse.SUPPRESS)
-    args = parser.parse_args(words)
-    if args.turn:
-        turn(args)
-        return
-    systems = sorted(set(args.systems), reverse=True)  # raygo first
-    print(f"{f'{args.cpus} CPUs, Python {sys.version.split()[0]}':36}" + "".join(f"{name:>32}" for name in systems))
-    for library in args.only:
-        turns = [[run_turn(system, library, words) for system in systems] for _ in range(args.turns)]
-        for case, (_, calls) in turns[0][0].items():
-            amounts = [[figures[case][0] for figures in of_system] for of_system in zip(*turns, strict=True)]
-            line = f"{case:36}" + "".join(f"{bench.figure(case, each, calls):>32}" for each in amounts)
-            if len(systems) == 2:
-                ours, theirs = map(statistics.median, amounts)
-                line += f"{theirs / ours:9.1f}x"
-            print(line, flush=True)
+    args = parser.parse_args()
+    os.environ.setdefault("RAY_SERVE_PROXY_READY_CHECK_TIMEOUT_S", "60")  # its imports can outlast the default of 5
+    turns.compare(args, args.only, turn)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    main()

@@ -1,41 +1,32 @@
-"""Runs the same code on raygo and, if it is installed, on Ray, in turns, and prints the ratio.
+"""Tasks, actors and small programs on one node, on raygo and on Ray.
 
-Each turn is a new process with a cluster of its own. A figure is the median of the turns, with the least and
-the most. The array and the sort need numpy, and the data frames pandas.
-Run it on a machine that does nothing else. `bench.py libraries` measures Ray's libraries instead.
-
-At every start Ray asks the metadata addresses of the clouds, even with its usage statistics off. So turns run in a
-network namespace that has only loopback. Where `unshare` cannot make one, Ray runs only with --network.
+The array and the sort need numpy, and the data frames pandas.
 """
 
 import argparse
 import collections
-import fcntl
 import importlib
 import importlib.util
 import itertools
 import json
 import os
 import re
-import shutil
-import socket
 import statistics
-import struct
-import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Callable
 from types import ModuleType
 
+import turns
+from turns import Figures
+
 MEMORY = "memory of an idle actor"
 HEAVY = {"pandas": "DataFrame", "torch": "Tensor"}  # packages that take long to import, and a class of each
 
 Cases = dict[str, tuple[Callable[[], object], int]]  # for each, its work and how many calls that makes
-Figures = dict[str, tuple[float, int]]  # for each case, its seconds or bytes, and its calls
 
 
-def repeat(work, seconds):
+def repeat(work: Callable[[], object], seconds: float) -> float:
     """Return the seconds that one run of `work` takes, after one run to warm up."""
     work()
     runs, start = 0, time.perf_counter()
@@ -51,13 +42,13 @@ def measure(cases: Cases, args: argparse.Namespace) -> Figures:
     return {case: (repeat(work, args.seconds), calls) for case, (work, calls) in chosen.items()}
 
 
-def pss(pid):
+def pss(pid: int) -> int:
     """Return the memory of a process, with its share of what it shares: its PSS."""
     with open(f"/proc/{pid}/smaps_rollup") as file:
         return next(int(line.split()[1]) << 10 for line in file if line.startswith("Pss:"))
 
 
-def actor_cases(ray, args):
+def actor_cases(ray: ModuleType, args: argparse.Namespace) -> Figures:
     """Measure actors."""
 
     @ray.remote
@@ -233,10 +224,10 @@ def frames_program(ray: ModuleType) -> Callable[[], None]:
     return work
 
 
-def turn(args):
+def turn(args: argparse.Namespace) -> Figures:
     """Measure one system. Return, for each case, its seconds (or bytes) and how many calls it makes."""
     start = time.perf_counter()
-    ray = importlib.import_module(args.turn)
+    ray = importlib.import_module(args.system)
     ray.init(
         "local",
         num_cpus=args.cpus,
@@ -291,81 +282,15 @@ def turn(args):
     return results
 
 
-def without_network():
-    """Return the words before a command that give it a network of its own; none if this machine cannot."""
-    words = ["unshare", "--net", *(["--map-current-user", "--keep-caps"] if os.geteuid() else [])]
-    works = shutil.which("unshare") and subprocess.run([*words, "true"], capture_output=True).returncode == 0
-    return words if works else []
-
-
-def raise_loopback():
-    """In a new network namespace it is down."""
-    get_flags, set_flags, up, request = 0x8913, 0x8914, 1, struct.Struct("16sH22x")
-    with socket.socket() as sock:
-        _, flags = request.unpack(fcntl.ioctl(sock, get_flags, request.pack(b"lo", 0)))
-        if not flags & up:
-            fcntl.ioctl(sock, set_flags, request.pack(b"lo", flags | up))
-
-
-def run_turn(system, prefix):
-    """Run `turn` in a process of its own."""
-    env = {**os.environ, "RAY_USAGE_STATS_ENABLED": "0", "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0"}
-    env.pop("PYTHONDONTWRITEBYTECODE", None)  # or each start would measure the compiler
-    with tempfile.NamedTemporaryFile() as out:
-        command = [*prefix, sys.executable, __file__, *sys.argv[1:], "--turn", system, "--out", out.name]
-        done = subprocess.run(command, env=env, capture_output=True, text=True)
-        if done.returncode:
-            sys.exit(f"{system} failed:\n{done.stderr}")
-        return json.load(out)
-
-
-def figure(case: str, amounts: list[float], calls: int) -> str:
-    """Return what the turns of a case measured, as text: the median, the least and the most."""
-    if case.startswith("memory of"):
-        values, unit = [amount / (1 << 20) for amount in amounts], "MiB"
-    elif calls:
-        values, unit = [calls / amount for amount in amounts], "/s"
-    else:
-        values, unit = [amount * 1000 for amount in amounts], "ms"
-    middle = statistics.median(values)
-    form = ",.1f" if middle < 100 else ",.0f"
-    return f"{middle:{form}} {unit} ({min(values):{form}}-{max(values):{form}})"
-
-
-def main():
-    if sys.argv[1:2] == ["libraries"]:
-        importlib.import_module("bench_libraries").main(sys.argv[2:])
-        return
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--turns", type=int, default=3, help="of each system (default 3)")
+def main() -> None:
+    parser = turns.parser(__doc__)
     parser.add_argument("--seconds", type=float, default=1.0, help="that a case is repeated for (default 1)")
     parser.add_argument("--only", default="", metavar="REGEXP", help="measure only the cases that this finds")
     parser.add_argument("--cpus", type=int, default=len(os.sched_getaffinity(0)), help="(default all)")
     parser.add_argument(
         "--mib", type=int, default=1024, help="of the array, and twice the sort; 0: neither (default 1024)"
     )
-    parser.add_argument("--network", action="store_true", help="stay in this machine's network, which Ray then uses")
-    parser.add_argument("--turn", help=argparse.SUPPRESS)
-    parser.add_argument("--out", help=argparse.SUPPRESS)
-    args = parser.parse_args()
-    if args.turn:
-        raise_loopback()
-        with open(args.out, "w") as out:
-            json.dump(turn(args), out)
-        return
-    systems = ["raygo", "ray"] if importlib.util.find_spec("ray") else ["raygo"]
-    prefix = [] if args.network else without_network()
-    if "ray" in systems and not prefix and not args.network:
-        sys.exit("unshare cannot make a network namespace here; with --network Ray runs, and asks metadata addresses")
-    turns = [{system: run_turn(system, prefix) for system in systems} for _ in range(args.turns)]
-    print(f"{f'{args.cpus} CPUs, Python {sys.version.split()[0]}':36}" + "".join(f"{name:>32}" for name in systems))
-    for case, (_, calls) in turns[0]["raygo"].items():
-        amounts = [[each[system][case][0] for each in turns] for system in systems]
-        line = f"{case:36}" + "".join(f"{figure(case, each, calls):>32}" for each in amounts)
-        if "ray" in systems:
-            ours, theirs = map(statistics.median, amounts)
-            line += f"{theirs / ours:9.1f}x"
-        print(line)
+    turns.compare(parser.parse_args(), ["calls"], turn, as_ray=False)
 
 
 if __name__ == "__main__":

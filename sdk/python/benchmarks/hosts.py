@@ -1,0 +1,110 @@
+"""Data between hosts with slow links, where the network binds, on raygo and on Ray.
+
+The hosts are network namespaces on one bridge, with no route out. The driver runs on one more, which offers no CPU.
+Each case names the least time that the busiest link needs for its payload. It needs root, iproute2 and numpy.
+"""
+
+import argparse
+import json
+import os
+import re
+import secrets
+import subprocess
+import sys
+
+import turns
+from turns import Figures
+
+KIB = 1 << 10
+MIB = 1 << 20
+LINK = 5_000_000  # bytes a second, each way
+HEAD = "10.77.0.1:6379"
+
+
+def run(*words: str) -> None:
+    subprocess.run(words, check=True)
+
+
+def on_host(host: int) -> list[str]:
+    return ["nsenter", f"--net=/run/netns/host{host}"]
+
+
+def add_host(host: int, *role: str) -> None:
+    """Make a host with a slow link to the bridge, and start a node on it."""
+    address = f"10.77.0.{host + 1}"
+    slow = f"root tbf rate {LINK * 8} burst 128k latency 50ms"
+    for line in (
+        f"ip netns add host{host}",
+        f"ip link add port{host} up master switch type veth peer eth0 netns host{host}",
+        f"ip -n host{host} address add {address}/24 dev eth0",
+        f"ip -n host{host} link set lo up",
+        f"ip -n host{host} link set eth0 up",
+        f"tc qdisc add dev port{host} {slow}",
+        f"tc -n host{host} qdisc add dev eth0 {slow}",
+    ):
+        run(*line.split())
+    run(*on_host(host), "ray", "start", f"--node-ip-address={address}", f"--object-store-memory={400 * MIB}", *role)
+
+
+def build_network(hosts: int) -> None:
+    from shapes import resources_of
+
+    run("mount", "-t", "tmpfs", "none", "/run")  # for the names of the namespaces
+    run("ip", "link", "add", "switch", "up", "type", "bridge")
+    add_host(0, "--head", "--port=6379", "--num-cpus=0", "--include-dashboard=false")
+    for node in range(hosts):
+        add_host(node + 1, f"--address={HEAD}", "--num-cpus=1", f"--resources={json.dumps(resources_of(node))}")
+
+
+def measure(hosts: int, only: str) -> Figures:
+    import ray
+    from shapes import Nodes, timed
+
+    ray.init(address=HEAD)
+    nodes = Nodes(hosts)
+    # The part of a shuffle that leaves each host.
+    share = (hosts - 1) / hosts**2
+    cases = {
+        "ring of actors, 64 KiB a call": (lambda: nodes.ring(64 * KIB, 16 * MIB), 16 * MIB),
+        "shuffle, pieces of 64 KiB": (lambda: nodes.shuffle(64 * KIB, 36), 64 * KIB * 36**2 * share),
+        "shuffle, pieces of 1 MiB": (lambda: nodes.shuffle(MIB, 12), MIB * 12**2 * share),
+        "broadcast of 32 MiB": (lambda: nodes.broadcast(32 * MIB), 32 * MIB),
+    }
+    return {
+        f"{hosts} hosts: {case}; at least {payload / LINK:.1f} s": (timed(work), 0)
+        for case, (work, payload) in cases.items()
+        if re.search(only, case)
+    }
+
+
+def turn(args: argparse.Namespace) -> Figures:
+    """A turn enters two more namespaces, each by running this script again at its next stage."""
+    again = [sys.executable, *sys.argv, "--stage"]
+    if args.stage == "driver":
+        return measure(int(args.part), args.only)
+    if args.stage == "network":
+        build_network(int(args.part))
+        run(*on_host(0), *again, "driver")
+    else:
+        if args.system == "ray":
+            os.environ.update(RAY_AUTH_MODE="token", RAY_AUTH_TOKEN=secrets.token_hex())
+        # All nodes end with the first process of this namespace.
+        run("unshare", "--pid", "--kill-child", "--mount-proc", *again, "network")
+    return turns.load(args.folder)
+
+
+def main() -> None:
+    parser = turns.parser(__doc__)
+    parser.add_argument("--hosts", nargs="+", type=int, default=[3, 6, 12], help="that work (default 3 6 12)")
+    parser.add_argument("--only", default="", metavar="REGEXP", help="measure only the cases that this finds")
+    parser.add_argument("--stage", help=argparse.SUPPRESS)
+    args = parser.parse_args()
+    if os.geteuid():
+        parser.error("making the hosts needs root")
+    if not all(2 <= hosts <= 250 for hosts in args.hosts):
+        parser.error("--hosts takes numbers from 2 to 250")
+    turns.compare(args, map(str, args.hosts), turn)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,140 @@
+"""What the benchmarks share: they run the same code on raygo and on Ray, in turns, and print a table in Markdown.
+
+Each turn is a new process with a cluster of its own. A figure is the median of the turns, with the least and the most.
+
+At every start Ray asks the metadata addresses of the clouds, even with its usage statistics off. So turns run in a
+network namespace that has only loopback.
+"""
+
+import argparse
+import fcntl
+import importlib.util
+import json
+import os
+import shutil
+import socket
+import statistics
+import struct
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable, Iterable
+from pathlib import Path
+
+Figures = dict[str, tuple[float, int]]  # for each case, its seconds or bytes, and its calls if it is shown as a rate
+
+TITLES = {"raygo": "raygo", "ray": "Ray"}
+
+
+def parser(description: str | None) -> argparse.ArgumentParser:
+    """Return a parser with the options of every benchmark."""
+    installed = [system for system in TITLES if importlib.util.find_spec(system)]
+    made = argparse.ArgumentParser(description=description, epilog="Run it on a machine that does nothing else.")
+    made.add_argument("--turns", type=int, default=3, help="of each system (default 3)")
+    made.add_argument("--systems", nargs="+", choices=TITLES, default=installed, help="(default those installed)")
+    for of_one_turn in ("--system", "--part", "--folder"):
+        made.add_argument(of_one_turn, help=argparse.SUPPRESS)
+    return made
+
+
+def compare(
+    args: argparse.Namespace,
+    parts: Iterable[str],
+    measure: Callable[[argparse.Namespace], Figures],
+    as_ray: bool = True,
+) -> None:
+    """Run the calling script again for each part, turn and system. There this function calls `measure`.
+
+    That finds its turn in args.system and args.part, and an empty folder in args.folder. With as_ray, `import ray`
+    gives it the system.
+    """
+    if args.system:
+        raise_loopback()
+        save(measure(args), args.folder)
+        return
+    systems = [system for system in TITLES if system in args.systems]
+    titles = [f"{len(os.sched_getaffinity(0))} CPUs, Python {sys.version.split()[0]}"]
+    titles += [TITLES[system] for system in systems]
+    if len(systems) == 2:
+        titles.append("raygo is better by")
+    print_row(titles)
+    print("|---" * len(titles) + "|")
+    for part in parts:
+        turns = [{system: run_turn(system, part, as_ray) for system in systems} for _ in range(args.turns)]
+        for case, (_, calls) in turns[0][systems[0]].items():
+            amounts = [[turn[system][case][0] for turn in turns] for system in systems]
+            cells = [case, *(figure(case, each, calls) for each in amounts)]
+            if len(systems) == 2:
+                ours, theirs = map(statistics.median, amounts)
+                cells.append(f"{theirs / ours:.1f}×")
+            print_row(cells)
+
+
+def print_row(cells: list[str]) -> None:
+    print("| " + " | ".join(cells) + " |", flush=True)
+
+
+def save(figures: Figures, folder: str) -> None:
+    Path(folder, "figures.json").write_text(json.dumps(figures))
+
+
+def load(folder: str) -> Figures:
+    return json.loads(Path(folder, "figures.json").read_text())
+
+
+def run_turn(system: str, part: str, as_ray: bool) -> Figures:
+    """Run one turn in a process of its own."""
+    offline = without_network()
+    if not offline and (as_ray or system == "ray"):
+        sys.exit("unshare cannot make a network namespace here, and without one Ray's code asks metadata addresses")
+    python = [sys.executable, "-m", "raygo"] if as_ray and system == "raygo" else [sys.executable]
+    script = [os.path.abspath(sys.argv[0]), *sys.argv[1:]]
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+        env = os.environ | dict.fromkeys(("HOME", "XDG_RUNTIME_DIR", "RAY_TMPDIR"), folder)
+        env |= {"XDG_DATA_HOME": f"{folder}/data", "RAY_USAGE_STATS_ENABLED": "0", "no_proxy": "*"}
+        env.pop("PYTHONDONTWRITEBYTECODE", None)  # or each start would measure the compiler
+        command = [*offline, *python, *script, "--system", system, "--part", part, "--folder", folder]
+        done = subprocess.run(command, env=env, capture_output=True, text=True)
+        if done.returncode:
+            sys.exit(f"{part} failed on {system}:\n{done.stderr}")
+        return load(folder)
+
+
+def without_network() -> list[str]:
+    """Return the words before a command that give it a network of its own; none if this machine cannot."""
+    words = ["unshare", "--net", *(["--map-current-user", "--keep-caps"] if os.geteuid() else [])]
+    works = shutil.which("unshare") and subprocess.run([*words, "true"], capture_output=True).returncode == 0
+    return words if works else []
+
+
+def raise_loopback() -> None:
+    """In a new network namespace it is down."""
+    get_flags = 0x8913
+    set_flags = 0x8914
+    up = 1
+    request = struct.Struct("16sH22x")
+    with socket.socket() as sock:
+        _, flags = request.unpack(fcntl.ioctl(sock, get_flags, request.pack(b"lo", 0)))
+        if not flags & up:
+            fcntl.ioctl(sock, set_flags, request.pack(b"lo", flags | up))
+
+
+def figure(case: str, amounts: list[float], calls: int) -> str:
+    """Return what the turns of a case measured, as text: the median, the least and the most."""
+    if case.startswith("memory of"):
+        return spread([amount / (1 << 20) for amount in amounts], "MiB")
+    if case.startswith("traffic of"):
+        return spread([amount * 100 for amount in amounts], "%")
+    if calls:
+        return spread([calls / amount for amount in amounts], "/s")
+    if min(amounts) >= 2:
+        return spread(amounts, "s")
+    return spread([amount * 1000 for amount in amounts], "ms")
+
+
+def spread(values: list[float], unit: str) -> str:
+    middle = statistics.median(values)
+    form = ",.1f" if middle < 100 else ",.0f"
+    if len(values) == 1:
+        return f"{middle:{form}} {unit}"
+    return f"{middle:{form}} {unit} ({min(values):{form}}–{max(values):{form}})"
