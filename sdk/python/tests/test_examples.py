@@ -25,6 +25,12 @@ def test_example(name, expected, tmp_path):
     assert expected in subprocess.check_output([sys.executable, script], cwd=tmp_path, text=True, timeout=300)
 
 
+def test_a_sort_beyond_the_stores_outlasts_a_peer(tmp_path):
+    script = Path(__file__).resolve().parents[1] / "examples/big_sort.py"
+    printed = subprocess.check_output([sys.executable, script, "0.4"], cwd=tmp_path, text=True, timeout=300)
+    assert "sorted and checked 0.4 GB" in printed
+
+
 def test_the_snippets_of_the_guide_run(tmp_path):
     guide = (Path(__file__).resolve().parents[3] / "docs/learn/python.md").read_text()
     script = tmp_path / "guide.py"
