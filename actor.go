@@ -67,7 +67,7 @@ func (o *Options) Revives() bool {
 	return o.Actor != nil && o.Actor.Revives && o.Actor.Name == "" && !o.Actor.Checkpoint
 }
 
-// Extended reports whether the options have a field that the last release cannot read in a job's log.
+// Extended reports whether the options have a field that 0.2.0 cannot read in a job's log.
 func (o *Options) Extended() bool {
 	return o.Actor != nil && (o.Actor.Checkpoint || o.Actor.Revives || o.Actor.HoldsDrain)
 }

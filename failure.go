@@ -80,7 +80,7 @@ type Failure struct {
 	// that came from a worker.
 	Actor string `cbor:"12,keyasint,omitempty"`
 	Inner []byte `cbor:"13,keyasint,omitempty"`
-	// Reason refines Code, and Object is the ID of what was lost. Either may be missing: the last release knows
+	// Reason refines Code, and Object is the ID of what was lost. Either may be missing: 0.2.0 knows
 	// neither, and so a job's log has to leave them out.
 	Reason Reason `cbor:"14,keyasint,omitempty" joblog:"-"`
 	Object string `cbor:"15,keyasint,omitempty" joblog:"-"`

@@ -210,7 +210,7 @@ type Ready struct {
 }
 
 // Version is the version of this build.
-const Version = "0.1.0"
+const Version = "0.4.0"
 
 // defaultHistory is the default of Config.HistorySize.
 const defaultHistory = 256 << 20

@@ -3,7 +3,6 @@ package sched
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -122,9 +121,6 @@ func (j *jobHere) unusedClasses() []*classHere {
 
 // undefine takes classes out of the state of a job that this peer owns, and returns those that have gone.
 func (j *jobHere) undefine(classes []*classHere) []*classHere {
-	if !j.mayExtendLog() {
-		return nil
-	}
 	needed := j.own.State.NeededClasses()
 	classes = slices.DeleteFunc(classes, func(cl *classHere) bool { return needed[cl.own.Number()] })
 	numbers := make([]uint32, len(classes))
@@ -144,29 +140,7 @@ func (p *peer) releaseClasses(gone []msg.ClassID) {
 			known = append(known, id)
 		}
 	}
-	if !p.features.Has(msg.FeatureGrace) {
-		return
-	}
 	for part := range slices.Chunk(known, sweepAfter) {
 		p.send(&msg.ClassesReleased{Classes: part})
 	}
 }
-
-// mayExtendLog reports whether the owner may append entries that a peer of the last release cannot read.
-// It may not while such a peer follows the log, or could be needed to.
-func (j *jobHere) mayExtendLog() bool {
-	if j.own.State.Extended() {
-		return true
-	}
-	c := j.c
-	if j.log != nil {
-		v := j.log.View()
-		unknown := func(id string) bool { return id != c.cfg.Self && c.peers[id] == nil }
-		if slices.ContainsFunc(slices.Concat(v.Voters, v.Joining), unknown) {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(c.peerOrder, func(p *peer) bool { return !p.features.Has(msg.FeatureGrace) })
-}
-
-func (h ownerHost) MayExtendLog(id raygo.JobID) bool { return h.c.jobs[id].mayExtendLog() }

@@ -179,7 +179,7 @@ func (j *jobHere) define(spec msg.ClassOf) *classHere {
 	j.classChanged()
 	cl.run = j.run.Define(&cl.spec)
 	if j.own != nil {
-		cl.defineAtOwner()
+		cl.own = j.own.Define(&cl.spec, cl.dispatcher(j.own.State))
 	}
 	if spec.Options.Outlives() {
 		j.askForLog()
@@ -193,7 +193,7 @@ func (cl *classHere) dispatcher(state *job.State) owner.NewDispatcher {
 	case o.Method != nil:
 		return owner.ToActors(cl.run)
 	case o.Request != nil:
-		return owner.Nowhere(nil)
+		return owner.Nowhere
 	}
 	return cl.byBids(state)
 }

@@ -83,7 +83,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	p.transient = e.Transient || e.Totals == nil
 	c.detached.PeerUp(p.id, failover.Traits{
 		Works: e.Totals[raygo.CPU] > 0, Leaving: e.Draining, Transient: p.transient, Client: e.Totals == nil,
-		Older: !e.Features.Has(msg.FeatureGrace), Resting: e.Resting,
+		Resting: e.Resting,
 	})
 	if changed := c.placer.PeerUp(e); changed {
 		c.owners.PeerUp(e)

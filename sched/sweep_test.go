@@ -2,7 +2,6 @@ package sched
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -48,36 +47,5 @@ func TestClassesGoAtTheOwnerItsExecutorsAndItsFollowers(t *testing.T) {
 	state := tw.ownerOf(s.job).c.ownerOf(s.job).State
 	if n, v := len(state.Classes()), state.Object(result).Value; n > 2*sweepAfter || v.Kind != msg.Inline {
 		t.Errorf("the next owner has %d classes, and for the task of a released one %+v", n, v)
-	}
-}
-
-func TestAnOlderPeerGetsNoEntryThatItCannotRead(t *testing.T) {
-	for _, comesLate := range []bool{false, true} {
-		tw := newCluster(t, 1, 2)
-		tw.quick = true
-		s := tw.sites[0].startDetached()
-		meet := func() {
-			tw.sites = nil // so that they are not introduced as equals
-			older := tw.add("older", 2, nil)
-			tw.sites = []*site{s, older}
-			up := older.up(older.c.cfg)
-			up.Features &^= msg.FeatureGrace
-			older.step(s.up(s.c.cfg))
-			s.step(up)
-			tw.run(time.Minute)
-		}
-		if !comesLate {
-			meet()
-		}
-		s.step(&msg.Borrow{Proc: s.driver, Resumes: &msg.Resumption{First: s.driver}})
-		s.callEachOnce(2*sweepAfter, s)
-		if comesLate {
-			meet()
-		}
-		log := s.c.Logs()[0]
-		follows := slices.Contains(slices.Concat(log.Voters, log.Joining), "older")
-		if extended := s.c.ownerOf(s.job).State.Extended(); extended != comesLate || follows == extended {
-			t.Errorf("it comes late: %t; the log is extended: %t; it follows: %t", comesLate, extended, follows)
-		}
 	}
 }

@@ -35,9 +35,6 @@ const (
 // context is also cancelled when the session is over; see Session.Done.
 func Main(driver func(ctx context.Context) error, opts ...InitOption) {
 	if fd := os.Getenv(WorkerEnv); fd != "" {
-		if isScript() {
-			mainOfScript(driver, fd, opts)
-		}
 		serveWorker(fd, opts)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -126,10 +123,6 @@ func clip(text string, most int) string {
 // worker should not do.
 func Init(ctx context.Context, opts ...InitOption) (context.Context, *Session, error) {
 	if fd := os.Getenv(WorkerEnv); fd != "" {
-		if isScript() {
-			ctx, s := beginScript(ctx, fd, opts)
-			return ctx, s, nil
-		}
 		serveWorker(fd, opts)
 	}
 	submitIfAsked(opts)

@@ -22,7 +22,7 @@ import (
 
 // The task's worker serves before main, so that none of the program's code runs twice there.
 func init() {
-	if fd := os.Getenv(WorkerEnv); fd != "" && isScript() && submitted() {
+	if fd := os.Getenv(WorkerEnv); fd != "" && isScript() {
 		Func1(runScript)
 		serveWorker(fd, nil)
 	}
@@ -106,7 +106,7 @@ func runScript(ctx context.Context, packed []byte) (bool, error) {
 		return false, fmt.Errorf("unpack the program's folder: %w", err)
 	}
 	if !submitted() {
-		return true, runInWorker(ctx, &folder)
+		return false, errors.New("a peer of raygo 0.2.0 cannot run this submitted program: upgrade it")
 	}
 	socket := os.Getenv(ipc.ScriptSocketVariable)
 	dir, err := syscall.Getwd()

@@ -68,9 +68,6 @@ func (s *Session) Close() error { return s.end(&ipc.Goodbye{State: ipc.JobFinish
 func (s *Session) end(g *ipc.Goodbye) (err error) {
 	s.closeOnce.Do(func() {
 		s.over(ErrSessionClosed)
-		if s.now.Load().task != nil { // that of a submitted program, whose job ends with its process
-			return
-		}
 		s.keeper.Wait()
 		a := s.now.Load().s
 		if a.welcome.Detached && !s.jobEnded.Load() {

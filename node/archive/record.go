@@ -17,7 +17,7 @@ const (
 	kindState    = 1 // state in CBOR
 	kindAttempts = 2 // a batch
 
-	// The first release skips these kinds, so it still reads the attempts.
+	// Release 0.1.0 skips these kinds, so it still reads the attempts.
 	kindMembers = 3 // a member in CBOR for each class of the next batch
 	kindActor   = 4 // an ipc.ActorRow in CBOR
 	kindGroup   = 5 // an ipc.GroupRow in CBOR

@@ -19,7 +19,7 @@ type Running struct {
 	Jobs  map[string]Unfinished // by ID
 	Peers map[string]uint64     // incarnations of the others
 	// Open has the jobs whose end is not archived yet. Any other job without an end has lost it. It is
-	// nil in the archives of the first release.
+	// nil in the archives of 0.1.0.
 	Open []string
 }
 
@@ -35,7 +35,7 @@ type Count struct {
 	Peer string // "" for this peer
 	Run  uint64 // that peer's incarnation at the time
 	Row  ipc.FunctionRow
-	Type string // of the tasks; "" in the archives of the first release
+	Type string // of the tasks; "" in the archives of 0.1.0
 }
 
 func (a *Files) running() string { return filepath.Join(a.dir, "running") }

@@ -33,7 +33,7 @@ func (c Caller) MayUse(identity string) bool {
 // IsClusters reports whether the caller shares the names of actors with the key's holders.
 func (c Caller) IsClusters() bool { return c.HasKey || c.Shares }
 
-// FormerUser is what User was under the last release if that differs, and is empty otherwise.
+// FormerUser is what User was under 0.2.0 if that differs, and is empty otherwise.
 func (c Caller) FormerUser() string {
 	if c.Shares {
 		return c.Identity

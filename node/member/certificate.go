@@ -207,7 +207,7 @@ func (c Certificate) validAt(now time.Time) error {
 	return nil
 }
 
-// grace is how long after its end the certificate can be exchanged. Those of the first release
+// grace is how long after its end the certificate can be exchanged. Those of 0.1.0
 // lasted a day, and its deny lists forget a peer four months after its expulsion.
 func (c Certificate) grace() time.Duration {
 	if c.NotAfter.Sub(c.NotBefore) > LapsedGrace {

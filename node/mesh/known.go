@@ -39,7 +39,7 @@ type knownPeer struct {
 	// Gone says that the peer's process has probably ended: it said goodbye, or its machine refuses
 	// connections. It ranks last, since it will dial this peer if it returns.
 	Gone bool `json:"gone,omitempty"`
-	// Incarnation is its latest run that is known here. The first release did not store it.
+	// Incarnation is its latest run that is known here. Release 0.1.0 did not store it.
 	Incarnation uint64 `json:"incarnation,omitempty"`
 	// Left says that the run in Incarnation has said goodbye, or that the peer is gone for good.
 	Left bool `json:"left,omitempty"`

@@ -61,7 +61,7 @@ func (m *Mesh) isAwaited(id string) bool {
 }
 
 // lost lists the remembered members that are absent without an explanation, sorted. One of them may run jobs behind a
-// partition, or have their history on its disk. Entries without an incarnation are skipped: the first release wrote
+// partition, or have their history on its disk. Entries without an incarnation are skipped: 0.1.0 wrote
 // them, and did not record who has left.
 func (m *Mesh) lost() []string {
 	lost := m.unlinked(func(p *knownPeer) bool {

@@ -24,7 +24,7 @@ const (
 	OpLook                   // as OpQuery, for a caller with no access to any job
 	OpSafe                   // Body is a SafeAsk; answered by a SafeAnswer
 	OpJobNews                // Body is a JobNews; the answer is empty
-	OpName                   // Body is a NameAsk; answered by a NameAnswer; needs msg.FeatureActors
+	OpName                   // Body is a NameAsk; answered by a NameAnswer
 	OpLost                   // Body is a LostAsk; answered by a LostAnswer
 	OpLeave                  // Body is a LeaveAsk; the answer is empty
 )
@@ -238,7 +238,7 @@ type JobInfo struct {
 	// MapsRefs repeats ipc.Hello.MapsRefs: the program translates refs from other jobs itself.
 	MapsRefs bool `cbor:"45,keyasint,omitempty"`
 
-	// FormerUser is the user that the submitter counted as under the last release, if that differs.
+	// FormerUser is the user that the submitter counted as under 0.2.0, if that differs.
 	// The job can still find that user's names.
 	FormerUser string `cbor:"46,keyasint,omitempty"`
 }

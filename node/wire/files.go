@@ -2,7 +2,7 @@ package wire
 
 import raygo "github.com/raygo/raygo"
 
-// OpFiles has a FilesAsk as its Body, and is answered by a FilesAnswer. It needs msg.FeatureGrace.
+// OpFiles has a FilesAsk as its Body, and is answered by a FilesAnswer.
 const OpFiles Op = 20
 
 // FilesAsk is about the files that a submitted program has left. Without Read or Offer it asks for their

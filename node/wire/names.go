@@ -6,20 +6,16 @@ import raygo "github.com/raygo/raygo"
 type NameStep uint8
 
 // The steps. Package node/internal/names has the protocol. Names are given out by the directory, a replicated table,
-// and not by these messages. NameClaim and NameRelease serve the older release, which has no directory: there an
-// actor gets a name once every peer has reserved it.
+// and not by these messages. Steps 2, 3 and 5 were those of 0.2.0, and must not be used again: a client of 0.3.0
+// still sends 2 and 3, and needs an empty answer.
 const (
-	NameFind    NameStep = iota + 1 // who has the name?
-	NameClaim                       // the same, and if nobody has, reserve it for Actor
-	NameRelease                     // end that reservation
-	NameList                        // which names does the user have?
-	NameHolds                       // the sender's jobs have the names in Keys; only older peers send and read it
-	// NameEnd asks a peer to kill or restart an actor, or to remove a placement group, on behalf of a client. The
-	// peer must have msg.FeatureGrace.
-	NameEnd
+	NameFind NameStep = 1 // who has the name?
+	NameList NameStep = 4 // which names does the user have?
+	// NameEnd asks a peer to kill or restart an actor, or to remove a placement group, on behalf of a client.
+	NameEnd NameStep = 6
 )
 
-// NameAsk is a question about the names of actors, or of placement groups.
+// NameAsk is a question about the names of actors, or of placement groups. Field 7 is retired.
 type NameAsk struct {
 	Step NameStep `cbor:"1,keyasint"`
 
@@ -29,14 +25,12 @@ type NameAsk struct {
 	Namespace string `cbor:"3,keyasint,omitempty"`
 	Name      string `cbor:"4,keyasint,omitempty"`
 
-	// Actor is the actor or group that is to get the name, or to be ended. In NameList only its job matters:
+	// Actor is the actor or group that is to be ended. In NameList only its job matters:
 	// the names in that job's anonymous namespace are listed too.
 	Actor raygo.TaskID `cbor:"5,keyasint,omitempty"`
 	// Owner is the peer that owns the job of Actor. A NameList is not complete until that peer has answered.
 	Owner string `cbor:"6,keyasint,omitempty"`
 
-	// Keys belongs to NameHolds, which only peers of the older release use.
-	Keys []uint64 `cbor:"7,keyasint,omitempty"`
 	// All is set by a client. It asks the peer to put the question to all other members, and to
 	// answer with the outcome.
 	All bool `cbor:"8,keyasint,omitempty"`
@@ -51,7 +45,7 @@ type NameAsk struct {
 	Op raygo.Op `cbor:"11,keyasint,omitempty"`
 
 	// FormerUser is a second user whose names are found too, or "". A machine that shares the cluster's names counted
-	// as a user of its own in the older release, and may still have names as that user. See JobInfo.FormerUser.
+	// as a user of its own in 0.2.0, and may still have names as that user. See JobInfo.FormerUser.
 	FormerUser string `cbor:"12,keyasint,omitempty"`
 }
 
@@ -60,18 +54,13 @@ func (q *NameAsk) IsAbout(user string) bool {
 	return user == q.User || user != "" && user == q.FormerUser
 }
 
-// NameAnswer is what one peer knows of a name.
+// NameAnswer is what one peer knows of a name. Fields 2 and 4 are retired.
 type NameAnswer struct {
 	// Actors are the living actors or the groups that match, in the jobs that the peer owns.
 	Actors []NamedActor `cbor:"1,keyasint,omitempty"`
-	// Reserved refuses a NameClaim: the peer has reserved the name for another actor.
-	Reserved bool `cbor:"2,keyasint,omitempty"`
 	// Holders are the owners of other jobs in which the peer has seen a match. They must be asked
 	// too.
 	Holders []string `cbor:"3,keyasint,omitempty"`
-	// Members is set only by the older release. It is the number of peers that the sender knows,
-	// including itself.
-	Members int `cbor:"4,keyasint,omitempty"`
 	// Unsure says why the peer cannot tell that the name is free.
 	Unsure string `cbor:"5,keyasint,omitempty"`
 	// Owns says that the peer owns the job of the group with the ID that was asked for. So if

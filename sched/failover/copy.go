@@ -42,11 +42,6 @@ type Copy struct {
 	elected bool
 	forced  bool
 
-	// older is true once the log has had a member of a release without msg.FeatureGrace. Such a member
-	// cannot follow a lazy log: one whose owner puts off the entries that nobody waits for, and may send a
-	// snapshot in their place.
-	older bool
-
 	// roster is set exactly while this peer owns the job. The fields below matter only then.
 	roster *Roster
 
@@ -201,7 +196,7 @@ func (c *Copy) View() View {
 // run runs the log, and reports whether that may have given the rest of the core work.
 func (c *Copy) run() bool {
 	f := c.f
-	c.log.SetLazy(c.Tied() && !c.older)
+	c.log.SetLazy(c.Tied())
 	c.log.Run(f.step.Now)
 	if err := c.log.Err(); err != nil {
 		c.drop(err)
@@ -286,17 +281,8 @@ func (h host) Reset() { h.state = job.New(h.id) }
 
 func (h host) Lead() { h.elected = true }
 
-// MembersChanged has the executors reviewed, and stops the log being lazy if a member is of an older
-// release.
-func (h host) MembersChanged() {
-	h.recheck = true
-	for _, m := range h.log.Members() {
-		if l := h.f.links[m.Peer]; l != nil && l.Older {
-			h.older = true
-			h.log.SetLazy(false)
-		}
-	}
-}
+// MembersChanged has the executors reviewed.
+func (h host) MembersChanged() { h.recheck = true }
 
 // Apply takes a batch. One of a lazy log may be a whole snapshot.
 func (h host) Apply(batch []byte) error {

@@ -21,8 +21,6 @@ type Traits struct {
 	// Client says that it offers no resources. It is transient too, and may know its own user's jobs
 	// only.
 	Client bool
-	// Older says that it is of a release without msg.FeatureGrace.
-	Older bool
 	// Resting says that its connection is closed while idle, so a message to it costs a dial.
 	Resting bool
 }
@@ -62,7 +60,7 @@ func (h host) Candidates() []string {
 	peers := h.stayers()
 	for _, peer := range slices.Sorted(maps.Keys(h.f.links)) {
 		l := h.f.links[peer]
-		if !l.Leaving && !h.cannotReadLog(peer) && (l.Client && h.needsClient(peer) || !l.Client && l.Transient) {
+		if !l.Leaving && (l.Client && h.needsClient(peer) || !l.Client && l.Transient) {
 			return slices.Insert(peers, 0, peer)
 		}
 	}
@@ -100,12 +98,10 @@ func (c *Copy) stayers() []string {
 	return peers
 }
 
-// mayOwn reports whether a peer is in reach, and could own the job for long. One of an older release could not if it
-// cannot read the log, or if a driver would have to go on under it: it cannot own a job whose driver runs at another
-// peer.
+// mayOwn reports whether a peer is in reach, and could own the job for long.
 func (c *Copy) mayOwn(peer string) bool {
 	l := c.f.links[peer]
-	return l != nil && l.stays() && !c.cannotReadLog(peer) && (!l.Older || c.Tied() || c.driverPeer() == "")
+	return l != nil && l.stays()
 }
 
 // countLinks counts the peers in reach for which a condition holds, up to most. So it seldom reads all of a large
@@ -122,14 +118,9 @@ func (f *Jobs) countLinks(most int, holds func(peer string) bool) (n int) {
 	return n
 }
 
-// cannotReadLog reports whether a linked peer could not read the log.
-func (c *Copy) cannotReadLog(peer string) bool {
-	return c.f.links[peer].Older && c.state != nil && c.state.Extended()
-}
-
 // CanHandOver reports whether some peer that stays could own a job whose program runs here.
 func (f *Jobs) CanHandOver() bool {
-	return f.countLinks(1, func(peer string) bool { return f.links[peer].stays() && !f.links[peer].Older }) > 0
+	return f.countLinks(1, func(peer string) bool { return f.links[peer].stays() }) > 0
 }
 
 // weight is a peer's rendezvous score for a job. It is FNV-1a, mixed as in MurmurHash3 since FNV leaves
@@ -143,6 +134,3 @@ func weight(id raygo.JobID, peer string) uint64 {
 	h = (h ^ h>>33) * 0xc4ceb9fe1a85ec53
 	return h ^ h>>33
 }
-
-// HasOlderMember reports whether this owner has had a follower without msg.FeatureGrace.
-func (c *Copy) HasOlderMember() bool { return c.older }

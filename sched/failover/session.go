@@ -147,8 +147,7 @@ func (s *Session) say(now, again msg.Message, options *raygo.Options) {
 }
 
 // uninvited reports whether the job has no log and its owner has not yet sent Owns, which invites this peer
-// to number its messages. An owner of a release without msg.FeatureGrace sends it only once the job has
-// actors.
+// to number its messages.
 func (s *Session) uninvited() bool { return s.last.Term == 0 && s.last.NoLog }
 
 // Asked notes which answers a process here waits for after a message. Say does so by itself.

@@ -63,7 +63,7 @@ type PlacementGroup struct {
 	job *State
 
 	// keeperKind names a Keeper that is no detached actor. It only words the reason for the removal,
-	// so snapshots, whose form is that of the last release, do without it.
+	// so snapshots, whose form is that of 0.2.0, do without it.
 	keeperKind string
 }
 

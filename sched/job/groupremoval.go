@@ -25,7 +25,7 @@ const maxCallDepth = 64
 // asked for it, itself or through its tasks and actors. It returns nil for any other request.
 //
 // Such a process is a whole program, but its job goes on with the next process or after a restart. The entry is
-// the group's own record, because logs of the last release must keep their meaning, and its peers can replay that.
+// the group's own record, because logs of 0.2.0 must keep their meaning.
 func (s *State) KeptByScript(r *msg.Submit) Entry {
 	g := s.groups.byID[r.Task]
 	if g == nil || g.Removed != "" || g.Detached() {

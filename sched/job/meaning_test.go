@@ -24,8 +24,8 @@ var meanings = []struct {
 	opening func() []Entry
 	next    func(*author) Entry
 }{
-	{"tasks", "f78297c", "1c44afa78938cd220a5b15a0", opening, (*author).next},
-	{"actors, groups and names", "b711ccee", "5c990e21a4605b2c1d3bc1f8", openingWithActors, (*author).nextWithActors},
+	{"tasks", "0.1.0", "1c44afa78938cd220a5b15a0", opening, (*author).next},
+	{"actors, groups and names", "0.2.0", "5c990e21a4605b2c1d3bc1f8", openingWithActors, (*author).nextWithActors},
 }
 
 // Followers of other releases, and later ones that read a stored log, apply the same entries. If they

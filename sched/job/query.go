@@ -20,9 +20,6 @@ func (s *State) Proc(id raygo.ProcID) *Proc { return s.procs[id] }
 // Plain reports whether peers of every release can read the job's log.
 func (s *State) Plain() bool { return s.plain }
 
-// Extended reports whether the job's log has entries that a peer without msg.FeatureGrace cannot read.
-func (s *State) Extended() bool { return s.extended }
-
 func (s *State) class(number uint32) *Class {
 	if number == 0 || int(number) > len(s.classes) {
 		return nil

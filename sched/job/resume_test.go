@@ -58,7 +58,7 @@ func TestASnapshotKeepsVacantClassesAndDriversThatResume(t *testing.T) {
 				continue
 			}
 			snapshot := encode(restored.Snapshot())
-			if !bytes.Equal(snapshot, encode(owner.Snapshot())) || restored.Extended() != owner.Extended() {
+			if !bytes.Equal(snapshot, encode(owner.Snapshot())) || restored.extended != owner.extended {
 				t.Fatalf("seed %d, entry %d: the state from snapshots is not the owner's", seed, i)
 			}
 			restored = replay(t, snapshot)

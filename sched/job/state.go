@@ -33,7 +33,8 @@ type State struct {
 	// every release understand. It never becomes true again.
 	plain bool
 
-	// extended is true once the log has an entry that a peer without msg.FeatureGrace cannot read.
+	// extended is true once the log has an entry that 0.2.0 did not know. Snapshots say so, because an
+	// owner of 0.3.0 may otherwise hold such entries back.
 	extended bool
 
 	// procs are the attached processes. The record of a driver's first process may stay after that

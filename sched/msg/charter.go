@@ -7,7 +7,7 @@ import (
 )
 
 // Directory is the envelope of every message between the directories of two peers. Exactly one of
-// its fields is set. It is sent only to peers that have FeatureGrace.
+// its fields is set.
 type Directory struct {
 	// Request goes from any member to the directory's leader, and Answer comes back.
 	Request *DirectoryRequest `cbor:"1,keyasint,omitempty"`

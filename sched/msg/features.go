@@ -41,8 +41,8 @@ var featureNames = [...]string{
 // AllFeatures is what this build has.
 const AllFeatures Features = 1<<len(featureNames) - 1
 
-// RequiredFeatures is what the last release has. A peer that lacks one gets no link, so no code asks for them.
-const RequiredFeatures = FeatureKeep | FeatureClaims | FeatureActors | FeatureRejoin
+// RequiredFeatures is what 0.3.0 has. A peer that lacks one gets no link, so no code asks for them.
+const RequiredFeatures = FeatureKeep | FeatureClaims | FeatureActors | FeatureRejoin | FeatureGrace
 
 // Has reports whether every feature of want is in the set.
 func (f Features) Has(want Features) bool { return f&want == want }

@@ -68,7 +68,7 @@ type JobBelongs struct {
 	Job  raygo.JobID
 	User string
 
-	// FormerUser is the user that the same submitter counted as in the last release, or "" if that is
+	// FormerUser is the user that the same submitter counted as in 0.2.0, or "" if that is
 	// User too. The job may use that user's groups too.
 	FormerUser string
 }

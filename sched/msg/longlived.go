@@ -10,7 +10,7 @@ func (id ClassID) Next() ClassID { return id%MaxClassID + 1 }
 
 // ClassesReleased says that no more tasks of some classes will be submitted, unless the classes are
 // defined again. As an event it comes from this peer's processes. As a message it uses its sender's
-// class numbers, and goes only to peers with FeatureGrace.
+// class numbers.
 type ClassesReleased struct {
 	Classes []ClassID `cbor:"1,keyasint"`
 }

@@ -251,14 +251,12 @@ func (d *delivery) flush(run *msg.Assign) {
 }
 
 // nowhere is the Dispatcher of a class whose tasks never wait for a place.
-type nowhere struct{ why *raygo.Failure }
+type nowhere struct{}
 
-// Nowhere is for a class of requests, or with a failure for one whose calls are refused.
-func Nowhere(why *raygo.Failure) NewDispatcher {
-	return func(place.Owner) Dispatcher { return nowhere{why} }
-}
+// Nowhere is the NewDispatcher for a class of requests.
+func Nowhere(place.Owner) Dispatcher { return nowhere{} }
 
-func (n nowhere) Unschedulable() *raygo.Failure                           { return n.why }
+func (nowhere) Unschedulable() *raygo.Failure                             { return nil }
 func (nowhere) Push(*ready.Ticket, bool)                                  {}
 func (nowhere) Remove(*ready.Ticket)                                      {}
 func (nowhere) Len() int                                                  { return 0 }

@@ -20,7 +20,7 @@ func (o *Owner) borrow(r *msg.Borrow) {
 		o.visit(r.Proc, r.Visits)
 	case r.Resumes == nil:
 		o.Apply((*job.Borrow)(r))
-	case o.g.host.MayExtendLog(o.State.ID):
+	default:
 		o.Apply(&job.Resume{Proc: r.Proc, Resumption: *r.Resumes})
 	}
 }

@@ -38,7 +38,6 @@ func (b *bench) Open(raygo.JobID, string)         {}
 func (b *bench) Expire(raygo.JobID, string)       {}
 func (b *bench) Vacate(raygo.JobID)               {}
 func (b *bench) CanMove(raygo.JobID) bool         { return false }
-func (b *bench) MayExtendLog(raygo.JobID) bool    { return true }
 func (b *bench) Introduce(string, msg.ClassID)    {}
 func (b *bench) Later(f func())                   { b.Hold(f) }
 

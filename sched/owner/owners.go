@@ -26,8 +26,6 @@ type Host interface {
 	Introduce(peer string, class msg.ClassID)
 	// CanMove reports whether another peer could take a job over.
 	CanMove(id raygo.JobID) bool
-	// MayExtendLog reports whether a job may get entries that make it job.State.Extended.
-	MayExtendLog(id raygo.JobID) bool
 	// Vacate ends a job that has nothing left to host.
 	Vacate(id raygo.JobID)
 	// Expire ends a detached job that nobody uses.

@@ -220,8 +220,6 @@ func (o *Owner) Yielded(peer string, m *msg.Yielded) {
 			return
 		}
 		e.Time = o.g.step.Now.UnixNano()
-	} else if m.Outcome.Index == 0 {
-		o.dropVisitorAt(peer, m)
 	}
 	if !o.hasRoom(job.InlineBytes(&e.Outcome.Value)) {
 		e.Outcome.Value = o.noRoom()

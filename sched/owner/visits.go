@@ -10,12 +10,12 @@ import (
 // without checkpoints.
 const maxVisitors = 1 << 14
 
-// visit applies a proxy's Visit, if its actor has checkpoints and all followers can read the entry. The proxy
-// learns from its receipt whether it has a visitor.
+// visit applies a proxy's Visit, if its actor has checkpoints. The proxy learns from its receipt
+// whether it has a visitor.
 func (o *Owner) visit(guest raygo.ProcID, v *msg.Visit) {
 	a := o.State.Actor(v.Actor)
 	switch {
-	case v.Begins && !a.Saves(), !o.g.host.MayExtendLog(o.State.ID):
+	case v.Begins && !a.Saves():
 	case v.Begins && o.State.Visitors() >= maxVisitors:
 		o.g.pastBound++
 	default:
@@ -52,24 +52,7 @@ func (o *Owner) keepsCheckpoint(task raygo.TaskID) bool {
 	if a := o.State.Actor(task); a == nil || !a.Options().IsProxy() {
 		return true
 	}
-	return !o.programEndsWithOwner() && o.g.host.MayExtendLog(o.State.ID)
-}
-
-// dropVisitorAt takes a proxy's checkpoint away if its new incarnation is at a peer of the last release, which
-// knows no visitors. That proxy would submit the interrupted calls as new ones, so they fail.
-func (o *Owner) dropVisitorAt(peer string, m *msg.Yielded) {
-	a := o.State.Actor(m.Task)
-	isCurrent := o.State.Awarded(m.Task, m.Award) != nil
-	if !a.Saves() || !a.Options().IsProxy() || !isCurrent || !o.g.placer.IsOlder(peer) {
-		return
-	}
-	for _, t := range a.Calls() {
-		if t.Attempt > 0 && t.Class().Options.MaxRetries == 0 {
-			o.task(t).abort(a.Unavailable("the call may or may not have run"))
-		}
-	}
-	none := msg.Outcome{Index: raygo.CheckpointIndex, Value: msg.Value{Kind: msg.Inline}}
-	o.Apply(&job.Yield{Peer: peer, Yielded: msg.Yielded{Task: m.Task, Award: m.Award, Outcome: none}})
+	return !o.programEndsWithOwner()
 }
 
 // mustBeLogged reports whether an answer waits for the log even if its reader would end with this owner. What

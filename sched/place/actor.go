@@ -4,16 +4,7 @@ import raygo "github.com/raygo/raygo"
 
 // hosts reports whether a peer has what an actor needs beyond its resources. It is true for other tasks.
 func (p *peer) hosts(o *raygo.Options) bool {
-	if p.older && o.Checkpoints() {
-		return false
-	}
 	return o.Actor == nil || !o.Actor.NeedsCPU || p.totals[raygo.CPU] > 0
-}
-
-// IsOlder reports whether a linked peer is of the last release, which knows no checkpoints.
-func (pl *Placer) IsOlder(id string) bool {
-	p := pl.peers[id]
-	return p != nil && p.older
 }
 
 // spreadIdleActors spreads actors that hold no CPU. Any number of them fit one peer, and they would all

@@ -100,9 +100,6 @@ type peer struct {
 	// resting says that the peer's link is idle and has no connection now, so a message costs a dial.
 	resting bool
 
-	// older says that it lacks msg.FeatureGrace, and so cannot run actors with checkpoints.
-	older bool
-
 	// rtt is the round trip to the peer, and rate how many bytes a second come from it. Each is 0
 	// until it was measured.
 	rtt  time.Duration
@@ -158,7 +155,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) (changed bool) {
 	was := *p
 	p.totals, p.labels, p.platform, p.draining = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform, e.Draining
 	p.resting, p.rumouredDead = e.Resting, e.Doubted
-	p.offers, p.older = anyOf(e.Totals), !e.Features.Has(msg.FeatureGrace)
+	p.offers = anyOf(e.Totals)
 	// A call for bids wakes links. If that ended the pause between calls, each would wake more.
 	changed = isNew || was.resting == p.resting || !p.suitsAs(&was) || was.draining != p.draining
 	if changed {

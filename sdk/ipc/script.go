@@ -25,10 +25,10 @@ const CommandName = "exec"
 
 // What a script's worker and its peer tell each other.
 const (
-	// ScriptVariable is ScriptExecs. An older SDK, whose program runs inside the worker, has another value.
+	// ScriptVariable is ScriptExecs. The SDK of 0.2.0, whose program runs inside the worker, has another value.
 	ScriptVariable = "RAYGO_SCRIPT"
 	ScriptExecs    = "exec"
-	// ScriptSocketVariable has the path of the script's socket. An older peer sets none.
+	// ScriptSocketVariable has the path of the script's socket. A peer of 0.2.0 sets none.
 	ScriptSocketVariable = "RAYGO_SCRIPT_SOCKET"
 	// ScriptTaskVariable tells the program the ID of its task.
 	ScriptTaskVariable = "RAYGO_SCRIPT_TASK"
@@ -88,7 +88,7 @@ const (
 	SubmitVariable = "RAYGO_SUBMIT"
 	// SettingsVariable has the Script, as CBOR in hexadecimal.
 	SettingsVariable = "RAYGO_SUBMIT_SETTINGS"
-	// RestartsVariable has Script.Restarts, which is all that an older SDK reads.
+	// RestartsVariable has Script.Restarts, which is all that the SDK of 0.2.0 reads.
 	RestartsVariable = "RAYGO_SUBMIT_RESTARTS"
 	// FolderVariable names the file that has the Folder of a Go program.
 	FolderVariable = "RAYGO_SUBMIT_FOLDER"
@@ -109,7 +109,7 @@ type File struct {
 }
 
 // ScriptExited is how the failure of the task ScriptName tells an exit code. It is text, because peers
-// of every release pass that on and list it. raygo/_worker/_submitted.py writes the same.
+// of every release pass that on and list it.
 func ScriptExited(code int) string { return fmt.Sprintf("the program ended with exit code %d", code) }
 
 var scriptExited = regexp.MustCompile(`the program ended with exit code (\d{1,3})\b.*`)

@@ -213,7 +213,6 @@ func (p *Proc) welcome() error {
 	var arena *os.File
 	if j := p.job; j != nil {
 		arena, w.ArenaSize, w.ViewBudget = j.Arena, j.ArenaSize, t.ViewBudget
-		w.Checkpoints = !j.HasOlderOwner()
 		w.Job, w.Detached, w.Namespace = j.ID, j.Detached, ipc.NamespaceOf(j.Env)
 		w.MapsRefs = j.MapsRefs
 	}

@@ -12,7 +12,7 @@
 //	results.go     its results and items on their way back
 //	copier.go      the objects behind the refs in both
 //	value.go       the bytes of one value
-//	older.go       changing the IDs in them, for programs of the last release
+//	older.go       changing the IDs in them, for programs of 0.2.0
 //	kill.go        killing an actor of another job, and removing its placement group
 //	session.go     a connection to one job
 //

@@ -28,17 +28,15 @@ const (
 	maxOffers    = 3 // peers that are tried for one copy
 )
 
-// peers lists the linked peers that can keep files. A transient one comes first: it is the machine of
+// peers lists the linked peers. A transient one comes first: it is the machine of
 // raygo up, which outlasts the others.
 func (s *Store) peers() (all []msg.PeerUp) {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()
 	for _, p := range s.Remotes.Peers() {
-		switch {
-		case !p.Features.Has(msg.FeatureGrace):
-		case p.Transient:
+		if p.Transient {
 			all = slices.Insert(all, 0, p)
-		default:
+		} else {
 			all = append(all, p)
 		}
 	}

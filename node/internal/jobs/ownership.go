@@ -67,9 +67,3 @@ func (j *Job) whyLeft() *raygo.Failure {
 func NotKnownYet(id raygo.JobID, why string) *raygo.Failure {
 	return raygo.Fail(raygo.CodeNotKnownYet, "the state of job %s is not known yet: %s", id, why)
 }
-
-// HasOlderOwner reports whether a linked peer without msg.FeatureGrace owns the job.
-func (j *Job) HasOlderOwner() bool {
-	owner, mesh := j.Owner(), j.table.Mesh
-	return owner != "" && mesh != nil && mesh.IsLinked(owner) && !mesh.FeaturesOf(owner).Has(msg.FeatureGrace)
-}

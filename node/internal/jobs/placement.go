@@ -29,13 +29,13 @@ func scriptSelector(s *ipc.Script, self string, peers []msg.PeerUp) string {
 		last = []string{self}
 	}
 	for _, p := range peers {
-		older, computes := !p.Features.Has(msg.FeatureGrace), p.Totals[raygo.CPU] > 0
+		computes := p.Totals[raygo.CPU] > 0
 		switch {
-		case p.Transient && !computes, older && s.AnyCommand: // the first is the machine of raygo up
+		case p.Transient && !computes: // the machine of raygo up
 			never = append(never, p.Peer)
 		case p.Transient:
 			last = append(last, p.Peer)
-		case older || !computes:
+		case !computes:
 			second = append(second, p.Peer)
 		}
 	}

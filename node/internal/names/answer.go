@@ -34,7 +34,7 @@ func (s *Service) Answer(ctx context.Context, from string, q *wire.NameAsk) (*wi
 	case !q.ID.IsZero():
 		found, _, err = s.groupWithID(ctx, raygo.JobID{}, q, "")
 	default:
-		found, err = s.askOlderFor(ctx, from, q)
+		// After the directory has answered, a client of 0.3.0 asks what peers without one know. There are none.
 	}
 	return &wire.NameAnswer{Actors: found}, err
 }
@@ -48,17 +48,9 @@ func (s *Service) KnowsNothing(from string, q *wire.NameAsk) bool {
 	return len(a.Actors) == 0 && len(a.Holders) == 0 && a.Unsure == "" && !a.Owns
 }
 
-// answer returns this peer's own answer to a survey. For an older peer's claim it also makes or ends a reservation.
+// answer returns this peer's own answer to a survey.
 func (s *Service) answer(q *wire.NameAsk) (a *wire.NameAnswer) {
-	s.Loop.Turn(func() {
-		a = s.findLocal(q)
-		switch {
-		case q.Step == wire.NameRelease:
-			s.release(q, a.Actors)
-		case q.Step == wire.NameClaim && len(a.Actors) == 0:
-			a.Reserved = !s.older.reserve(q)
-		}
-	})
+	s.Loop.Turn(func() { a = s.findLocal(q) })
 	return a
 }
 

@@ -12,7 +12,6 @@
 //	held.go     what this peer's jobs have, for the directory
 //	survey.go   asking the linked peers what their jobs have
 //	answer.go   answering that
-//	older.go    peers of the release before the directory
 //	groups.go   placement groups by their IDs
 //	end.go      ending an actor or a group of another job
 //	values.go   keys and values

@@ -15,7 +15,7 @@ import (
 // shares the names of a job and has no right to attach to it lets a peer do that.
 func (s *Service) End(ctx context.Context, j *jobs.Job, id raygo.TaskID, op raygo.Op) error {
 	err := s.end(ctx, id, raygo.Request{Op: op}, j.User(), j.FormerUser)
-	if !s.Client || !j.ByKey || !remotes.FailedWith(err, raygo.CodeNotYours) || s.reachesOnlyOlder() {
+	if !s.Client || !j.ByKey || !remotes.FailedWith(err, raygo.CodeNotYours) {
 		return err
 	}
 	w, cancel := s.begin(ctx, j.ID, fmt.Sprintf("whether %s has ended", id))

@@ -70,7 +70,7 @@ func (s *Service) reportEnd(id raygo.TaskID, k msg.Key) {
 
 // holderHere returns what has a name in the jobs that this peer owns, or nil.
 func (s *Service) holderHere(k msg.Key) *msg.NameHolder {
-	return holderOf(s.findLocal(askAbout(wire.NameFind, k)).Actors)
+	return holderOf(s.findLocal(askAbout(k)).Actors)
 }
 
 // check answers the leader's question whether a job still uses a name.
@@ -78,7 +78,7 @@ func (s *Service) check(c *msg.NameCheck) *msg.NameChecked {
 	a := &msg.NameChecked{Check: *c, Owns: s.Loop.Core().Decides(c.Job)}
 	a.Claims = s.claims[jobName{c.Job, c.Key}] > 0 && s.Jobs.Get(c.Job) != nil
 	a.Peers, a.HasLog = s.peersOf(c.Job)
-	holders := s.findLocal(askAbout(wire.NameFind, c.Key)).Actors
+	holders := s.findLocal(askAbout(c.Key)).Actors
 	a.Holder = holderOf(slices.DeleteFunc(holders, func(h wire.NamedActor) bool { return h.Actor.Job() != c.Job }))
 	return a
 }

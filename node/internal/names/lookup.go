@@ -44,7 +44,7 @@ func (s *Service) find(ctx context.Context, job raygo.JobID, k msg.Key) (*msg.Na
 	}
 	w, cancel := s.begin(ctx, job, whoHas(k))
 	defer cancel()
-	return w.resolve(msg.DirectoryRequest{Op: msg.FindName, Key: k}, askAbout(wire.NameFind, k))
+	return w.askDirectory(msg.DirectoryRequest{Op: msg.FindName, Key: k})
 }
 
 // Claim reserves a name for the job of a new actor or placement group, or returns the name's holder. Between claims of
@@ -59,19 +59,18 @@ func (s *Service) Claim(ctx context.Context, j *jobs.Job, id raygo.TaskID, k msg
 			return holder, nil, err
 		}
 	}
-	name, q := jobName{id.Job(), k}, askAbout(wire.NameClaim, k)
+	name := jobName{id.Job(), k}
 	s.Loop.Lock()
 	s.claims[name]++
 	holder = s.holderHere(k)
 	peers, _ := s.peersOf(id.Job())
 	s.Loop.Unlock()
-	q.Actor, q.Owner = id, s.ownerOf(j)
 
 	switch {
 	case holder == nil:
 		w, cancel := s.begin(ctx, id.Job(), whoHas(k))
 		defer cancel()
-		holder, err = w.resolve(msg.DirectoryRequest{Op: msg.ClaimName, Key: k, Job: id.Job(), Peers: peers}, q)
+		holder, err = w.askDirectory(msg.DirectoryRequest{Op: msg.ClaimName, Key: k, Job: id.Job(), Peers: peers})
 	case holder.ID.Job() == id.Job():
 		holder = nil // The job has the name, and this peer, its owner, now tells any check of the claim.
 	}
@@ -94,7 +93,6 @@ func (s *Service) Claim(ctx context.Context, j *jobs.Job, id raygo.TaskID, k msg
 	return nil, func() {
 		if lapse.Stop() {
 			s.Loop.Later(s.endClaim(name, id, true))
-			s.releaseAtOlder(q)
 		}
 	}, nil
 }
@@ -108,18 +106,6 @@ func (s *Service) endClaim(name jobName, id raygo.TaskID, granted bool) *msg.Nam
 	return &msg.NameReport{Names: []msg.ReportedName{{Key: name.key, Holder: id, Ended: !granted}}}
 }
 
-// resolve puts a request about a name to the directory. If that knows no holder, it puts the same question to the
-// members of the older release, which have no directory.
-func (w *wait) resolve(r msg.DirectoryRequest, q *wire.NameAsk) (*msg.NameHolder, error) {
-	if !w.reachesOnlyOlder() {
-		holder, err := w.askDirectory(r)
-		if holder != nil || err != nil {
-			return holder, err
-		}
-	}
-	return w.askOlder(q)
-}
-
 // askDirectory makes a request about a name. While that takes long, it looks for the holder at the linked peers.
 func (w *wait) askDirectory(r msg.DirectoryRequest) (*msg.NameHolder, error) {
 	found := make(chan *msg.NameHolder, 1)
@@ -131,7 +117,7 @@ func (w *wait) askDirectory(r msg.DirectoryRequest) (*msg.NameHolder, error) {
 		later := rand.N(1 + time.Duration(w.Mesh.Resting())*surveyPerPeer)
 		pause := surveyAfter
 		for ; beat.Sleep(ctx, pause+later); pause = backoff.Next(pause, surveyAfter, explainAfter) {
-			actors := w.askEach(ctx, w.everyone(r.Key.User), askAbout(wire.NameFind, r.Key)).actors()
+			actors := w.askEach(ctx, w.everyone(r.Key.User), askAbout(r.Key)).actors()
 			if len(actors) == 1 { // Between two, only the directory can decide.
 				found <- holderOf(actors)
 				return
@@ -167,7 +153,7 @@ func (s *Service) list(ctx context.Context, job raygo.JobID, q *wire.NameAsk) ([
 	var r *survey
 	err = w.retry(func() string {
 		r = s.askEach(w.ctx, s.everyone(q.User), q)
-		return s.whyIncomplete(r, append(s.olderMembers(q.User), append(owners.List, q.Owner)...))
+		return s.whyIncomplete(r, append(owners.List, q.Owner))
 	})
 	return r.actors(), err
 }

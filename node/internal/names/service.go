@@ -72,7 +72,6 @@ type Service struct {
 	claims map[jobName]int
 	// watched has the placement groups of other jobs that a goroutine is polling.
 	watched map[msg.WatchGroup]bool
-	older   older
 }
 
 // New makes the service of a peer without links.
@@ -91,7 +90,6 @@ func New(cfg Config) *Service {
 			"Actors and placement groups that were ended because their names had been given to others."),
 		lastID: rand.Uint64() >> 1, answers: map[uint64]chan *msg.DirectoryAnswer{}, claims: map[jobName]int{},
 		watched: map[msg.WatchGroup]bool{},
-		older:   older{members: map[string]string{}, reserved: map[msg.Key]reservation{}},
 	}
 	gauge := func(name, help string, of func(msg.DirectoryView) int) {
 		cfg.Registerer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help},

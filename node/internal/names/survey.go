@@ -30,17 +30,11 @@ const (
 // no entry.
 type survey struct{ answers map[string]*wire.NameAnswer }
 
-// askAbout returns the question that other peers are asked about a name. keyOf is its inverse.
-func askAbout(step wire.NameStep, k msg.Key) *wire.NameAsk {
-	return &wire.NameAsk{Step: step, User: k.User, Namespace: k.Namespace, Name: k.Name, Group: k.Kind == msg.GroupKey}
-}
-
-func keyOf(q *wire.NameAsk) msg.Key {
-	k := msg.Key{Kind: msg.ActorKey, User: q.User, Namespace: q.Namespace, Name: q.Name}
-	if q.Group {
-		k.Kind = msg.GroupKey
+// askAbout returns the question that other peers are asked about a name.
+func askAbout(k msg.Key) *wire.NameAsk {
+	return &wire.NameAsk{
+		Step: wire.NameFind, User: k.User, Namespace: k.Namespace, Name: k.Name, Group: k.Kind == msg.GroupKey,
 	}
-	return k
 }
 
 // holderOf returns the first of some actors or groups, or nil.
@@ -101,14 +95,11 @@ func (r *survey) actors() (all []wire.NamedActor) {
 // except those that are gone.
 func (s *Service) whyIncomplete(r *survey, needed []string) string {
 	for _, id := range slices.Sorted(maps.Keys(r.answers)) {
-		switch a := r.answers[id]; {
-		case a.Unsure != "":
+		a := r.answers[id]
+		if a.Unsure != "" {
 			return a.Unsure
-		case a.Reserved:
-			return "another is about to get it"
-		default:
-			needed = slices.Concat(needed, a.Holders)
 		}
+		needed = slices.Concat(needed, a.Holders)
 	}
 	if r.answers[s.Self] == nil {
 		return "this peer is busy with other names"
@@ -131,9 +122,6 @@ func (w *wait) askThroughPeer(q *wire.NameAsk) ([]wire.NamedActor, error) {
 	var refusal error
 	err := w.retry(func() string {
 		peers := slices.DeleteFunc(w.Mesh.Linked(), w.isClient)
-		if newer := slices.DeleteFunc(slices.Clone(peers), w.isOlder); len(newer) > 0 {
-			peers = newer
-		}
 		if len(peers) == 0 {
 			return "no peer is reachable"
 		}

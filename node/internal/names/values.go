@@ -27,8 +27,6 @@ func (s *Service) Keys(ctx context.Context, j *jobs.Job, q *ipc.KeyRequest) (*ip
 		return nil, raygo.Fail(raygo.CodeRefused, "a question about keys needs a job and a request")
 	case valueOps[q.Op] == 0:
 		return nil, raygo.Fail(raygo.CodeRefused, "this peer has no operation %q for keys: upgrade it", q.Op)
-	case s.reachesOnlyOlder():
-		return nil, raygo.Fail(raygo.CodeRefused, "the cluster's peers run a release without keys: upgrade one")
 	}
 	k := msg.Key{Kind: msg.ValueKey, User: j.User(), Namespace: q.Namespace, Name: q.Key}
 	a, err := s.value(ctx, j.ID, msg.DirectoryRequest{Op: valueOps[q.Op], Key: k, Value: q.Value})

@@ -50,7 +50,6 @@ func (h *Handler) LinkUp(peer string, role member.Role, up *msg.PeerUp) {
 		}
 		h.Remotes.Up(peer, role != member.RolePeer, up)
 		h.Book.PeerUp(peer, up.Incarnation) // after the step, which may end attempts of its last incarnation
-		h.Names.LinkUp(up, role)
 	})
 }
 

@@ -33,7 +33,7 @@ const (
 	acceptPause = 100 * time.Millisecond
 )
 
-// olderScriptVariable stands for ipc.ScriptVariable in the Python package of the last release.
+// olderScriptVariable stands for ipc.ScriptVariable in the Python package of 0.2.0.
 const olderScriptVariable = "RAYGO_SCRIPT_WORKER"
 
 // script is the program of a submitted job, in the process of a worker. ipc.ScriptName has the protocol.

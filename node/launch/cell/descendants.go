@@ -47,8 +47,8 @@ func markChildren(id uint64) {
 	_ = unix.Setrlimit(unix.RLIMIT_LOCKS, &unix.Rlimit{Cur: firstMark + id, Max: unix.RLIM_INFINITY})
 }
 
-// CanBeTied reports whether this process is a worker whose descendants its cell can find. The cells of the last
-// release cannot.
+// CanBeTied reports whether this process is a worker whose descendants its cell can find. The cells of 0.2.0
+// cannot.
 func CanBeTied() bool {
 	var limit unix.Rlimit
 	err := unix.Getrlimit(unix.RLIMIT_LOCKS, &limit)

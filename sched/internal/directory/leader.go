@@ -154,8 +154,7 @@ func (l *leader) postpone(w *waiter, why string) {
 // serveEarly ratifies the directory once most peers have its charter, and tries the postponed requests
 // again.
 func (l *leader) serveEarly() {
-	// A linked peer of an older release stores no charter, and founds nothing either.
-	knows := func(peer string) bool { return l.reported[peer] || l.d.isAlive(peer) && l.d.links[peer] == nil }
+	knows := func(peer string) bool { return l.reported[peer] }
 	if !l.state.ratified && l.d.isMajority(l.d.counted(), knows) {
 		l.change(entries{}.number(ratifyEntry))
 	}

@@ -22,16 +22,12 @@ type link struct {
 	told uint64
 }
 
-// peerUp notes a link to a peer, or a change of it. A peer of the older release counts as known, but takes no part in
-// the directory.
+// peerUp notes a link to a peer, or a change of it.
 func (d *Directory) peerUp(e *msg.PeerUp) {
 	if e.Peer == d.self {
 		return
 	}
 	d.meet(e)
-	if !e.Features.Has(msg.FeatureGrace) {
-		return
-	}
 	l := d.links[e.Peer]
 	if l == nil {
 		l = &link{isClient: e.Totals == nil, transient: e.Transient}

@@ -249,8 +249,7 @@ func (l *leader) checked(from string, a *msg.NameChecked) {
 	l.judge(ck)
 }
 
-// isOut reports whether a peer will never answer a check. One of an older release cannot, so whoever claims a
-// name asks those too.
+// isOut reports whether a peer will never answer a check.
 func (l *leader) isOut(peer string) bool {
 	return !l.d.reaches(peer) && l.d.presence.Watch(peer).State != msg.Silent
 }

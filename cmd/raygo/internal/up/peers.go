@@ -71,7 +71,7 @@ func (s *State) script(name string, kept bool, token string) string {
 	for i := range flags {
 		flags[i] = provider.Quote(flags[i])
 	}
-	// This is no flag, because the machine may have a raygo-peer of the last release.
+	// This is no flag, because the machine may have a raygo-peer of 0.2.0.
 	return "export RAYGO_SCALED_BY=" + provider.Quote(s.Peer) + "\n" +
 		fmt.Sprintf(machineScript, strings.Join(otherCluster, " "), name, token, strings.Join(flags, " "))
 }

@@ -296,5 +296,4 @@ def get_gpu_ids() -> list[int | str]:
 
 def is_initialized() -> bool:
     """Say whether this process is part of a job."""
-    session = _session.active()
-    return session is not None and not session.awaits_init
+    return _session.active() is not None

@@ -380,11 +380,6 @@ def init(
     offer |= {"object_store_memory": object_store_memory, "spill_dir": object_spilling_directory, "memory": _memory}
     with _lock:
         session = _session.active()
-        if session and session.awaits_init:
-            if attach:
-                raise ValueError("a submitted script has a job of its own, and cannot attach to another")
-            _join_own_job(session, runtime_env or job.runtime_env, namespace, logging_config or job.py_logging_config)
-            return RayContext(session)
         if session and (session.is_worker or not session.error):
             if ignore_reinit_error:
                 return RayContext(session)
@@ -427,19 +422,6 @@ def begin_submitted(runtime_env: Mapping[str, Any], script: dict[int, Any]) -> D
     )
     with _lock:
         return _begin(settings, JobConfig())
-
-
-def _join_own_job(
-    session: Session, runtime_env: Mapping[str, Any] | None, namespace: str, logging_config: LoggingConfig | None
-) -> None:
-    """Do what is left of `init` in a script that an older peer runs inside its worker."""
-    _runtime_env.extend(runtime_env, os.getcwd())
-    session.epoch = object()  # classes have the runtime_env in them
-    if namespace:  # the job began without it, so workers learn it as they do their runtime_env
-        session.namespace = _runtime_env.inherited["namespace"] = namespace
-    if config := _settings.logging_config(logging_config):
-        config._apply()
-    session.awaits_init = False
 
 
 def _configure_logger(level: int | str, layout: str | None) -> None:
@@ -502,8 +484,6 @@ def shutdown(_exiting_interpreter: bool = False) -> None:
             if session.journal and session.journal.records and isinstance(session.error, NodeDiedError):
                 _leave.warn_of_last_calls(session)
             session.close(_exiting_interpreter)
-        elif session and session.runs_script:
-            session.awaits_init = True
 
 
 def _on_sigterm(number: int, _frame: object) -> None:

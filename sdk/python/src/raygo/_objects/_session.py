@@ -125,9 +125,6 @@ class Session(Connection, abc.ABC):
     """The connection of a driver or a worker, with the state that both have."""
 
     is_worker = False
-    runs_script = False  # it is the worker of a submitted script
-    # Whether that script has yet to call `init`, or has called `shutdown` since.
-    awaits_init = False
 
     def __init__(self, sock: socket.socket, hello: dict[int, Any]) -> None:
         # The numbers below are those of the fields of ipc.Welcome in Go, which describes each.

@@ -164,7 +164,7 @@ def of_object(id: bytes, data: bytes) -> RayError:
     error = error_of(failure)
     if isinstance(error, exceptions.ObjectLostError):
         error.object_ref_hex = id.hex()
-    lost = failure.get(_OBJECT) or failure.get(_MESSAGE, "")  # the last release names the object only there
+    lost = failure.get(_OBJECT) or failure.get(_MESSAGE, "")  # 0.2.0 names the object only there
     if type(error) is exceptions.ObjectReconstructionFailedError and id[: _wire.TASK_ID].hex() not in lost:
         return RayTaskError("task", f"An argument could not be computed: {error}", error, 0, "").as_instanceof_cause()
     return error

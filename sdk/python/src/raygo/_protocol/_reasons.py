@@ -4,7 +4,7 @@ from __future__ import annotations
 
 NONE, KILLED, CRASHED, PEER_GONE, NO_PLACE, AFFINITY, SETUP = range(7)
 
-# The last release sends no reason, and a job's log keeps none, since that release has to read it too. Only such
+# Release 0.2.0 sends no reason, and a job's log keeps none. Only such
 # failures are told apart by these words. The first match counts.
 _WORDS = {
     "its affinity is to peer": AFFINITY,

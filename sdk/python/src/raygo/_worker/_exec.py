@@ -15,7 +15,6 @@ from typing import NoReturn
 
 from raygo._env import _ray_command, _runtime_env, _script_env
 from raygo._objects import _session
-from raygo._worker import _submitted
 
 _MARKER = ".raygo-script"  # ScriptMarker of sdk/ipc
 _FILE_CLOCK_TICK = 0.02  # seconds; more than the step of the clock by which files get their times
@@ -25,9 +24,7 @@ def run(source: bytes | None, argv: list[str]) -> None:
     """Become `argv`. With a source that is a script, whose path is relative to the working directory."""
     socket = os.environ.get(_script_env.SOCKET)
     if socket is None:
-        if source is None:
-            raise RuntimeError("this peer's release cannot run a submitted command: upgrade it")
-        return _submitted.run(source, argv)
+        raise RuntimeError("a peer of raygo 0.2.0 cannot run this submitted program: upgrade it")
     if source is not None:
         script = Path(argv[0])
         if not script.exists():  # .gitignore names it
