@@ -17,7 +17,7 @@ LAYERS = [
     {"_env"},
     {"_calls"},
     {"_worker", "_driver"},
-    {"actor", "remote_function", "runtime_context"},
+    {"actor", "remote_function", "runtime_context", "runtime_env"},
     {"_pools"},
 ]
 

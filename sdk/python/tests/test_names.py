@@ -117,3 +117,44 @@ def test_dask_annotations_and_callbacks_reach_the_tasks(session, tmp_path):
         assert dask.compute(*graph, scheduler=ray_dask_get, optimize_graph=False) == (0.5, 1, 7)
     assert len(finished) == 1
     assert (tmp_path / "half").read_text() == "0.5"
+
+
+def test_what_the_stacks_for_language_models_ask_needs_no_library(tmp_path):
+    program = """
+        import subprocess, sys
+        import ray
+        from ray.util.accelerators import NVIDIA_H100, accelerators
+
+        ray.init(num_cpus=1, runtime_env={"env_vars": {"STAGE": "test"}})
+        context = ray.get_runtime_context()
+        in_task = ray.get(ray.remote(lambda: ray.get_runtime_context().runtime_env).remote())
+        assert context.runtime_env.to_dict()["env_vars"] == in_task.env_vars() == {"STAGE": "test"}
+        group = ray.util.placement_group([{"CPU": 1}])
+        ray.get(group.ready())
+        places = ray._private.state.state.placement_group_table(group.id)["bundles_to_node_id"]
+        assert places == {0: context.get_node_id()}
+        assert ray._private.worker.global_worker.gcs_client.address == context.gcs_address
+        assert accelerators.NVIDIA_H100 == NVIDIA_H100
+        assert subprocess.check_output([sys.executable, "-c", "import ray; print(ray)"]).startswith(b"<module 'ray'")
+    """
+    run(sys.executable, "-m", "raygo", write(tmp_path, {"program.py": program}) / "program.py")
+
+
+def test_the_type_of_an_actor_class_has_its_name_everywhere(session):
+    @raygo.remote
+    class Clerk:
+        pass
+
+    elsewhere = raygo.get(raygo.remote(lambda: type(Clerk).__name__).remote())
+    assert type(Clerk).__name__ == type(Clerk.options(num_cpus=0)).__name__ == elsewhere == "ActorClass(Clerk)"
+    assert isinstance(Clerk, raygo.actor.ActorClass)
+
+
+def test_an_actor_has_the_methods_of_its_built_in_base(session):
+    @raygo.remote
+    class Stock(dict):
+        pass
+
+    stock = Stock.remote(apples=1)
+    stock.update.remote(pears=2)
+    assert raygo.get([stock.get.remote("apples"), stock.__getitem__.remote("pears")]) == [1, 2]

@@ -205,6 +205,14 @@ class ActorClass(Generic[T]):
         _actor_options.check(self._default_options)
         self.__name__ = self.__qualname__ = f"ActorClass({cls.__name__})"
         self.__module__, self.__doc__ = cls.__module__, cls.__doc__
+        self.__class__ = _named(type(self), self.__name__)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return object.__new__, (type(self).__base__,), vars(self)
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state)
+        self.__class__ = _named(type(self), self.__name__)
 
     def remote(self, *args: Any, **kwargs: Any) -> ActorProxy[T]:
         """Start an actor, and return its handle without waiting for the constructor.
@@ -289,6 +297,12 @@ class ActorClass(Generic[T]):
 
     def __repr__(self) -> str:
         return f"<{self.__name__}>"
+
+
+@functools.lru_cache(1024)
+def _named(base: Any, name: str) -> Any:
+    """Return a subclass that differs by its name alone. Libraries read the actor's class from the name of the type."""
+    return type(name, (base,), {"__module__": base.__module__})
 
 
 @overload

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import importlib
 import warnings
 from types import SimpleNamespace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from raygo._calls import _cluster, _groups
 from raygo._calls._actors import Actor
@@ -13,6 +14,9 @@ from raygo._objects import _session
 from raygo._protocol import _wire
 from raygo._protocol._ids import ActorID, JobID, NodeID, PlacementGroupID, TaskID
 from raygo.actor import ActorHandle
+
+if TYPE_CHECKING:
+    from raygo.runtime_env import RuntimeEnv
 
 SCRIPT_MODE, WORKER_MODE, SPILL_WORKER_MODE, RESTORE_WORKER_MODE = 0, 1, 3, 4
 
@@ -81,6 +85,11 @@ class Process:
     def node_ip_address(self) -> str:
         """The IP address of this process's peer."""
         return _cluster.host_of(_cluster.own_row())
+
+    @property
+    def gcs_client(self) -> Any:
+        """What libraries ask about the cluster. Its `address` is one that `init` takes on this machine."""
+        return importlib.import_module("raygo._libraries._peers").Cluster(RuntimeContext().gcs_address)
 
     @property
     def node(self) -> SimpleNamespace:
@@ -209,9 +218,13 @@ class RuntimeContext:
         return json.dumps(_runtime_env.current(), sort_keys=True, default=str)
 
     @property
-    def runtime_env(self) -> dict[str, Any]:
+    def runtime_env(self) -> RuntimeEnv:
         """The runtime_env of the task, or of the job in a driver."""
-        return _runtime_env.current()
+        from raygo.runtime_env import RuntimeEnv  # workers start faster without it
+
+        env = RuntimeEnv()
+        env.update(_runtime_env.current())  # it was checked when it was given
+        return env
 
     @property
     def namespace(self) -> str:

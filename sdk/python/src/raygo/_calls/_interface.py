@@ -10,6 +10,7 @@ import inspect
 import pickle
 import zlib
 from collections.abc import Callable, Mapping
+from types import MethodDescriptorType, WrapperDescriptorType
 from typing import Any, NamedTuple
 
 import cloudpickle
@@ -50,6 +51,9 @@ BUILT_IN: dict[str, Callable[..., Any]] = {
     "__ray_call__": lambda self, fn, *args, **kwargs: fn(self, *args, **kwargs),
     "__ray_terminate__": _terminate,
 }
+
+# The special methods of a built-in base that a handle offers. The others serve the interpreter.
+_OF_CONTAINERS = frozenset({"__contains__", "__delitem__", "__getitem__", "__len__", "__setitem__"})
 
 Parameters = tuple[tuple[str, int, bool], ...]  # name, kind, and whether it has a default
 
@@ -116,6 +120,8 @@ def _takes_nothing(cls: Any) -> bool:
 
 
 def _is_method(member: object) -> bool:
+    if isinstance(member, (MethodDescriptorType, WrapperDescriptorType)):  # of a built-in base, such as set
+        return not member.__name__.startswith("__") or member.__name__ in _OF_CONTAINERS
     is_compiled = type(member).__name__ == "cython_function_or_method"
     return inspect.isfunction(member) or inspect.ismethod(member) or is_compiled or isinstance(member, CACHED)
 

@@ -123,5 +123,7 @@ def install() -> None:
         sys.meta_path.insert(0, _Importer())
         _ray_logger.set_up()
         package = vars(sys.modules["raygo"])
+        # A module prints by its spec, and some libraries know Ray by that text.
+        package["__spec__"] = spec_of(_SameModule("ray", package["__file__"]))
         # The fourth number keeps the suffix away from the first three, which libraries give to int().
         package["__version__"] = f"{RAY_VERSION}.0+raygo.{package['__version__']}"

@@ -75,7 +75,6 @@ NAMES: dict[str, dict[str, Any]] = {
         ),
     },
     "ray._private.services": _refused_classes(_NO_PROCESSES, "ProcessInfo"),
-    "ray._private.state": {"state": _peers.Cluster()},
     "ray._private.worker": {
         "_global_node": Computed(_process.node),
         "_mode": lambda: RuntimeContext.worker.mode,
@@ -144,6 +143,7 @@ NAMES: dict[str, dict[str, Any]] = {
     # Replaced in the wheel's modules, so that nothing leaves the machine and no port opens unasked.
     "ray._common.usage.usage_lib": {
         "TagKey": Computed(lambda: importlib.import_module("ray.core.generated.usage_pb2").TagKey),
+        "get_hardware_usages_to_report": lambda gcs_client=None: [],
         "record_extra_usage_tag": lambda key, value, gcs_client=None: None,
         "record_library_usage": lambda library_usage: None,
         "usage_stats_enabled": lambda: False,

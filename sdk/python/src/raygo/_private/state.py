@@ -13,6 +13,7 @@ from raygo._calls._cluster import (
     timeline,
     total_resources_per_node,
 )
+from raygo._libraries._peers import Cluster
 from raygo._protocol._ids import JobID
 
 if TYPE_CHECKING:
@@ -30,9 +31,12 @@ __all__ = [
     "jobs",
     "node_ids",
     "nodes",
+    "state",
     "timeline",
     "total_resources_per_node",
 ]
+
+state = Cluster()
 
 
 def actors(actor_id: str | None = None, job_id: object = None, actor_state_name: str | None = None) -> dict[str, Any]:
