@@ -257,7 +257,7 @@ func (j *jobHere) forgetProcsAt(peer string) {
 func (j detachedOwner) Lose(peer, reason string) {
 	j.forgetProcsAt(peer)
 	s, p := j.own.State, j.c.presence.Get(peer)
-	leaves := p.Proof == msg.ProofGoodbye || j.c.peers[peer] != nil && j.c.peers[peer].draining
+	leaves := p.TookLeave || (j.c.peers[peer] != nil && j.c.peers[peer].draining)
 	if !leaves && (len(s.GivenTo(peer)) > 0 || p.Gone() && len(s.CopiesAt(peer)) > 0) {
 		j.c.step.Warn(j.id, peerGone, peer, reason)
 	}

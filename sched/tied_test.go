@@ -25,7 +25,7 @@ func newHost(t *testing.T) (c *counters, owner *site, call func()) {
 func TestAProgramWithADetachedActorOutlivesAllFollowers(t *testing.T) {
 	c, owner, call := newHost(t)
 	for _, peer := range owner.c.Logs()[0].Voters {
-		c.kill(c.site(peer))
+		c.crash(c.site(peer))
 	}
 	call()
 	c.run(10 * time.Minute)
@@ -34,6 +34,21 @@ func TestAProgramWithADetachedActorOutlivesAllFollowers(t *testing.T) {
 	if !strings.Contains(strings.Join(owner.warns, ""), "would not outlive this peer") {
 		t.Errorf("the program is told %q", owner.warns)
 	}
+}
+
+// Followers behind a firewall may elect another owner, whose incarnation of the actor would answer too.
+func TestCallsOfADetachedActorWaitForFollowersThatRefuse(t *testing.T) {
+	c, owner, call := newHost(t)
+	for _, peer := range owner.c.Logs()[0].Voters {
+		c.kill(c.site(peer))
+	}
+	call()
+	c.run(10 * time.Minute)
+	if len(c.history) != 0 || !strings.Contains(strings.Join(owner.warns, ""), "raygo recover") {
+		t.Errorf("the actor has answered %v, and the program is told %q", c.history, owner.warns)
+	}
+	owner.step(&msg.Recover{Job: owner.job})
+	c.wantLast(count{n: 1})
 }
 
 func TestOnlyCallsOfADetachedActorWaitForSilentFollowers(t *testing.T) {

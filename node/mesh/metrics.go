@@ -14,13 +14,14 @@ func (m *Mesh) metrics(s scrape.Sink) {
 	for _, state := range []string{"ALIVE", "SUSPECTED", "UNREACHABLE", "DEAD", "LEFT", "EXPELLED"} {
 		s.Gauge("peers", "Other peers of the cluster, by state.", float64(states[state]), "state", state)
 	}
-	table := map[msg.PeerState]int{}
+	table := map[string]int{}
 	for _, p := range m.cfg.Handler.Presences() {
-		table[p.State]++
+		state, _ := p.Describe()
+		table[state]++
 	}
 	for state := msg.Silent; state <= msg.GivenUp; state++ {
 		s.Gauge("presence", "Peers and clients in the table of who is there, by state; at most 8,192 in all.",
-			float64(table[state]), "state", state.String())
+			float64(table[state.String()]), "state", state.String())
 	}
 	t := m.Swarm.Stats().Totals
 	const moved = "Bytes of objects and programs between peers."

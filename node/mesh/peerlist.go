@@ -181,7 +181,9 @@ func (m *Mesh) describeAbsent(r *ipc.NodeRow) {
 	if p.Alive() { // the table is about to hear that the link has ended
 		p = msg.Presence{}
 	}
-	r.Presence, r.Proof, r.Evidence, r.AbsentSince = p.State.String(), p.Proof.String(), p.Reason, p.Since
+	r.Presence, r.Proof = p.Describe()
+	r.Evidence = p.Reason
+	r.AbsentSince = p.Since
 	switch {
 	case m.isExpelled(r.PeerID):
 		r.State = "EXPELLED"

@@ -57,7 +57,7 @@ func (m *Mesh) enterUnmet(now time.Time) {
 // isAwaited reports whether a peer is silent, and its grace period runs.
 func (m *Mesh) isAwaited(id string) bool {
 	p := m.cfg.Handler.Presence(id)
-	return p.State == msg.Silent && !p.Since.IsZero() && !p.TookLeave
+	return p.WaitedFor() && !p.Since.IsZero() && !p.TookLeave
 }
 
 // lost lists the remembered members that are absent without an explanation, sorted. One of them may run jobs behind a
@@ -96,7 +96,7 @@ func (m *Mesh) MayReturn() []string {
 	}
 	all := m.Absent()
 	for _, p := range m.cfg.Handler.Unmet() {
-		if !p.GoneForGood() && !m.known.Has(p.Peer) {
+		if p.MayReturn() && !m.known.Has(p.Peer) {
 			all = append(all, p.Peer)
 		}
 	}

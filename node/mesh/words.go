@@ -78,7 +78,7 @@ func (m *Mesh) takeWord(id string, word wire.Word) (holds bool) {
 	}
 	death := goneByWord(id, word)
 	m.cfg.Handler.PeerDead(death)
-	if !m.cfg.Handler.Presence(id).GoneForGood() {
+	if m.cfg.Handler.Presence(id).MayReturn() {
 		return false
 	}
 	m.known.goneForGood(id, word.Provider, declared)

@@ -35,9 +35,9 @@ func HealthOf(p msg.Presence) replica.Health {
 	switch {
 	case p.Alive():
 		return replica.Up
-	case p.State == msg.Left:
+	case !p.MayRun():
 		return replica.Exited
-	case p.State == msg.GivenUp:
+	case !p.WaitedFor():
 		return replica.Dead
 	case p.Suspect:
 		return replica.Suspect

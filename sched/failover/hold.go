@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // Append adds an entry that the owner applies.
@@ -46,9 +45,9 @@ func (c *Copy) release(n int) {
 }
 
 // unprotected reports whether the job's program would end with this owner (Tied), and the log lacks a
-// majority only because followers have died. The program then goes on as one without a log would.
-// Followers that are merely silent do not count, since they may elect another owner.
+// majority only because followers have ended. The program then goes on as one without a log would.
+// Followers that may still run do not count, since they may elect another owner.
 func (c *Copy) unprotected() bool {
-	mayRun := func(peer string) bool { return c.f.peers.Get(peer).Proof <= msg.ProofGrace }
+	mayRun := func(peer string) bool { return c.f.peers.Get(peer).MayRun() }
 	return c.Stalled() && c.Tied() && !slices.ContainsFunc(c.log.WaitsFor(), mayRun)
 }

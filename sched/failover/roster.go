@@ -182,7 +182,7 @@ func (r *Roster) judge(peer string) {
 // returnTimeLeft says how much longer a peer is waited for whose silence may have been this owner's own. Links come
 // back one after the other, so the majority's may be first.
 func (r *Roster) returnTimeLeft(p msg.Presence) time.Duration {
-	if r.log == nil || r.log.backSince.IsZero() || p.Proof != msg.ProofGrace {
+	if r.log == nil || r.log.backSince.IsZero() || !p.Gone() || !p.MayRun() {
 		return 0
 	}
 	return r.log.backSince.Add(returnWait).Sub(r.f.step.Now)

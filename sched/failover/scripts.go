@@ -42,7 +42,7 @@ func (s *Session) awaitsElection() bool {
 
 // scriptTimeLeft says how much longer the job's script may be running at a peer that is given up.
 func (r *Roster) scriptTimeLeft(p msg.Presence) time.Duration {
-	if r.log == nil || p.Proof != msg.ProofGrace {
+	if r.log == nil || !p.Gone() || !p.MayRun() {
 		return 0
 	}
 	step := r.f.step

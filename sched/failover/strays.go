@@ -3,8 +3,6 @@ package failover
 import (
 	"slices"
 	"time"
-
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // An owner sends tasks off without waiting for its log. So an earlier owner may have started tasks
@@ -30,7 +28,7 @@ func (c *Copy) Repeats(peer string) bool { return slices.Contains(c.unlisted, pe
 // MayHaveStrays reports whether some peer may run tasks of which it has not told this owner.
 func (c *Copy) MayHaveStrays() bool {
 	return c.f.step.Now.Before(c.closedBy) ||
-		slices.ContainsFunc(c.unlisted, func(peer string) bool { return c.f.peers.Get(peer).State != msg.Left })
+		slices.ContainsFunc(c.unlisted, func(peer string) bool { return c.f.peers.Get(peer).MayRun() })
 }
 
 // expectList notes that a peer has joined an owner which is not the job's first, and has yet to

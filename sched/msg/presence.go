@@ -16,10 +16,10 @@ func GiveUpAfter(grace time.Duration) time.Duration {
 	return grace + grace/6
 }
 
-// PeerState is what this peer holds to be true of another.
+// PeerState is what lists and metrics call the presence of a peer.
 type PeerState uint8
 
-// The states of a peer. Ask [Presence.Alive] and [Presence.Gone] unless the link itself matters.
+// The states of a peer.
 const (
 	Silent  PeerState = iota // There is no link, and the peer is waited for.
 	Linked                   // There is a link.
@@ -29,7 +29,7 @@ const (
 
 func (s PeerState) String() string { return [...]string{"silent", "linked", "left", "given up"}[s] }
 
-// Proof is why a peer counts as gone. A later one in this list replaces an earlier one.
+// Proof is evidence that a peer is gone. Only [Presence] weighs it. A later one in this list replaces an earlier one.
 type Proof uint8
 
 // The proofs.
@@ -47,12 +47,20 @@ func (p Proof) String() string {
 	return [...]string{"", "grace period", "refusal", "restart", "goodbye", "person", "provider"}[min(p, ProofProvider)]
 }
 
-// Presence is one row of the table that says who is there and who is gone.
+// Presence is one row of the table that says who is there and who is gone. Whoever misses a peer asks one of three
+// questions, and does not see the evidence:
+//
+//	                                   WaitedFor  MayRun  MayReturn
+//	silent                             yes        yes     yes
+//	grace period over, or a refusal    no         yes     yes
+//	a goodbye, or a restart            no         no      yes
+//	a person's or a provider's word    no         no      no
 type Presence struct {
-	Peer  string
-	State PeerState
-	// Proof is why the peer counts as gone, or NoProof if it does not.
-	Proof Proof
+	Peer string
+
+	state PeerState
+	proof Proof
+
 	// Reason describes the evidence, for people.
 	Reason string
 	// Since is when the peer's link began or ended. It is zero for a peer that the table does not have.
@@ -69,17 +77,55 @@ type Presence struct {
 	TookLeave bool
 }
 
-// Alive reports whether the peer is known to be running.
-func (p Presence) Alive() bool { return p.State == Linked }
+// Alive reports whether the peer has a link, and so is known to be running.
+func (p Presence) Alive() bool { return p.state == Linked }
 
-// Gone reports whether the peer is no longer waited for.
-func (p Presence) Gone() bool { return p.State == Left || p.State == GivenUp }
+// WaitedFor reports whether the peer has no link, and all that it has is kept for its return.
+func (p Presence) WaitedFor() bool { return p.state == Silent }
 
-// GoneForGood reports whether the peer and its disk will not come back.
-func (p Presence) GoneForGood() bool { return p.Proof >= ProofPerson }
+// Gone reports whether the peer is neither alive nor waited for. What can be fenced may then start elsewhere.
+func (p Presence) Gone() bool { return !p.Alive() && !p.WaitedFor() }
+
+// MayRun reports whether the peer's process may still be running. Ask it before doing what must not happen twice.
+func (p Presence) MayRun() bool { return p.proof <= ProofRefusal }
+
+// MayReturn reports whether the peer's disk may come back. Ask it before going on without what only that disk has.
+func (p Presence) MayReturn() bool { return p.proof < ProofPerson }
 
 // Missed reports whether the peer is away without an explanation, so that an answer without it is not whole.
-func (p Presence) Missed() bool { return !p.Alive() && !p.TookLeave && !p.GoneForGood() }
+func (p Presence) Missed() bool { return !p.Alive() && !p.TookLeave && p.MayReturn() }
+
+// Describe names the peer's state and its proof, for lists and metrics.
+func (p Presence) Describe() (state, proof string) { return p.state.String(), p.proof.String() }
+
+// Testimony is the proof as an [EndedPeer] carries it. Only the directory's polls use it.
+func (p Presence) Testimony() Proof { return p.proof }
+
+// Link notes that the peer has a link, which outweighs every proof. Only the table calls it.
+func (p *Presence) Link() {
+	p.state = Linked
+	p.proof = NoProof
+}
+
+// Unlink notes that the peer's link has ended. Only the table calls it.
+func (p *Presence) Unlink() { p.state = Silent }
+
+// Prove marks the peer as gone, and reports false if it had a proof that is at least as strong. Only the table
+// calls it.
+func (p *Presence) Prove(proof Proof) bool {
+	p.TookLeave = p.TookLeave || proof == ProofGoodbye
+	if proof <= p.proof {
+		return false
+	}
+	p.proof = proof
+	switch {
+	case p.state == Left, proof == ProofRestart, proof == ProofGoodbye, proof == ProofProvider:
+		p.state = Left
+	default:
+		p.state = GivenUp
+	}
+	return true
+}
 
 // GraceSet changes the grace period, for the silences that begin from now on.
 type GraceSet struct{ Grace time.Duration }

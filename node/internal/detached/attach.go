@@ -162,14 +162,14 @@ func (k *Keeper) JobToAttach(h *ipc.Hello) (*jobs.Job, error) {
 // job's owner.
 func (k *Keeper) HostOfActors(id raygo.JobID) (*jobs.Job, error) {
 	ctx, began := k.Loop.Context(), time.Now()
-	isSilent := func(p msg.Presence) bool { return p.State == msg.Silent }
 	for wasSilent := false; ; {
 		j, err := k.jobHere(ctx, &wire.ShowAsk{Job: id, Actors: true}, time.Now().Add(attachWait))
 		if !remotes.FailedWith(err, raygo.CodeNotKnownYet) || ctx.Err() != nil {
 			return j, err
 		}
 		k.Loop.Lock()
-		silent, grace := slices.ContainsFunc(k.Loop.Core().Presences(), isSilent), k.Loop.Core().Grace()
+		silent := slices.ContainsFunc(k.Loop.Core().Presences(), msg.Presence.WaitedFor)
+		grace := k.Loop.Core().Grace()
 		k.Loop.Unlock()
 		if !silent && !wasSilent || time.Since(began) > msg.GiveUpAfter(grace)+attachWait {
 			return nil, err

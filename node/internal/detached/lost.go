@@ -20,7 +20,7 @@ func (k *Keeper) IsLost(ctx context.Context, row *ipc.JobRow) bool {
 	k.Loop.Lock()
 	own, over := k.knowledgeOf(id, k.Self.Caller())
 	someWent := slices.ContainsFunc(k.Loop.Core().Presences(), func(p msg.Presence) bool {
-		return p.GoneForGood() && p.Since.After(row.Started)
+		return !p.MayReturn() && p.Since.After(row.Started)
 	})
 	k.Loop.Unlock()
 	peers := k.linkedPeers()

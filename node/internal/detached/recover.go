@@ -54,7 +54,7 @@ func (k *Keeper) orphanedLogs() []sched.LogView {
 	k.Loop.Lock()
 	defer k.Loop.Unlock()
 	core := k.Loop.Core()
-	mayReturn := func(peer string) bool { return !core.Presence(peer).GoneForGood() }
+	mayReturn := func(peer string) bool { return core.Presence(peer).MayReturn() }
 	return slices.DeleteFunc(core.Logs(), func(l sched.LogView) bool {
 		return len(l.WaitsFor) == 0 || slices.ContainsFunc(l.WaitsFor, mayReturn)
 	})
@@ -90,7 +90,7 @@ func (k *Keeper) awaitsSilent(cleared clearedPeers) bool {
 	core := k.Loop.Core()
 	maps.DeleteFunc(cleared, func(peer string, _ bool) bool { return core.Presence(peer).Gone() })
 	return slices.ContainsFunc(core.Presences(), func(p msg.Presence) bool {
-		return p.State == msg.Silent && !cleared[p.Peer]
+		return p.WaitedFor() && !cleared[p.Peer]
 	})
 }
 

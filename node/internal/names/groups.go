@@ -72,7 +72,7 @@ func (s *Service) silentPeers() (peers []string) {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()
 	for _, p := range s.Loop.Core().Presences() {
-		if p.State == msg.Silent {
+		if p.WaitedFor() {
 			peers = append(peers, p.Peer)
 		}
 	}

@@ -145,7 +145,7 @@ func (d *Directory) lose(peer string) {
 	if d.promised == peer {
 		d.promised, d.generation = "", max(d.generation, d.charter.Founding.Generation)+1
 	}
-	if p.Proof > msg.ProofGrace || d.isMajority(d.known, d.isAlive) {
+	if p.Testimony() > msg.ProofGrace || d.isMajority(d.known, d.isAlive) {
 		delete(d.known, peer)
 	}
 }
@@ -190,7 +190,7 @@ func (d *Directory) counted() map[string]knownPeer {
 func (d *Directory) missing() []string {
 	peers := union(slices.Sorted(maps.Keys(d.known)), d.keepers())
 	return slices.DeleteFunc(peers, func(p string) bool {
-		return p == d.self || d.isAlive(p) || d.presence.Get(p).GoneForGood()
+		return p == d.self || d.isAlive(p) || !d.presence.Get(p).MayReturn()
 	})
 }
 
@@ -230,7 +230,7 @@ func (d *Directory) objection() string {
 		if !mayHaveNames {
 			continue
 		}
-		if p := d.presence.Watch(peer); p.State == msg.Silent && !p.Since.After(until) {
+		if p := d.presence.Watch(peer); p.WaitedFor() && !p.Since.After(until) {
 			return fmt.Sprintf("peer %s is silent, and is waited for until the grace period ends", peer)
 		}
 	}
@@ -272,8 +272,8 @@ func (d *Directory) answerPoll(from string, number uint64) {
 		a.Members = v.members()
 	}
 	for _, peer := range d.keepers() {
-		if p := d.presence.Get(peer); p.Proof > msg.ProofGrace {
-			a.Ended = append(a.Ended, msg.EndedPeer{Peer: peer, Proof: p.Proof, For: d.step.Now.Sub(p.Since)})
+		if p := d.presence.Get(peer); p.Testimony() > msg.ProofGrace {
+			a.Ended = append(a.Ended, msg.EndedPeer{Peer: peer, Proof: p.Testimony(), For: d.step.Now.Sub(p.Since)})
 		}
 	}
 	d.send(from, &msg.Directory{Polled: a})
@@ -324,7 +324,7 @@ func (d *Directory) needsLeader() bool {
 		least = msg.ProofRefusal
 	}
 	missing := slices.DeleteFunc(slices.Clone(d.charter.Voters), d.reaches)
-	mayRun := func(peer string) bool { return d.presence.Get(peer).Proof < least }
+	mayRun := func(peer string) bool { return d.presence.Get(peer).Testimony() < least }
 	return len(missing) > 0 && !slices.ContainsFunc(missing, mayRun)
 }
 

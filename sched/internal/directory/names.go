@@ -251,7 +251,7 @@ func (l *leader) checked(from string, a *msg.NameChecked) {
 
 // isOut reports whether a peer will never answer a check.
 func (l *leader) isOut(peer string) bool {
-	return !l.d.reaches(peer) && l.d.presence.Watch(peer).State != msg.Silent
+	return !l.d.reaches(peer) && !l.d.presence.Watch(peer).WaitedFor()
 }
 
 // judge concludes a round as soon as its answers allow: the name is in use, is free, or must be checked

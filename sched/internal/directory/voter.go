@@ -164,7 +164,7 @@ func (v *voter) Health(peer string) replica.Health {
 	case peer == d.self:
 		return replica.Up
 	case l == nil:
-		if p := d.presence.Watch(peer); p.State == msg.Silent && !p.Suspect {
+		if p := d.presence.Watch(peer); p.WaitedFor() && !p.Suspect {
 			return replica.Down
 		}
 		return replica.Dead

@@ -1,6 +1,6 @@
-// Package presence has the one table that says of each other peer whether it is linked, silent, has left
-// or is given up, and by what proof. The mesh supplies the evidence. Jobs, logs, names and lists read the
-// table, and keep no clock of their own for a missing peer.
+// Package presence has the one table that says of each other peer whether it is waited for, whether it may still
+// run, and whether its disk may return (see [msg.Presence]). The mesh supplies the evidence. Jobs, logs, names and
+// lists ask the table, and weigh no evidence themselves.
 package presence
 
 import (
@@ -89,7 +89,9 @@ func (t *Table) Up(peer string, incarnation uint64) {
 		t.prove(r, msg.ProofRestart, "it has restarted")
 	}
 	r := t.add(peer)
-	r.State, r.Incarnation, r.incarnation = msg.Linked, incarnation, incarnation
+	r.Link()
+	r.Incarnation = incarnation
+	r.incarnation = incarnation
 	t.linked++
 	delete(t.unmet, peer)
 }
@@ -100,7 +102,7 @@ func (t *Table) Goodbye(peer string) { t.rows[peer].saidGoodbye = true }
 // Down notes the end of a link.
 func (t *Table) Down(peer, reason string) {
 	r := t.rows[peer]
-	if r == nil || r.State != msg.Linked {
+	if r == nil || !r.Alive() {
 		return
 	}
 	t.linked--
@@ -117,7 +119,7 @@ func (t *Table) Down(peer, reason string) {
 // earlier run of the peer than the latest that is known. Evidence that is no proof only makes a silent peer
 // suspect.
 func (t *Table) Dead(e *msg.PeerDead) {
-	if t.Watch(e.Peer).State == msg.Linked {
+	if t.Watch(e.Peer).Alive() {
 		return
 	}
 	r := t.rows[e.Peer]
@@ -137,7 +139,7 @@ func (t *Table) Dead(e *msg.PeerDead) {
 		t.prove(r, msg.ProofGoodbye, e.Reason)
 	case e.Refused:
 		t.prove(r, msg.ProofRefusal, e.Reason)
-	case r.State == msg.Silent:
+	case r.WaitedFor():
 		r.Suspect, r.Reason = true, cmp.Or(e.Reason, r.Reason)
 		t.changed(e.Peer)
 	}
@@ -145,7 +147,7 @@ func (t *Table) Dead(e *msg.PeerDead) {
 
 // laterRun notes a run of a peer that has had no link here. The end of an earlier run says nothing of it.
 func (t *Table) laterRun(r *row, incarnation uint64) *row {
-	if r.Incarnation != 0 && r.Proof >= msg.ProofGoodbye {
+	if r.Incarnation != 0 && !r.MayRun() {
 		r = t.add(r.Peer)
 		t.beginSilence(r, "it has started again, out of this peer's reach")
 	}
@@ -156,29 +158,22 @@ func (t *Table) laterRun(r *row, incarnation uint64) *row {
 
 // beginSilence marks a peer as silent, and sets the timer that gives it up after the grace period.
 func (t *Table) beginSilence(r *row, reason string) {
-	r.State, r.Reason, r.Since = msg.Silent, reason, t.step.Now
+	r.Unlink()
+	r.Reason = reason
+	r.Since = t.step.Now
 	grace := cmp.Or(t.step.Grace, msg.DefaultGrace)
-	stillSilent := func() bool { return t.rows[r.Peer] == r && r.State == msg.Silent }
+	stillSilent := func() bool { return t.rows[r.Peer] == r && r.WaitedFor() }
 	t.step.AfterIf(msg.GiveUpAfter(grace), stillSilent, func() {
 		t.prove(r, msg.ProofGrace, "it has been unreachable for over "+grace.String())
 	})
 }
 
-// prove marks a peer as gone, unless its row has a proof that is at least as strong. A proof that its
-// process has ended makes it Left, and it stays so. Otherwise it is GivenUp, since it may still be running.
+// prove marks a peer as gone, unless its row has a proof that is at least as strong.
 func (t *Table) prove(r *row, proof msg.Proof, reason string) {
-	r.TookLeave = r.TookLeave || proof == msg.ProofGoodbye
-	if proof <= r.Proof {
-		return
+	if r.Prove(proof) {
+		r.Reason = reason
+		t.changed(r.Peer)
 	}
-	switch {
-	case r.State == msg.Left, proof == msg.ProofRestart, proof == msg.ProofGoodbye, proof == msg.ProofProvider:
-		r.State = msg.Left
-	default:
-		r.State = msg.GivenUp
-	}
-	r.Proof, r.Reason = proof, reason
-	t.changed(r.Peer)
 }
 
 // add gives a peer a new row, which ends the timer of its last one.

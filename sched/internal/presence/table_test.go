@@ -63,8 +63,29 @@ func TestWhatEvidenceProves(t *testing.T) {
 			t.Errorf("%s outweighs a link: %+v", name, p)
 		}
 		table.Down("p", "cut")
-		if p := give(); p.State != c.state || p.Proof != c.proof {
-			t.Errorf("%s: %+v", name, p)
+		if state, proof := give().Describe(); state != c.state.String() || proof != c.proof.String() {
+			t.Errorf("%s: %s by %q", name, state, proof)
+		}
+	}
+}
+
+func TestTheThreeQuestions(t *testing.T) {
+	type answers struct{ waitedFor, mayRun, mayReturn bool }
+	for evidence, want := range map[msg.PeerDead]answers{
+		{}:                        {waitedFor: true, mayRun: true, mayReturn: true},
+		{Refused: true}:           {mayRun: true, mayReturn: true},
+		{Exited: true}:            {mayReturn: true},
+		{Word: msg.ProofPerson}:   {},
+		{Word: msg.ProofProvider}: {},
+	} {
+		table := newTable()
+		table.Up("p", 5)
+		table.Down("p", "cut")
+		evidence.Peer = "p"
+		table.Dead(&evidence)
+		p := table.Get("p")
+		if got := (answers{p.WaitedFor(), p.MayRun(), p.MayReturn()}); got != want {
+			t.Errorf("after %+v: %+v, want %+v", evidence, got, want)
 		}
 	}
 }
@@ -88,7 +109,7 @@ func TestEachSilenceHasAWholeGracePeriod(t *testing.T) {
 		}
 	}
 	table.pass(msg.GiveUpAfter(0) - msg.DefaultGrace)
-	if p := table.Get("p"); p.State != msg.GivenUp || p.Proof != msg.ProofGrace || !p.Missed() {
+	if p := table.Get("p"); !p.Gone() || !p.MayRun() || !p.Missed() {
 		t.Errorf("after it: %+v", p)
 	}
 }
@@ -123,7 +144,7 @@ func TestSilentPeersOfALargeClusterAreGivenUp(t *testing.T) {
 	}
 	table.pass(msg.GiveUpAfter(0))
 	for i := range peers {
-		if p := table.Get(strconv.Itoa(i)); p.State != msg.GivenUp {
+		if p := table.Get(strconv.Itoa(i)); !p.Gone() {
 			t.Fatalf("peer %d is %+v", i, p)
 		}
 	}
