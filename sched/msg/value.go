@@ -73,3 +73,10 @@ func CutCheckpoint(all []Outcome) (results []Outcome, state *Outcome) {
 	}
 	return all, nil
 }
+
+// SmallLimit is the size up to which a value always travels in the messages of its job's owner.
+const SmallLimit = 8 << 10
+
+// IsMedium reports whether a value of so many bytes fits a process's frame, but is worth its own way
+// between peers. The peer that gets such a frame may move the value into its store.
+func IsMedium(size uint64) bool { return size > SmallLimit && size <= raygo.InlineLimit }

@@ -49,8 +49,10 @@ func (a *actor) secure() {
 	for i := range next {
 		r := &next[i]
 		enough = a.copyAll(r.Refs()) && enough
-		enough = a.stageResults(r) && enough
 		results = append(results, r.LargeResults()...)
+	}
+	for _, result := range results {
+		enough = o.copies.stage(result, a.state.Peer) && enough
 	}
 	if enough {
 		a.unsafeSince = time.Time{}
@@ -81,7 +83,10 @@ func (a *actor) secure() {
 // whether there are enough.
 func (a *actor) copyAll(refs []raygo.ObjectID) (enough bool) {
 	o := a.o
-	toDisks := o.copies.saves.irreplaceable != nil && (o.State.Detached || a.state.Creation().Lasts)
+	where := inStores
+	if o.copies.saves.irreplaceable != nil && (o.State.Detached || a.state.Creation().Lasts) {
+		where = onDisks
+	}
 	open, seen := slices.Clone(refs), map[*job.Object]bool{}
 	enough = true
 	for i := 0; i < len(open); i++ {
@@ -91,44 +96,11 @@ func (a *actor) copyAll(refs []raygo.ObjectID) (enough bool) {
 		}
 		seen[obj] = true
 		open = append(open, obj.Nested...)
-		switch {
-		case !obj.HasBytes() || obj.Lost() || !obj.Irreplaceable():
-		case toDisks:
-			enough = o.copies.saves.secure(obj) && enough
-		default:
-			enough = o.copies.secure(obj) && enough
+		if obj.HasBytes() && !obj.Lost() && obj.Irreplaceable() {
+			enough = o.copies.secure(obj, where) && enough
 		}
 	}
 	return enough
-}
-
-// secure has an object kept in two stores, and reports whether it is in as many as there can be.
-func (c *copies) secure(obj *job.Object) bool {
-	if obj.Copies.Wanted < safeCopies {
-		c.want(obj, safeCopies)
-	}
-	stores := 0
-	if !c.g.draining && !c.g.isClient() {
-		stores++
-	}
-	for _, p := range c.g.order {
-		if p.takesCopies() {
-			stores++
-		}
-	}
-	return c.safe(obj, "") >= min(stores, safeCopies)
-}
-
-// secure has an object saved beside the job's log, and reports whether it is on as many disks as there can be.
-func (s *saves) secure(obj *job.Object) bool {
-	if !s.irreplaceable[obj.ID] {
-		s.add(obj)
-	}
-	stay, want := s.keepers()
-	if len(stay) == 0 { // The last peer drains, and its own disk has to do.
-		return !s.canSave(s.o.g.cfg.Self) || obj.IsAt(job.DiskOf(s.o.g.cfg.Self))
-	}
-	return s.count(obj) >= min(want, len(stay))
 }
 
 // copyResults has the large results of a call kept at two peers, since the call must not run again.
@@ -136,8 +108,8 @@ func (t *task) copyResults() {
 	o := t.class.o
 	for i := range t.class.state.Options.Parts() + 1 {
 		obj := o.State.Object(t.state.ID.Object(uint32(i)))
-		if obj != nil && obj.HasBytes() && o.copies.staged[obj.ID] == nil {
-			o.copies.secure(obj)
+		if obj != nil && obj.HasBytes() && !o.copies.orders[obj.ID].isStaged() {
+			o.copies.secure(obj, inStores)
 		}
 	}
 }

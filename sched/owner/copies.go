@@ -3,36 +3,28 @@ package owner
 import (
 	"maps"
 	"slices"
-	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// CopyWait is how long a peer has to make a copy, besides the time for its bytes. One that refuses is
-// not asked again for as long.
-const CopyWait = 30 * time.Second
-
 const (
-	// copyRate is the speed, in bytes a second, that is assumed for a copy's deadline.
-	copyRate    = 10e6
-	copyWaitMax = time.Hour
+	// safeCopies is how many peers must have an object for it to outlast the loss of one.
+	safeCopies = 2
 	// maxCopies bounds the copies that a program may ask for of one object.
 	maxCopies = 1024
 )
 
-// copies asks peers to keep objects: as many times as Replicate says, and once if all its holders are
-// leaving. The next owner knows nothing of these requests. It counts what there is and asks anew.
+// copies decides how many peers are to keep each object: as many as Replicate says, two if it is
+// secured, and one more if all its holders are leaving. orders.go asks stores for those copies, and
+// disks.go disks. The next owner knows nothing of the requests. It counts what there is and asks anew.
 type copies struct {
 	o *Owner
 	g *Owners
 
-	// asks has the requests for each object that lacks copies.
-	asks map[raygo.ObjectID]*asks
-
-	// staged has the copies of results that do not count yet: see staging.go.
-	staged map[raygo.ObjectID]*stagedCopy
+	// orders has the requests for each object that lacks copies.
+	orders map[raygo.ObjectID]*order
 
 	// timed is true while a timer is set to call retry.
 	timed bool
@@ -41,100 +33,84 @@ type copies struct {
 	saves saves
 }
 
-// asks are the requests for copies of one object.
-type asks struct {
-	// peers has the latest request to each other peer that was asked.
-	peers map[*peer]ask
+// safety says where the copies of a secured object are.
+type safety uint8
 
-	// here is true while this peer makes a copy itself. spread does not ask it again before
-	// hereUntil.
-	here      bool
-	hereUntil time.Time
-}
+const (
+	inStores safety = iota // They outlast the loss of a peer.
+	onDisks                // They outlast a restart of all peers too. Only a job with a log has disks.
+)
 
-// ask is a request to one peer for a copy. Before until, the peer is not asked again, and its copy
-// counts as being made unless it has refused.
-type ask struct {
-	until   time.Time
-	refused bool
-}
-
-// has reports whether a peer was asked, whatever it has answered.
-func (a *asks) has(p *peer) bool { return !a.peers[p].until.IsZero() }
-
-// open reports whether the copy counts as being made.
-func (k ask) open(now time.Time) bool { return !k.refused && now.Before(k.until) }
-
-// takesCopies reports whether the peer may be asked to keep a copy. It is false for nil.
-func (p *peer) takesCopies() bool { return p != nil && p.offers && !p.draining }
-
-// of finds or makes the requests for copies of an object.
-func (c *copies) of(obj *job.Object) *asks {
-	if c.asks[obj.ID] == nil {
-		c.asks[obj.ID] = &asks{peers: map[*peer]ask{}}
+// secure is the one way to ask for a second copy of an object. It reports whether there are as many
+// as there can be. A copy that is lost later is replaced.
+func (c *copies) secure(obj *job.Object, where safety) bool {
+	if where == onDisks {
+		c.saves.add(obj)
+		return c.saves.hasEnough(obj)
 	}
-	return c.asks[obj.ID]
+	n := safeCopies
+	if c.saves.irreplaceable[obj.ID] && c.g.isClient() {
+		n++ // This peer's copy leaves with its program, and the job goes on.
+	}
+	if obj.Copies.Wanted < n {
+		c.want(obj, n)
+	}
+	return c.safe(obj, "") >= c.stores(obj.Value.Size, "")
 }
 
-// Copied handles a peer's report that it has a copy. The copy counts as one that will not be evicted if
-// the peer was asked for it.
-func (o *Owner) Copied(peer string, id raygo.ObjectID) {
-	if s := o.copies.stagedAt(peer, id); s != nil {
-		s.made = true
-		o.secureActorOf(id.Task())
+// stage is secure for a result that does not count before it has its second copy, and so has no
+// value in the job's state. Call it again until it reports true, and then call adopt.
+func (c *copies) stage(result msg.Source, maker string) (enough bool) {
+	if c.lastsAsLongAsJob(maker) || c.stores(result.Size, maker) == 0 {
+		return true
+	}
+	d := c.order(result.Object)
+	d.stagedFrom = maker
+	if obj := c.o.State.Object(result.Object); obj != nil {
+		d.reader = c.o.peerOf(obj.Submitter)
+	}
+	result.Holders = []string{maker}
+	c.fill(result, result.Holders, 1)
+	return slices.ContainsFunc(d.asks, func(k ask) bool { return k.state == copyStaged })
+}
+
+// adopt enters the staged copies of a result into the job's state, now that its call counts.
+func (c *copies) adopt(id raygo.ObjectID) {
+	d := c.orders[id]
+	if !d.isStaged() {
 		return
 	}
-	delete(o.unfetched, id)
-	e := &job.Copy{Object: id, Peer: peer}
-	switch a, p := o.copies.asks[id], o.g.peers[peer]; {
-	case a == nil:
-	case peer == o.g.cfg.Self:
-		e.Keeps, a.here = a.here, false
-	case a.has(p):
-		e.Keeps = !a.peers[p].refused
-		delete(a.peers, p)
+	delete(c.orders, id)
+	for _, k := range d.asks {
+		if k.state == copyStaged {
+			c.o.Apply(&job.Copy{Object: id, Peer: k.peer, Keeps: true})
+		}
 	}
-	o.Apply(e)
-}
-
-// Dropped handles a peer's report that it has no copy, or could not make one.
-func (o *Owner) Dropped(peer string, id raygo.ObjectID) {
-	if s := o.copies.stagedAt(peer, id); s != nil {
-		s.made, s.until = false, o.g.step.Now.Add(stageAgain)
-		return
-	}
-	obj, here := o.State.Object(id), peer == o.g.cfg.Self
-	if obj == nil {
-		return
-	}
-	if a := o.copies.asks[id]; a != nil && here {
-		a.here = false
-	}
-	if !here || obj.IsAt(peer) {
-		o.Apply(&job.Drop{Object: id, Peer: peer})
-	}
-	if here && o.copies.endangered(obj) {
-		o.copies.want(obj, max(obj.Copies.Wanted, 1))
+	if obj := c.o.State.Object(id); obj != nil && obj.HasBytes() {
+		c.secure(obj, inStores)
 	}
 }
 
-// Refused says that a peer could not open the job, and so makes none of the copies it was asked for.
-func (o *Owner) Refused(peer string) {
-	for _, obj := range o.copies.lacking() {
-		if o.copies.of(obj).has(o.g.peers[peer]) {
-			o.copies.refusedBy(obj, peer)
+// freed gives staged copies up with their original. The call may run again, and give other bytes.
+func (c *copies) freed(f job.Free) {
+	if d := c.orders[f.Object]; d.isStaged() && d.stagedFrom == f.Peer {
+		delete(c.orders, f.Object)
+		for _, k := range d.asks {
+			c.o.free(job.Free{Peer: k.peer, Object: f.Object})
 		}
 	}
 }
 
-// refusedBy notes that a peer makes no copy of an object, and looks for another peer. The same one
-// is not asked again for CopyWait.
-func (c *copies) refusedBy(obj *job.Object, peer string) {
-	if p := c.g.peers[peer]; p != nil && obj.Copies.Wanted > 0 {
-		c.of(obj).peers[p] = ask{c.g.step.Now.Add(CopyWait), true}
-	}
-	c.review(obj)
+// countsOn reports whether the job needs a peer to keep an object's bytes: as a copy that the state
+// lists, as a result that does not count yet, or as the staged copy of such a result.
+func (o *Owner) countsOn(peer string, id raygo.ObjectID) bool {
+	obj, t, d := o.State.Object(id), o.State.Task(id.Task()), o.copies.orders[id]
+	return (obj != nil && obj.IsAt(peer)) || (t != nil && t.Unsafe && t.At == peer) ||
+		(d.isStaged() && d.to(peer) != nil)
 }
+
+// lastsAsLongAsJob reports whether the job would end with a peer.
+func (c *copies) lastsAsLongAsJob(peer string) bool { return c.o.log == nil && peer == c.g.cfg.Self }
 
 // want records in the job's state that an object is to have n copies, and asks for those that lack.
 func (c *copies) want(obj *job.Object, n int) {
@@ -144,7 +120,7 @@ func (c *copies) want(obj *job.Object, n int) {
 
 // lacking lists the objects for which there are requests, by ID.
 func (c *copies) lacking() (all []*job.Object) {
-	for _, id := range slices.SortedFunc(maps.Keys(c.asks), job.ByObjectID) {
+	for _, id := range slices.SortedFunc(maps.Keys(c.orders), job.ByObjectID) {
 		if obj := c.o.State.Object(id); obj != nil {
 			all = append(all, obj)
 		}
@@ -200,15 +176,12 @@ func (c *copies) review(obj *job.Object) {
 	if !c.endangered(obj) {
 		return
 	}
-	a, self := c.of(obj), c.g.cfg.Self
-	switch {
+	switch self := c.g.cfg.Self; {
 	case obj.IsAt(self) && c.stays(self):
-		if !a.here {
-			c.askHere(obj)
-		}
+		c.askOnce(obj, self)
 	case c.askHolder(obj):
 	case c.stays(self):
-		c.askHere(obj)
+		c.ask(obj.Source(), self)
 	case obj.Copies.Wanted < 1:
 		c.want(obj, 1)
 	}
@@ -221,7 +194,7 @@ func (c *copies) keepSpares(silent string) {
 		switch self := c.g.cfg.Self; {
 		case !obj.Needed() || c.safe(obj, silent) > 0:
 		case obj.IsAt(self):
-			c.askHere(obj)
+			c.ask(obj.Source(), self)
 		default:
 			c.askHolder(obj)
 		}
@@ -231,13 +204,12 @@ func (c *copies) keepSpares(silent string) {
 // askHolder has one of the holders keep its copy. It reports false if none will.
 func (c *copies) askHolder(obj *job.Object) bool {
 	for _, peer := range obj.Holders() {
-		p := c.g.peers[peer]
-		switch a := c.of(obj); {
+		switch p, k := c.g.peers[peer], c.orders[obj.ID].to(peer); {
 		case !p.takesCopies():
-		case !a.has(p):
-			c.ask(obj, p)
+		case k == nil || k.link != p:
+			c.ask(obj.Source(), peer)
 			return true
-		case a.peers[p].open(c.g.step.Now):
+		case k.counts(c.g.step.Now):
 			return true
 		}
 	}
@@ -246,86 +218,18 @@ func (c *copies) askHolder(obj *job.Object) bool {
 
 // spread asks for copies until there are as many as wanted, counting those that are being made.
 func (c *copies) spread(obj *job.Object) {
-	if !obj.HasBytes() || !obj.Needed() || c.safe(obj, "") >= max(obj.Copies.Wanted, 1) {
-		delete(c.asks, obj.ID)
-		return
-	}
-	if obj.Lost() || obj.Copies.Wanted < 1 {
-		return
-	}
-	g, a, now := c.g, c.of(obj), c.g.step.Now
-	maps.DeleteFunc(a.peers, func(p *peer, _ ask) bool { return g.peers[p.id] != p || p.draining })
-	lacks := obj.Copies.Wanted - c.safe(obj, "")
-	for _, k := range a.peers {
-		if k.open(now) {
-			lacks--
-		}
-	}
-	for ; lacks > 0; lacks-- {
-		p := c.choose(obj)
-		if p == nil {
-			break
-		}
-		c.ask(obj, p)
-	}
-	keeps := slices.Contains(obj.Copies.Keepers, g.cfg.Self)
-	if lacks > 0 && !keeps && !g.draining && !g.isClient() && !now.Before(a.hereUntil) {
-		c.askHere(obj)
-	}
-	if !c.timed && (len(a.peers) > 0 || now.Before(a.hereUntil)) {
-		c.timed = true
-		c.o.after(CopyWait, func() {
-			c.timed = false
-			c.retry()
-		})
+	switch {
+	case c.orders[obj.ID].isStaged():
+	case !isWorthCopies(obj) || c.safe(obj, "") >= max(obj.Copies.Wanted, 1):
+		delete(c.orders, obj.ID)
+	case !obj.Lost() && obj.Copies.Wanted > 0:
+		c.fill(obj.Source(), obj.Copies.Keepers, obj.Copies.Wanted-c.safe(obj, ""))
 	}
 }
 
-// choose picks the peer to ask next; nil if there is none. Holders come first, and peers that failed
-// before come last. A peer without CPUs ranks lower: it is mostly there for one program, and leaves
-// with it.
-func (c *copies) choose(obj *job.Object) (best *peer) {
-	all, a, least := c.g.order, c.of(obj), 0
-	first := c.g.step.Rand.IntN(max(len(all), 1))
-	for i := range all {
-		p := all[(first+i)%len(all)]
-		rank := 2
-		switch {
-		case !p.takesCopies(), slices.Contains(obj.Copies.Keepers, p.id), c.g.step.Now.Before(a.peers[p].until):
-			continue
-		case a.has(p):
-			rank = 4
-		case obj.IsAt(p.id):
-			rank = 0
-		}
-		if !p.hasCPU {
-			rank++
-		}
-		if best == nil || rank < least {
-			best, least = p, rank
-		}
-	}
-	return best
-}
-
-// deadline is when a copy of so many bytes that is asked for now should be made.
-func (c *copies) deadline(size uint64) time.Time {
-	seconds := min(CopyWait.Seconds()+float64(size)/copyRate, copyWaitMax.Seconds())
-	return c.g.step.Now.Add(time.Duration(seconds * float64(time.Second)))
-}
-
-// ask has another peer fetch an object, and keep it.
-func (c *copies) ask(obj *job.Object, p *peer) {
-	c.of(obj).peers[p] = ask{until: c.deadline(obj.Value.Size)}
-	c.g.host.Open(c.o.State.ID, p.id)
-	c.g.send(p.id, &msg.CopyObject{Source: obj.Source()})
-}
-
-// askHere has this peer fetch an object, and keep it.
-func (c *copies) askHere(obj *job.Object) {
-	a := c.of(obj)
-	a.here, a.hereUntil = true, c.deadline(obj.Value.Size)
-	c.g.step.Emit(&msg.CopyHere{Source: obj.Source()})
+// isWorthCopies reports whether an object's bytes are needed, or are few and kept for lineage.
+func isWorthCopies(obj *job.Object) bool {
+	return obj.HasBytes() && (obj.Needed() || (obj.Copies.Retained > 0 && msg.IsMedium(obj.Value.Size)))
 }
 
 // SoleAt counts the needed objects that would be lost with a peer. It returns 0 if no peer could take a

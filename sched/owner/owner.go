@@ -119,7 +119,7 @@ func (g *Owners) Own(state *job.State, term uint64, here *executor.Job, log Log)
 	o := &Owner{State: state, g: g, log: log, here: here, warnedRefusal: map[string]bool{}}
 	o.full, o.links, o.absent = map[raygo.ProcID][]raygo.TaskID{}, map[string]uint64{}, map[string]bool{}
 	o.unfetched, o.lasting = map[raygo.ObjectID]time.Time{}, map[raygo.ProcID]bool{}
-	o.copies = copies{o: o, g: g, asks: map[raygo.ObjectID]*asks{}, staged: map[raygo.ObjectID]*stagedCopy{}}
+	o.copies = copies{o: o, g: g, orders: map[raygo.ObjectID]*order{}}
 	o.Gangs = gang.New(g.step, gangHost{o}, state.ID, g.cfg.Self, term)
 	g.owners = append(g.owners, o)
 	o.Apply(&job.Elect{Peer: g.cfg.Self, Term: term})
