@@ -120,7 +120,8 @@ func clip(text string, most int) string {
 // tests, and in programs that handle signals and exit themselves. Close the session when done.
 //
 // In a worker process, Init serves tasks and never returns. So call it before anything that a
-// worker should not do.
+// worker should not do. If a task starts its own program again, and names no peer, that process
+// joins the task's job.
 func Init(ctx context.Context, opts ...InitOption) (context.Context, *Session, error) {
 	if fd := os.Getenv(WorkerEnv); fd != "" {
 		serveWorker(fd, opts)
@@ -133,7 +134,7 @@ func Init(ctx context.Context, opts ...InitOption) (context.Context, *Session, e
 	if submitted() {
 		return joinSubmitted(ctx, conf)
 	}
-	s, err := openSession(ctx, conf)
+	s, err := joinOrOpen(ctx, conf)
 	if err != nil {
 		return nil, nil, err
 	}

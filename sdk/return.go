@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"time"
 
 	"github.com/raygo/raygo/internal/backoff"
@@ -20,6 +21,24 @@ const (
 	attachTimeout = 30 * time.Second      // limit of one attempt
 	refusedFor    = 20 * time.Second      // retry refusals this long: a detached job may be changing owner
 )
+
+// joinOrOpen joins the job of the task that has started this process, if there is one and it has this program's
+// functions. Any other program begins a job of its own, as does one that has chosen its peer.
+func joinOrOpen(ctx context.Context, conf config) (*Session, error) {
+	socket := os.Getenv(ipc.JobSocketVariable)
+	address := cmp.Or(conf.address, os.Getenv(AddressEnv), autoAddress)
+	choosesPeer := address != autoAddress || conf.conn != nil || conf.dialer != nil || conf.own != nil
+	choosesJob := conf.detached || conf.attach != ""
+	if socket != "" && !choosesPeer && !choosesJob {
+		child := conf
+		child.address = "unix://" + socket
+		child.pythonDir = "" // the job has its bundle
+		if s, err := openSession(ctx, child); !errors.Is(err, ErrRefused) {
+			return s, err
+		}
+	}
+	return openSession(ctx, conf)
+}
 
 // openSession attaches a driver, and starts the goroutine that reconnects it.
 func openSession(ctx context.Context, conf config) (*Session, error) {

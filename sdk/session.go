@@ -178,6 +178,7 @@ func (c *config) hello(role ipc.Role) (*ipc.Hello, error) {
 	}
 	if c.attach == "" { // an existing job keeps the settings of its first driver
 		h.Args, h.Env = os.Args, c.environment(os.Environ())
+		h.Private = c.private
 		if c.namespace != "" {
 			h.Env = append(h.Env, ipc.NamespaceVariable+"="+c.namespace)
 		}

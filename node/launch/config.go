@@ -90,8 +90,11 @@ type Spec struct {
 	// files. If that is weaker than Least, they get the launcher's tier, as other jobs do.
 	Own   bool
 	Least Tier
-	// Script gives the process a cell and a socket of its own: see [Script]. It is the name of the variable
-	// that gets the socket's path.
+	// Serve, if set, takes each connection to the job's socket, and must not block. That of the job's first worker
+	// counts.
+	Serve func(Caller)
+	// Script gives the process a cell of its own: see [Script]. It is the name of one more variable that gets the
+	// socket's path.
 	Script string
 	// Cleanup is how long the job's workers may outlive a peer that is killed.
 	Cleanup time.Duration
@@ -100,6 +103,13 @@ type Spec struct {
 	// machine-specific variables are left out.
 	Driver []string
 	Away   bool
+	// Ambient names the variables in Driver that the driver's own peer has too, with the same values. They come with
+	// that machine, and were not set for this program.
+	Ambient []string
+	// Private has patterns for the variables that the program keeps from its tasks.
+	Private []string
+	// Changed has the variables that a submitted program has changed since it began, on whatever machine.
+	Changed map[string]string
 	// Env is set on top of that.
 	Env map[string]string
 	// Adjust, if set, changes the environment after that.

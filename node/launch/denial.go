@@ -37,8 +37,8 @@ func (p *Process) Denial(text string) string {
 		}
 	}
 	switch {
-	case missing && p.l.report.Namespaces && mentions(text, "/dev/shm"):
-		return "the isolation of the task's peer gives each job an empty /dev/shm of its own: " + remedy
+	case missing && p.l.report.Namespaces && !r.plan.SharesIPC && mentions(text, "/dev/shm"):
+		return "the isolation of the task's peer gives this job an empty /dev/shm of its own: " + remedy
 	case r.user != cell.Same && (denied || p.moved):
 		return fmt.Sprintf("the isolation of the task's peer runs this job as user %d, who can use only $TMPDIR and "+
 			"files that are open to all: open the files with chmod, or start that raygo-peer with --isolation "+

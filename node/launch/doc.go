@@ -5,9 +5,8 @@
 //
 // A worker runs the driver's own binary. The peer keeps that file open, so it still works after go
 // run has deleted it or a build has replaced it. The worker gets one end of a socket pair, the
-// driver's arguments and environment, and its job's temporary directory. The peer's environment may
-// hold keys: a worker gets only PATH, HOME and the like from it, and only if the driver is on
-// another machine.
+// driver's arguments and environment, and its job's temporary directory. variables.go says what it
+// gets of the peer's environment, which may hold keys.
 //
 // A worker serves one job. Sharing would save a start of some milliseconds, but the next job could
 // see the last one's arena and package variables.

@@ -17,6 +17,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/draining"
 	"github.com/raygo/raygo/node/launch/cell"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Launcher starts workers and tracks them until they end.
@@ -39,7 +40,7 @@ type Launcher struct {
 	starting sync.WaitGroup // calls of Start and Visit under way
 	watchers sync.WaitGroup // one for each process and each room
 	rooms    map[raygo.JobID]*room
-	// serial is the latest number that was given to a room's directory or a script's socket.
+	// serial is the latest number that was given to a room's directory or socket.
 	serial uint64
 	// spare is a cell that was started in advance for the next job, or nil.
 	spare *cell.Blank
@@ -167,7 +168,10 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 		if script, err = l.openScript(ctx, r); err != nil {
 			return nil, err
 		}
-		s = s.withVariable(s.Script, script.listener.Addr().String())
+		s = s.withVariable(s.Script, r.socket)
+	}
+	if r.socket != "" {
+		s = s.withVariable(ipc.JobSocketVariable, r.socket)
 	}
 	if r.user != cell.Same { // this user cannot access the driver's home
 		strange := *s

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/launch/cell"
 )
 
 func said(t *testing.T, p *Process) string {
@@ -81,6 +82,48 @@ func TestAnOwnJobHasItsUsersFiles(t *testing.T) {
 				t.Errorf("it can read the key: %s", got)
 			}
 		})
+	}
+}
+
+func TestOnlyAnOwnJobSharesTheMachinesIPC(t *testing.T) {
+	dir, err := os.MkdirTemp("/dev/shm", "shared")
+	if err != nil {
+		t.Skip(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	block, key := dir+"/block", dir+"/key"
+	ours, _ := os.Readlink("/proc/self/ns/ipc")
+	socket, err := net.Listen("unix", "@"+dir)
+	err = errors.Join(err, os.Chmod(dir, 0o755),
+		os.WriteFile(block, []byte("x"), 0o644), os.WriteFile(key, []byte("x"), 0o644))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	l := running(t, Config{Hide: []string{key}})
+	if !l.report.Namespaces {
+		t.Skip("this machine gives jobs no namespaces")
+	}
+	for name, c := range map[string]struct {
+		spec            Spec
+		memory, sockets bool
+	}{
+		"an own job":         {Spec{Own: true}, true, true},
+		"one under --hide":   {Spec{Own: true, Least: TierLandlock}, true, false},
+		"an isolated one":    {Spec{Own: true, Least: TierNamespaces}, false, false},
+		"another user's job": {Spec{}, false, false},
+	} {
+		c.spec.Job = raygo.NewJobID()
+		if got := said(t, start(t, l, c.spec, "cat", block, key)); got != fmt.Sprintf("%v\nfalse", c.memory) {
+			t.Errorf("%s can read the block, and the key: %q", name, got)
+		}
+		namespace, connects, _ := strings.Cut(said(t, start(t, l, c.spec, "ipc", "@"+dir)), " ")
+		if (namespace == ours) != c.memory {
+			t.Errorf("%s is in %s, and the machine in %s", name, namespace, ours)
+		}
+		if l.report.LandlockABI >= cell.ScopeABI && connects != fmt.Sprint(c.sockets) {
+			t.Errorf("%s reaches an abstract socket: %s", name, connects)
+		}
 	}
 }
 

@@ -23,6 +23,10 @@ func (l *Launcher) TierOf(s *Spec) Tier {
 	return l.report.Tier
 }
 
+// isAtHome reports whether the job is the peer's own, and nobody has asked to isolate it. Its workers are then to see
+// the machine as any process of the peer's user does, except for keys and other jobs.
+func (s *Spec) isAtHome() bool { return s.Own && !s.Least.AtLeast(TierLandlock) }
+
 // plan says what the workers of a room may reach. It sets r.hide.
 func (l *Launcher) plan(r *room, s *Spec) cell.Plan {
 	p := cell.Plan{User: r.user, DataLimit: uint64(l.cfg.DataLimit), Patience: s.Cleanup}
@@ -31,6 +35,8 @@ func (l *Launcher) plan(r *room, s *Spec) cell.Plan {
 	}
 	p.Confined, p.Landlock = true, l.report.LandlockABI
 	p.KeepsRoot = s.Own && r.user == cell.Same && os.Getuid() == 0
+	p.SharesIPC = s.Own && !s.Least.AtLeast(TierNamespaces)
+	p.SharesSockets = s.isAtHome()
 	r.hide = l.hidden(r)
 	p.Hide, p.Keep = slices.Clone(r.hide), r.dirs()
 	if len(s.Show) > 0 {

@@ -82,6 +82,10 @@ func play(part string, args []string) int {
 		for _, f := range args {
 			fmt.Fprintln(c, os.WriteFile(os.ExpandEnv(f), []byte("x"), 0o600))
 		}
+	case "ipc": // its IPC namespace, and whether it reaches that socket
+		namespace, _ := os.Readlink("/proc/self/ns/ipc")
+		_, err := net.Dial("unix", args[0])
+		fmt.Fprintln(peerConn(), namespace, err == nil)
 	case "status":
 		b, _ := os.ReadFile("/proc/self/status")
 		_, _ = peerConn().Write(b)

@@ -26,6 +26,9 @@ type room struct {
 	// plan is what the room's cell was opened with. A script's cell gets the same.
 	plan cell.Plan
 	cell *cell.Cell
+	// socket is the path of the room's socket. If it is empty, socketErr may say why. Workers run all the same.
+	socket    string
+	socketErr error
 	// err is why the room could not be set up. cell is nil then.
 	err error
 
@@ -55,6 +58,12 @@ func (l *Launcher) enter(ctx context.Context, s *Spec) (*room, error) {
 	l.mu.Unlock()
 	if fresh {
 		r.cell, r.err = l.furnish(ctx, r, s)
+		if r.err == nil && s.Serve != nil {
+			r.socket, r.socketErr = l.openSocket(r, s.Serve)
+		}
+		if r.socketErr != nil {
+			l.log.Warn("processes that tasks start cannot join their job", "job", r.job, "err", r.socketErr)
+		}
 		close(r.ready)
 		go l.clear(r)
 	}

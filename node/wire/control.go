@@ -210,6 +210,9 @@ type JobInfo struct {
 	// Args and Env are the driver's command line and environment, which workers get too.
 	Args []string `cbor:"10,keyasint,omitempty"`
 	Env  []string `cbor:"11,keyasint,omitempty"`
+	// Ambient and Private say which variables of their own peers workers get: see launch.Spec.
+	Ambient []string `cbor:"70,keyasint,omitempty"`
+	Private []string `cbor:"71,keyasint,omitempty"`
 
 	// BelongsTo names the identity that submitted the job. It is only a claim: Origin is the proof.
 	BelongsTo string `cbor:"12,keyasint,omitempty"`

@@ -67,6 +67,36 @@ func nestedRole(ctx context.Context) error {
 	return err
 }
 
+// startChild runs this program again, and gives what it prints.
+var startChild = raygo.Func0(startChildFn, raygo.MaxRetries(0))
+
+func startChildFn(context.Context) (string, error) {
+	child := exec.Command("/proc/self/exe")
+	child.Env = append(os.Environ(), roleEnv+"=child")
+	out, err := child.CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("%q, %w", out, err)
+	}
+	return string(out), nil
+}
+
+func childRole(ctx context.Context) error {
+	info, err := raygo.Get(ctx, whoami.Remote(ctx))
+	fmt.Print(info.JobID)
+	return err
+}
+
+func TestAProgramThatATaskStartsJoinsItsJob(t *testing.T) {
+	c := peertest.Cluster(t, 2, peertest.Options{Args: []string{"--isolation", "user"}})
+	ctx := soon(c.Peer(0).Driver(), t, time.Minute)
+	for _, id := range c.IDs() {
+		got, err := raygo.Get(ctx, startChild.Options(peertest.On(id)).Remote(ctx))
+		if want := raygo.Info(ctx).JobID; err != nil || got != want {
+			t.Errorf("its task ran in job %q, want %s: %v", got, want, err)
+		}
+	}
+}
+
 // What programs count on works in the strongest tier, at the driver's peer and at one
 // that was sent the program.
 func TestTasksLiveInTheirCells(t *testing.T) {

@@ -40,6 +40,7 @@ func init() {
 		"digger":   diggerRole,
 		"daemon":   daemonRole,
 		"leaver":   func() { raygo.Main(leaverRole, raygo.Detached()) },
+		"child":    func() { raygo.Main(childRole) },
 		"nested": func() {
 			raygo.Main(nestedRole, p2p.Embedded(p2p.Config{NumCPUs: 1, ObjectStoreMemory: smallStore}))
 		},

@@ -48,6 +48,8 @@ type Hello struct {
 	Args []string `cbor:"12,keyasint,omitempty"`
 	Dir  string   `cbor:"13,keyasint,omitempty"`
 	Env  []string `cbor:"14,keyasint,omitempty"`
+	// Private has the patterns of the variables that were left out of Env. Workers do not get them from peers either.
+	Private []string `cbor:"70,keyasint,omitempty"`
 
 	// Cleanup is how long running tasks get to clean up when the job ends. See [CleanupOf].
 	Cleanup time.Duration `cbor:"15,keyasint,omitempty"`
@@ -77,7 +79,7 @@ const MaxInvocation = 1 << 20
 // CheckInvocation reports an error if a driver's Args and Env, or its Script, are too long.
 func (h *Hello) CheckInvocation() error {
 	n := 0
-	for _, list := range [...][]string{h.Args, h.Env} {
+	for _, list := range [...][]string{h.Args, h.Env, h.Private} {
 		for _, s := range list {
 			n += len(s) + 1
 		}

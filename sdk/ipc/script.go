@@ -23,6 +23,10 @@ const ScriptName = "raygo.script"
 // that worker, also outside its process group.
 const CommandName = "exec"
 
+// JobSocketVariable gives every worker the path of its job's socket. A driver that a task has started joins the job
+// there, as one of a submitted program does. Peers before 0.4.0 set none.
+const JobSocketVariable = "RAYGO_JOB_SOCKET"
+
 // What a script's worker and its peer tell each other.
 const (
 	// ScriptVariable is ScriptExecs. The SDK of 0.2.0, whose program runs inside the worker, has another value.

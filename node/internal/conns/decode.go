@@ -81,8 +81,8 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 	if err := s.Parse(b); err != nil {
 		return nil, err
 	}
-	if p.script != nil {
-		s.Parent = p.parent
+	if p.joined {
+		s.Parent = p.parent.Task
 	}
 	if p.halted.Load() {
 		p.haltedBytes += len(b)

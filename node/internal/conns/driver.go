@@ -22,7 +22,7 @@ func (p *Proc) Show(l *ipc.Log) {
 	if p.guest != nil && !slices.ContainsFunc(l.Calls, p.gave) {
 		return // another job sees only what its own calls write
 	}
-	if !p.parent.IsZero() && !p.script.isFor(p, l) {
+	if p.joined && !p.parent.Script.isFor(p, l) {
 		return
 	}
 	if p.conn.Backlog() < softBacklog {

@@ -41,8 +41,8 @@ func closedToWorkers(c *ipc.Conn) error {
 	}
 	within, err := launch.IsWorker(pid)
 	if err == nil && within {
-		err = fmt.Errorf("process %d belongs to a task: tasks reach the cluster by the context that they are given, "+
-			"not by the peer's socket", pid)
+		err = fmt.Errorf("process %d belongs to a task: it may not use a peer's socket, but joins the task's job "+
+			"if it names no address", pid)
 	}
 	return err
 }
@@ -72,8 +72,8 @@ func (p *Proc) serveDriver() {
 		return
 	}
 	t.Loop.Turn(func() {
-		if !p.parent.IsZero() {
-			p.leaveScriptsJob()
+		if p.joined {
+			p.parent.Script.forget(p)
 		} else if p.guest == nil {
 			p.job.DriverEnded(p.goodbye)
 		}
@@ -108,8 +108,8 @@ func (p *Proc) admit() error {
 	if p.guest != nil {
 		return p.admitGuest()
 	}
-	if p.script != nil {
-		return p.admitForScript()
+	if p.parent != nil {
+		return p.admitChild()
 	}
 	t := p.table
 	pid, uid, err := p.conn.PeerCred()
@@ -163,7 +163,9 @@ func (p *Proc) enter(j *jobs.Job) error {
 	}
 	p.job = j
 	p.register()
-	if j != nil {
+	if p.joined && p.parent.Script == nil {
+		j.Join(p, p.id)
+	} else if j != nil {
 		j.Attach(p, p.id, p.hello.Expire)
 	}
 	err := p.welcome()
@@ -190,7 +192,8 @@ func (p *Proc) register() {
 
 // barred returns why no process may attach now, or nil. j is nil for a command. The loop is held.
 func (p *Proc) barred(j *jobs.Job) *raygo.Failure {
-	if p.table.Loop.Stopped() || p.table.Loop.Draining() && j != nil {
+	isNewWork := j != nil && !p.joined // a drain waits for the parent of a child
+	if p.table.Loop.Stopped() || (p.table.Loop.Draining() && isNewWork) {
 		return raygo.Fail(raygo.CodePeerDied, "the peer is stopping")
 	}
 	if len(p.table.procs) >= maxConns {
@@ -219,8 +222,8 @@ func (p *Proc) welcome() error {
 	if p.self != nil {
 		w.GPUIDs, w.PID, w.Cleanup = p.self.GPUs(), p.pid, p.job.Cleanup
 	}
-	if p.script != nil {
-		p.welcomeForScript(w)
+	if p.parent != nil {
+		p.welcomeChild(w)
 	}
 	err := p.conn.SendWelcome(w, arena)
 	if err != nil {

@@ -59,14 +59,12 @@ type Proc struct {
 	// IDs that are not its own, and is told of the refs inside values.
 	copies bool
 
-	// script is set if the process came by the socket of a submitted program (script.go), and socket is then the path
-	// of that socket.
-	script *Script
+	// parent is set if the process came by the socket of a job (children.go), and socket is then the path of that.
+	parent *Parent
 	socket string
-	// parent is the script's task, which is the parent of the process's calls. It is zero unless the process has joined
-	// the script's job.
-	parent raygo.TaskID
-	// probe asks such a process for its stacks, or is nil.
+	// joined says that the process is a driver of its parent's job.
+	joined bool
+	// probe asks a driver of a submitted program for its stacks, or is nil.
 	probe *probe.Worker
 
 	// undrained says that the batch has a result, and the worker's output was not read since. Only the reader uses it.

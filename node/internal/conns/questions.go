@@ -51,7 +51,7 @@ func (p *Proc) query(b []byte) error {
 			return
 		}
 		asks := &inspect.Asker{
-			Wide: true, Governs: p.hello.Role == ipc.RoleCommand && p.script == nil, Gone: p.hungUp.Load,
+			Wide: true, Governs: p.hello.Role == ipc.RoleCommand && p.parent == nil, Gone: p.hungUp.Load,
 			Caller: p.caller(), Lists: p.listing,
 			Part: func(b []byte) { p.answer(id, &ipc.Answer{Body: b, More: true}) },
 		}
@@ -101,9 +101,9 @@ func asFailure(err error) *raygo.Failure {
 }
 
 // caller returns the identity that a local process asks as. A task has none, so it can read no
-// job's data. Nor has a submitted program, unless it is one of this peer's user.
+// job's data. Nor has a child, unless it is of a program that this peer's user has submitted.
 func (p *Proc) caller() member.Caller {
-	if p.hello.Role == ipc.RoleWorker || p.script != nil && !p.script.Job.Own {
+	if p.hello.Role == ipc.RoleWorker || (p.parent != nil && !p.parent.actsAsUser()) {
 		return member.Caller{}
 	}
 	return p.table.Self.Caller()

@@ -142,6 +142,11 @@ func (t *Table) NewJob(h *ipc.Hello, pid, uid int) (*Job, error) {
 	j.Isolation, j.MapsRefs = t.RequireIsolation, h.MapsRefs
 	j.ByKey, j.FormerUser = t.Self.Caller().IsClusters(), t.Self.Caller().FormerUser()
 	j.Own = uid == os.Getuid() || uid == 0
+	j.Private = h.Private
+	// A peer that the program has started, or has inside it, has all of the program's variables.
+	if j.Own && !t.Private && !t.Client && pid != os.Getpid() {
+		j.Ambient = launch.Ambient(h.Env, os.Environ())
+	}
 	if j.Own {
 		if j.Origin, err = t.Self.SignOrigin(j.ID, j.Detached); err != nil {
 			_ = prog.Close()
@@ -171,15 +176,14 @@ func openProgram(pid int, py *ipc.Python) (*launch.Program, error) {
 // Attach adds a driver to the job. The first call on a job from NewJob starts that job. The loop is held.
 func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
 	t := j.table
-	j.drivers = append(j.drivers, d)
 	if t.running[j.ID] != nil {
-		t.Loop.Step(&msg.JobAttached{Job: j.ID, Driver: proc})
-		j.askForOutput()
+		j.Join(d, proc)
 		if j.Detached { // it makes up for an earlier program that was cut off
 			j.noteDriver(&ipc.Goodbye{State: ipc.JobFinished})
 		}
 		return
 	}
+	j.drivers = append(j.drivers, d)
 	t.running[j.ID] = j
 	t.Book.Belongs(j.ID, j.BelongsTo)
 	t.Book.JobChanged(j.ID, j.Row(&sched.JobView{}))
@@ -188,6 +192,13 @@ func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
 		Info: wire.Encoded(&j.JobInfo), Platforms: j.Platforms,
 	})
 	t.Loop.Step(&msg.JobBelongs{Job: j.ID, User: j.User(), FormerUser: j.FormerUser})
+}
+
+// Join adds a driver to a job that runs, without taking it for the job's program. The loop is held.
+func (j *Job) Join(d Driver, proc raygo.ProcID) {
+	j.drivers = append(j.drivers, d)
+	j.table.Loop.Step(&msg.JobAttached{Job: j.ID, Driver: proc})
+	j.askForOutput()
 }
 
 // Detach removes a driver whose connection has ended. The loop is held.

@@ -11,6 +11,7 @@
 //	python.go, gpus.go        interpreters, packages and GPUs
 //	output.go                 what tasks print
 //	script.go, lease.go       the process of a submitted job's program
+//	children.go               processes that join the job of whatever started them
 //	memory.go                 the guard against running out of memory
 package workers
 

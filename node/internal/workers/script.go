@@ -4,15 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/probe"
@@ -29,8 +26,6 @@ const (
 	// endless is the length of a script's lease in a cluster of one peer. No other peer could start a copy
 	// there, and a short lease would kill the script of a laptop that sleeps.
 	endless = 365 * 24 * time.Hour
-	// acceptPause is the pause after Accept has failed on a script's socket, as for want of descriptors.
-	acceptPause = 100 * time.Millisecond
 )
 
 // olderScriptVariable stands for ipc.ScriptVariable in the Python package of 0.2.0.
@@ -54,6 +49,9 @@ type script struct {
 	// worker instead.
 	execs bool
 
+	// drivers has the processes of the program that have joined the job. It is nil unless execs is set.
+	drivers *conns.Script
+
 	// deadline is the end of the lease. It is nil before the first renewal.
 	deadline atomic.Pointer[time.Time]
 
@@ -74,7 +72,7 @@ func (w *worker) beginScript(e *msg.Execute, o *raygo.Options) {
 	w.script.Store(s)
 	w.pool.Loop.Go(s.renewLease)
 	if s.execs {
-		w.pool.Loop.Go(s.serveSocket)
+		s.drivers = &conns.Script{Probes: w.pool.Probes, Inspect: func(p *probe.Worker) { s.probe = p }}
 	}
 }
 
@@ -112,27 +110,6 @@ func (s *script) renewLease() {
 func (s *script) expired() bool {
 	deadline := s.deadline.Load()
 	return deadline != nil && !time.Now().Before(*deadline)
-}
-
-// serveSocket attaches the script's processes to its job.
-func (s *script) serveSocket() {
-	host := &conns.Script{
-		Job: s.job, Task: s.mark.Task, GPUs: s.gpus, Holds: s.cell.Holds, Probes: s.pool.Probes,
-		Inspect: func(p *probe.Worker) { s.probe = p },
-	}
-	for {
-		conn, err := s.cell.Accept()
-		if err == nil {
-			s.pool.Loop.Go(func() { s.pool.Conns.AcceptScript(conn, host) })
-			continue
-		}
-		if errors.Is(err, net.ErrClosed) {
-			return
-		}
-		if !beat.Sleep(s.pool.Loop.Context(), acceptPause) {
-			return
-		}
-	}
 }
 
 // interrupt asks the script to end, and kills it after the time that its user has set. The loop is held.

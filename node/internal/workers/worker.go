@@ -84,12 +84,14 @@ func (w *worker) start(env map[string]string) (process, *ipc.Conn, error) {
 	}
 	spec := launch.Spec{
 		Program: program, Job: w.job.ID, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.Dir,
-		Driver: w.job.Env, Away: w.job.Guest, PeerHasGPUs: len(pool.GPUIDs) > 0, GPUsByBus: w.byBus,
+		Driver: w.job.Env, Away: w.job.Guest, Ambient: w.job.Ambient, Private: w.job.Private,
+		PeerHasGPUs: len(pool.GPUIDs) > 0, GPUsByBus: w.byBus,
 		AMD: pool.Machine.GPUVendor == machine.AMD, GPULimit: pool.Machine.GPULimit,
 		Trusted: pool.Isolation.trusts(w.job), Own: w.job.Own, Least: pool.Isolation.leastTier(w.job.Isolation),
 		Name:    fmt.Sprintf("worker-%d", w.id),
 		Cleanup: ipc.CleanupOf(w.job.Cleanup),
 		Output:  w.output,
+		Serve:   pool.childrenOf(w.job.ID),
 	}
 	if len(w.job.Args) > 0 {
 		spec.Name, spec.Args = w.job.Args[0], w.job.Args[1:]

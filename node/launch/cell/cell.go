@@ -176,7 +176,7 @@ func (b *Blank) process() *syscall.SysProcAttr {
 	if !b.namespaces {
 		return a
 	}
-	a.Cloneflags = unix.CLONE_NEWPID | unix.CLONE_NEWNS | unix.CLONE_NEWIPC
+	a.Cloneflags = unix.CLONE_NEWPID | unix.CLONE_NEWNS
 	if !Can(unix.CAP_SYS_ADMIN) {
 		a.Cloneflags |= unix.CLONE_NEWUSER
 		mapUsers(a)

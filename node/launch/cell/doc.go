@@ -18,8 +18,9 @@
 //
 // With Plan.Confined, workers inherit permanent restrictions from the thread that starts them: no
 // new privileges, no capabilities, a Landlock domain and a system call filter. With Plan.Namespaces
-// they see only their own job's processes, shared memory and semaphores, and the paths in Plan.Hide
-// are empty. A worker cannot undo these mounts, not even from a user namespace of its own.
+// they see only their own job's processes, and the paths in Plan.Hide are empty. A worker cannot
+// undo these mounts, not even from a user namespace of its own. Shared memory and semaphores are
+// the job's own too, unless the plan says SharesIPC.
 //
 // This package is a part of the peer, and not for programs to import.
 package cell

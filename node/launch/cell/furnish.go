@@ -27,17 +27,11 @@ func furnish() error {
 	if err := unix.Mount("", "/", "", unix.MS_SLAVE|unix.MS_REC, ""); err != nil {
 		return fmt.Errorf("part from the mounts of the machine: %w", err)
 	}
-	for dir, m := range map[string]struct{ kind, options string }{
-		"/dev/shm":    {"tmpfs", "mode=1777"},
-		"/dev/mqueue": {"mqueue", ""},
-		"/dev/pts":    {"devpts", "newinstance,ptmxmode=0666,mode=0620"}, // hides other terminals
-	} {
-		if _, err := os.Stat(dir); err != nil {
-			continue
-		}
-		if err := unix.Mount(m.kind, dir, m.kind, unix.MS_NOSUID|unix.MS_NOEXEC, m.options); err != nil {
-			return fmt.Errorf("mount %s: %w", dir, err)
-		}
+	if err := mountOwn("/dev/pts", "devpts", "newinstance,ptmxmode=0666,mode=0620"); err != nil { // hides terminals
+		return err
+	}
+	if err := tryOwnIPC(); err != nil {
+		return err
 	}
 	// Users may have control groups of their own, with which a task could end its peer.
 	if err := readOnly(groups, unix.AT_RECURSIVE); err != nil && !errors.Is(err, unix.ENOENT) &&
@@ -47,6 +41,15 @@ func furnish() error {
 	// This fails for an ordinary user in a container that masks parts of /proc. Workers then see
 	// the machine's /proc, but can open only their own entries.
 	_ = unix.Mount("proc", "/proc", "proc", harmless, "")
+	return nil
+}
+
+// mountOwn mounts a new file system over a directory, if the machine has that.
+func mountOwn(dir, kind, options string) error {
+	err := unix.Mount(kind, dir, kind, unix.MS_NOSUID|unix.MS_NOEXEC, options)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("mount %s: %w", dir, err)
+	}
 	return nil
 }
 

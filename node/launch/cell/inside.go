@@ -108,11 +108,6 @@ func (c *inside) settle() error {
 	if err := c.plan.limit(); err != nil {
 		return err
 	}
-	if c.plan.Namespaces {
-		if err := c.plan.hide(); err != nil {
-			return err
-		}
-	}
 	ready := make(chan error)
 	go c.fork(ready) // this goroutine and the next end with the process
 	if err := <-ready; err != nil {
@@ -198,7 +193,7 @@ func (c *inside) obey() (told bool) {
 // fork starts workers on a thread of its own, whose restrictions they inherit.
 func (c *inside) fork(ready chan<- error) {
 	runtime.LockOSThread()
-	err := c.plan.restrict()
+	err := c.plan.confine()
 	ready <- err
 	if err != nil {
 		return

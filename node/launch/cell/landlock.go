@@ -39,7 +39,10 @@ func (p *Plan) landlock() error {
 	attr := unix.LandlockRulesetAttr{}
 	size := unsafe.Sizeof(attr.Handled_access_fs)
 	if p.Landlock >= ScopeABI {
-		attr.Scoped = unix.LANDLOCK_SCOPE_SIGNAL | unix.LANDLOCK_SCOPE_ABSTRACT_UNIX_SOCKET
+		attr.Scoped = unix.LANDLOCK_SCOPE_SIGNAL
+		if !p.SharesSockets {
+			attr.Scoped |= unix.LANDLOCK_SCOPE_ABSTRACT_UNIX_SOCKET
+		}
 		size = unsafe.Offsetof(attr.Scoped) + unsafe.Sizeof(attr.Scoped)
 	}
 	var hide []string

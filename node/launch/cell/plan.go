@@ -23,6 +23,10 @@ type Plan struct {
 	// Namespaces gives the cell processes, mounts and shared memory of its own. Open sets it to
 	// what Begin was given.
 	Namespaces bool
+	// SharesIPC leaves such a cell the machine's shared memory, semaphores and queues.
+	SharesIPC bool
+	// SharesSockets lets confined workers connect to the abstract Unix sockets of other processes.
+	SharesSockets bool
 	// User is the workers' user and group ID, or Same.
 	User int
 	// Groups are that user's supplementary groups.

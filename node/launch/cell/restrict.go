@@ -19,6 +19,21 @@ const (
 const rootKeeps uint64 = 1<<unix.CAP_CHOWN | 1<<unix.CAP_DAC_OVERRIDE | 1<<unix.CAP_FOWNER | 1<<unix.CAP_FSETID |
 	1<<unix.CAP_KILL | 1<<unix.CAP_SETGID | 1<<unix.CAP_SETUID | 1<<unix.CAP_NET_BIND_SERVICE | 1<<unix.CAP_IPC_LOCK
 
+// confine carries out the plan on the thread that starts workers. The goroutine must stay locked to it.
+func (p *Plan) confine() error {
+	if p.Namespaces && !p.SharesIPC {
+		if err := ownIPC(); err != nil {
+			return err
+		}
+	}
+	if p.Namespaces {
+		if err := p.hide(); err != nil {
+			return err
+		}
+	}
+	return p.restrict()
+}
+
 // restrict applies to the calling thread the restrictions that workers inherit. The goroutine must
 // stay locked to it.
 func (p *Plan) restrict() error {

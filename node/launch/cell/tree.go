@@ -2,6 +2,7 @@ package cell
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -120,8 +121,11 @@ func statusNumber(pid int, field string) int {
 	return n
 }
 
-// Holds reports whether a process is in this cell.
-func (c *Cell) Holds(pid int) bool {
-	ancestors, _, _ := line(pid)
-	return ancestors[c.proc.Pid] != ""
+// Ancestors returns the IDs of a process and of its ancestors, in no order. It returns none for one that has ended.
+func Ancestors(pid int) []int {
+	all, _, _ := line(pid)
+	return slices.Collect(maps.Keys(all))
 }
+
+// PID is the ID of the cell's process, which is an ancestor of all others in it.
+func (c *Cell) PID() int { return c.proc.Pid }

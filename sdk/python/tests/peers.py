@@ -99,11 +99,12 @@ class Cluster(contextlib.ExitStack):
         self.shared = self.dir / "shared"
         self.shared.mkdir()
 
-    def add(self, *flags, cpus=1):
+    def add(self, *flags, cpus=1, isolated=True):
         """Starts a peer, and waits until all peers know each other."""
         alive = [peer for peer in self.peers if peer.process.returncode is None]
         join = [f"--bootstrap={peer.ready['addrs'][0]}" for peer in alive[:1]]
-        peer = Peer(self.dir / str(len(self.peers)), [f"--num-cpus={cpus}", "--isolation=namespaces", *join, *flags])
+        isolation = ["--isolation=namespaces"] if isolated else []
+        peer = Peer(self.dir / str(len(self.peers)), [f"--num-cpus={cpus}", *isolation, *join, *flags])
         self.callback(lambda: peer.process.returncode is None and peer.kill())
         peer.ready = json.loads(peer.process.stdout.readline())
         self.peers.append(peer)

@@ -15,7 +15,8 @@ def main() -> None:
     import json
     from importlib.machinery import ModuleSpec, PathFinder
 
-    with open(sys.argv[1], "rb") as file:
+    start_file = sys.argv[1]
+    with open(start_file, "rb") as file:
         start = json.load(file)
     if missing := [option for name, option in start["env"].get("flags", {}).items() if not getattr(sys.flags, name)]:
         os.execv(sys.executable, [sys.executable, *missing, *sys.orig_argv[1:]])
@@ -42,7 +43,7 @@ def main() -> None:
         sys.orig_argv.pop()
         _template.serve(start, packages)
     _runtime_env.begin_worker(start["env"])
-    _worker.main()
+    _worker.main(start_file)
 
 
 if __name__ == "__main__":

@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import site
 import threading
-from collections.abc import Iterator
 from types import SimpleNamespace
 from typing import Any
 
-from raygo._driver import _driver
+from raygo._driver import _driver, _settings
 from raygo._driver._settings import Place, Settings
 from raygo._env import _script_env
 from raygo._objects import _repeatable
 from raygo._objects._session import Session
 from raygo._worker import _breakpoints, _stacks
 
-_ENV, _DUMPS = 14, 24  # Hello of sdk/ipc
+_DUMPS = 24  # Hello of sdk/ipc
 
 
 class _AsWorker:
@@ -47,14 +45,10 @@ class _Driver(_driver.Driver):
 
     @staticmethod
     def choose_place(*_: Any, **_stays: Any) -> Place:
-        return Place(f"unix://{os.environ[_script_env.SOCKET]}", "", unnamed=False, own=False, flags=[], temp_dir=None)
+        return _settings.joining(f"unix://{os.environ[_script_env.SOCKET]}")
 
-    @contextlib.contextmanager
-    def _introduction(self) -> Iterator[dict[int, Any]]:
-        hello = _driver.hello(self.settings, {})
-        variables = dict(variable.split("=", 1) for variable in hello.pop(_ENV))
-        _script_env.join(self.setup, self.settings.runtime_env, variables)
-        yield hello | {_DUMPS: True}
+    def _hello_to_join(self) -> dict[int, Any]:
+        return super()._hello_to_join() | {_DUMPS: True}
 
 
 def install() -> None:

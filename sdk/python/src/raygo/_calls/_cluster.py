@@ -60,7 +60,7 @@ def _owner() -> str:
     session = _session.current()
     if session.detached:  # another peer may take it over
         return _ask_for_owner(session)
-    return _ask_once(session) if session.is_worker else session.peer
+    return _ask_once(session) if session.is_worker or session.is_of_task else session.peer
 
 
 def _ask_for_owner(session: _session.Session) -> str:

@@ -47,6 +47,13 @@ def adopt(worker: Session) -> None:
         LoggingConfig.from_dict(settings["logging"])._apply()
 
 
+def namespace_of_worker() -> str:
+    """In a process that a task has started: return the namespace that its worker has adopted."""
+    import json
+
+    return str(json.loads(os.environ.get(VARIABLE, "{}")).get("namespace", ""))
+
+
 def leave(session: Session) -> None:
     """Let the modules that have something left to tell the peer do so."""
     for hook in list(before_end):

@@ -19,7 +19,7 @@ from raygo._calls._logging import LoggingConfig
 from raygo._driver import _config, _ending, _leave, _peer, _settings, _terminal
 from raygo._driver._job_config import JobConfig
 from raygo._driver._settings import Place, Settings
-from raygo._env import _alias, _program, _runtime_env
+from raygo._env import _alias, _parent, _program, _runtime_env
 from raygo._objects import _logs, _reach, _session
 from raygo._objects._futures import FutureSession
 from raygo._objects._session import Session
@@ -27,6 +27,7 @@ from raygo._protocol import _cbor, _failures, _wire
 from raygo.exceptions import NodeDiedError, NotKnownYetError, ObjectLostError, RayError, RaySystemError
 
 _PARENT_ADDRESS = "RAYGO_PARENT_ADDRESS"  # lets a child process find our private peer with "auto"
+_ENV = 14  # Hello of sdk/ipc
 _FAREWELL = 5.0  # seconds that the peer gets to send the last lines of tasks
 _UNUSED_FOR = 7 * 24 * 3600 * 10**9  # nanoseconds after which a detached job ends that nobody uses
 
@@ -64,6 +65,9 @@ class Driver(FutureSession):
             self.settings = settings._replace(attach=self.job)
         self.namespace, self.local_mode = settings.namespace or self.namespace, settings.local_mode
         self.actor_lifetime = settings.actor_lifetime
+        self.is_of_task = settings.place.joins and _parent.worker() is not None
+        if self.is_of_task:
+            self.namespace = self.namespace or _job.namespace_of_worker()
         if self.private:
             os.environ[_PARENT_ADDRESS] = self.address
         self._shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
@@ -76,9 +80,21 @@ class Driver(FutureSession):
     def _introduction(self) -> Iterator[dict[int, Any]]:
         """Make the Hello, which must be answered within the block."""
         settings = self.settings
+        if settings.place.joins:
+            yield self._hello_to_join()
+            return
         alone = self.private is not None and settings.place.address in (None, "local")
         with _program.described(settings.runtime_env, local=alone or bool(settings.attach)) as program:
             yield hello(settings, program)
+
+    def _hello_to_join(self) -> dict[int, Any]:
+        """Make the Hello of a process that joins a job. What it adds to that job goes with its calls."""
+        from raygo._env import _script_env  # other programs start faster without it
+
+        message = hello(self.settings, {})
+        variables = dict(variable.split("=", 1) for variable in message.pop(_ENV))
+        _script_env.join(self.settings.runtime_env, variables)
+        return message
 
     def attach_again(self) -> Driver:
         """Make the session that follows this one, whose peer is lost."""
@@ -261,6 +277,7 @@ def hello(settings: Settings, program: dict[int, Any]) -> dict[int, Any]:
         17: program,
         23: True,
         30: settings.script,
+        70: private[1:],
     }
 
 

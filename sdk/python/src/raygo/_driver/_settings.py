@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import os
 import re
+import stat
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from raygo._calls import _notices
 from raygo._calls._logging import LoggingConfig
 from raygo._driver import _config, _peer, _started
-from raygo._env import _alias, _runtime_env
+from raygo._env import _alias, _parent, _runtime_env
 
 ADDRESSES = (
     "'auto', 'local', unix:///path/to/socket, a raygo peer's host:port "
@@ -33,6 +34,8 @@ class Place(NamedTuple):
     # The command-line flags for a private peer.
     flags: list[str]
     temp_dir: str | None  # in which a private peer has its files
+    # Whether the address is the socket of a job that runs already, and has started this process.
+    joins: bool = False
 
 
 class Settings(NamedTuple):
@@ -76,6 +79,39 @@ def from_variables(address: str | None) -> tuple[str | None, str]:
     return address, ""
 
 
+def joining(address: str) -> Place:
+    """Return the place of a process that joins the job with that socket."""
+    return Place(address, "", unnamed=False, own=False, flags=[], temp_dir=None, joins=True)
+
+
+def socket_of_parent(address: str | None, wants_own: bool = False) -> str | None:
+    """Return the socket of the job whose task has started this process, unless the process means another cluster.
+
+    `wants_own` says that it has settings for a private peer.
+    """
+    worker = _parent.worker()
+    if worker is None:
+        return None
+    if address in (None, "auto"):
+        address = os.environ.get("RAYGO_ADDRESS") or os.environ.get("RAY_ADDRESS") or address
+    socket = f"unix://{os.environ[_parent.SOCKET]}"
+    if address is None:
+        is_meant = not wants_own
+    elif address == "local":
+        is_meant = False
+    elif address in ("auto", socket, *worker.addresses):
+        is_meant = True
+    elif address.startswith("unix://"):  # The driver's gcs_address is hidden, or on another machine.
+        is_meant = not _is_socket(address.removeprefix("unix://"))
+    else:  # HOST:PORT is the head, unless the process has the means to enter another cluster.
+        is_meant = _started.split(address) is not None and not any(map(os.environ.get, _started.CREDENTIALS))
+    return socket if is_meant else None
+
+
+def _is_socket(path: str) -> bool:
+    return os.path.exists(path) and stat.S_ISSOCK(os.stat(path).st_mode)
+
+
 def place(
     address: str | None, offer: Mapping[str, Any], config: Mapping[str, Any], temp_dir: str | None, stays: bool
 ) -> Place:
@@ -91,6 +127,11 @@ def place(
     if temp_dir is not None and not os.path.isabs(temp_dir):
         raise ValueError(f"_temp_dir must be an absolute path, got {temp_dir!r}")
     given = {name: value for name, value in offer.items() if value is not None and value != {}}
+    parents = None if stays else socket_of_parent(address, wants_own=bool(given))
+    if parents:
+        if given:
+            _notices.no_effect(" ".join(_peer.flags(**given)), "this process joins the job of the task that started it")
+        return joining(parents)
     chosen, variable = from_variables(address)
     if chosen == "auto" or chosen is None and not given:
         started = _started.socket_for(chosen) if _alias.VARIABLE in os.environ else None

@@ -15,6 +15,8 @@ from typing import NamedTuple
 
 from raygo._driver import _peer
 
+CREDENTIALS = ("RAYGO_JOIN", "RAYGO_JOIN_FILE", "RAYGO_CLUSTER_KEY")  # the variables by which a peer joins a cluster
+
 _VERSION = 1
 _ADDRESS = re.compile(r"(?P<web>https?://)?(?P<host>[\w.-]+|\[[\da-fA-F:.]+\]):(?P<port>\d{1,5})/?")
 

@@ -1,7 +1,8 @@
 """Gives the tasks of a submitted program the changes that the program has made since the job's bundle was sent.
 
 The job was described on the submitter's machine. Variables, entries of sys.path and modules that the program has gained
-on the cluster go with its calls.
+on the cluster go with its calls. The same holds for a process that a task has started, except for its variables: they
+are those of that task, such as its rank, and no task passes its own on.
 """
 
 from __future__ import annotations
@@ -13,8 +14,7 @@ import sys
 from collections.abc import Mapping
 from typing import Any, TypedDict
 
-from raygo._env import _imports, _late, _runtime_env, _search
-from raygo._objects import _repeatable
+from raygo._env import _imports, _late, _parent, _runtime_env, _search
 
 # The first three are those of sdk/ipc/script.go.
 WORKER, SOCKET, TASK = "RAYGO_SCRIPT", "RAYGO_SCRIPT_SOCKET", "RAYGO_SCRIPT_TASK"
@@ -22,6 +22,8 @@ SETUP = "RAYGO_SCRIPT_SETUP"  # names a file with a Setup in JSON
 
 # A shell sets these, or they mean something else on each machine.
 _OF_PROCESS = {"_", "SHLVL", "PWD", "OLDPWD", "PATH", "PYTHONPATH", "TMPDIR", "CUDA_VISIBLE_DEVICES"}
+# By these `init` tells workers of its settings: see `_calls._job`.
+_OF_INIT = {"RAYGO_PYTHON_JOB", "RAYGO_NAMESPACE"}
 
 
 class Setup(TypedDict):
@@ -57,39 +59,75 @@ def roll() -> str:
     return os.environ[SETUP] + "-roll"
 
 
-def join(setup: Setup, runtime_env: Mapping[str, Any], variables: Mapping[str, str]) -> None:
+def join(runtime_env: Mapping[str, Any], variables: Mapping[str, str]) -> None:
     """Have this process's calls inherit the job's runtime_env, and on top of it another and these variables."""
+    worker = _parent.worker()
+    if worker:
+        setup, since = _setup_of(worker)
+        changed = variables.keys() & _OF_INIT
+        _late.watch = _GainsOfChild(setup, since)
+    else:
+        setup = read()
+        changed = {name for name, value in variables.items() if setup["environ"].get(name) != value} - _OF_PROCESS
+        _late.watch = _Gains(setup, os.environ[SETUP])
     _runtime_env.inherited = dict(setup["inherited"])
     _runtime_env.extend(runtime_env, setup["folder"])
-    changed = {name: value for name, value in variables.items() if setup["environ"].get(name) != value}
-    _runtime_env.inherited["environ"] = {name: changed[name] for name in changed.keys() - _OF_PROCESS}
-    _late.watch = _Gains(setup)
+    earlier = setup["inherited"].get("environ", {})
+    _runtime_env.inherited["environ"] = earlier | {name: variables[name] for name in changed}
+
+
+def _setup_of(worker: _parent.Worker) -> tuple[Setup, str]:
+    """Return the setup of the worker that has started this process, and a file that came last in its bundle."""
+    with open(worker.start, "rb") as file:
+        start = json.load(file)
+    layout = os.path.join(os.path.dirname(start["path"][-1]), _imports.LAYOUT_FILE)
+    setup = Setup(
+        inherited=start["env"],
+        environ={},
+        path=[*start["first"], *filter(None, [start["packages"]]), *start["path"], start["sdk"]],
+        packages=start["packages"],
+        folder=start["first"][0],
+    )
+    return setup, layout if os.path.exists(layout) else worker.start
 
 
 class _Gains(_late.Watch):
     """Notices new entries of sys.path, and imported modules that the bundle lacks."""
 
-    def __init__(self, setup: Setup) -> None:
+    def __init__(self, setup: Setup, since: str) -> None:
+        """Files that are newer than the file `since` have not come with the bundle."""
         self._setup = setup
-        self._began = os.stat(os.environ[SETUP]).st_ctime_ns
+        self._began = os.stat(since).st_ctime_ns
         super().__init__({}, with_files=False)
 
     def _pack(self) -> bytes:
         from raygo._env._own import Source
 
         entries = [entry for entry in self._path if entry != _search.STDLIB]
-        added = [_repeatable.path(entry) for entry in entries if entry not in self._setup["path"]]
-        modules = {name: file for name, file in sorted(self._modules.items()) if self._is_gained(file)}
+        folder = os.path.join(self._setup["folder"], "")
+        added = [entry.removeprefix(folder) for entry in entries if entry not in self._setup["path"]]
+        modules = {name: file for name, file in sorted(self._modules.items()) if self._is_gained(name, file)}
         files = _late.read({_search.place_of(name, file): Source(file) for name, file in modules.items()})
         if files is None:
             raise ValueError(
                 f"the modules that this program has imported from outside its folder exceed {_late.MAX_BYTES >> 20} "
-                "MiB: name them in py_modules of raygo submit --runtime-env"
+                "MiB: name them in py_modules of the job's runtime_env, as by raygo submit --runtime-env"
             )
         return pickle.dumps((added, files), 5) if added or files else b""
 
-    def _is_gained(self, file: str) -> bool:
+    def _is_gained(self, name: str, file: str) -> bool:
         if not os.path.isfile(file):
             return False
         known = any(file.startswith(os.path.join(entry, "")) for entry in self._setup["path"])
         return not known or os.stat(file).st_ctime_ns > self._began
+
+
+class _GainsOfChild(_Gains):
+    """For a process that a task has started. Its job may have only the modules of a folder, and not all of it."""
+
+    def _is_gained(self, name: str, file: str) -> bool:
+        if self._setup["packages"] and file.startswith(self._setup["packages"]):
+            return False
+        place = _search.place_of(name, file)
+        found_by_name = any(file == os.path.join(entry, place) for entry in self._setup["path"])
+        return super()._is_gained(name, file) if found_by_name else os.path.isfile(file)

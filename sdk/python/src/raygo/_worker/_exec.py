@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 from typing import NoReturn
 
-from raygo._env import _ray_command, _runtime_env, _script_env
+from raygo._env import _parent, _ray_command, _runtime_env, _script_env
 from raygo._objects import _session
 
 _MARKER = ".raygo-script"  # ScriptMarker of sdk/ipc
@@ -61,6 +61,7 @@ def _export(socket: str, setup_file: Path) -> None:
     task = _session.current().task
     assert task
     os.environ.pop(_script_env.WORKER, None)
+    os.environ.pop(_parent.VARIABLE, None)
     os.environ.setdefault("PYTHONUNBUFFERED", "1")  # or `raygo logs` would lag
     os.environ.update(RAYGO_ADDRESS=f"unix://{socket}", RAYGO_PLACE="told", PWD=os.getcwd())
     os.environ.update({_script_env.SETUP: str(setup_file), _script_env.TASK: task.id.hex()})

@@ -24,7 +24,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, NoReturn
 
 from raygo._calls import _job
-from raygo._env import _threads
+from raygo._env import _parent, _threads
 from raygo._objects import _session
 from raygo._objects._futures import FutureSession
 from raygo._protocol import _cbor, _wire
@@ -354,8 +354,8 @@ def _vanish() -> NoReturn:
     os._exit(1)
 
 
-def main() -> NoReturn:
-    """Serve the peer that started this process."""
+def main(start_file: str) -> NoReturn:
+    """Serve the peer that started this process, with that file for `_boot`."""
     if "RAYGO_WORKER_FD" not in os.environ:
         sys.exit("a raygo peer starts its workers itself")
     sock = socket.socket(fileno=int(os.environ.pop("RAYGO_WORKER_FD")))
@@ -367,6 +367,7 @@ def main() -> NoReturn:
     _stacks.install(worker)
     _breakpoints.install(worker)
     _job.adopt(worker)
+    _parent.announce(start_file, worker.address)
     status = 1
     try:
         worker.serve()

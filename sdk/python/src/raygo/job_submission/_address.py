@@ -13,6 +13,9 @@ def of(address: str | None) -> str:
     for variable in ("RAYGO_ADDRESS", "RAY_API_SERVER_ADDRESS", "RAY_ADDRESS"):
         if not address or address == "auto":
             address = os.environ.get(variable)
+    parents = _settings.socket_of_parent(address)
+    if parents:
+        return parents
     if address and address != "auto":
         started = _started.socket_for(address)
         if started or _settings.is_address(address) and not address.endswith(":8265"):

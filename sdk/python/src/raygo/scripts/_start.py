@@ -28,7 +28,6 @@ from raygo.util import state
 
 _HEAD_WAIT = 120.0  # seconds that a worker waits for its head to listen
 _JOIN_WAIT = 30.0  # and then for the token, and to be let in
-_CREDENTIALS = ("RAYGO_JOIN", "RAYGO_JOIN_FILE", "RAYGO_CLUSTER_KEY")
 _OFFERS = ("num_cpus", "num_gpus", "memory", "object_store_memory")  # the peer checks their values
 # These set up processes of Ray that raygo does not have.
 _IGNORED_VALUES = """
@@ -213,7 +212,7 @@ class _Peer:
     def lead(self) -> Node:
         """Start it as a head."""
         key = os.environ.get("RAYGO_CLUSTER_KEY")
-        for name in _CREDENTIALS:  # a launcher exports the same variables to all its machines
+        for name in _started.CREDENTIALS:  # a launcher exports the same variables to all its machines
             os.environ.pop(name, None)
         if not key:
             key = str(self.keys / "cluster.key")
@@ -225,11 +224,11 @@ class _Peer:
 
     def join(self) -> Node:
         """Start it as a worker, and wait until it is in the cluster."""
-        has_credentials = any(map(os.environ.get, _CREDENTIALS))
+        has_credentials = any(map(os.environ.get, _started.CREDENTIALS))
         host, port, head = _await_head(self.flags.address, has_credentials)
         settings = [f"--bootstrap={_host_port(host, port)}"]
         if head:
-            for name in _CREDENTIALS:
+            for name in _started.CREDENTIALS:
                 os.environ.pop(name, None)
             # Launchers count on workers ending with their head. This one finishes its work first.
             settings += [f"--join-file={self._write_token(head.token)}", f"--kept-by={head.peer}", "--idle-timeout=1m"]
