@@ -20,6 +20,7 @@ import (
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // farewell bounds the time to publish a notice, such as that this peer leaves, and to have a goodbye confirmed.
@@ -132,8 +133,10 @@ func (m *Mesh) Advertise(draining bool) {
 // followAddrs spreads a new advert if this peer's addresses have changed, as when it has found a relay, or if its
 // ability to rest has. Other peers wake a resting link by dialling the addresses in the advert.
 func (m *Mesh) followAddrs() {
+	m.chooseIP(m.pathways())
 	own, addrs := m.roster.ownAdvert(), m.Addrs()
-	same := slices.Equal(slices.Sorted(slices.Values(own.Addrs)), slices.Sorted(slices.Values(addrs)))
+	same := slices.Equal(slices.Sorted(slices.Values(own.Addrs)), slices.Sorted(slices.Values(addrs))) &&
+		ipc.HostIn(own.Addrs) == ipc.HostIn(addrs)
 	if !m.cfg.Client && (!same || m.letsRest(addrs) != (own.Rests != 0)) {
 		m.Advertise(false)
 	}

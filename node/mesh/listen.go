@@ -36,6 +36,7 @@ func (m *Mesh) openHost() error {
 		return fmt.Errorf("listen for other peers: %w", err)
 	}
 	m.host = h
+	m.chooseIP(nil)
 	switch {
 	case again && h.ListenErr != nil:
 		m.log.Warn("this peer cannot listen where it did last time, so it listens on loopback only: "+
@@ -120,7 +121,7 @@ func (m *Mesh) Addrs() []string {
 		return []string{}
 	}
 	out := []string{}
-	for _, a := range m.host.Addrs() {
+	for _, a := range m.ip.ordered(m.host.Addrs()) {
 		out = append(out, a.String()+"/p2p/"+m.id)
 	}
 	return out

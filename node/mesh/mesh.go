@@ -126,6 +126,7 @@ type Mesh struct {
 	keeper  *member.Keeper
 	inviter *member.Inviter // nil unless this peer has the cluster's key
 	host    *host.Host
+	ip      ownIP
 	// topic is the cluster's broadcast channel for adverts and notices.
 	topic    *topic.Topic
 	known    *Known

@@ -113,6 +113,10 @@ type NodeRow struct {
 	Hostname string             `cbor:"16,keyasint,omitempty" json:"hostname"`
 	PID      int                `cbor:"17,keyasint,omitempty" json:"pid"`
 
+	// IP is the address at which the other peers reach its machine. It is empty if the peer has only loopback, does not
+	// answer, or is older than 0.4.0: see Host.
+	IP string `cbor:"75,keyasint,omitempty" json:"ip,omitempty"`
+
 	// Reach says whether others can dial the peer: public, private, unknown, local (loopback only)
 	// or none (not listening). It is empty if the peer does not answer. Advice says what to change.
 	Reach  string   `cbor:"18,keyasint,omitempty" json:"reachability"`

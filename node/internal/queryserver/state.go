@@ -71,7 +71,9 @@ func (s *Server) Counts() usage.Counts {
 
 // nodeRow is this peer in a list of peers.
 func (s *Server) nodeRow() ipc.NodeRow {
+	ip := s.Mesh.IP() // first, since it decides the order of the addresses
 	r := s.ownRow()
+	r.IP = ip
 	s.Mesh.DescribeLinks(&r)
 	if !s.Simulated {
 		r.Use = s.Meter.Now()

@@ -62,7 +62,8 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 		{Head: "cpu", Cell: func(r ipc.NodeRow) string { return inUse(&r, raygo.CPU) }},
 		{Head: "isolation", Cell: func(r ipc.NodeRow) string { return r.Tier }},
 		{Head: "reachability", Cell: func(r ipc.NodeRow) string { return r.Reach }},
-		{Head: "address", Cell: func(r ipc.NodeRow) string { return firstAddr(r.Addrs) }},
+		{Head: "address", Cell: func(r ipc.NodeRow) string { return mainAddr(&r) }},
+		{Head: "host", Cell: func(r ipc.NodeRow) string { return r.Hostname }},
 	}, false)
 	printAbsent(w, st.Nodes.Rows)
 	printRemembered(w, &st.Nodes)
@@ -126,17 +127,17 @@ func inUse(r *ipc.NodeRow, name string) string {
 	return show.Quantity(name, r.Total[name]-r.Free[name]) + "/" + show.Quantity(name, r.Total[name])
 }
 
-// firstAddr returns a peer's first address and the number of its others. It cuts off the peer's ID, which has a column
-// of its own.
-func firstAddr(addrs []string) string {
-	if len(addrs) == 0 {
-		return ""
+// mainAddr returns the multiaddr at which the others reach a peer, without its ID, which has a column of its own. For
+// a peer that only dials out, it returns the IP address of its machine.
+func mainAddr(r *ipc.NodeRow) string {
+	host := r.Host()
+	for _, addr := range r.Addrs {
+		if ipc.HostIn([]string{addr}) == host {
+			at, _, _ := strings.Cut(addr, "/p2p/")
+			return at
+		}
 	}
-	at, _, _ := strings.Cut(addrs[0], "/p2p/")
-	if len(addrs) > 1 {
-		at += fmt.Sprintf(" and %d more", len(addrs)-1)
-	}
-	return at
+	return host
 }
 
 // warnedShown is how many of the peers that a warning is about are named.

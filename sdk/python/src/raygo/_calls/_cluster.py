@@ -25,6 +25,7 @@ PLACES = ("node:", "accelerator_type:")  # the prefixes of the pseudo-resources
 NodeRow = dict[int, Any]
 _ID, _ALIVE, _STATE, _ADDRESSES, _TOTAL, _FREE, _LABELS, _STORE, _HOSTNAME = 1, 2, 3, 4, 5, 6, 7, 14, 16
 _BUNDLES = 41
+_IP = 75
 _GROUP, _INDEX, _OF_BUNDLE = 1, 2, {_TOTAL: 3, _FREE: 4}  # of a HeldBundle
 _BUNDLE_UNITS = 1000.0  # of the resource "bundle" that Ray gives each
 _BRIEF = 12  # of a Query
@@ -72,12 +73,12 @@ _ask_once = functools.lru_cache(1)(_ask_for_owner)
 
 
 def _hosts(row: NodeRow) -> list[str]:
-    return [address.split("/")[2] for address in row.get(_ADDRESSES) or ()]
+    return [address.split("/")[2] for address in row.get(_ADDRESSES) or () if "/p2p-circuit" not in address]
 
 
 def host_of(row: NodeRow) -> str:
-    """Return the IP address of a peer."""
-    return next((host for host in _hosts(row) if host not in _LOOPBACK), "127.0.0.1")
+    """Return the IP address at which the other peers reach a peer."""
+    return row.get(_IP) or next((host for host in _hosts(row) if host not in _LOOPBACK), "127.0.0.1")
 
 
 def machine_address() -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import itertools
 import os
+import time
 from collections.abc import Iterable, Iterator
 from typing import Any, TypeVar
 
@@ -85,11 +86,11 @@ def progress(refs: Iterable[raygo.ObjectRef[T]], **bar: Any) -> list[T]:
 def get_node_ip_address(address: str | None = None) -> str:
     """The IP address of this process's peer, as raygo.nodes gives it; without a job, that of the machine's name."""
     session = _session.active()
-    return _address_of(session.peer) if session else _cluster.machine_address()
+    return _address_of(session.peer, int(time.monotonic())) if session else _cluster.machine_address()
 
 
-@functools.lru_cache(1)  # Modin asks in every task
-def _address_of(peer: str) -> str:
+@functools.lru_cache(1)  # Modin asks in every task, and the answer may change when another machine joins
+def _address_of(peer: str, second: int) -> str:
     return _cluster.host_of(_cluster.own_row())
 
 
