@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // workerFD is the descriptor that workers find their connection at.
@@ -38,6 +40,9 @@ func environ(own []string, s *Spec, tmp string, hasGPUs bool) []string {
 		s.Adjust(vars)
 	}
 	vars["RAYGO_WORKER_FD"] = workerFD
+	if socket := s.Env[ipc.JobSocketVariable]; socket != "" { // env_vars may be a copy of another process's variables
+		vars[ipc.JobSocketVariable] = socket
+	}
 	showGPUs(vars, own, s, hasGPUs)
 	out := make([]string, 0, len(vars))
 	for k, v := range vars {

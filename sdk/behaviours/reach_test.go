@@ -321,7 +321,7 @@ func TestATaskReachesNothing(t *testing.T) {
 			if !r.Namespaces {
 				t.Skipf("this machine cannot keep tasks from the files of their peer's user: %v", r.Missing)
 			}
-			testReach(t, user, "")
+			testReach(t, user, "", "read /dev/shm/", "reach an abstract socket") // it shares its machine's IPC
 		})
 		t.Run(fmt.Sprint("without namespaces, user ", user), func(t *testing.T) {
 			if r.LandlockABI < 6 {

@@ -108,7 +108,8 @@ _LAZY_MODULES = (
 # The first call of a program begins its job.
 _session.begin_with(lambda: importlib.import_module("raygo._driver._driver").ensure())
 
-if "RAYGO_SCRIPT_SETUP" in os.environ:
+# A worker may have a copy of all the variables of a submitted program: vLLM makes one.
+if "RAYGO_SCRIPT_SETUP" in os.environ and os.environ.keys().isdisjoint(("RAYGO_WORKER_FD", "RAYGO_PARENT_WORKER")):
     importlib.import_module("raygo._in_script").install()
 del os
 
