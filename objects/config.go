@@ -68,7 +68,7 @@ func (c Config) Validate() error {
 	switch {
 	case c.Limit < 0:
 		return fmt.Errorf("object store limit %d is negative", c.Limit)
-	case c.Limit > 0 && c.Limit < pageSize:
+	case c.Limit > 0 && c.Limit < int64(pageSize):
 		return fmt.Errorf("object store limit %d is less than a page (%d)", c.Limit, pageSize)
 	case c.DiskHigh < 0 || c.DiskHigh > 1:
 		return fmt.Errorf("spill disk share %v is not between 0 and 1", c.DiskHigh)
@@ -115,7 +115,7 @@ func (c Config) withDefaults() (Config, error) {
 		}
 		c.Limit = int64(float64(si.Totalram) * float64(si.Unit) * 0.3)
 	}
-	c.Limit = c.Limit / pageSize * pageSize
+	c.Limit -= c.Limit % int64(pageSize)
 	setDefault(&c.DiskHigh, 0.95)
 	setDefault(&c.PutWait, 30*time.Second)
 	setDefault(&c.FuseBytes, defaultFuse)

@@ -1,10 +1,13 @@
 package objects
 
-import "math/bits"
+import (
+	"math/bits"
+	"os"
+)
 
-// pageSize is the grain of ranges. Arenas are mapped in pages of this size on
-// every machine that raygo runs on.
-const pageSize = 4096
+// pageSize is the grain of ranges, because a mapping must begin at a page. Kernels for arm64 have
+// pages of 4, 16 or 64 KiB.
+var pageSize = uint64(os.Getpagesize())
 
 // Extent is a range of a job's arena.
 type Extent struct{ Offset, Size uint64 }
@@ -25,7 +28,7 @@ func newRanges(size uint64) *ranges {
 
 // roundUp is size in whole pages, one at least.
 func roundUp(size uint64) uint64 {
-	return max(pageSize, (size+pageSize-1)&^uint64(pageSize-1))
+	return max(pageSize, (size+pageSize-1)&^(pageSize-1))
 }
 
 // takeWarm holds n bytes whose pages have been touched.

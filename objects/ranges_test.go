@@ -109,3 +109,17 @@ func checkMerged(t *rapid.T, s *freeSet) {
 		}
 	}
 }
+
+func TestObjectsBeginAtThePagesOfTheKernel(t *testing.T) {
+	usual := pageSize
+	pageSize = 64 << 10
+	t.Cleanup(func() { pageSize = usual })
+	s := runStore(t, Config{Limit: mib})
+	openJob(t, s, 1)
+	for n := range uint32(4) {
+		x, err := s.Alloc(t.Context(), object(1, n), 5000)
+		if err != nil || x.Offset%pageSize != 0 {
+			t.Errorf("object %d is at %d: %v", n, x.Offset, err)
+		}
+	}
+}

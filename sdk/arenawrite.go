@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The size of a kernel page, and the number of pages in a window.
+// The size of the smallest kernel page, and the number of those in a window. They only guide how a
+// write is made, so larger pages do no harm.
 const (
 	pageSize    = 4 << 10
 	windowPages = windowSize / pageSize

@@ -18,7 +18,8 @@ import (
 // takes memory.
 const arenaSize = 1 << 40
 
-const pageSize = 4096
+// pageSize aligns the values, because the worker maps each by itself.
+var pageSize = uint64(os.Getpagesize())
 
 // arena is the memory that is shared with the worker, for values too large for a message. Nothing
 // in it is ever freed, since it lasts for one call.
