@@ -145,6 +145,7 @@ func (n *Node) storeMetrics(s scrape.Sink) {
 	s.Gauge("object_store_disk_bytes", "Objects that are on disk only.", float64(u.Spilled))
 	s.Gauge("object_store_objects", "Objects, in memory and on disk.", float64(u.Objects))
 	s.Gauge("object_store_waiting", "Values and arguments that wait for room in the object store.", float64(u.Waiting))
+	s.Gauge("fetches_waiting", "Objects that wait for their turn to be fetched.", float64(n.fetcher.Waiting()))
 	s.Counter("object_store_spilled_bytes_total", "Bytes spilled to disk.", float64(u.SpilledEver))
 	s.Counter("object_store_restored_bytes_total", "Bytes read back from disk.", float64(u.Restored))
 }

@@ -191,7 +191,7 @@ func (n *Node) openJobs() {
 		Registerer: n.registry, Logger: n.log,
 	})
 	n.memos = memoizer.New(memoizer.Config{
-		Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Store: n.store, Logger: n.log,
+		Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Fetcher: n.fetcher, Logger: n.log,
 	})
 	n.detached = detached.New(detached.Config{
 		Self: &n.self, Loop: n.loop, Jobs: n.jobs, JobLogs: n.jobLogs, Mesh: n.mesh, Book: n.book,

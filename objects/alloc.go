@@ -169,8 +169,7 @@ func (s *Store) whyNoRoom(j *job) error {
 	return fmt.Errorf("%w: %s", ErrStoreFull, why)
 }
 
-// Seal declares an object complete. From then on it may be pinned, read and evicted; it is hashed
-// in the background.
+// Seal declares an object complete. From then on it may be pinned, read and evicted.
 func (s *Store) Seal(id raygo.ObjectID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"runtime"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -32,10 +31,11 @@ type Config struct {
 	// FuseBytes is the size at which a spill file takes no more objects, so that many small objects
 	// do not become many small files. Default: 100 MiB.
 	FuseBytes int64
-	// HashWorkers is how many objects are hashed at a time in the background. Default: one less
-	// than GOMAXPROCS, at least one, so that hashing leaves the peer a processor to answer with.
-	// Negative: objects are hashed on demand only.
+	// HashWorkers, if negative, has objects hashed on demand only. Otherwise one goroutine hashes them
+	// while the store is quiet.
 	HashWorkers int
+	// Quiet is how long no object must be made or used before the store counts as quiet. Default: 2 s.
+	Quiet time.Duration
 	// IOWorkers is how many spills and restores go on at a time. Default: 2.
 	IOWorkers int
 	// MaxWaiting bounds the calls that wait for room, Allocs and Pins each.
@@ -48,8 +48,8 @@ type Config struct {
 	// Dropped, if set, is told which copies (see SealCopy) were evicted. It is called by an I/O
 	// worker and must not block for long.
 	Dropped func([]raygo.ObjectID)
-	// Named, if set, is told the CID of each object that was hashed in the background. It is called
-	// by a hash worker and must not block for long.
+	// Named, if set, is told the CID of each object that was hashed, except of copies. It is called
+	// by whoever hashed it, and must not block for long.
 	Named func(raygo.ObjectID, cid.Cid)
 	// Logger gets the errors that no caller sees. Default: slog.Default().
 	Logger *slog.Logger
@@ -60,7 +60,6 @@ type Config struct {
 const (
 	defaultArenaSize = 1 << 40
 	defaultFuse      = 100 << 20
-	hashQueueLen     = 4096
 )
 
 // Validate reports the first field that cannot work.
@@ -119,7 +118,7 @@ func (c Config) withDefaults() (Config, error) {
 	setDefault(&c.DiskHigh, 0.95)
 	setDefault(&c.PutWait, 30*time.Second)
 	setDefault(&c.FuseBytes, defaultFuse)
-	setDefault(&c.HashWorkers, max(1, runtime.GOMAXPROCS(0)-1))
+	setDefault(&c.Quiet, 2*time.Second)
 	setDefault(&c.IOWorkers, 2)
 	setDefault(&c.MaxWaiting, 10_000)
 	setDefault(&c.Idle, 10*time.Second)

@@ -19,7 +19,7 @@
 //	spillFiles  where on disk each spilled object is
 //	table       the objects, and the order in which they are evicted
 //	room        the calls that wait for memory
-//	hasher      hashes sealed objects in the background
+//	hasher      hashes sealed objects while the store is quiet
 //	spiller     copies objects to disk and back
 //
 // # Room
@@ -52,8 +52,9 @@
 // # Names
 //
 // An object of up to BlockSize bytes is named by the CIDv1 of its bytes (raw, sha2-256), a larger
-// one by that of its Manifest (dag-cbor). Objects are hashed in the background after Seal. A
-// spilled object becomes visible again only after every block has been compared with its digest.
+// one by that of its Manifest (dag-cbor). Hashing costs more than sending, so it waits until somebody
+// asks for the name, or the store is quiet. A spilled object becomes visible again only after it has
+// been compared with its checksums.
 //
 // # Views and copies
 //

@@ -1,6 +1,8 @@
 package objects
 
 import (
+	"container/list"
+	"crypto/sha256"
 	"os"
 	"sync/atomic"
 
@@ -40,6 +42,9 @@ type Info struct {
 	State  State
 	OnDisk bool   // a spill file has a copy
 	CID    string // empty while it is not known
+	// Edition tells these bytes from others that the store has had, or will have, under the same ID: a
+	// task that runs again may give another result. It is never 0.
+	Edition uint64
 }
 
 // entry is one object. Store.mu guards it.
@@ -47,6 +52,8 @@ type entry struct {
 	id   raygo.ObjectID
 	job  *job
 	size uint64
+	// edition is Info.Edition.
+	edition uint64
 	// ext is the object's range of the arena, in whole pages. Its Size is 0 while the object has
 	// none.
 	ext   Extent
@@ -77,6 +84,11 @@ type entry struct {
 	disk     *location     // nil if no spill file has a copy
 	waiters  []*pinWait    // admitted Pins that wait for the restore
 
+	// unnamed is the object's place in table.unnamed, or nil.
+	unnamed *list.Element
+	// digests has the blocks that were hashed in the background so far. Only the hasher uses it.
+	digests [][sha256.Size]byte
+
 	list       *entryList // which eviction list it is in, if any
 	prev, next *entry
 }
@@ -86,6 +98,16 @@ func (e *entry) pages() int64 { return int64(roundUp(e.size)) }
 
 // extent is the object's range with its exact size.
 func (e *entry) extent() Extent { return Extent{e.ext.Offset, e.size} }
+
+// readAt reads from the object's range. The entry is held.
+func (e *entry) readAt(p []byte, off int64) (int, error) {
+	return e.job.arena.ReadAt(p, int64(e.ext.Offset)+off)
+}
+
+// writeAt writes into the object's range. The entry is held.
+func (e *entry) writeAt(p []byte, off int64) (int, error) {
+	return e.job.arena.WriteAt(p, int64(e.ext.Offset)+off)
+}
 
 // hold keeps an entry's bytes where they are while the store itself uses them. room.letGo ends
 // that.
@@ -98,6 +120,7 @@ func (e *entry) hold() {
 type location struct {
 	file *spillFile
 	off  int64
+	sums checksums
 }
 
 // job is one job's arena and objects. Store.mu guards it.

@@ -23,7 +23,7 @@ var (
 	ErrNotSealed = errors.New("object is not sealed")
 	// ErrNoJob: the job was not opened or is closed.
 	ErrNoJob = errors.New("job has no arena")
-	// ErrCorrupt: bytes differ from their CID.
+	// ErrCorrupt: bytes differ from their digest or checksum.
 	ErrCorrupt = errors.New("bytes differ from their CID")
 	// ErrClosed: the store has ended.
 	ErrClosed = errors.New("object store is closed")

@@ -2,92 +2,118 @@ package objects
 
 import (
 	"context"
-	"errors"
+	"crypto/sha256"
 	"fmt"
-	"io"
-	"sync/atomic"
+	"time"
 
 	"github.com/ipfs/go-cid"
 
 	"github.com/raygo/raygo"
 )
 
-// hasher computes the manifests of sealed objects in the background.
+// hasher computes the manifests of the objects that were made here, while the store has nothing
+// else to do. Most objects are freed before that, and are never hashed.
 type hasher struct {
 	*shared
 	table *table
 	room  *room
 
-	queue chan *entry
+	wake chan struct{}
 }
 
-// enqueue has a sealed object hashed in the background, unless that is turned off or the queue is full.
+// enqueue has a sealed object hashed in the background, unless that is turned off. mu is held.
 func (h *hasher) enqueue(e *entry) {
-	if h.cfg.HashWorkers > 0 {
-		select {
-		case h.queue <- e:
-		default: // hashed when it is spilled or when somebody asks
-		}
+	if h.cfg.HashWorkers < 0 {
+		return
+	}
+	e.unnamed = h.table.unnamed.PushBack(e)
+	select {
+	case h.wake <- struct{}{}:
+	default:
 	}
 }
 
-// loop hashes sealed objects, one at a time.
+// loop hashes whenever no bytes have moved for Config.Quiet, and stops as soon as some do.
 func (h *hasher) loop(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case e := <-h.queue:
-			h.hash(e)
+		case <-h.wake:
+		}
+		for more := true; more; {
+			moves := h.moves.Load()
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(h.cfg.Quiet):
+			}
+			for more && h.moves.Load() == moves && ctx.Err() == nil {
+				more = h.step()
+			}
 		}
 	}
 }
 
-// hash computes an object's manifest, unless spilling already did, and reports its CID to
-// Config.Named.
-func (h *hasher) hash(e *entry) {
+// step hashes one block of the oldest unnamed object. It reports false if there is no such object.
+func (h *hasher) step() bool {
 	h.mu.Lock()
-	todo, id, m := h.begin(e), e.id, e.manifest
-	if e.deleted {
-		m = nil
-	}
-	h.mu.Unlock()
-	if todo {
-		got, err := e.reader().manifest()
-		if err == nil {
-			m = &got
-		} else if !errors.Is(err, ErrNotFound) {
-			h.cfg.Logger.Error("hash", "object", id, "err", err)
-		}
-		h.end(e, got, err)
-	}
-	if m != nil && h.cfg.Named != nil {
-		h.cfg.Named(id, m.CID())
-	}
-}
-
-// begin holds an object for hashing. It reports false if that is needless or under way. mu is held.
-func (h *hasher) begin(e *entry) bool {
-	if e.deleted || e.manifest != nil || e.hashing != nil || e.state != InMemory {
+	first := h.table.unnamed.Front()
+	if first == nil {
+		h.mu.Unlock()
 		return false
 	}
-	e.hashing = make(chan struct{})
-	e.hold()
+	e := first.Value.(*entry)
+	if e.deleted || e.state != InMemory || e.hashing != nil { // a name is not worth reading the disk
+		h.table.leaveUnnamed(e)
+		h.mu.Unlock()
+		return true
+	}
+	h.begin(e)
+	h.mu.Unlock()
+
+	buf := takeBlock()
+	defer giveBlock(buf)
+	m := Manifest{Size: e.size}
+	block := (*buf)[:m.blockLen(len(e.digests))]
+	if _, err := e.readAt(block, int64(len(e.digests))*BlockSize); err != nil {
+		h.cfg.Logger.Error("hash", "object", e.id, "err", err)
+		h.end(e, nil)
+		return false
+	}
+	e.digests = append(e.digests, sha256.Sum256(block))
+	if len(e.digests) < blocksOf(e.size) {
+		h.end(e, nil)
+		return true
+	}
+	m.Digests = e.digests
+	h.end(e, &m)
 	return true
 }
 
-// end records the result of a hash that begin has started, and wakes those who wait for it. It
-// takes mu.
-func (h *hasher) end(e *entry, m Manifest, err error) {
+// begin holds an object for hashing. mu is held, and nobody else hashes it.
+func (h *hasher) begin(e *entry) {
+	e.hashing = make(chan struct{})
+	e.hold()
+}
+
+// end undoes begin, and wakes those who wait. m is the manifest, or nil if there is none yet. It takes mu.
+func (h *hasher) end(e *entry, m *Manifest) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	if err == nil && e.manifest == nil {
-		e.manifest = &m
+	if m != nil {
+		e.manifest = m
 		h.table.hashed++
+		h.table.leaveUnnamed(e)
 	}
 	close(e.hashing)
 	e.hashing = nil
+	id := e.id
+	tell := m != nil && !e.deleted && !e.copied && h.cfg.Named != nil
 	h.room.letGo(e)
+	h.mu.Unlock()
+	if tell {
+		h.cfg.Named(id, m.CID())
+	}
 }
 
 // CID returns an object's CID. It hashes the object, or waits for the hash, if necessary.
@@ -104,57 +130,33 @@ func (s *Store) CID(ctx context.Context, id raygo.ObjectID) (cid.Cid, error) {
 func (s *Store) Manifest(ctx context.Context, id raygo.ObjectID) (Manifest, error) {
 	for {
 		s.mu.Lock()
-		e := s.table.find(id)
-		if e == nil || e.state == Writing {
+		e, err := s.table.sealed(id)
+		switch {
+		case err != nil:
 			s.mu.Unlock()
-			if e == nil {
-				return Manifest{}, fmt.Errorf("hash object %s: %w", id, ErrNotFound)
-			}
-			return Manifest{}, fmt.Errorf("hash object %s: %w", id, ErrNotSealed)
-		}
-		if e.manifest != nil {
+			return Manifest{}, fmt.Errorf("hash object %s: %w", id, err)
+		case e.manifest != nil:
 			m := *e.manifest
 			s.mu.Unlock()
 			return m, nil
-		}
-		mine, wait := s.hasher.begin(e), e.hashing
-		s.mu.Unlock()
-		if mine {
-			m, err := ManifestOf(e.reader(), int64(e.size))
-			s.hasher.end(e, m, err)
+		case e.hashing == nil:
+			s.hasher.begin(e)
+			r := s.readerOf(e)
+			s.mu.Unlock()
+			m, err := ManifestOf(r, int64(e.size))
 			if err != nil {
+				s.hasher.end(e, nil)
 				return Manifest{}, fmt.Errorf("hash object %s: %w", id, err)
 			}
+			s.hasher.end(e, &m)
 			return m, nil
 		}
+		wait := e.hashing
+		s.mu.Unlock()
 		select {
 		case <-wait:
 		case <-ctx.Done():
 			return Manifest{}, fmt.Errorf("hash object %s: %w", id, ctx.Err())
 		}
 	}
-}
-
-// arenaReader reads a held object in memory. It stops if the object is deleted, so that the range
-// is freed sooner.
-type arenaReader struct {
-	*io.SectionReader
-	unwanted *atomic.Bool
-}
-
-func (e *entry) reader() arenaReader {
-	return arenaReader{io.NewSectionReader(e.job.arena, int64(e.ext.Offset), int64(e.size)), &e.unwanted}
-}
-
-// ReadAt fails once the object is deleted.
-func (r arenaReader) ReadAt(p []byte, off int64) (int, error) {
-	if r.unwanted.Load() {
-		return 0, ErrNotFound
-	}
-	return r.SectionReader.ReadAt(p, off)
-}
-
-// manifest hashes on one core: several workers hash several objects.
-func (r arenaReader) manifest() (Manifest, error) {
-	return manifestOf(r, r.Size(), 1)
 }

@@ -1,13 +1,11 @@
 package objects
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"time"
 
-	"github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
 )
 
@@ -43,36 +41,36 @@ func (sp *spiller) restore(e *entry) {
 	sp.room.letGo(e)
 }
 
-// readBack copies a spilled object into its range of the arena, and verifies each block.
+// readBack copies a spilled object into its range, and checks it on the way.
 func (sp *spiller) readBack(e *entry) error {
 	buf := takeBlock()
 	defer giveBlock(buf)
-	for i := range e.manifest.Digests {
-		b := (*buf)[:e.manifest.blockLen(i)]
-		if err := sp.readBlock(e, i, b); err != nil {
+	for off := int64(0); off < int64(e.size); off += copyStep {
+		b := (*buf)[:min(copyStep, int64(e.size)-off)]
+		if err := sp.readChecked(e, b, off); err != nil {
 			return &RestoreError{e.id, err}
 		}
-		if _, err := e.job.arena.WriteAt(b, int64(e.ext.Offset)+int64(i)*BlockSize); err != nil {
+		if _, err := e.writeAt(b, off); err != nil {
 			return &RestoreError{e.id, err}
 		}
 	}
 	return nil
 }
 
-// readBlock reads one block from disk and verifies it, trying again when that
-// fails. The entry is held, so that its place on disk does not change.
-func (sp *spiller) readBlock(e *entry, i int, b []byte) error {
+// readChecked reads whole chunks from disk and compares them with their checksums, trying again when
+// that fails. The entry is held, so that its place on disk does not change.
+func (sp *spiller) readChecked(e *entry, b []byte, off int64) error {
 	var last error
 	for try := range readTries {
 		if try > 0 {
 			<-time.After(backoff.After(try-1, firstBackoff, lastBackoff))
 		}
-		_, err := e.disk.file.ReadAt(b, e.disk.off+int64(i)*BlockSize)
-		if errors.Is(err, io.EOF) {
-			err = nil // a short read fails the verification
-		}
-		if err == nil {
-			err = e.manifest.VerifyBlock(i, b)
+		n, err := e.disk.file.ReadAt(b, e.disk.off+off)
+		switch {
+		case n == len(b):
+			err = e.disk.sums.check(b, off)
+		case err == nil || errors.Is(err, io.EOF):
+			err = fmt.Errorf("the spill file ends early: %w", ErrCorrupt)
 		}
 		if err == nil {
 			return nil
@@ -92,61 +90,20 @@ func (sp *spiller) readBlock(e *entry, i int, b []byte) error {
 	return last
 }
 
-// Read copies bytes of a sealed object, starting at off. A spilled object is read from disk and
-// verified, but not restored. Read returns io.EOF at the end.
-func (s *Store) Read(ctx context.Context, id raygo.ObjectID, off int64, p []byte) (int, error) {
-	s.mu.Lock()
-	e := s.table.find(id)
-	var err error
-	switch {
-	case e == nil:
-		err = ErrNotFound
-	case e.state == Writing:
-		err = ErrNotSealed
-	case off < 0:
-		err = errors.New("negative offset")
-	}
-	if err != nil {
-		s.mu.Unlock()
-		return 0, fmt.Errorf("read object %s: %w", id, err)
-	}
-	e.hold()
-	inMemory := e.state == InMemory
-	s.mu.Unlock()
-	defer func() {
-		s.mu.Lock()
-		s.room.letGo(e)
-		s.mu.Unlock()
-	}()
-	if uint64(off) >= e.size {
-		return 0, io.EOF
-	}
-	p = p[:min(uint64(len(p)), e.size-uint64(off))]
-	if !inMemory {
-		return s.spiller.readDisk(ctx, e, off, p)
-	}
-	n, err := e.job.arena.ReadAt(p, int64(e.ext.Offset)+off)
-	if err != nil {
-		return n, fmt.Errorf("read object %s: %w", id, err)
-	}
-	return n, nil
-}
-
-// readDisk fills p from a spilled object, starting at off. It reads and verifies whole blocks.
-func (sp *spiller) readDisk(ctx context.Context, e *entry, off int64, p []byte) (int, error) {
+// readDisk fills p from a spilled object, starting at off. Only checked bytes count as read.
+func (sp *spiller) readDisk(e *entry, p []byte, off int64) (int, error) {
 	buf := takeBlock()
 	defer giveBlock(buf)
 	n := 0
 	for n < len(p) {
-		if err := ctx.Err(); err != nil {
+		at := off + int64(n)
+		skip := at % chunkSize
+		chunks := (skip + int64(len(p)-n) + chunkSize - 1) / chunkSize
+		b := (*buf)[:min(chunks*chunkSize, copyStep, int64(e.size)-(at-skip))]
+		if err := sp.readChecked(e, b, at-skip); err != nil {
 			return n, err
 		}
-		i := int((off + int64(n)) / BlockSize)
-		b := (*buf)[:e.manifest.blockLen(i)]
-		if err := sp.readBlock(e, i, b); err != nil {
-			return n, fmt.Errorf("read object %s: %w", e.id, err)
-		}
-		n += copy(p[n:], b[(off+int64(n))%BlockSize:])
+		n += copy(p[n:], b[skip:])
 	}
 	return n, nil
 }

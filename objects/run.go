@@ -18,9 +18,7 @@ const punchStep = 256 << 20
 // the Store cannot be used again.
 func (s *Store) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
-	for range s.cfg.HashWorkers {
-		wg.Go(func() { s.hasher.loop(ctx) })
-	}
+	wg.Go(func() { s.hasher.loop(ctx) })
 	for range s.cfg.IOWorkers {
 		wg.Go(s.ioLoop)
 	}

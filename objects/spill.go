@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"time"
 
@@ -71,14 +70,13 @@ func (sp *spiller) spill(victims []*entry) {
 	err := sp.files.checkDisk()
 	for _, e := range victims {
 		var at location
-		var m *Manifest
 		if err == nil {
-			at, m, err = sp.writeOut(e)
+			at, err = sp.writeOut(e)
 		}
 		sp.mu.Lock()
 		sp.spilling -= e.pages()
 		if err == nil {
-			sp.spilled(e, at, m)
+			sp.spilled(e, at)
 		}
 		sp.room.letGo(e)
 		for sp.room.shortage() > 0 && sp.mem.retained == 0 {
@@ -117,41 +115,36 @@ func (sp *spiller) pause() {
 }
 
 // spilled notes that a copy is on disk.
-func (sp *spiller) spilled(e *entry, at location, m *Manifest) {
+func (sp *spiller) spilled(e *entry, at location) {
 	e.disk = &at
-	if e.manifest == nil {
-		e.manifest = m
-		sp.table.hashed++
-	}
 	sp.written += int64(e.size)
 	sp.table.markUsed(e)
 }
 
-// writeOut copies an object into a spill file of its job, hashing it on the way.
-func (sp *spiller) writeOut(e *entry) (location, *Manifest, error) {
+// writeOut copies an object into a spill file of its job.
+func (sp *spiller) writeOut(e *entry) (location, error) {
 	f, off, err := sp.files.reserve(e)
 	if err != nil {
-		return location{}, nil, sp.spillError(e, err)
+		return location{}, sp.spillError(e, err)
 	}
-	m := &Manifest{Size: e.size, Digests: make([][sha256.Size]byte, blocksOf(e.size))}
+	var sums checksums
 	buf := takeBlock()
 	defer giveBlock(buf)
-	for i := range m.Digests {
-		b := (*buf)[:m.blockLen(i)]
-		at := int64(i) * BlockSize
-		if _, err = e.job.arena.ReadAt(b, int64(e.ext.Offset)+at); err != nil {
+	for at := int64(0); at < int64(e.size); at += copyStep {
+		b := (*buf)[:min(copyStep, int64(e.size)-at)]
+		if _, err = e.readAt(b, at); err != nil {
 			break
 		}
-		m.Digests[i] = sha256.Sum256(b)
+		sums = sums.add(b)
 		if _, err = f.WriteAt(b, off+at); err != nil {
 			break
 		}
 	}
 	if err != nil {
 		sp.files.unreserve(e.job, f)
-		return location{}, nil, sp.spillError(e, err)
+		return location{}, sp.spillError(e, err)
 	}
-	return location{f, off}, m, nil
+	return location{f, off, sums}, nil
 }
 
 // spillError adds the object's ID to err. It locks because a draft may be renamed while it is

@@ -1,8 +1,10 @@
 package objects
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 )
 
@@ -125,7 +127,7 @@ func (sf *spillFiles) dropPart(j *job, f *spillFile, t trash) {
 // emptyTrash frees the disk space of parts, and removes the files that are trash as a whole.
 func (sf *spillFiles) emptyTrash(parts []trash) {
 	var removed int
-	for _, t := range parts {
+	for _, t := range merged(parts) {
 		if !t.whole {
 			t.file.discard(t.off, t.n)
 			continue
@@ -139,4 +141,28 @@ func (sf *spillFiles) emptyTrash(parts []trash) {
 	defer sf.mu.Unlock()
 	sf.count -= removed
 	sf.removed += int64(removed)
+}
+
+// merged joins neighbouring parts, and leaves out those of files that go as a whole. Freeing a range
+// costs a file system far more than writing a small object did.
+func merged(parts []trash) (out []trash) {
+	whole := map[*spillFile]bool{}
+	for _, t := range parts {
+		if t.whole {
+			whole[t.file] = true
+			out = append(out, t)
+		}
+	}
+	parts = slices.DeleteFunc(parts, func(t trash) bool { return whole[t.file] })
+	slices.SortFunc(parts, func(a, b trash) int {
+		return cmp.Or(cmp.Compare(a.file.name, b.file.name), cmp.Compare(a.off, b.off))
+	})
+	for _, t := range parts {
+		if last := len(out) - 1; last >= 0 && out[last].file == t.file && out[last].off+out[last].n == t.off {
+			out[last].n += t.n
+			continue
+		}
+		out = append(out, t)
+	}
+	return out
 }

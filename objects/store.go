@@ -31,6 +31,8 @@ type Store struct {
 type shared struct {
 	cfg  Config
 	disk storage // nil: spilling is off
+	// moves counts allocations, pins, reads and writes. The store is quiet while it stays the same.
+	moves atomic.Uint64
 
 	// mu guards done, the state of every part, and all jobs, entries and spill files. No object is
 	// read, written or hashed while it is held.
@@ -57,7 +59,7 @@ type Usage struct {
 	SpilledEver   int64 // bytes written to disk
 	Restored      int64 // bytes read back
 	SpillErrors   int64 // failed writes
-	RestoreErrors int64 // failed reads and bytes that differed from their CID
+	RestoreErrors int64 // failed reads and bytes that differed from their checksum
 	SpillFiles    int   // spill files there are
 	FilesRemoved  int64 // spill files removed
 	Hashed        int64 // objects hashed
@@ -86,10 +88,13 @@ func Open(cfg Config) (*Store, error) {
 	s.files = &spillFiles{shared: s.shared}
 	s.table = &table{shared: s.shared, mem: s.mem, files: s.files, jobs: map[raygo.JobID]*job{}}
 	s.room = &room{shared: s.shared, mem: s.mem, files: s.files, table: s.table}
-	s.hasher = &hasher{shared: s.shared, table: s.table, room: s.room, queue: make(chan *entry, hashQueueLen)}
+	s.hasher = &hasher{shared: s.shared, table: s.table, room: s.room, wake: make(chan struct{}, 1)}
 	s.spiller = &spiller{shared: s.shared, mem: s.mem, files: s.files, table: s.table, room: s.room}
 	return s, nil
 }
+
+// Limit is how many bytes of memory the store may use.
+func (s *Store) Limit() int64 { return s.cfg.Limit }
 
 // SpillPath is the directory that this store's files are in, "" without one.
 func (s *Store) SpillPath() string {
@@ -166,7 +171,7 @@ func (s *Store) Info(id raygo.ObjectID) (info Info, ok bool) {
 	if e == nil {
 		return Info{}, false
 	}
-	info = Info{Size: e.size, Pins: e.pins, State: e.state, OnDisk: e.disk != nil}
+	info = Info{Size: e.size, Pins: e.pins, State: e.state, OnDisk: e.disk != nil, Edition: e.edition}
 	if e.manifest != nil && e.name == "" {
 		e.name = e.manifest.CID().String() // once: it hashes the whole manifest
 	}

@@ -1,7 +1,9 @@
 package objects
 
 import (
+	"container/list"
 	"fmt"
+	"math/rand/v2"
 
 	"github.com/raygo/raygo"
 )
@@ -27,6 +29,9 @@ type table struct {
 	clean  entryList // are on disk too
 	copies entryList // are on another peer too
 
+	// unnamed has the entries that wait for the hasher, the oldest first.
+	unnamed list.List
+
 	dropped []raygo.ObjectID // evicted copies that Config.Dropped has not been told of
 	hashed  int64            // objects hashed so far
 }
@@ -39,6 +44,26 @@ func (t *table) find(id raygo.ObjectID) *entry {
 		}
 	}
 	return nil
+}
+
+// sealed finds an entry that may be read.
+func (t *table) sealed(id raygo.ObjectID) (*entry, error) {
+	e := t.find(id)
+	switch {
+	case e == nil:
+		return nil, ErrNotFound
+	case e.state == Writing:
+		return nil, ErrNotSealed
+	}
+	return e, nil
+}
+
+// leaveUnnamed takes an entry out of the hasher's queue, if it is in it.
+func (t *table) leaveUnnamed(e *entry) {
+	if e.unnamed != nil {
+		t.unnamed.Remove(e.unnamed)
+		e.unnamed = nil
+	}
 }
 
 // unsealed finds an entry that is being written, or a complete draft.
@@ -119,6 +144,8 @@ func (t *table) sizeOf(ids []raygo.ObjectID) (fresh, total int64, err error) {
 // bytes in committed, and allocated its range. cold says that the pages of that range are untouched.
 func (t *table) addWriting(j *job, id raygo.ObjectID, size uint64, ext Extent, cold bool) *entry {
 	e := &entry{id: id, job: j, size: size, ext: ext, state: Writing, cold: cold, unevictable: true}
+	e.edition = rand.Uint64() | 1 // random, so that it differs after a restart too
+	t.moves.Add(1)
 	j.entries[id] = e
 	t.writing += e.pages()
 	return e
@@ -158,6 +185,7 @@ func (t *table) discard(e *entry) {
 
 // pin keeps an object from being evicted. The object is in memory, or its restore has been admitted.
 func (t *table) pin(e *entry) {
+	t.moves.Add(1)
 	if e.pins == 0 {
 		t.pinned += e.pages()
 		e.unlist()
@@ -172,6 +200,7 @@ func (t *table) reap(e *entry) {
 		return
 	}
 	t.files.drop(e)
+	t.leaveUnnamed(e)
 	e.unlist()
 	if e.job.closed {
 		return
@@ -198,6 +227,7 @@ func (t *table) forget(e *entry) {
 	}
 	e.pins, e.deleted, e.unevictable = 0, true, false
 	e.unwanted.Store(true)
+	t.leaveUnnamed(e)
 	e.unlist()
 	if e.busy == 0 {
 		t.files.drop(e)

@@ -23,7 +23,7 @@ func (s *Store) WriteUnsealed(id raygo.ObjectID, p []byte, off int64) (int, erro
 			return write(all, e.ext.Offset+uint64(off), p), nil
 		}
 	}
-	n, err := e.job.arena.WriteAt(p, int64(e.ext.Offset)+off)
+	n, err := e.writeAt(p, off)
 	if err != nil {
 		return n, fmt.Errorf("write object %s: %w", id, err)
 	}
@@ -38,7 +38,7 @@ func (s *Store) ReadUnsealed(id raygo.ObjectID, p []byte, off int64) (int, error
 		return 0, fmt.Errorf("read object %s: %w", id, err)
 	}
 	defer s.release(e)
-	n, err := e.job.arena.ReadAt(p, int64(e.ext.Offset)+off)
+	n, err := e.readAt(p, off)
 	if err != nil {
 		return n, fmt.Errorf("read object %s: %w", id, err)
 	}
@@ -58,6 +58,7 @@ func (s *Store) holdUnsealed(id raygo.ObjectID, off int64, n int) (*entry, error
 	case off < 0 || uint64(off) > e.size || uint64(n) > e.size-uint64(off):
 		return nil, fmt.Errorf("%d bytes at %d of %d: %w", n, off, e.size, io.ErrShortWrite)
 	}
+	s.moves.Add(1)
 	e.hold()
 	return e, nil
 }
@@ -70,8 +71,8 @@ func (s *Store) release(e *entry) {
 }
 
 // SealCopy seals a draft as a copy of another peer's object. When room is short, copies are evicted
-// first, and dropped instead of spilled. The caller has verified the bytes against m, so they are
-// not hashed again. The object starts with the given number of pins. The error is ErrExists if the
+// first, and dropped instead of spilled. If m has digests, the caller has verified the bytes
+// against them. The object starts with the given number of pins. The error is ErrExists if the
 // object was made here meanwhile.
 func (s *Store) SealCopy(draft, id raygo.ObjectID, m Manifest, pins int) error {
 	s.mu.Lock()
@@ -95,7 +96,9 @@ func (s *Store) SealCopy(draft, id raygo.ObjectID, m Manifest, pins int) error {
 	}
 	e.copied = true
 	s.table.endWriting(e)
-	e.manifest = &m
+	if len(m.Digests) > 0 {
+		e.manifest = &m
+	}
 	for range pins {
 		s.table.pin(e)
 	}

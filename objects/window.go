@@ -3,7 +3,6 @@ package objects
 import (
 	"sync"
 
-	"github.com/raygo/raygo"
 	"golang.org/x/sys/unix"
 )
 
@@ -55,26 +54,4 @@ func (w *window) close() error {
 	b := w.b
 	w.b = nil
 	return unix.Munmap(b)
-}
-
-// View returns n bytes of a sealed object, starting at off, without copying. They are valid until
-// release is called. ok is false if they are not in memory. The object cannot be evicted meanwhile,
-// so release it soon.
-func (s *Store) View(id raygo.ObjectID, off int64, n int) (b []byte, release func(), ok bool) {
-	s.mu.Lock()
-	e := s.table.find(id)
-	if e == nil || e.state != InMemory || off < 0 || uint64(off) > e.size || uint64(n) > e.size-uint64(off) {
-		s.mu.Unlock()
-		return nil, nil, false
-	}
-	e.hold()
-	at := e.ext.Offset + uint64(off)
-	s.mu.Unlock()
-	release = func() { s.release(e) }
-	all := e.job.window.bytes(e.job, s.cfg.ArenaSize)
-	if all == nil {
-		release()
-		return nil, nil, false
-	}
-	return all[at : at+uint64(n) : at+uint64(n)], release, true
 }

@@ -25,7 +25,10 @@ func (f *Fetcher) Arguments(e *msg.Fetch) {
 	ctx, cancel := context.WithCancel(f.ctx)
 	args.cancel = cancel
 	order := *e
-	f.Loop.Go(func() { f.lendCPU(ctx, &order) })
+	if !f.watching {
+		f.watching = true
+		f.Loop.Go(f.lendCPUs)
+	}
 	f.Loop.Go(func() {
 		defer cancel()
 		xs, absent, err := f.bringArgs(ctx, &order)
@@ -79,8 +82,17 @@ func (f *Fetcher) bringArgs(ctx context.Context, e *msg.Fetch) ([]objects.Extent
 	if !errors.Is(err, objects.ErrNotFound) {
 		return xs, nil, err
 	}
-	size := f.sizeOf(e)
-	if limit := f.Store.Usage().Limit; size > limit { // they can never all fit
+	sources := make(map[raygo.ObjectID]*msg.Source, len(e.Objects))
+	for _, id := range e.Objects {
+		sources[id] = nil
+	}
+	for i := range e.Sources {
+		if _, needed := sources[e.Sources[i].Object]; needed {
+			sources[e.Sources[i].Object] = &e.Sources[i]
+		}
+	}
+	size := f.sizeOf(sources)
+	if limit := f.Store.Limit(); size > limit { // they can never all fit
 		return nil, nil, fmt.Errorf("%w: together they have %d bytes, and the store holds %d",
 			objects.ErrTooLarge, size, limit)
 	}
@@ -95,7 +107,8 @@ func (f *Fetcher) bringArgs(ctx context.Context, e *msg.Fetch) ([]objects.Extent
 	var pinned []raygo.ObjectID
 	defer func() { f.Store.Unpin(pinned...) }()
 	for {
-		got, gone, err := f.bringAbsent(ctx, e)
+		got, gone, err := f.bringAbsent(ctx, sources)
+		f.reportPresence(got...)
 		pinned = append(pinned, got...)
 		if err != nil {
 			return nil, gone, err
@@ -109,15 +122,10 @@ func (f *Fetcher) bringArgs(ctx context.Context, e *msg.Fetch) ([]objects.Extent
 }
 
 // sizeOf is what a task's arguments take of the store.
-func (f *Fetcher) sizeOf(e *msg.Fetch) int64 {
+func (f *Fetcher) sizeOf(sources map[raygo.ObjectID]*msg.Source) int64 {
 	var size uint64
-	seen := make(map[raygo.ObjectID]bool, len(e.Objects))
-	for _, id := range e.Objects {
-		if seen[id] {
-			continue
-		}
-		seen[id] = true
-		if src := sourceOf(e.Sources, id); src != nil {
+	for id, src := range sources {
+		if src != nil {
 			size += src.Size
 		} else if info, ok := f.Store.Info(id); ok {
 			size += info.Size
@@ -127,19 +135,19 @@ func (f *Fetcher) sizeOf(e *msg.Fetch) int64 {
 }
 
 // bringAbsent brings and pins what is not here, all at the same time.
-func (f *Fetcher) bringAbsent(ctx context.Context, e *msg.Fetch) (got []raygo.ObjectID, gone []absent, err error) {
+func (f *Fetcher) bringAbsent(
+	ctx context.Context, sources map[raygo.ObjectID]*msg.Source,
+) (got []raygo.ObjectID, gone []absent, err error) {
 	var mu sync.Mutex // guards the results
 	var wg sync.WaitGroup
-	seen := map[raygo.ObjectID]bool{}
-	for _, id := range e.Objects {
-		if _, ok := f.Store.Info(id); ok || seen[id] {
+	for id, src := range sources {
+		if _, ok := f.Store.Info(id); ok {
 			continue
 		}
-		seen[id] = true
 		wg.Go(func() {
-			a := absent{id: id, src: sourceOf(e.Sources, id), err: objects.ErrNotFound}
+			a := absent{id: id, src: src, err: objects.ErrNotFound}
 			if a.src != nil {
-				a.err = f.bring(ctx, a.src, swarm.ForArguments, true)
+				a.err = f.bring(ctx, a.src, swarm.ForArguments)
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -157,15 +165,6 @@ func (f *Fetcher) bringAbsent(ctx context.Context, e *msg.Fetch) (got []raygo.Ob
 	return got, gone, err
 }
 
-func sourceOf(all []msg.Source, id raygo.ObjectID) *msg.Source {
-	for i := range all {
-		if all[i].Object == id {
-			return &all[i]
-		}
-	}
-	return nil
-}
-
 // arguments tracks a task's stored arguments while they are fetched and pinned.
 type arguments struct {
 	// award is the number of the assignment that the arguments are for. An Unpin of another one is ignored.
@@ -175,6 +174,10 @@ type arguments struct {
 	// cancel stops the fetch. It is nil unless that is under way.
 	cancel context.CancelFunc
 	ids    []raygo.ObjectID
+	// seen says that lendCPUs has found the fetch under way before.
+	seen bool
+	// lent says that the core has been told that the arguments wait for room.
+	lent bool
 }
 
 // pinned records where the arguments lie. xs is in the order of ids.
@@ -200,24 +203,39 @@ func (f *Fetcher) Unpin(e *msg.Unpin) {
 	}
 }
 
-// roomPoll is how often lendCPU checks whether arguments wait for room.
+// roomPoll is how often lendCPUs checks whether arguments wait for room.
 const roomPoll = 20 * time.Millisecond
 
-// lendCPU tells the core once the arguments of a task wait for room in the store, so that other tasks can have its CPU
-// meanwhile.
-func (f *Fetcher) lendCPU(ctx context.Context, e *msg.Fetch) {
+// lendCPUs tells the core of each task whose arguments wait for room in the store, so that other tasks can have its
+// CPU meanwhile. It returns when no task is left to tell of.
+func (f *Fetcher) lendCPUs() {
 	tick := time.NewTicker(roomPoll)
 	defer tick.Stop()
-	for {
+	for watching := true; watching; {
 		select {
-		case <-ctx.Done():
+		case <-f.ctx.Done():
 			return
 		case <-tick.C:
 		}
-		if f.Store.Waits(e.Task.Job()) {
-			f.do(&msg.ArgsWait{Task: e.Task, Award: e.Award})
-			return
-		}
+		f.Loop.Turn(func() {
+			var waiting []*msg.ArgsWait
+			watching = false
+			for task, args := range f.fetches {
+				switch {
+				case args.cancel == nil || args.lent:
+				case args.seen && f.Store.Waits(task.Job()):
+					args.lent = true
+					waiting = append(waiting, &msg.ArgsWait{Task: task, Award: args.award})
+				default:
+					args.seen = true
+					watching = true
+				}
+			}
+			f.watching = watching
+			for _, ev := range waiting {
+				f.Loop.Step(ev)
+			}
+		})
 	}
 }
 

@@ -55,6 +55,8 @@ type Fetcher struct {
 	Config
 	ctx context.Context
 
+	queues *queues
+
 	// gathering is a semaphore of gatherMost bytes, for the arguments that are being pinned one by one.
 	gathering *semaphore.Weighted
 	// gatherMost is half of the store.
@@ -68,15 +70,17 @@ type Fetcher struct {
 
 	// fetches has the arguments of each task that are pinned or on their way. The loop guards it.
 	fetches map[raygo.TaskID]*arguments
+	// watching says that lendCPUs runs. The loop guards it.
+	watching bool
 	// saving has the jobs whose files a goroutine is working on. The loop guards it.
 	saving map[raygo.JobID]*saving
 }
 
 // New returns a Fetcher whose transfers end with ctx.
 func New(ctx context.Context, cfg Config) *Fetcher {
-	half := cfg.Store.Usage().Limit / 2
+	half := cfg.Store.Limit() / 2
 	return &Fetcher{
-		Config: cfg, ctx: ctx, gathering: semaphore.NewWeighted(half), gatherMost: half,
+		Config: cfg, ctx: ctx, queues: newQueues(), gathering: semaphore.NewWeighted(half), gatherMost: half,
 		writing: semaphore.NewWeighted(half / 2), writeMost: half / 2, loading: semaphore.NewWeighted(1),
 		fetches: map[raygo.TaskID]*arguments{}, saving: map[raygo.JobID]*saving{},
 	}

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs/go-cid"
-
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/objects"
@@ -18,47 +16,16 @@ import (
 // errNoHolder is what bringing an object fails with when nobody has it.
 var errNoHolder = errors.New("no peer that can be reached has it")
 
-// bring fetches an object from its file or from other peers, unless it is here.
-func (f *Fetcher) bring(ctx context.Context, src *msg.Source, p swarm.Priority, pin bool) error {
-	switch err := f.load(ctx, src, pin); {
-	case err == nil:
-		f.reportPresence(src.Object)
-		return nil
-	case NoRoom(err) || ctx.Err() != nil:
+// bring fetches an object from its file or from other peers, unless it is here, and pins it. The
+// caller then calls reportPresence.
+func (f *Fetcher) bring(ctx context.Context, src *msg.Source, p swarm.Priority) error {
+	switch err := f.load(ctx, src); {
+	case err == nil || NoRoom(err) || ctx.Err() != nil:
 		return err
 	case f.Mesh == nil:
 		return errNoHolder
 	}
-	name := cid.Undef
-	if src.CID != "" {
-		name, _ = cid.Decode(src.CID) // a malformed CID counts as unknown
-	}
-	want := swarm.Want{
-		Object: src.Object, CID: name, Size: src.Size, Priority: p, Pin: pin,
-		Holders: func() []string { return f.Mesh.Alive(src.Holders) },
-	}
-	if alive := want.Holders(); len(alive) > 0 { // a disk stays a holder while its peer is away
-		want.Maker = alive[0]
-	} else if len(src.Holders) > 0 {
-		f.Mesh.Want(src.Holders)
-		want.Maker = src.Holders[0]
-	}
-	if name.Defined() {
-		want.Find = func(ctx context.Context) []string { return f.Mesh.Providers(ctx, name) }
-	}
-	began := time.Now()
-	got, err := f.Mesh.Swarm.Fetch(ctx, want)
-	if err != nil {
-		return err
-	}
-	if !got.Present {
-		f.Brought(src.Object, src.Size, began)
-	}
-	f.reportPresence(src.Object)
-	if !got.Present && f.Mesh.AnnouncesCopy() {
-		f.Mesh.Provide(src.Object, got.CID)
-	}
-	return nil
+	return f.transfer(ctx, src, p)
 }
 
 // reportPresence tells the core whether each object is here now. The store adds and drops objects outside the loop, so
@@ -114,7 +81,8 @@ func (f *Fetcher) Pin(ctx context.Context, id raygo.ObjectID, src *msg.Source) (
 	ids := []raygo.ObjectID{id}
 	xs, err := f.pin(ctx, ids)
 	if errors.Is(err, objects.ErrNotFound) && src != nil {
-		if err = f.bring(ctx, src, swarm.ForGet, true); err == nil {
+		if err = f.bring(ctx, src, swarm.ForGet); err == nil {
+			f.reportPresence(id)
 			xs, err = f.Store.Pin(ctx, ids)
 			f.Store.Unpin(ids...)
 		}
@@ -125,28 +93,37 @@ func (f *Fetcher) Pin(ctx context.Context, id raygo.ObjectID, src *msg.Source) (
 	return xs[0], nil
 }
 
-// CopyHere keeps a copy of an object that the store must not drop. If there is none it fetches one
-// at low priority. The loop is held.
+// CopyHere keeps a copy of an object that the store must not drop. If there is none it fetches one,
+// at low priority unless it is small. The loop is held.
 func (f *Fetcher) CopyHere(e *msg.CopyHere) {
 	src := e.Source
 	if f.Store.Keep(src.Object) {
 		f.Loop.Later(&msg.Copied{Object: src.Object})
 		return
 	}
+	priority := swarm.ForCopy
+	if src.Size <= smallObject { // an answer may wait for it
+		priority = swarm.ForArguments
+	}
 	f.Loop.Go(func() {
 		for try := 1; ; try++ {
-			err := f.bring(f.ctx, &src, swarm.ForCopy, true)
+			err := f.bring(f.ctx, &src, priority)
 			if err == nil {
 				f.Store.Keep(src.Object)
 				f.Store.Unpin(src.Object)
+				f.reportPresence(src.Object)
 				return
 			}
-			if f.ctx.Err() != nil {
+			if f.ctx.Err() != nil || errors.Is(err, objects.ErrNoJob) {
 				return
 			}
-			f.Logger.Warn("keep a copy of an object",
-				"object", src.Object, "holders", src.Holders, "try", try, "err", err)
-			if try == copyTries {
+			gone, ok := errors.AsType[*swarm.GoneError](err)
+			freed := ok && len(gone.Denied) >= len(src.Holders)
+			if !freed {
+				f.Logger.Warn("keep a copy of an object",
+					"object", src.Object, "holders", src.Holders, "try", try, "err", err)
+			}
+			if try == copyTries || (freed && try > 1) {
 				f.reportPresence(src.Object) // so that the owner asks another peer
 				return
 			}
@@ -172,15 +149,6 @@ func (f *Fetcher) Evicted(ids []raygo.ObjectID) {
 		f.Mesh.Withdraw(id)
 	}
 	f.reportPresence(ids...)
-}
-
-// Named tells the core the CID of a value made here, and others that it is here.
-func (f *Fetcher) Named(id raygo.ObjectID, c cid.Cid) {
-	if f.Mesh == nil || !f.Mesh.Joined() {
-		return
-	}
-	f.do(&msg.Named{Object: id, CID: c.String()})
-	f.Mesh.Provide(id, c)
 }
 
 func storeCode(err error) raygo.Code {

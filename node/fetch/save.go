@@ -169,6 +169,9 @@ func (f *Fetcher) write(ctx context.Context, src *msg.Source) error {
 	if err != nil {
 		return err
 	}
+	if src.CID == "" && src.Size > smallObject { // or whoever reads the file later could not check it
+		f.Named(id, m.CID())
+	}
 	return f.Disk.Write(id, m, func(b []byte, offset int64) error {
 		if n, err := f.Store.Read(ctx, id, offset, b); n < len(b) {
 			return fmt.Errorf("read it from the store: %w", err)
@@ -177,12 +180,18 @@ func (f *Fetcher) write(ctx context.Context, src *msg.Source) error {
 	})
 }
 
-// load reads an object from its file into the store, as a copy that the store may drop again. It fails
+// savedHere returns the manifest of an object's file, if the owner counts that file as a copy.
+func (f *Fetcher) savedHere(src *msg.Source) (objects.Manifest, bool) {
+	m, ok := f.Disk.Manifest(src.Object)
+	return m, ok && slices.Contains(src.Holders, f.Self) && (src.CID == "" || src.CID == m.CID().String())
+}
+
+// load reads an object from its file into the store, as a pinned copy that it may drop later. It fails
 // with objects.ErrNotFound if there is no file, or a damaged one.
-func (f *Fetcher) load(ctx context.Context, src *msg.Source, pin bool) error {
+func (f *Fetcher) load(ctx context.Context, src *msg.Source) error {
 	id := src.Object
-	m, ok := f.Disk.Manifest(id)
-	if !ok || !slices.Contains(src.Holders, f.Self) || src.CID != "" && src.CID != m.CID().String() {
+	m, ok := f.savedHere(src)
+	if !ok {
 		return objects.ErrNotFound
 	}
 	// One at a time: tasks that share an argument would each take room for it.
@@ -191,12 +200,9 @@ func (f *Fetcher) load(ctx context.Context, src *msg.Source, pin bool) error {
 	}
 	defer f.loading.Release(1)
 	for {
-		err := f.copyIn(ctx, id, m, pin)
+		err := f.copyIn(ctx, id, m)
 		if !errors.Is(err, swarm.ErrPresent) {
 			return err
-		}
-		if !pin {
-			return nil
 		}
 		if _, err := f.pin(ctx, []raygo.ObjectID{id}); !errors.Is(err, objects.ErrNotFound) {
 			return err
@@ -205,7 +211,7 @@ func (f *Fetcher) load(ctx context.Context, src *msg.Source, pin bool) error {
 }
 
 // copyIn reads an object's file into the store, block by block.
-func (f *Fetcher) copyIn(ctx context.Context, id raygo.ObjectID, m objects.Manifest, pin bool) (err error) {
+func (f *Fetcher) copyIn(ctx context.Context, id raygo.ObjectID, m objects.Manifest) (err error) {
 	sink := swarm.StoreSink(f.Store, id)
 	if err := sink.Open(ctx, m.Size); err != nil {
 		return err
@@ -225,9 +231,5 @@ func (f *Fetcher) copyIn(ctx context.Context, id raygo.ObjectID, m objects.Manif
 			return err
 		}
 	}
-	pins := 0
-	if pin {
-		pins = 1
-	}
-	return sink.Commit(m, pins)
+	return sink.Commit(m, 1)
 }

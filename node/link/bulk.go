@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,21 +15,31 @@ import (
 type bulks struct {
 	// in and out count the bytes that all the streams have read and written.
 	in, out atomic.Uint64
-	writing atomic.Int32 // writes under way
+	// shared is the part of out that went over the link's own connection, and writing counts the writes
+	// to that which are under way.
+	shared  atomic.Uint64
+	writing atomic.Int32
+	// dialled passes on the lanes that the other side has dialled for this one.
+	dialled chan net.Conn
+	// noLaneUntil is when a lane may be tried again, in Unix nanoseconds.
+	noLaneUntil atomic.Int64
 
 	mu sync.Mutex
 	// ended says that the link has ended, so that no new stream is accepted.
 	ended   bool
-	streams map[*bulkStream]struct{}
+	streams map[resetter]struct{}
 	count   [2]int // open streams, indexed by theirs and ours
 	// n is the sum of count, for reading without the mutex.
 	n atomic.Int32
 }
 
-// written returns how many bytes the streams have written, and whether a write is under way.
+// resetter is a *bulkStream or a *Lane.
+type resetter interface{ Reset() error }
+
+// written returns how many bytes have shared the link's connection, and whether a write is under way.
 func (b *bulks) written() (bytes uint64, now bool) {
 	now = b.writing.Load() > 0
-	return b.out.Load(), now
+	return b.shared.Load(), now
 }
 
 // open counts the open streams.
@@ -50,7 +61,7 @@ func (b *bulks) reserve(side, limit int) error {
 }
 
 // release undoes reserve and add.
-func (b *bulks) release(side int, s *bulkStream) {
+func (b *bulks) release(side int, s resetter) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.streams, s)
@@ -61,23 +72,27 @@ func (b *bulks) release(side int, s *bulkStream) {
 // add registers a stream, so that it ends with the link. Call reserve first.
 func (b *bulks) add(side int, s network.Stream) (*bulkStream, error) {
 	t := &bulkStream{Stream: s, of: b, side: side}
+	return t, b.register(t)
+}
+
+func (b *bulks) register(t resetter) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.ended {
-		return nil, ErrDown
+		return ErrDown
 	}
 	if b.streams == nil {
-		b.streams = map[*bulkStream]struct{}{}
+		b.streams = map[resetter]struct{}{}
 	}
 	b.streams[t] = struct{}{}
-	return t, nil
+	return nil
 }
 
 // end resets all streams and refuses new ones.
 func (b *bulks) end() {
 	b.mu.Lock()
 	b.ended = true
-	streams := make([]*bulkStream, 0, len(b.streams))
+	streams := make([]resetter, 0, len(b.streams))
 	for s := range b.streams {
 		streams = append(streams, s)
 	}
@@ -107,6 +122,7 @@ func (s *bulkStream) Write(b []byte) (int, error) {
 	s.of.writing.Add(1)
 	n, err := s.Stream.Write(b)
 	s.of.out.Add(uint64(n))
+	s.of.shared.Add(uint64(n))
 	s.of.writing.Add(-1)
 	return n, err
 }

@@ -1,14 +1,18 @@
 package link
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	ma "github.com/multiformats/go-multiaddr"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -51,6 +55,7 @@ const (
 	ControlProtocol protocol.ID = "/raygo/ctl/1"
 	TaskProtocol    protocol.ID = "/raygo/task/1"
 	BulkProtocol    protocol.ID = "/raygo/obj/1"
+	LaneProtocol    protocol.ID = "/raygo/lane/1"
 )
 
 // Limits of the wire.
@@ -108,6 +113,10 @@ type Config struct {
 	// Bulk serves a stream that another peer opened with OpenBulk. The stream
 	// is closed when it returns, and reset when the link goes. nil: refused.
 	Bulk func(p string, s network.Stream)
+	// DialLane opens a further connection to a member, which reaches AcceptLane there. Lane is Bulk for
+	// lanes. Both are nil if there are to be none.
+	DialLane func(ctx context.Context, at ma.Multiaddr, p peer.ID) (net.Conn, error)
+	Lane     func(p string, s *Lane)
 	// Admit can refuse links and bulk streams to a peer that passed the host's handshake. Nil
 	// admits everybody.
 	Admit func(c network.Conn) error

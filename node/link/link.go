@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -89,6 +90,7 @@ func newLink(m *Mesh, id peer.ID, h Hello, offered uint64, streams [classes]netw
 		m: m, id: id, name: id.String(), hello: h, since: time.Now(), streams: streams, gone: make(chan struct{}),
 		done: make(chan struct{}), offered: offered,
 	}
+	l.bulk.dialled = make(chan net.Conn)
 	for c := range classes {
 		_ = streams[c].SetDeadline(time.Time{})
 		l.outs[c] = &out{

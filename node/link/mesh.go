@@ -135,6 +135,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 	h := m.cfg.Host
 	h.SetStreamHandler(ControlProtocol, m.tracked(m.acceptControl))
 	h.SetStreamHandler(TaskProtocol, m.tracked(m.acceptTask))
+	h.SetStreamHandler(LaneProtocol, m.tracked(m.dialBack))
 	h.SetStreamHandler(BulkProtocol, m.tracked(m.acceptBulk))
 	events := &network.NotifyBundle{ConnectedF: m.connected}
 	h.Network().Notify(events)
@@ -168,7 +169,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 	return nil
 }
 
-var protocols = [...]protocol.ID{ControlProtocol, TaskProtocol, BulkProtocol}
+var protocols = [...]protocol.ID{ControlProtocol, TaskProtocol, BulkProtocol, LaneProtocol}
 
 // enter makes Run wait until the caller calls m.wait.Done. It reports false if the mesh is closing.
 func (m *Mesh) enter() bool {

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -35,6 +37,8 @@ type Membership struct {
 	joining chan struct{}
 	count   counts
 	dial    Dialer // nil: TCP
+	// acceptLane is what AcceptLanes was given, or nil.
+	acceptLane atomic.Pointer[func(peer.ID, net.Conn)]
 
 	mu       sync.Mutex
 	cert     Certificate

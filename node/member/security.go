@@ -59,7 +59,7 @@ func (s *security) SecureInbound(ctx context.Context, insecure net.Conn, p peer.
 	conf.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		// TLS would choose by our preference, but libp2p goes by the dialler's.
 		for _, proto := range hello.SupportedProtos {
-			if slices.Contains(s.muxers, proto) {
+			if proto == laneALPN || slices.Contains(s.muxers, proto) {
 				own := conf.Clone()
 				own.NextProtos = []string{proto}
 				return own, nil
@@ -68,7 +68,14 @@ func (s *security) SecureInbound(ctx context.Context, insecure net.Conn, p peer.
 		return conf, nil
 	}
 	out := &gather{Conn: nowait.New(insecure)}
-	return s.handshake(ctx, out, tls.Server(out, conf), v)
+	c, err := s.m.handshake(ctx, out, tls.Server(out, conf), v)
+	if err != nil {
+		return nil, err
+	}
+	if c.state.StreamMultiplexer == laneALPN {
+		return nil, s.m.takeLane(c, insecure)
+	}
+	return c, nil
 }
 
 // SecureOutbound runs the client's side of the handshake. As in libp2p it may succeed though the
@@ -78,10 +85,14 @@ func (s *security) SecureOutbound(ctx context.Context, insecure net.Conn, p peer
 	v := chain(conf, keys, s.m.checkLeaf)
 	conf.NextProtos = append(slices.Clone(s.muxers), conf.NextProtos...)
 	out := &gather{Conn: nowait.New(insecure)}
-	return s.handshake(ctx, out, tls.Client(out, conf), v)
+	c, err := s.m.handshake(ctx, out, tls.Client(out, conf), v)
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
-func (s *security) handshake(ctx context.Context, insecure *gather, c *tls.Conn, v *verified) (sec.SecureConn, error) {
+func (m *Membership) handshake(ctx context.Context, insecure *gather, c *tls.Conn, v *verified) (*secured, error) {
 	if err := c.HandshakeContext(ctx); err != nil {
 		_ = insecure.Close()
 		return nil, err
@@ -94,7 +105,7 @@ func (s *security) handshake(ctx context.Context, insecure *gather, c *tls.Conn,
 	if muxer == libp2pALPN {
 		muxer = ""
 	}
-	return &secured{Conn: c, out: insecure, local: s.m.self, verified: *v, state: network.ConnectionState{
+	return &secured{Conn: c, out: insecure, local: m.self, verified: *v, state: network.ConnectionState{
 		StreamMultiplexer: protocol.ID(muxer), UsedEarlyMuxerNegotiation: muxer != "",
 	}}, nil
 }

@@ -9,6 +9,8 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 
+	"github.com/ipfs/go-cid"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched/msg"
@@ -148,9 +150,15 @@ type Call struct {
 	Values   []msg.Resolved // of the refs among Args
 }
 
-// Key hashes the call, each argument by its content. That may take long for stored values. A call
-// with a stream, or with a ref that has no plain value, has no key.
-func (c *Call) Key(ctx context.Context, store *objects.Store) (key Key, ok bool) {
+// Namer knows the CIDs of stored objects.
+type Namer interface {
+	CID(ctx context.Context, id raygo.ObjectID) (cid.Cid, error)
+}
+
+// Key hashes the call, each argument by its content, whether it is in the call or in an object, and
+// wherever that is. That may take long for stored values. A call with a stream, or with a ref that has
+// no plain value, has no key.
+func (c *Call) Key(ctx context.Context, store Namer) (key Key, ok bool) {
 	h := sha256.New()
 	text := func(b []byte) {
 		var size [8]byte
@@ -170,33 +178,42 @@ func (c *Call) Key(ctx context.Context, store *objects.Store) (key Key, ok bool)
 	}
 	for i := range c.Args {
 		a := &c.Args[i]
-		text([]byte{byte(a.Kind), byte(a.Format)})
+		if a.Kind != ipc.ArgRef {
+			text([]byte{byte(a.Kind), byte(a.Format)})
+		}
 		switch a.Kind {
 		case ipc.ArgInline:
-			text([]byte(objects.SumBytes(a.Bytes).KeyString()))
+			text(objects.SumBytes(a.Bytes).Bytes())
 		case ipc.ArgStream:
 			return key, false
 		}
 		for _, id := range a.Refs {
 			v := content[id]
-			switch {
-			case v == nil:
-				return key, false
-			case v.Kind == msg.Inline:
-				text([]byte{byte(v.Format)})
-				text([]byte(objects.SumBytes(v.Bytes).KeyString()))
-			case v.Kind == msg.Stored:
-				name, err := store.CID(ctx, v.Store)
-				if err != nil {
-					return key, false
-				}
-				text([]byte{byte(v.Format)})
-				text([]byte(name.KeyString()))
-			default:
+			name, ok := nameOf(ctx, v, store)
+			if !ok {
 				return key, false
 			}
+			if a.Kind == ipc.ArgRef { // which is what a large or crowded inline argument becomes
+				text([]byte{byte(ipc.ArgInline), byte(v.Format)})
+			} else {
+				text([]byte{byte(v.Format)})
+			}
+			text(name.Bytes())
 		}
 	}
 	h.Sum(key[:0])
 	return key, true
+}
+
+// nameOf returns the CID of a plain value. v may be nil.
+func nameOf(ctx context.Context, v *msg.Value, store Namer) (name cid.Cid, ok bool) {
+	switch {
+	case v == nil:
+	case v.Kind == msg.Inline:
+		return objects.SumBytes(v.Bytes), true
+	case v.Kind == msg.Stored:
+		name, err := store.CID(ctx, v.Store)
+		return name, err == nil
+	}
+	return cid.Undef, false
 }

@@ -63,6 +63,7 @@ func TestMemoKeys(t *testing.T) {
 	}
 	base := key(j, f, ref(0), inlineArg("x"))
 	for name, same := range map[string]Key{
+		"the same content in the call":              key(j, f, inlineArg("large"), inlineArg("x")),
 		"an object with the same content":           key(j, f, ref(2), inlineArg("x")),
 		"the same content that is not in the store": key(j, f, ref(3), inlineArg("x")),
 	} {

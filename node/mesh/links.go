@@ -17,11 +17,17 @@ import (
 // newLinks prepares the links to other peers.
 func (m *Mesh) newLinks() (*link.Mesh, error) {
 	m.cfg.Registerer.MustRegister(scrape.Func(m.metrics))
-	return link.New(link.Config{
-		Host: m.host, Hello: m.hello(), Handler: (*linkHandler)(m), Bulk: m.serveBulk, Admit: m.admit,
+	cfg := link.Config{
+		Host: m.host, Hello: m.hello(), Handler: (*linkHandler)(m), Admit: m.admit,
+		Bulk:       func(peer string, s network.Stream) { m.serveBulk(peer, s) },
 		DialFailed: m.roster.dialFailed, Registerer: m.cfg.Registerer, Logger: m.log,
 		Required: uint64(msg.RequiredFeatures), Rest: (*linkHandler)(m), Strain: m.roster.strain,
-	})
+	}
+	if m.cfg.Host.Transport == nil { // a simulated network has no sockets
+		cfg.DialLane = m.membership.DialLane
+		cfg.Lane = func(peer string, s *link.Lane) { m.serveBulk(peer, s) }
+	}
+	return link.New(cfg)
 }
 
 // hello is what this peer says first on every link.

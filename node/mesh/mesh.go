@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/ipfs/go-cid"
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -133,6 +132,8 @@ type Mesh struct {
 	asks     *asks
 	roster   *roster
 	provided provided
+	// lanes counts the lanes that this peer has opened.
+	lanes atomic.Uint64
 	// seekErr is the error of the latest failed dial of a lost peer, for warnings.
 	seekErr atomic.Pointer[error]
 
@@ -178,7 +179,7 @@ func (m *Mesh) openParts() (err error) {
 	}
 	dial := func(ctx context.Context, peer string) (swarm.Stream, error) { return m.Links.OpenBulk(ctx, peer) }
 	if m.Swarm, err = swarm.New(swarm.Config{
-		Self: m.id, Dial: dial, Store: m.cfg.Store, Programs: m.cfg.Programs,
+		Self: m.id, Dial: dial, DialLane: m.openLane, Store: m.cfg.Store, Programs: m.cfg.Programs,
 		May: m.cfg.Handler.MayFetch, Saved: m.cfg.Saved, Logger: m.log,
 	}); err != nil {
 		return err
@@ -189,6 +190,7 @@ func (m *Mesh) openParts() (err error) {
 	if m.Links, err = m.newLinks(); err != nil {
 		return err
 	}
+	m.membership.AcceptLanes(m.Links.AcceptLane)
 	if err = m.newTopic(); err != nil {
 		return err
 	}
@@ -199,8 +201,21 @@ func (m *Mesh) openParts() (err error) {
 	return err
 }
 
+// openLane opens a connection for objects alone.
+func (m *Mesh) openLane(ctx context.Context, peer string) (swarm.Stream, error) {
+	if !m.FeaturesOf(peer).Has(msg.FeatureDirect) {
+		return nil, link.ErrNoLane
+	}
+	lane, err := m.Links.OpenLane(ctx, peer)
+	if err != nil {
+		return nil, err
+	}
+	m.lanes.Add(1)
+	return lane, nil
+}
+
 // serveBulk serves objects on a stream that another peer opened.
-func (m *Mesh) serveBulk(peer string, s network.Stream) {
+func (m *Mesh) serveBulk(peer string, s swarm.Stream) {
 	if !m.RoleOf(peer).Allows(member.RoleClient) {
 		_ = s.Reset()
 		return

@@ -27,6 +27,10 @@ func (m *Mesh) metrics(s scrape.Sink) {
 	const moved = "Bytes of objects and programs between peers."
 	s.Counter("object_transfer_bytes_total", moved, float64(t.BytesIn), "direction", "in")
 	s.Counter("object_transfer_bytes_total", moved, float64(t.BytesOut), "direction", "out")
+	s.Counter("object_checked_bytes_total", "Bytes received that were compared with a digest.",
+		float64(t.BytesChecked))
+	s.Counter("object_connections_total", "Connections that this peer opened for objects alone.",
+		float64(m.lanes.Load()))
 	const fetched = "Objects and programs fetched from other peers, by outcome."
 	s.Counter("fetches_total", fetched, float64(t.Fetched), "outcome", "ok")
 	s.Counter("fetches_total", fetched, float64(t.Failed), "outcome", "failed")

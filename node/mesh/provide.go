@@ -17,6 +17,9 @@ const maxProvided = 32_768
 // peers there, and most objects are freed sooner. The owner knows the holders anyway.
 const provideAfter = 30 * time.Second
 
+// provideSoon is that time in a smaller cluster, where an announcement still costs as much as sending a MiB.
+const provideSoon = 3 * time.Second
+
 // provided holds the objects announced in the DHT. It is safe for concurrent use.
 type provided struct {
 	mu sync.Mutex
@@ -63,7 +66,7 @@ func (m *Mesh) Provide(id raygo.ObjectID, c cid.Cid) {
 	if m == nil || !c.Defined() || !m.provided.add(id, c) {
 		return
 	}
-	var delay time.Duration
+	delay := provideSoon
 	if m.Resting() > 0 {
 		delay = provideAfter
 	}

@@ -368,6 +368,10 @@ func (w *fastWriter) source(m *msg.Source) {
 			w.text(m.Holders[i])
 		}
 	}
+	if m.Made {
+		w.key(at, 6)
+		w.bool(m.Made)
+	}
 }
 
 func (r *fastReader) source(m *msg.Source) {
@@ -386,6 +390,8 @@ func (r *fastReader) source(m *msg.Source) {
 			for i := range m.Holders {
 				m.Holders[i] = r.text()
 			}
+		case 6:
+			m.Made = r.bool()
 		default:
 			r.fail()
 		}

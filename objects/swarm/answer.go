@@ -12,9 +12,41 @@ import (
 	"github.com/raygo/raygo/objects"
 )
 
-// readBlock reads a block into a buffer. Another goroutine verifies and writes it while the next
-// one arrives.
-func (c *session) readBlock(ctx context.Context, in io.Reader, h head) error {
+// readFrame reads the body of an answer.
+func (c *session) readFrame(ctx context.Context, in io.Reader, h head) error {
+	var edition uint64
+	if h.hasEdition() {
+		var b [editionLen]byte
+		h.len -= editionLen
+		if h.len < 0 {
+			return fmt.Errorf("%w: an answer without its edition", ErrProtocol)
+		}
+		if _, err := io.ReadFull(in, b[:]); err != nil {
+			return err
+		}
+		edition = binary.BigEndian.Uint64(b[:])
+	}
+	if h.typ == typeBlock {
+		return c.readBlock(ctx, in, h, edition)
+	}
+	return c.readAnswer(in, h, edition)
+}
+
+// answered finds the request that an answer belongs to, or nil, and times it. mu is held.
+func (c *session) answered(id uint32) *request {
+	r := c.reqs[id]
+	if r == nil {
+		return nil
+	}
+	if took := time.Since(r.sent); c.rtt == 0 || took < c.rtt {
+		c.rtt = took
+	}
+	return r
+}
+
+// readBlock reads a block into a buffer. If it has to be verified, another goroutine does that while
+// the next one arrives.
+func (c *session) readBlock(ctx context.Context, in io.Reader, h head, edition uint64) error {
 	var index [indexLen]byte
 	n := h.len - indexLen
 	if n < 0 {
@@ -25,7 +57,7 @@ func (c *session) readBlock(ctx context.Context, in io.Reader, h head) error {
 	}
 	i := int(binary.BigEndian.Uint32(index[:]))
 	c.mu.Lock()
-	r := c.reqs[h.id]
+	r := c.answered(h.id)
 	mine, late := r != nil && r.left[i], r == nil && c.owed > 0
 	if late {
 		c.owed--
@@ -40,26 +72,38 @@ func (c *session) readBlock(ctx context.Context, in io.Reader, h head) error {
 		return err
 	}
 	b := takeBlock()
-	_, err := io.ReadFull(in, b[:n])
-	if err == nil {
-		c.took(r, i, n)
-		err = c.s.verify.enter(ctx)
+	if _, err := io.ReadFull(in, b[:n]); err != nil {
+		giveBlock(b)
+		return err
 	}
-	if err != nil {
+	c.took(r, i, n)
+	part := r.flight.part
+	believed := part.believes(c.peer)
+	report := func(fresh bool, err error) {
+		giveBlock(b)
+		c.s.received(c.peer, n, !believed, fresh, err)
+		r.flight.post(evBlock{r.holder, i, n, fresh, err})
+	}
+	if believed {
+		report(part.acceptFromMaker(i, b[:n], edition))
+		return nil
+	}
+	if err := c.s.verify.enter(ctx); err != nil {
 		giveBlock(b)
 		return err
 	}
 	c.accepting.Add(1)
 	c.s.wg.Go(func() { // Run waits for it; the slot bounds how many there are
 		defer c.accepting.Done()
-		fresh, err := r.flight.part.accept(i, b[:n])
-		giveBlock(b)
+		fresh, err := part.accept(i, b[:n])
 		c.s.verify.leave()
-		c.s.received(c.peer, n, fresh, err)
-		r.flight.post(evBlock{r.holder, i, n, fresh, err})
+		report(fresh, err)
 	})
 	return nil
 }
+
+// slack is how long a holder should have work beyond two round trips, for when this peer is slow to ask.
+const slack = 25 * time.Millisecond
 
 // took notes that block i of r, of n bytes, has been read. It ends r after its last block, and
 // measures the holder's rate.
@@ -70,6 +114,9 @@ func (c *session) took(r *request, i, n int) {
 		c.drop(r)
 	}
 	rate, ok := c.rate.add(n, time.Now(), c.waiting == 0)
+	if ok { // The window doubles with each round trip while it is what limits the rate.
+		c.window = max(c.window/2, int64(rate*(2*c.rtt+slack).Seconds()))
+	}
 	c.mu.Unlock()
 	if ok {
 		c.s.learnRate(c.peer, rate)
@@ -77,9 +124,13 @@ func (c *session) took(r *request, i, n int) {
 }
 
 // readAnswer reads an answer that is not a block.
-func (c *session) readAnswer(in io.Reader, h head) error {
+func (c *session) readAnswer(in io.Reader, h head, edition uint64) error {
 	c.mu.Lock()
-	r := c.reqs[h.id]
+	r := c.answered(h.id)
+	timed := r != nil && r.alone && r.typ != typeGetBlocks
+	if timed {
+		r.alone = false
+	}
 	known := h.id <= c.nextID
 	c.mu.Unlock()
 	if !known {
@@ -97,13 +148,12 @@ func (c *session) readAnswer(in io.Reader, h head) error {
 	if _, err := io.ReadFull(in, body); err != nil {
 		return err
 	}
-	if r.alone && r.typ != typeGetBlocks {
-		r.alone = false
+	if timed {
 		c.s.learnRTT(c.peer, time.Since(r.sent))
 	}
 	switch h.typ {
 	case typeManifest:
-		return c.manifest(r, body)
+		return c.manifest(r, body, edition)
 	case typeHas:
 		v, err := parseHas(body)
 		if err != nil || r.typ != typeHave {
@@ -118,16 +168,22 @@ func (c *session) readAnswer(in io.Reader, h head) error {
 }
 
 // manifest checks a manifest at once, because the blocks that follow are verified against it.
-func (c *session) manifest(r *request, body []byte) error {
-	m, err := parseManifest(body)
+func (c *session) manifest(r *request, body []byte, edition uint64) error {
+	part := r.flight.part
+	m, err := parseManifest(body, part.grain)
 	if err != nil || r.typ != typeGetManifest {
 		return errors.Join(err, ErrProtocol)
 	}
 	c.mu.Lock()
 	c.drop(r)
 	c.mu.Unlock()
-	err = r.flight.part.offer(c.peer, m)
-	if err != nil {
+	if part.believes(c.peer) {
+		err = part.sameEdition(edition)
+	}
+	if err == nil {
+		err = part.offer(c.peer, m)
+	}
+	if errors.Is(err, errBad) {
 		c.s.badManifest(c.peer)
 	}
 	r.flight.post(evManifest{r.holder, err})

@@ -3,8 +3,6 @@ package swarm
 import (
 	"slices"
 	"time"
-
-	"github.com/raygo/raygo/objects"
 )
 
 // Limits for choosing what to ask of whom. A block that is overdue at one holder is asked of a
@@ -38,9 +36,9 @@ func (f *flight) ask(r *request, body func([]byte) []byte) bool {
 }
 
 // askManifest asks one holder, and another one if it does not answer. It asks again when the object
-// has become more urgent: blocks that overtake the manifest cannot be verified.
+// has become more urgent, because its blocks wait for the manifest.
 func (f *flight) askManifest(now time.Time) {
-	if f.manifestKnown() {
+	if f.course == makerOnly || f.manifestKnown() {
 		f.asking = nil
 		return
 	}
@@ -53,15 +51,17 @@ func (f *flight) askManifest(now time.Time) {
 		if h.state != holderUp || !f.trusted(h) || h == f.asking && !hurry || now.Before(h.retry) {
 			continue
 		}
-		r := &request{
-			typ: typeGetManifest, flight: f, holder: h,
-			grace: time.Duration(float64(f.want.Size) / manifestRate * float64(time.Second)),
-		}
+		r := &request{typ: typeGetManifest, flight: f, holder: h, grace: f.hashTime()}
 		if f.ask(r, func(b []byte) []byte { return appendKey(b, f.key) }) {
 			f.asking, f.askedAt, f.askedAs = h, now, f.urgency
 			return
 		}
 	}
+}
+
+// hashTime is how long a holder may take to hash the object.
+func (f *flight) hashTime() time.Duration {
+	return time.Duration(float64(f.want.Size) / manifestRate * float64(time.Second))
 }
 
 // askHave asks each connected holder, once, which blocks it has.
@@ -93,24 +93,39 @@ func (f *flight) askBlocks(now time.Time) {
 			if h.state != holderUp || h.all != whole || now.Before(h.retry) {
 				continue
 			}
-			if !known && f.asking != h {
-				continue // blocks must arrive after the manifest
+			if !known && !f.part.believes(h.name) {
+				continue // its blocks could not be verified
 			}
 			for i, t := range h.declined {
 				if now.After(t) {
 					delete(h.declined, i)
 				}
 			}
-			room := f.s.cfg.PerHolder - len(h.asked)
-			picked := f.pick(h, room)
-			if len(picked) == 0 && room > 0 && f.blocks.none() {
-				picked = f.overtake(h, room, now)
-			}
-			if !f.request(h, picked, now) {
+			if !f.fill(h, now) {
 				return
 			}
 		}
 	}
+}
+
+// fill asks a holder for as many blocks as its window has room for. It reports false when the budget
+// is used up.
+func (f *flight) fill(h *holder, now time.Time) bool {
+	window, least, most := f.window(h)
+	for window-len(h.asked) >= least && !now.Before(h.retry) {
+		room := min(window-len(h.asked), most)
+		picked := f.pick(h, room)
+		if len(picked) == 0 && f.blocks.none() {
+			picked = f.overtake(h, room, now)
+		}
+		if len(picked) == 0 {
+			break
+		}
+		if !f.request(h, picked, now) {
+			return false
+		}
+	}
+	return true
 }
 
 // pick chooses up to room blocks to ask a holder for, the rarest first.
@@ -118,10 +133,7 @@ func (f *flight) pick(h *holder, room int) []int {
 	type candidate struct{ i, holders int }
 	var found []candidate
 	p := &f.blocks
-	if room <= 0 {
-		return nil
-	}
-	alone := len(f.order) == 1
+	alone := len(f.order) == 1 || f.course == makerOnly
 	for k, i, seen := 0, p.cursor, 0; k < 2; k, i = k+1, 0 { // to the end, then from the start
 		for seen < maxScan {
 			i = p.free.next(i)
@@ -170,7 +182,7 @@ func (f *flight) overtake(h *holder, room int, now time.Time) []int {
 		after := blindOvertake
 		if st, ok := f.s.Rate(other.name); ok {
 			after = max(leastOvertake,
-				time.Duration(3*float64(len(other.asked)*objects.BlockSize)/st.Rate*float64(time.Second)))
+				time.Duration(3*float64(len(other.asked)*f.part.grain.size())/st.Rate*float64(time.Second)))
 		}
 		for i, a := range other.asked {
 			_, no := h.declined[i]
@@ -198,6 +210,7 @@ func (f *flight) request(h *holder, picked []int, now time.Time) bool {
 			break
 		}
 		r.left[i] = true
+		r.bytes += n
 		sizes = append(sizes, n)
 	}
 	picked = picked[:len(sizes)]
@@ -210,7 +223,7 @@ func (f *flight) request(h *holder, picked []int, now time.Time) bool {
 	}
 	f.blocks.cursor = (picked[len(picked)-1] + 1) % f.blocks.n
 	slices.Sort(picked)
-	body := askBlocks{insist: h.avoid != "", key: f.key, spans: spansOf(picked)}
+	body := askBlocks{insist: f.insists(h), key: f.key, spans: spansOf(picked)}
 	if !f.ask(r, body.append) {
 		for _, i := range picked {
 			f.answered(h, i)

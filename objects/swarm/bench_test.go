@@ -210,6 +210,6 @@ func benchBroadcast(b *testing.B, size, receivers int) {
 		elsewhere += float64(st.Elsewhere)
 		wasted += float64(st.Wasted)
 	}
-	b.ReportMetric(elsewhere/float64(b.N*receivers*blocksOf(uint64(size))), "elsewhere/block")
+	b.ReportMetric(elsewhere/float64(b.N*receivers*byCID.blocks(uint64(size))), "elsewhere/block")
 	b.ReportMetric(wasted/float64(b.N*receivers*size), "wasted")
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"time"
 
 	"github.com/raygo/raygo/objects"
@@ -15,6 +16,10 @@ type Config struct {
 	Self string
 	// Dial opens streams to other peers. Required.
 	Dial Dialer
+	// DialLane opens a further stream to a peer, on a connection of its own. It may be nil.
+	DialLane Dialer
+	// Lanes bounds those streams to one holder. Default: half of the CPUs, from 4 to 8.
+	Lanes int
 	// Store has the objects that are served and takes those that are fetched.
 	Store *objects.Store
 	// Saved has objects that are served although the Store lacks them. Nil: there are none.
@@ -27,11 +32,12 @@ type Config struct {
 	// InFlight bounds the bytes asked for and not here yet, of all fetches.
 	// Default: 64 MiB.
 	InFlight int64
-	// PerHolder limits one fetch's outstanding blocks at one holder. Default: 8.
+	// PerHolder limits one fetch's outstanding blocks at one holder. A direct fetch follows the
+	// holder's rate instead. Default: 8.
 	PerHolder int
 	// Flights bounds the fetches that run at a time. Default: 4,096.
 	Flights int
-	// Streams bounds the streams that are served to one peer at a time. Default: 4.
+	// Streams bounds the streams that are served to one peer at a time. Default: 16.
 	Streams int
 	// Stall is how long a holder may stay silent while it owes an answer. Default: 5 s.
 	Stall time.Duration
@@ -60,7 +66,7 @@ func (c Config) Validate() error {
 		return fmt.Errorf("%d bytes in flight are less than a block", c.InFlight)
 	case c.PerHolder < 0 || c.PerHolder > maxAsked:
 		return fmt.Errorf("%d blocks per holder are not between 1 and %d", c.PerHolder, maxAsked)
-	case c.Flights < 0 || c.Streams < 0 || c.SpreadFrom < 0:
+	case c.Flights < 0 || c.Streams < 0 || c.Lanes < 0 || c.SpreadFrom < 0:
 		return errors.New("a bound is negative")
 	case c.Stall < 0 || c.GiveUp < 0 || c.Poll < 0 || c.Idle < 0 || c.BanFor < 0:
 		return errors.New("a time is negative")
@@ -72,7 +78,8 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.InFlight, 64<<20)
 	setDefault(&c.PerHolder, 8)
 	setDefault(&c.Flights, 4096)
-	setDefault(&c.Streams, 4)
+	setDefault(&c.Streams, 16)
+	setDefault(&c.Lanes, min(max(runtime.NumCPU()/2, 4), 8))
 	setDefault(&c.Stall, 5*time.Second)
 	setDefault(&c.GiveUp, 20*time.Second)
 	setDefault(&c.Poll, 200*time.Millisecond)

@@ -4,7 +4,7 @@
 // # Fetching
 //
 // A fetch is called a flight, and all callers that want the same object share one. A holder is a
-// peer that has the object or a part of it, and a session is the stream to a holder, which all
+// peer that has the object or a part of it, and a session is the streams to a holder, which all
 // flights share. A flight takes blocks from several holders at once, checks each against the
 // manifest, and writes it into a [Sink]. The object becomes visible when all blocks are there.
 // Verified blocks are kept if their holder goes away. A peer that is still fetching serves the
@@ -18,6 +18,17 @@
 // bad block is not asked for that object again. If it does so for several objects, it is banned for
 // a while.
 //
+// # Direct fetches
+//
+// A digest from the peer that also sends the bytes proves nothing, so a direct fetch asks only the maker,
+// and nobody hashes. An object of one block takes one request. Requests and answers of many flights share
+// their writes. A large transfer opens further streams, called lanes.
+//
+// If the maker names many other receivers, or is slow, the fetch spreads: it asks for the maker's digests,
+// and checks the other peers' blocks against them. Its blocks are smaller than those of a CID, so that they
+// are passed on sooner. Each answer of the maker names the object's edition, so that two results of one
+// task are never mixed.
+//
 // # Bounds
 //
 // Outstanding bytes are limited per holder and in total, and urgent fetches get them first. A
@@ -27,11 +38,8 @@
 //
 // # Copies
 //
-// Complete objects are sent straight from the store's memory. A received block is read into a
-// buffer, verified while it is still in the CPU cache, and then copied into the object. So bad
-// bytes never reach the object, and two holders can safely send the same block. Over TLS the copy
-// takes a twentieth of the CPU time and the digest a third. Reading straight into the object would
-// cost more, in page faults.
+// A block passes through a buffer at each end, and stays in the CPU's cache meanwhile. So bad bytes never
+// reach the object, two holders can safely send the same block, and a slow reader pins nothing.
 //
 // # Wire
 //
@@ -40,7 +48,8 @@
 //	0  u32 length of the body
 //	4  u8  version (1)
 //	5  u8  type
-//	6  u16 priority of a request, 0 in answers
+//	6  u8  grain: 0, or in a direct fetch the binary logarithm of the blocks' size (16 to 20)
+//	7  u8  priority of a request, 0 in answers
 //	8  u32 number of the request, chosen by who asks; answers repeat it
 //
 //	key      u8 kind (1 object, 2 CID), u8 length, bytes
@@ -65,7 +74,10 @@
 // The blocks of a request are answered in its order, each by Block or in a
 // refusal. Requests of one stream are answered by priority and in order.
 //
-// This is version 1.
+// A Manifest or a Block repeats the grain of its request. Unless that is 0, its body begins with a u64
+// edition, which is 0 from a peer that is still fetching, and a Manifest may come out of order.
+//
+// This is version 1. Peers of 0.3.0 know only grain 0.
 //
 // This package is a part of the peer, and not for programs to import.
 package swarm

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"sync/atomic"
 
 	"github.com/ipfs/go-cid"
-	"github.com/raygo/raygo"
 	"github.com/raygo/raygo/objects"
 )
 
@@ -145,139 +143,13 @@ func (s *fileShelf) remember(m objects.Manifest) {
 // checked. The swarm then serves the file without hashing it again.
 func (s *Swarm) HasProgram(m objects.Manifest) { s.files.remember(m) }
 
-// block reads block i.
-func (s *fileShelf) block(c cid.Cid, i int, b []byte) (int, error) {
-	f, size, err := s.open(c)
+// readAt fills b from a file.
+func (s *fileShelf) readAt(c cid.Cid, b []byte, off int64) error {
+	f, _, err := s.open(c)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer f.Close()
-	if i >= blocksOf(uint64(size)) {
-		return 0, errNoBlock
-	}
-	n := blockLen(uint64(size), i)
-	if _, err := f.ReadAt(b[:n], int64(i)*objects.BlockSize); err != nil && !errors.Is(err, io.EOF) {
-		return 0, err
-	}
-	return n, nil
-}
-
-// errNoBlock is a block that is not here yet, or that the object does not have.
-var errNoBlock = errors.New("no such block here")
-
-// partOf finds the fetch of a key that runs here.
-func (s *Swarm) partOf(k Key) (*partial, *flight) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if f := s.flights[k]; f != nil {
-		return f.part, f
-	}
-	return nil, nil
-}
-
-// manifestFor finds a manifest to serve.
-func (s *Swarm) manifestFor(ctx context.Context, k Key) (objects.Manifest, error) {
-	if p, _ := s.partOf(k); p != nil {
-		if m, ok := p.manifest(); ok {
-			return m, nil
-		}
-	}
-	if k.Object.IsZero() {
-		return s.files.manifest(ctx, k.CID)
-	}
-	if m, ok := s.saved(k); ok {
-		return m, nil
-	}
-	if s.cfg.Store == nil {
-		return objects.Manifest{}, objects.ErrNotFound
-	}
-	return s.cfg.Store.Manifest(ctx, k.Object)
-}
-
-// blockFor reads a block to serve: of a fetch that runs, of a sealed object, in memory or on disk,
-// or of a program. It fails with errNoBlock if the block is not here yet.
-func (s *Swarm) blockFor(ctx context.Context, k Key, i int, b []byte) (int, error) {
-	p, _ := s.partOf(k)
-	if p != nil {
-		if n, ok := p.read(i, b); ok {
-			return n, nil
-		}
-	}
-	n, err := s.wholeBlock(ctx, k, i, b)
-	if p != nil && errors.Is(err, objects.ErrNotFound) {
-		err = errNoBlock
-	}
-	return n, err
-}
-
-// wholeBlock reads block i of a complete file or object into b, and returns its length.
-func (s *Swarm) wholeBlock(ctx context.Context, k Key, i int, b []byte) (int, error) {
-	if k.Object.IsZero() {
-		return s.files.block(k.CID, i, b)
-	}
-	if _, ok := s.saved(k); ok {
-		return s.cfg.Saved.Block(k.Object, i, b)
-	}
-	if s.cfg.Store == nil {
-		return 0, objects.ErrNotFound
-	}
-	info, ok := s.cfg.Store.Info(k.Object)
-	switch {
-	case !ok || info.State == objects.Writing:
-		return 0, objects.ErrNotFound
-	case i >= blocksOf(info.Size):
-		return 0, errNoBlock
-	}
-	n := blockLen(info.Size, i)
-	if n == 0 {
-		return 0, nil
-	}
-	if k, err := s.cfg.Store.Read(ctx, k.Object, int64(i)*objects.BlockSize, b[:n]); k < n {
-		return 0, errors.Join(err, io.ErrUnexpectedEOF)
-	}
-	return n, nil
-}
-
-// blocksOf returns how many blocks an object or file has, or 0 if that is not known.
-func (s *Swarm) blocksOf(k Key) int {
-	if p, _ := s.partOf(k); p != nil {
-		if m, ok := p.manifest(); ok {
-			return len(m.Digests)
-		}
-	}
-	if m, ok := s.saved(k); ok {
-		return len(m.Digests)
-	}
-	if !k.Object.IsZero() && s.cfg.Store != nil {
-		if info, ok := s.cfg.Store.Info(k.Object); ok {
-			return blocksOf(info.Size)
-		}
-		return 0
-	}
-	if f, size, err := s.files.open(k.CID); err == nil {
-		_ = f.Close()
-		return blocksOf(uint64(size))
-	}
-	return 0
-}
-
-// Saved is a place outside the Store that has whole objects.
-type Saved interface {
-	// Manifest describes an object, if it is there.
-	Manifest(id raygo.ObjectID) (objects.Manifest, bool)
-	// Block reads a verified block into b, and returns its length.
-	Block(id raygo.ObjectID, i int, b []byte) (int, error)
-}
-
-// saved finds the manifest of an object that is saved and not in the Store.
-func (s *Swarm) saved(k Key) (objects.Manifest, bool) {
-	if k.Object.IsZero() || s.cfg.Saved == nil {
-		return objects.Manifest{}, false
-	}
-	if s.cfg.Store != nil {
-		if info, ok := s.cfg.Store.Info(k.Object); ok && info.State != objects.Writing {
-			return objects.Manifest{}, false
-		}
-	}
-	return s.cfg.Saved.Manifest(k.Object)
+	_, err = f.ReadAt(b, off)
+	return err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +14,7 @@ import (
 // Bounds of a flight.
 const (
 	inboxLen    = 256
+	smallInbox  = 4       // for an object of one block, of which there may be thousands
 	maxHolders  = 16      // holders in use at a time
 	maxKnown    = 256     // holders known
 	maxHinted   = 64      // above this many known holders, hints from peers are ignored
@@ -51,7 +51,10 @@ type flight struct {
 	// The flight's goroutine owns the rest.
 	//
 	// helpers counts the goroutines that dial, search or open the sink for the flight.
+	// helped says that there has been one.
 	helpers sync.WaitGroup
+	helped  bool
+	course  course
 	// over says that the flight has succeeded or failed, and its goroutine is to finish.
 	over bool
 	// opening says that the sink's Open has been called, and opened that it has succeeded. No block
@@ -63,7 +66,7 @@ type flight struct {
 	holders map[string]*holder
 	order   []*holder
 	blocks  plan
-	// moved is when the flight last made progress: it began, opened its sink, or got a block.
+	// moved is when the flight last made progress: it began, opened its sink, or got a manifest or a block.
 	moved   time.Time
 	bad     int      // holders that were banned for this object
 	starved bool     // the budget was used up
@@ -81,14 +84,28 @@ type flight struct {
 type event interface{ apply(f *flight) }
 
 func newFlight(s *Swarm, w *Want, sink Sink) *flight {
+	room := inboxLen
+	if w.Direct && w.Size <= objects.BlockSize {
+		room = smallInbox
+	}
 	f := &flight{
 		s: s, key: w.key(), want: *w, part: newPartial(w), sink: sink,
-		inbox: make(chan event, inboxLen), nudge: make(chan struct{}, 1), done: make(chan struct{}),
+		inbox: make(chan event, room), nudge: make(chan struct{}, 1), done: make(chan struct{}),
 		waiters: map[*caller]struct{}{}, holders: map[string]*holder{}, moved: time.Now(),
 	}
 	f.ctx, f.stop = context.WithCancel(s.base)
 	f.wait = waiter{prio: func() Priority { return Priority(f.prio.Load()) }, nudge: f.kick}
+	if w.Direct {
+		f.course = makerOnly
+		f.search.at = f.moved.Add(s.cfg.Poll) // most are over before that
+	}
 	return f
+}
+
+// help runs what may block beside the flight's goroutine.
+func (f *flight) help(do func()) {
+	f.helped = true
+	f.helpers.Go(do)
 }
 
 // post hands an event over unless the flight has ended.
@@ -108,7 +125,13 @@ func (f *flight) kick() {
 
 // run is the flight's goroutine.
 func (f *flight) run() {
-	timer := time.NewTimer(0)
+	f.fly()
+	f.finish()
+}
+
+// fly works until the flight is over, and then lets go of its helpers and holders.
+func (f *flight) fly() {
+	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	if f.want.Maker != "" {
 		f.addHolder(f.want.Maker, false)
@@ -138,7 +161,7 @@ func (f *flight) run() {
 			f.fail(f.whyStopped())
 		}
 	}
-	f.finish()
+	f.land()
 }
 
 // endIfPresent ends the flight if the object is already here.
@@ -159,10 +182,15 @@ func (f *flight) whyStopped() error {
 func (f *flight) work(now time.Time) {
 	f.urgency = Priority(f.prio.Load())
 	f.lookForHolders(now)
-	f.openSink()
+	if f.course == describing {
+		f.over = f.manifestKnown()
+	} else {
+		f.openSink()
+	}
 	if f.over {
 		return
 	}
+	f.spreadIfSlow()
 	f.dial(now)
 	f.askManifest(now)
 	f.askHave()
@@ -184,11 +212,17 @@ func (f *flight) openSink() {
 		return
 	}
 	f.opening = true
-	f.blocks = newPlan(blocksOf(size))
-	f.helpers.Go(func() {
+	blocks := p.grain.blocks(size)
+	f.blocks = newPlan(blocks)
+	if k, ok := f.sink.(*storeSink); ok && k.tryOpen(size) {
+		p.open(k, blocks)
+		f.opened = true
+		return
+	}
+	f.help(func() {
 		err := f.sink.Open(f.ctx, size)
 		if err == nil {
-			p.open(f.sink, blocksOf(size))
+			p.open(f.sink, blocks)
 		}
 		f.post(evOpened{err})
 	})
@@ -215,7 +249,7 @@ func (f *flight) maxBlocks() int {
 	f.part.mu.Lock()
 	defer f.part.mu.Unlock()
 	if f.part.sized {
-		return blocksOf(f.part.size)
+		return f.part.grain.blocks(f.part.size)
 	}
 	return unsizedMax
 }
@@ -227,14 +261,18 @@ func (f *flight) fail(err error) {
 	}
 }
 
-// finish commits or aborts the sink and wakes all callers.
-func (f *flight) finish() {
+// land ends the flight's helpers and requests.
+func (f *flight) land() {
 	f.stop()
 	f.helpersEnd()
 	for _, h := range f.order {
 		f.letGo(h)
 	}
 	f.s.budget.leave(&f.wait, time.Now())
+}
+
+// finish commits or aborts the sink and wakes all callers.
+func (f *flight) finish() {
 	whole := f.err == nil && !f.res.Present
 	f.part.end(whole || f.res.Present)
 	if whole {
@@ -258,6 +296,9 @@ func (f *flight) finish() {
 
 // helpersEnd waits for the helpers. It drains the inbox so that they do not block.
 func (f *flight) helpersEnd() {
+	if !f.helped {
+		return
+	}
 	ended := make(chan struct{})
 	go func() { f.helpers.Wait(); close(ended) }()
 	for {
@@ -270,7 +311,11 @@ func (f *flight) helpersEnd() {
 }
 
 func (f *flight) commit() {
-	m, _ := f.part.manifest()
+	m := objects.Manifest{Size: f.want.Size}
+	if !f.want.Direct {
+		m, _ = f.part.manifest()
+		f.res.CID = m.CID()
+	}
 	if _, isFile := f.sink.(*fileSink); isFile { // before the file has its name, so that nobody hashes it
 		f.s.files.remember(m)
 	}
@@ -283,7 +328,7 @@ func (f *flight) commit() {
 		return
 	}
 	f.err = err
-	f.res.CID, f.res.Size = m.CID(), m.Size
+	f.res.Size = m.Size
 }
 
 // took notes that block i is verified and written. It cancels requests that wait only for that
@@ -323,10 +368,11 @@ func (f *flight) sleepTime(now time.Time) time.Duration {
 		if h.state == holderUp || h.state == holderDialing {
 			active++
 		}
+		mayOvertake := f.course != makerOnly && len(h.asked) > 0 && f.blocks.none()
 		switch {
-		case h.state == holderIdle && active < maxHolders:
+		case h.state == holderIdle && active < maxHolders && f.uses(h):
 			sooner(h.retry)
-		case h.state == holderUp && (now.Before(h.retry) || len(h.declined) > 0 || f.blocks.none() && len(h.asked) > 0):
+		case h.state == holderUp && (now.Before(h.retry) || len(h.declined) > 0 || mayOvertake):
 			sooner(now.Add(recheckEvery))
 		}
 	}
@@ -340,54 +386,6 @@ const (
 	minPoll      = 10 * time.Millisecond
 )
 
-// plan says which blocks are here, and how many holders were asked for the others.
-type plan struct {
-	// n is the number of blocks, and left the number of those that are not here yet.
-	n, left int
-	done    bits
-	free    bits // neither here nor asked for
-	// asked counts, for each block, the holders that have been asked for it and have not answered.
-	asked []uint8
-	// cursor is the block at which the search for the next ones to ask for begins.
-	cursor int
-}
-
-// newPlan starts at a random block, so that peers that fetch at the same time get different blocks
-// first.
-func newPlan(n int) plan {
-	p := plan{n: n, left: n, done: newBits(n), free: newBits(n), asked: make([]uint8, n), cursor: rand.IntN(n)}
-	for i := range n {
-		p.free.set(i)
-	}
-	return p
-}
-
-// ask notes that one more holder was asked for block i.
-func (p *plan) ask(i int) {
-	p.asked[i]++
-	p.free.clear(i)
-}
-
-// release undoes ask. A missing block that nobody is asked for is free again.
-func (p *plan) release(i int) {
-	p.asked[i]--
-	if p.asked[i] == 0 && !p.done.has(i) {
-		p.free.set(i)
-	}
-}
-
-// finish notes that block i is here.
-func (p *plan) finish(i int) {
-	if !p.done.has(i) {
-		p.done.set(i)
-		p.left--
-	}
-	p.free.clear(i)
-}
-
-// none reports whether every block is here or asked for.
-func (p *plan) none() bool { return p.free.next(0) < 0 }
-
 // blockLen is the length of block i. Only the last block can be short.
 func (f *flight) blockLen(i int) int64 {
 	f.part.mu.Lock()
@@ -395,5 +393,5 @@ func (f *flight) blockLen(i int) int64 {
 	if f.part.unsizedBlock() {
 		return objects.BlockSize
 	}
-	return int64(blockLen(f.part.size, i))
+	return int64(f.part.grain.blockLen(f.part.size, i))
 }

@@ -31,7 +31,8 @@ const (
 // Limits of what a frame may carry, known before anything is allocated for it.
 const (
 	headLen     = 12
-	indexLen    = 4   // of the block's number in Block
+	indexLen    = 4 // of the block's number in Block
+	editionLen  = 8
 	maxAsked    = 256 // blocks of a request
 	maxKey      = 2 + 64
 	maxName     = 255 // bytes of a peer's name
@@ -65,28 +66,40 @@ func limitOf(t frameType) (n int, ok bool) {
 
 // head begins a frame.
 type head struct {
-	len  int
-	typ  frameType
-	prio Priority
-	id   uint32
+	len   int
+	typ   frameType
+	grain grain
+	prio  Priority
+	id    uint32
+}
+
+// hasEdition reports whether the body begins with the edition of the object.
+func (h head) hasEdition() bool {
+	return h.grain != byCID && (h.typ == typeBlock || h.typ == typeManifest)
 }
 
 // append writes the head of a body of h.len bytes.
 func (h head) append(b []byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(h.len))
-	b = append(b, version, byte(h.typ), 0, byte(h.prio))
+	b = append(b, version, byte(h.typ), byte(h.grain), byte(h.prio))
 	return binary.BigEndian.AppendUint32(b, h.id)
 }
 
 // parseHead decodes a head and checks its version, type and length.
 func parseHead(b []byte) (head, error) {
-	h := head{typ: frameType(b[5]), prio: Priority(b[7]), id: binary.BigEndian.Uint32(b[8:])}
+	h := head{typ: frameType(b[5]), grain: grain(b[6]), prio: Priority(b[7]), id: binary.BigEndian.Uint32(b[8:])}
 	if b[4] != version {
 		return h, fmt.Errorf("%w: frame of version %d, this peer speaks %d", ErrProtocol, b[4], version)
 	}
 	limit, ok := limitOf(h.typ)
 	if !ok {
 		return h, fmt.Errorf("%w: frame of unknown type %d", ErrProtocol, h.typ)
+	}
+	if !h.grain.valid() {
+		return h, fmt.Errorf("%w: blocks of 2^%d bytes", ErrProtocol, h.grain)
+	}
+	if h.hasEdition() {
+		limit += editionLen
 	}
 	n := binary.BigEndian.Uint32(b)
 	if uint64(n) > uint64(limit) {

@@ -117,7 +117,7 @@ func again(frame []byte) ([]byte, error) {
 		a, e := parseAskBlocks(body)
 		err, write = e, a.append
 	case typeManifest:
-		m, e := parseManifest(body)
+		m, e := parseManifest(body, h.grain)
 		err, write = e, func(b []byte) []byte { return appendManifest(b, m) }
 	case typeHas:
 		v, e := parseHas(body)

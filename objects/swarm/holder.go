@@ -36,6 +36,8 @@ type holder struct {
 	listed  bool // named by Holders or Find, not just by another peer
 	state   holderState
 	session *session
+	// open has the requests that the session has open. Its mutex guards them.
+	open []*request
 	// all says that the holder is taken to have every block. Otherwise have lists those that it has
 	// reported.
 	all  bool
@@ -98,12 +100,16 @@ func (f *flight) dial(now time.Time) {
 		if active >= maxHolders {
 			return
 		}
-		if h.state != holderIdle || now.Before(h.retry) {
+		if h.state != holderIdle || now.Before(h.retry) || !f.uses(h) {
 			continue
 		}
 		active++
 		h.state = holderDialing
-		f.helpers.Go(func() {
+		if c := f.s.sessionTo(h.name); c != nil {
+			evDialed{h: h, c: c}.apply(f)
+			continue
+		}
+		f.help(func() {
 			c, err := f.s.connect(f.ctx, h.name)
 			f.post(evDialed{h, c, err})
 		})
@@ -183,7 +189,7 @@ func (f *flight) letGo(h *holder) {
 	c := h.session
 	h.session = nil
 	if c != nil {
-		c.leave(f)
+		c.leave(f, h)
 	}
 	for i := range h.asked {
 		f.answered(h, i)
@@ -233,6 +239,8 @@ func (e evBlock) apply(f *flight) {
 	switch {
 	case errors.As(e.err, &own):
 		f.fail(fmt.Errorf("write: %w", own.error))
+	case errors.Is(e.err, errRemade):
+		f.remade()
 	case errors.Is(e.err, errBad):
 		f.ban(e.h, e.err)
 	case e.err == nil:
@@ -254,9 +262,19 @@ func (e evManifest) apply(f *flight) {
 	if f.asking == e.h {
 		f.asking = nil
 	}
-	if e.err != nil {
+	switch {
+	case errors.Is(e.err, errRemade):
+		f.remade()
+	case e.err != nil:
 		f.ban(e.h, e.err)
+	default:
+		f.moved = time.Now()
 	}
+}
+
+// remade fails a direct fetch whose maker no longer has the bytes that it began with.
+func (f *flight) remade() {
+	f.fail(&GoneError{err: fmt.Errorf("%w (%s: %w)", ErrLost, f.want.Maker, errRemade)})
 }
 
 // evHas is news of what a holder has.
@@ -269,6 +287,13 @@ func (e evHas) apply(f *flight) {
 	h := e.h
 	if h.state != holderUp {
 		return
+	}
+	if !e.has.all && f.part.believes(h.name) { // it is fetching the object itself
+		f.remade()
+		return
+	}
+	if len(e.has.peers) >= crowd {
+		f.spread()
 	}
 	if e.has.all {
 		h.all = true
@@ -291,7 +316,10 @@ func (e evHas) apply(f *flight) {
 // evMeet tells of a peer that asks for the same object here: it will have blocks.
 type evMeet struct{ peer string }
 
-func (e evMeet) apply(f *flight) { f.addHolder(e.peer, false) }
+func (e evMeet) apply(f *flight) {
+	f.addHolder(e.peer, false)
+	f.spread()
+}
 
 // evRefused reports that a holder refused a request, or some blocks of it.
 type evRefused struct {
@@ -324,6 +352,9 @@ func (e evRefused) apply(f *flight) {
 			h.told = false
 		}
 	case typeMissing:
+		if f.part.believes(h.name) {
+			f.remade()
+		}
 		for _, i := range e.blocks {
 			h.declined[i] = now.Add(missingTime)
 		}

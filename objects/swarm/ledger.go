@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/raygo/raygo/objects"
 )
 
 // Times and bounds of the ledger.
@@ -18,7 +20,7 @@ const (
 // fetching peers to each other.
 type ledger struct {
 	mu   sync.Mutex
-	keys map[Key]*spread
+	keys map[target]*spread
 }
 
 // spread is one object that is being sent. Blocks are kept in two generations,
@@ -31,6 +33,9 @@ type spread struct {
 	used time.Time
 	// askers has the peers that asked which blocks are here, and when each last did.
 	askers map[string]time.Time
+	// digests returns the digests of that edition. It is nil until somebody has asked for them.
+	digests func() (objects.Manifest, error)
+	edition uint64
 }
 
 type sentTo struct {
@@ -38,11 +43,11 @@ type sentTo struct {
 	at   time.Time
 }
 
-func newLedger() *ledger { return &ledger{keys: map[Key]*spread{}} }
+func newLedger() *ledger { return &ledger{keys: map[target]*spread{}} }
 
 // spread finds or makes the record of an object, and begins a new generation if one is due. l.mu is
 // held.
-func (l *ledger) spread(k Key, now time.Time) *spread {
+func (l *ledger) spread(k target, now time.Time) *spread {
 	x := l.keys[k]
 	if x == nil {
 		if len(l.keys) >= maxSpread {
@@ -59,18 +64,33 @@ func (l *ledger) spread(k Key, now time.Time) *spread {
 }
 
 func (l *ledger) dropOldest() {
-	var oldest *Key
+	var oldest target
+	var used time.Time
 	for k, x := range l.keys {
-		if oldest == nil || x.used.Before(l.keys[*oldest].used) {
-			oldest = &k
+		if used.IsZero() || x.used.Before(used) {
+			oldest = k
+			used = x.used
 		}
 	}
-	delete(l.keys, *oldest)
+	delete(l.keys, oldest)
+}
+
+// digests returns the digests of an edition's blocks. It calls hash once for all who ask.
+func (l *ledger) digests(k target, edition uint64, hash func() (objects.Manifest, error)) (objects.Manifest, error) {
+	l.mu.Lock()
+	x := l.spread(k, time.Now())
+	if x.edition != edition {
+		x.edition = edition
+		x.digests = sync.OnceValues(hash)
+	}
+	digests := x.digests
+	l.mu.Unlock()
+	return digests()
 }
 
 // send records that a block goes to a peer. If it just went to another peer and insist is false,
 // send returns that peer instead.
-func (l *ledger) send(k Key, i int, to string, insist bool, now time.Time) (elsewhere string) {
+func (l *ledger) send(k target, i int, to string, insist bool, now time.Time) (elsewhere string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	x := l.spread(k, now)
@@ -86,14 +106,14 @@ func (l *ledger) send(k Key, i int, to string, insist bool, now time.Time) (else
 }
 
 // sent records that a block has been written. On a slow link that is long after send.
-func (l *ledger) sent(k Key, i int, to string, now time.Time) {
+func (l *ledger) sent(k target, i int, to string, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.spread(k, now).cur[i] = sentTo{to, now}
 }
 
 // ask notes that a peer wants an object and returns who else does.
-func (l *ledger) ask(k Key, from string, now time.Time) (others []string) {
+func (l *ledger) ask(k target, from string, now time.Time) (others []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	x := l.spread(k, now)

@@ -191,12 +191,12 @@ func appendManifest(b []byte, m objects.Manifest) []byte {
 	return b
 }
 
-func parseManifest(b []byte) (objects.Manifest, error) {
+func parseManifest(b []byte, g grain) (objects.Manifest, error) {
 	r := reader{b: b}
 	m := objects.Manifest{Size: r.u64()}
 	n := len(r.b) / digestLen
 	if r.err == nil &&
-		(m.Size > objects.MaxBlocks*objects.BlockSize || n != blocksOf(m.Size) || n*digestLen != len(r.b)) {
+		(m.Size > objects.MaxBlocks*objects.BlockSize || n != g.blocks(m.Size) || n*digestLen != len(r.b)) {
 		r.fail(fmt.Sprintf("a manifest of %d bytes for an object of %d", len(b), m.Size))
 	}
 	if r.err != nil {
@@ -207,20 +207,6 @@ func parseManifest(b []byte) (objects.Manifest, error) {
 		copy(m.Digests[i][:], r.take(digestLen))
 	}
 	return m, nil
-}
-
-// blocksOf is how many blocks an object has.
-func blocksOf(size uint64) int {
-	return max(1, int((size+objects.BlockSize-1)/objects.BlockSize))
-}
-
-// blockLen is the length of block i of an object.
-func blockLen(size uint64, i int) int {
-	at := uint64(i) * objects.BlockSize
-	if at >= size {
-		return 0
-	}
-	return int(min(objects.BlockSize, size-at))
 }
 
 // has is the body of Has.

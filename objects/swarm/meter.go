@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A sample of the rate ends after sampleTime or sampleBytes, or when the stream goes idle.
+// A sample of the rate ends after sampleBytes, after sampleTime and leastSample, or when the stream goes idle.
 const (
 	sampleTime  = 50 * time.Millisecond
 	sampleBytes = 8 << 20
@@ -26,7 +26,8 @@ func (m *meter) begin(now time.Time) { *m = meter{since: now} }
 func (m *meter) add(n int, now time.Time, idle bool) (rate float64, ok bool) {
 	m.bytes += int64(n)
 	d := now.Sub(m.since)
-	if !idle && d < sampleTime && m.bytes < sampleBytes {
+	enough := m.bytes >= sampleBytes || (d >= sampleTime && m.bytes >= leastSample)
+	if !idle && !enough {
 		return 0, false
 	}
 	rate, ok = float64(m.bytes)/max(d, time.Microsecond).Seconds(), m.bytes >= leastSample

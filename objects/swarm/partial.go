@@ -14,18 +14,24 @@ import (
 // errBad is a block or manifest that differs from its digest or CID.
 var errBad = errors.New("bytes differ from their CID")
 
+// errRemade ends a direct fetch whose maker has replaced the object meanwhile.
+var errRemade = errors.New("it has made the object anew")
+
 // partial is an object that is being fetched: its manifest and the blocks that have arrived. The
 // flight fills it, and the server reads it.
 type partial struct {
 	cid   cid.Cid // undefined: the maker's manifest is believed
 	maker string  // empty: any peer's manifest is believed
+	grain grain
 	size  uint64
 	sized bool // size is certain
 
 	mu    sync.Mutex
 	quiet sync.Cond // signalled when a write ends
 	m     *objects.Manifest
-	sink  Sink // nil until there is room
+	// edition is that of the maker's answers to a direct fetch, or 0 before the first.
+	edition uint64
+	sink    Sink // nil until there is room
 	// have is the set of blocks that are verified and written, and left counts the others.
 	have bits
 	busy map[int]bool // being written
@@ -49,6 +55,9 @@ func newPartial(w *Want) *partial {
 		subs: map[*subscription]struct{}{},
 	}
 	p.quiet.L = &p.mu
+	if w.Direct {
+		p.grain = grainFor(w.Size)
+	}
 	if !p.cid.Defined() {
 		return p
 	}
@@ -72,6 +81,23 @@ func (p *partial) manifest() (m objects.Manifest, ok bool) {
 // block arrives.
 func (p *partial) unsizedBlock() bool { return !p.sized && p.m != nil && len(p.m.Digests) == 1 }
 
+// believes reports whether a peer's blocks need no digest.
+func (p *partial) believes(peer string) bool { return p.grain != byCID && peer == p.maker }
+
+// sameEdition checks that all answers of the maker are about the same bytes. No digest would show a
+// mixture of two results of one task.
+func (p *partial) sameEdition(edition uint64) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.edition == 0 {
+		p.edition = edition
+	}
+	if edition == 0 || edition != p.edition {
+		return errRemade
+	}
+	return nil
+}
+
 // offer takes a manifest that a peer sent, or says what is wrong with it.
 func (p *partial) offer(from string, m objects.Manifest) error {
 	p.mu.Lock()
@@ -89,7 +115,7 @@ func (p *partial) offer(from string, m objects.Manifest) error {
 	}
 	if p.m == nil {
 		p.m = &m
-		if len(m.Digests) > 1 {
+		if len(m.Digests) > 1 && !p.sized {
 			p.size, p.sized = m.Size, true
 		}
 	}
@@ -117,7 +143,7 @@ func (p *partial) verify(i int, b []byte) error {
 		}
 		return fmt.Errorf("block 0: %w", errBad)
 	}
-	if m.VerifyBlock(i, b) != nil {
+	if len(b) != p.grain.blockLen(m.Size, i) || sha256.Sum256(b) != m.Digests[i] {
 		return fmt.Errorf("block %d: %w", i, errBad)
 	}
 	return nil
@@ -128,6 +154,22 @@ func (p *partial) accept(i int, b []byte) (fresh bool, err error) {
 	if err := p.verify(i, b); err != nil {
 		return false, err
 	}
+	return p.write(i, b)
+}
+
+// acceptFromMaker is accept for a block that is believed.
+func (p *partial) acceptFromMaker(i int, b []byte, edition uint64) (fresh bool, err error) {
+	if err := p.sameEdition(edition); err != nil {
+		return false, err
+	}
+	if len(b) != p.grain.blockLen(p.size, i) {
+		return false, fmt.Errorf("block %d has %d bytes: %w", i, len(b), errBad)
+	}
+	return p.write(i, b)
+}
+
+// write gives a block to the sink, unless that has it.
+func (p *partial) write(i int, b []byte) (fresh bool, err error) {
 	p.mu.Lock()
 	for p.busy[i] {
 		p.quiet.Wait()
@@ -138,7 +180,7 @@ func (p *partial) accept(i int, b []byte) (fresh bool, err error) {
 	}
 	p.busy[i] = true
 	p.mu.Unlock()
-	_, err = p.sink.WriteAt(b, int64(i)*objects.BlockSize)
+	_, err = p.sink.WriteAt(b, p.grain.offset(i))
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.busy, i)
@@ -176,8 +218,8 @@ func (p *partial) read(i int, b []byte) (n int, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	n = blockLen(size, i)
-	if k, _ := sink.ReadAt(b[:n], int64(i)*objects.BlockSize); k < n {
+	n = p.grain.blockLen(size, i)
+	if k, _ := sink.ReadAt(b[:n], p.grain.offset(i)); k < n {
 		return 0, false
 	}
 	return n, true

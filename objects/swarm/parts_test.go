@@ -54,7 +54,7 @@ func TestBits(t *testing.T) {
 // Who was sent a block just now is named to others, until that is long ago or he
 // is gone.
 func TestTheLedgerRefersToWhoHasIt(t *testing.T) {
-	l, now, k := newLedger(), time.Now(), ObjectKey(object(1))
+	l, now, k := newLedger(), time.Now(), target{Key: ObjectKey(object(1))}
 	expect := func(to, want string, insist bool) {
 		t.Helper()
 		if got := l.send(k, 3, to, insist, now); got != want {
@@ -85,7 +85,7 @@ func TestTheLedgerRefersToWhoHasIt(t *testing.T) {
 		t.Errorf("got %v of long ago", got)
 	}
 	for n := range maxSpread + 10 {
-		l.send(ObjectKey(object(uint32(n))), 0, "a", false, now)
+		l.send(target{Key: ObjectKey(object(uint32(n)))}, 0, "a", false, now)
 	}
 	if len(l.keys) > maxSpread {
 		t.Errorf("%d objects are kept", len(l.keys))

@@ -47,6 +47,16 @@ func (s *Swarm) peer(name string) *peer {
 	return p
 }
 
+// sessionTo returns the session with a peer if there is one, and otherwise nil.
+func (s *Swarm) sessionTo(name string) *session {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p := s.peers[name]; p != nil {
+		return p.session
+	}
+	return nil
+}
+
 // connect finds or opens the stream to a peer.
 func (s *Swarm) connect(ctx context.Context, name string) (*session, error) {
 	for {
@@ -93,7 +103,7 @@ func (s *Swarm) dial(p *peer) {
 	if err == nil {
 		c := newSession(s, p.name, st)
 		p.session = c
-		s.wg.Go(func() { c.run(s.base) })
+		s.wg.Go(c.run)
 	} else {
 		err = fmt.Errorf("dial: %w", err)
 	}
@@ -175,12 +185,15 @@ func (s *Swarm) tidy(now time.Time) {
 var errIdle = errors.New("nothing is asked")
 
 // received counts a block that came from a peer.
-func (s *Swarm) received(name string, n int, fresh bool, err error) {
+func (s *Swarm) received(name string, n int, checked, fresh bool, err error) {
 	s.mu.Lock()
 	p := s.peer(name)
 	p.stats.BytesIn += int64(n)
 	s.count.BytesIn += int64(n)
 	s.count.BlocksIn++
+	if checked {
+		s.count.BytesChecked += int64(n)
+	}
 	bad := errors.Is(err, errBad)
 	switch {
 	case bad:

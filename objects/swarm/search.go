@@ -38,7 +38,7 @@ func (f *flight) lookForHolders(now time.Time) {
 	q.busy, q.since = true, now
 	calls := f.s.callsOf(f)
 	deep := !q.asked.IsZero() && (!f.promising() || !f.expecting() && now.Sub(f.moved) > stuckFor)
-	f.helpers.Go(func() {
+	f.help(func() {
 		ev := evSearched{deep: deep}
 		for _, w := range calls {
 			if w.Holders != nil {
@@ -124,6 +124,9 @@ func (f *flight) promising() bool {
 func (f *flight) hopeful() bool {
 	known := f.manifestKnown()
 	return slices.ContainsFunc(f.order, func(h *holder) bool {
+		if f.want.Direct && !known && h.state != holderUp && h.fails >= makerTries {
+			return false
+		}
 		return h.state != holderBanned && h.state != holderLacks && (known || f.trusted(h))
 	})
 }
@@ -143,7 +146,7 @@ func (f *flight) failIfHopeless(now time.Time) {
 		return
 	}
 	quiet := now.Sub(f.moved)
-	idle := !f.expecting() && !f.starved && (f.asking == nil || now.Sub(f.askedAt) > f.s.cfg.GiveUp)
+	idle := !f.expecting() && !f.starved && (f.asking == nil || now.Sub(f.askedAt) > f.s.cfg.GiveUp+f.hashTime())
 	if idle && quiet >= f.s.cfg.GiveUp || !f.starved && f.asking == nil && quiet >= trickleFactor*f.s.cfg.GiveUp {
 		f.fail(f.goneError(ErrUnreachable))
 	}

@@ -10,14 +10,17 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/raygo/raygo/objects"
 )
 
 // Bounds of one stream that is served.
 const (
-	maxQueue    = 256                  // requests that wait for their answers
-	maxCredit   = 1024                 // blocks in those requests
+	maxQueue    = 2048                 // requests that wait for their answers
+	maxCredit   = 4096                 // blocks in those requests
 	maxSubs     = 1024                 // subscriptions
+	maxHashing  = 4                    // manifests that are computed beside the sending of blocks
 	maxNotes    = 256 << 10            // bytes of answers that are not blocks
 	maxRefused  = 1024                 // Busy answers since the last block; then the peer is cut off
 	writePiece  = 256<<10 - 12         // one yamux message, so that other streams get a turn
@@ -38,6 +41,8 @@ func (s *Swarm) Serve(ctx context.Context, st Stream, from string) error {
 	defer cancel()
 	defer context.AfterFunc(s.base, cancel)()
 	v := &served{s: s, st: st, from: from, wake: make(chan struct{}, 1), subs: map[uint32]*standing{}}
+	v.blocks.s = s
+	v.hashing.SetLimit(maxHashing)
 	defer context.AfterFunc(ctx, func() { _ = st.Reset() })()
 	var wg sync.WaitGroup
 	var writeErr error
@@ -48,6 +53,8 @@ func (s *Swarm) Serve(ctx context.Context, st Stream, from string) error {
 	err := v.read()
 	cancel()
 	wg.Wait()
+	_ = v.hashing.Wait() // they send their errors to the peer
+	v.dropBatch()
 	v.unsubscribe()
 	switch {
 	case errors.Is(err, io.EOF):
@@ -117,7 +124,13 @@ type served struct {
 	st   Stream
 	from string
 	wake chan struct{}
-	slow bool // the peer reads slowly; only the writer uses this
+
+	// Only the writer uses these.
+	//
+	// batch has the blocks that wait to be written. Unless it is nil, it holds a slot of Swarm.send.
+	batch   []byte
+	blocks  blockReader
+	hashing errgroup.Group
 
 	mu      sync.Mutex
 	queue   []*job
@@ -146,7 +159,7 @@ type standing struct {
 
 // read takes requests until the stream ends or the peer breaks the rules.
 func (v *served) read() error {
-	in := bufio.NewReaderSize(v.st, 4<<10)
+	in := bufio.NewReaderSize(v.st, 16<<10)
 	var buf [headLen]byte
 	body := make([]byte, 0, 256)
 	for {
@@ -300,6 +313,9 @@ func (v *served) write(ctx context.Context) error {
 		notes, v.notes = v.notes, notes[:0]
 		v.mu.Unlock()
 		if len(notes) > 0 {
+			if err := v.flush(); err != nil {
+				return err
+			}
 			if err := v.send(notes); err != nil {
 				return err
 			}
@@ -313,6 +329,9 @@ func (v *served) write(ctx context.Context) error {
 			}
 			continue
 		}
+		if err := v.flush(); err != nil {
+			return err
+		}
 		select {
 		case <-v.wake:
 		case <-wait:
@@ -325,7 +344,8 @@ func (v *served) write(ctx context.Context) error {
 // send writes b in pieces, each with its own deadline.
 func (v *served) send(b []byte) error {
 	for len(b) > 0 {
-		n := min(len(b), writePiece)
+		pieces := (len(b) + writePiece - 1) / writePiece
+		n := len(b) / pieces
 		if err := v.st.SetWriteDeadline(time.Now().Add(serveWrites * v.s.cfg.Stall)); err != nil {
 			return err
 		}
@@ -339,21 +359,15 @@ func (v *served) send(b []byte) error {
 
 // do carries out a request, or sends one block of it.
 func (v *served) do(ctx context.Context, j *job, i int) error {
+	src := v.s.find(target{j.key, j.grain})
 	switch j.typ {
 	case typeGetManifest:
-		m, err := v.s.manifestFor(ctx, j.key)
-		if err != nil {
-			v.refuse(j, refusal{}, err)
-			return nil
-		}
-		return v.send(appendFrame(nil, head{typ: typeManifest, id: j.id}, func(b []byte) []byte {
-			return appendManifest(b, m)
-		}))
+		return v.sendManifest(ctx, j, src)
 	case typeHave:
-		v.have(ctx, j)
+		v.have(j, src)
 		return nil
 	}
-	return v.sendBlock(ctx, j, i)
+	return v.sendBlock(ctx, j, src, i)
 }
 
 // refuse answers that something is not here.

@@ -1,11 +1,9 @@
 package swarm
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"fmt"
-	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,26 +15,36 @@ const maxPending = 256 << 10
 
 var errStuck = errors.New("it does not read what it is asked")
 
-// session is a stream to one holder, shared by all flights. One goroutine reads it and one writes
-// it. Requests go through a bounded buffer, so flights never block.
+// session is the streams to one holder, shared by all flights. It ends when any of them does.
+// Requests go through a bounded buffer, so flights never block.
 type session struct {
 	s    *Swarm
 	peer string
-	st   Stream
 	used atomic.Int64 // when something was last asked, in Unix nanoseconds
+	// ctx ends with the session, and working counts the goroutines of its lanes.
+	ctx     context.Context
+	stop    context.CancelFunc
+	working sync.WaitGroup
 
 	accepting sync.WaitGroup // blocks that came and are being verified
 
 	mu sync.Mutex
-	// pending has the frames that wait to be written. wake tells the writer of them.
-	pending []byte
-	wake    chan struct{}
-	users   map[*flight]*holder // told when the session ends
+	// first is the stream from Config.Dial. Once there are other lanes, they take all blocks.
+	first *lane
+	lanes []*lane
+	// wide says that all lanes have been dialled.
+	wide bool
+	// firstBytes is how many bytes were asked for on first.
+	firstBytes int64
+	users      map[*flight]*holder // told when the session ends
 	// reqs has the open requests, by their number.
 	reqs map[uint32]*request
-	// waiting counts the open requests other than Have. While there are any, the holder must not
-	// stay silent.
+	// waiting counts the open requests other than Have.
 	waiting int
+	// rtt is the shortest time that an answer has taken, or 0.
+	rtt time.Duration
+	// window is how many bytes must be asked for ahead to keep the holder busy, or 0 if that is not known.
+	window int64
 	// nextID is the number of the last request that was made.
 	nextID uint32
 	owed   int   // blocks of cancelled requests, which may still arrive
@@ -50,6 +58,8 @@ type request struct {
 	flight *flight
 	holder *holder
 	left   map[int]bool // of GetBlocks: blocks to come
+	bytes  int64        // of GetBlocks: the size of all its blocks
+	lane   *lane
 	// grace is how much longer than Config.Stall the holder may stay silent, as it may have to hash
 	// the object.
 	grace time.Duration
@@ -62,25 +72,17 @@ type request struct {
 func (r *request) standing() bool { return r.typ == typeHave }
 
 func newSession(s *Swarm, peer string, st Stream) *session {
-	c := &session{
-		s: s, peer: peer, st: st, wake: make(chan struct{}, 1), users: map[*flight]*holder{},
-		reqs: map[uint32]*request{},
-	}
+	c := &session{s: s, peer: peer, users: map[*flight]*holder{}, reqs: map[uint32]*request{}}
+	c.ctx, c.stop = context.WithCancel(s.base)
+	c.first = newLane(c, st)
 	c.used.Store(time.Now().UnixNano())
 	return c
 }
 
-// run works the stream until it breaks or ctx ends, and tells the flights then.
-func (c *session) run(ctx context.Context) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stop := context.AfterFunc(ctx, func() { c.end(ErrClosed) })
-	defer stop()
-	var wg sync.WaitGroup
-	wg.Go(func() { c.write(ctx) })
-	c.end(c.read(ctx))
-	cancel()
-	wg.Wait()
+// run works the lanes until one breaks or the swarm ends, and tells the flights then.
+func (c *session) run() {
+	c.work(c.first)
+	c.working.Wait()
 	c.s.sessionEnded(c)
 	c.accepting.Wait() // or blocks that have arrived would be requested again
 	c.mu.Lock()
@@ -107,16 +109,20 @@ func (c *session) join(f *flight, h *holder) error {
 // end breaks the session, once.
 func (c *session) end(err error) {
 	c.mu.Lock()
-	first := c.err == nil
-	if first {
-		if err == nil {
-			err = io.EOF
-		}
+	var streams []Stream
+	if c.err == nil {
 		c.err = err
+		streams = append(streams, c.first.st)
+		for _, l := range c.lanes {
+			if l.st != nil {
+				streams = append(streams, l.st)
+			}
+		}
 	}
 	c.mu.Unlock()
-	if first {
-		_ = c.st.Reset()
+	c.stop()
+	for _, st := range streams {
+		_ = st.Reset()
 	}
 }
 
@@ -128,169 +134,87 @@ func (c *session) ask(r *request, prio Priority, body func([]byte) []byte) error
 	if c.err != nil {
 		return nil
 	}
-	if len(c.pending) > maxPending {
+	l := c.laneFor(r)
+	if len(l.pending) > maxPending {
 		return errStuck
 	}
 	c.nextID++
-	r.id, r.sent, r.alone = c.nextID, time.Now(), c.waiting == 0
+	r.id = c.nextID
+	r.lane = l
+	r.sent = time.Now()
+	r.alone = c.waiting == 0
 	c.used.Store(r.sent.UnixNano())
 	c.reqs[r.id] = r
+	r.holder.open = append(r.holder.open, r)
 	if !r.standing() {
-		c.waiting++
-		if c.waiting == 1 {
-			_ = c.st.SetReadDeadline(r.sent.Add(c.silenceLimit()))
-			c.rate.begin(r.sent)
-		}
+		c.await(r)
 	}
-	c.pending = appendFrame(c.pending, head{typ: r.typ, prio: prio, id: r.id}, body)
-	c.kick()
+	l.queue(head{typ: r.typ, grain: r.flight.part.grain, prio: prio, id: r.id}, body)
 	return nil
 }
 
-func (c *session) kick() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
+// await counts a request whose answer is due. drop undoes that. mu is held.
+func (c *session) await(r *request) {
+	l := r.lane
+	c.waiting++
+	l.waiting++
+	l.grace += r.grace
+	l.load += r.bytes
+	if c.waiting == 1 {
+		c.rate.begin(r.sent)
+	}
+	if l.waiting == 1 && l.st != nil {
+		l.expect()
 	}
 }
 
-// cancel ends a request that nobody waits for any more.
+// drop forgets a request. mu is held.
+func (c *session) drop(r *request) {
+	if c.reqs[r.id] != r {
+		return
+	}
+	delete(c.reqs, r.id)
+	r.holder.open = slices.DeleteFunc(r.holder.open, func(o *request) bool { return o == r })
+	if !r.standing() {
+		c.waiting--
+		r.lane.waiting--
+		r.lane.grace -= r.grace
+		r.lane.load -= r.bytes
+	}
+}
+
+// cancel ends a request that nobody waits for any more. mu is held.
 func (c *session) cancel(r *request) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if c.reqs[r.id] != r {
 		return
 	}
 	c.drop(r)
 	c.owed += len(r.left)
-	if c.err == nil && len(c.pending) <= maxPending {
-		c.pending = appendFrame(c.pending, head{typ: typeCancel, id: r.id}, nil)
-		c.kick()
+	if c.err == nil && len(r.lane.pending) <= maxPending {
+		r.lane.queue(head{typ: typeCancel, id: r.id}, nil)
 	}
 }
 
 // cancelBlock ends a request if block i is all that it waits for.
 func (c *session) cancelBlock(r *request, i int) bool {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	only := len(r.left) == 1 && r.left[i]
-	c.mu.Unlock()
 	if only {
 		c.cancel(r)
 	}
 	return only
 }
 
-// leave ends all requests of a flight, which is told nothing more.
-func (c *session) leave(f *flight) {
+// leave ends all requests of a flight to its holder h. The flight is told nothing more.
+func (c *session) leave(f *flight, h *holder) {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	delete(c.users, f)
-	var mine []*request
-	for _, r := range c.reqs {
-		if r.flight == f {
-			mine = append(mine, r)
-		}
-	}
-	c.mu.Unlock()
-	for _, r := range mine {
+	open := h.open
+	h.open = nil
+	for _, r := range open {
 		c.cancel(r)
-	}
-}
-
-// drop forgets a request.
-func (c *session) drop(r *request) {
-	if c.reqs[r.id] != r {
-		return
-	}
-	delete(c.reqs, r.id)
-	if !r.standing() {
-		c.waiting--
-	}
-}
-
-// silenceLimit is how long the holder may send nothing.
-func (c *session) silenceLimit() time.Duration {
-	d := c.s.cfg.Stall
-	for _, r := range c.reqs {
-		d = max(d, c.s.cfg.Stall+r.grace)
-	}
-	return d
-}
-
-// write sends the pending frames until ctx ends or the stream breaks.
-func (c *session) write(ctx context.Context) {
-	var buf []byte
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-c.wake:
-		}
-		c.mu.Lock()
-		buf, c.pending = c.pending, buf[:0]
-		c.mu.Unlock()
-		if len(buf) == 0 {
-			continue
-		}
-		_ = c.st.SetWriteDeadline(time.Now().Add(4 * c.s.cfg.Stall))
-		if _, err := c.st.Write(buf); err != nil {
-			c.end(fmt.Errorf("ask: %w", err))
-			return
-		}
-	}
-}
-
-// Read reads from the stream. It times out only if the holder stays silent while it owes an answer.
-func (c *session) Read(p []byte) (int, error) {
-	for {
-		c.mu.Lock()
-		var until time.Time
-		if c.waiting > 0 {
-			until = time.Now().Add(c.silenceLimit())
-		}
-		_ = c.st.SetReadDeadline(until)
-		lastID := c.nextID
-		c.mu.Unlock()
-		n, err := c.st.Read(p)
-		if n > 0 || err == nil || !isTimeout(err) {
-			return n, err
-		}
-		c.mu.Lock()
-		waiting := c.waiting
-		hadDeadline := !until.IsZero() || c.nextID != lastID
-		c.mu.Unlock()
-		if waiting > 0 {
-			return 0, fmt.Errorf("it sent nothing for %v: %w", c.s.cfg.Stall, err)
-		}
-		if !hadDeadline { // the connection itself timed out, and every further read would say so at once
-			return 0, err
-		}
-	}
-}
-
-func isTimeout(err error) bool {
-	var t interface{ Timeout() bool }
-	return errors.As(err, &t) && t.Timeout()
-}
-
-// read takes answers until the stream breaks or the holder breaks the rules.
-func (c *session) read(ctx context.Context) error {
-	in := bufio.NewReaderSize(c, 4<<10)
-	var buf [headLen]byte
-	for {
-		h, err := readHead(in, &buf)
-		if err == nil {
-			if h.typ == typeBlock {
-				err = c.readBlock(ctx, in, h)
-			} else {
-				err = c.readAnswer(in, h)
-			}
-		}
-		if errors.Is(err, ErrProtocol) {
-			c.s.strike(c.peer, "breaks the protocol")
-		}
-		if err != nil {
-			return err
-		}
 	}
 }
 

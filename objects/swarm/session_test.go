@@ -26,7 +26,7 @@ func (s *timedOut) Read([]byte) (int, error) {
 
 func TestAnIdleSessionEndsWithItsConnection(t *testing.T) {
 	stream := &timedOut{}
-	_, err := newSession(&Swarm{}, "holder", stream).Read(make([]byte, 1))
+	_, err := newSession(&Swarm{base: t.Context()}, "holder", stream).first.Read(make([]byte, 1))
 	if !errors.Is(err, syscall.ETIMEDOUT) {
 		t.Errorf("after %d reads: %v", stream.reads, err)
 	}

@@ -19,6 +19,7 @@ type Stats struct {
 type Counters struct {
 	BytesIn, BytesOut   int64 // of blocks
 	BlocksIn, BlocksOut int64
+	BytesChecked        int64 // of BytesIn, those that were compared with a digest
 	Fetched, Failed     int64 // fetches that ended
 	BadBlocks           int64 // blocks that differed from their digest
 	BadManifests        int64

@@ -32,6 +32,18 @@ func (k *storeSink) Open(ctx context.Context, size uint64) error {
 	return err
 }
 
+// tryOpen is Open if that succeeds without waiting.
+func (k *storeSink) tryOpen(size uint64) bool {
+	if _, ok := k.store.Has(k.id); ok {
+		return false
+	}
+	_, ok := k.store.TryAlloc(k.draft, size)
+	if ok {
+		k.size.Store(size)
+	}
+	return ok
+}
+
 // here reports whether the object was made here since Open.
 func (k *storeSink) here() bool {
 	want := k.size.Load()

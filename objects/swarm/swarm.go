@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/raygo/raygo/objects"
 )
 
@@ -44,7 +46,7 @@ func New(cfg Config) (*Swarm, error) {
 	}
 	s := &Swarm{
 		cfg: cfg.withDefaults(), flights: map[Key]*flight{}, peers: map[string]*peer{}, ledger: newLedger(),
-		verify: make(slots, 2*runtime.GOMAXPROCS(0)), send: make(slots, maxSending),
+		verify: make(slots, 2*runtime.NumCPU()), send: make(slots, maxSending),
 	}
 	s.budget.limit = s.cfg.InFlight
 	s.files = newFileShelf(s.cfg.Programs)
@@ -87,6 +89,12 @@ func (s *Swarm) Fetch(ctx context.Context, w Want) (Result, error) {
 	if err := w.key().validate(); err != nil && w.Object.IsZero() {
 		return Result{}, fmt.Errorf("fetch: %w", err)
 	}
+	if w.Direct {
+		if w.Object.IsZero() || w.Maker == "" {
+			return Result{}, errors.New("fetch: a direct fetch needs an object and its maker")
+		}
+		w.CID = cid.Undef
+	}
 	if w.CID.Defined() {
 		if err := checkCID(w.CID); err != nil {
 			return Result{}, fmt.Errorf("fetch: %w", err)
@@ -113,6 +121,22 @@ func (s *Swarm) Fetch(ctx context.Context, w Want) (Result, error) {
 			return res, err
 		}
 	}
+}
+
+// Manifest asks for the manifest of an object, and leaves its bytes where they are.
+func (s *Swarm) Manifest(ctx context.Context, w Want) (objects.Manifest, error) {
+	w.Direct = false
+	f := newFlight(s, &w, nil)
+	f.course = describing
+	f.waiters[&caller{want: &w}] = struct{}{}
+	defer context.AfterFunc(ctx, f.stop)()
+	f.fly()
+	close(f.done)
+	if f.err != nil {
+		return objects.Manifest{}, fmt.Errorf("ask for the manifest of %s: %w", f.key, f.err)
+	}
+	m, _ := f.part.manifest()
+	return m, nil
 }
 
 // result returns a finished flight's outcome for one caller. again means that the caller must start

@@ -46,6 +46,10 @@ type Want struct {
 	// Maker is the peer whose manifest is believed when the CID is not known. If
 	// it is empty, anybody's is.
 	Maker string
+	// Direct takes an object's blocks from Maker without hashing them, and ignores CID. Other holders
+	// are used only if that pays, and their blocks are checked against the maker's digests. The fetch
+	// soon gives up if the maker fails. No peer of 0.3.0 may be among the holders.
+	Direct bool
 	// Holders lists the peers that have some or all of it. It is called repeatedly during the fetch
 	// and must not block for long.
 	Holders func() []string
@@ -70,7 +74,7 @@ func (w *Want) key() Key {
 
 // Result is what a fetch found.
 type Result struct {
-	CID     cid.Cid
+	CID     cid.Cid // undefined after a direct fetch
 	Size    uint64
 	From    []string // who sent blocks of it
 	Present bool     // it was here already: CID and Size are those wanted
@@ -83,12 +87,12 @@ type Sink interface {
 	// Open reserves space. size may be 0 for a program of one block whose size is not known. Open
 	// returns ErrPresent if the content is already there.
 	Open(ctx context.Context, size uint64) error
-	// WriteAt takes verified bytes.
+	// WriteAt takes bytes that are verified, or have come from their maker.
 	WriteAt(p []byte, off int64) (int, error)
 	// ReadAt gives back what WriteAt took.
 	ReadAt(p []byte, off int64) (int, error)
 	// Commit makes the complete content visible, with the given number of pins. It returns
-	// ErrPresent if the content arrived another way meanwhile.
+	// ErrPresent if the content arrived another way meanwhile. After a direct fetch m has no digests.
 	Commit(m objects.Manifest, pins int) error
 	// Abort forgets what was written.
 	Abort()

@@ -66,6 +66,8 @@ type Memo struct {
 	Class  ClassID
 	Args   []byte
 	Values []Resolved
+	// Sources say where the stored ones among the Values are.
+	Sources []Source
 }
 
 // MemoKeep offers the result of a task that Memo was asked about.

@@ -27,6 +27,8 @@ const (
 	// FeatureGrace says that the peer can own a job whose program runs elsewhere, and takes part in
 	// the directory. It is named after the grace period, which came in the same release.
 	FeatureGrace
+	// FeatureDirect says that the peer serves direct fetches of objects, and takes connections for them.
+	FeatureDirect
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -36,6 +38,7 @@ var featureNames = [...]string{
 	"actors",
 	"rejoin",
 	"grace",
+	"direct",
 }
 
 // AllFeatures is what this build has.

@@ -144,7 +144,10 @@ type Source struct {
 	// CID is the hash of the object's content, or "" until that is known.
 	CID string `cbor:"4,keyasint,omitempty"`
 
+	// Holders has the peer that made the bytes first, if that still has them.
 	Holders []string `cbor:"5,keyasint,omitempty"`
+	// Made goes with a CID. It says that the first holder is the maker, so its bytes need no check.
+	Made bool `cbor:"6,keyasint,omitempty"`
 }
 
 // Free tells an executor that the owner has no use for the slots that were offered for a class. It

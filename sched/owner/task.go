@@ -82,7 +82,9 @@ func (t *task) enqueue(front bool) {
 	opts := &cl.state.Options
 	if opts.Memoize && t.memo == unasked && !s.Rebuilt && !opts.Generator && opts.NumReturns == 1 && !opts.OnePart {
 		t.memo = asked
-		step.Emit(&msg.Memo{Task: s.ID, Award: s.Award, Class: cl.id, Args: s.Args, Values: s.Values()})
+		step.Emit(&msg.Memo{
+			Task: s.ID, Award: s.Award, Class: cl.id, Args: s.Args, Values: s.Values(), Sources: sourcesOf(s),
+		})
 		return
 	}
 	if why := cl.dispatcher.Unschedulable(); why != nil {
@@ -102,6 +104,16 @@ func (t *task) enqueue(front bool) {
 	}
 	t.Reads = readsStored(s)
 	cl.dispatcher.Push(&t.Ticket, front)
+}
+
+// sourcesOf says where a task's stored arguments are.
+func sourcesOf(t *job.Task) (sources []msg.Source) {
+	for obj := range t.Arguments {
+		if stored := obj.Bytes(); stored != nil {
+			sources = append(sources, stored.Source())
+		}
+	}
+	return sources
 }
 
 // readsStored reports whether any argument of a task is in an object store.

@@ -9,12 +9,12 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/memo"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -24,7 +24,7 @@ type Config struct {
 	Loop    *loop.Loop
 	Jobs    *jobs.Table
 	Remotes *remotes.Table
-	Store   *objects.Store
+	Fetcher *fetch.Fetcher
 	Logger  *slog.Logger
 }
 
@@ -56,7 +56,11 @@ func (c *Cache) Lookup(e *msg.Memo) {
 		if !mayRestart {
 			call.Program = cmp.Or(j.ProgramName(c.Loop.Context()), call.Program)
 		}
-		key, ok := call.Key(c.Loop.Context(), c.Store)
+		names, err := c.Fetcher.Names(c.Loop.Context(), e.Sources)
+		if err != nil && c.Loop.Context().Err() == nil {
+			c.Logger.Warn("a memoized call runs, because an argument cannot be compared", "task", e.Task, "err", err)
+		}
+		key, ok := call.Key(c.Loop.Context(), names)
 		exists := func(id raygo.ObjectID) bool { _, ok := c.Loop.Core().Object(id); return ok }
 		c.Loop.Turn(func() {
 			if ok {

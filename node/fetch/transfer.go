@@ -1,0 +1,83 @@
+package fetch
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/raygo/raygo/objects/swarm"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// smallObject is the size up to which an object costs less than a record in the DHT, and is soon sent.
+const smallObject = 100 << 10
+
+// manyHolders is the number of holders from which a named object counts as popular. Its readers then
+// share the load among those, at the price of checking it.
+const manyHolders = 5
+
+// transfer fetches an object from other peers: directly if it can, and otherwise from any holder.
+func (f *Fetcher) transfer(ctx context.Context, src *msg.Source, p swarm.Priority) error {
+	want := f.want(src, p)
+	leave, err := f.queues.enter(ctx, &want)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	began := time.Now()
+	if f.mayBelieve(src, want.Maker) {
+		want.Direct = true
+		want.Find = nil
+		want.Holders = func() []string {
+			return slices.DeleteFunc(slices.Clone(src.Holders), func(p string) bool { return !f.servesDirect(p) })
+		}
+	}
+	got, err := f.Mesh.Swarm.Fetch(ctx, want)
+	if _, gone := errors.AsType[*swarm.GoneError](err); gone && want.Direct {
+		got, err = f.Mesh.Swarm.Fetch(ctx, f.want(src, p))
+	}
+	if err != nil || got.Present {
+		return err
+	}
+	f.Brought(src.Object, src.Size, began)
+	if !got.CID.Defined() {
+		got.CID = want.CID
+	}
+	if src.Size > smallObject && got.CID.Defined() && f.Mesh.AnnouncesCopy() {
+		f.Mesh.Provide(src.Object, got.CID)
+	}
+	return nil
+}
+
+// mayBelieve reports whether to take an object from a holder without a check. That holder is its maker,
+// or the maker went before it had named the object. Then no digest exists, and the oldest copy stands for it.
+func (f *Fetcher) mayBelieve(src *msg.Source, holder string) bool {
+	if !f.servesDirect(holder) {
+		return false
+	}
+	return src.CID == "" || (src.Made && holder == src.Holders[0] && len(src.Holders) < manyHolders)
+}
+
+func (f *Fetcher) servesDirect(peer string) bool {
+	return f.Mesh.FeaturesOf(peer).Has(msg.FeatureDirect)
+}
+
+// want describes a fetch from any holder, with a check of every block.
+func (f *Fetcher) want(src *msg.Source, p swarm.Priority) swarm.Want {
+	name := nameIn(src)
+	want := swarm.Want{
+		Object: src.Object, CID: name, Size: src.Size, Priority: p, Pin: true,
+		Holders: func() []string { return f.Mesh.Alive(src.Holders) },
+	}
+	if i := slices.IndexFunc(src.Holders, f.Mesh.IsLinked); i >= 0 { // a disk stays a holder while its peer is away
+		want.Maker = src.Holders[i]
+	} else if len(src.Holders) > 0 {
+		f.Mesh.Want(src.Holders)
+		want.Maker = src.Holders[0]
+	}
+	if name.Defined() && src.Size > smallObject {
+		want.Find = func(ctx context.Context) []string { return f.Mesh.Providers(ctx, name) }
+	}
+	return want
+}
