@@ -16,6 +16,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/cgroup"
 	"github.com/raygo/raygo/node/internal/datadir"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/workers"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/machine"
@@ -198,6 +199,8 @@ type Simulation struct {
 	// Worker serves tasks on conn as a worker process does, until the peer ends
 	// it or ctx ends.
 	Worker func(ctx context.Context, conn *ipc.Conn) error
+	// Disk is under the logs and the saved objects. Default: the machine's.
+	Disk disk.Device
 }
 
 // Ready is what a peer says when it serves: the line raygo-peer prints.

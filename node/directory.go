@@ -21,7 +21,7 @@ func (n *Node) openNames() {
 	cfg := names.Config{
 		Self: n.self.ID, Client: n.cfg.Client, MeetWait: n.meetWait(), Loop: n.loop, Jobs: n.jobs, Mesh: n.mesh,
 		GuestOf:    func(users ...string) gateway.Dial { return n.conns.GuestOf(users...) },
-		Registerer: n.registry, Logger: n.log,
+		Registerer: n.registry, Logger: n.log, Disk: n.disk, Device: n.cfg.device(),
 	}
 	if n.cfg.JobLog != JobLogOff && !n.dir.Private && !n.cfg.Client {
 		cluster := "local" // The key that a user's peers on one machine share does not outlive a reboot.

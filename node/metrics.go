@@ -37,6 +37,7 @@ func (n *Node) openMetrics() {
 
 // coreMetrics reads what the core counts.
 func (n *Node) coreMetrics(s scrape.Sink) {
+	n.disk.Scrape(s)
 	s.Gauge("detached_saved_bytes", "Bytes on disk of objects that detached jobs cannot compute again.",
 		float64(n.saved.Bytes()))
 	n.loop.Lock()

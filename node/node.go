@@ -15,6 +15,7 @@ import (
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/internal/detached"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/httpport"
 	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/jobfiles"
@@ -66,6 +67,7 @@ type Node struct {
 	machine  machine.Machine
 	res      msg.Resources
 	store    *objects.Store
+	disk     *disk.Monitor
 	saved    *saved.Dir       // nil if the logs of detached jobs are in memory only
 	launcher *launch.Launcher // nil in a simulation, like socket
 	pythons  *workers.Pythons
@@ -140,7 +142,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 		n.cancel()
 	})
 	defer stop()
-	parts := []func(context.Context) error{n.store.Run, n.guardMemory, n.queries.Run, n.loop.Run}
+	parts := []func(context.Context) error{n.store.Run, n.guardMemory, n.queries.Run, n.loop.Run, n.disk.Run}
 	if n.port.Addr != "" {
 		parts = append(parts, n.serveHTTP)
 	}

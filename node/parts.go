@@ -66,6 +66,7 @@ func (n *Node) openLoop() (err error) {
 
 // openParts makes the parts that use the loop. known has the peers of earlier runs.
 func (n *Node) openParts(known *mesh.Known) error {
+	n.openMonitor()
 	n.openDisk()
 	n.openMetrics()
 	handler := &router.Handler{}
@@ -115,9 +116,9 @@ func (n *Node) openDisk() {
 		return
 	}
 	n.saved = saved.New(saved.Config{
-		Path: n.dir.JobLogs(), DiskHigh: cmp.Or(n.cfg.DiskHigh, diskHigh),
+		Path: n.dir.JobLogs(), DiskHigh: cmp.Or(n.cfg.DiskHigh, diskHigh), Disk: n.disk, Device: n.cfg.device(),
 		Damaged: func(id raygo.ObjectID, err error) {
-			n.log.Error("a saved object is damaged; another peer's copy replaces it", "object", id, "err", err)
+			n.log.Error("a saved object is damaged, and is set aside", "object", id, "err", err)
 			n.loop.Go(func() { n.loop.Do(&msg.Saved{Job: id.Job(), Gone: []raygo.ObjectID{id}}) })
 		},
 	})
@@ -134,7 +135,7 @@ func (n *Node) openMesh(handler mesh.Handler, known *mesh.Known) (err error) {
 		Client: c.Client, KeepPort: len(c.Listen) == 0 && !c.Private && !c.Client,
 		KeepListen: !c.Private && !c.Client, RequireIsolation: c.RequireIsolation,
 		Store: n.store, Programs: n.programs.Path, Grace: c.GracePeriod, FullMesh: c.FullMesh,
-		Handler: handler, Registerer: n.registry, Logger: n.log,
+		Handler: handler, Disk: n.disk, Registerer: n.registry, Logger: n.log,
 		Host: host.Config{
 			Key: n.self.Key, Listen: c.Listen, Announce: c.Announce, QUIC: c.QUIC, Relay: c.Relay,
 			HolePunch: c.HolePunch, PortMap: c.PortMap, Reach: c.Reach, MDNS: c.MDNS,
@@ -167,7 +168,7 @@ func (n *Node) openJobs() {
 	c := &n.cfg
 	logs := logwriter.Config{
 		Sync: c.JobLog == JobLogSync, Objects: n.saved, Loop: n.loop, Fetcher: n.fetcher, Programs: n.programs,
-		Logger: n.log,
+		Disk: n.disk, Device: c.device(), Logger: n.log,
 		ProgramOf: func(id raygo.JobID) string {
 			if j := n.jobs.Find(id); j != nil {
 				return j.CID()
@@ -181,7 +182,7 @@ func (n *Node) openJobs() {
 	n.jobLogs = logwriter.New(logs)
 	n.jobs = jobs.New(jobs.Config{
 		Self: &n.self, Loop: n.loop, Store: n.store, Mesh: n.mesh, Remotes: n.remotes, Fetcher: n.fetcher,
-		Programs: n.programs, JobLogs: n.jobLogs, Book: n.book, Spans: n.spans,
+		Programs: n.programs, JobLogs: n.jobLogs, Book: n.book, Spans: n.spans, Disk: n.disk,
 		RequireIsolation: c.RequireIsolation, WorkerStart: c.WorkerStart,
 		Client: c.Client, Private: n.dir.Private, Simulated: c.Simulation != nil,
 		Registerer: n.registry, Logger: n.log,
@@ -222,7 +223,7 @@ func (n *Node) openProcesses(linesDropped prometheus.Counter) {
 		Files: n.files,
 		Self:  n.self.ID, Loop: n.loop, Jobs: n.jobs, Conns: n.conns, Fetcher: n.fetcher, Book: n.book,
 		Output: n.output, Probes: probes, Launcher: n.launcher, Isolation: c.isolation(), Pythons: n.pythons,
-		Machine: &n.machine, GPUIDs: n.res.GPUIDs, WorkerStart: c.WorkerStart, Logger: n.log,
+		Machine: &n.machine, GPUIDs: n.res.GPUIDs, Disk: n.disk, WorkerStart: c.WorkerStart, Logger: n.log,
 		Ended: func(id msg.WorkerID, row *ipc.WorkerRow) { n.queries.WorkerEnded(id, row) },
 	}
 	if c.Simulation != nil {
@@ -238,7 +239,7 @@ func (n *Node) openQueries() (err error) {
 		Files: n.files,
 		Self:  &n.self, Loop: n.loop, Jobs: n.jobs, Workers: n.workers, Remotes: n.remotes, Detached: n.detached,
 		Names: n.names, Mesh: n.mesh, Store: n.store, Book: n.book, Output: n.output, Meter: n.meter, Port: n.port,
-		Version: Version, Started: n.born, Labels: c.Labels, Pythons: n.pythons.Versions(),
+		Version: Version, Started: n.born, Disk: n.disk, Labels: c.Labels, Pythons: n.pythons.Versions(),
 		Tier: workers.Tier(n.launcher), Client: c.Client, Simulated: c.Simulation != nil, HasPage: c.Page != nil,
 		Registerer: n.registry, Logger: n.log,
 	}

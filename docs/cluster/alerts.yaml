@@ -75,6 +75,15 @@ groups:
           description: >-
             Above 95 % nothing more is written, and values wait for room in memory. Make room, or name another disk with --spill-dir.
 
+      - alert: RaygoWritesFail
+        expr: raygo_disk_writes_failing > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to its data directory."
+          description: >-
+            Detached jobs and actors may wait. 'raygo status' says what fails. Make room, and the peer catches up.
+
       - alert: RaygoCertificateEnds
         expr: raygo_member_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

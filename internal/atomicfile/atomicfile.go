@@ -9,12 +9,29 @@ import (
 
 // Write replaces a file so that a reader sees the old or the new one whole. The new file has mode
 // 0600. It is not synced, so it may not survive a loss of power.
-func Write(path string, b []byte) error {
+func Write(path string, b []byte) error { return write(path, b, false) }
+
+// WriteSynced is Write for a file that must survive a loss of power.
+func WriteSynced(path string, b []byte) error {
+	if err := write(path, b, true); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+func write(path string, b []byte, sync bool) error {
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
 	if err != nil {
 		return err
 	}
 	_, err = f.Write(b)
+	if err == nil && sync {
+		err = f.Sync()
+	}
 	if err = errors.Join(err, f.Close()); err == nil {
 		err = os.Rename(f.Name(), path)
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -37,6 +38,7 @@ type Files struct {
 	size    int64                 // on disk
 	next    uint64                // number of the next segment
 	spare   []byte                // room for the next batch
+	backlog backlog
 }
 
 // kept is what the archive holds in memory about a job.
@@ -68,7 +70,7 @@ func (a *Files) path(s *segment) string {
 	return filepath.Join(a.dir, fmt.Sprintf("%016x-%s", s.number, s.job.id))
 }
 
-// Open opens the archive in dir, limited to limit bytes. It cuts off damaged ends and removes
+// Open opens the archive in dir, limited to limit bytes. It cuts off damaged ends and sets aside
 // segments with no readable state: see Cut. The archive of a later release is refused and left as it is.
 func Open(dir string, limit int64) (*Files, error) {
 	if limit < 2*leastOnDisk {
@@ -127,7 +129,11 @@ func (a *Files) enter(id raygo.JobID, number uint64) error {
 		a.cut = append(a.cut, id)
 	}
 	if size == 0 {
-		if err := os.Remove(a.path(s)); err != nil {
+		drop := disk.SetAside
+		if info.Size() == 0 {
+			drop = os.Remove
+		}
+		if err := drop(a.path(s)); err != nil {
 			return fmt.Errorf("open the history: %w", err)
 		}
 		return nil
@@ -168,6 +174,7 @@ func lastState(f *os.File, size int64) (st state, _ int64, err error) {
 	if !found {
 		return st, 0, nil
 	}
+	_ = disk.CopyAside(f.Name()) // A full disk must not keep the peer from starting.
 	return st, at, f.Truncate(at)
 }
 
@@ -204,7 +211,7 @@ func (k *kept) state(b []byte, counts []Count) []byte {
 }
 
 // Add implements Archive.
-func (a *Files) Add(job raygo.JobID, ended []Attempt, lost int) error {
+func (a *Files) Add(job raygo.JobID, ended []Attempt, lost int) (err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	k := a.toWrite(job)
@@ -220,18 +227,17 @@ func (a *Files) Add(job raygo.JobID, ended []Attempt, lost int) error {
 			n++
 		}
 		a.spare = end(w.b, 0)
-		err := a.write(k, w.withMembers(a.spare))
-		k.told += n + lost // even on an error, so that Read counts them as missing
-		if err != nil {
-			return err
-		}
+		err = a.write(k, w.withMembers(a.spare))
+		k.told += n + lost // even on an error, so that Read counts them as missing until they are written
 		ended, lost = ended[n:], 0
 	}
-	return nil
+	return err
 }
 
-// write appends a record to the last segment of a job, or to a new one. mu is held.
-func (a *Files) write(k *kept, record []byte) error {
+// writeRecord appends a record to the last segment of its job, or to a new one. mu is held.
+func (a *Files) writeRecord(w *waitingRecord) error {
+	k := w.job
+	record := w.record
 	var s *segment
 	if n := len(k.segments); n > 0 && k.segments[n-1].size < min(maxSegment, a.limit/4) {
 		s = k.segments[n-1]
@@ -239,7 +245,7 @@ func (a *Files) write(k *kept, record []byte) error {
 		s = &segment{job: k, number: a.next}
 		a.next++
 		if record[recordHead] != kindState {
-			record = append(k.state(nil, nil), record...)
+			record = append(appendCBOR(nil, kindState, &w.before), record...)
 		}
 	}
 	f, err := os.OpenFile(a.path(s), os.O_WRONLY|os.O_CREATE, 0o600)
@@ -251,6 +257,9 @@ func (a *Files) write(k *kept, record []byte) error {
 		_ = f.Truncate(s.size) // else it is cut off at the next start
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
+		if s.size == 0 {
+			_ = os.Remove(a.path(s)) // or the next start does
+		}
 		return fmt.Errorf("write the history of job %s: %w", k.id, err)
 	}
 	if s.size == 0 {
@@ -259,7 +268,7 @@ func (a *Files) write(k *kept, record []byte) error {
 	a.size -= s.onDisk()
 	s.size += int64(len(record))
 	a.size += s.onDisk()
-	return a.makeRoom(s)
+	return nil
 }
 
 // makeRoom removes the oldest segments until the archive is within its limits. It never removes the segment but, which

@@ -135,8 +135,8 @@ func TestHalfAnEndIsCutOff(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(dir, filepath.Base(a.path(a.order[0]))), file, 0o600))
 			c := open(t, dir, 1<<20)
 			if whole < 0 {
-				if left, _ := os.ReadDir(dir); len(c.Jobs()) != 0 || len(left) != 0 {
-					t.Fatalf("of %d bytes, less than the first record, %v is left", n, left)
+				if aside, _ := filepath.Glob(dir + "/*.damaged"); len(c.Jobs()) != 0 || len(aside) != min(1, len(file)) {
+					t.Fatalf("of %d bytes, less than the first record, %v is set aside", n, aside)
 				}
 				continue
 			}
@@ -270,5 +270,20 @@ func BenchmarkAdd(b *testing.B) {
 	b.ReportAllocs()
 	for i := 0; i < b.N; i += len(some) {
 		must(b, a.Add(id, some, 0))
+	}
+}
+
+func TestTheHistoryCatchesUpWhenItsDiskWorksAgain(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "history")
+	a := open(t, dir, 1<<20)
+	id := raygo.NewJobID()
+	must(t, os.Remove(dir))
+	if a.Job(begun(id)) == nil || a.Add(id, attempts(id, 0, 10), 0) == nil || a.CatchUp() == nil {
+		t.Fatal("a write is reported as done")
+	}
+	must(t, os.Mkdir(dir, 0o700))
+	must(t, a.CatchUp())
+	if got, missing := read(t, open(t, dir, 1<<20), id); missing != 0 || !cmp.Equal(got, attempts(id, 0, 10)) {
+		t.Fatalf("%d attempts are there, and %d are missing", len(got), missing)
 	}
 }

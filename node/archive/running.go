@@ -42,14 +42,26 @@ func (a *Files) running() string { return filepath.Join(a.dir, "running") }
 
 // Runs implements Archive.
 func (a *Files) Runs(r *Running) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.backlog.running = ipc.Marshal(r)
+	return a.writeRunning()
+}
+
+// writeRunning writes the last Running, unless that is done. mu is held.
+func (a *Files) writeRunning() error {
+	if a.backlog.running == nil {
+		return nil
+	}
 	fresh := a.running() + ".new" // a peer may be killed at any time
-	err := os.WriteFile(fresh, ipc.Marshal(r), 0o600)
+	err := os.WriteFile(fresh, a.backlog.running, 0o600)
 	if err == nil {
 		err = os.Rename(fresh, a.running())
 	}
 	if err != nil {
 		return fmt.Errorf("write the list of running tasks: %w", err)
 	}
+	a.backlog.running = nil
 	return nil
 }
 

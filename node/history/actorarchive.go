@@ -33,7 +33,7 @@ func (p *Archiver) writeRows(rows *archive.Rows) {
 	}
 	for job, own := range byJob {
 		if id, err := raygo.ParseJobID(job); err == nil && p.jobs[id] != nil {
-			p.wrote(p.archive.AddRows(id, own))
+			p.catchUpAfter(p.archive.AddRows(id, own))
 		}
 	}
 }

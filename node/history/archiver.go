@@ -13,6 +13,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/archive"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -35,6 +36,7 @@ const jobSize = len(raygo.JobID{})
 type Archiver struct {
 	book    *Book
 	self    string
+	disk    *disk.Monitor
 	log     *slog.Logger
 	running func() *archive.Running
 	changed func() archive.Rows
@@ -52,8 +54,7 @@ type Archiver struct {
 	records []Attempt         // scratch space for attempts copied from the book
 	ended   []archive.Attempt // and for their archived form
 	// ran is the snapshot of unfinished tasks that was written last.
-	ran    archive.Running
-	failed bool // the last write failed
+	ran archive.Running
 }
 
 // openJob is the archiver's state for a running job.
@@ -86,6 +87,8 @@ type ArchiveConfig struct {
 	Changed    func() archive.Rows
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
+	// Disk is told of writes that fail.
+	Disk *disk.Monitor
 }
 
 // OpenArchiver opens the archive and enters its jobs into the book.
@@ -96,12 +99,12 @@ func OpenArchiver(cfg ArchiveConfig) (*Archiver, error) {
 	}
 	p := &Archiver{
 		book: cfg.Book, log: cfg.Logger, running: cfg.Running, changed: cfg.Changed, self: cfg.Self, archive: files,
-		jobs: map[raygo.JobID]*openJob{}, missed: prometheus.NewCounter(prometheus.CounterOpts{
+		disk: cfg.Disk, jobs: map[raygo.JobID]*openJob{}, missed: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_history_missed_total", Help: "Ended attempts that are not in the history on disk, " +
 				"since it could not be written as fast as they ended.",
 		}),
 	}
-	p.wrote(files.Mark())
+	p.catchUpAfter(files.Mark())
 	if err := p.mend(files); err != nil {
 		return nil, err
 	}
@@ -208,7 +211,7 @@ func (p *Archiver) writeOpen() {
 	for id := range p.jobs {
 		p.ran.Open = append(p.ran.Open, id.String())
 	}
-	p.wrote(p.archive.Runs(&p.ran))
+	p.catchUpAfter(p.archive.Runs(&p.ran))
 }
 
 // write writes what is new in the book.
@@ -223,7 +226,7 @@ func (p *Archiver) write() {
 	}
 	for i := range begun {
 		p.recallActors(begun[i].id)
-		p.wrote(p.archive.Job(&begun[i].row))
+		p.catchUpAfter(p.archive.Job(&begun[i].row))
 	}
 	for p.written < ever {
 		p.records, p.written = p.book.since(p.written, min(ever-p.written, pastPart), p.records[:0])
@@ -235,7 +238,7 @@ func (p *Archiver) write() {
 	for i := range jobs {
 		k := p.jobs[jobs[i].id]
 		if jobs[i].settles {
-			p.wrote(p.archive.Job(&jobs[i].row, jobs[i].counts...))
+			p.catchUpAfter(p.archive.Job(&jobs[i].row, jobs[i].counts...))
 			continue
 		}
 		if jobs[i].row.Ended.IsZero() || k == nil {
@@ -243,9 +246,9 @@ func (p *Archiver) write() {
 		}
 		if missed := jobs[i].attempts - k.told; missed > 0 {
 			p.missed.Add(float64(missed))
-			p.wrote(p.archive.Add(jobs[i].id, nil, missed))
+			p.catchUpAfter(p.archive.Add(jobs[i].id, nil, missed))
 		}
-		p.wrote(p.archive.Job(&jobs[i].row, jobs[i].counts...))
+		p.catchUpAfter(p.archive.Job(&jobs[i].row, jobs[i].counts...))
 		delete(p.jobs, jobs[i].id)
 	}
 	if len(begun) < len(jobs) {
@@ -279,21 +282,18 @@ func (p *Archiver) writeEnded() {
 		id := p.ended[from].Task.Job()
 		for to = from; to < len(p.ended) && (!mixed || p.ended[to].Task.Job() == id); to++ {
 		}
-		p.wrote(p.archive.Add(id, p.ended[from:to], 0))
+		p.catchUpAfter(p.archive.Add(id, p.ended[from:to], 0))
 		p.jobs[id].told += to - from
 	}
 	clear(p.ended)
 }
 
-// wrote logs when writes begin to fail, and when they work again.
-func (p *Archiver) wrote(err error) {
-	if failed := err != nil; failed != p.failed {
-		p.failed = failed
-		if failed {
-			p.log.Warn("cannot write the history of tasks", "err", err)
-		} else {
-			p.log.Info("the history of tasks is written again")
-		}
+var subject = disk.Subject{What: "the history of tasks", Effect: "its latest part is in memory", Tell: disk.TellNever}
+
+// catchUpAfter takes the outcome of a write, and has the archive catch up if it has failed.
+func (p *Archiver) catchUpAfter(err error) {
+	if err != nil {
+		p.disk.Retry(subject, err, p.archive.CatchUp)
 	}
 }
 

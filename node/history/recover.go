@@ -1,7 +1,6 @@
 package history
 
 import (
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -24,8 +23,8 @@ const (
 	peerKilled  = "its peer ended before it did: the process was killed, or the machine stopped"
 )
 
-// MayGoOn reports whether a job that is no longer at this peer may still be at another. The first
-// release recorded a detached job like any other that lost its peer.
+// MayGoOn reports whether a job that is no longer at this peer may still be at another. Release
+// 0.1.0 recorded a detached job like any other that lost its peer.
 func MayGoOn(r *ipc.JobRow) bool {
 	lostItsPeer := r.Reason == PeerStopped || strings.HasPrefix(r.Reason, peerKilled+";")
 	return r.State == ipc.JobUnknown || r.Reason == AllCopiesGone || r.Past && lostItsPeer
@@ -59,12 +58,13 @@ func (p *Archiver) mend(files *archive.Files) error {
 		switch {
 		case lostEnd:
 			row.State, row.Reason = ipc.JobUnknown, cutReason
-			err = errors.Join(p.archive.Job(row), p.endInterrupted(id, row, &archive.Running{}))
+			p.catchUpAfter(p.archive.Job(row))
+			err = p.endInterrupted(id, row, &archive.Running{})
 		case endless:
 			err = p.endInterrupted(id, row, &ran)
 		case cut:
 			counts, _ := files.Counts(id) // without them they are made from the attempts
-			err = p.archive.Job(row, counts...)
+			p.catchUpAfter(p.archive.Job(row, counts...))
 		}
 		if err != nil {
 			return err
@@ -120,9 +120,7 @@ func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.
 			t.Failed, t.stopped = t.Failed+tasks, t.stopped+tasks
 		}
 	}
-	if err := p.archive.Add(id, left.Begun, 0); err != nil {
-		return err
-	}
+	p.catchUpAfter(p.archive.Add(id, left.Begun, 0))
 	row.Ended, row.Finished, row.Failed, row.Stopped = end, 0, 0, 0
 	for _, t := range b.tallies.all {
 		row.Finished, row.Failed, row.Stopped = row.Finished+t.Finished, row.Failed+t.Failed-t.retries,
@@ -136,7 +134,8 @@ func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.
 	case row.State != ipc.JobUnknown:
 		row.State, row.Reason = ipc.JobFailed, peerKilled
 	}
-	return p.archive.Job(row, b.countsOf(id)...)
+	p.catchUpAfter(p.archive.Job(row, b.countsOf(id)...))
+	return nil
 }
 
 // countsOf returns a job's tallies in the archive's form. The book is locked, or not shared.

@@ -26,6 +26,7 @@ import (
 	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/output"
@@ -123,6 +124,8 @@ type Config struct {
 
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
+	// Disk is told of writes that fail.
+	Disk *disk.Monitor
 }
 
 // Inspector answers questions at one peer. It is safe for concurrent use.
@@ -174,7 +177,7 @@ func New(cfg Config) (in *Inspector, err error) {
 	if cfg.HistoryDir != "" {
 		in.archiver, err = history.OpenArchiver(history.ArchiveConfig{
 			Self: cfg.Self, Dir: cfg.HistoryDir, Size: cfg.HistorySize, Book: cfg.Book, Running: in.unfinished,
-			Changed: in.changed, Registerer: cfg.Registerer, Logger: cfg.Logger,
+			Changed: in.changed, Disk: cfg.Disk, Registerer: cfg.Registerer, Logger: cfg.Logger,
 		})
 		if errors.Is(err, format.ErrNewer) {
 			in.log.Error("this run keeps no history on disk", "err", err)

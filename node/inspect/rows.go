@@ -234,6 +234,11 @@ func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
 	if in.cfg.Stuck != nil {
 		s.Warnings = append(s.Warnings, in.cfg.Stuck()...)
 	}
+	if in.cfg.Disk != nil {
+		for _, text := range in.cfg.Disk.Warnings() {
+			s.Warnings = append(s.Warnings, ipc.Warning{Text: text, Peers: []string{in.cfg.Self}})
+		}
+	}
 	s.Warnings = joinWarnings(s.Warnings)
 	in.state.Lock()
 	defer in.state.Unlock()

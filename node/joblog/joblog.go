@@ -19,6 +19,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -27,6 +28,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/node/internal/disk"
 )
 
 // Version is the version of the files' format.
@@ -37,8 +39,7 @@ const (
 	magic    = "raygo job log 1\n"
 	headSize = 16
 	suffix   = ".log"
-	damaged  = ".damaged" // follows suffix in the name of a log that cannot be read
-	draft    = ".new"     // follows suffix until the file is whole
+	draft    = ".new" // follows suffix until the file is whole
 )
 
 // ErrDamaged says that a file is not what was written.
@@ -48,8 +49,12 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Dir is a directory of logs. Calls must not overlap, unless they say otherwise.
 type Dir struct {
-	path string
-	sync bool
+	path   string
+	sync   bool
+	device disk.Device
+
+	// flaws has the logs whose last write has failed.
+	flaws map[raygo.JobID]flaw
 
 	// unsynced holds, for each log with writes that are not yet synced, when it was last written.
 	unsynced map[raygo.JobID]time.Time
@@ -58,7 +63,10 @@ type Dir struct {
 
 // Open makes the directory if need be, and lists the jobs in it. With sync, Append returns when its
 // record would survive a loss of power. Without, it returns when it would survive the end of the process.
-func Open(path string, sync bool) (*Dir, []raygo.JobID, error) {
+func Open(path string, sync bool) (*Dir, []raygo.JobID, error) { return OpenOn(disk.Real, path, sync) }
+
+// OpenOn is Open for a directory on a given device.
+func OpenOn(device disk.Device, path string, sync bool) (*Dir, []raygo.JobID, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, nil, err
 	}
@@ -66,7 +74,10 @@ func Open(path string, sync bool) (*Dir, []raygo.JobID, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	d := &Dir{path: path, sync: sync, unsynced: map[raygo.JobID]time.Time{}, short: map[raygo.JobID]bool{}}
+	d := &Dir{
+		path: path, sync: sync, device: device, flaws: map[raygo.JobID]flaw{},
+		unsynced: map[raygo.JobID]time.Time{}, short: map[raygo.JobID]bool{},
+	}
 	var jobs []raygo.JobID
 	for _, f := range files {
 		name, isLog := strings.CutSuffix(f.Name(), suffix)
@@ -84,36 +95,57 @@ func (d *Dir) file(job raygo.JobID) string { return filepath.Join(d.path, job.St
 // Replace makes record the whole log of a job. After a loss of power there is the old log or the new
 // one.
 func (d *Dir) Replace(job raygo.JobID, record []byte) error {
+	return d.replace(job, head([]byte(magic), record), record)
+}
+
+func (d *Dir) replace(job raygo.JobID, head, rest []byte) error {
 	name := d.file(job)
-	if err := d.write(name+draft, os.O_CREATE|os.O_TRUNC, true, head([]byte(magic), record), record); err != nil {
+	if _, err := d.write(name+draft, os.O_CREATE|os.O_TRUNC, true, head, rest); err != nil {
 		_ = os.Remove(name + draft) // or the next Open does
 		return err
 	}
 	if err := os.Rename(name+draft, name); err != nil {
 		return err
 	}
-	return errors.Join(syncPath(d.path), syncPath(filepath.Dir(d.path)))
+	if err := errors.Join(d.syncPath(d.path), d.syncPath(filepath.Dir(d.path))); err != nil {
+		d.flaws[job] = flaw{end: int64(len(head) + len(rest)), rewrite: true}
+		return err
+	}
+	delete(d.flaws, job)
+	return nil
 }
 
-// Append adds a record to a log that Replace has begun. After an error, Remove the log.
+// Append adds a record to a log that Replace has begun. After an error the log has all its earlier records,
+// and the call may be repeated.
 func (d *Dir) Append(job raygo.JobID, record []byte) error {
 	if !d.sync {
 		if err := d.beforeUnsynced(job); err != nil {
 			return err
 		}
 	}
-	return d.write(d.file(job), os.O_APPEND, d.sync, head(nil, record), record)
+	return d.append(job, record, d.sync)
 }
 
 // AppendSynced is Append for a record that must survive a loss of power, with all before it.
 func (d *Dir) AppendSynced(job raygo.JobID, record []byte) error {
-	return d.write(d.file(job), os.O_APPEND, true, head(nil, record), record)
+	return d.append(job, record, true)
+}
+
+func (d *Dir) append(job raygo.JobID, record []byte, sync bool) error {
+	if err := d.mend(job); err != nil {
+		return err
+	}
+	began, err := d.write(d.file(job), os.O_APPEND, sync, head(nil, record), record)
+	if err != nil && began > 0 {
+		d.flaws[job] = flaw{end: began, rewrite: errors.Is(err, errSync)}
+	}
+	return err
 }
 
 // Has reports whether there is a log of a job, even one that cannot be used.
 func (d *Dir) Has(job raygo.JobID) bool {
 	_, err := os.Lstat(d.file(job))
-	_, damagedErr := os.Lstat(d.file(job) + damaged)
+	_, damagedErr := os.Lstat(d.file(job) + disk.Damaged)
 	return !errors.Is(err, fs.ErrNotExist) || !errors.Is(damagedErr, fs.ErrNotExist)
 }
 
@@ -122,7 +154,36 @@ func (d *Dir) Remove(job raygo.JobID) error {
 	if err := os.Remove(d.file(job)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return errors.Join(syncPath(d.path), d.unmark(job))
+	return d.forget(job)
+}
+
+// SetAside renames the log of a job to end in ".damaged", if there is one.
+func (d *Dir) SetAside(job raygo.JobID) error {
+	if err := disk.SetAside(d.file(job)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return d.forget(job)
+}
+
+// forget drops what is known of a log whose file has gone.
+func (d *Dir) forget(job raygo.JobID) error {
+	delete(d.flaws, job)
+	return errors.Join(d.syncPath(d.path), d.unmark(job))
+}
+
+// Aside lists the jobs of which a log was set aside, and that have no other.
+func (d *Dir) Aside() (jobs []raygo.JobID, err error) {
+	files, err := os.ReadDir(d.path)
+	for _, f := range files {
+		job, notOne := raygo.ParseJobID(strings.TrimSuffix(f.Name(), suffix+disk.Damaged))
+		if notOne != nil {
+			continue
+		}
+		if _, err := os.Lstat(d.file(job)); errors.Is(err, fs.ErrNotExist) {
+			jobs = append(jobs, job)
+		}
+	}
+	return jobs, err
 }
 
 // Read returns the records of a job, and cuts off one that is unfinished. It renames a damaged file
@@ -149,14 +210,19 @@ func (d *Dir) ReadIf(job raygo.JobID, accept func(first []byte) error) ([][]byte
 	}
 	d.findMark(job)
 	// Unsynced pages reach the disk in any order, so a loss of power can leave a hole near the end.
-	if !ok && (!d.short[job] || len(records) == 0) {
+	if len(records) == 0 || (!ok && !d.short[job]) {
 		err := fmt.Errorf("%s, byte %d: %w", name, end, ErrDamaged)
-		return nil, errors.Join(err, os.Rename(name, name+damaged), d.unmark(job))
+		return nil, errors.Join(err, d.SetAside(job))
 	}
 	if end == len(b) {
 		return records, nil
 	}
-	return records, errors.Join(os.Truncate(name, int64(end)), syncPath(name))
+	if !ok { // Or it is damage, and what follows it was synced.
+		if err := disk.CopyAside(name); err != nil {
+			return nil, err
+		}
+	}
+	return records, errors.Join(os.Truncate(name, int64(end)), d.syncPath(name))
 }
 
 // Sync makes a file or directory as durable as the logs are.
@@ -164,22 +230,31 @@ func (d *Dir) Sync(path string) error {
 	if !d.sync {
 		return nil
 	}
-	return syncPath(path)
+	return d.syncPath(path)
 }
 
-// write opens the file each time, so that a thousand jobs at rest hold no descriptors.
-func (d *Dir) write(name string, flag int, sync bool, head, record []byte) error {
+// write opens the file each time, so that a thousand jobs at rest hold no descriptors. It returns the
+// offset at which it began to write, or 0 if it did not.
+func (d *Dir) write(name string, flag int, sync bool, head, record []byte) (began int64, err error) {
 	f, err := os.OpenFile(name, os.O_WRONLY|flag, 0o600)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	w := bufio.NewWriter(f) // a small record takes one write, and a large one is not copied
-	_, _ = w.Write(head)    // Flush reports errors
+	defer func() { err = errors.Join(err, f.Close()) }()
+	began, err = f.Seek(0, io.SeekEnd)
+	if err != nil {
+		return 0, err
+	}
+	w := bufio.NewWriter(d.device.Writer(f)) // a small record takes one write, and a large one is not copied
+	_, _ = w.Write(head)                     // Flush reports errors
 	_, _ = w.Write(record)
-	if err = w.Flush(); err == nil && sync {
-		err = f.Sync()
+	if err := w.Flush(); err != nil || !sync {
+		return began, err
 	}
-	return errors.Join(err, f.Close())
+	if err := d.device.Sync(f); err != nil {
+		return began, fmt.Errorf("%w: %w", errSync, err)
+	}
+	return began, nil
 }
 
 // head appends what goes before a record.

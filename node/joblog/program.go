@@ -20,17 +20,16 @@ const (
 func (d *Dir) link(job raygo.JobID) string { return filepath.Join(d.path, job.String()+programSuffix) }
 
 // SetProgram notes the file of a job's program, and makes it outlive a loss of power. This call,
-// Program and Programs may overlap with any other.
+// Has, Program and Programs may overlap with any other.
 func (d *Dir) SetProgram(job raygo.JobID, path string) error {
-	err := os.Symlink(path, d.link(job))
-	if errors.Is(err, fs.ErrExist) {
-		return nil
-	}
-	if err = errors.Join(err, syncPath(d.path)); err != nil {
+	if err := os.Symlink(path, d.link(job)); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if err := syncPath(path); !errors.Is(err, fs.ErrNotExist) { // a file that is gone is fetched again
-		return errors.Join(err, syncPath(filepath.Dir(path)))
+	if err := d.syncPath(d.path); err != nil {
+		return err
+	}
+	if err := d.syncPath(path); !errors.Is(err, fs.ErrNotExist) { // a file that is gone is fetched again
+		return errors.Join(err, d.syncPath(filepath.Dir(path)))
 	}
 	return nil
 }
@@ -56,7 +55,7 @@ func (d *Dir) Programs(now time.Time) (names []string, err error) {
 		if bad != nil {
 			continue
 		}
-		if _, err := os.Stat(d.file(job)); err == nil {
+		if d.Has(job) {
 			names = append(names, d.Program(job))
 		} else if info, err := f.Info(); err == nil && now.Sub(info.ModTime()) > linkKept {
 			_ = os.Remove(d.link(job)) // or the next call does

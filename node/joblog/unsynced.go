@@ -1,32 +1,20 @@
 package joblog
 
 import (
-	"bytes"
-	"crypto/rand"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"sync"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/disk"
 )
 
 // A write that is not synced outlives its process, but not its machine. So while a log has such writes,
 // a symbolic link beside it names the machine's current boot. A link of another boot proves that the
 // machine stopped before the log was synced.
 const unsyncedSuffix = ".unsynced"
-
-// thisBoot names the time from the machine's start to its stop. Without a name from the kernel, every
-// start of a peer counts as a boot.
-var thisBoot = sync.OnceValue(func() string {
-	id, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	if err != nil || len(bytes.TrimSpace(id)) == 0 {
-		return rand.Text()
-	}
-	return string(bytes.TrimSpace(id))
-})
 
 // mark returns the path of the link that marks a job's log as having unsynced writes.
 func (d *Dir) mark(job raygo.JobID) string { return filepath.Join(d.path, job.String()+unsyncedSuffix) }
@@ -35,7 +23,7 @@ func (d *Dir) mark(job raygo.JobID) string { return filepath.Join(d.path, job.St
 func (d *Dir) findMark(job raygo.JobID) {
 	switch boot, err := os.Readlink(d.mark(job)); {
 	case errors.Is(err, fs.ErrNotExist):
-	case boot == thisBoot():
+	case boot == d.device.Boot():
 		d.unsynced[job] = time.Now()
 	default:
 		d.short[job] = true
@@ -57,10 +45,10 @@ func (d *Dir) Whole(job raygo.JobID) error {
 // beforeUnsynced must succeed before a write that is not synced.
 func (d *Dir) beforeUnsynced(job raygo.JobID) error {
 	if _, marked := d.unsynced[job]; !marked && !d.short[job] {
-		if err := os.Symlink(thisBoot(), d.mark(job)); err != nil && !errors.Is(err, fs.ErrExist) {
+		if err := os.Symlink(d.device.Boot(), d.mark(job)); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
-		if err := syncPath(d.path); err != nil {
+		if err := d.syncPath(d.path); err != nil {
 			return err
 		}
 	}
@@ -73,32 +61,40 @@ func (d *Dir) unmark(job raygo.JobID) error {
 	delete(d.unsynced, job)
 	delete(d.short, job)
 	if err := os.Remove(d.mark(job)); !errors.Is(err, fs.ErrNotExist) {
-		return errors.Join(err, syncPath(d.path))
+		return errors.Join(err, d.syncPath(d.path))
 	}
 	return nil
 }
 
 // Settle syncs the logs that have not been written for a while, so that they are whole after a reboot.
-// It reports whether others are left.
+// It reports whether others are left, or some that it could not sync.
 func (d *Dir) Settle(idle time.Duration) (more bool, err error) {
 	for job, written := range d.unsynced {
 		if time.Since(written) < idle {
 			continue
 		}
-		delete(d.unsynced, job) // after a failed sync the mark stays
-		syncErr := syncPath(d.file(job))
-		if syncErr == nil && !d.short[job] {
-			syncErr = d.unmark(job)
-		}
-		err = errors.Join(err, syncErr)
+		err = errors.Join(err, d.settle(job))
 	}
 	return len(d.unsynced) > 0, err
 }
 
-func syncPath(path string) error {
-	f, err := os.Open(path)
+func (d *Dir) settle(job raygo.JobID) error {
+	if err := d.mend(job); err != nil {
+		return err
+	}
+	info, err := os.Stat(d.file(job))
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Sync(), f.Close())
+	if err := d.syncPath(d.file(job)); err != nil {
+		d.flaws[job] = flaw{end: info.Size(), rewrite: true}
+		return err
+	}
+	delete(d.unsynced, job)
+	if d.short[job] {
+		return nil
+	}
+	return d.unmark(job)
 }
+
+func (d *Dir) syncPath(path string) error { return disk.SyncPath(d.device, path) }

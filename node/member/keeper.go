@@ -12,6 +12,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/raygo/raygo/node/internal/disk"
 )
 
 // Times of a Keeper.
@@ -49,6 +51,8 @@ type KeeperConfig struct {
 	TTL time.Duration
 	// Logger logs renewals and expulsions. Default: discard.
 	Logger *slog.Logger
+	// Disk is told of writes that fail.
+	Disk *disk.Monitor
 }
 
 // Keeper maintains a running peer's membership. It renews the certificate, passes on the deny list
@@ -66,7 +70,7 @@ type Keeper struct {
 	// served counts the requests that are being answered. Run waits for them.
 	served sync.WaitGroup
 
-	taking  sync.Mutex // one new certificate at a time
+	taking  sync.Mutex // one new certificate or admission key at a time
 	mu      sync.Mutex // one change of the deny list at a time
 	waiting sync.Mutex // guards queued and closed
 	// queued has the peers in queue, so that none is there twice.
@@ -274,6 +278,23 @@ func (k *Keeper) spread() error {
 	if k.cfg.Store == nil {
 		return nil
 	}
+	return k.save("the deny list", &k.mu, k.saveDenyLists)
+}
+
+// save stores a part of the membership that is in force already. If that fails, it is repeated later. The caller
+// holds lock, under which write stores the part as it is at the time.
+func (k *Keeper) save(what string, lock sync.Locker, write func() error) error {
+	err := write()
+	subject := disk.Subject{What: what, Effect: "a restart would forget its last change", Tell: disk.TellNever}
+	k.cfg.Disk.Retry(subject, err, func() error {
+		lock.Lock()
+		defer lock.Unlock()
+		return write()
+	})
+	return err
+}
+
+func (k *Keeper) saveDenyLists() error {
 	// The rivals first: they have what the list that is replaced here had.
 	if err := k.cfg.Store.saveRivals(k.m.encodedRivals()); err != nil {
 		return err

@@ -351,7 +351,11 @@ func (k *Keeper) takeCertificate(cert Certificate) error {
 	}
 	k.log.Info("certificate of membership renewed", "role", cert.Role, "until", cert.NotAfter)
 	k.enqueueAll()
-	switch {
+	return k.save("its certificate", &k.taking, k.saveCertificate)
+}
+
+func (k *Keeper) saveCertificate() error {
+	switch cert := k.m.Certificate(); {
 	case k.cfg.Store == nil:
 		return nil
 	case k.cfg.Authority == nil:

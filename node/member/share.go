@@ -104,7 +104,9 @@ func (k *Keeper) takeAdmission(b []byte) error {
 	if k.cfg.Store == nil {
 		return nil
 	}
-	return k.cfg.Store.saveAdmission(key)
+	k.taking.Lock()
+	defer k.taking.Unlock()
+	return k.save("the admission key", &k.taking, func() error { return k.cfg.Store.saveAdmission(key) })
 }
 
 func (k *Keeper) answerShare(s network.Stream) error {

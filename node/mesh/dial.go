@@ -69,14 +69,7 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 	defer tick.Stop()
 	save := beat.New(saveEvery)
 	defer save.Stop()
-	warned := false // The last save has failed, and the log says so.
-	saveKnown := func() {
-		err := m.known.save()
-		if err != nil && !warned {
-			m.log.Warn("remember the other peers", "err", err)
-		}
-		warned = err != nil
-	}
+	saveKnown := func() { m.cfg.Disk.Note(knownSubject, m.known.save()) }
 	for {
 		select {
 		case <-ctx.Done():

@@ -12,6 +12,7 @@ import (
 
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/node/internal/disk"
 )
 
 // Bounds of the peers that are remembered from one start to the next.
@@ -113,6 +114,9 @@ func OpenKnown(path string, now time.Time) (*Known, error) {
 	var all []knownPeer
 	if err == nil {
 		err = json.Unmarshal(b, &all)
+		if err != nil {
+			err = errors.Join(err, disk.SetAside(path))
+		}
 	}
 	if err != nil {
 		return k, fmt.Errorf("read the known peers %s: %w", path, err)
@@ -402,6 +406,10 @@ func (k *Known) saveIsDue(now time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.changed || k.grown && now.Sub(k.saved) >= saveEvery*time.Duration(len(k.byID)/peersPerPause)
+}
+
+var knownSubject = disk.Subject{
+	What: "the list of known peers", Effect: "a restart may need --bootstrap", Tell: disk.TellNever,
 }
 
 // save writes the list if it has changed.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
@@ -16,6 +17,7 @@ import (
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/node/host"
+	"github.com/raygo/raygo/node/internal/disk"
 )
 
 // openHost starts listening. With Config.KeepPort it first tries the addresses or the port of the last run, so that
@@ -44,12 +46,9 @@ func (m *Mesh) openHost() error {
 	case again:
 		m.cfg.KeepPort = false
 	case usual:
-		err = keepPort(port, h.Addrs())
+		m.keepForRestart(func() error { return keepPort(port, h.Addrs()) })
 	case remembers:
-		err = m.keepListen(listening{Listen: cfg.Listen, Announce: cfg.Announce})
-	}
-	if err != nil {
-		m.log.Warn("keep where this peer listens, for its next start", "err", err)
+		m.keepForRestart(func() error { return m.keepListen(listening{Listen: cfg.Listen, Announce: cfg.Announce}) })
 	}
 	return nil
 }
@@ -74,6 +73,17 @@ func (m *Mesh) lastListen() (last listening, err error) {
 		err = json.Unmarshal(b, &last)
 	}
 	return last, err
+}
+
+// keepForRestart stores where this peer listens, now or when the disk works again.
+func (m *Mesh) keepForRestart(write func() error) {
+	err := write()
+	if _, ofDisk := errors.AsType[syscall.Errno](err); ofDisk {
+		subject := disk.Subject{What: "its address", Effect: "a restart may change it", Tell: disk.TellNever}
+		m.cfg.Disk.Retry(subject, err, write)
+	} else if err != nil {
+		m.log.Warn("keep where this peer listens, for its next start", "err", err)
+	}
 }
 
 // keepListen saves the addresses for the next start. It does not overwrite the file of a newer release.

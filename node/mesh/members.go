@@ -240,7 +240,7 @@ func (m *Mesh) newKeeper() (err error) {
 	s := m.membership
 	m.keeper = member.NewKeeper(member.KeeperConfig{
 		Host: m.host, Membership: s.Membership, Authority: s.Authority, Store: s.Store,
-		Addrs: m.known.Addrs, TTL: s.TTL, Logger: m.log,
+		Addrs: m.known.Addrs, TTL: s.TTL, Disk: m.cfg.Disk, Logger: m.log,
 	})
 	m.cfg.Registerer.MustRegister(s.Collector())
 	if s.Authority != nil && !s.Loopback {

@@ -20,6 +20,7 @@ import (
 	"github.com/raygo/raygo/gossip"
 	"github.com/raygo/raygo/gossip/topic"
 	"github.com/raygo/raygo/node/host"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/objects"
@@ -65,6 +66,8 @@ type Config struct {
 	Handler    Handler
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
+	// Disk is told of writes that fail.
+	Disk *disk.Monitor
 }
 
 // Handler is the peer that a mesh works for. Many goroutines call it.

@@ -40,12 +40,15 @@ func (f *logFile) mark(task raygo.TaskID, from int64) error {
 	if task == f.writes || f.marked == maxMarks {
 		return nil
 	}
-	f.marked++
-	if f.marked == maxMarks {
+	if f.marked+1 == maxMarks {
 		task = raygo.TaskID{}
 	}
+	if err := f.writeMark(task, from); err != nil {
+		return err
+	}
+	f.marked++
 	f.writes = task
-	return f.writeMark(task, from)
+	return nil
 }
 
 // markActor notes that the worker is an actor, if that is new. No task has run in it before.
@@ -53,12 +56,18 @@ func (f *logFile) markActor(actor raygo.TaskID) error {
 	if actor == f.actor {
 		return nil
 	}
+	if err := f.writeMark(actor, wholeFile); err != nil {
+		return err
+	}
 	f.actor = actor
-	return f.writeMark(actor, wholeFile)
+	return nil
 }
 
 func (f *logFile) writeMark(task raygo.TaskID, from int64) error {
-	_, err := f.marks.Write(binary.LittleEndian.AppendUint64(task[:], uint64(from)))
+	n, err := f.marks.Write(binary.LittleEndian.AppendUint64(task[:], uint64(from)))
+	if err != nil {
+		_, _ = f.marks.Seek(-int64(n), io.SeekCurrent) // so that the next try overwrites the part
+	}
 	return err
 }
 

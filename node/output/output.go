@@ -59,6 +59,8 @@ type Files struct {
 	// firstPart is above the part number of every file that was removed. Readers know a file by its name, so no name
 	// may be used again.
 	firstPart int
+
+	backlog backlog
 }
 
 // logFile is a part of a worker's output. When it is full the next one begins.
@@ -141,25 +143,25 @@ func pruneLogs(dir string) ([]string, error) {
 	return paths, nil
 }
 
-// Write appends a line to a worker's file and attributes it to a task. An empty function means the
-// one that this task wrote under last.
-func (l *Files) Write(w Worker, task raygo.TaskID, function string, line []byte) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+// write is Write without the backlog. After an error it may be repeated. The mutex is held.
+func (l *Files) write(w Worker, task raygo.TaskID, function string, line []byte) error {
 	f, err := l.file(w, int64(len(line))+1)
 	if err != nil {
 		return err
 	}
+	if err := f.markActor(w.Actor); err != nil {
+		return err
+	}
+	if err := f.mark(task, f.size); err != nil {
+		return err
+	}
 	n, err := f.f.WriteAt(append(bytes.Clone(line), '\n'), f.size)
 	if err != nil {
-		return err // the next line overwrites a partial write
+		return err // the next try overwrites a partial write
 	}
 	from := f.size
 	f.size += int64(n)
 	l.burst(f, task, function, from)
-	if err := errors.Join(f.markActor(w.Actor), f.mark(task, from)); err != nil {
-		return err
-	}
 	if !task.IsZero() {
 		l.attribute(task, segment{file: f, from: from, to: f.size})
 	}
@@ -221,7 +223,7 @@ func (l *Files) file(w Worker, room int64) (*logFile, error) {
 	}
 	if err := f.openMarks(w.Identity); err != nil {
 		f.close()
-		return nil, err
+		return nil, errors.Join(err, removeLog(f.path)) // Empty files would push full ones out at the next start.
 	}
 	l.files[w.ID] = f
 	l.order = append(l.order, f)

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/objects"
 )
@@ -55,7 +56,7 @@ func (d *Dir) Keep(ctx context.Context, p *launch.Program) (string, error) {
 	return name, err
 }
 
-// Open opens a kept program and checks it against its CID. It removes a damaged one.
+// Open opens a kept program and checks it against its CID. It sets a damaged one aside.
 func (d *Dir) Open(name string) (*launch.Program, error) {
 	path := d.File(name)
 	prog, err := launch.OpenFile(path)
@@ -73,7 +74,7 @@ func (d *Dir) Open(name string) (*launch.Program, error) {
 		return nil, err
 	}
 	return nil, errors.Join(fmt.Errorf("stored program %s does not match its hash: %w",
-		path, objects.ErrCorrupt), os.Remove(path))
+		path, objects.ErrCorrupt), disk.SetAside(path))
 }
 
 // nameInto returns a function that hashes a program and returns its CID as text. That function also stores the
@@ -99,6 +100,7 @@ func prune(dir string, now time.Time, needed ...string) error {
 		info, err := e.Info()
 		switch {
 		case err != nil || !info.Mode().IsRegular(): // removed meanwhile, or not a program
+		case strings.HasSuffix(e.Name(), disk.Damaged):
 		case slices.Contains(needed, e.Name()): // by a detached job, after a restart too
 		case !strings.HasPrefix(e.Name(), "."):
 			kept = append(kept, info)

@@ -67,6 +67,7 @@ type Copy struct {
 func (f *Jobs) newCopy(id raygo.JobID) *Copy {
 	c := &Copy{f: f, id: id, recheck: true}
 	f.copies[id] = c
+	delete(f.damaged, id)
 	c.touch()
 	return c
 }
@@ -236,19 +237,38 @@ func (c *Copy) wake(at time.Time) {
 	}
 }
 
-// drop forgets a copy whose log has closed, and has it deleted from disk. If the log says that the
-// job is over, the job ends here too.
+// drop forgets a copy whose log has closed, and has it deleted from disk or set aside. If the log says
+// that the job is over, the job ends here too.
 func (c *Copy) drop(why error) {
 	f := c.f
 	delete(f.copies, c.id)
 	if f.disk {
-		f.step.Emit(&msg.WriteLog{Job: c.id})
+		f.step.Emit(&msg.WriteLog{Job: c.id, Damaged: replica.IsDamage(why)})
 	}
 	switch {
 	case errors.Is(why, replica.ErrEnded):
 		f.core.End(c.id)
-	case !errors.Is(why, replica.ErrDismissed):
-		f.step.Emit(&msg.Warn{Job: c.id, Text: "this peer drops its copy of the job: " + why.Error()})
+	case replica.IsDamage(why):
+		f.noteDamaged(c.id)
+		f.step.Emit(&msg.Warn{Job: c.id, Text: "this peer sets its copy of the job aside: " + why.Error()})
+	}
+}
+
+// noteDamaged remembers why this peer lacks the log of a job.
+func (f *Jobs) noteDamaged(id raygo.JobID) {
+	if len(f.damaged) < maxCopies {
+		f.damaged[id] = true
+	}
+}
+
+// written takes the disk's answer to a write.
+func (c *Copy) written(e *msg.LogWritten) {
+	switch {
+	case e.Write != c.write:
+	case e.Fails:
+		c.log.WriteFails()
+	default:
+		c.touch().Written()
 	}
 }
 

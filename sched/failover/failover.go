@@ -99,6 +99,9 @@ type Jobs struct {
 	rosters  map[raygo.JobID]*Roster
 	sessions map[raygo.JobID]*Session
 
+	// damaged has the jobs whose logs were set aside here, up to maxCopies of them.
+	damaged map[raygo.JobID]bool
+
 	// farewells has the jobs that this peer has stopped owning within the last ownerWait.
 	farewells map[raygo.JobID]*farewell
 
@@ -138,7 +141,7 @@ func New(cfg msg.Config, step *msg.Step, peers *presence.Table, core Core) *Jobs
 		step: step, peers: peers, core: core, self: cfg.Self, disk: cfg.Disk, transient: cfg.Transient,
 		links:  map[string]*link{},
 		copies: map[raygo.JobID]*Copy{}, rosters: map[raygo.JobID]*Roster{}, sessions: map[raygo.JobID]*Session{},
-		farewells: map[raygo.JobID]*farewell{},
+		farewells: map[raygo.JobID]*farewell{}, damaged: map[raygo.JobID]bool{},
 	}
 }
 
@@ -231,14 +234,18 @@ func (f *Jobs) PeerChanged(peer string) {
 func (f *Jobs) Handle(ev msg.Event) bool {
 	switch e := ev.(type) {
 	case *msg.LogFound:
+		if len(e.Records) == 0 {
+			f.noteDamaged(e.Job)
+			break
+		}
 		c := f.newCopy(e.Job)
 		c.log = replica.Restore(host{c}, e.Records)
 		if e.Short {
 			c.log.MayLackEntries()
 		}
 	case *msg.LogWritten:
-		if c := f.copies[e.Job]; c != nil && c.write == e.Write {
-			c.touch().Written()
+		if c := f.copies[e.Job]; c != nil {
+			c.written(e)
 		}
 	case *msg.HandOver:
 		if c := f.copies[e.Job]; c != nil {
@@ -337,6 +344,7 @@ func (f *Jobs) replica(from string, m *msg.Replica) {
 	if c != nil {
 		c.touch().Receive(from, &m.Log)
 	} else if answer := m.Log.Refusal(); answer != nil {
+		answer.Damaged = f.damaged[m.Job]
 		f.send(from, &msg.Replica{Job: m.Job, Log: *answer})
 	}
 }

@@ -105,15 +105,20 @@ type WriteLog struct {
 	Job    raygo.JobID
 	Write  uint64
 	Record *replica.Record
+	// Damaged, without a Record, has the log set aside and not deleted. The objects beside it stay.
+	Damaged bool
 }
 
 // LogWritten answers WriteLog.
 type LogWritten struct {
 	Job   raygo.JobID
 	Write uint64
+	// Fails says that the record is not stored after many tries. Another answer follows.
+	Fails bool
 }
 
 // LogFound brings a log that an earlier run of this peer stored. It must come before any PeerUp.
+// It has no Records if the log was damaged.
 type LogFound struct {
 	Job     raygo.JobID
 	Records []replica.Record

@@ -11,7 +11,10 @@ import (
 // sent, then committed entries are applied.
 
 // Written says that the last record is stored.
-func (l *Log) Written() { l.written = l.writing != nil }
+func (l *Log) Written() {
+	l.written = l.writing != nil
+	l.writeFails = false
+}
 
 // drain carries out what raft has ready: store, then send, then apply. It reports false if the log
 // is closed or waits for the disk.

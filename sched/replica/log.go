@@ -44,6 +44,9 @@ var (
 	ErrDismissed = errors.New("this peer no longer keeps the job's log")
 )
 
+// IsDamage reports whether a log that has closed for a reason may still be needed.
+func IsDamage(why error) bool { return !errors.Is(why, ErrEnded) && !errors.Is(why, ErrDismissed) }
+
 // Health is what this peer knows about another.
 type Health uint8
 
@@ -121,6 +124,8 @@ type Log struct {
 	// its entries are not applied, until written is true.
 	writing *raft.Ready
 	written bool
+	// writeFails says that storing it has failed for some time.
+	writeFails bool
 
 	// mayLackEntries says that the log may have lost entries that it had acknowledged. That
 	// restricts its votes until it has caught up with a leader: see lostwrites.go.
@@ -202,7 +207,7 @@ func (l *Log) open(hard *pb.HardState) {
 	must(err)
 }
 
-// Err says why the log is closed, or is nil. Delete a closed log, on disk too.
+// Err says why the log is closed, or is nil. Delete a closed log, on disk too, unless IsDamage holds.
 func (l *Log) Err() error { return l.err }
 
 // Term is the term in which this peer owns the job, or 0 if it does not.
@@ -268,7 +273,9 @@ func (l *Log) close(why error) {
 	if errors.Is(why, ErrEnded) {
 		kind = Ended
 	}
-	l.broadcast(kind)
+	for _, m := range l.members {
+		l.send(m.ID, &Message{Kind: kind, Damaged: IsDamage(why)})
+	}
 	if l.term != 0 {
 		l.resign()
 	}

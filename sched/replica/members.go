@@ -183,7 +183,7 @@ func (l *Log) reviewMembers() {
 	l.review = false
 	l.forgetLostLeader()
 	alone := l.standIn()
-	lost := l.count(func(m Member) bool { return m.Voter && l.contacts[m.ID].lost })
+	lost := l.count(func(m Member) bool { return m.Voter && l.contacts[m.ID].lost && !l.contacts[m.ID].damaged })
 	switch lead := l.leader(); {
 	case !alone && lost > 0 && lost == l.count(func(m Member) bool { return m.Voter && m.ID != l.id }),
 		l.store.base == nil && lead == raft.None:
@@ -257,8 +257,8 @@ func (l *Log) tick() {
 }
 
 // repair proposes the next change toward three healthy voters. The dead go first, since they count
-// against the majority. So does a suspect, if another peer can take its place. Those who leave go last,
-// when others have their copies.
+// against the majority. So does a suspect or one that cannot store, if another peer can take its place.
+// Those who leave go last, when others have their copies.
 func (l *Log) repair() {
 	progress := l.node.Status().Progress
 	change := func(kind pb.ConfChangeType, among []Member, f func(Member) bool) bool {
@@ -280,7 +280,7 @@ func (l *Log) repair() {
 		return !l.refused[c.Peer] && l.count(func(m Member) bool { return m.Peer == c.Peer }) == 0
 	}
 	var candidates []Member
-	suspect := func(m Member) bool { return l.health(m.ID) == Suspect }
+	suspect := func(m Member) bool { return l.health(m.ID) == Suspect || l.contacts[m.ID].unwritable }
 	if len(l.members)-l.count(leaves)-l.count(suspect) < copies {
 		for _, peer := range l.host.Candidates() {
 			candidates = append(candidates, Member{ID: l.lastID + 1, Peer: peer})

@@ -14,13 +14,14 @@ type Kind uint8
 
 // The kinds of message. The numbers are part of the wire format.
 const (
-	Raft      Kind = iota // one of raft's own
-	Piece                 // a piece of a snapshot
-	NextPiece             // asks for the piece at Offset
-	Probe                 // the sender does not lead, and asks whether it is still a member
-	Dismissed             // the receiver is no longer a member
-	Unknown               // the sender does not have the log
-	Ended                 // the job is over
+	Raft       Kind = iota // one of raft's own
+	Piece                  // a piece of a snapshot
+	NextPiece              // asks for the piece at Offset
+	Probe                  // the sender does not lead, and asks whether it is still a member
+	Dismissed              // the receiver is no longer a member
+	Unknown                // the sender does not have the log
+	Ended                  // the job is over
+	Unwritable             // the sender cannot store the log: see failedwrites.go
 )
 
 // Message is what two members of one log say to each other. From and To are members' numbers. The
@@ -46,6 +47,9 @@ type Message struct {
 	Snapshot *Snapshot `cbor:"13,keyasint,omitempty"`
 	Offset   uint64    `cbor:"14,keyasint,omitempty"`
 	Size     uint64    `cbor:"15,keyasint,omitempty"`
+
+	// Damaged belongs to Unknown. It says that the sender's copy was damaged, so the job need not be over.
+	Damaged bool `cbor:"16,keyasint,omitempty"`
 }
 
 // Refusal is the answer of a peer that does not have the log, or nil if none is due.

@@ -33,6 +33,11 @@ type contact struct {
 
 	// lost says that the member has answered that it does not have the log.
 	lost bool
+	// damaged says that it has lost the log by damage, and not because the job has ended or moved on.
+	damaged bool
+
+	// unwritable says that the member cannot store records.
+	unwritable bool
 
 	// givenUp says that this peer answers raft in the member's name. So it never exchanges a
 	// message with the real one again.
@@ -59,12 +64,6 @@ func (l *Log) send(to uint64, m *Message) {
 	if to != l.id && l.health(to) < Down {
 		m.From, m.To = l.id, to
 		l.host.Send(l.contacts[to].peer, m)
-	}
-}
-
-func (l *Log) broadcast(kind Kind) {
-	for _, m := range l.members {
-		l.send(m.ID, &Message{Kind: kind})
 	}
 }
 
@@ -126,6 +125,7 @@ func (l *Log) Receive(from string, m *Message) {
 			return
 		}
 		l.noteEnd(m)
+		l.noteUnwritable(m)
 		switch m.Kind {
 		case Raft:
 			l.receiveRaft(m)
@@ -134,6 +134,7 @@ func (l *Log) Receive(from string, m *Message) {
 		case NextPiece:
 			l.sendPiece(m.From, m.Offset)
 		case Unknown:
+			l.contacts[m.From].damaged = m.Damaged
 			l.contacts[m.From].lost, l.review = true, true
 			if !l.isVoter(m.From) {
 				l.refused[from] = true
@@ -142,6 +143,7 @@ func (l *Log) Receive(from string, m *Message) {
 			l.close(ErrDismissed)
 		case Ended:
 			l.close(ErrEnded)
+		case Unwritable: // noted above
 		case Probe:
 			if l.leader() == m.From {
 				must(l.node.ForgetLeader())
@@ -174,6 +176,9 @@ func (l *Log) admit(from string, m *Message) bool {
 // candidacy while there is a leader, and a vote that lostwrites.go forbids.
 func (l *Log) receiveRaft(m *Message) {
 	if m.Term == 0 { // raft would take it for a local command
+		return
+	}
+	if l.pilesUp(m) {
 		return
 	}
 	c := l.contacts[m.From]

@@ -251,6 +251,8 @@ type Log struct {
 	// Calls has one running call of that actor for each process that was calling it. Only peers
 	// read it.
 	Calls []raygo.TaskID `cbor:"9,keyasint,omitempty"`
+	// ForCallers says that a warning also concerns other jobs that call this job's actors. Only peers read it.
+	ForCallers bool `cbor:"10,keyasint,omitempty"`
 }
 
 // Query is a question about the state of a peer or its cluster.

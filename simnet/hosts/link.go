@@ -2,6 +2,7 @@ package hosts
 
 import (
 	"slices"
+	"syscall"
 	"time"
 )
 
@@ -52,6 +53,7 @@ func (w *World) Partition(groups ...[]string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.settle()
+	w.rejects = false
 	for _, p := range w.peers {
 		p.group = 0
 	}
@@ -61,6 +63,20 @@ func (w *World) Partition(groups ...[]string) {
 		}
 	}
 	w.release()
+}
+
+// Reject is a Partition by a firewall that answers: it resets the connections between the groups, and
+// refuses new ones.
+func (w *World) Reject(groups ...[]string) {
+	w.Partition(groups...)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.rejects = true
+	for e := range w.ends {
+		if parted(e.peer, e.far.peer) {
+			e.fail(syscall.ECONNRESET)
+		}
+	}
 }
 
 // Heal ends a partition. What was held back arrives after a retransmission.

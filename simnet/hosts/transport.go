@@ -77,7 +77,8 @@ func (w *World) connect(ctx context.Context, t *wire, raddr ma.Multiaddr) (*end,
 	for {
 		w.mu.Lock()
 		to := w.byAddr[string(raddr.Bytes())]
-		silent := to == nil || to.state == crashed || t.incarnation != t.p.incarnation || parted(t.p, to)
+		dropped := to == nil || (parted(t.p, to) && !w.rejects)
+		silent := dropped || to.state == crashed || t.incarnation != t.p.incarnation
 		wait := time.Second // between attempts that nobody answers
 		if !silent {
 			wait = w.roundTrip(t.p, to)
@@ -108,7 +109,7 @@ func (w *World) accepted(from, to *Peer, raddr ma.Multiaddr) (*end, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l := to.listener
-	if l == nil || l.closed {
+	if l == nil || l.closed || (w.rejects && parted(from, to)) {
 		return nil, syscall.ECONNREFUSED
 	}
 	from.port++

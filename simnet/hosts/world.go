@@ -20,6 +20,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/transport"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
+
+	"github.com/raygo/raygo/internal/simdisk"
 )
 
 // port is where every peer listens, on an address of its own.
@@ -63,6 +65,9 @@ type World struct {
 	// bytes counts what has been sent in each direction.
 	bytes map[pair]int64
 
+	// rejects says that the present partition refuses connections.
+	rejects bool
+
 	// ends is the set of connection ends that are not closed.
 	ends map[*end]bool
 }
@@ -81,6 +86,8 @@ type Peer struct {
 	Name string
 	Key  crypto.PrivKey
 	ID   peer.ID
+	// Disk is the machine's, for a whole peer that runs there.
+	Disk simdisk.Disk
 	Host host.Host // made by Add or Restart; nil if the code under test builds it
 
 	incarnation int // rises each time the peer is stopped
@@ -242,6 +249,17 @@ func (p *Peer) close() {
 // open at the others, and nobody answers at its address. It returns when what
 // was running there has ended.
 func (w *World) Crash(name string) { w.end(name, crashed) }
+
+// CutPower is Crash, and the machine's Disk loses all or a part of what was not synced.
+func (w *World) CutPower(name string) {
+	w.mu.Lock()
+	p := w.peer(name)
+	share := max(0, 2*w.rand.Float64()-1)
+	w.mu.Unlock()
+	if err := p.Disk.CutPower(share, func() { w.Crash(name) }); err != nil {
+		w.T.Errorf("cut the power of %s: %v", name, err)
+	}
+}
 
 // Kill ends a peer's process: its connections are closed by its machine, which
 // refuses new ones.

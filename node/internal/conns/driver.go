@@ -19,7 +19,7 @@ func (p *Proc) Backlog() int { return p.conn.Backlog() }
 
 // Show sends lines of output. If the process is far behind, they are dropped and counted.
 func (p *Proc) Show(l *ipc.Log) {
-	if p.guest != nil && !slices.ContainsFunc(l.Calls, p.gave) {
+	if p.guest != nil && !l.ForCallers && !slices.ContainsFunc(l.Calls, p.gave) {
 		return // another job sees only what its own calls write
 	}
 	if p.joined && !p.parent.Script.isFor(p, l) {

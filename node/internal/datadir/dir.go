@@ -183,7 +183,11 @@ func (d *Dir) Key() (crypto.PrivKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	return key, atomicfile.Write(filepath.Join(d.Keys(), keyName), b) // a half-written key would be unusable
+	write := atomicfile.WriteSynced // Its logs count only under the ID that this key gives the peer.
+	if d.Private {
+		write = atomicfile.Write
+	}
+	return key, write(filepath.Join(d.Keys(), keyName), b)
 }
 
 // Close lets another peer have the directory, and removes what is temporary. It does nothing for nil.

@@ -13,6 +13,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/member"
@@ -73,6 +74,8 @@ var errForGood = errors.New("is unavailable")
 // bringProgram fetches the program of another peer's job, and closes kept. It tries again until it succeeds, the error
 // is permanent, or the job ends.
 func (j *Job) bringProgram(ctx context.Context) {
+	subject := disk.Subject{What: "a job's program", Effect: "its tasks cannot run at this peer", Job: j.ID}
+	defer j.table.Disk.Note(subject, nil)
 	for {
 		prog, name, err := j.programFrom(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, errForGood) {
@@ -80,6 +83,7 @@ func (j *Job) bringProgram(ctx context.Context) {
 			j.lastFetch.Store(&err)
 			pause := programRetry
 			if blamesDisk(err) {
+				j.table.Disk.Note(subject, err)
 				pause = diskRetry
 			}
 			if beat.Sleep(ctx, pause) {

@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
@@ -10,10 +11,10 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Print passes on what a task of the job has written here. The loop is held.
+// Print passes on what a task of the job has written here, or a warning. The loop is held.
 func (j *Job) Print(l *ipc.Log) {
 	switch owner := j.Owner(); {
-	case !j.Logs:
+	case !j.showsWarnings(), !j.Logs && !l.Warning:
 	case owner != "":
 		j.table.Remotes.SendLog(owner, j.ID, l)
 	default:
@@ -35,6 +36,26 @@ func (t *Table) Warn(id raygo.JobID, text string, hint bool) {
 		return
 	}
 	j.logToDrivers(&ipc.Log{Peer: t.Self.ID, Warning: !hint, Hint: hint, Lines: []string{text}})
+}
+
+// OpenIDs lists the jobs that are open here.
+func (t *Table) OpenIDs() []raygo.JobID {
+	t.Loop.Lock()
+	defer t.Loop.Unlock()
+	return slices.Collect(maps.Keys(t.running))
+}
+
+// WarnOfPeer tells a job's drivers, wherever they run, what is wrong with this peer. text follows the peer's name.
+// With callersToo it also tells the drivers of other jobs that call its actors.
+func (t *Table) WarnOfPeer(id raygo.JobID, text string, callersToo bool) {
+	l := &ipc.Log{
+		Peer: t.Self.ID, Warning: true, ForCallers: callersToo, Lines: []string{"peer " + t.Self.ID + " " + text},
+	}
+	t.Loop.Turn(func() {
+		if j := t.running[id]; j != nil {
+			j.Print(l)
+		}
+	})
 }
 
 // ReceiveLog passes output from another peer to the job's drivers. The owner accepts it from

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/objects"
 )
@@ -39,21 +40,44 @@ func (j *Job) keepProgram() {
 		if !t.Private { // the job can be replayed after a restart, so a stop waits for the copy
 			ctx = context.WithoutCancel(ctx)
 		}
-		id, err := t.Programs.Keep(ctx, held)
-		switch {
-		case err == nil:
-			if j.Detached {
-				t.JobLogs.NoteProgram(j.ID, id)
-			}
-			j.cid.Store(&id)
-			t.Programs.Used(id)
-		case ctx.Err() == nil:
-			t.Logger.Warn("keep the program for replay", "err", err)
+		if err := j.copyProgram(ctx, held); err != nil && ctx.Err() == nil {
 			j.lendProgram(held)
+			t.Disk.Retry(disk.Subject{
+				What: "a job's program", Effect: "it could not be replayed or restarted from this peer", Job: j.ID,
+			}, err, j.copyProgramAgain)
 		}
 		_ = held.Close()
 		j.keepBuilds()
 	})
+}
+
+// copyProgram is one try of keepProgram.
+func (j *Job) copyProgram(ctx context.Context, p *launch.Program) error {
+	t := j.table
+	id, err := t.Programs.Keep(ctx, p)
+	if err != nil {
+		return err
+	}
+	if j.HasLog() {
+		t.JobLogs.NoteProgram(j.ID, id)
+	}
+	j.cid.Store(&id)
+	t.Programs.Used(id)
+	return nil
+}
+
+// copyProgramAgain is another try, unless the job has ended.
+func (j *Job) copyProgramAgain() error {
+	loop := j.table.Loop
+	loop.Lock()
+	if j.ended {
+		loop.Unlock()
+		return nil
+	}
+	held := j.program.Hold()
+	loop.Unlock()
+	defer held.Close()
+	return j.copyProgram(loop.Context(), held)
 }
 
 // lendProgram lets other peers fetch a program from the driver's own file while its job runs. So a job

@@ -28,6 +28,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/logwriter"
 	"github.com/raygo/raygo/node/internal/loop"
@@ -61,6 +62,8 @@ type Config struct {
 
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
+	// Disk is told of writes that fail.
+	Disk *disk.Monitor
 }
 
 // Table has the jobs that run at a peer: its own, and those of other peers.

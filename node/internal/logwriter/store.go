@@ -3,17 +3,16 @@
 package logwriter
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
-	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/saved"
 	"github.com/raygo/raygo/node/joblog"
@@ -26,8 +25,9 @@ import (
 
 // Config is what a Store works with.
 type Config struct {
-	Path     string     // the directory; "" keeps logs in memory only
-	Sync     bool       // each batch waits for fsync
+	Path     string // the directory; "" keeps logs in memory only
+	Sync     bool   // each batch waits for fsync
+	Device   disk.Device
 	Objects  *saved.Dir // what is saved beside the logs; nil without Path
 	Loop     *loop.Loop
 	Fetcher  *fetch.Fetcher
@@ -35,6 +35,8 @@ type Config struct {
 	// ProgramOf returns the CID of a running job's program, or "". It is called without the loop.
 	ProgramOf func(raygo.JobID) string
 	Logger    *slog.Logger
+	// Disk is told of writes that fail.
+	Disk *disk.Monitor
 }
 
 // Store writes the logs of detached jobs, outside the loop.
@@ -44,6 +46,8 @@ type Store struct {
 	// wake tells Run that queue has work.
 	wake chan struct{}
 	buf  []byte // Run's, for the record that it writes
+	// failed has the last write of each log that is not stored yet. Run owns it.
+	failed map[raygo.JobID]*failedWrite
 
 	// refused has the jobs whose logs are of a later release, or cannot be read for now. Their files
 	// stay as they are, even if this peer is given the job again. It does not change after Open.
@@ -53,10 +57,7 @@ type Store struct {
 }
 
 // New makes a store. It does not touch the disk before Open.
-func New(cfg Config) *Store { return &Store{Config: cfg} }
-
-// settleAfter is how long a log must go without a write before its last writes are synced.
-const settleAfter = 2 * time.Second
+func New(cfg Config) *Store { return &Store{Config: cfg, failed: map[raygo.JobID]*failedWrite{}} }
 
 // Open gives the core the logs that an earlier run left. It leaves out one that cannot be read:
 // the job's other peers then replace this one.
@@ -64,7 +65,7 @@ func (s *Store) Open() error {
 	if s.Path == "" {
 		return nil
 	}
-	dir, jobs, err := joblog.Open(s.Path, s.Sync)
+	dir, jobs, err := joblog.OpenOn(s.Device, s.Path, s.Sync)
 	if err != nil {
 		return fmt.Errorf("open the logs of detached jobs: %w; use --job-log off to run without them", err)
 	}
@@ -83,15 +84,27 @@ func (s *Store) Open() error {
 			s.Logger.Warn("this machine stopped before the log of a detached job was synced, so it may lack its end; "+
 				"--job-log sync prevents that", "job", id)
 		}
-		if err := s.Objects.Load(id); err != nil {
-			s.Logger.Error("read the saved objects of a detached job", "job", id, "err", err)
-		}
+		s.loadObjects(id)
 		s.Loop.Do(found)
+	}
+	damaged, err := dir.Aside()
+	if err != nil {
+		return fmt.Errorf("list the logs of detached jobs: %w", err)
+	}
+	for _, id := range damaged {
+		s.loadObjects(id)
+		s.Loop.Do(&msg.LogFound{Job: id})
 	}
 	if err := s.Objects.Sweep(dir.Has); err != nil {
 		s.Logger.Warn("remove the objects of jobs that have no log here", "err", err)
 	}
 	return nil
+}
+
+func (s *Store) loadObjects(id raygo.JobID) {
+	if err := s.Objects.Load(id); err != nil {
+		s.Logger.Error("read the saved objects of a detached job", "job", id, "err", err)
+	}
 }
 
 func (s *Store) read(id raygo.JobID) (*msg.LogFound, error) {
@@ -123,10 +136,10 @@ func (s *Store) Ignores(m msg.Message) bool {
 	return ok && s.refused[r.Job] != nil
 }
 
-// Add queues a write. One without a Record deletes the job's log, and the objects that were saved beside it.
-// The loop is held.
+// Add queues a write. One without a Record deletes the job's log, and the objects that were saved beside it,
+// unless the log is damaged. The loop is held.
 func (s *Store) Add(e *msg.WriteLog) {
-	if e.Record == nil && s.refused[e.Job] == nil {
+	if e.Record == nil && !e.Damaged && s.refused[e.Job] == nil {
 		s.Fetcher.Unsave(e.Job)
 	}
 	s.queue = append(s.queue, e)
@@ -145,112 +158,16 @@ func (s *Store) Save(e *msg.Save) {
 	}
 }
 
-// Run writes until ctx ends, and then what is left.
-func (s *Store) Run(ctx context.Context) error {
-	failed := map[raygo.JobID]bool{}
-	settle := time.After(settleAfter) // nil while all is synced
-	for last := false; !last; {
-		select {
-		case <-ctx.Done():
-			last = true
-		case <-settle:
-			settle = nil
-			if s.settle(settleAfter) {
-				settle = time.After(settleAfter)
-			}
-		case <-s.wake:
-			if settle == nil {
-				settle = time.After(settleAfter)
-			}
-		}
-		s.Loop.Lock()
-		queue := s.queue
-		s.queue = nil
-		s.Loop.Unlock()
-		for _, e := range queue {
-			if s.store(e, failed) {
-				s.Loop.Do(&msg.LogWritten{Job: e.Job, Write: e.Write})
-			}
-		}
-	}
-	s.settle(0)
-	return nil
-}
-
-// settle syncs the logs that have had no write for idle, and reports whether unsynced ones are left.
-func (s *Store) settle(idle time.Duration) bool {
-	more, err := s.dir.Settle(idle)
-	if err != nil {
-		s.Logger.Warn("sync the logs of detached jobs", "err", err)
-	}
-	return more
-}
-
-// store carries out a write, and reports whether the core is to be told that it is done. It is not after a
-// deletion, nor if the log has to stop.
-//
-// If the disk fails, the job is noted in failed, and its log goes on in memory until its next snapshot. Its
-// file must be removed first: restarting without a log is safe, but restarting with a stale one is not.
-func (s *Store) store(e *msg.WriteLog, failed map[raygo.JobID]bool) bool {
-	var err error
-	switch {
-	case s.refused[e.Job] != nil:
-		return e.Record != nil
-	case e.Record == nil:
-		delete(failed, e.Job)
-	case e.Record.Snapshot != nil:
-		delete(failed, e.Job)
-		err = s.dir.Replace(e.Job, s.encode(e.Record))
-		s.NoteProgram(e.Job, s.ProgramOf(e.Job))
-	case failed[e.Job]:
-	case e.Record.Sync, s.dir.MayBeShort(e.Job) && !e.Record.Doubt:
-		// A log may have lost its end in a crash. The first record without Doubt says that it has caught up,
-		// and must be on disk before Whole clears that mark.
-		err = s.dir.AppendSynced(e.Job, s.encode(e.Record))
-	default:
-		err = s.dir.Append(e.Job, s.encode(e.Record))
-	}
-	if err == nil && e.Record != nil && !e.Record.Doubt {
-		err = s.dir.Whole(e.Job)
-	}
-	if err != nil {
-		failed[e.Job] = true
-		s.Logger.Error("cannot write the log of a detached job; continuing in memory", "job", e.Job, "err", err)
-	} else if e.Record != nil {
-		return true
-	}
-	if err := s.dir.Remove(e.Job); err != nil {
-		s.Logger.Error("cannot remove the log of a detached job; this replica has stopped", "job", e.Job, "err", err)
-		return false
-	}
-	return e.Record != nil
-}
-
-// encode returns a record's bytes, which are valid until the next call.
-func (s *Store) encode(r *replica.Record) []byte {
-	const perEntry, keepAtMost = 64, 1 << 20
-	size := 1 << 10 // a buffer that has to grow copies all that it holds
-	if r.Snapshot != nil {
-		size += len(r.Snapshot.State)
-	}
-	for i := range r.Entries {
-		size += perEntry + len(r.Entries[i].Data)
-	}
-	b := wire.AppendEncoded(slices.Grow(s.buf[:0], size), r)
-	if cap(b) <= keepAtMost {
-		s.buf = b
-	}
-	return b
-}
-
 // NoteProgram remembers which kept program is a detached job's.
 func (s *Store) NoteProgram(id raygo.JobID, name string) {
 	if s.dir == nil || name == "" {
 		return
 	}
-	if err := s.dir.SetProgram(id, s.Programs.File(name)); err != nil {
-		s.Logger.Warn("note the program of a detached job", "job", id, "err", err)
-	}
+	link := func() error { return s.dir.SetProgram(id, s.Programs.File(name)) }
+	s.Disk.Retry(disk.Subject{
+		What: "the link to a job's program", Effect: "a restart would have to get the program from another peer",
+		Job: id, Tell: disk.TellNever,
+	}, link(), link)
 }
 
 // Program returns what NoteProgram was told of a job, in this run or an earlier one, or "".

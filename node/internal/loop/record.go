@@ -22,6 +22,12 @@ func startRecording(path string, cfg sched.Config) (recording, error) {
 	if path == "" {
 		return recording{}, nil
 	}
+	// A peer that is restarted after a crash must not erase the recording of that crash.
+	if last, err := os.Lstat(path); err == nil && last.Mode().IsRegular() && last.Size() > 0 {
+		if err := os.Rename(path, path+".1"); err != nil {
+			return recording{}, fmt.Errorf("keep the last recording: %w", err)
+		}
+	}
 	// The file is private, because it names functions and their settings.
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {

@@ -8,7 +8,9 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/joblog"
 	"github.com/raygo/raygo/node/wire"
@@ -25,33 +27,38 @@ var (
 
 const fileKind = "directory"
 
-// disk stores what the directory asks it to, in order and outside the loop. Every write is synced.
-type disk struct {
-	path   string // "" if nothing is stored
-	loop   *loop.Loop
-	logger *slog.Logger
+var filesSubject = disk.Subject{
+	What: "the directory of names and keys", Effect: "requests that need this peer's copy wait, and lose nothing",
+	Tell: disk.TellRepeatedly,
+}
+
+// files stores what the directory asks it to, in order and outside the loop. Every write is synced, and one
+// that fails is repeated until it works.
+type files struct {
+	device  disk.Device
+	monitor *disk.Monitor
+	path    string // "" if nothing is stored
+	loop    *loop.Loop
+	logger  *slog.Logger
 
 	// queue has the writes that are not done, with the current one first. The loop guards it. One
-	// goroutine runs while it is not empty, and only that uses dir and failed. The queue stays
+	// goroutine runs while it is not empty, and only that uses dir. The queue stays
 	// short: the log asks for one write at a time, and a new charter replaces one that is still
 	// queued.
 	queue []*msg.DirectoryWrite
 	dir   *joblog.Dir // nil until the folder exists
-	// failed says that a write of the log has failed. Appends are then skipped, and the log lives
-	// in memory until its next snapshot starts a new file.
-	failed bool
 }
 
 // read adds what is stored to the directory's start. The other peers replace a damaged file. Files that
 // cannot be used for another reason stay as they are, and this run stores nothing.
-func (d *disk) read(start *msg.DirectoryStart) {
+func (d *files) read(start *msg.DirectoryStart) {
 	if _, err := os.Stat(d.path); errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	dir, files, err := joblog.Open(d.path, true)
+	dir, ids, err := joblog.OpenOn(d.device, d.path, true)
 	d.dir = dir
-	for i := 0; i < len(files) && err == nil; i++ {
-		err = d.readFile(files[i], start)
+	for i := 0; i < len(ids) && err == nil; i++ {
+		err = d.readFile(ids[i], start)
 		if errors.Is(err, joblog.ErrDamaged) {
 			d.logger.Error("a file of the directory is damaged, and is set aside", "err", err)
 			err = nil
@@ -64,7 +71,7 @@ func (d *disk) read(start *msg.DirectoryStart) {
 }
 
 // readFile decodes one of the two files into start.
-func (d *disk) readFile(id raygo.JobID, start *msg.DirectoryStart) error {
+func (d *files) readFile(id raygo.JobID, start *msg.DirectoryStart) error {
 	var first []byte
 	records, err := d.dir.ReadIf(id, func(b []byte) (err error) {
 		first, err = format.Body(d.path, b, fileKind, msg.DirectoryVersion)
@@ -84,7 +91,7 @@ func (d *disk) readFile(id raygo.JobID, start *msg.DirectoryStart) error {
 }
 
 // add queues a write. The loop is held.
-func (d *disk) add(w *msg.DirectoryWrite) {
+func (d *files) add(w *msg.DirectoryWrite) {
 	switch {
 	case d.path == "":
 		d.loop.Later(&msg.DirectoryWritten{Number: w.Number})
@@ -102,52 +109,41 @@ func (d *disk) add(w *msg.DirectoryWrite) {
 }
 
 // run carries out the queued writes in order, and reports each to the core, until the queue is empty.
-func (d *disk) run() {
+func (d *files) run() {
 	for more := true; more; {
 		d.loop.Lock()
 		w := d.queue[0]
 		d.loop.Unlock()
-		goesOn := d.store(w)
+		if stored := d.store(w); !stored {
+			return
+		}
 		d.loop.Turn(func() {
-			if goesOn {
-				d.loop.Step(&msg.DirectoryWritten{Number: w.Number})
-			}
+			d.loop.Step(&msg.DirectoryWritten{Number: w.Number})
 			d.queue = slices.Delete(d.queue, 0, 1)
 			more = len(d.queue) > 0
 		})
 	}
 }
 
-// store carries out a write, and reports whether the directory may go on. After a failure the log's file has to
-// go, since a restart without a log is safe and one with a stale log is not.
-func (d *disk) store(w *msg.DirectoryWrite) bool {
-	err := d.write(w)
-	if err == nil {
-		return true
+// store carries out a write. It gives up only when the peer stops.
+func (d *files) store(w *msg.DirectoryWrite) (stored bool) {
+	for {
+		err := d.write(w)
+		d.monitor.Note(filesSubject, err)
+		if err == nil {
+			return true
+		}
+		if !beat.Sleep(d.loop.Context(), disk.RetryEvery) {
+			return false
+		}
 	}
-	d.logger.Error("cannot write a file of the directory; continuing in memory", "err", err)
-	if w.Charter != nil {
-		return true
-	}
-	d.failed = true
-	if d.dir == nil {
-		return true
-	}
-	if err := d.dir.Remove(logFile); err != nil {
-		d.logger.Error("cannot remove the directory's log; this copy has stopped", "err", err)
-		return false
-	}
-	return true
 }
 
 // write appends a record to the log, or replaces the log or the charter. A write with neither removes the log.
-func (d *disk) write(w *msg.DirectoryWrite) (err error) {
+func (d *files) write(w *msg.DirectoryWrite) (err error) {
 	isAppend := w.Record != nil && w.Record.Snapshot == nil
-	if isAppend && d.failed {
-		return nil
-	}
 	if d.dir == nil {
-		d.dir, _, err = joblog.Open(d.path, true)
+		d.dir, _, err = joblog.OpenOn(d.device, d.path, true)
 	}
 	header := format.Header(fileKind, msg.DirectoryVersion)
 	switch {
@@ -158,7 +154,6 @@ func (d *disk) write(w *msg.DirectoryWrite) (err error) {
 	case w.Charter != nil:
 		return d.dir.Replace(charterFile, wire.AppendEncoded(header, w.Charter))
 	case w.Record != nil:
-		d.failed = false
 		return d.dir.Replace(logFile, wire.AppendEncoded(header, w.Record))
 	}
 	return d.dir.Remove(logFile)

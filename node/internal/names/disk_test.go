@@ -8,12 +8,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
 
-func reopen(path string) (*disk, *msg.DirectoryStart) {
-	d, start := &disk{path: path, logger: slog.New(slog.DiscardHandler)}, &msg.DirectoryStart{}
+func reopen(path string) (*files, *msg.DirectoryStart) {
+	d, start := &files{device: disk.Real, path: path, logger: slog.New(slog.DiscardHandler)}, &msg.DirectoryStart{}
 	d.read(start)
 	return d, start
 }

@@ -14,6 +14,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
@@ -48,12 +49,15 @@ type Config struct {
 
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
+	// Disk is told of writes that fail.
+	Disk   *disk.Monitor
+	Device disk.Device
 }
 
 // Service is one peer's client of the directory.
 type Service struct {
 	Config
-	disk *disk
+	disk *files
 	// surveys and calls are semaphores. They bound the surveys, and the requests about values, that
 	// are under way.
 	surveys, calls chan struct{}
@@ -82,7 +86,8 @@ func New(cfg Config) *Service {
 		return c
 	}
 	s := &Service{
-		Config: cfg, disk: &disk{path: cfg.Path, loop: cfg.Loop, logger: cfg.Logger},
+		Config:  cfg,
+		disk:    &files{path: cfg.Path, device: cfg.Device, monitor: cfg.Disk, loop: cfg.Loop, logger: cfg.Logger},
 		surveys: make(chan struct{}, maxSurveys), calls: make(chan struct{}, maxValueCalls),
 		unknown: counter("raygo_names_not_known_total",
 			"Requests about names and values that failed since too few peers answered."),

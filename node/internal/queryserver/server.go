@@ -17,6 +17,7 @@ import (
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/internal/appmetrics"
 	"github.com/raygo/raygo/node/internal/detached"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/httpport"
 	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/jobfiles"
@@ -67,6 +68,8 @@ type Config struct {
 
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
+	// Disk is told of writes that fail.
+	Disk *disk.Monitor
 }
 
 // pageLists bounds the long answers that are under way for the HTTP port.
@@ -93,7 +96,7 @@ func New(cfg Config) (_ *Server, err error) {
 	ic := inspect.Config{
 		Self: s.Self.ID, Started: s.Started, Client: s.Client, Reader: s.Self.Reads,
 		Core: s.Loop.Core(), State: &state{Locker: s.Loop, jobs: s.Jobs, workers: s.Workers, remotes: s.Remotes},
-		Book: s.Book, Store: s.Store, Output: s.Output, Meter: s.Meter,
+		Book: s.Book, Store: s.Store, Output: s.Output, Meter: s.Meter, Disk: s.Disk,
 		Waiting: s.Detached.Waiting, Stuck: s.Detached.Stuck, Row: s.nodeRow, Command: s.command,
 		HistoryDir: s.HistoryDir, HistorySize: s.HistorySize, Registerer: s.Registerer, Logger: s.Logger,
 	}

@@ -59,7 +59,8 @@ func (t *Table) SendLog(peer string, id raygo.JobID, l *ipc.Log) {
 // sameSource reports whether lines may be shown together.
 func sameSource(a, b *ipc.Log) bool {
 	return a.PID == b.PID && a.Stderr == b.Stderr && a.Function == b.Function && a.Peer == b.Peer &&
-		a.Actor == b.Actor && a.Warning == b.Warning && a.Hint == b.Hint && slices.Equal(a.Calls, b.Calls)
+		a.Actor == b.Actor && a.Warning == b.Warning && a.Hint == b.Hint && slices.Equal(a.Calls, b.Calls) &&
+		a.ForCallers == b.ForCallers
 }
 
 // flushLogs sends the lines that wait. The loop is held.

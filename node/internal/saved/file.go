@@ -48,13 +48,14 @@ func blockLen(m objects.Manifest, i int) int {
 }
 
 // writeFile writes and syncs an object's file. read fills a buffer with the object's bytes from an offset.
-func writeFile(path string, m objects.Manifest, read func(b []byte, offset int64) error) (err error) {
+func (d *Dir) writeFile(path string, m objects.Manifest, read func(b []byte, offset int64) error) (err error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	if _, err := f.Write(headOf(m)); err != nil {
+	w := d.cfg.Device.Writer(f)
+	if _, err := w.Write(headOf(m)); err != nil {
 		return err
 	}
 	buf := make([]byte, blockLen(m, 0))
@@ -63,11 +64,11 @@ func writeFile(path string, m objects.Manifest, read func(b []byte, offset int64
 		if err := read(block, int64(i)*objects.BlockSize); err != nil {
 			return err
 		}
-		if _, err := f.Write(block); err != nil {
+		if _, err := w.Write(block); err != nil {
 			return err
 		}
 	}
-	return f.Sync()
+	return d.cfg.Device.Sync(f)
 }
 
 // readHead reads a file's manifest, and checks that the file is as long as that says.

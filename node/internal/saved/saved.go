@@ -9,6 +9,7 @@
 package saved
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,6 +24,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/objects"
 )
 
@@ -39,8 +41,11 @@ type Config struct {
 	Path string
 	// DiskHigh is the share of the disk that no write may fill.
 	DiskHigh float64
-	// Damaged is told of a file that was found damaged and removed. It must not block.
+	// Damaged is told of a file that was found damaged and set aside. It must not block.
 	Damaged func(id raygo.ObjectID, err error)
+	// Disk is told of writes that fail.
+	Disk   *disk.Monitor
+	Device disk.Device // default: disk.Real
 }
 
 // Dir holds the files of all jobs. It is safe for concurrent use, but the calls that change the files
@@ -59,6 +64,7 @@ type Dir struct {
 
 // New returns a Dir that knows no files yet: see Load.
 func New(cfg Config) *Dir {
+	cfg.Device = cmp.Or(cfg.Device, disk.Real)
 	return &Dir{
 		cfg: cfg, jobs: map[raygo.JobID]map[raygo.ObjectID]objects.Manifest{}, newer: map[raygo.ObjectID]error{},
 	}
@@ -68,8 +74,8 @@ func (d *Dir) dirOf(job raygo.JobID) string { return filepath.Join(d.cfg.Path, j
 
 func (d *Dir) fileOf(id raygo.ObjectID) string { return filepath.Join(d.dirOf(id.Job()), id.String()) }
 
-// Load finds the files that an earlier run left for a job. It removes those that are unfinished or
-// damaged, and goes on after an error.
+// Load finds the files that an earlier run left for a job. It removes those that are unfinished, sets
+// damaged ones aside, and goes on after an error.
 func (d *Dir) Load(job raygo.JobID) error {
 	entries, err := os.ReadDir(d.dirOf(job))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -94,7 +100,7 @@ func (d *Dir) Load(job raygo.JobID) error {
 			d.newer[id] = readErr
 			d.mu.Unlock()
 		case errors.Is(readErr, objects.ErrCorrupt):
-			err = errors.Join(err, os.Remove(path))
+			err = errors.Join(err, d.setAside(id))
 		}
 		err = errors.Join(err, readErr)
 	}
@@ -129,6 +135,27 @@ func (d *Dir) enter(id raygo.ObjectID, m objects.Manifest) {
 // Write stores an object. read fills a buffer with the bytes from an offset. Call Sync before relying
 // on the file.
 func (d *Dir) Write(id raygo.ObjectID, m objects.Manifest, read func(b []byte, offset int64) error) error {
+	var readErr error
+	err := d.write(id, m, func(b []byte, offset int64) error {
+		readErr = read(b, offset)
+		return readErr
+	})
+	if readErr == nil { // else the disk is not to blame
+		d.cfg.Disk.Note(subjectOf(id.Job()), err)
+	}
+	return err
+}
+
+// subjectOf describes the files of a job. Its owner asks again for those that could not be written.
+func subjectOf(job raygo.JobID) disk.Subject {
+	return disk.Subject{
+		What:   "large values and checkpoints of a detached job",
+		Effect: "answers that need this peer's copy wait",
+		Job:    job, Tell: disk.TellRepeatedly,
+	}
+}
+
+func (d *Dir) write(id raygo.ObjectID, m objects.Manifest, read func(b []byte, offset int64) error) error {
 	if err := os.MkdirAll(d.dirOf(id.Job()), 0o700); err != nil {
 		return err
 	}
@@ -141,7 +168,7 @@ func (d *Dir) Write(id raygo.ObjectID, m objects.Manifest, read func(b []byte, o
 		d.writing -= m.Size
 	}()
 	path := d.fileOf(id)
-	err := writeFile(path+draftSuffix, m, read)
+	err := d.writeFile(path+draftSuffix, m, read)
 	if err == nil {
 		err = os.Rename(path+draftSuffix, path)
 	}
@@ -155,12 +182,12 @@ func (d *Dir) Write(id raygo.ObjectID, m objects.Manifest, read func(b []byte, o
 
 // reserve checks that a file may be written, and counts its bytes as being written.
 func (d *Dir) reserve(id raygo.ObjectID, size uint64) error {
-	var disk unix.Statfs_t
-	if err := unix.Statfs(d.cfg.Path, &disk); err != nil {
+	var stat unix.Statfs_t
+	if err := unix.Statfs(d.cfg.Path, &stat); err != nil {
 		return fmt.Errorf("size of the disk of %s: %w", d.cfg.Path, err)
 	}
-	used := float64(disk.Blocks-disk.Bfree) * float64(disk.Bsize)
-	total := used + float64(disk.Bavail)*float64(disk.Bsize)
+	used := float64(stat.Blocks-stat.Bfree) * float64(stat.Bsize)
+	total := used + float64(stat.Bavail)*float64(stat.Bsize)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
@@ -179,11 +206,8 @@ func (d *Dir) reserve(id raygo.ObjectID, size uint64) error {
 // Sync makes the files that were written for a job outlive a loss of power.
 func (d *Dir) Sync(job raygo.JobID) error {
 	for _, path := range []string{d.dirOf(job), d.cfg.Path} {
-		f, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		if err := disk.SyncPath(d.cfg.Device, path); err != nil {
+			d.cfg.Disk.Note(subjectOf(job), err)
 			return err
 		}
 	}
@@ -201,7 +225,7 @@ func (d *Dir) Manifest(id raygo.ObjectID) (m objects.Manifest, ok bool) {
 	return m, ok
 }
 
-// Block reads block i of an object into b, and returns its length. It removes a file that is damaged.
+// Block reads block i of an object into b, and returns its length. It sets a damaged file aside.
 func (d *Dir) Block(id raygo.ObjectID, i int, b []byte) (int, error) {
 	m, ok := d.Manifest(id)
 	if !ok || i >= len(m.Digests) {
@@ -210,7 +234,7 @@ func (d *Dir) Block(id raygo.ObjectID, i int, b []byte) (int, error) {
 	n, err := readBlock(d.fileOf(id), m, i, b)
 	if errors.Is(err, objects.ErrCorrupt) || errors.Is(err, fs.ErrNotExist) {
 		if _, stillListed := d.Manifest(id); stillListed {
-			d.cfg.Damaged(id, errors.Join(err, d.Remove(id)))
+			d.cfg.Damaged(id, errors.Join(err, d.setAside(id)))
 		}
 		return 0, objects.ErrNotFound
 	}
@@ -226,18 +250,29 @@ func (d *Dir) List(job raygo.JobID) []raygo.ObjectID {
 
 // Remove deletes the file of an object, if there is one.
 func (d *Dir) Remove(id raygo.ObjectID) error {
-	d.mu.Lock()
-	m, ok := d.jobs[id.Job()][id]
-	delete(d.jobs[id.Job()], id)
-	d.bytes -= m.Size
-	d.mu.Unlock()
-	if !ok {
+	if listed := d.unlist(id); !listed {
 		return nil
 	}
 	if err := os.Remove(d.fileOf(id)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
+}
+
+// setAside moves a damaged file out of its job's directory, which goes with the job.
+func (d *Dir) setAside(id raygo.ObjectID) error {
+	d.unlist(id)
+	return os.Rename(d.fileOf(id), disk.AsideName(filepath.Join(d.cfg.Path, id.String())))
+}
+
+// unlist undoes enter, and reports whether the object had a file.
+func (d *Dir) unlist(id raygo.ObjectID) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	m, ok := d.jobs[id.Job()][id]
+	delete(d.jobs[id.Job()], id)
+	d.bytes -= m.Size
+	return ok
 }
 
 // RemoveJob deletes all files of a job.
@@ -249,6 +284,7 @@ func (d *Dir) RemoveJob(job raygo.JobID) error {
 	delete(d.jobs, job)
 	maps.DeleteFunc(d.newer, func(id raygo.ObjectID, _ error) bool { return id.Job() == job })
 	d.mu.Unlock()
+	d.cfg.Disk.Note(subjectOf(job), nil)
 	return os.RemoveAll(d.dirOf(job))
 }
 

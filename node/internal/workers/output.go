@@ -7,6 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/output"
@@ -40,15 +41,24 @@ func (w *worker) output(stderr bool, line []byte) {
 		})
 		queued = w.job.OutputQueued()
 	})
-	if err := pool.Output.Write(source, task, function, line); err != nil {
-		pool.Logger.Warn("keep a worker's output", "worker", w.id, "err", err)
-	}
+	w.keepLine(source, task, function, line)
 	w.waitForReader(queued)
+}
+
+var outputSubject = disk.Subject{What: "the output of tasks", Effect: "raygo logs lacks their latest lines"}
+
+// keepLine stores a line of output, now or when the disk works again.
+func (w *worker) keepLine(source output.Worker, task raygo.TaskID, function string, line []byte) {
+	files := w.pool.Output
+	if err := files.Write(source, task, function, line); err != nil {
+		w.pool.Disk.Retry(outputSubject, err, files.CatchUp)
+	}
 }
 
 // relay shows to the job of a proxy what the actor behind it has written in a call.
 func (w *worker) relay(l *ipc.Log) {
-	l.Calls = nil // they are of the actor's job
+	l.Calls = nil        // they are of the actor's job
+	l.ForCallers = false // two jobs may call each other
 	w.pool.Loop.Turn(func() { w.job.Print(l) })
 }
 
@@ -105,10 +115,7 @@ func (w *worker) KeepStack(r *ipc.Result) {
 			continue
 		}
 		for line := range strings.Lines(f.Message + "\n" + f.Stack) {
-			if err := w.pool.Output.Write(w.source(), r.Task, "", []byte(strings.TrimSuffix(line, "\n"))); err != nil {
-				w.pool.Logger.Warn("keep a task's stack", "worker", w.id, "err", err)
-				return
-			}
+			w.keepLine(w.source(), r.Task, "", []byte(strings.TrimSuffix(line, "\n")))
 		}
 	}
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/internal/conns"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
@@ -62,6 +63,8 @@ type Config struct {
 	// Ended is told of each worker whose process has ended. The loop is held.
 	Ended  func(msg.WorkerID, *ipc.WorkerRow)
 	Logger *slog.Logger
+	// Disk is told of writes that fail.
+	Disk *disk.Monitor
 }
 
 // Pool has the worker processes of a peer. The loop is held for all its methods but GuardMemory and KillScripts.

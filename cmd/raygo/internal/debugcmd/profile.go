@@ -1,6 +1,7 @@
 package debugcmd
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/url"
@@ -61,19 +62,15 @@ can fetch the same profiles at /debug/pprof/.`,
 	return cmd
 }
 
-// writeProfile downloads the URL path from of the peer's HTTP port into the file path. It removes the file if that
-// fails.
+// writeProfile downloads the URL path from of the peer's HTTP port into the file path. An earlier file stays if
+// the download fails.
 func writeProfile(ctx context.Context, path string, at *ipc.HTTPAccess, from string) error {
-	f, err := os.Create(path)
-	if err != nil {
-		return err
-	}
-	err = readHTTP(ctx, f, at, from)
-	if closed := f.Close(); err == nil {
-		err = closed
+	var profile bytes.Buffer
+	err := readHTTP(ctx, &profile, at, from)
+	if err == nil {
+		err = os.WriteFile(path, profile.Bytes(), 0o666)
 	}
 	if err != nil {
-		_ = os.Remove(path)
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	return nil

@@ -167,7 +167,7 @@ func (d Dir) save(s *State) error {
 	if err != nil || bytes.Equal(b, s.saved) {
 		return err
 	}
-	if err := atomicfile.Write(d.path(stateName), b); err != nil {
+	if err := atomicfile.WriteSynced(d.path(stateName), b); err != nil {
 		return err
 	}
 	s.saved = b

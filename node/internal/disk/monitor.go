@@ -1,0 +1,252 @@
+// Package disk is what all writers of a peer's data directory share.
+//
+// A write that has failed is not done, and removes nothing. Its writer tells the [Monitor], and it is
+// repeated until it works. Meanwhile raygo status and the programs say what is missing. A damaged file is
+// set aside, and only a person removes it.
+package disk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/scrape"
+)
+
+const (
+	// RetryEvery is the first pause before a failed write is repeated. Those of Retry double up to longestPause.
+	RetryEvery   = time.Second
+	longestPause = 4 * time.Second
+	// lapseAfter is how long a failure counts if nobody tries that write again.
+	lapseAfter = 2 * time.Minute
+	// remindEvery is the time between two warnings of TellRepeatedly.
+	remindEvery = time.Minute
+	// maxFailures bounds the subjects of single jobs that fail at once. Further ones are only logged.
+	maxFailures = 1 << 14
+)
+
+// Telling says how often a job's programs are warned of a failure.
+type Telling uint8
+
+// The ways of telling.
+const (
+	TellOnce       Telling = iota
+	TellRepeatedly         // programs may wait for the write, and so may those who call their actors
+	TellNever              // it matters only to who runs the peer
+)
+
+// Subject is something that a peer writes.
+type Subject struct {
+	// What follows "cannot write". Effect is a clause that says what happens meanwhile.
+	What, Effect string
+	// Job is the job whose programs are warned. Zero stands for every job that is open at this peer.
+	Job  raygo.JobID
+	Tell Telling
+}
+
+// Config is what a Monitor works with.
+type Config struct {
+	Path string // the data directory
+	// Jobs lists the open jobs, and Warn shows a text to the programs of one. Only Run calls them.
+	Jobs   func() []raygo.JobID
+	Warn   func(job raygo.JobID, text string, callersToo bool)
+	Logger *slog.Logger
+}
+
+// Monitor knows which writes of a peer fail. It is safe for concurrent use. Note and Retry do not block,
+// and do nothing for a nil Monitor.
+type Monitor struct {
+	cfg Config
+	// wake tells Run that a failure has begun.
+	wake chan struct{}
+
+	mu      sync.Mutex // guards all below
+	failing map[Subject]*failure
+	total   int // failed writes so far
+}
+
+// failure is a series of failed writes of one subject.
+type failure struct {
+	// writes counts them. The last one failed at last, with err.
+	writes int
+	last   time.Time
+	err    error
+
+	// again repeats the write, or is nil if its writer does. It is due at retryAt, after pause.
+	again   func() error
+	retryAt time.Time
+	pause   time.Duration
+
+	// told says when each open job was last warned.
+	told map[raygo.JobID]time.Time
+}
+
+// NewMonitor makes the Monitor of a peer whose writes all work.
+func NewMonitor(cfg Config) *Monitor {
+	return &Monitor{cfg: cfg, wake: make(chan struct{}, 1), failing: map[Subject]*failure{}}
+}
+
+// Note takes the outcome of a write that its writer repeats by itself. A nil error ends the subject's failure.
+func (m *Monitor) Note(s Subject, err error) { m.Retry(s, err, nil) }
+
+// Retry is Note for a write that the Monitor repeats. again must write all that the subject lacks by
+// then, because only the latest is kept. It is called by another goroutine, without the peer's loop.
+func (m *Monitor) Retry(s Subject, err error, again func() error) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.note(s, err, again)
+}
+
+// note is Retry with mu held.
+func (m *Monitor) note(s Subject, err error, again func() error) {
+	f := m.failing[s]
+	if err == nil {
+		if f != nil {
+			m.cfg.Logger.Info("writing works again", "what", s.What)
+			delete(m.failing, s)
+		}
+		return
+	}
+	m.total++
+	if f == nil {
+		m.cfg.Logger.Error("cannot write", "what", s.What, "effect", s.Effect, "err", err)
+		if len(m.failing) >= maxFailures && s.Job != (raygo.JobID{}) {
+			return
+		}
+		f = &failure{}
+		m.failing[s] = f
+		select {
+		case m.wake <- struct{}{}:
+		default:
+		}
+	}
+	f.writes++
+	f.last = time.Now()
+	f.err = err
+	f.again = again
+}
+
+// Run repeats writes and warns programs until ctx ends. Then each write gets a last try.
+func (m *Monitor) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-m.wake:
+		}
+		for len(m.subjects()) > 0 && beat.Sleep(ctx, RetryEvery) {
+			jobs := m.cfg.Jobs()
+			for _, s := range m.subjects() {
+				m.repeat(s, time.Now())
+				text, untold := m.dueWarning(s, jobs)
+				for _, job := range untold {
+					m.cfg.Warn(job, text, s.Tell == TellRepeatedly)
+				}
+			}
+		}
+	}
+	for _, s := range m.subjects() {
+		m.repeat(s, time.Now().Add(longestPause))
+	}
+	return nil
+}
+
+// subjects lists those that fail, and forgets those that have lapsed.
+func (m *Monitor) subjects() []Subject {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.failing, func(_ Subject, f *failure) bool {
+		return f.again == nil && time.Since(f.last) > lapseAfter
+	})
+	return slices.Collect(maps.Keys(m.failing))
+}
+
+// repeat tries a subject's write again, if that is due by a time.
+func (m *Monitor) repeat(s Subject, by time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f := m.failing[s]
+	if f == nil || f.again == nil || f.retryAt.After(by) {
+		return
+	}
+	before := *f
+	m.mu.Unlock()
+	err := before.again()
+	m.mu.Lock()
+	f.pause = backoff.Next(f.pause, RetryEvery, longestPause)
+	f.retryAt = time.Now().Add(f.pause)
+	if m.failing[s] == f && f.writes == before.writes { // else its writer has noted a later outcome
+		m.note(s, err, f.again)
+	}
+}
+
+// dueWarning returns a subject's warning, and those of the open jobs that are to get it now.
+func (m *Monitor) dueWarning(s Subject, open []raygo.JobID) (text string, untold []raygo.JobID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f := m.failing[s]
+	if f == nil || s.Tell == TellNever {
+		return "", nil
+	}
+	told := map[raygo.JobID]time.Time{}
+	for _, job := range open {
+		if s.Job != (raygo.JobID{}) && s.Job != job {
+			continue
+		}
+		at := f.told[job]
+		if at.IsZero() || (s.Tell == TellRepeatedly && time.Since(at) >= remindEvery) {
+			at = time.Now()
+			untold = append(untold, job)
+		}
+		told[job] = at
+	}
+	f.told = told
+	return m.describe(s, f.err), untold
+}
+
+// describe words a failure, without naming the peer.
+func (m *Monitor) describe(s Subject, err error) string {
+	remedy := "check"
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		err = errno // Without the file's name, the failures of many jobs are one warning.
+		if errno == syscall.ENOSPC || errno == syscall.EDQUOT {
+			remedy = "make room on"
+		}
+	}
+	return fmt.Sprintf("cannot write %s (%v), so %s: %s the disk of %s", s.What, err, s.Effect, remedy, m.cfg.Path)
+}
+
+// Warnings says which writes fail, and which files were set aside.
+func (m *Monitor) Warnings() (all []string) {
+	if aside := findAside(m.cfg.Path); len(aside) > 0 {
+		all = append(all, fmt.Sprintf("has set damaged files aside, such as %s (%d in all): check the disk, "+
+			"and remove them when you miss nothing", aside[0], len(aside)))
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for s, f := range m.failing {
+		all = append(all, m.describe(s, f.err))
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// Scrape gives the Monitor's metrics.
+func (m *Monitor) Scrape(s scrape.Sink) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s.Gauge("disk_writes_failing", "Things that this peer cannot write now; raygo status names them.",
+		float64(len(m.failing)))
+	s.Counter("disk_writes_failed_total", "Writes to the data directory that have failed.", float64(m.total))
+}

@@ -1,0 +1,44 @@
+package joblog
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// errSync marks the failure of a sync. The kernel may then have given up any write since the last one, and
+// the next sync would not say so.
+var errSync = errors.New("not synced")
+
+// flaw is what a failed write has left in a log. It must be mended before the next record follows.
+type flaw struct {
+	// end is where the last record that was stored ends. Part of another may follow.
+	end int64
+	// rewrite says that a sync has failed, so that the records before end have to be written anew.
+	rewrite bool
+}
+
+// mend removes a log's flaw, if it has one.
+func (d *Dir) mend(job raygo.JobID) error {
+	f, flawed := d.flaws[job]
+	if !flawed {
+		return nil
+	}
+	if err := os.Truncate(d.file(job), f.end); err != nil {
+		return err
+	}
+	if !f.rewrite {
+		delete(d.flaws, job)
+		return nil
+	}
+	b, err := os.ReadFile(d.file(job))
+	if err != nil {
+		return err
+	}
+	if _, end, _ := parse(b); end != len(b) {
+		return fmt.Errorf("%s is %w at byte %d, and the peer must be restarted", d.file(job), ErrDamaged, end)
+	}
+	return d.replace(job, nil, b)
+}
