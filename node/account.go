@@ -40,7 +40,7 @@ func (n *Node) Account() Account {
 // Activity says whether a peer has work.
 type Activity struct {
 	Busy bool // a driver is attached, or a task runs or has resources
-	// Awaited says that the peer has files of a submitted job which their submitter has not fetched yet.
+	// Awaited says that the peer has files of a job which it cannot hand on yet.
 	Awaited bool
 	// Calls is the number of calls that the living workers have had. A change between two calls of Activity shows tasks
 	// that began and ended in between.

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/node/cgroup"
 	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/internal/disk"
@@ -119,6 +120,11 @@ type Config struct {
 	// HistorySize bounds the on-disk history of this peer's jobs, in bytes; the oldest goes first.
 	// Default 256 MiB; negative keeps none. A private peer has none.
 	HistorySize int64
+	// FilesDir is the directory below which jobs run, and what they write stays. Default: the data directory, or
+	// $TMPDIR if that is temporary or on a shared home.
+	FilesDir string
+	// KeepFiles is how long those files stay after their job. Default 30 days.
+	KeepFiles time.Duration
 	// JobLog says how the logs of detached jobs are stored: JobLogWrite (the default), JobLogSync or
 	// JobLogOff. A private peer stores none.
 	JobLog string
@@ -233,10 +239,11 @@ func (c *Config) complete() error {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	for field, d := range map[*time.Duration]time.Duration{
-		&c.WorkerIdle: time.Minute, &c.WorkerStart: 30 * time.Second, &c.DrainTimeout: 30 * time.Second,
-		&c.GracePeriod: 0,
-		&c.MemoryCheck: 250 * time.Millisecond,
-		&c.PutWait:     30 * time.Second,
+		&c.WorkerIdle: time.Minute, &c.WorkerStart: 30 * time.Second, &c.KeepFiles: jobdir.Retention,
+		&c.DrainTimeout: 30 * time.Second,
+		&c.GracePeriod:  0,
+		&c.MemoryCheck:  250 * time.Millisecond,
+		&c.PutWait:      30 * time.Second,
 	} {
 		if *field < 0 {
 			return fmt.Errorf("a time of %s is negative", *field)

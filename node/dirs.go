@@ -24,14 +24,21 @@ func (c *Config) Dirs() ([]string, error) {
 	if c.SpillDir != "" && c.SpillDir != "off" {
 		dirs = append(dirs, c.SpillDir)
 	}
+	if c.FilesDir != "" {
+		dirs = append(dirs, c.FilesDir)
+	}
 	return dirs, nil
 }
 
 // lockDataDir takes the directory that c names, and chooses the socket if c does not.
 func lockDataDir(c *Config) (*datadir.Dir, error) {
 	d, err := datadir.Open(c.DataDir, c.Private)
+	if err == nil {
+		err = d.OpenShelves(c.FilesDir)
+	}
 	switch {
 	case err != nil:
+		d.Close()
 		return nil, err
 	case c.Socket != "":
 	case !c.Private && !c.sharesDataDir():
@@ -60,3 +67,7 @@ func SocketDir() (path string, remove func() error, err error) { return datadir.
 // PrivateSockets lists the sockets of this user's private peers that have the same TMPDIR. The peer of
 // one may have ended.
 func PrivateSockets() []string { return datadir.PrivateSockets() }
+
+// Shelves lists the directories on this machine in which the user's peers may have left files of jobs. dirs are further
+// values of Config.DataDir or Config.FilesDir.
+func Shelves(dirs ...string) []string { return datadir.Shelves(dirs) }

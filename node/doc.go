@@ -13,7 +13,7 @@
 //	internal/remotes      the linked peers, and what is sent to them
 //	internal/logwriter    the logs of detached jobs, to disk and back
 //	internal/jobs         jobs, with their programs, classes and drivers
-//	internal/jobfiles     the files that submitted programs leave
+//	internal/jobfiles     the files that jobs write
 //	internal/memoizer     the results of memoized calls
 //	internal/detached     finding and handing over jobs that outlive their driver
 //	internal/gateway      calls to the actors of other jobs

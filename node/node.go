@@ -142,7 +142,9 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 		n.cancel()
 	})
 	defer stop()
-	parts := []func(context.Context) error{n.store.Run, n.guardMemory, n.queries.Run, n.loop.Run, n.disk.Run}
+	parts := []func(context.Context) error{
+		n.store.Run, n.guardMemory, n.queries.Run, n.files.Run, n.loop.Run, n.disk.Run,
+	}
 	if n.port.Addr != "" {
 		parts = append(parts, n.serveHTTP)
 	}
@@ -150,7 +152,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 		parts = append(parts, n.jobLogs.Run)
 	}
 	if n.mesh != nil {
-		parts = append(parts, n.mesh.Run, n.remotes.Measure, n.files.Run, n.detached.Run)
+		parts = append(parts, n.mesh.Run, n.remotes.Measure, n.detached.Run)
 	}
 	if !n.cfg.Client && n.cfg.Simulation == nil { // a client is not listed, and a simulation has no machine
 		parts = append(parts, func(ctx context.Context) error { return n.meter.Run(ctx, n.queries.Counts) })

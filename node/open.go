@@ -158,6 +158,9 @@ func (n *Node) openLauncher() (err error) {
 // datadir.Dir.OthersSecrets has those of the user's other peers.
 func (n *Node) secrets() []string {
 	hide := []string{n.dir.Path, n.cfg.Socket}
+	if n.cfg.FilesDir != "" {
+		hide = append(hide, n.dir.Shelf)
+	}
 	// Hide only the store's own subdirectory: tasks may keep data in the spill directory.
 	for _, path := range []string{n.cfg.ClusterKeyFile, n.cfg.JoinFile, n.cfg.LoopbackDir, n.store.SpillPath()} {
 		if path != "" {
@@ -172,6 +175,7 @@ func (n *Node) close() {
 	n.cancel()
 	n.socket.Close()
 	n.mesh.Close()
+	n.files.Close()
 	if n.launcher != nil {
 		n.launcher.Close()
 	}

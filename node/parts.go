@@ -187,10 +187,7 @@ func (n *Node) openJobs() {
 		Client: c.Client, Private: n.dir.Private, Simulated: c.Simulation != nil,
 		Registerer: n.registry, Logger: n.log,
 	})
-	n.files = jobfiles.New(jobfiles.Config{
-		Self: n.self.ID, Dir: n.dir.JobFiles(), Loop: n.loop, Remotes: n.remotes, Mesh: n.mesh,
-		Registerer: n.registry, Logger: n.log,
-	})
+	n.openFiles()
 	n.memos = memoizer.New(memoizer.Config{
 		Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Fetcher: n.fetcher, Logger: n.log,
 	})
@@ -201,6 +198,21 @@ func (n *Node) openJobs() {
 		AnnounceDrain: n.announceDrain, NewFollower: n.memos.ShareAll, Logger: n.log,
 	})
 	n.openNames()
+}
+
+// openFiles makes the part that keeps what jobs write.
+func (n *Node) openFiles() {
+	c := &n.cfg
+	cfg := jobfiles.Config{
+		Self: n.self.ID, Dir: n.dir.Shelf, LastingDir: n.dir.LastingShelf, Named: c.FilesDir != "",
+		Retention: c.KeepFiles, Private: n.dir.Private, Transient: c.Transient || c.Client,
+		Simulated: c.Simulation != nil, Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Mesh: n.mesh,
+		Disk: n.disk, Registerer: n.registry, Logger: n.log,
+	}
+	if m := n.self.Membership; m != nil && !m.Loopback {
+		cfg.Cluster = m.ClusterID()
+	}
+	n.files = jobfiles.New(cfg)
 }
 
 // openProcesses makes the parts that serve programs and start workers.

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -158,12 +159,37 @@ func markFolder(jobDir, folder string) error {
 // enterFolder changes to a copy of the program's folder. A Go program stays in the original, if this
 // machine has the same files at the same path.
 func enterFolder(folder *ipc.Folder) error {
+	jobDir := os.Getenv(ipc.JobDirVariable)
+	work := filepath.Join(jobDir, jobdir.Work) // workers start there if the machine lacks the original
+	if jobDir == "" {
+		work = os.TempDir()
+	}
 	here, _ := os.Stat(".")
-	tmp, _ := os.Stat(os.TempDir()) // workers start there if the machine lacks the original
-	if len(folder.Command) == 0 && !os.SameFile(here, tmp) && hasFiles(folder.Files) {
+	standIn, _ := os.Stat(work)
+	if len(folder.Command) == 0 && !os.SameFile(here, standIn) && hasFiles(folder.Files) {
 		return nil
 	}
-	dir := filepath.Join(os.TempDir(), "folder") // the peer removes a worker's $TMPDIR with its job
+	if jobDir == "" {
+		return enterTemporaryFolder(folder)
+	}
+	for _, f := range folder.Files {
+		if err := jobdir.Give(jobDir, f.Name, f.Content, modeOf(&f)); err != nil {
+			return err
+		}
+	}
+	return os.Chdir(work)
+}
+
+func modeOf(f *ipc.File) os.FileMode {
+	if f.Executable {
+		return 0o700
+	}
+	return 0o600
+}
+
+// enterTemporaryFolder is enterFolder at a peer of release 0.3.0, which names no directory of the job.
+func enterTemporaryFolder(folder *ipc.Folder) error {
+	dir := filepath.Join(os.TempDir(), "folder")
 	if os.Chdir(dir) == nil {
 		return nil // an earlier attempt ran here
 	}
@@ -172,10 +198,7 @@ func enterFolder(folder *ipc.Folder) error {
 		return err
 	}
 	for _, f := range folder.Files {
-		path, mode := filepath.Join(draft, f.Name), os.FileMode(0o600)
-		if f.Executable {
-			mode = 0o700
-		}
+		path, mode := filepath.Join(draft, f.Name), modeOf(&f)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, f.Content, mode)); err != nil {
 			return err
 		}

@@ -73,6 +73,7 @@ func (s *Session) end(g *ipc.Goodbye) (err error) {
 		if a.welcome.Detached && !s.jobEnded.Load() {
 			err = a.confirm(g.State == ipc.JobStopped)
 		}
+		a.noteFiles(s.JobID())
 		a.end(g)
 		if s.stopPeer != nil {
 			err = errors.Join(err, s.stopPeer())

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sys/unix"
 
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node"
 )
 
@@ -95,6 +96,12 @@ func (l *leaving) run(ctx context.Context, n *node.Node, in io.Reader, stop func
 			tries++
 		}
 	}
+	for n.Activity().Awaited { // the peers that could take its files have begun to leave too
+		if !beat.Sleep(ctx, idlePoll) {
+			break
+		}
+	}
+	n.Vacate(ctx)
 	stop()
 }
 

@@ -102,6 +102,7 @@ func stopOnSignal(
 		if err := n.Drain(ctx); err != nil && ctx.Err() == nil {
 			log.Warn("drain", "err", err)
 		}
+		n.Vacate(ctx)
 	})
 	defer drain.Wait()
 	select {

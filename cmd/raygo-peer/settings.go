@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/raygo/raygo/cmd/internal/lifetime"
+	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/node/member"
 )
@@ -38,7 +39,7 @@ func newSettings() *settings {
 			DiskHigh: 0.95, MemoryHigh: 0.95, MemoryCheck: 250 * time.Millisecond,
 			WorkerIdle: time.Minute, WorkerStart: 30 * time.Second, DrainTimeout: 30 * time.Second,
 			MaxTasks: 4_000_000, MaxEvents: 500_000, HistorySize: 256 << 20, JobLog: node.JobLogWrite,
-			CertificateTTL: member.DefaultTTL,
+			CertificateTTL: member.DefaultTTL, KeepFiles: jobdir.Retention,
 		},
 	}
 }
@@ -98,6 +99,9 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.IntVar(&n.MaxEvents, "max-events", n.MaxEvents, "how many task events to keep in memory")
 	fs.Var(offValue{sizeValue{&n.HistorySize, ""}}, "history-size",
 		"disk space for the history of tasks, or off")
+	fs.StringVar(&n.FilesDir, "files-dir", "",
+		"`DIR` below which jobs run, and the files that they write stay (default the data directory)")
+	fs.DurationVar(&n.KeepFiles, "keep-files", n.KeepFiles, "how long the files that a job has written stay after it")
 	fs.Var(oneOf{&n.JobLog, []string{node.JobLogWrite, node.JobLogSync, node.JobLogOff}}, "job-log",
 		"how detached jobs are stored: write survives a kill of all peers, sync also a power cut")
 	fs.DurationVar(&n.DrainTimeout, "drain-timeout", n.DrainTimeout,

@@ -95,7 +95,7 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 	}
 	group("work",
 		democmd.New(s), runcmd.Run(s), runcmd.Submit(s), jobcmd.Wait(s),
-		jobcmd.Fetch(s), execcmd.New(s), benchcmd.New(s), runcmd.Vet())
+		jobcmd.Fetch(s), jobcmd.Files(s), execcmd.New(s), benchcmd.New(s), runcmd.Vet())
 	group("look",
 		lookcmd.Status(s), lookcmd.Dashboard(s), lookcmd.Report(s), lookcmd.Top(s),
 		lookcmd.Summary(s), lookcmd.List(s), lookcmd.Get(s), lookcmd.Explain(s),

@@ -23,18 +23,41 @@ func (k Kind) Make(parent string) (path string, lock *os.File, err error) {
 	if path, err = os.MkdirTemp(parent, NamesIn(parent, k.Prefix).Prefix()); err != nil {
 		return "", nil, err
 	}
-	// Lock the file before giving it its name, or another's sweep could remove the directory.
-	early := filepath.Join(path, ".locking")
-	if lock, err = os.OpenFile(early, os.O_CREATE|os.O_RDWR, 0o600); err == nil {
+	if lock, err = Hold(path, k.Lock); err != nil {
+		return "", nil, errors.Join(err, os.RemoveAll(path))
+	}
+	return path, lock, nil
+}
+
+// Hold marks a new directory as in use, by a locked file of that name, until the result is closed.
+func Hold(dir, name string) (*os.File, error) {
+	// Lock the file before giving it its name, or another's sweep could take the directory.
+	early := filepath.Join(dir, ".locking")
+	lock, err := os.OpenFile(early, os.O_CREATE|os.O_RDWR, 0o600)
+	if err == nil {
 		if err = unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == nil || Unsupported(err) {
-			err = os.Rename(early, filepath.Join(path, k.Lock))
+			err = os.Rename(early, filepath.Join(dir, name))
 		}
 	}
 	if err != nil {
 		_ = lock.Close()
-		return "", nil, errors.Join(fmt.Errorf("lock %s: %w", path, err), os.RemoveAll(path))
+		return nil, fmt.Errorf("lock %s: %w", dir, err)
 	}
-	return path, lock, nil
+	return lock, nil
+}
+
+// TakeAbandoned takes the lock that Hold has made, if its process is gone. Otherwise it returns nil.
+func TakeAbandoned(dir, name string) *os.File {
+	// Anybody may have made this file, so do not follow links or block.
+	lock, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return nil
+	}
+	if unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil {
+		_ = lock.Close()
+		return nil
+	}
+	return lock
 }
 
 // Sweep removes directories of processes that are gone. Those of other users and hosts stay, and
@@ -47,14 +70,9 @@ func (k Kind) Sweep(parent string) {
 			continue
 		}
 		dir := filepath.Join(parent, e.Name())
-		// Anybody may have made this file, so do not follow links or block.
-		f, err := os.OpenFile(filepath.Join(dir, k.Lock), os.O_RDWR|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
-		if err != nil {
-			continue
-		}
-		if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
+		if lock := TakeAbandoned(dir, k.Lock); lock != nil {
 			_ = os.RemoveAll(dir) // what cannot be removed is tried again by the next sweep
+			_ = lock.Close()
 		}
-		_ = f.Close()
 	}
 }

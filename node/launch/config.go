@@ -130,8 +130,13 @@ type Spec struct {
 	AMD bool
 	// PeerHasGPUs says that the peer offers GPUs, so workers join the groups of their devices.
 	PeerHasGPUs bool
-	// Dir is the working directory. If it is "" or hidden, that is the job's temporary directory.
+	// Dir is the working directory. If it is "" or hidden, that is jobdir.Work in the job's directory.
 	Dir string
+	// JobDir provides the job's directory, which then outlasts its workers. It must be below elsewhere, unless that
+	// is empty. release is called when they have all ended. Without JobDir, the directory is temporary.
+	JobDir func(elsewhere string) (dir string, release func(), err error)
+	// Prepare, if set, is called with that directory and the workers' user before the process starts.
+	Prepare func(dir string, user int)
 	// Moved says that Dir stands in for a directory that Visit.Sees has ruled out.
 	Moved bool
 	// Args follow the program's name.

@@ -49,7 +49,7 @@ func (p *Process) Denial(text string) string {
 			"such as the home and /tmp: use $TMPDIR or a directory that exists already, or start that raygo-peer " +
 			"with --isolation process-group"
 	case missing && p.moved:
-		return "the isolation of the task's peer hides the program's directory, so the task runs in a temporary one: " +
+		return "the isolation of the task's peer hides the program's directory, so the task runs in an empty one: " +
 			"start the program in another directory, or that raygo-peer with --isolation process-group"
 	}
 	return ""

@@ -17,7 +17,11 @@ func (l *Launcher) Drain() {
 	rooms := slices.Collect(maps.Values(l.rooms))
 	l.mu.Unlock()
 	for _, r := range rooms {
-		l.announceDrain(r)
+		select {
+		case <-r.ready:
+			l.announceDrain(r)
+		default: // its first worker will find it out
+		}
 	}
 }
 
@@ -26,7 +30,7 @@ func (r *room) drainFile() string { return filepath.Join(r.dir, "draining") }
 
 // announceDrain makes a room's drainFile if the peer drains. A room without a directory has no workers.
 func (l *Launcher) announceDrain(r *room) {
-	if !l.draining.Load() {
+	if !l.draining.Load() || r.dir == "" {
 		return
 	}
 	f, err := os.OpenFile(r.drainFile(), os.O_CREATE|os.O_EXCL, 0o600)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/draining"
+	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/node/launch/cell"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -162,6 +164,9 @@ func (l *Launcher) start(ctx context.Context, s *Spec) (*Process, error) {
 
 // startIn completes a worker's environment and directory for a room, and starts it there.
 func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, error) {
+	if s.Prepare != nil {
+		s.Prepare(r.dir, r.user)
+	}
 	var script *Script
 	if s.Script != "" {
 		var err error
@@ -175,7 +180,7 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 	}
 	if r.user != cell.Same { // this user cannot access the driver's home
 		strange := *s
-		strange.Env = map[string]string{"HOME": r.tmp, "USER": "raygo", "LOGNAME": "raygo"}
+		strange.Env = map[string]string{"HOME": filepath.Join(r.dir, jobdir.Home), "USER": "raygo", "LOGNAME": "raygo"}
 		maps.Copy(strange.Env, s.Env)
 		s = &strange
 	}
@@ -186,6 +191,7 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 		s = s.withLimit()
 	}
 	s = s.withVariable(draining.Variable, r.drainFile())
+	s = s.withVariable(ipc.JobDirVariable, r.dir)
 	l.announceDrain(r)
 	worker := cell.Worker{
 		Dir: s.Dir, Args: append([]string{s.Name}, s.Args...), Env: environ(os.Environ(), s, r.tmp, l.cfg.HasGPUs),
@@ -193,9 +199,10 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 	}
 	moved := s.Moved
 	if len(s.Show) == 0 && s.Dir != "" && r.covers(s.Dir) { // with Show, the caller has asked Visit.Sees
-		worker.Dir, moved = r.tmp, true
+		worker.Dir = filepath.Join(r.dir, jobdir.Work)
+		moved = true
 	} else if s.Dir == "" {
-		worker.Dir = r.tmp
+		worker.Dir = filepath.Join(r.dir, jobdir.Work)
 	}
 	if s.Name == "" {
 		worker.Args[0] = s.Program.Name()

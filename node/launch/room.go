@@ -11,16 +11,19 @@ import (
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
-// room holds the workers of one job: its cell, and a directory that goes with the job.
+// room holds the workers of one job: its cell, and its directory.
 type room struct {
-	job   raygo.JobID
-	dir   string
-	tier  Tier
-	user  int           // of the workers; cell.Same for the peer's
-	ready chan struct{} // closed when the fields below are set
-	tmp   string        // the workers' TMPDIR
-	hide  []string      // what its workers do not see
-	show  []string      // what they may read all the same
+	job raygo.JobID
+	// temporary is a directory that goes with the room.
+	temporary string
+	tier      Tier
+	user      int           // of the workers; cell.Same for the peer's
+	ready     chan struct{} // closed when the fields below are set
+	dir       string        // the job's directory: that of Spec.JobDir, or else temporary
+	release   func()        // gives dir back; may be nil
+	tmp       string        // the workers' TMPDIR
+	hide      []string      // what its workers do not see
+	show      []string      // what they may read all the same
 	// landlock says that Landlock denies what is hidden, rather than mounts.
 	landlock bool
 	// plan is what the room's cell was opened with. A script's cell gets the same.
@@ -46,7 +49,7 @@ func (l *Launcher) enter(ctx context.Context, s *Spec) (*room, error) {
 		l.serial++
 		r = &room{
 			job: s.Job, tier: l.TierOf(s), user: cell.Same, ready: make(chan struct{}),
-			dir: filepath.Join(l.dir.path, fmt.Sprint(l.serial)),
+			temporary: filepath.Join(l.dir.path, fmt.Sprint(l.serial)),
 		}
 		if r.tier == TierUser {
 			r.user = l.userFor(s.Job)
@@ -101,7 +104,7 @@ func (l *Launcher) userFor(job raygo.JobID) int {
 
 // furnish makes the room's directories and its cell.
 func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, error) {
-	if err := l.makeDirs(r); err != nil {
+	if err := l.makeDirs(r, s); err != nil {
 		return nil, err
 	}
 	r.plan = l.plan(r, s)

@@ -12,7 +12,6 @@ import (
 // plan of its job's, so all that it starts can be signalled and ends with it.
 type Script struct {
 	cell *cell.Cell
-	dir  string
 }
 
 // Script returns nil unless the process was started with Spec.Script.
@@ -28,7 +27,7 @@ func (l *Launcher) openScript(ctx context.Context, r *room) (*Script, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Script{cell: c, dir: r.dir}, nil
+	return &Script{cell: c}, nil
 }
 
 // close returns when all processes of the script are dead. It does nothing for nil.
@@ -44,6 +43,3 @@ func (s *Script) Interrupt() { s.cell.Interrupt() }
 
 // Lease has the script's processes killed at a deadline, unless it is called again before.
 func (s *Script) Lease(deadline time.Time) { s.cell.Lease(deadline) }
-
-// JobDir is the directory of the script's job on this machine. It has the job's TMPDIR as "tmp".
-func (s *Script) JobDir() string { return s.dir }

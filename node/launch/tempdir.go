@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/internal/lockdir"
 	"github.com/raygo/raygo/node/launch/cell"
 )
@@ -50,7 +51,7 @@ func (d *ownDir) remove() error {
 		return nil
 	}
 	defer d.release()
-	return errors.Join(removeAll(d.path), d.lock.Close())
+	return errors.Join(jobdir.RemoveAll(d.path), d.lock.Close())
 }
 
 // makeOwnDirs makes the launcher's directory, and one for links if that has a long path.
@@ -98,17 +99,31 @@ func open(dirs ...string) (string, error) {
 		"set TMPDIR to a directory that can", strings.Join(dirs, ", "))
 }
 
-// makeDirs makes the directory of a room, and the TMPDIR that its workers share. It sets r.tmp.
-func (l *Launcher) makeDirs(r *room) error {
-	tmp := filepath.Join(r.dir, "tmp")
-	r.tmp = tmp
-	if l.links != nil {
-		r.tmp = filepath.Join(l.links.path, filepath.Base(r.dir), "tmp")
+// makeDirs makes the directories of a room, with the TMPDIR that its workers share. It sets r.dir and r.tmp.
+func (l *Launcher) makeDirs(r *room, s *Spec) (err error) {
+	r.dir = r.temporary
+	if s.JobDir != nil {
+		elsewhere := ""
+		if r.user != cell.Same {
+			elsewhere = filepath.Dir(l.dir.path) // other users can enter that
+		}
+		if r.dir, r.release, err = s.JobDir(elsewhere); err != nil {
+			return err
+		}
+	}
+	tmp := filepath.Join(r.dir, jobdir.Tmp)
+	switch {
+	case len(tmp) <= maxTempDir:
+		r.tmp = tmp
+	case l.links != nil:
+		r.tmp = filepath.Join(l.links.path, filepath.Base(r.temporary), jobdir.Tmp)
+	default:
+		r.tmp = filepath.Join(r.temporary, jobdir.Tmp)
 	}
 	for _, dir := range r.dirs() {
 		// The workers must not own this directory, or they could replace what the peer puts there.
 		// Their group lets them in.
-		err := os.Mkdir(dir, 0o700)
+		err := os.MkdirAll(dir, 0o700)
 		if err == nil && r.user != cell.Same {
 			err = errors.Join(os.Chown(dir, -1, r.user), os.Chmod(dir, 0o710))
 		}
@@ -116,44 +131,44 @@ func (l *Launcher) makeDirs(r *room) error {
 			return err
 		}
 	}
-	err := os.Mkdir(tmp, 0o700)
-	if err == nil && r.user != cell.Same {
-		err = os.Chown(tmp, r.user, r.user)
-	}
-	if err == nil && r.tmp != tmp {
-		err = os.Symlink(tmp, r.tmp)
-	}
-	return err
-}
-
-// dirs are the room's directory, and that of the link to its TMPDIR if there is one.
-func (r *room) dirs() []string {
-	return slices.Compact([]string{r.dir, filepath.Dir(r.tmp)})
-}
-
-func (r *room) removeDirs() (err error) {
-	for _, dir := range r.dirs() {
-		err = errors.Join(err, removeAll(dir))
-	}
-	return err
-}
-
-// removeAll is os.RemoveAll, also for a tree with read-only directories, such as Go's module cache.
-func removeAll(dir string) error {
-	err := os.RemoveAll(dir)
-	if !errors.Is(err, fs.ErrPermission) {
+	if err := r.makeParts(); err != nil || r.tmp == tmp {
 		return err
 	}
-	root, err := os.OpenRoot(dir)
+	return os.Symlink(tmp, r.tmp)
+}
+
+// makeParts makes the directories in which workers may write. An earlier room of the job may have left them.
+func (r *room) makeParts() error {
+	root, err := os.OpenRoot(r.dir)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
-	_ = fs.WalkDir(root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() {
-			_ = root.Chmod(name, 0o700) // if that fails, so does the removal
+	parts := []string{jobdir.Tmp, jobdir.Work}
+	if r.user != cell.Same { // this user cannot make any
+		parts = append(parts, filepath.Dir(jobdir.Work), jobdir.Home, jobdir.Session)
+	}
+	for _, part := range parts {
+		if err := errors.Join(root.MkdirAll(part, 0o700), root.Lchown(part, r.user, r.user)); err != nil {
+			return err
 		}
-		return nil
-	})
-	return os.RemoveAll(dir)
+	}
+	return nil
+}
+
+// dirs are the job's directory, and that of the link to its TMPDIR if there is one.
+func (r *room) dirs() []string {
+	return slices.Compact([]string{r.dir, filepath.Dir(r.tmp)})
+}
+
+// removeDirs removes what is temporary, and gives the job's directory back.
+func (r *room) removeDirs() error {
+	if r.release != nil {
+		defer r.release()
+	}
+	err := jobdir.RemoveAll(r.temporary)
+	if links := filepath.Dir(r.tmp); r.tmp != "" && links != r.dir {
+		err = errors.Join(err, jobdir.RemoveAll(links))
+	}
+	return err
 }

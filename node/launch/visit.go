@@ -37,7 +37,7 @@ func (l *Launcher) Visit(ctx context.Context, s Spec) (*Visit, error) {
 // Leave ends the visit.
 func (v *Visit) Leave() { v.l.leave(v.room) }
 
-// Dir is a directory that the job's workers see. It is removed with the job.
+// Dir is the job's directory, which its workers see. Package jobdir says what stays of it.
 func (v *Visit) Dir() string { return v.room.dir }
 
 // User is the workers' user and group ID. As for os.Chown, -1 means no change from the peer's.

@@ -17,13 +17,14 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/internal/rawjson"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Room is where the workers of a job run.
 type Room interface {
-	// Dir is a directory that workers see, and that goes with the job.
+	// Dir is the job's directory, which workers see.
 	Dir() string
 	// User is who workers are, -1 for the user of this process.
 	User() int
@@ -157,7 +158,8 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 	}
 	c := &Command{Dir: dir}
 	if !room.Sees(dir) {
-		c.Dir, c.Moved = files, exists(dir)
+		c.Dir = filepath.Join(room.Dir(), jobdir.Work)
+		c.Moved = exists(dir)
 	}
 	text, isPython := env[ipc.PythonVariable]
 	if !isPython {
@@ -182,7 +184,7 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 	for i, own := range [][]byte{setup.Work, setup.Modules} {
 		from := files
 		if own != nil {
-			if from, err = j.files(room, bytes.NewReader(own), "files-"+hash(string(own))); err != nil {
+			if from, err = j.files(room, bytes.NewReader(own), jobdir.EnvPrefix+hash(string(own))); err != nil {
 				return nil, fmt.Errorf("unpack the files of the runtime environment: %w", err)
 			}
 		}
@@ -211,7 +213,7 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 }
 
 // programDir is where a job's bundle is unpacked in its room.
-const programDir = "program"
+const programDir = jobdir.Program
 
 // LeftBehind explains an error about a file that is missing beside the copy of a module. For other
 // errors it returns "".
@@ -238,7 +240,7 @@ func (j *Job) files(room Room, b Bundle, name string) (string, error) {
 	}
 	defer root.Close()
 	if err = unpack(b, b.Size(), root, tmp); err == nil {
-		err = give(root, tmp, room.User())
+		err = errors.Join(jobdir.NoteUnpacked(root, tmp, name), give(root, tmp, room.User()))
 	}
 	if err != nil {
 		return "", errors.Join(err, root.RemoveAll(tmp))

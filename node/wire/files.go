@@ -2,7 +2,10 @@ package wire
 
 import raygo "github.com/raygo/raygo"
 
-// OpFiles has a FilesAsk as its Body, and is answered by a FilesAnswer.
+// OpFolders has an ipc.FolderAsk as its Body, and is answered by an ipc.FolderAnswer. It needs msg.FeatureFolders.
+const OpFolders Op = 30
+
+// OpFiles is for peers of release 0.3.0. It has a FilesAsk as its Body, and is answered by a FilesAnswer.
 const OpFiles Op = 20
 
 // FilesAsk is about the files that a submitted program has left. Without Read or Offer it asks for their

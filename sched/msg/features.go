@@ -29,6 +29,8 @@ const (
 	FeatureGrace
 	// FeatureDirect says that the peer serves direct fetches of objects, and takes connections for them.
 	FeatureDirect
+	// FeatureFolders says that the peer keeps all that jobs write, and answers wire.OpFolders.
+	FeatureFolders
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -39,6 +41,7 @@ var featureNames = [...]string{
 	"rejoin",
 	"grace",
 	"direct",
+	"folders",
 }
 
 // AllFeatures is what this build has.

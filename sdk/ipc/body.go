@@ -277,10 +277,11 @@ type Query struct {
 	// Command, Metadata and the Reason of their end. Nodes may lack Links, and may be a moment old in a large cluster.
 	Brief bool `cbor:"12,keyasint,omitempty"`
 
-	// Keys is set for QueryKeys, Debug for QueryDebug, and Part for QueryFiles.
-	Keys  *KeyRequest   `cbor:"40,keyasint,omitempty"`
-	Debug *DebugRequest `cbor:"16,keyasint,omitempty"`
-	Part  *FilesPart    `cbor:"30,keyasint,omitempty"`
+	// Keys is set for QueryKeys, Debug for QueryDebug, Part for QueryFiles, and Folders for QueryFolders.
+	Keys    *KeyRequest   `cbor:"40,keyasint,omitempty"`
+	Debug   *DebugRequest `cbor:"16,keyasint,omitempty"`
+	Part    *FilesPart    `cbor:"30,keyasint,omitempty"`
+	Folders *FolderAsk    `cbor:"31,keyasint,omitempty"`
 }
 
 // The operations of a Query and what the Answer's body is.

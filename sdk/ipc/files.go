@@ -9,10 +9,10 @@ import (
 )
 
 // QueryFiles asks for the files that the submitted program of the job in Query.ID has written. The answer
-// is a JobFiles.
+// is a JobFiles. It serves the commands of release 0.3.0: later ones use QueryFolders.
 const QueryFiles = "files"
 
-// Limits of what is kept of one job.
+// Limits of a Manifest, and of the copy that a peer makes of a job's files while their writer stays.
 const (
 	MaxJobFiles     = 10_000
 	MaxJobFileBytes = 1 << 30

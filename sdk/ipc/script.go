@@ -37,7 +37,6 @@ const (
 	// ScriptTaskVariable tells the program the ID of its task.
 	ScriptTaskVariable = "RAYGO_SCRIPT_TASK"
 	// ScriptMarker is a file, relative to the socket's directory, that has the path of the program's folder.
-	// The files that have changed there after it are kept.
 	ScriptMarker = "tmp/.raygo-script"
 )
 

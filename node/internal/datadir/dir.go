@@ -24,6 +24,9 @@ type Dir struct {
 	Private bool // it is removed at Close
 	// Delegator is the data directory of the client that this peer acts as, or "".
 	Delegator string
+	// Shelf is where jobs run and their files stay. LastingShelf is the one in Path, or "" if that is Private.
+	Shelf, LastingShelf string
+	namedShelf          *lockdir.Shared // holds a Shelf that the user has named; may be nil
 
 	named bool      // the user chose Path
 	lock  *dataLock // nil if Path is temporary
@@ -124,9 +127,6 @@ func (d *Dir) JobLogs() string { return filepath.Join(d.Path, "detached") }
 // Packages has the Python packages that the peer has installed.
 func (d *Dir) Packages() string { return filepath.Join(d.Path, "python") }
 
-// JobFiles has what submitted programs have left.
-func (d *Dir) JobFiles() string { return filepath.Join(d.Path, "files") }
-
 // HistoryIn is where a data directory keeps the archive of ended jobs.
 func HistoryIn(dataDir string) string { return filepath.Join(dataDir, "history") }
 
@@ -209,6 +209,7 @@ func (d *Dir) Close() {
 		_ = d.tempLock.Close()
 	}
 	d.lock.release()
+	d.namedShelf.Release()
 	d.user.close()
 }
 

@@ -1,150 +1,232 @@
 package jobfiles
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"io"
-	"os"
+	"fmt"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
+// How long other peers get to answer.
 const (
-	// partSize is the most bytes of a job's files in one answer, and partWait the timeout for that answer.
-	partSize = 512 << 10
-	partWait = 30 * time.Second
-	// findWait bounds the search for a job's manifest.
-	findWait = 5 * time.Second
+	askWait  = time.Minute     // about one folder
+	findWait = 5 * time.Second // which folders they have
+	noteWait = time.Second     // the same, for a program that waits to end
 )
 
-// AnswerPeer answers another member. A peer may read all files, since it keeps them for any user.
-func (s *Store) AnswerPeer(peer string, q *wire.FilesAsk) (*wire.FilesAnswer, error) {
+// Bounds of a list of folders. Beyond them the oldest are left out, and the answer has More.
+const (
+	maxFoundHere = 2000
+	maxFound     = 10_000
+)
+
+// Answer answers ipc.QueryFolders.
+func (s *Store) Answer(ctx context.Context, caller member.Caller, q *ipc.FolderAsk) (*ipc.FolderAnswer, error) {
+	if q == nil {
+		return nil, errors.New("the question about folders is empty")
+	}
+	switch q.Op {
+	case ipc.FolderFind:
+		return onlyFor(caller, q.Job, s.find(ctx, q.Job, findWait))
+	case ipc.FolderNote:
+		return s.note(ctx, caller, q.Job)
+	case ipc.FolderOpen:
+		return s.openFor(caller, q.Job)
+	}
+	if q.Holder == s.Self {
+		return s.answerHere(ctx, caller, q)
+	}
+	onlyReads := q.Op == ipc.FolderList || q.Op == ipc.FolderRead || q.Op == ipc.FolderHash
+	if !onlyReads && caller != s.Jobs.Self.Caller() { // the holder would act with this peer's rights
+		return nil, raygo.Fail(raygo.CodeRefused, "only the user of this peer may change the folders of jobs")
+	}
+	a, err := s.ask(ctx, q)
+	if err == nil && onlyReads && !caller.MayUse(a.BelongsTo) {
+		return nil, notYours(q.Job, a.BelongsTo)
+	}
+	return a, err
+}
+
+// keeper has the rights of a peer to folders: it may read all, since it keeps them for any user.
+var keeper = member.Caller{HasKey: true}
+
+// AnswerPeer answers wire.OpFolders of another member.
+func (s *Store) AnswerPeer(ctx context.Context, peer string, q *ipc.FolderAsk) (*ipc.FolderAnswer, error) {
+	caller := s.Mesh.CallerAt(peer)
 	isPeer := s.Mesh.RoleOf(peer) == member.RolePeer
-	if q.Offer && isPeer {
-		held, err := s.accept(peer, q)
-		return &wire.FilesAnswer{Held: held}, err
+	if isPeer && q.Op != ipc.FolderRemove {
+		caller = keeper
 	}
-	a, err := s.answerHere(q)
-	if a.Held && !isPeer && !s.Mesh.CallerAt(peer).MayUse(a.BelongsTo) {
-		return nil, history.NotYours(q.Job, a.BelongsTo)
+	switch {
+	case q.Op == ipc.FolderFind:
+		return onlyFor(caller, q.Job, s.findHere(q.Job))
+	case q.Op == ipc.FolderOffer && isPeer && q.Offered != nil:
+		q.Offered.Held.Peer = peer
+		return s.accept(q.Offered, q.Whole)
+	case q.Op == ipc.FolderSave && isPeer:
+		return s.saveAt(ctx, peer, q)
+	}
+	return s.answerHere(ctx, caller, q)
+}
+
+// HasNone reports whether this peer has no files of a job, or of any job if that is "".
+func (s *Store) HasNone(job string) bool { return len(s.findHere(job).Folders) == 0 }
+
+func notYours(job, belongsTo string) error {
+	id, _ := raygo.ParseJobID(job) // it only goes into the message
+	return history.NotYours(id, belongsTo)
+}
+
+func (s *Store) errGone() error { return fmt.Errorf("peer %s no longer has that folder", s.Self) }
+
+// onlyFor leaves the folders of other users out of a list of all jobs, and refuses a list of such a job.
+func onlyFor(caller member.Caller, job string, a *ipc.FolderAnswer) (*ipc.FolderAnswer, error) {
+	isOthers := func(f ipc.JobFolder) bool { return !caller.MayUse(f.BelongsTo) }
+	if i := slices.IndexFunc(a.Folders, isOthers); i >= 0 && job != "" && a.Folders[i].BelongsTo != "" {
+		return nil, notYours(job, a.Folders[i].BelongsTo)
+	}
+	a.Folders = slices.DeleteFunc(a.Folders, isOthers)
+	return a, nil
+}
+
+// answerHere answers a question about one of this peer's folders.
+func (s *Store) answerHere(ctx context.Context, caller member.Caller, q *ipc.FolderAsk) (*ipc.FolderAnswer, error) {
+	f, ok := s.folder(q.ID)
+	switch {
+	case !ok && q.Op == ipc.FolderRemove:
+		return &ipc.FolderAnswer{}, nil
+	case !ok:
+		return nil, s.errGone()
+	case !caller.MayUse(f.BelongsTo):
+		return nil, notYours(f.Job, f.BelongsTo)
+	case q.Op == ipc.FolderRemove:
+		defer s.forgetIfGone(&f)
+		return &ipc.FolderAnswer{}, f.Remove()
+	}
+	a, err := f.Answer(ctx, *q)
+	if err == nil {
+		a.BelongsTo = f.BelongsTo
 	}
 	return a, err
 }
 
-// LacksCopy reports whether a question only asks for files of which this peer has no copy.
-func (s *Store) LacksCopy(q *wire.FilesAsk) bool {
-	_, held := s.entry(q.Job)
-	return !held && !q.Offer
-}
-
-// answerHere answers a question from this peer's own copy. Like ask, it never returns a nil answer.
-func (s *Store) answerHere(q *wire.FilesAsk) (*wire.FilesAnswer, error) {
-	e, held := s.entry(q.Job)
-	a := &wire.FilesAnswer{Held: held, BelongsTo: e.belongsTo}
-	if !held {
-		return a, nil
-	}
-	if !q.Read {
-		m, err := s.manifest(q.Job)
-		a.Manifest = ipc.Marshal(m)
-		return a, err
-	}
-	data, err := os.Open(s.path(q.Job, dataName))
-	if err != nil {
-		return a, err
-	}
-	defer data.Close()
-	a.Data, err = io.ReadAll(io.NewSectionReader(data, max(q.Offset, 0), partSize))
-	return a, err
-}
-
-func (s *Store) ask(ctx context.Context, peer string, q *wire.FilesAsk) (*wire.FilesAnswer, error) {
-	if peer == s.Self {
-		return s.answerHere(q)
-	}
-	ctx, cancel := context.WithTimeout(ctx, partWait)
+// ask puts a question about one folder to q.Holder.
+func (s *Store) ask(ctx context.Context, q *ipc.FolderAsk) (*ipc.FolderAnswer, error) {
+	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
-	a := &wire.FilesAnswer{}
-	return a, s.Mesh.Ask(ctx, peer, wire.OpFiles, q, a)
+	switch {
+	case q.Holder == s.Self && q.Op == ipc.FolderOffer:
+		return s.accept(q.Offered, q.Whole)
+	case q.Holder == s.Self:
+		return s.answerHere(ctx, keeper, q)
+	case s.Mesh == nil || !s.Mesh.IsLinked(q.Holder):
+		return nil, fmt.Errorf("peer %s is out of reach", q.Holder)
+	case !s.Mesh.FeaturesOf(q.Holder).Has(msg.FeatureFolders):
+		return s.askOlderPeer(ctx, q)
+	}
+	a := &ipc.FolderAnswer{}
+	take := func(body []byte) error { return ipc.Unmarshal(body, a) }
+	return a, s.Mesh.AskParts(ctx, q.Holder, wire.OpFolders, ipc.Marshal(q), take)
 }
 
-// manifestAt fetches and checks a peer's manifest of a job's files. It returns nil if the peer has no copy.
-func (s *Store) manifestAt(ctx context.Context, peer string, id raygo.JobID) (*ipc.Manifest, error) {
-	a, err := s.ask(ctx, peer, &wire.FilesAsk{Job: id})
-	if err != nil {
-		return nil, err
-	}
-	return manifestIn(a)
-}
+func (s *Store) sourceOf(f *ipc.JobFolder) jobdir.Source { return jobdir.Through(s.ask, f) }
 
-// manifestIn is manifestAt for an answer that has arrived.
-func manifestIn(a *wire.FilesAnswer) (*ipc.Manifest, error) {
-	if !a.Held {
-		return nil, nil
-	}
-	m := &ipc.Manifest{}
-	if err := errors.Join(ipc.Unmarshal(a.Manifest, m), check(m)); err != nil {
-		return nil, err
-	}
-	return m, nil
-}
-
-// Answer answers ipc.QueryFiles.
-func (s *Store) Answer(ctx context.Context, caller member.Caller, q *ipc.Query) (*ipc.JobFiles, error) {
-	id, err := raygo.ParseJobID(q.ID)
-	if err != nil {
-		return nil, err
-	}
-	if q.Part != nil {
-		a, err := s.ask(ctx, q.Part.Holder, &wire.FilesAsk{Job: id, Read: true, Offset: q.Part.Offset})
-		if a.Held && !caller.MayUse(a.BelongsTo) {
-			return nil, history.NotYours(id, a.BelongsTo)
+// findHere lists this peer's folders of a job, or of all jobs. It leaves out those in use that have nothing yet.
+func (s *Store) findHere(job string) *ipc.FolderAnswer {
+	a := &ipc.FolderAnswer{}
+	for _, e := range s.entries(job) {
+		if len(a.Folders) == maxFoundHere {
+			a.More = true
+			break
 		}
-		return &ipc.JobFiles{Data: a.Data}, err
+		e.Recount()
+		if s.forgetIfGone(&e.Folder) || (e.InUse() && isEmpty(&e.JobFolder)) {
+			continue
+		}
+		if job == "" {
+			e.End = nil
+			e.Others = nil
+		}
+		a.Folders = append(a.Folders, e.JobFolder)
 	}
-	found, err := s.find(ctx, id)
-	if found.Manifest != nil && !caller.MayUse(found.Manifest.Job.BelongsTo) {
-		return nil, history.NotYours(id, found.Manifest.Job.BelongsTo)
-	}
-	return found, err
+	return a
 }
 
-// find asks all peers for the manifest of the latest attempt. It fails only if none has any.
-func (s *Store) find(ctx context.Context, id raygo.JobID) (*ipc.JobFiles, error) {
-	var others []string
+// isEmpty reports whether a folder has nothing that others could ask for.
+func isEmpty(f *ipc.JobFolder) bool { return f.Files == 0 && f.End == nil }
+
+// find asks all peers for their folders of a job, or of all jobs.
+func (s *Store) find(ctx context.Context, job string, wait time.Duration) *ipc.FolderAnswer {
+	found := s.findHere(job)
+	var current, older []string
 	for _, p := range s.peers() {
-		others = append(others, p.Peer)
+		if p.Features.Has(msg.FeatureFolders) {
+			current = append(current, p.Peer)
+		} else {
+			older = append(older, p.Peer)
+		}
 	}
-	own, err := s.manifestAt(ctx, s.Self, id)
-	manifests := map[string]*ipc.Manifest{s.Self: own}
-	take := func(peer string, body []byte) (err error) {
-		var a wire.FilesAnswer
-		if err := wire.Decoded(body, &a); err != nil {
+	take := func(peer string, body []byte) error {
+		var a ipc.FolderAnswer
+		if err := ipc.Unmarshal(body, &a); err != nil {
 			return err
 		}
-		manifests[peer], err = manifestIn(&a)
-		return err
-	}
-	errs := s.Mesh.AskEach(ctx, others, wire.OpFiles, wire.Encoded(&wire.FilesAsk{Job: id}), findWait, take)
-	for _, peer := range others {
-		err = cmp.Or(err, errs[peer])
-	}
-	found := &ipc.JobFiles{}
-	for _, peer := range append([]string{s.Self}, others...) {
-		m := manifests[peer]
-		switch {
-		case m == nil:
-		case found.Manifest == nil || m.Attempt > found.Manifest.Attempt:
-			found, err = &ipc.JobFiles{Manifest: m, Holders: []string{peer}}, nil
-		case m.Attempt == found.Manifest.Attempt:
-			found.Holders = append(found.Holders, peer)
+		room := max(0, maxFound-len(found.Folders))
+		found.More = found.More || a.More || len(a.Folders) > room
+		for _, f := range a.Folders[:min(room, len(a.Folders))] {
+			f.Held.Peer = peer
+			found.Folders = append(found.Folders, f)
 		}
+		return nil
 	}
-	return found, err
+	question := ipc.Marshal(&ipc.FolderAsk{Op: ipc.FolderFind, Job: job})
+	noteSilent(found, s.Mesh.AskEach(ctx, current, wire.OpFolders, question, wait, take))
+	noteSilent(found, s.findPacks(ctx, older, job, wait, found))
+	found.Absent = s.Mesh.Absent()
+	return found
+}
+
+func noteSilent(found *ipc.FolderAnswer, errs map[string]error) {
+	for peer, err := range errs {
+		found.Silent = append(found.Silent, fmt.Sprintf("%s (%v)", peer, err))
+	}
+	slices.Sort(found.Silent)
+}
+
+// note answers ipc.FolderNote. For a submitted program raygo wait speaks instead.
+func (s *Store) note(ctx context.Context, caller member.Caller, job string) (*ipc.FolderAnswer, error) {
+	if j := s.runningJob(job); j == nil || j.Script != nil || s.Simulated {
+		return &ipc.FolderAnswer{}, nil
+	}
+	found, err := onlyFor(caller, job, s.find(ctx, job, noteWait))
+	if err != nil {
+		return nil, err
+	}
+	return &ipc.FolderAnswer{Text: jobdir.Note(found.Folders)}, nil
+}
+
+// openFor answers ipc.FolderOpen. The folder stays open until the job ends here.
+func (s *Store) openFor(caller member.Caller, job string) (*ipc.FolderAnswer, error) {
+	j := s.runningJob(job)
+	if j == nil {
+		return nil, fmt.Errorf("job %.40s does not run at this peer", job)
+	}
+	if !caller.MayUse(j.BelongsTo) {
+		return nil, notYours(job, j.BelongsTo)
+	}
+	o, err := s.Hold(j, "")
+	if err != nil {
+		return nil, err
+	}
+	defer o.Release()
+	return &ipc.FolderAnswer{Text: o.Dir}, nil
 }

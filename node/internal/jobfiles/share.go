@@ -5,187 +5,216 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
-	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// A holder offers its copy, and the other peer pulls it. The submitter's peer gets one as soon as it is
-// linked, since the machines of raygo up take their disks with them. Until then another peer has the second.
+// A holder offers a folder, and the other peer pulls what it lacks of it. A submitted job's folders get a copy within
+// limits when it ends. Its submitter's peer gets one as soon as it is linked, since the machines of raygo up take
+// their disks with them. A peer that leaves offers all its folders whole.
 
 const (
 	deliverEvery = 2 * time.Second
 	deliverPause = time.Minute    // after a delivery that has failed
 	awaitAtMost  = 72 * time.Hour // an idle peer stays so long for an absent submitter: over a weekend
-	offerWait    = time.Second    // for a pull, before the offer is answered with "not yet"
-	maxPulls     = 8
-	maxOffers    = 3 // peers that are tried for one copy
+	// leaveWait bounds Leave for a peer whose files are in its data directory, where its next run finds them.
+	leaveWait = 5 * time.Minute
+	maxOffers = 3 // peers that are tried for one copy
 )
 
-// peers lists the linked peers. A transient one comes first: it is the machine of
-// raygo up, which outlasts the others.
-func (s *Store) peers() (all []msg.PeerUp) {
+var errNoTaker = errors.New("no other peer stays")
+
+// peers lists the linked peers.
+func (s *Store) peers() []msg.PeerUp {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()
-	for _, p := range s.Remotes.Peers() {
-		if p.Transient {
-			all = slices.Insert(all, 0, p)
-		} else {
-			all = append(all, p)
-		}
-	}
-	return all
+	return s.Remotes.Peers()
 }
 
-// Share returns once another peer that stays has a copy of a job's files, or if there is no such peer.
-func (s *Store) Share(ctx context.Context, id raygo.JobID) (failed error) {
-	e, _ := s.entry(id)
-	var peers []string
-	for _, p := range s.peers() {
+// takers lists the peers to offer a folder to, the best first.
+func (s *Store) takers(f *ipc.JobFolder) (ids []string) {
+	rank := func(p msg.PeerUp) int {
 		switch {
-		case p.Draining:
-		case p.Peer == e.submitter:
-			peers = slices.Insert(peers, 0, p.Peer)
-		default:
-			peers = append(peers, p.Peer)
+		case !p.Features.Has(msg.FeatureFolders):
+			return 4
+		case p.Transient && f.Open && f.RanScript && f.End == nil: // the program may restart while a laptop sleeps
+			return 3
+		case p.Peer == f.Submitter:
+			return 0
+		case p.Transient: // it is the machine of raygo up, which outlasts the others
+			return 1
+		}
+		return 2
+	}
+	peers := slices.DeleteFunc(s.peers(), func(p msg.PeerUp) bool { return p.Draining })
+	slices.SortFunc(peers, func(a, b msg.PeerUp) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Peer, b.Peer))
+	})
+	for _, p := range peers[:min(len(peers), maxOffers)] {
+		ids = append(ids, p.Peer)
+	}
+	return ids
+}
+
+// backUp has a folder copied within the limits.
+func (s *Store) backUp(ctx context.Context, f jobdir.Folder) {
+	if err := s.share(ctx, f, false); err != nil && !errors.Is(err, errNoTaker) {
+		s.Logger.Warn("the files of a submitted job have no second copy yet", "job", f.Job, "err", err)
+	}
+}
+
+// share returns once another peer that stays has a copy of a folder.
+func (s *Store) share(ctx context.Context, f jobdir.Folder, whole bool) error {
+	f.Recount()
+	f.Final = f.Final || (f.InUse() && s.leaving.Load())
+	if isEmpty(&f.JobFolder) || s.forgetIfGone(&f) {
+		return nil
+	}
+	if s.forCopies.Dir != s.Dir && !f.IsCopy() {
+		if err := s.offer(ctx, &f, s.Self, whole); err != nil {
+			s.Logger.Warn("copy the files of a job into the data directory", "job", f.Job, "err", err)
 		}
 	}
-	for _, peer := range peers[:min(len(peers), maxOffers)] {
-		err := s.offer(ctx, id, peer)
+	var failed error
+	for _, peer := range s.takers(&f.JobFolder) {
+		err := s.offer(ctx, &f, peer, whole)
 		if err == nil {
 			return nil
 		}
 		failed = cmp.Or(failed, err)
 	}
-	return failed
+	return cmp.Or(failed, errNoTaker)
 }
 
-// HandOver shares all that this peer has, before it leaves.
-func (s *Store) HandOver(ctx context.Context) (failed error) {
-	for id := range s.entries() {
-		failed = cmp.Or(failed, s.Share(ctx, id))
-	}
-	return failed
-}
-
-// Awaited reports whether this peer has files that their submitter has yet to get.
-func (s *Store) Awaited() bool {
-	for _, e := range s.entries() {
-		if e.awaited() {
-			return true
+// offer waits until a peer has a copy of a folder, as f describes it or later.
+func (s *Store) offer(ctx context.Context, f *jobdir.Folder, peer string, whole bool) error {
+	for {
+		a, err := s.offerOnce(ctx, f, peer, whole)
+		if err != nil || !a.More {
+			return err
 		}
 	}
-	return false
 }
 
-// awaited reports whether the submitter still lacks these files, and is still waited for.
-func (e *entry) awaited() bool { return !e.delivered && time.Since(e.ended) < awaitAtMost }
+func (s *Store) offerOnce(ctx context.Context, f *jobdir.Folder, peer string, whole bool) (*ipc.FolderAnswer, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	q := &ipc.FolderAsk{Op: ipc.FolderOffer, Job: f.Job, Holder: peer, Offered: &f.JobFolder, Whole: whole}
+	a, err := s.ask(ctx, q)
+	if err != nil {
+		return nil, fmt.Errorf("copy the files of job %s to peer %s: %w", f.Job, peer, err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.tableOf(f)[f.ID]
+	if a.More || e == nil || e.InUse() || e.AsOf != f.AsOf || peer == s.Self {
+		return a, nil
+	}
+	e.delivered = e.delivered || peer == f.Submitter
+	if whole {
+		e.savedAt = peer
+	}
+	return a, nil
+}
 
-// Run delivers files to the submitters that come back, until ctx ends.
-func (s *Store) Run(ctx context.Context) error {
+// saveAt answers ipc.FolderSave.
+func (s *Store) saveAt(ctx context.Context, peer string, q *ipc.FolderAsk) (*ipc.FolderAnswer, error) {
+	f, ok := s.folder(q.ID)
+	if !ok {
+		return &ipc.FolderAnswer{}, nil // it was closed with nothing in it, or removed
+	}
+	if f.InUse() && q.Offered != nil { // each question must be about the same moment, or the copy would never end
+		f.JobFolder = *q.Offered
+	}
+	return s.offerOnce(ctx, &f, peer, true)
+}
+
+// unsaved lists the folders that this peer would take along if it left now, those of running jobs first.
+func (s *Store) unsaved() (all []jobdir.Folder) {
+	for _, e := range s.entries("") {
+		_, hasOriginal := s.lookUp(s.originals, e.ID)
+		switch {
+		case e.savedAt != "", e.IsCopy() && hasOriginal:
+		case (s.Transient || s.Private) && (e.IsCopy() || !e.Submitted):
+		case e.InUse():
+			all = slices.Insert(all, 0, e.Folder)
+		case !isEmpty(&e.JobFolder):
+			all = append(all, e.Folder)
+		}
+	}
+	return all
+}
+
+// HandOver has all of this peer's folders copied whole to peers that stay, if there are any. A further call copies
+// only what jobs have written since.
+func (s *Store) HandOver(ctx context.Context) (failed error) {
+	for _, f := range s.unsaved() {
+		if err := s.share(ctx, f, true); !errors.Is(err, errNoTaker) {
+			failed = cmp.Or(failed, err)
+		}
+	}
+	return failed
+}
+
+// HasUnsaved reports whether Leave may have something to copy.
+func (s *Store) HasUnsaved() bool { return len(s.unsaved()) > 0 }
+
+// outlastsPeer reports whether the peer's files are in its data directory.
+func (s *Store) outlastsPeer() bool { return s.forCopies.Dir == s.LastingDir }
+
+// Leave is the last HandOver, after which no program writes here. It names the folders that stay behind.
+func (s *Store) Leave(ctx context.Context) {
+	s.leaving.Store(true)
+	if s.outlastsPeer() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, leaveWait)
+		defer cancel()
+	}
+	for _, f := range s.unsaved() {
+		err := s.share(ctx, f, true)
+		expected := errors.Is(err, errNoTaker) && s.outlastsPeer()
+		if err != nil && !expected {
+			s.Logger.Warn("files of a job may be only on this machine", "job", f.Job, "dir", f.Held, "err", err)
+		}
+	}
+}
+
+// Awaited reports whether an idle peer should stay for its files: their submitter has yet to get them, or they are
+// not in its data directory and there is nobody to leave them with.
+func (s *Store) Awaited() bool {
+	stranded := !s.outlastsPeer() && !slices.ContainsFunc(s.peers(), func(p msg.PeerUp) bool { return !p.Draining })
+	return slices.ContainsFunc(s.entries(""), func(e entry) bool {
+		wouldLose := stranded && e.Files > 0 && e.savedAt == "" && e.isRecent()
+		return wouldLose || s.isToDeliver(&e)
+	})
+}
+
+func (e *entry) isRecent() bool { return time.Since(time.Unix(0, e.AsOf)) < awaitAtMost }
+
+// isToDeliver reports whether the submitter still lacks a folder, and is still waited for.
+func (s *Store) isToDeliver(e *entry) bool {
+	hasSubmitter := e.Submitter != "" && e.Submitter != s.Self
+	return hasSubmitter && !e.delivered && !e.InUse() && !isEmpty(&e.JobFolder) && e.isRecent()
+}
+
+// deliver offers folders to the submitters that come back, until ctx ends.
+func (s *Store) deliver(ctx context.Context) {
 	for pause := deliverEvery; beat.Sleep(ctx, pause); {
 		pause = deliverEvery
-		for id, e := range s.entries() {
-			if !e.awaited() || !s.Mesh.IsLinked(e.submitter) {
+		for _, e := range s.entries("") {
+			if !s.isToDeliver(&e) || !s.Mesh.IsLinked(e.Submitter) || s.forgetIfGone(&e.Folder) {
 				continue
 			}
-			if err := s.offer(ctx, id, e.submitter); err != nil {
-				s.Logger.Warn("deliver the files of a submitted job", "job", id, "err", err)
+			if err := s.offer(ctx, &e.Folder, e.Submitter, false); err != nil {
+				s.Logger.Warn("deliver the files of a submitted job", "job", e.Job, "err", err)
 				pause = deliverPause
 			}
 		}
 	}
-	return nil
-}
-
-// offer waits until a peer has this one's copy, or that of a later attempt.
-func (s *Store) offer(ctx context.Context, id raygo.JobID, peer string) error {
-	offered, held := s.entry(id)
-	for a := (wire.FilesAnswer{}); held && !a.Held; {
-		q := &wire.FilesAsk{Job: id, Offer: true, Attempt: offered.attempt}
-		if err := s.Mesh.Ask(ctx, peer, wire.OpFiles, q, &a); err != nil {
-			return fmt.Errorf("copy the files of job %s to peer %s: %w", id, peer, err)
-		}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if peer == offered.submitter && s.held[id] == offered {
-		offered.delivered = true
-		s.held[id] = offered
-	}
-	return nil
-}
-
-// pull is a copy on its way here.
-type pull struct {
-	done chan struct{}
-	err  error
-}
-
-// accept starts to pull the files that a peer offers, unless they are here already. It reports whether the pull has
-// ended within offerWait.
-func (s *Store) accept(peer string, q *wire.FilesAsk) (bool, error) {
-	s.mu.Lock()
-	e, held := s.held[q.Job]
-	held = held && e.attempt >= q.Attempt
-	p := s.pulling[q.Job]
-	if !held && p == nil {
-		p = s.startPull(peer, q.Job)
-	}
-	s.mu.Unlock()
-	if held {
-		return true, nil
-	}
-	select {
-	case <-p.done:
-		// A pull that was under way already may have brought an earlier attempt's files. The peer then offers again.
-		e, held = s.entry(q.Job)
-		return p.err != nil || held && e.attempt >= q.Attempt, p.err
-	case <-time.After(offerWait):
-		return false, nil
-	}
-}
-
-// startPull copies a job's files from a peer in the background. If too many pulls are under way, it returns one that
-// never ends, so that the peer offers again. s.mu is held.
-func (s *Store) startPull(peer string, id raygo.JobID) *pull {
-	p := &pull{done: make(chan struct{})}
-	if len(s.pulling) >= maxPulls {
-		return p
-	}
-	s.pulling[id] = p
-	s.Loop.Go(func() {
-		p.err = s.pull(s.Loop.Context(), peer, id)
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		delete(s.pulling, id)
-		close(p.done)
-	})
-	return p
-}
-
-// pull copies a job's files from a peer to this one's disk.
-func (s *Store) pull(ctx context.Context, peer string, id raygo.JobID) error {
-	m, err := s.manifestAt(ctx, peer, id)
-	if m == nil {
-		return cmp.Or(err, errors.New("the offered files are gone"))
-	}
-	from := &ipc.FilesReader{Part: func(offset int64) ([]byte, error) {
-		a, err := s.ask(ctx, peer, &wire.FilesAsk{Job: id, Read: true, Offset: offset})
-		return a.Data, err
-	}}
-	return s.save(id, m, func(data *os.File) error {
-		for _, file := range append([]ipc.JobFile{m.Output}, m.Files...) {
-			if err := from.Copy(data, &file); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
 }

@@ -1,238 +1,299 @@
-// Package jobfiles keeps what submitted programs leave behind: the files that they wrote into their
-// folders, the end of their output, and how they ended. Unlike objects, these outlive their job.
+// Package jobfiles keeps the files that jobs write at this peer, and copies of those of other peers. Package jobdir
+// has them on the disk. Unlike objects, they outlive their job.
 //
-//	collect.go   finding the files when a program has ended
-//	store.go     the copies on this peer's disk
-//	share.go     copying them to peers that stay
+//	store.go     the table of this peer's folders, their expiry, and warnings
+//	open.go      the folders of running jobs
+//	script.go    what a submitted program leaves, and what it gets back when it restarts
 //	answer.go    the questions of commands and other peers
+//	share.go     offering folders to peers that stay
+//	pull.go      copying an offered folder
+//	packs.go     the protocol of release 0.3.0
 package jobfiles
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"errors"
+	"cmp"
+	"context"
 	"fmt"
-	"io"
-	"io/fs"
 	"log/slog"
-	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/internal/atomicfile"
-	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/jobdir"
+	"github.com/raygo/raygo/node/internal/disk"
+	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Bounds of what a peer keeps. Beyond them the jobs that ended first are dropped.
 const (
-	maxBytes = 4 * ipc.MaxJobFileBytes
-	maxJobs  = 1000
-)
-
-// Each job has a folder with two files. It is filled under another name, and then renamed.
-const (
-	manifestName = "manifest"
-	dataName     = "data"
-	draftPrefix  = "draft-"
-	formatKind   = "job files"
-	version      = 1
+	watchEvery = 10 * time.Second // for a short disk
+	sweepEvery = time.Hour        // for folders that have expired
 )
 
 // Config is what a Store works with.
 type Config struct {
-	Self       string // this peer's ID
-	Dir        string
+	Self string // this peer's ID
+	// Cluster is the ID of its cluster, or "" if that has no key.
+	Cluster string
+	// Dir is the shelf on which jobs run. The user's other peers may share it.
+	Dir string
+	// LastingDir is the shelf in this peer's data directory, or "" for a private peer. If it is not Dir, it takes the
+	// copies, and also gets one of each folder that is offered to others: that is how results reach a shared home.
+	LastingDir string
+	// Named says that the user has chosen Dir. LastingDir is then only read.
+	Named bool
+	// Retention is how long a folder is kept after its job.
+	Retention time.Duration
+
+	Private   bool // the peer serves one program, and nothing of earlier ones
+	Transient bool // its machine is the user's own, and keeps its disk when it leaves
+	Simulated bool
+
 	Loop       *loop.Loop
+	Jobs       *jobs.Table
 	Remotes    *remotes.Table
 	Mesh       *mesh.Mesh // nil for a peer that works alone
+	Disk       *disk.Monitor
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 }
 
-// Store has this peer's copies. The loop must not be held for its methods.
+// Store has this peer's folders. Retention bounds their number. The loop must not be held for its methods, unless
+// they say otherwise.
 type Store struct {
 	Config
-	dropped prometheus.Counter
-	size    prometheus.Gauge
+	// shelves has the shelf on which jobs run first. forCopies is one of them.
+	shelves   []jobdir.Shelf
+	forCopies jobdir.Shelf
+	expired   prometheus.Counter
+	// leaving says that Leave has begun.
+	leaving atomic.Bool
+	// lastPack is the latest folder that was packed for a peer or command of release 0.3.0.
+	lastPack atomic.Pointer[packed]
 
-	mu sync.Mutex // guards the maps, and the folders of jobs
-	// held describes the copies on this peer's disk, and pulling has those that are on their way.
-	held    map[raygo.JobID]entry
-	pulling map[raygo.JobID]*pull
+	// opening is held while a folder is made for a job, so that the job gets only one.
+	opening sync.Mutex
+
+	mu sync.Mutex // guards the rest, and what it points to
+	// originals and copies have the folders, and pulling the copies that are on their way, by the folders' IDs.
+	originals map[string]*entry
+	copies    map[string]*entry
+	pulling   map[string]*pull
+	open      map[openKey]*Open
 }
 
-// entry is what stays in memory of a manifest.
+// entry is a folder, with what this peer has learnt of its copies.
 type entry struct {
-	// attempt is the run of the program that left the files. A later one replaces an earlier one.
-	attempt uint32
-	size    int64
-	ended   time.Time
-	// belongsTo is the identity of the job's user, and submitter the peer that submitted the job.
-	belongsTo string
-	submitter string
-	delivered bool // the submitter is known to have a copy, or needs none
+	jobdir.Folder
+	// delivered says that the submitter has a copy of the closed folder, within the limits of one.
+	delivered bool
+	// savedAt is a peer that has all of the closed folder, or "".
+	savedAt string
 }
 
-// New makes a Store, with the copies of earlier runs.
+// New makes a Store, with the folders of earlier runs.
 func New(cfg Config) *Store {
 	s := &Store{
-		Config: cfg, held: map[raygo.JobID]entry{}, pulling: map[raygo.JobID]*pull{},
-		dropped: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "raygo_job_files_dropped_total", Help: "Submitted jobs whose files were removed to make room.",
-		}),
-		size: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "raygo_job_files_bytes", Help: "Size of the files that are kept of submitted jobs.",
+		Config: cfg, shelves: []jobdir.Shelf{{Dir: cfg.Dir, Retention: cfg.Retention}},
+		originals: map[string]*entry{}, copies: map[string]*entry{}, pulling: map[string]*pull{},
+		open: map[openKey]*Open{},
+		expired: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "raygo_job_files_dropped_total", Help: "Folders of jobs that were deleted because they had expired.",
 		}),
 	}
-	cfg.Registerer.MustRegister(s.dropped, s.size)
-	folders, err := os.ReadDir(s.Dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.Logger.Warn("list the files of submitted jobs", "err", err)
-	}
-	for _, folder := range folders {
-		if err := s.load(folder.Name()); err != nil {
-			s.Logger.Warn("the files of a submitted job are left unused", "job", folder.Name(), "err", err)
+	s.forCopies = s.shelves[0]
+	if cfg.LastingDir != "" && cfg.LastingDir != cfg.Dir {
+		s.shelves = append(s.shelves, jobdir.Shelf{Dir: cfg.LastingDir, Retention: cfg.Retention})
+		if !cfg.Named {
+			s.forCopies = s.shelves[1]
 		}
 	}
-	s.prune()
+	cfg.Registerer.MustRegister(s.expired, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "raygo_job_files_bytes", Help: "Size of the files that are kept of jobs.",
+	}, s.size))
+	if !s.Private {
+		s.load()
+	}
 	return s
 }
 
-// load enters the copy that an earlier run left in a folder, or removes the folder if it is unfinished.
-func (s *Store) load(folder string) error {
-	if strings.HasPrefix(folder, draftPrefix) {
-		return os.RemoveAll(filepath.Join(s.Dir, folder))
+func (s *Store) size() (bytes float64) {
+	for _, e := range s.entries("") {
+		if e.Lacks > 0 {
+			bytes += float64(e.Copied)
+		} else {
+			bytes += float64(e.Bytes)
+		}
 	}
-	id, err := raygo.ParseJobID(folder)
-	if err != nil {
-		return err
-	}
-	m, err := s.manifest(id)
-	if err == nil {
-		s.enter(id, m)
-	}
-	return err
+	return bytes
 }
 
-func (s *Store) path(id raygo.JobID, name string) string {
-	return filepath.Join(s.Dir, id.String(), name)
-}
-
-func (s *Store) manifest(id raygo.JobID) (*ipc.Manifest, error) {
-	path := s.path(id, manifestName)
-	b, err := os.ReadFile(path)
-	if err == nil {
-		b, err = format.Body(path, b, formatKind, version)
-	}
-	if err != nil {
-		return nil, err
-	}
-	m := &ipc.Manifest{}
-	if err := ipc.Unmarshal(b, m); err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
-	}
-	return m, check(m)
-}
-
-// check refuses a manifest that no peer would have made.
-func check(m *ipc.Manifest) error {
-	wrong := func(f ipc.JobFile) bool {
-		return f.Size < 0 || f.Size > ipc.MaxJobFileBytes || !filepath.IsLocal(f.Name)
-	}
-	if len(m.Files) > ipc.MaxJobFiles || slices.ContainsFunc(m.Files, wrong) || m.Output.Size < 0 ||
-		m.Output.Size > MaxOutput || m.Size()-m.Output.Size > ipc.MaxJobFileBytes {
-		return errors.New("the list of its files exceeds the limits, or leads out of its folder")
-	}
-	return nil
-}
-
-// enter records a copy that is on disk. s.mu is held, unless New is the caller.
-func (s *Store) enter(id raygo.JobID, m *ipc.Manifest) {
-	s.held[id] = entry{
-		attempt: m.Attempt, size: m.Size(), ended: m.Job.Ended, belongsTo: m.Job.BelongsTo, submitter: m.Submitter,
-		delivered: m.Submitter == "" || m.Submitter == s.Self,
+// load enters the folders of earlier runs. From a shared shelf it takes only those of its own cluster, whose peer
+// this one may have replaced.
+func (s *Store) load() {
+	for _, shelf := range s.shelves {
+		for f, err := range shelf.Folders() {
+			ofCluster := s.Cluster != "" && f.Cluster == s.Cluster
+			switch {
+			case err != nil:
+				s.Logger.Warn("the files of a job are left unused", "err", err)
+			case f.InUse():
+			case shelf.Dir == s.LastingDir, f.Held.Peer == s.Self, ofCluster:
+				if !f.IsCopy() {
+					f.Written.Peer = s.Self
+				}
+				f.Held.Peer = s.Self
+				s.put(f)
+			}
+		}
 	}
 }
 
-func (s *Store) entry(id raygo.JobID) (entry, bool) {
+// tableOf returns the table in which a folder belongs. s.mu is held.
+func (s *Store) tableOf(f *jobdir.Folder) map[string]*entry {
+	if f.IsCopy() {
+		return s.copies
+	}
+	return s.originals
+}
+
+// put enters the latest state of a folder.
+func (s *Store) put(f jobdir.Folder) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e, ok := s.held[id]
-	return e, ok
+	s.tableOf(&f)[f.ID] = &entry{Folder: f}
 }
 
-func (s *Store) entries() map[raygo.JobID]entry {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return maps.Clone(s.held)
-}
-
-// save keeps a manifest with the data that fill writes. fill may complete the manifest.
-func (s *Store) save(id raygo.JobID, m *ipc.Manifest, fill func(data *os.File) error) error {
-	if err := os.MkdirAll(s.Dir, 0o700); err != nil {
-		return err
-	}
-	draft, err := os.MkdirTemp(s.Dir, draftPrefix)
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(draft)
-	data, err := os.Create(filepath.Join(draft, dataName))
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(fill(data), data.Sync(), data.Close()); err != nil {
-		return err
-	}
-	encoded := append(format.Header(formatKind, version), ipc.Marshal(m)...)
-	if err := atomicfile.Write(filepath.Join(draft, manifestName), encoded); err != nil {
-		return err
+// forgetIfGone drops a folder that was removed, perhaps by hand or by another peer. It reports whether it was.
+func (s *Store) forgetIfGone(f *jobdir.Folder) bool {
+	if f.Exists() {
+		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.held[id].attempt > m.Attempt {
+	delete(s.tableOf(f), f.ID)
+	return true
+}
+
+// entries returns the folders of a job, or of all jobs, the latest first.
+func (s *Store) entries(job string) (all []entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, table := range []map[string]*entry{s.originals, s.copies} {
+		for _, e := range table {
+			if job == "" || e.Job == job {
+				all = append(all, *e)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b entry) int { return cmp.Compare(b.AsOf, a.AsOf) })
+	return all
+}
+
+// lookUp finds a folder in one of the tables, if it is still on the disk.
+func (s *Store) lookUp(table map[string]*entry, id string) (f jobdir.Folder, ok bool) {
+	s.mu.Lock()
+	e, ok := table[id]
+	if ok {
+		f = e.Folder
+	}
+	s.mu.Unlock()
+	return f, ok && !s.forgetIfGone(&f)
+}
+
+// folder finds the original with an ID, or else its copy.
+func (s *Store) folder(id string) (jobdir.Folder, bool) {
+	if f, ok := s.lookUp(s.originals, id); ok {
+		return f, true
+	}
+	return s.lookUp(s.copies, id)
+}
+
+// Run deletes what expires, watches the disk and delivers folders to their submitters, until ctx ends.
+func (s *Store) Run(ctx context.Context) error {
+	var delivering sync.WaitGroup
+	defer delivering.Wait()
+	if s.Mesh != nil {
+		delivering.Go(func() { s.deliver(ctx) })
+	}
+	var swept time.Time
+	for {
+		if time.Since(swept) >= min(sweepEvery, s.Retention) {
+			s.sweep(ctx)
+			swept = time.Now()
+		}
+		if !beat.Sleep(ctx, max(time.Second, min(watchEvery, s.Retention))) {
+			return nil
+		}
+		s.Disk.Retry(muchMore, s.checkRoom(), s.checkRoom)
+	}
+}
+
+// sweep deletes the folders that have expired, also those that other peers have left on a shared shelf.
+func (s *Store) sweep(ctx context.Context) {
+	for _, shelf := range s.shelves {
+		for f, err := range shelf.Folders() {
+			if ctx.Err() != nil {
+				return
+			}
+			if err != nil || f.InUse() || time.Now().Before(f.Expires) || s.runningJob(f.Job) != nil {
+				continue
+			}
+			if err := f.Remove(); err != nil {
+				s.Logger.Warn("delete the expired files of a job", "job", f.Job, "err", err)
+				continue
+			}
+			s.expired.Inc()
+			s.Logger.Info("deleted the expired files of a job", "job", f.Job, "dir", f.Held.Dir)
+		}
+	}
+	for _, e := range s.entries("") {
+		s.forgetIfGone(&e.Folder)
+	}
+}
+
+// runningJob returns nil unless the job runs here.
+func (s *Store) runningJob(job string) *jobs.Job {
+	id, err := raygo.ParseJobID(job)
+	if err != nil {
 		return nil
 	}
-	delete(s.held, id)
-	if err := errors.Join(os.RemoveAll(s.path(id, "")), os.Rename(draft, s.path(id, ""))); err != nil {
-		return err
+	return s.Jobs.Find(id)
+}
+
+var muchMore = disk.Subject{
+	What: "much more of the files of jobs", Effect: "none is deleted for that, so make room with 'raygo files'",
+}
+
+// checkRoom fails if the peer has folders, and a shelf's disk is nearly full.
+func (s *Store) checkRoom() error {
+	if s.Simulated || len(s.entries("")) == 0 {
+		return nil
 	}
-	s.enter(id, m)
-	s.prune()
+	for _, shelf := range s.shelves {
+		if free, spare := shelf.Room(); spare < 0 {
+			return fmt.Errorf("the disk of %s has only %d MiB free", shelf.Dir, free>>20)
+		}
+	}
 	return nil
 }
 
-// prune keeps the latest jobs that fit the bounds. s.mu is held.
-func (s *Store) prune() {
-	latestFirst := func(a, b raygo.JobID) int { return s.held[b].ended.Compare(s.held[a].ended) }
-	total := int64(0)
-	for i, id := range slices.SortedFunc(maps.Keys(s.held), latestFirst) {
-		if i < maxJobs && total+s.held[id].size <= maxBytes {
-			total += s.held[id].size
-			continue
+// Warnings says, for raygo status, which files a peer has taken along.
+func (s *Store) Warnings() (all []ipc.Warning) {
+	for _, e := range s.entries("") {
+		if e.Lacks > 0 && e.LastCopy && s.Mesh != nil && !s.Mesh.IsLinked(e.Written.Peer) && e.Written.Peer != s.Self {
+			all = append(all, ipc.Warning{Peers: []string{e.Written.Peer}, Text: fmt.Sprintf(
+				"%d files of job %s may be only in %s, whose peer has left: see 'raygo files %[2]s'",
+				e.Lacks, e.Job, e.Written)})
 		}
-		delete(s.held, id)
-		s.dropped.Inc()
-		err := os.RemoveAll(s.path(id, ""))
-		s.Logger.Info("dropped the files of a submitted job to make room", "job", id, "err", err)
 	}
-	s.size.Set(float64(total))
-}
-
-// copyHashed copies exactly size bytes, and returns their hash.
-func copyHashed(to io.Writer, from io.Reader, size int64) (string, error) {
-	hash := sha256.New()
-	_, err := io.CopyN(io.MultiWriter(to, hash), from, size)
-	return hex.EncodeToString(hash.Sum(nil)), err
+	return all
 }

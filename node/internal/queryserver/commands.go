@@ -27,7 +27,9 @@ func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (a
 	case ipc.QueryInvite, ipc.QueryToken, ipc.QueryRenew, ipc.QueryRevoke, ipc.QueryMembers, ipc.QueryMembership:
 		return s.govern(ctx, a, q)
 	case ipc.QueryFiles:
-		return s.Files.Answer(ctx, a.Caller, q)
+		return s.Files.AnswerOlderCommand(ctx, a.Caller, q)
+	case ipc.QueryFolders:
+		return s.Files.Answer(ctx, a.Caller, q.Folders)
 	case ipc.QueryRecord:
 		return struct{}{}, s.recorded.Record(time.Now(), q.Filters)
 	case ipc.QueryHTTP:

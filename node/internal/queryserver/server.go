@@ -97,7 +97,7 @@ func New(cfg Config) (_ *Server, err error) {
 		Self: s.Self.ID, Started: s.Started, Client: s.Client, Reader: s.Self.Reads,
 		Core: s.Loop.Core(), State: &state{Locker: s.Loop, jobs: s.Jobs, workers: s.Workers, remotes: s.Remotes},
 		Book: s.Book, Store: s.Store, Output: s.Output, Meter: s.Meter, Disk: s.Disk,
-		Waiting: s.Detached.Waiting, Stuck: s.Detached.Stuck, Row: s.nodeRow, Command: s.command,
+		Waiting: s.Detached.Waiting, Stuck: s.warnings, Row: s.nodeRow, Command: s.command,
 		HistoryDir: s.HistoryDir, HistorySize: s.HistorySize, Registerer: s.Registerer, Logger: s.Logger,
 	}
 	if s.Mesh != nil {
@@ -109,6 +109,9 @@ func New(cfg Config) (_ *Server, err error) {
 	s.Registerer.MustRegister(scrape.Func(s.recorded.Metrics))
 	return s, nil
 }
+
+// warnings says what the parts of this peer cannot mend by themselves.
+func (s *Server) warnings() []ipc.Warning { return append(s.Detached.Stuck(), s.Files.Warnings()...) }
 
 // Run does the background work of package inspect until ctx ends.
 func (s *Server) Run(ctx context.Context) error { return s.inspector.Run(ctx) }

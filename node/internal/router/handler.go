@@ -22,6 +22,7 @@ import (
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Handler implements mesh.Handler. The mesh cannot be made without it, and its parts need the mesh. So it is made
@@ -158,8 +159,15 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 		if err := wire.Decoded(q.Body, &ask); err != nil {
 			return nil, err
 		}
-		a, err := h.Files.AnswerPeer(peer, &ask)
+		a, err := h.Files.AnswerOlderPeer(ctx, peer, &ask)
 		return wire.Encoded(a), err
+	case wire.OpFolders:
+		var ask ipc.FolderAsk
+		if err := ipc.Unmarshal(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		a, err := h.Files.AnswerPeer(ctx, peer, &ask)
+		return ipc.Marshal(a), err
 	case wire.OpJobNews:
 		var news wire.JobNews
 		if err := wire.Decoded(q.Body, &news); err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // ReplyToSurvey implements mesh.Handler. Of a job's log, program, files or names, it only ever says that this
@@ -33,8 +34,16 @@ func (h *Handler) ReplyToSurvey(ctx context.Context, q *mesh.Question) ([]byte, 
 		if err := wire.Decoded(q.Body, &ask); err != nil {
 			return nil, err
 		}
-		if h.Files.LacksCopy(&ask) {
+		if !ask.Offer && h.Files.HasNone(ask.Job.String()) {
 			return wire.Encoded(&wire.FilesAnswer{}), nil
+		}
+	case wire.OpFolders:
+		var ask ipc.FolderAsk
+		if err := ipc.Unmarshal(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		if ask.Op == ipc.FolderFind && h.Files.HasNone(ask.Job) {
+			return ipc.Marshal(&ipc.FolderAnswer{}), nil
 		}
 	case wire.OpName:
 		var ask wire.NameAsk

@@ -12,6 +12,7 @@
 //	output.go                 what tasks print
 //	script.go, lease.go       the process of a submitted job's program
 //	children.go               processes that join the job of whatever started them
+//	files.go                  the job's directory
 //	memory.go                 the guard against running out of memory
 package workers
 
@@ -233,6 +234,7 @@ func (pool *Pool) procOf(id msg.WorkerID) *conns.Proc {
 // EndJob gives back what the workers of an ended job had in common.
 func (pool *Pool) EndJob(j *jobs.Job) {
 	pool.endPython(j)
+	pool.Files.EndJob(j)
 	if pool.Launcher != nil {
 		pool.Launcher.EndJob(j.ID)
 	}

@@ -3,15 +3,14 @@ package workers
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"fmt"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/node/internal/conns"
-	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/sched/msg"
@@ -21,8 +20,6 @@ import (
 const (
 	// scriptExitWait is how long a script that runs inside its worker gets to exit after it has hung up.
 	scriptExitWait = time.Second
-	// shareWait is how long the end of a script waits for a second copy of its files. The copying goes on.
-	shareWait = 20 * time.Second
 	// endless is the length of a script's lease in a cluster of one peer. No other peer could start a copy
 	// there, and a short lease would kill the script of a laptop that sleeps.
 	endless = 365 * 24 * time.Hour
@@ -151,8 +148,8 @@ func (pool *Pool) KillScripts() {
 // printed keeps the end of the script's output. The loop is held.
 func (s *script) printed(line string) {
 	s.tail = append(append(s.tail, line...), '\n')
-	if len(s.tail) > jobfiles.MaxOutput {
-		_, rest, _ := bytes.Cut(s.tail[len(s.tail)-jobfiles.MaxOutput/2:], []byte{'\n'})
+	if len(s.tail) > jobdir.MaxOutput {
+		_, rest, _ := bytes.Cut(s.tail[len(s.tail)-jobdir.MaxOutput/2:], []byte{'\n'})
 		s.tail = append([]byte("raygo: earlier lines were not kept\n"), rest...)
 	}
 }
@@ -166,10 +163,7 @@ func (s *script) say(format string, args ...any) {
 // script that was killed has no result, and may start again.
 func (s *script) finish() {
 	pool := s.pool
-	var folder *jobfiles.Folder
-	if s.execs {
-		folder = jobfiles.FindFolder(s.cell.JobDir())
-	} else {
+	if !s.execs {
 		s.killAfter(scriptExitWait)
 	}
 	if s.execs && s.attempt > 0 && s.job.Script.Submitter == pool.Self && len(pool.Jobs.Mesh.Absent()) > 0 {
@@ -186,8 +180,8 @@ func (s *script) finish() {
 	lost := exit.Code < 0 || exit.OutOfMemory || exit.Code != 0 && pool.Loop.Draining() && s.job.MayRestart()
 	m, moves := s.manifest(exit.Code, lost), s.mayGoOnElsewhere()
 	pool.Loop.Unlock()
-	if s.execs && !moves {
-		s.keepFiles(m, folder)
+	if s.execs && !moves && s.folder != nil {
+		s.folder.EndScript(m, s.tail)
 	}
 	if !lost {
 		pool.Loop.Turn(func() { s.report(exit.Code) })
@@ -207,7 +201,7 @@ func (s *script) failure(code int) *raygo.Failure {
 	return raygo.Fail(raygo.CodeApp, "%s", strings.ToValidUTF8(reason, "?"))
 }
 
-// manifest returns the record of how the script has ended, as yet without its files. lost says that it was killed or
+// manifest returns the record of how the script has ended. lost says that it was killed or
 // told to leave, so that code is not its own verdict. The loop is held.
 func (s *script) manifest(code int, lost bool) *ipc.Manifest {
 	m := &ipc.Manifest{Job: s.job.BareRow(), Attempt: s.attempt, Submitter: s.job.Script.Submitter}
@@ -222,20 +216,6 @@ func (s *script) manifest(code int, lost bool) *ipc.Manifest {
 	}
 	m.Job.State, m.Job.Reason, m.Job.Ended = end.State, end.Reason, time.Now()
 	return m
-}
-
-// keepFiles stores the files that the script wrote and the end of its output, and waits a while for a copy at another
-// peer.
-func (s *script) keepFiles(m *ipc.Manifest, folder *jobfiles.Folder) {
-	if err := s.pool.Files.Collect(s.job.ID, m, folder, s.tail); err != nil {
-		s.say("the files that the program wrote are lost: %v", err)
-		return
-	}
-	ctx, cancel := context.WithTimeout(s.pool.Loop.Context(), shareWait)
-	defer cancel()
-	if err := s.pool.Files.Share(ctx, s.job.ID); err != nil {
-		s.pool.Logger.Warn("the files of a submitted job have no second copy yet", "job", s.job.ID, "err", err)
-	}
 }
 
 // report gives the core the result of the script's task, unless it has one. The loop is held.

@@ -10,6 +10,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/internal/gateway"
+	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/launch"
@@ -30,6 +31,9 @@ type worker struct {
 	byBus   bool     // gpus are numbered in the order of the PCI bus; see gpuNames
 	memory  int64    // its limit in bytes; 0: none
 	started time.Time
+
+	// folder is held by the worker of a submitted program, and is nil for others. Only run uses it.
+	folder *jobfiles.Open
 
 	// hasPrinted is set for good when the process first writes to stdout or stderr.
 	hasPrinted atomic.Bool
@@ -92,12 +96,14 @@ func (w *worker) start(env map[string]string) (process, *ipc.Conn, error) {
 		Cleanup: ipc.CleanupOf(w.job.Cleanup),
 		Output:  w.output,
 		Serve:   pool.childrenOf(w.job.ID),
+		JobDir:  w.holdJobDir,
 	}
 	if len(w.job.Args) > 0 {
 		spec.Name, spec.Args = w.job.Args[0], w.job.Args[1:]
 	}
 	if w.job.Script != nil && env[ipc.ScriptVariable]+env[olderScriptVariable] != "" {
 		spec.Script = ipc.ScriptSocketVariable
+		spec.Prepare = w.prepareScript
 	}
 	return w.startProcess(spec)
 }
@@ -107,6 +113,7 @@ func (w *worker) start(env map[string]string) (process, *ipc.Conn, error) {
 func (w *worker) run(env map[string]string) {
 	pool := w.pool
 	process, conn, err := w.start(env)
+	defer w.folder.Release()
 	if err != nil {
 		w.failed(err.Error())
 		return

@@ -97,6 +97,40 @@ def test_submitted(cluster):
     assert "25000 {'x': 3} True Hello, x" in peer.raygo("logs", job)
 
 
+def test_what_data_and_tune_write_at_other_peers_is_fetched(cluster, tmp_path):
+    program = """
+        import os, ray
+        from ray import tune
+
+        def trial(config):
+            os.makedirs(tune.get_context().get_trial_dir(), exist_ok=True)
+            open(os.path.join(tune.get_context().get_trial_dir(), "kept.txt"), "w").close()
+            open("model.pt", "w").close()
+
+        rows = ray.data.range(60, override_num_blocks=6)
+        rows.write_csv("out")
+        rows.write_csv("out")
+        rows.write_parquet(os.path.abspath("tables"))
+        for use in (ray.data.read_csv, lambda path: rows.write_csv(path, mode="overwrite")):
+            try:
+                use("out")
+            except ValueError as error:
+                print(error)
+        assert not tune.Tuner(trial).fit().errors
+    """
+    peer, _ = cluster.add(cpus=2), cluster.add("--labels=kind=desk", cpus=0)
+    script = write(cluster.shared, {"main.py": program}) / "main.py"
+    job = peer.raygo("submit", "--label-selector=kind=desk", script).strip()
+    ended = subprocess.run(["raygo", "wait", job], env=peer.env, timeout=PATIENCE)
+    output = peer.raygo("logs", job)
+    assert ended.returncode == 0 and "cannot read 'out'" in output and "cannot overwrite 'out'" in output, output
+    got = tmp_path / "got"
+    peer.raygo("fetch", job, "-o", got)
+    numbers = [int(line) for part in got.glob("out/*") for line in part.read_text().split()[1:]]
+    assert sorted(numbers) == sorted([*range(60)] * 2)
+    assert all(any(got.rglob(name)) for name in ("tables/*.parquet", "model.pt", "kept.txt"))
+
+
 @pytest.mark.parametrize("library", WITH_A_TRAP)
 def test_a_run_survives_the_machine_that_it_works_on(cluster, library):
     driver, _, _ = cluster.add(cpus=0), cluster.add(cpus=2), cluster.add(cpus=2)

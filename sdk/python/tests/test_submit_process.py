@@ -126,26 +126,6 @@ def test_a_program_that_ignores_a_cancel_is_killed(cluster, tmp_path):
     assert output_of(peer, job, 130) == "began\n"
 
 
-def test_files_and_output_outlive_the_programs_machine(tmp_path):
-    write(tmp_path, {"same.txt": "same", "log.txt": "old"})
-    script = (
-        "echo new >log.txt; mkdir out; seq 300000 >out/many; truncate -s 2G huge; ln -s /etc/passwd link; echo done"
-    )
-    with Cluster() as cluster:
-        peer, other = cluster.add(), cluster.add()
-        job = submit(peer, tmp_path, "--", "sh", "-c", script)
-        said = raygo(peer, "wait", job).stderr
-        assert all(words in said for words in ("log.txt, out/many", 'not kept: "huge"', 'not kept: "link"')), said
-        other.kill()
-        listed = json.loads(peer.raygo("fetch", job, "--list", "--format=json"))
-        assert [file["name"] for file in listed["files"]] == ["log.txt", "out/many"]
-        assert "--overwrite" in raygo(peer, "fetch", job, cwd=tmp_path).stderr
-        peer.raygo("fetch", job, "out/", "-o", tmp_path)
-        assert (tmp_path / "out/many").read_text().split() == [str(n + 1) for n in range(300000)]
-        assert (tmp_path / "log.txt").read_text() == "old"
-        assert output_of(peer, job) == "done\n"
-
-
 @pytest.mark.parametrize("fault", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.long)])
 def test_two_copies_never_run_at_once(tmp_path, fault):
     """Only the peer is hit. The lock is held by a child that has left the program's session."""

@@ -23,6 +23,17 @@ type Kind struct {
 	list  lister
 }
 
+// IsWhole reports whether text is as long as a whole ID.
+func (k Kind) IsWhole(text string) bool { return k.whole > 0 && len(text) == k.whole }
+
+// Among returns the kind with only these IDs, which needs no cluster.
+func (k Kind) Among(known []string) Kind {
+	k.list = func(context.Context, *ask.Client) (ids, missing []string, err error) {
+		return slices.Compact(slices.Sorted(slices.Values(known))), nil, nil
+	}
+	return k
+}
+
 // A lister asks the cluster for the IDs of one kind, and returns them sorted. missing names the
 // peers that did not answer.
 type lister func(ctx context.Context, c *ask.Client) (ids, missing []string, err error)
@@ -67,7 +78,7 @@ func Resolve(ctx context.Context, c *ask.Client, id string, kinds ...Kind) (stri
 		return "", fmt.Errorf("the ID of the %s is empty: give an ID, or its beginning", kinds[0].What)
 	}
 	for _, k := range kinds {
-		if k.whole > 0 && len(id) == k.whole {
+		if k.IsWhole(id) {
 			return strings.ToLower(id), nil
 		}
 	}

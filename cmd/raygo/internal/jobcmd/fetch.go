@@ -6,121 +6,201 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
-	"github.com/raygo/raygo/cmd/raygo/internal/ids"
 	"github.com/raygo/raygo/cmd/raygo/internal/results"
+	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
+// fetching holds the flags of raygo fetch.
+type fetching struct {
+	finder
+	output          string
+	list, overwrite bool
+}
+
+// fetched is what raygo fetch prints as JSON.
+type fetched struct {
+	ipc.Manifest
+	// Conflicts are the names under which peers wrote different contents.
+	Conflicts []string `json:"conflicts,omitempty"`
+	// Unreached says which files were not fetched, and Doubts which may be missing too.
+	Unreached []string `json:"unreached,omitempty"`
+	Doubts    []string `json:"doubts,omitempty"`
+}
+
 // Fetch returns the command raygo fetch.
 func Fetch(s *cli.Flags) *cobra.Command {
-	dir, list, overwrite := "", false, false
+	f := &fetching{finder: finder{flags: s}}
 	cmd := &cobra.Command{
 		Use:   "fetch JOB [PATH]...",
-		Short: "Copy the files that a submitted program has written to this machine",
-		Long: `Copy the files that a submitted program has written or changed in its folder. A PATH
-is a file, a directory or a pattern, relative to that folder; the default is all.
+		Short: "Copy the files that a job has written to this machine",
+		Long: `Copy the files that a job's program and tasks have written or changed in their folders,
+from all its peers, also while it runs. A PATH is a file, a directory or a pattern,
+relative to those folders; the default is all.
 
-The files are kept when the program ends, also if it fails or is cancelled: up to
-1 GiB in 10,000 files, the smallest first. A peer keeps 4 GiB of all jobs, and drops
-the oldest. A file of yours with other content is replaced only with --overwrite.`,
+If peers wrote different files under one name, the latest gets the name, and each other
+one NAME.from-PEER. A file of yours with other content is replaced only with --overwrite.
+If files cannot be reached, the others are copied, and the exit code is 1.`,
 		Example: "  raygo fetch 4f1b…\n  raygo fetch 4f1b… -o results model.pt 'plots/*.png'",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := s.Dial(cmd)
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			kept, err := findResults(cmd.Context(), c, args[0])
-			if err != nil {
-				return err
-			}
-			noteOmitted(cmd.ErrOrStderr(), kept.Manifest)
-			chosen := *kept.Manifest
-			if chosen.Files, err = kept.Select(args[1:]); err != nil {
-				return err
-			}
-			if !list {
-				err = kept.Save(cmd.Context(), chosen.Files, cmp.Or(dir, "."), overwrite)
-			}
-			if errors.Is(err, os.ErrExist) {
-				err = fmt.Errorf("%w; choose another directory with -o, or add --overwrite", err)
-			}
-			if err != nil {
-				return err
-			}
-			return s.Printer(cmd).Value(&chosen, func(w io.Writer) { printFiles(w, chosen.Files) })
+			return f.with(cmd, args[:1], func(kept *results.Kept) error {
+				return f.fetch(cmd, kept, args[0], args[1:])
+			})
 		},
 	}
-	cmd.Flags().StringVarP(&dir, "output", "o", "", "write the files into `DIR` (default the current directory)")
-	cmd.Flags().BoolVar(&list, "list", false, "only list the files")
-	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "replace files that have other content")
+	cmd.Flags().StringVarP(&f.output, "output", "o", "", "write the files into `DIR` (default the current directory)")
+	cmd.Flags().BoolVar(&f.list, "list", false, "only list the files")
+	cmd.Flags().BoolVar(&f.overwrite, "overwrite", false, "replace files that have other content")
+	f.addFlags(cmd)
 	return cmd
 }
 
-// findResults finds the files of the job whose ID begins with prefix. It is an error if no peer
-// that answers keeps any record of them.
-func findResults(ctx context.Context, c *ask.Client, prefix string) (*results.Kept, error) {
-	id, err := ids.Resolve(ctx, c, prefix, ids.Jobs)
-	if err != nil {
-		return nil, err
+func (f *fetching) fetch(cmd *cobra.Command, kept *results.Kept, job string, paths []string) error {
+	ctx, notes := cmd.Context(), cmd.ErrOrStderr()
+	view := kept.Look(ctx)
+	note(notes, "", view.Doubts)
+	if len(kept.Folders) == 0 {
+		return fmt.Errorf("no peer that answers has files of job %s: it has written none in its folders so far, "+
+			"or they have expired", job)
 	}
-	kept, err := results.Find(ctx, c, id)
-	if err == nil && kept == nil {
-		err = fmt.Errorf("no peer that answers has files of job %s: they are kept when a submitted program ends, "+
-			"so see 'raygo wait %[1]s'", id)
+	chosen, unmatched := results.Select(view, paths)
+	if len(unmatched) > 0 {
+		note(notes, "not reached: ", view.Gaps)
+		return fmt.Errorf("job %s has left no file %s; 'raygo fetch --list %[1]s' names its files", job, unmatched[0])
 	}
-	return kept, err
+	if err := f.bring(ctx, kept, chosen, notes); err != nil {
+		return err
+	}
+	report := reportOf(kept, view, chosen, notes)
+	noteEnd(notes, &report.Manifest)
+	note(notes, "not reached: ", report.Unreached)
+	err := f.flags.Printer(cmd).Value(report, func(w io.Writer) { printFiles(w, report.Files) })
+	gapsMatter := len(paths) == 0 && !f.list
+	if err == nil && (len(report.Unreached) > len(view.Gaps) || (gapsMatter && len(view.Gaps) > 0)) {
+		return errors.New("some files were not fetched: the same command brings them once they can be reached")
+	}
+	return err
+}
+
+// bring downloads the files. For a list it only learns their hashes, if those are printed.
+func (f *fetching) bring(ctx context.Context, kept *results.Kept, chosen []*results.Choice, notes io.Writer) error {
+	if f.list {
+		for _, c := range chosen {
+			if f.flags.Format != show.Table {
+				c.SHA256, _ = c.From.Source.Hash(ctx, c.FileEntry) // a file that changes has none
+			}
+		}
+		return nil
+	}
+	progress := &results.Progress{To: notes, Terminal: cli.IsTerminal(notes)}
+	err := kept.Save(ctx, chosen, cmp.Or(f.output, "."), f.overwrite, progress)
+	if errors.Is(err, os.ErrExist) {
+		return fmt.Errorf("%w; choose another directory with -o, or add --overwrite", err)
+	}
+	return err
+}
+
+// reportOf sorts the files by what became of them, and tells the user of conflicts.
+func reportOf(kept *results.Kept, view *jobdir.View, chosen []*results.Choice, notes io.Writer) *fetched {
+	report := &fetched{Unreached: slices.Clone(view.Gaps), Doubts: view.Doubts}
+	if end := kept.End(); end != nil {
+		report.Manifest = *end
+	}
+	report.Files = []ipc.JobFile{}
+	var conflicts []string
+	for _, c := range chosen {
+		switch {
+		case errors.Is(c.Err, jobdir.ErrDeleted) && c.From.Open:
+		case errors.Is(c.Err, results.ErrLinkLeaves):
+			report.Omitted = append(report.Omitted, fmt.Sprintf("%q: %v", c.To, c.Err))
+		case c.Err != nil:
+			report.Unreached = append(report.Unreached, fmt.Sprintf("%q in %s: %v", c.To, c.From.Held, c.Err))
+		default:
+			report.Files = append(report.Files, ipc.JobFile{
+				Name: c.To, Size: c.Size, SHA256: c.SHA256, Executable: c.Executable,
+				Modified: time.Unix(0, c.Modified),
+			})
+		}
+		if c.Rival != "" {
+			report.Conflicts = append(report.Conflicts, c.Rival)
+			conflicts = append(conflicts, fmt.Sprintf("%q was written differently in two places: it is the later one, "+
+				"from %s, and %q is from %s", c.Rival, view.Files[c.Rival][0].In.Written, c.To, c.From.Written))
+		}
+	}
+	report.Conflicts = slices.Compact(report.Conflicts)
+	note(notes, "conflict: ", conflicts)
+	return report
 }
 
 func printFiles(w io.Writer, files []ipc.JobFile) {
 	for _, f := range files {
-		fmt.Fprintf(w, "%10s  %s\n", show.Bytes(f.Size), f.Name)
+		fmt.Fprintf(w, "%10s  %s\n", show.Bytes(f.Size), strings.Map(show.Printable, f.Name))
 	}
 	if len(files) == 0 {
 		fmt.Fprintln(w, "no files")
 	}
 }
 
-// noteOmitted tells the user which of a job's files the cluster did not keep.
-func noteOmitted(notes io.Writer, m *ipc.Manifest) {
-	for _, omitted := range m.Omitted {
-		fmt.Fprintln(notes, "raygo: not kept:", omitted)
+// maxNotes is how many notes of one kind are printed. JSON has all.
+const maxNotes = 20
+
+func note(notes io.Writer, kind string, texts []string) {
+	for _, text := range texts[:min(len(texts), maxNotes)] {
+		fmt.Fprintf(notes, "raygo: %s%s\n", kind, strings.Map(show.Printable, text))
 	}
+	if len(texts) > maxNotes {
+		fmt.Fprintf(notes, "raygo: %sand %d more\n", kind, len(texts)-maxNotes)
+	}
+}
+
+// noteEnd tells the user which of a program's files are not among those that are fetched.
+func noteEnd(notes io.Writer, m *ipc.Manifest) {
+	note(notes, "left out: ", m.Omitted)
 	if m.InPlace != "" {
 		fmt.Fprintf(notes, "raygo: the program ran in %s at peer %s, and what it wrote is there\n", m.InPlace,
 			m.Job.PeerID)
 	}
 }
 
-// namedFiles is the most files of a job that raygo wait lists by name.
-const namedFiles = 5
+// Bounds of what raygo wait says of a job's files.
+const (
+	namedFiles = 5
+	lookWait   = 5 * time.Second
+)
 
-// noteResults tells the user which files an ended job has left. It prints nothing if the query
+// noteResults tells the user which files an ended job has left, and where. It prints nothing if the query
 // fails, since raygo fetch will report that.
 func noteResults(ctx context.Context, c *ask.Client, notes io.Writer, id string) {
 	kept, _ := results.Find(ctx, c, id)
-	if kept == nil {
-		return
+	if end := kept.End(); end != nil {
+		noteEnd(notes, end)
 	}
-	noteOmitted(notes, kept.Manifest)
-	var names []string
-	for _, f := range kept.Files[:min(len(kept.Files), namedFiles)] {
-		names = append(names, f.Name)
+	ctx, cancel := context.WithTimeout(ctx, lookWait)
+	defer cancel()
+	view := kept.Look(ctx)
+	names := slices.Sorted(maps.Keys(view.Files))
+	if more := len(names) - namedFiles; more > 0 {
+		names = append(names[:namedFiles], fmt.Sprintf("and %d more", more))
 	}
-	if len(kept.Files) > namedFiles {
-		names = append(names, fmt.Sprintf("and %d more", len(kept.Files)-namedFiles))
+	if ctx.Err() == nil { // otherwise the list is cut short
+		note(notes, "not reached: ", view.Gaps)
+		if len(names) > 0 {
+			note(notes, "the program wrote ", []string{strings.Join(names, ", ")})
+		}
 	}
-	if len(names) > 0 {
-		fmt.Fprintf(notes, "raygo: the program wrote %s; to copy them here: raygo fetch %s\n",
-			strings.Join(names, ", "), id)
+	if text := jobdir.Note(kept.Folders); text != "" {
+		fmt.Fprintln(notes, "raygo:", text)
 	}
 }

@@ -198,8 +198,8 @@ func (w *jobWatch) look(ctx context.Context, id string) (row *ipc.JobRow, err er
 	jobs, err := ask.List[ipc.JobRow](ctx, w.client, ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + id}})
 	if err == nil && (len(jobs.Rows) == 0 || jobs.Rows[0].State == ipc.JobUnknown) {
 		kept, _ := results.Find(ctx, w.client, id) // the job's peers may have left since it ended
-		if kept != nil && hasEnded(&kept.Job) {
-			return &kept.Job, nil
+		if end := kept.End(); end != nil && hasEnded(&end.Job) {
+			return &end.Job, nil
 		}
 	}
 	switch {

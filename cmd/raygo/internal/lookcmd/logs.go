@@ -180,14 +180,18 @@ func writtenBy(by *ipc.LogSource) string {
 // It returns nil if that peer is in heard, or if no output is stored under id.
 func keptOutput(ctx context.Context, c *ask.Client, id string, heard map[string]bool) *ipc.LogChunk {
 	kept, _ := results.Find(ctx, c, id) // the ID need not be that of a submitted job
-	if kept == nil || kept.Output.Size == 0 || heard[kept.Job.PeerID] {
+	end := kept.End()
+	if end == nil || heard[end.Job.PeerID] {
 		return nil
 	}
 	text, err := kept.ReadOutput(ctx)
 	if err != nil {
 		text = fmt.Sprintf("raygo: the program's output cannot be read: %v", err)
 	}
+	if text == "" {
+		return nil
+	}
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
-	by := ipc.LogSource{Peer: kept.Job.PeerID, Function: ipc.ScriptName, Time: kept.Job.Ended, Lines: len(lines)}
+	by := ipc.LogSource{Peer: end.Job.PeerID, Function: ipc.ScriptName, Time: end.Job.Ended, Lines: len(lines)}
 	return &ipc.LogChunk{Lines: lines, By: []ipc.LogSource{by}}
 }

@@ -1,177 +1,191 @@
-// Package results downloads the files and the output of a submitted program from the peers that
-// keep them.
+// Package results finds the files that jobs have written, at the peers and on this machine's disks, and downloads
+// them.
 package results
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Kept gives access to the files and the output that the cluster keeps of one job. A peer that
-// keeps them serves them as one run of bytes: the output first, then each file in the order of the
-// manifest.
+// Kept has the folders of one job, or of all.
 type Kept struct {
-	*ipc.Manifest
+	// FolderAnswer has the folders, and the peers that could not say.
+	ipc.FolderAnswer
+
 	client *ask.Client
-	// holders are the peers that keep the data. The first is the one to read from, and it is
-	// dropped when a read fails.
-	holders []string
-	// offsets has the position of each file in the data, by the file's name.
-	offsets map[string]int64
-	// reader reads from the first holder. It keeps bytes that it has read ahead for the next file.
-	reader ipc.FilesReader
+	// sources has the way to each folder, and shelved those that are read from this machine's disk, by their places.
+	sources map[ipc.FolderPlace]jobdir.Source
+	shelved map[ipc.FolderPlace]*jobdir.Folder
 }
 
-// Find asks the cluster what it keeps of the job with that ID. It returns nil and no error if no
-// peer that answers keeps anything.
+// Find asks the cluster for the folders of the job with that ID, or of all jobs if it is empty. With a nil client it
+// finds none.
 func Find(ctx context.Context, c *ask.Client, job string) (*Kept, error) {
-	found, err := ask.One[ipc.JobFiles](ctx, c, ipc.Query{Op: ipc.QueryFiles, ID: job})
-	if err != nil || found.Manifest == nil {
-		return nil, err
+	k := &Kept{client: c, sources: map[ipc.FolderPlace]jobdir.Source{}, shelved: map[ipc.FolderPlace]*jobdir.Folder{}}
+	if c == nil {
+		return k, nil
 	}
-	k := &Kept{Manifest: found.Manifest, client: c, holders: found.Holders, offsets: map[string]int64{}}
-	offset := k.Output.Size
-	for _, f := range k.Files {
-		k.offsets[f.Name] = offset
-		offset += f.Size
+	found, err := k.ask(ctx, &ipc.FolderAsk{Op: ipc.FolderFind, Job: job})
+	switch {
+	case err != nil && job != "" && strings.Contains(err.Error(), "does not know the question"):
+		return k, k.findPack(ctx, job)
+	case err != nil:
+		return k, err
+	}
+	k.FolderAnswer = *found
+	for i := range k.Folders {
+		k.sources[k.Folders[i].Held] = jobdir.Through(k.ask, &k.Folders[i])
 	}
 	return k, nil
 }
 
-// Select returns the files that match any of paths, or all files if there is no path. A path is a
-// file, a directory or a pattern, and it is an error if one matches nothing.
-func (k *Kept) Select(paths []string) ([]ipc.JobFile, error) {
-	for _, path := range paths {
-		if !slices.ContainsFunc(k.Files, func(f ipc.JobFile) bool { return matches(path, f.Name) }) {
-			return nil, fmt.Errorf("job %s has left no file %s; 'raygo fetch --list %[1]s' names its files",
-				k.Job.JobID, path)
-		}
-	}
-	chosen := []ipc.JobFile{}
-	for _, f := range k.Files {
-		if len(paths) == 0 || slices.ContainsFunc(paths, func(path string) bool { return matches(path, f.Name) }) {
-			chosen = append(chosen, f)
-		}
-	}
-	return chosen, nil
+func (k *Kept) ask(ctx context.Context, q *ipc.FolderAsk) (*ipc.FolderAnswer, error) {
+	a, err := ask.One[ipc.FolderAnswer](ctx, k.client, ipc.Query{Op: ipc.QueryFolders, Folders: q})
+	return &a, err
 }
 
-// matches reports whether a path or pattern names a file, or a directory above it.
-func matches(pattern, name string) bool {
-	pattern = filepath.Clean(pattern)
-	for ; name != filepath.Dir(name); name = filepath.Dir(name) {
-		fits, _ := filepath.Match(pattern, name) // a name need not be a valid pattern
-		if fits || pattern == name {
-			return true
-		}
-	}
-	return pattern == "."
-}
-
-// Save downloads files into dir, and skips those that are there with the same content. If one is
-// there with other content and overwrite is not set, Save writes no file and fails with
-// fs.ErrExist.
-func (k *Kept) Save(ctx context.Context, files []ipc.JobFile, dir string, overwrite bool) error {
-	if err := os.MkdirAll(dir, 0o777); err != nil {
+// findPack is Find at a peer of release 0.3.0.
+func (k *Kept) findPack(ctx context.Context, job string) error {
+	found, err := ask.One[ipc.JobFiles](ctx, k.client, ipc.Query{Op: ipc.QueryFiles, ID: job})
+	if err != nil || found.Manifest == nil {
 		return err
 	}
-	root, err := os.OpenRoot(dir) // the names come from another machine
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	var wanted []ipc.JobFile
-	for _, f := range files {
-		have, err := hashOf(root, f.Name)
-		switch {
-		case err != nil && !errors.Is(err, fs.ErrNotExist):
-			return fmt.Errorf("fetch %s: %w", f.Name, err)
-		case have == f.SHA256:
-		case err == nil && !overwrite:
-			return fmt.Errorf("fetch %s: %w with other content", filepath.Join(dir, f.Name), fs.ErrExist)
-		default:
-			wanted = append(wanted, f)
-		}
-	}
-	for _, f := range wanted {
-		if err := k.save(ctx, root, &f); err != nil {
-			return fmt.Errorf("fetch %s: %w", f.Name, err)
-		}
+	for _, holder := range found.Holders {
+		pack := &jobdir.Pack{Manifest: found.Manifest, Part: func(ctx context.Context, offset int64) ([]byte, error) {
+			q := ipc.Query{Op: ipc.QueryFiles, ID: job, Part: &ipc.FilesPart{Holder: holder, Offset: offset}}
+			a, err := ask.One[ipc.JobFiles](ctx, k.client, q)
+			return a.Data, err
+		}}
+		held := ipc.FolderPlace{Peer: holder}
+		k.Folders = append(k.Folders, pack.Describe(job, held))
+		k.sources[held] = pack.Answer
 	}
 	return nil
 }
 
-// hashOf returns the SHA-256 of a file in hexadecimal.
-func hashOf(root *os.Root, name string) (string, error) {
-	f, err := root.Open(name)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	hash := sha256.New()
-	_, err = io.Copy(hash, f)
-	return hex.EncodeToString(hash.Sum(nil)), err
-}
-
-// save downloads one file under a temporary name, and renames it once it is complete.
-func (k *Kept) save(ctx context.Context, root *os.Root, f *ipc.JobFile) error {
-	if err := root.MkdirAll(filepath.Dir(f.Name), 0o777); err != nil {
-		return err
-	}
-	draft, mode := filepath.Join(filepath.Dir(f.Name), ".raygo-"+rand.Text()), fs.FileMode(0o666)
-	if f.Executable {
-		mode = 0o777
-	}
-	to, err := root.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	err = k.copy(ctx, f, func() io.Writer { return io.NewOffsetWriter(to, 0) })
-	if err = errors.Join(err, to.Close(), root.Chtimes(draft, f.Modified, f.Modified)); err != nil {
-		return errors.Join(err, root.Remove(draft))
-	}
-	return root.Rename(draft, f.Name)
-}
-
-// ReadOutput returns the end of what the program printed.
-func (k *Kept) ReadOutput(ctx context.Context) (string, error) {
-	var text strings.Builder
-	err := k.copy(ctx, &k.Output, func() io.Writer {
-		text.Reset()
-		return &text
-	})
-	return text.String(), err
-}
-
-// copy downloads f, trying one holder after the other. Each try calls begin, which must return a
-// writer that starts again at the beginning.
-func (k *Kept) copy(ctx context.Context, f *ipc.JobFile, begin func() io.Writer) error {
-	err := errors.New("no peer has it")
-	for ; len(k.holders) > 0; k.holders, k.reader = k.holders[1:], (ipc.FilesReader{}) {
-		k.reader.Part = func(offset int64) ([]byte, error) {
-			part := &ipc.FilesPart{Holder: k.holders[0], Offset: offset}
-			a, err := ask.One[ipc.JobFiles](ctx, k.client, ipc.Query{Op: ipc.QueryFiles, ID: k.Job.JobID, Part: part})
-			return a.Data, err
+// Shelved returns the folders on shelves of this machine whose job's ID begins with prefix. They need no peer, so they
+// include those of private peers and of clusters that have ended. The error is about those that cannot be read.
+func Shelved(shelves []string, prefix string) (all []jobdir.Folder, unread error) {
+	for _, dir := range slices.Compact(slices.Sorted(slices.Values(shelves))) {
+		for f, err := range (jobdir.Shelf{Dir: dir, Retention: jobdir.Retention}).Folders() {
+			unread = errors.Join(unread, err)
+			if err != nil || !strings.HasPrefix(f.Job, strings.ToLower(prefix)) || !f.Exists() {
+				continue
+			}
+			f.Recount()
+			if f.Files > 0 || !f.InUse() {
+				all = append(all, f)
+			}
 		}
-		k.reader.MoveTo(k.offsets[f.Name])
-		err = k.reader.Copy(begin(), f)
-		_, isLocal := errors.AsType[*fs.PathError](err) // No other holder can mend this machine's disk.
-		if err == nil || isLocal {
+	}
+	return all, unread
+}
+
+// Add adds folders of this machine, unless a peer has listed them.
+func (k *Kept) Add(folders []jobdir.Folder) {
+	listed := map[[2]string]bool{}
+	for i := range k.Folders {
+		listed[[2]string{k.Folders[i].ID, k.Folders[i].Held.Dir}] = true
+	}
+	for i := range folders {
+		if f := &folders[i]; !listed[[2]string{f.ID, f.Held.Dir}] {
+			k.Folders = append(k.Folders, f.JobFolder)
+			k.sources[f.Held] = f.Answer
+			k.shelved[f.Held] = f
+		}
+	}
+}
+
+// End returns how the job's submitted program has ended, or nil if no folder says so.
+func (k *Kept) End() *ipc.Manifest {
+	if last := jobdir.LastRun(k.Folders); last != nil {
+		return last.End
+	}
+	return nil
+}
+
+// ReadOutput returns the end of what that program printed.
+func (k *Kept) ReadOutput(ctx context.Context) (string, error) {
+	last := jobdir.LastRun(k.Folders)
+	if last == nil {
+		return "", nil
+	}
+	text, err := k.sources[last.Held].ReadAll(ctx, jobdir.Output, jobdir.MaxOutput)
+	return string(text), err
+}
+
+// Look lists the job's files, and what is missing of them.
+func (k *Kept) Look(ctx context.Context) *jobdir.View {
+	var folders []jobdir.Reachable
+	for i := range k.Folders {
+		folders = append(folders, jobdir.Reachable{JobFolder: k.Folders[i], Source: k.sources[k.Folders[i].Held]})
+	}
+	v := jobdir.Look(ctx, folders)
+	v.Gaps = append(v.Gaps, k.lost()...)
+	v.Doubts = append(v.Doubts, k.Unasked()...)
+	return v
+}
+
+// lost names the folders that the job had when its program ended, and that nobody has listed now.
+func (k *Kept) lost() (gaps []string) {
+	last := jobdir.LastRun(k.Folders)
+	if last == nil {
+		return nil
+	}
+	for _, id := range slices.Sorted(maps.Keys(last.Others)) {
+		if !slices.ContainsFunc(k.Folders, func(f ipc.JobFolder) bool { return f.ID == id }) {
+			gaps = append(gaps, fmt.Sprintf("no peer that answers has the files that were in %s", last.Others[id]))
+		}
+	}
+	return gaps
+}
+
+// maxUnasked is how many peers a sentence of Unasked names.
+const maxUnasked = 10
+
+// Unasked says which peers may have further folders.
+func (k *Kept) Unasked() (doubts []string) {
+	peers := slices.Concat(k.Silent, k.Absent)
+	if more := len(peers) - maxUnasked; more > 0 {
+		peers = append(peers[:maxUnasked], fmt.Sprintf("and %d more", more))
+	}
+	if len(peers) > 0 {
+		doubts = append(doubts, "these peers cannot be reached, and may have files: "+strings.Join(peers, ", "))
+	}
+	if k.More {
+		doubts = append(doubts, "there are more folders than one list holds, and the older ones are left out")
+	}
+	return doubts
+}
+
+// Remove deletes one of the folders.
+func (k *Kept) Remove(ctx context.Context, f *ipc.JobFolder) error {
+	if here := k.shelved[f.Held]; here != nil {
+		return here.Remove()
+	}
+	_, err := k.ask(ctx, &ipc.FolderAsk{Op: ipc.FolderRemove, Job: f.Job, Holder: f.Held.Peer, ID: f.ID})
+	return err
+}
+
+// SaveAtPeer has the client's peer copy one of the folders whole.
+func (k *Kept) SaveAtPeer(ctx context.Context, f *ipc.JobFolder, p *Progress) error {
+	q := &ipc.FolderAsk{Op: ipc.FolderSave, Job: f.Job, Holder: f.Held.Peer, ID: f.ID, Offered: f}
+	for told := int64(0); ; {
+		a, err := k.ask(ctx, q)
+		if err != nil || !a.More {
+			p.add(max(0, f.Bytes-told), time.Now())
 			return err
 		}
+		p.add(max(0, a.Copied-told), time.Now())
+		told = max(told, a.Copied)
 	}
-	return err
 }

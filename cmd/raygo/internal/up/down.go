@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -43,6 +44,15 @@ func Down(ctx context.Context, d Dir, forget bool, notes io.Writer) error {
 	case err != nil:
 		return err
 	}
+	s.stopJobs(ctx)
+	if err := s.saveFiles(ctx, notes); err != nil {
+		keepsDisks := len(s.Config.Hosts) > 0
+		if !forget && !keepsDisks {
+			return fmt.Errorf("%w\nthe machines still run, since they have the only copies: make room or use "+
+				"'raygo fetch -o', and repeat 'raygo down'; 'raygo down --forget' gives the files up", err)
+		}
+		fmt.Fprintf(notes, "raygo: these files stay only on their machines:\n%s\n", err)
+	}
 	err = s.end(ctx, d, notes)
 	if err != nil && forget {
 		fmt.Fprintf(notes, "raygo: these may still run:\n%s\n", err)
@@ -54,14 +64,13 @@ func Down(ctx context.Context, d Dir, forget bool, notes io.Writer) error {
 	return nil
 }
 
-// end stops the cleaner, the jobs, the peer of this machine and all machines, and then clears the folder. If something
+// end stops the cleaner, the peer of this machine and all machines, and then clears the folder. If something
 // fails, it saves the state instead, with the machines that are left. The caller has the lock.
 func (s *State) end(ctx context.Context, d Dir, notes io.Writer) error {
 	var failures []error
 	if err := s.stopCleaner(d); err != nil {
 		failures = append(failures, fmt.Errorf("stop the cleaner: %w", err))
 	}
-	s.stopJobs(ctx)
 	if err := stopProcess(s.PeerPID, d.path(peerDir)); err != nil {
 		failures = append(failures, fmt.Errorf("stop the peer of this machine: %w", err))
 	}
@@ -118,13 +127,13 @@ func (s *State) stopJobs(ctx context.Context) {
 	recordJobEnds(ctx, c)
 }
 
-// clear deletes the files of a cluster. It keeps the logs, and the local peer's history of jobs,
+// clear deletes the files of a cluster. It keeps the logs, and the local peer's history and files of jobs,
 // which the next cluster shows. Deleting the key makes all tokens of the cluster useless.
 func (d Dir) clear() error {
 	var errs []error
 	entries, _ := os.ReadDir(d.path(peerDir)) // there may be none
 	for _, e := range entries {
-		if e.Name() != "history" && e.Name() != "logs" {
+		if !slices.Contains([]string{"history", "logs", shelfName}, e.Name()) {
 			errs = append(errs, os.RemoveAll(filepath.Join(d.path(peerDir), e.Name())))
 		}
 	}

@@ -33,7 +33,7 @@ var otherCluster = []string{"RAYGO_CLUSTER_KEY", "RAYGO_JOIN", "RAYGO_JOIN_FILE"
 
 // machineScript is the shell script that runs a peer in a temporary folder, and deletes the folder
 // afterwards. Its format arguments are the variables to unset, the machine's name, the token and
-// the peer's flags.
+// the peer's flags. The files of jobs are beside that folder, and stay.
 //
 // The shell survives a signal to all processes, so that it can clean up. The peer drains for less
 // than the 30 s that Slurm usually grants. The lock keeps systemd-tmpfiles out of the folder.
@@ -41,6 +41,7 @@ const machineScript = `[ -x "${peer:-}" ] || peer=raygo-peer
 unset %s
 [ -w "${TMPDIR:-}" ] || unset TMPDIR
 dir=$(mktemp -d "${TMPDIR:-/tmp}/%s.XXXXXX") || exit
+export RAYGO_FILES_DIR="${RAYGO_FILES_DIR:-${TMPDIR:-/tmp}}"
 trap : TERM INT HUP
 exec 9<"$dir"; flock -sn 9 2>/dev/null
 cat >"$dir/token" <<'RAYGO_TOKEN'

@@ -186,9 +186,14 @@ func (l *loop) failed(m *scaler.Machine, why string) {
 func (l *loop) remove(ctx context.Context, r scaler.Removal) {
 	m := r.Machine
 	m.Removing = true
+	local, peer := l.local, m.Peer
 	l.call(ctx, func(limited context.Context) func() {
 		output, err := l.from.Remove(limited, m.Machine)
+		unsaved := local.unsavedOf(limited, peer)
 		return func() {
+			for _, text := range unsaved {
+				l.note("%s: %s", m.Machine, text)
+			}
 			switch {
 			case r.Failure && output != "":
 				l.failed(m, r.Why+": "+output)

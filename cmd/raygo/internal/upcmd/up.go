@@ -210,9 +210,10 @@ func Down(s *cli.Flags) *cobra.Command {
 		Use:   "down",
 		Short: "End the cluster that 'raygo up' has started on this machine",
 		Long: `End the cluster that 'raygo up' has started on this machine: its jobs, its scaler and
-all its machines. The cluster's key is deleted, and what the machines had. This
-machine's history of jobs is kept for the next cluster, and the logs stay until then.
-This works also if the scaler has died.`,
+all its machines. The files that jobs have written there are first copied to this
+machine: see 'raygo files'. The cluster's key is deleted. This machine's history of
+jobs is kept for the next cluster, and the logs stay until then. This works also if
+the scaler has died.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if s.Place != (cli.Place{}) { // or it would end another cluster than the one that is meant
@@ -237,7 +238,8 @@ This works also if the scaler has died.`,
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&forget, "forget", false, "give up machines that cannot be removed")
+	cmd.Flags().BoolVar(&forget, "forget", false,
+		"give up machines that cannot be removed, and files that cannot be saved")
 	return cmd
 }
 

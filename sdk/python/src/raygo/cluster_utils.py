@@ -141,6 +141,7 @@ class Cluster:
             "object_store_memory": 1 << 30,
             "isolation": "process-group",  # tasks may do what the test may
             "data_dir": home,
+            "files_dir": tempfile.gettempdir(),  # they outlast the cluster
             "socket": f"{home}/peer.sock",
             "listen": "/ip4/127.0.0.1/tcp/0",
             "bootstrap": self._nodes[0].ready["addrs"][0] if self._nodes else None,

@@ -9,9 +9,11 @@ from typing import Any
 
 from raygo._env import _runtime_env
 from raygo._objects._session import Session
+from raygo.exceptions import RayError
 
 VARIABLE = "RAYGO_PYTHON_JOB"
 _NAMESPACE = "RAYGO_NAMESPACE"  # for the peer, which tells Go workers and later drivers
+_FOLDERS, _OP, _JOB, _TEXT = 31, 1, 2, 1  # fields of Query, FolderAsk and FolderAnswer of sdk/ipc
 
 after_init: list[Callable[[], object]] = []  # Tune stores with these what was registered before there was a job
 # These are called while a session still works, before `shutdown` ends it or its worker leaves. None may raise.
@@ -59,3 +61,12 @@ def leave(session: Session) -> None:
     for hook in list(before_end):
         if not session.error:
             hook(session)
+
+
+def ask_of_files(session: Session, op: str, timeout: float) -> str:
+    """Return the Text of a FolderAnswer about the job. It is empty if the peer is gone, or of release 0.3.0."""
+    try:
+        answer = session.query("folders", timeout=timeout, fields={_FOLDERS: {_OP: op, _JOB: session.job}})
+    except (RayError, OSError):
+        return ""
+    return str((answer or {}).get(_TEXT, ""))

@@ -129,6 +129,8 @@ class Driver(FutureSession):
                 _leave.confirm(self)
                 unsafe = _leave.await_safety(self, hurried=self._goodbye(exiting)[1] == "STOPPED")
             if not self.error:
+                _leave.note_files(self)
+            if not self.error:
                 self.send(_wire.frame(_wire.GOODBYE, _cbor.dumps(self._goodbye(exiting))))
                 with contextlib.suppress(RayError, OSError):
                     self.until(lambda: not self.unsent, _FAREWELL)

@@ -1,15 +1,18 @@
-"""Waits until a detached job can do without its driver and that one's machine."""
+"""What a driver does last: it waits until a detached job can do without its machine, and says where files are."""
 
 from __future__ import annotations
 
+import contextlib
 import sys
 import time
 
+from raygo._calls import _job
 from raygo._objects._session import Session
 from raygo.exceptions import NodeDiedError, ObjectLostError, RayError
 
 _SAFE, _TEXT = 1, 2  # Safety of sdk/ipc
 _CONFIRM = 10.0  # seconds that the job's log gets to take the last calls
+_NOTE = 3.0  # seconds that the peers get to say where files are
 _QUIET = 5.0  # seconds of waiting after which the user is told why
 
 
@@ -55,3 +58,11 @@ def await_safety(session: Session, hurried: bool) -> RayError | None:
 
 def _unsafe(session: Session, why: str) -> RayError:
     return ObjectLostError(f"job {session.job} may lose values that it cannot recompute: {why}")
+
+
+def note_files(session: Session) -> None:
+    """Tell the user where the files are that the job has written into directories of its peers."""
+    text = _job.ask_of_files(session, "note", _NOTE)
+    if text:
+        with contextlib.suppress(OSError, ValueError):  # a closed stream must not keep the job from ending
+            print(f"(raygo) {text}", file=sys.stderr)

@@ -18,7 +18,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from typing import Any, TypedDict
 
-from raygo._env import _search
+from raygo._env import _given, _search
 
 # Beside own/ in a bundle: a Layout in JSON.
 LAYOUT_FILE = "layout.json"
@@ -144,6 +144,7 @@ def _write(path: str, content: bytes, mode: int) -> None:
     with open(draft, "wb") as target:
         target.write(content)
     os.chmod(draft, mode)
+    _given.note(draft, path)
     os.replace(draft, path)
 
 

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import atexit
+import contextlib
 import functools
 import io
 import os
-import shutil
 import tempfile
 from collections.abc import Callable
 from types import SimpleNamespace
@@ -14,7 +13,9 @@ from typing import Any
 
 import cloudpickle
 
+from raygo._calls import _job
 from raygo._calls._notices import refusing
+from raygo._env import _given
 from raygo._libraries import _lifetimes
 from raygo._objects import _session, _values
 from raygo._objects._refs import ObjectRef
@@ -23,9 +24,12 @@ from raygo._protocol._ids import ActorID
 from raygo._worker import _method
 from raygo.runtime_context import RuntimeContext, is_initialized
 
+_SESSION = "ray_session"  # Session of package jobdir
+_OPEN_WAIT = 60.0  # seconds
+
 
 class Node:
-    """Where the libraries keep logs and drafts. They go with the job."""
+    """Where the libraries keep logs and drafts. They are kept with the job's files."""
 
     cluster_id = None  # a cluster is known by its key, which is secret
 
@@ -40,9 +44,7 @@ class Node:
 
     def get_logs_dir_path(self) -> str:
         """Return its folder for logs."""
-        # The temporary folder of a worker is its job's own, and the peer removes it.
-        parent = tempfile.gettempdir() if _session.current().is_worker else _drivers_folder()
-        logs = os.path.join(parent, self.session_name, "logs")
+        logs = os.path.join(_job_dir(_session.current().job), _SESSION, "logs")
         os.makedirs(logs, exist_ok=True)
         return logs
 
@@ -52,16 +54,19 @@ def node() -> Node | None:
     return Node() if is_initialized() else None
 
 
-@functools.cache
-def _drivers_folder() -> str:
-    folder, maker = tempfile.mkdtemp(prefix="raygo-libraries-"), os.getpid()
-
-    @atexit.register
-    def remove() -> None:
-        if os.getpid() == maker:  # not in the child of a fork
-            shutil.rmtree(folder, ignore_errors=True)
-
-    return folder
+@functools.lru_cache(1)
+def _job_dir(job: str) -> str:
+    """Return the job's directory at this peer. Driver and workers must share it, as Tune expects of a node."""
+    session = _session.current()
+    if _given.JOB_DIR in os.environ:  # this is a worker, or a worker has started it
+        return os.environ[_given.JOB_DIR]
+    if session.is_worker:  # of a peer of release 0.3.0
+        return tempfile.gettempdir()
+    with contextlib.suppress(OSError):  # the peer may be another user's, or in another container
+        folder = _job.ask_of_files(session, "open", _OPEN_WAIT)
+        if os.stat(folder).st_uid == os.geteuid():
+            return folder
+    return tempfile.mkdtemp(prefix="raygo-libraries-")
 
 
 class _KeepsFileNames(cloudpickle.Pickler):  # type: ignore[misc]

@@ -21,6 +21,7 @@ from raygo._libraries import (
     _series,
     _serve,
     _serve_state,
+    _sinks,
     _streams,
     _tune,
 )
@@ -159,6 +160,14 @@ NAMES: dict[str, dict[str, Any]] = {
         # Peers keep no labels of tasks, so an actor that is back to make its results again is not counted.
         "ActorPoolMapOperator._num_lineage_reconstructed_actors": lambda operator, pool: 0,
     },
+    "ray.data._internal.datasource.parquet_datasink": {"ParquetDatasink.write": Around(_sinks.write)},
+    "ray.data.datasource.file_datasink": {
+        "_FileDatasink.on_write_complete": Around(_sinks.end),
+        "_FileDatasink.on_write_start": Around(_sinks.begin),
+        "_FileDatasink.write": Around(_sinks.write),
+        "_resolve_paths_and_filesystem": Around(_sinks.resolve_to_write),
+    },
+    "ray.data.datasource.path_util": {"_resolve_paths_and_filesystem": Around(_sinks.resolve_to_read)},
     "ray.serve._private.cluster_node_info_cache": {
         "ClusterNodeInfoCache.update": Around(_serve.leave_a_draining_peer),
         "binary_to_hex": lambda peer: peer.hex(),

@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 from typing import NoReturn
 
-from raygo._env import _parent, _ray_command, _runtime_env, _script_env
+from raygo._env import _given, _parent, _ray_command, _runtime_env, _script_env
 from raygo._objects import _session
 
 _MARKER = ".raygo-script"  # ScriptMarker of sdk/ipc
@@ -30,6 +30,7 @@ def run(source: bytes | None, argv: list[str]) -> None:
         if not script.exists():  # .gitignore names it
             script.parent.mkdir(parents=True, exist_ok=True)
             script.write_bytes(source)
+            _given.note(argv[0], argv[0])
         argv = [sys.executable, *_runtime_env.site_flags(sys.flags).values(), "-m", "raygo", *argv]
     scratch = Path(socket).parent / "tmp"
     _offer_python(scratch / ".raygo-bin")

@@ -195,6 +195,11 @@ class JobSubmissionClient:
         job = self.get_job_info(name).job_id
         return [_peer.find_binary("raygo"), f"--address={self._address}", "logs", "--raw", "--follow", job]
 
+    def _say_where_files_are(self, ended: JobDetails) -> None:
+        """Let `raygo wait` print its notes on a job that has ended."""
+        command = [_peer.find_binary("raygo"), f"--address={self._address}", "wait", "--timeout=1m", ended.job_id]
+        subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+
     def _wait(self, name: str) -> JobDetails:
         while True:
             job = self.get_job_info(name)

@@ -45,7 +45,9 @@ def _state(job: JobDetails) -> str:
 
 def _follow(client: JobSubmissionClient, job: str) -> JobDetails:
     subprocess.run(client._follower(job), stdin=subprocess.DEVNULL)
-    return client._wait(job)
+    ended = client._wait(job)
+    client._say_where_files_are(ended)
+    return ended
 
 
 def submit(flags: Flags) -> int:

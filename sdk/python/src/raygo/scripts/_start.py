@@ -281,6 +281,8 @@ class _Peer:
         lock = os.open(default.with_name("ray-start.lock"), os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)
         with open(lock, "w"), open(self.folder / "peer.log", "wb") as log:
             fcntl.flock(lock, fcntl.LOCK_EX)  # of several that start at once, one gets the default socket
+            if not os.environ.get("RAYGO_FILES_DIR"):  # the files of jobs must outlast the data directory
+                settings.append(f"--files-dir={self.folder.parent}")
             settings += [f"--data-dir={self.folder}", f"--listen={self._listen_at(default_ip, port)}", *self._offer()]
             taken = _peer.dial_own(_peer.default_address())
             if taken:

@@ -1,0 +1,23 @@
+"""The job's directory at this peer, in which all stays that raygo has not put there. Package jobdir has its layout."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+
+JOB_DIR = "RAYGO_JOB_DIR"  # JobDirVariable of sdk/ipc
+_LIST = "tmp/.raygo-given"
+_COARSEST_CLOCK = 3 * 10**9  # nanoseconds; more than the step of any file system's times
+
+
+def note(file: str, path: str) -> None:
+    """Record that a file, which has that path or is about to get it, came with the program and is no result."""
+    folder = os.environ.get(JOB_DIR)
+    if not folder:
+        return
+    with contextlib.suppress(OSError):  # it is then kept like a result
+        earlier = os.stat(file).st_mtime_ns - _COARSEST_CLOCK
+        os.utime(file, ns=(earlier, earlier))
+        status = os.stat(file)
+        with open(os.path.join(folder, _LIST), "ab", buffering=0) as stamps:
+            stamps.write(os.fsencode(f"{status.st_size} {status.st_mtime_ns} {os.path.relpath(path, folder)}\0"))

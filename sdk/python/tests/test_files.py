@@ -1,0 +1,133 @@
+"""What a job writes stays, is named, and can be fetched from all its peers."""
+
+import json
+import os
+import re
+import sys
+from pathlib import Path
+
+import pytest
+from peers import Cluster, run, until, write
+from test_submit_process import output_of, raygo, submit
+
+AT_EACH_PEER = """
+import os, time, ray
+
+@ray.remote(num_cpus=0)
+def save(index):
+    os.makedirs("out", exist_ok=True)
+    for name, text in {f"out/part{index}": index, "equal": "same", "contested": index}.items():
+        with open(name, "w") as file:
+            print(text, file=file)
+
+ray.init()
+ray.get([save.options(label_selector={"ray.io/node-id": n["NodeID"]}).remote(i) for i, n in enumerate(ray.nodes())])
+print("saved")
+"""
+
+
+def tree(folder):
+    return {str(path.relative_to(folder)): path.read_text() for path in folder.rglob("*") if path.is_file()}
+
+
+def folders(peer, *args):
+    return json.loads(peer.raygo("files", "--format=json", *args))["rows"]
+
+
+def test_a_private_peer_leaves_what_tasks_wrote_until_it_is_removed(tmp_path):
+    script = """
+        import os, tempfile, raygo
+
+        @raygo.remote
+        def train():
+            with tempfile.NamedTemporaryFile("w", delete=False) as draft:
+                draft.write("weights")
+            os.rename(draft.name, "model")
+            return os.path.abspath("model"), tempfile.mkstemp()[1]
+
+        raygo.init(address="local", num_cpus=1, runtime_env={"working_dir": "."})
+        print(*raygo.get(train.remote()))
+    """
+    write(tmp_path, {"project/main.py": script, "tmp/other": ""})
+    env = {name: value for name, value in os.environ.items() if name != "RAYGO_ADDRESS"}
+    env |= dict.fromkeys(("TMPDIR", "XDG_DATA_HOME"), str(tmp_path / "tmp"))
+    done = run(sys.executable, "main.py", cwd=tmp_path / "project", env=env)
+    model, scratch = map(Path, done.stdout.split())
+    assert model.read_text() == "weights" and not scratch.exists()
+    assert str(model) in done.stderr
+    job = re.search(r"raygo fetch (\w+)", done.stderr)[1]
+    run("raygo", "fetch", job[:6], "-o", tmp_path / "got", env=env)
+    assert tree(tmp_path / "got") == {"model": "weights"}
+    assert job in run("raygo", "files", env=env).stdout
+    run("raygo", "files", "--remove", ok=False, env=env)
+    run("raygo", "files", "--remove", "--older-than=1h", env=env)
+    assert model.exists()
+    run("raygo", "files", "--remove", job, env=env)
+    assert not model.exists()
+
+
+def test_fetch_joins_the_peers_of_a_running_job(tmp_path):
+    write(tmp_path, {"project/main.py": AT_EACH_PEER + "time.sleep(600)", "scratch/old": "", "got/mine": ""})
+    (tmp_path / "got/out").symlink_to(tmp_path / "scratch")
+    with Cluster() as cluster:
+        peer, _ = cluster.add(), cluster.add()
+        job = submit(peer, tmp_path / "project", "main.py")
+        until(lambda: "saved" in peer.raygo("logs", job))
+        done = raygo(peer, "fetch", job, "-o", tmp_path / "got")
+        assert done.returncode == 0 and re.findall(r'conflict: "(\w+)"', done.stderr) == ["contested"], done.stderr
+        assert sorted(path.read_text() for path in (tmp_path / "got").glob("contested*")) == ["0\n", "1\n"]
+        assert tree(tmp_path / "scratch") == {"old": "", "part0": "0\n", "part1": "1\n"}
+        assert "still runs" in raygo(peer, "files", job, "--remove").stderr
+        peer.raygo("cancel", job)
+        until(lambda: [row["open"] or row["lacks"] > 0 for row in folders(peer, job)] == [False] * 4)
+        peer.raygo("files", job, "--remove")
+        assert not list(cluster.dir.rglob("part?"))
+
+
+def test_a_file_beyond_the_limit_of_copies_stays_and_is_named_when_its_peer_dies(tmp_path):
+    write(tmp_path, {"same.txt": "same", "log.txt": "old"})
+    script = "echo new >log.txt; mkdir out; seq 300000 >out/many; truncate -s 2G huge; "
+    script += "ln -s /etc/passwd out/far; ln -s $PWD/out/many out/near; echo done"
+    with Cluster() as cluster:
+        peer, other = cluster.add(), cluster.add()
+        job = submit(peer, tmp_path, "--", "sh", "-c", script)
+        said = raygo(peer, "wait", job).stderr
+        assert "huge, log.txt, out/far" in said and str(other.home) in said, said
+        other.kill()
+        assert "--overwrite" in raygo(peer, "fetch", job, cwd=tmp_path).stderr
+        done = raygo(peer, "fetch", job, "-o", tmp_path / "got")
+        assert done.returncode == 1 and str(other.home) in done.stderr and 'left out: "out/far"' in done.stderr
+        many = "".join(f"{n + 1}\n" for n in range(300000))
+        assert tree(tmp_path / "got") == {"log.txt": "new\n", "out/many": many, "out/near": many}
+        assert output_of(peer, job) == "done\n"
+        assert "2.0 GiB  huge" in peer.raygo("fetch", job, "--list", "--dir", other.home)
+
+
+@pytest.mark.parametrize("isolation", ["namespaces", "user"] if os.getuid() == 0 else ["namespaces"])
+def test_a_restart_finds_what_was_written_until_the_end_of_a_drain(tmp_path, isolation):
+    with Cluster() as cluster:
+        cluster.shared.chmod(0o777)
+        told = cluster.shared / "told"
+        again = "rm state/old; echo last >>state/steps; exit"
+        first = f"mkdir state; echo >state/old; while echo step >>state/steps; do echo step >>{told}; sleep .01; done"
+        node = ("--labels=kind=node", f"--isolation={isolation}")
+        peer, leaving = cluster.add(), cluster.add(*node, "--drain-timeout=1s")
+        script = f"if [ -e {told} ]; then {again}; fi; {first}"
+        job = submit(peer, tmp_path, "--restarts=1", "--label-selector=kind=node", "--", "sh", "-c", script)
+        until(told.exists)
+        cluster.add(*node)
+        leaving.stop()
+        output_of(peer, job)
+        done = raygo(peer, "fetch", job, "-o", tmp_path)
+        assert done.returncode == 0 and list(tree(tmp_path)) == ["state/steps"], done.stderr
+        assert tree(tmp_path)["state/steps"].endswith(told.read_text() + "last\n")
+        until(lambda: raygo(peer, "files", job, "--remove", "--dir", leaving.home).returncode == 0)
+
+
+def test_files_expire(tmp_path):
+    with Cluster() as cluster:
+        peer = cluster.add("--keep-files=1s")
+        job = submit(peer, tmp_path, "--", "sh", "-c", "echo >model; sleep 3; ls $PWD/model")
+        model = Path(output_of(peer, job).strip())
+        until(lambda: not model.exists())
+        until(lambda: not folders(peer, job))
