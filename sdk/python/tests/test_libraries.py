@@ -128,9 +128,8 @@ def test_tunes_registry_takes_a_large_trainable_and_goes_with_its_job(tmp_path):
     run_text(tmp_path, program)
 
 
-def test_serve_keeps_large_arguments_and_refuses_too_large_ones(tmp_path):
+def test_serve_keeps_large_arguments(tmp_path):
     program = """
-        import pytest
         from ray import serve
         from ray.experimental.internal_kv import _internal_kv_list
 
@@ -144,21 +143,29 @@ def test_serve_keeps_large_arguments_and_refuses_too_large_ones(tmp_path):
         def deploy(name, size):
             assert serve.run(Model.bind(bytes(size)), name=name, route_prefix=None).remote().result() == size
 
+        def recovered():
+            ray.kill(ray.get_actor("SERVE_CONTROLLER_ACTOR", "serve"), no_restart=False)
+            while True:
+                try:
+                    return sorted(serve.status().applications)
+                except ray.exceptions.RayActorError:
+                    pass
+
+        def shelves():
+            return [a for a in ray.util.list_named_actors(True) if a["namespace"] == "raygo-serve-pieces"]
+
         ray.init(num_cpus=2)
         serve.start(proxy_location="Disabled")
         deploy("large", 8 << 20)
-        with pytest.raises(ValueError, match="bind the path"):
-            deploy("more", 2 << 20)
-        ray.kill(ray.get_actor("SERVE_CONTROLLER_ACTOR", "serve"), no_restart=False)
-        while True:
-            try:
-                assert list(serve.status().applications) == ["large"]
-                break
-            except ray.exceptions.RayActorError:
-                pass
+        assert recovered() == ["large"] and not shelves()
+        deploy("model", 40 << 20)
+        assert shelves()
+        for shelf in shelves():
+            ray.kill(ray.get_actor(**shelf), no_restart=False)
+        assert recovered() == ["large", "model"]
         deploy("small", 1)
         serve.shutdown()
-        assert not _internal_kv_list("", namespace="raygo-serve-pieces")
+        assert not _internal_kv_list("", namespace="raygo-serve-pieces") and not shelves()
     """
     run_text(tmp_path, program)
 

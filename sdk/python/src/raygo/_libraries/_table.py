@@ -184,9 +184,6 @@ NAMES: dict[str, dict[str, Any]] = {
     "ray.serve._private.utils": {"get_head_node_id": Around(_serve.controllers_peer)},
     "ray.util.client.common": _refused_classes("raygo has no Ray Client.", "ClientObjectRef"),
     # Replaced, because the directory has bounds.
-    "ray.serve._private.application_state": {
-        "ApplicationStateManager.deploy_apps": Around(_serve_state.refuse_too_much),
-    },
     "ray.serve._private.storage.kv_store": {
         "RayInternalKVStore.delete": Around(_serve_state.delete),
         "RayInternalKVStore.get": Around(_serve_state.get),
