@@ -144,6 +144,7 @@ func (n *Node) storeMetrics(s scrape.Sink) {
 		float64(u.Used))
 	s.Gauge("object_store_pinned_bytes", "Memory of objects that a process reads or a task needs.", float64(u.Pinned))
 	s.Gauge("object_store_disk_bytes", "Objects that are on disk only.", float64(u.Spilled))
+	s.Gauge("object_store_mapped_bytes", "Objects that found no memory, and are mapped from disk.", float64(u.Mapped))
 	s.Gauge("object_store_objects", "Objects, in memory and on disk.", float64(u.Objects))
 	s.Gauge("object_store_waiting", "Values and arguments that wait for room in the object store.", float64(u.Waiting))
 	s.Gauge("fetches_waiting", "Objects that wait for their turn to be fetched.", float64(n.fetcher.Waiting()))

@@ -114,7 +114,7 @@ func (n *Node) openStore() error {
 		n.cfg.ObjectStoreMemory = n.machine.Memory / 10 * 3
 	}
 	sc := objects.Config{
-		Limit: n.cfg.ObjectStoreMemory, SpillDir: spill, DiskHigh: n.cfg.DiskHigh,
+		Limit: n.cfg.ObjectStoreMemory, SpillDir: spill, Overflow: true, DiskHigh: n.cfg.DiskHigh,
 		PutWait: n.cfg.PutWait, Logger: n.log,
 		Dropped: func(ids []raygo.ObjectID) { n.fetcher.Evicted(ids) },
 		Named:   func(id raygo.ObjectID, c cid.Cid) { n.fetcher.Named(id, c) },

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -17,6 +18,8 @@ type allocWait struct {
 	id   raygo.ObjectID
 	size uint64
 	job  *job
+	// overflow is from Store.overflowTimer.
+	overflow <-chan time.Time
 	// done is closed when the wait is over. Then either got is the new object, or err says why
 	// there is none.
 	done chan struct{}
@@ -49,7 +52,8 @@ func (s *Store) TryAlloc(id raygo.ObjectID, size uint64) (Extent, bool) {
 }
 
 // Alloc makes room for an object, evicting others where needed. It waits for at
-// most PutWait, behind the Allocs of its job that came before it.
+// most PutWait, behind the Allocs of its job that came before it. If nothing can be evicted, the room
+// is in the job's overflow.
 func (s *Store) Alloc(ctx context.Context, id raygo.ObjectID, size uint64) (Extent, error) {
 	e, err := s.alloc(ctx, id, size)
 	if err != nil {
@@ -64,21 +68,44 @@ func (s *Store) Back(id raygo.ObjectID) error {
 	s.mu.Lock()
 	var arena *os.File
 	var ext Extent
+	var mapped bool
 	if j := s.table.jobs[id.Job()]; j != nil {
 		if e := j.entries[id]; e != nil && e.state == Writing {
 			arena, ext = j.arena, e.ext
+			mapped = e.mapped
 		}
 	}
 	s.mu.Unlock()
 	if arena == nil {
 		return fmt.Errorf("object %s: %w", id, ErrNotFound)
 	}
+	if mapped { // the kernel takes such pages back when it must
+		return nil
+	}
 	return allocate(arena, ext, unix.FALLOC_FL_KEEP_SIZE)
 }
 
-// alloc queues a request for room and waits for it, until ctx ends or PutWait has passed.
+// alloc finds room in memory, or else on disk. If the disk is full, memory may yet become free.
 func (s *Store) alloc(ctx context.Context, id raygo.ObjectID, size uint64) (*entry, error) {
-	w, err := s.enqueueAlloc(id, size)
+	e, err := s.allocMemory(ctx, id, size, true)
+	if !errors.Is(err, errOverflow) {
+		return e, err
+	}
+	e, diskErr := s.allocMapped(id, size)
+	if !errors.Is(diskErr, ErrOutOfDisk) || size > uint64(s.cfg.Limit) {
+		return e, diskErr
+	}
+	e, err = s.allocMemory(ctx, id, size, false)
+	if errors.Is(err, ErrStoreFull) {
+		err = fmt.Errorf("%w; %w", diskErr, err)
+	}
+	return e, err
+}
+
+// allocMemory queues a request for room and waits for it, until ctx ends or PutWait has passed. With
+// mayOverflow it can fail with errOverflow.
+func (s *Store) allocMemory(ctx context.Context, id raygo.ObjectID, size uint64, mayOverflow bool) (*entry, error) {
+	w, err := s.enqueueAlloc(id, size, mayOverflow)
 	if err != nil {
 		return nil, err
 	}
@@ -89,19 +116,33 @@ func (s *Store) alloc(ctx context.Context, id raygo.ObjectID, size uint64) (*ent
 	}
 	timer := time.NewTimer(s.cfg.PutWait)
 	defer timer.Stop()
-	select {
-	case <-w.done:
-	case <-ctx.Done():
-		s.giveUpAlloc(w, func() error { return ctx.Err() })
-	case <-timer.C:
-		s.giveUpAlloc(w, func() error { return s.whyNoRoom(w.job) })
+	for {
+		select {
+		case <-w.done:
+			return w.got, w.err
+		case <-w.overflow:
+			s.overflowAlloc(w)
+		case <-ctx.Done():
+			s.giveUpAlloc(w, func() error { return ctx.Err() })
+		case <-timer.C:
+			s.giveUpAlloc(w, func() error { return s.whyNoRoom(w.job) })
+		}
 	}
-	<-w.done
-	return w.got, w.err
+}
+
+// overflowAlloc ends the wait with errOverflow, unless the request has been admitted.
+func (s *Store) overflowAlloc(w *allocWait) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if slices.Contains(w.job.allocs, w) && w.job.overflow.usable() {
+		w.job.overflow.turnTo()
+		s.room.failAllocs(errOverflow, func(o *allocWait) bool { return o == w })
+		s.room.advance()
+	}
 }
 
 // enqueueAlloc adds a request to its job's queue, and grants it at once if there is room.
-func (s *Store) enqueueAlloc(id raygo.ObjectID, size uint64) (*allocWait, error) {
+func (s *Store) enqueueAlloc(id raygo.ObjectID, size uint64, mayOverflow bool) (*allocWait, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j := s.table.jobs[id.Job()]
@@ -110,6 +151,8 @@ func (s *Store) enqueueAlloc(id raygo.ObjectID, size uint64) (*allocWait, error)
 		return nil, ErrClosed
 	case j == nil:
 		return nil, ErrNoJob
+	case size > uint64(s.cfg.Limit) && j.overflow.usable():
+		return nil, errOverflow
 	case size > uint64(s.cfg.Limit):
 		return nil, fmt.Errorf("%w: it has %d bytes, and the store holds %d", ErrTooLarge, size, s.cfg.Limit)
 	case j.entries[id] != nil:
@@ -120,6 +163,9 @@ func (s *Store) enqueueAlloc(id raygo.ObjectID, size uint64) (*allocWait, error)
 			ErrStoreFull, n+len(s.room.claims), len(j.allocs))
 	}
 	w := &allocWait{id: id, size: size, job: j, done: make(chan struct{})}
+	if mayOverflow {
+		w.overflow = s.overflowTimer(j, int64(size))
+	}
 	s.room.queue(j)
 	j.allocs = append(j.allocs, w)
 	s.room.advance()
@@ -190,7 +236,7 @@ func (s *Store) seal(e *entry) {
 		s.room.advance()
 		return
 	}
-	s.table.dirty.pushBack(e)
+	s.table.markUsed(e)
 	s.hasher.enqueue(e)
 	s.room.advance()
 }

@@ -22,6 +22,8 @@ type Config struct {
 	// SpillDir is an existing directory that takes objects for which memory has
 	// no room. Several peers may share it. Empty turns spilling off.
 	SpillDir string
+	// Overflow lets objects that find no memory be mapped from SpillDir: see Store.Overflow.
+	Overflow bool
 	// DiskHigh is the share of the spill disk above which nothing more is
 	// written to it. Default: 0.95.
 	DiskHigh float64

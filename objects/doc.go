@@ -38,6 +38,9 @@
 // Pins do not evict each other's objects. Writers go before Pins, because they are running tasks
 // that will release their own pins when they finish.
 //
+// A request that is not admitted within a second, or never could be, turns to its job's overflow: a file
+// on the spill disk that processes map beside the arena. An object stays there until it is deleted.
+//
 // The fastest way to fill a range depends on its pages. If the writer has already mapped and
 // touched them, it should copy through that mapping. Otherwise pwrite is faster: 2.8 GB/s into
 // fresh pages and 5 GB/s into recycled ones, against 1.1 and 2.5 GB/s through a new mapping, which

@@ -56,8 +56,11 @@ type entry struct {
 	edition uint64
 	// ext is the object's range of the arena, in whole pages. Its Size is 0 while the object has
 	// none.
-	ext   Extent
-	state State
+	ext Extent
+	// mapped says that ext is in the job's overflow. The object then costs no memory and is never
+	// evicted, but goes through the same states.
+	mapped bool
+	state  State
 	// pins counts the callers' pins. While there are any, the object is not evicted.
 	pins int
 	// busy counts the store's own uses: hashing, spilling, reading and restoring. While there are
@@ -93,20 +96,35 @@ type entry struct {
 	prev, next *entry
 }
 
-// pages is the object's size in bytes, rounded up to whole pages.
-func (e *entry) pages() int64 { return int64(roundUp(e.size)) }
+// pages is the memory that the object needs, in bytes of whole pages.
+func (e *entry) pages() int64 {
+	if e.mapped {
+		return 0
+	}
+	return int64(roundUp(e.size))
+}
 
 // extent is the object's range with its exact size.
 func (e *entry) extent() Extent { return Extent{e.ext.Offset, e.size} }
 
+// place returns the file that has the object's range, and its offset there.
+func (e *entry) place() (*os.File, int64) {
+	if o := e.job.overflow; e.mapped {
+		return o.file, int64(o.inFile(e.ext).Offset)
+	}
+	return e.job.arena, int64(e.ext.Offset)
+}
+
 // readAt reads from the object's range. The entry is held.
 func (e *entry) readAt(p []byte, off int64) (int, error) {
-	return e.job.arena.ReadAt(p, int64(e.ext.Offset)+off)
+	f, at := e.place()
+	return f.ReadAt(p, at+off)
 }
 
 // writeAt writes into the object's range. The entry is held.
 func (e *entry) writeAt(p []byte, off int64) (int, error) {
-	return e.job.arena.WriteAt(p, int64(e.ext.Offset)+off)
+	f, at := e.place()
+	return f.WriteAt(p, at+off)
 }
 
 // hold keeps an entry's bytes where they are while the store itself uses them. room.letGo ends
@@ -127,6 +145,8 @@ type location struct {
 type job struct {
 	id    raygo.JobID
 	arena *os.File
+	// overflow is nil if the job has none.
+	overflow *overflow
 	// window is this process's own mapping of the arena.
 	window  window
 	ranges  *ranges

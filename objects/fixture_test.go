@@ -188,7 +188,7 @@ func (s *Store) putBytes(ctx context.Context, id raygo.ObjectID, b []byte) error
 		return fmt.Errorf("put object %s of %d bytes: %w", id, len(b), err)
 	}
 	// If the job closes meanwhile, the write may fail but does no harm.
-	if _, err := e.job.arena.WriteAt(b, int64(e.ext.Offset)); err != nil {
+	if _, err := e.writeAt(b, 0); err != nil {
 		s.Abort(id)
 		return fmt.Errorf("put object %s: %w", id, err)
 	}

@@ -64,7 +64,7 @@ func (h *hasher) step() bool {
 		return false
 	}
 	e := first.Value.(*entry)
-	if e.deleted || e.state != InMemory || e.hashing != nil { // a name is not worth reading the disk
+	if e.deleted || e.state != InMemory || e.mapped || e.hashing != nil { // a name is not worth reading the disk
 		h.table.leaveUnnamed(e)
 		h.mu.Unlock()
 		return true

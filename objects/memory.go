@@ -12,6 +12,8 @@ type memory struct {
 	punching int64  // part of used that is being given back now
 	punched  int64  // given back so far
 	closing  []*job // closed jobs whose arenas still cost memory
+	// unmapped has the freed ranges of overflows, for an I/O worker.
+	unmapped []unmapped
 }
 
 // takeWarm takes a range from the job's retained memory, whose pages have been touched already.
@@ -33,10 +35,15 @@ func (m *memory) takeCold(j *job, n uint64) (Extent, bool) {
 	return ext, ok
 }
 
-// free makes an object's range retained memory.
+// free makes an object's range retained memory, or has its disk space freed.
 func (m *memory) free(e *entry) {
-	e.job.ranges.free(e.ext)
-	m.retained += int64(e.ext.Size)
+	if e.mapped {
+		e.job.busy++
+		m.unmapped = append(m.unmapped, unmapped{e.job, e.ext})
+	} else {
+		e.job.ranges.free(e.ext)
+		m.retained += int64(e.ext.Size)
+	}
 	e.ext = Extent{}
 }
 

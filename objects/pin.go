@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -12,6 +13,10 @@ import (
 type pinWait struct {
 	job *job // of the first of ids
 	ids []raygo.ObjectID
+	// overflow is from Store.overflowTimer. After it has fired, overflows is set: then the objects that
+	// find no memory are restored into the overflow.
+	overflow  <-chan time.Time
+	overflows bool
 	// admitted is closed when the Pin has been promised its memory.
 	admitted chan struct{}
 	pinned   []*entry // set on admission, in the order of ids
@@ -33,7 +38,7 @@ func (s *Store) tryPin(ids []raygo.ObjectID) ([]Extent, bool) {
 	out := make([]Extent, len(ids))
 	for i, id := range ids {
 		e := s.table.find(id)
-		if e == nil || e.state != InMemory || (!e.unevictable && e.pages() > s.table.left(e.job)) {
+		if e == nil || e.state != InMemory || (!e.unevictable && e.pages() > max(s.table.left(e.job), 0)) {
 			for _, done := range ids[:i] {
 				s.room.unpin(s.table.find(done))
 			}
@@ -48,11 +53,14 @@ func (s *Store) tryPin(ids []raygo.ObjectID) ([]Extent, bool) {
 // Pin pins all of the objects or none, restoring the spilled ones. While pinned,
 // an object stays where its Extent says. The Pins of a job are admitted in order
 // of arrival, each when there is room for all of it at once, but one whose objects
-// are all in memory goes ahead.
+// are all in memory goes ahead. A Pin that waits for long uses the job's overflow instead.
 func (s *Store) Pin(ctx context.Context, ids []raygo.ObjectID) ([]Extent, error) {
-	w, out, err := s.enqueuePin(ids)
-	if err == nil && w != nil {
+	w, out, err := s.enqueuePin(ids, true)
+	if w != nil {
 		out, err = s.waitPin(ctx, w)
+	}
+	if _, restoring := errors.AsType[*RestoreError](err); restoring && errors.Is(err, ErrOutOfDisk) {
+		out, err = s.pinInMemory(ctx, ids, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("pin %d objects: %w", len(ids), err)
@@ -60,9 +68,21 @@ func (s *Store) Pin(ctx context.Context, ids []raygo.ObjectID) ([]Extent, error)
 	return out, nil
 }
 
+// pinInMemory waits for memory after all, because the overflow has failed with diskErr.
+func (s *Store) pinInMemory(ctx context.Context, ids []raygo.ObjectID, diskErr error) ([]Extent, error) {
+	w, out, err := s.enqueuePin(ids, false)
+	switch {
+	case errors.Is(err, ErrTooLarge):
+		return nil, diskErr
+	case w != nil:
+		return s.waitPin(ctx, w)
+	}
+	return out, err
+}
+
 // enqueuePin pins the objects at once and returns their extents, or else queues the Pin and returns
 // that.
-func (s *Store) enqueuePin(ids []raygo.ObjectID) (*pinWait, []Extent, error) {
+func (s *Store) enqueuePin(ids []raygo.ObjectID, mayOverflow bool) (*pinWait, []Extent, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if out, ok := s.tryPin(ids); ok {
@@ -75,16 +95,20 @@ func (s *Store) enqueuePin(ids []raygo.ObjectID) (*pinWait, []Extent, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if total > s.cfg.Limit {
+	j := s.table.jobs[ids[0].Job()]
+	mayOverflow = mayOverflow && j.overflow.usable()
+	if total > s.cfg.Limit && !mayOverflow {
 		return nil, nil, fmt.Errorf("%w: together they have %d bytes, and the store holds %d",
 			ErrTooLarge, total, s.cfg.Limit)
 	}
-	j := s.table.jobs[ids[0].Job()]
 	if _, n := s.room.waits(); !s.room.mayWait(len(j.pins), n) {
 		return nil, nil, fmt.Errorf("%w: %d sets of objects wait already, %d of them of this job",
 			ErrStoreFull, n, len(j.pins))
 	}
 	w := &pinWait{job: j, ids: ids, admitted: make(chan struct{}), done: make(chan struct{})}
+	if mayOverflow {
+		w.overflow = s.overflowTimer(j, total)
+	}
 	s.room.queue(j)
 	j.pins = append(j.pins, w)
 	s.room.advance()
@@ -99,6 +123,8 @@ func (s *Store) waitPin(ctx context.Context, w *pinWait) ([]Extent, error) {
 		select {
 		case <-w.done:
 			return s.pinResult(w)
+		case <-w.overflow:
+			s.overflowPin(w)
 		case <-admitted:
 			// Once admitted, it gets its room unless spilling fails.
 			timer := time.NewTimer(s.cfg.PutWait)
@@ -111,6 +137,17 @@ func (s *Store) waitPin(ctx context.Context, w *pinWait) ([]Extent, error) {
 			timeout = nil
 			s.giveUpPin(w, func() error { return s.whyNoRoom(w.job) }, false)
 		}
+	}
+}
+
+// overflowPin lets a Pin use the overflow, unless it has been admitted.
+func (s *Store) overflowPin(w *pinWait) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if w.pinned == nil && w.err == nil {
+		w.overflows = true
+		w.job.overflow.turnTo()
+		s.room.advance()
 	}
 }
 

@@ -21,6 +21,9 @@ func (sp *spiller) restore(e *entry) {
 		sp.restored += int64(e.size)
 		e.state, e.damaged = InMemory, false
 		sp.table.markUsed(e)
+		if e.mapped && e.busy == 1 { // nobody reads the spill file, and one copy on disk is enough
+			sp.files.drop(e)
+		}
 	} else {
 		sp.cfg.Logger.Error("restore", "object", e.id, "err", err)
 		if !e.job.closed {
@@ -38,11 +41,19 @@ func (sp *spiller) restore(e *entry) {
 			close(w.done)
 		}
 	}
+	if err != nil {
+		e.mapped = false // only now, for its pins were counted without memory
+	}
 	sp.room.letGo(e)
 }
 
 // readBack copies a spilled object into its range, and checks it on the way.
 func (sp *spiller) readBack(e *entry) error {
+	if e.mapped {
+		if err := e.job.overflow.reserve(e.ext, sp.cfg.DiskHigh); err != nil {
+			return &RestoreError{e.id, err}
+		}
+	}
 	buf := takeBlock()
 	defer giveBlock(buf)
 	for off := int64(0); off < int64(e.size); off += copyStep {

@@ -58,7 +58,7 @@ func (r *room) advance() {
 		r.claims = r.claims[1:]
 		r.admit()
 	}
-	if len(r.claims) > 0 || len(r.restores) > 0 ||
+	if len(r.claims) > 0 || len(r.restores) > 0 || len(r.mem.unmapped) > 0 ||
 		len(r.files.trash) > 0 || len(r.table.dropped) > 0 || len(r.mem.closing) > 0 {
 		r.work.Broadcast()
 	}
@@ -106,8 +106,13 @@ func (r *room) pinFits(j *job) bool {
 	if len(j.pins) == 0 {
 		return false
 	}
-	fresh, _, err := r.table.sizeOf(j.pins[0].ids)
-	return err != nil || fresh == 0 || fresh <= r.table.left(j)
+	w := j.pins[0]
+	fresh, _, err := r.table.sizeOf(w.ids)
+	if err != nil || fresh == 0 || fresh <= r.table.left(j) {
+		return true
+	}
+	// What is in memory stays there, unless that memory has been promised to others.
+	return w.overflows && (len(r.claims) == 0 || r.table.resident(w.ids) <= r.table.left(j))
 }
 
 // admitAlloc promises the job's first waiting Alloc its bytes, or fails it if its ID is in use by
@@ -130,15 +135,23 @@ func (r *room) admitAlloc(j *job) {
 func (r *room) admitPin(w *pinWait) {
 	close(w.admitted)
 	w.pinned = make([]*entry, len(w.ids))
+	var spilled []*entry
 	for i, id := range w.ids {
 		e := r.table.find(id)
 		w.pinned[i] = e
-		r.table.pin(e)
 		if e.state == Spilled {
-			e.state = Restoring
-			r.promised += e.pages()
-			r.claims = append(r.claims, claim{restore: e})
+			spilled = append(spilled, e)
+		} else {
+			r.table.pin(e)
 		}
+	}
+	for _, e := range spilled { // these get the memory that the others leave
+		if e.state == Spilled {
+			r.beginRestore(e, w.overflows)
+		}
+		r.table.pin(e)
+	}
+	for _, e := range w.pinned {
 		if e.state == Restoring {
 			e.waiters = append(e.waiters, w)
 			w.left++
@@ -147,6 +160,18 @@ func (r *room) admitPin(w *pinWait) {
 	if w.left == 0 {
 		close(w.done)
 	}
+}
+
+// beginRestore finds a place for a spilled object that is about to be pinned.
+func (r *room) beginRestore(e *entry, mayOverflow bool) {
+	e.state = Restoring
+	if mayOverflow && e.pages() > r.table.left(e.job) && e.takeMapped() {
+		e.hold()
+		r.restores = append(r.restores, e)
+		return
+	}
+	r.promised += e.pages()
+	r.claims = append(r.claims, claim{restore: e})
 }
 
 // grant gives a claim its range. It reports false if none is free yet, and the claim has to stay

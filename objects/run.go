@@ -83,7 +83,7 @@ func (s *Store) removeAll() error {
 		if s.unused(j) {
 			err = errors.Join(err, j.window.close())
 		}
-		err = errors.Join(err, j.arena.Close())
+		err = errors.Join(err, j.arena.Close(), j.overflow.close())
 	}
 	if s.disk != nil {
 		err = errors.Join(err, s.disk.close())
@@ -118,6 +118,10 @@ func (s *Store) next() func() {
 		s.room.restores[0] = nil
 		s.room.restores = s.room.restores[1:]
 		return func() { s.spiller.restore(e) }
+	}
+	if u := s.mem.unmapped; len(u) > 0 {
+		s.mem.unmapped = nil
+		return func() { s.freeMapped(u) }
 	}
 	if j := s.mem.takeClosed(); j != nil {
 		return func() { s.freeJob(j) }
@@ -182,7 +186,7 @@ func (s *Store) punch(j *job, ext Extent) {
 // freeJob gives back the memory of a closed job, even if a process still maps it.
 func (s *Store) freeJob(j *job) {
 	size := j.ranges.used()
-	err := errors.Join(j.window.close(), punch(j.arena, Extent{0, s.cfg.ArenaSize}), j.arena.Close())
+	err := errors.Join(j.window.close(), punch(j.arena, Extent{0, s.cfg.ArenaSize}), j.arena.Close(), j.overflow.close())
 	if err != nil {
 		s.cfg.Logger.Error("free the memory of a job", "job", j.id, "err", err)
 	}

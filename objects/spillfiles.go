@@ -103,7 +103,7 @@ func (sf *spillFiles) drop(e *entry) {
 		return
 	}
 	f := e.disk.file
-	t := trash{file: f, off: e.disk.off, n: e.pages()}
+	t := trash{file: f, off: e.disk.off, n: int64(roundUp(e.size))}
 	e.disk = nil
 	sf.dropPart(e.job, f, t)
 }

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -50,6 +51,7 @@ type Usage struct {
 	Pinned   int64 // bytes of pinned objects
 	Writing  int64 // bytes of objects being written
 	Spilled  int64 // bytes of objects that are on disk only
+	Mapped   int64 // the part of Spilled that is in overflows
 	Objects  int   // objects, wherever they are
 	Waiting  int   // calls that wait for room
 
@@ -114,17 +116,20 @@ func (s *Store) OpenJob(id raygo.JobID) (arena *os.File, size uint64, err error)
 	if err != nil {
 		return nil, 0, fmt.Errorf("open job %s: %w", id, err)
 	}
+	over := s.newOverflow(id)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.done {
-		_ = f.Close()
+		_ = errors.Join(f.Close(), over.close())
 		return nil, 0, fmt.Errorf("open job %s: %w", id, ErrClosed)
 	}
 	if j := s.table.jobs[id]; j != nil { // another caller was faster
-		_ = f.Close()
+		_ = errors.Join(f.Close(), over.close())
 		return j.arena, s.cfg.ArenaSize, nil
 	}
-	s.table.jobs[id] = &job{id: id, arena: f, ranges: newRanges(s.cfg.ArenaSize), entries: map[raygo.ObjectID]*entry{}}
+	s.table.jobs[id] = &job{
+		id: id, arena: f, overflow: over, ranges: newRanges(s.cfg.ArenaSize), entries: map[raygo.ObjectID]*entry{},
+	}
 	return f, s.cfg.ArenaSize, nil
 }
 
@@ -172,6 +177,10 @@ func (s *Store) Info(id raygo.ObjectID) (info Info, ok bool) {
 		return Info{}, false
 	}
 	info = Info{Size: e.size, Pins: e.pins, State: e.state, OnDisk: e.disk != nil, Edition: e.edition}
+	if e.mapped && e.state == InMemory {
+		info.State = Spilled
+		info.OnDisk = true
+	}
 	if e.manifest != nil && e.name == "" {
 		e.name = e.manifest.CID().String() // once: it hashes the whole manifest
 	}
@@ -208,7 +217,10 @@ func (s *Store) Usage() Usage {
 		}
 		u.Objects += len(j.entries)
 		for _, e := range j.entries {
-			if e.state == Spilled {
+			if e.mapped {
+				u.Mapped += int64(e.size)
+			}
+			if e.state == Spilled || e.mapped {
 				u.Spilled += int64(e.size)
 			}
 		}

@@ -140,15 +140,32 @@ func (t *table) sizeOf(ids []raygo.ObjectID) (fresh, total int64, err error) {
 	return fresh, total, nil
 }
 
+// resident returns the bytes of those objects that are in memory and not committed. They all exist.
+func (t *table) resident(ids []raygo.ObjectID) (bytes int64) {
+	for _, id := range ids {
+		if e := t.find(id); e.state != Spilled && !e.unevictable {
+			bytes += e.pages()
+		}
+	}
+	return bytes
+}
+
 // addWriting makes the entry of an object that is about to be written. The caller has already counted its
 // bytes in committed, and allocated its range. cold says that the pages of that range are untouched.
 func (t *table) addWriting(j *job, id raygo.ObjectID, size uint64, ext Extent, cold bool) *entry {
-	e := &entry{id: id, job: j, size: size, ext: ext, state: Writing, cold: cold, unevictable: true}
+	e := &entry{id: id, job: j, size: size, ext: ext, cold: cold}
+	t.add(e)
+	return e
+}
+
+// add enters a new entry that has its range.
+func (t *table) add(e *entry) {
+	e.state = Writing
+	e.unevictable = true
 	e.edition = rand.Uint64() | 1 // random, so that it differs after a restart too
 	t.moves.Add(1)
-	j.entries[id] = e
+	e.job.entries[e.id] = e
 	t.writing += e.pages()
-	return e
 }
 
 // endWriting moves an entry from the state Writing to InMemory.
@@ -291,7 +308,7 @@ func (t *table) fits(j *job, n int64) bool {
 // an object that is pinned, deleted or not in memory.
 func (t *table) markUsed(e *entry) {
 	switch {
-	case e.state != InMemory || e.pins > 0 || e.deleted:
+	case e.state != InMemory || e.pins > 0 || e.deleted || e.mapped:
 	case e.copied:
 		e.unlist()
 		t.copies.pushBack(e)

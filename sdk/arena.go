@@ -22,6 +22,8 @@ type arena struct {
 	// file is nil if the peer gave this process no arena.
 	file *os.File
 	size uint64 // bytes
+	// overflow is the file on disk in which offsets from size on lie, or nil.
+	overflow *os.File
 
 	mu sync.Mutex // guards windows and use
 	// windows has the mapped windows, by their offset divided by windowSize.
@@ -57,9 +59,31 @@ type stored struct {
 	view []byte
 }
 
-func newArena(file *os.File, size uint64) *arena {
-	return &arena{file: file, size: size, windows: map[uint64]*window{}}
+func newArena(file, overflow *os.File, size uint64) *arena {
+	return &arena{file: file, overflow: overflow, size: size, windows: map[uint64]*window{}}
 }
+
+// onDisk reports whether an offset lies in the overflow.
+func (a *arena) onDisk(offset uint64) bool { return offset >= a.size && a.overflow != nil }
+
+// place returns the file in which an offset lies, and where in that.
+func (a *arena) place(offset uint64) (*os.File, uint64) {
+	if a.onDisk(offset) {
+		return a.overflow, offset - a.size
+	}
+	return a.file, offset
+}
+
+// memoryOf is how much of the store's memory a view of a value pins.
+func (a *arena) memoryOf(st *stored) int64 {
+	if a.onDisk(st.offset) && st.size >= leastFreeView {
+		return 0
+	}
+	return int64(st.size)
+}
+
+// leastFreeView is the size below which a view counts even on disk, as a process may have only so many mappings.
+const leastFreeView = 4 << 20
 
 // check says whether a range can be used. a.open is held.
 func (a *arena) check(offset, size uint64) error {
@@ -69,7 +93,7 @@ func (a *arena) check(offset, size uint64) error {
 	case a.file == nil:
 		return errors.New("the peer gave this process no arena")
 	}
-	if size == 0 || offset > a.size || size > a.size-offset {
+	if _, at := a.place(offset); size == 0 || at > a.size || size > a.size-at {
 		return fmt.Errorf("a value at %d of %d bytes is outside of the arena of %d", offset, size, a.size)
 	}
 	return nil
@@ -82,7 +106,8 @@ func (a *arena) read(st *stored, into []byte) error {
 	if err := a.check(st.offset, st.size); err != nil {
 		return err
 	}
-	if _, err := a.file.ReadAt(into, int64(st.offset)); err != nil && !errors.Is(err, io.EOF) {
+	file, at := a.place(st.offset)
+	if _, err := file.ReadAt(into, int64(at)); err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("read the arena: %w", err)
 	}
 	return nil
@@ -95,7 +120,8 @@ func (a *arena) view(st *stored) ([]byte, error) {
 	if err := a.check(st.offset, st.size); err != nil {
 		return nil, err
 	}
-	b, err := unix.Mmap(int(a.file.Fd()), int64(st.offset), int(st.size), unix.PROT_READ, unix.MAP_SHARED)
+	file, at := a.place(st.offset)
+	b, err := unix.Mmap(int(file.Fd()), int64(at), int(st.size), unix.PROT_READ, unix.MAP_SHARED)
 	if err != nil {
 		return nil, fmt.Errorf("map %d bytes of the arena: %w", st.size, err)
 	}
@@ -107,6 +133,10 @@ func (a *arena) write(offset uint64, src []byte) error {
 	a.open.RLock()
 	defer a.open.RUnlock()
 	if err := a.check(offset, uint64(len(src))); err != nil {
+		return err
+	}
+	if a.onDisk(offset) { // not through a mapping, where a failing disk would be a signal
+		_, err := a.overflow.WriteAt(src, int64(offset-a.size))
 		return err
 	}
 	for len(src) > 0 {
@@ -193,6 +223,9 @@ func (a *arena) close(why error) {
 	}
 	if a.file != nil {
 		_ = a.file.Close()
+	}
+	if a.overflow != nil {
+		_ = a.overflow.Close()
 	}
 }
 

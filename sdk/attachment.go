@@ -111,7 +111,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 		return nil, fmt.Errorf("attach to the peer: %w", err)
 	}
 	s := &attachment{
-		conn: conn, welcome: w, conf: conf, arena: newArena(file, w.ArenaSize),
+		conn: conn, welcome: w, conf: conf, arena: newArena(file, conn.Overflow(), w.ArenaSize),
 		table:   table{job: w.Job, proc: w.Proc, chunks: map[uint32]*chunk{}, other: map[shared.ObjectID]*entry{}},
 		classes: classTable{byKey: map[string]*class{}},
 		streams: map[shared.TaskID]*streamCore{}, allocs: map[shared.ObjectID]*allocWait{},

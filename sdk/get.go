@@ -202,7 +202,7 @@ func (sc *scope) fromStore(e *entry, o *outcome, c *codec, p unsafe.Pointer) (bo
 	st.users++
 	view := o.format == ipc.FormatRaw && c.raw > 0 && !sc.copies(st)
 	if view && st.view == nil {
-		s.pinned.Add(int64(st.size))
+		s.pinned.Add(s.arena.memoryOf(st))
 	}
 	mapped := st.view
 	s.mu.Unlock()
@@ -228,7 +228,7 @@ func (sc *scope) fromStore(e *entry, o *outcome, c *codec, p unsafe.Pointer) (bo
 // copies reports whether the value must be copied: the scope asks for copies, or a new view would exceed the
 // bytes that the peer lets this process keep pinned. s.mu is held.
 func (sc *scope) copies(st *stored) bool {
-	return sc.copy || st.view == nil && uint64(sc.s.pinned.Load())+st.size > sc.s.welcome.ViewBudget
+	return sc.copy || (st.view == nil && uint64(sc.s.pinned.Load()+sc.s.arena.memoryOf(st)) > sc.s.welcome.ViewBudget)
 }
 
 // giveView maps a value and stores the slice over it at p.
@@ -237,7 +237,7 @@ func (sc *scope) giveView(e *entry, st *stored, c *codec, p unsafe.Pointer) erro
 	b, err := s.arena.view(st)
 	s.mu.Lock()
 	if err != nil || st.view != nil {
-		s.pinned.Add(-int64(st.size)) // another goroutine was first, or there is no view
+		s.pinned.Add(-s.arena.memoryOf(st)) // another goroutine was first, or there is no view
 	}
 	if err == nil && st.view == nil {
 		st.view = b
@@ -279,7 +279,7 @@ func (s *attachment) dropView(e *entry) {
 	var view []byte
 	if o != nil && o.stored != nil && o.stored.view != nil {
 		view, o.stored.view = o.stored.view, nil
-		s.pinned.Add(-int64(o.stored.size))
+		s.pinned.Add(-s.arena.memoryOf(o.stored))
 		e.out.Store(&outcome{kind: ipc.ValueElsewhere, format: o.format, size: o.size})
 		s.unpin(e.id)
 	}

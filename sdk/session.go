@@ -167,7 +167,7 @@ func (c *config) hello(role ipc.Role) (*ipc.Hello, error) {
 		Role:     role, PID: os.Getpid(), Program: filepath.Base(os.Args[0]), OS: runtime.GOOS, Arch: runtime.GOARCH,
 		JobName: cmp.Or(c.jobName, filepath.Base(os.Args[0])), Functions: functionHashes(), LogToDriver: c.logToDriver,
 		Detached: c.detached, Attach: c.attach, Binaries: c.binaries, Dir: dir, Cleanup: c.cleanup, Expire: c.expire,
-		Waits: true, Script: c.script,
+		Waits: true, Overflow: true, Script: c.script,
 	}
 	if role != ipc.RoleDriver {
 		h.Spool = true

@@ -92,7 +92,7 @@ func (f *Fetcher) bringArgs(ctx context.Context, e *msg.Fetch) ([]objects.Extent
 		}
 	}
 	size := f.sizeOf(sources)
-	if limit := f.Store.Limit(); size > limit { // they can never all fit
+	if limit := f.Store.Limit(); size > limit && !f.Store.Overflows(e.Task.Job()) { // they can never all fit
 		return nil, nil, fmt.Errorf("%w: together they have %d bytes, and the store holds %d",
 			objects.ErrTooLarge, size, limit)
 	}

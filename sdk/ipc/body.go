@@ -61,6 +61,8 @@ type Hello struct {
 	Spool bool `cbor:"18,keyasint,omitempty"`
 	// Waits says that the driver asks again when it is refused with CodeNotKnownYet.
 	Waits bool `cbor:"23,keyasint,omitempty"`
+	// Overflow says that the process can use the job's overflow: see [Conn.Overflow].
+	Overflow bool `cbor:"60,keyasint,omitempty"`
 	// Dumps is set by a worker that wants the socket that [Stack] describes.
 	Dumps bool `cbor:"24,keyasint,omitempty"`
 	// Script is set by a driver that submits its program: see ScriptName. The job must be Detached.
@@ -125,6 +127,8 @@ type Welcome struct {
 
 	// ArenaSize is the length of the job's arena, the sparse file that comes with this frame.
 	ArenaSize uint64 `cbor:"6,keyasint,omitempty"`
+	// Overflow says that the job's overflow comes with this frame too.
+	Overflow bool `cbor:"60,keyasint,omitempty"`
 
 	// InlineLimit is the size up to which an encoded value travels inside a frame. A larger one
 	// goes into the arena.

@@ -34,6 +34,8 @@ type Conn struct {
 	received uint64
 	// spoolFile is the other side's spool, or nil. It is set before the Welcome.
 	spoolFile *os.File
+	// overflow is the file that goes or came with the Welcome, or nil.
+	overflow *os.File
 	// passed is one more descriptor to send with the Welcome, or nil.
 	passed *os.File
 

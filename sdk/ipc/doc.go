@@ -28,7 +28,8 @@
 // Welcome (CBOR), which carries the version it chose, or Refused (CBOR
 // raygo.Failure) and closes. The Welcome of a driver or worker carries one
 // descriptor (SCM_RIGHTS): the job's arena, a sparse memory file in which every
-// large value of the job lies. A worker that sets Hello.Spool may get a second one,
+// large value of the job lies. With Welcome.Overflow the next is a file on disk, in which offsets
+// from ArenaSize on lie. A worker that sets Hello.Spool may get another,
 // its spool, and one that sets Hello.Dumps a last one (see Stack). No other frame carries a descriptor.
 //
 // # Routing by header

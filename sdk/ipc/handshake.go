@@ -12,14 +12,18 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// SendWelcome writes the Welcome frame, with the descriptors of the arena and the spool if there are
-// any. It must be the first thing written.
+// SendWelcome writes the Welcome frame, with the descriptors of the arena, the overflow and the spool
+// if there are any. It must be the first thing written.
 func (n *Conn) SendWelcome(w *Welcome, arena *os.File) error {
+	w.Overflow = n.overflow != nil
 	b := AppendBody(nil, TypeWelcome, w)
 	if arena == nil {
 		return n.Send(func(out []byte) []byte { return append(out, b...) })
 	}
 	fds := []int{int(arena.Fd())}
+	if w.Overflow {
+		fds = append(fds, int(n.overflow.Fd()))
+	}
 	if n.spoolFile != nil {
 		fds = append(fds, int(n.spoolFile.Fd()))
 	}
@@ -41,7 +45,12 @@ func (n *Conn) Handshake(ctx context.Context, h *Hello) (*Welcome, *os.File, err
 	if err := n.Send(func(b []byte) []byte { return AppendHello(b, h) }); err != nil {
 		return nil, nil, fmt.Errorf("send hello: %w", err)
 	}
-	var arena *os.File
+	var fds []int
+	defer func() {
+		for _, unused := range fds {
+			_ = unix.Close(unused)
+		}
+	}()
 	for {
 		t, p, ok, err := n.next()
 		if err != nil {
@@ -49,29 +58,46 @@ func (n *Conn) Handshake(ctx context.Context, h *Hello) (*Welcome, *os.File, err
 		}
 		if ok {
 			w, err := readWelcome(t, p)
-			if err != nil && arena != nil {
-				_ = arena.Close()
-				arena = nil
+			if err != nil || len(fds) == 0 {
+				return w, nil, err
 			}
-			return w, arena, err
+			arena := os.NewFile(uintptr(fds[0]), "arena")
+			fds = n.adopt(w, fds[1:])
+			return w, arena, nil
 		}
-		oob := make([]byte, unix.CmsgSpace(2*4))
+		oob := make([]byte, unix.CmsgSpace(3*4))
 		got, oobn, _, _, err := n.c.ReadMsgUnix(n.in[n.end:], oob)
 		if err != nil || got == 0 {
 			return nil, nil, errors.Join(ctx.Err(), fmt.Errorf(
 				"the peer closed the connection without an answer to hello: %w", errors.Join(err, ErrClosed)))
 		}
 		n.end += got
-		fds := descriptorsOf(oob[:oobn])
-		if len(fds) > 0 {
-			unix.CloseOnExec(fds[0])
-			arena = os.NewFile(uintptr(fds[0]), "arena")
-		}
-		if len(fds) > 1 {
-			n.mapSpool(fds[1])
+		for _, fd := range descriptorsOf(oob[:oobn]) {
+			unix.CloseOnExec(fd)
+			fds = append(fds, fd)
 		}
 	}
 }
+
+// adopt takes the descriptors that follow the arena's, and returns those that it has no use for.
+func (n *Conn) adopt(w *Welcome, fds []int) []int {
+	if w.Overflow && len(fds) > 0 {
+		n.overflow = os.NewFile(uintptr(fds[0]), "overflow")
+		fds = fds[1:]
+	}
+	if len(fds) > 0 {
+		n.mapSpool(fds[0])
+		fds = fds[1:]
+	}
+	return fds
+}
+
+// PassOverflow has SendWelcome pass the job's overflow, unless f is nil. The Hello must have asked for it.
+func (n *Conn) PassOverflow(f *os.File) { n.overflow = f }
+
+// Overflow returns the file on disk that Handshake received, or nil. The caller closes it. It has the
+// values that found no memory: their offsets are Welcome.ArenaSize plus their offsets in this file.
+func (n *Conn) Overflow() *os.File { return n.overflow }
 
 // readWelcome decodes the peer's answer to a Hello. A refusal is returned as the error, a
 // *raygo.Failure.

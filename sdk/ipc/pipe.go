@@ -128,15 +128,16 @@ func (e *pipeEnd) Write(b []byte) (sent int, err error) {
 	return sent, nil
 }
 
-// WriteMsgUnix is Write with a descriptor. The reader gets a duplicate.
+// WriteMsgUnix is Write with descriptors. The reader gets duplicates.
 func (e *pipeEnd) WriteMsgUnix(b, oob []byte, _ *net.UnixAddr) (n, oobn int, err error) {
-	if own := descriptorsOf(oob); len(own) > 0 {
-		fd, err := unix.FcntlInt(uintptr(own[0]), unix.F_DUPFD_CLOEXEC, 0)
-		if err != nil {
-			return 0, 0, err
+	if fds := descriptorsOf(oob); len(fds) > 0 {
+		for i, own := range fds {
+			if fds[i], err = unix.FcntlInt(uintptr(own), unix.F_DUPFD_CLOEXEC, 0); err != nil {
+				return 0, 0, err
+			}
 		}
 		e.mu.Lock()
-		e.out.oob = unix.UnixRights(fd)
+		e.out.oob = unix.UnixRights(fds...)
 		e.mu.Unlock()
 	}
 	n, err = e.Write(b)

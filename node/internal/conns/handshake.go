@@ -218,6 +218,11 @@ func (p *Proc) welcome() error {
 		arena, w.ArenaSize, w.ViewBudget = j.Arena, j.ArenaSize, t.ViewBudget
 		w.Job, w.Detached, w.Namespace = j.ID, j.Detached, ipc.NamespaceOf(j.Env)
 		w.MapsRefs = j.MapsRefs
+		if p.hello.Overflow {
+			p.conn.PassOverflow(t.Store.Overflow(j.ID))
+		} else {
+			t.Store.StopOverflow(j.ID)
+		}
 	}
 	if p.self != nil {
 		w.GPUIDs, w.PID, w.Cleanup = p.self.GPUs(), p.pid, p.job.Cleanup

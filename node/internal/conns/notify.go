@@ -83,7 +83,7 @@ func (p *Proc) brought(e *msg.Notify, x objects.Extent) {
 	if e.Mode == ipc.WantValue {
 		p.pins[e.Value.Store]++
 		p.tellNested(e)
-		p.ready(e.Object, StoredAt(&e.Value, x))
+		p.ready(e.Object, p.StoredAt(&e.Value, x))
 		return
 	}
 	p.table.Store.Unpin(e.Value.Store)
@@ -195,6 +195,10 @@ func failedValue(f *raygo.Failure) ipc.Value {
 }
 
 // StoredAt is a stored value whose bytes are pinned at x.
-func StoredAt(v *msg.Value, x objects.Extent) ipc.Value {
+func (p *Proc) StoredAt(v *msg.Value, x objects.Extent) ipc.Value {
+	if !p.hello.Overflow && x.Offset >= p.job.ArenaSize {
+		return failedValue(raygo.Fail(raygo.CodeStoreFull, "object %s does not fit the object store, and this program "+
+			"cannot read it from disk: use raygo 0.4.0 or later in it, or raise --object-store-memory", v.Store))
+	}
 	return ipc.Value{Kind: ipc.ValueStored, Format: v.Format, ID: v.Store, Offset: x.Offset, Size: v.Size}
 }

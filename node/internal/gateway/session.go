@@ -44,7 +44,7 @@ type frame struct {
 
 // open speaks the handshake. It closes conn if that fails.
 func open(ctx context.Context, conn *ipc.Conn, role ipc.Role) (*session, error) {
-	welcome, arena, err := conn.Handshake(ctx, &ipc.Hello{Role: role, Waits: true})
+	welcome, arena, err := conn.Handshake(ctx, &ipc.Hello{Role: role, Waits: true, Overflow: true})
 	if err != nil {
 		_ = conn.Close()
 		return nil, err
@@ -106,6 +106,7 @@ func (s *session) close() {
 	_ = s.conn.Close()
 	s.reader.Wait()
 	_ = s.arena.Close()
+	_ = s.conn.Overflow().Close()
 }
 
 // send queues frames until the next flush. The reader sees the end of a broken connection.

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"io"
+	"os"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -13,14 +14,23 @@ type value struct {
 	nested []raygo.ObjectID
 }
 
+// place returns the file that has a stored value, and its offset there.
+func (s *session) place(offset uint64) (*os.File, int64) {
+	if offset >= s.welcome.ArenaSize {
+		return s.conn.Overflow(), int64(offset - s.welcome.ArenaSize)
+	}
+	return s.arena, int64(offset)
+}
+
 // copyIn writes a stored value of another session into room that this one was given. It returns the
 // value as it is here, or a failure.
 func (s *session) copyIn(room ipc.Value, from *session, v *value) ipc.Value {
 	if room.Kind != ipc.ValueStored {
 		return room
 	}
-	source := io.NewSectionReader(from.arena, int64(v.Offset), int64(v.Size))
-	target := io.NewOffsetWriter(s.arena, int64(room.Offset))
+	file, offset := from.place(v.Offset)
+	source := io.NewSectionReader(file, offset, int64(v.Size))
+	target := io.NewOffsetWriter(s.place(room.Offset))
 	if err := newRenaming(from, s, v.nested).copy(target, source, v.Size); err != nil {
 		s.sendIDs(ipc.TypeAbandon, room.ID)
 		return failed(raygo.Fail(raygo.CodeStoreFull, "copy %d bytes from job %s to job %s: %v",

@@ -181,7 +181,7 @@ func (pool *Pool) Execute(e *msg.Execute) {
 			r := &e.Values[i]
 			x.Values[i] = ipc.Resolved{ID: r.ID, Value: conns.ValueOf(&r.Value)}
 			if r.Value.Kind == msg.Stored && pinned != nil {
-				x.Values[i].Value = conns.StoredAt(&r.Value, pinned[r.Value.Store])
+				x.Values[i].Value = p.StoredAt(&r.Value, pinned[r.Value.Store])
 			}
 		}
 	}

@@ -17,7 +17,7 @@ from raygo._objects._attempt import Attempt, Resident
 from raygo._objects._stalls import Stalls
 from raygo._objects._unread import Call, Reporter
 from raygo._protocol import _cbor, _journal, _queries, _wire
-from raygo._protocol._arena import Arena
+from raygo._protocol._arena import Arena, Overflow
 from raygo._protocol._classes import Classes
 from raygo._protocol._connection import Condition, Connection, handshake
 from raygo._protocol._wire import ELSEWHERE, FAILED, OBJECT_ID, STORED, TASK_ID, U32, Value
@@ -142,7 +142,8 @@ class Session(Connection, abc.ABC):
         self.inline_limit: int = welcome[7]
         self.gpu_ids: list[str] = welcome.get(8, [])
         self.pid: int = welcome.get(9, os.getpid())
-        self.arena = Arena(self.descriptors[0] if self.descriptors else -1, budget=welcome.get(10, 0))
+        overflow = Overflow(self.descriptors.pop(1), base=welcome[6]) if welcome.get(60) else None
+        self.arena = Arena(self.descriptors[0] if self.descriptors else -1, welcome.get(10, 0), overflow)
         self._sequence: Iterator[int] = itertools.count(welcome.get(11, 0) + 1)
         self.detached: bool = welcome.get(12, False)
         self.cleanup: float = max(welcome.get(13, 1.5e9), 0) / 1e9  # seconds for tasks when the job ends

@@ -97,7 +97,7 @@ def load(session: Session, id: bytes, value: Value, ref: ObjectRef[Any] | None =
     if kind == INLINE:
         result = _values.decode(form, payload)
     elif kind == STORED:
-        in_place = session.arena.may_keep(payload) if ref else in_place or session.arena.is_viewed(payload)
+        in_place = session.arena.may_keep(payload) if ref else in_place or session.arena.is_free(payload)
         result = _values.decode(form, session.arena.view(payload, ref), in_place)
     elif kind == FAILED:
         raise _failures.of_object(id, payload)

@@ -12,6 +12,7 @@ import mmap
 import os
 import weakref
 from collections.abc import Iterable
+from typing import NamedTuple
 
 from raygo._protocol._locks import RLock
 from raygo._protocol._wire import Extent
@@ -51,17 +52,27 @@ def _map(size: int, protection: int, flags: int, fd: int, offset: int) -> int:
     return address
 
 
-class Arena:
-    """Reads and writes the arena's file."""
+class Overflow(NamedTuple):
+    """The file on disk that has the values for which the store found no memory."""
 
-    def __init__(self, fd: int, budget: int) -> None:
+    fd: int
+    base: int  # the offset of its first byte, after those of the arena
+
+
+class Arena:
+    """Reads and writes the arena's file, and its overflow."""
+
+    def __init__(self, fd: int, budget: int, overflow: Overflow | None = None) -> None:
         if fd >= 0:
             os.set_inheritable(fd, False)
+        if overflow:
+            os.set_inheritable(overflow.fd, False)
         self._fd = fd
+        self._overflow = overflow
         # The bytes that lasting views may cover in all: see `may_keep`.
         self._budget = budget
         self._mapping = RLock()  # two threads must not map the same value
-        # The bytes that the live views cover.
+        # The bytes of the store's memory that the live views cover.
         self._viewed = 0
         # The memory of each live view, by its offset in the arena.
         self._views: dict[int, weakref.ref[_Memory]] = {}
@@ -73,15 +84,24 @@ class Arena:
 
     def write(self, extent: Extent, parts: Iterable[bytes | memoryview]) -> None:
         """Fill an extent with parts, one after another."""
-        if extent.size >= _STEP and self._has_pages(extent):
+        if extent.size >= _STEP and not self._on_disk(extent) and self._has_pages(extent):
             self._copy(extent, parts)
             return
-        offset = extent.offset
+        fd, offset = self._place(extent)
         for part in parts:
             rest = memoryview(part)
             while rest:
-                written = os.pwrite(self._fd, rest, offset)  # new pages need no fault and no clearing this way
+                written = os.pwrite(fd, rest, offset)  # new pages need no fault and no clearing this way
                 rest, offset = rest[written:], offset + written
+
+    def _on_disk(self, extent: Extent) -> bool:
+        return self._overflow is not None and extent.offset >= self._overflow.base
+
+    def _place(self, extent: Extent) -> tuple[int, int]:
+        """Return the descriptor of the file that has an extent, and its offset there."""
+        if self._overflow and extent.offset >= self._overflow.base:
+            return self._overflow.fd, extent.offset - self._overflow.base
+        return self._fd, extent.offset
 
     def _has_pages(self, extent: Extent) -> bool:
         """Guess by its middle whether an extent is memory that an earlier value has used."""
@@ -113,19 +133,19 @@ class Arena:
                 memory = _Memory.from_address(address)
                 self._views[extent.offset] = weakref.ref(memory)
                 self._sizes[address] = extent.size
-                self._viewed += extent.size
+                self._viewed += 0 if self._on_disk(extent) else extent.size
                 weakref.finalize(memory, self._end_view, address, extent, holder).atexit = False
         return memoryview(memory).cast("B")[: extent.size].toreadonly()
 
     def may_keep(self, extent: Extent) -> bool:
         """Say whether one more lasting view leaves the store room. A viewed value cannot be spilled."""
-        if not self._sizes or self._mapped(extent) is not None:
+        if not self._sizes or self.is_free(extent):
             return True
         return self._viewed + extent.size <= self._budget and len(self._sizes) < _MAX_VIEWS
 
-    def is_viewed(self, extent: Extent) -> bool:
-        """Say whether a value has a view already, so that another costs no room."""
-        return self._mapped(extent) is not None
+    def is_free(self, extent: Extent) -> bool:
+        """Say whether a view of a value costs no room: it has one already, or is on disk."""
+        return self._mapped(extent) is not None or (self._on_disk(extent) and len(self._sizes) < _MAX_VIEWS)
 
     def budget_used(self) -> float:
         """Return how much of their budget the views take; 1 is all of it."""
@@ -142,10 +162,13 @@ class Arena:
                 _libc.mremap(ctypes.c_void_p(copy), ctypes.c_size_t(size), ctypes.c_size_t(size), _MREMAP_TO, memory)
 
     def close(self) -> None:
-        """Close the file. Views stay mapped."""
+        """Close the files. Views stay mapped."""
         fd, self._fd = self._fd, -1
         if fd >= 0:
             os.close(fd)
+            if self._overflow:
+                os.close(self._overflow.fd)
+                self._overflow = self._overflow._replace(fd=-1)
         self._trim()
 
     def _mapped(self, extent: Extent) -> _Memory | None:
@@ -156,13 +179,13 @@ class Arena:
         if self._mapped(extent) is None:
             self._views.pop(extent.offset, None)
         del self._sizes[address]
-        self._viewed -= extent.size
+        self._viewed -= 0 if self._on_disk(extent) else extent.size
         self._put_back(extent, mmap.PROT_READ, address)
 
     def _take(self, extent: Extent, protection: int, flags: int = 0) -> int:
         """Return the address of a mapping of the extent: a spare one if there is one, or else a new one."""
         spare = self._spare.pop((extent.offset, extent.size, protection), None)
-        return spare or _map(extent.size, protection, mmap.MAP_SHARED | flags, self._fd, extent.offset)
+        return spare or _map(extent.size, protection, mmap.MAP_SHARED | flags, *self._place(extent))
 
     def _put_back(self, extent: Extent, protection: int, address: int) -> None:
         """Keep a mapping that is no longer used as a spare, or unmap it if there is an equal one."""

@@ -21,7 +21,7 @@ from raygo._protocol import _cbor, _failures, _wire
 from raygo._protocol._locks import RLock
 from raygo.exceptions import NodeDiedError, RayError, RaySystemError
 
-_MAPS_REFS = 45  # a field of ipc.Hello
+_MAPS_REFS, _OVERFLOW = 45, 60  # fields of ipc.Hello
 _HANDSHAKE = 120.0  # seconds; the peer reads the program's bundle meanwhile
 _TICK = 0.001  # seconds that a frame may wait for others to go with it
 _BURST = 8 << 10  # bytes that are worth a write of their own
@@ -42,7 +42,7 @@ def handshake(sock: socket.socket, hello: dict[int, Any]) -> tuple[dict[int, Any
     def read(size: int) -> bytes:
         data = b""
         while len(data) < size:
-            more, new, _, _ = socket.recv_fds(sock, size - len(data), 3)
+            more, new, _, _ = socket.recv_fds(sock, size - len(data), 4)
             if not more:
                 raise ConnectionError("the peer hung up before it answered")
             data += more
@@ -51,7 +51,8 @@ def handshake(sock: socket.socket, hello: dict[int, Any]) -> tuple[dict[int, Any
 
     sock.settimeout(_HANDSHAKE)
     versions = struct.pack("<HH", _wire.VERSION, _wire.VERSION)
-    sock.sendall(_wire.frame(_wire.HELLO, b"raygo" + versions + _cbor.dumps({**hello, _MAPS_REFS: True})))
+    hello = {**hello, _MAPS_REFS: True, _OVERFLOW: True}
+    sock.sendall(_wire.frame(_wire.HELLO, b"raygo" + versions + _cbor.dumps(hello)))
     size, kind = _wire.HEADER.unpack(read(_wire.HEADER.size))
     if kind not in (_wire.WELCOME, _wire.REFUSED) or size > _wire.MAX_FRAME:
         raise ConnectionError("what answers at this address is not a raygo peer")
