@@ -2,16 +2,11 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
-	shared "github.com/raygo/raygo"
-	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/fleet"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // broadcast measures n peers reading one of the driver's values at once. The second workload
@@ -38,7 +33,7 @@ func broadcast(n int, o *Options) []workload {
 		{
 			name: name, what: "a value of the driver's, read and summed by a task on each peer at once; " +
 				"bytes of all copies", unit: "GB/s", higher: true, most: 3,
-			beside: "copy of one over a bare libp2p stream",
+			beside: "copy of one over a plain TLS socket",
 			run:    measure,
 			floor:  func(ctx context.Context, st *stage) (float64, error) { return st.bareCopy(ctx, size) },
 		},
@@ -79,9 +74,6 @@ func (w *world) broadcast(ctx context.Context, size int) (gbs, copies float64, e
 		return 0, 0, err
 	}
 	defer raygo.Release(ref)
-	if err := w.named(ctx, ref.ID()); err != nil {
-		return 0, 0, err
-	}
 	source := w.fleet.Peers()[0]
 	before, err := served(ctx, source)
 	if err != nil {
@@ -108,39 +100,6 @@ func (w *world) broadcast(ctx context.Context, size int) (gbs, copies float64, e
 	}
 	after, err := served(ctx, source)
 	return gbs, float64(after-before) / float64(size), err
-}
-
-// nameTime limits the wait for an object's CID.
-const nameTime = 30 * time.Second
-
-// named waits until an object has its CID. The peer computes that after the Put, and the time
-// should not count as transfer. The query uses its own connection and may overtake the Put, so a
-// missing object is not an error.
-func (w *world) named(ctx context.Context, object string) error {
-	ctx, cancel := context.WithTimeout(ctx, nameTime)
-	defer cancel()
-	c, err := ask.Dial(ctx, w.fleet.Peers()[0].Address)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	for {
-		rows, err := ask.List[ipc.ObjectRow](ctx, c, ipc.Query{Op: ipc.QueryObject, ID: object})
-		var f *shared.Failure
-		if err != nil && (!errors.As(err, &f) || f.Code != shared.CodeObjectFreed) {
-			return fmt.Errorf("ask for the name of an object: %w", err)
-		}
-		for i := range rows.Rows {
-			if rows.Rows[i].CID != "" {
-				return nil
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return errors.New("an object has no CID after " + nameTime.String())
-		case <-time.After(settleStep):
-		}
-	}
 }
 
 // joinWorkload times a new peer from its start until it has run a task that needs its custom

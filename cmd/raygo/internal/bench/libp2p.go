@@ -19,11 +19,10 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
 )
 
-// The floors of what peers do with each other are bare libp2p streams between
+// The floors of calls between peers are bare libp2p streams between
 // two processes, over the transport that peers use: TCP, TLS 1.3, yamux.
 const (
 	echoProtocol protocol.ID = "/raygo-bench/echo/1" // echoes length-prefixed frames
-	copyProtocol protocol.ID = "/raygo-bench/copy/1" // sends the requested number of bytes
 	copyChunk                = 256 << 10             // the size of buffers and writes, and the largest frame, in bytes
 
 	// echoAhead limits an echo's bytes in flight. The other end answers before it reads more. So
@@ -55,7 +54,6 @@ func serveStreams() error {
 	}
 	defer h.Close()
 	h.SetStreamHandler(echoProtocol, func(s network.Stream) { endStream(s, echoStream(s)) })
-	h.SetStreamHandler(copyProtocol, func(s network.Stream) { endStream(s, sendCopy(s)) })
 	fmt.Fprintf(os.Stdout, "%s/p2p/%s\n", h.Addrs()[0], h.ID())
 	<-untilStdinEnds().Done()
 	return nil
@@ -115,23 +113,6 @@ func writeFrame(w *bufio.Writer, frame []byte) error {
 	}
 	_, err := w.Write(frame)
 	return err
-}
-
-// sendCopy reads a count of bytes from the stream, and answers with that many zeros.
-func sendCopy(s network.Stream) error {
-	var n [8]byte
-	if _, err := io.ReadFull(s, n[:]); err != nil {
-		return err
-	}
-	chunk := make([]byte, copyChunk)
-	for left := binary.LittleEndian.Uint64(n[:]); left > 0; {
-		k, err := s.Write(chunk[:min(left, copyChunk)])
-		if err != nil {
-			return err
-		}
-		left -= uint64(k)
-	}
-	return nil
 }
 
 // streams is the client side of the libp2p floors.
@@ -209,19 +190,4 @@ func (s *streams) echo(ctx context.Context, n, window int) error {
 		}
 	}
 	return nil
-}
-
-// fetch fills into with bytes read over a new stream.
-func (s *streams) fetch(ctx context.Context, into []byte) error {
-	st, err := s.host.NewStream(ctx, s.to, copyProtocol)
-	if err != nil {
-		return err
-	}
-	defer st.Close()
-	defer context.AfterFunc(ctx, func() { _ = st.Reset() })()
-	if _, err := st.Write(binary.LittleEndian.AppendUint64(nil, uint64(len(into)))); err != nil {
-		return err
-	}
-	_, err = io.ReadFull(st, into)
-	return err
 }

@@ -96,8 +96,8 @@ func remoteRate(n int) workload {
 func transfer(size, most int) workload {
 	return workload{
 		name: "transfer_" + mib(size), what: "an argument on one peer, fetched by a task on another",
-		unit: "GB/s", higher: true, most: most, target: target{ratio: 0.8},
-		beside: "copy of as much over a bare libp2p stream",
+		unit: "GB/s", higher: true, most: most, target: target{ratio: 0.9},
+		beside: "copy of as much over a plain TLS socket",
 		run: func(ctx context.Context, st *stage) (float64, error) {
 			w, err := st.world(ctx, 2)
 			if err != nil {
@@ -108,9 +108,6 @@ func transfer(size, most int) workload {
 				return 0, err
 			}
 			defer raygo.Release(ref)
-			if err := w.named(ctx, ref.ID()); err != nil {
-				return 0, err
-			}
 			return gbPerSecond(size, func() error {
 				got, err := raygo.Get(w.ctx, sizeFunc.Options(on(w.peers[0])).RemoteArgs(w.ctx, ref))
 				if err != nil || got != size {
@@ -127,21 +124,6 @@ func transfer(size, most int) workload {
 var sizeFunc = raygo.Func1(sizeOf)
 
 func sizeOf(_ context.Context, b []byte) (int, error) { return len(b), nil }
-
-// bareCopy copies size bytes over a bare stream, into memory that is already touched.
-func (st *stage) bareCopy(ctx context.Context, size int) (float64, error) {
-	s, err := st.bare(ctx)
-	if err != nil {
-		return 0, err
-	}
-	if len(st.landing) < size {
-		st.landing = make([]byte, size)
-		if err := s.fetch(ctx, st.landing); err != nil {
-			return 0, err
-		}
-	}
-	return gbPerSecond(size, func() error { return s.fetch(ctx, st.landing[:size]) })
-}
 
 // gbPerSecond times do, which moves size bytes, and returns GB/s.
 func gbPerSecond(size int, do func() error) (float64, error) {

@@ -50,6 +50,8 @@ func serve(role string, args []string) error {
 		return nil
 	case "streams":
 		return serveStreams()
+	case "socket":
+		return serveSocket()
 	case "echo-peer":
 		return serveEcho(arg(0))
 	case "echo-worker":

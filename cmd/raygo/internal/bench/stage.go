@@ -36,7 +36,7 @@ type stage struct {
 
 	at      *world   // the cluster of the workloads between peers, or nil
 	streams *streams // the bare libp2p connection that their floors use, or nil
-	landing []byte   // the buffer that receives a copy over that connection
+	landing []byte   // the buffer that receives the floor of a transfer
 }
 
 // size returns full, or the smaller number in a quick run.

@@ -24,8 +24,8 @@ without raygo, such as an echo over a bare socket. Compare the ratios, because
 absolute figures depend on what else the machine is doing.
 
 --peers N measures work between N peers over loopback instead: calls, transfers,
-broadcasts and joining. The floors then use bare libp2p streams between two
-processes, over the same transport.`,
+broadcasts and joining. The floors then use a bare libp2p stream, or for data
+a plain TLS socket, between two processes.`,
 		Example: "  raygo bench\n  raygo bench --peers 8\n  raygo bench --only 'tasks|put' --runs 15\n" +
 			"  raygo bench --format json > before.json",
 		Args: cobra.NoArgs,
