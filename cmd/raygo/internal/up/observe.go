@@ -25,6 +25,8 @@ const (
 	// crashWindow is how soon after its last answer a peer's port must refuse for that to count as a crash. It is less
 	// than the silence after which a peer drops a link itself.
 	crashWindow = 4 * time.Second
+	// maxDoors is how many machines a token names beside this one.
+	maxDoors = 2
 	// maxEnded bounds State.Ended. Beyond it the oldest entry is dropped, and the user is told to
 	// run raygo recover.
 	maxEnded = 1024
@@ -54,6 +56,7 @@ func (l *loop) observe(ctx context.Context) error {
 		recordJobEnds(ctx, c)
 	}
 	l.jobs = status.Jobs
+	l.followAddrs(status.Nodes.Rows)
 	l.askOfUnlisted(ctx, c, status.Nodes.Rows)
 	l.discountOwnOutage(now)
 	l.Demands = scaler.Shortfall(status.Requested, status.Nodes.Rows)
@@ -68,6 +71,22 @@ func (l *loop) observe(ctx context.Context) error {
 		l.Since = now
 	}
 	return nil
+}
+
+// followAddrs notes where this machine is now, since a laptop moves. It may also be asleep or elsewhere by the time
+// that a machine leaves a queue, so a few other machines are named to that one as well.
+func (l *loop) followAddrs(rows []ipc.NodeRow) {
+	var doors [][]string
+	for i := range rows {
+		switch r := &rows[i]; {
+		case len(r.Addrs) == 0:
+		case r.PeerID == l.Peer:
+			l.PeerAddrs = r.Addrs
+		case r.State == "ALIVE" && r.Labels[machineLabel] != "" && len(doors) < maxDoors:
+			doors = append(doors, r.Addrs)
+		}
+	}
+	l.joinAddrs = slices.Concat(l.PeerAddrs, slices.Concat(doors...))
 }
 
 // recordJobEnds lists the jobs, which makes the peer of this machine record the ends that it has missed. They would

@@ -3,12 +3,14 @@ package up
 import (
 	"context"
 	"io"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
 	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // longQueue is a provider whose machines never start.
@@ -40,4 +42,17 @@ func TestSlurmIsAskedRarelyAboutAJobThatStaysQueued(t *testing.T) {
 			t.Errorf("squeue ran %d times in an hour, and should about once a minute", queue.asked)
 		}
 	})
+}
+
+func TestANewMachineIsToldWhereTheClusterIsNow(t *testing.T) {
+	l := newLoop(Dir(t.TempDir()), &State{Peer: "laptop", PeerAddrs: []string{"at home"}}, io.Discard)
+	machine := map[string]string{machineLabel: "m"}
+	l.followAddrs([]ipc.NodeRow{
+		{PeerID: "a", State: "DEAD", Labels: machine, Addrs: []string{"nowhere"}},
+		{PeerID: "b", State: "ALIVE", Labels: machine, Addrs: []string{"in the rack"}},
+		{PeerID: "laptop", State: "ALIVE", Addrs: []string{"at work"}},
+	})
+	if want := []string{"at work", "in the rack"}; !slices.Equal(l.joinAddrs, want) {
+		t.Errorf("it is told %q, want %q", l.joinAddrs, want)
+	}
 }

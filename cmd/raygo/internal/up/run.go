@@ -55,12 +55,14 @@ type loop struct {
 	// lastNote is the latest message. One that equals it is not printed again.
 	lastNote string
 
-	// observed is when the cluster last answered. The next two fields are as of that time.
+	// observed is when the cluster last answered. The next three fields are as of that time.
 	observed time.Time
 	// wasCutOff is what CutOff reported.
 	wasCutOff bool
 	// jobs is the number of running jobs. When it falls, a job has ended.
 	jobs int
+	// joinAddrs are the addresses at which a new machine looks for the cluster.
+	joinAddrs []string
 	// listed is when recordJobEnds last ran.
 	listed time.Time
 
@@ -156,7 +158,7 @@ func (l *loop) step(ctx context.Context) error {
 // add has the provider start a machine that is in the saved state already. If that fails, it is removed again.
 func (l *loop) add(ctx context.Context, m *scaler.Machine) {
 	l.note("adding %s", m.Machine)
-	token, err := l.key.NewToken("", member.RolePeer, tokenTTL, time.Now(), l.local.Addrs)
+	token, err := l.key.NewToken("", member.RolePeer, tokenTTL, time.Now(), l.joinAddrs)
 	script := l.script(m.Name, m.Kept, token.String())
 	l.call(ctx, func(limited context.Context) func() {
 		if err == nil {
