@@ -70,7 +70,7 @@ func (s *site) restBut(inUse int) {
 // allMeet waits until each peer has as many links as there are others, and returns how long that took.
 func (s *site) allMeet() time.Duration {
 	s.T.Helper()
-	return s.Eventually("each peer has a link to all others", 2*time.Minute, func() bool {
+	return s.Eventually("each peer has a link to all others", time.Minute, func() bool {
 		time.Sleep(250 * time.Millisecond)
 		return s.allLink(len(s.running) - 1)
 	})
