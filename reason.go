@@ -18,6 +18,7 @@ const (
 	ReasonUnwanted            // no handle to it was left
 	ReasonCreatorEnded        // the actor, program or job that made it has ended
 	ReasonGroupRemoved        // its placement group was removed
+	ReasonDrained             // the peer that ran it was draining
 )
 
 // For sets the failure's reason, and returns the failure.

@@ -197,37 +197,6 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	return first
 }
 
-// Drain stops new tasks and waits for the running ones, at most Config.DrainTimeout. It may be
-// called more than once.
-func (n *Node) Drain(ctx context.Context) error {
-	if n.launcher != nil {
-		n.launcher.Drain()
-	}
-	n.announceDrain()
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.DrainTimeout)
-	defer cancel()
-	select {
-	case <-n.loop.Idle():
-	case <-n.ctx.Done():
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("drain: tasks still run after %s: %w", n.cfg.DrainTimeout, ctx.Err())
-	}
-	defer n.names.HandOver(ctx)
-	return errors.Join(n.detached.HandOver(ctx), n.files.HandOver(ctx))
-}
-
-// announceDrain tells the core and the other peers that this one is about to leave.
-func (n *Node) announceDrain() {
-	n.loop.Turn(func() {
-		if !n.loop.Draining() {
-			n.log.Info("draining: no new tasks", "timeout", n.cfg.DrainTimeout)
-			n.loop.Drain()
-		}
-	})
-	n.mesh.Advertise(true)
-}
-
 func (n *Node) guardMemory(ctx context.Context) error {
 	return n.workers.GuardMemory(ctx,
 		workers.MemoryGuard{High: n.cfg.MemoryHigh, Every: n.cfg.MemoryCheck, Probe: n.cfg.MemoryProbe})

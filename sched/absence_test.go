@@ -102,8 +102,22 @@ func TestASilentPeerIsGivenUpAfterTheGracePeriod(t *testing.T) {
 			t.Errorf("after the wait: %+v", v)
 		}
 		c.wantLast(count{incarnation: 1, n: 1})
+		if len(c.sites[0].c.Logs()) > 0 { // For all that p1 knows, the job waits for the peers with its log.
+			c.wantAt(v.Peer, "p1")
+			c.run(time.Hour)
+		}
 		c.wantAt(v.Peer)
 	})
+}
+
+func TestAnActorThatWasKeptForAJobEndsWhenItsPeerHearsOfTheJobsEnd(t *testing.T) {
+	c := newCounters(t, (*site).startDetached)
+	c.isolate(c.sites[1], 10*time.Minute)
+	c.run(5 * time.Minute)
+	c.sites[0].step(&msg.JobEnded{Job: c.sites[0].job})
+	c.run(time.Minute)
+	c.wantAt("p1")
+	c.wantNoJobs(4*time.Minute + 10*time.Second)
 }
 
 func TestOnlyAPeerThatIsWaitedForIsCalledUnreachable(t *testing.T) {

@@ -222,6 +222,8 @@ func (h failoverHost) Move(id raygo.JobID, owner string) {
 
 func (h failoverHost) Attempts(id raygo.JobID) []msg.Mark { return h.c.jobs[id].run.Attempts() }
 
+func (h failoverHost) HasActors(id raygo.JobID) bool { return h.c.jobs[id].run.HasActors() }
+
 // detachedOwner is a job that this peer owns, as package failover sees it.
 type detachedOwner struct{ *jobHere }
 
@@ -257,9 +259,12 @@ func (j *jobHere) forgetProcsAt(peer string) {
 func (j detachedOwner) Lose(peer, reason string) {
 	j.forgetProcsAt(peer)
 	s, p := j.own.State, j.c.presence.Get(peer)
-	leaves := p.TookLeave || (j.c.peers[peer] != nil && j.c.peers[peer].draining)
+	leaves := p.TookLeave || (p.Alive() && p.Drains)
 	if !leaves && (len(s.GivenTo(peer)) > 0 || p.Gone() && len(s.CopiesAt(peer)) > 0) {
 		j.c.step.Warn(j.id, peerGone, peer, reason)
+	}
+	if p.Drains {
+		reason = job.Drained
 	}
 	j.own.Lose(peer, reason)
 }
@@ -275,6 +280,8 @@ func (j detachedOwner) Absent(peer, reason string) {
 			peer, reason, j.c.step.Grace, j.id)
 	}
 }
+
+func (j detachedOwner) Questions(peer string) []msg.Request { return j.own.Questions(peer) }
 
 func (j detachedOwner) Keepers(voters []string) { j.own.Keepers(voters) }
 

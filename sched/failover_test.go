@@ -294,9 +294,6 @@ func TestHandOver(t *testing.T) {
 	if a.owns(a.job) {
 		t.Fatal("it still owns the job")
 	}
-	if len(a.c.jobs) != 0 {
-		t.Fatal("the job is not done there")
-	}
 	tw.kill(a)
 	b := tw.sites[3]
 	b.attach(a.job)

@@ -33,9 +33,7 @@ type peer struct {
 	// features are those that both peers have.
 	features msg.Features
 
-	// draining says that the peer is leaving. transient says that it may vanish at any time, as a laptop
-	// does, or offers no resources.
-	draining  bool
+	// transient says that the peer may vanish at any time, as a laptop does, or offers no resources.
 	transient bool
 
 	// down says that the link has ended. A job may still point to the record, but nothing is sent
@@ -78,7 +76,10 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 		i, _ := slices.BinarySearchFunc(c.peerOrder, p, func(a, b *peer) int { return cmp.Compare(a.id, b.id) })
 		c.peers[p.id], c.peerOrder = p, slices.Insert(c.peerOrder, i, p)
 	}
-	p.tag, p.draining = e.Tag, e.Draining
+	p.tag = e.Tag
+	if e.Draining {
+		c.presence.Leaving(p.id)
+	}
 	p.features = e.Features
 	p.transient = e.Transient || e.Totals == nil
 	c.detached.PeerUp(p.id, failover.Traits{

@@ -24,7 +24,7 @@ func (p *peer) receive(message msg.Message) {
 	case *msg.JobOver:
 		p.jobOver(m)
 	case *msg.Leaving:
-		p.draining = true
+		p.c.presence.Leaving(p.id)
 		p.c.detached.Leaving(p.id)
 		p.c.placer.Leaving(p.id)
 		p.c.owners.Leaving(p.id)

@@ -52,6 +52,33 @@ func TestAHandoverAtAnyMomentRunsEachTaskOnce(t *testing.T) {
 	}
 }
 
+// The next owner dies too, with the answers that it was about to give. So the session must know what is still open.
+func TestAnOwnerThatDrainsLosesNoAnswerOfItsProcesses(t *testing.T) {
+	for i := range 30 {
+		tw := newCluster(t, 5, 2)
+		first := tw.sites[0].startDetached()
+		tw.run(time.Second)
+		cl := first.define("f", &kind{run: time.Duration(1+i) * time.Millisecond}, opts())
+		var ids []raygo.ObjectID
+		for range 200 {
+			ids = append(ids, first.submit(cl))
+		}
+		tw.run(time.Duration(i) * 1100 * time.Microsecond)
+		first.step(&msg.Drain{})
+		first.handOver()
+		tw.run(100 * time.Millisecond)
+		next := tw.ownerOf(first.job)
+		if next == first {
+			t.Fatalf("run %d: the peer still owns its job", i)
+		}
+		tw.cut(first, next, time.Minute)
+		tw.run(100 * time.Millisecond)
+		tw.crash(next)
+		tw.run(10 * time.Second)
+		first.all(ids)
+	}
+}
+
 func (tw *cluster) wantNoJobs(after time.Duration) {
 	tw.t.Helper()
 	tw.run(after)

@@ -97,6 +97,14 @@ func (c *Core) SoleAt(peer string) (n int) {
 	return n
 }
 
+// SoleOf is SoleAt for this peer, and for one of its jobs.
+func (c *Core) SoleOf(id raygo.JobID) int {
+	if o := c.ownerOf(id); o != nil {
+		return o.SoleAt(c.cfg.Self)
+	}
+	return 0
+}
+
 // SoleHere is SoleAt for this peer, and for the jobs that outlive it.
 func (c *Core) SoleHere() (n int) {
 	for _, j := range c.sortedJobs() {

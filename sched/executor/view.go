@@ -181,6 +181,13 @@ func (x *Executor) Counts() (guests, running, oomKills int) {
 	return guests + x.guests, running, x.oomKills
 }
 
+// HasActors reports whether an actor of the job that is no proxy has a process here.
+func (j *Job) HasActors() bool {
+	return slices.ContainsFunc(j.x.actors, func(w *worker) bool {
+		return w.job == j && !w.actor.creation.class.opts.Actor.IsProxy()
+	})
+}
+
 // Actors counts the processes of actors.
 func (x *Executor) Actors() int { return len(x.actors) }
 

@@ -206,6 +206,7 @@ func (c *Copy) run() bool {
 	if c.elected {
 		c.takeOver()
 	}
+	c.yieldIfDue()
 	if s := f.sessions[c.id]; s != nil && len(s.offers) > 0 {
 		s.choose()
 	}
@@ -216,6 +217,7 @@ func (c *Copy) run() bool {
 	c.recheck = false
 	if r := c.roster; changed && r != nil {
 		c.announce()
+		c.preferTransient()
 		for _, peer := range r.sortedPeers() {
 			r.judge(peer)
 		}
@@ -247,6 +249,7 @@ func (c *Copy) drop(why error) {
 	}
 	switch {
 	case errors.Is(why, replica.ErrEnded):
+		f.noteEnd(c.id)
 		f.core.End(c.id)
 	case replica.IsDamage(why):
 		f.noteDamaged(c.id)

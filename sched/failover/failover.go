@@ -55,6 +55,8 @@ type Core interface {
 	Introduce(peer string, class msg.ClassID)
 	// Attempts lists the tasks of a job that this peer's executor has.
 	Attempts(id raygo.JobID) []msg.Mark
+	// HasActors reports whether it has an actor of the job that is no proxy.
+	HasActors(id raygo.JobID) bool
 	// Holdings lists the bundles of a job that it has.
 	Holdings(id raygo.JobID) []msg.Holding
 	// Yield makes this peer an executor of a job that it has owned until now. Its processes go on.
@@ -69,6 +71,8 @@ type Owner interface {
 	Hear(peer string, m msg.Message)
 	// Keepers names the other voters of the log, whenever they or their links have changed.
 	Keepers(voters []string)
+	// Questions returns requests for the answers that the processes at a peer still wait for.
+	Questions(peer string) []msg.Request
 	// Absent says that a peer is out of reach and is waited for. What can start again elsewhere does.
 	Absent(peer, reason string)
 	// Lose gives up the tasks, bytes and processes at a peer.
@@ -92,6 +96,8 @@ type Jobs struct {
 
 	// links has the peers that can be reached now. A new link gets a new record.
 	links map[string]*link
+	// transients has those of them that are transient, so that no job has to read all links.
+	transients map[string]bool
 
 	// copies has the jobs whose log this peer keeps, rosters those that it owns, and sessions those
 	// of other owners that it has open.
@@ -104,6 +110,9 @@ type Jobs struct {
 
 	// farewells has the jobs that this peer has stopped owning within the last ownerWait.
 	farewells map[raygo.JobID]*farewell
+
+	// ended has the latest jobs whose log this peer has seen end, at most maxEnded.
+	ended []raygo.JobID
 
 	// touched has the copies that must run, and full the sessions whose outbox has passed
 	// maxOutbox. Run empties both at the end of the step.
@@ -139,7 +148,7 @@ type link struct {
 func New(cfg msg.Config, step *msg.Step, peers *presence.Table, core Core) *Jobs {
 	return &Jobs{
 		step: step, peers: peers, core: core, self: cfg.Self, disk: cfg.Disk, transient: cfg.Transient,
-		links:  map[string]*link{},
+		links: map[string]*link{}, transients: map[string]bool{},
 		copies: map[raygo.JobID]*Copy{}, rosters: map[raygo.JobID]*Roster{}, sessions: map[raygo.JobID]*Session{},
 		farewells: map[raygo.JobID]*farewell{}, damaged: map[raygo.JobID]bool{},
 	}
@@ -170,6 +179,9 @@ func inOrder[T any](m map[raygo.JobID]T) (all []T) {
 
 // PeerUp says that a peer is in reach, or that it has changed. The presence table must know it already.
 func (f *Jobs) PeerUp(peer string, traits Traits) {
+	if traits.Transient {
+		f.transients[peer] = true
+	}
 	l := f.links[peer]
 	if l != nil {
 		l.Resting = traits.Resting // No log depends on that.
@@ -216,6 +228,7 @@ func (f *Jobs) Leaving(peer string) {
 func (f *Jobs) PeerChanged(peer string) {
 	hadLink := f.links[peer] != nil
 	delete(f.links, peer)
+	delete(f.transients, peer)
 	for _, c := range f.Copies() {
 		c.peerChanged(peer)
 	}
@@ -302,13 +315,7 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 	case *msg.Inventory:
 		f.rosters[m.Job].hear(from, m)
 	case *msg.JobOver:
-		s := f.sessions[m.Job]
-		if s.HasNoLog() && s.owner == from && s.id == m.Session {
-			if m.Reason == GivenUp && s.joined { // The owner has admitted the session since it wrote that.
-				f.send(from, &msg.Rejoin{Job: m.Job, Term: s.last.Term})
-			}
-			f.core.Close(m.Job, m.Reason, m.Force)
-		}
+		f.sessions[m.Job].over(from, m)
 		return m.Session == 0
 	case *msg.Goodbye:
 		f.peers.Goodbye(from)

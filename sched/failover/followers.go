@@ -67,6 +67,29 @@ func (h host) Candidates() []string {
 	return peers
 }
 
+// preferTransient has a transient peer keep one of the copies, for the reason in Candidates. Such a peer loses its copy
+// whenever it sleeps, and no vacancy may ever give it back.
+func (c *Copy) preferTransient() {
+	isTransient := func(peer string) bool {
+		l := c.f.links[peer]
+		return l != nil && l.Transient && !l.Client && !l.Leaving
+	}
+	preferred := ""
+	for peer := range c.f.transients {
+		if isTransient(peer) && !c.f.transient && (preferred == "" || peer < preferred) {
+			preferred = peer
+		}
+	}
+	for _, m := range c.log.Members() {
+		if isTransient(m.Peer) {
+			preferred = m.Peer
+		}
+	}
+	if c.log.Prefer(preferred) {
+		c.touch()
+	}
+}
+
 // driverPeer names the peer at which the job's driver runs. It is "" if the driver has gone, or the job is
 // detached and does not depend on it.
 func (c *Copy) driverPeer() string {

@@ -41,8 +41,13 @@ type Roster struct {
 	log   *Copy
 
 	// Local follows the processes at this peer, so that they can go on under the next owner. It is nil unless
-	// this peer is transient.
+	// this peer is transient or about to hand the job over: see handover.go.
 	Local *Session
+
+	// owesAnswers says that answers from before Local was made still wait for the log. Neither Local nor the
+	// job's state knows of those, so the handover to successor waits until they are given.
+	owesAnswers bool
+	successor   string
 }
 
 // executor is a peer that has the job open, or may have.
@@ -61,6 +66,9 @@ type executor struct {
 	// absent says that the peer is suspect, and that the tasks which can run elsewhere have been
 	// taken from it.
 	absent bool
+
+	// fenced says that the job's programs were told that the peer is waited for because of their script.
+	fenced bool
 }
 
 // marks keeps, for each peer, its session and the number of its last message that the owner has applied.
@@ -165,24 +173,42 @@ func (r *Roster) judge(peer string) {
 	if x == nil || r.f.links[peer] != nil || !r.decides() {
 		return
 	}
-	p, mark := r.f.peers.Watch(peer), r.marks.Heard(peer)
-	switch wait := max(r.scriptTimeLeft(p), r.returnTimeLeft(p)); {
-	case mark.Session == 0 || mark.N == closed: // It has no session to come back to.
+	p := r.f.peers.Watch(peer)
+	mark := r.marks.Heard(peer)
+	hasSession := mark.Session != 0 && mark.N != closed
+	if hasSession && p.WaitedFor() {
+		if p.Suspect {
+			r.doWithout(p)
+		}
+		return
+	}
+	var wait time.Duration
+	if hasSession {
+		wait = r.returnTimeLeft(p)
+	}
+	if left := r.scriptTimeLeft(p); left > wait {
+		wait = left
+		r.awaitScript(p, left)
+	}
+	if wait <= 0 {
 		r.lose(peer, p.Reason)
-	case wait > 0:
-		r.f.step.AfterIf(wait, func() bool { return r.executors[peer] == x }, func() { r.judge(peer) })
-	case p.Gone():
-		r.lose(peer, p.Reason)
-	case p.Suspect && !x.absent:
+		return
+	}
+	r.f.step.AfterIf(wait, func() bool { return r.executors[peer] == x }, func() { r.judge(peer) })
+}
+
+// doWithout takes the tasks that can run elsewhere from an executor that is still waited for.
+func (r *Roster) doWithout(p msg.Presence) {
+	if x := r.executors[p.Peer]; !x.absent {
 		x.absent = true
-		r.owner.Absent(peer, p.Reason)
+		r.owner.Absent(p.Peer, p.Reason)
 	}
 }
 
 // returnTimeLeft says how much longer a peer is waited for whose silence may have been this owner's own. Links come
 // back one after the other, so the majority's may be first.
 func (r *Roster) returnTimeLeft(p msg.Presence) time.Duration {
-	if r.log == nil || r.log.backSince.IsZero() || !p.Gone() || !p.MayRun() {
+	if r.log == nil || r.log.backSince.IsZero() || !p.MayRun() {
 		return 0
 	}
 	return r.log.backSince.Add(returnWait).Sub(r.f.step.Now)

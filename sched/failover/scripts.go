@@ -40,9 +40,10 @@ func (s *Session) awaitsElection() bool {
 	return !s.ownerless.IsZero() && slices.ContainsFunc(s.last.Followers, inReach)
 }
 
-// scriptTimeLeft says how much longer the job's script may be running at a peer that is given up.
+// scriptTimeLeft says how much longer the job's script may be running at a peer without a link. That includes a
+// peer whose machine refuses connections, as a firewall does, and the job's last owner.
 func (r *Roster) scriptTimeLeft(p msg.Presence) time.Duration {
-	if r.log == nil || !p.Gone() || !p.MayRun() {
+	if r.log == nil || !p.MayRun() || p.TookLeave {
 		return 0
 	}
 	step := r.f.step
@@ -52,4 +53,14 @@ func (r *Roster) scriptTimeLeft(p msg.Presence) time.Duration {
 		}
 	}
 	return 0
+}
+
+// awaitScript goes on without the peer of the job's script as far as that is safe, and says why the rest waits.
+func (r *Roster) awaitScript(p msg.Presence, left time.Duration) {
+	r.doWithout(p)
+	if x := r.executors[p.Peer]; x != nil && !x.fenced {
+		x.fenced = true
+		r.f.step.Warn(r.id, "the program of this job may still run at peer %s (%s), so it is waited for %s more; "+
+			"if that machine is gone for good, run raygo recover peers", p.Peer, p.Reason, left.Round(time.Second))
+	}
 }

@@ -11,6 +11,10 @@ import (
 // job open. The log names nearly all of them. A session that the log has not committed yet makes itself known:
 // when it lacks an owner, it sends the followers a Rejoin with the last term that it knows.
 
+// endedMeanwhile is what a session is told that has missed the end of its job.
+const endedMeanwhile = "it ended while this machine was out of reach; a job that is not detached or submitted " +
+	"ends when its program's machine is silent for longer than the grace period"
+
 // seek tells a follower that this session waits for an owner.
 func (s *Session) seek(peer string) {
 	if !s.until.IsZero() && peer != s.owner && slices.Contains(s.last.Followers, peer) {
@@ -21,6 +25,10 @@ func (s *Session) seek(peer string) {
 // sought handles a Rejoin by which a session looks for its owner. If this peer is not the owner yet, it
 // greets the sender once it is.
 func (f *Jobs) sought(from string, m *msg.Rejoin) {
+	if slices.Contains(f.ended, m.Job) {
+		f.send(from, &msg.JobOver{Job: m.Job, Session: m.Session, Reason: endedMeanwhile})
+		return
+	}
 	f.links[from].seeksUntil = f.step.Now.Add(f.ownerWait())
 	if r := f.rosters[m.Job]; r != nil && r.log != nil && r.announced.Term > m.Term && r.executors[from] == nil {
 		r.greet(from)

@@ -29,8 +29,8 @@ type Session struct {
 	// numbered messages only go into the outbox.
 	joined bool
 
-	// until is when the job closes here, unless it has an owner that can commit by then. It is zero
-	// while it has one.
+	// until is when the wait for an owner that can commit is over: see ownerless.go. It is zero while
+	// the job has one.
 	until time.Time
 
 	// offers has the Owns of peers that say that they own the job, and are not believed yet: see
@@ -102,11 +102,6 @@ func (s *Session) giveUp(reason string) {
 		s.f.send(s.owner, &msg.Rejoin{Job: s.job, Term: s.last.Term})
 		s.f.core.Close(s.job, reason, false)
 	}
-}
-
-// timedOut closes the job here because no owner has come before until.
-func (s *Session) timedOut() {
-	s.giveUp("its owner, peer " + s.owner + ", is gone or unreachable, and no reachable peer has taken it over")
 }
 
 // Say sends the owner a numbered message, now or when there is an owner, and keeps it until that is
@@ -230,22 +225,25 @@ func (s *Session) Answered(a msg.Answer) bool {
 	return w == nil || w.answered(a)
 }
 
-// linked handles a new link to a peer. If that owns the job and the job has no log, the session asks it
-// whether it still counts. The peer may also be the job's next owner: see seek.
+// linked handles a new link to a peer. If that was the job's owner, the session asks it whether it still counts. The
+// peer may also be the job's next owner: see seek.
 func (s *Session) linked(peer string) {
-	if s.HasNoLog() && s.owner == peer {
-		s.f.send(peer, &msg.Rejoin{Job: s.job, Session: s.id, NoLog: true})
+	if s.owner == peer {
+		s.f.send(peer, &msg.Rejoin{Job: s.job, Session: s.id, NoLog: s.HasNoLog()})
 	}
 	if s.owner == peer && !s.until.IsZero() && !s.last.Stalled { // Each link begins the wait anew, as at the owner.
-		s.until = s.f.step.Now.Add(s.f.ownerWait())
-		s.f.timers.Push(s.until, s.job)
+		s.waitAnew()
 	}
+	s.allowElection(peer)
 	s.seek(peer)
 }
 
 // peerChanged acts on a change in the presence of a peer without a link.
 func (s *Session) peerChanged(p msg.Presence) {
 	delete(s.offers, p.Peer)
+	if !p.MayReturn() {
+		s.allowElection(p.Peer)
+	}
 	switch {
 	case p.Peer != s.owner:
 	case s.last.Term == 0, s.HasNoLog() && p.Gone(): // No follower is known, so no next owner could be believed.
@@ -271,28 +269,6 @@ func (s *Session) choose() {
 	} else if s.until.IsZero() {
 		s.awaitOwner()
 	}
-}
-
-// ownerWait is how long the followers may take to give an owner up, and to elect another.
-func (f *Jobs) ownerWait() time.Duration { return msg.GiveUpAfter(f.step.Grace) + electionWait }
-
-// awaitOwner keeps the job open for ownerWait, and looks among its followers for the next owner.
-func (s *Session) awaitOwner() {
-	step := s.f.step
-	since := step.Now
-	s.ownerless, s.until = since, since.Add(s.f.ownerWait())
-	s.f.timers.Push(s.until, s.job)
-	if s.HasNoLog() { // No program runs here.
-		return
-	}
-	for _, peer := range s.last.Followers {
-		s.seek(peer)
-	}
-	lasts := func() bool { return s.f.sessions[s.job] == s && s.ownerless.Equal(since) }
-	step.AfterIf(warnAfter, lasts, func() {
-		step.Warn(s.job, "this job waits for its owner, peer %s, which is out of reach or lacks a majority of the "+
-			"peers with its log; a majority replaces a silent owner after %s", s.owner, step.Grace)
-	})
 }
 
 // believes reports whether a peer's Owns is to be accepted. See "Whom an executor believes" in the package

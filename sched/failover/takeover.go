@@ -103,28 +103,6 @@ func (c *Copy) beginStall() {
 	})
 }
 
-// handOver gives the job to a voter. This peer stops acting as the owner in the same step in which it
-// proposes its last entries, so the next owner knows of every task that was started.
-func (c *Copy) handOver(to string) {
-	r := c.roster
-	if r == nil || !c.log.CanHandOver(to) {
-		return
-	}
-	if r.Local != nil {
-		c.SetHeard(c.f.self, replica.Mark{Session: r.Local.id})
-	}
-	c.touch().HandOver(to)
-	c.stepDown()
-	if r.Local == nil {
-		c.f.core.Close(c.id, "another peer has taken it over", false)
-		return
-	}
-	c.f.sessions[c.id] = r.Local
-	r.Local.last, r.Local.continues = r.announced, true
-	r.Local.choose()
-	c.f.core.Yield(c.id, to, r.Local)
-}
-
 // stepDown ends this peer's time as the owner, and tells the others to expect a new one.
 func (c *Copy) stepDown() {
 	last := c.roster.announced

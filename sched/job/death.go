@@ -90,7 +90,7 @@ func (a *Actor) killCreated() {
 func reasonOfDeath(why *raygo.Failure) raygo.Reason {
 	switch why.Code {
 	case raygo.CodePeerDied:
-		return raygo.ReasonPeerGone
+		return cmp.Or(why.Reason, raygo.ReasonPeerGone)
 	case raygo.CodeUnschedulable, raygo.CodePendingTimeout:
 		return cmp.Or(why.Reason, raygo.ReasonNoPlace)
 	case raygo.CodeSetup:

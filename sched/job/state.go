@@ -259,6 +259,9 @@ func (e *Elect) apply(s *State) { s.Former, s.Owner, s.Term = s.Owner, e.Peer, e
 
 func (*Share) apply(s *State) { s.Shared = true }
 
+// Drained is the Reason of the PeerLost for a peer that had announced a drain. It is part of the log's format.
+const Drained = "it left in a drain"
+
 func (e *PeerLost) apply(s *State) {
 	s.loseBundlesAt(e.Peer)
 	for _, o := range s.CopiesAt(e.Peer) {
@@ -277,10 +280,11 @@ func (e *PeerLost) apply(s *State) {
 	creations := slices.DeleteFunc(slices.Clone(given), func(t *Task) bool { return t.options().Actor == nil })
 	for _, t := range slices.Concat(creations, given) {
 		if t.At == e.Peer { // else it has ended with one before it
-			t.ended(&End{Peer: e.Peer, TaskResult: msg.TaskResult{
-				Status:  raygo.StatusDied,
-				Failure: raygo.Fail(raygo.CodePeerDied, "peer %s, which had it, is gone: %s", e.Peer, e.Reason),
-			}})
+			why := raygo.Fail(raygo.CodePeerDied, "peer %s, which had it, is gone: %s", e.Peer, e.Reason)
+			if e.Reason == Drained {
+				why.Reason = raygo.ReasonDrained
+			}
+			t.ended(&End{Peer: e.Peer, TaskResult: msg.TaskResult{Status: raygo.StatusDied, Failure: why}})
 		}
 	}
 }

@@ -126,8 +126,8 @@ type LogFound struct {
 	Short bool
 }
 
-// HandOver asks for a job to be given to one of its followers. JobMoved follows at a
-// transient peer, and JobDone at any other.
+// HandOver asks for a job to be given to one of its followers. JobMoved follows, and what
+// runs at this peer goes on.
 type HandOver struct {
 	Job raygo.JobID
 	To  string

@@ -70,6 +70,11 @@ type Presence struct {
 	// twice then starts elsewhere.
 	Suspect bool
 
+	// HadLink says that this run of the peer has had a link to this process.
+	HadLink bool
+	// Drains says that it has announced a drain on its last link.
+	Drains bool
+
 	// Incarnation is its latest run that is known here, or 0.
 	Incarnation uint64
 	// TookLeave says that this run has said goodbye. That is a Proof only if this process had a link to the
@@ -105,6 +110,7 @@ func (p Presence) Testimony() Proof { return p.proof }
 func (p *Presence) Link() {
 	p.state = Linked
 	p.proof = NoProof
+	p.HadLink = true
 }
 
 // Unlink notes that the peer's link has ended. Only the table calls it.

@@ -118,13 +118,26 @@ func (o *Owner) fetchLost(r *msg.FetchLost) {
 
 // wantLater asks for an object again once its holder is back or given up.
 func (o *Owner) wantLater(w *msg.Want) {
+	o.putOff[w] = true
 	o.after(holderPause, func() {
+		delete(o.putOff, w)
 		if o.awaitsHolder(o.State.Object(w.Objects[0])) {
 			o.wantLater(w)
 		} else {
 			o.Request(w)
 		}
 	})
+}
+
+// Questions is [job.State.Questions], with those that wantLater keeps from the state.
+func (o *Owner) Questions(peer string) []msg.Request {
+	open := o.State.Questions(peer)
+	for w := range o.putOff {
+		if p := o.State.Proc(w.Proc); p != nil && p.Peer == peer {
+			open = append(open, w)
+		}
+	}
+	return open
 }
 
 // discountFailedFetch turns the report of an attempt that could not fetch an argument into one that

@@ -88,6 +88,12 @@ type Owner struct {
 	// with its next Inventory, or when it is given up.
 	absent map[string]bool
 
+	// putOff has the requests that wait for an absent holder: see wantLater.
+	putOff map[*msg.Want]bool
+
+	// watchesRetired says that a call of moveRetired is due.
+	watchesRetired bool
+
 	// unfetched says, by object, when fetches of it began to fail: see inFetchGrace.
 	unfetched map[raygo.ObjectID]time.Time
 
@@ -122,6 +128,7 @@ func (g *Owners) Own(state *job.State, term uint64, here *executor.Job, log Log)
 	o.copies = copies{o: o, g: g, orders: map[raygo.ObjectID]*order{}}
 	o.Gangs = gang.New(g.step, gangHost{o}, state.ID, g.cfg.Self, term)
 	g.owners = append(g.owners, o)
+	o.putOff = map[*msg.Want]bool{}
 	o.Apply(&job.Elect{Peer: g.cfg.Self, Term: term})
 	o.share()
 	return o
@@ -149,6 +156,7 @@ func (o *Owner) Resume() {
 	o.resumeHosting()
 	o.resumeDrivers()
 	o.resumeVisitors()
+	o.moveRetired()
 	if o.State.Detached && o.State.Expire > 0 {
 		o.watchUse(0)
 	}

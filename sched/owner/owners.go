@@ -190,6 +190,7 @@ func (g *Owners) Leaving(id string) {
 	}
 	for _, o := range g.owners {
 		o.Gangs.MachinesChanged()
+		o.moveRetired()
 		for _, obj := range o.heldBy(id) {
 			o.copies.review(obj)
 		}

@@ -28,6 +28,9 @@ type membership struct {
 	refused map[string]bool
 	retryAt time.Time
 
+	// preferred is a peer that gets a copy even if there is no vacancy, or "": see Prefer.
+	preferred string
+
 	// forced is true while this member goes on without a majority, on a person's order: see Force.
 	forced bool
 
@@ -50,6 +53,17 @@ type membership struct {
 // Members lists the peers that keep the log, this one included. Voters have a whole copy. The slice
 // is the log's own.
 func (l *Log) Members() []Member { return l.members }
+
+// Prefer has the leader give a peer in reach a copy, in the place of another follower if need be. "" names none. It
+// reports whether that is news, for which the log must run.
+func (l *Log) Prefer(peer string) bool {
+	if l.preferred == peer {
+		return false
+	}
+	l.preferred = peer
+	l.review = true
+	return true
+}
 
 // Leader names the peer that leads as far as this one knows, or is empty.
 func (l *Log) Leader() string {
@@ -293,7 +307,15 @@ func (l *Log) repair() {
 	case change(pb.ConfChangeAddNode, l.members, caughtUp):
 	case l.count(func(m Member) bool { return !m.Voter || l.isSilent(m.ID) }) == 0:
 		l.formBy = time.Time{}
-		change(pb.ConfChangeRemoveNode, l.members, leaves)
+		isSpare := func(m Member) bool { return m.ID != l.id && m.Peer != l.preferred }
+		switch {
+		case l.count(leaves) > 0:
+			change(pb.ConfChangeRemoveNode, l.members, leaves)
+		case l.voters() > copies:
+			change(pb.ConfChangeRemoveNode, l.members, isSpare)
+		case l.preferred != "" && l.host.Health(l.preferred) == Up:
+			change(pb.ConfChangeAddLearnerNode, []Member{{ID: l.lastID + 1, Peer: l.preferred}}, fresh)
+		}
 	}
 }
 

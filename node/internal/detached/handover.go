@@ -4,17 +4,40 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // soleEvery is how often a peer that leaves asks whether it is still needed.
 const soleEvery = 50 * time.Millisecond
+
+// PassJobsOn gives each job of this peer, which drains, to another as soon as that can go on with it, until ctx ends.
+// What runs here goes on. A job stays while only this peer has some object of it: the next owner would dismiss this
+// peer from the log, and so from keeping the job's objects on its disk.
+func (k *Keeper) PassJobsOn(ctx context.Context) {
+	for {
+		k.Loop.Lock()
+		core := k.Loop.Core()
+		movable := slices.DeleteFunc(core.Logs(), func(l sched.LogView) bool {
+			return l.Owner != k.Self.ID || l.Stalled || len(l.Successors) == 0 || core.SoleOf(l.Job) > 0
+		})
+		k.Loop.Unlock()
+		for _, l := range movable {
+			k.offer(ctx, l.Job, l.Successors)
+		}
+		if !beat.Sleep(ctx, soleEvery) {
+			return
+		}
+	}
+}
 
 // HandOver waits until no needed object exists only at this peer. Owners start to copy them when
 // they learn that it drains. A job may change owners between two questions, so all peers must
@@ -40,7 +63,7 @@ func (k *Keeper) HandOver(ctx context.Context) error {
 			return nil
 		case <-ctx.Done():
 			return fmt.Errorf("drain: objects that only this peer has are still needed, %d of them, after %s: %w",
-				left, k.DrainTimeout, ctx.Err())
+				left, k.DrainTimeout, context.Cause(ctx))
 		case <-tick.C:
 		}
 	}
@@ -80,7 +103,7 @@ func (k *Keeper) leaveJobs(ctx context.Context) error {
 				return nil
 			}
 			return fmt.Errorf("drain: no other peer has the log and the program of %d detached jobs after %s: %w",
-				owned, k.DrainTimeout, ctx.Err())
+				owned, k.DrainTimeout, context.Cause(ctx))
 		case <-time.After(soleEvery):
 		}
 	}

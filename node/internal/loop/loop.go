@@ -51,7 +51,7 @@ type Loop struct {
 	armed        time.Time
 	catchUpTimer *time.Timer
 	catchUpAt    time.Time // when it fires; zero: nothing waits
-	draining     bool
+	drainEnds    time.Time // zero until the peer drains
 	stopped      bool
 }
 
@@ -161,7 +161,7 @@ func (l *Loop) afterTurn() {
 		l.armed = next
 		l.timer.Reset(time.Until(next))
 	}
-	if l.draining && !l.stopped {
+	if l.Draining() && !l.stopped {
 		if c := l.core.Counts(); c.Unfinished == 0 || c.Running == 0 && c.Ready+c.Away == c.Yields {
 			select {
 			case <-l.idle:
@@ -215,14 +215,20 @@ func (l *Loop) Go(f func()) { l.wg.Go(f) }
 // Wait waits for all that Go has started.
 func (l *Loop) Wait() { l.wg.Wait() }
 
-// Drain tells the core to take no new tasks. It must be called inside a turn.
-func (l *Loop) Drain() {
-	l.draining = true
-	l.Step(&msg.Drain{})
+// Drain tells the core to take no new tasks, and notes until when the others may run. It must be called inside a turn.
+func (l *Loop) Drain(ends time.Time) {
+	isNews := !l.Draining()
+	l.drainEnds = ends
+	if isNews {
+		l.Step(&msg.Drain{})
+	}
 }
 
 // Draining reports whether Drain was called. The loop is held.
-func (l *Loop) Draining() bool { return l.draining }
+func (l *Loop) Draining() bool { return !l.drainEnds.IsZero() }
+
+// DrainEnds is when the drain stops waiting for tasks, or zero. The loop is held.
+func (l *Loop) DrainEnds() time.Time { return l.drainEnds }
 
 // Idle is closed once the peer drains and nothing runs.
 func (l *Loop) Idle() <-chan struct{} { return l.idle }

@@ -96,6 +96,9 @@ func (t *Table) Up(peer string, incarnation uint64) {
 	delete(t.unmet, peer)
 }
 
+// Leaving notes that a linked peer drains.
+func (t *Table) Leaving(peer string) { t.rows[peer].Drains = true }
+
 // Goodbye notes that a linked peer stops. It has left when its link ends.
 func (t *Table) Goodbye(peer string) { t.rows[peer].saidGoodbye = true }
 

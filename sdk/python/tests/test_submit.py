@@ -129,7 +129,7 @@ def test_a_script_starts_again_when_its_machines_die_and_memoized_calls_do_not(t
         return sum(len(row.get("followers", [])) for row in alive[0].rows("jobs", "--detail"))
 
     with Cluster() as cluster:
-        alive = [cluster.add("--drain-timeout=1s") for _ in range(3)]
+        alive = [cluster.add("--drain-timeout=1s", "--grace-period=12s") for _ in range(3)]
         job = alive[0].raygo("submit", "--restarts=9", tmp_path / "main.py").strip()
         runner, first = until(lambda: printed_at(alive))
         until(lambda: followers() == 2)

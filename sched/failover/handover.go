@@ -1,0 +1,59 @@
+package failover
+
+import (
+	"github.com/raygo/raygo/sched/replica"
+)
+
+// An owner that hands its job over becomes one of the job's executors, so what runs there goes on. For that it needs a
+// session that knows what its processes wait for: Roster.Local. A transient peer keeps one from the job's start. Any
+// other spares its calls that cost, and derives the session from the job's state when it drains.
+
+// handOver gives the job to a voter, as soon as Roster.Local is complete.
+func (c *Copy) handOver(to string) {
+	r := c.roster
+	if r == nil || !c.log.CanHandOver(to) {
+		return
+	}
+	if r.Local == nil {
+		c.beginLocal()
+	}
+	r.successor = to
+	c.yieldIfDue()
+}
+
+// beginLocal makes Roster.Local in the middle of a job.
+func (c *Copy) beginLocal() {
+	r := c.roster
+	r.Local = c.f.newSession(c.id, c.f.self)
+	for _, q := range r.owner.Questions(c.f.self) {
+		r.Local.Asked(q, nil)
+	}
+	r.owesAnswers = true
+	c.touch().Hold(func() { r.owesAnswers = false })
+}
+
+// yieldIfDue carries out a handover that was asked for. This peer stops acting as the owner in the same step in which
+// it proposes its last entries, so the next owner knows of every task that was started.
+func (c *Copy) yieldIfDue() {
+	r := c.roster
+	if r == nil || r.successor == "" || r.owesAnswers {
+		return
+	}
+	to := r.successor
+	r.successor = ""
+	if !c.log.CanHandOver(to) {
+		return
+	}
+	s := r.Local
+	for _, obj := range c.state.CopiesAt(c.f.self) {
+		s.objects[obj.ID] = struct{}{}
+	}
+	c.SetHeard(c.f.self, replica.Mark{Session: s.id})
+	c.touch().HandOver(to)
+	c.stepDown()
+	c.f.sessions[c.id] = s
+	s.last = r.announced
+	s.continues = true
+	s.choose()
+	c.f.core.Yield(c.id, to, s)
+}

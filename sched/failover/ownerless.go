@@ -1,0 +1,107 @@
+package failover
+
+import (
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// A session without an owner that can commit keeps its job open for the time of an election. Then it closes the job,
+// since tasks can run again. The state of an actor cannot be had again, so a job with actors here stays open for as
+// long as it may be waiting for the peers with its log.
+
+// maxEnded bounds Jobs.ended. The session of a job that is forgotten waits out its time.
+const maxEnded = 1 << 12
+
+// ownerWait is how long the followers may take to give an owner up, and to elect another.
+func (f *Jobs) ownerWait() time.Duration { return msg.GiveUpAfter(f.step.Grace) + electionWait }
+
+// awaitOwner begins the wait, and looks among the job's followers for the next owner.
+func (s *Session) awaitOwner() {
+	step := s.f.step
+	since := step.Now
+	s.ownerless = since
+	s.waitAnew()
+	if s.HasNoLog() { // No program runs here.
+		return
+	}
+	for _, peer := range s.last.Followers {
+		s.seek(peer)
+	}
+	lasts := func() bool { return s.f.sessions[s.job] == s && s.ownerless.Equal(since) }
+	step.AfterIf(warnAfter, lasts, func() {
+		step.Warn(s.job, "this job waits for its owner, peer %s, which is out of reach or lacks a majority of the "+
+			"peers with its log; a majority replaces a silent owner after %s", s.owner, step.Grace)
+	})
+}
+
+// waitAnew keeps the job open for ownerWait from now.
+func (s *Session) waitAnew() {
+	s.until = s.f.step.Now.Add(s.f.ownerWait())
+	s.f.timers.Push(s.until, s.job)
+}
+
+// keepsLog reports whether a peer has the job's log, as far as the session knows.
+func (s *Session) keepsLog(peer string) bool {
+	return peer == s.owner || slices.Contains(s.last.Followers, peer)
+}
+
+// allowElection gives the job's actors here the time of an election, since a peer that the log may have waited for is
+// back or gone for good.
+func (s *Session) allowElection(peer string) {
+	if !s.until.IsZero() && s.keepsLog(peer) && s.f.core.HasActors(s.job) {
+		s.waitAnew()
+	}
+}
+
+// logWaits reports whether the job's log may be waiting for missing peers. This peer cannot tell that from being cut
+// off itself.
+func (s *Session) logWaits() bool {
+	if c := s.f.copies[s.job]; c != nil && len(c.log.WaitsFor()) > 0 {
+		return true
+	}
+	members := append([]string{s.owner}, s.last.Followers...)
+	missing := 0
+	for _, peer := range members {
+		if peer != s.f.self && s.f.peers.Get(peer).Missed() {
+			missing++
+		}
+	}
+	ownerSaysSo := s.joined && s.last.Stalled && missing > 0
+	return ownerSaysSo || 2*missing >= len(members)
+}
+
+// timedOut acts when no owner has come before until.
+func (s *Session) timedOut() {
+	if s.HasNoLog() || !s.logWaits() || !s.f.core.HasActors(s.job) {
+		s.giveUp("this peer has not reached its owner, peer " + s.owner + ", or any that has taken it over")
+		return
+	}
+	s.waitAnew()
+	s.f.step.Warn(s.job, "this job still waits for the peers with its log, and its actors here keep their state; "+
+		"if those peers are gone for good, run raygo recover")
+}
+
+// noteEnd remembers that a job's log has ended, for the sessions that are out of reach.
+func (f *Jobs) noteEnd(id raygo.JobID) {
+	if len(f.ended) == maxEnded {
+		f.ended = f.ended[1:]
+	}
+	f.ended = append(f.ended, id)
+}
+
+// over takes a peer's word that the session no longer counts.
+func (s *Session) over(from string, m *msg.JobOver) {
+	switch {
+	case s == nil || s.id != m.Session:
+	case s.HasNoLog() && s.owner == from:
+		if m.Reason == GivenUp && s.joined { // The owner has admitted the session since it wrote that.
+			s.f.send(from, &msg.Rejoin{Job: m.Job, Term: s.last.Term})
+		}
+		s.f.core.Close(m.Job, m.Reason, m.Force)
+	case !s.HasNoLog() && !s.joined && s.keepsLog(from):
+		s.f.core.Close(m.Job, m.Reason, m.Force)
+	}
+}
