@@ -1,5 +1,6 @@
 // Package python owns what a peer does to run Python: it finds interpreters, unpacks a job's
-// bundle, installs packages, and has the launcher start the workers.
+// bundle, installs packages, and has the launcher start the workers. environment.go decides what
+// each of them gets.
 //
 // It executes nothing itself. Installing a package can run the package's code, so an installer
 // runs where the job's workers do, with their rights (see Room). The peer then copies the result

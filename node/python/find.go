@@ -22,6 +22,8 @@ type Interpreter struct {
 	real string // Path without links
 	// closed is set if jobs that run as a user of their own cannot read the interpreter.
 	closed bool
+	// isCallers is set if the program that calls the tasks runs with an interpreter at this path.
+	isCallers bool
 }
 
 // ofSystem reports whether it came with the machine. Its path then says nothing about its packages,

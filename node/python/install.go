@@ -44,15 +44,12 @@ var local = regexp.MustCompile(
 
 // packages is a directory with the packages, which it installs unless the cache has them. The
 // installer runs in the directory and the environment of like.
-func (j *Job) packages(ctx context.Context, room Room, in *Interpreter, s *setup, like Command) (string, error) {
-	p := s.Install
+func (j *Job) packages(
+	ctx context.Context, room Room, in *Interpreter, p *ipc.Packages, like Command, installed string,
+) (string, error) {
 	shelf, err := j.Cache.shelf(j.Identity)
 	if err != nil {
 		return "", err
-	}
-	installed, err := j.installed(ctx, room, in, s, like)
-	if err != nil {
-		return "", fmt.Errorf("list the packages of %s: %w", in.Path, err)
 	}
 	key := slices.Concat([]string{in.Version, in.Path, installed, toolOf(p), p.Version},
 		p.Options, p.Requirements, p.Constraints)
@@ -147,11 +144,11 @@ const maxInstalled = 4 << 20
 // installed lists the packages that workers have without a runtime_env. Only what they lack is
 // installed, so that a task has the numpy that its driver pickles with.
 func (j *Job) installed(ctx context.Context, room Room, in *Interpreter, s *setup, c Command) (_ string, err error) {
-	if len(s.Command) > 0 {
+	if s.namesPython() {
 		return "", nil // workers run another Python
 	}
 	flags := slices.Sorted(maps.Values(s.Flags))
-	key := hash(in.Path, c.Dir, fmt.Sprint(flags, s.RawVars))
+	key := hash(in.Path, c.Dir, fmt.Sprint(flags, s.RawVars, s.callers())) // a command may change its environment
 	j.mu.Lock()
 	list, known := j.listed[key]
 	j.mu.Unlock()

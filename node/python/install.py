@@ -141,8 +141,8 @@ def main() -> None:
     if version:
         install("as-pip" if tool == "pip" else "", [], stage, [tool + version])
         os.environ["PATH"] = f"{stage}/packages/bin:{os.environ.get('PATH', '')}"
-    if b"--hash=" in (stage / "requirements.txt").read_bytes():
-        # A lock file has several indexes, and the hashes settle which file is right.
+    if b"--hash=" in (stage / "requirements.txt").read_bytes() or "--no-deps" in arguments:
+        # A lock file has several indexes, and its hashes or exact versions settle which file is right.
         os.environ.setdefault("UV_INDEX_STRATEGY", "unsafe-first-match")
     install(tool, installed, stage, ["-r", str(stage / "requirements.txt"), *arguments])
 

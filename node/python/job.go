@@ -8,10 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -46,6 +44,8 @@ type Command struct {
 	Moved bool
 	// Forks says that the process can serve as a template: see launch.Spec.
 	Forks bool
+	// Changed is launch.Spec.Changed.
+	Changed map[string]string
 	// Adjust changes the environment that the process would have otherwise.
 	Adjust func(vars map[string]string)
 }
@@ -66,6 +66,8 @@ type Job struct {
 	// Have are the peer's interpreters. Only says that the peer's user named them.
 	Have []Interpreter
 	Only bool
+	// UV is the path of the peer's uv, if it has one.
+	UV string
 	// Stranger says that the workers run as a user of their own.
 	Stranger bool
 	// Cache keeps installed packages. Jobs share them if they have the same Identity.
@@ -76,6 +78,8 @@ type Job struct {
 	// listed caches the results of installed.
 	listed map[string]string
 	failed map[string]failed // installations, by their directory in the cache
+	// forgone has the sets of packages that workers do without, since they could not be installed.
+	forgone map[string]bool
 }
 
 // Platform is what a peer tells the scheduler that it has: see msg.Runs.
@@ -85,68 +89,20 @@ func Platform(machine string, versions []string) string {
 
 // Builds is what a program tells the scheduler that it needs: see msg.Runs.
 func Builds(p *ipc.Python) []string {
-	if len(p.Go) == 0 {
-		return []string{"python" + p.Version}
+	versions := []string{p.Version}
+	if p.ByUV {
+		versions = append(versions, ipc.PythonByUV)
 	}
 	var builds []string
-	for _, machine := range p.Go {
-		builds = append(builds, Platform(machine, []string{p.Version}))
+	for _, version := range versions {
+		if len(p.Go) == 0 {
+			builds = append(builds, "python"+version)
+		}
+		for _, machine := range p.Go {
+			builds = append(builds, Platform(machine, []string{version}))
+		}
 	}
 	return builds
-}
-
-// Needs are the directories that the job's workers must be able to read.
-func (j *Job) Needs() ([]string, error) {
-	in, err := j.interpreter()
-	if err != nil {
-		return nil, err
-	}
-	shelf, err := j.Cache.shelf(j.Identity)
-	return append([]string{shelf}, in.Dirs...), err
-}
-
-// interpreter is the driver's own at the driver's peer, and elsewhere the peer's of that version.
-func (j *Job) interpreter() (Interpreter, error) {
-	if !j.Away {
-		if in, err := Look(j.Program.Executable); err == nil {
-			return in, nil
-		}
-		return Interpreter{Version: j.Program.Version, Path: j.Program.Executable}, nil // an unusual layout
-	}
-	var unreadable *Interpreter
-	for _, in := range j.Have {
-		switch {
-		case in.Version != j.Program.Version:
-		case in.closed && j.Stranger:
-			unreadable = &in
-		default:
-			return in, nil
-		}
-	}
-	if unreadable != nil {
-		return Interpreter{}, closed(unreadable)
-	}
-	return Interpreter{}, fmt.Errorf("the program needs Python %s, and this peer has %v: install it, "+
-		"or name it with raygo-peer --python", j.Program.Version, Versions(j.Have))
-}
-
-// interpreterIn prefers the driver's environment where another peer has it as well: on the
-// same machine, a shared file system, or the same image. Workers are shown nothing for that.
-func (j *Job) interpreterIn(room Room) (Interpreter, error) {
-	in, err := j.interpreter()
-	if err != nil {
-		return in, err
-	}
-	if j.Away && !j.Only {
-		same, err := Look(j.Program.Executable)
-		if err == nil && !same.ofSystem() && same.Version == in.Version && all(same.Dirs, room.Sees) {
-			return same, nil
-		}
-	}
-	if !room.Sees(filepath.Dir(in.Path)) || len(in.Dirs) > 0 && !room.Sees(in.Dirs[0]) {
-		return in, closed(&in)
-	}
-	return in, nil
 }
 
 // Worker is the command of a worker for a class with the Env env. dir is the driver's working
@@ -174,11 +130,6 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 	if err := json.Unmarshal([]byte(text), &setup); err != nil {
 		return nil, fmt.Errorf("read the runtime environment: %w", err)
 	}
-	in, err := j.interpreterIn(room)
-	if err != nil {
-		return nil, err
-	}
-	c.Adjust = func(vars map[string]string) { j.adjust(vars, &in, &setup, c.Dir) }
 	s := j.startOf(room, files)
 	s.Env = json.RawMessage(text)
 	for i, own := range [][]byte{setup.Work, setup.Modules} {
@@ -193,23 +144,7 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 	if exists(s.First[0]) {
 		c.Dir, c.Moved = s.First[0], false
 	}
-	if setup.Install != nil && len(setup.Install.Requirements) > 0 {
-		if s.Packages, err = j.packages(ctx, room, &in, &setup, *c); err != nil {
-			return nil, err
-		}
-	}
-	file, err := s.write(room)
-	if err == nil && setup.Conda != nil {
-		c.Args = []string{in.Path, "-I", filepath.Join(s.SDK, "raygo", "_conda.py"), file}
-		setup.Command, err = j.conda(ctx, room, setup.Conda, *c)
-	}
-	if len(setup.Command) == 0 {
-		setup.Command = []string{in.Path}
-		// A command of the user's may be a profiler, which wants to start each process. Older packages lack the file.
-		c.Forks = exists(filepath.Join(s.SDK, "raygo", "_worker", "_template.py"))
-	}
-	c.Args = slices.Concat(setup.Command, []string{filepath.Join(s.SDK, "raygo", "_boot.py"), file})
-	return c, err
+	return c, j.complete(ctx, room, c, &setup, s)
 }
 
 // programDir is where a job's bundle is unpacked in its room.
@@ -252,7 +187,8 @@ func (j *Job) files(room Room, b Bundle, name string) (string, error) {
 type start struct {
 	Argv     []string
 	First    []string // these come first in sys.path
-	Packages string   // then this
+	Layers   []string // then these folders of packages
+	Packages string   // the one among them that the runtime_env has named; SDKs before 0.4.0 read only this
 	Path     []string // the driver's own, if it is at this peer; the bundle's own/ comes last
 	SDK      string
 	Env      json.RawMessage
@@ -262,7 +198,7 @@ type start struct {
 func (s *start) MarshalJSON() ([]byte, error) {
 	fields := map[string]any{
 		"first": rawjson.Strings(s.First), "packages": rawjson.String(s.Packages), "path": rawjson.Strings(s.Path),
-		"sdk": rawjson.String(s.SDK), "env": s.Env,
+		"sdk": rawjson.String(s.SDK), "env": s.Env, "layers": rawjson.Strings(s.Layers),
 	}
 	if len(s.Argv) > 0 {
 		fields["argv"] = rawjson.Strings(s.Argv)
@@ -274,6 +210,8 @@ func (s *start) MarshalJSON() ([]byte, error) {
 type setup struct {
 	ipc.PythonEnv
 	RawVars map[string]rawjson.String `json:"env_vars"` // in place of Vars
+	// Changed has the variables that a submitted program has changed.
+	Changed map[string]rawjson.String `json:"environ"`
 	// Flags are the options by which the driver's Python hides installed packages.
 	Flags map[string]string `json:"flags"`
 }
@@ -310,34 +248,6 @@ func (s *start) write(room Room) (string, error) {
 	name, tmp := "start-"+hash(string(b))+".json", rand.Text()
 	err = errors.Join(root.WriteFile(tmp, b, 0o600), give(root, tmp, room.User()), root.Rename(tmp, name))
 	return filepath.Join(room.Dir(), name), err
-}
-
-var reference = regexp.MustCompile(`\$\{\w+\}|\$\w+`)
-
-// adjust makes the environment of a Python process from that of any worker.
-func (j *Job) adjust(vars map[string]string, in *Interpreter, setup *setup, dir string) {
-	delete(vars, ipc.PythonVariable)
-	if j.Away {
-		for _, name := range []string{"PYTHONHOME", "VIRTUAL_ENV", "CONDA_PREFIX"} {
-			if vars[name] != prefix(in.Path) {
-				delete(vars, name) // it names a directory of the driver's machine
-			}
-		}
-	}
-	if bin := filepath.Dir(in.Path); !slices.Contains(filepath.SplitList(vars["PATH"]), bin) {
-		vars["PATH"] = strings.TrimSuffix(bin+":"+vars["PATH"], ":")
-	}
-	vars[workVariable] = dir
-	before := maps.Clone(vars)
-	for name, value := range setup.RawVars {
-		vars[name] = reference.ReplaceAllStringFunc(string(value), func(ref string) string {
-			own, set := before[strings.Trim(ref, "${}")]
-			if !set && ref[1] != '{' {
-				return ref // it may be part of a password or a pattern
-			}
-			return own
-		})
-	}
 }
 
 func exists(path string) bool {

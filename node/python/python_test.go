@@ -125,8 +125,8 @@ func (r *testRoom) Run(_ context.Context, c *Command) error {
 }
 
 func (r *testRoom) packages(t *testing.T, j *Job, requirement string) (string, error) {
-	s := &setup{PythonEnv: ipc.PythonEnv{Install: &ipc.Packages{Requirements: []string{requirement}}}}
-	return j.packages(t.Context(), r, &Interpreter{}, s, Command{})
+	p := &ipc.Packages{Requirements: []string{requirement}}
+	return j.packages(t.Context(), r, &Interpreter{}, p, Command{}, "")
 }
 
 func TestPackagesAreInstalledOnceForEachIdentity(t *testing.T) {
@@ -211,7 +211,7 @@ func TestASharedCondaEnvironmentIsUsed(t *testing.T) {
 	own := Interpreter{Version: "3.13", Path: installation(t, "3.13")}
 	j := &Job{Away: true, Have: []Interpreter{own}, Program: &ipc.Python{Version: "3.13", Executable: conda}}
 	for blind, want := range map[string]string{"": conda, prefix(conda): own.Path} {
-		in, err := j.interpreterIn(&testRoom{blind: blind})
+		in, err := j.choose(t.Context(), &testRoom{blind: blind}, ipc.CallersPython{}, "")
 		if err != nil || in.Path != want {
 			t.Errorf("workers that do not see %q get %s, %v", blind, in.Path, err)
 		}

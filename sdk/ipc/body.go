@@ -57,6 +57,8 @@ type Hello struct {
 	Expire time.Duration `cbor:"16,keyasint,omitempty"`
 	// Python is set by a driver whose program has Python code.
 	Python *Python `cbor:"17,keyasint,omitempty"`
+	// Inventory is set by a Python worker whose packages may differ from its driver's.
+	Inventory *Inventory `cbor:"71,keyasint,omitempty"`
 	// Spool is set by a worker that wants a spool for its unsent results. See the package comment.
 	Spool bool `cbor:"18,keyasint,omitempty"`
 	// Waits says that the driver asks again when it is refused with CodeNotKnownYet.
@@ -257,6 +259,9 @@ type Log struct {
 	Calls []raygo.TaskID `cbor:"9,keyasint,omitempty"`
 	// ForCallers says that a warning also concerns other jobs that call this job's actors. Only peers read it.
 	ForCallers bool `cbor:"10,keyasint,omitempty"`
+
+	// Inventory is that of a worker which has just started. It comes as a Warning without lines.
+	Inventory *Inventory `cbor:"70,keyasint,omitempty"`
 }
 
 // Query is a question about the state of a peer or its cluster.

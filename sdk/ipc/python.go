@@ -25,7 +25,12 @@ type Python struct {
 	Go []string `cbor:"6,keyasint,omitempty" json:"go"`
 	// Local says that the bundle lacks own/ and sdk/: the driver has a peer to itself.
 	Local bool `cbor:"7,keyasint,omitempty" json:"local"`
+	// ByUV says that uv runs the program. A peer that lacks the Version may then have uv provide it.
+	ByUV bool `cbor:"8,keyasint,omitempty" json:"by_uv,omitempty"`
 }
+
+// PythonByUV stands among a peer's versions of Python if it has uv, which can provide any other.
+const PythonByUV = "uv"
 
 // PythonVariable in the Env of a class says that its tasks run in Python workers. All other tasks
 // run in Go workers. Its value is a PythonEnv in JSON; peers pass on fields that they do not know.
@@ -39,11 +44,48 @@ type PythonEnv struct {
 	Command []string `json:"command,omitempty"`
 	// Install are packages that come before those of the interpreter.
 	Install *Packages `json:"install,omitempty"`
+	// Needs are the requirements of the wheels among the modules.
+	Needs []string `json:"needs,omitempty"`
+	// Caller is the environment of the program that made the call. Command and Conda take its place.
+	Caller *CallersPython `json:"caller,omitempty"`
+	// Timeout bounds the installation of each of those two, as that of Packages does.
+	Timeout int `json:"timeout,omitempty"`
 	// Conda is an environment whose Python takes the place of the interpreter and of Command.
 	Conda *Conda `json:"conda,omitempty"`
 	// Work and Modules are small bundles that take the place of the job's work/ and modules/.
 	Work    []byte `json:"work,omitempty"`
 	Modules []byte `json:"modules,omitempty"`
+}
+
+// CallersPython is a Python environment that a peer reproduces: one that uv run has made, or one that a submitted
+// command or a task has started a program in.
+type CallersPython struct {
+	// Version and Executable, if set, take the place of those of Python. A relative Executable is in work/.
+	Version    string `json:"version,omitempty"`
+	Executable string `json:"executable,omitempty"`
+	// Installed has a requirement for each of its packages, by NAME-VERSION as in the name of a .dist-info folder.
+	Installed map[string]string `json:"installed,omitempty"`
+	// Indexes are lines of a requirements file that say where those come from.
+	Indexes []string `json:"indexes,omitempty"`
+}
+
+// Inventory tells a job's drivers of the packages of a Python worker, so that they can warn of other versions.
+type Inventory struct {
+	// Host names the worker's machine.
+	Host string `cbor:"1,keyasint"`
+	// Packages has NAME-VERSION for each, with spaces between them.
+	Packages string `cbor:"2,keyasint"`
+}
+
+// MaxInventory bounds the Size of an Inventory that is passed on. That is room for some 3,000 packages.
+const MaxInventory = 64 << 10
+
+// Size counts its bytes. It is 0 for nil.
+func (i *Inventory) Size() int {
+	if i == nil {
+		return 0
+	}
+	return len(i.Host) + len(i.Packages)
 }
 
 // Conda is a conda environment. It has either a Name or a Spec.

@@ -22,6 +22,15 @@ func (j *Job) Print(l *ipc.Log) {
 	}
 }
 
+// ShowInventory tells the job's drivers of the packages of a worker here, unless i is nil. The loop is held.
+func (j *Job) ShowInventory(i *ipc.Inventory) {
+	if i.Size() > ipc.MaxInventory {
+		j.table.Logger.Warn("a worker has too many packages to compare them with its driver's", "job", j.ID)
+	} else if i != nil {
+		j.Print(&ipc.Log{Peer: j.table.Self.ID, Warning: true, Inventory: i})
+	}
+}
+
 // showsWarnings reports whether the job's drivers get the peers' warnings. Those of a submitted program do, although
 // they are not sent what tasks print.
 func (j *Job) showsWarnings() bool { return j.Logs || j.Script != nil }

@@ -44,7 +44,7 @@ func (t *Table) SendLog(peer string, id raygo.JobID, l *ipc.Log) {
 		own := *l
 		own.Lines = slices.Clone(l.Lines) // more may be appended
 		r.logs = append(r.logs, jobLog{id, own})
-		r.logged += len(l.Function) + len(l.Actor) + len(l.Calls)*len(raygo.TaskID{})
+		r.logged += len(l.Function) + len(l.Actor) + len(l.Calls)*len(raygo.TaskID{}) + l.Inventory.Size()
 	}
 	for _, line := range l.Lines {
 		r.logged += len(line) + 16
@@ -60,7 +60,7 @@ func (t *Table) SendLog(peer string, id raygo.JobID, l *ipc.Log) {
 func sameSource(a, b *ipc.Log) bool {
 	return a.PID == b.PID && a.Stderr == b.Stderr && a.Function == b.Function && a.Peer == b.Peer &&
 		a.Actor == b.Actor && a.Warning == b.Warning && a.Hint == b.Hint && slices.Equal(a.Calls, b.Calls) &&
-		a.ForCallers == b.ForCallers
+		a.ForCallers == b.ForCallers && a.Inventory == b.Inventory
 }
 
 // flushLogs sends the lines that wait. The loop is held.

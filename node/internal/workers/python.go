@@ -19,6 +19,7 @@ type Pythons struct {
 
 	offered []python.Interpreter // to the jobs of other peers
 	named   bool                 // the user chose them, and allows no others
+	uv      string               // the path of uv, or "" if the machine has none
 }
 
 // FindPythons looks for the interpreters that a peer offers to others, unless its user has named them.
@@ -28,6 +29,7 @@ func FindPythons(named []string, dir string, l *launch.Launcher, isolation *Isol
 	if l == nil || isolation.oneProgram() {
 		return p, nil
 	}
+	p.uv = python.FindUV()
 	ownJob := &launch.Spec{Own: true, Least: isolation.leastTier("")}
 	usable := func(dir string) bool { return l.TierOf(ownJob) != launch.TierUser || l.CanShow(dir) }
 	if p.offered, err = python.Find(named, usable, l.CanShow); err != nil {
@@ -37,7 +39,13 @@ func FindPythons(named []string, dir string, l *launch.Launcher, isolation *Isol
 }
 
 // Versions lists those of the interpreters that are offered.
-func (p *Pythons) Versions() []string { return python.Versions(p.offered) }
+func (p *Pythons) Versions() []string {
+	versions := python.Versions(p.offered)
+	if p.uv != "" && !p.named {
+		versions = append(versions, ipc.PythonByUV)
+	}
+	return versions
+}
 
 // pythonJob is what a peer keeps of a job with Python code, once the job needs a worker.
 type pythonJob struct {
@@ -64,7 +72,7 @@ func (pool *Pool) holdPython(j *jobs.Job, spec *launch.Spec) *pythonJob {
 	py := pool.pythonJobs[j]
 	if py == nil {
 		py = &pythonJob{Job: python.Job{
-			Program: j.PythonCode, Args: j.Args, Away: j.Guest,
+			Program: j.PythonCode, Args: j.Args, Away: j.Guest, UV: pool.Pythons.uv,
 			Have: pool.Pythons.offered, Only: pool.Pythons.named, Cache: pool.Pythons.Packages, Identity: j.BelongsTo,
 			Stranger: pool.Launcher.TierOf(spec) == launch.TierUser,
 		}}

@@ -240,6 +240,7 @@ func (w *worker) welcome(p *conns.Proc, conn *ipc.Conn) error {
 		w.proc, w.probe = p, inside
 		var id raygo.ProcID
 		if id, err = p.EnterWorker(w, w.id, pid, w.job); err == nil {
+			w.job.ShowInventory(hello.Inventory)
 			w.pool.Loop.Step(&msg.WorkerStarted{Worker: w.id, Proc: id, PID: pid})
 		}
 	})

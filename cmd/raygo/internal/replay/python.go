@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,7 +29,7 @@ func pythonWorker(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut 
 	}
 	r := &room{dir: dir, env: environment(spec.Env), errOut: errOut}
 	job := &python.Job{
-		Program: spec.Python, Args: spec.Command, Away: !spec.Python.Local,
+		Program: spec.Python, Args: spec.Command, Away: !spec.Python.Local, UV: python.FindUV(),
 		Cache: &python.Cache{Dir: filepath.Join(dir, "cache")},
 	}
 	if job.Have, err = python.Find(nil, r.Sees, r.Sees); err != nil {
@@ -78,6 +79,7 @@ func (r *room) command(ctx context.Context, c *python.Command) *exec.Cmd {
 		name, value, _ := strings.Cut(kv, "=")
 		vars[name] = value
 	}
+	maps.Copy(vars, c.Changed)
 	if c.Adjust != nil {
 		c.Adjust(vars)
 	}

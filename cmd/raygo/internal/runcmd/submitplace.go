@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
 	"slices"
 
@@ -31,7 +32,18 @@ func lacksPython(ctx context.Context, c *ask.Client) bool {
 	others := slices.DeleteFunc(nodes.Rows, func(n ipc.NodeRow) bool {
 		return !n.Alive || n.Total[shared.CPU] == 0 || n.PeerID == c.Peer
 	})
-	return len(others) > 0 && !slices.ContainsFunc(others, func(n ipc.NodeRow) bool { return len(n.Pythons) > 0 })
+	return len(others) > 0 && !slices.ContainsFunc(others, func(n ipc.NodeRow) bool { return hasPython(&n, "") })
+}
+
+// hasPython reports whether a peer has a version of Python, or any for "". If uv runs this command, the peer's uv may
+// provide it.
+func hasPython(n *ipc.NodeRow, version string) bool {
+	return slices.ContainsFunc(n.Pythons, func(has string) bool {
+		if has == ipc.PythonByUV {
+			return os.Getenv("UV_RUN_RECURSION_DEPTH") != ""
+		}
+		return version == "" || has == version
+	})
 }
 
 // warn tells the user if the job that was just submitted still depends on this machine, fits no
@@ -49,7 +61,7 @@ func (sub *submission) warn(ctx context.Context, c *ask.Client, id string) {
 		n := &nodes.Rows[i]
 		if n.PeerID == c.Peer {
 			here = sub.fits(n)
-		} else if sub.fits(n) && (sub.python == "" || slices.Contains(n.Pythons, sub.python)) {
+		} else if sub.fits(n) && (sub.python == "" || hasPython(n, sub.python)) {
 			elsewhere = true
 		}
 	}

@@ -1,6 +1,6 @@
 """The script that a peer starts to get a worker: ``python _boot.py START.json``, or a template of workers.
 
-It sets sys.path as the peer says (node/python/job.go) and loads the driver's own raygo, so the
+It sets sys.path as the peer says (node/python/environment.go) and loads the driver's own raygo, so the
 interpreter needs no package at all.
 """
 
@@ -42,7 +42,7 @@ def main() -> None:
 
         sys.orig_argv.pop()
         _template.serve(start, packages)
-    _runtime_env.begin_worker(start["env"])
+    _runtime_env.begin_worker(start)
     _worker.main(start_file)
 
 

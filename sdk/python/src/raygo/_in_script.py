@@ -54,6 +54,6 @@ class _Driver(_driver.Driver):
 def install() -> None:
     """Have `init` join the job."""
     _Driver.setup = _script_env.read()
-    if _Driver.setup["packages"]:
-        site.addsitedir(_Driver.setup["packages"])  # $PYTHONPATH has the folder, but not what its .pth files add
+    for layer in _Driver.setup["layers"]:
+        site.addsitedir(layer)  # $PYTHONPATH has the folder, but not what its .pth files add
     _driver.kind = _Driver

@@ -4,12 +4,23 @@
 """
 
 import functools
+import importlib
+import os
 import sys
+from importlib.machinery import ModuleSpec, PathFinder
 
-import raygo
-from raygo._env import _alias
 
-_alias.install()
+class _Beside:
+    """Finds raygo for a Python that lacks it, such as that of a project which depends on Ray."""
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+        folder = os.path.normpath(os.path.join(__file__, "../../.."))
+        return PathFinder.find_spec(name, [folder]) if name in ("raygo", "cloudpickle", "pathspec") else None
+
+
+sys.meta_path.append(_Beside())
+raygo = importlib.import_module("raygo")
+importlib.import_module("raygo._env._alias").install()
 if getattr(sys.modules[__name__].__spec__, "loader_state", None):
     # A LazyLoader has handed this module out already, and allows no other in its place.
     __path__ = raygo.__path__

@@ -84,7 +84,8 @@ class Driver(FutureSession):
             yield self._hello_to_join()
             return
         alone = self.private is not None and settings.place.address in (None, "local")
-        with _program.described(settings.runtime_env, local=alone or bool(settings.attach)) as program:
+        by_uv = not alone and _settings.ships_environment(settings)
+        with _program.described(settings.runtime_env, local=alone or bool(settings.attach), by_uv=by_uv) as program:
             yield hello(settings, program)
 
     def _hello_to_join(self) -> dict[int, Any]:

@@ -11,12 +11,13 @@ from typing import Any, NamedTuple
 from raygo._calls import _notices
 from raygo._calls._logging import LoggingConfig
 from raygo._driver import _config, _peer, _started
-from raygo._env import _alias, _parent, _runtime_env
+from raygo._env import _alias, _parent, _runtime_env, _search
 
 ADDRESSES = (
     "'auto', 'local', unix:///path/to/socket, a raygo peer's host:port "
     "and a multiaddr such as /ip4/192.0.2.1/tcp/4001/p2p/12D3..."
 )
+_COMMAND = 4  # Script of sdk/ipc
 _HOST_PORT = re.compile(r"([\w.-]+|\[[\da-fA-F:.]+\]):(?!6379$)\d+")  # 6379 is the port of Ray's head node
 
 
@@ -54,6 +55,15 @@ class Settings(NamedTuple):
     attach: str
     script: dict[int, Any] | None = None  # that this driver submits: Script of sdk/ipc
     actor_lifetime: str = "non_detached"
+
+
+def ships_environment(settings: Settings) -> bool:
+    """Say whether peers are to reproduce this process's environment, since `uv run` has made it for this program."""
+    if not _search.is_run_by_uv() or not _search.may_install():
+        return False
+    command = " ".join((settings.script or {}).get(_COMMAND, ()))
+    has_another = settings.runtime_env.keys() & {"conda", "py_executable"} or re.search(r"\buv (run|sync)\b", command)
+    return not has_another
 
 
 def is_address(address: str) -> bool:

@@ -10,7 +10,11 @@ import sys
 import threading
 
 from raygo._driver._peer import find_binary
+from raygo._env import _late
 from raygo._objects import _logs
+from raygo._protocol import _cbor
+
+_INVENTORY = 70  # Log of sdk/ipc
 
 
 class Terminal:
@@ -24,7 +28,10 @@ class Terminal:
 
     def show(self, payload: bytes) -> None:
         """Show a Log frame. If it tells of a breakpoint and somebody is at the terminal, open the debugger."""
-        _logs.show(payload)
+        log = _cbor.loads(payload)
+        if _INVENTORY in log and _late.watch:
+            _late.watch.versions.add(log[_INVENTORY])
+        _logs.show(log)
         if _logs.BREAKPOINT.encode() not in payload or not _is_attended():
             return
         with self._lock:

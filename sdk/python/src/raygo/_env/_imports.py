@@ -18,7 +18,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from typing import Any, TypedDict
 
-from raygo._env import _given, _search
+from raygo._env import _given, _search, _venv, _versions
 
 # Beside own/ in a bundle: a Layout in JSON.
 LAYOUT_FILE = "layout.json"
@@ -37,7 +37,7 @@ class _State:
     """Where this worker imports from. `set_up` fills it in, and `load` adds to it."""
 
     first: list[str] = []  # the head of sys.path: working_dir, py_modules and packages of the runtime_env
-    packages = ""  # the folder of the packages that the runtime_env has installed, if any
+    layers: list[str] = []  # the folders of the packages that the peer has installed, the topmost first
     own = ""  # the bundle's folder own/; empty in a process that is no worker
     last: list[str] = []  # the end of sys.path: the bundle's raygo, for the processes that tasks start
     originals = False  # whether the driver's original files are imported, and not the copies
@@ -66,9 +66,10 @@ def _is_library(entry: str) -> bool:
 def set_up(start: Mapping[str, Any]) -> None:
     """Arrange sys.path for the `start` of node/python/job.go."""
     *drivers, own = start["path"]
-    bundle, packages = os.path.dirname(own), start["packages"]
-    _state.first = [path for path in (*start["first"], packages) if os.path.exists(path)]
-    _state.own, _state.packages = own, packages
+    bundle = os.path.dirname(own)
+    _state.layers = layers_of(start)
+    _state.first = [path for path in (*start["first"], *_state.layers) if os.path.exists(path)]
+    _state.own = own
     _state.last = [start["sdk"]] if os.path.dirname(start["sdk"]) == bundle else []
     # Only at the driver's peer does the start have its path. The bundle of a private peer has no layout.
     layout = layout_of(drivers, {}, {})
@@ -77,16 +78,32 @@ def set_up(start: Mapping[str, Any]) -> None:
     _state.at_driver = bool(drivers)
     _state.originals = _state.at_driver or _has_originals(layout, own)
     _arrange(layout)
-    if packages:
-        site.addsitedir(packages)
-        os.environ["PATH"] = os.pathsep.join(filter(None, [os.path.join(packages, "bin"), os.environ.get("PATH")]))
+    for layer in reversed(_state.layers):
+        site.addsitedir(layer)
+        os.environ["PATH"] = os.pathsep.join(filter(None, [os.path.join(layer, "bin"), os.environ.get("PATH")]))
+    is_script = "RAYGO_SCRIPT" in os.environ
+    if _state.layers or (is_script and _state.last and not PathFinder.find_spec("raygo", _venv.own_folders())):
+        _venv.enter(_state.layers, _state.last)
     sys.meta_path.insert(0, _Named())
     sys.meta_path.append(_LastResort())
 
 
-def packages() -> str:
-    """Return the folder of the packages that the runtime_env has installed, if any."""
-    return _state.packages
+def layers_of(start: Mapping[str, Any]) -> list[str]:
+    """Return the folders of the packages that a peer has installed for a worker. A peer of 0.3.0 has at most one."""
+    return list(start.get("layers") or filter(None, [start["packages"]]))
+
+
+def layers() -> list[str]:
+    """Return those of this worker."""
+    return _state.layers
+
+
+def inventory(setup: Mapping[str, Any]) -> dict[int, str] | None:
+    """List the packages of this worker, which has that PythonEnv, unless they are sure to be its caller's."""
+    is_drivers = _state.at_driver and not _state.layers and not setup.keys() & {"command", "environ"}
+    if is_drivers or "conda" in setup:  # who names a conda environment wants its versions
+        return None
+    return _versions.inventory(setup, [path for path in _state.first if path not in _state.layers])
 
 
 def is_at_driver() -> bool:

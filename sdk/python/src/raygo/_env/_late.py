@@ -14,7 +14,7 @@ import warnings
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any
 
-from raygo._env import _imports, _search
+from raygo._env import _imports, _search, _versions
 from raygo._env._drift import Drift
 
 if TYPE_CHECKING:
@@ -32,6 +32,7 @@ class Watch:
         self._work = os.path.abspath(os.path.expanduser(env["working_dir"])) if "working_dir" in env else None
         self._with_files = with_files
         self._drift = Drift(shares_folder=self._work is None)
+        self.versions = _versions.Comparison()
         # The names that were in sys.modules at the last scan.
         self._seen: set[str] = set()
         # The files of the program's own modules that were imported so far, by module name.
@@ -69,6 +70,7 @@ class Watch:
     def _scan(self) -> bool:
         """Scan sys.modules and sys.path, and say whether the driver may have other modules than at the last scan."""
         names, self._sys_path = set(sys.modules.copy()), list(sys.path)
+        self.versions.check()
         new = _search.own_modules(sorted(names - self._seen))
         if new:
             self._drift.add(new)

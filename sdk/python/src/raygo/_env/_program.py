@@ -8,22 +8,25 @@ import sys
 from collections.abc import Iterator, Mapping
 from typing import IO, TYPE_CHECKING, Any
 
-from raygo._env import _imports, _late, _search
+from raygo._env import _imports, _late, _runtime_env, _search, _versions
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from raygo._env._bundle import Bundle
 
 MAX_BUNDLE = 1 << 30
 
 _EMPTY_ZIP = b"PK\5\6" + bytes(18)
-_KEYS = {"version": 1, "executable": 2, "path": 3, "sdk": 4, "bundle": 5, "go": 6, "local": 7}
+_KEYS = {"version": 1, "executable": 2, "path": 3, "sdk": 4, "bundle": 5, "go": 6, "local": 7, "by_uv": 8}
 
 
 @contextlib.contextmanager
-def described(env: Mapping[str, Any], local: bool) -> Iterator[dict[int, Any]]:
+def described(env: Mapping[str, Any], local: bool, by_uv: bool = False) -> Iterator[dict[int, Any]]:
     """The program of a job with that runtime_env, for a Hello that is answered within the block.
 
-    local says that the driver has a peer to itself, whose workers read its modules where they are.
+    local says that the driver has a peer to itself, whose workers read its modules where they are. by_uv has
+    peers reproduce its environment.
     """
     if hasattr(os, "memfd_create"):
         file = open(os.memfd_create("raygo-bundle"), "w+b")
@@ -32,7 +35,7 @@ def described(env: Mapping[str, Any], local: bool) -> Iterator[dict[int, Any]]:
 
         file = tempfile.TemporaryFile()
     with file:
-        yield {_KEYS[name]: value for name, value in _describe(file, env, local).items()}
+        yield {_KEYS[name]: value for name, value in _describe(file, env, local, by_uv).items()}
 
 
 def describe_for_go() -> None:
@@ -47,9 +50,10 @@ def describe_for_go() -> None:
             sys.exit(str(error))
 
 
-def _describe(file: IO[bytes], env: Mapping[str, Any], local: bool) -> dict[str, Any]:
+def _describe(file: IO[bytes], env: Mapping[str, Any], local: bool, by_uv: bool = False) -> dict[str, Any]:
     watch = _late.watch = _late.Watch(env, with_files=not local)
     machines = []
+    packages = _reproduce() if by_uv else {}
     if local and not env.keys() & {"working_dir", "py_modules", "go"}:
         file.write(_EMPTY_ZIP)
     else:
@@ -61,16 +65,28 @@ def _describe(file: IO[bytes], env: Mapping[str, Any], local: bool) -> dict[str,
                 machines = _add_go(bundle, env["go"])
             if not local:
                 _add_own(bundle, watch)
+                for name, path in packages.items():
+                    bundle.add(f"modules/{name}", path)
     file.flush()
     return {
-        "version": "{}.{}".format(*sys.version_info) + ("t" if "t" in sys.abiflags else ""),
+        "version": _search.PYTHON,
         "executable": sys.executable,
         "path": watch.path,
         "sdk": os.path.dirname(_search.PACKAGE),
         "bundle": file.fileno(),
         "go": machines,
         "local": local,
+        "by_uv": by_uv,
     }
+
+
+def _reproduce() -> dict[str, Path]:
+    """Have the driver's calls name its packages. Return the files of those that must travel in the bundle."""
+    from raygo._env import _caller
+
+    environment = _caller.of_driver()
+    _runtime_env.inherited["caller"] = environment.described
+    return environment.files
 
 
 def _add_own(bundle: Bundle, watch: _late.Watch) -> None:
@@ -81,7 +97,7 @@ def _add_own(bundle: Bundle, watch: _late.Watch) -> None:
     from raygo._env._bundle import location
 
     watch.in_work = {name.removeprefix("work/") for name in bundle.namelist() if name.startswith("work/")}
-    for name in ("raygo", "cloudpickle", "pathspec"):
+    for name in _versions.IN_BUNDLE:
         bundle.add_installed(f"sdk/{name}", location(import_module(name)))
     for name, source in watch.files.items():
         bundle.add(f"own/{name}", source)

@@ -10,6 +10,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from raygo._env import _versions
+
 _PYPI = "https://pypi.org/simple"
 _INCLUDE = re.compile(r"\s*(?:-r|--requirement|(?P<constrains>-c|--constraint))[\s=]*(?P<file>.+?)(\s+#.*)?\s*")
 _MAX_DEPTH = 20
@@ -73,10 +75,32 @@ def _exported(lock: str) -> str:
     done = subprocess.run(command, cwd=os.path.dirname(lock) or ".", capture_output=True, text=True)
     if done.returncode:
         raise ValueError(f"runtime_env: uv cannot read {lock}: {done.stderr.strip()}")
-    return "\n".join([*_indexes(lock), done.stdout])
+    return "\n".join([*indexes(lock), done.stdout])
 
 
-def _indexes(lock: str) -> list[str]:
+def of_wheels(paths: list[str]) -> list[str]:
+    """What some wheels require, without their extras, and apart from each other and from raygo or Ray."""
+    import zipfile
+    from email.parser import BytesHeaderParser
+
+    lines: list[str] = []
+    for path in filter(zipfile.is_zipfile, paths):  # the bundle tells of the others
+        with zipfile.ZipFile(path) as wheel:
+            for name in wheel.namelist():
+                if re.fullmatch(r"[^/]+\.dist-info/METADATA", name):
+                    lines += map(str, BytesHeaderParser().parsebytes(wheel.read(name)).get_all("Requires-Dist", []))
+    had = {"ray", "raygo", *(_versions.normal(os.path.basename(path).partition("-")[0]) for path in paths)}
+    lines = [line for line in lines if not re.search(r";.*\bextra *==", line)]
+    return [line for line in lines if _versions.normal(re.split(r"[^\w.-]", line)[0]) not in had]
+
+
+def from_folders(lock: str) -> list[str]:
+    """The packages of a lock file whose index is a folder."""
+    pattern = r'(?m)^name = "(.+)"\nversion = .+\nsource = { registry = "(?!https?://)'
+    return re.findall(pattern, Path(lock).read_text("utf-8"))
+
+
+def indexes(lock: str) -> list[str]:
     """The options that name where a lock file's packages come from. `uv export` leaves them out."""
     with open(lock, encoding="utf-8") as file:
         registries = dict.fromkeys(re.findall(r'(?m)^source = { registry = "(.+)" }', file.read()))

@@ -79,12 +79,14 @@ def begin_job(env: Mapping[str, Any] | None) -> None:
         inherited["flags"] = flags
 
 
-def begin_worker(setup: dict[str, Any]) -> None:
+def begin_worker(start: dict[str, Any]) -> None:
     """Makes the PythonEnv of a worker what its calls inherit, and runs its worker_process_setup_hook."""
     global inherited
+    setup = start["env"]
     inherited = setup
-    changed = setup.get("environ", {})  # by a submitted program: see `_script_env`
-    os.environ.update({name: value for name, value in changed.items() if name not in setup.get("env_vars", ())})
+    if "layers" not in start:  # a peer of 0.3.0 does not set what a submitted program has changed
+        changed = setup.get("environ", {})
+        os.environ.update({name: value for name, value in changed.items() if name not in setup.get("env_vars", ())})
     if os.environ.get(_alias.VARIABLE):
         _alias.install()
     for module in current().get("preload_modules", ()):
@@ -157,12 +159,28 @@ def _merged(parent: dict[str, Any], env: dict[str, Any]) -> dict[str, Any]:
     if hook := env.get("worker_process_setup_hook"):
         setup["hook"] = {"name": hook} if isinstance(hook, str) else {"code": _pickled(hook)}
         given["worker_process_setup_hook"] = hook if isinstance(hook, str) else getattr(hook, "__name__", "")
+    if "py_modules" in env:
+        setup.pop("needs", None)
+        setup |= _needs(env["py_modules"])
     if "conda" in env:
         setup["conda"] = _conda(env["conda"])
     if seconds := given.get("config", {}).get("setup_timeout_seconds"):
+        setup["timeout"] = int(seconds)
         for key in setup.keys() & {"install", "conda"}:
             setup[key] = {**setup[key], "timeout": int(seconds)}
     return setup
+
+
+def _needs(modules: list[Any]) -> dict[str, list[str]]:
+    """The field of a PythonEnv that has the requirements of the wheels among these, if they have any."""
+    paths = [os.fspath(module).removeprefix("file://") for module in modules if isinstance(module, _PATH)]
+    wheels = [os.path.expanduser(path) for path in paths if path.endswith(".whl")]
+    if not wheels:
+        return {}
+    from raygo._env import _requirements  # most programs start without it
+
+    needs = _requirements.of_wheels(wheels)
+    return {"needs": needs} if needs else {}
 
 
 def _pickled(hook: Callable[[], object]) -> str:

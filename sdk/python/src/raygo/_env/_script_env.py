@@ -14,7 +14,7 @@ import sys
 from collections.abc import Mapping
 from typing import Any, TypedDict
 
-from raygo._env import _imports, _late, _parent, _runtime_env, _search
+from raygo._env import _imports, _late, _parent, _runtime_env, _search, _venv
 
 # The first three are those of sdk/ipc/script.go.
 WORKER, SOCKET, TASK = "RAYGO_SCRIPT", "RAYGO_SCRIPT_SOCKET", "RAYGO_SCRIPT_TASK"
@@ -22,6 +22,7 @@ SETUP = "RAYGO_SCRIPT_SETUP"  # names a file with a Setup in JSON
 
 # A shell sets these, or they mean something else on each machine.
 _OF_PROCESS = {"_", "SHLVL", "PWD", "OLDPWD", "PATH", "PYTHONPATH", "TMPDIR", "CUDA_VISIBLE_DEVICES"}
+_OF_PROCESS |= {"VIRTUAL_ENV", "UV", "UV_RUN_RECURSION_DEPTH", "PYTHONHOME", "LD_PRELOAD"}
 # By these `init` tells workers of its settings: see `_calls._job`.
 _OF_INIT = {"RAYGO_PYTHON_JOB", "RAYGO_NAMESPACE"}
 
@@ -32,7 +33,8 @@ class Setup(TypedDict):
     inherited: dict[str, Any]
     environ: dict[str, str]
     path: list[str]
-    packages: str  # the folder of those that the runtime_env has installed
+    layers: list[str]  # the folders of the packages that its peer has installed
+    prefix: str  # of its Python
     folder: str
 
 
@@ -42,7 +44,8 @@ def describe() -> Setup:
         inherited=_runtime_env.inherited,
         environ=dict(os.environ),
         path=sys.path,
-        packages=_imports.packages(),
+        layers=_imports.layers(),
+        prefix=sys.prefix,
         folder=os.getcwd(),
     )
 
@@ -74,6 +77,10 @@ def join(runtime_env: Mapping[str, Any], variables: Mapping[str, str]) -> None:
     _runtime_env.extend(runtime_env, setup["folder"])
     earlier = setup["inherited"].get("environ", {})
     _runtime_env.inherited["environ"] = earlier | {name: variables[name] for name in changed}
+    if os.path.realpath(sys.prefix) != os.path.realpath(setup["prefix"]) and not _venv.is_inside():
+        from raygo._env import _caller
+
+        _runtime_env.inherited["caller"] = _caller.of_child(setup["folder"])
 
 
 def _setup_of(worker: _parent.Worker) -> tuple[Setup, str]:
@@ -84,8 +91,9 @@ def _setup_of(worker: _parent.Worker) -> tuple[Setup, str]:
     setup = Setup(
         inherited=start["env"],
         environ={},
-        path=[*start["first"], *filter(None, [start["packages"]]), *start["path"], start["sdk"]],
-        packages=start["packages"],
+        path=[*start["first"], *_imports.layers_of(start), *start["path"], start["sdk"]],
+        layers=_imports.layers_of(start),
+        prefix=worker.prefix,
         folder=start["first"][0],
     )
     return setup, layout if os.path.exists(layout) else worker.start
@@ -104,6 +112,8 @@ class _Gains(_late.Watch):
         from raygo._env._own import Source
 
         entries = [entry for entry in self._path if entry != _search.STDLIB]
+        if _venv.is_inside():  # every worker has the packages that this one takes in, at paths of its own
+            entries = [entry for entry in entries if not _search.is_installed(entry)]
         folder = os.path.join(self._setup["folder"], "")
         added = [entry.removeprefix(folder) for entry in entries if entry not in self._setup["path"]]
         modules = {name: file for name, file in sorted(self._modules.items()) if self._is_gained(name, file)}
@@ -126,7 +136,7 @@ class _GainsOfChild(_Gains):
     """For a process that a task has started. Its job may have only the modules of a folder, and not all of it."""
 
     def _is_gained(self, name: str, file: str) -> bool:
-        if self._setup["packages"] and file.startswith(self._setup["packages"]):
+        if file.startswith(tuple(self._setup["layers"])):
             return False
         place = _search.place_of(name, file)
         found_by_name = any(file == os.path.join(entry, place) for entry in self._setup["path"])

@@ -12,6 +12,20 @@ from typing import Any
 
 STDLIB = os.path.dirname(os.__file__)
 PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+PYTHON = "{}.{}".format(*sys.version_info) + ("t" if "t" in sys.abiflags else "")  # as peers name a version
+
+
+def may_install() -> bool:
+    """Say whether peers may install this process's packages unasked. The switch is Ray's."""
+    return os.environ.get("RAY_ENABLE_UV_RUN_RUNTIME_ENV", "1").lower() in ("1", "true")
+
+
+def is_run_by_uv() -> bool:
+    """Say whether `uv run` has provided this process's environment."""
+    active = os.environ.get("VIRTUAL_ENV")
+    if not active or "UV_RUN_RECURSION_DEPTH" not in os.environ:
+        return False
+    return os.path.realpath(active) == os.path.realpath(sys.prefix)
 
 
 @functools.cache

@@ -5,10 +5,10 @@ from __future__ import annotations
 import contextlib
 import os
 import sys
+from typing import Any
 
 from raygo._objects._bars import BAR, draw
 from raygo._objects._repeats import Repeats, write
-from raygo._protocol import _cbor
 
 _FUNCTION, _PID, _PEER, _STDERR, _LINES, _WARNING, _HINT, _ACTOR = range(1, 9)
 
@@ -22,9 +22,8 @@ def _drawn(line: str) -> bool:
     return line.startswith(BAR) and draw(line.removeprefix(BAR))
 
 
-def show(payload: bytes) -> None:
-    """Write the lines of a Log frame to the stream that the task wrote them to."""
-    log = _cbor.loads(payload)
+def show(log: dict[int, Any]) -> None:
+    """Write the lines of a Log to the stream that the task wrote them to."""
     if log.get(_HINT):
         if os.environ.get("RAYGO_HINTS") == "off":
             return

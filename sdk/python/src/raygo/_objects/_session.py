@@ -208,7 +208,7 @@ class Session(Connection, abc.ABC):
             _wire.STREAM_STATE: self._on_stream_state,
             _wire.LIMITS: self._on_limits,
             _wire.ANSWER: self._on_answer,
-            _wire.LOG: _logs.show,
+            _wire.LOG: lambda payload: _logs.show(_cbor.loads(payload)),
         }
         # The condition never holds, so `_on_end` runs when the connection ends.
         self.when(lambda: False, self._on_end)

@@ -23,7 +23,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NoReturn
 
 from raygo._calls import _job
-from raygo._env import _alias, _heavy, _search, _threads
+from raygo._env import _alias, _heavy, _imports, _search, _threads
 from raygo._objects import _session
 from raygo._worker import _streams, _title
 
@@ -41,7 +41,7 @@ def serve(start: Mapping[str, Any], packages: Sequence[str]) -> None:
     importlib.import_module("raygo._worker._actor")
     packages = [name for name in packages if name in _heavy.KNOWN]
     if packages and _is_plain(start["env"]):
-        _import(packages, start["packages"])
+        _import(packages, tuple(_imports.layers()))
     if threading.active_count() > 1 or _native_threads():
         _refuse("an import or a .pth file has started a thread")
     libc, death_signal = ctypes.CDLL(None), ctypes.c_int()
@@ -84,7 +84,7 @@ def _is_plain(setup: Mapping[str, Any]) -> bool:
     return not (prepares or has_logging or "RAYGO_SCRIPT" in os.environ)
 
 
-def _import(packages: Sequence[str], installed: str) -> None:
+def _import(packages: Sequence[str], installed: tuple[str, ...]) -> None:
     """Import packages as a worker's first task would. Exit if that leaves something that workers cannot share."""
     if os.environ.get(_alias.VARIABLE):
         _alias.install()
@@ -96,7 +96,7 @@ def _import(packages: Sequence[str], installed: str) -> None:
         importlib.import_module(name)
     _session.begin_with(begin)
     for name, file in _search.own_modules(sys.modules.keys() - modules).items():
-        if not (installed and file.startswith(installed)):
+        if not file.startswith(installed):
             _refuse(f"{name} is a module of the program")
     if len(os.listdir("/proc/self/fd")) != descriptors:
         _refuse("an import has left a file open")

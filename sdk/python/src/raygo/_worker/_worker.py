@@ -24,7 +24,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, NoReturn
 
 from raygo._calls import _job
-from raygo._env import _parent, _threads
+from raygo._env import _imports, _parent, _runtime_env, _threads
 from raygo._objects import _session
 from raygo._objects._futures import FutureSession
 from raygo._protocol import _cbor, _wire
@@ -55,7 +55,7 @@ class Worker(FutureSession):
     is_worker = True
 
     def __init__(self, sock: socket.socket) -> None:
-        super().__init__(sock, {1: "worker", 2: os.getpid(), 24: True})
+        super().__init__(sock, {1: "worker", 2: os.getpid(), 24: True, 71: _imports.inventory(_runtime_env.inherited)})
         self.functions = Functions()
         self._baseline = Baseline({signal.SIGINT: self._on_sigint, signal.SIGTERM: self._on_sigterm})
         self._has_run = False

@@ -1,0 +1,93 @@
+package python
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// stack is an interpreter with the folders of packages that have been put over its own so far.
+type stack struct {
+	job  *Job
+	room Room
+	in   *Interpreter
+	// like gives installers their directory and environment.
+	like Command
+	// installed is what "install.py list" would write with the layers.
+	installed string
+	// layers are the folders, the topmost first.
+	layers []string
+}
+
+// add puts a folder on top, with what is needed of p.
+func (st *stack) add(ctx context.Context, p *ipc.Packages) error {
+	dir, err := st.job.packages(ctx, st.room, st.in, p, st.like, st.installed)
+	if err != nil {
+		return err
+	}
+	entries := strings.Split(st.installed, "\x00")
+	st.installed = strings.Join(slices.Insert(entries, 1, glob(dir, "*.dist-info")...), "\x00")
+	st.layers = slices.Insert(st.layers, 0, dir)
+	return nil
+}
+
+// try adds packages that the user has not asked for in so many words. The tasks may not need them, and the machine may
+// reach no index. So if that fails, the user is told once, and all workers of the job do without them.
+func (st *stack) try(ctx context.Context, what string, p *ipc.Packages) {
+	j, key := st.job, hash(p.Requirements...)
+	j.mu.Lock()
+	isForgone := j.forgone[key]
+	j.mu.Unlock()
+	if isForgone {
+		return
+	}
+	err := st.add(ctx, p)
+	if err == nil || ctx.Err() != nil || !j.forgo(key) {
+		return
+	}
+	text := fmt.Sprintf("raygo: tasks at this peer run with the packages of %s, and without %s: %v",
+		st.in.Path, what, err)
+	for line := range strings.SplitSeq(text, "\n") {
+		st.room.Say(line)
+	}
+}
+
+// forgo notes that workers do without a set of packages, and reports whether that is new.
+func (j *Job) forgo(key string) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.forgone == nil {
+		j.forgone = map[string]bool{}
+	}
+	isNew := !j.forgone[key]
+	j.forgone[key] = true
+	return isNew
+}
+
+// lacking returns the requirements for those of ipc.CallersPython.Installed that workers would not import.
+func (st *stack) lacking(wanted map[string]string) (requirements []string) {
+	versions := map[string]string{}
+	for _, path := range slices.Backward(strings.Split(st.installed, "\x00")[1:]) { // the first on sys.path counts
+		name, version := nameAndVersion(strings.TrimSuffix(filepath.Base(path), filepath.Ext(path)))
+		versions[name] = version
+	}
+	for folder, requirement := range wanted {
+		name, version := nameAndVersion(folder)
+		mayBeAnother := strings.Contains(requirement, " @ ") && !st.in.isCallers // commits share a version
+		if versions[name] != version || mayBeAnother {
+			requirements = append(requirements, requirement)
+		}
+	}
+	slices.Sort(requirements)
+	return requirements
+}
+
+// nameAndVersion splits NAME-VERSION. Tools differ in how they spell a name.
+func nameAndVersion(folder string) (name, version string) {
+	name, version, _ = strings.Cut(folder, "-")
+	return strings.ToLower(strings.ReplaceAll(name, ".", "_")), version
+}
