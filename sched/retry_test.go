@@ -216,6 +216,19 @@ func TestMemoryVictimTakesMostBeyondWhatItAskedFor(t *testing.T) {
 	}
 }
 
+func TestLowMemoryTakesIdleWorkersFirst(t *testing.T) {
+	for over, tasksKilled := range map[int64]int{500: 0, 700: 1} {
+		s := newSim(t, 2)
+		cl := s.define(opts())
+		done, running := s.submit(cl), s.submit(cl)
+		idle := s.exec(done).Worker
+		s.ok(done, "v")
+		s.one(&msg.KillForMemory{Over: over, Used: map[msg.WorkerID]int64{idle: 600, s.exec(running).Worker: 900}})
+		s.expect("the first to go", find[*msg.StopWorker](s.all)[0].Worker, idle)
+		s.expect("tasks killed", len(find[*msg.OOMKill](s.all)), tasksKilled)
+	}
+}
+
 // Timeout: the worker ends a task itself; one that ignores it is killed.
 func TestTimeout(t *testing.T) {
 	s := newSim(t, 1)

@@ -1,6 +1,9 @@
 package executor
 
 import (
+	"cmp"
+	"slices"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -12,10 +15,33 @@ const (
 	alikeShare = 8 // an eighth of the most
 )
 
-// killForMemory kills the worker that uses most beyond what its task asked for.
+// killIdle kills idle workers until they have freed more than is over the limit, and reports whether they
+// have. The largest go first, and those that hold refs last.
+func (x *Executor) killIdle(e *msg.KillForMemory) (enough bool) {
+	spare := slices.DeleteFunc(slices.Clone(x.order), func(w *worker) bool {
+		return w.state != idle || e.Used[w.id] <= 0
+	})
+	slices.SortStableFunc(spare, func(a, b *worker) int { return cmp.Compare(e.Used[b.id], e.Used[a.id]) })
+	var freed int64
+	for _, holdsRefs := range []bool{false, true} {
+		for _, w := range spare {
+			if freed <= e.Over && x.host.HoldsRefs(w.proc) == holdsRefs {
+				freed += e.Used[w.id]
+				w.stop(true)
+			}
+		}
+	}
+	return freed > e.Over
+}
+
+// killForMemory kills idle workers. If that is not enough, it also
+// kills the worker that uses most beyond what its task asked for.
 // Among equals that is the newest whose task can be tried again; only if there is
 // none, the newest.
 func (x *Executor) killForMemory(e *msg.KillForMemory) {
+	if x.killIdle(e) {
+		return
+	}
 	var running []*worker
 	most := int64(0)
 	for w := range x.allWorkers {

@@ -252,6 +252,9 @@ type WorkerGone struct {
 // KillForMemory asks for a worker to be killed, since the machine is short of
 // memory: the one that uses most beyond what its task asked for.
 type KillForMemory struct {
+	// Over is how many bytes more than the limit are in use.
+	Over int64
+
 	Reason string
 	// Used has the bytes that each worker uses by itself. A worker that is not listed uses none.
 	Used map[WorkerID]int64

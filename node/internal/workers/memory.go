@@ -61,6 +61,7 @@ func (pool *Pool) GuardMemory(ctx context.Context, guard MemoryGuard) error {
 		}
 		own, top := pool.memoryUsers()
 		pool.Loop.Do(&msg.KillForMemory{
+			Over: int64((used - guard.High) * float64(total)),
 			Used: own, Reason: fmt.Sprintf("%.1f %% of %d MiB are in use, the limit is %.1f %%; most is used by %s",
 				100*used, total>>20, 100*guard.High, top),
 		})
@@ -68,7 +69,7 @@ func (pool *Pool) GuardMemory(ctx context.Context, guard MemoryGuard) error {
 	return nil
 }
 
-// busy reports whether any task runs. Idle workers are never killed.
+// busy reports whether any task runs. While none does, the workers do not grow.
 func (pool *Pool) busy() bool {
 	pool.Loop.Lock()
 	defer pool.Loop.Unlock()
