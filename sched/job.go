@@ -202,6 +202,9 @@ func (cl *classHere) dispatcher(state *job.State) owner.NewDispatcher {
 func (cl *classHere) byBids(state *job.State) owner.NewDispatcher {
 	return func(tasks place.Owner) owner.Dispatcher {
 		cl.placed = cl.job.c.placer.Define(&cl.spec, state.Builds, cl.job.driver == 0, tasks, cl.run)
+		if state.Detached {
+			cl.placed.Detach()
+		}
 		return cl.placed
 	}
 }

@@ -166,3 +166,15 @@ func TestATasksCallOfAnActorDoesNotTravelToTheLaptop(t *testing.T) {
 		}
 	}
 }
+
+func TestBundlesGoToALaptopOnlyWhenTheOthersAreFull(t *testing.T) {
+	tw := newCluster(t, 1, 2)
+	laptop := tw.add("laptop", 4, nil, func(c *Config) { c.Transient = true }).start()
+	for _, want := range []string{"p0", "laptop"} {
+		id := laptop.reserve(raygo.GroupPack, 1, 2)
+		tw.run(time.Second)
+		if at := laptop.groupView(id).At[0]; at != want {
+			t.Errorf("a bundle is at %q, want %s", at, want)
+		}
+	}
+}

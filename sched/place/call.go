@@ -91,6 +91,9 @@ func (cl *Class) callForBids() {
 	if b := cl.inputs(h).missingAt(&pl.self); b > largeInputs { // its holders are worth waiting for
 		wait = max(wait, took(float64(b), guessRate))
 	}
+	if cl.isLastResort(&pl.self) || slices.ContainsFunc(ask, cl.isLastResort) { // A late bid may be the better one.
+		wait = answerMost
+	}
 	wait = min(wait, answerMost)
 	pl.step.After(wait, func() {
 		if cl.asking == r {

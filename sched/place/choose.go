@@ -1,7 +1,6 @@
 package place
 
 import (
-	"math"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -29,12 +28,6 @@ const (
 	tieAtLeast = time.Millisecond
 	// correctionMax bounds Terms.Correct, and its inverse.
 	correctionMax = 4.0
-)
-
-// SPREAD waits for the peer with the fewest tasks twice as long as a task takes, within these bounds.
-const (
-	spreadLeast = 20 * time.Millisecond
-	spreadMost  = time.Second
 )
 
 // Terms are the parts of one estimate: how long a task would take at one peer.
@@ -67,7 +60,7 @@ type Terms struct {
 	// Total is the estimate: (Program + Start + Move + Run) × Correct + Load.
 	Total time.Duration
 
-	// Placed counts the class's tasks that the peer has had, as SPREAD compares them.
+	// Placed is what the peer has of the function, as SPREAD counts it. It is 0 for other strategies.
 	Placed int
 }
 
@@ -79,7 +72,7 @@ func (cl *Class) estimate(t *ready.Ticket, to *target) Terms {
 		to.bid.Program = true
 	}
 	p := to.peer
-	e := Terms{Run: cl.mean, Slots: to.free(pl.step.Now), Placed: to.placed, Correct: p.correction}
+	e := Terms{Run: cl.mean, Slots: to.free(pl.step.Now), Placed: cl.loadAt(p)[ofFunction], Correct: p.correction}
 	if p != &pl.self {
 		e.Peer = p.id
 	}
@@ -114,6 +107,7 @@ func storePenalty(used float64) time.Duration {
 // whether this peer has room for it.
 func (cl *Class) choose(t *ready.Ticket, fits bool) (best *target) {
 	pl := cl.pl
+	fits = fits && !cl.passesOver(&pl.self, fits)
 	switch cl.opts.Strategy.Kind {
 	case raygo.StrategySpread:
 		return cl.chooseSpread(fits)
@@ -143,7 +137,7 @@ func (cl *Class) choose(t *ready.Ticket, fits bool) (best *target) {
 	}
 	far, room := cl.near().limit, fits
 	for _, to := range cl.open {
-		if to.free(pl.step.Now) > 0 {
+		if cl.mayChoose(to, fits) {
 			consider(to)
 			room = room || to.peer.rtt <= far
 		}
@@ -158,45 +152,6 @@ func (cl *Class) choose(t *ready.Ticket, fits bool) (best *target) {
 	return best
 }
 
-// chooseSpread takes the peer with the fewest tasks of the class so far. While
-// one with room has two more than one without, it waits a while for that one.
-func (cl *Class) chooseSpread(fits bool) (best *target) {
-	pl := cl.pl
-	fewest, ties := math.MaxInt, 0
-	see := func(to *target, free bool) {
-		fewest = min(fewest, to.placed)
-		switch {
-		case !free:
-		case best == nil || to.placed < best.placed:
-			best, ties = to, 1
-		case to.placed == best.placed:
-			ties++
-			if pl.step.Rand.IntN(ties) == 0 {
-				best = to
-			}
-		}
-	}
-	for _, p := range cl.feasible() {
-		if to := cl.targets[p]; to != nil {
-			see(to, to.free(pl.step.Now) > 0)
-		}
-	}
-	if cl.atHome() {
-		see(&cl.here, fits)
-	}
-	if best != nil && best.placed > fewest+1 {
-		maxWait := min(spreadMost, max(2*cl.mean, spreadLeast))
-		if since := cl.wait.since; since.IsZero() || pl.step.Now.Sub(since) < maxWait {
-			if !pl.step.Now.Before(cl.spreadUntil) { // one timer at a time
-				cl.spreadUntil = pl.step.Now.Add(maxWait)
-				pl.wake(maxWait)
-			}
-			return nil
-		}
-	}
-	return best
-}
-
 // choosePack takes the fullest peer that has room.
 func (cl *Class) choosePack(fits bool) (best *target) {
 	most := -1.0
@@ -205,7 +160,7 @@ func (cl *Class) choosePack(fits bool) (best *target) {
 	}
 	for _, p := range cl.feasible() {
 		to := cl.targets[p]
-		if to == nil || to.free(cl.pl.step.Now) == 0 {
+		if to == nil || !cl.mayChoose(to, fits) {
 			continue
 		}
 		used := to.bid.Used

@@ -60,9 +60,9 @@ func TestWhatIsSpread(t *testing.T) {
 
 func TestALateComerIsNotOwedWhatOthersHad(t *testing.T) {
 	r := newRig(t, 0, spread)
-	r.cl.targetAt(r.pl.peers["a"]).placed = 7
-	r.cl.here.placed = 9
-	if got := r.cl.targetAt(r.pl.peers["b"]).placed; got != 7 {
+	r.cl.count("a", 7)
+	r.cl.count("self", 2)
+	if got := r.cl.loadAt(r.pl.peers["b"])[ofFunction]; got != 7 {
 		t.Errorf("it begins with %d tasks, want 7", got)
 	}
 }
@@ -72,7 +72,8 @@ func TestSpreadComesBackWhenItsWaitEnds(t *testing.T) {
 	r.push(1)
 	r.expect("-", "Call:a Call:b")
 	r.pass(2 * answerFirst) // what remains are the timers of the call
-	r.cl.targets[r.pl.peers["a"]].placed = 2
+	r.cl.count("b", 0)
+	r.cl.count("a", 2)
 	r.bid("a", 1, 0)
 	r.bid("b", 0, 1)
 	r.cl.mean = 100 * ms

@@ -81,6 +81,12 @@ type Class struct {
 	// its program.
 	inherited bool
 
+	// detached says that the job outlives its program.
+	detached bool
+
+	// tallies are what SPREAD compares. A class with another strategy has none.
+	tallies []*tally
+
 	// closed is set by Close. Lists of the Placer may still name the class until the next Flush.
 	closed bool
 
@@ -166,7 +172,7 @@ type Class struct {
 	// aheadListed is true while the class is in Placer.aheads.
 	aheadListed bool
 
-	// spreadUntil and farUntil are when the timers of chooseSpread and wakeForFarPeer fire. Neither sets
+	// spreadUntil and farUntil are when the timers of awaitsEmptier and wakeForFarPeer fire. Neither sets
 	// another timer before then.
 	spreadUntil time.Time
 	farUntil    time.Time
@@ -195,7 +201,9 @@ func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, own
 	if cl.selects && cl.opts.Strategy.Spread {
 		cl.opts.Strategy.Kind = raygo.StrategySpread
 	}
+	asked := cl.opts.Strategy.Kind == raygo.StrategySpread
 	spreadIdleActors(&cl.opts)
+	cl.joinTallies(asked)
 	cl.refused, cl.never = cl.homeRefuses()
 	cl.here = target{peer: &pl.self, class: cl}
 	pl.classes = append(pl.classes, cl)
@@ -211,6 +219,7 @@ func (cl *Class) Close() {
 		cl.queue.Pop()
 	}
 	cl.closed, cl.asking = true, nil
+	cl.leaveTallies()
 	cl.rerank()
 	all, last := cl.pl.classes, len(cl.pl.classes)-1
 	all[cl.index], all[last].index = all[last], cl.index
@@ -274,6 +283,7 @@ func (cl *Class) failAll(why *raygo.Failure) {
 
 // Adopt notes that a peer has a task which an earlier owner gave to it.
 func (cl *Class) Adopt(peer string) {
+	cl.count(peer, 1)
 	if p := cl.pl.peers[peer]; p != nil {
 		cl.targetAt(p).inflight++
 		cl.away++
@@ -285,6 +295,9 @@ func (cl *Class) Adopt(peer string) {
 func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.TaskResult) {
 	estimate := t.Estimate
 	t.Estimate = 0
+	if cl.opts.Actor != nil {
+		cl.count(peer, -1)
+	}
 	to := cl.targets[cl.pl.peers[peer]]
 	if to != nil {
 		to.inflight--

@@ -104,7 +104,7 @@ func (p *peer) machine() gang.Machine {
 	// A peer's own figures cannot be trusted to be small.
 	gpus := int(max(0, min(p.totals[raygo.GPU]/raygo.Unit, maxGPUs)))
 	room := msg.Space{Amounts: p.totals, GPUs: slices.Repeat([]raygo.Quantity{raygo.Unit}, gpus)}
-	return gang.Machine{Peer: p.id, Labels: p.labels, Room: room}
+	return gang.Machine{Peer: p.id, Labels: p.labels, Room: room, Transient: p.transient}
 }
 
 // maxGPUs bounds the GPUs of one peer that a plan counts on.

@@ -22,6 +22,9 @@ func (cl *Class) homeRefuses() (why string, never bool) {
 	if pl := cl.pl; why == "" && cl.inherited && !pl.self.runs(cl.builds) {
 		why = msg.Lacks(pl.cfg.Self, pl.self.platform, cl.builds)
 	}
+	if why == "" && cl.wouldOutlive(&cl.pl.self) {
+		why = whyNotTransient
+	}
 	if why == "" && cl.avoids(&cl.pl.self) {
 		why = cl.refusals[&cl.pl.self].reason
 	}
@@ -88,6 +91,7 @@ func (cl *Class) feasible() []*peer {
 			cl.peers = append(cl.peers, p)
 		}
 	}
+	cl.peers = cl.withoutNeedlessRisks(cl.peers)
 	if s := &cl.opts.Strategy; s.Kind == raygo.StrategyAffinity {
 		at := slices.IndexFunc(cl.peers, func(p *peer) bool { return p.id == s.Peer })
 		switch {
@@ -131,7 +135,8 @@ func (cl *Class) chooseSelector() {
 
 // suits reports whether a peer as a whole could run tasks of the class.
 func (cl *Class) suits(p *peer) bool {
-	return p.takesTasks() && p.runs(cl.builds) && cl.hasResources(p) && !cl.avoids(p) && cl.confined.allows(p.id)
+	return p.takesTasks() && p.runs(cl.builds) && cl.hasResources(p) && !cl.avoids(p) && cl.confined.allows(p.id) &&
+		!cl.wouldOutlive(p)
 }
 
 // hasResources reports whether a peer has what tasks of the class ask for.
@@ -159,6 +164,9 @@ func covers(have map[string]raygo.Quantity, o *raygo.Options) bool {
 func (cl *Class) atHome() bool {
 	cl.chooseSelector()
 	if cl.refused != "" || !cl.confined.allows(cl.pl.cfg.Self) || cl.pl.draining && len(cl.feasible()) > 0 {
+		return false
+	}
+	if cl.isNeedlessRisk(&cl.pl.self) && slices.ContainsFunc(cl.feasible(), stays) {
 		return false
 	}
 	s := &cl.opts.Strategy

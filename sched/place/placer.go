@@ -41,6 +41,9 @@ type Placer struct {
 	// classes has every class that is not closed, in no particular order.
 	classes []*Class
 
+	// tallies has those of the classes that are spread.
+	tallies map[tallyKey]*tally
+
 	// These are the work of the next Flush. assigning has the targets with a batch to send, and
 	// withOffers the classes that may hold offers which they do not need; a class may be there
 	// twice. aheads has the classes that have sent tasks ahead, until none of their tasks is at
@@ -91,6 +94,9 @@ type peer struct {
 	labels   map[string]string
 	platform string
 
+	// transient says that the machine may go at any time: see transient.go.
+	transient bool
+
 	// The peer gets no tasks while one of these is set. draining says that it is leaving,
 	// distrusted that Distrust was called, and rumouredDead that another peer has found it dead.
 	draining     bool
@@ -136,7 +142,9 @@ func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, introduce func(pee
 		cfg: cfg, step: step, ranking: ranking, introduce: introduce, peers: map[string]*peer{},
 		self: peer{
 			id: cfg.Self, totals: totals, offers: anyOf(totals), labels: labels, platform: cfg.Platform, correction: 1,
+			transient: cfg.Transient,
 		},
+		tallies:  map[tallyKey]*tally{},
 		topology: 1, answerTime: answerFirst, offers: 1, decisions: map[raygo.TaskID]*Decision{},
 	}
 }
@@ -156,6 +164,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) (changed bool) {
 	p.totals, p.labels, p.platform, p.draining = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform, e.Draining
 	p.resting, p.rumouredDead = e.Resting, e.Doubted
 	p.offers = anyOf(e.Totals)
+	p.transient = e.Transient
 	// A call for bids wakes links. If that ended the pause between calls, each would wake more.
 	changed = isNew || was.resting == p.resting || !p.suitsAs(&was) || was.draining != p.draining
 	if changed {
@@ -177,6 +186,7 @@ func (pl *Placer) PeerDown(id string) {
 		return
 	}
 	delete(pl.peers, id)
+	pl.forgetCounts(p)
 	pl.peerOrder = slices.DeleteFunc(pl.peerOrder, func(q *peer) bool { return q == p })
 	for _, cl := range pl.classes {
 		cl.awaitHealthy(p)

@@ -58,9 +58,6 @@ type target struct {
 	// way.
 	sent uint64
 
-	// placed is the same count for SPREAD, except that a new target begins level with the lowest.
-	placed int
-
 	// used is when the last task was sent.
 	used time.Time
 }
@@ -82,12 +79,6 @@ func (cl *Class) targetAt(p *peer) *target {
 	to := cl.targets[p]
 	if to == nil {
 		to = &target{peer: p, class: cl}
-		if len(cl.targets) > 0 { // a late comer is not owed what others had
-			to.placed = cl.here.placed
-			for _, o := range cl.targets {
-				to.placed = min(to.placed, o.placed)
-			}
-		}
 		if cl.targets == nil {
 			cl.targets = map[*peer]*target{}
 		}
@@ -144,7 +135,6 @@ func (to *target) assign(t *ready.Ticket) {
 	to.sent++
 	to.used = pl.step.Now
 	to.inflight++
-	to.placed++
 	pl.introduce(to.peer.id, cl.id)
 	if len(to.batch) == 0 {
 		pl.assigning = append(pl.assigning, to)

@@ -34,6 +34,7 @@ func (cl *Class) Take(a *msg.Assigned) { cl.award(cl.queue.Head(), cl.pl.cfg.Sel
 func (cl *Class) award(t *ready.Ticket, peer string, a *msg.Assigned) {
 	cl.Remove(t)
 	cl.endWait()
+	cl.count(peer, 1)
 	cl.owner.Award(t, peer, a)
 }
 
@@ -110,7 +111,6 @@ func (cl *Class) placeShared(t *ready.Ticket) bool {
 		if !cl.home.Start(cl) {
 			return false
 		}
-		to.placed++
 	case to != nil:
 		cl.nearAt = pl.step.Now
 		to.assign(t)
@@ -161,6 +161,9 @@ func (cl *Class) shouldAsk(t *ready.Ticket) bool {
 // wishes, have its arguments here, and leave half of the CPUs free.
 func (cl *Class) startsHere(t *ready.Ticket) bool {
 	pl := cl.pl
+	if cl.isLastResort(&pl.self) {
+		return false
+	}
 	switch cl.opts.Strategy.Kind {
 	case raygo.StrategyDefault, raygo.StrategyLabels:
 		if cl.opts.Strategy.Prefer != "" {

@@ -15,6 +15,9 @@ type Machine struct {
 	Peer   string
 	Labels map[string]string
 	Room   msg.Space
+
+	// Transient says that the machine may go at any time.
+	Transient bool
 }
 
 // Spot is a place for one bundle.

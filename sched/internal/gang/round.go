@@ -140,7 +140,8 @@ func (p *Placer) beginRound() {
 func packsHere(w *want, here []Machine) bool {
 	packs := w.options.Strategy == raygo.GroupPack || w.options.Strategy == raygo.GroupStrictPack
 	firstTry := !w.repair && w.refusal == ""
-	return packs && firstTry && w.options.Prefer == "" && Plan(w.options, w.at, here) != nil
+	stays := !slices.ContainsFunc(here, isTransient)
+	return packs && firstTry && stays && w.options.Prefer == "" && Plan(w.options, w.at, here) != nil
 }
 
 // Room takes a peer's answer to a survey.
@@ -154,8 +155,11 @@ func (p *Placer) Room(peer string, m *msg.Room) {
 		return
 	}
 	delete(r.silent, peer)
-	r.free = append(r.free, Machine{Peer: peer, Labels: machine.Labels, Room: within(&m.Free, &machine.Room)})
-	r.soon = append(r.soon, Machine{Peer: peer, Labels: machine.Labels, Room: within(&m.Soon, &machine.Room)})
+	total := machine.Room
+	machine.Room = within(&m.Free, &total)
+	r.free = append(r.free, machine)
+	machine.Room = within(&m.Soon, &total)
+	r.soon = append(r.soon, machine)
 	p.run()
 }
 
@@ -189,10 +193,7 @@ func (p *Placer) endRound(r *round) {
 			p.beat(w, r)
 			continue
 		}
-		spots := Plan(w.options, w.at, r.free)
-		if spots == nil {
-			spots = Plan(w.options, w.at, r.soon)
-		}
+		spots := r.plan(w)
 		w.blocked = spots == nil
 		if w.blocked {
 			someWait = true
@@ -208,6 +209,24 @@ func (p *Placer) endRound(r *round) {
 	if someWait {
 		p.pause(r.asked)
 	}
+}
+
+func isTransient(m Machine) bool { return m.Transient }
+
+// plan lays a group out on what is free, or else on what will soon be. It takes transient machines only if
+// the others are not enough, or the group has a preference of its own.
+func (r *round) plan(w *want) []Spot {
+	choices := [][]Machine{r.free, r.soon}
+	if w.options.Prefer == "" && slices.ContainsFunc(r.free, isTransient) {
+		staying := func(all []Machine) []Machine { return slices.DeleteFunc(slices.Clone(all), isTransient) }
+		choices = [][]Machine{staying(r.free), r.free, staying(r.soon), r.soon}
+	}
+	for _, machines := range choices {
+		if spots := Plan(w.options, w.at, machines); spots != nil {
+			return spots
+		}
+	}
+	return nil
 }
 
 // take deducts the planned bundles of a group from the room that the round has found.

@@ -1,0 +1,197 @@
+package place
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+)
+
+const (
+	// A task waits for the peer with the fewest twice as long as a task takes, within these bounds.
+	spreadLeast = 20 * time.Millisecond
+	spreadMost  = time.Second
+	// spreadActorWait is how long an actor does. That peer's bid may be late, or its room offered to a sibling.
+	spreadActorWait = 500 * time.Millisecond
+)
+
+// spreadKind separates what is counted apart.
+type spreadKind uint8
+
+const (
+	spreadTasks spreadKind = iota
+	spreadActors
+	spreadUnasked // see spreadIdleActors
+)
+
+// tallyKey names a tally. One without a function counts those of the whole job.
+type tallyKey struct {
+	job      raygo.JobID
+	function string
+	kind     spreadKind
+}
+
+// tally counts what SPREAD has given to each peer: all tasks so far, or the living actors. Classes share
+// it, since each name and each set of options makes a class of its own.
+type tally struct {
+	key    tallyKey
+	counts map[*peer]int
+
+	// full has the peers for which an actor has waited in vain. None waits for them again until they have
+	// got or lost an actor.
+	full map[*peer]bool
+
+	// classes counts those that share the tally. It is dropped with the last.
+	classes int
+}
+
+// The positions in Class.tallies.
+const (
+	ofFunction = iota
+	ofJob
+)
+
+// joinTallies gives a class that is spread its tallies. asked is false if its program has not asked for that.
+func (cl *Class) joinTallies(asked bool) {
+	kind := spreadTasks
+	switch {
+	case cl.opts.Strategy.Kind != raygo.StrategySpread:
+		return
+	case !asked:
+		kind = spreadUnasked
+	case cl.opts.Actor != nil:
+		kind = spreadActors
+	}
+	for _, key := range []tallyKey{ofFunction: {cl.job, cl.function + "()", kind}, ofJob: {cl.job, "", kind}} {
+		t := cl.pl.tallies[key]
+		if t == nil {
+			t = &tally{key: key, counts: map[*peer]int{}, full: map[*peer]bool{}}
+			cl.pl.tallies[key] = t
+		}
+		t.classes++
+		cl.tallies = append(cl.tallies, t)
+	}
+}
+
+func (cl *Class) leaveTallies() {
+	for _, t := range cl.tallies {
+		t.classes--
+		if t.classes == 0 {
+			delete(cl.pl.tallies, t.key)
+		}
+	}
+}
+
+// forgetCounts takes a peer that is down out of all tallies.
+func (pl *Placer) forgetCounts(p *peer) {
+	for _, t := range pl.tallies {
+		delete(t.counts, p)
+		delete(t.full, p)
+	}
+}
+
+// at is the count of a peer. A late comer begins level with the lowest: it is not owed the tasks that
+// others have had.
+func (t *tally) at(p *peer) int {
+	n, known := t.counts[p]
+	if known || t.key.kind != spreadTasks {
+		return n
+	}
+	if len(t.counts) > 0 {
+		n = math.MaxInt
+		for _, other := range t.counts {
+			n = min(n, other)
+		}
+	}
+	t.counts[p] = n
+	return n
+}
+
+// count adds n to what a peer, which may be this one, has of the class.
+func (cl *Class) count(peer string, n int) {
+	for _, t := range cl.tallies {
+		if p := cl.pl.peerOrSelf(peer); p != nil {
+			t.counts[p] = max(0, t.at(p)+n)
+			delete(t.full, p)
+		}
+	}
+}
+
+// load is what a peer has in each of a class's tallies.
+type load [2]int
+
+func (cl *Class) loadAt(p *peer) (l load) {
+	for i, t := range cl.tallies {
+		l[i] = t.at(p)
+	}
+	return l
+}
+
+func (l load) compare(other load) int {
+	return cmp.Or(cmp.Compare(l[ofFunction], other[ofFunction]), cmp.Compare(l[ofJob], other[ofJob]))
+}
+
+// places yields the targets at which the class could run, each with whether it has room now.
+func (cl *Class) places(fits bool) func(yield func(*target, bool) bool) {
+	return func(yield func(*target, bool) bool) {
+		for _, p := range cl.feasible() {
+			if to := cl.targets[p]; to != nil && !yield(to, cl.mayChoose(to, fits)) {
+				return
+			}
+		}
+		if cl.atHome() {
+			yield(&cl.here, fits)
+		}
+	}
+}
+
+// chooseSpread takes the peer that has the fewest of the function, and among those the fewest of the job.
+func (cl *Class) chooseSpread(fits bool) (best *target) {
+	var least load
+	ties := 0
+	for to, free := range cl.places(fits) {
+		switch l := cl.loadAt(to.peer); {
+		case !free:
+		case best == nil || l.compare(least) < 0:
+			best = to
+			least = l
+			ties = 1
+		case l == least:
+			ties++
+			if cl.pl.step.Rand.IntN(ties) == 0 {
+				best = to
+			}
+		}
+	}
+	if best == nil || cl.awaitsEmptier(least, fits) {
+		return nil
+	}
+	return best
+}
+
+// awaitsEmptier reports whether to wait a while for a peer without room, because it has less than the best
+// with room. A task waits only for one that is two behind.
+func (cl *Class) awaitsEmptier(best load, fits bool) bool {
+	pl, job := cl.pl, cl.tallies[ofJob]
+	limit := spreadActorWait
+	if job.key.kind != spreadActors {
+		limit = min(spreadMost, max(2*cl.mean, spreadLeast))
+		best = load{ofFunction: best[ofFunction] - 1}
+	}
+	isOver := !cl.wait.since.IsZero() && pl.step.Now.Sub(cl.wait.since) >= limit
+	for to, free := range cl.places(fits) {
+		switch p := to.peer; {
+		case free || job.full[p] || cl.isLastResort(p) || cl.loadAt(p).compare(best) >= 0:
+		case !isOver:
+			if !pl.step.Now.Before(cl.spreadUntil) { // one timer at a time
+				cl.spreadUntil = pl.step.Now.Add(limit)
+				pl.wake(limit)
+			}
+			return true
+		case job.key.kind == spreadActors:
+			job.full[p] = true
+		}
+	}
+	return false
+}
