@@ -59,6 +59,9 @@ type ActorOptions struct {
 	// HoldsDrain makes a draining peer wait for the actor's end, as it does for a task's. It is for an
 	// actor that its program replaces before it ends it.
 	HoldsDrain bool `cbor:"17,keyasint,omitempty"`
+	// OfJob says that the actor serves its whole job, and does not end with the actor that has created it.
+	// The owner acts on it before it logs the actor.
+	OfJob bool `cbor:"18,keyasint,omitempty" joblog:"-"`
 }
 
 // Revives reports whether the options are those of an actor that can start again for a lost result. One
@@ -95,6 +98,9 @@ type MethodOptions struct {
 
 	// ReadOnly tells the worker that the call needs no checkpoint.
 	ReadOnly bool `cbor:"5,keyasint,omitempty" joblog:"-"`
+
+	// AllOutput shows a caller from another job all that the actor's job prints from then on.
+	AllOutput bool `cbor:"6,keyasint,omitempty" joblog:"-"`
 }
 
 // Op is what a Request asks for.

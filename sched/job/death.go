@@ -3,7 +3,6 @@ package job
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
@@ -78,9 +77,7 @@ func (a *Actor) die(reason raygo.Reason, cause string, inner []byte) {
 }
 
 func (a *Actor) killCreated() {
-	created := slices.Clone(a.job.created[a.ID])
-	slices.SortFunc(created, func(x, y *Actor) int { return byTaskID(x.ID, y.ID) })
-	for _, child := range created {
+	for _, child := range a.Children() {
 		child.kill(raygo.ReasonCreatorEnded, fmt.Sprintf("the process of %s, which created it, has ended", a))
 	}
 }

@@ -30,7 +30,7 @@ type PlacementGroup struct {
 	Meta []byte
 
 	// Keeper is the process of the detached actor or the submitted program that created the group,
-	// or 0. The group is removed when that process ends.
+	// or 0. The group is removed when that process ends. See also Actor.Keeping.
 	Keeper raygo.ProcID
 
 	// Created is when the group was requested, in Unix nanoseconds.
@@ -185,7 +185,7 @@ func (g *PlacementGroup) Holding(bundle int) msg.Holding {
 func (g *PlacementGroup) name() actorName { return actorName{g.Request().Namespace, g.Request().Name} }
 
 // apply enters a record into the tables. It is also how a snapshot restores one, and how a group gets a
-// Keeper afterwards: see State.KeptByScript.
+// Keeper afterwards: see State.KeptByScript and Actor.Keeping.
 func (g *PlacementGroup) apply(s *State) {
 	own := *g
 	own.job = s

@@ -81,7 +81,7 @@ func (a *Actor) interrupt(why *raygo.Failure) {
 			t.interrupt(a.Unavailable("the call may or may not have run"))
 		}
 	}
-	if !a.Saves() { // Else its checkpoint may have their handles.
+	if !a.Saves() { // Else the owner kills those that its checkpoint does not have.
 		a.killCreated()
 	}
 	a.job.emit(ActorChanged{a})

@@ -29,6 +29,9 @@ type actor struct {
 	// callers has a record for each process that has unfinished calls of the actor.
 	callers map[raygo.ProcID]*caller
 
+	// made has the groups that a restart may have to undo. It has at most job.MaxGroups.
+	made []madeGroup
+
 	// busy is how many calls keep the actor busy: see busyWith.
 	busy int
 
@@ -166,6 +169,7 @@ func (a *actor) changed() {
 	switch s := a.state; {
 	case s.Death != nil:
 		a.recordEnd(s.Death)
+		a.removeGroups()
 	case s.Alive():
 		a.touch()
 	case s.Restarting():

@@ -71,12 +71,16 @@ func (cl *Class) Submit(r *msg.Submit) {
 	o, e := cl.o, &cl.o.submit
 	e.Submit, e.Created, e.Excess, e.Refused = *r, o.g.step.Now.UnixNano(), o.tooManyCalls(haltAt), cl.refusal(r)
 	e.Class = msg.ClassID(cl.state.Number)
+	if a := cl.state.Options.Actor; a != nil && a.OfJob {
+		e.Parent = o.parentForJob(r.Parent)
+	}
 	o.noteLasting(r)
 	o.Apply(e)
 	if cl.state.Options.Request != nil {
 		if kept := o.State.KeptByScript(r); kept != nil {
 			o.Apply(kept)
 		}
+		o.noteGroup(r)
 	}
 	if e.Refused == nil && o.tooManyCalls(haltAt) {
 		o.halt(r)

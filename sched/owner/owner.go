@@ -153,6 +153,9 @@ func (o *Owner) Resume() {
 	for _, g := range slices.Concat(o.State.Groups(), o.State.ForeignGroups()) {
 		o.groupChanged(g)
 	}
+	for _, a := range o.State.Actors() {
+		o.actor(a).resumeOffspring()
+	}
 	o.resumeHosting()
 	o.resumeDrivers()
 	o.resumeVisitors()
@@ -201,6 +204,9 @@ func (o *Owner) act(result job.Result) {
 	case job.Ready:
 		o.task(r.Task).enqueue(false)
 	case job.Retry:
+		if a := r.Task.Actor(); a != nil && a.Creation() == r.Task {
+			o.actor(a).undoUnsaved()
+		}
 		o.task(r.Task).retry(o.g.backoff(r.Base, r.Max, r.Tries))
 	case job.Left:
 		o.task(r.Task).left()

@@ -339,3 +339,48 @@ def test_calls_from_a_laptop_count_once_at_an_actor_of_another_job(no_session, v
         doomed.kill()
         assert get(refs) == list(range(2, calls + 2))
         assert get(counter.add.remote()) == calls + 2
+
+
+class Managing(Counting):
+    def __init__(self, crashed):
+        super().__init__(LARGE)
+        self.hire("first", crashed)
+
+    def hire(self, name, crashed=None):
+        group = placement_group([{"CPU": 0.5}], name=name)
+        helper = Counter.options(name=name, scheduling_strategy=PlacementGroupSchedulingStrategy(group))
+        self.kept[name] = helper.remote()
+        get(self.kept[name].add.remote())
+        if crashed and not crashed.exists():
+            self.kept[name].add.remote(10 * DEADLINE)
+            self.add(0.2)
+            self.add_and_crash(crashed)
+
+    def give_away(self):
+        return Counter.remote()
+
+    def ask(self):
+        return get([helper.add.remote() for helper in self.kept.values()])
+
+
+@pytest.mark.parametrize("lifetime", [None, "detached"])
+def test_what_an_actor_has_made_follows_its_checkpoint(no_session, tmp_path, lifetime):
+    raygo.init("local", num_cpus=1)
+    manager = raygo.remote(checkpoint=True, lifetime=lifetime)(Managing).remote(tmp_path / "in the constructor")
+    given = get(manager.give_away.remote())
+    get(manager.hire.remote("second", tmp_path / "in a call"))
+    restart(manager)
+    assert get([manager.ask.remote(), given.add.remote()]) == [[2, 2], 1]
+    if lifetime:
+        raygo.kill(manager)
+        eventually(lambda: raygo.available_resources().get("CPU") == 1)
+
+
+def test_what_was_made_since_the_last_interval_goes_unless_another_has_it(no_session):
+    raygo.init("local", num_cpus=1)
+    manager = raygo.remote(checkpoint=3600, lifetime="detached")(Managing).remote(None)
+    given, _ = get([manager.give_away.remote(), manager.hire.remote("second")])
+    raygo.get_actor("second").add.remote(10 * DEADLINE)
+    restart(manager)
+    get(manager.hire.remote("second"))
+    assert get([manager.ask.remote(), given.add.remote()]) == [[2, 2], 1]
