@@ -12,13 +12,15 @@ import (
 	"time"
 
 	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/internal/unsaved"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Checkpoint has an actor's state saved in the cluster, so that it outlives its process and its machine. The
 // state must be a pointer with MarshalBinary and UnmarshalBinary. Refs and handles in it stay valid if these
 // encode them with CBOR or gob. A restart does not run the constructor, and restarts are unlimited unless
-// MaxRestarts says otherwise.
+// MaxRestarts says otherwise. If the state has a method AfterRestore(context.Context) error, that runs after
+// UnmarshalBinary with the context that the constructor would get, to start goroutines or set the process up.
 //
 // With every = 0 the state is saved with each call: an answered call is never lost, and none changes the state
 // twice. Otherwise it is saved that often, and when its peer drains. Either way a call that a crash has
@@ -80,6 +82,11 @@ type savable interface {
 	encoding.BinaryUnmarshaler
 }
 
+// restorable is a state that does at a restore what its constructor has done to the process.
+type restorable interface {
+	AfterRestore(ctx context.Context) error
+}
+
 // A checkpoint is one of these bytes, and then the state or the ID of the object that has it.
 const (
 	stateInline = iota
@@ -97,6 +104,8 @@ const (
 // that are not atomic are written only by the task goroutine.
 type saver struct {
 	state savable
+	// watch finds what a restore would lose. It is nil after a restore, when the user has been told.
+	watch *unsaved.Watch
 	// eachCall says that the state is saved with the result of each call, and not at intervals.
 	eachCall bool
 	// asked is the peer's pending request for a checkpoint, such as AskLastCheckpoint. It is 0 if
@@ -168,6 +177,17 @@ func (w *worker) marshal(state savable) (b []byte, refs []*handle, err error) {
 	return b, refs, err
 }
 
+func (w *worker) unmarshal(state savable, b []byte) error {
+	defer w.s.decodeRefs()()
+	return state.UnmarshalBinary(b)
+}
+
+// watchUnsaved notes how the process is before the constructor runs. A simulation has many actors in one.
+func (w *worker) watchUnsaved(state reflect.Type) {
+	setsItselfUp := state.Implements(reflect.TypeFor[restorable]())
+	w.actor.saver.watch = unsaved.New(state, w.hosted == nil && !setsItselfUp)
+}
+
 // checkpoint encodes the actor's state as an outcome. If that fails, the outcome holds the failure.
 // A large state is put into the store as the object stored, which the caller releases after sending
 // the outcome.
@@ -175,6 +195,11 @@ func (w *worker) checkpoint() (out ipc.Outcome, stored Ref[[]byte], err error) {
 	creation := w.actor.task
 	out.Index = shared.CheckpointIndex
 	b, refs, err := w.marshal(w.actor.saver.state)
+	if watch := w.actor.saver.watch; watch != nil && err == nil {
+		for _, warning := range watch.Check(b) {
+			fmt.Fprintf(os.Stderr, "raygo: warning: checkpoints of %s: %s\n", creation.class.f.state, warning)
+		}
+	}
 	for _, h := range refs {
 		out.Nested = append(out.Nested, h.e.id)
 	}
@@ -329,11 +354,16 @@ func (r *running) restore(ctx context.Context, form byte, b []byte) (err error) 
 	holder := reflect.New(r.class.f.state)
 	holder.Elem().Set(reflect.New(r.class.f.state.Elem()))
 	state, _ := holder.Elem().Interface().(savable)
-	defer r.w.s.decodeRefs()()
-	if err := state.UnmarshalBinary(b); err != nil {
+	if err := r.w.unmarshal(state, b); err != nil {
 		return err
 	}
 	r.actor.saver.restored = true
+	r.actor.saver.watch = nil
+	if hook, ok := state.(restorable); ok {
+		if err := hook.AfterRestore(ctx); err != nil {
+			return err
+		}
+	}
 	r.actor.keep(holder.Interface(), state)
 	return nil
 }

@@ -109,6 +109,9 @@ func (w *worker) construct(r *running) {
 			w.ended(r, &a.out)
 		}
 	}()
+	if a.saver != nil && r.refused == nil {
+		w.watchUnsaved(r.class.f.state)
+	}
 	w.invoke(r, &a.out)
 	if a.state == nil {
 		return

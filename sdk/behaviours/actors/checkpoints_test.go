@@ -38,8 +38,10 @@ func (b books) after(t transfer) books {
 var openingBooks = books{Balances: [3]int{50, 50, 50}}
 
 type ledger struct {
-	mu    sync.Mutex
-	saved struct {
+	mu sync.Mutex
+	// resumed says that AfterRestore has run.
+	resumed bool
+	saved   struct {
 		Books   books
 		Ballast []byte
 		Archive raygo.Ref[[]byte]
@@ -77,7 +79,18 @@ func (l *ledger) readArchive(ctx context.Context) (int, error) {
 	return len(b), err
 }
 
-func (*ledger) info(ctx context.Context) (raygo.TaskInfo, error) { return raygo.Info(ctx), nil }
+func (l *ledger) info(ctx context.Context) (raygo.TaskInfo, error) {
+	in := raygo.Info(ctx)
+	if in.Restored != l.resumed {
+		return in, errors.New("AfterRestore runs at a restore, and only then")
+	}
+	return in, nil
+}
+
+func (l *ledger) AfterRestore(ctx context.Context) error {
+	l.resumed = raygo.Info(ctx).Restored
+	return nil
+}
 
 func (l *ledger) MarshalBinary() ([]byte, error) {
 	if l.saved.Books.Balances[1] < 0 {
