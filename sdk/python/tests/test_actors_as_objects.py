@@ -185,3 +185,11 @@ def test_output_reaches_a_caller_of_another_job_and_an_inner_pid_is_explained():
         assert ("only inside this job" in first.stderr) == ("isolated" in first.stdout)
         home.drive(cluster.shared, STOCK)
         other.drive(cluster.shared, STOCK)
+
+
+def test_a_call_of_an_actor_that_is_known_to_be_dead_fails_without_waiting(session):
+    stock = raygo.remote(type("Stock", (list,), {})).remote()
+    raygo.kill(stock)
+    for timeout in (None, 0, 0, 0):
+        with pytest.raises(raygo.exceptions.ActorDiedError):
+            raygo.get(stock.append.remote(1), timeout=timeout)

@@ -205,14 +205,18 @@ class ActorClass(Generic[T]):
         _actor_options.check(self._default_options)
         self.__name__ = self.__qualname__ = f"ActorClass({cls.__name__})"
         self.__module__, self.__doc__ = cls.__module__, cls.__doc__
-        self.__class__ = _named(type(self), self.__name__)
+        self._ray_name_type()
+
+    def _ray_name_type(self) -> None:
+        base: Any = type(self)
+        self.__class__ = _named(base, self.__name__)
 
     def __reduce__(self) -> tuple[Any, ...]:
         return object.__new__, (type(self).__base__,), vars(self)
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update(state)
-        self.__class__ = _named(type(self), self.__name__)
+        self._ray_name_type()
 
     def remote(self, *args: Any, **kwargs: Any) -> ActorProxy[T]:
         """Start an actor, and return its handle without waiting for the constructor.

@@ -62,6 +62,8 @@ class RemoteFunction(Generic[Handle]):
         shape = (len(args), *kwargs) if kwargs else len(args)
         if shape not in self._source.shapes:
             self._source.check(shape, args, kwargs)
+        if draws := self._source.draws:
+            self._source.draws = draws.note((*args, *kwargs.values()))
         session = _session.current()
         epoch, number, code = self._class
         handle: Handle

@@ -12,7 +12,7 @@ from raygo._calls import _actor_options, _call, _interface
 from raygo._calls._interface import Interface
 from raygo._calls._source import Source
 from raygo._env import _late
-from raygo._objects import _session, _store
+from raygo._objects import _repeatable, _session, _store
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
@@ -25,6 +25,9 @@ _OP, _NAME, _NAMESPACE = range(1, 4)  # fields of raygo.Request
 _MAX_SHAPES = 256
 _MAX_VARIANTS = 64  # of a method's options that are kept
 _LENGTH = struct.Struct("<H")
+
+# The names of the classes whose callers see all that the actor's job prints. `_libraries` adds to it.
+showing_all_output: set[str] = set()
 
 
 class Actor:
@@ -114,6 +117,8 @@ class Method:
         result = _call.submit(session, number, self.returns, _call.pack(session, args, kwargs, code, actor.handle))
         if type(result) is ObjectRef:
             result._entry.of_method = True
+            if actor.id in session.deaths:
+                session.fail_early(result._entry, actor.id)
         elif type(result) is ObjectRefGenerator:
             result._of_method = True
         else:
@@ -139,10 +144,13 @@ class Method:
         code = self._source.code(
             session, tuple(retry) if isinstance(retry, (list, tuple)) else (), self.returns == "dynamic"
         )
+        options = _actor_options.encode_method(session, self.options, self.returns)
+        if self._interface.name in showing_all_output:
+            options[_wire.METHOD][_wire.ALL_OUTPUT] = True
         definition = {
             _wire.CLASS_FUNCTION: self._source.name,
             _wire.CLASS_SIGNATURE: code.digest,
-            _wire.CLASS_OPTIONS: _actor_options.encode_method(session, self.options, self.returns),
+            _wire.CLASS_OPTIONS: options,
             _wire.CLASS_CODE: code.data,
         }
         return code.epoch, code.additions, _call.define(session, definition), code.ref
@@ -202,10 +210,14 @@ def create(
         if living:
             return living
     _interface.check(f"{interface.name}.__init__", interface.methods["__init__"].parameters, args, kwargs)
+    if draws := source.draws:
+        source.draws = draws.note((*args, *kwargs.values()))
     meta = interface.encode()
     code = source.code(session, (), False)
     encoded = _actor_options.encode(session, options, interface, meta, source.function.__qualname__)
     encoded[_wire.ENV] |= code.variables | source.variables
+    if options.get("checkpoint"):  # a state may depend on hash(), as the shards of a table do
+        encoded[_wire.ENV].setdefault("PYTHONHASHSEED", _repeatable.hash_seed(session.job))
     written = getattr(source.function.__init__, "__code__", None)
     definition = {
         _wire.CLASS_FUNCTION: f"{interface.name}.__init__",

@@ -10,7 +10,7 @@ import inspect
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from raygo._calls import _call
+from raygo._calls import _call, _draws
 from raygo._env import _heavy, _late
 from raygo._objects import _annotations, _store, _values
 from raygo._objects._refs import ObjectRef, check_out_of_band
@@ -52,6 +52,7 @@ class Source:
         self.shapes: set[object] = set()
         # Environment variables for the function's workers. The calls that it makes do not inherit them.
         self.variables: dict[str, str] = {}
+        self.draws: _draws.Watch | None = _draws.Watch(self.name, function)
         self._codes: dict[object, Code] = {}
 
     def check(self, shape: object, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:

@@ -10,7 +10,7 @@ import pickle
 import sys
 import weakref
 from collections.abc import Callable
-from types import FunctionType
+from types import CodeType, FunctionType
 from typing import Any, cast
 
 import cloudpickle
@@ -42,7 +42,7 @@ def reducer_of(cls: type) -> Reducer | None:
     if "pyarrow.lib.Array" in names:  # tables and batches are pickled as their arrays
         return _arrow
     if "typing.TypeAliasType" in names:
-        return lambda alias: NotImplemented if _has_name(alias) else _annotations.reduce_alias(alias)
+        return lambda alias: NotImplemented if has_name(alias) else _annotations.reduce_alias(alias)
     if "annotationlib.ForwardRef" in names:
         return _annotations.reduce_forward_ref
     if "numpy.memmap" in names:
@@ -97,7 +97,7 @@ def _sparse(matrix: Any) -> Any:
     return pickle.loads, (cloudpickle.dumps(matrix, 4),)
 
 
-def _has_name(function: Any) -> bool:
+def has_name(function: Any) -> bool:
     """Say whether another process finds a function by its name."""
     module = getattr(function, "__module__", "__main__")
     found: object = sys.modules.get(module)
@@ -107,8 +107,13 @@ def _has_name(function: Any) -> bool:
     return found is function and module != "__main__" and not by_value
 
 
+def names_in(code: CodeType) -> set[str]:
+    """Return the globals, attributes and modules that a function names, with those of the functions inside it."""
+    return set(code.co_names).union(*(names_in(each) for each in code.co_consts if isinstance(each, CodeType)))
+
+
 def _cached(function: Any) -> Any:
-    if _has_name(function):
+    if has_name(function):
         return NotImplemented
     fields = {name: value for name, value in vars(function).items() if name != "cache_parameters"}
     return _cache, (function.__wrapped__, function.cache_parameters()), fields
@@ -124,7 +129,7 @@ def _cached_property(value: Any) -> Any:
 
 def of_function(function: Any) -> Any:
     """Reduce what `functools.singledispatch` made. Its cache holds weak references, which cannot be pickled."""
-    if function.__code__ is not _DISPATCHING or _has_name(function):
+    if function.__code__ is not _DISPATCHING or has_name(function):
         return NotImplemented
     return functools.singledispatch, (function.__wrapped__,), dict(function.registry), None, None, _register
 

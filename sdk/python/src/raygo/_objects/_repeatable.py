@@ -29,8 +29,13 @@ _folder = ""  # the working directory with a final slash; empty unless this proc
 
 def variables(job: str, restarts: int) -> dict[str, str]:
     """Return the environment variables of the script's worker. No other task has them, so it runs nothing else."""
-    seed = {"PYTHONHASHSEED": os.environ.get("PYTHONHASHSEED") or str(int(job[:8], 16))} if restarts else {}
+    seed = {"PYTHONHASHSEED": hash_seed(job)} if restarts else {}
     return {"RAYGO_SCRIPT": "exec", **seed}
+
+
+def hash_seed(job: str) -> str:
+    """Return a PYTHONHASHSEED that stays the same throughout a job."""
+    return os.environ.get("PYTHONHASHSEED") or str(int(job[:8], 16))
 
 
 def begin(job: str, folder: str, roll: str | None = None) -> None:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from raygo._objects import _logs
 from raygo._objects._attempt import Attempt, Resident
+from raygo._objects._deaths import Deaths
 from raygo._objects._stalls import Stalls
 from raygo._objects._unread import Call, Reporter
 from raygo._protocol import _cbor, _journal, _queries, _wire
@@ -196,6 +197,7 @@ class Session(Connection, abc.ABC):
         # compares them with what it saw last, and skips its scan if nothing has changed.
         self.arrivals = 0
         self.failures = 0
+        self.deaths = Deaths()
         self.halted = False  # the peer has asked for no more calls for now
         self.full: frozenset[bytes] = frozenset()  # actors that take no more calls of this process for now
         # The size in bytes above which values should go to the store now. The peer and the user may set it below
@@ -387,6 +389,12 @@ class Session(Connection, abc.ABC):
         if task := self.task:
             self.send_soon(_wire.frame(_wire.NOTE, _cbor.dumps({1: task.id, 2: task.attempt, 6: done, 7: total})))
 
+    def fail_early(self, entry: Entry, actor: bytes) -> None:
+        """Give the result of a call the failure that the peer will report, if its actor is known to be dead."""
+        with self.lock:
+            if actor in self.deaths:
+                self._arrive(entry.id, self.deaths[actor])
+
     def _on_ready(self, payload: bytes) -> None:
         id = payload[:OBJECT_ID]
         value, _ = _wire.read_value(payload, OBJECT_ID)
@@ -413,6 +421,7 @@ class Session(Connection, abc.ABC):
             self.arrivals += 1
             if value[0] == FAILED:
                 self.failures += 1
+                self.deaths.note(value, self.job_id)
                 if entry.call:
                     entry.call.failure = value[2]
             if not entry.refs:

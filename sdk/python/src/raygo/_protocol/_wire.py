@@ -41,8 +41,8 @@ UNIT = 10_000  # one CPU, or one of any other resource
 # Fields of the options ACTOR and METHOD: see actor.go.
 ACTOR_CLASS, ACTOR_NAME, ACTOR_NAMESPACE, GET_IF_EXISTS, KEEP_ALIVE = range(1, 6)
 CONCURRENCY, GROUPS, UNORDERED, NEEDS_CPU, META = range(6, 11)
-CHECKPOINT, CHECKPOINT_EVERY, REVIVES, HOLDS_DRAIN = range(14, 18)
-METHOD_GROUP, METHOD_CALLER = 1, 2
+CHECKPOINT, CHECKPOINT_EVERY, REVIVES, HOLDS_DRAIN, OF_JOB = range(14, 19)
+METHOD_GROUP, METHOD_CALLER, ALL_OUTPUT = 1, 2, 6
 UVLOOP = "RAYGO_UVLOOP"  # in the ENV of an async actor that is to run on uvloop
 
 # An object's ID is its task's ID and an index.

@@ -201,15 +201,17 @@ class Host:
         try:
             checkpoint = self.constructor.checkpoint() if self.saver else b""
             cls, args, kwargs = self.constructor.prepare()
+            if self.saver:
+                self.saver.watch(cls)
             if self.saver and checkpoint:
                 self.restored = True
                 self._instance = self.saver.restore(cls, checkpoint)
-                self.saver.watch(cls, self._instance)
+                self.saver.instance = self._instance
                 return None
             _process.explain_pid(cls.__init__, self._worker.pid)
             self._instance = await _instantiate(cls, args, kwargs)
             if self.saver:
-                self.saver.watch(cls, self._instance)
+                self.saver.instance = self._instance
                 self.constructor.save(self.saver, INDEX)
         except SystemExit as exit:
             self.on_system_exit(exit)
@@ -244,7 +246,9 @@ class Host:
         try:
             await self._await_quiet(saver, last)
             is_quiet = True
-            self.constructor.save(saver, LAST_INDEX if last else INDEX)
+            # Some settings are context variables, and a chore of the loop does not have the actor's.
+            context = self.context.copy() if self._loop else contextvars.copy_context()
+            context.run(self.constructor.save, saver, LAST_INDEX if last else INDEX)
             saver.changed = False
         except Exception as error:
             print(f"No checkpoint was saved, and the last one stays: {error}", file=sys.stderr, flush=True)

@@ -1,0 +1,116 @@
+"""Tells whether a value has changed, without a copy of it. Fingerprints mean something only within one process."""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import pickle
+import zlib
+from types import BuiltinFunctionType, FunctionType, ModuleType
+from typing import Any, NamedTuple
+
+from raygo._worker._state import _memory
+from raygo._worker._state._code import Code
+
+MAX_BYTES = 32 << 20  # of a value that are looked at
+
+# The values of these packages are data. Of other libraries' objects only the public attributes count, since the others
+# are mostly caches and connections.
+_DATA = frozenset(
+    "_io _random array builtins collections datetime decimal fractions itertools numpy pandas random torch".split()
+)
+# The objects of these packages belong to the process.
+_OPAQUE = frozenset("_thread asyncio concurrent functools logging os ray raygo threading typing weakref".split())
+
+
+class Fingerprint(NamedTuple):
+    """A checksum, and about the size that a pickle of the value has."""
+
+    checksum: int
+    size: int
+
+
+class _Sink:
+    checksum = 0
+    size = 0
+
+    def write(self, data: Any) -> None:
+        raw = pickle.PickleBuffer(data).raw()
+        self.checksum = zlib.crc32(raw[:MAX_BYTES], self.checksum)
+        self.size += len(raw)
+        if self.size > MAX_BYTES:
+            raise OverflowError
+
+
+class _Pickler(pickle.Pickler):
+    """Writes a pickle that cannot be loaded, of any value. It calls none of the user's methods for pickling."""
+
+    code: Code
+
+    def reducer_override(self, value: Any) -> Any:
+        kind = type(value)
+        if value is tuple:
+            return NotImplemented
+        if kind is FunctionType:
+            return _standing_for(id(value.__code__))
+        if kind is object or issubclass(kind, (type, ModuleType)):
+            return _standing_for(id(value))
+        try:
+            return _standing_for(self._parts(value, kind))
+        except Exception:
+            return _standing_for(None)
+
+    def _parts(self, value: Any, kind: type) -> Any:
+        package = str(kind.__module__).partition(".")[0]
+        if package in _OPAQUE or self.code.cls in kind.__mro__ or kind.__name__ == "memmap":
+            return None
+        if kind is contextvars.ContextVar:
+            return value.get(None)
+        if kind is BuiltinFunctionType:
+            return value.__name__, value.__self__
+        if kind.__name__ == "generator":
+            return value.gi_frame.f_lasti, dict(value.gi_frame.f_locals)
+        if package == "torch" and hasattr(kind, "untyped_storage"):
+            return pickle.PickleBuffer(_memory.bytes_of(value.untyped_storage())) if value.is_cpu else value._version
+        if package == "itertools" and kind.__name__ == "count":
+            return repr(value)
+        if package in _DATA:
+            reduced = value.__reduce_ex__(5)
+            return reduced[1:3], [list(items) for items in reduced[3:5] if items]
+        fields = fields_of(value)
+        if not self.code.is_own(kind.__module__):
+            fields = {name: item for name, item in fields.items() if not name.startswith("_")}
+        return fields, [base(value) for base in (dict, list, set, tuple) if issubclass(kind, base)]
+
+
+def _standing_for(parts: Any) -> Any:
+    # As a state, the parts may lead back to their whole.
+    return tuple, (), parts
+
+
+def fields_of(value: Any) -> dict[str, Any]:
+    """Return an object's attributes, with those in slots, without running any of its code."""
+    fields: dict[str, Any] = {}
+    with contextlib.suppress(AttributeError, TypeError):
+        fields.update(object.__getattribute__(value, "__dict__"))
+    for base in type(value).__mro__:
+        if "__slots__" in vars(base):
+            for name, member in vars(base).items():
+                if type(member).__name__ == "member_descriptor":
+                    with contextlib.suppress(AttributeError):
+                        fields[name] = member.__get__(value)
+    return fields
+
+
+def of(value: Any, code: Code) -> Fingerprint:
+    """Return the fingerprint of a value. The actor's instance counts as empty, since it is saved anyway."""
+    sink = _Sink()
+    pickler = _Pickler(sink, 5)
+    pickler.code = code
+    try:
+        pickler.dump(value)
+    except RecursionError:  # where that happens depends on the caller
+        return Fingerprint(0, MAX_BYTES)
+    except (OverflowError, RuntimeError, pickle.PicklingError):  # it is too large, or a thread is changing it
+        pass
+    return Fingerprint(sink.checksum, sink.size)

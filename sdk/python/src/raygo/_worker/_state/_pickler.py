@@ -1,0 +1,332 @@
+"""Pickles an actor's state so that it comes back as it was, and notes the values for which that is impossible.
+
+No library is imported here: a value of one exists only where the library is loaded already.
+"""
+
+from __future__ import annotations
+
+import functools
+import io
+import mmap
+import pickle
+import pkgutil
+import sys
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Callable
+from types import CellType, FunctionType, MappingProxyType, ModuleType
+from typing import Any, NamedTuple
+
+from raygo._objects import _random, _reducers, _values
+from raygo._objects._refs import ObjectRef, pickling
+from raygo._worker._state import _memory, _rebuild
+from raygo._worker._state._code import ABSENT, Code, contents
+from raygo._worker._state._fingerprint import fields_of
+from raygo._worker._state._losses import Loss
+from raygo._worker._state._rebuild import Call
+
+Rule = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented
+
+_MAX_RULES = 1024
+_PROTOCOL = {"__reduce__", "__reduce_ex__", "__getstate__", "__setstate__", "__getnewargs__", "__getnewargs_ex__"}
+_VIEWS: tuple[type, ...] = (memoryview, MappingProxyType, type({}.keys()), type({}.values()), type({}.items()))
+_HEAP_TYPE, _IMMUTABLE_TYPE = 1 << 9, 1 << 8  # in a class's __flags__
+
+# The built-in bases that `_rebuild.fill` knows, each with the arguments that make it again.
+_ITEMS: dict[type, Callable[[Any], tuple[Any, ...]]] = {
+    object: lambda value: (),
+    list: lambda value: (list.copy(value),),
+    set: lambda value: (list(set.__iter__(value)),),
+    deque: lambda value: (list(deque.__iter__(value)), value.maxlen),
+    dict: lambda value: (dict(dict.items(value)),),
+    defaultdict: lambda value: (value.default_factory, dict(dict.items(value))),
+    OrderedDict: lambda value: (list(OrderedDict.items(value)),),
+}
+
+
+class Pickled(NamedTuple):
+    """A pickle, and what was met while it was made."""
+
+    data: bytes
+    buffers: list[pickle.PickleBuffer]
+    refs: list[ObjectRef[Any]]
+    table: _memory.Table | None
+    suspects: dict[Loss, list[Any]]
+
+
+class Pickler(_values.Pickler):
+    """Refers to what came with the actor's class instead of copying it. Each incarnation gets that class."""
+
+    def __init__(self, code: Code) -> None:
+        self._file = io.BytesIO()
+        super().__init__(self._file, 5, lambda buffer: self._buffers.append(buffer))
+        self._code = code
+        self._rules: dict[type, Rule | None] = {}
+        # Whether to add nothing to what pickle itself would save of a value.
+        self._is_plain = False
+        # The user's importable classes that were met, and that `code` does not know.
+        self.unknown: set[str] = set()
+        self._met: set[type] = set()  # all importable classes that were met
+        self._reset()
+
+    def _reset(self) -> None:
+        self._buffers: list[pickle.PickleBuffer] = []
+        self._table: _memory.Table | None = None
+        self._suspects: dict[Loss, list[Any]] = {}
+        self._private: dict[int, Any] = {}  # the arrays that must share no memory, by id()
+
+    def pickle(self, value: Any, plain: bool = False, among: set[int] | None = None) -> Pickled:
+        """Pickle a value. Of the id()s in `among`, only those are left whose objects are in the pickle."""
+        refs: list[ObjectRef[Any]] = []
+        pickling.refs = refs
+        self._is_plain = plain
+        try:
+            self.dump(value)
+            if among:
+                among.intersection_update(self.memo.copy())
+            return Pickled(self._file.getvalue(), self._buffers, refs, self._table, self._suspects)
+        finally:
+            pickling.refs = None
+            self._reset()
+            self.clear_memo()
+            self.globals_ref.clear()
+            self._file.seek(0)
+            self._file.truncate()
+
+    def can_pickle(self, value: Any, plain: bool = False) -> bool:
+        """Say whether `pickle` takes a value."""
+        try:
+            self.pickle(value, plain)
+        except Exception:
+            return False
+        return True
+
+    def reducer_override(self, value: Any) -> Any:
+        """Say how a value is pickled, or return NotImplemented."""
+        kind = type(value)
+        if self._is_plain and value is not self._code.cls:
+            return super().reducer_override(value)
+        try:
+            rule = self._rules[kind]
+        except KeyError:
+            if len(self._rules) >= _MAX_RULES:
+                self._rules.clear()
+            rule = self._rules[kind] = self._rule_for(kind)
+        return rule(value) if rule else NotImplemented
+
+    def _rule_for(self, kind: Any) -> Rule | None:
+        if issubclass(kind, type):
+            return self._class
+        if issubclass(kind, _VIEWS):
+            return functools.partial(self._suspect, Loss.VIEW)
+        exact: dict[type, Rule] = {
+            FunctionType: self._function,
+            CellType: self._cell,
+            object: self._marker,
+            io.TextIOWrapper: self._file_object,
+        }
+        if kind in exact:
+            return exact[kind]
+        if kind in self.dispatch_table:
+            return None
+        # The classes that say how instances of this one are pickled.
+        authors = [base for base in kind.__mro__[:-1] if _PROTOCOL & vars(base).keys()]
+        if any(self._code.is_own(base.__module__) for base in authors):
+            return None
+        of_library = self._rule_of_library(kind, _name(authors[0])) if authors else None
+        if of_library:
+            return of_library
+        if _reducers.reducer_of(kind):
+            return super().reducer_override
+        base = next(base for base in kind.__mro__ if not _is_written_in_python(base))
+        if base not in _ITEMS or not {*authors} <= {*_ITEMS, Counter}:
+            return None
+        if self._code.is_own(kind.__module__):
+            return self._rule_of_own(kind, base)
+        return self._marker if base is object and kind.__init__ is object.__init__ else None
+
+    def _rule_of_library(self, kind: type, author: str) -> Rule | None:
+        if author == "numpy.ndarray":
+            if issubclass(kind, sys.modules["numpy"].memmap):
+                return self._memmap
+            return self._array if _name(kind) == author else self._array_subclass
+        if author.startswith("pandas."):
+            return self._of_pandas
+        if _name(kind) in _random.GLOBAL:
+            return self._generator
+        if "torch.optim.optimizer.Optimizer" in map(_name, kind.__mro__):
+            return self._optimizer
+        rules: dict[str, Rule] = {
+            "torch.Tensor": self._tensor,
+            "torch.nn.parameter.Parameter": self._tensor,
+            "torch.storage.TypedStorage": lambda each: (_rebuild.typed, (each._untyped_storage, each.dtype)),
+            "torch.storage._StorageBase": lambda each: self._arrays().add_storage(each),
+        }
+        return rules.get(author)
+
+    def _rule_of_own(self, kind: Any, base: type) -> Rule | None:
+        """Pickle would run these classes' methods on an object that has no attributes yet."""
+        if base is not object or hasattr(kind, "__getattr__"):
+            return functools.partial(self._filled, base)
+        if kind.__hash__ not in (None, object.__hash__):
+            return self._hashable
+        if any(type(each) is kind for each in self._code.objects.values()):
+            return lambda value: self._filled(base, value) if id(value) in self._code.labels else NotImplemented
+        return None
+
+    def _hashable(self, value: Any) -> Any:
+        is_flat = hasattr(value, "__dict__") and _values.SCALARS.issuperset(map(type, vars(value).values()))
+        return NotImplemented if is_flat and id(value) not in self._code.labels else self._filled(object, value)
+
+    def _filled(self, base: type, value: Any) -> Any:
+        fields = fields_of(value)
+        early = {name: fields.pop(name) for name, item in list(fields.items()) if _is_constant(item)}
+        made = type(value), base, self._code.labels.get(id(value)), early
+        return _rebuild.instance, made, (base, fields, _ITEMS[base](value)), None, None, _rebuild.fill
+
+    def _class(self, cls: type) -> Any:
+        code = self._code
+        if cls is code.cls:
+            return _rebuild.own_class, ()
+        if cls in self._met:
+            return NotImplemented
+        if id(cls) in code.loaded and code.is_intact(cls):
+            return NotImplemented if _reducers.has_name(cls) else (_rebuild.loaded, (code.loaded[id(cls)],))
+        reduced = super().reducer_override(cls)
+        if reduced is NotImplemented:
+            self._met.add(cls)
+            if code.is_own(cls.__module__):
+                self.unknown.add(f"{cls.__module__}:{cls.__qualname__}")
+        return reduced
+
+    def _function(self, function: FunctionType) -> Any:
+        if function.__globals__ is vars(_rebuild):
+            return NotImplemented
+        loaded = self._code.loaded
+        if id(function) in loaded and not _reducers.has_name(function):
+            return _rebuild.loaded, (loaded[id(function)],)
+        reduced = super().reducer_override(function)
+        if reduced is NotImplemented or reduced[0].__name__ != "_make_function":
+            return reduced
+        # cloudpickle would give the function copies of the globals and the cells that it shares with others.
+        code, names, name, defaults, _ = reduced[1]
+        slots = reduced[2][1]
+        slots["__closure__"] = None
+        if id(function.__globals__) in loaded:
+            names = Call(_rebuild.loaded, loaded[id(function.__globals__)])
+            slots["__globals__"] = {}
+        return reduced[0], (code, names, name, defaults, function.__closure__), *reduced[2:]
+
+    def _cell(self, cell: CellType) -> Any:
+        if id(cell) in self._code.loaded:
+            return _rebuild.loaded, (self._code.loaded[id(cell)],)
+        value = contents(cell)
+        return _rebuild.cell, (), None if value is ABSENT else (value,), None, None, _rebuild.fill_cell
+
+    def _marker(self, value: Any) -> Any:
+        kind: Any = type(value)
+        if id(value) in self._code.labels:
+            return _rebuild.instance, (kind, object, self._code.labels[id(value)], {})
+        found = _markers(kind, len(sys.modules)).get(id(value))
+        return (_rebuild.marker, (found[0], kind)) if found and not fields_of(value) else NotImplemented
+
+    def _generator(self, generator: Any) -> Any:
+        name = _random.global_name(generator)
+        return (pkgutil.resolve_name, (name,)) if name else NotImplemented
+
+    def _suspect(self, loss: Loss, value: Any) -> Any:
+        self._suspects.setdefault(loss, []).append(value)
+        return NotImplemented
+
+    def _file_object(self, file: io.TextIOWrapper) -> Any:
+        return self._suspect(Loss.FILE, file) if "+" in getattr(file, "mode", "") else NotImplemented
+
+    def _arrays(self) -> _memory.Table:
+        self._table = self._table or _memory.Table()
+        return self._table
+
+    def _array(self, array: Any) -> Any:
+        if id(array) in self._private:
+            return NotImplemented
+        if array.dtype.hasobject:
+            return NotImplemented if array.base is None else self._suspect(Loss.VIEW, array)
+        if array.dtype.metadata:
+            return NotImplemented
+        owner = _memory.owner_of(array)
+        if type(owner) is mmap.mmap and array.flags.writeable:
+            self._suspect(Loss.MAPPING, array)
+        return self._arrays().add_array(array, owner)
+
+    def _array_subclass(self, array: Any) -> Any:
+        ndarray = sys.modules["numpy"].ndarray
+        made = ndarray.view(array, ndarray), type(array)
+        return _rebuild.as_subclass, made, fields_of(array), None, None, _rebuild.set_fields
+
+    def _memmap(self, array: Any) -> Any:
+        if array.mode not in ("r+", "w+"):
+            return NotImplemented
+        self._suspect(Loss.MEMMAP, array)
+        if not array.filename:
+            return super().reducer_override(array)
+        ndarray = sys.modules["numpy"].ndarray
+        whole = array
+        while isinstance(whole.base, ndarray):
+            whole = whole.base
+        copy = array.view(ndarray)
+        self._private[id(copy)] = copy
+        start = _memory.address_of(array) - _memory.address_of(whole)
+        return _rebuild.mapped, (copy, str(array.filename), array.offset, whole.nbytes, start, array.strides)
+
+    def _of_pandas(self, value: Any) -> Any:
+        """Frames share memory only until one is written to, and their pickles do not say which do."""
+        reduced = value.__reduce_ex__(5)
+        self._keep_apart(reduced, depth=8)
+        return reduced
+
+    def _keep_apart(self, value: Any, depth: int) -> None:
+        if type(value) is sys.modules["numpy"].ndarray:
+            self._private[id(value)] = value
+        elif depth and type(value) in (tuple, list, dict):
+            for item in value.values() if type(value) is dict else value:
+                self._keep_apart(item, depth - 1)
+
+    def _tensor(self, tensor: Any) -> Any:
+        if not tensor.is_leaf:
+            return self._suspect(Loss.GRAPH, tensor)
+        if tensor._backward_hooks or getattr(tensor, "_post_accumulate_grad_hooks", None):
+            self._suspect(Loss.HOOK, tensor)
+        if tensor.grad is None:
+            return NotImplemented
+        return *tensor.__reduce_ex__(5)[:2], (tensor.grad,), None, None, _rebuild.set_gradient
+
+    def _optimizer(self, optimizer: Any) -> Any:
+        """torch saves three attributes, and neither hooks nor what a subclass has added."""
+        if type(optimizer).__getstate__ is not sys.modules["torch"].optim.Optimizer.__getstate__:
+            return NotImplemented
+        fields = fields_of(optimizer)
+        fields.pop("step", None)  # a scheduler's wrapper, which only serves its warnings
+        return *optimizer.__reduce_ex__(5)[:2], fields
+
+
+def _name(cls: type) -> str:
+    return f"{cls.__module__}.{cls.__name__}"
+
+
+def _is_written_in_python(cls: type) -> bool:
+    return cls.__flags__ & (_HEAP_TYPE | _IMMUTABLE_TYPE) == _HEAP_TYPE
+
+
+def _is_constant(value: Any) -> bool:
+    return type(value) in _values.SCALARS or (type(value) is tuple and all(map(_is_constant, value)))
+
+
+@functools.lru_cache(64)
+def _markers(kind: type, _module_count: int) -> dict[int, tuple[str, object]]:
+    """Find the globals of a class without state, such as dataclasses.MISSING. Each has its name, by its id()."""
+    modules = sys.modules.copy() if kind is object else {kind.__module__: sys.modules.get(kind.__module__)}
+    return {
+        id(value): (f"{module_name}:{name}", value)
+        for module_name, module in modules.items()
+        if type(module) is ModuleType
+        for name, value in vars(module).copy().items()
+        if type(value) is kind
+    }

@@ -1,0 +1,159 @@
+"""What the pickle of a checkpoint calls when it is loaded. Stored checkpoints name these, so they must not move."""
+
+from __future__ import annotations
+
+import importlib
+import os
+import pkgutil
+from collections import OrderedDict, defaultdict, deque
+from collections.abc import Callable
+from types import CellType
+from typing import Any, NamedTuple
+
+from raygo._worker._state._code import Code
+
+# These are set while a checkpoint is loaded.
+code: Code = NotImplemented
+arrays: list[Any] = []
+
+
+class Call:
+    """Is unpickled as the result of a call."""
+
+    def __init__(self, function: Callable[..., Any], *args: Any) -> None:
+        self._reduced = function, args
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return self._reduced
+
+
+class Parts(NamedTuple):
+    """A checkpoint that needs more than one pickle. Any other is the pickle of the instance."""
+
+    pickled: Any  # the instance
+    buffers: list[Any]  # of that pickle
+    arrays: list[Any]  # to which it refers by `array`
+    settings: dict[str, bytes]  # see `Settings.changed`
+    late: list[str]  # see `Code.late`
+    told: set[str]  # see `Losses.told`
+
+
+def last(*values: Any) -> Any:
+    """Return the last value. The others were loaded for their effects."""
+    return values[-1]
+
+
+def assign(label: str, value: Any) -> None:
+    """Set a variable of the code."""
+    code.assign(label, value)
+
+
+def own_class() -> type:
+    """Return the actor's class."""
+    return code.cls
+
+
+def loaded(label: str) -> Any:
+    """Return a class, a function, a cell or the globals that came with the actor's class."""
+    return code.objects[label]
+
+
+def instance(cls: type, base: Any, label: str | None, early: dict[str, Any]) -> Any:
+    """Return the code's object of this label, or else an empty one, with the attributes that its hash may need."""
+    found = code.objects.get(label or "")
+    if type(found) is not cls:
+        found = base.__new__(cls)
+    set_fields(found, early)
+    return found
+
+
+def fill(value: Any, state: tuple[Any, dict[str, Any], Any]) -> None:
+    """Give an object its attributes, and the items of its built-in base. No method of its own class runs."""
+    base, fields, items = state
+    set_fields(value, fields)
+    if base is OrderedDict:
+        OrderedDict.clear(value)
+        for key, item in items[0]:
+            OrderedDict.__setitem__(value, key, item)
+    elif base in (dict, defaultdict, list, set, deque):
+        base.clear(value)
+        base.__init__(value, *items)
+
+
+def set_fields(value: Any, fields: dict[str, Any]) -> None:
+    """Set attributes, past any property or __setattr__."""
+    for name, item in fields.items():
+        if type(getattr(type(value), name, None)).__name__ == "member_descriptor":
+            object.__setattr__(value, name, item)
+        else:
+            object.__getattribute__(value, "__dict__")[name] = item
+
+
+def marker(name: str, cls: type) -> Any:
+    """Return a library's marker object. If this version of it has none, nothing can compare with it either."""
+    try:
+        return pkgutil.resolve_name(name)
+    except (ImportError, AttributeError):
+        return object.__new__(cls)
+
+
+def cell() -> CellType:
+    """Return an empty variable of a closure."""
+    return CellType()
+
+
+def fill_cell(cell: CellType, state: tuple[Any]) -> None:
+    """Set the variable of a closure."""
+    (cell.cell_contents,) = state
+
+
+def array(index: int) -> Any:
+    """Return a numpy array, or the storage of tensors."""
+    return arrays[index]
+
+
+def array_in(block: Any, offset: int, shape: Any, strides: Any, dtype: Any, writable: bool) -> Any:
+    """Return an array whose memory others share."""
+    view = importlib.import_module("numpy").ndarray(shape, dtype, block, offset, strides)
+    view.flags.writeable = writable
+    return view
+
+
+def as_subclass(plain: Any, cls: type) -> Any:
+    """Return an array of another class on the same memory."""
+    return plain.view(cls)
+
+
+def mapped(copy: Any, file: str, offset: int, size: int, start: int, strides: Any) -> Any:
+    """Map the file of a numpy.memmap again. Where it is missing, the saved values can still be read."""
+    numpy = importlib.import_module("numpy")
+    if not os.access(file, os.W_OK) or os.path.getsize(file) < offset + size:
+        view = copy.view(numpy.memmap)
+        view.flags.writeable = False
+        return view
+    whole = numpy.memmap(file, "u1", "r+", offset, (size,))
+    view = numpy.ndarray.__new__(numpy.memmap, copy.shape, copy.dtype, whole, start, strides)
+    vars(view).update(vars(whole))
+    return view
+
+
+def storage_in(block: Any, offset: int, size: int, shared: bool) -> Any:
+    """Return the storage of tensors. One that shares its memory with no array can be resized."""
+    torch = importlib.import_module("torch")
+    storage = torch.frombuffer(block, dtype=torch.uint8, count=size, offset=offset).untyped_storage()
+    return storage if shared else storage.clone()
+
+
+def storage_of(tensor: Any) -> Any:
+    """Return the storage of a tensor."""
+    return tensor.untyped_storage()
+
+
+def typed(storage: Any, dtype: Any) -> Any:
+    """Wrap a storage as torch's own functions for unpickling want it."""
+    return importlib.import_module("torch").TypedStorage(wrap_storage=storage, dtype=dtype, _internal=True)
+
+
+def set_gradient(tensor: Any, state: tuple[Any]) -> None:
+    """Give a tensor the gradient that it had gathered."""
+    (tensor.grad,) = state
