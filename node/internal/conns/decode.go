@@ -305,6 +305,9 @@ func (p *Proc) defineClass(b []byte) error {
 	p.table.Loop.Turn(func() {
 		p.classes[local] = p.job.InternClass(&def)
 		inJob = p.job.ClassCount()
+		if m := def.Options.Method; m != nil && m.AllOutput && p.guest != nil {
+			p.readAllOutput()
+		}
 	})
 	if len(p.classes) > maxClasses || min(p.defined, inJob) > maxClasses {
 		return p.bad("more than %d classes are in use at once: each function with each set of options is one, "+

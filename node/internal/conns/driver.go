@@ -1,8 +1,6 @@
 package conns
 
 import (
-	"slices"
-
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/remotes"
@@ -19,8 +17,8 @@ func (p *Proc) Backlog() int { return p.conn.Backlog() }
 
 // Show sends lines of output. If the process is far behind, they are dropped and counted.
 func (p *Proc) Show(l *ipc.Log) {
-	if p.guest != nil && !l.ForCallers && !slices.ContainsFunc(l.Calls, p.gave) {
-		return // another job sees only what its own calls write
+	if p.guest != nil && !p.guestSees(l) {
+		return
 	}
 	if p.joined && !p.parent.Script.isFor(p, l) {
 		return

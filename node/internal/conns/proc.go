@@ -264,6 +264,9 @@ func (p *Proc) forget() {
 	p.gone = true
 	delete(p.table.procs, p.id)
 	delete(p.table.late, p)
+	if p.guest != nil && p.table.allOutput[p.guest.jobPair] == p {
+		delete(p.table.allOutput, p.guest.jobPair)
+	}
 	for _, r := range p.allocs {
 		p.table.Store.Abort(r.draft)
 	}

@@ -104,9 +104,12 @@ func (p *Proc) counted(ids []raygo.ObjectID) []raygo.ObjectID {
 	return ids
 }
 
+// jobPair is an actor's job, and the job that calls it. The caller is zero if it is a peer itself.
+type jobPair struct{ job, caller raygo.JobID }
+
 // guest describes a connection by which a proxy has attached to the job of the actor that it stands for.
 type guest struct {
-	job   raygo.JobID
+	jobPair
 	users []string // of the job that calls: its present one, and any former one
 	// visitor is the ID in whose name the proxy calls, or zero: see ipc.Visit. Only the reader writes it, and holds the
 	// loop for that.
@@ -131,12 +134,32 @@ func (p *Proc) gave(id raygo.TaskID) bool {
 	return p.id.Gave(id) || p.guest != nil && p.guest.visitor != 0 && p.guest.visitor.Gave(id)
 }
 
+// readAllOutput makes a guest the one by which its job gets all output of the actor's, unless another is.
+// The loop is held.
+func (p *Proc) readAllOutput() {
+	if p.table.allOutput[p.guest.jobPair] == nil {
+		p.table.allOutput[p.guest.jobPair] = p
+	}
+}
+
+// guestSees reports whether lines are for a guest. Another job sees what its own calls write, or else all,
+// and each line once. The loop is held.
+func (p *Proc) guestSees(l *ipc.Log) bool {
+	if reader := p.table.allOutput[p.guest.jobPair]; reader != nil {
+		return reader == p && !l.Hint
+	}
+	return l.ForCallers || slices.ContainsFunc(l.Calls, p.gave)
+}
+
 // GuestOf returns the function by which a proxy connects to its actor's job. That job must belong to one of users.
-func (t *Table) GuestOf(users ...string) gateway.Dial {
+func (t *Table) GuestOf(users ...string) gateway.Dial { return t.GuestFrom(raygo.JobID{}, users...) }
+
+// GuestFrom is GuestOf for a proxy of the job caller.
+func (t *Table) GuestFrom(caller raygo.JobID, users ...string) gateway.Dial {
 	return func(job raygo.JobID) *ipc.Conn {
 		ours, theirs := ipc.Pipe(0)
 		p := t.NewProc(ours)
-		p.guest, p.copies = &guest{job: job, users: users}, true
+		p.guest, p.copies = &guest{jobPair: jobPair{job, caller}, users: users}, true
 		t.Loop.Go(p.serveDriver)
 		return theirs
 	}

@@ -79,6 +79,8 @@ type Table struct {
 	procs map[raygo.ProcID]*Proc
 	// late has the processes for which notices or a count of dropped lines wait until they read again.
 	late map[*Proc]struct{}
+	// allOutput has the guests that are shown all that a job prints: see raygo.MethodOptions.AllOutput.
+	allOutput map[jobPair]*Proc
 	// nextProc is the lower half of the latest process ID.
 	nextProc uint32
 }
@@ -86,7 +88,7 @@ type Table struct {
 // New makes an empty table.
 func New(cfg Config) *Table {
 	t := &Table{
-		Config: cfg, procs: map[raygo.ProcID]*Proc{}, late: map[*Proc]struct{}{},
+		Config: cfg, procs: map[raygo.ProcID]*Proc{}, late: map[*Proc]struct{}{}, allOutput: map[jobPair]*Proc{},
 		// Other peers' jobs outlive a restart, so process IDs must not repeat.
 		nextProc: mathrand.Uint32(),
 		cutOff: prometheus.NewCounter(prometheus.CounterOpts{

@@ -44,7 +44,7 @@ func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
 // a goroutine of the peer. Its process ID is 0, so that the peer's memory is not counted as the worker's.
 func (w *worker) startProxy() (process, *ipc.Conn, error) {
 	return w.startGoroutine(0, func(ctx context.Context, conn *ipc.Conn) error {
-		return gateway.Serve(ctx, conn, w.pool.Conns.GuestOf(w.job.User(), w.job.FormerUser), w.relay)
+		return gateway.Serve(ctx, conn, w.pool.Conns.GuestFrom(w.job.ID, w.job.User(), w.job.FormerUser), w.relay)
 	})
 }
 

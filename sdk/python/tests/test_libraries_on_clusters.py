@@ -254,3 +254,45 @@ def test_an_application_outlives_its_program_and_the_first_machine(cluster):
     wait_for(answers)
     run_text(cluster.shared, "from ray import serve; serve.delete('default'); serve.shutdown()", env=second.env)
     wait_for(lambda: not answers())
+
+
+def test_a_users_pins_stay_and_the_libraries_helpers_outlive_their_first_user(cluster):
+    program = """
+        import time, ray.data
+        @ray.remote(resources={"node:__internal_head__": 0.001})
+        def place():
+            time.sleep(0.5)
+            return ray.get_runtime_context().get_node_id()
+        assert set(ray.get([place.remote() for _ in range(4)])) == {ray.get_runtime_context().get_node_id()}
+
+        @ray.remote
+        class User:
+            def read(self):
+                ray.data.range(1, override_num_blocks=1).take_all()
+        user = User.remote()
+        ray.get(user.read.remote())
+        ray.kill(user)
+        ray.get(place.remote())
+        ray.get(ray.get_actor("AutoscalingCoordinator", "AutoscalingCoordinator").__ray_ready__.remote())
+    """
+    head = cluster.add(cpus=1)
+    cluster.add(cpus=2)
+    run_text(cluster.shared, program, env=head.env)
+
+
+def test_a_later_program_sees_each_line_of_its_replicas_once(cluster):
+    env = cluster.add(cpus=2).env
+    start = "from ray import serve; serve.start(proxy_location='Disabled')"
+    deploy = """
+        @serve.deployment
+        class Echo:
+            def __init__(self):
+                print("<begun>")
+            def __call__(self):
+                print("<called>")
+        serve.run(Echo.bind()).remote().result()
+        serve.delete("default")
+    """
+    run_text(cluster.shared, start, env=env)
+    done = run_text(cluster.shared, start, deploy, env=env)
+    assert [(done.stdout + done.stderr).count(line) for line in ("<begun>", "<called>")] == [1, 1]

@@ -81,6 +81,7 @@ _TYPES: dict[str, type] = {
     "max_pending_calls": int,
     "_actor_generator_backpressure_num_objects": int,
     "_holds_drain": bool,
+    "_of_job": bool,
     "enable_tensor_transport": bool,
     "object_store_memory": object,
 }
@@ -101,6 +102,7 @@ _UNLISTED = (
     "enable_tensor_transport",
     "_actor_generator_backpressure_num_objects",
     "_holds_drain",
+    "_of_job",
     "_labels",
     "_metadata",
 )
@@ -208,6 +210,8 @@ def encode(
         _wire.NEEDS_CPU: not names_any and not _groups.may_lack_cpu(shared, encoded.get(_groups.GROUP)),
         _wire.META: meta,
     }
+    if given.get("_of_job"):
+        encoded[_wire.ACTOR][_wire.OF_JOB] = True
     if given.get("_holds_drain"):
         encoded[_wire.ACTOR][_wire.HOLDS_DRAIN] = True
     if given.get("checkpoint"):

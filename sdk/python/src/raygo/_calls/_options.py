@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Literal, TypedDict
 
 from raygo._calls import _cluster, _groups, _notices, _strategies
@@ -64,9 +64,6 @@ _ONLY_IN_GROUPS = ("placement_group", "placement_group_bundle_index", "placement
 _LONGEST = 100 * 365 * 86400  # seconds; Go counts them in nanoseconds
 _UNAVAILABLE_AFTER = 2 * 10**9  # nanoseconds in which a peer that has room has said so
 _AHEAD_ITEMS, _AHEAD_BYTES = 64, 16 << 20
-
-# A hook that rewrites options before they are encoded. `_libraries` sets it once one of Ray's libraries is loaded.
-adjust: Callable[[Mapping[str, Any]], Mapping[str, Any]] | None = None
 
 
 def check(options: Mapping[str, Any], yields: bool) -> None:
@@ -158,7 +155,6 @@ def _resources(options: Mapping[str, Any]) -> dict[int, Any]:
 
 def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str], what: str = "a task") -> dict[int, Any]:
     """Encode checked options. `env` has the variables that choose the workers. `what` names the call in errors."""
-    options = adjust(options) if adjust else options
     given = {name: value for name, value in options.items() if value is not None}
     encoded = _resources(given)
     implied = _take_places(encoded[_wire.CUSTOM])

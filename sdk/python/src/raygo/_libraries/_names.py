@@ -13,9 +13,9 @@ from importlib.machinery import SourceFileLoader
 from types import ModuleType
 from typing import Any
 
-from raygo._calls import _notices, _options, _results
+from raygo._calls import _actors, _notices, _results
 from raygo._env import _alias, _search
-from raygo._libraries import _places, _streams, _table, _wheel
+from raygo._libraries import _streams, _table, _wheel
 from raygo._libraries._rows import Around, Computed
 
 _prepared = False
@@ -33,7 +33,7 @@ def prepare() -> None:
     for name, value in _table.VARIABLES.items():
         os.environ.setdefault(name, value)
     _notices.unsaid.add("the option _labels")  # Data sets it on every task, and the user can do nothing about that
-    _options.adjust = _places.adjust
+    _actors.showing_all_output.add("ServeController")  # its job has the replicas of all programs
     _results.reply_for = _streams.reply_for
     _prepared = True
     # The wheel's __init__.py would do these.

@@ -24,7 +24,23 @@ _OF_HELPERS = {
     "_dataset_stats_summary_actor",
     "_train_state_actor",
 }
-_helpers: dict[str, object] = {}  # the handles of those that this process has started, by namespace
+_helpers: dict[str, object] = {}  # the handles of those that this process has used, by namespace
+
+# How the modules begin whose actors only coordinate. Any other pin is the user's, or is there for a machine's files.
+_OF_COORDINATORS = (
+    "ray.air.integrations.",
+    "ray.data._internal.block_batching.",
+    "ray.data._internal.cluster_autoscaler.",
+    "ray.data._internal.execution.autoscaling_requester",
+    "ray.data._internal.execution.node_trackers.",
+    "ray.data._internal.iterator.",
+    "ray.data._internal.stats",
+    "ray.data._internal.usage.",
+    "ray.llm._internal.batch.observability.",
+    "ray.llm._internal.serve.observability.",
+    "ray.serve._private.controller",
+    "ray.train.",
+)
 
 
 def start_actor(original: Callable[..., Any], cls: ActorClass[Any], /, *args: Any, **kwargs: Any) -> Any:
@@ -32,14 +48,20 @@ def start_actor(original: Callable[..., Any], cls: ActorClass[Any], /, *args: An
     namespace = cls._default_options.get("namespace")
     if str(cls.__module__).startswith("ray.serve._private."):
         cls = _serve.prepare_actor(cls)
+    if str(cls.__module__).startswith(_OF_COORDINATORS):
+        cls = cls.options(**_off_the_head(cls._default_options))
+    if str(cls.__module__).startswith((*_OF_COORDINATORS, "raygo.util.queue")):  # their loggers pin queues
+        cls = cls.options(**_off_the_bridge(cls._default_options))
     if namespace not in _OF_HELPERS:
         _ask_tune(cls.__ray_actor_class__, {"num_cpus": 0, **cls._default_options})
         return original(cls, *args, **kwargs)
     if namespace == "AutoscalingCoordinator":  # with request_resources, those of two jobs would undo each other
         kwargs.setdefault("send_resources_request", sdk._request_for_job)
-    handle = original(cls.options(namespace=_session.current().job, lifetime="non_detached"), *args, **kwargs)
-    if _helpers.get(namespace) != handle:  # only the first handle keeps it alive
+    options: dict[str, Any] = {"namespace": _session.current().job, "lifetime": "non_detached", "_of_job": True}
+    handle = original(cls.options(**options), *args, **kwargs)
+    if _helpers.get(namespace) != handle:
         _helpers[namespace] = handle
+        handle.__ray_call__.remote(setattr, "_raygo_own_handle", handle)  # so it lives on between two users
     return handle
 
 
@@ -71,21 +93,22 @@ def find_actor(original: Callable[..., Any], name: str, namespace: str | None = 
     return original(name, _session.current().job if namespace in _OF_HELPERS else namespace)
 
 
-def adjust(options: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Rewrite the options of a call that a library has pinned to Ray's head or to the driver's peer.
+def _off_the_head(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the changes that let a controller restart elsewhere. Ray's head cannot be lost, but any peer can."""
+    resources = dict(options.get("resources") or {})
+    if _cluster.HEAD not in resources or options.get("scheduling_strategy") not in (None, "DEFAULT"):
+        return {}
+    del resources[_cluster.HEAD]
+    return {"resources": resources, "scheduling_strategy": _near_the_owner()}
 
-    The libraries put their controllers on the head because it cannot be lost. Here any peer can, so those may restart
-    elsewhere. And they put helpers beside the driver, whose peer may be only a bridge to the cluster.
-    """
-    resources, strategy = dict(options.get("resources") or {}), options.get("scheduling_strategy")
-    if _cluster.HEAD in resources and strategy in (None, "DEFAULT"):
-        del resources[_cluster.HEAD]
-        return {**options, "resources": resources, "scheduling_strategy": _near_the_owner()}
+
+def _off_the_bridge(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the changes for a helper that is pinned beside the driver, if that peer only leads to the cluster."""
     selector = dict(options.get("label_selector") or {})
-    wanted = selector.pop(NODE_ID, None) or getattr(strategy, "node_id", None)
-    if wanted and _is_bridge(wanted):
-        return {**options, "label_selector": selector, "scheduling_strategy": _near_the_owner()}
-    return options
+    wanted = selector.pop(NODE_ID, None) or getattr(options.get("scheduling_strategy"), "node_id", None)
+    if not (wanted and _is_bridge(wanted)):
+        return {}
+    return {"label_selector": selector, "scheduling_strategy": _near_the_owner()}
 
 
 def _is_bridge(peer: str) -> bool:
