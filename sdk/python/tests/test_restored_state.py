@@ -34,7 +34,7 @@ def test_what_the_code_and_the_process_have_is_kept(tmp_path, imported):
 
 
 def test_arrays_share_what_they_did_and_frames_do_not(tmp_path):
-    check(tmp_path, ["Arrays", "LargeArrays", "Frames"])
+    check(tmp_path, ["Arrays", "LargeArrays", "Aliases", "Frames"])
 
 
 def test_what_cannot_be_kept_is_named_once(tmp_path):

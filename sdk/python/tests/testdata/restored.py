@@ -40,6 +40,8 @@ TICKETS = itertools.count()
 TABLE = list(range(50_000))
 WORD = re.compile(r"\w+")
 LOG = logging.getLogger("shop")
+WAITING = "waiting for work"
+GRID = np.zeros(2)
 total = 0
 lock = None
 is_set_up = False
@@ -149,6 +151,31 @@ class Objects:
         self.recent[self.tally.rounds] = None
         self.wrapped.append(1)
         return list(self.recent), dict(self.tally), self.wrapped.inner, len(self.town.roads), self.shard == hash("key")
+
+
+class Record(dict):
+    def __init__(self):
+        self.__dict__ = self
+
+
+class Dice(random.Random):
+    throws = 0
+
+
+class Aliases:
+    def __init__(self):
+        self.record = Record()
+        self.dice = Dice(1)
+        self.mode = WAITING
+        self.corner = GRID[:1]
+        self.masked = np.ma.array(GRID, mask=[0, 1])
+
+    def step(self):
+        self.dice.throws += 1
+        self.record.throws = self.dice.throws
+        if self.dice.throws > 2:
+            self.corner += 1
+        return dict(self.record), self.dice.random(), self.mode is WAITING, GRID.sum(), self.masked.sum()
 
 
 class Process:

@@ -29,6 +29,8 @@ Rule = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented
 _MAX_RULES = 1024
 _PROTOCOL = {"__reduce__", "__reduce_ex__", "__getstate__", "__setstate__", "__getnewargs__", "__getnewargs_ex__"}
 _VIEWS: tuple[type, ...] = (memoryview, MappingProxyType, type({}.keys()), type({}.values()), type({}.items()))
+# The classes whose names begin so leave the attributes of a subclass out of their pickles.
+_FORGETFUL = ("datetime.date", "datetime.timedelta", "decimal.", "fractions.", "random.")
 _HEAP_TYPE, _IMMUTABLE_TYPE = 1 << 9, 1 << 8  # in a class's __flags__
 
 # The built-in bases that `_rebuild.fill` knows, each with the arguments that make it again.
@@ -149,6 +151,10 @@ class Pickler(_values.Pickler):
             if issubclass(kind, sys.modules["numpy"].memmap):
                 return self._memmap
             return self._array if _name(kind) == author else self._array_subclass
+        if author.startswith("numpy.ma.") and kind.__name__ == "MaskedArray":
+            return lambda each: (_rebuild.masked, (each.data, each._mask, each._fill_value, each.hardmask))
+        if author.startswith(_FORGETFUL) and self._code.is_own(kind.__module__):
+            return _with_fields
         if author.startswith("pandas."):
             return self._of_pandas
         if _name(kind) in _random.GLOBAL:
@@ -181,7 +187,9 @@ class Pickler(_values.Pickler):
         fields = fields_of(value)
         early = {name: fields.pop(name) for name, item in list(fields.items()) if _is_constant(item)}
         made = type(value), base, self._code.labels.get(id(value)), early
-        return _rebuild.instance, made, (base, fields, _ITEMS[base](value)), None, None, _rebuild.fill
+        is_own_dict = type(value).__dictoffset__ and vars(value) is value
+        state = base, None if is_own_dict else fields, _ITEMS[base](value)
+        return _rebuild.instance, made, state, None, None, _rebuild.fill
 
     def _class(self, cls: type) -> Any:
         code = self._code
@@ -305,6 +313,11 @@ class Pickler(_values.Pickler):
         fields = fields_of(optimizer)
         fields.pop("step", None)  # a scheduler's wrapper, which only serves its warnings
         return *optimizer.__reduce_ex__(5)[:2], fields
+
+
+def _with_fields(value: Any) -> Any:
+    make, args, state, *_ = *value.__reduce_ex__(5), None
+    return make, args, (state, fields_of(value)), None, None, _rebuild.set_state_and_fields
 
 
 def _name(cls: type) -> str:

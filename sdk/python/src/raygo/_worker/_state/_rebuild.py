@@ -67,10 +67,13 @@ def instance(cls: type, base: Any, label: str | None, early: dict[str, Any]) -> 
     return found
 
 
-def fill(value: Any, state: tuple[Any, dict[str, Any], Any]) -> None:
+def fill(value: Any, state: tuple[Any, dict[str, Any] | None, Any]) -> None:
     """Give an object its attributes, and the items of its built-in base. No method of its own class runs."""
     base, fields, items = state
-    set_fields(value, fields)
+    if fields is None:  # its items are its attributes
+        object.__setattr__(value, "__dict__", value)
+    else:
+        set_fields(value, fields)
     if base is OrderedDict:
         OrderedDict.clear(value)
         for key, item in items[0]:
@@ -87,6 +90,14 @@ def set_fields(value: Any, fields: dict[str, Any]) -> None:
             object.__setattr__(value, name, item)
         else:
             object.__getattribute__(value, "__dict__")[name] = item
+
+
+def set_state_and_fields(value: Any, both: tuple[Any, dict[str, Any]]) -> None:
+    """Give an object the state of its base class, and its own attributes."""
+    state, fields = both
+    if state is not None:
+        value.__setstate__(state)
+    set_fields(value, fields)
 
 
 def marker(name: str, cls: type) -> Any:
@@ -122,6 +133,11 @@ def array_in(block: Any, offset: int, shape: Any, strides: Any, dtype: Any, writ
 def as_subclass(plain: Any, cls: type) -> Any:
     """Return an array of another class on the same memory."""
     return plain.view(cls)
+
+
+def masked(data: Any, mask: Any, fill_value: Any, hard_mask: bool) -> Any:
+    """Return a masked array on the memory of its data and its mask."""
+    return importlib.import_module("numpy.ma").MaskedArray(data, mask, fill_value=fill_value, hard_mask=hard_mask)
 
 
 def mapped(copy: Any, file: str, offset: int, size: int, start: int, strides: Any) -> Any:

@@ -48,9 +48,12 @@ class State:
     def restore(self, checkpoint: bytes) -> Any:
         """Return the instance that a checkpoint has, and set its code and its process up as they were."""
         _rebuild.code = self._code
-        parts = pickle.loads(checkpoint)
-        if type(parts) is not Parts:
-            return parts
+        saved = pickle.loads(checkpoint)
+        instance = self._restore_parts(saved) if type(saved) is Parts else saved
+        self._variables.share_constants(instance)
+        return instance
+
+    def _restore_parts(self, parts: Parts) -> Any:
         self._losses.told |= parts.told
         self._settings.restore(parts.settings, generators=False)
         for name in parts.late:
@@ -105,6 +108,7 @@ class State:
         shared = self._variables.mutable_values() & fields.keys()
         if shared:
             self._pickler.pickle(instance, among=shared)  # a __getstate__ may leave some out
+        shared.update(id(value) for value in self._variables.sharing_parts(fields) if self._pickler.can_pickle(value))
         self._variables.audit(shared, self._pickler.can_pickle)
 
         pickled = self._pickle_with_variables(instance)

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import enum
 import operator
+import pickle
+import sys
 from collections import deque
 from collections.abc import Callable, Container
 from types import FunctionType
 from typing import Any
 
 from raygo._objects._values import SCALARS
-from raygo._worker._state import _fingerprint
+from raygo._worker._state import _fingerprint, _losses, _memory, _rebuild
 from raygo._worker._state._code import ABSENT, Code, Variable
 from raygo._worker._state._losses import Losses
 
@@ -62,6 +64,20 @@ class Variables:
         """Return the id() of each value that the instance could change by way of a field."""
         values = (variable.read() for variable in self._code.variables.values())
         return {id(value) for value in values if _may_change(value)}
+
+    def sharing_parts(self, fields: _losses.Fields) -> list[Any]:
+        """Return the small values of which the instance has a part, such as an item or a view."""
+        small = [w.value for w in self._watched.values() if w.fingerprint.size <= _QUICK_BYTES and _may_change(w.value)]
+        in_instance = _changing_parts(fields) if small else set()
+        return [value for value in small if in_instance & _changing_parts(_losses.fields(value))]
+
+    def share_constants(self, instance: Any) -> None:
+        """Make each field that equals a constant of the code that very object. Programs compare with `is`."""
+        values = (variable.read() for variable in self._code.variables.values())
+        constants = {pickle.dumps(value): value for value in values if _is_constant(value)}
+        for name, value in _fingerprint.fields_of(instance).items():
+            if _is_constant(value):
+                _rebuild.set_fields(instance, {name: constants.get(pickle.dumps(value), value)})
 
     def seem_unchanged(self) -> bool:
         """Say cheaply whether `kept` still holds. This misses a change inside a large value that keeps its length."""
@@ -131,6 +147,17 @@ def _may_change(value: Any) -> bool:
     if kind is tuple:
         return not SCALARS.issuperset(map(type, value))
     return not (kind in SCALARS or kind in (FunctionType, object) or issubclass(kind, (type, enum.Enum)))
+
+
+def _is_constant(value: Any) -> bool:
+    is_small = (type(value) in SCALARS or type(value) is tuple) and sys.getsizeof(value) <= _QUICK_BYTES
+    return is_small and not _may_change(value)
+
+
+def _changing_parts(fields: _losses.Fields) -> set[int]:
+    ndarray = getattr(sys.modules.get("numpy"), "ndarray", None)
+    values = (value for _, value in fields.values() if type(value) in (*_CONTAINERS, ndarray))
+    return {id(_memory.owner_of(value)) for value in values}
 
 
 def _length(value: Any) -> int | None:
