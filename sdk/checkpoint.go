@@ -77,6 +77,12 @@ func (a Actor[S]) GobEncode() ([]byte, error) { return a.MarshalCBOR() }
 // GobDecode reads what GobEncode wrote.
 func (a *Actor[S]) GobDecode(b []byte) error { return a.UnmarshalCBOR(b) }
 
+// GobEncode is MarshalCBOR, for an actor's state that is saved with package gob.
+func (g *Group) GobEncode() ([]byte, error) { return g.MarshalCBOR() }
+
+// GobDecode reads what GobEncode wrote.
+func (g *Group) GobDecode(b []byte) error { return g.UnmarshalCBOR(b) }
+
 type savable interface {
 	encoding.BinaryMarshaler
 	encoding.BinaryUnmarshaler
