@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// A Drill is one program in one cluster with one fault. Its strings are keys of this package's
-// tables.
+// A Drill is one program in one cluster with one or two faults. Its strings are keys of this
+// package's tables.
 type Drill struct {
 	// Start is the key in starts that says how the program is started.
 	Start string
@@ -24,6 +24,10 @@ type Drill struct {
 	Fault string
 	// Role is the key in roles that says which machines suffer the fault.
 	Role string
+	// Then and ThenRole are the same for a second fault, or empty. In a name they begin with "then-".
+	Then, ThenRole string
+	// Keys says that other programs use the directory's keys meanwhile. Its word is "keys".
+	Keys bool
 	// Seed decides the moment and the length of the fault, and where actors run.
 	Seed uint64
 }
@@ -59,19 +63,41 @@ func (d Drill) String() string {
 	if len(d.Uses) == len(uses) {
 		used = "everything"
 	}
-	return fmt.Sprintf("%s,%d-peers,%s,%s,%s,%d", d.Start, d.Peers, used, d.Fault, d.Role, d.Seed)
+	if d.Keys {
+		used += ",keys"
+	}
+	blows := d.Fault + "," + d.Role
+	if d.Then != "" {
+		blows += "," + then + d.Then + "," + then + d.ThenRole
+	}
+	return fmt.Sprintf("%s,%d-peers,%s,%s,%d", d.Start, d.Peers, used, blows, d.Seed)
+}
+
+// then begins the words for the second fault.
+const then = "then-"
+
+func (d Drill) worstHarm() harm { return max(faults[d.Fault].harm, faults[d.Then].harm) }
+
+// mayCutAllCopies reports whether a power cut may hit every copy of a log's last entries. Only --job-log sync
+// promises to outlive that.
+func (d Drill) mayCutAllCopies() bool {
+	cutsFirst := d.Fault == "power-cut" && (d.Role == "at-all" || d.Peers == 1)
+	return cutsFirst || d.Then == "power-cut"
 }
 
 // Draw returns the drill that a name describes. A name is a comma-separated list of keys of the
 // tables, in any order. What it leaves open is chosen at random from seed, and a number in the name
-// replaces that seed.
+// replaces that seed. A name with a fault has a second one only if it says so, and one with uses has keys only then.
 func Draw(name string, seed uint64) (Drill, error) {
 	var words, used []string
+	hasKeys := false
 	for word := range strings.SplitSeq(name, ",") {
 		number, err := strconv.ParseUint(word, 10, 64)
 		switch {
 		case err == nil:
 			seed = number
+		case word == "keys":
+			hasKeys = true
 		case word == "everything":
 			used = keys(uses)
 		case uses[word].begin != nil:
@@ -80,6 +106,7 @@ func Draw(name string, seed uint64) (Drill, error) {
 			words = append(words, word)
 		}
 	}
+	namesFault := slices.ContainsFunc(words, func(word string) bool { return faults[word].do != nil })
 	r := rand.New(rand.NewPCG(seed, 0))
 	choose := func(among []string) string {
 		chosen := among[r.IntN(len(among))]
@@ -94,8 +121,19 @@ func Draw(name string, seed uint64) (Drill, error) {
 		Start: choose(keys(starts)), Peers: sizes[choose(keys(sizes))], Uses: used,
 		Fault: choose(keys(faults)), Role: choose(keys(roles)), Seed: seed,
 	}
+	d.Keys = hasKeys || (len(used) == 0 && r.IntN(2) == 0)
+	namesSecond := len(words) > 0 && strings.HasPrefix(words[0], then)
+	// An early fault leaves the roles unknown, so it comes alone.
+	if !faults[d.Fault].early && (namesSecond || (!namesFault && r.IntN(2) == 0)) {
+		for i := range words {
+			words[i] = strings.TrimPrefix(words[i], then)
+		}
+		d.Then = choose(slices.DeleteFunc(keys(faults), func(name string) bool { return faults[name].early }))
+		d.ThenRole = choose(keys(roles))
+	}
 	if len(words) > 0 {
-		return d, fmt.Errorf("a drill cannot have %q: take some of %v, and one each of %v, %v, %v and %v",
+		return d, fmt.Errorf("a drill cannot have %q: take some of %v, and one each of %v, %v, %v and %v; "+
+			"you may add keys, then-FAULT and then-ROLE",
 			words, keys(uses), keys(starts), keys(sizes), keys(faults), keys(roles))
 	}
 	// One feature can hide what another lacks, so some drills use few.
@@ -108,20 +146,20 @@ func Draw(name string, seed uint64) (Drill, error) {
 func keys[V any](table map[string]V) []string { return slices.Sorted(maps.Keys(table)) }
 
 var (
-	names = flag.String("drill", "", "run the drills of these `NAMES`, separated by spaces; a part of a name will do")
-	count = flag.Uint64("drills", 0, "run so many drawn drills, for each name of -drill")
-	first = flag.Uint64("first", 1, "the seed of the first of them")
+	names   = flag.String("drill", "", "run the drills of these `NAMES`, separated by spaces; a part of a name will do")
+	howMany = flag.Uint64("drills", 0, "run so many drawn drills, for each name of -drill")
+	first   = flag.Uint64("first", 1, "the seed of the first of them")
 )
 
 // Chosen returns the drills that the test's flags -drill and -drills ask for. Without those flags
 // it returns one drill for each name in sample.
 func Chosen(t *testing.T, sample ...string) (all []Drill) {
 	t.Helper()
-	if *names != "" || *count > 0 {
+	if *names != "" || *howMany > 0 {
 		sample = strings.Split(*names, " ")
 	}
 	for _, name := range sample {
-		for range max(1, *count) {
+		for range max(1, *howMany) {
 			d, err := Draw(name, *first+uint64(len(all)))
 			if err != nil {
 				t.Fatal(err)

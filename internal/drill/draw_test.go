@@ -14,6 +14,6 @@ func TestANameGivesItsDrillAgain(t *testing.T) {
 		}
 	}
 	if d, err := Draw("kill,drain", 1); err == nil {
-		t.Errorf("a name with two faults gives %s", d)
+		t.Errorf("a name with two first faults gives %s", d)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo/sdk"
@@ -34,8 +35,8 @@ type note struct {
 	// Value is the answer as text. If there was an error, it is empty and Err has the message.
 	Value string
 	Err   string
-	// Undecided says that the error is ErrNotKnownYet.
-	Undecided bool
+	// Kinds has the texts of those errorKinds that the error matches.
+	Kinds []string
 
 	Time time.Time
 	// Peer is the ID of the peer at which the note was written.
@@ -43,6 +44,17 @@ type note struct {
 	// Copy is a random ID of one run of the program, since a submitted program may start again. It
 	// is 0 in the notes of tasks.
 	Copy uint64
+}
+
+// errorKinds are the errors that the laws tell apart.
+var errorKinds = []error{
+	raygo.ErrNotKnownYet, raygo.ErrPeerDied, raygo.ErrOwnerDied, raygo.ErrWorkerCrashed, raygo.ErrObjectLost,
+	raygo.ErrActorUnavailable, raygo.ErrActorDied,
+}
+
+// is reports whether the note's error is of one of these kinds.
+func (n note) is(kinds ...error) bool {
+	return slices.ContainsFunc(kinds, func(kind error) bool { return slices.Contains(n.Kinds, kind.Error()) })
 }
 
 // copyKey is the context key for note.Copy.
@@ -55,7 +67,13 @@ func (j Journal) write(ctx context.Context, n note, failure error) {
 		return
 	}
 	if failure != nil {
-		n.Value, n.Err, n.Undecided = "", failure.Error(), errors.Is(failure, raygo.ErrNotKnownYet)
+		n.Value = ""
+		n.Err = failure.Error()
+	}
+	for _, kind := range errorKinds {
+		if errors.Is(failure, kind) {
+			n.Kinds = append(n.Kinds, kind.Error())
+		}
 	}
 	n.Time, n.Peer = time.Now(), raygo.Info(ctx).Peer
 	n.Copy, _ = ctx.Value(copyKey{}).(uint64)

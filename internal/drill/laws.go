@@ -17,48 +17,21 @@ const (
 	lawLaptop  = "a laptop owns nothing"
 	lawScript  = "a script runs in the cluster, one copy at a time"
 	lawNames   = "a name has one actor"
+	lawKeys    = "the directory takes no answer back"
+	lawDisk    = "a peer catches up when its disk has room"
 	lawIdle    = "what a program has held is free after its end"
 )
 
 func (r *run) law() string {
-	if r.fault.brief {
+	if len(r.losses()) == 0 {
 		return lawSilence
 	}
 	return lawLoss
 }
 
-// lost reports whether the cluster may have given a machine up.
-func (r *run) lost(name string) bool { return !r.fault.brief && slices.Contains(r.victims, name) }
-
-// lostMajority reports whether no more than half of the peers were left.
-func (r *run) lostMajority() bool {
-	return !r.fault.brief && 2*len(without(r.servers, r.victims)) <= len(r.servers)
-}
-
-// lostAll reports whether no peer was left to run tasks.
-func (r *run) lostAll() bool { return !r.fault.brief && len(without(r.servers, r.victims)) == 0 }
-
-// lostDriver reports whether the program itself was lost, and nobody starts it again.
-func (r *run) lostDriver() bool { return !r.start.submitted && r.lost(r.home) }
-
-// lostProxy reports whether the program may have lost its way to another job. Its proxies run at its own
-// peer. Those of a laptop's program run at its job's owner.
-func (r *run) lostProxy() bool {
-	return r.lost(r.programAt) || r.lostMajority() || r.kinds[r.programAt] != Server && r.lost(r.owner)
-}
-
-// mayWait reports whether the program may wait until the victims are back. A driver's own work never waits
-// for one other peer, since that of a plain job does not.
-func (r *run) mayWait() bool {
-	asksOthers := slices.ContainsFunc(r.drill.Uses, func(name string) bool {
-		return uses[name].majority || uses[name].otherJob
-	})
-	return r.lostAll() || r.lostMajority() && (asksOthers || r.start.submitted && r.lost(r.owner))
-}
-
 // checkProgress waits for the program's end, and brings the victims back.
 func (r *run) checkProgress() {
-	if r.lostDriver() && r.fault.stops {
+	if r.lostDriver() && slices.Contains(r.struck(stops), r.home) {
 		r.wait(0.1, 2)
 		r.restart()
 		return
@@ -91,42 +64,9 @@ func (r *run) unanswered() (waits []string) {
 	return waits
 }
 
-// checkResults compares each answer with that of the run without a fault.
-func (r *run) checkResults(want map[string][]note) {
-	for _, n := range r.latest(noteEnded) {
-		if n.Err != "" && (!n.Undecided || !r.lostMajority()) {
-			r.t.Errorf("%s: the program fails at %s: %s", r.law(), r.clock(n.Time), n.Err)
-		}
-	}
-	for _, name := range r.drill.Uses {
-		wrong := slices.DeleteFunc(r.latest(name), func(n note) bool {
-			return n.Value == want[name][n.Round].Value || r.mayDiffer(uses[name], n)
-		})
-		if len(wrong) > 0 {
-			n := wrong[0]
-			r.t.Errorf("%s: %d answers of %s differ; at %s round %d gives %q, not %q",
-				r.law(), len(wrong), name, r.clock(n.Time), n.Round, n.Value+n.Err, want[name][n.Round].Value)
-		}
-	}
-	if ran := len(r.program.Journal.read(noteRan)); ran > rounds && r.fault.brief {
-		r.t.Errorf("%s: %d tasks without retries ran %d times", lawSilence, rounds, ran)
-	}
-}
-
-// mayDiffer has all that a fault may do to an answer.
-func (r *run) mayDiffer(u use, n note) bool {
-	switch {
-	case r.fault.brief:
-		return false
-	case u.otherJob && u.stateful && r.lostProxy():
-		return true
-	case n.Err == "":
-		wasClosed := r.lostMajority() && r.lost(r.owner) // Peers close a job that has long had no owner.
-		return u.stateful && (r.lost(r.host) || r.lost(r.programAt) || u.inFlight || wasClosed)
-	case r.lostDriver(), r.lostAll() && !r.start.submitted:
-		return true
-	}
-	return u.inFlight || u.noRetries && r.lost(r.host) || u.majority && n.Undecided && r.lostMajority()
+// copies returns the first note of each turn in which one copy of the program ran.
+func (r *run) copies() []note {
+	return slices.CompactFunc(r.program.Journal.read(noteAlive), func(a, b note) bool { return a.Copy == b.Copy })
 }
 
 // checkScript looks at where and when a submitted program ran, and at how its job has ended.
@@ -134,9 +74,8 @@ func (r *run) checkScript() {
 	if !r.start.submitted {
 		return
 	}
-	turns := slices.CompactFunc(r.program.Journal.read(noteAlive), func(a, b note) bool { return a.Copy == b.Copy })
 	seen := map[uint64]bool{}
-	for i, n := range turns {
+	for i, n := range r.copies() {
 		at := r.nameOf(n.Peer)
 		switch {
 		case seen[n.Copy]:
@@ -158,7 +97,7 @@ func (r *run) checkScript() {
 		row, err = r.jobRow()
 		return row.State == ipc.JobFinished || row.ProgramState == ipc.JobFinished
 	})
-	if !finished && !r.fault.stops { // a simulated peer keeps no history on disk
+	if !finished && len(r.struck(stops)) == 0 { // a simulated peer keeps no history on disk
 		r.t.Errorf("%s: the script has ended well, but its job is %s (%s, %v)", r.law(), row.State, row.Reason, err)
 	}
 }
@@ -188,11 +127,12 @@ func (r *run) race() {
 		}
 		for _, name := range append(without(taken, []string{contestedName}), contestedName) {
 			address := r.Address(at)
+			mustWork := r.worst == delays && at != newcomer
 			r.rivals.Go(func() {
 				err := r.visit(address, func(ctx context.Context) error {
 					return r.program.detachedCounter(ctx, name).Err()
 				})
-				if err != nil && r.fault.brief {
+				if err != nil && mustWork {
 					r.t.Errorf("%s: another program, at %s, asks for the name %q: %v", lawSilence, at, name, err)
 				}
 			})
@@ -227,10 +167,10 @@ func (r *run) callByName(ctx context.Context, name, id string) error {
 	if a.ID() != id {
 		return fmt.Errorf("it is actor %s, and was %s", a.ID(), id)
 	}
-	count, err := raygo.Get(ctx, countUp.Options(raygo.MaxRetries(r.program.Retries)).Remote(ctx, a, Program{}))
-	keepsState := name != contestedName && !r.lost(r.host) && !r.lostMajority()
-	if err == nil && keepsState && !strings.HasSuffix(count, " 0 restarts") {
-		return fmt.Errorf("it counts %s, though its machine was not lost", count)
+	answer, err := raygo.Get(ctx, countUp.Options(raygo.MaxRetries(r.program.Retries)).Remote(ctx, a, Program{}))
+	most := r.mostRestarts(use{otherJob: name == foreignName})
+	if err == nil && name != contestedName && countIn(answer).restarts > most {
+		return fmt.Errorf("it counts %s, though it has lost at most %d machines", answer, most)
 	}
 	return err
 }
@@ -252,5 +192,20 @@ func (r *run) checkIdle() {
 	if !idle {
 		row, _ := r.jobRow()
 		r.t.Errorf("%s: a peer has %v free, and the job is %s", lawIdle, busy[0].Free, row.State)
+	}
+}
+
+// checkDisks sees that no peer is left with a write that fails.
+func (r *run) checkDisks() {
+	var status ipc.ClusterStatus
+	caughtUp := r.await(3, func() bool {
+		status = ipc.ClusterStatus{}
+		r.must("ask for the status", r.Ask(r.servers[0], ipc.Query{Op: ipc.QueryStatus}, &status))
+		return !slices.ContainsFunc(status.Warnings, func(w ipc.Warning) bool {
+			return strings.HasPrefix(w.Text, "cannot write")
+		})
+	})
+	if !caughtUp {
+		r.t.Errorf("%s: %v", lawDisk, status.Warnings)
 	}
 }

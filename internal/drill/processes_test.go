@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"runtime"
@@ -95,6 +96,17 @@ func (c *processes) socket(name string) string { return "unix://" + c.byName[nam
 
 func (c *processes) Address(name string) raygo.InitOption { return raygo.Address(c.socket(name)) }
 
+func (c *processes) Dialer(name string) drill.Dial {
+	socket := c.byName[name].Ready.Socket
+	return func(context.Context) (*ipc.Conn, error) {
+		conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket})
+		if err != nil {
+			return nil, err
+		}
+		return ipc.NewConn(conn, 0), nil
+	}
+}
+
 func (c *processes) Ask(name string, q ipc.Query, into any) error {
 	return c.byName[name].Asked(&q, into)
 }
@@ -120,6 +132,16 @@ func (c *processes) Heal() {
 	for _, name := range c.frozen {
 		c.byName[name].Resume()
 	}
+}
+
+func (c *processes) Reject(...[]string) { c.t.Skip("loopback has no firewall") }
+func (c *processes) StartCutOff(string) { c.Reject() }
+func (c *processes) CutPower(string)    { c.t.Skip("the page cache outlives a process") }
+func (c *processes) SyncLogs()          { c.CutPower("") }
+
+func (c *processes) FillDisk(string) func() {
+	c.t.Skip("the peers have no disks of their own")
+	return nil
 }
 
 func (c *processes) BreakLink(string, string) func() {

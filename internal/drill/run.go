@@ -33,12 +33,18 @@ type Cluster interface {
 	Grace() time.Duration
 	// Start starts a machine's peer, with what its disk has of earlier runs.
 	Start(name string, kind Kind)
+	// StartCutOff starts a new server that knows only the others' addresses, and cannot reach them until Heal.
+	StartCutOff(name string)
+	// SyncLogs gives the peers that start from now on --job-log sync.
+	SyncLogs()
 	// Meet waits until the running peers are linked.
 	Meet()
 	// ID returns the ID of a machine's peer.
 	ID(name string) string
 	// Address makes a program connect to a machine's peer.
 	Address(name string) raygo.InitOption
+	// Dialer is Address for programs without the SDK. Any goroutine may call the result.
+	Dialer(name string) Dial
 	// Ask sends a query to a machine's peer, and decodes the answer into into.
 	Ask(name string, q ipc.Query, into any) error
 	// Submit does at a machine what raygo submit does.
@@ -46,7 +52,13 @@ type Cluster interface {
 
 	// Silence cuts groups of machines off, or freezes them, until Heal.
 	Silence(groups ...[]string)
+	// Reject cuts them off by a firewall that refuses connections.
+	Reject(groups ...[]string)
 	Heal()
+	// FillDisk makes a machine's writes fail, until the result is called.
+	FillDisk(name string) (makeRoom func())
+	// CutPower is Crash with the loss of unsynced writes.
+	CutPower(name string)
 	// BreakLink lets nothing pass between two machines, until the result is called.
 	BreakLink(a, b string) (mend func())
 	// Kill ends a peer's process, Crash its machine, and Drain has it leave in order.
@@ -54,6 +66,9 @@ type Cluster interface {
 	Crash(name string)
 	Drain(name string)
 }
+
+// Dial opens a connection to a peer.
+type Dial = func(context.Context) (*ipc.Conn, error)
 
 // A Rig calls f with a new cluster that has no machines yet, and ends that afterwards.
 type Rig func(t *testing.T, f func(t *testing.T, c Cluster))
@@ -64,7 +79,6 @@ type run struct {
 	t       *testing.T
 	drill   Drill
 	start   start
-	fault   fault
 	program Program
 	rand    *rand.Rand
 	// began is the time from which the log's timestamps count.
@@ -78,6 +92,8 @@ type run struct {
 	home string
 	// host is the server that the program prefers for its actors.
 	host string
+	// maker is the server at which earlier programs have left their actors, and so the owner of their jobs.
+	maker string
 	// job is the ID of the program's job.
 	job string
 	// programAt is the machine that ran the program before the fault, and owner the one that owned
@@ -85,15 +101,22 @@ type run struct {
 	programAt, owner string
 	// followers are the machines that had a copy of the job's log before the fault.
 	followers []string
-	// victims are the machines that suffer the fault, and down are those whose peers are stopped
+	// victims are the machines that suffer the present fault, and down are those whose peers are stopped
 	// now.
 	victims, down []string
+	// worst is the worst harm of the drill's faults, past or still to come.
+	worst harm
+	// blows are the faults that are over.
+	blows []blow
 
 	// endDriver cancels the driver, as the loss of its machine would. It does nothing for a
 	// submitted program.
 	endDriver context.CancelFunc
-	// rivals counts the other programs that ask for actors' names during the fault.
+	// rivals counts the other programs that ask for actors' names during a fault, and the scribes.
 	rivals sync.WaitGroup
+	// scribes use keys until scribing is closed. That is nil in a run without keys.
+	scribes  []*scribe
+	scribing chan struct{}
 }
 
 // Run runs the drill without its fault and with it, and fails the test if a law is broken.
@@ -114,15 +137,30 @@ func (d Drill) Run(t *testing.T, rig Rig) {
 		return
 	}
 	rig(t, func(t *testing.T, c Cluster) {
-		r := d.begin(t, c, c.Grace()/12)
+		pace := c.Grace() / 12
+		if d.Then != "" {
+			pace = c.Grace() / 6
+		}
+		r := d.begin(t, c, pace)
 		defer r.endDriver()
+		if d.Keys {
+			r.scribing = make(chan struct{})
+			for _, name := range r.servers {
+				r.startScribe(name)
+			}
+		}
 		r.awaitMoment()
-		r.victims = r.chooseVictims()
-		r.fault.do(r)
+		r.strike(faults[d.Fault], d.Role)
+		if d.Then != "" {
+			r.awaitSecondMoment()
+			r.strike(faults[d.Then], d.ThenRole)
+		}
 		r.checkProgress()
 		r.checkResults(want)
 		r.checkScript()
+		r.checkKeys()
 		r.checkNames()
+		r.checkDisks()
 		r.checkIdle()
 	})
 }
@@ -131,14 +169,17 @@ func (d Drill) Run(t *testing.T, rig Rig) {
 // between its rounds.
 func (d Drill) begin(t *testing.T, c Cluster, pace time.Duration) *run {
 	r := &run{
-		Cluster: c, t: t, drill: d, start: starts[d.Start], fault: faults[d.Fault], began: time.Now(),
+		Cluster: c, t: t, drill: d, start: starts[d.Start], worst: d.worstHarm(), began: time.Now(),
 		rand: rand.New(rand.NewPCG(d.Seed, 1)), kinds: map[string]Kind{}, endDriver: func() {},
+	}
+	if d.mayCutAllCopies() {
+		c.SyncLogs()
 	}
 	r.startMachines()
 	journal := filepath.Join(t.TempDir(), "journal")
 	r.must("make the journal", os.WriteFile(journal, nil, 0o600))
 	r.program = Program{Journal: Journal(journal), Uses: d.Uses, Pace: pace, Host: c.ID(r.host)}
-	if !r.fault.brief {
+	if r.worst >= cuts {
 		r.program.Retries = 5
 	}
 	for _, name := range d.Uses {
@@ -158,9 +199,11 @@ func (d Drill) begin(t *testing.T, c Cluster, pace time.Duration) *run {
 
 // leaveActor has another program make the actor of a use, and end.
 func (r *run) leaveActor(u use) {
-	at := r.anyServer()
-	r.logf("a program at %s leaves an actor", at)
-	r.must("leave an actor", r.visit(r.Address(at), func(ctx context.Context) error {
+	if r.maker == "" {
+		r.maker = r.anyServer()
+	}
+	r.logf("a program at %s leaves an actor", r.maker)
+	r.must("leave an actor", r.visit(r.Address(r.maker), func(ctx context.Context) error {
 		_, err := u.begin(ctx, r.program)
 		return err
 	}))
@@ -242,7 +285,7 @@ func (r *run) visit(address raygo.InitOption, f func(ctx context.Context) error)
 // awaitMoment waits for the time of the fault. That is in an early round or in the last one, and mostly
 // so soon after its calls that they are still under way.
 func (r *run) awaitMoment() {
-	if r.fault.early {
+	if faults[r.drill.Fault].early {
 		time.Sleep(time.Duration(r.rand.Int64N(int64(time.Second) >> r.rand.IntN(9))))
 		return
 	}
@@ -253,6 +296,15 @@ func (r *run) awaitMoment() {
 	time.Sleep(time.Until(moment) - r.program.Pace/4)
 	r.findRoles() // it takes time
 	time.Sleep(time.Until(moment))
+}
+
+// awaitSecondMoment waits for the time of the second fault, which mostly finds the cluster still recovering. Peers
+// that are down stay so. The roles are those from before the first fault.
+func (r *run) awaitSecondMoment() {
+	if faults[r.drill.Fault].harm <= stalls {
+		r.wait(0.2, 0.3) // Without a pause, two short faults would be a long one.
+	}
+	time.Sleep(time.Duration(r.rand.Int64N(int64(r.Grace()) >> r.rand.IntN(12))))
 }
 
 // findRoles sets owner and followers from the job's row. It fails the test if the owner is not a
@@ -304,9 +356,9 @@ func (r *run) await(periods int, ok func() bool) bool {
 	return true
 }
 
-// awaitEnd reports whether the program ends within five grace periods. That is enough time to give
+// awaitEnd reports whether the program ends within eight grace periods. That is enough time to give
 // up a peer, and to run again from the start.
-func (r *run) awaitEnd() bool { return r.await(5, func() bool { return r.noted(noteEnded) }) }
+func (r *run) awaitEnd() bool { return r.await(8, func() bool { return r.noted(noteEnded) }) }
 
 func (r *run) noted(about string) bool { return len(r.program.Journal.read(about)) > 0 }
 

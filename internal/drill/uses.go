@@ -27,11 +27,11 @@ type use struct {
 	// round.
 	begin func(ctx context.Context, p Program) (call, error)
 
-	// stateful says that its values start over if the host is lost.
+	// stateful says that its answers are counts, which start over if the host is lost.
 	stateful bool
 	// noRetries says that its calls may fail if the host is lost.
 	noRetries bool
-	// inFlight says that calls under way may fail or count twice, whichever peer is lost.
+	// inFlight says that calls under way may fail or count twice, if a peer on their way is lost.
 	inFlight bool
 	// majority says that it needs a majority of the peers.
 	majority bool
@@ -115,7 +115,7 @@ func newCounterFn(context.Context) (*counter, error) { return &counter{}, nil }
 
 func (c *counter) up(ctx context.Context, p Program) (string, error) {
 	c.n++
-	return fmt.Sprintf("%d after %d restarts", c.n, raygo.Info(ctx).Restarts), sleep(ctx, p.Pace/2)
+	return count{c.n, raygo.Info(ctx).Restarts}.String(), sleep(ctx, p.Pace/2)
 }
 
 // fill returns a large value in which every byte is with.

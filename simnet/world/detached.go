@@ -1,17 +1,16 @@
 package world
 
 import (
+	"math"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// commitWithin is how long a log that has its followers may take to commit a call.
-const commitWithin = 300 * time.Millisecond
+// confirmRequest is the number of the Cancel by which a driver learns that the log has its calls.
+const confirmRequest = math.MaxUint32
 
 // depart adds, to every second world, two jobs whose driver leaves in the middle of them. One is
 // detached, and its owner may die afterwards. The other ends with its driver.
@@ -27,20 +26,19 @@ func (d *plan) depart(w *World) {
 	j.leaves(at + gone)
 	k := w.Start(rng.IntN(len(w.peers)), at, departing(rng))
 	k.leaves(at + gone)
-	died := at + gone + commitWithin + time.Duration(rng.IntN(1500))*time.Millisecond
+	fate := rand.New(rand.NewPCG(rng.Uint64(), 0))
+	j.afterConfirm = func() { j.killOwners(fate) }
+}
 
-	// A real driver leaves once the log has its calls. This one does not wait, and a new log takes none before its
-	// followers have joined. So an owner that is slow to get them is spared.
-	spared := false
-	w.At(died-commitWithin, func() {
-		isForming := func(l sched.LogView) bool { return l.Job == j.ID && len(l.Joining) > 0 }
-		spared = j.owner.up && slices.ContainsFunc(j.owner.core.Logs(), isForming)
-	})
+// killOwners has up to two owners of a job die, the first often right after its driver has left.
+func (j *Job) killOwners(rng *rand.Rand) {
+	w := j.w
+	died := w.now + time.Duration(rng.Int64N(int64(2*time.Second)>>rng.IntN(12)))
 	for range rng.IntN(3) {
 		machine := rng.IntN(2) > 0
 		w.At(died, func() {
 			p := j.owner
-			if j.over || !p.up || spared {
+			if j.over || !p.up {
 				return
 			}
 			w.Crash(p, machine)
@@ -67,19 +65,37 @@ func departing(rng *rand.Rand) *Program {
 	return g
 }
 
-// leaves makes the driver leave at the given time, even if work remains.
+// leaves makes the driver leave at the given time, even if work remains. With afterConfirm it first
+// waits for an answer, as a real one does.
 func (j *Job) leaves(at time.Duration) {
 	j.w.At(at, func() {
 		if j.over || j.sent || !j.owner.up {
 			return
 		}
-		j.gone = true
-		delete(j.owner.attached, j.proc)
-		j.owner.step(&msg.ProcGone{Proc: j.proc})
+		if j.afterConfirm != nil {
+			none := raygo.NewTaskID(j.ID, j.proc, math.MaxUint32)
+			j.owner.step(&msg.Cancel{Request: confirmRequest, Proc: j.proc, Task: none})
+			return
+		}
+		j.leave()
 		if !j.detached {
 			j.w.after(goneAfter, j.stays)
 		}
 	})
+}
+
+func (j *Job) leave() {
+	j.gone = true
+	delete(j.owner.attached, j.proc)
+	j.owner.step(&msg.ProcGone{Proc: j.proc})
+}
+
+// confirmed lets the driver of a detached job leave, unless it has ended the job meanwhile.
+func (j *Job) confirmed() {
+	if !j.over && !j.sent {
+		j.leave()
+		j.afterConfirm()
+	}
 }
 
 // stays checks law 6 for a job that ended with its driver: no peer still has it.

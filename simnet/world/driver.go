@@ -239,6 +239,10 @@ func (j *Job) streamOver(i int) {
 
 // cancelled takes the answer to a cancel, and checks that it is the only one and that it is true.
 func (j *Job) cancelled(c *msg.Cancelled) {
+	if c.Request == confirmRequest {
+		j.confirmed()
+		return
+	}
 	i, ok := j.asked[c.Request]
 	if !ok {
 		j.w.Fail("cancel %d of job %d was answered twice", c.Request, j.n)

@@ -76,6 +76,8 @@ type Job struct {
 
 	// readAt is the earliest moment to read the values of a detached job.
 	readAt time.Duration
+	// afterConfirm, if set, makes the driver leave only once the log has its calls, and is called then.
+	afterConfirm func()
 
 	// reader reads those values at the current owner. It is nil until one has attached there.
 	reader *reader

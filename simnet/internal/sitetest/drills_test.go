@@ -35,6 +35,9 @@ var drillSample = []string{
 	"foreign-checkpoints,ended-actor,110",
 	"laptop,2-peers,foreign-checkpoints,drain,at-host,1798503391046",
 	"up,4-peers,everything,early-silence,at-all,1798503391106",
+	"detached,3-peers,checkpoints,keys,full-disk,at-owner,13",
+	"submitted,3-peers,foreign-checkpoints,long-full-disk,at-all,then-kill,then-at-all,14",
+	"laptop,3-peers,checkpoints,keys,power-cut,at-owner,15",
 }
 
 // Package drill has the laws, and the flags that choose other drills.
@@ -64,7 +67,7 @@ func runDrills(t *testing.T, fullMesh int, sample []string) {
 			d.Run(t, func(t *testing.T, f func(*testing.T, drill.Cluster)) {
 				runSite(t, hosts.Config{Link: hosts.LAN, Seed: int64(d.Seed)}, func(s *site) {
 					s.fullMesh = fullMesh
-					f(s.T, drillSite{s})
+					f(s.T, &drillSite{site: s})
 				})
 			})
 		})
@@ -73,17 +76,41 @@ func runDrills(t *testing.T, fullMesh int, sample []string) {
 
 // drillSite is a site as a drill.Cluster. Its silences are cuts: all machines share one virtual clock, so
 // none can be frozen.
-type drillSite struct{ *site }
+type drillSite struct {
+	*site
+	syncsLogs bool
+}
 
-func (s drillSite) Grace() time.Duration       { return msg.DefaultGrace }
-func (s drillSite) Meet()                      { s.whole() }
-func (s drillSite) ID(name string) string      { return s.id(name) }
-func (s drillSite) Silence(groups ...[]string) { s.Partition(groups...) }
+func (s *drillSite) Grace() time.Duration       { return msg.DefaultGrace }
+func (s *drillSite) Meet()                      { s.whole() }
+func (s *drillSite) ID(name string) string      { return s.id(name) }
+func (s *drillSite) Silence(groups ...[]string) { s.Partition(groups...) }
 
-func (s drillSite) Ask(name string, q ipc.Query, into any) error { return s.asked(name, q, into) }
+func (s *drillSite) Ask(name string, q ipc.Query, into any) error { return s.asked(name, q, into) }
 
-func (s drillSite) Start(name string, kind drill.Kind) {
+func (s *drillSite) FillDisk(name string) func() { return s.Peer(name).Disk.Fill() }
+func (s *drillSite) SyncLogs()                   { s.syncsLogs = true }
+
+func (s *drillSite) server() node.Config {
 	cfg := node.Config{ClusterKeyFile: s.key, CPUs: 4}
+	if s.syncsLogs {
+		cfg.JobLog = node.JobLogSync
+	}
+	return cfg
+}
+
+func (s *drillSite) StartCutOff(name string) {
+	cfg := s.server()
+	for _, other := range s.names() {
+		cfg.Bootstrap = append(cfg.Bootstrap, s.Peer(other).Addr().String())
+	}
+	s.Peer(name)
+	s.Partition([]string{name})
+	s.start(name, cfg)
+}
+
+func (s *drillSite) Start(name string, kind drill.Kind) {
+	cfg := s.server()
 	switch kind {
 	case drill.Client:
 		cfg.Client, cfg.JobLog = true, node.JobLogOff
@@ -108,12 +135,12 @@ func linkBetween(a, b string) hosts.Link {
 	return hosts.LAN
 }
 
-func (s drillSite) BreakLink(a, b string) func() {
+func (s *drillSite) BreakLink(a, b string) func() {
 	s.SetLink(a, b, hosts.Link{Latency: time.Hour})
 	return func() { s.SetLink(a, b, linkBetween(a, b)) }
 }
 
-func (s drillSite) Drain(name string) {
+func (s *drillSite) Drain(name string) {
 	if err := s.running[name].Drain(s.T.Context()); err != nil {
 		s.T.Logf("%s leaves all the same: %v", name, err)
 	}
@@ -121,13 +148,15 @@ func (s drillSite) Drain(name string) {
 	s.Kill(name)
 }
 
-func (s drillSite) Address(name string) raygo.InitOption {
+func (s *drillSite) Address(name string) raygo.InitOption { return raygo.WithConn(s.Dialer(name)) }
+
+func (s *drillSite) Dialer(name string) drill.Dial {
 	n := s.running[name]
-	return raygo.WithConn(func(context.Context) (*ipc.Conn, error) {
+	return func(context.Context) (*ipc.Conn, error) {
 		theirs, mine := ipc.Pipe(0)
 		n.Attach(theirs)
 		return mine, nil
-	})
+	}
 }
 
 var drillScript = raygo.Func1(drillScriptFn)
@@ -135,7 +164,7 @@ var drillScript = raygo.Func1(drillScriptFn)
 func drillScriptFn(ctx context.Context, p drill.Program) (bool, error) { return true, p.Run(ctx) }
 
 // Submit tells the peer what the SDK does under raygo submit, which itself needs processes.
-func (s drillSite) Submit(name string, p drill.Program) error {
+func (s *drillSite) Submit(name string, p drill.Program) error {
 	n := s.running[name]
 	dial := func(ctx context.Context) (*ipc.Conn, error) {
 		program, fromProgram := ipc.Pipe(0)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 
+	"github.com/raygo/raygo/internal/drill"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -153,26 +154,7 @@ func (s *site) asked(name string, q ipc.Query, into any) error {
 	if err != nil {
 		return err
 	}
-	if err := conn.Send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeQuery, 1, &q) }); err != nil {
-		return err
-	}
-	for {
-		kind, b, err := conn.Read()
-		if err != nil {
-			return err
-		}
-		if kind != ipc.TypeAnswer {
-			continue
-		}
-		var a ipc.Answer
-		if _, err = ipc.ParseNumbered(b, &a); err != nil {
-			return err
-		}
-		if a.Failure != nil {
-			return a.Failure
-		}
-		return ipc.Unmarshal(a.Body, into)
-	}
+	return drill.AskOn(conn, &q, into)
 }
 
 // withKey takes the key out of the safe for one command, at a bridge to a peer.

@@ -1,0 +1,69 @@
+package drill
+
+import "slices"
+
+// What the faults of a run may have cost by docs/reference/failures.md. The laws excuse nothing else.
+
+// A blow is a fault that has happened.
+type blow struct {
+	harm    harm
+	victims []string
+}
+
+// struck returns the victims of faults with one of these harms, once for each fault.
+func (r *run) struck(harms ...harm) (victims []string) {
+	for _, b := range r.blows {
+		if slices.Contains(harms, b.harm) {
+			victims = append(victims, b.victims...)
+		}
+	}
+	return victims
+}
+
+// losses lists the machines that the cluster may have given up.
+func (r *run) losses() []string { return r.struck(cuts, stops) }
+
+func (r *run) lost(name string) bool { return slices.Contains(r.losses(), name) }
+
+// lostMajority reports whether no more than half of the peers were left.
+func (r *run) lostMajority() bool { return 2*len(without(r.servers, r.losses())) <= len(r.servers) }
+
+// lostVoters reports whether some log may have lost its majority. Two of its three copies can be anywhere.
+func (r *run) lostVoters() bool { return r.lostMajority() || (len(r.blows) > 1 && len(r.losses()) > 1) }
+
+// lostAll reports whether no peer was left to run tasks.
+func (r *run) lostAll() bool { return len(without(r.servers, r.losses())) == 0 }
+
+// lostDriver reports whether the program itself was lost, and nobody starts it again.
+func (r *run) lostDriver() bool { return !r.start.submitted && r.lost(r.home) }
+
+// lostProxy reports whether the program may have lost its way to another job. Its proxies run at its own
+// peer. Those of a laptop's program run at its job's owner.
+func (r *run) lostProxy() bool {
+	return r.lost(r.programAt) || r.lostVoters() || (r.kinds[r.programAt] != Server && r.lost(r.owner))
+}
+
+// lostHost reports whether the job of a use may have given up the host. An owner that is cut off does so with
+// a healthy one, if it needs no other peer's consent: its job has no log, or only one follower.
+func (r *run) lostHost(u use) bool {
+	owner := r.owner
+	if u.otherJob {
+		owner = r.maker
+	}
+	endsWithOwner := r.start == (start{from: Server}) && !u.otherJob
+	isCut := slices.Contains(r.struck(cuts), owner) || (r.lost(owner) && len(r.struck(cuts)) > 0)
+	return r.lost(r.host) || (isCut && (endsWithOwner || r.lostVoters()))
+}
+
+// mayBeUndecided reports whether the directory may have been unable to answer for longer than a request waits.
+func (r *run) mayBeUndecided() bool { return r.lostVoters() || len(r.struck(stalls)) > 0 }
+
+// mayWait reports whether the program may wait until the victims are back. A driver's own work never waits
+// for one other peer, since that of a plain job does not.
+func (r *run) mayWait() bool {
+	asksOthers := slices.ContainsFunc(r.drill.Uses, func(name string) bool {
+		return uses[name].majority || uses[name].otherJob
+	})
+	needsElection := r.start.submitted && r.lost(r.owner)
+	return r.lostAll() || (r.lostVoters() && (asksOthers || needsElection || len(r.losses()) > 1))
+}
