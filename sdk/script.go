@@ -172,6 +172,11 @@ func enterFolder(folder *ipc.Folder) error {
 	if jobDir == "" {
 		return enterTemporaryFolder(folder)
 	}
+	for _, dir := range folder.Dirs {
+		if err := os.MkdirAll(filepath.Join(work, dir), 0o700); err != nil {
+			return err
+		}
+	}
 	for _, f := range folder.Files {
 		if err := jobdir.Give(jobDir, f.Name, f.Content, modeOf(&f)); err != nil {
 			return err

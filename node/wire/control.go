@@ -258,6 +258,8 @@ type Script struct {
 
 	// Submitter is the peer at which the job was submitted. It is empty if that was a client.
 	Submitter string `cbor:"5,keyasint,omitempty"`
+	// LeftBehind is the encoded field of that name in ipc.Script.
+	LeftBehind []byte `cbor:"20,keyasint,omitempty"`
 }
 
 // Memo tells a follower of a job that a task makes a memoized call. Without a Value its result is not

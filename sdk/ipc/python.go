@@ -23,6 +23,8 @@ type Python struct {
 	Bundle int `cbor:"5,keyasint" json:"bundle"`
 	// Go lists the os/arch of the Go executables in the bundle.
 	Go []string `cbor:"6,keyasint,omitempty" json:"go"`
+	// LeftBehind has what the bundle lacks of working_dir and py_modules.
+	LeftBehind []LeftBehind `cbor:"20,keyasint,omitempty" json:"-"`
 	// Local says that the bundle lacks own/ and sdk/: the driver has a peer to itself.
 	Local bool `cbor:"7,keyasint,omitempty" json:"local"`
 	// ByUV says that uv runs the program. A peer that lacks the Version may then have uv provide it.

@@ -71,6 +71,8 @@ type Script struct {
 	// AnyCommand says that the program is an arbitrary command, and neither a script nor a Go
 	// package.
 	AnyCommand bool `cbor:"12,keyasint,omitempty"`
+	// LeftBehind has the files that raygo submit itself has not sent.
+	LeftBehind []LeftBehind `cbor:"20,keyasint,omitempty"`
 }
 
 // Check reports an error if a Script is beyond its limits.
@@ -102,6 +104,8 @@ type Folder struct {
 	Files []File `cbor:"1,keyasint,omitempty"`
 	// Command runs in the program's place, if it is set.
 	Command []string `cbor:"2,keyasint,omitempty"`
+	// Dirs are its directories, also the empty ones.
+	Dirs []string `cbor:"3,keyasint,omitempty"`
 }
 
 // File is one file of a Folder.

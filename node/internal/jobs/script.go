@@ -18,6 +18,9 @@ import (
 func (j *Job) submitted(s *ipc.Script) {
 	j.Name = cmp.Or(s.Name, j.Name)
 	j.Script = &wire.Script{Restarts: s.Restarts, StopTimeout: s.StopTimeout, Command: s.Command, Metadata: s.Metadata}
+	if len(s.LeftBehind) > 0 {
+		j.Script.LeftBehind = ipc.Marshal(s.LeftBehind)
+	}
 	if !j.table.Client {
 		j.Script.Submitter = j.table.Self.ID
 	}

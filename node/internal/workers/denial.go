@@ -9,7 +9,6 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -27,7 +26,7 @@ func (w *worker) Explain(code raygo.Code, failure []byte) []byte {
 	if !isolated || code != raygo.CodeApp || ipc.Unmarshal(failure, &f) != nil {
 		return failure
 	}
-	why := cmp.Or(python.LeftBehind(f.Message), process.Denial(f.Message))
+	why := cmp.Or(w.whyLeftBehind(f.Message), process.Denial(f.Message))
 	var fields map[uint64]cbor.RawMessage // keeps those that a later SDK has added
 	if why == "" || ipc.Unmarshal(failure, &fields) != nil {
 		return failure

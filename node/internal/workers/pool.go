@@ -12,7 +12,7 @@
 //	output.go                 what tasks print
 //	script.go, lease.go       the process of a submitted job's program
 //	children.go               processes that join the job of whatever started them
-//	files.go                  the job's directory
+//	files.go, leftbehind.go   the job's directory, and explaining what was not sent there
 //	memory.go                 the guard against running out of memory
 package workers
 

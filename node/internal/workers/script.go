@@ -175,6 +175,10 @@ func (s *script) finish() {
 		s.say("the program was killed, since this machine was cut off from its job for the grace period")
 		return
 	}
+	stderr := strings.Join(exit.StderrTail, "\n")
+	if why := s.whyLeftBehind(stderr); exit.Code > 0 && !strings.Contains(stderr, why) {
+		s.say("%s", why)
+	}
 	pool.Loop.Lock()
 	// Slurm and systemd signal all processes of a machine that is to leave. That is no fault of the program.
 	lost := exit.Code < 0 || exit.OutOfMemory || exit.Code != 0 && pool.Loop.Draining() && s.job.MayRestart()
@@ -197,6 +201,9 @@ func (s *script) failure(code int) *raygo.Failure {
 	stderr := strings.TrimSpace(strings.Join(s.process.Exit().StderrTail, "\n"))
 	if code == 1 && stderr != "" { // the code of an uncaught error, which Python and Go print last
 		reason += ": " + stderr[strings.LastIndexByte(stderr, '\n')+1:]
+	}
+	if why := s.whyLeftBehind(stderr); why != "" && !strings.Contains(reason, why) {
+		reason += "; " + why
 	}
 	return raygo.Fail(raygo.CodeApp, "%s", strings.ToValidUTF8(reason, "?"))
 }

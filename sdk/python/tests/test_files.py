@@ -131,3 +131,40 @@ def test_files_expire(tmp_path):
         model = Path(output_of(peer, job).strip())
         until(lambda: not model.exists())
         until(lambda: not folders(peer, job))
+
+
+def test_a_submitted_job_runs_the_code_that_it_was_given(tmp_path):
+    script = f"""
+        import os, subprocess, sys, time, ray
+        while not os.path.exists("{tmp_path}/edited"):
+            time.sleep(0.05)
+        from lab import model
+        subprocess.run([sys.executable, "-c", "import lab.model; print(lab.model.VERSION)"])
+        print(model.VERSION, ray.get(ray.remote(lambda: model.VERSION).remote()), os.listdir("empty"))
+    """
+    write(tmp_path, {"scripts/main.py": script, "src/lab/__init__.py": "", "src/lab/model.py": "VERSION = 1"})
+    (tmp_path / "scripts/empty/too").mkdir(parents=True)
+    with Cluster() as cluster:
+        peer = cluster.add()
+        peer.env["PYTHONPATH"] = os.pathsep.join(filter(None, [str(tmp_path / "src"), peer.env.get("PYTHONPATH")]))
+        job = submit(peer, tmp_path, "scripts/main.py")
+        write(tmp_path, {"src/lab/model.py": "VERSION = 22", "edited": ""})
+        assert output_of(peer, job) == "1\n1 1 ['too']\n"
+
+
+def test_an_error_names_the_rule_that_left_its_file_behind(tmp_path):
+    script = """
+        import sys, ray
+        try:
+            ray.get(ray.remote(lambda: __import__("lab.logger")).remote())
+        except ImportError as error:
+            print(error)
+        open(sys.argv[1])
+    """
+    write(tmp_path, {"job/main.py": script, "job/.gitignore": "# logs\n\n*.o\nlog*", "conf/small.yaml": ""})
+    write(tmp_path / "job", {"lab/__init__.py": "", "lab/logger.py": ""})
+    with Cluster() as cluster:
+        peer = cluster.add()
+        output = output_of(peer, submit(peer, tmp_path, "job/main.py", "conf/small.yaml"), 1)
+    assert re.search(r"lab/logger.py was not sent.*\.gitignore has the pattern 'log\*'", output), output
+    assert re.search("conf/small.yaml was not sent.*--working-dir", output), output

@@ -1,6 +1,5 @@
 """A submitted program is a process like any other: what it sees, where it runs, how it stops, what it leaves."""
 
-import json
 import os
 import shutil
 import signal

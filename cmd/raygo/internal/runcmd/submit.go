@@ -136,6 +136,7 @@ func (sub *submission) command(ctx context.Context, dir, address string, peer *a
 	if sub.kind == goPackage {
 		return sub.goCommand(ctx, dir, address)
 	}
+	sub.leaveOutsideWorkingDir()
 	python, err := findPython(ctx, sub.args[0])
 	if sub.kind == anyCommand && sub.runtimeEnv == "" && (err != nil || lacksPython(ctx, peer)) {
 		return sub.carrier(ctx, dir)
@@ -163,7 +164,8 @@ func (sub *submission) carrier(ctx context.Context, dir string) (*exec.Cmd, erro
 	}
 	c, folder := exec.CommandContext(ctx, self), filepath.Join(dir, ".folder")
 	c.Env = append(os.Environ(), ipc.FolderVariable+"="+folder)
-	return c, os.WriteFile(folder, ipc.Marshal(&ipc.Folder{Files: files, Command: sub.args}), 0o600)
+	packed := &ipc.Folder{Files: files, Dirs: sub.leaveIgnored(ctx, cmp.Or(sub.workingDir, ".")), Command: sub.args}
+	return c, os.WriteFile(folder, ipc.Marshal(packed), 0o600)
 }
 
 // goCommand builds a Go program into dir for all platforms that are needed, and returns the process

@@ -27,15 +27,23 @@ var errFolderTooLarge = fmt.Errorf("it has over %d MiB or %d files", maxFolderBy
 func (sub *submission) packFolder(ctx context.Context, path string) error {
 	folder := &ipc.Folder{}
 	_, missing := os.Stat(sub.args[0])
-	if missing == nil && filepath.IsLocal(sub.args[0]) {
-		var err error
-		folder.Files, err = readFolder(ctx, ".", false)
-		if errors.Is(err, errFolderTooLarge) {
-			fmt.Fprintf(sub.notes, "raygo: the current directory is not sent with the program, since %v; "+
-				"name large files in .gitignore to leave them out\n", err)
-		} else if err != nil {
-			return fmt.Errorf("read the current directory, which is sent with the program: %w", err)
-		}
+	if missing != nil || !filepath.IsLocal(sub.args[0]) {
+		sub.leaveOutside("", "the current directory travels only with a package that is in it")
+		return os.WriteFile(path, ipc.Marshal(folder), 0o600)
+	}
+	var err error
+	folder.Files, err = readFolder(ctx, ".", false)
+	switch {
+	case errors.Is(err, errFolderTooLarge):
+		why := fmt.Sprintf("the current directory is not sent with the program, since %v; "+
+			"name large files in .gitignore to leave them out", err)
+		fmt.Fprintln(sub.notes, "raygo:", why)
+		sub.leaveOutside("", why)
+	case err != nil:
+		return fmt.Errorf("read the current directory, which is sent with the program: %w", err)
+	default:
+		folder.Dirs = sub.leaveIgnored(ctx, ".")
+		sub.leaveOutside(".", "only the current directory travels with a Go program")
 	}
 	return os.WriteFile(path, ipc.Marshal(folder), 0o600)
 }

@@ -19,7 +19,7 @@ from raygo._calls._logging import LoggingConfig
 from raygo._driver import _config, _ending, _leave, _peer, _settings, _terminal
 from raygo._driver._job_config import JobConfig
 from raygo._driver._settings import Place, Settings
-from raygo._env import _alias, _parent, _program, _runtime_env
+from raygo._env import _alias, _imports, _parent, _program, _runtime_env
 from raygo._objects import _logs, _reach, _session
 from raygo._objects._futures import FutureSession
 from raygo._objects._session import Session
@@ -262,6 +262,8 @@ def hello(settings: Settings, program: dict[int, Any]) -> dict[int, Any]:
     variables = {name: value for name, value in os.environ.items() if name not in hidden}
     logging_config = settings.logging_config.to_dict() if settings.logging_config else None
     variables |= _job.encode(settings.namespace, logging_config, settings.actor_lifetime)
+    if settings.detached:
+        variables[_imports.OUTLIVES] = "1"
     name, machine = valid(os.path.basename(sys.argv[0] if sys.argv else "")) or "python", os.uname().machine
     return {  # Hello of sdk/ipc
         1: "driver",

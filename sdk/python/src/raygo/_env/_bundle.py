@@ -15,6 +15,7 @@ from typing import IO, Any
 
 from raygo._env import _ignore
 from raygo._env._ignore import Patterns
+from raygo._env._left import LeftBehind
 from raygo._env._own import Source
 
 MAX_FILES = 100_000
@@ -36,6 +37,7 @@ class Bundle(zipfile.ZipFile):
     def __init__(self, file: IO[bytes], limit: int, advice: str) -> None:
         super().__init__(file, "w")
         self._limit, self._advice, self._size = limit, advice, 0
+        self.left_behind = LeftBehind()
 
     def add(self, name: str, file: Path | Source) -> None:
         """Adds a file. Of two with one name the first counts, as on sys.path."""
@@ -50,8 +52,19 @@ class Bundle(zipfile.ZipFile):
 
     def add_tree(self, name: str, folder: Path, excludes: Iterable[str] = ()) -> None:
         """Adds what neither excludes nor a .gitignore or .rayignore in the folder leaves out."""
-        for path in _walk(folder, _ignore.excluded(folder, excludes), Patterns()):
-            self.add(f"{name}/{path.relative_to(folder)}", path)
+        for path, rule in _walk(folder, _ignore.excluded(folder, excludes), Patterns()):
+            place = f"{name}/{path.relative_to(folder)}"
+            if rule:
+                self.left_behind.add(place.partition("/")[2], rule)
+            elif path.is_dir():
+                self._add_folder(place)
+            else:
+                self.add(place, path)
+
+    def _add_folder(self, name: str) -> None:
+        if f"{name}/" not in self.NameToInfo:
+            self._count(name, 0)
+            self.writestr(_Entry(f"{name}/"), b"")
 
     def add_named(self, env: Mapping[str, Any]) -> None:
         """Adds working_dir and py_modules of a runtime_env."""
@@ -80,19 +93,25 @@ class Bundle(zipfile.ZipFile):
             files = [info for info in archive.infolist() if not info.is_dir()]
             tops = {info.filename[: info.filename.find("/") + 1] for info in files}
             top = tops.pop() if unwrap and len(tops) == 1 else ""
+            for folder in archive.namelist():
+                if folder.endswith("/") and folder.startswith(top) and folder != top:
+                    self._add_folder(f"{name}/{folder[len(top) : -1]}")
             for info in files:
                 with archive.open(info) as source:
                     self._copy(f"{name}/{info.filename[len(top) :]}", source, info.file_size, info.external_attr >> 16)
 
-    def _copy(self, name: str, source: IO[bytes], size: int, mode: int) -> None:
-        if name in self.NameToInfo:
-            return
+    def _count(self, origin: str, size: int) -> None:
         self._size += size
         if self._size > self._limit or len(self.filelist) >= MAX_FILES:
             raise ValueError(
-                f"with {source.name} there are more than {self._limit:,} bytes or {MAX_FILES:,} files to send: "
+                f"with {origin} there are more than {self._limit:,} bytes or {MAX_FILES:,} files to send: "
                 + self._advice
             )
+
+    def _copy(self, name: str, source: IO[bytes], size: int, mode: int) -> None:
+        if name in self.NameToInfo:
+            return
+        self._count(source.name, size)
         info = _Entry(name)
         info.external_attr = (0o100755 if mode & 0o100 else 0o100644) << 16
         with self.open(info, "w") as target:
@@ -114,16 +133,28 @@ def _existing(field: str, name: str | os.PathLike[str]) -> Path:
     return path
 
 
-def _walk(folder: Path, excluded: Patterns, ignored: Patterns, above: tuple[Path, ...] = ()) -> Iterator[Path]:
+def _walk(
+    folder: Path, excluded: Patterns, ignored: Patterns, above: tuple[Path, ...] = ()
+) -> Iterator[tuple[Path, str]]:
+    """Yield the files, and the folders that get no file. Each comes with the rule that leaves it out, or with ""."""
     real = folder.resolve()
-    if real in above:  # a link that leads back
+    if real in above:
+        yield folder, "it is a link that leads back to a folder above it"
         return
     ignored = ignored.add_files_of(folder)
+    is_empty = True
     for path in sorted(folder.iterdir()):
         is_folder = path.is_dir()
-        if excluded.match(path, is_folder) or ignored.match(path, is_folder):
-            continue
-        if is_folder:
+        if rule := excluded.rule(path, is_folder):
+            if path.name != "__pycache__":
+                yield path, rule
+        elif rule := ignored.rule(path, is_folder):
+            yield path, f"{rule}: to send it, add a line with ! and its path to .rayignore"
+        elif is_folder:
+            is_empty = False
             yield from _walk(path, excluded, ignored, (*above, real))
         elif path.is_file():
-            yield path
+            is_empty = False
+            yield path, ""
+    if is_empty and above:
+        yield folder, ""

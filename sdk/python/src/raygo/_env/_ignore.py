@@ -6,26 +6,35 @@ import contextlib
 import os
 from collections.abc import Iterable
 from pathlib import Path
+from typing import NamedTuple
 
 from pathspec import GitIgnoreSpec
 
 _NEVER = (".git/", "__pycache__/", ".venv/", "venv/")
 
 
+class _List(NamedTuple):
+    folder: str  # with a final slash
+    spec: GitIgnoreSpec
+    lines: list[str]  # of the spec's patterns
+    source: str  # what has them, in the user's words
+
+
 class Patterns:
     """Lists of patterns, each for the paths below one folder. Of two that match, the later counts."""
 
-    def __init__(self, lists: tuple[tuple[str, GitIgnoreSpec], ...] = ()) -> None:
+    def __init__(self, lists: tuple[_List, ...] = ()) -> None:
         self._lists = lists
 
-    def add(self, folder: Path, lines: Iterable[str]) -> Patterns:
+    def add(self, folder: Path, lines: Iterable[str], source: str) -> Patterns:
         """Return these and more."""
         valid = []
-        for line in lines:
+        for line in filter(None, lines):
             with contextlib.suppress(ValueError):  # as in Git, a malformed pattern matches nothing
                 GitIgnoreSpec.from_lines([line])
                 valid.append(line)
-        return Patterns((*self._lists, (os.path.join(folder, ""), GitIgnoreSpec.from_lines(valid))))
+        more = _List(os.path.join(folder, ""), GitIgnoreSpec.from_lines(valid), valid, source)
+        return Patterns((*self._lists, more))
 
     def add_files_of(self, folder: Path) -> Patterns:
         """Return these and the patterns in a folder's .gitignore and .rayignore."""
@@ -38,21 +47,25 @@ class Patterns:
         if not os.path.isfile(file):
             return self
         text = file.read_text(encoding="utf-8-sig", errors="surrogateescape")
-        return self.add(folder, text.split("\n"))
+        return self.add(folder, text.split("\n"), str(file))
 
     def match(self, path: Path, is_folder: bool) -> bool:
         """Report whether a path is left out. The folders above it must have been asked about before."""
+        return bool(self.rule(path, is_folder))
+
+    def rule(self, path: Path, is_folder: bool) -> str:
+        """Say which pattern leaves a path out. Return "" if none does."""
         text = f"{path}/" if is_folder else str(path)
-        for folder, spec in reversed(self._lists):
-            verdict = spec.check_file(text.removeprefix(folder)).include
-            if verdict is not None:
-                return verdict
-        return False
+        for folder, spec, lines, source in reversed(self._lists):
+            verdict = spec.check_file(text.removeprefix(folder))
+            if verdict.include is not None:
+                return f"{source} has the pattern {lines[verdict.index or 0].strip()!r}" if verdict.include else ""
+        return ""
 
 
 def excluded(folder: Path, excludes: Iterable[str]) -> Patterns:
     """The `excludes` of a runtime_env, and what never travels."""
-    return Patterns().add(folder, [*_NEVER, *excludes])
+    return Patterns().add(folder, _NEVER, "raygo's own list").add(folder, excludes, "`excludes` of the runtime_env")
 
 
 def inherited(folder: Path) -> Patterns:

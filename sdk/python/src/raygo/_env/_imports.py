@@ -2,7 +2,8 @@
 
 The driver's modules come as copies, in the folder own/ of the bundle: the zip file in which the program travels.
 Where their originals are at the same paths and have the same bytes, the worker imports those instead: they have all
-their data files beside them, and what a task writes there stays.
+their data files beside them, and what a task writes there stays. A job that outlives its program imports the copies all
+the same, since its user goes on editing the originals.
 """
 
 from __future__ import annotations
@@ -22,6 +23,8 @@ from raygo._env import _given, _search, _venv, _versions
 
 # Beside own/ in a bundle: a Layout in JSON.
 LAYOUT_FILE = "layout.json"
+# This variable is set for the workers of a job that outlives its program.
+OUTLIVES = "RAYGO_OUTLIVES_PROGRAM"
 
 
 class Layout(TypedDict):
@@ -172,6 +175,8 @@ def _arrange(layout: Layout) -> None:
     if _state.originals:
         usable = _is_reachable if _state.at_driver else os.path.isdir  # zip files were not compared
         front, back = list(filter(usable, front)), [*filter(usable, back), _state.own]
+        if OUTLIVES in os.environ:  # the originals serve only for what has no copy
+            front.insert(0, _state.own)
     else:
         front, back = [_state.own], [path for path in front + back if _search.is_installed(path)]
     front, back = [*_state.first, *front], [*back, *_state.last]
@@ -204,9 +209,10 @@ class _Named:
             return None
         from importlib.util import spec_from_file_location
 
-        file = origin
-        if not (_state.originals and os.path.isfile(origin)):
-            file = os.path.join(_state.own, _search.place_of(name, origin))
+        file = os.path.join(_state.own, _search.place_of(name, origin))
+        keeps_copy = OUTLIVES in os.environ and os.path.isfile(file)
+        if _state.originals and os.path.isfile(origin) and not keeps_copy:
+            file = origin
         if not os.path.isfile(file):
             return None
         loader = None if file.endswith((".so", ".pyc")) else SourceFileLoader(name, file)

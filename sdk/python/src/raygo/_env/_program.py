@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 MAX_BUNDLE = 1 << 30
 
 _EMPTY_ZIP = b"PK\5\6" + bytes(18)
-_KEYS = {"version": 1, "executable": 2, "path": 3, "sdk": 4, "bundle": 5, "go": 6, "local": 7, "by_uv": 8}
+_KEYS = {"version": 1, "executable": 2, "path": 3, "sdk": 4, "bundle": 5, "go": 6, "local": 7, "by_uv": 8, "left": 20}
 
 
 @contextlib.contextmanager
@@ -52,6 +52,7 @@ def describe_for_go() -> None:
 
 def _describe(file: IO[bytes], env: Mapping[str, Any], local: bool, by_uv: bool = False) -> dict[str, Any]:
     watch = _late.watch = _late.Watch(env, with_files=not local)
+    left = []
     machines = []
     packages = _reproduce() if by_uv else {}
     if local and not env.keys() & {"working_dir", "py_modules", "go"}:
@@ -61,6 +62,7 @@ def _describe(file: IO[bytes], env: Mapping[str, Any], local: bool, by_uv: bool 
 
         with Bundle(file, MAX_BUNDLE, "leave some out with runtime_env={'excludes': [...]}") as bundle:
             bundle.add_named(env)
+            left = bundle.left_behind.encode()
             if "go" in env:
                 machines = _add_go(bundle, env["go"])
             if not local:
@@ -74,6 +76,7 @@ def _describe(file: IO[bytes], env: Mapping[str, Any], local: bool, by_uv: bool 
         "path": watch.path,
         "sdk": os.path.dirname(_search.PACKAGE),
         "bundle": file.fileno(),
+        "left": left,
         "go": machines,
         "local": local,
         "by_uv": by_uv,
