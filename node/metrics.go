@@ -77,6 +77,8 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 	s.Counter("peer_requests_refused_total", refused, float64(counts.PastBound), "reason", "bound")
 	s.Gauge("actor_callers_held", "Processes of this peer's jobs that have filled the mailbox of an actor.",
 		float64(counts.HeldBack))
+	s.Gauge("values_exposed", "Values of 8 to 100 KiB in this peer's jobs that wait for a second copy.",
+		float64(counts.Exposed))
 	s.Gauge("awaited_peers", "Unreachable peers that jobs with actors wait for, counted for each job.",
 		float64(counts.Awaited))
 	s.Gauge("classes", "Pairs of function and options that jobs have at this peer.", float64(counts.Classes))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -63,6 +64,9 @@ type Core struct {
 	// peer. Both are empty between steps.
 	reports  []msg.TaskResult
 	outgoing reportBatch
+
+	// deferred is what else must not run inside a call of the executor or of an owner.
+	deferred []func()
 
 	// dirtyPeers are the peers for which something was collected, to be sent at the end of the
 	// step.
@@ -137,12 +141,27 @@ func (c *Core) schedule() {
 		c.deliver()
 		c.exec.Resume()
 		c.ranking.Run()
-		again = len(c.reports) > 0 || c.owners.Deliver()
+		again = len(c.reports)+len(c.deferred) > 0 || c.owners.Deliver()
 	}
 }
 
-// deliver hands the executor's reports to the owners here. That may lead to more reports.
+// later has f called in this step, when neither the executor nor an owner is running.
+func (c *Core) later(f func()) { c.deferred = append(c.deferred, f) }
+
+// deliver does what was put off during the calls of the core's parts.
 func (c *Core) deliver() {
+	c.deliverReports()
+	for len(c.deferred) > 0 {
+		deferred := c.deferred
+		c.deferred = nil
+		for _, f := range deferred {
+			f()
+		}
+	}
+}
+
+// deliverReports hands the executor's reports to the owners here. That may lead to more reports.
+func (c *Core) deliverReports() {
 	for i := 0; i < len(c.reports); i++ {
 		if o := c.ownerOf(c.reports[i].Task.Job()); o != nil {
 			o.Report(c.cfg.Self, &c.reports[i])
@@ -193,7 +212,9 @@ func (c *Core) route(ev msg.Event) {
 func (c *Core) routeNews(ev msg.Event) {
 	switch e := ev.(type) {
 	case *msg.Copied:
-		c.toOwner(e.Object.Job(), &msg.Holds{Objects: []raygo.ObjectID{e.Object}})
+		for some := range slices.Chunk(append([]raygo.ObjectID{e.Object}, e.More...), maxNamed) {
+			c.toOwner(e.Object.Job(), &msg.Holds{Objects: some})
+		}
 	case *msg.Evicted:
 		c.toOwner(e.Object.Job(), &msg.Drops{Objects: []raygo.ObjectID{e.Object}})
 	case *msg.Named:

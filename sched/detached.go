@@ -220,7 +220,7 @@ func (h failoverHost) Move(id raygo.JobID, owner string) {
 	h.c.emit(&msg.JobMoved{Job: id, Owner: owner})
 }
 
-func (h failoverHost) Attempts(id raygo.JobID) []msg.Mark { return h.c.jobs[id].run.Attempts() }
+func (h failoverHost) Attempts(id raygo.JobID) []msg.Mark { return h.c.jobs[id].attempts() }
 
 func (h failoverHost) HasActors(id raygo.JobID) bool { return h.c.jobs[id].run.HasActors() }
 

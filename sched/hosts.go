@@ -1,6 +1,8 @@
 package sched
 
 import (
+	"slices"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -10,12 +12,26 @@ import (
 type executorHost struct{ c *Core }
 
 func (h executorHost) Report(r msg.TaskResult) {
-	switch j := h.c.liveJob(r.Task.Job()); {
-	case j == nil:
-	case j.owner == nil:
-		h.c.reports = append(h.c.reports, r)
-	default:
-		h.c.outgoing.add(j.session, r)
+	j := h.c.liveJob(r.Task.Job())
+	if j == nil {
+		return
+	}
+	proc := j.gatedWorker(r.Task)
+	if proc == 0 {
+		j.report(&r)
+		return
+	}
+	held := r
+	held.Outcomes = slices.Clone(r.Outcomes) // they belong to the core's caller
+	j.holdReport(proc, msg.Mark{Task: r.Task, Award: r.Award}, func() { j.report(&held) })
+}
+
+// report queues the end of an attempt for the job's owner, here or at another peer.
+func (j *jobHere) report(r *msg.TaskResult) {
+	if j.owner == nil {
+		j.c.reports = append(j.c.reports, *r)
+	} else {
+		j.c.outgoing.add(j.session, *r)
 	}
 }
 
@@ -25,7 +41,16 @@ func (h executorHost) Stand(id raygo.JobID, s msg.Stand) {
 	}
 }
 
-func (h executorHost) Send(id raygo.JobID, m msg.Message) { h.c.toOwner(id, m) }
+func (h executorHost) Send(id raygo.JobID, m msg.Message) {
+	if item, ok := m.(*msg.Yielded); ok {
+		j := h.c.jobs[id]
+		if proc := j.gatedWorker(item.Task); proc != 0 {
+			j.holdReport(proc, msg.Mark{}, func() { h.c.toOwner(id, m) })
+			return
+		}
+	}
+	h.c.toOwner(id, m)
+}
 
 // Discard has the stored values of an attempt that does not count deleted. If this peer owns the job,
 // the owner decides, since the bytes may be the only ones of an object that is needed.
@@ -71,10 +96,13 @@ type ownerHost struct{ c *Core }
 
 func (h ownerHost) Tell(peer string, a msg.Answer) {
 	if peer == h.c.cfg.Self {
-		if p := h.c.procs[a.Reader()]; p != nil && p.job.roster != nil && p.job.roster.Local != nil {
+		p := h.c.procs[a.Reader()]
+		if p != nil && p.job.roster != nil && p.job.roster.Local != nil {
 			p.job.roster.Local.Answered(a)
 		}
-		h.c.emit(a)
+		if p == nil || !p.settledBy(a) {
+			h.c.emit(a)
+		}
 	} else if p := h.c.peers[peer]; p != nil {
 		p.send(a)
 	}
@@ -86,6 +114,9 @@ func (h ownerHost) Free(peer string, id raygo.ObjectID) {
 			o.FreeSaved(keeper, id)
 		}
 	} else if peer == h.c.cfg.Self {
+		if j := h.c.jobs[id.Job()]; j != nil {
+			j.settle(id.Task().Proc(), id)
+		}
 		h.c.emit(&msg.Delete{Object: id})
 	} else if p := h.c.peers[peer]; p != nil {
 		p.frees = append(p.frees, id)

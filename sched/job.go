@@ -56,6 +56,9 @@ type jobHere struct {
 	// full has the peers that had no room for the job, so that its driver is warned once for each.
 	full map[string]bool
 
+	// gates has a gate for each process here with medium values that may lack a second copy.
+	gates map[raygo.ProcID]*gate
+
 	// classChanges counts the classes that were defined or released since the last sweep: see
 	// classes.go.
 	classChanges int
@@ -117,7 +120,7 @@ func (c *Core) ownJobs() []*jobHere {
 func (c *Core) addJob(id raygo.JobID, ownedBy string) *jobHere {
 	j := &jobHere{
 		c: c, id: id, run: c.exec.Open(id, ownedBy), owner: c.peers[ownedBy], done: msg.JobDone{Job: id},
-		byDef: map[string]*classHere{}, full: map[string]bool{},
+		byDef: map[string]*classHere{}, full: map[string]bool{}, gates: map[raygo.ProcID]*gate{},
 	}
 	c.jobs[id] = j
 	return j

@@ -188,7 +188,7 @@ func (p *peer) present() *msg.Present {
 	m := &msg.Present{Number: p.rollCall}
 	for _, j := range p.c.sortedJobs() {
 		if j.owner == p {
-			for _, a := range j.run.Attempts() {
+			for _, a := range j.attempts() {
 				m.Tasks = append(m.Tasks, a.Task)
 			}
 		}

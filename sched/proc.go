@@ -52,7 +52,7 @@ func (j *jobHere) attach(id raygo.ProcID, at *peer) bool {
 // detach handles the end of a process. A job ends with its driver, unless it is detached or a host.
 func (c *Core) detach(id raygo.ProcID) {
 	p := c.procs[id]
-	if p == nil {
+	if p == nil || p.holdsDetach() {
 		return
 	}
 	p.forget()
@@ -88,20 +88,34 @@ func (p *proc) forget() {
 // request takes what a process here asks of its job.
 func (c *Core) request(r msg.Request) {
 	p := c.procs[r.Asker()]
-	submit, isSubmit := r.(*msg.Submit)
-	switch {
-	case p == nil:
+	if p == nil {
 		if e, ok := r.(*msg.Cancel); ok && e.Why == nil {
 			c.cancelForPerson(e)
 		}
-	case isSubmit:
-		p.submit(c.classes[submit.Class], submit)
-	case p.job.own != nil:
-		p.job.roster.Local.Asked(r, nil)
-		p.job.own.Request(r)
-	default:
-		p.relay(r)
+		return
 	}
+	switch e := r.(type) {
+	case *msg.Submit:
+		p.submit(c.classes[e.Class], e)
+		return
+	case *msg.Put:
+		p.notePut(e)
+	case *msg.Release:
+		if p.holdsRelease(e) {
+			return
+		}
+	}
+	p.pass(r)
+}
+
+// pass gives a request other than a call to the job's owner, here or at another peer.
+func (p *proc) pass(r msg.Request) {
+	if p.job.own == nil {
+		p.relay(r)
+		return
+	}
+	p.job.roster.Local.Asked(r, nil)
+	p.job.own.Request(r)
 }
 
 // cancelForPerson takes a Cancel that comes from no process of a job, as from the command line.
@@ -243,6 +257,9 @@ func (p *peer) answer(a msg.Answer) {
 		return
 	}
 	if s := reader.job.session; s != nil && !s.Answered(a) {
+		return
+	}
+	if reader.settledBy(a) {
 		return
 	}
 	if l, ok := a.(*msg.Limits); ok {

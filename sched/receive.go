@@ -120,6 +120,7 @@ func (p *peer) freeObjects(m *msg.FreeObjects) {
 			if j.session != nil {
 				j.session.Freed(id)
 			}
+			j.settle(id.Task().Proc(), id)
 			p.c.emit(&msg.Delete{Object: id})
 		}
 	}

@@ -143,6 +143,9 @@ type Counts struct {
 	// mailbox is full.
 	HeldBack int
 
+	// Exposed counts the medium values of this peer's jobs that wait for a second copy.
+	Exposed int
+
 	// Awaited counts the peers that are out of reach, once for each job of this peer that waits for
 	// them.
 	Awaited int
@@ -181,6 +184,7 @@ func (c *Core) Counts() Counts {
 		}
 		n.Unfinished += j.own.State.Load.Calls
 		n.Away += away
+		n.Exposed += j.own.Exposed()
 		callers, peers := j.own.Waits()
 		n.HeldBack, n.Awaited = n.HeldBack+callers, n.Awaited+peers
 		if j.outlivesPeer() {

@@ -18,7 +18,7 @@ type putSettings struct{ replicas int }
 
 // Replicas copies a large value in the background until n peers hold it, and again when one of them
 // dies. The default is one copy, and the limit 1024. A value from Put cannot be recomputed, so it
-// is only as durable as its copies. Values up to 100 KiB stay with the job's owner.
+// is only as durable as its copies. Values up to 100 KiB get a second one unasked.
 func Replicas(n int) PutOption {
 	return func(s *putSettings) { s.replicas = n }
 }

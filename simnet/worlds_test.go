@@ -39,6 +39,9 @@ func once(t *testing.T, seed uint64, o world.Options) {
 		if *words != "" {
 			t.Logf("transcript:\n%s", w.Transcript(strings.Split(*words, ",")...))
 		}
+		if o.Medium {
+			t.Fatalf("%v\nrun it with: go test ./simnet -run MediumValues -first %d -worlds 1", err, seed)
+		}
 		if o.Neighbours == 0 {
 			keep(seed)
 		}
@@ -127,6 +130,23 @@ func TestTwoNeighbours(t *testing.T) {
 			once(t, seed+1, o)
 			actorWorld(t, seed+1, o)
 			failoverWorld(t, seed+1, o)
+		})
+	}
+}
+
+// The same laws hold for values of medium size, which get second copies and travel in pipelines.
+func TestMediumValues(t *testing.T) {
+	o := world.Options{Medium: true}
+	n := (*count + 7) / 8
+	if testmode.Reduced() {
+		n = min(n, 3)
+	}
+	for seed := *first; seed < *first+uint64(n); seed++ {
+		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			t.Parallel()
+			once(t, seed, o)
+			actorWorld(t, seed, o)
+			failoverWorld(t, seed, o)
 		})
 	}
 }

@@ -46,6 +46,7 @@ var uses = map[string]use{
 	"no-retries":     {begin: useTasksWithoutRetries, noRetries: true},
 	"streams":        {begin: useStream},
 	"large":          {begin: useLargeValues},
+	"medium":         {begin: useMediumValues},
 	"groups":         {begin: useGroup},
 	"actors":         {begin: useActor, stateful: true},
 	"checkpoints":    {begin: useCheckpoints},
@@ -97,11 +98,11 @@ func onceFn(ctx context.Context, p Program, n int) (int, error) {
 
 func extendFn(_ context.Context, b []byte) ([]byte, error) { return append(bytes.Clone(b), 1), nil }
 
-// itemsFn yields an item for each round. Every third one is large.
+// itemsFn yields an item for each round. They are small, medium and large in turn.
 func itemsFn(ctx context.Context, p Program) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for i := range rounds {
-			if !yield(bytes.Repeat([]byte{byte(i)}, 1+i%3/2*largeSize), sleep(ctx, p.Pace)) {
+			if !yield(bytes.Repeat([]byte{byte(i)}, []int{1, mediumSize, largeSize}[i%3]), sleep(ctx, p.Pace)) {
 				return
 			}
 		}

@@ -32,12 +32,19 @@ func (f *Fetcher) bring(ctx context.Context, src *msg.Source, p swarm.Priority) 
 // its reports come late and out of order. Reading the store under the loop makes the last report the true one.
 func (f *Fetcher) reportPresence(ids ...raygo.ObjectID) {
 	f.Loop.Turn(func() {
+		var here []raygo.ObjectID // of the first one's job, which take one message
 		for _, id := range ids {
-			if _, ok := f.Store.Info(id); ok {
-				f.Loop.Step(&msg.Copied{Object: id})
-			} else {
+			switch _, ok := f.Store.Info(id); {
+			case !ok:
 				f.Loop.Step(&msg.Evicted{Object: id})
+			case id.Job() == ids[0].Job():
+				here = append(here, id)
+			default:
+				f.Loop.Step(&msg.Copied{Object: id})
 			}
+		}
+		if len(here) > 0 {
+			f.Loop.Step(&msg.Copied{Object: here[0], More: here[1:]})
 		}
 	})
 }

@@ -141,6 +141,18 @@ func (w *fastWriter) assigned(m *msg.Assigned) {
 		w.key(at, 12)
 		w.int(int64(m.Created))
 	}
+	if m.Carry {
+		w.key(at, 13)
+		w.bool(m.Carry)
+	}
+	if m.Pipeline != 0 {
+		w.key(at, 14)
+		w.head(majorUint, uint64(m.Pipeline))
+	}
+	if m.Follows {
+		w.key(at, 15)
+		w.bool(m.Follows)
+	}
 }
 
 func (r *fastReader) assigned(m *msg.Assigned) {
@@ -176,6 +188,12 @@ func (r *fastReader) assigned(m *msg.Assigned) {
 			m.Stream = r.bool()
 		case 12:
 			m.Created = signed[int64](r)
+		case 13:
+			m.Carry = r.bool()
+		case 14:
+			m.Pipeline = unsigned[raygo.ProcID](r)
+		case 15:
+			m.Follows = r.bool()
 		default:
 			r.fail()
 		}

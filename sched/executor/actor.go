@@ -24,9 +24,12 @@ type actor struct {
 	w        *worker
 	creation *attempt
 
-	// fetching has the calls whose stored arguments are being fetched. Each then moves into its
-	// concurrency group.
+	// fetching has the calls whose stored arguments are being fetched, and those behind them in their
+	// pipelines, oldest first. Each then moves into its concurrency group.
 	fetching []*attempt
+
+	// broken has the pipelines of which a call was handed back, until they begin anew.
+	broken map[pipeline]bool
 
 	// groups has the concurrency groups that have had a call.
 	groups []*concurrencyGroup
@@ -57,7 +60,7 @@ func (cl *Class) suits(w *worker) bool {
 func (w *worker) becomeActor() {
 	x, creation := w.x, w.queue[0]
 	w.leaveClass()
-	w.actor = &actor{w: w, creation: creation}
+	w.actor = &actor{w: w, creation: creation, broken: map[pipeline]bool{}}
 	x.order, x.actors = without(x.order, w), append(x.actors, w)
 	creation.reservedAt = 0 // how long an actor lives says nothing about tasks
 }
@@ -150,12 +153,7 @@ func (cl *Class) Call(to msg.Mark, call *msg.Assigned) {
 	a.Assigned = *call
 	a.admit()
 	a.worker = h.w
-	if len(a.stored) == 0 {
-		h.execute(a)
-		return
-	}
-	h.fetching = append(h.fetching, a)
-	a.fetch()
+	h.take(a)
 }
 
 // Undeliverable is the report of a call that a peer cannot pass to its actor.
@@ -253,16 +251,9 @@ func (x *Executor) handleForActor(ev msg.Event) bool {
 	case *msg.ArgsWait:
 		return x.atFetchingCall(e.Task, e.Award, func(*actor, *attempt) {})
 	case *msg.ArgsReady:
-		return x.atFetchingCall(e.Task, e.Award, func(h *actor, a *attempt) {
-			h.fetching = without(h.fetching, a)
-			h.execute(a)
-			x.host.Send(a.class.job.id, &msg.Fetched{Task: a.Task, Award: a.Award})
-		})
+		return x.atFetchingCall(e.Task, e.Award, (*actor).argsReady)
 	case *msg.ArgsFailed:
-		return x.atFetchingCall(e.Task, e.Award, func(h *actor, a *attempt) {
-			h.remove(a)
-			a.end(fetchFailure(e))
-		})
+		return x.atFetchingCall(e.Task, e.Award, func(h *actor, a *attempt) { h.argsFailed(a, e) })
 	}
 	return false
 }
@@ -383,6 +374,7 @@ func (h *actor) stop(a *attempt, force bool) {
 		w.stop(true)
 	case a.state == raygo.PendingArgsFetch:
 		h.dropUnbegun(a)
+		h.advance(a.pipeline())
 	default:
 		x.step.Emit(&msg.Stop{Worker: w.id, Task: a.Task, Award: a.mark})
 		if a == h.creation {

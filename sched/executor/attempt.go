@@ -54,6 +54,9 @@ type attempt struct {
 	// pinned is true from the Fetch of the stored arguments until their Unpin.
 	pinned bool
 
+	// hasArgs says that an actor's call only waits for earlier ones of its pipeline.
+	hasArgs bool
+
 	// cancelled says that the attempt was told to stop. forced says that its worker is to be killed
 	// for that, once it is certain that this attempt is the one that runs: see killSoon.
 	cancelled bool
@@ -390,8 +393,8 @@ func (a *attempt) end(r msg.TaskResult) {
 			a.record(raygo.Failed, failureOf(&r), false)
 		}
 	}
+	a.class.x.host.Report(r) // It may ask which process has the attempt.
 	a.forget()
-	a.class.x.host.Report(r)
 }
 
 // failureOf returns the failure to record for a result, or zero if it has none.

@@ -61,6 +61,18 @@ type Copies struct {
 	// Retained is what this object adds to Progress.Retained: its size if the bytes are kept only
 	// for lineage, and otherwise 0.
 	Retained uint64
+
+	// reader is the last task that took the value as an argument. It is a hint for the owner, and not logged.
+	reader raygo.TaskID
+}
+
+// Reader returns an unfinished task that has a stored object among its arguments, if one is known.
+func (o *Object) Reader() *Task { return o.job.Task(o.Copies.reader) }
+
+func (o *Object) noteReader(t *Task) {
+	if o.Copies != nil && msg.IsMedium(o.Value.Size) {
+		o.Copies.reader = t.ID
+	}
 }
 
 // copies returns o.Copies, and makes it first if it is nil.

@@ -242,6 +242,7 @@ func (o *Object) addDependent(t *Task) {
 func (o *Object) wake() {
 	for _, t := range o.dependents {
 		t.waiting--
+		o.noteReader(t)
 		switch {
 		case t.Settled:
 		case o.Value.Kind == msg.Failed:

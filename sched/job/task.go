@@ -263,6 +263,7 @@ func (t *Task) awaitArgs() {
 		if b := o.Bytes(); b != nil {
 			o = b // the bytes of a reused result may be being made again
 		}
+		o.noteReader(t)
 		switch {
 		case id.Task() == t.ID:
 			t.fail(raygo.Fail(raygo.CodeRefused, "its argument %s is its own result", id))

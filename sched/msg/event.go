@@ -376,7 +376,11 @@ type ProgramHere struct{ Job raygo.JobID }
 type StoreUsed struct{ Used float64 }
 
 // Copied says that this peer has got a copy of an object's bytes.
-type Copied struct{ Object raygo.ObjectID }
+type Copied struct {
+	Object raygo.ObjectID
+	// More are other objects of the same job that came with it.
+	More []raygo.ObjectID
+}
 
 // Evicted says that this peer's store has dropped its copy of an object.
 type Evicted struct{ Object raygo.ObjectID }

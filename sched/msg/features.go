@@ -31,6 +31,9 @@ const (
 	FeatureDirect
 	// FeatureFolders says that the peer keeps all that jobs write, and answers wire.OpFolders.
 	FeatureFolders
+	// FeatureMedium says that the peer, as an owner, has medium values in stores copied, and as an
+	// executor keeps the order of a pipeline of calls.
+	FeatureMedium
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -42,6 +45,7 @@ var featureNames = [...]string{
 	"grace",
 	"direct",
 	"folders",
+	"medium",
 }
 
 // AllFeatures is what this build has.

@@ -133,6 +133,14 @@ type Assigned struct {
 	Stream bool `cbor:"11,keyasint,omitempty"`
 	// Created is when the task was submitted, in Unix nanoseconds.
 	Created int64 `cbor:"12,keyasint,omitempty"`
+	// Carry says that medium results are to come in the report, and not stay in the executor's store.
+	Carry bool `cbor:"13,keyasint,omitempty"`
+
+	// Pipeline names the caller of an actor whose calls are sent without waiting for [Fetched], or is 0.
+	// The executor then keeps their order. If one lacks an argument, it hands back all later ones up to
+	// the next without Follows, which is sent when the owner has them all back.
+	Pipeline raygo.ProcID `cbor:"14,keyasint,omitempty"`
+	Follows  bool         `cbor:"15,keyasint,omitempty"`
 }
 
 // Source says where the bytes of a stored object are.

@@ -80,3 +80,8 @@ const SmallLimit = 8 << 10
 // IsMedium reports whether a value of so many bytes fits a process's frame, but is worth its own way
 // between peers. The peer that gets such a frame may move the value into its store.
 func IsMedium(size uint64) bool { return size > SmallLimit && size <= raygo.InlineLimit }
+
+// WantSafe is the mode of a Want that a peer sends for one of its processes, to learn when the medium values
+// which that has put would outlast the peer. The answers have no value. Its number is far above those of
+// the modes that a process may use.
+const WantSafe raygo.WantMode = 128

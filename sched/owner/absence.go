@@ -109,6 +109,7 @@ func (t *task) mayLackArgument() bool {
 // fetchLost handles a process's report that it could not fetch an object. During the grace period the
 // process is only told to try again later, and the try does not count.
 func (o *Owner) fetchLost(r *msg.FetchLost) {
+	o.relay(o.State.Object(r.Object))
 	if !r.Unreadable && o.inFetchGrace(o.State.Object(r.Object), r.Denied, false) {
 		o.wantLater(&msg.Want{Proc: r.Proc, Mode: r.Mode, Objects: []raygo.ObjectID{r.Object}})
 	} else {
@@ -143,6 +144,9 @@ func (o *Owner) Questions(peer string) []msg.Request {
 // discountFailedFetch turns the report of an attempt that could not fetch an argument into one that
 // it has not started, if inFetchGrace holds for that argument. So it uses up no try.
 func (o *Owner) discountFailedFetch(e *job.End) {
+	for _, id := range e.Missing {
+		o.relay(o.State.Object(id))
+	}
 	t := o.State.Awarded(e.Task, e.Award)
 	inGrace := func(id raygo.ObjectID) bool {
 		return o.inFetchGrace(o.State.Object(id), e.Denied, t.Fetches > job.FetchesBeforeRemake)

@@ -127,7 +127,7 @@ func (t *task) called() {
 	if s.At == "" {
 		t.call.box.Add(&t.call.Call)
 	} else {
-		t.call.box.Adopt(&t.call.Call, readsStored(s), inlineBytes(s))
+		t.call.box.Adopt(&t.call.Call, readsStored(s), t.weigh())
 	}
 	t.call.put = t.call.caller.putFor(s)
 	t.countCall(1)

@@ -37,7 +37,7 @@ func ToActors(here *executor.Class) NewDispatcher {
 func (d *toActors) Push(tk *ready.Ticket, _ bool) {
 	t := taskOf(tk)
 	d.waiting.Push(tk, false)
-	t.call.box.Ready(&t.call.Call, tk.Reads, inlineBytes(t.state))
+	t.call.box.Ready(&t.call.Call, tk.Reads, t.weigh())
 	t.call.actor.touch()
 }
 
@@ -87,13 +87,22 @@ func (o *Owner) Fetched(peer string, m *msg.Fetched) {
 	}
 }
 
-// inlineBytes is about the size of a task's message to its executor.
-func inlineBytes(t *job.Task) int {
-	n := len(t.Args)
-	for obj := range t.Arguments {
-		n += len(obj.Value.Bytes)
+// weigh returns about what a call takes of its actor's window: its message, and its medium arguments. It notes
+// whether the call has no other stored ones.
+func (t *task) weigh() (bytes int) {
+	bytes = len(t.state.Args)
+	t.call.Medium = true
+	for obj := range t.state.Arguments {
+		switch v := &obj.Value; {
+		case v.Kind != msg.Stored:
+			bytes += len(v.Bytes)
+		case msg.IsMedium(v.Size):
+			bytes += int(v.Size)
+		default:
+			t.call.Medium = false
+		}
 	}
-	return n
+	return bytes
 }
 
 // delivery is a batch of calls that were awarded to one incarnation of an actor, and are not sent
@@ -118,10 +127,10 @@ type delivery struct {
 	actor *actor
 }
 
-// Deliver sends the calls that may leave. It reports whether it did anything, which may have made
-// other tasks ready.
+// Deliver sends the calls that may leave, and asks for urgent copies. It reports whether it did
+// anything, which may have made other tasks ready.
 func (g *Owners) Deliver() (did bool) {
-	did = len(g.dirty)+len(g.committed) > 0
+	did = len(g.dirty)+len(g.committed)+len(g.hurrying) > 0
 	for i := 0; i < len(g.dirty); i++ { // it may grow
 		a := g.dirty[i]
 		g.dirty[i], a.dirty = nil, false
@@ -134,6 +143,11 @@ func (g *Owners) Deliver() (did bool) {
 		d.send()
 	}
 	g.committed = g.committed[:0]
+	hurrying := g.hurrying
+	g.hurrying = nil
+	for _, b := range hurrying {
+		b.askUrgent()
+	}
 	return did
 }
 
@@ -171,6 +185,7 @@ func (a *actor) give() {
 		tasks: d.tasks[:0], awards: d.awards[:0],
 	}
 	for _, group := range a.groups {
+		group.box.Pipelines = d.peer == g.cfg.Self || g.peers[d.peer].features.Has(msg.FeatureMedium)
 		for c := group.box.Next(); c != nil; c = group.box.Next() {
 			t, _ := c.Task.(*task)
 			t.class.dispatcher.Remove(&t.Ticket)
@@ -222,11 +237,12 @@ func (d *delivery) send() {
 		s := t.state
 		switch {
 		case s.At != d.peer || s.Award != d.awards[i]:
-		case s.Settled || s.Cancel != nil || o.log != nil && s.LacksArgs(): // while it waited for the log
+		case s.Settled || s.Cancel != nil || (o.log != nil && s.LacksArgs()), // while it waited for the log
+			t.call.WouldOvertake():
 			o.Report(d.peer, &msg.TaskResult{Task: s.ID, Award: s.Award, Status: raygo.StatusNotStarted})
 		case d.peer == o.g.cfg.Self:
 			var call msg.Assigned
-			s.Assignment(&call)
+			t.assignment(&call)
 			dispatcher, _ := t.class.dispatcher.(*toActors)
 			dispatcher.here.Call(d.to, &call)
 		default:
@@ -235,7 +251,7 @@ func (d *delivery) send() {
 				run = &msg.Assign{Class: t.class.id, Actor: []msg.Mark{d.to}}
 			}
 			run.Tasks = append(run.Tasks, msg.Assigned{})
-			s.Assignment(&run.Tasks[len(run.Tasks)-1])
+			t.assignment(&run.Tasks[len(run.Tasks)-1])
 			t.unsent, t.Sent = 0, o.g.step.Now.UnixNano()
 		}
 	}

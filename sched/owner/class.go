@@ -20,6 +20,14 @@ type Class struct {
 	// backingOff has the tasks that wait before their next try. They are not at the dispatcher
 	// meanwhile.
 	backingOff map[*task]bool
+
+	// credit has, for the processes that have read medium results of the class, how many more bytes
+	// are sent their way unread: see carry.go.
+	credit map[raygo.ProcID]int64
+
+	// cutsLineage has the next task's medium results carried. They then need no lineage, so that a
+	// loop which passes each result on does not keep all its calls.
+	cutsLineage bool
 }
 
 // Define adds a class to the job.
@@ -153,7 +161,7 @@ func (tickets) Fail(tk *ready.Ticket, why *raygo.Failure) { taskOf(tk).abort(why
 func (ts tickets) Award(tk *ready.Ticket, peer string, a *msg.Assigned) {
 	t := taskOf(tk)
 	ts.o.giveTo(t, peer)
-	t.state.Assignment(a)
+	t.assignment(a)
 }
 
 // giveTo records in the job's state that a peer has the task, under a new award. It sends nothing.

@@ -171,6 +171,7 @@ func (c *copies) endangered(obj *job.Object) bool {
 // review checks an object whose copies have changed. If it is endangered, it has a peer keep it: one
 // that has it already, or else this one, or else any.
 func (c *copies) review(obj *job.Object) {
+	c.o.backups.review(obj)
 	c.saves.review(obj)
 	c.spread(obj)
 	if !c.endangered(obj) {

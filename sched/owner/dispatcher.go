@@ -35,6 +35,8 @@ type Rerouter interface {
 	// StoreFull says that a task found no room in a peer's object store, and reports whether there are
 	// other peers to try.
 	StoreFull(peer string) (elsewhere bool)
+	// FitsWithout reports whether a peer other than that one could run the tasks.
+	FitsWithout(peer string) bool
 	// Refuse says that a peer could not set a task up, and reports whether any has yet to refuse.
 	Refuse(t *ready.Ticket, why place.Refusal) (elsewhere bool)
 	// Refusals says which peers have refused and why, and how many they are.

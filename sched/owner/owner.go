@@ -54,7 +54,8 @@ type Owner struct {
 	// here is the job at this peer's own executor.
 	here *executor.Job
 
-	copies copies
+	copies  copies
+	backups backups
 
 	// ended is set by Close. From then on Apply does nothing, and the owner's timers do not fire.
 	ended bool
@@ -103,8 +104,8 @@ type Owner struct {
 
 	// These record which warnings the driver has had, so that it gets each once. warnedRefusal is
 	// keyed by peer.
-	warnedHalt, warnedKept, warnedFull bool
-	warnedRefusal                      map[string]bool
+	warnedHalt, warnedKept, warnedFull, warnedExposed bool
+	warnedRefusal                                     map[string]bool
 
 	// submit, give and end are the entries that every task needs. They are reused, so that they
 	// cost no allocation. While end is being applied, task.report reads the executor's report from
@@ -126,6 +127,7 @@ func (g *Owners) Own(state *job.State, term uint64, here *executor.Job, log Log)
 	o.full, o.links, o.absent = map[raygo.ProcID][]raygo.TaskID{}, map[string]uint64{}, map[string]bool{}
 	o.unfetched, o.lasting = map[raygo.ObjectID]time.Time{}, map[raygo.ProcID]bool{}
 	o.copies = copies{o: o, g: g, orders: map[raygo.ObjectID]*order{}}
+	o.backups = newBackups(o)
 	o.Gangs = gang.New(g.step, gangHost{o}, state.ID, g.cfg.Self, term)
 	g.owners = append(g.owners, o)
 	o.putOff = map[*msg.Want]bool{}
@@ -190,6 +192,7 @@ func (o *Owner) Apply(e job.Entry) {
 		o.act(o.results[i])
 		o.results[i] = nil
 	}
+	o.backups.maker = nil
 	o.acting, o.results = false, o.results[:0]
 	if cap(o.results) > maxResults {
 		o.results = nil
@@ -211,6 +214,8 @@ func (o *Owner) act(result job.Result) {
 	case job.Left:
 		o.task(r.Task).left()
 	case *job.Over:
+		o.backups.maker = r.Task
+		o.backups.verdict = unjudged
 		o.task(r.Task).over(&r.Record)
 		r.Task = nil // Whoever keeps the record would keep the task, and all of its class.
 	case *job.Stop:
@@ -271,9 +276,20 @@ func (o *Owner) act(result job.Result) {
 	}
 }
 
-// tell answers a process. What a process has seen must never be taken back. So if the process can outlive
-// this owner, the answer waits until the entries that led to it are committed.
+// tell answers a process. What a process has seen must never be taken back, so the answer may wait for
+// copies and for the log.
 func (o *Owner) tell(a msg.Answer) {
+	if n, ok := a.(*msg.Notify); ok && msg.IsMedium(n.Value.Size) {
+		o.noteReader(n)
+	}
+	if !o.backups.holds(a) {
+		o.tellOnceLogged(a)
+	}
+}
+
+// tellOnceLogged gives an answer. If its process can outlive this owner, it waits until the entries that
+// led to it are committed.
+func (o *Owner) tellOnceLogged(a msg.Answer) {
 	peer := o.peerOf(a.Reader())
 	endsWithOwner := o.programEndsWithOwner() && !o.lasting[a.Reader()] || o.endsWithOwner(peer)
 	if endsWithOwner && !o.mustBeLogged(a) {
@@ -346,7 +362,11 @@ func (o *Owner) Request(request msg.Request) {
 	case *msg.Release:
 		o.Apply((*job.Release)(r))
 	case *msg.Want:
-		o.Apply((*job.Want)(r))
+		if r.Mode == msg.WantSafe {
+			o.backups.wantSafe(r)
+		} else {
+			o.Apply((*job.Want)(r))
+		}
 	case *msg.Borrow:
 		o.borrow(r)
 	case *msg.Put:

@@ -82,6 +82,9 @@ type Owners struct {
 	dirty     []*actor
 	committed []*delivery
 
+	// hurrying has the jobs with urgent copies to ask for. Deliver empties it too.
+	hurrying []*backups
+
 	// delivery is scratch space for actor.give, so that calls which leave at once cost no
 	// allocation.
 	delivery delivery
@@ -104,6 +107,7 @@ type peer struct {
 	// does not, and is not asked to keep copies.
 	offers bool
 
+	features msg.Features
 	hasCPU   bool
 	draining bool
 
@@ -151,6 +155,7 @@ func (g *Owners) PeerUp(e *msg.PeerUp) {
 		}
 	}
 	p.offers, p.hasCPU = e.Totals != nil, e.Totals[raygo.CPU] > 0
+	p.features = e.Features
 	g.shared = true
 	if e.Draining {
 		g.Leaving(p.id)
@@ -175,6 +180,7 @@ func (g *Owners) PeerDown(id string) {
 		o.Gangs.Lost(id)
 		o.copies.retry() // It may lose the peer later, but need not wait for copies from there.
 		o.copies.keepSpares(id)
+		o.backups.peerDown(id)
 	}
 }
 
@@ -196,6 +202,9 @@ func (g *Owners) Leaving(id string) {
 		}
 	}
 }
+
+// isLinked reports whether a peer is this one, or can be reached now.
+func (g *Owners) isLinked(peer string) bool { return peer == g.cfg.Self || g.peers[peer] != nil }
 
 // send sends a message to another peer, or drops it if there is no link.
 func (g *Owners) send(peer string, m msg.Message) {

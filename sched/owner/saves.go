@@ -8,6 +8,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 const (
@@ -31,6 +32,9 @@ type saves struct {
 	unclassified map[raygo.ObjectID]bool
 	classifyAll  bool
 	timed        bool
+
+	// young says when each medium value became unclassified: see isPassing.
+	young map[raygo.ObjectID]time.Time
 
 	// voters are the other peers that have the whole log.
 	voters []string
@@ -94,6 +98,7 @@ func (s *saves) begin(o *Owner) {
 	*s = saves{
 		o: o, irreplaceable: map[raygo.ObjectID]bool{}, unclassified: map[raygo.ObjectID]bool{},
 		disks: map[string]*disk{}, pending: map[copyAt]bool{}, classifyAll: true,
+		young: map[raygo.ObjectID]time.Time{},
 	}
 	if o.g.cfg.Disk && !o.State.Shared {
 		o.Apply(&job.Share{}) // a restart empties the store, so the job needs lineage even if it is alone
@@ -116,13 +121,27 @@ func (s *saves) review(obj *job.Object) {
 		}
 		delete(s.irreplaceable, obj.ID)
 		delete(s.unclassified, obj.ID)
+		delete(s.young, obj.ID)
 	case s.irreplaceable[obj.ID]:
-	case obj.Put && s.o.allLasts():
+	case obj.Put && s.o.allLasts() && !msg.IsMedium(obj.Value.Size):
 		s.add(obj)
 	default:
+		if msg.IsMedium(obj.Value.Size) && !s.unclassified[obj.ID] {
+			s.young[obj.ID] = s.o.g.step.Now
+		}
 		s.unclassified[obj.ID] = true
 		s.classifyLater()
 	}
+}
+
+// isPassing reports whether a medium value is likely to be freed before its three files would pay. Two stores
+// keep it meanwhile: see backups.
+func (s *saves) isPassing(obj *job.Object) bool {
+	wait := classifyAfter
+	if obj.TaskPins > 0 && obj.Refs == 0 { // It is only on its way to a task.
+		wait = readerWait
+	}
+	return s.o.g.step.Now.Sub(s.young[obj.ID]) < wait && !s.o.g.draining
 }
 
 func (s *saves) classifyLater() {
@@ -160,9 +179,9 @@ func (s *saves) classify() {
 		if lasts == nil {
 			lasts = s.o.lastingObjects()
 		}
-		if lasts(obj) {
+		if lasts(obj) && !s.isPassing(obj) {
 			s.add(obj)
-		} else { // It may yet be passed to a detached actor.
+		} else { // It may yet stay, or be passed to a detached actor.
 			s.unclassified[id] = true
 			s.classifyLater()
 		}

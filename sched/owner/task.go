@@ -75,7 +75,7 @@ func (t *task) later(d time.Duration, do func()) {
 // first asks for a known result. front puts it before the tasks that wait already.
 func (t *task) enqueue(front bool) {
 	s, cl, step := t.state, t.class, t.class.o.g.step
-	if s.Phase() != job.Placing || t.Queued() || t.memo == asked {
+	if s.Phase() != job.Placing || t.Queued() || t.memo == asked || cl.o.backups.delays(t, front) {
 		return
 	}
 	t.peer, t.Sent = "", 0

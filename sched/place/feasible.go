@@ -187,3 +187,9 @@ func meets(cl *Class, labels map[string]string) bool {
 	ok, err := msg.Match(cl.selector, labels)
 	return ok && err == nil
 }
+
+// FitsWithout reports whether a peer other than that one could run the class's tasks.
+func (cl *Class) FitsWithout(id string) bool {
+	fitsHere := id != cl.pl.cfg.Self && cl.atHome()
+	return fitsHere || slices.ContainsFunc(cl.feasible(), func(p *peer) bool { return p.id != id })
+}

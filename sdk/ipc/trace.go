@@ -60,3 +60,11 @@ func AttemptSpan(task raygo.TaskID, attempt uint32) (id [8]byte) {
 	id[0] |= 1 // never zero, which would be no span
 	return id
 }
+
+// WithSpanOf returns the argument section args with the span context of the section from, if that has one.
+func WithSpanOf(from, args []byte) []byte {
+	if span := SpanOf(from); !span.IsZero() {
+		return append(AppendSpan([]byte{args[0] + 1}, &span), args[1:]...)
+	}
+	return args
+}

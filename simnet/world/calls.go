@@ -140,7 +140,7 @@ func (c *actorCaller) someArguments() []raygo.ObjectID {
 	switch c.s.w.rng.IntN(10) {
 	case 0:
 		id := c.nextID().Object(0)
-		c.p.step(&msg.Put{Object: id, Proc: c.proc, Value: c.p.keep(id, large, content{})})
+		c.p.step(&msg.Put{Object: id, Proc: c.proc, Value: c.p.keep(id, c.s.w.storedSize(large), content{})})
 		return []raygo.ObjectID{id}
 	case 1:
 		return []raygo.ObjectID{c.submit(0, &msg.Submit{Args: args(c.s.argument)}).Object(0)}
@@ -273,7 +273,7 @@ func (a *incarnation) finish() {
 	e, answer := a.queue[0], content{sum: uint64(a.number)<<32 | uint64(a.count)}
 	v := inline(answer)
 	if a.s.w.Calls[number(e.Args)].large {
-		v = a.p.keep(e.Task.Object(0), large, answer)
+		v = a.p.keep(e.Task.Object(0), a.s.w.storedSize(large), answer)
 	}
 	a.queue = a.queue[1:]
 	a.p.step(&msg.Result{Worker: a.k.id, Task: e.Task, Award: e.Award, Outcomes: []msg.Outcome{{Value: v}}})

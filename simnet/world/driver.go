@@ -151,7 +151,7 @@ func (j *Job) part(i int, n *msg.Notify) {
 }
 
 // inner checks an object that a task put and returned a ref to. It cannot be rebuilt, so it may
-// fail in a world with faults.
+// fail in a world with faults. One of medium size has to outlast the first fault.
 func (j *Job) inner(n *msg.Notify) {
 	if n.Mode != 1 || !n.Wanted {
 		return
@@ -160,7 +160,8 @@ func (j *Job) inner(n *msg.Notify) {
 		if j.over {
 			return
 		}
-		mayBeLost := (j.w.faulty || j.w.hides) && (n.Value.Code == raygo.CodeObjectLost ||
+		harmed := j.w.faulty && (!j.w.cfg.Medium || j.w.faults > 1)
+		mayBeLost := (harmed || j.w.hides) && (n.Value.Code == raygo.CodeObjectLost ||
 			n.Value.Code == raygo.CodeObjectFreed || n.Value.Code == raygo.CodeOwnerDied)
 		if failed && !mayBeLost {
 			j.w.Fail("inner object %s failed with %s", show(n.Object), n.Value.Code)

@@ -10,6 +10,7 @@ import (
 // may cause.
 func (w *World) fault(format string, args ...any) {
 	w.faulty = true
+	w.faults++
 	w.lastFault = max(w.lastFault, w.now)
 	w.trace.note(w.now, format, args...)
 }

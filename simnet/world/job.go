@@ -235,7 +235,7 @@ func (j *Job) put(i int) {
 	id, c := j.id(i).Object(0), content{sum: j.sums[i]}
 	v := inline(c)
 	if t.Size > raygo.InlineLimit {
-		v = j.owner.keep(id, t.Size, c)
+		v = j.owner.keep(id, j.w.storedSize(t.Size), c)
 	}
 	j.owner.step(&msg.Put{Object: id, Proc: j.proc, Value: v})
 	j.owner.replicate(j.proc, id, t.Copies)

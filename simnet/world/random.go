@@ -45,7 +45,8 @@ type Options struct {
 	Broken bool // some peers are up and cannot run tasks
 	Made   Age  // leaves out later features, to replay a saved seed
 
-	Neighbours int // as in Config
+	Neighbours int  // as in Config
+	Medium     bool // as in Config
 
 	Record func(peer string, made sched.Config) *transcript.Recorder // as in Config
 }
@@ -85,6 +86,7 @@ func Random(seed uint64, o Options) *World {
 		n = d.n(9, 20)
 	}
 	d.cfg.KeepTrace, d.cfg.Record, d.cfg.Neighbours = o.Trace, o.Record, o.Neighbours
+	d.cfg.Medium = o.Medium
 	if o.Peers > 0 {
 		n = o.Peers
 	}

@@ -106,7 +106,7 @@ func (r *run) put(sum uint64) raygo.ObjectID {
 	id := raygo.NewTaskID(k.job.ID, k.proc, k.seq).Object(0)
 	v := inline(content{sum: sum})
 	if r.task.Puts > raygo.InlineLimit {
-		v = k.p.keep(id, r.task.Puts, content{sum: sum})
+		v = k.p.keep(id, k.p.w.storedSize(r.task.Puts), content{sum: sum})
 	}
 	if k.job.Program.Classes[r.task.Class].Options.Memoize {
 		k.p.w.laws.inMemos[id] = nil
@@ -114,6 +114,14 @@ func (r *run) put(sum uint64) raygo.ObjectID {
 	k.p.step(&msg.Put{Object: id, Proc: k.proc, Value: v})
 	k.p.replicate(k.proc, id, r.task.Copies)
 	return id
+}
+
+// storedSize is the size that a value has in stores, if its program makes it large.
+func (w *World) storedSize(size uint64) uint64 {
+	if w.cfg.Medium {
+		return raygo.InlineLimit - size%(raygo.InlineLimit-msg.SmallLimit)
+	}
+	return size
 }
 
 // draft is a value that a process writes into the store.
@@ -138,6 +146,7 @@ func (r *run) write(from uint32, values []content, then func([]msg.Outcome)) {
 		then(outs)
 		return
 	}
+	size = p.w.storedSize(size)
 	for i, c := range values {
 		p.room(int64(size))
 		r.drafts = append(r.drafts, draft{r.x.Task.Object(from + uint32(i)), size, c})

@@ -13,6 +13,9 @@ import (
 
 // Config says what a world is made of.
 type Config struct {
+	// Medium makes every stored value one of medium size.
+	Medium bool
+
 	Seed  uint64
 	Peers []Machine
 	Net   Net
@@ -92,6 +95,9 @@ type World struct {
 
 	// strikes are the planned faults that still wait for a transfer to hit.
 	strikes []strike
+
+	// faults counts the beginnings and ends of faults.
+	faults int
 
 	// faulty is set by the first fault, and stays set.
 	faulty bool

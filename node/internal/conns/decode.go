@@ -94,11 +94,21 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 	if s.Task.Job() != p.job.ID || !p.mayGive(s.Task) {
 		return nil, p.bad("submit of task %s, whose ID is not this process's to give", s.Task)
 	}
+	// A proxy that passes a call on to another job needs the refs inside each argument.
+	staysInJob := len(s.Args.Nested) == 0 || s.Args.Nested[0].Job() == p.job.ID
 	if o := p.actorClasses[s.Class]; o != nil && p.beyondJob(s, o) {
 		return nil, nil
 	}
+	var stored []raygo.ObjectID
+	if staysInJob {
+		stored = p.storeArguments(&s.Args, cl)
+	}
 	ev := p.batch.submit()
 	p.fillSubmit(ev, s, cl)
+	if len(stored) > 0 { // Its class is not memoized, and so not in keeps.
+		p.batch.events = append(p.batch.events, ev)
+		return &msg.Release{Proc: p.id, Objects: stored}, nil
+	}
 	if p.keeps[s.Class] {
 		p.batch.events = append(p.batch.events, ev)
 		return &msg.Borrow{Proc: p.id, Objects: []raygo.ObjectID{s.Task.Object(0)}, ForJob: true}, nil
@@ -140,8 +150,9 @@ func (p *Proc) decodeResult(b []byte) (msg.Event, error) {
 	ev := p.batch.result(len(r.Outcomes))
 	ev.Worker, ev.Task, ev.Award, ev.Status = p.worker, r.Task, r.Award, r.Status
 	ev.Run, ev.Items = time.Duration(r.RunNanos), r.Items
+	stores := r.Status == ipc.StatusOK && p.storesResults(r.Task, r.Outcomes...)
 	for i := range r.Outcomes {
-		if ev.Outcomes[i], err = p.outcome(r.Task, &r.Outcomes[i]); err != nil {
+		if ev.Outcomes[i], err = p.outcome(r.Task, &r.Outcomes[i], stores); err != nil {
 			return nil, err
 		}
 	}
@@ -162,16 +173,16 @@ func (p *Proc) decodeYield(b []byte) (msg.Event, error) {
 	if y.Outcome.Index == 0 {
 		p.self.Yielded(y.Task, y.Outcome.Value.Bytes)
 	}
-	out, err := p.outcome(y.Task, &y.Outcome)
+	out, err := p.outcome(y.Task, &y.Outcome, p.storesResults(y.Task, y.Outcome))
 	return &msg.Yield{Worker: p.worker, Task: y.Task, Award: y.Award, Outcome: out}, err
 }
 
 // outcome converts one result of a worker's task for the core.
-func (p *Proc) outcome(task raygo.TaskID, o *ipc.Outcome) (msg.Outcome, error) {
+func (p *Proc) outcome(task raygo.TaskID, o *ipc.Outcome, stores bool) (msg.Outcome, error) {
 	if o.Value.Kind == ipc.ValueFailed {
 		o.Value.Bytes = p.self.Explain(o.Value.Code, o.Value.Bytes)
 	}
-	v, err := p.take(task.Object(o.Index), &o.Value)
+	v, err := p.take(task.Object(o.Index), &o.Value, stores && o.Index < raygo.MaxYields)
 	return msg.Outcome{Index: o.Index, Value: v, Nested: p.counted(o.Nested)}, err
 }
 
@@ -183,12 +194,17 @@ func (p *Proc) decodePut(b []byte) (msg.Event, error) {
 	if r.ID.Job() != p.job.ID || !p.mayGive(r.ID.Task()) && !p.copies {
 		return nil, p.bad("put of object %s, whose ID is not this process's to give", r.ID)
 	}
-	v, err := p.take(r.ID, &r.Value)
+	v, err := p.take(r.ID, &r.Value, p.storesPut(&r.Value))
 	return &msg.Put{Object: r.ID, Proc: p.id, Value: v, Nested: p.counted(nested)}, err
 }
 
-// take copies a value out of a frame; a stored one is sealed.
-func (p *Proc) take(id raygo.ObjectID, v *ipc.Value) (msg.Value, error) {
+// take copies a value out of a frame; a stored one is sealed. With stores, a medium one goes into the store.
+func (p *Proc) take(id raygo.ObjectID, v *ipc.Value, stores bool) (msg.Value, error) {
+	if stores && isMediumValue(v) {
+		if stored, ok := p.store(id, v.Format, v.Bytes); ok {
+			return stored, nil
+		}
+	}
 	switch v.Kind {
 	case ipc.ValueInline:
 		return msg.Value{

@@ -80,9 +80,19 @@ func (p *Proc) deliver(e *msg.Notify) {
 
 // brought answers a Want whose bytes are here and pinned. Only a process that reads them keeps the pin.
 func (p *Proc) brought(e *msg.Notify, x objects.Extent) {
+	if p.conn.Backlog() > softBacklog { // It has fallen behind during the fetch.
+		p.table.Store.Unpin(e.Value.Store)
+		p.miss(e)
+		return
+	}
 	if e.Mode == ipc.WantValue {
-		p.pins[e.Value.Store]++
 		p.tellNested(e)
+		if v, ok := p.InFrame(&e.Value, x, 0); ok {
+			p.table.Store.Unpin(e.Value.Store)
+			p.ready(e.Object, v)
+			return
+		}
+		p.pins[e.Value.Store]++
 		p.ready(e.Object, p.StoredAt(&e.Value, x))
 		return
 	}
@@ -109,7 +119,8 @@ func (p *Proc) miss(e *msg.Notify) {
 		})
 	default:
 		m := missed{id: e.Object, wanted: e.Wanted, mode: e.Mode}
-		if p.job != nil && p.job.Owner() != "" || p.copies { // the local core cannot look all of it up later
+		ownedElsewhere := p.job != nil && p.job.Owner() != ""
+		if ownedElsewhere || p.copies || e.Source != nil { // the local core cannot look all of it up later
 			note := *e
 			m.note = &note
 		}

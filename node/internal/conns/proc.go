@@ -49,6 +49,8 @@ type Proc struct {
 	defined int
 	// batch has the decoded events that the core has not got yet. Only the reader uses it.
 	batch batch
+	// medium is for medium.go. Only the reader uses it.
+	medium mediumValues
 
 	// actorClasses has the options of the classes about actors or placement groups, whose calls may concern other jobs.
 	actorClasses map[uint32]*raygo.Options

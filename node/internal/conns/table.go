@@ -73,7 +73,10 @@ type Config struct {
 // Table has the processes that are attached to a peer.
 type Table struct {
 	Config
-	cutOff prometheus.Counter
+
+	// scratch is the buffer of InFrame. The loop guards it.
+	scratch []byte
+	cutOff  prometheus.Counter
 
 	// The loop guards the rest.
 	procs map[raygo.ProcID]*Proc

@@ -105,9 +105,5 @@ func (p *proxy) argsAtHost(c *call) []byte {
 		arg.Refs = p.outward.copiesOf(arg.Refs)
 		rename.apply(arg.Bytes)
 	}
-	raw := ipc.AppendArgs(nil, c.Args.List, p.outward.copiesOf(c.Args.Nested))
-	if span := ipc.SpanOf(c.Args.Raw); !span.IsZero() {
-		return append(ipc.AppendSpan([]byte{raw[0] + 1}, &span), raw[1:]...)
-	}
-	return raw
+	return ipc.WithSpanOf(c.Args.Raw, ipc.AppendArgs(nil, c.Args.List, p.outward.copiesOf(c.Args.Nested)))
 }

@@ -175,15 +175,7 @@ func (pool *Pool) Execute(e *msg.Execute) {
 		Task: e.Task, Attempt: e.Attempt, Award: e.Award, Class: uint32(e.Class), Args: ipc.Args{Raw: e.Args},
 	}
 	if len(e.Values) > 0 {
-		x.Values = make([]ipc.Resolved, len(e.Values))
-		pinned := pool.Fetcher.Extents(e.Task)
-		for i := range e.Values {
-			r := &e.Values[i]
-			x.Values[i] = ipc.Resolved{ID: r.ID, Value: conns.ValueOf(&r.Value)}
-			if r.Value.Kind == msg.Stored && pinned != nil {
-				x.Values[i].Value = p.StoredAt(&r.Value, pinned[r.Value.Store])
-			}
-		}
+		x.Values = w.argumentValues(e)
 	}
 	p.Send(func(b []byte) []byte {
 		if e.Stream && (e.From > 0 || e.Taken > 0) {

@@ -3,6 +3,8 @@
 // Calls leave in the order in which they came, as many as fit a window. In an ordered box, a call that
 // cannot leave yet holds back the later ones of its caller, and nobody else's. So does a call with stored
 // arguments until the actor has them: fetching them can fail, and it must not be overtaken then.
+// For medium arguments that round trip would cost more than the call. So such a call begins a pipeline,
+// which its caller's next calls join, and whose order the executor keeps.
 //
 // This package is a part of the peer, and not for programs to import.
 package mailbox
@@ -34,6 +36,14 @@ type Call struct {
 	// Seq orders the calls of one caller.
 	Seq uint64
 
+	// Medium says that all its stored arguments are of medium size, and count among its bytes.
+	Medium bool
+
+	// pipeline is set while the call is at the actor as a part of one. follows says that it has not
+	// begun that.
+	pipeline *pipeline
+	follows  bool
+
 	// ready says that the call has its arguments and may leave. It is cleared when the call is
 	// sent. reads says that some arguments are in an object store, and bytes is the size of the
 	// others.
@@ -54,6 +64,26 @@ type Call struct {
 	ended bool
 }
 
+// pipeline counts the calls of one caller that were sent from one with medium arguments on.
+type pipeline struct {
+	calls int
+
+	// broken says that one has come back. Later ones may be on their way back, so the caller's lane
+	// waits until none is left.
+	broken bool
+}
+
+// Pipeline returns the caller if the call was sent in a pipeline, and whether it follows others there.
+func (c *Call) Pipeline() (caller raygo.ProcID, follows bool) {
+	if c.pipeline == nil {
+		return 0, false
+	}
+	return c.Caller, c.follows
+}
+
+// WouldOvertake reports whether a call that Next has let go must be returned, since another of its pipeline was.
+func (c *Call) WouldOvertake() bool { return c.pipeline != nil && c.pipeline.broken }
+
 // lane has the calls of a caller that are held back. They are older than its calls in the queue.
 type lane struct {
 	caller raygo.ProcID
@@ -71,6 +101,11 @@ type lane struct {
 
 // Box has the unfinished calls of one concurrency group. It is not safe for concurrent use.
 type Box struct {
+	// Pipelines says that the actor's executor keeps the order of a pipeline. Otherwise medium
+	// arguments are treated as large ones.
+	Pipelines bool
+	pipelines map[raygo.ProcID]*pipeline
+
 	// limit is how many calls the actor runs at once. ordered says that each caller's calls must
 	// leave in their order.
 	limit   int
@@ -95,7 +130,9 @@ type Box struct {
 
 // New makes a box for a group that runs limit calls at once.
 func New(limit int, ordered bool) *Box {
-	return &Box{limit: limit, ordered: ordered, lanes: map[raygo.ProcID]*lane{}}
+	return &Box{
+		limit: limit, ordered: ordered, lanes: map[raygo.ProcID]*lane{}, pipelines: map[raygo.ProcID]*pipeline{},
+	}
 }
 
 // Add takes a call that was just submitted. It does not leave before Ready.
@@ -139,6 +176,9 @@ func (b *Box) Fetched(c *Call) {
 func (b *Box) Return(c *Call) {
 	if !c.sent {
 		return
+	}
+	if c.pipeline != nil {
+		c.pipeline.broken = true
 	}
 	b.leave(c)
 	if !b.ordered {
@@ -201,14 +241,16 @@ func (b *Box) nextOfLanes() *Call {
 		for len(l.held) > 0 && l.held[0].ended {
 			b.unlist(shift(&l.held))
 		}
-		if l.fetching == 0 && len(l.held) > 0 && l.held[0].ready {
+		p := b.pipelines[l.caller]
+		open := l.fetching == 0 && (p == nil || !p.broken)
+		if open && len(l.held) > 0 && l.held[0].ready {
 			if b.tooManyReaders(l.held[0]) {
 				return nil
 			}
 			return shift(&l.held)
 		}
 		shift(&b.woken).woken = false
-		if l.fetching == 0 && len(l.held) == 0 {
+		if open && len(l.held) == 0 {
 			delete(b.lanes, l.caller)
 		}
 	}
@@ -236,7 +278,9 @@ func (b *Box) nextOfQueue() *Call {
 
 // tooManyReaders reports whether a call has to wait for others with stored arguments, which stay pinned in the
 // actor's store. One more than can run is let go, so that its arguments travel meanwhile.
-func (b *Box) tooManyReaders(c *Call) bool { return c.reads && b.readers > b.limit }
+func (b *Box) tooManyReaders(c *Call) bool { return b.readsLarge(c) && b.readers > b.limit }
+
+func (b *Box) readsLarge(c *Call) bool { return c.reads && (!c.Medium || !b.Pipelines) }
 
 // unlist counts a call as taken out of the queue or its lane.
 func (b *Box) unlist(c *Call) {
@@ -251,6 +295,10 @@ func (b *Box) unlist(c *Call) {
 // caller's later calls until Fetched.
 func (b *Box) send(c *Call) {
 	c.sent, c.ready = true, false
+	if b.ordered && (c.reads || len(b.pipelines) > 0) {
+		b.joinPipeline(c)
+	}
+	c.reads = b.readsLarge(c)
 	b.count(c, 1)
 	if c.reads && b.ordered {
 		c.fetching = true
@@ -258,9 +306,28 @@ func (b *Box) send(c *Call) {
 	}
 }
 
+// joinPipeline adds a call to its caller's pipeline, if there is one or the call begins one.
+func (b *Box) joinPipeline(c *Call) {
+	c.pipeline, c.follows = b.pipelines[c.Caller]
+	if !c.follows && c.reads && c.Medium {
+		c.pipeline = &pipeline{}
+		b.pipelines[c.Caller] = c.pipeline
+	}
+	if c.pipeline != nil {
+		c.pipeline.calls++
+	}
+}
+
 // leave undoes send, for a call that has ended or has come back.
 func (b *Box) leave(c *Call) {
 	c.sent = false
+	if p := c.pipeline; p != nil {
+		c.pipeline = nil
+		p.calls--
+		if p.calls == 0 {
+			delete(b.pipelines, c.Caller)
+		}
+	}
 	b.count(c, -1)
 	b.Fetched(c)
 	b.wake(c.Caller)

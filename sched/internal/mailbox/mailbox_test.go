@@ -172,3 +172,23 @@ func (r *rig) advance(c *Call, rng *rand.Rand, faults bool) {
 		r.Ready(c, rng.IntN(3) == 0, rng.IntN(100))
 	}
 }
+
+func TestAPipelineBeginsAnewOnlyWhenAllItsCallsAreBack(t *testing.T) {
+	r := &rig{Box: New(1, true), t: t}
+	r.Pipelines = true
+	first, second, third := r.ready(1, true, 0), r.ready(1, false, 0), r.ready(1, true, 0)
+	first.Medium, third.Medium = true, true
+	r.leaves(first, second, third)
+	for _, c := range []*Call{first, second, third} {
+		r.leaves()
+		if caller, follows := c.Pipeline(); caller != 1 || follows != (c != first) {
+			t.Fatalf("call %d is in the pipeline of %d, and follows: %t", c.Seq, caller, follows)
+		}
+		r.Return(c)
+		r.Ready(c, c.Medium, 0)
+	}
+	r.leaves(first, second, third)
+	if _, follows := first.Pipeline(); follows {
+		t.Fatal("the executor is not told that the pipeline begins anew")
+	}
+}

@@ -65,6 +65,7 @@ func TestABacklogOutlastsAPartition(t *testing.T) {
 		for range 2 {
 			counter := NewCounter.Options(there).Remote(ctx, 0)
 			want(ctx, t, Add.Remote(ctx, counter, 1), 1)
+			get(ctx, t, Bytes.Remote(ctx, counter, 95<<10)) // From now on such results come in reports.
 			Sleep.Remote(ctx, counter, 2*time.Second)
 			for range 400 {
 				results = append(results, Bytes.Remote(ctx, counter, 95<<10))

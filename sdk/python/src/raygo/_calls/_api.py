@@ -24,7 +24,7 @@ def put(value: T, *, replicas: int = 1, _owner: object = None, _tensor_transport
 
     A value that was put cannot be computed again. With `replicas`, a large one is copied in the
     background until so many peers hold it, and again when one of them dies. Values of up to
-    100 KiB stay with the job's owner. `_owner` has no effect: a value outlives the process that put it.
+    100 KiB outlast a lost peer anyway. `_owner` has no effect: a value outlives the process that put it.
 
     Raises TypeError if the value is a ref or cannot be pickled, and ObjectStoreFullError or
     OutOfDiskError if there is no room for it.

@@ -198,6 +198,9 @@ class Session(Connection, abc.ABC):
         self.arrivals = 0
         self.failures = 0
         self.deaths = Deaths()
+        # Counts the notices of medium values: those that fit a frame, and come only when they are asked for.
+        self.medium_notices = 0
+        self.read_medium = False  # the last `get` had such a value
         self.halted = False  # the peer has asked for no more calls for now
         self.full: frozenset[bytes] = frozenset()  # actors that take no more calls of this process for now
         # The size in bytes above which values should go to the store now. The peer and the user may set it below
@@ -408,6 +411,8 @@ class Session(Connection, abc.ABC):
         if kind == STORED:
             value[2].pin = _Pin(self, id)
             value = (ELSEWHERE, value[1], value[2].size)
+        elif kind == ELSEWHERE and value[2] <= self.inline_limit:
+            self.medium_notices += 1
         self._arrive(id, value)
 
     def _arrive(self, id: bytes, value: Value) -> None:

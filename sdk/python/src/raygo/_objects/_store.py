@@ -18,6 +18,10 @@ from raygo.exceptions import GetTimeoutError, ObjectStoreFullError, OutOfDiskErr
 
 _LEND_CPU_AFTER = 0.1  # seconds that a task waits for the store before it lends its CPU
 _FETCH_AHEAD = 8 << 20  # bytes that `get` asks for at once, unless one value is larger
+_PUSHED = 8 << 10  # bytes up to which a result comes without being asked for
+_NOT_FETCHED = (_wire.OBJECT_LOST, _wire.STORE_FULL, _wire.OUT_OF_DISK)  # failures that a later fetch may not have
+
+Fetches = dict[bytes, list[Value]]  # the answers to `Session.fetch`, by object ID
 
 
 def put(session: Session, encoded: Encoded, inline: int = 0) -> ObjectRef[Any]:
@@ -96,6 +100,8 @@ def load(session: Session, id: bytes, value: Value, ref: ObjectRef[Any] | None =
     kind, form, payload = value
     if kind == INLINE:
         result = _values.decode(form, payload)
+    elif kind == STORED and payload.size <= session.inline_limit:  # a copy costs less than a mapping, and pins nothing
+        result = _values.decode(form, session.arena.read(payload), in_place=True)
     elif kind == STORED:
         in_place = session.arena.may_keep(payload) if ref else in_place or session.arena.is_free(payload)
         result = _values.decode(form, session.arena.view(payload, ref), in_place)
@@ -112,51 +118,75 @@ def get(session: Session, refs: Sequence[ObjectRef[Any]], timeout: float | None)
     """Wait for objects and return their values. A failure is raised as soon as it is known."""
     deadline = None if timeout is None else monotonic() + timeout
     entries = [ref._entry for ref in refs]
-    if not _settle(session, entries, timeout):
+    early: Fetches = {}
+    if session.read_medium and len(entries) == 1 and timeout is None:
+        early = _await_value(session, entries[0])
+    if not _settle(session, entries, timeout, early):
         late = [ref for ref in refs if ref._entry.value is None] or refs
         raise GetTimeoutError(
             f"get() gave up after {timeout} s: {len(late)} of {len(refs)} objects are not ready. "
             f"`raygo explain {late[0].task_id()}` says why."
         )
     try:
-        return _load_all(session, refs, entries, deadline)
+        return _load_all(session, refs, entries, deadline, early)
     except BaseException:
         for entry in entries:
             entry.mark_read()
         raise
 
 
-def _load_all(session: Session, refs: Sequence[ObjectRef[Any]], entries: list[Entry], until: float | None) -> list[Any]:
+def _await_value(session: Session, entry: Entry) -> Fetches:
+    """Ask for a value that is likely to be medium before it is ready, which saves a round trip, and wait for it."""
+    if entry.value is not None or type(entry) is Completion:
+        return {}
+    (answer,) = session.fetch([entry.id])
+    session.block(answer.__len__, needs=lambda: [entry.id[: _wire.TASK_ID]])
+    kind, code, payload = answer[0]
+    session.read_medium = kind == INLINE and len(payload) > _PUSHED
+    if session.read_medium:  # a ref that is kept must not keep the bytes here
+        entry.value = (ELSEWHERE, code, len(payload))
+    elif kind == FAILED and code in _NOT_FETCHED:
+        entry.value = (ELSEWHERE, 0, 0)
+    return {entry.id: answer}
+
+
+def _load_all(
+    session: Session, refs: Sequence[ObjectRef[Any]], entries: list[Entry], until: float | None, early: Fetches
+) -> list[Any]:
     """Fetch and decode the values of objects that `_settle` has waited for. `until` is a time by monotonic()."""
     results: list[Any] = []
-    coming: dict[bytes, list[Value]] = {}
+    coming: Fetches = {}
     for ref in refs:
         id, value = ref._entry.id, ref._entry.value
         if value is None:
             raise next(_failures.of_object(e.id, e.value[2]) for e in entries if e.value and e.value[0] == FAILED)
         if value[0] == ELSEWHERE:
-            if id not in coming:
-                coming = _fetch_from(session, entries, len(results))
-            value = _fetched(session, ref, coming[id], until)
+            if id not in coming and id not in early:
+                coming = _fetch_from(session, entries, len(results), early)
+            value = _fetched(session, ref, early.pop(id) if id in early else coming[id], until)
+            session.read_medium = value[0] == INLINE
         results.append(load(session, id, value, ref))
     return results
 
 
-def _settle(session: Session, entries: list[Entry], timeout: float | None) -> bool:
-    """Wait until all objects are ready or one has failed."""
+def _settle(session: Session, entries: list[Entry], timeout: float | None, early: Fetches) -> bool:
+    """Wait until all objects are ready or one has failed. Medium values are fetched meanwhile, into `early`."""
     pending = [entry for entry in entries if entry.value is None]
     if not pending:
         return True
-    failures = 0
+    failures = notices = looked_at = 0
 
     def settled() -> bool:
-        nonlocal failures
+        nonlocal failures, notices, looked_at
         while pending and pending[-1].value is not None:
             pending.pop()
         if failures != session.failures:
             failures = session.failures
             if any(entry.value and entry.value[0] == FAILED for entry in entries):
                 pending.clear()
+        if notices != session.medium_notices and pending and timeout != 0:
+            notices = session.medium_notices
+            looked_at = _fetch_medium(session, entries, looked_at, early)
         return not pending
 
     if unasked := [entry for entry in pending if not entry.asked]:
@@ -165,6 +195,18 @@ def _settle(session: Session, entries: list[Entry], timeout: float | None) -> bo
     if session.streams and timeout is None:
         _unpause(session, pending)
     return session.block(settled, timeout, needs=lambda: [e.id[: _wire.TASK_ID] for e in entries if e.value is None])
+
+
+def _fetch_medium(session: Session, entries: list[Entry], start: int, early: Fetches) -> int:
+    """Ask for the medium values from `start` up to the first object that is not ready. Return the index of that."""
+    ids: list[bytes] = []
+    while start < len(entries) and (value := entries[start].value):
+        if value[0] == ELSEWHERE and _PUSHED < value[2] <= session.inline_limit:
+            ids.append(entries[start].id)
+        start += 1
+    if ids:
+        early.update(zip(ids, session.fetch(ids), strict=True))
+    return start
 
 
 def _unpause(session: Session, entries: list[Entry]) -> None:
@@ -176,12 +218,12 @@ def _unpause(session: Session, entries: list[Entry]) -> None:
                 entry.hold()
 
 
-def _fetch_from(session: Session, entries: list[Entry], start: int) -> dict[bytes, list[Value]]:
+def _fetch_from(session: Session, entries: list[Entry], start: int, early: Fetches) -> Fetches:
     """Ask for the next large values. All at once might not fit the store."""
     ids: list[bytes] = []
     size = 0
     for entry in entries[start : start + 1024]:
-        if entry.value and entry.value[0] == ELSEWHERE:
+        if entry.value and entry.value[0] == ELSEWHERE and entry.id not in early:
             size += entry.value[2]
             if ids and size > _FETCH_AHEAD:
                 break

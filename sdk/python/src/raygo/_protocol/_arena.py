@@ -124,6 +124,14 @@ class Arena:
         finally:
             self._put_back(extent, _WRITABLE, address)
 
+    def read(self, extent: Extent) -> memoryview:
+        """Return an aligned, read-only copy of a value."""
+        copy = aligned(extent.size)
+        fd, offset = self._place(extent)
+        if os.preadv(fd, [copy], offset) != extent.size:
+            raise OSError(f"read a value of {extent.size} bytes: the store's file ends before it")
+        return copy.toreadonly()
+
     def view(self, extent: Extent, holder: object = None) -> memoryview:
         """Map a value read-only. `extent` and `holder` live until the last view of it is gone."""
         with self._mapping:

@@ -1,0 +1,24 @@
+package executor
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// StoresResults reports whether the medium results of a task may stay in this peer's store, and its class.
+func (j *Job) StoresResults(task raygo.TaskID) (class msg.ClassID, stores bool) {
+	a := j.attempts[task]
+	if a == nil {
+		return 0, false
+	}
+	return a.class.id, !a.Carry && a.class.opts.Actor == nil && !msg.IsScript(&a.class.opts)
+}
+
+// SavesCheckpoints reports whether a process is an actor with checkpoints.
+func (x *Executor) SavesCheckpoints(proc raygo.ProcID) bool {
+	return slices.ContainsFunc(x.actors, func(w *worker) bool {
+		return w.proc == proc && w.actor.creation.class.opts.Checkpoints()
+	})
+}

@@ -1,0 +1,204 @@
+package sched
+
+import (
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// A process sends a medium value (msg.IsMedium) in a frame. The core's caller asks here whether to move it into
+// the store, so that it goes to its reader directly and not through the job's owner.
+
+// StoresResults reports whether the medium results of a task that runs here should be stored, and its class.
+func (c *Core) StoresResults(task raygo.TaskID) (class msg.ClassID, stores bool) {
+	j := c.liveJob(task.Job())
+	if j == nil || !j.storesMedium() {
+		return 0, false
+	}
+	return j.run.StoresResults(task)
+}
+
+// StoresPuts reports whether the medium values that a process puts should be stored. isDriver says that the
+// process is neither a worker nor started by one.
+func (c *Core) StoresPuts(id raygo.ProcID, isDriver bool) bool {
+	p := c.procs[id]
+	switch {
+	case p == nil || !p.job.storesMedium():
+		return false
+	case isDriver: // A job that can outlive its driver's peer has them in its log.
+		return p.job.endsHere()
+	}
+	return !c.exec.SavesCheckpoints(id)
+}
+
+// StoresArguments is StoresPuts for the arguments of a call. Beside an owner without a log, they already
+// travel just once.
+func (c *Core) StoresArguments(id raygo.ProcID, isDriver bool, class msg.ClassID) bool {
+	cl := c.classes[class]
+	if cl == nil || cl.job.endsHere() {
+		return false
+	}
+	o := &cl.spec.Options
+	return o.Actor == nil && o.Request == nil && !o.Memoize && c.StoresPuts(id, isDriver)
+}
+
+// storesMedium reports whether the job has other peers, and an owner that looks after medium values in stores.
+func (j *jobHere) storesMedium() bool {
+	if j.own != nil {
+		return j.c.owners.HasOtherStores()
+	}
+	return j.owner.features.Has(msg.FeatureMedium)
+}
+
+// endsHere reports whether the job would end with this peer.
+func (j *jobHere) endsHere() bool { return j.own != nil && j.log == nil }
+
+const (
+	// maxGated bounds the messages in one gate. At the bound the oldest goes without its copies.
+	maxGated = 1 << 16
+	// maxNamed keeps a request about many objects within one frame.
+	maxNamed = 4096
+)
+
+// gate holds back the reports of a worker until the medium values that it has put before them have a second
+// copy. So if this peer is lost, a task either has not ended and is tried again, or has left nothing that is
+// lost. The worker goes on meanwhile, and so do its calls.
+type gate struct {
+	// unasked has the values that were put since the last report, and asked those for which a report waits.
+	// A value leaves when it is safe or freed.
+	unasked map[raygo.ObjectID]bool
+	asked   map[raygo.ObjectID]*gated
+
+	// queue has the messages that wait, in their order.
+	queue []*gated
+}
+
+// gated is a report, or a release that must not overtake one.
+type gated struct {
+	// ends is the attempt whose end the message reports, or zero.
+	ends msg.Mark
+	// lacks counts the values for which it waits.
+	lacks int
+	send  func()
+}
+
+// notePut has the process's next report wait for a value, if that is necessary.
+func (p *proc) notePut(r *msg.Put) {
+	j := p.job
+	if r.Value.Kind != msg.Stored || !msg.IsMedium(r.Value.Size) || j.endsHere() || !j.storesMedium() {
+		return
+	}
+	if j.gates[p.id] == nil {
+		j.gates[p.id] = &gate{unasked: map[raygo.ObjectID]bool{}, asked: map[raygo.ObjectID]*gated{}}
+	}
+	j.gates[p.id].unasked[r.Object] = true
+}
+
+// gatedWorker returns the process that has a task, if it has a gate, and otherwise 0.
+func (j *jobHere) gatedWorker(task raygo.TaskID) raygo.ProcID {
+	if len(j.gates) > 0 {
+		if proc, _ := j.run.Process(task); j.gates[proc] != nil {
+			return proc
+		}
+	}
+	return 0
+}
+
+// holdReport queues a report in the gate of a process, and asks the owner about the values before it.
+func (j *jobHere) holdReport(proc raygo.ProcID, ends msg.Mark, send func()) {
+	g := j.gates[proc]
+	report := &gated{ends: ends, lacks: len(g.unasked), send: send}
+	ids := slices.SortedFunc(maps.Keys(g.unasked), job.ByObjectID)
+	for _, id := range ids {
+		g.asked[id] = report
+	}
+	clear(g.unasked)
+	g.queue = append(g.queue, report)
+	j.c.later(func() {
+		for some := range slices.Chunk(ids, maxNamed) {
+			j.c.request(&msg.Want{Proc: proc, Mode: msg.WantSafe, Objects: some})
+		}
+		j.openGate(proc)
+	})
+}
+
+// holdsDetach reports whether the end of a process has to wait behind its reports.
+func (p *proc) holdsDetach() bool {
+	g := p.job.gates[p.id]
+	if g == nil || len(g.queue) == 0 {
+		delete(p.job.gates, p.id)
+		return false
+	}
+	g.queue = append(g.queue, &gated{send: func() { p.job.c.detach(p.id) }})
+	return true
+}
+
+// holdsRelease reports whether a release has to wait behind a report, which may have the same refs inside.
+func (p *proc) holdsRelease(r *msg.Release) bool {
+	g := p.job.gates[p.id]
+	if g == nil || len(g.queue) == 0 {
+		return false
+	}
+	release := &msg.Release{Proc: r.Proc, Objects: slices.Clone(r.Objects), ForJob: r.ForJob}
+	g.queue = append(g.queue, &gated{send: func() { p.pass(release) }})
+	p.job.openGate(p.id)
+	return true
+}
+
+// settle ends the wait for a value that is safe or freed.
+func (j *jobHere) settle(proc raygo.ProcID, id raygo.ObjectID) {
+	g := j.gates[proc]
+	if g == nil {
+		return
+	}
+	if report := g.asked[id]; report != nil {
+		report.lacks--
+	}
+	delete(g.asked, id)
+	delete(g.unasked, id)
+	j.c.later(func() { j.openGate(proc) })
+}
+
+// settledBy reports whether an answer is for the process's gate, and gives it to that.
+func (p *proc) settledBy(a msg.Answer) bool {
+	n, ok := a.(*msg.Notify)
+	if !ok || n.Mode != msg.WantSafe {
+		return false
+	}
+	p.job.settle(p.id, n.Object)
+	return true
+}
+
+// openGate sends the first messages of a process's gate, as far as they wait no more.
+func (j *jobHere) openGate(proc raygo.ProcID) {
+	g := j.gates[proc]
+	if g == nil {
+		return
+	}
+	for len(g.queue) > 0 && !j.ended && (g.queue[0].lacks <= 0 || len(g.queue) > maxGated) {
+		first := g.queue[0]
+		g.queue[0] = nil
+		g.queue = g.queue[1:]
+		first.send()
+		j.c.deliverReports()
+	}
+	if len(g.queue)+len(g.unasked) == 0 {
+		delete(j.gates, proc)
+	}
+}
+
+// attempts names the attempts of which the job's owner has yet to hear the end.
+func (j *jobHere) attempts() []msg.Mark {
+	all := j.run.Attempts()
+	for _, proc := range slices.Sorted(maps.Keys(j.gates)) {
+		for _, m := range j.gates[proc].queue {
+			if !m.ends.Task.IsZero() {
+				all = append(all, m.ends)
+			}
+		}
+	}
+	return all
+}

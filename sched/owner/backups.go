@@ -1,0 +1,287 @@
+package owner
+
+import (
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	// backupCheck is how often exposed values are looked at. One that nobody has asked about is copied
+	// when it is as old, or after readerWait if a task is still to read it.
+	backupCheck = time.Second
+	readerWait  = 30 * time.Second
+	// If no copy has come from a peer for backupStall, the owner fetches its values itself. After
+	// backupPatience nothing waits for them any more.
+	backupStall    = 3 * time.Second
+	backupPatience = 10 * time.Second
+)
+
+// backups lets a medium value (msg.IsMedium) in a store outlast a lost peer, as one in the job's state does.
+//
+// Such a value is exposed while one peer alone has it and its lineage may not bring it back. Its second copy
+// is put off, because most values are soon freed, or fetched by their reader. It is asked for at once when
+// something at another peer is about to rely on the value, and that waits for it: see waits.go.
+type backups struct {
+	o *Owner
+
+	// exposed has at most one record for each object of the job. byAge has the same ones, oldest
+	// first, among some that have been closed since the last check.
+	exposed map[raygo.ObjectID]*exposure
+	byAge   []*exposure
+
+	// urgent has those whose copies are asked for at the end of the step, when their readers are placed.
+	urgent []*exposure
+
+	// progress has, by peer, when one of its values last got a copy.
+	progress map[string]time.Time
+
+	// held has the answers that wait, by process and in their order.
+	held map[raygo.ProcID][]*heldAnswer
+
+	// maker is the task whose results are being announced, or nil, and verdict what judge has said of it.
+	maker   *job.Task
+	verdict verdict
+
+	// timed is true while the timer for check is set.
+	timed bool
+}
+
+// exposure is the record of an exposed value.
+type exposure struct {
+	obj *job.Object
+
+	// peer has the only copy. actor has made the value, or is nil.
+	peer  string
+	actor *job.Actor
+
+	// nested says that a task has called the value's maker, and not the job's program.
+	nested bool
+
+	// reader is a peer at which a process is likely to read the value, or "".
+	reader string
+
+	// since is when the value was made, and hurried when its copy was first needed, or zero.
+	since, hurried time.Time
+
+	// overdue says that the copy is not waited for any more.
+	overdue bool
+
+	// waiting are called when the value is no longer exposed, or is overdue.
+	waiting []func()
+}
+
+func newBackups(o *Owner) backups {
+	return backups{
+		o: o, exposed: map[raygo.ObjectID]*exposure{}, progress: map[string]time.Time{},
+		held: map[raygo.ProcID][]*heldAnswer{},
+	}
+}
+
+// Exposed counts the medium values that lack a second copy.
+func (o *Owner) Exposed() int { return len(o.backups.exposed) }
+
+// review checks an object whose copies have changed.
+func (b *backups) review(obj *job.Object) {
+	switch x := b.exposed[obj.ID]; {
+	case x == nil:
+		b.expose(obj)
+	case !obj.HasBytes():
+		b.close(x)
+	case obj.Lost():
+		b.failWithMaker(x)
+		b.close(x)
+	case !x.hurried.IsZero() && hasSecondCopy(obj):
+		b.progress[x.peer] = b.o.g.step.Now
+		b.close(x)
+	}
+}
+
+// hasSecondCopy reports whether two peers have an object's bytes.
+func hasSecondCopy(obj *job.Object) bool {
+	holders := obj.Holders()
+	return slices.ContainsFunc(holders, func(holder string) bool {
+		first, _ := job.PeerOf(holders[0])
+		peer, _ := job.PeerOf(holder)
+		return peer != first
+	})
+}
+
+// expose makes the record of an object, if it needs one.
+func (b *backups) expose(obj *job.Object) {
+	o := b.o
+	if !obj.HasBytes() || !msg.IsMedium(obj.Value.Size) || len(obj.Holders()) != 1 {
+		return
+	}
+	peer, isDisk := job.PeerOf(obj.Holders()[0])
+	if isDisk || o.copies.lastsAsLongAsJob(peer) || b.canRebuild(obj, peer) {
+		return
+	}
+	x := &exposure{obj: obj, peer: peer, since: o.g.step.Now}
+	if t := b.makerOf(obj); t != nil {
+		parent := o.State.Task(t.Parent)
+		x.actor = t.Actor()
+		x.nested = parent != nil && !msg.IsScript(&parent.Class().Options)
+	}
+	b.exposed[obj.ID] = x
+	b.byAge = append(b.byAge, x)
+	b.checkLater()
+}
+
+// makerOf returns the task that has just made an object, or nil.
+func (b *backups) makerOf(obj *job.Object) *job.Task {
+	if b.maker != nil && b.maker.ID == obj.ID.Task() {
+		return b.maker
+	}
+	return b.o.State.Task(obj.ID.Task())
+}
+
+// failWithMaker gives a result that was lost before anybody relied on it the failure that its task would have
+// had if its peer had died a moment sooner. Programs that outlive their actors expect that one.
+func (b *backups) failWithMaker(x *exposure) {
+	o, obj := b.o, x.obj
+	if !obj.Needed() || obj.Put || o.g.isLinked(x.peer) {
+		return
+	}
+	why := raygo.Fail(raygo.CodePeerDied, "peer %s was lost before it had passed on result %s", x.peer, obj.ID)
+	if a := x.actor; a != nil && a.Death != nil {
+		why = a.Death
+	} else if a != nil && a.Crash != nil {
+		why = a.Unavailable("the call's result was lost")
+	}
+	if o.State.CallOf(obj.ID.Task()) == nil { // Else it is made again.
+		o.Apply(&job.Damage{Object: obj.ID, Failure: why})
+	}
+}
+
+func (b *backups) close(x *exposure) {
+	if b.isOpen(x) {
+		delete(b.exposed, x.obj.ID)
+	}
+	x.release()
+}
+
+func (b *backups) isOpen(x *exposure) bool { return b.exposed[x.obj.ID] == x }
+
+// release ends the waits for the value's copy.
+func (x *exposure) release() {
+	waiting := x.waiting
+	x.waiting = nil
+	for _, then := range waiting {
+		then()
+	}
+}
+
+// hurry has the value's copy asked for in this step.
+func (b *backups) hurry(x *exposure) {
+	if !x.hurried.IsZero() {
+		return
+	}
+	x.hurried = b.o.g.step.Now
+	if len(b.urgent) == 0 {
+		b.o.g.hurrying = append(b.o.g.hurrying, b)
+	}
+	b.urgent = append(b.urgent, x)
+}
+
+// askUrgent asks for the copies that hurry has listed.
+func (b *backups) askUrgent() {
+	c, urgent := &b.o.copies, b.urgent
+	b.urgent = nil
+	for _, x := range urgent {
+		if b.o.ended || !isWorthCopies(x.obj) {
+			continue
+		}
+		c.order(x.obj.ID).reader = b.readerOf(x)
+		enough := c.secure(x.obj, inStores)
+		c.spread(x.obj) // It may have been secured before, and have lost a copy.
+		if enough || hasSecondCopy(x.obj) {
+			b.close(x)
+		}
+	}
+}
+
+// readerOf returns the peer that is most likely to read a value, or "".
+func (b *backups) readerOf(x *exposure) string {
+	switch t := x.obj.Reader(); {
+	case t == nil:
+		return x.reader
+	case t.At == "" && t.Actor() != nil:
+		return t.Actor().Peer
+	default:
+		return t.At
+	}
+}
+
+func (b *backups) checkLater() {
+	if !b.timed && len(b.byAge) > 0 {
+		b.timed = true
+		b.o.after(backupCheck, b.check)
+	}
+}
+
+// check is a timer. It asks for the copies that were put off long enough, and sees to those that do not come.
+func (b *backups) check() {
+	b.timed = false
+	b.byAge = slices.DeleteFunc(b.byAge, func(x *exposure) bool { return !b.isOpen(x) })
+	// The results of a task wait together, or the pieces of a shuffle that were read where they were made
+	// would compete with the rest for the links.
+	awaitsReader := map[raygo.TaskID]bool{}
+	for _, x := range b.byAge {
+		if x.obj.TaskPins > 0 {
+			awaitsReader[x.obj.ID.Task()] = true
+		}
+	}
+	for _, x := range b.byAge {
+		switch age := b.o.g.step.Now.Sub(x.since); {
+		case !b.isOpen(x):
+		case !x.hurried.IsZero():
+			b.chase(x)
+		case age >= readerWait, age >= backupCheck && !awaitsReader[x.obj.ID.Task()]:
+			b.hurry(x)
+		}
+	}
+	if len(b.byAge) == 0 {
+		b.byAge = nil
+		clear(b.progress)
+	}
+	b.checkLater()
+}
+
+// chase sees to a copy that was asked for and has not come.
+func (b *backups) chase(x *exposure) {
+	o, now := b.o, b.o.g.step.Now
+	waited := now.Sub(x.hurried)
+	switch stalled := min(waited, now.Sub(b.progress[x.peer])); {
+	case x.overdue || !o.g.isLinked(x.peer):
+	case stalled >= backupPatience:
+		o.warnOnce(&o.warnedExposed, "a value at peer %s has no second copy after %s, and would be lost with that "+
+			"peer: see whether stores are full or links are down, with raygo status", x.peer, backupPatience)
+		x.overdue = true
+		x.release()
+	case (stalled >= backupStall || waited >= CopyWait) && x.peer != o.g.cfg.Self:
+		o.copies.askOnce(x.obj, o.g.cfg.Self)
+	}
+}
+
+// peerDown ends the waits for copies from a peer that is out of reach. They would hold up other answers.
+func (b *backups) peerDown(peer string) {
+	for _, x := range b.byAge {
+		if x.peer == peer {
+			x.release()
+		}
+	}
+}
+
+// relay has this peer fetch a medium value that another could not, because the link between two peers may
+// be down while both reach the owner.
+func (o *Owner) relay(obj *job.Object) {
+	self := o.g.cfg.Self
+	if obj != nil && obj.HasBytes() && msg.IsMedium(obj.Value.Size) && !obj.IsAt(self) &&
+		slices.ContainsFunc(obj.Holders(), o.g.isLinked) {
+		o.copies.askOnce(obj, self)
+	}
+}

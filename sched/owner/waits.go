@@ -1,0 +1,158 @@
+package owner
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Three things wait for the second copy of an exposed value (backups.go): the notice that tells a process at
+// another peer of it, a task that is given its ref, and the reports of the process that has put it.
+
+// maxHeld bounds the answers that wait for one process. At the bound the oldest goes without its copy.
+const maxHeld = 1 << 20
+
+// heldAnswer is an answer that waits for copies, or behind one that does.
+type heldAnswer struct {
+	answer msg.Answer
+	waits  bool
+}
+
+// among lists the exposed values among some objects whose copies are worth waiting for. It leaves out those at
+// the peer beside, where whoever relies on them would be lost with them.
+func (b *backups) among(ids []raygo.ObjectID, beside string) (some []*exposure) {
+	for _, id := range ids {
+		if x := b.exposed[id]; x != nil && x.peer != beside && !x.overdue && b.o.g.isLinked(x.peer) {
+			some = append(some, x)
+		}
+	}
+	return some
+}
+
+// await asks for the copies of at least one value, and calls then when none is waited for any more.
+func (b *backups) await(some []*exposure, then func()) {
+	left := len(some)
+	one := func() {
+		left--
+		if left == 0 {
+			then()
+		}
+	}
+	for _, x := range some {
+		x.waiting = append(x.waiting, one)
+		b.hurry(x)
+	}
+}
+
+// wantSafe answers a Want of the mode WantSafe. That is no fact of the job: the next owner is asked again.
+func (b *backups) wantSafe(r *msg.Want) {
+	o, proc := b.o, r.Proc
+	for i, id := range r.Objects {
+		answer := func() {
+			o.g.host.Tell(o.peerOf(proc), &msg.Notify{Proc: proc, Object: id, Wanted: true, Mode: msg.WantSafe})
+		}
+		if some := b.among(r.Objects[i:i+1], ""); len(some) > 0 {
+			b.await(some, answer)
+		} else {
+			answer()
+		}
+	}
+}
+
+// delays reports whether a task has to wait for the copies of values whose refs are inside its arguments. It is
+// then queued later.
+func (b *backups) delays(t *task, front bool) bool {
+	if len(b.exposed) == 0 {
+		return false
+	}
+	some := b.among(t.state.Pins, "")
+	if len(some) > 0 {
+		b.await(some, func() { t.enqueue(front) })
+	}
+	return len(some) > 0
+}
+
+// holds reports whether an answer must not be given now. It is then given later, in its order, if its process
+// needs it.
+func (b *backups) holds(a msg.Answer) bool {
+	if len(b.exposed) == 0 && len(b.held) == 0 {
+		return false
+	}
+	var some []*exposure
+	if n, ok := a.(*msg.Notify); ok {
+		if b.isSpare(n) {
+			return true
+		}
+		some = b.revealedBy(n)
+	}
+	proc := a.Reader()
+	if len(some) == 0 && len(b.held[proc]) == 0 {
+		return false
+	}
+	h := &heldAnswer{answer: a, waits: len(some) > 0}
+	b.held[proc] = append(b.held[proc], h)
+	if h.waits {
+		b.await(some, func() {
+			h.waits = false
+			b.flush(proc)
+		})
+	}
+	b.flush(proc)
+	return true
+}
+
+// isSpare reports whether a notice is of an exposed part that its process has not asked about. A process asks
+// when it waits for a part, and most parts are only passed on.
+func (b *backups) isSpare(n *msg.Notify) bool {
+	x := b.exposed[n.Object]
+	if x == nil || n.Wanted {
+		return false
+	}
+	cl := b.o.makerOf(x.obj)
+	return cl != nil && !cl.state.Options.Generator && cl.state.Options.Parts() > 0
+}
+
+// revealedBy lists the exposed values of which a notice tells: its own, and those inside that.
+func (b *backups) revealedBy(n *msg.Notify) []*exposure {
+	o := b.o
+	obj, peer := o.State.Object(n.Object), o.peerOf(n.Proc)
+	if obj == nil {
+		return nil
+	}
+	some := b.among(obj.Nested, peer)
+	if n.Value.Kind == msg.Composite && !n.Wanted && o.State.CallOf(n.Object.Task()) != nil {
+		some = nil // Its parts have lineage at least, and a copy of each would double a shuffle.
+	}
+	if !fetches(n) {
+		some = slices.Concat(some, b.among([]raygo.ObjectID{n.Value.Store}, peer))
+	}
+	for _, x := range some {
+		// A task mostly reads what it has called for. A program often only passes it on.
+		if cl := o.makerOf(x.obj); x.nested || (cl != nil && cl.credit[n.Proc] > 0) {
+			x.reader = peer
+		}
+	}
+	return some
+}
+
+// flush gives a process its held answers, up to the first that still waits.
+func (b *backups) flush(proc raygo.ProcID) {
+	held := b.held[proc]
+	for len(held) > 0 && (!held[0].waits || len(held) > maxHeld) {
+		a := held[0].answer
+		if n, ok := a.(*msg.Notify); ok && n.Source != nil {
+			if obj := b.o.State.Object(n.Source.Object); obj != nil && obj.HasBytes() {
+				n.Source = new(obj.Source()) // It has more holders now.
+			}
+		}
+		b.o.tellOnceLogged(a)
+		held[0] = nil
+		held = held[1:]
+	}
+	if len(held) == 0 {
+		delete(b.held, proc)
+	} else {
+		b.held[proc] = held
+	}
+}

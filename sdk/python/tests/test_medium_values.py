@@ -1,0 +1,44 @@
+"""Values of 8 to 100 KiB, which go from peer to peer and still outlast the peer that made them."""
+
+import numpy as np
+from waiting import DEADLINE
+
+import raygo
+from raygo.cluster_utils import Cluster
+from raygo.experimental import get_object_locations
+
+COUNT = 20
+
+
+def test_medium_values_pass_the_owner_by_and_outlast_their_maker(no_session: None) -> None:
+    @raygo.remote(num_cpus=0)
+    class Stage:
+        def __init__(self) -> None:
+            self.kept: list[np.ndarray] = []
+
+        def make(self, n: int) -> np.ndarray:
+            return np.full(8000, n)
+
+        def keep(self, array: np.ndarray) -> list[int]:
+            self.kept.append(array)
+            return [int(kept[-1]) for kept in self.kept]
+
+        def feed(self, other: raygo.actor.ActorHandle) -> list[raygo.ObjectRef]:
+            for n in range(COUNT):
+                other.keep.remote(self.make(n))
+            return [raygo.put(self.make(n)) for n in range(COUNT)]
+
+    with Cluster(initialize_head=True, connect=True, head_node_args={"num_cpus": 0}) as cluster:
+        nodes = [cluster.add_node(resources={name: 1}) for name in "ab"]
+        maker, reader = (Stage.options(resources={name: 1}).remote() for name in "ab")
+        results = [maker.make.remote(n) for n in range(COUNT)]
+        puts = raygo.get(maker.feed.remote(reader), timeout=DEADLINE)
+        for place in get_object_locations([results[-1], puts[-1]]).values():
+            assert {node.node_id for node in nodes} <= set(place["node_ids"])
+        cluster.remove_node(nodes[0])
+
+        assert [array[-1] for array in raygo.get(results + puts, timeout=DEADLINE)] == 2 * list(range(COUNT))
+        assert raygo.get(reader.keep.remote(puts[0])) == [*range(COUNT), 0]
+        for n in range(3):  # from the second on, `get` asks before the value is ready
+            ref = reader.make.remote(n)
+            assert raygo.get(ref)[0] == raygo.get(ref)[0] == n

@@ -1,0 +1,225 @@
+package sitetest
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"iter"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/simnet/hosts"
+)
+
+const (
+	mediumSize = 64 << 10
+	// mediumCount is far more values than a worker sends through the owner at first.
+	mediumCount = 64
+)
+
+type mediumRefs = []raygo.Ref[[]byte]
+
+func mediumOf(n int) []byte { return bytes.Repeat([]byte{byte(n)}, mediumSize) }
+
+func mediumFn(_ context.Context, n int) ([]byte, error) { return mediumOf(n), nil }
+
+func mediumItemsFn(context.Context) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		for n := range mediumCount {
+			if !yield(mediumOf(n), nil) {
+				return
+			}
+		}
+	}
+}
+
+func mediumPutsFn(ctx context.Context) (refs mediumRefs, err error) {
+	for n := range mediumCount {
+		ref, err := raygo.Put(ctx, mediumOf(n))
+		if err != nil {
+			return nil, err
+		}
+		refs = append(refs, ref)
+	}
+	return refs, nil
+}
+
+// mediumCallsFn leaves calls behind that cannot read their arguments before a minute is over.
+func mediumCallsFn(ctx context.Context) (refs mediumRefs, _ error) {
+	late := lateBytes.Remote(ctx, time.Minute)
+	for n := range mediumCount {
+		refs = append(refs, firstOf.RemoteArgs(ctx, raygo.Val(mediumOf(n)), late))
+	}
+	return refs, nil
+}
+
+func firstOfFn(_ context.Context, first, _ []byte) ([]byte, error) { return first, nil }
+
+// stage is an actor that takes medium values in their order.
+type stage struct{ next int }
+
+func newStageFn(context.Context) (*stage, error) { return &stage{}, nil }
+
+func (*stage) make(_ context.Context, n int) ([]byte, error) { return mediumOf(n), nil }
+
+func (st *stage) take(_ context.Context, b []byte) (int, error) {
+	if !bytes.Equal(b, mediumOf(st.next)) {
+		return 0, fmt.Errorf("value %d came in the place of %d", b[0], st.next)
+	}
+	clear(b) // A task may change an argument of this size.
+	st.next++
+	return st.next, nil
+}
+
+func (*stage) feed(ctx context.Context, to raygo.Actor[*stage]) (int, error) {
+	var last raygo.Ref[int]
+	for n := range mediumCount {
+		last = stageTake.Remote(ctx, to, mediumOf(n))
+	}
+	return raygo.Get(ctx, last)
+}
+
+var (
+	medium      = raygo.Func1(mediumFn)
+	mediumItems = raygo.Gen0(mediumItemsFn)
+	mediumPuts  = raygo.Func0(mediumPutsFn)
+	mediumCalls = raygo.Func0(mediumCallsFn)
+	firstOf     = raygo.Func2(firstOfFn)
+	newStage    = raygo.Actor0(newStageFn, raygo.NumCPUs(0))
+	stageMake   = raygo.Method1((*stage).make)
+	stageTake   = raygo.Method1((*stage).take)
+	stageFeed   = raygo.Method1((*stage).feed)
+)
+
+func (s *site) onlyAt(name string) raygo.Option {
+	return raygo.Strategy(raygo.NodeAffinity(s.id(name), false))
+}
+
+func eachMedium(call func(n int) raygo.Ref[[]byte]) (refs mediumRefs) {
+	for n := range mediumCount {
+		refs = append(refs, call(n))
+	}
+	return refs
+}
+
+// mediumSources returns each way to have medium values made at a peer.
+func (s *site) mediumSources(ctx context.Context, at string) map[string]func() mediumRefs {
+	tasks := func(opts ...raygo.Option) func() mediumRefs {
+		return func() mediumRefs {
+			return eachMedium(func(n int) raygo.Ref[[]byte] { return medium.Options(opts...).Remote(ctx, n) })
+		}
+	}
+	return map[string]func() mediumRefs{
+		"results with lineage":    tasks(raygo.Strategy(raygo.NodeAffinity(s.id(at), true))),
+		"results of pinned tasks": tasks(s.onlyAt(at)),
+		"results without retries": tasks(s.onlyAt(at), raygo.MaxRetries(0)),
+		"results of an actor": func() mediumRefs {
+			maker := newStage.Options(s.onlyAt(at)).Remote(ctx)
+			return eachMedium(func(n int) raygo.Ref[[]byte] { return stageMake.Remote(ctx, maker, n) })
+		},
+		"puts": func() mediumRefs { return got(ctx, s, mediumPuts.Options(s.onlyAt(at)).Remote(ctx)) },
+		"items": func() (refs mediumRefs) {
+			for ref, err := range mediumItems.Options(s.onlyAt(at), raygo.MaxRetries(0)).Remote(ctx).Refs(ctx) {
+				s.check(err)
+				refs = append(refs, ref)
+			}
+			return refs
+		},
+	}
+}
+
+// traffic returns the bytes that work puts on the links of a peer, as a multiple of mediumCount values.
+func (s *site) traffic(at string, work func()) float64 {
+	sent := func() (n int64) {
+		for _, other := range s.names() {
+			n += s.Sent(at, other) + s.Sent(other, at)
+		}
+		return n
+	}
+	before := sent()
+	work()
+	return float64(sent()-before) / (mediumCount * mediumSize)
+}
+
+func TestMediumValuesGoAroundTheOwner(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second", "third")
+		ctx, _ := s.mustSession("first")
+		for name, source := range s.mediumSources(ctx, "second") {
+			reader := newStage.Options(s.onlyAt("third")).Remote(ctx)
+			share := s.traffic("first", func() {
+				for _, ref := range source() {
+					got(ctx, s, stageTake.RemoteArgs(ctx, reader, ref))
+				}
+			})
+			if share > 0.2 {
+				t.Errorf("%s: the owner's links carried %.2f of their bytes", name, share)
+			}
+		}
+	})
+}
+
+func TestMediumArgumentsTravelOnceAndTogether(t *testing.T) {
+	const latency = 10 * time.Millisecond
+	runSite(t, hosts.Config{Link: hosts.Link{Latency: latency}}, func(s *site) {
+		s.cluster("second", "third")
+		for _, opts := range [][]raygo.InitOption{nil, {raygo.Detached()}} {
+			ctx, _ := s.mustSession("first", opts...)
+			for at, least := range map[string]float64{"second": 0, "third": 1} {
+				from := newStage.Options(s.onlyAt("second")).Remote(ctx)
+				to := newStage.Options(s.onlyAt(at)).Remote(ctx)
+				began := time.Now()
+				share := s.traffic("second", func() { got(ctx, s, stageFeed.Remote(ctx, from, to)) })
+				if took := time.Since(began); share > least+0.2 || took > mediumCount*2*latency {
+					t.Errorf("to %s, detached %t: the bytes travelled %.2f times in %s", at, opts != nil, share, took)
+				}
+			}
+		}
+	})
+}
+
+func TestAMediumResultThatTheDriverAwaitsTakesOneRoundTrip(t *testing.T) {
+	const latency = 10 * time.Millisecond
+	runSite(t, hosts.Config{Link: hosts.Link{Latency: latency}}, func(s *site) {
+		s.cluster("second", "third")
+		ctx, _ := s.mustSession("first")
+		maker := newStage.Options(s.onlyAt("second")).Remote(ctx)
+		got(ctx, s, stageTake.Remote(ctx, maker, mediumOf(0)))
+		for n := range 10 {
+			began := time.Now()
+			got(ctx, s, stageMake.Remote(ctx, maker, n))
+			if took := time.Since(began); took >= 4*latency {
+				t.Errorf("call %d took %s", n, took)
+			}
+		}
+	})
+}
+
+// Each peer dies in the moment in which the program hears of its values.
+func TestMediumValuesOutlastTheirPeer(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.cluster("second", "third")
+		check := func(ctx context.Context, name string, refs mediumRefs) {
+			s.Kill("second")
+			for n, ref := range refs {
+				if b, err := raygo.Get(ctx, ref); err != nil || !bytes.Equal(b, mediumOf(n)) {
+					t.Fatalf("%s: value %d has %d bytes: %v", name, n, len(b), err)
+				}
+				raygo.Release(ref)
+			}
+			s.peer("second")
+			s.whole("first", "second", "third")
+		}
+		for _, opts := range [][]raygo.InitOption{nil, {raygo.Detached()}} {
+			ctx, _ := s.mustSession("first", opts...)
+			for name, source := range s.mediumSources(ctx, "second") {
+				refs := source()
+				_, _, err := raygo.Wait(ctx, refs, len(refs), raygo.FetchLocal(false))
+				s.check(err)
+				check(ctx, name, refs)
+			}
+			check(ctx, "arguments", got(ctx, s, mediumCalls.Options(s.onlyAt("second")).Remote(ctx)))
+		}
+	})
+}
