@@ -49,6 +49,7 @@ var uses = map[string]use{
 	"medium":         {begin: useMediumValues},
 	"groups":         {begin: useGroup},
 	"actors":         {begin: useActor, stateful: true},
+	"offspring":      {begin: useOffspring},
 	"checkpoints":    {begin: useCheckpoints},
 	"named-actors":   {begin: useNames, majority: true},
 	"detached-actor": {begin: useDetachedActor, stateful: true},
@@ -61,6 +62,7 @@ var uses = map[string]use{
 // The names of detached actors.
 const (
 	ownName       = "own"       // The program makes it.
+	foremanName   = "foreman"   // So it does this one, which has checkpoints.
 	foreignName   = "foreign"   // An earlier program has made it.
 	tallyName     = "tally"     // So has this one, which has checkpoints.
 	contestedName = "contested" // Other programs race for it during the fault.
