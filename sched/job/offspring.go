@@ -1,7 +1,6 @@
 package job
 
 import (
-	"hash/fnv"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
@@ -50,9 +49,11 @@ func (a *Actor) IsHandedOut() bool {
 // of none removes them. Logs have it, so it must not change.
 func (a *Actor) asKeeper() raygo.ProcID {
 	const beyondAnyCount = 1 << 31
-	hash := fnv.New64a()
-	_, _ = hash.Write(a.ID[:]) // It never fails.
-	return raygo.ProcID(hash.Sum64() | beyondAnyCount)
+	hash := raygo.ProcID(14695981039346656037) // FNV-1a
+	for _, b := range a.ID {
+		hash = (hash ^ raygo.ProcID(b)) * 1099511628211
+	}
+	return hash | beyondAnyCount
 }
 
 // Keeping returns the entry by which a group outlasts the actor's present process.

@@ -316,7 +316,8 @@ class Pickler(_values.Pickler):
 
 
 def _with_fields(value: Any) -> Any:
-    make, args, state, *_ = *value.__reduce_ex__(5), None
+    make, args, *rest = value.__reduce_ex__(5)
+    state = rest[0] if rest else None
     return make, args, (state, fields_of(value)), None, None, _rebuild.set_state_and_fields
 
 
