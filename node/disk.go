@@ -9,7 +9,7 @@ import (
 func (n *Node) openMonitor() {
 	n.disk = disk.NewMonitor(disk.Config{
 		Path: n.dir.Path, Logger: n.log,
-		Jobs: func() []raygo.JobID { return n.jobs.OpenIDs() },
+		Jobs: func() map[raygo.JobID]int { return n.jobs.Listeners() },
 		Warn: func(job raygo.JobID, text string, callersToo bool) { n.jobs.WarnOfPeer(job, text, callersToo) },
 	})
 }

@@ -135,7 +135,8 @@ func TestHalfAnEndIsCutOff(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(dir, filepath.Base(a.path(a.order[0]))), file, 0o600))
 			c := open(t, dir, 1<<20)
 			if whole < 0 {
-				if aside, _ := filepath.Glob(dir + "/*.damaged"); len(c.Jobs()) != 0 || len(aside) != min(1, len(file)) {
+				aside, _ := filepath.Glob(dir + "/*.damaged")
+				if len(c.Jobs()) != 0 || len(aside) != min(1, len(file)) {
 					t.Fatalf("of %d bytes, less than the first record, %v is set aside", n, aside)
 				}
 				continue

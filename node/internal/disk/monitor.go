@@ -56,8 +56,8 @@ type Subject struct {
 // Config is what a Monitor works with.
 type Config struct {
 	Path string // the data directory
-	// Jobs lists the open jobs, and Warn shows a text to the programs of one. Only Run calls them.
-	Jobs   func() []raygo.JobID
+	// Jobs counts the listeners of each open job, and Warn shows a text to those of one. Only Run calls them.
+	Jobs   func() map[raygo.JobID]int
 	Warn   func(job raygo.JobID, text string, callersToo bool)
 	Logger *slog.Logger
 }
@@ -88,6 +88,8 @@ type failure struct {
 
 	// told says when each open job was last warned.
 	told map[raygo.JobID]time.Time
+	// listeners is the last answer of Config.Jobs. A new listener should not wait for a reminder.
+	listeners map[raygo.JobID]int
 }
 
 // NewMonitor makes the Monitor of a peer whose writes all work.
@@ -192,7 +194,7 @@ func (m *Monitor) repeat(s Subject, by time.Time) {
 }
 
 // dueWarning returns a subject's warning, and those of the open jobs that are to get it now.
-func (m *Monitor) dueWarning(s Subject, open []raygo.JobID) (text string, untold []raygo.JobID) {
+func (m *Monitor) dueWarning(s Subject, open map[raygo.JobID]int) (text string, untold []raygo.JobID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f := m.failing[s]
@@ -200,18 +202,20 @@ func (m *Monitor) dueWarning(s Subject, open []raygo.JobID) (text string, untold
 		return "", nil
 	}
 	told := map[raygo.JobID]time.Time{}
-	for _, job := range open {
+	for job, listeners := range open {
 		if s.Job != (raygo.JobID{}) && s.Job != job {
 			continue
 		}
 		at := f.told[job]
-		if at.IsZero() || (s.Tell == TellRepeatedly && time.Since(at) >= remindEvery) {
+		needsReminder := listeners > f.listeners[job] || time.Since(at) >= remindEvery
+		if at.IsZero() || (s.Tell == TellRepeatedly && needsReminder) {
 			at = time.Now()
 			untold = append(untold, job)
 		}
 		told[job] = at
 	}
 	f.told = told
+	f.listeners = open
 	return m.describe(s, f.err), untold
 }
 

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
@@ -47,11 +46,15 @@ func (t *Table) Warn(id raygo.JobID, text string, hint bool) {
 	j.logToDrivers(&ipc.Log{Peer: t.Self.ID, Warning: !hint, Hint: hint, Lines: []string{text}})
 }
 
-// OpenIDs lists the jobs that are open here.
-func (t *Table) OpenIDs() []raygo.JobID {
+// Listeners counts, for each job that is open here, its drivers and the peers that read its output.
+func (t *Table) Listeners() map[raygo.JobID]int {
 	t.Loop.Lock()
 	defer t.Loop.Unlock()
-	return slices.Collect(maps.Keys(t.running))
+	counts := map[raygo.JobID]int{}
+	for id, j := range t.running {
+		counts[id] = len(j.drivers) + len(j.readers)
+	}
+	return counts
 }
 
 // WarnOfPeer tells a job's drivers, wherever they run, what is wrong with this peer. text follows the peer's name.

@@ -36,6 +36,8 @@ const (
 	draftSuffix = ".new"
 )
 
+var errNearlyFull = errors.New("the disk is nearly full")
+
 // Config says where the files are, and how much of the disk they may take.
 type Config struct {
 	Path string
@@ -196,8 +198,7 @@ func (d *Dir) reserve(id raygo.ObjectID, size uint64) error {
 	case len(d.jobs[id.Job()]) >= MaxFiles:
 		return fmt.Errorf("the job has %d objects on disk, the limit: release those that nobody needs", MaxFiles)
 	case total > 0 && used+float64(d.writing+size) > d.cfg.DiskHigh*total:
-		return fmt.Errorf("%w: %d more bytes would fill over %.4g %% of the disk of %s",
-			objects.ErrOutOfDisk, size, 100*d.cfg.DiskHigh, d.cfg.Path)
+		return fmt.Errorf("%w: %d more bytes would fill over %.4g %% of it", errNearlyFull, size, 100*d.cfg.DiskHigh)
 	}
 	d.writing += size
 	return nil

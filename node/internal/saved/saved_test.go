@@ -110,7 +110,7 @@ func TestANewerFileIsLeftAlone(t *testing.T) {
 
 func TestTheDiskIsNotFilled(t *testing.T) {
 	d := New(Config{Path: t.TempDir(), DiskHigh: 1e-12})
-	if err := write(d); !errors.Is(err, objects.ErrOutOfDisk) || len(d.List(job)) > 0 {
+	if err := write(d); !errors.Is(err, errNearlyFull) || len(d.List(job)) > 0 {
 		t.Errorf("%v, with %v", err, d.List(job))
 	}
 }

@@ -1,0 +1,50 @@
+package disk
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+)
+
+func TestAFailedWriteIsRepeatedAndToldUntilItWorks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var listeners, warnings atomic.Int64
+		var hasRoom atomic.Bool
+		job := raygo.JobID{1}
+		m := NewMonitor(Config{
+			Path: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+			Jobs: func() map[raygo.JobID]int { return map[raygo.JobID]int{job: int(listeners.Load()), {2}: 1} },
+			Warn: func(raygo.JobID, string, bool) { warnings.Add(1) },
+		})
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		go m.Run(ctx)
+		after := func(d time.Duration, told int64, failing int) {
+			t.Helper()
+			time.Sleep(d)
+			if warnings.Load() != told || len(m.Warnings()) != failing {
+				t.Fatalf("programs got %d warnings, and the status has %q", warnings.Load(), m.Warnings())
+			}
+		}
+		write := func() error {
+			if hasRoom.Load() {
+				return nil
+			}
+			return syscall.ENOSPC
+		}
+		m.Retry(Subject{What: "a log", Job: job, Tell: TellRepeatedly}, write(), write)
+		m.Note(Subject{What: "what nobody tries again", Tell: TellNever}, syscall.EIO)
+		after(10*time.Second, 1, 2)
+		listeners.Add(1)
+		after(10*time.Second, 2, 2)
+		after(2*remindEvery, 4, 1)
+		hasRoom.Store(true)
+		after(time.Hour, 4, 0)
+	})
+}
