@@ -31,7 +31,7 @@ func (r *run) law() string {
 
 // checkProgress waits for the program's end, and brings the victims back.
 func (r *run) checkProgress() {
-	if r.lostDriver() && slices.Contains(r.struck(stops), r.home) {
+	if r.stoppedDriver() {
 		r.wait(0.1, 2)
 		r.restart()
 		return

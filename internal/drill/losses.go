@@ -37,6 +37,9 @@ func (r *run) lostAll() bool { return len(without(r.servers, r.losses())) == 0 }
 // lostDriver reports whether the program itself was lost, and nobody starts it again.
 func (r *run) lostDriver() bool { return !r.start.submitted && r.lost(r.home) }
 
+// stoppedDriver reports whether it was lost because its machine stopped.
+func (r *run) stoppedDriver() bool { return r.lostDriver() && slices.Contains(r.struck(stops), r.home) }
+
 // lostProxy reports whether the program may have lost its way to another job. Its proxies run at its own
 // peer. Those of a laptop's program run at its job's owner.
 func (r *run) lostProxy() bool {

@@ -90,10 +90,12 @@ func (r *run) lostWayTo(u use) bool { return u.inFlight && (r.lostProxy() || r.l
 func (r *run) mayFail(u use, n note) bool {
 	lostJob := r.lostDriver() || (r.lostAll() && !r.start.submitted)
 	switch {
+	case r.stoppedDriver(): // It outlives its simulated machine by a moment, and sees the peer end its workers.
+		return true
 	case lostJob && n.is(raygo.ErrPeerDied, raygo.ErrOwnerDied, raygo.ErrNotKnownYet, raygo.ErrObjectLost):
 		return true
 	case n.is(raygo.ErrActorUnavailable):
-		return r.lostWayTo(u) || r.lostDriver()
+		return r.lostWayTo(u)
 	case n.is(raygo.ErrNotKnownYet):
 		return u.majority && r.mayBeUndecided()
 	}

@@ -168,16 +168,17 @@ func useStream(ctx context.Context, p Program) (call, error) {
 // useLargeValues passes values on from round to round, so that a fault finds them away from their readers.
 func useLargeValues(ctx context.Context, _ Program) (call, error) {
 	var latest raygo.Ref[[]byte]
+	var putErr error
 	return func(round int) answer {
-		var putErr error
 		if round%4 == 0 {
 			latest, putErr = raygo.Put(ctx, bytes.Repeat([]byte{byte(round)}, largeSize))
 		}
 		earlier := latest
+		failed := putErr
 		latest = extend.RemoteArgs(ctx, earlier)
 		return func() (any, error) {
 			sum, err := checksum(ctx, earlier)
-			return sum, cmp.Or(putErr, err)
+			return sum, cmp.Or(failed, err)
 		}
 	}, nil
 }

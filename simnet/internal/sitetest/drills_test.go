@@ -38,6 +38,8 @@ var drillSample = []string{
 	"detached,3-peers,checkpoints,keys,full-disk,at-owner,13",
 	"submitted,3-peers,foreign-checkpoints,long-full-disk,at-all,then-kill,then-at-all,14",
 	"laptop,3-peers,checkpoints,keys,power-cut,at-owner,15",
+	"submitted,3-peers,actors,reject,at-program,16",
+	"laptop,2-peers,detached-actor,named-actors,power-off,at-owner,101",
 }
 
 // Package drill has the laws, and the flags that choose other drills.
