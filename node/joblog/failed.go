@@ -14,9 +14,9 @@ var errSync = errors.New("not synced")
 
 // flaw is what a failed write has left in a log. It must be mended before the next record follows.
 type flaw struct {
-	// end is where the last record that was stored ends. Part of another may follow.
+	// end is where the last record that was stored ends, if part of another may follow, and else 0.
 	end int64
-	// rewrite says that a sync has failed, so that the records before end have to be written anew.
+	// rewrite says that a sync has failed, so that the stored records have to be written anew.
 	rewrite bool
 }
 
@@ -26,8 +26,10 @@ func (d *Dir) mend(job raygo.JobID) error {
 	if !flawed {
 		return nil
 	}
-	if err := os.Truncate(d.file(job), f.end); err != nil {
-		return err
+	if f.end > 0 {
+		if err := os.Truncate(d.file(job), f.end); err != nil {
+			return err
+		}
 	}
 	if !f.rewrite {
 		delete(d.flaws, job)

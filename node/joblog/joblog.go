@@ -108,7 +108,7 @@ func (d *Dir) replace(job raygo.JobID, head, rest []byte) error {
 		return err
 	}
 	if err := errors.Join(d.syncPath(d.path), d.syncPath(filepath.Dir(d.path))); err != nil {
-		d.flaws[job] = flaw{end: int64(len(head) + len(rest)), rewrite: true}
+		d.flaws[job] = flaw{rewrite: true}
 		return err
 	}
 	delete(d.flaws, job)

@@ -82,12 +82,8 @@ func (d *Dir) settle(job raygo.JobID) error {
 	if err := d.mend(job); err != nil {
 		return err
 	}
-	info, err := os.Stat(d.file(job))
-	if err != nil {
-		return err
-	}
 	if err := d.syncPath(d.file(job)); err != nil {
-		d.flaws[job] = flaw{end: info.Size(), rewrite: true}
+		d.flaws[job] = flaw{rewrite: true}
 		return err
 	}
 	delete(d.unsynced, job)

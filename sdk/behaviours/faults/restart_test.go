@@ -3,9 +3,11 @@ package faults
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/raygo/raygo/internal/peertest"
@@ -90,22 +92,35 @@ func TestADrainWaitsUntilTheProgramHasMoved(t *testing.T) {
 	}
 }
 
-// behaviour 144: the job goes on in memory. The file must go, or a restart would find an old log.
+// behaviour 144: the job waits and says so, and its log has all that it answers afterwards.
 func TestADetachedJobOutlivesAFullDisk(t *testing.T) {
 	c := peertest.Cluster(t, 1)
 	ctx, s := c.Peer(0).Session(t, raygo.Detached())
 	peertest.Await(ctx, t, square.Remote(ctx, 1))
 	log, full := filepath.Join(c.Dir(), "0", "detached", s.JobID()+".log"), filepath.Join(c.Dir(), "full")
-	_, err := os.Stat(log)
-	if err := errors.Join(err, os.Symlink("/dev/full", full), os.Rename(full, log)); err != nil {
+	kept := filepath.Join(c.Dir(), "kept")
+	if err := errors.Join(os.Link(log, kept), os.Symlink("/dev/full", full), os.Rename(full, log)); err != nil {
 		t.Fatal(err)
 	}
-	for i := range 3 {
-		if v, err := raygo.Get(ctx, square.Remote(ctx, i)); err != nil || v != i*i {
-			t.Fatalf("call %d with a full disk: %d, %v", i, v, err)
-		}
+	ref := drawLot.Remote(ctx, 0)
+	lot := ref.ID()
+	peertest.Eventually(t, "the status warns of the disk", func() bool {
+		var status ipc.ClusterStatus
+		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryStatus}, &status)
+		return strings.Contains(fmt.Sprint(status.Warnings), "cannot write the logs of detached jobs")
+	})
+	if err := os.Rename(kept, log); err != nil {
+		t.Fatal(err)
 	}
-	if _, err := os.Lstat(log); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the log that lacks entries is still there: %v", err)
+	seen, err := raygo.Get(ctx, ref)
+	if err != nil {
+		t.Fatal(err)
+	}
+	job := s.JobID()
+	c.Peer(0).Kill()
+	c.Peer(0).Start()
+	ctx, _ = c.Peer(0).Session(t, raygo.Attach(job))
+	if v, err := raygo.Get(ctx, raygo.RefOf[int64](ctx, lot)); err != nil || v != seen {
+		t.Fatalf("the value that was seen as %d: %d, %v", seen, v, err)
 	}
 }
