@@ -25,6 +25,21 @@ func (c Certificate) Caller() Caller {
 	return Caller{Identity: c.Identity(), HasKey: c.Governs, Shares: shares && !c.Governs}
 }
 
+// IsByKey reports whether the member admitted itself with the cluster's key. An invite always names its inviter.
+func (j Joined) IsByKey() bool { return j.Cert.Token == "" && len(j.Addrs) == 0 }
+
+// Caller is the identity that this member acts as. A peer that has put the cluster's key away keeps sharing the names
+// of its holders. Its certificate need not say so, because the others believe a peer about the users of its jobs.
+func (o *Opened) Caller() Caller {
+	c := o.Certificate()
+	caller := c.Caller()
+	hadKey := !c.Governs && Joined{Cert: c, Addrs: o.Addrs}.IsByKey()
+	if hadKey && c.User == "" && c.Role == RolePeer {
+		caller.Shares = true
+	}
+	return caller
+}
+
 // MayUse reports whether the caller may use what belongs to an identity.
 func (c Caller) MayUse(identity string) bool {
 	return c.HasKey || c.Identity != "" && c.Identity == identity

@@ -121,7 +121,8 @@ func (s *Store) saveWithoutKey(a *Authority, own Certificate, ttl time.Duration,
 	case j.Cert.Cluster != own.Cluster:
 		return nil
 	}
-	cert, err := a.issue(Certificate{Peer: own.Peer, Role: own.Role, User: j.Cert.User}, ttl, now)
+	// A peer that came by a token shares the cluster's names by that, and has to after it has had the key too.
+	cert, err := a.issue(Certificate{Peer: own.Peer, Role: own.Role, User: j.Cert.User, Token: j.Cert.Token}, ttl, now)
 	if err != nil {
 		return err
 	}

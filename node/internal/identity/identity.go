@@ -25,7 +25,7 @@ func (p *Peer) Caller() member.Caller {
 	if p.Membership == nil {
 		return member.Caller{Identity: p.ID, HasKey: true}
 	}
-	return p.Membership.Certificate().Caller()
+	return p.Membership.Caller()
 }
 
 // originText is what the Origin of a job signs.
