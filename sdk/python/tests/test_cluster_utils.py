@@ -9,6 +9,7 @@ from waiting import DEADLINE, eventually
 
 import raygo
 from raygo.cluster_utils import Cluster
+from raygo.experimental import internal_kv
 from raygo.util import state
 from raygo.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
@@ -30,6 +31,15 @@ def test_a_result_is_made_again_after_its_peer_was_removed(no_session):
     assert not second.any_processes_alive()
     assert not raygo.is_initialized()
     assert "RAYGO_ADDRESS" not in os.environ
+
+
+def test_keys_outlive_most_peers_being_removed_at_once(no_session):
+    with Cluster(initialize_head=True, connect=True) as cluster:
+        others = [cluster.add_node(), cluster.add_node()]
+        internal_kv._internal_kv_put("key", "value")
+        for node in others:
+            cluster.remove_node(node, allow_graceful=False)
+        assert internal_kv._internal_kv_get("key") == b"value"
 
 
 def test_an_actor_that_has_ended_comes_back_to_make_a_lost_result(no_session):

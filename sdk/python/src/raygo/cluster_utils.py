@@ -74,6 +74,8 @@ class Cluster:
         if not shutdown_at_exit:
             _notices.no_effect("shutdown_at_exit=False", "the peers of a Cluster end with the process that made it")
         self._nodes: list[Node] = []
+        self._founder = ""  # the peer that leads the directory of names for as long as it runs
+        self._unnoticed = 0  # peers that were killed since all last agreed on who runs
         # The settings from `_system_config`, which every later peer gets too.
         self._common: dict[str, Any] = {}
         parent = tempfile.gettempdir()
@@ -147,6 +149,8 @@ class Cluster:
             "bootstrap": self._nodes[0].ready["addrs"][0] if self._nodes else None,
         }
         node = Node(_peer.flags(**_config.overridden(defaults | self._common | _config.without_rays_own(settings))))
+        if not self._nodes:
+            self._founder = node.node_id
         self._nodes.append(node)
         self._announce()
         if wait:
@@ -159,12 +163,21 @@ class Cluster:
         With allow_graceful it returns when the others have noticed. To drain a peer in place of
         killing it, call node.drain() first.
         """
+        may_lead_a_pair = len(self._nodes) == 2 and (node is self._nodes[0] or self._nodes[0].node_id != self._founder)
+        self._unnoticed += node.any_processes_alive()
+        may_cost_majority = self._unnoticed > 1 or (self._unnoticed == 1 and may_lead_a_pair)
+        self._kill(node)
+        if allow_graceful or may_cost_majority:
+            self.wait_for_nodes()
+        if may_cost_majority and self._nodes:
+            # Names would wait for the killed peers, and only this class knows that those never start again.
+            _peer.command(f"--address={self.address}", "recover", "peers")
+
+    def _kill(self, node: Node) -> None:
         self._nodes.remove(node)
         self._announce()
         node.process.kill()
         node.stop()
-        if allow_graceful:
-            self.wait_for_nodes()
 
     def wait_for_nodes(self, timeout: float = 60) -> None:
         """Waits until each peer sees just those that run. Raises TimeoutError after timeout seconds."""
@@ -174,6 +187,7 @@ class Cluster:
                 if time.monotonic() > deadline:
                     raise TimeoutError(f"after {timeout} s, {node.node_id} sees {sorted(seen)}, not {sorted(wanted)}")
                 time.sleep(0.1)
+        self._unnoticed = 0
 
     def list_all_nodes(self) -> list[Node]:
         """The peers that were not removed, the head first."""
@@ -188,7 +202,7 @@ class Cluster:
         if (session := _session.active()) and session.address.startswith(f"unix://{self._folder.name}/"):
             raygo.shutdown()
         while self._nodes:
-            self.remove_node(self._nodes[-1], allow_graceful=False)
+            self._kill(self._nodes[-1])
         self._folder.cleanup()
 
     def __enter__(self) -> Cluster:
