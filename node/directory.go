@@ -2,24 +2,18 @@ package node
 
 import (
 	"path/filepath"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/names"
 	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/sched/msg"
 )
-
-// dialTime is how long a peer that has just started needs to find the others, if they run.
-const dialTime = 3 * time.Second
 
 // openNames makes the client of the directory. Each cluster has a folder, since a peer may move to another.
 func (n *Node) openNames() {
 	cfg := names.Config{
-		Self: n.self.ID, Client: n.cfg.Client, MeetWait: n.meetWait(), Loop: n.loop, Jobs: n.jobs, Mesh: n.mesh,
+		Self: n.self.ID, Client: n.cfg.Client, Temporary: n.dir.Private, Bootstrap: n.bootstrap(),
+		Loop: n.loop, Jobs: n.jobs, Mesh: n.mesh,
 		GuestOf:    func(users ...string) gateway.Dial { return n.conns.GuestOf(users...) },
 		Registerer: n.registry, Logger: n.log, Disk: n.disk, Device: n.cfg.device(),
 	}
@@ -33,25 +27,13 @@ func (n *Node) openNames() {
 	n.names = names.New(cfg)
 }
 
-// meetWait returns how long this peer waits to meet another before it founds a directory of names by itself. A negative
-// time means that it never founds one alone. See msg.DirectoryStart.
-func (n *Node) meetWait() time.Duration {
-	if n.mesh == nil {
-		return 0
+// bootstrap says how this peer was told to find its cluster.
+func (n *Node) bootstrap() names.Bootstrap {
+	b := names.Bootstrap{Addrs: n.cfg.Bootstrap, MDNS: n.cfg.MDNS}
+	joined, err := member.Kept(datadir.MembershipIn(n.dir.Path))
+	if err == nil && n.self.Membership != nil && joined.Cert.Cluster == n.self.Membership.ClusterID() {
+		b.Admitted = !joined.IsByKey()
+		b.Inviters = joined.Addrs
 	}
-	joined, _ := member.Kept(datadir.MembershipIn(n.dir.Path)) // Without a membership it names no peer.
-	told := slices.DeleteFunc(slices.Concat(n.cfg.Bootstrap, joined.Addrs), func(addr string) bool {
-		return strings.HasSuffix(addr, n.self.ID)
-	})
-	switch {
-	case len(n.mesh.Absent()) > 0: // It has met its cluster before, and knows who counts.
-		return dialTime
-	case slices.ContainsFunc(told, func(addr string) bool { return !member.WithoutID(addr) }):
-		return -1
-	case len(told) > 0: // An address without an ID may lead only to this peer itself.
-		return msg.GiveUpAfter(n.cfg.GracePeriod)
-	case n.cfg.MDNS:
-		return dialTime
-	}
-	return 0
+	return b
 }

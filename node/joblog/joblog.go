@@ -165,6 +165,14 @@ func (d *Dir) SetAside(job raygo.JobID) error {
 	return d.forget(job)
 }
 
+// Retire renames a log that is whole to end in a label, if there is one. It is then neither read nor removed.
+func (d *Dir) Retire(job raygo.JobID, label string) error {
+	if err := os.Rename(d.file(job), d.file(job)+"."+label); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return d.forget(job)
+}
+
 // forget drops what is known of a log whose file has gone.
 func (d *Dir) forget(job raygo.JobID) error {
 	delete(d.flaws, job)

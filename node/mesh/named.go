@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	madns "github.com/multiformats/go-multiaddr-dns"
 
@@ -60,19 +62,11 @@ func (m *Mesh) follow(ctx context.Context, addr string) {
 func (m *Mesh) connectNamed(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, namedWait)
 	defer cancel()
-	name, err := ma.NewMultiaddr(addr)
+	found, err := resolveSome(ctx, addr)
 	if err != nil {
 		return err
 	}
-	found, err := madns.DefaultResolver.Resolve(ctx, name)
-	if err != nil {
-		return err
-	}
-	if len(found) == 0 {
-		return errors.New("the name has no address")
-	}
-	rand.Shuffle(len(found), func(i, j int) { found[i], found[j] = found[j], found[i] })
-	errs := make([]error, min(len(found), namedMost))
+	errs := make([]error, len(found))
 	var dials sync.WaitGroup
 	for i := range errs {
 		dials.Go(func() { errs[i] = m.connectAt(ctx, found[i]) })
@@ -84,6 +78,50 @@ func (m *Mesh) connectNamed(ctx context.Context, addr string) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// resolveSome returns up to namedMost of the IP addresses that an address stands for, and at least one.
+func resolveSome(ctx context.Context, addr string) ([]ma.Multiaddr, error) {
+	name, err := ma.NewMultiaddr(addr)
+	if err != nil {
+		return nil, err
+	}
+	found, err := madns.DefaultResolver.Resolve(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if len(found) == 0 {
+		return nil, errors.New("the name has no address")
+	}
+	rand.Shuffle(len(found), func(i, j int) { found[i], found[j] = found[j], found[i] })
+	return found[:min(len(found), namedMost)], nil
+}
+
+// PeersAt returns the peers that a bootstrap address stands for, of which this one may be one. It returns none unless
+// all its IPv4 addresses answer, or all its IPv6 ones: peers may listen on one kind only.
+func (m *Mesh) PeersAt(ctx context.Context, addr string) (peers []string) {
+	if info, err := peer.AddrInfoFromString(addr); err == nil {
+		return []string{info.ID.String()}
+	}
+	ctx, cancel := context.WithTimeout(ctx, namedWait)
+	defer cancel()
+	found, _ := resolveSome(ctx, addr) // follow warns of what fails
+	ids := make([]peer.ID, len(found))
+	var dials sync.WaitGroup
+	for i := range found {
+		dials.Go(func() { ids[i], _ = m.membership.Identify(ctx, found[i]) })
+	}
+	dials.Wait()
+	byKind := map[int][]string{}
+	for i, at := range found {
+		byKind[at[0].Code()] = append(byKind[at[0].Code()], ids[i].String())
+	}
+	for _, ofKind := range byKind {
+		if !slices.Contains(ofKind, "") {
+			peers = append(peers, ofKind...)
+		}
+	}
+	return peers
 }
 
 // connectAt links to the peer at an IP address, unless that is this one.

@@ -1,7 +1,7 @@
 package msg
 
 import (
-	"time"
+	"fmt"
 
 	"github.com/raygo/raygo/sched/replica"
 )
@@ -27,14 +27,11 @@ type Directory struct {
 	// Status tells a linked member what the sender knows of the directory.
 	Status *DirectoryStatus `cbor:"9,keyasint,omitempty"`
 
-	// Poll asks whether the receiver agrees that the sender founds the directory. It is the number
-	// of the sender's try, which the answer in Polled repeats.
+	// Poll is the numbered question of a peer of 0.3.0 whether it may found a directory, and Polled is the answer.
 	Poll   uint64      `cbor:"10,keyasint,omitempty"`
 	Polled *PollAnswer `cbor:"11,keyasint,omitempty"`
-	// Wanted asks the receiver to hold a poll, because the sender holds none itself, or because the
-	// receiver has the best copy of the log.
-	Wanted bool `cbor:"12,keyasint,omitempty"`
-	// Waiting answers Wanted. It says, for people, why the sender has founded nothing so far.
+	// Wanted asks such a peer for a poll, or comes from one. Waiting answers why there is no leader.
+	Wanted  bool   `cbor:"12,keyasint,omitempty"`
 	Waiting string `cbor:"13,keyasint,omitempty"`
 
 	// Wakes says nothing. It gives a resting link a connection, on which the receiver sends its status.
@@ -45,8 +42,7 @@ func (*Directory) message() {}
 
 // DirectoryLog carries a message between two voters.
 type DirectoryLog struct {
-	// Founding is the ID of the founding whose log this is. A voter of another founding ignores the
-	// message.
+	// Founding is the ID of the founding whose log this is.
 	Founding uint64 `cbor:"1,keyasint"`
 
 	Message replica.Message `cbor:"2,keyasint"`
@@ -59,10 +55,32 @@ type DirectoryStatus struct {
 	// Serves is 0 unless the sender is the leader. It is another number each time that the sender
 	// becomes the leader.
 	Serves uint64 `cbor:"2,keyasint,omitempty"`
-	// Polls says that the sender is holding a poll. If it is false, the receiver is released from
-	// any promise that it has made to the sender.
-	Polls bool `cbor:"3,keyasint,omitempty"`
+	// 0.3.0 uses field 3.
+
+	// Standing matters while the Charter is zero.
+	Standing Standing `cbor:"4,keyasint,omitempty"`
+	// Temporary says that the sender's files go with its process.
+	Temporary bool `cbor:"5,keyasint,omitempty"`
+
+	// Fence is the number of the last change in the sender's copy, and Names and Keys count what that has. All are 0
+	// without a copy. A peer sends them afresh when it meets another directory.
+	Fence uint64 `cbor:"6,keyasint,omitempty"`
+	Names int    `cbor:"7,keyasint,omitempty"`
+	Keys  int    `cbor:"8,keyasint,omitempty"`
 }
+
+// Standing is a peer's claim to found the directory. The highest counts, and among equals the lowest peer ID.
+type Standing uint8
+
+// The standings. Their numbers are on the wire.
+const (
+	// Joining is a peer that was told to join others, and has not reached them. It never founds.
+	Joining Standing = iota
+	// Joined is one that has. If all are Joined, they were only told of each other, and one has to be the first.
+	Joined
+	// First is a peer that was told to join nobody, or was given its own address.
+	First
+)
 
 // Charter says which directory the cluster has, and where. Every peer stores it. It is zero until there is one.
 type Charter struct {
@@ -76,12 +94,12 @@ type Charter struct {
 	Voters []string `cbor:"4,keyasint,omitempty"`
 }
 
-// Founding identifies one beginning of the directory's log. If two directories meet, they compare
-// Generation, then Peers, then ID, and the greater one stays.
+// Founding identifies one beginning of the directory's log.
 type Founding struct {
-	// Generation rises each time that the directory goes on without its voters.
+	// Generation is 0 until the directory stores something. It rises above that of each directory that this one
+	// continues or replaces. A charter may have a later Generation and more Inherits than the log began with.
 	Generation uint64 `cbor:"1,keyasint,omitempty"`
-	// Peers is the number of peers that agreed to the founding.
+	// Peers is set by 0.3.0 only.
 	Peers uint64 `cbor:"2,keyasint,omitempty"`
 	// ID is random, and never 0.
 	ID uint64 `cbor:"3,keyasint,omitempty"`
@@ -91,6 +109,12 @@ type Founding struct {
 	Inherits []Fence `cbor:"4,keyasint,omitempty"`
 }
 
+// IsUsed reports whether the directory is known to have stored a name or a value.
+func (f Founding) IsUsed() bool { return f.Generation > 0 }
+
+// DirectoryName is the ID of a founding as people see it.
+func DirectoryName(id uint64) string { return fmt.Sprintf("%016x", id) }
+
 // Fence numbers a change in a directory. Later changes have higher numbers.
 type Fence struct {
 	// Founding is the ID of the founding under which the change was made.
@@ -99,33 +123,10 @@ type Fence struct {
 	Number uint64 `cbor:"2,keyasint"`
 }
 
-// PollAnswer answers Directory.Poll. Unless it has a Rival or an Objection, it is a promise: the
-// sender helps no other peer to found the directory until this poll is over.
+// PollAnswer answers Directory.Poll. 0.3.0 uses fields up to 9.
 type PollAnswer struct {
 	Poll    uint64  `cbor:"1,keyasint"`
 	Charter Charter `cbor:"2,keyasint"`
-	// Rival is the peer that already has the sender's promise.
-	Rival string `cbor:"3,keyasint,omitempty"`
-	// Objection says why the sender agrees to no founding now. It ends the poll.
+	// Objection says why the sender does not agree. It ends the poll.
 	Objection string `cbor:"4,keyasint,omitempty"`
-	// Generation is the highest generation that a peer may have founded which had the sender's
-	// promise and was then lost. A new founding takes a higher one.
-	Generation uint64 `cbor:"5,keyasint,omitempty"`
-
-	// Term and Index are the position of the last entry in the sender's copy of the log, and
-	// Members are the peers that this copy lists. All three are zero if it has no copy.
-	Term    uint64   `cbor:"6,keyasint,omitempty"`
-	Index   uint64   `cbor:"7,keyasint,omitempty"`
-	Members []string `cbor:"8,keyasint,omitempty"`
-
-	// Ended lists those of the Members and of the charter's voters whose end the sender can prove.
-	Ended []EndedPeer `cbor:"9,keyasint,omitempty"`
-}
-
-// EndedPeer is a peer for whose end there is better proof than its silence. For is how long it has
-// been without a link.
-type EndedPeer struct {
-	Peer  string        `cbor:"1,keyasint"`
-	Proof Proof         `cbor:"2,keyasint"`
-	For   time.Duration `cbor:"3,keyasint,omitempty"`
 }

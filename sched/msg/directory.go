@@ -15,6 +15,9 @@ const DirectoryVersion = 1
 // MaxDirectoryValue bounds the bytes of one value in the directory.
 const MaxDirectoryValue = 4 << 20
 
+// DirectoryJob stands for the directory where its log is recovered as a job's is. No job has this ID.
+var DirectoryJob = raygo.JobID{}
+
 // KeyKind keeps the names of actors, the names of placement groups and the keys of values apart.
 type KeyKind uint8
 
@@ -45,7 +48,7 @@ const (
 	HasValue                            // The same, without the Value.
 	PutValue                            // Count is 1 if the key had a value.
 	AddValue                            // The same, but that value stays.
-	AdoptValue                          // The same, but it stays only if it was put since the last founding.
+	AdoptValue                          // AddValue, from a directory of 0.3.0 that has given way.
 	DeleteValue                         // Count is the number of keys that were deleted.
 	DeletePrefix                        // The same, for all keys that begin with the Name.
 	ListKeys                            // The List has the keys that begin with the Name.
@@ -153,16 +156,30 @@ type DirectoryStart struct {
 	// Client says that this peer only asks the directory, and never keeps it.
 	Client bool
 
+	// Temporary says that this peer's files go with its process.
+	Temporary bool
+
 	// Remembered are the peers that earlier runs have met, and that are not known to have ended.
 	Remembered []string
 
-	// MeetWait is how long this peer founds nothing unless it has met another. Below zero it is for ever.
+	// MeetWait is how long this peer looks for others before it counts as the First. Below zero it was told to join
+	// some, and a DirectoryBootstrap gives its Standing.
 	MeetWait time.Duration
 
 	// Charter and Records are what earlier runs have stored: the last charter, and this peer's copy
 	// of the log if it was a voter.
 	Charter *Charter
 	Records []replica.Record
+
+	// Unreadable says why stored files cannot be used, or is "". The peer then only asks the directory, like a client.
+	Unreadable string
+}
+
+// DirectoryBootstrap says where the addresses lead that this peer was told to join.
+type DirectoryBootstrap struct {
+	Standing Standing
+	// Unanswered is one of them at which no member has answered, or "".
+	Unanswered string
 }
 
 // DirectoryWrite asks for one change on disk, synced and in order. The answer is DirectoryWritten. With neither
@@ -171,26 +188,37 @@ type DirectoryWrite struct {
 	Number  uint64
 	Charter *Charter
 	Record  *replica.Record
+	// A log is renamed instead of deleted if it is Damaged, or if Retired has the ID of its founding.
+	Damaged bool
+	Retired uint64
 }
 
 // DirectoryWritten answers DirectoryWrite.
-type DirectoryWritten struct{ Number uint64 }
+type DirectoryWritten struct {
+	Number uint64
+	// Fails says instead that the write has failed for some time, and is still being tried.
+	Fails bool
+}
 
 // DirectoryRecover passes on an operator's statement that the peers out of reach are gone for good.
 type DirectoryRecover struct{}
 
-// DirectoryFounded says that this peer has founded the directory, or has continued it without its voters.
-type DirectoryFounded struct {
-	// Without are the former voters that the directory goes on without.
-	Without []string
+// DirectoryChoice passes on an operator's choice among a DirectoryView's Choices.
+type DirectoryChoice struct{ Keep uint64 }
 
-	// Emptied says that no copy of the log was left, so the values are lost.
+// DirectoryFounded says that this peer has begun a directory.
+type DirectoryFounded struct {
+	// Continued says that it succeeds one that has lost its majority. Without are the voters that it goes on without.
+	Continued bool
+	Without   []string
+
+	// Emptied says that no copy of that one was left, so the values are lost.
 	Emptied bool
 }
 
-// DirectoryReplaced brings the values that only a copy at this peer had when its directory gave way to
-// another. Each is a request without an ID, for the peer to make.
-type DirectoryReplaced struct{ Values []DirectoryRequest }
+// DirectoryReplaced says that this peer has left a directory that was in use: for the one that a person has Chosen, or
+// else for its successor, which may be Emptied.
+type DirectoryReplaced struct{ Chosen, Emptied bool }
 
 // DirectoryView describes one peer's part in the directory.
 type DirectoryView struct {
@@ -201,6 +229,16 @@ type DirectoryView struct {
 	// Needed says that this peer has a vote which another peer could take over. A peer that drains
 	// waits until it is false.
 	Needed bool
+
+	// Warning says why names wait, if an operator should know.
+	Warning string
+	// Choices are the IDs of the directories among which a person has to choose.
+	Choices []uint64
+
+	// Orphaned says that no missing voter will return. A Recover is due unless another peer Leads, or has a copy that
+	// ends later than at LastTerm and LastIndex. Those are 0 at a peer that could not go on.
+	Orphaned, Leads     bool
+	LastTerm, LastIndex uint64
 
 	// Requests counts this peer's requests that have no answer yet.
 	Requests int
@@ -215,21 +253,25 @@ type DirectoryEvent interface {
 	directory()
 }
 
-func (*DirectoryStart) event()   {}
-func (*DirectoryRequest) event() {}
-func (*DirectoryCancel) event()  {}
-func (*DirectoryWritten) event() {}
-func (*DirectoryRecover) event() {}
-func (*NameChecked) event()      {}
-func (*NameReport) event()       {}
+func (*DirectoryStart) event()     {}
+func (*DirectoryRequest) event()   {}
+func (*DirectoryCancel) event()    {}
+func (*DirectoryWritten) event()   {}
+func (*DirectoryRecover) event()   {}
+func (*DirectoryBootstrap) event() {}
+func (*DirectoryChoice) event()    {}
+func (*NameChecked) event()        {}
+func (*NameReport) event()         {}
 
-func (*DirectoryStart) directory()   {}
-func (*DirectoryRequest) directory() {}
-func (*DirectoryCancel) directory()  {}
-func (*DirectoryWritten) directory() {}
-func (*DirectoryRecover) directory() {}
-func (*NameChecked) directory()      {}
-func (*NameReport) directory()       {}
+func (*DirectoryStart) directory()     {}
+func (*DirectoryRequest) directory()   {}
+func (*DirectoryCancel) directory()    {}
+func (*DirectoryWritten) directory()   {}
+func (*DirectoryRecover) directory()   {}
+func (*DirectoryBootstrap) directory() {}
+func (*DirectoryChoice) directory()    {}
+func (*NameChecked) directory()        {}
+func (*NameReport) directory()         {}
 
 func (*DirectoryAnswer) effect()   {}
 func (*DirectoryWrite) effect()    {}

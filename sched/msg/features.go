@@ -34,6 +34,8 @@ const (
 	// FeatureMedium says that the peer, as an owner, has medium values in stores copied, and as an
 	// executor keeps the order of a pipeline of calls.
 	FeatureMedium
+	// FeatureFounder says that the peer tells its Standing, and holds no polls to found a directory.
+	FeatureFounder
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -46,6 +48,7 @@ var featureNames = [...]string{
 	"direct",
 	"folders",
 	"medium",
+	"founder",
 }
 
 // AllFeatures is what this build has.

@@ -103,9 +103,6 @@ func (p Presence) Missed() bool { return !p.Alive() && !p.TookLeave && p.MayRetu
 // Describe names the peer's state and its proof, for lists and metrics.
 func (p Presence) Describe() (state, proof string) { return p.state.String(), p.proof.String() }
 
-// Testimony is the proof as an [EndedPeer] carries it. Only the directory's polls use it.
-func (p Presence) Testimony() Proof { return p.proof }
-
 // Link notes that the peer has a link, which outweighs every proof. Only the table calls it.
 func (p *Presence) Link() {
 	p.state = Linked

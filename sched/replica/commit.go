@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -81,19 +82,51 @@ func (l *Log) commit(e *pb.Entry) {
 	}
 }
 
-// applyPiece applies a batch when its last piece is committed. An empty piece begins a new term, so
-// the rest of an unfinished batch will never come.
+// applyPiece applies a batch when its last piece is committed.
 func (l *Log) applyPiece(data []byte) {
+	var batch []byte
+	batch, l.partial = addPiece(l.partial, data)
+	if batch != nil {
+		l.apply(batch)
+	}
+}
+
+// addPiece adds the data of an entry to the pieces before it. It returns a whole batch, or else the pieces so far. An
+// empty entry begins a new term, so the rest of an unfinished batch will never come.
+func addPiece(before, data []byte) (batch, partial []byte) {
 	piece, more := bytes.CutSuffix(data, []byte(continued))
-	if more || l.partial != nil {
-		piece = append(l.partial, piece...)
+	switch {
+	case len(data) == 0:
+		return nil, nil
+	case more:
+		return nil, append(before, piece...)
+	case before != nil:
+		return append(before, piece...), nil
 	}
-	l.partial = nil
-	if more {
-		l.partial = piece
-	} else if len(data) > 0 {
-		l.apply(piece)
+	return piece, nil
+}
+
+// Unapplied calls apply with each whole batch that this copy has and its host has not been given. The log stays as it
+// is. An owner has none.
+func (l *Log) Unapplied(apply func(entries []byte) error) {
+	if l.term != 0 {
+		return
 	}
+	l.guarded(func() {
+		partial := slices.Clip(l.partial)
+		for _, e := range l.store.between(l.applied, l.store.last()) {
+			if isChange(e) {
+				continue
+			}
+			var batch []byte
+			batch, partial = addPiece(partial, e.GetData())
+			if batch != nil {
+				entries, err := unseal(batch, map[string]Mark{})
+				must(err)
+				must(apply(entries))
+			}
+		}
+	})
 }
 
 // apply gives the host the entries of a whole batch, and notes the marks in it.

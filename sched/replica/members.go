@@ -34,6 +34,9 @@ type membership struct {
 	// forced is true while this member goes on without a majority, on a person's order: see Force.
 	forced bool
 
+	// neverEnds says that the log cannot have ended elsewhere: see NeverEnds.
+	neverEnds bool
+
 	// pairedAt is the log's last index at the time when three voters became two: see becomePair.
 	pairedAt uint64
 
@@ -95,6 +98,10 @@ func (l *Log) Position() (term, index uint64) {
 
 // Dismiss closes a copy of which the job has no more need, because it has gone on or ended elsewhere.
 func (l *Log) Dismiss() { l.guarded(func() { l.close(ErrDismissed) }) }
+
+// NeverEnds keeps this copy open when all other voters say that they have none. A job would then be over. Of a log
+// without an end, this may be the last copy.
+func (l *Log) NeverEnds() { l.neverEnds = true }
 
 // HandOver asks a voter to take the lead. If it has not after three seconds, this peer goes on.
 func (l *Log) HandOver(peer string) {
@@ -198,9 +205,9 @@ func (l *Log) reviewMembers() {
 	l.forgetLostLeader()
 	alone := l.standIn()
 	lost := l.count(func(m Member) bool { return m.Voter && l.contacts[m.ID].lost && !l.contacts[m.ID].damaged })
+	allLost := lost > 0 && lost == l.count(func(m Member) bool { return m.Voter && m.ID != l.id })
 	switch lead := l.leader(); {
-	case !alone && lost > 0 && lost == l.count(func(m Member) bool { return m.Voter && m.ID != l.id }),
-		l.store.base == nil && lead == raft.None:
+	case allLost && !alone && !l.neverEnds, l.store.base == nil && lead == raft.None:
 		l.close(ErrDismissed) // the job has ended or moved on without this peer
 	case lead == l.id:
 		l.campaignAt, l.campaigns, l.lastLeader = time.Time{}, 0, raft.None

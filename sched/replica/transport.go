@@ -258,7 +258,7 @@ func (l *Log) PeerChanged(peer string) {
 			l.tickAt = l.now
 		}
 		ranOn := !down && c.was >= Down && c.was != Exited
-		if health == Suspect || ranOn { // if it led, it may have gone on alone
+		if health == Suspect || health == Dead || ranOn { // if it led, it may have gone on alone
 			c.agreed = false
 		}
 		c.was = health

@@ -13,7 +13,8 @@ import (
 var (
 	events = named[msg.Event](
 		&msg.DirectoryStart{}, &msg.DirectoryRequest{}, &msg.DirectoryCancel{}, &msg.DirectoryWritten{},
-		&msg.DirectoryRecover{}, &msg.NameChecked{}, &msg.NameReport{},
+		&msg.DirectoryRecover{}, &msg.DirectoryBootstrap{}, &msg.DirectoryChoice{},
+		&msg.NameChecked{}, &msg.NameReport{},
 		&msg.JobStarted{}, &msg.JobAttached{}, &msg.JobEnded{}, &msg.ProcGone{},
 		&msg.ClassDefined{}, &msg.Submit{}, &msg.Put{}, &msg.Want{}, &msg.Borrow{},
 		&msg.Release{}, &msg.Result{}, &msg.Yield{}, &msg.Started{}, &msg.Blocked{},

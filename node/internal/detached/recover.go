@@ -20,7 +20,7 @@ import (
 // If the other voters of a job's replicated log are gone for good, the log can never have a majority
 // again, so this peer continues the job from its own copy. But that copy may be outdated: this peer may
 // have been replaced as a voter while it was away. So it first asks all other peers, and only the one
-// with the newest copy continues.
+// with the newest copy continues. The log of the directory is one of these logs, under msg.DirectoryJob.
 
 // recoverEvery is how often the waiting logs are looked at.
 const recoverEvery = time.Second
@@ -55,9 +55,13 @@ func (k *Keeper) orphanedLogs() []sched.LogView {
 	defer k.Loop.Unlock()
 	core := k.Loop.Core()
 	mayReturn := func(peer string) bool { return core.Presence(peer).MayReturn() }
-	return slices.DeleteFunc(core.Logs(), func(l sched.LogView) bool {
+	logs := slices.DeleteFunc(core.Logs(), func(l sched.LogView) bool {
 		return len(l.WaitsFor) == 0 || slices.ContainsFunc(l.WaitsFor, mayReturn)
 	})
+	if d := core.Directory(); d.Orphaned {
+		logs = append(logs, sched.LogView{Job: msg.DirectoryJob, LastTerm: d.LastTerm, LastIndex: d.LastIndex})
+	}
+	return logs
 }
 
 // judgeInTime is judgeCopy, but has no verdict while a silent peer may have a newer copy. Meanwhile it clears the peers
@@ -124,6 +128,12 @@ func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView, peers []string
 // describeCopy answers another peer's judgeCopy or IsLost: this peer owns the job (Shown), or it votes in a
 // log of such a length (Heard), or else whatever it knows of the job. The loop is held.
 func (k *Keeper) describeCopy(id raygo.JobID, asker member.Caller) (*wire.ShowAnswer, error) {
+	if id == msg.DirectoryJob {
+		d := k.Loop.Core().Directory()
+		return &wire.ShowAnswer{
+			Shown: d.Leads, Heard: d.LastIndex > 0, LastTerm: d.LastTerm, LastIndex: d.LastIndex,
+		}, nil
+	}
 	l, has := k.logOf(id)
 	switch {
 	case has && l.Owner == k.Self.ID && !l.Stalled:

@@ -26,6 +26,8 @@ const (
 	// RetryEvery is the first pause before a failed write is repeated. Those of Retry double up to longestPause.
 	RetryEvery   = time.Second
 	longestPause = 4 * time.Second
+	// Patience is how long the write of a log fails before the core hears of that, and may have this peer replaced.
+	Patience = 30 * time.Second
 	// lapseAfter is how long a failure counts if nobody tries that write again.
 	lapseAfter = 2 * time.Minute
 	// remindEvery is the time between two warnings of TellRepeatedly.

@@ -11,12 +11,8 @@ import (
 	"github.com/raygo/raygo/sched/replica"
 )
 
-const (
-	// settleAfter is how long a log must go without a write before its last writes are synced.
-	settleAfter = 2 * time.Second
-	// patience is how long a write fails before the core hears of that, and may have this peer replaced.
-	patience = 30 * time.Second
-)
+// settleAfter is how long a log must go without a write before its last writes are synced.
+const settleAfter = 2 * time.Second
 
 var (
 	records = disk.Subject{
@@ -89,7 +85,7 @@ func (s *Store) storeFailed() {
 	for job, f := range s.failed {
 		if stored := s.store(f.write); stored {
 			delete(s.failed, job)
-		} else if f.write.Record != nil && time.Since(f.since) >= patience {
+		} else if f.write.Record != nil && time.Since(f.since) >= disk.Patience {
 			s.Loop.Do(&msg.LogWritten{Job: job, Write: f.write.Write, Fails: true})
 		}
 	}

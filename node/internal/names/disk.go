@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
@@ -43,8 +44,8 @@ type files struct {
 
 	// queue has the writes that are not done, with the current one first. The loop guards it. One
 	// goroutine runs while it is not empty, and only that uses dir. The queue stays
-	// short: the log asks for one write at a time, and a new charter replaces one that is still
-	// queued.
+	// short: the log asks for one write at a time, and a new charter or snapshot replaces what it
+	// outdates.
 	queue []*msg.DirectoryWrite
 	dir   *joblog.Dir // nil until the folder exists
 }
@@ -65,8 +66,10 @@ func (d *files) read(start *msg.DirectoryStart) {
 		}
 	}
 	if err != nil {
-		d.logger.Error("cannot use the directory's files; this peer keeps its part in memory", "err", err)
-		d.path, start.Records = "", nil
+		d.logger.Error("cannot use the directory's files; this peer keeps no part of it", "err", err)
+		d.path = ""
+		start.Records = nil
+		start.Unreadable = err.Error()
 	}
 }
 
@@ -104,6 +107,9 @@ func (d *files) add(w *msg.DirectoryWrite) {
 			d.queue[1+i] = w
 			return
 		}
+	case w.Record != nil && w.Record.Snapshot != nil:
+		isOutdated := func(w *msg.DirectoryWrite) bool { return w.Charter == nil && !w.Damaged && w.Retired == 0 }
+		d.queue = d.queue[:1+len(slices.DeleteFunc(d.queue[1:], isOutdated))]
 	}
 	d.queue = append(d.queue, w)
 }
@@ -127,11 +133,14 @@ func (d *files) run() {
 
 // store carries out a write. It gives up only when the peer stops.
 func (d *files) store(w *msg.DirectoryWrite) (stored bool) {
-	for {
+	for began := time.Now(); ; {
 		err := d.write(w)
 		d.monitor.Note(filesSubject, err)
 		if err == nil {
 			return true
+		}
+		if time.Since(began) >= disk.Patience {
+			d.loop.Do(&msg.DirectoryWritten{Number: w.Number, Fails: true})
 		}
 		if !beat.Sleep(d.loop.Context(), disk.RetryEvery) {
 			return false
@@ -155,6 +164,12 @@ func (d *files) write(w *msg.DirectoryWrite) (err error) {
 		return d.dir.Replace(charterFile, wire.AppendEncoded(header, w.Charter))
 	case w.Record != nil:
 		return d.dir.Replace(logFile, wire.AppendEncoded(header, w.Record))
+	case w.Damaged:
+		return d.dir.SetAside(logFile)
+	case w.Retired != 0:
+		name := msg.DirectoryName(w.Retired)
+		d.logger.Info("the log of a former directory stays under its ID", "folder", d.path, "id", name)
+		return d.dir.Retire(logFile, name)
 	}
 	return d.dir.Remove(logFile)
 }

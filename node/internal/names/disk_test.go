@@ -41,7 +41,7 @@ func TestTheDirectorysFilesAreReadUnlessTheyAreNewer(t *testing.T) {
 		t.Fatal(err)
 	}
 	d, got = reopen(path)
-	if got.Records != nil || d.path != "" || !d.dir.Has(logFile) {
+	if got.Records != nil || got.Unreadable == "" || d.path != "" || !d.dir.Has(logFile) {
 		t.Errorf("a newer log gives %v, and the peer would write to %q", got.Records, d.path)
 	}
 }

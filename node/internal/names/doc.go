@@ -7,15 +7,17 @@
 // question to many peers. The charter is the record of the directory's voters. "The loop is held" means that the
 // caller holds the peer's one mutex (package loop).
 //
-//	service.go  the directory's requests and effects
-//	lookup.go   finding, claiming and listing names
-//	held.go     what this peer's jobs have, for the directory
-//	survey.go   asking the linked peers what their jobs have
-//	answer.go   answering that
-//	groups.go   placement groups by their IDs
-//	end.go      ending an actor or a group of another job
-//	values.go   keys and values
-//	disk.go     the directory's files
+//	service.go    the directory's requests and effects
+//	lookup.go     finding, claiming and listing names
+//	held.go       what this peer's jobs have, for the directory
+//	survey.go     asking the linked peers what their jobs have
+//	answer.go     answering that
+//	groups.go     placement groups by their IDs
+//	end.go        ending an actor or a group of another job
+//	values.go     keys and values
+//	bootstrap.go  whether this peer may found the directory
+//	recovery.go   what a person decides, and what jobs are told of it
+//	disk.go       the directory's files
 //
 // Only the directory can say that a name is free. That an actor has it is known to the owner of its job too. So
 // while the directory keeps a lookup waiting, the linked peers are asked.

@@ -37,12 +37,14 @@ const (
 type Config struct {
 	Self string // this peer's ID
 	// Client says that this member only asks the directory, and never keeps a part of it.
-	Client   bool
-	MeetWait time.Duration // see msg.DirectoryStart
-	Path     string        // the folder of the directory's files; with "" there are none
-	Loop     *loop.Loop
-	Jobs     *jobs.Table
-	Mesh     *mesh.Mesh // nil for a peer that works alone
+	Client bool
+	// Temporary says that its files go with its process.
+	Temporary bool
+	Bootstrap Bootstrap
+	Path      string // the folder of the directory's files; with "" there are none
+	Loop      *loop.Loop
+	Jobs      *jobs.Table
+	Mesh      *mesh.Mesh // nil for a peer that works alone
 
 	// GuestOf returns a way to attach to any job of the given users.
 	GuestOf func(users ...string) gateway.Dial
@@ -123,7 +125,7 @@ func (s *Service) view() msg.DirectoryView {
 // core has the stored jobs.
 func (s *Service) Open() {
 	start := &msg.DirectoryStart{
-		Incarnation: s.Mesh.Incarnation(), Client: s.Client, MeetWait: s.MeetWait,
+		Incarnation: s.Mesh.Incarnation(), Client: s.Client, Temporary: s.Temporary, MeetWait: s.meetWait(),
 	}
 	if !s.Client {
 		start.Remembered = slices.DeleteFunc(s.Mesh.Absent(), s.Mesh.IsGone)
@@ -132,6 +134,9 @@ func (s *Service) Open() {
 	s.Loop.Turn(func() {
 		s.Loop.Step(start)
 		s.Loop.Step(&msg.NameReport{Names: s.held(raygo.JobID{})})
+		if start.MeetWait < 0 && !start.Client {
+			s.Loop.Go(func() { s.followBootstrap(s.Loop.Context()) })
+		}
 	})
 }
 
@@ -148,7 +153,7 @@ func (s *Service) Carry(effect msg.Effect) {
 	case *msg.DirectoryFounded:
 		s.founded(e)
 	case *msg.DirectoryReplaced:
-		s.handOverValues(e.Values)
+		s.replaced(e)
 	case *msg.NameCheck:
 		s.Loop.Later(s.check(e))
 	case *msg.NameLost:
@@ -171,28 +176,6 @@ func (s *Service) Carry(effect msg.Effect) {
 		s.watch(e)
 	}
 }
-
-// founded logs that this peer has founded the directory, and warns the jobs if its contents were lost.
-func (s *Service) founded(e *msg.DirectoryFounded) {
-	switch {
-	case e.Emptied:
-		const text = "no copy of the directory is left, so it begins anew: living actors keep their names, " +
-			"and the keys of internal_kv are lost"
-		s.Logger.Warn(text, "voters", e.Without)
-		for j := range s.Jobs.All() {
-			s.Jobs.Warn(j.ID, text, false)
-		}
-	case len(e.Without) > 0:
-		s.Logger.Warn("the directory goes on from this peer's copy, without voters that have ended",
-			"voters", e.Without)
-	default:
-		s.Logger.Debug("founded the directory")
-	}
-}
-
-// Recover tells the directory that a person has declared the unreachable peers gone for good. It
-// must be called inside a turn.
-func (s *Service) Recover() { s.Loop.Step(&msg.DirectoryRecover{}) }
 
 // HandOver waits until the directory does not count on this peer, which drains.
 func (s *Service) HandOver(ctx context.Context) {

@@ -6,7 +6,6 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -47,25 +46,4 @@ func (s *Service) value(ctx context.Context, job raygo.JobID, r msg.DirectoryReq
 	case <-w.ctx.Done():
 		return nil, w.fail("earlier requests of this peer still wait for the directory")
 	}
-}
-
-// handOverValues puts the values of a directory that has given way into the one that stays. The loop is held.
-func (s *Service) handOverValues(values []msg.DirectoryRequest) {
-	s.Logger.Warn("this peer's copy of the directory gives way to another, which gets the values that it lacks; "+
-		"where both have changed a key, the other's value stays", "values", len(values))
-	s.Loop.Go(func() {
-		for len(values) > 0 {
-			_, err := s.value(s.Loop.Context(), raygo.JobID{}, values[0])
-			switch {
-			case s.Loop.Context().Err() != nil:
-				s.Logger.Error("the peer stops before it has handed over all values", "lost", len(values))
-				return
-			case remotes.FailedWith(err, raygo.CodeNotKnownYet):
-				continue
-			case err != nil:
-				s.Logger.Error("a value is lost with its directory", "key", values[0].Key.Name, "err", err)
-			}
-			values = values[1:]
-		}
-	})
 }

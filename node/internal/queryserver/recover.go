@@ -26,6 +26,9 @@ func (s *Server) giveUp(ctx context.Context, a *inspect.Asker, q *ipc.Query) ([]
 		return nil, raygo.Fail(raygo.CodeRefused,
 			"this member may not give others up: run 'raygo recover' at a peer, or with --cluster-key")
 	}
+	if q.ID == ipc.RecoverDirectory && len(q.Filters) == 1 {
+		return []ipc.WaitingJob{}, s.Names.Keep(q.Filters[0])
+	}
 	peers, err := s.peersMeant(q)
 	if err != nil {
 		return nil, err

@@ -1,7 +1,6 @@
 package directory
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -83,11 +82,11 @@ func (d *Directory) answered(a *msg.DirectoryAnswer) {
 func (d *Directory) Waits(id uint64) string {
 	switch r := d.requests[id]; {
 	case d.following.peer == "":
-		return cmp.Or(d.obstacle, "the directory has no leader yet")
+		return d.obstacle()
 	case r != nil && r.waits != "":
 		return r.waits
 	}
-	return "the directory's leader, peer " + d.following.peer + ", has not answered"
+	return "the directory's leader, peer " + d.following.peer + ", has not answered; see 'raygo status'"
 }
 
 // report tells the leader of names that are in use here, in parts. While there is no leader, the
@@ -115,8 +114,12 @@ func (d *Directory) report(r *msg.NameReport) {
 	}
 }
 
-// leaderInReach returns the leadership of the peer that serves in the term of this peer's charter, if there is one.
+// leaderInReach returns the leadership of the peer that serves in the term of this peer's charter, if there is one
+// and no rival.
 func (d *Directory) leaderInReach() leadership {
+	if len(d.rivals()) > 0 {
+		return leadership{}
+	}
 	if d.leader != nil {
 		return leadership{peer: d.self, number: d.leader.leadership}
 	}
@@ -127,19 +130,16 @@ func (d *Directory) leaderInReach() leadership {
 	return leadership{peer, d.serving[peer], d.links[peer]}
 }
 
-// follow turns to a new leader, if there is one, and sends it this peer's names and open requests. The
-// charter must be on disk before that, since the report counts as this peer's promise to help no other
-// founding.
+// follow turns to a new leader, if there is one, and sends it this peer's names and open requests.
 func (d *Directory) follow() {
 	next := d.leaderInReach()
 	if next == d.following {
 		return
 	}
-	if next.peer == "" || d.charterWrite != 0 {
-		d.following = leadership{}
+	d.following = next
+	if next.peer == "" {
 		return
 	}
-	d.following = next
 	var late msg.NameReport
 	for _, k := range sortedKeys(d.unreported) {
 		late.Names = append(late.Names, d.unreported[k])

@@ -2,7 +2,9 @@ package directory
 
 import (
 	"cmp"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/raygo/raygo/sched/internal/presence"
@@ -26,7 +28,14 @@ type Directory struct {
 	// isClient says that this peer only makes requests. It never votes or stores the charter.
 	isClient bool
 
-	draining bool
+	// unreadable says why a peer acts as a client, or is "": it cannot use its files.
+	unreadable string
+
+	// isTemporary says that this peer's files go with its process.
+	isTemporary bool
+
+	incarnation uint64
+	draining    bool
 
 	// rand is the directory's own source, so that its use changes no decision about tasks.
 	rand *rand.Rand
@@ -34,34 +43,31 @@ type Directory struct {
 	// dirty says that something may be due, so Step has to run the directory's parts again.
 	dirty bool
 
-	// numbers is the last number that was given to a write, a poll, a round of checks or a
-	// leadership.
+	// numbers is the last number that was given to a write, a round of checks or a leadership.
 	numbers uint64
 
-	// links has the peers and clients in reach whose release has a directory.
+	// links has the peers and clients in reach.
 	links map[string]*link
 
-	// resting counts the links that rest.
-	resting int
+	// strangers has the last status of each peer that belongs to another directory.
+	strangers map[string]*msg.DirectoryStatus
 
 	// serving has the peers in reach that lead in the term of the charter, by their last status. The value is the
 	// number of the leadership.
 	serving map[string]uint64
 
-	// edition rises with each change of this peer's status. It is 0 while there is nothing to tell.
+	// edition rises with each change of this peer's status.
 	edition uint64
 
 	// inbox queues this peer's messages to itself.
 	inbox []*msg.Directory
 
 	// charter is the newest description of the directory and its voters that this peer knows.
-	// charterWrite is the number of the write that stores it, and is 0 once that is done. The peer
-	// follows no leader before then.
-	charter      msg.Charter
-	charterWrite uint64
+	charter msg.Charter
 
 	client
 	founder
+	older
 
 	// voter is nil unless this peer has a copy of the log. leader is nil unless it serves requests
 	// too.
@@ -73,9 +79,8 @@ type Directory struct {
 func New(cfg msg.Config, step *msg.Step, table *presence.Table, hasNames func() bool) *Directory {
 	return &Directory{
 		step: step, presence: table, self: cfg.Self, seed: cfg.Seed, transient: cfg.Transient, hasNames: hasNames,
-		links: map[string]*link{}, serving: map[string]uint64{},
-		client:  client{requests: map[uint64]*request{}, unreported: map[msg.Key]msg.ReportedName{}},
-		founder: founder{known: map[string]knownPeer{}},
+		links: map[string]*link{}, serving: map[string]uint64{}, strangers: map[string]*msg.DirectoryStatus{},
+		client: client{requests: map[uint64]*request{}, unreported: map[msg.Key]msg.ReportedName{}},
 	}
 }
 
@@ -84,7 +89,10 @@ func (d *Directory) Step(ev msg.Event) {
 	if start, ok := ev.(*msg.DirectoryStart); ok {
 		d.start(start)
 	}
-	if !d.running || !d.handle(ev) && !d.dirty {
+	if !d.running {
+		return
+	}
+	if concerns := d.handle(ev); !concerns && !d.dirty {
 		return
 	}
 	for again := true; again && d.running; again = d.dirty {
@@ -97,20 +105,34 @@ func (d *Directory) Step(ev msg.Event) {
 		if d.voter != nil {
 			d.voter.run()
 		}
+		d.noteUse()
+		d.reviewStrangers()
 		d.lead()
 		d.follow()
 		d.seek()
+		d.watchVoters()
 		d.found()
+		d.urgeOlder()
 	}
 }
 
 // start begins the directory's work, from what earlier runs of this peer have stored.
 func (d *Directory) start(e *msg.DirectoryStart) {
-	d.running, d.dirty, d.isClient, d.rand = true, true, e.Client, rand.New(rand.NewPCG(e.Incarnation, d.seed))
+	d.running = true
+	d.dirty = true
+	d.edition = 1
+	d.isClient = e.Client || e.Unreadable != ""
+	d.unreadable = e.Unreadable
+	d.isTemporary = e.Temporary
+	d.incarnation = e.Incarnation
+	d.rand = rand.New(rand.NewPCG(e.Incarnation, d.seed))
 	d.numbers = uint64(d.rand.Uint32())
-	d.remember(e)
+	for _, peer := range e.Remembered { // Any of them may have the newest copy of a log.
+		d.presence.Watch(peer)
+	}
+	d.prepareFounding(e)
 	if e.Charter != nil {
-		d.charter, d.edition = *e.Charter, 1
+		d.charter = *e.Charter
 	}
 	if len(e.Records) > 0 {
 		d.restore(e.Records)
@@ -138,9 +160,19 @@ func (d *Directory) handle(ev msg.Event) bool {
 	case *msg.NameReport:
 		d.report(e)
 	case *msg.DirectoryWritten:
-		d.written(e.Number)
+		d.written(e)
 	case *msg.DirectoryRecover:
-		d.recover()
+		d.giveUpMissing()
+	case *msg.DirectoryBootstrap:
+		if d.bootstrap.Standing != msg.First {
+			d.bootstrap = *e
+		}
+	case *msg.DirectoryChoice:
+		d.choose(e.Keep)
+	case *msg.Recover:
+		if e.Job == msg.DirectoryJob && !e.Outdated {
+			d.goOn()
+		}
 	default:
 		return false
 	}
@@ -166,7 +198,7 @@ func (d *Directory) received(e *msg.Received) bool {
 }
 
 // receive acts on the one field of m that is set. A client takes only answers and news: it never
-// votes, polls or leads.
+// votes or leads.
 func (d *Directory) receive(from string, m *msg.Directory) {
 	switch {
 	case m.Status != nil:
@@ -176,23 +208,18 @@ func (d *Directory) receive(from string, m *msg.Directory) {
 	case m.Check != nil:
 		d.step.Emit(m.Check)
 	case m.Lost != nil:
-		d.step.Emit(m.Lost)
+		if from == d.leaderInReach().peer {
+			d.step.Emit(m.Lost)
+		}
 	case m.Waiting != "":
-		d.obstacle = m.Waiting
+		d.olderObstacle = m.Waiting
 	case d.isClient, m.Wakes:
 	case m.Log != nil:
 		d.hearLog(from, m.Log)
 	case m.Poll != 0:
 		d.answerPoll(from, m.Poll)
-	case m.Polled != nil:
-		d.polled(from, m.Polled)
 	case m.Wanted:
-		d.wanted = true
-		why := d.obstacle
-		if d.leaderInReach().peer != "" {
-			why = d.objection() // It matters only to a sender that does not reach that leader.
-		}
-		d.send(from, &msg.Directory{Waiting: why})
+		d.send(from, &msg.Directory{Waiting: d.objection()})
 	case d.leader != nil:
 		d.leader.receive(from, m)
 	}
@@ -208,28 +235,53 @@ func (d *Directory) wakeAfter(wait time.Duration) { d.step.After(wait, func() { 
 
 func (d *Directory) isFounded() bool { return d.charter.Founding.ID != 0 }
 
-// compareFoundings orders two foundings. The greater one stays when they meet.
-func compareFoundings(a, b msg.Founding) int {
-	return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Peers, b.Peers), cmp.Compare(a.ID, b.ID))
-}
+// isNamedVoter reports whether the charter names this peer. Its copy may be ahead of that, or lost.
+func (d *Directory) isNamedVoter() bool { return slices.Contains(d.charter.Voters, d.self) }
 
-// learn keeps a charter if it is newer than this peer's, and passes it on.
+// learn takes what is newer in a charter of this peer's directory.
 func (d *Directory) learn(c msg.Charter) {
-	order := compareFoundings(c.Founding, d.charter.Founding)
-	if cmp.Or(order, cmp.Compare(c.Term, d.charter.Term), cmp.Compare(c.Change, d.charter.Change)) <= 0 {
+	own := d.charter
+	hasNewVoters := cmp.Or(cmp.Compare(c.Term, own.Term), cmp.Compare(c.Change, own.Change)) > 0
+	hasNewFounding := c.Founding.Generation > own.Founding.Generation
+	if !hasNewVoters && !hasNewFounding {
 		return
 	}
-	isLaterTerm := order > 0 || c.Term > d.charter.Term
-	d.charter, d.dirty = c, true
+	if c.Term > own.Term {
+		d.forgetLeader()
+	}
+	if !hasNewFounding {
+		c.Founding = own.Founding
+	}
+	if !hasNewVoters {
+		own.Founding = c.Founding
+		c = own
+	}
+	d.setCharter(c)
+}
+
+// adopt takes the charter of another directory than this peer has had, and what that one's peers have said so far.
+func (d *Directory) adopt(c msg.Charter) {
+	d.forgetLeader()
+	d.setCharter(c)
+	for _, peer := range slices.Sorted(maps.Keys(d.strangers)) {
+		if s := d.strangers[peer]; s.Charter.Founding.ID == c.Founding.ID {
+			d.hearFellow(peer, s)
+		}
+	}
+}
+
+// forgetLeader notes that whoever has served until now has been replaced, even if it has not said so.
+func (d *Directory) forgetLeader() {
+	d.leader = nil
+	clear(d.serving)
+}
+
+// setCharter stores a charter, and passes it on.
+func (d *Directory) setCharter(c msg.Charter) {
+	d.charter = c
+	d.dirty = true
 	if !d.isClient {
-		d.charterWrite = d.write(&msg.DirectoryWrite{Charter: &c})
-	}
-	if isLaterTerm { // Whoever has served until now has been replaced, even if it has not said so.
-		d.leader = nil
-		clear(d.serving)
-	}
-	if order > 0 && d.voter != nil && d.voter.founding != c.Founding.ID {
-		d.giveWay()
+		d.write(&msg.DirectoryWrite{Charter: &c})
 	}
 	d.announce()
 }
@@ -241,23 +293,38 @@ func (d *Directory) write(w *msg.DirectoryWrite) uint64 {
 	return w.Number
 }
 
-// written handles the confirmation of a write of the charter or of the log.
-func (d *Directory) written(number uint64) {
-	switch v := d.voter; {
-	case number == d.charterWrite:
-		d.charterWrite = 0
-	case v != nil && number == v.write:
-		v.log.Written()
-		d.proclaim()
+// written handles the confirmation of a write. A new directory gets its charter only when its log is on disk, because
+// other peers then drop their copies of the last one.
+func (d *Directory) written(e *msg.DirectoryWritten) {
+	v := d.voter
+	if v != nil && e.Fails { // It holds up all later writes too.
+		v.log.WriteFails()
+	}
+	if v == nil || e.Fails || e.Number != v.write {
+		return
+	}
+	v.log.Written()
+	if d.isBeginning() {
+		d.adopt(msg.Charter{Founding: v.state.founding, Voters: []string{d.self}})
 	}
 }
 
 // View describes this peer's part.
 func (d *Directory) View() msg.DirectoryView {
-	view := msg.DirectoryView{Leader: d.following.peer, Voters: d.charter.Voters, Requests: len(d.requests)}
+	view := msg.DirectoryView{
+		Leader: d.following.peer, Voters: d.charter.Voters, Requests: len(d.requests),
+		Warning: d.warning(), Orphaned: d.isOrphaned(),
+	}
+	view.LastTerm, view.LastIndex = d.position()
+	for _, s := range d.choices() {
+		view.Choices = append(view.Choices, s.Charter.Founding.ID)
+	}
 	if v := d.voter; v != nil {
-		view.Needed = len(v.Candidates()) > 0
-		view.Names, view.Keys, view.Bytes = v.state.total.names, v.state.total.keys, v.state.total.bytes
+		view.Leads = v.log.CanCommit()
+		view.Needed = len(v.Candidates()) > 0 && len(v.log.WaitsFor()) == 0
+		view.Names = v.state.total.names
+		view.Keys = v.state.total.keys
+		view.Bytes = v.state.total.bytes
 	}
 	return view
 }

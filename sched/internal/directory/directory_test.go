@@ -46,67 +46,9 @@ func (m *machine) actor(name string) (id raygo.TaskID) {
 	return id
 }
 
-func TestPeersThatAllAskAtOnceFoundOneDirectory(t *testing.T) {
-	w := newWorld(t, 1, 20)
-	got := map[raygo.TaskID]int{}
-	for _, m := range w.machines {
-		m.getOrCreate(nameKey("a"), func(actor raygo.TaskID, _ bool) { got[actor]++ })
-	}
-	w.run(2 * time.Second)
-	if len(w.foundings) != 1 || got[w.machines[0].actor("a")] != 20 {
-		t.Fatalf("the foundings are %v, and the actors %v", w.foundings, got)
-	}
-}
-
-func TestAPeerThatRestartsAloneFoundsNothing(t *testing.T) {
-	for _, founded := range []bool{false, true} {
-		for i := range 5 {
-			w := newWorld(t, 1, 5)
-			if founded {
-				w.machines[0].put("k", "v")
-			}
-			m := w.machines[i]
-			m.powerOff()
-			w.cut(m)
-			m.start()
-			m.waits(5*time.Minute, "reaches too few")
-		}
-	}
-}
-
-func TestANewcomerWaitsToMeetItsCluster(t *testing.T) {
-	w := newWorld(t, 1, 1)
-	m := w.add()
-	w.cut(m)
-	m.start()
-	m.waits(5*time.Minute, "has not met its cluster")
-	m.do(&msg.DirectoryRecover{})
-	m.put("k", "v")
-}
-
-func TestEitherOfTwoPeersGoesOnWhenTheOtherIsKilled(t *testing.T) {
-	for i := range 2 {
-		w := newWorld(t, 1, 2)
-		dies, stays := w.machines[i], w.machines[1-i]
-		w.machines[0].put("deleted", "1")
-		actor := stays.actor("a")
-		dies.put("k", "1")
-		w.end(msg.PeerDead{Refused: true}, dies)
-		stays.actor("b")
-		stays.reads("k", "1")
-		stays.ask(msg.DeleteValue, valueKey("deleted"), "")
-		dies.start()
-		w.run(time.Minute)
-		dies.reads("deleted", "")
-		if dies.actor("a") != actor {
-			t.Fatal("the actor has lost its name")
-		}
-	}
-}
-
 func TestOfTwoPeersApartOnlyTheLeaderGoesOn(t *testing.T) {
 	w := newWorld(t, 1, 2)
-	follower, leader := w.machines[0], w.machines[1]
+	leader, follower := w.machines[0], w.machines[1]
 	leader.put("k", "1")
 	w.cut(leader)
 	leader.put("k", "2")
@@ -151,42 +93,25 @@ func growAndShrink(t *testing.T, w *world) {
 	laptop.reads("k", "1")
 }
 
-func TestNamesOutliveAllVoters(t *testing.T) {
-	w := newWorld(t, 1, 4)
-	w.machines[0].put("k", "1")
-	actor := w.machines[3].actor("a")
-	w.end(msg.PeerDead{Word: msg.ProofProvider}, w.machines[:3]...)
-	fresh := w.add()
-	fresh.start()
-	fresh.reads("k", "")
-	if fresh.actor("a") != actor || w.emptied != 1 {
-		t.Fatalf("the actor has lost its name, or the loss of the values was told %d times", w.emptied)
-	}
-}
-
-func TestVotersThatAreKilledTogetherGetTheGracePeriod(t *testing.T) {
-	w := newWorld(t, 1, 3)
-	w.machines[0].put("k", "1")
-	w.end(msg.PeerDead{Refused: true}, w.machines[:2]...)
-	w.machines[2].waits(msg.DefaultGrace-time.Second, "until the grace period is over")
-	w.machines[2].reads("k", "1")
-}
-
 func TestNamesFromBeforeTheDirectoryAreKept(t *testing.T) {
-	w := newWorld(t, 1, 3)
-	m := w.machines[2]
+	w := newWorld(t, 1, 2)
+	m := w.add()
+	m.start()
 	actor := raygo.NewTaskID(m.job, 1, 1)
 	m.actors[nameKey("a")] = actor
+	w.run(time.Second)
 	if w.machines[0].actor("a") != actor {
 		t.Fatal("the name was given again")
 	}
 }
 
 func TestNoNameIsGivenBeforeASlowPeerHasReported(t *testing.T) {
-	w := newWorld(t, 1, 3)
-	m := w.machines[2]
+	w := newWorld(t, 1, 2)
+	m := w.add()
+	m.start()
 	old := raygo.NewTaskID(m.job, 1, 1)
-	m.actors[nameKey("a")], m.slow = old, time.Second
+	m.actors[nameKey("a")], m.slow = old, 3*time.Second
+	w.run(time.Second)
 	var got raygo.TaskID
 	w.machines[0].getOrCreate(nameKey("a"), func(actor raygo.TaskID, _ bool) { got = actor })
 	w.run(10 * time.Second)
@@ -233,29 +158,6 @@ func TestANameWaitsOnlyForItsOwnPeer(t *testing.T) {
 	w.run(5 * time.Second)
 	if len(w.lost) != 1 || w.lost[0].Name.Holder != old || silent.actor("free") != young {
 		t.Fatalf("these have lost their names: %v", w.lost)
-	}
-}
-
-func TestAWrongRecoveryLosesOnlyWhatBothSidesChanged(t *testing.T) {
-	w := newWorld(t, 1, 3)
-	most, lone := w.machines[0], w.machines[2]
-	most.put("theirs", "old")
-	w.run(time.Second)
-	w.cut(lone)
-	w.run(10 * time.Second)
-	lone.do(&msg.DirectoryRecover{})
-	lone.put("both", "lone")
-	most.put("both", "most")
-	most.put("theirs", "new")
-	actor := most.actor("a")
-	w.cut()
-	w.run(10 * time.Second)
-	for _, m := range w.machines {
-		m.reads("both", "lone")
-		m.reads("theirs", "new")
-		if m.actor("a") != actor {
-			t.Fatal("the actor has lost its name")
-		}
 	}
 }
 
@@ -369,40 +271,5 @@ func TestANameStaysWhileAPeerHasItsJobsLog(t *testing.T) {
 	a, why := holder.try(msg.DirectoryRequest{Op: msg.FindName, Key: nameKey("b")}, 10*time.Second)
 	if a != nil || !strings.Contains(why, "has no owner now") {
 		t.Errorf("the answer is %+v, and the reason to wait %q", a, why)
-	}
-}
-
-func TestALargeClusterWhosePeersKeepFallingSilentContinuesItsDirectory(t *testing.T) {
-	for _, hasNewcomer := range []bool{false, true} {
-		w, holder := inLargeWorld(t)
-		voters := holder.d.View().Voters
-		w.end(msg.PeerDead{Refused: true}, w.machine(voters[0]), w.machine(voters[1]))
-		if hasNewcomer { // It has never met the two voters.
-			w.clock.After(10*time.Second, w.add().start)
-		}
-		for i := range 3 {
-			w.clock.After(time.Duration(i+1)*msg.DefaultGrace/2, w.machines[35+i].powerOff)
-		}
-		find := msg.DirectoryRequest{Op: msg.FindName, Key: nameKey("a")}
-		if a, why := w.machines[30].try(find, msg.DefaultGrace+20*time.Second); a == nil || a.Holder == nil {
-			t.Errorf("with a newcomer %v: the answer is %+v, and the reason to wait %q", hasNewcomer, a, why)
-		}
-	}
-}
-
-func TestARestartedPeerDoesNotHoldUpTheFirstNameOfALargeCluster(t *testing.T) {
-	w := startWorld(t, 1, 40, true)
-	w.run(5 * time.Minute)
-	restarted := w.machines[10]
-	for i := range 100 {
-		restarted.remembered[fmt.Sprint("long gone ", i)] = true
-	}
-	restarted.powerOff()
-	w.run(time.Second)
-	restarted.start()
-	w.run(time.Second)
-	find := msg.DirectoryRequest{Op: msg.FindName, Key: nameKey("a")}
-	if a, why := w.machines[30].try(find, 10*time.Second); a == nil {
-		t.Errorf("there is no answer, and the reason to wait is %q", why)
 	}
 }

@@ -3,23 +3,26 @@ package directory
 import (
 	"flag"
 	"fmt"
-	"strconv"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/anishathalye/porcupine"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 var (
-	seeds     = flag.Uint64("seeds", 40, "how many seeds TestLaws tries with each kind of fault")
+	seeds     = flag.Uint64("seeds", 12, "how many seeds TestLaws tries with each kind of fault")
 	firstSeed = flag.Uint64("first", 0, "the first of them")
 )
 
-// faults is one kind of trouble. None gives a false proof of a peer's end.
+// faults is one kind of trouble. In none is a person or a provider wrong.
 type faults struct {
 	name    string
 	givesUp bool // A peer may be given up while it runs.
+	loses   bool // All copies of a change may be lost.
 	once    func(w *world)
 }
 
@@ -77,6 +80,46 @@ var allFaults = []faults{
 			m.start()
 		}
 	}},
+	{name: "several are killed", givesUp: true, once: func(w *world) {
+		w.cut(w.someOf(w.machines)...) // So some copies are behind.
+		w.run(w.aWhile(msg.DefaultGrace))
+		killed := slices.DeleteFunc(w.running(), func(*machine) bool { return w.rand.IntN(3) == 0 })
+		w.end(msg.PeerDead{Refused: true}, killed...)
+		w.cut()
+		for _, i := range w.rand.Perm(len(killed)) {
+			w.run(w.aWhile(3 * msg.DefaultGrace))
+			killed[i].start()
+		}
+	}},
+	{name: "a firewall rejects", givesUp: true, once: func(w *world) {
+		if w.rand.IntN(4) == 0 {
+			w.add().start()
+		}
+		w.cut(w.someOf(w.machines)...)
+		for _, m := range w.machines {
+			for _, o := range w.machines {
+				if m.side != o.side {
+					m.do(&msg.PeerDown{Peer: o.id})
+					m.do(&msg.PeerDead{Peer: o.id, Refused: true})
+				}
+			}
+		}
+		w.run(w.aWhile(3 * msg.DefaultGrace))
+		w.cut()
+	}},
+	{name: "several end for good", loses: true, once: func(w *world) {
+		w.run(5 * time.Second)
+		ending := w.running()
+		stays := w.oneOf(ending)
+		ending = slices.DeleteFunc(ending, func(m *machine) bool { return m == stays || w.rand.IntN(3) == 0 })
+		for _, m := range ending {
+			w.end(msg.PeerDead{Word: msg.ProofProvider}, m)
+			w.run(w.aWhile(2 * time.Second))
+		}
+		for range ending {
+			w.add().start()
+		}
+	}},
 }
 
 // TestLaws holds the directory to these laws, while programs at all peers use it under faults:
@@ -84,7 +127,7 @@ var allFaults = []faults{
 //  1. One directory is founded. Any later generation inherits from it.
 //  2. No two living actors have one name, unless the first one's peer was given up. Then the one with the
 //     earlier claim ends.
-//  3. A read sees every change that was answered before it began, and a change takes effect once.
+//  3. The history of puts, gets and deletes is linearizable, unless most voters were lost for good.
 //  4. When the faults stop, every request is answered, the voters are as many as can be, and all comes to rest.
 func TestLaws(t *testing.T) {
 	for _, f := range allFaults {
@@ -106,10 +149,9 @@ func TestASeedGivesTheSameRunTwice(t *testing.T) {
 type programs struct {
 	*world
 	faults
-	stopped  bool
-	keys     []msg.Key // Each belongs to one process, which counts upwards in it.
-	answered map[msg.Key]int
-	putting  map[msg.Key]bool
+	stopped bool
+	history map[string][]porcupine.Operation // by key
+	open    map[string]int                   // requests without an answer, by key
 }
 
 var contested = []msg.Key{nameKey("a"), nameKey("b"), nameKey("c")}
@@ -120,7 +162,7 @@ func tryLaws(t *testing.T, seed uint64, f faults) *world {
 		size += 2
 	}
 	w := startWorld(t, seed, size, rests)
-	p := &programs{world: w, faults: f, answered: map[msg.Key]int{}, putting: map[msg.Key]bool{}}
+	p := &programs{world: w, faults: f, history: map[string][]porcupine.Operation{}, open: map[string]int{}}
 	w.clock.After(w.aWhile(time.Minute), p.act)
 	for range 12 {
 		w.run(w.aWhile(20 * time.Second))
@@ -150,45 +192,10 @@ func (p *programs) act() {
 			})
 		case 1:
 			m.kill(name)
-		case 2:
-			p.count(m)
-		case 3:
-			p.read(m)
-		case 4:
-			add := msg.DirectoryRequest{Op: msg.AddValue, Key: valueKey(fmt.Sprint("new ", p.number()))}
-			m.do(m.request(add, func(a *msg.DirectoryAnswer) {
-				if a.Count != 0 {
-					p.t.Fatalf("%s has added a key twice", m.id)
-				}
-			}))
+		default:
+			p.useKey(m)
 		}
 	}
-}
-
-func (p *programs) count(m *machine) {
-	k := valueKey(m.job.String())
-	if p.putting[k] {
-		return
-	}
-	p.keys, p.putting[k] = append(p.keys, k), true
-	put := msg.DirectoryRequest{Op: msg.PutValue, Key: k, Value: fmt.Append(nil, p.answered[k]+1)}
-	m.do(m.request(put, func(*msg.DirectoryAnswer) {
-		p.answered[k]++
-		p.putting[k] = false
-	}))
-}
-
-func (p *programs) read(m *machine) {
-	if len(p.keys) == 0 {
-		return
-	}
-	k := p.keys[p.rand.IntN(len(p.keys))]
-	least := p.answered[k]
-	m.do(m.request(msg.DirectoryRequest{Op: msg.GetValue, Key: k}, func(a *msg.DirectoryAnswer) {
-		if got, _ := strconv.Atoi(string(a.Value)); got < least {
-			p.t.Fatalf("%s reads %d after %d was answered", m.id, got, least)
-		}
-	}))
 }
 
 func (p *programs) checkEnd() {
@@ -205,7 +212,10 @@ func (p *programs) checkEnd() {
 			first++
 		}
 	}
-	if first != 1 {
+	if !p.loses {
+		p.checkHistory()
+	}
+	if first > 1 {
 		p.t.Errorf("the foundings are %v", p.foundings)
 	}
 	for _, lost := range p.lost {

@@ -21,7 +21,7 @@ type leader struct {
 	// told of it, this one included. A peer that was not told has no names, or is about to wake its link.
 	reported, awaited map[string]bool
 
-	// early has the requests that wait for those reports, or for the directory to be ratified.
+	// early has the requests that wait for those reports.
 	early []*waiter
 
 	// checks has the names whose use is being checked.
@@ -42,14 +42,13 @@ type waiter struct {
 	told string
 }
 
-// lead begins and ends this peer's leaderships. A peer that has agreed to a founding serves nothing
-// meanwhile, since the new directory would lack it.
+// lead begins and ends this peer's leaderships.
 func (d *Directory) lead() {
 	v := d.voter
-	if v != nil && v.log.Term() != 0 && v.founding == d.charter.Founding.ID {
+	if v != nil && v.log.Term() != 0 && !d.isBeginning() {
 		d.nameVoters()
 	}
-	if v == nil || !v.log.CanCommit() || v.log.Term() < d.charter.Term || d.promised != "" {
+	if v == nil || !v.log.CanCommit() || v.log.Term() < d.charter.Term || d.isBeginning() || len(d.rivals()) > 0 {
 		d.resign()
 		return
 	}
@@ -66,14 +65,9 @@ func (d *Directory) lead() {
 
 // nameVoters keeps the charter up to date.
 func (d *Directory) nameVoters() {
-	var voters []string
-	for _, m := range d.voter.log.Members() {
-		if m.Voter {
-			voters = append(voters, m.Peer)
-		}
-	}
+	voters := d.voter.voters()
 	term := d.voter.log.Term()
-	if term > d.charter.Term || term == d.charter.Term && !slices.Equal(voters, d.charter.Voters) {
+	if term > d.charter.Term || (term == d.charter.Term && !slices.Equal(voters, d.charter.Voters)) {
 		d.learn(msg.Charter{Founding: d.charter.Founding, Term: term, Change: d.charter.Change + 1, Voters: voters})
 	}
 }
@@ -129,15 +123,12 @@ func (l *leader) accept(w *waiter) {
 // isAbandoned reports whether nobody waits for the answer to a request any more.
 func (l *leader) isAbandoned(w *waiter) bool { return w.reported == nil && l.open[w.from][w.ID] != w }
 
-// serve answers a request if it can, and otherwise has it wait. Nothing is answered before most
-// peers have stored the charter.
+// serve answers a request if it can, and otherwise has it wait.
 func (l *leader) serve(w *waiter) {
 	switch {
 	case l.isAbandoned(w):
 	case w.reported != nil:
 		l.register(w)
-	case !l.state.ratified:
-		l.postpone(w, "the directory is new, and waits until most peers have heard of it; "+recoverAdvice)
 	case w.Key.Kind == msg.ValueKey:
 		l.answer(w, l.serveValue(w))
 	default:
@@ -151,11 +142,9 @@ func (l *leader) postpone(w *waiter, why string) {
 	l.explain(w, why)
 }
 
-// serveEarly ratifies the directory once most peers have its charter, and tries the postponed requests
-// again.
+// serveEarly ratifies the directory once all peers in reach have reported, and tries the postponed requests again.
 func (l *leader) serveEarly() {
-	knows := func(peer string) bool { return l.reported[peer] }
-	if !l.state.ratified && l.d.isMajority(l.d.counted(), knows) {
+	if !l.state.ratified && len(l.awaited) == 0 {
 		l.change(entries{}.number(ratifyEntry))
 	}
 	early := l.early
@@ -163,6 +152,16 @@ func (l *leader) serveEarly() {
 	for _, w := range early {
 		l.serve(w)
 	}
+}
+
+// nextFence returns the number of the next change. Each term has a range of its own, above what the founding has
+// inherited. So a copy with a higher number lacks no committed change of one with a lower number.
+func (l *leader) nextFence() uint64 {
+	first := l.log.Term() << 32
+	if earlier := l.state.founding.Inherits; len(earlier) > 0 {
+		first += earlier[0].Number
+	}
+	return max(first, l.state.fence+1)
 }
 
 // change applies entries to the state, and adds them to the log.

@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -15,6 +16,15 @@ import (
 type link struct {
 	isClient, transient, draining bool
 
+	// isOlder says that the peer runs 0.3.0.
+	isOlder bool
+
+	// incarnation is about the time at which the peer started.
+	incarnation uint64
+
+	// status is the last one that came on this link, or nil.
+	status *msg.DirectoryStatus
+
 	// rests says that the link has no connection. waking says that it has been sent a message since.
 	rests, waking bool
 
@@ -27,33 +37,26 @@ func (d *Directory) peerUp(e *msg.PeerUp) {
 	if e.Peer == d.self {
 		return
 	}
-	d.meet(e)
 	l := d.links[e.Peer]
-	if l == nil {
-		l = &link{isClient: e.Totals == nil, transient: e.Transient}
+	isNew := l == nil
+	if isNew {
+		l = &link{isClient: e.Totals == nil, transient: e.Transient, incarnation: e.Incarnation}
 		d.links[e.Peer] = l
-		if d.poll != nil {
-			d.poll.hasAskedAll = false
-		}
 	}
-	d.setResting(l, e.Resting)
+	l.isOlder = !e.Features.Has(msg.FeatureFounder)
+	if l.rests != e.Resting {
+		l.rests = e.Resting
+		l.waking = false
+	}
 	l.draining = l.draining || e.Draining
 	if d.isOwedStatus(l) {
 		d.tell(e.Peer)
 	}
-	d.peerChanged(e.Peer)
-}
-
-func (d *Directory) setResting(l *link, rests bool) {
-	switch {
-	case rests == l.rests:
-		return
-	case rests:
-		d.resting++
-	default:
-		d.resting--
+	if isNew {
+		d.peerChanged(e.Peer)
+	} else if d.voter != nil { // PeerChanged would send a heartbeat, and wake a link that has just come to rest.
+		d.voter.log.Review()
 	}
-	l.rests, l.waking = rests, false
 }
 
 // PresenceChanged says that a peer has lost its link, is suspect, or is gone.
@@ -61,12 +64,8 @@ func (d *Directory) PresenceChanged(peer string) {
 	if !d.running {
 		return
 	}
-	if l := d.links[peer]; l != nil {
-		d.setResting(l, false)
-	}
 	delete(d.links, peer)
 	delete(d.serving, peer)
-	d.lose(peer)
 	if d.leader != nil {
 		d.leader.lose(peer)
 	}
@@ -88,28 +87,51 @@ func (d *Directory) linkedPeers() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.links)), func(p string) bool { return d.links[p].isClient })
 }
 
+// byAge orders peers in reach, of which this one may be one. The one that has run longest comes first.
+func (d *Directory) byAge(a, b string) int {
+	started := func(peer string) uint64 {
+		if peer == d.self {
+			return d.incarnation
+		}
+		return d.links[peer].incarnation
+	}
+	return cmp.Or(cmp.Compare(started(a), started(b)), cmp.Compare(a, b))
+}
+
+// union returns a new list of the peers in a, and then those that only b has.
+func union(a, b []string) []string {
+	all := slices.Clone(a)
+	for _, peer := range b {
+		if !slices.Contains(all, peer) {
+			all = append(all, peer)
+		}
+	}
+	return all
+}
+
 // votersInReach lists those of the charter's voters to which there is a link.
 func (d *Directory) votersInReach() []string {
 	return slices.DeleteFunc(slices.Clone(d.charter.Voters), func(p string) bool { return d.links[p] == nil })
 }
 
-// Needs reports whether the link to a peer must keep its connection. Voters need each other. A peer with names or
-// requests needs the leader, and the voters while it knows of none. So it hears of each new leader at once, and a
-// leader that gives it up has watched it. A peer that has promised its help to a poll needs the one that holds it.
+// Needs reports whether the link to a peer must keep its connection. Voters need each other once they have stored
+// something. A peer with names or requests needs the leader, and the voters while it knows of none. So it hears of each
+// new leader at once, and a leader that gives it up has watched it. A stranger is needed until one of the two moves.
 func (d *Directory) Needs(peer string) bool {
 	isVoter := slices.Contains(d.charter.Voters, peer)
-	if peer == d.promised || isVoter && slices.Contains(d.charter.Voters, d.self) {
+	if d.strangers[peer] != nil || (isVoter && d.isNamedVoter() && d.charter.Founding.IsUsed()) {
 		return true
 	}
 	leader := d.leaderInReach().peer
-	return (peer == leader || leader == "" && isVoter) && d.isInUse()
+	return (peer == leader || (leader == "" && isVoter)) && d.isInUse()
 }
 
-func (d *Directory) isInUse() bool { return len(d.requests) > 0 || d.hasNames() }
+func (d *Directory) isInUse() bool {
+	return len(d.requests)+len(d.unreported)+len(d.strangers) > 0 || (d.charter.Founding.IsUsed() && d.hasNames())
+}
 
 // seek wakes the links that this peer needs, and on which it may have missed a status.
 func (d *Directory) seek() {
-	d.wake(d.promised)
 	if d.leaderInReach().peer != "" {
 		return
 	}
@@ -149,9 +171,9 @@ func (d *Directory) emit(to string, m *msg.Directory) {
 }
 
 // isOwedStatus reports whether a peer gets each new status at once. A new directory is worth a dial to every peer,
-// because most of them must store its charter before it serves.
+// because any of them may have names that it lacks.
 func (d *Directory) isOwedStatus(l *link) bool {
-	return !l.rests || d.leader != nil && !d.leader.state.ratified && !l.isClient
+	return !l.rests || (d.leader != nil && !d.leader.state.ratified && !l.isClient)
 }
 
 // announce notes that this peer's status has changed, and sends it to the peers that are owed it.
@@ -177,27 +199,51 @@ func (d *Directory) sendStatus(peer string) {
 	}
 	l := d.links[peer]
 	l.told = d.edition
-	status := &msg.DirectoryStatus{Charter: d.charter, Polls: d.poll != nil}
-	if d.leader != nil {
-		status.Serves = d.leader.leadership
-		if !l.isClient && !d.leader.reported[peer] {
-			d.leader.awaited[peer] = true
-		}
+	if d.leader != nil && !l.isClient && !d.leader.reported[peer] {
+		d.leader.awaited[peer] = true
 	}
-	d.emit(peer, &msg.Directory{Status: status})
+	d.emit(peer, &msg.Directory{Status: d.status()})
 }
 
-// hearStatus takes a peer's status: its charter, whether it leads, and whether it still polls.
-func (d *Directory) hearStatus(from string, s *msg.DirectoryStatus) {
-	d.learn(s.Charter)
-	delete(d.serving, from)
-	switch {
-	case s.Charter.Founding.ID != d.charter.Founding.ID:
-		d.sendStatus(from)
-	case s.Serves != 0 && s.Charter.Term == d.charter.Term:
-		d.serving[from] = s.Serves
+func (d *Directory) status() *msg.DirectoryStatus {
+	s := &msg.DirectoryStatus{Charter: d.charter, Standing: d.standing, Temporary: d.isTemporary}
+	if d.leader != nil {
+		s.Serves = d.leader.leadership
 	}
-	if d.promised == from && !s.Polls {
-		d.promised = ""
+	if d.hasCopy() {
+		s.Fence = d.voter.state.fence
+		s.Names = d.voter.state.total.names
+		s.Keys = d.voter.state.total.keys
+	}
+	if len(d.strangers) > 0 {
+		s.Fence = d.lastFence()
+	}
+	return s
+}
+
+// hearStatus takes what a peer says of its part in the directory.
+func (d *Directory) hearStatus(from string, s *msg.DirectoryStatus) {
+	couldVote := d.canVote(from)
+	d.links[from].status = s
+	delete(d.serving, from)
+	switch s.Charter.Founding.ID {
+	case 0:
+		delete(d.strangers, from)
+	case d.charter.Founding.ID:
+		d.hearFellow(from, s)
+	default:
+		d.hearStranger(from, s)
+	}
+	if d.voter != nil && couldVote != d.canVote(from) {
+		d.voter.log.Review()
+	}
+}
+
+// hearFellow takes the status of a peer of this one's directory.
+func (d *Directory) hearFellow(peer string, s *msg.DirectoryStatus) {
+	delete(d.strangers, peer)
+	d.learn(s.Charter)
+	if s.Serves != 0 && s.Charter.Term == d.charter.Term && d.reaches(peer) {
+		d.serving[peer] = s.Serves
 	}
 }

@@ -98,7 +98,7 @@ func bounded(peers []string) []string {
 
 // grant gives a name to the job of a request, under a new fencing number, and answers the request.
 func (l *leader) grant(w *waiter, c claim) {
-	c.fence = l.state.fence + 1
+	c.fence = l.nextFence()
 	c.claimants, c.peers = union(c.claimants, []string{w.from}), bounded(union(w.Peers, c.peers))
 	l.change(entries{}.claim(w.Key, c))
 	l.answer(w, &msg.DirectoryAnswer{Fence: c.fence})
@@ -151,7 +151,7 @@ func (l *leader) register(w *waiter) {
 		c.peers = union(c.peers, []string{w.from})
 		l.change(entries{}.claim(k, c))
 	case l.state.roomFor(k.User, usage{names: 1}) == nil: // Without room, no other job can claim it either.
-		l.change(entries{}.claim(k, claim{job: job, fence: l.state.fence + 1, peers: []string{w.from}}))
+		l.change(entries{}.claim(k, claim{job: job, fence: l.nextFence(), peers: []string{w.from}}))
 	}
 	l.checkAnew(k)
 }

@@ -20,11 +20,10 @@ const maxReceipts = 1 << 14
 type state struct {
 	founding msg.Founding
 
-	// ratified is true once most peers have stored this founding's charter. No request is served
-	// before that.
+	// ratified is true once all peers in reach of a leader have reported their names to this founding.
 	ratified bool
 
-	// fence is the highest fencing number so far. Each claim and each value that is written gets a
+	// fence is the highest fencing number so far. Each claim and each change of a value gets a
 	// higher one.
 	fence uint64
 

@@ -75,15 +75,14 @@ func (l *leader) serveValue(w *waiter) *msg.DirectoryAnswer {
 	case w.Op == msg.ListKeys:
 		return listOf(s.keysWithPrefix(w.Key))
 	case w.Op == msg.DeleteValue:
-		b = b.delete(w.Key)
+		if exists {
+			b = l.deletion(w.Key)
+		}
 	case w.Op == msg.DeletePrefix:
 		keys := s.keysWithPrefix(w.Key)
-		for _, k := range keys {
-			b = b.delete(k)
-		}
+		b = l.deletion(keys...)
 		a.Count = len(keys)
-	case exists && w.Op == msg.AddValue:
-	case exists && w.Op == msg.AdoptValue && old.fence.Founding == l.founding:
+	case exists && (w.Op == msg.AddValue || w.Op == msg.AdoptValue):
 	default:
 		more := usage{keys: 1, bytes: sizeOf(w.Key, w.Value)}
 		if exists {
@@ -92,10 +91,22 @@ func (l *leader) serveValue(w *waiter) *msg.DirectoryAnswer {
 		if failure := s.roomFor(w.Key.User, more); failure != nil {
 			return &msg.DirectoryAnswer{Failure: failure}
 		}
-		b = b.value(w.Key, value{w.Value, msg.Fence{Founding: l.founding, Number: s.fence + 1}})
+		b = b.value(w.Key, value{w.Value, msg.Fence{Founding: l.founding, Number: l.nextFence()}})
 	}
 	l.change(b.receipt(id, a.Count))
 	return a
+}
+
+// deletion returns the entries that delete some keys. An entry that deletes has no number, so an empty value comes
+// first to raise the fence.
+func (l *leader) deletion(keys ...msg.Key) (b entries) {
+	if len(keys) > 0 {
+		b = b.value(keys[0], value{fence: msg.Fence{Founding: l.founding, Number: l.nextFence()}})
+	}
+	for _, k := range keys {
+		b = b.delete(k)
+	}
+	return b
 }
 
 // listOf answers with the names of keys, or fails if they exceed maxList.

@@ -1,10 +1,10 @@
 package directory
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
@@ -37,79 +37,76 @@ type voter struct {
 	steadyAt time.Time
 }
 
-// begin founds a directory, from this peer's copy of the last one if it has any.
-func (d *Directory) begin(f msg.Founding) {
-	v := &voter{d: d, founding: f.ID, state: newState()}
-	if old := d.voter; old != nil && old.isWhole() {
-		old.log.Salvage()
-		earlier := old.state.founding.Inherits
-		f.Inherits = append([]msg.Fence{{Founding: old.founding, Number: old.state.fence}},
-			earlier[:min(len(earlier), maxInherits-1)]...)
-		v.state = old.state
-	}
-	v.state.founding, v.state.ratified = f, false
-	v.log = replica.Start(v, d.self, d.step.Now)
-	d.voter, d.dirty = v, true
+// hasCopy reports whether this peer has a copy that has had its first snapshot.
+func (d *Directory) hasCopy() bool {
+	return d.voter != nil && d.voter.state.founding.ID != 0 && d.voter.log.Err() == nil
 }
 
-// restore makes this peer's copy from the records that an earlier run has stored.
+// votes reports whether this peer is a voter by its own copy.
+func (d *Directory) votes() bool { return d.hasCopy() && slices.Contains(d.voter.voters(), d.self) }
+
+// isBeginning reports whether this peer has begun a directory whose log is not on disk yet.
+func (d *Directory) isBeginning() bool {
+	return d.voter != nil && d.voter.founding != d.charter.Founding.ID
+}
+
+// keep makes a log this peer's copy.
+func (v *voter) keep(log *replica.Log) {
+	log.NeverEnds()
+	v.log = log
+	v.d.voter = v
+	v.d.dirty = true
+}
+
+// begin starts a log from a state, with this peer as its only voter. It gives the founding its ID.
+func (d *Directory) begin(f msg.Founding, s *state) {
+	f.ID = d.rand.Uint64() | 1
+	s.founding = f
+	s.ratified = false
+	v := &voter{d: d, founding: f.ID, state: s}
+	v.keep(replica.Start(v, d.self, d.step.Now))
+}
+
+// restore makes this peer's copy from the records that an earlier run has stored. If that run ended between writing
+// the copy and the charter, the copy counts: it is what can be lost.
 func (d *Directory) restore(records []replica.Record) {
 	v := &voter{d: d, state: newState()}
-	v.log = replica.Restore(v, records)
-	v.founding, d.voter = v.state.founding.ID, v
-	if v.log.Err() != nil {
-		return
-	}
-	d.learn(msg.Charter{Founding: v.state.founding, Voters: v.members()})
-	if v.founding != d.charter.Founding.ID {
-		d.giveWay()
+	v.keep(replica.Restore(v, records))
+	v.founding = v.state.founding.ID
+	if v.log.Err() == nil && v.founding != d.charter.Founding.ID {
+		d.adopt(msg.Charter{Founding: v.state.founding, Voters: v.voters()})
 	}
 }
 
-// giveWay drops the copy of a directory that another has replaced. The values that the other has not inherited
-// go to this peer, which puts them there.
-func (d *Directory) giveWay() {
-	v := d.voter
-	v.log.Salvage()
-	replaced := &msg.DirectoryReplaced{}
-	for _, k := range sortedKeys(v.state.values) {
-		put := v.state.values[k]
-		inherited := slices.ContainsFunc(d.charter.Founding.Inherits, func(last msg.Fence) bool {
-			return last.Founding == put.fence.Founding && last.Number >= put.fence.Number
-		})
-		if !inherited {
-			replaced.Values = append(replaced.Values, msg.DirectoryRequest{Op: msg.AdoptValue, Key: k, Value: put.data})
-		}
-	}
-	if len(replaced.Values) > 0 {
-		d.step.Emit(replaced)
-	}
-	d.dropCopy()
-}
-
-// dropCopy deletes this peer's copy of the log, in memory and on disk.
-func (d *Directory) dropCopy() {
+// dropCopy ends this peer's copy of the log. The write says what becomes of its file.
+func (d *Directory) dropCopy(w *msg.DirectoryWrite) {
 	d.voter = nil
-	d.write(&msg.DirectoryWrite{})
+	d.write(w)
 	d.resign()
-	d.endPoll("")
 }
 
-// hearLog passes a message of the replicated log to this peer's copy. An invitation makes a copy
-// first. Messages of another founding are ignored.
+// hearLog passes a message of the replicated log to this peer's copy. An invitation makes a copy first.
 func (d *Directory) hearLog(from string, m *msg.DirectoryLog) {
-	if m.Founding != d.charter.Founding.ID || d.voter != nil && m.Founding != d.voter.founding {
-		return
+	isOwn := m.Founding == d.charter.Founding.ID && !d.isBeginning()
+	if isOwn && m.Message.Invites && (d.voter == nil || d.voter.log.Replaces(&m.Message)) {
+		v := &voter{d: d, founding: m.Founding, state: newState()}
+		v.keep(replica.Join(v, &m.Message))
 	}
-	if m.Message.Invites && (d.voter == nil || d.voter.log.Replaces(&m.Message)) {
-		d.voter = &voter{d: d, founding: m.Founding, state: newState()}
-		d.voter.log = replica.Join(d.voter, &m.Message)
-	}
-	if d.voter != nil {
+	if isOwn && d.voter != nil {
 		d.voter.log.Receive(from, &m.Message)
-	} else if refusal := m.Message.Refusal(); refusal != nil {
+	} else if refusal := m.Message.Refusal(); refusal != nil && !d.isBeginning() {
 		d.send(from, &msg.Directory{Log: &msg.DirectoryLog{Founding: m.Founding, Message: *refusal}})
 	}
+}
+
+// isLeftBehind reports whether the directory serves without this copy, and none of those is left who could say so.
+func (v *voter) isLeftBehind() bool {
+	d := v.d
+	if len(d.serving) == 0 || d.isNamedVoter() || !d.hasCopy() || v.log.CanCommit() {
+		return false
+	}
+	followsNobody := v.log.Leader() == "" || v.log.Leader() == d.self
+	return followsNobody && !slices.ContainsFunc(v.voters(), func(peer string) bool { return d.serving[peer] != 0 })
 }
 
 // run does what is due in the log, hands the lead over if another peer should have it, and sets the
@@ -117,8 +114,11 @@ func (d *Directory) hearLog(from string, m *msg.DirectoryLog) {
 func (v *voter) run() {
 	d := v.d
 	v.log.Run(d.step.Now)
-	if v.log.Err() != nil {
-		d.dropCopy()
+	if v.isLeftBehind() {
+		v.log.Dismiss()
+	}
+	if err := v.log.Err(); err != nil {
+		d.dropCopy(&msg.DirectoryWrite{Damaged: replica.IsDamage(err)})
 		return
 	}
 	if heir := v.heir(); heir != "" {
@@ -134,7 +134,7 @@ func (v *voter) run() {
 // heir names a voter that should lead in this one's place, because it is likelier to stay.
 func (v *voter) heir() string {
 	d := v.d
-	if !d.draining && !d.transient || !v.state.ratified || d.step.Now.Before(v.steadyAt) {
+	if (!d.draining && !d.transient) || d.step.Now.Before(v.steadyAt) {
 		return ""
 	}
 	for _, peer := range v.Candidates() {
@@ -145,43 +145,56 @@ func (v *voter) heir() string {
 	return ""
 }
 
-// isWhole reports whether the copy has had its first snapshot.
-func (v *voter) isWhole() bool { return v.state.founding.ID != 0 && v.log.Err() == nil }
-
-// members lists the peers that keep the log, with those that are about to become voters.
-func (v *voter) members() (peers []string) {
+// voters lists the peers that vote by this copy.
+func (v *voter) voters() (peers []string) {
 	for _, m := range v.log.Members() {
-		peers = append(peers, m.Peer)
+		if m.Voter {
+			peers = append(peers, m.Peer)
+		}
 	}
 	return peers
 }
 
-// Health lets the voters go on without a suspect at once. Unlike a job, the directory loses nothing by a
-// change of leader. A transient voter counts as leaving when there are enough others.
+// absentHealth is the health that a job's log gives a peer out of reach, with two exceptions. The directory loses
+// nothing by a change of leader, so a majority does not wait for a suspect. And a word may be wrong, so the survivor of
+// two goes on by it under a new founding (recovery.go).
+func absentHealth(p msg.Presence) replica.Health {
+	health := max(failover.HealthOf(p), replica.Down)
+	if health == replica.Suspect || !p.MayReturn() {
+		return replica.Dead
+	}
+	return health
+}
+
+// Health implements replica.Host. A transient voter counts as leaving when there are enough others.
 func (v *voter) Health(peer string) replica.Health {
 	d := v.d
 	switch l := d.links[peer]; {
 	case peer == d.self:
 		return replica.Up
 	case l == nil:
-		if p := d.presence.Watch(peer); p.WaitedFor() && !p.Suspect {
-			return replica.Down
-		}
-		return replica.Dead
+		return absentHealth(d.presence.Watch(peer))
 	case d.draining && len(v.Candidates()) == 0: // The whole cluster stops, and any two voters may start it again.
-	case l.draining || l.transient && !slices.Contains(v.Candidates(), peer):
+	case l.draining || (l.transient && l.status != nil && !slices.Contains(v.Candidates(), peer)):
 		return replica.Leaving
 	}
 	return replica.Up
 }
 
+// canVote reports whether a peer in reach could be made a voter. Two temporary ones would take the majority with them.
+func (d *Directory) canVote(peer string) bool {
+	l := d.links[peer]
+	if l.status == nil { // Any other is about to send one.
+		return !l.draining && (l.rests || l.isOlder)
+	}
+	return !l.draining && d.strangers[peer] == nil && (!l.status.Temporary || d.isTemporary)
+}
+
 // Candidates lists the peers that have run longest first, and transient ones only where there are too few others.
 func (v *voter) Candidates() []string {
 	d := v.d
-	peers := slices.DeleteFunc(d.linkedPeers(), func(p string) bool { return d.links[p].draining })
-	slices.SortStableFunc(peers, func(a, b string) int {
-		return cmp.Compare(d.known[a].incarnation, d.known[b].incarnation)
-	})
+	peers := slices.DeleteFunc(d.linkedPeers(), func(p string) bool { return !d.canVote(p) })
+	slices.SortFunc(peers, d.byAge)
 	staying := slices.DeleteFunc(slices.Clone(peers), func(p string) bool { return d.links[p].transient })
 	if len(staying) >= wantedVoters-1 {
 		return staying

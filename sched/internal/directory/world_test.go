@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -23,7 +24,7 @@ type world struct {
 	wires    map[[2]*machine]*wire // by sender and receiver
 	numbers  uint64
 
-	foundings map[uint64]msg.Founding // those that have been ratified
+	foundings map[uint64]msg.Founding // those that have stored something
 	fences    map[raygo.TaskID]uint64 // of the claim behind each actor
 	lost      []*msg.NameLost
 	emptied   int
@@ -44,6 +45,7 @@ type machine struct {
 	w         *world
 	id        string
 	transient bool
+	temporary bool
 	side      int // Machines of different sides cannot reach each other.
 	meetWait  time.Duration
 	slow      time.Duration // how long its answers about names take to reach its directory
@@ -51,6 +53,8 @@ type machine struct {
 	charter    *msg.Charter
 	records    []replica.Record
 	remembered map[string]bool
+	setAside   int  // copies of the log
+	ended      bool // Its provider has said so.
 
 	*process // nil while it is off
 }
@@ -63,6 +67,7 @@ type process struct {
 	incarnation uint64
 	diskFree    time.Time
 	wakeAt      time.Time
+	seeksNewest bool
 
 	job     raygo.JobID
 	actors  map[msg.Key]raygo.TaskID
@@ -243,8 +248,13 @@ func (m *machine) start() {
 	m.process = p
 	m.do(&msg.DirectoryStart{
 		Incarnation: p.incarnation, Remembered: slices.Sorted(maps.Keys(m.remembered)), MeetWait: m.meetWait,
-		Charter: m.charter, Records: m.records,
+		Charter: m.charter, Records: m.records, Temporary: m.temporary,
 	})
+	for _, o := range m.w.machines {
+		if o.ended && o.process == nil {
+			m.do(&msg.PeerDead{Peer: o.id, Word: msg.ProofProvider})
+		}
+	}
 	m.w.rewire()
 }
 
@@ -258,6 +268,7 @@ func (m *machine) powerOff() {
 func (w *world) end(proof msg.PeerDead, machines ...*machine) {
 	for _, m := range machines {
 		m.powerOff()
+		m.ended = proof.Word == msg.ProofProvider
 	}
 	for _, o := range w.running() {
 		for _, m := range machines {
@@ -321,9 +332,30 @@ func (m *machine) do(first msg.Event) {
 		m.wakeAt = next
 		m.later(next.Sub(m.step.Now), func() { m.do(&msg.Tick{}) })
 	}
-	if l := m.d.leader; l != nil && l.state.ratified {
+	if l := m.d.leader; l != nil && l.state.fence > 0 {
 		m.w.foundings[l.founding] = l.state.founding
 	}
+	if !m.seeksNewest && m.d.isOrphaned() {
+		m.seeksNewest = true
+		m.later(time.Second, m.recoverIfNewest)
+	}
+}
+
+// recoverIfNewest stands in for the part of a peer that asks the others for their copies of a log.
+func (m *machine) recoverIfNewest() {
+	m.seeksNewest = false
+	own := m.d.View()
+	isAhead := func(o *machine) bool {
+		v := o.d.View()
+		order := cmp.Or(cmp.Compare(v.LastTerm, own.LastTerm), cmp.Compare(v.LastIndex, own.LastIndex),
+			cmp.Compare(o.id, m.id))
+		return m.canReach(o) && (v.Leads || order > 0)
+	}
+	if slices.ContainsFunc(m.w.running(), isAhead) || slices.ContainsFunc(m.table.All(), msg.Presence.WaitedFor) {
+		m.do(&msg.Tick{})
+		return
+	}
+	m.do(&msg.Recover{Job: msg.DirectoryJob})
 }
 
 func (m *machine) carry(effect msg.Effect) (events []msg.Event) {
@@ -361,10 +393,6 @@ func (m *machine) carry(effect msg.Effect) (events []msg.Event) {
 			delete(m.actors, e.Name.Key)
 			m.w.lost = append(m.w.lost, e)
 		}
-	case *msg.DirectoryReplaced:
-		for _, r := range e.Values {
-			events = append(events, m.request(r, func(*msg.DirectoryAnswer) {}))
-		}
 	case *msg.DirectoryFounded:
 		if e.Emptied {
 			m.w.emptied++
@@ -387,6 +415,9 @@ func (m *machine) store(e *msg.DirectoryWrite) {
 	case e.Charter != nil:
 		m.charter = e.Charter
 	case e.Record == nil:
+		if e.Retired != 0 {
+			m.setAside++
+		}
 		m.records = nil
 	case e.Record.Snapshot != nil:
 		m.records = []replica.Record{*e.Record}

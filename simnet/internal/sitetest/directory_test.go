@@ -73,14 +73,32 @@ func TestNamesDoNotWaitForAPeerThatHasNone(t *testing.T) {
 	})
 }
 
-func TestOneOfTwoPeersGivesNamesWhenTheFounderIsKilled(t *testing.T) {
+func TestTheFollowerOfTwoGivesNamesOnceItsLeaderIsGivenUp(t *testing.T) {
 	runSite(t, hosts.Config{}, func(s *site) {
 		s.cluster("second")
 		founder, _ := s.mustSession("first", inShop)
 		s.makeTally(founder, "first")
 		ctx, _ := s.mustSession("second", inShop)
 		s.Kill("first")
+		s.failsWith(sharedTally.Remote(ctx).Err(), raygo.ErrNotKnownYet)
+		s.warns("second", "names", s.id("first"), "raygo recover names")
+		s.ask("second", ipc.Query{Op: ipc.QueryRecover, ID: ipc.RecoverNames}, new([]ipc.WaitingJob))
 		s.makeTally(ctx, "second")
+	})
+}
+
+func TestNoNameIsGivenThatTheDiskHasNotStored(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster()
+		ctx, _ := s.mustSession("first", inShop)
+		for _, name := range []string{"founds the directory", "is appended"} {
+			named := newTally.Options(raygo.Named(name))
+			makeRoom := s.Peer("first").Disk.Fill()
+			s.failsWith(named.Remote(ctx).Err(), raygo.ErrNotKnownYet)
+			s.warns("first", "directory of names")
+			makeRoom()
+			s.check(named.Remote(ctx).Err())
+		}
 	})
 }
 

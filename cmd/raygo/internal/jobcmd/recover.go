@@ -2,6 +2,7 @@ package jobcmd
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -16,8 +17,9 @@ import (
 
 // Recover returns the command raygo recover.
 func Recover(s *cli.Flags) *cobra.Command {
-	return &cobra.Command{
-		Use:   "recover [peers | PEER | JOB]",
+	var keep string
+	cmd := &cobra.Command{
+		Use:   "recover [peers | names | PEER | JOB]",
 		Short: "Say that missing peers are gone for good",
 		Long: `Say that missing peers are gone for good, with their data directories. All peers
 learn it. Jobs and names that waited for them go on, and lists stop missing them.
@@ -32,9 +34,16 @@ wait at this peer, and the peers that they miss.
 
 Make sure that those peers are not running behind a partition: a job could then
 have two owners. A peer that does come back counts again. The machines of
-'raygo up' do not need this command, if their provider says that they have ended.`,
+'raygo up' do not need this command, if their provider says that they have ended.
+
+If 'raygo status' shows two directories of names, 'recover names --keep ID' chooses
+one, and gives no peer up. The other one's keys are set aside. Its actors keep their
+names, unless the chosen directory has those too: then they are killed.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("keep") {
+				return keepDirectory(cmd, s, args, keep)
+			}
 			c, err := s.Dial(cmd)
 			if err != nil {
 				return err
@@ -63,4 +72,24 @@ have two owners. A peer that does come back counts again. The machines of
 			})
 		},
 	}
+	cmd.Flags().StringVar(&keep, "keep", "", "of two directories of names, keep the one with this `ID`")
+	return cmd
+}
+
+func keepDirectory(cmd *cobra.Command, s *cli.Flags, args []string, id string) error {
+	if len(args) == 0 || args[0] != ipc.RecoverNames {
+		return errors.New("--keep chooses a directory of names: run 'raygo recover names --keep ID'")
+	}
+	c, err := s.Dial(cmd)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	q := ipc.Query{Op: ipc.QueryRecover, ID: ipc.RecoverDirectory, Filters: []string{id}}
+	if _, err := ask.One[[]ipc.WaitingJob](cmd.Context(), c, q); err != nil {
+		return err
+	}
+	return s.Printer(cmd).Value(map[string]string{"kept": id}, func(w io.Writer) {
+		fmt.Fprintln(w, "The cluster keeps directory", id)
+	})
 }

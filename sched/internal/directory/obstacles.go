@@ -1,0 +1,81 @@
+package directory
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const recoverAdvice = "if the missing peers are gone for good, run 'raygo recover names'"
+
+// obstacle says why this peer has no leader, and what a person can do about it.
+func (d *Directory) obstacle() string {
+	awaited := d.awaitedVoters()
+	switch {
+	case d.unreadable != "":
+		return fmt.Sprintf("peer %s cannot use its files of the directory: %s", d.self, d.unreadable)
+	case len(d.rivals()) > 0:
+		return d.describeChoices()
+	case d.isBeginning():
+		return fmt.Sprintf("peer %s has yet to write the directory to its disk; see 'raygo status'", d.self)
+	case len(awaited) > 0:
+		return fmt.Sprintf("the directory reaches too few of its voters, and waits for %s; %s",
+			some(awaited), recoverAdvice)
+	case d.isFounded() && len(d.missingVoters()) > 0:
+		return "the directory has lost voters, and looks for its newest copy at all peers, also silent ones; " +
+			recoverAdvice
+	case d.isFounded():
+		return "the directory has no leader yet; see 'raygo status'"
+	case d.olderObstacle != "":
+		return d.olderObstacle
+	case d.isClient:
+		return "no peer in reach has met its cluster's directory; if there is none, run 'raygo recover names' at a peer"
+	}
+	return d.foundingObstacle()
+}
+
+// awaitedVoters lists the missing voters that may return, sorted.
+func (d *Directory) awaitedVoters() []string {
+	awaited := slices.DeleteFunc(d.missingVoters(), func(p string) bool { return !d.mayReturn(p) })
+	slices.Sort(awaited)
+	return awaited
+}
+
+// warning is the obstacle if an operator should know of it. Whoever has never used a name need not.
+func (d *Directory) warning() string {
+	if d.leaderInReach().peer != "" {
+		return ""
+	}
+	lacksMajority := 2*len(d.missingVoters()) >= len(d.charter.Voters)
+	if len(d.rivals()) > 0 || len(d.requests) > 0 || (d.charter.Founding.IsUsed() && lacksMajority) {
+		return d.obstacle()
+	}
+	return ""
+}
+
+func (d *Directory) describeChoices() string {
+	var each []string
+	for _, s := range d.choices() {
+		text := fmt.Sprintf("%s at %s", msg.DirectoryName(s.Charter.Founding.ID), some(s.Charter.Voters))
+		if s.Fence > 0 {
+			text += fmt.Sprintf(" (names: %d, keys: %d)", s.Names, s.Keys)
+		}
+		each = append(each, text)
+	}
+	return fmt.Sprintf("the cluster has %d directories: %s; choose one with 'raygo recover names --keep ID'",
+		len(each), strings.Join(each, ", and "))
+}
+
+// some lists up to three peers for a message, and counts the rest.
+func some(peers []string) string {
+	const most = 3
+	switch {
+	case len(peers) == 1:
+		return "peer " + peers[0]
+	case len(peers) > most:
+		return fmt.Sprintf("peers %s and %d more", strings.Join(peers[:most], ", "), len(peers)-most)
+	}
+	return "peers " + strings.Join(peers, ", ")
+}
