@@ -65,7 +65,14 @@ func (g *gathering) nodes(ctx context.Context, a *Asker) (*ipc.Rows[ipc.NodeRow]
 		return nil, err
 	}
 	all := slices.Concat(own.Rows, others)
-	rows, err := filtered(&limited, append(all, g.in.cfg.Peers.Silent(all)...), nil)
+	all = append(all, g.in.cfg.Peers.Silent(all)...)
+	if job, err := jobIn(&limited); err == nil {
+		owner := g.in.ownerOf(job)
+		for i := range all {
+			all[i].Owns = all[i].PeerID == owner
+		}
+	}
+	rows, err := filtered(&limited, all, nil)
 	if err == nil {
 		rows.Peers = g.answered()
 	}

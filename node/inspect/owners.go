@@ -20,13 +20,18 @@ func (g *gathering) ownerOf(job raygo.JobID) string {
 	if job.IsZero() || !g.in.cfg.Peers.IsLarge() {
 		return ""
 	}
-	g.in.state.Lock()
-	defer g.in.state.Unlock()
-	owner, runs := g.in.state.Owner(job)
+	return g.in.ownerOf(job)
+}
+
+// ownerOf returns the owner of a job that is open at this peer, and "" for any other.
+func (in *Inspector) ownerOf(job raygo.JobID) string {
+	in.state.Lock()
+	defer in.state.Unlock()
+	owner, runs := in.state.Owner(job)
 	if !runs {
 		return ""
 	}
-	return cmp.Or(owner, g.in.id)
+	return cmp.Or(owner, in.id)
 }
 
 // among returns a question to this peer and the named ones. It returns nil if one of them cannot be asked.

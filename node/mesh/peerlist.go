@@ -179,7 +179,7 @@ func (m *Mesh) States(peers []string) (rows []ipc.NodeRow) {
 func (m *Mesh) describeAbsent(r *ipc.NodeRow) {
 	p := m.cfg.Handler.Presence(r.PeerID)
 	if p.Alive() { // the table is about to hear that the link has ended
-		p = msg.Presence{}
+		p = msg.Presence{HadLink: true}
 	}
 	r.Presence, r.Proof = p.Describe()
 	r.Evidence = p.Reason
@@ -194,6 +194,7 @@ func (m *Mesh) describeAbsent(r *ipc.NodeRow) {
 	default:
 		r.State = "UNREACHABLE"
 	}
+	r.Awaited = p.WaitedFor() && p.HadLink && r.State != "LEFT" && r.State != "EXPELLED"
 }
 
 // advertised returns a row for each known peer that offers resources. The caller has to correct the state of those
@@ -219,8 +220,8 @@ func (w *roster) advertised() (rows []ipc.NodeRow) {
 func rowOf(a *gossip.Advert) ipc.NodeRow {
 	r := ipc.NodeRow{
 		PeerID: a.Peer, Addrs: a.Addrs, Labels: a.Labels, Platform: a.Platform, Version: a.Version, Tier: a.Tier,
-		Pythons: a.Pythons,
-		Total:   map[string]float64{}, Free: map[string]float64{},
+		Pythons: a.Pythons, Transient: a.Transient,
+		Total: map[string]float64{}, Free: map[string]float64{},
 	}
 	for name, q := range a.Totals {
 		r.Total[name] = q.Float()
@@ -238,6 +239,7 @@ func (m *Mesh) DescribeLinks(r *ipc.NodeRow) {
 	if m == nil {
 		return
 	}
+	r.Transient = m.roster.ownAdvert().Transient
 	reach := m.host.Reachability()
 	r.Reach, r.Advice, r.Ways = reach.Reachability, reach.Advice, reach.Ways
 	switch {

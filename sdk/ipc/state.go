@@ -145,6 +145,15 @@ type NodeRow struct {
 	// Evidence says in words why it has no link.
 	Evidence    string    `cbor:"52,keyasint,omitempty" json:"evidence,omitempty"`
 	AbsentSince time.Time `cbor:"53,keyasint,omitempty" json:"absent_since,omitzero"`
+	// Awaited says that it is silent, and had a link to the peer that was asked. Programs take it for alive.
+	Awaited bool `cbor:"54,keyasint,omitempty" json:"-"`
+
+	// Transient says that its machine may go at any time.
+	Transient bool `cbor:"55,keyasint,omitempty" json:"transient,omitempty"`
+	// Owns says that it owns the job that the Query has as its ID.
+	Owns bool `cbor:"56,keyasint,omitempty" json:"-"`
+	// DrainEnds is when a peer that drains stops waiting for its tasks, in Unix milliseconds by its own clock.
+	DrainEnds int64 `cbor:"57,keyasint,omitempty" json:"drain_deadline_ms,omitempty"`
 }
 
 // LinkRow is one peer's link to another, as that one peer sees it.

@@ -96,6 +96,7 @@ func (s *Server) ownRow() ipc.NodeRow {
 	r.Total, r.Free = s.Loop.Core().Capacity()
 	if s.Loop.Draining() {
 		r.State = "DRAINING"
+		r.DrainEnds = s.Loop.DrainEnds().UnixMilli()
 	}
 	return r
 }

@@ -143,6 +143,25 @@ def test_a_run_survives_the_machine_that_it_works_on(cluster, library):
         run.result()
 
 
+@pytest.mark.parametrize(("library", "laptop"), [("Tune", False), ("Train", False), ("Train", True)])
+def test_a_drain_is_no_failure_of_a_run(cluster, library, laptop):
+    """From a laptop, the peer that drains has the job and Train's controller too."""
+    env = None if laptop else cluster.add(cpus=0).env
+    first = cluster.add("--drain-timeout=3s", cpus=2)
+    if laptop:
+        env = os.environ | {"RAYGO_ADDRESS": first.ready["addrs"][0]}
+        env |= {name: str(cluster.dir / name) for name in ("XDG_RUNTIME_DIR", "XDG_DATA_HOME")}
+    program = WITH_A_TRAP[library].replace("max_failures=2", "max_failures=0")
+    sprung = cluster.dir / "sprung"
+    with ThreadPoolExecutor() as pool:
+        run = pool.submit(run_text, cluster.shared, TRAP.format(str(sprung)), program, env=env)
+        wait_for(lambda: sprung.is_symlink() or run.done())
+        assert not run.done(), run.result()
+        cluster.add(cpus=2)
+        first.stop()
+        run.result()
+
+
 def test_the_blocks_of_a_pool_that_has_ended_are_made_again(cluster):
     program = """
         import numpy as np, time

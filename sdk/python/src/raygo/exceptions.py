@@ -240,7 +240,7 @@ class RayActorError(RayError):
     """The actor could not answer a call. The call may or may not have run.
 
     `actor_id` is the actor's ID as text. `actor_init_failed` says that its constructor raised, and then `cause`
-    is that error.
+    is that error. `preempted` says that it ended with a peer that was draining.
     """
 
     preempted = False

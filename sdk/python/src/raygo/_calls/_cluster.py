@@ -7,7 +7,6 @@ reports, and `selector_of` turns a request for one into a label selector.
 
 from __future__ import annotations
 
-import functools
 import json
 import os
 import socket
@@ -28,6 +27,7 @@ _BUNDLES = 41
 _IP = 75
 _GROUP, _INDEX, _OF_BUNDLE = 1, 2, {_TOTAL: 3, _FREE: 4}  # of a HeldBundle
 _BUNDLE_UNITS = 1000.0  # of the resource "bundle" that Ray gives each
+_AWAITED, _TRANSIENT, _OWNS = 54, 55, 56
 _BRIEF = 12  # of a Query
 _OWNER = 12  # of a JobRow
 _EVENTS, _PEERS = 1, 2  # of a Timeline
@@ -37,7 +37,15 @@ _EVENT = dict(enumerate(("name", "cat", "ph", "ts", "dur", "pid", "tid", "id", "
 
 
 def _rows(with_bundles: bool = False) -> list[NodeRow]:
-    return _session.current().query("nodes", limit=10_000, detail=with_bundles, fields={_BRIEF: True})[1] or []
+    """Describe the peers. One that is waited for counts as alive, since its actors do."""
+    session = _session.current()
+    answer = session.query("nodes", session.job, limit=10_000, detail=with_bundles, fields={_BRIEF: True})
+    return [row | {_ALIVE: is_alive(row)} for row in answer[1] or []]
+
+
+def is_alive(row: NodeRow) -> bool:
+    """Say whether a peer answers, or is silent for less than the grace period."""
+    return bool(row[_ALIVE] or row.get(_AWAITED))
 
 
 def own_row() -> NodeRow:
@@ -49,27 +57,20 @@ def own_row() -> NodeRow:
 def head(rows: list[NodeRow], owner: str | None = None) -> str:
     """Return the ID of the peer that stands for Ray's head node.
 
-    That is the job's owner. If the owner is not among the living peers in `rows`, as a client is not, it is
-    the living peer with the lowest ID.
+    That is the job's owner, if it is among the living peers in `rows` that stay. A laptop is about to hand its job
+    over, so the one of those with the lowest ID stands in for it.
     """
-    owner = owner or _owner()
-    living = [str(row[_ID]) for row in rows if row[_ALIVE]]
-    return owner if owner in living else min(living, default=owner)
+    owner = owner or next((str(row[_ID]) for row in rows if row.get(_OWNS)), None) or _ask_for_owner()
+    living = [row for row in rows if is_alive(row)]
+    staying = [row for row in living if not row.get(_TRANSIENT)]
+    candidates = [str(row[_ID]) for row in staying or living]
+    return owner if owner in candidates else min(candidates, default=owner)
 
 
-def _owner() -> str:
+def _ask_for_owner() -> str:
     session = _session.current()
-    if session.detached:  # another peer may take it over
-        return _ask_for_owner(session)
-    return _ask_once(session) if session.is_worker or session.is_of_task else session.peer
-
-
-def _ask_for_owner(session: _session.Session) -> str:
     jobs = session.query("jobs", filters=[f"job_id={session.job}"], fields={_BRIEF: True})[1]
     return str(jobs[0][_OWNER]) if jobs else session.peer
-
-
-_ask_once = functools.lru_cache(1)(_ask_for_owner)
 
 
 def _hosts(row: NodeRow) -> list[str]:

@@ -19,6 +19,7 @@ from raygo.util import placement_group_table
 T = TypeVar("T")
 
 _FRESH = 0.5  # seconds
+_DRAIN_ENDS = 57  # of a NodeRow
 _SPILLED, _RESTORED = 6, 7  # of a StoreUsage
 
 
@@ -80,8 +81,8 @@ class Cluster:
         return SimpleNamespace(resource_usage_data=SimpleNamespace(batch=batch))
 
     def get_draining_nodes(self, timeout: float | None = None) -> dict[str, int]:
-        """List the peers that are leaving, each with 0: they announce no deadline."""
-        return {row[_ID]: 0 for row in rows() if row[_STATE] == "DRAINING"}
+        """List the peers that are leaving, each with its deadline in Unix milliseconds. Those of 0.3.0 have 0."""
+        return {row[_ID]: row.get(_DRAIN_ENDS, 0) for row in rows() if row[_STATE] == "DRAINING"}
 
     def get_cluster_config(self) -> None:
         """Return None, as Ray does without its own autoscaler. The libraries then go by the machines that they see."""

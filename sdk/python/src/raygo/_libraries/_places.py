@@ -9,7 +9,7 @@ from typing import Any
 from raygo import remote_function
 from raygo._calls import _cluster, _groups
 from raygo._calls._strategies import NODE_ID, NodeAffinitySchedulingStrategy, PlacementGroupSchedulingStrategy
-from raygo._libraries import _peers, _serve
+from raygo._libraries import _peers, _serve, _train
 from raygo._objects import _session
 from raygo.actor import ActorClass
 from raygo.autoscaler import sdk
@@ -52,6 +52,9 @@ def start_actor(original: Callable[..., Any], cls: ActorClass[Any], /, *args: An
         cls = cls.options(**_off_the_head(cls._default_options))
     if str(cls.__module__).startswith((*_OF_COORDINATORS, "raygo.util.queue")):  # their loggers pin queues
         cls = cls.options(**_off_the_bridge(cls._default_options))
+    if cls.__module__ == _train.WORKERS:
+        holds_drain: dict[str, Any] = {"_holds_drain": True}
+        cls = cls.options(**holds_drain)
     if namespace not in _OF_HELPERS:
         _ask_tune(cls.__ray_actor_class__, {"num_cpus": 0, **cls._default_options})
         return original(cls, *args, **kwargs)

@@ -23,6 +23,7 @@ from raygo._libraries import (
     _serve_state,
     _sinks,
     _streams,
+    _train,
     _tune,
 )
 from raygo._libraries._rows import Around, Computed
@@ -53,6 +54,7 @@ IMPORTED_IN_PASSING = ("ray._common", "ray._common.usage", "ray.core", "ray.core
 VARIABLES = {
     "RAY_DATA_ENABLE_LINEAGE_RECONSTRUCTION_RESOURCE_ACCOUNTING": "0",  # it is refused
     "RAY_SERVE_PROXY_MIN_DRAINING_PERIOD_S": "10",  # Serve's 30 would outlast a peer's --drain-timeout
+    "RAY_SERVE_PROXY_HEALTH_CHECK_TIMEOUT_S": "30",  # as for replicas: three of Serve's 10 fit into a grace period
 }
 
 NAMES: dict[str, dict[str, Any]] = {
@@ -182,6 +184,9 @@ NAMES: dict[str, dict[str, Any]] = {
     },
     "ray.serve._private.proxy_state": {"ProxyStateManager._start_proxies_if_needed": Around(_serve.adopt_proxies)},
     "ray.serve._private.utils": {"get_head_node_id": Around(_serve.controllers_peer)},
+    "ray.train.v2.api.data_parallel_trainer": {
+        "DataParallelTrainer._initialize_and_run_controller": Around(_train.outlast_controller),
+    },
     "ray.util.client.common": _refused_classes("raygo has no Ray Client.", "ClientObjectRef"),
     # Replaced, because the directory has bounds.
     "ray.serve._private.storage.kv_store": {

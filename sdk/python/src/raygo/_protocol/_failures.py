@@ -144,7 +144,7 @@ def report_of(data: bytes) -> str:
     if failure[_CODE] == _APP:
         return f"{failure.get(_FUNCTION)}() failed\n{failure.get(_STACK) or failure.get(_MESSAGE, '')}".rstrip()
     if failure[_CODE] == ACTOR_DIED:  # its peer tells of a crash, and its worker of a constructor's error
-        untold = _reason(failure) in (_reasons.PEER_GONE, *_NO_PLACE)
+        untold = _reason(failure) in (_reasons.PEER_GONE, _reasons.DRAINED, *_NO_PLACE)
         return f"ActorDiedError: {failure[_MESSAGE]}" if untold else ""
     if failure[_CODE] == _CANCELLED or failure[_CODE] not in _CLASSES:
         return ""
@@ -201,7 +201,9 @@ def error_of(failure: dict[int, Any]) -> RayError:
     """Make the exception of a failure."""
     message, function = failure.get(_MESSAGE, ""), failure.get(_FUNCTION, "")
     if failure[_CODE] in (ACTOR_DIED, ACTOR_UNAVAILABLE):
-        return _actor_error(failure)
+        death = _actor_error(failure)
+        death.preempted = _reason(failure) == _reasons.DRAINED
+        return death
     if failure[_CODE] == _CANCELLED and failure.get(_ACTOR):
         return _cancelled_in_actor(failure)
     if failure[_CODE] != _APP:
@@ -236,7 +238,7 @@ class _ActorSetupError(exceptions.ActorDiedError, exceptions.RuntimeEnvSetupErro
     """The actor is dead because no worker could be started for it. Ray's programs expect the second class."""
 
 
-def _actor_error(failure: dict[int, Any]) -> RayError:
+def _actor_error(failure: dict[int, Any]) -> exceptions.RayActorError:
     actor, message = failure.get(_ACTOR), failure.get(_MESSAGE, "")
     if failure[_CODE] == ACTOR_UNAVAILABLE:
         return exceptions.ActorUnavailableError(actor, message)

@@ -224,7 +224,7 @@ class NodeState(Row):
     """A peer. state is ALIVE or DEAD, and state_message says more. The head is the peer that owns our job."""
 
     node_id: str = _key(1)
-    state: str = _key(2, _node_state)
+    state: str = _key(_DERIVED)
     resources_total: dict[str, float] = _key(5)
     labels: dict[str, str] = _key(7, lambda labels: labels or {})
     start_time_ms: int | None = _key(15, _millis)
@@ -236,6 +236,7 @@ class NodeState(Row):
     def _derive(self, raw: dict[int, Any], peers: Peers, head: str) -> None:
         self.node_ip, self.is_head_node = _cluster.host_of(raw), self.node_id == head
         self.labels = _cluster.labels_of(raw)
+        self.state = _node_state(_cluster.is_alive(raw))
 
 
 @dataclass
