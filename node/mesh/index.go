@@ -11,7 +11,9 @@ type index struct {
 	connected map[string]bool
 	// keyHolders has the running peers that renew certificates.
 	keyHolders map[string]bool
-	// died has the peers whose field died is set.
+	// peers has the members that are no clients, living or dead.
+	peers map[string]bool
+	// died has the members that are dead.
 	died map[string]bool
 	// changed has the peers that the dialer has not reviewed since their last change. It may name this peer, and peers
 	// that were forgotten meanwhile. Each review empties it.
@@ -21,7 +23,7 @@ type index struct {
 func newIndex(self string, fullMesh int) index {
 	return index{
 		rings: newRingSet(self, rings(fullMesh)), votes: newGraceVotes(), connected: map[string]bool{},
-		keyHolders: map[string]bool{}, died: map[string]bool{}, changed: map[string]bool{},
+		keyHolders: map[string]bool{}, died: map[string]bool{}, changed: map[string]bool{}, peers: map[string]bool{},
 	}
 }
 
@@ -35,7 +37,8 @@ func (w *roster) reindex(id string) {
 	}
 	include(w.index.connected, id, l != nil && !l.rests)
 	include(w.index.keyHolders, id, o != nil && o.advert.Renews && (l != nil || o.isHearsay()))
-	include(w.index.died, id, o != nil && !o.died.IsZero())
+	include(w.index.peers, id, o != nil && (o.standsOnRings() || len(o.advert.Totals) > 0))
+	include(w.index.died, id, o != nil && o.isDead())
 	w.index.changed[id] = true
 	w.reviews.Stir()
 	if o != nil {

@@ -28,10 +28,6 @@ func (o *otherPeer) standsOnRings() bool {
 	return o.advert.Rests != 0 && len(o.advert.Addrs) > 0 && o.advert.Client == nil
 }
 
-// isHearsay reports whether the peer is known only from gossip: its current run has had no link here, and is not known
-// to have ended.
-func (o *otherPeer) isHearsay() bool { return !o.met && !o.leaves && o.died.IsZero() }
-
 // hasChanged reports whether a peer has come, gone or changed since the last call of choose.
 func (w *roster) hasChanged() bool {
 	w.mu.Lock()
@@ -50,9 +46,6 @@ func (w *roster) choose(all bool) (changed, unmet []string) {
 	if w.hasNeighbours() {
 		w.neighbours = w.index.rings.neighbours()
 		w.addKeyHolder()
-	}
-	if before != nil && w.neighbours == nil {
-		w.shrunk = time.Now()
 	}
 	if all || (before == nil) != (w.neighbours == nil) {
 		for id := range w.others {
@@ -83,8 +76,16 @@ func (w *roster) hasNeighbours() bool {
 	return len(w.index.rings.places) >= w.m.cfg.FullMesh && w.own.Rests != 0
 }
 
-// large reports whether some links may rest, here or at other peers. The mutex is held.
-func (w *roster) large() bool { return len(w.others) >= w.m.cfg.FullMesh || w.resting() > 0 }
+// isLarge reports whether the cluster is too large for a full mesh, here or at other peers. The dead count while they
+// are listed: an overload may leave this peer so few links that the cluster looks small. The mutex is held.
+func (w *roster) isLarge() bool { return len(w.index.peers) >= w.m.cfg.FullMesh || w.resting() > 0 }
+
+// IsLarge reports whether the cluster is too large for every peer to be connected to every other.
+func (m *Mesh) IsLarge() bool {
+	m.roster.mu.Lock()
+	defer m.roster.mu.Unlock()
+	return m.roster.isLarge()
+}
 
 // resting counts the links that rest. The mutex is held.
 func (w *roster) resting() int { return len(w.linked) - len(w.index.connected) }
@@ -141,9 +142,10 @@ func (w *roster) assume(id string) {
 	}
 	done := w.m.Links.Assume(id, a.Incarnation, func() {
 		w.mu.Lock()
-		w.linked[id], o.met = l, true
+		w.linked[id] = l
+		o.note(onAssumed, time.Now())
 		w.reindex(id)
-		changed := o.advert != a || !o.accusedAt.IsZero()
+		changed := o.advert != a || o.isAccused()
 		w.mu.Unlock()
 		w.rests(id)
 		up := upOf(a, l.features)
@@ -171,7 +173,8 @@ func (w *roster) offerAnew(id string) {
 		return
 	}
 	up := upOf(o.advert, l.features)
-	up.Resting, up.Doubted = l.rests, l.rests && !o.accusedAt.IsZero()
+	up.Resting = l.rests
+	up.Doubted = l.rests && o.isAccused()
 	restarted := l.rests && l.incarnation != o.advert.Incarnation
 	w.mu.Unlock()
 	if restarted {

@@ -90,9 +90,9 @@ func (w *roster) dialTargets(peers []string, now time.Time) (out []dialable) {
 			continue
 		case linked:
 			d.until = now.Add(goneFor)
-		case o.lostByRumour:
-			d.until = o.sighted.Add(sightedFor)
-		case !o.died.IsZero():
+		case o.last.byRumour:
+			d.until = o.last.sighted.Add(sightedFor)
+		case o.isDead():
 			d.until = o.lastNews().Add(goneFor)
 		}
 		out = append(out, d)
@@ -121,7 +121,7 @@ func (w *roster) redialsOften(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	o := w.others[id]
-	return o == nil || !o.lostByRumour && (!o.wasSpare || !isCostly)
+	return o == nil || (!o.last.byRumour && (!o.last.spare || !isCostly))
 }
 
 // maxHost is the length of the longest name that a machine may have.
@@ -208,7 +208,8 @@ func (w *roster) advertised() (rows []ipc.NodeRow) {
 		}
 		r := rowOf(o.advert)
 		r.Hostname, r.Alive, r.State, r.Presence = o.host, w.linked[id] != nil, "ALIVE", msg.Linked.String()
-		if o.suspect || !o.died.IsZero() || r.Alive && w.linked[id].rests && !o.accusedAt.IsZero() {
+		isRumoured := r.Alive && w.linked[id].rests && o.isAccused()
+		if o.state == stateSuspected || o.isDead() || isRumoured {
 			r.State = "SUSPECTED"
 		}
 		rows = append(rows, r)
@@ -280,7 +281,7 @@ func (w *roster) describeResting(r *ipc.NodeRow) {
 		return
 	}
 	for id := range w.index.died {
-		if o := w.others[id]; !o.leaves && !o.believedDead && w.linked[id] == nil {
+		if o := w.others[id]; !o.saidGoodbye() && o.doubt != doubtBelieved && w.linked[id] == nil {
 			r.Lost = append(r.Lost, id)
 		}
 	}

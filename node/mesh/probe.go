@@ -187,9 +187,9 @@ func (w *roster) probe(ctx context.Context, id string, a *absence, listenAddrs [
 func (w *roster) dialFailed(id string, err error) {
 	w.mu.Lock()
 	o := w.others[id]
-	refuses := o != nil && !o.died.IsZero() && allRefuse(err, o.listenAddrs)
+	refuses := o != nil && o.isDead() && allRefuse(err, o.last.listenAddrs)
 	if refuses {
-		o.listenAddrs = nil
+		o.last.listenAddrs = nil
 	}
 	w.mu.Unlock()
 	if refuses {

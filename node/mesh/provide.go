@@ -67,7 +67,7 @@ func (m *Mesh) Provide(id raygo.ObjectID, c cid.Cid) {
 		return
 	}
 	delay := provideSoon
-	if m.Resting() > 0 {
+	if m.IsLarge() {
 		delay = provideAfter
 	}
 	if err := m.DHT.ProvideAfter(c, delay); err != nil {

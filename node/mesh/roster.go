@@ -68,8 +68,6 @@ type roster struct {
 	// neighbours is the set of peers that are next to this one on the rings. It is nil while no link may rest, and
 	// every peer is then a neighbour.
 	neighbours map[string]bool
-	// shrunk is when neighbours last became nil.
-	shrunk time.Time
 	// anchors are the neighbours that this member names in its advert, if it is a client that stays.
 	anchors []string
 	// losses has the times at which links to neighbours ended lately. See lostNeighbour.
@@ -94,54 +92,6 @@ type linkedPeer struct {
 	rests bool
 	// incarnation is the run of the peer that the link leads to.
 	incarnation uint64
-}
-
-// otherPeer is a peer of the cluster.
-type otherPeer struct {
-	// advert is the peer's latest advert, and is never nil. It is only a stub if no advert has arrived, and lacks the
-	// resources if they do not count (see offerOf).
-	advert *gossip.Advert
-	learnt time.Time // when its advert arrived
-	host   string    // its machine's name, from its last answer
-	// suspect says that the failure detector suspects the peer.
-	suspect bool
-	// leaves says that the peer has said goodbye.
-	leaves bool
-	// died is when gossip dropped the peer, or zero. It only limits how long the peer is dialled
-	// and listed: the core's table decides who is gone.
-	died time.Time
-	// sighted is when others last had news of the peer, after it was declared dead here.
-	sighted time.Time
-	// met says that this run of the peer has had a link here. Once that link has ended, gossip alone does not give it
-	// another, unless sighted clears the flag.
-	met bool
-	// accusedAt is when a rumour said that the peer is dead, or it said goodbye over a resting link. It is zero
-	// otherwise, and again after a new advert or connection.
-	accusedAt time.Time
-	// checked says that its resting link is dialled only to see whether it lives.
-	checked bool
-	// believedDead says that its resting link is ended without a dial, because it has not refuted a rumour.
-	believedDead bool
-	// lostByRumour says that the peer's link was resting, and ended after a rumour or a check. Nothing depended on that
-	// link, so the peer is dialled again only when others have news of it.
-	lostByRumour bool
-	// wasSpare says that its last link ended in a large cluster, while this peer did not need it.
-	wasSpare bool
-	// revived is when gossip alone last gave the peer a new link after a dial of it had failed. It is zero if that has
-	// not happened since the last connection.
-	revived time.Time
-
-	// listenAddrs are those of its last link. They are cleared once a refusal there has been
-	// reported.
-	listenAddrs []ma.Multiaddr
-}
-
-// lastNews is when a dead peer died, or was heard by others after that.
-func (o *otherPeer) lastNews() time.Time {
-	if o.sighted.After(o.died) {
-		return o.sighted
-	}
-	return o.died
 }
 
 func newRoster(m *Mesh) (*roster, error) {

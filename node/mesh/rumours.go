@@ -38,7 +38,7 @@ func (w *roster) check(id string) {
 	w.mu.Lock()
 	_, isDoubted := w.checks[id]
 	if o := w.others[id]; o != nil && !isDoubted {
-		o.checked = true
+		o.doubt = max(o.doubt, doubtChecked)
 	}
 	w.mu.Unlock()
 	if !isDoubted {
@@ -49,7 +49,7 @@ func (w *roster) check(id string) {
 // mayRevive reports whether hearsay may give a dead peer a new link. If it could again and again, a peer that
 // only others reach would never be given up.
 func (o *otherPeer) mayRevive(now time.Time) bool {
-	return o.lostByRumour && !o.leaves && !o.died.IsZero() && now.Sub(o.revived) > deadShown
+	return o.last.byRumour && !o.saidGoodbye() && o.isDead() && now.Sub(o.last.revived) > deadShown
 }
 
 // Want says that work waits for some peers. One whose link has ended while nothing depended on it is dialled from now
@@ -60,7 +60,9 @@ func (m *Mesh) Want(peers []string) {
 	defer w.mu.Unlock()
 	for _, id := range peers {
 		if o := w.others[id]; o != nil && w.isUnwanted(id, o) {
-			o.lostByRumour, o.wasSpare, o.sighted = false, false, time.Now()
+			o.last.byRumour = false
+			o.last.spare = false
+			o.last.sighted = time.Now()
 			w.reindex(id)
 		}
 	}
@@ -68,7 +70,7 @@ func (m *Mesh) Want(peers []string) {
 
 // isUnwanted reports whether a peer without a link could be dialled, but is so rarely or never. The mutex is held.
 func (w *roster) isUnwanted(id string, o *otherPeer) bool {
-	return w.linked[id] == nil && o.standsOnRings() && !o.leaves && (o.lostByRumour || o.wasSpare)
+	return w.linked[id] == nil && o.standsOnRings() && !o.saidGoodbye() && (o.last.byRumour || o.last.spare)
 }
 
 // wantNeeded calls Want for the dead peers that the core still waits for, and has come to need.
@@ -120,9 +122,9 @@ func (w *roster) heardRumour(from string, body []byte) {
 		}
 		w.mu.Lock()
 		o := w.others[s.Peer]
-		isNews := o != nil && o.accusedAt.IsZero() && o.advert.Incarnation == s.Incarnation && o.advert.Seq <= s.Seq
+		isNews := o != nil && !o.isAccused() && o.advert.Incarnation == s.Incarnation && o.advert.Seq <= s.Seq
 		if isNews {
-			o.accusedAt = now
+			o.doubt = doubtAccused
 			w.checks[s.Peer] = now.Add(refuteWithin)
 		}
 		w.mu.Unlock()
@@ -179,7 +181,8 @@ func (w *roster) takeRumours(now time.Time) (accused []gossip.Stamp) {
 	anyDue := false
 	for id, at := range w.rumoursDue {
 		o := w.others[id]
-		if o == nil || !o.met || !o.accusedAt.IsZero() || w.linked[id] != nil && o.died.IsZero() {
+		isUnmet := o == nil || o.state == stateHearsay || o.state == stateRevivable
+		if isUnmet || o.isAccused() || (w.linked[id] != nil && !o.isDead()) {
 			delete(w.rumoursDue, id)
 			continue
 		}
@@ -204,9 +207,14 @@ func (w *roster) settleDoubt(id string) {
 		w.mu.Unlock()
 		return
 	}
-	rests, isAccused, stamp := l.rests, !o.accusedAt.IsZero(), o.advert.Stamp()
+	rests := l.rests
+	isAccused := o.isAccused()
+	stamp := o.advert.Stamp()
 	believed := rests && isAccused && !needed
-	o.believedDead = believed
+	o.doubt = min(o.doubt, doubtAccused)
+	if believed {
+		o.doubt = doubtBelieved
+	}
 	w.mu.Unlock()
 	switch {
 	case believed:

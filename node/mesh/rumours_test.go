@@ -14,7 +14,9 @@ func (c crowd) lose(n int, byRumour bool) []string {
 	w := c.m.roster
 	lost := slices.DeleteFunc(c.m.Linked(), func(id string) bool { return w.neighbours[id] })[:n]
 	for _, id := range lost {
-		w.others[id].checked = byRumour
+		if byRumour {
+			w.others[id].doubt = doubtChecked
+		}
 		w.down(id)
 		w.judged(&gossip.Judged{Peer: id, Incarnation: 1, Health: gossip.Gone, Broken: true})
 	}

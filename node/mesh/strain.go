@@ -43,15 +43,11 @@ func (s *strainMeter) note(now time.Time, delay time.Duration) int {
 func (w *roster) setStrain(measured int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.wasLarge() {
+	if !w.isLarge() {
 		measured = 1
 	}
 	w.strainNow.Store(int32(measured))
 }
-
-// wasLarge reports whether this peer has neighbours, or has had them lately. An overload may leave it so few links
-// that the cluster looks small. The mutex is held.
-func (w *roster) wasLarge() bool { return w.neighbours != nil || time.Since(w.shrunk) < deadShown }
 
 // strain is 1 unless this peer is overloaded in a large cluster. It takes no lock.
 func (w *roster) strain() int { return max(int(w.strainNow.Load()), 1) }
@@ -62,7 +58,7 @@ func (w *roster) needs(id string) bool {
 	w.mu.Lock()
 	o, isLinked := w.others[id], w.linked[id] != nil
 	maySpare := o != nil && o.standsOnRings() && w.own.Rests != 0 && !w.m.cfg.Client
-	wasSpare := maySpare && o.wasSpare
+	wasSpare := maySpare && o.last.spare
 	w.mu.Unlock()
 	if !isLinked {
 		return !wasSpare

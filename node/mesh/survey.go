@@ -30,13 +30,6 @@ const (
 // ErrAskDirectly is a Handler's reply to a survey if the answer is not for other peers to carry.
 var ErrAskDirectly = errors.New("ask this peer directly")
 
-// IsLarge reports whether this peer has links to more peers than a full mesh has.
-func (m *Mesh) IsLarge() bool {
-	m.roster.mu.Lock()
-	defer m.roster.mu.Unlock()
-	return len(m.roster.linked) >= m.cfg.FullMesh
-}
-
 // AskEach puts one question to several peers at the same time, and waits up to wait for each. It calls part with the
 // parts of their answers, one call at a time. It returns the errors of those that refused or did not answer.
 func (m *Mesh) AskEach(

@@ -17,7 +17,7 @@ func (w *roster) surveyTree(asked []string) []wire.Branch {
 		case o == nil:
 		case l.rests && w.callsBack(o):
 			clients[id] = o.advert.Client.Anchors
-		case l.rests || o.standsOnRings() && o.accusedAt.IsZero():
+		case l.rests || (o.standsOnRings() && !o.isAccused()):
 			peers = append(peers, id)
 		}
 	}

@@ -50,7 +50,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	w.mu.Lock()
 	gone := w.absent[id]
 	delete(w.absent, id)
-	o := &otherPeer{advert: offer, learnt: now, met: true}
+	o := &otherPeer{advert: offer, learnt: now, state: stateMet}
 	if was := w.others[id]; was != nil && w.linked[id] != nil { // The link wakes, and gossip may be ahead of it.
 		o.host = was.host
 		if was.advert.Incarnation == a.Incarnation && was.advert.Seq > a.Seq {
@@ -101,9 +101,10 @@ func (w *roster) down(id string) (left bool) {
 	if l := w.linked[id]; l != nil {
 		listenAddrs = l.listenAddrs
 		if o := w.others[id]; l.rests && o != nil && o.advert.Incarnation == l.incarnation {
-			down.Resting, down.Rumoured = l.incarnation, o.believedDead
-			doubted := o.checked || !o.accusedAt.IsZero()
-			o.lostByRumour = doubted && !w.isNeighbour(id) || w.callsBack(o) // No dial can bring a client back.
+			down.Resting = l.incarnation
+			down.Rumoured = o.doubt == doubtBelieved
+			doubted := o.doubt != doubtNone && !w.isNeighbour(id)
+			o.last.byRumour = doubted || w.callsBack(o) // No dial can bring a client back.
 		} else if l.rests { // its next run is known already
 			listenAddrs = nil
 		}
@@ -113,10 +114,10 @@ func (w *roster) down(id string) (left bool) {
 	}
 	delete(w.linked, id)
 	if o := w.others[id]; o != nil {
-		o.listenAddrs, o.wasSpare = listenAddrs, !needed && w.wasLarge()
-	}
-	if o := w.others[id]; o != nil && o.leaves {
-		o.died, left = time.Now(), true
+		o.last.listenAddrs = listenAddrs
+		o.last.spare = !needed && w.isLarge()
+		o.note(onUnlinked, time.Now())
+		left = o.saidGoodbye()
 	}
 	w.reindex(id)
 	w.mu.Unlock()
@@ -135,11 +136,13 @@ func (w *roster) left(id string, incarnation uint64) {
 	rests := false
 	if o := w.others[id]; o != nil && o.advert.Incarnation == incarnation {
 		w.m.known.gone(id)
-		o.leaves, late = true, w.linked[id] == nil
+		o.note(onGoodbye, time.Now())
+		late = w.linked[id] == nil
 		if late {
-			o.died = time.Now()
+			o.note(onUnlinked, time.Now())
 		} else if w.linked[id].rests {
-			rests, o.accusedAt = true, time.Now() // the peer itself has told all
+			rests = true
+			o.doubt = max(o.doubt, doubtAccused) // the peer itself has told all
 		}
 		w.reindex(id)
 	}

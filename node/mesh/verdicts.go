@@ -29,15 +29,17 @@ func (w *roster) news(a *gossip.Advert) {
 		return
 	}
 	if o.advert == nil || a.Incarnation != o.advert.Incarnation {
-		o.met = false
+		o.note(onNewRun, now)
+	} else {
+		o.note(onAdvert, now)
 	}
-	o.lostByRumour = o.lostByRumour && o.met
-	o.accusedAt, o.checked, o.believedDead = time.Time{}, false, false
+	if o.isHearsay() {
+		o.last.byRumour = false
+	}
+	o.doubt = doubtNone
 	delete(w.checks, a.Peer)
-	if !o.leaves || a.Incarnation != o.advert.Incarnation { // a late advert must not revive a peer that left
-		o.leaves, o.died = false, time.Time{}
-	}
-	o.advert, o.learnt = a, now
+	o.advert = a
+	o.learnt = now
 	w.reindex(a.Peer)
 	w.mu.Unlock()
 	w.m.known.saw(a.Peer, a.Incarnation, a.Addrs, now)
@@ -61,15 +63,16 @@ func (w *roster) judged(e *gossip.Judged) {
 		w.mu.Unlock()
 		return
 	}
-	o.suspect = e.Health == gossip.Suspected
-	switch {
-	case e.Health == gossip.Gone:
-		o.died = now
-		if w.large() && o.advert.Rests != 0 { // Anybody else is watched by all that know of it.
+	switch e.Health {
+	case gossip.Gone:
+		o.note(onDropped, now)
+		if w.isLarge() && o.advert.Rests != 0 { // Anybody else is watched by all that know of it.
 			w.rumoursDue[e.Peer] = now.Add(w.accuseAfter(e.Peer))
 		}
-	case !o.leaves || w.linked[e.Peer] != nil:
-		o.died = time.Time{}
+	case gossip.Suspected:
+		o.note(onSuspected, now)
+	case gossip.Alive:
+		o.note(onAlive, now)
 	}
 	w.reindex(e.Peer)
 	w.limitDead(now)
@@ -105,16 +108,16 @@ func (w *roster) sighted(id string, refuted bool) (revived bool) {
 	}
 	defer w.reindex(id)
 	if w.others[id] == nil && len(addrs) > 0 {
-		w.others[id] = &otherPeer{advert: &gossip.Advert{Peer: id, Addrs: addrs}, died: now}
+		w.others[id] = &otherPeer{advert: &gossip.Advert{Peer: id, Addrs: addrs}, state: stateRevivable, died: now}
 	}
 	switch o := w.others[id]; {
 	case o == nil:
 	case !o.mayRevive(now) || known.Left:
-		o.sighted = now
+		o.last.sighted = now
 	case refuted || now.Sub(o.died) > lastLoadsFor:
-		o.met = false
-		if !o.believedDead {
-			o.revived = now
+		o.note(onSighted, now)
+		if o.doubt != doubtBelieved {
+			o.last.revived = now
 		}
 		return true
 	}
@@ -126,8 +129,8 @@ func (w *roster) forgotten(id string) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if o := w.others[id]; o != nil && o.died.IsZero() && w.linked[id] == nil {
-		o.died = now
+	if o := w.others[id]; o != nil && !o.isDead() && w.linked[id] == nil {
+		o.note(onDropped, now)
 		w.reindex(id)
 	}
 	w.limitDead(now)
