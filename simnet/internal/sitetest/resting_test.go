@@ -108,6 +108,21 @@ func TestHalvesThatNoLongerListEachOtherFindEachOther(t *testing.T) {
 	partAndHeal(t, 12*time.Minute)
 }
 
+// These partitions end while rumours are under way, and hit peers that hearsay has just revived.
+func TestALargeClusterHealsAfterEachOfSeveralPartitions(t *testing.T) {
+	testmode.OnlyLong(t)
+	runLarge(t, func(s *site) {
+		for i, seconds := range []int{12, 35, 20, 70, 28, 160} {
+			side := s.names()[i : i+len(s.running)/(2+i%3)]
+			s.Partition(side)
+			time.Sleep(time.Duration(seconds) * time.Second)
+			s.Heal()
+			t.Logf("%d peers were apart for %d s, and all is whole again after %s", len(side), seconds, s.allMeet())
+			time.Sleep(10 * time.Second)
+		}
+	})
+}
+
 // partAndHeal splits a large cluster in two, until some time after the halves have given each other up.
 func partAndHeal(t *testing.T, apart time.Duration) {
 	runLarge(t, func(s *site) {
