@@ -184,6 +184,7 @@ NAMES: dict[str, dict[str, Any]] = {
     },
     "ray.serve._private.proxy_state": {"ProxyStateManager._start_proxies_if_needed": Around(_serve.adopt_proxies)},
     "ray.serve._private.utils": {"get_head_node_id": Around(_serve.controllers_peer)},
+    "ray.train.v2._internal.execution.worker_group.worker_group": {"placement_group": Around(_train.name_group)},
     "ray.train.v2.api.data_parallel_trainer": {
         "DataParallelTrainer._initialize_and_run_controller": Around(_train.outlast_controller),
     },
