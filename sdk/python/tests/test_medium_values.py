@@ -4,6 +4,7 @@ import numpy as np
 from waiting import DEADLINE
 
 import raygo
+from raygo._objects import _values
 from raygo.cluster_utils import Cluster
 from raygo.experimental import get_object_locations
 
@@ -42,3 +43,13 @@ def test_medium_values_pass_the_owner_by_and_outlast_their_maker(no_session: Non
         for n in range(3):  # from the second on, `get` asks before the value is ready
             ref = reader.make.remote(n)
             assert raygo.get(ref)[0] == raygo.get(ref)[0] == n
+
+
+def test_arrays_of_one_shape_keep_their_own_data_and_type() -> None:
+    square = np.arange(16).reshape(4, 4)
+    arrays = [square, square + 1, square.T, square.astype(">i8"), square.astype("f8"), square[:0], np.array(3)]
+    for array in 2 * arrays:
+        form, parts, size, _ = _values.encode(array)
+        data = b"".join(parts)
+        assert len(data) == size
+        np.testing.assert_array_equal(_values.decode(form, data), array, strict=True)

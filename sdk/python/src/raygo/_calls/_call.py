@@ -143,7 +143,7 @@ def submit(session: Session, number: bytes, returns: int | str, arguments: Argum
         return whole
     if isinstance(returns, str):
         return ObjectRef(session.borrow(task + _wire.COMPLETED))
-    parts = [session.borrow(_wire.object_id(task, 1 + i)) for i in range(returns)]
+    parts = session.borrow_new([_wire.object_id(task, 1 + i) for i in range(returns)])
     for part in parts:
         part.call = entry.call
     return [ObjectRef(part) for part in parts]

@@ -270,6 +270,14 @@ class Session(Connection, abc.ABC):
                 entry.refs += 1
             return entry
 
+    def borrow_new(self, ids: Sequence[bytes]) -> list[Entry]:
+        """Do as `borrow`, in one request, for objects to which this process has no ref yet."""
+        entries = [Entry(self, id, False) for id in ids]
+        with self.lock:
+            self.send_later(_wire.id_frames(_wire.BORROW, ids))
+            self.entries.update(zip(ids, entries, strict=True))
+        return entries
+
     def tidy(self) -> None:
         """Release the objects whose last ref was collected."""
         if self.dropped:

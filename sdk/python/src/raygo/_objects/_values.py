@@ -36,6 +36,12 @@ SCALARS = frozenset({type(None), bool, int, float, str, bytes})
 # The format, the bytes in parts, their size in all, and the refs inside the value.
 Encoded = tuple[int, list[bytes | memoryview], int, list[ObjectRef[Any]]]
 
+# What precedes the data of an encoded array, by its layout. The pieces of a shuffle mostly share one, and pickling
+# it takes longer than copying a piece.
+_heads: dict[tuple[Any, ...], bytes] = {}
+_MAX_HEADS = 256
+_FOREIGN_DTYPE = 2  # the `isbuiltin` of a type that another package has added to numpy
+
 
 def _reduce_code(code: CodeType) -> tuple[Any, ...]:
     """Keep the name of the code's file, for tracebacks. Some versions of cloudpickle drop it."""
@@ -95,6 +101,9 @@ def encode(value: Any) -> Encoded:
         except UnicodeEncodeError:
             pass  # pickle keeps lone surrogates
     buffers: list[pickle.PickleBuffer] = []
+    layout = _layout_of(value) if cls.__name__ == "ndarray" else None
+    if layout and (head := _heads.get(layout)):
+        return BUFFERS, [head, pickle.PickleBuffer(value).raw()], len(head) + value.nbytes, []
     data, refs = pickled(value, buffers.append)
     if not buffers:
         return PICKLE, [data], len(data), refs
@@ -105,7 +114,22 @@ def encode(value: Any) -> Encoded:
         padding = bytes(-size % ALIGNMENT)
         parts += (padding, piece)
         size += len(padding) + len(piece)
+    if layout:
+        if len(_heads) >= _MAX_HEADS:
+            _heads.clear()
+        _heads[layout] = b"".join(parts[:-1])
     return BUFFERS, parts, size, refs
+
+
+def _layout_of(array: Any) -> tuple[Any, ...] | None:
+    """Return all that the pickle of a plain numeric array depends on. Return None for any other value."""
+    cls = type(array)
+    if cls is not getattr(sys.modules.get("numpy"), "ndarray", None) or cls in Pickler.dispatch_table:
+        return None
+    dtype, flags = array.dtype, array.flags
+    if dtype.kind not in "biufc" or dtype.isbuiltin == _FOREIGN_DTYPE or dtype.metadata or not flags.c_contiguous:
+        return None
+    return dtype.str, dtype.char, array.shape, flags.writeable
 
 
 def pickled(

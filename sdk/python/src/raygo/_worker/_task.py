@@ -135,6 +135,10 @@ class Task(Attempt):
         if self._stored:
             self._pin_survivors()
         head = RESULT.pack(self.mark, status, monotonic_ns() - start, self.items, len(self._outcomes))
+        if len(self._outcomes) > 1:  # they may have megabytes, which are copied once this way
+            size = 1 + len(head) + sum(map(len, self._outcomes))
+            if size <= _wire.MAX_FRAME:
+                return b"".join((_wire.HEADER.pack(size, _wire.RESULT), head, *self._outcomes))
         return _wire.frame(_wire.RESULT, head + b"".join(self._outcomes))
 
     def _start_timer(self, interrupt: Callable[[Task], None]) -> threading.Timer:
@@ -262,7 +266,7 @@ class Task(Attempt):
         """Encode a value as the result with this index. `crowded` sends even a small one through the store."""
         form, parts, size, refs = encoded = self.cls.encode(value)
         if size <= self._worker.inline and not refs and not crowded:  # most results need no more than this
-            return _INLINE.pack(index, INLINE, form, size) + b"".join(parts) + NO_IDS
+            return b"".join((_INLINE.pack(index, INLINE, form, size), *parts, NO_IDS))
         self._refs += refs
         return U32.pack(index) + _store.place(self._worker, _wire.object_id(self.id, index), encoded, crowded)
 
