@@ -24,6 +24,8 @@ func (n *Node) carry(e msg.Effect) {
 		n.workers.Credit(e)
 	case *msg.Fetch:
 		n.fetcher.Arguments(e)
+	case *msg.Prefetch:
+		n.fetcher.Prefetch(e)
 	case *msg.Unpin:
 		n.fetcher.Unpin(e)
 	case *msg.Resume:

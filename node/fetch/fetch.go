@@ -62,6 +62,9 @@ type Fetcher struct {
 	// gatherMost is half of the store.
 	gatherMost int64
 
+	// prefetching is a semaphore of the bytes that Prefetch is bringing.
+	prefetching *semaphore.Weighted
+
 	// writing is a semaphore of writeMost bytes, for the objects that are pinned while they are saved.
 	writing *semaphore.Weighted
 	// writeMost is a quarter of the store.
@@ -82,7 +85,8 @@ func New(ctx context.Context, cfg Config) *Fetcher {
 	return &Fetcher{
 		Config: cfg, ctx: ctx, queues: newQueues(), gathering: semaphore.NewWeighted(half), gatherMost: half,
 		writing: semaphore.NewWeighted(half / 2), writeMost: half / 2, loading: semaphore.NewWeighted(1),
-		fetches: map[raygo.TaskID]*arguments{}, saving: map[raygo.JobID]*saving{},
+		prefetching: semaphore.NewWeighted(cfg.Store.Limit() / prefetchShare),
+		fetches:     map[raygo.TaskID]*arguments{}, saving: map[raygo.JobID]*saving{},
 	}
 }
 

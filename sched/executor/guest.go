@@ -122,6 +122,9 @@ func (cl *Class) Assign(m *msg.Assign) {
 		a.admit()
 		cl.enqueue(a, false)
 		cl.warmUp()
+		if waits := !cl.hasSlot() || cl.queue.Len() > 1; waits && len(t.Sources) > 0 {
+			x.step.Emit(&msg.Prefetch{Task: t.Task, Sources: t.Sources})
+		}
 	}
 	if !m.More {
 		cl.endCall()

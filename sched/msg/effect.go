@@ -52,6 +52,13 @@ type Fetch struct {
 	Sources []Source
 }
 
+// Prefetch says that a task which waits for a slot will need these objects. It has no answer, and may be
+// ignored.
+type Prefetch struct {
+	Task    raygo.TaskID
+	Sources []Source
+}
+
 // Unpin releases the objects of a Fetch, whether or not that has been answered.
 type Unpin struct {
 	Task    raygo.TaskID
@@ -227,6 +234,7 @@ func (*StartWorker) effect() {}
 func (*StopWorker) effect()  {}
 func (*Execute) effect()     {}
 func (*Fetch) effect()       {}
+func (*Prefetch) effect()    {}
 func (*Unpin) effect()       {}
 func (*Memo) effect()        {}
 func (*MemoKeep) effect()    {}

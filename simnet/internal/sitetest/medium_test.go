@@ -223,3 +223,22 @@ func TestMediumValuesOutlastTheirPeer(t *testing.T) {
 		}
 	})
 }
+
+func TestTasksThatWaitAtAPeerFetchTheirArgumentsMeanwhile(t *testing.T) {
+	const latency = 10 * time.Millisecond
+	runSite(t, hosts.Config{Link: hosts.Link{Latency: latency}}, func(s *site) {
+		s.cluster("second", "third")
+		ctx, _ := s.mustSession("first")
+		puts := eachMedium(func(n int) raygo.Ref[[]byte] { return put(ctx, s, mediumOf(n)) })
+		reader, began := firstOf.Options(s.onlyAt("second")), time.Now()
+		results := eachMedium(func(n int) raygo.Ref[[]byte] {
+			return reader.RemoteArgs(ctx, raygo.Val([]byte{}), puts[n])
+		})
+		for _, ref := range results {
+			got(ctx, s, ref)
+		}
+		if took := time.Since(began); took >= mediumCount*2*latency {
+			t.Errorf("%d tasks on one CPU took %s, a round trip each", mediumCount, took)
+		}
+	})
+}

@@ -1,0 +1,30 @@
+package fetch
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// prefetchShare is the part of the store, as a divisor, that may be on its way for tasks which still wait.
+const prefetchShare = 8
+
+// Prefetch brings the arguments of a task that waits for a slot, as copies that the store may drop. It does
+// nothing if room is short. The loop is held.
+func (f *Fetcher) Prefetch(e *msg.Prefetch) {
+	sources := map[raygo.ObjectID]*msg.Source{}
+	for i := range e.Sources {
+		if _, here := f.Store.Info(e.Sources[i].Object); !here {
+			sources[e.Sources[i].Object] = &e.Sources[i]
+		}
+	}
+	size := f.sizeOf(sources)
+	if size == 0 || f.Store.Waits(e.Task.Job()) || !f.prefetching.TryAcquire(size) {
+		return
+	}
+	f.Loop.Go(func() {
+		defer f.prefetching.Release(size)
+		got, _, _ := f.bringAbsent(f.ctx, sources) // The task's own fetch reports what is missing.
+		f.reportPresence(got...)
+		f.Store.Unpin(got...)
+	})
+}
