@@ -49,6 +49,17 @@ def test_tasks_have_their_machine_but_not_its_keys(cluster, tmp_path, how):
     launch(how, cluster.peers[0], tmp_path, script, RATE="mine", RAYGO_PRIVATE_ENV="DSN")
 
 
+def test_a_scripts_variable_names_the_jobs_folders_at_each_peer(cluster, tmp_path):
+    script = """
+        def folders():
+            return f"{os.environ['TMPDIR']}/cache:{os.getcwd()}/data"
+        os.environ["FOLDERS"] = folders()
+        told, there = raygo.get(raygo.remote(resources={"far": 1})(lambda: (os.environ["FOLDERS"], folders())).remote())
+        assert told == there != folders(), (told, there)
+        """
+    launch("submitted", cluster.peers[0], tmp_path, script)
+
+
 CHILD = """
     import os, sys, time, raygo, beside
     raygo.init(*sys.argv[1:])

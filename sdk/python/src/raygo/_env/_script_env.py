@@ -19,6 +19,7 @@ from raygo._env import _imports, _late, _parent, _runtime_env, _search, _venv
 # The first three are those of sdk/ipc/script.go.
 WORKER, SOCKET, TASK = "RAYGO_SCRIPT", "RAYGO_SCRIPT_SOCKET", "RAYGO_SCRIPT_TASK"
 SETUP = "RAYGO_SCRIPT_SETUP"  # names a file with a Setup in JSON
+_WORK = "RAY_RUNTIME_ENV_CREATE_WORKING_DIR"
 
 # A shell sets these, or they mean something else on each machine.
 _OF_PROCESS = {"_", "SHLVL", "PWD", "OLDPWD", "PATH", "PYTHONPATH", "TMPDIR", "CUDA_VISIBLE_DEVICES"}
@@ -75,12 +76,35 @@ def join(runtime_env: Mapping[str, Any], variables: Mapping[str, str]) -> None:
         _late.watch = _Gains(setup, os.environ[SETUP])
     _runtime_env.inherited = dict(setup["inherited"])
     _runtime_env.extend(runtime_env, setup["folder"])
-    earlier = setup["inherited"].get("environ", {})
-    _runtime_env.inherited["environ"] = earlier | {name: variables[name] for name in changed}
+    _pass_on({name: variables[name] for name in changed}, {} if worker else _places(setup))
     if os.path.realpath(sys.prefix) != os.path.realpath(setup["prefix"]) and not _venv.is_inside():
         from raygo._env import _caller
 
         _runtime_env.inherited["caller"] = _caller.of_child(setup["folder"])
+
+
+def _places(setup: Setup) -> dict[str, str]:
+    """Return the job's folders, which have other paths at each peer, with the variables by which workers know them."""
+    places = {os.path.join(os.path.dirname(os.environ[SOCKET]), "tmp"): "TMPDIR", setup["environ"][_WORK]: _WORK}
+    return {os.path.realpath(path): name for path, name in places.items()} | places
+
+
+def _pass_on(changed: Mapping[str, str], places: Mapping[str, str]) -> None:
+    """Have this process's calls carry variables.
+
+    One may name a folder of the job: importing torch sets one to a cache in $TMPDIR. That goes among env_vars, in which
+    each peer fills in its own folder.
+    """
+    inherited = _runtime_env.inherited
+    inherited["environ"] = dict(inherited.get("environ", {}))
+    for name, value in changed.items():
+        anywhere = value
+        for path, variable in places.items():
+            anywhere = anywhere.replace(path, f"${{{variable}}}")
+        if anywhere == value:
+            inherited["environ"][name] = value
+        else:
+            inherited["env_vars"] = {name: anywhere} | inherited.get("env_vars", {})
 
 
 def _setup_of(worker: _parent.Worker) -> tuple[Setup, str]:
