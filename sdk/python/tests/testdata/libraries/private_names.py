@@ -1,5 +1,7 @@
 """Prints the names of Ray's core that the installed libraries use, and that raygo lacks.
 
+usage: private_names.py [PACKAGE...]    reads these installed packages in place of Ray's own libraries
+
 It reads the libraries, and the modules of the wheel that they import. A method cannot be traced to its object by
 reading, so it counts as used if Ray's class of that object has it, and a library names it on anything but `self`.
 """
@@ -8,6 +10,8 @@ import ast
 import importlib
 import inspect
 import re
+import sys
+from importlib.util import find_spec
 from pathlib import Path
 
 import ray
@@ -17,9 +21,12 @@ from raygo._env import _alias, _search
 from raygo._libraries import _peers, _process, _wheel
 
 ROOT = Path(_wheel.installed().folder)
+OTHERS = [Path(find_spec(package).origin).parent for package in sys.argv[1:]]
+USERS = tuple(sys.argv[1:] or _wheel.LIBRARIES)
 FILES = {
-    ".".join(path.relative_to(ROOT.parent).with_suffix("").parts).removesuffix(".__init__"): path
-    for path in ROOT.rglob("*.py")
+    ".".join(path.relative_to(folder.parent).with_suffix("").parts).removesuffix(".__init__"): path
+    for folder in (ROOT, *OTHERS)
+    for path in folder.rglob("*.py")
 }
 NOT_FOR_PROGRAMS = re.compile(r"example|test(?!_utils$)|benchmark|llm|scripts|release")
 CLASSES = {
@@ -34,6 +41,12 @@ HOLDERS = {
     "global_node": _process.Node(),
     "global_worker": ray._private.worker.global_worker,
 }
+
+
+def is_for_programs(module):
+    if module.startswith("ray."):
+        return not NOT_FOR_PROGRAMS.search(module)
+    return re.search(rb"\bray\b", FILES[module].read_bytes()) and ".test." not in module
 
 
 def is_ours(module):
@@ -60,7 +73,7 @@ def dotted(node):
 def names_in(module):
     """Of a helper module only what its import runs counts, since most of its functions are for Ray's own core."""
     imported = {}
-    for node in nodes(ast.parse(FILES[module].read_bytes()), module.startswith(tuple(_wheel.LIBRARIES))):
+    for node in nodes(ast.parse(FILES[module].read_bytes()), module.startswith(USERS)):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom) and not node.level:
@@ -96,7 +109,7 @@ def lacking_methods():
 
 
 def main():
-    todo = {name for name in FILES if name.startswith(tuple(_wheel.LIBRARIES)) and not NOT_FOR_PROGRAMS.search(name)}
+    todo = {name for name in FILES if name.startswith(USERS) and is_for_programs(name)}
     read, used = set(), set()
     while todo:
         read |= todo
@@ -104,13 +117,15 @@ def main():
         used |= new
         modules = {module_of(name) for name in new if name.startswith("ray.")} - read
         todo = {name for name in modules if not is_ours(name) and _wheel.find(name)}
-        todo = {name for name in todo if not NOT_FOR_PROGRAMS.search(name)}
-    assert "ray._raylet.GcsClient" in used
+        todo = {name for name in todo if is_for_programs(name)}
+    assert ("ray.remote" if OTHERS else "ray._raylet.GcsClient") in used
     methods = set(lacking_methods())
     for name in sorted(used):
         holder, _, last = name.rpartition(".")
         if name.startswith("ray.") and is_ours(module_of(name)):
             lacks = not exists(name)
+        elif name.startswith("ray.") and OTHERS:
+            lacks = not _wheel.find(module_of(name))
         else:
             lacks = any(holder.endswith(key) and not hasattr(ours, last) for key, ours in HOLDERS.items())
         if lacks or (last in methods and holder != "self"):
