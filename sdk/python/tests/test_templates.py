@@ -71,6 +71,7 @@ def test_the_process_is_like_a_new_one(peer, tmp_path):
         status = dict(line.split(":", 1) for line in open("/proc/self/status"))
         fields = "Uid Gid Umask SigIgn SigCgt CapEff NoNewPrivs Seccomp PPid Cpus_allowed".split()
         variables = {name: text for name, text in os.environ.items() if name != "RAYGO_TEMPLATES"}
+        del variables["RAYGO_PARENT_WORKER"]  # it names the file of the runtime_env, which differs here
         death_signal = ctypes.c_int()
         ctypes.CDLL(None).prctl(2, ctypes.byref(death_signal))
         return (
