@@ -1,10 +1,6 @@
 package swarm
 
-import (
-	mathbits "math/bits"
-
-	"github.com/raygo/raygo/objects"
-)
+import "github.com/raygo/raygo/objects"
 
 // grain says how an object is cut into blocks for a transfer. For a direct fetch it is the binary
 // logarithm of their size.
@@ -17,13 +13,17 @@ const (
 	finest, coarsest grain = 16, 20
 )
 
-// grainFor cuts an object into some hundreds of blocks. A peer passes a block on only when it has all
-// of it, so a broadcast needs many more blocks than it has receivers. All receivers must choose alike.
+// grainFor chooses the blocks of a direct fetch. All receivers must choose alike.
 func grainFor(size uint64) grain {
-	if size <= objects.BlockSize {
+	switch {
+	case size <= objects.BlockSize || size > 16<<30:
 		return coarsest
+	case size <= 64<<20:
+		// A peer passes a block on only when it has all of it, so a broadcast needs many more blocks
+		// than it has receivers.
+		return 17
 	}
-	return min(max(grain(mathbits.Len64(size>>10)), finest+1), coarsest)
+	return 18 // such a block stays in a CPU's own cache while it is copied and encrypted
 }
 
 func (g grain) valid() bool { return g == byCID || (g >= finest && g <= coarsest) }
