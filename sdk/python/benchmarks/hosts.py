@@ -11,6 +11,7 @@ import re
 import secrets
 import subprocess
 import sys
+from collections.abc import Callable
 
 import turns
 from turns import Figures
@@ -77,13 +78,17 @@ def measure(hosts: int, only: str) -> Figures:
     }
 
 
-def turn(args: argparse.Namespace) -> Figures:
+def turn(
+    args: argparse.Namespace,
+    build: Callable[[argparse.Namespace], None] = lambda args: build_network(int(args.part)),
+    drive: Callable[[argparse.Namespace], Figures] = lambda args: measure(int(args.part), args.only),
+) -> Figures:
     """A turn enters two more namespaces, each by running this script again at its next stage."""
     again = [sys.executable, *sys.argv, "--stage"]
     if args.stage == "driver":
-        return measure(int(args.part), args.only)
+        return drive(args)
     if args.stage == "network":
-        build_network(int(args.part))
+        build(args)
         run(*on_host(0), *again, "driver")
     else:
         if args.system == "ray":
@@ -93,14 +98,19 @@ def turn(args: argparse.Namespace) -> Figures:
     return turns.load(args.folder)
 
 
-def main() -> None:
-    parser = turns.parser(__doc__)
-    parser.add_argument("--hosts", nargs="+", type=int, default=[3, 6, 12], help="that work (default 3 6 12)")
-    parser.add_argument("--only", default="", metavar="REGEXP", help="measure only the cases that this finds")
+def parse(parser: argparse.ArgumentParser) -> argparse.Namespace:
     parser.add_argument("--stage", help=argparse.SUPPRESS)
     args = parser.parse_args()
     if os.geteuid():
         parser.error("making the hosts needs root")
+    return args
+
+
+def main() -> None:
+    parser = turns.parser(__doc__)
+    parser.add_argument("--hosts", nargs="+", type=int, default=[3, 6, 12], help="that work (default 3 6 12)")
+    parser.add_argument("--only", default="", metavar="REGEXP", help="measure only the cases that this finds")
+    args = parse(parser)
     if not all(2 <= hosts <= 250 for hosts in args.hosts):
         parser.error("--hosts takes numbers from 2 to 250")
     turns.compare(args, map(str, args.hosts), turn)
