@@ -73,6 +73,8 @@ type entry struct {
 	copied bool
 	// unevictable says that the object cannot be evicted, and is counted in table.committed: see recount.
 	unevictable bool
+	// tally is the sum of the table that has the object's size, or nil: see recountDisk.
+	tally *int64
 	// damaged says that the object's only copy is on disk, and has failed verification.
 	damaged bool
 	// written marks a complete draft that is not sealed yet. It may be spilled.

@@ -132,11 +132,14 @@ func checkBooks(t testing.TB, s *Store) {
 	t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var used, retained, committed, pinned, writing int64
+	var used, retained, committed, pinned, writing, onDisk int64
 	for _, j := range s.table.jobs {
 		used += int64(j.ranges.used())
 		retained += int64(j.ranges.warm.total)
 		for _, e := range j.entries {
+			if (e.mapped || e.state == Spilled) && !e.deleted {
+				onDisk += int64(e.size)
+			}
 			if e.pins > 0 {
 				pinned += e.pages()
 			}
@@ -161,6 +164,9 @@ func checkBooks(t testing.TB, s *Store) {
 		t.Errorf("books: used %d, retained %d, committed %d, pinned %d, writing %d; counted %d, %d, %d, %d, %d",
 			s.mem.used, s.mem.retained, s.table.committed, s.table.pinned, s.table.writing, used, retained, committed,
 			pinned, writing)
+	}
+	if booked := s.table.spilled + s.table.mapped; booked != onDisk {
+		t.Errorf("books: %d bytes on disk; counted %d", booked, onDisk)
 	}
 	if s.mem.used > s.cfg.Limit || s.table.committed > s.cfg.Limit || s.room.promised < 0 ||
 		s.mem.punching < 0 || s.spiller.spilling < 0 {

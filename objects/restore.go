@@ -43,6 +43,7 @@ func (sp *spiller) restore(e *entry) {
 	}
 	if err != nil {
 		e.mapped = false // only now, for its pins were counted without memory
+		sp.table.recountDisk(e)
 	}
 	sp.room.letGo(e)
 }

@@ -338,6 +338,7 @@ func (r *room) dropClaim(e *entry) {
 	r.removeClaims(func(c claim) bool { return c.restore == e })
 	r.promised -= e.pages()
 	e.state = Spilled
+	r.table.recountDisk(e)
 }
 
 func (r *room) removeClaims(gone func(claim) bool) {

@@ -204,6 +204,7 @@ func (s *Store) Usage() Usage {
 	u := Usage{
 		Limit: s.cfg.Limit, Used: s.mem.used, Retained: s.mem.retained, Punched: s.mem.punched,
 		Pinned: s.table.pinned, Writing: s.table.writing, Hashed: s.table.hashed,
+		Spilled: s.table.spilled + s.table.mapped, Mapped: s.table.mapped,
 		SpilledEver: s.spiller.written, SpillErrors: s.spiller.writeErrors,
 		Restored: s.spiller.restored, RestoreErrors: s.spiller.readErrors,
 		SpillFiles: s.files.count, FilesRemoved: s.files.removed,
@@ -216,14 +217,6 @@ func (s *Store) Usage() Usage {
 			u.Most, u.MostBytes = j.id, j.committed
 		}
 		u.Objects += len(j.entries)
-		for _, e := range j.entries {
-			if e.mapped {
-				u.Mapped += int64(e.size)
-			}
-			if e.state == Spilled || e.mapped {
-				u.Spilled += int64(e.size)
-			}
-		}
 	}
 	return u
 }

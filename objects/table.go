@@ -23,6 +23,9 @@ type table struct {
 	committed int64
 	pinned    int64
 	writing   int64
+	// spilled and mapped count the exact bytes of the objects that are only in spill files, and in overflows.
+	spilled int64
+	mapped  int64
 
 	// The objects that can be evicted are in one of these lists, the least recently used first.
 	dirty  entryList // must be spilled first
@@ -166,6 +169,7 @@ func (t *table) add(e *entry) {
 	t.moves.Add(1)
 	e.job.entries[e.id] = e
 	t.writing += e.pages()
+	t.recountDisk(e)
 }
 
 // endWriting moves an entry from the state Writing to InMemory.
@@ -244,6 +248,7 @@ func (t *table) forget(e *entry) {
 	}
 	e.pins, e.deleted, e.unevictable = 0, true, false
 	e.unwanted.Store(true)
+	t.recountDisk(e)
 	t.leaveUnnamed(e)
 	e.unlist()
 	if e.busy == 0 {
@@ -255,6 +260,7 @@ func (t *table) forget(e *entry) {
 // written or pinned, or there is no disk that could take it and no other peer has
 // it. It is called after each change of these.
 func (t *table) recount(e *entry) {
+	t.recountDisk(e)
 	stays := t.disk == nil && e.state == InMemory && !e.copied && !e.deleted
 	if unevictable := e.state == Writing || e.pins > 0 || stays; unevictable != e.unevictable {
 		e.unevictable = unevictable
@@ -264,6 +270,23 @@ func (t *table) recount(e *entry) {
 		}
 		t.commit(e.job, n)
 	}
+}
+
+// recountDisk counts an entry in spilled, in mapped or in neither, after its state has changed.
+func (t *table) recountDisk(e *entry) {
+	if e.tally != nil {
+		*e.tally -= int64(e.size)
+	}
+	switch {
+	case e.mapped && !e.deleted:
+		e.tally = &t.mapped
+	case e.state == Spilled && !e.deleted:
+		e.tally = &t.spilled
+	default:
+		e.tally = nil
+		return
+	}
+	*e.tally += int64(e.size)
 }
 
 // commit adds n bytes, which may be negative, to what the job and the store cannot evict.
@@ -339,6 +362,7 @@ func (t *table) dropClean() bool {
 			e.unlist()
 			t.mem.free(e)
 			e.state = Spilled
+			t.recountDisk(e)
 			return true
 		}
 	}

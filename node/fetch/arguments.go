@@ -134,36 +134,52 @@ func (f *Fetcher) sizeOf(sources map[raygo.ObjectID]*msg.Source) int64 {
 	return int64(size)
 }
 
-// bringAbsent brings and pins what is not here, all at the same time.
+// bringAbsent brings and pins what is not here, many at the same time.
 func (f *Fetcher) bringAbsent(
 	ctx context.Context, sources map[raygo.ObjectID]*msg.Source,
 ) (got []raygo.ObjectID, gone []absent, err error) {
 	var mu sync.Mutex // guards the results
-	var wg sync.WaitGroup
-	for id, src := range sources {
-		if _, ok := f.Store.Info(id); ok {
-			continue
+	bring := func(a absent) {
+		if a.src != nil {
+			a.err = f.bring(ctx, a.src, swarm.ForArguments)
 		}
-		wg.Go(func() {
-			a := absent{id: id, src: src, err: objects.ErrNotFound}
-			if a.src != nil {
-				a.err = f.bring(ctx, a.src, swarm.ForArguments)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if a.err == nil {
-				got = append(got, id)
-				return
-			}
-			err = fmt.Errorf("object %s: %w", id, a.err)
-			if !NoRoom(a.err) {
-				gone = append(gone, a)
-			}
-		})
+		mu.Lock()
+		defer mu.Unlock()
+		if a.err == nil {
+			got = append(got, a.id)
+			return
+		}
+		err = fmt.Errorf("object %s: %w", a.id, a.err)
+		if !NoRoom(a.err) {
+			gone = append(gone, a)
+		}
 	}
+	var wg sync.WaitGroup
+	more := make(chan absent)
+	bringers := 0
+	for id, src := range sources { // in random order, so that all holders have work
+		a := absent{id: id, src: src, err: objects.ErrNotFound}
+		switch _, here := f.Store.Info(id); {
+		case here:
+		case bringers == maxBringers:
+			more <- a
+		default:
+			bringers++
+			wg.Go(func() {
+				bring(a)
+				for next := range more {
+					bring(next)
+				}
+			})
+		}
+	}
+	close(more)
 	wg.Wait()
 	return got, gone, err
 }
+
+// maxBringers bounds the goroutines that bring one task's arguments.
+const maxBringers = 512
 
 // arguments tracks a task's stored arguments while they are fetched and pinned.
 type arguments struct {

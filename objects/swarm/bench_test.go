@@ -105,6 +105,29 @@ func BenchmarkFetch64MiB(b *testing.B)  { benchFetch(b, benchSize, nil) }
 func BenchmarkFetch1MiB(b *testing.B)   { benchFetch(b, 1<<20, nil) }
 func BenchmarkFetch128KiB(b *testing.B) { benchFetch(b, 128<<10, nil) }
 
+// BenchmarkManySmall fetches 256 objects of 8 KiB at once from their maker, in memory.
+func BenchmarkManySmall(b *testing.B) {
+	w := newWorld(b)
+	src, dst := w.join("src", nil, 64<<20), w.join("dst", withLanes, 64<<20)
+	var wants []Want
+	for n := range uint32(256) {
+		wants = append(wants, src.made(object(n), content(n, 8<<10)))
+	}
+	b.ReportAllocs()
+	for b.Loop() {
+		var wg sync.WaitGroup
+		for _, want := range wants {
+			wg.Go(func() {
+				if _, err := dst.Fetch(b.Context(), want); err != nil {
+					b.Error(err)
+				}
+				dst.store.Delete(want.Object)
+			})
+		}
+		wg.Wait()
+	}
+}
+
 // BenchmarkBareCopy is the floor: the same bytes through the same kind of socket,
 // neither compared with anything nor kept.
 func BenchmarkBareCopy(b *testing.B) {

@@ -95,6 +95,20 @@ func TestGoldenFrames(t *testing.T) {
 	}
 }
 
+func TestTheHeadOfADirectFetch(t *testing.T) {
+	h := head{len: editionLen + indexLen + objects.BlockSize, typ: typeBlock, grain: coarsest, id: 2}
+	b := h.append(nil)
+	if got, err := parseHead(b); err != nil || got != h || hex.EncodeToString(b) != "0010000c0111140000000002" {
+		t.Errorf("%x is read as %+v: %v", b, got, err)
+	}
+	for _, g := range []grain{byCID, finest - 1, coarsest + 1} {
+		h.grain = g
+		if _, err := parseHead(h.append(nil)); err == nil {
+			t.Errorf("it is taken with the grain %d", g)
+		}
+	}
+}
+
 // again reads a frame and writes what was read.
 func again(frame []byte) ([]byte, error) {
 	if len(frame) < headLen {

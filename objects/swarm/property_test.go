@@ -85,6 +85,13 @@ func TestWhatBecomesVisibleIsRight(t *testing.T) {
 			maker.meddle(onBlocks(func(int, []byte) verdict { return cut }))
 			want.CID, want.Maker = cid.Undef, "maker"
 		}
+		if !trusting && rapid.Bool().Draw(rt, "direct") { // its maker is slow, so it turns to the others
+			maker := w.join("maker", quick, 32<<20)
+			maker.put(want.Object, data)
+			maker.uplink(50e6)
+			want.Direct = true
+			want.Maker = "maker"
+		}
 		one, two := w.join("one", quick, 32<<20), w.join("two", quick, 32<<20)
 		timeout := time.Duration(rapid.IntRange(5, 2000).Draw(rt, "timeout")) * time.Millisecond
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
