@@ -5,7 +5,7 @@
 // Two peers have at most one link. It is a pair of streams that the peer with the lower ID opens
 // over whatever connection there is, whoever dialled it: /raygo/ctl/1 for urgent messages and
 // /raygo/task/1 for the rest. Objects travel on separate streams, /raygo/obj/1, which the fetching
-// peer opens.
+// peer opens, or on connections of their own: see lane.go.
 //
 // # Wire
 //
