@@ -42,6 +42,7 @@ type use struct {
 
 var uses = map[string]use{
 	"tasks":          {begin: useTasks},
+	"huge":           {begin: useHugeValues},
 	"nested":         {begin: useNestedTasks},
 	"no-retries":     {begin: useTasksWithoutRetries, noRetries: true},
 	"streams":        {begin: useStream},

@@ -94,7 +94,7 @@ func (s *drillSite) FillDisk(name string) func() { return s.Peer(name).Disk.Fill
 func (s *drillSite) SyncLogs()                   { s.syncsLogs = true }
 
 func (s *drillSite) server() node.Config {
-	cfg := node.Config{ClusterKeyFile: s.key, CPUs: 4}
+	cfg := node.Config{ClusterKeyFile: s.key, CPUs: 4, ObjectStoreMemory: drill.SmallStore}
 	if s.syncsLogs {
 		cfg.JobLog = node.JobLogSync
 	}

@@ -85,7 +85,8 @@ func (s *site) try(name string, cfg node.Config) error {
 	cfg.Socket, cfg.LoopbackDir = filepath.Join(cfg.DataDir, "none.sock"), cfg.DataDir
 	cfg.FullMesh = cmp.Or(cfg.FullMesh, s.fullMesh)
 	cfg.CPUs = max(0, cmp.Or(cfg.CPUs, 1))
-	cfg.Memory, cfg.ObjectStoreMemory, cfg.HTTP, cfg.MemoryHigh = 1<<30, 64<<20, "off", 2
+	cfg.ObjectStoreMemory = cmp.Or(cfg.ObjectStoreMemory, 64<<20)
+	cfg.Memory, cfg.HTTP, cfg.MemoryHigh = 1<<30, "off", 2
 	cfg.Simulation = &node.Simulation{Transport: p.Transport(), Dial: p.Dial, Worker: raygo.ServeOn, Disk: &p.Disk}
 	if !cfg.Client {
 		cfg.Listen = []string{p.Addr().String()}
