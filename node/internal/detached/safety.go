@@ -58,8 +58,8 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 		if time.Now().After(until) {
 			break
 		}
-		if !beat.Sleep(ctx, pause) {
-			break
+		if !beat.Sleep(ctx, pause) { // Any other answer would have the driver ask again at once, without end.
+			return nil, raygo.Fail(raygo.CodePeerDied, "its peer is stopping, and %s", a.Lacks)
 		}
 	}
 	k.Loop.Lock()
