@@ -186,7 +186,8 @@ func (s *Store) punch(j *job, ext Extent) {
 // freeJob gives back the memory of a closed job, even if a process still maps it.
 func (s *Store) freeJob(j *job) {
 	size := j.ranges.used()
-	err := errors.Join(j.window.close(), punch(j.arena, Extent{0, s.cfg.ArenaSize}), j.arena.Close(), j.overflow.close())
+	all := Extent{0, s.cfg.ArenaSize}
+	err := errors.Join(j.window.close(), punch(j.arena, all), j.arena.Close(), j.overflow.close())
 	if err != nil {
 		s.cfg.Logger.Error("free the memory of a job", "job", j.id, "err", err)
 	}

@@ -12,7 +12,8 @@ import (
 
 // Such a task once fetched what fitted, and waited for room for the rest.
 func TestArgumentsThatCanNeverFitAreNotFetched(t *testing.T) {
-	c := peertest.Cluster(t, 3, peertest.Options{Args: []string{"--object-store-memory", "16MiB", "--spill-dir", "off"}})
+	noDisk := []string{"--object-store-memory", "16MiB", "--spill-dir", "off"}
+	c := peertest.Cluster(t, 3, peertest.Options{Args: noDisk})
 	ctx := c.Peer(0).Driver()
 	at := func(i int) raygo.Option { return raygo.Strategy(raygo.NodeAffinity(c.IDs()[i], false)) }
 	a, b := bigBlob.Options(at(1)).Remote(ctx, 9<<20), bigBlob.Options(at(2)).Remote(ctx, 10<<20)
