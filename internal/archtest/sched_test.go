@@ -44,6 +44,7 @@ var anyOrder = map[string]string{
 	"fits":         "it reports whether all of them fit",
 	"countLinks":   "it counts up to a bound, whichever peers it meets first",
 	"allHeard":     "it copies maps",
+	"Questions":    "the session that takes them keeps them by key, and sorts what it repeats",
 	"Objects":      "a query for lists, which sort; it changes nothing and makes no effects",
 	"all":          "the order is its caller's affair, whose loops over it are checked",
 }

@@ -75,9 +75,10 @@ func (c *Copy) preferTransient() {
 		return l != nil && l.Transient && !l.Client && !l.Leaving
 	}
 	preferred := ""
-	for peer := range c.f.transients {
-		if isTransient(peer) && !c.f.transient && (preferred == "" || peer < preferred) {
+	for _, peer := range slices.Sorted(maps.Keys(c.f.transients)) {
+		if isTransient(peer) && !c.f.transient {
 			preferred = peer
+			break
 		}
 	}
 	for _, m := range c.log.Members() {
