@@ -38,6 +38,7 @@ var drillSample = []string{
 	"detached,3-peers,checkpoints,keys,full-disk,at-owner,13",
 	"submitted,3-peers,foreign-checkpoints,long-full-disk,at-all,then-kill,then-at-all,14",
 	"laptop,3-peers,checkpoints,keys,power-cut,at-owner,15",
+	"peer,3-peers,detached-actor,keys,newcomer,at-host,17",
 	"submitted,3-peers,actors,reject,at-program,16",
 	"laptop,2-peers,detached-actor,named-actors,power-off,at-owner,101",
 }
