@@ -44,7 +44,7 @@ var faults = map[string]fault{
 	"lost-link":    {harm: cuts, do: func(r *run) { r.breakLink(1.1, 2.5) }},
 	"kill":         {harm: stops, do: func(r *run) { r.stop(r.Kill) }},
 	"power-off":    {harm: stops, do: func(r *run) { r.stop(r.Crash) }},
-	"drain":        {harm: stops, do: func(r *run) { r.stop(r.Drain) }},
+	"drain":        {harm: stops, do: (*run).drain},
 	"power-cycle": {harm: stops, do: func(r *run) {
 		r.stop(r.Crash)
 		r.wait(0.05, 1.5)
@@ -166,6 +166,7 @@ func (r *run) addNewcomer() {
 	r.victims = []string{newcomer}
 	r.kinds[newcomer] = Server
 	r.StartCutOff(newcomer)
+	r.shareDialers()
 	r.wait(0, 1.3)
 	r.race()
 	r.wait(1.3, 1.5)
@@ -195,6 +196,7 @@ func (r *run) restart() {
 			r.Start(name, r.kinds[name])
 			r.startScribe(name)
 			r.down = without(r.down, []string{name})
+			r.shareDialers()
 		}
 	}
 }

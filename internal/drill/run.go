@@ -160,6 +160,7 @@ func (d Drill) Run(t *testing.T, rig Rig) {
 		r.checkScript()
 		r.checkKeys()
 		r.checkNames()
+		r.checkFiles()
 		r.checkDisks()
 		r.checkIdle()
 	})
@@ -182,6 +183,7 @@ func (d Drill) begin(t *testing.T, c Cluster, pace time.Duration) *run {
 	if r.worst >= cuts {
 		r.program.Retries = 5
 	}
+	r.shareDialers()
 	for _, name := range d.Uses {
 		if uses[name].otherJob {
 			r.leaveActor(uses[name])

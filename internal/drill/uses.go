@@ -48,6 +48,7 @@ var uses = map[string]use{
 	"streams":        {begin: useStream},
 	"large":          {begin: useLargeValues},
 	"medium":         {begin: useMediumValues},
+	"files":          {begin: useFiles},
 	"groups":         {begin: useGroup},
 	"actors":         {begin: useActor, stateful: true},
 	"offspring":      {begin: useOffspring},

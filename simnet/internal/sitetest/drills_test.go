@@ -147,6 +147,7 @@ func (s *drillSite) Drain(name string) {
 	if err := s.running[name].Drain(s.T.Context()); err != nil {
 		s.T.Logf("%s leaves all the same: %v", name, err)
 	}
+	s.running[name].Vacate(s.T.Context())
 	s.exit[name]()
 	s.Kill(name)
 }
