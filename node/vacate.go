@@ -15,6 +15,7 @@ func (n *Node) Vacate(ctx context.Context) {
 	}
 	n.detached.PassAllOn()
 	n.loop.Do(&msg.Stopping{})
+	n.files.BeginLeaving()
 	n.workers.KillScripts()
 	n.files.Leave(ctx)
 }

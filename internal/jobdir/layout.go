@@ -74,7 +74,7 @@ func classOf(file string) class {
 		return scratch
 	case dir == "" && (slices.ContainsFunc(ownPrefixes, begins) || path.Ext(base) == ".partial"):
 		return scratch
-	case file == Session+"/logs", file == Home+"/.cache":
+	case file == Session+"/logs", dir == Home+"/" && begins("."): // tools keep their caches there
 		return unlisted
 	}
 	return written

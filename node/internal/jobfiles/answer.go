@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -175,11 +176,13 @@ func (s *Store) find(ctx context.Context, job string, wait time.Duration) *ipc.F
 			older = append(older, p.Peer)
 		}
 	}
+	answered := map[string]bool{s.Self: true}
 	take := func(peer string, body []byte) error {
 		var a ipc.FolderAnswer
 		if err := ipc.Unmarshal(body, &a); err != nil {
 			return err
 		}
+		answered[peer] = true
 		room := max(0, maxFound-len(found.Folders))
 		found.More = found.More || a.More || len(a.Folders) > room
 		for _, f := range a.Folders[:min(room, len(a.Folders))] {
@@ -192,6 +195,11 @@ func (s *Store) find(ctx context.Context, job string, wait time.Duration) *ipc.F
 	noteSilent(found, s.Mesh.AskEach(ctx, current, wire.OpFolders, question, wait, take))
 	noteSilent(found, s.findPacks(ctx, older, job, wait, found))
 	found.Absent = s.Mesh.Absent()
+	for i := range found.Folders { // a folder that its own peer no longer has was emptied or removed, and is not missed
+		others := maps.Clone(found.Folders[i].Others)
+		maps.DeleteFunc(others, func(_ string, at ipc.FolderPlace) bool { return answered[at.Peer] })
+		found.Folders[i].Others = others
+	}
 	return found
 }
 

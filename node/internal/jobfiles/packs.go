@@ -186,7 +186,7 @@ func (s *Store) pack(f *ipc.JobFolder) (*packed, error) {
 	if err != nil {
 		return nil, err
 	}
-	if left := p.choose(entries) + f.Lacks; left > 0 || len(f.Others) > 1 {
+	if left := p.choose(entries) + f.Lacks; left > 0 {
 		p.Omitted = append(slices.Clone(p.Omitted), "further files, which only the raygo of a later release can fetch")
 	}
 	for _, e := range p.contents {

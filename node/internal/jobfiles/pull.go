@@ -47,7 +47,7 @@ func (p *pull) isDone() bool {
 
 // accept answers an offer. It starts to pull the folder, unless that is here already.
 func (s *Store) accept(offered *ipc.JobFolder, whole bool) (*ipc.FolderAnswer, error) {
-	if offered.Held.Peer != s.Self && s.isLeaving() {
+	if offered.Held.Peer != s.Self && s.isDraining() { // or two peers could leave their files with each other
 		return nil, errors.New("it is leaving too")
 	}
 	if s.has(offered) {
@@ -70,8 +70,7 @@ func (s *Store) accept(offered *ipc.JobFolder, whole bool) (*ipc.FolderAnswer, e
 	return &ipc.FolderAnswer{}, p.err
 }
 
-// isLeaving keeps two peers that drain together from leaving their files with each other.
-func (s *Store) isLeaving() bool {
+func (s *Store) isDraining() bool {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()
 	return s.Loop.Draining()

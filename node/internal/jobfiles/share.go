@@ -38,11 +38,12 @@ func (s *Store) peers() []msg.PeerUp {
 
 // takers lists the peers to offer a folder to, the best first.
 func (s *Store) takers(f *ipc.JobFolder) (ids []string) {
+	mayRestart := f.End == nil || f.End.Job.State == ipc.JobUnknown
 	rank := func(p msg.PeerUp) int {
 		switch {
 		case !p.Features.Has(msg.FeatureFolders):
 			return 4
-		case p.Transient && f.Open && f.RanScript && f.End == nil: // the program may restart while a laptop sleeps
+		case p.Transient && f.Open && f.RanScript && mayRestart: // the program may restart while a laptop sleeps
 			return 3
 		case p.Peer == f.Submitter:
 			return 0
@@ -61,9 +62,12 @@ func (s *Store) takers(f *ipc.JobFolder) (ids []string) {
 	return ids
 }
 
-// backUp has a folder copied within the limits.
+// backUp has a folder copied within the limits, or whole if the peer drains.
 func (s *Store) backUp(ctx context.Context, f jobdir.Folder) {
-	if err := s.share(ctx, f, false); err != nil && !errors.Is(err, errNoTaker) {
+	if s.IsLeaving() {
+		return
+	}
+	if err := s.share(ctx, f, s.isDraining()); err != nil && !errors.Is(err, errNoTaker) {
 		s.Logger.Warn("the files of a submitted job have no second copy yet", "job", f.Job, "err", err)
 	}
 }
@@ -168,9 +172,15 @@ func (s *Store) HasUnsaved() bool { return len(s.unsaved()) > 0 }
 // outlastsPeer reports whether the peer's files are in its data directory.
 func (s *Store) outlastsPeer() bool { return s.forCopies.Dir == s.LastingDir }
 
+// BeginLeaving stops all offers but those of Leave. A later copy that the peer's end cuts short would outrank the
+// whole one.
+func (s *Store) BeginLeaving() { s.leaving.Store(true) }
+
+// IsLeaving reports whether BeginLeaving was called.
+func (s *Store) IsLeaving() bool { return s.leaving.Load() }
+
 // Leave is the last HandOver, after which no program writes here. It names the folders that stay behind.
 func (s *Store) Leave(ctx context.Context) {
-	s.leaving.Store(true)
 	if s.outlastsPeer() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, leaveWait)
@@ -205,7 +215,7 @@ func (s *Store) isToDeliver(e *entry) bool {
 
 // deliver offers folders to the submitters that come back, until ctx ends.
 func (s *Store) deliver(ctx context.Context) {
-	for pause := deliverEvery; beat.Sleep(ctx, pause); {
+	for pause := deliverEvery; beat.Sleep(ctx, pause) && !s.IsLeaving(); {
 		pause = deliverEvery
 		for _, e := range s.entries("") {
 			if !s.isToDeliver(&e) || !s.Mesh.IsLinked(e.Submitter) || s.forgetIfGone(&e.Folder) {

@@ -74,7 +74,7 @@ type Store struct {
 	shelves   []jobdir.Shelf
 	forCopies jobdir.Shelf
 	expired   prometheus.Counter
-	// leaving says that Leave has begun.
+	// leaving says that BeginLeaving was called.
 	leaving atomic.Bool
 	// lastPack is the latest folder that was packed for a peer or command of release 0.3.0.
 	lastPack atomic.Pointer[packed]

@@ -187,6 +187,9 @@ func (s *script) finish() {
 	if s.execs && !moves && s.folder != nil {
 		s.folder.EndScript(m, s.tail)
 	}
+	if lost && pool.Files.IsLeaving() { // A restart now would fetch the files from here a second time.
+		<-pool.Loop.Context().Done()
+	}
 	if !lost {
 		pool.Loop.Turn(func() { s.report(exit.Code) })
 	}
