@@ -190,7 +190,7 @@ func fill(t *testing.T, sh *shape, v reflect.Value) string {
 			name := sh.typ.Name() + "." + sh.typ.Field(i).Name
 			local := slices.Contains([]string{
 				"Task.Soft", "Actor.Soft", "Borrow.Resumes", "Failure.Reason", "Failure.Object",
-				"MethodOptions.ReadOnly", "Borrow.Visits",
+				"MethodOptions.ReadOnly", "Borrow.Visits", "ActorOptions.OfJob", "MethodOptions.AllOutput",
 				"TaskResult.Worker", "TaskResult.Started", "Strategy.Prefer", "Strategy.Spread",
 			}, name)
 			encoded := slices.ContainsFunc(sh.fields, func(f *shape) bool { return f.index == i })
