@@ -38,7 +38,8 @@ def head(no_session, monkeypatch):
         said = ray("start", "--head", "--port=0", LOOPBACK, "--num-cpus", "3", "--dashboard-host=0.0.0.0")
         yield re.search(r"--address='(.*)'", said)[1]
         ray("stop", "--force")
-        until(lambda: not _started.nodes() and not os.listdir(cluster.dir / "RAY_TMPDIR"))
+        files_of_jobs = {f"raygo-p{os.getuid()}"}
+        until(lambda: not _started.nodes() and set(os.listdir(cluster.dir / "RAY_TMPDIR")) <= files_of_jobs)
 
 
 @pytest.mark.parametrize(
