@@ -153,7 +153,9 @@ func intrudeFn(ctx context.Context, a aim) ([]string, error) {
 	links, _ := filepath.Glob("/proc/self/fd/*")
 	for _, l := range links {
 		to, _ := os.Readlink(l)
-		try("inherit "+to, strings.HasPrefix(to, a.Dir) && !strings.HasPrefix(to, os.TempDir()))
+		// A worker is given its own job's store, of which a part is on the disk.
+		isOwnStore := strings.HasPrefix(filepath.Base(to), raygo.Info(ctx).JobID+"-overflow-")
+		try("inherit "+to, strings.HasPrefix(to, a.Dir) && !strings.HasPrefix(to, os.TempDir()) && !isOwnStore)
 	}
 	return append(could, dig(a)...), nil
 }
