@@ -37,7 +37,7 @@ AROUND = {
 }
 
 NOT_RUN = {
-    "other machines; .ci/slurm has some": r"\b(raygo up|raygo down|srun|kubectl|INVITE|PEER)\b",
+    "other machines; .ci/slurm has some": r"\b(raygo up|raygo down|srun|kubectl|INVITE|PEER)\b|raygo-peer --join-file",
     "an index of packages": r'"pip":',
     "Ray's wheel; test_libraries.py runs them": r"\bray(\.| import )(data|rllib|serve|train|tune)\b",
     "a Go module of the user's": r"\./cmd/",
@@ -98,9 +98,9 @@ def test_python(page, peer, tmp_path):
     run(sys.executable, "main.py", cwd=tmp_path, env=peer.env)
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def words(peer, tmp_path_factory):
-    """What the capitals in commands stand for."""
+    """What the capitals in commands stand for. Each page gets a job of its own, since one removes the job's files."""
     folder = write(tmp_path_factory.mktemp("job"), {"train.py": TRAIN})
     job = peer.raygo("submit", folder / "train.py").strip()
     peer.raygo("wait", job)
@@ -111,7 +111,7 @@ def words(peer, tmp_path_factory):
 @pytest.mark.parametrize("page", pages_with(commands_of))
 def test_shell(page, peer, words, tmp_path):
     files = {"train.py": TRAIN, "scripts/train.py": TRAIN, "train.sh": "#!/bin/sh", "seeds.txt": "1", "a.log": "a"}
-    write(tmp_path, files)
+    write(tmp_path, files | {"main.py": TRAIN})
     (tmp_path / "train.sh").chmod(0o755)
     (tmp_path / "peer.txt").symlink_to(peer.home.parent / "peer.txt")
     (tmp_path / "sched/testdata").mkdir(parents=True)
