@@ -47,7 +47,7 @@ func (t *Table) AcceptChild(c *net.UnixConn, parentOf func(pid int) *Parent) {
 		p.parent = parentOf(pid)
 	}
 	if p.parent == nil {
-		p.hangUp(raygo.Fail(raygo.CodeRefused, "this socket is only for the processes that its job has started"))
+		p.turnAway(raygo.Fail(raygo.CodeRefused, "this socket is only for the processes that its job has started"))
 		return
 	}
 	p.socket = c.LocalAddr().String()

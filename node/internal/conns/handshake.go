@@ -26,10 +26,17 @@ func (t *Table) Accept(c *net.UnixConn) {
 	conn := ipc.NewConn(c, 0)
 	if err := closedToWorkers(conn); err != nil {
 		t.Logger.Warn("refused a program", "err", err)
-		t.NewProc(conn).hangUp(raygo.Fail(raygo.CodeRefused, "%v", err))
+		t.NewProc(conn).turnAway(raygo.Fail(raygo.CodeRefused, "%v", err))
 		return
 	}
 	t.Serve(conn)
+}
+
+// turnAway refuses a process whatever its Hello says. It still reads that, or the process could see
+// a broken pipe in place of the reason.
+func (p *Proc) turnAway(why *raygo.Failure) {
+	_ = p.greet()
+	p.hangUp(why)
 }
 
 // closedToWorkers refuses connections from tasks, because the socket grants the rights of the
