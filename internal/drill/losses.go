@@ -61,12 +61,13 @@ func (r *run) lostHost(u use) bool {
 // mayBeUndecided reports whether the directory may have been unable to answer for longer than a request waits.
 func (r *run) mayBeUndecided() bool { return r.lostVoters() || len(r.struck(stalls)) > 0 }
 
-// mayWait reports whether the program may wait until the victims are back. A driver's own work never waits
-// for one other peer, since that of a plain job does not.
+// mayWait reports whether the program may wait until the victims are back. A plain job's own work never waits
+// for one other peer. A detached or submitted job of two peers waits for its owner, which may have gone on alone: no
+// client is a third voter in its log.
 func (r *run) mayWait() bool {
 	asksOthers := slices.ContainsFunc(r.drill.Uses, func(name string) bool {
 		return uses[name].majority || uses[name].otherJob
 	})
-	needsElection := r.start.submitted && r.lost(r.owner)
+	needsElection := (r.start.submitted || r.start.detached) && r.lost(r.owner)
 	return r.lostAll() || (r.lostVoters() && (asksOthers || needsElection || len(r.losses()) > 1))
 }

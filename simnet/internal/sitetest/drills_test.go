@@ -41,6 +41,7 @@ var drillSample = []string{
 	"peer,3-peers,detached-actor,keys,newcomer,at-host,17",
 	"submitted,3-peers,actors,reject,at-program,16",
 	"laptop,2-peers,detached-actor,named-actors,power-off,at-owner,101",
+	"laptop-detached,2-peers,tasks,kill,at-owner,1",
 }
 
 // Package drill has the laws, and the flags that choose other drills.
