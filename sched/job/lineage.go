@@ -29,6 +29,9 @@ type lineage struct {
 
 	// Cut marks a generator that failed or was closed after Last items. If it runs again, it is
 	// stopped at the same place.
+	//
+	// Of a constructor it says that the actor was ended for lack of a handle, and so may be revived. A
+	// snapshot has no Failure.Reason to tell that by, and 0.3.0 would refuse a new field.
 	Cut bool
 }
 

@@ -12,18 +12,22 @@ func (a *Actor) keepConstructor() {
 	if a.Class().Options.Revives() && a.handle().LineagePins > 0 {
 		a.job.addLineage(lineage{Call: a.creation.Call, Live: 1}) // The handle, which is no result.
 	}
+	if ln := a.job.lineage[a.ID]; ln != nil {
+		ln.Cut = true
+	}
 }
 
 // revive starts such an actor again. That uses up no restart. It does nothing to any other actor.
 func (a *Actor) revive() {
 	s := a.job
 	ln := s.lineage[a.ID]
-	if ln == nil || a.creation != nil || a.Death.Reason != raygo.ReasonUnwanted {
+	if ln == nil || a.creation != nil || !ln.Cut {
 		return
 	}
 	a.Crash = raygo.Fail(raygo.CodeObjectLost, "one of its results was lost after its end")
 	a.Death, a.Dying, a.Retired = nil, false, false
 	a.Creator = raygo.TaskID{} // which may have ended since
+	ln.Cut = false             // If it now dies of another cause, that is final.
 	ln.Attempt++
 	t := &Task{Call: ln.Call, Rebuilt: true}
 	s.addTask(t)
