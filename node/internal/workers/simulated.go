@@ -51,9 +51,12 @@ func (w *worker) startProxy() (process, *ipc.Conn, error) {
 // startGoroutine runs serve as a worker inside this process, connected by an in-memory pipe.
 func (w *worker) startGoroutine(pid int, serve func(context.Context, *ipc.Conn) error) (process, *ipc.Conn, error) {
 	ours, theirs := ipc.Pipe(0)
-	ctx, cancel := context.WithCancel(w.pool.Loop.Context())
+	// A peer that stops kills the worker. If only its context ended, it could still answer its tasks with that.
+	ctx, cancel := context.WithCancel(context.WithoutCancel(w.pool.Loop.Context()))
 	p := &simulated{pid: pid, cancel: cancel, conn: theirs, done: make(chan struct{})}
 	w.pool.Loop.Go(func() {
+		spare := context.AfterFunc(w.pool.Loop.Context(), p.Kill)
+		defer spare()
 		err := serve(ctx, theirs)
 		cancel()
 		p.end(err)
