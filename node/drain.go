@@ -22,6 +22,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	}
 	deadline := time.Now().Add(n.cfg.DrainTimeout)
 	n.announceDrain()
+	untimed := ctx
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(n.ctx, func() { cancel(nil) })()
@@ -48,7 +49,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	timeout := time.AfterFunc(max(time.Until(deadline), lastHandOver), func() { cancel(context.DeadlineExceeded) })
 	defer timeout.Stop()
 	parts.Wait()
-	n.names.HandOver(ctx)
+	n.names.HandOver(untimed) // It has a limit of its own, since this peer may have the last copy.
 	if n.ctx.Err() != nil {
 		return nil
 	}

@@ -77,3 +77,26 @@ func (s *site) inNewGroup(ctx context.Context) raygo.Option {
 	s.check(err)
 	return raygo.InGroup(g, 0)
 }
+
+func TestADrainOutlastsItsTimeoutForTheLastCopyOfTheDirectory(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second")
+		ctx, earlier := s.mustSession("second", inShop)
+		s.makeTally(ctx, "second") // A directory that was never used is not waited for.
+		s.check(earlier.Close())
+		time.Sleep(time.Second)
+		s.Crash("first")
+		time.Sleep(2 * time.Minute)
+		for _, name := range []string{"heir", "silent"} {
+			s.start(name, node.Config{ClusterKeyFile: s.key, Bootstrap: []string{s.addr("second")}})
+		}
+		time.Sleep(10 * time.Second)
+		s.Crash("silent") // It might have a newer copy, so the directory goes on only once it is given up.
+		s.ask("second", ipc.Query{Op: ipc.QueryRecover, ID: ipc.RecoverNames}, new([]ipc.WaitingJob))
+
+		s.check(s.running["second"].Drain(s.T.Context()))
+		s.exit["second"]()
+		ctx, _ = s.mustSession("heir", inShop)
+		s.makeTally(ctx, "heir")
+	})
+}
