@@ -127,6 +127,32 @@ func TestOfTwoThatAreApartOnlyTheLeaderGoesOn(t *testing.T) {
 	c.mustRest(2)
 }
 
+// An owner whose handover has failed deposes itself, and may just have proposed a change of members then.
+func TestALeaderThatHasGivenItsFollowerUpLeadsAgainAfterItWasDeposed(t *testing.T) {
+	c := newCluster(t, 3, 0)
+	leader := c.mustWork()
+	learner := c.peers[1]
+	follower := c.peers[2]
+	learner.kill()
+	c.mustWork()
+	leader.sees(learner, Up) // It is invited, and never answers.
+	c.run(time.Second)
+	follower.kill() // It joins anew, and so is removed after the learner.
+	c.mustWork()
+	follower.restart()
+	c.run(time.Minute)
+
+	leader.log.HandOver(follower.name)
+	leader.link(Suspect, follower)
+	leader.sees(learner, Suspect)
+	for leader.log.HandsOver() {
+		c.run(10 * time.Microsecond)
+	}
+	leader.log.Depose(leader.log.Term() + 1)
+	leader.turn()
+	c.mustWork()
+}
+
 func TestAJobThatEndedWithoutItsOnlyFollowerStaysEnded(t *testing.T) {
 	c := newCluster(t, 2, 0)
 	leader := c.mustWork()

@@ -462,10 +462,17 @@ func (l *Log) becomePair() {
 	l.pairedAt = l.store.last()
 }
 
-// noteOtherLeader ends this peer's right to go on alone once it has voted for another or follows one.
+// noteOtherLeader ends this peer's right to go on alone once it has voted for another or follows one. A member
+// that is given up does not count: it leads only in what standIn has said in its name.
 func (l *Log) noteOtherLeader() {
 	s := l.node.BasicStatus()
-	isOther := func(id uint64) bool { return id != raft.None && id != l.id }
+	isOther := func(id uint64) bool {
+		if id == raft.None || id == l.id {
+			return false
+		}
+		c := l.contacts[id]
+		return c == nil || !c.givenUp
+	}
 	if isOther(s.Lead) || isOther(s.GetVote()) {
 		for _, m := range l.members {
 			l.contacts[m.ID].follows = false
