@@ -19,6 +19,7 @@ const (
 	ReasonCreatorEnded        // the actor, program or job that made it has ended
 	ReasonGroupRemoved        // its placement group was removed
 	ReasonDrained             // the peer that ran it was draining
+	ReasonLogWaits            // of a job that is not known yet: a peer in reach has its log, and cannot go on from it
 )
 
 // For sets the failure's reason, and returns the failure.

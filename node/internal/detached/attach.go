@@ -227,7 +227,7 @@ type search struct {
 	missing map[string]bool
 	// heard says that some peer has the job or its log.
 	heard bool
-	// why is a peer's explanation of why the job has no owner.
+	// why says why the job has no owner. Only a peer with its log can tell.
 	why string
 	// over is the answer of a peer that saw the job end. It is final.
 	over error
@@ -264,8 +264,10 @@ func (s *search) verdict() error {
 	switch {
 	case s.over != nil: // a peer that missed the end may still have the log
 		return s.over
+	case s.why != "":
+		return jobs.NotKnownYet(s.id, s.why).For(raygo.ReasonLogWaits)
 	case s.heard:
-		return jobs.NotKnownYet(s.id, cmp.Or(s.why, "its owner is unreachable"))
+		return jobs.NotKnownYet(s.id, "its owner is unreachable")
 	case len(s.missing) > 0:
 		return jobs.NotKnownYet(s.id, "no reachable peer has it, but there is no answer from "+
 			somePeers(slices.Sorted(maps.Keys(s.missing))))

@@ -26,6 +26,8 @@
 //     unreachable detached actor for five minutes, and for any other actor for the grace period. Then
 //     it fails with ActorUnavailableError, and has changed the state once or not at all. A generator's
 //     call fails in this way as soon as the connection between the two jobs is lost.
+//   - Before its first call a process cannot know which kind the actor is. That call waits for the five
+//     minutes if a peer in reach has the log of the actor's job.
 //   - A job remembers the calls of 16,384 processes of other jobs, each until ten minutes after it has
 //     left. The calls of further ones, and of one that was away for longer, fail like a generator's.
 //   - Such a call passes through a peer of the caller's job. If that peer dies, a call whose large

@@ -188,5 +188,15 @@ func (p *proxy) requeue() {
 // waitsForHost reports whether calls should wait for another try after this failure to attach.
 func (p *proxy) waitsForHost(err error) bool {
 	isFinal := errors.Is(err, errSuperseded) || outOfReach(p.actor, err).Code != raygo.CodeActorUnavailable
-	return p.visiting() && p.lasts && !isFinal && time.Since(p.unreached) < hostWait
+	return p.mayLast(err) && !isFinal && time.Since(p.unreached) < hostWait
+}
+
+// mayLast reports whether the actor may be a detached one with checkpoints. Only the host can say so. Until it has
+// been reached, it is enough that it has a log, which err may tell.
+func (p *proxy) mayLast(err error) bool {
+	if p.visitor != 0 || p.hasSubmitted {
+		return p.visiting() && p.lasts
+	}
+	f, _ := errors.AsType[*raygo.Failure](err)
+	return f != nil && f.Reason == raygo.ReasonLogWaits
 }

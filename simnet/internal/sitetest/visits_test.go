@@ -77,3 +77,20 @@ func TestACallCountsOnceWhileItsCallerIsCutOffFromTheActorsJob(t *testing.T) {
 		})
 	}
 }
+
+func TestAFirstCallWaitsWhileTheLogOfItsActorsJobDoes(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second")
+		s.leaveSavedTally()
+		ctx, _ := s.mustSession("second", inShop)
+		a, err := raygo.GetActor[*savedTally](ctx, "saved")
+		s.check(err)
+		s.Crash("first")
+		ref := savedTallyNext.Remote(ctx, a)
+		time.Sleep(4 * time.Minute)
+		s.peer("first")
+		if n := got(ctx, s, ref); n != 2 {
+			t.Errorf("the actor counts %d, want 2", n)
+		}
+	})
+}
