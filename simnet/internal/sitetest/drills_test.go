@@ -47,6 +47,9 @@ var drillSample = []string{
 	"peer,4-peers,everything,keys,restart-alone,at-home,then-broken-link,then-at-program,1798599651066",
 	"peer-submitted,1-peers,foreign-actor,long-full-disk,at-home,then-power-cycle,then-at-program,1798599651144",
 	"up,2-peers,ended-actor,tasks,keys,lost-link,at-home,1798601714075",
+	"laptop-detached,2-peers,foreign-checkpoints,kill,at-follower,then-long-silence,then-at-follower,1798618843045",
+	"up,4-peers,files,foreign-actor,foreign-checkpoints,nested,streams,early-silence,at-program,1798618843076",
+	"peer-submitted,4-peers,actors,large,named-actors,power-off,at-owner,then-silence,then-at-follower,1798618843103",
 }
 
 // Package drill has the laws, and the flags that choose other drills.
