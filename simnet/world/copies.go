@@ -60,7 +60,7 @@ func (l *laws) spread() {
 }
 
 // copiesOf counts the peers within the owner's reach that keep an object, and those that could.
-// sending reports whether a holder's uplink is still busy.
+// sending reports whether a holder's uplink is still busy, or the owner still dials a peer without a copy.
 func (l *laws) copiesOf(j *Job, id raygo.ObjectID) (have, could int, sending bool) {
 	for _, p := range l.w.peers {
 		if !p.answers() || p != j.owner && !l.w.linked(p, j.owner) {
@@ -75,6 +75,8 @@ func (l *laws) copiesOf(j *Job, id raygo.ObjectID) (have, could int, sending boo
 			if !o.cached { // what may be dropped does not count
 				have++
 			}
+		} else if p != j.owner {
+			sending = sending || l.w.sessions[pairOf(p.index, j.owner.index)].awake > l.w.now
 		}
 	}
 	return have, could, sending

@@ -61,6 +61,9 @@ type session struct {
 	// rests is true while the session has no connection because nothing has been sent. See rest.go.
 	rests bool
 
+	// awake is the moment at which the dial that ended its rest is done.
+	awake time.Duration
+
 	// rumoured is true if one end crashed while the session rested, so that a rumour or a dial must tell.
 	rumoured bool
 

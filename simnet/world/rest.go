@@ -31,6 +31,7 @@ func (w *World) wake(s *session, a, b *Peer) {
 	s.rests = false
 	w.Stats.Dials++
 	took := dialCPUTime + 2*dialTrips*w.latency(a, b)
+	s.awake = w.now + took
 	for _, ends := range [2][2]*Peer{{a, b}, {b, a}} {
 		p, other := ends[0], ends[1]
 		side := s.side(p)
