@@ -40,6 +40,10 @@ func (r *run) lostDriver() bool { return !r.start.submitted && r.lost(r.home) }
 // stoppedDriver reports whether it was lost because its machine stopped.
 func (r *run) stoppedDriver() bool { return r.lostDriver() && slices.Contains(r.struck(stops), r.home) }
 
+// mayAttachAgain reports whether a detached job's driver may have been parted from it for longer than the grace period.
+// Its new calls of another job's actor may then overtake the old ones: see node/internal/gateway.
+func (r *run) mayAttachAgain() bool { return r.start.detached && (r.lost(r.home) || r.lostVoters()) }
+
 // lostProxy reports whether the program may have lost its way to another job. Its proxies run at its job's owner,
 // which for a laptop's program or a submitted one may be another peer than its own.
 func (r *run) lostProxy() bool { return r.lost(r.programAt) || r.lostVoters() || r.lost(r.owner) }

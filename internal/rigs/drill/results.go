@@ -1,7 +1,9 @@
 package drill
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -27,7 +29,11 @@ func (r *run) checkUse(name string, want []note) {
 	last := countIn(want[0].Value)
 	last.calls--
 	unseen := (len(r.copies()) - 1) * (rounds + 1) // calls since last that may have counted
-	for _, n := range r.latest(name) {
+	answers := r.latest(name)
+	if u.otherJob && r.mayAttachAgain() {
+		sortCounts(answers)
+	}
+	for _, n := range answers {
 		expected := want[n.Round].Value
 		ok := n.Value == expected
 		switch {
@@ -48,6 +54,22 @@ func (r *run) checkUse(name string, want []note) {
 	}
 }
 
+// sortCounts hands the counts out among the calls that have not failed, in the order in which the actor gave them.
+func sortCounts(answers []note) {
+	sorted := slices.DeleteFunc(slices.Clone(answers), func(n note) bool { return n.Err != "" })
+	slices.SortFunc(sorted, func(a, b note) int {
+		x := countIn(a.Value)
+		y := countIn(b.Value)
+		return cmp.Or(cmp.Compare(x.restarts, y.restarts), cmp.Compare(x.calls, y.calls))
+	})
+	for i := range answers {
+		if answers[i].Err == "" {
+			answers[i].Value = sorted[0].Value
+			sorted = sorted[1:]
+		}
+	}
+}
+
 // count is an answer of a counter.
 type count struct{ calls, restarts int }
 
@@ -55,7 +77,7 @@ const countFormat = "%d after %d restarts"
 
 func (c count) String() string { return fmt.Sprintf(countFormat, c.calls, c.restarts) }
 
-// countIn reads a count. Any other text gives zero, which follows no count.
+// countIn reads a count, or a bare number of calls. Any other text gives zero, which follows no count.
 func countIn(text string) (c count) {
 	_, _ = fmt.Sscanf(text, countFormat, &c.calls, &c.restarts)
 	return c
