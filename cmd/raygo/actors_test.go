@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -84,6 +85,7 @@ func TestActorsAreSeenFromAnyPeerAndAfterARestart(t *testing.T) {
 	s.prints("stack polly", "actor "+polly.ID(), "0 running tasks and 1 idle actor")
 	s.prints("list workers --filter actor_id="+polly.ID(), "IDLE")
 	s.prints("summary actors", "total_actors: 2", "ALIVE: 1", "PENDING_CREATION: 1")
+	runtime.KeepAlive(quiet) // It ends when its handle is collected.
 	parrotExit.Remote(ctx, polly, 4)
 	const all = "hatched\nfirst life\nhatched\nsecond life\n"
 	if out := <-followed; out != all {
