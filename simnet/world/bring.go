@@ -279,6 +279,12 @@ func (p *Peer) fetched(f *fetching) {
 	}
 	delete(p.fetches, execution{e.Task, e.Award})
 	p.unpin(f.pinned...)
+	for i, id := range e.Missing {
+		// It may have come since, for another caller. A real peer too looks at its store only now.
+		if e.Denied[i] == p.Name && p.has(id) != nil {
+			e.Denied[i] = ""
+		}
+	}
 	p.w.laws.notFound(p, e.Missing)
 	e.Failure = raygo.Fail(raygo.CodeObjectLost, "%d argument(s) were not to be had", len(e.Missing))
 	p.step(e)
