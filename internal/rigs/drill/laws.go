@@ -84,7 +84,7 @@ func (r *run) checkScript() {
 			return
 		case r.kinds[at] != Server && !r.lostAll():
 			r.t.Errorf("%s: it runs on the laptop", lawScript)
-		case i > 0 && !r.lost(r.programAt) && !r.mayWait() && !r.delayedElection():
+		case i > 0 && !r.lost(r.programAt) && !r.mayWait():
 			r.t.Errorf("%s: at %s the script starts again, though its machine was not lost", r.law(), r.clock(n.Time))
 		}
 		seen[n.Copy] = true

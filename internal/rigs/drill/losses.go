@@ -60,16 +60,6 @@ func (r *run) lostHost(u use) bool {
 	return r.lost(r.host) || (isCut && (endsWithOwner || r.lostVoters()))
 }
 
-// delayedElection reports whether the owner was lost, and a later fault may have kept the program's machine from
-// learning of the next one. That machine cannot tell this from being cut off: see docs/learn/jobs.md.
-func (r *run) delayedElection() bool {
-	if len(r.blows) < 2 || r.blows[0].harm != stops || !slices.Contains(r.blows[0].victims, r.owner) {
-		return false
-	}
-	isNeeded := func(name string) bool { return name == r.programAt || slices.Contains(r.followers, name) }
-	return slices.ContainsFunc(r.blows[1].victims, isNeeded)
-}
-
 // mayBeUndecided reports whether the directory may have been unable to answer for longer than a request waits.
 func (r *run) mayBeUndecided() bool { return r.lostVoters() || len(r.struck(stalls)) > 0 }
 
