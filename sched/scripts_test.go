@@ -2,6 +2,7 @@ package sched
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -50,5 +51,121 @@ func TestAScriptWhosePeerHasEndedStartsAgainAtOnce(t *testing.T) {
 		if tw.runs[script] != 2 {
 			t.Errorf("the script of site %d has started %d times", at, tw.runs[script])
 		}
+	}
+}
+
+// mayRunScript reports whether the lease of a job's script holds at a site, as its node would decide.
+func (s *site) mayRunScript(id raygo.JobID) bool {
+	if s.dead || s.c.jobs[id] == nil || !s.c.jobs[id].run.HasScript() {
+		return false
+	}
+	since := s.c.OwnerlessSince(id)
+	return since.IsZero() || s.tw.now.Before(since.Add(s.c.Grace())) || s.tw.now.Before(s.c.VouchedUntil(id))
+}
+
+// runScript lets time pass until the script's first copy must stop or up to a limit, and returns how long that took.
+func (s *site) runScript(script raygo.TaskID, limit time.Duration) time.Duration {
+	tw := s.tw
+	tw.t.Helper()
+	began := tw.now
+	first := s.c.jobs[script.Job()] // The job may close here, and open again for the next copy.
+	for tw.now.Sub(began) < limit && s.c.jobs[script.Job()] == first && s.mayRunScript(script.Job()) {
+		if tw.runs[script] != 1 {
+			tw.t.Fatalf("after %s a second copy runs beside that at %s", tw.now.Sub(began), s.id)
+		}
+		tw.after(time.Second, func() {})
+		tw.run(time.Second)
+	}
+	return tw.now.Sub(began)
+}
+
+func TestAScriptOutlastsItsOwnerAndAnyShortSilence(t *testing.T) {
+	const (
+		lossAt = time.Minute
+		limit  = 5 * time.Minute
+	)
+	for at := 1; at < 4; at++ {
+		for silent := 1; silent < 4; silent++ {
+			for silenceAt := 5 * time.Second; silenceAt < lossAt+80*time.Second; silenceAt += 7 * time.Second {
+				tw, script := startScript(t, at)
+				tw.after(lossAt, func() { tw.powerOff(tw.sites[0]) })
+				tw.after(silenceAt, func() { tw.isolate(tw.sites[silent], 58*time.Second) })
+				if ran := tw.sites[at].runScript(script, limit); ran < limit {
+					t.Errorf("the script at p%d stops after %s, if p%d is silent from %s", at, ran, silent, silenceAt)
+				}
+			}
+		}
+	}
+}
+
+func TestNobodyVouchesForAScriptThatAloneHasLostItsOwner(t *testing.T) {
+	for at := 1; at < 4; at++ {
+		tw, script := startScript(t, at)
+		tw.cut(tw.sites[0], tw.sites[at], time.Hour)
+		ran := tw.sites[at].runScript(script, 5*time.Minute)
+		tw.run(11 * time.Second)
+		if ran > 83*time.Second || tw.runs[script] != 2 {
+			t.Errorf("the script at p%d has run for %s, and started %d times", at, ran, tw.runs[script])
+		}
+	}
+}
+
+func TestAnOwnerThatIsBackHearsOfVouches(t *testing.T) {
+	for _, hasNoticed := range []bool{true, false} {
+		tw, script := startScript(t, 1)
+		owner := tw.sites[0]
+		tw.cut(owner, tw.sites[1], time.Hour)
+		for _, other := range tw.sites[2:] {
+			if hasNoticed {
+				tw.after(30*time.Second, func() { tw.cut(owner, other, 55*time.Second) })
+				continue
+			}
+			// The owner's wait ends while it still counts on its links.
+			tw.after(40*time.Second, func() { other.step(&msg.PeerDown{Peer: owner.id, Reason: "frozen"}) })
+			tw.after(93*time.Second, func() { tw.cut(owner, other, time.Second) })
+		}
+		ran := tw.sites[1].runScript(script, 5*time.Minute)
+		tw.run(2 * time.Minute)
+		if ran < 95*time.Second || tw.runs[script] != 2 {
+			t.Errorf("the script has run for %s, and started %d times", ran, tw.runs[script])
+		}
+	}
+}
+
+func TestANewOwnerWaitsForAScriptThatOnlyTheLastOneReached(t *testing.T) {
+	tw, script := startScript(t, 1)
+	for _, other := range tw.sites[2:] {
+		tw.cut(tw.sites[1], other, time.Hour)
+	}
+	tw.cut(tw.sites[0], tw.sites[1], 10*time.Second) // That costs it its copy of the log, if it has one.
+	tw.after(3*time.Minute, func() { tw.crash(tw.sites[0]) })
+	tw.sites[1].runScript(script, 10*time.Minute)
+	tw.run(time.Minute)
+	if tw.runs[script] != 2 {
+		t.Errorf("the script has started %d times", tw.runs[script])
+	}
+}
+
+func TestNoBrokenLinksMakeTwoCopiesOfAScriptRun(t *testing.T) {
+	seeds := []uint64{3588, 5804} // In these, an owner that was replaced gets its links back.
+	for seed := range uint64(300) {
+		seeds = append(seeds, seed)
+	}
+	for _, seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, 0))
+			someTime := func() time.Duration { return time.Duration(r.IntN(2000)) * time.Second / 10 }
+			at := r.IntN(4)
+			tw, script := startScript(t, at)
+			for i, a := range tw.sites {
+				for _, b := range tw.sites[:i] {
+					from := someTime()
+					length := someTime()
+					t.Logf("%s and %s are apart from %s to %s", a.id, b.id, from, from+length)
+					tw.after(from, func() { tw.cut(a, b, length) })
+				}
+			}
+			tw.sites[at].runScript(script, 7*time.Minute)
+		})
 	}
 }

@@ -107,6 +107,7 @@ const (
 	KindFetched
 	KindClassesReleased
 	KindDirectory
+	KindVouch
 
 	KindPart      Kind = 64 // a piece of a message that is too long for a frame
 	KindLog       Kind = 65 // Log

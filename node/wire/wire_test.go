@@ -130,6 +130,7 @@ func samples() map[Kind]any {
 		KindCommitted: &msg.Committed{Job: job, Session: 3, N: 9},
 		KindAwaits:    &msg.Awaits{Job: job, Proc: task.Proc(), Objects: []raygo.ObjectID{obj}},
 		KindRejoin:    &msg.Rejoin{Job: job, Term: 2, Session: 3},
+		KindVouch:     &msg.Vouch{Job: job, Round: 5, Voters: []string{"p1", "p2"}},
 		KindInventory: &msg.Inventory{
 			Job: job, Objects: []raygo.ObjectID{obj}, Tasks: []msg.Mark{{Task: task, Award: 3}}, Last: true,
 		},

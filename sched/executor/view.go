@@ -189,6 +189,11 @@ func (j *Job) HasActors() bool {
 	})
 }
 
+// HasScript reports whether an attempt of the job's submitted program is here.
+func (j *Job) HasScript() bool {
+	return slices.ContainsFunc(j.sorted(), func(a *attempt) bool { return msg.IsScript(&a.class.opts) })
+}
+
 // Actors counts the processes of actors.
 func (x *Executor) Actors() int { return len(x.actors) }
 

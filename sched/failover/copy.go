@@ -42,6 +42,10 @@ type Copy struct {
 	elected bool
 	forced  bool
 
+	// vouched is the last known moment at which the time of the job's script may have begun anew, other than by a
+	// link to this peer: see vouch.go.
+	vouched time.Time
+
 	// roster is set exactly while this peer owns the job. The fields below matter only then.
 	roster *Roster
 
@@ -213,7 +217,8 @@ func (c *Copy) run() bool {
 	if c.roster == nil && !c.elected && c.Term() != 0 && !c.log.HandsOver() {
 		c.touch().Depose(c.log.Term() + 1) // The handover has failed, and only a new term has an owner.
 	}
-	changed := c.recheck
+	stallIsOver := c.Stalled() && c.log.CanCommit() && !c.mayBeReplaced()
+	changed := c.recheck || stallIsOver
 	c.recheck = false
 	if r := c.roster; changed && r != nil {
 		c.announce()
@@ -293,6 +298,9 @@ func (c *Copy) written(e *msg.LogWritten) {
 
 // peerChanged tells the log that a peer's link or traits have changed, and has the executors reviewed.
 func (c *Copy) peerChanged(peer string) {
+	if c.f.links[peer] == nil && peer == c.log.Leader() { // Until now, the script may have run by this copy's vote.
+		c.scriptMayRunFrom(c.f.step.Now)
+	}
 	c.touch().PeerChanged(peer)
 	c.recheck = true
 }
@@ -335,7 +343,7 @@ func (h host) Send(peer string, m *replica.Message) {
 	if m.Invites && h.roster != nil {
 		h.f.core.Open(h.id, peer) // a follower needs the program too
 	}
-	h.f.send(peer, &msg.Replica{Job: h.id, Log: *m})
+	h.f.send(peer, &msg.Replica{Job: h.id, Log: *m, VouchAge: h.vouchAge()})
 }
 
 func (h host) Write(r *replica.Record) bool {

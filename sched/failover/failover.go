@@ -57,6 +57,8 @@ type Core interface {
 	Attempts(id raygo.JobID) []msg.Mark
 	// HasActors reports whether it has an actor of the job that is no proxy.
 	HasActors(id raygo.JobID) bool
+	// HasScript reports whether it has the job's submitted program.
+	HasScript(id raygo.JobID) bool
 	// Holdings lists the bundles of a job that it has.
 	Holdings(id raygo.JobID) []msg.Holding
 	// Yield makes this peer an executor of a job that it has owned until now. Its processes go on.
@@ -239,6 +241,9 @@ func (f *Jobs) PeerChanged(peer string) {
 		r.judge(peer)
 	}
 	for _, s := range inOrder(f.sessions) {
+		if hadLink {
+			s.followerChanged(peer)
+		}
 		s.peerChanged(f.peers.Get(peer))
 	}
 }
@@ -252,6 +257,7 @@ func (f *Jobs) Handle(ev msg.Event) bool {
 			break
 		}
 		c := f.newCopy(e.Job)
+		c.scriptMayRunFrom(f.step.Now) // Vouches are not stored.
 		c.log = replica.Restore(host{c}, e.Records)
 		if e.Short {
 			c.log.MayLackEntries()
@@ -310,6 +316,8 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 		f.owns(from, m)
 	case *msg.Rejoin:
 		f.rejoin(from, m)
+	case *msg.Vouch:
+		f.sessions[m.Job].takeVouch(from, m)
 	case *msg.Awaits:
 		f.rosters[m.Job].hear(from, m)
 	case *msg.Inventory:
@@ -349,6 +357,7 @@ func (f *Jobs) replica(from string, m *msg.Replica) {
 		c.log = replica.Join(host{c}, &m.Log)
 	}
 	if c != nil {
+		c.hearOfVouch(m.VouchAge)
 		c.touch().Receive(from, &m.Log)
 	} else if answer := m.Log.Refusal(); answer != nil {
 		answer.Damaged = f.damaged[m.Job]

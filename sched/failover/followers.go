@@ -24,6 +24,8 @@ type Traits struct {
 	Client bool
 	// Resting says that its connection is closed while idle, so a message to it costs a dial.
 	Resting bool
+	// Vouches says that it has msg.FeatureVouch.
+	Vouches bool
 }
 
 // stays reports whether the peer can be expected to remain in the cluster and do work, so that it could own

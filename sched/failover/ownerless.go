@@ -31,6 +31,7 @@ func (s *Session) awaitOwner() {
 		s.seek(peer)
 	}
 	lasts := func() bool { return s.f.sessions[s.job] == s && s.ownerless.Equal(since) }
+	s.seekVouches(lasts)
 	step.AfterIf(warnAfter, lasts, func() {
 		step.Warn(s.job, "this job waits for its owner, peer %s, which is out of reach or lacks a majority of the "+
 			"peers with its log; a majority replaces a silent owner after %s", s.owner, step.Grace)
@@ -52,6 +53,14 @@ func (s *Session) keepsLog(peer string) bool {
 // back or gone for good.
 func (s *Session) allowElection(peer string) {
 	if !s.until.IsZero() && s.keepsLog(peer) && s.f.core.HasActors(s.job) {
+		s.waitAnew()
+	}
+}
+
+// followerChanged begins the wait anew if a link that has begun or ended is a follower's. A short silence of either
+// side holds up the election, or the news of it.
+func (s *Session) followerChanged(peer string) {
+	if !s.until.IsZero() && slices.Contains(s.last.Followers, peer) {
 		s.waitAnew()
 	}
 }

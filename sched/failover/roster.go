@@ -69,6 +69,9 @@ type executor struct {
 
 	// fenced says that the job's programs were told that the peer is waited for because of their script.
 	fenced bool
+
+	// confirmed is when the owner asked for the last commit that it got while it waited for that script.
+	confirmed time.Time
 }
 
 // marks keeps, for each peer, its session and the number of its last message that the owner has applied.
@@ -164,7 +167,9 @@ func (r *Roster) unlinked(peer string) {
 }
 
 // decides reports whether this owner may give peers up. One that lacks a majority may be the one that is lost.
-func (r *Roster) decides() bool { return r.log == nil || r.log.Tied() || r.log.log.CanCommit() }
+func (r *Roster) decides() bool {
+	return r.log == nil || r.log.Tied() || (r.log.log.CanCommit() && !r.log.Stalled())
+}
 
 // judge acts on the state of an executor without a link. It gives up one that is gone, and takes
 // the tasks that can run elsewhere from one that is suspect.
@@ -186,12 +191,15 @@ func (r *Roster) judge(peer string) {
 	if hasSession {
 		wait = r.returnTimeLeft(p)
 	}
-	if left := r.scriptTimeLeft(p); left > wait {
+	stopsBy := r.scriptStopsBy(p)
+	if left := stopsBy.Sub(r.f.step.Now); left > max(wait, 0) {
 		wait = left
 		r.awaitScript(p, left)
 	}
 	if wait <= 0 {
-		r.lose(peer, p.Reason)
+		if stopsBy.IsZero() || r.scriptHasStopped(x, stopsBy) {
+			r.lose(peer, p.Reason)
+		}
 		return
 	}
 	r.f.step.AfterIf(wait, func() bool { return r.executors[peer] == x }, func() { r.judge(peer) })

@@ -30,6 +30,9 @@ func (f *Jobs) sought(from string, m *msg.Rejoin) {
 		return
 	}
 	f.links[from].seeksUntil = f.step.Now.Add(f.ownerWait())
+	if m.Round != 0 {
+		f.copies[m.Job].vouch(from, m.Round)
+	}
 	if r := f.rosters[m.Job]; r != nil && r.log != nil && r.announced.Term > m.Term && r.executors[from] == nil {
 		r.greet(from)
 	}

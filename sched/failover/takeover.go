@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -19,6 +20,9 @@ var ownMark = replica.Mark{Session: math.MaxUint64, N: closed}
 func (c *Copy) takeOver() {
 	f := c.f
 	s, mark := f.sessions[c.id], c.log.Heard(f.self)
+	if s != nil { // An owner that hands over may reach a script that this peer has long been cut off from.
+		c.scriptMayRunFrom(cmp.Or(s.ownerless, f.step.Now))
+	}
 	if s != nil && !s.canResume(mark) {
 		f.core.Close(c.id, "its last owner had declared this peer dead", false)
 		s = nil
@@ -67,7 +71,7 @@ func (c *Copy) announce() {
 	was := r.announced
 	now := msg.Owns{
 		Job: c.id, Term: c.Term(), Followers: slices.Concat(v.Voters, v.Joining),
-		Stalled: v.Stalled, GoesOn: v.Stalled && c.Tied(),
+		Stalled: v.Stalled || c.mayBeReplaced(), GoesOn: v.Stalled && c.Tied(),
 	}
 	if was.NoLog || !slices.Equal(now.Followers, was.Followers) {
 		c.f.step.Emit(&msg.JobFollowed{Job: c.id, Term: now.Term, Followers: now.Followers})
@@ -85,6 +89,10 @@ func (c *Copy) announce() {
 		r.greet(peer)
 	}
 }
+
+// mayBeReplaced reports whether a stalled owner has yet to hear from the voters that are back. They may have elected
+// another, so their links alone must not give the job's script new time.
+func (c *Copy) mayBeReplaced() bool { return c.Stalled() && !c.Tied() && !c.log.HasHeardMajority() }
 
 // beginStall notes that the owner has lost its majority, and soon tells the job's programs why they wait.
 func (c *Copy) beginStall() {

@@ -1,6 +1,8 @@
 package msg
 
 import (
+	"time"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/replica"
 )
@@ -12,6 +14,9 @@ import (
 type Replica struct {
 	Job raygo.JobID     `cbor:"1,keyasint"`
 	Log replica.Message `cbor:"2,keyasint"`
+
+	// VouchAge is the age of the latest Vouch that the sender knows of, or 0 if none matters any more.
+	VouchAge time.Duration `cbor:"3,keyasint,omitempty"`
 }
 
 // Owns tells an executor that the sender owns a job. The owner sends it after JobOpen, on each new
@@ -53,6 +58,18 @@ type Rejoin struct {
 	// does not know the session. With a Term of 0 the message only asks whether the session still
 	// counts, and accepts no owner.
 	NoLog bool `cbor:"4,keyasint,omitempty"`
+
+	// Round asks a follower for a Vouch, unless it is 0. It needs FeatureVouch.
+	Round uint64 `cbor:"5,keyasint,omitempty"`
+}
+
+// Vouch tells the peer of a job's script that the sender has no owner in reach either, and will have the next one
+// count the script's time from now.
+type Vouch struct {
+	Job   raygo.JobID `cbor:"1,keyasint"`
+	Round uint64      `cbor:"2,keyasint"`
+	// Voters are those of the sender's copy of the log.
+	Voters []string `cbor:"3,keyasint,omitempty"`
 }
 
 // Awaits follows Rejoin. It names the objects that a process has submitted or borrowed, and whose
@@ -180,6 +197,7 @@ func (*Awaits) message()    {}
 func (*Inventory) message() {}
 func (*Numbered) message()  {}
 func (*Committed) message() {}
+func (*Vouch) message()     {}
 
 func (*LogWritten) event() {}
 func (*LogFound) event()   {}

@@ -36,6 +36,8 @@ const (
 	FeatureMedium
 	// FeatureFounder says that the peer tells its Standing, and holds no polls to found a directory.
 	FeatureFounder
+	// FeatureVouch says that the peer sends Vouch as a follower, and heeds Replica.VouchAge as an owner.
+	FeatureVouch
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -49,6 +51,7 @@ var featureNames = [...]string{
 	"folders",
 	"medium",
 	"founder",
+	"vouch",
 }
 
 // AllFeatures is what this build has.

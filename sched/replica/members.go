@@ -215,7 +215,7 @@ func (l *Log) reviewMembers() {
 		if l.term != 0 && l.last <= l.pairedAt && l.voters() == 2 && !l.ended {
 			l.Hold(func() {}) // an entry for the other to acknowledge
 		}
-		if l.term != 0 && l.applied >= l.changeAt && (alone || l.hasHeardMajority()) {
+		if l.term != 0 && l.applied >= l.changeAt && (alone || l.HasHeardMajority()) {
 			l.repair()
 		}
 	case lead != raft.None || alone:
@@ -273,8 +273,8 @@ func (l *Log) callRoll() {
 	l.tickAt = l.now
 }
 
-// hasHeardMajority reports whether most voters are in reach, and have answered the last roll call.
-func (l *Log) hasHeardMajority() bool {
+// HasHeardMajority reports whether most voters are in reach, and have answered the last roll call.
+func (l *Log) HasHeardMajority() bool {
 	heard := l.count(func(m Member) bool { return m.Voter && l.health(m.ID) < Down && !l.contacts[m.ID].called })
 	return 2*heard > l.voters()
 }

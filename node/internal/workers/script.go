@@ -80,10 +80,15 @@ func (s *script) renewLease() {
 	for {
 		s.pool.Loop.Lock()
 		core := s.pool.Loop.Core()
-		grace, ownerless := cmp.Or(core.Grace(), msg.DefaultGrace), core.OwnerlessSince(s.job.ID)
+		grace := cmp.Or(core.Grace(), msg.DefaultGrace)
+		ownerless := core.OwnerlessSince(s.job.ID)
+		vouched := core.VouchedUntil(s.job.ID)
 		alone := s.job.Owner() == "" && ownerless.IsZero() && len(s.pool.Jobs.Remotes.Peers()) == 0
 		s.pool.Loop.Unlock()
 		deadline := l.renew(time.Now(), ownerless, grace)
+		if vouched.After(deadline) {
+			deadline = vouched
+		}
 		if alone && len(s.pool.Jobs.Mesh.Absent()) == 0 {
 			deadline = time.Now().Add(endless)
 		}
