@@ -99,8 +99,10 @@ func TestStreamOfAllPeers(t *testing.T) {
 		t.Fatal(err)
 	}
 	var refs []raygo.Ref[int]
-	for range 60 {
-		refs = append(refs, length.Options(raygo.Strategy(raygo.Spread())).RemoteArgs(ctx, blob))
+	for i := range 60 {
+		// Spread would not have such short tasks wait for a peer whose bid is late.
+		there := raygo.Strategy(raygo.NodeAffinity(c.IDs()[i%3], false))
+		refs = append(refs, length.Options(there).RemoteArgs(ctx, blob))
 	}
 	if _, err := raygo.GetAll(ctx, refs); err != nil {
 		t.Fatal(err)
