@@ -110,10 +110,18 @@ func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
 		return raygo.Fail(raygo.CodeQueueFull, "this job has %d unfinished calls with %d bytes of arguments; "+
 			"the peer takes %d with %d of all jobs, and keeps room for others: "+
 			"wait for some results before submitting more", calls, args, g.cfg.MaxTasks, g.cfg.MaxArgs)
-	case g.draining && o.State.Task(r.Parent) == nil && !o.outlastsDrain(r.Proc):
+	case g.draining && cl.isNewWork(r) && !o.outlastsDrain(r.Proc):
 		return raygo.Fail(raygo.CodeUnschedulable, "the peer is draining and takes no new tasks")
 	}
 	return cl.dispatcher.Unschedulable()
+}
+
+// isNewWork reports whether no unfinished task needs a call. A proxy has no parent, but is no work of its own: the
+// call for which it is made follows, and is judged by itself.
+func (cl *Class) isNewWork(r *msg.Submit) bool {
+	actor := cl.state.Options.Actor
+	isProxy := actor != nil && actor.IsProxy()
+	return !isProxy && cl.o.State.Task(r.Parent) == nil
 }
 
 // outlastsDrain reports whether the calls of a process can go on at another owner when this peer has left.

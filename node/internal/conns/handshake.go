@@ -205,7 +205,8 @@ func (p *Proc) register() {
 
 // barred returns why no process may attach now, or nil. j is nil for a command. The loop is held.
 func (p *Proc) barred(j *jobs.Job) *raygo.Failure {
-	isNewWork := j != nil && !p.joined // a drain waits for the parent of a child
+	// A drain waits for the parent of a child, and for the task whose call a guest carries.
+	isNewWork := j != nil && !p.joined && p.guest == nil
 	if p.table.Loop.Stopped() || (p.table.Loop.Draining() && isNewWork) {
 		return raygo.Fail(raygo.CodePeerDied, "the peer is stopping")
 	}

@@ -2,6 +2,7 @@ package sitetest
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -99,4 +100,35 @@ func TestADrainOutlastsItsTimeoutForTheLastCopyOfTheDirectory(t *testing.T) {
 		ctx, _ = s.mustSession("heir", inShop)
 		s.makeTally(ctx, "heir")
 	})
+}
+
+func countLaterFn(ctx context.Context, d time.Duration) (byte, error) {
+	time.Sleep(d)
+	a, err := raygo.GetActor[*savedTally](ctx, "saved")
+	if err != nil {
+		return 0, err
+	}
+	return raygo.Get(ctx, savedTallyNext.Remote(ctx, a))
+}
+
+var countLater = raygo.Func1(countLaterFn, raygo.MaxRetries(0))
+
+func TestATaskReachesAnotherJobsActorWhileItsPeerDrains(t *testing.T) {
+	for _, others := range [][]string{{"b"}, {"b", "c", "d", "e"}} {
+		t.Run(fmt.Sprint(1+len(others), " peers"), func(t *testing.T) {
+			runSite(t, hosts.Config{}, func(s *site) {
+				s.cluster(others...)
+				s.leaveSavedTally()
+				at := others[len(others)-1]
+				ctx, _ := s.mustSession(at, inShop)
+				here := raygo.Strategy(raygo.NodeAffinity(s.id(at), false))
+				ref := countLater.Options(here).Remote(ctx, 10*time.Second)
+				time.Sleep(5 * time.Second)
+				s.check(s.running[at].Drain(s.T.Context()))
+				if n := got(ctx, s, ref); n != 2 {
+					t.Errorf("the actor counts %d, want 2", n)
+				}
+			})
+		})
+	}
 }
