@@ -50,7 +50,7 @@ type note struct {
 // errorKinds are the errors that the laws tell apart.
 var errorKinds = []error{
 	raygo.ErrNotKnownYet, raygo.ErrPeerDied, raygo.ErrOwnerDied, raygo.ErrWorkerCrashed, raygo.ErrObjectLost,
-	raygo.ErrActorUnavailable, raygo.ErrActorDied,
+	raygo.ErrActorUnavailable, raygo.ErrActorDied, raygo.ErrNoActor,
 }
 
 // is reports whether the note's error is of one of these kinds.

@@ -63,6 +63,13 @@ func (r *run) lostHost(u use) bool {
 // mayBeUndecided reports whether the directory may have been unable to answer for longer than a request waits.
 func (r *run) mayBeUndecided() bool { return r.lostVoters() || len(r.struck(stalls)) > 0 }
 
+// mayHaveFreedNames reports whether the directory may have given up all peers with the job while its program reached
+// both. That takes a pair that has lost its link: the job goes on at one peer alone, and the directory at the other.
+func (r *run) mayHaveFreedNames() bool {
+	splitsPair := func(b blow) bool { return b.harm == cuts && len(without(r.servers, b.victims)) == 0 }
+	return len(r.servers) == 2 && !slices.Contains(r.servers, r.programAt) && slices.ContainsFunc(r.blows, splitsPair)
+}
+
 // mayWait reports whether the program may wait until the victims are back. A plain job's own work never waits
 // for one other peer. A detached or submitted job of two peers waits for its owner, which may have gone on alone: no
 // client is a third voter in its log.

@@ -120,6 +120,8 @@ func (r *run) mayFail(u use, n note) bool {
 		return r.lostWayTo(u)
 	case n.is(raygo.ErrNotKnownYet):
 		return u.majority && r.mayBeUndecided()
+	case n.is(raygo.ErrNoActor):
+		return u.majority && r.mayHaveFreedNames()
 	}
 	return u.noRetries && r.lostHost(u) && n.is(raygo.ErrPeerDied, raygo.ErrWorkerCrashed)
 }
