@@ -5,27 +5,40 @@
 from __future__ import annotations
 
 import functools
+import sys
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from types import GeneratorType
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, ClassVar
 
 import dask
-from dask._task_spec import Alias, Task, TaskRef, _execute_subgraph, convert_legacy_graph, cull
+from dask._task_spec import Alias, DataNode, convert_legacy_graph, cull
 from dask.core import flatten
 from dask.local import nested_get
 from dask.order import order
+from dask.tokenize import normalize_token
 from dask.utils import key_split
 
 import raygo
 from raygo._calls import _notices
+from raygo._protocol import _wire
+from raygo.util import _dask_nodes
 
 _HOOKS = ("ray_presubmit", "ray_postsubmit", "ray_pretask", "ray_posttask", "ray_postsubmit_all", "ray_finish")
-_LIST_ITERATOR: type = type(iter([]))
+_MAX_SELECTIONS = 256  # that a task returns; further ones are tasks of their own
 
 dataframe_optimize = None  # dask's data frames optimize themselves
-ray_dask_persist = dask.base.persist  # the values come to the driver
+ray_dask_persist = dask.base.persist
 ProgressBarCallback = _notices.refusing("ProgressBarCallback", "it is an actor. `raygo dashboard` shows the progress.")
+
+
+def _value_of_data(node: DataNode, values: object = ()) -> Any:
+    return raygo.get(node.value) if isinstance(node.value, raygo.ObjectRef) else node.value
+
+
+# A persisted collection has refs for its data. With this, dask's local schedulers can still compute it.
+DataNode.__call__ = _value_of_data  # type: ignore[method-assign,assignment]
+# dask would otherwise pickle a ref to name it, which keeps its object until the job ends.
+normalize_token.register(raygo.ObjectRef, repr)
 
 
 class RayDaskCallback:
@@ -64,9 +77,9 @@ def _call(callback: RayDaskCallback, hook: str, *args: Any) -> Any:
     return function(*args) if function else None
 
 
-def _compute_between(callbacks: list[RayDaskCallback], node: Any, keys: list[Any], *values: Any) -> Any:
-    states = [_call(callback, "pretask", node.key, values) for callback in callbacks]
-    result = _compute(node, keys, *values)
+def _compute_between(callbacks: list[RayDaskCallback], node: Any, keys: list[Any], outputs: Any, *values: Any) -> Any:
+    states = [_call(callback, "pretask", node.key, values[: len(keys)]) for callback in callbacks]
+    result = _dask_nodes.compute(node, keys, outputs, *values)
     for callback, state in zip(callbacks, states, strict=True):
         _call(callback, "posttask", node.key, result, state)
     return result
@@ -80,36 +93,13 @@ def _annotated(graph: Any) -> Mapping[Any, Mapping[str, Any]]:
     return {key: layer.annotations.get("ray_remote_args", {}) for layer in layers for key in layer}
 
 
-def _reads(node: Any) -> Iterator[Any]:
-    """Yield a key for each place where a node reads it."""
-    if isinstance(node, TaskRef):
-        yield node.key
-    elif isinstance(node, Alias):
-        yield node.target
-    elif isinstance(node, Task):
-        fused = node.func is _execute_subgraph and isinstance(node.args[0], dict)
-        for part in node.args[0].values() if fused else (*node.args, *node.kwargs.values()):
-            yield from _reads(part)
-
-
-def _compute(node: Any, keys: list[Any], *values: Any) -> Any:
-    given = dict(zip(keys, values, strict=True))
-    if iterators := [key for key, value in given.items() if type(value) is _LIST_ITERATOR]:
-        # A node that reads one twice, as the product of a bag with itself does, would find it used up.
-        reads = Counter(_reads(node))
-        given |= {key: list(given[key]) for key in iterators if reads[key] > 1}
-    result = node(given)
-    # A bag's partitions are lazy. Their items are made here, and each reader gets an iterator of its own.
-    lazy = isinstance(result, (GeneratorType, map, filter, zip, enumerate)) or type(result).__module__ == "itertools"
-    return iter(list(result)) if lazy else result
-
-
 def ray_dask_get(
     graph: Any,
     keys: Any,
     *,
     ray_remote_args: Mapping[str, Any] | None = None,
     ray_callbacks: Iterable[RayDaskCallback] | None = None,
+    ray_persist: bool = False,
     **others: Any,
 ) -> Any:
     """Computes keys of a graph. Pass it to dask as scheduler=.
@@ -120,6 +110,9 @@ def ray_dask_get(
     Values between nodes stay in the cluster and are freed after their last use. ray_remote_args
     are options of raygo.remote for every node, and `dask.annotate(ray_remote_args=...)` sets them
     for some. dask keeps those annotations only with optimize_graph=False. Its own callbacks are not called.
+
+    A ref in the graph arrives as its value, also inside lists, tuples and dicts. With ray_persist, and for
+    dask's `persist`, the results stay in the cluster: this waits for them, and returns their refs.
     """
     around = dask.base.get_annotations()
     if "resources" in others or "resources" in around:
@@ -128,28 +121,15 @@ def ray_dask_get(
     callbacks = list(RayDaskCallback._active if ray_callbacks is None else ray_callbacks)
     wanted = list(flatten([keys]))
     nodes = cull(convert_legacy_graph(dict(graph if isinstance(graph, Mapping) else graph.__dask_graph__())), wanted)
-    uses = Counter(wanted) + Counter(key for node in nodes.values() for key in node.dependencies)
-    in_task = [each for each in callbacks if hasattr(each, "_ray_pretask") or hasattr(each, "_ray_posttask")]
-    task: Any = raygo.remote(functools.partial(_compute_between, in_task) if in_task else _compute)
-    named = functools.cache(lambda name: task.options(**{"name": name, **common}))
-
-    refs: dict[Any, Any] = {}
-    for key in sorted(nodes, key=order(nodes).__getitem__):
-        node = nodes[key]
-        needs = list(node.dependencies)
-        if isinstance(node, Alias):
-            refs[key] = refs[node.target]
-        else:
-            function = named(key_split(key))
-            function = function.options(**annotated[key]) if annotated.get(key) else function
-            refs[key] = _submit(function, node, {need: refs[need] for need in needs}, callbacks)
-        for need in needs:
-            uses[need] -= 1
-            if not uses[need]:
-                del refs[need]
+    refs = _Submission(nodes, wanted, callbacks, common, annotated).submit_all()
     for callback in callbacks:
         _call(callback, "postsubmit_all", nested_get(keys, refs), nodes)
-    result = nested_get(keys, dict(zip(wanted, raygo.get([refs[key] for key in wanted]), strict=True)))
+    # dask does not tell a scheduler that it persists, and a patch would miss `from dask import persist`.
+    if ray_persist or sys._getframe(1).f_code is ray_dask_persist.__code__:
+        _await_in_place(list(dict.fromkeys(refs.values())))
+        result = nested_get(keys, refs)
+    else:
+        result = nested_get(keys, dict(zip(wanted, raygo.get([refs[key] for key in wanted]), strict=True)))
     for callback in callbacks:
         _call(callback, "finish", result)
     return result
@@ -158,14 +138,85 @@ def ray_dask_get(
 ray_dask_get_sync = ray_dask_get  # which submits from one thread anyway
 
 
-def _submit(function: Any, node: Any, deps: dict[Any, Any], callbacks: list[RayDaskCallback]) -> Any:
-    for instead in [_call(callback, "presubmit", node, node.key, deps) for callback in callbacks]:
-        if instead is not None:
-            return instead if isinstance(instead, raygo.ObjectRef) else raygo.put(instead)
-    ref = function.remote(node, list(deps), *deps.values())
-    for callback in callbacks:
-        _call(callback, "postsubmit", node, node.key, deps, ref)
-    return ref
+def _await_in_place(refs: list[raygo.ObjectRef[Any]]) -> None:
+    """Wait for objects without fetching them, and raise the first failure."""
+    if refs:
+        raygo.wait(refs, num_returns=len(refs), fetch_local=False)
+        raygo.get([ref for ref in refs if ref._entry.value and ref._entry.value[0] == _wire.FAILED])
+
+
+class _Submission:
+    """Submits a whole graph in dask's order, so that the job's owner can place each task by its readers."""
+
+    def __init__(
+        self,
+        nodes: dict[Any, Any],
+        wanted: list[Any],
+        callbacks: list[RayDaskCallback],
+        common: Mapping[str, Any],
+        annotated: Mapping[Any, Mapping[str, Any]],
+    ) -> None:
+        self._nodes = {key: nodes[key] for key in sorted(nodes, key=order(nodes).__getitem__)}
+        self._wanted = set(wanted)
+        self._callbacks = callbacks
+        self._annotated = annotated
+        in_task = [each for each in callbacks if hasattr(each, "_ray_pretask") or hasattr(each, "_ray_posttask")]
+        task: Any = raygo.remote(functools.partial(_compute_between, in_task) if in_task else _dask_nodes.compute)
+        self._function = functools.cache(lambda name, n: task.options(**{"name": name, **common, "num_returns": n}))
+        # The refs of the submitted nodes. Each is dropped once its uses are submitted too.
+        self._refs: dict[Any, Any] = {}
+        self._uses = Counter(wanted) + Counter(key for node in nodes.values() for key in node.dependencies)
+        # The keys of the nodes that only select from a node, by the key of that. Its task returns them as further
+        # results, so that a whole block never travels, or is stored twice, for the sake of a part.
+        self._selections: dict[Any, list[Any]] = {}
+        for key, node in self._nodes.items():
+            if _dask_nodes.is_selection(node) and not self._needs_own_task(key):
+                self._selections.setdefault(next(iter(node.dependencies)), []).append(key)
+
+    def submit_all(self) -> dict[Any, Any]:
+        """Return the refs of the wanted keys."""
+        for key, node in self._nodes.items():
+            if key not in self._refs:
+                self._refs |= self._submit(key, node)
+            for need in node.dependencies:
+                self._uses[need] -= 1
+                if not self._uses[need]:
+                    self._refs.pop(need, None)
+        return self._refs
+
+    def _needs_own_task(self, key: Any) -> bool:
+        return bool(self._callbacks or self._annotated.get(key))
+
+    def _submit(self, key: Any, node: Any) -> dict[Any, Any]:
+        """Return the refs of a node and of its selections, by key."""
+        if isinstance(node, Alias):
+            return {key: self._refs[node.target]}
+        if isinstance(node, DataNode) and isinstance(node.value, raygo.ObjectRef):
+            return {key: node.value}
+        deps = {need: self._refs[need] for need in node.dependencies}
+        for instead in [_call(callback, "presubmit", node, node.key, deps) for callback in self._callbacks]:
+            if instead is not None:
+                return {key: instead if isinstance(instead, raygo.ObjectRef) else raygo.put(instead)}
+        rest, literals = _dask_nodes.lift_literals(node)
+        outputs = self._outputs(key)
+        is_data = isinstance(node, DataNode) and not any(isinstance(each, raygo.ObjectRef) for each in literals)
+        if is_data and not outputs and key not in self._wanted and not self._needs_own_task(key):
+            return {key: raygo.put(node.value)}  # it goes straight to its readers
+        function = self._function(key_split(key), len(outputs) or 1)
+        if self._annotated.get(key):
+            function = function.options(**self._annotated[key])
+        made = function.remote(rest, list(deps), list(outputs.values()), *deps.values(), *literals)
+        for callback in self._callbacks:
+            _call(callback, "postsubmit", node, node.key, deps, made)
+        return dict(zip(outputs or [key], made if len(outputs) > 1 else [made], strict=True))
+
+    def _outputs(self, key: Any) -> dict[Any, Any]:
+        """Return the nodes whose values a node's task returns. There are none if it just returns its own."""
+        outputs = {each: self._nodes[each] for each in self._selections.get(key, [])[:_MAX_SELECTIONS]}
+        if outputs and self._uses[key] > len(outputs):
+            return {key: Alias(key), **outputs}
+        # Each result keeps its position in all tasks of a name, whatever dask's order is.
+        return dict(sorted(outputs.items(), key=lambda item: repr(item[1].args[1])))
 
 
 def enable_dask_on_ray(shuffle: str | None = "tasks", use_shuffle_optimization: bool = True) -> Any:
