@@ -36,7 +36,7 @@ def _value_of_data(node: DataNode, values: object = ()) -> Any:
 
 
 # A persisted collection has refs for its data. With this, dask's local schedulers can still compute it.
-DataNode.__call__ = _value_of_data  # type: ignore[method-assign,assignment]
+DataNode.__call__ = _value_of_data  # type: ignore[method-assign]
 # dask would otherwise pickle a ref to name it, which keeps its object until the job ends.
 normalize_token.register(raygo.ObjectRef, repr)
 
