@@ -102,10 +102,10 @@ func New(ctx context.Context, cfg Config) *Fetcher {
 func (f *Fetcher) do(ev msg.Event) { f.Loop.Turn(func() { f.Loop.Step(ev) }) }
 
 // Program brings a program into the directory of programs, from a peer or from other holders. Then
-// it may announce that the program is here.
-func (f *Fetcher) Program(ctx context.Context, c cid.Cid, size uint64, from string) error {
+// it may announce that the program is here. progress is swarm.Want.Progress.
+func (f *Fetcher) Program(ctx context.Context, c cid.Cid, size uint64, from string, progress func()) error {
 	_, err := f.Mesh.Swarm.Fetch(ctx, swarm.Want{
-		CID: c, Size: size, Maker: from, Priority: swarm.ForArguments,
+		CID: c, Size: size, Maker: from, Priority: swarm.ForArguments, Progress: progress,
 		Holders: func() []string { return []string{from} },
 		Find:    func(ctx context.Context) []string { return f.Mesh.Providers(ctx, c) },
 	})

@@ -117,6 +117,8 @@ type SafeAnswer struct {
 	Objects int    `cbor:"2,keyasint,omitempty"`
 	Bytes   uint64 `cbor:"3,keyasint,omitempty"`
 	Problem string `cbor:"4,keyasint,omitempty"` // the last failure to save, or a warning
+	// Uploaded is how many bytes of the job's code the owner has sent.
+	Uploaded uint64 `cbor:"5,keyasint,omitempty"`
 }
 
 // ClockAnswer is what time it is at a peer, in Unix nanoseconds.

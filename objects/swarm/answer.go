@@ -26,7 +26,7 @@ func (c *session) readFrame(ctx context.Context, in io.Reader, h head) error {
 		}
 		edition = binary.BigEndian.Uint64(b[:])
 	}
-	if h.typ == typeBlock {
+	if h.typ == typeBlock || h.typ == typeCompressed {
 		return c.readBlock(ctx, in, h, edition)
 	}
 	return c.readAnswer(in, h, edition)
@@ -66,13 +66,18 @@ func (c *session) readBlock(ctx context.Context, in io.Reader, h head, edition u
 	switch {
 	case !mine && !late:
 		return fmt.Errorf("%w: block %d was not asked for", ErrProtocol, i)
+	case mine && h.typ == typeCompressed && !r.flight.isUploader(r.holder):
+		return fmt.Errorf("%w: block %d is compressed unasked", ErrProtocol, i)
 	case late:
 		c.s.wasted(c.peer, n)
 		_, err := io.CopyN(io.Discard, in, int64(n))
 		return err
 	}
 	b := takeBlock()
-	if _, err := io.ReadFull(in, b[:n]); err != nil {
+	r.flight.arriving.Add(1)
+	_, err := io.ReadFull(in, b[:n])
+	r.flight.arriving.Add(-1)
+	if err != nil {
 		giveBlock(b)
 		return err
 	}
@@ -95,7 +100,15 @@ func (c *session) readBlock(ctx context.Context, in io.Reader, h head, edition u
 	c.accepting.Add(1)
 	c.s.wg.Go(func() { // Run waits for it; the slot bounds how many there are
 		defer c.accepting.Done()
-		fresh, err := part.accept(i, b[:n])
+		var fresh bool
+		var err error
+		block := b[:n]
+		if h.typ == typeCompressed {
+			block, err = c.s.codec.decompress(b, n)
+		}
+		if err == nil {
+			fresh, err = part.accept(i, block)
+		}
 		c.s.verify.leave()
 		report(fresh, err)
 	})

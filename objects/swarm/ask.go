@@ -223,7 +223,7 @@ func (f *flight) request(h *holder, picked []int, now time.Time) bool {
 	}
 	f.blocks.cursor = (picked[len(picked)-1] + 1) % f.blocks.n
 	slices.Sort(picked)
-	body := askBlocks{insist: f.insists(h), key: f.key, spans: spansOf(picked)}
+	body := askBlocks{flags: f.flagsFor(h), key: f.key, spans: spansOf(picked)}
 	if !f.ask(r, body.append) {
 		for _, i := range picked {
 			f.answered(h, i)

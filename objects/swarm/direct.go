@@ -75,6 +75,9 @@ func (f *flight) insists(h *holder) bool {
 // window returns how many blocks may be outstanding at a holder, and the least and the most that one
 // request asks for.
 func (f *flight) window(h *holder) (blocks, least, most int) {
+	if f.isUploader(h) {
+		return f.uploadWindow(h), 1, f.s.cfg.PerHolder
+	}
 	if f.course == checking {
 		return f.s.cfg.PerHolder, 1, f.s.cfg.PerHolder
 	}

@@ -29,6 +29,12 @@
 // are passed on sooner. Each answer of the maker names the object's edition, so that two results of one
 // task are never mixed.
 //
+// # Uploads
+//
+// The maker of a program compresses its blocks, sends each of them once, and serves two receivers at a time. It
+// refers all other requests to those. A receiver that waits in vain for the other one gets a block again, and a peer
+// that cannot reach them gets all.
+//
 // # Bounds
 //
 // Outstanding bytes are limited per holder and in total, and urgent fetches get them first. A
@@ -56,7 +62,7 @@
 //	ranges   u16 how many, then u32 first block, u32 blocks each
 //
 //	 1 GetManifest  key
-//	 2 GetBlocks    u8 flags (1: here, whoever else has them), key, ranges
+//	 2 GetBlocks    u8 flags (1: here, whoever else has them; 2: upload; 4: overdue), key, ranges
 //	 3 Have         key: what is here now and, as long as it grows, what is added
 //	 4 Cancel       nothing; the request of this number ends
 //	16 Manifest     u64 size, 32 bytes of SHA-256 for each block
@@ -68,6 +74,7 @@
 //	20 Busy         refusal: ask again later
 //	21 Missing      refusal: these blocks are not here yet
 //	22 Elsewhere    refusal: these blocks went to the peer just now
+//	23 Compressed   as Block, with the bytes in Zstandard; only in an upload
 //
 //	refusal  ranges (none: the whole request), u8 length of a peer's name, the name
 //
@@ -77,7 +84,7 @@
 // A Manifest or a Block repeats the grain of its request. Unless that is 0, its body begins with a u64
 // edition, which is 0 from a peer that is still fetching, and a Manifest may come out of order.
 //
-// This is version 1. Peers of 0.3.0 know only grain 0.
+// This is version 1. Peers of 0.3.0 know only grain 0, and those of 0.4.0 only flag 1.
 //
 // This package is a part of the peer, and not for programs to import.
 package swarm

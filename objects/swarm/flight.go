@@ -43,6 +43,8 @@ type flight struct {
 	prio atomic.Uint32
 	// wait is the flight's place in the queue for the budget.
 	wait waiter
+	// arriving counts the blocks whose bytes are being read. A session ends if they stop coming.
+	arriving atomic.Int32
 
 	// Swarm.mu guards these.
 	waiters map[*caller]struct{}
@@ -66,6 +68,9 @@ type flight struct {
 	holders map[string]*holder
 	order   []*holder
 	blocks  plan
+	// overdue says that the flight has waited in vain for the peers that the uploader named. It lasts until one of
+	// them sends a block.
+	overdue bool
 	// moved is when the flight last made progress: it began, opened its sink, or got a manifest or a block.
 	moved   time.Time
 	bad     int      // holders that were banned for this object
@@ -198,6 +203,10 @@ func (f *flight) work(now time.Time) {
 	f.askBlocks(now)
 	if !f.starved {
 		f.s.budget.leave(&f.wait, now)
+	}
+	if f.want.Object.IsZero() && f.arriving.Load() > 0 { // a program is waited for, however slow its link is
+		f.noteProgress()
+		return
 	}
 	f.failIfMakerIsSilent(now)
 	f.failIfHopeless(now)
@@ -336,6 +345,7 @@ func (f *flight) commit() {
 // block, and ends the flight after the last one.
 func (f *flight) took(i int) {
 	f.blocks.finish(i)
+	f.noteProgress()
 	f.moved = time.Now()
 	for _, h := range f.order {
 		if a := h.asked[i]; a != nil && h.session.cancelBlock(a.req, i) {

@@ -26,6 +26,7 @@ const (
 	typeBusy        frameType = 20
 	typeMissing     frameType = 21
 	typeElsewhere   frameType = 22
+	typeCompressed  frameType = 23
 )
 
 // Limits of what a frame may carry, known before anything is allocated for it.
@@ -54,7 +55,7 @@ func limitOf(t frameType) (n int, ok bool) {
 		return 0, true
 	case typeManifest:
 		return maxManifest, true
-	case typeBlock:
+	case typeBlock, typeCompressed:
 		return indexLen + objects.BlockSize, true
 	case typeHas:
 		return 1 + 4 + 2 + maxMap + 1 + maxHints*(1+maxName), true

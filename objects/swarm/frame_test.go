@@ -39,7 +39,7 @@ func frames() []struct {
 		},
 		{
 			"GetBlocks insisting", appendFrame(nil, head{typ: typeGetBlocks, prio: ForCopy, id: 3},
-				askBlocks{insist: true, key: key, spans: spans}.append),
+				askBlocks{flags: askInsist, key: key, spans: spans}.append),
 		},
 		{"Have", appendFrame(nil, head{typ: typeHave, id: 4}, keyed(key))},
 		{"Cancel", appendFrame(nil, head{typ: typeCancel, id: 4}, nil)},

@@ -245,6 +245,7 @@ func (e evBlock) apply(f *flight) {
 		f.ban(e.h, e.err)
 	case e.err == nil:
 		e.h.fails = 0
+		f.overdue = f.overdue && f.isUploader(e.h)
 		if e.fresh {
 			e.h.got++
 		}
@@ -328,7 +329,7 @@ type evRefused struct {
 	asked  frameType
 	why    frameType
 	blocks []int
-	// peer is, for Elsewhere, the peer that the blocks went to.
+	// peer is whom to ask instead, or empty.
 	peer string
 }
 
@@ -342,6 +343,9 @@ func (e evRefused) apply(f *flight) {
 	}
 	if h.state != holderUp {
 		return
+	}
+	if e.peer != "" {
+		f.referred(h, e.peer, now)
 	}
 	switch e.why {
 	case typeNotFound:
@@ -359,13 +363,23 @@ func (e evRefused) apply(f *flight) {
 			h.declined[i] = now.Add(missingTime)
 		}
 	case typeElsewhere:
-		f.addHolder(e.peer, false)
 		for _, i := range e.blocks {
 			h.declined[i] = now.Add(declinedTime + rand.N(declinedTime))
 		}
-		if other := f.holders[e.peer]; other == nil || other.state == holderBanned || other.fails > 1 {
-			h.avoid = e.peer
-		}
 		f.blocks.cursor = rand.IntN(f.blocks.n)
+	}
+}
+
+// referred follows a holder's advice to ask another peer, unless that one has proved useless.
+func (f *flight) referred(by *holder, peer string, now time.Time) {
+	other := f.addHolder(peer, false)
+	useless := other == nil || other.state == holderBanned || other.fails > 1
+	if f.isUploader(by) { // unlike other holders, it does not give in after a while
+		wasDropped := slices.ContainsFunc(f.gone, func(h *holder) bool { return h.name == peer })
+		useless = useless || wasDropped || other.state == holderLacks
+		f.overdue = f.overdue || len(by.asked) == 0 && now.Sub(f.moved) > stuckFor
+	}
+	if useless {
+		by.avoid = peer
 	}
 }

@@ -146,26 +146,37 @@ func (r *reader) spans() (out []span, total int) {
 	return out, total
 }
 
+// askFlags are the flags of GetBlocks. A holder ignores those that it does not know.
+type askFlags uint8
+
+const (
+	// askInsist asks for the blocks even if they went elsewhere.
+	askInsist askFlags = 1 << iota
+	// askUpload asks the holder to act as the uploader of a program.
+	askUpload
+	// askOverdue says that the uploader's other receivers have not passed their blocks on.
+	askOverdue
+)
+
+// has reports whether any of those flags is set.
+func (f askFlags) has(flags askFlags) bool { return f&flags != 0 }
+
 // askBlocks is the body of GetBlocks.
 type askBlocks struct {
-	insist bool // send them even if they went elsewhere just now
-	key    Key
-	spans  []span
+	flags askFlags
+	key   Key
+	spans []span
 	// total is the number of blocks in spans. Only parsing sets it.
 	total int
 }
 
 func (a askBlocks) append(b []byte) []byte {
-	flags := byte(0)
-	if a.insist {
-		flags = 1
-	}
-	return appendSpans(appendKey(append(b, flags), a.key), a.spans)
+	return appendSpans(appendKey(append(b, byte(a.flags)), a.key), a.spans)
 }
 
 func parseAskBlocks(b []byte) (a askBlocks, err error) {
 	r := reader{b: b}
-	a.insist = r.u8()&1 == 1
+	a.flags = askFlags(r.u8())
 	a.key = r.key()
 	a.spans, a.total = r.spans()
 	if err := r.end(); err != nil {

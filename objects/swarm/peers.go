@@ -179,6 +179,7 @@ func (s *Swarm) tidy(now time.Time) {
 		}
 	}
 	s.ledger.tidy(now)
+	s.uploads.tidy(now)
 }
 
 // errIdle ends a session that was unused for Config.Idle. The holder may be dialled again at once.

@@ -104,6 +104,7 @@ func (s *Swarm) dismiss(st Stream, from string) {
 	s.mu.Unlock()
 	if last {
 		s.ledger.forget(from)
+		s.uploads.forget(from)
 	}
 	s.wg.Done()
 }
@@ -144,9 +145,9 @@ type served struct {
 // job is one request that waits for its answer.
 type job struct {
 	head
-	key    Key
-	spans  []span
-	insist bool
+	key   Key
+	spans []span
+	flags askFlags
 }
 
 // standing is an open Have request for an object that is still being fetched.
@@ -193,7 +194,7 @@ func (v *served) take(h head, body []byte) (err error) {
 		if a, err = parseAskBlocks(body); err != nil {
 			return err
 		}
-		j.key, j.spans, j.insist, blocks = a.key, a.spans, a.insist, a.total
+		j.key, j.spans, j.flags, blocks = a.key, a.spans, a.flags, a.total
 	default:
 		if j.key, err = parseKey(body); err != nil {
 			return err

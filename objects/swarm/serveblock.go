@@ -34,14 +34,19 @@ var outPool = sync.Pool{New: func() any {
 // slow reader keeps nothing in the store.
 func (v *served) sendBlock(ctx context.Context, j *job, src source, i int) error {
 	one := refusal{spans: []span{{uint32(i), 1}}}
-	spread := v.s.spreads(src)
-	if spread {
-		one.peer = v.s.ledger.send(src.target, i, v.from, j.insist, time.Now())
-		if one.peer != "" {
-			v.s.countElsewhere()
-			v.answer(j.id, typeElsewhere, one.append)
-			return nil
-		}
+	isUpload := j.flags.has(askUpload) && src.place == inPrograms && src.grain == byCID
+	spread := !isUpload && v.s.spreads(src)
+	answer := typeElsewhere
+	// Nobody is told when a peer gets a program of a single block, so that would cost more time than it saves.
+	if blocks := byCID.blocks(src.size); isUpload && blocks > 1 && i < blocks {
+		answer, one.peer = v.s.uploads.admit(src, i, v.from, j.flags, time.Now())
+	} else if spread {
+		one.peer = v.s.ledger.send(src.target, i, v.from, j.flags.has(askInsist), time.Now())
+	}
+	if one.peer != "" {
+		v.s.countElsewhere()
+		v.answer(j.id, answer, one.append)
+		return nil
 	}
 	if v.batch == nil {
 		if err := v.s.send.enter(ctx); err != nil {
@@ -62,6 +67,14 @@ func (v *served) sendBlock(ctx context.Context, j *job, src source, i int) error
 	if err != nil {
 		v.refuse(j, one, err)
 		return nil
+	}
+	if isUpload {
+		start := len(batch) - n
+		if shorter := v.s.codec.compress(batch[start:]); shorter < n {
+			n = shorter
+			batch = batch[:start+n]
+			head{typ: typeCompressed, len: indexLen + n, id: j.id}.append(v.batch) // over the head of the Block
+		}
 	}
 	v.batch = batch
 	if len(batch) >= batchBytes {

@@ -6,7 +6,7 @@ import "time"
 // being fetched, it subscribes the peer to new blocks.
 func (v *served) have(j *job, src source) {
 	var peers []string
-	if v.s.spreads(src) {
+	if v.s.spreads(src) || src.place == inPrograms {
 		peers = v.s.ledger.ask(src.target, v.from, time.Now())
 	}
 	if f := src.flight; f != nil {

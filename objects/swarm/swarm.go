@@ -16,15 +16,17 @@ import (
 // Swarm fetches from other peers and serves them. All methods may be called from
 // many goroutines.
 type Swarm struct {
-	cfg    Config
-	base   context.Context // ends with Run
-	stop   context.CancelFunc
-	wg     sync.WaitGroup // flights, sessions, blocks being verified, streams served
-	budget budget
-	verify slots // blocks that are hashed and written at a time
-	send   slots // blocks that are read and sent at a time
-	ledger *ledger
-	files  *fileShelf
+	cfg     Config
+	base    context.Context // ends with Run
+	stop    context.CancelFunc
+	wg      sync.WaitGroup // flights, sessions, blocks being verified, streams served
+	budget  budget
+	verify  slots // blocks that are hashed and written at a time
+	send    slots // blocks that are read and sent at a time
+	ledger  *ledger
+	uploads uploads
+	codec   codec
+	files   *fileShelf
 
 	// mu guards everything below. Nothing is waited for while it is held.
 	mu      sync.Mutex
@@ -49,6 +51,7 @@ func New(cfg Config) (*Swarm, error) {
 		verify: make(slots, 2*runtime.NumCPU()), send: make(slots, maxSending),
 	}
 	s.budget.limit = s.cfg.InFlight
+	s.uploads.byCID = map[cid.Cid]*upload{}
 	s.files = newFileShelf(s.cfg.Programs)
 	s.base, s.stop = context.WithCancel(context.Background())
 	return s, nil

@@ -44,7 +44,7 @@ type Want struct {
 	// Size is the exact size in bytes. For a program it may be 0: unknown.
 	Size uint64
 	// Maker is the peer whose manifest is believed when the CID is not known. If
-	// it is empty, anybody's is.
+	// it is empty, anybody's is. The Maker of a program uploads it.
 	Maker string
 	// Direct takes an object's blocks from Maker without hashing them, and ignores CID. Other holders
 	// are used only if that pays, and their blocks are checked against the maker's digests. The fetch
@@ -59,6 +59,8 @@ type Want struct {
 	// Find is an optional slow search for holders, for example in the DHT. It is called when the
 	// peers from Holders do not have the object.
 	Find func(ctx context.Context) []string
+	// Progress, if set, is called at least every few seconds while bytes of a program arrive. It must not block.
+	Progress func()
 	// Priority decides who is served first.
 	Priority Priority
 	// Pin asks for the object to be pinned once for the caller when Fetch returns

@@ -34,7 +34,7 @@ const (
 // Progress records how far a driver's wait for its job's safety has come, from one question to the
 // next. The loop guards it.
 type Progress struct {
-	// least is the first answer that had the fewest unsaved objects so far.
+	// least is the first answer that had the fewest unsaved objects, or the most uploaded code, so far.
 	least wire.SafeAnswer
 	// since is when that answer came. The timeout counts from then.
 	since time.Time
@@ -65,7 +65,7 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 	k.Loop.Lock()
 	defer k.Loop.Unlock()
 	now := time.Now()
-	if l.since.IsZero() || a.Objects < l.least.Objects {
+	if l.since.IsZero() || a.Objects < l.least.Objects || a.Uploaded > l.least.Uploaded {
 		*l = Progress{least: *a, since: now}
 	}
 	text := a.Lacks
@@ -112,6 +112,7 @@ func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID)
 	runs := !j.Detached && !j.ProgramHasEnded()
 	k.Loop.Unlock()
 	a := &wire.SafeAnswer{Objects: u.Objects, Bytes: u.Bytes, Problem: u.Problem}
+	a.Uploaded, _ = j.Uploaded()
 	where := "on a peer's disk"
 	if u.Want > 1 {
 		where = "at two peers"
@@ -136,7 +137,7 @@ func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID)
 	return a
 }
 
-// programGuess is the size assumed for a program, to allow time for its transfer.
+// programGuess is the size assumed for a program, to allow time for a transfer whose progress is not known here.
 const programGuess = 30 << 20
 
 func (k *Keeper) isDraining() bool {

@@ -150,7 +150,8 @@ func (j *Job) programFrom(ctx context.Context) (*launch.Program, string, error) 
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		t.Logger.Warn("a cached program is fetched again", "job", j.ID, "err", err)
 	}
-	if err := t.Fetcher.Program(ctx, c, a.Size, from); err != nil {
+	progress := func() { j.fetchSteps.Add(1) }
+	if err := t.Fetcher.Program(ctx, c, a.Size, from, progress); err != nil {
 		return nil, "", fmt.Errorf("fetch the program of job %s: %w", j.ID, err)
 	}
 	prog, err := launch.OpenFile(t.Programs.File(name))
@@ -223,6 +224,7 @@ func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.Pr
 	default:
 		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s could not be stored", q.Job)
 	}
+	j.showUpload()
 	if own := j.cid.Load(); j.lentSize > 0 && name == *own {
 		return &wire.ProgramAnswer{CID: name, Size: j.lentSize}, nil
 	}
@@ -247,23 +249,30 @@ func (j *Job) Launchable(ctx context.Context) (*launch.Program, error) {
 	return j.program, nil
 }
 
-// awaitProgram waits until the fetch of the program is over. It gives up early if this peer's disk is at
-// fault, since other peers can then do better. The fetch goes on.
+// awaitProgram waits until the fetch of the program is over. It gives up if that has stopped making progress, or at
+// once if this peer's disk is at fault, since other peers can then do better. The fetch goes on.
 func (j *Job) awaitProgram(ctx context.Context) error {
-	limit := time.After(j.table.WorkerStart)
+	limit := time.NewTimer(j.table.WorkerStart)
+	defer limit.Stop()
+	seen := j.fetchSteps.Load()
 	for {
 		select {
 		case <-j.kept:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-limit:
-			err := fmt.Errorf("the program of job %s did not arrive within %s", j.ID, j.table.WorkerStart)
+		case <-limit.C:
+			err := fmt.Errorf("the program of job %s did not arrive: its transfer made no progress for %s",
+				j.ID, j.table.WorkerStart)
 			if last := j.lastFetch.Load(); last != nil {
 				err = fmt.Errorf("%w: %w", err, *last)
 			}
 			return err
 		case <-time.After(fetchPoll):
+			if steps := j.fetchSteps.Load(); steps != seen {
+				seen = steps
+				limit.Reset(j.table.WorkerStart)
+			}
 			if last := j.lastFetch.Load(); last != nil && blamesDisk(*last) {
 				return *last
 			}

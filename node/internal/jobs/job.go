@@ -99,6 +99,10 @@ type Job struct {
 
 	// lastFetch is why the last try to bring another peer's program failed.
 	lastFetch atomic.Pointer[error]
+	// fetchSteps grows while bytes of that program arrive.
+	fetchSteps atomic.Uint64
+	// showsUpload says that the goroutine of showUpload runs.
+	showsUpload atomic.Bool
 }
 
 // A Driver is a program that is attached to a job at this peer. The loop is held for all its methods.

@@ -55,7 +55,7 @@ type Config struct {
 	Spans    *tracing.Tracer // nil if nobody wants them
 
 	RequireIsolation string        // of the jobs that begin here
-	WorkerStart      time.Duration // how long a worker may wait for its program
+	WorkerStart      time.Duration // how long a worker waits for a program whose transfer has stalled
 	Client           bool          // the peer runs no tasks, and gives its detached jobs away
 	Private          bool          // its data directory goes with it
 	Simulated        bool          // every job runs the current binary

@@ -1,0 +1,130 @@
+package swarm
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/ipfs/go-cid"
+)
+
+// An upload is the transfer of a program from the peer where its job began, which is often a laptop on a slow link.
+// That peer sends each block once, compressed, and the receivers pass it on.
+
+const (
+	// maxReceivers is how many peers get blocks from the uploader at a time. With more, no block would be complete
+	// before all are. With one, a slow receiver would hold up the cluster.
+	maxReceivers = 2
+	// receiverIdle is how long a receiver keeps its place without taking a block.
+	receiverIdle = 10 * time.Second
+	// uploadIdle is how long an upload is remembered after its last block.
+	uploadIdle = time.Minute
+)
+
+// uploads records who got which block of a program. It has at most one entry for each program at this peer.
+type uploads struct {
+	mu    sync.Mutex
+	byCID map[cid.Cid]*upload
+}
+
+type upload struct {
+	size uint64
+	// sentTo has the latest receiver of each block that was sent.
+	sentTo map[int]string
+	// receivers has the peers that get blocks from here, and when each last took one.
+	receivers map[string]time.Time
+	lastSent  time.Time
+}
+
+// admit decides how to answer a peer's request for a block: with typeBlock, or with a refusal and the peer to ask
+// instead.
+func (u *uploads) admit(src source, block int, to string, flags askFlags, now time.Time) (frameType, string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	x := u.byCID[src.CID]
+	if x == nil {
+		x = &upload{size: src.size, sentTo: map[int]string{}, receivers: map[string]time.Time{}}
+		u.byCID[src.CID] = x
+	}
+	maps.DeleteFunc(x.receivers, func(_ string, at time.Time) bool { return now.Sub(at) > receiverIdle })
+	_, isReceiver := x.receivers[to]
+	if !isReceiver && len(x.receivers) >= maxReceivers && !flags.has(askInsist) {
+		for receiver := range x.receivers {
+			return typeBusy, receiver
+		}
+	}
+	if earlier := x.sentTo[block]; earlier != "" && earlier != to && !flags.has(askInsist|askOverdue) {
+		return typeElsewhere, earlier
+	}
+	x.sentTo[block] = to
+	x.receivers[to] = now
+	x.lastSent = now
+	return typeBlock, ""
+}
+
+// forget frees the place of a receiver that is gone.
+func (u *uploads) forget(peer string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, x := range u.byCID {
+		delete(x.receivers, peer)
+	}
+}
+
+func (u *uploads) tidy(now time.Time) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	maps.DeleteFunc(u.byCID, func(_ cid.Cid, x *upload) bool { return now.Sub(x.lastSent) > uploadIdle })
+}
+
+// Uploaded says how many bytes of a program this peer has sent lately, before compression, and how many it has.
+// Both are 0 if nobody has asked for it.
+func (s *Swarm) Uploaded(c cid.Cid) (sent, size uint64) {
+	s.uploads.mu.Lock()
+	defer s.uploads.mu.Unlock()
+	x := s.uploads.byCID[c]
+	if x == nil {
+		return 0, 0
+	}
+	return min(uint64(byCID.offset(len(x.sentTo))), x.size), x.size
+}
+
+// isUploader reports whether a holder is the peer from which a program spreads.
+func (f *flight) isUploader(h *holder) bool { return f.want.Object.IsZero() && h.name == f.want.Maker }
+
+// uploadWindow is how many blocks may be outstanding at the uploader. It starts small, since all peers wait for the
+// blocks that a slow one has asked for.
+func (f *flight) uploadWindow(h *holder) int {
+	if f.overdue {
+		return 1
+	}
+	return min(2+h.got/4, f.s.cfg.PerHolder)
+}
+
+// flagsFor returns the flags of a request for blocks.
+func (f *flight) flagsFor(h *holder) (flags askFlags) {
+	if f.insists(h) {
+		flags |= askInsist
+	}
+	if f.isUploader(h) {
+		flags |= askUpload
+	}
+	if f.overdue {
+		flags |= askOverdue
+	}
+	return flags
+}
+
+// noteProgress calls the callers' Want.Progress.
+func (f *flight) noteProgress() {
+	if !f.want.Object.IsZero() {
+		return
+	}
+	f.s.mu.Lock()
+	defer f.s.mu.Unlock()
+	for c := range f.waiters {
+		if c.want.Progress != nil {
+			c.want.Progress()
+		}
+	}
+}

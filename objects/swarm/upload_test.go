@@ -1,0 +1,150 @@
+package swarm
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/raygo/raygo/objects"
+)
+
+// offer gives a member a program to upload.
+func (m *member) offer(program []byte) Want {
+	name := objects.SumBytes(program)
+	if err := os.WriteFile(filepath.Join(m.cfg.Programs, name.String()), program, 0o600); err != nil {
+		m.w.t.Fatal(err)
+	}
+	return Want{CID: name, Size: uint64(len(program)), Maker: m.name, Holders: from(m.name)}
+}
+
+// download fetches a program and compares it.
+func (m *member) download(want Want, program []byte) {
+	_, err := m.Fetch(m.w.t.Context(), want)
+	got, _ := os.ReadFile(filepath.Join(m.cfg.Programs, want.CID.String()))
+	if err != nil || !bytes.Equal(got, program) {
+		m.w.t.Errorf("%s has %d of %d bytes: %v", m.name, len(got), len(program), err)
+	}
+}
+
+// uplink is a stream that shares a slow link with others.
+type uplink struct {
+	Stream
+	turn chan struct{}
+	rate int // bytes per second
+}
+
+func (u uplink) Write(b []byte) (int, error) {
+	for packet := range slices.Chunk(b, 16<<10) {
+		u.turn <- struct{}{}
+		time.Sleep(time.Duration(len(packet)) * time.Second / time.Duration(u.rate))
+		<-u.turn
+		if _, err := u.Stream.Write(packet); err != nil {
+			return 0, err
+		}
+	}
+	return len(b), nil
+}
+
+// throttle limits what a member sends to the named peers, or else to all.
+func (m *member) throttle(rate int, to ...string) {
+	turn := make(chan struct{}, 1)
+	m.serve = func(ctx context.Context, st Stream, from string) error {
+		if len(to) == 0 || slices.Contains(to, from) {
+			st = uplink{st, turn, rate}
+		}
+		return m.Serve(ctx, st, from)
+	}
+}
+
+func TestAProgramIsUploadedOnceAndCompressed(t *testing.T) {
+	program := content(1, 8*objects.BlockSize-5)
+	for page := range slices.Chunk(program, 4096) {
+		clear(page[2048:])
+	}
+	for _, rate := range []int{250e3, 2500e3} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			laptop := w.join("laptop", nil, 8<<20)
+			laptop.throttle(rate)
+			want := laptop.offer(program)
+			var fetching sync.WaitGroup
+			for i := range 10 {
+				peer := w.join(fmt.Sprint("peer", i), nil, 8<<20)
+				fetching.Go(func() { peer.download(want, program) })
+			}
+			fetching.Wait()
+			if sent := laptop.Stats().Totals.BytesOut; sent > int64(len(program))*3/4 {
+				t.Errorf("at %d bytes a second it sent %d bytes for %d, of which half are zeros", rate, sent, want.Size)
+			}
+			if sent, size := laptop.Uploaded(want.CID); sent != want.Size || size != want.Size {
+				t.Errorf("Uploaded says %d of %d", sent, size)
+			}
+		})
+	}
+}
+
+func TestAnUploadGoesOnWhileBytesArrive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		laptop := w.join("laptop", nil, 8<<20)
+		laptop.throttle(15e3) // a block takes longer than an object's may
+		program := content(2, objects.BlockSize+1)
+		want := laptop.offer(program)
+		var steps atomic.Int64
+		want.Progress = func() { steps.Add(1) }
+		w.join("peer", nil, 8<<20).download(want, program)
+		if steps.Load() < 10 {
+			t.Errorf("progress was reported %d times in over a minute", steps.Load())
+		}
+	})
+}
+
+func TestAnUploadDoesNotWaitForUselessReceivers(t *testing.T) {
+	program := content(3, 5*objects.BlockSize)
+	for _, unreachable := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			laptop := w.join("laptop", nil, 8<<20)
+			laptop.throttle(50e3, "slow1", "slow2")
+			want := laptop.offer(program)
+			var fetching sync.WaitGroup
+			for _, name := range []string{"slow1", "slow2"} {
+				peer := w.join(name, nil, 8<<20)
+				if unreachable {
+					w.kill(peer)
+				}
+				fetching.Go(func() { peer.download(want, program) })
+			}
+			time.Sleep(time.Second)
+			began := time.Now()
+			w.join("fast", nil, 8<<20).download(want, program)
+			if took := time.Since(began); took > 2*receiverIdle || unreachable && took > 2*time.Second {
+				t.Errorf("the fast peer took %s of virtual time (unreachable: %v)", took, unreachable)
+			}
+			fetching.Wait()
+		})
+	}
+}
+
+func FuzzDecompress(f *testing.F) {
+	var c codec
+	for _, size := range []int{100, objects.BlockSize + 1} {
+		zeros := make([]byte, size)
+		f.Add(zeros[:c.compress(zeros)])
+	}
+	f.Fuzz(func(t *testing.T, packed []byte) {
+		buffer := takeBlock()
+		defer giveBlock(buffer)
+		if block, _ := c.decompress(buffer, copy(buffer[:], packed)); len(block) > objects.BlockSize {
+			t.Fatalf("a block of %d bytes", len(block))
+		}
+	})
+}
