@@ -122,20 +122,23 @@ func (d *DHT) open(prefix protocol.ID) (err error) {
 	return nil
 }
 
-// Run announces, and keeps the peer in the table, until ctx or the DHT ends. It
-// is called once.
+// errRunClosed ends a Run that Close has stopped.
+var errRunClosed = fmt.Errorf("%w: %w", ErrClosed, context.Canceled)
+
+// Run announces, and keeps the peer in the table, until ctx or the DHT ends. It is called once.
+// After Close its error is both ErrClosed and context.Canceled, whether or not it had begun.
 func (d *DHT) Run(ctx context.Context) error {
 	d.runMu.Lock()
 	if d.ctx.Err() != nil {
 		d.runMu.Unlock()
-		return ErrClosed
+		return errRunClosed
 	}
 	d.runs.Add(1)
 	d.runMu.Unlock()
 	defer d.runs.Done()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(d.ctx, cancel)()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(d.ctx, func() { cancel(errRunClosed) })()
 	var wg sync.WaitGroup
 	wg.Go(func() { d.announce.run(ctx) })
 	wg.Go(func() { d.owners.run(ctx) })

@@ -300,7 +300,7 @@ func TestClosed(t *testing.T) {
 	if _, err := d.Owner(t.Context(), job(1)); !errors.Is(err, ErrClosed) {
 		t.Errorf("Owner: %v", err)
 	}
-	if err := d.Run(context.Background()); !errors.Is(err, ErrClosed) {
+	if err := d.Run(context.Background()); !errors.Is(err, ErrClosed) || !errors.Is(err, context.Canceled) {
 		t.Errorf("Run: %v", err)
 	}
 	d.Withdraw(key(1))

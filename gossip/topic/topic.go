@@ -135,8 +135,12 @@ func (t *Topic) options(names [2]string) []pubsub.Option {
 	}
 }
 
-// Run publishes this peer's adverts and delivers others' messages until ctx ends.
+// Run publishes this peer's adverts and delivers others' messages until ctx ends or Close is
+// called, which may be before Run has begun.
 func (t *Topic) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(t.pubsubCtx, cancel)()
 	var wg sync.WaitGroup
 	for i := range t.posts {
 		wg.Go(func() { t.read(ctx, t.posts[i].sub) })

@@ -238,6 +238,17 @@ func TestTheEndIsSaid(t *testing.T) {
 	}
 }
 
+func TestRunEndsIfCloseCameFirst(t *testing.T) {
+	closed, err := New(Config{Host: start(t).h, Cluster: "other"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	closed.Close()
+	if err := closed.Run(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestConfigurationsThatCannotBe(t *testing.T) {
 	a := start(t)
 	for name, cfg := range map[string]Config{

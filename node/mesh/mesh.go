@@ -257,11 +257,14 @@ func (m *Mesh) Run(ctx context.Context) error {
 	}
 }
 
-// Close releases the host of a mesh on which Run was never called.
+// Close releases the topics, the DHT and the host of a mesh on which Run was never called.
 func (m *Mesh) Close() {
 	if m != nil {
 		if m.topic != nil {
 			m.topic.Close()
+		}
+		if m.DHT != nil {
+			_ = m.DHT.Close()
 		}
 		_ = m.host.Close() // harmless if Run has closed it already
 	}
