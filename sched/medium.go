@@ -37,12 +37,30 @@ func (c *Core) StoresPuts(id raygo.ProcID, isDriver bool) bool {
 // StoresArguments is StoresPuts for the arguments of a call. Beside an owner without a log, they already
 // travel just once. A driver's go into the log, so that its calls run while its machine is away.
 func (c *Core) StoresArguments(id raygo.ProcID, isDriver bool, class msg.ClassID) bool {
+	return c.StoresRepeatedArguments(id, isDriver, class) && !c.classes[class].job.endsHere()
+}
+
+// StoresRepeatedArguments is StoresArguments for a value that earlier calls have had too.
+func (c *Core) StoresRepeatedArguments(id raygo.ProcID, isDriver bool, class msg.ClassID) bool {
 	cl := c.classes[class]
-	if cl == nil || c.procs[id] == nil || isDriver || cl.job.endsHere() {
+	if cl == nil || c.procs[id] == nil || (isDriver && !cl.job.endsHere()) {
 		return false
 	}
 	o := &cl.spec.Options
 	return o.Actor == nil && o.Request == nil && !o.Memoize && cl.job.storesMedium()
+}
+
+// HasOtherStores reports whether the values of a job may have to travel to other peers.
+func (c *Core) HasOtherStores(id raygo.JobID) bool {
+	j := c.liveJob(id)
+	return j != nil && (j.own == nil || c.owners.HasOtherStores())
+}
+
+// CanBorrow reports whether a Borrow in this step would surely find an object, with its bytes here. In a job
+// with a log, the next owner might get the Borrow after it has freed the object.
+func (c *Core) CanBorrow(id raygo.ObjectID) bool {
+	j, o := c.liveJob(id.Job()), c.object(id)
+	return j != nil && j.endsHere() && o != nil && o.IsAt(c.cfg.Self)
 }
 
 // storesMedium reports whether the job has other peers, and an owner that looks after medium values in stores.
@@ -118,6 +136,23 @@ func (p *proc) noteCall(r *msg.Submit) {
 	}
 }
 
+// severalCalls stands in a gate for the callers of an argument that is used again. Every report waits for those.
+var severalCalls = raygo.TaskID{0: 1}
+
+// noteBorrow notes the stored arguments that further calls are to get.
+func (p *proc) noteBorrow(r *msg.Borrow) {
+	g := p.job.gates[p.id]
+	if g == nil {
+		return
+	}
+	for _, id := range r.Objects {
+		if _, isUnasked := g.putBy[id]; isUnasked {
+			g.remove(id)
+			g.add(id, severalCalls)
+		}
+	}
+}
+
 func (g *gate) add(id raygo.ObjectID, by raygo.TaskID) {
 	if g.unasked[by] == nil {
 		g.unasked[by] = map[raygo.ObjectID]bool{}
@@ -141,6 +176,7 @@ func (g *gate) neededBy(task raygo.TaskID, outcomes []msg.Outcome) []raygo.Objec
 		return slices.SortedFunc(maps.Keys(g.putBy), job.ByObjectID)
 	}
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(g.unasked[task])), maps.Keys(g.unasked[raygo.TaskID{}]))
+	ids = slices.AppendSeq(ids, maps.Keys(g.unasked[severalCalls]))
 	slices.SortFunc(ids, job.ByObjectID)
 	return ids
 }

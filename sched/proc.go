@@ -103,6 +103,8 @@ func (c *Core) request(r msg.Request) {
 		return
 	case *msg.Put:
 		p.notePut(e)
+	case *msg.Borrow:
+		p.noteBorrow(e)
 	case *msg.Release:
 		if p.holdsRelease(e) {
 			return

@@ -156,7 +156,7 @@ func (c *call) value(p unsafe.Pointer) {
 // object adds an argument that travels through the store. It returns false if the store is full and
 // the argument fits in the frame instead.
 func (c *call) object(f ipc.Format, b []byte, nested []shared.ObjectID) bool {
-	h, err := c.sc.putBytes(c.ctx, f, b, nested)
+	h, err := c.sc.putObject(c.ctx, f, b, nested, true)
 	switch {
 	case err == nil:
 		c.stored = append(c.stored, h)

@@ -112,8 +112,8 @@ func (h *hints) large(function string, b []byte) {
 	}
 	h.times++
 	if h.times == hintSame {
-		h.tell("large", "%d calls of %s carried the same %d bytes, each a copy: Put the value once and pass the ref",
-			h.times, shortFunction(function), len(b))
+		h.tell("large", "%d calls of %s carried the same %d bytes, which are copied and compared each time: "+
+			"Put the value once and pass the ref", h.times, shortFunction(function), len(b))
 	}
 }
 

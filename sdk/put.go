@@ -81,6 +81,13 @@ func (sc *scope) putValue(ctx context.Context, c *codec, p unsafe.Pointer) (*han
 
 // putBytes makes an object of encoded bytes.
 func (sc *scope) putBytes(ctx context.Context, f ipc.Format, b []byte, nested []shared.ObjectID) (*handle, error) {
+	return sc.putObject(ctx, f, b, nested, false)
+}
+
+// putObject is putBytes. isArgument says that the object only serves one call: see ipc.TypeArgument.
+func (sc *scope) putObject(
+	ctx context.Context, f ipc.Format, b []byte, nested []shared.ObjectID, isArgument bool,
+) (*handle, error) {
 	s := sc.s
 	if err := sc.awaitJournal(ctx); err != nil {
 		return nil, err
@@ -102,6 +109,9 @@ func (sc *scope) putBytes(ctx context.Context, f ipc.Format, b []byte, nested []
 	}
 	e.out.Store(o)
 	h := s.made(e)
+	if isArgument { // If this fails, so does the Put.
+		_, _ = s.out.append(ipc.AppendIDs(nil, ipc.TypeArgument, []shared.ObjectID{id}))
+	}
 	enc := newEncoder(s)
 	enc.buf = ipc.AppendPut(enc.buf, id, &v, nested)
 	r.frame = enc.buf

@@ -119,6 +119,10 @@
 // ValueStored in a Ready pins the bytes for the process until Unpin; in an
 // Execute, until that task's Result.
 //
+// A process sends Argument before the Put of a value that it passes to a call. It then
+// names that object only as an ArgRef of its Submit, and in one Release. The peer may
+// use an earlier object with equal bytes in its place. Peers before 0.5.0 skip the frame.
+//
 // A detached job (the Welcome says so) goes on without the processes that made
 // its objects, and others ask for them by ID. So a process that gives an object's
 // ID away sends Keep: the job itself holds the object then, until somebody sends

@@ -83,6 +83,7 @@ const (
 	TypeContinue Type = 51 // process: CBOR Continue
 	TypeVisit    Type = 52 // process: CBOR Visit; see visit.go
 	TypeLogged   Type = 53 // peer: IDs; to a proxy, the answer to a Want with raygo.WantLogged
+	TypeArgument Type = 54 // process: IDs, just one; its Put follows, and only makes an argument for one call
 )
 
 // ErrFrame is wrapped by every error about bytes that are not the protocol.

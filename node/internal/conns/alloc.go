@@ -39,6 +39,8 @@ func (p *Proc) alloc(b []byte) error {
 		} else if x, ok := t.Store.TryAlloc(r.draft, size); ok {
 			p.allocated(id, r, x, nil)
 		} else {
+			// Room is short. Only a held value that this one may equal is still worth its place.
+			t.endHolds(func(h *hold) bool { return h.proc != p || h.size != size })
 			p.allocLater(id, r)
 		}
 	})

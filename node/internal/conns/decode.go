@@ -24,7 +24,9 @@ func (p *Proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 	case ipc.TypeYield:
 		return p.decodeYield(b)
 	case ipc.TypePut:
-		return p.decodePut(b)
+		return nil, p.decodePut(b)
+	case ipc.TypeArgument:
+		return nil, p.decodeArgument(b)
 	case ipc.TypeRelease, ipc.TypeBorrow, ipc.TypeUnpin, ipc.TypeAbandon, ipc.TypeKeep, ipc.TypeLetGo:
 		return p.decodeIDs(t, b)
 	case ipc.TypeWant:
@@ -38,6 +40,7 @@ func (p *Proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 		return p.decodeStream(t, b)
 	case ipc.TypeReplicate:
 		id, copies, err := ipc.ParseReplicate(b)
+		delete(p.equal.puts, id) // Its calls are to read this object, which has the copies.
 		return &msg.Replicate{Proc: p.id, Object: id, Copies: int(copies)}, err
 	case ipc.TypeCancel:
 		r, err := ipc.ParseCancel(b)
@@ -94,20 +97,21 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 	if s.Task.Job() != p.job.ID || !p.mayGive(s.Task) {
 		return nil, p.bad("submit of task %s, whose ID is not this process's to give", s.Task)
 	}
+	p.useReplacements(&s.Args)
 	// A proxy that passes a call on to another job needs the refs inside each argument.
 	staysInJob := len(s.Args.Nested) == 0 || s.Args.Nested[0].Job() == p.job.ID
 	if o := p.actorClasses[s.Class]; o != nil && p.beyondJob(s, o) {
 		return nil, nil
 	}
-	var stored []raygo.ObjectID
-	if staysInJob {
-		stored = p.storeArguments(&s.Args, cl)
+	var held []raygo.ObjectID
+	if staysInJob && !p.keeps[s.Class] {
+		held = append(p.useOriginals(&s.Args), p.storeArguments(&s.Args, cl)...)
 	}
 	ev := p.batch.submit()
 	p.fillSubmit(ev, s, cl)
-	if len(stored) > 0 { // Its class is not memoized, and so not in keeps.
+	if len(held) > 0 {
 		p.batch.events = append(p.batch.events, ev)
-		return &msg.Release{Proc: p.id, Objects: stored}, nil
+		return &msg.Release{Proc: p.id, Objects: held}, nil
 	}
 	if p.keeps[s.Class] {
 		p.batch.events = append(p.batch.events, ev)
@@ -186,16 +190,32 @@ func (p *Proc) outcome(task raygo.TaskID, o *ipc.Outcome, stores bool) (msg.Outc
 	return msg.Outcome{Index: o.Index, Value: v, Nested: p.counted(o.Nested)}, err
 }
 
-func (p *Proc) decodePut(b []byte) (msg.Event, error) {
+func (p *Proc) decodePut(b []byte) error {
 	r, nested, err := ipc.ParsePut(b)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if r.ID.Job() != p.job.ID || !p.mayGive(r.ID.Task()) && !p.copies {
-		return nil, p.bad("put of object %s, whose ID is not this process's to give", r.ID)
+		return p.bad("put of object %s, whose ID is not this process's to give", r.ID)
 	}
 	v, err := p.take(r.ID, &r.Value, p.storesPut(&r.Value))
-	return &msg.Put{Object: r.ID, Proc: p.id, Value: v, Nested: p.counted(nested)}, err
+	if err != nil {
+		return err
+	}
+	p.takePut(&msg.Put{Object: r.ID, Proc: p.id, Value: v, Nested: p.counted(nested)})
+	return nil
+}
+
+func (p *Proc) decodeArgument(b []byte) error {
+	ids, err := ipc.ParseIDs(b)
+	if err != nil {
+		return err
+	}
+	if len(ids) != 1 {
+		return p.bad("an argument frame with %d objects, where one is given", len(ids))
+	}
+	p.equal.announced = ids[0]
+	return nil
 }
 
 // take copies a value out of a frame; a stored one is sealed. With stores, a medium one goes into the store.
@@ -230,6 +250,7 @@ func (p *Proc) decodeIDs(t ipc.Type, b []byte) (msg.Event, error) {
 	ids = p.counted(ids)
 	switch t {
 	case ipc.TypeRelease:
+		p.forgetPuts(ids)
 		return &msg.Release{Proc: p.id, Objects: ids}, nil
 	case ipc.TypeBorrow:
 		return &msg.Borrow{Proc: p.id, Objects: ids}, nil
@@ -386,6 +407,7 @@ func (p *Proc) decodeContinue(b []byte) (msg.Event, error) {
 	if err := ipc.Unmarshal(b, &c); err != nil || p.worker != 0 || p.job.Script != nil {
 		return nil, err
 	}
+	p.resumable = true
 	p.resends = c.First != p.id && !c.Done
 	return &msg.Borrow{Proc: p.id, Resumes: new(msg.Resumption(c))}, nil
 }

@@ -81,7 +81,11 @@ func (p *Proc) storesPut(v *ipc.Value) bool {
 // storeArguments turns the medium arguments of a call into refs to stored values, as a process does with large
 // ones. It returns their IDs, which the caller must release after the call. The refs inside stay with the call.
 func (p *Proc) storeArguments(args *ipc.Args, class msg.ClassID) (ids []raygo.ObjectID) {
-	if len(args.Raw) <= msg.SmallLimit || p.copies || !p.storesArguments(args, class) {
+	if len(args.Raw) <= msg.SmallLimit || p.copies {
+		return nil
+	}
+	all, repeated := p.storesArguments(args, class)
+	if !repeated {
 		return nil
 	}
 	for i := range args.List {
@@ -89,31 +93,51 @@ func (p *Proc) storeArguments(args *ipc.Args, class msg.ClassID) (ids []raygo.Ob
 		if !isMedium(arg.Bytes) {
 			continue
 		}
-		id := raygo.NewTaskID(p.job.ID, p.id, raygo.SeqLimit+p.medium.arguments%argumentIDs).Object(0)
-		p.medium.arguments++
-		v, ok := p.store(id, arg.Format, arg.Bytes)
-		if !ok {
-			break
+		if id, ok := p.objectOf(arg, all); ok {
+			*arg = ipc.Arg{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{id}}
+			ids = append(ids, id)
 		}
-		p.batch.events = append(p.batch.events, &msg.Put{Object: id, Proc: p.id, Value: v})
-		*arg = ipc.Arg{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{id}}
-		ids = append(ids, id)
 	}
-	args.Raw = ipc.WithSpanOf(args.Raw, ipc.AppendArgs(nil, args.List, args.Nested))
+	if len(ids) > 0 {
+		args.Raw = ipc.WithSpanOf(args.Raw, ipc.AppendArgs(nil, args.List, args.Nested))
+	}
 	return ids
 }
 
-func (p *Proc) storesArguments(args *ipc.Args, class msg.ClassID) bool {
+// objectOf returns an object with the bytes of a medium argument, held by the process. A value that is seen
+// for the first time gets one only with storesAll.
+func (p *Proc) objectOf(arg *ipc.Arg, storesAll bool) (id raygo.ObjectID, ok bool) {
+	c := content{inFrame: arg.Bytes, format: arg.Format, size: uint64(len(arg.Bytes))}
+	o, found := p.lookUp(&c)
+	if found == foundEqual {
+		return o.id, true
+	}
+	if found == foundNothing && !storesAll {
+		return id, false
+	}
+	c.id = raygo.NewTaskID(p.job.ID, p.id, raygo.SeqLimit+p.medium.arguments%argumentIDs).Object(0)
+	p.medium.arguments++
+	v, ok := p.store(c.id, arg.Format, arg.Bytes)
+	if ok {
+		p.batch.events = append(p.batch.events, &msg.Put{Object: c.id, Proc: p.id, Value: v})
+		p.makeOriginal(o, &c, found)
+	}
+	return c.id, ok
+}
+
+// storesArguments reports whether all medium arguments of a call are to be stored, and whether repeated ones are.
+func (p *Proc) storesArguments(args *ipc.Args, class msg.ClassID) (all, repeated bool) {
 	refs := len(args.List) + len(args.Nested)
 	for i := range args.List {
 		refs += len(args.List[i].Refs)
 	}
 	if refs > raygo.MaxArgs || !slices.ContainsFunc(args.List, func(a ipc.Arg) bool { return isMedium(a.Bytes) }) {
-		return false
+		return false, false
 	}
 	p.table.Loop.Lock()
 	defer p.table.Loop.Unlock()
-	return p.table.Loop.Core().StoresArguments(p.id, p.isDriver(), class)
+	core := p.table.Loop.Core()
+	return core.StoresArguments(p.id, p.isDriver(), class), core.StoresRepeatedArguments(p.id, p.isDriver(), class)
 }
 
 // store makes an object of bytes from a frame. It reports false if the store does not take them.

@@ -51,6 +51,8 @@ type Proc struct {
 	batch batch
 	// medium is for medium.go. Only the reader uses it.
 	medium mediumValues
+	// equal is for equal.go. Only the reader uses it.
+	equal equalValues
 
 	// actorClasses has the options of the classes about actors or placement groups, whose calls may concern other jobs.
 	actorClasses map[uint32]*raygo.Options
@@ -86,6 +88,8 @@ type Proc struct {
 	goodbye *ipc.Goodbye // its Goodbye, or nil; only the reader uses it
 	// resends says that the driver sends again what its earlier connections had sent. Only the reader uses it.
 	resends bool
+	// resumable says that the driver may do so in a later connection. Only the reader uses it.
+	resumable bool
 
 	// parked has the calls that wait for a lookup of a name, and some that have ended. Only the reader uses it.
 	parked map[raygo.TaskID]*parkedCall
@@ -154,6 +158,7 @@ func (t *Table) NewProc(c *ipc.Conn) *Proc {
 		pins:     map[raygo.ObjectID]int{}, allocs: map[raygo.ObjectID]room{},
 		waiting: map[raygo.ObjectID]context.CancelFunc{}, keeps: map[uint32]bool{},
 		actorClasses: map[uint32]*raygo.Options{}, claims: map[raygo.ObjectID]func(){},
+		equal: equalValues{originals: map[fingerprint]*original{}, puts: map[raygo.ObjectID]*put{}},
 	}
 	p.outbox.Flush = func() { _ = c.Flush() } // its reader sees the end of a broken connection
 	return p
@@ -260,9 +265,10 @@ func (p *Proc) Serve() {
 	p.unparkAll()
 	p.releaseClasses()
 	t := p.table
-	t.Loop.Lock()
-	p.forget()
-	t.Loop.Unlock()
+	t.Loop.Turn(func() {
+		t.endHolds(func(h *hold) bool { return h.proc == p }) // or a detached job would keep them
+		p.forget()
+	})
 }
 
 // hangUp tells the process why, and closes.

@@ -5,6 +5,7 @@
 //	proc.go, batch.go     reading a connection
 //	decode.go             what each frame means
 //	alloc.go              room in shared memory
+//	equal.go              equal arguments become one object
 //	notify.go, driver.go  results and output for a process
 //	questions.go          queries, and their answers
 //	names.go, proxies.go  names and actors of other jobs
@@ -76,7 +77,8 @@ type Table struct {
 
 	// scratch is the buffer of InFrame. The loop guards it.
 	scratch []byte
-	cutOff  prometheus.Counter
+
+	cutOff, sharedBytes, uncompared prometheus.Counter
 
 	// The loop guards the rest.
 	procs map[raygo.ProcID]*Proc
@@ -84,6 +86,9 @@ type Table struct {
 	late map[*Proc]struct{}
 	// allOutput has the guests that are shown all that a job prints: see raygo.MethodOptions.AllOutput.
 	allOutput map[jobPair]*Proc
+	// holds has the repeated arguments that are kept between calls, and heldBytes is their size.
+	holds     map[raygo.ObjectID]*hold
+	heldBytes uint64
 	// nextProc is the lower half of the latest process ID.
 	nextProc uint32
 }
@@ -98,8 +103,17 @@ func New(cfg Config) *Table {
 			Name: "raygo_programs_cut_off_total",
 			Help: "Programs that were disconnected since they did not read what they had asked for.",
 		}),
+		holds: map[raygo.ObjectID]*hold{},
+		sharedBytes: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "raygo_equal_argument_bytes_total",
+			Help: "Bytes of arguments for which calls got an earlier object with the same content.",
+		}),
+		uncompared: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "raygo_equal_argument_overflows_total",
+			Help: "Values that were not kept for a comparison with later arguments, because of a limit.",
+		}),
 	}
-	cfg.Registerer.MustRegister(t.cutOff)
+	cfg.Registerer.MustRegister(t.cutOff, t.sharedBytes, t.uncompared)
 	return t
 }
 

@@ -20,6 +20,7 @@ func (w *worker) argumentValues(e *msg.Execute) []ipc.Resolved {
 		values[i] = ipc.Resolved{ID: r.ID, Value: conns.ValueOf(&r.Value)}
 		room -= valueOverhead + len(values[i].Value.Bytes)
 	}
+	onlyPython := w.job.PythonCode != nil && len(w.job.Functions) == 0
 	pinned := w.pool.Fetcher.Extents(e.Task)
 	for i := range e.Values {
 		v := &e.Values[i].Value
@@ -27,7 +28,7 @@ func (w *worker) argumentValues(e *msg.Execute) []ipc.Resolved {
 			continue
 		}
 		values[i].Value = w.proc.StoredAt(v, pinned[v.Store])
-		if w.job.PythonCode != nil || used+int(v.Size) > room {
+		if onlyPython || used+int(v.Size) > room {
 			continue
 		}
 		if inFrame, ok := w.proc.InFrame(v, pinned[v.Store], used); ok {

@@ -40,6 +40,7 @@ class RemoteFunction(Generic[Handle]):
         self._function = source.function
         self._source = source
         self._options = options
+        self._memoized = bool(options.get("memoize"))
         # The arguments and the result of the last call of `options` that could be cached.
         self._variant: tuple[object, RemoteFunction[Any]] | None = None
         # The peer knows the function with its options by a number: see `_call.define`. This caches the session's
@@ -77,7 +78,8 @@ class RemoteFunction(Generic[Handle]):
                 handle = _local.call(session, self._function, self._returns, args, kwargs)
                 return handle
             epoch, number, code = self._class = self._define(session)
-        handle = _call.submit(session, number, self._returns, _call.pack(session, args, kwargs, code))
+        arguments = _call.pack(session, args, kwargs, code, memoized=self._memoized)
+        handle = _call.submit(session, number, self._returns, arguments)
         if type(handle) is ObjectRefGenerator and self._options.get("_generator_backpressure_num_objects"):
             handle._own_limit = session.may_stall = True
         return handle

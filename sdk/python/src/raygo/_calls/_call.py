@@ -1,10 +1,11 @@
 """Sends calls.
 
-A call of a pickled function has up to three arguments on the wire:
+A call of a pickled function has these arguments on the wire:
 
 1. the value `(args, kwargs, slots)`, with None in the place of each ref; `slots` names those places
 2. those refs, gathered, so that the peer delivers their values
 3. the pickled function, if it is too large for its class or is redefined again and again
+4. and on: if the first is the last piece of a pickle, the earlier pieces (see `_pieces`)
 
 A call by name has its arguments one by one, in the formats that Go reads.
 """
@@ -16,7 +17,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from raygo._calls import _trace
-from raygo._objects import _store, _values
+from raygo._objects import _pieces, _store, _values
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
@@ -63,24 +64,43 @@ def is_redefined(session: Session, function: object, digest: str) -> bool:
 
 
 def pack(
-    session: Session, args: tuple[Any, ...], kwargs: dict[str, Any], code: ObjectRef[Any] | None, first: bytes = b""
+    session: Session,
+    args: tuple[Any, ...],
+    kwargs: dict[str, Any],
+    code: ObjectRef[Any] | None,
+    first: bytes = b"",
+    memoized: bool = False,
 ) -> Arguments:
     """Encode the arguments for a pickled function.
 
     `code` is the function, if it travels as an object. `first` is the ID of an object to list before the refs nested in
-    the arguments: a call of a method names its actor's handle so.
+    the arguments: a call of a method names its actor's handle so. A `memoized` call is known by the bytes of its
+    arguments, so those are not cut into pieces.
     """
     if not kwargs and code is None and (not args or SCALARS.issuperset(map(type, args))):
         data = pickle.dumps((args, kwargs, ()), 5)
-        if len(data) <= session.inline:
+        if len(data) <= session.inline and (len(data) <= _pieces.SMALL or len(args) == 1):
             return b"\1" + SIZED.pack(ARG_INLINE, PICKLE, len(data)) + data + (_ONE_ID + first if first else NO_IDS), ()
     refs = {slot: arg for slot, arg in (*enumerate(args), *kwargs.items()) if isinstance(arg, ObjectRef)}
     positional = [None if i in refs else arg for i, arg in enumerate(args)]
     named = {name: None if name in refs else arg for name, arg in kwargs.items()}
-    encoded = _values.encode((positional, named, list(refs)))
+    whole, values = (positional, named, list(refs)), (*args, *kwargs.values())
+    large = _pieces.possibly_large(values)
+    stands_alone = large and len(values) - len(refs) == 1 and id(large[0]) in map(id, values)
+    if not large or stands_alone or memoized or _may_reach_older_worker(session, first):
+        encoded = _values.encode(whole)
+    else:
+        *earlier, encoded = _pieces.encode(whole, large)
+        if earlier:
+            return _section(session, [encoded, list(refs.values()), code or [], *earlier], first)
     if not refs and not code:
         return _section(session, [encoded], first)
     return _section(session, [encoded, list(refs.values()), *([code] if code else [])], first)
+
+
+def _may_reach_older_worker(session: Session, actor: bytes) -> bool:
+    """Say whether the callee may have another program's copy of raygo. Before 0.5.0 that cannot read pieces."""
+    return session.is_attached or (bool(actor) and not actor.startswith(session.job_id))
 
 
 def pack_plain(session: Session, args: Sequence[Any]) -> Arguments:
@@ -98,7 +118,7 @@ def _section(
     nested: list[ObjectRef[Any]] = []
     for arg in args:
         if isinstance(arg, tuple) and arg[2] > min(session.inline, _wire.MAX_FRAME // 2 // len(args)):
-            arg = _store.put(session, arg)
+            arg = _store.put(session, arg, is_argument=True)
         if isinstance(arg, ObjectRef):
             parts += (bytes([_wire.ARG_REF]), *ids_in(session, [arg]))
             needed.append(arg)

@@ -41,6 +41,7 @@ class Driver(FutureSession):
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
+        self.is_attached = bool(settings.attach)
         # Whether this process has got SIGTERM.
         self.terminated = False
         # The uncaught exception from before this job began, if any. It does not count as the job's failure.

@@ -126,6 +126,7 @@ class Session(Connection, abc.ABC):
     """The connection of a driver or a worker, with the state that both have."""
 
     is_worker = False
+    is_attached = False  # whether this is a driver that has attached to a job that was there already
     is_of_task = False  # whether this is a driver that a task has started, and that has joined the task's job
 
     def __init__(self, sock: socket.socket, hello: dict[int, Any]) -> None:

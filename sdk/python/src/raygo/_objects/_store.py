@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import gc
 import threading
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from time import monotonic
 from typing import Any
 
@@ -24,11 +24,17 @@ _NOT_FETCHED = (_wire.OBJECT_LOST, _wire.STORE_FULL, _wire.OUT_OF_DISK)  # failu
 Fetches = dict[bytes, list[Value]]  # the answers to `Session.fetch`, by object ID
 
 
-def put(session: Session, encoded: Encoded, inline: int = 0) -> ObjectRef[Any]:
-    """Make an object of an encoded value. `inline` lowers the size above which it is stored."""
+def put(session: Session, encoded: Encoded, inline: int = 0, is_argument: bool = False) -> ObjectRef[Any]:
+    """Make an object of an encoded value. `inline` lowers the size above which it is stored.
+
+    `is_argument` says that the object only serves one call, so that the peer may use an equal one in its place.
+    """
     id = session.new_task_id() + _wire.FIRST
     try:
-        return put_placed(session, id, place(session, id, encoded, inline=inline), encoded[1])
+        placed = place(session, id, encoded, inline=inline)
+        if is_argument:
+            session.send_later(_wire.id_frames(_wire.ARGUMENT, [id]))
+        return put_placed(session, id, placed, encoded[1])
     except BaseException:  # an interrupt may come between the two; after the second, the peer ignores this
         session.send(_wire.id_frames(_wire.ABANDON, [id]))
         raise
@@ -95,16 +101,23 @@ def _store(session: Session, id: bytes, parts: list[bytes | memoryview], size: i
         raise
 
 
-def load(session: Session, id: bytes, value: Value, ref: ObjectRef[Any] | None = None, in_place: bool = True) -> Any:
+def load(
+    session: Session,
+    id: bytes,
+    value: Value,
+    ref: ObjectRef[Any] | None = None,
+    in_place: bool = True,
+    decode: Callable[..., Any] = _values.decode,
+) -> Any:
     """Decode an object's value, or raise its failure. Without `ref` it is an argument of the task."""
     kind, form, payload = value
     if kind == INLINE:
-        result = _values.decode(form, payload)
+        result = decode(form, payload)
     elif kind == STORED and payload.size <= session.inline_limit:  # a copy costs less than a mapping, and pins nothing
-        result = _values.decode(form, session.arena.read(payload), in_place=True)
+        result = decode(form, session.arena.read(payload), in_place=True)
     elif kind == STORED:
         in_place = session.arena.may_keep(payload) if ref else in_place or session.arena.is_free(payload)
-        result = _values.decode(form, session.arena.view(payload, ref), in_place)
+        result = decode(form, session.arena.view(payload, ref), in_place)
     elif kind == FAILED:
         raise _failures.of_object(id, payload)
     else:

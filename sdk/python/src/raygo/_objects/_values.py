@@ -41,7 +41,7 @@ Encoded = tuple[int, list[bytes | memoryview], int, list[ObjectRef[Any]]]
 _heads: dict[tuple[Any, ...], bytes] = {}
 _MAX_HEADS = 256
 _CONTAINERS = frozenset({tuple, list, dict})
-_MAX_PLAIN = 32  # items that `_is_plain` looks at
+_MAX_PLAIN = 32  # items that `is_plain` looks at
 _FOREIGN_DTYPE = 2  # the `isbuiltin` of a type that another package has added to numpy
 
 
@@ -106,20 +106,14 @@ def encode(value: Any) -> Encoded:
     layout = _layout_of(value) if cls.__name__ == "ndarray" else None
     if layout and (head := _heads.get(layout)):
         return BUFFERS, [head, pickle.PickleBuffer(value).raw()], len(head) + value.nbytes, []
-    if _is_plain(value):
+    if is_plain(value):
         data = pickle.dumps(value, 5, buffer_callback=buffers.append)
         refs: list[ObjectRef[Any]] = []
     else:
         data, refs = pickled(value, buffers.append)
     if not buffers:
         return PICKLE, [data], len(data), refs
-    pieces = [memoryview(data), *(buffer.raw() for buffer in buffers)]
-    parts: list[bytes | memoryview] = [struct.pack(f"<I{len(pieces)}Q", len(pieces), *map(len, pieces))]
-    size = len(parts[0])
-    for piece in pieces:
-        padding = bytes(-size % ALIGNMENT)
-        parts += (padding, piece)
-        size += len(padding) + len(piece)
+    parts, size = with_buffers([data], buffers)
     if layout:
         if len(_heads) >= _MAX_HEADS:
             _heads.clear()
@@ -127,7 +121,21 @@ def encode(value: Any) -> Encoded:
     return BUFFERS, parts, size, refs
 
 
-def _is_plain(value: Any) -> bool:
+def with_buffers(chunks: list[bytes], buffers: list[pickle.PickleBuffer]) -> tuple[list[bytes | memoryview], int]:
+    """Lay out the chunks of a pickle and its buffers in the format BUFFERS. Return the parts and their size."""
+    views, size = [buffer.raw() for buffer in buffers], sum(map(len, chunks))
+    head = struct.pack(f"<I{1 + len(views)}Q", 1 + len(views), size, *map(len, views))
+    head += bytes(-len(head) % ALIGNMENT)
+    parts: list[bytes | memoryview] = [head, *chunks]
+    size += len(head)
+    for view in views:
+        padding = bytes(-size % ALIGNMENT)
+        parts += (padding, view)
+        size += len(padding) + len(view)
+    return parts, size
+
+
+def is_plain(value: Any) -> bool:
     """Say whether a value is a few scalars and numeric arrays in built-in containers, as most arguments are.
 
     `pickle` gives the same bytes for it as `Pickler`, which calls back into Python for every array.
@@ -169,18 +177,24 @@ def pickled(
     value: Any, on_buffer: Callable[[pickle.PickleBuffer], None] | None = None
 ) -> tuple[bytes, list[ObjectRef[Any]]]:
     """Pickle a value, and list the refs inside it."""
+    file = io.BytesIO()
+    refs = dump(Pickler(file, 5, on_buffer), value)
+    return file.getvalue(), refs
+
+
+def dump(pickler: pickle.Pickler, value: Any) -> list[ObjectRef[Any]]:
+    """Give a value to a pickler, and list the refs inside it."""
     if state := getattr(sys.modules.get("starlette.datastructures"), "State", None):
         # Every FastAPI app has one, and its __getattr__ recurses without end while it is unpickled.
         cloudpickle.Pickler.dispatch_table.setdefault(state, lambda value: (type(value), (value._state,)))
-    file = io.BytesIO()
     refs: list[ObjectRef[Any]] = []
     outer = pickling.refs  # a __reduce__ may call put
     try:
         pickling.refs = refs
-        Pickler(file, 5, on_buffer).dump(value)
+        pickler.dump(value)
     finally:
         pickling.refs = outer
-    return file.getvalue(), refs
+    return refs
 
 
 def encode_plain(value: Any) -> Encoded:
@@ -203,12 +217,12 @@ def encode_plain(value: Any) -> Encoded:
     return CBOR, [data], len(data), refs
 
 
-def unpickled(data: bytes | memoryview, buffers: list[Any] | None = None) -> Any:
+def unpickled(data: Any, buffers: list[Any] | None = None, load: Callable[..., Any] = pickle.loads) -> Any:
     """Unpickle a value. If it came from another job, the refs inside it become those of their copies."""
     outer = pickling.reads  # a __setstate__ may call get
     try:
         pickling.reads = True
-        return pickle.loads(data, buffers=buffers)
+        return load(data, buffers=buffers)
     finally:
         pickling.reads = outer
 
@@ -223,6 +237,11 @@ def decode(form: int, data: bytes | memoryview, in_place: bool = False) -> Any:
         return bytes(data)
     if form != BUFFERS:
         raise ValueError(f"a value has the unknown format {form}: a newer raygo wrote it")
+    return unpickled(*split_buffers(data, in_place))
+
+
+def split_buffers(data: bytes | memoryview, in_place: bool) -> tuple[bytes | memoryview, list[Any]]:
+    """Return the pickle and the buffers of a value in the format BUFFERS."""
     if not in_place:
         copy = aligned(len(data))
         copy[:] = data
@@ -233,4 +252,4 @@ def decode(form: int, data: bytes | memoryview, in_place: bool = False) -> Any:
         at += -at % ALIGNMENT
         pieces.append(data[at : at + size])
         at += size
-    return unpickled(pieces[0], pieces[1:])
+    return pieces[0], pieces[1:]

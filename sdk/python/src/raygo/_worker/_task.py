@@ -16,7 +16,7 @@ from typing import Any
 
 from raygo._calls import _trace
 from raygo._calls._results import LAZY, replying, results_of
-from raygo._objects import _errors, _store, _values
+from raygo._objects import _errors, _pieces, _store, _values
 from raygo._objects._attempt import Attempt, Definition, Function
 from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
@@ -184,7 +184,7 @@ class Task(Attempt):
         if not cls.go:
             # Arrays that earlier calls have kept cannot be spilled. Once they take much of the store, calls get copies.
             kept = self._worker.arena.budget_used()
-            args, kwargs, slots = self._load(given[0], values, in_place=kept < _UNSHARED_VIEWS)
+            args, kwargs, slots = self._load_by_value(given, values, in_place=kept < _UNSHARED_VIEWS)
             if slots:
                 for slot, value in zip(slots, self._load(given[1], values, in_place=kept < 1), strict=True):
                     (args if isinstance(slot, int) else kwargs)[slot] = value
@@ -227,6 +227,19 @@ class Task(Attempt):
         if isinstance(arg, list):
             return [self._load(id, values, in_place) for id in arg]
         return _store.load(self._worker, arg, values[arg], in_place=in_place)
+
+    def _load_by_value(self, given: list[Any], values: dict[bytes, Value], in_place: bool) -> Any:
+        """Decode the arguments that are no refs. `_call` describes where their pieces are."""
+        earlier = given[3:]
+        if not earlier:
+            return self._load(given[0], values, in_place)
+        pieces = [
+            _pieces.open_piece(*arg)
+            if isinstance(arg, tuple)
+            else _store.load(self._worker, arg, values[arg], in_place=in_place, decode=_pieces.open_piece)
+            for arg in (*earlier, given[0])
+        ]
+        return _pieces.decode(pieces)
 
     def _load_from_go(self, caller: Caller, given: list[Any], values: dict[bytes, Value]) -> list[Any]:
         args = []
