@@ -46,6 +46,7 @@ func init() {
 		"raygo.ErrActorDied": ErrActorDied, "raygo.ErrActorUnavailable": ErrActorUnavailable,
 		"raygo.ErrNoActor": ErrNoActor, "raygo.ErrNameTaken": ErrNameTaken,
 		"raygo.ErrGroupRemoved": ErrGroupRemoved, "raygo.ErrNotKnownYet": ErrNotKnownYet,
+		"raygo.ErrPoolClosed": ErrPoolClosed,
 	} {
 		_ = RegisterSentinel(name, err)
 	}

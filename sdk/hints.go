@@ -71,9 +71,7 @@ func (h *hints) tell(about, format string, args ...any) {
 		h.told = map[string]bool{}
 	}
 	h.told[about] = true
-	logMutex.Lock()
-	defer logMutex.Unlock()
-	fmt.Fprintf(os.Stderr, "(raygo hint) "+strings.TrimSpace(format)+"\n", args...)
+	writeStderr(fmt.Sprintf("(raygo hint) "+strings.TrimSpace(format)+"\n", args...))
 }
 
 // waiting records that a Get starts to wait for id. next is the sequence number of the next call.

@@ -1,7 +1,6 @@
 package raygo
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"strings"
@@ -10,12 +9,37 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// logMutex keeps this package's messages on stderr from interleaving.
-var logMutex sync.Mutex
+// logMutex keeps this package's messages on stderr from interleaving. It also guards statusLine,
+// the progress bar in the terminal's last line, which is "" while none is shown.
+var (
+	logMutex   sync.Mutex
+	statusLine string
+)
+
+const eraseLine = "\r\x1b[K"
+
+// writeStderr writes whole lines, above the progress bar if there is one.
+func writeStderr(lines string) {
+	logMutex.Lock()
+	defer logMutex.Unlock()
+	if statusLine != "" {
+		lines = eraseLine + lines + statusLine
+	}
+	_, _ = os.Stderr.WriteString(lines)
+}
+
+func setStatusLine(line string) {
+	logMutex.Lock()
+	defer logMutex.Unlock()
+	if line != statusLine {
+		statusLine = line
+		_, _ = os.Stderr.WriteString(eraseLine + line)
+	}
+}
 
 // printLog writes lines of tasks' output, or of the peer itself, to stderr.
 func printLog(l *ipc.Log) {
-	var b bytes.Buffer
+	var b strings.Builder
 	prefix := fmt.Sprintf("(%s pid=%d peer=%s) ", shortFunction(l.Function), l.PID, shortPeer(l.Peer))
 	switch {
 	case l.Hint && os.Getenv(HintsEnv) == "off":
@@ -30,16 +54,12 @@ func printLog(l *ipc.Log) {
 		b.WriteString(line)
 		b.WriteByte('\n')
 	}
-	logMutex.Lock()
-	defer logMutex.Unlock()
-	_, _ = os.Stderr.Write(b.Bytes())
+	writeStderr(b.String())
 }
 
 // say tells the user something about the session itself.
 func say(format string, args ...any) {
-	logMutex.Lock()
-	defer logMutex.Unlock()
-	fmt.Fprintf(os.Stderr, "(raygo) "+format+"\n", args...)
+	writeStderr(fmt.Sprintf("(raygo) "+format+"\n", args...))
 }
 
 // shortFunction is a function's name without its package.

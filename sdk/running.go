@@ -232,6 +232,16 @@ func (r *running) blocked(ctx context.Context, kind ipc.BlockKind, w *waiter) er
 		return s.await(ctx, w)
 	}
 	s.mu.Lock()
+	for r.state == stateResuming && r.w.current == r {
+		// Another goroutine has asked for the CPU. It can be given up again only once it is here.
+		resumed := &waiter{left: 1, bad: -1}
+		r.waits = append(r.waits, resumed)
+		s.mu.Unlock()
+		if err := s.await(ctx, resumed); err != nil {
+			return err
+		}
+		s.mu.Lock()
+	}
 	if w.done.Load() {
 		s.mu.Unlock()
 		return nil

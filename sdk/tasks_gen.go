@@ -14,9 +14,7 @@ type Task0[R any] struct {
 	fn      func(context.Context) (R, error)
 }
 
-// Func0 registers fn, a named package-level function, as a remote function. Call it from a
-// package-level variable or init. opts are the defaults for its calls. It panics if fn is a closure
-// or already registered, if one of its types cannot be encoded, or if an option is invalid.
+// Func0 is [Func1] for 0 parameters.
 func Func0[R any](
 	fn func(context.Context) (R, error), opts ...Option,
 ) *Task0[R] {
@@ -34,8 +32,7 @@ func Func0[R any](
 	return &Task0[R]{options: co, fn: fn}
 }
 
-// Python0 declares the Python function "module.function" of the job's PythonDir. Structs
-// are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
+// Python0 is [Python1] for 0 parameters.
 func Python0[R any](name string, opts ...Option) *Task0[R] {
 	return &Task0[R]{
 		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{}, opts),
@@ -43,24 +40,14 @@ func Python0[R any](name string, opts ...Option) *Task0[R] {
 	}
 }
 
-// Remote submits a call and returns a ref to its result. An unfinished task is cancelled when ctx
-// ends, also by a deferred cancel; pass context.WithoutCancel(ctx) to let it run on. A call whose
-// context is already over does not run. In both cases the ref's error is ErrTaskCancelled and names
-// context.Cause(ctx).
-//
-// There are two exceptions. Calls that a task makes with its own context survive its return. In a
-// [Detached] job a driver's calls survive the driver's end, and a cancel in its last second.
-//
-// Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
-// has too many unfinished calls, or the store has no room for a large argument.
+// Remote is like [Task1.Remote].
 func (t *Task0[R]) Remote(ctx context.Context) Ref[R] {
 	x := t.options.call(ctx)
 
 	return Ref[R]{h: x.submit()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the
-// function gets.
+// RemoteArgs is like [Task1.RemoteArgs].
 func (t *Task0[R]) RemoteArgs(
 	ctx context.Context,
 ) Ref[R] {
@@ -69,18 +56,17 @@ func (t *Task0[R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options returns a copy of the task with options overridden. A bad option is the
-// error of the refs that the copy's calls return.
+// Options is like [Task1.Options].
 func (t *Task0[R]) Options(opts ...Option) *Task0[R] {
 	return &Task0[R]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local calls the function here, without a cluster.
+// Local is like [Task1.Local].
 func (t *Task0[R]) Local(ctx context.Context) (R, error) {
 	return t.fn(ctx)
 }
 
-// Task1 is a remote function of 1 parameters.
+// Task1 is a remote function of 1 parameter.
 type Task1[A, R any] struct {
 	options *callOptions
 	fn      func(context.Context, A) (R, error)
@@ -165,9 +151,7 @@ type Task2[A, B, R any] struct {
 	fn      func(context.Context, A, B) (R, error)
 }
 
-// Func2 registers fn, a named package-level function, as a remote function. Call it from a
-// package-level variable or init. opts are the defaults for its calls. It panics if fn is a closure
-// or already registered, if one of its types cannot be encoded, or if an option is invalid.
+// Func2 is [Func1] for 2 parameters.
 func Func2[A, B, R any](
 	fn func(context.Context, A, B) (R, error), opts ...Option,
 ) *Task2[A, B, R] {
@@ -195,8 +179,7 @@ func Func2[A, B, R any](
 	return &Task2[A, B, R]{options: co, fn: fn}
 }
 
-// Python2 declares the Python function "module.function" of the job's PythonDir. Structs
-// are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
+// Python2 is [Python1] for 2 parameters.
 func Python2[A, B, R any](name string, opts ...Option) *Task2[A, B, R] {
 	return &Task2[A, B, R]{
 		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{
@@ -207,16 +190,7 @@ func Python2[A, B, R any](name string, opts ...Option) *Task2[A, B, R] {
 	}
 }
 
-// Remote submits a call and returns a ref to its result. An unfinished task is cancelled when ctx
-// ends, also by a deferred cancel; pass context.WithoutCancel(ctx) to let it run on. A call whose
-// context is already over does not run. In both cases the ref's error is ErrTaskCancelled and names
-// context.Cause(ctx).
-//
-// There are two exceptions. Calls that a task makes with its own context survive its return. In a
-// [Detached] job a driver's calls survive the driver's end, and a cancel in its last second.
-//
-// Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
-// has too many unfinished calls, or the store has no room for a large argument.
+// Remote is like [Task1.Remote].
 func (t *Task2[A, B, R]) Remote(ctx context.Context, a A, b B) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -224,8 +198,7 @@ func (t *Task2[A, B, R]) Remote(ctx context.Context, a A, b B) Ref[R] {
 	return Ref[R]{h: x.submit()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the
-// function gets.
+// RemoteArgs is like [Task1.RemoteArgs].
 func (t *Task2[A, B, R]) RemoteArgs(
 	ctx context.Context, a Arg[A], b Arg[B],
 ) Ref[R] {
@@ -235,13 +208,12 @@ func (t *Task2[A, B, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options returns a copy of the task with options overridden. A bad option is the
-// error of the refs that the copy's calls return.
+// Options is like [Task1.Options].
 func (t *Task2[A, B, R]) Options(opts ...Option) *Task2[A, B, R] {
 	return &Task2[A, B, R]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local calls the function here, without a cluster.
+// Local is like [Task1.Local].
 func (t *Task2[A, B, R]) Local(ctx context.Context, a A, b B) (R, error) {
 	return t.fn(ctx, a, b)
 }
@@ -252,9 +224,7 @@ type Task3[A, B, C, R any] struct {
 	fn      func(context.Context, A, B, C) (R, error)
 }
 
-// Func3 registers fn, a named package-level function, as a remote function. Call it from a
-// package-level variable or init. opts are the defaults for its calls. It panics if fn is a closure
-// or already registered, if one of its types cannot be encoded, or if an option is invalid.
+// Func3 is [Func1] for 3 parameters.
 func Func3[A, B, C, R any](
 	fn func(context.Context, A, B, C) (R, error), opts ...Option,
 ) *Task3[A, B, C, R] {
@@ -287,8 +257,7 @@ func Func3[A, B, C, R any](
 	return &Task3[A, B, C, R]{options: co, fn: fn}
 }
 
-// Python3 declares the Python function "module.function" of the job's PythonDir. Structs
-// are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
+// Python3 is [Python1] for 3 parameters.
 func Python3[A, B, C, R any](name string, opts ...Option) *Task3[A, B, C, R] {
 	return &Task3[A, B, C, R]{
 		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{
@@ -300,16 +269,7 @@ func Python3[A, B, C, R any](name string, opts ...Option) *Task3[A, B, C, R] {
 	}
 }
 
-// Remote submits a call and returns a ref to its result. An unfinished task is cancelled when ctx
-// ends, also by a deferred cancel; pass context.WithoutCancel(ctx) to let it run on. A call whose
-// context is already over does not run. In both cases the ref's error is ErrTaskCancelled and names
-// context.Cause(ctx).
-//
-// There are two exceptions. Calls that a task makes with its own context survive its return. In a
-// [Detached] job a driver's calls survive the driver's end, and a cancel in its last second.
-//
-// Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
-// has too many unfinished calls, or the store has no room for a large argument.
+// Remote is like [Task1.Remote].
 func (t *Task3[A, B, C, R]) Remote(ctx context.Context, a A, b B, c C) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -318,8 +278,7 @@ func (t *Task3[A, B, C, R]) Remote(ctx context.Context, a A, b B, c C) Ref[R] {
 	return Ref[R]{h: x.submit()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the
-// function gets.
+// RemoteArgs is like [Task1.RemoteArgs].
 func (t *Task3[A, B, C, R]) RemoteArgs(
 	ctx context.Context, a Arg[A], b Arg[B], c Arg[C],
 ) Ref[R] {
@@ -330,13 +289,12 @@ func (t *Task3[A, B, C, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options returns a copy of the task with options overridden. A bad option is the
-// error of the refs that the copy's calls return.
+// Options is like [Task1.Options].
 func (t *Task3[A, B, C, R]) Options(opts ...Option) *Task3[A, B, C, R] {
 	return &Task3[A, B, C, R]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local calls the function here, without a cluster.
+// Local is like [Task1.Local].
 func (t *Task3[A, B, C, R]) Local(ctx context.Context, a A, b B, c C) (R, error) {
 	return t.fn(ctx, a, b, c)
 }
@@ -347,9 +305,7 @@ type Task4[A, B, C, D, R any] struct {
 	fn      func(context.Context, A, B, C, D) (R, error)
 }
 
-// Func4 registers fn, a named package-level function, as a remote function. Call it from a
-// package-level variable or init. opts are the defaults for its calls. It panics if fn is a closure
-// or already registered, if one of its types cannot be encoded, or if an option is invalid.
+// Func4 is [Func1] for 4 parameters.
 func Func4[A, B, C, D, R any](
 	fn func(context.Context, A, B, C, D) (R, error), opts ...Option,
 ) *Task4[A, B, C, D, R] {
@@ -387,8 +343,7 @@ func Func4[A, B, C, D, R any](
 	return &Task4[A, B, C, D, R]{options: co, fn: fn}
 }
 
-// Python4 declares the Python function "module.function" of the job's PythonDir. Structs
-// are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
+// Python4 is [Python1] for 4 parameters.
 func Python4[A, B, C, D, R any](name string, opts ...Option) *Task4[A, B, C, D, R] {
 	return &Task4[A, B, C, D, R]{
 		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{
@@ -401,16 +356,7 @@ func Python4[A, B, C, D, R any](name string, opts ...Option) *Task4[A, B, C, D, 
 	}
 }
 
-// Remote submits a call and returns a ref to its result. An unfinished task is cancelled when ctx
-// ends, also by a deferred cancel; pass context.WithoutCancel(ctx) to let it run on. A call whose
-// context is already over does not run. In both cases the ref's error is ErrTaskCancelled and names
-// context.Cause(ctx).
-//
-// There are two exceptions. Calls that a task makes with its own context survive its return. In a
-// [Detached] job a driver's calls survive the driver's end, and a cancel in its last second.
-//
-// Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
-// has too many unfinished calls, or the store has no room for a large argument.
+// Remote is like [Task1.Remote].
 func (t *Task4[A, B, C, D, R]) Remote(ctx context.Context, a A, b B, c C, d D) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -420,8 +366,7 @@ func (t *Task4[A, B, C, D, R]) Remote(ctx context.Context, a A, b B, c C, d D) R
 	return Ref[R]{h: x.submit()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the
-// function gets.
+// RemoteArgs is like [Task1.RemoteArgs].
 func (t *Task4[A, B, C, D, R]) RemoteArgs(
 	ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D],
 ) Ref[R] {
@@ -433,13 +378,12 @@ func (t *Task4[A, B, C, D, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options returns a copy of the task with options overridden. A bad option is the
-// error of the refs that the copy's calls return.
+// Options is like [Task1.Options].
 func (t *Task4[A, B, C, D, R]) Options(opts ...Option) *Task4[A, B, C, D, R] {
 	return &Task4[A, B, C, D, R]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local calls the function here, without a cluster.
+// Local is like [Task1.Local].
 func (t *Task4[A, B, C, D, R]) Local(ctx context.Context, a A, b B, c C, d D) (R, error) {
 	return t.fn(ctx, a, b, c, d)
 }
@@ -450,9 +394,7 @@ type Task5[A, B, C, D, E, R any] struct {
 	fn      func(context.Context, A, B, C, D, E) (R, error)
 }
 
-// Func5 registers fn, a named package-level function, as a remote function. Call it from a
-// package-level variable or init. opts are the defaults for its calls. It panics if fn is a closure
-// or already registered, if one of its types cannot be encoded, or if an option is invalid.
+// Func5 is [Func1] for 5 parameters.
 func Func5[A, B, C, D, E, R any](
 	fn func(context.Context, A, B, C, D, E) (R, error), opts ...Option,
 ) *Task5[A, B, C, D, E, R] {
@@ -495,8 +437,7 @@ func Func5[A, B, C, D, E, R any](
 	return &Task5[A, B, C, D, E, R]{options: co, fn: fn}
 }
 
-// Python5 declares the Python function "module.function" of the job's PythonDir. Structs
-// are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
+// Python5 is [Python1] for 5 parameters.
 func Python5[A, B, C, D, E, R any](name string, opts ...Option) *Task5[A, B, C, D, E, R] {
 	return &Task5[A, B, C, D, E, R]{
 		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{
@@ -510,16 +451,7 @@ func Python5[A, B, C, D, E, R any](name string, opts ...Option) *Task5[A, B, C, 
 	}
 }
 
-// Remote submits a call and returns a ref to its result. An unfinished task is cancelled when ctx
-// ends, also by a deferred cancel; pass context.WithoutCancel(ctx) to let it run on. A call whose
-// context is already over does not run. In both cases the ref's error is ErrTaskCancelled and names
-// context.Cause(ctx).
-//
-// There are two exceptions. Calls that a task makes with its own context survive its return. In a
-// [Detached] job a driver's calls survive the driver's end, and a cancel in its last second.
-//
-// Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
-// has too many unfinished calls, or the store has no room for a large argument.
+// Remote is like [Task1.Remote].
 func (t *Task5[A, B, C, D, E, R]) Remote(ctx context.Context, a A, b B, c C, d D, e E) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -530,8 +462,7 @@ func (t *Task5[A, B, C, D, E, R]) Remote(ctx context.Context, a A, b B, c C, d D
 	return Ref[R]{h: x.submit()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the
-// function gets.
+// RemoteArgs is like [Task1.RemoteArgs].
 func (t *Task5[A, B, C, D, E, R]) RemoteArgs(
 	ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D], e Arg[E],
 ) Ref[R] {
@@ -544,13 +475,12 @@ func (t *Task5[A, B, C, D, E, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options returns a copy of the task with options overridden. A bad option is the
-// error of the refs that the copy's calls return.
+// Options is like [Task1.Options].
 func (t *Task5[A, B, C, D, E, R]) Options(opts ...Option) *Task5[A, B, C, D, E, R] {
 	return &Task5[A, B, C, D, E, R]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local calls the function here, without a cluster.
+// Local is like [Task1.Local].
 func (t *Task5[A, B, C, D, E, R]) Local(ctx context.Context, a A, b B, c C, d D, e E) (R, error) {
 	return t.fn(ctx, a, b, c, d, e)
 }
@@ -561,8 +491,7 @@ type Generator0[R any] struct {
 	fn      func(context.Context) iter.Seq2[R, error]
 }
 
-// Gen0 registers fn, a named package-level function, as a remote generator. The rules of
-// Func0 apply.
+// Gen0 is [Gen1] for 0 parameters.
 func Gen0[R any](
 	fn func(context.Context) iter.Seq2[R, error], opts ...Option,
 ) *Generator0[R] {
@@ -576,7 +505,7 @@ func Gen0[R any](
 	return &Generator0[R]{options: co, fn: fn}
 }
 
-// PythonGen0 is Python0 for a function that yields.
+// PythonGen0 is [PythonGen1] for 0 parameters.
 func PythonGen0[R any](name string, opts ...Option) *Generator0[R] {
 	return &Generator0[R]{
 		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{}, opts),
@@ -586,18 +515,14 @@ func PythonGen0[R any](name string, opts ...Option) *Generator0[R] {
 	}
 }
 
-// Remote starts the generator on the cluster and returns its stream at once. The generator
-// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that. A call
-// whose context is already over does not run. In both cases the error names context.Cause(ctx).
-// [Task0.Remote] has the exceptions.
+// Remote is like [Generator1.Remote].
 func (t *Generator0[R]) Remote(ctx context.Context) *Stream[R] {
 	x := t.options.call(ctx)
 
 	return startStream[R](x)
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the
-// generator gets.
+// RemoteArgs is like [Generator1.RemoteArgs].
 func (t *Generator0[R]) RemoteArgs(
 	ctx context.Context,
 ) *Stream[R] {
@@ -606,18 +531,17 @@ func (t *Generator0[R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options returns a copy of the generator with options overridden. A bad option
-// is the error of the streams that the copy's calls return.
+// Options is like [Generator1.Options].
 func (t *Generator0[R]) Options(opts ...Option) *Generator0[R] {
 	return &Generator0[R]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local runs the generator here, without a cluster.
+// Local is like [Generator1.Local].
 func (t *Generator0[R]) Local(ctx context.Context) iter.Seq2[R, error] {
 	return t.fn(ctx)
 }
 
-// Generator1 is a remote generator of 1 parameters.
+// Generator1 is a remote generator of 1 parameter.
 type Generator1[A, R any] struct {
 	options *callOptions
 	fn      func(context.Context, A) iter.Seq2[R, error]
@@ -692,8 +616,7 @@ type Generator2[A, B, R any] struct {
 	fn      func(context.Context, A, B) iter.Seq2[R, error]
 }
 
-// Gen2 registers fn, a named package-level function, as a remote generator. The rules of
-// Func2 apply.
+// Gen2 is [Gen1] for 2 parameters.
 func Gen2[A, B, R any](
 	fn func(context.Context, A, B) iter.Seq2[R, error], opts ...Option,
 ) *Generator2[A, B, R] {
@@ -717,7 +640,7 @@ func Gen2[A, B, R any](
 	return &Generator2[A, B, R]{options: co, fn: fn}
 }
 
-// PythonGen2 is Python2 for a function that yields.
+// PythonGen2 is [PythonGen1] for 2 parameters.
 func PythonGen2[A, B, R any](name string, opts ...Option) *Generator2[A, B, R] {
 	return &Generator2[A, B, R]{
 		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{
@@ -730,10 +653,7 @@ func PythonGen2[A, B, R any](name string, opts ...Option) *Generator2[A, B, R] {
 	}
 }
 
-// Remote starts the generator on the cluster and returns its stream at once. The generator
-// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that. A call
-// whose context is already over does not run. In both cases the error names context.Cause(ctx).
-// [Task2.Remote] has the exceptions.
+// Remote is like [Generator1.Remote].
 func (t *Generator2[A, B, R]) Remote(ctx context.Context, a A, b B) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -741,8 +661,7 @@ func (t *Generator2[A, B, R]) Remote(ctx context.Context, a A, b B) *Stream[R] {
 	return startStream[R](x)
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the
-// generator gets.
+// RemoteArgs is like [Generator1.RemoteArgs].
 func (t *Generator2[A, B, R]) RemoteArgs(
 	ctx context.Context, a Arg[A], b Arg[B],
 ) *Stream[R] {
@@ -752,13 +671,12 @@ func (t *Generator2[A, B, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options returns a copy of the generator with options overridden. A bad option
-// is the error of the streams that the copy's calls return.
+// Options is like [Generator1.Options].
 func (t *Generator2[A, B, R]) Options(opts ...Option) *Generator2[A, B, R] {
 	return &Generator2[A, B, R]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local runs the generator here, without a cluster.
+// Local is like [Generator1.Local].
 func (t *Generator2[A, B, R]) Local(ctx context.Context, a A, b B) iter.Seq2[R, error] {
 	return t.fn(ctx, a, b)
 }
@@ -769,8 +687,7 @@ type Generator3[A, B, C, R any] struct {
 	fn      func(context.Context, A, B, C) iter.Seq2[R, error]
 }
 
-// Gen3 registers fn, a named package-level function, as a remote generator. The rules of
-// Func3 apply.
+// Gen3 is [Gen1] for 3 parameters.
 func Gen3[A, B, C, R any](
 	fn func(context.Context, A, B, C) iter.Seq2[R, error], opts ...Option,
 ) *Generator3[A, B, C, R] {
@@ -799,7 +716,7 @@ func Gen3[A, B, C, R any](
 	return &Generator3[A, B, C, R]{options: co, fn: fn}
 }
 
-// PythonGen3 is Python3 for a function that yields.
+// PythonGen3 is [PythonGen1] for 3 parameters.
 func PythonGen3[A, B, C, R any](name string, opts ...Option) *Generator3[A, B, C, R] {
 	return &Generator3[A, B, C, R]{
 		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{
@@ -813,10 +730,7 @@ func PythonGen3[A, B, C, R any](name string, opts ...Option) *Generator3[A, B, C
 	}
 }
 
-// Remote starts the generator on the cluster and returns its stream at once. The generator
-// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that. A call
-// whose context is already over does not run. In both cases the error names context.Cause(ctx).
-// [Task3.Remote] has the exceptions.
+// Remote is like [Generator1.Remote].
 func (t *Generator3[A, B, C, R]) Remote(ctx context.Context, a A, b B, c C) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -825,8 +739,7 @@ func (t *Generator3[A, B, C, R]) Remote(ctx context.Context, a A, b B, c C) *Str
 	return startStream[R](x)
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the
-// generator gets.
+// RemoteArgs is like [Generator1.RemoteArgs].
 func (t *Generator3[A, B, C, R]) RemoteArgs(
 	ctx context.Context, a Arg[A], b Arg[B], c Arg[C],
 ) *Stream[R] {
@@ -837,13 +750,12 @@ func (t *Generator3[A, B, C, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options returns a copy of the generator with options overridden. A bad option
-// is the error of the streams that the copy's calls return.
+// Options is like [Generator1.Options].
 func (t *Generator3[A, B, C, R]) Options(opts ...Option) *Generator3[A, B, C, R] {
 	return &Generator3[A, B, C, R]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local runs the generator here, without a cluster.
+// Local is like [Generator1.Local].
 func (t *Generator3[A, B, C, R]) Local(ctx context.Context, a A, b B, c C) iter.Seq2[R, error] {
 	return t.fn(ctx, a, b, c)
 }
@@ -854,8 +766,7 @@ type Generator4[A, B, C, D, R any] struct {
 	fn      func(context.Context, A, B, C, D) iter.Seq2[R, error]
 }
 
-// Gen4 registers fn, a named package-level function, as a remote generator. The rules of
-// Func4 apply.
+// Gen4 is [Gen1] for 4 parameters.
 func Gen4[A, B, C, D, R any](
 	fn func(context.Context, A, B, C, D) iter.Seq2[R, error], opts ...Option,
 ) *Generator4[A, B, C, D, R] {
@@ -889,7 +800,7 @@ func Gen4[A, B, C, D, R any](
 	return &Generator4[A, B, C, D, R]{options: co, fn: fn}
 }
 
-// PythonGen4 is Python4 for a function that yields.
+// PythonGen4 is [PythonGen1] for 4 parameters.
 func PythonGen4[A, B, C, D, R any](name string, opts ...Option) *Generator4[A, B, C, D, R] {
 	return &Generator4[A, B, C, D, R]{
 		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{
@@ -904,10 +815,7 @@ func PythonGen4[A, B, C, D, R any](name string, opts ...Option) *Generator4[A, B
 	}
 }
 
-// Remote starts the generator on the cluster and returns its stream at once. The generator
-// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that. A call
-// whose context is already over does not run. In both cases the error names context.Cause(ctx).
-// [Task4.Remote] has the exceptions.
+// Remote is like [Generator1.Remote].
 func (t *Generator4[A, B, C, D, R]) Remote(ctx context.Context, a A, b B, c C, d D) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -917,8 +825,7 @@ func (t *Generator4[A, B, C, D, R]) Remote(ctx context.Context, a A, b B, c C, d
 	return startStream[R](x)
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the
-// generator gets.
+// RemoteArgs is like [Generator1.RemoteArgs].
 func (t *Generator4[A, B, C, D, R]) RemoteArgs(
 	ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D],
 ) *Stream[R] {
@@ -930,13 +837,12 @@ func (t *Generator4[A, B, C, D, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options returns a copy of the generator with options overridden. A bad option
-// is the error of the streams that the copy's calls return.
+// Options is like [Generator1.Options].
 func (t *Generator4[A, B, C, D, R]) Options(opts ...Option) *Generator4[A, B, C, D, R] {
 	return &Generator4[A, B, C, D, R]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local runs the generator here, without a cluster.
+// Local is like [Generator1.Local].
 func (t *Generator4[A, B, C, D, R]) Local(ctx context.Context, a A, b B, c C, d D) iter.Seq2[R, error] {
 	return t.fn(ctx, a, b, c, d)
 }
@@ -947,8 +853,7 @@ type Generator5[A, B, C, D, E, R any] struct {
 	fn      func(context.Context, A, B, C, D, E) iter.Seq2[R, error]
 }
 
-// Gen5 registers fn, a named package-level function, as a remote generator. The rules of
-// Func5 apply.
+// Gen5 is [Gen1] for 5 parameters.
 func Gen5[A, B, C, D, E, R any](
 	fn func(context.Context, A, B, C, D, E) iter.Seq2[R, error], opts ...Option,
 ) *Generator5[A, B, C, D, E, R] {
@@ -987,7 +892,7 @@ func Gen5[A, B, C, D, E, R any](
 	return &Generator5[A, B, C, D, E, R]{options: co, fn: fn}
 }
 
-// PythonGen5 is Python5 for a function that yields.
+// PythonGen5 is [PythonGen1] for 5 parameters.
 func PythonGen5[A, B, C, D, E, R any](name string, opts ...Option) *Generator5[A, B, C, D, E, R] {
 	return &Generator5[A, B, C, D, E, R]{
 		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{
@@ -1003,10 +908,7 @@ func PythonGen5[A, B, C, D, E, R any](name string, opts ...Option) *Generator5[A
 	}
 }
 
-// Remote starts the generator on the cluster and returns its stream at once. The generator
-// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that. A call
-// whose context is already over does not run. In both cases the error names context.Cause(ctx).
-// [Task5.Remote] has the exceptions.
+// Remote is like [Generator1.Remote].
 func (t *Generator5[A, B, C, D, E, R]) Remote(ctx context.Context, a A, b B, c C, d D, e E) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -1017,8 +919,7 @@ func (t *Generator5[A, B, C, D, E, R]) Remote(ctx context.Context, a A, b B, c C
 	return startStream[R](x)
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the
-// generator gets.
+// RemoteArgs is like [Generator1.RemoteArgs].
 func (t *Generator5[A, B, C, D, E, R]) RemoteArgs(
 	ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D], e Arg[E],
 ) *Stream[R] {
@@ -1031,13 +932,12 @@ func (t *Generator5[A, B, C, D, E, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options returns a copy of the generator with options overridden. A bad option
-// is the error of the streams that the copy's calls return.
+// Options is like [Generator1.Options].
 func (t *Generator5[A, B, C, D, E, R]) Options(opts ...Option) *Generator5[A, B, C, D, E, R] {
 	return &Generator5[A, B, C, D, E, R]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local runs the generator here, without a cluster.
+// Local is like [Generator1.Local].
 func (t *Generator5[A, B, C, D, E, R]) Local(ctx context.Context, a A, b B, c C, d D, e E) iter.Seq2[R, error] {
 	return t.fn(ctx, a, b, c, d, e)
 }
@@ -1047,9 +947,7 @@ type Constructor0[S any] struct {
 	options *callOptions
 }
 
-// Actor0 registers fn, a named package-level function, as the constructor of an actor. What fn
-// returns is the actor's state, which stays in its worker. fn's context lasts until the actor ends. The
-// rules of Func0 apply.
+// Actor0 is [Actor1] for 0 parameters.
 func Actor0[S any](
 	fn func(context.Context) (S, error), opts ...Option,
 ) *Constructor0[S] {
@@ -1067,18 +965,14 @@ func Actor0[S any](
 	return &Constructor0[S]{options: co}
 }
 
-// Remote starts an actor and returns its handle, without waiting for a place or for the constructor. With
-// [Named] it waits to learn whether the name is free. The end of ctx does not end the actor.
-//
-// If the constructor fails, calls fail with ErrActorDied. Other errors are in [Actor.Err], and calls fail
-// with those too.
+// Remote is like [Constructor1.Remote].
 func (t *Constructor0[S]) Remote(ctx context.Context) Actor[S] {
 	x := t.options.call(ctx)
 
 	return Actor[S]{h: x.create()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the constructor gets.
+// RemoteArgs is like [Constructor1.RemoteArgs].
 func (t *Constructor0[S]) RemoteArgs(
 	ctx context.Context,
 ) Actor[S] {
@@ -1087,13 +981,12 @@ func (t *Constructor0[S]) RemoteArgs(
 	return Actor[S]{h: x.create()}
 }
 
-// Options returns a copy of the constructor with options overridden. A bad option is the error of the
-// handles that the copy returns.
+// Options is like [Constructor1.Options].
 func (t *Constructor0[S]) Options(opts ...Option) *Constructor0[S] {
 	return &Constructor0[S]{options: t.options.with(opts)}
 }
 
-// Constructor1 makes actors whose state is an S, from 1 parameters.
+// Constructor1 makes actors whose state is an S, from 1 parameter.
 type Constructor1[S, A any] struct {
 	options *callOptions
 }
@@ -1154,9 +1047,7 @@ type Constructor2[S, A, B any] struct {
 	options *callOptions
 }
 
-// Actor2 registers fn, a named package-level function, as the constructor of an actor. What fn
-// returns is the actor's state, which stays in its worker. fn's context lasts until the actor ends. The
-// rules of Func2 apply.
+// Actor2 is [Actor1] for 2 parameters.
 func Actor2[S, A, B any](
 	fn func(context.Context, A, B) (S, error), opts ...Option,
 ) *Constructor2[S, A, B] {
@@ -1184,11 +1075,7 @@ func Actor2[S, A, B any](
 	return &Constructor2[S, A, B]{options: co}
 }
 
-// Remote starts an actor and returns its handle, without waiting for a place or for the constructor. With
-// [Named] it waits to learn whether the name is free. The end of ctx does not end the actor.
-//
-// If the constructor fails, calls fail with ErrActorDied. Other errors are in [Actor.Err], and calls fail
-// with those too.
+// Remote is like [Constructor1.Remote].
 func (t *Constructor2[S, A, B]) Remote(ctx context.Context, a A, b B) Actor[S] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -1196,7 +1083,7 @@ func (t *Constructor2[S, A, B]) Remote(ctx context.Context, a A, b B) Actor[S] {
 	return Actor[S]{h: x.create()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the constructor gets.
+// RemoteArgs is like [Constructor1.RemoteArgs].
 func (t *Constructor2[S, A, B]) RemoteArgs(
 	ctx context.Context, a Arg[A], b Arg[B],
 ) Actor[S] {
@@ -1206,8 +1093,7 @@ func (t *Constructor2[S, A, B]) RemoteArgs(
 	return Actor[S]{h: x.create()}
 }
 
-// Options returns a copy of the constructor with options overridden. A bad option is the error of the
-// handles that the copy returns.
+// Options is like [Constructor1.Options].
 func (t *Constructor2[S, A, B]) Options(opts ...Option) *Constructor2[S, A, B] {
 	return &Constructor2[S, A, B]{options: t.options.with(opts)}
 }
@@ -1217,9 +1103,7 @@ type Constructor3[S, A, B, C any] struct {
 	options *callOptions
 }
 
-// Actor3 registers fn, a named package-level function, as the constructor of an actor. What fn
-// returns is the actor's state, which stays in its worker. fn's context lasts until the actor ends. The
-// rules of Func3 apply.
+// Actor3 is [Actor1] for 3 parameters.
 func Actor3[S, A, B, C any](
 	fn func(context.Context, A, B, C) (S, error), opts ...Option,
 ) *Constructor3[S, A, B, C] {
@@ -1252,11 +1136,7 @@ func Actor3[S, A, B, C any](
 	return &Constructor3[S, A, B, C]{options: co}
 }
 
-// Remote starts an actor and returns its handle, without waiting for a place or for the constructor. With
-// [Named] it waits to learn whether the name is free. The end of ctx does not end the actor.
-//
-// If the constructor fails, calls fail with ErrActorDied. Other errors are in [Actor.Err], and calls fail
-// with those too.
+// Remote is like [Constructor1.Remote].
 func (t *Constructor3[S, A, B, C]) Remote(ctx context.Context, a A, b B, c C) Actor[S] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -1265,7 +1145,7 @@ func (t *Constructor3[S, A, B, C]) Remote(ctx context.Context, a A, b B, c C) Ac
 	return Actor[S]{h: x.create()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the constructor gets.
+// RemoteArgs is like [Constructor1.RemoteArgs].
 func (t *Constructor3[S, A, B, C]) RemoteArgs(
 	ctx context.Context, a Arg[A], b Arg[B], c Arg[C],
 ) Actor[S] {
@@ -1276,8 +1156,7 @@ func (t *Constructor3[S, A, B, C]) RemoteArgs(
 	return Actor[S]{h: x.create()}
 }
 
-// Options returns a copy of the constructor with options overridden. A bad option is the error of the
-// handles that the copy returns.
+// Options is like [Constructor1.Options].
 func (t *Constructor3[S, A, B, C]) Options(opts ...Option) *Constructor3[S, A, B, C] {
 	return &Constructor3[S, A, B, C]{options: t.options.with(opts)}
 }
@@ -1287,9 +1166,7 @@ type Constructor4[S, A, B, C, D any] struct {
 	options *callOptions
 }
 
-// Actor4 registers fn, a named package-level function, as the constructor of an actor. What fn
-// returns is the actor's state, which stays in its worker. fn's context lasts until the actor ends. The
-// rules of Func4 apply.
+// Actor4 is [Actor1] for 4 parameters.
 func Actor4[S, A, B, C, D any](
 	fn func(context.Context, A, B, C, D) (S, error), opts ...Option,
 ) *Constructor4[S, A, B, C, D] {
@@ -1327,11 +1204,7 @@ func Actor4[S, A, B, C, D any](
 	return &Constructor4[S, A, B, C, D]{options: co}
 }
 
-// Remote starts an actor and returns its handle, without waiting for a place or for the constructor. With
-// [Named] it waits to learn whether the name is free. The end of ctx does not end the actor.
-//
-// If the constructor fails, calls fail with ErrActorDied. Other errors are in [Actor.Err], and calls fail
-// with those too.
+// Remote is like [Constructor1.Remote].
 func (t *Constructor4[S, A, B, C, D]) Remote(ctx context.Context, a A, b B, c C, d D) Actor[S] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -1341,7 +1214,7 @@ func (t *Constructor4[S, A, B, C, D]) Remote(ctx context.Context, a A, b B, c C,
 	return Actor[S]{h: x.create()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the constructor gets.
+// RemoteArgs is like [Constructor1.RemoteArgs].
 func (t *Constructor4[S, A, B, C, D]) RemoteArgs(
 	ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D],
 ) Actor[S] {
@@ -1353,8 +1226,7 @@ func (t *Constructor4[S, A, B, C, D]) RemoteArgs(
 	return Actor[S]{h: x.create()}
 }
 
-// Options returns a copy of the constructor with options overridden. A bad option is the error of the
-// handles that the copy returns.
+// Options is like [Constructor1.Options].
 func (t *Constructor4[S, A, B, C, D]) Options(opts ...Option) *Constructor4[S, A, B, C, D] {
 	return &Constructor4[S, A, B, C, D]{options: t.options.with(opts)}
 }
@@ -1364,9 +1236,7 @@ type Constructor5[S, A, B, C, D, E any] struct {
 	options *callOptions
 }
 
-// Actor5 registers fn, a named package-level function, as the constructor of an actor. What fn
-// returns is the actor's state, which stays in its worker. fn's context lasts until the actor ends. The
-// rules of Func5 apply.
+// Actor5 is [Actor1] for 5 parameters.
 func Actor5[S, A, B, C, D, E any](
 	fn func(context.Context, A, B, C, D, E) (S, error), opts ...Option,
 ) *Constructor5[S, A, B, C, D, E] {
@@ -1409,11 +1279,7 @@ func Actor5[S, A, B, C, D, E any](
 	return &Constructor5[S, A, B, C, D, E]{options: co}
 }
 
-// Remote starts an actor and returns its handle, without waiting for a place or for the constructor. With
-// [Named] it waits to learn whether the name is free. The end of ctx does not end the actor.
-//
-// If the constructor fails, calls fail with ErrActorDied. Other errors are in [Actor.Err], and calls fail
-// with those too.
+// Remote is like [Constructor1.Remote].
 func (t *Constructor5[S, A, B, C, D, E]) Remote(ctx context.Context, a A, b B, c C, d D, e E) Actor[S] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -1424,7 +1290,7 @@ func (t *Constructor5[S, A, B, C, D, E]) Remote(ctx context.Context, a A, b B, c
 	return Actor[S]{h: x.create()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the constructor gets.
+// RemoteArgs is like [Constructor1.RemoteArgs].
 func (t *Constructor5[S, A, B, C, D, E]) RemoteArgs(
 	ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D], e Arg[E],
 ) Actor[S] {
@@ -1437,8 +1303,7 @@ func (t *Constructor5[S, A, B, C, D, E]) RemoteArgs(
 	return Actor[S]{h: x.create()}
 }
 
-// Options returns a copy of the constructor with options overridden. A bad option is the error of the
-// handles that the copy returns.
+// Options is like [Constructor1.Options].
 func (t *Constructor5[S, A, B, C, D, E]) Options(opts ...Option) *Constructor5[S, A, B, C, D, E] {
 	return &Constructor5[S, A, B, C, D, E]{options: t.options.with(opts)}
 }
@@ -1448,8 +1313,7 @@ type ActorMethod0[S, R any] struct {
 	options *callOptions
 }
 
-// Method0 registers a method expression, such as (*Counter).Add, for calls of actors. fn may also be a
-// named function whose first parameter is the state. The rules of Func0 apply.
+// Method0 is [Method1] for 0 parameters.
 func Method0[S, R any](
 	fn func(S, context.Context) (R, error), opts ...Option,
 ) *ActorMethod0[S, R] {
@@ -1472,9 +1336,7 @@ func Method0[S, R any](
 	return &ActorMethod0[S, R]{options: co}
 }
 
-// Remote calls the method of an actor, and returns a ref to its result. It is like [Task0.Remote], but
-// the call runs at most once unless it has MaxRetries. An error or a panic of the method is a *TaskError,
-// and the actor lives on. Remote blocks while the actor's mailbox is full.
+// Remote is like [ActorMethod1.Remote].
 func (t *ActorMethod0[S, R]) Remote(
 	ctx context.Context, actor Actor[S],
 ) Ref[R] {
@@ -1483,8 +1345,7 @@ func (t *ActorMethod0[S, R]) Remote(
 	return Ref[R]{h: x.submit()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the method gets. Until they are
-// ready, this process's later calls of the actor wait too.
+// RemoteArgs is like [ActorMethod1.RemoteArgs].
 func (t *ActorMethod0[S, R]) RemoteArgs(
 	ctx context.Context, actor Actor[S],
 ) Ref[R] {
@@ -1493,13 +1354,19 @@ func (t *ActorMethod0[S, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options returns a copy of the method with options overridden. A bad option is the error of the refs
-// that the copy's calls return.
+// On is like [ActorMethod1.On].
+func (t *ActorMethod0[S, R]) On(pool *Pool[S]) func(context.Context) Ref[R] {
+	return func(ctx context.Context) Ref[R] {
+		return CallPool(ctx, pool, func(actor Actor[S]) Ref[R] { return t.Remote(ctx, actor) })
+	}
+}
+
+// Options is like [ActorMethod1.Options].
 func (t *ActorMethod0[S, R]) Options(opts ...Option) *ActorMethod0[S, R] {
 	return &ActorMethod0[S, R]{options: t.options.with(opts)}
 }
 
-// ActorMethod1 is a method of 1 parameters, of actors whose state is an S.
+// ActorMethod1 is a method of 1 parameter, of actors whose state is an S.
 type ActorMethod1[S, A, R any] struct {
 	options *callOptions
 }
@@ -1554,6 +1421,14 @@ func (t *ActorMethod1[S, A, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
+// On returns a function that calls the method of a free actor of pool. It blocks until an actor is
+// free, as [CallPool] does.
+func (t *ActorMethod1[S, A, R]) On(pool *Pool[S]) func(context.Context, A) Ref[R] {
+	return func(ctx context.Context, a A) Ref[R] {
+		return CallPool(ctx, pool, func(actor Actor[S]) Ref[R] { return t.Remote(ctx, actor, a) })
+	}
+}
+
 // Options returns a copy of the method with options overridden. A bad option is the error of the refs
 // that the copy's calls return.
 func (t *ActorMethod1[S, A, R]) Options(opts ...Option) *ActorMethod1[S, A, R] {
@@ -1565,8 +1440,7 @@ type ActorMethod2[S, A, B, R any] struct {
 	options *callOptions
 }
 
-// Method2 registers a method expression, such as (*Counter).Add, for calls of actors. fn may also be a
-// named function whose first parameter is the state. The rules of Func2 apply.
+// Method2 is [Method1] for 2 parameters.
 func Method2[S, A, B, R any](
 	fn func(S, context.Context, A, B) (R, error), opts ...Option,
 ) *ActorMethod2[S, A, B, R] {
@@ -1599,9 +1473,7 @@ func Method2[S, A, B, R any](
 	return &ActorMethod2[S, A, B, R]{options: co}
 }
 
-// Remote calls the method of an actor, and returns a ref to its result. It is like [Task2.Remote], but
-// the call runs at most once unless it has MaxRetries. An error or a panic of the method is a *TaskError,
-// and the actor lives on. Remote blocks while the actor's mailbox is full.
+// Remote is like [ActorMethod1.Remote].
 func (t *ActorMethod2[S, A, B, R]) Remote(
 	ctx context.Context, actor Actor[S], a A, b B,
 ) Ref[R] {
@@ -1611,8 +1483,7 @@ func (t *ActorMethod2[S, A, B, R]) Remote(
 	return Ref[R]{h: x.submit()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the method gets. Until they are
-// ready, this process's later calls of the actor wait too.
+// RemoteArgs is like [ActorMethod1.RemoteArgs].
 func (t *ActorMethod2[S, A, B, R]) RemoteArgs(
 	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B],
 ) Ref[R] {
@@ -1622,8 +1493,14 @@ func (t *ActorMethod2[S, A, B, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options returns a copy of the method with options overridden. A bad option is the error of the refs
-// that the copy's calls return.
+// On is like [ActorMethod1.On].
+func (t *ActorMethod2[S, A, B, R]) On(pool *Pool[S]) func(context.Context, A, B) Ref[R] {
+	return func(ctx context.Context, a A, b B) Ref[R] {
+		return CallPool(ctx, pool, func(actor Actor[S]) Ref[R] { return t.Remote(ctx, actor, a, b) })
+	}
+}
+
+// Options is like [ActorMethod1.Options].
 func (t *ActorMethod2[S, A, B, R]) Options(opts ...Option) *ActorMethod2[S, A, B, R] {
 	return &ActorMethod2[S, A, B, R]{options: t.options.with(opts)}
 }
@@ -1633,8 +1510,7 @@ type ActorMethod3[S, A, B, C, R any] struct {
 	options *callOptions
 }
 
-// Method3 registers a method expression, such as (*Counter).Add, for calls of actors. fn may also be a
-// named function whose first parameter is the state. The rules of Func3 apply.
+// Method3 is [Method1] for 3 parameters.
 func Method3[S, A, B, C, R any](
 	fn func(S, context.Context, A, B, C) (R, error), opts ...Option,
 ) *ActorMethod3[S, A, B, C, R] {
@@ -1672,9 +1548,7 @@ func Method3[S, A, B, C, R any](
 	return &ActorMethod3[S, A, B, C, R]{options: co}
 }
 
-// Remote calls the method of an actor, and returns a ref to its result. It is like [Task3.Remote], but
-// the call runs at most once unless it has MaxRetries. An error or a panic of the method is a *TaskError,
-// and the actor lives on. Remote blocks while the actor's mailbox is full.
+// Remote is like [ActorMethod1.Remote].
 func (t *ActorMethod3[S, A, B, C, R]) Remote(
 	ctx context.Context, actor Actor[S], a A, b B, c C,
 ) Ref[R] {
@@ -1685,8 +1559,7 @@ func (t *ActorMethod3[S, A, B, C, R]) Remote(
 	return Ref[R]{h: x.submit()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the method gets. Until they are
-// ready, this process's later calls of the actor wait too.
+// RemoteArgs is like [ActorMethod1.RemoteArgs].
 func (t *ActorMethod3[S, A, B, C, R]) RemoteArgs(
 	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B], c Arg[C],
 ) Ref[R] {
@@ -1697,8 +1570,14 @@ func (t *ActorMethod3[S, A, B, C, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options returns a copy of the method with options overridden. A bad option is the error of the refs
-// that the copy's calls return.
+// On is like [ActorMethod1.On].
+func (t *ActorMethod3[S, A, B, C, R]) On(pool *Pool[S]) func(context.Context, A, B, C) Ref[R] {
+	return func(ctx context.Context, a A, b B, c C) Ref[R] {
+		return CallPool(ctx, pool, func(actor Actor[S]) Ref[R] { return t.Remote(ctx, actor, a, b, c) })
+	}
+}
+
+// Options is like [ActorMethod1.Options].
 func (t *ActorMethod3[S, A, B, C, R]) Options(opts ...Option) *ActorMethod3[S, A, B, C, R] {
 	return &ActorMethod3[S, A, B, C, R]{options: t.options.with(opts)}
 }
@@ -1708,8 +1587,7 @@ type ActorMethod4[S, A, B, C, D, R any] struct {
 	options *callOptions
 }
 
-// Method4 registers a method expression, such as (*Counter).Add, for calls of actors. fn may also be a
-// named function whose first parameter is the state. The rules of Func4 apply.
+// Method4 is [Method1] for 4 parameters.
 func Method4[S, A, B, C, D, R any](
 	fn func(S, context.Context, A, B, C, D) (R, error), opts ...Option,
 ) *ActorMethod4[S, A, B, C, D, R] {
@@ -1752,9 +1630,7 @@ func Method4[S, A, B, C, D, R any](
 	return &ActorMethod4[S, A, B, C, D, R]{options: co}
 }
 
-// Remote calls the method of an actor, and returns a ref to its result. It is like [Task4.Remote], but
-// the call runs at most once unless it has MaxRetries. An error or a panic of the method is a *TaskError,
-// and the actor lives on. Remote blocks while the actor's mailbox is full.
+// Remote is like [ActorMethod1.Remote].
 func (t *ActorMethod4[S, A, B, C, D, R]) Remote(
 	ctx context.Context, actor Actor[S], a A, b B, c C, d D,
 ) Ref[R] {
@@ -1766,8 +1642,7 @@ func (t *ActorMethod4[S, A, B, C, D, R]) Remote(
 	return Ref[R]{h: x.submit()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the method gets. Until they are
-// ready, this process's later calls of the actor wait too.
+// RemoteArgs is like [ActorMethod1.RemoteArgs].
 func (t *ActorMethod4[S, A, B, C, D, R]) RemoteArgs(
 	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B], c Arg[C], d Arg[D],
 ) Ref[R] {
@@ -1779,8 +1654,14 @@ func (t *ActorMethod4[S, A, B, C, D, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options returns a copy of the method with options overridden. A bad option is the error of the refs
-// that the copy's calls return.
+// On is like [ActorMethod1.On].
+func (t *ActorMethod4[S, A, B, C, D, R]) On(pool *Pool[S]) func(context.Context, A, B, C, D) Ref[R] {
+	return func(ctx context.Context, a A, b B, c C, d D) Ref[R] {
+		return CallPool(ctx, pool, func(actor Actor[S]) Ref[R] { return t.Remote(ctx, actor, a, b, c, d) })
+	}
+}
+
+// Options is like [ActorMethod1.Options].
 func (t *ActorMethod4[S, A, B, C, D, R]) Options(opts ...Option) *ActorMethod4[S, A, B, C, D, R] {
 	return &ActorMethod4[S, A, B, C, D, R]{options: t.options.with(opts)}
 }
@@ -1790,8 +1671,7 @@ type ActorMethod5[S, A, B, C, D, E, R any] struct {
 	options *callOptions
 }
 
-// Method5 registers a method expression, such as (*Counter).Add, for calls of actors. fn may also be a
-// named function whose first parameter is the state. The rules of Func5 apply.
+// Method5 is [Method1] for 5 parameters.
 func Method5[S, A, B, C, D, E, R any](
 	fn func(S, context.Context, A, B, C, D, E) (R, error), opts ...Option,
 ) *ActorMethod5[S, A, B, C, D, E, R] {
@@ -1839,9 +1719,7 @@ func Method5[S, A, B, C, D, E, R any](
 	return &ActorMethod5[S, A, B, C, D, E, R]{options: co}
 }
 
-// Remote calls the method of an actor, and returns a ref to its result. It is like [Task5.Remote], but
-// the call runs at most once unless it has MaxRetries. An error or a panic of the method is a *TaskError,
-// and the actor lives on. Remote blocks while the actor's mailbox is full.
+// Remote is like [ActorMethod1.Remote].
 func (t *ActorMethod5[S, A, B, C, D, E, R]) Remote(
 	ctx context.Context, actor Actor[S], a A, b B, c C, d D, e E,
 ) Ref[R] {
@@ -1854,8 +1732,7 @@ func (t *ActorMethod5[S, A, B, C, D, E, R]) Remote(
 	return Ref[R]{h: x.submit()}
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the method gets. Until they are
-// ready, this process's later calls of the actor wait too.
+// RemoteArgs is like [ActorMethod1.RemoteArgs].
 func (t *ActorMethod5[S, A, B, C, D, E, R]) RemoteArgs(
 	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B], c Arg[C], d Arg[D], e Arg[E],
 ) Ref[R] {
@@ -1868,8 +1745,14 @@ func (t *ActorMethod5[S, A, B, C, D, E, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options returns a copy of the method with options overridden. A bad option is the error of the refs
-// that the copy's calls return.
+// On is like [ActorMethod1.On].
+func (t *ActorMethod5[S, A, B, C, D, E, R]) On(pool *Pool[S]) func(context.Context, A, B, C, D, E) Ref[R] {
+	return func(ctx context.Context, a A, b B, c C, d D, e E) Ref[R] {
+		return CallPool(ctx, pool, func(actor Actor[S]) Ref[R] { return t.Remote(ctx, actor, a, b, c, d, e) })
+	}
+}
+
+// Options is like [ActorMethod1.Options].
 func (t *ActorMethod5[S, A, B, C, D, E, R]) Options(opts ...Option) *ActorMethod5[S, A, B, C, D, E, R] {
 	return &ActorMethod5[S, A, B, C, D, E, R]{options: t.options.with(opts)}
 }
@@ -1879,8 +1762,7 @@ type GeneratorMethod0[S, R any] struct {
 	options *callOptions
 }
 
-// GenMethod0 is Method0 for a method that yields. A call lasts until its last item, and it
-// pauses while its consumer is behind. An actor that runs one call at a time runs no other meanwhile.
+// GenMethod0 is [GenMethod1] for 0 parameters.
 func GenMethod0[S, R any](
 	fn func(S, context.Context) iter.Seq2[R, error], opts ...Option,
 ) *GeneratorMethod0[S, R] {
@@ -1899,7 +1781,7 @@ func GenMethod0[S, R any](
 	return &GeneratorMethod0[S, R]{options: co}
 }
 
-// Remote calls the method of an actor, and returns its stream. See [ActorMethod0.Remote].
+// Remote is like [GeneratorMethod1.Remote].
 func (t *GeneratorMethod0[S, R]) Remote(
 	ctx context.Context, actor Actor[S],
 ) *Stream[R] {
@@ -1908,7 +1790,7 @@ func (t *GeneratorMethod0[S, R]) Remote(
 	return startStream[R](x)
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the method gets.
+// RemoteArgs is like [GeneratorMethod1.RemoteArgs].
 func (t *GeneratorMethod0[S, R]) RemoteArgs(
 	ctx context.Context, actor Actor[S],
 ) *Stream[R] {
@@ -1917,13 +1799,12 @@ func (t *GeneratorMethod0[S, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options returns a copy of the method with options overridden. A bad option is the error of the streams
-// that the copy's calls return.
+// Options is like [GeneratorMethod1.Options].
 func (t *GeneratorMethod0[S, R]) Options(opts ...Option) *GeneratorMethod0[S, R] {
 	return &GeneratorMethod0[S, R]{options: t.options.with(opts)}
 }
 
-// GeneratorMethod1 is a method of 1 parameters that yields a stream.
+// GeneratorMethod1 is a method of 1 parameter that yields a stream.
 type GeneratorMethod1[S, A, R any] struct {
 	options *callOptions
 }
@@ -1982,8 +1863,7 @@ type GeneratorMethod2[S, A, B, R any] struct {
 	options *callOptions
 }
 
-// GenMethod2 is Method2 for a method that yields. A call lasts until its last item, and it
-// pauses while its consumer is behind. An actor that runs one call at a time runs no other meanwhile.
+// GenMethod2 is [GenMethod1] for 2 parameters.
 func GenMethod2[S, A, B, R any](
 	fn func(S, context.Context, A, B) iter.Seq2[R, error], opts ...Option,
 ) *GeneratorMethod2[S, A, B, R] {
@@ -2012,7 +1892,7 @@ func GenMethod2[S, A, B, R any](
 	return &GeneratorMethod2[S, A, B, R]{options: co}
 }
 
-// Remote calls the method of an actor, and returns its stream. See [ActorMethod2.Remote].
+// Remote is like [GeneratorMethod1.Remote].
 func (t *GeneratorMethod2[S, A, B, R]) Remote(
 	ctx context.Context, actor Actor[S], a A, b B,
 ) *Stream[R] {
@@ -2022,7 +1902,7 @@ func (t *GeneratorMethod2[S, A, B, R]) Remote(
 	return startStream[R](x)
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the method gets.
+// RemoteArgs is like [GeneratorMethod1.RemoteArgs].
 func (t *GeneratorMethod2[S, A, B, R]) RemoteArgs(
 	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B],
 ) *Stream[R] {
@@ -2032,8 +1912,7 @@ func (t *GeneratorMethod2[S, A, B, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options returns a copy of the method with options overridden. A bad option is the error of the streams
-// that the copy's calls return.
+// Options is like [GeneratorMethod1.Options].
 func (t *GeneratorMethod2[S, A, B, R]) Options(opts ...Option) *GeneratorMethod2[S, A, B, R] {
 	return &GeneratorMethod2[S, A, B, R]{options: t.options.with(opts)}
 }
@@ -2043,8 +1922,7 @@ type GeneratorMethod3[S, A, B, C, R any] struct {
 	options *callOptions
 }
 
-// GenMethod3 is Method3 for a method that yields. A call lasts until its last item, and it
-// pauses while its consumer is behind. An actor that runs one call at a time runs no other meanwhile.
+// GenMethod3 is [GenMethod1] for 3 parameters.
 func GenMethod3[S, A, B, C, R any](
 	fn func(S, context.Context, A, B, C) iter.Seq2[R, error], opts ...Option,
 ) *GeneratorMethod3[S, A, B, C, R] {
@@ -2078,7 +1956,7 @@ func GenMethod3[S, A, B, C, R any](
 	return &GeneratorMethod3[S, A, B, C, R]{options: co}
 }
 
-// Remote calls the method of an actor, and returns its stream. See [ActorMethod3.Remote].
+// Remote is like [GeneratorMethod1.Remote].
 func (t *GeneratorMethod3[S, A, B, C, R]) Remote(
 	ctx context.Context, actor Actor[S], a A, b B, c C,
 ) *Stream[R] {
@@ -2089,7 +1967,7 @@ func (t *GeneratorMethod3[S, A, B, C, R]) Remote(
 	return startStream[R](x)
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the method gets.
+// RemoteArgs is like [GeneratorMethod1.RemoteArgs].
 func (t *GeneratorMethod3[S, A, B, C, R]) RemoteArgs(
 	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B], c Arg[C],
 ) *Stream[R] {
@@ -2100,8 +1978,7 @@ func (t *GeneratorMethod3[S, A, B, C, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options returns a copy of the method with options overridden. A bad option is the error of the streams
-// that the copy's calls return.
+// Options is like [GeneratorMethod1.Options].
 func (t *GeneratorMethod3[S, A, B, C, R]) Options(opts ...Option) *GeneratorMethod3[S, A, B, C, R] {
 	return &GeneratorMethod3[S, A, B, C, R]{options: t.options.with(opts)}
 }
@@ -2111,8 +1988,7 @@ type GeneratorMethod4[S, A, B, C, D, R any] struct {
 	options *callOptions
 }
 
-// GenMethod4 is Method4 for a method that yields. A call lasts until its last item, and it
-// pauses while its consumer is behind. An actor that runs one call at a time runs no other meanwhile.
+// GenMethod4 is [GenMethod1] for 4 parameters.
 func GenMethod4[S, A, B, C, D, R any](
 	fn func(S, context.Context, A, B, C, D) iter.Seq2[R, error], opts ...Option,
 ) *GeneratorMethod4[S, A, B, C, D, R] {
@@ -2151,7 +2027,7 @@ func GenMethod4[S, A, B, C, D, R any](
 	return &GeneratorMethod4[S, A, B, C, D, R]{options: co}
 }
 
-// Remote calls the method of an actor, and returns its stream. See [ActorMethod4.Remote].
+// Remote is like [GeneratorMethod1.Remote].
 func (t *GeneratorMethod4[S, A, B, C, D, R]) Remote(
 	ctx context.Context, actor Actor[S], a A, b B, c C, d D,
 ) *Stream[R] {
@@ -2163,7 +2039,7 @@ func (t *GeneratorMethod4[S, A, B, C, D, R]) Remote(
 	return startStream[R](x)
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the method gets.
+// RemoteArgs is like [GeneratorMethod1.RemoteArgs].
 func (t *GeneratorMethod4[S, A, B, C, D, R]) RemoteArgs(
 	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B], c Arg[C], d Arg[D],
 ) *Stream[R] {
@@ -2175,8 +2051,7 @@ func (t *GeneratorMethod4[S, A, B, C, D, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options returns a copy of the method with options overridden. A bad option is the error of the streams
-// that the copy's calls return.
+// Options is like [GeneratorMethod1.Options].
 func (t *GeneratorMethod4[S, A, B, C, D, R]) Options(opts ...Option) *GeneratorMethod4[S, A, B, C, D, R] {
 	return &GeneratorMethod4[S, A, B, C, D, R]{options: t.options.with(opts)}
 }
@@ -2186,8 +2061,7 @@ type GeneratorMethod5[S, A, B, C, D, E, R any] struct {
 	options *callOptions
 }
 
-// GenMethod5 is Method5 for a method that yields. A call lasts until its last item, and it
-// pauses while its consumer is behind. An actor that runs one call at a time runs no other meanwhile.
+// GenMethod5 is [GenMethod1] for 5 parameters.
 func GenMethod5[S, A, B, C, D, E, R any](
 	fn func(S, context.Context, A, B, C, D, E) iter.Seq2[R, error], opts ...Option,
 ) *GeneratorMethod5[S, A, B, C, D, E, R] {
@@ -2231,7 +2105,7 @@ func GenMethod5[S, A, B, C, D, E, R any](
 	return &GeneratorMethod5[S, A, B, C, D, E, R]{options: co}
 }
 
-// Remote calls the method of an actor, and returns its stream. See [ActorMethod5.Remote].
+// Remote is like [GeneratorMethod1.Remote].
 func (t *GeneratorMethod5[S, A, B, C, D, E, R]) Remote(
 	ctx context.Context, actor Actor[S], a A, b B, c C, d D, e E,
 ) *Stream[R] {
@@ -2244,7 +2118,7 @@ func (t *GeneratorMethod5[S, A, B, C, D, E, R]) Remote(
 	return startStream[R](x)
 }
 
-// RemoteArgs is Remote with arguments that may be refs, whose values the method gets.
+// RemoteArgs is like [GeneratorMethod1.RemoteArgs].
 func (t *GeneratorMethod5[S, A, B, C, D, E, R]) RemoteArgs(
 	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B], c Arg[C], d Arg[D], e Arg[E],
 ) *Stream[R] {
@@ -2257,8 +2131,7 @@ func (t *GeneratorMethod5[S, A, B, C, D, E, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options returns a copy of the method with options overridden. A bad option is the error of the streams
-// that the copy's calls return.
+// Options is like [GeneratorMethod1.Options].
 func (t *GeneratorMethod5[S, A, B, C, D, E, R]) Options(opts ...Option) *GeneratorMethod5[S, A, B, C, D, E, R] {
 	return &GeneratorMethod5[S, A, B, C, D, E, R]{options: t.options.with(opts)}
 }

@@ -5,7 +5,7 @@ import "text/template"
 // Types of an actor's functions begin with its state, S.
 
 var constructorText = template.Must(template.New("constructor").Parse(`
-// Constructor{{.N}} makes actors whose state is an S, from {{.N}} parameters.
+// Constructor{{.N}} makes actors whose state is an S, from {{.Count}}.
 type Constructor{{.N}}[S{{.FuncTypes}} any] struct {
 	options *callOptions
 }
@@ -58,7 +58,7 @@ func (t *Constructor{{.N}}[S{{.FuncTypes}}]) Options(opts ...Option) *Constructo
 `))
 
 var methodText = template.Must(template.New("method").Parse(`
-// ActorMethod{{.N}} is a method of {{.N}} parameters, of actors whose state is an S.
+// ActorMethod{{.N}} is a method of {{.Count}}, of actors whose state is an S.
 type ActorMethod{{.N}}[S, {{.Types}} any] struct {
 	options *callOptions
 }
@@ -108,6 +108,14 @@ func (t *ActorMethod{{.N}}[S, {{.Types}}]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
+// On returns a function that calls the method of a free actor of pool. It blocks until an actor is
+// free, as [CallPool] does.
+func (t *ActorMethod{{.N}}[S, {{.Types}}]) On(pool *Pool[S]) func(context.Context{{.FuncTypes}}) Ref[R] {
+	return func(ctx context.Context{{.Params}}) Ref[R] {
+		return CallPool(ctx, pool, func(actor Actor[S]) Ref[R] { return t.Remote(ctx, actor{{.Names}}) })
+	}
+}
+
 // Options returns a copy of the method with options overridden. A bad option is the error of the refs
 // that the copy's calls return.
 func (t *ActorMethod{{.N}}[S, {{.Types}}]) Options(opts ...Option) *ActorMethod{{.N}}[S, {{.Types}}] {
@@ -116,7 +124,7 @@ func (t *ActorMethod{{.N}}[S, {{.Types}}]) Options(opts ...Option) *ActorMethod{
 `))
 
 var genMethodText = template.Must(template.New("generator method").Parse(`
-// GeneratorMethod{{.N}} is a method of {{.N}} parameters that yields a stream.
+// GeneratorMethod{{.N}} is a method of {{.Count}} that yields a stream.
 type GeneratorMethod{{.N}}[S, {{.Types}} any] struct {
 	options *callOptions
 }

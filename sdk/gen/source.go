@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"go/format"
+	"regexp"
 	"strings"
 	"text/template"
 )
@@ -24,6 +25,14 @@ func (a arity) each(join, form string) string {
 			strings.NewReplacer("$T", upper, "$v", strings.ToLower(upper), "$i", fmt.Sprint(i)).Replace(form))
 	}
 	return strings.Join(parts, join)
+}
+
+// Count is "2 parameters".
+func (a arity) Count() string {
+	if a.N == 1 {
+		return "1 parameter"
+	}
+	return fmt.Sprint(a.N, " parameters")
 }
 
 // Types is "A, B, R".
@@ -67,7 +76,7 @@ import (
 `
 
 var taskText = template.Must(template.New("task").Parse(`
-// Task{{.N}} is a remote function of {{.N}} parameters.
+// Task{{.N}} is a remote function of {{.Count}}.
 type Task{{.N}}[{{.Types}} any] struct {
 	options *callOptions
 	fn      func(context.Context{{.FuncTypes}}) (R, error)
@@ -141,7 +150,7 @@ func (t *Task{{.N}}[{{.Types}}]) Local(ctx context.Context{{.Params}}) (R, error
 `))
 
 var generatorText = template.Must(template.New("generator").Parse(`
-// Generator{{.N}} is a remote generator of {{.N}} parameters.
+// Generator{{.N}} is a remote generator of {{.Count}}.
 type Generator{{.N}}[{{.Types}} any] struct {
 	options *callOptions
 	fn      func(context.Context{{.FuncTypes}}) iter.Seq2[R, error]
@@ -204,15 +213,33 @@ func (t *Generator{{.N}}[{{.Types}}]) Local(ctx context.Context{{.Params}}) iter
 }
 `))
 
+// A function and a method in the generated text, each with its comment.
+var (
+	commentedFunction = regexp.MustCompile(`(?m)(?:^//.*\n)+(func ([A-Za-z]+)(\d))`)
+	commentedMethod   = regexp.MustCompile(`(?m)(?:^//.*\n)+(func \(t \*([A-Za-z]+)\d\[[^]]*\]\) (\w+))`)
+)
+
+// shortenComments replaces the comments of functions and methods by links to those for one
+// parameter, so that go doc shows each text once.
+func (a arity) shortenComments(text string) string {
+	if a.N == 1 {
+		return text
+	}
+	text = commentedFunction.ReplaceAllString(text, "// ${2}${3} is [${2}1] for "+a.Count()+".\n${1}")
+	return commentedMethod.ReplaceAllString(text, "// ${3} is like [${2}1.${3}].\n${1}")
+}
+
 // Source is the text of sdk/tasks_gen.go.
 func Source() ([]byte, error) {
 	var b bytes.Buffer
 	b.WriteString(head)
 	for _, t := range []*template.Template{taskText, generatorText, constructorText, methodText, genMethodText} {
 		for n := range most + 1 {
-			if err := t.Execute(&b, arity{n}); err != nil {
+			var text strings.Builder
+			if err := t.Execute(&text, arity{n}); err != nil {
 				return nil, fmt.Errorf("generate: %w", err)
 			}
+			b.WriteString(arity{n}.shortenComments(text.String()))
 		}
 	}
 	return format.Source(b.Bytes())

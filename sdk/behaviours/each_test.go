@@ -1,0 +1,146 @@
+package behaviours
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/raygo/raygo/internal/rigs/peertest"
+	"github.com/raygo/raygo/node"
+	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/simnet"
+)
+
+func naturals(yield func(int) bool) {
+	for n := 0; yield(n); n++ {
+	}
+}
+
+func TestEachOrder(t *testing.T) {
+	simnet.Run(t, simnet.Config{Peers: 1}, func(c *simnet.Cluster) {
+		ctx, nap := c.Driver(0), sleep.Options(raygo.NumCPUs(0.1))
+		naps := []time.Duration{30 * time.Second, 20 * time.Second, time.Second}
+		for name, tc := range map[string]struct {
+			opts []raygo.EachOption
+			want []int
+		}{
+			"default":   {nil, []int{0, 1, 2}},
+			"unordered": {[]raygo.EachOption{raygo.Unordered()}, []int{2, 1, 0}},
+			"two":       {[]raygo.EachOption{raygo.Unordered(), raygo.Limit(2)}, []int{1, 2, 0}},
+		} {
+			var got []int
+			for r, err := range raygo.Each(ctx, nap.Remote, naps, tc.opts...) {
+				if err != nil || r.Value != r.Input || r.Input != naps[r.Index] {
+					t.Fatalf("%s: %+v, %v", name, r, err)
+				}
+				got = append(got, r.Index)
+			}
+			if !slices.Equal(got, tc.want) {
+				t.Errorf("%s: the order is %v, want %v", name, got, tc.want)
+			}
+		}
+	})
+}
+
+func TestLeavingEachCancelsTheRest(t *testing.T) {
+	simnet.Run(t, simnet.Config{Peers: 1}, func(c *simnet.Cluster) {
+		ctx := c.Driver(0)
+		var refs []raygo.Ref[time.Duration]
+		nap := func(ctx context.Context, n int) raygo.Ref[time.Duration] {
+			refs = append(refs, sleep.Remote(ctx, time.Second+time.Duration(n)*time.Minute))
+			return refs[n]
+		}
+		for range raygo.EachSeq(ctx, nap, naturals) {
+			break
+		}
+		if len(refs) != 32 {
+			t.Errorf("%d calls were made, want the default limit of 32", len(refs))
+		}
+		for i, ref := range refs {
+			if _, err := raygo.Get(ctx, ref); i == 0 && err != nil || i > 0 && !errors.Is(err, raygo.ErrTaskCancelled) {
+				t.Errorf("call %d: %v", i, err)
+			}
+		}
+	})
+}
+
+var (
+	sumOfSquares = raygo.Func1(sumOfSquaresFn)
+	startNap     = raygo.Func1(startNapFn)
+)
+
+func sumOfSquaresFn(ctx context.Context, n int) (sum int, _ error) {
+	for r, err := range raygo.EachSeq(ctx, square.Remote, naturals, raygo.Limit(2)) {
+		if err != nil || r.Input > n {
+			return sum, err
+		}
+		sum += r.Value
+	}
+	return 0, errors.New("the endless loop has ended")
+}
+
+func startNapFn(ctx context.Context, d time.Duration) (raygo.Ref[time.Duration], error) {
+	return sleep.Remote(ctx, d), nil
+}
+
+func TestEachSparesWhatFinishedCallsHaveStarted(t *testing.T) {
+	simnet.Run(t, simnet.Config{Peers: 1}, func(c *simnet.Cluster) {
+		ctx := c.Driver(0)
+		var parent raygo.Ref[raygo.Ref[time.Duration]]
+		var child raygo.Ref[time.Duration]
+		call := func(ctx context.Context, d time.Duration) raygo.Ref[raygo.Ref[time.Duration]] {
+			parent = startNap.Remote(ctx, d)
+			return parent
+		}
+		for r := range raygo.Each(ctx, call, []time.Duration{10 * time.Second}) {
+			child = r.Value
+			raygo.Release(parent) // as the garbage collector would
+		}
+		if _, err := raygo.Get(ctx, child); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestEachInATaskLendsItsCPU(t *testing.T) {
+	ctx, cancel := context.WithTimeout(peertest.Run(t, node.Config{CPUs: 1}), 2*testTimeout)
+	defer cancel()
+	if sum, err := raygo.Get(ctx, sumOfSquares.Remote(ctx, 300)); sum != 300*301*601/6 || err != nil {
+		t.Errorf("got %d, %v", sum, err)
+	}
+}
+
+func TestEachReportsErrors(t *testing.T) {
+	ctx, session := attach(t, peertest.Start(t, node.Config{}).Ready.Socket)
+	var failed []string
+	for r, err := range raygo.Each(ctx, fail.Remote, []string{"known", "other"}) {
+		if err != nil && errors.Is(err, errKnown) == (r.Input == "known") {
+			failed = append(failed, r.Input)
+		}
+	}
+	if len(failed) != 2 {
+		t.Errorf("only %v had their errors", failed)
+	}
+
+	// Each of these ends an endless loop whose body ignores errors.
+	lastError := func(ctx context.Context, body func(), opts ...raygo.EachOption) (last error) {
+		for _, last = range raygo.EachSeq(ctx, square.Remote, naturals, opts...) {
+			body()
+		}
+		return last
+	}
+	if lastError(ctx, func() {}, raygo.Limit(0)) == nil {
+		t.Error("Limit(0) was accepted")
+	}
+	if err := lastError(context.WithCancel(ctx)); !errors.Is(err, context.Canceled) {
+		t.Errorf("after a cancel: %v", err)
+	}
+	if err := lastError(t.Context(), func() {}); !errors.Is(err, raygo.ErrNoSession) {
+		t.Errorf("without a session: %v", err)
+	}
+	if err := lastError(ctx, func() { _ = session.Close() }); !errors.Is(err, raygo.ErrSessionClosed) {
+		t.Errorf("after the session: %v", err)
+	}
+}

@@ -1,0 +1,83 @@
+package behaviours
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/simnet"
+)
+
+type napper struct{}
+
+var (
+	newNapper = raygo.Actor0(newNapperFn)
+	takeNap   = raygo.Method1((*napper).nap)
+)
+
+func newNapperFn(context.Context) (*napper, error) { return &napper{}, nil }
+
+// nap returns the actor's peer.
+func (*napper) nap(ctx context.Context, d time.Duration) (string, error) {
+	_, err := sleepFn(ctx, d)
+	return raygo.Info(ctx).Peer, err
+}
+
+func TestPoolCallsGoToFreeActors(t *testing.T) {
+	simnet.Run(t, simnet.Config{Peers: 2}, func(c *simnet.Cluster) {
+		ctx := c.Driver(0)
+		pool, err := raygo.NewPool(ctx, 2, newNapper.Remote)
+		if err != nil {
+			t.Fatal(err)
+		}
+		nap := takeNap.On(pool)
+		refs := []raygo.Ref[string]{nap(ctx, time.Minute), nap(ctx, 0), nap(ctx, 0), nap(ctx, time.Minute)}
+		impatient, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		if _, err := raygo.Get(ctx, nap(impatient, 0)); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("with all actors busy: %v", err)
+		}
+		pool.Close() // The calls that were made still finish.
+		if peers, err := raygo.GetAll(ctx, refs); err != nil || slices.Contains(peers[1:], peers[0]) {
+			t.Errorf("the calls ran at %v, %v; want the first alone at its peer", peers, err)
+		}
+		if _, err := raygo.Get(ctx, nap(ctx, 0)); !errors.Is(err, raygo.ErrPoolClosed) {
+			t.Errorf("after Close: %v", err)
+		}
+	})
+}
+
+func TestPoolPassesOverDeadActors(t *testing.T) {
+	simnet.Run(t, simnet.Config{Peers: 1}, func(c *simnet.Cluster) {
+		ctx := c.Driver(0)
+		if _, err := raygo.NewPool(ctx, 0, newNapper.Remote); err == nil {
+			t.Error("an empty pool was accepted")
+		}
+		_, err := raygo.NewPool(ctx, 2, newNapper.Options(raygo.Named("one")).Remote)
+		if !errors.Is(err, raygo.ErrNameTaken) {
+			t.Errorf("two actors of one name: %v", err)
+		}
+		pool, err := raygo.NewPool(ctx, 2, newNapper.Remote)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer pool.Close()
+		for i, want := range []int{1, 10} {
+			if err := raygo.Kill(ctx, pool.Actors()[i]); err != nil {
+				t.Fatal(err)
+			}
+			failed := 0
+			for _, err := range raygo.Each(ctx, takeNap.On(pool), slices.Repeat([]time.Duration{time.Second}, 10)) {
+				if errors.Is(err, raygo.ErrActorDied) {
+					failed++
+				}
+			}
+			if failed != want {
+				t.Errorf("with %d dead actors, %d calls failed, want %d", i+1, failed, want)
+			}
+		}
+	})
+}
