@@ -84,6 +84,8 @@ type Failure struct {
 	// neither, and so a job's log has to leave them out.
 	Reason Reason `cbor:"14,keyasint,omitempty" joblog:"-"`
 	Object string `cbor:"15,keyasint,omitempty" joblog:"-"`
+	// Host is the name of the worker's machine. Only workers set it, since 0.5.0.
+	Host string `cbor:"16,keyasint,omitempty" joblog:"-"`
 	// The keys 30 and 31 are taken: see ipc.RefusalOf. So is 32, by Python.
 }
 

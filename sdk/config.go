@@ -46,13 +46,14 @@ type config struct {
 	private []string    // patterns of variables that tasks do not get
 	// cleanup is set by CleanupTime. 0 means the default, and a negative value no time at all.
 	cleanup   time.Duration
+	drain     time.Duration // as in DrainTime
 	reconnect time.Duration // as in Reconnect
 	expire    time.Duration // as in ExpireAfter
 	spans     Spans         // nil if the program has no tracing
 }
 
 func newConfig(opts []InitOption) (config, error) {
-	c := config{logToDriver: true, reconnect: reconnectWait, expire: defaultExpiry}
+	c := config{logToDriver: true, reconnect: reconnectWait, expire: defaultExpiry, drain: defaultDrain}
 	if err := c.keepPrivate(strings.Fields(strings.ReplaceAll(os.Getenv(PrivateEnv), ",", " "))); err != nil {
 		return c, fmt.Errorf("$%s: %w", PrivateEnv, err)
 	}
@@ -97,6 +98,19 @@ func CleanupTime(d time.Duration) InitOption {
 		if d == 0 {
 			c.cleanup = -1
 		}
+		return nil
+	}
+}
+
+// DrainTime is how long [Main] lets the driver run on after SIGINT or SIGTERM, for example to finish
+// the requests of a server. The default is 2.5 s. The signal still cancels the driver's context at
+// once, so make the calls that are to finish with context.WithoutCancel(ctx).
+func DrainTime(d time.Duration) InitOption {
+	return func(c *config) error {
+		if d < 0 {
+			return fmt.Errorf("DrainTime(%s): the time is negative", d)
+		}
+		c.drain = d
 		return nil
 	}
 }

@@ -3,6 +3,7 @@ package raygo
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -72,6 +73,7 @@ type TaskError struct {
 	Function string
 	TaskID   string
 	Peer     string
+	Host     string // the name of the machine that it ran on
 	Message  string
 	Stack    string // where it panicked
 	Attempt  int
@@ -83,8 +85,20 @@ type TaskError struct {
 	failures []shared.Cause
 }
 
-// Error is the function's name and its message.
-func (e *TaskError) Error() string { return fmt.Sprintf("task %s: %s", e.Function, e.Message) }
+// Error is the function's name and its message, and the host if that is another machine.
+func (e *TaskError) Error() string {
+	text := fmt.Sprintf("task %s: %s", e.Function, e.Message)
+	if e.Host == "" || e.Host == hostname() {
+		return text
+	}
+	return fmt.Sprintf("%s (on host %s)", text, e.Host)
+}
+
+// hostname returns this machine's name, or "" if it is not known.
+func hostname() string {
+	name, _ := os.Hostname()
+	return strings.ToValidUTF8(name, "?")
+}
 
 // Unwrap returns the registered errors in the function's error, so that errors.Is
 // and errors.As reach them.
@@ -147,7 +161,7 @@ func errorOf(f *shared.Failure) error {
 	case shared.CodeApp:
 		return &TaskError{
 			Function: f.Function, TaskID: f.TaskID, Peer: f.Peer, Message: f.Message, Stack: f.Stack,
-			Attempt: f.Attempt, PID: f.PID, causes: causesOf(f.Causes), failures: f.Causes,
+			Attempt: f.Attempt, PID: f.PID, Host: f.Host, causes: causesOf(f.Causes), failures: f.Causes,
 		}
 	case shared.CodeCountMismatch:
 		return &CountMismatchError{Want: f.Want, Got: f.Got}

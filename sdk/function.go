@@ -180,4 +180,7 @@ type callOptions struct {
 	// these depend on its other options, and apply only if they were not.
 	cpuGiven      bool
 	restartsGiven bool
+
+	// limitProcs is set by LimitGOMAXPROCS.
+	limitProcs bool
 }

@@ -19,11 +19,11 @@ import (
 // the file descriptor of the connection to the peer.
 const WorkerEnv = "RAYGO_WORKER_FD"
 
-// After a signal, the driver has driverLimit to return before its session is closed. The process
-// exits after processLimit plus the cleanup time of tasks.
+// After a signal, the driver has its DrainTime to return. Closing its session may then take
+// closeLimit plus the cleanup time of tasks.
 const (
-	driverLimit  = 2500 * time.Millisecond
-	processLimit = 3 * time.Second
+	defaultDrain = 2500 * time.Millisecond
+	closeLimit   = 500 * time.Millisecond
 )
 
 // Main runs a raygo program; call it from main. It attaches to a peer, runs driver, and exits with
@@ -31,12 +31,10 @@ const (
 // Main serves tasks instead and never returns.
 //
 // SIGINT and SIGTERM cancel the contexts of the driver and its tasks. The process then exits with
-// code 130, within 3 seconds plus CleanupTime. A second signal ends it at once. The driver's
-// context is also cancelled when the session is over; see Session.Done.
+// code 130, at the latest half a second after [DrainTime] and [CleanupTime]. A second signal ends it
+// at once. The driver's context is also cancelled when the session is over; see Session.Done.
 func Main(driver func(ctx context.Context) error, opts ...InitOption) {
-	if fd := os.Getenv(WorkerEnv); fd != "" {
-		serveWorker(fd, opts)
-	}
+	ServeIfWorker(opts...)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, func() {
 		stop() // the next signal is not caught
@@ -44,7 +42,8 @@ func Main(driver func(ctx context.Context) error, opts ...InitOption) {
 			return // its peer times its stop
 		}
 		conf, _ := newConfig(opts)
-		time.Sleep(processLimit + ipc.CleanupOf(conf.cleanup))
+		time.Sleep(conf.drain) // on its own, because a sum with the longest duration would overflow
+		time.Sleep(closeLimit + ipc.CleanupOf(conf.cleanup))
 		os.Exit(signalled)
 	})
 	err := runDriver(ctx, driver, opts)
@@ -65,7 +64,7 @@ func Main(driver func(ctx context.Context) error, opts ...InitOption) {
 const signalled = 130
 
 // runDriver opens a session, runs driver in it and closes it. After ctx has ended it waits at most
-// driverLimit for driver, except in a submitted program.
+// its DrainTime for driver, except in a submitted program.
 func runDriver(ctx context.Context, driver func(ctx context.Context) error, opts []InitOption) (err error) {
 	sctx, s, err := Init(ctx, opts...)
 	if err != nil {
@@ -88,11 +87,12 @@ func runDriver(ctx context.Context, driver func(ctx context.Context) error, opts
 	if submitted() {
 		return <-done
 	}
+	conf, _ := newConfig(opts) // Init has checked them.
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(driverLimit):
-		return fmt.Errorf("the driver did not end within %s of the signal", driverLimit)
+	case <-time.After(conf.drain):
+		return fmt.Errorf("the driver did not end within %s of the signal; raygo.DrainTime gives it longer", conf.drain)
 	}
 }
 
@@ -123,9 +123,7 @@ func clip(text string, most int) string {
 // worker should not do. If a task starts its own program again, and names no peer, that process
 // joins the task's job.
 func Init(ctx context.Context, opts ...InitOption) (context.Context, *Session, error) {
-	if fd := os.Getenv(WorkerEnv); fd != "" {
-		serveWorker(fd, opts)
-	}
+	ServeIfWorker(opts...)
 	submitIfAsked(opts)
 	conf, err := newConfig(opts)
 	if err != nil {
@@ -141,8 +139,17 @@ func Init(ctx context.Context, opts ...InitOption) (context.Context, *Session, e
 	return WithSession(ctx, s), s, nil
 }
 
-// serveWorker runs this process as a worker. It does not return.
-func serveWorker(fd string, opts []InitOption) {
+// ServeIfWorker serves tasks and never returns if a peer has started this process as a worker.
+// Otherwise it does nothing. Make it the first line of a main function that does more than parse
+// flags before [Main] or [Init], such as reading a configuration file that other machines lack.
+//
+// Workers then skip the rest of main, so pass settings to tasks as arguments. Of the options, only
+// [WithSpans] applies to workers.
+func ServeIfWorker(opts ...InitOption) {
+	fd := os.Getenv(WorkerEnv)
+	if fd == "" {
+		return
+	}
 	_ = os.Unsetenv(WorkerEnv)
 	s, err := attachWorker(fd, workerConfig(opts))
 	if err != nil {

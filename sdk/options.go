@@ -27,6 +27,7 @@ type settings struct {
 	cpuGiven bool
 
 	restartsGiven bool
+	limitProcs    bool
 }
 
 // newCallOptions returns the default options of f with opts applied.
@@ -47,7 +48,7 @@ func newCallOptions(f *function, opts []Option) *callOptions {
 // with returns a copy with opts applied.
 func (co *callOptions) with(opts []Option) *callOptions {
 	st := settings{wire: co.wire, f: co.f, retry: co.retry, packages: co.packages, cpuGiven: co.cpuGiven}
-	st.restartsGiven = co.restartsGiven
+	st.restartsGiven, st.limitProcs = co.restartsGiven, co.limitProcs
 	out := &callOptions{f: co.f, err: co.err}
 	for _, o := range opts {
 		if o == nil {
@@ -60,8 +61,9 @@ func (co *callOptions) with(opts []Option) *callOptions {
 	if err := st.settle(); err != nil && out.err == nil {
 		out.err = fmt.Errorf("option: %w", err)
 	}
+	st.settleGOMAXPROCS()
 	out.wire, out.retry, out.packages, out.cpuGiven = st.wire, st.retry, st.packages, st.cpuGiven
-	out.restartsGiven = st.restartsGiven
+	out.restartsGiven, out.limitProcs = st.restartsGiven, st.limitProcs
 	return out
 }
 

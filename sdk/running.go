@@ -200,7 +200,7 @@ func (w *worker) ended(r *running, out *outbound) {
 func (r *running) failure(code shared.Code, message string) *shared.Failure {
 	f := &shared.Failure{
 		Code: code, Message: message, TaskID: r.id.String(), Peer: r.w.s.welcome.Peer,
-		Attempt: int(r.attempt), PID: r.w.s.pid(),
+		Attempt: int(r.attempt), PID: r.w.s.pid(), Host: hostname(),
 	}
 	if r.class != nil {
 		f.Function = r.class.shown()

@@ -24,9 +24,9 @@ import (
 
 // The task's worker serves before main, so that none of the program's code runs twice there.
 func init() {
-	if fd := os.Getenv(WorkerEnv); fd != "" && isScript() {
+	if os.Getenv(WorkerEnv) != "" && isScript() {
 		Func1(runScript)
-		serveWorker(fd, nil)
+		ServeIfWorker()
 	}
 }
 

@@ -84,8 +84,8 @@ func newWorker(s *attachment) *worker {
 
 // serve runs tasks until the peer ends the worker. It does not return.
 func (w *worker) serve() {
-	if runtime.GOMAXPROCS(0) < 2 {
-		runtime.GOMAXPROCS(2) // so that the socket is read while a task computes
+	if runtime.GOMAXPROCS(0) < 2 && os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(2) // so that the socket is read at once while a task computes
 	}
 	// The kernel sends this when the peer is gone, however it went. So does Slurm or systemd, to all.
 	term := make(chan os.Signal, 1)

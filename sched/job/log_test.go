@@ -189,7 +189,7 @@ func fill(t *testing.T, sh *shape, v reflect.Value) string {
 		for i := range sh.typ.NumField() {
 			name := sh.typ.Name() + "." + sh.typ.Field(i).Name
 			local := slices.Contains([]string{
-				"Task.Soft", "Actor.Soft", "Borrow.Resumes", "Failure.Reason", "Failure.Object",
+				"Task.Soft", "Actor.Soft", "Borrow.Resumes", "Failure.Reason", "Failure.Object", "Failure.Host",
 				"MethodOptions.ReadOnly", "Borrow.Visits", "ActorOptions.OfJob", "MethodOptions.AllOutput",
 				"TaskResult.Worker", "TaskResult.Started", "Strategy.Prefer", "Strategy.Spread",
 			}, name)

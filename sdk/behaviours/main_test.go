@@ -1,7 +1,6 @@
 package behaviours
 
 import (
-	"context"
 	"os"
 	"testing"
 
@@ -14,9 +13,8 @@ func TestMain(m *testing.M) {
 		if instead := broken[os.Getenv(brokenEnv)]; instead != nil {
 			instead()
 		}
-		_, _, err := raygo.Init(context.Background())
-		panic(err) // a worker's Init does not return
 	}
+	raygo.ServeIfWorker()
 	if role := roles[os.Getenv(roleEnv)]; role != nil {
 		role()
 		return

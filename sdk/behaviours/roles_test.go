@@ -16,6 +16,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node"
@@ -39,6 +40,9 @@ func init() {
 		"daemon": daemonRole,
 		"leaver": func() { raygo.Main(leaverRole, raygo.Detached()) },
 		"child":  func() { raygo.Main(childRole) },
+		"drainer": func() {
+			raygo.Main(drainerRole, raygo.DrainTime(time.Hour), raygo.CleanupTime(0))
+		},
 		"nested": func() {
 			raygo.Main(nestedRole, p2p.Embedded(p2p.Config{NumCPUs: 1, ObjectStoreMemory: smallStore}))
 		},

@@ -16,7 +16,7 @@ from raygo.exceptions import RayError, RaySystemError, RayTaskError, TaskCancell
 
 _CODE, _MESSAGE, _FUNCTION, _TASK, _PEER, _STACK, _ATTEMPT, _PID = range(1, 9)
 _CAUSES, _CAUSE_NAME, _CAUSE_VALUE = 11, 1, 2
-_ACTOR, _INNER, _REASON, _OBJECT = range(12, 16)
+_ACTOR, _INNER, _REASON, _OBJECT, _HOST = range(12, 17)
 _LACKS, _BEGUN = 30, 31  # see ipc.RefusalOf in Go
 _ACTOR_LABELS = 32  # only Python reads it
 _APP, _CANCELLED, _TIMEOUT = 1, 2, 3
@@ -79,6 +79,7 @@ def encode(error: BaseException, origin: Origin, pickled: bytes, advice: list[st
     failure = {_CODE: code, _FUNCTION: function, _TASK: task.hex(), _ATTEMPT: attempt, _PEER: peer, _PID: pid}
     failure[_MESSAGE] = text("".join(traceback.format_exception_only(cause)).strip())
     failure[_STACK] = text(traceback_of(error) + "".join(f"raygo: {line}\n" for line in advice))
+    failure[_HOST] = text(os.uname().nodename)
     failure[_CAUSES] = [{_CAUSE_NAME: "python", _CAUSE_VALUE: pickled}]
     if actor:
         failure[_ACTOR_LABELS] = text(actor)
