@@ -15,8 +15,8 @@ const (
 	maxFailureText   = 300 // bytes
 )
 
-// tries matches the prefix that only the last attempt's message has.
-var tries = regexp.MustCompile(`^after \d+ attempts?: `)
+// circumstances matches the prefix that only the last attempt's message has, and the host of a crash.
+var circumstances = regexp.MustCompile(`^after \d+ attempts?: |on host \S+: `)
 
 // Failures groups failures whose messages differ only in numbers, IDs and addresses.
 type Failures map[string]*ipc.FailureGroup
@@ -27,7 +27,7 @@ func (fs *Failures) Add(g *ipc.FailureGroup) {
 	if *fs == nil {
 		*fs = Failures{}
 	}
-	key := g.Type + " " + g.CauseFuncName + " " + gist(tries.ReplaceAllString(g.Message, ""))
+	key := g.Type + " " + g.CauseFuncName + " " + gist(circumstances.ReplaceAllString(g.Message, ""))
 	have := (*fs)[key]
 	if have == nil && len(*fs) >= maxFailureGroups && g.Type != ipc.OtherFailures {
 		other := *g

@@ -37,7 +37,7 @@ func failure(kind, message, task string, at time.Time) *ipc.FailureGroup {
 func TestTriesAreOneGroup(t *testing.T) {
 	var fs Failures
 	fs.Add(failure("WORKER_CRASHED", "its worker process 12 ended: exit code 1", "t", time.Unix(1, 0)))
-	fs.Add(failure("WORKER_CRASHED", "after 2 attempts: its worker process 15 ended: exit code 1",
+	fs.Add(failure("WORKER_CRASHED", "after 2 attempts: its worker process 15 ended: on host b: exit code 1",
 		"t", time.Unix(2, 0)))
 	if got := fs.List(); len(got) != 1 || got[0].Count != 2 {
 		t.Errorf("they are %+v", got)

@@ -36,6 +36,9 @@ type worker struct {
 	// folder is held by the worker of a submitted program, and is nil for others. Only run uses it.
 	folder *jobfiles.Open
 
+	// program is the Go program that the worker runs, if any. Only run uses it.
+	program *launch.Program
+
 	// hasPrinted is set for good when the process first writes to stdout or stderr.
 	hasPrinted atomic.Bool
 
@@ -90,6 +93,7 @@ func (w *worker) start(env map[string]string) (process, *ipc.Conn, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	w.program = program
 	spec := launch.Spec{
 		Program: program, Job: w.job.ID, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.Dir,
 		Driver: w.job.Env, Away: w.job.Guest, Ambient: w.job.Ambient, Private: w.job.Private,
@@ -119,6 +123,9 @@ func (w *worker) run(env map[string]string) {
 	process, conn, err := w.start(env)
 	defer w.folder.Release()
 	if err != nil {
+		if cause := w.checkLibraries(err.Error()); cause != nil {
+			err = fmt.Errorf("%w (%w)", cause, err)
+		}
 		w.failed(err.Error())
 		return
 	}
@@ -139,6 +146,9 @@ func (w *worker) run(env map[string]string) {
 		process.Kill()
 		<-process.Done()
 		_ = conn.Close()
+		if cause := w.checkLibraries(process.Exit().Report()); cause != nil {
+			err = cause
+		}
 		if process.Exit().OutOfMemory {
 			err = fmt.Errorf("the program was killed while it started: %s", w.overLimit())
 		}
@@ -163,11 +173,28 @@ func (w *worker) run(env map[string]string) {
 	delete(pool.workers, w.id)
 	pool.Ended(w.id, w.lastRow())
 	pool.Loop.Unlock()
-	gone := &msg.WorkerGone{Worker: w.id, Reason: process.Exit().Report()}
+	gone := &msg.WorkerGone{Worker: w.id, Reason: w.withHost(process.Exit().Report())}
 	if process.Exit().OutOfMemory {
 		gone.OOM = w.overLimit()
 	}
 	pool.Loop.Do(gone)
+}
+
+// checkLibraries returns an error if report, of a failed start, is due to the program's C libraries.
+func (w *worker) checkLibraries(report string) error {
+	err := w.program.CheckLibraries(report)
+	if err == nil || w.job.PythonCode != nil { // Python's own libraries fail with the same words.
+		return nil
+	}
+	return errors.New(w.withHost(err.Error()))
+}
+
+// withHost names this machine in the reason for a failure, if the job has come from another peer.
+func (w *worker) withHost(reason string) string {
+	if !w.job.Guest || w.pool.Machine.Hostname == "" {
+		return reason
+	}
+	return fmt.Sprintf("on host %s: %s", w.pool.Machine.Hostname, reason)
 }
 
 // overLimit says why the kernel killed a worker in its control group.
@@ -218,8 +245,8 @@ func (w *worker) welcome(p *conns.Proc, conn *ipc.Conn) error {
 		return fmt.Errorf("the program did not register within %s; does its main call raygo.Main or raygo.Init?",
 			w.pool.WorkerStart)
 	case err != nil:
-		return fmt.Errorf("the program ended before it registered; does its main call raygo.Main or raygo.Init? %w",
-			err)
+		return fmt.Errorf("the program ended before it registered; does its main call raygo.Main or raygo.Init? "+
+			"If main can fail before that call, begin it with raygo.ServeIfWorker(): %w", err)
 	}
 	_ = conn.SetReadDeadline(time.Time{})
 	hello, err := p.ParseHello(t, b)

@@ -41,8 +41,7 @@ func (b *building) builds(ctx context.Context, pkg, binary string, platforms []s
 		goos, arch, _ := strings.Cut(p, "/")
 		path := binary + "-" + goos + "-" + arch
 		fmt.Fprintf(b.notes, "raygo: building %s for %s\n", filepath.Base(binary), p)
-		// There is usually no C cross-compiler.
-		err := b.build(ctx, pkg, path, "GOOS="+goos, "GOARCH="+arch, "CGO_ENABLED=0")
+		err := b.buildWith(ctx, pkg, path, b.crossSettings(ctx, pkg, goos, arch))
 		switch {
 		case err == nil:
 			made = append(made, p+"="+path)
@@ -66,8 +65,13 @@ type building struct {
 	notes io.Writer
 }
 
-// build makes one binary, with additions to the environment.
-func (b *building) build(ctx context.Context, pkg, path string, env ...string) error {
+// build makes the binary for this machine.
+func (b *building) build(ctx context.Context, pkg, path string) error {
+	return b.buildWith(ctx, pkg, path, b.cgoSettings(ctx, pkg))
+}
+
+// buildWith makes one binary, with additions to the environment.
+func (b *building) buildWith(ctx context.Context, pkg, path string, env []string) error {
 	args := append([]string{"build"}, b.flags...)
 	return goBuild(ctx, append(args, "-o", path, pkg), append(os.Environ(), env...), b.notes)
 }

@@ -38,8 +38,10 @@ stays until Ctrl-C, so you can also inspect a program that fails at once.
 
 Under srun, the nodes of the step become one cluster and the program runs once.
 
-The program is built for this platform and, without cgo, for the platforms of all
-other peers. Use --platform to add one for peers that will join later.
+The program is built for this platform and for the platforms of all other peers.
+Use --platform to add one for peers that will join later. A program in pure Go is
+linked statically, so it runs on any Linux, unless you set $CGO_ENABLED. To use cgo
+for another platform, name its C compiler in a variable such as $CC_FOR_linux_arm64.
 
 A file that ends in .py is run by the python3 on PATH, which needs the package
 raygo. The script may say "import ray".`,
