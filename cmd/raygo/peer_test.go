@@ -90,6 +90,9 @@ func TestDemoWithPeersOfItsOwnLeavesNothing(t *testing.T) {
 		r.Top[0] != (demo.Entry{Word: "err", Count: 15}) || r.Word.Count != 20 {
 		t.Errorf("the result is %+v", r)
 	}
+	if l := r.Locality; l.Tasks != 2 || l.Moved != int64(l.Tasks-l.Beside)*r.Put {
+		t.Errorf("one batch of %d bytes was read twice: %+v", r.Put, l)
+	}
 	tasks := 0
 	for _, p := range r.Peers {
 		tasks += p.Tasks
@@ -107,6 +110,9 @@ func TestDemoWithSoManyPeers(t *testing.T) {
 	code, out, errOut := try(t, "demo", goSource(t, 40), "--peers", "2")
 	if code != cli.ExitDone || !strings.Contains(out, "  peer 2, 12D3") || strings.Contains(out, "  peer 3, ") {
 		t.Errorf("exit code %d: %s%s", code, out, errOut)
+	}
+	if strings.Count(out+errOut, "\n") > 21 || !strings.Contains(out, "ran beside their data") {
+		t.Errorf("want the placement on one screen, with room for two bars and a prompt:\n%s%s", errOut, out)
 	}
 	for _, args := range []string{"--peers 0", "--peers 17", "--peers 2 --address unix:///tmp/x"} {
 		code, _, errOut := try(t, append([]string{"demo"}, strings.Fields(args)...)...)

@@ -2,26 +2,24 @@
 // source tree.
 //
 // Files are read in batches and stored as objects. One task counts each batch, more tasks merge the
-// counts in a tree, and a generator streams the most frequent identifiers.
+// counts in a tree, and a generator streams the most frequent identifiers. No task is pinned to a
+// peer, so the report shows how well the scheduler keeps tasks beside their data.
 package demo
 
 import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// Options say what the demo works on and how it shows its progress.
+// Options say what the demo works on.
 type Options struct {
-	Folder string    // "" for Go's own source
-	Top    int       // how many of the most frequent identifiers to report; at least 1
-	Notes  io.Writer // progress goes here
-	Bars   bool      // draw progress bars, because Notes is a terminal
+	Folder string // "" for Go's own source
+	Top    int    // how many of the most frequent identifiers to report; at least 1
 }
 
 // Result is what the demo found.
@@ -37,10 +35,29 @@ type Result struct {
 	Objects  int            `json:"objects_put"` // the batches of files that were stored as objects
 	Put      int64          `json:"bytes_put"`   // the bytes in those objects
 	Seconds  float64        `json:"seconds"`
+	Locality Locality       `json:"locality"`
 	// Job, Peer and Peers are filled in by the caller of Run. Peer is the one that the driver is attached to.
 	Job   string  `json:"job_id"`
 	Peer  string  `json:"peer_id"` // the driver's
 	Peers []Share `json:"peers"`
+}
+
+// Locality says where the tasks ran that have a batch of files as their argument.
+type Locality struct {
+	Tasks  int   `json:"tasks"`
+	Beside int   `json:"beside_their_data"` // those whose peer had the batch already
+	Moved  int64 `json:"bytes_moved"`       // the size of the batches that the others fetched
+}
+
+// note counts a task that has read b at peer.
+func (l *Locality) note(b *batch, peer string) {
+	l.Tasks++
+	if slices.Contains(b.holders, peer) {
+		l.Beside++
+		return
+	}
+	b.holders = append(b.holders, peer)
+	l.Moved += b.size
 }
 
 // Share is one peer's part in the work.
@@ -75,9 +92,6 @@ func (r *Result) SortPeers() {
 	}
 }
 
-// mergeFan is how many indexes one task merges.
-const mergeFan = 8
-
 // Prepare finds the files to work on, before anything is started.
 func Prepare(ctx context.Context, o Options) (*Job, error) {
 	src, err := findSource(ctx, o.Folder)
@@ -89,6 +103,12 @@ func Prepare(ctx context.Context, o Options) (*Job, error) {
 
 // Job is the work, ready to be done.
 type Job struct {
+	// PeersSeeFiles says that all peers are on this machine, so that tasks can read the files.
+	// Otherwise the driver uploads them.
+	PeersSeeFiles bool
+	// Quiet turns the progress bars off.
+	Quiet bool
+
 	o   Options
 	src *source
 }
@@ -105,78 +125,68 @@ func (j *Job) String() string {
 // Run does the work in the session that ctx carries.
 func (j *Job) Run(ctx context.Context) (*Result, error) {
 	began := time.Now()
-	p := newProgress(j.o.Notes, j.o.Bars)
-	defer p.stop()
 	batches := j.src.batches()
-	texts, maps, err := j.load(ctx, batches, p)
+	res := &Result{Folder: j.src.dir, Golang: j.src.golang, Objects: len(batches), Put: j.src.bytes}
+	for _, b := range batches {
+		if err := j.load(ctx, b, res); err != nil {
+			return nil, err
+		}
+	}
+	indexes, err := j.index(ctx, batches, res)
 	if err != nil {
 		return nil, err
 	}
-	root, merges := mergeTree(ctx, maps)
-	if err := watch(ctx, p, maps, merges); err != nil {
+	if err := j.stream(ctx, raygo.Reduce(ctx, mergeTask, indexes), res); err != nil {
 		return nil, err
 	}
-	res := &Result{
-		Folder: j.src.dir, Golang: j.src.golang, Objects: len(texts), Put: j.src.bytes,
-		Tasks: len(maps) + len(merges) + 1,
-	}
-	if err := j.stream(ctx, root, res); err != nil {
-		return nil, err
-	}
-	if err := check(ctx, texts, res, p); err != nil {
+	if err := j.check(ctx, batches, res); err != nil {
 		return nil, err
 	}
 	res.Seconds = time.Since(began).Seconds()
 	return res, nil
 }
 
-// load stores each batch of files as an object, and at once submits the task that indexes it, so that workers begin
-// while the rest is read. It returns the refs of the objects and of their indexes.
-func (j *Job) load(
-	ctx context.Context, batches [][]file, p *progress,
-) (texts []raygo.Ref[[]byte], maps []raygo.Ref[Index], err error) {
-	step := p.begin("put", len(batches))
-	for _, files := range batches {
-		b, err := readBatch(files)
-		if err != nil {
-			return nil, nil, err
-		}
-		text, err := raygo.Put(ctx, b.text)
-		if err != nil {
-			return nil, nil, fmt.Errorf("put a batch of files: %w", err)
-		}
-		texts = append(texts, text)
-		maps = append(maps, indexTask.RemoteArgs(ctx, text, raygo.Val(b.ends), raygo.Val(j.src.golang)))
-		step.done()
+func (j *Job) progress(label string) raygo.EachOption {
+	if j.Quiet {
+		return nil
 	}
-	return texts, maps, nil
+	return raygo.ShowProgress(label)
 }
 
-// mergeTree submits a tree of tasks that merge parts, which must not be empty. It returns the ref of the whole index,
-// and those of all merge tasks.
-func mergeTree(ctx context.Context, parts []raygo.Ref[Index]) (root raygo.Ref[Index], all []raygo.Ref[Index]) {
-	for len(parts) > 1 {
-		var next []raygo.Ref[Index]
-		for i := 0; i < len(parts); i += mergeFan {
-			next = append(next, mergeTask.RemoteArgs(ctx, raygo.All(parts[i:min(i+mergeFan, len(parts))])))
-		}
-		all = append(all, next...)
-		parts = next
+// load turns a batch of files into an object. Tasks that read files are spread, so that the data
+// starts out on all peers, as it would on their disks.
+func (j *Job) load(ctx context.Context, b *batch, res *Result) error {
+	if j.PeersSeeFiles {
+		b.text, b.layout = raygo.Unpack2(readTask.Remote(ctx, b.paths))
+		res.Tasks++
+		return nil
 	}
-	return parts[0], all
-}
-
-// watch waits until all index and merge tasks have ended, and shows their progress.
-func watch(ctx context.Context, p *progress, maps, merges []raygo.Ref[Index]) error {
-	all := append(append([]raygo.Ref[Index]{}, maps...), merges...)
-	step := p.begin("index and merge", len(all))
-	for range raygo.AsCompleted(ctx, all) {
-		step.done()
-	}
-	if err := ctx.Err(); err != nil {
+	files, err := read(ctx, b.paths)
+	if err != nil {
 		return err
 	}
+	b.layout = raygo.Val(files.B)
+	if b.text, err = raygo.Put(ctx, files.A); err != nil {
+		return fmt.Errorf("put a batch of files: %w", err)
+	}
 	return nil
+}
+
+// index indexes each batch. The indexes stay in the cluster: the driver gets only their placements.
+func (j *Job) index(ctx context.Context, batches []*batch, res *Result) (indexes []raygo.Ref[Index], _ error) {
+	submit := func(ctx context.Context, b *batch) raygo.Ref[Placement] {
+		ix, placement := raygo.Unpack2(indexTask.RemoteArgs(ctx, b.text, b.layout, raygo.Val(j.src.golang)))
+		indexes = append(indexes, ix)
+		return placement
+	}
+	for r, err := range raygo.Each(ctx, submit, batches, raygo.Unordered(), j.progress("index")) {
+		if err != nil {
+			return nil, fmt.Errorf("index the files: %w", err)
+		}
+		r.Input.holders = []string{r.Value.Data}
+		res.Locality.note(r.Input, r.Value.Task)
+	}
+	return indexes, nil
 }
 
 // stream runs the generator task on the whole index, and puts the totals and the most frequent identifiers in res.
@@ -193,29 +203,30 @@ func (j *Job) stream(ctx context.Context, root raygo.Ref[Index], res *Result) er
 		}
 		res.Top = append(res.Top, item.Entry)
 	}
+	res.Tasks++
+	for _, n := range res.Where {
+		res.Tasks += n
+	}
 	return nil
 }
 
 // check counts the most frequent word in all text, including comments, so that grep can confirm the
 // number. The text is already in shared memory.
-func check(ctx context.Context, texts []raygo.Ref[[]byte], res *Result, p *progress) error {
+func (j *Job) check(ctx context.Context, batches []*batch, res *Result) error {
 	if len(res.Top) == 0 {
 		return nil
 	}
 	res.Word.Word = res.Top[0].Word
-	counts := make([]raygo.Ref[int64], len(texts))
-	for i, t := range texts {
-		counts[i] = countTask.RemoteArgs(ctx, t, raygo.Val(res.Word.Word))
+	submit := func(ctx context.Context, b *batch) raygo.Ref[Matches] {
+		return countTask.RemoteArgs(ctx, b.text, raygo.Val(res.Word.Word))
 	}
-	step := p.begin("count "+res.Word.Word, len(counts))
-	for ref := range raygo.AsCompleted(ctx, counts) {
-		n, err := raygo.Get(ctx, ref)
+	for r, err := range raygo.Each(ctx, submit, batches, raygo.Unordered(), j.progress("count")) {
 		if err != nil {
 			return fmt.Errorf("count %s: %w", res.Word.Word, err)
 		}
-		res.Word.Count += n
-		step.done()
+		res.Word.Count += r.Value.Count
+		res.Locality.note(r.Input, r.Value.Peer)
+		res.Tasks++
 	}
-	res.Tasks += len(counts)
-	return ctx.Err()
+	return nil
 }

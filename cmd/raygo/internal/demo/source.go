@@ -11,6 +11,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	raygo "github.com/raygo/raygo/sdk"
 )
 
 // ErrNoSource is wrapped when there is no source text to work on.
@@ -120,39 +122,28 @@ func isText(path string) bool {
 	return n > 0 && (err == nil || errors.Is(err, io.ErrUnexpectedEOF)) && bytes.IndexByte(b[:n], 0) < 0
 }
 
-// batches cuts the files into runs of about batchSize bytes.
-func (s *source) batches() [][]file {
-	var all [][]file
-	start, size := 0, int64(0)
-	for i, f := range s.files {
-		if i > start && size+f.size > batchSize {
-			all = append(all, s.files[start:i])
-			start, size = i, 0
-		}
-		size += f.size
-	}
-	return append(all, s.files[start:])
-}
-
-// batch is the concatenated text of several files.
+// batch is a run of files that become one object.
 type batch struct {
-	text []byte
-	ends []int // where each file ends in text
+	paths []string
+	size  int64 // bytes
+
+	// text and layout are set once the batch is being loaded.
+	text   raygo.Ref[[]byte]
+	layout raygo.Arg[Layout]
+	// holders are the peers that are known to have the text.
+	holders []string
 }
 
-func readBatch(files []file) (b batch, err error) {
-	size := int64(0)
-	for _, f := range files {
-		size += f.size
-	}
-	b.text = make([]byte, 0, size)
-	for _, f := range files {
-		t, err := os.ReadFile(f.path)
-		if err != nil {
-			return b, fmt.Errorf("read the source: %w", err)
+// batches cuts the files into runs of about batchSize bytes.
+func (s *source) batches() (all []*batch) {
+	var last *batch
+	for _, f := range s.files {
+		if last == nil || last.size+f.size > batchSize {
+			last = &batch{}
+			all = append(all, last)
 		}
-		b.text = append(b.text, t...)
-		b.ends = append(b.ends, len(b.text))
+		last.paths = append(last.paths, f.path)
+		last.size += f.size
 	}
-	return b, nil
+	return all
 }

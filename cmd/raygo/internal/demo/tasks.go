@@ -4,24 +4,49 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"os"
 
 	raygo "github.com/raygo/raygo/sdk"
 )
 
 // The functions that run in workers. The worker is this same binary.
 var (
+	readTask  = raygo.Func1(read, raygo.Strategy(raygo.Spread()))
 	indexTask = raygo.Func3(index)
 	mergeTask = raygo.Func1(merge)
 	countTask = raygo.Func2(count)
 	topTask   = raygo.Gen2(top)
 )
 
-// index counts the identifiers of a batch of files; text is read where the
-// driver put it, in shared memory.
-func index(ctx context.Context, text []byte, ends []int, golang bool) (Index, error) {
-	ix := indexText(text, ends, golang)
+// Layout describes the concatenated text of a batch of files.
+type Layout struct {
+	Ends []int  // where each file ends
+	Peer string // where the text was stored
+}
+
+// read concatenates files.
+func read(ctx context.Context, paths []string) (files raygo.Tuple2[[]byte, Layout], _ error) {
+	text, layout := make([]byte, 0, batchSize), Layout{Peer: raygo.Info(ctx).Peer}
+	for _, path := range paths {
+		content, err := os.ReadFile(path)
+		if err != nil {
+			return files, fmt.Errorf("read the source: %w", err)
+		}
+		text = append(text, content...)
+		layout.Ends = append(layout.Ends, len(text))
+	}
+	files.A, files.B = text, layout
+	return files, nil
+}
+
+// Placement has the peer that ran a task, and the peer that had its data.
+type Placement struct{ Task, Data string }
+
+// index counts the identifiers of a batch of files.
+func index(ctx context.Context, text []byte, layout Layout, golang bool) (raygo.Tuple2[Index, Placement], error) {
+	ix := indexText(text, layout.Ends, golang)
 	ix.Where[worker(ctx)]++
-	return ix, nil
+	return raygo.Tuple2[Index, Placement]{A: ix, B: Placement{raygo.Info(ctx).Peer, layout.Peer}}, nil
 }
 
 // merge adds partial indexes up.
@@ -43,9 +68,15 @@ func merge(ctx context.Context, parts []Index) (Index, error) {
 	return out, nil
 }
 
+// Matches is how often a word occurs in a batch, and which peer has counted.
+type Matches struct {
+	Count int64
+	Peer  string
+}
+
 // count counts a word in a batch, as grep does.
-func count(_ context.Context, text []byte, word string) (int64, error) {
-	return countWord(text, []byte(word)), nil
+func count(ctx context.Context, text []byte, word string) (Matches, error) {
+	return Matches{countWord(text, []byte(word)), raygo.Info(ctx).Peer}, nil
 }
 
 // Report has the figures about an index as a whole. Distinct is its number of different words, and the other fields are

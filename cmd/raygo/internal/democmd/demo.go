@@ -45,7 +45,7 @@ to a peer, it uses that cluster instead, unless you pass --peers.`,
 			case own && s.Address != "":
 				return cli.Usagef("--peers and --address conflict: either start new peers or use running ones")
 			}
-			o := demo.Options{Top: top, Notes: cmd.ErrOrStderr(), Bars: cli.IsTerminal(cmd.ErrOrStderr())}
+			o, notes := demo.Options{Top: top}, cmd.ErrOrStderr()
 			if len(args) > 0 {
 				o.Folder = args[0]
 			}
@@ -56,19 +56,17 @@ to a peer, it uses that cluster instead, unless you pass --peers.`,
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(o.Notes, "Indexing", job)
-			h, err := demoPeers(cmd.Context(), &s.Place, peers, own, o.Notes)
+			fmt.Fprintln(notes, "Indexing", job)
+			h, err := demoPeers(cmd.Context(), &s.Place, peers, own, notes)
 			if err != nil {
 				return interrupted(cmd.Context(), err)
 			}
+			job.PeersSeeFiles = h.Fleet != nil
 			if watch {
-				o.Notes, o.Bars = io.Discard, false
-				var more *demo.Job
-				if more, err = demo.Prepare(cmd.Context(), o); err == nil {
-					err = watchDemo(cmd.Context(), h, cmd.ErrOrStderr(), func() error {
-						return runAndPrint(cmd, s, h, job, true)
-					}, more)
-				}
+				more := *job
+				more.Quiet = true
+				first := func() error { return runAndPrint(cmd, s, h, job, true) }
+				err = watchDemo(cmd.Context(), h, notes, first, &more)
 			} else {
 				err = runAndPrint(cmd, s, h, job, false)
 			}
@@ -94,7 +92,7 @@ func runAndPrint(cmd *cobra.Command, s *cli.Flags, h *cli.Hosted, job *demo.Job,
 	}
 	return s.Printer(cmd).Value(res, func(w io.Writer) {
 		res.Print(w)
-		printNext(w, h.Fleet != nil, watched)
+		printNext(w, watched)
 	})
 }
 
@@ -152,11 +150,8 @@ func demoPeers(ctx context.Context, at *cli.Place, peers int, own bool, notes io
 		return nil, err
 	}
 	all := f.Peers()
-	fmt.Fprintf(notes, "Running %s on this machine; they found each other in %.2f s:\n",
+	fmt.Fprintf(notes, "Running %s on this machine; they found each other in %.2f s\n",
 		show.Many(len(all), "peers"), time.Since(began).Seconds())
-	for _, p := range all {
-		fmt.Fprintln(notes, " ", p.Addrs[0])
-	}
 	return &cli.Hosted{Address: all[0].Address, Fleet: f}, nil
 }
 
@@ -181,19 +176,11 @@ func runDemo(ctx context.Context, address string, job *demo.Job) (res *demo.Resu
 	return res, account(ctx, address, before, res)
 }
 
-// printNext suggests commands to try after the demo. own says that the demo started its own peers, and watched that it
-// serves the dashboard.
-func printNext(w io.Writer, own, watched bool) {
-	fmt.Fprintln(w, "\nTo try next")
+// printNext suggests commands to try after the demo. watched says that it serves the dashboard.
+func printNext(w io.Writer, watched bool) {
+	fmt.Fprintln(w, "To try next")
 	if !watched {
 		fmt.Fprintln(w, "  raygo demo --dashboard           the same, to watch in a browser")
 	}
-	if own {
-		fmt.Fprintln(w, "  raygo-peer &                     a peer that keeps running, so you can inspect what ran")
-		fmt.Fprintln(w, "  raygo demo --peers 8             the same on more peers")
-	}
-	fmt.Fprintln(w, "  raygo demo FOLDER                the same over your own source")
-	fmt.Fprintln(w, "  raygo summary tasks              what ran, by function and state (needs a running peer)")
-	fmt.Fprintln(w, "  raygo timeline -o trace.json     when each task ran, for https://ui.perfetto.dev")
 	fmt.Fprintln(w, "  raygo run ./sdk/examples/basics  a program to start from")
 }
