@@ -49,6 +49,8 @@ var uses = map[string]use{
 	"large":          {begin: useLargeValues},
 	"medium":         {begin: useMediumValues},
 	"files":          {begin: useFiles},
+	"shuffle":        {begin: useShuffle},
+	"pool":           {begin: usePool},
 	"groups":         {begin: useGroup},
 	"actors":         {begin: useActor, stateful: true},
 	"offspring":      {begin: useOffspring},
