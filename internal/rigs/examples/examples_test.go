@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/raygo/raygo/internal/rigs/peertest"
 )
 
 func TestHello(t *testing.T) {
@@ -104,10 +106,17 @@ func TestPipeline(t *testing.T) {
 	)
 }
 
+func TestPool(t *testing.T) {
+	binary := build(t, "pool")
+	t.Setenv("PATH", filepath.Dir(peertest.Command(t))+":"+os.Getenv("PATH")) // It embeds no peer.
+	out, _ := execute(t, binary)
+	wantLines(t, out, "prime 1 is 2", "prime 1000 is 7919", "prime 500000 is 7368787")
+}
+
 func TestSweep(t *testing.T) {
 	out := run(t, "sweep")
-	wantLines(t, out, "one was good enough, the rest was called off: true")
-	if !strings.Contains(out, "18 of 18, best loss 5e-05\n") || !strings.Contains(out, "settings diverged\n") {
+	wantLines(t, out, "setting 5 of 18 was good enough")
+	if !strings.Contains(out, ", loss 5e-05; ") || !strings.Contains(out, "settings diverged\n") {
 		t.Errorf("the sweep did not find the line:\n%s", out)
 	}
 }

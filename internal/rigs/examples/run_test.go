@@ -20,14 +20,30 @@ const folder = "../../../sdk/examples"
 // example printed so far.
 const runTimeout = 2 * time.Minute
 
-// run builds an example, runs it with args, and
-// returns what it wrote to stdout. It fails the test if the program fails, and
-// if it leaves a file or a process behind.
+// run builds an example, runs it with args, and returns what it wrote to stdout.
 func run(t *testing.T, example string, args ...string) string {
+	t.Helper()
+	out, _ := execute(t, build(t, example), args...)
+	return out
+}
+
+func build(t testing.TB, example string) (binary string) {
 	t.Helper()
 	if !*enabled {
 		t.Skip("it links a whole peer: pass -examples, or run .ci/run examples")
 	}
+	binary = filepath.Join(t.TempDir(), "example")
+	cmd := exec.Command("go", "build", "-ldflags=-s", "-o", binary, filepath.Join(folder, example))
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("go build: %v\n%s", err, out)
+	}
+	return binary
+}
+
+// execute runs a program, and returns its stdout and the CPU time of all its processes. It fails the
+// test if the program fails, and if it leaves a file or a process behind.
+func execute(t testing.TB, binary string, args ...string) (stdout string, cpu time.Duration) {
+	t.Helper()
 	// Not t.TempDir: with the test's name in it, a socket's path grows too long.
 	dir, err := os.MkdirTemp("", "rg")
 	if err != nil {
@@ -38,11 +54,6 @@ func run(t *testing.T, example string, args ...string) string {
 	if err := os.Mkdir(tmp, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	binary := filepath.Join(dir, "example")
-	build := exec.Command("go", "build", "-ldflags=-s", "-o", binary, filepath.Join(folder, example))
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
 
 	ctx, cancel := context.WithTimeout(t.Context(), runTimeout)
 	defer cancel()
@@ -52,12 +63,12 @@ func run(t *testing.T, example string, args ...string) string {
 	cmd.Stdout, cmd.Stderr = &out, &logs
 	cmd.WaitDelay = 5 * time.Second // a process that still holds the pipes has outlived the program
 	if err := cmd.Run(); err != nil {
-		t.Fatalf("run %s: %v\nstdout:\n%s\nstderr:\n%s", example, err, &out, &logs)
+		t.Fatalf("run %s: %v\nstdout:\n%s\nstderr:\n%s", cmd, err, &out, &logs)
 	}
 	if left, _ := filepath.Glob(filepath.Join(tmp, "*")); len(left) > 0 {
 		t.Errorf("the program left behind: %s", strings.Join(left, " "))
 	}
-	return out.String()
+	return out.String(), cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 }
 
 // wantLines fails the test for each line that the output does not have.

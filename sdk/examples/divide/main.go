@@ -35,10 +35,7 @@ func mergeSort(ctx context.Context, xs []int64) ([]int64, error) {
 	// The halves run in other processes. This task gives up its CPU while it waits for them, so the
 	// recursion works on any number of cores.
 	mid := len(xs) / 2
-	halves, err := raygo.GetAll(ctx, []raygo.Ref[[]int64]{
-		Sort.Remote(ctx, xs[:mid]),
-		Sort.Remote(ctx, xs[mid:]),
-	})
+	halves, err := raygo.GetAll(ctx, raygo.Map(ctx, Sort, [][]int64{xs[:mid], xs[mid:]}))
 	if err != nil {
 		return nil, err
 	}

@@ -1,5 +1,5 @@
-// Command mapreduce counts the words of real text. Files are stored once as objects, tasks count
-// their words, and more tasks merge the counts in a tree.
+// Command mapreduce counts the words of real text. Tasks count the words of chunks of files, and
+// more tasks merge the counts in a tree.
 //
 //	go run ./sdk/examples/mapreduce            # Go's own documentation
 //	go run ./sdk/examples/mapreduce FOLDER     # your own text files
@@ -22,16 +22,15 @@ import (
 	"github.com/raygo/raygo/sdk/p2p"
 )
 
-// Map counts the words of one object; Reduce adds counts up.
+// Count counts the words of one chunk; Merge adds counts up.
 var (
-	Map    = raygo.Func1(count)
-	Reduce = raygo.Func1(merge)
+	Count = raygo.Func1(count)
+	Merge = raygo.Func1(merge)
 )
 
 // Counts is how often each word occurs.
 type Counts map[string]int
 
-// count gets the text as a view of shared memory: nothing is copied.
 func count(_ context.Context, text []byte) (Counts, error) {
 	counts := Counts{}
 	for word := range bytes.FieldsFuncSeq(text, func(r rune) bool { return !unicode.IsLetter(r) }) {
@@ -61,40 +60,12 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-
-	// Map: a chunk becomes an object, the object a task's argument. Tasks start
-	// while the rest is still being put.
-	var parts []raygo.Ref[Counts]
-	size := 0
-	for _, chunk := range chunks {
-		text, err := raygo.Put(ctx, chunk)
-		if err != nil {
-			return err
-		}
-		parts = append(parts, Map.RemoteArgs(ctx, text))
-		raygo.Release(text) // the task keeps it for as long as it needs it
-		size += len(chunk)
-	}
-	mapped := len(parts)
-
-	// Reduce: a tree of merges, submitted at once. Each starts when its parts
-	// are there, and no partial result passes through this process.
-	const fan = 8
-	for len(parts) > 1 {
-		var next []raygo.Ref[Counts]
-		for group := range slices.Chunk(parts, fan) {
-			next = append(next, Reduce.RemoteArgs(ctx, raygo.All(group)))
-		}
-		for _, p := range parts {
-			raygo.Release(p)
-		}
-		parts = next
-	}
-	counts, err := raygo.Get(ctx, parts[0])
+	// No partial result passes through this process.
+	counts, err := raygo.Get(ctx, raygo.Reduce(ctx, Merge, raygo.Map(ctx, Count, chunks)))
 	if err != nil {
 		return err
 	}
-	report(counts, size, mapped)
+	report(counts, chunks)
 	return nil
 }
 
@@ -140,8 +111,11 @@ func read(ctx context.Context, dir string) ([][]byte, error) {
 	return chunks, err
 }
 
-func report(counts Counts, size, tasks int) {
-	total := 0
+func report(counts Counts, chunks [][]byte) {
+	total, size := 0, 0
+	for _, chunk := range chunks {
+		size += len(chunk)
+	}
 	words := make([]string, 0, len(counts))
 	for word, n := range counts {
 		total += n
@@ -150,7 +124,7 @@ func report(counts Counts, size, tasks int) {
 	slices.SortFunc(words, func(a, b string) int {
 		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b))
 	})
-	fmt.Printf("%d words, %d different, in %d bytes, by %d map tasks\n", total, len(counts), size, tasks)
+	fmt.Printf("%d words, %d different, in %d bytes, by %d map tasks\n", total, len(counts), size, len(chunks))
 	for _, word := range words[:min(10, len(words))] {
 		fmt.Printf("%7d %s\n", counts[word], word)
 	}

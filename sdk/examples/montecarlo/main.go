@@ -20,7 +20,7 @@ import (
 // Sample needs one of two licences, a custom resource. So at most two of its tasks run at a time,
 // however many cores there are. It is retried up to five times after errBusy, with growing pauses.
 // Worker crashes are retried too, and counted separately.
-var Sample = raygo.Func2(sample,
+var Sample = raygo.Func1(sample,
 	raygo.NumCPUs(0.1),
 	raygo.Resource("licence", 1),
 	raygo.RetryOn(errBusy),
@@ -40,7 +40,8 @@ type Count struct {
 
 // sample counts how many of n random points fall inside the circle. The seed is an argument, so a
 // retry returns the same answer.
-func sample(ctx context.Context, seed uint64, n int64) (Count, error) {
+func sample(ctx context.Context, seed uint64) (Count, error) {
+	const n int64 = 250_000
 	attempt := raygo.Info(ctx).Attempt
 	switch {
 	case seed%5 == 0 && attempt < 2:
@@ -75,26 +76,23 @@ func run(ctx context.Context) error {
 	}
 	fmt.Printf("licences: %g\n", total["licence"])
 
-	const tasks, points = 40, 250_000
-	var refs []raygo.Ref[Count]
-	for seed := range uint64(tasks) {
-		refs = append(refs, Sample.Remote(ctx, seed+1, points))
+	seeds := make([]uint64, 40)
+	for i := range seeds {
+		seeds[i] = uint64(i + 1)
 	}
-	var sum Count
-	again := 0
-	for ref := range raygo.AsCompleted(ctx, refs) {
-		c, err := raygo.Get(ctx, ref)
+	sum, again := Count{}, 0
+	for r, err := range raygo.Each(ctx, Sample.Remote, seeds, raygo.ShowProgress("sampling")) {
 		if err != nil {
 			return err
 		}
-		sum.Inside += c.Inside
-		sum.Points += c.Points
-		if c.Attempt > 0 {
+		sum.Inside += r.Value.Inside
+		sum.Points += r.Value.Points
+		if r.Value.Attempt > 0 {
 			again++
 		}
 	}
 	pi := 4 * float64(sum.Inside) / float64(sum.Points)
 	fmt.Printf("π is about %.4f, after %d points; off by %.4f\n", pi, sum.Points, math.Abs(pi-math.Pi))
-	fmt.Printf("%d of %d tasks were tried again\n", again, tasks)
+	fmt.Printf("%d of %d tasks were tried again\n", again, len(seeds))
 	return nil
 }

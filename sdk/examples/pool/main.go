@@ -24,14 +24,15 @@ type Table struct{ primes []int }
 
 // The actor, its method, and an error that keeps its identity on the way back.
 var (
-	NewTable = raygo.Actor1(newTable, raygo.MaxRestarts(-1))
+	NewTable = raygo.Actor0(newTable, raygo.MaxRestarts(-1))
 	// A lookup changes nothing, so it may run again if its actor restarts.
 	Nth = raygo.Method1((*Table).Nth, raygo.MaxRetries(2), raygo.Timeout(time.Minute))
 
 	ErrRange = raygo.RegisterSentinel("pool.ErrRange", errors.New("the table has no such prime"))
 )
 
-func newTable(_ context.Context, limit int) (*Table, error) {
+func newTable(_ context.Context) (*Table, error) {
+	const limit = 10_000_000
 	t, composite := &Table{}, make([]bool, limit)
 	for n := 2; n < limit; n++ {
 		if composite[n] {
@@ -53,26 +54,16 @@ func (t *Table) Nth(_ context.Context, n int) (int, error) {
 	return t.primes[n-1], nil
 }
 
-// pool holds the actors that are free.
-type pool chan raygo.Actor[*Table]
+type service struct{ tables *raygo.Pool[*Table] }
 
-func (p pool) nth(ctx context.Context, n int) (int, error) {
-	select {
-	case table := <-p:
-		defer func() { p <- table }()
-		return raygo.Get(ctx, Nth.Remote(ctx, table, n)) // a client that hangs up cancels its call
-	case <-ctx.Done():
-		return 0, ctx.Err()
-	}
-}
-
-func (p pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context() // a client that hangs up cancels its call
 	n, err := strconv.Atoi(r.PathValue("n"))
 	if err != nil {
 		http.Error(w, "want a whole number, as in /prime/1000", http.StatusBadRequest)
 		return
 	}
-	switch prime, err := p.nth(r.Context(), n); {
+	switch prime, err := raygo.Get(ctx, Nth.On(s.tables)(ctx, n)); {
 	case errors.Is(err, ErrRange):
 		http.Error(w, ErrRange.Error(), http.StatusNotFound)
 	case err != nil:
@@ -87,32 +78,32 @@ func main() {
 	size := flag.Int("actors", 2, "actors in the pool")
 	flag.Parse()
 	raygo.Main(func(ctx context.Context) error {
-		if *size < 1 {
-			return fmt.Errorf("-actors %d: want at least 1", *size)
+		tables, err := raygo.NewPool(ctx, *size, NewTable.Remote)
+		if err != nil {
+			return err
 		}
-		p := make(pool, *size)
-		for range *size {
-			p <- NewTable.Remote(ctx, 10_000_000)
-		}
+		defer tables.Close()
 		mux := http.NewServeMux()
-		mux.Handle("GET /prime/{n}", p)
+		mux.Handle("GET /prime/{n}", service{tables})
 		if *listen == "" {
 			return demonstrate(ctx, mux)
 		}
 		server := &http.Server{Addr: *listen, Handler: mux, ReadHeaderTimeout: 10 * time.Second}
-		server.BaseContext = func(net.Listener) context.Context { return ctx } // requests carry the session
-		defer context.AfterFunc(ctx, func() { _ = server.Close() })()
+		lasting := context.WithoutCancel(ctx) // requests carry the session, and outlast Ctrl-C
+		server.BaseContext = func(net.Listener) context.Context { return lasting }
+		drained := make(chan error, 1)
+		context.AfterFunc(ctx, func() { drained <- server.Shutdown(lasting) })
 		if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
 			return err
 		}
-		return nil
-	})
+		return <-drained
+	}, raygo.DrainTime(30*time.Second))
 }
 
-func demonstrate(ctx context.Context, service http.Handler) error {
+func demonstrate(ctx context.Context, handler http.Handler) error {
 	for _, path := range []string{"/prime/1", "/prime/1000", "/prime/500000"} {
 		answer := httptest.NewRecorder()
-		service.ServeHTTP(answer, httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil))
+		handler.ServeHTTP(answer, httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil))
 		if answer.Code != http.StatusOK {
 			return fmt.Errorf("GET %s: %s", path, answer.Body)
 		}

@@ -34,8 +34,7 @@ type Score struct {
 // other, which does not stop the sweep.
 var errDiverged = raygo.RegisterSentinel("sweep.errDiverged", errors.New("the descent diverges"))
 
-// train fits y = a·x + b by gradient descent. The data is a view of the one copy
-// that all tasks share.
+// train fits y = a·x + b by gradient descent.
 func train(ctx context.Context, s Setting, points []float64) (Score, error) {
 	const steps = 400
 	defer raygo.Span(ctx, "descent")()
@@ -81,59 +80,40 @@ func run(ctx context.Context) error {
 	}
 	defer raygo.Release(data)
 
-	var refs []raygo.Ref[Score]
-	for _, rate := range []float64{0.01, 0.1, 0.5, 1, 4, 16} {
-		for _, decay := range []float64{0.9, 0.99, 1} {
-			refs = append(refs, Train.RemoteArgs(ctx, raygo.Val(Setting{rate, decay}), data))
-		}
+	try := func(ctx context.Context, s Setting) raygo.Ref[Score] {
+		return Train.RemoteArgs(ctx, raygo.Val(s), data)
 	}
 
-	best, diverged, done := Score{Loss: math.Inf(1)}, 0, 0
-	for ref := range raygo.AsCompleted(ctx, refs) {
-		done++
-		score, err := raygo.Get(ctx, ref)
+	var grid []Setting
+	for _, rate := range []float64{0.01, 0.1, 0.5, 1, 4, 16} {
+		for _, decay := range []float64{0.9, 0.99, 1} {
+			grid = append(grid, Setting{rate, decay})
+		}
+	}
+	best, diverged := Score{Loss: math.Inf(1)}, 0
+	for r, err := range raygo.Each(ctx, try, grid, raygo.Unordered(), raygo.ShowProgress("sweep")) {
 		switch {
 		case errors.Is(err, errDiverged):
 			diverged++
 		case err != nil:
 			return err
-		case score.Loss < best.Loss:
-			best = score
+		case r.Value.Loss < best.Loss:
+			best = r.Value
 		}
-		fmt.Printf("%2d of %d, best loss %.3g\n", done, len(refs), best.Loss)
 	}
 	fmt.Printf("best: rate %g, decay %g, loss %.3g; %d settings diverged\n",
 		best.Setting.Rate, best.Setting.Decay, best.Loss, diverged)
-	return callOff(ctx, data)
-}
 
-// callOff stops at the first setting that is good enough. Waiting tasks never start, and running
-// ones have their contexts cancelled.
-func callOff(ctx context.Context, data raygo.Ref[[]float64]) error {
-	var refs []raygo.Ref[Score]
-	for range 20 {
-		refs = append(refs, Train.RemoteArgs(ctx, raygo.Val(Setting{0.5, 1}), data))
-	}
-	for ref := range raygo.AsCompleted(ctx, refs) {
-		score, err := raygo.Get(ctx, ref)
+	// To stop at the first setting that is good enough, leave the loop. That cancels the other tasks.
+	for r, err := range raygo.Each(ctx, try, grid, raygo.Limit(4)) {
 		if err != nil {
 			return err
 		}
-		if score.Loss < 0.01 {
+		if r.Value.Loss < 0.01 {
+			fmt.Printf("setting %d of %d was good enough\n", r.Index+1, len(grid))
 			break
 		}
 	}
-	stopped := 0
-	for _, ref := range refs {
-		outcome, err := raygo.Cancel(ctx, ref)
-		if err != nil {
-			return err
-		}
-		if outcome == raygo.NeverStarted || outcome == raygo.Stopped {
-			stopped++
-		}
-	}
-	fmt.Printf("one was good enough, the rest was called off: %t\n", stopped > 0)
 	return nil
 }
 
