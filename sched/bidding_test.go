@@ -83,7 +83,7 @@ func TestWhoIsAsked(t *testing.T) {
 			tw.run(time.Second)
 			cl := a.define("f", &kind{run: time.Minute}, opts())
 			asked := tw.asked()
-			a.burst(cl, c.tasks, x)
+			a.burst(cl, c.tasks)
 			if len(asked) < c.least || len(asked) > c.most {
 				t.Errorf("%d peers were asked; from %d to %d are expected", len(asked), c.least, c.most)
 			}
@@ -92,6 +92,8 @@ func TestWhoIsAsked(t *testing.T) {
 					t.Errorf("%s was asked %d times", id, n)
 				}
 			}
+			clear(asked)
+			a.burst(a.define("read", &kind{run: time.Minute}, opts()), c.tasks, x)
 			if asked[holder.id] == 0 {
 				t.Error("who holds the argument was not asked")
 			}

@@ -292,6 +292,14 @@ func (s *site) carry(e msg.Effect) {
 	case *msg.StopWorker:
 		delete(s.queues, e.Worker)
 		tw.after(0, func() { s.step(&msg.WorkerGone{Worker: e.Worker, Reason: "stopped"}) })
+	case *msg.Prefetch: // It is declined, as when room is short.
+		for _, src := range e.Sources {
+			tw.after(0, func() {
+				if _, here := s.store[src.Object]; e.Awaited && !here {
+					s.step(&msg.Evicted{Object: src.Object})
+				}
+			})
+		}
 	case *msg.Fetch:
 		s.fetch(e)
 	case *msg.Execute:
@@ -396,7 +404,8 @@ func (s *site) do(e *msg.Execute) {
 			v = msg.Value{Kind: msg.Stored, Size: k.big, Store: id}
 		}
 		s.over(&msg.Result{
-			Worker: e.Worker, Task: e.Task, Award: e.Award, Run: k.run, Outcomes: []msg.Outcome{{Value: v}},
+			Worker: e.Worker, Task: e.Task, Award: e.Award, Run: k.run * time.Duration(max(s.factor, 1)),
+			Outcomes: []msg.Outcome{{Value: v}},
 		})
 	})
 }

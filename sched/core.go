@@ -196,6 +196,9 @@ func (c *Core) route(ev msg.Event) {
 		for i := range e.List {
 			c.request(&e.List[i])
 		}
+	case *msg.StoreUsed:
+		c.exec.Handle(e)
+		c.placer.StoreUsed(c.cfg.Self, e.Used)
 	case *msg.Results:
 		for i := range e.List {
 			c.exec.Handle(&e.List[i])

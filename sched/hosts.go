@@ -51,6 +51,9 @@ func (h executorHost) Send(id raygo.JobID, m msg.Message) {
 			return
 		}
 	}
+	if _, ok := m.(*msg.Bid); ok { // The owner can then give the slot to a reader of the result that freed it.
+		h.c.outgoing.flush()
+	}
 	h.c.toOwner(id, m)
 }
 

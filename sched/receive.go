@@ -2,6 +2,7 @@ package sched
 
 import (
 	"fmt"
+	"slices"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
@@ -71,6 +72,8 @@ func (p *peer) asOwner(message msg.Message) {
 		if cl := p.itsClass(m.Class); cl != nil {
 			cl.Recall(m.N)
 		}
+	case *msg.Bring:
+		p.bring(m)
 	case *msg.StopTask:
 		if j := p.itsJob(m.Task.Job()); j != nil {
 			j.run.Stop(m)
@@ -102,6 +105,11 @@ func (p *peer) assign(m *msg.Assign) {
 	case cl != nil && len(m.Actor) > 0:
 		cl.AssignCalls(m)
 	case cl != nil:
+		for i := range m.Tasks {
+			if other := m.Tasks[i].SlotOf; other != 0 {
+				cl.TakeSlotOf(p.itsClass(other))
+			}
+		}
 		cl.Assign(m)
 	case len(m.Actor) > 0:
 		for i := range m.Tasks {
@@ -111,6 +119,17 @@ func (p *peer) assign(m *msg.Assign) {
 		for i := range m.Tasks {
 			p.report(msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: raygo.StatusNotStarted})
 		}
+	}
+}
+
+// bring prefetches objects of a job that the other peer owns.
+func (p *peer) bring(m *msg.Bring) {
+	isForeign := func(s msg.Source) bool { return s.Object.Job() != m.Task.Job() }
+	switch j := p.itsJob(m.Task.Job()); {
+	case slices.ContainsFunc(m.Sources, isForeign):
+		p.c.impostors++
+	case j != nil && !j.ended:
+		p.c.emit(&msg.Prefetch{Task: m.Task, Sources: m.Sources, Awaited: true})
 	}
 }
 
@@ -174,12 +193,14 @@ func (c *Core) hear(from string, message msg.Message) {
 			if o := c.ownerOf(id.Job()); o != nil {
 				o.Copied(from, id)
 			}
+			c.placer.Copied(from, id)
 		}
 	case *msg.Drops:
 		for _, id := range m.Objects {
 			if o := c.ownerOf(id.Job()); o != nil {
 				o.Dropped(from, id)
 			}
+			c.placer.Dropped(from, id)
 		}
 	case *msg.NamedAs:
 		if o := c.ownerOf(m.Object.Job()); o != nil {

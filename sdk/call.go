@@ -274,7 +274,7 @@ func (c *call) submit() *handle {
 	}
 	s, opts := c.sc.s, &c.co.wire
 	e := s.newEntry(c.task.Object(0))
-	e.pushed = true
+	e.pushed, e.inGraph = true, c.refs > 0
 	e.parts = uint32(opts.Parts())
 	if opts.NumReturns == 0 {
 		e.out.Store(&outcome{kind: ipc.ValueFailed, err: errNoResult})

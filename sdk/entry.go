@@ -56,6 +56,10 @@ type entry struct {
 	// this process's own calls and puts, and includes the value if that is small.
 	pushed bool
 
+	// inGraph says that the call which makes the object has refs as arguments. A wait for it is told to
+	// the peer even if it is pushed, so that the owner runs that part of the graph first.
+	inGraph bool
+
 	// leaked says that the program has encoded the ref by itself, so that copies of it cannot be counted.
 	// The garbage collector then never releases the object.
 	leaked bool

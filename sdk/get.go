@@ -93,7 +93,7 @@ func (sc *scope) waitValue(ctx context.Context, e *entry, c *codec) error {
 	n.next, e.waiters = e.waiters, &n
 	// The peer sends small results of this process's own calls unasked, so no Want frame is needed if this
 	// one is likely to be small. If it turns out large, resolve asks for it.
-	unasked := l == levelNothing && e.pushed && (c.small() || c.lastPushed.Load())
+	unasked := l == levelNothing && e.pushed && !e.inGraph && (c.small() || c.lastPushed.Load())
 	want := e.asked != ipc.WantValue && !unasked
 	if want {
 		e.asked = ipc.WantValue

@@ -46,6 +46,9 @@ func GetAll[T any](ctx context.Context, refs []Ref[T]) ([]T, error) {
 	return vs, nil
 }
 
+// maxAwaited is the most objects for which a wait changes the order of tasks: see entry.inGraph.
+const maxAwaited = 64
+
 // waitAll waits until every object exists, or one has failed.
 func (sc *scope) waitAll(ctx context.Context, n int, at func(int) *handle, c *codec) error {
 	s := sc.s
@@ -77,7 +80,7 @@ func (sc *scope) waitAll(ctx context.Context, n int, at func(int) *handle, c *co
 			nodes = append(nodes, waitNode{next: e.waiters, w: w, index: int32(i), level: levelExists})
 			e.waiters = &nodes[len(nodes)-1]
 			w.left++
-			if !e.pushed && e.asked == askedNothing {
+			if (!e.pushed || e.inGraph && n <= maxAwaited) && e.asked == askedNothing {
 				e.asked = mode
 				want = append(want, e.id)
 			}

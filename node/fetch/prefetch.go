@@ -11,20 +11,31 @@ const prefetchShare = 8
 // Prefetch brings the arguments of a task that waits for a slot, as copies that the store may drop. It does
 // nothing if room is short. The loop is held.
 func (f *Fetcher) Prefetch(e *msg.Prefetch) {
+	var awaited []raygo.ObjectID
 	sources := map[raygo.ObjectID]*msg.Source{}
 	for i := range e.Sources {
 		if _, here := f.Store.Info(e.Sources[i].Object); !here {
 			sources[e.Sources[i].Object] = &e.Sources[i]
 		}
+		if e.Awaited {
+			awaited = append(awaited, e.Sources[i].Object)
+		}
 	}
 	size := f.sizeOf(sources)
 	if size == 0 || f.Store.Waits(e.Task.Job()) || !f.prefetching.TryAcquire(size) {
+		if e.Awaited {
+			f.Loop.Go(func() { f.reportPresence(awaited...) })
+		}
 		return
 	}
 	f.Loop.Go(func() {
-		defer f.prefetching.Release(size)
 		got, _, _ := f.bringAbsent(f.ctx, sources) // The task's own fetch reports what is missing.
-		f.reportPresence(got...)
+		f.prefetching.Release(size)
+		if e.Awaited {
+			f.reportPresence(awaited...)
+		} else {
+			f.reportPresence(got...)
+		}
 		f.Store.Unpin(got...)
 	})
 }

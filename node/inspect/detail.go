@@ -89,9 +89,13 @@ func (in *Inspector) bids(id raygo.TaskID) []ipc.Bid {
 	for i := range d.Bids {
 		b := &d.Bids[i]
 		all = append(all, ipc.Bid{
-			PeerID: cmp.Or(b.Peer, in.id), Won: b.Peer == d.Winner, Total: b.Total, Run: b.Run, Program: b.Program,
+			PeerID: cmp.Or(b.Peer, in.id), Won: b.Peer == d.Winner, Total: b.Total, Program: b.Program,
 			Start: b.Start, Move: b.Move, Load: b.Load, Bytes: int64(b.Bytes), Slots: b.Slots,
+			Run: b.Running(), Wait: b.Wait, Meet: b.Meet, Against: b.Against(),
 		})
+		if all[i].Won {
+			all[i].Reason = d.Reason
+		}
 	}
 	return all
 }

@@ -44,8 +44,11 @@ func inWords(x *ipc.Explanation, detail bool) {
 	}
 	if bids := x.Detail.Bids; len(bids) > 1 {
 		if i := slices.IndexFunc(bids, func(b ipc.Bid) bool { return b.Won }); i >= 0 {
-			x.Decisions = append(x.Decisions,
-				fmt.Sprintf("peer %s was chosen from %d candidates", bids[i].PeerID, len(bids)))
+			text := fmt.Sprintf("peer %s was chosen from %d candidates", bids[i].PeerID, len(bids))
+			if bids[i].Reason != "" {
+				text += ", because " + bids[i].Reason
+			}
+			x.Decisions = append(x.Decisions, text)
 		}
 	}
 	if !detail {

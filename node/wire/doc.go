@@ -108,6 +108,7 @@ const (
 	KindClassesReleased
 	KindDirectory
 	KindVouch
+	KindBring
 
 	KindPart      Kind = 64 // a piece of a message that is too long for a frame
 	KindLog       Kind = 65 // Log

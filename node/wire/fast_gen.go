@@ -153,6 +153,10 @@ func (w *fastWriter) assigned(m *msg.Assigned) {
 		w.key(at, 15)
 		w.bool(m.Follows)
 	}
+	if m.SlotOf != 0 {
+		w.key(at, 16)
+		w.head(majorUint, uint64(m.SlotOf))
+	}
 }
 
 func (r *fastReader) assigned(m *msg.Assigned) {
@@ -194,6 +198,8 @@ func (r *fastReader) assigned(m *msg.Assigned) {
 			m.Pipeline = unsigned[raygo.ProcID](r)
 		case 15:
 			m.Follows = r.bool()
+		case 16:
+			m.SlotOf = unsigned[msg.ClassID](r)
 		default:
 			r.fail()
 		}
@@ -325,6 +331,10 @@ func (w *fastWriter) stand(m *msg.Stand) {
 		w.key(at, 4)
 		w.head(majorUint, uint64(m.Seen))
 	}
+	if m.StoredPercent != 0 {
+		w.key(at, 5)
+		w.int(int64(m.StoredPercent))
+	}
 }
 
 func (r *fastReader) stand(m *msg.Stand) {
@@ -338,6 +348,8 @@ func (r *fastReader) stand(m *msg.Stand) {
 			m.Running = signed[int](r)
 		case 4:
 			m.Seen = unsigned[uint64](r)
+		case 5:
+			m.StoredPercent = signed[int](r)
 		default:
 			r.fail()
 		}

@@ -66,6 +66,7 @@ var messages = [...]func() msg.Message{
 	KindClassesReleased: func() msg.Message { return new(msg.ClassesReleased) },
 	KindDirectory:       func() msg.Message { return new(msg.Directory) },
 	KindVouch:           func() msg.Message { return new(msg.Vouch) },
+	KindBring:           func() msg.Message { return new(msg.Bring) },
 }
 
 // kinds are the kinds of the cores' messages.

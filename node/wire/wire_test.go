@@ -59,6 +59,7 @@ func samples() map[Kind]any {
 		},
 		KindYielded:     &msg.Yielded{Task: task, Award: 2, Outcome: msg.Outcome{Index: 4, Value: value}},
 		KindStopTask:    &msg.StopTask{Task: task, Award: 2, Force: true},
+		KindBring:       &msg.Bring{Task: task, Sources: []msg.Source{{Object: obj, Size: 9, Holders: []string{"a"}}}},
 		KindRecallTasks: &msg.RecallTasks{Class: 3, N: 5},
 		KindCreditTask:  &msg.CreditTask{Task: task, N: 6},
 		KindProcJoined:  &msg.ProcJoined{Proc: task.Proc(), Job: job},

@@ -37,6 +37,14 @@ func (cl *Class) offer() {
 	if cl.newOffers > 1 {
 		return
 	}
+	cl.expireOffersLater()
+	if !cl.mustBid {
+		x.bidding = append(x.bidding, cl)
+	}
+}
+
+func (cl *Class) expireOffersLater() {
+	x := cl.x
 	cl.offersUntil = x.step.Now.Add(offerFor)
 	x.step.After(offerFor, func() {
 		if len(cl.offers) > 0 && !x.step.Now.Before(cl.offersUntil) {
@@ -44,15 +52,35 @@ func (cl *Class) offer() {
 			cl.reportSlotsLater()
 		}
 	})
-	if !cl.mustBid {
-		x.bidding = append(x.bidding, cl)
-	}
 }
 
-// Flush ends a step: it answers calls, and tells owners what they have here.
+// TakeSlotOf turns an offer or a lease of another class of the job into an offer for this one. It does
+// nothing if other is nil, has no slot any more, or needs other resources.
+func (cl *Class) TakeSlotOf(other *Class) {
+	if other == nil || other.job != cl.job || !other.hasSlot() || cl.group != nil || other.group != nil {
+		return
+	}
+	if cl.refusal != "" || !slices.Equal(cl.demand.amounts, other.demand.amounts) || cl.demand.gpu != other.demand.gpu {
+		return
+	}
+	slot := other.takeSlot()
+	slot.demand = &cl.demand
+	cl.offers = append(cl.offers, slot)
+	cl.expireOffersLater()
+}
+
+// Flush ends a step: it tells owners what they have here, and answers calls.
 func (x *Executor) Flush() {
 	if len(x.bidding)+len(x.reporting) == 0 {
 		return
+	}
+	for _, cl := range x.reporting {
+		cl.mustReportSlots = false
+		if !cl.job.ended && !cl.job.local {
+			s := msg.Stand{Class: cl.number, Slots: len(cl.leases), Running: cl.active, Seen: cl.seen}
+			s.StoredPercent = int(100 * x.storeUsed)
+			x.host.Stand(cl.job.id, s)
+		}
 	}
 	for _, cl := range x.bidding {
 		if cl.job.ended || !cl.mustBid && cl.newOffers == 0 {
@@ -65,13 +93,6 @@ func (x *Executor) Flush() {
 		}
 		cl.mustBid, cl.newOffers = false, 0
 		x.host.Send(cl.job.id, &b)
-	}
-	for _, cl := range x.reporting {
-		cl.mustReportSlots = false
-		if !cl.job.ended && !cl.job.local {
-			s := msg.Stand{Class: cl.number, Slots: len(cl.leases), Running: cl.active, Seen: cl.seen}
-			x.host.Stand(cl.job.id, s)
-		}
 	}
 	clear(x.bidding)
 	clear(x.reporting)

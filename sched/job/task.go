@@ -299,6 +299,22 @@ func (t *Task) Arguments(yield func(*Object) bool) {
 	}
 }
 
+// Dependents yields the tasks that wait for a result of this one, once for each such argument. Some may be
+// settled. It leaves out those that wait for later items of a generator.
+func (t *Task) Dependents(yield func(*Task) bool) {
+	for i := range t.options().Parts() + 1 {
+		o := t.job.Object(t.ID.Object(uint32(i)))
+		if o == nil {
+			continue
+		}
+		for _, dependent := range o.dependents {
+			if !yield(dependent) {
+				return
+			}
+		}
+	}
+}
+
 // Values are the values of Arguments.
 func (t *Task) Values() (vs []msg.Resolved) {
 	for o := range t.Arguments {

@@ -52,11 +52,12 @@ type Fetch struct {
 	Sources []Source
 }
 
-// Prefetch says that a task which waits for a slot will need these objects. It has no answer, and may be
-// ignored.
+// Prefetch says that a task which waits for a slot will need these objects. It may be ignored.
 type Prefetch struct {
 	Task    raygo.TaskID
 	Sources []Source
+	// Awaited asks for Copied or Evicted about each object, also if it was not fetched.
+	Awaited bool
 }
 
 // Unpin releases the objects of a Fetch, whether or not that has been answered.

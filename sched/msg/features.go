@@ -38,6 +38,8 @@ const (
 	FeatureFounder
 	// FeatureVouch says that the peer sends Vouch as a follower, and heeds Replica.VouchAge as an owner.
 	FeatureVouch
+	// FeaturePlans says that the peer, as an executor, heeds Bring and Assigned.SlotOf, and sets Stand.StoredPercent.
+	FeaturePlans
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -52,6 +54,7 @@ var featureNames = [...]string{
 	"medium",
 	"founder",
 	"vouch",
+	"plans",
 }
 
 // AllFeatures is what this build has.

@@ -141,6 +141,17 @@ type Assigned struct {
 	// the next without Follows, which is sent when the owner has them all back.
 	Pipeline raygo.ProcID `cbor:"14,keyasint,omitempty"`
 	Follows  bool         `cbor:"15,keyasint,omitempty"`
+
+	// SlotOf names another class of the job with the same needs, or is 0. The task takes over a slot that
+	// was offered or leased to that class. So the owner decides which of its tasks a free slot gets.
+	SlotOf ClassID `cbor:"16,keyasint,omitempty"`
+}
+
+// Bring asks an executor to prefetch the arguments of a task that it will probably be given. It answers
+// with Holds or Drops for each object.
+type Bring struct {
+	Task    raygo.TaskID `cbor:"1,keyasint"`
+	Sources []Source     `cbor:"2,keyasint"`
 }
 
 // Source says where the bytes of a stored object are.
@@ -186,6 +197,8 @@ type Stand struct {
 	// Seen counts all tasks of the class that have arrived from this owner. The owner compares it
 	// with how many it has sent, because those still on their way will use up leases.
 	Seen uint64 `cbor:"4,keyasint,omitempty"`
+	// StoredPercent is how full the object store is. An owner that lives on leases gets no Bid to tell it.
+	StoredPercent int `cbor:"5,keyasint,omitempty"`
 }
 
 // TaskResult says how one attempt has ended.
@@ -320,6 +333,7 @@ func (*ClassOf) message()     {}
 func (*Call) message()        {}
 func (*Bid) message()         {}
 func (*Assign) message()      {}
+func (*Bring) message()       {}
 func (*Free) message()        {}
 func (*Done) message()        {}
 func (*Fetched) message()     {}

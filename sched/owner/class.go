@@ -87,6 +87,7 @@ func (cl *Class) Submit(r *msg.Submit) {
 	}
 	o.noteLasting(r)
 	o.Apply(e)
+	o.noteEdges(r)
 	if cl.state.Options.Request != nil {
 		if kept := o.State.KeptByScript(r); kept != nil {
 			o.Apply(kept)

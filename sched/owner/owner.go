@@ -364,6 +364,7 @@ func (o *Owner) Request(request msg.Request) {
 			o.backups.wantSafe(r)
 		} else {
 			o.Apply((*job.Want)(r))
+			o.noteWait(r)
 		}
 	case *msg.Borrow:
 		o.borrow(r)

@@ -10,8 +10,7 @@ import (
 const (
 	// aheadRemote is how much work is queued at another peer for each of its slots.
 	aheadRemote = 10 * time.Millisecond
-	// aheadRemoteIn is the mean run time from which tasks are sent ahead only to hide a transfer or a
-	// long round trip.
+	// aheadRemoteIn is the mean run time from which tasks are sent ahead only to hide a long round trip.
 	aheadRemoteIn = 20 * time.Millisecond
 	// aheadMax bounds the tasks that are sent ahead for each slot.
 	aheadMax = 256
@@ -20,13 +19,13 @@ const (
 )
 
 // aheadTarget picks a peer at which t may wait behind running tasks, though all its slots are busy;
-// nil if there is none. That pays when tasks are short compared with the round trip, or when their
-// arguments can travel meanwhile. The peer with the shortest queue for each slot wins.
+// nil if there is none. That pays when tasks are short compared with the round trip. The peer with
+// the shortest queue for each slot wins. t is an independent call: for tasks of a pool see sendAheadTo.
 func (cl *Class) aheadTarget(t *ready.Ticket) *target {
 	if cl.opts.MaxCalls > 0 || cl.opts.Generator || cl.needsAllBids() || len(cl.targets) == 0 || cl.mean == 0 {
 		return nil
 	}
-	if cl.mean >= aheadRemoteIn && cl.inputBytes(t) <= largeInputs && cl.pl.slowestRTT <= cl.mean/10 {
+	if cl.mean >= aheadRemoteIn && cl.pl.slowestRTT <= cl.mean/10 {
 		return nil // aheadDepth is 0 for every peer
 	}
 	var best *target
@@ -36,12 +35,10 @@ func (cl *Class) aheadTarget(t *ready.Ticket) *target {
 		if to == nil || to.running == 0 || to.stalled || p.rtt > far {
 			continue
 		}
-		// Of long tasks, one at most waits behind each. To see that first spares a walk over the inputs.
-		isFull := cl.mean >= aheadRemoteIn && to.inflight >= 2*to.running
-		if isFull || cl.Len() < to.running {
+		if cl.Len() < to.running {
 			continue
 		}
-		depth := cl.aheadDepth(t, p)
+		depth := cl.aheadDepth(p)
 		if depth == 0 || to.inflight >= to.running*(1+depth) {
 			continue
 		}
@@ -51,12 +48,38 @@ func (cl *Class) aheadTarget(t *ready.Ticket) *target {
 	}
 	if best != nil {
 		cl.listAhead()
-		t.Estimate = 0
 		if cl.mean > explainAbove {
-			cl.decide(t, best)
+			cl.decide(t, best, whyAhead)
 		}
 	}
 	return best
+}
+
+// sendAheadTo queues short tasks of the pool behind those that run at a site.
+func (cl *Class) sendAheadTo(st *site) {
+	if st.peer == &cl.pl.self || st.stalled || st.given == 0 || cl.opts.MaxCalls > 0 || cl.opts.Generator {
+		return
+	}
+	for {
+		t := cl.pick(&st.local)
+		if t == nil || !isPooled(t) || cl.owner.Lost(t) {
+			return
+		}
+		n := nodeOf(t)
+		if n.site == nil && float64(st.pool.anywhere.len) < cl.clusterSlots() {
+			return // The last ones go to whoever is free first.
+		}
+		limit := st.usableSlots() * float64(1+n.class.aheadDepth(st.peer))
+		isFull := float64(st.given) >= limit || float64(st.givenRun) >= limit*float64(n.class.mean)
+		if n.class.aheadDepth(st.peer) == 0 || isFull {
+			return
+		}
+		to := n.class.targetAt(st.peer)
+		if n.class.mean > explainAbove {
+			n.class.decide(t, to, whyAhead)
+		}
+		to.assign(t)
+	}
 }
 
 // listAhead notes that tasks of a class wait behind others at other peers.
@@ -68,13 +91,13 @@ func (cl *Class) listAhead() {
 }
 
 // aheadDepth is how many tasks may wait behind each that runs at a peer.
-func (cl *Class) aheadDepth(t *ready.Ticket, p *peer) int {
+func (cl *Class) aheadDepth(p *peer) int {
 	switch {
 	case cl.mean == 0:
 		return 0
 	case cl.mean < aheadRemoteIn:
 		return min(aheadMax, max(1, int((aheadRemote+2*p.rtt)/cl.mean)))
-	case p.rtt > cl.mean/10, cl.inputs(t).missingAt(p) > largeInputs:
+	case p.rtt > cl.mean/10:
 		return 1
 	}
 	return 0

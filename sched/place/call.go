@@ -38,6 +38,9 @@ type round struct {
 	asked   int
 	offered int
 
+	// shunned counts those of the offered slots that the class would rather not use.
+	shunned int
+
 	// began is when the calls were sent.
 	began time.Time
 
@@ -53,7 +56,8 @@ type round struct {
 // callForBids opens a round, unless one is open or nobody is left to ask.
 func (cl *Class) callForBids() {
 	pl := cl.pl
-	if cl.asking != nil || cl.Len() == 0 {
+	h := cl.pick(nil)
+	if cl.asking != nil || h == nil {
 		return
 	}
 	ask := cl.unasked()
@@ -63,13 +67,12 @@ func (cl *Class) callForBids() {
 	}
 	ask = cl.sample(ask)
 	pl.rounds++
-	r := &round{id: pl.rounds, want: min(cl.Len(), msg.MaxWant), began: pl.step.Now, from: map[*peer]bool{}}
+	r := &round{id: pl.rounds, want: min(cl.unbound(), msg.MaxWant), began: pl.step.Now, from: map[*peer]bool{}}
 	if cl.opts.Strategy.Kind == raygo.StrategyPack {
 		r.want = msg.MaxWant // who has room for most is to be known
 	}
 	cl.asking = r
 	brief := pl.samples() && cl.backoff == 0 // of many peers others are asked rather than waited for
-	h := cl.queue.Head()
 	far := cl.near().limit
 	for _, p := range ask {
 		holds := cl.inputs(h).heldBy(p) > largeInputs
@@ -93,6 +96,9 @@ func (cl *Class) callForBids() {
 	}
 	if cl.isLastResort(&pl.self) || slices.ContainsFunc(ask, cl.isLastResort) { // A late bid may be the better one.
 		wait = answerMost
+	}
+	if !pl.samples() && (cl.shuns(&pl.self) || slices.ContainsFunc(cl.feasible(), cl.shuns)) {
+		wait = max(wait, cl.expectedRun()/2)
 	}
 	wait = min(wait, answerMost)
 	pl.step.After(wait, func() {
@@ -129,13 +135,14 @@ func (to *target) endCall() { to.wanting, to.class.allStandUntil = 0, time.Time{
 
 // callLater asks for another turn when the class may call again, or its calls have run out.
 func (cl *Class) callLater() {
-	if !cl.callTimed {
-		cl.callTimed = true
-		wait := msg.StandFor
-		if d := cl.nextCall.Sub(cl.pl.step.Now); d > 0 {
-			wait = min(wait, d)
-		}
-		cl.pl.step.After(wait, func() { cl.callTimed = false })
+	now := cl.pl.step.Now
+	at := now.Add(msg.StandFor)
+	if cl.nextCall.After(now) && cl.nextCall.Before(at) {
+		at = cl.nextCall
+	}
+	if !cl.callAlarm.After(now) || at.Before(cl.callAlarm) {
+		cl.callAlarm = at
+		cl.pl.wake(at.Sub(now))
 	}
 }
 
@@ -179,7 +186,7 @@ func (cl *Class) Bid(id string, m *msg.Bid) {
 	if to == nil || m.Slots < 0 || m.Slots > msg.MaxWant {
 		return
 	}
-	to.bid = *m
+	to.bid, from.stored = *m, m.Stored
 	to.offered += m.Slots
 	to.wanting -= m.Slots
 	if to.wanting <= 0 {
@@ -194,6 +201,9 @@ func (cl *Class) Bid(id string, m *msg.Bid) {
 	if r := cl.asking; r != nil && r.id == m.Round && r.from[from] {
 		delete(r.from, from)
 		r.offered += m.Slots
+		if cl.shuns(from) {
+			r.shunned += m.Slots
+		}
 		// A quiet call that stands is answered when a task ends there. Counting that would make each
 		// round last longer than the one before.
 		prompt := to.brief || !pl.samples()
@@ -219,7 +229,8 @@ func (to *target) listOpen() {
 // offer enough.
 func (cl *Class) roundMayEnd() {
 	r := cl.asking
-	enough := !cl.needsAllBids() && r.asked-len(r.from) >= askCompare && r.offered >= min(r.want, cl.Len())
+	enough := !cl.needsAllBids() && r.asked-len(r.from) >= askCompare &&
+		r.offered-r.shunned >= min(r.want, cl.unbound())
 	// What a holder offers may save bringing the arguments.
 	if len(r.from) == 0 || enough && !slices.ContainsFunc(r.holders, func(p *peer) bool { return r.from[p] }) {
 		cl.endRound()
@@ -236,7 +247,7 @@ func (cl *Class) endRound() {
 	if r.asked > 0 && pl.samples() {
 		pl.offers += (float64(r.offered)/float64(r.asked) - pl.offers) / 8
 	}
-	if r.offered >= min(r.want, cl.Len()) {
+	if r.offered >= min(r.want, cl.unbound()) {
 		cl.backoff = 0
 		return
 	}

@@ -40,6 +40,7 @@ func TestWhoIsInASample(t *testing.T) {
 		asked int
 	}{
 		"the holder": {func(r *rig) {
+			r.tasks[0].Reads = true
 			r.tasks[0].inputs = []msg.Source{{Size: 1, Holders: []string{"b"}}}
 		}, 2},
 		"where it ran lately": {func(r *rig) { r.cl.targetAt(r.pl.peers["b"]).used = r.step.Now }, 2},
@@ -102,6 +103,7 @@ func TestARoundDoesNotWaitForAPeerThatIsGone(t *testing.T) {
 
 func TestARoundWaitsLongerForWhoHoldsTheArguments(t *testing.T) {
 	r := newRig(t, 4, raygo.Strategy{})
+	r.define(raygo.Options{CPU: raygo.Unit, Actor: &raygo.ActorOptions{}})
 	r.push(1, msg.Source{Size: 1 << 30, Holders: []string{"b"}})
 	r.expect("-", "Call:a Call:b")
 	r.bid("a", 1, 0)
@@ -194,6 +196,7 @@ func TestEnoughOffersEndARoundUnlessAHolderIsSilent(t *testing.T) {
 		r := newRig(t, 4, raygo.Strategy{})
 		r.label("c", "z")
 		r.label("d", "z")
+		r.define(raygo.Options{CPU: raygo.Unit, Actor: &raygo.ActorOptions{}})
 		r.push(1, inputs...)
 		r.expect("-", "Call:a Call:b Call:c Call:d")
 		r.bid("a", 1, 0)

@@ -3,7 +3,6 @@ package place
 import (
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
@@ -149,16 +148,5 @@ func TestAClaimEndsWhenItsPeerDrains(t *testing.T) {
 	r.pl.Leaving("self")
 	if r.claimed {
 		t.Error("its claim stands on a peer that drains")
-	}
-}
-
-func TestAnEstimateOfNothingTeachesNothing(t *testing.T) {
-	r := running(t, func(*rig) {})
-	r.expect("a a - - - - - - -", "Assign:a")
-	r.pass(time.Second)
-	ahead := r.tasks[1]
-	r.cl.Left(&ahead.Ticket, ahead.id, "a", &msg.TaskResult{})
-	if c := r.pl.peers["a"].correction; c != 1 {
-		t.Errorf("the correction is %g", c)
 	}
 }

@@ -12,6 +12,8 @@ import (
 
 // Owner keeps the tasks that tickets stand for. It may push and remove tickets while it is called.
 type Owner interface {
+	Graph
+
 	// ID names a task.
 	ID(t *ready.Ticket) raygo.TaskID
 	// Inputs appends the sizes and holders of a task's stored arguments to buf.
@@ -84,8 +86,11 @@ type Class struct {
 	// detached says that the job outlives its program.
 	detached bool
 
-	// lastSized is the last answer of inputBytes.
-	lastSized sizedTask
+	// plan, timing and pool are what the class shares with the other classes of its job, of its function,
+	// and of its needs. pool may be nil: see joinPool.
+	plan   *plan
+	timing *function
+	pool   *pool
 
 	// tallies are what SPREAD compares. A class with another strategy has none.
 	tallies []*tally
@@ -93,10 +98,11 @@ type Class struct {
 	// closed is set by Close. Lists of the Placer may still name the class until the next Flush.
 	closed bool
 
-	// queue has the ready tasks that have no place yet.
-	queue ready.Queue
+	// Each ready task is in one of two queues. queue has the independent calls, which start in order.
+	// pooled lists the others, whose order and place the pool decides.
+	queue, pooled ready.Queue
 
-	// entry is the class's place in the ranking. It wants room exactly while queue has tasks that
+	// entry is the class's place in the ranking. It wants room exactly while there are tasks that
 	// can run somewhere: see rerank.
 	entry rank.Entry
 
@@ -134,6 +140,9 @@ type Class struct {
 	peersHash     uint64
 	peersTopology uint64
 
+	// together caches what those peers have. Read it by capacity.
+	together capacity
+
 	// nearby caches which peers count as near. Read it by near.
 	nearby nearby
 
@@ -154,6 +163,9 @@ type Class struct {
 	// offers or leases.
 	here target
 
+	// lastChosen is the target that last made the best bid, or nil.
+	lastChosen *target
+
 	// asking is the round of bids that is being answered, or nil. There is at most one.
 	asking *round
 
@@ -169,8 +181,8 @@ type Class struct {
 	// long queue a walk over all peers. Whatever makes or ends a call, or changes those peers, clears it.
 	allStandUntil time.Time
 
-	// callTimed is true while the timer of callLater is set.
-	callTimed bool
+	// callAlarm is when the timer of callLater fires.
+	callAlarm time.Time
 
 	// aheadListed is true while the class is in Placer.aheads.
 	aheadListed bool
@@ -180,13 +192,19 @@ type Class struct {
 	spreadUntil time.Time
 	farUntil    time.Time
 
+	// thievesAt is when idle peers are next considered for the tasks that wait at others.
+	thievesAt time.Time
+
+	// These let callSites and callThieves go on where they last stopped.
+	sitesCursor, thievesCursor int
+
 	// nearAt is when a task last got a place here or at a near peer.
 	nearAt time.Time
 
 	// mean and resultSize are moving averages over the tasks that have succeeded: how long one ran,
 	// and how many bytes it stored. Both are 0 before the first.
 	mean       time.Duration
-	resultSize float64
+	resultSize uint64
 }
 
 // Define makes a class known. builds are the platforms that its program runs on; none means all.
@@ -207,6 +225,7 @@ func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, own
 	asked := cl.opts.Strategy.Kind == raygo.StrategySpread
 	spreadIdleActors(&cl.opts)
 	cl.joinTallies(asked)
+	cl.joinPlan()
 	cl.refused, cl.never = cl.homeRefuses()
 	cl.here = target{peer: &pl.self, class: cl}
 	pl.classes = append(pl.classes, cl)
@@ -219,10 +238,11 @@ func (cl *Class) Close() {
 		return
 	}
 	for cl.Len() > 0 {
-		cl.queue.Pop()
+		cl.dequeue(cl.head())
 	}
 	cl.closed, cl.asking = true, nil
 	cl.leaveTallies()
+	cl.leavePlan()
 	cl.rerank()
 	all, last := cl.pl.classes, len(cl.pl.classes)-1
 	all[cl.index], all[last].index = all[last], cl.index
@@ -255,7 +275,8 @@ func unmetAffinity(peer, why string) *raygo.Failure {
 
 // Push adds a ready task, behind those of its depth or in front of them.
 func (cl *Class) Push(t *ready.Ticket, front bool) {
-	cl.queue.Push(t, front)
+	cl.pl.inputsOf = nil
+	cl.enqueue(t, front)
 	cl.rerank()
 	if !cl.warned && cl.Refused() && !cl.Shared() {
 		cl.warned = true
@@ -264,21 +285,24 @@ func (cl *Class) Push(t *ready.Ticket, front bool) {
 	}
 }
 
-// Remove takes a task out, if it waits.
+// Remove forgets a task, and takes it out if it waits.
 func (cl *Class) Remove(t *ready.Ticket) {
 	if t.Queued() {
-		cl.queue.Remove(t)
+		cl.dequeue(t)
 		cl.rerank()
+	}
+	if n := nodeOf(t); n != nil {
+		n.drop()
 	}
 }
 
 // Len is the number of ready tasks.
-func (cl *Class) Len() int { return cl.queue.Len() }
+func (cl *Class) Len() int { return cl.queue.Len() + cl.pooled.Len() }
 
 // failAll fails the ready tasks.
 func (cl *Class) failAll(why *raygo.Failure) {
 	for cl.Len() > 0 {
-		t := cl.queue.Head()
+		t := cl.head()
 		cl.Remove(t)
 		cl.owner.Fail(t, why)
 	}
@@ -296,8 +320,12 @@ func (cl *Class) Adopt(peer string) {
 // Left notes that a peer, which may be this one, no longer has a task. If the peer reported a
 // result, the class learns from it.
 func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.TaskResult) {
-	estimate := t.Estimate
-	t.Estimate = 0
+	explained := t.Explained
+	t.Explained = false
+	if n := nodeOf(t); n != nil && n.site != nil {
+		n.site.stalled = r != nil && r.Status == raygo.StatusNotStarted
+		n.leaveSite()
+	}
 	if cl.opts.Actor != nil {
 		cl.count(peer, -1)
 	}
@@ -311,30 +339,20 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 		return
 	}
 	cl.succeededAt(peer)
-	var size uint64
-	for i := range r.Outcomes {
-		if v := &r.Outcomes[i].Value; v.Kind == msg.Stored {
-			size += v.Size
-		}
-	}
-	cl.resultSize += (float64(size) - cl.resultSize) / 8
-	cl.mean = msg.Mean(cl.mean, r.Run)
-	if to == nil || estimate < time.Millisecond {
+	cl.learn(cl.pl.peerOrSelf(peer), r)
+	if !explained || to == nil {
 		return
 	}
-	took := time.Duration(cl.pl.step.Now.UnixNano() - t.Sent)
-	bounded := func(f float64) float64 { return min(max(f, 1/correctionMax), correctionMax) }
-	to.peer.correction = bounded(to.peer.correction * (1 + (bounded(float64(took)/float64(estimate))-1)/16))
 	if d := cl.pl.decisions[id]; d != nil {
-		d.Took = took
+		d.Took = time.Duration(cl.pl.step.Now.UnixNano() - t.Sent)
 	}
 }
 
 // StoreFull has a full object store count against a peer until its next bid. It reports whether other
 // peers than this one can run the class.
 func (cl *Class) StoreFull(peer string) (elsewhere bool) {
-	if to := cl.targets[cl.pl.peers[peer]]; to != nil {
-		to.bid.Stored = 1
+	if p := cl.pl.peers[peer]; p != nil {
+		p.stored = 1
 	}
 	return cl.Shared()
 }

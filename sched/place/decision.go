@@ -1,6 +1,7 @@
 package place
 
 import (
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -17,26 +18,51 @@ type Decision struct {
 	// Winner is the ID of the peer that got the task, or "" for this peer.
 	Winner string
 
+	// Reason says why, in words that follow "because".
+	Reason string
+
 	// Bids are the estimates of some peers that had room. Another peer that won comes first, and
 	// this peer last.
 	Bids []Terms
 
 	// Took is the time from sending the task until its result. It is set only for a task that
-	// succeeded at another peer and was estimated at a millisecond or more.
+	// succeeded at another peer.
 	Took time.Duration
+}
+
+// The reasons of decisions.
+const (
+	whyBestBid = "it made the best bid"
+	whyAhead   = "the task is short, and could queue behind others there"
+	whyFar     = "its high latency cost less than a wait for a nearer peer"
+	whyHolder  = "it had the most of the task's inputs"
+	whyPartner = "the task's result is needed there, together with other values"
+	whyStolen  = "moving the task cost less than a wait for the peer where it would have run best"
+)
+
+// whyHere is the reason for giving a task to the peer of its site.
+func (n *node) whyHere() string {
+	switch {
+	case n.stolen:
+		return whyStolen
+	case n.reads:
+		return whyHolder
+	}
+	return whyPartner
 }
 
 // maxDecisions bounds those that are kept; the oldest go.
 const maxDecisions = 8192
 
 // decide keeps the decision about a task.
-func (cl *Class) decide(t *ready.Ticket, best *target) {
+func (cl *Class) decide(t *ready.Ticket, best *target, why string) {
 	pl := cl.pl
 	if pl.cfg.NoDecisions {
 		return
 	}
 	id := cl.owner.ID(t)
-	d := &Decision{At: pl.step.Now, Asked: len(cl.targets)}
+	d := &Decision{At: pl.step.Now, Asked: len(cl.targets), Reason: why}
+	t.Explained = true
 	const shown = 8
 	if best != &cl.here {
 		d.Winner = best.peer.id
@@ -46,6 +72,9 @@ func (cl *Class) decide(t *ready.Ticket, best *target) {
 		if len(d.Bids) < shown && to != best && to.free(pl.step.Now) > 0 {
 			d.Bids = append(d.Bids, cl.estimate(t, to))
 		}
+	}
+	if isPooled(t) && nodeOf(t).site != nil {
+		d.Bids = cl.addRivals(d.Bids, t)
 	}
 	if cl.atHome() {
 		d.Bids = append(d.Bids, cl.estimate(t, &cl.here))
@@ -58,6 +87,31 @@ func (cl *Class) decide(t *ready.Ticket, best *target) {
 		}
 	}
 	pl.decisions[id] = d
+}
+
+// addRivals adds estimates for a few peers without a bid, to show what a task would have cost elsewhere.
+// The holder of its first input is among them.
+func (cl *Class) addRivals(bids []Terms, t *ready.Ticket) []Terms {
+	const shown = 3
+	add := func(p *peer) {
+		if p == nil || !cl.runsAt(p) || slices.ContainsFunc(bids, func(b Terms) bool { return b.Peer == p.id }) {
+			return
+		}
+		e := cl.classOf(t).cost(t, p)
+		e.Wait = cl.siteAt(p).backlog()
+		e.Total += e.Wait
+		bids = append(bids, e)
+	}
+	if in := cl.inputs(t); len(in) > 0 && len(in[0].Holders) > 0 {
+		add(cl.pl.peers[in[0].Holders[0]])
+	}
+	for _, p := range cl.feasible() {
+		if len(bids) >= shown {
+			break
+		}
+		add(p)
+	}
+	return bids
 }
 
 // Explain is the last decision about a task. There is none for a task that was simply started here, for a

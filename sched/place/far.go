@@ -91,24 +91,7 @@ func (cl *Class) returnTime(p *peer) time.Duration {
 	if cl.resultSize == 0 {
 		return 0
 	}
-	return p.rtt + took(cl.resultSize, p.speed())
-}
-
-// speed is how many bytes a second come from a peer. From a far one it is one window a
-// round trip until more was measured.
-func (p *peer) speed() float64 {
-	switch {
-	case p.rate > 0:
-		return p.rate
-	case p.rtt >= farAway:
-		return min(guessRate, farWindow/p.rtt.Seconds())
-	}
-	return guessRate
-}
-
-// took is how long so many bytes take at a rate in bytes a second.
-func took(bytes, rate float64) time.Duration {
-	return time.Duration(bytes / rate * float64(time.Second))
+	return p.rtt + took(float64(cl.resultSize), cl.pl.rate(p, &cl.pl.self))
 }
 
 // finishesSooner reports whether a task should go to this far peer. There it would queue for the
@@ -129,7 +112,7 @@ func (to *target) finishesSooner(t *ready.Ticket, before int, wait time.Duration
 // detour is how long a task takes at a far peer besides its run.
 func (to *target) detour(t *ready.Ticket) time.Duration {
 	e := to.class.estimate(t, to)
-	return e.Total - time.Duration(float64(e.Run)*e.Correct)
+	return e.overhead()
 }
 
 // waited is how long a task has been waiting while no place near by fell free.
@@ -142,10 +125,14 @@ func (cl *Class) waited(now time.Time, t *ready.Ticket) time.Duration {
 // there.
 func (to *target) taskForFarPeer(wait time.Duration) *ready.Ticket {
 	cl := to.class
-	if h := cl.queue.Head(); h == nil || to.finishesSooner(h, 0, wait) {
+	if h := cl.pick(nil); h == nil || to.finishesSooner(h, 0, wait) {
 		return h
 	}
-	if t := cl.queue.Tail(); !cl.owner.Lost(t) && to.finishesSooner(t, cl.Len()-1, wait) {
+	t := cl.queue.Tail()
+	if t == nil {
+		t = cl.pool.anywhere.last().ticket
+	}
+	if !cl.owner.Lost(t) && to.finishesSooner(t, cl.unbound()-1, wait) {
 		return t
 	}
 	to.wakeForFarPeer()
@@ -156,7 +143,7 @@ func (to *target) taskForFarPeer(wait time.Duration) *ready.Ticket {
 // to go to this far peer.
 func (to *target) wakeForFarPeer() {
 	cl, pl := to.class, to.class.pl
-	h := cl.queue.Head()
+	h := cl.pick(nil)
 	if pl.step.Now.Before(cl.farUntil) {
 		return
 	}
@@ -180,7 +167,7 @@ func (cl *Class) placeFar() bool {
 		wait := time.Duration(0)
 		if to.free(cl.pl.step.Now) == 0 {
 			if to.running == 0 || to.stalled || cl.Len() < to.running ||
-				to.inflight >= to.running*(1+cl.aheadDepth(cl.queue.Head(), p)) {
+				to.inflight >= to.running*(1+cl.aheadDepth(p)) {
 				continue
 			}
 			wait = cl.mean * time.Duration(to.inflight-to.running+1) / time.Duration(to.running)
@@ -189,13 +176,10 @@ func (cl *Class) placeFar() bool {
 			}
 		}
 		if t := to.taskForFarPeer(wait); t != nil {
-			t.Estimate = 0
-			if wait == 0 {
-				t.Estimate = cl.estimate(t, to).Total
-			} else {
-				cl.listAhead()
+			if wait > 0 {
+				cl.classOf(t).listAhead()
 			}
-			cl.decide(t, to)
+			cl.decide(t, to, whyFar)
 			to.assign(t)
 			return true
 		}

@@ -81,8 +81,8 @@ func TestWhatWaitsAtAFarPeer(t *testing.T) {
 		if got := r.cl.targets[r.pl.peers["b"]].inflight; got != want {
 			t.Errorf("tasks of %s: it has %d, want %d", mean, got, want)
 		}
-		if first := r.tasks[len(r.tasks)-1]; first.fate != "b" || first.Estimate == 0 {
-			t.Errorf("tasks of %s: the last went to %s with an estimate of %s", mean, first.fate, first.Estimate)
+		if first := r.tasks[len(r.tasks)-1]; first.fate != "b" || !first.Explained {
+			t.Errorf("tasks of %s: the last went to %s; explained: %v", mean, first.fate, first.Explained)
 		}
 	}
 }

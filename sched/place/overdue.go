@@ -72,6 +72,9 @@ func (cl *Class) placesChanged() {
 	if cl.wait.claimed && !cl.atHome() {
 		cl.home.Unclaim()
 	}
+	if cl.pool != nil {
+		cl.pool.placesChanged = true
+	}
 	cl.rerank()
 }
 
@@ -85,16 +88,25 @@ func (cl *Class) claim() {
 
 	doublings := (bits.Len64(uint64(pl.step.Now.Sub(w.since)/overdueAfter)) - 1) / 2
 	n := claimsLeast * min(cl.Len(), askAtMost) << doublings
-	if cl.atHome() {
+	if cl.atHome() && cl.hasUseFor(&pl.self) {
 		cl.home.Claim(cl.Next())
 		n--
+	} else {
+		cl.home.Unclaim()
 	}
 	var round uint64
 	if cl.asking != nil {
 		round = cl.asking.id
 	}
+	claimAt := func(p *peer) {
+		if cl.runsAt(p) && p != &pl.self && cl.hasUseFor(p) {
+			cl.targetAt(p).call(&msg.Call{Round: round, Want: min(cl.Len(), msg.MaxWant), Quiet: true, Overdue: true})
+		}
+	}
+	if next := nodeOf(cl.head()); next != nil && next.site != nil {
+		claimAt(next.site.peer)
+	}
 	for i := range min(n, askAtMost, len(peers)) {
-		p := peers[(w.first+i)%len(peers)]
-		cl.targetAt(p).call(&msg.Call{Round: round, Want: min(cl.Len(), msg.MaxWant), Quiet: true, Overdue: true})
+		claimAt(peers[(w.first+i)%len(peers)])
 	}
 }

@@ -93,7 +93,7 @@ func (r *rig) define(o raygo.Options, builds ...string) *Class {
 func (r *rig) push(n int, inputs ...msg.Source) {
 	for range n {
 		k := &task{id: raygo.NewTaskID(raygo.JobID{1}, 1, uint32(len(r.tasks))), inputs: inputs, fate: "-"}
-		k.Task, k.Since = k, r.step.Now.UnixNano()
+		k.Task, k.Since, k.Reads = k, r.step.Now.UnixNano(), len(inputs) > 0
 		r.tasks = append(r.tasks, k)
 		r.cl.Push(&k.Ticket, false)
 	}
@@ -151,10 +151,9 @@ func TestASilentPeerIsNotWaitedForLong(t *testing.T) {
 func TestALargeArgumentDrawsItsTask(t *testing.T) {
 	r := newRig(t, 0, raygo.Strategy{})
 	r.push(1, msg.Source{Size: 1 << 30, Holders: []string{"a"}})
-	r.expect("-", "Call:a Call:b")
+	r.expect("-", "Call:a")
 	r.bid("a", 1, 0.75)
-	r.bid("b", 1, 0)
-	r.expect("a", "Assign:a Free:b")
+	r.expect("a", "Assign:a")
 }
 
 func TestALeaseNeedsNoCallAndWhatWaitsIsRecalled(t *testing.T) {
@@ -228,3 +227,16 @@ func TestOffersOfPeersThatMayNotRunItAreNotTaken(t *testing.T) {
 	r.bid("b", 1, 0.75)
 	r.expect("b", "Assign:b Free:a")
 }
+
+// The rig's tasks are independent calls, whose inputs are widely shared. Graphs are tested in simnet/world.
+
+func (r *rig) Describe(t *ready.Ticket) (*Class, int64)  { return r.cl, t.Since }
+func (r *rig) Arguments(*ready.Ticket) int               { return 0 }
+func (r *rig) Producer(*ready.Ticket, int) *ready.Ticket { return nil }
+func (r *rig) Readers(raygo.ObjectID) int                { return manyReaders + 1 }
+func (r *rig) Sources(t *ready.Ticket) []msg.Source      { return taskOf(t).inputs }
+func (r *rig) Running(func(*ready.Ticket) bool)          {}
+func (r *rig) RunsAt(*ready.Ticket) string               { return "" }
+func (r *rig) Unfinished() int                           { return len(r.tasks) }
+
+func (r *rig) Consumers(_ *ready.Ticket, buf []*ready.Ticket, _ int) []*ready.Ticket { return buf }

@@ -41,6 +41,19 @@ type Placer struct {
 	// classes has every class that is not closed, in no particular order.
 	classes []*Class
 
+	// plans has what the classes of each job share. nodes counts the nodes that were ever made.
+	plans map[raygo.JobID]*plan
+	nodes uint64
+
+	// transfers has the objects that are on their way to peers. usualRate is a moving average of the rates
+	// of all transfers, or 0.
+	transfers map[raygo.ObjectID][]*transfer
+	usualRate float64
+
+	// oneTicket and starting are buffers for hasConsumer and give, which run for every task.
+	oneTicket [1]*ready.Ticket
+	starting  chosen
+
 	// tallies has those of the classes that are spread.
 	tallies map[tallyKey]*tally
 
@@ -52,7 +65,11 @@ type Placer struct {
 	withOffers []*Class
 	aheads     []*Class
 
-	// inputs caches the stored arguments of the task inputsOf, during one turn.
+	// ceded has the targets at peers of 0.4.0 whose slots went to other classes in this step. Such a peer
+	// cannot pass a slot on, so the slot is freed right behind the task.
+	ceded []*target
+
+	// inputs caches the stored arguments of the task inputsOf, during one turn or one Push.
 	inputs   []msg.Source
 	inputsOf *ready.Ticket
 
@@ -111,9 +128,21 @@ type peer struct {
 	rtt  time.Duration
 	rate float64
 
-	// correction multiplies the estimates for this peer. It starts at 1, follows how they turned
-	// out, and stays within a factor of correctionMax.
-	correction float64
+	// in and out are the transfers to and from the peer. rateFrom has the rates at which it has received
+	// from other peers, by their serial.
+	in, out  traffic
+	rateFrom map[uint64]float64
+
+	speed speed
+
+	// stored is the share of its object store that was in use when it last said so.
+	stored float64
+
+	// hasGPUs says that totals has some, and takesPlans that the peer has msg.FeaturePlans.
+	hasGPUs, takesPlans bool
+
+	// weight is 0 except during bestSite.
+	weight float64
 }
 
 func (p *peer) takesTasks() bool { return !p.draining && !p.distrusted && !p.rumouredDead }
@@ -141,9 +170,10 @@ func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, introduce func(pee
 	return &Placer{
 		cfg: cfg, step: step, ranking: ranking, introduce: introduce, peers: map[string]*peer{},
 		self: peer{
-			id: cfg.Self, totals: totals, offers: anyOf(totals), labels: labels, platform: cfg.Platform, correction: 1,
-			transient: cfg.Transient,
+			id: cfg.Self, totals: totals, offers: anyOf(totals), labels: labels, platform: cfg.Platform,
+			transient: cfg.Transient, hasGPUs: len(r.GPUIDs) > 0, takesPlans: true,
 		},
+		plans: map[raygo.JobID]*plan{}, transfers: map[raygo.ObjectID][]*transfer{},
 		tallies:  map[tallyKey]*tally{},
 		topology: 1, answerTime: answerFirst, offers: 1, decisions: map[raygo.TaskID]*Decision{},
 	}
@@ -155,7 +185,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) (changed bool) {
 	p := pl.peers[e.Peer]
 	isNew := p == nil
 	if isNew {
-		p = &peer{id: e.Peer, serial: pl.topology, correction: 1}
+		p = &peer{id: e.Peer, serial: pl.topology}
 		pl.peers[p.id] = p
 		i, _ := slices.BinarySearchFunc(pl.peerOrder, p, byID)
 		pl.peerOrder = slices.Insert(pl.peerOrder, i, p)
@@ -165,6 +195,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) (changed bool) {
 	p.resting, p.rumouredDead = e.Resting, e.Doubted
 	p.offers = anyOf(e.Totals)
 	p.transient = e.Transient
+	p.hasGPUs, p.takesPlans = e.Totals[raygo.GPU] > 0, e.Features.Has(msg.FeaturePlans)
 	// A call for bids wakes links. If that ended the pause between calls, each would wake more.
 	changed = isNew || was.resting == p.resting || !p.suitsAs(&was) || was.draining != p.draining
 	if changed {
@@ -190,6 +221,10 @@ func (pl *Placer) PeerDown(id string) {
 	pl.peerOrder = slices.DeleteFunc(pl.peerOrder, func(q *peer) bool { return q == p })
 	for _, cl := range pl.classes {
 		cl.awaitHealthy(p)
+		cl.timing.forget(p)
+		if cl.pool != nil {
+			delete(cl.pool.sites, p)
+		}
 	}
 	pl.topologyChanged()
 	for _, cl := range slices.Clone(pl.classes) {
@@ -226,6 +261,13 @@ func (pl *Placer) PeerStats(e *msg.PeerStats) {
 	}
 	if e.Rate > 0 {
 		p.rate = e.Rate
+	}
+}
+
+// StoreUsed says what share of the object store is in use at a peer, which may be this one.
+func (pl *Placer) StoreUsed(id string, share float64) {
+	if p := pl.peerOrSelf(id); p != nil {
+		p.stored = share
 	}
 }
 
@@ -284,6 +326,7 @@ func (pl *Placer) Flush() {
 		return !cl.aheadListed
 	})
 	pl.flushTargets()
+	pl.inputsOf = nil
 }
 
 // wake asks for a step after d, in which classes that wait have another turn.

@@ -1,6 +1,8 @@
 package place
 
 import (
+	"time"
+
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -12,15 +14,16 @@ func (cl *Class) prefers(p *peer) bool {
 }
 
 // choosePreferred takes the best of the preferred peers that have room now; nil if none has.
-// fits says whether this peer has room for the task. The winner's estimate is left in t.
+// fits says whether this peer has room for the task.
 func (cl *Class) choosePreferred(t *ready.Ticket, fits bool) (best *target) {
 	pl := cl.pl
+	var least time.Duration
 	consider := func(to *target) {
 		if !cl.prefers(to.peer) {
 			return
 		}
-		if total := cl.estimate(t, to).Total; best == nil || total < t.Estimate {
-			best, t.Estimate = to, total
+		if total := cl.estimate(t, to).Total; best == nil || total < least {
+			best, least = to, total
 		}
 	}
 	for _, to := range cl.open {

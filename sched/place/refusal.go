@@ -59,6 +59,7 @@ func (cl *Class) Refuse(t *ready.Ticket, why Refusal) (elsewhere bool) {
 	if p == nil {
 		return true
 	}
+	cl.separate()
 	r := cl.refusals[p]
 	if r == nil {
 		if cl.refusals == nil {
@@ -77,9 +78,7 @@ func (cl *Class) Refuse(t *ready.Ticket, why Refusal) (elsewhere bool) {
 		r.begun = append(r.begun, t)
 	}
 	if to := cl.targets[p]; to != nil && to.offered+to.wanting > 0 {
-		to.offered = 0
-		to.endCall()
-		cl.pl.send(p, &msg.Free{Class: cl.id})
+		to.giveBack()
 	}
 
 	// What a peer said while this task waited counts even after its pause. Otherwise peers that are

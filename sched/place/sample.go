@@ -33,12 +33,12 @@ func (cl *Class) sample(ask []*peer) []*peer {
 	if !pl.samples() {
 		return ask
 	}
-	enough := int(askSurplus * float64(cl.Len()) / max(pl.offers, 0.5))
-	limit := min(askAtMost, 2*cl.Len(), max(askLeast, enough))
+	enough := int(askSurplus * float64(cl.unbound()) / max(pl.offers, 0.5))
+	limit := min(askAtMost, 2*cl.unbound(), max(askLeast, enough))
 	if len(ask) <= limit {
 		return ask
 	}
-	next := cl.queue.Head()
+	next := cl.pick(nil)
 	picked := cl.somePreferred(ask, (limit+1)/2)
 	picked = cl.addHolders(picked, ask, next)
 

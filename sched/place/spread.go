@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
 )
 
 const (
@@ -155,7 +156,7 @@ func (cl *Class) places(fits bool) func(yield func(*target, bool) bool) {
 }
 
 // chooseSpread takes the peer that has the fewest of the function, and among those the fewest of the job.
-func (cl *Class) chooseSpread(fits bool) (best *target) {
+func (cl *Class) chooseSpread(t *ready.Ticket, fits bool) (best *target) {
 	var least load
 	ties := 0
 	for to, free := range cl.places(fits) {
@@ -174,6 +175,26 @@ func (cl *Class) chooseSpread(fits bool) (best *target) {
 	}
 	if best == nil || cl.awaitsEmptier(least, fits) {
 		return nil
+	}
+	if t.Reads {
+		return cl.nearerToInputs(t, best, fits)
+	}
+	return best
+}
+
+// nearerToInputs returns a peer with room that holds more of a task's inputs than the emptiest, and has no
+// more of the function. An actor that has not asked to be spread follows large inputs further: until their
+// holder is ahead by one actor for each CPU.
+func (cl *Class) nearerToInputs(t *ready.Ticket, emptiest *target, fits bool) *target {
+	in, best := cl.inputs(t), emptiest
+	for to, free := range cl.places(fits) {
+		held, ahead := in.heldBy(to.peer), cl.loadAt(to.peer)[ofFunction]-cl.loadAt(emptiest.peer)[ofFunction]
+		isLevel := cl.loadAt(to.peer) == cl.loadAt(emptiest.peer)
+		follows := cl.tallies[ofJob].key.kind == spreadUnasked && held > largeInputs &&
+			float64(ahead) < to.peer.totals[raygo.CPU].Float()
+		if free && held > in.heldBy(best.peer) && (isLevel || follows) {
+			best = to
+		}
 	}
 	return best
 }

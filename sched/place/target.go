@@ -111,6 +111,9 @@ func (cl *Class) Stand(id string, st msg.Stand) {
 		return
 	}
 	to.recalled = false
+	if to.peer.takesPlans {
+		to.peer.stored = float64(st.StoredPercent) / 100
+	}
 	onTheWay := int(to.sent - min(st.Seen, to.sent))
 	to.lease = max(0, st.Slots-onTheWay)
 	to.running = st.Running + min(onTheWay, st.Slots)
@@ -120,17 +123,47 @@ func (cl *Class) Stand(id string, st msg.Stand) {
 	}
 }
 
-// assign sends a task to the peer of a target, at the end of the step.
-func (to *target) assign(t *ready.Ticket) {
-	cl, pl := to.class, to.class.pl
+// takeSlot uses up a lease or an offer, and reports whether there was one.
+func (to *target) takeSlot() bool {
 	switch {
-	case pl.step.Now.Before(to.leaseUntil) && to.lease > 0:
+	case to.class.pl.step.Now.Before(to.leaseUntil) && to.lease > 0:
 		to.lease--
-		to.running++
 	case to.offered > 0:
 		to.offered--
-		to.running++
+	default:
+		return false
 	}
+	return true
+}
+
+// assign sends a task to the peer of a target, at the end of the step. If the task is of another class of
+// the pool, that class takes the slot over.
+func (to *target) assign(t *ready.Ticket) {
+	hasSlot, own := to.takeSlot(), to.class.classOf(t).targetAt(to.peer)
+	if hasSlot {
+		own.running++
+	}
+	own.send(t)
+	if own == to || !hasSlot {
+		return
+	}
+	to.class.endWait()
+	if to.peer.takesPlans {
+		own.batch[len(own.batch)-1].SlotOf = to.class.id
+	} else {
+		to.class.pl.ceded = append(to.class.pl.ceded, to)
+	}
+}
+
+// giveBack frees the offers that the class has at the peer, and ends its call.
+func (to *target) giveBack() {
+	to.offered = 0
+	to.endCall()
+	to.class.pl.send(to.peer, &msg.Free{Class: to.class.id})
+}
+
+func (to *target) send(t *ready.Ticket) {
+	cl, pl := to.class, to.class.pl
 	cl.away++
 	to.sent++
 	to.used = pl.step.Now
@@ -140,7 +173,7 @@ func (to *target) assign(t *ready.Ticket) {
 		pl.assigning = append(pl.assigning, to)
 	}
 	to.batch = append(to.batch, msg.Assigned{})
-	cl.award(t, to.peer.id, &to.batch[len(to.batch)-1])
+	cl.award(t, to, &to.batch[len(to.batch)-1])
 }
 
 // flushTargets sends the assignments of a step, and gives back what was offered
@@ -158,6 +191,10 @@ func (pl *Placer) flushTargets() {
 	}
 	clear(pl.assigning)
 	pl.assigning = pl.assigning[:0]
+	for _, to := range pl.ceded {
+		to.giveBack()
+	}
+	pl.ceded = nil
 	for _, cl := range pl.withOffers {
 		if cl.closed || cl.asking != nil {
 			continue
@@ -168,11 +205,9 @@ func (pl *Placer) flushTargets() {
 		}
 		far := cl.near().limit
 		cl.open = slices.DeleteFunc(cl.open, func(to *target) bool {
-			spare := idle || to.free(pl.step.Now) > cl.Len() && !cl.needsAllBids()
+			spare := idle || !cl.needsAllBids() && (to.free(pl.step.Now) > cl.queue.Len())
 			if to.offered > 0 && (spare || to.peer.rtt > far) {
-				to.offered = 0
-				to.endCall()
-				pl.send(to.peer, &msg.Free{Class: cl.id})
+				to.giveBack()
 			}
 			to.open = to.offered > 0 || to.lease > 0 && pl.step.Now.Before(to.leaseUntil)
 			return !to.open

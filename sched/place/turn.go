@@ -9,12 +9,39 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Next describes the task that is placed next, if there is one.
-func (cl *Class) Next() msg.NextTask {
-	if t := cl.queue.Head(); t != nil {
-		return msg.NextTask{Depth: t.Depth, Reads: t.Reads}
+// head is one of the class's deepest ready tasks, or nil. It stands for them all towards executors.
+func (cl *Class) head() *ready.Ticket {
+	call, pooled := cl.queue.Head(), cl.pooled.Head()
+	if pooled == nil || call != nil && call.Depth > pooled.Depth {
+		return call
 	}
-	return msg.NextTask{}
+	return pooled
+}
+
+// Next describes the task for which the class wants room, if there is one.
+func (cl *Class) Next() msg.NextTask { return describe(cl.head()) }
+
+func describe(t *ready.Ticket) msg.NextTask {
+	if t == nil {
+		return msg.NextTask{}
+	}
+	return msg.NextTask{Depth: t.Depth, Reads: t.Reads}
+}
+
+// classOf is the class of a task that was picked in a turn of cl.
+func (cl *Class) classOf(t *ready.Ticket) *Class {
+	if n := nodeOf(t); n != nil {
+		return n.class
+	}
+	return cl
+}
+
+// unbound counts the tasks for which the class could use a slot at any peer.
+func (cl *Class) unbound() int {
+	if cl.pool == nil {
+		return cl.queue.Len()
+	}
+	return cl.queue.Len() + cl.pool.anywhere.len
 }
 
 // MayGoAhead reports whether the next task may wait behind another one on a worker here.
@@ -24,18 +51,92 @@ func (cl *Class) MayGoAhead() bool {
 	}
 	s := &cl.opts.Strategy
 	choosy := s.Kind == raygo.StrategySpread || s.Prefer != ""
-	return (!choosy || !cl.Shared()) && !cl.owner.Lost(cl.queue.Head())
+	t := cl.nextHere()
+	return (!choosy || !cl.Shared()) && t != nil && !t.Reads && cl.classOf(t) == cl && !cl.owner.Lost(t)
 }
 
 // Take awards the next task to this machine.
-func (cl *Class) Take(a *msg.Assigned) { cl.award(cl.queue.Head(), cl.pl.cfg.Self, a) }
+func (cl *Class) Take(a *msg.Assigned) { cl.award(cl.nextHere(), &cl.here, a) }
+
+// nextHere is the task that a slot on this machine would get, or nil.
+func (cl *Class) nextHere() *ready.Ticket {
+	if cl.pool == nil || len(cl.pool.loaded) == 0 {
+		return cl.pick(nil)
+	}
+	return cl.pick(&cl.siteAt(&cl.pl.self).local)
+}
+
+// chosen is a msg.Backlog of one task.
+type chosen struct {
+	class *Class
+	task  *ready.Ticket
+}
+
+func (c *chosen) Len() int             { return 1 }
+func (c *chosen) Next() msg.NextTask   { return describe(c.task) }
+func (c *chosen) MayGoAhead() bool     { return false }
+func (c *chosen) Take(a *msg.Assigned) { c.class.award(c.task, &c.class.here, a) }
+
+// give uses a slot of the class for a task, which may be of another class of the pool. It reports false if
+// this machine cannot start the task after all.
+func (cl *Class) give(t *ready.Ticket, to *target) bool {
+	pl := cl.pl
+	if cl.rebuildIfLost(t) {
+		return true
+	}
+	if to.peer.rtt <= cl.near().limit {
+		cl.nearAt = pl.step.Now
+	}
+	if to != &cl.here {
+		to.assign(t)
+		return true
+	}
+	if describe(t) != cl.Next() && !cl.home.Room(describe(t)) {
+		return false
+	}
+	pl.starting = chosen{cl.classOf(t), t}
+	started := pl.starting.class.home.Start(&pl.starting)
+	pl.starting = chosen{}
+	if started {
+		cl.endWait()
+	}
+	return started
+}
+
+// rebuildIfLost hands a task back to its owner if one of its arguments must be made again first.
+func (cl *Class) rebuildIfLost(t *ready.Ticket) bool {
+	if !cl.owner.Lost(t) {
+		return false
+	}
+	cl.classOf(t).Remove(t)
+	cl.owner.Rebuild(t)
+	return true
+}
 
 // award gives a ready task to a peer, which may be this one.
-func (cl *Class) award(t *ready.Ticket, peer string, a *msg.Assigned) {
-	cl.Remove(t)
+func (cl *Class) award(t *ready.Ticket, to *target, a *msg.Assigned) {
+	p, wasPooled := to.peer, isPooled(t)
+	cl.dequeue(t)
+	cl.rerank()
 	cl.endWait()
-	cl.count(peer, 1)
-	cl.owner.Award(t, peer, a)
+	cl.count(p.id, 1)
+	if t.Reads && len(cl.pl.peers) > 0 {
+		hasWorker := to.bid.Warm > 0 || to.sent > uint64(to.inflight)
+		cl.pl.beginTransfers(cl.inputs(t), p, hasWorker && cl.opts.Actor == nil, nil)
+	}
+	if cl.pool != nil {
+		cl.pool.starts++
+	}
+	if n := nodeOf(t); n != nil {
+		n.setWork(0)
+	}
+	if wasPooled {
+		nodeOf(t).enterSite(cl.siteAt(p))
+	}
+	if wasPooled && cl.Shared() {
+		cl.siteAt(p).takeStretch(nodeOf(t))
+	}
+	cl.owner.Award(t, p.id, a)
 }
 
 // rerank tells the ranking what the class needs now. Call it after each change of the ready tasks, or of
@@ -46,6 +147,10 @@ func (cl *Class) rerank() {
 		here := cl.atHome()
 		need.Wanted = here || cl.Shared()
 		need.Kind = cl.placesHash()
+		// Pooled tasks may leave a free slot unused, so they must not suspend classes that would use it.
+		if cl.queue.Len() == 0 {
+			need.Kind = rank.Mix(need.Kind, 0)
+		}
 		if here {
 			need.Uses = cl.uses
 			need.Kind++ // The hash covers only other peers, and must differ if this one can run the tasks too.
@@ -60,19 +165,17 @@ func (cl *Class) rerank() {
 }
 
 // Turn places one ready task, here or at another peer, and reports whether there was room.
-func (cl *Class) Turn() (placed bool) {
-	switch t := cl.queue.Head(); {
-	case cl.owner.Lost(t): // One of its arguments has been lost, and must be made again first.
-		cl.Remove(t)
-		cl.owner.Rebuild(t)
+func (cl *Class) Turn() bool {
+	cl.pl.inputsOf = nil
+	if cl.rebuildIfLost(cl.head()) {
 		return true
-	case cl.Shared(): // Other peers could run it.
-		placed = cl.placeShared(t)
-		cl.pl.inputsOf = nil
-	default:
-		if cl.home.Room(cl.Next()) {
-			placed = cl.home.Start(cl)
-		}
+	}
+	fits := cl.atHome() && cl.home.Room(cl.Next()) // whether a task could start on this peer now
+	var placed bool
+	if cl.pool != nil && cl.pool.waiting > 0 {
+		placed = cl.placePooled(fits)
+	} else {
+		placed = cl.placeAnywhere(cl.queue.Head(), fits)
 	}
 	if !placed {
 		cl.keepWaiting()
@@ -81,8 +184,20 @@ func (cl *Class) Turn() (placed bool) {
 	return placed
 }
 
-// SendAhead lets the executor here queue short tasks behind running ones.
-func (cl *Class) SendAhead() { cl.home.SendAhead(&cl.entry, cl) }
+// SendAhead prepares the next tasks once all slots are used. It prefetches their inputs, queues short ones
+// behind those that run, and calls the peers for which tasks wait.
+func (cl *Class) SendAhead() {
+	if po := cl.pool; po != nil && len(po.changed) > 0 {
+		cl.prepareSites()
+	}
+	if cl.Len() > 0 {
+		cl.home.SendAhead(&cl.entry, cl)
+	}
+	if cl.pooled.Len() > 0 && len(cl.pool.loaded) > 0 {
+		cl.callSites()
+		cl.callThieves()
+	}
+}
 
 // Suspend gives up the claims and offers that were kept for the class, when it gets no turns or has no use
 // for them. Other peers are told at the end of the step.
@@ -94,37 +209,21 @@ func (cl *Class) Suspend() {
 	}
 }
 
-// placeShared places one task on another peer or this one. It reports false when the task has to wait.
-func (cl *Class) placeShared(t *ready.Ticket) bool {
-	pl := cl.pl
-	fits := false // whether it could start on this peer now
-	if cl.atHome() {
-		fits = cl.home.Room(cl.Next())
+// placeAnywhere gives a task that waits for no particular peer to the best bid. It reports false when the
+// task has to wait.
+func (cl *Class) placeAnywhere(t *ready.Ticket, fits bool) bool {
+	if !cl.Shared() || fits && cl.startsHere(t) {
+		return fits && cl.give(t, &cl.here)
 	}
-	to := &cl.here
-	if !fits || !cl.startsHere(t) {
-		to = cl.nearTarget(t, fits)
+	if to := cl.nearTarget(t, fits); to != nil {
+		return cl.give(t, to)
 	}
-	switch {
-	case to == &cl.here:
-		cl.nearAt = pl.step.Now
-		if !cl.home.Start(cl) {
-			return false
-		}
-	case to != nil:
-		cl.nearAt = pl.step.Now
-		to.assign(t)
-	default: // No peer near by has room. A far one may do, unless bids are still awaited.
-		placed := false
-		if cl.asking == nil {
-			placed = cl.placeFar()
-		}
-		if !placed {
-			cl.callForBids()
-			return false
-		}
+	// No peer near by has room. A far one may do, unless bids are still awaited.
+	if cl.asking == nil && cl.placeFar() {
+		return true
 	}
-	return true
+	cl.callForBids()
+	return false
 }
 
 // nearTarget is the best place near by; nil if there is none, or bids are still awaited.
@@ -136,8 +235,11 @@ func (cl *Class) nearTarget(t *ready.Ticket, fits bool) *target {
 		return nil
 	}
 	if to := cl.choose(t, fits); to != nil {
-		cl.decide(t, to)
+		cl.decide(t, to, whyBestBid)
 		return to
+	}
+	if isPooled(t) {
+		return nil
 	}
 	return cl.aheadTarget(t)
 }
@@ -149,7 +251,7 @@ func (cl *Class) shouldAsk(t *ready.Ticket) bool {
 	if len(cl.open) > 0 && !cl.needsAllBids() && cl.inputs(t).missingAt(&cl.pl.self) <= largeInputs {
 		far := cl.near().limit
 		for _, to := range cl.open {
-			if to.free(cl.pl.step.Now) > 0 && to.peer.rtt <= far {
+			if to.free(cl.pl.step.Now) > 0 && to.peer.rtt <= far && !cl.shuns(to.peer) {
 				return false
 			}
 		}
@@ -161,7 +263,7 @@ func (cl *Class) shouldAsk(t *ready.Ticket) bool {
 // wishes, have its arguments here, and leave half of the CPUs free.
 func (cl *Class) startsHere(t *ready.Ticket) bool {
 	pl := cl.pl
-	if cl.isLastResort(&pl.self) {
+	if cl.isLastResort(&pl.self) || cl.shuns(&pl.self) && !cl.asksFor(&pl.self) {
 		return false
 	}
 	switch cl.opts.Strategy.Kind {

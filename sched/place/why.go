@@ -8,11 +8,31 @@ import (
 	"strings"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // Why says in a sentence why the ready tasks have no place.
 func (cl *Class) Why() string { return cl.whyNoPlace() + cl.whoRefused() }
+
+// WhyTask says in a sentence why one ready task has no place.
+func (cl *Class) WhyTask(t *ready.Ticket) string {
+	n := nodeOf(t)
+	switch {
+	case !isPooled(t) || cl.Infeasible() != "":
+	case !n.reads && cl.pool.pause.length > 0:
+		return "it is paused until the tasks that read the earlier results have caught up"
+	case n.arrival != nil:
+		return "its inputs are on their way to peer " + n.site.peer.id
+	case n.site != nil && n.reads:
+		return "it waits for peer " + n.site.peer.id + ", which has the most of its inputs; " + whyNotMoved
+	case n.site != nil:
+		return "it waits for peer " + n.site.peer.id + ", where its result is needed; " + whyNotMoved
+	}
+	return cl.Why()
+}
+
+const whyNotMoved = "an idle peer takes it over if moving costs less than waiting"
 
 func (cl *Class) whyNoPlace() string {
 	switch {

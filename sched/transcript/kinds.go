@@ -33,7 +33,7 @@ var (
 	messages = named[msg.Message](
 		&msg.JobOpen{}, &msg.JobOver{}, &msg.ClassOf{}, &msg.Call{}, &msg.Bid{},
 		&msg.Assign{}, &msg.Free{}, &msg.Done{}, &msg.Yielded{}, &msg.StopTask{},
-		&msg.RecallTasks{}, &msg.CreditTask{}, &msg.ProcJoined{}, &msg.ProcLeft{},
+		&msg.RecallTasks{}, &msg.Bring{}, &msg.CreditTask{}, &msg.ProcJoined{}, &msg.ProcLeft{},
 		&msg.Holds{}, &msg.Drops{}, &msg.NamedAs{}, &msg.FreeObjects{},
 		&msg.CopyObject{}, &msg.Leaving{}, &msg.RollCall{}, &msg.Present{}, &msg.Directory{},
 		&msg.Owns{}, &msg.Replica{}, &msg.Numbered{}, &msg.Committed{}, &msg.Awaits{},

@@ -285,4 +285,12 @@ type Bid struct {
 	Load    time.Duration `cbor:"8,keyasint,omitempty" json:"load_ns"`
 	Bytes   int64         `cbor:"9,keyasint,omitempty" json:"bytes"` // of arguments that it lacked
 	Slots   int           `cbor:"10,keyasint,omitempty" json:"slots"`
+
+	// Wait is the time until a busy peer would have room. Meet is the time to bring the result together
+	// with the other arguments of its reader.
+	Wait time.Duration `cbor:"11,keyasint,omitempty" json:"wait_ns"`
+	Meet time.Duration `cbor:"12,keyasint,omitempty" json:"meet_ns"`
+	// Reason says why the winner was chosen. Against says what counted against the peer.
+	Reason  string `cbor:"13,keyasint,omitempty" json:"reason,omitempty"`
+	Against string `cbor:"14,keyasint,omitempty" json:"against,omitempty"`
 }

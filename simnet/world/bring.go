@@ -129,17 +129,23 @@ func (f *flight) ask(h *Peer) {
 		f.look()
 		return
 	}
-	h.uplink = max(h.uplink, w.now) + time.Duration(float64(o.size)/w.cfg.Net.Bandwidth*float64(time.Second))
-	inc, takes := h.inc, h.uplink-w.now+w.latency(p, h)
-	w.strikeAt(h, p, takes)
-	p.at(takes, func() {
+	inc := h.inc
+	arrive := func() {
 		if h.inc != inc || h.serves(f.id) != o || w.blocked(p.index, h.index) || !f.wanted() {
 			f.look()
 			return
 		}
 		w.Stats.Fetched += int(o.size)
 		f.show(o.content)
-	})
+	}
+	if w.cfg.Net.Switched {
+		h.sendSwitched(p, f.id, o.size, arrive)
+		return
+	}
+	h.uplink = max(h.uplink, w.now) + time.Duration(float64(o.size)/w.cfg.Net.Bandwidth*float64(time.Second))
+	takes := h.uplink - w.now + w.latency(p, h)
+	w.strikeAt(h, p, takes)
+	p.at(takes, arrive)
 }
 
 // show seals the fetched object, pins it for the callers that asked, and tells the core.
@@ -245,6 +251,23 @@ func (p *Peer) fetch(e *msg.Fetch) {
 				}
 			})
 		})
+	}
+}
+
+// prefetch brings copies that the store may drop, as long as they take only a part of it.
+func (p *Peer) prefetch(e *msg.Prefetch) {
+	for i := range e.Sources {
+		src := &e.Sources[i]
+		answer := func(brought bool, _ []string) {
+			if !brought && e.Awaited {
+				p.tell(src.Object)
+			}
+		}
+		if p.has(src.Object) != nil || p.m.Store > 0 && p.drafts+src.Size > p.m.Store/2 {
+			answer(false, nil)
+		} else {
+			p.bring(src, caller{done: answer})
+		}
 	}
 }
 

@@ -7,8 +7,8 @@
 // Some worlds without other faults have a detached job. Its driver leaves midway, its owners may
 // die, and its values are read at the last owner.
 //
-// Worlds of their own have actors and placement groups: see [Actors]. [Load] measures placement, and
-// [Churn] replaces the peers of a large cluster under a job.
+// Worlds of their own have actors and placement groups: see [Actors]. [Load] and [Dataflow] measure
+// placement, and [Churn] replaces the peers of a large cluster under a job.
 //
 // In most worlds the stores have room for only a few calls, so copies are evicted and fetched
 // again. Peers also freeze and restart in the middle of transfers.

@@ -50,6 +50,9 @@ type Job struct {
 	// open counts the calls and nested values that the driver still waits for. At 0 it exits.
 	open int
 
+	// stage is the Task.Stage that the driver is in, and inStage counts its calls that are not done.
+	stage, inStage int
+
 	// sent is set once the driver's regular exit has been scheduled.
 	sent bool
 
@@ -111,8 +114,8 @@ type node struct {
 	// held is true while the driver holds the call's ref.
 	held bool
 
-	// At is the moment of the submission.
-	At time.Duration
+	// At is the moment of the submission, and doneAt that of done.
+	At, doneAt time.Duration
 }
 
 // Start has a driver attach to a peer and run a program.
@@ -178,16 +181,23 @@ func (j *Job) begin() {
 	for i := range j.Program.Classes {
 		p.classID(j, i)
 	}
+	j.beginStage()
+	if j.open == 0 {
+		j.end()
+	}
+}
+
+// beginStage schedules the calls and cancels of the current stage.
+func (j *Job) beginStage() {
+	p := j.owner
 	for i := range j.Program.Tasks {
-		if t := &j.Program.Tasks[i]; !t.Child {
+		if t := &j.Program.Tasks[i]; !t.Child && t.Stage == j.stage {
+			j.inStage++
 			p.at(t.At, func() { j.submit(i) })
 			if t.CancelAt > 0 {
 				p.at(t.At+t.CancelAt, func() { j.cancel(i) })
 			}
 		}
-	}
-	if j.open == 0 {
-		j.end()
 	}
 }
 
@@ -285,7 +295,12 @@ func (j *Job) settle(i int) {
 	if n.done {
 		return
 	}
-	n.done = true
+	n.done, n.doneAt = true, j.w.now
+	j.inStage--
+	if j.inStage == 0 {
+		j.stage++
+		j.beginStage()
+	}
 	j.letGo(i)
 	j.open--
 	if j.open == 0 && !j.over {

@@ -17,6 +17,10 @@ type Net struct {
 	Jitter    time.Duration // at most, on top
 	Bandwidth float64       // bytes a second, per link and per peer's uplink; 0: 100 MB/s
 	Loss      float64       // share of messages that have to be sent again
+
+	// Switched limits what each peer receives too, and lets transfers share the bandwidth instead of
+	// taking turns. Cores are then not told the rate.
+	Switched bool
 }
 
 func (n *Net) fill() {
@@ -151,9 +155,11 @@ func (w *World) describe(s *session, p, other *Peer) {
 	up.Resting = s.rests
 	p.step(up)
 	if !up.Resting {
-		p.step(&msg.PeerStats{
-			Peer: other.Name, RTT: 2 * (w.cfg.Net.Latency + p.m.Far + other.m.Far), Rate: w.cfg.Net.Bandwidth,
-		})
+		stats := &msg.PeerStats{Peer: other.Name, RTT: 2 * (w.cfg.Net.Latency + p.m.Far + other.m.Far)}
+		if !w.cfg.Net.Switched {
+			stats.Rate = w.cfg.Net.Bandwidth
+		}
+		p.step(stats)
 	}
 }
 

@@ -76,6 +76,10 @@ type Peer struct {
 	// uplink is the moment until which the peer is busy sending objects.
 	uplink time.Duration
 
+	// sending and receiving count its transfers with Net.Switched.
+	sending   map[raygo.ObjectID]int
+	receiving int
+
 	// classes and classIDs translate between the core's class IDs and the classes of the programs.
 	classes  map[msg.ClassID]classKey
 	classIDs map[classKey]msg.ClassID
@@ -147,7 +151,7 @@ type process interface {
 func newPeer(w *World, i int, m *Machine) *Peer {
 	return &Peer{
 		Name: fmt.Sprintf("p%d", i), w: w, index: i, m: m, logs: map[raygo.JobID]*msg.LogFound{},
-		saved: map[raygo.ObjectID]*stored{},
+		saved: map[raygo.ObjectID]*stored{}, sending: map[raygo.ObjectID]int{},
 	}
 }
 
@@ -318,6 +322,8 @@ func (p *Peer) carry(e msg.Effect) {
 		p.toWorker(e.Worker, func(k *worker) { k.credit(e) })
 	case *msg.Fetch:
 		p.fetch(e)
+	case *msg.Prefetch:
+		p.at(ipcDelay, func() { p.prefetch(e) })
 	case *msg.Unpin:
 		p.unpinArgs(e)
 	case *msg.Memo:

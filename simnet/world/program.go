@@ -22,7 +22,10 @@ type Task struct {
 	// Class is an index into Program.Classes. Deps and Children are indexes into Program.Tasks.
 	Class int
 
-	At       time.Duration // when the driver submits it, after the job began
+	// Stage makes the driver submit the call only once it has the results of all earlier stages.
+	Stage int
+
+	At       time.Duration // when the driver submits it, after its stage began
 	Deps     []int         // earlier calls of the driver whose values it takes
 	Run      time.Duration
 	Size     uint64 // of its value; above raygo.InlineLimit it is stored

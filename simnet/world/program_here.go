@@ -1,6 +1,7 @@
 package world
 
 import (
+	"encoding/binary"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -28,9 +29,10 @@ func (p *Peer) openJob(e *msg.JobOpened) {
 }
 
 // knowClass notes which class of a program the core's class ID stands for. A class's definition is
-// one byte: its index in the program.
+// its index in the program.
 func (p *Peer) knowClass(e *msg.ClassKnown) {
-	key := classKey{e.Job, int(e.Def[0])}
+	index, _ := binary.Uvarint(e.Def)
+	key := classKey{e.Job, int(index)}
 	p.classes[e.Class] = key
 	if _, ok := p.classIDs[key]; !ok {
 		p.classIDs[key] = e.Class
@@ -49,7 +51,8 @@ func (p *Peer) classID(j *Job, class int) msg.ClassID {
 	p.classIDs[key], p.classes[id] = id, key
 	c := &j.Program.Classes[class]
 	p.step(&msg.ClassDefined{
-		Class: id, Job: j.ID, Function: j.function(class), Options: c.Options, Def: []byte{byte(class)},
+		Class: id, Job: j.ID, Function: j.function(class), Options: c.Options,
+		Def: binary.AppendUvarint(nil, uint64(class)),
 	})
 	return id
 }

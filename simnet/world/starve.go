@@ -2,6 +2,7 @@ package world
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -46,7 +47,7 @@ func (l *laws) starving() {
 		demands := j.owner.core.Demands()
 		for _, d := range demands[:min(len(demands), demandsChecked)] {
 			class := j.classNamed(d.Function)
-			if class < 0 || d.Infeasible != "" {
+			if class < 0 || d.Infeasible != "" || j.awaitsTransfer(class) {
 				continue
 			}
 			for _, p := range w.peers {
@@ -61,6 +62,28 @@ func (l *laws) starving() {
 			delete(l.fits, k)
 		}
 	}
+}
+
+// awaitsTransfer reports whether an argument of an unfinished call of a class is on its way to a peer. Such
+// a call takes a slot only when its arguments have arrived.
+func (j *Job) awaitsTransfer(class int) bool {
+	for _, p := range j.w.peers {
+		for id := range p.flights {
+			if id.Job() == j.ID && j.isArgumentOf(class, j.index(id)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (j *Job) isArgumentOf(class, producer int) bool {
+	for i := range j.nodes {
+		if t := &j.Program.Tasks[i]; t.Class == class && !j.nodes[i].done && slices.Contains(t.Deps, producer) {
+			return true
+		}
+	}
+	return false
 }
 
 // setAside reports whether p may be keeping its free resources for a larger waiting class, which

@@ -110,6 +110,9 @@ type World struct {
 	// cluster wait for some time after it.
 	lastFault time.Duration
 
+	// switched counts the bytes of the transfers that have begun with Net.Switched.
+	switched uint64
+
 	laws  laws
 	trace trace
 

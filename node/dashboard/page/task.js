@@ -51,11 +51,13 @@ function Failure({ task }) {
 
 // The parts of a bid's estimate, in the order in which they pass.
 const terms = [
+  ['wait_ns', 'wait for a slot', 'f3'],
   ['load_ns', 'queue', 'f5'],
   ['program_ns', 'fetch the program', 'f4'],
   ['start_ns', 'start a worker', 'f6'],
   ['move_ns', 'fetch the arguments', 'f1'],
   ['run_ns', 'run', 'f0'],
+  ['meet_ns', 'move the result', 'f2'],
 ];
 
 const Bid = memo(({ bid, longest }) => {

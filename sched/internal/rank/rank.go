@@ -6,7 +6,8 @@
 //  2. The job that holds the fewest slots on this machine, then the one that was served longest ago.
 //  3. Within a job, the deeper task. Children run before new parents, so the number of blocked
 //     workers grows with the depth of a program and not with its width.
-//  4. The entry that was served longest ago.
+//  4. The entry that was served longest ago. One that reads stored values has a bounded lead, because
+//     its tasks free the memory that others fill.
 //
 // A program may have a class for each of its tasks, so a step must not look at every entry. Entries
 // that would find room in the same places form a bucket, of which only the first few are active. The
@@ -238,7 +239,18 @@ func compare(a, b *Entry) int {
 	case a.need.Depth != b.need.Depth:
 		return cmp.Compare(b.need.Depth, a.need.Depth)
 	}
-	return cmp.Compare(a.served, b.served)
+	return cmp.Compare(a.turnAt(), b.turnAt())
+}
+
+// readerLead is how many turns an entry whose tasks read stored values may have before one whose tasks do not.
+const readerLead = 16
+
+// turnAt orders the entries of one job and depth.
+func (e *Entry) turnAt() int64 {
+	if e.need.Reads {
+		return e.served - readerLead
+	}
+	return e.served
 }
 
 // Rival says how the others that want the same resources rank against an entry, in the long run.

@@ -4,7 +4,6 @@ package ready
 import (
 	"cmp"
 	"slices"
-	"time"
 )
 
 // Ticket stands for a task in a queue. It is a field of the task's record, so waiting allocates
@@ -19,14 +18,17 @@ type Ticket struct {
 	// Sent is when the task was last sent to another peer, in Unix nanoseconds.
 	Sent int64
 
-	// Estimate is how long the task was expected to take at the place that it got.
-	Estimate time.Duration
+	// Node is placement's record of the task, or nil. The queue never looks inside.
+	Node any
 
 	// Depth is 0 for a driver's task, 1 for its children, and so on.
 	Depth int32
 
 	// Reads says that some of its arguments are in an object store.
 	Reads bool
+
+	// Explained says that a decision was recorded for the current attempt.
+	Explained bool
 
 	queued bool
 	// prev and next are the ticket's neighbours in its level, and nil at the ends.
@@ -35,6 +37,9 @@ type Ticket struct {
 
 // Queued reports whether the task waits in a queue.
 func (t *Ticket) Queued() bool { return t.queued }
+
+// Behind is the next task of the same depth in its queue, or nil.
+func (t *Ticket) Behind() *Ticket { return t.next }
 
 // Queue holds a class's ready tasks: deeper ones first, so that children run before new parents,
 // and in order of arrival within a depth. No operation looks at other tasks than its own.

@@ -69,8 +69,7 @@ func printExplanation(w io.Writer, e *ipc.Explanation) {
 	if e.Detail == nil || len(e.Detail.Bids) < 2 {
 		return
 	}
-	fmt.Fprintln(w, "\nExpected time at each peer. Unless the call has a strategy, the fastest free one wins; "+
-		"near ties are broken at random:")
+	fmt.Fprintln(w, "\nExpected time at each peer:")
 	columns := []show.Column[ipc.Bid]{
 		{Head: "peer_id", Cell: func(b ipc.Bid) string { return b.PeerID }},
 		{Head: "in_all", Cell: func(b ipc.Bid) string { return show.Duration(b.Total) }},
@@ -83,7 +82,9 @@ func printExplanation(w io.Writer, e *ipc.Explanation) {
 		{"fetch_program", func(b *ipc.Bid) time.Duration { return b.Program }},
 		{"start_process", func(b *ipc.Bid) time.Duration { return b.Start }},
 		{"fetch_arguments", func(b *ipc.Bid) time.Duration { return b.Move }},
-		{"work_before_it", func(b *ipc.Bid) time.Duration { return b.Load }},
+		{"move_result", func(b *ipc.Bid) time.Duration { return b.Meet }},
+		{"work_before_it", func(b *ipc.Bid) time.Duration { return b.Wait }},
+		{"penalty", func(b *ipc.Bid) time.Duration { return b.Load }},
 	} {
 		for i := range e.Detail.Bids { // leave out empty columns
 			if part.of(&e.Detail.Bids[i]) > 0 {
@@ -101,4 +102,9 @@ func printExplanation(w io.Writer, e *ipc.Explanation) {
 		return ""
 	}})
 	show.Rows(w, e.Detail.Bids, columns, false)
+	for _, b := range e.Detail.Bids {
+		if b.Against != "" {
+			fmt.Fprintf(w, "Against peer %s: %s.\n", b.PeerID, b.Against)
+		}
+	}
 }

@@ -82,6 +82,8 @@ def pack(
         if len(data) <= session.inline and (len(data) <= _pieces.SMALL or len(args) == 1):
             return b"\1" + SIZED.pack(ARG_INLINE, PICKLE, len(data)) + data + (_ONE_ID + first if first else NO_IDS), ()
     refs = {slot: arg for slot, arg in (*enumerate(args), *kwargs.items()) if isinstance(arg, ObjectRef)}
+    if refs:
+        session.has_graph = True
     positional = [None if i in refs else arg for i, arg in enumerate(args)]
     named = {name: None if name in refs else arg for name, arg in kwargs.items()}
     whole, values = (positional, named, list(refs)), (*args, *kwargs.values())

@@ -197,6 +197,7 @@ class Session(Connection, abc.ABC):
         # The first counts updates to objects and streams, and the second those that were failures. A waiting thread
         # compares them with what it saw last, and skips its scan if nothing has changed.
         self.arrivals = 0
+        self.has_graph = False  # whether some call has had a ref as an argument
         self.failures = 0
         self.deaths = Deaths()
         # Counts the notices of medium values: those that fit a frame, and come only when they are asked for.

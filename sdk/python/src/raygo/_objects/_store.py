@@ -17,6 +17,7 @@ from raygo._protocol._wire import COMPLETED, ELSEWHERE, FAILED, INLINE, STORED, 
 from raygo.exceptions import GetTimeoutError, ObjectStoreFullError, OutOfDiskError, RaySystemError
 
 _LEND_CPU_AFTER = 0.1  # seconds that a task waits for the store before it lends its CPU
+_MAX_AWAITED = 64  # the owner ignores longer lists when it orders tasks
 _FETCH_AHEAD = 8 << 20  # bytes that `get` asks for at once, unless one value is larger
 _PUSHED = 8 << 10  # bytes up to which a result comes without being asked for
 _NOT_FETCHED = (_wire.OBJECT_LOST, _wire.STORE_FULL, _wire.OUT_OF_DISK)  # failures that a later fetch may not have
@@ -205,6 +206,8 @@ def _settle(session: Session, entries: list[Entry], timeout: float | None, early
     if unasked := [entry for entry in pending if not entry.asked]:
         session.ask(unasked)
         session.catch_up()
+    elif session.has_graph and timeout != 0 and 0 < len(pending) <= min(_MAX_AWAITED, len(session.entries) // 4):
+        session.ask(pending)  # The results would come anyway, but now the owner runs their part of the graph first.
     if session.streams and timeout is None:
         _unpause(session, pending)
     return session.block(settled, timeout, needs=lambda: [e.id[: _wire.TASK_ID] for e in entries if e.value is None])

@@ -1,0 +1,86 @@
+package place
+
+import (
+	"math"
+	"slices"
+)
+
+// A stretch is a run of sources that are neighbours in a survey's order, and whose results meet. The peer
+// that gets one source takes a stretch, so only the results at its two ends have to travel.
+
+// stretchSlack is the share by which a stretch may be longer or shorter than a peer's fair part, so that
+// it ends where the graph is easy to divide.
+const stretchSlack = 0.125
+
+// isListedSource reports whether a node is among the sources of the last survey.
+func (n *node) isListedSource() bool {
+	sources := n.class.plan.surveys.sources
+	return !n.reads && n.visit.index < len(sources) && sources[n.visit.index] == n
+}
+
+// takeStretch gives a site the sources that follow one which it has just got.
+func (st *site) takeStretch(first *node) {
+	if first.stretchAt != nil || !first.isListedSource() {
+		return
+	}
+	all := st.pool.plan.surveys.sources
+	fair := float64(len(all)) * st.slots / first.class.clusterSlots()
+	shortest, longest := int(fair*(1-stretchSlack)), int(math.Ceil(fair*(1+stretchSlack)))
+	rest := all[first.visit.index:]
+
+	end, widest := 1, 0
+	for i := 1; i <= longest; i++ {
+		if i == len(rest) || rest[i].visit.gap == unrelated || !st.mayStretchTo(rest[i]) {
+			end = i
+			break
+		}
+		gap := rest[i].visit.gap
+		if i >= shortest && (gap > widest || gap == widest && float64(i-1) < fair) {
+			end, widest = i, gap
+		}
+	}
+	st.bind(first.visit.index, first.visit.index+end)
+}
+
+// mayStretchTo reports whether no other peer has a source, or is meant to get it.
+func (st *site) mayStretchTo(n *node) bool {
+	return n.ticket != nil && n.stretchAt == nil && (n.site == nil || n.site.peer == st.peer)
+}
+
+// splitStretch moves the end of another site's stretch to this one: last, and up to half of the sources
+// that wait there.
+func (st *site) splitStretch(last *node) {
+	all, victim := st.pool.plan.surveys.sources, last.site
+	part := float64(victim.local.len-victim.local.readers) * st.slots / (st.slots + victim.slots)
+	end := last.visit.index + 1
+	begin := end - 1
+	for i := begin - 1; i >= 0 && float64(end-i) <= part && all[i].queue == last.queue; i-- {
+		if all[i].visit.gap >= all[begin].visit.gap {
+			begin = i
+		}
+	}
+	st.bind(begin, end)
+}
+
+// bind gives the site the sources from begin to before end. If the stretch is tied as closely to the next
+// source as its own are to each other, it is worked off from both ends. Then the values that neighbours
+// need are made early, and travel while the middle is computed.
+func (st *site) bind(begin, end int) {
+	all := st.pool.plan.surveys.sources
+	fromBothEnds := end < len(all) && !slices.ContainsFunc(all[begin+1:end], func(n *node) bool {
+		return n.visit.gap < all[end].visit.gap
+	})
+	for i, n := range all[begin:end] {
+		if n.reads {
+			continue
+		}
+		lead := 1
+		if fromBothEnds {
+			lead += max(i, end-begin-1-i)
+		}
+		n.update(func() { n.stretchAt, n.lead = st.peer, lead })
+		if n.queue != nil {
+			n.class.refile(n)
+		}
+	}
+}

@@ -1,0 +1,192 @@
+package world
+
+import (
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/testmode"
+)
+
+const slowLink = 10 * mib
+
+func (b *builder) measure(t *testing.T, seed int, peers []Machine) *Flowed {
+	t.Helper()
+	f, err := (&Dataflow{Seed: uint64(seed), Peers: peers, Bandwidth: b.link, Program: &b.Program}).Measure()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+// ranAt counts those of the tasks that a peer has run.
+func (f *Flowed) ranAt(peer int, tasks []int) (n int) {
+	for _, i := range tasks {
+		if f.Ran[i] == peer {
+			n++
+		}
+	}
+	return n
+}
+
+func pinnedTo(peer string) func(*raygo.Options) {
+	return func(o *raygo.Options) { o.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: peer} }
+}
+
+// With -v this prints the makespan, the bytes moved and the peak storage of each graph.
+func TestGraphsRunNearlyAsPlanned(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		cpus        []int
+		link        float64
+		ownNames    bool
+		mean, worst float64
+	}{
+		{"four hosts", []int{0, 2, 2, 2, 2}, slowLink, false, 1.15, 1.8},
+		{"a name for each task", []int{0, 2, 2, 2, 2}, slowLink, true, 1.2, 1.8},
+		{"fast links", []int{0, 2, 2, 2, 2}, 12 * slowLink, false, 1.1, 1.25},
+		{"unequal hosts", []int{2, 1, 4, 1, 8}, slowLink, false, 1.2, 2.3},
+		{"twelve hosts", append([]int{0}, slices.Repeat([]int{2}, 12)...), slowLink, false, 1.2, 2.3},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			slots, logSum, seeds := 0, 0.0, testmode.Size(2, 6)
+			for _, n := range c.cpus {
+				slots += n
+			}
+			for _, g := range graphs {
+				var ratio, moved, stored float64
+				for seed := range seeds {
+					b := newBuilder(slots, c.link)
+					b.ownNames = c.ownNames
+					good := g.build(b)
+					f := b.measure(t, seed, Hosts(c.cpus...))
+					ratio += f.Makespan.Seconds() / good / float64(seeds)
+					moved += float64(f.Moved) / mib / float64(slots*seeds)
+					stored += float64(f.PeakStored) / mib / float64(slots*seeds)
+				}
+				t.Logf("%s: %.2f× the plan; for each CPU %.1f MiB moved and %.1f stored", g.name, ratio, moved, stored)
+				if ratio > c.worst || moved > g.moved || stored > g.stored {
+					t.Errorf("%s: want at most %g×, %g MiB moved and %g stored", g.name, c.worst, g.moved, g.stored)
+				}
+				logSum += math.Log(ratio)
+			}
+			mean := math.Exp(logSum / float64(len(graphs)))
+			t.Logf("geometric mean: %.2f", mean)
+			if mean > c.mean {
+				t.Errorf("want a mean of at most %g", c.mean)
+			}
+		})
+	}
+}
+
+func TestAGraphBeyondOneSurveyStaysLocal(t *testing.T) {
+	testmode.OnlyLong(t)
+	b := newBuilder(8, slowLink)
+	b.wait()
+	x, y := b.loads("load", 1200, mib), b.loads("load2", 1200, mib)
+	each(len(x), func(i int) int { return b.call("merge", 100*ms, 0, x[i], y[i]) })
+	if f := b.measure(t, 1, Hosts(0, 4, 4)); f.Moved > 100*mib || f.PeakStored > 200*mib {
+		t.Errorf("of %d MiB, %d were moved and %d stored at once", 2*len(x), f.Moved/mib, f.PeakStored/mib)
+	}
+}
+
+func TestWhatTheDriverWaitsForRunsFirst(t *testing.T) {
+	b := newBuilder(4, slowLink)
+	b.wait()
+	ends := b.apply("merge", 100*ms, 0, b.apply("step", 100*ms, mib, b.loads("load", 20, mib)))
+	wanted := ends[len(ends)-1]
+	b.Tasks[wanted].Get = true
+	if f := b.measure(t, 1, Hosts(0, 2, 2)); f.Done[wanted] > 600*ms {
+		t.Errorf("three tasks of 100 ms took %s", f.Done[wanted])
+	}
+}
+
+func TestLoadsWaitForScarceReaders(t *testing.T) {
+	b := newBuilder(4, 100*slowLink)
+	b.define("infer", func(o *raygo.Options) { o.GPU = raygo.Unit })
+	b.wait()
+	b.apply("infer", 200*ms, 0, b.loads("load", 30, 4*mib))
+	peers := Hosts(4)
+	peers[0].Resources.GPUIDs = []string{"0"}
+	if f := b.measure(t, 1, peers); f.PeakStored > 16*4*mib || f.Makespan > 25*time.Second {
+		t.Errorf("%d of 120 blocks were stored at once, and 24 s of work took %s", f.PeakStored/4/mib, f.Makespan)
+	}
+}
+
+func TestAStreamOfReadersStarvesNobody(t *testing.T) {
+	b := newBuilder(2, slowLink)
+	table := b.call("table", ms, mib)
+	b.wait()
+	var others []int
+	for i := range 600 { // twice what the CPUs can do
+		b.at += 25 * ms
+		b.call("step", 100*ms, 0, table)
+		if i == 20 {
+			others = []int{b.call("call", ms, 0), b.call("load", 10*ms, 0)}
+			b.call("merge", ms, 0, others[1])
+		}
+	}
+	f := b.measure(t, 1, Hosts(0, 2))
+	for _, i := range others {
+		if f.Done[i] > 8*time.Second {
+			t.Errorf("task %d was done after %s of %s", i, f.Done[i], f.Makespan)
+		}
+	}
+}
+
+func TestTasksLeaveTheirDataOnlyOverAFastLink(t *testing.T) {
+	for link, wantMoved := range map[float64]bool{2 * mib: false, 500 * mib: true} {
+		b := newBuilder(4, link)
+		b.define("load", pinnedTo("p1"))
+		var last []int
+		for range 6 {
+			blocks := b.loads("load", 3, 4*mib)
+			b.wait()
+			last = b.apply("step", 200*ms, 0, blocks)
+			b.wait()
+		}
+		f := b.measure(t, 1, Hosts(0, 2, 2))
+		if n := f.ranAt(2, last); wantMoved && n < 5 || !wantMoved && (n > 0 || f.Moved > 16*mib) {
+			t.Errorf("at %g MiB/s, %d of the last 12 tasks moved, and %d MiB in all", link/mib, n, f.Moved/mib)
+		}
+	}
+}
+
+func TestATaskLeavesAHolderThatStaysBusy(t *testing.T) {
+	b := newBuilder(2, slowLink)
+	b.define("pinned", pinnedTo("p1"))
+	block := b.call("pinned", ms, 4*mib)
+	b.wait()
+	b.call("pinned", time.Minute, 0)
+	b.at += 100 * ms
+	reader := b.call("step", 100*ms, 0, block)
+	if f := b.measure(t, 1, Hosts(0, 1, 1)); f.Done[reader] > 2*time.Second {
+		t.Errorf("a move of 0.4 s took %s", f.Done[reader])
+	}
+}
+
+func TestSlowPeersAndSpareGPUsAreUsedLast(t *testing.T) {
+	for name, spoil := range map[string]func(*Machine){
+		"slow": func(m *Machine) { m.Slow = 10 },
+		"GPUs": func(m *Machine) { m.Resources.GPUIDs = []string{"0"} },
+	} {
+		for _, shunned := range []int{0, 2} { // the owner, and another peer
+			b := newBuilder(12, slowLink)
+			busy := each(200, func(int) int { return b.call("step", 2*time.Second, 0) })
+			var rounds []int
+			for range 5 {
+				b.wait()
+				rounds = append(rounds, each(6, func(int) int { return b.call("step", 2*time.Second, 0) })...)
+			}
+			peers := Hosts(4, 4, 4)
+			spoil(&peers[shunned])
+			if f := b.measure(t, 1, peers); f.ranAt(shunned, rounds) > 0 || f.ranAt(shunned, busy) == 0 {
+				t.Errorf("%s: peer %d ran %d tasks while others had room, and %d while they had none",
+					name, shunned, f.ranAt(shunned, rounds), f.ranAt(shunned, busy))
+			}
+		}
+	}
+}
