@@ -106,7 +106,10 @@ const diskHigh = 0.95
 func (n *Node) openDisk() {
 	n.programs = &programs.Dir{
 		Path: n.dir.Programs(), Logger: n.log,
-		Needed: func(now time.Time) ([]string, error) { return n.jobLogs.NeededPrograms(now) },
+		Needed: func(now time.Time) ([]string, error) {
+			names, err := n.jobLogs.NeededPrograms(now)
+			return append(names, n.jobs.NeededArchives()...), err
+		},
 		Checked: func(m objects.Manifest) {
 			if n.mesh != nil {
 				n.mesh.Swarm.HasProgram(m)

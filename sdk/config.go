@@ -39,7 +39,11 @@ type config struct {
 	// python describes the packed copy of pythonDir. The method bundle sets it.
 	python    *ipc.Python
 	pythonDir string
-	detached  bool
+	// packedDir describes the packed copy of workingDir, without excludes. packWorkingDir sets it.
+	packedDir  *ipc.WorkingDir
+	workingDir string
+	excludes   []string
+	detached   bool
 	// attach is the ID of the detached job to join, or "" for a new job.
 	attach  string
 	script  *ipc.Script // set if the program submits itself

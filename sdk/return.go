@@ -58,6 +58,13 @@ func openSession(ctx context.Context, conf config) (*Session, error) {
 
 // attach finds the peer, or starts it, and attaches to it.
 func (s *Session) attach(ctx context.Context, kept *lasting) (*attachment, error) {
+	if s.conf.workingDir != "" && s.conf.attach == "" && !s.conf.inside && !isInWorkingDir() {
+		remove, err := s.conf.packWorkingDir()
+		if err != nil {
+			return nil, fmt.Errorf("pack the working directory %s: %w", s.conf.workingDir, err)
+		}
+		defer remove()
+	}
 	if s.conf.pythonDir != "" && s.conf.attach == "" && !submitted() {
 		packed, err := s.conf.bundle(ctx) // first: a peer does not wait long for the Hello
 		if err != nil {

@@ -1,6 +1,7 @@
 package raygo
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -71,7 +72,11 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 	if err != nil {
 		return err
 	}
-	folder, err := os.ReadFile(os.Getenv(ipc.FolderVariable))
+	var folder ipc.Folder
+	packed, err := os.ReadFile(os.Getenv(ipc.FolderVariable))
+	if err == nil {
+		err = ipc.Unmarshal(packed, &folder)
+	}
 	if err != nil {
 		return fmt.Errorf("$%s: %w", ipc.FolderVariable, err)
 	}
@@ -83,6 +88,10 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 		return errors.New("a submitted program has a job of its own, and cannot use Attach")
 	}
 	conf.address, conf.dialer, conf.conn = "", nil, nil // raygo submit has chosen the peer
+	conf.workingDir = cmp.Or(conf.workingDir, folder.WorkingDir)
+	if conf.workingDir != "" {
+		packed = ipc.Marshal(&ipc.Folder{Command: folder.Command})
+	}
 	conf.detached, conf.logToDriver, conf.script = true, false, script
 	task := Func1(runScript, Name(ipc.ScriptName), NumCPUs(0), MaxRetries(script.Restarts), MaxCalls(1),
 		Env(map[string]string{ipc.ScriptVariable: ipc.ScriptExecs}))
@@ -93,7 +102,7 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 	if err != nil {
 		return err
 	}
-	ref := task.Remote(WithSession(ctx, s), folder)
+	ref := task.Remote(WithSession(ctx, s), packed)
 	_ = ref.ID() // the job keeps the result, by which a later owner knows that the program has ended
 	return errors.Join(os.WriteFile(answer, []byte(s.JobID()), 0o600), s.Close())
 }
@@ -160,6 +169,9 @@ func markFolder(jobDir, folder string) error {
 // enterFolder changes to a copy of the program's folder. A Go program stays in the original, if this
 // machine has the same files at the same path.
 func enterFolder(folder *ipc.Folder) error {
+	if isInWorkingDir() {
+		return nil
+	}
 	jobDir := os.Getenv(ipc.JobDirVariable)
 	work := filepath.Join(jobDir, jobdir.Work) // workers start there if the machine lacks the original
 	if jobDir == "" {

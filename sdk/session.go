@@ -183,6 +183,10 @@ func (c *config) hello(role ipc.Role) (*ipc.Hello, error) {
 		if c.namespace != "" {
 			h.Env = append(h.Env, ipc.NamespaceVariable+"="+c.namespace)
 		}
+		if c.packedDir != nil {
+			h.WorkingDir = c.packedDir
+			h.Env = append(h.Env, ipc.WorkingDirVariable+"="+ipc.WorkingDirWanted)
+		}
 		h.Python = c.python
 		err = h.CheckInvocation()
 	}

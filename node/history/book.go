@@ -242,6 +242,8 @@ type Class struct {
 	Command []string // the driver's command line, with which a replay starts the program
 	// Python describes the job's Python code for a replay, or is nil.
 	Python *ipc.Python
+	// WorkingDir is the CID of a Go program's working directory, or empty.
+	WorkingDir string
 
 	// here caches the tally of the class's attempts at this peer. The book's mutex guards it.
 	here *Tally

@@ -199,7 +199,8 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 		Program: s.Program.file,
 	}
 	moved := s.Moved
-	if len(s.Show) == 0 && s.Dir != "" && r.covers(s.Dir) { // with Show, the caller has asked Visit.Sees
+	// With Show, the caller has asked Visit.Sees.
+	if len(s.Show) == 0 && s.Dir != "" && r.covers(s.Dir) && !within(s.Dir, []string{r.dir}) {
 		worker.Dir = filepath.Join(r.dir, jobdir.Work)
 		moved = true
 	} else if s.Dir == "" {

@@ -56,6 +56,18 @@ func (d *Dir) Keep(ctx context.Context, p *launch.Program) (string, error) {
 	return name, err
 }
 
+// Draft returns an empty file without a name, on the directory's disk.
+func (d *Dir) Draft() (*os.File, error) {
+	if err := os.MkdirAll(d.Path, 0o700); err != nil {
+		return nil, err
+	}
+	f, err := os.CreateTemp(d.Path, ".draft-*")
+	if err == nil {
+		_ = os.Remove(f.Name()) // or prune does
+	}
+	return f, err
+}
+
 // Open opens a kept program and checks it against its CID. It sets a damaged one aside.
 func (d *Dir) Open(name string) (*launch.Program, error) {
 	path := d.File(name)

@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/raygo/raygo/internal/bundle"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -135,7 +136,7 @@ func stage(room Room, root *os.Root, files map[string][]byte) (name string, err 
 	for file, content := range files {
 		err = errors.Join(err, root.WriteFile(name+"/"+file, content, 0o600))
 	}
-	return name, errors.Join(err, give(root, name, room.User()))
+	return name, errors.Join(err, bundle.Give(root, name, room.User()))
 }
 
 // maxInstalled bounds the list of installed packages, in bytes.

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/raygo/raygo/internal/bundle"
 	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/internal/rawjson"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -73,6 +74,8 @@ type Job struct {
 	// Cache keeps installed packages. Jobs share them if they have the same Identity.
 	Cache    *Cache
 	Identity string
+	// Archive returns the path of the archive with a CID, once that is here.
+	Archive func(ctx context.Context, cid string) (string, error)
 
 	mu sync.Mutex // guards the fields below, and is held while the bundle is unpacked
 	// listed caches the results of installed.
@@ -135,11 +138,16 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 	for i, own := range [][]byte{setup.Work, setup.Modules} {
 		from := files
 		if own != nil {
-			if from, err = j.files(room, bytes.NewReader(own), jobdir.EnvPrefix+hash(string(own))); err != nil {
+			if from, err = j.filesOfEnv(ctx, room, own); err != nil {
 				return nil, fmt.Errorf("unpack the files of the runtime environment: %w", err)
 			}
 		}
 		s.First = append(s.First, filepath.Join(from, []string{"work", "modules"}[i]))
+	}
+	if _, isArchive := ipc.ArchiveNamedBy(setup.Own); isArchive { // the worker unpacks a small one
+		if s.Guest, err = j.filesOfEnv(ctx, room, setup.Own); err != nil {
+			return nil, fmt.Errorf("unpack the modules of the runtime environment: %w", err)
+		}
 	}
 	if exists(s.First[0]) {
 		c.Dir, c.Moved = s.First[0], false
@@ -162,25 +170,25 @@ func LeftBehind(text string) string {
 
 // files is the directory of the unpacked bundle. Each room has its own, since tasks write there.
 func (j *Job) files(room Room, b Bundle, name string) (string, error) {
-	tmp := name + partial
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	dir := filepath.Join(room.Dir(), name)
-	if exists(dir) {
-		return dir, nil
+	return bundle.Unpack(b, b.Size(), room.Dir(), name, room.User())
+}
+
+// filesOfEnv is files for a field of an ipc.PythonEnv, which has a small bundle or names an archive.
+func (j *Job) filesOfEnv(ctx context.Context, room Room, field []byte) (string, error) {
+	dir := jobdir.EnvPrefix + hash(string(field))
+	name, isArchive := ipc.ArchiveNamedBy(field)
+	if !isArchive {
+		return j.files(room, bytes.NewReader(field), dir)
 	}
-	root, err := os.OpenRoot(room.Dir())
+	file, err := j.Archive(ctx, name)
 	if err != nil {
 		return "", err
 	}
-	defer root.Close()
-	if err = unpack(b, b.Size(), root, tmp); err == nil {
-		err = errors.Join(jobdir.NoteUnpacked(root, tmp, name), give(root, tmp, room.User()))
-	}
-	if err != nil {
-		return "", errors.Join(err, root.RemoveAll(tmp))
-	}
-	return dir, root.Rename(tmp, name)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return bundle.UnpackFile(file, room.Dir(), dir, room.User())
 }
 
 // start is what raygo/_boot.py reads. It is a file, since a lock file is too long for a variable.
@@ -190,6 +198,7 @@ type start struct {
 	Layers   []string // then these folders of packages
 	Packages string   // the one among them that the runtime_env has named; SDKs before 0.4.0 read only this
 	Path     []string // the driver's own, if it is at this peer; the bundle's own/ comes last
+	Guest    string   // the unpacked PythonEnv.Own
 	SDK      string
 	Env      json.RawMessage
 }
@@ -199,6 +208,9 @@ func (s *start) MarshalJSON() ([]byte, error) {
 	fields := map[string]any{
 		"first": rawjson.Strings(s.First), "packages": rawjson.String(s.Packages), "path": rawjson.Strings(s.Path),
 		"sdk": rawjson.String(s.SDK), "env": s.Env, "layers": rawjson.Strings(s.Layers),
+	}
+	if s.Guest != "" {
+		fields["guest"] = rawjson.String(s.Guest)
 	}
 	if len(s.Argv) > 0 {
 		fields["argv"] = rawjson.Strings(s.Argv)
@@ -246,7 +258,7 @@ func (s *start) write(room Room) (string, error) {
 	}
 	defer root.Close()
 	name, tmp := "start-"+hash(string(b))+".json", rand.Text()
-	err = errors.Join(root.WriteFile(tmp, b, 0o600), give(root, tmp, room.User()), root.Rename(tmp, name))
+	err = errors.Join(root.WriteFile(tmp, b, 0o600), bundle.Give(root, tmp, room.User()), root.Rename(tmp, name))
 	return filepath.Join(room.Dir(), name), err
 }
 

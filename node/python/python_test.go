@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/bundle"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -96,8 +97,10 @@ func FuzzUnpack(f *testing.F) {
 			t.Fatal(err)
 		}
 		defer root.Close()
-		_ = unpack(bytes.NewReader(b), int64(len(b)), root, "in")
-		if made := glob(root.Name(), "*"); len(made) > 1 {
+		_, _ = bundle.Unpack(bytes.NewReader(b), int64(len(b)), root.Name(), "in", -1)
+		_ = root.Remove(".given")
+		_ = root.RemoveAll("in")
+		if made := glob(root.Name(), "*"); len(made) > 0 {
 			t.Fatalf("a bundle wrote outside of its directory: %v", made)
 		}
 	})

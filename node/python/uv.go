@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raygo/raygo/internal/bundle"
 	"github.com/raygo/raygo/internal/platform"
 )
 
@@ -59,7 +60,8 @@ func (j *Job) makeVenv(ctx context.Context, room Room, name, version string) err
 		return err
 	}
 	defer root.Close()
-	if err := errors.Join(root.RemoveAll(name), root.Mkdir(name, 0o700), give(root, name, room.User())); err != nil {
+	err = errors.Join(root.RemoveAll(name), root.Mkdir(name, 0o700), bundle.Give(root, name, room.User()))
+	if err != nil {
 		return err
 	}
 	ctx, cancel := withSetupTimeout(ctx, 0)

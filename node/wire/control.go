@@ -51,6 +51,10 @@ type Answer struct {
 type ProgramAsk struct {
 	Job      raygo.JobID `cbor:"1,keyasint"`
 	Platform string      `cbor:"2,keyasint"` // os/arch
+	// Archive asks for the archive with this CID instead. Job is then zero, which a peer of 0.4.0 refuses.
+	Archive string `cbor:"3,keyasint,omitempty"`
+	// Keep names archives of the job. The peer fetches them, and refuses until it has them.
+	Keep []string `cbor:"4,keyasint,omitempty"`
 }
 
 // ProgramAnswer names the program for the platform.
@@ -226,6 +230,11 @@ type JobInfo struct {
 
 	// Python is the encoded ipc.Python of a program with Python code.
 	Python []byte `cbor:"20,keyasint,omitempty"`
+
+	// WorkingDir is the CID of the archive in which the workers of a Go program run, or empty. LeftBehind is the
+	// encoded ipc.WorkingDir.LeftBehind.
+	WorkingDir string `cbor:"90,keyasint,omitempty"`
+	LeftBehind []byte `cbor:"91,keyasint,omitempty"`
 
 	// Isolation is the weakest tier of isolation in which the job's workers may run.
 	Isolation string `cbor:"24,keyasint,omitempty"`

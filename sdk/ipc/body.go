@@ -57,6 +57,8 @@ type Hello struct {
 	Expire time.Duration `cbor:"16,keyasint,omitempty"`
 	// Python is set by a driver whose program has Python code.
 	Python *Python `cbor:"17,keyasint,omitempty"`
+	// WorkingDir is set by a driver whose Go workers run in a copy of a directory.
+	WorkingDir *WorkingDir `cbor:"90,keyasint,omitempty"`
 	// Inventory is set by a Python worker whose packages may differ from its driver's.
 	Inventory *Inventory `cbor:"71,keyasint,omitempty"`
 	// Spool is set by a worker that wants a spool for its unsent results. See the package comment.
@@ -291,6 +293,8 @@ type Query struct {
 	Debug   *DebugRequest `cbor:"16,keyasint,omitempty"`
 	Part    *FilesPart    `cbor:"30,keyasint,omitempty"`
 	Folders *FolderAsk    `cbor:"31,keyasint,omitempty"`
+	// Archive is for QueryArchive.
+	Archive *ArchivePart `cbor:"32,keyasint,omitempty"`
 }
 
 // The operations of a Query and what the Answer's body is.

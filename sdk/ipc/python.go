@@ -55,9 +55,11 @@ type PythonEnv struct {
 	Timeout int `json:"timeout,omitempty"`
 	// Conda is an environment whose Python takes the place of the interpreter and of Command.
 	Conda *Conda `json:"conda,omitempty"`
-	// Work and Modules are small bundles that take the place of the job's work/ and modules/.
+	// Work and Modules are small bundles that take the place of the job's work/ and modules/. Own does so for
+	// own/ and layout.json, if the task is of another job's program. Each may name an archive instead.
 	Work    []byte `json:"work,omitempty"`
 	Modules []byte `json:"modules,omitempty"`
+	Own     []byte `json:"own,omitempty"`
 }
 
 // CallersPython is a Python environment that a peer reproduces: one that uv run has made, or one that a submitted

@@ -106,6 +106,8 @@ type Folder struct {
 	Command []string `cbor:"2,keyasint,omitempty"`
 	// Dirs are its directories, also the empty ones.
 	Dirs []string `cbor:"3,keyasint,omitempty"`
+	// WorkingDir, if set, is a directory that travels as the job's working directory, in place of Files and Dirs.
+	WorkingDir string `cbor:"4,keyasint,omitempty"`
 }
 
 // File is one file of a Folder.

@@ -437,6 +437,8 @@ type ReplaySpec struct {
 	Env     map[string]string `cbor:"8,keyasint,omitempty" json:"env,omitempty"`
 	Command []string          `cbor:"9,keyasint,omitempty" json:"command,omitempty"` // the driver's command line
 	Python  *Python           `cbor:"10,keyasint,omitempty" json:"python,omitempty"` // if set, Program is a bundle
+	// WorkingDir is the CID of the archive in which a Go task ran, or empty. Archives lie beside Program.
+	WorkingDir string `cbor:"11,keyasint,omitempty" json:"working_dir_cid,omitempty"`
 }
 
 // Invite is the answer to QueryInvite: a string that one newcomer swaps for its

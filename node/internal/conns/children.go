@@ -70,6 +70,10 @@ func (p *Proc) admitChild(program *os.File) (err error) {
 		return p.joinParentsJob()
 	case h.Python == nil && p.parent.actsAsUser():
 		// Another Go program needs a job of its own. The peer must read no path that an isolated process names.
+		if h.WorkingDir != nil {
+			return raygo.Fail(raygo.CodeRefused, "%s cannot begin a job with a working directory from inside job %s: "+
+				"submit that program itself", h.Program, own.ID)
+		}
 		h.Attach, h.Binaries = "", nil
 		if j, err = p.table.Jobs.NewJob(h, program, p.pid, os.Getuid()); err != nil {
 			return err

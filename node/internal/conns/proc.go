@@ -109,6 +109,8 @@ type Proc struct {
 	claims map[raygo.ObjectID]func()
 	// leaving is the progress of a driver's wait until its detached job can go on without it.
 	leaving detached.Progress
+	// archive is the one that the process is sending.
+	archive archiveDraft
 	// deaf says that the process has missed too many notices, and is being disconnected.
 	deaf bool
 	// gone says that the connection has ended, and the process has left the table.
@@ -255,6 +257,7 @@ func (p *Proc) drainOutput(coming int) {
 // Serve reads the connection to its end, and then releases what the process held. A process that broke the protocol is
 // told why it is disconnected.
 func (p *Proc) Serve() {
+	defer p.archive.close()
 	err := p.read()
 	if !errors.Is(err, io.EOF) && errors.Is(err, ipc.ErrFrame) {
 		p.table.Logger.Warn("connection refused", "proc", p.id, "pid", p.pid, "err", err)

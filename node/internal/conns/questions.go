@@ -50,6 +50,10 @@ func (p *Proc) query(b []byte) error {
 			p.answerDialer(id, q.ID)
 			return
 		}
+		if q.Op == ipc.QueryArchive {
+			p.answerArchive(ctx, id, &q)
+			return
+		}
 		if q.Op == ipc.QuerySafe {
 			p.answerSafety(ctx, id)
 			return

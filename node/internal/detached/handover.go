@@ -116,7 +116,7 @@ func (k *Keeper) leaveJobs(ctx context.Context) error {
 func (k *Keeper) offer(ctx context.Context, id raygo.JobID, followers []string) {
 	unable := 0
 	for _, peer := range followers {
-		err := k.Mesh.Ask(ctx, peer, wire.OpProgram, &wire.ProgramAsk{Job: id}, &wire.ProgramAnswer{})
+		err := k.Jobs.AskHasCode(ctx, peer, id)
 		if remotes.FailedWith(err, raygo.CodeUnschedulable) {
 			unable++
 		}

@@ -110,6 +110,7 @@ func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID)
 	k.Loop.Lock()
 	u, owns := k.Loop.Core().Unsaved(j.ID, proc)
 	runs := !j.Detached && !j.ProgramHasEnded()
+	awaitsArchive := j.AwaitsArchive()
 	k.Loop.Unlock()
 	a := &wire.SafeAnswer{Objects: u.Objects, Bytes: u.Bytes, Problem: u.Problem}
 	a.Uploaded, _ = j.Uploaded()
@@ -126,7 +127,7 @@ func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID)
 		a.Lacks = "its log is not yet " + where
 	case u.Objects > 0:
 		a.Lacks = fmt.Sprintf("large values are not yet %s: %d of them, %d bytes", where, u.Objects, u.Bytes)
-	case k.withProgram(ctx, j, u.Keepers) < min(u.Want, len(u.Keepers)):
+	case awaitsArchive, k.withProgram(ctx, j, u.Keepers) < min(u.Want, len(u.Keepers)):
 		a.Lacks = "its program is not yet " + where
 		a.Bytes = programGuess
 	case u.InMemory:
@@ -160,7 +161,7 @@ func (k *Keeper) withProgram(ctx context.Context, j *jobs.Job, peers []string) (
 				answers <- j.ProgramName(ctx) != ""
 				return
 			}
-			err := k.Mesh.Ask(ctx, peer, wire.OpProgram, &wire.ProgramAsk{Job: j.ID}, &wire.ProgramAnswer{})
+			err := k.Jobs.AskHasCode(ctx, peer, j.ID)
 			answers <- err == nil || remotes.FailedWith(err, raygo.CodeUnschedulable)
 		})
 	}

@@ -78,7 +78,9 @@ func (j *Job) addClass(id msg.ClassID, def *ipc.Class) {
 	j.classes[id] = &classUse{}
 	j.table.classes[id] = &history.Class{
 		ID: id, Job: j.ID, Command: j.Args, Python: j.PythonCode, Def: *def, Demand: sched.Shape(&def.Options),
+		WorkingDir: j.WorkingDir,
 	}
+	j.needArchives(def.Archives()...)
 }
 
 // ClassKnown notes a class that another peer defined.

@@ -100,6 +100,7 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 		t.Book.SettleAll(nil) // the owner's row may have come first
 	}
 	j.ended = true
+	j.dropArchives()
 	delete(t.running, id)
 	t.Book.Left(id)
 	for cl := range j.classes {

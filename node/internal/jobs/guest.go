@@ -4,31 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"slices"
-	"time"
-
-	"github.com/ipfs/go-cid"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/internal/beat"
-	"github.com/raygo/raygo/node/internal/disk"
-	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
-)
-
-// The pause before another try to bring a program. It is longer if the program could not be written.
-const (
-	programRetry = 500 * time.Millisecond
-	diskRetry    = 5 * time.Second
-	// fetchPoll is how often a worker that waits for the program checks why the last fetch failed.
-	fetchPoll = 50 * time.Millisecond
 )
 
 // Opened prepares to run tasks of another peer's job. The loop is held.
@@ -56,6 +40,7 @@ func (t *Table) Opened(e *msg.JobOpened) {
 	j.logged.Store(j.Hosts)
 	j.Detached = j.Detached && !j.Hosts
 	t.running[e.Job] = j
+	j.fetch = &download{job: j, what: "program"}
 	j.handed = t.Book.Returned(e.Job)
 	t.Book.Belongs(e.Job, j.BelongsTo)
 	var ctx context.Context
@@ -65,53 +50,39 @@ func (t *Table) Opened(e *msg.JobOpened) {
 		close(j.kept)
 		return
 	}
+	j.needArchives(j.WorkingDir)
 	t.Loop.Go(func() { j.bringProgram(ctx) })
 }
-
-// errForGood marks errors about a program that a retry cannot fix. Its text is the middle of a sentence.
-var errForGood = errors.New("is unavailable")
 
 // bringProgram fetches the program of another peer's job, and closes kept. It tries again until it succeeds, the error
 // is permanent, or the job ends.
 func (j *Job) bringProgram(ctx context.Context) {
-	subject := disk.Subject{What: "a job's program", Effect: "its tasks cannot run at this peer", Job: j.ID}
-	defer j.table.Disk.Note(subject, nil)
-	for {
-		prog, name, err := j.programFrom(ctx)
-		if err != nil && ctx.Err() == nil && !errors.Is(err, errForGood) {
-			j.table.Logger.Warn("fetch a program", "job", j.ID, "owner", j.Owner(), "err", err)
-			j.lastFetch.Store(&err)
-			pause := programRetry
-			if blamesDisk(err) {
-				j.table.Disk.Note(subject, err)
-				pause = diskRetry
-			}
-			if beat.Sleep(ctx, pause) {
-				continue
-			}
-		}
-		if err == nil && j.HasLog() {
-			j.table.JobLogs.NoteProgram(j.ID, name)
-		}
-		j.table.Loop.Turn(func() {
-			switch {
-			case err != nil:
-				j.unusable = err.Error()
-			case j.ended:
-				_ = prog.Close()
-				j.unusable = "the job has ended"
-			default:
-				if st, err := os.Stat(j.Dir); err != nil || !st.IsDir() {
-					j.Dir = "" // the driver's directory is on its own machine
-				}
-				j.program = prog
-				j.cid.Store(&name)
-				j.table.Loop.Step(&msg.ProgramHere{Job: j.ID})
-			}
-			close(j.kept)
-		})
-		return
+	var prog *launch.Program
+	var name string
+	err := j.fetch.retry(ctx, func() (err error) {
+		prog, name, err = j.programFrom(ctx)
+		return err
+	})
+	if err == nil && j.HasLog() {
+		j.table.JobLogs.NoteProgram(j.ID, name)
 	}
+	j.table.Loop.Turn(func() {
+		switch {
+		case err != nil:
+			j.unusable = err.Error()
+		case j.ended:
+			_ = prog.Close()
+			j.unusable = "the job has ended"
+		default:
+			if st, err := os.Stat(j.Dir); err != nil || !st.IsDir() {
+				j.Dir = "" // the driver's directory is on its own machine
+			}
+			j.program = prog
+			j.cid.Store(&name)
+			j.table.Loop.Step(&msg.ProgramHere{Job: j.ID})
+		}
+		close(j.kept)
+	})
 }
 
 // programFrom opens the job's program and returns it with its CID. Unless the program is cached here, it asks other
@@ -132,66 +103,20 @@ func (j *Job) programFrom(ctx context.Context) (*launch.Program, string, error) 
 			return prog, name, nil
 		}
 	}
-	a, from, err := j.askForProgram(ctx)
-	if err != nil {
-		if remotes.FailedWith(err, raygo.CodeUnschedulable) {
-			err = fmt.Errorf("%w: %w", errForGood, err)
-		}
-		return nil, "", fmt.Errorf("ask for the program of job %s: %w", j.ID, err)
-	}
-	c, err := cid.Decode(a.CID)
-	if err != nil {
-		return nil, "", fmt.Errorf("the program of job %s is called %q: %w", j.ID, a.CID, err)
-	}
-	name := c.String()
-	if prog, err := t.Programs.Open(name); err == nil {
-		t.Programs.Used(name)
-		return prog, name, nil
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		t.Logger.Warn("a cached program is fetched again", "job", j.ID, "err", err)
-	}
-	progress := func() { j.fetchSteps.Add(1) }
-	if err := t.Fetcher.Program(ctx, c, a.Size, from, progress); err != nil {
-		return nil, "", fmt.Errorf("fetch the program of job %s: %w", j.ID, err)
-	}
-	prog, err := launch.OpenFile(t.Programs.File(name))
-	if err == nil {
-		t.Programs.Used(name)
-	}
-	return prog, name, err
-}
-
-// askForProgram asks the job's owner for the program's CID. If the owner is gone it asks the other
-// peers.
-func (j *Job) askForProgram(ctx context.Context) (a wire.ProgramAnswer, from string, err error) {
-	t := j.table
-	q := &wire.ProgramAsk{Job: j.ID, Platform: Platform}
-	from = j.Owner()
-	err = mesh.ErrPeerGone
-	if from != "" && from != t.Self.ID && t.Mesh.IsLinked(from) {
-		err = t.Mesh.Ask(ctx, from, wire.OpProgram, q, &a)
-		if err == nil || remotes.FailedWith(err, raygo.CodeUnschedulable) {
-			return a, from, err
-		}
-	}
-	ctx, found := context.WithCancel(ctx)
-	defer found()
-	others := slices.DeleteFunc(t.Mesh.Linked(), func(peer string) bool { return peer == from })
-	t.Mesh.AskEach(ctx, others, wire.OpProgram, wire.Encoded(q), mesh.AskWait, func(peer string, body []byte) error {
-		var theirs wire.ProgramAnswer
-		if ctx.Err() == nil && wire.Decoded(body, &theirs) == nil {
-			a, from, err = theirs, peer, nil
-			found()
-		}
-		return nil
-	})
-	return a, from, err
+	return j.fetch.open(ctx, &wire.ProgramAsk{Job: j.ID, Platform: Platform})
 }
 
 // AnswerProgram names the build of a job's program for a platform.
 func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.ProgramAnswer, error) {
+	if q.Archive != "" {
+		return t.answerArchive(q.Archive)
+	}
 	t.Loop.Lock()
 	j := t.running[q.Job]
+	if j != nil {
+		j.needArchives(q.Keep...)
+	}
+	lacksArchive := slices.ContainsFunc(q.Keep, func(name string) bool { return j == nil || !j.HasArchive(name) })
 	unusable := j != nil && j.unusable != ""
 	t.Loop.Unlock()
 	if q.Platform == "" { // an owner that drains asks whether this peer has its own build
@@ -199,6 +124,9 @@ func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.Pr
 		if unusable {
 			return nil, raygo.Fail(raygo.CodeUnschedulable, "this peer cannot run job %s", q.Job)
 		}
+	}
+	if lacksArchive {
+		return nil, raygo.Fail(raygo.CodeRefused, "the archives of job %s have not arrived yet", q.Job)
 	}
 	if j == nil || j.Guest && j.cid.Load() == nil {
 		name := t.JobLogs.Program(q.Job)
@@ -240,48 +168,11 @@ func (j *Job) Launchable(ctx context.Context) (*launch.Program, error) {
 	if !j.Guest {
 		return j.program, nil
 	}
-	if err := j.awaitProgram(ctx); err != nil {
+	if err := j.fetch.await(ctx, j.kept); err != nil {
 		return nil, err
 	}
 	if j.program == nil {
 		return nil, errors.New(j.unusable)
 	}
 	return j.program, nil
-}
-
-// awaitProgram waits until the fetch of the program is over. It gives up if that has stopped making progress, or at
-// once if this peer's disk is at fault, since other peers can then do better. The fetch goes on.
-func (j *Job) awaitProgram(ctx context.Context) error {
-	limit := time.NewTimer(j.table.WorkerStart)
-	defer limit.Stop()
-	seen := j.fetchSteps.Load()
-	for {
-		select {
-		case <-j.kept:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-limit.C:
-			err := fmt.Errorf("the program of job %s did not arrive: its transfer made no progress for %s",
-				j.ID, j.table.WorkerStart)
-			if last := j.lastFetch.Load(); last != nil {
-				err = fmt.Errorf("%w: %w", err, *last)
-			}
-			return err
-		case <-time.After(fetchPoll):
-			if steps := j.fetchSteps.Load(); steps != seen {
-				seen = steps
-				limit.Reset(j.table.WorkerStart)
-			}
-			if last := j.lastFetch.Load(); last != nil && blamesDisk(*last) {
-				return *last
-			}
-		}
-	}
-}
-
-// blamesDisk reports whether an error comes from this machine's file system.
-func blamesDisk(err error) bool {
-	_, ok := errors.AsType[*fs.PathError](err)
-	return ok
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -42,6 +43,9 @@ type Job struct {
 	// Followed has the term and the followers of a job that this peer owns, as published in the
 	// DHT. It is nil if there are none to publish. The loop guards it.
 	Followed *msg.JobFollowed
+
+	// Unpacking is held while the working directory is unpacked.
+	Unpacking sync.Mutex
 
 	table *Table
 	// owner is the ID of the peer that owns the job, or nil if this peer does.
@@ -97,10 +101,10 @@ type Job struct {
 	// programEnd is how the program has ended, if the job stays as the host of detached actors.
 	programEnd *ipc.Goodbye
 
-	// lastFetch is why the last try to bring another peer's program failed.
-	lastFetch atomic.Pointer[error]
-	// fetchSteps grows while bytes of that program arrive.
-	fetchSteps atomic.Uint64
+	// fetch is the download of another peer's program, or nil.
+	fetch *download
+	// archives has those that the job needs here, by their CIDs. The loop guards it.
+	archives map[string]*archive
 	// showsUpload says that the goroutine of showUpload runs.
 	showsUpload atomic.Bool
 }
@@ -163,6 +167,12 @@ func (t *Table) NewJob(h *ipc.Hello, sent *os.File, pid, uid int) (*Job, error) 
 			return nil, fmt.Errorf("sign the job: %w", err)
 		}
 	}
+	if h.WorkingDir != nil {
+		if err := j.keepWorkingDir(h.WorkingDir, pid); err != nil {
+			_ = prog.Close()
+			return nil, fmt.Errorf("store the job's working directory: %w", err)
+		}
+	}
 	if j.Arena, j.ArenaSize, err = t.Store.OpenJob(j.ID); err != nil {
 		_ = prog.Close()
 		return nil, fmt.Errorf("open the job's arena: %w", err)
@@ -179,12 +189,17 @@ func openProgram(sent *os.File, pid int, py *ipc.Python) (*launch.Program, error
 	if py == nil {
 		return launch.OpenProgram(pid)
 	}
-	path, err := platform.FilePathOf(pid, py.Bundle)
+	return openDescriptor(pid, py.Bundle)
+}
+
+// openDescriptor opens a file that a driver has open.
+func openDescriptor(pid, fd int) (*launch.Program, error) {
+	path, err := platform.FilePathOf(pid, fd)
 	if err != nil {
 		return nil, err
 	}
 	if st, err := os.Stat(path); err == nil && !st.Mode().IsRegular() {
-		return nil, fmt.Errorf("its bundle, descriptor %d, is no file", py.Bundle)
+		return nil, fmt.Errorf("its bundle, descriptor %d, is no file", fd)
 	}
 	return launch.OpenFile(path)
 }
@@ -201,6 +216,7 @@ func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
 	}
 	j.drivers = append(j.drivers, d)
 	t.running[j.ID] = j
+	j.needArchives(j.WorkingDir)
 	t.Book.Belongs(j.ID, j.BelongsTo)
 	t.Book.JobChanged(j.ID, j.Row(&sched.JobView{}))
 	t.Loop.Step(&msg.JobStarted{

@@ -68,16 +68,21 @@ func (j *Job) copyProgram(ctx context.Context, p *launch.Program) error {
 
 // copyProgramAgain is another try, unless the job has ended.
 func (j *Job) copyProgramAgain() error {
-	loop := j.table.Loop
-	loop.Lock()
-	if j.ended {
-		loop.Unlock()
+	if !j.HoldProgram() {
 		return nil
 	}
-	held := j.program.Hold()
-	loop.Unlock()
-	defer held.Close()
-	return j.copyProgram(loop.Context(), held)
+	defer j.program.Close()
+	return j.copyProgram(j.table.Loop.Context(), j.program)
+}
+
+// HoldProgram keeps the program open until the caller closes it. It reports false if the job has ended.
+func (j *Job) HoldProgram() bool {
+	j.table.Loop.Lock()
+	defer j.table.Loop.Unlock()
+	if !j.ended {
+		j.program.Hold()
+	}
+	return !j.ended
 }
 
 // lendProgram lets other peers fetch a program from the driver's own file while its job runs. So a job

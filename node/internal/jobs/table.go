@@ -10,6 +10,8 @@
 //	classes.go           its functions with their options
 //	guest.go             jobs of other peers, and bringing their programs
 //	programs.go          keeping the program of a job that began here
+//	archives.go          its files beside the program
+//	download.go          how both reach this peer; upload.go shows the other side
 //	ownership.go         a detached job changes its owner
 //	placement.go         where a submitted program runs
 //	end.go, script.go    how a job ends
@@ -71,6 +73,8 @@ type Table struct {
 	Config
 	// taken counts the jobs that this peer took over from owners that were gone.
 	taken prometheus.Counter
+	// archives counts those of the running jobs.
+	archives prometheus.Gauge
 
 	// The loop guards the rest.
 	running map[raygo.JobID]*Job
@@ -92,8 +96,11 @@ func New(cfg Config) *Table {
 		taken: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_jobs_taken_over_total", Help: "Jobs that this peer took over from owners that were gone.",
 		}),
+		archives: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "raygo_job_archives", Help: "Archives of files that running jobs need at this peer.",
+		}),
 	}
-	cfg.Registerer.MustRegister(t.taken)
+	cfg.Registerer.MustRegister(t.taken, t.archives)
 	return t
 }
 

@@ -15,7 +15,7 @@ import (
 // showUploadEvery is the time between two lines about an upload. A shorter upload is not mentioned.
 const showUploadEvery = 10 * time.Second
 
-// Uploaded says how many bytes this peer has sent lately of the job's code, and the size of the builds that other
+// Uploaded says how many bytes this peer has sent lately of the job's code, and the size of the parts that other
 // peers have asked for.
 func (j *Job) Uploaded() (sent, size uint64) {
 	select {
@@ -23,7 +23,11 @@ func (j *Job) Uploaded() (sent, size uint64) {
 	default:
 		return 0, 0
 	}
-	for _, name := range slices.AppendSeq([]string{j.CID()}, maps.Values(j.builds)) {
+	names := slices.AppendSeq([]string{j.CID()}, maps.Values(j.builds))
+	j.table.Loop.Lock()
+	names = slices.AppendSeq(names, maps.Keys(j.archives))
+	j.table.Loop.Unlock()
+	for _, name := range names {
 		if c, err := cid.Decode(name); err == nil && j.table.Mesh != nil {
 			part, whole := j.table.Mesh.Swarm.Uploaded(c)
 			sent += part

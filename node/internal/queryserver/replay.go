@@ -29,6 +29,7 @@ func (s *Server) replay(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 	spec := &ipc.ReplaySpec{
 		Program: program, CID: cid, Class: cl.Def, Task: id.String(), Attempt: e.Attempt,
 		Args: e.Args, Values: map[string][]byte{}, Env: cl.Def.Options.Env, Command: cl.Command, Python: cl.Python,
+		WorkingDir: cl.WorkingDir,
 	}
 	for i := range e.Values {
 		b, err := s.replayValue(ctx, &e.Values[i])

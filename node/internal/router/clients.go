@@ -27,7 +27,7 @@ func (h *Handler) MayFetch(id string, k swarm.Key) bool {
 	h.Loop.Lock()
 	defer h.Loop.Unlock()
 	for j := range h.Jobs.All() {
-		if j.CID() == k.CID.String() && w.MayUse(j.BelongsTo) {
+		if (j.CID() == k.CID.String() || j.HasArchive(k.CID.String())) && w.MayUse(j.BelongsTo) {
 			return true
 		}
 	}

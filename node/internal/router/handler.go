@@ -133,7 +133,7 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 		if err := wire.Decoded(q.Body, &ask); err != nil {
 			return nil, err
 		}
-		if h.Mesh.RoleOf(peer) != member.RolePeer {
+		if h.Mesh.RoleOf(peer) != member.RolePeer && ask.Archive == "" { // MayFetch guards an archive's bytes
 			if err := h.Book.MayUse(h.Mesh.CallerAt(peer), ask.Job); err != nil {
 				return nil, err
 			}

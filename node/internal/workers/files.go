@@ -1,5 +1,17 @@
 package workers
 
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+
+	"github.com/raygo/raygo/internal/bundle"
+	"github.com/raygo/raygo/internal/jobdir"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
 // holdJobDir is launch.Spec.JobDir.
 func (w *worker) holdJobDir(elsewhere string) (dir string, release func(), err error) {
 	folder, err := w.pool.Files.Hold(w.job, elsewhere)
@@ -19,4 +31,33 @@ func (w *worker) prepareScript(dir string, user int) {
 	if w.folder != nil { // otherwise the job has ended
 		w.folder.BeginScript(user, func(line string) { w.output(true, []byte("raygo: "+line)) })
 	}
+}
+
+// startInWorkingDir starts a Go worker in this peer's copy of its job's working directory.
+func (pool *Pool) startInWorkingDir(j *jobs.Job, spec launch.Spec) (*launch.Process, error) {
+	if !j.HoldProgram() {
+		return nil, fmt.Errorf("job %s has ended", j.ID)
+	}
+	defer spec.Program.Close()
+	ctx := pool.Loop.Context()
+	archive, err := j.Archive(ctx, j.WorkingDir)
+	if err != nil {
+		return nil, err
+	}
+	visit, err := pool.Launcher.Visit(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	defer visit.Leave()
+	j.Unpacking.Lock()
+	files, err := bundle.UnpackFile(archive, visit.Dir(), jobdir.Program, visit.User())
+	j.Unpacking.Unlock()
+	if err != nil {
+		return nil, fmt.Errorf("unpack the job's working directory: %w", err)
+	}
+	spec.Dir = filepath.Join(files, bundle.Work)
+	env := map[string]string{ipc.WorkingDirVariable: spec.Dir}
+	maps.Copy(env, spec.Env)
+	spec.Env = env
+	return pool.Launcher.Start(ctx, spec)
 }

@@ -25,7 +25,9 @@ const maxExplained = 4 << 10
 // returns "".
 func (w *worker) whyLeftBehind(text string) string {
 	var rules []ipc.LeftBehind
-	if w.job.Script != nil {
+	if w.job.WorkingDir != "" {
+		_ = ipc.Unmarshal(w.job.LeftBehind, &rules) // they only add to a message
+	} else if w.job.Script != nil {
 		_ = ipc.Unmarshal(w.job.Script.LeftBehind, &rules) // most jobs have none
 	}
 	if w.job.PythonCode != nil {

@@ -74,7 +74,7 @@ func (pool *Pool) holdPython(j *jobs.Job, spec *launch.Spec) *pythonJob {
 		py = &pythonJob{Job: python.Job{
 			Program: j.PythonCode, Args: j.Args, Away: j.Guest, UV: pool.Pythons.uv,
 			Have: pool.Pythons.offered, Only: pool.Pythons.named, Cache: pool.Pythons.Packages, Identity: j.BelongsTo,
-			Stranger: pool.Launcher.TierOf(spec) == launch.TierUser,
+			Stranger: pool.Launcher.TierOf(spec) == launch.TierUser, Archive: j.Archive,
 		}}
 		if j.Own { // any member can claim an identity, and must not leave packages for jobs that run as this user
 			py.Identity += "\x00own"
@@ -108,6 +108,9 @@ func (pool *Pool) launch(j *jobs.Job, spec launch.Spec) (*launch.Process, error)
 	if j.PythonCode == nil {
 		if _, wanted := spec.Env[ipc.PythonVariable]; wanted {
 			return nil, errors.New("the job has no Python code: give raygo.PythonDir to raygo.Main or raygo.Init")
+		}
+		if j.WorkingDir != "" {
+			return pool.startInWorkingDir(j, spec)
 		}
 		return pool.Launcher.Start(pool.Loop.Context(), spec)
 	}

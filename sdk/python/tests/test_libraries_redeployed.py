@@ -111,14 +111,14 @@ def test_each_program_serves_its_own_files(project):
     project.run("one", "deploy.py", WITH_FILES, ballast="model")
     assert answer() == "one one one"
     assert project.status() == "RUNNING"
-    assert "name it by a URL" in project.run("large", "deploy.py", WITH_FILES, ballast="model", ok=False)
-    assert answer() == "one one one"
-    assert "only the modules that" in project.run("many", "deploy.py", ballast="unused.py")
-    assert answer() == "- - -"
+    project.run("large", "deploy.py", WITH_FILES, ballast="model")
+    assert answer() == "large large large"
+    project.run("many", "deploy.py", ballast="unused.py")
+    assert answer() == "many - -"
     serve = Path(sys.executable).with_name("serve")
     project.run("run", serve, "run", "--non-blocking", "--working-dir=.", "shop:app")
     assert answer() == "run - run"
-    project.run("two", "deploy.py", WITH_FILES, ballast="model", size=880_000)  # just under the bound
+    project.run("two", "deploy.py", WITH_FILES, ballast="model")
     assert answer() == "two two two"
 
     restart = "raygo.kill(raygo.get_actor('SERVE_CONTROLLER_ACTOR', 'serve'), no_restart=False)"

@@ -45,8 +45,8 @@ def test_files_of_a_job_and_of_a_task(tmp_path):
     assert value(look, working_dir=zipped, py_executable="sh start.sh") == ("task", 1, "yes")
     with pytest.raises(RuntimeEnvSetupError, match="no-such-python"):
         value("1", py_executable="no-such-python")
-    with pytest.raises(ValueError, match="give working_dir to raygo.init"):
-        value("1", working_dir=write(tmp_path / "large", {"data": "x" * (1 << 20)}))
+    large = write(tmp_path / "large", {"data": "x" * (5 << 20)})
+    assert value("os.path.getsize('data')", working_dir=large) == 5 << 20
 
 
 def test_tasks_have_packages_of_their_own(tmp_path):

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
+	"github.com/raygo/raygo/internal/bundle"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -42,7 +44,19 @@ func workerCommand(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut
 		cmd.Args = spec.Command
 	}
 	cmd.Env = environment(spec.Env)
+	if spec.WorkingDir != "" {
+		files, err := bundle.UnpackFile(archiveOf(spec, spec.WorkingDir), dir, "program", -1)
+		if err != nil {
+			return nil, fmt.Errorf("unpack the job's working directory: %w", err)
+		}
+		cmd.Dir = filepath.Join(files, bundle.Work)
+	}
 	return cmd, nil
+}
+
+// archiveOf returns the path at which the peer keeps an archive of the job.
+func archiveOf(spec *ipc.ReplaySpec, cid string) string {
+	return filepath.Join(filepath.Dir(spec.Program), filepath.Base(cid))
 }
 
 // startProcess starts cmd as a worker, connected to us by a socket pair. The caller must call end.

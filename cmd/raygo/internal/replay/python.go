@@ -30,7 +30,8 @@ func pythonWorker(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut 
 	r := &room{dir: dir, env: environment(spec.Env), errOut: errOut}
 	job := &python.Job{
 		Program: spec.Python, Args: spec.Command, Away: !spec.Python.Local, UV: python.FindUV(),
-		Cache: &python.Cache{Dir: filepath.Join(dir, "cache")},
+		Cache:   &python.Cache{Dir: filepath.Join(dir, "cache")},
+		Archive: func(_ context.Context, cid string) (string, error) { return archiveOf(spec, cid), nil },
 	}
 	if job.Have, err = python.Find(nil, r.Sees, r.Sees); err != nil {
 		return nil, err

@@ -159,18 +159,18 @@ func (sub *submission) command(ctx context.Context, dir, address string, peer *a
 // carrier returns a process of this binary that submits a shell command, with the files of its
 // folder. It is used where this machine or the cluster lacks the Python that normally does that.
 func (sub *submission) carrier(ctx context.Context, dir string) (*exec.Cmd, error) {
-	files, err := readFolder(ctx, cmp.Or(sub.workingDir, "."), true)
+	folder, err := sub.commandFolder()
 	if err != nil {
-		return nil, fmt.Errorf("read the command's folder: %w; name another with --working-dir", err)
+		return nil, err
 	}
 	self, err := platform.Executable()
 	if err != nil {
 		return nil, err
 	}
-	c, folder := exec.CommandContext(ctx, self), filepath.Join(dir, ".folder")
-	c.Env = append(os.Environ(), ipc.FolderVariable+"="+folder)
-	packed := &ipc.Folder{Files: files, Dirs: sub.leaveIgnored(ctx, cmp.Or(sub.workingDir, ".")), Command: sub.args}
-	return c, os.WriteFile(folder, ipc.Marshal(packed), 0o600)
+	variable, err := folderVariable(dir, folder)
+	c := exec.CommandContext(ctx, self)
+	c.Env = append(os.Environ(), variable)
+	return c, err
 }
 
 // goCommand builds a Go program into dir for all platforms that are needed, and returns the process
@@ -185,13 +185,17 @@ func (sub *submission) goCommand(ctx context.Context, dir, address string) (*exe
 	if err != nil {
 		return nil, err
 	}
-	folder := filepath.Join(dir, ".folder")
-	if err := sub.packFolder(ctx, folder); err != nil {
+	folder, err := sub.programFolder()
+	if err != nil {
+		return nil, err
+	}
+	variable, err := folderVariable(dir, folder)
+	if err != nil {
 		return nil, err
 	}
 	others, err := sub.builds(ctx, sub.args[0], binary, platforms, byName)
 	c := exec.CommandContext(ctx, binary, sub.args[1:]...)
-	c.Env = append(os.Environ(), ipc.FolderVariable+"="+folder)
+	c.Env = append(os.Environ(), variable)
 	if others != "" {
 		c.Env = append(c.Env, others)
 	}

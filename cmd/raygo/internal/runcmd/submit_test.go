@@ -6,16 +6,16 @@ import (
 	"testing"
 )
 
-func TestAFolderTravelsWithoutSourcesAndHiddenFiles(t *testing.T) {
+func TestAFolderTravelsWithoutSourcesAndIgnoredFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for _, name := range []string{"main.go", ".env", "data.txt"} {
+	for _, name := range []string{"main.go", ".rayignore", "data.txt"} { // each has its own name
 		if err := os.WriteFile(name, []byte(name), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	files, err := readFolder(t.Context(), ".", false)
-	if err != nil || len(files) != 1 || string(files[0].Content) != "data.txt" {
-		t.Errorf("%v: %v", err, files)
+	folder, err := (&submission{args: []string{"."}}).programFolder()
+	if err != nil || len(folder.Files) != 1 || string(folder.Files[0].Content) != "data.txt" {
+		t.Errorf("%v: %v", err, folder)
 	}
 }
 

@@ -1,106 +1,88 @@
 package runcmd
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 
+	"github.com/raygo/raygo/internal/bundle"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Bounds of the files that travel with a Go program.
+// Up to these bounds a folder goes with the program's task, which peers and programs of 0.4.0 understand too. A larger
+// one must be the job's working directory.
 const (
-	maxFolderBytes = 64 << 20
-	maxFolderFiles = 10_000
+	maxInlineBytes = 64 << 20
+	maxInlineFiles = 10_000
 )
 
-var errFolderTooLarge = fmt.Errorf("it has over %d MiB or %d files", maxFolderBytes>>20, maxFolderFiles)
+var errNotInline = fmt.Errorf("it has over %d MiB or %d files", maxInlineBytes>>20, maxInlineFiles)
 
-// packFolder writes to path the files that are sent with a Go program. They are those of the
-// current directory if the program's source is in it, and otherwise none. A directory that is too
-// large is left out with a note, since the peers may share the file system.
-func (sub *submission) packFolder(ctx context.Context, path string) error {
-	folder := &ipc.Folder{}
+// commandFolder returns the folder of a shell command.
+func (sub *submission) commandFolder() (*ipc.Folder, error) {
+	dir := cmp.Or(sub.workingDir, ".")
+	folder, err := sub.readFolder(dir)
+	if errors.Is(err, errNotInline) {
+		folder = &ipc.Folder{WorkingDir: dir}
+	} else if err != nil {
+		return nil, fmt.Errorf("read the command's folder: %w; name another with --working-dir", err)
+	}
+	folder.Command = sub.args
+	return folder, nil
+}
+
+// programFolder returns the folder of a Go program. That is the current directory if the program's source is in it.
+// One that is large is left out with a note, since the peers may share the file system.
+func (sub *submission) programFolder() (*ipc.Folder, error) {
 	_, missing := os.Stat(sub.args[0])
 	if missing != nil || !filepath.IsLocal(sub.args[0]) {
 		sub.leaveOutside("", "the current directory travels only with a package that is in it")
-		return os.WriteFile(path, ipc.Marshal(folder), 0o600)
+		return &ipc.Folder{}, nil
 	}
-	var err error
-	folder.Files, err = readFolder(ctx, ".", false)
+	folder, err := sub.readFolder(".", bundle.GoSources)
 	switch {
-	case errors.Is(err, errFolderTooLarge):
-		why := fmt.Sprintf("the current directory is not sent with the program, since %v; "+
-			"name large files in .gitignore to leave them out", err)
+	case errors.Is(err, errNotInline), errors.Is(err, bundle.ErrTooLarge):
+		why := fmt.Sprintf("the current directory is not sent with the program, since %v, "+
+			"unless the program names it with raygo.WorkingDir; name large files in .gitignore to leave them out", err)
 		fmt.Fprintln(sub.notes, "raygo:", why)
 		sub.leaveOutside("", why)
+		return &ipc.Folder{}, nil
 	case err != nil:
-		return fmt.Errorf("read the current directory, which is sent with the program: %w", err)
-	default:
-		folder.Dirs = sub.leaveIgnored(ctx, ".")
-		sub.leaveOutside(".", "only the current directory travels with a Go program")
+		return nil, fmt.Errorf("read the current directory, which is sent with the program: %w", err)
 	}
-	return os.WriteFile(path, ipc.Marshal(folder), 0o600)
+	sub.leaveOutside(".", "only the current directory travels with a Go program")
+	return folder, nil
 }
 
-// readFolder reads the regular files that folderNames lists for dir. It leaves .go files out unless
-// sources is set.
-func readFolder(ctx context.Context, dir string, sources bool) (files []ipc.File, err error) {
-	names, err := folderNames(ctx, dir)
+// readFolder reads the files of a small directory, and records those that stay behind.
+func (sub *submission) readFolder(dir string, excludes ...string) (*ipc.Folder, error) {
+	listing, err := bundle.List(dir, excludes...)
 	if err != nil {
 		return nil, err
 	}
-	size := int64(0)
-	for _, name := range names {
-		info, err := os.Stat(filepath.Join(dir, name))
-		switch {
-		case errors.Is(err, fs.ErrNotExist): // Git lists deleted files too
-			continue
-		case err != nil:
-			return nil, err
-		case !info.Mode().IsRegular() || strings.HasSuffix(name, ".go") && !sources:
-			continue
-		}
-		size += info.Size()
-		if size > maxFolderBytes || len(files) == maxFolderFiles {
-			return nil, errFolderTooLarge
-		}
-		content, err := os.ReadFile(filepath.Join(dir, name))
+	if listing.Bytes > maxInlineBytes || len(listing.Files) > maxInlineFiles {
+		return nil, errNotInline
+	}
+	folder := &ipc.Folder{Dirs: listing.Dirs}
+	for _, f := range listing.Files {
+		content, err := os.ReadFile(filepath.Join(dir, f.Name))
 		if err != nil {
 			return nil, err
 		}
-		files = append(files, ipc.File{Name: name, Executable: info.Mode()&0o100 != 0, Content: content})
+		folder.Files = append(folder.Files, ipc.File{Name: f.Name, Executable: f.Executable, Content: content})
 	}
-	return files, nil
+	for _, left := range listing.Left {
+		for _, path := range left.Paths {
+			sub.leave(path, left.Rule)
+		}
+	}
+	return folder, nil
 }
 
-// folderNames returns the relative paths of the files below dir that Git does not ignore. Outside a
-// repository it returns those that are not hidden.
-func folderNames(ctx context.Context, dir string) (names []string, err error) {
-	git := exec.CommandContext(ctx, "git", "-C", dir, "ls-files", "-z", "--cached", "--others", "--exclude-standard")
-	out, err := git.Output()
-	if err == nil {
-		return strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 }), nil
-	}
-	err = filepath.WalkDir(dir+"/", func(path string, entry fs.DirEntry, err error) error {
-		name, _ := filepath.Rel(dir, path) // it is below dir
-		hidden := name != "." && strings.HasPrefix(filepath.Base(name), ".")
-		switch {
-		case err != nil:
-			return err
-		case hidden && entry.IsDir():
-			return filepath.SkipDir
-		case len(names) > maxFolderFiles:
-			return errFolderTooLarge
-		case !hidden && !entry.IsDir():
-			names = append(names, name)
-		}
-		return nil
-	})
-	return names, err
+// folderVariable writes a folder into dir, and returns the variable that names it to the program.
+func folderVariable(dir string, folder *ipc.Folder) (string, error) {
+	file := filepath.Join(dir, ".folder")
+	return ipc.FolderVariable + "=" + file, os.WriteFile(file, ipc.Marshal(folder), 0o600)
 }

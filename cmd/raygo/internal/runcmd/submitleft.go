@@ -1,14 +1,10 @@
 package runcmd
 
 import (
-	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
-	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -70,55 +66,4 @@ func (sub *submission) leaveOutsideWorkingDir() {
 	}
 	sub.leaveOutside(folder, fmt.Sprintf("the program runs in a copy of the folder %q alone: "+
 		"name one that has both with --working-dir, as in 'raygo submit --working-dir .'", folder))
-}
-
-// leaveIgnored records what folderNames leaves out of dir, and returns the directories that it does not.
-func (sub *submission) leaveIgnored(ctx context.Context, dir string) (dirs []string) {
-	rules, inGit := ignoredByGit(ctx, dir)
-	_ = filepath.WalkDir(dir+"/", func(path string, entry fs.DirEntry, err error) error {
-		name, _ := filepath.Rel(dir, path) // it is below dir
-		if err != nil || name == "." {
-			return nil // readFolder reports what cannot be read
-		}
-		rule := rules[name]
-		target, _ := os.Stat(path)
-		switch {
-		case entry.Name() == ".git", !inGit && strings.HasPrefix(entry.Name(), "."):
-			rule = "it is hidden: outside a Git repository, names that begin with a dot stay"
-		case rule == "" && target != nil && target.IsDir():
-			dirs = append(dirs, name)
-			if !entry.IsDir() {
-				rule = "it is a link to a directory, which arrives empty: use an absolute path on shared storage"
-			}
-		}
-		if rule != "" {
-			sub.leave(name, rule)
-		}
-		if entry.IsDir() && (rule != "" || len(dirs) > maxFolderFiles) {
-			return filepath.SkipDir
-		}
-		return nil
-	})
-	return dirs
-}
-
-// ignoredByGit returns the rule for each path below dir that Git ignores.
-func ignoredByGit(ctx context.Context, dir string) (rules map[string]string, inGit bool) {
-	ignored, err := exec.CommandContext(ctx, "git", "-C", dir,
-		"ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory").Output()
-	if err != nil {
-		return nil, false
-	}
-	check := exec.CommandContext(ctx, "git", "-C", dir, "check-ignore", "-z", "--verbose", "--stdin")
-	// With its final slash, a directory would also match a pattern for its files.
-	check.Stdin = bytes.NewReader(bytes.ReplaceAll(ignored, []byte("/\x00"), []byte{0}))
-	out, _ := check.Output() // it fails if there is none
-	rules = map[string]string{}
-	for fields := range slices.Chunk(strings.Split(string(out), "\x00"), 4) { // file, line, pattern, path
-		if len(fields) == 4 {
-			rules[fields[3]] = fmt.Sprintf("%s has the pattern %q: change that, or use 'git add -f'",
-				fields[0], fields[2])
-		}
-	}
-	return rules, true
 }

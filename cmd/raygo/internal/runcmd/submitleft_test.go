@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -19,11 +18,12 @@ func TestAFolderTakesItsEmptyDirectoriesAndNamesWhatGitIgnores(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := exec.Command("git", "init", "-q", dir).Run(); err != nil {
-		t.Skip("it needs git: ", err)
-	}
 	sub := &submission{}
-	dirs := sub.leaveIgnored(t.Context(), dir)
+	folder, err := sub.readFolder(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dirs := folder.Dirs
 	left := fmt.Sprint(sub.script.LeftBehind)
 	if !slices.Equal(dirs, []string{"empty", "out"}) || !strings.Contains(left, `.gitignore has the pattern "/data"`) {
 		t.Errorf("the directories are %q, and left behind is %s", dirs, left)

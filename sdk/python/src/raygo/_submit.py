@@ -2,8 +2,9 @@
 
 usage: python -m raygo._submit RUNTIME_ENV SCRIPT|COMMAND [ARGUMENT...]
 
-A `runtime_env` that the script passes to `init` applies to the calls that follow. It has the limits of one that is
-given to a single task. `shutdown`, or the end of a process, releases its objects, actors and placement groups. Its
+A `runtime_env` that the script passes to `init` applies to the calls that follow.
+
+`shutdown`, or the end of a process, releases its objects, actors and placement groups. Its
 unfinished calls go on until the job ends. A group that a task or an actor makes stays as long, if the task that
 started its maker has returned by then.
 

@@ -9,7 +9,7 @@ from typing import Any, Literal, TypedDict
 
 from raygo._calls import _groups, _options, _strategies
 from raygo._calls._interface import Interface
-from raygo._env import _runtime_env, _threads
+from raygo._env import _runtime_env, _threads, _unedited
 from raygo._objects._session import Session
 from raygo._protocol import _wire
 
@@ -197,13 +197,16 @@ def encode(
     shared = _shared(options) | {"num_cpus": cpus, "max_calls": 0}
     shared["max_retries"] = min(given.get("max_restarts", -1 if given.get("checkpoint") else 0), _MAX_COUNT)
     env = _runtime_env.of_class(given.get("runtime_env")) | _threads.of_class(cpus)
+    is_detached = given.get("lifetime", session.actor_lifetime) == "detached"
+    if shared["max_retries"] and (is_detached or given.get("checkpoint")):  # other actors can take a task's idle worker
+        env[_unedited.VARIABLE] = "1"
     encoded = _options.encode(shared, 1 if "name" in given else 0, env, what)
     encoded[_wire.ACTOR] = {
         _wire.ACTOR_CLASS: interface.name,
         _wire.ACTOR_NAME: given.get("name", ""),
         _wire.ACTOR_NAMESPACE: namespace_of(session, given.get("namespace")),
         _wire.GET_IF_EXISTS: given.get("get_if_exists", False),
-        _wire.KEEP_ALIVE: given.get("lifetime", session.actor_lifetime) == "detached",
+        _wire.KEEP_ALIVE: is_detached,
         _wire.CONCURRENCY: min(concurrency, _MAX_CONCURRENCY),
         _wire.GROUPS: {name: min(n, _MAX_CONCURRENCY) for name, n in given.get("concurrency_groups", {}).items()},
         _wire.UNORDERED: given.get("allow_out_of_order_execution", concurrent),

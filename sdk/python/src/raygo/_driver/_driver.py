@@ -77,6 +77,13 @@ class Driver(FutureSession):
             self._shell.events.register("pre_run_cell", self._on_cell)
         self.handlers[_wire.LOG] = _terminal.Terminal(self.address, self.job).show
         self.start()
+        if settings.place.joins:
+            try:
+                self._add_files(self)
+            except BaseException:
+                self.hang_up()
+                self.close()
+                raise
 
     @contextlib.contextmanager
     def _introduction(self) -> Iterator[dict[int, Any]]:
@@ -96,7 +103,7 @@ class Driver(FutureSession):
 
         message = hello(self.settings, {})
         variables = dict(variable.split("=", 1) for variable in message.pop(_ENV))
-        _script_env.join(self.settings.runtime_env, variables)
+        self._add_files = _script_env.join(self.settings.runtime_env, variables)
         return message
 
     def attach_again(self) -> Driver:

@@ -27,6 +27,7 @@ from raygo._env._left import LeftBehind
 from raygo._env._own import Source
 
 _UTF8_FLAG = 0x800
+_ADVICE = "leave some out with runtime_env={'excludes': [...]}"
 
 
 class TooLarge(ValueError):
@@ -45,9 +46,9 @@ class _Entry(zipfile.ZipInfo):
 class Bundle(zipfile.ZipFile):
     """A bundle of at most limit bytes. advice says what to do about more."""
 
-    def __init__(self, file: IO[bytes], limit: int, advice: str) -> None:
+    def __init__(self, file: IO[bytes], limit: int = _archives.MAX_BYTES, advice: str = _ADVICE) -> None:
         super().__init__(file, "w")
-        self._limit, self._advice, self._size = limit, advice, 0
+        self._limit, self._advice, self.size = limit, advice, 0
         self.left_behind = LeftBehind()
 
     def add(self, name: str, file: Path | Source) -> None:
@@ -126,8 +127,8 @@ class Bundle(zipfile.ZipFile):
                     self._copy(f"{name}/{entry.name}", source, entry.size, entry.mode)
 
     def _count(self, origin: str, size: int) -> None:
-        self._size += size
-        if self._size > self._limit or len(self.filelist) >= MAX_FILES:
+        self.size += size
+        if self.size > self._limit or len(self.filelist) >= MAX_FILES:
             raise TooLarge(
                 f"with {origin} there are more than {self._limit:,} bytes or {MAX_FILES:,} files to send: "
                 + self._advice

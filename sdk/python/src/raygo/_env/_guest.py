@@ -12,31 +12,30 @@ import io
 import json
 import os
 import sys
-import warnings
 import zipfile
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
 from raygo._env import _caller, _imports, _late, _own, _runtime_env, _search, _urls
-from raygo._env._bundle import Bundle, TooLarge
+from raygo._env._bundle import Bundle
+from raygo._env._task_files import MARK, TaskFiles, named_in
 
-_MAX_PACKED = 2 * _runtime_env.MAX_TASK_FILES  # what a task's working_dir and py_modules may have together
-_MAX_UNPACKED = 16 << 20  # this only spares compressing what will not fit
+_MAX_INLINE = 2 * _runtime_env.MAX_TASK_FILES  # what a task's working_dir and py_modules may have together
 _PARTS = ("work", "modules", "own")
 
 
-def runtime_env(env: Mapping[str, Any], advice: str) -> dict[str, str]:
-    """Return a runtime_env that means in any job what `env` means here. `advice` says what to do about a large one."""
+def runtime_env(env: Mapping[str, Any]) -> tuple[dict[str, str], list[str]]:
+    """Return a runtime_env that means in any job what `env` means here, and the archives that it names."""
     setup = json.loads(_runtime_env.of_class(env)[_runtime_env.VARIABLE])
     setup.pop("own", None)
-    packer = _Packer(setup, advice)
+    packer = _Packer(setup)
     if "work" not in setup:
         packer.add_named("working_dir", "work")
     if "modules" not in setup:
         packer.add_named("py_modules", "modules")
     packer.add_own()
-    return {_runtime_env.GUEST: json.dumps(setup, sort_keys=True)}
+    return {_runtime_env.GUEST: json.dumps(setup, sort_keys=True)}, named_in(setup[part] for part in _PARTS)
 
 
 def _is_in(path: str, *folders: str) -> bool:
@@ -46,22 +45,18 @@ def _is_in(path: str, *folders: str) -> bool:
 class _Packer:
     """Puts into a PythonEnv the files that it would get from this job's bundle."""
 
-    def __init__(self, setup: dict[str, Any], advice: str) -> None:
+    def __init__(self, setup: dict[str, Any]) -> None:
         self._setup = setup
-        self._advice = advice
         self._excludes = setup["given"].get("excludes", ())
         self._copies = _imports.copies
 
     @contextlib.contextmanager
     def _part(self, part: str) -> Iterator[Bundle]:
-        file = io.BytesIO()
-        with Bundle(file, _MAX_UNPACKED, self._advice) as bundle:
+        with TaskFiles() as bundle:
             bundle.compression = zipfile.ZIP_DEFLATED
             yield bundle
-        size = len(file.getvalue()) + sum(len(self._packed(other)) for other in _PARTS)
-        if size > _MAX_PACKED:
-            raise TooLarge(f"compressed, the files to send have {size:,} bytes, over {_MAX_PACKED:,}: {self._advice}")
-        self._setup[part] = base64.b64encode(file.getvalue()).decode()
+            size = bundle.packed_size + sum(len(self._packed(other)) for other in _PARTS)
+            self._setup[part] = bundle.inline() if size <= _MAX_INLINE else bundle.send()
 
     def _packed(self, part: str) -> bytes:
         return base64.b64decode(self._setup.get(part, ""))
@@ -90,7 +85,7 @@ class _Packer:
                 bundle.add(f"modules/{name}", path)
 
     def add_own(self) -> None:
-        """Add the program's other modules. Its folder may be a whole home, so those that it has not used can stay."""
+        """Add the program's other modules."""
         path = _search.own_path()
         modules = _search.own_modules(sys.modules.copy())
         named = _search.off_path(_search.editable_modules() | modules, path)
@@ -100,12 +95,7 @@ class _Packer:
         provided = [*self._copies, *(f"{job}/program/sdk" for job in self._job_dir())]
         path = [entry for entry in path if not _is_in(entry, *provided)]
         modules = {name: file for name, file in modules.items() if not _is_in(file, *provided)}
-        try:
-            self._add_files(_own.choose(path, modules, named, self._excludes, None), path, named)
-        except TooLarge as error:
-            imported = {name: file for name, file in named.items() if name in sys.modules}
-            self._add_files(_own.choose([], modules | imported, {}, self._excludes, None), path, named)
-            warnings.warn(f"raygo sends only the modules that this program has imported, since {error}", stacklevel=1)
+        self._add_files(_own.choose(path, modules, named, self._excludes, None), path, named)
 
     def _job_dir(self) -> list[str]:
         """Return the folder that ends with this job, if this process has one."""
@@ -114,6 +104,8 @@ class _Packer:
     def _add_files(self, files: Mapping[str, _own.Source], path: list[str], named: dict[str, str]) -> None:
         shadowed: set[str] = set()
         for part in ("work", "modules"):
+            if self._packed(part).startswith(MARK):  # its modules travel twice, and come first all the same
+                continue
             with zipfile.ZipFile(io.BytesIO(self._packed(part))) as archive:
                 shadowed |= {name.partition("/")[2] for name in archive.namelist()}
         files = {name: source for name, source in files.items() if name not in shadowed}

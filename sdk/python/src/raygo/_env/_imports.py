@@ -19,7 +19,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from typing import Any, TypedDict
 
-from raygo._env import _given, _search, _venv, _versions
+from raygo._env import _given, _search, _unedited, _venv, _versions
 
 # Beside own/ in a bundle: a Layout in JSON.
 LAYOUT_FILE = "layout.json"
@@ -47,6 +47,7 @@ class _State:
     at_driver = False  # whether this worker is at the driver's own peer
     is_guest = False  # whether it runs the program of another job: see `_guest`
     named: dict[str, str] = {}  # as in Layout, from all layouts so far
+    origins: dict[str, str] = {}  # likewise
 
 
 _state = _State()
@@ -97,6 +98,8 @@ def set_up(start: Mapping[str, Any]) -> None:
     is_script = "RAYGO_SCRIPT" in os.environ
     if _state.layers or (is_script and _state.last and not PathFinder.find_spec("raygo", _venv.own_folders())):
         _venv.enter(_state.layers, _state.last)
+    if _unedited.VARIABLE in os.environ:
+        sys.meta_path.insert(sys.meta_path.index(PathFinder), _unedited.Finder(own, _state.origins))
     sys.meta_path.insert(0, _Named())
     sys.meta_path.append(_LastResort())
 
@@ -181,6 +184,7 @@ def _write(path: str, content: bytes, mode: int) -> None:
 def _arrange(layout: Layout) -> None:
     """Order sys.path: the runtime_env first, then the driver's originals or their copies around this Python's own."""
     _state.named = _state.named | layout["named"]
+    _state.origins.update(layout["origins"])
     front, back = layout["front"], layout["back"]
     if _state.originals:
         usable = _is_reachable if _state.at_driver else os.path.isdir  # zip files were not compared
@@ -219,13 +223,15 @@ class _Named:
             return None
         from importlib.util import spec_from_file_location
 
-        file = os.path.join(_state.own, _search.place_of(name, origin))
+        file = copy = os.path.join(_state.own, _search.place_of(name, origin))
         keeps_copy = OUTLIVES in os.environ and os.path.isfile(file)
         if _state.originals and os.path.isfile(origin) and not keeps_copy:
             file = origin
         if not os.path.isfile(file):
             return None
         loader = None if file.endswith((".so", ".pyc")) else SourceFileLoader(name, file)
+        if loader and _unedited.VARIABLE in os.environ and os.path.isfile(copy) and target is None:
+            loader = _unedited.Loader(name, file, copy)
         return spec_from_file_location(name, file, loader=loader)
 
 

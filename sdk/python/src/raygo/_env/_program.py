@@ -17,8 +17,6 @@ if TYPE_CHECKING:
 
     from raygo._env._bundle import Bundle
 
-MAX_BUNDLE = 1 << 30
-
 _EMPTY_ZIP = b"PK\5\6" + bytes(18)
 _KEYS = {"version": 1, "executable": 2, "path": 3, "sdk": 4, "bundle": 5, "go": 6, "local": 7, "by_uv": 8, "left": 20}
 
@@ -56,7 +54,7 @@ def _describe(file: IO[bytes], env: Mapping[str, Any], local: bool, by_uv: bool 
     else:
         from raygo._env._bundle import Bundle
 
-        with Bundle(file, MAX_BUNDLE, "leave some out with runtime_env={'excludes': [...]}") as bundle:
+        with Bundle(file) as bundle:
             bundle.add_named(env)
             left = bundle.left_behind.encode()
             if "go" in env:

@@ -9,13 +9,16 @@ import json
 import os
 import sys
 from collections.abc import Callable, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from raygo._env import _ray_name
 
+if TYPE_CHECKING:
+    from raygo._objects._session import Session
+
 VARIABLE = "RAYGO_RUNTIME_ENV"
 
-# A task's own files are part of its options, which every peer that is asked for a bid gets.
+# Up to this size a task's own files are part of its options. Larger ones travel as the job's bundle does.
 MAX_TASK_FILES = 512 << 10
 
 # This field of a runtime_env has the PythonEnv of another job's program, in JSON: see `_guest`.
@@ -123,16 +126,18 @@ def begin_worker(start: dict[str, Any]) -> None:
             sys.exit(f"worker_process_setup_hook raised {error!r}")
 
 
-def extend(env: Mapping[str, Any] | None, folder: str) -> None:
-    """Adds env to what the calls of a submitted script inherit. Its folder has travelled already."""
+def extend(env: Mapping[str, Any] | None, folder: str) -> Callable[[Session], None]:
+    """Adds env to what the calls of a submitted script inherit. Its folder has travelled already.
+
+    Returns the function that adds the files, for which it needs the peer.
+    """
     global inherited
     env = checked(env)
     if "working_dir" in env and os.path.realpath(env["working_dir"]) == folder:
         del env["working_dir"]
-    try:
-        inherited = json.loads(of_class(env)[VARIABLE])
-    except ValueError as error:
-        raise ValueError(f"{error}. A submitted script gets its files from raygo submit --runtime-env") from None
+    setup, changes = _changed(env)
+    inherited = json.loads(json.dumps(setup, default=str))
+    return lambda session: inherited.update(_files(changes, session))
 
 
 def site_flags(flags: Any) -> dict[str, str]:
@@ -142,18 +147,29 @@ def site_flags(flags: Any) -> dict[str, str]:
 
 def of_class(env: Mapping[str, Any] | None) -> dict[str, str]:
     """The Env of a class of Python tasks. Classes with equal ones share workers."""
-    env = checked(env)
+    setup, changes = _changed(checked(env))
+    setup |= _files(changes)
+    as_ray = {_ray_name.VARIABLE: "1"} if _ray_name.VARIABLE in os.environ else {}  # a replay has only these variables
+    return {VARIABLE: json.dumps(setup, sort_keys=True, default=str), **as_ray}
+
+
+def _changed(env: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return the PythonEnv for a runtime_env, without its files, and those of its fields that are not inherited."""
     parent = _of_guest(json.loads(env.pop(GUEST))) if GUEST in env else inherited
     given = parent.get("given", {})
     env = {name: value for name, value in env.items() if name == "excludes" or value != given.get(name)}
     if "go" in env:
         raise ValueError("runtime_env['go'] belongs to a job: give it to raygo.init")
-    setup = _merged(parent, env)
+    return _merged(parent, env), env
+
+
+def _files(env: dict[str, Any], session: Session | None = None) -> dict[str, Any]:
+    """Return the fields of a PythonEnv for working_dir and py_modules."""
+    fields: dict[str, Any] = {}
     for field, key in (("working_dir", "work"), ("py_modules", "modules")):
         if field in env:
-            setup[key], setup[f"{key}_urls"] = _packed(field, env)
-    as_ray = {_ray_name.VARIABLE: "1"} if _ray_name.VARIABLE in os.environ else {}  # a replay has only these variables
-    return {VARIABLE: json.dumps(setup, sort_keys=True, default=str), **as_ray}
+            fields[key], fields[f"{key}_urls"] = _packed(field, env, session)
+    return fields
 
 
 def _of_guest(setup: dict[str, Any]) -> dict[str, Any]:
@@ -264,20 +280,15 @@ def _packages(tool: str, value: Any) -> dict[str, Any]:
     }
 
 
-def _packed(field: str, env: dict[str, Any]) -> tuple[str, list[str]]:
+def _packed(field: str, env: dict[str, Any], session: Session | None) -> tuple[str, list[str]]:
     """Return the bundle with a task's own files, and the URLs of those that its workers download."""
-    import base64
-    import io
-
-    from raygo._env import _urls
-    from raygo._env._bundle import Bundle
+    from raygo._env import _task_files, _urls
 
     named = [env[field]] if field == "working_dir" else env[field]
     urls = [each for each in named if _urls.is_for_workers(each, MAX_TASK_FILES)]
-    file = io.BytesIO()
-    with Bundle(file, MAX_TASK_FILES, f"give {field} to raygo.init, which takes far more than a task") as bundle:
+    with _task_files.TaskFiles() as bundle:
         for each in named:
             if each not in urls:
                 value = each if field == "working_dir" else [each]
                 bundle.add_named({field: value, "excludes": env.get("excludes", ())})
-    return base64.b64encode(file.getvalue()).decode(), urls
+        return bundle.inline() if bundle.size <= MAX_TASK_FILES else bundle.send(session), urls

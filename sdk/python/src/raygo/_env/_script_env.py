@@ -11,10 +11,11 @@ import json
 import os
 import pickle
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, TypedDict
 
 from raygo._env import _imports, _late, _parent, _runtime_env, _search, _venv
+from raygo._objects._session import Session
 
 # The first three are those of sdk/ipc/script.go.
 WORKER, SOCKET, TASK = "RAYGO_SCRIPT", "RAYGO_SCRIPT_SOCKET", "RAYGO_SCRIPT_TASK"
@@ -65,8 +66,11 @@ def roll() -> str:
     return os.environ[SETUP] + "-roll"
 
 
-def join(runtime_env: Mapping[str, Any], variables: Mapping[str, str]) -> None:
-    """Have this process's calls inherit the job's runtime_env, and on top of it another and these variables."""
+def join(runtime_env: Mapping[str, Any], variables: Mapping[str, str]) -> Callable[[Session], None]:
+    """Have this process's calls inherit the job's runtime_env, and on top of it another and these variables.
+
+    Returns what `_runtime_env.extend` does.
+    """
     worker = _parent.worker()
     if worker:
         setup, since = _setup_of(worker)
@@ -78,12 +82,13 @@ def join(runtime_env: Mapping[str, Any], variables: Mapping[str, str]) -> None:
         _late.watch = _Gains(setup, os.environ[SETUP])
     _imports.copies = setup.get("copies", [])  # a worker of 0.3.0 does not tell
     _runtime_env.inherited = dict(setup["inherited"])
-    _runtime_env.extend(runtime_env, setup["folder"])
+    add_files = _runtime_env.extend(runtime_env, setup["folder"])
     _pass_on({name: variables[name] for name in changed}, {} if worker else _places(setup))
     if os.path.realpath(sys.prefix) != os.path.realpath(setup["prefix"]) and not _venv.is_inside():
         from raygo._env import _caller
 
         _runtime_env.inherited["caller"] = _caller.of_child(setup["folder"])
+    return add_files
 
 
 def _places(setup: Setup) -> dict[str, str]:

@@ -134,7 +134,7 @@ def enter(start: dict[str, Any]) -> None:
             os.chdir(work)
             os.environ.update(PWD=work, RAY_RUNTIME_ENV_CREATE_WORKING_DIR=work)
         start["first"] += [_unpacked(job, "py_modules", url) for url in start["env"].get("modules_urls", ())]
-        if "own" in start["env"]:
+        if "own" in start["env"] and "guest" not in start:  # the peer has unpacked a large one
             start["guest"] = _unpacked(job, "own", start["env"]["own"])
     except (OSError, ValueError) as error:
         sys.exit(str(error))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import importlib
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -15,10 +16,6 @@ from raygo.exceptions import RayTaskError
 
 _FILES = ("working_dir", "py_modules")
 _ANEW = "run `serve shutdown` first, which ends all applications"
-_ADVICE = (
-    "Serve was started by another program, so they travel with each replica. Leave some out with 'excludes' in the "
-    f"runtime_env, or put them into an archive and name it by a URL, or {_ANEW}"
-)
 
 
 def deploy_args(original: Callable[..., Any], name: str, replica_config: Any, *args: Any, **kwargs: Any) -> Any:
@@ -46,9 +43,21 @@ def _for_controller(env: dict[str, Any]) -> dict[str, Any]:
         _notices.warn(stale)
         return env
     if theirs != _program():
-        return _guest.runtime_env(env, _ADVICE)
+        of_guest, archives = _guest.runtime_env(env)
+        try:  # this program and its peer may be gone before a replica starts
+            while archives and not raygo.get(controller.__ray_call__.remote(_keep, archives)):
+                time.sleep(0.1)
+        except RayTaskError as error:
+            advice = f"If raygo 0.4.0 has started it, {_ANEW}"
+            raise RuntimeError(f"Serve did not get this program's files. {advice}") from error
+        return of_guest
     given = _runtime_env.current()  # replicas inherit its files, and `serve status` fails on a path
     return {field: value for field, value in env.items() if field not in _FILES or value != given.get(field)}
+
+
+def _keep(_controller: object, archives: list[str]) -> bool:
+    """Have the controller's job keep archives, and say whether they have arrived. The controller must not wait."""
+    return all([_session.current().query("archive", name) for name in archives])
 
 
 def _program(_controller: object = None) -> list[object]:

@@ -1,19 +1,51 @@
-package python
+package bundle
 
 import (
 	"archive/zip"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path"
+	"path/filepath"
+
+	"github.com/raygo/raygo/internal/jobdir"
 )
 
-// Bounds on what a bundle unpacks to.
-const (
-	maxFiles = 100_000
-	maxBytes = 1 << 30
-)
+// Unpack unpacks a bundle as the directory name in a job's directory, unless that exists, and returns its path. user
+// is to own the files, unless it is negative. The caller keeps two calls for one directory apart.
+func Unpack(bundle io.ReaderAt, size int64, jobDir, name string, user int) (string, error) {
+	dir := filepath.Join(jobDir, name)
+	if _, err := os.Stat(dir); err == nil {
+		return dir, nil
+	}
+	root, err := os.OpenRoot(jobDir)
+	if err != nil {
+		return "", err
+	}
+	defer root.Close()
+	draft := name + ".partial"
+	if err = unpack(bundle, size, root, draft); err == nil {
+		err = errors.Join(jobdir.NoteUnpacked(root, draft, name), Give(root, draft, user))
+	}
+	if err != nil {
+		return "", errors.Join(err, root.RemoveAll(draft))
+	}
+	return dir, root.Rename(draft, name)
+}
+
+// UnpackFile is Unpack for the bundle in a file.
+func UnpackFile(file, jobDir, name string, user int) (string, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return "", err
+	}
+	return Unpack(f, info.Size(), jobDir, name, user)
+}
 
 // unpack writes the files of a bundle into the new directory dir of root.
 func unpack(bundle io.ReaderAt, size int64, root *os.Root, dir string) error {
@@ -21,10 +53,10 @@ func unpack(bundle io.ReaderAt, size int64, root *os.Root, dir string) error {
 	if err != nil {
 		return err
 	}
-	left := uint64(maxBytes)
+	left := uint64(MaxBytes)
 	for i, f := range z.File {
-		if i == maxFiles || f.UncompressedSize64 > left { // zip fails on more bytes than were declared
-			return fmt.Errorf("it has more than %d files or %d MiB", maxFiles, maxBytes>>20)
+		if i == MaxFiles || f.UncompressedSize64 > left { // zip fails on more bytes than were declared
+			return ErrTooLarge
 		}
 		left -= f.UncompressedSize64
 	}
@@ -62,9 +94,9 @@ func extract(f *zip.File, into *os.Root) error {
 	return errors.Join(err, w.Close())
 }
 
-// give hands a directory of root over to a user. The top goes last, so that the user cannot change
+// Give hands a directory of root over to a user. The top goes last, so that the user cannot change
 // what is below it meanwhile.
-func give(root *os.Root, dir string, user int) error {
+func Give(root *os.Root, dir string, user int) error {
 	if user < 0 {
 		return nil
 	}
@@ -81,7 +113,7 @@ func give(root *os.Root, dir string, user int) error {
 		err = errors.Join(err, f.Close())
 		for _, name := range names {
 			if err == nil {
-				err = give(root, dir+"/"+name, user)
+				err = Give(root, dir+"/"+name, user)
 			}
 		}
 		if err != nil {

@@ -1,0 +1,70 @@
+package ipc
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"strings"
+)
+
+// An archive is a zip file with files of a job that its program lacks: the working directory of a Go program, or
+// large files of a PythonEnv. Peers keep and fetch it by its CID, as they do a program.
+
+// ArchiveMark is the comment of such a zip file, and so its last bytes. It keeps a task from getting another job's
+// bundle by its CID, which is no secret. In a PythonEnv, ArchiveMark and a CID stand in for the bytes of a zip file.
+// A peer of 0.4.0 cannot unpack that, and hands the task back.
+const ArchiveMark = "raygo-archive::"
+
+// QueryArchive adds an archive to the asker's job. Query.Archive has a part of it, and the answer to the last part is
+// its CID. With Query.ID instead, the job keeps the archive with that CID, which another job has added. The
+// answer is then empty while that is on its way.
+const QueryArchive = "archive"
+
+// ArchivePart is a part of an archive. A process sends one at a time, in order.
+type ArchivePart struct {
+	Offset int64  `cbor:"1,keyasint,omitempty"`
+	Data   []byte `cbor:"2,keyasint,omitempty"`
+	Last   bool   `cbor:"3,keyasint,omitempty"`
+}
+
+// WorkingDir is the archive in which the workers of a Go program run. Its file stays open until the Welcome.
+type WorkingDir struct {
+	// FD is the driver's descriptor for it, which a peer on Linux opens. Elsewhere it opens Path.
+	FD   int    `cbor:"1,keyasint"`
+	Path string `cbor:"2,keyasint"`
+	// LeftBehind has what it lacks of the directory.
+	LeftBehind []LeftBehind `cbor:"3,keyasint,omitempty"`
+}
+
+// WorkingDirVariable has the path of a worker's copy of that directory. The driver sets it to WorkingDirWanted, by
+// which a worker knows that its peer is of 0.4.0, and has made none.
+const (
+	WorkingDirVariable = "RAYGO_WORKING_DIR"
+	WorkingDirWanted   = "wanted"
+)
+
+// ArchiveNamedBy returns the CID that stands in for the files of a PythonEnv, if one does.
+func ArchiveNamedBy(files []byte) (cid string, ok bool) {
+	name, ok := bytes.CutPrefix(files, []byte(ArchiveMark))
+	if !ok {
+		return "", false
+	}
+	return string(name), true
+}
+
+// Archives returns the CIDs of the archives that the class names.
+func (c *Class) Archives() (cids []string) {
+	text := c.Options.Env[PythonVariable]
+	var env PythonEnv
+	// The mark's length is a multiple of three, so its encoding does not depend on what follows.
+	mayName := strings.Contains(text, base64.StdEncoding.EncodeToString([]byte(ArchiveMark)))
+	if !mayName || json.Unmarshal([]byte(text), &env) != nil {
+		return nil
+	}
+	for _, files := range [][]byte{env.Work, env.Modules, env.Own} {
+		if cid, ok := ArchiveNamedBy(files); ok {
+			cids = append(cids, cid)
+		}
+	}
+	return cids
+}

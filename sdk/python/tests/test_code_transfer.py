@@ -1,0 +1,123 @@
+"""How files reach peers beside a program, from Python and from Go."""
+
+import io
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+from peers import Cluster, run, until, write
+
+from raygo._env._bundle import Bundle
+
+WORKDIR = Path(__file__).parent / "testdata/workdir"
+
+
+@pytest.fixture(scope="module")
+def home():
+    """A peer whose tasks all run at another."""
+    with Cluster() as cluster:
+        home = cluster.add(cpus=0)
+        cluster.add()
+        yield home
+
+
+@pytest.fixture(scope="module")
+def program(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("built")
+    run("go", "build", "-o", folder, cwd=WORKDIR, env=os.environ | {"CGO_ENABLED": "0"})
+    return folder / "workdir"
+
+
+def test_go_and_python_send_the_same_files(home, program, tmp_path):
+    names = ["a.log", "keep.log", "top", "build/x", "docs/a/b.tmp", "docs/c.tmp", "out/x", "out/y", "#x", "n1", "nx"]
+    names += [".env", ".git/HEAD", "venv/x", "secret", "a.excluded", "a.go", "cache", "with space", "deep/x/y"]
+    write(tmp_path, {prefix + name: "" for name in names for prefix in ("", "sub/", "other/")})
+    rules = "# top\n*.log\n!keep.log\n/top\nbuild/\ncache/\ndocs/**/*.tmp\nout/*\n!out/y\n\\#x\nn[!0-9]  \r\n**/x/y\n"
+    write(tmp_path, {".gitignore": rules, ".rayignore": "secret\n!/a.log", "sub/.gitignore": "!*.log\n/n?\ndocs/**"})
+    (tmp_path / "link").symlink_to("other/docs")
+    (tmp_path / "sub/loop").symlink_to("..")
+    (tmp_path / "dangling").symlink_to("nothing")
+    with Bundle(io.BytesIO()) as bundle:
+        bundle.add_tree(".", tmp_path, ["*.go", "*.excluded"])
+    by_python = {name for name in bundle.namelist() if not name.endswith("/")}
+    assert {"./a.log", "./link/c.tmp", "./out/y"} <= by_python and "./secret" not in by_python
+    assert set(run(program, "find . -type f", cwd=tmp_path, env=home.env).stdout.splitlines()) == by_python
+
+
+def test_go_tasks_run_in_a_copy_of_the_working_directory(home, program, tmp_path):
+    write(tmp_path, {"in": "sent", "secret": "", ".rayignore": "secret"})
+    said = run(program, "cp in out", cwd=tmp_path, env=home.env).stderr
+    job = said.split("raygo fetch ")[1].split()[0]
+    assert not (tmp_path / "out").exists()
+    home.raygo("fetch", job, "-o", tmp_path / "got")
+    assert {path.name: path.read_text() for path in (tmp_path / "got").iterdir()} == {"out": "sent"}
+    missed = run(program, "cat secret", cwd=tmp_path, env=home.env, ok=False).stderr
+    assert "secret was not sent with the job" in missed
+
+
+@pytest.mark.long
+def test_the_tasks_of_a_submitted_go_program_have_its_working_directory(home):
+    job = run("raygo", "submit", "./workdir", "ls", cwd=WORKDIR.parent, env=home.env).stdout.strip()
+    assert "likemac.py" in home.raygo("logs", job, "-f", "--raw")
+
+
+def test_a_submitted_script_names_large_modules(home, tmp_path):
+    script = """
+        import ray
+        ray.init(runtime_env={"py_modules": ["libs/lab"]})
+        inner = ray.remote(lambda: len(__import__("lab").__doc__))
+        print(ray.get(ray.remote(lambda: ray.get(inner.remote())).remote()))
+    """
+    write(tmp_path, {"main.py": script, "libs/lab/__init__.py": repr("x" * 700_000)})
+    job = home.raygo("submit", tmp_path / "main.py").strip()
+    assert home.raygo("logs", job, "-f", "--raw") == "700000\n"
+
+
+@pytest.mark.long
+def test_large_files_of_a_detached_actor_outlast_the_peers_that_used_them(tmp_path):
+    with Cluster() as cluster:
+        first = cluster.add('--resources={"shop": 1}')
+        others = [cluster.add(), cluster.add()]
+        write(tmp_path, {"files/stock": "x" * (20 << 20)})
+        script = f"""
+            raygo.init(namespace="lab")
+            class Shop:
+                def stock(self):
+                    return os.path.getsize("stock")
+            shop = raygo.remote(Shop).options(
+                name="shop", lifetime="detached", max_restarts=-1, max_task_retries=-1, resources={{"shop": 1}},
+                runtime_env={{"working_dir": "{tmp_path}/files"}},
+            ).remote()
+            raygo.get(shop.stock.remote())
+        """
+        first.drive(tmp_path / "one", script)
+        shutil.rmtree(tmp_path / "files")
+        for peer in others:
+            until(lambda peer=peer: any(file.stat().st_size > 20 << 20 for file in peer.home.glob("programs/[!.]*")))
+        first.kill()
+        cluster.add('--resources={"shop": 1}')
+        ask = "print(raygo.get(raygo.get_actor('shop', 'lab').stock.remote()))"
+        assert int(others[0].drive(tmp_path / "two", ask).stdout) == 20 << 20
+
+
+def test_a_restarted_actor_ignores_an_edit_and_finds_the_files_beside_its_module(home, tmp_path):
+    shop = """
+        import pathlib
+        class Shop:
+            def look(self):
+                return "old", pathlib.Path(__file__).with_name("sign").read_text()
+    """
+    write(tmp_path, {"shop.py": shop, "sign": "open"})
+    script = """
+        import pathlib, shop
+        from raygo.util.scheduling_strategies import NodeAffinitySchedulingStrategy as At
+        here = At(raygo.get_runtime_context().get_node_id(), soft=False)
+        actor = raygo.remote(checkpoint=True, num_cpus=0, scheduling_strategy=here)(shop.Shop).remote()
+        raygo.get(actor.look.remote())
+        file = pathlib.Path(shop.__file__)
+        file.write_text(file.read_text().replace("old", "edited"))
+        raygo.kill(actor, no_restart=False)
+        print(*raygo.get(actor.look.remote()))
+    """
+    assert home.drive(tmp_path, script).stdout == "old open\n"
