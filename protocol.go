@@ -33,6 +33,7 @@ type Format uint8
 const (
 	FormatCBOR Format = 0
 	FormatRaw  Format = 1
+	FormatGo   Format = 4 // Python has 2 and 3
 )
 
 // WantMode says how much of an object is wanted.

@@ -182,6 +182,9 @@ func (c *call) create() *handle {
 func (co *callOptions) method(ctx context.Context, actor *handle) *call {
 	c := co.call(ctx)
 	if id := c.nestActor(actor); c.err == nil {
+		if id.Job() != c.task.Job() {
+			c.enc.readers = c.sc.s.readersInOtherJob()
+		}
 		c.sc.s.hints.method.Store(c.task.Seq())
 		c.err = c.sc.awaitMailbox(ctx, id)
 	}

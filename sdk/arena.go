@@ -12,7 +12,7 @@ import (
 
 // arena is a sparse memory file that a job's processes share with their peer. It holds every large
 // value. Writes go through windows that stay mapped, so reused memory costs no page faults. Reads
-// map just one value, read-only.
+// copy or map just one value.
 type arena struct {
 	// open is held for reading while file is used, so that close waits for that. It guards over.
 	open sync.RWMutex
@@ -53,10 +53,10 @@ type stored struct {
 	offset, size uint64
 	// Guarded by attachment.mu.
 	//
-	// users counts the reads in progress. The value must stay pinned while there are any.
-	users int
-	// view is the read-only mapping of the value that Get has handed to the program, or nil.
-	view []byte
+	// users counts the reads in progress and the mappings. The value stays pinned while there are any.
+	users, mappings int
+	// view is the read-only one of the mappings, or nil.
+	view *mapping
 }
 
 func newArena(file, overflow *os.File, size uint64) *arena {
@@ -111,21 +111,6 @@ func (a *arena) read(st *stored, into []byte) error {
 		return fmt.Errorf("read the arena: %w", err)
 	}
 	return nil
-}
-
-// view maps a value read-only.
-func (a *arena) view(st *stored) ([]byte, error) {
-	a.open.RLock()
-	defer a.open.RUnlock()
-	if err := a.check(st.offset, st.size); err != nil {
-		return nil, err
-	}
-	file, at := a.place(st.offset)
-	b, err := unix.Mmap(int(file.Fd()), int64(at), int(st.size), unix.PROT_READ, unix.MAP_SHARED)
-	if err != nil {
-		return nil, fmt.Errorf("map %d bytes of the arena: %w", st.size, err)
-	}
-	return b, nil
 }
 
 // write copies src to offset.
@@ -209,8 +194,7 @@ func (a *arena) trim() {
 	}
 }
 
-// close releases the arena. Later uses fail with why. Views that were handed out stay mapped until
-// the process ends; reading one afterwards shows stale bytes or faults.
+// close releases the arena. Later uses fail with why.
 func (a *arena) close(why error) {
 	a.open.Lock()
 	defer a.open.Unlock()
@@ -228,5 +212,3 @@ func (a *arena) close(why error) {
 		_ = a.overflow.Close()
 	}
 }
-
-func unmap(b []byte) error { return unix.Munmap(b) }

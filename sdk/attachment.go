@@ -29,6 +29,7 @@ import (
 //   - A view is a slice that points into the arena instead of the heap.
 type attachment struct {
 	*lasting
+
 	conn    *ipc.Conn
 	welcome *ipc.Welcome // the peer's answer in the handshake: the job, this process's ID, and limits
 	arena   *arena       // the shared memory with the job's large values
@@ -68,6 +69,9 @@ type attachment struct {
 	mu      sync.Mutex // guards everything below; nothing is called while it is held
 	table   table      // the objects that this process knows
 	streams map[shared.TaskID]*streamCore
+	// pinned counts the bytes that Get has mapped, and views has the mappings that do not end with a task.
+	pinned int64
+	views  map[*mapping]loan
 	// touched says that refs were made since gcPrompter last checked.
 	touched bool
 	allocs  map[shared.ObjectID]*allocWait // requests for room in the arena that wait for their answer
@@ -82,8 +86,7 @@ type attachment struct {
 type lasting struct {
 	last    atomic.Pointer[attachment] // the session's latest attachment
 	hints   hints
-	pinned  atomic.Int64 // bytes of views that Get gave out; they outlive the peer
-	ballast []byte       // see ballastSize
+	ballast []byte // see ballastSize
 
 	// beganJob says that this process created a detached job, and did not attach to an existing
 	// one.
@@ -114,6 +117,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 		conn: conn, welcome: w, conf: conf, arena: newArena(file, conn.Overflow(), w.ArenaSize),
 		table:   table{job: w.Job, proc: w.Proc, chunks: map[uint32]*chunk{}, other: map[shared.ObjectID]*entry{}},
 		classes: classTable{byKey: map[string]*class{}},
+		views:   map[*mapping]loan{},
 		streams: map[shared.TaskID]*streamCore{}, allocs: map[shared.ObjectID]*allocWait{},
 		asks: map[uint32]*ask{}, parked: map[*waiter]struct{}{}, lasting: kept, replaced: make(chan struct{}),
 	}
@@ -245,10 +249,13 @@ func (s *attachment) fail(err error) {
 
 // loseAll fails the objects and streams whose values only the peer had. s.mu is held.
 func (s *attachment) loseAll() {
+	for _, view := range s.views { // The peer may give their memory to other values.
+		s.endLoan(view)
+	}
 	lost := s.lostOutcome()
 	for e := range s.table.all() {
 		o := e.out.Load()
-		if o == nil || o.kind == ipc.ValueElsewhere || o.kind == ipc.ValueStored && o.stored.view == nil {
+		if o == nil || o.kind == ipc.ValueElsewhere || o.kind == ipc.ValueStored {
 			s.resolve(e, lost)
 		}
 	}

@@ -72,12 +72,13 @@ func (c *call) begin() error {
 		c.sc = next
 	}
 	s := c.sc.s
-	cl, err := c.co.capturedBy(c.sc.task).classIn(s)
+	cl, err := c.co.capturedBy(c.sc.task).classIn(s, c.resultReaders())
 	if err != nil {
 		return err
 	}
 	c.class, c.task = cl, s.nextTask()
 	c.enc = newEncoder(s)
+	c.enc.readers = c.argumentReaders()
 	c.enc.sorted = c.enc.sorted || c.co.wire.Memoize
 	b, at := ipc.Begin(c.enc.buf, ipc.TypeSubmit)
 	c.frame = at

@@ -1,7 +1,6 @@
 package raygo
 
 import (
-	"cmp"
 	"encoding"
 	"fmt"
 	"math/big"
@@ -12,6 +11,8 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 )
+
+// This file says how the CBOR library sees a type. Python and older Go programs get values in that way.
 
 // Types that encode themselves, so their fields are not checked.
 var (
@@ -41,33 +42,33 @@ func encodesItself(t reflect.Type) bool {
 		p.Implements(typeBinMarshaler) && p.Implements(typeBinUnmarshaler)
 }
 
-// checkType returns an error if values of t cannot be encoded. It cannot check what an interface
+// checkCBOR returns an error if values of t have no form in CBOR. It cannot check what an interface
 // will hold.
-func checkType(t reflect.Type) error {
-	return checkTypeAt(t, t.String(), map[reflect.Type]bool{})
+func checkCBOR(t reflect.Type) error {
+	return checkCBORAt(t, t.String(), map[reflect.Type]bool{})
 }
 
-// checkTypeAt is checkType for a part of a type. at is the path to that part, for errors.
-func checkTypeAt(t reflect.Type, at string, seen map[reflect.Type]bool) error {
+// checkCBORAt is checkCBOR for a part of a type. at is the path to that part, for errors.
+func checkCBORAt(t reflect.Type, at string, seen map[reflect.Type]bool) error {
 	if seen[t] || isLinked(t) || encodesItself(t) {
 		return nil
 	}
 	seen[t] = true
 	switch t.Kind() {
 	case reflect.Chan, reflect.Func, reflect.UnsafePointer, reflect.Uintptr, reflect.Complex64, reflect.Complex128:
-		return fmt.Errorf("%s: a %s cannot be sent to another process", at, t.Kind())
+		return fmt.Errorf("%s: a %s cannot be exchanged with Python", at, t.Kind())
 	case reflect.Interface:
 		if t.NumMethod() > 0 {
 			return fmt.Errorf("%s: an interface with methods (%s) cannot be decoded on the other side: "+
 				"use a concrete type, or any", at, t)
 		}
 	case reflect.Pointer, reflect.Slice, reflect.Array:
-		return checkTypeAt(t.Elem(), at, seen)
+		return checkCBORAt(t.Elem(), at, seen)
 	case reflect.Map:
-		if err := checkTypeAt(t.Key(), at+" (key)", seen); err != nil {
+		if err := checkCBORAt(t.Key(), at+" (key)", seen); err != nil {
 			return err
 		}
-		return checkTypeAt(t.Elem(), at+" (value)", seen)
+		return checkCBORAt(t.Elem(), at+" (value)", seen)
 	case reflect.Struct:
 		return checkStruct(t, at, seen)
 	}
@@ -82,7 +83,7 @@ func checkStruct(t reflect.Type, at string, seen map[reflect.Type]bool) error {
 			continue
 		}
 		carried++
-		if err := checkTypeAt(f.Type, at+"."+f.Name, seen); err != nil {
+		if err := checkCBORAt(f.Type, at+"."+f.Name, seen); err != nil {
 			return err
 		}
 	}
@@ -90,31 +91,6 @@ func checkStruct(t reflect.Type, at string, seen map[reflect.Type]bool) error {
 		return fmt.Errorf("%s: struct %s has no exported fields, so none of its data would be sent", at, t)
 	}
 	return nil
-}
-
-// hiddenField returns the name of an unexported field anywhere in t, or "". It ignores fields that
-// a tag excludes on purpose.
-func hiddenField(t reflect.Type, seen map[reflect.Type]bool) string {
-	if seen[t] || isLinked(t) || encodesItself(t) {
-		return ""
-	}
-	seen[t] = true
-	switch t.Kind() {
-	case reflect.Pointer, reflect.Slice, reflect.Array:
-		return hiddenField(t.Elem(), seen)
-	case reflect.Map:
-		return cmp.Or(hiddenField(t.Key(), seen), hiddenField(t.Elem(), seen))
-	case reflect.Struct:
-		for f := range fieldsOf(t) {
-			if !f.IsExported() && !f.Anonymous && f.Name != "_" {
-				return t.String() + "." + f.Name
-			}
-			if name := hiddenField(f.Type, seen); name != "" {
-				return name
-			}
-		}
-	}
-	return ""
 }
 
 // fieldsOf yields the fields of a struct that its tags do not exclude.
@@ -226,9 +202,9 @@ func walkLinks(v reflect.Value, depth int, visit func(AnyRef) error) error {
 			}
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			if f := t.Field(i); f.IsExported() || f.Anonymous {
-				if err := walkLinks(v.Field(i), depth+1, visit); err != nil {
+		for f := range fieldsOf(t) {
+			if f.IsExported() || f.Anonymous {
+				if err := walkLinks(v.Field(f.Index[0]), depth+1, visit); err != nil {
 					return err
 				}
 			}

@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/internal/govalue"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 var contextDeadline = context.DeadlineExceeded
@@ -51,6 +53,7 @@ func init() {
 		_ = RegisterSentinel(name, err)
 	}
 	RegisterError[*CountMismatchError]()
+	RegisterCodec(encodeTaskError, decodeTaskError)
 }
 
 // RegisterSentinel makes err keep its identity across processes, and returns it. If a task's error
@@ -72,7 +75,7 @@ func RegisterError[E error]() {
 	if t.Kind() == reflect.Interface {
 		panic(fmt.Sprintf("raygo: RegisterError[%s]: want a concrete error type, not an interface", t))
 	}
-	if err := checkType(t); err != nil {
+	if err := govalue.Register(t); err != nil {
 		panic(fmt.Sprintf("raygo: RegisterError[%s]: %v", t, err))
 	}
 	registerCause(&causeKind{name: typeName(t), typ: t})
@@ -91,6 +94,13 @@ func registerCause(k *causeKind) {
 	causes.list = append(causes.list, k)
 }
 
+// registeredCauses returns the list, which only grows at its end.
+func registeredCauses() []*causeKind {
+	causes.RLock()
+	defer causes.RUnlock()
+	return causes.list
+}
+
 func typeName(t reflect.Type) string {
 	if t.Kind() == reflect.Pointer {
 		return "*" + typeName(t.Elem())
@@ -100,8 +110,6 @@ func typeName(t reflect.Type) string {
 
 // causeNames returns the registered names of errs, for RetryOn.
 func causeNames(errs []error) ([]string, error) {
-	causes.RLock()
-	defer causes.RUnlock()
 	var names []string
 	for _, err := range errs {
 		k := matchCause(err)
@@ -114,13 +122,13 @@ func causeNames(errs []error) ([]string, error) {
 	return names, nil
 }
 
-// matchCause finds the registration of exactly err; causes is locked.
+// matchCause finds the registration of exactly err.
 func matchCause(err error) *causeKind {
 	if err == nil {
 		return nil
 	}
 	t := reflect.TypeOf(err)
-	for _, k := range causes.list {
+	for _, k := range registeredCauses() {
 		if k.typ == t || k.sentinel != nil && t.Comparable() && k.sentinel == err {
 			return k
 		}
@@ -130,9 +138,7 @@ func matchCause(err error) *causeKind {
 
 // causesIn walks err's tree and encodes the registered errors in it, outermost
 // first.
-func causesIn(err error) []shared.Cause {
-	causes.RLock()
-	defer causes.RUnlock()
+func causesIn(err error, who readers) []shared.Cause {
 	var out []shared.Cause
 	walkErrors(err, 0, func(e error) {
 		if te, ok := e.(*TaskError); ok {
@@ -145,13 +151,23 @@ func causesIn(err error) []shared.Cause {
 		}
 		c := shared.Cause{Name: k.name, Text: e.Error()}
 		if k.typ != nil {
-			if b, encErr := encMode.Marshal(e); encErr == nil {
-				c.Value = b
-			}
+			c.Value = encodeCause(e, who)
 		}
 		out = append(out, c)
 	})
 	return out
+}
+
+// encodeCause encodes an error of a registered type. If that fails, only its text arrives.
+func encodeCause(cause error, who readers) []byte {
+	held := reflect.New(reflect.TypeOf(cause))
+	held.Elem().Set(reflect.ValueOf(cause))
+	e := encoder{readers: who, uncounted: true}
+	if _, err := e.appendForReaders(codecFor(reflect.TypeOf(cause)), held.UnsafePointer()); err != nil {
+		e.Warn(fmt.Sprintf("an error of type %T arrives as its text only: %v", cause, err))
+		return nil
+	}
+	return e.buf
 }
 
 func walkErrors(err error, depth int, visit func(error)) {
@@ -172,18 +188,22 @@ func walkErrors(err error, depth int, visit func(error)) {
 
 // causesOf decodes the errors that causesIn encoded.
 func causesOf(cs []shared.Cause) []error {
-	causes.RLock()
-	defer causes.RUnlock()
 	var out []error
 	for _, c := range cs {
+		causes.RLock()
 		k := causes.byName[c.Name]
+		causes.RUnlock()
 		switch {
 		case k == nil:
 		case k.sentinel != nil:
 			out = append(out, k.sentinel)
 		default:
 			p := reflect.New(k.typ)
-			if err := decMode.Unmarshal(c.Value, p.Interface()); err == nil {
+			format := ipc.FormatCBOR
+			if len(c.Value) > 0 && c.Value[0] == govalue.Magic {
+				format = ipc.FormatGo
+			}
+			if err := codecFor(k.typ).decode(p.UnsafePointer(), format, c.Value, false); err == nil {
 				if e, ok := p.Elem().Interface().(error); ok {
 					out = append(out, e)
 				}
@@ -191,4 +211,18 @@ func causesOf(cs []shared.Cause) []error {
 		}
 	}
 	return out
+}
+
+// encodeTaskError lets a *TaskError be a part of a value, with the registered errors inside it.
+func encodeTaskError(e *TaskError) ([]byte, error) {
+	return ipc.Marshal(&shared.Failure{
+		Function: e.Function, TaskID: e.TaskID, Peer: e.Peer, Message: e.Message, Stack: e.Stack,
+		Attempt: e.Attempt, PID: e.PID, Host: e.Host, Causes: e.failures,
+	}), nil
+}
+
+func decodeTaskError(b []byte) (*TaskError, error) {
+	var f shared.Failure
+	err := ipc.Unmarshal(b, &f)
+	return taskErrorOf(&f), err
 }

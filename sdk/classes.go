@@ -40,10 +40,11 @@ type classTable struct {
 // one class.
 var canonicalMode = must(cbor.CanonicalEncOptions().EncMode())
 
-// classIn returns the class of these options in s. The caller releases it.
-func (co *callOptions) classIn(s *attachment) (*class, error) {
-	if cl := co.class.Load(); cl != nil && cl.s == s && cl.use() {
-		return cl, nil
+// classIn returns the class of these options in s, whose results are for who. The caller releases it.
+func (co *callOptions) classIn(s *attachment, who readers) (*class, error) {
+	cached := co.class.Load()
+	if cached != nil && cached.s == s && (cached.def.Code == nil || cached.def.Code[0] == byte(who)) && cached.use() {
+		return cached, nil
 	}
 	opts := co.wire
 	names, err := causeNames(co.retry)
@@ -61,13 +62,16 @@ func (co *callOptions) classIn(s *attachment) (*class, error) {
 		opts.Env = co.pythonEnv()
 	}
 	def := &ipc.Class{Function: co.f.name, Signature: co.f.sig, Options: opts, Caller: co.f.caller}
+	if !co.f.python && opts.Request == nil {
+		def.Code = []byte{byte(who)}
+	}
 	key, err := canonicalMode.Marshal(def)
 	if err != nil {
 		return nil, fmt.Errorf("describe the options of %s: %w", co.f.name, err)
 	}
 	cl, isNew := s.define(string(key), def)
 	if isNew {
-		s.hints.hidden(co.f)
+		co.f.warnOfOmitted()
 	}
 	co.class.Store(cl)
 	return cl, nil

@@ -1,8 +1,8 @@
 package raygo
 
 import (
-	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -13,6 +13,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/internal/govalue"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -48,10 +49,13 @@ func must[M any](m M, err error) M {
 
 // codec encodes and decodes the values of one type.
 type codec struct {
-	typ reflect.Type
+	typ  reflect.Type
+	plan *govalue.Plan
+	// noCBOR says why the type has no form in CBOR, or is nil.
+	noCBOR error
 
 	// fast is the type's kind if it is a bool, a number or a string, which appendFast and readFast handle
-	// without reflection. It is Invalid for a type that needs the CBOR library.
+	// without reflection. It is Invalid for any other type.
 	fast reflect.Kind
 
 	size uintptr // of the type
@@ -62,11 +66,14 @@ type codec struct {
 	traits traits
 	parts  []part // of a tuple
 	stream bool   // a *Stream
+	view   bool   // a View
 	refs   bool   // a slice of Refs
 
 	// lastPushed says that the last value of this type that a Get waited for was small enough for the peer
 	// to send it unasked. The next Get then expects the same, and saves its Want frame.
 	lastPushed atomic.Bool
+	// lastLarge says that the last value of this type that was encoded needed a large buffer.
+	lastLarge atomic.Bool
 }
 
 // part is one field of a tuple.
@@ -96,16 +103,16 @@ func codecFor(t reflect.Type) *codec {
 	if c, ok := codecs.Load(t); ok {
 		return c.(*codec)
 	}
-	c := &codec{typ: t, size: t.Size(), traits: traitsOf(t)}
+	c := &codec{typ: t, size: t.Size(), traits: traitsOf(t), plan: govalue.For(t), noCBOR: checkCBOR(t)}
 	switch k := t.Kind(); {
 	case isLinked(t):
-		c.stream = k == reflect.Pointer
-	case encodesItself(t):
+		c.stream = k == reflect.Pointer && !encodesItself(t.Elem())
+	case encodesItself(t) || govalue.HasCodec(t):
 	case k >= reflect.Bool && k <= reflect.Uint64, k == reflect.Float32, k == reflect.Float64, k == reflect.String:
 		c.fast = k
 	case k == reflect.Slice:
 		c.raw = rawSize(t.Elem())
-		c.refs = isRef(t.Elem())
+		c.refs, c.view = isRef(t.Elem()), t.Implements(typeView)
 	case isTuple(t):
 		for i := range t.NumField() {
 			f := t.Field(i)
@@ -124,7 +131,7 @@ func isRef(t reflect.Type) bool {
 
 // rawSize returns the size of t if slices of t travel as raw memory, else 0.
 func rawSize(t reflect.Type) uintptr {
-	if encodesItself(t) || narrow(t) {
+	if encodesItself(t) || govalue.HasCodec(t) || narrow(t) {
 		return 0
 	}
 	switch t.Kind() {
@@ -178,136 +185,75 @@ func (c *codec) isRaw(p unsafe.Pointer) bool {
 	return c.raw > 0 && (*sliceHeader)(p).data != nil
 }
 
-// encoder gathers encoded values and the objects inside them.
-type encoder struct {
-	s      *attachment       // whose refs may be inside; nil outside of a session
-	sorted bool              // equal maps must give equal bytes, since a memoized call is known by them
-	buf    []byte            // the encoded values so far
-	nested []shared.ObjectID // the refs inside them
-	slow   bytes.Buffer      // scratch space for the CBOR library
-
-	// held has the refs in the value that is being encoded now. Each counts in its entry's encoding until
-	// letGo. keep has the handles of all refs so far, so that none is collected and released before the
-	// frame is on its way.
-	held []*entry
-	keep []*handle
-}
-
-var encoders = sync.Pool{New: func() any { return new(encoder) }}
-
-// inScript says that this process belongs to a submitted program.
-var inScript = isScript() || submitted()
-
-func newEncoder(s *attachment) *encoder {
-	e := encoders.Get().(*encoder)
-	e.s, e.buf, e.nested = s, e.buf[:0], e.nested[:0]
-	e.sorted = inScript // A value that it puts may become an argument of a memoized call.
-	return e
-}
-
-// free returns the encoder to the pool, unless its buffers have grown large.
-func (e *encoder) free() {
-	clear(e.keep)
-	e.s, e.keep = nil, e.keep[:0]
-	if cap(e.buf) > 1<<20 || e.slow.Cap() > 1<<20 {
-		return
-	}
-	encoders.Put(e)
-}
-
-// append writes the value at p at the end of e.buf.
-func (e *encoder) append(c *codec, p unsafe.Pointer) (ipc.Format, error) {
-	if c.isRaw(p) {
-		e.buf = append(e.buf, c.rawBytes(p)...)
-		return ipc.FormatRaw, nil
-	}
-	if c.fast != reflect.Invalid {
-		e.buf = appendFast(e.buf, c.fast, p)
-		return ipc.FormatCBOR, nil
-	}
-	return ipc.FormatCBOR, e.appendSlow(c, p)
-}
-
-// appendSlow encodes the value at p with the CBOR library, and records the refs inside it.
-func (e *encoder) appendSlow(c *codec, p unsafe.Pointer) error {
-	v := reflect.NewAt(c.typ, p)
-	if c.traits.links || c.traits.deep {
-		if err := walkLinks(v.Elem(), 0, e.collect); err != nil {
-			e.letGo()
-			return fmt.Errorf("encode %s: %w", c.typ, err)
-		}
-	}
-	e.slow.Reset()
-	mode := encMode
-	if e.sorted {
-		mode = sortedMode
-	}
-	err := mode.MarshalToBuffer(v.Interface(), &e.slow)
-	e.letGo()
-	if err != nil {
-		return fmt.Errorf("encode %s: %w", c.typ, err)
-	}
-	e.buf = append(e.buf, e.slow.Bytes()...)
-	return nil
-}
-
-// collect records a ref that is about to be encoded. This lets MarshalCBOR tell raygo's encoding
-// from the user's, which is not reference counted.
-func (e *encoder) collect(r AnyRef) error {
-	if e.s != nil {
-		e.s.adopt(r.link().h)
-	}
-	h, id, err := r.link().travel()
-	if err != nil || h == nil {
-		return err
-	}
-	if e.s != nil && h.e.s != e.s {
-		return fmt.Errorf("ref %s: %w", id, e.s.refuse(h.e.s))
-	}
-	h.e.encoding.Add(1)
-	e.held = append(e.held, h.e)
-	e.keep = append(e.keep, h)
-	e.nested = append(e.nested, id)
-	return nil
-}
-
-// letGo undoes collect's counts in entry.encoding, once the current value is encoded.
-func (e *encoder) letGo() {
-	for _, x := range e.held {
-		x.encoding.Add(-1)
-	}
-	clear(e.held)
-	e.held = e.held[:0]
-}
-
-// decode reads the value at p from b. Nothing in it points into b unless view
-// is set and the format is raw.
-func (c *codec) decode(p unsafe.Pointer, f ipc.Format, b []byte, view bool) error {
-	switch {
-	case f == ipc.FormatRaw:
-		return c.decodeRaw(p, b, view)
-	case f != ipc.FormatCBOR:
-		return fmt.Errorf("decode %s: the value has unknown format %d (Go cannot read what Python has pickled)",
-			c.typ, f)
-	case c.fast != reflect.Invalid:
-		if readFast(b, c.fast, p) {
-			return nil
-		}
-	case c.refs:
-		if readRefs(b, (*[]Ref[any])(p)) {
-			return nil
-		}
-	}
-	v := reflect.NewAt(c.typ, p)
-	err := decMode.Unmarshal(b, v.Interface())
-	if err != nil && c.traits.deep {
-		v.Elem().SetZero()
-		err = decModeAny.Unmarshal(b, v.Interface()) // an any may hold a map with non-string keys
+// decode reads the value at p from b. It may point into b only with inPlace.
+func (c *codec) decode(p unsafe.Pointer, f ipc.Format, b []byte, inPlace bool) (err error) {
+	switch f {
+	case ipc.FormatRaw:
+		return c.decodeRaw(p, b, inPlace)
+	case ipc.FormatGo:
+		err = c.decodeGo(p, b, inPlace)
+	case ipc.FormatCBOR:
+		err = c.decodeCBOR(p, b)
+	default:
+		err = fmt.Errorf("the value has unknown format %d (Go cannot read what Python has pickled)", f)
 	}
 	if err != nil {
 		return fmt.Errorf("decode %s: %w", c.typ, err)
 	}
 	return nil
+}
+
+// decodeGo reads Go's own encoding. RefOf lets a program ask for a value as another type, such as any. That is
+// converted by way of CBOR, which matches fields by name.
+func (c *codec) decodeGo(p unsafe.Pointer, b []byte, inPlace bool) error {
+	err := c.plan.Decode(valueHost{}, b, p, inPlace)
+	if !errors.Is(err, govalue.ErrOtherType) {
+		return err
+	}
+	written := govalue.TypeOf(b)
+	if written == nil {
+		return err
+	}
+	v := reflect.New(written)
+	if err := govalue.For(written).Decode(valueHost{}, b, v.UnsafePointer(), inPlace); err != nil {
+		return err
+	}
+	var e encoder
+	defer e.letGo()
+	b, err = e.EncodeUntyped(v.Interface())
+	if err != nil {
+		return err
+	}
+	return unmarshal(b, reflect.NewAt(c.typ, p))
+}
+
+// decodeCBOR reads CBOR, or a pair. Of a pair it takes the CBOR only if the writer's build has other types.
+func (c *codec) decodeCBOR(p unsafe.Pointer, b []byte) error {
+	if c.fast != reflect.Invalid && readFast(b, c.fast, p) || c.refs && readRefs(b, (*[]Ref[any])(p)) {
+		return nil
+	}
+	v := reflect.NewAt(c.typ, p)
+	b, inGo := ipc.SplitPair(ipc.FormatCBOR, b)
+	if inGo != nil {
+		err := c.plan.Decode(valueHost{}, inGo, p, false)
+		if !errors.Is(err, govalue.ErrOtherType) && !errors.Is(err, govalue.ErrUnknownType) {
+			return err
+		}
+		valueHost{}.Warn(fmt.Sprintf("a %s is read by the names of its fields, and may lack parts: %v", c.typ, err))
+		v.Elem().SetZero()
+	}
+	return unmarshal(b, v)
+}
+
+// unmarshal reads CBOR into what v points to.
+func unmarshal(b []byte, v reflect.Value) (err error) {
+	defer recoverMarshaler(&err)
+	err = decMode.Unmarshal(b, v.Interface())
+	if err != nil && traitsOf(v.Type()).deep {
+		v.Elem().SetZero()
+		err = decModeAny.Unmarshal(b, v.Interface()) // an any may hold a map with non-string keys
+	}
+	return err
 }
 
 // readRefs reads an array of refs without reflection. Refs of all types have one layout. It reports
@@ -331,9 +277,9 @@ func readRefs(b []byte, to *[]Ref[any]) bool {
 // refSize is the length of a ref in CBOR: a head of two bytes, and the ID.
 const refSize = 2 + len(shared.ObjectID{})
 
-// decodeRaw stores at p the slice whose memory is b. With view it points into b, if that is
+// decodeRaw stores at p the slice whose memory is b. With inPlace it points into b, if that is
 // aligned.
-func (c *codec) decodeRaw(p unsafe.Pointer, b []byte, view bool) error {
+func (c *codec) decodeRaw(p unsafe.Pointer, b []byte, inPlace bool) error {
 	if c.raw == 0 && c.typ.Kind() == reflect.Slice && narrow(c.typ.Elem()) && len(b)%8 == 0 {
 		return c.decodeNarrow(p, b)
 	}
@@ -341,7 +287,7 @@ func (c *codec) decodeRaw(p unsafe.Pointer, b []byte, view bool) error {
 		return fmt.Errorf("decode %s: a raw slice of %d bytes does not fit that type", c.typ, len(b))
 	}
 	n := len(b) / int(c.raw)
-	if view && n > 0 && uintptr(unsafe.Pointer(&b[0]))%8 == 0 {
+	if inPlace && n > 0 && uintptr(unsafe.Pointer(&b[0]))%8 == 0 {
 		*(*sliceHeader)(p) = sliceHeader{unsafe.Pointer(&b[0]), n, n}
 		return nil
 	}

@@ -159,10 +159,7 @@ var codeErrors = map[shared.Code][]error{
 func errorOf(f *shared.Failure) error {
 	switch f.Code {
 	case shared.CodeApp:
-		return &TaskError{
-			Function: f.Function, TaskID: f.TaskID, Peer: f.Peer, Message: f.Message, Stack: f.Stack,
-			Attempt: f.Attempt, PID: f.PID, Host: f.Host, causes: causesOf(f.Causes), failures: f.Causes,
-		}
+		return taskErrorOf(f)
 	case shared.CodeCountMismatch:
 		return &CountMismatchError{Want: f.Want, Got: f.Got}
 	}
@@ -182,4 +179,11 @@ func errorOf(f *shared.Failure) error {
 		}
 	}
 	return &systemError{kinds: kinds, text: text}
+}
+
+func taskErrorOf(f *shared.Failure) *TaskError {
+	return &TaskError{
+		Function: f.Function, TaskID: f.TaskID, Peer: f.Peer, Message: f.Message, Stack: f.Stack,
+		Attempt: f.Attempt, PID: f.PID, Host: f.Host, causes: causesOf(f.Causes), failures: f.Causes,
+	}
 }

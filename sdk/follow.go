@@ -190,9 +190,9 @@ func (f *follower) contextOver(calls []uint32) {
 func whyOver(ctx context.Context) *shared.Failure {
 	cause := context.Cause(ctx)
 	f := shared.Fail(shared.CodeCancelled, "the context that it was called with has ended: %v", cause)
-	f.Causes = causesIn(errors.Join(cause, ctx.Err()))
+	f.Causes = causesIn(errors.Join(cause, ctx.Err()), anyBuild)
 	if len(ipc.Marshal(f)) > ipc.MaxWhy {
-		f.Message, f.Causes = clip(f.Message, ipc.MaxReason), causesIn(ctx.Err())
+		f.Message, f.Causes = clip(f.Message, ipc.MaxReason), causesIn(ctx.Err(), anyBuild)
 	}
 	return f
 }

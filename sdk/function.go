@@ -2,15 +2,18 @@ package raygo
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/internal/govalue"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -77,14 +80,19 @@ func (f *function) register(fn any, result reflect.Type, params []reflect.Type, 
 	if err != nil {
 		panic(fmt.Sprintf("raygo: %s: %v", f.caller, err))
 	}
+	if plain, isGeneric := strings.CutSuffix(name, genericSuffix); isGeneric {
+		// The linker's name lacks the type arguments, so the function's own types tell instances apart.
+		types := instanceOf(f.state, result, params)
+		name, f.full = plain+types, strings.TrimSuffix(f.full, genericSuffix)+types
+	}
 	f.name = name
 	for i, p := range params {
-		if err := checkType(p); err != nil {
+		if err := govalue.Register(p); err != nil {
 			panic(fmt.Sprintf("raygo: %s: argument %d of %s: %v", f.caller, i+1, name, err))
 		}
 		f.params = append(f.params, codecFor(p))
 	}
-	if err := checkType(result); err != nil {
+	if err := govalue.Register(result); err != nil {
 		panic(fmt.Sprintf("raygo: %s: result of %s: %v", f.caller, name, err))
 	}
 	f.result = codecFor(result)
@@ -101,6 +109,25 @@ func (f *function) register(fn any, result reflect.Type, params []reflect.Type, 
 	return co
 }
 
+// genericSuffix ends the linker's name of each instance of a generic function.
+const genericSuffix = "[...]"
+
+// instanceOf returns the types of a function as a part of its name, such as "[[]int,int]". state may be nil.
+func instanceOf(state, result reflect.Type, params []reflect.Type) string {
+	const longest = 120
+	var names []string
+	for _, t := range slices.Concat([]reflect.Type{state}, params, []reflect.Type{result}) {
+		if t != nil {
+			names = append(names, t.String())
+		}
+	}
+	list := strings.Join(names, ",")
+	if len(list) > longest {
+		list = fmt.Sprintf("%s#%.6x", clip(list, longest), sha256.Sum256([]byte(list)))
+	}
+	return "[" + list + "]"
+}
+
 // enter adds f to the registry, under its full name if another package has a
 // function of the same short one.
 func (f *function) enter() {
@@ -111,6 +138,10 @@ func (f *function) enter() {
 		f.name = f.full
 		have = registry.byName[f.name]
 	}
+	if have != nil && strings.HasSuffix(f.name, "]") {
+		panic(fmt.Sprintf("raygo: %s: %s is registered already, at %s: instances of a generic function must "+
+			"differ in a parameter or in the result", f.caller, f.name, have.caller))
+	}
 	if have != nil {
 		panic(fmt.Sprintf("raygo: %s: %s is registered already, at %s: register it once, "+
 			"in a package-level variable, and use Options for variants", f.caller, f.name, have.caller))
@@ -118,8 +149,8 @@ func (f *function) enter() {
 	registry.byName[f.name] = f
 }
 
-// shortName turns the linker's name of a function into package.function. It rejects closures,
-// method values and instances of generic functions.
+// shortName turns the linker's name of a function into package.function. It rejects closures
+// and method values.
 func shortName(full string) (string, error) {
 	path, last := "", full
 	if i := strings.LastIndexByte(full, '/'); i >= 0 {
@@ -134,8 +165,8 @@ func shortName(full string) (string, error) {
 		return "", fmt.Errorf("%s%s is a method value: it carries its receiver, which other processes do not have; "+
 			"register a package-level function and pass the receiver as an argument", path,
 			strings.TrimSuffix(last, "-fm"))
-	case strings.Contains(rest, "."):
-		return "", fmt.Errorf("%s is a function literal, a closure or an instance of a generic function: "+
+	case strings.Contains(strings.TrimSuffix(rest, genericSuffix), "."):
+		return "", fmt.Errorf("%s is a function literal, a closure or an instance made inside generic code: "+
 			"workers find functions by name, so register a named package-level function and pass what it needs as "+
 			"arguments", full)
 	}

@@ -26,7 +26,7 @@ const (
 // The value can still be fetched later, unless that deadline also cancelled the call. With a
 // deadline that has already passed, Get only polls.
 //
-// A large slice of bytes or numbers may be a read-only view; see "Values" in the package comment.
+// The value is the caller's own copy. To read a large slice in place, see [View].
 func Get[T any](ctx context.Context, ref Ref[T]) (T, error) {
 	var v T
 	err := getInto(ctx, ref.h, codecOf[T](), unsafe.Pointer(&v))
@@ -188,103 +188,4 @@ func (o *outcome) failure(id shared.ObjectID) error {
 		return fmt.Errorf("object %s failed, and its failure cannot be read: %w", id, err)
 	}
 	return errorOf(&f)
-}
-
-// fromStore reads the value of e from the arena into p. Raw memory becomes a view if the budget allows.
-// Anything else is copied. It reports false if o is no longer e's outcome, and the caller must start over.
-func (sc *scope) fromStore(e *entry, o *outcome, c *codec, p unsafe.Pointer) (bool, error) {
-	s, st := sc.s, o.stored
-	s.mu.Lock()
-	if e.out.Load() != o {
-		s.mu.Unlock()
-		return false, nil
-	}
-	st.users++
-	view := o.format == ipc.FormatRaw && c.raw > 0 && !sc.copies(st)
-	if view && st.view == nil {
-		s.pinned.Add(s.arena.memoryOf(st))
-	}
-	mapped := st.view
-	s.mu.Unlock()
-	var err error
-	switch {
-	case view && mapped == nil:
-		err = sc.giveView(e, st, c, p)
-	case view:
-		err = c.decode(p, o.format, mapped, true)
-	default:
-		err = s.copyOut(o, c, p)
-	}
-	s.mu.Lock()
-	st.users--
-	if st.users == 0 && st.view == nil && e.out.Load() == o {
-		e.out.Store(&outcome{kind: ipc.ValueElsewhere, format: o.format, size: o.size})
-		s.unpin(e.id)
-	}
-	s.mu.Unlock()
-	return true, err
-}
-
-// copies reports whether the value must be copied: the scope asks for copies, or a new view would exceed the
-// bytes that the peer lets this process keep pinned. s.mu is held.
-func (sc *scope) copies(st *stored) bool {
-	return sc.copy || (st.view == nil && uint64(sc.s.pinned.Load()+sc.s.arena.memoryOf(st)) > sc.s.welcome.ViewBudget)
-}
-
-// giveView maps a value and stores the slice over it at p.
-func (sc *scope) giveView(e *entry, st *stored, c *codec, p unsafe.Pointer) error {
-	s := sc.s
-	b, err := s.arena.view(st)
-	s.mu.Lock()
-	if err != nil || st.view != nil {
-		s.pinned.Add(-s.arena.memoryOf(st)) // another goroutine was first, or there is no view
-	}
-	if err == nil && st.view == nil {
-		st.view = b
-		if sc.task != nil {
-			sc.task.views = append(sc.task.views, e)
-		}
-		b = nil
-	}
-	view := st.view
-	s.mu.Unlock()
-	if b != nil && err == nil {
-		_ = unmap(b)
-	}
-	if err != nil {
-		return err
-	}
-	return c.decode(p, ipc.FormatRaw, view, true)
-}
-
-// copyOut copies a value out of the arena and decodes it.
-func (s *attachment) copyOut(o *outcome, c *codec, p unsafe.Pointer) error {
-	if o.format == ipc.FormatRaw && c.raw > 0 {
-		n := int(o.stored.size) / int(c.raw)
-		reflect.NewAt(c.typ, p).Elem().Set(reflect.MakeSlice(c.typ, n, n))
-		return s.arena.read(o.stored, c.rawBytes(p))
-	}
-	b := make([]byte, o.stored.size)
-	if err := s.arena.read(o.stored, b); err != nil {
-		return err
-	}
-	return s.decode(c, p, o.format, b)
-}
-
-// dropView unmaps the view of e's value that Get gave out, if there is one, and lets the peer evict the
-// value.
-func (s *attachment) dropView(e *entry) {
-	s.mu.Lock()
-	o := e.out.Load()
-	var view []byte
-	if o != nil && o.stored != nil && o.stored.view != nil {
-		view, o.stored.view = o.stored.view, nil
-		s.pinned.Add(-s.arena.memoryOf(o.stored))
-		e.out.Store(&outcome{kind: ipc.ValueElsewhere, format: o.format, size: o.size})
-		s.unpin(e.id)
-	}
-	s.mu.Unlock()
-	if view != nil {
-		_ = unmap(view)
-	}
 }

@@ -32,7 +32,13 @@ func GetAll[T any](ctx context.Context, refs []Ref[T]) ([]T, error) {
 		}
 		sc = next
 	}
-	sc.s.hints.manyAtOnce(len(refs), at, sc.s.welcome.ViewBudget)
+	size := sizeInStore(len(refs), at)
+	sc.s.hints.manyAtOnce(len(refs), size, sc.s.welcome.ViewBudget)
+	if sc.task != nil && size >= shareFrom { // They may be the pieces of one table.
+		whole := *sc
+		whole.together = size
+		ctx = context.WithValue(ctx, scopeKey{}, &whole)
+	}
 	ahead := 0
 	for i := range refs {
 		if i >= ahead {
@@ -146,4 +152,17 @@ func (sc *scope) wantAhead(i, n int, at func(int) *handle) int {
 		_, _ = s.out.append(ipc.AppendWant(nil, ipc.WantValue, want))
 	}
 	return max(i, 1)
+}
+
+// sizeInStore adds up the values that have not been fetched yet.
+func sizeInStore(n int, at func(int) *handle) uint64 {
+	var size uint64
+	for i := range n {
+		if hd := at(i); hd != nil {
+			if o := hd.e.out.Load(); o != nil && o.kind == ipc.ValueElsewhere {
+				size += o.size
+			}
+		}
+	}
+	return size
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"hash/maphash"
 	"os"
-	"reflect"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,7 +11,6 @@ import (
 	"unsafe"
 
 	shared "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // HintsEnv names the environment variable that silences hints when it is "off".
@@ -123,17 +121,8 @@ func (h *hints) leaked(id shared.ObjectID) {
 		"so its object stays until Release or the end of the job; pass refs as arguments and results", id)
 }
 
-// manyAtOnce warns if a GetAll exceeds the budget for views, because the rest is copied to the
-// heap.
-func (h *hints) manyAtOnce(n int, at func(int) *handle, budget uint64) {
-	var size uint64
-	for i := range n {
-		if hd := at(i); hd != nil {
-			if o := hd.e.out.Load(); o != nil && o.kind == ipc.ValueElsewhere {
-				size += o.size
-			}
-		}
-	}
+// manyAtOnce warns if a GetAll of n values with size bytes is large for the machine.
+func (h *hints) manyAtOnce(n int, size, budget uint64) {
 	if size <= budget {
 		return
 	}
@@ -143,15 +132,11 @@ func (h *hints) manyAtOnce(n int, at func(int) *handle, budget uint64) {
 		"get them in batches, or use AsCompleted", n, size>>20)
 }
 
-// hidden warns about unexported fields in a function's parameters and result.
-func (h *hints) hidden(f *function) {
-	seen := map[reflect.Type]bool{}
+// warnOfOmitted warns about the fields in a function's parameters and result that arrive empty.
+func (f *function) warnOfOmitted() {
 	for _, c := range append([]*codec{f.result}, f.params...) {
-		if name := hiddenField(c.typ, seen); name != "" {
-			h.mu.Lock()
-			h.tell("hidden "+name, "%s takes or returns a struct with a field that is not "+
-				"exported: %s arrives empty; export it, or tag it `cbor:\"-\"` if that is intended", f.name, name)
-			h.mu.Unlock()
+		for _, text := range c.plan.Survey().Omitted {
+			valueHost{}.Warn(text)
 		}
 	}
 }

@@ -15,6 +15,8 @@ type inbound struct {
 	exec ipc.Execute
 	// index finds exec.Values by ID. It is nil until valueOf has to search more than 8 of them.
 	index map[shared.ObjectID]*ipc.Value
+	// gathered is the size of all stored values of the All that is being decoded.
+	gathered uint64
 }
 
 // reset lets go of the frame, and keeps the room of its list of arguments.
@@ -84,7 +86,7 @@ func (in *inbound) object(id shared.ObjectID, c *codec, p unsafe.Pointer) error 
 	case ipc.ValueInline:
 		return in.r.w.s.decode(c, p, v.Format, v.Bytes)
 	case ipc.ValueStored:
-		return in.stored(v, c, p)
+		return in.stored(id, v, c, p)
 	case ipc.ValueFailed:
 		return outcomeOf(v).failure(id)
 	case ipc.ValueComposite:
@@ -96,20 +98,21 @@ func (in *inbound) object(id shared.ObjectID, c *codec, p unsafe.Pointer) error 
 	}
 }
 
-// stored reads a value from the arena. Unless the task gets copies, raw memory is mapped, and stays valid
-// until the task ends.
-func (in *inbound) stored(v *ipc.Value, c *codec, p unsafe.Pointer) error {
-	s := in.r.w.s
+// stored reads a value from the arena. An actor always gets a copy, since it is made to keep things.
+func (in *inbound) stored(id shared.ObjectID, v *ipc.Value, c *codec, p unsafe.Pointer) error {
+	r, s := in.r, in.r.w.s
 	st := &stored{offset: v.Offset, size: v.Size}
-	if v.Format != ipc.FormatRaw || c.raw == 0 || in.r.scope.copy {
+	var m *mapping
+	if r.actor == nil {
+		m = s.arena.mapValue(id, st, r.scope.accessTo(c, v.Format, max(v.Size, in.gathered)))
+	}
+	if m == nil {
 		return s.copyOut(&outcome{format: v.Format, stored: st}, c, p)
 	}
-	b, err := s.arena.view(st)
-	if err != nil {
-		return err
-	}
-	in.r.maps = append(in.r.maps, b)
-	return c.decode(p, v.Format, b, true)
+	s.mu.Lock()
+	r.loans = append(r.loans, loan{mapping: m})
+	s.mu.Unlock()
+	return c.decode(p, v.Format, m.bytes, true)
 }
 
 // gather decodes the values of many objects into one slice.
@@ -120,6 +123,12 @@ func (in *inbound) gather(ids []shared.ObjectID, c *codec, p unsafe.Pointer) err
 	elem := codecFor(c.typ.Elem())
 	reflect.NewAt(c.typ, p).Elem().Set(reflect.MakeSlice(c.typ, len(ids), len(ids)))
 	data := (*sliceHeader)(p).data
+	defer func() { in.gathered = 0 }()
+	for _, id := range ids {
+		if v, err := in.valueOf(id); err == nil {
+			in.gathered += v.Size
+		}
+	}
 	for i, id := range ids {
 		if err := in.object(id, elem, unsafe.Add(data, uintptr(i)*elem.size)); err != nil {
 			return err

@@ -178,7 +178,7 @@ func (out *outbound) failWith(err error) {
 	if errors.As(err, &p) {
 		f.Stack = p.stack
 	}
-	f.Causes = causesIn(err)
+	f.Causes = causesIn(err, r.class.readers())
 	out.fail(f)
 	matches := slices.ContainsFunc(f.Causes, func(c shared.Cause) bool { return slices.Contains(opts.RetryOn, c.Name) })
 	if opts.RetryExceptions || matches {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 	"unsafe"
 
 	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/internal/govalue"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -53,11 +55,11 @@ const maxReplicas = 1024
 
 // putValue encodes the value at p and makes an object of it.
 func (sc *scope) putValue(ctx context.Context, c *codec, p unsafe.Pointer) (*handle, error) {
-	if isLinked(c.typ) {
+	if govalue.IsLink(c.typ) || c.typ.Kind() == reflect.Pointer && govalue.IsLink(c.typ.Elem()) {
 		return nil, fmt.Errorf(
 			"put a %s: it is a ref already; pass it on as it is, or put a struct or slice that holds it", c.typ)
 	}
-	if err := checkType(c.typ); err != nil {
+	if err := c.plan.Survey().Refused; err != nil {
 		return nil, fmt.Errorf("put: %w", err)
 	}
 	if c.isRaw(p) && len(c.rawBytes(p)) > sc.s.inFrame() {
@@ -68,6 +70,7 @@ func (sc *scope) putValue(ctx context.Context, c *codec, p unsafe.Pointer) (*han
 	}
 	e := newEncoder(sc.s)
 	defer e.free()
+	e.readers = sc.readers()
 	f, err := e.append(c, p)
 	if err != nil {
 		return nil, fmt.Errorf("put: %w", err)
@@ -203,7 +206,7 @@ func (s *attachment) alloced(r *ipc.Resolved) {
 }
 
 // Release gives up refs at once, without waiting for the garbage collector. Afterwards this process
-// must not use any ref to the same objects, nor slices that Get returned as views of them.
+// must not use any ref to the same objects, nor a [View] of them.
 // Releasing a stream closes it. Releasing the last handle of an actor ends that, after its unfinished calls.
 func Release(refs ...AnyRef) {
 	for _, r := range refs {
@@ -222,14 +225,16 @@ func Release(refs ...AnyRef) {
 // ref fail with ErrObjectFreed.
 func (s *attachment) releaseHandle(h *handle) {
 	e := h.e
-	s.dropView(e)
 	s.mu.Lock()
+	if o := e.out.Load(); o != nil && o.stored != nil && o.stored.view != nil {
+		s.endLoan(loan{o.stored.view, e, o})
+	}
 	holds, kept := e.holds, e.kept
 	e.holds, e.kept = 0, false
 	s.table.drop(e)
 	if e.out.Load() != freed {
-		if o := e.out.Load(); o != nil && o.kind == ipc.ValueStored {
-			s.unpin(e.id)
+		if o := e.out.Load(); o != nil && o.kind == ipc.ValueStored && o.stored.users == 0 {
+			s.unpin(e.id) // Otherwise its last user does.
 		}
 		if e.waiters != nil {
 			defer s.poke()

@@ -57,10 +57,11 @@ func declarePython(name string, yields bool, result reflect.Type, params []refle
 	if !strings.Contains(strings.Trim(name, "."), ".") {
 		panic(fmt.Sprintf("raygo: %s: a Python function is named module.function, not %q", f.caller, name))
 	}
+	callsPython.Store(true)
 	var types []string
 	var codecs []*codec
 	for _, t := range append([]reflect.Type{result}, params...) {
-		if err := checkType(t); err != nil {
+		if err := checkCBOR(t); err != nil {
 			panic(fmt.Sprintf("raygo: %s: %s: %v", f.caller, name, err))
 		}
 		c := codecFor(t)
@@ -114,7 +115,7 @@ func (f *function) forPython(o *shared.Options) (*function, *shared.Failure) {
 // selfDescribing returns a copy of c that sends slices of numbers as CBOR arrays, which Python can read
 // without knowing their type. Bytes stay raw.
 func (c *codec) selfDescribing() *codec {
-	d := &codec{typ: c.typ, fast: c.fast, size: c.size, traits: c.traits, stream: c.stream}
+	d := &codec{typ: c.typ, plan: c.plan, noCBOR: c.noCBOR, fast: c.fast, size: c.size, traits: c.traits, stream: c.stream}
 	if c.raw > 0 && c.typ.Elem().Kind() == reflect.Uint8 {
 		d.raw = c.raw
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,8 +18,8 @@ import (
 // Ref stands for a value of type T that may not exist yet. It is small and comparable: two refs to
 // the same object are equal.
 //
-// A ref can be part of an argument or result, and then arrives as a ref. Inside an any, it arrives
-// as the bytes of its ID, because its type is not known.
+// A ref can be part of an argument or result, and then arrives as a ref. Inside an any, its type
+// must be registered: see [RegisterType].
 type Ref[T any] struct {
 	_ [0]*T
 	h *handle
@@ -39,6 +40,8 @@ type link struct {
 }
 
 var errZeroRef = errors.New("this is the zero Ref: no call made it")
+
+var errNestedStream = errors.New("a stream must be an argument of its own, not a part of another value")
 
 // ID returns the object's ID in hexadecimal, or "" for the zero Ref and for a call that could not
 // be made. In a detached job, calling ID keeps the object until Release or the end of the job, so
@@ -71,8 +74,7 @@ func linkOf(r AnyRef) link {
 // be made.
 func (l link) travel() (*handle, shared.ObjectID, error) {
 	if l.st != nil {
-		return nil, shared.ObjectID{},
-			errors.New("a stream must be an argument of its own, not a part of another value")
+		return nil, shared.ObjectID{}, errNestedStream
 	}
 	if l.h == nil {
 		return nil, shared.ObjectID{}, nil
@@ -193,15 +195,20 @@ func setOpenSessions(open []*attachment) {
 // decode reads a copy of a value, and gives the refs in it to s. That matters where one process has several
 // sessions of a job, as the driver and the workers of a simulation are.
 func (s *attachment) decode(c *codec, p unsafe.Pointer, f ipc.Format, b []byte) error {
-	if !c.traits.links {
-		return c.decode(p, f, b, false)
+	return s.decodeFrom(c, p, f, b, false)
+}
+
+// decodeFrom is decode for a caller that may give b up. With inPlace, the value may point into it.
+func (s *attachment) decodeFrom(c *codec, p unsafe.Pointer, f ipc.Format, b []byte, inPlace bool) error {
+	if c.fast != reflect.Invalid || !c.plan.Survey().Links && !c.traits.links {
+		return c.decode(p, f, b, inPlace)
 	}
 	sessions.reading.Add(1)
 	defer sessions.reading.Add(-1)
 	if severalSessions() {
 		defer s.decodeRefs()()
 	}
-	return c.decode(p, f, b, false)
+	return c.decode(p, f, b, inPlace)
 }
 
 // decodeRefs gives s the refs that this process decodes until done is called.

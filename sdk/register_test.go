@@ -29,14 +29,9 @@ func (m method) call(context.Context) (int, error) { return m.n, nil }
 
 type hidden struct{ mu sync.Mutex } //nolint:unused // it is about the type, which nobody makes
 
-type knows struct{ Err error }
-
 func chanFn(context.Context, chan int) (int, error)            { return 0, nil }
 func funcFn(context.Context) (struct{ F func() }, error)       { return struct{ F func() }{}, nil }
-func complexFn(context.Context, []complex128) (int, error)     { return 0, nil }
 func hiddenFn(context.Context, map[string]hidden) (int, error) { return 0, nil }
-func ifaceFn(context.Context, knows) (int, error)              { return 0, nil }
-func genericFn[T any](_ context.Context, v T) (T, error)       { return v, nil }
 func optionsFn(context.Context) (int, error)                   { return 0, nil }
 
 // behaviour 4, behaviour 251
@@ -49,16 +44,14 @@ func TestRegistrationRefuses(t *testing.T) {
 		"closure": {
 			func() { raygo.Func0(func(context.Context) (int, error) { return n, nil }) }, "function literal",
 		},
-		"method value": {func() { raygo.Func0(method{1}.call) }, "method value"},
-		"generic":      {func() { raygo.Func1(genericFn[int]) }, "generic"},
-		"nil":          {func() { raygo.Func0[int](nil) }, "nil"},
-		"twice":        {func() { raygo.Func1(squareFn) }, "registered already, at "},
-		"chan":         {func() { raygo.Func1(chanFn) }, "argument 1"},
-		"func":         {func() { raygo.Func0(funcFn) }, ".F: a func cannot"},
-		"complex":      {func() { raygo.Func1(complexFn) }, "complex128"},
-		"hidden":       {func() { raygo.Func1(hiddenFn) }, "no exported fields"},
-		"interface":    {func() { raygo.Func1(ifaceFn) }, ".Err: an interface with methods"},
-		"option":       {func() { raygo.Func0(optionsFn, raygo.NumCPUs(-1)) }, "negative"},
+		"method value":  {func() { raygo.Func0(method{1}.call) }, "method value"},
+		"generic twice": {func() { raygo.Func1(sortFn[int]) }, "generic"},
+		"nil":           {func() { raygo.Func0[int](nil) }, "nil"},
+		"twice":         {func() { raygo.Func1(squareFn) }, "registered already, at "},
+		"chan":          {func() { raygo.Func1(chanFn) }, "argument 1"},
+		"func":          {func() { raygo.Func0(funcFn) }, ".F: a func cannot"},
+		"hidden":        {func() { raygo.Func1(hiddenFn) }, "no exported fields"},
+		"option":        {func() { raygo.Func0(optionsFn, raygo.NumCPUs(-1)) }, "negative"},
 	} {
 		got := panicOf(c.f)
 		if !strings.Contains(got, c.want) || !strings.Contains(got, "register_test.go:") {

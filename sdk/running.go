@@ -48,7 +48,6 @@ type running struct {
 	// nanoseconds.
 	progress atomic.Int64
 	start    time.Time
-	maps     [][]byte // views of arguments, unmapped at the end
 	// streams has the streams among the arguments, which are closed when the task ends.
 	streams []*streamCore
 	from    uint32 // items that earlier attempts yielded
@@ -58,8 +57,8 @@ type running struct {
 	state    blockState
 	blockers int       // the task's goroutines that wait in blocked
 	waits    []*waiter // those that are done with that, and wait for Resume to give the CPU back
-	views    []*entry  // views that Get gave out
-	credit   uint32    // items of the task's stream that were consumed
+	loans    []loan
+	credit   uint32 // items of the task's stream that were consumed
 	// creditWait is the generator's wait for items to be consumed. It is nil while the generator
 	// runs.
 	creditWait *waiter
@@ -88,7 +87,7 @@ func (w *worker) begin(frame []byte) *running {
 		delete(w.resume, e.Task)
 	}
 	w.s.mu.Unlock()
-	r.scope = scope{s: w.s, task: r, copy: r.actor != nil} // an actor may keep and change what it is given
+	r.scope = scope{s: w.s, task: r}
 	switch {
 	case r.class == nil:
 		r.refused = shared.Fail(shared.CodeSetup,
@@ -128,6 +127,7 @@ func (w *worker) invoke(r *running, out *outbound) {
 		out.fail(r.refused)
 		return
 	}
+	out.enc.readers = r.class.readers()
 	ctx := r.ctx
 	if d := r.class.class.Options.Timeout; d > 0 {
 		ctx, r.stopTimer = context.WithTimeoutCause(r.ctx, d, ErrTaskTimeout)
@@ -175,13 +175,12 @@ func (w *worker) ended(r *running, out *outbound) {
 	if marked {
 		w.earlier = mark
 	}
-	views := r.views
-	r.views = nil
+	for _, l := range r.loans { // before the result, at which the peer unpins the arguments
+		s.endLoan(l)
+	}
+	r.loans = nil
 	idle := w.dismiss(r)
 	s.mu.Unlock()
-	for _, e := range views {
-		s.dropView(e)
-	}
 	w.ran.Store(true)
 	if w.leaving.Load() {
 		if idle {
@@ -191,9 +190,6 @@ func (w *worker) ended(r *running, out *outbound) {
 	}
 	out.send()
 	w.unsent.Add(1)
-	for _, b := range r.maps {
-		_ = unmap(b)
-	}
 }
 
 // failure makes a failure of this attempt.

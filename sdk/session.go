@@ -105,7 +105,9 @@ func WithSession(ctx context.Context, s *Session) context.Context {
 type scope struct {
 	s    *attachment
 	task *running // nil in a driver
-	copy bool     // values are copied out of the store, never viewed
+	copy bool     // values are copied out of the store, never mapped
+	// together is the size of all values of a GetAll that is in progress.
+	together uint64
 
 	// base is the scope's own context, if calls should survive its end; see follow.
 	base context.Context
@@ -179,7 +181,7 @@ func (c *config) hello(role ipc.Role) (*ipc.Hello, error) {
 	}
 	if c.attach == "" { // an existing job keeps the settings of its first driver
 		h.Args, h.Env = os.Args, c.environment(os.Environ())
-		h.Private = c.private
+		h.Env, h.Private = append(h.Env, ipc.PairsSetting), c.private
 		if c.namespace != "" {
 			h.Env = append(h.Env, ipc.NamespaceVariable+"="+c.namespace)
 		}

@@ -63,7 +63,10 @@ func (t *Task0[R]) Options(opts ...Option) *Task0[R] {
 
 // Local is like [Task1.Local].
 func (t *Task0[R]) Local(ctx context.Context) (R, error) {
-	return t.fn(ctx)
+	if err := t.options.f.localArguments(); err != nil {
+		return *new(R), err
+	}
+	return localResult(t.fn(ctx))
 }
 
 // Task1 is a remote function of 1 parameter.
@@ -140,9 +143,12 @@ func (t *Task1[A, R]) Options(opts ...Option) *Task1[A, R] {
 	return &Task1[A, R]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local calls the function here, without a cluster.
+// Local calls the function here, without a cluster. Values are copied as on a cluster.
 func (t *Task1[A, R]) Local(ctx context.Context, a A) (R, error) {
-	return t.fn(ctx, a)
+	if err := t.options.f.localArguments(&a); err != nil {
+		return *new(R), err
+	}
+	return localResult(t.fn(ctx, a))
 }
 
 // Task2 is a remote function of 2 parameters.
@@ -215,7 +221,10 @@ func (t *Task2[A, B, R]) Options(opts ...Option) *Task2[A, B, R] {
 
 // Local is like [Task1.Local].
 func (t *Task2[A, B, R]) Local(ctx context.Context, a A, b B) (R, error) {
-	return t.fn(ctx, a, b)
+	if err := t.options.f.localArguments(&a, &b); err != nil {
+		return *new(R), err
+	}
+	return localResult(t.fn(ctx, a, b))
 }
 
 // Task3 is a remote function of 3 parameters.
@@ -296,7 +305,10 @@ func (t *Task3[A, B, C, R]) Options(opts ...Option) *Task3[A, B, C, R] {
 
 // Local is like [Task1.Local].
 func (t *Task3[A, B, C, R]) Local(ctx context.Context, a A, b B, c C) (R, error) {
-	return t.fn(ctx, a, b, c)
+	if err := t.options.f.localArguments(&a, &b, &c); err != nil {
+		return *new(R), err
+	}
+	return localResult(t.fn(ctx, a, b, c))
 }
 
 // Task4 is a remote function of 4 parameters.
@@ -385,7 +397,10 @@ func (t *Task4[A, B, C, D, R]) Options(opts ...Option) *Task4[A, B, C, D, R] {
 
 // Local is like [Task1.Local].
 func (t *Task4[A, B, C, D, R]) Local(ctx context.Context, a A, b B, c C, d D) (R, error) {
-	return t.fn(ctx, a, b, c, d)
+	if err := t.options.f.localArguments(&a, &b, &c, &d); err != nil {
+		return *new(R), err
+	}
+	return localResult(t.fn(ctx, a, b, c, d))
 }
 
 // Task5 is a remote function of 5 parameters.
@@ -482,7 +497,10 @@ func (t *Task5[A, B, C, D, E, R]) Options(opts ...Option) *Task5[A, B, C, D, E, 
 
 // Local is like [Task1.Local].
 func (t *Task5[A, B, C, D, E, R]) Local(ctx context.Context, a A, b B, c C, d D, e E) (R, error) {
-	return t.fn(ctx, a, b, c, d, e)
+	if err := t.options.f.localArguments(&a, &b, &c, &d, &e); err != nil {
+		return *new(R), err
+	}
+	return localResult(t.fn(ctx, a, b, c, d, e))
 }
 
 // Generator0 is a remote generator of 0 parameters.
@@ -538,7 +556,10 @@ func (t *Generator0[R]) Options(opts ...Option) *Generator0[R] {
 
 // Local is like [Generator1.Local].
 func (t *Generator0[R]) Local(ctx context.Context) iter.Seq2[R, error] {
-	return t.fn(ctx)
+	if err := t.options.f.localArguments(); err != nil {
+		return func(yield func(R, error) bool) { yield(*new(R), err) }
+	}
+	return localItems(t.fn(ctx))
 }
 
 // Generator1 is a remote generator of 1 parameter.
@@ -605,9 +626,12 @@ func (t *Generator1[A, R]) Options(opts ...Option) *Generator1[A, R] {
 	return &Generator1[A, R]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local runs the generator here, without a cluster.
+// Local runs the generator here, without a cluster. Values are copied as on a cluster.
 func (t *Generator1[A, R]) Local(ctx context.Context, a A) iter.Seq2[R, error] {
-	return t.fn(ctx, a)
+	if err := t.options.f.localArguments(&a); err != nil {
+		return func(yield func(R, error) bool) { yield(*new(R), err) }
+	}
+	return localItems(t.fn(ctx, a))
 }
 
 // Generator2 is a remote generator of 2 parameters.
@@ -678,7 +702,10 @@ func (t *Generator2[A, B, R]) Options(opts ...Option) *Generator2[A, B, R] {
 
 // Local is like [Generator1.Local].
 func (t *Generator2[A, B, R]) Local(ctx context.Context, a A, b B) iter.Seq2[R, error] {
-	return t.fn(ctx, a, b)
+	if err := t.options.f.localArguments(&a, &b); err != nil {
+		return func(yield func(R, error) bool) { yield(*new(R), err) }
+	}
+	return localItems(t.fn(ctx, a, b))
 }
 
 // Generator3 is a remote generator of 3 parameters.
@@ -757,7 +784,10 @@ func (t *Generator3[A, B, C, R]) Options(opts ...Option) *Generator3[A, B, C, R]
 
 // Local is like [Generator1.Local].
 func (t *Generator3[A, B, C, R]) Local(ctx context.Context, a A, b B, c C) iter.Seq2[R, error] {
-	return t.fn(ctx, a, b, c)
+	if err := t.options.f.localArguments(&a, &b, &c); err != nil {
+		return func(yield func(R, error) bool) { yield(*new(R), err) }
+	}
+	return localItems(t.fn(ctx, a, b, c))
 }
 
 // Generator4 is a remote generator of 4 parameters.
@@ -844,7 +874,10 @@ func (t *Generator4[A, B, C, D, R]) Options(opts ...Option) *Generator4[A, B, C,
 
 // Local is like [Generator1.Local].
 func (t *Generator4[A, B, C, D, R]) Local(ctx context.Context, a A, b B, c C, d D) iter.Seq2[R, error] {
-	return t.fn(ctx, a, b, c, d)
+	if err := t.options.f.localArguments(&a, &b, &c, &d); err != nil {
+		return func(yield func(R, error) bool) { yield(*new(R), err) }
+	}
+	return localItems(t.fn(ctx, a, b, c, d))
 }
 
 // Generator5 is a remote generator of 5 parameters.
@@ -939,7 +972,10 @@ func (t *Generator5[A, B, C, D, E, R]) Options(opts ...Option) *Generator5[A, B,
 
 // Local is like [Generator1.Local].
 func (t *Generator5[A, B, C, D, E, R]) Local(ctx context.Context, a A, b B, c C, d D, e E) iter.Seq2[R, error] {
-	return t.fn(ctx, a, b, c, d, e)
+	if err := t.options.f.localArguments(&a, &b, &c, &d, &e); err != nil {
+		return func(yield func(R, error) bool) { yield(*new(R), err) }
+	}
+	return localItems(t.fn(ctx, a, b, c, d, e))
 }
 
 // Constructor0 makes actors whose state is an S, from 0 parameters.

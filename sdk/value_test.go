@@ -47,7 +47,6 @@ var (
 	echoString  = raygo.Func1(echoStringFn)
 	echoInt8    = raygo.Func1(echoInt8Fn)
 	echoCelsius = raygo.Func1(echoCelsiusFn)
-	writeToArg  = raygo.Func1(writeToArgFn)
 )
 
 func echoRecordFn(_ context.Context, r record) (record, error)       { return r, nil }
@@ -57,7 +56,6 @@ func echoAnyFn(_ context.Context, v any) (any, error)                { return v,
 func echoStringFn(_ context.Context, s string) (string, error)       { return s, nil }
 func echoInt8Fn(_ context.Context, n int8) (int8, error)             { return n, nil }
 func echoCelsiusFn(_ context.Context, n []celsius) (celsius, error)  { return n[0], nil }
-func writeToArgFn(_ context.Context, b []byte) (int, error)          { b[0] = 1; return 1, nil }
 
 // behaviour 2
 func TestValuesRoundTrip(t *testing.T) {
@@ -138,24 +136,24 @@ func TestRawSlicesOfAllSizes(t *testing.T) {
 }
 
 // behaviour 36
-func TestLargeValuesAreReadOnlyViews(t *testing.T) {
+func TestViewsAreSharedAndReadOnly(t *testing.T) {
 	c := soon(t)
 	ref, err := raygo.Put(c, make([]byte, 1<<20))
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, err := raygo.Get(c, ref)
+	a, err := raygo.Get(c, raygo.AsView(ref))
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := raygo.Get(c, ref)
+	b, err := raygo.Get(c, raygo.AsView(ref))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if &a[0] != &b[0] {
 		t.Error("two Gets copied the value")
 	}
-	_, err = raygo.Get(c, writeToArg.RemoteArgs(c, ref))
+	_, err = raygo.Get(c, writeToView.RemoteArgs(c, raygo.AsView(ref)))
 	if err == nil || !strings.Contains(err.Error(), "fault") {
 		t.Errorf("writing to a view: %v", err)
 	}

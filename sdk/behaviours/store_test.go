@@ -113,7 +113,7 @@ func TestTenTimesTheStore(t *testing.T) {
 		t.Fatalf("%d spill files for %d objects", len(files), n)
 	}
 	for i, r := range refs {
-		b, err := raygo.Get(ctx, r)
+		b, err := raygo.Get(ctx, raygo.AsView(r))
 		if err != nil || !bytes.Equal(b, blobOf(i, size)) {
 			t.Fatalf("object %d: %d bytes, %v", i, len(b), err)
 		}
@@ -167,7 +167,7 @@ func TestViewsStayWhereTheyAre(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	view, err := raygo.Get(ctx, r)
+	view, err := raygo.Get(ctx, raygo.AsView(r))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,7 +175,7 @@ func TestViewsStayWhereTheyAre(t *testing.T) {
 	if !bytes.Equal(view, blobOf(1000, 1<<20)) {
 		t.Fatal("the view changed under its reader")
 	}
-	if again, err := raygo.Get(ctx, r); err != nil || &again[0] != &view[0] {
+	if again, err := raygo.Get(ctx, raygo.AsView(r)); err != nil || &again[0] != &view[0] {
 		t.Fatalf("another view: %v", err)
 	}
 }

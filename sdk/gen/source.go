@@ -47,6 +47,9 @@ func (a arity) Args() string { return a.each("", ", $v Arg[$T]") }
 // Names is ", a, b".
 func (a arity) Names() string { return a.each("", ", $v") }
 
+// Addresses is "&a, &b".
+func (a arity) Addresses() string { return a.each(", ", "&$v") }
+
 // FuncTypes is ", A, B".
 func (a arity) FuncTypes() string { return a.each("", ", $T") }
 
@@ -143,9 +146,12 @@ func (t *Task{{.N}}[{{.Types}}]) Options(opts ...Option) *Task{{.N}}[{{.Types}}]
 	return &Task{{.N}}[{{.Types}}]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local calls the function here, without a cluster.
+// Local calls the function here, without a cluster. Values are copied as on a cluster.
 func (t *Task{{.N}}[{{.Types}}]) Local(ctx context.Context{{.Params}}) (R, error) {
-	return t.fn(ctx{{.Names}})
+	if err := t.options.f.localArguments({{.Addresses}}); err != nil {
+		return *new(R), err
+	}
+	return localResult(t.fn(ctx{{.Names}}))
 }
 `))
 
@@ -207,9 +213,12 @@ func (t *Generator{{.N}}[{{.Types}}]) Options(opts ...Option) *Generator{{.N}}[{
 	return &Generator{{.N}}[{{.Types}}]{options: t.options.with(opts), fn: t.fn}
 }
 
-// Local runs the generator here, without a cluster.
+// Local runs the generator here, without a cluster. Values are copied as on a cluster.
 func (t *Generator{{.N}}[{{.Types}}]) Local(ctx context.Context{{.Params}}) iter.Seq2[R, error] {
-	return t.fn(ctx{{.Names}})
+	if err := t.options.f.localArguments({{.Addresses}}); err != nil {
+		return func(yield func(R, error) bool) { yield(*new(R), err) }
+	}
+	return localItems(t.fn(ctx{{.Names}}))
 }
 `))
 

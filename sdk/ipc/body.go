@@ -177,6 +177,8 @@ type Welcome struct {
 	Checkpoints bool `cbor:"35,keyasint,omitempty"`
 	// MapsRefs repeats that field of the Hello that began the job.
 	MapsRefs bool `cbor:"45,keyasint,omitempty"`
+	// Pairs says whether the job's programs read Go's own encoding. See govalues.go.
+	Pairs Pairs `cbor:"57,keyasint,omitempty"`
 }
 
 // Class is a function with the options of its calls.
@@ -192,7 +194,8 @@ type Class struct {
 	// Caller is the file and line at which the function was registered, for messages.
 	Caller string `cbor:"4,keyasint,omitempty"`
 
-	// Code is a pickled Python function. Peers pass it on unread.
+	// Code is a pickled Python function. For a Go function it says how to encode the results; without it they
+	// are CBOR. Peers pass it on unread.
 	Code []byte `cbor:"5,keyasint,omitempty"`
 }
 

@@ -49,7 +49,7 @@
 //	                  The format's top bit is set if only other machines have the bytes
 //
 // Formats: FormatCBOR; FormatRaw, the memory of a []byte or of a slice of
-// fixed-size numbers in little-endian order.
+// fixed-size numbers in little-endian order; FormatGo, for which see govalues.go.
 //
 // Values above raygo.InlineLimit never travel in frames: the process asks for
 // room (Alloc), writes into the arena, and sends the value as ValueStored; a

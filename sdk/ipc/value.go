@@ -26,6 +26,7 @@ type Format = raygo.Format
 const (
 	FormatCBOR = raygo.FormatCBOR
 	FormatRaw  = raygo.FormatRaw
+	FormatGo   = raygo.FormatGo
 )
 
 // Value is an outcome or an argument as it travels.

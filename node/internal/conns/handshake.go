@@ -231,7 +231,7 @@ func (p *Proc) welcome() error {
 	if j := p.job; j != nil {
 		arena, w.ArenaSize, w.ViewBudget = j.Arena, j.ArenaSize, t.ViewBudget
 		w.Job, w.Detached, w.Namespace = j.ID, j.Detached, ipc.NamespaceOf(j.Env)
-		w.MapsRefs = j.MapsRefs
+		w.MapsRefs, w.Pairs = j.MapsRefs, ipc.PairsOf(j.Functions, j.Env)
 		if p.hello.Overflow {
 			p.conn.PassOverflow(t.Store.Overflow(j.ID))
 		} else {

@@ -103,6 +103,7 @@ func (p *proxy) argsAtHost(c *call) []byte {
 	for i := range c.Args.List {
 		arg := &c.Args.List[i]
 		arg.Refs = p.outward.copiesOf(arg.Refs)
+		arg.Bytes = p.host.readable(arg.Format, arg.Bytes)
 		rename.apply(arg.Bytes)
 	}
 	return ipc.WithSpanOf(c.Args.Raw, ipc.AppendArgs(nil, c.Args.List, p.outward.copiesOf(c.Args.Nested)))

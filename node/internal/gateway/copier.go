@@ -150,11 +150,13 @@ func (k *copier) readyAtSource(id raygo.ObjectID, v *value) bool {
 			}
 		}
 	case v.Kind == ipc.ValueStored:
+		k.to.narrow(k.from, v)
 		k.pinned = v
 		k.to.send(func(b []byte) []byte { return ipc.AppendAlloc(b, id.In(k.to.welcome.Job), v.Size) })
 	case v.Kind == ipc.ValueComposite:
 		k.put(id, &value{Value: failed(errSeveralResults)})
 	default:
+		k.to.narrow(k.from, v)
 		newRenaming(k.from, k.to, v.nested).apply(v.Bytes)
 		k.put(id, v)
 	}

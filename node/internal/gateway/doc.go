@@ -13,6 +13,7 @@
 //	copier.go      the objects behind the refs in both
 //	value.go       the bytes of one value
 //	older.go       changing the IDs in them, for programs of 0.2.0
+//	pairs.go       cutting off what programs before 0.5.0 cannot read
 //	kill.go        killing an actor of another job, and removing its placement group
 //	session.go     a connection to one job
 //

@@ -158,7 +158,7 @@ func (s *session) welcome() error {
 	case want != "" && have != want:
 		return fmt.Errorf("function %s has another signature in the program than in the task", s.spec.Class.Function)
 	default:
-		s.spec.Class.Signature = have
+		s.spec.Class.Signature, s.spec.Class.Code = have, nil // It then answers in CBOR, which can be printed.
 	}
 	return s.p.conn.SendWelcome(&ipc.Welcome{
 		Version: version, Job: s.task.Job(), Proc: 1, Peer: "replay", ArenaSize: arenaSize,

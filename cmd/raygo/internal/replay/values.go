@@ -98,7 +98,7 @@ func (a *arena) show(w io.Writer, v *ipc.Value) error {
 		s = fmt.Sprintf("(%d parts)", v.Parts)
 	case v.Format == ipc.FormatRaw && utf8.Valid(b):
 		s = fmt.Sprintf("%d bytes: %q", len(b), b[:min(len(b), shownBytes)])
-	case v.Format == ipc.FormatRaw:
+	case v.Format == ipc.FormatRaw || v.Format == ipc.FormatGo:
 		s = fmt.Sprintf("%d bytes: h'%s'", len(b), hex.EncodeToString(b[:min(len(b), shownBytes)]))
 	default:
 		if s, err = cbor.Diagnose(b); err != nil {

@@ -30,7 +30,7 @@ from raygo._protocol._wire import U32
 
 T = TypeVar("T")
 
-CBOR, RAW, PICKLE, BUFFERS = range(4)  # formats
+CBOR, RAW, PICKLE, BUFFERS, GO = range(5)  # formats
 SCALARS = frozenset({type(None), bool, int, float, str, bytes})
 
 # The format, the bytes in parts, their size in all, and the refs inside the value.
@@ -235,6 +235,8 @@ def decode(form: int, data: bytes | memoryview, in_place: bool = False) -> Any:
         return _cbor.loads(bytes(data), "surrogateescape")
     if form == RAW:
         return bytes(data)
+    if form == GO:
+        raise ValueError("only Go can read this value: give Python numbers, text, times, slices, maps and structs")
     if form != BUFFERS:
         raise ValueError(f"a value has the unknown format {form}: a newer raygo wrote it")
     return unpickled(*split_buffers(data, in_place))

@@ -1,0 +1,158 @@
+package raygo
+
+import (
+	"reflect"
+	"unsafe"
+
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Number has the types whose slices travel as plain memory.
+type Number interface {
+	~int | ~int8 | ~int16 | ~int32 | ~int64 | ~uint | ~uint8 | ~uint16 | ~uint32 | ~uint64 | ~float32 | ~float64
+}
+
+// View is a slice that is read in place. Use it as the type of a task's parameter, or get it from a ref with
+// [AsView]. A large one is then not copied: all processes of a machine share the bytes in its object store.
+//
+// Do not change a View, and do not keep it. In a task it is valid until the task returns. In a driver or an actor
+// it is valid until its ref is released, or the session ends or loses its peer. A write or a later read is a memory
+// fault, which fails a task and ends a driver. An actor's arguments, a stream's items and a View inside another
+// value are copies.
+type View[T Number] []T
+
+func (View[T]) isView() {}
+
+var typeView = reflect.TypeFor[interface{ isView() }]()
+
+// AsView returns a ref to the same object, whose value is read without a copy.
+func AsView[S ~[]T, T Number](ref Ref[S]) Ref[View[T]] { return Ref[View[T]]{h: ref.h} }
+
+// shareFrom is the size from which a task gets a plain slice as a copy-on-write mapping. Otherwise each worker
+// would need its own copy of a huge table.
+const shareFrom = 64 << 20
+
+// access is the way in which a process gets a stored value.
+type access uint8
+
+const (
+	copied access = iota
+	readOnly
+	copyOnWrite
+)
+
+// accessTo chooses the access to a value. size includes the values that are read together with it.
+func (sc *scope) accessTo(c *codec, f ipc.Format, size uint64) access {
+	switch {
+	case f != ipc.FormatRaw || c.raw == 0 || sc.copy:
+		return copied
+	case c.view:
+		return readOnly
+	case size >= shareFrom && sc.task != nil && sc.task.actor == nil:
+		return copyOnWrite
+	}
+	return copied
+}
+
+// loan is a mapping that a task has until it returns.
+type loan struct {
+	*mapping
+	// e and o are the object and its outcome if Get made the mapping, and nil for an argument.
+	e *entry
+	o *outcome
+}
+
+// fromStore reads the value of e from the arena into p. It reports false if o is no longer e's outcome, and the
+// caller must start over.
+func (sc *scope) fromStore(e *entry, o *outcome, c *codec, p unsafe.Pointer) (bool, error) {
+	s := sc.s
+	s.mu.Lock()
+	if e.out.Load() != o {
+		s.mu.Unlock()
+		return false, nil
+	}
+	m := sc.mapValue(e, o, sc.accessTo(c, o.format, max(o.size, sc.together)))
+	if m != nil {
+		s.mu.Unlock()
+		return true, c.decode(p, o.format, m.bytes, true)
+	}
+	o.stored.users++
+	s.mu.Unlock()
+	err := s.copyOut(o, c, p)
+	s.mu.Lock()
+	s.endUse(e, o)
+	s.mu.Unlock()
+	return true, err
+}
+
+// mapValue returns a mapping of a value for Get. It returns nil if the value must be copied, as when the process
+// would pin more bytes than its peer allows. s.mu is held.
+func (sc *scope) mapValue(e *entry, o *outcome, how access) *mapping {
+	s, st := sc.s, o.stored
+	inTask := sc.task != nil && sc.task.actor == nil
+	switch {
+	case how == copied, inTask && sc.task.w.current != sc.task:
+		return nil
+	case how == readOnly && st.view != nil:
+		return st.view
+	case st.mappings == 0 && uint64(s.pinned+s.arena.memoryOf(st)) > s.welcome.ViewBudget:
+		return nil
+	}
+	m := s.arena.mapValue(e.id, st, how)
+	if m == nil {
+		return nil
+	}
+	if st.mappings == 0 {
+		s.pinned += s.arena.memoryOf(st)
+	}
+	st.mappings++
+	st.users++
+	if how == readOnly {
+		st.view = m
+	}
+	if inTask {
+		sc.task.loans = append(sc.task.loans, loan{m, e, o})
+	} else {
+		s.views[m] = loan{m, e, o}
+	}
+	return m
+}
+
+// endLoan revokes a mapping, unless that was done before. s.mu is held.
+func (s *attachment) endLoan(l loan) {
+	revoked := l.revoke()
+	if !revoked || l.e == nil {
+		return
+	}
+	delete(s.views, l.mapping)
+	st := l.o.stored
+	if st.view == l.mapping {
+		st.view = nil
+	}
+	st.mappings--
+	if st.mappings == 0 {
+		s.pinned -= s.arena.memoryOf(st)
+	}
+	s.endUse(l.e, l.o)
+}
+
+// endUse ends one use of a stored value. After the last, the peer may move or free it. s.mu is held.
+func (s *attachment) endUse(e *entry, o *outcome) {
+	o.stored.users--
+	if o.stored.users > 0 {
+		return
+	}
+	if e.out.Load() == o {
+		e.out.Store(&outcome{kind: ipc.ValueElsewhere, format: o.format, size: o.size})
+	}
+	s.unpin(e.id)
+}
+
+// copyOut copies a value out of the arena and decodes it.
+func (s *attachment) copyOut(o *outcome, c *codec, p unsafe.Pointer) error {
+	b := make([]byte, o.stored.size)
+	if err := s.arena.read(o.stored, b); err != nil {
+		return err
+	}
+	return s.decodeFrom(c, p, o.format, b, true)
+}
