@@ -23,14 +23,12 @@
 //
 // # Values
 //
-// Arguments and results are encoded as CBOR. You can pass numbers, strings, slices, maps, pointers,
-// time.Time, any, and the exported fields of structs. Numbers inside an any arrive as int64 or
-// float64.
+// You can pass numbers, strings, slices, maps, pointers, times, errors, protobuf messages, and structs with
+// their exported fields. Use [RegisterType] for a type inside an interface, and [RegisterCodec] for one whose
+// data is in unexported fields. What cannot be sent is named in an error or a warning.
 //
-// []byte and slices of fixed-size numbers are sent as raw memory. A large one arrives as a
-// read-only view of shared memory, and writing to it faults. In a worker, the view is valid until
-// the task returns. In a driver, it is valid until its ref is released or the session ends. Copy it
-// to keep or change it.
+// What you receive is your own copy, to change and to keep. But a task must clone a slice of 64 MiB or more
+// to keep it after it returns. A [View] reads a large slice without a copy.
 //
 // # Refs
 //

@@ -53,8 +53,9 @@ func newPanicError(value any) *panicError {
 func (e *panicError) Error() string {
 	text := fmt.Sprintf("panic: %v", e.value)
 	if at, ok := e.value.(interface{ Addr() uintptr }); ok && at.Addr() >= 4096 {
-		text = fmt.Sprintf("panic: memory fault at %#x: a raygo.View is read-only, and it or a slice of 64 MiB or "+
-			"more is a view of shared memory that ends with its task; use slices.Clone for what must live longer", at.Addr())
+		text = fmt.Sprintf("panic: memory fault at %#x: a raygo.View cannot be changed, and it ends with its "+
+			"task, as do slices of 64 MiB or more, which are views of shared memory too; "+
+			"use slices.Clone for what must live longer", at.Addr())
 	}
 	if e.place != "" {
 		text += ", at " + e.place

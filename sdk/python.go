@@ -115,7 +115,9 @@ func (f *function) forPython(o *shared.Options) (*function, *shared.Failure) {
 // selfDescribing returns a copy of c that sends slices of numbers as CBOR arrays, which Python can read
 // without knowing their type. Bytes stay raw.
 func (c *codec) selfDescribing() *codec {
-	d := &codec{typ: c.typ, plan: c.plan, noCBOR: c.noCBOR, fast: c.fast, size: c.size, traits: c.traits, stream: c.stream}
+	d := &codec{
+		typ: c.typ, plan: c.plan, noCBOR: c.noCBOR, fast: c.fast, size: c.size, traits: c.traits, stream: c.stream,
+	}
 	if c.raw > 0 && c.typ.Elem().Kind() == reflect.Uint8 {
 		d.raw = c.raw
 	}

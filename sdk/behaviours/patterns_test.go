@@ -41,7 +41,7 @@ const sortCutoff = 5000
 
 func sortIntsFn(ctx context.Context, x []int64) ([]int64, error) {
 	if len(x) <= sortCutoff {
-		x = slices.Clone(x) // an argument may be a view
+		x = slices.Clone(x)
 		slices.Sort(x)
 		return x, nil
 	}

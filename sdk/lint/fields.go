@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"go/ast"
 	"go/types"
 	"reflect"
@@ -8,94 +9,154 @@ import (
 	"strings"
 
 	"golang.org/x/tools/go/analysis"
+	"golang.org/x/tools/go/ast/inspector"
 )
 
-// hiddenFields reports unexported fields in a remote function's parameters and results, because they arrive
-// empty. It ignores fields that a tag excludes, and an actor's state, which never travels. kind names the
-// function that registers fn, as [registers] returns it.
-func hiddenFields(pass *analysis.Pass, fn ast.Expr, kind string) {
-	sig, ok := pass.TypesInfo.TypeOf(fn).(*types.Signature)
-	if !ok {
+// valueCheck reports the parts of values that cannot be sent, or would arrive empty. It follows the rules of
+// sdk/internal/govalue.
+type valueCheck struct {
+	pass *analysis.Pass
+	// withCodec has the types for which the package calls RegisterCodec.
+	withCodec []types.Type
+	// at is the expression that is being checked, and seen has the types in it so far.
+	at   ast.Expr
+	seen map[types.Type]bool
+}
+
+// checkValues checks the types of remote functions and of Put.
+func checkValues(pass *analysis.Pass, in *inspector.Inspector) {
+	c := &valueCheck{pass: pass}
+	for call := range inspector.All[*ast.CallExpr](in) {
+		if isSDK(pass, call, "RegisterCodec") {
+			encode := pass.TypesInfo.TypeOf(call.Fun).(*types.Signature).Params().At(0).Type()
+			c.withCodec = append(c.withCodec, encode.(*types.Signature).Params().At(0).Type())
+		}
+	}
+	for call := range inspector.All[*ast.CallExpr](in) {
+		switch kind := registers(pass, call); {
+		case kind != "" && len(call.Args) > 0:
+			c.check(call.Args[0], sentBy(pass.TypesInfo.TypeOf(call.Args[0]), kind)...)
+		case isSDK(pass, call, "Put") && len(call.Args) > 1:
+			c.check(call.Args[1], pass.TypesInfo.TypeOf(call.Args[1]))
+		}
+	}
+}
+
+// sentBy returns the types that travel to and from a function. An actor's state does not. kind is as [registers]
+// returns it.
+func sentBy(function types.Type, kind string) (sent []types.Type) {
+	sig, ok := function.(*types.Signature)
+	if !ok || sig.Results().Len() == 0 {
+		return nil
+	}
+	for param := range sig.Params().Variables() {
+		sent = append(sent, param.Type())
+	}
+	if strings.HasSuffix(kind, "Method") && len(sent) > 0 {
+		sent = sent[1:]
+	}
+	result := sig.Results().At(0).Type()
+	if items, ok := types.Unalias(result).(*types.Named); ok && strings.HasPrefix(kind, "Gen") {
+		result = items.TypeArgs().At(0)
+	}
+	if kind == "Actor" {
+		return sent
+	}
+	return append(sent, result)
+}
+
+func (c *valueCheck) check(at ast.Expr, sent ...types.Type) {
+	c.at, c.seen = at, map[types.Type]bool{}
+	for _, t := range sent {
+		c.visit(t, c.name(t))
+	}
+}
+
+func (c *valueCheck) name(t types.Type) string {
+	return types.TypeString(t, types.RelativeTo(c.pass.Pkg))
+}
+
+func (c *valueCheck) visit(t types.Type, path string) {
+	hasCodec := slices.ContainsFunc(c.withCodec, func(other types.Type) bool { return types.Identical(t, other) })
+	if c.seen[t] || hasCodec || encodesItself(t) {
 		return
 	}
-	seen := map[types.Type]bool{}
-	params, results := slices.Collect(sig.Params().Variables()), slices.Collect(sig.Results().Variables())
-	switch {
-	case kind == "Actor":
-		results = nil
-	case strings.HasSuffix(kind, "Method") && len(params) > 0:
-		params = params[1:]
-	}
-	for _, v := range slices.Concat(params, results) {
-		if owner, field := hidden(v.Type(), seen); field != "" {
-			pass.Reportf(fn.Pos(), "field %s of %s is not exported, so it arrives empty: export it, or tag it "+
-				"`cbor:\"-\"` if that is intended", field, types.TypeString(owner, types.RelativeTo(pass.Pkg)))
-		}
-	}
-}
-
-// hidden finds a field somewhere in t that is not carried, and the type that has it.
-func hidden(t types.Type, seen map[types.Type]bool) (owner types.Type, field string) {
-	if seen[t] || carriesItself(t) {
-		return nil, ""
-	}
-	seen[t] = true
+	c.seen[t] = true
 	switch u := t.Underlying().(type) {
-	case *types.Pointer:
-		return hidden(u.Elem(), seen)
-	case *types.Slice:
-		return hidden(u.Elem(), seen)
-	case *types.Array:
-		return hidden(u.Elem(), seen)
+	case *types.Chan, *types.Signature:
+		c.refuse(t, path)
+	case *types.Basic:
+		if u.Kind() == types.Uintptr || u.Kind() == types.UnsafePointer {
+			c.refuse(t, path)
+		}
 	case *types.Map:
-		owner, field = hidden(u.Key(), seen)
-		if field != "" {
-			return owner, field
-		}
-		return hidden(u.Elem(), seen)
+		c.visit(u.Key(), path+" (key)")
+		c.visit(u.Elem(), path+" (value)")
+	case interface{ Elem() types.Type }:
+		c.visit(u.Elem(), path)
 	case *types.Struct:
-		for i := range u.NumFields() {
-			f := u.Field(i)
-			if excluded(u.Tag(i)) || f.Name() == "_" {
-				continue
-			}
-			if !f.Exported() && !f.Embedded() {
-				return t, f.Name()
-			}
-			owner, field = hidden(f.Type(), seen)
-			if field != "" {
-				return owner, field
-			}
+		c.visitFields(t, u, path)
+	}
+}
+
+func (c *valueCheck) refuse(t types.Type, path string) {
+	c.pass.Reportf(c.at.Pos(), "%s: a %s cannot be sent to another process: leave it out, "+
+		"or tag its field `cbor:\"-\"`", path, c.name(t))
+}
+
+// visitFields names only the first unexported field, since a type of another package may have dozens.
+func (c *valueCheck) visitFields(t types.Type, fields *types.Struct, path string) {
+	reported := false
+	for i := range fields.NumFields() {
+		switch f := fields.Field(i); {
+		case isExcluded(f, reflect.StructTag(fields.Tag(i))):
+		case isVisible(f):
+			c.visit(f.Type(), path+"."+f.Name())
+		case !reported:
+			reported = true
+			c.pass.Reportf(c.at.Pos(), "%s: field %s of %s is not exported, so it arrives empty: export it, use "+
+				"raygo.RegisterCodec, or tag it `cbor:\"-\"` if that is intended", path, f.Name(), c.name(t))
 		}
 	}
-	return nil, ""
 }
 
-// excluded reports whether a field's tag leaves it out.
-func excluded(tag string) bool {
-	text, ok := reflect.StructTag(tag).Lookup("cbor")
-	if !ok {
-		text = reflect.StructTag(tag).Get("json")
+func isVisible(f *types.Var) bool { return f.Exported() || f.Embedded() }
+
+// isExcluded reports whether a field is left out on purpose.
+func isExcluded(f *types.Var, tag reflect.StructTag) bool {
+	if isVisible(f) {
+		return tag.Get("cbor") == "-"
 	}
-	name, _, _ := strings.Cut(text, ",")
-	return name == "-"
+	name, _, _ := strings.Cut(cmp.Or(tag.Get("cbor"), tag.Get("json")), ",")
+	return f.Name() == "_" || name == "-" || tag.Get("raygo") == "-"
 }
 
-// carriesItself reports whether values of t are encoded by methods of their own, as refs,
-// streams and times are.
-func carriesItself(t types.Type) bool {
+// encodesItself reports whether values of t are encoded by methods of their own, or by the SDK.
+func encodesItself(t types.Type) bool {
 	named, ok := types.Unalias(t).(*types.Named)
-	if !ok {
+	if !ok || named.Obj().Pkg() == nil {
 		return false
 	}
-	if o := named.Obj(); o.Pkg() != nil && (o.Pkg().Path() == sdkPath || o.Pkg().Path() == "math/big") {
+	declares := func(name string) bool { // A method of an embedded field does not count.
+		own := slices.Collect(named.Methods())
+		return slices.ContainsFunc(own, func(m *types.Func) bool { return m.Name() == name })
+	}
+	has := func(encode, decode string) bool {
+		set := types.NewMethodSet(types.NewPointer(named))
+		hasBoth := set.Lookup(nil, encode) != nil && set.Lookup(nil, decode) != nil
+		return hasBoth && (declares(encode) || declares(decode))
+	}
+	isOwn := named.Obj().Pkg().Path() == sdkPath && !strings.HasPrefix(named.Obj().Name(), "Tuple")
+	if isOwn || named.String() == "syscall.Errno" || named.String() == "time.Location" ||
+		has("MarshalCBOR", "UnmarshalCBOR") || has("MarshalBinary", "UnmarshalBinary") {
 		return true
 	}
-	set := types.NewMethodSet(types.NewPointer(named))
-	for _, way := range []string{"CBOR", "Binary"} {
-		if set.Lookup(nil, "Marshal"+way) != nil && set.Lookup(nil, "Unmarshal"+way) != nil {
-			return true
-		}
+	fields, ok := named.Underlying().(*types.Struct)
+	if !ok || fields.NumFields() == 0 {
+		return false
 	}
-	return false
+	isTime := fields.Field(0).Name() == "wall" && fields.Field(0).Pkg().Path() == "time"
+	isOpaque := !slices.ContainsFunc(slices.Collect(fields.Fields()), isVisible)
+	return isTime || declares("ProtoReflect") || has("GobEncode", "GobDecode") ||
+		isOpaque && (has("MarshalText", "UnmarshalText") || has("MarshalJSON", "UnmarshalJSON"))
 }

@@ -20,7 +20,7 @@ const sdkPath = "github.com/raygo/raygo/sdk"
 //   - Get of a call made in the same loop iteration
 //   - Get of refs one by one, in the order of submission
 //   - a goroutine that a remote function starts and does not wait for
-//   - unexported fields in arguments and results
+//   - parts of values that cannot be sent, or would arrive empty
 var Analyzer = &analysis.Analyzer{
 	Name: "raygo",
 	Doc: "report uses of raygo that make tasks run one after the other, outlive themselves, " +
@@ -41,6 +41,7 @@ func run(pass *analysis.Pass) (any, error) {
 			orderedGets(pass, loop)
 		}
 	})
+	checkValues(pass, in)
 	bodies := functionBodies(pass)
 	in.Preorder([]ast.Node{(*ast.CallExpr)(nil)}, func(n ast.Node) {
 		call := n.(*ast.CallExpr)
@@ -48,7 +49,6 @@ func run(pass *analysis.Pass) (any, error) {
 		if kind == "" || len(call.Args) == 0 {
 			return
 		}
-		hiddenFields(pass, call.Args[0], kind)
 		id, ok := ast.Unparen(call.Args[0]).(*ast.Ident)
 		if ok && (kind == "Func" || kind == "Gen") { // an actor's goroutines may well outlive a call
 			strayGoroutines(pass, bodies[pass.TypesInfo.Uses[id]])

@@ -59,6 +59,7 @@ def test_python_calls_go(no_session, home):
 def test_go_calls_python(home, tmp_path):
     out = run(built(BOTH, tmp_path), *wheel(home.home.parent / "shared", 7), cwd=BOTH, env=home.env).stdout
     assert out.splitlines()[:6] == ["1048576 0.5", "[1.5 2.5] <nil>", "{a 3} <nil>", "x <nil>", "y <nil>", "7 <nil>"]
+    assert out.splitlines()[-2:] == ["{{b 5} secret} <nil>", "{b 7} <nil>"]
     assert "int32" in out
     assert "no attribute 'absent'" in out
 

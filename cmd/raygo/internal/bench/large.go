@@ -176,7 +176,7 @@ func getMapped(ctx context.Context, st *stage, size, n int) (float64, error) {
 			return 0, err
 		}
 		start := time.Now()
-		b, err := raygo.Get(ctx, ref)
+		b, err := raygo.Get(ctx, raygo.AsView(ref))
 		if err != nil || len(b) != size || b[size/2] != 0 {
 			return 0, wrong(err)
 		}

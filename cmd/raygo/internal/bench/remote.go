@@ -109,7 +109,7 @@ func transfer(size, most int) workload {
 			}
 			defer raygo.Release(ref)
 			return gbPerSecond(size, func() error {
-				got, err := raygo.Get(w.ctx, sizeFunc.Options(on(w.peers[0])).RemoteArgs(w.ctx, ref))
+				got, err := raygo.Get(w.ctx, sizeFunc.Options(on(w.peers[0])).RemoteArgs(w.ctx, raygo.AsView(ref)))
 				if err != nil || got != size {
 					return wrong(err)
 				}
@@ -123,7 +123,7 @@ func transfer(size, most int) workload {
 // sizeFunc is a task that does not read its argument, so that only the transfer is timed.
 var sizeFunc = raygo.Func1(sizeOf)
 
-func sizeOf(_ context.Context, b []byte) (int, error) { return len(b), nil }
+func sizeOf(_ context.Context, b raygo.View[byte]) (int, error) { return len(b), nil }
 
 // gbPerSecond times do, which moves size bytes, and returns GB/s.
 func gbPerSecond(size int, do func() error) (float64, error) {

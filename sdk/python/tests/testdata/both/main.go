@@ -36,7 +36,18 @@ func Count(_ context.Context, n int) iter.Seq2[int, error] {
 
 func Zeros(_ context.Context, n int) ([]float32, error) { return make([]float32, n), nil }
 
+// Label has a field that Go gets and Python does not.
+type Label struct {
+	Box
+	Secret string `json:"-"`
+}
+
+func Labelled(context.Context) (Label, error) { return Label{Box{"b", 5}, "secret"}, nil }
+
 var (
+	labelled = raygo.Func0(Labelled)
+	unlabel  = raygo.Python1[Label, Box]("functions.back")
+
 	_, _, _ = raygo.Func2(Grow), raygo.Func2(Split), raygo.Gen1(Count)
 	zeros   = raygo.Func1(Zeros)
 
@@ -63,6 +74,9 @@ func main() {
 		fmt.Println(raygo.Get(ctx, sample.Options(raygo.PythonPackages(os.Args[1:]...)).Remote(ctx)))
 		fmt.Println(raygo.Get(ctx, wrong.Remote(ctx, []float32{1})))
 		fmt.Println(raygo.Get(ctx, raygo.Python0[int]("functions.absent").Remote(ctx)))
+		label := labelled.Remote(ctx)
+		fmt.Println(raygo.Get(ctx, label))
+		fmt.Println(raygo.Get(ctx, unlabel.RemoteArgs(ctx, label)))
 		return nil
 	}, raygo.PythonDir("."))
 }
