@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 import raygo
-from raygo._objects import _session
+from raygo._objects import _pieces, _session
 from raygo.util.state import list_objects
 
 SIZE = 1 << 20
@@ -59,3 +59,15 @@ def test_arguments_keep_their_shared_objects_refs_and_changes(session, size):
         calls.append(look.remote(model, SimpleNamespace(model=model), raygo.put(1), text="é" * size))
     del model
     assert raygo.get(calls) == [(True, n // 2, 3, size) for n in range(6)]
+
+
+def test_arguments_are_cut_only_while_they_repeat():
+    cutter = _pieces.Cutter()
+
+    def count_cut(values):
+        return sum(len(cutter.encode([value, 1], [value, 1])) > 1 for value in values)
+
+    assert count_cut(np.full(5000, n) for n in range(1000)) < 150
+    assert count_cut([np.arange(5000)] * 1000) > 950
+    assert count_cut([np.arange(5)] * 100) == 0
+    assert count_cut([np.arange(50_000)] * 10) == 9

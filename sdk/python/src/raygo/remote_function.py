@@ -40,7 +40,8 @@ class RemoteFunction(Generic[Handle]):
         self._function = source.function
         self._source = source
         self._options = options
-        self._memoized = bool(options.get("memoize"))
+        # A memoized call is known by the bytes of its arguments, so those must not depend on earlier calls.
+        self._cutter = None if options.get("memoize") else source.cutter
         # The arguments and the result of the last call of `options` that could be cached.
         self._variant: tuple[object, RemoteFunction[Any]] | None = None
         # The peer knows the function with its options by a number: see `_call.define`. This caches the session's
@@ -78,7 +79,7 @@ class RemoteFunction(Generic[Handle]):
                 handle = _local.call(session, self._function, self._returns, args, kwargs)
                 return handle
             epoch, number, code = self._class = self._define(session)
-        arguments = _call.pack(session, args, kwargs, code, memoized=self._memoized)
+        arguments = _call.pack(session, args, kwargs, code, cutter=self._cutter)
         handle = _call.submit(session, number, self._returns, arguments)
         if type(handle) is ObjectRefGenerator and self._options.get("_generator_backpressure_num_objects"):
             handle._own_limit = session.may_stall = True

@@ -114,7 +114,8 @@ class Method:
             )
         if session.full:
             self._await_room(session, actor)
-        result = _call.submit(session, number, self.returns, _call.pack(session, args, kwargs, code, actor.handle))
+        arguments = _call.pack(session, args, kwargs, code, actor.handle, self._source.cutter)
+        result = _call.submit(session, number, self.returns, arguments)
         if type(result) is ObjectRef:
             result._entry.of_method = True
             if actor.id in session.deaths:
@@ -226,7 +227,10 @@ def create(
         _wire.CLASS_CALLER: f"{written.co_filename}:{written.co_firstlineno}" if written else "",
         _wire.CLASS_CODE: code.data,
     }
-    number, arguments = _call.define(session, definition), _call.pack(session, args, kwargs, code.ref)
+    number, arguments = (
+        _call.define(session, definition),
+        _call.pack(session, args, kwargs, code.ref, cutter=source.cutter),
+    )
     id, session.may_stall = session.new_task_id(), True
     answer = _call.submit(session, number, 1 if name else 0, arguments, id)
     actor = Actor(id, meta, ObjectRef(session.own(id + HANDLE)))

@@ -69,30 +69,31 @@ def pack(
     kwargs: dict[str, Any],
     code: ObjectRef[Any] | None,
     first: bytes = b"",
-    memoized: bool = False,
+    cutter: _pieces.Cutter | None = None,
 ) -> Arguments:
     """Encode the arguments for a pickled function.
 
     `code` is the function, if it travels as an object. `first` is the ID of an object to list before the refs nested in
-    the arguments: a call of a method names its actor's handle so. A `memoized` call is known by the bytes of its
-    arguments, so those are not cut into pieces.
+    the arguments: a call of a method names its actor's handle so. Only a `cutter` cuts the pickle.
     """
     if not kwargs and code is None and (not args or SCALARS.issuperset(map(type, args))):
         data = pickle.dumps((args, kwargs, ()), 5)
-        if len(data) <= session.inline and (len(data) <= _pieces.SMALL or len(args) == 1):
+        fits = len(data) <= session.inline
+        if len(data) > _pieces.SMALL and fits and cutter and len(args) > 1:
+            cutter.note_uncut(len(data))
+            fits = cutter.credit <= 0
+        if fits:
             return b"\1" + SIZED.pack(ARG_INLINE, PICKLE, len(data)) + data + (_ONE_ID + first if first else NO_IDS), ()
     refs = {slot: arg for slot, arg in (*enumerate(args), *kwargs.items()) if isinstance(arg, ObjectRef)}
     if refs:
         session.has_graph = True
     positional = [None if i in refs else arg for i, arg in enumerate(args)]
     named = {name: None if name in refs else arg for name, arg in kwargs.items()}
-    whole, values = (positional, named, list(refs)), (*args, *kwargs.values())
-    large = _pieces.possibly_large(values)
-    stands_alone = large and len(values) - len(refs) == 1 and id(large[0]) in map(id, values)
-    if not large or stands_alone or memoized or _may_reach_older_worker(session, first):
+    whole = positional, named, list(refs)
+    if cutter is None or _may_reach_older_worker(session, first):
         encoded = _values.encode(whole)
     else:
-        *earlier, encoded = _pieces.encode(whole, large)
+        *earlier, encoded = cutter.encode(whole, [arg for arg in (*positional, *named.values()) if arg is not None])
         if earlier:
             return _section(session, [encoded, list(refs.values()), code or [], *earlier], first)
     if not refs and not code:

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from raygo._calls import _call, _draws
 from raygo._env import _heavy, _late
-from raygo._objects import _annotations, _store, _values
+from raygo._objects import _annotations, _pieces, _store, _values
 from raygo._objects._refs import ObjectRef, check_out_of_band
 from raygo._objects._session import Session
 from raygo._protocol import _wire
@@ -53,6 +53,7 @@ class Source:
         # Environment variables for the function's workers. The calls that it makes do not inherit them.
         self.variables: dict[str, str] = {}
         self.draws: _draws.Watch | None = _draws.Watch(self.name, function)
+        self.cutter = _pieces.Cutter()
         self._codes: dict[object, Code] = {}
 
     def check(self, shape: object, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:

@@ -18,6 +18,9 @@ from raygo._objects._values import BUFFERS, PICKLE, SCALARS, Encoded
 
 SMALL = 8 << 10  # bytes up to which the peer does not compare a piece
 _MAX_PIECES = 8  # further arguments stay in the last piece
+_PATIENCE = 32  # calls that are cut although none of their pieces repeats
+_ALWAYS = 8 << 20  # bytes beside which cutting costs nothing
+_MAX_SAMPLES = 256  # at the bound all are forgotten
 _FEW = 16  # items of a container that is looked into
 _MAX_DEPTH = 2  # of such containers
 _CONTAINERS = frozenset({tuple, list, dict})
@@ -25,7 +28,51 @@ _CONTAINERS = frozenset({tuple, list, dict})
 Opened = tuple[bytes | memoryview, list[Any]]  # a piece's part of the pickle, and its buffers
 
 
-def possibly_large(values: Collection[Any], depth: int = 0) -> list[Any]:
+class Cutter:
+    """Decides whether the arguments of one function are cut. That takes time, so it stops while no piece repeats."""
+
+    def __init__(self) -> None:
+        self.credit = _PATIENCE  # the number of calls that are still to be cut
+        self._uncut = 0  # counts the large calls that were not
+        self._magnitudes: set[int] = set()  # of the sizes of large calls so far
+        self._samples: set[int] = set()  # hashes of recent pieces
+
+    def encode(self, whole: Any, values: list[Any]) -> list[Encoded]:
+        """Encode `whole`, which has the arguments `values`, in one or more pieces."""
+        large = _possibly_large(values) if self.credit > 0 else []
+        self.credit -= 1
+        if not large or (len(values) == 1 and large[0] is values[0]):
+            encoded = _values.encode(whole)
+            self.note_uncut(encoded[2])
+            return [encoded]
+        pieces = _cut(whole, large)
+        samples = {_sample(piece) for piece in pieces if piece[2] > SMALL}
+        if samples & self._samples or any(piece[2] > _ALWAYS for piece in pieces):
+            self.credit = _PATIENCE
+        if len(self._samples) > _MAX_SAMPLES:
+            self._samples = set()
+        self._samples |= samples
+        return pieces
+
+    def note_uncut(self, size: int) -> None:
+        """Begin to cut again if a call has a new order of size, and now and then for two calls."""
+        if size <= SMALL:
+            return
+        self._uncut += 1
+        if size > _ALWAYS or size.bit_length() not in self._magnitudes:
+            self._magnitudes.add(size.bit_length())
+            self.credit = _PATIENCE
+        elif self._uncut % _PATIENCE == 0:
+            self.credit = max(self.credit, 2)
+
+
+def _sample(piece: Encoded) -> int:
+    """Return a hash that equal pieces share. Whether they are equal is for the peer to find."""
+    longest = max(piece[1], key=len)
+    return hash((piece[2], bytes(longest[:256]), bytes(longest[:: len(longest) // 64 + 1])))
+
+
+def _possibly_large(values: Collection[Any], depth: int = 0) -> list[Any]:
     """List the values that may be worth a piece. Of a small container with just one such item, that item is listed."""
     found = []
     for value in values:
@@ -34,7 +81,7 @@ def possibly_large(values: Collection[Any], depth: int = 0) -> list[Any]:
             if (cls is bytes or cls is str) and len(value) > SMALL:
                 found.append(value)
         elif cls in _CONTAINERS and len(value) <= _FEW and depth < _MAX_DEPTH:
-            inner = possibly_large(value.values() if cls is dict else value, depth + 1)
+            inner = _possibly_large(value.values() if cls is dict else value, depth + 1)
             found += inner if len(inner) < 2 else [value]
         elif cls is not ObjectRef and not (_is_array(value) and value.nbytes <= SMALL):
             found.append(value)
@@ -53,7 +100,7 @@ def _rank(value: Any) -> tuple[int, int]:
     return (0, 0) if _is_array(value) else (1, 0)
 
 
-def encode(whole: Any, large: list[Any]) -> list[Encoded]:
+def _cut(whole: Any, large: list[Any]) -> list[Encoded]:
     """Encode a value with a piece for each of the `large` ones inside it. If it is small after all, it is one piece."""
     chunks: list[bytes] = []
     buffers: list[pickle.PickleBuffer] = []
@@ -84,7 +131,7 @@ def open_piece(form: int, data: bytes | memoryview, in_place: bool = False) -> O
 
 
 def decode(pieces: list[Opened]) -> Any:
-    """Decode the value that `encode` has cut."""
+    """Decode the value that a `Cutter` has cut."""
     buffers = [buffer for _, some in pieces for buffer in some]
     return _values.unpickled(_Reader([data for data, _ in pieces]), buffers, pickle.load)
 
