@@ -20,14 +20,18 @@ var (
 	python = flag.String("python", "", "an interpreter that has the package's dependencies, joblib, dask and tqdm")
 	number = flag.String("number", "", "the release's `VERSION`, such as 0.3.0")
 
-	earlier = flag.Bool("earlier", false, "the release is not the checkout's neighbour, so its peers are refused")
+	earlier = flag.Bool("earlier", false, "the release is not the checkout's neighbour, so no rolling upgrade is tried")
 )
 
 // The releases that first had these features.
 const (
 	withActors      = "0.2.0" // also groups, tokens, raygo submit and raygo up
 	withCheckpoints = "0.3.0" // also the directory and a job's files
+	withFolders     = "0.4.0" // all that tasks write is kept
 )
+
+// oldestAdmitted is the first release whose peers have msg.RequiredFeatures.
+const oldestAdmitted = "0.3.0"
 
 // isAtLeast reports whether the release under test is the given one or a later one.
 func isAtLeast(first string) bool { return semver.Compare("v"+*number, "v"+first) >= 0 }

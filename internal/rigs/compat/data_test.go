@@ -82,6 +82,7 @@ func TestStoredDataOpensWhole(t *testing.T) {
 	third.start("--join", unusedInvite)
 	meet(t, first, second, third)
 
+	// Every line must be read. The decisions are the checkout's own, and may differ from the release's.
 	if replayed := first.raygo("debug", "replay", recording); !strings.Contains(replayed, "submit") {
 		t.Errorf("the recording replays without its calls:\n%s", replayed)
 	}

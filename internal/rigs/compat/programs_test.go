@@ -141,6 +141,11 @@ func output(t *testing.T, v version) (keys, metrics, served []string) {
 	var detail any
 	m.json(&detail, "get", "job", job)
 	keys = append(keys, fields("get job ", detail)...)
+	if isAtLeast(withFolders) {
+		var folders any
+		m.json(&folders, "files", m.writeFiles())
+		keys = append(keys, fields("files ", folders)...)
+	}
 	slices.Sort(keys)
 
 	var access struct{ Addr, Token string }

@@ -84,6 +84,36 @@ func TestStoredKeysCheckpointsAndFilesOpen(t *testing.T) {
 	all[2].fetchFiles(job)
 }
 
+// A folder whose record cannot be read is described anew, so its files alone would prove too little.
+func TestKeptFoldersOpenWithTheirRecords(t *testing.T) {
+	needsRelease(t, withFolders)
+	m := newMachine(t, release)
+	m.start("--keep-files", "100h")
+	job := m.writeFiles()
+	m.stop()
+	var folders [2]string
+	for i, v := range []version{release, checkout} {
+		m.of = v
+		m.start()
+		var listed struct {
+			Rows []struct {
+				ID           string `json:"folder_id"`
+				Name         string `json:"job_name"`
+				Files, Bytes int
+				Expires      string
+			}
+		}
+		m.json(&listed, "files", job)
+		if len(listed.Rows) != 1 {
+			t.Fatalf("want one folder:\n%s", m.raygo("files", job, "--format", "json"))
+		}
+		folders[i] = fmt.Sprintf("%+v", listed.Rows[0])
+		m.fetchFiles(job)
+		m.stop()
+	}
+	equal(t, "the folder's record", folders[1], folders[0])
+}
+
 // At each stage, old and new peers go on with the same counts, and bring the files of all jobs so far.
 func TestKeysCheckpointsAndFilesHoldThroughARollingUpgrade(t *testing.T) {
 	needsNeighbour(t)

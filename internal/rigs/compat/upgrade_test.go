@@ -138,7 +138,7 @@ func TestAClusterOfTheReleasedUpIsTakenOverAndEnded(t *testing.T) {
 	if shown := m.raygo("up"); !strings.Contains(shown, strings.TrimSuffix(filepath.Base(rented), ".bill")) {
 		t.Errorf("raygo up does not show the machine of %q:\n%s", rented, shown)
 	}
-	if !*earlier { // the machine of an earlier release can only be ended
+	if isAtLeast(oldestAdmitted) { // the machine of an earlier release can only be ended
 		m.raygo(up...)
 		equal(t, "the program printed", m.driver("calls"), callsOutput)
 		equal(t, "the bills under the new scaler", bills(), rented)
@@ -164,7 +164,7 @@ func (m *machine) killScaler() {
 	})
 }
 
-func TestAPeerOfAnEarlierReleaseIsToldToUpgrade(t *testing.T) {
+func TestAPeerOfAnEarlierReleaseIsAdmittedOrToldToUpgrade(t *testing.T) {
 	if !*earlier {
 		t.Skip("peers of the neighbouring release are welcome")
 	}
@@ -172,6 +172,14 @@ func TestAPeerOfAnEarlierReleaseIsToldToUpgrade(t *testing.T) {
 	recent.raygo("cluster", "create", recent.path("key"))
 	recent.start("--cluster-key", recent.path("key"))
 	old.start("--cluster-key", recent.path("key"), "--bootstrap", recent.ready.Addrs[0])
+	if isAtLeast(oldestAdmitted) {
+		meet(t, recent, old)
+		for _, m := range []*machine{recent, old} {
+			out := m.driver("everywhere", recent.ready.ID, old.ready.ID)
+			equal(t, "the program printed", out, strings.Repeat("16 <nil>\n2097152 <nil>\n", 2))
+		}
+		return
+	}
 	eventually(t, "raygo status says so", func() bool { return strings.Contains(recent.raygo("status"), "too old") })
 	meet(t, recent)
 }
