@@ -16,7 +16,15 @@ import (
 // are called remotely. A handle is small and comparable. It can be an argument, a result or a part of one.
 //
 // The actor ends when no process has a handle and no call is unfinished. The garbage collector finds
-// dropped handles; [Release] gives one up at once. If S is an io.Closer, it is closed at such an end.
+// dropped handles; [Release] gives one up at once. If S is an io.Closer, it is closed at such an end
+// and at the end of its job, but not by [Kill].
+//
+//   - MaxRetries on a method lets a call run more than once. A method's Timeout counts from the call.
+//   - The order of a process's calls holds when a detached job's session reconnects. A program that
+//     uses Attach is a new caller.
+//   - An actor gets copies of its arguments. It may keep and change them.
+//   - Calls of a dead actor fail with ErrActorDied, whose text has the cause. During a restart they
+//     may fail with ErrActorUnavailable. Neither says whether the call ran.
 type Actor[S any] struct {
 	_ [0]*S
 	h *handle

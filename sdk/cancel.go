@@ -38,7 +38,12 @@ func Force() CancelOption { return func(r *ipc.CancelRequest) { r.Force = true }
 func Recursive(on bool) CancelOption { return func(r *ipc.CancelRequest) { r.Recursive = on } }
 
 // Cancel cancels the task behind ref and returns the outcome. Unless the task was already done, Get
-// then returns ErrTaskCancelled. A cancelled task is not retried.
+// then returns ErrTaskCancelled.
+//
+// Cancel ends the task's ctx; a task that ignores it is reported and its result discarded. Force()
+// kills its process. Recursive(false) spares the tasks that it submitted. A cancelled task is never
+// tried again. Commands that the task started, and theirs, get SIGINT after one second and SIGKILL two
+// seconds later.
 func Cancel(ctx context.Context, ref AnyRef, opts ...CancelOption) (Outcome, error) {
 	sc, err := scopeOf(ctx)
 	if err != nil {

@@ -25,6 +25,10 @@ import (
 // With every = 0 the state is saved with each call: an answered call is never lost, and none changes the state
 // twice. Otherwise it is saved that often, and when its peer drains. Either way a call that a crash has
 // interrupted is sent again, so its effects outside the actor can happen twice.
+//
+// If a state has no method AfterRestore, a running goroutine or a changed environment or folder gives
+// a warning. So does an unexported field of plain data that JSON, gob or CBOR has skipped, unless it
+// is tagged raygo:"-".
 func Checkpoint(every time.Duration) Option {
 	return actorOption("Checkpoint", func(s *settings) error {
 		if every < 0 {

@@ -159,10 +159,16 @@ func Binary(goos, goarch, path string) InitOption {
 // A large value from Put is lost if only a dead peer had it; see Replicas.
 //
 // A context cancels its calls as in any job, but the end of the driver cancels nothing. The driver
-// ends when its session does, or when the context of Main or Init is cancelled, as by a signal. A
-// deadline acts at once. A cancel acts after a second, and only if the driver has not ended by
-// then. So a deferred cancel on the way out leaves the tasks running. Use Cancel to stop a task
-// just before the end.
+// ends when its function returns, when its session is closed or over, or when the context of Main or
+// Init is cancelled, as by Ctrl-C.
+//
+//   - A deadline that passes while the driver is there cancels the call at once. Nobody watches it
+//     after that: use the Timeout option for a limit that outlives the program.
+//   - A cancel takes effect after one second, and only if the driver has not ended by then. So a defer
+//     cancel() on the way out leaves the tasks running. If the way out takes longer, submit with
+//     context.WithoutCancel(ctx).
+//   - Cancel takes effect at once. Use it to stop a task just before the end.
+//   - Once a session has lost its peer, a context does not cancel the calls that were made until then.
 func Detached() InitOption {
 	return func(c *config) error { c.detached = true; return nil }
 }

@@ -21,6 +21,19 @@
 // otherwise starts a private peer. The peer starts the same binary as workers. There, Main serves
 // tasks and never returns.
 //
+// # Where to start
+//
+//   - Register a function with [Func1], and call it with [Task1.Remote].
+//   - Wait for results with [Get] or [GetAll], or pass refs on with [Task1.RemoteArgs].
+//   - Loop over many inputs with [Each]. Combine results with [Reduce]. Group or join with [Shuffle].
+//   - Share a large value with [Put]. Stream results with [Gen1].
+//   - Keep state in an actor with [Actor1] and [Method1], or in several with [NewPool].
+//   - Ask for resources and retries with an [Option], such as [NumCPUs] or [MaxRetries].
+//   - With cobra or a configuration file, begin main with [ServeIfWorker].
+//
+// The digit in a name is the number of parameters after the context, from 0 to 5. The names with a 1
+// have the documentation for all six.
+//
 // # Values
 //
 // You can pass numbers, strings, slices, maps, pointers, times, errors, protobuf messages, and structs with
@@ -39,7 +52,7 @@
 // # Common mistakes
 //
 //   - A Get inside the loop that submits makes tasks run one at a time. Submit all, then get.
-//   - Reading results in submission order waits for the slowest. Use [AsCompleted].
+//   - Reading results in submission order waits for the slowest. Use [Each] with [Unordered].
 //   - A large value that is passed to many calls is copied for each. [Put] it once.
 //   - A task that returns a ref from its own Put costs the caller a second Get. Return the value.
 //   - Very short tasks cost more to send than to run. Give each about a millisecond or more.
@@ -55,42 +68,4 @@
 //
 // After a lost connection the session attaches again, but does not repeat calls: only the program
 // knows whether they may run twice. A detached job is sent again the calls that it never got.
-//
-// # What a checkpoint lacks
-//
-// If a state has no method AfterRestore, a running goroutine or a changed environment or folder gives
-// a warning. So does an unexported field of plain data that JSON, gob or CBOR has skipped, unless it
-// is tagged raygo:"-".
-//
-// # Contexts in a detached job
-//
-// A context cancels its calls as in any job, but the end of the driver cancels nothing. The driver
-// ends when its function returns, when its session is closed or over, or when the context of Main or
-// Init is cancelled, as by Ctrl-C.
-//
-//   - A deadline that passes while the driver is there cancels the call at once. Nobody watches it
-//     after that: use the Timeout option for a limit that outlives the program.
-//   - A cancel takes effect after one second, and only if the driver has not ended by then. So a defer
-//     cancel() on the way out leaves the tasks running. If the way out takes longer, submit with
-//     context.WithoutCancel(ctx).
-//   - Cancel takes effect at once. Use it to stop a task just before the end.
-//   - Once a session has lost its peer, a context does not cancel the calls that were made until then.
-//
-// # Actors
-//
-//   - MaxRetries on a method lets a call run more than once. A method's Timeout counts from the call.
-//   - The order of a process's calls holds when a detached job's session reconnects. A program that
-//     uses Attach is a new caller.
-//   - An actor gets copies of its arguments. It may keep and change them.
-//   - Release gives a handle up without waiting for the garbage collector. A state that is an
-//     io.Closer is closed when the actor or its job ends, but not by Kill.
-//   - Calls of a dead actor fail with ErrActorDied, whose text has the cause. During a restart they
-//     may fail with ErrActorUnavailable. Neither says whether the call ran.
-//
-// # Cancelling
-//
-// Cancel ends the task's ctx; a task that ignores it is reported and its result discarded. Force()
-// kills its process. Recursive(false) spares the tasks that it submitted. A cancelled task is never
-// tried again. Commands that the task started, and theirs, get SIGINT after one second and SIGKILL two
-// seconds later.
 package raygo
