@@ -118,7 +118,7 @@ type Options struct {
 	Timeout time.Duration `cbor:"11,keyasint,omitempty"`
 	// PendingTimeout bounds the wait for a place. 0 means no limit.
 	PendingTimeout time.Duration `cbor:"12,keyasint,omitempty"`
-	// Priority orders the tasks that wait for room at a peer. The higher goes first.
+	// Priority orders a job's tasks that wait for room, or a user's submitted jobs. The higher goes first.
 	Priority int `cbor:"13,keyasint,omitempty"`
 
 	// NumReturns is 1 for an ordinary result, and 0 if no result is kept. Above 1, the task returns that
@@ -162,6 +162,11 @@ type Options struct {
 	// Group is the placement group from which the tasks take their resources. If it is nil, they take
 	// them from a peer directly.
 	Group *Membership `cbor:"28,keyasint,omitempty"`
+
+	// MaxConcurrent bounds the calls of the function that run at once in the job. 0 means no bound. LimitOf
+	// is that function, whatever Name says; the caller's peer fills it in.
+	MaxConcurrent int    `cbor:"29,keyasint,omitempty" joblog:"-"`
+	LimitOf       string `cbor:"30,keyasint,omitempty" joblog:"-"`
 }
 
 // Parts is the number of objects that a task's result contains as its parts. It is 0 unless that result is a
@@ -214,6 +219,6 @@ func (o *Options) InRange() bool {
 			return false
 		}
 	}
-	amountsFit := o.CPU >= 0 && o.GPU >= 0 && o.Memory >= 0
+	amountsFit := o.CPU >= 0 && o.GPU >= 0 && o.Memory >= 0 && o.MaxConcurrent >= 0
 	return amountsFit && o.NumReturns >= 0 && o.NumReturns <= MaxReturns && o.actorsInRange() && o.groupsInRange()
 }

@@ -1,6 +1,9 @@
 package node
 
-import "github.com/raygo/raygo/sched/msg"
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
 
 // carry gives an effect of the core to the part that carries it out. Nothing here blocks; the loop is held.
 func (n *Node) carry(e msg.Effect) {
@@ -80,9 +83,7 @@ func (n *Node) carryRare(e msg.Effect) {
 		}
 	case *msg.JobOpened:
 		n.jobs.Opened(e)
-		if j := n.jobs.Get(e.Job); j != nil {
-			n.loop.Later(&msg.JobBelongs{Job: j.ID, User: j.User(), FormerUser: j.FormerUser})
-		}
+		n.tellUser(e.Job)
 	case *msg.ClassKnown:
 		n.jobs.ClassKnown(e)
 	case *msg.ClassesFreed:
@@ -96,6 +97,7 @@ func (n *Node) carryRare(e msg.Effect) {
 		n.jobLogs.Save(e)
 	case *msg.JobTook:
 		n.jobs.Took(e)
+		n.tellUser(e.Job)
 	case *msg.JobHosts:
 		n.jobs.Hosts(e)
 	case *msg.JobNeedsLog:
@@ -108,5 +110,12 @@ func (n *Node) carryRare(e msg.Effect) {
 		n.jobs.Moved(e)
 	case *msg.JobFollowed:
 		n.detached.Followed(e)
+	}
+}
+
+// tellUser tells the core whose job has come here, so that it counts for that user's share.
+func (n *Node) tellUser(id raygo.JobID) {
+	if j := n.jobs.Get(id); j != nil {
+		n.loop.Later(&msg.JobBelongs{Job: j.ID, User: j.User(), FormerUser: j.FormerUser})
 	}
 }

@@ -108,7 +108,8 @@ func TestAClaimForAGPUSetsAsideOneCPU(t *testing.T) {
 }
 
 func TestAClaimDoesNotHoldUpHigherPriorities(t *testing.T) {
-	forEachOwners(t, func(t *testing.T, machine, urgent, large *site) {
+	forEachOwners(t, func(t *testing.T, machine, urgent, _ *site) {
+		large := urgent // A priority counts within its job.
 		cl := urgent.define("urgent", varying(time.Second), opts(func(o *raygo.Options) { o.Priority = 1 }))
 		ids := urgent.calls(cl, 40)
 		machine.tw.run(100 * time.Millisecond)

@@ -120,6 +120,7 @@ func (c *Core) Step(now time.Time, ev msg.Event) []msg.Effect {
 	if cap(c.step.Out) > maxKept {
 		c.step.Out = nil
 	}
+	c.ranking.Account()
 	c.step.Fire()
 	c.deliver()
 	c.route(ev)

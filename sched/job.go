@@ -157,7 +157,8 @@ func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 	for _, known := range state.Classes() {
 		cl := j.byDef[string(known.Def)]
 		if cl == nil || cl.own != nil {
-			cl = j.learn(msg.ClassOf{Job: j.id, Function: known.Function, Options: known.Options, Def: known.Def})
+			options := msg.FromLog(known.Options)
+			cl = j.learn(msg.ClassOf{Job: j.id, Function: known.Function, Options: options, Def: known.Def})
 		}
 		cl.own = o.Bind(known, cl.spec.Class, cl.dispatcher(state))
 	}
@@ -173,6 +174,9 @@ func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 // define makes a class known to the executor here, and to the owner if that is this peer. A class
 // whose actors or groups may outlive this peer makes the job ask for a log.
 func (j *jobHere) define(spec msg.ClassOf) *classHere {
+	if spec.Options.MaxConcurrent > 0 {
+		spec.Options.LimitOf = cmp.Or(spec.Options.LimitOf, spec.Function)
+	}
 	spec.Function = cmp.Or(spec.Options.Name, spec.Function)
 	cl := &classHere{spec: spec, job: j}
 	j.c.classes[spec.Class], j.classes = cl, append(j.classes, cl)

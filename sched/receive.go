@@ -67,6 +67,7 @@ func (p *peer) asOwner(message msg.Message) {
 	case *msg.Free:
 		if cl := p.itsClass(m.Class); cl != nil {
 			cl.Free()
+			cl.Blame(m.Blame)
 		}
 	case *msg.RecallTasks:
 		if cl := p.itsClass(m.Class); cl != nil {

@@ -94,6 +94,9 @@ func (c *Core) Demands() (all []executor.Demand) {
 		for _, cl := range j.classes {
 			d := cl.run.Demand(cl.backlog())
 			d.Count -= cl.own.Resting()
+			if cl.placed != nil {
+				d.Count = min(d.Count, cl.placed.MayStart())
+			}
 			if d.Count == 0 || cl.spec.Options.Group != nil { // more machines would not help the latter
 				continue
 			}

@@ -102,6 +102,8 @@ func (s *settings) settleConstructor() error {
 		return errors.New("RetryExceptions, RetryOn: a constructor that fails is not run again; give them to a method")
 	case o.Memoize:
 		return errors.New("Memoize: a constructor cannot be memoized: use Named and GetIfExists to share an actor")
+	case o.MaxConcurrent != 0:
+		return errors.New("MaxConcurrentCalls is for functions: an actor has MaxConcurrency")
 	case o.MaxCalls != 0:
 		return errors.New("MaxCalls: an actor keeps its worker for life")
 	}
@@ -137,6 +139,8 @@ func (s *settings) checkMethod() error {
 		return errors.New("Priority: an actor runs each caller's calls in their order")
 	case o.Memoize:
 		return errors.New("Memoize: a method's result depends on its actor's state")
+	case o.MaxConcurrent != 0:
+		return errors.New("MaxConcurrentCalls is for functions: an actor has MaxConcurrency")
 	case o.MaxCalls != 0:
 		return errors.New("MaxCalls: an actor keeps its worker for life")
 	default:

@@ -307,6 +307,19 @@ func MaxCalls(n int) Option {
 	}
 }
 
+// MaxConcurrentCalls limits how many calls of the function run at once in the job, on all peers together.
+// Use it to protect a database or a web service. A call that waits in Get still counts. The default, 0,
+// means no limit.
+func MaxConcurrentCalls(n int) Option {
+	return func(s *settings) error {
+		if n < 0 {
+			return fmt.Errorf("MaxConcurrentCalls: %d is negative", n)
+		}
+		s.wire.MaxConcurrent = n
+		return nil
+	}
+}
+
 // Memoize declares the function pure: a call with the same arguments may be
 // answered with an earlier result.
 func Memoize() Option {

@@ -349,6 +349,9 @@ func (a *attempt) release() {
 		cl.slotWasHeld(time.Duration(cl.x.step.Now.UnixNano() - a.reservedAt))
 		a.reservedAt = 0
 	}
+	if cl.isActor() && a.slot.held() && cl.demand.uses != 0 {
+		cl.x.noteStay(msg.When(a.ticket.Since))
+	}
 	cl.freeSlot(&a.slot)
 	a.unpin()
 	cl.job.running--

@@ -41,6 +41,9 @@ type bundle struct {
 	slot reservation
 	led  *ledger
 
+	// since is when it was reserved.
+	since time.Time
+
 	closed bool
 }
 
@@ -72,7 +75,10 @@ func (x *Executor) mayForget(id raygo.TaskID) {
 }
 
 // SetUser says whose job it is. Its tasks may run in the bundles of that user's other jobs.
-func (j *Job) SetUser(user, former string) { j.user, j.formerUser = user, former }
+func (j *Job) SetUser(user, former string) {
+	j.user, j.formerUser = user, former
+	j.x.ranking.SetUser(&j.share, user)
+}
 
 func (j *Job) mayUseGroupsOf(other *Job) bool {
 	return other.user == j.user || j.formerUser != "" && other.user == j.formerUser
@@ -153,16 +159,38 @@ func (x *Executor) Survey(m *msg.Survey) *msg.Room {
 
 // ledgerSoon returns the ledger as it will be once those tasks have ended that have run for less than
 // longRun. The CPU of a blocked task counts as free, since that task may be waiting for the very
-// group.
+// group. So do young actors and bundles: see mayEndSoon.
 func (x *Executor) ledgerSoon(longRun time.Duration) *ledger {
 	later, longAgo := x.led.emptied(), x.step.Now.Add(-longRun).UnixNano()
 	for w := range x.allWorkers {
 		a := w.holder()
-		if a != nil && a.slot.ledger == x.led && w.state != stopping && (a.reservedAt < longAgo || a.class.isActor()) {
+		if a == nil || a.slot.ledger != x.led || w.state == stopping {
+			continue
+		}
+		stays := a.reservedAt < longAgo
+		if a.class.isActor() {
+			stays = !x.mayEndSoon(msg.When(a.ticket.Since), longRun)
+		}
+		if stays {
 			later.add(&a.slot, -1)
 		}
 	}
+	for _, b := range x.bundles {
+		if !b.closed && x.mayEndSoon(b.since, longRun) {
+			later.add(&b.slot, 1)
+		}
+	}
 	return later
+}
+
+// mayEndSoon reports whether an actor or a bundle is worth waiting for. It must be younger than the
+// patience of who waits, and others must have been seen to end at about its age.
+func (x *Executor) mayEndSoon(began time.Time, patience time.Duration) bool {
+	return x.step.Now.Sub(began) < min(patience, backfillFactor*x.longestStay)
+}
+
+func (x *Executor) noteStay(began time.Time) {
+	x.longestStay = max(x.longestStay, x.step.Now.Sub(began))
 }
 
 // isActor reports whether the class creates actors, which keep their slots until somebody ends them.
@@ -171,7 +199,8 @@ func (cl *Class) isActor() bool { return cl.opts.Actor != nil }
 // Reserve takes an owner's request for bundles. It is answered at once, or by a later Resume.
 func (j *Job) Reserve(m *msg.Reserve) {
 	x := j.x
-	r := &request{Reserve: *m, class: &Class{x: x, job: j, led: x.led}}
+	r := &request{Reserve: *m, class: &Class{x: x, job: j, led: x.led, isBundles: true}}
+	r.class.entry.Share = &j.share
 	var all raygo.Options
 	all.Custom = map[string]raygo.Quantity{}
 	for i := range m.Bundles {
@@ -230,6 +259,7 @@ func (r *request) try() {
 		r.answer("groups, actors or long-running tasks hold the resources")
 	default:
 		cl.Claim(msg.NextTask{Depth: math.MaxInt32}) // as if deeper than any task, so that no task of its job is exempt
+		cl.claim.patience = r.Patience
 		if !r.timed {
 			r.timed = true
 			x.step.After(reviewWait, func() { r.timed = false })
@@ -254,8 +284,8 @@ func (r *request) grant() {
 	j, x := r.class.job, r.class.x
 	g := x.group(r.Holding.Group)
 	for i := range r.Bundles {
-		b := &bundle{job: j, holding: r.Holding, index: r.Bundles[i].Index}
-		b.slot = x.led.reserve(x.led.demandOfBundle(&r.Bundles[i].Bundle), &x.bundleShare)
+		b := &bundle{job: j, holding: r.Holding, index: r.Bundles[i].Index, since: x.step.Now}
+		b.slot = x.led.reserve(x.led.demandOfBundle(&r.Bundles[i].Bundle), &j.share)
 		x.led.unbundled.add(&b.slot, -1)
 		b.led = x.led.child(b)
 		g.bundles, x.bundles = append(g.bundles, b), append(x.bundles, b)
@@ -349,6 +379,7 @@ func (b *bundle) close() {
 		}
 	}
 	b.closed = true
+	b.job.x.noteStay(b.since)
 	b.job.x.led.unbundled.add(&b.slot, 1)
 	b.mayGo()
 }

@@ -31,6 +31,9 @@ func (x *Executor) checkLedger() error {
 			noteHeld(a.slot)
 		}
 	}
+	for _, b := range x.bundles {
+		noteHeld(b.slot)
+	}
 	for _, j := range x.jobs {
 		for _, cl := range j.classes {
 			noteHeld(cl.offers...)
@@ -41,7 +44,6 @@ func (x *Executor) checkLedger() error {
 		}
 	}
 	for _, b := range x.bundles {
-		noteHeld(b.slot)
 		if b.closed && b.led.slots == 0 || !b.closed && b.job.ended {
 			return fmt.Errorf("bundle %d of group %s has outlived its use", b.index, b.holding.Group)
 		}
@@ -122,7 +124,8 @@ func (cl *Class) CheckBusy(from msg.Backlog) error {
 	if fits, _ := x.led.fits(&cl.demand); !fits || cl.demand.cpu > 0 && len(x.resume) > 0 {
 		return nil
 	}
-	if cl.yields(next, false) || cl.delaysChild(next) || cl.keptForPaused() {
+	if cl.yields(next, false) || cl.delaysChild(next) || cl.keptForPaused() ||
+		cl.pilesUp(next) || cl.exceedsMemory(cl.hasSlot()) {
 		return nil
 	}
 	if x.count(func(w *worker) bool { return w.state != stopping }) < x.cfg.MaxWorkers ||

@@ -42,7 +42,7 @@ func (cl *Class) delaysChild(next msg.NextTask) bool {
 		if !w.awaitsChild() || w.queue[0].slot.ledger != cl.led {
 			continue
 		}
-		if !w.mayBeChild(cl, next) && cl.opts.Priority <= w.queue[0].class.opts.Priority {
+		if !w.mayBeChild(cl, next) && !cl.entry.Outranks(&w.queue[0].class.entry) {
 			kept += w.queue[0].class.demand.cpu
 			until = timers.Earlier(until, w.childUntil)
 		}

@@ -21,6 +21,9 @@ const (
 	// backfillLeast is the least time after which a task counts as long-running.
 	backfillLeast = time.Second
 
+	// unfairAfter is how long a claim of a job that holds more than its share leaves slots to the others.
+	unfairAfter = time.Minute
+
 	whyClaimed = "resources (the free ones are reserved for a task that has waited longer)"
 )
 
@@ -33,14 +36,22 @@ type claim struct {
 	// longest is the longest run that has ended here while the claim stood. It is the guess for a
 	// class that has not run yet.
 	longest time.Duration
+
+	// since is when the claim was made. patience is that of a request for bundles, which has waited before.
+	since    time.Time
+	patience time.Duration
 }
 
 // Claim sets room aside for the class's next task, until that has a slot or Unclaim is called. A
 // claim that is made again keeps its place among the others.
 func (cl *Class) Claim(next msg.NextTask) {
 	if cl.claim == nil {
-		cl.claim = &claim{class: cl}
-		cl.x.claims = append(cl.x.claims, cl.claim)
+		cl.claim = &claim{class: cl, since: cl.x.step.Now}
+		at := slices.IndexFunc(cl.x.claims, func(c *claim) bool { return cl.entry.Outranks(&c.class.entry) })
+		if at < 0 {
+			at = len(cl.x.claims)
+		}
+		cl.x.claims = slices.Insert(cl.x.claims, at, cl.claim)
 	}
 	cl.claim.next = next
 }
@@ -60,17 +71,23 @@ func (cl *Class) dropClaim() {
 
 // claimMet ends the class's claim because it has a slot. If that was the oldest of its job, the job's
 // other claims go behind those of other jobs, so that a job gains nothing by having many classes.
+// The same holds for a user with many jobs.
 func (cl *Class) claimMet() {
 	if cl.claim == nil {
 		return
 	}
-	x := cl.x
-	ofJob := func(c *claim) bool { return c.class.job == cl.job }
-	if x.claims[slices.IndexFunc(x.claims, ofJob)] == cl.claim {
-		own := slices.DeleteFunc(slices.Clone(x.claims), func(c *claim) bool { return !ofJob(c) })
-		x.claims = append(slices.DeleteFunc(x.claims, ofJob), own...)
-	}
+	cl.sendBehind(func(c *claim) bool { return c.class.job.user == cl.job.user })
+	cl.sendBehind(func(c *claim) bool { return c.class.job == cl.job })
 	cl.dropClaim()
+}
+
+// sendBehind moves some claims to the end, if the class's own is the first of them.
+func (cl *Class) sendBehind(chosen func(*claim) bool) {
+	x := cl.x
+	if x.claims[slices.IndexFunc(x.claims, chosen)] == cl.claim {
+		moved := slices.DeleteFunc(slices.Clone(x.claims), func(c *claim) bool { return !chosen(c) })
+		x.claims = append(slices.DeleteFunc(x.claims, chosen), moved...)
+	}
 }
 
 // slotWasHeld notes that a task of the class held its slot for d. The longest such time is the estimate
@@ -109,10 +126,22 @@ func (c *claim) binds(cl *Class, next msg.NextTask, older bool) bool {
 		return false
 	case claimant.crowded(c.next) || claimant.awaitsWorker() || claimant.keptForPaused():
 		return false
-	case cl.opts.Priority != claimant.opts.Priority:
-		return cl.opts.Priority < claimant.opts.Priority
+	case claimant.exceedsMemory(false) || claimant.pilesUp(c.next):
+		return false
+	case cl.entry.Outranks(&claimant.entry) || c.leavesToRanking(cl):
+		return false
 	}
 	return older
+}
+
+// leavesToRanking reports whether a class may pass the claim because its job is owed the slot. That holds
+// only if the slot would do for the claimant too, so that nothing has to be collected.
+func (c *claim) leavesToRanking(cl *Class) bool {
+	needs, takes := &c.class.demand, &cl.demand
+	needsMore := needs.gpu > takes.gpu ||
+		slices.ContainsFunc(needs.amounts, func(a amount) bool { return a.q > takes.of(a.index) })
+	hasWaitedLong := cl.x.step.Now.Sub(c.since) >= unfairAfter+backfillFactor*c.longest
+	return !needsMore && !hasWaitedLong && cl.job.share.HoldsLess(&c.class.job.share)
 }
 
 // backfills reports whether the claim will still be waiting when a task of cl has ended. It will if
@@ -123,6 +152,8 @@ func (c *claim) backfills(cl *Class, next msg.NextTask) bool {
 		longest = c.longest
 	}
 	longAgo := x.step.Now.Add(-max(backfillFactor*longest, backfillLeast)).UnixNano()
+	// A new actor or bundle would keep its room, so it does not pass a claim that young ones are in the way of.
+	wouldStay, patience := cl.isActor() || cl.isBundles, max(c.patience, x.step.Now.Sub(c.since)/2)
 	later := cl.led.emptied()
 	for w := range x.allWorkers {
 		a := w.holder()
@@ -130,8 +161,17 @@ func (c *claim) backfills(cl *Class, next msg.NextTask) bool {
 			continue
 		}
 		mayBeParent := w.state == blocked && w.job == cl.job && a.Depth < next.Depth
-		if mayBeParent || a.reservedAt < longAgo {
+		stays := a.reservedAt < longAgo
+		if wouldStay && a.class.isActor() {
+			stays = !x.mayEndSoon(msg.When(a.ticket.Since), patience)
+		}
+		if mayBeParent || stays {
 			later.add(&a.slot, -1)
+		}
+	}
+	for _, b := range x.bundles {
+		if wouldStay && !b.closed && cl.led == x.led && x.mayEndSoon(b.since, patience) {
+			later.add(&b.slot, 1)
 		}
 	}
 	fits, _ := later.fits(&c.class.demand)

@@ -32,6 +32,12 @@ type Class struct {
 	function string
 	opts     raygo.Options
 
+	// family is the same for classes whose names differ only by a number.
+	family string
+
+	// isBundles marks the stand-in of a request for bundles.
+	isBundles bool
+
 	// demand is the resources that one task needs.
 	demand demand
 
@@ -126,7 +132,8 @@ func (j *Job) Define(spec *msg.ClassOf) *Class {
 	if m := cl.opts.Group; m != nil {
 		cl.joinGroup(m)
 	}
-	cl.entry = rank.Entry{Demand: guest{cl}, Share: &j.share, Priority: cl.opts.Priority}
+	cl.entry = rank.NewEntry(guest{cl}, &j.share, &cl.opts)
+	cl.family = msg.WithoutNumbers(cl.function)
 	first, all := msg.Selectors(&cl.opts.Strategy)
 	cl.refusal, _ = cl.Refuses(first)
 	for _, s := range all { // any will do, since the owner chooses among them
@@ -202,8 +209,14 @@ func (cl *Class) lacking(next msg.NextTask, hasSlot bool) string {
 	if cl.awaitsWorker() {
 		return cl.probe(next)
 	}
+	if cl.exceedsMemory(hasSlot) {
+		return whyFootprint
+	}
 	if hasSlot { // even a task that was blocked waits for an offer to be used, and cannot take it
 		return ""
+	}
+	if cl.pilesUp(next) {
+		return whyPiledUp
 	}
 	if cl.group != nil {
 		return cl.lackingInBundles(next)
@@ -295,6 +308,7 @@ func (cl *Class) take(from msg.Backlog) *attempt {
 // measure learns how long tasks of the class run.
 func (cl *Class) measure(d time.Duration) {
 	cl.runs++
+	cl.job.pile.noteEnd(cl.family)
 	cl.mean = msg.Mean(cl.mean, d)
 	if cl.runs == hintRuns && cl.mean < hintMean && !cl.job.advisedSize {
 		cl.job.advisedSize = true

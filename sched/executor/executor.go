@@ -67,9 +67,8 @@ type Executor struct {
 	// requests are the requests for bundles that wait for tasks to end, oldest first.
 	requests []*request
 
-	// bundleShare counts the reservations of bundles, so that they count against no job's share. It
-	// takes no turns.
-	bundleShare rank.Share
+	// longestStay is the longest life of an actor or a bundle that has ended here.
+	longestStay time.Duration
 
 	// claims are the classes' rights to resources that fall free. An earlier one goes first. They
 	// are in the order of their making, except as claimMet changes it.

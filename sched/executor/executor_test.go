@@ -225,8 +225,8 @@ func TestHintOnShortTasks(t *testing.T) {
 func TestHintOnBlockedWorkers(t *testing.T) {
 	r := newRig(t, 2)
 	cl := r.class()
-	for range 3 * 2 * hintBlocked {
-		r.assign(cl, 0)
+	for depth := range int32(3 * 2 * hintBlocked) {
+		r.assign(cl, depth)
 		r.block(r.last())
 		r.wait(childWait)
 	}

@@ -81,3 +81,10 @@ func (cl *Class) noteHealth(e *msg.Result) *raygo.Failure {
 	}
 	return nil
 }
+
+// Blame records the owner's finding that the class fails here and succeeds elsewhere. An empty reason is none.
+func (cl *Class) Blame(reason string) {
+	if reason != "" {
+		cl.x.noteFault(faultKey{job: cl.job, class: cl}, cl.function+" keeps failing", reason)
+	}
+}

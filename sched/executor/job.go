@@ -31,6 +31,10 @@ type Job struct {
 	// share counts the job's slots, by which the ranking keeps jobs fair to each other.
 	share rank.Share
 
+	// pile bounds its blocked workers, and footprints has its functions that were killed for their memory.
+	pile       pile
+	footprints map[string]footprint
+
 	// workers counts the job's workers in any state, actors included.
 	workers int
 
@@ -73,7 +77,9 @@ func (x *Executor) Open(id raygo.JobID, owner string) *Job {
 		x: x, id: id, local: local, program: local,
 		attempts: map[raygo.TaskID]*attempt{}, startFailures: map[workerKind]*startFailure{},
 	}
+	j.pile.factor = 1
 	x.jobs[id] = j
+	x.ranking.SetUser(&j.share, "")
 	return j
 }
 
@@ -131,6 +137,7 @@ func (j *Job) End(reason string, force bool) {
 func (j *Job) mayBeVacated() {
 	if j.ended && j.workers == 0 && j.x.jobs[j.id] == j {
 		delete(j.x.jobs, j.id)
+		j.x.ranking.Forget(&j.share)
 		j.x.host.Vacated(j.id)
 	}
 }

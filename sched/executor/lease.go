@@ -116,6 +116,12 @@ func (cl *Class) Bid() msg.Bid {
 			b.Warm++
 		}
 	}
+	if cl.demand.gpu > 0 {
+		b.FreeGPUs = cl.demand.gpu * raygo.Quantity(len(cl.offers)+len(cl.leases))
+		for _, free := range x.led.gpuFree {
+			b.FreeGPUs += free
+		}
+	}
 	used := x.led.total[cpu] - x.led.free[cpu]
 	for _, o := range x.leased {
 		used -= o.demand.cpu * raygo.Quantity(len(o.leases))

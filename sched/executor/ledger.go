@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -32,6 +33,13 @@ type demand struct {
 	// uses has a bit for each resource that is needed: see usesBit. Classes compete only if they
 	// share a bit.
 	uses uint64
+
+	// portion is the part of the machine that the demand takes.
+	portion rank.Portion
+}
+
+func millionths(part, whole raygo.Quantity) int64 {
+	return int64(1e6 * min(1, float64(part)/float64(max(whole, 1))))
 }
 
 // gpuBit stands for GPUs in demand.uses.
@@ -105,9 +113,12 @@ func (l *ledger) demandOf(o *raygo.Options) demand {
 	d.amounts = slices.DeleteFunc(d.amounts, func(a amount) bool { return a.q == 0 })
 	for _, a := range d.amounts {
 		d.uses |= usesBit(a.index)
+		kind := min(a.index, custom)
+		d.portion[kind] = max(d.portion[kind], millionths(a.q, l.total[a.index]))
 	}
 	if d.gpu > 0 {
 		d.uses |= gpuBit
+		d.portion[custom+1] = millionths(d.gpu, raygo.Unit*raygo.Quantity(len(l.gpuIDs)))
 	}
 	return d
 }

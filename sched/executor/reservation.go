@@ -33,8 +33,22 @@ func (l *ledger) reserve(d *demand, share *rank.Share) reservation {
 	}
 	l.add(&r, -1)
 	l.slots++
-	share.Slots++
+	r.count(1)
 	return r
+}
+
+// count adds the reservation to its job's share, or with a sign of -1 takes it away. A slot in a bundle
+// holds nothing beyond what the bundle does.
+func (r *reservation) count(sign int) {
+	portion := r.demand.portion
+	if r.lent {
+		portion[cpu] = 0
+	} else {
+		r.share.Slots += sign
+	}
+	if r.ledger.bundle == nil {
+		r.share.Hold(&portion, int64(sign))
+	}
 }
 
 // add adds what a reservation holds to what is free, or with a sign of -1 takes it away.
@@ -64,9 +78,7 @@ func (r *reservation) release() {
 		return
 	}
 	r.ledger.add(r, 1)
-	if !r.lent {
-		r.share.Slots--
-	}
+	r.count(-1)
 	l := r.ledger
 	*r = reservation{}
 	l.slots--
@@ -81,15 +93,17 @@ func (r *reservation) lend() {
 		return
 	}
 	r.ledger.free[cpu] += r.demand.cpu
-	r.share.Slots--
+	r.count(-1)
 	r.lent = true
+	r.count(1)
 }
 
 // reclaim takes the lent CPU again, which must be free.
 func (r *reservation) reclaim() {
 	r.ledger.free[cpu] -= r.demand.cpu
-	r.share.Slots++
+	r.count(-1)
 	r.lent = false
+	r.count(1)
 }
 
 func (r *reservation) gpuNames() []string {

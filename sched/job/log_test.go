@@ -192,6 +192,7 @@ func fill(t *testing.T, sh *shape, v reflect.Value) string {
 				"Task.Soft", "Actor.Soft", "Borrow.Resumes", "Failure.Reason", "Failure.Object", "Failure.Host",
 				"MethodOptions.ReadOnly", "Borrow.Visits", "ActorOptions.OfJob", "MethodOptions.AllOutput",
 				"TaskResult.Worker", "TaskResult.Started", "Strategy.Prefer", "Strategy.Spread",
+				"Options.MaxConcurrent", "Options.LimitOf", // see msg.ForLog
 			}, name)
 			encoded := slices.ContainsFunc(sh.fields, func(f *shape) bool { return f.index == i })
 			if sh.typ.Field(i).IsExported() && !local && !encoded {

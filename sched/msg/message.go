@@ -90,6 +90,8 @@ type Bid struct {
 	Stored float64 `cbor:"8,keyasint,omitempty"`
 	// Reason says why the executor will offer no slots. It is empty if the executor is only busy.
 	Reason string `cbor:"9,keyasint,omitempty"`
+	// FreeGPUs counts the GPUs that are free or kept for the class. It is set only if the class needs some.
+	FreeGPUs raygo.Quantity `cbor:"10,keyasint,omitempty"`
 }
 
 // Assign hands tasks of one class from their owner to an executor. They take offered or leased
@@ -175,6 +177,8 @@ type Source struct {
 // also ends the owner's Call.
 type Free struct {
 	Class ClassID `cbor:"1,keyasint"`
+	// Blame is empty, or says why the owner takes the executor to be unhealthy for the class.
+	Blame string `cbor:"2,keyasint,omitempty"`
 }
 
 // Done is an executor's report to an owner. It has the attempts that have ended, and the state of

@@ -36,7 +36,7 @@ type Class struct {
 // Define adds a class to the job.
 func (o *Owner) Define(spec *msg.ClassOf, dispatch NewDispatcher) *Class {
 	number := o.State.NextClass()
-	o.Apply(&job.Define{Function: spec.Function, Options: spec.Options, Def: spec.Def})
+	o.Apply(&job.Define{Function: spec.Function, Options: msg.ForLog(spec.Options), Def: spec.Def})
 	return o.Bind(o.State.Class(number), spec.Class, dispatch)
 }
 

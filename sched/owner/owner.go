@@ -143,6 +143,9 @@ func (o *Owner) Resume() {
 	for _, t := range o.State.Given() {
 		o.task(t).sent()
 		classOf(t).dispatcher.Adopt(t.At)
+		if cl := placedClass(t); cl != nil {
+			cl.Inherit(&o.task(t).Ticket)
+		}
 	}
 	o.resumeActors()
 	for _, t := range slices.Collect(o.State.Tasks) {

@@ -28,6 +28,9 @@ func (cl *Class) aheadTarget(t *ready.Ticket) *target {
 	if cl.mean >= aheadRemoteIn && cl.pl.slowestRTT <= cl.mean/10 {
 		return nil // aheadDepth is 0 for every peer
 	}
+	if cl.retries.Len() > 0 { // They take only free slots.
+		return nil
+	}
 	var best *target
 	far := cl.near().limit
 	for _, p := range cl.feasible() {
@@ -60,7 +63,7 @@ func (cl *Class) sendAheadTo(st *site) {
 	if st.peer == &cl.pl.self || st.stalled || st.given == 0 || cl.opts.MaxCalls > 0 || cl.opts.Generator {
 		return
 	}
-	for {
+	for !cl.AtLimit() && cl.retries.Len() == 0 {
 		t := cl.pick(&st.local)
 		if t == nil || !isPooled(t) || cl.owner.Lost(t) {
 			return

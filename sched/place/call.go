@@ -94,7 +94,8 @@ func (cl *Class) callForBids() {
 	if b := cl.inputs(h).missingAt(&pl.self); b > largeInputs { // its holders are worth waiting for
 		wait = max(wait, took(float64(b), guessRate))
 	}
-	if cl.isLastResort(&pl.self) || slices.ContainsFunc(ask, cl.isLastResort) { // A late bid may be the better one.
+	// A late bid may be the better one.
+	if cl.isLastResort(&pl.self) || slices.ContainsFunc(ask, cl.isLastResort) || cl.packsGPUs() && !pl.samples() {
 		wait = answerMost
 	}
 	if !pl.samples() && (cl.shuns(&pl.self) || slices.ContainsFunc(cl.feasible(), cl.shuns)) {
@@ -229,7 +230,7 @@ func (to *target) listOpen() {
 // offer enough.
 func (cl *Class) roundMayEnd() {
 	r := cl.asking
-	enough := !cl.needsAllBids() && r.asked-len(r.from) >= askCompare &&
+	enough := !cl.needsAllBids() && !cl.packsGPUs() && r.asked-len(r.from) >= askCompare &&
 		r.offered-r.shunned >= min(r.want, cl.unbound())
 	// What a holder offers may save bringing the arguments.
 	if len(r.from) == 0 || enough && !slices.ContainsFunc(r.holders, func(p *peer) bool { return r.from[p] }) {

@@ -49,6 +49,9 @@ type Home interface {
 	Claim(next msg.NextTask)
 	Unclaim()
 
+	// Blame notes that the class fails here and succeeds at other peers.
+	Blame(reason string)
+
 	// Why says in a sentence why so many tasks have not started.
 	Why(waiting int) string
 }
@@ -92,15 +95,18 @@ type Class struct {
 	timing *function
 	pool   *pool
 
+	// limit is nil unless the function limits its concurrent calls.
+	limit *callLimit
+
 	// tallies are what SPREAD compares. A class with another strategy has none.
 	tallies []*tally
 
 	// closed is set by Close. Lists of the Placer may still name the class until the next Flush.
 	closed bool
 
-	// Each ready task is in one of two queues. queue has the independent calls, which start in order.
-	// pooled lists the others, whose order and place the pool decides.
-	queue, pooled ready.Queue
+	// Each ready task is in one of three queues. queue has the independent calls, which start in order.
+	// pooled lists those whose order and place the pool decides, and retries those that have failed.
+	queue, pooled, retries ready.Queue
 
 	// entry is the class's place in the ranking. It wants room exactly while there are tasks that
 	// can run somewhere: see rerank.
@@ -215,7 +221,7 @@ func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, own
 		id: spec.Class, job: spec.Job, function: spec.Function, opts: spec.Options,
 	}
 	share, uses := home.Share()
-	cl.entry = rank.Entry{Demand: cl, Share: share, Priority: cl.opts.Priority}
+	cl.entry = rank.NewEntry(cl, share, &cl.opts)
 	cl.size, cl.uses = rank.Size(&cl.opts), uses
 	cl.selector, cl.others = msg.Selectors(&cl.opts.Strategy)
 	cl.selects = cl.opts.Strategy.Kind == raygo.StrategyLabels
@@ -297,7 +303,7 @@ func (cl *Class) Remove(t *ready.Ticket) {
 }
 
 // Len is the number of ready tasks.
-func (cl *Class) Len() int { return cl.queue.Len() + cl.pooled.Len() }
+func (cl *Class) Len() int { return cl.queue.Len() + cl.pooled.Len() + cl.retries.Len() }
 
 // failAll fails the ready tasks.
 func (cl *Class) failAll(why *raygo.Failure) {
@@ -320,6 +326,7 @@ func (cl *Class) Adopt(peer string) {
 // Left notes that a peer, which may be this one, no longer has a task. If the peer reported a
 // result, the class learns from it.
 func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.TaskResult) {
+	cl.setRunning(t, false)
 	explained := t.Explained
 	t.Explained = false
 	if n := nodeOf(t); n != nil && n.site != nil {
@@ -335,11 +342,22 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 		cl.away--
 		to.stalled = r != nil && r.Status == raygo.StatusNotStarted
 	}
-	if r == nil || r.Status != raygo.StatusOK {
+	if r == nil {
 		return
 	}
+	p := cl.pl.peerOrSelf(peer)
+	if mayBePeersFault(r) {
+		cl.noteFailure(t, p)
+	}
+	if r.Failure != nil && r.Failure.Code == raygo.CodeOutOfMemory {
+		cl.separate() // Executors will run fewer of it at once.
+	}
+	if r.Status != raygo.StatusOK {
+		return
+	}
+	cl.noteSuccess(t, p)
 	cl.succeededAt(peer)
-	cl.learn(cl.pl.peerOrSelf(peer), r)
+	cl.learn(p, r)
 	if !explained || to == nil {
 		return
 	}

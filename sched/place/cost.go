@@ -53,7 +53,7 @@ type Terms struct {
 	Correct float64
 
 	// Load is the round trip, plus penalties for a busy peer, a crowded store and GPUs that the task
-	// does not need. SpareGPUs and Crowded say whether the last two apply.
+	// leaves unused. SpareGPUs says that it needs none of them, and Crowded that the store counts.
 	Load               time.Duration
 	SpareGPUs, Crowded bool
 
@@ -131,6 +131,10 @@ func (cl *Class) estimate(t *ready.Ticket, to *target) Terms {
 	if e.SpareGPUs || e.Crowded {
 		load += shunWeight
 	}
+	if cl.opts.GPU > 0 { // The fullest peer wins, so that others stay whole for large requests.
+		left := min(max(to.bid.FreeGPUs-cl.opts.GPU, 0).Float(), maxGPUs)
+		load += time.Duration(left * float64(shunWeight))
+	}
 	e.Load += load
 	e.Total += e.Program + e.Start + load
 	return e
@@ -140,6 +144,9 @@ func (cl *Class) estimate(t *ready.Ticket, to *target) Terms {
 func (cl *Class) wastesGPUs(p *peer) bool {
 	return cl.opts.GPU == 0 && p.hasGPUs && cl.capacity().withoutGPUs
 }
+
+// packsGPUs reports whether the class keeps GPUs for long, so that every bid is worth a wait.
+func (cl *Class) packsGPUs() bool { return cl.opts.GPU > 0 && cl.opts.Actor != nil }
 
 // wouldSpill reports whether the class stores results, and a peer's store is crowded.
 func (cl *Class) wouldSpill(p *peer) bool { return p.stored > storeCrowded && cl.expectedSize() > 0 }

@@ -33,6 +33,7 @@ type Decision struct {
 // The reasons of decisions.
 const (
 	whyBestBid = "it made the best bid"
+	whyRetry   = "an earlier attempt has failed, and it was the best of the peers left to try"
 	whyAhead   = "the task is short, and could queue behind others there"
 	whyFar     = "its high latency cost less than a wait for a nearer peer"
 	whyHolder  = "it had the most of the task's inputs"

@@ -35,6 +35,8 @@
 //   - The bid of a peer with a high latency is not waited for (far.go).
 //   - A class that has placed nothing for a second has a few peers set room aside (overdue.go).
 //   - A peer that could not set a task up is left out for a while, unless no other is left (refusal.go).
+//   - A retry waits for a peer at which it has not failed (retry.go).
+//   - A function may limit its concurrent calls (limit.go).
 //
 // The last 8,192 decisions are kept with the terms of each bid, for raygo explain (decision.go).
 //

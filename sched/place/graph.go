@@ -51,6 +51,7 @@ type plan struct {
 
 	pools     map[poolKey]*pool
 	functions map[string]*function
+	limits    map[string]*callLimit
 
 	// These are moving averages over all functions, and the guess for one that has not run yet.
 	typicalRun  time.Duration
@@ -67,23 +68,26 @@ func (cl *Class) joinPlan() {
 	pn := cl.pl.plans[cl.job]
 	if pn == nil {
 		pn = &plan{pl: cl.pl, owner: cl.owner, pools: map[poolKey]*pool{}, functions: map[string]*function{}}
+		pn.limits = map[string]*callLimit{}
 		cl.pl.plans[cl.job] = pn
 	}
-	name := withoutNumbers(cl.function)
+	name := msg.WithoutNumbers(cl.function)
 	if pn.functions[name] == nil {
-		pn.functions[name] = &function{logRuns: map[*peer]float64{}}
+		pn.functions[name] = &function{logRuns: map[*peer]float64{}, failures: map[*peer]failures{}}
 	}
 	cl.plan, cl.timing = pn, pn.functions[name]
 	pn.classes++
 	cl.timing.classes++
+	cl.joinLimit()
 	cl.joinPool(false)
 }
 
 func (cl *Class) leavePlan() {
 	cl.leavePool()
+	cl.leaveLimit()
 	cl.timing.classes--
 	if cl.timing.classes == 0 {
-		delete(cl.plan.functions, withoutNumbers(cl.function))
+		delete(cl.plan.functions, msg.WithoutNumbers(cl.function))
 	}
 	cl.plan.classes--
 	if cl.plan.classes == 0 {
@@ -198,7 +202,7 @@ func (pn *plan) hasConsumer(t *ready.Ticket) bool {
 // GotConsumer says that a task which waits for a result of t has been submitted.
 func (cl *Class) GotConsumer(t *ready.Ticket) {
 	cl.plan.surveys.newEdges++
-	if t.Queued() && !isPooled(t) && cl.belongsInPool(t) {
+	if t.Queued() && t.FailedAt == nil && !isPooled(t) && cl.belongsInPool(t) {
 		cl.dequeue(t)
 		cl.enqueue(t, false)
 		cl.rerank()

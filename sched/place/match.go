@@ -141,7 +141,7 @@ func (cl *Class) prepareSites() {
 
 // hasUseFor reports whether the class would take a slot at a peer, which may be this one.
 func (cl *Class) hasUseFor(p *peer) bool {
-	if cl.pick(nil) != nil {
+	if cl.pick(nil) != nil || cl.retryFor(p) != nil {
 		return true
 	}
 	if cl.pool == nil || len(cl.pool.loaded) == 0 {

@@ -240,3 +240,5 @@ func (r *rig) RunsAt(*ready.Ticket) string               { return "" }
 func (r *rig) Unfinished() int                           { return len(r.tasks) }
 
 func (r *rig) Consumers(_ *ready.Ticket, buf []*ready.Ticket, _ int) []*ready.Ticket { return buf }
+
+func (r *rig) Blame(string) {}

@@ -41,7 +41,7 @@ type Placer struct {
 	// classes has every class that is not closed, in no particular order.
 	classes []*Class
 
-	// plans has what the classes of each job share. nodes counts the nodes that were ever made.
+	// plans has what the classes of each job share. nodes is the last serial of a node or a limit.
 	plans map[raygo.JobID]*plan
 	nodes uint64
 
@@ -222,6 +222,7 @@ func (pl *Placer) PeerDown(id string) {
 	for _, cl := range pl.classes {
 		cl.awaitHealthy(p)
 		cl.timing.forget(p)
+		delete(cl.timing.failures, p)
 		if cl.pool != nil {
 			delete(cl.pool.sites, p)
 		}

@@ -60,6 +60,8 @@ type poolKey struct {
 	priority         int
 	generator, fresh bool
 
+	limit *callLimit
+
 	// only is set for a class whose peers differ from those of its equals.
 	only *Class
 }
@@ -111,7 +113,7 @@ func (cl *Class) joinPool(alone bool) {
 	}
 	key := poolKey{
 		cpu: o.CPU, gpu: o.GPU, memory: o.Memory, env: raygo.EnvKey(o.Env), priority: o.Priority,
-		generator: o.Generator, fresh: o.MaxCalls > 0,
+		generator: o.Generator, fresh: o.MaxCalls > 0, limit: cl.limit,
 	}
 	if len(o.Custom) > 0 {
 		key.custom = fmt.Sprint(o.Custom)
@@ -140,7 +142,7 @@ func (cl *Class) leavePool() {
 	}
 }
 
-// separate moves the class to a pool of its own, because it is about to avoid peers that its equals use.
+// separate moves the class to a pool of its own, because it can no longer use every slot that its equals can.
 func (cl *Class) separate() {
 	if cl.pool == nil || cl.pool.key.only != nil {
 		return
@@ -206,8 +208,12 @@ func (cl *Class) readsMuch(t *ready.Ticket) bool {
 	return in.size() > max(largeInputs, cl.expectedSize()/2)
 }
 
-// enqueue has a ready task wait, in the pool or among the class's independent calls.
+// enqueue has a ready task wait among the retries, in the pool, or among the class's independent calls.
 func (cl *Class) enqueue(t *ready.Ticket, front bool) {
+	if t.FailedAt != nil {
+		cl.retries.Push(t, false)
+		return
+	}
 	if !cl.belongsInPool(t) {
 		cl.queue.Push(t, front)
 		return
@@ -221,6 +227,10 @@ func (cl *Class) enqueue(t *ready.Ticket, front bool) {
 
 // dequeue undoes enqueue.
 func (cl *Class) dequeue(t *ready.Ticket) {
+	if t.FailedAt != nil {
+		cl.retries.Remove(t)
+		return
+	}
 	if !isPooled(t) {
 		cl.queue.Remove(t)
 		return

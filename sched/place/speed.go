@@ -3,9 +3,7 @@ package place
 import (
 	"cmp"
 	"math"
-	"strings"
 	"time"
-	"unicode"
 
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -27,7 +25,12 @@ const (
 
 // function has what was measured of one function of a job, whatever the options of its calls.
 type function struct {
-	classes int
+	// running counts the calls that executors have.
+	classes, running int
+
+	// failures has the peers whose last attempt has failed. succeededAt is kept only while there are some.
+	failures    map[*peer]failures
+	succeededAt time.Time
 
 	// mean and size are moving averages of the run time and of the stored bytes of a result.
 	mean time.Duration
@@ -40,17 +43,6 @@ type function struct {
 	// logRuns has a moving average of the logarithm of the run time at each peer, and logSum is their sum.
 	logRuns map[*peer]float64
 	logSum  float64
-}
-
-// withoutNumbers drops the numbers and hashes from a task's name, so that "load-17" learns from "load-16".
-func withoutNumbers(name string) string {
-	words := strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-	for i, word := range words {
-		if strings.Trim(word, "0123456789abcdef") == "" && strings.ContainsFunc(word, unicode.IsDigit) {
-			words[i] = ""
-		}
-	}
-	return strings.Join(words, " ")
 }
 
 // speed says how a peer's run times compare with those of the same functions at other peers.

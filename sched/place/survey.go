@@ -21,6 +21,11 @@ const (
 	// by much. It keeps surveys to a small share of the owner's CPU.
 	surveyPause = 10 * time.Microsecond
 
+	// Each submitted edge and each started task pays for stepsPerChange steps, and surveys may run ahead of
+	// that by surveyDebtMost. So their cost for one task does not depend on how many wait.
+	stepsPerChange = 12
+	surveyDebtMost = 2 * surveySteps
+
 	// unsurveyed is the order of a task that no survey has reached.
 	unsurveyed = math.MaxUint64
 	// unrelated is the gap before a source whose result meets none of those before it.
@@ -40,6 +45,9 @@ type surveys struct {
 	at           time.Time
 	steps, tasks int
 	partial      bool
+
+	// debt counts the steps that were not paid for at that time.
+	debt int
 
 	// newEdges and started count the dependencies that were submitted and the pooled tasks that were given
 	// to peers since then. staleTimes says that a function's run time or result has turned out very different.
@@ -66,12 +74,14 @@ type surveyVisit struct {
 	index, gap int
 }
 
+func (s *surveys) unpaid() int { return max(0, s.debt-stepsPerChange*(s.newEdges+s.started)) }
+
 // isDue reports whether a survey would tell something new, and is worth its cost.
 func (s *surveys) isDue(now time.Time) bool {
 	if s.partial && s.started > s.tasks/2 {
 		return true
 	}
-	if s.newEdges == 0 && !s.staleTimes {
+	if s.newEdges == 0 && !s.staleTimes || s.unpaid() > surveyDebtMost {
 		return false
 	}
 	return s.newEdges > s.steps/8 || now.Sub(s.at) >= time.Duration(s.steps)*surveyPause
@@ -105,10 +115,11 @@ func (pn *plan) survey(from *pool) {
 		s.explore(pn.node(s.later[i]))
 	}
 	pn.surveys.steps, pn.surveys.tasks = s.steps, len(s.numbered)
+	pn.surveys.debt = was.unpaid() + s.steps
 	pn.surveys.partial = s.steps >= surveySteps || len(seeds) >= maxSeeds
 	s.measurePaths()
 	for _, n := range pn.surveys.sources {
-		if was.newEdges > 0 {
+		if was.newEdges > 0 && n.stretchAt != nil {
 			n.update(func() { n.stretchAt, n.lead = nil, 0 })
 		}
 	}

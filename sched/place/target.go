@@ -199,13 +199,13 @@ func (pl *Placer) flushTargets() {
 		if cl.closed || cl.asking != nil {
 			continue
 		}
-		idle := !cl.entry.Active()
+		idle := !cl.entry.Active() || cl.AtLimit()
 		if idle {
 			cl.callOff()
 		}
 		far := cl.near().limit
 		cl.open = slices.DeleteFunc(cl.open, func(to *target) bool {
-			spare := idle || !cl.needsAllBids() && (to.free(pl.step.Now) > cl.queue.Len())
+			spare := idle || cl.queue.Len() == 0 || !cl.needsAllBids() && to.free(pl.step.Now) > cl.queue.Len()
 			if to.offered > 0 && (spare || to.peer.rtt > far) {
 				to.giveBack()
 			}

@@ -11,11 +11,16 @@ import (
 
 // head is one of the class's deepest ready tasks, or nil. It stands for them all towards executors.
 func (cl *Class) head() *ready.Ticket {
-	call, pooled := cl.queue.Head(), cl.pooled.Head()
-	if pooled == nil || call != nil && call.Depth > pooled.Depth {
-		return call
+	if cl.retries.Len()+cl.pooled.Len() == 0 {
+		return cl.queue.Head()
 	}
-	return pooled
+	head := cl.retries.Head()
+	for _, t := range [...]*ready.Ticket{cl.pooled.Head(), cl.queue.Head()} {
+		if head == nil || t != nil && t.Depth > head.Depth {
+			head = t
+		}
+	}
+	return head
 }
 
 // Next describes the task for which the class wants room, if there is one.
@@ -46,7 +51,7 @@ func (cl *Class) unbound() int {
 
 // MayGoAhead reports whether the next task may wait behind another one on a worker here.
 func (cl *Class) MayGoAhead() bool {
-	if cl.avoids(&cl.pl.self) {
+	if cl.avoids(&cl.pl.self) || cl.limit != nil || cl.retries.Len() > 0 && cl.retryFor(&cl.pl.self) != nil {
 		return false
 	}
 	s := &cl.opts.Strategy
@@ -120,6 +125,8 @@ func (cl *Class) award(t *ready.Ticket, to *target, a *msg.Assigned) {
 	cl.rerank()
 	cl.endWait()
 	cl.count(p.id, 1)
+	cl.setRunning(t, true)
+	to.bid.FreeGPUs -= cl.opts.GPU
 	if t.Reads && len(cl.pl.peers) > 0 {
 		hasWorker := to.bid.Warm > 0 || to.sent > uint64(to.inflight)
 		cl.pl.beginTransfers(cl.inputs(t), p, hasWorker && cl.opts.Actor == nil, nil)
@@ -151,6 +158,9 @@ func (cl *Class) rerank() {
 		if cl.queue.Len() == 0 {
 			need.Kind = rank.Mix(need.Kind, 0)
 		}
+		if cl.limit != nil {
+			need.Kind = rank.Mix(need.Kind, cl.limit.serial)
+		}
 		if here {
 			need.Uses = cl.uses
 			need.Kind++ // The hash covers only other peers, and must differ if this one can run the tasks too.
@@ -170,11 +180,17 @@ func (cl *Class) Turn() bool {
 	if cl.rebuildIfLost(cl.head()) {
 		return true
 	}
+	if cl.AtLimit() {
+		cl.Suspend()
+		return false
+	}
 	fits := cl.atHome() && cl.home.Room(cl.Next()) // whether a task could start on this peer now
-	var placed bool
-	if cl.pool != nil && cl.pool.waiting > 0 {
+	placed := cl.retries.Len() > 0 && cl.placeRetry(fits)
+	switch {
+	case placed:
+	case cl.pool != nil && cl.pool.waiting > 0:
 		placed = cl.placePooled(fits)
-	} else {
+	case cl.queue.Len() > 0:
 		placed = cl.placeAnywhere(cl.queue.Head(), fits)
 	}
 	if !placed {
@@ -187,6 +203,9 @@ func (cl *Class) Turn() bool {
 // SendAhead prepares the next tasks once all slots are used. It prefetches their inputs, queues short ones
 // behind those that run, and calls the peers for which tasks wait.
 func (cl *Class) SendAhead() {
+	if cl.AtLimit() {
+		return
+	}
 	if po := cl.pool; po != nil && len(po.changed) > 0 {
 		cl.prepareSites()
 	}
@@ -263,7 +282,7 @@ func (cl *Class) shouldAsk(t *ready.Ticket) bool {
 // wishes, have its arguments here, and leave half of the CPUs free.
 func (cl *Class) startsHere(t *ready.Ticket) bool {
 	pl := cl.pl
-	if cl.isLastResort(&pl.self) || cl.shuns(&pl.self) && !cl.asksFor(&pl.self) {
+	if cl.isLastResort(&pl.self) || (cl.shuns(&pl.self) || cl.packsGPUs()) && !cl.asksFor(&pl.self) {
 		return false
 	}
 	switch cl.opts.Strategy.Kind {

@@ -19,7 +19,10 @@ func (cl *Class) Why() string { return cl.whyNoPlace() + cl.whoRefused() }
 func (cl *Class) WhyTask(t *ready.Ticket) string {
 	n := nodeOf(t)
 	switch {
-	case !isPooled(t) || cl.Infeasible() != "":
+	case cl.AtLimit() || cl.Infeasible() != "":
+	case t.FailedAt != nil && cl.hasUntriedPeer(t):
+		return "it has failed at peer " + strings.Join(*t.FailedAt, " and ") + ", and waits for room at another"
+	case !isPooled(t):
 	case !n.reads && cl.pool.pause.length > 0:
 		return "it is paused until the tasks that read the earlier results have caught up"
 	case n.arrival != nil:
@@ -36,6 +39,8 @@ const whyNotMoved = "an idle peer takes it over if moving costs less than waitin
 
 func (cl *Class) whyNoPlace() string {
 	switch {
+	case cl.AtLimit():
+		return "its function is limited to " + msg.Many(cl.opts.MaxConcurrent, "call") + " at a time"
 	case cl.confined != nil && len(cl.confined.Peers) == 0:
 		return cl.confined.Why()
 	case cl.Shared() && cl.asking != nil:

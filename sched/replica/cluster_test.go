@@ -36,6 +36,7 @@ type peer struct {
 	state  []byte
 	disk   []Record
 	off    bool
+	hung   bool // its writes never end
 	short  bool // its disk may lack records
 	health map[string]Health
 	links  map[string]int // how often each has broken
@@ -151,7 +152,7 @@ func (p *peer) Send(to string, m *Message) {
 func (p *peer) Write(r *Record) bool {
 	l := p.log
 	p.at(p.soon(), func() {
-		if p.log != l {
+		if p.log != l || p.hung {
 			return
 		}
 		if r.Snapshot != nil {

@@ -14,7 +14,7 @@ import (
 // Written says that the last record is stored.
 func (l *Log) Written() {
 	l.written = l.writing != nil
-	l.writeFails = false
+	l.writeFails, l.hang = false, hang{}
 }
 
 // drain carries out what raft has ready: store, then send, then apply. It reports false if the log

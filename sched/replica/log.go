@@ -129,6 +129,8 @@ type Log struct {
 	written bool
 	// writeFails says that storing it has failed for some time.
 	writeFails bool
+	// hang times a leader's write that neither ends nor fails.
+	hang hang
 
 	// mayLackEntries says that the log may have lost entries that it had acknowledged. That
 	// restricts its votes until it has caught up with a leader: see lostwrites.go.
@@ -218,8 +220,11 @@ func (l *Log) Term() uint64 { return l.term }
 
 // Next is when Run is due. It is zero for a log at rest.
 func (l *Log) Next() (next time.Time) {
-	if l.err != nil || l.writing != nil {
+	if l.err != nil {
 		return next
+	}
+	if l.writing != nil {
+		return l.hang.checkAt
 	}
 	for _, t := range [...]time.Time{l.batchAt, l.formBy, l.tickAt, l.news.due, l.campaignAt, l.retryAt} {
 		if t.After(l.now) && (next.IsZero() || t.Before(next)) {
@@ -249,6 +254,7 @@ func (l *Log) Run(now time.Time) {
 				return
 			}
 		}
+		l.watchWrite()
 	})
 }
 

@@ -19,6 +19,9 @@ type Broken struct {
 
 	// LacksModule lets workers start, and makes the loading of every task fail instead.
 	LacksModule bool
+
+	// Sick lets tasks begin, and makes each raise an error at once, as a stale mount does.
+	Sick bool
 }
 
 // breakPeers breaks some peers, and leaves a healthy one for every class.
@@ -50,7 +53,7 @@ func (d *plan) breakPeers(w *World, rng *rand.Rand) {
 // failsToStart reports whether the worker is one of a broken peer, and then tells the core.
 func (k *worker) failsToStart() bool {
 	p, b := k.p, &k.p.m.Broken
-	if p.w.now >= b.Until || b.LacksModule {
+	if p.w.now >= b.Until || b.LacksModule || b.Sick {
 		return false
 	}
 	delete(p.workers, k.id)
@@ -58,10 +61,16 @@ func (k *worker) failsToStart() bool {
 	return true
 }
 
-// failsToLoad reports whether the run's peer lacks a module, and then reports the refusal.
+// failsToLoad reports whether the run's peer is sick or lacks a module, and then reports that.
 func (r *run) failsToLoad() bool {
 	k := r.k
-	if b := &k.p.m.Broken; k.p.w.now >= b.Until || !b.LacksModule {
+	b := &k.p.m.Broken
+	if k.p.w.now < b.Until && b.Sick {
+		why := msg.Fail(raygo.Fail(raygo.CodeApp, "stale file handle"))
+		r.later(time.Millisecond, func() { r.report(raygo.StatusRetry, []msg.Outcome{{Value: why}}) })
+		return true
+	}
+	if k.p.w.now >= b.Until || !b.LacksModule {
 		return false
 	}
 	r.later(time.Millisecond, func() {

@@ -178,12 +178,20 @@ func (j *Job) begin() {
 	p.step(&msg.JobStarted{
 		Job: j.ID, Driver: j.proc, Detached: j.detached, Info: []byte(fmt.Sprint("program of job ", j.n)),
 	})
+	p.tellUser(j.ID)
 	for i := range j.Program.Classes {
 		p.classID(j, i)
 	}
 	j.beginStage()
 	if j.open == 0 {
 		j.end()
+	}
+}
+
+// tellUser tells the core whose job it has got, if the program says.
+func (p *Peer) tellUser(id raygo.JobID) {
+	if j := p.w.byJob[id]; j != nil && j.Program.User != "" {
+		p.at(0, func() { p.step(&msg.JobBelongs{Job: id, User: j.Program.User}) })
 	}
 }
 

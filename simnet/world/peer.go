@@ -342,6 +342,7 @@ func (p *Peer) carry(e msg.Effect) {
 		p.at(ipcDelay, func() { p.copyHere(&e.Source, 1, copyRetry) })
 	case *msg.JobOpened:
 		p.openJob(e)
+		p.tellUser(e.Job)
 	case *msg.ClassKnown:
 		p.knowClass(e)
 	case *msg.WriteLog:

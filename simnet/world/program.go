@@ -11,6 +11,9 @@ import (
 type Program struct {
 	Classes []Class
 	Tasks   []Task
+
+	// User is whose program it is.
+	User string
 }
 
 // Class is a function with its options.

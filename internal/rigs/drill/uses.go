@@ -50,6 +50,7 @@ var uses = map[string]use{
 	"medium":         {begin: useMediumValues},
 	"files":          {begin: useFiles},
 	"shuffle":        {begin: useShuffle},
+	"graph":          {begin: useGraph},
 	"pool":           {begin: usePool},
 	"groups":         {begin: useGroup},
 	"actors":         {begin: useActor, stateful: true},

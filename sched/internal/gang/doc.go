@@ -15,8 +15,8 @@
 // Groups that lack equal bundles wait in one line, and a round looks at a bounded number of such lines
 // (shape.go). So the work for a group does not depend on how many wait.
 //
-// A peer waits for tasks only, and never for a bundle or an actor. So no group waits for another while it
-// holds anything, and two owners that each want most of the cluster cannot deadlock. The random pause lets
+// A peer waits for a bundle or an actor only while that is young. So no group waits for another for long while
+// it holds anything, and two owners that each want most of the cluster cannot deadlock. The random pause lets
 // one of them win.
 //
 // A task counts as short until it has run for half as long as the oldest group has waited, and at

@@ -2,10 +2,11 @@
 // peer's one [Queue]: the ready tasks of the jobs that it owns, and the calls and assigned tasks of
 // other owners. One rule orders them, and it does not ask who the owner is:
 //
-//  1. The higher priority.
-//  2. The job that holds the fewest slots on this machine, then the one that was served longest ago.
-//  3. Within a job, the deeper task. Children run before new parents, so the number of blocked
-//     workers grows with the depth of a program and not with its width.
+//  1. The user who holds the least of this machine, by the resource of which each holds most (share.go).
+//  2. Within a user, the queued job of the higher priority, then the job that holds the least, then the
+//     one that was served longest ago.
+//  3. Within a job, the higher priority, then the deeper task. Children run before new parents, so the
+//     number of blocked workers grows with the depth of a program and not with its width.
 //  4. The entry that was served longest ago. One that reads stored values has a bounded lead, because
 //     its tasks free the memory that others fill.
 //
@@ -17,7 +18,9 @@ package rank
 import (
 	"cmp"
 	"slices"
+	"time"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -37,6 +40,10 @@ type Share struct {
 	// Slots counts the job's reservations here, without those whose CPU is lent. The executor keeps
 	// it up to date.
 	Slots int
+
+	// held is what those reservations and the job's bundles hold. It counts for user too, which may be nil.
+	held Portion
+	user *user
 
 	// waiting is the sum of Need.Tasks over the job's entries.
 	waiting int
@@ -77,6 +84,9 @@ type Entry struct {
 	Share    *Share
 	Priority int
 
+	// JobPriority ranks the program of a submitted job among the jobs of its user. It is 0 for other classes.
+	JobPriority int
+
 	need Need
 
 	// served is the queue's clock when the entry last had a turn, or first wanted one.
@@ -92,6 +102,22 @@ type Entry struct {
 	// activeSince is when the entry last became active, in Unix nanoseconds.
 	activeSince int64
 	heapIndex   int
+}
+
+// NewEntry makes the entry of a class.
+func NewEntry(d Demand, share *Share, o *raygo.Options) Entry {
+	if msg.IsScript(o) {
+		return Entry{Demand: d, Share: share, JobPriority: o.Priority}
+	}
+	return Entry{Demand: d, Share: share, Priority: o.Priority}
+}
+
+// Outranks reports whether an entry has a higher priority than another that it can be compared with.
+func (e *Entry) Outranks(other *Entry) bool {
+	if e.Share == other.Share {
+		return e.Priority > other.Priority
+	}
+	return e.Share.user == other.Share.user && e.JobPriority > other.JobPriority
 }
 
 // Active reports whether the entry gets turns.
@@ -117,6 +143,10 @@ type Queue struct {
 
 	// clock is a counter, and no time. It rises whenever a value of served is given out.
 	clock int64
+
+	// users are those who have a job here. accounted is the time up to which their usage is known.
+	users     []*user
+	accounted time.Time
 
 	scratch []*Entry
 }
@@ -229,13 +259,20 @@ func (q *Queue) next() *Entry {
 
 // compare is the rule in the package's comment. It is negative if a goes first.
 func compare(a, b *Entry) int {
+	if order := compareUsers(a.Share, b.Share); order != 0 {
+		return order
+	}
 	switch {
-	case a.Priority != b.Priority:
-		return cmp.Compare(b.Priority, a.Priority)
+	case a.JobPriority != b.JobPriority:
+		return cmp.Compare(b.JobPriority, a.JobPriority)
+	case a.Share != b.Share && a.Share.held.dominant() != b.Share.held.dominant():
+		return cmp.Compare(a.Share.held.dominant(), b.Share.held.dominant())
 	case a.Share.Slots != b.Share.Slots:
 		return cmp.Compare(a.Share.Slots, b.Share.Slots)
 	case a.Share != b.Share:
 		return cmp.Compare(a.Share.served, b.Share.served)
+	case a.Priority != b.Priority:
+		return cmp.Compare(b.Priority, a.Priority)
 	case a.need.Depth != b.need.Depth:
 		return cmp.Compare(b.need.Depth, a.need.Depth)
 	}
@@ -271,9 +308,9 @@ func (q *Queue) Rival(e *Entry, uses uint64) Rival {
 		if other == e || other.need.Uses&uses == 0 {
 			continue
 		}
-		order := cmp.Compare(other.Priority, e.Priority)
-		if order == 0 && other.Share == e.Share {
-			order = cmp.Compare(other.need.Depth, e.need.Depth)
+		order := 0
+		if other.Share == e.Share {
+			order = cmp.Or(cmp.Compare(other.Priority, e.Priority), cmp.Compare(other.need.Depth, e.need.Depth))
 		}
 		strongest = max(strongest, Equal+Rival(order))
 	}

@@ -73,10 +73,13 @@ func deep(tasks int, depth int32) Need {
 
 func TestTheRule(t *testing.T) {
 	for want, add := range map[string]func(m *machine, a, b *Share){
-		"urgent urgent other other": func(m *machine, a, b *Share) {
-			b.Slots = 9
+		"urgent urgent other other": func(m *machine, a, _ *Share) {
 			m.add("other", a, 0, deep(9, 1))
-			m.add("urgent", b, 1, deep(2, 0))
+			m.add("urgent", a, 1, deep(2, 0))
+		},
+		"other urgent other urgent": func(m *machine, a, b *Share) { // a priority counts within its job
+			m.add("other", a, 0, deep(9, 0))
+			m.add("urgent", b, 1, deep(9, 0))
 		},
 		"poor poor rich poor": func(m *machine, a, b *Share) {
 			a.Slots = 2

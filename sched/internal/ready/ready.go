@@ -21,6 +21,9 @@ type Ticket struct {
 	// Node is placement's record of the task, or nil. The queue never looks inside.
 	Node any
 
+	// FailedAt lists the peers at which attempts have failed. It is nil until one has.
+	FailedAt *[]string
+
 	// Depth is 0 for a driver's task, 1 for its children, and so on.
 	Depth int32
 
@@ -29,6 +32,9 @@ type Ticket struct {
 
 	// Explained says that a decision was recorded for the current attempt.
 	Explained bool
+
+	// Running says that placement counts the task among those that executors have.
+	Running bool
 
 	queued bool
 	// prev and next are the ticket's neighbours in its level, and nil at the ends.

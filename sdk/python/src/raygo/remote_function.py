@@ -197,6 +197,7 @@ def remote(function: Any = None, /, **options: Any) -> Any:
         max_retries: How often to run it again after its worker or peer died; 3 by default, -1 for ever.
         retry_exceptions: True, or a list of classes, to retry after such exceptions too.
         max_calls: Calls after which a worker is replaced. The default is 1 with GPUs, else 0 for never.
+        max_concurrent_calls: The most calls of the function that run at once in the job; 0 for no limit.
         timeout: Seconds that one attempt may run. Then it is stopped as by `cancel`, and `get` raises
             TaskTimeoutError.
         priority: Of the job's tasks that wait, those with a higher one start first; 0 by default.

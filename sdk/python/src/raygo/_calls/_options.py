@@ -25,6 +25,7 @@ class SameResult(TypedDict, total=False):
     max_retries: int | None
     retry_exceptions: bool | Sequence[type[BaseException]] | None
     max_calls: int | None
+    max_concurrent_calls: int | None
     name: str | None
     enable_task_events: bool
     timeout: float | None
@@ -54,7 +55,7 @@ _TYPES = {
     "_labels": Mapping,
 }
 # The lowest value that each of these options may have.
-_LEAST = {"max_retries": -1, "max_calls": 0, "_generator_backpressure_num_objects": -1}
+_LEAST = {"max_retries": -1, "max_calls": 0, "max_concurrent_calls": 0, "_generator_backpressure_num_objects": -1}
 _IGNORED = ("_metadata", "_labels")
 # Options of Ray that are accepted only with this value, or None.
 _DEFAULT_ONLY = {
@@ -178,6 +179,8 @@ def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str], 
         encoded[_wire.TIMEOUT] = math.ceil(min(timeout, _LONGEST) * 1e9)
     if priority := given.get("priority"):
         encoded[_wire.PRIORITY] = int(priority)
+    if limit := given.get("max_concurrent_calls"):
+        encoded[_wire.MAX_CONCURRENT] = int(limit)
     if given.get("memoize"):
         encoded[_wire.MEMOIZE] = True
     if getattr(given.get("scheduling_strategy"), "_fail_on_unavailable", False):

@@ -35,6 +35,7 @@ RETRY_BASE, RETRY_MAX, TIMEOUT, PENDING_TIMEOUT, PRIORITY = range(9, 14)
 NUM_RETURNS, GENERATOR, FIXED_YIELDS, AHEAD_ITEMS, AHEAD_BYTES, NO_EVENTS, NAME, ENV, MAX_CALLS = range(14, 23)
 MEMOIZE = 23
 ACTOR, METHOD, REQUEST = range(25, 28)
+MAX_CONCURRENT = 29
 CODE_IN_ARGUMENT = "redefined"  # the signature of a class whose calls each bring their function
 UNBOUNDED = 1 << 60  # as AHEAD_ITEMS or AHEAD_BYTES
 UNIT = 10_000  # one CPU, or one of any other resource

@@ -1,0 +1,94 @@
+package rank
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Portion is a part of this machine: millionths of its CPUs, its memory, its custom resources and its GPUs.
+type Portion [4]int64
+
+// dominant is the part of the resource of which most is held.
+func (p *Portion) dominant() int64 { return max(p[0], p[1], p[2], p[3]) }
+
+func (p *Portion) add(other *Portion, sign int64) {
+	for i := range p {
+		p[i] += sign * other[i]
+	}
+}
+
+// usageWindow is about how long a user's past use of the machine counts.
+const usageWindow = 5 * time.Minute
+
+// user is one person's part of this machine. It exists while that person has a job here.
+type user struct {
+	name string
+	jobs int
+	held Portion
+
+	// usage is a moving average of held over time. It decides between users who hold the same, so that
+	// long tasks gain nothing over short ones.
+	usage float64
+}
+
+// Hold adds to what a job holds, or with a sign of -1 takes away from it.
+func (s *Share) Hold(p *Portion, sign int64) {
+	s.held.add(p, sign)
+	if s.user != nil {
+		s.user.held.add(p, sign)
+	}
+}
+
+// SetUser says whose job a share is. All shares of a queue must have a user, or none.
+func (q *Queue) SetUser(s *Share, name string) {
+	q.Forget(s)
+	i := slices.IndexFunc(q.users, func(u *user) bool { return u.name == name })
+	if i < 0 {
+		i, q.users = len(q.users), append(q.users, &user{name: name})
+	}
+	s.user, q.sorted = q.users[i], false
+	s.user.jobs++
+	s.user.held.add(&s.held, 1)
+}
+
+// Forget takes a job that has gone away from its user.
+func (q *Queue) Forget(s *Share) {
+	u := s.user
+	if u == nil {
+		return
+	}
+	s.user = nil
+	u.held.add(&s.held, -1)
+	u.jobs--
+	if u.jobs == 0 {
+		q.users = slices.DeleteFunc(q.users, func(other *user) bool { return other == u })
+	}
+}
+
+// Account charges users for what they have held since the last call. It comes at the start of each step.
+func (q *Queue) Account() {
+	if len(q.users) > 1 {
+		weight := min(1, float64(q.step.Now.Sub(q.accounted))/float64(usageWindow))
+		for _, u := range q.users {
+			u.usage += weight * (float64(u.held.dominant()) - u.usage)
+		}
+	}
+	q.accounted = q.step.Now
+}
+
+// compareUsers is negative if a's user goes first, and 0 only if both have the same.
+func compareUsers(a, b *Share) int {
+	u, v := a.user, b.user
+	if u == v || u == nil || v == nil {
+		return 0
+	}
+	return cmp.Or(
+		cmp.Compare(u.held.dominant(), v.held.dominant()), cmp.Compare(u.usage, v.usage), cmp.Compare(u.name, v.name),
+	)
+}
+
+// HoldsLess reports whether a job is owed the next slot rather than another one.
+func (s *Share) HoldsLess(other *Share) bool {
+	return cmp.Or(compareUsers(s, other), cmp.Compare(s.held.dominant(), other.held.dominant())) < 0
+}

@@ -1,0 +1,45 @@
+package msg
+
+import (
+	"maps"
+	"strconv"
+	"strings"
+	"unicode"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// WithoutNumbers drops the numbers and hashes from a task's name, so that "load-17" learns from "load-16".
+func WithoutNumbers(name string) string {
+	words := strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	for i, word := range words {
+		if strings.Trim(word, "0123456789abcdef") == "" && strings.ContainsFunc(word, unicode.IsDigit) {
+			words[i] = ""
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// limitVariable carries Options.MaxConcurrent in a job's log. The log's format has no field for it, and
+// followers of 0.4.0 must be able to read the log.
+const limitVariable = "RAYGO_MAX_CONCURRENT"
+
+// ForLog returns options as they are to be written to a job's log.
+func ForLog(o raygo.Options) raygo.Options {
+	if o.MaxConcurrent > 0 {
+		env := map[string]string{limitVariable: strconv.Itoa(o.MaxConcurrent) + " " + o.LimitOf}
+		maps.Copy(env, o.Env)
+		o.Env, o.MaxConcurrent, o.LimitOf = env, 0, ""
+	}
+	return o
+}
+
+// FromLog undoes ForLog.
+func FromLog(o raygo.Options) raygo.Options {
+	number, function, _ := strings.Cut(o.Env[limitVariable], " ")
+	if limit, err := strconv.Atoi(number); err == nil && limit > 0 {
+		o.Env, o.MaxConcurrent, o.LimitOf = maps.Clone(o.Env), limit, function
+		delete(o.Env, limitVariable)
+	}
+	return o
+}
