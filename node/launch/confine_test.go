@@ -306,7 +306,7 @@ func TestTheProbesCellServesTheFirstJob(t *testing.T) {
 	if !l.report.Namespaces {
 		t.Skipf("this machine allows only %s: %v", l.report.Tier, l.report.Missing)
 	}
-	b := l.takeSpare(true)
+	b := l.takeSpare(cell.OwnProcesses)
 	if b == nil {
 		t.Fatal("the probe left no cell")
 	}

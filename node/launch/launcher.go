@@ -48,7 +48,7 @@ type Launcher struct {
 	// spare is a cell that was started in advance for the next job, or nil.
 	spare *cell.Blank
 
-	taken chan struct{} // signals that the spare was taken
+	wanted chan cell.Kind // asks for the next spare
 }
 
 // New finds out what the machine allows and makes the launcher's directory. Run removes it at the
@@ -65,7 +65,7 @@ func New(cfg Config) (_ *Launcher, err error) {
 	if err := os.MkdirAll(cfg.TempDir, 0o700); err != nil {
 		return nil, fmt.Errorf("launch: make temporary directory: %w", err)
 	}
-	l := &Launcher{cfg: cfg, log: cfg.Logger, rooms: map[raygo.JobID]*room{}, taken: make(chan struct{}, 1)}
+	l := &Launcher{cfg: cfg, log: cfg.Logger, rooms: map[raygo.JobID]*room{}, wanted: make(chan cell.Kind, 1)}
 	l.report, l.spare = probe(context.Background(), cfg.MaxTier)
 	defer func() {
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	raygo "github.com/raygo/raygo"
@@ -125,6 +126,55 @@ func TestOnlyAnOwnJobSharesTheMachinesIPC(t *testing.T) {
 		}
 		if l.report.LandlockABI >= cell.ScopeABI && connects != fmt.Sprint(c.sockets) {
 			t.Errorf("%s reaches an abstract socket: %s", name, connects)
+		}
+	}
+}
+
+func TestOnlyAnOwnJobHasTheMachinesProcessIDs(t *testing.T) {
+	keys, key, _ := hidden(t)
+	l := running(t, Config{Hide: []string{keys}})
+	if !l.report.Namespaces {
+		t.Skip("this machine gives jobs no namespaces")
+	}
+	for name, c := range map[string]struct {
+		spec   Spec
+		shares bool
+	}{
+		"an own job":         {Spec{Own: true}, true},
+		"an isolated one":    {Spec{Own: true, Least: TierNamespaces}, false},
+		"another user's job": {Spec{}, false},
+	} {
+		c.spec.Job = raygo.NewJobID()
+		p := start(t, l, c.spec, "wait")
+		ours, _ := os.Readlink("/proc/self/ns/pid")
+		its, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/pid", p.PID()))
+		if err != nil || (its == ours) != c.shares {
+			t.Errorf("%s is in %s, and the machine in %s: %v", name, its, ours, err)
+		}
+		throughPeer := fmt.Sprintf("/proc/%d/root%s", os.Getpid(), key)
+		if got := said(t, start(t, l, c.spec, "cat", key, throughPeer)); got != "false\nfalse" {
+			t.Errorf("%s can read the key, directly and through /proc: %q", name, got)
+		}
+	}
+}
+
+func TestTheDaemonsOfAnOwnJobEndWithIt(t *testing.T) {
+	l := running(t, Config{})
+	if !l.report.Namespaces {
+		t.Skip("this machine gives jobs no namespaces")
+	}
+	for _, killsCell := range []bool{false, true} {
+		s := Spec{Own: true, Job: raygo.NewJobID()}
+		p := start(t, l, s, "family", "daemon")
+		pids := mustFamily(t, p)
+		if !killsCell {
+			p.Kill()
+			l.EndJob(s.Job)
+		} else if err := syscall.Kill(p.room.cell.PID(), syscall.SIGKILL); err != nil {
+			t.Fatal(err)
+		}
+		for _, pid := range pids {
+			gone(t, pid)
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
@@ -112,14 +114,26 @@ func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, e
 	return l.openCell(ctx, r.plan)
 }
 
+// kindFor chooses the namespaces of a cell. Programs name files, locks and shared memory by their process ID, so a job
+// that shares those with the machine must share its process IDs too.
+func (l *Launcher) kindFor(p *cell.Plan) cell.Kind {
+	switch {
+	case !p.Confined || !l.report.Namespaces:
+		return cell.Plain
+	case p.SharesIPC && platform.SeesOwnProcesses(): // such a cell finds the job's processes in /proc
+		return cell.OwnMounts
+	}
+	return cell.OwnProcesses
+}
+
 func (l *Launcher) openCell(ctx context.Context, p cell.Plan) (*cell.Cell, error) {
-	namespaces := p.Confined && l.report.Namespaces
-	if b := l.takeSpare(namespaces); b != nil {
+	kind := l.kindFor(&p)
+	if b := l.takeSpare(kind); b != nil {
 		if c, err := b.Open(ctx, p); err == nil || ctx.Err() != nil {
 			return c, err
 		} // otherwise the spare may have been killed: start a new one
 	}
-	b, err := cell.Begin(namespaces)
+	b, err := kind.Begin()
 	if err != nil {
 		return nil, err
 	}
@@ -130,46 +144,59 @@ func (l *Launcher) openCell(ctx context.Context, p cell.Plan) (*cell.Cell, error
 // CPUs more.
 const spareWait = 100 * time.Millisecond
 
-// takeSpare takes the spare cell if it is of the right kind. Otherwise it returns nil.
-func (l *Launcher) takeSpare(namespaces bool) *cell.Blank {
+// takeSpare takes the spare cell if it is of the right kind. Otherwise it returns nil. The next spare is of that kind.
+func (l *Launcher) takeSpare(kind cell.Kind) *cell.Blank {
+	if kind == cell.Plain && l.report.Namespaces {
+		return nil // a peer has one trusted job, which starts its own cell
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	select {
+	case l.wanted <- kind:
+	default: // the last one is not replaced yet
+	}
 	b := l.spare
-	if b == nil || b.Namespaces() != namespaces {
+	if b == nil || b.Kind() != kind {
 		return nil
 	}
 	l.spare = nil
-	select {
-	case l.taken <- struct{}{}:
-	default: // the last one is not replaced yet
-	}
 	return b
 }
 
 // keepSpare keeps one cell started in advance, until ctx ends.
 func (l *Launcher) keepSpare(ctx context.Context) {
 	defer l.Close()
-	for need := !l.report.Namespaces; ctx.Err() == nil; need = true { // the probe may have left the first
-		if need {
-			// The spare has namespaces if they are available. Trusted jobs then start their own cell.
-			b, err := cell.Begin(l.report.Namespaces)
-			if err != nil {
-				l.log.Warn("sandboxes are no longer started in advance", "err", err)
-				return
+	var err error
+	if !l.report.Namespaces { // otherwise the probe has left the first
+		err = l.renewSpare(cell.Plain)
+	}
+	for err == nil {
+		select {
+		case <-ctx.Done():
+			return
+		case kind := <-l.wanted:
+			if beat.Sleep(ctx, spareWait) {
+				err = l.renewSpare(kind)
 			}
-			l.mu.Lock()
-			l.spare = b
-			l.mu.Unlock()
-		}
-		select {
-		case <-l.taken:
-		case <-ctx.Done():
-		}
-		select {
-		case <-time.After(spareWait):
-		case <-ctx.Done():
 		}
 	}
+	l.log.Warn("sandboxes are no longer started in advance", "err", err)
+}
+
+// renewSpare starts a spare cell, unless there is one of that kind.
+func (l *Launcher) renewSpare(kind cell.Kind) error {
+	l.mu.Lock()
+	fits := l.spare != nil && l.spare.Kind() == kind
+	l.mu.Unlock()
+	if fits {
+		return nil
+	}
+	l.Close()
+	b, err := kind.Begin()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.spare = b
+	return err
 }
 
 // leave counts a worker out. The last one of a job that has ended closes its room.

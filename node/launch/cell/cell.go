@@ -19,6 +19,8 @@ type Cell struct {
 	proc  *os.Process
 	alone bool          // it is process 1 of a namespace, so killing it kills all
 	done  chan struct{} // closed when every process of it is dead
+	// mounts is the namespace of an OwnMounts cell, or nil. While it is open, no other namespace gets its identity.
+	mounts *os.File
 
 	sending sync.Mutex // one message at a time
 
@@ -67,16 +69,39 @@ var ErrNeedsLinux = errors.New("it needs Linux")
 // Blank is a cell's process that has no plan yet. Starting the process is the slow part, so it can
 // be done in advance.
 type Blank struct {
-	proc       *os.Process
-	conn       *net.UnixConn
-	namespaces bool
+	proc *os.Process
+	conn *net.UnixConn
+	kind Kind
 	// ready is set once Ready has been called.
 	ready bool
 }
 
-// Begin starts the process of a cell, with or without namespaces.
+// Kind says which namespaces a cell has. Only a new process can get them, so they are chosen before the plan is known.
+type Kind int
+
+const (
+	// Plain cells have no namespaces.
+	Plain Kind = iota
+	// OwnMounts cells can hide paths, and keep the machine's process IDs.
+	OwnMounts
+	// OwnProcesses cells have their own process IDs as well.
+	OwnProcesses
+)
+
+// mountsArgument tells a cell's process that it has a mount namespace of its own.
+const mountsArgument = "--own-mounts"
+
+// Begin starts the process of a cell, with all namespaces or none.
 func Begin(namespaces bool) (*Blank, error) {
-	b := &Blank{namespaces: namespaces}
+	if namespaces {
+		return OwnProcesses.Begin()
+	}
+	return Plain.Begin()
+}
+
+// Begin starts the process of a cell of this kind.
+func (k Kind) Begin() (*Blank, error) {
+	b := &Blank{kind: k}
 	if err := b.begin(); err != nil {
 		return nil, fmt.Errorf("start the process of a job's workers: %w", err)
 	}
@@ -84,7 +109,10 @@ func Begin(namespaces bool) (*Blank, error) {
 }
 
 // Namespaces reports whether the process was started with its own namespaces.
-func (b *Blank) Namespaces() bool { return b.namespaces }
+func (b *Blank) Namespaces() bool { return b.kind != Plain }
+
+// Kind returns the kind that the process was started as.
+func (b *Blank) Kind() Kind { return b.kind }
 
 // End kills an unused process and waits for it.
 func (b *Blank) End() {
@@ -131,13 +159,16 @@ func (b *Blank) Open(ctx context.Context, p Plan) (*Cell, error) {
 	if err := b.Ready(ctx); err != nil {
 		return nil, err
 	}
-	p.Namespaces = b.namespaces
+	p.Namespaces = b.Namespaces()
 	if err := b.hear(ctx, &p); err != nil {
 		return nil, err
 	}
 	c := &Cell{
-		conn: b.conn, proc: b.proc, alone: b.namespaces, done: make(chan struct{}),
+		conn: b.conn, proc: b.proc, alone: b.kind == OwnProcesses, done: make(chan struct{}),
 		asked: map[uint64]chan *answer{}, workers: map[uint64]chan unix.WaitStatus{},
+	}
+	if b.kind == OwnMounts {
+		c.mounts, _ = os.Open(mountsOf(b.proc.Pid)) // without it, a killed cell takes only its workers' groups along
 	}
 	go c.listen() // ends with the process, and closes done
 	return c, nil
@@ -160,9 +191,13 @@ func (b *Blank) begin() error {
 		return errors.Join(err, b.conn.Close())
 	}
 	defer null.Close()
+	args := []string{Name}
+	if b.kind == OwnMounts {
+		args = append(args, mountsArgument)
+	}
 	// Some packages are initialised before this one, so they get the peer's environment and their
 	// output is discarded. Workers cannot read that environment.
-	b.proc, err = os.StartProcess(platform.Self(), []string{Name}, &os.ProcAttr{
+	b.proc, err = os.StartProcess(platform.Self(), args, &os.ProcAttr{
 		Env: append([]string{"GOMAXPROCS=2"}, os.Environ()...), Files: []*os.File{null, null, null, theirs, stderr},
 		Sys: attributes,
 	})
@@ -201,7 +236,13 @@ func (c *Cell) listen() {
 		}
 	}
 	c.End()
-	_, _ = c.proc.Wait() // how it ended tells nothing about the workers
+	state, err := c.proc.Wait()
+	if c.mounts != nil {
+		if err != nil || !state.Success() {
+			killSurvivors(c.mounts)
+		}
+		_ = c.mounts.Close()
+	}
 	for _, pid := range groups {
 		if !c.alone && pid > 1 { // a killed cell could not kill its workers
 			_ = unix.Kill(-pid, unix.SIGKILL)

@@ -18,9 +18,9 @@
 //
 // With Plan.Confined, workers inherit permanent restrictions from the thread that starts them: no
 // new privileges, no capabilities, a Landlock domain and a system call filter. With Plan.Namespaces
-// they see only their own job's processes, and the paths in Plan.Hide are empty. A worker cannot
-// undo these mounts, not even from a user namespace of its own. Shared memory and semaphores are
-// the job's own too, unless the plan says SharesIPC.
+// the paths in Plan.Hide are empty. A worker cannot undo these mounts, not even from a user
+// namespace of its own. Shared memory and semaphores are the job's own too, unless the plan says
+// SharesIPC. In a cell of the kind OwnProcesses, workers see only their own job's processes.
 //
 // # What tasks notice, by tier
 //
@@ -30,10 +30,10 @@
 //   - In namespaces and landlock a task cannot make a cgroup namespace, and clone3 fails with ENOSYS,
 //     as it does in Docker. Both would let it escape its Memory limit. In process-group a task can
 //     lift that limit.
-//   - An own job shares /dev/shm, System V IPC and message queues with its machine, unless --isolation
-//     or --require-isolation name namespaces or user. It reaches the machine's abstract sockets unless
-//     they name any tier above process-group, or --hide is given. Its process IDs are its own. What it
-//     leaves in /dev/shm stays after its end.
+//   - An own job shares process IDs, /dev/shm, System V IPC and message queues with its machine, unless
+//     --isolation or --require-isolation name namespaces or user. From Linux 6.12, its signals to processes
+//     outside its cell fail with EPERM. It reaches the machine's abstract sockets unless those flags name
+//     any tier above process-group, or --hide is given. What it leaves in /dev/shm stays after its end.
 //
 // All of that takes Linux. Elsewhere a cell only starts workers and cleans up: see side_posix.go.
 //

@@ -40,6 +40,9 @@ func furnish() error {
 		!errors.Is(err, unix.EINVAL) {
 		return fmt.Errorf("close control groups: %w", err)
 	}
+	if os.Getpid() != 1 {
+		return nil // the machine's /proc has the right process IDs
+	}
 	// This fails for an ordinary user in a container that masks parts of /proc. Workers then see
 	// the machine's /proc, but can open only their own entries.
 	_ = unix.Mount("proc", "/proc", "proc", harmless, "")

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -17,8 +18,11 @@ import (
 
 // A process started under Name becomes a cell here, before main runs.
 func init() {
-	if len(os.Args) == 1 && os.Args[0] == Name {
-		os.Exit(run())
+	switch {
+	case slices.Equal(os.Args, []string{Name}):
+		os.Exit(run(os.Getpid() == 1))
+	case slices.Equal(os.Args, []string{Name, mountsArgument}):
+		os.Exit(run(true))
 	}
 }
 
@@ -58,7 +62,7 @@ const (
 )
 
 // run is a cell's main function. It returns the exit code.
-func run() int {
+func run(hasOwnMounts bool) int {
 	if err := errors.Join(unix.Dup2(stderrFD, 2), unix.Close(stderrFD), os.Chdir("/")); err != nil {
 		return 2
 	}
@@ -68,7 +72,7 @@ func run() int {
 		return 2
 	}
 	c := &inside{conn: conn, starts: make(chan *started), workers: map[int]uint64{}, fewer: make(chan struct{}, 1)}
-	if os.Getpid() == 1 { // it was begun with namespaces
+	if hasOwnMounts {
 		if err := furnish(); err != nil {
 			_ = send(conn, &Report{Error: err.Error()})
 			return 1

@@ -24,8 +24,7 @@ type Plan struct {
 	// KeepsRoot leaves confined workers of a peer that runs as root the capabilities that ordinary
 	// programs use, such as the one to write into any user's directory.
 	KeepsRoot bool
-	// Namespaces gives the cell processes, mounts and shared memory of its own. Open sets it to
-	// what Begin was given.
+	// Namespaces gives the cell mounts and shared memory of its own. Open sets it by the cell's Kind.
 	Namespaces bool
 	// SharesIPC leaves such a cell the machine's shared memory, semaphores and queues.
 	SharesIPC bool

@@ -21,10 +21,13 @@ import (
 // workers took 10 to 20 % more CPU time per call.
 func (b *Blank) process() (*syscall.SysProcAttr, error) {
 	a := &syscall.SysProcAttr{Setpgid: true}
-	if !b.namespaces {
+	if !b.Namespaces() {
 		return a, nil
 	}
-	a.Cloneflags = unix.CLONE_NEWPID | unix.CLONE_NEWNS
+	a.Cloneflags = unix.CLONE_NEWNS
+	if b.kind == OwnProcesses {
+		a.Cloneflags |= unix.CLONE_NEWPID
+	}
 	if !Can(unix.CAP_SYS_ADMIN) {
 		a.Cloneflags |= unix.CLONE_NEWUSER
 		mapUsers(a)

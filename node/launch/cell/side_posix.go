@@ -46,7 +46,7 @@ func markChildren(uint64)       {}
 func killMarked(uint64)         {}
 
 func (b *Blank) process() (*syscall.SysProcAttr, error) {
-	if b.namespaces {
+	if b.Namespaces() {
 		return nil, ErrNeedsLinux
 	}
 	return &syscall.SysProcAttr{Setsid: true}, nil
