@@ -192,6 +192,10 @@ const (
 // ImportsVariable in the Env of a class lists the Python packages that its worker may have imported in advance.
 const ImportsVariable = "RAYGO_IMPORTS"
 
+// PerPeerVariable in the Env of a class is "LIMIT NAME". A peer starts a task or an actor of the class only while it
+// runs fewer than LIMIT with that NAME. Peers before 0.5.0 ignore it.
+const PerPeerVariable = "RAYGO_PER_PEER"
+
 // EnvKey is a canonical text of an environment: equal maps have equal keys.
 // Workers are not shared across keys. ImportsVariable is left out, since it changes no result.
 func EnvKey(env map[string]string) string {

@@ -63,7 +63,8 @@ func (l *ledger) check(held []reservation, gpuTotal []raygo.Quantity) error {
 	for i := range held {
 		sum.add(&held[i], 1)
 	}
-	if !slices.Equal(sum.free, l.total) || !slices.Equal(sum.gpuFree, gpuTotal) || len(held) != l.slots {
+	isWhole := slices.Equal(sum.free, l.total) && slices.Equal(sum.gpuFree, gpuTotal) && len(sum.quotas) == 0
+	if !isWhole || len(held) != l.slots {
 		return fmt.Errorf("what is free and what is held do not add up to the totals: %+v", sum)
 	}
 	return nil

@@ -30,6 +30,8 @@ type demand struct {
 	// "".
 	missing string
 
+	quota quota
+
 	// uses has a bit for each resource that is needed: see usesBit. Classes compete only if they
 	// share a bit.
 	uses uint64
@@ -73,6 +75,9 @@ type ledger struct {
 	// gpuIDs names each GPU, and gpuFree says how much of it is free.
 	gpuIDs  []string
 	gpuFree []raygo.Quantity
+
+	// quotas counts the reservations under each quota that has any.
+	quotas map[string]int
 
 	// slots counts the reservations that were taken from this ledger and are not released.
 	slots int
@@ -120,6 +125,10 @@ func (l *ledger) demandOf(o *raygo.Options) demand {
 		d.uses |= gpuBit
 		d.portion[custom+1] = millionths(d.gpu, raygo.Unit*raygo.Quantity(len(l.gpuIDs)))
 	}
+	d.quota = quotaOf(o)
+	if d.quota.limit > 0 {
+		d.uses |= quotaBit
+	}
 	return d
 }
 
@@ -162,6 +171,9 @@ func (l *ledger) fits(d *demand) (bool, string) {
 	}
 	if d.gpu > 0 && l.chooseGPUs(d.gpu) == nil {
 		return false, raygo.GPU
+	}
+	if l.isUsedUp(d.quota) {
+		return false, d.quota.name
 	}
 	return d.missing == "", d.missing
 }

@@ -58,6 +58,7 @@ func (l *ledger) add(r *reservation, sign raygo.Quantity) {
 			l.free[a.index] += sign * a.q
 		}
 	}
+	l.count(r.demand.quota, -int(sign))
 	for _, i := range r.gpus {
 		l.gpuFree[i] += sign * min(r.demand.gpu, raygo.Unit)
 	}

@@ -24,6 +24,7 @@ func (l *ledger) child(b *bundle) *ledger {
 func (l *ledger) clone() *ledger {
 	return &ledger{
 		names: l.names, total: l.total, free: slices.Clone(l.free), gpuIDs: l.gpuIDs, gpuFree: slices.Clone(l.gpuFree),
+		quotas: maps.Clone(l.quotas),
 	}
 }
 

@@ -17,6 +17,7 @@ from raygo._calls._strategies import ACCELERATOR_TYPE, NODE_ID
 from raygo._objects import _session
 
 HEAD = "node:__internal_head__"  # stands for the peer that owns the job
+IMPLICIT = "node:__internal_implicit_resource_"  # every peer has one of each resource whose name begins so
 PLACES = ("node:", "accelerator_type:")  # the prefixes of the pseudo-resources
 
 # A peer answers with CBOR maps, whose keys are the field numbers of Go's structs in sdk/ipc. A parameter

@@ -158,6 +158,7 @@ def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str], 
     """Encode checked options. `env` has the variables that choose the workers. `what` names the call in errors."""
     given = {name: value for name, value in options.items() if value is not None}
     encoded = _resources(given)
+    env = env | _take_implicit(encoded[_wire.CUSTOM], given)
     implied = _take_places(encoded[_wire.CUSTOM])
     encoded |= {
         _wire.STRATEGY: _strategies.encode(given, implied),
@@ -193,6 +194,19 @@ def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str], 
         encoded[_wire.AHEAD_ITEMS] = _wire.UNBOUNDED if ahead == -1 else ahead or _AHEAD_ITEMS
         encoded[_wire.AHEAD_BYTES] = _wire.UNBOUNDED if ahead else _AHEAD_BYTES
     return encoded
+
+
+def _take_implicit(custom: dict[str, int], options: Mapping[str, Any]) -> dict[str, str]:
+    """Take out the resource behind Serve's max_replicas_per_node, and return it as raygo.PerPeerVariable."""
+    names = [name for name in custom if name.startswith(_cluster.IMPLICIT)]
+    if not names:
+        return {}
+    name = names[0]
+    if len(names) > 1 or custom[name] > _wire.UNIT:
+        raise ValueError(f"resources may name one {_cluster.IMPLICIT}*, and ask for up to 1 of it")
+    del custom[name]
+    limit = int(1 / options["resources"][name] + 1e-6)  # six rounded sixths would not fit into one
+    return {"RAYGO_PER_PEER": f"{limit} {name.removeprefix(_cluster.IMPLICIT)}"}
 
 
 def _take_places(custom: dict[str, int]) -> list[dict[str, str]]:
