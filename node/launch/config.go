@@ -148,6 +148,9 @@ type Spec struct {
 	// Output is called for each line that the worker writes, without the newline, one call at a
 	// time per stream. It must not keep line.
 	Output func(stderr bool, line []byte)
+	// OutputPart, if set, gets the beginning of a line that is very long or has stood still for a second. Output
+	// then gets the rest, which may be empty. Without it, Output gets each part as a line.
+	OutputPart func(stderr bool, text []byte)
 }
 
 // Exit says how a process ended.

@@ -19,6 +19,9 @@ import (
 // lineWait is how long a line without an end may stand unchanged before it is passed on.
 const lineWait = time.Second
 
+// maxPart takes the place of MaxLine with Spec.OutputPart. It fits a frame even if every byte is escaped.
+const maxPart = 512 << 10
+
 // output reads one stream of a worker and passes its lines on: to the caller, to
 // the log file, and to the tail that an Exit shows.
 type output struct {
@@ -26,13 +29,16 @@ type output struct {
 	raw    syscall.RawConn
 	stderr bool
 	each   func(stderr bool, line []byte)
-	log    *logFile
-	tail   tail
-	done   chan struct{}
+	// part is Spec.OutputPart, and may be nil.
+	part func(stderr bool, text []byte)
+	log  *logFile
+	tail tail
+	done chan struct{}
 
 	mu    sync.Mutex  // guards all below; held from a read until its lines are passed on
 	buf   []byte      // the beginning of a line
 	ended bool        // the last line was passed on before its newline came
+	open  bool        // that was by part, and each has yet to end the line
 	stale *time.Timer // runs while buf is not empty
 	grown time.Time   // when buf last grew
 }
@@ -49,7 +55,7 @@ func newOutput(f *os.File, stderr bool, each func(bool, []byte), base, ext strin
 }
 
 // run reads to the end of the stream. A line without an end is passed on when
-// the stream ends, the line has MaxLine bytes, or nothing is added for lineWait.
+// the stream ends, the line is too long, or nothing is added for lineWait.
 func (o *output) run() {
 	defer close(o.done)
 	defer o.file.Close()
@@ -65,7 +71,7 @@ func (o *output) run() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.stale.Stop()
-	if len(o.buf) > 0 {
+	if len(o.buf) > 0 || o.open {
 		o.line(o.buf)
 		o.buf = nil
 	}
@@ -101,7 +107,7 @@ func (o *output) readOnce(fd int) (n int, again, end bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.buf) == cap(o.buf) {
-		o.buf = append(make([]byte, 0, min(max(2*cap(o.buf), 4<<10), MaxLine)), o.buf...)
+		o.buf = append(make([]byte, 0, min(max(2*cap(o.buf), 4<<10), o.longest(o.buf))), o.buf...)
 	}
 	n, err := unix.Read(fd, o.buf[len(o.buf):cap(o.buf)])
 	switch {
@@ -134,18 +140,27 @@ func (o *output) lines(buf []byte) []byte {
 		if i < 0 {
 			break
 		}
-		if line := bytes.TrimSuffix(rest[:i], []byte("\r")); len(line) > 0 || !o.ended {
+		if line := bytes.TrimSuffix(rest[:i], []byte("\r")); len(line) > 0 || !o.ended || o.open {
 			o.line(line)
 		}
 		rest, o.ended = rest[i+1:], false
 	}
-	if len(rest) >= MaxLine {
+	if len(rest) >= MaxLine && len(rest) >= o.longest(rest) {
 		rest = o.cut(rest)
 	}
 	return buf[:copy(buf, rest)]
 }
 
-// cut passes on the beginning of a line as if it were whole. It returns the bytes of a last
+// longest is the size at which an unfinished line is cut. A reader of parts wants whole lines, and the other stream
+// could come between two parts. So it waits for more, except of a progress bar, whose line never ends.
+func (o *output) longest(line []byte) int {
+	if o.part == nil || bytes.IndexByte(line, '\r') >= 0 {
+		return MaxLine
+	}
+	return maxPart
+}
+
+// cut passes on the beginning of a line. It returns the bytes of a last
 // character that is not complete yet.
 func (o *output) cut(b []byte) (rest []byte) {
 	end := len(b)
@@ -157,10 +172,19 @@ func (o *output) cut(b []byte) (rest []byte) {
 			break
 		}
 	}
-	if end > 0 {
-		o.line(b[:end])
-		o.ended = true
+	if end == 0 {
+		return b
 	}
+	o.ended = true
+	if o.part == nil {
+		o.line(b[:end])
+		return b[end:]
+	}
+	if o.stderr {
+		o.tail.add(b[:end])
+	}
+	o.part(o.stderr, b[:end])
+	o.open = true
 	return b[end:]
 }
 
@@ -181,13 +205,16 @@ func (o *output) endLine() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.buf = o.buf[:copy(o.buf, o.cut(o.buf))]
+	if o.open {
+		o.line(nil)
+	}
 }
 
 // inLine reports whether the beginning of a line waits for its end.
 func (o *output) inLine() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return len(o.buf) > 0
+	return len(o.buf) > 0 || o.open
 }
 
 // InLine reports whether output was read that is not passed on, because its line has no end yet.
@@ -201,9 +228,10 @@ func (p *Process) EndLines() {
 
 // line passes one line on to the caller and, for stderr, to the tail.
 func (o *output) line(b []byte) {
-	if o.stderr {
+	if o.stderr && (len(b) > 0 || !o.open) {
 		o.tail.add(b)
 	}
+	o.open = false
 	if o.each != nil {
 		o.each(o.stderr, b)
 	}

@@ -40,6 +40,7 @@ func newProcess(l *Launcher, r *room, s *Spec, started *cell.Started, w *wires) 
 	}
 	p.out = newOutput(w.out, false, s.Output, base, ".out", l.log)
 	p.err = newOutput(w.err, true, s.Output, base, ".err", l.log)
+	p.out.part, p.err.part = s.OutputPart, s.OutputPart
 	return p
 }
 

@@ -85,6 +85,7 @@ func (l *Launcher) forkFrom(ctx context.Context, k *kind, s *Spec, worker cell.W
 func (l *Launcher) startTemplate(ctx context.Context, k *kind, s *Spec, worker cell.Worker) error {
 	var spoke atomic.Bool
 	quiet := *s
+	quiet.OutputPart = nil
 	quiet.Output = func(bool, []byte) { spoke.Store(true) }
 	worker.Args = append(slices.Clone(worker.Args), templateArgument)
 	p, err := l.execute(ctx, k.room, &quiet, worker, nil)

@@ -37,14 +37,19 @@ type waitingLine struct {
 // Write appends a line to a worker's file and attributes it to a task. An empty function means the
 // one that this task wrote under last. After an error, this line and later ones wait for CatchUp.
 func (l *Files) Write(w Worker, task raygo.TaskID, function string, line []byte) error {
+	return l.Append(w, task, function, append(bytes.Clone(line), '\n'))
+}
+
+// Append is Write for text that has its own newlines. It may end within a line, which the next call then continues.
+func (l *Files) Append(w Worker, task raygo.TaskID, function string, text []byte) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := &l.backlog
 	if b.err == nil {
-		b.err = l.write(w, task, function, line)
+		b.err = l.write(w, task, function, text)
 	}
 	if b.err != nil {
-		b.add(waitingLine{w, task, function, bytes.Clone(line)})
+		b.add(waitingLine{w, task, function, bytes.Clone(text)})
 	}
 	return b.err
 }
@@ -60,7 +65,7 @@ func (b *backlog) add(line waitingLine) {
 			b.cut = map[msg.WorkerID]bool{}
 		}
 		b.cut[id] = true
-		line.text = []byte(linesLost)
+		line.text = []byte(linesLost + "\n")
 	}
 	b.lines = append(b.lines, line)
 	b.bytes += lineOverhead + len(line.text)

@@ -79,6 +79,8 @@ type logFile struct {
 	actor raygo.TaskID // whose process wrote the whole file; zero for none
 	f     *os.File
 	size  int64
+	// inLine says that the last line has no end yet.
+	inLine bool
 
 	pid    int
 	bursts []burst      // by which the output of a job is put in order
@@ -147,9 +149,9 @@ func pruneLogs(dir string) ([]string, error) {
 	return paths, nil
 }
 
-// write is Write without the backlog. After an error it may be repeated. The mutex is held.
-func (l *Files) write(w Worker, task raygo.TaskID, function string, line []byte) error {
-	f, err := l.file(w, int64(len(line))+1)
+// write is Append without the backlog. After an error it may be repeated. The mutex is held.
+func (l *Files) write(w Worker, task raygo.TaskID, function string, text []byte) error {
+	f, err := l.file(w, int64(len(text)))
 	if err != nil {
 		return err
 	}
@@ -159,13 +161,16 @@ func (l *Files) write(w Worker, task raygo.TaskID, function string, line []byte)
 	if err := f.mark(task, f.size); err != nil {
 		return err
 	}
-	n, err := f.f.WriteAt(append(bytes.Clone(line), '\n'), f.size)
+	n, err := f.f.WriteAt(text, f.size)
 	if err != nil {
 		return err // the next try overwrites a partial write
 	}
 	from := f.size
 	f.size += int64(n)
-	l.burst(f, task, function, from)
+	if !f.inLine { // other workers' bursts must not be sorted into the middle of a line
+		l.burst(f, task, function, from)
+	}
+	f.inLine = !bytes.HasSuffix(text, []byte{'\n'})
 	if !task.IsZero() {
 		l.attribute(task, segment{file: f, from: from, to: f.size})
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -19,8 +20,8 @@ const maxLogRead = 1 << 20
 // logGone takes the place of output that is no longer kept.
 const logGone = "(raygo: older output is no longer stored)\n"
 
-// Reader reads the output of a task, an actor or a job in pieces of whole lines. It can continue when
-// more is written.
+// Reader reads the output of a task, an actor or a job in pieces. A piece ends within a line only if that
+// is very long or has no end yet. It can continue when more is written.
 type Reader struct {
 	l    *Files
 	task raygo.TaskID
@@ -83,14 +84,34 @@ func (r *Reader) Next() ([]byte, error) {
 		case err != nil && !errors.Is(err, io.EOF):
 			return nil, fmt.Errorf("read the log %s: %w", s.file.path, err)
 		}
-		b = b[:bytes.LastIndexByte(b[:k], '\n')+1]
+		b = b[:k]
+		if from+int64(k) < s.to {
+			b = wholeLines(b)
+		}
 		if len(b) == 0 {
 			return nil, fmt.Errorf("read the log %s: it has %d bytes less than were written",
 				s.file.path, s.to-from-int64(k))
 		}
 		r.done[s.file.name()] = from + int64(len(b))
+		if s.file.old && from+int64(len(b)) == s.file.size && b[len(b)-1] != '\n' {
+			b = append(b, '\n') // the peer died within this line
+		}
 		return b, nil
 	}
+}
+
+// wholeLines cuts a piece after its last newline. If it has none, it leaves out the last character, which may be
+// incomplete.
+func wholeLines(b []byte) []byte {
+	if i := bytes.LastIndexByte(b, '\n'); i >= 0 {
+		return b[:i+1]
+	}
+	for i := len(b) - 1; i > max(0, len(b)-utf8.UTFMax); i-- {
+		if utf8.RuneStart(b[i]) {
+			return b[:i]
+		}
+	}
+	return b
 }
 
 // parts lists the unread segments: a task's in file order, a job's or an actor's by time. Output of
@@ -142,6 +163,7 @@ func (r *Reader) AddTo(c *ipc.LogChunk, b []byte, peer string) {
 	if r.wholeFiles {
 		c.By = append(c.By, ipc.LogSource{
 			Lines: len(c.Lines) - before, Function: r.by.function, PID: r.pid, Peer: peer, Time: r.by.at,
+			Unfinished: !bytes.HasSuffix(b, []byte{'\n'}),
 		})
 	}
 }

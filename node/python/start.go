@@ -53,7 +53,7 @@ func (r launchRoom) start(ctx context.Context, c *Command) (*launch.Process, err
 
 // Run implements Room.
 func (r launchRoom) Run(ctx context.Context, c *Command) error {
-	r.spec.Memory, r.spec.Output = 0, func(bool, []byte) {} // both are meant for tasks
+	r.spec.Memory, r.spec.Output, r.spec.OutputPart = 0, func(bool, []byte) {}, nil // these are meant for tasks
 	if r.spec.Own {
 		c = withPeersSettings(*c)
 	}

@@ -289,6 +289,7 @@ type Query struct {
 
 	// Brief is for those who poll, and lets a peer leave out what is costly in a large cluster. Jobs may then lack
 	// Command, Metadata and the Reason of their end. Nodes may lack Links, and may be a moment old in a large cluster.
+	// A cancel waits only a moment for a submitted program to end.
 	Brief bool `cbor:"12,keyasint,omitempty"`
 
 	// Keys is set for QueryKeys, Debug for QueryDebug, Part for QueryFiles, and Folders for QueryFolders.

@@ -372,6 +372,8 @@ type LogSource struct {
 	PID      int       `cbor:"3,keyasint,omitempty" json:"worker_pid"`
 	Peer     string    `cbor:"4,keyasint" json:"peer_id"`
 	Time     time.Time `cbor:"5,keyasint" json:"time"`
+	// Unfinished says that the last of the lines goes on in the next run of the same process.
+	Unfinished bool `cbor:"6,keyasint,omitempty" json:"unfinished,omitempty"`
 }
 
 // CancelReport is the answer to QueryCancel.

@@ -87,7 +87,7 @@ func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 	}
 	s.Loop.Unlock()
 	if j != nil && j.Script != nil && !script.IsZero() && !q.Force {
-		if !s.stopScript(j, script) {
+		if !s.stopScript(j, script, q.Brief) {
 			return &ipc.CancelReport{Unreachable: report.Stopped + report.NeverStarted}, nil
 		}
 	}

@@ -3,6 +3,7 @@ package workers
 import (
 	"math"
 	"strings"
+	"sync"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -15,16 +16,46 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// output writes a worker's line to its log file, under its current task, and sends it to the job's
-// drivers.
-func (w *worker) output(stderr bool, line []byte) {
-	pool := w.pool
+// openLines tracks the unfinished lines of a worker's two streams, which share one log.
+type openLines struct {
+	mu sync.Mutex // guards the fields below, and is held until a piece is stored
+	// stdout and stderr say that the stream's last piece did not end its line.
+	stdout, stderr bool
+	// inLog points to the one of these whose unfinished line is at the end of the log, or is nil.
+	inLog *bool
+}
+
+// output takes a line of the worker, or the rest of one.
+func (w *worker) output(stderr bool, line []byte) { w.waitForReader(w.takePiece(stderr, line, true)) }
+
+// outputPart takes a piece of a line that goes on.
+func (w *worker) outputPart(stderr bool, text []byte) {
+	w.waitForReader(w.takePiece(stderr, text, false))
+}
+
+// takePiece writes output to the worker's log, under its current task, and sends it to the job's drivers. It returns
+// how much is queued for them. Drivers show each piece as a line. The log joins the pieces, unless the other stream
+// has come between them.
+func (w *worker) takePiece(stderr bool, piece []byte, endsLine bool) (queued int) {
+	pool, lines := w.pool, &w.lines
+	lines.mu.Lock()
+	defer lines.mu.Unlock()
+	isOpen := &lines.stdout
+	if stderr {
+		isOpen = &lines.stderr
+	}
+	onlyEndsLine := *isOpen && len(piece) == 0
+	*isOpen = !endsLine
+	if onlyEndsLine && lines.inLog != isOpen {
+		return 0
+	}
+	stored := lines.toStore(isOpen, piece)
+
 	w.hasPrinted.Store(true)
 	var task raygo.TaskID
 	var function string
 	var source output.Worker
-	var queued int
-	text := output.Text(line)
+	text := output.Text(piece)
 	pool.Loop.Turn(func() {
 		task, function, _ = pool.Loop.Core().RunsNow(w.id)
 		if task != w.lastPrinter {
@@ -32,25 +63,42 @@ func (w *worker) output(stderr bool, line []byte) {
 			pool.Loop.Step(&msg.Printed{Worker: w.id})
 		}
 		if s := w.script.Load(); s != nil {
-			s.printed(text)
+			s.printed(output.Text(stored))
 		}
 		source = w.source()
-		w.job.Print(&ipc.Log{
-			Function: function, Actor: w.actorTitle(), Peer: pool.Self, PID: source.PID, Stderr: stderr,
-			Lines: []string{text}, Calls: pool.Loop.Core().Callers(w.id),
-		})
+		if !onlyEndsLine {
+			w.job.Print(&ipc.Log{
+				Function: function, Actor: w.actorTitle(), Peer: pool.Self, PID: source.PID, Stderr: stderr,
+				Lines: []string{text}, Calls: pool.Loop.Core().Callers(w.id),
+			})
+		}
 		queued = w.job.OutputQueued()
 	})
-	w.keepLine(source, task, function, line)
-	w.waitForReader(queued)
+	w.keep(source, task, function, stored)
+	return queued
+}
+
+// toStore returns a stream's piece with the newlines that it has in the log. The mutex is held.
+func (l *openLines) toStore(isOpen *bool, piece []byte) []byte {
+	stored := make([]byte, 0, len(piece)+2)
+	if l.inLog != nil && l.inLog != isOpen {
+		stored = append(stored, '\n')
+	}
+	stored = append(stored, piece...)
+	if *isOpen {
+		l.inLog = isOpen
+		return stored
+	}
+	l.inLog = nil
+	return append(stored, '\n')
 }
 
 var outputSubject = disk.Subject{What: "the output of tasks", Effect: "raygo logs lacks their latest lines"}
 
-// keepLine stores a line of output, now or when the disk works again.
-func (w *worker) keepLine(source output.Worker, task raygo.TaskID, function string, line []byte) {
+// keep stores output, now or when the disk works again.
+func (w *worker) keep(source output.Worker, task raygo.TaskID, function string, text []byte) {
 	files := w.pool.Output
-	if err := files.Write(source, task, function, line); err != nil {
+	if err := files.Append(source, task, function, text); err != nil {
 		w.pool.Disk.Retry(outputSubject, err, files.CatchUp)
 	}
 }
@@ -115,7 +163,7 @@ func (w *worker) KeepStack(r *ipc.Result) {
 			continue
 		}
 		for line := range strings.Lines(f.Message + "\n" + f.Stack) {
-			w.keepLine(w.source(), r.Task, "", []byte(strings.TrimSuffix(line, "\n")))
+			w.keep(w.source(), r.Task, "", []byte(strings.TrimSuffix(line, "\n")+"\n"))
 		}
 	}
 }

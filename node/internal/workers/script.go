@@ -57,6 +57,9 @@ type script struct {
 
 	// tail is the end of the script's output, which is kept with the job's files.
 	tail []byte
+
+	// lastErrors is the end of its stderr. It is set when the script has ended.
+	lastErrors string
 }
 
 // beginScript makes the worker's next task its job's script. The loop is held.
@@ -151,8 +154,8 @@ func (pool *Pool) KillScripts() {
 }
 
 // printed keeps the end of the script's output. The loop is held.
-func (s *script) printed(line string) {
-	s.tail = append(append(s.tail, line...), '\n')
+func (s *script) printed(text string) {
+	s.tail = append(s.tail, text...)
 	if len(s.tail) > jobdir.MaxOutput {
 		_, rest, _ := bytes.Cut(s.tail[len(s.tail)-jobdir.MaxOutput/2:], []byte{'\n'})
 		s.tail = append([]byte("raygo: earlier lines were not kept\n"), rest...)
@@ -180,8 +183,11 @@ func (s *script) finish() {
 		s.say("the program was killed, since this machine was cut off from its job for the grace period")
 		return
 	}
-	stderr := strings.Join(exit.StderrTail, "\n")
-	if why := s.whyLeftBehind(stderr); exit.Code > 0 && !strings.Contains(stderr, why) {
+	s.lastErrors = strings.Join(exit.StderrTail, "\n")
+	if s.hasOneStream() {
+		s.lastErrors = string(s.tail[max(0, len(s.tail)-launch.TailBytes):])
+	}
+	if why := s.whyLeftBehind(s.lastErrors); exit.Code > 0 && !strings.Contains(s.lastErrors, why) {
 		s.say("%s", why)
 	}
 	pool.Loop.Lock()
@@ -200,13 +206,17 @@ func (s *script) finish() {
 	}
 }
 
+// hasOneStream reports whether the script came by Ray's Jobs API. Its stderr then goes to its stdout, so that the log
+// has both in their order.
+func (s *script) hasOneStream() bool { return s.job.Script.Metadata[ipc.SubmissionKey] != "" }
+
 // failure is how the script's task fails for an exit code; nil for 0.
 func (s *script) failure(code int) *raygo.Failure {
 	if code == 0 {
 		return nil
 	}
 	reason := ipc.ScriptExited(code)
-	stderr := strings.TrimSpace(strings.Join(s.process.Exit().StderrTail, "\n"))
+	stderr := strings.TrimSpace(s.lastErrors)
 	if code == 1 && stderr != "" { // the code of an uncaught error, which Python and Go print last
 		reason += ": " + stderr[strings.LastIndexByte(stderr, '\n')+1:]
 	}

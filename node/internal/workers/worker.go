@@ -76,6 +76,8 @@ type worker struct {
 	// probe asks the worker for its stacks, and relays its debugger. It is set with proc.
 	probe *probe.Worker
 
+	lines openLines
+
 	script atomic.Pointer[script] // nil unless it runs the program of a submitted job
 	actor  atomic.Pointer[actor]  // nil unless it is one
 }
@@ -102,9 +104,9 @@ func (w *worker) start(env map[string]string) (process, *ipc.Conn, error) {
 		Trusted: pool.Isolation.trusts(w.job), Own: w.job.Own, Least: pool.Isolation.leastTier(w.job.Isolation),
 		Name:    fmt.Sprintf("worker-%d", w.id),
 		Cleanup: ipc.CleanupOf(w.job.Cleanup),
-		Output:  w.output,
-		Serve:   pool.childrenOf(w.job.ID),
-		JobDir:  w.holdJobDir,
+		Output:  w.output, OutputPart: w.outputPart,
+		Serve:  pool.childrenOf(w.job.ID),
+		JobDir: w.holdJobDir,
 	}
 	if len(w.job.Args) > 0 {
 		spec.Name, spec.Args = w.job.Args[0], w.job.Args[1:]

@@ -69,7 +69,7 @@ come first, without the function. -f prints new lines as they are written.`,
 				}
 				err = errors.Join(err, add(kept))
 			}
-			if printed := l.print(); err == nil {
+			if printed := l.finish(); err == nil {
 				err = printed
 			}
 			if len(missing) > 0 {
@@ -117,6 +117,8 @@ type logLines struct {
 	raw, atOnce bool
 	size        int        // the bytes of the buffered lines
 	spells      []logSpell // the lines that are not printed yet
+	// open is the source of the last printed line, if that has no end yet.
+	open *ipc.LogSource
 }
 
 // logSpell is a run of consecutive lines from one source. Sorting keeps it together. In the output of a single task, by
@@ -155,12 +157,32 @@ func (l *logLines) print() error {
 		if s.by.Peer != "" && !l.raw {
 			prefix = writtenBy(&s.by)
 		}
-		for _, line := range s.lines {
-			b.WriteString(prefix + line + "\n")
+		for i, line := range s.lines {
+			if l.open == nil {
+				b.WriteString(prefix)
+			} else if l.open.Peer != s.by.Peer || l.open.PID != s.by.PID {
+				b.WriteString("\n" + prefix)
+			}
+			b.WriteString(line)
+			if s.by.Unfinished && i == len(s.lines)-1 {
+				l.open = &s.by
+			} else {
+				l.open = nil
+				b.WriteByte('\n')
+			}
 		}
 	}
 	l.spells, l.size = nil, 0
 	_, err := io.WriteString(l.out, b.String())
+	return err
+}
+
+// finish prints the rest. Raw output ends as the program's does, so that a later call's output begins with this one's.
+func (l *logLines) finish() error {
+	err := l.print()
+	if err == nil && l.open != nil && !l.raw {
+		_, err = io.WriteString(l.out, "\n")
+	}
 	return err
 }
 

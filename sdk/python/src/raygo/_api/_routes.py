@@ -154,7 +154,7 @@ class Routes:
         return web.json_response({"stopped": await asyncio.to_thread(self._jobs.stop, request.match_info["job"])})
 
     async def _logs(self, request: web.Request) -> web.Response:
-        job = await asyncio.to_thread(self._jobs.info, request.match_info["job"])
+        job = await asyncio.to_thread(self._jobs.row, request.match_info["job"])
         pieces: collections.deque[str] = collections.deque()
         size = 0
         note = ""
@@ -168,7 +168,7 @@ class Routes:
         return web.json_response({"logs": note + "".join(pieces)})
 
     async def _tail(self, request: web.Request) -> web.StreamResponse:
-        await asyncio.to_thread(self._jobs.info, request.match_info["job"])  # a status can be sent only now
+        await asyncio.to_thread(self._jobs.row, request.match_info["job"])  # a status can be sent only now
         if self._tails.locked():
             raise web.HTTPServiceUnavailable(text=f"{_MAX_TAILS} clients follow output here: use another server")
         async with self._tails:

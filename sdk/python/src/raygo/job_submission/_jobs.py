@@ -22,9 +22,9 @@ from raygo._driver import _config, _peer, _started
 from raygo._env import _in_place
 from raygo._objects import _session
 from raygo._protocol import _queries
-from raygo.exceptions import NotKnownYetError, RaySystemError
+from raygo.exceptions import NotKnownYetError, RayError, RaySystemError
 from raygo.job_submission import _errors
-from raygo.job_submission._details import JobDetails, JobType
+from raygo.job_submission._details import JobDetails, JobStatus, JobType
 from raygo.job_submission._directory import Submissions
 from raygo.job_submission._lookup import Lookup, Unlisted
 from raygo.job_submission._request import Request
@@ -33,10 +33,20 @@ from raygo.util.state.common import ENTRYPOINT, SUBMISSION_ID
 
 # In the runtime_env for `_submit`, this names a file with further fields. Every user can read a command line.
 MORE_FIELDS = "raygo.more_fields"
+# In the message of a failed job, this stands between the reason and the end of the log.
+BEFORE_LOG = "\nThe end of its log:\n"
 
-_MAX_SHOWN = 2000  # characters of an entrypoint in lists
+# Lists show this many characters of an entrypoint, and more while the job's notes stay within _NOTES_ROOM bytes.
+_ALWAYS_SHOWN = 2000
+_NOTES_ROOM = 7000
+_STOP_WAIT = "RAY_JOB_STOP_WAIT_TIME_S"
+_MAX_STOP_WAIT = 3600  # MaxStopTimeout of sdk/ipc, in seconds
+# How much of its log a failed job has in its message.
+_LAST_LINES = 10
+_LAST_BYTES = 20_000
 _UNLISTED = 30.0  # seconds that a job may be missing from lists, as it is while it gets a new owner
 _POLL = 0.5
+_BRIEF = 12  # of a Query in sdk/ipc
 _ROWS = 1  # of Rows in sdk/ipc
 
 
@@ -68,7 +78,10 @@ class Jobs:
             _check_free(ask, name)
             head = self._head(ask)
         entrypoint = request.entrypoint
-        notes = {**(request.metadata or {}), SUBMISSION_ID: name, ENTRYPOINT: entrypoint[:_MAX_SHOWN]}
+        notes = {**(request.metadata or {}), SUBMISSION_ID: name}
+        room = max(0, _NOTES_ROOM - len(json.dumps([name, notes])))
+        fitting = os.fsencode(entrypoint)[:room].decode(errors="ignore")
+        notes[ENTRYPOINT] = max(entrypoint[:_ALWAYS_SHOWN], fitting, key=len)
         flags = _peer.flags(
             num_cpus=request.entrypoint_num_cpus or None,
             num_gpus=request.entrypoint_num_gpus or None,
@@ -85,6 +98,8 @@ class Jobs:
             entrypoint = f"cd {shlex.quote(head.cwd)}\n{entrypoint}"
             env["env_vars"][_in_place.FOLDER] = head.cwd
             env.setdefault("worker_process_setup_hook", f"{_in_place.__name__}.enter")
+        entrypoint = f"exec 2>&1; {entrypoint}"  # one pipe keeps the order of stdout and stderr
+        flags += _peer.flags(stop_timeout=_stop_timeout(env["env_vars"]))
         flags += [f"--name={name}", *(f"--metadata={key}={value}" for key, value in notes.items())]
         with tempfile.TemporaryDirectory(prefix="raygo-job-") as scratch:
             self._raygo("submit", *flags, _env_flag(env, Path(scratch)), "--", "sh", "-c", entrypoint)
@@ -101,7 +116,19 @@ class Jobs:
             return Lookup(ask).visible()
 
     def info(self, name: str) -> JobDetails:
-        """Describe a job, given its submission ID or its job ID."""
+        """Describe a job, given its submission ID or its job ID. The message of a failure has the end of the log."""
+        job = self.row(name)
+        if job.status == JobStatus.FAILED and job.type == JobType.SUBMISSION:
+            try:
+                end = _end_of_log(*self._command("logs", "--raw", job.job_id))
+            except subprocess.CalledProcessError:
+                end = f"(it cannot be read now: try raygo logs {job.job_id})"
+            if end:
+                job.message = f"{job.message}{BEFORE_LOG}{end}"
+        return job
+
+    def row(self, name: str) -> JobDetails:
+        """Describe a job as lists do."""
         try:
             return self._find(name)
         except Unlisted as unlisted:
@@ -118,15 +145,15 @@ class Jobs:
 
     def logs(self, name: str) -> str:
         """Return what a job and its tasks have printed."""
-        return self._raygo("logs", "--raw", self.info(name).job_id)
+        return self._raygo("logs", "--raw", self.row(name).job_id)
 
     async def tail(self, name: str) -> AsyncGenerator[str, None]:
         """Yield a job's output from its beginning. When that ends, the job has its last status."""
-        job = await asyncio.to_thread(self.info, name)
+        job = await asyncio.to_thread(self.row, name)
         async with contextlib.aclosing(self.output(job, "--follow")) as output:
             async for text in output:
                 yield text
-        while not (await asyncio.to_thread(self.info, name)).status.is_terminal():
+        while not (await asyncio.to_thread(self.row, name)).status.is_terminal():
             await asyncio.sleep(_POLL)
 
     async def output(self, job: JobDetails, *flags: str) -> AsyncGenerator[str, None]:
@@ -147,10 +174,14 @@ class Jobs:
 
     def stop(self, name: str) -> bool:
         """Ask a job to stop, and say whether it still ran."""
-        job = self.info(name)
+        job = self.row(name)
         if job.status.is_terminal():
             return False
-        self._raygo("cancel", job.job_id)
+        try:
+            with self.asking() as ask:
+                ask("cancel", id=job.job_id, fields={_BRIEF: True})
+        except RayError as error:
+            raise _errors.Unavailable(f"job {name!r} may not have been stopped: {error}") from None
         return True
 
     def delete(self, name: str) -> None:
@@ -181,6 +212,29 @@ class Jobs:
 
     def _raygo(self, *arguments: str) -> str:
         return _peer.command(f"--address={self.address}", *arguments)
+
+
+def _stop_timeout(variables: dict[str, str]) -> float | None:
+    """Return the seconds that a job gets to end when it is stopped, if it or this process asks for any."""
+    text = variables.get(_STOP_WAIT) or os.environ.get(_STOP_WAIT)
+    if not text:
+        return None
+    with contextlib.suppress(ValueError):
+        if 0 <= float(text) <= _MAX_STOP_WAIT:
+            return float(text)
+    raise ValueError(f"{_STOP_WAIT} must be a number of seconds from 0 to {_MAX_STOP_WAIT}, not {text!r}")
+
+
+@functools.lru_cache(64)  # tools go on asking about a job that has ended
+def _end_of_log(*command: str) -> str:
+    end = b""
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as logs:
+        assert logs.stdout
+        while chunk := logs.stdout.read(1 << 16):
+            end = (end + chunk)[-_LAST_BYTES:]
+    if logs.returncode:
+        raise subprocess.CalledProcessError(logs.returncode, command)
+    return "\n".join(end.decode(errors="replace").splitlines()[-_LAST_LINES:])
 
 
 def _check_free(ask: _source.Ask, name: str) -> None:

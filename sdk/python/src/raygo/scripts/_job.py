@@ -10,6 +10,7 @@ import sys
 import time
 
 from raygo.job_submission import JobDetails, JobStatus, JobSubmissionClient
+from raygo.job_submission._jobs import BEFORE_LOG
 from raygo.scripts._flags import AddParser, Flags, command, json_object, mapping_file
 
 
@@ -79,6 +80,7 @@ def _follow(client: JobSubmissionClient, job: str) -> JobDetails:
             print(client.get_job_logs(job), end="")
     ended = _wait(client, job)
     client._jobs.say_where_files_are(ended)
+    ended.message = ended.message and ended.message.partition(BEFORE_LOG)[0]  # the whole log was just printed
     return ended
 
 
