@@ -1,6 +1,7 @@
 """Builds raygo-peer and raygo into the wheel. Installers put them beside python."""
 
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -20,6 +21,12 @@ FILES = (
     )
     + "{{end}}"
 )
+# Another one: a package's module, that module's folder and its own, unless it is of this module or of Go.
+MODULES = "{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}}\t{{.Dir}}\t{{$.Dir}}{{end}}{{end}}"
+LICENCE_NAME = re.compile(r"(?i)(un)?licen[cs]e|copying|copyright|notice|patents")
+PREFACE = """The programs raygo and raygo-peer link the Go modules below, unchanged. Each is under its own licence.
+`go mod download NAME@VERSION` gets the source of each. Go's runtime and standard library are linked too, and have
+the same licence and patent grant as golang.org/x/sys."""
 # What a wheel's tag calls each GOARCH, by GOOS.
 MACHINES = {"linux": {"amd64": "x86_64", "arm64": "aarch64"}, "darwin": {"amd64": "x86_64", "arm64": "arm64"}}
 OLDEST_MACOS = "12_0"  # that the Go of go.mod supports
@@ -41,6 +48,27 @@ def commit_flag(checkout: Path) -> str:
         return ""
     asked = subprocess.run(["git", "rev-parse", "HEAD"], cwd=checkout, capture_output=True, text=True, check=False)
     return "" if asked.returncode else f" -X github.com/raygo/raygo/node.commit={asked.stdout.strip()}"
+
+
+def third_party_licences(go) -> str:
+    """Return the licences and notices of Go and of every module that the commands link."""
+    modules = {}  # the folders in which each may have such files: its top, and those down to its linked packages
+    for line in go("list", "-buildvcs=false", "-deps", "-f", MODULES, *PACKAGES).splitlines():
+        name, top, package = line.split("\t")
+        folders = [Path(package), *Path(package).parents]
+        modules.setdefault(name, set()).update(folder for folder in folders if folder.is_relative_to(top))
+    parts = [PREFACE]
+    for name, folders in sorted(modules.items()):
+        files = sorted(file for folder in folders for file in folder.iterdir() if is_licence(file))
+        if not files:
+            raise RuntimeError(f"the module {name} has no licence file, so it cannot be shipped")
+        for file in files:
+            parts.append(f"===== {name}: {file.relative_to(min(folders))}\n\n{file.read_text('utf-8', 'replace')}")
+    return "\n\n".join(parts)
+
+
+def is_licence(file: Path) -> bool:
+    return bool(LICENCE_NAME.match(file.name)) and file.suffix != ".go" and file.is_file()
 
 
 class GoCommands(BuildHookInterface):
@@ -76,7 +104,9 @@ class GoCommands(BuildHookInterface):
         self.built = tempfile.TemporaryDirectory(prefix="raygo-wheel-")
         go("build", "-buildvcs=false", "-ldflags=-s -w" + commit_flag(checkout), "-o", self.built.name, *PACKAGES)
         build_data["shared_scripts"] = {os.path.join(self.built.name, c): c for c in COMMANDS}
-        build_data["extra_metadata"] = {str(checkout / "LICENSE"): "LICENSE"}
+        licences = Path(self.built.name, "THIRD_PARTY_LICENSES")
+        licences.write_text(third_party_licences(go), "utf-8")
+        build_data["extra_metadata"] = {str(file): file.name for file in (checkout / "LICENSE", licences)}
         build_data["pure_python"] = False
 
     def finalize(self, version, build_data, artifact_path):
