@@ -3,6 +3,7 @@ package member
 import (
 	"bufio"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -102,6 +103,19 @@ func TestOutsidersGetNoConnection(t *testing.T) {
 				refused(t, x, stranger)
 			})
 		}
+	}
+}
+
+func TestAMemberWhoseClockIsBehindSaysSo(t *testing.T) {
+	ahead := outsiders(t)["not yet valid"]
+	var err error
+	if ahead.identity, err = newIdentity(ahead.key, ahead.cert); err != nil {
+		t.Fatal(err)
+	}
+	behind := enter(t, testAuthority(1), 11, RolePeer)
+	refused(t, listen(t, behind, transports["tcp"]), listen(t, ahead, transports["tcp"]))
+	if got := behind.Refusals(); len(got) != 1 || !errors.Is(got[0].Err, ErrNotYetValid) {
+		t.Errorf("its refusals are %+v", got)
 	}
 }
 

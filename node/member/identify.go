@@ -43,6 +43,7 @@ func (m *Membership) Identify(ctx context.Context, at ma.Multiaddr) (id peer.ID,
 		return "", fmt.Errorf("no raygo peer answers at %s: %w", at, err)
 	}
 	conf, keys := identity.ConfigForPeer("")
+	m.explainClock(conf)
 	chain(conf, keys, func(p peer.ID, _ *x509.Certificate) error {
 		id = p
 		return errIdentified

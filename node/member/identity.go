@@ -131,3 +131,26 @@ func chain(conf *tls.Config, keys <-chan crypto.PubKey, check func(peer.ID, *x50
 	}
 	return v
 }
+
+// explainClock makes a handshake note a member whose certificate begins in this machine's future. libp2p refuses that
+// before checkLeaf sees it, with an error that names no remedy.
+func (m *Membership) explainClock(conf *tls.Config) {
+	verify := conf.VerifyPeerCertificate
+	conf.VerifyPeerCertificate = func(raw [][]byte, chains [][]*x509.Certificate) error {
+		refusal := verify(raw, chains)
+		if refusal == nil || len(raw) != 1 {
+			return refusal
+		}
+		leaf, err := x509.ParseCertificate(raw[0])
+		if err != nil {
+			return refusal
+		}
+		b, _ := extension(leaf, certificateOID)
+		cert, err := ParseCertificate(b)
+		if err != nil || !errors.Is(m.Check(cert.Peer, cert), ErrNotYetValid) {
+			return refusal
+		}
+		m.noteRefusal(Refusal{Peer: cert.Peer, Err: ErrNotYetValid})
+		return fmt.Errorf("peer %s: %w", cert.Peer, ErrNotYetValid)
+	}
+}

@@ -54,6 +54,7 @@ func (s *security) ID() protocol.ID { return Protocol }
 // SecureInbound runs the server's side of the handshake.
 func (s *security) SecureInbound(ctx context.Context, insecure net.Conn, p peer.ID) (sec.SecureConn, error) {
 	conf, keys := s.m.current().ConfigForPeer(p)
+	s.m.explainClock(conf)
 	v := chain(conf, keys, s.m.checkLeaf)
 	conf.NextProtos = append(slices.Clone(s.muxers), conf.NextProtos...)
 	conf.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
@@ -82,6 +83,7 @@ func (s *security) SecureInbound(ctx context.Context, insecure net.Conn, p peer.
 // other end refuses us: that shows at the first read.
 func (s *security) SecureOutbound(ctx context.Context, insecure net.Conn, p peer.ID) (sec.SecureConn, error) {
 	conf, keys := s.m.current().ConfigForPeer(p)
+	s.m.explainClock(conf)
 	v := chain(conf, keys, s.m.checkLeaf)
 	conf.NextProtos = append(slices.Clone(s.muxers), conf.NextProtos...)
 	out := &gather{Conn: nowait.New(insecure)}
