@@ -1,6 +1,8 @@
 package node
 
 import (
+	"errors"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/internal/disk"
 )
@@ -12,6 +14,13 @@ func (n *Node) openMonitor() {
 		Jobs: func() map[raygo.JobID]int { return n.jobs.Listeners() },
 		Warn: func(job raygo.JobID, text string, callersToo bool) { n.jobs.WarnOfPeer(job, text, callersToo) },
 	})
+}
+
+func (n *Node) warnOfSpillsIntoMemory() {
+	n.disk.Note(disk.Subject{
+		What:   "spilled objects to a disk",
+		Effect: "they take memory unless $TMPDIR or object_spilling_directory names a folder on one",
+	}, errors.New("its temporary directory is a tmpfs"))
 }
 
 // device returns the disk under the peer's logs and saved objects.

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node/internal/httpport"
 	"github.com/raygo/raygo/node/internal/socket"
 	"github.com/raygo/raygo/node/internal/workers"
@@ -118,6 +119,9 @@ func (n *Node) openStore() error {
 		PutWait: n.cfg.PutWait, Logger: n.log,
 		Dropped: func(ids []raygo.ObjectID) { n.fetcher.Evicted(ids) },
 		Named:   func(id raygo.ObjectID, c cid.Cid) { n.fetcher.Named(id, c) },
+	}
+	if n.cfg.SpillDir == "" && n.cfg.Private && platform.IsInMemory(spill) { // nobody has chosen that place
+		sc.Spilling = n.warnOfSpillsIntoMemory
 	}
 	if n.cfg.alone() {
 		sc.HashWorkers = -1 // no other peer will ask for a CID, and hashing takes a CPU from the readers

@@ -23,6 +23,8 @@ type Config struct {
 	// SpillDir is an existing directory that takes objects for which memory has
 	// no room. Several peers may share it. Empty turns spilling off.
 	SpillDir string
+	// Spilling, if set, is called when objects are written to SpillDir. It must neither block nor use the Store.
+	Spilling func()
 	// Overflow lets objects that find no memory be mapped from SpillDir: see Store.Overflow.
 	Overflow bool
 	// DiskHigh is the share of the spill disk above which nothing more is

@@ -118,6 +118,9 @@ func (sp *spiller) pause() {
 func (sp *spiller) spilled(e *entry, at location) {
 	e.disk = &at
 	sp.written += int64(e.size)
+	if sp.cfg.Spilling != nil {
+		sp.cfg.Spilling()
+	}
 	sp.table.markUsed(e)
 }
 

@@ -147,3 +147,6 @@ func caller(fd int) (pid, uid int, err error) {
 
 // Opener names the program that opens an address in a browser, and says whether there is a screen for that.
 func Opener() (program string, hasScreen bool) { return "open", os.Getenv("SSH_CONNECTION") == "" }
+
+// IsInMemory is false, since macOS keeps temporary files on its disk.
+func IsInMemory(string) bool { return false }

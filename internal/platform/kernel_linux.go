@@ -157,3 +157,9 @@ func caller(fd int) (pid, uid int, err error) {
 func Opener() (program string, hasScreen bool) {
 	return "xdg-open", os.Getenv("DISPLAY")+os.Getenv("WAYLAND_DISPLAY")+os.Getenv("BROWSER") != ""
 }
+
+// IsInMemory reports whether the files of a directory take memory instead of room on a disk.
+func IsInMemory(dir string) bool {
+	var st unix.Statfs_t
+	return unix.Statfs(dir, &st) == nil && st.Type == unix.TMPFS_MAGIC
+}
