@@ -72,6 +72,12 @@ func onShelf(s Shelf) (all []*Folder) {
 	return all
 }
 
+func TestAVirtualEnvironmentIsNoResultUnlessItHasOtherFiles(t *testing.T) {
+	f := open(newShelf(t))
+	f.write("x", Work+"/venv/pyvenv.cfg", Work+"/venv/bin/python", Work+"/run/pyvenv.cfg", Work+"/run/model.pt")
+	wantNames(t, look(t, f), "run/model.pt", "run/pyvenv.cfg")
+}
+
 func TestWhatAJobWroteStaysAndWhatItWasGivenGoes(t *testing.T) {
 	f := open(newShelf(t))
 	f.write("old", "draft/work/same", "draft/work/edited", "draft/work/dir/moved", "draft/sdk/raygo.py")

@@ -74,13 +74,24 @@ func (t *tree) classOf(file string, info fs.FileInfo) class {
 	return classOf(file)
 }
 
-// isVirtualEnv reports whether a directory is the Python environment that uv run installs beside a project.
+// ofVirtualEnv are the names that venv, uv and packages put at the top of a Python environment.
+var ofVirtualEnv = []string{
+	"pyvenv.cfg", "bin", "etc", "include", "lib", "lib64", "man", "share", ".gitignore", ".lock", "CACHEDIR.TAG",
+}
+
+// isVirtualEnv reports whether a directory is a Python environment and nothing else. After "python -m venv ." it
+// may have results too.
 func (t *tree) isVirtualEnv(dir string) bool {
-	if path.Base(dir) != ".venv" {
+	if _, err := t.root.Lstat(path.Join(dir, "pyvenv.cfg")); err != nil {
 		return false
 	}
-	_, err := t.root.Lstat(path.Join(dir, "pyvenv.cfg"))
-	return err == nil
+	if path.Base(dir) == ".venv" {
+		return true
+	}
+	names, err := namesIn(t.root, dir)
+	return err == nil && !slices.ContainsFunc(names, func(name string) bool {
+		return !slices.Contains(ofVirtualEnv, name)
+	})
 }
 
 // namesIn lists a directory in order. Package fs would refuse names that are not UTF-8.
