@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from peers import PATIENCE, Cluster, run, until
+from peers import PATIENCE, Cluster, run, until, write
 
 from raygo import _platform
 from raygo._driver import _peer, _started
@@ -145,3 +145,23 @@ def test_symmetric_run_on_one_machine(site):
     assert not _started.listens("127.0.0.1", site.port)
     assert "behind --" in site.run("head", *words, "true", ok=False)
     assert "for itself" in site.run("head", *words, "--min-nodes=2", "--", "true", ok=False)
+
+
+def test_init_admits_other_machines_only_if_a_variable_names_the_token(site):
+    program = """if True:
+        import raygo
+        context = raygo.init(num_cpus=0, _node_ip_address="127.0.0.1")
+        print(context.address_info["gcs_address"], flush=True)
+        assert raygo.get_runtime_context().gcs_address == context["gcs_address"]
+        if not context["gcs_address"].startswith("unix://"):
+            print(raygo.get(raygo.remote(lambda: 42).remote(), timeout=180))
+    """
+    command = [sys.executable, "-c", program]
+    with subprocess.Popen(command, env=site.env("head"), stdout=subprocess.PIPE, text=True) as driver:
+        address = f"--address={driver.stdout.readline().strip()}"
+        site.run("stranger", *RAY, "health-check", address, ok=False, RAY_AUTH_TOKEN=TOKEN[::-1])
+        site.start("worker", address)
+        assert driver.stdout.read() == "42\n"
+    write(site.folder, {"head/.ray/auth_token": TOKEN})
+    for variables in {"RAY_AUTH_TOKEN": ""}, {"RAY_AUTH_TOKEN": "short"}, {"RAY_AUTH_MODE": "disabled"}:
+        assert site.python("head", program, **variables).startswith("unix://")

@@ -90,7 +90,7 @@ class Process:
         """What libraries ask about the cluster. Its `address` is one that `init` takes on this machine."""
         from raygo._gcs import Cluster  # workers start faster without it
 
-        return Cluster(RuntimeContext().gcs_address)
+        return Cluster(_session.current().address)
 
     @property
     def node(self) -> SimpleNamespace:
@@ -235,7 +235,8 @@ class RuntimeContext:
     @property
     def gcs_address(self) -> str:
         """The address of this process's peer. `init` takes it on this machine."""
-        return _session.current().address
+        session = _session.current()
+        return session.head_address or session.address
 
     @property
     def current_actor(self) -> ActorHandle[Any]:

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
+import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 
 from raygo._driver import _peer, _started
@@ -38,6 +41,15 @@ def secret_for(head: Node | None) -> str | None:
     if are_in_variables() or (head and not _auth_token.is_named()):
         return None
     return shared_secret()
+
+
+@contextlib.contextmanager
+def hidden_folder() -> Iterator[Path]:
+    """Give a temporary folder that tasks on this machine cannot see, for a secret that a peer reads at its start."""
+    hidden = Path(_peer.default_address().removeprefix("unix://")).parent
+    hidden.mkdir(0o700, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=hidden if hidden.lstat().st_uid == os.getuid() else None) as folder:
+        yield Path(folder)
 
 
 def key_flag(folder: Path, secret: str | None) -> str:

@@ -17,7 +17,7 @@ from typing import Any
 from raygo import _platform
 from raygo._calls import _actor_options, _cluster, _forks, _job, _notices
 from raygo._calls._logging import LoggingConfig
-from raygo._driver import _config, _ending, _leave, _peer, _remote, _settings, _terminal
+from raygo._driver import _config, _ending, _head, _leave, _peer, _remote, _settings, _terminal
 from raygo._driver._job_config import JobConfig
 from raygo._driver._settings import Place, Settings
 from raygo._env import _imports, _parent, _program, _ray_name, _runtime_env, _wheel
@@ -72,6 +72,7 @@ class Driver(FutureSession):
             self.namespace = self.namespace or _job.namespace_of_worker()
         if self.private:
             os.environ[_PARENT_ADDRESS] = self.address
+            self.head_address = self.private.head_address
         self._shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
         if self._shell:
             self._shell.events.register("pre_run_cell", self._on_cell)
@@ -92,7 +93,8 @@ class Driver(FutureSession):
         if settings.place.joins:
             yield self._hello_to_join()
             return
-        alone = self.private is not None and settings.place.address in (None, "local")
+        alone = self.private is not None and not self.private.head_address
+        alone = alone and settings.place.address in (None, "local")
         by_uv = not alone and _settings.ships_environment(settings)
         with _program.described(settings.runtime_env, local=alone or bool(settings.attach), by_uv=by_uv) as program:
             yield hello(settings, program)
@@ -214,6 +216,10 @@ def connect(place: Place, stays: bool = False) -> tuple[socket.socket, _peer.Pri
             sock = _peer.dial_own(_peer.default_address())
             if sock:
                 return sock, None
+        token = _head.secret()
+        if token:
+            head = _head.Head(flags, place.temp_dir, token, place.host)
+            return _peer.dial(head.address), head
     elif address.startswith("unix://"):
         return _peer.dial(address), None
     elif _remote.is_meant(address):
@@ -303,8 +309,9 @@ class RayContext(dict[str, Any]):
 
     def __init__(self, session: Session) -> None:
         folder = os.path.dirname(session.address.removeprefix("unix://"))
-        super().__init__(address=session.address, node_id=session.peer, session_dir=folder)
-        self.update(gcs_address=session.address, redis_address=None, webui_url=None)
+        address = session.head_address or session.address
+        super().__init__(address=address, node_id=session.peer, session_dir=folder)
+        self.update(gcs_address=address, redis_address=None, webui_url=None)
         self.update(node_ip_address=_cluster.host_of(_cluster.own_row()))
         self.address_info = dict(self)
         self.dashboard_url = None  # the page needs a key: `raygo dashboard` opens it
@@ -363,7 +370,8 @@ def init(
         address: unix:///path of a peer's socket, or the multiaddr or host:port of a peer on another machine.
             ray://HOST is the cluster of that host, if this machine has joined it or has its $RAY_AUTH_TOKEN.
             "auto" is this user's peer, else the cluster that this machine has joined.
-            "local" is a private peer, which ends with this program.
+            "local" is a private peer, which ends with this program. Other machines can join it only if
+            $RAY_AUTH_TOKEN or $RAY_AUTH_TOKEN_PATH is set: the result's "gcs_address" then says where.
             The default is $RAYGO_ADDRESS, else $RAY_ADDRESS, else this user's peer if one runs, else a
             private one.
             With the default or "auto", a line on stderr says which it is, unless RAYGO_HINTS=off.
@@ -393,6 +401,7 @@ def init(
     """
     if configure_logging:
         _configure_logger(logging_level, logging_format)
+    host = ignored.pop("_node_ip_address", None) if _head.secret() else None
     if unknown := _config.without_rays_own(ignored):
         raise RuntimeError(f"init() has no keyword {', '.join(sorted(unknown))}")
     if _system_config and address not in (None, "local"):
@@ -414,7 +423,7 @@ def init(
             raise RuntimeError("init() ran twice in one job: call shutdown() first, or pass ignore_reinit_error=True")
         place = kind.choose_place(address, offer, config, _temp_dir, stays=bool(detached or attach))
         settings = Settings(
-            place=place._replace(own=place.own or bool(_system_config and config)),
+            place=place._replace(own=place.own or bool(_system_config and config), host=host),
             runtime_env=_settings.runtime_env(runtime_env or job.runtime_env, _skip_env_hook),
             log_to_driver=bool(log_to_driver),
             namespace=namespace,

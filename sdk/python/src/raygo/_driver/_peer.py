@@ -93,6 +93,8 @@ def dial_own(address: str) -> socket.socket | None:
 class PrivatePeer:
     """A peer for this process. It ends when its standard input does, so it cannot outlive us."""
 
+    head_address = ""  # the HOST:PORT at which other machines can join it, if they can
+
     def __init__(self, flags: Sequence[str], temp_dir: str | None = None) -> None:
         command = [find_binary("raygo-peer"), "--private", *flags]
         env = None

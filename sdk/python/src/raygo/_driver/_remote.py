@@ -7,9 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import os
-import tempfile
 from collections.abc import Iterator
-from pathlib import Path
 
 from raygo._calls import _cluster
 from raygo._driver import _credentials, _peer, _started
@@ -71,14 +69,12 @@ def _bridge(address: str, host: str, port: int, temp_dir: str | None) -> _peer.P
         return _peer.PrivatePeer(flags, temp_dir)
     if not _started.listens(host, port):
         raise ConnectionError(f"nothing listens at {_started.host_port(host, port)}")
-    hidden = Path(_peer.default_address().removeprefix("unix://")).parent  # from the tasks on this machine
-    hidden.mkdir(0o700, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=hidden if hidden.lstat().st_uid == os.getuid() else None) as folder:
+    with _credentials.hidden_folder() as folder:
         secret = _credentials.secret_for(head)
         if secret:
-            flags.append(_credentials.key_flag(Path(folder), secret))
+            flags.append(_credentials.key_flag(folder, secret))
         elif head:
-            flags.append(_credentials.token_flag(Path(folder), head.token))
+            flags.append(_credentials.token_flag(folder, head.token))
         try:
             return _peer.PrivatePeer(flags, temp_dir)
         except ConnectionError as error:

@@ -37,6 +37,8 @@ class Place(NamedTuple):
     temp_dir: str | None  # in which a private peer has its files
     # Whether the address is the socket of a job that runs already, and has started this process.
     joins: bool = False
+    # Where a private peer listens if it becomes a head: see `_head`.
+    host: str | None = None
 
 
 class Settings(NamedTuple):

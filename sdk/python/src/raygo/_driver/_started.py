@@ -13,6 +13,7 @@ import re
 import socket
 from typing import NamedTuple
 
+from raygo import _platform
 from raygo._driver import _peer
 
 CREDENTIALS = ("RAYGO_JOIN", "RAYGO_JOIN_FILE", "RAYGO_CLUSTER_KEY")  # the variables by which a peer joins a cluster
@@ -20,6 +21,9 @@ CREDENTIALS = ("RAYGO_JOIN", "RAYGO_JOIN_FILE", "RAYGO_CLUSTER_KEY")  # the vari
 HEAD_PORT = 6379
 CLIENT_PORT = 10001  # that of ray://HOST
 CLIENT_SCHEME = "ray://"
+
+# The sockets of the heads that `init` has begun in this process, by their HOST:PORT. They have no record.
+heads_of_init: dict[str, str] = {}
 
 _VERSION = 1
 _ADDRESS = re.compile(r"(https?://|ray://)?(?P<host>[\w.-]+|\[[\da-fA-F:.]+\]):(?P<port>\d{1,5})/?")
@@ -48,6 +52,16 @@ class Node(NamedTuple):
     # The head's host as a worker was told it. The name may lead to other addresses once the head is replaced.
     head_name: str = ""
     client_port: int = CLIENT_PORT
+    # What `uts_namespace` gave. It is None in a record of 0.4.0.
+    uts_namespace: str | None = None
+
+    def runs(self) -> bool:
+        """Say whether its process is one that this process can see."""
+        return bool(self.birth) and _platform.birth_of(self.pid) == self.birth
+
+    def is_here(self) -> bool:
+        """Say whether it is of this machine. A Mac's name changes with its network, so its process counts too."""
+        return self.host == socket.gethostname() or (self.uts_namespace == uts_namespace() and self.runs())
 
     @property
     def file(self) -> str:
@@ -70,10 +84,18 @@ class Node(NamedTuple):
 
     def answers(self) -> bool:
         """Say whether the peer runs on this machine."""
-        sock = _peer.dial_own(self.address) if self.address and self.host == socket.gethostname() else None
+        sock = _peer.dial_own(self.address) if self.address and self.is_here() else None
         if sock:
             sock.close()
         return sock is not None and os.path.isdir(self.folder)
+
+
+def uts_namespace() -> str:
+    """Identify the namespace of the host's name. Containers may see each other's processes, and are other machines."""
+    try:
+        return os.readlink("/proc/self/ns/uts")
+    except OSError:
+        return ""
 
 
 def home() -> str:
@@ -93,13 +115,13 @@ def nodes() -> list[Node]:
             fields = json.load(file)
             if fields["version"] == _VERSION and os.fstat(file.fileno()).st_uid == os.getuid():
                 found.append(Node(**{field: fields[field] for field in Node._fields if field in fields}))
-    return sorted(found, key=lambda node: (node.host != socket.gethostname(), not node.token, -node.started))
+    return sorted(found, key=lambda node: (not node.is_here(), not node.token, -node.started))
 
 
 def own_nodes() -> list[Node]:
     """List those of this machine. A Slurm job sees only its own, since another job may share the machine."""
     job = os.environ.get("SLURM_JOB_ID", "")
-    return [node for node in nodes() if node.host == socket.gethostname() and job in ("", node.slurm_job)]
+    return [node for node in nodes() if node.is_here() and job in ("", node.slurm_job)]
 
 
 def split(address: str) -> tuple[str, int] | None:
@@ -146,7 +168,7 @@ def of_cluster(address: str) -> list[Node]:
     found = [node for node in nodes() if where[1] in node.ports_for(address)]
     ips = ips_of(where[0]) if found else []
     if any(map(is_local, ips)):
-        found = [node for node in found if node.host == socket.gethostname()]
+        found = [node for node in found if node.is_here()]
     else:
         found = [node for node in found if where[0] == node.head_name or set(ips) & set(node.head_ips)]
     own = own_nodes()
@@ -166,6 +188,8 @@ def head_of(address: str) -> Node | None:
 
 def socket_for(address: str | None) -> str | None:
     """Return the socket of this machine's peer in the cluster that an address names, if `ray start` made that."""
+    if address in heads_of_init:
+        return heads_of_init[address]
     named = [] if address is None or address == "auto" else of_cluster(address)
     for node in own_nodes() if address in (None, "auto") else named:
         if node.answers():

@@ -127,6 +127,7 @@ class Session(Connection, abc.ABC):
 
     is_worker = False
     is_attached = False  # whether this is a driver that has attached to a job that was there already
+    head_address = ""  # the HOST:PORT of a private peer that other machines can join
     is_of_task = False  # whether this is a driver that a task has started, and that has joined the task's job
 
     def __init__(self, sock: socket.socket, hello: dict[int, Any]) -> None:

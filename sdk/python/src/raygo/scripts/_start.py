@@ -196,6 +196,7 @@ class _Peer:
         # This stands for the peer until it serves, and is then replaced in the same file.
         self.record = Node(
             host=socket.gethostname(),
+            uts_namespace=_started.uts_namespace(),
             slurm_job=os.environ.get("SLURM_JOB_ID", ""),
             started=time.time(),
             pid=os.getpid(),

@@ -24,10 +24,6 @@ def add_commands(add: AddParser) -> None:
     parser.add_argument("-g", "--grace-period", type=float, default=5, help="seconds that they get (default 5)")
 
 
-def _runs(node: Node) -> bool:
-    return bool(node.birth) and birth_of(node.pid) == node.birth
-
-
 def forget(node: Node) -> None:
     """Remove the files of a peer that has ended."""
     shutil.rmtree(node.folder, ignore_errors=True)
@@ -40,24 +36,27 @@ def sweep() -> None:
     A peer in another container has no visible process, so it is spared if its socket still answers.
     """
     for node in _started.nodes():
-        if node.host == os.uname().nodename and not _runs(node) and not node.answers():
+        if node.is_here() and not node.runs() and not node.answers():
             forget(node)
 
 
 def stop(flags: Flags) -> None:
     """End the peers that `ray start` began on this machine, and nothing else."""
-    nodes = list(filter(_runs, _started.own_nodes()))
+    nodes = list(filter(Node.runs, _started.own_nodes()))
     grace = 0 if flags.force else flags.grace_period
     # A peer drains at the first signal and stops at the second. Two of one kind could merge.
     for number, seconds in ((signal.SIGTERM, grace), (signal.SIGINT, _CLEAN_UP), (signal.SIGKILL, _CLEAN_UP)):
-        for node in filter(_runs, nodes):
+        for node in filter(Node.runs, nodes):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(node.pid, number)
         deadline = time.monotonic() + seconds
-        while any(map(_runs, nodes)) and time.monotonic() < deadline:
+        while any(map(Node.runs, nodes)) and time.monotonic() < deadline:
             time.sleep(0.02)
+    for node in nodes:
+        if not node.runs():
+            forget(node)
     sweep()
-    left = [node.pid for node in nodes if _runs(node)]
+    left = [node.pid for node in nodes if node.runs()]
     if left:
         raise RuntimeError(f"the processes {left} have not ended after SIGKILL: a disk or a device may hang")
     print(f"Peers stopped: {len(nodes)}" if nodes else "No peer of `ray start` runs here.")
