@@ -143,6 +143,8 @@ type Spec struct {
 	Args []string
 	// Forks says that the program can serve as a template, from which such workers are forked.
 	Forks bool
+	// ByEnv says that Program is env(1), which runs the command in Args.
+	ByEnv bool
 	// Name is the worker's argv[0]. Default: the program's path.
 	Name string
 	// Output is called for each line that the worker writes, without the newline, one call at a

@@ -198,6 +198,9 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 		Dir: s.Dir, Args: append([]string{s.Name}, s.Args...), Env: environ(os.Environ(), s, r.tmp, l.cfg.HasGPUs),
 		Program: s.Program.file,
 	}
+	if s.ByEnv {
+		worker.Args = slices.Insert(worker.Args, 1, loaderVariables(worker.Env)...)
+	}
 	moved := s.Moved
 	// With Show, the caller has asked Visit.Sees.
 	if len(s.Show) == 0 && s.Dir != "" && r.covers(s.Dir) && !within(s.Dir, []string{r.dir}) {

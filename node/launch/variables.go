@@ -25,7 +25,7 @@ var (
 	// ofMachine are the peer's for every job, unless the driver is at that peer.
 	ofMachine = names{
 		"PATH", "HOME", "USER", "LOGNAME", "SHELL", "LD_LIBRARY_PATH", "GOROOT", "GOPATH", "GOCACHE", "GOMODCACHE",
-		"GOCOVERDIR", "SSL_CERT_FILE", "SSL_CERT_DIR", "PYTHONPATH", "CUDA_DEVICE_ORDER",
+		"GOCOVERDIR", "SSL_CERT_FILE", "SSL_CERT_DIR", "PYTHONPATH", "CUDA_DEVICE_ORDER", "DYLD_*",
 	}
 	// ofProgram are taken from the peer only if the driver sends no environment.
 	ofProgram = names{"LANG", "LANGUAGE", "LC_*", "TZ", "GODEBUG", "GOTRACEBACK", "GORACE"}
@@ -162,5 +162,13 @@ func isLocalIP(text string) bool {
 	return ip.IsLoopback() || ip.IsUnspecified() || slices.ContainsFunc(addrs, func(a net.Addr) bool {
 		network, ok := a.(*net.IPNet)
 		return ok && network.IP.Equal(ip)
+	})
+}
+
+// loaderVariables returns the variables that macOS removes when it starts one of its own programs, such as env(1).
+// As arguments of that program they reach its command.
+func loaderVariables(env []string) []string {
+	return slices.DeleteFunc(slices.Clone(env), func(variable string) bool {
+		return !strings.HasPrefix(variable, "DYLD_")
 	})
 }

@@ -28,6 +28,9 @@ func (j *Job) complete(ctx context.Context, room Room, c *Command, setup *setup,
 		c.Changed[name] = string(value)
 	}
 	c.Adjust = func(vars map[string]string) { j.adjust(vars, &in, setup, c.Dir) }
+	if err := j.download(ctx, room, &in, setup, c, s); err != nil {
+		return err
+	}
 	if err := j.addLayers(ctx, room, &in, setup, *c, s); err != nil {
 		return err
 	}

@@ -11,11 +11,15 @@ STAGE/requirements.txt needs beside them. TOOL is pip, uv, as-pip (pip if it can
 import configparser
 import hashlib
 import os
+import re
 import shutil
 import subprocess
 import sys
 from importlib.util import find_spec
 from pathlib import Path
+from urllib.parse import parse_qsl, quote
+
+NOTE = " # raygo:"  # begins a comment that ties packages to indexes: see raygo/_env/_indexes.py
 
 
 def pip_settings() -> dict[str, str]:
@@ -117,9 +121,13 @@ def with_pip(pip: Path, installed: list[Path], stage: Path, arguments: list[str]
             shutil.copymode(script, moved)
 
 
+def may_use_uv(tool: str) -> bool:
+    return tool != "pip" and subprocess.call("uv --version >/dev/null 2>&1", shell=True) == 0
+
+
 def install(tool: str, installed: list[Path], stage: Path, arguments: list[str]) -> None:
     pip = find_pip() if tool != "uv" else None
-    has_uv = tool != "pip" and subprocess.call("uv --version >/dev/null 2>&1", shell=True) == 0
+    has_uv = may_use_uv(tool)
     if pip and (tool or not has_uv):
         with_pip(pip, installed, stage, arguments)
     elif has_uv:
@@ -128,6 +136,63 @@ def install(tool: str, installed: list[Path], stage: Path, arguments: list[str])
     else:
         needed = tool if tool in ("pip", "uv") else "uv or pip"
         sys.exit(f"{needed} is needed on this peer: install it beside {sys.executable}")
+
+
+def with_login(line: str, index_name: str) -> str:
+    """Put the login from uv's variables into the URL of an index, where pip finds it too."""
+    prefix = "UV_INDEX_" + re.sub(r"\W", "_", index_name).upper()
+    login = [quote(os.environ.get(f"{prefix}_{part}", ""), safe="") for part in ("USERNAME", "PASSWORD")]
+    if not any(login):
+        return line
+    return re.sub(r"//(?:([^/:@]*)[^/]*@)?", lambda old: f"//{login[0] or old[1] or ''}:{login[1]}@", line, count=1)
+
+
+def install_by_index(tool: str, installed: list[Path], stage: Path, arguments: list[str]) -> None:
+    """Run the tool once for the packages of each index, and then for those that are tied to none."""
+    file = stage / "requirements.txt"
+    indexes: dict[str, str] = {}  # their lines, by their numbers
+    general: list[str] = []  # the lines of those that may serve any package
+    groups: dict[tuple[str, bool], list[str]] = {}  # requirements, by their index and whether it has its own builds
+    untied: list[str] = []
+    for whole in file.read_text("utf-8").splitlines():
+        line, _, comment = whole.partition(NOTE)
+        note = dict(parse_qsl(comment))
+        if "index" in note:
+            indexes[note["index"]] = with_login(line, note.get("name", ""))
+            if "explicit" not in note:
+                general.append(indexes[note["index"]])
+        elif "from" in note:
+            groups.setdefault((note["from"], "own-build" in note), []).append(line)
+        else:
+            untied.append(line)
+    configured = os.environ.get("UV_INDEX", "").split()
+    strategy = os.environ.get("UV_INDEX_STRATEGY", "unsafe-first-match")
+    by_priority = sorted(general, key=lambda line: line.startswith("--index-url"))
+    general_urls = [line.split()[1] for line in by_priority if not line.startswith("--find-links")]
+
+    def run_with(lines: list[str], urls: list[str], seen: list[Path], options: list[str]) -> None:
+        # pip goes by the file. In uv the peer's settings outrank that, and this variable outranks them.
+        os.environ["UV_INDEX"] = " ".join([*urls, *configured])
+        file.write_text("\n".join(lines) + "\n", "utf-8")
+        install(tool, seen, stage, [*arguments, *(option for option in options if option not in arguments)])
+
+    for (number, is_own_build), requirements in groups.items():
+        option, _, url = indexes.get(number, "").partition(" ")
+        seen = [] if is_own_build else installed
+        os.environ["UV_INDEX_STRATEGY"] = "first-index" if url else strategy
+        if not url:  # PyPI, or the peer's mirror of it
+            run_with(requirements, [], seen, ["--no-deps"])
+        elif option == "--find-links":
+            run_with(["--no-index", indexes[number], *requirements], [], seen, ["--no-deps"])
+        elif may_use_uv(tool):  # the later indexes have the tools that build a source package
+            run_with(requirements, [url, *general_urls], seen, ["--no-deps"])
+        else:
+            run_with([f"--index-url {url}", *requirements], [], seen, ["--no-deps"])
+    os.environ["UV_INDEX_STRATEGY"] = strategy
+    if "--no-deps" not in arguments:  # what they require is looked for too, with all versions kept
+        untied += [line for requirements in groups.values() for line in requirements]
+    if untied:
+        run_with([*general, *untied], general_urls, installed, [])
 
 
 def main() -> None:
@@ -144,7 +209,11 @@ def main() -> None:
     if b"--hash=" in (stage / "requirements.txt").read_bytes() or "--no-deps" in arguments:
         # A lock file has several indexes, and its hashes or exact versions settle which file is right.
         os.environ.setdefault("UV_INDEX_STRATEGY", "unsafe-first-match")
-    install(tool, installed, stage, ["-r", str(stage / "requirements.txt"), *arguments])
+    arguments = ["-r", str(stage / "requirements.txt"), *arguments]
+    if NOTE.encode() in (stage / "requirements.txt").read_bytes():
+        install_by_index(tool, installed, stage, arguments)
+    else:
+        install(tool, installed, stage, arguments)
 
 
 if __name__ == "__main__":

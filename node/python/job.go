@@ -108,6 +108,18 @@ func Builds(p *ipc.Python) []string {
 	return builds
 }
 
+// BuildsOnSharedDisk is what a program of this machine needs of a peer that has none of its Builds. An environment of
+// conda or pixi has its own interpreter, so any peer of the same platform can look for it at its path. One that does
+// not find it hands the tasks back.
+func BuildsOnSharedDisk(p *ipc.Python) []string {
+	machine := runtime.GOOS + "/" + runtime.GOARCH
+	in, err := Look(p.Executable)
+	if err != nil || len(p.Go) > 0 && !slices.Contains(p.Go, machine) || !exists(prefix(in.real)+"/conda-meta") {
+		return nil
+	}
+	return []string{machine}
+}
+
 // Worker is the command of a worker for a class with the Env env. dir is the driver's working
 // directory. It waits while packages are installed.
 func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env map[string]string) (*Command, error) {

@@ -77,7 +77,9 @@ func (st *stack) lacking(wanted map[string]string) (requirements []string) {
 	}
 	for folder, requirement := range wanted {
 		name, version := nameAndVersion(folder)
-		mayBeAnother := strings.Contains(requirement, " @ ") && !st.in.isCallers // commits share a version
+		// Commits share a version, and so may the builds of two indexes.
+		isAmbiguous := strings.Contains(requirement, " @ ") || strings.HasSuffix(requirement, "&own-build=1")
+		mayBeAnother := isAmbiguous && !st.in.isCallers
 		if versions[name] != version || mayBeAnother {
 			requirements = append(requirements, requirement)
 		}

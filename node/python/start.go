@@ -47,7 +47,7 @@ func (r launchRoom) start(ctx context.Context, c *Command) (*launch.Process, err
 	s := r.spec
 	s.Program, s.Name, s.Args, s.Adjust = env, "env", c.Args, c.Adjust
 	s.Dir, s.Moved, s.Forks = c.Dir, c.Moved, c.Forks
-	s.Changed = c.Changed
+	s.Changed, s.ByEnv = c.Changed, true
 	return r.l.Start(ctx, s)
 }
 

@@ -53,6 +53,9 @@ type PythonEnv struct {
 	Caller *CallersPython `json:"caller,omitempty"`
 	// Timeout bounds the installation of each of those two, as that of Packages does.
 	Timeout int `json:"timeout,omitempty"`
+	// WorkURLs has at most one archive, which takes the place of work/. Those of ModulesURLs come after modules/.
+	WorkURLs    []string `json:"work_urls,omitempty"`
+	ModulesURLs []string `json:"modules_urls,omitempty"`
 	// Conda is an environment whose Python takes the place of the interpreter and of Command.
 	Conda *Conda `json:"conda,omitempty"`
 	// Work and Modules are small bundles that take the place of the job's work/ and modules/. Own does so for
@@ -72,7 +75,8 @@ type CallersPython struct {
 	Installed map[string]string `json:"installed,omitempty"`
 	// System is the GOOS of the caller, unless that is Linux. On another system its packages may require more.
 	System string `json:"system,omitempty"`
-	// Indexes are lines of a requirements file that say where those come from.
+	// Indexes are lines of a requirements file that say where those come from. Comments on them and on
+	// the requirements tie packages to indexes: see raygo/_env/_indexes.py.
 	Indexes []string `json:"indexes,omitempty"`
 }
 

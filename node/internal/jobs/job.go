@@ -144,6 +144,7 @@ func (t *Table) NewJob(h *ipc.Hello, sent *os.File, pid, uid int) (*Job, error) 
 	}
 	if h.Python != nil {
 		j.PythonCode, j.Platforms, j.binaries = h.Python, python.Builds(h.Python), nil
+		j.Platforms = append(j.Platforms, python.BuildsOnSharedDisk(h.Python)...)
 		j.Python = ipc.Marshal(h.Python)
 	}
 	if h.Script != nil && h.Detached {

@@ -74,10 +74,22 @@ def zipped(files, links=None):
 
 @contextlib.contextmanager
 def serving(folder):
-    """Gives the URL of a folder, and a list that gets the path and the Authorization of each request."""
+    """Gives the URL of a folder, and a list that gets the path and the Authorization of each request.
+
+    Paths below /private need the login ann:secret. One with ?to=URL is redirected there.
+    """
     asked = []
 
     class Handler(http.server.SimpleHTTPRequestHandler):
+        def send_head(self):
+            if "?to=" in self.path:
+                self.send_response(308)
+                self.send_header("Location", self.path.partition("?to=")[2])
+                return self.end_headers()
+            if self.path.startswith("/private") and self.headers["Authorization"] != "Basic YW5uOnNlY3JldA==":
+                return self.send_error(401)
+            return super().send_head()
+
         def log_request(self, *_):
             asked.append((self.path, self.headers["Authorization"]))
 

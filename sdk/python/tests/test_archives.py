@@ -6,11 +6,11 @@ import tarfile
 from pathlib import Path
 
 import pytest
-from peers import Cluster
+from peers import Cluster, wheel
 from servers import serving, zipped
 
 import raygo
-from raygo._env import _archives
+from raygo._env import _archives, _urls
 
 LARGE = os.urandom(1 << 20)  # more than a task's options hold
 
@@ -66,6 +66,25 @@ def test_a_failed_download_is_explained_without_its_secrets(session, site):
         raygo.get(looker().options(runtime_env=env).remote())
     assert "secret" not in str(failure.value)
     assert asked[0] == ("/none.zip?key=secret", "Basic YW5uOnNlY3JldA==")
+
+
+def test_requirements_may_be_in_the_archive(session, site, tmp_path):
+    (tmp_path / "app.zip").write_bytes(zipped({"app/requirements.txt": "\n".join(wheel(tmp_path / "wheels", 5))}))
+    env = {"working_dir": f"{site[0]}/app.zip", "uv": ["-r ${RAY_RUNTIME_ENV_CREATE_WORKING_DIR}/requirements.txt"]}
+    assert raygo.get(raygo.remote(runtime_env=env)(lambda: __import__("sample").version).remote()) == 5
+
+
+def test_odd_urls_arrive_and_a_login_stays_with_its_server(site, tmp_path):
+    url, _ = site
+    for name in ("my café.zip", "private.zip"):
+        (tmp_path / name).write_bytes(zipped({"/": "", "main.py": ""}))
+    moved = url.replace("//", "//ann:secret@") + "/moved.zip?to="
+    with serving(tmp_path) as (other, asked_of_other):
+        odd = [f"{url}/my café.zip", (tmp_path / "my café.zip").as_uri()]
+        for each in (*odd, f"{moved}/private.zip", f"{moved}{other}/my%20caf%C3%A9.zip"):
+            with _urls.read("working_dir", each) as entries:
+                assert [entry.name for entry in entries] == ["main.py"]
+    assert [login for _, login in asked_of_other] == [None]
 
 
 def test_the_urls_of_a_job_travel_with_it(no_session, site):

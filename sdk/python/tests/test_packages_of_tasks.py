@@ -139,3 +139,21 @@ def test_the_driver_is_told_once_of_each_imported_package_that_differs(cluster, 
     advice = said.partition("init(runtime_env=")[2].partition(")")[0]
     done = start(cluster.peers[0], tmp_path, python, "main.py", advice)
     assert done.stdout == "[2, 2, 2]\n" and "sample is" not in done.stderr
+
+
+def test_a_peer_without_python_uses_an_environment_of_pixi_on_a_shared_disk(monkeypatch):
+    with Cluster() as bare:
+        pixi = write(bare.dir / ".pixi/envs/default", {"conda-meta/history": "", "bin/python": ""})
+        shutil.copy(BASE, pixi / "bin/python")
+        (pixi / "lib").symlink_to(f"{sys.base_prefix}/lib")
+        head = bare.add("--resources=head=9")
+        for command in ("raygo", "raygo-peer"):
+            shutil.copy(shutil.which(command), bare.dir)
+        with monkeypatch.context() as patch:
+            for name in ("PATH", "HOME", "PYENV_ROOT", "UV_PYTHON_INSTALL_DIR"):
+                patch.setenv(name, str(bare.dir))
+            bare.add("--resources=far=9")
+            bare.add("--resources=far=9", f"--hide={pixi}")  # it hands its tasks back
+        task = "ray.remote(resources={'far': 1}, scheduling_strategy='SPREAD')(lambda: sys.executable)"
+        program = f"import ray, sys; print(*set(ray.get([{task}.remote() for _ in range(4)])))"
+        assert start(head, bare.shared, pixi / "bin/python", "-c", program).stdout == f"{pixi}/bin/python\n"

@@ -189,6 +189,21 @@ def test_a_setup_hook_runs_first_in_each_worker(tmp_path):
         value("1", **{hook: lambda: 1 / 0})
 
 
+def test_tasks_keep_the_streams_that_a_setup_hook_has_set():
+    def redirect():
+        sys.stdout = sys.stderr = __import__("io").StringIO()
+
+    raygo.init(num_cpus=1, runtime_env={"worker_process_setup_hook": redirect})
+    task = raygo.remote(lambda: print("said") or sys.stderr.getvalue())
+    task._function_name = "as a framework calls it"
+    assert all(raygo.get(task.remote()).endswith("said\n") for _ in range(2))
+
+
+def test_the_variables_of_a_macs_loader_reach_workers():
+    raygo.init(num_cpus=1)
+    assert value("os.environ['DYLD_LIBRARY_PATH']", env_vars={"DYLD_LIBRARY_PATH": "/a b"}) == "/a b"
+
+
 def test_variables_need_no_braces(monkeypatch):
     monkeypatch.setenv("OURS", "a")
     raygo.init(num_cpus=1)

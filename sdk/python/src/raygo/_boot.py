@@ -39,6 +39,8 @@ def main() -> None:
         from raygo._env import _urls
 
         _urls.enter(start)
+    if sys.orig_argv[-1] == "download":  # see node/python/download.go
+        return
     sys.path[:] = interpreters
     _imports.set_up(start)
     if os.environ.get(_ray_name.VARIABLE):
@@ -49,6 +51,7 @@ def main() -> None:
 
         sys.orig_argv.pop()
         _template.serve(start, packages)
+    _worker.prepare_output()
     _runtime_env.begin_worker(start)
     _worker.main(start_file)
 

@@ -107,8 +107,9 @@ class RemoteFunction(Generic[Handle]):
 
         return FunctionNode(self, args, kwargs)
 
-    @property
+    @functools.cached_property
     def _function_name(self) -> str:
+        """Frameworks read this, and some set it. The option `name` is what names a task."""
         return f"{self._function.__module__}.{self._source.name}"
 
     @property

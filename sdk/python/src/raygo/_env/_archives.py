@@ -95,6 +95,8 @@ def _checked(entries: Iterable[Entry], archive: str) -> list[Entry]:
         size += max(entry.size, 0)
         if size > MAX_BYTES or count > MAX_FILES:
             raise ValueError(f"{archive} unpacks to more than {MAX_BYTES:,} bytes or {MAX_FILES:,} files")
+        if entry.name == "/" and entry.kind == "folder":  # some tools list the archive's own top
+            continue
         if entry.name.startswith("/") or ".." in entry.name.split("/") or len(entry.name) > _MAX_NAME:
             raise ValueError(f"{archive} has {entry.name[:200]!r}, which is no path inside its folder")
         name = posixpath.normpath(entry.name)

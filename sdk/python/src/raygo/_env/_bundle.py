@@ -165,7 +165,7 @@ def location(module: ModuleType) -> Path:
 
 
 def _existing(field: str, name: str | os.PathLike[str]) -> Path:
-    path = Path(os.path.abspath(os.path.expanduser(os.fspath(name).removeprefix("file://"))))
+    path = Path(os.path.abspath(_urls.path_of(os.fspath(name))))
     if not path.exists():
         raise ValueError(f"runtime_env[{field!r}]: {name} is not a file or folder on this machine")
     return path

@@ -14,7 +14,7 @@ import sys
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from raygo._env import _requirements, _search, _versions
+from raygo._env import _indexes, _search, _versions
 from raygo._env._versions import Package
 
 _MAX_SHIPPED = 64 << 20  # bytes; a peer looks for the other packages from files at the paths that they came from
@@ -31,8 +31,8 @@ class Environment(NamedTuple):
 
 def of_driver() -> Environment:
     """Describe the environment of a program that begins a job, and can put files into its bundle."""
-    packages, lock = _versions.installed(_folders()), _lock()
-    from_folders = set(map(_versions.normal, _requirements.from_folders(lock))) if lock else set()
+    packages, sources = _versions.installed(_folders()), _sources()
+    from_folders = sources.from_folders
     files: dict[str, Path] = {}
     for_macs = _only_for_macs(packages) if sys.platform == "darwin" else set()
     room = _MAX_SHIPPED
@@ -44,7 +44,7 @@ def of_driver() -> Environment:
                 files |= own
                 room -= size
                 del packages[name]
-    indexes = _requirements.indexes(lock) if lock else []
+    indexes = sources.lines()
     if from_folders.isdisjoint(packages):
         indexes = [line for line in indexes if " file:" not in line]
     described: dict[str, Any] = {"installed": _requirements_for(packages), "indexes": indexes}
@@ -52,6 +52,7 @@ def of_driver() -> Environment:
         described["system"] = sys.platform
         for key in described["installed"].keys() & for_macs:
             described["installed"][key] += ' ; sys_platform == "darwin"'
+    described["installed"] = {key: sources.tied(line) for key, line in described["installed"].items()}
     return Environment(described, files)
 
 
@@ -78,10 +79,10 @@ def of_child(work: str) -> dict[str, Any]:
     if not _overlay():  # its path is new in each run
         described["executable"] = sys.executable.removeprefix(os.path.join(work, ""))
     if sys.prefix != sys.base_prefix and _search.may_install():  # conda's and the system's are not of an index
-        lock, here = _lock(), Path(work).as_uri() + "/"
+        sources, here = _sources(), Path(work).as_uri() + "/"
         installed = _requirements_for(_versions.installed(_folders()))
-        described["installed"] = {name: line.replace(here, _WORK) for name, line in installed.items()}
-        described["indexes"] = [line.replace(here, _WORK) for line in _requirements.indexes(lock)] if lock else []
+        described["installed"] = {name: sources.tied(line.replace(here, _WORK)) for name, line in installed.items()}
+        described["indexes"] = [line.replace(here, _WORK) for line in sources.lines()]
     return described
 
 
@@ -97,12 +98,13 @@ def _folders() -> list[str]:
     return [entry for entry in sys.path if entry in own or f'"{entry}"' in overlay]
 
 
-def _lock() -> str | None:
-    """Find the uv.lock of the project, which knows the indexes."""
+def _sources() -> _indexes.Sources:
+    """Find the indexes: those of the project's uv.lock, or else those of the script's header."""
     projects = [Path(os.path.normpath(f"{folder}/../../../..")) for folder in _folders()]
     if "UV_PROJECT_ENVIRONMENT" in os.environ:
         projects += [Path.cwd(), *Path.cwd().parents]
-    return next(filter(os.path.isfile, (f"{project}/uv.lock" for project in projects)), None)
+    lock = next(filter(os.path.isfile, (f"{project}/uv.lock" for project in projects)), None)
+    return _indexes.of_project(lock) if lock else _indexes.of_script(getattr(sys.modules["__main__"], "__file__", ""))
 
 
 def _origin(package: Package) -> dict[str, Any]:

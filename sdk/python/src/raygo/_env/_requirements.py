@@ -10,9 +10,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from raygo._env import _versions
+from raygo._env import _indexes, _versions
 
-_PYPI = "https://pypi.org/simple"
 _INCLUDE = re.compile(r"\s*(?:-r|--requirement|(?P<constrains>-c|--constraint))[\s=]*(?P<file>.+?)(\s+#.*)?\s*")
 _MAX_DEPTH = 20
 _MARKS = {  # the longer ones first
@@ -28,12 +27,9 @@ def read(path: str) -> list[str]:
     if not os.path.isfile(path):
         raise ValueError(f"runtime_env: {path} is not a file; to name packages, use a list")
     if os.path.basename(path) == "uv.lock":
-        text = _exported(path)
-    else:
-        data = Path(path).read_bytes()
-        text = data.decode(
-            next((name for mark, name in _MARKS.items() if data.startswith(mark)), "utf-8-sig"), "replace"
-        )
+        return _exported(path)
+    data = Path(path).read_bytes()
+    text = data.decode(next((name for mark, name in _MARKS.items() if data.startswith(mark)), "utf-8-sig"), "replace")
     lines = [re.sub(r"(^|\s)#.*", "", line).rstrip() for line in text.splitlines()]
     if any("\N{REPLACEMENT CHARACTER}" in line or "\0" in line for line in lines):
         raise ValueError(f"runtime_env: {path} is in an unknown encoding: save it as UTF-8")
@@ -66,7 +62,7 @@ def with_included(lines: list[str], folder: str) -> tuple[list[str], list[str]]:
     return requirements, constraints
 
 
-def _exported(lock: str) -> str:
+def _exported(lock: str) -> list[str]:
     """The versions and hashes of a lock file. The project's own code travels in the bundle."""
     uv = shutil.which("uv", path=os.path.dirname(sys.executable)) or shutil.which("uv")
     if uv is None:
@@ -75,7 +71,9 @@ def _exported(lock: str) -> str:
     done = subprocess.run(command, cwd=os.path.dirname(lock) or ".", capture_output=True, text=True)
     if done.returncode:
         raise ValueError(f"runtime_env: uv cannot read {lock}: {done.stderr.strip()}")
-    return "\n".join([*indexes(lock), done.stdout])
+    sources = _indexes.of_project(lock)
+    lines = re.sub(r"(?m)(^|\s)#.*", "", done.stdout).replace("\\\n", "").splitlines()
+    return [*sources.lines(), *(sources.tied(line.strip()) for line in lines if line.strip())]
 
 
 def of_wheels(paths: list[str]) -> list[str]:
@@ -92,29 +90,3 @@ def of_wheels(paths: list[str]) -> list[str]:
     had = {"ray", "raygo", *(_versions.normal(os.path.basename(path).partition("-")[0]) for path in paths)}
     lines = [line for line in lines if not re.search(r";.*\bextra *==", line)]
     return [line for line in lines if _versions.normal(re.split(r"[^\w.-]", line)[0]) not in had]
-
-
-def from_folders(lock: str) -> list[str]:
-    """The packages of a lock file whose index is a folder."""
-    pattern = r'(?m)^name = "(.+)"\nversion = .+\nsource = { registry = "(?!https?://)'
-    return re.findall(pattern, Path(lock).read_text("utf-8"))
-
-
-def indexes(lock: str) -> list[str]:
-    """The options that name where a lock file's packages come from. `uv export` leaves them out."""
-    with open(lock, encoding="utf-8") as file:
-        registries = dict.fromkeys(re.findall(r'(?m)^source = { registry = "(.+)" }', file.read()))
-    lines = []
-    # PyPI is left to the peer's settings, which may name a mirror.
-    has_default = _PYPI in registries
-    for registry in registries:
-        if "://" not in registry or registry.startswith("file://"):
-            folder = os.path.abspath(os.path.join(os.path.dirname(lock), registry.removeprefix("file://")))
-            if os.path.isdir(folder) and any(name.endswith((".whl", ".gz", ".zip")) for name in os.listdir(folder)):
-                lines.append(f"--find-links {Path(folder).as_uri()}")
-                continue
-            registry = Path(folder).as_uri()
-        if registry != _PYPI:
-            lines.append(f"--{'extra-' if has_default else ''}index-url {registry}")
-            has_default = True
-    return lines

@@ -122,6 +122,7 @@ def begin_worker(start: dict[str, Any]) -> None:
         except Exception as error:
             import traceback
 
+            sys.stderr = sys.__stderr__  # the hook may have redirected it, and the peer reports what it reads there
             traceback.print_exc()
             sys.exit(f"worker_process_setup_hook raised {error!r}")
 

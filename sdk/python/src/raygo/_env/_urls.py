@@ -1,7 +1,7 @@
 """A working_dir or py_modules that is the URL of an archive.
 
 That of a job is downloaded by its driver, and travels in the bundle. That of a task or an actor is too large for its
-options, so the first worker at each peer downloads it, with the job's rights and variables.
+options, so each peer has it downloaded before it installs packages, with the job's rights and variables.
 """
 
 from __future__ import annotations
@@ -9,7 +9,6 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import hashlib
-import importlib
 import os
 import shutil
 import sys
@@ -17,14 +16,12 @@ import tempfile
 import urllib.parse
 from collections.abc import Iterator
 from pathlib import Path
-from typing import IO, Any
+from typing import Any
 
 from raygo._env import _archives, _given
 
-_SCHEMES = ("http", "https", "s3", "gs", "file")
+_SCHEMES = ("http", "https", "s3", "gs", "azure", "abfss", "file")
 _SUFFIXES = (".zip", ".whl", ".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz")
-_BEARER = "RAY_RUNTIME_ENV_BEARER_TOKEN"
-_SILENCE = 30.0  # seconds that a server may send nothing
 
 
 def is_remote(value: object) -> bool:
@@ -40,19 +37,25 @@ def is_for_workers(value: object, room: int) -> bool:
     if not (isinstance(value, str) and value.startswith("file://") and value.endswith(_SUFFIXES)):
         return False
     try:
-        with _archives.read(_path_of(value)) as entries:
+        with _archives.read(path_of(value)) as entries:
             return sum(entry.size for entry in entries) > room
     except OSError:
-        return not _path_of(value).is_dir()
+        return not path_of(value).is_dir()
 
 
-def _path_of(url: str) -> Path:
-    return Path(url.removeprefix("file://")).expanduser()
+def path_of(name: str) -> Path:
+    """Return the file that a path or a file:// URL names. A URL may have escapes such as %20, or plain characters."""
+    path = Path(os.path.expanduser(name.removeprefix("file://")))
+    if name.startswith("file://") and not os.path.exists(path):
+        return Path(urllib.parse.unquote(str(path), errors="surrogateescape"))
+    return path
 
 
 def check(url: str) -> None:
     """Raise ValueError for a URL that cannot name an archive."""
     parts = urllib.parse.urlsplit(url)
+    if parts.scheme == "local":
+        raise ValueError(f"runtime_env: raygo has no local://. Name {parts.path} in env_vars as PYTHONPATH instead")
     if parts.scheme not in _SCHEMES or not parts.path.strip("/"):
         raise ValueError(f"runtime_env: {_shown(url)} is not the URL of an archive by {', '.join(_SCHEMES)}")
 
@@ -79,49 +82,16 @@ def read(field: str, url: str) -> Iterator[list[_archives.Entry]]:
 
 
 def _download(url: str, path: Path) -> None:
-    with _open(url) as source, open(path, "wb") as target:
+    from raygo._env import _remote_files  # a job without URLs starts faster without it
+
+    source = _remote_files.open_url(url) if is_remote(url) else open(path_of(url), "rb")
+    with source, open(path, "wb") as target:
         while chunk := source.read(1 << 20):
             target.write(chunk)
             if target.tell() > _archives.MAX_BYTES:
                 raise ValueError(f"it has more than {_archives.MAX_BYTES:,} bytes")
         if getattr(source, "length", 0):  # what is left of an HTTP answer
             raise ConnectionError("the connection broke before its end")
-
-
-def _open(url: str) -> IO[bytes]:
-    scheme = urllib.parse.urlsplit(url).scheme
-    if scheme == "file":
-        return open(_path_of(url), "rb")
-    if scheme in ("http", "https"):
-        return _get(url)
-    try:
-        source: IO[bytes] = importlib.import_module("smart_open").open(url, "rb", compression="disable")
-    except ImportError:
-        raise ValueError(f"it needs `pip install 'smart_open[{'gcs' if scheme == 'gs' else scheme}]'`") from None
-    return source
-
-
-def _get(url: str) -> IO[bytes]:
-    """Credentials come from the URL, from Ray's variable or from .netrc. They do not follow a redirection."""
-    import base64  # a job without URLs starts faster without these
-    import netrc
-    from urllib.request import Request, urlopen
-
-    parts = urllib.parse.urlsplit(url)
-    login, _, host = parts.netloc.rpartition("@")
-    request = Request(parts._replace(netloc=host).geturl(), headers={"User-Agent": "raygo"})
-    if login:
-        login = urllib.parse.unquote(f"{parts.username}:{parts.password or ''}")
-    elif os.environ.get(_BEARER):
-        request.add_unredirected_header("Authorization", f"Bearer {os.environ[_BEARER].strip()}")
-    else:
-        with contextlib.suppress(OSError, netrc.NetrcParseError):
-            known = netrc.netrc(os.environ.get("NETRC")).authenticators(parts.hostname or "")
-            login = f"{known[0]}:{known[2]}" if known else ""
-    if login:
-        request.add_unredirected_header("Authorization", f"Basic {base64.b64encode(login.encode()).decode()}")
-    answer: IO[bytes] = urlopen(request, timeout=_SILENCE)
-    return answer
 
 
 def enter(start: dict[str, Any]) -> None:
@@ -156,7 +126,7 @@ def _unpacked(job: Path, field: str, source: str) -> str:
 
     `source` is its URL, or for a guest's "own" the archive itself.
     """
-    name = "files-" + hashlib.sha256(os.fsencode(field + source)).hexdigest()[:32]
+    name = "files-" + hashlib.sha256(os.fsencode(field + source)).hexdigest()[:32]  # as in node/python/download.go
     folder = job / name / ("work" if field == "working_dir" else "modules")
     with open(job / "tmp" / f".{name}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

@@ -30,7 +30,7 @@ from raygo._objects._futures import FutureSession
 from raygo._protocol import _cbor, _wire
 from raygo._protocol._connection import Condition
 from raygo._protocol._wire import TASK_ID, U32
-from raygo._worker import _breakpoints, _commands, _deadlocks, _draining, _script, _stacks, _title
+from raygo._worker import _breakpoints, _commands, _deadlocks, _draining, _script, _stacks, _streams, _title
 from raygo._worker._baseline import Baseline
 from raygo._worker._functions import Functions
 from raygo._worker._task import RESULT, Class, Task
@@ -364,13 +364,18 @@ def _keep_freed_memory() -> None:
         bytes(16 << 20)
 
 
+def prepare_output() -> None:
+    """Set up the streams before the user's setup hook runs, so that tasks keep whatever it puts in their place."""
+    _streams.standard()
+    faulthandler.enable(all_threads=False)  # a crash in native code shows the line that called it
+
+
 def main(start_file: str) -> NoReturn:
     """Serve the peer that started this process, with that file for `_boot`."""
     if "RAYGO_WORKER_FD" not in os.environ:
         sys.exit("a raygo peer starts its workers itself")
     sock = socket.socket(fileno=int(os.environ.pop("RAYGO_WORKER_FD")))
     sock.set_inheritable(False)
-    faulthandler.enable(all_threads=False)  # a crash in native code shows the line that called it
     _keep_freed_memory()
     _script.install()
     worker = Worker(sock)

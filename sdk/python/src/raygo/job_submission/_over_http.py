@@ -13,7 +13,6 @@ import urllib.error
 import urllib.parse
 import urllib.request
 from collections.abc import AsyncGenerator, Mapping
-from pathlib import Path
 from typing import IO, Any
 
 from raygo._driver import _started
@@ -95,7 +94,7 @@ class JobsOverHTTP:
 
     def _uploaded(self, field: str, name: str, excludes: list[str]) -> str:
         """Return the URL by which the server knows a file or a folder."""
-        path = Path(name.removeprefix("file://")).expanduser()
+        path = _urls.path_of(name)
         if _urls.is_remote(name) or (name.startswith("file://") and not path.exists()):
             return name
         if field == "py_modules" and path.suffix == ".whl":  # by that suffix its requirements are installed

@@ -1,0 +1,64 @@
+"""Another peer takes each package of a uv project from the index that the driver has it from."""
+
+import os
+import sys
+import textwrap
+import zipfile
+
+import pytest
+from peers import Cluster, run, wheel, write
+from servers import serving
+
+BASE = os.path.realpath(sys.executable)
+SETTINGS = """dependencies = ["kernels", "tensors"]
+[tool.uv]
+sources.tensors.index = "our-vendor"
+index = [{{ url = "{url}/main", default = true }}, {{ name = "our-vendor", url = "{private}", explicit = true }}]
+"""
+PROGRAM = """import ray
+ray.init(runtime_env={env})
+look = ray.remote(resources=dict(far=1))(lambda: [__import__(name + "_from").INDEX for name in ("kernels", "tensors")])
+print(*ray.get(look.remote()))
+"""
+
+
+@pytest.fixture(scope="module")
+def site():
+    """Three indexes have builds of the same two packages. The far peer has one of them from its own, the mirror."""
+    with Cluster() as cluster, serving(cluster.shared) as (url, _), pytest.MonkeyPatch.context() as patch:
+        for folder in (cluster.shared / a / b for a in ("main", "private", "mirror") for b in ("kernels", "tensors")):
+            wheel(folder, 1, folder.name)
+            with zipfile.ZipFile(next(folder.iterdir()), "a") as file:
+                file.writestr(f"{folder.name}_from.py", f"INDEX = {folder.parent.name!r}")
+        for name in [name for name in os.environ if name.startswith(("UV_", "PIP_"))]:
+            patch.delenv(name)
+        patch.setenv("UV_NO_CACHE", "1")
+        patch.setenv("PIP_DISABLE_PIP_VERSION_CHECK", "1")
+        patch.setenv("UV_PYTHON", BASE)
+        head = cluster.add()
+        with pytest.MonkeyPatch.context() as at_far:
+            for name in ("UV_DEFAULT_INDEX", "UV_INDEX", "PIP_INDEX_URL", "PIP_EXTRA_INDEX_URL"):
+                at_far.setenv(name, f"{url}/mirror")
+            run("uv", "venv", cluster.dir / "far")
+            run("uv", "pip", "install", "--python", cluster.dir / "far", "tensors")
+            cluster.add("--resources=far=9", f"--python={cluster.dir}/far/bin/python")
+        yield head, url
+
+
+@pytest.mark.parametrize("way", ["project", "script", "lock", pytest.param("lock-by-pip", marks=pytest.mark.long)])
+def test_each_package_comes_from_its_own_index(site, tmp_path, way):
+    head, url = site
+    login = {"UV_INDEX_OUR_VENDOR_USERNAME": "ann", "UV_INDEX_OUR_VENDOR_PASSWORD": "secret"}
+    by_pip = {"pip": {"packages": "uv.lock", "pip_install_options": ["--no-cache-dir"]}}
+    env = {"lock": {"uv": "uv.lock"}, "lock-by-pip": by_pip}.get(way)
+    if way == "script":
+        login = {}
+        settings = SETTINGS.format(url=url, private=url.replace("//", "//ann:secret@") + "/private")
+        write(tmp_path, {"main.py": textwrap.indent(f"/// script\n{settings}///\n", "# ") + PROGRAM.format(env=env)})
+    else:
+        settings = "[project]\nname = 'lab'\nversion = '1'\n" + SETTINGS.format(url=url, private=f"{url}/private")
+        write(tmp_path, {"pyproject.toml": settings, "main.py": PROGRAM.format(env=env)})
+        run("uv", "lock", cwd=tmp_path, env=head.env | login)
+    command = ["main.py"] if env else ["uv", "run", "main.py"]
+    done = run(sys.executable, "-m", "raygo", *command, cwd=tmp_path, env=head.env | login)
+    assert done.stdout == "main private\n" and "secret" not in done.stderr, done.stderr
