@@ -76,6 +76,14 @@ def test_a_launcher_may_replace_pythonpath():
     assert "_as_ray" in run(*PREFIX, "PYTHONPATH=.", sys.executable, "-c", find).stdout
 
 
+@pytest.mark.parametrize("python", [sys.executable, os.path.realpath(sys.executable)], ids=["own", "another"])
+def test_a_child_may_put_ray_first_on_its_path(python, tmp_path):
+    write(tmp_path, {"packages/ray/__init__.py": "__version__ = 'real'", "sitecustomize.py": "word = 'kept'"})
+    code = "import sys; sys.path[:1] = ['packages']; import ray, sitecustomize as s; print(ray.__version__, s.word)"
+    said = run(*PREFIX, python, "-c", code, cwd=tmp_path, env=os.environ | {"PYTHONPATH": str(tmp_path)}).stdout
+    assert "+raygo" in said and "kept" in said
+
+
 def test_a_launcher_finds_our_command():
     assert "raygo" in run(*PREFIX, "sh", "-c", "ray --version").stdout
     assert "raygo" in run(*PREFIX, "-c", "from ray.scripts.scripts import main; main()", "--version").stdout
@@ -123,6 +131,12 @@ def test_stop_ends_only_what_start_began(head):
             from_a_job, from_here = ray("stop", SLURM_JOB_ID="8"), ray("stop")
         assert "No peer" in from_a_job and "stopped: 2" in from_here
         assert blocking.returncode == 0 and bystander.rows("nodes")
+
+
+def test_stop_finds_its_peers_after_the_machine_was_renamed(head):
+    (node,) = _started.nodes()
+    node._replace(host="on-another-network").save()
+    assert "stopped: 1" in ray("stop", "--force")
 
 
 def test_stop_ends_a_start_that_waits_for_its_head(head):
@@ -191,3 +205,44 @@ def test_the_client(head, tmp_path):
     client.submit_job(entrypoint="echo again; exit 4", submission_id="mine", entrypoint_num_cpus=1)
     assert "again\n" in asyncio.run(tail("mine"))
     assert until(lambda: client.get_job_info("mine").driver_exit_code) == 4
+    assert client.get_job_info("mine").message.endswith("again")
+
+
+def test_a_jobs_log_has_its_lines_as_they_were_printed(head):
+    script = """
+        import os, sys, time
+        for number in range(200):
+            print(number, file=[sys.stdout, sys.stderr][number % 2])
+        print("€" * 2_000_000)
+        print("accuracy:", end=" ")
+        while not os.path.exists("seen"):
+            time.sleep(0.05)
+        print(0.9)
+    """
+    write(Path.cwd(), {"main.py": script})
+    client = JobSubmissionClient()
+    job = client.submit_job(entrypoint="python main.py")
+
+    async def tail():
+        log = ""
+        async for text in client.tail_job_logs(job):
+            log += text
+            if "accuracy:" in log[-20:]:
+                Path("seen").touch()
+        return log
+
+    for log in asyncio.run(tail()), client.get_job_logs(job):
+        assert log.replace("€" * 2_000_000, "long").splitlines() == [*map(str, range(200)), "long", "accuracy: 0.9"]
+
+
+@pytest.mark.long
+def test_a_stopped_job_gets_the_time_that_it_asked_for(head):
+    client = JobSubmissionClient()
+    line = "trap 'sleep 12; echo saved; exit' TERM; echo began; while true; do sleep 1; done"
+    with pytest.raises(ValueError, match="number of seconds"):
+        client.submit_job(entrypoint=line, runtime_env={"env_vars": {"RAY_JOB_STOP_WAIT_TIME_S": "soon"}})
+    job = client.submit_job(entrypoint=line, runtime_env={"env_vars": {"RAY_JOB_STOP_WAIT_TIME_S": "600"}})
+    until(lambda: "began" in client.get_job_logs(job))
+    assert client.stop_job(job)
+    until(lambda: client.get_job_status(job) == JobStatus.STOPPED)
+    assert "saved" in client.get_job_logs(job)

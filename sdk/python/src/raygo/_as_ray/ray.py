@@ -15,7 +15,7 @@ class _Beside:
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         folder = os.path.normpath(os.path.join(__file__, "../../.."))
-        return PathFinder.find_spec(name, [folder]) if name in ("raygo", "cloudpickle", "pathspec") else None
+        return PathFinder.find_spec(name, [folder]) if name in ("raygo", "cloudpickle", "pathspec", "tomli") else None
 
 
 sys.meta_path.append(_Beside())

@@ -12,6 +12,7 @@ import sys
 from raygo._env import _search
 
 _NAME = ".raygo-python-"
+_AS_RAY = os.path.join(_search.PACKAGE, "_as_ray")
 
 
 def own_folders() -> list[str]:
@@ -31,7 +32,7 @@ def enter(layers: list[str], last: list[str]) -> None:
 
     folders = [*layers, *own_folders(), *last]
     if os.environ.get("RAYGO_AS_RAY"):
-        folders.insert(0, os.path.join(_search.PACKAGE, "_as_ray"))
+        folders.insert(0, _AS_RAY)
     digest = hashlib.sha256(ascii([sys.executable, folders]).encode()).hexdigest()[:12]
     home = os.path.join(os.environ.get("TMPDIR", "/tmp"), _NAME + digest)
     try:
@@ -57,7 +58,7 @@ def _make(home: str, folders: list[str], layers: list[str]) -> None:
     try:
         library = draft / f"lib/python{_search.PYTHON}/site-packages"
         library.mkdir(parents=True)
-        (library / "job.pth").write_text("".join(f"import site; site.addsitedir({each!a})\n" for each in folders))
+        (library / "job.pth").write_text("".join(map(_line_to_add, folders)))
         settings = f"home = {os.path.dirname(base)}\ninclude-system-site-packages = false\n"
         (draft / "pyvenv.cfg").write_bytes(os.fsencode(settings))
         (draft / "bin").mkdir()
@@ -71,6 +72,13 @@ def _make(home: str, folders: list[str], layers: list[str]) -> None:
         shutil.rmtree(draft, ignore_errors=True)
         if not os.path.isdir(home):
             raise
+
+
+def _line_to_add(folder: str) -> str:
+    """Return the line of a .pth file for a folder. raygo's sitecustomize must come before the standard library's."""
+    if folder == _AS_RAY:
+        return f"import sys; sys.path.insert(0, {folder!a})\n"
+    return f"import site; site.addsitedir({folder!a})\n"
 
 
 def _adopt(command: str, wrapper: str, python: str) -> None:
