@@ -1,10 +1,12 @@
 """Cluster starts and kills real peers."""
 
 import os
+import sys
 import time
 import warnings
 
 import pytest
+from peers import run
 from waiting import DEADLINE, eventually
 
 import raygo
@@ -119,3 +121,34 @@ def test_small_results_can_be_made_to_stay_at_their_peer(no_session):
         with pytest.raises(raygo.exceptions.ObjectLostError):
             raygo.get(ref, timeout=DEADLINE)
     assert "RAY_max_direct_call_object_size" not in os.environ
+
+
+def test_a_cluster_outlives_its_object_and_a_forked_child():
+    program = """if True:
+        import gc, os, sys
+        from raygo.cluster_utils import Cluster
+        socket = Cluster(initialize_head=True).address.removeprefix("unix://")
+        gc.collect()
+        os.wait() if os.fork() else sys.exit()
+        assert os.path.exists(socket)
+    """
+    run(sys.executable, "-c", program)
+
+
+def test_each_peer_has_one_of_an_implicit_resource(no_session):
+    @raygo.remote(num_cpus=0, resources={"node:__internal_implicit_resource_app:model": 1 / 2})
+    class Replica:
+        def peer(self):
+            return raygo.get_runtime_context().get_node_id()
+
+    with Cluster(initialize_head=True, connect=True) as cluster:
+        cluster.add_node()
+        replicas = [Replica.remote() for _ in range(4)]
+        peers = raygo.get([replica.peer.remote() for replica in replicas], timeout=DEADLINE)
+        assert sorted(peers) == sorted([node.node_id for node in cluster.list_all_nodes()] * 2)
+        for freed in (peers.index(node.node_id) for node in cluster.list_all_nodes()):
+            replicas.append(Replica.remote())
+            asked = replicas[-1].peer.remote()
+            assert not raygo.wait([asked], timeout=0.5)[0]
+            raygo.kill(replicas[freed])
+            assert raygo.get(asked, timeout=DEADLINE) == peers[freed]

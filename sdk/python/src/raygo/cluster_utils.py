@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import atexit
 import json
 import os
+import shutil
 import subprocess
 import tempfile
 import time
@@ -78,10 +80,7 @@ class Cluster:
         self._unnoticed = 0  # peers that were killed since all last agreed on who runs
         # The settings from `_system_config`, which every later peer gets too.
         self._common: dict[str, Any] = {}
-        parent = tempfile.gettempdir()
-        if len(parent) > _MAX_PARENT or not parent.isascii():
-            parent = "/tmp"
-        self._folder = tempfile.TemporaryDirectory(prefix="raygo-cluster-", dir=parent, ignore_cleanup_errors=True)
+        self._folder = ""  # has the peers' files, from the first add_node until shutdown
         self._variables: dict[str, str] = {}  # that drivers get while the cluster has a peer
         # The environment from before the cluster, from which `_announce` restores variables.
         self._outer = dict(os.environ)
@@ -136,7 +135,9 @@ class Cluster:
         folder = settings.pop("object_spilling_directory", None)
         if folder:
             settings["spill_dir"] = folder
-        home = tempfile.mkdtemp(dir=self._folder.name)
+        if not self._folder:
+            self._make_folder()
+        home = tempfile.mkdtemp(dir=self._folder)
         defaults: dict[str, Any] = {
             "num_cpus": 1,
             "num_gpus": 0,
@@ -156,6 +157,18 @@ class Cluster:
         if wait:
             self.wait_for_nodes()
         return node
+
+    def _make_folder(self) -> None:
+        parent = tempfile.gettempdir()
+        if len(parent) > _MAX_PARENT or not parent.isascii():
+            parent = "/tmp"
+        self._folder = tempfile.mkdtemp(prefix="raygo-cluster-", dir=parent)
+        # This also keeps the cluster alive when the program drops its last reference to it.
+        atexit.register(self._remove_folder, os.getpid())
+
+    def _remove_folder(self, maker: int) -> None:
+        if maker == os.getpid():  # a forked child leaves the cluster to its parent
+            shutil.rmtree(self._folder, ignore_errors=True)
 
     def remove_node(self, node: Node, allow_graceful: bool = True) -> None:
         """Kills a peer, with its tasks and objects.
@@ -199,11 +212,16 @@ class Cluster:
 
     def shutdown(self) -> None:
         """Ends this process's job if it runs here, then all peers, and removes their files."""
-        if (session := _session.active()) and session.address.startswith(f"unix://{self._folder.name}/"):
+        if not self._folder:
+            return
+        session = _session.active()
+        if session and session.address.startswith(f"unix://{self._folder}/"):
             raygo.shutdown()
         while self._nodes:
             self._kill(self._nodes[-1])
-        self._folder.cleanup()
+        self._remove_folder(os.getpid())
+        atexit.unregister(self._remove_folder)
+        self._folder = ""
 
     def __enter__(self) -> Cluster:
         return self

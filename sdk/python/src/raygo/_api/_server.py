@@ -6,6 +6,7 @@ usage: python -m raygo._api._server SETTINGS, which is how `ray start` runs it b
 from __future__ import annotations
 
 import asyncio
+import atexit
 import collections
 import contextlib
 import functools
@@ -117,12 +118,13 @@ def run(
     _importer.install()
     sys.argv = [_lookup.OF_SERVER]
     logging.getLogger("aiohttp.server").disabled = True  # strangers could fill the log with malformed requests
-    with tempfile.TemporaryDirectory(prefix="raygo-api-", dir=scratch, ignore_cleanup_errors=True) as own:
-        tempfile.tempdir = own
-        loop = asyncio.new_event_loop()
-        asyncio.set_event_loop(loop)
-        loop.run_until_complete(_Server(address).serve(api, health, parent))
-        raygo.shutdown()
+    # Each request makes its own temporary folder. One that the server kept would be cleaned away while it is idle.
+    tempfile.tempdir = scratch
+    loop = asyncio.new_event_loop()
+    asyncio.set_event_loop(loop)
+    loop.run_until_complete(_Server(address).serve(api, health, parent))
+    raygo.shutdown()
+    atexit._run_exitfuncs()  # removes the folders of unfinished requests
     os._exit(0)  # a thread may be waiting for a cluster that is gone
 
 
