@@ -49,8 +49,6 @@ AFTER = {
                 handle.remote(None).result()
         for listener in [each.laddr for each in psutil.net_connections() if each.status == "LISTEN"]:
             assert ipaddress.ip_address(listener.ip.removeprefix("::ffff:")).is_loopback, listener
-        with pytest.raises(NotImplementedError, match="max_replicas_per_node"):
-            Greeter.options(max_replicas_per_node=1)
         serve.shutdown()
     """,
     "RLlib": "assert score > 0",
@@ -66,8 +64,8 @@ def _surroundings(monkeypatch, tmp_path):
         monkeypatch.setenv(timeout, str(PATIENCE))
 
 
-def run_file(path, env=None):
-    command = [sys.executable, "-m", "raygo", path]
+def run_file(path, env=None, arguments=()):
+    command = [sys.executable, "-m", "raygo", path, *arguments]
     done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, env=env)
     own = [line for line in done.stderr.splitlines() if " pid=" not in line]  # its actors log a great deal
     assert done.returncode == 0, "\n".join([f"exit code {done.returncode}", *own[-30:], done.stdout, done.stderr])
@@ -94,6 +92,52 @@ def test_the_example_of_the_manual(tmp_path, library):
 def test_only_handles_can_call_a_replicas_port(variables):
     done = run_file(PROGRAMS / "replica_port.py", os.environ | variables)
     assert "has no effect" not in done.stderr
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("library", ["data", "tune", "train", "serve", "rllib"])
+def test_a_tiny_program(library):
+    """`.ci/run ray-releases` runs this on every minor release."""
+    assert "PASS" in run_file(PROGRAMS / "tiny.py", arguments=[library]).stdout.splitlines()
+
+
+def test_submodules_need_no_import_and_public_names_are_where_ray_defines_them(tmp_path):
+    program = """
+        assert ray._private.ray_logging.constants.LogKey and not hasattr(ray._private.ray_logging, "nothing")
+        from ray._private.worker import get
+        from ray.dashboard.modules.job.sdk import JobSubmissionClient
+        from ray.runtime_env.runtime_env import RuntimeEnv
+        import ray.job_submission
+        assert JobSubmissionClient is ray.job_submission.JobSubmissionClient
+        assert RuntimeEnv is ray.runtime_env.RuntimeEnv and get is ray.get
+    """
+    run_text(tmp_path, program)
+
+
+@pytest.mark.long
+def test_serve_keeps_to_max_replicas_per_node(tmp_path):
+    program = """
+        from ray import serve
+        from ray.cluster_utils import Cluster
+
+        @serve.deployment(num_replicas=2, max_replicas_per_node=1, ray_actor_options={"num_cpus": 0.1})
+        def model():
+            pass
+
+        def replicas():
+            return [actor for actor in ray.util.state.list_actors() if "model" in actor.class_name]
+
+        with Cluster(initialize_head=True, connect=True) as cluster:
+            serve.start(proxy_location="Disabled")
+            serve.api._run(model.bind(), route_prefix=None, _blocking=False)
+            while len(replicas()) < 2 or "ALIVE" not in [actor.state for actor in replicas()]:
+                time.sleep(0.2)
+            cluster.add_node()
+            while {actor.state for actor in replicas()} != {"ALIVE"}:
+                time.sleep(0.2)
+            assert len({actor.node_id for actor in replicas()}) == 2
+    """
+    run_text(tmp_path, "import time", program)
 
 
 def test_the_table_has_every_private_name_that_the_libraries_use():

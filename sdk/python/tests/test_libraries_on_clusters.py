@@ -125,10 +125,14 @@ def test_what_data_and_tune_write_at_other_peers_is_fetched(cluster, tmp_path):
                 use("out")
             except ValueError as error:
                 print(error)
+        shared = os.environ["SHARED_TABLES"]
+        rows.write_parquet(shared)
+        assert ray.data.read_parquet(shared).sum("id") == sum(range(60))
         assert not tune.Tuner(trial).fit().errors
     """
     peer, _ = cluster.add(cpus=2), cluster.add("--labels=kind=desk", cpus=0)
     script = write(cluster.shared, {"main.py": program}) / "main.py"
+    peer.env["SHARED_TABLES"] = str(cluster.shared / "tables")
     job = peer.raygo("submit", "--label-selector=kind=desk", script).strip()
     ended = subprocess.run(["raygo", "wait", job], env=peer.env, timeout=PATIENCE)
     output = peer.raygo("logs", job)

@@ -29,6 +29,14 @@ LIBRARIES = {
     "ray.util.collective": "",
 }
 
+# Ray defines public names in these modules, and programs import them from there too. Each stands for the public module.
+_DEFINED_FOR = {
+    "ray.autoscaler.sdk.sdk": "ray.autoscaler.sdk",
+    "ray.cloudpickle.cloudpickle_fast": "ray.cloudpickle",
+    "ray.dashboard.modules.job.sdk": "ray.job_submission",
+    "ray.runtime_env.runtime_env": "ray.runtime_env",
+}
+
 _COMPILED = "raygo has no compiled graphs. Call execute() on the graph itself, or call the actors."
 _PROCESSES = "it starts Ray's own processes. Start peers with raygo-peer or raygo up."
 REFUSED = {
@@ -110,9 +118,19 @@ def spec_of(loader: SourceFileLoader) -> ModuleSpec:
     return spec
 
 
+def public_name(name: str) -> str:
+    """Return the name under which raygo has a module of Ray, if it has it."""
+    return _DEFINED_FOR.get(name, name)
+
+
+def has_inner_name(name: str) -> bool:
+    """Say whether this module can also be imported as a submodule of itself."""
+    return any(inner.rpartition(".")[0] == name for inner in _DEFINED_FOR)
+
+
 def is_raygos(name: str) -> bool:
     """Say whether raygo has a module of its own in the place of this one of Ray."""
-    return name != _PLACEHOLDER and source_in(_search.PACKAGE, name) is not None
+    return name != _PLACEHOLDER and source_in(_search.PACKAGE, public_name(name)) is not None
 
 
 def find(name: str) -> str | None:

@@ -19,9 +19,11 @@ class _SameModule(SourceFileLoader):
     """Gives raygo's module. Who asks for source, code or resources gets those of its file."""
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
-        return importlib.import_module("raygo" + spec.name[3:])
+        return importlib.import_module("raygo" + _wheel.public_name(spec.name)[3:])
 
     def exec_module(self, module: ModuleType) -> None:
+        if _wheel.has_inner_name(self.name):
+            vars(module).setdefault("__path__", [])
         # A first import of ray.util.placement_group would put that module in the place of the function of its name.
         for name, value in list(vars(module).items()):
             hidden = sys.modules.get(f"raygo{self.name[3:]}.{name}")
@@ -39,14 +41,44 @@ class _FromWheel(SourceFileLoader):
         if not _names.is_emptied(self.name):
             super().exec_module(module)
         _names.amend(self.name, module)
+        if self.is_package(self.name):
+            _import_submodules_on_demand(module)
         # cloudpickle finds the submodules that a function uses by the __name__ of their package, which is raygo.
         sys.modules["raygo" + self.name[3:]] = module
+
+
+class _BareFolder:
+    """Loads a package of the wheel that has no __init__.py."""
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        _import_submodules_on_demand(module)
+
+
+def _import_submodules_on_demand(package: ModuleType) -> None:
+    """Let code use a submodule that it has not imported. On Ray, the wheel's __init__.py has imported many."""
+    own_getattr = vars(package).get("__getattr__")
+
+    def find(attribute: str) -> object:
+        try:
+            if own_getattr:
+                return own_getattr(attribute)
+            raise AttributeError(f"module {package.__name__!r} has no attribute {attribute!r}")
+        except AttributeError:
+            name = f"{package.__name__}.{attribute}"
+            if attribute.startswith("__") or not (_wheel.find(name) or _wheel.is_raygos(name)):
+                raise
+        return importlib.import_module(name)
+
+    vars(package)["__getattr__"] = find
 
 
 def _spec_in_wheel(name: str, path: str) -> ModuleSpec:
     if not os.path.isdir(path):
         return _wheel.spec_of(_FromWheel(name, path))
-    spec = ModuleSpec(name, None, is_package=True)  # a package without an __init__.py
+    spec = ModuleSpec(name, _BareFolder(), is_package=True)  # type: ignore[arg-type]
     spec.submodule_search_locations = [path]
     return spec
 
@@ -59,7 +91,7 @@ class _Importer:
         rays = _wheel.find(name) if top == "ray" else None
         if rays:
             return _spec_in_wheel(name, rays)
-        ours = _wheel.source_in(_search.PACKAGE, name)
+        ours = _wheel.source_in(_search.PACKAGE, _wheel.public_name(name))
         if ours:
             return _wheel.spec_of(_SameModule(name, ours)) if top == "ray" else None
         # An import gets the reason, and `importlib.util.find_spec` its plain no. `from ray import x` asks for raygo.x.

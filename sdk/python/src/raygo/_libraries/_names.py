@@ -67,8 +67,8 @@ def amend(name: str, module: ModuleType) -> None:
             setattr(holder, attribute, _wrapped(getattr(holder, attribute), value))
         elif not isinstance(value, Needed):
             setattr(holder, attribute, value)
-    if computed or name in _table.COMPLETED_BY_THE_WHEEL or name in _table.IMPORTED_IN_PASSING:
-        vars(module)["__getattr__"] = functools.partial(_missing, name, computed)
+    if computed or name in _table.COMPLETED_BY_THE_WHEEL:
+        vars(module)["__getattr__"] = functools.partial(_missing, name, computed, vars(module).get("__getattr__"))
 
 
 def _rows_for(name: str, module: ModuleType) -> Iterator[tuple[str, object]]:
@@ -95,13 +95,13 @@ def _wrapped(original: Callable[..., Any], row: Around) -> Callable[..., Any]:
     return call
 
 
-def _missing(module: str, computed: dict[str, Computed], attribute: str) -> object:
+def _missing(module: str, computed: dict[str, Computed], own: Callable[[str], object] | None, attribute: str) -> object:
     if attribute in computed:
         return computed[attribute].get()
     if module in _table.COMPLETED_BY_THE_WHEEL and not attribute.startswith("__"):
         return getattr(_namesake(module), attribute)
-    if module in _table.IMPORTED_IN_PASSING and _wheel.find(f"{module}.{attribute}"):
-        return importlib.import_module(f"{module}.{attribute}")
+    if own:
+        return own(attribute)
     raise AttributeError(f"module {module!r} has no attribute {attribute!r}")
 
 

@@ -115,13 +115,3 @@ def name_own_process(original: Callable[[], None]) -> None:
     """Set Serve's default logger up again in each forked worker. Its lines have the ID of the process."""
     _heavy.renewals.add(original)
     original()
-
-
-def refuse_limit_per_node(original: Callable[[Any], None], config: Any) -> None:
-    """Fail where the deployment is defined. Its replicas would wait for a resource that no peer has."""
-    original(config)
-    if config.max_replicas_per_node is not None:
-        raise NotImplementedError(
-            "raygo has no max_replicas_per_node. Give each peer a resource of your own with --resources, "
-            "and ask for a share of it in ray_actor_options."
-        )

@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Callable
+from contextvars import ContextVar
 from typing import Any, NamedTuple
 
 from raygo._env import _given
@@ -16,6 +17,7 @@ from raygo._objects import _repeatable, _session
 
 # The folders with parts at other peers, as this process names them, by job.
 _scattered: dict[str, set[str]] = {}
+_only_naming = ContextVar("only_naming", default=False)
 
 
 class _WrittenAt(NamedTuple):
@@ -45,10 +47,19 @@ def _refuse_scattered(path: str, verb: str) -> None:
 def resolve_to_read(resolve: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
     """Resolve paths, unless this peer has only some of what the job wrote there."""
     paths, filesystem = resolve(*args, **kwargs)
-    if _scattered and _is_local(filesystem):
+    if _scattered and _is_local(filesystem) and not _only_naming.get():
         for path in paths:
             _refuse_scattered(path, "read")
     return paths, filesystem
+
+
+def name_partition_root(normalize: Callable[[Any], None], partitioning: Any) -> None:
+    """Resolve the folder that partitions are relative to. Nothing is read there, and by default it is the job's."""
+    before = _only_naming.set(True)
+    try:
+        normalize(partitioning)
+    finally:
+        _only_naming.reset(before)
 
 
 def resolve_to_write(resolve: Any, *args: Any, **kwargs: Any) -> Any:

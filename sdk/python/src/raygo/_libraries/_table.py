@@ -12,7 +12,7 @@ import importlib
 from types import SimpleNamespace
 from typing import Any
 
-from raygo._calls import _job, _strategies
+from raygo._calls import _cluster, _job, _strategies
 from raygo._calls._notices import refusing
 from raygo._gcs import Cluster
 from raygo._libraries import (
@@ -61,9 +61,6 @@ EMPTIED = ("ray._common.usage.usage_lib", "ray._private.serialization", "ray.uti
 # Modules of earlier releases, with the names that they have in this table.
 MOVED = {"ray._private.usage.usage_lib": "ray._common.usage.usage_lib"}  # until 2.48
 
-# The libraries use modules of these packages without importing them, since Ray's own start has done so.
-IMPORTED_IN_PASSING = ("ray._common", "ray._common.usage", "ray._private.usage", "ray.core", "ray.core.generated")
-
 # Other defaults for the libraries' own settings.
 VARIABLES = {
     "RAY_DATA_EAGER_FREE": "0",  # as from 2.47; an object goes with its last ref
@@ -110,7 +107,7 @@ NAMES: dict[str, dict[str, Any]] = {
         "GRPC_STATUS_CODE_UNAVAILABLE": 14,
         "GRPC_STATUS_CODE_UNKNOWN": 2,
         "GcsClient": Cluster,
-        "IMPLICIT_RESOURCE_PREFIX": "node:__internal_implicit_resource_",
+        "IMPLICIT_RESOURCE_PREFIX": _cluster.IMPLICIT,
         "RAY_INTERNAL_NAMESPACE_PREFIX": "_ray_internal_",
         "RAY_NODE_TPU_POD_TYPE_KEY": "ray.io/tpu-pod-type",
         "RAY_NODE_TPU_SLICE_NAME_KEY": "ray.io/tpu-slice-name",
@@ -203,6 +200,7 @@ NAMES: dict[str, dict[str, Any]] = {
         "_FileDatasink.write": Around(_sinks.write),
         "_resolve_paths_and_filesystem": Around(_sinks.resolve_to_write),
     },
+    "ray.data.datasource.partitioning": {"Partitioning._normalize_base_dir": Around(_sinks.name_partition_root)},
     "ray.data.datasource.path_util": {"_resolve_paths_and_filesystem": Around(_sinks.resolve_to_read)},
     "ray.serve._private.cluster_node_info_cache": {
         "ClusterNodeInfoCache.update": Around(_serve.leave_a_draining_peer),
@@ -210,9 +208,6 @@ NAMES: dict[str, dict[str, Any]] = {
         "ClusterNodeInfoCache.get_alive_nodes": Needed(),
         "DefaultClusterNodeInfoCache.get_draining_nodes": Until(59, _serve.draining_peers),
         "binary_to_hex": Since(55, lambda peer: peer.hex()),
-    },
-    "ray.serve._private.config": {
-        "ReplicaConfig._validate_max_replicas_per_node": Around(_serve.refuse_limit_per_node),
     },
     "ray.serve._private.client": {"get_deploy_args": Around(_serve_files.deploy_args)},
     "ray.serve._private.http_util": {"set_socket_reuse_port": Around(_serve.answer_at_once)},

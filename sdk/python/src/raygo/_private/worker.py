@@ -1,5 +1,6 @@
 """Describes this process under the names that libraries import from `ray._private.worker`."""
 
+from raygo import _lazy
 from raygo import cloudpickle as pickle
 from raygo._driver._driver import RayContext
 from raygo._driver._driver import RayContext as BaseContext
@@ -17,3 +18,7 @@ __all__ = [
 ]
 
 global_worker = RuntimeContext.worker
+
+# Ray defines its main functions here.
+_PUBLIC = "cancel get get_actor get_gpu_ids init is_initialized kill put remote shutdown wait".split()
+__getattr__ = _lazy.attributes(__name__, (), dict.fromkeys(_PUBLIC, "raygo"))

@@ -18,7 +18,7 @@ if not sys.warnoptions:
     warnings.filterwarnings("module", category=RayDeprecationWarning)
 
 
-def PublicAPI(obj: Any = None, /, *, stability: str = "stable", api_group: str = "") -> Any:
+def PublicAPI(obj: Any = None, /, *, stability: str = "stable", api_group: str = "", **_notes: object) -> Any:
     """Mark a name as public. `stability` is "stable", "beta" or "alpha"."""
     if obj is None:
         return functools.partial(PublicAPI, stability=stability)
