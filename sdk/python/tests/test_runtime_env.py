@@ -204,6 +204,15 @@ def test_the_variables_of_a_macs_loader_reach_workers():
     assert value("os.environ['DYLD_LIBRARY_PATH']", env_vars={"DYLD_LIBRARY_PATH": "/a b"}) == "/a b"
 
 
+def test_a_setup_hook_is_part_of_the_job():
+    def note():
+        os.environ["SEEN"] = raygo.get(raygo.put(raygo.get_runtime_context().get_job_id()))
+
+    raygo.init(num_cpus=1, runtime_env={"worker_process_setup_hook": note})
+    actor = raygo.remote(type("Actor", (), {"seen": lambda _: os.environ["SEEN"]})).remote()
+    assert raygo.get(actor.seen.remote()) == value("os.environ['SEEN']") == raygo.get_runtime_context().get_job_id()
+
+
 def test_variables_need_no_braces(monkeypatch):
     monkeypatch.setenv("OURS", "a")
     raygo.init(num_cpus=1)

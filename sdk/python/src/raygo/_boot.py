@@ -31,7 +31,7 @@ def main() -> None:
             return PathFinder.find_spec(name, [start["sdk"]]) if name in ("raygo", "cloudpickle") else None
 
     sys.meta_path.insert(0, DriversSDK())
-    from raygo._env import _imports, _ray_name, _runtime_env
+    from raygo._env import _imports, _ray_name
     from raygo._libraries import _importer
     from raygo._worker import _worker
 
@@ -51,9 +51,7 @@ def main() -> None:
 
         sys.orig_argv.pop()
         _template.serve(start, packages)
-    _worker.prepare_output()
-    _runtime_env.begin_worker(start)
-    _worker.main(start_file)
+    _worker.main(start_file, start)
 
 
 if __name__ == "__main__":

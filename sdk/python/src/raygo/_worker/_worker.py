@@ -21,7 +21,7 @@ import time
 from collections import deque
 from collections.abc import Iterator
 from types import FrameType
-from typing import TYPE_CHECKING, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from raygo._calls import _forks, _job
 from raygo._env import _imports, _parent, _runtime_env, _threads
@@ -98,7 +98,6 @@ class Worker(FutureSession):
         """Run tasks until the peer dismisses this worker."""
         _forks.reset_signals_by(_default_signals)
         self._title.set(_title.IDLE)
-        self.start()
         while not self.error:
             if self._queue:
                 self._run_next()
@@ -364,26 +363,47 @@ def _keep_freed_memory() -> None:
         bytes(16 << 20)
 
 
-def prepare_output() -> None:
-    """Set up the streams before the user's setup hook runs, so that tasks keep whatever it puts in their place."""
-    _streams.standard()
-    faulthandler.enable(all_threads=False)  # a crash in native code shows the line that called it
-
-
-def main(start_file: str) -> NoReturn:
-    """Serve the peer that started this process, with that file for `_boot`."""
-    if "RAYGO_WORKER_FD" not in os.environ:
-        sys.exit("a raygo peer starts its workers itself")
-    sock = socket.socket(fileno=int(os.environ.pop("RAYGO_WORKER_FD")))
-    sock.set_inheritable(False)
-    _keep_freed_memory()
-    _script.install()
+@functools.cache
+def _register(sock: socket.socket, start_file: str) -> Worker:
+    """Introduce this worker to its peer, once."""
     worker = Worker(sock)
     _session.activate(worker)
     _stacks.install(worker)
     _breakpoints.install(worker)
     _job.adopt(worker)
     _parent.announce(start_file, worker.address)
+    worker.start()
+    return worker
+
+
+def _set_up(start_file: str, start: dict[str, Any]) -> Worker:
+    """Prepare the process, and then run the user's setup hook, so that tasks keep what that leaves.
+
+    The worker registers last, because the peer takes an earlier end for a failure of the runtime_env. But a hook that
+    uses raygo needs its job, and would otherwise begin one of its own.
+    """
+    sock = socket.socket(fileno=int(os.environ["RAYGO_WORKER_FD"]))
+    sock.set_inheritable(False)
+    _streams.standard()
+    faulthandler.enable(all_threads=False)  # a crash in native code shows the line that called it
+    pid = os.getpid()
+    begin_job = _session._begin
+    _session.begin_with(lambda: _register(sock, start_file) if os.getpid() == pid else begin_job())
+    _runtime_env.begin_worker(start)
+    _session.begin_with(begin_job)
+    del os.environ["RAYGO_WORKER_FD"]
+    _keep_freed_memory()
+    _script.install()
+    worker = _register(sock, start_file)
+    worker.keep_process_state()
+    return worker
+
+
+def main(start_file: str, start: dict[str, Any]) -> NoReturn:
+    """Serve the peer that started this process. `start` is the content of its file for `_boot`."""
+    if "RAYGO_WORKER_FD" not in os.environ:
+        sys.exit("a raygo peer starts its workers itself")
+    worker = _set_up(start_file, start)
     status = 1
     try:
         worker.serve()
