@@ -125,3 +125,8 @@ func Holds(pid int) (bool, error) {
 		return slices.Equal(args, []string{Name}) && !slices.Contains(ours, at)
 	}), nil
 }
+
+// mountsOf and killSurvivors are for cells with namespaces, which this side lacks.
+func mountsOf(int) string { return "" }
+
+func killSurvivors(*os.File) {}

@@ -103,7 +103,7 @@ def test_a_tiny_program(library):
 
 def test_submodules_need_no_import_and_public_names_are_where_ray_defines_them(tmp_path):
     program = """
-        assert ray._private.ray_logging.constants.LogKey and not hasattr(ray._private.ray_logging, "nothing")
+        assert ray._private.ray_logging.default_impl and not hasattr(ray._private.ray_logging, "nothing")
         from ray._private.worker import get
         from ray.dashboard.modules.job.sdk import JobSubmissionClient
         from ray.runtime_env.runtime_env import RuntimeEnv

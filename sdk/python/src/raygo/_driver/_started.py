@@ -52,7 +52,7 @@ class Node(NamedTuple):
     # The head's host as a worker was told it. The name may lead to other addresses once the head is replaced.
     head_name: str = ""
     client_port: int = CLIENT_PORT
-    # What `uts_namespace` gave. It is None in a record of 0.4.0.
+    # What `_platform.uts_namespace` gave. It is None in a record of 0.4.0.
     uts_namespace: str | None = None
 
     def runs(self) -> bool:
@@ -61,7 +61,7 @@ class Node(NamedTuple):
 
     def is_here(self) -> bool:
         """Say whether it is of this machine. A Mac's name changes with its network, so its process counts too."""
-        return self.host == socket.gethostname() or (self.uts_namespace == uts_namespace() and self.runs())
+        return self.host == socket.gethostname() or (self.uts_namespace == _platform.uts_namespace() and self.runs())
 
     @property
     def file(self) -> str:
@@ -88,14 +88,6 @@ class Node(NamedTuple):
         if sock:
             sock.close()
         return sock is not None and os.path.isdir(self.folder)
-
-
-def uts_namespace() -> str:
-    """Identify the namespace of the host's name. Containers may see each other's processes, and are other machines."""
-    try:
-        return os.readlink("/proc/self/ns/uts")
-    except OSError:
-        return ""
 
 
 def home() -> str:

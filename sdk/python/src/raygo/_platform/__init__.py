@@ -32,6 +32,7 @@ may_have_children = _side.may_have_children
 nameless_file = _side.nameless_file
 send_with_file = _side.send_with_file
 set_oom_score = _side.set_oom_score
+uts_namespace = _side.uts_namespace
 widen = _side.widen
 
 C_STDOUT = _kernel.C_STDOUT

@@ -144,3 +144,11 @@ def other_threads() -> list[str]:
         if thread != os.readlink("/proc/self") and not is_exiting:
             names.append(name)
     return names
+
+
+def uts_namespace() -> str:
+    """Identify the namespace of the host's name. Containers may see each other's processes, and are other machines."""
+    try:
+        return os.readlink("/proc/self/ns/uts")
+    except OSError:
+        return ""

@@ -91,3 +91,7 @@ def command_line_memory() -> tuple[int, int]:
 
 def dump_stacks_on_input(fd: int) -> None:
     os.close(fd)  # SIGIO cannot be aimed at a thread, and would interrupt the task's system calls
+
+
+def uts_namespace() -> str:
+    return ""

@@ -22,6 +22,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from raygo import _platform
 from raygo._driver import _config, _credentials, _peer, _started
 from raygo._driver._started import Node
 from raygo._env import _auth_token
@@ -196,7 +197,7 @@ class _Peer:
         # This stands for the peer until it serves, and is then replaced in the same file.
         self.record = Node(
             host=socket.gethostname(),
-            uts_namespace=_started.uts_namespace(),
+            uts_namespace=_platform.uts_namespace(),
             slurm_job=os.environ.get("SLURM_JOB_ID", ""),
             started=time.time(),
             pid=os.getpid(),
