@@ -122,6 +122,8 @@ type node struct {
 	path time.Duration
 	// follows is the expected time of the later tasks that need this one alone, and so run where it does.
 	follows time.Duration
+	// fetch is the task's part of the bytes that its site has to fetch.
+	fetch uint64
 	// run is the task's own expected time.
 	run time.Duration
 

@@ -16,6 +16,8 @@ const (
 	maxHolders = 8
 	// holderTie is the share of the most bytes from which a peer counts as holding as many.
 	holderTie = 0.9
+	// lackingTie is the share by which it may instead lack more bytes than the best peer.
+	lackingTie = 0.25
 )
 
 // pool has the ready tasks for which it matters where or in which order they run. It is shared by those
@@ -268,10 +270,15 @@ func (cl *Class) bestSite(n *node) *site {
 	for _, p := range candidates {
 		most = max(most, p.weight)
 	}
+	// Where much has to move in any case, as in a shuffle, a few more bytes matter less than a free link.
+	least := most * holderTie
+	if n.reads && len(candidates) > 1 {
+		least = min(least, most-lackingTie*(float64(n.shareToFetch(nil))-most))
+	}
 	var chosen *site
 	stays := false
 	for _, p := range candidates {
-		if !stays && p.weight >= most*holderTie {
+		if !stays && p.weight >= least {
 			st := cl.siteAt(p)
 			stays = st == n.site
 			if stays || chosen == nil || st.backlog() < chosen.backlog() {
@@ -354,6 +361,7 @@ func (n *node) file(st *site) {
 	}
 	startsAtOnce := float64(st.given+st.len()) < st.slots && n.class.OnlyPeer() != ""
 	if !startsAtOnce && n.lacksInputsAt(st.peer) {
+		n.fetch = n.shareToFetch(st.peer)
 		st.lacking.insert(n)
 	} else {
 		st.local.insert(n)

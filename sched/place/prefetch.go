@@ -36,6 +36,16 @@ func (n *node) lacksInputsAt(p *peer) bool {
 	return n.class.pl.transferTime(in, p) > prefetchAbove
 }
 
+// shareToFetch is the size of the inputs that a peer lacks, each divided among its readers. A nil peer lacks all.
+func (n *node) shareToFetch(p *peer) (bytes uint64) {
+	for _, in := range n.class.inputs(n.ticket) {
+		if p == nil || !slices.Contains(in.Holders, p.id) {
+			bytes += in.Size / uint64(max(1, n.class.owner.Readers(in.Object)))
+		}
+	}
+	return bytes
+}
+
 // prefetch has the site's peer fetch the inputs of a task among its lacking ones.
 func (st *site) prefetch(n *node) {
 	cl, pl := n.class, n.class.pl

@@ -15,8 +15,9 @@ type taskQueue struct {
 	// len counts the nodes, and readers those that read stored inputs.
 	len, readers int
 
-	// work is the sum of run and follows over the nodes.
-	work time.Duration
+	// work is the sum of run and follows over the nodes, and fetch that of fetch.
+	work  time.Duration
+	fetch uint64
 }
 
 // treeLinks are a node's children, and the most urgent and the oldest node of its subtree.
@@ -78,6 +79,7 @@ func (q *taskQueue) remove(n *node) {
 func (q *taskQueue) count(n *node, sign int) {
 	q.len += sign
 	q.work += time.Duration(sign) * (n.run + n.follows)
+	q.fetch += uint64(sign) * n.fetch
 	if n.reads {
 		q.readers += sign
 	}

@@ -1,6 +1,9 @@
 package place
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // A task waits at its site for as long as that is cheaper than moving. A peer without work of its own
 // compares the two, and steals a task if it would be done sooner there.
@@ -26,7 +29,14 @@ const (
 )
 
 // backlog is the expected time until the site has started all tasks that wait there.
-func (st *site) backlog() time.Duration {
+func (st *site) backlog() time.Duration { return max(st.computeBacklog(), st.fetchBacklog()) }
+
+// fetchBacklog is the time to fetch what has not been asked for yet.
+func (st *site) fetchBacklog() time.Duration {
+	return took(float64(st.lacking.fetch), cmp.Or(st.peer.in.rate, st.pool.plan.pl.usualRate, guessRate))
+}
+
+func (st *site) computeBacklog() time.Duration {
 	work := st.local.work + st.arriving.work + st.lacking.work + st.givenFollows + st.givenRun/2
 	return time.Duration(float64(work) * st.peer.speed.slowness(st.pool.plan.pl.step.Now) / st.usableSlots())
 }
@@ -51,7 +61,7 @@ func (st *site) wait(n *node) time.Duration {
 		late -= st.givenRun / time.Duration(st.given)
 	}
 	// The tasks may have been queued before their run time was known.
-	others := float64(st.backlog()) - float64(n.run+n.follows)/st.usableSlots()
+	others := float64(st.computeBacklog()) - float64(n.run+n.follows)/st.usableSlots()
 	others *= float64(n.class.expectedRun()) / float64(n.run)
 	return time.Duration(others) + max(late, 0)
 }
@@ -93,8 +103,12 @@ func (st *site) weighTheft(n *node, delay time.Duration) theft {
 	if !n.stolen {
 		penalty = max(penalty, victim.peer.rtt-st.peer.rtt)
 	}
-	stays := max(victim.wait(n), there.Move) + there.Running() + penalty
-	goes := delay + move + (moveMargin-1)*max(0, move-there.Move) + here.Running()
+	arrives, saved := there.Move, time.Duration(0)
+	if n.queue == &victim.lacking { // Its transfer comes last, and is not needed if the task moves.
+		arrives, saved = max(arrives, victim.fetchBacklog()), there.Move
+	}
+	stays := max(victim.wait(n), arrives) + there.Running() + penalty
+	goes := delay + move + (moveMargin-1)*max(0, move-saved) + here.Running()
 	if st.peer.rtt > cl.near().limit {
 		goes += farMargin * farRoundTrips * st.peer.rtt
 		if to := cl.targets[st.peer]; to == nil || to.sent == 0 {
