@@ -1,6 +1,7 @@
 package world
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"testing"
@@ -188,5 +189,23 @@ func TestSlowPeersAndSpareGPUsAreUsedLast(t *testing.T) {
 					name, shunned, f.ranAt(shunned, rounds), f.ranAt(shunned, busy))
 			}
 		}
+	}
+}
+
+func TestAnUnevenShuffleUsesAllLinks(t *testing.T) {
+	b := newBuilder(8, slowLink)
+	var pieces [][]int
+	for peer, maps := range []int{5, 4, 4, 3} {
+		b.define("cut", pinnedTo(fmt.Sprint("p", peer+1)))
+		for range maps {
+			pieces = append(pieces, each(16, func(int) int { return b.call("cut", ms, mib/4) }))
+		}
+	}
+	b.wait()
+	for k := range 16 {
+		b.call("join", 10*ms, 0, each(len(pieces), func(i int) int { return pieces[i][k] })...)
+	}
+	if f := b.measure(t, 1, Hosts(0, 2, 2, 2, 2)); f.Makespan > 2200*ms || f.Moved > 55*mib {
+		t.Errorf("it took %s and moved %d MiB; a good plan takes 1.5 s and moves 48", f.Makespan, f.Moved/mib)
 	}
 }

@@ -190,19 +190,7 @@ var graphs = []graph{
 		b.call("merge", ms, 0, b.reduce(ms, 0, 4, xx), b.reduce(ms, 0, 4, yy), b.reduce(ms, 0, 4, xy))
 		return 2.8
 	}},
-	{"shuffle", 9, 18, func(b *builder) float64 {
-		b.wait()
-		n := 2 * b.slots
-		var pieces [][]int
-		for _, block := range b.loads("load", 2, 4*mib) {
-			pieces = append(pieces, each(16, func(int) int { return b.call("cut", 2*ms, mib/4, block) }))
-		}
-		for k := range 16 {
-			b.call("join", time.Duration(n)*6*ms, 0, each(n, func(i int) int { return pieces[i][k] })...)
-		}
-		return 0.4 + 14*mib/b.link
-	}},
-	{"all pairs", 30, 40, func(b *builder) float64 {
+	{"all pairs", 10, 14, func(b *builder) float64 {
 		b.wait()
 		blocks := each(16, func(int) int { return b.call("load", 100*ms, 2*mib) })
 		for _, x := range blocks {
@@ -212,7 +200,7 @@ var graphs = []graph{
 		}
 		return 4.1
 	}},
-	{"fold", 30, 40, func(b *builder) float64 {
+	{"fold", 1.5, 4, func(b *builder) float64 {
 		b.wait()
 		sum := b.call("load", 100*ms, mib/2)
 		for range 60 {

@@ -16,6 +16,7 @@ from raygo._calls import _cluster, _job, _strategies
 from raygo._calls._notices import refusing
 from raygo._gcs import Cluster
 from raygo._libraries import (
+    _blocks,
     _lifetimes,
     _network,
     _peers,
@@ -192,6 +193,11 @@ NAMES: dict[str, dict[str, Any]] = {
     "ray.data._internal.execution.operators.actor_pool_map_operator": {
         # Peers keep no labels of tasks, so an actor that is back to make its results again is not counted.
         "ActorPoolMapOperator._num_lineage_reconstructed_actors": Since(60, lambda operator, *args, **kwargs: 0),
+    },
+    "ray.data._internal.execution.operators.map_operator": {
+        # The method was renamed in between. A release gets the row whose target it has.
+        "MapOperator._get_dynamic_ray_remote_args": Since(61, Around(_blocks.task_options)),
+        "MapOperator._get_runtime_ray_remote_args": Until(49, Around(_blocks.task_options)),
     },
     "ray.data._internal.datasource.parquet_datasink": {"ParquetDatasink.write": Around(_sinks.write)},
     "ray.data.datasource.file_datasink": {
