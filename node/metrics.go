@@ -81,6 +81,8 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 		float64(counts.Exposed))
 	s.Gauge("awaited_peers", "Unreachable peers that jobs with actors wait for, counted for each job.",
 		float64(counts.Awaited))
+	s.Gauge("placement_transfers", "Inputs of this peer's jobs that are on their way to a peer, of at most 16,384.",
+		float64(counts.Transfers))
 	s.Gauge("classes", "Pairs of function and options that jobs have at this peer.", float64(counts.Classes))
 	s.Gauge("late_notices", "Notices that wait for a program that does not read.", float64(attached.Missed))
 	if n.mesh != nil {

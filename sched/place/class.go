@@ -342,10 +342,13 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 		cl.away--
 		to.stalled = r != nil && r.Status == raygo.StatusNotStarted
 	}
+	p := cl.pl.peerOrSelf(peer)
+	if r == nil || r.Status != raygo.StatusOK {
+		cl.abandonTransfers(t, p)
+	}
 	if r == nil {
 		return
 	}
-	p := cl.pl.peerOrSelf(peer)
 	if mayBePeersFault(r) {
 		cl.noteFailure(t, p)
 	}

@@ -180,8 +180,7 @@ func (cl *Class) placeFar() bool {
 				cl.classOf(t).listAhead()
 			}
 			cl.decide(t, to, whyFar)
-			to.assign(t)
-			return true
+			return cl.give(t, to)
 		}
 	}
 	return false

@@ -92,6 +92,7 @@ func (cl *Class) leavePlan() {
 	cl.plan.classes--
 	if cl.plan.classes == 0 {
 		delete(cl.pl.plans, cl.job)
+		cl.pl.forgetTransfers(func(tr *transfer) bool { return tr.object.Job() == cl.job })
 	}
 }
 

@@ -2,10 +2,12 @@ package place
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -165,7 +167,7 @@ func (pl *Placer) beginTransfers(in inputs, to *peer, measured bool, waiter *arr
 	if len(begun) == 0 {
 		return
 	}
-	// A transfer whose task was cancelled or whose receiver is lost is never reported.
+	// A report may be lost with a link, or withheld.
 	isOpen := func(tr *transfer) bool { return pl.transferOf(tr.object, to) == tr }
 	anyOpen := func() bool { return slices.ContainsFunc(begun, isOpen) }
 	pl.step.AfterIf(transferLost+prefetchPatience*takes, anyOpen, func() {
@@ -203,6 +205,34 @@ func (pl *Placer) endTransfer(tr *transfer) {
 		}
 	}
 }
+
+// abandonTransfers forgets the transfers for an attempt that has ended without a result. They may have failed,
+// and the next attempt must not wait for them.
+func (cl *Class) abandonTransfers(t *ready.Ticket, at *peer) {
+	if !t.Reads || len(cl.pl.transfers) == 0 {
+		return
+	}
+	for _, in := range cl.owner.Inputs(t, nil) {
+		if tr := cl.pl.transferOf(in.Object, at); tr != nil {
+			cl.pl.endTransfer(tr)
+		}
+	}
+}
+
+// forgetTransfers ends those that will never be reported, because their job or their receiver has gone.
+func (pl *Placer) forgetTransfers(isOver func(*transfer) bool) {
+	byObject := func(a, b raygo.ObjectID) int { return slices.Compare(a[:], b[:]) }
+	for _, id := range slices.SortedFunc(maps.Keys(pl.transfers), byObject) {
+		for _, tr := range slices.Clone(pl.transfers[id]) {
+			if isOver(tr) {
+				pl.endTransfer(tr)
+			}
+		}
+	}
+}
+
+// Transfers counts the objects that are known to be on their way to some peer.
+func (pl *Placer) Transfers() int { return len(pl.transfers) }
 
 // Dropped says that a peer, which may be this one, does not have an object and is not fetching it.
 func (pl *Placer) Dropped(peer string, id raygo.ObjectID) {

@@ -30,6 +30,10 @@ func (cl *Class) placePooled(fits bool) bool {
 	if unbound != nil && (cl.rebuildIfLost(unbound) || cl.placeAnywhere(unbound, fits)) {
 		return true
 	}
+	// A full store here refuses a source that went first, and admits a reader.
+	if n := po.anywhere.first(); fits && !cl.Shared() && n != nil && n.reads && cl.give(n.ticket, &cl.here) {
+		return true
+	}
 	if unbound == nil || cl.asking == nil {
 		for _, to := range free {
 			if n := cl.lastResortAt(to.peer); n != nil && cl.giveOwn(n, to) {
@@ -157,9 +161,12 @@ func (cl *Class) hasUseFor(p *peer) bool {
 // callSites has a call stand at the peers for which tasks wait. No round is needed, since nothing is compared.
 func (cl *Class) callSites() {
 	po := cl.pool
-	for range min(len(po.loaded), askAtMost) {
+	for i := 0; i < min(len(po.loaded), askAtMost); i++ {
 		cl.sitesCursor++
 		st := po.loaded[cl.sitesCursor%len(po.loaded)]
+		if st.len() == st.lacking.len { // The last prefetchOwn has stopped at its bound.
+			st.prefetchOwn()
+		}
 		if st.local.len > 0 && cl.mayCall(st.peer) && !cl.pauses(st.local.first()) {
 			cl.callAt(st.peer)
 		}

@@ -52,6 +52,9 @@ func (cl *Class) pick(own *taskQueue) *ready.Ticket {
 
 // hasFewReaders reports whether a source may go before first without piling up stored values.
 func (cl *Class) hasFewReaders(first *node) bool {
+	if first.reads && cl.storeIsCrowded(first) {
+		return false
+	}
 	if first.site == nil {
 		return float64(first.queue.readers) <= cl.clusterSlots()
 	}

@@ -218,6 +218,7 @@ func (pl *Placer) PeerDown(id string) {
 	}
 	delete(pl.peers, id)
 	pl.forgetCounts(p)
+	pl.forgetTransfers(func(tr *transfer) bool { return tr.to == p })
 	pl.peerOrder = slices.DeleteFunc(pl.peerOrder, func(q *peer) bool { return q == p })
 	for _, cl := range pl.classes {
 		cl.awaitHealthy(p)

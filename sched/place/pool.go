@@ -375,7 +375,11 @@ func (n *node) unfile() {
 	po.count(n, -1)
 	n.queue.remove(n)
 	n.site, n.arrival = nil, nil
-	if st != nil && st.len() == 0 {
+	if st == nil {
+		return
+	}
+	st.noteChange()
+	if st.len() == 0 {
 		last := len(po.loaded) - 1
 		po.loaded[st.loadedIndex], po.loaded[last].loadedIndex = po.loaded[last], st.loadedIndex
 		po.loaded = slices.Delete(po.loaded, last, last+1)

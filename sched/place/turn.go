@@ -206,6 +206,9 @@ func (cl *Class) SendAhead() {
 	if cl.AtLimit() {
 		return
 	}
+	if po := cl.pool; po != nil && po.placesChanged {
+		cl.reviewSites()
+	}
 	if po := cl.pool; po != nil && len(po.changed) > 0 {
 		cl.prepareSites()
 	}

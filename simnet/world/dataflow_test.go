@@ -209,3 +209,18 @@ func TestAnUnevenShuffleUsesAllLinks(t *testing.T) {
 		t.Errorf("it took %s and moved %d MiB; a good plan takes 1.5 s and moves 48", f.Makespan, f.Moved/mib)
 	}
 }
+
+func TestACancelledPrefetchHoldsNobodyUp(t *testing.T) {
+	b := newBuilder(2, slowLink)
+	b.define("load", pinnedTo("p1"))
+	b.define("step", pinnedTo("p2"))
+	blocks := b.loads("load", 3, 4*mib)
+	b.wait()
+	b.call("step", 50*ms, 0, b.call("step", ms, mib))
+	for _, i := range b.apply("step", 10*ms, 0, blocks)[:3] {
+		b.Tasks[i].CancelAt = 100 * ms
+	}
+	if f := b.measure(t, 1, Hosts(0, 1, 1)); f.Makespan > 3*time.Second {
+		t.Errorf("at most six transfers of 0.4 s took %s", f.Makespan)
+	}
+}
