@@ -121,8 +121,10 @@ type Config struct {
 	// Default 256 MiB; negative keeps none. A private peer has none.
 	HistorySize int64
 	// FilesDir is the directory below which jobs run, and what they write stays. Default: the data directory, or
-	// $TMPDIR if that is temporary or on a shared home.
+	// the user's default one for a private peer.
 	FilesDir string
+	// FilesDirTemporary says that neither FilesDir nor DataDir lasts. Files are then kept as those of a private peer.
+	FilesDirTemporary bool
 	// KeepFiles is how long those files stay after their job. Default 30 days.
 	KeepFiles time.Duration
 	// JobLog says how the logs of detached jobs are stored: JobLogWrite (the default), JobLogSync or

@@ -34,7 +34,7 @@ func (c *Config) Dirs() ([]string, error) {
 func lockDataDir(c *Config) (*datadir.Dir, error) {
 	d, err := datadir.Open(c.DataDir, c.Private)
 	if err == nil {
-		err = d.OpenShelves(c.FilesDir)
+		err = d.OpenShelves(c.FilesDir, c.FilesDirTemporary)
 	}
 	switch {
 	case err != nil:

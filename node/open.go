@@ -163,7 +163,7 @@ func (n *Node) openLauncher() (err error) {
 func (n *Node) secrets() []string {
 	hide := []string{n.dir.Path, n.cfg.Socket}
 	if n.cfg.FilesDir != "" {
-		hide = append(hide, n.dir.Shelf)
+		hide = append(hide, n.dir.NamedShelf())
 	}
 	// Hide only the store's own subdirectory: tasks may keep data in the spill directory.
 	for _, path := range []string{n.cfg.ClusterKeyFile, n.cfg.JoinFile, n.cfg.LoopbackDir, n.store.SpillPath()} {

@@ -208,7 +208,8 @@ func (n *Node) openJobs() {
 func (n *Node) openFiles() {
 	c := &n.cfg
 	cfg := jobfiles.Config{
-		Self: n.self.ID, Dir: n.dir.Shelf, LastingDir: n.dir.LastingShelf, Named: c.FilesDir != "",
+		Dir: n.dir.Shelf, LastingDir: n.dir.LastingShelf, OwnDir: n.dir.OwnShelf, TempDir: n.dir.TempShelf,
+		Self:      n.self.ID,
 		Retention: c.KeepFiles, Private: n.dir.Private, Transient: c.Transient || c.Client,
 		Simulated: c.Simulation != nil, Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Mesh: n.mesh,
 		Disk: n.disk, Registerer: n.registry, Logger: n.log,

@@ -14,11 +14,21 @@ const noteFilesWait = 3 * time.Second
 
 // noteFiles tells the user where the files are that the job has written into directories of its peers.
 func (s *attachment) noteFiles(job string) {
-	ctx, cancel := context.WithTimeout(context.Background(), noteFilesWait)
-	defer cancel()
-	var a ipc.FolderAnswer
 	q := &ipc.Query{Op: ipc.QueryFolders, Folders: &ipc.FolderAsk{Op: ipc.FolderNote, Job: job}}
-	if s.query(ctx, q, &a) == nil && a.Text != "" { // a peer that is gone, or of release 0.3.0, cannot say
-		fmt.Fprintln(os.Stderr, "(raygo)", a.Text)
+	for said := ""; ; {
+		ctx, cancel := context.WithTimeout(context.Background(), noteFilesWait)
+		var a ipc.FolderAnswer
+		err := s.query(ctx, q, &a)
+		cancel()
+		if err != nil { // a peer that is gone, or of release 0.3.0, cannot say
+			return
+		}
+		if a.Text != "" && a.Text != said {
+			fmt.Fprintln(os.Stderr, "(raygo)", a.Text)
+		}
+		if !a.More {
+			return
+		}
+		said = a.Text
 	}
 }

@@ -101,6 +101,8 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"disk space for the history of tasks, or off")
 	fs.StringVar(&n.FilesDir, "files-dir", "",
 		"`DIR` below which jobs run, and the files that they write stay (default the data directory)")
+	fs.BoolVar(&n.FilesDirTemporary, "files-dir-temporary", false,
+		"the system may empty --files-dir and --data-dir, so keep the files of jobs in ~/.local/share/raygo")
 	fs.DurationVar(&n.KeepFiles, "keep-files", n.KeepFiles, "how long the files that a job has written stay after it")
 	fs.Var(oneOf{&n.JobLog, []string{node.JobLogWrite, node.JobLogSync, node.JobLogOff}}, "job-log",
 		"how detached jobs are stored: write survives a kill of all peers, sync also a power cut")

@@ -144,3 +144,14 @@ func (f *Folder) RanInPlace() string {
 	}
 	return string(ranIn)
 }
+
+// Count counts the files of a listing and their bytes, as the record of a folder does.
+func Count(entries []ipc.FileEntry) (files int, bytes int64) {
+	for _, e := range entries {
+		if NameOf(e.Path) != "" {
+			files++
+			bytes += e.Size
+		}
+	}
+	return files, bytes
+}

@@ -15,9 +15,9 @@
 // # Where folders are
 //
 // They are in files in the peer's data directory, or in DIR/raygo-pUID with --files-dir DIR. Private
-// peers, and those of ray start and raygo up, use $TMPDIR/raygo-pUID. So does a peer with a shared
-// home, which keeps copies in its data directory. A job with a user of its own has
-// $TMPDIR/raygo-job-*.
+// peers, and those of ray start and raygo up, use kept in the user's data directory. If that is on a
+// shared home, or the user has moved $TMPDIR to another disk, jobs run in $TMPDIR/raygo-pUID. A job with
+// a user of its own runs in $TMPDIR/raygo-job-*. Both get a copy in the lasting place when they end.
 package jobdir
 
 import (

@@ -38,6 +38,11 @@ func LastRun(folders []ipc.JobFolder) (last *ipc.JobFolder) {
 
 // Note tells a user where the folders of one job are, and for how long. It is empty if they have no files.
 func Note(folders []ipc.JobFolder) string {
+	lasts := map[string]bool{}
+	for i := range folders {
+		f := &folders[i]
+		lasts[f.ID] = lasts[f.ID] || (!f.Temporary && f.Lacks == 0)
+	}
 	folders = Distinct(folders)
 	if len(folders) == 0 {
 		return ""
@@ -59,7 +64,9 @@ func Note(folders []ipc.JobFolder) string {
 		fmt.Fprintf(&places, "\n  and %d more folders: see 'raygo files %s'", len(folders)-maxNoted, folders[0].Job)
 	}
 	until := ""
-	if len(expiries) > 0 {
+	if slices.ContainsFunc(folders, func(f ipc.JobFolder) bool { return f.Temporary && !lasts[f.ID] }) {
+		until = " only in a temporary directory, which a reboot may empty (the peer's home is full or not writable)"
+	} else if len(expiries) > 0 {
 		until = " until " + slices.MinFunc(expiries, time.Time.Compare).Format(time.DateOnly)
 	}
 	return fmt.Sprintf("the job's files are kept%s; to copy them here: raygo fetch %s%s",

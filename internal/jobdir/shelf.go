@@ -76,6 +76,12 @@ func (s Shelf) add(about ipc.JobFolder, elsewhere string) (f Folder, err error) 
 	return f, nil
 }
 
+// Holds reports whether a folder is on this shelf with its files, and not only with a link to them.
+func (s Shelf) Holds(f *Folder) bool {
+	_, noLink := os.Readlink(filepath.Join(f.path, dirName))
+	return filepath.Dir(f.path) == s.Dir && noLink != nil
+}
+
 func (s Shelf) namesOf(job string) lockdir.Names { return lockdir.NamesIn(s.Dir, job+"-") }
 
 func makeDir(dir, elsewhere string) error {
@@ -213,7 +219,11 @@ const maxReserve = 10 << 30
 // or maxReserve. A disk that does not tell counts as endless.
 func (s Shelf) Room() (free, spare int64) {
 	var st unix.Statfs_t
-	if unix.Statfs(s.Dir, &st) != nil || st.Blocks == 0 {
+	err := unix.Statfs(s.Dir, &st)
+	if err != nil { // a shelf is made with its first folder
+		err = unix.Statfs(filepath.Dir(s.Dir), &st)
+	}
+	if err != nil || st.Blocks == 0 {
 		return math.MaxInt64, math.MaxInt64
 	}
 	block := uint64(st.Bsize)

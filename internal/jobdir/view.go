@@ -95,6 +95,7 @@ func (v *View) list(ctx context.Context, holders []*Reachable) (files map[string
 	files = map[string]File{}
 	gap := ""
 	interrupted := false
+	found := 0 // without the files in which raygo keeps notes
 	for _, in := range holders {
 		entries, err := in.Source.List(ctx)
 		if err != nil {
@@ -105,11 +106,19 @@ func (v *View) list(ctx context.Context, holders []*Reachable) (files map[string
 		for _, e := range entries {
 			if _, known := files[e.Path]; !known {
 				files[e.Path] = File{FileEntry: e, Name: NameOf(e.Path), In: in}
+				if NameOf(e.Path) != "" {
+					found++
+				}
 			}
 		}
 		if in.Lacks > 0 {
 			gap = cmp.Or(gap, fmt.Sprintf("%d of the %d files in %s have no copy, and that peer is out of reach",
 				in.Lacks, in.Files, in.Written))
+			continue
+		}
+		if missing := in.Files - found; missing > 0 && !in.Open {
+			gap = cmp.Or(gap, fmt.Sprintf("%d of the %d files in %s are missing: something else has deleted them",
+				missing, in.Files, in.Held))
 			continue
 		}
 		if in.Open && in.IsCopy() && !in.Final {

@@ -14,6 +14,7 @@ const (
 	// FolderFind asks all peers for the Folders of Job, or of all jobs if that is empty.
 	FolderFind = "find"
 	// FolderNote asks for a Text that says where the files of Job are. It waits only briefly for other peers.
+	// It is repeated while the answer has More: a private peer is then copying them to a lasting place.
 	FolderNote = "note"
 	// FolderOpen asks for the directory of the running Job at this peer, as Text.
 	FolderOpen = "open"
@@ -31,6 +32,10 @@ const (
 	FolderSave = "save"
 	// FolderOffer asks a peer to copy the asker's folder Offered. It is repeated while the answer has More.
 	FolderOffer = "offer"
+	// FolderRoom asks a peer for its Room, and how much it has Copied of the folder ID.
+	FolderRoom = "room"
+	// FolderRelease says that the asker wants to delete its copy Offered. It fails unless the original is safe.
+	FolderRelease = "release"
 )
 
 // FolderAsk is a question about the folders of jobs.
@@ -63,6 +68,8 @@ type FolderAnswer struct {
 	Copied int64 `cbor:"8,keyasint,omitempty"`
 	// BelongsTo is the identity of the folder's user. The asking peer checks it against its caller's rights.
 	BelongsTo string `cbor:"9,keyasint,omitempty"`
+	// Room is how many more bytes the peer takes for a copy.
+	Room int64 `cbor:"10,keyasint,omitempty"`
 }
 
 // JobFolder describes what one job has written at one peer, or a copy of that. It is also stored.
@@ -98,6 +105,8 @@ type JobFolder struct {
 	// Expires is when the folder is deleted: Retention after it was closed. It is zero for an original that is open.
 	Retention time.Duration `cbor:"23,keyasint,omitempty" json:"-"`
 	Expires   time.Time     `cbor:"14,keyasint,omitempty" json:"expires,omitzero"`
+	// Temporary says that the system may delete the folder sooner, and that its machine has no better place for it.
+	Temporary bool `cbor:"24,keyasint,omitempty" json:"temporary,omitempty"`
 
 	// Submitted says that the job is a submitted one, and Submitter is its Manifest.Submitter.
 	Submitted bool   `cbor:"15,keyasint,omitempty" json:"-"`

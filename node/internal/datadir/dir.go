@@ -50,9 +50,14 @@ type Dir struct {
 	Private bool // it is removed at Close
 	// Delegator is the data directory of the client that this peer acts as, or "".
 	Delegator string
-	// Shelf is where jobs run and their files stay. LastingShelf is the one in Path, or "" if that is Private.
-	Shelf, LastingShelf string
-	namedShelf          *lockdir.Shared // holds a Shelf that the user has named; may be nil
+	// Shelf is where jobs run: LastingShelf, which outlasts a reboot, or TempShelf, which may not. Either may be "".
+	Shelf, LastingShelf, TempShelf string
+	// OwnShelf is the one in Path, or "" if that is Private.
+	OwnShelf   string
+	namedShelf *lockdir.Shared // holds a Shelf that the user has named; may be nil
+	usersShelf *lockdir.Shared // holds keptDir; may be nil
+	// madeInHome has the directories that were made for keptDir, the deepest first.
+	madeInHome []string
 
 	named bool      // the user chose Path
 	lock  *dataLock // nil if Path is temporary
@@ -235,7 +240,7 @@ func (d *Dir) Close() {
 		_ = d.tempLock.Close()
 	}
 	d.lock.release()
-	d.namedShelf.Release()
+	d.releaseShelves()
 	d.user.close()
 }
 

@@ -73,6 +73,10 @@ func (s *Store) AnswerPeer(ctx context.Context, peer string, q *ipc.FolderAsk) (
 	case q.Op == ipc.FolderOffer && isPeer && q.Offered != nil:
 		q.Offered.Held.Peer = peer
 		return s.accept(q.Offered, q.Whole)
+	case q.Op == ipc.FolderRoom && isPeer:
+		return s.answerRoom(q), nil
+	case q.Op == ipc.FolderRelease && isPeer && q.Offered != nil:
+		return s.answerRelease(ctx, q.Offered)
 	case q.Op == ipc.FolderSave && isPeer:
 		return s.saveAt(ctx, peer, q)
 	}
@@ -125,8 +129,6 @@ func (s *Store) ask(ctx context.Context, q *ipc.FolderAsk) (*ipc.FolderAnswer, e
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
 	switch {
-	case q.Holder == s.Self && q.Op == ipc.FolderOffer:
-		return s.accept(q.Offered, q.Whole)
 	case q.Holder == s.Self:
 		return s.answerHere(ctx, keeper, q)
 	case s.Mesh == nil || !s.Mesh.IsLinked(q.Holder):
@@ -214,6 +216,9 @@ func noteSilent(found *ipc.FolderAnswer, errs map[string]error) {
 func (s *Store) note(ctx context.Context, caller member.Caller, job string) (*ipc.FolderAnswer, error) {
 	if j := s.runningJob(job); j == nil || j.Script != nil || s.Simulated {
 		return &ipc.FolderAnswer{}, nil
+	}
+	if s.Private && !s.keepBeforeEnd(job) {
+		return &ipc.FolderAnswer{More: true, Text: "copying the job's files to " + s.LastingDir}, nil
 	}
 	found, err := onlyFor(caller, job, s.find(ctx, job, noteWait))
 	if err != nil {

@@ -31,6 +31,9 @@ type Open struct {
 	end     context.CancelFunc
 	// holds counts those who have yet to call Release. Store.mu guards it.
 	holds int
+	// kept is closed when the copy that keepBeforeEnd has begun is done.
+	kept     chan struct{}
+	keepOnce sync.Once
 
 	mu     sync.Mutex // guards folder, and is held while its record is written
 	folder jobdir.Folder
@@ -47,7 +50,7 @@ func (s *Store) Hold(j *jobs.Job, elsewhere string) (*Open, error) {
 	}
 	about := ipc.JobFolder{
 		Job: j.ID.String(), JobName: j.Name, BelongsTo: j.BelongsTo, Cluster: s.Cluster,
-		Held: ipc.FolderPlace{Peer: s.Self}, Submitted: j.Script != nil,
+		Held: ipc.FolderPlace{Peer: s.Self}, Submitted: j.Script != nil, Temporary: s.LastingDir == "",
 	}
 	if about.Submitted {
 		about.Submitter = j.Script.Submitter
@@ -56,7 +59,7 @@ func (s *Store) Hold(j *jobs.Job, elsewhere string) (*Open, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make the job's directory: %w", err)
 	}
-	o := &Open{Dir: f.Held.Dir, store: s, key: key, holds: 1, folder: f}
+	o := &Open{Dir: f.Held.Dir, store: s, key: key, holds: 1, folder: f, kept: make(chan struct{})}
 	o.running, o.end = context.WithCancel(s.Loop.Context())
 	o.update(func(*jobdir.Folder) {})
 	s.mu.Lock()
@@ -170,6 +173,7 @@ func (o *Open) closeUnlessHeld() {
 		return
 	}
 	s.put(f)
+	o.keep()
 	if f.Submitted && s.Loop.Context().Err() == nil {
 		s.backUp(s.Loop.Context(), f)
 	}

@@ -23,6 +23,8 @@ const (
 	offerWait = time.Second // for a pull, before the offer is answered with "not yet"
 	maxPulls  = 8           // further offers get "not yet"
 	maxSyncs  = 16          // files that are synced at once, which lets a file system join their commits
+	// leastCopy is what a copy may take of any disk: the output and the smallest results.
+	leastCopy = 2 * jobdir.MaxOutput
 )
 
 // pull is a copy on its way here. It stays in the table until its result is told, or its place is needed.
@@ -47,8 +49,15 @@ func (p *pull) isDone() bool {
 
 // accept answers an offer. It starts to pull the folder, unless that is here already.
 func (s *Store) accept(offered *ipc.JobFolder, whole bool) (*ipc.FolderAnswer, error) {
-	if offered.Held.Peer != s.Self && s.isDraining() { // or two peers could leave their files with each other
+	if s.isDraining() { // or two peers could leave their files with each other
 		return nil, errors.New("it is leaving too")
+	}
+	s.mu.Lock()
+	mayGo := s.releasing == offered.ID
+	s.mu.Unlock()
+	if mayGo {
+		time.Sleep(offerWait)
+		return &ipc.FolderAnswer{More: true}, nil
 	}
 	if s.has(offered) {
 		return &ipc.FolderAnswer{}, nil
@@ -78,9 +87,12 @@ func (s *Store) isDraining() bool {
 
 // has reports whether an offer would add nothing to what is here.
 func (s *Store) has(offered *ipc.JobFolder) bool {
-	if _, ok := s.lookUp(s.originals, offered.ID); ok && offered.Held.Peer != s.Self {
-		return true
-	}
+	_, hasOriginal := s.lookUp(s.originals, offered.ID)
+	return hasOriginal || s.hasCopy(offered)
+}
+
+// hasCopy reports whether a whole copy of a folder is here, which is no older than that description.
+func (s *Store) hasCopy(offered *ipc.JobFolder) bool {
 	have, ok := s.lookUp(s.copies, offered.ID)
 	return ok && have.AsOf >= offered.AsOf && have.Lacks == 0
 }
@@ -147,7 +159,9 @@ func (s *Store) pull(ctx context.Context, offered *ipc.JobFolder, p *pull) error
 		failed = fmt.Errorf("its disk has no room for %q", jobdir.NameOf(lacking[len(chosen)].Path))
 	}
 	lacks := offered.Lacks + len(lacking) - got
-	if lacks == 0 { // until then, a checkpoint that the job has deleted may be the latest one here
+	// Until the copy is whole, a checkpoint that the job has deleted may be the latest one here. What a cleaner has
+	// taken from the original stays too.
+	if files, _ := jobdir.Count(theirs); lacks == 0 && (offered.Open || files >= offered.Files) {
 		failed = removeSurplus(&f, surplus, lacking)
 	}
 	return errors.Join(failed, s.record(f, lacks))
@@ -173,6 +187,7 @@ func (s *Store) describeCopy(f *jobdir.Folder, offered *ipc.JobFolder) {
 	f.Copied = own.Copied
 	f.LastCopy = own.LastCopy
 	f.Cluster = s.Cluster
+	f.Temporary = s.LastingDir == ""
 	if f.Expires.IsZero() {
 		f.Expires = time.Now().Add(cmp.Or(f.Retention, s.Retention))
 	}
@@ -212,7 +227,7 @@ func compare(ours, theirs []ipc.FileEntry) (lacking []*jobdir.Item, surplus map[
 // affordable returns as many of the first items as the disk has room for. Unless the copy is to be whole, they are
 // at most ipc.MaxJobFiles, and the job's copies here stay within ipc.MaxJobFileBytes. It adds their size to f.Copied.
 func (s *Store) affordable(f *jobdir.Folder, items []*jobdir.Item, whole bool) []*jobdir.Item {
-	_, bytes := s.forCopies.Room()
+	bytes := s.room(whole)
 	files := math.MaxInt
 	if !whole {
 		allowed := int64(ipc.MaxJobFileBytes)
@@ -222,7 +237,7 @@ func (s *Store) affordable(f *jobdir.Folder, items []*jobdir.Item, whole bool) [
 		bytes = min(bytes, allowed)
 		files = ipc.MaxJobFiles
 	}
-	bytes = max(bytes, 2*jobdir.MaxOutput) // the output and the smallest results fit any reserve
+	bytes = max(bytes, leastCopy)
 	for i, item := range items {
 		if i == files || item.Size > bytes {
 			return items[:i]

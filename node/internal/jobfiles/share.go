@@ -3,9 +3,11 @@ package jobfiles
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/raygo/raygo/internal/beat"
@@ -24,7 +26,9 @@ const (
 	awaitAtMost  = 72 * time.Hour // an idle peer stays so long for an absent submitter: over a weekend
 	// leaveWait bounds Leave for a peer whose files are in its data directory, where its next run finds them.
 	leaveWait = 5 * time.Minute
-	maxOffers = 3 // peers that are tried for one copy
+	maxOffers = 3       // peers that are tried for one copy
+	maxAsked  = 8       // peers that are asked for their room
+	roomStep  = 1 << 30 // disks whose room differs by less may count as equal
 )
 
 var errNoTaker = errors.New("no other peer stays")
@@ -37,7 +41,7 @@ func (s *Store) peers() []msg.PeerUp {
 }
 
 // takers lists the peers to offer a folder to, the best first.
-func (s *Store) takers(f *ipc.JobFolder) (ids []string) {
+func (s *Store) takers(ctx context.Context, f *ipc.JobFolder, whole bool) (ids []string) {
 	mayRestart := f.End == nil || f.End.Job.State == ipc.JobUnknown
 	rank := func(p msg.PeerUp) int {
 		switch {
@@ -53,13 +57,52 @@ func (s *Store) takers(f *ipc.JobFolder) (ids []string) {
 		return 2
 	}
 	peers := slices.DeleteFunc(s.peers(), func(p msg.PeerUp) bool { return p.Draining })
-	slices.SortFunc(peers, func(a, b msg.PeerUp) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Peer, b.Peer))
+	slices.SortFunc(peers, func(a, b msg.PeerUp) int { // each folder has its own order among equals
+		lotA, lotB := sha256.Sum256([]byte(f.ID+a.Peer)), sha256.Sum256([]byte(f.ID+b.Peer))
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), slices.Compare(lotA[:], lotB[:]))
+	})
+	peers = peers[:min(len(peers), maxAsked)]
+	size := f.Bytes
+	if !whole {
+		size = min(size, ipc.MaxJobFileBytes)
+	}
+	rooms := s.roomAt(ctx, peers, f.ID, size, whole)
+	slices.SortStableFunc(peers, func(a, b msg.PeerUp) int {
+		atA, atB := rooms[a.Peer], rooms[b.Peer]
+		shortA, shortB := max(0, size-atA.Copied-atA.Room), max(0, size-atB.Copied-atB.Room)
+		return cmp.Or(cmp.Compare(shortA, shortB), cmp.Compare(rank(a), rank(b)),
+			cmp.Compare(atB.Copied, atA.Copied), cmp.Compare(atB.Room/roomStep, atA.Room/roomStep))
 	})
 	for _, p := range peers[:min(len(peers), maxOffers)] {
 		ids = append(ids, p.Peer)
 	}
 	return ids
+}
+
+// roomAt asks peers how much they would take of a folder of that size. One that does not say, as one of 0.4.0, is taken
+// to have just enough room.
+func (s *Store) roomAt(
+	ctx context.Context, peers []msg.PeerUp, id string, size int64, whole bool,
+) map[string]*ipc.FolderAnswer {
+	ctx, cancel := context.WithTimeout(ctx, noteWait)
+	defer cancel()
+	rooms := map[string]*ipc.FolderAnswer{}
+	var asking sync.WaitGroup
+	for _, p := range peers {
+		room := &ipc.FolderAnswer{Room: size}
+		rooms[p.Peer] = room
+		if len(peers) == 1 || size <= leastCopy || !p.Features.Has(msg.FeatureFolders) {
+			continue
+		}
+		asking.Go(func() {
+			a, err := s.ask(ctx, &ipc.FolderAsk{Op: ipc.FolderRoom, Holder: p.Peer, ID: id, Whole: whole})
+			if err == nil {
+				room.Room, room.Copied = max(0, a.Room), a.Copied
+			}
+		})
+	}
+	asking.Wait()
+	return rooms
 }
 
 // backUp has a folder copied within the limits, or whole if the peer drains.
@@ -79,13 +122,11 @@ func (s *Store) share(ctx context.Context, f jobdir.Folder, whole bool) error {
 	if isEmpty(&f.JobFolder) || s.forgetIfGone(&f) {
 		return nil
 	}
-	if s.forCopies.Dir != s.Dir && !f.IsCopy() {
-		if err := s.offer(ctx, &f, s.Self, whole); err != nil {
-			s.Logger.Warn("copy the files of a job into the data directory", "job", f.Job, "err", err)
-		}
+	if !f.IsCopy() && (f.InUse() || f.Temporary) {
+		s.keep(ctx, f)
 	}
 	var failed error
-	for _, peer := range s.takers(&f.JobFolder) {
+	for _, peer := range s.takers(ctx, &f.JobFolder, whole) {
 		err := s.offer(ctx, &f, peer, whole)
 		if err == nil {
 			return nil
@@ -117,7 +158,7 @@ func (s *Store) offerOnce(ctx context.Context, f *jobdir.Folder, peer string, wh
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := s.tableOf(f)[f.ID]
-	if a.More || e == nil || e.InUse() || e.AsOf != f.AsOf || peer == s.Self {
+	if a.More || e == nil || e.InUse() || e.AsOf != f.AsOf {
 		return a, nil
 	}
 	e.delivered = e.delivered || peer == f.Submitter
@@ -129,7 +170,10 @@ func (s *Store) offerOnce(ctx context.Context, f *jobdir.Folder, peer string, wh
 
 // saveAt answers ipc.FolderSave.
 func (s *Store) saveAt(ctx context.Context, peer string, q *ipc.FolderAsk) (*ipc.FolderAnswer, error) {
-	f, ok := s.folder(q.ID)
+	f, ok := s.lookUp(s.originals, q.ID)
+	if !ok {
+		f, ok = s.lookUp(s.copies, q.ID)
+	}
 	if !ok {
 		return &ipc.FolderAnswer{}, nil // it was closed with nothing in it, or removed
 	}
@@ -170,7 +214,7 @@ func (s *Store) HandOver(ctx context.Context) (failed error) {
 func (s *Store) HasUnsaved() bool { return len(s.unsaved()) > 0 }
 
 // outlastsPeer reports whether the peer's files are in its data directory.
-func (s *Store) outlastsPeer() bool { return s.forCopies.Dir == s.LastingDir }
+func (s *Store) outlastsPeer() bool { return s.forCopies.Dir == s.OwnDir }
 
 // BeginLeaving stops all offers but those of Leave. A later copy that the peer's end cuts short would outrank the
 // whole one.

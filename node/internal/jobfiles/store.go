@@ -7,6 +7,8 @@
 //	answer.go    the questions of commands and other peers
 //	share.go     offering folders to peers that stay
 //	pull.go      copying an offered folder
+//	keep.go      copying a folder out of a temporary directory
+//	extra.go     the room for copies, and giving them up
 //	packs.go     the protocol of release 0.3.0
 package jobfiles
 
@@ -45,11 +47,12 @@ type Config struct {
 	Cluster string
 	// Dir is the shelf on which jobs run. The user's other peers may share it.
 	Dir string
-	// LastingDir is the shelf in this peer's data directory, or "" for a private peer. If it is not Dir, it takes the
-	// copies, and also gets one of each folder that is offered to others: that is how results reach a shared home.
+	// LastingDir is the shelf that outlasts a reboot, or "" if the machine has none. It takes the copies.
 	LastingDir string
-	// Named says that the user has chosen Dir. LastingDir is then only read.
-	Named bool
+	// OwnDir is the shelf in this peer's data directory, or "" for a private peer.
+	OwnDir string
+	// TempDir is a shelf on which earlier runs may have left folders, or "".
+	TempDir string
 	// Retention is how long a folder is kept after its job.
 	Retention time.Duration
 
@@ -81,6 +84,8 @@ type Store struct {
 
 	// opening is held while a folder is made for a job, so that the job gets only one.
 	opening sync.Mutex
+	// keeping is a lock that keep holds. Waiting for a mutex would stop virtual time in tests.
+	keeping chan struct{}
 
 	mu sync.Mutex // guards the rest, and what it points to
 	// originals and copies have the folders, and pulling the copies that are on their way, by the folders' IDs.
@@ -88,6 +93,8 @@ type Store struct {
 	copies    map[string]*entry
 	pulling   map[string]*pull
 	open      map[openKey]*Open
+	// releasing is the ID of the copy that may be deleted just now, or "". Offers of it must wait.
+	releasing string
 }
 
 // entry is a folder, with what this peer has learnt of its copies.
@@ -97,6 +104,8 @@ type entry struct {
 	delivered bool
 	// savedAt is a peer that has all of the closed folder, or "".
 	savedAt string
+	// releaseTried is when this peer last tried to give up its copy.
+	releaseTried time.Time
 }
 
 // New makes a Store, with the folders of earlier runs.
@@ -104,16 +113,16 @@ func New(cfg Config) *Store {
 	s := &Store{
 		Config: cfg, shelves: []jobdir.Shelf{{Dir: cfg.Dir, Retention: cfg.Retention}},
 		originals: map[string]*entry{}, copies: map[string]*entry{}, pulling: map[string]*pull{},
-		open: map[openKey]*Open{},
+		open: map[openKey]*Open{}, keeping: make(chan struct{}, 1),
 		expired: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_job_files_dropped_total", Help: "Folders of jobs that were deleted because they had expired.",
 		}),
 	}
-	s.forCopies = s.shelves[0]
-	if cfg.LastingDir != "" && cfg.LastingDir != cfg.Dir {
-		s.shelves = append(s.shelves, jobdir.Shelf{Dir: cfg.LastingDir, Retention: cfg.Retention})
-		if !cfg.Named {
-			s.forCopies = s.shelves[1]
+	s.forCopies = jobdir.Shelf{Dir: cmp.Or(cfg.LastingDir, cfg.Dir), Retention: cfg.Retention}
+	for _, dir := range []string{cfg.LastingDir, cfg.OwnDir, cfg.TempDir} {
+		shelf := jobdir.Shelf{Dir: dir, Retention: cfg.Retention}
+		if dir != "" && !slices.Contains(s.shelves, shelf) {
+			s.shelves = append(s.shelves, shelf)
 		}
 	}
 	cfg.Registerer.MustRegister(s.expired, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -146,7 +155,7 @@ func (s *Store) load() {
 			case err != nil:
 				s.Logger.Warn("the files of a job are left unused", "err", err)
 			case f.InUse():
-			case shelf.Dir == s.LastingDir, f.Held.Peer == s.Self, ofCluster:
+			case shelf.Dir == s.OwnDir, f.Held.Peer == s.Self, ofCluster:
 				if !f.IsCopy() {
 					f.Written.Peer = s.Self
 				}
@@ -209,9 +218,10 @@ func (s *Store) lookUp(table map[string]*entry, id string) (f jobdir.Folder, ok 
 	return f, ok && !s.forgetIfGone(&f)
 }
 
-// folder finds the original with an ID, or else its copy.
+// folder finds the original with an ID, or its copy. A whole copy comes first, since a cleaner may have been at the
+// original.
 func (s *Store) folder(id string) (jobdir.Folder, bool) {
-	if f, ok := s.lookUp(s.originals, id); ok {
+	if f, ok := s.lookUp(s.originals, id); ok && (f.InUse() || !s.hasCopy(&f.JobFolder)) {
 		return f, true
 	}
 	return s.lookUp(s.copies, id)
@@ -223,6 +233,7 @@ func (s *Store) Run(ctx context.Context) error {
 	defer delivering.Wait()
 	if s.Mesh != nil {
 		delivering.Go(func() { s.deliver(ctx) })
+		delivering.Go(func() { s.releaseCopies(ctx) })
 	}
 	var swept time.Time
 	for {
@@ -256,7 +267,9 @@ func (s *Store) sweep(ctx context.Context) {
 		}
 	}
 	for _, e := range s.entries("") {
-		s.forgetIfGone(&e.Folder)
+		if !s.forgetIfGone(&e.Folder) && !e.IsCopy() && !e.InUse() && ctx.Err() == nil {
+			s.keep(ctx, e.Folder) // a peer that was killed has not done so
+		}
 	}
 }
 
@@ -278,7 +291,7 @@ func (s *Store) checkRoom() error {
 	if s.Simulated || len(s.entries("")) == 0 {
 		return nil
 	}
-	for _, shelf := range s.shelves {
+	for _, shelf := range []jobdir.Shelf{s.shelves[0], s.forCopies} {
 		if free, spare := shelf.Room(); spare < 0 {
 			return fmt.Errorf("the disk of %s has only %d MiB free", shelf.Dir, free>>20)
 		}

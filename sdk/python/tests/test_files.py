@@ -3,11 +3,12 @@
 import json
 import os
 import re
+import shutil
 import sys
 from pathlib import Path
 
 import pytest
-from peers import Cluster, run, until, write
+from peers import Cluster, Peer, run, until, write
 from test_submit_process import output_of, raygo, submit
 
 AT_EACH_PEER = """
@@ -168,3 +169,57 @@ def test_an_error_names_the_rule_that_left_its_file_behind(tmp_path):
         output = output_of(peer, submit(peer, tmp_path, "job/main.py", "conf/small.yaml"), 1)
     assert re.search(r"lab/logger.py was not sent.*\.gitignore has the pattern 'log\*'", output), output
     assert re.search("conf/small.yaml was not sent.*--working-dir", output), output
+
+
+SAVES = """
+import raygo
+raygo.init(address="local", num_cpus=1, runtime_env={"working_dir": "."})
+raygo.get(raygo.remote(lambda: [open(name, "w").write(name) for name in "ab"]).remote())
+"""
+
+
+def save_on_private_peer(tmp_path):
+    """Returns the program's environment, and what it said."""
+    write(tmp_path, {"project/main.py": SAVES, "tmp/other": ""})
+    env = os.environ | {"TMPDIR": str(tmp_path / "tmp"), "XDG_DATA_HOME": str(tmp_path / "home")}
+    return env, run(sys.executable, "main.py", cwd=tmp_path / "project", env=env).stderr
+
+
+@pytest.mark.parametrize("shared_home", [False, True])
+def test_kept_files_outlast_tmpdir_and_fetch_misses_a_deleted_one(tmp_path, shared_home):
+    if shared_home:
+        write(tmp_path / "home/raygo", {"host": "another", "hosts/third/host": "third"})
+    env, said = save_on_private_peer(tmp_path)
+    assert "kept until" in said
+    assert any((tmp_path / "tmp").rglob("a")) == shared_home
+    job = re.search(r"raygo fetch (\w+)", said)[1]
+    shutil.rmtree(tmp_path / "tmp")
+    run("raygo", "fetch", job, "-o", tmp_path / "got", env=env)
+    assert tree(tmp_path / "got") == {"a": "a", "b": "b"}
+    next((tmp_path / "home").rglob("a")).unlink()
+    assert "1 of the 2 files" in run("raygo", "fetch", job, "-o", tmp_path / "again", env=env, ok=False).stderr
+
+
+def test_no_date_is_promised_without_a_lasting_place(tmp_path):
+    write(tmp_path, {"home": "a file"})
+    _, said = save_on_private_peer(tmp_path)
+    assert "only in a temporary directory" in said and "kept until" not in said
+
+
+@pytest.mark.long
+def test_the_copies_of_a_drain_go_when_its_peer_is_back_with_the_originals(tmp_path):
+    with Cluster() as cluster:
+        stays, restarts = cluster.add(cpus=0), cluster.add()
+        for name in ("damaged", "whole"):
+            script = f"""
+                raygo.init(runtime_env={{"working_dir": "{tmp_path}"}})
+                raygo.get(raygo.remote(lambda: open("{name}", "w").write("x")).remote())
+            """
+            stays.drive(tmp_path, script)
+        until(lambda: not any(row["open"] for row in folders(stays)))
+        restarts.stop()
+        damaged, whole = (next(stays.home.rglob(name)) for name in ("damaged", "whole"))
+        next(restarts.home.rglob("damaged")).unlink()
+        cluster.callback(Peer(restarts.home, [f"--bootstrap={stays.ready['addrs'][0]}"]).kill)
+        until(lambda: not whole.exists())
+        assert damaged.exists()  # the older copy was considered first

@@ -89,7 +89,7 @@ func (f *fetching) fetch(cmd *cobra.Command, kept *results.Kept, job string, pat
 	err := f.flags.Printer(cmd).Value(report, func(w io.Writer) { printFiles(w, report.Files) })
 	gapsMatter := len(paths) == 0 && !f.list
 	if err == nil && (len(report.Unreached) > len(view.Gaps) || (gapsMatter && len(view.Gaps) > 0)) {
-		return errors.New("some files were not fetched: the same command brings them once they can be reached")
+		return errors.New("some files were not fetched: the same command brings those that can be reached later")
 	}
 	return err
 }

@@ -32,7 +32,7 @@ func (s *State) saveFiles(ctx context.Context, notes io.Writer) (unsaved error) 
 	}
 	cannotAsk := func(err error) {
 		fmt.Fprintf(notes, "raygo: files that jobs wrote on the machines are not saved here (%v); "+
-			"each machine has its own in $TMPDIR/raygo-pUID\n", err)
+			"'raygo files' on each machine shows its own\n", err)
 	}
 	c, err := s.localPeer().dial(ctx)
 	if err != nil {

@@ -34,7 +34,7 @@ var otherCluster = []string{"RAYGO_CLUSTER_KEY", "RAYGO_JOIN", "RAYGO_JOIN_FILE"
 
 // machineScript is the shell script that runs a peer in a temporary folder, and deletes the folder
 // afterwards. Its format arguments are the variables to unset, the machine's name, the token and
-// the peer's flags. The files of jobs are beside that folder, and stay.
+// the peer's flags. The files of jobs stay: in the home, or beside that folder at a peer of 0.4.0.
 //
 // The shell survives a signal to all processes, so that it can clean up. The peer drains for less
 // than the 30 s that Slurm usually grants. The lock keeps systemd-tmpfiles out of the folder.
@@ -42,7 +42,7 @@ const machineScript = `[ -x "${peer:-}" ] || peer=raygo-peer
 unset %s
 [ -w "${TMPDIR:-}" ] || unset TMPDIR
 dir=$(mktemp -d "${TMPDIR:-/tmp}/%s.XXXXXX") || exit
-export RAYGO_FILES_DIR="${RAYGO_FILES_DIR:-${TMPDIR:-/tmp}}"
+[ -n "${RAYGO_FILES_DIR:-}" ] || export RAYGO_FILES_DIR="${TMPDIR:-/tmp}" RAYGO_FILES_DIR_TEMPORARY=true
 trap : TERM INT HUP
 exec 9<"$dir"; flock -sn 9 2>/dev/null
 cat >"$dir/token" <<'RAYGO_TOKEN'
@@ -74,7 +74,11 @@ func (s *State) script(name string, kept bool, token string) string {
 		flags[i] = provider.Quote(flags[i])
 	}
 	// This is no flag, because the machine may have a raygo-peer of 0.2.0.
-	return "export RAYGO_SCALED_BY=" + provider.Quote(s.Peer) + "\n" +
+	variables := "RAYGO_SCALED_BY=" + provider.Quote(s.Peer)
+	if s.Config.hasPeerFlag("--files-dir") {
+		variables += " RAYGO_FILES_DIR=." // The flag overrides it, and the script does not call it temporary.
+	}
+	return "export " + variables + "\n" +
 		fmt.Sprintf(machineScript, strings.Join(otherCluster, " "), name, token, strings.Join(flags, " "))
 }
 

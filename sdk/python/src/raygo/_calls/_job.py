@@ -13,6 +13,7 @@ from raygo.exceptions import RayError
 
 VARIABLE = "RAYGO_PYTHON_JOB"
 _NAMESPACE = "RAYGO_NAMESPACE"  # for the peer, which tells Go workers and later drivers
+_MORE = 7  # of a FolderAnswer
 _FOLDERS, _OP, _JOB, _TEXT = 31, 1, 2, 1  # fields of Query, FolderAsk and FolderAnswer of sdk/ipc
 
 after_init: list[Callable[[], object]] = []  # Tune stores with these what was registered before there was a job
@@ -62,10 +63,11 @@ def leave(session: Session) -> None:
             hook(session)
 
 
-def ask_of_files(session: Session, op: str, timeout: float) -> str:
-    """Return the Text of a FolderAnswer about the job. It is empty if the peer is gone, or of release 0.3.0."""
+def ask_of_files(session: Session, op: str, timeout: float) -> tuple[str, bool]:
+    """Return Text and More of a FolderAnswer about the job. A peer that is gone, or of release 0.3.0, has none."""
     try:
         answer = session.query("folders", timeout=timeout, fields={_FOLDERS: {_OP: op, _JOB: session.job}})
     except (RayError, OSError):
-        return ""
-    return str((answer or {}).get(_TEXT, ""))
+        return "", False
+    answer = answer or {}
+    return str(answer.get(_TEXT, "")), bool(answer.get(_MORE))

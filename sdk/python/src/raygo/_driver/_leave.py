@@ -62,7 +62,10 @@ def _unsafe(session: Session, why: str) -> RayError:
 
 def note_files(session: Session) -> None:
     """Tell the user where the files are that the job has written into directories of its peers."""
-    text = _job.ask_of_files(session, "note", _NOTE)
-    if text:
-        with contextlib.suppress(OSError, ValueError):  # a closed stream must not keep the job from ending
-            print(f"(raygo) {text}", file=sys.stderr)
+    said, more = "", True
+    while more:
+        text, more = _job.ask_of_files(session, "note", _NOTE)
+        if text and text != said:
+            with contextlib.suppress(OSError, ValueError):  # a closed stream must not keep the job from ending
+                print(f"(raygo) {text}", file=sys.stderr)
+        said = text

@@ -67,7 +67,7 @@ def _job_dir(job: str) -> str:
     if session.is_worker:  # of a peer of release 0.3.0
         return tempfile.gettempdir()
     with contextlib.suppress(OSError):  # the peer may be another user's, or in another container
-        folder = _job.ask_of_files(session, "open", _OPEN_WAIT)
+        folder = _job.ask_of_files(session, "open", _OPEN_WAIT)[0]
         if os.stat(folder).st_uid == os.geteuid():
             return folder
     return tempfile.mkdtemp(prefix="raygo-libraries-")

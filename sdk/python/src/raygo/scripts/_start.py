@@ -312,7 +312,7 @@ class _Peer:
         with open(lock, "w"), open(self.folder / "peer.log", "wb") as log:
             fcntl.flock(lock, fcntl.LOCK_EX)  # of several that start at once, one gets the default socket
             if not os.environ.get("RAYGO_FILES_DIR"):  # the files of jobs must outlast the data directory
-                settings.append(f"--files-dir={self.folder.parent}")
+                settings += [f"--files-dir={self.folder.parent}", "--files-dir-temporary"]
             settings += [f"--data-dir={self.folder}", f"--listen={self._listen_at(default_ip, port)}", *self._offer()]
             taken = _peer.dial_own(_peer.default_address())
             if taken:

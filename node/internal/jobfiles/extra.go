@@ -1,0 +1,142 @@
+package jobfiles
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/jobdir"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// A copy is extra while the peer that has its original is linked. Extra copies take at most as much of a disk as they
+// leave spare, so the oldest go when jobs fill it. One that was made for a drain goes when its peer is back.
+// No copy is deleted before that peer has confirmed that the original is safe.
+
+const (
+	releaseEvery = 2 * time.Second
+	releasePause = time.Minute // for a copy whose original was not confirmed
+)
+
+// extraCopies lists them, the oldest first. room is how many more bytes they may take, and may be negative.
+func (s *Store) extraCopies() (extra []entry, room int64) {
+	_, room = s.forCopies.Room()
+	for _, e := range slices.Backward(s.entries("")) {
+		if e.IsCopy() && e.Written.Peer != s.Self && s.Mesh.IsLinked(e.Written.Peer) {
+			extra = append(extra, e)
+			room -= e.Copied
+		}
+	}
+	return extra, room / 2
+}
+
+// room says how many more bytes this peer takes for a copy. One from a peer that leaves may be the last, so it gets all
+// that is spare.
+func (s *Store) room(whole bool) (bytes int64) {
+	if whole {
+		_, bytes = s.forCopies.Room()
+	} else {
+		_, bytes = s.extraCopies()
+	}
+	return bytes
+}
+
+// answerRoom answers ipc.FolderRoom.
+func (s *Store) answerRoom(q *ipc.FolderAsk) *ipc.FolderAnswer {
+	a := &ipc.FolderAnswer{Room: s.room(q.Whole)}
+	if f, ok := s.folder(q.ID); ok {
+		a.Copied = f.Copied
+		if !f.IsCopy() {
+			a.Copied = f.Bytes
+		}
+	}
+	return a
+}
+
+// releaseCopies deletes the extra copies that are needless or in the way, until ctx ends.
+func (s *Store) releaseCopies(ctx context.Context) {
+	for beat.Sleep(ctx, releaseEvery) && !s.IsLeaving() {
+		extra, room := s.extraCopies()
+		if len(extra) == 0 {
+			continue
+		}
+		stays := map[string]bool{}
+		for _, p := range s.peers() {
+			stays[p.Peer] = !p.Draining && p.Features.Has(msg.FeatureFolders)
+		}
+		for _, e := range extra {
+			inTheWay := room < 0 && e.Copied > leastCopy
+			forDrain := e.LastCopy && !s.Transient && e.Submitter != s.Self
+			if !inTheWay && !forDrain || !stays[e.Written.Peer] || time.Since(e.releaseTried) < releasePause {
+				continue
+			}
+			if s.release(ctx, &e.Folder, inTheWay) {
+				room += e.Copied
+			}
+		}
+	}
+}
+
+// release deletes a copy if its original is safe. The only backup of a submitted job must also be in the way.
+func (s *Store) release(ctx context.Context, f *jobdir.Folder, inTheWay bool) bool {
+	s.mu.Lock()
+	e, p := s.copies[f.ID], s.pulling[f.ID]
+	if e == nil || p != nil && !p.isDone() {
+		s.mu.Unlock()
+		return false
+	}
+	e.releaseTried = time.Now()
+	s.releasing = f.ID
+	s.mu.Unlock()
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.releasing = ""
+	}()
+	ctx, cancel := context.WithTimeout(ctx, 2*findWait)
+	defer cancel()
+	if f.Submitted && !inTheWay && !s.hasOtherBackup(ctx, f) {
+		return false
+	}
+	q := &ipc.FolderAsk{Op: ipc.FolderRelease, Job: f.Job, ID: f.ID, Holder: f.Written.Peer, Offered: &f.JobFolder}
+	if _, err := s.ask(ctx, q); err != nil {
+		return false
+	}
+	err := f.Remove()
+	s.Logger.Info("delete an extra copy of the files of a job", "job", f.Job, "original", f.Written, "err", err)
+	return s.forgetIfGone(f)
+}
+
+// hasOtherBackup reports whether a third peer has a copy that it will not give up for this one.
+func (s *Store) hasOtherBackup(ctx context.Context, f *jobdir.Folder) bool {
+	return slices.ContainsFunc(s.find(ctx, f.Job, findWait).Folders, func(other ipc.JobFolder) bool {
+		at := other.Held.Peer
+		isBackup := other.ID == f.ID && at != s.Self && at != f.Written.Peer && other.AsOf >= f.AsOf && other.Lacks == 0
+		return isBackup && (!other.LastCopy || at < s.Self || at == f.Submitter)
+	})
+}
+
+// answerRelease answers ipc.FolderRelease.
+func (s *Store) answerRelease(ctx context.Context, theirs *ipc.JobFolder) (*ipc.FolderAnswer, error) {
+	// This comes first: a drain that begins after the check below must offer the folder again.
+	s.mu.Lock()
+	for _, e := range []*entry{s.originals[theirs.ID], s.copies[theirs.ID]} {
+		if e != nil {
+			e.savedAt = ""
+		}
+	}
+	s.mu.Unlock()
+	f, ok := s.folder(theirs.ID)
+	lasts := ok && s.outlastsPeer() && s.forCopies.Holds(&f) && !s.Transient && !s.isDraining() && !s.IsLeaving()
+	if !lasts || f.Open || f.Lacks > 0 || f.AsOf < theirs.AsOf {
+		return nil, errors.New("the original may not last")
+	}
+	entries, err := jobdir.Source(f.Answer).List(ctx)
+	if files, bytes := jobdir.Count(entries); err != nil || files < theirs.Files || bytes < theirs.Bytes {
+		return nil, errors.New("the original has less than the copy")
+	}
+	return &ipc.FolderAnswer{}, nil
+}
