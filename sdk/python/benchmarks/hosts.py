@@ -19,7 +19,8 @@ from turns import Figures
 KIB = 1 << 10
 MIB = 1 << 20
 LINK = 5_000_000  # bytes a second, each way
-HEAD = "10.77.0.1:6379"
+PORT = 6379
+HEAD = f"10.77.0.1:{PORT}"
 
 
 def run(*words: str) -> None:
@@ -30,31 +31,46 @@ def on_host(host: int) -> list[str]:
     return ["nsenter", f"--net=/run/netns/host{host}"]
 
 
-def add_host(host: int, *role: str) -> None:
-    """Make a host with a slow link to the bridge, and start a node on it."""
-    address = f"10.77.0.{host + 1}"
-    slow = f"root tbf rate {LINK * 8} burst 128k latency 50ms"
+def address(host: int) -> str:
+    return f"10.77.0.{host + 1}"
+
+
+def add_switch() -> None:
+    run("mount", "-t", "tmpfs", "none", "/run")  # for the names of the namespaces
+    run("ip", "link", "add", "switch", "up", "type", "bridge")
+
+
+def add_host(host: int, link: int = LINK) -> None:
+    """Make a host whose link to the bridge carries so many bytes a second."""
+    slow = f"root tbf rate {link * 8} burst 128k latency 50ms"
     for line in (
         f"ip netns add host{host}",
         f"ip link add port{host} up master switch type veth peer eth0 netns host{host}",
-        f"ip -n host{host} address add {address}/24 dev eth0",
+        f"ip -n host{host} address add {address(host)}/24 dev eth0",
         f"ip -n host{host} link set lo up",
         f"ip -n host{host} link set eth0 up",
         f"tc qdisc add dev port{host} {slow}",
         f"tc -n host{host} qdisc add dev eth0 {slow}",
     ):
         run(*line.split())
-    run(*on_host(host), "ray", "start", f"--node-ip-address={address}", f"--object-store-memory={400 * MIB}", *role)
+
+
+def start_node(host: int, cpus: int, store: int, *options: str) -> None:
+    """Start a node on a host. That of host 0 is the head."""
+    role = [f"--address={HEAD}"] if host else ["--head", f"--port={PORT}", "--include-dashboard=false"]
+    offers = [f"--num-cpus={cpus}", f"--object-store-memory={store}"]
+    run(*on_host(host), "ray", "start", f"--node-ip-address={address(host)}", *role, *offers, *options)
 
 
 def build_network(hosts: int) -> None:
     from shapes import resources_of
 
-    run("mount", "-t", "tmpfs", "none", "/run")  # for the names of the namespaces
-    run("ip", "link", "add", "switch", "up", "type", "bridge")
-    add_host(0, "--head", "--port=6379", "--num-cpus=0", "--include-dashboard=false")
+    add_switch()
+    add_host(0)
+    start_node(0, 0, 400 * MIB)
     for node in range(hosts):
-        add_host(node + 1, f"--address={HEAD}", "--num-cpus=1", f"--resources={json.dumps(resources_of(node))}")
+        add_host(node + 1)
+        start_node(node + 1, 1, 400 * MIB, f"--resources={json.dumps(resources_of(node))}")
 
 
 def measure(hosts: int, only: str, quick: bool) -> Figures:

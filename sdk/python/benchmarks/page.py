@@ -1,7 +1,7 @@
 """Runs the benchmarks, and writes docs/reference/performance.md from their results and page.md.in.
 
 Each section's result is saved as soon as it is there. Name sections to measure only those again. It needs what the
-other scripts here need, and the `raygo` command.
+other scripts here need, and the `raygo` command. The section on graphs has what `graphs.py --page` has saved.
 """
 
 import argparse
@@ -14,16 +14,17 @@ import shlex
 import string
 import subprocess
 import sys
-import textwrap
 import time
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import graph_table
 import turns
+from turns import wrapped
 
 HERE = Path(__file__).resolve().parent
 PAGE = HERE.parents[2] / "docs/reference/performance.md"
-WIDTH = 120
+GRAPHS = re.compile(r"^## Graphs\n.*?(?=^## )", re.MULTILINE | re.DOTALL)
 
 OF_ONE_PEER = "^single.*(_sync|10000)|put_giga|^actor_calls_a?sync|^checkpoint_calls|first_result|idle_memory"
 OF_PEERS = "^remote_task(_sync|s_2)|^detached|owner|^join"
@@ -104,17 +105,21 @@ def measure(command: list[str]) -> str:
     return table_of(json.loads(output_of([*command, "--format", "json"])))
 
 
-def wrapped(text: str) -> str:
-    return textwrap.fill(text, WIDTH, break_long_words=False, break_on_hyphens=False)
-
-
 def render(machine: str, results: dict[str, Result], skipped: list[str]) -> str:
     """Fill in the template."""
     sections = dict.fromkeys(skipped, "This run left that out.")
     for name, result in results.items():
         sections[name] = wrapped(f"`{result.command}`") + "\n\n" + result.table
     template = string.Template((HERE / "page.md.in").read_text())
-    return template.substitute(sections, machine=wrapped(machine))
+    return template.substitute(sections, machine=wrapped(machine), graphs=graph_table.section(graph_table.saved()))
+
+
+def write_graphs() -> None:
+    """Write the page's section on graphs anew, and leave the rest."""
+    (template,) = GRAPHS.findall((HERE / "page.md.in").read_text())
+    section = string.Template(template).substitute(graphs=graph_table.section(graph_table.saved()))
+    before, after = GRAPHS.split(PAGE.read_text())
+    PAGE.write_text(before + section + after)
 
 
 def run_section(command: list[str], machine: str, file: Path) -> None:
@@ -160,10 +165,14 @@ def parse() -> argparse.Namespace:
     return args
 
 
+def use_own_commands() -> None:
+    """Put the commands of this interpreter's packages first on the path."""
+    os.environ["PATH"] = os.pathsep.join([os.path.dirname(sys.executable), *os.get_exec_path()])
+
+
 def main() -> None:
     args = parse()
-    # The commands must be those of this interpreter's package.
-    os.environ["PATH"] = os.pathsep.join([os.path.dirname(sys.executable), *os.get_exec_path()])
+    use_own_commands()
     machine = describe_machine()
     args.results.mkdir(parents=True, exist_ok=True)
     sections = commands(args)

@@ -19,13 +19,15 @@ import struct
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Iterable
+import textwrap
+from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 
 Figures = dict[str, tuple[float, int]]  # for each case, its seconds or bytes, and its calls if it is shown as a rate
 
 TITLES = {"raygo": "raygo", "raygo-without-sha": "without SHA", "ray": "Ray"}
 NO_SHA = "cpu.sha2=off" if platform.machine() == "aarch64" else "cpu.sha=off"  # for GODEBUG
+WIDTH = 120
 EPILOG = "Run it on a machine that does nothing else."
 
 
@@ -36,12 +38,12 @@ def count(text: str) -> int:
     return int(text)
 
 
-def parser(description: str | None) -> argparse.ArgumentParser:
+def parser(description: str | None, systems: Collection[str] = TITLES) -> argparse.ArgumentParser:
     """Return a parser with the options of every benchmark."""
-    installed = [system for system in TITLES if importlib.util.find_spec(system)]
+    installed = [system for system in systems if importlib.util.find_spec(system)]
     made = argparse.ArgumentParser(description=description, epilog=EPILOG)
     made.add_argument("--turns", type=count, default=3, help="of each system (default 3)")
-    made.add_argument("--systems", nargs="+", choices=TITLES, default=installed, help="(default those installed)")
+    made.add_argument("--systems", nargs="+", choices=systems, default=installed, help="(default those installed)")
     made.add_argument("--quick", action="store_true", help="use tiny sizes, only to check that everything works")
     for of_one_turn in ("--system", "--part", "--folder"):
         made.add_argument(of_one_turn, help=argparse.SUPPRESS)
@@ -78,6 +80,10 @@ def compare(
                 ratio = round(statistics.median(amounts["ray"]) / statistics.median(amounts["raygo"]), 1)
                 cells.append(f"**{ratio}×**" if ratio < 1 else f"{ratio}×")
             print(row(cells), flush=True)
+
+
+def wrapped(text: str) -> str:
+    return textwrap.fill(text, WIDTH, break_long_words=False, break_on_hyphens=False)
 
 
 def row(cells: list[str]) -> str:
