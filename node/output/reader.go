@@ -94,7 +94,7 @@ func (r *Reader) Next() ([]byte, error) {
 		}
 		r.done[s.file.name()] = from + int64(len(b))
 		if s.file.old && from+int64(len(b)) == s.file.size && b[len(b)-1] != '\n' {
-			b = append(b, '\n') // the peer died within this line
+			b = slices.Concat(b, []byte{'\n'}) // the peer died within this line
 		}
 		return b, nil
 	}
