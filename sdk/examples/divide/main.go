@@ -25,12 +25,10 @@ func init() { Sort = raygo.Func1(mergeSort) }
 // much as sorting a thousand numbers; this is a hundred times that.
 const cutOff = 100_000
 
-// mergeSort sorts a copy, because a large argument is read-only shared memory.
 func mergeSort(ctx context.Context, xs []int64) ([]int64, error) {
 	if len(xs) <= cutOff {
-		sorted := slices.Clone(xs)
-		slices.Sort(sorted)
-		return sorted, nil
+		slices.Sort(xs)
+		return xs, nil
 	}
 	// The halves run in other processes. This task gives up its CPU while it waits for them, so the
 	// recursion works on any number of cores.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"unique"
 )
 
 // Order has what the job needs of a row of orders-*.csv: id, customer, date, cents.
@@ -34,7 +35,7 @@ func parseOrder(fields []string) (Order, error) {
 
 func parseCustomer(fields []string) (Customer, error) {
 	id, err := strconv.ParseInt(fields[0], 10, 64)
-	return Customer{id, fields[3]}, err
+	return Customer{id, unique.Make(fields[3]).Value()}, err // The field itself would keep its whole line alive.
 }
 
 // findTables returns absolute paths, because workers on other machines have another working directory.
