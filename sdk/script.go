@@ -25,6 +25,7 @@ import (
 
 // The task's worker serves before main, so that none of the program's code runs twice there.
 func init() {
+	requireWorkingDir()
 	if os.Getenv(WorkerEnv) != "" && isScript() {
 		Func1(runScript)
 		ServeIfWorker()

@@ -30,8 +30,8 @@ func WorkingDir(dir string, excludes ...string) InitOption {
 	}
 }
 
-// A worker must not run its tasks among other files than they expect.
-func init() {
+// requireWorkingDir ends a worker that would run its tasks among other files than they expect.
+func requireWorkingDir() {
 	if os.Getenv(WorkerEnv) != "" && os.Getenv(ipc.WorkingDirVariable) == ipc.WorkingDirWanted {
 		complain(errors.New("a working directory needs raygo 0.5.0 at this peer and at the driver's: upgrade them"))
 		os.Exit(1)
