@@ -96,7 +96,8 @@ func TestManySmallValuesGoToDisk(t *testing.T) {
 	gate := filepath.Join(dir, "open")
 	late := onceThere.Remote(ctx, gate)
 	var sums []raygo.Ref[int]
-	for range n {
+	for i := range n {
+		b[0], b[1] = byte(i), byte(i>>8) // Equal arguments would be stored once.
 		sums = append(sums, bothLengths.RemoteArgs(ctx, late, raygo.Val(b)))
 	}
 	if u := p.Account().Store; u.SpilledEver == was {
