@@ -52,6 +52,8 @@ type Advert struct {
 	Renews bool `cbor:"20,keyasint,omitempty"`
 	// Client is set by a member that offers nothing. Its advert is passed on only if it lets its links rest.
 	Client *Client `cbor:"21,keyasint,omitempty"`
+	// Host is the name of the peer's machine, for people.
+	Host string `cbor:"22,keyasint,omitempty"`
 
 	later map[uint64]cbor.RawMessage // fields of a later version, which the signature also covers
 }

@@ -33,7 +33,7 @@
 //	storage      programs memo joblog internal/datadir internal/disk internal/saved
 //	network      mesh host link wire member fetch internal/identity internal/socket
 //	observation  inspect history archive output timeline usage tracing otlp dashboard
-//	             internal/httpport internal/appmetrics
+//	             internal/httpport internal/appmetrics internal/accounting
 //
 // Package internal/rigs/archtest of this module reads both lists, and holds the imports to them.
 //

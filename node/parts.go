@@ -79,7 +79,7 @@ func (n *Node) openParts(known *mesh.Known) error {
 	})
 	n.registry.MustRegister(linesDropped)
 	n.fetcher = fetch.New(n.ctx, fetch.Config{
-		Self: n.self.ID, Store: n.store, Mesh: n.mesh, Loop: n.loop, Brought: n.book.Brought, Logger: n.log,
+		Self: n.self.ID, Store: n.store, Mesh: n.mesh, Loop: n.loop, Bringing: n.book.Bringing, Logger: n.log,
 		Disk: n.saved,
 	})
 	n.remotes = remotes.New(remotes.Config{
@@ -147,6 +147,7 @@ func (n *Node) openMesh(handler mesh.Handler, known *mesh.Known) (err error) {
 		Advert: gossip.Advert{
 			Peer: n.self.ID, Labels: c.Labels, Platform: jobs.Platform, Tier: workers.Tier(n.launcher),
 			Version: Version, HTTP: n.port.Addr, Pythons: n.pythons.Versions(), Transient: c.Transient,
+			Host: n.machine.Hostname,
 		},
 	}
 	if n.saved != nil {

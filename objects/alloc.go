@@ -107,6 +107,7 @@ func (s *Store) allocMemory(ctx context.Context, id raygo.ObjectID, size uint64,
 	if err != nil {
 		return nil, err
 	}
+	defer s.stall(id.Job())()
 	select {
 	case <-w.done:
 		return w.got, w.err

@@ -118,6 +118,7 @@ func (s *Store) enqueuePin(ids []raygo.ObjectID, mayOverflow bool) (*pinWait, []
 // waitPin waits for a queued Pin. Only ctx limits the wait for admission. After that, the Pin fails
 // if an object still has no range after PutWait.
 func (s *Store) waitPin(ctx context.Context, w *pinWait) ([]Extent, error) {
+	defer s.stall(w.job.id)()
 	admitted, timeout := w.admitted, (<-chan time.Time)(nil)
 	for {
 		select {

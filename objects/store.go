@@ -26,6 +26,9 @@ type Store struct {
 	spiller *spiller    // writes objects to disk, and reads them back
 
 	drafts atomic.Uint32 // how many IDs Draft has handed out
+
+	// stalled counts the calls of each job that wait for the disk. mu guards it.
+	stalled map[raygo.JobID]int
 }
 
 // shared is what the parts of a Store have in common: settings, the disk and one lock.

@@ -87,25 +87,33 @@ func (c *Core) Faults(now time.Time) []executor.Fault { return c.exec.Faults(now
 // Demands lists what waits for a place, by job and in the order in which the classes were defined.
 func (c *Core) Demands() (all []executor.Demand) {
 	for _, j := range c.sortedJobs() {
-		all = append(all, j.groupDemands()...)
-		if j.run.Waiting() == 0 {
-			continue
-		}
-		for _, cl := range j.classes {
-			d := cl.run.Demand(cl.backlog())
-			d.Count -= cl.own.Resting()
-			if cl.placed != nil {
-				d.Count = min(d.Count, cl.placed.MayStart())
-			}
-			if d.Count == 0 || cl.spec.Options.Group != nil { // more machines would not help the latter
-				continue
-			}
-			d.Shape = Shape(&cl.spec.Options)
-			if cl.placed != nil {
-				d.Infeasible = cl.placed.Infeasible()
-			}
+		for _, d := range j.demands() {
+			d.Job = j.id
 			all = append(all, d)
 		}
+	}
+	return all
+}
+
+func (j *jobHere) demands() []executor.Demand {
+	all := j.groupDemands()
+	if j.run.Waiting() == 0 {
+		return all
+	}
+	for _, cl := range j.classes {
+		d := cl.run.Demand(cl.backlog())
+		d.Count -= cl.own.Resting()
+		if cl.placed != nil {
+			d.Count = min(d.Count, cl.placed.MayStart())
+		}
+		if d.Count == 0 || cl.spec.Options.Group != nil { // more machines would not help the latter
+			continue
+		}
+		d.Shape = Shape(&cl.spec.Options)
+		if cl.placed != nil {
+			d.Infeasible = cl.placed.Infeasible()
+		}
+		all = append(all, d)
 	}
 	return all
 }

@@ -17,6 +17,8 @@ type ObjectView struct {
 	TaskPins  int
 	Contained int
 	Function  string
+	// Holders are the peers that have the bytes of a stored value.
+	Holders []string
 }
 
 // MadeByPut is the Function of objects that no task returned.
@@ -25,6 +27,10 @@ const MadeByPut = "raygo.Put"
 func (v *ObjectView) show(o *job.Object) {
 	v.ID, v.Value, v.Function = o.ID, o.Value, o.Function()
 	v.Refs, v.TaskPins, v.Contained = int(o.Refs), int(o.TaskPins), int(o.Contained)
+	v.Holders = nil
+	if o.Bytes() != nil {
+		v.Holders = o.Bytes().Source().Holders
+	}
 	if o.Put {
 		v.Function = MadeByPut
 	}

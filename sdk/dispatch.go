@@ -70,6 +70,9 @@ func (s *attachment) handle(t ipc.Type, p []byte) error {
 		}
 		return errorOf(&f)
 	default:
+		if t == ipc.TypeStack && len(p) > 0 {
+			return s.startProfile(p)
+		}
 		if s.worker != nil {
 			return s.worker.handle(t, p)
 		}

@@ -99,7 +99,7 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 	group("look",
 		lookcmd.Status(s), lookcmd.Dashboard(s), lookcmd.Report(s), lookcmd.Top(s),
 		lookcmd.Summary(s), lookcmd.List(s), lookcmd.Get(s), lookcmd.Explain(s),
-		lookcmd.Logs(s), debugcmd.Stack(s), lookcmd.Timeline(s), lookcmd.Memory(s),
+		lookcmd.Logs(s), debugcmd.Stack(s), debugcmd.JobProfile(s), lookcmd.Timeline(s), lookcmd.Memory(s),
 		debugcmd.Metrics(s), lookcmd.Ready(s))
 	group("act",
 		jobcmd.Cancel(s), jobcmd.Recover(s), debugcmd.Replay(s), debugcmd.Debug(s),

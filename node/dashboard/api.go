@@ -33,6 +33,7 @@ func (s *server) routes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /api/actors", list[ipc.ActorRow](s, ipc.QueryActors))
 	mux.HandleFunc("GET /api/placement_groups", list[ipc.GroupRow](s, ipc.QueryGroups))
 	mux.HandleFunc("GET /api/jobs", list[ipc.JobRow](s, ipc.QueryJobs))
+	mux.HandleFunc("GET /api/job/{id}", list[ipc.JobRow](s, ipc.QueryJobs))
 	mux.HandleFunc("GET /api/tasks", list[ipc.TaskRow](s, ipc.QueryTasks))
 	mux.HandleFunc("GET /api/objects", list[ipc.ObjectRow](s, ipc.QueryObjects))
 	mux.HandleFunc("GET /api/object/{id}", list[ipc.ObjectRow](s, ipc.QueryObject))
@@ -72,6 +73,9 @@ func asked(r *http.Request, op string) (*ipc.Query, error) {
 		if job != "" {
 			q.Filters = append(q.Filters, "job_id="+job)
 		}
+	}
+	if op == ipc.QueryJobs && q.ID != "" {
+		q.Filters, q.ID, q.Detail = []string{"job_id=" + q.ID}, "", true
 	}
 	if op == ipc.QuerySummary {
 		q.ID, q.Detail = "objects", true

@@ -82,7 +82,7 @@ func (r *recorder) add(path, what string, v any, err error) bool {
 
 func (r *recorder) record(ctx context.Context, job string) error {
 	of := []string{"job_id=" + job}
-	jobs, err := rows[ipc.JobRow](ctx, r.src, &ipc.Query{Op: ipc.QueryJobs, Filters: of})
+	jobs, err := rows[ipc.JobRow](ctx, r.src, &ipc.Query{Op: ipc.QueryJobs, Filters: of, Detail: true})
 	if err != nil {
 		return err
 	}
@@ -95,6 +95,7 @@ func (r *recorder) record(ctx context.Context, job string) error {
 		return raygo.Fail(raygo.CodeRefused, "there is no job %s; 'raygo list jobs' has those that are known", job)
 	}
 	r.add("api/jobs", "the job", jobs, nil)
+	r.add("api/job/"+job, "Where the time went", jobs, nil)
 	if j := jobs.Rows[0]; j.Ended.IsZero() {
 		r.lack("The job was still running, so later events are missing")
 	}

@@ -22,7 +22,7 @@ func (f *Fetcher) Arguments(e *msg.Fetch) {
 		f.Loop.Later(&msg.ArgsReady{Task: e.Task, Award: e.Award})
 		return
 	}
-	ctx, cancel := context.WithCancel(f.ctx)
+	ctx, cancel := context.WithCancel(forTask(f.ctx, e.Task))
 	args.cancel = cancel
 	order := *e
 	if !f.watching {

@@ -13,7 +13,6 @@ import (
 	"context"
 	"log/slog"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -46,9 +45,9 @@ type Config struct {
 	Mesh  *mesh.Mesh // nil for a peer that works alone
 	Disk  *saved.Dir // nil for a peer that keeps detached jobs in memory only
 	Loop  Loop
-	// Brought is told of each object that came from another peer.
-	Brought func(id raygo.ObjectID, bytes uint64, since time.Time)
-	Logger  *slog.Logger
+	// Bringing is told of each transfer from another peer: see history.Book.Bringing.
+	Bringing func(id raygo.ObjectID, from string, task raygo.TaskID, awaited bool) (end func(bytes uint64))
+	Logger   *slog.Logger
 }
 
 // Fetcher gets objects for one peer.

@@ -29,7 +29,7 @@ func (f *Fetcher) Prefetch(e *msg.Prefetch) {
 		return
 	}
 	f.Loop.Go(func() {
-		got, _, _ := f.bringAbsent(f.ctx, sources) // The task's own fetch reports what is missing.
+		got, _, _ := f.bringAbsent(forTask(f.ctx, e.Task), sources) // The task's own fetch reports what is missing.
 		f.prefetching.Release(size)
 		if e.Awaited {
 			f.reportPresence(awaited...)

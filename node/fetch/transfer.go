@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/objects/swarm"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -20,6 +21,13 @@ const manyHolders = 5
 // makerPatience is how long a silent maker is waited for, if other peers have the object too.
 const makerPatience = 600 * time.Millisecond
 
+type taskKey struct{}
+
+// forTask marks the transfers under a context as those of a task's arguments, for the peer's history.
+func forTask(ctx context.Context, task raygo.TaskID) context.Context {
+	return context.WithValue(ctx, taskKey{}, task)
+}
+
 // transfer fetches an object from other peers: directly if it can, and otherwise from any holder.
 func (f *Fetcher) transfer(ctx context.Context, src *msg.Source, p swarm.Priority) error {
 	want := f.want(src, p)
@@ -28,7 +36,10 @@ func (f *Fetcher) transfer(ctx context.Context, src *msg.Source, p swarm.Priorit
 		return err
 	}
 	defer leave()
-	began := time.Now()
+	var received uint64
+	task, _ := ctx.Value(taskKey{}).(raygo.TaskID)
+	end := f.Bringing(src.Object, want.Maker, task, p != swarm.ForCopy)
+	defer func() { end(received) }()
 	if f.mayBelieve(src, want.Maker) {
 		want.Direct = true
 		want.Find = nil
@@ -50,7 +61,7 @@ func (f *Fetcher) transfer(ctx context.Context, src *msg.Source, p swarm.Priorit
 	if err != nil || got.Present {
 		return err
 	}
-	f.Brought(src.Object, src.Size, began)
+	received = src.Size
 	if !got.CID.Defined() {
 		got.CID = want.CID
 	}

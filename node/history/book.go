@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/accounting"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -33,6 +34,10 @@ const (
 // Book is a peer's memory of what its tasks did: attempts that ended, spans,
 // progress. All of it is bounded: the oldest goes first.
 type Book struct {
+	// Accounts has what jobs have used, and where their time went.
+	Accounts    *accounting.Ledger
+	jobsChanged chan struct{}
+
 	mu        sync.Mutex // guards all below
 	attempts  attempts
 	tallies   tallies
@@ -88,6 +93,7 @@ type Span struct {
 // NewBook returns an empty book that keeps the given number of ended attempts.
 func NewBook(attempts int) *Book {
 	return &Book{
+		Accounts: accounting.NewLedger(), jobsChanged: make(chan struct{}, 1),
 		awaits:   map[raygo.TaskID][]string{},
 		progress: map[raygo.TaskID]ipc.Note{}, peers: map[string]*string{}, runs: map[string]uint64{},
 		attempts: newAttempts(attempts), spans: ring[Span]{limit: maxSpans},

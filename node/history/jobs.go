@@ -18,6 +18,7 @@ func (b *Book) Belongs(id raygo.JobID, identity string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.whose[id] = &belonging{identity: identity, live: true}
+	b.signalJobsChanged()
 }
 
 // Left notes that a job has ended here. Its identity is kept for later questions.
@@ -27,6 +28,7 @@ func (b *Book) Left(id raygo.JobID) {
 	if w := b.whose[id]; w != nil {
 		w.live = false
 	}
+	b.signalJobsChanged()
 	old, gone := b.over.add(id)
 	if w := b.whose[old]; gone && w != nil && !w.live { // it may have come here again
 		delete(b.whose, old)

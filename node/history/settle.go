@@ -32,10 +32,8 @@ func (b *Book) Settle(end *ipc.JobRow) {
 		}
 		r.State, r.Reason, r.ExitCode, r.Ended, r.PeerID = end.State, end.Reason, end.ExitCode, end.Ended, end.PeerID
 		r.Tasks, r.Finished, r.Failed, r.Stopped = end.Tasks, end.Finished, end.Failed, end.Stopped
-		if b.wake != nil {
-			b.jobNews = append(b.jobNews, jobNews{id: id, row: *r, counts: b.countsOf(id), settles: true})
-			b.wakeArchiver()
-		}
+		r.CPUSeconds, r.GPUSeconds, r.Breakdown = end.CPUSeconds, end.GPUSeconds, end.Breakdown
+		b.rearchive(id, r)
 	})
 }
 

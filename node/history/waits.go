@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -23,6 +24,9 @@ type Wait struct {
 type Transfer struct {
 	Object            raygo.ObjectID
 	Bytes, Start, End int64
+	// From is the peer that was asked first. Task is the task that needed the object, or zero.
+	From string
+	Task raygo.TaskID
 }
 
 // Waited notes that a task waited from since, in Unix nanoseconds, until now.
@@ -32,18 +36,49 @@ func (b *Book) Waited(task raygo.TaskID, pid int, since int64) {
 	b.waits.add(Wait{Task: task, PID: int32(pid), Start: since, End: time.Now().UnixNano()})
 }
 
-// Brought notes an object that came here from another peer.
-func (b *Book) Brought(id raygo.ObjectID, bytes uint64, since time.Time) {
+// Bringing notes that an object is on its way from another peer. awaited is false for a spare copy. Call end with the
+// object's size, or with 0 if it has not come.
+func (b *Book) Bringing(id raygo.ObjectID, from string, task raygo.TaskID, awaited bool) (end func(bytes uint64)) {
+	t := Transfer{Object: id, From: from, Task: task, Start: time.Now().UnixNano()}
+	account := func(int64) {}
+	if awaited {
+		account = b.Accounts.Transfer(id.Job(), from)
+	}
+	return func(bytes uint64) {
+		t.Bytes, t.End = int64(bytes), time.Now().UnixNano()
+		account(b.addTransfer(&t))
+	}
+}
+
+// addTransfer records a transfer, and returns its bytes unless another caller has recorded it already.
+func (b *Book) addTransfer(t *Transfer) int64 {
+	if t.Bytes == 0 {
+		return 0
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	start := since.UnixNano()
-	for _, t := range b.transfers.backward() {
-		if t.End < start {
+	for _, other := range b.transfers.backward() {
+		if other.End < t.Start {
 			break
 		}
-		if t.Object == id { // another caller has recorded the same transfer
-			return
+		if other.Object == t.Object {
+			other.Start = min(other.Start, t.Start)
+			return 0
 		}
 	}
-	b.transfers.add(Transfer{Object: id, Bytes: int64(bytes), Start: start, End: time.Now().UnixNano()})
+	b.transfers.add(*t)
+	return t.Bytes
+}
+
+// FetchedFor returns the time from the start of the first transfer for a task to the end of the last, and their bytes.
+func (b *Book) FetchedFor(task raygo.TaskID) (took time.Duration, bytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var start, end int64
+	b.transfers.each(func(t *Transfer) {
+		if t.Task == task {
+			start, end, bytes = min(cmp.Or(start, t.Start), t.Start), max(end, t.End), bytes+t.Bytes
+		}
+	})
+	return time.Duration(end - start), bytes
 }

@@ -140,6 +140,9 @@ func (*ended) Jobs() map[raygo.JobID]bool               { return nil }
 func (*ended) Owner(raygo.JobID) (string, bool)         { return "", false }
 func (*ended) JobRow(*sched.JobView) (ipc.JobRow, bool) { return ipc.JobRow{}, false }
 func (*ended) Linked() map[string]bool                  { return nil }
+func (*ended) Offers() []msg.PeerUp                     { return nil }
+func (*ended) BareRow(raygo.JobID) ipc.JobRow           { return ipc.JobRow{} }
+func (*ended) Warn(raygo.JobID, string)                 {}
 
 // maxBegun bounds the unfinished tasks that the archive lists one by one.
 const maxBegun = 1_000

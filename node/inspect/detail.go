@@ -60,7 +60,7 @@ func childrenOf(task *ipc.TaskRow) *ipc.Query {
 // whose arguments the history keeps for raygo replay. kept may be nil. The caller holds in.state.
 func (in *Inspector) objectKnown(id raygo.ObjectID, kept *msg.Ended) ipc.ObjectRow {
 	if v, ok := in.core.Object(id); ok {
-		r := in.objectRow(&v)
+		r := in.objectRow(&v, nil)
 		r.Holders = in.core.HoldersOf(id)
 		return r
 	}
@@ -112,6 +112,9 @@ func joinDetails(d, o *ipc.TaskDetail) *ipc.TaskDetail {
 	}
 	d.Attempts = mergeTasks(append(d.Attempts, o.Attempts...))
 	slices.SortStableFunc(d.Attempts, func(a, b ipc.TaskRow) int { return cmp.Compare(a.Attempt, b.Attempt) })
+	if o.Fetched > d.Fetched {
+		d.Fetched, d.FetchedBytes = o.Fetched, o.FetchedBytes
+	}
 	d.Bids = append(d.Bids, o.Bids...)
 	d.Arguments = joinObjects(d.Arguments, o.Arguments)
 	d.Results = joinObjects(d.Results, o.Results)

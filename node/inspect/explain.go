@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -29,6 +31,7 @@ func (in *Inspector) explain(a *Asker, q *ipc.Query) (*ipc.Explanation, error) {
 		}
 	}
 	x.Detail.Bids = in.bids(id)
+	x.Detail.Fetched, x.Detail.FetchedBytes = in.book.FetchedFor(id)
 	if a.Wide { // no other peer is asked, so this is the whole answer and not a part to be joined
 		inWords(x, q.Detail)
 	}
@@ -50,6 +53,10 @@ func inWords(x *ipc.Explanation, detail bool) {
 			}
 			x.Decisions = append(x.Decisions, text)
 		}
+	}
+	if d := x.Detail; d.FetchedBytes > 0 {
+		x.Decisions = append(x.Decisions, fmt.Sprintf("fetching %s of its arguments from other peers took %s",
+			humanize.IBytes(uint64(d.FetchedBytes)), threeDigits(d.Fetched)))
 	}
 	if !detail {
 		x.Detail = nil

@@ -96,6 +96,8 @@ func (g *gathering) answer(ctx context.Context, a *Asker) (any, error) {
 		return g.series(ctx, a)
 	case ipc.QueryStream:
 		return g.stream(ctx, a)
+	case ipc.QueryProfile:
+		return g.profiles(ctx, a)
 	case ipc.QueryStacks, ipc.QueryBreakpoints:
 		return g.stacks(ctx, a), nil
 	}
@@ -282,6 +284,9 @@ func mergeJobs(rows []ipc.JobRow) []ipc.JobRow {
 		if (a.State == ipc.JobUnknown) != (b.State == ipc.JobUnknown) {
 			return b.State == ipc.JobUnknown
 		}
+		if !a.Ended.IsZero() && a.Ended.Equal(b.Ended) { // The owner completes its figures after the end.
+			return a.CPUSeconds > b.CPUSeconds || a.Breakdown != nil && b.Breakdown == nil
+		}
 		return a.Ended.IsZero() || !b.Ended.IsZero() && a.Ended.After(b.Ended)
 	})
 	slices.SortStableFunc(kept, func(a, b ipc.JobRow) int { return b.Started.Compare(a.Started) })
@@ -298,6 +303,7 @@ func (g *gathering) status(ctx context.Context, a *Asker) (*ipc.ClusterStatus, e
 		s.Demands = append(s.Demands, part.Demands...)
 		s.Requests = append(s.Requests, part.Requests...)
 		s.Jobs += part.Jobs
+		s.WaitingJobs += part.WaitingJobs
 		s.Warnings = append(s.Warnings, part.Warnings...)
 	})
 	addUpRequests(s)

@@ -7,6 +7,9 @@
 // once: by the peer that ran it while that peer is linked, and by the job's owner afterwards. In a large cluster,
 // what programs poll for is asked only of those who know it (owners.go), or once for many askers (nodes.go).
 //
+// In the background it samples what jobs do (sample.go), collects those figures for the jobs that this peer owns
+// (accounts.go), and finds out why they wait (stalls.go).
+//
 // Long scans release the loop every so often (scan.go), so a question never stalls scheduling.
 //
 // This package is a part of the peer, and not for programs to import.
@@ -54,6 +57,12 @@ type State interface {
 	JobRow(*sched.JobView) (ipc.JobRow, bool)
 	// Linked returns a new set of the peers that the core has a link to.
 	Linked() map[string]bool
+	// Offers says what those of them have that are no clients.
+	Offers() []msg.PeerUp
+	// BareRow describes one of the Jobs, without its counts.
+	BareRow(raygo.JobID) ipc.JobRow
+	// Warn shows a warning to a job's drivers.
+	Warn(job raygo.JobID, text string)
 }
 
 // Worker is what a peer knows of a worker process and its core does not.
@@ -95,6 +104,7 @@ type Peers interface {
 // Config is what an Inspector reads.
 type Config struct {
 	Self    string // this peer's ID
+	Host    string // its machine's name
 	Started time.Time
 	Client  bool // it offers nothing, and is not listed as a node
 	Reader  bool // it may only look, and lets another peer gather its answers
@@ -116,6 +126,8 @@ type Config struct {
 	IsLost func(context.Context, *ipc.JobRow) bool
 	// Stuck warns of the detached jobs that cannot go on here. It is called like Waiting.
 	Stuck func() []ipc.Warning
+	// NameHosts adds the names of machines to the IDs of peers in a message. It may be nil.
+	NameHosts func(string) string
 	// Command takes the queries that this package does not know, such as cancel.
 	Command func(context.Context, *Asker, *ipc.Query) (any, error)
 
@@ -146,6 +158,11 @@ type Inspector struct {
 	// for the latter at other peers, so the two must not share a bound.
 	lists, parts lists
 
+	// watched has the jobs that this peer owns or has owned, until their accounts are closed. The lock of state guards
+	// it. sampled wakes watchJobs.
+	watched map[raygo.JobID]*watchedJob
+	sampled chan struct{}
+
 	capacity capacity
 	// censuses has the other peers' latest rows, for each way to ask for them. The map itself never changes.
 	censuses map[censusKind]*census
@@ -169,6 +186,7 @@ func New(cfg Config) (in *Inspector, err error) {
 	in = &Inspector{
 		cfg: cfg, log: cfg.Logger, id: cfg.Self, born: cfg.Started, state: cfg.State, core: cfg.Core, book: cfg.Book,
 		lists: make(lists, maxLists), parts: make(lists, maxLists), censuses: newCensuses(),
+		watched: map[raygo.JobID]*watchedJob{}, sampled: make(chan struct{}, 1),
 	}
 	for job, identity := range cfg.Output.Earlier() {
 		in.book.Belongs(job, identity)
@@ -189,8 +207,12 @@ func New(cfg Config) (in *Inspector, err error) {
 	return in, nil
 }
 
-// Run keeps the archive up to date until ctx ends.
+// Run keeps the accounts of jobs and the archive up to date until ctx ends.
 func (in *Inspector) Run(ctx context.Context) error {
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { in.keepAccounts(ctx) })
+	background.Go(func() { in.watchJobs(ctx) })
 	if in.archiver == nil {
 		<-ctx.Done()
 		return nil
@@ -217,6 +239,9 @@ func (in *Inspector) Answer(ctx context.Context, a *Asker, q *ipc.Query, last fu
 	}
 	if x, ok := body.(*ipc.Explanation); ok && a.Wide {
 		in.explainActor(ctx, a, x)
+	}
+	if a.Wide && in.cfg.NameHosts != nil {
+		nameHosts(body, in.cfg.NameHosts)
 	}
 	return last(ipc.Marshal(a.rows(body)))
 }

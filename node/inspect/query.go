@@ -71,7 +71,7 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 	case ipc.QueryTasks:
 		return in.taskRows(a, q)
 	case ipc.QueryObjects:
-		return in.objectRows(a, q)
+		return in.objectRows(ctx, a, q)
 	case ipc.QueryNodes:
 		return filtered(q, in.withBundles(q, withoutLinks(q, in.nodeRows(a))), nil)
 	case ipc.QueryWorkers:
@@ -81,9 +81,9 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 	case ipc.QueryGroups:
 		return in.groupRows(a, q)
 	case ipc.QueryJobs:
-		return in.jobRows(a, q)
+		return in.jobRows(ctx, a, q)
 	case ipc.QuerySummary:
-		return in.summary(q)
+		return in.summary(ctx, q)
 	case ipc.QueryTask:
 		return in.taskAttempts(a, q)
 	case ipc.QueryObject:
@@ -97,7 +97,7 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 	case ipc.QueryTimeline:
 		return in.answerTimeline(a, q)
 	case ipc.QueryMemory:
-		return in.memory(a, q)
+		return in.memory(ctx, a, q)
 	case ipc.QueryResources:
 		row := in.cfg.Row()
 		return &row, nil
@@ -111,6 +111,14 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 		return in.stream(a, q)
 	case ipc.QueryStacks, ipc.QueryBreakpoints:
 		return in.stacksHere(ctx, a, q), nil
+	case queryAccount:
+		return in.ownAccount(q)
+	case queryHoldings:
+		return in.holdings(), nil
+	case querySpilled:
+		return in.cfg.Store.SpilledIDs(maxSpilled), nil
+	case ipc.QueryProfile:
+		return in.profilesHere(ctx, a, q)
 	case ipc.QueryDebug:
 		return in.debug(ctx, a, q)
 	}
@@ -200,6 +208,10 @@ func (in *Inspector) oneObject(ctx context.Context, a *Asker, q *ipc.Query) (*ip
 	case msg.Inline:
 		row.CID = objects.SumBytes(v.Value.Bytes).String()
 	case msg.Stored:
+		if row.PeerID != in.id {
+			at := in.locate(&v, in.spilledElsewhere(ctx))
+			row.State, row.PeerID = at.state, at.peer
+		}
 		ctx, cancel := context.WithTimeout(ctx, cidWait)
 		defer cancel()
 		if c, err := in.cfg.Store.CID(ctx, v.Value.Store); err == nil {
@@ -210,8 +222,8 @@ func (in *Inspector) oneObject(ctx context.Context, a *Asker, q *ipc.Query) (*ip
 	return &ipc.Rows[ipc.ObjectRow]{Rows: []ipc.ObjectRow{row}, Total: 1, Peers: in.alone()}, nil
 }
 
-func (in *Inspector) memory(a *Asker, q *ipc.Query) (*ipc.MemoryReport, error) {
-	rows, err := in.objectRows(a, q)
+func (in *Inspector) memory(ctx context.Context, a *Asker, q *ipc.Query) (*ipc.MemoryReport, error) {
+	rows, err := in.objectRows(ctx, a, q)
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // objectRows lists the objects of this peer's jobs.
-func (in *Inspector) objectRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ObjectRow], error) {
+func (in *Inspector) objectRows(ctx context.Context, a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ObjectRow], error) {
 	f, err := newFilter[ipc.ObjectRow](q)
 	if err != nil {
 		return nil, err
@@ -30,13 +30,14 @@ func (in *Inspector) objectRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ObjectRow
 		job = id
 		return true
 	})
+	spilled := in.spilledElsewhere(ctx)
 	page := objectPage{most: f.limit, bySize: q.Op == ipc.QueryMemory}
 	in.eachObject(func(v *sched.ObjectView) {
 		if !job.IsZero() && v.ID.Job() != job {
 			return
 		}
 		if len(f.conditions) > 0 {
-			if row := in.objectRow(v); !f.meets(&row) {
+			if row := in.objectRow(v, spilled); !f.meets(&row) {
 				return
 			}
 		}
@@ -45,7 +46,7 @@ func (in *Inspector) objectRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ObjectRow
 	})
 	page.cut()
 	for i := range page.views {
-		row := in.objectRow(&page.views[i])
+		row := in.objectRow(&page.views[i], spilled)
 		f.redact(&row)
 		f.rows.Rows = append(f.rows.Rows, row)
 	}
@@ -91,37 +92,14 @@ func bytesOf(v *msg.Value) uint64 {
 	return uint64(len(v.Bytes))
 }
 
-func (in *Inspector) objectRow(v *sched.ObjectView) ipc.ObjectRow {
+func (in *Inspector) objectRow(v *sched.ObjectView, spilled spilledCopies) ipc.ObjectRow {
 	r := ipc.ObjectRow{
-		ObjectID: v.ID.String(), JobID: v.ID.Job().String(), TaskID: v.ID.Task().String(), PeerID: in.id,
+		ObjectID: v.ID.String(), JobID: v.ID.Job().String(), TaskID: v.ID.Task().String(),
 		Refs: v.Refs, TaskPins: v.TaskPins, Contains: v.Contained, FuncName: v.Function,
 	}
-	var info objects.Info
-	r.State, r.Size, info = in.valueState(&v.Value)
-	r.CID, r.Mapped = info.CID, info.Pins
+	at := in.locate(v, spilled)
+	r.State, r.PeerID, r.Size, r.CID, r.Mapped = at.state, at.peer, at.size, at.info.CID, at.info.Pins
 	return r
-}
-
-// valueState returns where a value is and its size. info is set if the local store has it.
-func (in *Inspector) valueState(v *msg.Value) (state string, size int64, info objects.Info) {
-	switch v.Kind {
-	case msg.Inline:
-		return "INLINE", int64(len(v.Bytes)), info
-	case msg.Composite:
-		return "INLINE", int64(v.Size), info
-	case msg.Failed:
-		return "FAILED", int64(v.Size), info
-	case msg.Stored:
-		info, here := in.cfg.Store.Info(v.Store)
-		switch {
-		case !here:
-			return "IN_MEMORY", int64(v.Size), info
-		case info.State == objects.Spilled:
-			return "SPILLED", int64(info.Size), info
-		}
-		return "IN_MEMORY", int64(info.Size), info
-	}
-	return "PENDING", int64(v.Size), info
 }
 
 func (in *Inspector) workerRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.WorkerRow], error) {
@@ -157,11 +135,15 @@ func (in *Inspector) workersNow() []ipc.WorkerRow {
 	return rows
 }
 
-func (in *Inspector) jobRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.JobRow], error) {
+func (in *Inspector) jobRows(ctx context.Context, a *Asker, q *ipc.Query) (*ipc.Rows[ipc.JobRow], error) {
 	in.state.Lock()
 	var rows []ipc.JobRow
 	for _, v := range in.core.Jobs() {
 		if row, ok := in.state.JobRow(&v); ok {
+			row.CPUSeconds, row.GPUSeconds = in.book.Accounts.Used(v.ID)
+			if row.ProgramState == "" {
+				row.Waiting = in.waitOf(v.ID)
+			}
 			rows = append(rows, row)
 		}
 	}
@@ -172,6 +154,7 @@ func (in *Inspector) jobRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.JobRow], err
 	rows = append(rows, in.book.Jobs()...)
 	rows = append(rows, in.book.JobsElsewhere()...)
 	rows = mergeJobs(rows)
+	in.withBreakdowns(ctx, q, rows)
 	if q.Brief {
 		abridge(rows)
 	}
@@ -239,20 +222,16 @@ func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
 			s.Warnings = append(s.Warnings, ipc.Warning{Text: text, Peers: []string{in.cfg.Self}})
 		}
 	}
-	s.Warnings = joinWarnings(s.Warnings)
 	in.state.Lock()
 	defer in.state.Unlock()
 	for _, d := range in.core.Demands() {
 		s.Demands = append(s.Demands, ipc.Demand{
 			Shape: d.Shape, FuncName: d.Function, Count: d.Count, Infeasible: d.Infeasible, Waits: d.Waits,
-			Selector: msg.Required(&d.Strategy), Apart: d.Apart,
+			Selector: msg.Required(&d.Strategy), Apart: d.Apart, JobID: d.Job.String(),
 		})
 	}
-	for _, own := range in.state.Jobs() {
-		if own {
-			s.Jobs++
-		}
-	}
+	in.countJobs(s)
+	s.Warnings = joinWarnings(s.Warnings)
 	return s
 }
 

@@ -60,14 +60,14 @@ func (s *summing) answer() *ipc.Summary {
 }
 
 // summary counts tasks by function and state, or objects by maker.
-func (in *Inspector) summary(q *ipc.Query) (*ipc.Summary, error) {
+func (in *Inspector) summary(ctx context.Context, q *ipc.Query) (*ipc.Summary, error) {
 	job, err := jobAsked(q)
 	if err != nil {
 		return nil, err
 	}
 	s := newSumming(q)
 	if q.ID == "objects" {
-		in.sumObjects(s, job)
+		in.sumObjects(s, job, in.spilledElsewhere(ctx))
 		return s.answer(), nil
 	}
 	live := func(cl *history.Class, function string, states map[string]int, _ time.Duration) {
@@ -82,7 +82,7 @@ func (in *Inspector) summary(q *ipc.Query) (*ipc.Summary, error) {
 	return s.answer(), nil
 }
 
-func (in *Inspector) sumObjects(s *summing, job raygo.JobID) {
+func (in *Inspector) sumObjects(s *summing, job raygo.JobID, spilled spilledCopies) {
 	type kind struct {
 		job             raygo.JobID
 		function, state string
@@ -98,15 +98,15 @@ func (in *Inspector) sumObjects(s *summing, job raygo.JobID) {
 		if !job.IsZero() && v.ID.Job() != job {
 			return
 		}
-		state, size, _ := in.valueState(&v.Value)
-		if k := (kind{v.ID.Job(), v.Function, state}); k != last {
+		at := in.locate(v, spilled)
+		if k := (kind{v.ID.Job(), v.Function, at.state}); k != last {
 			if sums[k] == nil {
 				sums[k] = &sum{}
 			}
 			last, into = k, sums[k]
 		}
 		into.count++
-		into.bytes += size
+		into.bytes += at.size
 	})
 	for k, v := range sums {
 		s.add(ipc.SummaryGroup{

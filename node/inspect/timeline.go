@@ -32,10 +32,12 @@ func (in *Inspector) answerTimeline(a *Asker, q *ipc.Query) (*ipc.Timeline, erro
 	ended := in.book.Attempts()
 	away := in.linked()
 	ended = slices.DeleteFunc(ended, func(a history.Attempt) bool { return others(a.Task) || away[a.At()] })
-	spans, _, _ := in.book.Recent(math.MinInt64)
+	spans, _, transfers := in.book.Recent(math.MinInt64)
 	spans = slices.DeleteFunc(spans, func(s history.Span) bool { return others(s.Note.Task) })
 	slices.Reverse(spans)
 	events := timeline.Trace(origin, ended, spans)
+	transfers = slices.DeleteFunc(transfers, func(t history.Transfer) bool { return others(t.Object.Task()) })
+	events = append(events, timeline.Transfers(origin, transfers)...)
 	if in.archived { // nobody else names this lane
 		events = append(events, timeline.LaneName(timeline.OwnLane, in.id))
 	}

@@ -207,7 +207,7 @@ func (w *roster) advertised() (rows []ipc.NodeRow) {
 			continue
 		}
 		r := rowOf(o.advert)
-		r.Hostname, r.Alive, r.State, r.Presence = o.host, w.linked[id] != nil, "ALIVE", msg.Linked.String()
+		r.Hostname, r.Alive, r.State, r.Presence = o.hostName(), w.linked[id] != nil, "ALIVE", msg.Linked.String()
 		isRumoured := r.Alive && w.linked[id].rests && o.isAccused()
 		if o.state == stateSuspected || o.isDead() || isRumoured {
 			r.State = "SUSPECTED"

@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -84,4 +85,34 @@ func Trace(born time.Time, ended []history.Attempt, spans []history.Span) []ipc.
 		})
 	}
 	return slices.Clip(events)
+}
+
+// firstTransferRow is the thread number of the first row of transfers. It is above all process IDs.
+const firstTransferRow = 1 << 23
+
+// Transfers is an event for each object that came to this peer. It sorts transfers. Those that overlap get rows of
+// their own, since viewers take the events of one row to be nested.
+func Transfers(born time.Time, transfers []history.Transfer) (events []ipc.TraceEvent) {
+	slices.SortFunc(transfers, func(a, b history.Transfer) int { return cmp.Compare(a.Start, b.Start) })
+	var ends []int64 // of the last transfer in each row
+	for _, t := range transfers {
+		row := slices.IndexFunc(ends, func(end int64) bool { return end <= t.Start })
+		if row < 0 {
+			row, ends = len(ends), append(ends, 0)
+			events = append(events, ipc.TraceEvent{
+				Name: "thread_name", Phase: "M", PID: OwnLane, TID: firstTransferRow + row,
+				Args: map[string]string{"name": "transfers"},
+			})
+		}
+		ends[row] = t.End
+		events = append(events, ipc.TraceEvent{
+			Name: "transfer", Cat: "transfer", Phase: "X", PID: OwnLane, TID: firstTransferRow + row,
+			TS: float64(t.Start-born.UnixNano()) / 1e3, Dur: float64(t.End-t.Start) / 1e3,
+			Args: map[string]string{
+				"object_id": t.Object.String(), "bytes": fmt.Sprint(t.Bytes), "from": t.From,
+				"job_id": t.Object.Job().String(),
+			},
+		})
+	}
+	return events
 }

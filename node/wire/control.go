@@ -271,6 +271,9 @@ type Script struct {
 
 	// Submitter is the peer at which the job was submitted. It is empty if that was a client.
 	Submitter string `cbor:"5,keyasint,omitempty"`
+	// Priority and TimeLimit are those of ipc.Script.
+	Priority  int           `cbor:"30,keyasint,omitempty"`
+	TimeLimit time.Duration `cbor:"31,keyasint,omitempty"`
 	// LeftBehind is the encoded field of that name in ipc.Script.
 	LeftBehind []byte `cbor:"20,keyasint,omitempty"`
 }

@@ -129,6 +129,7 @@ func (cl *Class) Why(waiting int) string {
 
 // Demand counts the tasks of a class that wait for a slot.
 type Demand struct {
+	Job      raygo.JobID
 	Class    msg.ClassID
 	Function string
 	// Shape is the resources that one task needs.

@@ -292,6 +292,9 @@ type Query struct {
 	// A cancel waits only a moment for a submitted program to end.
 	Brief bool `cbor:"12,keyasint,omitempty"`
 
+	// Seconds is the length of a QueryProfile.
+	Seconds int `cbor:"70,keyasint,omitempty"`
+
 	// Keys is set for QueryKeys, Debug for QueryDebug, Part for QueryFiles, and Folders for QueryFolders.
 	Keys    *KeyRequest   `cbor:"40,keyasint,omitempty"`
 	Debug   *DebugRequest `cbor:"16,keyasint,omitempty"`

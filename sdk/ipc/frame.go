@@ -75,7 +75,7 @@ const (
 	TypeLetGo       Type = 40 // process: IDs; the job itself holds these objects no more
 	TypeContextOver Type = 41 // process: CBOR ContextOver; cancel the calls that were made with it
 	TypeLimits      Type = 42 // peer: Limits; what the process may send from now on
-	TypeStack       Type = 43 // peer: empty; say where the task is; process: CBOR Stack
+	TypeStack       Type = 43 // peer: empty, or CBOR ProfileRequest; process: CBOR Stack
 	TypeDebug       Type = 44 // both: CBOR Debug
 	TypeNested      Type = 45 // peer: IDs; to a proxy, the refs inside the value of the next Ready
 

@@ -21,6 +21,8 @@ const (
 type Stack struct {
 	Task string `cbor:"1,keyasint,omitempty"` // the ID of the task that runs; "" if there is none
 	Text string `cbor:"2,keyasint,omitempty"`
+	// Profile is set instead of both in the answer to a ProfileRequest.
+	Profile *Profile `cbor:"3,keyasint,omitempty"`
 }
 
 // Debug is a frame of TypeDebug. A worker sends what its debugger prints, and then a Prompt. The peer

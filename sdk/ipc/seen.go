@@ -271,6 +271,10 @@ type TaskDetail struct {
 	Children  []TaskRow   `cbor:"5,keyasint,omitempty" json:"children,omitempty"` // the first 100
 	ChildrenN int         `cbor:"6,keyasint,omitempty" json:"children_total"`
 	Replay    string      `cbor:"7,keyasint,omitempty" json:"replay,omitempty"` // the command that runs it again
+
+	// Fetched is how long its arguments were on their way to the peer that ran it, and FetchedBytes their size.
+	Fetched      time.Duration `cbor:"8,keyasint,omitempty" json:"fetched_ns,omitempty"`
+	FetchedBytes int64         `cbor:"9,keyasint,omitempty" json:"fetched_bytes,omitempty"`
 }
 
 // Bid is a peer's estimated time for a task, as of its placement.

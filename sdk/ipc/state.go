@@ -77,7 +77,7 @@ type ObjectRow struct {
 	CID    string `cbor:"4,keyasint,omitempty" json:"cid"`
 	JobID  string `cbor:"5,keyasint" json:"job_id"`
 	TaskID string `cbor:"6,keyasint" json:"task_id"`
-	PeerID string `cbor:"7,keyasint" json:"peer_id"`
+	PeerID string `cbor:"7,keyasint" json:"peer_id"` // one that has the value
 
 	// These count what keeps the object. Refs counts the refs that processes hold, TaskPins the
 	// unfinished tasks that need it, Contains the living objects that have a ref to it inside, and
@@ -220,61 +220,6 @@ type WorkerRow struct {
 // only for the filter state=DEAD.
 const WorkerDead = "DEAD"
 
-// The states of a job. The last three are final. FINISHED means that the driver succeeded, FAILED
-// that it failed or was lost, and STOPPED that somebody ended the job.
-const (
-	JobRunning  = "RUNNING"
-	JobDetached = "DETACHED"
-	JobFinished = "FINISHED"
-	JobFailed   = "FAILED"
-	JobStopped  = "STOPPED"
-	// JobUnknown is the state of a detached job whose owner is not among the peers that answered.
-	JobUnknown = "UNKNOWN"
-)
-
-// JobRow is one job.
-type JobRow struct {
-	JobID    string    `cbor:"1,keyasint" json:"job_id"`
-	Name     string    `cbor:"2,keyasint" json:"name"`
-	State    string    `cbor:"3,keyasint" json:"state"` // one of the Job constants
-	Program  string    `cbor:"4,keyasint" json:"program"`
-	CID      string    `cbor:"5,keyasint,omitempty" json:"program_cid"`
-	PID      int       `cbor:"6,keyasint" json:"driver_pid"`
-	Started  time.Time `cbor:"7,keyasint" json:"start_time"`
-	Ended    time.Time `cbor:"8,keyasint,omitempty" json:"end_time,omitzero"`
-	Tasks    int       `cbor:"9,keyasint" json:"tasks"`     // all that it has had
-	Finished int       `cbor:"10,keyasint" json:"finished"` // ended with a value
-	Failed   int       `cbor:"11,keyasint" json:"failed"`
-	PeerID   string    `cbor:"12,keyasint" json:"peer_id"` // the owner
-	// Followers have copies of the job's log. One takes over if the owner dies.
-	Followers []string `cbor:"13,keyasint,omitempty" json:"followers,omitempty"`
-	// Reason says why the job failed, was stopped, or is held back.
-	Reason string `cbor:"14,keyasint,omitempty" json:"reason,omitempty"`
-	// BelongsTo says who submitted the job: a peer, or "user NAME".
-	BelongsTo string `cbor:"15,keyasint,omitempty" json:"belongs_to"`
-	// User is that NAME. Without one it is LOGIN@HOST as the submitter's machine has said, which gives no rights.
-	// Member is the submitter's peer ID, and Token the ID of the token by which that joined. Owners older than 0.4.0
-	// leave all three empty.
-	User   string `cbor:"60,keyasint,omitempty" json:"user"`
-	Member string `cbor:"61,keyasint,omitempty" json:"submitted_by,omitempty"`
-	Token  string `cbor:"62,keyasint,omitempty" json:"token_id,omitempty"`
-	// Stopped counts the failed tasks that were unfinished when the job ended.
-	Stopped int `cbor:"17,keyasint,omitempty" json:"stopped"`
-	// Past is set if the job ended before its peer last started. Its history is read from disk.
-	Past bool `cbor:"16,keyasint,omitempty" json:"past,omitempty"`
-	// Cut is set if its history on disk was damaged, so that its counts and lists may be too short.
-	Cut bool `cbor:"24,keyasint,omitempty" json:"history_cut,omitempty"`
-	// Submitted is set if its program runs on the cluster. Such a job is RUNNING until that has ended.
-	Submitted bool `cbor:"30,keyasint,omitempty" json:"submitted,omitempty"`
-	// ExitCode is that of a submitted program, once it has ended by itself.
-	ExitCode *int `cbor:"31,keyasint,omitempty" json:"exit_code,omitempty"`
-	// ProgramState is the final state of its program, while the job stays for its detached actors.
-	ProgramState string `cbor:"32,keyasint,omitempty" json:"program_state,omitempty"`
-	// Command and Metadata are what a job was submitted with. Other users do not see them.
-	Command  []string          `cbor:"40,keyasint,omitempty" json:"command,omitempty"`
-	Metadata map[string]string `cbor:"41,keyasint,omitempty" json:"metadata,omitempty"`
-}
-
 // Safety is the answer to QuerySafe: whether a detached job would lose nothing if its driver left. The
 // peer answers within seconds, and with a failure once waiting has become hopeless.
 type Safety struct {
@@ -289,6 +234,8 @@ type ClusterStatus struct {
 	Nodes   Rows[NodeRow] `cbor:"2,keyasint" json:"nodes"`
 	Demands []Demand      `cbor:"3,keyasint,omitempty" json:"demands"`
 	Jobs    int           `cbor:"4,keyasint" json:"jobs"`
+	// WaitingJobs counts those of the Jobs that stand still for lack of resources.
+	WaitingJobs int `cbor:"70,keyasint,omitempty" json:"waiting_jobs,omitempty"`
 	// Warnings are about membership and links: what ends soon, who is refused, who does not see whom.
 	Warnings []Warning `cbor:"10,keyasint,omitempty" json:"warnings,omitempty"`
 	// Requested is the size that programs have asked the scaler for, if any: the sum of Requests.
@@ -316,6 +263,8 @@ type Demand struct {
 	// Apart says that these are bundles of a placement group, of which each needs a new peer of its
 	// own.
 	Apart bool `cbor:"7,keyasint,omitempty" json:"apart,omitempty"`
+	// JobID is the job of the tasks.
+	JobID string `cbor:"70,keyasint,omitempty" json:"job_id,omitempty"`
 }
 
 // Summary is the answer to QuerySummary.

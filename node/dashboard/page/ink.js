@@ -27,7 +27,7 @@ export class Inks {
     this.line = word(line);
     this.text = word(text);
     this.failed = word(failed);
-    this.transfer = word(mix(lane, text, 0.55));
+    this.transfer = word(read('--transfer'));
     this.rest = word(mix(lane, text, 0.12)); // of functions that are not chosen
     this.functions = Array.from({ length: hues }, (_, i) => {
       const color = read(`--f${i}`);

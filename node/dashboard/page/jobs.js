@@ -1,7 +1,7 @@
 // Jobs: programs that ran, or run now.
 
 import { html, memo } from './ui.js';
-import { live, now, recorded } from './data.js';
+import { live, named, now, recorded } from './data.js';
 import { count, duration, known, nanos, plural, running } from './format.js';
 import { Cancel } from './cancel.js';
 import { NoTasks } from './functions.js';
@@ -17,6 +17,7 @@ const states = {
 
 /** stateOf says a job's state in words. A submitted job's is that of its program. */
 function stateOf(j) {
+  if (j.waiting) return j.waiting.deadlock ? 'deadlocked' : 'waiting';
   if (recorded && j.state === 'RUNNING') return 'was running';
   if (j.submitted && j.state === 'FINISHED') return 'succeeded';
   if (j.submitted && j.state === 'FAILED' && j.exit_code) return `failed, exit code ${j.exit_code}`;
@@ -24,7 +25,9 @@ function stateOf(j) {
   return states[j.state]?.[1] ?? j.state;
 }
 
-export const JobState = ({ j }) => html`<span class="state ${states[j.state]?.[0] ?? ''}" title=${j.state}>${stateOf(j)}</span>`;
+const reasonOf = (j) => named([j.reason, j.waiting?.reason].filter(Boolean).join('; '));
+
+export const JobState = ({ j }) => html`<span class="state ${j.waiting ? 'waiting' : states[j.state]?.[0] ?? ''}" title=${j.state}>${stateOf(j)}</span>`;
 
 /** JobShare is a bar of what became of a job's tasks. */
 export function JobShare({ j }) {
@@ -50,7 +53,7 @@ export function JobHead({ id }) {
         title="raygo report saves this job as one HTML file" />`}
       ${!known(j.end_time) && html`<${Cancel} id=${j.job_id} what=${`job ${j.name || j.program}`}>All of its tasks are stopped, and its driver gets an error.<//>`}</div>
   </div>
-  ${j.reason && html`<p class="note ${j.state === 'FAILED' ? 'bad' : 'warn'}">${j.reason}</p>`}`;
+  ${reasonOf(j) && html`<p class="note ${j.state === 'FAILED' ? 'bad' : 'warn'}">${reasonOf(j)}</p>`}`;
 }
 
 const Row = memo(({ j, why }) => html`<tr>
@@ -61,23 +64,25 @@ const Row = memo(({ j, why }) => html`<tr>
   <td class="num">${j.failed ? html`<a class="failed" href=${to('tasks', '', { job: j.job_id, state: 'failed' })}>${count(j.failed)}</a>` : html`<span class="soft">0</span>`}</td>
   <td><${Ago} time=${j.start_time} /></td>
   <td class="num"><${RanFor} j=${j} /></td>
+  <td class="num">${count(Math.round(j.cpu_seconds ?? 0))}</td>
+  <td class="num">${count(Math.round(j.gpu_seconds ?? 0))}</td>
   <td><${Peer} id=${j.peer_id} /></td>
   <td><${By} who=${j.user || j.belongs_to} /></td>
-  ${why && html`<td class="wide"><span class="cut soft" title=${j.reason}>${j.reason}</span></td>`}
+  ${why && html`<td class="wide"><span class="cut soft" title=${reasonOf(j)}>${reasonOf(j)}</span></td>`}
 </tr>`);
 
 function View() {
   const answer = live.jobs.value;
   if (!answer) return html`<p class="soft">Loading…</p>`;
   if (answer.rows.length === 0) return html`<${NoTasks} />`;
-  const why = answer.rows.some((j) => j.reason);
+  const why = answer.rows.some(reasonOf);
   return html`<${Answered} peers=${answer.peers} />
     <section class="part">
       <div class="head"><h2>${plural(answer.total, 'job')}</h2>
         ${answer.total > answer.rows.length && html`<span class="warn">showing the newest ${count(answer.rows.length)}; <code>raygo list jobs --limit ${answer.total}</code> shows all</span>`}</div>
       <div class="sheet scroll"><table>
         <thead><tr><th>Program</th><th>State</th><th><span class="hidden">Share of each state</span></th><th class="num">Tasks</th><th class="num">Failed</th>
-          <th>Started</th><th class="num">Duration</th><th>Peer</th><th>User</th>${why && html`<th>Reason</th>`}</tr></thead>
+          <th>Started</th><th class="num">Duration</th><th class="num">CPU s</th><th class="num">GPU s</th><th>Peer</th><th>User</th>${why && html`<th>Reason</th>`}</tr></thead>
         <tbody>${answer.rows.map((j) => html`<${Row} key=${j.job_id} j=${j} why=${why} />`)}</tbody>
       </table></div>
     </section>`;

@@ -74,7 +74,7 @@ export function barAt(c, at, slack) {
   return best;
 }
 
-const gap = 7, thin = 4, least = 7, most = 30; // heights in pixels of the page
+const gap = 7, least = 7, most = 30; // heights in pixels of the page
 
 /**
  * layout places the lanes below one another, as high as the room allows: each group gets `top`, `height` and
@@ -82,6 +82,8 @@ const gap = 7, thin = 4, least = 7, most = 30; // heights in pixels of the page
  */
 export function layout(groups, room) {
   const workers = groups.reduce((sum, group) => sum + group.workers.length, 0);
+  // The row of transfers is about as high as a lane, if there are any.
+  const thin = groups.some((group) => group.transfers) ? Math.max(least, Math.min(16, Math.floor(room / (workers + 2 * groups.length)))) : 4;
   const lane = Math.max(least, Math.min(most, Math.floor((room - groups.length * (gap + thin)) / workers)));
   let top = 0;
   for (const group of groups) {

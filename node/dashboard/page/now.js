@@ -33,16 +33,19 @@ export function StreamNow({ job }) {
   const over = recorded || Date.parse(live.status.value?.time) - Date.parse(answer.to) > 20_000; // of a job that ended it is the whole time
   const text = over ? 'Worker activity' : 'The last minute';
   return html`<section class="part">
-    <div class="head"><h2>${text}</h2><span class="soft">each line is a ${each(scene)}, coloured by what it ran</span><a class="more" href=${to('stream')}>Stream</a></div>
+    <div class="head"><h2>${text}</h2><span class="soft">each line is a ${each(scene)}, coloured by what it ran${transfersOf(scene).length > 0 && '; transfers are orange'}</span><a class="more" href=${to('stream')}>Stream</a></div>
     <a class="sheet minute" href=${to('stream')} aria-label=${`${text}: see the stream`}><canvas ref=${canvas}></canvas></a>
   </section>`;
 }
 
 const fits = (scene) => scene.groups.reduce((sum, group) => sum + group.workers.length, 0) * least <= high;
+const transfersOf = (scene) => scene.groups.map((group) => group.transfers).filter(Boolean);
 const each = (scene) => (fits(scene) ? 'worker' : 'peer');
 
 function draw(canvas, scene, from, end) {
-  const rows = fits(scene) ? scene.groups.flatMap((group) => group.workers.map((lane) => [lane])) : scene.groups.map((group) => group.workers);
+  const work = fits(scene) ? scene.groups.flatMap((group) => group.workers.map((lane) => [lane])) : scene.groups.map((group) => group.workers);
+  const transfers = transfersOf(scene); // those to all peers share the first line
+  const rows = transfers.length ? [transfers, ...work] : work;
   const ratio = Math.min(devicePixelRatio || 1, 2);
   const lane = Math.max(least, Math.min(most, Math.floor(high / rows.length)));
   const tall = Math.round(lane * ratio), line = lane > least ? Math.round(ratio) : 0;
@@ -53,7 +56,8 @@ function draw(canvas, scene, from, end) {
   rows.forEach((lanes, i) => {
     const { id, busy, failed } = columns(lanes, from, end, pixels.width);
     for (let x = 0; x < pixels.width; x++) {
-      pixels.line[x] = failed[x] ? inks.failed : busy[x] > 0.02 && colors[id[x]] ? colors[id[x]].shades[shade(busy[x])] : inks.lane;
+      if (lanes === transfers) pixels.line[x] = busy[x] * lanes.length > 0.1 ? inks.transfer : inks.ground;
+      else pixels.line[x] = failed[x] ? inks.failed : busy[x] > 0.02 && colors[id[x]] ? colors[id[x]].shades[shade(busy[x])] : inks.lane;
     }
     pixels.put(0, i * tall, tall - line);
   });

@@ -3,6 +3,7 @@
 import { computed, html, memo } from './ui.js';
 import { jobName, live, named, now, peerName, recorded } from './data.js';
 import { bytes, count, digits, duration, known, plural, shape, short } from './format.js';
+import { Breakdown } from './breakdown.js';
 import { busyFirst, grouped } from './counts.js';
 import { Failures, failures } from './failures.js';
 import { NoTasks } from './functions.js';
@@ -15,7 +16,7 @@ import { PeerState, faultText } from './peers.js';
 import { job, to } from './route.js';
 
 /** How many of each kind the page has room for; each says how many there are, and leads to all. */
-const most = { failures: 5, functions: 8, jobs: 6, list: 12 };
+const most = { failures: 5, functions: 8, jobs: 6, list: 12, waits: 3 };
 
 /** lately is for how many milliseconds a job that is over still counts as what goes on. */
 const lately = 10 * 60 * 1000;
@@ -152,7 +153,7 @@ const Job = memo(({ j }) => html`<tr>
   <td class="grow"><${JobShare} j=${j} /></td>
   <td class="num">${count(j.tasks)}</td>
   <td class="num ${j.failed ? 'bad' : 'soft'}">${count(j.failed)}</td>
-  <td>${known(j.end_time) ? html`<span class="soft">ended <${Ago} time=${j.end_time} /></span>` : html`for <${RanFor} j=${j} />`}</td>
+  <td>${known(j.end_time) ? html`<span class="soft">ended <${Ago} time=${j.end_time} /></span>` : j.waiting ? html`<span class="warn">waiting</span>` : html`for <${RanFor} j=${j} />`}</td>
 </tr>`);
 
 function Jobs() {
@@ -205,17 +206,25 @@ const Warnings = () => (live.status.value.warnings ?? []).map(({ text, peer_ids:
   return html`<p class="note warn" key=${text}>${names && `${names}${more}: `}${named(text)}</p>`;
 });
 
+/** Waits says why the first few jobs wait. A deadlock is among the warnings. */
+const Waits = () => (live.jobs.value?.rows ?? []).filter((j) => j.waiting && !j.waiting.deadlock).slice(0, most.waits).map((j) => html`
+  <p class="note warn" key=${j.job_id}><a href=${to('overview', '', { job: j.job_id })}>${j.name || j.program}</a> is ${named(j.waiting.reason)}</p>`);
+
 function View() {
   const of = live.functions.value;
   if (!live.status.value || (!of && !live.problem.value)) return html`<p class="soft">Loading…</p>`;
   const empty = of?.functions?.length === 0;
   const one = job.value || (recorded && live.jobs.value?.rows[0]?.job_id);
+  const jobs = live.jobs.value?.rows ?? [];
+  const explained = one || (jobs.find((j) => !known(j.end_time) && !j.waiting) ?? jobs.find((j) => isCurrent(j.job_id)))?.job_id;
   return html`
     ${one && html`<${JobHead} id=${one} />`}
     <${Answered} peers=${of?.peers} />
     <${Warnings} />
     ${of && !empty && html`<${Figures} />`}
     <${Wrong} />
+    ${!one && html`<${Waits} />`}
+    ${explained && html`<${Breakdown} id=${explained} />`}
     ${of && !empty && html`<${StreamNow} job=${one} />`}
     <div class="columns">
       <div>${empty ? html`<${NoTasks} />` : html`<${Functions} />`}${one ? html`<${Logs} id=${one} />` : html`<${Jobs} />`}</div>

@@ -35,7 +35,7 @@ func (t *Table) Notify(e *msg.Notify) {
 	case !wantsValue && e.Value.Kind == msg.Inline && len(e.Value.Bytes) > ipc.PushLimit:
 		p.ready(e.Object, ipc.Value{Kind: ipc.ValueElsewhere, Format: e.Value.Format, Size: uint64(len(e.Value.Bytes))})
 	default:
-		v := ValueOf(&e.Value)
+		v := p.valueOf(&e.Value)
 		v.Away = away
 		p.tellNested(e)
 		p.ready(e.Object, v)
@@ -97,7 +97,7 @@ func (p *Proc) brought(e *msg.Notify, x objects.Extent) {
 		return
 	}
 	p.table.Store.Unpin(e.Value.Store)
-	p.ready(e.Object, ValueOf(&e.Value))
+	p.ready(e.Object, p.valueOf(&e.Value))
 }
 
 // ready sends the process the value of an object, or its description. The loop is held.
@@ -199,6 +199,19 @@ func ValueOf(v *msg.Value) ipc.Value {
 	default:
 		return ipc.Value{Kind: ipc.ValueElsewhere, Format: v.Format, Size: v.Size}
 	}
+}
+
+// valueOf is ValueOf, with the names of machines added to a failure that a peer has worded.
+func (p *Proc) valueOf(v *msg.Value) ipc.Value {
+	if v.Kind != msg.Failed || v.Failure == nil {
+		return ValueOf(v)
+	}
+	named := *v.Failure
+	named.Message = p.table.Jobs.Mesh.NameHosts(named.Message)
+	if named.Message == v.Failure.Message {
+		return ValueOf(v)
+	}
+	return ipc.Value{Kind: ipc.ValueFailed, Code: v.Code, Bytes: ipc.Marshal(&named)}
 }
 
 func failedValue(f *raygo.Failure) ipc.Value {

@@ -84,6 +84,7 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 		if !j.left {
 			row.ExitCode = j.exitCode
 		}
+		t.Book.FillAccount(id, &row)
 		t.Book.JobEnded(row)
 		t.Book.JobChanged(id, row)
 		j.shareEnd(&row)

@@ -279,6 +279,7 @@ func (t *Table) RowOf(id raygo.JobID, info *wire.JobInfo, v *sched.JobView) ipc.
 	describeSubmitter(&r, info)
 	if r.Submitted {
 		r.Command, r.Metadata = info.Script.Command, info.Script.Metadata
+		r.Priority, r.TimeLimit = info.Script.Priority, info.Script.TimeLimit
 	}
 	if v.Halted > 0 {
 		r.Reason = fmt.Sprintf("%d of its processes are blocked on making calls: it has reached its limit of "+

@@ -97,6 +97,11 @@ func (t *Table) ReceiveLog(from string, body []byte) {
 // logToDrivers sends lines to the local drivers that want them. The owner also forwards them to
 // peers with such drivers. The loop is held.
 func (j *Job) logToDrivers(l *ipc.Log) {
+	if l.Warning || l.Hint {
+		for i, line := range l.Lines {
+			l.Lines[i] = j.table.Mesh.NameHosts(line)
+		}
+	}
 	for _, d := range j.drivers {
 		if d.WantsOutput() {
 			d.Show(l)

@@ -13,6 +13,7 @@ import (
 // ordinary options, so any later owner and the scaler obey them. The loop is held.
 func (t *Table) PlaceScript(s *ipc.Script, o *raygo.Options) {
 	o.CPU, o.GPU, o.Memory, o.Custom = max(o.CPU, s.CPU), max(o.GPU, s.GPU), max(o.Memory, s.Memory), s.Custom
+	o.Priority = s.Priority
 	if o.Strategy.Kind == raygo.StrategyDefault {
 		selector := scriptSelector(s, t.Self.ID, t.Remotes.Peers())
 		o.Strategy = raygo.Strategy{Kind: raygo.StrategyLabels, Selector: selector}

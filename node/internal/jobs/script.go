@@ -18,6 +18,7 @@ import (
 func (j *Job) submitted(s *ipc.Script) {
 	j.Name = cmp.Or(s.Name, j.Name)
 	j.Script = &wire.Script{Restarts: s.Restarts, StopTimeout: s.StopTimeout, Command: s.Command, Metadata: s.Metadata}
+	j.Script.Priority, j.Script.TimeLimit = s.Priority, s.TimeLimit
 	if len(s.LeftBehind) > 0 {
 		j.Script.LeftBehind = ipc.Marshal(s.LeftBehind)
 	}

@@ -1,4 +1,4 @@
-// Package probe looks into a running worker: it asks for its stacks, and relays its debugger. Both use
+// Package probe looks into a running worker: it asks for its stacks or a profile, and relays its debugger. All use
 // the worker's connection to its peer, so a worker opens no port.
 package probe
 
@@ -23,6 +23,9 @@ type Worker struct {
 	// turn is a lock that is held while the stacks are asked for.
 	turn   chan struct{}
 	stacks chan ipc.Stack // the last answer
+	// profiling is held while a profile is taken, and profiles has the answer.
+	profiling sync.Mutex
+	profiles  chan *ipc.Profile
 
 	mu       sync.Mutex
 	debugger debugger
@@ -34,6 +37,7 @@ type Worker struct {
 // Hello.Dumps. Call Welcomed after the Welcome, and Close when the worker has ended.
 func New(conn *ipc.Conn, dumps bool, counts *Counts) (*Worker, error) {
 	w := &Worker{conn: conn, counts: counts, turn: make(chan struct{}, 1), stacks: make(chan ipc.Stack, 1)}
+	w.profiles = make(chan *ipc.Profile, 1)
 	w.debugger.changed = make(chan struct{})
 	if !dumps {
 		return w, nil
@@ -55,6 +59,7 @@ func (w *Worker) Close() {
 	if w == nil {
 		return
 	}
+	w.takeProfile(&ipc.Profile{Error: profileEnded})
 	if w.dump != nil {
 		_ = w.dump.Close()
 	}
@@ -85,6 +90,10 @@ func (w *Worker) Handle(t ipc.Type, payload []byte) error {
 	var s ipc.Stack
 	if err := ipc.Unmarshal(payload, &s); err != nil {
 		return err
+	}
+	if s.Profile != nil {
+		w.takeProfile(s.Profile)
+		return nil
 	}
 	s.Task, s.Text = cut(s.Task, maxLabel), w.counts.cutStack(s.Text)
 	select {

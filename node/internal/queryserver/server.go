@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"os"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -100,8 +101,9 @@ func New(cfg Config) (_ *Server, err error) {
 		Waiting: s.Detached.Waiting, Stuck: s.warnings, Row: s.nodeRow, Command: s.command,
 		HistoryDir: s.HistoryDir, HistorySize: s.HistorySize, Registerer: s.Registerer, Logger: s.Logger,
 	}
+	ic.Host, _ = os.Hostname() // without it, peers are named by their IDs
 	if s.Mesh != nil {
-		ic.Peers, ic.IsLost = s.Mesh, s.Detached.IsLost
+		ic.Peers, ic.NameHosts, ic.IsLost = s.Mesh, s.Mesh.NameHosts, s.Detached.IsLost
 	}
 	if s.inspector, err = inspect.New(ic); err != nil {
 		return nil, err

@@ -54,6 +54,16 @@ func (s *state) JobRow(v *sched.JobView) (ipc.JobRow, bool) {
 	return ipc.JobRow{}, false
 }
 
+func (s *state) BareRow(id raygo.JobID) ipc.JobRow { return s.jobs.Get(id).BareRow() }
+
+func (s *state) Offers() []msg.PeerUp { return s.remotes.Peers() }
+
+func (s *state) Warn(id raygo.JobID, text string) {
+	if j := s.jobs.Get(id); j != nil {
+		j.Print(&ipc.Log{Peer: s.jobs.Self.ID, Warning: true, Lines: []string{text}})
+	}
+}
+
 // Counts reads the figures that package usage keeps an hour of.
 func (s *Server) Counts() usage.Counts {
 	in, out := s.Mesh.Moved()

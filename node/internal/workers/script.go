@@ -55,6 +55,9 @@ type script struct {
 	// interrupted says that the script has been asked to end. The loop guards it and tail.
 	interrupted bool
 
+	// overTime says that it was interrupted for its time limit. The loop guards it.
+	overTime bool
+
 	// tail is the end of the script's output, which is kept with the job's files.
 	tail []byte
 
@@ -71,6 +74,9 @@ func (w *worker) beginScript(e *msg.Execute, o *raygo.Options) {
 	s.execs = s.cell != nil && o.Env[ipc.ScriptVariable] == ipc.ScriptExecs
 	w.script.Store(s)
 	w.pool.Loop.Go(s.renewLease)
+	if w.job.Script != nil && w.job.Script.TimeLimit > 0 {
+		w.pool.Loop.Go(s.enforceTimeLimit)
+	}
 	if s.execs {
 		s.drivers = &conns.Script{Probes: w.pool.Probes, Inspect: func(p *probe.Worker) { s.probe = p }}
 	}
@@ -129,6 +135,21 @@ func (s *script) interrupt() {
 		s.proc.Mark(ipc.TypeStop, s.mark)
 	}
 	s.killAfter(s.job.StopTimeout())
+}
+
+// exitOverTime is the exit code of a script that has reached its time limit, as for timeout(1).
+const exitOverTime = 124
+
+// enforceTimeLimit interrupts the script when its time is up.
+func (s *script) enforceTimeLimit() {
+	select {
+	case <-s.process.Done():
+	case <-time.After(s.job.Script.TimeLimit):
+		s.pool.Loop.Turn(func() {
+			s.overTime = !s.interrupted
+			s.interrupt()
+		})
+	}
 }
 
 // mayGoOnElsewhere reports whether the job is not over, but has left this peer, or this peer is stopping.
@@ -193,6 +214,9 @@ func (s *script) finish() {
 	pool.Loop.Lock()
 	// Slurm and systemd signal all processes of a machine that is to leave. That is no fault of the program.
 	lost := exit.Code < 0 || exit.OutOfMemory || exit.Code != 0 && pool.Loop.Draining() && s.job.MayRestart()
+	if s.overTime { // However it has ended, it has failed and does not start again.
+		exit.Code, lost = exitOverTime, false
+	}
 	m, moves := s.manifest(exit.Code, lost), s.mayGoOnElsewhere()
 	pool.Loop.Unlock()
 	if s.execs && !moves && s.folder != nil {
@@ -210,12 +234,15 @@ func (s *script) finish() {
 // has both in their order.
 func (s *script) hasOneStream() bool { return s.job.Script.Metadata[ipc.SubmissionKey] != "" }
 
-// failure is how the script's task fails for an exit code; nil for 0.
+// failure is how the script's task fails for an exit code; nil for 0. The loop is held.
 func (s *script) failure(code int) *raygo.Failure {
 	if code == 0 {
 		return nil
 	}
 	reason := ipc.ScriptExited(code)
+	if s.overTime {
+		return raygo.Fail(raygo.CodeApp, "%s: it reached its time limit of %s", reason, s.job.Script.TimeLimit)
+	}
 	stderr := strings.TrimSpace(s.lastErrors)
 	if code == 1 && stderr != "" { // the code of an uncaught error, which Python and Go print last
 		reason += ": " + stderr[strings.LastIndexByte(stderr, '\n')+1:]
@@ -232,7 +259,7 @@ func (s *script) manifest(code int, lost bool) *ipc.Manifest {
 	m := &ipc.Manifest{Job: s.job.BareRow(), Attempt: s.attempt, Submitter: s.job.Script.Submitter}
 	end, restarts := ipc.Goodbye{State: ipc.JobUnknown}, s.job.Script.Restarts
 	switch {
-	case s.interrupted:
+	case s.interrupted && !s.overTime:
 		end, _ = ipc.ScriptEnd(raygo.Fail(raygo.CodeCancelled, "it was cancelled"))
 	case !lost:
 		end, m.Job.ExitCode = ipc.ScriptEnd(s.failure(code))

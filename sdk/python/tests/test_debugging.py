@@ -174,3 +174,27 @@ def test_a_private_peer_is_found(tmp_path):
         assert "in double" in until(lambda: rows(env, "debug", "--list") and rows(env, "stack"))[0]["stack"]
         run("raygo", "debug", env=env, input="c\n")
         assert driver.stdout.readline().startswith("result 43")
+
+
+BURN = """
+    import raygo
+
+    @raygo.remote
+    def burn():
+        print("burning", flush=True)
+        while True:
+            pass
+
+    def main():
+        print(raygo.get_runtime_context().get_job_id(), flush=True)
+        raygo.get(burn.remote())
+"""
+
+
+@pytest.mark.linux
+def test_a_profile_names_the_busy_function(home, tmp_path):
+    with started(script(tmp_path, BURN), home.env) as driver:
+        job = driver.stdout.readline().strip()
+        assert "burning" in driver.stdout.readline()
+        profile = json.loads(run("raygo", "profile", job, "--seconds=1", "--format=json", env=home.env).stdout)
+        assert any(f["name"] == "burn" and f["self_seconds"] > 0 for f in profile["functions"]), profile

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
@@ -37,6 +38,8 @@ const (
 	// while it changes owners. The wait fails after this time if all peers have answered every
 	// query, and none has ever listed the job.
 	handOverWait = 2 * time.Second
+	// briefWait is how long a job may wait for resources before the user is told, since every job does for a moment.
+	briefWait = 1500 * time.Millisecond
 	// absentWait is how long the wait goes on without news of a job that probably exists, as while
 	// the peer restarts.
 	absentWait = 5 * time.Minute
@@ -141,6 +144,7 @@ func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, e
 	var last *ipc.JobRow
 	// possible is the last time at which it could not be ruled out that some peer had the job.
 	possible := time.Now()
+	began := time.Now()
 	_, limited := ctx.Deadline()
 	for pause := firstPoll; ; pause = backoff.Next(pause, firstPoll, lastPoll) {
 		row, err := w.look(ctx, id)
@@ -173,7 +177,9 @@ func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, e
 			if row.State == ipc.JobUnknown {
 				w.note(fmt.Sprintf("the state of job %s is not known yet: %s", id, row.Reason))
 			}
-			if row.State == ipc.JobDetached && row.Reason != "" {
+			if row.Waiting != nil && time.Since(began) > briefWait {
+				w.note(fmt.Sprintf("job %s is %s", id, strings.Map(show.Printable, row.Waiting.Reason)))
+			} else if row.State == ipc.JobDetached && row.Reason != "" {
 				w.note(fmt.Sprintf("job %s is still running, but %s", id, row.Reason))
 			}
 		}

@@ -119,8 +119,10 @@ var (
 		{Head: "failed", Cell: func(r ipc.JobRow) string { return show.Count(r.Failed) }},
 		{Head: "took", Cell: func(r ipc.JobRow) string { return show.Took(r.Started, r.Ended) }},
 		{Head: "user", Cell: func(r ipc.JobRow) string { return cmp.Or(r.User, r.BelongsTo) }},
+		{Head: "cpu_seconds", Cell: func(r ipc.JobRow) string { return secondsText(r.CPUSeconds) }},
+		{Head: "gpu_seconds", Cell: func(r ipc.JobRow) string { return secondsText(r.GPUSeconds) }},
 		{Head: "exit_code", Detail: true, Cell: jobExitCode},
-		{Head: "reason", Detail: true, Cell: func(r ipc.JobRow) string { return r.Reason }},
+		{Head: "reason", Detail: true, Cell: jobReason},
 		{Head: "start_time", Detail: true, Cell: func(r ipc.JobRow) string { return show.Time(r.Started) }},
 		{Head: "end_time", Detail: true, Cell: func(r ipc.JobRow) string { return show.Time(r.Ended) }},
 		{Head: "program_cid", Detail: true, Cell: func(r ipc.JobRow) string { return r.CID }},
@@ -147,10 +149,23 @@ func linksText(links []ipc.LinkRow) string {
 
 // jobState returns a job's state, with a note if its stored history was damaged and its counts may be too low.
 func jobState(r ipc.JobRow) string {
+	if r.Waiting != nil && r.Waiting.Deadlock {
+		return "WAITING (deadlock)"
+	}
+	if r.Waiting != nil {
+		return "WAITING"
+	}
 	if r.Cut {
 		return r.State + " (history cut)"
 	}
 	return r.State
+}
+
+func jobReason(r ipc.JobRow) string {
+	if r.Waiting != nil {
+		return strings.TrimPrefix(r.Reason+"; "+r.Waiting.Reason, "; ")
+	}
+	return r.Reason
 }
 
 // jobExitCode is empty unless the program of a submitted job has ended by itself.

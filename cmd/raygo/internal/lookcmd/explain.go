@@ -18,9 +18,13 @@ import (
 // Explain returns the command raygo explain.
 func Explain(s *cli.Flags) *cobra.Command {
 	return &cobra.Command{
-		Use:   "explain TASK|ACTOR|GROUP",
-		Short: "Say why a task, an actor or a placement group is where it is, or why it waits",
-		Long: `Say why a task is where it is, or why it waits. The output has a line for each
+		Use:   "explain JOB|TASK|ACTOR|GROUP",
+		Short: "Say where a job's time went, or why a task, an actor or a placement group waits",
+		Long: `For a job that runs or has ended, say where its time went: in the queue, starting
+workers, fetching inputs, on spilled data, running, or with CPUs idle. Name the
+largest cause, the function or host behind it, and what to try.
+
+Say why a task is where it is, or why it waits. The output has a line for each
 attempt. If several peers bid for the task, a table shows how long each was
 expected to need.
 
@@ -34,6 +38,13 @@ For a placement group, show where its bundles are, or why it waits for them.`,
 				return err
 			}
 			defer c.Close()
+			job, err := findJob(cmd.Context(), c, args[0])
+			if err != nil {
+				return err
+			}
+			if job != nil {
+				return s.Printer(cmd).Value(job, func(w io.Writer) { printJobExplanation(w, job) })
+			}
 			e, err := explainTask(cmd.Context(), c, args[0])
 			if err == nil {
 				return s.Printer(cmd).Value(e, func(w io.Writer) { printExplanation(w, &e) })

@@ -51,8 +51,11 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 		}
 	}
 	fmt.Fprintf(w, "======== Cluster status: %s ========\n", show.Time(st.Time))
-	fmt.Fprintf(w, "Peers: %d alive (%s), %s\n\n",
-		alive, show.Answered(st.Nodes.Peers), show.Many(st.Jobs, "running jobs"))
+	jobs := show.Many(st.Jobs-st.WaitingJobs, "running jobs")
+	if st.WaitingJobs > 0 {
+		jobs += fmt.Sprintf(", %d waiting ('raygo list jobs' says why)", st.WaitingJobs)
+	}
+	fmt.Fprintf(w, "Peers: %d alive (%s), %s\n\n", alive, show.Answered(st.Nodes.Peers), jobs)
 	show.Rows(w, st.Nodes.Rows, []show.Column[ipc.NodeRow]{
 		{Head: "peer_id", Cell: func(r ipc.NodeRow) string { return r.PeerID }},
 		{Head: "state", Cell: func(r ipc.NodeRow) string { return r.Condition() }},
@@ -81,6 +84,9 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 			fmt.Fprintf(w, ": fits no peer: %s", d.Infeasible)
 		} else if d.Waits != "" {
 			fmt.Fprintf(w, ": waits for %s", d.Waits)
+		}
+		if d.JobID != "" {
+			fmt.Fprintf(w, " (job %s)", d.JobID)
 		}
 		fmt.Fprintln(w)
 	}

@@ -23,14 +23,15 @@ import (
 // Summary returns the command raygo summary.
 func Summary(s *cli.Flags) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "summary tasks|actors|objects",
-		Short: "Count tasks, actors or objects by state",
+		Use:   "summary tasks|actors|objects|jobs",
+		Short: "Count tasks, actors or objects by state, or sum up jobs by user",
 		RunE:  cli.SubcommandNeeded,
 	}
 	cmd.AddCommand(
 		summaryOf(s, "tasks", "function", summaryAtPeer("tasks"), printTaskSummary),
 		summaryOf(s, "actors", "class", summarizeActors, printActorSummary),
 		summaryOf(s, "objects", "function", summaryAtPeer("objects"), printObjectSummary),
+		summaryOfJobs(s),
 	)
 	return cmd
 }

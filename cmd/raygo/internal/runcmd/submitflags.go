@@ -38,6 +38,9 @@ func (sub *submission) addFlags(flags *pflag.FlagSet) {
 	flags.Func("resources", "reserve custom resources for the program itself: `NAME=N,...` or JSON", sub.addResources)
 	flags.StringVar(&s.Selector, "label-selector", "", "run on a peer whose labels match `SELECTOR`, such as zone=eu")
 	flags.Func("stop-timeout", "kill the program `TIME` after a cancel (default 10s)", sub.setStopTimeout)
+	flags.DurationVar(&s.TimeLimit, "time-limit", 0,
+		"stop the program and fail the job once it has run for `TIME`, such as 90m (default no limit)")
+	flags.IntVar(&s.Priority, "priority", 0, "start before your queued jobs whose priority is below `N`")
 	flags.StringVar(&s.Name, "name", "", "the job's `NAME` in lists (default the program's)")
 	flags.StringArrayVar(&sub.metadata, "metadata", nil, "note `KEY=VALUE` in the job's JSON; may be repeated")
 	flags.StringVar(&sub.tags, "tags", "", "build `TAGS`, as for go build")
@@ -122,6 +125,8 @@ func (sub *submission) check() (err error) {
 	switch {
 	case s.Restarts < -1:
 		return cli.Usagef("--restarts %d: want 0 or more, or -1 for no limit", s.Restarts)
+	case s.TimeLimit < 0:
+		return cli.Usagef("--time-limit %s: want a positive time, or 0 for no limit", s.TimeLimit)
 	case sub.kind != goPackage && (sub.tags != "" || len(sub.platforms) > 0):
 		return cli.Usagef("--tags and --platform are for Go programs, and %s is no Go package", program)
 	case sub.kind == goPackage && sub.runtimeEnv+sub.workingDir != "":

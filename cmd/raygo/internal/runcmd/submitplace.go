@@ -55,6 +55,11 @@ func (sub *submission) warn(ctx context.Context, c *ask.Client, id string) {
 		fmt.Fprintln(sub.notes, "raygo: warning: the job's peer or the program's SDK is of an older release, so flags "+
 			"for resources, names and the stop timeout may have no effect, and its files may not be kept")
 	}
+	if s := &sub.script; len(jobs.Rows) > 0 &&
+		(jobs.Rows[0].TimeLimit != s.TimeLimit || jobs.Rows[0].Priority != s.Priority) {
+		fmt.Fprintln(sub.notes, "raygo: warning: the job's peer or the program's SDK is older than 0.5.0, so "+
+			"--time-limit and --priority may have no effect")
+	}
 	nodes, err := ask.List[ipc.NodeRow](ctx, c, ipc.Query{Op: ipc.QueryNodes, Limit: ask.AllRows})
 	here, elsewhere := false, false
 	for i := range nodes.Rows {

@@ -27,6 +27,7 @@ _F_SETOWN_EX = 15
 _F_OWNER_TID = 0
 _PR_SET_PDEATHSIG = 1
 _PR_GET_PDEATHSIG = 2
+_PR_SET_PTRACER = 0x59616D61
 _PF_EXITING = 4
 
 # Its events are select.POLLIN and select.POLLOUT. gevent takes epoll away.
@@ -124,6 +125,11 @@ def death_signal() -> int:
 def set_death_signal(number: int) -> None:
     """Set what `death_signal` returns."""
     libc.prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(number))
+
+
+def let_children_trace() -> None:
+    """Let this process's descendants read its memory, which many distributions allow only to its ancestors."""
+    libc.prctl(_PR_SET_PTRACER, ctypes.c_ulong(os.getpid()))
 
 
 def count_descriptors() -> int:

@@ -81,6 +81,10 @@ def may_have_children() -> bool:
     return True  # Python has no waitid on macOS before 3.13
 
 
+def let_children_trace() -> None:
+    """Do nothing: a process cannot grant that here."""
+
+
 def set_oom_score(score: str) -> None:
     """There is no such score."""
 

@@ -33,7 +33,12 @@ def install(worker: Session, dumps: bool = True) -> None:
     """
     main = threading.get_ident()
 
-    def answer(_payload: bytes) -> None:
+    def answer(payload: bytes) -> None:
+        if payload:
+            from raygo._worker import _profile  # few workers need it
+
+            _profile.start(worker, payload)
+            return
         task = worker.task
         try:
             text = _describe(main)

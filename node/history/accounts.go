@@ -1,0 +1,68 @@
+package history
+
+import (
+	"cmp"
+	"reflect"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/accounting"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// JobsChanged receives a value after a job has come to this peer, or has left it.
+func (b *Book) JobsChanged() <-chan struct{} { return b.jobsChanged }
+
+func (b *Book) signalJobsChanged() {
+	select {
+	case b.jobsChanged <- struct{}{}:
+	default:
+	}
+}
+
+// FillAccount sets what a job of this peer has used, and where its time went, from the accounts that are here.
+func (b *Book) FillAccount(id raygo.JobID, row *ipc.JobRow) {
+	var runs []accounting.Runs
+	b.mu.Lock()
+	for _, t := range b.tallies.old {
+		if t.Job == id {
+			r := accounting.Runs{Function: t.Function, Peer: cmp.Or(PeerID(t.Peer), row.PeerID)}
+			r.IsMethod = t.Type == ipc.ActorTask
+			r.Times.Merge(&t.whole().Run)
+			runs = append(runs, r)
+		}
+	}
+	b.mu.Unlock()
+	row.Breakdown = b.Accounts.Breakdown(id, runs)
+	row.CPUSeconds, row.GPUSeconds = b.Accounts.Used(id)
+}
+
+// CloseAccount corrects the last row of a job that has ended at this peer, once the others have given their accounts.
+func (b *Book) CloseAccount(id raygo.JobID, self string) {
+	defer b.Accounts.DropOthers(id)
+	final := b.Job(id)
+	if final == nil || final.State == ipc.JobUnknown || final.PeerID != self {
+		return
+	}
+	b.FillAccount(id, final)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.jobs.each(func(r *ipc.JobRow) {
+		if r.JobID != final.JobID || r.CPUSeconds > final.CPUSeconds || isSameAccount(r, final) {
+			return
+		}
+		r.CPUSeconds, r.GPUSeconds, r.Breakdown = final.CPUSeconds, final.GPUSeconds, final.Breakdown
+		b.rearchive(id, r)
+	})
+}
+
+func isSameAccount(a, b *ipc.JobRow) bool {
+	return a.CPUSeconds == b.CPUSeconds && a.GPUSeconds == b.GPUSeconds && reflect.DeepEqual(a.Breakdown, b.Breakdown)
+}
+
+// rearchive replaces the last row of an ended job on disk. The book is locked.
+func (b *Book) rearchive(id raygo.JobID, r *ipc.JobRow) {
+	if b.wake != nil {
+		b.jobNews = append(b.jobNews, jobNews{id: id, row: *r, counts: b.countsOf(id), settles: true})
+		b.wakeArchiver()
+	}
+}

@@ -1,0 +1,207 @@
+package accounting
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+const (
+	// maxClosed bounds the jobs that have ended here and whose accounts are kept for their owners to collect.
+	maxClosed = 128
+	// maxAccounts bounds the accounts of other peers for one job. Further peers are listed as missing.
+	maxAccounts = 4096
+	// maxSkew is the difference between two clocks that is taken for the delay of an answer.
+	maxSkew = 2 * time.Second
+)
+
+// Ledger has the accounts of the jobs at one peer. It is safe for concurrent use.
+type Ledger struct {
+	mu   sync.Mutex // guards all below
+	jobs map[raygo.JobID]*entry
+	// closed lists the jobs that have ended here, oldest first.
+	closed []raygo.JobID
+	// transfers counts the transfers that each job waits for now.
+	transfers map[raygo.JobID]int
+}
+
+// entry is what a ledger has of one job.
+type entry struct {
+	own     *Account
+	sampled time.Time
+	closed  bool
+	// others has the latest accounts of other peers. They are replaced, but never changed.
+	others map[accountKey]*Account
+	// missing has the peers that did not give their account when they were last asked.
+	missing map[string]bool
+}
+
+type accountKey struct {
+	peer   string
+	opened int64
+}
+
+// NewLedger returns an empty ledger.
+func NewLedger() *Ledger {
+	return &Ledger{jobs: map[raygo.JobID]*entry{}, transfers: map[raygo.JobID]int{}}
+}
+
+// Record takes a sample of every job that is at this peer, and closes the accounts of all others.
+func (l *Ledger) Record(peer, host string, now time.Time, samples map[raygo.JobID]*Sample) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id, s := range samples {
+		e := l.jobs[id]
+		if e == nil {
+			e = &entry{
+				own: newAccount(peer, host, now), sampled: now,
+				others: map[accountKey]*Account{}, missing: map[string]bool{},
+			}
+			l.jobs[id] = e
+		}
+		if l.transfers[id] > 0 {
+			s.Values[AnyFetching] = 1
+		}
+		if e.closed { // It has come back, and did nothing here in between.
+			s, e.closed = &Sample{}, false
+			l.closed = slices.DeleteFunc(l.closed, func(other raygo.JobID) bool { return other == id })
+		}
+		e.own.add(s, now.Sub(e.sampled))
+		e.sampled = now
+	}
+	for id, e := range l.jobs {
+		if samples[id] == nil && !e.closed {
+			e.closed = true
+			l.closed = append(l.closed, id)
+		}
+	}
+	for len(l.closed) > maxClosed {
+		delete(l.jobs, l.closed[0])
+		l.closed = l.closed[1:]
+	}
+}
+
+// Transfer notes that a job waits for an object from another peer. Call end with the bytes that have come.
+func (l *Ledger) Transfer(id raygo.JobID, from string) (end func(bytes int64)) {
+	began := time.Now()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.transfers[id]++
+	return func(bytes int64) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.transfers[id]--
+		if l.transfers[id] == 0 {
+			delete(l.transfers, id)
+		}
+		if e := l.jobs[id]; e != nil {
+			e.own.Bytes += bytes
+			e.own.Senders.addBounded(from, time.Since(began).Seconds())
+		}
+	}
+}
+
+// IsFetching reports whether a job waits for a transfer to this peer.
+func (l *Ledger) IsFetching(id raygo.JobID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.transfers[id] > 0
+}
+
+// Own returns a copy of this peer's account of a job, which is empty if there is none.
+func (l *Ledger) Own(id raygo.JobID, now time.Time) *Account {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	a := newAccount("", "", now)
+	if e := l.jobs[id]; e != nil {
+		a = e.own.clone()
+	}
+	a.Now = now.UnixNano()
+	return a
+}
+
+// Collected keeps another peer's account of a job. a is nil if that peer did not give it.
+func (l *Ledger) Collected(id raygo.JobID, peer string, a *Account, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e := l.jobs[id]
+	if e == nil {
+		return
+	}
+	if e.keep(peer, a, now) {
+		delete(e.missing, peer)
+	} else if len(e.missing) < ipc.MaxMissing {
+		e.missing[peer] = true
+	}
+}
+
+// keep reports whether the account was usable.
+func (e *entry) keep(peer string, a *Account, now time.Time) bool {
+	if a == nil {
+		return false
+	}
+	if skew := now.UnixNano() - a.Now; time.Duration(skew).Abs() > maxSkew {
+		a.Start, a.End = a.Start+skew, a.End+skew
+	}
+	key := accountKey{peer, a.Opened}
+	old := e.others[key]
+	if !a.isValid() || old == nil && len(e.others) == maxAccounts {
+		return false
+	}
+	if len(a.Buckets) > 0 && (old == nil || a.End-a.Start >= old.End-old.Start) { // answers may overtake each other
+		a.peer, e.others[key] = peer, a
+	}
+	return true
+}
+
+// DropOthers frees the other peers' accounts of a job that has its final row.
+func (l *Ledger) DropOthers(id raygo.JobID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if e := l.jobs[id]; e != nil && e.closed {
+		clear(e.others)
+	}
+}
+
+// Used returns the CPU and GPU seconds that a job has reserved, at all peers.
+func (l *Ledger) Used(id raygo.JobID) (cpu, gpu float64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e := l.jobs[id]
+	if e == nil {
+		return 0, 0
+	}
+	cpu, gpu = e.own.total(HeldCPUs), e.own.total(HeldGPUs)
+	for _, a := range e.others {
+		cpu += a.total(HeldCPUs)
+		gpu += a.total(HeldGPUs)
+	}
+	return rounded(cpu), rounded(gpu)
+}
+
+// Breakdown says where a job's time went, or returns nil if nothing was measured.
+func (l *Ledger) Breakdown(id raygo.JobID, runs []Runs) *ipc.Breakdown {
+	l.mu.Lock()
+	e := l.jobs[id]
+	if e == nil {
+		l.mu.Unlock()
+		return nil
+	}
+	accounts := append(slices.Collect(maps.Values(e.others)), e.own.clone())
+	missing := slices.Sorted(maps.Keys(e.missing))
+	l.mu.Unlock()
+	slices.SortFunc(accounts, func(a, b *Account) int { return cmp.Compare(a.peer, b.peer) })
+	b := analyse(accounts, runs).breakdown()
+	if b != nil {
+		b.Missing = missing
+	}
+	return b
+}
+
+func rounded(seconds float64) float64 { return math.Round(seconds*100) / 100 }

@@ -1,0 +1,65 @@
+package sched
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Uses calls f with each task, actor and bundle that has resources of this machine.
+func (c *Core) Uses(f func(*executor.Use)) { c.exec.Uses(f) }
+
+// Activity is what the owner of a job sees of its work at one moment.
+type Activity struct {
+	// Unfinished counts the job's tasks and calls, and Ended those that are over. A submitted program that has a
+	// place is not counted.
+	Unfinished, Ended int
+	// Working says that an executor has a task or call which is not known to be blocked.
+	Working bool
+	// Away says that another peer has a task, an actor or a bundle.
+	Away bool
+
+	// Queued is the largest set of like tasks or bundles that lack only a place. Its Count is 0 if there are none.
+	Queued executor.Demand
+}
+
+// Activity describes a job, if this peer owns it.
+func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
+	j := c.liveJob(id)
+	if j == nil || j.own == nil {
+		return a, false
+	}
+	s := j.own.State
+	a.Unfinished, a.Ended = s.Load.Calls, s.Finished+s.Failed
+	for _, t := range s.Given() {
+		a.Away = a.Away || t.At != c.cfg.Self
+		if t.Serves || t.Settled || a.Working && a.Unfinished > 2 { // with more, only "several" matters
+			continue
+		}
+		v := j.own.View(t)
+		if cl := c.classes[v.Class]; cl != nil && msg.IsScript(&cl.spec.Options) {
+			a.Unfinished--
+		} else if v.State != raygo.RunningInGet {
+			a.Working = true
+		}
+	}
+	for _, g := range s.Groups() {
+		a.Away = a.Away || g.State() != msg.GroupRemoved
+	}
+	for _, d := range j.demands() {
+		if d.Count > a.Queued.Count {
+			a.Queued = d
+		}
+	}
+	return a, true
+}
+
+// OpenAt lists the linked peers that were told of a job of this peer. Only they can have its tasks and objects.
+func (c *Core) OpenAt(id raygo.JobID) (peers []string) {
+	for _, p := range c.peerOrder {
+		if p.opened[id] {
+			peers = append(peers, p.id)
+		}
+	}
+	return peers
+}
