@@ -72,6 +72,10 @@ func (sub *submission) readFolder(dir string, excludes ...string) (*ipc.Folder, 
 			return nil, err
 		}
 		folder.Files = append(folder.Files, ipc.File{Name: f.Name, Executable: f.Executable, Content: content})
+		if filepath.Base(f.Name) == ".env" {
+			fmt.Fprintf(sub.notes, "raygo: %s is uploaded with the job; if it has secrets, name it in .rayignore\n",
+				f.Name)
+		}
 	}
 	for _, left := range listing.Left {
 		for _, path := range left.Paths {
