@@ -43,6 +43,7 @@ NOT_RUN = {
     "a Go module of the user's": r"\./cmd/",
     "a person to end it": r"dashboard|^raygo-peer --| raygo-peer$",
     "a task that runs, or is at a breakpoint": r"^raygo (stack TASK|debug|debug TASK)$",
+    "a job that runs; test_debugging.py has one": r"^raygo profile ",
     "an actor or a placement group that lives": r"\b(ACTOR|GROUP_ID|GROUP|ID)\b",
     "half a minute": r"--seconds 30",
     "other programs": r"\bsox\b|\| less$",

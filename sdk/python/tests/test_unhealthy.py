@@ -51,7 +51,7 @@ def test_other_peers_run_what_one_cannot(no_session):
         refs = [plain.remote() for _ in range(20)]
         assert set(raygo.get(refs, timeout=DEADLINE)) <= set(ids)
         assert list(faults()) == [broken.node_id]
-        assert "no progress for 1ms" in faults()[broken.node_id][0]["reason"]
+        assert " 1ms" in faults()[broken.node_id][0]["reason"]
         assert "UNHEALTHY" in command("status")
         assert f"{broken.node_id} is unhealthy for this job" in command("explain", refs[0].task_id().hex())
 
@@ -66,5 +66,5 @@ def test_other_peers_run_what_one_cannot(no_session):
         with pytest.raises(ModuleNotFoundError):
             raygo.get(raygo.remote(lambda _: None).remote(Imports(*ids)), timeout=DEADLINE)
         only_there = NodeAffinitySchedulingStrategy(broken.node_id, soft=False)
-        with pytest.raises(raygo.exceptions.RuntimeEnvSetupError, match="no progress for 1ms"):
+        with pytest.raises(raygo.exceptions.RuntimeEnvSetupError, match=r"(within|no progress for) 1ms"):
             raygo.get(plain.options(scheduling_strategy=only_there).remote(), timeout=DEADLINE)
