@@ -332,7 +332,14 @@ func TestATaskReachesNothing(t *testing.T) {
 			if !r.Namespaces {
 				t.Skipf("this machine cannot keep tasks from the files of their peer's user: %v", r.Missing)
 			}
-			testReach(t, user, "", "read /dev/shm/", "reach an abstract socket") // it shares its machine's IPC
+			open := []string{ // It shares its machine's IPC and process IDs.
+				"read /dev/shm/", "reach an abstract socket",
+				"list descriptors of ", "set the priority of ", "choose the CPUs of ",
+			}
+			if r.LandlockABI < 6 {
+				open = append(open, "signal ")
+			}
+			testReach(t, user, "", open...)
 		})
 		t.Run(fmt.Sprint("without namespaces, user ", user), func(t *testing.T) {
 			if r.LandlockABI < 6 {
