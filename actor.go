@@ -169,3 +169,23 @@ func (o *ActorOptions) inRange() bool {
 	return namesFit && o.CheckpointEvery >= 0 &&
 		len(o.Meta) <= MaxMeta && o.Concurrency >= 0 && o.Concurrency <= MaxConcurrency
 }
+
+// The indices of the outcomes that are an actor's state. They name no object. See sdk/ipc/checkpoint.go.
+const (
+	CheckpointIndex     = HandleIndex - 1 // The actor goes on after it.
+	LastCheckpointIndex = HandleIndex - 2 // The incarnation begins no more calls.
+)
+
+// What a peer asks of an actor with checkpoints, as the credit of its constructor's task.
+const (
+	AskCheckpoint     uint32 = 1
+	AskLastCheckpoint uint32 = 2
+)
+
+// Checkpoints reports whether the options are those of an actor that saves its state.
+func (o *Options) Checkpoints() bool { return o.Actor != nil && o.Actor.Checkpoint }
+
+// OpPromise makes an object without a value for each nested ID that the job does not have. The asking process
+// holds these, and gives each its value with a Put. Those that it leaves without one fail. An actor's handle gets
+// no value and no such hold. The answer has all the IDs nested in it, and a byte for each: 1 if it is new.
+const OpPromise Op = 24

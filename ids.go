@@ -149,3 +149,14 @@ func parseHex(what, s string, into []byte) error {
 	}
 	return nil
 }
+
+// In returns the ID that an object has in a job: its own, or that of its copy there. The ID is the same
+// through whichever other jobs the copy has come, so a ref that returns to its own job names the
+// original again.
+func (o ObjectID) In(job JobID) ObjectID {
+	for i, b := range job {
+		o[len(job)+i] ^= o[i] ^ b
+		o[i] = b
+	}
+	return o
+}

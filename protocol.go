@@ -1,5 +1,7 @@
 package raygo
 
+import "cmp"
+
 // The numbers in this file travel between programs and peers, and among peers. They never change.
 
 // Status is how an attempt ended.
@@ -56,3 +58,18 @@ const (
 	VisitLasting    VisitState = 1 // It may call, and the actor can outlive its program.
 	VisitSuperseded VisitState = 2 // A later incarnation of the proxy has attached.
 )
+
+// FullMesh is the size of the largest cluster whose peers all deal with each other. In a large one, a
+// peer stays connected only to its neighbours, pings them less often, and asks a sample for bids.
+// Zero stands for DefaultFullMesh.
+type FullMesh int
+
+// DefaultFullMesh is the size above which a cluster is large, unless its peers are told otherwise.
+const DefaultFullMesh = 32
+
+// IsLarge reports whether a cluster is large in which a peer has so many others.
+func (f FullMesh) IsLarge(others int) bool { return others >= cmp.Or(int(f), DefaultFullMesh) }
+
+// ForMessages is the size that counts for pings and bids. More connections make those no cheaper, so
+// it is at most the default.
+func (f FullMesh) ForMessages() FullMesh { return min(f, DefaultFullMesh) }

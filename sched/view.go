@@ -225,3 +225,31 @@ func (c *Core) Check() error {
 	}
 	return cmp.Or(c.exec.Check(), c.owners.Check())
 }
+
+// QueuedAt counts the tasks that a worker was sent and has not reported, with the one that runs.
+func (c *Core) QueuedAt(id msg.WorkerID) int { return c.exec.QueuedAt(id) }
+
+// Actors lists the actors of the jobs that this peer owns. A dead one is among them while it has a handle.
+func (c *Core) Actors() (all []msg.Actor) {
+	for _, j := range c.ownJobs() {
+		for _, a := range j.own.State.Actors() {
+			all = append(all, j.own.ActorView(a))
+		}
+	}
+	return all
+}
+
+// Actor is one of Actors.
+func (c *Core) Actor(id raygo.TaskID) (v msg.Actor, ok bool) {
+	o := c.ownerOf(id.Job())
+	if o == nil || o.State.Actor(id) == nil {
+		return v, false
+	}
+	return o.ActorView(o.State.Actor(id)), true
+}
+
+// Directory describes this peer's part in the directory.
+func (c *Core) Directory() msg.DirectoryView { return c.directory.View() }
+
+// DirectoryWaits says what a msg.DirectoryRequest is waiting for.
+func (c *Core) DirectoryWaits(request uint64) string { return c.directory.Waits(request) }

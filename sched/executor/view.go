@@ -276,3 +276,11 @@ func (x *Executor) Capacity() (total, free map[string]float64) {
 	total[raygo.Memory], free[raygo.Memory] = float64(l.total[memory]), float64(l.free[memory])
 	return total, free
 }
+
+// QueuedAt counts the tasks that a worker was sent and has not reported, with the one that runs.
+func (x *Executor) QueuedAt(id msg.WorkerID) int {
+	if w := x.workers[id]; w != nil {
+		return len(w.queue)
+	}
+	return 0
+}

@@ -3,6 +3,8 @@ package msg
 import (
 	"cmp"
 	"time"
+
+	raygo "github.com/raygo/raygo"
 )
 
 // DefaultGrace is the grace period of a cluster that has set none. A peer may be frozen or cut off for that
@@ -134,3 +136,15 @@ func (p *Presence) Prove(proof Proof) bool {
 type GraceSet struct{ Grace time.Duration }
 
 func (*GraceSet) event() {}
+
+// PeerLoads is what gossip has brought since the last time. It may be seconds old, so it only says
+// whom to ask: bids decide.
+type PeerLoads struct{ List []PeerLoad }
+
+// PeerLoad is what was free at a peer, in the units of [PeerUp.Totals]. What is not named was not free.
+type PeerLoad struct {
+	Peer string
+	Free map[string]raygo.Quantity
+}
+
+func (*PeerLoads) event() {}
