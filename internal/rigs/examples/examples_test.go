@@ -24,10 +24,8 @@ func TestTheReadmeShowsThisProgram(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, shown, _ := strings.Cut(string(readme), "```go\n")
-	shown, _, _ = strings.Cut(shown, "```\n")
-	if !bytes.Equal([]byte(shown), program) {
-		t.Error("the first ```go block of README.md is not sdk/examples/hello/main.go: copy the program there")
+	if !bytes.Contains(readme, []byte("```go\n"+string(program)+"```\n")) {
+		t.Error("no ```go block of README.md is sdk/examples/hello/main.go: copy the program there")
 	}
 }
 

@@ -15,7 +15,8 @@ PAGES.remove(ROOT / "docs/learn/tutorial.md")  # its steps build on each other, 
 
 # What the Python of a page leaves to its reader, and what must hold after it.
 AROUND = {
-    "docs/learn/jobs.md": ("import raygo", "assert raygo.get(epoch.remote(0, 1)) is None"),
+    "docs/learn/detached.md": ("", "assert raygo.get(raygo.ObjectRef(bytes.fromhex(object_id))) == 499999500000"),
+    "docs/learn/jobs.md": ("", "assert best == 0.01 and raygo.get(epoch.remote(0, 1)) is None"),
     "docs/learn/python-clusters.md": (
         """
         import raygo
