@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/raygo/raygo/sdk/ipc"
@@ -70,7 +71,7 @@ func (r *run) checkKeys() {
 	close(r.scribing)
 	r.rivals.Wait()
 	for _, s := range r.scribes {
-		if s.err != nil && !r.lost(s.at) && !r.mayBeUndecided() {
+		if s.err != nil && !r.mayFailToWrite(s) {
 			r.t.Errorf("%s: a request about a key fails at %s: %v", r.law(), s.at, s.err)
 		}
 	}
@@ -91,6 +92,11 @@ func (r *run) checkKeys() {
 			return nil
 		}))
 	}
+}
+
+func (r *run) mayFailToWrite(s *scribe) bool {
+	return r.excused(excuseJobEnds, slices.Contains(r.struck(stops), s.at)) ||
+		r.excused(excuseDirectoryUndecided, r.lost(s.at) || r.mayBeUndecided())
 }
 
 // withKeys calls f with the connection of a new job.

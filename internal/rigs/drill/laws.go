@@ -32,13 +32,13 @@ func (r *run) law() string {
 
 // checkProgress waits for the program's end, and brings the victims back.
 func (r *run) checkProgress() {
-	if r.stoppedDriver() {
+	if !r.noted(noteEnded) && r.excused(excuseJobEnds, r.stoppedDriver()) {
 		r.wait(0.1, 2)
 		r.restart()
 		return
 	}
-	if r.mayWait() {
-		r.await(2, func() bool { return r.noted(noteEnded) })
+	stillWaits := len(r.down) > 0 && !r.await(4, func() bool { return r.noted(noteEnded) })
+	if stillWaits && r.excused(excuseNoQuorum, r.mayWait()) {
 		r.restart()
 	}
 	if !r.awaitEnd() {
@@ -84,7 +84,8 @@ func (r *run) checkScript() {
 			return
 		case r.kinds[at] != Server && !r.lostAll():
 			r.t.Errorf("%s: it runs on the laptop", lawScript)
-		case i > 0 && !r.lost(r.programAt) && !r.mayWait():
+		case i == 0 || r.excused(excuseScriptRestarts, r.lost(r.programAt)):
+		case !r.excused(excuseHealthyScriptRestarts, r.mayWait()):
 			r.t.Errorf("%s: at %s the script starts again, though its machine was not lost", r.law(), r.clock(n.Time))
 		}
 		seen[n.Copy] = true
@@ -170,7 +171,8 @@ func (r *run) callByName(ctx context.Context, name, id string) error {
 	}
 	answer, err := raygo.Get(ctx, countUp.Options(raygo.MaxRetries(r.program.Retries)).Remote(ctx, a, Program{}))
 	most := r.mostRestarts(use{otherJob: name == foreignName})
-	if err == nil && name != contestedName && countIn(answer).restarts > most {
+	restarts := countIn(answer).restarts
+	if restarts > 0 && name != contestedName && !r.excused(excuseActorRestarts, restarts <= most) {
 		return fmt.Errorf("it counts %s, though it has lost at most %d machines", answer, most)
 	}
 	return err

@@ -2,7 +2,7 @@ package drill
 
 import "slices"
 
-// What the faults of a run may have cost by docs/reference/failures.md. The laws excuse nothing else.
+// What the faults of a run may have cost. These are the conditions under which the excuses of excuses.go apply.
 
 // A blow is a fault that has happened.
 type blow struct {

@@ -28,6 +28,7 @@ func TestMain(m *testing.M) {
 	}
 	testmode.MostlyWaits()
 	m.Run()
+	fmt.Print(drill.ExcuseReport())
 }
 
 func TestDrillsWithProcesses(t *testing.T) {

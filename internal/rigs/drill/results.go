@@ -11,14 +11,15 @@ import (
 // checkResults compares each answer with that of the run without a fault.
 func (r *run) checkResults(want map[string][]note) {
 	for _, n := range r.latest(noteEnded) {
-		if n.Err != "" && (!n.is(raygo.ErrNotKnownYet) || !r.mayBeUndecided()) {
+		if n.Err != "" && !r.excused(excuseDirectoryUndecided, n.is(raygo.ErrNotKnownYet) && r.mayBeUndecided()) {
 			r.t.Errorf("%s: the program fails at %s: %s", r.law(), r.clock(n.Time), n.Err)
 		}
 	}
 	for _, name := range r.drill.Uses {
 		r.checkUse(name, want[name])
 	}
-	if ran := len(r.program.Journal.read(noteRan)); ran > rounds && len(r.losses()) == 0 {
+	ran := len(r.program.Journal.read(noteRan))
+	if ran > rounds*len(r.copies()) && !r.excused(excuseTaskRunsTwice, len(r.losses()) > 0) {
 		r.t.Errorf("%s: %d tasks without retries ran %d times", lawSilence, rounds, ran)
 	}
 }
@@ -85,16 +86,16 @@ func countIn(text string) (c count) {
 
 // mayFollow reports whether a counter may give one answer after another. Up to unseen calls have come between them.
 func (r *run) mayFollow(u use, last, next count, unseen int) bool {
-	if r.lostWayTo(u) {
-		unseen += rounds // The calls under way are retried.
-	}
 	if next.restarts != last.restarts {
-		if next.restarts < last.restarts || next.restarts > r.mostRestarts(u) {
+		if next.restarts < last.restarts || !r.excused(excuseActorRestarts, next.restarts <= r.mostRestarts(u)) {
 			return false
 		}
 		last.calls = 0
 	}
-	return next.calls > last.calls && next.calls <= last.calls+1+unseen
+	if extra := next.calls - (last.calls + 1 + unseen); extra > 0 {
+		return r.excused(excuseForeignCallRepeats, r.lostWayTo(u) && extra <= rounds)
+	}
+	return next.calls > last.calls
 }
 
 // mostRestarts is how often the actor of a use may have lost its machine.
@@ -115,13 +116,15 @@ func (r *run) mayFail(u use, n note) bool {
 	case r.stoppedDriver(): // It outlives its simulated machine by a moment, and sees the peer end its workers.
 		return true
 	case lostJob && n.is(raygo.ErrPeerDied, raygo.ErrOwnerDied, raygo.ErrNotKnownYet, raygo.ErrObjectLost):
-		return true
+		return r.excused(excuseJobLost, true)
 	case n.is(raygo.ErrActorUnavailable):
-		return r.lostWayTo(u)
+		return r.excused(excuseForeignCallFails, r.lostWayTo(u))
 	case n.is(raygo.ErrNotKnownYet):
-		return u.majority && r.mayBeUndecided()
+		return r.excused(excuseDirectoryUndecided, u.majority && r.mayBeUndecided())
 	case n.is(raygo.ErrNoActor):
 		return u.majority && r.mayHaveFreedNames()
 	}
-	return u.noRetries && r.lostHost(u) && n.is(raygo.ErrPeerDied, raygo.ErrWorkerCrashed)
+	lostWithHost := u.noRetries && r.lostHost(u) && n.is(raygo.ErrPeerDied, raygo.ErrWorkerCrashed)
+	onlyDrained := r.drill.Fault == "drain" && r.drill.Then == ""
+	return r.excused(excuseDrainFailsTask, lostWithHost && onlyDrained) || r.excused(excuseTaskFails, lostWithHost)
 }

@@ -108,6 +108,8 @@ type run struct {
 	worst harm
 	// blows are the faults that are over.
 	blows []blow
+	// excusesUsed has the excuses without which this run would have failed.
+	excusesUsed map[*excuse]bool
 
 	// endDriver cancels the driver, as the loss of its machine would. It does nothing for a
 	// submitted program.
@@ -143,6 +145,7 @@ func (d Drill) Run(t *testing.T, rig Rig) {
 		}
 		r := d.begin(t, c, pace)
 		defer r.endDriver()
+		defer r.countExcuses()
 		if d.Keys {
 			r.scribing = make(chan struct{})
 			for _, name := range r.servers {
@@ -173,6 +176,7 @@ func (d Drill) begin(t *testing.T, c Cluster, pace time.Duration) *run {
 	r := &run{
 		Cluster: c, t: t, drill: d, start: starts[d.Start], worst: d.worstHarm(), began: time.Now(),
 		rand: rand.New(rand.NewPCG(d.Seed, 1)), kinds: map[string]Kind{}, endDriver: func() {},
+		excusesUsed: map[*excuse]bool{},
 	}
 	if d.mayCutAllCopies() {
 		c.SyncLogs()

@@ -46,6 +46,7 @@ type site struct {
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400)
 	m.Run()
+	fmt.Print(drill.ExcuseReport())
 }
 
 func runSite(t *testing.T, cfg hosts.Config, f func(s *site)) {
