@@ -241,7 +241,7 @@ func (c *Core) routeNews(ev msg.Event) {
 	case *msg.JobShown:
 		o := c.ownerOf(e.Job)
 		p := c.peers[e.Peer]
-		if o != nil && p != nil && (o.Mode() == job.Detached || !o.State.Plain()) {
+		if o != nil && p != nil && (o.Mode().IsDetached() || !o.State.Plain()) {
 			p.open(c.jobs[e.Job])
 		}
 	case *msg.JobEnded:

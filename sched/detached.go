@@ -36,22 +36,25 @@ type Unsaved = owner.Unsaved
 // Unsaved reports on a detached job that this peer owns: on what one process brought into it, or with 0
 // on all of it.
 func (c *Core) Unsaved(id raygo.JobID, proc raygo.ProcID) (u Unsaved, ok bool) {
-	if j := c.liveJob(id); j != nil && j.log != nil {
+	if j := c.liveJob(id); j != nil && j.leadsLog() {
 		return j.own.Unsaved(proc), true
 	}
 	return u, false
 }
 
 // outlivesPeer reports whether a job that this peer owns could go on at another.
-func (j *jobHere) outlivesPeer() bool { return j.log != nil && j.log.View().CanMove }
+func (j *jobHere) outlivesPeer() bool { return j.leadsLog() && j.log.View().CanMove }
+
+// leadsLog reports whether this peer owns the job, and the job has a log.
+func (j *jobHere) leadsLog() bool { return j.own != nil && j.own.Mode().HasLog() }
 
 // finish ends a job because a person or a timer has asked for that. A job with a log ends once the
 // log has committed its end.
 func (j *jobHere) finish(e *msg.JobEnded) {
 	switch {
-	case j.ended || j.log == nil && j.session == nil:
+	case j.ended || !j.leadsLog() && j.session == nil:
 		j.end(e.Reason, e.Force)
-	case j.log != nil && !j.c.detached.Stopped():
+	case j.leadsLog() && !j.c.detached.Stopped():
 		j.ending = new(*e)
 		j.log.End()
 	default:

@@ -22,7 +22,7 @@ func (c *Core) programEnded(e *msg.ProgramEnded) {
 		return
 	}
 	stays := j.becomeHost(&job.ProgramEnded{State: e.State, Reason: e.Reason, Exit: e.Exit})
-	if !stays && j.own.Mode() == job.Detached {
+	if !stays && j.own.Mode().IsDetached() {
 		j.finish(&msg.JobEnded{Job: j.id, Reason: "its program has ended"})
 	}
 }
@@ -32,7 +32,7 @@ func (c *Core) programEnded(e *msg.ProgramEnded) {
 // nothing, since only that log can end it.
 func (j *jobHere) becomeHost(e *job.ProgramEnded) bool {
 	mode := j.own.Mode()
-	if j.own.State.KeptAlive() == 0 && (!mode.HasLog() || mode == job.Detached) {
+	if j.own.State.KeptAlive() == 0 && (!mode.HasLog() || mode.IsDetached()) {
 		return false
 	}
 	j.own.Apply(e)
@@ -65,7 +65,7 @@ func (j *jobHere) startLog(info []byte) {
 	start := j.own.State.Start
 	start.Info = info
 	j.own.Apply(&start)
-	j.log = j.roster.StartLog(j.own.State)
+	j.log = j.roster.StartLog()
 	var executors []string
 	for _, p := range c.peerOrder {
 		if p.opened[j.id] {

@@ -138,9 +138,9 @@ func (c *Core) startJob(e *msg.JobStarted) {
 		NoLineage: c.cfg.NoLineage,
 	}, nil)
 	j := c.addJob(e.Job, c.cfg.Self)
-	j.driver, j.roster = e.Driver, c.detached.Start(j.id, detachedOwner{j})
-	if e.Detached {
-		j.log = j.roster.StartLog(state)
+	j.driver, j.roster = e.Driver, c.detached.Start(state, detachedOwner{j})
+	if state.Mode().HasLog() {
+		j.log = j.roster.StartLog()
 		j.becomeOwner(state, uint64(j.log.Term()), j.log)
 	} else {
 		j.becomeOwner(state, 0, nil)
@@ -209,7 +209,7 @@ func (cl *classHere) dispatcher(state *job.State) owner.NewDispatcher {
 func (cl *classHere) byBids(state *job.State) owner.NewDispatcher {
 	return func(tasks place.Owner) owner.Dispatcher {
 		cl.placed = cl.job.c.placer.Define(&cl.spec, state.Builds, cl.job.driver == 0, tasks, cl.run)
-		if state.Detached {
+		if state.Mode().IsDetached() {
 			cl.placed.Detach()
 		}
 		return cl.placed

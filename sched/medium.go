@@ -72,7 +72,7 @@ func (j *jobHere) storesMedium() bool {
 }
 
 // endsHere reports whether the job would end with this peer.
-func (j *jobHere) endsHere() bool { return j.own != nil && j.log == nil }
+func (j *jobHere) endsHere() bool { return j.own != nil && !j.leadsLog() }
 
 const (
 	// maxGated bounds the messages in one gate. At the bound the oldest goes without its copies.

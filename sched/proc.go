@@ -70,7 +70,7 @@ func (c *Core) detach(id raygo.ProcID) {
 
 // procLeft handles the end of a process at the job's owner.
 func (j *jobHere) procLeft(m *msg.ProcLeft) {
-	if m.Proc != j.own.State.Driver || j.own.Mode() == job.Detached {
+	if m.Proc != j.own.State.Driver || j.own.Mode().IsDetached() {
 		j.own.Apply(&job.Leave{Proc: m.Proc})
 		return
 	}
@@ -229,7 +229,7 @@ func (p *peer) refuse(request msg.Request) {
 		p.id, maxTheirProcs))
 	answer := func(about raygo.JobID, a msg.Answer) {
 		j := p.c.jobs[about] // A peer that has yet to join this term of a log asks again when it does.
-		if p.c.ownerOf(about) != nil && (j.log == nil || !j.roster.IsGreeted(p.id)) {
+		if p.c.ownerOf(about) != nil && (!j.leadsLog() || !j.roster.IsGreeted(p.id)) {
 			p.send(a)
 		}
 	}

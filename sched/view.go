@@ -7,7 +7,6 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
-	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -51,11 +50,11 @@ func (j *jobHere) view() JobView {
 	if j.own == nil {
 		return v
 	}
-	if j.log != nil {
+	if j.leadsLog() {
 		v.Followers = j.log.View().Voters
 	}
 	s := j.own.State
-	v.Detached = j.own.Mode() == job.Detached
+	v.Detached = j.own.Mode().IsDetached()
 	v.Pending = s.Load.Calls
 	v.Running = 0
 	for _, t := range s.Given() {

@@ -53,7 +53,7 @@ type Copy struct {
 	// after more than warnAfter.
 	stalledSince, backSince time.Time
 
-	// held queues the actions that wait for a commit while Tied is true: see Hold. They are kept here,
+	// held queues the actions that wait for a commit while the job ends with its owner: see Hold. They are kept here,
 	// and not in the log, so that they can be released if the followers die. released counts those that
 	// have left the queue.
 	held     []func()
@@ -77,10 +77,14 @@ func (f *Jobs) newCopy(id raygo.JobID) *Copy {
 }
 
 // StartLog has followers keep the job's log, which begins with the present state.
-func (r *Roster) StartLog(state *job.State) *Copy {
+func (r *Roster) StartLog() *Copy {
 	f := r.f
 	c := f.newCopy(r.id)
-	c.state, c.roster = state, r
+	c.state, c.roster = r.state, r
+	c.state.ChangeMode(job.LogBegins)
+	if f.transient {
+		c.state.ChangeMode(job.OwnerMayChange)
+	}
 	c.log = replica.Start(host{c}, f.self, f.step.Now)
 	c.SetHeard(f.self, ownMark)
 	heard, _ := r.marks.(unlogged)
@@ -201,7 +205,7 @@ func (c *Copy) View() View {
 // run runs the log, and reports whether that may have given the rest of the core work.
 func (c *Copy) run() bool {
 	f := c.f
-	c.log.SetLazy(c.Tied())
+	c.log.SetLazy(c.roster != nil && c.Mode().EndsWithOwner())
 	c.log.Run(f.step.Now)
 	if err := c.log.Err(); err != nil {
 		c.drop(err)
@@ -228,8 +232,7 @@ func (c *Copy) run() bool {
 		}
 		r.owner.Keepers(c.View().Voters)
 	}
-	if len(c.held) > 0 && c.roster != nil && c.Mode() == job.Unprotected {
-		c.release(len(c.held))
+	if c.roster != nil && c.Mode().EndsWithOwner() && c.reviewQuorum() {
 		changed = true
 	}
 	c.wake(c.log.Next())

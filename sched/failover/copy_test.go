@@ -44,7 +44,7 @@ func TestAnEndedJobLeavesNoCopyAndClosesNowhere(t *testing.T) {
 func TestALogOnDiskCommitsOnlyWhatWasWritten(t *testing.T) {
 	r := newRig(t)
 	r.disk = true
-	log := r.Start(theJob, r).StartLog(detachedJob())
+	log := r.Start(detachedJob(), r).StartLog()
 	// next runs a step, and returns the write that it asks for.
 	next := func() *msg.WriteLog {
 		r.step.Out = nil
@@ -78,7 +78,7 @@ func TestALogOnDiskCommitsOnlyWhatWasWritten(t *testing.T) {
 
 func TestWhatAPeerKnowsOfAnotherThatIsGone(t *testing.T) {
 	r := newRig(t)
-	health := host{r.Start(theJob, r).StartLog(detachedJob())}.Health
+	health := host{r.Start(detachedJob(), r).StartLog()}.Health
 	r.peers.Dead(&msg.PeerDead{Peer: "a"}) // a rumour, while its link is up
 	r.PeerDown("a")
 	r.Receive("b", &msg.Goodbye{})

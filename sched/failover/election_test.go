@@ -41,7 +41,7 @@ func newNetwork(t *testing.T) *network {
 		}
 	}
 	a := n.peers["a"]
-	a.Start(theJob, a).StartLog(detachedJob())
+	a.Start(detachedJob(), a).StartLog()
 	n.run(time.Second)
 	a.Open(theJob, "x")
 	n.run(time.Second)
@@ -209,7 +209,7 @@ func TestAnOwnerIsSilentWhileNothingChanges(t *testing.T) {
 
 func TestAPeerThatNeverAnswersItsGreetingIsGivenUp(t *testing.T) {
 	r := newRig(t)
-	r.Start(theJob, r).Opened("a")
+	r.Start(job.New(theJob), r).Opened("a")
 	r.answers("a", &msg.Rejoin{Job: theJob, Term: 1, Session: 7}, "")
 	r.PeerDown("a")
 	r.PeerUp("a", false, false)

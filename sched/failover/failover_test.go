@@ -116,7 +116,7 @@ func TestAnExecutorRepeatsWhatTheNextOwnerLacks(t *testing.T) {
 
 func TestAnOwnerTakesEachNumberOnce(t *testing.T) {
 	r := newRig(t)
-	r.Start(theJob, r).StartLog(detachedJob())
+	r.Start(detachedJob(), r).StartLog()
 	takes := func(n uint64, want bool) {
 		t.Helper()
 		r.Receive("a", &msg.Numbered{Job: theJob, N: n})

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
@@ -97,7 +96,7 @@ func (c *Copy) preferTransient() {
 // driverPeer names the peer at which the job's driver runs. It is "" if the driver has gone, or the job is
 // detached and does not depend on it.
 func (c *Copy) driverPeer() string {
-	if s := c.state; s != nil && c.Mode() != job.Detached && s.Proc(s.Driver) != nil {
+	if s := c.state; s != nil && !c.Mode().IsDetached() && s.Proc(s.Driver) != nil {
 		return s.Proc(s.Driver).Peer
 	}
 	return ""

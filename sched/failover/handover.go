@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/replica"
 )
 
@@ -24,6 +25,7 @@ func (c *Copy) handOver(to string) {
 // beginLocal makes Roster.Local in the middle of a job.
 func (c *Copy) beginLocal() {
 	r := c.roster
+	c.state.ChangeMode(job.OwnerMayChange)
 	r.Local = c.f.newSession(c.id, c.f.self)
 	for _, q := range r.owner.Questions(c.f.self) {
 		r.Local.Asked(q, nil)

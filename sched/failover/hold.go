@@ -14,27 +14,30 @@ func (c *Copy) Append(e job.Entry) {
 }
 
 // Mode is the job's mode, as far as this peer knows it. The copy must have a state.
-func (c *Copy) Mode() job.Mode {
-	mode := c.state.ModeWithLog()
-	programStaysHere := c.roster != nil && c.roster.Local == nil && c.Term() == firstTerm
-	if mode != job.Movable || !programStaysHere {
-		return mode
-	}
+func (c *Copy) Mode() job.Mode { return c.state.Mode() }
+
+// reviewQuorum moves a job that ends with this owner between Tied and Unprotected. It releases the calls that
+// need no commit, and reports whether there were any.
+func (c *Copy) reviewQuorum() bool {
+	wasUnprotected := c.Mode() == job.Unprotected
 	// Followers that may still run could elect another owner.
 	mayRun := func(peer string) bool { return c.f.peers.Get(peer).MayRun() }
 	if c.Stalled() && !slices.ContainsFunc(c.log.WaitsFor(), mayRun) {
-		return job.Unprotected
+		c.state.ChangeMode(job.QuorumEnds)
+	} else {
+		c.state.ChangeMode(job.QuorumReturns)
 	}
-	return job.Tied
+	if len(c.held) == 0 || (!wasUnprotected && c.Mode() != job.Unprotected) {
+		return false
+	}
+	c.release(len(c.held))
+	return true
 }
-
-// Tied reports whether this peer owns the job, and its program would end with it.
-func (c *Copy) Tied() bool { return c.roster != nil && c.Mode().EndsWithOwner() }
 
 // Hold calls release once all entries so far are committed, or the job is unprotected. Calls keep their order.
 func (c *Copy) Hold(release func()) {
 	log := c.touch()
-	if !c.Tied() {
+	if !c.Mode().EndsWithOwner() {
 		log.Hold(release)
 		return
 	}

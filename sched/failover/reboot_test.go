@@ -79,7 +79,7 @@ func afterAReboot(t *testing.T) *machines {
 		ms.boot(name, false)
 	}
 	a := ms.peers["a"]
-	log := a.Start(theJob, a).StartLog(detachedJob())
+	log := a.Start(detachedJob(), a).StartLog()
 	ms.run(time.Second)
 
 	ms.cut("c", "a", "b")

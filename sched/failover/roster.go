@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
@@ -26,6 +27,7 @@ type Roster struct {
 	f     *Jobs
 	id    raygo.JobID
 	owner Owner
+	state *job.State
 
 	// executors has the other peers that have the job open, or may have.
 	executors map[string]*executor
@@ -87,9 +89,10 @@ func (u unlogged) Heard(peer string) replica.Mark          { return u[peer] }
 func (u unlogged) SetHeard(peer string, mark replica.Mark) { u[peer] = mark }
 
 // Start begins a job that this peer owns. No other peer keeps its log until [Roster.StartLog].
-func (f *Jobs) Start(id raygo.JobID, owner Owner) *Roster {
+func (f *Jobs) Start(state *job.State, owner Owner) *Roster {
+	id := state.ID
 	r := &Roster{
-		f: f, id: id, owner: owner, executors: map[string]*executor{}, marks: unlogged{},
+		f: f, id: id, owner: owner, state: state, executors: map[string]*executor{}, marks: unlogged{},
 		announced: msg.Owns{Job: id, Term: firstTerm, NoLog: true},
 	}
 	if f.transient {
@@ -99,6 +102,8 @@ func (f *Jobs) Start(id raygo.JobID, owner Owner) *Roster {
 	delete(f.farewells, id)
 	return r
 }
+
+func (r *Roster) mode() job.Mode { return r.state.Mode() }
 
 // Close forgets the sessions. Executors that are out of reach ask when they are back.
 func (r *Roster) Close() {
@@ -128,7 +133,7 @@ func (r *Roster) greet(peer string) {
 		r.executors[peer] = &executor{}
 	}
 	m, mark := r.announced, r.marks.Heard(peer)
-	if r.log != nil || mark.N != closed { // Without a log, Owns with no session is the invitation to a new one.
+	if r.mode().HasLog() || mark.N != closed { // Without a log, Owns with no session invites to a new one.
 		m.Session, m.Heard = mark.Session, mark.N
 	}
 	r.f.send(peer, &m)
@@ -151,8 +156,8 @@ func (r *Roster) expectAnswer(peer string) {
 
 // linked greets a peer on a new link, if it may have the job open.
 func (r *Roster) linked(peer string) {
-	hasSession := r.log != nil && r.marks.Heard(peer).Session != 0
-	isNews := r.log != nil && r.announced.Term > firstTerm &&
+	hasSession := r.mode().HasLog() && r.marks.Heard(peer).Session != 0
+	isNews := r.mode().HasLog() && r.announced.Term > firstTerm &&
 		(r.f.isWorthTelling(peer) || slices.Contains(r.announced.Followers, peer))
 	if r.executors[peer] != nil || hasSession || isNews {
 		r.greet(peer)
@@ -168,7 +173,7 @@ func (r *Roster) unlinked(peer string) {
 
 // decides reports whether this owner may give peers up. One that lacks a majority may be the one that is lost.
 func (r *Roster) decides() bool {
-	return r.log == nil || r.log.Tied() || (r.log.log.CanCommit() && !r.log.Stalled())
+	return r.mode().EndsWithOwner() || (r.log.log.CanCommit() && !r.log.Stalled())
 }
 
 // judge acts on the state of an executor without a link. It gives up one that is gone, and takes
@@ -216,7 +221,7 @@ func (r *Roster) doWithout(p msg.Presence) {
 // returnTimeLeft says how much longer a peer is waited for whose silence may have been this owner's own. Links come
 // back one after the other, so the majority's may be first.
 func (r *Roster) returnTimeLeft(p msg.Presence) time.Duration {
-	if r.log == nil || r.log.backSince.IsZero() || !p.MayRun() {
+	if !r.mode().HasLog() || r.log.backSince.IsZero() || !p.MayRun() {
 		return 0
 	}
 	return r.log.backSince.Add(returnWait).Sub(r.f.step.Now)
@@ -261,7 +266,7 @@ func (r *Roster) rejoin(peer string, session uint64) {
 		r.f.send(peer, &msg.JobOver{Job: r.id, Reason: GivenUp, Force: true})
 		r.owner.Joined(peer, false)
 		return
-	case r.log == nil && r.executors[peer] == nil: // It was never told of the job.
+	case !r.mode().HasLog() && r.executors[peer] == nil: // It was never told of the job.
 		return
 	case session != mark.Session:
 		if mark.Session != 0 {
@@ -285,16 +290,16 @@ func (r *Roster) lacksJob(peer string) {
 	}
 	// The word is older than a JobOpen, which has an answer of its own.
 	r.executors[peer] = &executor{opening: true}
-	if r.log == nil {
+	if !r.mode().HasLog() {
 		r.greet(peer)
 	}
 }
 
 // admit marks a peer as joined. Its bids count once the log has committed its session.
 func (r *Roster) admit(peer string) {
-	x := &executor{joined: true, committed: r.log == nil || r.log.Tied()}
+	x := &executor{joined: true, committed: r.mode().EndsWithOwner()}
 	r.executors[peer] = x
-	if r.log != nil {
+	if r.mode().HasLog() {
 		r.log.Hold(func() { x.committed = true })
 	}
 }
@@ -313,7 +318,7 @@ func (r *Roster) hear(peer string, m msg.Message) {
 		return
 	}
 	r.owner.Hear(peer, m)
-	if list, ok := m.(*msg.Inventory); ok && list.Last && r.log != nil {
+	if list, ok := m.(*msg.Inventory); ok && list.Last && r.mode().HasLog() {
 		r.log.listed(peer)
 	}
 }
@@ -339,7 +344,7 @@ func (r *Roster) accept(peer string, n *msg.Numbered) bool {
 func (r *Roster) confirm(peer string, mark replica.Mark, urgent bool) {
 	send := func() { r.f.send(peer, &msg.Committed{Job: r.id, Session: mark.Session, N: mark.N}) }
 	switch {
-	case r.log == nil, urgent && r.announced.GoesOn:
+	case !r.mode().HasLog(), urgent && r.announced.GoesOn:
 		send()
 	case urgent:
 		r.log.Hold(send)

@@ -53,7 +53,7 @@ func (s *Session) timeWithFollowers() time.Duration {
 // scriptStopsBy says until when the job's script may be running at a peer without a link, or is zero if it cannot be.
 // That includes a peer whose machine refuses connections, as a firewall does, and the job's last owner.
 func (r *Roster) scriptStopsBy(p msg.Presence) time.Time {
-	if r.log == nil || !p.MayRun() || p.TookLeave {
+	if !r.mode().HasLog() || !p.MayRun() || p.TookLeave {
 		return time.Time{}
 	}
 	since := p.Since

@@ -33,7 +33,8 @@ func (f *Jobs) sought(from string, m *msg.Rejoin) {
 	if m.Round != 0 {
 		f.copies[m.Job].vouch(from, m.Round)
 	}
-	if r := f.rosters[m.Job]; r != nil && r.log != nil && r.announced.Term > m.Term && r.executors[from] == nil {
+	r := f.rosters[m.Job]
+	if r != nil && r.mode().HasLog() && r.announced.Term > m.Term && r.executors[from] == nil {
 		r.greet(from)
 	}
 }

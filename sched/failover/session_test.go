@@ -133,7 +133,7 @@ func TestClosingAnEarlierSessionLeavesThePresentOne(t *testing.T) {
 
 func TestAPeerThatOpensTheJobAnewHasLostWhatItHad(t *testing.T) {
 	r := newRig(t)
-	r.Start(theJob, r).StartLog(detachedJob())
+	r.Start(detachedJob(), r).StartLog()
 	r.answers("a", &msg.Rejoin{Job: theJob, Term: 1, Session: 7}, "")
 	r.wait(0, "")
 	r.answers("a", &msg.Rejoin{Job: theJob, Term: 1, Session: 8}, "")

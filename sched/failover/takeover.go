@@ -54,7 +54,7 @@ func (c *Copy) takeOver() {
 // Proclaim tells the peers about a new owner. It must come before all else that the owner says.
 func (c *Copy) Proclaim(owner Owner) *Roster {
 	f := c.f
-	r := f.Start(c.id, owner)
+	r := f.Start(c.state, owner)
 	c.roster, r.log, r.marks = r, c, c
 	for _, peer := range slices.Concat(c.state.Peers(), c.audience()) {
 		if peer != f.self {
@@ -71,7 +71,7 @@ func (c *Copy) announce() {
 	was := r.announced
 	now := msg.Owns{
 		Job: c.id, Term: c.Term(), Followers: slices.Concat(v.Voters, v.Joining),
-		Stalled: v.Stalled || c.mayBeReplaced(), GoesOn: v.Stalled && c.Tied(),
+		Stalled: v.Stalled || c.mayBeReplaced(), GoesOn: v.Stalled && c.Mode().EndsWithOwner(),
 	}
 	if was.NoLog || !slices.Equal(now.Followers, was.Followers) {
 		c.f.step.Emit(&msg.JobFollowed{Job: c.id, Term: now.Term, Followers: now.Followers})
@@ -92,7 +92,9 @@ func (c *Copy) announce() {
 
 // mayBeReplaced reports whether a stalled owner has yet to hear from the voters that are back. They may have elected
 // another, so their links alone must not give the job's script new time.
-func (c *Copy) mayBeReplaced() bool { return c.Stalled() && !c.Tied() && !c.log.HasHeardMajority() }
+func (c *Copy) mayBeReplaced() bool {
+	return c.Stalled() && !c.Mode().EndsWithOwner() && !c.log.HasHeardMajority()
+}
 
 // beginStall notes that the owner has lost its majority, and soon tells the job's programs why they wait.
 func (c *Copy) beginStall() {
@@ -149,6 +151,7 @@ type farewell struct{ to map[string]*msg.Owns }
 // they have asked.
 func (h host) Resign() {
 	h.elected = false
+	h.state.ChangeMode(job.OwnerMayChange)
 	switch {
 	case h.roster == nil:
 	case errors.Is(h.log.Err(), replica.ErrEnded): // Then drop ends the job.

@@ -62,6 +62,7 @@ func Append(log []byte, e Entry) []byte {
 // Replay applies the entries that Append has written, and drops their results. It does not keep log.
 // After an error, which is an ErrBadLog, the state must be thrown away.
 func (s *State) Replay(log []byte) (err error) {
+	s.ChangeMode(replayed)
 	s.quiet = true
 	defer func() {
 		s.quiet = false

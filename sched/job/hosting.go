@@ -33,7 +33,7 @@ type (
 func (s *State) KeptAlive() int { return s.keptAlive }
 
 // IsVacant reports whether the job has nothing left to host.
-func (s *State) IsVacant() bool { return s.Program != nil && s.keptAlive == 0 }
+func (s *State) IsVacant() bool { return s.mode.ProgramHasEnded() && s.keptAlive == 0 }
 
 // keepAlive adds n to State.keptAlive, and tells the owner if the job has nothing left to host.
 func (s *State) keepAlive(n int) {
@@ -56,10 +56,11 @@ func (t *Task) inherit() {
 }
 
 func (e *ProgramEnded) apply(s *State) {
-	if s.Program != nil {
+	if s.mode.ProgramHasEnded() {
 		return
 	}
 	s.Program = new(*e)
+	s.ChangeMode(programEnds)
 	for _, g := range s.Groups() {
 		if !g.Detached() {
 			g.remove("the program that created it has ended, and it was not detached")

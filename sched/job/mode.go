@@ -1,13 +1,10 @@
 package job
 
-import "slices"
-
-// Mode says what ends a job, and what waits for its log. It follows from the job's state and from
-// its owner's standing, so it is not stored: see [State.ModeWithoutLog], [State.ModeWithLog] and
-// failover.Copy.Mode.
+// Mode says what ends a job, and what waits for its log. It is stored in the job's [State], and only a
+// [Transition] changes it. The log has no field for it: a follower gets there by the entries that it replays.
 type Mode uint8
 
-// The modes. A job begins Unlogged or Detached.
+// The modes. A job begins Unlogged.
 const (
 	// Unlogged: the job ends with its program or its owner, and nothing waits.
 	Unlogged Mode = iota
@@ -25,37 +22,51 @@ const (
 	UnloggedHost
 	// Host: the program has ended, and the job stays for its detached actors and groups.
 	Host
+	// DetachedHost: a detached job whose program has ended, and that stays as a Host does.
+	DetachedHost
 )
+
+// Transition is an event that may change a job's mode.
+type Transition uint8
+
+// The transitions. Entries cause the unexported ones, and package failover the others.
+const (
+	// LogBegins: the owner has started the job's log.
+	LogBegins Transition = iota
+	// OwnerMayChange: the owner is transient, begins a handover, or has lost an election.
+	OwnerMayChange
+	// QuorumEnds: the processes of so many followers have ended that the log cannot commit.
+	QuorumEnds
+	// QuorumReturns: enough followers may be running again.
+	QuorumReturns
+
+	detaches
+	replayed
+	programEnds
+)
+
+type transitions map[Transition]Mode
 
 // modes has what holds in each mode, and the transitions from it.
 var modes = [...]struct {
-	name                            string
-	hasLog, endsWithOwner, allLasts bool
-	next                            []Mode
+	name                                          string
+	hasLog, endsWithOwner, detached, programEnded bool
+	next                                          transitions
 }{
-	Unlogged: {name: "unlogged", endsWithOwner: true, next: []Mode{
-		Tied,         // It gets a log for a detached actor or group.
-		Movable,      // It gets a log at a transient peer.
-		UnloggedHost, // Its program ends, and leaves a detached actor or group.
-	}},
-	Tied: {name: "tied", hasLog: true, endsWithOwner: true, next: []Mode{
-		Unprotected, // Most of its followers end.
-		Movable,     // Its owner begins a handover, or there is an election.
-		Host,        // Its program ends.
-	}},
-	Unprotected: {name: "unprotected", hasLog: true, endsWithOwner: true, next: []Mode{
-		Tied,    // A follower returns.
-		Movable, // Its log is recovered.
-		Host,    // Its program ends.
-	}},
-	Movable: {name: "movable", hasLog: true, next: []Mode{
-		Host, // Its program ends, or is lost with its peer.
-	}},
-	Detached: {name: "detached", hasLog: true, allLasts: true},
-	UnloggedHost: {name: "an unlogged host", endsWithOwner: true, allLasts: true, next: []Mode{
-		Host, // Its log begins.
-	}},
-	Host: {name: "a host", hasLog: true, allLasts: true},
+	Unlogged: {name: "unlogged", endsWithOwner: true,
+		next: transitions{LogBegins: Tied, replayed: Movable, detaches: Detached, programEnds: UnloggedHost}},
+	Tied: {name: "tied", hasLog: true, endsWithOwner: true,
+		next: transitions{QuorumEnds: Unprotected, OwnerMayChange: Movable, programEnds: Host}},
+	Unprotected: {name: "unprotected", hasLog: true, endsWithOwner: true,
+		next: transitions{QuorumReturns: Tied, OwnerMayChange: Movable, programEnds: Host}},
+	Movable: {name: "movable", hasLog: true,
+		next: transitions{detaches: Detached, programEnds: Host}},
+	Detached: {name: "detached", hasLog: true, detached: true,
+		next: transitions{programEnds: DetachedHost}},
+	UnloggedHost: {name: "an unlogged host", endsWithOwner: true, programEnded: true,
+		next: transitions{LogBegins: Host}},
+	Host:         {name: "a host", hasLog: true, programEnded: true},
+	DetachedHost: {name: "a detached host", hasLog: true, detached: true, programEnded: true},
 }
 
 func (m Mode) String() string { return modes[m].name }
@@ -68,40 +79,20 @@ func (m Mode) HasLog() bool { return modes[m].hasLog }
 func (m Mode) EndsWithOwner() bool { return modes[m].endsWithOwner }
 
 // AllLasts reports whether every object of the job may be needed after its program has ended.
-func (m Mode) AllLasts() bool { return modes[m].allLasts }
+func (m Mode) AllLasts() bool { return m.IsDetached() || m.ProgramHasEnded() }
 
-// MayBecome reports whether a job can get from m to a later mode, by any number of transitions.
-func (m Mode) MayBecome(later Mode) bool {
-	reached := []Mode{m}
-	for i := 0; i < len(reached); i++ {
-		if reached[i] == later {
-			return true
-		}
-		for _, next := range modes[reached[i]].next {
-			if !slices.Contains(reached, next) {
-				reached = append(reached, next)
-			}
-		}
-	}
-	return false
-}
+// IsDetached reports whether the job outlives its drivers.
+func (m Mode) IsDetached() bool { return modes[m].detached }
 
-// ModeWithoutLog is the mode of a job that has no log.
-func (s *State) ModeWithoutLog() Mode {
-	if s.Program != nil {
-		return UnloggedHost
-	}
-	return Unlogged
-}
+// ProgramHasEnded reports whether the job stays only for its detached actors and groups.
+func (m Mode) ProgramHasEnded() bool { return modes[m].programEnded }
 
-// ModeWithLog is the mode in which a follower would continue the job. Only its first owner can know
-// that it is tied.
-func (s *State) ModeWithLog() Mode {
-	switch {
-	case s.Detached:
-		return Detached
-	case s.Program != nil:
-		return Host
+// Mode is the job's present mode.
+func (s *State) Mode() Mode { return s.mode }
+
+// ChangeMode makes a transition, if the present mode has it.
+func (s *State) ChangeMode(t Transition) {
+	if next, ok := modes[s.mode].next[t]; ok {
+		s.mode = next
 	}
-	return Movable
 }

@@ -66,7 +66,7 @@ func (s *State) leave(p *Proc, peerLost bool) {
 		s.leaveResumable(p, s.procs[p.First], peerLost)
 	case p.ID != s.Driver:
 		s.forgetProc(p, true)
-	case s.Detached || s.plain:
+	case s.mode.IsDetached() || s.plain:
 		s.forgetProc(p, false)
 		s.DriverLeft, p.Peer = true, ""
 	default:
@@ -119,7 +119,7 @@ func (s *State) holder(id raygo.ProcID, forJob bool) *Proc {
 		return p
 	case p.Visitor != 0:
 		return s.visitorOf(p)
-	case s.Detached:
+	case s.mode.IsDetached():
 		return s.procs[s.Driver]
 	}
 	return nil

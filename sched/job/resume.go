@@ -50,7 +50,7 @@ func (e *Resume) apply(s *State) {
 	s.extended = true
 	p, first := s.asker(e.Proc), s.procs[e.First]
 	switch {
-	case p == nil || first == nil || !s.Detached || p.Visitor != 0:
+	case p == nil || first == nil || !s.mode.IsDetached() || p.Visitor != 0:
 	case p == first && p.First == 0:
 		p.First, p.Current = p.ID, p.ID
 	case p == first || first.First != first.ID:

@@ -94,7 +94,12 @@ func (s *State) snapshotLinks(add func(Entry)) {
 	}
 }
 
-func (p *Progress) apply(s *State) { s.Progress = *p }
+func (p *Progress) apply(s *State) {
+	s.Progress = *p
+	if p.Program != nil {
+		s.ChangeMode(programEnds)
+	}
+}
 
 func (o *Object) apply(s *State) {
 	if o.ID.Job() != s.ID || s.Object(o.ID) != nil {

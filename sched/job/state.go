@@ -16,6 +16,9 @@ type State struct {
 	Start
 	Progress
 
+	// mode is what decisions go by. Start.Detached and Progress.Program only carry it in the log.
+	mode Mode
+
 	// Load is the sum of what the job's records take of the owner's memory. It is updated with
 	// every record, and Check compares it with a recount.
 	Load Load
@@ -197,6 +200,13 @@ func New(id raygo.JobID) *State {
 	}
 }
 
+// Emptied returns a state of the same job and mode that has no records.
+func (s *State) Emptied() *State {
+	empty := New(s.ID)
+	empty.mode = s.mode
+	return empty
+}
+
 // Apply changes the state by one entry and appends what follows from it to out. An entry about
 // something unknown or outdated changes nothing. The state keeps arguments, values and lists of IDs
 // that e points to, but not e itself.
@@ -256,7 +266,12 @@ func failure(code raygo.Code, format string, args ...any) msg.Value {
 	return msg.Fail(raygo.Fail(code, format, args...))
 }
 
-func (e *Start) apply(s *State) { s.Start = *e }
+func (e *Start) apply(s *State) {
+	s.Start = *e
+	if e.Detached {
+		s.ChangeMode(detaches)
+	}
+}
 
 func (e *Elect) apply(s *State) { s.Former, s.Owner, s.Term = s.Owner, e.Peer, e.Term }
 

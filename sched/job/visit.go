@@ -64,7 +64,7 @@ func (e *Visit) apply(s *State) {
 		return
 	}
 	if e.Begins && s.procs[e.Visitor] == nil && a.Saves() && a.creation != nil {
-		lasts := s.Detached || a.creation.Lasts
+		lasts := s.mode.IsDetached() || a.creation.Lasts
 		(&Join{Proc: e.Visitor}).apply(s)
 		(&visitingProc{e.Visitor, Visiting{Visitor: e.Visitor, Lasts: lasts}}).apply(s)
 	}

@@ -158,7 +158,8 @@ func (g *Owners) Deliver() (did bool) {
 // reaches reports whether calls of actors may be sent to a peer now: it is this one, or it has a link
 // and, if the job has a log, has sent its Inventory on that link.
 func (o *Owner) reaches(peer string) bool {
-	return peer == o.g.cfg.Self || o.g.peers[peer] != nil && !o.absent[peer] && (o.log == nil || o.links[peer] != 0)
+	return peer == o.g.cfg.Self ||
+		o.g.peers[peer] != nil && !o.absent[peer] && (!o.Mode().HasLog() || o.links[peer] != 0)
 }
 
 // inventoried notes that a peer has said what it has, on its present link.
@@ -241,7 +242,7 @@ func (d *delivery) send() {
 		s := t.state
 		switch {
 		case s.At != d.peer || s.Award != d.awards[i]:
-		case s.Settled || s.Cancel != nil || (o.log != nil && s.LacksArgs()), // while it waited for the log
+		case s.Settled || s.Cancel != nil || (o.Mode().HasLog() && s.LacksArgs()), // while it waited for the log
 			t.call.WouldOvertake():
 			o.Report(d.peer, &msg.TaskResult{Task: s.ID, Award: s.Award, Status: raygo.StatusNotStarted})
 		case d.peer == o.g.cfg.Self:

@@ -45,7 +45,7 @@ func (t *task) mustCarry() bool {
 		return true
 	case t.class.cutsLineage, opts.MaxRetries != 0 && (s.NoLineage || s.LineageFull):
 		return true
-	case t.state.Parent.IsZero() && (t.class.o.Mode() == job.Detached || t.state.Lasts):
+	case t.state.Parent.IsZero() && (t.class.o.Mode().IsDetached() || t.state.Lasts):
 		// It would be saved, in a file of its own.
 		isShuffled := opts.NumReturns > 1 && opts.MaxRetries != 0
 		return !msg.Movable(opts) && !t.isPassedOn() && !isShuffled

@@ -84,7 +84,7 @@ func (a *actor) secure() {
 func (a *actor) copyAll(refs []raygo.ObjectID) (enough bool) {
 	o := a.o
 	where := inStores
-	if o.copies.saves.begun && (o.Mode() == job.Detached || a.state.Creation().Lasts) {
+	if o.copies.saves.begun && (o.Mode().IsDetached() || a.state.Creation().Lasts) {
 		where = besideLog
 	}
 	open, seen := slices.Clone(refs), map[*job.Object]bool{}

@@ -131,7 +131,7 @@ func (cl *Class) isNewWork(r *msg.Submit) bool {
 func (o *Owner) outlastsDrain(proc raygo.ProcID) bool {
 	p := o.State.Proc(proc)
 	isGuest := p != nil && p.Visitor != 0
-	movesAlong := o.Mode() == job.Host || (o.Mode() == job.Detached && o.g.host.CanMove(o.State.ID))
+	movesAlong := o.Mode() == job.Host || (o.Mode().IsDetached() && o.g.host.CanMove(o.State.ID))
 	return o.Mode().HasLog() && (isGuest || o.peerOf(proc) != o.g.cfg.Self || movesAlong)
 }
 

@@ -28,7 +28,7 @@ func (o *Owner) UseLog(log Log, peers []string) {
 
 // resumeHosting goes on with a job whose program has ended.
 func (o *Owner) resumeHosting() {
-	if o.State.Program != nil {
+	if o.Mode().ProgramHasEnded() {
 		o.abandoned()
 		o.endIfVacant()
 	}
@@ -61,7 +61,7 @@ func (o *Owner) endIfVacant() {
 // commitIf has the log commit now if lasts is true, which says that the next owner needs the last
 // change. The log of a job that is not detached would put that off.
 func (o *Owner) commitIf(lasts bool) {
-	if lasts && o.log != nil {
+	if lasts && o.Mode().HasLog() {
 		o.log.Hold(func() {})
 		o.after(0, o.copies.saves.classify)
 	}

@@ -21,8 +21,6 @@ type Log interface {
 	Hold(f func())
 	// Later is Hold for an f that may let tasks start.
 	Later(f func())
-	// Mode is the job's present mode.
-	Mode() job.Mode
 	// Serves reports whether a peer has accepted this one as the job's owner, and has no reason to look for
 	// another.
 	Serves(peer string) bool
@@ -48,9 +46,6 @@ type Owner struct {
 	// log gets every entry before it is applied. It is nil for a job without followers, for which
 	// nothing waits to be committed.
 	log Log
-
-	// checkedMode is the mode that the last check of the laws saw, or nil before the first.
-	checkedMode *job.Mode
 
 	// here is the job at this peer's own executor.
 	here *executor.Job
@@ -137,6 +132,9 @@ func (g *Owners) Own(state *job.State, term uint64, here *executor.Job, log Log)
 	return o
 }
 
+// Mode is the job's present mode.
+func (o *Owner) Mode() job.Mode { return o.State.Mode() }
+
 // Resume derives from the state all that an owner keeps beside it. This is the whole of a takeover.
 func (o *Owner) Resume() {
 	o.backups.resume()
@@ -167,7 +165,7 @@ func (o *Owner) Resume() {
 	o.resumeDrivers()
 	o.resumeVisitors()
 	o.moveRetired()
-	if o.Mode() == job.Detached && o.State.Expire > 0 {
+	if o.Mode().IsDetached() && o.State.Expire > 0 {
 		o.watchUse(0)
 	}
 }
@@ -185,7 +183,7 @@ func (o *Owner) Apply(e job.Entry) {
 	if o.ended {
 		return
 	}
-	if o.log != nil {
+	if o.Mode().HasLog() {
 		o.log.Append(e)
 	}
 	o.results = o.State.Apply(e, o.results)
@@ -469,7 +467,7 @@ func (o *Owner) Close() {
 		cl.dispatcher.Close()
 	}
 	o.Gangs.Close()
-	o.ended, o.State = true, job.New(s.ID)
+	o.ended, o.State = true, s.Emptied()
 	g.owners = slices.DeleteFunc(g.owners, func(other *Owner) bool { return other == o })
 	g.step.Sweep()
 	o.updateLoad()

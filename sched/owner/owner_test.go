@@ -18,7 +18,6 @@ type bench struct {
 	executor.Host // is never called, since nothing runs here
 
 	step  msg.Step
-	state *job.State
 	o     *Owner
 	class *Class
 	log   []byte
@@ -29,7 +28,6 @@ type bench struct {
 
 func (b *bench) Append(e job.Entry)               { b.log = job.Append(b.log, e) }
 func (b *bench) Hold(f func())                    { b.held = append(b.held, f) }
-func (b *bench) Mode() job.Mode                   { return b.state.ModeWithLog() }
 func (b *bench) Repeats(string) bool              { return false }
 func (b *bench) MayHaveStrays() bool              { return false }
 func (b *bench) Serves(string) bool               { return true }
@@ -54,7 +52,6 @@ var jobID = raygo.JobID{1}
 func newBench(t *testing.T, log []byte, opts raygo.Options) *bench {
 	b := &bench{step: msg.Step{Now: time.Unix(1, 0), Rand: rand.New(rand.NewPCG(1, 0))}}
 	state := job.New(jobID)
-	b.state = state
 	if err := state.Replay(log); err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +109,7 @@ func TestWhatCannotBeTakenBackWaitsForTheLog(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := newBench(t, nil, raygo.DefaultOptions())
-			b.o.State.Detached = c.detached
+			b.o.State.Apply(&job.Start{Detached: c.detached}, nil)
 			b.o.Join(2, c.caller)
 			id := raygo.NewTaskID(jobID, 2, 1)
 			b.class.Submit(&msg.Submit{Task: id, Proc: 2})

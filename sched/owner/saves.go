@@ -189,7 +189,7 @@ func (s *saves) classifyLater() {
 
 // classify decides which of the unclassified objects must be saved, and queues them for the disks.
 func (s *saves) classify() {
-	if !s.begun || (s.o.Mode() != job.Detached && s.o.State.KeptAlive() == 0) {
+	if !s.begun || (!s.o.Mode().IsDetached() && s.o.State.KeptAlive() == 0) {
 		return
 	}
 	state := s.o.State

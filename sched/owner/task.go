@@ -159,8 +159,7 @@ func (t *task) retry(wait time.Duration) {
 	}
 	// The peer of a script kills it while its job has no owner that can commit. Such an owner would
 	// use up all restarts at once, so the next copy waits until the log has the end of the last.
-	log := t.class.o.log
-	needsLog := log != nil && msg.IsScript(&t.class.state.Options)
+	needsLog := t.class.o.Mode().HasLog() && msg.IsScript(&t.class.state.Options)
 	if wait <= 0 && !needsLog || t.state.Settled {
 		t.enqueue(true)
 		return
@@ -168,7 +167,7 @@ func (t *task) retry(wait time.Duration) {
 	t.peer, t.Sent = "", 0
 	t.class.backingOff[t] = true
 	if needsLog {
-		log.Later(func() { t.later(wait, t.endBackoff) })
+		t.class.o.log.Later(func() { t.later(wait, t.endBackoff) })
 		return
 	}
 	t.later(wait, t.endBackoff)

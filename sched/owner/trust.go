@@ -96,7 +96,7 @@ func (g *Owners) endRoll(p *peer, present []raygo.TaskID, why string) {
 	for _, o := range g.owners {
 		isStillThere := func(m msg.Mark) bool { return o.State.Awarded(m.Task, m.Award) != nil }
 		// GivenTo reads the tasks of all peers, so it is spared while nothing is amiss.
-		if !slices.ContainsFunc(absent, isStillThere) || o.log != nil && !o.log.Serves(p.id) {
+		if !slices.ContainsFunc(absent, isStillThere) || o.Mode().HasLog() && !o.log.Serves(p.id) {
 			continue
 		}
 		for _, t := range o.State.GivenTo(p.id) {

@@ -81,7 +81,7 @@ func (o *Owner) Waits() (callers, peers int) { return len(o.full), len(o.absent)
 func (g *Owners) Check() error {
 	var load job.Load
 	for _, o := range g.owners {
-		if err := cmp.Or(o.State.Check(), o.check(), o.checkMode()); err != nil {
+		if err := cmp.Or(o.State.Check(), o.check()); err != nil {
 			return err
 		}
 		load.Calls += o.State.Load.Calls - o.State.Excess.Calls
