@@ -8,10 +8,10 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "The peer at {{ $labels.instance }} does not answer Prometheus."
+          summary: "Prometheus cannot scrape the peer at {{ $labels.instance }}."
           description: >-
-            It has ended, or its port or token is another one. 'raygo status' on its machine says whether it runs, and
-            'raygo metrics --access' prints the port and the token's file.
+            The peer has stopped, or its port or token has changed. On its machine, 'raygo status' shows whether it is
+            running, and 'raygo metrics --access' prints the port and the token file.
 
       - alert: RaygoPeersOutOfReach
         expr: max by (state) (raygo_peers{state=~"UNREACHABLE|DEAD"}) > 0
@@ -20,8 +20,8 @@ groups:
         annotations:
           summary: "{{ $value }} peer(s) are {{ $labels.state }}."
           description: >-
-            'raygo list nodes' names them. Their tasks are tried elsewhere. Look whether the machine is up and its port can be
-            reached: 'raygo-peer doctor' there says what is in the way. A peer that ended for good is listed for ten minutes.
+            'raygo list nodes' shows which peers. Their tasks are retried elsewhere. Check that each machine is up and
+            its port is reachable, with 'raygo-peer doctor' on that machine. A dead peer stays listed for ten minutes.
 
       - alert: RaygoTasksStandStill
         expr: >-
@@ -32,8 +32,8 @@ groups:
         annotations:
           summary: "{{ $value }} task(s) are waiting for resources, and none is running."
           description: >-
-            'raygo status' shows what they ask for and what no peer has; 'raygo explain TASK' says why one waits. Start a peer
-            that has it, or ask for less.
+            'raygo status' shows which requested resources no peer has, and 'raygo explain TASK' shows why a task is
+            waiting. Start a peer with those resources, or reduce the request.
 
       - alert: RaygoTasksFail
         expr: >-
@@ -44,8 +44,8 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the attempts of {{ $labels.function }} fail."
           description: >-
-            'raygo list tasks --filter state=FAILED --detail' has their errors, 'raygo logs TASK' what they printed, and
-            'raygo replay TASK' runs one again here.
+            'raygo list tasks --filter state=FAILED --detail' shows the errors, and 'raygo logs TASK' shows a task's
+            output. 'raygo replay TASK' reruns a task locally.
 
       - alert: RaygoOutOfMemory
         expr: increase(raygo_memory_kills_total[10m]) > 0
@@ -53,27 +53,28 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} worker(s) were killed at {{ $labels.instance }}, because the machine was low on memory."
           description: >-
-            Their tasks are tried again. Say with raygo.Memory what tasks need, so that fewer run at a time; 'raygo memory' shows
-            what holds memory there.
+            The tasks are retried. Declare how much memory tasks need (memory= in Python, raygo.Memory in Go), so that
+            fewer run at once. 'raygo memory' shows what is using memory.
 
       - alert: RaygoStoreFull
         expr: raygo_object_store_waiting > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} value(s) wait for room in the object store of {{ $labels.instance }}."
+          summary: "{{ $value }} value(s) are waiting for free space in the object store of {{ $labels.instance }}."
           description: >-
-            'raygo memory' says what fills it, by function. Release refs that are not needed, let the peer write to disk
-            (--spill-dir), or give it more with --object-store-memory.
+            'raygo memory' shows which functions created the objects. Release unused refs, enable spilling with
+            --spill-dir, or raise --object-store-memory.
 
       - alert: RaygoDiskNearlyFull
         expr: raygo_machine_disk_used_bytes / raygo_machine_disk_size_bytes > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The disk that objects go to is {{ $value | humanizePercentage }} full at {{ $labels.instance }}."
+          summary: "The spill disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full."
           description: >-
-            Above 95 % nothing more is written, and values wait for room in memory. Make room, or name another disk with --spill-dir.
+            Spilling stops at 95 %, and new values then wait for free memory. Free disk space, or point --spill-dir at
+            another disk.
 
       - alert: RaygoWritesFail
         expr: raygo_disk_writes_failing > 0
@@ -82,42 +83,45 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write to its data directory."
           description: >-
-            Detached jobs and actors may wait. 'raygo status' says what fails. Make room, and the peer catches up.
+            Detached jobs and actors may be blocked. 'raygo status' shows which writes fail. Free disk space, and the
+            peer retries them automatically.
 
       - alert: RaygoCertificateEnds
         expr: raygo_member_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has a membership that expires in {{ $value | humanizeDuration }}."
+          summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
           description: >-
-            Only the cluster's key renews certificates. Run 'raygo cluster renew --cluster-key FILE' on any member.
+            Renewal needs the cluster key. Run 'raygo cluster renew --cluster-key FILE' on any member.
 
       - alert: RaygoPeerUnhealthy
         expr: raygo_unhealthy > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot run tasks of some job."
+          summary: "{{ $labels.instance }} cannot run the tasks of a job."
           description: >-
-            Its workers do not start, or lack a module. Other peers run those tasks. raygo status has the reason.
+            For example, its workers do not start or lack a module. Other peers run the tasks instead. 'raygo status'
+            shows the reason.
 
       - alert: RaygoProgramsHeldBack
         expr: raygo_programs_held_back > 0
         for: 30m
         labels: {severity: info}
         annotations:
-          summary: "{{ $value }} process(es) at {{ $labels.instance }} wait to make calls."
+          summary: "{{ $value }} process(es) at {{ $labels.instance }} are blocked from submitting calls."
           description: >-
-            Their job has as many unfinished calls as its peer takes of one. That is well while tasks end; if they should come
-            faster, add peers, or raise --max-tasks.
+            Their job has reached its limit of unfinished calls. This is normal backpressure as long as tasks keep
+            finishing. To submit faster, add peers or raise --max-tasks.
 
       - alert: RaygoSpansDropped
         expr: rate(raygo_spans_dropped_total[10m]) > 0
         for: 10m
         labels: {severity: info}
         annotations:
-          summary: "{{ $labels.instance }} drops spans of tasks: {{ $labels.reason }}."
+          summary: "{{ $labels.instance }} is dropping task spans: {{ $labels.reason }}."
           description: >-
-            With reason collector, look whether that of OTEL_EXPORTER_OTLP_ENDPOINT is up; the peer's log has its answer. With
-            reason full, report fewer traces: OTEL_TRACES_SAMPLER=parentbased_traceidratio and OTEL_TRACES_SAMPLER_ARG=0.1.
+            If the reason is 'collector', check the collector at OTEL_EXPORTER_OTLP_ENDPOINT; the peer's log shows its
+            response. If the reason is 'full', sample fewer traces with OTEL_TRACES_SAMPLER=parentbased_traceidratio and
+            OTEL_TRACES_SAMPLER_ARG=0.1.
