@@ -16,15 +16,22 @@ func (h executorHost) Report(r msg.TaskResult) {
 	if j == nil {
 		return
 	}
-	proc := j.gatedWorker(r.Task)
-	if proc == 0 {
+	if g := j.gateBefore(&r); g != nil {
+		refusal := r
+		attempt := msg.Mark{Task: r.Task, Award: r.Award}
+		g.queue = append(g.queue, &gated{ends: attempt, send: func() { h.Report(refusal) }})
+		return
+	}
+	if !j.mustHold(r.Task, r.Outcomes...) {
 		j.report(&r)
 		return
 	}
 	held := r
 	held.Outcomes = slices.Clone(r.Outcomes) // they belong to the core's caller
-	needs := j.gates[proc].neededBy(r.Task, r.Outcomes)
-	j.holdReport(proc, msg.Mark{Task: r.Task, Award: r.Award}, needs, func() { j.report(&held) })
+	attempt := msg.Mark{Task: r.Task, Award: r.Award}
+	j.holdReport(attempt, held.Outcomes, &gated{
+		ends: attempt, endsActor: j.run.IsActor(r.Task), send: func() { j.report(&held) },
+	})
 }
 
 // report queues the end of an attempt for the job's owner, here or at another peer.
@@ -43,13 +50,10 @@ func (h executorHost) Stand(id raygo.JobID, s msg.Stand) {
 }
 
 func (h executorHost) Send(id raygo.JobID, m msg.Message) {
-	if item, ok := m.(*msg.Yielded); ok {
-		j := h.c.jobs[id]
-		if proc := j.gatedWorker(item.Task); proc != 0 {
-			needs := j.gates[proc].neededBy(item.Task, []msg.Outcome{item.Outcome})
-			j.holdReport(proc, msg.Mark{}, needs, func() { h.c.toOwner(id, m) })
-			return
-		}
+	if item, ok := m.(*msg.Yielded); ok && h.c.jobs[id].mustHold(item.Task, item.Outcome) {
+		attempt := msg.Mark{Task: item.Task, Award: item.Award}
+		h.c.jobs[id].holdReport(attempt, []msg.Outcome{item.Outcome}, &gated{send: func() { h.c.toOwner(id, m) }})
+		return
 	}
 	if _, ok := m.(*msg.Bid); ok { // The owner can then give the slot to a reader of the result that freed it.
 		h.c.outgoing.flush()
@@ -105,7 +109,7 @@ func (h ownerHost) Tell(peer string, a msg.Answer) {
 		if p != nil && p.job.roster != nil && p.job.roster.Local != nil {
 			p.job.roster.Local.Answered(a)
 		}
-		if p == nil || !p.settledBy(a) {
+		if !p.settledBy(a) {
 			h.c.emit(a)
 		}
 	} else if p := h.c.peers[peer]; p != nil {

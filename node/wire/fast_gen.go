@@ -157,6 +157,10 @@ func (w *fastWriter) assigned(m *msg.Assigned) {
 		w.key(at, 16)
 		w.head(majorUint, uint64(m.SlotOf))
 	}
+	if m.Rebuildable {
+		w.key(at, 17)
+		w.bool(m.Rebuildable)
+	}
 }
 
 func (r *fastReader) assigned(m *msg.Assigned) {
@@ -200,6 +204,8 @@ func (r *fastReader) assigned(m *msg.Assigned) {
 			m.Follows = r.bool()
 		case 16:
 			m.SlotOf = unsigned[msg.ClassID](r)
+		case 17:
+			m.Rebuildable = r.bool()
 		default:
 			r.fail()
 		}

@@ -16,11 +16,23 @@ func (j *Job) StoresResults(task raygo.TaskID) (class msg.ClassID, stores bool) 
 	return a.class.id, !a.Carry && a.class.opts.Actor == nil && !msg.IsScript(&a.class.opts)
 }
 
+// IsRebuildable reports whether the owner has said that a task's medium results need no second copy.
+func (j *Job) IsRebuildable(task raygo.TaskID) bool {
+	a := j.attempts[task]
+	return a != nil && a.Rebuildable
+}
+
 // SavesCheckpoints reports whether a process is an actor with checkpoints.
 func (x *Executor) SavesCheckpoints(proc raygo.ProcID) bool {
 	return slices.ContainsFunc(x.actors, func(w *worker) bool {
 		return w.proc == proc && w.actor.creation.class.opts.Checkpoints()
 	})
+}
+
+// IsActor reports whether a task that is here is an incarnation of an actor.
+func (j *Job) IsActor(task raygo.TaskID) bool {
+	a := j.attempts[task]
+	return a != nil && a.class.opts.Actor != nil
 }
 
 // IsCall reports whether a task that is here is a call of an actor.

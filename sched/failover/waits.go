@@ -72,6 +72,9 @@ func (w *waits) asked(n uint64, request msg.Request, options *raygo.Options) {
 		for _, id := range r.Objects {
 			want(id, r.Mode)
 		}
+		if len(r.Results) > 0 { // The next owner has to make the copies anew.
+			w.questions[question{object: r.Objects[0], mode: r.Mode}] = asked{n, r}
+		}
 	case *msg.FetchLost:
 		want(r.Object, r.Mode)
 	case *msg.Cancel:

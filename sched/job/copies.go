@@ -66,8 +66,17 @@ type Copies struct {
 	reader raygo.TaskID
 }
 
-// Reader returns an unfinished task that has a stored object among its arguments, if one is known.
-func (o *Object) Reader() *Task { return o.job.Task(o.Copies.reader) }
+// Reader returns an unfinished task that has an object among its arguments, if one is known. The object may be nil.
+func (o *Object) Reader() *Task {
+	switch {
+	case o == nil:
+	case len(o.dependents) > 0:
+		return o.job.Task(o.dependents[len(o.dependents)-1].ID)
+	case o.Copies != nil:
+		return o.job.Task(o.Copies.reader)
+	}
+	return nil
+}
 
 func (o *Object) noteReader(t *Task) {
 	if o.Copies != nil && msg.IsMedium(o.Value.Size) {

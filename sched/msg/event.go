@@ -82,6 +82,11 @@ type Want struct {
 	Mode raygo.WantMode `cbor:"2,keyasint,omitempty"`
 
 	Objects []raygo.ObjectID `cbor:"3,keyasint,omitempty"`
+
+	// Results goes with WantSafe. It describes values that the attempt with that Award has yet to report. Objects
+	// then has only the first of them, and its answer holds for all.
+	Results []Source `cbor:"4,keyasint,omitempty" joblog:"-"`
+	Award   uint32   `cbor:"5,keyasint,omitempty" joblog:"-"`
 }
 
 // Borrow adds one hold of a process on each of the objects. An object is not freed while it is

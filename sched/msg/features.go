@@ -40,6 +40,8 @@ const (
 	FeatureVouch
 	// FeaturePlans says that the peer, as an executor, heeds Bring and Assigned.SlotOf, and sets Stand.StoredPercent.
 	FeaturePlans
+	// FeatureBackups says that the peer sends Want.Results as an executor, and heeds it as an owner.
+	FeatureBackups
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -55,6 +57,7 @@ var featureNames = [...]string{
 	"founder",
 	"vouch",
 	"plans",
+	"backups",
 }
 
 // AllFeatures is what this build has.

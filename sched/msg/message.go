@@ -147,6 +147,9 @@ type Assigned struct {
 	// SlotOf names another class of the job with the same needs, or is 0. The task takes over a slot that
 	// was offered or leased to that class. So the owner decides which of its tasks a free slot gets.
 	SlotOf ClassID `cbor:"16,keyasint,omitempty"`
+
+	// Rebuildable says that medium results need no second copy, so the executor reports them without asking.
+	Rebuildable bool `cbor:"17,keyasint,omitempty"`
 }
 
 // Bring asks an executor to prefetch the arguments of a task that it will probably be given. It answers

@@ -81,7 +81,10 @@ const SmallLimit = 8 << 10
 // between peers. The peer that gets such a frame may move the value into its store.
 func IsMedium(size uint64) bool { return size > SmallLimit && size <= raygo.InlineLimit }
 
+// IsStoredMedium reports whether the outcome is a medium value in its executor's store.
+func (o Outcome) IsStoredMedium() bool { return o.Value.Kind == Stored && IsMedium(o.Value.Size) }
+
 // WantSafe is the mode of a Want that a peer sends for one of its processes, to learn when the medium values
-// which that has put would outlast the peer. The answers have no value. Its number is far above those of
+// which that has made would outlast the peer. The answers have no value. Its number is far above those of
 // the modes that a process may use.
 const WantSafe raygo.WantMode = 128

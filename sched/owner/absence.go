@@ -109,7 +109,7 @@ func (t *task) mayLackArgument() bool {
 // fetchLost handles a process's report that it could not fetch an object. During the grace period the
 // process is only told to try again later, and the try does not count.
 func (o *Owner) fetchLost(r *msg.FetchLost) {
-	o.relay(o.State.Object(r.Object))
+	o.copies.relay(r.Object)
 	if !r.Unreadable && o.inFetchGrace(o.State.Object(r.Object), r.Denied, false) {
 		o.wantLater(&msg.Want{Proc: r.Proc, Mode: r.Mode, Objects: []raygo.ObjectID{r.Object}})
 	} else {
@@ -145,7 +145,7 @@ func (o *Owner) Questions(peer string) []msg.Request {
 // it has not started, if inFetchGrace holds for that argument. So it uses up no try.
 func (o *Owner) discountFailedFetch(e *job.End) {
 	for _, id := range e.Missing {
-		o.relay(o.State.Object(id))
+		o.copies.relay(id)
 	}
 	t := o.State.Awarded(e.Task, e.Award)
 	inGrace := func(id raygo.ObjectID) bool {

@@ -1,7 +1,6 @@
 package owner
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -12,376 +11,381 @@ import (
 )
 
 const (
-	// backupCheck is how often exposed values are looked at. One that nobody has asked about is copied
-	// when it is as old, or within readerWait if it is passing (isPassing).
+	// backupWindow is how many of one process's values are copied at a time. That fills a link, and each request
+	// takes memory at its receiver.
+	backupWindow = 256
+	// backupCheck is the period of the timer. A put that nothing waits for is copied within two periods.
 	backupCheck = time.Second
-	readerWait  = 30 * time.Second
-	// If no copy has come from a peer for backupStall, the owner fetches those that are waited for.
-	// After backupPatience nothing waits for them any more.
+	// If no copy has come from a peer for backupStall, the owner fetches the values itself. After backupPatience
+	// the job goes on without the copies, and warns.
 	backupStall    = 3 * time.Second
 	backupPatience = 10 * time.Second
+	// A task with several results gives its caller readerWait for each, to submit the tasks that read them.
+	readerWait    = 3 * time.Millisecond
+	maxReaderWait = 250 * time.Millisecond
 )
 
-// backups lets a medium value (msg.IsMedium) in a store outlast a lost peer, as one in the job's state does.
+// backups makes a medium value (msg.IsMedium) safe before anybody hears of it. A result that lineage can rebuild needs
+// no copy (rebuildable.go). Any other value is copied to its reader's peer if that is known and is another, and
+// otherwise to the owner.
 //
-// Such a value is exposed while one peer alone has it and its lineage may not bring it back. If the job goes on
-// after a power cut, it is exposed until two disks have it. Those copies are put off, because most values are soon
-// freed, or fetched by their reader. They are asked for at once when something is about to rely on the value, and
-// that waits for them: see waits.go.
+// Others hear of a process's values by its reports and by its calls. Its peer holds a report back until wantSafe has
+// answered (sched/gate.go). A call waits here for the puts before it.
 type backups struct {
 	o *Owner
 
-	// exposed has at most one record for each object of the job. byAge has the same ones, oldest
-	// first, among some that have been closed since the last check.
-	exposed map[raygo.ObjectID]*exposure
-	byAge   []*exposure
+	// queues has a queue for each process with values to copy. Nothing waits in that of process 0.
+	queues map[raygo.ProcID]*backupQueue
 
-	// recent has those for which no notice to the program has waited yet (earlier.go), likewise. script is the
-	// process of a submitted program, once one of its calls has ended.
-	recent []*exposure
-	script raygo.ProcID
+	// copying has the entries whose copies are under way. A value may be in several queues.
+	copying map[raygo.ObjectID][]*backup
 
-	// outlets has one record for each peer whose values are being copied. Those in touched ask for more at
-	// the end of the step, when the readers are placed.
-	outlets map[string]*outlet
-	touched []*outlet
+	// progress says, by peer, when one of its values last got a copy.
+	progress map[string]time.Time
 
-	// parts has those that are among several results of a task, until a process asks about one.
-	parts map[raygo.TaskID][]*exposure
+	// putsBy has the puts that are not queued yet, since the next call may be their reader. heldCalls has the calls
+	// that wait in a queue.
+	putsBy    map[raygo.ProcID][]raygo.ObjectID
+	heldCalls map[raygo.TaskID]bool
 
-	// progress has, by peer, when one of its values last got the copies that were asked for, and
-	// active when one was last made, read or freed.
-	progress, active map[string]time.Time
-
-	trickle trickle
-
-	// held has the answers that wait, by process and in their order.
-	held map[raygo.ProcID][]*heldAnswer
-
-	// maker is the task whose results are being announced, or nil, and verdict what judge has said of it.
-	maker   *job.Task
-	verdict verdict
+	// newArguments has the stored arguments of this period of the timer, and oldArguments those of the last.
+	newArguments, oldArguments []raygo.ObjectID
 
 	// timed is true while the timer for check is set.
 	timed bool
 }
 
-// exposure is the record of an exposed value.
-type exposure struct {
-	obj *job.Object
+// backupQueue has the values of one process that are not safe yet, and what waits behind them. Each entry stands for
+// an object or a task of the job, so the job's limits bound it.
+type backupQueue struct {
+	b       *backups
+	proc    raygo.ProcID
+	entries []*backup
 
-	// peer has the copy from which others are made. actor has made the value, or is nil.
-	peer  string
-	actor *job.Actor
+	// begun counts the first entries whose copies have been asked for. It is at most backupWindow.
+	begun int
 
-	// nested says that a task has called the value's maker, and not the job's program.
-	nested bool
+	// putBatches counts the batches of puts among the entries. While there is one, the process's calls wait.
+	putBatches int
 
-	// shuffled marks a piece of a shuffle. It has lineage at least, and a copy of each piece that is read where it
-	// was made would take the links from the others. So the program waits for its copy only if it asks about it.
-	shuffled bool
-
-	// reader is a peer at which a process is likely to read the value, or "".
-	reader string
-
-	// since is when the value was made, and hurried when its copy was needed, and then asked for.
-	since, hurried time.Time
-
-	state exposureState
-
-	// askedAt is the outlet that has asked for the copies, or nil before that.
-	askedAt *outlet
-
-	// waiting are called when the value is no longer exposed, or is overdue.
-	waiting []func()
+	// touched is true while the queue is in Owners.backupQueues.
+	touched bool
 }
 
-type exposureState uint8
+// backup is a value that is to be copied, or else only something that waits for the values before it.
+type backup struct {
+	queue *backupQueue
+	value msg.Source
 
-const (
-	copiesPutOff   exposureState = iota
-	copiesNeeded                 // Answers may wait for them.
-	copiesOverdue                // They are not waited for any more.
-	exposureClosed               // The value is safe, or gone.
-)
+	// award is that of the attempt which has made the value and has yet to report it. It is 0 if the job's state
+	// has the value.
+	award uint32
+
+	// notBefore is the earliest time to ask for the copy, since its reader may yet become known.
+	notBefore time.Time
+
+	// from is the peer that has the value, and asked is when its copy was first asked for.
+	from  string
+	asked time.Time
+
+	// then is set in an entry without a value. It is called when the entry leaves the queue.
+	then func()
+}
 
 func newBackups(o *Owner) backups {
 	return backups{
-		o: o, exposed: map[raygo.ObjectID]*exposure{}, progress: map[string]time.Time{},
-		held: map[raygo.ProcID][]*heldAnswer{}, active: map[string]time.Time{},
-		parts: map[raygo.TaskID][]*exposure{}, trickle: trickle{o: o}, outlets: map[string]*outlet{},
+		o: o, queues: map[raygo.ProcID]*backupQueue{}, copying: map[raygo.ObjectID][]*backup{},
+		progress: map[string]time.Time{}, putsBy: map[raygo.ProcID][]raygo.ObjectID{},
+		heldCalls: map[raygo.TaskID]bool{},
 	}
 }
 
-// Exposed counts the medium values that lack a second copy.
-func (o *Owner) Exposed() int { return len(o.backups.exposed) }
+// Exposed counts the medium values whose second copy is being made.
+func (o *Owner) Exposed() int { return len(o.backups.copying) }
 
-// needsDisks reports whether the job's log would let all of it go on after a power cut.
-func (b *backups) needsDisks() bool { return !b.o.Mode().EndsWithOwner() }
-
-// willSave reports whether an object is going to get its disks here.
-func (b *backups) willSave(obj *job.Object) bool { return b.needsDisks() && b.exposed[obj.ID] != nil }
-
-// resume takes all medium values for exposed, since the last owner may have left any of them half copied.
-func (b *backups) resume() {
-	s := b.o.State
-	for _, peer := range slices.Concat(s.Peers(), s.Disks()) {
-		for _, obj := range b.o.heldBy(peer) {
-			b.expose(obj)
-		}
+// wantSafe answers a Want of the mode WantSafe. That is no fact of the job: the next owner is asked again.
+func (b *backups) wantSafe(r *msg.Want) {
+	o, proc, ids := b.o, r.Proc, slices.Clone(r.Objects)
+	if len(r.Results) > 0 {
+		b.addResults(r)
+	} else {
+		b.addValues(proc, ids...)
 	}
-}
-
-// review checks an object whose copies have changed.
-func (b *backups) review(obj *job.Object) {
-	x := b.exposed[obj.ID]
-	if x == nil {
-		if len(obj.Holders()) == 1 {
-			b.expose(obj)
+	b.add(proc, &backup{then: func() {
+		for _, id := range ids {
+			o.g.host.Tell(o.peerOf(proc), &msg.Notify{Proc: proc, Object: id, Wanted: true, Mode: msg.WantSafe})
 		}
-		return
-	}
-	b.active[x.peer] = b.o.g.step.Now
-	switch {
-	case !obj.HasBytes():
-		b.close(x)
-	case obj.Lost():
-		if x.askedAt != nil { // It makes room for the next.
-			b.progress[x.peer] = b.o.g.step.Now
-		}
-		b.failWithMaker(x)
-		b.close(x)
-	case x.askedAt != nil && b.isSafe(obj):
-		b.progress[x.peer] = b.o.g.step.Now
-		b.close(x)
-		b.trickle.add(x)
-	default:
-		was := x.peer
-		x.peer = cmp.Or(b.o.g.holderInReach(obj), was)
-		if x.peer != was && x.state != copiesPutOff {
-			b.enqueue(x) // The queue of a silent peer does not move.
-		}
-	}
+	}})
 }
 
-// isSafe reports whether a value has the copies for which answers wait, or all that it can get.
-func (b *backups) isSafe(obj *job.Object) bool {
-	c := &b.o.copies
-	return (hasSecondCopy(obj) || c.hasEnough(obj)) && !c.saves.isUnderWay(obj)
-}
-
-// hasSecondCopy reports whether two peers have an object's bytes.
-func hasSecondCopy(obj *job.Object) bool {
-	holders := obj.Holders()
-	return slices.ContainsFunc(holders, func(holder string) bool {
-		first, _ := job.PeerOf(holders[0])
-		peer, _ := job.PeerOf(holder)
-		return peer != first
-	})
-}
-
-// expose makes the record of an object, if it needs one.
-func (b *backups) expose(obj *job.Object) {
+// addResults queues the results of an attempt whose report is held back.
+func (b *backups) addResults(r *msg.Want) {
 	o := b.o
-	if !obj.HasBytes() || !msg.IsMedium(obj.Value.Size) || b.exposed[obj.ID] != nil {
+	state := o.State.Awarded(r.Results[0].Object.Task(), r.Award)
+	if state == nil || state.At != o.peerOf(r.Proc) || state.Actor().Saves() { // For the last, see checkpoints.go.
 		return
 	}
-	peer, _ := job.PeerOf(obj.Holders()[0])
-	if o.copies.lastsAsLongAsJob(peer) || b.canRebuild(obj, peer) {
+	t := o.task(state)
+	t.class.storesMedium = true
+	t.lineage = t.judgeLineage()
+	if t.lineage == rebuildable {
 		return
 	}
-	x := &exposure{obj: obj, peer: peer, since: o.g.step.Now}
-	if t := b.makerOf(obj); t != nil {
-		x.actor = t.Actor()
-		x.nested = o.isNested(t)
+	notBefore := time.Unix(0, state.Created).Add(min(time.Duration(len(r.Results)-1)*readerWait, maxReaderWait))
+	for _, result := range r.Results {
+		if result.Object.Task() == state.ID {
+			b.add(r.Proc, &backup{value: result, award: r.Award, from: state.At, notBefore: notBefore})
+		}
 	}
-	if o.isPart(obj) {
-		b.parts[obj.ID.Task()] = append(b.parts[obj.ID.Task()], x)
+	if wait := notBefore.Sub(o.g.step.Now); wait > 0 {
+		o.after(wait, b.queues[r.Proc].touch)
 	}
-	b.active[peer] = x.since
-	b.exposed[obj.ID] = x
-	b.byAge = append(b.byAge, x)
-	b.recent = append(b.recent, x)
-	if obj.Kept { // Its program may be gone, so that no notice would ask for the copy.
-		b.hurry(x)
+}
+
+// addValues queues values that the job's state has.
+func (b *backups) addValues(proc raygo.ProcID, ids ...raygo.ObjectID) {
+	for _, id := range ids {
+		if b.needsCopy(b.o.State.Object(id)) {
+			b.add(proc, &backup{value: msg.Source{Object: id}})
+		}
+	}
+}
+
+// needsCopy reports whether an object, which may be nil, is a medium value whose peer the job can outlive.
+func (b *backups) needsCopy(obj *job.Object) bool {
+	return obj != nil && isWorthCopies(obj) && msg.IsMedium(obj.Value.Size) && !obj.Lost() &&
+		!b.o.copies.lastsAsLongAsJob(obj.Holders()[0])
+}
+
+// notePut has a put copied before its process's next call, or by the timer. A stored argument waits for the timer or a
+// report, since nobody has a ref to it. Most are freed sooner.
+func (b *backups) notePut(r *msg.Put) {
+	if !b.needsCopy(b.o.State.Object(r.Object)) {
+		return
+	}
+	if r.Object.Task().Seq() >= raygo.SeqLimit {
+		b.newArguments = append(b.newArguments, r.Object)
+	} else {
+		b.putsBy[r.Proc] = append(b.putsBy[r.Proc], r.Object)
 	}
 	b.checkLater()
 }
 
-// isPart reports whether an object is one of several results that a task returns together.
-func (o *Owner) isPart(obj *job.Object) bool {
-	cl := o.makerOf(obj)
-	return cl != nil && !cl.state.Options.Generator && cl.state.Options.Parts() > 0
-}
-
-// makerOf returns the task that has just made an object, or nil.
-func (b *backups) makerOf(obj *job.Object) *job.Task {
-	if b.maker != nil && b.maker.ID == obj.ID.Task() {
-		return b.maker
+// noteCall holds a call back until the earlier puts of its process are safe. It may pass their refs on in any form.
+func (b *backups) noteCall(r *msg.Submit) {
+	if len(b.putsBy[r.Proc]) > 0 {
+		b.queuePuts(r.Proc)
 	}
-	return b.o.State.Task(obj.ID.Task())
-}
-
-// failWithMaker gives a result that was lost before anybody relied on it the failure that its task would have
-// had if its peer had died a moment sooner. Programs that outlive their actors expect that one.
-func (b *backups) failWithMaker(x *exposure) {
-	o, obj := b.o, x.obj
-	if !obj.Needed() || obj.Put || o.g.isLinked(x.peer) {
+	if q := b.queues[r.Proc]; q == nil || q.putBatches == 0 {
 		return
 	}
-	why := raygo.Fail(raygo.CodePeerDied, "peer %s was lost before it had passed on result %s", x.peer, obj.ID)
-	if a := x.actor; a != nil && a.Death != nil {
-		why = a.Death
-	} else if a != nil && a.Crash != nil {
-		why = a.Unavailable("the call's result was lost")
-	}
-	if o.State.CallOf(obj.ID.Task()) == nil { // Else it is made again.
-		o.Apply(&job.Damage{Object: obj.ID, Failure: why})
+	id := r.Task
+	b.heldCalls[id] = true
+	b.add(r.Proc, &backup{then: func() {
+		delete(b.heldCalls, id)
+		if t := b.o.State.Task(id); t != nil {
+			b.o.task(t).enqueue(false)
+		}
+	}})
+}
+
+func (b *backups) queuePuts(proc raygo.ProcID) {
+	b.addValues(proc, b.putsBy[proc]...)
+	delete(b.putsBy, proc)
+	if q := b.queues[proc]; q != nil {
+		q.putBatches++
+		b.add(proc, &backup{then: func() { q.putBatches-- }})
 	}
 }
 
-func (b *backups) close(x *exposure) {
-	if x.isOpen() {
-		delete(b.exposed, x.obj.ID)
-		x.state = exposureClosed
-		if out := x.askedAt; out != nil {
-			out.asked--
-			b.touch(out)
+// noteResults has reported results copied, if they still need that. Their copies may have been made for an earlier
+// owner, or their executor may be of a release that does not ask. The task is nil for a stale report.
+func (b *backups) noteResults(t *job.Task, outcomes ...msg.Outcome) {
+	for i := 0; t != nil && i < len(outcomes); i++ {
+		obj := b.o.State.Object(t.ID.Object(outcomes[i].Index))
+		if b.needsCopy(obj) && (b.o.task(t).lineage != rebuildable || !obj.CanBeMadeElsewhere()) {
+			b.addValues(0, obj.ID)
 		}
 	}
-	x.release()
 }
 
-func (x *exposure) isOpen() bool { return x.state != exposureClosed }
-
-// release ends the waits for the value's copy.
-func (x *exposure) release() {
-	waiting := x.waiting
-	x.waiting = nil
-	for _, then := range waiting {
-		then()
+// resume checks all medium values, after a change of owner or when the job can newly outlive its owner.
+func (b *backups) resume() {
+	o := b.o
+	for _, peer := range slices.Concat(o.State.Peers(), o.State.Disks()) {
+		for _, obj := range o.heldBy(peer) {
+			if b.needsCopy(obj) && !o.canRebuild(obj, peer) {
+				b.addValues(0, obj.ID)
+			}
+		}
 	}
 }
 
-// safetyOf says where the copies of a value belong.
-func (b *backups) safetyOf(obj *job.Object) safety {
-	if b.needsDisks() || (b.o.copies.saves.begun && hasLastingReader(obj)) {
-		return onDisks
+func (b *backups) add(proc raygo.ProcID, x *backup) {
+	if b.queues[proc] == nil {
+		b.queues[proc] = &backupQueue{b: b, proc: proc}
 	}
-	return inStores
+	x.queue = b.queues[proc]
+	x.queue.entries = append(x.queue.entries, x)
+	x.queue.touch()
+	b.checkLater()
 }
 
-// hasLastingReader reports whether a value is the argument of a call that outlives the job's program.
-func hasLastingReader(obj *job.Object) bool { return obj.Reader() != nil && obj.Reader().Lasts }
+// changed says that the copies of a value have changed. arrived says that it has one more.
+func (b *backups) changed(id raygo.ObjectID, arrived bool) {
+	for _, x := range b.copying[id] {
+		if arrived {
+			b.progress[x.from] = b.o.g.step.Now
+			b.secure(x) // Its disks may be next.
+		}
+		x.queue.touch()
+	}
+}
 
-// readerOf returns the peer that is most likely to read a value, or "".
-func (b *backups) readerOf(x *exposure) string {
-	switch t := x.obj.Reader(); {
+// touch has the queue advanced at the end of the step, when the readers are placed.
+func (q *backupQueue) touch() {
+	if g := q.b.o.g; !q.touched {
+		q.touched = true
+		g.backupQueues = append(g.backupQueues, q)
+	}
+}
+
+// advance asks for the copies whose turn has come, and lets the first entries go as far as they are safe.
+func (q *backupQueue) advance() {
+	b, now := q.b, q.b.o.g.step.Now
+	q.touched = false
+	for len(q.entries) > 0 && !b.o.ended {
+		for ; q.begun < min(len(q.entries), backupWindow) && !b.awaitsReader(q.entries[q.begun]); q.begun++ {
+			if x := q.entries[q.begun]; !b.secure(x) {
+				x.asked = now
+				b.copying[x.value.Object] = append(b.copying[x.value.Object], x)
+			}
+		}
+		first := q.entries[0]
+		if q.begun == 0 || (!first.asked.IsZero() && !b.secure(first) && !b.givesUp(first)) {
+			return
+		}
+		q.pop()
+	}
+}
+
+func (q *backupQueue) pop() {
+	first := q.entries[0]
+	q.entries[0] = nil
+	q.entries = q.entries[1:]
+	q.begun--
+	if len(q.entries) == 0 {
+		delete(q.b.queues, q.proc)
+	}
+	copying, id := q.b.copying, first.value.Object
+	copying[id] = slices.DeleteFunc(copying[id], func(x *backup) bool { return x == first })
+	if len(copying[id]) == 0 {
+		delete(copying, id)
+	}
+	if first.then != nil {
+		first.then()
+	}
+}
+
+func (b *backups) awaitsReader(x *backup) bool {
+	wait := x.notBefore.Sub(b.o.g.step.Now)
+	isEarly := wait > 0 && wait <= maxReaderWait // An earlier owner's clock may have been ahead.
+	return isEarly && b.o.State.Object(x.value.Object).Reader() == nil
+}
+
+// secure asks for the copies that a value lacks. It reports whether the value has all that it can get.
+func (b *backups) secure(x *backup) (safe bool) {
+	o, c := b.o, &b.o.copies
+	obj, where := o.State.Object(x.value.Object), inStores
+	if reader := obj.Reader(); o.outlivesPowerCut() || (c.saves.begun && reader != nil && reader.Lasts) {
+		where = onDisks
+	}
+	if x.award != 0 {
+		t := o.State.Awarded(x.value.Object.Task(), x.award)
+		isUnwanted := t == nil || t.Settled
+		hasValue := obj != nil && obj.Value.Kind != msg.None // Its task ran again for another result.
+		return isUnwanted || hasValue || c.stage(x.value, x.from, o.readerOf(obj, t), where)
+	}
+	if !b.needsCopy(obj) {
+		return true
+	}
+	x.from = o.g.holderInReach(obj)
+	c.order(obj.ID).reader = o.readerOf(obj, nil)
+	c.secure(obj, where)
+	return c.isOnlyOnMissingDisks(obj) || (c.hasEnough(obj) && !c.saves.isUnderWay(obj))
+}
+
+// outlivesPowerCut reports whether the job's log would let all of the job go on after a power cut.
+func (o *Owner) outlivesPowerCut() bool { return !o.Mode().EndsWithOwner() }
+
+// readerOf returns the peer that will read a value, or "" if that is not known. Both arguments may be nil.
+func (o *Owner) readerOf(obj *job.Object, maker *job.Task) string {
+	switch t := obj.Reader(); {
+	case t == nil && maker != nil && !maker.Parent.IsZero(): // A task mostly reads what it has called for.
+		return o.peerOf(o.State.Giver(maker.ID))
 	case t == nil:
-		return x.reader
 	case t.At != "":
 		return t.At
 	case t.Actor() != nil:
 		return t.Actor().Peer
-	default:
-		if router, ok := classOf(t).dispatcher.(Rerouter); ok {
-			return router.OnlyPeer()
-		}
-		return ""
+	case placedClass(t) != nil:
+		return placedClass(t).OnlyPeer()
 	}
+	return ""
+}
+
+// stalledFor says for how long no copy has come from a value's peer. An unreachable peer does not stall: it is
+// waited for.
+func (b *backups) stalledFor(x *backup) time.Duration {
+	now := b.o.g.step.Now
+	if !b.o.g.isLinked(x.from) {
+		x.asked = now
+	}
+	return min(now.Sub(x.asked), now.Sub(b.progress[x.from]))
+}
+
+// givesUp reports whether the job goes on without a value's copy, and warns the driver if so.
+func (b *backups) givesUp(x *backup) bool {
+	if b.stalledFor(x) < backupPatience {
+		return false
+	}
+	b.o.warnOnce(&b.o.warnedExposed, "a value at peer %s has no second copy after %s, and would be lost with that "+
+		"peer: see whether stores or disks are full or links are down, with raygo status", x.from, backupPatience)
+	return true
 }
 
 func (b *backups) checkLater() {
-	if !b.timed && len(b.byAge) > 0 {
+	if !b.timed {
 		b.timed = true
 		b.o.after(backupCheck, b.check)
 	}
 }
 
-// check is a timer. It asks for the copies that were put off long enough, and sees to those that do not come.
+// check is the timer. It queues the puts that have stayed, and sees to the copies that do not come.
 func (b *backups) check() {
 	b.timed = false
-	isClosed := func(x *exposure) bool { return !x.isOpen() }
-	b.byAge = slices.DeleteFunc(b.byAge, isClosed)
-	b.recent = slices.DeleteFunc(b.recent, isClosed)
-	maps.DeleteFunc(b.parts, func(_ raygo.TaskID, xs []*exposure) bool {
-		return !slices.ContainsFunc(xs, (*exposure).isOpen)
-	})
-	// The results of a task wait together, or the pieces of a shuffle that were read where they were made
-	// would compete with the rest for the links.
-	awaitsReader := map[raygo.TaskID]bool{}
-	for _, x := range b.byAge {
-		if x.obj.TaskPins > 0 {
-			awaitsReader[x.obj.ID.Task()] = true
-		}
-		if t := x.obj.Reader(); t != nil && t.At != "" && !x.obj.IsAt(t.At) { // It is being fetched.
-			b.active[x.peer] = b.o.g.step.Now
-		}
+	for _, proc := range slices.Sorted(maps.Keys(b.putsBy)) {
+		b.queuePuts(proc)
 	}
-	for _, x := range b.byAge {
-		switch age := b.o.g.step.Now.Sub(x.since); {
-		case !x.isOpen():
-		case x.state != copiesPutOff:
-			b.chase(x)
-		case age < backupCheck, len(b.outletOf(x.peer).queue) >= outletBacklog:
-		case age >= readerWait, !awaitsReader[x.obj.ID.Task()], !b.isPassing(x):
-			b.hurry(x)
-		}
-	}
-	if len(b.byAge) == 0 {
-		b.byAge = nil
-		b.recent = nil
+	b.addValues(0, b.oldArguments...)
+	b.oldArguments, b.newArguments = b.newArguments, nil
+	b.retry()
+	if len(b.queues)+len(b.oldArguments) > 0 {
+		b.checkLater()
+	} else {
 		clear(b.progress)
-		clear(b.active)
-		clear(b.outlets)
-	}
-	b.checkLater()
-}
-
-// isPassing reports whether the copy of a value that tasks are about to read can be put off further. It can while its
-// peer's values keep moving, so that copies would take the link from them. And its loss must be one that can be
-// mended: its task may run again once a peer fits it, or the task that has put it has not ended.
-func (b *backups) isPassing(x *exposure) bool {
-	o, obj := b.o, x.obj
-	canBeMended := obj.Put || o.State.CallOf(obj.ID.Task()) != nil
-	return canBeMended && !hasLastingReader(obj) && o.g.step.Now.Sub(b.active[x.peer]) <= backupCheck
-}
-
-// chase sees to a copy that was asked for and has not come.
-func (b *backups) chase(x *exposure) {
-	o, now := b.o, b.o.g.step.Now
-	waited := now.Sub(x.hurried)
-	switch stalled := min(waited, now.Sub(b.progress[x.peer])); {
-	case x.state != copiesNeeded || !o.g.isLinked(x.peer):
-	case stalled >= backupPatience:
-		o.warnOnce(&o.warnedExposed, "a value at peer %s has no second copy after %s, and would be lost with that "+
-			"peer: see whether stores or disks are full or links are down, with raygo status", x.peer, backupPatience)
-		x.state = copiesOverdue
-		x.release()
-	case x.askedAt == nil:
-	case stalled >= backupStall && len(x.waiting) > 0, waited >= CopyWait:
-		o.relay(x.obj)
 	}
 }
 
-// peerDown ends the waits for copies from a peer that is out of reach. They would hold up other answers.
-func (b *backups) peerDown(peer string) {
-	for _, x := range b.byAge {
-		if x.isOpen() && (x.peer == peer || x.askedAt != nil) {
-			b.review(x.obj) // Another holder may serve, or no peer be left for a copy.
+// retry asks again for the copies that are under way, since peers or disks have changed or time has passed.
+func (b *backups) retry() {
+	for _, proc := range slices.Sorted(maps.Keys(b.queues)) {
+		q := b.queues[proc]
+		q.touch()
+		for _, x := range q.entries[:q.begun] {
+			if !x.asked.IsZero() && !b.secure(x) && b.stalledFor(x) >= backupStall {
+				b.o.copies.relay(x.value.Object)
+			}
 		}
-		if x.peer == peer {
-			x.release()
-		}
-	}
-}
-
-// relay has this peer fetch a medium value. That helps another peer that could not, because the link between
-// two peers may be down while both reach the owner.
-func (o *Owner) relay(obj *job.Object) {
-	self := o.g.cfg.Self
-	if obj != nil && obj.HasBytes() && msg.IsMedium(obj.Value.Size) && !obj.IsAt(self) &&
-		o.g.holderInReach(obj) != "" {
-		o.copies.askOnce(obj, self)
 	}
 }

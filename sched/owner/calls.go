@@ -130,7 +130,7 @@ type delivery struct {
 // Deliver sends the calls that may leave, and asks for urgent copies. It reports whether it did
 // anything, which may have made other tasks ready.
 func (g *Owners) Deliver() (did bool) {
-	did = len(g.dirty)+len(g.committed)+len(g.hurrying) > 0
+	did = len(g.dirty)+len(g.committed)+len(g.backupQueues) > 0
 	for i := 0; i < len(g.dirty); i++ { // it may grow
 		a := g.dirty[i]
 		g.dirty[i], a.dirty = nil, false
@@ -143,10 +143,10 @@ func (g *Owners) Deliver() (did bool) {
 		d.send()
 	}
 	g.committed = g.committed[:0]
-	hurrying := g.hurrying
-	g.hurrying = nil
-	for _, b := range hurrying {
-		b.askUrgent()
+	queues := g.backupQueues
+	g.backupQueues = nil
+	for _, q := range queues {
+		q.advance()
 	}
 	for _, d := range g.writing {
 		d.flush()

@@ -28,8 +28,16 @@ func (g *Owners) HasOtherStores() bool {
 // assignment fills in what the executor of a task that was just given needs to know.
 func (t *task) assignment(a *msg.Assigned) {
 	t.state.Assignment(a)
-	a.Carry = t.class.o.g.HasOtherStores() && (t.mustCarry() || t.isReadNearby())
-	t.class.cutsLineage = false
+	t.lineage = needsBackup
+	if g := t.class.o.g; g.HasOtherStores() {
+		executor := g.peers[t.state.At]
+		asksFirst := executor == nil || executor.features.Has(msg.FeatureBackups)
+		if t.class.storesMedium || !asksFirst {
+			t.lineage = t.judgeLineage()
+		}
+		a.Rebuildable = asksFirst && t.lineage == rebuildable
+		a.Carry = t.mustCarry() || t.isReadNearby() || (!asksFirst && t.lineage != rebuildable)
+	}
 	if t.call != nil {
 		a.Pipeline, a.Follows = t.call.Pipeline()
 	}
@@ -43,7 +51,7 @@ func (t *task) mustCarry() bool {
 		return true
 	case t.state.Actor().Saves(): // The result counts together with the checkpoint.
 		return true
-	case t.class.cutsLineage, opts.MaxRetries != 0 && (s.NoLineage || s.LineageFull):
+	case t.lineage == tooLong, opts.MaxRetries != 0 && (s.NoLineage || s.LineageFull):
 		return true
 	case t.state.Parent.IsZero() && (t.class.o.Mode().IsDetached() || t.state.Lasts):
 		// It would be saved, in a file of its own.
@@ -68,14 +76,7 @@ func (t *task) isReadNearby() bool {
 	o := t.class.o
 	caller := o.State.Giver(t.state.ID)
 	isNear := caller == o.State.Driver || o.peerOf(caller) == o.g.cfg.Self
-	wouldAwaitDisks := o.backups.needsDisks() && !o.isNested(t.state) && !msg.Movable(&t.class.state.Options)
-	return t.class.credit[caller] > 0 && (isNear || wouldAwaitDisks) && !t.isPassedOn()
-}
-
-// isNested reports whether another task has called a task, and not the job's program.
-func (o *Owner) isNested(t *job.Task) bool {
-	parent := o.State.Task(t.Parent)
-	return parent != nil && !msg.IsScript(&parent.Class().Options)
+	return t.class.credit[caller] > 0 && isNear && !t.isPassedOn()
 }
 
 // fetches reports whether a notice makes its reader's peer get the bytes before the reader hears of them.

@@ -52,14 +52,12 @@ func (a *actor) secure() {
 		results = append(results, r.LargeResults()...)
 	}
 	for _, result := range results {
-		enough = o.copies.stage(result, a.state.Peer) && enough
+		caller := o.peerOf(o.State.Giver(result.Object.Task()))
+		enough = o.copies.stage(result, a.state.Peer, caller, inStores) && enough
 	}
 	if enough {
 		a.unsafeSince = time.Time{}
 		o.Apply(&job.Secure{Actor: a.state.ID})
-		for _, result := range results {
-			o.copies.adopt(result.Object)
-		}
 		return
 	}
 	if a.unsafeSince.IsZero() {
@@ -108,7 +106,7 @@ func (t *task) copyResults() {
 	o := t.class.o
 	for i := range t.class.state.Options.Parts() + 1 {
 		obj := o.State.Object(t.state.ID.Object(uint32(i)))
-		if obj != nil && obj.HasBytes() && !o.copies.orders[obj.ID].isStaged() {
+		if obj != nil && obj.HasBytes() {
 			o.copies.secure(obj, inStores)
 		}
 	}

@@ -28,9 +28,9 @@ type Class struct {
 	// are sent their way unread: see carry.go.
 	credit map[raygo.ProcID]int64
 
-	// cutsLineage has the next task's medium results carried. They then need no lineage, so that a
-	// loop which passes each result on does not keep all its calls.
-	cutsLineage bool
+	// storesMedium says that a task of the class has had a medium result in a store. Only then is it worth
+	// judging the lineage of each task before it runs.
+	storesMedium bool
 }
 
 // Define adds a class to the job.
@@ -86,6 +86,7 @@ func (cl *Class) Submit(r *msg.Submit) {
 		e.Parent = o.parentForJob(r.Parent)
 	}
 	o.noteLasting(r)
+	o.backups.noteCall(r)
 	o.Apply(e)
 	o.noteEdges(r)
 	if cl.state.Options.Request != nil {

@@ -26,6 +26,9 @@ type copies struct {
 	// orders has the requests for each object that lacks copies.
 	orders map[raygo.ObjectID]*order
 
+	// staged has, by task, the results whose orders are staged: see staging.go.
+	staged map[raygo.TaskID]map[raygo.ObjectID]bool
+
 	// timed is true while a timer is set to call retry.
 	timed bool
 
@@ -68,55 +71,25 @@ func (c *copies) secure(obj *job.Object, where safety) bool {
 // hasEnough reports whether two stores keep an object, or as many as can.
 func (c *copies) hasEnough(obj *job.Object) bool { return c.kept(obj) >= c.stores(obj.Value.Size, "") }
 
-// stage is secure for a result that does not count before it has its second copy, and so has no
-// value in the job's state. Call it again until it reports true, and then call adopt.
-func (c *copies) stage(result msg.Source, maker string) (enough bool) {
-	if c.lastsAsLongAsJob(maker) || c.stores(result.Size, maker) == 0 {
-		return true
-	}
-	d := c.order(result.Object)
-	d.stagedFrom = maker
-	if obj := c.o.State.Object(result.Object); obj != nil {
-		d.reader = c.o.peerOf(obj.Submitter)
-	}
-	result.Holders = []string{maker}
-	c.fill(result, result.Holders, 1)
-	return slices.ContainsFunc(d.asks, func(k ask) bool { return k.state == copyStaged })
+// hasSecondCopy reports whether two peers have an object's bytes.
+func hasSecondCopy(obj *job.Object) bool {
+	holders := obj.Holders()
+	return slices.ContainsFunc(holders, func(holder string) bool {
+		first, _ := job.PeerOf(holders[0])
+		peer, _ := job.PeerOf(holder)
+		return peer != first
+	})
 }
 
-// adopt enters the staged copies of a result into the job's state, now that its call counts.
-func (c *copies) adopt(id raygo.ObjectID) {
-	d := c.orders[id]
-	if !d.isStaged() {
-		return
+// relay has this peer fetch a medium value. That helps another peer that could not, because the link between
+// two peers may be down while both reach the owner.
+func (c *copies) relay(id raygo.ObjectID) {
+	self := c.g.cfg.Self
+	src, ok := c.sourceOf(id)
+	isHere := slices.Contains(src.Holders, self) || c.orders[id].to(self).counts(c.g.step.Now)
+	if ok && msg.IsMedium(src.Size) && !isHere && slices.ContainsFunc(src.Holders, c.g.isLinked) {
+		c.ask(src, self)
 	}
-	delete(c.orders, id)
-	for _, k := range d.asks {
-		if k.state == copyStaged {
-			c.o.Apply(&job.Copy{Object: id, Peer: k.peer, Keeps: true})
-		}
-	}
-	if obj := c.o.State.Object(id); obj != nil && obj.HasBytes() {
-		c.secure(obj, inStores)
-	}
-}
-
-// freed gives staged copies up with their original. The call may run again, and give other bytes.
-func (c *copies) freed(f job.Free) {
-	if d := c.orders[f.Object]; d.isStaged() && d.stagedFrom == f.Peer {
-		delete(c.orders, f.Object)
-		for _, k := range d.asks {
-			c.o.free(job.Free{Peer: k.peer, Object: f.Object})
-		}
-	}
-}
-
-// countsOn reports whether the job needs a peer to keep an object's bytes: as a copy that the state
-// lists, as a result that does not count yet, or as the staged copy of such a result.
-func (o *Owner) countsOn(peer string, id raygo.ObjectID) bool {
-	obj, t, d := o.State.Object(id), o.State.Task(id.Task()), o.copies.orders[id]
-	return (obj != nil && obj.IsAt(peer)) || (t != nil && t.Unsafe && t.At == peer) ||
-		(d.isStaged() && d.to(peer) != nil)
 }
 
 // lastsAsLongAsJob reports whether the job would end with a peer.
@@ -145,6 +118,7 @@ func (c *copies) retry() {
 	for _, obj := range c.lacking() {
 		c.spread(obj)
 	}
+	c.o.backups.retry()
 }
 
 // stays reports whether a peer will be there for as long as the job. A job without a log ends
@@ -210,7 +184,10 @@ func (c *copies) endangered(obj *job.Object) bool {
 // review checks an object whose copies have changed. If it is endangered, it has a peer keep it: one
 // that has it already, or else this one, or else any.
 func (c *copies) review(obj *job.Object) {
-	c.o.backups.review(obj)
+	if obj.IsAt(c.orders[obj.ID].maker()) {
+		c.unstage(obj.ID)
+	}
+	c.o.backups.changed(obj.ID, false)
 	c.saves.review(obj)
 	c.spread(obj)
 	if !c.endangered(obj) || c.isOnlyOnMissingDisks(obj) {

@@ -147,10 +147,10 @@ func (d *disk) fill(w *writes, window int) {
 	o := d.s.o
 	var sources []msg.Source
 	for ; len(w.queue) > 0 && len(w.sent) < window; w.queue = w.queue[1:] {
-		obj := o.State.Object(w.queue[0])
-		if obj != nil && o.copies.orders[obj.ID].to(d.holder) != nil {
-			w.sent[obj.ID] = true
-			sources = append(sources, obj.Source())
+		src, ok := o.copies.sourceOf(w.queue[0])
+		if ok && o.copies.orders[src.Object].to(d.holder) != nil {
+			w.sent[src.Object] = true
+			sources = append(sources, src)
 		}
 	}
 	if len(sources) > 0 {
@@ -214,7 +214,8 @@ func (d *disk) reported(m *msg.Saved) {
 		}
 	}
 	// An object that was freed meanwhile cannot be fetched, and that is no fault of the disk.
-	if m.Problem != "" && (len(m.Gone) == 0 || slices.ContainsFunc(m.Gone, d.s.isWanted)) {
+	isWanted := func(id raygo.ObjectID) bool { return d.s.isWanted(id) || o.copies.orders[id].isStaged() }
+	if m.Problem != "" && (len(m.Gone) == 0 || slices.ContainsFunc(m.Gone, isWanted)) {
 		d.full = d.full || slices.ContainsFunc(m.Gone, func(id raygo.ObjectID) bool { return d.medium.sent[id] })
 		d.pause(m.Problem)
 	}
@@ -234,7 +235,7 @@ func (d *disk) reported(m *msg.Saved) {
 // freeIfUnknown deletes a file that the job does not count. It may be of a value that was made again since.
 func (d *disk) freeIfUnknown(id raygo.ObjectID) {
 	o := d.s.o
-	if obj := o.State.Object(id); id.Job() == o.State.ID && (obj == nil || !obj.IsAt(d.holder)) {
+	if id.Job() == o.State.ID && !o.countsOn(d.holder, id) {
 		o.free(job.Free{Peer: d.holder, Object: id})
 	}
 }
@@ -288,6 +289,7 @@ func (d *disk) changed() {
 			s.o.copies.review(obj)
 		}
 	}
+	s.o.backups.retry()
 }
 
 // FreeSaved has a peer delete the file of an object. If it is out of reach, its next list shows the file.

@@ -37,8 +37,6 @@ type Rerouter interface {
 	StoreFull(peer string) (elsewhere bool)
 	// FitsWithout reports whether a peer other than that one could run the tasks.
 	FitsWithout(peer string) bool
-	// OnlyPeer returns the one peer that could run the tasks, or "" if there are more or none.
-	OnlyPeer() string
 	// Refuse says that a peer could not set a task up, and reports whether any has yet to refuse.
 	Refuse(t *ready.Ticket, why place.Refusal) (elsewhere bool)
 	// Refusals says which peers have refused and why, and how many they are.

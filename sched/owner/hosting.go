@@ -16,9 +16,7 @@ const cleanupWait = 2 * time.Second
 // job open. Only those that were absent have yet to say what they have.
 func (o *Owner) UseLog(log Log, peers []string) {
 	o.log = log
-	for _, obj := range o.State.CopiesAt(o.g.cfg.Self) { // The job can now outlive them.
-		o.backups.review(obj)
-	}
+	o.backups.resume()
 	for _, peer := range peers {
 		if !o.absent[peer] {
 			o.inventoried(peer)

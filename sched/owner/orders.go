@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -29,9 +30,9 @@ type order struct {
 	// reader is a peer that is likely to read the object, so that a copy there costs nothing, or "".
 	reader string
 
-	// stagedFrom is the peer that has made the object, while the job's state has no value for it
-	// and so cannot list its copies: see stage. Otherwise it is "".
-	stagedFrom string
+	// staged describes the object, with its maker as the only holder, while the job's state has no value for it:
+	// see staging.go. Otherwise it is nil.
+	staged *msg.Source
 }
 
 // ask is a request for a copy.
@@ -66,7 +67,11 @@ func (k *ask) counts(now time.Time) bool {
 	return k.state != copyAwaited || now.Before(k.until)
 }
 
-func isToDisk(k ask) bool  { return k.state == copyQueued }
+func isToDisk(k ask) bool {
+	_, isDisk := job.PeerOf(k.peer)
+	return isDisk
+}
+
 func isToStore(k ask) bool { return !isToDisk(k) }
 
 // to returns the request to a peer, or nil. The order may be nil.
@@ -86,7 +91,15 @@ func (d *order) forget(peer string) {
 	d.asks = slices.DeleteFunc(d.asks, func(k ask) bool { return k.peer == peer })
 }
 
-func (d *order) isStaged() bool { return d != nil && d.stagedFrom != "" }
+func (d *order) isStaged() bool { return d != nil && d.staged != nil }
+
+// maker returns the peer that has made a staged result, and otherwise "".
+func (d *order) maker() string {
+	if !d.isStaged() {
+		return ""
+	}
+	return d.staged.Holders[0]
+}
 
 // order finds or makes the order for an object.
 func (c *copies) order(id raygo.ObjectID) *order {
@@ -103,9 +116,9 @@ func (c *copies) withdraw(id raygo.ObjectID, holder string) {
 
 // withdrawIf forgets some of an object's requests, and its order with the last.
 func (c *copies) withdrawIf(id raygo.ObjectID, isOver func(ask) bool) {
-	if d := c.orders[id]; d != nil && !d.isStaged() {
+	if d := c.orders[id]; d != nil {
 		d.asks = slices.DeleteFunc(d.asks, isOver)
-		if len(d.asks) == 0 {
+		if len(d.asks) == 0 && !d.isStaged() {
 			delete(c.orders, id)
 		}
 	}
@@ -172,6 +185,7 @@ func (c *copies) fill(src msg.Source, keepers []string, lacks int) {
 const (
 	rankHolder = iota
 	rankReader
+	rankOwnerOfMedium // The value then lasts as long as a small one.
 	rankWorker
 	rankNoCPU // It is mostly there for one program, and leaves with it.
 	rankOwner // Its link carries all the job's messages.
@@ -207,7 +221,9 @@ func (c *copies) choose(d *order, src *msg.Source, keepers []string) (best strin
 			consider(p.id, rankNoCPU)
 		}
 	}
-	if c.takesCopyHere(src.Size) {
+	if c.takesCopyHere(src.Size) && msg.IsMedium(src.Size) {
+		consider(g.cfg.Self, rankOwnerOfMedium)
+	} else if c.takesCopyHere(src.Size) {
 		consider(g.cfg.Self, rankOwner)
 	}
 	return best
@@ -243,6 +259,7 @@ func (c *copies) stores(size uint64, except string) (n int) {
 func (o *Owner) Copied(peer string, id raygo.ObjectID) {
 	d := o.copies.orders[id]
 	k := d.to(peer)
+	defer o.backups.changed(id, true)
 	if k != nil && d.isStaged() {
 		k.state = copyStaged
 		o.secureActorOf(id.Task())
@@ -284,14 +301,14 @@ func (o *Owner) Dropped(peer string, id raygo.ObjectID) {
 
 // Refused says that a peer could not open the job, and so makes none of the copies it was asked for.
 func (o *Owner) Refused(peer string) {
-	for _, obj := range o.copies.lacking() {
-		d := o.copies.orders[obj.ID]
+	for _, id := range slices.SortedFunc(maps.Keys(o.copies.orders), job.ByObjectID) {
+		d, obj := o.copies.orders[id], o.State.Object(id)
 		switch k := d.to(peer); {
 		case k == nil:
-		case !d.isStaged():
+		case d.isStaged() && k.state == copyAwaited:
+			o.copies.note(id, peer, copyRefused, stageAgain)
+		case !d.isStaged() && obj != nil:
 			o.copies.refusedBy(obj, peer)
-		case k.state == copyAwaited:
-			o.copies.note(obj.ID, peer, copyRefused, stageAgain)
 		}
 	}
 }

@@ -123,6 +123,7 @@ func (g *Owners) Own(state *job.State, term uint64, here *executor.Job, log Log)
 	o.full, o.links, o.absent = map[raygo.ProcID][]raygo.TaskID{}, map[string]uint64{}, map[string]bool{}
 	o.unfetched, o.lasting = map[raygo.ObjectID]time.Time{}, map[raygo.ProcID]bool{}
 	o.copies = copies{o: o, g: g, orders: map[raygo.ObjectID]*order{}, saves: newSaves(o)}
+	o.copies.staged = map[raygo.TaskID]map[raygo.ObjectID]bool{}
 	o.backups = newBackups(o)
 	o.Gangs = gang.New(g.step, gangHost{o}, state.ID, g.cfg.Self, term)
 	g.owners = append(g.owners, o)
@@ -195,7 +196,6 @@ func (o *Owner) Apply(e job.Entry) {
 		o.act(o.results[i])
 		o.results[i] = nil
 	}
-	o.backups.maker = nil
 	o.acting, o.results = false, o.results[:0]
 	if cap(o.results) > maxResults {
 		o.results = nil
@@ -216,8 +216,8 @@ func (o *Owner) act(result job.Result) {
 		o.task(r.Task).retry(o.g.backoff(r.Base, r.Max, r.Tries))
 	case job.Left:
 		o.task(r.Task).left()
+		o.copies.attemptEnded(r.Task.ID)
 	case *job.Over:
-		o.backups.noteMaker(r.Task)
 		o.task(r.Task).over(&r.Record)
 		r.Task = nil // Whoever keeps the record would keep the task, and all of its class.
 	case *job.Stop:
@@ -278,20 +278,12 @@ func (o *Owner) act(result job.Result) {
 	}
 }
 
-// tell answers a process. What a process has seen must never be taken back, so the answer may wait for
-// copies and for the log.
+// tell answers a process. What a process has seen must never be taken back, so if the process can outlive this
+// owner, the answer waits until the entries that led to it are committed.
 func (o *Owner) tell(a msg.Answer) {
 	if n, ok := a.(*msg.Notify); ok && msg.IsMedium(n.Value.Size) {
 		o.noteReader(n)
 	}
-	if !o.backups.holds(a) {
-		o.tellOnceLogged(a)
-	}
-}
-
-// tellOnceLogged gives an answer. If its process can outlive this owner, it waits until the entries that
-// led to it are committed.
-func (o *Owner) tellOnceLogged(a msg.Answer) {
 	peer := o.peerOf(a.Reader())
 	endsWithOwner := o.Mode().EndsWithOwner() && !o.lasting[a.Reader()] || o.endsWithOwner(peer)
 	if endsWithOwner && !o.mustBeLogged(a) {
@@ -369,13 +361,13 @@ func (o *Owner) Request(request msg.Request) {
 		}
 	case *msg.Borrow:
 		o.borrow(r)
-		o.backups.awaitKept(r)
 	case *msg.Put:
 		e := job.Put(*r)
 		if !o.hasRoom(job.InlineBytes(&e.Value)) {
 			e.Value = o.noRoom()
 		}
 		o.Apply(&e)
+		o.backups.notePut(r)
 	case *msg.Cancel:
 		o.cancel(r)
 	case *msg.StreamOpen:

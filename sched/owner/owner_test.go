@@ -194,10 +194,10 @@ func TestAStagedCopyGoesElsewhereWhenItsPeerRefusesTheJob(t *testing.T) {
 		b.o.g.peers[peer].offers = true
 	}
 	c, result := &b.o.copies, msg.Source{Object: b.submit(1).Object(0), Size: 1 << 20}
-	c.stage(result, "b")
+	c.stage(result, "b", "", inStores)
 	d := c.orders[result.Object]
 	b.o.Refused(d.asks[0].peer)
-	c.stage(result, "b")
+	c.stage(result, "b", "", inStores)
 	if d.to("c") == nil || d.to("d") == nil {
 		t.Error("no other peer is asked")
 	}

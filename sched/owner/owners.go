@@ -82,10 +82,10 @@ type Owners struct {
 	dirty     []*actor
 	committed []*delivery
 
-	// hurrying has the jobs with urgent copies to ask for, and writing the disks that may have requests
+	// backupQueues has the queues that may advance, and writing the disks that may have requests
 	// to send. Deliver empties them too.
-	hurrying []*backups
-	writing  []*disk
+	backupQueues []*backupQueue
+	writing      []*disk
 
 	// delivery is scratch space for actor.give, so that calls which leave at once cost no
 	// allocation.
@@ -183,7 +183,6 @@ func (g *Owners) PeerDown(id string) {
 		o.copies.saves.disks[id].close()
 		o.copies.retry() // It may lose the peer later, but need not wait for copies from there.
 		o.copies.keepSpares(id)
-		o.backups.peerDown(id)
 	}
 }
 

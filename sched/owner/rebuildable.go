@@ -15,53 +15,59 @@ const (
 	maxAncestors   = 4096
 )
 
-// verdict says whether a task could run again without the peer that has run it.
+// verdict says whether a task's results could be made again without the peer that runs it.
 type verdict uint8
 
 const (
-	unjudged verdict = iota
-	repeatable
-	unrepeatable
+	needsBackup verdict = iota
+	rebuildable
+	// tooLong has the results carried. They then need no lineage, so a loop that passes each result on does not
+	// keep all its calls.
+	tooLong
 )
 
-// canRebuild reports whether an object would surely be made again if a peer were lost.
-func (b *backups) canRebuild(obj *job.Object, peer string) bool {
-	if obj.Put {
-		return false
+// judgeLineage judges a task that an executor has.
+func (t *task) judgeLineage() verdict {
+	o, s, opts := t.class.o, t.state, &t.class.state.Options
+	hasRetry := opts.MaxRetries < 0 || int(s.Crashes) < opts.MaxRetries
+	keepsLineage := hasRetry && !o.State.NoLineage && !o.State.LineageFull
+	if !keepsLineage {
+		return needsBackup
 	}
-	if b.maker == nil || b.maker.ID != obj.ID.Task() {
-		return b.judge(obj, peer) == repeatable
+	found := o.judgeArguments(&s.Call, s.At)
+	if found == rebuildable && !t.class.runsWithout(s.At) {
+		return needsBackup
 	}
-	if b.verdict == unjudged { // It holds for all results of the task.
-		b.verdict = b.judge(obj, peer)
-	}
-	return b.verdict == repeatable
+	return found
 }
 
-// judge follows an object's lineage back to values that outlast a peer.
-func (b *backups) judge(obj *job.Object, peer string) verdict {
-	o, found, ancestors := b.o, repeatable, 0
-	seen := map[raygo.TaskID]bool{obj.ID.Task(): true}
-	generation := []*job.Object{obj}
+// canRebuild reports whether an object would surely be made again if a peer were lost.
+func (o *Owner) canRebuild(obj *job.Object, peer string) bool {
+	return o.runsWithout(obj, peer) && o.judgeArguments(o.State.CallOf(obj.ID.Task()), peer) == rebuildable
+}
+
+// judgeArguments follows a call's lineage back to values that outlast a peer.
+func (o *Owner) judgeArguments(call *job.Call, peer string) verdict {
+	found, ancestors, seen := rebuildable, 0, map[raygo.TaskID]bool{}
+	generation := []*job.Call{call}
 	for range maxGenerations {
-		var parents []*job.Object
+		var parents []*job.Call
 		for _, next := range generation {
-			if !o.runsWithout(next, peer) {
-				found = unrepeatable
-			}
-			call := o.State.CallOf(next.ID.Task())
-			if call == nil {
-				continue
-			}
-			for _, arg := range o.storedArguments(call) {
+			for _, arg := range o.storedArguments(next) {
 				ancestors++
-				if !seen[arg.ID.Task()] && !b.outlasts(arg, peer) {
-					seen[arg.ID.Task()] = true
-					parents = append(parents, arg)
+				if seen[arg.ID.Task()] || o.outlasts(arg, peer) {
+					continue
+				}
+				seen[arg.ID.Task()] = true
+				if !o.runsWithout(arg, peer) {
+					found = needsBackup
+				}
+				if parent := o.State.CallOf(arg.ID.Task()); parent != nil {
+					parents = append(parents, parent)
 				}
 			}
 			if ancestors > maxAncestors {
-				return unrepeatable
+				return needsBackup
 			}
 		}
 		if len(parents) == 0 {
@@ -69,10 +75,7 @@ func (b *backups) judge(obj *job.Object, peer string) verdict {
 		}
 		generation = parents
 	}
-	if cl := o.makerOf(obj); cl != nil {
-		cl.cutsLineage = true
-	}
-	return unrepeatable
+	return tooLong
 }
 
 // storedArguments lists the stored values among a call's arguments and directly inside them.
@@ -95,13 +98,12 @@ func (o *Owner) storedArguments(call *job.Call) (stored []*job.Object) {
 
 // outlasts reports whether an argument that no task could make again stays for lineage, at another peer. A
 // large one may not, since the room for those is soon used up.
-func (b *backups) outlasts(arg *job.Object, peer string) bool {
-	o := b.o
+func (o *Owner) outlasts(arg *job.Object, peer string) bool {
 	hasRoom := msg.IsMedium(arg.Value.Size) && o.State.Retained < job.MaxRetained/2
 	if !hasRoom || arg.Lost() || o.State.CallOf(arg.ID.Task()) != nil {
 		return false
 	}
-	if b.needsDisks() {
+	if o.outlivesPowerCut() {
 		return o.copies.saves.written(arg) >= safeCopies
 	}
 	return slices.ContainsFunc(arg.Copies.Keepers, func(keeper string) bool { return keeper != peer })
@@ -110,9 +112,10 @@ func (b *backups) outlasts(arg *job.Object, peer string) bool {
 // runsWithout reports whether the task that made an object may run again, and fits another peer.
 func (o *Owner) runsWithout(obj *job.Object, peer string) bool {
 	cl := o.makerOf(obj)
-	if cl == nil || !obj.CanBeMadeElsewhere() {
-		return false
-	}
+	return cl != nil && !obj.Put && obj.CanBeMadeElsewhere() && cl.runsWithout(peer)
+}
+
+func (cl *Class) runsWithout(peer string) bool {
 	router, ok := cl.dispatcher.(Rerouter)
-	return ok && router.FitsWithout(peer)
+	return ok && msg.Movable(&cl.state.Options) && router.FitsWithout(peer)
 }

@@ -212,17 +212,21 @@ func (s *saves) classify() {
 		if lasts == nil {
 			lasts = s.o.lastingObjects()
 		}
-		if lasts(obj) && !s.o.backups.willSave(obj) {
-			s.o.copies.secure(obj, besideLog)
-		} else { // It may yet be passed to a detached actor.
+		switch {
+		case !lasts(obj): // It may yet be passed to a detached actor.
 			s.unclassified[id] = true
 			s.classifyLater()
+		case s.o.backups.needsCopy(obj) && s.o.outlivesPowerCut(): // Any two disks will do.
+			s.unclassified[id] = true
+			s.o.backups.addValues(0, id)
+		default:
+			s.o.copies.secure(obj, besideLog)
 		}
 	}
 }
 
 // disksFor lists the disks that are to have an object.
-func (s *saves) disksFor(obj *job.Object) (disks []*disk) {
+func (s *saves) disksFor(obj *job.Object) []*disk {
 	c, where := &s.o.copies, s.wanted[obj.ID]
 	if where == inStores {
 		return nil
@@ -231,15 +235,22 @@ func (s *saves) disksFor(obj *job.Object) (disks []*disk) {
 	// The maker's disk must not be the only one. A reader would wait for a dead maker to return, rather than
 	// hear at once that the value is lost.
 	if msg.IsMedium(obj.Value.Size) && hasSecondCopy(obj) && s.written(obj) < safeCopies {
-		for _, keeper := range obj.Copies.Keepers {
-			if !c.isAtHand(keeper) {
-				continue
-			}
-			d := s.open(keeper)
-			needsLogDisks = needsLogDisks || !d.isSound()
-			if d != nil {
-				disks = append(disks, d)
-			}
+		return s.disksOf(obj.Copies.Keepers, needsLogDisks)
+	}
+	return s.disksOf(nil, needsLogDisks)
+}
+
+// disksOf lists the disks of some peers. It adds the disks with the log if they are needed, or if one of those peers
+// cannot save.
+func (s *saves) disksOf(peers []string, needsLogDisks bool) (disks []*disk) {
+	for _, peer := range peers {
+		if !s.o.copies.isAtHand(peer) {
+			continue
+		}
+		d := s.open(peer)
+		needsLogDisks = needsLogDisks || !d.isSound()
+		if d != nil {
+			disks = append(disks, d)
 		}
 	}
 	if needsLogDisks {

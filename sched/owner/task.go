@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -28,6 +29,9 @@ type task struct {
 	call *call
 
 	memo memo
+
+	// lineage says whether the medium results of the current attempt need a copy.
+	lineage verdict
 
 	// inherited says that an earlier owner may have started the task without a trace in the log.
 	inherited bool
@@ -75,7 +79,7 @@ func (t *task) later(d time.Duration, do func()) {
 // first asks for a known result. front puts it before the tasks that wait already.
 func (t *task) enqueue(front bool) {
 	s, cl, step := t.state, t.class, t.class.o.g.step
-	if s.Phase() != job.Placing || t.Queued() || t.memo == asked || cl.o.backups.delays(t, front) {
+	if s.Phase() != job.Placing || t.Queued() || t.memo == asked || cl.o.backups.heldCalls[s.ID] {
 		return
 	}
 	t.peer, t.Sent = "", 0
@@ -200,6 +204,9 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 			o.task(t).stray = 0
 		}
 	}
+	if slices.ContainsFunc(r.Outcomes, msg.Outcome.IsStoredMedium) {
+		defer o.backups.noteResults(o.State.Awarded(r.Task, r.Award), r.Outcomes...)
+	}
 	e := &o.end
 	e.Peer, e.TaskResult = peer, *r
 	e.Outcomes = o.admit(r.Outcomes)
@@ -236,6 +243,9 @@ func (o *Owner) Yielded(peer string, m *msg.Yielded) {
 		e.Outcome.Value = o.noRoom()
 	}
 	o.Apply(e)
+	if m.Outcome.IsStoredMedium() {
+		o.backups.noteResults(o.State.Awarded(m.Task, m.Award), m.Outcome)
+	}
 }
 
 // report is the executor's report of this attempt, while it is being applied; else nil.

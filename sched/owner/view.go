@@ -23,8 +23,11 @@ func (o *Owner) View(t *job.Task) executor.TaskView {
 	switch notes, ok := t.Soft.(*task); {
 	case !ok: // The owner has no record of it yet, so it still waits for its arguments.
 	case t.At == o.g.cfg.Self:
-		a, _ := o.here.Attempt(t.ID)
+		a, runs := o.here.Attempt(t.ID)
 		v.State, v.PID, v.Worker, v.Started, v.Given = a.State, a.PID, a.Worker, a.Started, a.Started
+		if !runs { // Its report waits for copies.
+			v.State = raygo.SubmittedToWorker
+		}
 	case t.At != "":
 		v.State, v.Peer, v.Given = raygo.SubmittedToWorker, t.At, msg.When(notes.Sent)
 	case notes.Queued() || cl.backingOff[notes]:
@@ -36,6 +39,10 @@ func (o *Owner) View(t *job.Task) executor.TaskView {
 // Why says in a sentence why a task is where it is.
 func (o *Owner) Why(t *job.Task) string {
 	switch {
+	case o.copies.staged[t.ID] != nil && o.g.isLinked(t.At):
+		return "its result is being copied to a second peer"
+	case o.backups.heldCalls[t.ID]:
+		return "values that its caller has put are being copied to a second peer"
 	case t.At == o.g.cfg.Self:
 		return o.here.Why(t.ID)
 	case t.At != "" && o.g.peers[t.At] == nil:
@@ -95,7 +102,7 @@ func (g *Owners) Check() error {
 }
 
 // check verifies that the tasks which need a place are exactly those that are queued at a dispatcher, back
-// off, or wait for a memoized result, and that the counts of the classes agree.
+// off, or wait for a memoized result or a copy, and that the counts of the classes agree.
 func (o *Owner) check() error {
 	pending, ready := o.State.Load.Calls, 0
 	for state := range o.State.Tasks {
@@ -107,7 +114,8 @@ func (o *Owner) check() error {
 		if t.Queued() && t.class.lastCheck == t.checkNow() && state.LacksArgs() {
 			return fmt.Errorf("task %s has lost an argument without a setback", state.ID)
 		}
-		if (waits || t.memo == asked) != (state.Phase() == job.Placing) {
+		isHeld := o.backups.heldCalls[state.ID] && state.Phase() == job.Placing
+		if (waits || t.memo == asked || isHeld) != (state.Phase() == job.Placing) {
 			return fmt.Errorf("task %s is in phase %d, and its owner notes %+v", state.ID, state.Phase(), *t)
 		}
 	}

@@ -190,6 +190,10 @@ func meets(cl *Class, labels map[string]string) bool {
 
 // FitsWithout reports whether a peer other than that one could run the class's tasks.
 func (cl *Class) FitsWithout(id string) bool {
+	if s := &cl.opts.Strategy; s.Kind == raygo.StrategyAffinity && s.Soft { // It yields when its peer is lost.
+		suitsOther := func(p *peer) bool { return p.id != id && cl.suits(p) }
+		return (id != cl.pl.cfg.Self && !cl.Refused()) || slices.ContainsFunc(cl.pl.peerOrder, suitsOther)
+	}
 	fitsHere := id != cl.pl.cfg.Self && cl.atHome()
 	return fitsHere || slices.ContainsFunc(cl.feasible(), func(p *peer) bool { return p.id != id })
 }

@@ -11,7 +11,7 @@ from raygo.experimental import get_object_locations
 COUNT = 20
 
 
-def test_medium_values_pass_the_owner_by_and_outlast_their_maker(no_session: None) -> None:
+def test_medium_values_outlast_their_maker(no_session: None) -> None:
     @raygo.remote(num_cpus=0)
     class Stage:
         def __init__(self) -> None:
@@ -35,7 +35,7 @@ def test_medium_values_pass_the_owner_by_and_outlast_their_maker(no_session: Non
         results = [maker.make.remote(n) for n in range(COUNT)]
         puts = raygo.get(maker.feed.remote(reader), timeout=DEADLINE)
         for place in get_object_locations([results[-1], puts[-1]]).values():
-            assert {node.node_id for node in nodes} <= set(place["node_ids"])
+            assert {nodes[0].node_id, cluster.head_node.node_id} <= set(place["node_ids"])
         cluster.remove_node(nodes[0])
 
         assert [array[-1] for array in raygo.get(results + puts, timeout=DEADLINE)] == 2 * list(range(COUNT))

@@ -82,17 +82,12 @@ func TestMediumValuesOutlastAPowerCut(t *testing.T) {
 		job := session.JobID()
 		maker := s.peerWithoutLog(job)
 		sources, ids := s.mediumSources(ctx, maker), map[string][]string{}
-		for _, name := range []string{"parts", "puts"} {
-			share := s.traffic("first", func() {
-				refs := sources[name]()
-				for _, ref := range refs {
-					ids[name] = append(ids[name], ref.ID())
-				}
-				s.seen(ctx, refs)
-			})
-			if share > 0.2 {
-				t.Errorf("%s: the owner's links carried %.2f of their bytes", name, share)
+		for _, name := range []string{"puts", "parts"} {
+			refs := sources[name]()
+			for _, ref := range refs {
+				ids[name] = append(ids[name], ref.ID())
 			}
+			s.seen(ctx, refs)
 		}
 		for _, name := range fivePeers {
 			s.CutPower(name)
@@ -137,33 +132,106 @@ func TestAPeerThatMissedTheEndOfAJobDeletesItsValuesAfterAWeek(t *testing.T) {
 	})
 }
 
-func TestMediumValuesThatStayOutlastAllPeersButTheOwner(t *testing.T) {
+func TestMediumValuesWithoutAReaderOutlastAllPeersButTheOwner(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		s.cluster("second", "third")
 		ctx, _ := s.mustSession("first")
-		refs := s.mediumSources(ctx, "second")["puts"]()
-		time.Sleep(7 * time.Second)
+		made := map[string]mediumRefs{}
+		for name, source := range s.mediumSources(ctx, "second") {
+			made[name] = s.seen(ctx, source())
+		}
 		s.Kill("second")
 		s.Kill("third")
-		s.hasMedium(ctx, "puts", refs)
+		for name, refs := range made {
+			s.hasMedium(ctx, name, refs)
+		}
 	})
 }
 
-// There are more values than can trickle to the owner before the second loss.
+// partsForThird returns values that "second" has made, and whose readers wait at "third".
+func (s *site) partsForThird(ctx context.Context) mediumRefs {
+	late := lateBytes.Options(s.onlyAt("first")).Remote(ctx, time.Hour)
+	parts := s.partsAt(ctx, "second")
+	for _, part := range parts {
+		firstOf.Options(s.onlyAt("third")).RemoteArgs(ctx, part, late)
+	}
+	return s.seen(ctx, parts)
+}
+
 func TestAMediumValueIsCopiedAgainWhileItsPeerIsStillWaitedFor(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		s.cluster("second", "third")
 		ctx, _ := s.mustSession("first")
-		var all []mediumRefs
-		for range 4 {
-			all = append(all, s.mediumSources(ctx, "second")["puts"]())
-		}
+		refs := s.partsForThird(ctx)
 		s.Crash("second")
 		time.Sleep(13 * time.Second)
 		s.Kill("third")
-		for _, refs := range all {
-			s.hasMedium(ctx, "puts", refs)
-		}
+		s.hasMedium(ctx, "parts", refs)
+	})
+}
+
+func TestTheOwnerTakesTheCopyThatAReaderCannotFetch(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.cluster("second", "third")
+		ctx, _ := s.mustSession("first")
+		s.SetLink("second", "third", hosts.Link{Latency: time.Minute})
+		refs := s.partsForThird(ctx)
+		s.Kill("second")
+		s.hasMedium(ctx, "parts", refs)
+	})
+}
+
+// The program hears only of one reader, which runs where all the pieces were made.
+func TestThePiecesOfAPinnedShuffleOutlastTheirPeer(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.cluster("second", "third")
+		ctx, _ := s.mustSession("first")
+		left, right := s.partsAt(ctx, "second"), s.partsAt(ctx, "second")
+		sums := eachMedium(func(n int) raygo.Ref[[]byte] {
+			return firstOf.Options(s.onlyAt("second")).RemoteArgs(ctx, left[n], right[n])
+		})
+		s.seen(ctx, sums[:1])
+		s.Kill("second")
+		s.hasMedium(ctx, "left", left)
+		s.hasMedium(ctx, "right", right)
+	})
+}
+
+// postbox is an actor that hands refs from one caller to another.
+type postbox struct{ letters chan mediumRefs }
+
+func newPostboxFn(context.Context) (*postbox, error) { return &postbox{make(chan mediumRefs, 1)}, nil }
+
+func (p *postbox) post(_ context.Context, refs mediumRefs) (bool, error) {
+	p.letters <- refs
+	return true, nil
+}
+
+func (p *postbox) collect(context.Context) (mediumRefs, error) { return <-p.letters, nil }
+
+func postPutsFn(ctx context.Context, to raygo.Actor[*postbox]) (bool, error) {
+	refs, err := mediumPutsFn(ctx)
+	postboxPost.Remote(ctx, to, refs)
+	<-ctx.Done()
+	return true, err
+}
+
+var (
+	newPostbox     = raygo.Actor0(newPostboxFn, raygo.NumCPUs(0), raygo.MaxConcurrency(2))
+	postboxPost    = raygo.Method1((*postbox).post)
+	postboxCollect = raygo.Method0((*postbox).collect)
+	postPuts       = raygo.Func1(postPutsFn)
+)
+
+func TestPutsThatARunningTaskHasPassedOnOutlastItsPeer(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.cluster("second", "third")
+		ctx, _ := s.mustSession("first")
+		box := newPostbox.Options(s.onlyAt("first")).Remote(ctx)
+		postPuts.Options(s.onlyAt("second")).Remote(ctx, box)
+		refs := got(ctx, s, postboxCollect.Remote(ctx, box))
+		s.Kill("second")
+		s.hasMedium(ctx, "puts", refs)
 	})
 }
 
@@ -218,17 +286,17 @@ func TestACopyThatTakesItsMakersPlaceGivesTheValueItsCID(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		s.cluster("second", "third")
 		ctx, _ := s.mustSession("first")
-		refs := s.mediumSources(ctx, "second")["puts"]()
+		refs := s.partsForThird(ctx)
 		named := func() (n int) {
 			var all ipc.Rows[ipc.ObjectRow]
-			s.ask("first", ipc.Query{Op: ipc.QueryObjects, Detail: true}, &all)
+			s.ask("first", ipc.Query{Op: ipc.QueryObjects, Detail: true, Limit: 1000}, &all)
 			return len(slices.DeleteFunc(all.Rows, func(row ipc.ObjectRow) bool { return row.CID == "" }))
 		}
 		if n := named(); n > 0 {
 			t.Fatalf("%d values were hashed, though all copies came from their maker", n)
 		}
 		s.Kill("second")
-		s.hasMedium(ctx, "puts", refs)
+		s.hasMedium(ctx, "parts", refs)
 		if n := named(); n != mediumCount {
 			t.Errorf("%d of %d values were checked on their way from the copy", n, mediumCount)
 		}
@@ -239,7 +307,7 @@ func TestAReaderOfMediumValuesTurnsFromASilentMakerToACopy(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		s.cluster("second", "third")
 		ctx, _ := s.mustSession("first")
-		refs := s.mediumSources(ctx, "second")["puts"]()
+		refs := s.partsForThird(ctx)
 		got(ctx, s, refs[0])
 		s.Crash("second")
 		began := time.Now()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"runtime"
 	"testing"
 	"time"
 
@@ -164,19 +165,48 @@ func (s *site) traffic(at string, work func()) float64 {
 	return float64(sent()-before) / (mediumCount * mediumSize)
 }
 
-func TestMediumValuesGoAroundTheOwner(t *testing.T) {
-	runSite(t, hosts.Config{}, func(s *site) {
+func TestMediumResultsWithAKnownReaderGoAroundTheOwner(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.cluster("second", "third")
+		for _, opts := range [][]raygo.InitOption{nil, {raygo.Detached()}} {
+			ctx, _ := s.mustSession("first", opts...)
+			sources := s.mediumSources(ctx, "second")
+			delete(sources, "puts") // The program gets the refs of these only once they are safe.
+			delete(sources, "items")
+			for name, source := range sources {
+				reader := newStage.Options(s.onlyAt("third")).Remote(ctx)
+				got(ctx, s, stageWeigh.Remote(ctx, reader, nil))
+				share := s.traffic("first", func() {
+					var last raygo.Ref[int]
+					for _, ref := range source() {
+						last = stageTake.RemoteArgs(ctx, reader, ref)
+					}
+					got(ctx, s, last)
+				})
+				if share > 0.2 {
+					t.Errorf("%s, detached %t: the owner's links carried %.2f of their bytes", name, opts != nil, share)
+				}
+			}
+		}
+	})
+}
+
+func TestMediumValuesAreCopiedOnceUnlessLineageCanRebuildThem(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		s.cluster("second", "third")
 		ctx, _ := s.mustSession("first")
 		for name, source := range s.mediumSources(ctx, "second") {
-			reader := newStage.Options(s.onlyAt("third")).Remote(ctx)
-			share := s.traffic("first", func() {
-				for _, ref := range source() {
-					got(ctx, s, stageTake.RemoteArgs(ctx, reader, ref))
-				}
+			want := 1.0
+			if name == "results with lineage" {
+				want = 0
+			}
+			share := s.traffic("second", func() {
+				refs := s.seen(ctx, source())
+				time.Sleep(5 * time.Second)
+				runtime.KeepAlive(refs)
 			})
-			if share > 0.2 {
-				t.Errorf("%s: the owner's links carried %.2f of their bytes", name, share)
+			if share < want || share > want+0.2 {
+				t.Errorf("%s: their maker sent %.2f of their bytes, want %.0f", name, share, want)
 			}
 		}
 	})

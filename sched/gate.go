@@ -1,0 +1,283 @@
+package sched
+
+import (
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	// maxGated bounds the messages in one gate. At the bound the oldest goes without its copies.
+	maxGated = 1 << 16
+	// maxNamed keeps a request about many objects within one frame.
+	maxNamed = 4096
+)
+
+// gate holds back the reports of a worker until their medium results, and the medium values that it has put before
+// them, are safe (sched/owner/backups.go). So if this peer is lost, a task either has not ended and is tried again, or
+// has left nothing that is lost. The worker goes on meanwhile.
+type gate struct {
+	// unasked has the values for which no report waits yet. The arguments of calls are under the task that
+	// has made the call, and all others under the zero ID. putBy is the reverse index.
+	unasked map[raygo.TaskID]map[raygo.ObjectID]bool
+	putBy   map[raygo.ObjectID]raygo.TaskID
+
+	// asked has those for which reports wait. A value leaves the gate when it is safe or freed.
+	asked map[raygo.ObjectID][]*gated
+
+	// queue has the messages that wait, in their order.
+	queue []*gated
+}
+
+// gated is a report, or a release that must not overtake one.
+type gated struct {
+	// ends is the attempt whose end the message reports, or zero.
+	ends msg.Mark
+	// endsActor says that the attempt is an incarnation of an actor.
+	endsActor bool
+	// lacks counts the values for which it waits.
+	lacks int
+	send  func()
+}
+
+// notePut has the process's next report wait for a value, if that is necessary.
+func (p *proc) notePut(r *msg.Put) {
+	j := p.job
+	if r.Value.Kind != msg.Stored || !msg.IsMedium(r.Value.Size) || j.endsHere() || !j.storesMedium() {
+		return
+	}
+	j.gateOf(p.id).add(r.Object, raygo.TaskID{})
+}
+
+func (j *jobHere) gateOf(proc raygo.ProcID) *gate {
+	if j.gates[proc] == nil {
+		j.gates[proc] = &gate{
+			unasked: map[raygo.TaskID]map[raygo.ObjectID]bool{}, putBy: map[raygo.ObjectID]raygo.TaskID{},
+			asked: map[raygo.ObjectID][]*gated{},
+		}
+	}
+	return j.gates[proc]
+}
+
+// noteCall lets an actor's other calls end before the stored arguments of a call are safe, since nobody has a ref to
+// those. A checkpoint may record that the call was made, so an actor with checkpoints waits for all.
+func (p *proc) noteCall(r *msg.Submit) {
+	j := p.job
+	if j.gatedWorker(r.Parent) != p.id || !j.run.IsCall(r.Parent) || j.c.exec.SavesCheckpoints(p.id) {
+		return
+	}
+	for _, id := range r.Deps {
+		if g := j.gates[p.id]; id.Task().Seq() >= raygo.SeqLimit && g.unasked[raygo.TaskID{}][id] {
+			g.remove(id)
+			g.add(id, r.Parent)
+		}
+	}
+}
+
+// severalCalls stands in a gate for the callers of an argument that is used again. Every report waits for those.
+var severalCalls = raygo.TaskID{0: 1}
+
+// noteBorrow notes the stored arguments that further calls are to get.
+func (p *proc) noteBorrow(r *msg.Borrow) {
+	g := p.job.gates[p.id]
+	if g == nil {
+		return
+	}
+	for _, id := range r.Objects {
+		if _, isUnasked := g.putBy[id]; isUnasked {
+			g.remove(id)
+			g.add(id, severalCalls)
+		}
+	}
+}
+
+func (g *gate) add(id raygo.ObjectID, by raygo.TaskID) {
+	if g.unasked[by] == nil {
+		g.unasked[by] = map[raygo.ObjectID]bool{}
+	}
+	g.unasked[by][id] = true
+	g.putBy[id] = by
+}
+
+func (g *gate) remove(id raygo.ObjectID) {
+	by := g.putBy[id]
+	delete(g.putBy, id)
+	delete(g.unasked[by], id)
+	if len(g.unasked[by]) == 0 {
+		delete(g.unasked, by)
+	}
+}
+
+// neededBy lists the unasked values on which a task's report may rely. A ref in it may lead to any.
+func (g *gate) neededBy(task raygo.TaskID, outcomes []msg.Outcome) []raygo.ObjectID {
+	if slices.ContainsFunc(outcomes, func(o msg.Outcome) bool { return len(o.Nested) > 0 }) {
+		return slices.SortedFunc(maps.Keys(g.putBy), job.ByObjectID)
+	}
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(g.unasked[task])), maps.Keys(g.unasked[raygo.TaskID{}]))
+	ids = slices.AppendSeq(ids, maps.Keys(g.unasked[severalCalls]))
+	slices.SortFunc(ids, job.ByObjectID)
+	return ids
+}
+
+// gatedWorker returns the process that has a task, if it has a gate, and otherwise 0.
+func (j *jobHere) gatedWorker(task raygo.TaskID) raygo.ProcID {
+	if len(j.gates) > 0 {
+		if proc, _ := j.run.Process(task); j.gates[proc] != nil {
+			return proc
+		}
+	}
+	return 0
+}
+
+// hasUnsafeResults reports whether the owner must be asked before a task's outcomes are reported.
+func (j *jobHere) hasUnsafeResults(task raygo.TaskID, outcomes ...msg.Outcome) bool {
+	if !slices.ContainsFunc(outcomes, msg.Outcome.IsStoredMedium) || j.endsHere() || j.run.IsRebuildable(task) {
+		return false
+	}
+	proc, _ := j.run.Process(task)
+	return j.c.procs[proc] != nil && (j.own != nil || j.owner.features.Has(msg.FeatureBackups))
+}
+
+// mustHold reports whether a report with these outcomes has to pass a gate.
+func (j *jobHere) mustHold(task raygo.TaskID, outcomes ...msg.Outcome) bool {
+	return j.gatedWorker(task) != 0 || j.hasUnsafeResults(task, outcomes...)
+}
+
+// gateBefore returns a gate that holds the end of an actor, if a report says that a call has found no actor. The owner
+// must hear of that end first, or it would fail the call and not try it again.
+func (j *jobHere) gateBefore(r *msg.TaskResult) *gate {
+	if r.Failure == nil || r.Failure.Code != raygo.CodeActorUnavailable || j.run.IsCall(r.Task) {
+		return nil
+	}
+	for _, proc := range slices.Sorted(maps.Keys(j.gates)) {
+		if slices.ContainsFunc(j.gates[proc].queue, func(m *gated) bool { return m.endsActor }) {
+			return j.gates[proc]
+		}
+	}
+	return nil
+}
+
+// holdReport queues a report of an attempt in its worker's gate, and asks the owner about the values that it needs.
+func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated) {
+	proc, _ := j.run.Process(of.Task)
+	g := j.gateOf(proc)
+	var questions []*msg.Want
+	for puts := range slices.Chunk(g.neededBy(of.Task, outcomes), maxNamed) {
+		questions = append(questions, &msg.Want{Proc: proc, Mode: msg.WantSafe, Objects: puts})
+	}
+	if j.hasUnsafeResults(of.Task, outcomes...) {
+		for results := range slices.Chunk(mediumResults(of.Task, outcomes), maxNamed) {
+			questions = append(questions, &msg.Want{
+				Proc: proc, Mode: msg.WantSafe, Objects: []raygo.ObjectID{results[0].Object},
+				Results: results, Award: of.Award,
+			})
+		}
+	}
+	for _, q := range questions {
+		for _, id := range q.Objects {
+			report.lacks++
+			g.asked[id] = append(g.asked[id], report)
+			g.remove(id)
+		}
+	}
+	g.queue = append(g.queue, report)
+	j.c.later(func() {
+		for _, q := range questions {
+			j.c.request(q)
+		}
+		j.openGate(proc)
+	})
+}
+
+func mediumResults(task raygo.TaskID, outcomes []msg.Outcome) (results []msg.Source) {
+	for i := range outcomes {
+		if out := &outcomes[i]; out.IsStoredMedium() {
+			id := task.Object(out.Index)
+			results = append(results, msg.Source{Object: id, Size: out.Value.Size, Format: out.Value.Format})
+		}
+	}
+	return results
+}
+
+// holdsDetach reports whether the end of a process has to wait behind its reports.
+func (p *proc) holdsDetach() bool {
+	g := p.job.gates[p.id]
+	if g == nil || len(g.queue) == 0 {
+		delete(p.job.gates, p.id)
+		return false
+	}
+	g.queue = append(g.queue, &gated{send: func() { p.job.c.detach(p.id) }})
+	return true
+}
+
+// holdsRelease reports whether a release has to wait behind a report, which may have the same refs inside.
+func (p *proc) holdsRelease(r *msg.Release) bool {
+	g := p.job.gates[p.id]
+	if g == nil || len(g.queue) == 0 {
+		return false
+	}
+	release := &msg.Release{Proc: r.Proc, Objects: slices.Clone(r.Objects), ForJob: r.ForJob}
+	g.queue = append(g.queue, &gated{send: func() { p.pass(release) }})
+	p.job.openGate(p.id)
+	return true
+}
+
+// settle ends the wait for a value that is safe or freed.
+func (j *jobHere) settle(proc raygo.ProcID, id raygo.ObjectID) {
+	g := j.gates[proc]
+	if g == nil {
+		return
+	}
+	for _, report := range g.asked[id] {
+		report.lacks--
+	}
+	delete(g.asked, id)
+	g.remove(id)
+	j.c.later(func() { j.openGate(proc) })
+}
+
+// settledBy reports whether an answer is for the process's gate, and gives it to that. The process may be nil.
+func (p *proc) settledBy(a msg.Answer) bool {
+	n, ok := a.(*msg.Notify)
+	if !ok || n.Mode != msg.WantSafe {
+		return false
+	}
+	if p != nil {
+		p.job.settle(p.id, n.Object)
+	}
+	return true
+}
+
+// openGate sends the first messages of a process's gate, as far as they wait no more.
+func (j *jobHere) openGate(proc raygo.ProcID) {
+	g := j.gates[proc]
+	if g == nil {
+		return
+	}
+	for len(g.queue) > 0 && !j.ended && (g.queue[0].lacks <= 0 || len(g.queue) > maxGated) {
+		first := g.queue[0]
+		g.queue[0] = nil
+		g.queue = g.queue[1:]
+		first.send()
+		j.c.deliverReports()
+	}
+	if len(g.queue)+len(g.unasked) == 0 {
+		delete(j.gates, proc)
+	}
+}
+
+// attempts names the attempts of which the job's owner has yet to hear the end.
+func (j *jobHere) attempts() []msg.Mark {
+	all := j.run.Attempts()
+	for _, proc := range slices.Sorted(maps.Keys(j.gates)) {
+		for _, m := range j.gates[proc].queue {
+			if !m.ends.Task.IsZero() {
+				all = append(all, m.ends)
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,143 @@
+package owner
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// backupBench has a task without retries at peer b, whose worker is process 2. Peer c can take a copy.
+type backupBench struct {
+	*bench
+	report *msg.TaskResult
+	result msg.Source
+}
+
+func newBackupBench(t *testing.T) *backupBench {
+	b := &backupBench{bench: newBench(t, nil, raygo.Options{NumReturns: 1})}
+	for _, peer := range []string{"b", "c"} {
+		b.o.g.PeerUp(&msg.PeerUp{Peer: peer, Totals: map[string]raygo.Quantity{}, Features: msg.AllFeatures})
+	}
+	b.o.Join(2, "b")
+	b.report = b.give(b.submit(1))
+	b.report.Outcomes[0].Value.Size = 64 << 10
+	b.result = msg.Source{Object: b.report.Task.Object(0), Size: 64 << 10}
+	return b
+}
+
+func (b *backupBench) ask() {
+	b.o.Request(&msg.Want{
+		Proc: 2, Mode: msg.WantSafe, Objects: []raygo.ObjectID{b.result.Object},
+		Results: []msg.Source{b.result}, Award: b.report.Award,
+	})
+	b.o.g.Deliver()
+}
+
+func (b *backupBench) isCopyAskedFor() bool {
+	b.o.g.Deliver()
+	return slices.ContainsFunc(b.step.Out, func(e msg.Effect) bool {
+		sent, ok := e.(*msg.Send)
+		if ok {
+			_, ok = sent.Msg.(*msg.CopyObject)
+		}
+		return ok
+	})
+}
+
+func (b *backupBench) pass(d time.Duration) {
+	for range d / backupCheck {
+		b.step.Now = b.step.Now.Add(backupCheck)
+		b.o.backups.check()
+		b.o.g.Deliver()
+	}
+}
+
+func TestAResultIsSafeOnlyOnTwoDisksInAJobWithALog(t *testing.T) {
+	b := newBackupBench(t)
+	b.ask()
+	b.o.Copied("c", b.result.Object)
+	for _, peer := range []string{"b", "c"} {
+		b.o.Saved(peer, &msg.Saved{All: true})
+		b.o.g.Deliver()
+		if len(b.told) > 0 {
+			t.Fatalf("it is called safe before %s has written it", peer)
+		}
+		b.o.Saved(peer, &msg.Saved{Objects: []raygo.ObjectID{b.result.Object}})
+	}
+	b.o.g.Deliver()
+	b.o.Report("b", b.report)
+	if holders := b.o.State.Object(b.result.Object).Holders(); len(b.told) != 2 || len(holders) != 4 {
+		t.Errorf("%d answers, and the holders are %v; want 2, and two stores with their disks", len(b.told), holders)
+	}
+}
+
+func TestTheStagedCopyOfALostAttemptIsDeleted(t *testing.T) {
+	b := newBackupBench(t)
+	b.ask()
+	b.o.Copied("c", b.result.Object)
+	b.o.Lose("b", "it died")
+	b.o.g.Deliver()
+	b.commit()
+	if !slices.Contains(b.freed, b.result.Object) || len(b.o.copies.orders)+b.o.Exposed() > 0 {
+		t.Errorf("freed %v, and %d orders are left", b.freed, len(b.o.copies.orders))
+	}
+}
+
+func TestAStagedCopyDoesNotCountOnceItsPeerIsLost(t *testing.T) {
+	b := newBackupBench(t)
+	b.o.copies.stage(b.result, "b", "", inStores)
+	b.o.Copied("c", b.result.Object)
+	b.o.g.PeerDown("c")
+	b.o.Report("b", b.report)
+	if b.o.State.Object(b.result.Object).IsAt("c") {
+		t.Error("the job counts on the copy at a lost peer")
+	}
+}
+
+func TestAResultThatIsReportedWithoutAskingIsCopied(t *testing.T) {
+	b := newBackupBench(t)
+	b.o.Report("b", b.report)
+	if !b.isCopyAskedFor() {
+		t.Error("no copy is asked for")
+	}
+}
+
+func TestTheNextOwnerCopiesWhatTheLastHasNot(t *testing.T) {
+	first := newBackupBench(t)
+	first.o.Report("b", first.report)
+	next := backupBench{bench: newBench(t, first.log, raygo.Options{NumReturns: 1})}
+	next.o.g.PeerUp(&msg.PeerUp{Peer: "c", Totals: map[string]raygo.Quantity{}})
+	if !next.isCopyAskedFor() {
+		t.Error("no copy is asked for")
+	}
+}
+
+func TestPutsAndArgumentsThatNothingWaitsForAreCopiedSoon(t *testing.T) {
+	for name, seq := range map[string]uint32{"put": 1, "argument": raygo.SeqLimit} {
+		b := newBackupBench(t)
+		id := raygo.NewTaskID(jobID, 2, seq).Object(0)
+		b.o.Request(&msg.Put{Proc: 2, Object: id, Value: msg.Value{Kind: msg.Stored, Size: 64 << 10, Store: id}})
+		atOnce := b.isCopyAskedFor()
+		b.pass(2 * backupCheck)
+		if atOnce || !b.isCopyAskedFor() {
+			t.Errorf("the %s is copied at once: %t; later: %t", name, atOnce, b.isCopyAskedFor())
+		}
+	}
+}
+
+func TestAJobGoesOnWithoutACopyOnlyIfItsMakerIsReachable(t *testing.T) {
+	for _, reachable := range []bool{true, false} {
+		b := newBackupBench(t)
+		b.ask()
+		if !reachable {
+			b.o.g.PeerDown("b")
+		}
+		b.pass(backupPatience)
+		if goesOn := len(b.told) > 0; goesOn != reachable || b.o.warnedExposed != reachable {
+			t.Errorf("reachable %t: it goes on: %t, with a warning: %t", reachable, goesOn, b.o.warnedExposed)
+		}
+	}
+}
