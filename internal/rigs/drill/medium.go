@@ -44,6 +44,30 @@ func useMediumValues(ctx context.Context, p Program) (call, error) {
 	}, p.readKept(ctx)
 }
 
+var fillMedium = raygo.Method1((*counter).fillMedium)
+
+func (*counter) fillMedium(_ context.Context, with byte) ([]byte, error) {
+	return bytes.Repeat([]byte{with}, mediumSize), nil
+}
+
+// useMediumResults passes an actor's results on to tasks, and reads them itself a round later. A task that gets such a
+// result waits for its copy.
+func useMediumResults(ctx context.Context, p Program) (call, error) {
+	a, fill := p.counter(ctx), fillMedium.Options(raygo.MaxRetries(p.Retries))
+	latest := fill.Remote(ctx, a, 0)
+	return func(round int) answer {
+		earlier := latest
+		latest = fill.Remote(ctx, a, byte(round+1))
+		extended := extend.RemoteArgs(ctx, latest)
+		return func() (any, error) {
+			if _, err := raygo.Get(ctx, extended); err != nil {
+				return nil, err
+			}
+			return checksum(ctx, earlier)
+		}
+	}, nil
+}
+
 // keepPut has the job keep what a call of scatter has put, and notes its ID once a later call has been answered.
 func (p Program) keepPut(ctx context.Context, scattered raygo.Ref[[]raygo.Ref[[]byte]], with int) error {
 	refs, err := raygo.Get(ctx, scattered)

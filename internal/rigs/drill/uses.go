@@ -48,6 +48,7 @@ var uses = map[string]use{
 	"streams":        {begin: useStream},
 	"large":          {begin: useLargeValues},
 	"medium":         {begin: useMediumValues},
+	"medium-results": {begin: useMediumResults},
 	"files":          {begin: useFiles},
 	"shuffle":        {begin: useShuffle},
 	"graph":          {begin: useGraph},
