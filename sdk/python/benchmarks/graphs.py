@@ -97,6 +97,14 @@ def bytes_sent() -> int:
     return sum(map(int, re.findall(r"port\d+: *(\d+)", Path("/proc/1/net/dev").read_text())))
 
 
+def await_idle_links() -> None:
+    """Wait for the transfers that outlast a graph, or they would count against the next. Its values are freed too."""
+    before = -MIB
+    while bytes_sent() - before > MIB // 2:
+        before = bytes_sent()
+        time.sleep(0.5)
+
+
 def measure(args: argparse.Namespace) -> Figures:
     """Return the seconds and the bytes of each case."""
     figures: Figures = {}
@@ -113,7 +121,7 @@ def measure(args: argparse.Namespace) -> Figures:
     for name, case in parts[args.part](slots).items():
         if re.search(args.only, name):
             case(measured(name))
-            time.sleep(0.5)  # its values are freed
+            await_idle_links()
     return figures
 
 

@@ -18,6 +18,7 @@ import time
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import chart
 import graph_table
 import turns
 from turns import wrapped
@@ -82,7 +83,7 @@ def describe_machine() -> str:
     versions = [output_of(["raygo", "version"]).splitlines()[0], f"Python {platform.python_version()}"]
     versions += sorted({f"Ray {ray.version}" for ray in importlib.metadata.distributions(name="ray")})
     return (
-        f"It ran on {kind} with {len(os.sched_getaffinity(0))} CPUs ({model[1] if model else platform.machine()}, "
+        f"The benchmarks ran on {kind} with {len(os.sched_getaffinity(0))} CPUs ({model[1] if model else platform.machine()}, "
         f"{sha} SHA instructions) and {memory:.0f} GiB: Linux {platform.release().partition('-')[0]}, "
         f"{', '.join(versions)}."
     )
@@ -90,7 +91,7 @@ def describe_machine() -> str:
 
 def table_of(report: dict[str, Any]) -> str:
     """Return the report of `raygo bench` as a table."""
-    lines = [turns.head(["workload", "raygo", "to its floor", "the floor"])]
+    lines = [turns.head(["workload", "raygo", "ratio to baseline", "baseline"])]
     for row in report["rows"]:
         ratio = f"{row['ratio']['median']:.2f}×" if "ratio" in row else ""
         value = turns.spread(row["value"]["samples"], row["unit"])
@@ -115,11 +116,16 @@ def render(machine: str, results: dict[str, Result], skipped: list[str]) -> str:
 
 
 def write_graphs() -> None:
-    """Write the page's section on graphs anew, and leave the rest."""
+    """Write the page's section on graphs and the chart anew, and leave the rest."""
     (template,) = GRAPHS.findall((HERE / "page.md.in").read_text())
     section = string.Template(template).substitute(graphs=graph_table.section(graph_table.saved()))
     before, after = GRAPHS.split(PAGE.read_text())
     PAGE.write_text(before + section + after)
+    write_chart(PAGE)
+
+
+def write_chart(page: Path) -> None:
+    page.with_suffix(".svg").write_text(chart.draw(graph_table.saved()))
 
 
 def run_section(command: list[str], machine: str, file: Path) -> None:
@@ -189,6 +195,7 @@ def main() -> None:
     if missing:
         sys.exit(f"the page is unchanged, for lack of {', '.join(missing)}: run again with --resume, or --skip them")
     args.page.write_text(render(machine, results, args.skip))
+    write_chart(args.page)
     print(f"wrote {args.page}")
 
 
