@@ -30,16 +30,16 @@ func (s *Store) TryAlloc(id raygo.ObjectID, size uint64) (Extent, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j := s.table.jobs[id.Job()]
-	if j == nil || size > uint64(s.cfg.Limit) || j.entries[id] != nil || len(s.room.waiting) > 0 {
+	if j == nil || size > uint64(s.cfg.Limit) || j.entries[id] != nil || len(s.allocator.waiting) > 0 {
 		return Extent{}, false
 	}
 	n := int64(roundUp(size))
-	if s.mem.used-s.mem.retained+s.room.promised+n > s.cfg.Limit || !s.table.fits(j, n) {
+	if s.mem.used-s.mem.retained+s.allocator.promised+n > s.cfg.Limit || !s.table.fits(j, n) {
 		return Extent{}, false
 	}
 	ext, ok := s.mem.takeWarm(j, uint64(n))
 	cold := !ok
-	if cold && s.mem.used+s.room.promised+n <= s.cfg.Limit {
+	if cold && s.mem.used+s.allocator.promised+n <= s.cfg.Limit {
 		ext, ok = s.mem.takeCold(j, uint64(n))
 	}
 	if !ok {
@@ -135,8 +135,8 @@ func (s *Store) overflowAlloc(w *allocWait) {
 	defer s.mu.Unlock()
 	if slices.Contains(w.job.allocs, w) && w.job.overflow.usable() {
 		w.job.overflow.turnTo()
-		s.room.failAllocs(errOverflow, func(o *allocWait) bool { return o == w })
-		s.room.advance()
+		s.allocator.failAllocs(errOverflow, func(o *allocWait) bool { return o == w })
+		s.allocator.advance()
 	}
 }
 
@@ -157,17 +157,17 @@ func (s *Store) enqueueAlloc(id raygo.ObjectID, size uint64, mayOverflow bool) (
 	case j.entries[id] != nil:
 		return nil, existsError(j.entries[id])
 	}
-	if n, _ := s.room.waits(); !s.room.mayWait(len(j.allocs), n+len(s.room.claims)) {
+	if n, _ := s.allocator.waits(); !s.allocator.mayWait(len(j.allocs), n+len(s.allocator.claims)) {
 		return nil, fmt.Errorf("%w: %d calls wait for room already, %d of them of this job",
-			ErrStoreFull, n+len(s.room.claims), len(j.allocs))
+			ErrStoreFull, n+len(s.allocator.claims), len(j.allocs))
 	}
 	w := &allocWait{id: id, size: size, job: j, done: make(chan struct{})}
 	if mayOverflow {
 		w.overflow = s.overflowTimer(j, int64(size))
 	}
-	s.room.queue(j)
+	s.allocator.queue(j)
 	j.allocs = append(j.allocs, w)
-	s.room.advance()
+	s.allocator.advance()
 	return w, nil
 }
 
@@ -189,8 +189,8 @@ func (s *Store) giveUpAlloc(w *allocWait, why func() error) {
 	default:
 	}
 	err := why()
-	s.room.failAllocs(err, func(o *allocWait) bool { return o == w })
-	s.room.advance()
+	s.allocator.failAllocs(err, func(o *allocWait) bool { return o == w })
+	s.allocator.advance()
 }
 
 // whyNoRoom builds the error for a call that waited too long. mu is held.
@@ -232,12 +232,12 @@ func (s *Store) seal(e *entry) {
 	s.table.endWriting(e)
 	if e.deleted {
 		s.table.reap(e)
-		s.room.advance()
+		s.allocator.advance()
 		return
 	}
 	s.table.markUsed(e)
 	s.hasher.enqueue(e)
-	s.room.advance()
+	s.allocator.advance()
 }
 
 // Abort forgets an object that will never be sealed. Its writer must be gone.
@@ -246,7 +246,7 @@ func (s *Store) Abort(id raygo.ObjectID) {
 	defer s.mu.Unlock()
 	if e, err := s.table.unsealed(id); err == nil {
 		s.table.discard(e)
-		s.room.advance()
+		s.allocator.advance()
 	}
 }
 
@@ -260,6 +260,6 @@ func (s *Store) Delete(id raygo.ObjectID) {
 		e.unwanted.Store(true)
 		s.table.recount(e)
 		s.table.reap(e)
-		s.room.advance()
+		s.allocator.advance()
 	}
 }

@@ -18,7 +18,7 @@
 //	memory      ranges of the arenas, and how much memory they cost
 //	spillFiles  where on disk each spilled object is
 //	table       the objects, and the order in which they are evicted
-//	room        the calls that wait for memory
+//	allocator   the calls that wait for memory
 //	hasher      hashes sealed objects while the store is quiet
 //	spiller     copies objects to disk and back
 //

@@ -22,7 +22,7 @@ func (s *Store) Written(draft raygo.ObjectID) {
 		e.written = true
 		s.table.endWriting(e)
 		s.table.markUsed(e)
-		s.room.advance()
+		s.allocator.advance()
 	}
 }
 
@@ -70,7 +70,7 @@ func (s *Store) keep(e *entry) {
 	e.copied = false
 	s.table.recount(e)
 	s.table.markUsed(e)
-	s.room.advance()
+	s.allocator.advance()
 }
 
 // Has reports whether a sealed object is here. If it was deleted but is still in use, Has undoes

@@ -154,7 +154,7 @@ func checkBooks(t testing.TB, s *Store) {
 	for _, j := range s.mem.closing {
 		used += int64(j.ranges.used())
 	}
-	for _, c := range s.room.claims {
+	for _, c := range s.allocator.claims {
 		if c.alloc != nil {
 			committed += c.pages()
 		}
@@ -168,10 +168,10 @@ func checkBooks(t testing.TB, s *Store) {
 	if booked := s.table.spilled + s.table.mapped; booked != onDisk {
 		t.Errorf("books: %d bytes on disk; counted %d", booked, onDisk)
 	}
-	if s.mem.used > s.cfg.Limit || s.table.committed > s.cfg.Limit || s.room.promised < 0 ||
+	if s.mem.used > s.cfg.Limit || s.table.committed > s.cfg.Limit || s.allocator.promised < 0 ||
 		s.mem.punching < 0 || s.spiller.spilling < 0 {
 		t.Errorf("limit %d: used %d, committed %d, promised %d, punching %d, spilling %d",
-			s.cfg.Limit, s.mem.used, s.table.committed, s.room.promised, s.mem.punching, s.spiller.spilling)
+			s.cfg.Limit, s.mem.used, s.table.committed, s.allocator.promised, s.mem.punching, s.spiller.spilling)
 	}
 }
 
@@ -183,7 +183,7 @@ func markCopy(s *Store, id raygo.ObjectID) {
 		e.copied = true
 		s.table.recount(e)
 		s.table.markUsed(e)
-		s.room.advance()
+		s.allocator.advance()
 	}
 }
 

@@ -15,8 +15,8 @@ import (
 // else to do. Most objects are freed before that, and are never hashed.
 type hasher struct {
 	*shared
-	table *table
-	room  *room
+	table     *table
+	allocator *allocator
 
 	wake chan struct{}
 }
@@ -109,7 +109,7 @@ func (h *hasher) end(e *entry, m *Manifest) {
 	e.hashing = nil
 	id := e.id
 	tell := m != nil && !e.deleted && h.cfg.Named != nil
-	h.room.letGo(e)
+	h.allocator.letGo(e)
 	h.mu.Unlock()
 	if tell {
 		h.cfg.Named(id, m.CID())

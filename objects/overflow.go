@@ -189,5 +189,5 @@ func (s *Store) freeMapped(ranges []unmapped) {
 		u.job.overflow.free.add(u.ext)
 		u.job.busy--
 	}
-	s.room.advance()
+	s.allocator.advance()
 }

@@ -40,7 +40,7 @@ func (s *Store) tryPin(ids []raygo.ObjectID) ([]Extent, bool) {
 		e := s.table.find(id)
 		if e == nil || e.state != InMemory || (!e.unevictable && e.pages() > max(s.table.left(e.job), 0)) {
 			for _, done := range ids[:i] {
-				s.room.unpin(s.table.find(done))
+				s.allocator.unpin(s.table.find(done))
 			}
 			return nil, false
 		}
@@ -101,7 +101,7 @@ func (s *Store) enqueuePin(ids []raygo.ObjectID, mayOverflow bool) (*pinWait, []
 		return nil, nil, fmt.Errorf("%w: together they have %d bytes, and the store holds %d",
 			ErrTooLarge, total, s.cfg.Limit)
 	}
-	if _, n := s.room.waits(); !s.room.mayWait(len(j.pins), n) {
+	if _, n := s.allocator.waits(); !s.allocator.mayWait(len(j.pins), n) {
 		return nil, nil, fmt.Errorf("%w: %d sets of objects wait already, %d of them of this job",
 			ErrStoreFull, n, len(j.pins))
 	}
@@ -109,9 +109,9 @@ func (s *Store) enqueuePin(ids []raygo.ObjectID, mayOverflow bool) (*pinWait, []
 	if mayOverflow {
 		w.overflow = s.overflowTimer(j, total)
 	}
-	s.room.queue(j)
+	s.allocator.queue(j)
 	j.pins = append(j.pins, w)
-	s.room.advance()
+	s.allocator.advance()
 	return w, nil, nil
 }
 
@@ -148,7 +148,7 @@ func (s *Store) overflowPin(w *pinWait) {
 	if w.pinned == nil && w.err == nil {
 		w.overflows = true
 		w.job.overflow.turnTo()
-		s.room.advance()
+		s.allocator.advance()
 	}
 }
 
@@ -181,8 +181,8 @@ func (s *Store) giveUpPin(w *pinWait, why func() error, always bool) {
 	if !always {
 		return
 	}
-	s.room.failPin(w, why())
-	s.room.advance()
+	s.allocator.failPin(w, why())
+	s.allocator.advance()
 }
 
 // Unpin gives back one pin of each object. Objects of closed jobs are passed over.
@@ -195,8 +195,8 @@ func (s *Store) Unpin(ids ...raygo.ObjectID) {
 			continue
 		}
 		if e := j.entries[id]; e != nil && e.pins > 0 {
-			s.room.unpin(e)
+			s.allocator.unpin(e)
 		}
 	}
-	s.room.advance()
+	s.allocator.advance()
 }

@@ -33,7 +33,7 @@ func (sp *spiller) restore(e *entry) {
 	}
 	for _, w := range waiters {
 		if err != nil {
-			sp.room.failPin(w, err)
+			sp.allocator.failPin(w, err)
 			continue
 		}
 		w.left--
@@ -45,7 +45,7 @@ func (sp *spiller) restore(e *entry) {
 		e.mapped = false // only now, for its pins were counted without memory
 		sp.table.recountDisk(e)
 	}
-	sp.room.letGo(e)
+	sp.allocator.letGo(e)
 }
 
 // readBack copies a spilled object into its range, and checks it on the way.

@@ -34,12 +34,12 @@ func (s *Store) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.done = true
-	s.room.failAllocs(ErrClosed, func(*allocWait) bool { return true })
-	s.room.failPins(ErrClosed, func(raygo.ObjectID) bool { return true })
+	s.allocator.failAllocs(ErrClosed, func(*allocWait) bool { return true })
+	s.allocator.failPins(ErrClosed, func(raygo.ObjectID) bool { return true })
 	for _, j := range s.table.jobs {
 		for _, e := range j.entries {
 			for len(e.waiters) > 0 {
-				s.room.failPin(e.waiters[0], ErrClosed)
+				s.allocator.failPin(e.waiters[0], ErrClosed)
 			}
 		}
 	}
@@ -113,10 +113,10 @@ func (s *Store) ioLoop() {
 // next returns the most useful I/O to do, to be run without the mutex, or nil. Restores come first.
 // They have their range and never wait for a spill, so even a single worker cannot deadlock.
 func (s *Store) next() func() {
-	if len(s.room.restores) > 0 {
-		e := s.room.restores[0]
-		s.room.restores[0] = nil
-		s.room.restores = s.room.restores[1:]
+	if len(s.allocator.restores) > 0 {
+		e := s.allocator.restores[0]
+		s.allocator.restores[0] = nil
+		s.allocator.restores = s.allocator.restores[1:]
 		return func() { s.spiller.restore(e) }
 	}
 	if u := s.mem.unmapped; len(u) > 0 {
@@ -144,11 +144,11 @@ func (s *Store) next() func() {
 // makeRoom frees memory the cheapest way: it punches retained ranges, then evicts objects that
 // exist elsewhere, then spills.
 func (s *Store) makeRoom() func() {
-	for short := s.room.shortage(); short > 0; short = s.room.shortage() {
+	for short := s.allocator.shortage(); short > 0; short = s.allocator.shortage() {
 		if j, ext, ok := s.retainedRange(uint64(short)); ok {
 			return func() { s.punch(j, ext) }
 		}
-		if !s.room.evict() {
+		if !s.allocator.evict() {
 			return s.spiller.next(short - s.spiller.spilling)
 		}
 	}
@@ -180,7 +180,7 @@ func (s *Store) punch(j *job, ext Extent) {
 		s.cfg.Logger.Error("give memory back", "job", j.id, "err", err)
 		return
 	}
-	s.room.advance()
+	s.allocator.advance()
 }
 
 // freeJob gives back the memory of a closed job, even if a process still maps it.
@@ -194,7 +194,7 @@ func (s *Store) freeJob(j *job) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mem.jobFreed(size)
-	s.room.advance()
+	s.allocator.advance()
 }
 
 // trimLoop gives back retained memory that was not needed for a while.

@@ -19,10 +19,10 @@ const (
 // called without mu.
 type spiller struct {
 	*shared
-	mem   *memory
-	files *spillFiles
-	table *table
-	room  *room
+	mem       *memory
+	files     *spillFiles
+	table     *table
+	allocator *allocator
 
 	spilling  int64       // bytes being written to disk, which can be evicted afterwards
 	err       error       // why the last write failed; nil after a good one
@@ -78,10 +78,10 @@ func (sp *spiller) spill(victims []*entry) {
 		if err == nil {
 			sp.spilled(e, at)
 		}
-		sp.room.letGo(e)
-		for sp.room.shortage() > 0 && sp.mem.retained == 0 {
+		sp.allocator.letGo(e)
+		for sp.allocator.shortage() > 0 && sp.mem.retained == 0 {
 			// Evict at once, so that those who wait for room need not wait for the other victims.
-			if !sp.room.evict() {
+			if !sp.allocator.evict() {
 				break
 			}
 		}
@@ -92,7 +92,7 @@ func (sp *spiller) spill(victims []*entry) {
 	sp.err = err
 	if err == nil {
 		sp.retries = 0
-		sp.room.advance()
+		sp.allocator.advance()
 		return
 	}
 	sp.writeErrors++

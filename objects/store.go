@@ -18,12 +18,12 @@ type Store struct {
 	*shared
 
 	// The parts. Each uses only parts that are listed before it.
-	mem     *memory     // counts the pages in use, and gives free ones back
-	files   *spillFiles // the files that spilled objects are in
-	table   *table      // the jobs and their objects
-	room    *room       // queues the calls that wait for memory
-	hasher  *hasher     // computes the hashes of objects
-	spiller *spiller    // writes objects to disk, and reads them back
+	mem       *memory     // counts the pages in use, and gives free ones back
+	files     *spillFiles // the files that spilled objects are in
+	table     *table      // the jobs and their objects
+	allocator *allocator  // queues the calls that wait for memory
+	hasher    *hasher     // computes the hashes of objects
+	spiller   *spiller    // writes objects to disk, and reads them back
 
 	drafts atomic.Uint32 // how many IDs Draft has handed out
 
@@ -92,9 +92,9 @@ func Open(cfg Config) (*Store, error) {
 	s.mem = &memory{}
 	s.files = &spillFiles{shared: s.shared}
 	s.table = &table{shared: s.shared, mem: s.mem, files: s.files, jobs: map[raygo.JobID]*job{}}
-	s.room = &room{shared: s.shared, mem: s.mem, files: s.files, table: s.table}
-	s.hasher = &hasher{shared: s.shared, table: s.table, room: s.room, wake: make(chan struct{}, 1)}
-	s.spiller = &spiller{shared: s.shared, mem: s.mem, files: s.files, table: s.table, room: s.room}
+	s.allocator = &allocator{shared: s.shared, mem: s.mem, files: s.files, table: s.table}
+	s.hasher = &hasher{shared: s.shared, table: s.table, allocator: s.allocator, wake: make(chan struct{}, 1)}
+	s.spiller = &spiller{shared: s.shared, mem: s.mem, files: s.files, table: s.table, allocator: s.allocator}
 	return s, nil
 }
 
@@ -157,18 +157,18 @@ func (s *Store) CloseJob(id raygo.JobID) {
 	delete(s.table.jobs, id)
 	j.closed = true
 	err := fmt.Errorf("job %s: %w", id, ErrNoJob)
-	s.room.failAllocs(err, func(w *allocWait) bool { return w.job == j })
+	s.allocator.failAllocs(err, func(w *allocWait) bool { return w.job == j })
 	for _, e := range j.entries {
 		for len(e.waiters) > 0 {
-			s.room.failPin(e.waiters[0], err)
+			s.allocator.failPin(e.waiters[0], err)
 		}
 	}
 	for _, e := range j.entries {
 		s.table.forget(e)
 	}
-	s.room.failPins(err, func(o raygo.ObjectID) bool { return o.Job() == id })
+	s.allocator.failPins(err, func(o raygo.ObjectID) bool { return o.Job() == id })
 	s.mem.closeJob(j)
-	s.room.advance()
+	s.allocator.advance()
 }
 
 // Info describes an object; ok is false if the store does not have it.
@@ -197,7 +197,7 @@ func (s *Store) Waits(id raygo.JobID) bool {
 	defer s.mu.Unlock()
 	j := s.table.jobs[id]
 	return j != nil && (len(j.allocs)+len(j.pins) > 0 ||
-		slices.ContainsFunc(s.room.claims, func(c claim) bool { return c.job() == j }))
+		slices.ContainsFunc(s.allocator.claims, func(c claim) bool { return c.job() == j }))
 }
 
 // Usage returns a snapshot of the store's statistics.
@@ -212,8 +212,8 @@ func (s *Store) Usage() Usage {
 		Restored: s.spiller.restored, RestoreErrors: s.spiller.readErrors,
 		SpillFiles: s.files.count, FilesRemoved: s.files.removed,
 	}
-	allocs, pins := s.room.waits()
-	admitted := len(s.room.claims) // these were promised their bytes, and wait for a free range
+	allocs, pins := s.allocator.waits()
+	admitted := len(s.allocator.claims) // these were promised their bytes, and wait for a free range
 	u.Waiting = allocs + pins + admitted
 	for _, j := range s.table.jobs {
 		if j.committed > u.MostBytes {

@@ -67,7 +67,7 @@ func (s *Store) holdUnsealed(id raygo.ObjectID, off int64, n int) (*entry, error
 func (s *Store) release(e *entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.room.letGo(e)
+	s.allocator.letGo(e)
 }
 
 // SealCopy seals a draft as a copy of another peer's object. When room is short, copies are evicted
@@ -103,7 +103,7 @@ func (s *Store) SealCopy(draft, id raygo.ObjectID, m Manifest, pins int) error {
 		s.table.pin(e)
 	}
 	s.table.markUsed(e)
-	s.room.advance()
+	s.allocator.advance()
 	return nil
 }
 

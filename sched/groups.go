@@ -15,9 +15,9 @@ func (p *peer) aboutBundles(message msg.Message) bool {
 	switch m := message.(type) {
 	case *msg.Survey:
 		p.send(p.c.exec.Survey(m))
-	case *msg.Room:
+	case *msg.Capacity:
 		if o := p.c.ownerOf(m.Job); o != nil {
-			o.Gangs.Room(p.id, m)
+			o.Gangs.Capacity(p.id, m)
 		}
 	case *msg.Reserve:
 		if j := p.itsJob(m.Holding.Group.Job()); j != nil && !j.ended {

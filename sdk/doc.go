@@ -69,3 +69,5 @@
 // After a lost connection the session attaches again, but does not repeat calls: only the program
 // knows whether they may run twice. A detached job is sent again the calls that it never got.
 package raygo
+
+//go:generate go run ./gen -o tasks_gen.go

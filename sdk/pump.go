@@ -17,15 +17,55 @@ import (
 // pump decides which goroutine reads the connection. A waiting goroutine reads it directly if no
 // other does, because a hand-off costs more than the rest of a small call. If none or several are
 // waiting, a background goroutine reads: the watch.
+//
+// The fields maintain two properties:
+//
+//   - Safety: at most one goroutine reads at a time, so frames are handled in order.
+//   - Liveness: while a goroutine is parked and the connection is open, some goroutine is reading,
+//     or the watch is about to try.
 type pump struct {
-	reading sync.Mutex    // held by the reader
-	turns   atomic.Uint64 // how often the reader changed
-	parked  atomic.Int32  // goroutines that wait for another reader's work
-	// served says that a parked goroutine was woken since the watch began to read.
+	// reading is held by the reader, from before it reads a frame until it has handled the frame.
+	//
+	// Invariant: it is acquired only with TryLock. A goroutine blocked in Lock would not notice that
+	// the current reader has delivered its result, or that its context has ended.
+	reading sync.Mutex
+
+	// turns counts the turns at reading that have ended, and only increases. If it is unchanged
+	// after a watchTick, then either nobody is reading, or one reader has read for all that time.
+	// It is only a hint for the watch: a stale value costs one tick or one hand-off.
+	turns atomic.Uint64
+
+	// parked counts the goroutines that rely on another goroutine to read for them.
+	//
+	// Invariant: parked >= the number of waiters whose park field is set. The excess are goroutines
+	// that have called take, and have neither become the reader nor parked yet.
+	//
+	// Invariant: each increment in take is undone exactly once: by take if it gets the lock, by
+	// waiter.wake if that clears the park field, and otherwise by attachment.park. So a caller
+	// whose take fails must call attachment.park.
+	//
+	// take increments parked before it tries the lock, and give unlocks before it loads parked. So
+	// either take gets the lock, or give sees the count and kicks the watch. When the watch itself
+	// unlocks, it checks parked again within a watchTick.
+	parked atomic.Int32
+
+	// served is set when a parked goroutine is woken, and cleared when the watch starts to read.
+	// In a driver, the watch stops reading once served && parked == 0, because the woken goroutine
+	// is likely to wait again, and can then read for itself. It affects only latency.
 	served atomic.Bool
-	asleep atomic.Bool // the watch sleeps until it is kicked
-	// kick wakes the watch. quit is closed, through once, to end it.
+
+	// asleep is true while the watch may be waiting for a kick without a timer. Only the watch
+	// writes it.
+	//
+	// Invariant: the watch waits without a timer only after it has set asleep and then failed to
+	// lock reading. The holder's give comes later, so it sees asleep and kicks the watch.
+	asleep atomic.Bool
+
+	// kick wakes the watch. Its capacity is 1, so a kick sent before the watch waits is not lost.
+	// A spurious kick is harmless.
 	kick chan struct{}
+
+	// quit is closed, through once, to end the watch.
 	quit chan struct{}
 	once sync.Once
 }

@@ -137,7 +137,7 @@ type Spec struct {
 	JobDir func(elsewhere string) (dir string, release func(), err error)
 	// Prepare, if set, is called with that directory and the workers' user before the process starts.
 	Prepare func(dir string, user int)
-	// Moved says that Dir stands in for a directory that Visit.Sees has ruled out.
+	// Moved says that Dir stands in for a directory that SandboxHandle.Sees has ruled out.
 	Moved bool
 	// Args follow the program's name.
 	Args []string

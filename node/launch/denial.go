@@ -18,33 +18,33 @@ var (
 // by the error's text, and returns "" if that points to no such cause. It never looks at the files,
 // or its answer would tell a task which ones exist.
 func (p *Process) Denial(text string) string {
-	r := p.room
-	if r.tier != TierProcessGroup && p.l.report.Namespaces && strings.Contains(text, "cross-device link") {
+	box := p.sandbox
+	if box.tier != TierProcessGroup && p.l.report.Namespaces && strings.Contains(text, "cross-device link") {
 		return "the isolation of the task's peer makes $TMPDIR, /tmp and the home separate mounts: copy the file, " +
 			"make it in the directory where it is to stay, or start that raygo-peer with --isolation process-group"
 	}
 	denied, missing := deniedError.MatchString(text), missingError.MatchString(text)
-	if r.tier == TierProcessGroup || !denied && !missing {
+	if box.tier == TierProcessGroup || !denied && !missing {
 		return ""
 	}
-	for _, dir := range append(r.dirs(), r.show...) {
+	for _, dir := range append(box.dirs(), box.show...) {
 		text = strings.ReplaceAll(text, dir+"/", "./") // they lie in hidden ones
 	}
 	remedy := "use another path, or start that raygo-peer with --isolation process-group"
-	for _, path := range r.hide {
+	for _, path := range box.hide {
 		if mentions(text, path) {
 			return fmt.Sprintf("the isolation of the task's peer hides %s from tasks: %s", path, remedy)
 		}
 	}
 	switch {
-	case missing && p.l.report.Namespaces && !r.plan.SharesIPC && mentions(text, "/dev/shm"):
+	case missing && p.l.report.Namespaces && !box.plan.SharesIPC && mentions(text, "/dev/shm"):
 		return "the isolation of the task's peer gives this job an empty /dev/shm of its own: " + remedy
-	case r.user != cell.Same && (denied || p.moved):
+	case box.user != cell.Same && (denied || p.moved):
 		return fmt.Sprintf("the isolation of the task's peer runs this job as user %d, who can use only $TMPDIR and "+
 			"files that are open to all: open the files with chmod, or start that raygo-peer with --isolation "+
 			"namespaces. Without --isolation user, jobs of the peer's user and of holders of the cluster's key run "+
-			"as the peer's user", r.user)
-	case denied && r.landlock:
+			"as the peer's user", box.user)
+	case denied && box.landlock:
 		return "the isolation of the task's peer (Landlock) denies new files in the directories above its keys, " +
 			"such as the home and /tmp: use $TMPDIR or a directory that exists already, or start that raygo-peer " +
 			"with --isolation process-group"

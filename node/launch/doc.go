@@ -18,7 +18,7 @@
 // # Isolation
 //
 // The workers of a job live in a cell (package cell): a sandbox with a supervising process, which starts with
-// the first of them and ends with the job. A job's cell and its directory together are its room. Namespaces,
+// the first of them and ends with the job. A job's cell and its directory together are its sandbox. Namespaces,
 // Landlock and control groups are each missing somewhere: in containers, on old kernels, without root. So [New]
 // tries what works, and reports it as a [Tier]. Peers advertise their tier, and owners can demand one. That tier
 // is for other members' jobs. A job of the peer's own user keeps that user, so it may get a weaker one. In the

@@ -29,7 +29,7 @@ const templateIdle = time.Minute
 
 // kindKey is equal for workers of one job that would start alike.
 type kindKey struct {
-	room    *room
+	sandbox *sandbox
 	command [sha256.Size]byte
 }
 
@@ -73,8 +73,8 @@ func mayFork(s *Spec, own, env []string) bool {
 }
 
 // use notes the start of a worker. It returns the kind if the worker is to be forked; call done afterwards.
-func (t *templates) use(r *room, w *cell.Worker) *kind {
-	key := kindKey{r, sha256.Sum256(fmt.Appendf(nil, "%q %q %q", w.Dir, w.Args, w.Env))}
+func (t *templates) use(box *sandbox, w *cell.Worker) *kind {
+	key := kindKey{box, sha256.Sum256(fmt.Appendf(nil, "%q %q %q", w.Dir, w.Args, w.Env))}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	k := t.kinds[key]
@@ -146,12 +146,12 @@ func (t *templates) forget(k *kind) {
 	}
 }
 
-// forgetRoom removes the kinds of a room whose cell has ended.
-func (t *templates) forgetRoom(r *room) {
+// forgetSandbox removes the kinds of a sandbox whose cell has ended.
+func (t *templates) forgetSandbox(box *sandbox) {
 	var kinds []*kind
 	t.mu.Lock()
 	for key, k := range t.kinds {
-		if key.room == r {
+		if key.sandbox == box {
 			kinds = append(kinds, k)
 		}
 	}

@@ -37,13 +37,13 @@ type Launcher struct {
 	draining  atomic.Bool
 	templates templates
 
-	mu       sync.Mutex // guards the fields below
-	running  bool
-	stopping bool
-	starting sync.WaitGroup // calls of Start and Visit under way
-	watchers sync.WaitGroup // one for each process and each room
-	rooms    map[raygo.JobID]*room
-	// serial is the latest number that was given to a room's directory or socket.
+	mu        sync.Mutex // guards the fields below
+	running   bool
+	stopping  bool
+	starting  sync.WaitGroup // calls of Start and OpenSandbox under way
+	watchers  sync.WaitGroup // one for each process and each sandbox
+	sandboxes map[raygo.JobID]*sandbox
+	// serial is the latest number that was given to a sandbox's directory or socket.
 	serial uint64
 	// spare is a cell that was started in advance for the next job, or nil.
 	spare *cell.Blank
@@ -65,7 +65,7 @@ func New(cfg Config) (_ *Launcher, err error) {
 	if err := os.MkdirAll(cfg.TempDir, 0o700); err != nil {
 		return nil, fmt.Errorf("launch: make temporary directory: %w", err)
 	}
-	l := &Launcher{cfg: cfg, log: cfg.Logger, rooms: map[raygo.JobID]*room{}, wanted: make(chan cell.Kind, 1)}
+	l := &Launcher{cfg: cfg, log: cfg.Logger, sandboxes: map[raygo.JobID]*sandbox{}, wanted: make(chan cell.Kind, 1)}
 	l.report, l.spare = probe(context.Background(), cfg.MaxTier)
 	defer func() {
 		if err != nil {
@@ -112,10 +112,10 @@ func (l *Launcher) Run(ctx context.Context) error {
 	l.mu.Unlock()
 	l.starting.Wait()
 	l.mu.Lock()
-	rooms := slices.Collect(maps.Values(l.rooms))
+	sandboxes := slices.Collect(maps.Values(l.sandboxes))
 	l.mu.Unlock()
-	for _, r := range rooms {
-		r.end()
+	for _, box := range sandboxes {
+		box.end()
 	}
 	l.watchers.Wait()
 	if err := errors.Join(l.dir.remove(), l.links.remove()); err != nil {
@@ -147,72 +147,74 @@ func (l *Launcher) Start(ctx context.Context, s Spec) (*Process, error) {
 	return p, nil
 }
 
-// start starts a worker in its job's room, which it makes if necessary.
+// start starts a worker in its job's sandbox, which it makes if necessary.
 func (l *Launcher) start(ctx context.Context, s *Spec) (*Process, error) {
-	r, err := l.enter(ctx, s)
+	box, err := l.enter(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	p, err := l.startIn(ctx, r, s)
+	p, err := l.startIn(ctx, box, s)
 	if errors.Is(err, cell.ErrOver) {
-		l.forget(r)
+		l.forget(box)
 	}
 	if err != nil {
-		l.leave(r)
+		l.leave(box)
 	}
 	return p, err
 }
 
-// startIn completes a worker's environment and directory for a room, and starts it there.
-func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, error) {
+// startIn completes a worker's environment and directory for a sandbox, and starts it there.
+func (l *Launcher) startIn(ctx context.Context, box *sandbox, s *Spec) (*Process, error) {
 	if s.Prepare != nil {
-		s.Prepare(r.dir, r.user)
+		s.Prepare(box.dir, box.user)
 	}
 	var script *Script
 	if s.Script != "" {
 		var err error
-		if script, err = l.openScript(ctx, r); err != nil {
+		if script, err = l.openScript(ctx, box); err != nil {
 			return nil, err
 		}
-		s = s.withVariable(s.Script, r.socket)
+		s = s.withVariable(s.Script, box.socket)
 	}
-	if r.socket != "" {
-		s = s.withVariable(ipc.JobSocketVariable, r.socket)
+	if box.socket != "" {
+		s = s.withVariable(ipc.JobSocketVariable, box.socket)
 	}
-	if r.user != cell.Same { // this user cannot access the driver's home
+	if box.user != cell.Same { // this user cannot access the driver's home
 		strange := *s
-		strange.Env = map[string]string{"HOME": filepath.Join(r.dir, jobdir.Home), "USER": "raygo", "LOGNAME": "raygo"}
+		strange.Env = map[string]string{
+			"HOME": filepath.Join(box.dir, jobdir.Home), "USER": "raygo", "LOGNAME": "raygo",
+		}
 		maps.Copy(strange.Env, s.Env)
 		s = &strange
 	}
-	if r.tier != TierProcessGroup {
-		s = s.withVariable(TierVariable, string(r.tier))
+	if box.tier != TierProcessGroup {
+		s = s.withVariable(TierVariable, string(box.tier))
 	}
 	if s.Memory > 0 && l.cfg.Groups != nil {
 		s = s.withLimit()
 	}
-	s = s.withVariable(draining.Variable, r.drainFile())
-	s = s.withVariable(ipc.JobDirVariable, r.dir)
-	l.announceDrain(r)
+	s = s.withVariable(draining.Variable, box.drainFile())
+	s = s.withVariable(ipc.JobDirVariable, box.dir)
+	l.announceDrain(box)
 	worker := cell.Worker{
-		Dir: s.Dir, Args: append([]string{s.Name}, s.Args...), Env: environ(os.Environ(), s, r.tmp, l.cfg.HasGPUs),
+		Dir: s.Dir, Args: append([]string{s.Name}, s.Args...), Env: environ(os.Environ(), s, box.tmp, l.cfg.HasGPUs),
 		Program: s.Program.file,
 	}
 	if s.ByEnv {
 		worker.Args = slices.Insert(worker.Args, 1, loaderVariables(worker.Env)...)
 	}
 	moved := s.Moved
-	// With Show, the caller has asked Visit.Sees.
-	if len(s.Show) == 0 && s.Dir != "" && r.covers(s.Dir) && !within(s.Dir, []string{r.dir}) {
-		worker.Dir = filepath.Join(r.dir, jobdir.Work)
+	// With Show, the caller has asked SandboxHandle.Sees.
+	if len(s.Show) == 0 && s.Dir != "" && box.covers(s.Dir) && !within(s.Dir, []string{box.dir}) {
+		worker.Dir = filepath.Join(box.dir, jobdir.Work)
 		moved = true
 	} else if s.Dir == "" {
-		worker.Dir = filepath.Join(r.dir, jobdir.Work)
+		worker.Dir = filepath.Join(box.dir, jobdir.Work)
 	}
 	if s.Name == "" {
 		worker.Args[0] = s.Program.Name()
 	}
-	p, err := l.forkOrExecute(ctx, r, s, worker, script)
+	p, err := l.forkOrExecute(ctx, box, s, worker, script)
 	if err != nil {
 		script.close()
 		return nil, err
@@ -220,30 +222,34 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 	p.moved = moved
 	l.watchers.Go(func() {
 		<-p.Done()
-		l.leave(r)
+		l.leave(box)
 	})
 	return p, nil
 }
 
 // forkOrExecute forks a worker from a template if it can, and otherwise starts a new process.
-func (l *Launcher) forkOrExecute(ctx context.Context, r *room, s *Spec, w cell.Worker, sc *Script) (*Process, error) {
+func (l *Launcher) forkOrExecute(
+	ctx context.Context, box *sandbox, s *Spec, w cell.Worker, sc *Script,
+) (*Process, error) {
 	// Only on Linux can a cell adopt a fork, and the libraries of macOS do not survive one.
 	if platform.IsLinux && mayFork(s, os.Environ(), w.Env) {
-		if k := l.templates.use(r, &w); k != nil {
+		if k := l.templates.use(box, &w); k != nil {
 			defer l.templates.done(k)
 			if p := l.forkFrom(ctx, k, s, w); p != nil {
 				return p, nil
 			}
 		}
 	}
-	return l.execute(ctx, r, s, w, sc)
+	return l.execute(ctx, box, s, w, sc)
 }
 
-// execute starts a new process, in the room's cell or in that of a script.
-func (l *Launcher) execute(ctx context.Context, r *room, s *Spec, worker cell.Worker, sc *Script) (*Process, error) {
+// execute starts a new process, in the sandbox's cell or in that of a script.
+func (l *Launcher) execute(
+	ctx context.Context, box *sandbox, s *Spec, worker cell.Worker, sc *Script,
+) (*Process, error) {
 	if !platform.IsLinux {
 		var err error
-		if worker.Path, err = s.Program.runnablePath(ctx, filepath.Join(r.temporary, "bin")); err != nil {
+		if worker.Path, err = s.Program.runnablePath(ctx, filepath.Join(box.temporary, "bin")); err != nil {
 			return nil, fmt.Errorf("copy the program: %w", err)
 		}
 	}
@@ -251,7 +257,7 @@ func (l *Launcher) execute(ctx context.Context, r *room, s *Spec, worker cell.Wo
 	if err != nil {
 		return nil, err
 	}
-	home := r.cell
+	home := box.cell
 	if sc != nil {
 		home = sc.cell
 	}
@@ -262,12 +268,12 @@ func (l *Launcher) execute(ctx context.Context, r *room, s *Spec, worker cell.Wo
 		w.closeAll()
 		return nil, err
 	}
-	return l.watch(r, s, started, w, sc), nil
+	return l.watch(box, s, started, w, sc), nil
 }
 
 // watch takes charge of a process that has just started.
-func (l *Launcher) watch(r *room, s *Spec, started *cell.Started, w *wires, sc *Script) *Process {
-	p := newProcess(l, r, s, started, w)
+func (l *Launcher) watch(box *sandbox, s *Spec, started *cell.Started, w *wires, sc *Script) *Process {
+	p := newProcess(l, box, s, started, w)
 	p.script = sc
 	p.limitMemory(s.Memory)
 	l.watchers.Add(1)

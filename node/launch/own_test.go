@@ -170,7 +170,7 @@ func TestTheDaemonsOfAnOwnJobEndWithIt(t *testing.T) {
 		if !killsCell {
 			p.Kill()
 			l.EndJob(s.Job)
-		} else if err := syscall.Kill(p.room.cell.PID(), syscall.SIGKILL); err != nil {
+		} else if err := syscall.Kill(p.sandbox.cell.PID(), syscall.SIGKILL); err != nil {
 			t.Fatal(err)
 		}
 		for _, pid := range pids {

@@ -27,28 +27,28 @@ func (l *Launcher) TierOf(s *Spec) Tier {
 // the machine as any process of the peer's user does, except for keys and other jobs.
 func (s *Spec) isAtHome() bool { return s.Own && !s.Least.AtLeast(TierLandlock) }
 
-// plan says what the workers of a room may reach. It sets r.hide.
-func (l *Launcher) plan(r *room, s *Spec) cell.Plan {
-	p := cell.Plan{User: r.user, DataLimit: uint64(l.cfg.DataLimit), Patience: s.Cleanup}
-	if r.tier == TierProcessGroup {
+// plan says what the workers of a sandbox may reach. It sets box.hide.
+func (l *Launcher) plan(box *sandbox, s *Spec) cell.Plan {
+	p := cell.Plan{User: box.user, DataLimit: uint64(l.cfg.DataLimit), Patience: s.Cleanup}
+	if box.tier == TierProcessGroup {
 		return p
 	}
 	p.Confined, p.Landlock = true, l.report.LandlockABI
-	p.KeepsRoot = s.Own && r.user == cell.Same && os.Getuid() == 0
+	p.KeepsRoot = s.Own && box.user == cell.Same && os.Getuid() == 0
 	p.SharesIPC = s.Own && !s.Least.AtLeast(TierNamespaces)
 	p.SharesSockets = s.isAtHome()
-	r.hide = l.hidden(r)
-	p.Hide, p.Keep = slices.Clone(r.hide), r.dirs()
+	box.hide = l.hidden(box)
+	p.Hide, p.Keep = slices.Clone(box.hide), box.dirs()
 	if len(s.Show) > 0 {
-		r.show = shown(s.Show, r.hide)
-		l.show(&p, r.show)
+		box.show = shown(s.Show, box.hide)
+		l.show(&p, box.show)
 	} else if _, err := os.Stat(s.Program.Name()); err == nil {
 		p.Keep = append(p.Keep, s.Program.Name()) // programs that start themselves do so by name
 	}
 	if s.PeerHasGPUs { // the cell also serves the job's later workers, which may be given one
 		p.Groups = deviceGroups()
 	}
-	if r.user != cell.Same && !l.report.Namespaces {
+	if box.user != cell.Same && !l.report.Namespaces {
 		// Landlock would also deny new files beside a hidden path, as in /tmp. So leave to the
 		// files' modes what they close already. In the launcher's directories, that is all.
 		p.Hide = slices.DeleteFunc(p.Hide, func(path string) bool {
@@ -74,14 +74,14 @@ func closedToOthers(path string, groups []int) bool {
 	return false
 }
 
-// covers reports whether dir is hidden from the room's workers, and not shown to them again.
-func (r *room) covers(dir string) bool {
+// covers reports whether dir is hidden from the sandbox's workers, and not shown to them again.
+func (box *sandbox) covers(dir string) bool {
 	real, err := filepath.EvalSymlinks(dir)
-	return err == nil && (within(dir, r.hide) || within(real, r.hide)) && !within(dir, r.dirs())
+	return err == nil && (within(dir, box.hide) || within(real, box.hide)) && !within(dir, box.dirs())
 }
 
-// hidden is what the workers of a room do not see.
-func (l *Launcher) hidden(r *room) []string {
+// hidden is what the workers of a sandbox do not see.
+func (l *Launcher) hidden(box *sandbox) []string {
 	hide := slices.Concat(l.ownDirs(), l.cfg.Hide)
 	if l.cfg.HideAlso != nil {
 		hide = append(hide, l.cfg.HideAlso()...)
@@ -94,7 +94,7 @@ func (l *Launcher) hidden(r *room) []string {
 			hide = append(hide, target)
 		}
 	}
-	if r.user != cell.Same {
+	if box.user != cell.Same {
 		return hide
 	}
 	// These sockets trust any process of this user. A worker could use them to start a program

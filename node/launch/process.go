@@ -20,7 +20,7 @@ const drainWait = 2 * time.Second
 // Process is one worker.
 type Process struct {
 	l       *Launcher
-	room    *room
+	sandbox *sandbox
 	started *cell.Started
 	script  *Script // nil for a worker of tasks
 	moved   bool    // isolation keeps it out of the driver's directory
@@ -32,8 +32,8 @@ type Process struct {
 	exit    Exit // set before done is closed
 }
 
-func newProcess(l *Launcher, r *room, s *Spec, started *cell.Started, w *wires) *Process {
-	p := &Process{l: l, room: r, started: started, conn: w.conn, done: make(chan struct{})}
+func newProcess(l *Launcher, box *sandbox, s *Spec, started *cell.Started, w *wires) *Process {
+	p := &Process{l: l, sandbox: box, started: started, conn: w.conn, done: make(chan struct{})}
 	base := ""
 	if l.cfg.LogDir != "" {
 		base = filepath.Join(l.cfg.LogDir, fmt.Sprintf("worker-%s-%d", s.Job, started.PID))
@@ -101,11 +101,11 @@ func (p *Process) Kill() {
 		p.script.cell.End()
 		return
 	}
-	p.room.cell.Kill(p.started)
+	p.sandbox.cell.Kill(p.started)
 }
 
 // TieDescendants has all that the process starts end with it, also outside its process group.
-func (p *Process) TieDescendants() { p.room.cell.TieDescendants(p.started) }
+func (p *Process) TieDescendants() { p.sandbox.cell.TieDescendants(p.started) }
 
 // DrainOutput passes on, to Spec.Output, what the worker has written so far. When
 // it returns, every whole line written before the call was passed on.
@@ -126,7 +126,7 @@ func (p *Process) watch() {
 	var status unix.WaitStatus
 	select {
 	case status = <-p.started.Ended:
-	case <-p.room.cell.Done(): // a script is not in that cell, but has its files in the room
+	case <-p.sandbox.cell.Done(): // a script is not in that cell, but has its files in the sandbox
 		p.Kill()
 		status = <-p.started.Ended
 	}

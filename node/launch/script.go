@@ -17,11 +17,11 @@ type Script struct {
 // Script returns nil unless the process was started with Spec.Script.
 func (p *Process) Script() *Script { return p.script }
 
-func (l *Launcher) openScript(ctx context.Context, r *room) (*Script, error) {
-	if r.socketErr != nil {
-		return nil, fmt.Errorf("make the socket of the job: %w", r.socketErr)
+func (l *Launcher) openScript(ctx context.Context, box *sandbox) (*Script, error) {
+	if box.socketErr != nil {
+		return nil, fmt.Errorf("make the socket of the job: %w", box.socketErr)
 	}
-	plan := r.plan
+	plan := box.plan
 	plan.Patience = 0 // the script starts elsewhere as soon as this peer is known to be dead
 	c, err := l.openCell(ctx, plan)
 	if err != nil {

@@ -100,57 +100,57 @@ func open(dirs ...string) (string, error) {
 		"set TMPDIR to a directory that can", strings.Join(dirs, ", "))
 }
 
-// makeDirs makes the directories of a room, with the TMPDIR that its workers share. It sets r.dir and r.tmp.
-func (l *Launcher) makeDirs(r *room, s *Spec) (err error) {
-	r.dir = r.temporary
+// makeDirs makes the directories of a sandbox, with the TMPDIR that its workers share. It sets box.dir and box.tmp.
+func (l *Launcher) makeDirs(box *sandbox, s *Spec) (err error) {
+	box.dir = box.temporary
 	if s.JobDir != nil {
 		elsewhere := ""
-		if r.user != cell.Same {
+		if box.user != cell.Same {
 			elsewhere = filepath.Dir(l.dir.path) // other users can enter that
 		}
-		if r.dir, r.release, err = s.JobDir(elsewhere); err != nil {
+		if box.dir, box.release, err = s.JobDir(elsewhere); err != nil {
 			return err
 		}
 	}
-	tmp := filepath.Join(r.dir, jobdir.Tmp)
+	tmp := filepath.Join(box.dir, jobdir.Tmp)
 	switch {
 	case len(tmp) <= maxTempDir:
-		r.tmp = tmp
+		box.tmp = tmp
 	case l.links != nil:
-		r.tmp = filepath.Join(l.links.path, filepath.Base(r.temporary), jobdir.Tmp)
+		box.tmp = filepath.Join(l.links.path, filepath.Base(box.temporary), jobdir.Tmp)
 	default:
-		r.tmp = filepath.Join(r.temporary, jobdir.Tmp)
+		box.tmp = filepath.Join(box.temporary, jobdir.Tmp)
 	}
-	for _, dir := range r.dirs() {
+	for _, dir := range box.dirs() {
 		// The workers must not own this directory, or they could replace what the peer puts there.
 		// Their group lets them in.
 		err := os.MkdirAll(dir, 0o700)
-		if err == nil && r.user != cell.Same {
-			err = errors.Join(os.Chown(dir, -1, r.user), os.Chmod(dir, 0o710))
+		if err == nil && box.user != cell.Same {
+			err = errors.Join(os.Chown(dir, -1, box.user), os.Chmod(dir, 0o710))
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if err := r.makeParts(); err != nil || r.tmp == tmp {
+	if err := box.makeParts(); err != nil || box.tmp == tmp {
 		return err
 	}
-	return os.Symlink(tmp, r.tmp)
+	return os.Symlink(tmp, box.tmp)
 }
 
-// makeParts makes the directories in which workers may write. An earlier room of the job may have left them.
-func (r *room) makeParts() error {
-	root, err := os.OpenRoot(r.dir)
+// makeParts makes the directories in which workers may write. An earlier sandbox of the job may have left them.
+func (box *sandbox) makeParts() error {
+	root, err := os.OpenRoot(box.dir)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
 	parts := []string{jobdir.Tmp, jobdir.Work}
-	if r.user != cell.Same { // this user cannot make any
+	if box.user != cell.Same { // this user cannot make any
 		parts = append(parts, filepath.Dir(jobdir.Work), jobdir.Home, jobdir.Session)
 	}
 	for _, part := range parts {
-		if err := errors.Join(root.MkdirAll(part, 0o700), root.Lchown(part, r.user, r.user)); err != nil {
+		if err := errors.Join(root.MkdirAll(part, 0o700), root.Lchown(part, box.user, box.user)); err != nil {
 			return err
 		}
 	}
@@ -158,17 +158,17 @@ func (r *room) makeParts() error {
 }
 
 // dirs are the job's directory, and that of the link to its TMPDIR if there is one.
-func (r *room) dirs() []string {
-	return slices.Compact([]string{r.dir, filepath.Dir(r.tmp)})
+func (box *sandbox) dirs() []string {
+	return slices.Compact([]string{box.dir, filepath.Dir(box.tmp)})
 }
 
 // removeDirs removes what is temporary, and gives the job's directory back.
-func (r *room) removeDirs() error {
-	if r.release != nil {
-		defer r.release()
+func (box *sandbox) removeDirs() error {
+	if box.release != nil {
+		defer box.release()
 	}
-	err := jobdir.RemoveAll(r.temporary)
-	if links := filepath.Dir(r.tmp); r.tmp != "" && links != r.dir {
+	err := jobdir.RemoveAll(box.temporary)
+	if links := filepath.Dir(box.tmp); box.tmp != "" && links != box.dir {
 		err = errors.Join(err, jobdir.RemoveAll(links))
 	}
 	return err

@@ -88,7 +88,7 @@ func (l *Launcher) startTemplate(ctx context.Context, k *kind, s *Spec, worker c
 	quiet.OutputPart = nil
 	quiet.Output = func(bool, []byte) { spoke.Store(true) }
 	worker.Args = append(slices.Clone(worker.Args), templateArgument)
-	p, err := l.execute(ctx, k.room, &quiet, worker, nil)
+	p, err := l.execute(ctx, k.sandbox, &quiet, worker, nil)
 	if err != nil {
 		l.templates.release(k)
 		return err
@@ -124,15 +124,15 @@ func (l *Launcher) fork(ctx context.Context, template *Process, s *Spec) (*Proce
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, template.Kill)()
-	r := template.room
-	started, err := r.cell.Adopt(func(mark uint64) (int, error) { return template.askToFork(mark, w) })
+	box := template.sandbox
+	started, err := box.cell.Adopt(func(mark uint64) (int, error) { return template.askToFork(mark, w) })
 	w.closeTheirs()
 	if err != nil {
 		w.closeAll()
 		return nil, fmt.Errorf("fork a worker: %w", err)
 	}
 	_, _ = w.conn.Write([]byte{0}) // if the worker is dead already, its exit tells
-	return l.watch(r, s, started, w, nil), nil
+	return l.watch(box, s, started, w, nil), nil
 }
 
 // askToFork is steps 2 and 3 of the protocol.
@@ -141,7 +141,7 @@ func (p *Process) askToFork(mark uint64, w *wires) (pid int, err error) {
 	for _, f := range w.theirs() {
 		fds = append(fds, int(f.Fd()))
 	}
-	p.room.plan.Own(fds)
+	p.sandbox.plan.Own(fds)
 	_ = p.conn.SetDeadline(time.Now().Add(forkWait)) // a closed connection shows in the next line
 	request := binary.BigEndian.AppendUint64(nil, mark)
 	if _, _, err := p.conn.WriteMsgUnix(request, unix.UnixRights(fds...), nil); err != nil {

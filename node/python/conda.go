@@ -11,9 +11,9 @@ import (
 
 // conda returns a command that starts the Python of a conda environment. The script raygo/_conda.py
 // finds or makes the environment, with the rights of a worker, and c is the command of that script.
-// What it makes stays in the job's room, because a conda environment cannot be moved.
-func (j *Job) conda(ctx context.Context, room Room, env *ipc.Conda, c Command) ([]string, error) {
-	dir := filepath.Join(room.Dir(), "conda-"+hash(env.Name, env.Spec, c.Dir))
+// What it makes stays in the job's sandbox, because a conda environment cannot be moved.
+func (j *Job) conda(ctx context.Context, box Sandbox, env *ipc.Conda, c Command) ([]string, error) {
+	dir := filepath.Join(box.Dir(), "conda-"+hash(env.Name, env.Spec, c.Dir))
 	unlock, err := j.Cache.lock(ctx, j, dir)
 	if err != nil {
 		return nil, err
@@ -27,10 +27,10 @@ func (j *Job) conda(ctx context.Context, room Room, env *ipc.Conda, c Command) (
 		ctx, cancel := withSetupTimeout(ctx, env.Timeout)
 		defer cancel()
 		if env.Name == "" {
-			room.Say("making a conda environment")
+			box.Say("making a conda environment")
 		}
 		c.Args = append(c.Args, dir)
-		if err := room.Run(ctx, &c); err != nil {
+		if err := box.Run(ctx, &c); err != nil {
 			return fmt.Errorf("set up the conda environment: %w", cmp.Or(context.Cause(ctx), err))
 		}
 		return nil

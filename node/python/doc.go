@@ -3,7 +3,7 @@
 // each of them gets.
 //
 // It executes nothing itself. Installing a package can run the package's code, so an installer
-// runs where the job's workers do, with their rights (see Room). The peer then copies the result
+// runs where the job's workers do, with their rights (see Sandbox). The peer then copies the result
 // into a cache that workers can only read.
 //
 // The bundle's layout and what a driver says of itself are in sdk/ipc, at Python.

@@ -18,8 +18,8 @@ import (
 // only carries that out: see raygo/_boot.py.
 
 // complete makes c the command of a Python worker, whose files are in place. It waits while packages are installed.
-func (j *Job) complete(ctx context.Context, room Room, c *Command, setup *setup, s *start) error {
-	in, err := j.choose(ctx, room, setup.callers(), s.First[0])
+func (j *Job) complete(ctx context.Context, box Sandbox, c *Command, setup *setup, s *start) error {
+	in, err := j.choose(ctx, box, setup.callers(), s.First[0])
 	if err != nil {
 		return err
 	}
@@ -28,13 +28,13 @@ func (j *Job) complete(ctx context.Context, room Room, c *Command, setup *setup,
 		c.Changed[name] = string(value)
 	}
 	c.Adjust = func(vars map[string]string) { j.adjust(vars, &in, setup, c.Dir) }
-	if err := j.download(ctx, room, &in, setup, c, s); err != nil {
+	if err := j.download(ctx, box, &in, setup, c, s); err != nil {
 		return err
 	}
-	if err := j.addLayers(ctx, room, &in, setup, *c, s); err != nil {
+	if err := j.addLayers(ctx, box, &in, setup, *c, s); err != nil {
 		return err
 	}
-	file, err := s.write(room)
+	file, err := s.write(box)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func (j *Job) complete(ctx context.Context, room Room, c *Command, setup *setup,
 	switch {
 	case setup.Conda != nil:
 		c.Args = []string{in.Path, "-I", filepath.Join(s.SDK, "raygo", "_conda.py"), file}
-		python, err = j.conda(ctx, room, setup.Conda, *c)
+		python, err = j.conda(ctx, box, setup.Conda, *c)
 	case len(python) == 0:
 		python = []string{in.Path}
 		// A command of the user's may be a profiler, which wants to start each process. Older packages lack the file.
@@ -75,11 +75,11 @@ func (j *Job) Needs() ([]string, error) {
 
 // choose returns the first of these that workers can use: the caller's own interpreter, the driver's, the peer's of
 // that version, and one that uv provides. work is the job's working_dir.
-func (j *Job) choose(ctx context.Context, room Room, caller ipc.CallersPython, work string) (Interpreter, error) {
+func (j *Job) choose(ctx context.Context, box Sandbox, caller ipc.CallersPython, work string) (Interpreter, error) {
 	version := cmp.Or(caller.Version, j.Program.Version)
 	for _, path := range j.sharedPaths(caller.Executable, work) {
 		in, err := Look(path)
-		if err == nil && !in.ofSystem() && in.Version == version && all(in.Dirs, room.Sees) {
+		if err == nil && !in.ofSystem() && in.Version == version && all(in.Dirs, box.Sees) {
 			in.isCallers = caller.Version == "" || path != j.Program.Executable
 			return in, nil
 		}
@@ -88,10 +88,10 @@ func (j *Job) choose(ctx context.Context, room Room, caller ipc.CallersPython, w
 	mayProvide := j.UV != "" && !j.Only && (j.Program.ByUV || caller.Version != "")
 	switch {
 	case err != nil && mayProvide:
-		return j.provide(ctx, room, version)
+		return j.provide(ctx, box, version)
 	case err != nil:
 		return in, err
-	case !room.Sees(filepath.Dir(in.Path)), len(in.Dirs) > 0 && !room.Sees(in.Dirs[0]):
+	case !box.Sees(filepath.Dir(in.Path)), len(in.Dirs) > 0 && !box.Sees(in.Dirs[0]):
 		return in, closed(&in)
 	}
 	in.isCallers = in.isCallers && caller.Version == ""
@@ -143,17 +143,17 @@ func (j *Job) usual(version string) (Interpreter, error) {
 
 // addLayers gives a worker its folders of packages. Each has only what those below it lack. From the bottom: the
 // caller's packages, those that the runtime_env names, and what its wheels need.
-func (j *Job) addLayers(ctx context.Context, room Room, in *Interpreter, setup *setup, like Command, s *start) error {
+func (j *Job) addLayers(ctx context.Context, box Sandbox, in *Interpreter, setup *setup, like Command, s *start) error {
 	caller := setup.callers()
 	namesPackages := setup.Install != nil && len(setup.Install.Requirements) > 0
 	if len(caller.Installed) == 0 && !namesPackages && len(setup.Needs) == 0 {
 		return nil
 	}
-	installed, err := j.installed(ctx, room, in, setup, like)
+	installed, err := j.installed(ctx, box, in, setup, like)
 	if err != nil {
 		return fmt.Errorf("list the packages of %s: %w", in.Path, err)
 	}
-	st := &stack{job: j, room: room, in: in, like: like, installed: installed}
+	st := &stack{job: j, box: box, in: in, like: like, installed: installed}
 	timeout := setup.Timeout
 	if lacking := st.lacking(caller.Installed); len(lacking) > 0 {
 		st.try(ctx, "the program's packages", reproducing(&caller, lacking, timeout))

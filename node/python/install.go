@@ -46,7 +46,7 @@ var local = regexp.MustCompile(
 // packages is a directory with the packages, which it installs unless the cache has them. The
 // installer runs in the directory and the environment of like.
 func (j *Job) packages(
-	ctx context.Context, room Room, in *Interpreter, p *ipc.Packages, like Command, installed string,
+	ctx context.Context, box Sandbox, in *Interpreter, p *ipc.Packages, like Command, installed string,
 ) (string, error) {
 	shelf, err := j.Cache.shelf(j.Identity)
 	if err != nil {
@@ -56,7 +56,7 @@ func (j *Job) packages(
 		p.Options, p.Requirements, p.Constraints)
 	isLocal := func(line string) bool { return line != "-c "+constraintsFile && local.MatchString(line) }
 	if slices.ContainsFunc(slices.Concat(p.Requirements, p.Constraints), isLocal) {
-		key = append(key, room.Dir(), like.Dir) // the next job's files may differ
+		key = append(key, box.Dir(), like.Dir) // the next job's files may differ
 	}
 	dir := filepath.Join(shelf, hash(key...))
 	unlock, err := j.Cache.lock(ctx, j, dir)
@@ -65,15 +65,15 @@ func (j *Job) packages(
 	}
 	defer unlock()
 	if !exists(dir) {
-		install := func() error { return j.install(ctx, room, in, p, like, installed, dir) }
+		install := func() error { return j.install(ctx, box, in, p, like, installed, dir) }
 		if err := j.unlessFailed(dir, install); err != nil {
 			return "", fmt.Errorf("install %s: %w", summary(p), err)
 		}
 	}
-	if room.Sees(dir) {
+	if box.Sees(dir) {
 		return dir, nil
 	}
-	own := filepath.Join(room.Dir(), "packages-"+filepath.Base(dir))
+	own := filepath.Join(box.Dir(), "packages-"+filepath.Base(dir))
 	if exists(own) {
 		return own, nil
 	}
@@ -128,15 +128,15 @@ func (j *Job) unlessFailed(dir string, install func() error) error {
 //go:embed install.py
 var installer []byte
 
-// stage makes a new directory in the room for a run of the installer, with the script and other
+// stage makes a new directory in the sandbox for a run of the installer, with the script and other
 // files in it.
-func stage(room Room, root *os.Root, files map[string][]byte) (name string, err error) {
+func stage(box Sandbox, root *os.Root, files map[string][]byte) (name string, err error) {
 	name = "install-" + rand.Text()
 	err = errors.Join(root.MkdirAll(name+"/packages", 0o700), root.WriteFile(name+"/install.py", installer, 0o600))
 	for file, content := range files {
 		err = errors.Join(err, root.WriteFile(name+"/"+file, content, 0o600))
 	}
-	return name, errors.Join(err, bundle.Give(root, name, room.User()))
+	return name, errors.Join(err, bundle.Give(root, name, box.User()))
 }
 
 // maxInstalled bounds the list of installed packages, in bytes.
@@ -144,7 +144,7 @@ const maxInstalled = 4 << 20
 
 // installed lists the packages that workers have without a runtime_env. Only what they lack is
 // installed, so that a task has the numpy that its driver pickles with.
-func (j *Job) installed(ctx context.Context, room Room, in *Interpreter, s *setup, c Command) (_ string, err error) {
+func (j *Job) installed(ctx context.Context, box Sandbox, in *Interpreter, s *setup, c Command) (_ string, err error) {
 	if s.namesPython() {
 		return "", nil // workers run another Python
 	}
@@ -156,19 +156,19 @@ func (j *Job) installed(ctx context.Context, room Room, in *Interpreter, s *setu
 	if known {
 		return list, nil
 	}
-	root, err := os.OpenRoot(room.Dir())
+	root, err := os.OpenRoot(box.Dir())
 	if err != nil {
 		return "", err
 	}
 	defer root.Close()
-	name, err := stage(room, root, map[string][]byte{"installed": nil})
+	name, err := stage(box, root, map[string][]byte{"installed": nil})
 	defer func() { err = errors.Join(err, root.RemoveAll(name)) }()
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Join(room.Dir(), name)
+	dir := filepath.Join(box.Dir(), name)
 	c.Args = slices.Concat([]string{in.Path}, flags, []string{dir + "/install.py", "list", dir + "/installed"})
-	if err := room.Run(ctx, &c); err != nil {
+	if err := box.Run(ctx, &c); err != nil {
 		return "", err
 	}
 	f, err := root.OpenFile(name+"/installed", os.O_RDONLY|syscall.O_NONBLOCK, 0) // a task may have put a pipe there
@@ -192,18 +192,18 @@ func (j *Job) installed(ctx context.Context, room Room, in *Interpreter, s *setu
 	return string(b), nil
 }
 
-// install runs the installer in the room, and copies what it made to dir.
+// install runs the installer in the sandbox, and copies what it made to dir.
 func (j *Job) install(
-	ctx context.Context, room Room, in *Interpreter, p *ipc.Packages, c Command, installed, dir string,
+	ctx context.Context, box Sandbox, in *Interpreter, p *ipc.Packages, c Command, installed, dir string,
 ) (err error) {
 	ctx, cancel := withSetupTimeout(ctx, p.Timeout)
 	defer cancel()
-	root, err := os.OpenRoot(room.Dir())
+	root, err := os.OpenRoot(box.Dir())
 	if err != nil {
 		return err
 	}
 	defer root.Close()
-	name, err := stage(room, root, map[string][]byte{
+	name, err := stage(box, root, map[string][]byte{
 		"requirements.txt": []byte(strings.Join(p.Requirements, "\n") + "\n"), "installed": []byte(installed),
 		constraintsFile: []byte(strings.Join(p.Constraints, "\n")),
 	})
@@ -211,13 +211,13 @@ func (j *Job) install(
 	if err != nil {
 		return err
 	}
-	room.Say("installing " + summary(p))
-	at := filepath.Join(room.Dir(), name)
+	box.Say("installing " + summary(p))
+	at := filepath.Join(box.Dir(), name)
 	c.Args = append([]string{in.Path, at + "/install.py", "install", toolOf(p), p.Version, at}, p.Options...)
-	if err := room.Run(ctx, &c); err != nil {
+	if err := box.Run(ctx, &c); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
-	made, err := fs.Sub(root.FS(), name+"/packages") // keeps symbolic links from leading out of the room
+	made, err := fs.Sub(root.FS(), name+"/packages") // keeps symbolic links from leading out of the sandbox
 	if err != nil {
 		return err
 	}

@@ -21,8 +21,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Room is where the workers of a job run.
-type Room interface {
+// Sandbox is where the workers of a job run.
+type Sandbox interface {
 	// Dir is the job's directory, which workers see.
 	Dir() string
 	// User is who workers are, -1 for the user of this process.
@@ -34,6 +34,11 @@ type Room interface {
 	// Say tells the job's user why tasks wait.
 	Say(text string)
 }
+
+// Room is the former name of Sandbox.
+//
+// Deprecated: use Sandbox.
+type Room = Sandbox
 
 // Command is a process to start.
 type Command struct {
@@ -122,14 +127,14 @@ func BuildsOnSharedDisk(p *ipc.Python) []string {
 
 // Worker is the command of a worker for a class with the Env env. dir is the driver's working
 // directory. It waits while packages are installed.
-func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env map[string]string) (*Command, error) {
-	files, err := j.files(room, b, programDir)
+func (j *Job) Worker(ctx context.Context, box Sandbox, b Bundle, dir string, env map[string]string) (*Command, error) {
+	files, err := j.files(box, b, programDir)
 	if err != nil {
 		return nil, fmt.Errorf("unpack the program: %w", err)
 	}
 	c := &Command{Dir: dir}
-	if !room.Sees(dir) {
-		c.Dir = filepath.Join(room.Dir(), jobdir.Work)
+	if !box.Sees(dir) {
+		c.Dir = filepath.Join(box.Dir(), jobdir.Work)
 		c.Moved = exists(dir)
 	}
 	text, isPython := env[ipc.PythonVariable]
@@ -145,29 +150,29 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 	if err := json.Unmarshal([]byte(text), &setup); err != nil {
 		return nil, fmt.Errorf("read the runtime environment: %w", err)
 	}
-	s := j.startOf(room, files)
+	s := j.startOf(box, files)
 	s.Env = json.RawMessage(text)
 	for i, own := range [][]byte{setup.Work, setup.Modules} {
 		from := files
 		if own != nil {
-			if from, err = j.filesOfEnv(ctx, room, own); err != nil {
+			if from, err = j.filesOfEnv(ctx, box, own); err != nil {
 				return nil, fmt.Errorf("unpack the files of the runtime environment: %w", err)
 			}
 		}
 		s.First = append(s.First, filepath.Join(from, []string{"work", "modules"}[i]))
 	}
 	if _, isArchive := ipc.ArchiveNamedBy(setup.Own); isArchive { // the worker unpacks a small one
-		if s.Guest, err = j.filesOfEnv(ctx, room, setup.Own); err != nil {
+		if s.Guest, err = j.filesOfEnv(ctx, box, setup.Own); err != nil {
 			return nil, fmt.Errorf("unpack the modules of the runtime environment: %w", err)
 		}
 	}
 	if exists(s.First[0]) {
 		c.Dir, c.Moved = s.First[0], false
 	}
-	return c, j.complete(ctx, room, c, &setup, s)
+	return c, j.complete(ctx, box, c, &setup, s)
 }
 
-// programDir is where a job's bundle is unpacked in its room.
+// programDir is where a job's bundle is unpacked in its sandbox.
 const programDir = jobdir.Program
 
 // LeftBehind explains an error about a file that is missing beside the copy of a module. For other
@@ -180,19 +185,19 @@ func LeftBehind(text string) string {
 		`that Git does not ignore: send the others with raygo.init(runtime_env={"working_dir": FOLDER})`
 }
 
-// files is the directory of the unpacked bundle. Each room has its own, since tasks write there.
-func (j *Job) files(room Room, b Bundle, name string) (string, error) {
+// files is the directory of the unpacked bundle. Each sandbox has its own, since tasks write there.
+func (j *Job) files(box Sandbox, b Bundle, name string) (string, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return bundle.Unpack(b, b.Size(), room.Dir(), name, room.User())
+	return bundle.Unpack(b, b.Size(), box.Dir(), name, box.User())
 }
 
 // filesOfEnv is files for a field of an ipc.PythonEnv, which has a small bundle or names an archive.
-func (j *Job) filesOfEnv(ctx context.Context, room Room, field []byte) (string, error) {
+func (j *Job) filesOfEnv(ctx context.Context, box Sandbox, field []byte) (string, error) {
 	dir := jobdir.EnvPrefix + hash(string(field))
 	name, isArchive := ipc.ArchiveNamedBy(field)
 	if !isArchive {
-		return j.files(room, bytes.NewReader(field), dir)
+		return j.files(box, bytes.NewReader(field), dir)
 	}
 	file, err := j.Archive(ctx, name)
 	if err != nil {
@@ -200,7 +205,7 @@ func (j *Job) filesOfEnv(ctx context.Context, room Room, field []byte) (string, 
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return bundle.UnpackFile(file, room.Dir(), dir, room.User())
+	return bundle.UnpackFile(file, box.Dir(), dir, box.User())
 }
 
 // start is what raygo/_boot.py reads. It is a file, since a lock file is too long for a variable.
@@ -240,7 +245,7 @@ type setup struct {
 	Flags map[string]string `json:"flags"`
 }
 
-func (j *Job) startOf(room Room, files string) *start {
+func (j *Job) startOf(box Sandbox, files string) *start {
 	s := &start{Argv: j.Args, SDK: filepath.Join(files, "sdk")}
 	if !j.Away {
 		// The originals have their data files beside them, and are compiled already.
@@ -248,9 +253,9 @@ func (j *Job) startOf(room Room, files string) *start {
 			for !exists(entry) && filepath.IsAbs(entry) { // a folder in a zip file
 				entry = filepath.Dir(entry)
 			}
-			return !room.Sees(entry)
+			return !box.Sees(entry)
 		})
-		if room.Sees(j.Program.SDK) {
+		if box.Sees(j.Program.SDK) {
 			s.SDK = j.Program.SDK
 		}
 	}
@@ -259,19 +264,19 @@ func (j *Job) startOf(room Room, files string) *start {
 }
 
 // write stores s in a file and returns its path. The file is named by its content, so the workers of a class share one.
-func (s *start) write(room Room) (string, error) {
+func (s *start) write(box Sandbox) (string, error) {
 	b, err := json.Marshal(s)
 	if err != nil {
 		return "", err
 	}
-	root, err := os.OpenRoot(room.Dir())
+	root, err := os.OpenRoot(box.Dir())
 	if err != nil {
 		return "", err
 	}
 	defer root.Close()
 	name, tmp := "start-"+hash(string(b))+".json", rand.Text()
-	err = errors.Join(root.WriteFile(tmp, b, 0o600), bundle.Give(root, tmp, room.User()), root.Rename(tmp, name))
-	return filepath.Join(room.Dir(), name), err
+	err = errors.Join(root.WriteFile(tmp, b, 0o600), bundle.Give(root, tmp, box.User()), root.Rename(tmp, name))
+	return filepath.Join(box.Dir(), name), err
 }
 
 func exists(path string) bool {

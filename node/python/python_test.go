@@ -106,28 +106,28 @@ func FuzzUnpack(f *testing.F) {
 	})
 }
 
-// testRoom has a function in the place of the installer.
-type testRoom struct {
+// testSandbox has a function in the place of the installer.
+type testSandbox struct {
 	dir     string
 	install func(target string) error
 	blind   string // a directory that workers do not see
 }
 
-func (r *testRoom) Dir() string { return r.dir }
-func (r *testRoom) User() int   { return -1 }
-func (r *testRoom) Say(string)  {}
-func (r *testRoom) Sees(dir string) bool {
+func (r *testSandbox) Dir() string { return r.dir }
+func (r *testSandbox) User() int   { return -1 }
+func (r *testSandbox) Say(string)  {}
+func (r *testSandbox) Sees(dir string) bool {
 	return exists(dir) && (r.blind == "" || !strings.HasPrefix(dir, r.blind))
 }
 
-func (r *testRoom) Run(_ context.Context, c *Command) error {
+func (r *testSandbox) Run(_ context.Context, c *Command) error {
 	if slices.Contains(c.Args, "list") {
 		return nil
 	}
 	return r.install(c.Args[len(c.Args)-1] + "/packages")
 }
 
-func (r *testRoom) packages(t *testing.T, j *Job, requirement string) (string, error) {
+func (r *testSandbox) packages(t *testing.T, j *Job, requirement string) (string, error) {
 	p := &ipc.Packages{Requirements: []string{requirement}}
 	return j.packages(t.Context(), r, &Interpreter{}, p, Command{}, "")
 }
@@ -138,15 +138,15 @@ func TestPackagesAreInstalledOnceForEachIdentity(t *testing.T) {
 		var runs atomic.Int32
 		var wg sync.WaitGroup
 		for i := range 6 {
-			room := &testRoom{
+			box := &testSandbox{
 				dir: t.TempDir(), install: func(to string) error { runs.Add(1); write(t, to+"/x.py"); return nil },
 			}
 			if i == 0 {
-				room.blind = cache.Dir
+				box.blind = cache.Dir
 			}
 			wg.Go(func() {
-				dir, err := room.packages(t, &Job{Cache: cache, Identity: fmt.Sprint(i % 2)}, requirement)
-				if err != nil || !room.Sees(dir+"/x.py") {
+				dir, err := box.packages(t, &Job{Cache: cache, Identity: fmt.Sprint(i % 2)}, requirement)
+				if err != nil || !box.Sees(dir+"/x.py") {
 					t.Errorf("workers do not see the package in %q: %v", dir, err)
 				}
 			})
@@ -160,11 +160,11 @@ func TestPackagesAreInstalledOnceForEachIdentity(t *testing.T) {
 
 func TestAnInstallerCannotHaveThePeerCopyItsSecrets(t *testing.T) {
 	secrets := filepath.Dir(write(t, t.TempDir()+"/key"))
-	room := &testRoom{dir: t.TempDir(), install: func(to string) error {
+	box := &testSandbox{dir: t.TempDir(), install: func(to string) error {
 		return errors.Join(os.Remove(to), os.Symlink(secrets, to))
 	}}
 	j := &Job{Cache: &Cache{Dir: t.TempDir()}}
-	_, err := room.packages(t, j, "x")
+	_, err := box.packages(t, j, "x")
 	if kept := glob(j.Cache.Dir, "*", "*"); err == nil || len(kept) > 0 {
 		t.Fatalf("error %v, and the cache has %v", err, kept)
 	}
@@ -172,11 +172,11 @@ func TestAnInstallerCannotHaveThePeerCopyItsSecrets(t *testing.T) {
 
 func TestTheCacheIsBoundedAndKeepsWhatIsUsed(t *testing.T) {
 	cache := &Cache{Dir: t.TempDir()}
-	room := &testRoom{dir: t.TempDir(), install: func(string) error { return nil }}
-	used, err := room.packages(t, &Job{Cache: cache}, "used")
+	box := &testSandbox{dir: t.TempDir(), install: func(string) error { return nil }}
+	used, err := box.packages(t, &Job{Cache: cache}, "used")
 	for i := 0; i < 2*maxUnused && err == nil; i++ {
 		j := &Job{Cache: cache}
-		_, err = room.packages(t, j, fmt.Sprint("x", i))
+		_, err = box.packages(t, j, fmt.Sprint("x", i))
 		cache.Release(j)
 	}
 	if n := len(glob(cache.Dir, "*", "*")); err != nil || n != maxUnused+2 || !exists(used) {
@@ -214,7 +214,7 @@ func TestASharedCondaEnvironmentIsUsed(t *testing.T) {
 	own := Interpreter{Version: "3.13", Path: installation(t, "3.13")}
 	j := &Job{Away: true, Have: []Interpreter{own}, Program: &ipc.Python{Version: "3.13", Executable: conda}}
 	for blind, want := range map[string]string{"": conda, prefix(conda): own.Path} {
-		in, err := j.choose(t.Context(), &testRoom{blind: blind}, ipc.CallersPython{}, "")
+		in, err := j.choose(t.Context(), &testSandbox{blind: blind}, ipc.CallersPython{}, "")
 		if err != nil || in.Path != want {
 			t.Errorf("workers that do not see %q get %s, %v", blind, in.Path, err)
 		}

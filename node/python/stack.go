@@ -12,9 +12,9 @@ import (
 
 // stack is an interpreter with the folders of packages that have been put over its own so far.
 type stack struct {
-	job  *Job
-	room Room
-	in   *Interpreter
+	job *Job
+	box Sandbox
+	in  *Interpreter
 	// like gives installers their directory and environment.
 	like Command
 	// installed is what "install.py list" would write with the layers.
@@ -25,7 +25,7 @@ type stack struct {
 
 // add puts a folder on top, with what is needed of p.
 func (st *stack) add(ctx context.Context, p *ipc.Packages) error {
-	dir, err := st.job.packages(ctx, st.room, st.in, p, st.like, st.installed)
+	dir, err := st.job.packages(ctx, st.box, st.in, p, st.like, st.installed)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (st *stack) try(ctx context.Context, what string, p *ipc.Packages) {
 	text := fmt.Sprintf("raygo: tasks at this peer run with the packages of %s, and without %s: %v",
 		st.in.Path, what, err)
 	for line := range strings.SplitSeq(text, "\n") {
-		st.room.Say(line)
+		st.box.Say(line)
 	}
 }
 

@@ -18,46 +18,46 @@ func (j *Job) Start(ctx context.Context, l *launch.Launcher, spec launch.Spec) (
 	if spec.Show, err = j.Needs(); err != nil {
 		return nil, err
 	}
-	visit, err := l.Visit(ctx, spec)
+	handle, err := l.OpenSandbox(ctx, spec)
 	if err != nil {
 		return nil, err
 	}
-	defer visit.Leave()
-	room := launchRoom{visit, l, spec}
-	c, err := j.Worker(ctx, room, spec.Program, spec.Dir, spec.Env)
+	defer handle.Leave()
+	box := launchSandbox{handle, l, spec}
+	c, err := j.Worker(ctx, box, spec.Program, spec.Dir, spec.Env)
 	if err != nil {
 		return nil, err
 	}
-	return room.start(ctx, c)
+	return box.start(ctx, c)
 }
 
-// launchRoom is the Room that a launcher gives a job.
-type launchRoom struct {
-	*launch.Visit
+// launchSandbox is the Sandbox that a launcher gives a job.
+type launchSandbox struct {
+	*launch.SandboxHandle
 	l    *launch.Launcher
 	spec launch.Spec
 }
 
-func (r launchRoom) start(ctx context.Context, c *Command) (*launch.Process, error) {
+func (box launchSandbox) start(ctx context.Context, c *Command) (*launch.Process, error) {
 	env, err := launch.OpenFile(envProgram)
 	if err != nil {
 		return nil, err
 	}
 	defer env.Close()
-	s := r.spec
+	s := box.spec
 	s.Program, s.Name, s.Args, s.Adjust = env, "env", c.Args, c.Adjust
 	s.Dir, s.Moved, s.Forks = c.Dir, c.Moved, c.Forks
 	s.Changed, s.ByEnv = c.Changed, true
-	return r.l.Start(ctx, s)
+	return box.l.Start(ctx, s)
 }
 
-// Run implements Room.
-func (r launchRoom) Run(ctx context.Context, c *Command) error {
-	r.spec.Memory, r.spec.Output, r.spec.OutputPart = 0, func(bool, []byte) {}, nil // these are meant for tasks
-	if r.spec.Own {
+// Run implements Sandbox.
+func (box launchSandbox) Run(ctx context.Context, c *Command) error {
+	box.spec.Memory, box.spec.Output, box.spec.OutputPart = 0, func(bool, []byte) {}, nil // these are meant for tasks
+	if box.spec.Own {
 		c = withPeersSettings(*c)
 	}
-	p, err := r.start(ctx, c)
+	p, err := box.start(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -69,5 +69,5 @@ func (r launchRoom) Run(ctx context.Context, c *Command) error {
 	return nil
 }
 
-// Say implements Room.
-func (r launchRoom) Say(text string) { r.spec.Output(true, []byte(text)) }
+// Say implements Sandbox.
+func (box launchSandbox) Say(text string) { box.spec.Output(true, []byte(text)) }

@@ -35,9 +35,9 @@ func FindUV() string {
 
 // provide has uv find or download a Python, with the rights of a worker. uv keeps it in the workers' home. The way to
 // ask for both in one command is an empty virtual environment.
-func (j *Job) provide(ctx context.Context, room Room, version string) (Interpreter, error) {
+func (j *Job) provide(ctx context.Context, box Sandbox, version string) (Interpreter, error) {
 	name := "install-python-" + hash(version)
-	dir := filepath.Join(room.Dir(), name)
+	dir := filepath.Join(box.Dir(), name)
 	unlock, err := j.Cache.lock(ctx, j, dir)
 	if err != nil {
 		return Interpreter{}, err
@@ -45,7 +45,7 @@ func (j *Job) provide(ctx context.Context, room Room, version string) (Interpret
 	defer unlock()
 	link := filepath.Join(dir, "bin", "python")
 	if !exists(link) {
-		err = j.unlessFailed(dir, func() error { return j.makeVenv(ctx, room, name, version) })
+		err = j.unlessFailed(dir, func() error { return j.makeVenv(ctx, box, name, version) })
 	}
 	if err != nil {
 		return Interpreter{}, fmt.Errorf("this peer lacks Python %s, and its uv cannot provide it: %w", version, err)
@@ -54,21 +54,21 @@ func (j *Job) provide(ctx context.Context, room Room, version string) (Interpret
 	return Interpreter{Version: version, Path: path}, err
 }
 
-func (j *Job) makeVenv(ctx context.Context, room Room, name, version string) error {
-	root, err := os.OpenRoot(room.Dir())
+func (j *Job) makeVenv(ctx context.Context, box Sandbox, name, version string) error {
+	root, err := os.OpenRoot(box.Dir())
 	if err != nil {
 		return err
 	}
 	defer root.Close()
-	err = errors.Join(root.RemoveAll(name), root.Mkdir(name, 0o700), bundle.Give(root, name, room.User()))
+	err = errors.Join(root.RemoveAll(name), root.Mkdir(name, 0o700), bundle.Give(root, name, box.User()))
 	if err != nil {
 		return err
 	}
 	ctx, cancel := withSetupTimeout(ctx, 0)
 	defer cancel()
-	room.Say("getting Python " + version + " from uv")
-	dir := filepath.Join(room.Dir(), name)
-	err = room.Run(ctx, &Command{
+	box.Say("getting Python " + version + " from uv")
+	dir := filepath.Join(box.Dir(), name)
+	err = box.Run(ctx, &Command{
 		Args: []string{j.UV, "venv", "--no-project", "--allow-existing", "--python=" + version, dir}, Dir: dir,
 		Adjust: func(map[string]string) {},
 	})

@@ -57,7 +57,7 @@ var messages = [...]func() msg.Message{
 	KindSaved:       func() msg.Message { return new(msg.Saved) },
 	KindGoodbye:     func() msg.Message { return new(msg.Goodbye) },
 	KindSurvey:      func() msg.Message { return new(msg.Survey) },
-	KindRoom:        func() msg.Message { return new(msg.Room) },
+	KindRoom:        func() msg.Message { return new(msg.Capacity) },
 	KindReserve:     func() msg.Message { return new(msg.Reserve) },
 	KindReserved:    func() msg.Message { return new(msg.Reserved) },
 	KindUnreserve:   func() msg.Message { return new(msg.Unreserve) },

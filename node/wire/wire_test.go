@@ -95,7 +95,7 @@ func samples() map[Kind]any {
 		KindCopyObject:  &msg.CopyObject{Source: source},
 		KindLeaving:     &msg.Leaving{},
 		KindSurvey:      &msg.Survey{Job: job, Round: 2, Patience: time.Second},
-		KindRoom: &msg.Room{
+		KindRoom: &msg.Capacity{
 			Job: job, Round: 2, Free: msg.Space{Amounts: map[string]raygo.Quantity{raygo.CPU: 1}},
 			Soon: msg.Space{GPUs: []raygo.Quantity{raygo.Unit, 0}},
 		},

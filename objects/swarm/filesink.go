@@ -18,6 +18,9 @@ type fileSink struct {
 	file *os.File
 }
 
+// FileSink writes a temporary file in dir, and Commit renames it to its CID.
+func FileSink(dir string, c cid.Cid) Sink { return &fileSink{dir: dir, cid: c} }
+
 func (k *fileSink) path() string { return filepath.Join(k.dir, k.cid.String()) }
 
 // here reports whether the file exists already. Unlike Open, it does not need the size.

@@ -18,6 +18,11 @@ type storeSink struct {
 	size  atomic.Uint64 // of the draft; 0 before there is one
 }
 
+// StoreSink writes an object into the store. The object is invisible until Commit.
+func StoreSink(s *objects.Store, id raygo.ObjectID) Sink {
+	return &storeSink{store: s, id: id, draft: s.Draft(id.Job())}
+}
+
 func (k *storeSink) Open(ctx context.Context, size uint64) error {
 	if have, ok := k.store.Has(k.id); ok {
 		if have != size {

@@ -140,8 +140,8 @@ func (b *bundle) kinds() int { return len(b.slot.demand.amounts) + min(1, len(b.
 
 // Survey answers an owner that plans a placement group. It says what is free now, counting leases as
 // free, and what will be free once the tasks younger than m.Patience have ended.
-func (x *Executor) Survey(m *msg.Survey) *msg.Room {
-	room := &msg.Room{Job: m.Job, Round: m.Round}
+func (x *Executor) Survey(m *msg.Survey) *msg.Capacity {
+	room := &msg.Capacity{Job: m.Job, Round: m.Round}
 	if x.draining {
 		return room
 	}

@@ -35,7 +35,7 @@ var kinds = []Entry{
 	&Actor{}, &ProgramEnded{},
 	&PlacementGroup{}, &PlaceBundles{}, &LoseBundles{}, &RemoveGroup{}, &SeeGroup{},
 	&Undefine{}, &Resume{}, &resumableProc{},
-	&Secure{}, &Visit{}, &visitingProc{},
+	&Secure{}, &ProxyAttach{}, &visitingProc{},
 }
 
 // shapes has the encoding of each kind of entry, at its index in kinds. kindOf finds that index by the

@@ -102,7 +102,7 @@ type Borrow struct {
 	// the driver's earlier attachments held. An owner may ignore it.
 	Resumes *Resumption `cbor:"4,keyasint,omitempty" joblog:"-"`
 	// Visits is set instead of Objects by a proxy of another job. An owner may ignore it.
-	Visits *Visit `cbor:"5,keyasint,omitempty" joblog:"-"`
+	Visits *ProxyAttach `cbor:"5,keyasint,omitempty" joblog:"-"`
 }
 
 // Release takes holds of a process away.

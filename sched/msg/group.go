@@ -78,7 +78,7 @@ func (*WatchGroup) effect()  {}
 func (*GroupSeen) event()    {}
 func (*JobBelongs) event()   {}
 
-// Survey is an owner's question to a peer how much room it has for bundles. The answer is a Room
+// Survey is an owner's question to a peer how much room it has for bundles. The answer is a Capacity
 // with the same Round.
 type Survey struct {
 	Job   raygo.JobID `cbor:"1,keyasint"`
@@ -87,8 +87,8 @@ type Survey struct {
 	Patience time.Duration `cbor:"3,keyasint,omitempty"`
 }
 
-// Room answers a Survey. It reserves nothing, so a later Reserve may still be refused.
-type Room struct {
+// Capacity answers a Survey. It reserves nothing, so a later Reserve may still be refused.
+type Capacity struct {
 	Job   raygo.JobID `cbor:"1,keyasint"`
 	Round uint64      `cbor:"2,keyasint"`
 	// Free is what is free now.
@@ -97,6 +97,11 @@ type Room struct {
 	// long-running task holds.
 	Soon Space `cbor:"4,keyasint"`
 }
+
+// Room is the former name of Capacity.
+//
+// Deprecated: use Capacity.
+type Room = Capacity
 
 // Space is some of one peer's resources.
 type Space struct {
@@ -140,7 +145,7 @@ type Reserved struct {
 type Unreserve Holding
 
 func (*Survey) message()    {}
-func (*Room) message()      {}
+func (*Capacity) message()  {}
 func (*Reserve) message()   {}
 func (*Reserved) message()  {}
 func (*Unreserve) message() {}

@@ -30,13 +30,19 @@ type Resumption struct {
 	Done bool `cbor:"2,keyasint,omitempty"`
 }
 
-// Visit has a proxy of another job attach in the name of a visitor: see job.Visit. ipc.Visit explains the fields.
-type Visit struct {
+// ProxyAttach has a proxy of another job attach in the name of a visitor: see job.ProxyAttach.
+// ipc.ProxyAttach explains the fields.
+type ProxyAttach struct {
 	Visitor raygo.ProcID `cbor:"1,keyasint"`
 	Actor   raygo.TaskID `cbor:"2,keyasint"`
 	Award   uint32       `cbor:"3,keyasint"`
 	Begins  bool         `cbor:"4,keyasint,omitempty"`
 }
+
+// Visit is the former name of ProxyAttach.
+//
+// Deprecated: use ProxyAttach.
+type Visit = ProxyAttach
 
 func (*ClassesReleased) event()   {}
 func (*ClassesReleased) message() {}

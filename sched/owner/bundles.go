@@ -149,7 +149,7 @@ func (h gangHost) Send(peer string, message msg.Message) {
 	}
 	switch m := message.(type) {
 	case *msg.Survey:
-		o.Gangs.Room(peer, g.exec.Survey(m))
+		o.Gangs.Capacity(peer, g.exec.Survey(m))
 	case *msg.Reserve:
 		o.here.Reserve(m)
 	case *msg.Unreserve:

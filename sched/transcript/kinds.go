@@ -42,7 +42,7 @@ var (
 		&msg.StreamTaken{}, &msg.StreamClose{}, &msg.FetchLost{}, &msg.Replicate{},
 		&msg.Notify{}, &msg.StreamState{}, &msg.Cancelled{}, &msg.Limits{},
 		&msg.Goodbye{}, &msg.Save{}, &msg.Saved{}, &msg.Vouch{},
-		&msg.Survey{}, &msg.Room{}, &msg.Reserve{}, &msg.Reserved{}, &msg.Unreserve{}, &msg.Fetched{},
+		&msg.Survey{}, &msg.Capacity{}, &msg.Reserve{}, &msg.Reserved{}, &msg.Unreserve{}, &msg.Fetched{},
 		&msg.ClassesReleased{},
 	)
 )
@@ -52,9 +52,18 @@ func named[T any](all ...T) map[string]reflect.Type {
 	m := make(map[string]reflect.Type, len(all))
 	for _, v := range all {
 		t := reflect.TypeOf(v).Elem()
-		m[lower(t.Name())] = t
+		m[kindName(t.Name())] = t
 	}
 	return m
+}
+
+// kindName returns the name that transcripts use for a type. A renamed type keeps the name that
+// released recordings have.
+func kindName(typeName string) string {
+	if typeName == "Capacity" {
+		return "room"
+	}
+	return lower(typeName)
 }
 
 // lower spells a Go name as transcripts do. Its first letter becomes small, so JobStarted is

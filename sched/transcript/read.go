@@ -87,7 +87,7 @@ func (p *parser) fields(v reflect.Value, depth int) error {
 		name := p.token()
 		i := fieldOf(v.Type(), name)
 		if i < 0 || !p.take('=') {
-			return fmt.Errorf("%s has no field %q", lower(v.Type().Name()), name)
+			return fmt.Errorf("%s has no field %q", kindName(v.Type().Name()), name)
 		}
 		if err := p.value(v.Field(i), depth+1); err != nil {
 			return fmt.Errorf("%s: %w", name, err)

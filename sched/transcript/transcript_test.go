@@ -32,7 +32,7 @@ func TestEveryKindHasAName(t *testing.T) {
 		for _, m := range marker.FindAllStringSubmatch(string(src), -1) {
 			found++
 			kinds := map[string]map[string]reflect.Type{"event": events, "message": messages}[m[2]]
-			if kinds[lower(m[1])] == nil {
+			if kinds[kindName(m[1])] == nil {
 				t.Errorf("msg.%s is missing in kinds.go", m[1])
 			}
 		}

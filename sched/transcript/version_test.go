@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/raygo/raygo/sched/msg"
 )
 
 func TestOnlyALaterVersionIsRefused(t *testing.T) {
@@ -17,5 +19,15 @@ func TestOnlyALaterVersionIsRefused(t *testing.T) {
 			err != nil && !refused {
 			t.Errorf("version %d: %v", version, err)
 		}
+	}
+}
+
+func TestARenamedTypeKeepsItsRecordedName(t *testing.T) {
+	const recorded = "room round=7"
+	if got := Text(&msg.Capacity{Round: 7}); got != recorded {
+		t.Errorf("written as %q, want %q", got, recorded)
+	}
+	if _, err := parseNamed(recorded, messages); err != nil {
+		t.Error(err)
 	}
 }

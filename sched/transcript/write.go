@@ -27,7 +27,7 @@ func Text(x any) string {
 
 // appendNamed writes a struct with its name: submit task=01/1/1.
 func appendNamed(b []byte, v reflect.Value) []byte {
-	return appendFields(append(b, lower(v.Type().Name())...), v, true)
+	return appendFields(append(b, kindName(v.Type().Name())...), v, true)
 }
 
 // appendFields writes the fields that are not empty. spaced says that something stands

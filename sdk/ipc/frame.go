@@ -81,7 +81,7 @@ const (
 
 	TypeForget   Type = 50 // both: class ID uint32; see longlived.go
 	TypeContinue Type = 51 // process: CBOR Continue
-	TypeVisit    Type = 52 // process: CBOR Visit; see visit.go
+	TypeVisit    Type = 52 // process: CBOR ProxyAttach; see dedup.go
 	TypeLogged   Type = 53 // peer: IDs; to a proxy, the answer to a Want with raygo.WantLogged
 	TypeArgument Type = 54 // process: IDs, just one; its Put follows, and only makes an argument for one call
 )

@@ -67,3 +67,12 @@ type JobRow struct {
 	// Breakdown is set if the Query asks for the Detail of this job by its job_id.
 	Breakdown *Breakdown `cbor:"75,keyasint,omitempty" json:"breakdown,omitempty"`
 }
+
+// A submission ID is the name that a client of Ray's Jobs API knows a job by. It is also the job's Name.
+const (
+	// SubmissionKey is the key of the ID in the job's Metadata.
+	SubmissionKey = "raygo.submission_id"
+	// SubmissionNamespace has a key for each ID that is taken. Its value is the ID of the job, a space, and the
+	// time in seconds since 1970.
+	SubmissionNamespace = "raygo.submissions"
+)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/dustin/go-humanize"
 	"github.com/jedib0t/go-pretty/v6/text"
@@ -109,3 +110,12 @@ func Int(n int) string {
 
 // Cut truncates line to width columns.
 func Cut(line string, width int) string { return text.Trim(line, width) }
+
+// Printable maps a character that cannot be printed to a space. With strings.Map, it keeps text
+// from another machine from sending control sequences to the terminal.
+func Printable(r rune) rune {
+	if unicode.IsPrint(r) {
+		return r
+	}
+	return ' '
+}

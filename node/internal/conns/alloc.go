@@ -11,9 +11,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// room is space in the job's shared-memory arena, in which a process writes an object. It is allocated under a
+// allocation is space in the job's shared-memory arena, in which a process writes an object. It is allocated under a
 // temporary ID, draft, because the object itself may already be here, on its way, or being written by another attempt.
-type room struct {
+type allocation struct {
 	draft raygo.ObjectID
 	size  uint64
 }
@@ -28,7 +28,7 @@ func (p *Proc) alloc(b []byte) error {
 		return p.bad("alloc of object %s of another job", id)
 	}
 	t := p.table
-	r := room{t.Store.Draft(id.Job()), size}
+	r := allocation{t.Store.Draft(id.Job()), size}
 	t.Loop.Turn(func() {
 		if last, ok := p.allocs[p.part]; ok && p.part.Task() == id.Task() {
 			t.Store.Written(last.draft) // results of a task are written one after another
@@ -51,7 +51,7 @@ func (p *Proc) alloc(b []byte) error {
 func (p *Proc) hasMemoryLimit() bool { return p.self != nil && p.self.HasMemoryLimit() }
 
 // allocLater allocates room in a goroutine, which may wait for memory, and then answers the process. The loop is held.
-func (p *Proc) allocLater(id raygo.ObjectID, r room) {
+func (p *Proc) allocLater(id raygo.ObjectID, r allocation) {
 	t := p.table
 	ctx, cancel := context.WithCancel(t.Loop.Context())
 	p.waiting[r.draft] = cancel
@@ -70,7 +70,7 @@ func (p *Proc) allocLater(id raygo.ObjectID, r room) {
 
 // allocated tells the process where its room is, or why it got none. The room is given back if the process has gone, or
 // already has room for that object. The loop is held.
-func (p *Proc) allocated(id raygo.ObjectID, r room, x objects.Extent, err error) {
+func (p *Proc) allocated(id raygo.ObjectID, r allocation, x objects.Extent, err error) {
 	if _, has := p.allocs[id]; err == nil && (has || p.gone) {
 		p.table.Store.Abort(r.draft)
 		err = fmt.Errorf("room to write it was given already: %w", objects.ErrExists)

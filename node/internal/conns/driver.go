@@ -50,5 +50,5 @@ func (p *Proc) Dismiss(why *raygo.Failure) {
 
 // ForgetObjects drops the process's pins and drafts, which go with the arena of its job.
 func (p *Proc) ForgetObjects() {
-	p.pins, p.allocs = map[raygo.ObjectID]int{}, map[raygo.ObjectID]room{}
+	p.pins, p.allocs = map[raygo.ObjectID]int{}, map[raygo.ObjectID]allocation{}
 }

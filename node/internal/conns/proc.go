@@ -100,7 +100,7 @@ type Proc struct {
 	// arena.
 	pins map[raygo.ObjectID]int
 	// allocs has the room that the process was given and has not sealed yet, by object.
-	allocs map[raygo.ObjectID]room
+	allocs map[raygo.ObjectID]allocation
 	// part is the object for which the process last asked for room.
 	part    raygo.ObjectID
 	waiting map[raygo.ObjectID]context.CancelFunc // requests for room that wait, by draft
@@ -157,7 +157,7 @@ func (t *Table) NewProc(c *ipc.Conn) *Proc {
 	p := &Proc{
 		table: t, conn: c, listing: make(chan struct{}, 1), classes: map[uint32]msg.ClassID{},
 		requests: map[uint32]bool{},
-		pins:     map[raygo.ObjectID]int{}, allocs: map[raygo.ObjectID]room{},
+		pins:     map[raygo.ObjectID]int{}, allocs: map[raygo.ObjectID]allocation{},
 		waiting: map[raygo.ObjectID]context.CancelFunc{}, keeps: map[uint32]bool{},
 		actorClasses: map[uint32]*raygo.Options{}, claims: map[raygo.ObjectID]func(){},
 		equal: equalValues{originals: map[fingerprint]*original{}, puts: map[raygo.ObjectID]*put{}},

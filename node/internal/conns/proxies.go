@@ -111,8 +111,8 @@ type jobPair struct{ job, caller raygo.JobID }
 type guest struct {
 	jobPair
 	users []string // of the job that calls: its present one, and any former one
-	// visitor is the ID in whose name the proxy calls, or zero: see ipc.Visit. Only the reader writes it, and holds the
-	// loop for that.
+	// visitor is the ID in whose name the proxy calls, or zero: see ipc.ProxyAttach.
+	// Only the reader writes it, and holds the loop for that.
 	visitor raygo.ProcID
 }
 
@@ -121,12 +121,12 @@ func (p *Proc) decodeVisit(b []byte) (msg.Event, error) {
 	if p.guest == nil {
 		return nil, p.bad("a visit by a process that is no proxy")
 	}
-	var v ipc.Visit
+	var v ipc.ProxyAttach
 	if err := ipc.Unmarshal(b, &v); err != nil {
 		return nil, err
 	}
 	p.table.Loop.Turn(func() { p.guest.visitor = v.Visitor })
-	return &msg.Borrow{Proc: p.id, Visits: new(msg.Visit(v))}, nil
+	return &msg.Borrow{Proc: p.id, Visits: new(msg.ProxyAttach(v))}, nil
 }
 
 // gave reports whether an ID is one of the process's own, or of the visitor in whose name it calls.

@@ -7,7 +7,7 @@
 //
 //	proxy.go       the life of a proxy
 //	host.go        its connection to the actor's job
-//	visit.go       calls of an actor with checkpoints, which count once
+//	dedup.go       calls of an actor with checkpoints, which count once
 //	arguments.go   a call on its way to the actor
 //	results.go     its results and items on their way back
 //	copier.go      the objects behind the refs in both

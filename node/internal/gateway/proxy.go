@@ -36,7 +36,7 @@ type proxy struct {
 	arrivals     uint64
 	hasSubmitted bool
 
-	visit
+	dedupState
 
 	// early is the last Credit for an unknown call. A generator's first Credit comes just before
 	// its Execute.

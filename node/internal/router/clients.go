@@ -111,7 +111,7 @@ func aboutJob(m msg.Message) raygo.JobID {
 // ofExecutor reports whether only a peer that runs tasks sends this kind of message.
 func ofExecutor(m msg.Message) bool {
 	switch m.(type) {
-	case *msg.Bid, *msg.Done, *msg.Yielded, *msg.Fetched, *msg.Room, *msg.Reserved:
+	case *msg.Bid, *msg.Done, *msg.Yielded, *msg.Fetched, *msg.Capacity, *msg.Reserved:
 		return true
 	}
 	return false

@@ -44,13 +44,13 @@ func (pool *Pool) startInWorkingDir(j *jobs.Job, spec launch.Spec) (*launch.Proc
 	if err != nil {
 		return nil, err
 	}
-	visit, err := pool.Launcher.Visit(ctx, spec)
+	handle, err := pool.Launcher.OpenSandbox(ctx, spec)
 	if err != nil {
 		return nil, err
 	}
-	defer visit.Leave()
+	defer handle.Leave()
 	j.Unpacking.Lock()
-	files, err := bundle.UnpackFile(archive, visit.Dir(), jobdir.Program, visit.User())
+	files, err := bundle.UnpackFile(archive, handle.Dir(), jobdir.Program, handle.User())
 	j.Unpacking.Unlock()
 	if err != nil {
 		return nil, fmt.Errorf("unpack the job's working directory: %w", err)

@@ -4,7 +4,7 @@
 // [Plan] lays bundles out over machines (plan.go, search.go). A [Placer] has the groups of one job that
 // wait, and talks to executors, the one on its own machine among them (placer.go):
 //
-//  1. It asks the peers that could hold a waiting bundle how much room they have (Survey, Room). One round
+//  1. It asks the peers that could hold a waiting bundle how much room they have (Survey, Capacity). One round
 //     serves many groups of the job. A group to be packed that fits this peer needs none (round.go).
 //  2. It plans each group on what is free, else on what will be free once short tasks have ended.
 //  3. It asks each peer of the plan for its bundles (Reserve). A peer that has to wait for tasks sets aside

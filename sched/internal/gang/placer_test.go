@@ -41,7 +41,7 @@ func TestAGroupIsPlacedOnlyWhenItsPeerHasReserved(t *testing.T) {
 	for _, refusal := range []string{"another job was quicker", ""} {
 		step.Now = step.Now.Add(pauseFirst * 4)
 		step.Fire()
-		p.Room("peer", &msg.Room{Round: host.survey.Round, Free: oneCPU, Soon: oneCPU})
+		p.Capacity("peer", &msg.Capacity{Round: host.survey.Round, Free: oneCPU, Soon: oneCPU})
 		p.Reserved("peer", &msg.Reserved{Holding: host.reserve.Holding, Refusal: refusal})
 		if host.placed != (refusal == "") {
 			t.Fatalf("after the refusal %q, placed is %t", refusal, host.placed)

@@ -144,8 +144,8 @@ func packsHere(w *want, here []Machine) bool {
 	return packs && firstTry && stays && w.options.Prefer == "" && Plan(w.options, w.at, here) != nil
 }
 
-// Room takes a peer's answer to a survey.
-func (p *Placer) Room(peer string, m *msg.Room) {
+// Capacity takes a peer's answer to a survey.
+func (p *Placer) Capacity(peer string, m *msg.Capacity) {
 	r := p.round
 	if r == nil || r.number != m.Round {
 		return

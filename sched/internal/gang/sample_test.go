@@ -48,11 +48,11 @@ func (h *fullCluster) run(p *Placer, d time.Duration) {
 		surveys := h.surveys
 		h.surveys = map[string]uint64{}
 		for peer, round := range surveys {
-			room := &msg.Room{Round: round}
+			room := &msg.Capacity{Round: round}
 			if peer == h.free {
 				room.Free, room.Soon = oneCPU, oneCPU
 			}
-			p.Room(peer, room)
+			p.Capacity(peer, room)
 		}
 	}
 }

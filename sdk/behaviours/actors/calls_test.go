@@ -131,10 +131,10 @@ func TestAMethodThatYields(t *testing.T) {
 func TestMaxConcurrency(t *testing.T) {
 	simulate(t, func(ctx context.Context, _ *simnet.Cluster, there raygo.Option) {
 		for _, n := range []int{1, 3} {
-			room := NewRoom.Options(there, raygo.MaxConcurrency(n)).Remote(ctx, "")
+			gauge := NewCallGauge.Options(there, raygo.MaxConcurrency(n)).Remote(ctx, "")
 			var stays []raygo.Ref[int]
 			for range 9 {
-				stays = append(stays, Stay.Remote(ctx, room, time.Second))
+				stays = append(stays, Stay.Remote(ctx, gauge, time.Second))
 			}
 			most, err := raygo.GetAll(ctx, stays)
 			if err != nil || slices.Max(most) != n {
@@ -167,20 +167,20 @@ func TestResourcesAreHeldForLife(t *testing.T) {
 func TestAnOrderlyEndClosesAndKillDoesNot(t *testing.T) {
 	dropped, killed := filepath.Join(t.TempDir(), "dropped"), filepath.Join(t.TempDir(), "killed")
 	simulate(t, func(ctx context.Context, c *simnet.Cluster, there raygo.Option) {
-		room := NewRoom.Options(there).Remote(ctx, dropped)
-		last := Stay.Remote(ctx, room, 5*time.Second)
-		raygo.Release(room)
+		gauge := NewCallGauge.Options(there).Remote(ctx, dropped)
+		last := Stay.Remote(ctx, gauge, 5*time.Second)
+		raygo.Release(gauge)
 		want(ctx, t, last, 1)
-		fails(ctx, t, Stay.Remote(ctx, room, 0), raygo.ErrObjectFreed)
+		fails(ctx, t, Stay.Remote(ctx, gauge, 0), raygo.ErrObjectFreed)
 
-		room = NewRoom.Options(there, raygo.MaxRestarts(-1)).Remote(ctx, killed)
-		last = Stay.Remote(ctx, room, time.Hour)
+		gauge = NewCallGauge.Options(there, raygo.MaxRestarts(-1)).Remote(ctx, killed)
+		last = Stay.Remote(ctx, gauge, time.Hour)
 		c.Advance(time.Second)
-		if err := errors.Join(raygo.Kill(ctx, room), raygo.Kill(ctx, room)); err != nil {
+		if err := errors.Join(raygo.Kill(ctx, gauge), raygo.Kill(ctx, gauge)); err != nil {
 			t.Fatal(err)
 		}
 		fails(ctx, t, last, raygo.ErrActorDied, "killed")
-		fails(ctx, t, Stay.Remote(ctx, room, 0), raygo.ErrActorDied, "killed")
+		fails(ctx, t, Stay.Remote(ctx, gauge, 0), raygo.ErrActorDied, "killed")
 		c.Advance(5 * time.Second)
 		if !exists(dropped) || exists(killed) {
 			t.Errorf("closed: the dropped one %v, the killed one %v", exists(dropped), exists(killed))
@@ -204,7 +204,8 @@ func TestNames(t *testing.T) {
 			}
 			fails(ctx, t, Add.Remote(ctx, second, 1), raygo.ErrNameTaken, "hits")
 			want(ctx, t, Add.Remote(ctx, named.Options(raygo.GetIfExists()).Remote(ctx, 30), 1), 12)
-			if _, err := raygo.GetActor[*Room](ctx, "hits"); err == nil || !strings.Contains(err.Error(), "Counter") {
+			_, err := raygo.GetActor[*CallGauge](ctx, "hits")
+			if err == nil || !strings.Contains(err.Error(), "Counter") {
 				t.Errorf("as another type: %v", err)
 			}
 

@@ -62,9 +62,9 @@ func TestRealProcesses(t *testing.T) {
 		dir := t.TempDir()
 		dropped, left, killed := filepath.Join(dir, "dropped"), filepath.Join(dir, "left"), filepath.Join(dir, "killed")
 		ctx, session := c.Peer(0).Session(t, raygo.CleanupTime(time.Minute))
-		stays, dies := NewRoom.Options(there).Remote(ctx, left), NewRoom.Remote(ctx, killed)
-		for _, room := range []raygo.Actor[*Room]{stays, dies, NewRoom.Remote(ctx, dropped)} {
-			want(ctx, t, Stay.Remote(ctx, room, 0), 1)
+		stays, dies := NewCallGauge.Options(there).Remote(ctx, left), NewCallGauge.Remote(ctx, killed)
+		for _, gauge := range []raygo.Actor[*CallGauge]{stays, dies, NewCallGauge.Remote(ctx, dropped)} {
+			want(ctx, t, Stay.Remote(ctx, gauge, 0), 1)
 		}
 		if err := raygo.Kill(ctx, dies); err != nil {
 			t.Fatal(err)

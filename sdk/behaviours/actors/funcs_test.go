@@ -148,8 +148,8 @@ func addByNameFn(ctx context.Context, name string) (int, error) {
 	return raygo.Get(ctx, Add.Remote(ctx, c, 1))
 }
 
-// Room counts how many calls are in it at once. When it is closed, it leaves a file.
-type Room struct {
+// CallGauge counts how many calls are in it at once. When it is closed, it leaves a file.
+type CallGauge struct {
 	actorCtx context.Context
 	closed   string
 
@@ -158,15 +158,15 @@ type Room struct {
 }
 
 var (
-	NewRoom = raygo.Actor1(newRoom)
-	Stay    = raygo.Method1((*Room).Stay)
+	NewCallGauge = raygo.Actor1(newCallGauge)
+	Stay         = raygo.Method1((*CallGauge).Stay)
 )
 
-func newRoom(ctx context.Context, closed string) (*Room, error) {
-	return &Room{actorCtx: ctx, closed: closed}, nil
+func newCallGauge(ctx context.Context, closed string) (*CallGauge, error) {
+	return &CallGauge{actorCtx: ctx, closed: closed}, nil
 }
 
-func (r *Room) Stay(ctx context.Context, d time.Duration) (int, error) {
+func (r *CallGauge) Stay(ctx context.Context, d time.Duration) (int, error) {
 	r.mu.Lock()
 	r.now++
 	r.most = max(r.most, r.now)
@@ -178,7 +178,7 @@ func (r *Room) Stay(ctx context.Context, d time.Duration) (int, error) {
 	return r.most, errors.Join(err, r.actorCtx.Err())
 }
 
-func (r *Room) Close() error {
+func (r *CallGauge) Close() error {
 	<-r.actorCtx.Done()
 	return os.WriteFile(r.closed, nil, 0o600)
 }

@@ -27,7 +27,7 @@ func pythonWorker(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut 
 	if err != nil {
 		return nil, err
 	}
-	r := &room{dir: dir, env: environment(spec.Env), errOut: errOut}
+	r := &replaySandbox{dir: dir, env: environment(spec.Env), errOut: errOut}
 	job := &python.Job{
 		Program: spec.Python, Args: spec.Command, Away: !spec.Python.Local, UV: python.FindUV(),
 		Cache:   &python.Cache{Dir: filepath.Join(dir, "cache")},
@@ -46,9 +46,9 @@ func pythonWorker(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut 
 	return r.command(ctx, c), nil
 }
 
-// room is the python.Room, or place where workers run, of a replay. It has no isolation: a replay
+// replaySandbox is the python.Sandbox of a replay. It has no isolation: a replay
 // runs with the user's own rights.
-type room struct {
+type replaySandbox struct {
 	// dir is the temporary directory for the worker's files.
 	dir string
 	// env is the environment of each command, before the command's own adjustments.
@@ -56,16 +56,16 @@ type room struct {
 	errOut io.Writer
 }
 
-func (r *room) Dir() string     { return r.dir }
-func (r *room) User() int       { return -1 }
-func (r *room) Say(text string) { fmt.Fprintln(r.errOut, "raygo:", text) }
+func (r *replaySandbox) Dir() string     { return r.dir }
+func (r *replaySandbox) User() int       { return -1 }
+func (r *replaySandbox) Say(text string) { fmt.Fprintln(r.errOut, "raygo:", text) }
 
-func (r *room) Sees(dir string) bool {
+func (r *replaySandbox) Sees(dir string) bool {
 	_, err := os.Stat(dir)
 	return err == nil
 }
 
-func (r *room) Run(ctx context.Context, c *python.Command) error {
+func (r *replaySandbox) Run(ctx context.Context, c *python.Command) error {
 	if out, err := r.command(ctx, c).CombinedOutput(); err != nil {
 		return fmt.Errorf("%w:\n%s", err, out)
 	}
@@ -74,7 +74,7 @@ func (r *room) Run(ctx context.Context, c *python.Command) error {
 
 // command converts c into a process. It runs through env(1), so that the program is looked up on
 // the command's PATH and not on ours.
-func (r *room) command(ctx context.Context, c *python.Command) *exec.Cmd {
+func (r *replaySandbox) command(ctx context.Context, c *python.Command) *exec.Cmd {
 	vars := map[string]string{}
 	for _, kv := range r.env {
 		name, value, _ := strings.Cut(kv, "=")

@@ -224,7 +224,7 @@ func Decide(now time.Time, c *Cluster) Plan {
 		case m.Peer == "":
 			d.expect(m.Pool)
 		case m.Present && m.Free != nil:
-			d.room = append(d.room, room{maps.Clone(m.Free), msg.LabelsOf(m.Peer, m.Labels), true})
+			d.capacities = append(d.capacities, capacity{maps.Clone(m.Free), msg.LabelsOf(m.Peer, m.Labels), true})
 		}
 	}
 	for pool := range c.Pools {
@@ -249,8 +249,8 @@ type decision struct {
 	count int
 	// used counts those machines by pool, and starting counts those of them that have not joined.
 	used, starting []int
-	// room has what is still free on each machine that takes tasks, or that is expected and of known size.
-	room []room
+	// capacities has what is still free on each machine that takes tasks, or that is expected and of known size.
+	capacities []capacity
 	// cutOff is what Cluster.CutOff reports.
 	cutOff bool
 	// probing says that a machine of unknown size is on its way. No other of unknown size is added for demand
@@ -258,9 +258,9 @@ type decision struct {
 	probing bool
 }
 
-// room is the resources that are still free on one machine, with the labels that decide which tasks
+// capacity is the resources that are still free on one machine, with the labels that decide which tasks
 // may use them.
-type room struct {
+type capacity struct {
 	free   Resources
 	labels Labels
 	// present says that the machine has joined, and is not merely expected.
@@ -326,7 +326,7 @@ func (d *decision) add(pool int, kept bool) {
 func (d *decision) expect(pool int) {
 	d.starting[pool]++
 	if offer := d.Pools[pool].Offer; offer != nil {
-		d.room = append(d.room, room{maps.Clone(offer), d.Pools[pool].nextLabels(), false})
+		d.capacities = append(d.capacities, capacity{maps.Clone(offer), d.Pools[pool].nextLabels(), false})
 	} else if d.Pools[pool].Failures == 0 { // others do not wait for one that will probably fail again
 		d.probing = true
 	}
@@ -340,9 +340,9 @@ func (d *decision) serve(demand Demand) {
 	if demand.Apart {
 		perMachine = 1
 	}
-	for _, room := range d.room {
-		if matches(selector, room.labels) && (!demand.Apart && !demand.Beyond || !room.present) {
-			left -= take(room.free, demand.Shape, min(left, perMachine))
+	for _, spare := range d.capacities {
+		if matches(selector, spare.labels) && (!demand.Apart && !demand.Beyond || !spare.present) {
+			left -= take(spare.free, demand.Shape, min(left, perMachine))
 		}
 	}
 	possible := false
@@ -356,7 +356,7 @@ func (d *decision) serve(demand Demand) {
 		}
 		for left > 0 && d.mayAdd(pool) {
 			d.add(pool, false)
-			left -= take(d.room[len(d.room)-1].free, demand.Shape, min(left, perMachine))
+			left -= take(d.capacities[len(d.capacities)-1].free, demand.Shape, min(left, perMachine))
 		}
 	}
 	for pool := range d.Pools {

@@ -13,16 +13,16 @@ func Shortfall(request *ipc.Capacity, peers []ipc.NodeRow) []Demand {
 	if request == nil {
 		return nil
 	}
-	var rooms []room
+	var machines []capacity
 	for i := range peers {
 		if p := &peers[i]; p.Alive && p.Total != nil {
-			rooms = append(rooms, room{free: maps.Clone(p.Total), labels: msg.LabelsOf(p.PeerID, p.Labels)})
+			machines = append(machines, capacity{free: maps.Clone(p.Total), labels: msg.LabelsOf(p.PeerID, p.Labels)})
 		}
 	}
 	var lacking []Demand
 	for _, b := range request.Bundles {
 		left := max(b.Count, 0)
-		for _, r := range rooms {
+		for _, r := range machines {
 			if matches(b.Selector, r.labels) {
 				left -= take(r.free, b.Shape, left)
 			}

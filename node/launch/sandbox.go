@@ -13,10 +13,10 @@ import (
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
-// room holds the workers of one job: its cell, and its directory.
-type room struct {
+// sandbox holds the workers of one job: its cell, and its directory.
+type sandbox struct {
 	job raygo.JobID
-	// temporary is a directory that goes with the room.
+	// temporary is a directory that goes with the sandbox.
 	temporary string
 	tier      Tier
 	user      int           // of the workers; cell.Same for the peer's
@@ -28,13 +28,13 @@ type room struct {
 	show      []string      // what they may read all the same
 	// landlock says that Landlock denies what is hidden, rather than mounts.
 	landlock bool
-	// plan is what the room's cell was opened with. A script's cell gets the same.
+	// plan is what the sandbox's cell was opened with. A script's cell gets the same.
 	plan cell.Plan
 	cell *cell.Cell
-	// socket is the path of the room's socket. If it is empty, socketErr may say why. Workers run all the same.
+	// socket is the path of the sandbox's socket. If it is empty, socketErr may say why. Workers run all the same.
 	socket    string
 	socketErr error
-	// err is why the room could not be set up. cell is nil then.
+	// err is why the sandbox could not be set up. cell is nil then.
 	err error
 
 	// Launcher.mu guards the rest.
@@ -42,47 +42,47 @@ type room struct {
 	over    bool // the job has ended
 }
 
-// enter finds the room of a worker's job, or makes it, and counts the worker in.
-func (l *Launcher) enter(ctx context.Context, s *Spec) (*room, error) {
+// enter finds the sandbox of a worker's job, or makes it, and counts the worker in.
+func (l *Launcher) enter(ctx context.Context, s *Spec) (*sandbox, error) {
 	l.mu.Lock()
-	r := l.rooms[s.Job]
-	fresh := r == nil
+	box := l.sandboxes[s.Job]
+	fresh := box == nil
 	if fresh {
 		l.serial++
-		r = &room{
+		box = &sandbox{
 			job: s.Job, tier: l.TierOf(s), user: cell.Same, ready: make(chan struct{}),
 			temporary: filepath.Join(l.dir.path, fmt.Sprint(l.serial)),
 		}
-		if r.tier == TierUser {
-			r.user = l.userFor(s.Job)
+		if box.tier == TierUser {
+			box.user = l.userFor(s.Job)
 		}
-		l.rooms[s.Job] = r
+		l.sandboxes[s.Job] = box
 		l.watchers.Add(1)
 	}
-	r.workers++
+	box.workers++
 	l.mu.Unlock()
 	if fresh {
-		r.cell, r.err = l.furnish(ctx, r, s)
-		if r.err == nil && s.Serve != nil {
-			r.socket, r.socketErr = l.openSocket(r, s.Serve)
+		box.cell, box.err = l.furnish(ctx, box, s)
+		if box.err == nil && s.Serve != nil {
+			box.socket, box.socketErr = l.openSocket(box, s.Serve)
 		}
-		if r.socketErr != nil {
-			l.log.Warn("processes that tasks start cannot join their job", "job", r.job, "err", r.socketErr)
+		if box.socketErr != nil {
+			l.log.Warn("processes that tasks start cannot join their job", "job", box.job, "err", box.socketErr)
 		}
-		close(r.ready)
-		go l.clear(r)
+		close(box.ready)
+		go l.clear(box)
 	}
 	select {
-	case <-r.ready:
+	case <-box.ready:
 	case <-ctx.Done():
-		l.leave(r)
+		l.leave(box)
 		return nil, ctx.Err()
 	}
-	if r.err != nil {
-		l.leave(r)
-		return nil, r.err
+	if box.err != nil {
+		l.leave(box)
+		return nil, box.err
 	}
-	return r, nil
+	return box, nil
 }
 
 // userFor draws a user that no other job here has. l.mu is held.
@@ -94,8 +94,8 @@ func (l *Launcher) userFor(job raygo.JobID) int {
 	n := int(binary.BigEndian.Uint32(job[:]) >> 1)
 	for try := range from.count {
 		user, taken := from.first+(n+try)%from.count, false
-		for _, r := range l.rooms {
-			taken = taken || r.user == user
+		for _, box := range l.sandboxes {
+			taken = taken || box.user == user
 		}
 		if !taken {
 			return user
@@ -104,14 +104,14 @@ func (l *Launcher) userFor(job raygo.JobID) int {
 	return from.first // there are more jobs than users
 }
 
-// furnish makes the room's directories and its cell.
-func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, error) {
-	if err := l.makeDirs(r, s); err != nil {
+// furnish makes the sandbox's directories and its cell.
+func (l *Launcher) furnish(ctx context.Context, box *sandbox, s *Spec) (*cell.Cell, error) {
+	if err := l.makeDirs(box, s); err != nil {
 		return nil, err
 	}
-	r.plan = l.plan(r, s)
-	r.landlock = !l.report.Namespaces && len(r.plan.Hide) > 0 && r.plan.Landlock > 0
-	return l.openCell(ctx, r.plan)
+	box.plan = l.plan(box, s)
+	box.landlock = !l.report.Namespaces && len(box.plan.Hide) > 0 && box.plan.Landlock > 0
+	return l.openCell(ctx, box.plan)
 }
 
 // kindFor chooses the namespaces of a cell. Programs name files, locks and shared memory by their process ID, so a job
@@ -199,14 +199,14 @@ func (l *Launcher) renewSpare(kind cell.Kind) error {
 	return err
 }
 
-// leave counts a worker out. The last one of a job that has ended closes its room.
-func (l *Launcher) leave(r *room) {
+// leave counts a worker out. The last one of a job that has ended closes its sandbox.
+func (l *Launcher) leave(box *sandbox) {
 	l.mu.Lock()
-	r.workers--
-	end := r.over && r.workers == 0
+	box.workers--
+	end := box.over && box.workers == 0
 	l.mu.Unlock()
 	if end {
-		r.end()
+		box.end()
 	}
 }
 
@@ -214,49 +214,49 @@ func (l *Launcher) leave(r *room) {
 // not wait.
 func (l *Launcher) EndJob(job raygo.JobID) {
 	l.mu.Lock()
-	r := l.rooms[job]
-	end := r != nil && r.workers == 0
-	if r != nil {
-		r.over = true
+	box := l.sandboxes[job]
+	end := box != nil && box.workers == 0
+	if box != nil {
+		box.over = true
 	}
 	l.mu.Unlock()
 	if end {
-		r.end()
+		box.end()
 	}
 }
 
-// end waits until the room is set up, then kills all its processes.
-func (r *room) end() {
-	<-r.ready
-	if r.cell != nil {
-		r.cell.End()
+// end waits until the sandbox is set up, then kills all its processes.
+func (box *sandbox) end() {
+	<-box.ready
+	if box.cell != nil {
+		box.cell.End()
 	}
 }
 
-// clear waits for a room's cell to end, then removes the room.
-func (l *Launcher) clear(r *room) {
+// clear waits for a sandbox's cell to end, then removes the sandbox.
+func (l *Launcher) clear(box *sandbox) {
 	defer l.watchers.Done()
-	if r.cell != nil {
-		<-r.cell.Done()
+	if box.cell != nil {
+		<-box.cell.Done()
 	}
-	l.forget(r)
-	l.templates.forgetRoom(r)
+	l.forget(box)
+	l.templates.forgetSandbox(box)
 	if l.cfg.Groups != nil {
 		l.cfg.Groups.Sweep() // processes that workers left behind have kept their groups until now
 	}
-	if err := r.removeDirs(); err != nil {
-		l.log.Warn("cannot remove the temporary directory of a job", "job", r.job, "err", err)
+	if err := box.removeDirs(); err != nil {
+		l.log.Warn("cannot remove the temporary directory of a job", "job", box.job, "err", err)
 	}
 }
 
 // IsWorker reports whether a process is a worker of any peer, or a descendant of one.
 func IsWorker(pid int) (bool, error) { return cell.Holds(pid) }
 
-// forget unregisters a room, so that the job's next worker gets a new one.
-func (l *Launcher) forget(r *room) {
+// forget unregisters a sandbox, so that the job's next worker gets a new one.
+func (l *Launcher) forget(box *sandbox) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.rooms[r.job] == r {
-		delete(l.rooms, r.job)
+	if l.sandboxes[box.job] == box {
+		delete(l.sandboxes, box.job)
 	}
 }

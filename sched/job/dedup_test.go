@@ -29,8 +29,8 @@ func newVisitedCounter(t *testing.T) *visitedCounter {
 // attach makes a new guest, which sends all calls again that are not forgotten.
 func (c *visitedCounter) attach() {
 	c.guest++
-	visit := msg.Visit{Visitor: visitor, Actor: c.actor, Award: c.award, Begins: c.guest == 2}
-	c.do(&Join{Proc: c.guest, Peer: "guest"}, &Visit{c.guest, visit})
+	visit := msg.ProxyAttach{Visitor: visitor, Actor: c.actor, Award: c.award, Begins: c.guest == 2}
+	c.do(&Join{Proc: c.guest, Peer: "guest"}, &ProxyAttach{c.guest, visit})
 	for _, id := range c.calls[c.forgotten:] {
 		c.submit(id)
 	}
@@ -96,7 +96,7 @@ func TestOnlyTheLatestIncarnationOfAProxyActsForItsVisitor(t *testing.T) {
 	c.award++
 	c.attach()
 	const late = 99
-	c.do(&Join{Proc: late, Peer: "guest"}, &Visit{late, msg.Visit{Visitor: visitor, Actor: c.actor}})
+	c.do(&Join{Proc: late, Peer: "guest"}, &ProxyAttach{late, msg.ProxyAttach{Visitor: visitor, Actor: c.actor}})
 	for _, stale := range []raygo.ProcID{earlier, late} {
 		c.do(&Release{Proc: stale, Objects: result, ForJob: true})
 		again := raygo.NewTaskID(c.s.ID, visitor, 7)
@@ -116,7 +116,7 @@ func TestAVisitorThatWasGivenUpDoesNotComeBack(t *testing.T) {
 	c.work(false)
 	const next = 99
 	c.do(&PeerLost{Peer: "guest"}, &Leave{Proc: visitor},
-		&Join{Proc: next, Peer: "guest"}, &Visit{next, msg.Visit{Visitor: visitor, Actor: c.actor}})
+		&Join{Proc: next, Peer: "guest"}, &ProxyAttach{next, msg.ProxyAttach{Visitor: visitor, Actor: c.actor}})
 	if c.s.Visitors() != 0 || c.s.Object(c.calls[0].Object(0)) != nil || c.s.MayGive(next, c.calls[0]) {
 		t.Error("the job has the visitor or its result")
 	}

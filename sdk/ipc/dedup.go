@@ -5,7 +5,7 @@ import raygo "github.com/raygo/raygo"
 // A proxy makes each call of an actor with checkpoints count once, although it may have to send it again. Only
 // proxies use these frames. Between a proxy and the actor's job:
 //
-//  1. Its first frames are a Visit, and a Want of its receipt (raygo.Receipt). The value of that is a
+//  1. Its first frames are a ProxyAttach, and a Want of its receipt (raygo.Receipt). The value of that is a
 //     raygo.VisitState. If the receipt fails, there is no visitor, and the proxy sends no call twice.
 //  2. It submits each call under an ID of the visitor, which is the same each time. The job answers a call that
 //     it has already with the result of that.
@@ -16,8 +16,8 @@ import raygo "github.com/raygo/raygo"
 //  1. Its checkpoint names the visitor. From then on the job sends an interrupted call to the next incarnation.
 //  2. It sends a Want with raygo.WantLogged for each call's result. The answer to that is a Logged frame.
 
-// Visit has a proxy attach to an actor's job in the name of a visitor.
-type Visit struct {
+// ProxyAttach has a proxy attach to an actor's job in the name of a visitor.
+type ProxyAttach struct {
 	// Visitor is the ID that the proxy has drawn for its visitor.
 	Visitor raygo.ProcID `cbor:"1,keyasint"`
 	// Actor is the actor that the proxy calls.
@@ -27,3 +27,8 @@ type Visit struct {
 	// Begins asks the job to make the visitor. Without it, the job must have that already.
 	Begins bool `cbor:"4,keyasint,omitempty"`
 }
+
+// Visit is the former name of ProxyAttach.
+//
+// Deprecated: use ProxyAttach.
+type Visit = ProxyAttach

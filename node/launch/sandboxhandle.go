@@ -11,14 +11,19 @@ import (
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
-// Visit keeps a job's room open, so that the caller can put files there for the workers.
-type Visit struct {
-	l    *Launcher
-	room *room
+// SandboxHandle keeps a job's sandbox open, so that the caller can put files there for the workers.
+type SandboxHandle struct {
+	l       *Launcher
+	sandbox *sandbox
 }
 
-// Visit opens the room of the job of s. The room stays until Leave.
-func (l *Launcher) Visit(ctx context.Context, s Spec) (*Visit, error) {
+// Visit is the former name of SandboxHandle.
+//
+// Deprecated: use SandboxHandle.
+type Visit = SandboxHandle
+
+// OpenSandbox opens the sandbox of the job of s. The sandbox stays until Leave.
+func (l *Launcher) OpenSandbox(ctx context.Context, s Spec) (*SandboxHandle, error) {
 	l.mu.Lock()
 	if l.stopping {
 		l.mu.Unlock()
@@ -27,24 +32,31 @@ func (l *Launcher) Visit(ctx context.Context, s Spec) (*Visit, error) {
 	l.starting.Add(1)
 	l.mu.Unlock()
 	defer l.starting.Done()
-	r, err := l.enter(ctx, &s)
+	box, err := l.enter(ctx, &s)
 	if err != nil {
 		return nil, err
 	}
-	return &Visit{l, r}, nil
+	return &SandboxHandle{l, box}, nil
 }
 
-// Leave ends the visit.
-func (v *Visit) Leave() { v.l.leave(v.room) }
+// Visit is the former name of OpenSandbox.
+//
+// Deprecated: use OpenSandbox.
+func (l *Launcher) Visit(ctx context.Context, s Spec) (*SandboxHandle, error) {
+	return l.OpenSandbox(ctx, s)
+}
+
+// Leave releases the handle.
+func (h *SandboxHandle) Leave() { h.l.leave(h.sandbox) }
 
 // Dir is the job's directory, which its workers see. Package jobdir says what stays of it.
-func (v *Visit) Dir() string { return v.room.dir }
+func (h *SandboxHandle) Dir() string { return h.sandbox.dir }
 
 // User is the workers' user and group ID. As for os.Chown, -1 means no change from the peer's.
-func (v *Visit) User() int { return v.room.user }
+func (h *SandboxHandle) User() int { return h.sandbox.user }
 
 // Sees reports whether the job's workers can enter a directory, or reach a file.
-func (v *Visit) Sees(path string) bool {
+func (h *SandboxHandle) Sees(path string) bool {
 	st, err := os.Stat(path)
 	if err != nil {
 		return false
@@ -53,11 +65,11 @@ func (v *Visit) Sees(path string) bool {
 	if !st.IsDir() {
 		dir = filepath.Dir(path)
 	}
-	r := v.room
-	if within(dir, r.show) {
-		return r.user == cell.Same || v.l.CanShow(dir)
+	box := h.sandbox
+	if within(dir, box.show) {
+		return box.user == cell.Same || h.l.CanShow(dir)
 	}
-	return !r.covers(path) && (r.user == cell.Same || passable(dir))
+	return !box.covers(path) && (box.user == cell.Same || passable(dir))
 }
 
 // CanShow reports whether Spec.Show makes a directory readable for the workers of any job. That

@@ -10,16 +10,16 @@ import (
 // without checkpoints.
 const maxVisitors = 1 << 14
 
-// visit applies a proxy's Visit, if its actor has checkpoints. The proxy learns from its receipt
+// visit applies a ProxyAttach, if its actor has checkpoints. The proxy learns from its receipt
 // whether it has a visitor.
-func (o *Owner) visit(guest raygo.ProcID, v *msg.Visit) {
+func (o *Owner) visit(guest raygo.ProcID, v *msg.ProxyAttach) {
 	a := o.State.Actor(v.Actor)
 	switch {
 	case v.Begins && !a.Saves():
 	case v.Begins && o.State.Visitors() >= maxVisitors:
 		o.g.pastBound++
 	default:
-		o.Apply(&job.Visit{Proc: guest, Visit: *v})
+		o.Apply(&job.ProxyAttach{Proc: guest, Visit: *v})
 		if a != nil {
 			o.actor(a).holdValuesUntilCommit() // The next owner must know of every visitor that a proxy relies on.
 		}

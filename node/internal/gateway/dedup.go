@@ -26,8 +26,9 @@ const (
 	retriesRound = 1 << 14
 )
 
-// visit is how a proxy stands to an actor with checkpoints: see ipc.Visit. It is zero for other actors.
-type visit struct {
+// dedupState lets a proxy resend calls to an actor with checkpoints without running them twice: see
+// ipc.ProxyAttach. It is zero for other actors.
+type dedupState struct {
 	// visitor is the ID under which the host remembers the calls. The proxy's checkpoint has it too.
 	visitor raygo.ProcID
 	// lasts says that the actor can outlive its program, and so is worth waiting for.
@@ -41,10 +42,10 @@ type visit struct {
 }
 
 // visiting reports whether the host remembers the proxy's calls.
-func (v *visit) visiting() bool { return v.visitor != 0 && !v.expired }
+func (v *dedupState) visiting() bool { return v.visitor != 0 && !v.expired }
 
 // checkpoint encodes what the proxy's next incarnation needs.
-func (v *visit) checkpoint() []byte {
+func (v *dedupState) checkpoint() []byte {
 	state := raygo.VisitOpen
 	if v.lasts {
 		state = raygo.VisitLasting
@@ -53,7 +54,7 @@ func (v *visit) checkpoint() []byte {
 }
 
 // restore reads what checkpoint has written.
-func (v *visit) restore(b []byte) {
+func (v *dedupState) restore(b []byte) {
 	if len(b) == 9 {
 		v.lasts, v.visitor = raygo.VisitState(b[0]) == raygo.VisitLasting, raygo.ProcID(binary.BigEndian.Uint64(b[1:]))
 	}
@@ -72,7 +73,7 @@ func (p *proxy) greet(ctx context.Context, host *session) error {
 	if !begins && !p.visiting() {
 		return nil
 	}
-	v := ipc.Visit{Visitor: p.visitor, Actor: p.actor, Award: p.creation.Award, Begins: begins}
+	v := ipc.ProxyAttach{Visitor: p.visitor, Actor: p.actor, Award: p.creation.Award, Begins: begins}
 	if begins {
 		v.Visitor = raygo.ProcID(rand.Uint64() | 1)
 	}

@@ -25,11 +25,16 @@ type Visiting struct {
 	Lasts bool
 }
 
-// Visit is the entry that makes a process the guest of a visitor.
-type Visit struct {
-	Proc raygo.ProcID
-	msg.Visit
+// ProxyAttach is the entry that makes a process the guest of a visitor.
+type ProxyAttach struct {
+	Proc      raygo.ProcID
+	msg.Visit //nolint:staticcheck // The alias keeps the released name of this field.
 }
+
+// Visit is the former name of ProxyAttach.
+//
+// Deprecated: use ProxyAttach.
+type Visit = ProxyAttach
 
 // GuestLeft is the result that says that a visitor has no guest now. Leave gives up waiting for the next.
 type GuestLeft struct{ Visitor *Proc }
@@ -57,7 +62,7 @@ func (p *Proc) IsVisitor() bool { return p.Visitor != 0 && p.Visitor == p.ID }
 // Visitors counts the job's visitors.
 func (s *State) Visitors() int { return s.visitors }
 
-func (e *Visit) apply(s *State) {
+func (e *ProxyAttach) apply(s *State) {
 	s.extended = true
 	guest, a := s.procs[e.Proc], s.actors[e.Actor]
 	if guest == nil || guest.Visitor != 0 || guest.First != 0 || e.Visitor == 0 {

@@ -1,3 +1,0 @@
-package raygo
-
-//go:generate go run ./gen -o tasks_gen.go
