@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -40,6 +41,8 @@ type Result struct {
 	Job   string  `json:"job_id"`
 	Peer  string  `json:"peer_id"` // the driver's
 	Peers []Share `json:"peers"`
+	// ProgramSize is the size of the executable, or 0 if that cannot be read. A peer fetches it once.
+	ProgramSize int64 `json:"program_bytes"`
 }
 
 // Locality says where the tasks ran that have a batch of files as their argument.
@@ -143,7 +146,20 @@ func (j *Job) Run(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	res.Seconds = time.Since(began).Seconds()
+	res.ProgramSize = executableSize()
 	return res, nil
+}
+
+func executableSize() int64 {
+	path, err := os.Executable()
+	if err != nil {
+		return 0
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return 0
+	}
+	return info.Size()
 }
 
 func (j *Job) progress(label string) raygo.EachOption {

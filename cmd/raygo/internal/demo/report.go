@@ -23,10 +23,18 @@ func (r *Result) Print(w io.Writer) {
 			fetched += f.Bytes
 		}
 	}
-	fmt.Fprintf(w, "What the scheduler moved\n  %d of %d tasks that scan the text ran beside their data\n",
-		r.Locality.Beside, r.Locality.Tasks)
-	fmt.Fprintf(w, "  %s of the %s of text moved; with the program and the indexes, %s\n",
-		humanize.Bytes(uint64(r.Locality.Moved)), humanize.Bytes(uint64(r.Put)), humanize.Bytes(uint64(fetched)))
+	r.printTransfers(w, fetched)
+}
+
+// printTransfers separates the text that placement has moved from the rest of the fetched bytes. On new peers, most
+// of that rest is the executable, which does not grow with the input.
+func (r *Result) printTransfers(w io.Writer, fetched int64) {
+	size := func(n int64) string { return humanize.Bytes(uint64(max(n, 0))) }
+	fmt.Fprintln(w, "What moved between peers")
+	fmt.Fprintf(w, "  %s of the %s of text: %d of %d scans ran beside their data\n",
+		size(r.Locality.Moved), size(r.Put), r.Locality.Beside, r.Locality.Tasks)
+	fmt.Fprintf(w, "  %s besides: this %s program to each peer that lacked it, and indexes\n",
+		size(fetched-r.Locality.Moved), size(r.ProgramSize))
 }
 
 func (r *Result) printTop(w io.Writer) {
