@@ -67,6 +67,7 @@ VARIABLES = {
     "RAY_DATA_EAGER_FREE": "0",  # as from 2.47; an object goes with its last ref
     "RAY_DATA_ENABLE_LINEAGE_RECONSTRUCTION_RESOURCE_ACCOUNTING": "0",  # it is refused
     "RAY_SERVE_PROXY_MIN_DRAINING_PERIOD_S": "10",  # Serve's 30 would outlast a peer's --drain-timeout
+    "RAY_SERVE_PROXY_READY_CHECK_TIMEOUT_S": "30",  # on a busy machine, its imports outlast three of Serve's 5
     "RAY_SERVE_PROXY_HEALTH_CHECK_TIMEOUT_S": "30",  # as for replicas: three of Serve's 10 fit into a grace period
 }
 
