@@ -81,7 +81,7 @@ func TestTheStagedCopyOfALostAttemptIsDeleted(t *testing.T) {
 	b.o.Lose("b", "it died")
 	b.o.g.Deliver()
 	b.commit()
-	if !slices.Contains(b.freed, b.result.Object) || len(b.o.copies.orders)+b.o.Exposed() > 0 {
+	if !slices.Contains(b.freed, b.result.Object) || len(b.o.copies.orders)+len(b.o.copies.staged)+b.o.Exposed() > 0 {
 		t.Errorf("freed %v, and %d orders are left", b.freed, len(b.o.copies.orders))
 	}
 }
@@ -125,6 +125,16 @@ func TestPutsAndArgumentsThatNothingWaitsForAreCopiedSoon(t *testing.T) {
 		if atOnce || !b.isCopyAskedFor() {
 			t.Errorf("the %s is copied at once: %t; later: %t", name, atOnce, b.isCopyAskedFor())
 		}
+	}
+}
+
+func TestASmallPutHoldsNoCallBehindAResult(t *testing.T) {
+	b := newBackupBench(t)
+	b.ask()
+	b.o.Request(&msg.Put{Proc: 2, Object: raygo.NewTaskID(jobID, 2, 1).Object(0), Value: msg.Value{Kind: msg.Inline}})
+	b.class.Submit(&msg.Submit{Task: raygo.NewTaskID(jobID, 2, 2), Proc: 2})
+	if _, ready := b.class.Counts(); ready != 1 {
+		t.Error("the call waits")
 	}
 }
 

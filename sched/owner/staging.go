@@ -29,18 +29,16 @@ func (c *copies) stage(result msg.Source, maker, reader string, where safety) (e
 	}
 	d.reader = reader
 	c.fill(*d.staged, d.staged.Holders, 1)
-	keepers, written := []string{maker}, 0
+	keepers := []string{maker}
 	for _, k := range d.asks {
-		if k.state == copyStaged && isToDisk(k) {
-			written++
-		} else if k.state == copyStaged {
+		if k.state == copyStaged && isToStore(k) {
 			keepers = append(keepers, k.peer)
 		}
 	}
 	if len(keepers) < safeCopies && c.stores(result.Size, maker) > 0 {
 		return false
 	}
-	return where == inStores || written >= safeCopies || c.stageOnDisks(d, keepers)
+	return where == inStores || c.stageOnDisks(d, keepers)
 }
 
 // stageOnDisks has a staged result written by the peers that keep it. It reports whether no disk is left to wait for.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -195,9 +196,14 @@ func TestMediumValuesAreCopiedOnceUnlessLineageCanRebuildThem(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		s.cluster("second", "third")
 		ctx, _ := s.mustSession("first")
-		for name, source := range s.mediumSources(ctx, "second") {
+		sources, input := s.mediumSources(ctx, "second"), put(ctx, s, mediumOf(0))
+		sources["results with lineage back to a put"] = func() mediumRefs {
+			task := firstOf.Options(raygo.Strategy(raygo.NodeAffinity(s.id("second"), true)))
+			return eachMedium(func(int) raygo.Ref[[]byte] { return task.RemoteArgs(ctx, input, input) })
+		}
+		for name, source := range sources {
 			want := 1.0
-			if name == "results with lineage" {
+			if strings.HasPrefix(name, "results with lineage") {
 				want = 0
 			}
 			share := s.traffic("second", func() {
