@@ -45,7 +45,8 @@ func newMetrics() *metrics {
 		Buckets: []float64{.0001, .0003, .001, .003, .01, .03, .1, .3, 1, 3},
 	}, []string{"kind"})
 	m.collectors = append(m.collectors, m.seconds)
-	m.owners = counts("owner_puts_total", "Records of ownership put, by outcome (placed, later, stale).", "outcome")
+	m.owners = counts("owner_puts_total",
+		"Job ownership records written to the DHT, by outcome (placed, later, stale).", "outcome")
 	m.removed = count("dead_removed_total", "Peers taken out of the routing table because they are dead.")
 	m.begin()
 	return m
@@ -81,7 +82,8 @@ func (m *metrics) register(reg prometheus.Registerer, d *DHT) error {
 		gauge("provided", "Objects this peer announces.", func(s Stats) int { return s.Provided }),
 		gauge("queued", "Objects not announced yet.", func(s Stats) int { return s.Queued }),
 		gauge("records", "Provider records kept for the cluster.", func(s Stats) int { return s.Records }),
-		gauge("owners", "Jobs whose record of ownership this peer keeps alive.", func(s Stats) int { return s.Owners }),
+		gauge("owners",
+			"Jobs whose ownership record this peer refreshes in the DHT.", func(s Stats) int { return s.Owners }),
 	)
 	if reg == nil {
 		return nil

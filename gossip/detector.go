@@ -315,7 +315,7 @@ func (d *Detector) believeDead(peer string) {
 }
 
 // Unrefuted is the reason of a verdict that rests on a rumour.
-const Unrefuted = "another peer has found it dead, and it has not refuted that"
+const Unrefuted = "another peer has reported it dead, and it has not responded"
 
 // forget stops watching a peer.
 func (d *Detector) forget(peer string) {

@@ -43,7 +43,7 @@ type View struct {
 }
 
 // ErrFull means that the view already holds MaxPeers.
-var ErrFull = errors.New("gossip: no room for another peer")
+var ErrFull = errors.New("gossip: the table of peers is full")
 
 // Refused counts the adverts for which there was no room.
 func (v *View) Refused() uint64 { return v.refused }

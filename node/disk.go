@@ -19,7 +19,7 @@ func (n *Node) openMonitor() {
 func (n *Node) warnOfSpillsIntoMemory() {
 	n.disk.Note(disk.Subject{
 		What:   "spilled objects to a disk",
-		Effect: "they take memory unless $TMPDIR or object_spilling_directory names a folder on one",
+		Effect: "they take memory unless $TMPDIR or object_spilling_directory names a folder on a disk",
 	}, errors.New("its temporary directory is a tmpfs"))
 }
 

@@ -38,7 +38,7 @@ func (n *Node) openMetrics() {
 // coreMetrics reads what the core counts.
 func (n *Node) coreMetrics(s scrape.Sink) {
 	n.disk.Scrape(s)
-	s.Gauge("detached_saved_bytes", "Bytes on disk of objects that detached jobs cannot compute again.",
+	s.Gauge("detached_saved_bytes", "Disk space used by objects that replicated jobs cannot reconstruct.",
 		float64(n.saved.Bytes()))
 	n.loop.Lock()
 	running, workers, counts := n.loop.Core().Jobs(), n.loop.Core().Workers(), n.loop.Core().Counts()
@@ -68,11 +68,11 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 		s.Gauge("resource_capacity", "What this peer offers of a resource; memory in bytes.", v, "resource", name)
 		s.Gauge("resource_free", "Unused amount of a resource; memory in bytes.", free[name], "resource", name)
 	}
-	s.Gauge("unhealthy", "1 if this peer cannot run tasks of some job, and hands them back; raygo status says why.",
+	s.Gauge("unhealthy", "1 if this peer cannot run the tasks of some job; raygo status shows why.",
 		float64(min(len(faults), 1)))
-	s.Counter("memory_kills_total", "Workers killed by the memory guard.", float64(counts.OOMKills))
-	const refused = "Requests of other peers that were not met, by reason: not_owner, of a peer that does not own " +
-		"the job, any more or yet; bound, jobs and processes past what one peer may have here."
+	s.Counter("memory_kills_total", "Workers killed by the memory monitor.", float64(counts.OOMKills))
+	const refused = "Rejected requests from other peers, by reason: not_owner (the sender does not own the job) or " +
+		"bound (the sender has too many jobs or processes here)."
 	s.Counter("peer_requests_refused_total", refused, float64(counts.Impostors), "reason", "not_owner")
 	s.Counter("peer_requests_refused_total", refused, float64(counts.PastBound), "reason", "bound")
 	s.Gauge("actor_callers_held", "Processes of this peer's jobs that have filled the mailbox of an actor.",
@@ -81,13 +81,15 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 		float64(counts.Exposed))
 	s.Gauge("awaited_peers", "Unreachable peers that jobs with actors wait for, counted for each job.",
 		float64(counts.Awaited))
-	s.Gauge("placement_transfers", "Inputs of this peer's jobs that are on their way to a peer, of at most 16,384.",
+	s.Gauge("placement_transfers", "Task inputs of this peer's jobs that are being transferred (limit 16,384).",
 		float64(counts.Transfers))
-	s.Gauge("classes", "Pairs of function and options that jobs have at this peer.", float64(counts.Classes))
-	s.Gauge("late_notices", "Notices that wait for a program that does not read.", float64(attached.Missed))
+	s.Gauge("classes",
+		"Distinct combinations of a function and its options in use on this peer.", float64(counts.Classes))
+	s.Gauge("late_notices", "Notifications queued for programs that are not reading.", float64(attached.Missed))
 	if n.mesh != nil {
-		s.Gauge("held_answers", "Answers that wait for a peer that does not read.", float64(held))
-		s.Gauge("held_bytes", "Calls and reports that wait for room on a link, of at most 1 GiB.", float64(paced))
+		s.Gauge("held_answers", "Replies queued for peers that are not reading.", float64(held))
+		s.Gauge("held_bytes",
+			"Bytes of calls and reports queued behind congested connections (limit 1 GiB).", float64(paced))
 	}
 	s.Gauge("programs", "Attached processes.", float64(attached.Procs))
 	s.Gauge("python_packages_bytes", "Python packages that this peer installed and keeps.",
@@ -143,15 +145,17 @@ func jobTasks(s scrape.Sink, jobs []sched.JobView, names []string) {
 
 func (n *Node) storeMetrics(s scrape.Sink) {
 	u := n.store.Usage()
-	s.Gauge("object_store_limit_bytes", "Memory that objects may take.", float64(u.Limit))
+	s.Gauge("object_store_limit_bytes", "Capacity of the object store.", float64(u.Limit))
 	s.Gauge("object_store_used_bytes", "Memory used by objects, including free memory kept for reuse.",
 		float64(u.Used))
 	s.Gauge("object_store_pinned_bytes", "Memory of objects that a process reads or a task needs.", float64(u.Pinned))
-	s.Gauge("object_store_disk_bytes", "Objects that are on disk only.", float64(u.Spilled))
-	s.Gauge("object_store_mapped_bytes", "Objects that found no memory, and are mapped from disk.", float64(u.Mapped))
+	s.Gauge("object_store_disk_bytes", "Bytes of objects that are only on disk.", float64(u.Spilled))
+	s.Gauge("object_store_mapped_bytes",
+		"Bytes of objects that did not fit in memory and are mapped from disk.", float64(u.Mapped))
 	s.Gauge("object_store_objects", "Objects, in memory and on disk.", float64(u.Objects))
-	s.Gauge("object_store_waiting", "Values and arguments that wait for room in the object store.", float64(u.Waiting))
-	s.Gauge("fetches_waiting", "Objects that wait for their turn to be fetched.", float64(n.fetcher.Waiting()))
+	s.Gauge("object_store_waiting",
+		"Values and arguments waiting for free space in the object store.", float64(u.Waiting))
+	s.Gauge("fetches_waiting", "Objects queued to be fetched.", float64(n.fetcher.Waiting()))
 	s.Counter("object_store_spilled_bytes_total", "Bytes spilled to disk.", float64(u.SpilledEver))
 	s.Counter("object_store_restored_bytes_total", "Bytes read back from disk.", float64(u.Restored))
 }

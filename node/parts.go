@@ -75,7 +75,7 @@ func (n *Node) openParts(known *mesh.Known) error {
 		return err
 	}
 	linesDropped := prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "raygo_log_lines_dropped_total", Help: "Lines of output not passed on to a driver that does not read.",
+		Name: "raygo_log_lines_dropped_total", Help: "Lines of output dropped because the driver was not reading.",
 	})
 	n.registry.MustRegister(linesDropped)
 	n.fetcher = fetch.New(n.ctx, fetch.Config{

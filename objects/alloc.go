@@ -158,7 +158,7 @@ func (s *Store) enqueueAlloc(id raygo.ObjectID, size uint64, mayOverflow bool) (
 		return nil, existsError(j.entries[id])
 	}
 	if n, _ := s.allocator.waits(); !s.allocator.mayWait(len(j.allocs), n+len(s.allocator.claims)) {
-		return nil, fmt.Errorf("%w: %d calls wait for room already, %d of them of this job",
+		return nil, fmt.Errorf("%w: %d calls are already waiting for free space, %d of them from this job",
 			ErrStoreFull, n+len(s.allocator.claims), len(j.allocs))
 	}
 	w := &allocWait{id: id, size: size, job: j, done: make(chan struct{})}
@@ -203,7 +203,8 @@ func (s *Store) whyNoRoom(j *job) error {
 		return fmt.Errorf("%w: nothing more can be spilled, and %d of %d bytes of memory are in use",
 			spillErr, s.mem.used-s.mem.retained, s.cfg.Limit)
 	}
-	why := fmt.Sprintf("limit %d, pinned %d, being written %d, %d of those bytes are this job's, no room after %v",
+	why := fmt.Sprintf(
+		"limit %d, pinned %d, being written %d, %d of those bytes are this job's, no free space after %v",
 		s.cfg.Limit, s.table.pinned, s.table.writing, j.committed, s.cfg.PutWait)
 	switch {
 	case spillErr != nil:

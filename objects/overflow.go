@@ -84,11 +84,11 @@ func (o *overflow) reserve(ext Extent, diskHigh float64) error {
 	used := float64(disk.Blocks-disk.Bfree) * float64(disk.Bsize)
 	total := used + float64(disk.Bavail)*float64(disk.Bsize)
 	if total > 0 && used+float64(ext.Size) > diskHigh*total {
-		return fmt.Errorf("%w: %d bytes find no memory, and would fill over %.4g %% of it",
+		return fmt.Errorf("%w: %d bytes do not fit in memory, and would fill over %.4g %% of it",
 			ErrOutOfDisk, ext.Size, 100*diskHigh)
 	}
 	if err := allocate(o.file, o.inFile(ext)); err != nil {
-		return fmt.Errorf("%w: %d bytes find no memory, and no place there: %w", ErrOutOfDisk, ext.Size, err)
+		return fmt.Errorf("%w: %d bytes fit neither in memory nor on disk: %w", ErrOutOfDisk, ext.Size, err)
 	}
 	return nil
 }

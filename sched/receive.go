@@ -270,8 +270,8 @@ func (p *peer) jobOver(m *msg.JobOver) {
 	case j.own != nil && p.opened[j.id]:
 		if m.Full && !j.full[p.id] {
 			j.full[p.id] = true
-			j.c.step.Warn(j.id, "peer %s has as many jobs of this one open as it may: "+
-				"nothing of this job runs there until others of them end", p.id)
+			j.c.step.Warn(j.id, "peer %s has reached its limit of jobs from this peer: nothing of this job runs "+
+				"there until one of those jobs ends", p.id)
 		}
 		p.opened[j.id] = false // it is still told of the end, since it may have the job after all
 		p.undefine(j)

@@ -32,7 +32,7 @@ func TestWaitingForRoomGivesTheCPUBack(t *testing.T) {
 	s.noRoom(made[2])
 	s.expect("CPU", s.freeOf(raygo.CPU), 2.0)
 	for _, task := range []raygo.TaskID{made[2], made[3]} {
-		if v, _ := s.c.Task(task); !strings.Contains(v.Reason, "room in the object store") {
+		if v, _ := s.c.Task(task); !strings.Contains(v.Reason, "free space in the object store") {
 			t.Errorf("the reason is %q", v.Reason)
 		}
 	}
@@ -71,7 +71,7 @@ func TestArgumentsWaitForRoomWithoutACPU(t *testing.T) {
 	s.one(&msg.ArgsWait{Task: a, Award: 1})
 	s.one(&msg.ArgsWait{Task: a, Award: 1})
 	if v, _ := s.c.Task(a); v.State != raygo.PendingArgsFetch ||
-		!strings.Contains(v.Reason, "room in the object store for its arguments") {
+		!strings.Contains(v.Reason, "free space in the object store for its arguments") {
 		t.Errorf("%s: %q", v.State, v.Reason)
 	}
 	s.expect("CPU", s.freeOf(raygo.CPU), 1.0)

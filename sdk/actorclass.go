@@ -96,8 +96,8 @@ func (s *settings) settleConstructor() error {
 	o := &s.wire
 	switch {
 	case o.Timeout != 0:
-		return errors.New("Timeout: an actor has none: give it to a method, or limit the wait for resources " +
-			"with PendingTimeout")
+		return errors.New(
+			"Timeout: an actor has no timeout: set it on a method, or limit the wait for resources with PendingTimeout")
 	case o.RetryExceptions || len(s.retry) > 0:
 		return errors.New("RetryExceptions, RetryOn: a constructor that fails is not run again; give them to a method")
 	case o.Memoize:
@@ -146,8 +146,8 @@ func (s *settings) checkMethod() error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("%s: a method runs in its actor's process and has what that has: "+
-		"give the option to the constructor", option)
+	return fmt.Errorf("%s: a method runs in its actor's process and shares the actor's settings: give the option to "+
+		"the constructor", option)
 }
 
 // actorOptions returns the options of the actor, as a copy that may be changed.

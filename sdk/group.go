@@ -72,7 +72,7 @@ func (spec GroupSpec) Reserve(ctx context.Context) (*Group, error) {
 func (spec *GroupSpec) request(ctx context.Context) (r *shared.Request, err error) {
 	switch n := len(spec.Bundles); {
 	case spec.Strategy > GroupStrictSpread:
-		return nil, fmt.Errorf("%d is no GroupStrategy", spec.Strategy)
+		return nil, fmt.Errorf("%d is not a GroupStrategy", spec.Strategy)
 	case n == 0 || n > shared.MaxBundles:
 		return nil, fmt.Errorf("%d bundles: want 1 to %d", n, shared.MaxBundles)
 	case len(spec.Labels) > 0 && len(spec.Labels) != n:
@@ -143,7 +143,8 @@ func (b Bundle) convert(to *shared.Bundle) error {
 		}
 	}
 	if !to.InRange() {
-		return fmt.Errorf("%v: want some of at least one resource, at most %d custom ones, and whole GPUs above 1",
+		return fmt.Errorf(
+			"%v: want a positive amount of at least one resource, at most %d custom ones, and whole GPUs above 1",
 			b, shared.MaxCustom)
 	}
 	return nil

@@ -231,7 +231,7 @@ func (s *attachment) resend(ctx context.Context, r record) error {
 func (s *attachment) storeAgain(ctx context.Context, id shared.ObjectID, v *largeValue) ipc.Value {
 	const lost = "object %s was put just before this program lost its peer, and had not reached the job: "
 	if v.bytes == nil {
-		return lostValue(lost+"a value above %d MiB is not kept to be sent again, so put it anew", id, journalValue>>20)
+		return lostValue(lost+"a value above %d MiB is not kept for resending, so put it again", id, journalValue>>20)
 	}
 	stored, err := (&scope{s: s}).store(ctx, id, v.format, v.bytes)
 	if err != nil {
@@ -248,8 +248,8 @@ func lostValue(format string, args ...any) ipc.Value {
 // lostWhileAway is the failure of an object that the program has held all along, and that its job does not have.
 func lostWhileAway(id shared.ObjectID) ipc.Value {
 	return lostValue("object %s, or an argument of its call, was lost while this program was cut off from its job. "+
-		"It could not be sent again: a peer is of an older release, the program was away for too long, "+
-		"or the job went on from an older log. Make the call or the put again", id)
+		"It could not be sent again: a peer is of an older release, the program was away for too long, or the job "+
+		"continued from an older log. Make the call or the put again", id)
 }
 
 // adoptEverything holds in s all refs and streams that an earlier attachment held.

@@ -172,7 +172,7 @@ func (sc *scope) store(ctx context.Context, id shared.ObjectID, f ipc.Format, b 
 	if err != nil {
 		if ctx.Err() != nil {
 			_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []shared.ObjectID{id}))
-			return ipc.Value{}, waitError(ctx, "wait for room in the object store", err)
+			return ipc.Value{}, waitError(ctx, "wait for free space in the object store", err)
 		}
 		return ipc.Value{}, err
 	}

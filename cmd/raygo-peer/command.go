@@ -13,7 +13,7 @@ import (
 
 const longHelp = `raygo-peer runs the tasks of raygo programs on this machine: it starts worker
 processes of the program's own binary, keeps objects in shared memory, and
-answers the questions of the raygo command.
+answers queries from the raygo command.
 
 Without flags it uses all cores and your own data directory and socket, and cannot
 be reached from other machines. When it is ready it prints one line of JSON on

@@ -47,10 +47,10 @@ func (l *leaving) flags(fs *pflag.FlagSet) {
 	fs.DurationVar(&l.idle, "idle-timeout", 0,
 		"drain and exit after this long without a task or a driver (default never)")
 	fs.StringVar(&l.keptBy, "kept-by", "",
-		"with --idle-timeout, stay while there is a link to the peer with this `ID`; stdin: while stdin is open; "+
-			"host:port: to whichever peer is there, and one that is replaced there is gone for good")
+		"with --idle-timeout, keep running while connected to the peer with this `ID`. Also takes stdin (while stdin "+
+			"is open) or host:port (any peer at that address; a peer that is replaced there is declared lost)")
 	fs.StringVar(&l.scaledBy, "scaled-by", "",
-		"with --idle-timeout and no link to the peer with this `ID`, stay while any peer works")
+		"with --idle-timeout, keep running while any peer has work and the autoscaler's peer `ID` is unreachable")
 }
 
 func (l *leaving) check() error {

@@ -32,7 +32,7 @@ func (s *settings) findCluster() error {
 		return err
 	}
 	if len(addrs) == 0 {
-		return errors.New("this machine has joined no cluster: 'raygo --join INVITE status' does that")
+		return errors.New("this machine has joined no cluster: join one with 'raygo --join INVITE status'")
 	}
 	s.bridge, cfg.Bootstrap = addrs[0], append(cfg.Bootstrap, addrs[1:]...)
 	return nil

@@ -50,7 +50,7 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	n := &s.node
 	fs.StringVar(&n.DataDir, "data-dir", n.DataDir, "`DIR` for the peer's key, cached programs, "+
 		"logs and spill files (default $XDG_DATA_HOME/raygo, else ~/.local/share/raygo)")
-	fs.StringVar(&n.Socket, "socket", n.Socket, "`PATH` that programs of this machine connect to (default "+
+	fs.StringVar(&n.Socket, "socket", n.Socket, "`PATH` of the Unix socket for local programs (default "+
 		"$XDG_RUNTIME_DIR/raygo/peer.sock, else /tmp/raygo-UID/peer.sock)")
 	fs.BoolVar(&n.Private, "private", false,
 		"serve one program: use a temporary data directory and socket, and exit when stdin closes")
@@ -58,11 +58,12 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.Var(countValue{&s.cpus, false, "all"}, "num-cpus",
 		"CPUs that tasks may use; 0 runs only tasks that ask for none")
 	fs.Var(countValue{&s.gpus, true, "found"}, "num-gpus", "GPUs that tasks may use")
-	fs.Var(sizeValue{&n.Memory, "70% of the machine's"}, "memory", "memory that tasks may ask for with Memory(...)")
+	fs.Var(sizeValue{&n.Memory, "70% of the machine's"}, "memory", "total memory that tasks may request")
 	fs.Var(resourcesValue(n.Resources), "resources", "custom resources, such as disk=2,licence=1")
 	fs.Var(labelsValue(n.Labels), "labels", "labels for placement, such as zone=eu,disk=ssd")
 
-	fs.Var(sizeValue{&n.ObjectStoreMemory, "30% of the machine's"}, "object-store-memory", "shared memory for objects")
+	fs.Var(sizeValue{&n.ObjectStoreMemory, "30% of the machine's"}, "object-store-memory",
+		"size of the shared-memory object store")
 	fs.StringVar(&n.SpillDir, "spill-dir", n.SpillDir,
 		"`DIR` for objects that do not fit in memory, or off (default DATA-DIR/spill)")
 	fs.Var(shareValue{&n.DiskHigh, 1}, "disk-high",
@@ -72,40 +73,40 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.DurationVar(&n.MemoryCheck, "memory-check", n.MemoryCheck, "how often memory use is checked")
 
 	fs.DurationVar(&n.GracePeriod, "grace-period", n.GracePeriod,
-		"how long a peer may be frozen or cut off before it is given up (default: the cluster's, or 1m)")
+		"how long a peer may be unreachable before it is declared dead (default: the cluster's setting, or 1m)")
 	fs.IntVar(&n.FullMesh, "full-mesh", n.FullMesh,
-		"above this many peers, stay connected only to neighbours and to peers in use (default 32)")
+		"cluster size above which idle connections between peers are closed (default 32)")
 	fs.BoolVar(&n.Transient, "transient", n.Transient,
-		"this machine may go away at any time: hand its jobs to peers that stay")
+		"this machine may disappear at any time, so transfer its jobs to permanent peers")
 
-	fs.IntVar(&n.MaxWorkers, "max-workers", n.MaxWorkers, "limit of worker processes (default 64 + 16 per CPU)")
+	fs.IntVar(&n.MaxWorkers, "max-workers", n.MaxWorkers,
+		"maximum number of worker processes (default 64 + 16 per CPU)")
 	fs.DurationVar(&n.WorkerIdle, "worker-idle", n.WorkerIdle, "how long an idle worker process is kept")
 	fs.DurationVar(&n.WorkerStart, "worker-start", n.WorkerStart,
 		"how long a worker process may take to start")
 	fs.StringArrayVar(&n.Pythons, "python", nil,
-		"`PATH` of a Python for tasks of other peers, one for each version (repeatable; default those found)")
+		"`PATH` of a Python interpreter for tasks from other peers, one per version (repeatable; default detected)")
 	tiers := []string{"user", "namespaces", "landlock", "process-group"}
-	fs.Var(oneOf{&n.Isolation, tiers}, "isolation", "how far tasks are isolated from the peer, "+
-		"its machine and each other (default the first of these that works here; "+
-		"your own jobs then keep your user)")
+	fs.Var(oneOf{&n.Isolation, tiers}, "isolation", "isolation tier of tasks (default the strongest that this "+
+		"machine supports; your own jobs still run as your user)")
 	fs.Var(oneOf{&n.RequireIsolation, tiers}, "require-isolation",
 		"send this peer's tasks only to peers with at least this isolation (default any)")
 	fs.StringArrayVar(&n.Hide, "hide", nil,
 		"`PATH` that tasks must not see, such as your home or a directory of keys (repeatable)")
 	fs.BoolVar(&n.NoLineage, "no-lineage", false,
-		"do not rebuild lost objects of jobs started here; saves keeping their tasks' arguments")
+		"disable reconstruction of lost objects for jobs started here, so that arguments of finished tasks are freed")
 	fs.IntVar(&n.MaxTasks, "max-tasks", n.MaxTasks,
-		"limit of unfinished tasks; one job may use three quarters of it, then its calls wait")
+		"maximum number of unfinished tasks; a job's calls block when it has used three quarters")
 	fs.IntVar(&n.MaxEvents, "max-events", n.MaxEvents, "how many task events to keep in memory")
 	fs.Var(offValue{sizeValue{&n.HistorySize, ""}}, "history-size",
 		"disk space for the history of tasks, or off")
 	fs.StringVar(&n.FilesDir, "files-dir", "",
-		"`DIR` below which jobs run, and the files that they write stay (default the data directory)")
+		"`DIR` for the working directories of jobs and the files that they write (default the data directory)")
 	fs.BoolVar(&n.FilesDirTemporary, "files-dir-temporary", false,
-		"the system may empty --files-dir and --data-dir, so keep the files of jobs in ~/.local/share/raygo")
-	fs.DurationVar(&n.KeepFiles, "keep-files", n.KeepFiles, "how long the files that a job has written stay after it")
+		"treat --files-dir and --data-dir as temporary, and keep a copy of jobs' files in ~/.local/share/raygo")
+	fs.DurationVar(&n.KeepFiles, "keep-files", n.KeepFiles, "how long to keep a job's files after the job ends")
 	fs.Var(oneOf{&n.JobLog, []string{node.JobLogWrite, node.JobLogSync, node.JobLogOff}}, "job-log",
-		"how detached jobs are stored: write survives a kill of all peers, sync also a power cut")
+		"durability of job logs: write survives a crash of all peers, and sync also survives a power failure")
 	fs.DurationVar(&n.DrainTimeout, "drain-timeout", n.DrainTimeout,
 		"how long running tasks may take to finish when the peer is asked to stop")
 	s.leave.flags(fs)
@@ -124,13 +125,15 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&n.Announce, "announce", nil,
 		"`MULTIADDR` to advertise instead of --listen, for example behind a router (repeatable)")
 	fs.StringArrayVar(&n.Bootstrap, "bootstrap", nil,
-		"`MULTIADDR` or host:port of a peer to connect to first; a DNS name may stand for many (repeatable)")
-	fs.StringVar(&n.ClusterKeyFile, "cluster-key", "", "`FILE` of the cluster's key, made by 'raygo cluster create'")
-	fs.StringVar(&n.Join, "join", "", "`INVITE` or token of a cluster, made by 'raygo cluster invite' or 'token'")
-	fs.StringVar(&n.JoinFile, "join-file", "", "`FILE` that has one, since other users can read a command line")
+		"`MULTIADDR` or host:port of a peer to connect to first; a DNS name may resolve to several peers (repeatable)")
+	fs.StringVar(&n.ClusterKeyFile, "cluster-key", "", "`FILE` with the cluster key, from 'raygo cluster create'")
+	fs.StringVar(&n.Join, "join", "",
+		"`INVITE` or token with which to join a cluster, from 'raygo cluster invite' or 'raygo cluster token'")
+	fs.StringVar(&n.JoinFile, "join-file", "",
+		"`FILE` with the invite or token; safer than --join, because other users can read command lines")
 	fs.Var(lifetime.Flag(&n.CertificateTTL), "certificate-ttl",
-		"how long members stay members without a renewal; for a peer with --cluster-key")
-	fs.BoolVar(&n.QUIC, "quic", false, "listen and dial by QUIC too")
+		"lifetime of the membership certificates that this peer issues; needs --cluster-key")
+	fs.BoolVar(&n.QUIC, "quic", false, "use QUIC in addition to TCP")
 	fs.BoolVar(&n.Relay, "relay", false, "accept connections relayed by other peers, and relay for them")
 	fs.BoolVar(&n.HolePunch, "hole-punch", false, "make direct connections between peers behind NAT")
 	fs.BoolVar(&n.PortMap, "port-map", false, "ask the router to forward the port (UPnP, NAT-PMP)")
@@ -138,7 +141,8 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"whether others can dial this peer (default detected with --relay, --hole-punch or --port-map)")
 	fs.BoolVar(&n.MDNS, "mdns", false, "find peers of the cluster on the local network")
 	fs.StringVar(&s.bridge, "bridge", "",
-		"`MULTIADDR` of a cluster's peer, or auto for the one joined; run local programs there, offer no resources")
+		"run as a client without resources: forward local programs to the peer at `MULTIADDR`, or with auto to the "+
+			"cluster that this machine has joined")
 }
 
 // configuration validates the settings and returns the node's configuration.

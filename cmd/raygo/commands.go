@@ -27,8 +27,8 @@ const longHelp = `raygo runs programs on a cluster and shows what their tasks do
 
 Commands find the peer by --address, else $RAYGO_ADDRESS, else the default socket
 of raygo-peer, else in the cluster that this machine has joined. 'raygo run' and
-'raygo demo' start their own peers if there is none. --address local leaves that
-cluster out.
+'raygo demo' start their own peers if there is none. --address local ignores the
+cluster that this machine has joined.
 
 An address is unix:///PATH, or the multiaddr of a remote peer. To reach a peer on
 another machine you must be a member of its cluster: pass --cluster-key, or pass
@@ -77,7 +77,7 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 		"`ADDRESS` of the peer, as unix:///PATH, host:port or a multiaddr "+
 			"(default $RAYGO_ADDRESS, else the default socket)")
 	root.PersistentFlags().StringVar(&s.ClusterKey, "cluster-key", "",
-		"`FILE` of the cluster's key, to reach a remote peer (default $RAYGO_CLUSTER_KEY)")
+		"`FILE` with the cluster key, to reach a remote peer (default $RAYGO_CLUSTER_KEY)")
 	root.PersistentFlags().StringVar(&s.Join, "join", "",
 		"join a cluster with `INVITE` or a token; the membership is kept (default $RAYGO_JOIN)")
 	root.PersistentFlags().StringVar(&s.JoinFile, "join-file", "",

@@ -64,7 +64,7 @@ func TestALaptopRemembersItsCluster(t *testing.T) {
 	}
 
 	succeeds(t, "cluster", "revoke", tokenFile, "--members", "--cluster-key", key)
-	if code, _, errOut := try(t, "status"); code != cli.ExitFailed || !strings.Contains(errOut, "expelled") {
+	if code, _, errOut := try(t, "status"); code != cli.ExitFailed || !strings.Contains(errOut, "revoked") {
 		t.Errorf("after the expulsion: exit code %d: %s", code, errOut)
 	}
 }

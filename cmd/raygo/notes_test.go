@@ -24,7 +24,7 @@ func TestStatusSaysWhatToDoAboutARememberedPeer(t *testing.T) {
 		peers := ipc.Asked{Asked: 2, Answered: 1, Missing: []string{"far"}}
 		return ipc.ClusterStatus{Nodes: ipc.Rows[ipc.NodeRow]{Peers: peers}}, nil
 	})
-	if _, out, _ := try(t, "status", "--address", addr); !strings.Contains(out, "recover peers' at a peer):\n far\n") {
+	if _, out, _ := try(t, "status", "--address", addr); !strings.Contains(out, "recover peers' on a peer):\n far\n") {
 		t.Error(out)
 	}
 }
@@ -36,6 +36,6 @@ func TestASummarySaysThatItCountsAttempts(t *testing.T) {
 	}
 	s.until("the note on retries", func() bool {
 		_, _, errOut := try(t, "summary", "tasks")
-		return strings.Contains(errOut, "counts are of attempts, 1 of them after a task's first")
+		return strings.Contains(errOut, "counts are of attempts, retries among them: 1")
 	})
 }

@@ -100,7 +100,7 @@ def test_a_wrong_token_stops_a_rollout(space: Namespace) -> None:
     replace_token(space, "wrong")
     space.type(ROLLOUT)
     until("the new pod is not ready", lambda: space.pod("raygo-2") is not before and space.pod("raygo-2").is_failing())
-    assert "token of one cluster" in space.attempt("raygo-2", "raygo", "ready").stderr
+    assert "tokens are for the same cluster" in space.attempt("raygo-2", "raygo", "ready").stderr
     assert space.ready() == {"raygo-0", "raygo-1"}
     with pytest.raises(HTTPError, match="429"):
         eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "raygo-0"}}

@@ -37,8 +37,8 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	m := &metrics{reg: reg, messages: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "raygo_topic_messages_total",
-		Help: "Messages of the cluster's topics, by what became of them (sent, published, delivered, duplicate, " +
-			"dropped, undeliverable, refused, replayed, too_many, stranger, flooded, throttled).",
+		Help: "Gossip messages, by outcome (sent, published, delivered, duplicate, dropped, undeliverable, refused, " +
+			"replayed, too_many, stranger, flooded, throttled).",
 	}, []string{"outcome"})}
 	for _, o := range []string{
 		sent, published, delivered, duplicate, lost, undeliverable, refusedKind, replayedKind, tooManyKind,

@@ -158,7 +158,7 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		host = r.Host
 	}
 	if !ThisMachine(host) { // guards against DNS rebinding
-		http.Error(w, "this port answers under the names of this machine only: localhost, 127.0.0.1",
+		http.Error(w, "this port accepts only loopback host names: localhost, 127.0.0.1",
 			http.StatusMisdirectedRequest)
 		return
 	}
@@ -175,8 +175,8 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	default:
 		w.Header().Set("WWW-Authenticate", "Bearer")
-		http.Error(w, "the token is wanted, as /TOKEN/ in the address or Authorization: Bearer TOKEN; "+
-			"'raygo dashboard' and 'raygo metrics --access' print it", http.StatusUnauthorized)
+		http.Error(w, "a token is required, as /TOKEN/ in the address or Authorization: Bearer TOKEN; 'raygo "+
+			"dashboard' and 'raygo metrics --access' print it", http.StatusUnauthorized)
 		return
 	}
 	if g, ok := r.Context().Value(guestKey{}).(*guest); ok && !g.known {

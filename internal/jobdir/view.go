@@ -112,7 +112,7 @@ func (v *View) list(ctx context.Context, holders []*Reachable) (files map[string
 			}
 		}
 		if in.Lacks > 0 {
-			gap = cmp.Or(gap, fmt.Sprintf("%d of the %d files in %s have no copy, and that peer is out of reach",
+			gap = cmp.Or(gap, fmt.Sprintf("%d of the %d files in %s have no copy, and that peer is unreachable",
 				in.Lacks, in.Files, in.Written))
 			continue
 		}
@@ -122,7 +122,7 @@ func (v *View) list(ctx context.Context, holders []*Reachable) (files map[string
 			continue
 		}
 		if in.Open && in.IsCopy() && !in.Final {
-			v.Doubts = append(v.Doubts, fmt.Sprintf("%s is out of reach, and its copy has what was written until %s",
+			v.Doubts = append(v.Doubts, fmt.Sprintf("%s is unreachable, and its copy has what was written until %s",
 				in.Written, time.Unix(0, in.AsOf).Format(time.DateTime)))
 		}
 		if gap == "" || in.AsOf == holders[0].AsOf {

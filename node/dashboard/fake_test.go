@@ -60,7 +60,7 @@ func newFake(name string, age time.Duration) (*fake, error) {
 			},
 			{
 				Shape: map[string]float64{"CPU": 1}, FuncName: "main.load", Count: 31,
-				Waits: "room in the object store: other tasks of its job wait for some already",
+				Waits: "free space in the object store: other tasks of its job are already waiting for it",
 			},
 		}
 	default:

@@ -88,11 +88,11 @@ func (r *recorder) record(ctx context.Context, job string) error {
 	}
 	if len(jobs.Rows) == 0 && len(jobs.Peers.Missing) > 0 {
 		return raygo.Fail(raygo.CodeRefused,
-			"job %s is not known to the peers that answer, but these do not answer and may have it: %s",
+			"job %s is not known to the reachable peers, but these peers do not answer and may have it: %s",
 			job, strings.Join(jobs.Peers.Missing, ", "))
 	}
 	if len(jobs.Rows) == 0 {
-		return raygo.Fail(raygo.CodeRefused, "there is no job %s; 'raygo list jobs' has those that are known", job)
+		return raygo.Fail(raygo.CodeRefused, "there is no job %s; 'raygo list jobs' shows the known jobs", job)
 	}
 	r.add("api/jobs", "the job", jobs, nil)
 	r.add("api/job/"+job, "Where the time went", jobs, nil)

@@ -100,8 +100,8 @@ func OpenArchiver(cfg ArchiveConfig) (*Archiver, error) {
 	p := &Archiver{
 		book: cfg.Book, log: cfg.Logger, running: cfg.Running, changed: cfg.Changed, self: cfg.Self, archive: files,
 		disk: cfg.Disk, jobs: map[raygo.JobID]*openJob{}, missed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "raygo_history_missed_total", Help: "Ended attempts that are not in the history on disk, " +
-				"since it could not be written as fast as they ended.",
+			Name: "raygo_history_missed_total", Help: "Finished task attempts missing from the on-disk history " +
+				"because writing fell behind.",
 		}),
 	}
 	p.catchUpAfter(files.Mark())

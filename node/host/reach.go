@@ -116,11 +116,11 @@ func (h *Host) advice(r Report, local bool) []string {
 	case local:
 		list = append(list, "it listens on this machine only: other machines need a network address")
 	case r.Reachability == Private && len(r.Relays) == 0:
-		list = append(list, "it cannot be dialled from outside and has no relay: have other members relay (--relay "+
-			"there and here), forward its port and say so (--announce), or have the router do it (--port-map)")
+		list = append(list, "it cannot be dialled from outside and has no relay: pass --relay here and to a "+
+			"reachable peer, forward a port and pass --announce, or let the router forward it with --port-map")
 	case r.Reachability == unknown:
-		list = append(list, "nobody outside has tried to dial it yet, which requires a peer with a public address: "+
-			"on a private network, say that it is public (--reach public)")
+		list = append(list, "no peer with a public address has tested whether it can be dialled: on a private "+
+			"network, pass --reach public")
 	}
 	if r.Relayed > 0 && !h.cfg.HolePunch {
 		list = append(list, fmt.Sprintf(

@@ -32,8 +32,7 @@ func (c *Config) keepDoor(g connmgr.ConnectionGater) connmgr.ConnectionGater {
 		c.Registerer.MustRegister(prometheus.NewCounterFunc(
 			prometheus.CounterOpts{
 				Name: "raygo_strangers_turned_away_total",
-				Help: "Connections to the port of peers that were closed for others before they had shown whose " +
-					"they are.",
+				Help: "Unauthenticated connections to the peer port that were closed to admit newer connections.",
 			},
 			func() float64 { return float64(k.door.Turned()) }))
 	}

@@ -61,7 +61,8 @@ func (g *gathering) withAbsent(err error) error {
 		return err
 	}
 	with := *f
-	with.Message = fmt.Sprintf("%s is not known to the peers that answer, but these do not answer and may have it: %s",
+	with.Message = fmt.Sprintf(
+		"%s is not known to the reachable peers, but these peers do not answer and may have it: %s",
 		g.q.ID, strings.Join(absent, ", "))
 	return &with
 }

@@ -162,7 +162,7 @@ func (in *Inspector) actorMetrics(s scrape.Sink) {
 	}
 	checkpointMetrics(s, all)
 	s.Gauge("actor_calls", "Unfinished calls of the actors of this peer's jobs.", float64(calls))
-	s.Gauge("actor_processes", "Processes of actors at this peer, of at most 4,096.", float64(processes))
+	s.Gauge("actor_processes", "Actor processes on this peer (limit 4,096).", float64(processes))
 	s.Counter("actor_deaths_total", "Actors of this peer's jobs that have died.", float64(deaths))
 	s.Counter("actor_restarts_total", "Restarts of the actors of this peer's jobs.", float64(restarts))
 }

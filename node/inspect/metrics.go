@@ -81,7 +81,8 @@ func (in *Inspector) metrics(s scrape.Sink) {
 			sum.Wait.Merge(&t.Wait)
 		}
 	})
-	s.Counter("task_events_dropped_total", "Ended attempts that are no longer kept.", float64(totals.Dropped))
+	s.Counter("task_events_dropped_total",
+		"Finished task attempts evicted from the in-memory history.", float64(totals.Dropped))
 
 	for state, k := range states {
 		s.Gauge("tasks", "Unfinished tasks at this peer, by state.", float64(k),
@@ -99,8 +100,8 @@ func (in *Inspector) metrics(s scrape.Sink) {
 			"function", name)
 	}
 	for code := raygo.CodeApp; code.Known(); code++ {
-		s.Counter("task_failures_total", "Attempts that failed, by error. Those of a peer that died are counted "+
-			"where their job is.", float64(totals.FailedBy[code]), "error", code.String())
+		s.Counter("task_failures_total", "Failed task attempts, by error. Attempts lost with a dead peer are counted "+
+			"by the job's owner.", float64(totals.FailedBy[code]), "error", code.String())
 	}
 }
 

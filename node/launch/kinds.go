@@ -167,10 +167,10 @@ func (l *Launcher) Scrape(s scrape.Sink) {
 	t.mu.Lock()
 	live := t.live
 	t.mu.Unlock()
-	s.Gauge("worker_templates", "Processes from which Python workers are forked, of at most 16.", float64(live))
-	s.Counter("worker_forks_total", "Workers that were forked from a template.", float64(t.forks.Load()))
-	const missed = "Times that a worker could not be forked, by reason: failed, its template refused, died or hung; " +
-		"bound, there were too many templates."
+	s.Gauge("worker_templates", "Fork servers for Python workers (limit 16).", float64(live))
+	s.Counter("worker_forks_total", "Workers started by a fork server.", float64(t.forks.Load()))
+	const missed = "Workers that could not be forked, by reason: failed (the fork server refused, died or hung) or " +
+		"bound (too many fork servers)."
 	s.Counter("worker_forks_missed_total", missed, float64(t.failures.Load()), "reason", "failed")
 	s.Counter("worker_forks_missed_total", missed, float64(t.refusals.Load()), "reason", "bound")
 }

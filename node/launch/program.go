@@ -43,7 +43,7 @@ func OpenProgram(pid int) (*Program, error) {
 // ProgramIn returns the program in an open file, which stays the caller's.
 func ProgramIn(f *os.File) (*Program, error) {
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
-		return nil, cmp.Or(err, errors.New("it is no regular file"))
+		return nil, cmp.Or(err, errors.New("it is not a regular file"))
 	}
 	own, err := platform.Duplicate(f)
 	if err != nil {

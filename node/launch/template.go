@@ -72,7 +72,7 @@ func (l *Launcher) forkFrom(ctx context.Context, k *kind, s *Spec, worker cell.W
 	t.broken = true
 	if ctx.Err() == nil && k.life.Err() == nil {
 		l.templates.failures.Add(1)
-		l.log.Info("a template failed, so workers start as new processes", "job", s.Job, "err", err)
+		l.log.Info("a fork server failed, so workers start as new processes", "job", s.Job, "err", err)
 	}
 	k.end()
 	if served { // another template may well work. One that never did is not tried again while its kind is in use.
@@ -108,11 +108,11 @@ func (l *Launcher) startTemplate(ctx context.Context, k *kind, s *Spec, worker c
 	_ = p.conn.SetDeadline(time.Now().Add(readyWait)) // a closed connection shows in the next line
 	if _, err := io.ReadFull(p.conn, make([]byte, 1)); err != nil {
 		p.Kill()
-		return fmt.Errorf("wait for the template: %w (%s)", err, p.Exit().Report())
+		return fmt.Errorf("wait for the fork server: %w (%s)", err, p.Exit().Report())
 	}
 	p.DrainOutput()
 	if spoke.Load() || p.InLine() {
-		return errors.New("the template has written output, which each worker should show")
+		return errors.New("the fork server has written output, which each worker should show")
 	}
 	return nil
 }
@@ -152,7 +152,7 @@ func (p *Process) askToFork(mark uint64, w *wires) (pid int, err error) {
 		return 0, err
 	}
 	if answer <= 0 {
-		return 0, fmt.Errorf("the template names process %d", answer)
+		return 0, fmt.Errorf("the fork server names process %d", answer)
 	}
 	return int(answer), nil
 }

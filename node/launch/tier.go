@@ -47,13 +47,13 @@ func (t Tier) AtLeast(o Tier) bool { return t.rank() >= o.rank() }
 func (t Tier) Means() string {
 	switch t {
 	case TierUser:
-		return "what its job can, and use files that are open to every user"
+		return "access its own job, and files that are open to every user"
 	case TierNamespaces:
-		return "what its job can, and use the files of the peer's user, but not this peer's or raygo's default ones"
+		return "access its own job, and the files of the peer's user, except this peer's and raygo's default files"
 	case TierLandlock:
 		return TierNamespaces.Means() + "; also see other processes, slow them down, and share /dev/shm with them"
 	case TierProcessGroup:
-		return "all that the peer's user can, to keys, other jobs and the peer as well"
+		return "everything that the peer's user can, including access to keys, other jobs and the peer"
 	}
 	return "not known to this version"
 }

@@ -262,7 +262,7 @@ func (l *link) health(now, awake time.Time) error {
 		return fmt.Errorf("nothing was heard from it for %s", limit)
 	}
 	if over(l.heldAt.Load()) {
-		return fmt.Errorf("it did not finish putting the link to rest within %s", limit)
+		return fmt.Errorf("it did not finish closing the idle connection within %s", limit)
 	}
 	for c := range classes {
 		if over(l.outs[c].writing.Load()) {
@@ -312,7 +312,7 @@ func (m *Mesh) begin(ctx context.Context, now time.Time) (pending bool) {
 		pending = pending || waking || e.kept || e.wanted
 		switch {
 		case waking && now.After(m.rests[e.name].wakeBy):
-			m.abandon(e.name, fmt.Sprintf("its resting link did not wake within %s", m.cfg.Silence))
+			m.abandon(e.name, fmt.Sprintf("its idle connection could not be reopened within %s", m.cfg.Silence))
 		case now.Before(e.banned):
 		case e.wanted && !e.opening && e.accepting == 0 && !now.Before(e.openAt):
 			if m.slot(m.opens, func() { m.opened(e, m.open(ctx, e.id)) }) {
@@ -396,7 +396,7 @@ func (m *Mesh) dialed(e *entry, err error) {
 		e.err = err
 	}
 	if e.link == nil && !e.opening && e.accepting == 0 && m.waking(e.name) {
-		m.abandon(e.name, "its resting link did not wake: "+lastLine(err))
+		m.abandon(e.name, "its idle connection could not be reopened: "+lastLine(err))
 	}
 	e.dials++
 	retry := m.cfg.Retry

@@ -106,7 +106,8 @@ func (l *link) connectLane(caller context.Context) (c net.Conn, err error) {
 	}
 	if err != nil && caller.Err() == nil {
 		l.bulk.noLaneUntil.Store(time.Now().Add(lanePause).UnixNano())
-		l.m.cfg.Logger.Info("objects share the connection of calls, for lack of another", "peer", l.name, "err", err)
+		l.m.cfg.Logger.Info("no extra connection could be opened, so object transfers share the connection with calls",
+			"peer", l.name, "err", err)
 	}
 	return c, err
 }

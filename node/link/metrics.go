@@ -29,12 +29,13 @@ func (t *counts) add(l *link) {
 }
 
 var (
-	descLinks   = prometheus.NewDesc("raygo_links", "Links that have a connection.", nil, nil)
-	descResting = prometheus.NewDesc("raygo_links_resting", "Links that get a connection when they are used.", nil, nil)
-	descWoken   = prometheus.NewDesc("raygo_links_woken_total", "Resting links that got a connection.", nil, nil)
-	descQueued  = prometheus.NewDesc("raygo_link_queued_bytes", "Bytes that wait to be sent to all peers.", nil, nil)
-	descFull    = prometheus.NewDesc("raygo_link_refusals_total",
-		"Frames and bulk streams refused at a bound.", []string{"what"}, nil)
+	descLinks   = prometheus.NewDesc("raygo_links", "Peers to which a connection is open.", nil, nil)
+	descResting = prometheus.NewDesc("raygo_links_resting",
+		"Peers whose idle connection is closed and will be reopened on demand.", nil, nil)
+	descWoken  = prometheus.NewDesc("raygo_links_woken_total", "Idle connections that were reopened.", nil, nil)
+	descQueued = prometheus.NewDesc("raygo_link_queued_bytes", "Bytes that wait to be sent to all peers.", nil, nil)
+	descFull   = prometheus.NewDesc("raygo_link_refusals_total",
+		"Frames and bulk streams rejected because of a limit.", []string{"what"}, nil)
 	descUps   = prometheus.NewDesc("raygo_links_opened_total", "Links that came up.", nil, nil)
 	descDials = prometheus.NewDesc("raygo_link_dials_total",
 		"Attempts to reach a peer to which there is no link.", nil, nil)

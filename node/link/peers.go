@@ -176,7 +176,7 @@ func (m *Mesh) up(l *link) bool {
 	case m.continues(l):
 		m.log.Debug("link is awake", "peer", l.name)
 	case l.bothResume(): // The other side must learn that frames were lost.
-		l.end("the link was given up while it woke", false)
+		l.end("the idle connection was dropped while it was being reopened", false)
 		return false
 	default:
 		m.log.Info("link is up", "peer", l.name, "addr", l.streams[Control].Conn().RemoteMultiaddr().String(),

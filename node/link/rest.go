@@ -300,7 +300,7 @@ func (m *Mesh) continues(l *link) bool {
 		m.cfg.Rest.Woke(l.name, l.hello)
 		return true
 	}
-	m.endRest(l.name, r, "it has restarted, or has given the link up while it rested")
+	m.endRest(l.name, r, "it has restarted, or has dropped the idle connection")
 	return false
 }
 

@@ -272,7 +272,7 @@ func disk(dir string) Finding {
 	full := d.Used() > 0.95
 	return Finding{
 		"disk", !full, fmt.Sprintf("%s of %s free at %s", size(d.Free), size(d.Total), dir),
-		advise(full, "spilling stops at 95 %: make room or give another --spill-dir"),
+		advise(full, "spilling stops at 95 %: free some space or choose another --spill-dir"),
 	}
 }
 

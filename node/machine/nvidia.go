@@ -30,7 +30,7 @@ func (r root) nvidiaGPUs(ctx context.Context, o *Options) (found []gpu, warning 
 	}
 	found = r.driverGPUs()
 	return found, fmt.Sprintf("nvidia-smi -L failed (%v), so the %d GPUs in "+nvidiaDir+" count, even if broken "+
-		"or split by MIG: mend the driver, or give --num-gpus and CUDA_VISIBLE_DEVICES", err, len(found))
+		"or split by MIG: fix the driver, or give --num-gpus and CUDA_VISIBLE_DEVICES", err, len(found))
 }
 
 // askTool returns what a program prints, also if it fails or is killed for taking too long.

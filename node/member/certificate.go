@@ -38,7 +38,7 @@ var (
 	ErrExpired       = errors.New("its certificate of membership has expired")
 	ErrNotYetValid   = errors.New("its certificate of membership is not valid yet: compare the machines' clocks")
 	ErrOtherPeer     = errors.New("its certificate of membership is another peer's")
-	ErrDenied        = errors.New("it was expelled from the cluster")
+	ErrDenied        = errors.New("its membership of the cluster was revoked")
 )
 
 // Certificate says that a peer is a member of a cluster, in a role, for a time. It is useless

@@ -149,7 +149,7 @@ func (a *Authority) Deny(prev DenyList, now time.Time, peers ...peer.ID) (DenyLi
 	add := DenyList{}
 	for _, p := range peers {
 		if err := p.Validate(); err != nil {
-			return DenyList{}, fmt.Errorf("expel a peer: %w", err)
+			return DenyList{}, fmt.Errorf("revoke a peer: %w", err)
 		}
 		add.Peers = append(add.Peers, Denied{Peer: p, Since: time.Unix(now.Unix(), 0)})
 	}
@@ -173,8 +173,8 @@ func (a *Authority) merge(x, y DenyList, now time.Time) (DenyList, error) {
 	})
 	d.Peers = slices.CompactFunc(d.Peers, func(x, y Denied) bool { return x.Peer == y.Peer })
 	if len(d.Peers) > MaxDenied {
-		return DenyList{}, fmt.Errorf("expel a peer: %w: "+
-			"it has %d entries, make a new cluster with 'raygo cluster create'", ErrDenyListFull, MaxDenied)
+		return DenyList{}, fmt.Errorf("revoke a peer: %w: it has %d entries, make a new cluster with 'raygo cluster "+
+			"create'", ErrDenyListFull, MaxDenied)
 	}
 	d.Sig = ed25519.Sign(a.key, d.signed())
 	return d, nil

@@ -164,7 +164,7 @@ func (i *Inviter) admit(proof joinProof, p peer.ID) (Certificate, error) {
 	grant, err := i.grant(proof, p)
 	if err != nil {
 		i.cfg.Membership.count.notAdmitted.Add(1)
-		i.cfg.Logger.Warn("refused a newcomer", "peer", p, "err", err)
+		i.cfg.Logger.Warn("refused a joining peer", "peer", p, "err", err)
 		return Certificate{}, err
 	}
 	return i.issue(grant)
@@ -178,7 +178,7 @@ func (i *Inviter) issue(like Certificate) (Certificate, error) {
 		return Certificate{}, err
 	}
 	i.cfg.Membership.count.admitted.Add(1)
-	i.cfg.Logger.Info("admitted a newcomer",
+	i.cfg.Logger.Info("admitted a new member",
 		"peer", cert.Peer, "role", cert.Role, "user", cert.User, "until", cert.NotAfter)
 	return cert, nil
 }

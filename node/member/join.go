@@ -243,7 +243,7 @@ func (j joiner) overTCP(ctx context.Context, at ma.Multiaddr, id peer.ID) (joinA
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	defer stop()
 	if err := mss.SelectProtoOrFail(JoinProtocol, raw); err != nil {
-		return joinAnswer{}, fmt.Errorf("it is no raygo peer, or too old a one: %w", err)
+		return joinAnswer{}, fmt.Errorf("it is not a raygo peer, or too old a one: %w", err)
 	}
 	conf, keys := identity.ConfigForPeer(id)
 	chain(conf, keys, j.checkMember)

@@ -186,11 +186,11 @@ func (k *Keeper) sweeping(ctx context.Context) {
 // its way to all connected members. It needs the cluster's key.
 func (k *Keeper) Expel(p peer.ID) (DenyList, error) {
 	if p == k.m.self {
-		return DenyList{}, fmt.Errorf("expel peer %s: that is this peer itself", p)
+		return DenyList{}, fmt.Errorf("revoke peer %s: that is this peer itself", p)
 	}
 	list, err := k.deny(p)
 	if err != nil {
-		return DenyList{}, fmt.Errorf("expel peer %s: %w", p, err)
+		return DenyList{}, fmt.Errorf("revoke peer %s: %w", p, err)
 	}
 	return list, nil
 }

@@ -76,7 +76,7 @@ func (m *Membership) takeLane(c *secured, socket net.Conn) error {
 func duplicate(c net.Conn) (net.Conn, error) {
 	socket, ok := c.(syscall.Conn)
 	if !ok {
-		return nil, errors.New("the connection is no socket")
+		return nil, errors.New("the connection is not a socket")
 	}
 	raw, err := socket.SyscallConn()
 	if err != nil {

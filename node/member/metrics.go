@@ -18,13 +18,13 @@ var (
 	descRefused = prometheus.NewDesc("raygo_member_handshakes_refused_total",
 		"Handshakes refused to non-members.", nil, nil)
 	descJoins = prometheus.NewDesc("raygo_member_newcomers_total",
-		"Newcomers with an invite or a lapsed certificate.", []string{"outcome"}, nil)
+		"Join attempts with an invite or an expired certificate, by outcome.", []string{"outcome"}, nil)
 	descRenewals = prometheus.NewDesc("raygo_member_renewals_failed_total",
 		"Attempts to renew this peer's certificate that failed.", nil, nil)
 	descExpires = prometheus.NewDesc("raygo_member_certificate_expiry_timestamp_seconds",
-		"When this peer's certificate ends, in Unix time.", nil, nil)
+		"When this peer's certificate expires, in Unix time.", nil, nil)
 	descKnown  = prometheus.NewDesc("raygo_members_known", "Members whose certificates are remembered.", nil, nil)
-	descDenied = prometheus.NewDesc("raygo_members_denied", "Peers that the deny list names.", nil, nil)
+	descDenied = prometheus.NewDesc("raygo_members_denied", "Revoked peers in the deny list.", nil, nil)
 	descEpoch  = prometheus.NewDesc("raygo_member_deny_list_epoch", "The epoch of the deny list in force.", nil, nil)
 )
 

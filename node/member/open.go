@@ -143,7 +143,8 @@ func (o *Opened) holdKey(cfg OpenConfig) error {
 		cfg.Logger.Warn(warning)
 	}
 	if errors.Is(err, fs.ErrNotExist) && HasJoined(cfg.Dir) {
-		return fmt.Errorf("%w; if the key was put away, leave out --cluster-key: this peer is a member without it", err)
+		return fmt.Errorf(
+			"%w; if the key is kept offline, leave out --cluster-key: this peer is a member without it", err)
 	}
 	if err != nil {
 		return err
@@ -304,7 +305,7 @@ func (o *Opened) renewed(ctx context.Context, cfg OpenConfig, j Joined) (Joined,
 			date(j.Cert.NotAfter), err)
 	}
 	j.Cert = cert
-	cfg.Logger.Info("joined again after the certificate had lapsed", "cluster", cert.Cluster, "until", cert.NotAfter)
+	cfg.Logger.Info("joined again after the certificate had expired", "cluster", cert.Cluster, "until", cert.NotAfter)
 	return j, o.Store.SaveJoined(j)
 }
 

@@ -140,7 +140,8 @@ func (s *Store) admission(clusterPub []byte) (*admission, error) {
 	}
 	key, err := parseAdmission(b, clusterPub)
 	if err != nil && !errors.Is(err, ErrCluster) {
-		return nil, damaged("the kept admission key", s.path(admissionFile), "start again: members send theirs", err)
+		return nil, damaged("the kept admission key", s.path(admissionFile),
+			"start again: other members will send their copy", err)
 	}
 	return key, nil
 }
@@ -162,7 +163,7 @@ func (s *Store) rivals(clusterPub []byte) (lists []DenyList, err error) {
 	case err != nil:
 		return nil, fmt.Errorf("read the kept deny lists: %w", err)
 	}
-	const remedy = "start again: members send theirs"
+	const remedy = "start again: other members will send their copy"
 	var all [][]byte
 	if err := decode(b, maxShareFrame, &all); err != nil {
 		return nil, damaged("the kept deny lists", s.path(rivalsFile), remedy, err)

@@ -243,7 +243,7 @@ func (m *Mesh) Meet() error {
 		case linked == 0 && refused != nil && (member.Final(refused) || time.Since(begin) > meetWait):
 			return refused
 		case linked == 0 && m.hasWrongSecret():
-			return fmt.Errorf("the peer at %s is of another cluster than this machine's secret gives",
+			return fmt.Errorf("the peer at %s is in another cluster than the one that this machine's secret belongs to",
 				m.cfg.Bootstrap[0])
 		case linked > 0 && first.IsZero():
 			first = time.Now()

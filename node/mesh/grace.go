@@ -99,6 +99,6 @@ func (m *Mesh) graceOverruled() string {
 	if m.cfg.Grace == 0 || m.cfg.Grace == grace {
 		return ""
 	}
-	return fmt.Sprintf("its --grace-period is %s, but the cluster's is %s, and that counts: "+
-		"give all peers the same, or give it to only one", m.cfg.Grace, grace)
+	return fmt.Sprintf("its --grace-period is %s, but the cluster's is %s, which takes precedence: set the same "+
+		"value on all peers, or set it on only one", m.cfg.Grace, grace)
 }

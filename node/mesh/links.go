@@ -85,7 +85,7 @@ func (h *linkHandler) Down(peer, reason string) {
 	case left:
 		m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: peer, Reason: "it left", Exited: true})
 	case slices.ContainsFunc(m.membership.AllDenied(), expelled):
-		m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: peer, Reason: "it was expelled", Refused: true})
+		m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: peer, Reason: "its membership was revoked", Refused: true})
 	}
 }
 

@@ -289,8 +289,8 @@ func (m *Mesh) deny(ctx context.Context, r *ipc.Revoked, sign func() (member.Den
 	}
 	m.tell(topic.Notice{Kind: topic.Denied, Body: list.Bytes()})
 	if m.cfg.Client && m.settle(ctx) == 0 { // and it leaves next
-		return nil, raygo.Fail(raygo.CodeRefused, "no member is left that took the new deny list, so nothing "+
-			"has changed: give the address of one that stays")
+		return nil, raygo.Fail(raygo.CodeRefused, "no remaining member received the new deny list, so nothing has "+
+			"changed: use the address of a peer that stays in the cluster")
 	}
 	r.Cluster, r.Epoch, r.Denied = list.Cluster, list.Epoch, len(list.Peers)
 	return r, nil

@@ -20,7 +20,7 @@ func (m *Mesh) metrics(s scrape.Sink) {
 		table[state]++
 	}
 	for state := msg.Silent; state <= msg.GivenUp; state++ {
-		s.Gauge("presence", "Peers and clients in the table of who is there, by state; at most 8,192 in all.",
+		s.Gauge("presence", "Known peers and clients, by presence state.",
 			float64(table[state.String()]), "state", state.String())
 	}
 	t := m.Swarm.Stats().Totals
@@ -29,17 +29,18 @@ func (m *Mesh) metrics(s scrape.Sink) {
 	s.Counter("object_transfer_bytes_total", moved, float64(t.BytesOut), "direction", "out")
 	s.Counter("object_checked_bytes_total", "Bytes received that were compared with a digest.",
 		float64(t.BytesChecked))
-	s.Counter("object_connections_total", "Connections that this peer opened for objects alone.",
+	s.Counter("object_connections_total", "Dedicated connections opened for object transfers.",
 		float64(m.lanes.Load()))
 	const fetched = "Objects and programs fetched from other peers, by outcome."
 	s.Counter("fetches_total", fetched, float64(t.Fetched), "outcome", "ok")
 	s.Counter("fetches_total", fetched, float64(t.Failed), "outcome", "failed")
-	s.Counter("rumours_total", "Peers that another has reported dead.", float64(m.roster.rumours.Load()))
-	s.Gauge("strain", "By how much this peer slows what can wait, because it is overloaded; from 1 to 8.",
+	s.Counter("rumours_total", "Reports from other peers that a peer is dead.", float64(m.roster.rumours.Load()))
+	s.Gauge("strain",
+		"Factor, from 1 to 8, by which this peer slows gossip and failure detection because it is overloaded.",
 		float64(m.roster.strain()))
-	s.Counter("surveys_total", "Questions that this peer sent to many others along a tree.",
+	s.Counter("surveys_total", "Queries that this peer broadcast along a tree of peers.",
 		float64(m.asks.surveys.Load()))
-	s.Counter("survey_bypasses_total", "Silent peers that a question to many went around.",
+	s.Counter("survey_bypasses_total", "Unreachable peers that a broadcast query bypassed.",
 		float64(m.asks.bypasses.Load()))
 	s.Counter("peers_refused_dead_total", "Peers declared dead early because their port refused connections.",
 		float64(m.roster.dead.Load()))

@@ -33,8 +33,8 @@ func (m *Mesh) CheckReady(ctx context.Context) error {
 	strangers := slices.DeleteFunc(slices.Clone(found), func(p string) bool { return p == m.id || m.IsLinked(p) })
 	switch {
 	case len(strangers) > 0 && 2*len(strangers) >= len(found):
-		return fmt.Errorf("it has no link with %d of the %d peers at %s; if that lasts, check that all have "+
-			"a token of one cluster, and see 'raygo status'", len(strangers), len(found), strings.Join(addrs, ", "))
+		return fmt.Errorf("it has no link with %d of the %d peers at %s; if this persists, check that their tokens "+
+			"are for the same cluster, and see 'raygo status'", len(strangers), len(found), strings.Join(addrs, ", "))
 	case m.hasCompany():
 		return nil
 	case hasSilent:

@@ -64,8 +64,8 @@ func (m *Mesh) Warnings() (all []ipc.Warning) {
 func (m *Mesh) shutOut() error {
 	for _, r := range m.membership.Refusals() {
 		if r.There && member.Final(r.Err) {
-			return fmt.Errorf("%w; it can join again with a new token, and, if it was expelled by its own ID, "+
-				"a new data directory", r.Err)
+			return fmt.Errorf("%w; it can join again with a new token; if its own ID was revoked, it also needs a "+
+				"new data directory", r.Err)
 		}
 	}
 	return nil

@@ -86,14 +86,15 @@ func (m *Mesh) takeWord(id string, word wire.Word) (holds bool) {
 		m.known.returned(id)
 		return false
 	}
-	m.log.Info("a peer is gone for good", "peer", id, "why", death.Reason)
+	m.log.Info("a peer is permanently lost", "peer", id, "why", death.Reason)
 	return true
 }
 
 // goneByWord returns the event that tells the core's table of a declaration.
 func goneByWord(id string, word wire.Word) *msg.PeerDead {
 	death := &msg.PeerDead{
-		Peer: id, Incarnation: word.Incarnation, Word: msg.ProofPerson, Reason: "raygo recover has given it up",
+		Peer: id, Incarnation: word.Incarnation, Word: msg.ProofPerson, Reason: "raygo recover declared it " +
+			"permanently lost",
 	}
 	if word.Provider {
 		death.Word, death.Reason = msg.ProofProvider, "its machine has ended"
@@ -200,7 +201,7 @@ func (m *Mesh) AnswerLost(from string, q *wire.LostAsk) (*wire.LostAnswer, error
 	entitled := caller.HasKey || caller.Identity != "" && m.RoleOf(from) == member.RolePeer
 	if len(q.Gone) > maxKnown || len(q.Gone) > 0 && !entitled {
 		return nil, raygo.Fail(raygo.CodeRefused,
-			"only a peer or a holder of the cluster's key may give members up, %d at a time", maxKnown)
+			"only a peer or a holder of the cluster's key may declare members permanently lost, %d at a time", maxKnown)
 	}
 	m.passOn(from, q.Gone)
 	a := &wire.LostAnswer{Lost: m.lost(), Gone: map[string]wire.Word{}}

@@ -177,7 +177,7 @@ func (j *Job) installed(ctx context.Context, box Sandbox, in *Interpreter, s *se
 	}
 	defer f.Close()
 	if st, err := f.Stat(); err != nil || !st.Mode().IsRegular() || st.Size() > maxInstalled {
-		return "", cmp.Or(err, fmt.Errorf("the list is no file of up to %d MiB", maxInstalled>>20))
+		return "", cmp.Or(err, fmt.Errorf("the list is not a file of up to %d MiB", maxInstalled>>20))
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxInstalled))
 	if err != nil {

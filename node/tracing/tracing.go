@@ -125,8 +125,7 @@ func (t *Tracer) Part(note *ipc.Note) {
 func (t *Tracer) Metrics(s scrape.Sink) {
 	sent, noRoom, refused := t.Counts()
 	s.Counter("spans_exported_total", "Spans of tasks that the collector accepted.", float64(sent))
-	const dropped = "Spans of tasks that were dropped, by reason: full, too many waited; " +
-		"collector, it did not accept them."
+	const dropped = "Dropped task spans, by reason: full (the queue was full) or collector (it did not accept them)."
 	s.Counter("spans_dropped_total", dropped, float64(noRoom), "reason", "full")
 	s.Counter("spans_dropped_total", dropped, float64(refused), "reason", "collector")
 }

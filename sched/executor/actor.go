@@ -160,7 +160,7 @@ func (cl *Class) Call(to msg.Mark, call *msg.Assigned) {
 func Undeliverable(self string, call *msg.Assigned) msg.TaskResult {
 	return msg.TaskResult{
 		Task: call.Task, Award: call.Award, Status: raygo.StatusDied,
-		Failure: raygo.Fail(raygo.CodeActorUnavailable, "peer %s has no such actor, or no room for the call", self),
+		Failure: raygo.Fail(raygo.CodeActorUnavailable, "peer %s has no such actor, or cannot queue the call", self),
 	}
 }
 

@@ -14,7 +14,7 @@ const (
 	// crowdReads multiplies the limit of Class.crowded for tasks that read stored values.
 	crowdReads = 4
 
-	whyCrowded = "room in the object store: other tasks of its job wait for some already"
+	whyCrowded = "free space in the object store: other tasks of its job are already waiting for it"
 	whyPaused  = "CPU (paused generators keep it from other generators until their items are taken)"
 )
 

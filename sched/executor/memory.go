@@ -72,7 +72,7 @@ const (
 	// maxFootprints bounds the functions of one job whose size is kept. At the bound all are learnt anew.
 	maxFootprints = 256
 
-	whyFootprint = "memory (a call of the function was killed for it, so its measured size counts as its request)"
+	whyFootprint = "memory (a call of the function ran out of memory, so its measured size counts as its request)"
 )
 
 // footprint is the most memory that a call of a function was seen to use when one was killed, and how

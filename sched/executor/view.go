@@ -90,7 +90,7 @@ func (j *Job) Process(id raygo.TaskID) (proc raygo.ProcID, ending bool) {
 
 // Why says in a sentence why an attempt is where it is; "" if it is not here.
 func (j *Job) Why(id raygo.TaskID) string {
-	const awaitsStore = "it waits in worker %d for room in the object store for %s; its CPU is released meanwhile"
+	const awaitsStore = "it waits in worker %d for free space in the object store for %s; its CPU is released meanwhile"
 	switch a := j.attempts[id]; {
 	case a == nil:
 		return ""

@@ -33,8 +33,8 @@ func (s *Session) awaitOwner() {
 	lasts := func() bool { return s.f.sessions[s.job] == s && s.ownerless.Equal(since) }
 	s.seekVouches(lasts)
 	step.AfterIf(warnAfter, lasts, func() {
-		step.Warn(s.job, "this job waits for its owner, peer %s, which is out of reach or lacks a majority of the "+
-			"peers with its log; a majority replaces a silent owner after %s", s.owner, step.Grace)
+		step.Warn(s.job, "this job waits for its owner, peer %s, which is unreachable or lacks a quorum; a quorum of "+
+			"the job's replicas replaces an unreachable owner after %s", s.owner, step.Grace)
 	})
 }
 
@@ -89,8 +89,8 @@ func (s *Session) timedOut() {
 		return
 	}
 	s.waitAnew()
-	s.f.step.Warn(s.job, "this job still waits for the peers with its log, and its actors here keep their state; "+
-		"if those peers are gone for good, run raygo recover")
+	s.f.step.Warn(s.job, "this job still waits for the peers with its log, and its actors here keep their state; if "+
+		"those peers are permanently lost, run raygo recover")
 }
 
 // noteEnd remembers that a job's log has ended, for the sessions that are out of reach.

@@ -84,7 +84,7 @@ func (r *Roster) awaitScript(p msg.Presence, left time.Duration) {
 	r.doWithout(p)
 	if x := r.executors[p.Peer]; x != nil && !x.fenced {
 		x.fenced = true
-		r.f.step.Warn(r.id, "the program of this job may still run at peer %s (%s), so it is waited for %s more; "+
-			"if that machine is gone for good, run raygo recover peers", p.Peer, p.Reason, left.Round(time.Second))
+		r.f.step.Warn(r.id, "the program of this job may still run at peer %s (%s), so it is waited for %s more; if "+
+			"that machine is permanently lost, run raygo recover peers", p.Peer, p.Reason, left.Round(time.Second))
 	}
 }

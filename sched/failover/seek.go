@@ -12,8 +12,8 @@ import (
 // when it lacks an owner, it sends the followers a Rejoin with the last term that it knows.
 
 // endedMeanwhile is what a session is told that has missed the end of its job.
-const endedMeanwhile = "it ended while this machine was out of reach; a job that is not detached or submitted " +
-	"ends when its program's machine is silent for longer than the grace period"
+const endedMeanwhile = "it ended while this machine was unreachable; a job that is not detached or submitted ends " +
+	"when its program's machine is unreachable for longer than the grace period"
 
 // seek tells a follower that this session waits for an owner.
 func (s *Session) seek(peer string) {

@@ -44,8 +44,8 @@ func (c *Copy) takeOver() {
 	}
 	if c.forced {
 		c.forced = false
-		f.step.Warn(c.id, "the other peers with this job's log are gone for good: it goes on from this peer's copy, "+
-			"so calls that only they knew of are lost, and tasks whose end only they knew of run again")
+		f.step.Warn(c.id, "the other peers with this job's log are permanently lost: the job continues from this "+
+			"peer's copy; calls missing from that copy are lost, and tasks whose results are missing run again")
 	}
 	c.listed(f.self)
 	c.SetHeard(f.self, ownMark)
@@ -112,8 +112,8 @@ func (c *Copy) beginStall() {
 		default:
 			effect = "this job waits"
 		}
-		step.Warn(c.id, "%s, because most peers with its log are out of reach: %s; if they are gone for good, "+
-			"run raygo recover", effect, strings.Join(c.log.WaitsFor(), ", "))
+		step.Warn(c.id, "%s, because its log has no quorum; these peers are unreachable: %s; if they are permanently "+
+			"lost, run raygo recover", effect, strings.Join(c.log.WaitsFor(), ", "))
 	})
 }
 

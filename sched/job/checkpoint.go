@@ -318,7 +318,7 @@ func (t *Task) resend(why *raygo.Failure, hadEnded bool) {
 	case within(*used, limit):
 		t.retry(msg.Fail(why), used, 0, 0)
 	default:
-		t.fail(a.Unavailable("it goes on without this call, in which it has ended " + msg.Many(limit+1, "time")))
+		t.fail(a.Unavailable("it continues without this call, in which it has ended " + msg.Many(limit+1, "time")))
 	}
 }
 

@@ -148,8 +148,8 @@ func (o *Object) rebuildIfLost() {
 func (o *Object) rebuild() {
 	s, id := o.job, o.ID.Task()
 	if t := s.Task(id); t != nil && t.options().Generator && t.actor.Saves() {
-		o.set(msg.Fail(o.loss("item %s was lost with the peers that held it, and making it again would "+
-			"change the state of %s twice", o.ID, t.actor)))
+		o.set(msg.Fail(o.loss("item %s was lost with the peers that held it, and reconstructing it would change the "+
+			"state of %s twice", o.ID, t.actor)))
 		o.announce()
 		return
 	}

@@ -29,7 +29,7 @@ func (request) submit(s *State, e *Submit, from *Proc) {
 	case raygo.OpKillActor, raygo.OpRestartActor:
 		cause := "it was killed by " + s.whoAsks(e.Proc, e.Parent)
 		if r.Name != "" {
-			cause = fmt.Sprintf("its name %q was given to another actor while its job was out of reach", r.Name)
+			cause = fmt.Sprintf("its name %q was given to another actor while its job was unreachable", r.Name)
 		}
 		switch a := s.actors[actorOf(e.Nested)]; {
 		case a == nil:

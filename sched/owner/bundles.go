@@ -55,7 +55,7 @@ func (cl *Class) confine() {
 	c := &place.Confinement{Never: o.State.GroupGone(id), Why: func() string {
 		why, _ := o.Gangs.Why(id)
 		if id.Job() != o.State.ID {
-			why = "that is of another job, and raygo explain says why it lacks bundles"
+			why = "the group belongs to another job; raygo explain shows why it lacks bundles"
 		}
 		return fmt.Sprintf("it waits for its placement group %s: %s", id, why)
 	}}

@@ -166,9 +166,9 @@ func (c *caller) watch() {
 func (c *caller) widen() {
 	a, o := c.actor, c.actor.o
 	if c.doublings == maxDoublings || o.tooManyCalls(widenBelow) {
-		o.warnOnce(&a.warnedStall, "a process waits to call %s, which has not ended any of its %d calls for %s, "+
-			"and whose mailbox cannot grow further. If the actor waits for that process, neither can go on: "+
-			"make fewer calls at once, or put their arguments and pass the refs in a list",
+		o.warnOnce(&a.warnedStall, "a process waits to call %s, which has not ended any of its %d calls for %s, and "+
+			"whose mailbox cannot grow further. If the actor waits for that process, this is a deadlock: make fewer "+
+			"calls at once, or put their arguments and pass the refs in a list",
 			a.state, c.calls, StallWait<<c.doublings)
 		return
 	}

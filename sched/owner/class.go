@@ -109,9 +109,9 @@ func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
 	calls, args := o.State.Load.Calls+1, o.State.Load.Args+int64(len(r.Args))
 	switch left := g.left(); {
 	case calls > haltAt*left.Calls+UnderWay || args > haltAt*left.Args+UnderWayBytes:
-		return raygo.Fail(raygo.CodeQueueFull, "this job has %d unfinished calls with %d bytes of arguments; "+
-			"the peer takes %d with %d of all jobs, and keeps room for others: "+
-			"wait for some results before submitting more", calls, args, g.cfg.MaxTasks, g.cfg.MaxArgs)
+		return raygo.Fail(raygo.CodeQueueFull, "this job has %d unfinished calls with %d bytes of arguments; the "+
+			"peer accepts %d calls with %d bytes in total, and reserves capacity for other jobs: wait for some "+
+			"results before submitting more", calls, args, g.cfg.MaxTasks, g.cfg.MaxArgs)
 	case g.draining && cl.isNewWork(r) && !o.outlastsDrain(r.Proc):
 		return raygo.Fail(raygo.CodeUnschedulable, "the peer is draining and takes no new tasks")
 	}

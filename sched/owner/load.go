@@ -88,7 +88,7 @@ func (o *Owner) hasRoom(n int64) bool {
 
 func (o *Owner) noRoom() msg.Value {
 	return msg.Fail(raygo.Fail(raygo.CodeStoreFull,
-		"this job has %d bytes of small values at peer %s, which takes %d of all jobs: release some",
+		"this job has %d bytes of small values at peer %s, whose limit for all jobs is %d: release some",
 		o.State.Load.Values, o.g.cfg.Self, o.g.cfg.MaxValues))
 }
 

@@ -269,8 +269,8 @@ func (o *Owner) act(result job.Result) {
 		o.after(wait, func() { o.Apply(&job.Remind{Object: r.Object.ID}) })
 	case job.KeepsTooMany:
 		o.g.pastBound++
-		o.warnOnce(&o.warnedKept, "this job has given away the IDs of %d objects, the limit: "+
-			"others go with the last ref that a process has of them; release what nobody needs", job.MaxKept)
+		o.warnOnce(&o.warnedKept, "this job has exported the IDs of %d objects, which is the limit: further objects "+
+			"are freed with their last ref; release objects that are no longer needed", job.MaxKept)
 	case *msg.MemoKeep:
 		o.g.step.Emit(r)
 	case msg.Answer:

@@ -16,7 +16,7 @@ import (
 // A class that asks for the peer gets it.
 
 // whyNotTransient is why a lasting actor does not start at this peer.
-const whyNotTransient = "it is to outlive its program, and this machine may go away"
+const whyNotTransient = "it must outlive its program, and this machine may go away"
 
 // Detach says that the class's job outlives its program. Call it before the first Push.
 func (cl *Class) Detach() {

@@ -21,7 +21,7 @@ func (cl *Class) WhyTask(t *ready.Ticket) string {
 	switch {
 	case cl.AtLimit() || cl.Infeasible() != "":
 	case t.FailedAt != nil && cl.hasUntriedPeer(t):
-		return "it has failed at peer " + strings.Join(*t.FailedAt, " and ") + ", and waits for room at another"
+		return "it has failed at peer " + strings.Join(*t.FailedAt, " and ") + ", and waits for capacity elsewhere"
 	case !isPooled(t):
 	case !n.reads && cl.pool.pause.length > 0:
 		return "it is paused until the tasks that read the earlier results have caught up"

@@ -277,7 +277,7 @@ func TestAFullStoreHoldsUpOneJob(t *testing.T) {
 		p.Ask(t, &ipc.Query{Op: ipc.QueryStatus}, &st)
 		p.Ask(t, &ipc.Query{Op: ipc.QueryTasks, Filters: []string{"state=RUNNING_IN_WAIT"}}, &waits)
 		return st.Nodes.Rows[0].Store.Waiting >= 2 && len(waits.Rows) >= 2 &&
-			len(st.Demands) == 1 && strings.Contains(st.Demands[0].Waits, "room in the object store")
+			len(st.Demands) == 1 && strings.Contains(st.Demands[0].Waits, "free space in the object store")
 	})
 	if most := st.Nodes.Rows[0].Store.MostJob; most != waits.Rows[0].JobID {
 		t.Fatalf("job %s has most of the store, says the status; %s waits", most, waits.Rows[0].JobID)
@@ -294,7 +294,7 @@ func TestAFullStoreHoldsUpOneJob(t *testing.T) {
 	}
 	var x ipc.Explanation
 	p.Ask(t, &ipc.Query{Op: ipc.QueryExplain, ID: waits.Rows[0].TaskID}, &x)
-	if text := strings.Join(x.Decisions, "\n"); !strings.Contains(text, "room in the object store") {
+	if text := strings.Join(x.Decisions, "\n"); !strings.Contains(text, "free space in the object store") {
 		t.Errorf("explain says %q", text)
 	}
 	for len(made) > 0 { // what is released makes room for the next, whichever came first

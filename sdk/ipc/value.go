@@ -81,7 +81,7 @@ func (v *Value) Append(b []byte) []byte {
 		}
 		b = u64(b, v.Size)
 	default:
-		panic(fmt.Sprintf("ipc: value of kind %d cannot travel", v.Kind))
+		panic(fmt.Sprintf("ipc: value of kind %d cannot be sent", v.Kind))
 	}
 	return b
 }

@@ -30,7 +30,7 @@ func List[R any](p Printer, what string, rows ipc.Rows[R], columns []Column[R], 
 		fmt.Fprintln(w, Footer(what, len(rows.Rows), rows.Total, rows.Truncated, rows.Peers))
 		if rows.Forgotten > 0 {
 			fmt.Fprintln(w, Count(rows.Forgotten),
-				"older ones are no longer listed; 'raygo summary' counts them")
+				"older entries are no longer listed; 'raygo summary' counts them")
 		}
 		if rows.Next != "" {
 			fmt.Fprintln(w, "next page: --page", rows.Next)

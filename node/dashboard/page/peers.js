@@ -14,7 +14,7 @@ const rank = (n) => (order.indexOf(condition(n)) + order.length + 1) % (order.le
 
 const says = {
   UNREACHABLE: 'unreachable', DEAD: 'dead', SUSPECTED: 'slow to respond', DRAINING: 'draining',
-  UNHEALTHY: 'unhealthy', ALIVE: 'alive', LEFT: 'left', EXPELLED: 'expelled',
+  UNHEALTHY: 'unhealthy', ALIVE: 'alive', LEFT: 'left', EXPELLED: 'revoked',
 };
 
 /** faultText says why a peer is unhealthy. */

@@ -145,7 +145,7 @@ func metricOf(s *ipc.Sample, help string) (prometheus.Metric, error) {
 	case s.Kind == "gauge":
 		return prometheus.NewConstMetric(desc, prometheus.GaugeValue, value)
 	case s.Kind != histogram || len(s.Counts) != len(s.Bounds)+1 || !slices.IsSorted(s.Bounds):
-		return nil, errors.New("it is no counter, gauge or histogram with rising bounds")
+		return nil, errors.New("it is not a counter, a gauge or a histogram with increasing boundaries")
 	}
 	var below uint64
 	buckets := make(map[float64]uint64, len(s.Bounds))
@@ -176,9 +176,10 @@ func (t *Table) Metrics(sink scrape.Sink) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.sweep(time.Now())
-	sink.Gauge("program_series", "Series that programs record with ray.util.metrics, of at most 20,000.",
+	sink.Gauge("program_series", "Time series recorded with ray.util.metrics (limit 20,000).",
 		float64(t.count))
-	sink.Counter("program_samples_refused_total", "Samples of programs that were malformed or past the limit.",
+	sink.Counter("program_samples_refused_total",
+		"Samples from ray.util.metrics that were malformed or exceeded a limit.",
 		float64(t.refused))
 	for _, f := range t.families {
 		for _, s := range f.series {

@@ -69,7 +69,7 @@ func (p *Proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 			return nil, p.probe.Handle(t, b)
 		}
 		if p.self == nil {
-			return nil, p.bad("a frame of type %d from a process that is no worker", t)
+			return nil, p.bad("a frame of type %d from a process that is not a worker", t)
 		}
 		return nil, p.self.Probed(t, b)
 	case ipc.TypeHello:
@@ -146,7 +146,7 @@ func (p *Proc) decodeResult(b []byte) (msg.Event, error) {
 		return nil, err
 	}
 	if p.worker == 0 {
-		return nil, p.bad("a result from a process that is no worker")
+		return nil, p.bad("a result from a process that is not a worker")
 	}
 	if r.Status != ipc.StatusOK {
 		p.self.KeepStack(r)
@@ -172,7 +172,7 @@ func (p *Proc) decodeYield(b []byte) (msg.Event, error) {
 		return nil, err
 	}
 	if p.worker == 0 {
-		return nil, p.bad("an item from a process that is no worker")
+		return nil, p.bad("an item from a process that is not a worker")
 	}
 	if y.Outcome.Index == 0 {
 		p.self.Yielded(y.Task, y.Outcome.Value.Bytes)
@@ -347,8 +347,8 @@ func (p *Proc) defineClass(b []byte) error {
 		}
 	})
 	if len(p.classes) > maxClasses || min(p.defined, inJob) > maxClasses {
-		return p.bad("more than %d classes are in use at once: each function with each set of options is one, "+
-			"so let calls share their names and options, or wait for some before making more", maxClasses)
+		return p.bad("more than %d classes are in use at once: each combination of a function and its options is a "+
+			"class, so reuse names and options, or wait for some calls to finish", maxClasses)
 	}
 	if !def.Options.Plain() && p.guest == nil {
 		p.actorClasses[local] = &def.Options

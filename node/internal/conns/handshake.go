@@ -139,9 +139,8 @@ func (p *Proc) admit(program *os.File) error {
 		return err
 	case ipc.RoleDriver:
 		if t.Self.Reads {
-			return raygo.Fail(raygo.CodeRefused, "this machine has the role read: it cannot run programs; "+
-				"'raygo cluster invite --role client' beside a peer with the cluster's key makes an invite for "+
-				"programs")
+			return raygo.Fail(raygo.CodeRefused, "this machine has the role read: it cannot run programs; get a new "+
+				"invite with 'raygo cluster invite --role client', on a peer that has the cluster key")
 		}
 		j, err := p.findJob(program, uid)
 		if err != nil {

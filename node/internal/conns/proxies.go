@@ -119,7 +119,7 @@ type guest struct {
 // decodeVisit tells the core that a guest calls in the name of a visitor.
 func (p *Proc) decodeVisit(b []byte) (msg.Event, error) {
 	if p.guest == nil {
-		return nil, p.bad("a visit by a process that is no proxy")
+		return nil, p.bad("a visit by a process that is not a proxy")
 	}
 	var v ipc.ProxyAttach
 	if err := ipc.Unmarshal(b, &v); err != nil {

@@ -101,16 +101,16 @@ func New(cfg Config) *Table {
 		nextProc: mathrand.Uint32(),
 		cutOff: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_programs_cut_off_total",
-			Help: "Programs that were disconnected since they did not read what they had asked for.",
+			Help: "Programs disconnected because they stopped reading replies.",
 		}),
 		holds: map[raygo.ObjectID]*hold{},
 		sharedBytes: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_equal_argument_bytes_total",
-			Help: "Bytes of arguments for which calls got an earlier object with the same content.",
+			Help: "Bytes of arguments that were deduplicated against an earlier object.",
 		}),
 		uncompared: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_equal_argument_overflows_total",
-			Help: "Values that were not kept for a comparison with later arguments, because of a limit.",
+			Help: "Values excluded from argument deduplication because of a limit.",
 		}),
 	}
 	cfg.Registerer.MustRegister(t.cutOff, t.sharedBytes, t.uncompared)

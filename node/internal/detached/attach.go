@@ -100,7 +100,7 @@ func waitingFor(peer string, missing []string) string {
 	if len(missing) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("it waits for %s; if they are gone for good, run raygo recover at peer %s",
+	return fmt.Sprintf("it waits for %s; if they are permanently lost, run raygo recover at peer %s",
 		somePeers(missing), peer)
 }
 

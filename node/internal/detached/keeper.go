@@ -149,7 +149,8 @@ func (k *Keeper) AwaitEnd(ctx context.Context, j *jobs.Job) error {
 			return nil
 		}
 		if !beat.Sleep(ctx, pause) {
-			return jobs.NotKnownYet(j.ID, "it ends once most peers with its log agree, unless they have a new owner; "+
+			return jobs.NotKnownYet(j.ID, "it ends once a quorum of its log's replicas has stored the cancellation, "+
+				"unless they elect a new owner; "+
 				cmp.Or(waitingFor(k.Self.ID, logs[i].WaitsFor), "try again"))
 		}
 	}

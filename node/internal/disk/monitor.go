@@ -227,7 +227,7 @@ func (m *Monitor) describe(s Subject, err error) string {
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		err = errno // Without the file's name, the failures of many jobs are one warning.
 		if errno == syscall.ENOSPC || errno == syscall.EDQUOT {
-			remedy = "make room on"
+			remedy = "free some space on"
 		}
 	}
 	return fmt.Sprintf("cannot write %s (%v), so %s: %s the disk of %s", s.What, err, s.Effect, remedy, m.cfg.Path)
@@ -236,8 +236,8 @@ func (m *Monitor) describe(s Subject, err error) string {
 // Warnings says which writes fail, and which files were set aside.
 func (m *Monitor) Warnings() (all []string) {
 	if aside := findAside(m.cfg.Path); len(aside) > 0 {
-		all = append(all, fmt.Sprintf("has set damaged files aside, such as %s (%d in all): check the disk, "+
-			"and remove them when you miss nothing", aside[0], len(aside)))
+		all = append(all, fmt.Sprintf("has set damaged files aside, such as %s (%d in all): check the disk, and "+
+			"delete the files once you are sure that no data is missing", aside[0], len(aside)))
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -252,7 +252,7 @@ func (m *Monitor) Warnings() (all []string) {
 func (m *Monitor) Scrape(s scrape.Sink) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s.Gauge("disk_writes_failing", "Things that this peer cannot write now; raygo status names them.",
+	s.Gauge("disk_writes_failing", "Kinds of data that this peer currently cannot write; raygo status lists them.",
 		float64(len(m.failing)))
 	s.Counter("disk_writes_failed_total", "Writes to the data directory that have failed.", float64(m.total))
 }

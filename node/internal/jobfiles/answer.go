@@ -132,7 +132,7 @@ func (s *Store) ask(ctx context.Context, q *ipc.FolderAsk) (*ipc.FolderAnswer, e
 	case q.Holder == s.Self:
 		return s.answerHere(ctx, keeper, q)
 	case s.Mesh == nil || !s.Mesh.IsLinked(q.Holder):
-		return nil, fmt.Errorf("peer %s is out of reach", q.Holder)
+		return nil, fmt.Errorf("peer %s is unreachable", q.Holder)
 	case !s.Mesh.FeaturesOf(q.Holder).Has(msg.FeatureFolders):
 		return s.askOlderPeer(ctx, q)
 	}

@@ -156,7 +156,7 @@ func (s *Store) pull(ctx context.Context, offered *ipc.JobFolder, p *pull) error
 	chosen := s.affordable(&f, lacking, p.whole)
 	got, failed := s.fill(ctx, &f, from, chosen, p)
 	if p.whole && len(chosen) < len(lacking) {
-		failed = fmt.Errorf("its disk has no room for %q", jobdir.NameOf(lacking[len(chosen)].Path))
+		failed = fmt.Errorf("its disk has no space for %q", jobdir.NameOf(lacking[len(chosen)].Path))
 	}
 	lacks := offered.Lacks + len(lacking) - got
 	// Until the copy is whole, a checkpoint that the job has deleted may be the latest one here. What a cleaner has

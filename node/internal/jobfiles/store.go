@@ -283,7 +283,8 @@ func (s *Store) runningJob(job string) *jobs.Job {
 }
 
 var muchMore = disk.Subject{
-	What: "much more of the files of jobs", Effect: "none is deleted for that, so make room with 'raygo files'",
+	What:   "much more of the files of jobs",
+	Effect: "no files are deleted automatically; remove some with 'raygo files'",
 }
 
 // checkRoom fails if the peer has folders, and a shelf's disk is nearly full.

@@ -110,7 +110,7 @@ func (a *archive) bring(ctx context.Context, name string) error {
 	mark := make([]byte, len(ipc.ArchiveMark))
 	_, err = file.ReadAt(mark, file.Size()-int64(len(mark)))
 	if err != nil || got != name || string(mark) != ipc.ArchiveMark {
-		return fmt.Errorf("%s %w: it is no archive", name, errForGood)
+		return fmt.Errorf("%s %w: it is not an archive", name, errForGood)
 	}
 	return nil
 }

@@ -200,7 +200,7 @@ func openDescriptor(pid, fd int) (*launch.Program, error) {
 		return nil, err
 	}
 	if st, err := os.Stat(path); err == nil && !st.Mode().IsRegular() {
-		return nil, fmt.Errorf("its bundle, descriptor %d, is no file", fd)
+		return nil, fmt.Errorf("its bundle, descriptor %d, is not a file", fd)
 	}
 	return launch.OpenFile(path)
 }

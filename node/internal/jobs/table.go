@@ -94,7 +94,7 @@ func New(cfg Config) *Table {
 		Config: cfg, running: map[raygo.JobID]*Job{}, keeping: map[raygo.JobID]*Job{},
 		classes: map[msg.ClassID]*history.Class{},
 		taken: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "raygo_jobs_taken_over_total", Help: "Jobs that this peer took over from owners that were gone.",
+			Name: "raygo_jobs_taken_over_total", Help: "Jobs that this peer took over after their owner was lost.",
 		}),
 		archives: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "raygo_job_archives", Help: "Archives of files that running jobs need at this peer.",

@@ -17,7 +17,7 @@ const settleAfter = 2 * time.Second
 var (
 	records = disk.Subject{
 		What:   "the logs of detached jobs and actors",
-		Effect: "those that need this peer's copy wait, and lose nothing",
+		Effect: "jobs that need this peer's replica wait, and lose nothing",
 		Tell:   disk.TellRepeatedly,
 	}
 	syncs = disk.Subject{What: "the logs of jobs durably", Effect: "a power cut would cost this peer their ends"}

@@ -94,7 +94,7 @@ func (s *Service) addActors(a *wire.NameAnswer, q *wire.NameAsk, actors []sched.
 func (s *Service) isHere(a *wire.NameAnswer, id raygo.TaskID, owner string) bool {
 	switch {
 	case owner == "":
-		a.Unsure = fmt.Sprintf("job %s has had it, and the owner of that job is unreachable", id.Job())
+		a.Unsure = fmt.Sprintf("it was last held by job %s, whose owner is unreachable", id.Job())
 	case owner != s.Self && !slices.Contains(a.Holders, owner):
 		a.Holders = append(a.Holders, owner)
 	}

@@ -29,7 +29,7 @@ var (
 const fileKind = "directory"
 
 var filesSubject = disk.Subject{
-	What: "the directory of names and keys", Effect: "requests that need this peer's copy wait, and lose nothing",
+	What: "the name registry", Effect: "requests that need this peer's replica wait, and lose nothing",
 	Tell: disk.TellRepeatedly,
 }
 
@@ -61,12 +61,12 @@ func (d *files) read(start *msg.DirectoryStart) {
 	for i := 0; i < len(ids) && err == nil; i++ {
 		err = d.readFile(ids[i], start)
 		if errors.Is(err, joblog.ErrDamaged) {
-			d.logger.Error("a file of the directory is damaged, and is set aside", "err", err)
+			d.logger.Error("a file of the name registry is damaged, and is set aside", "err", err)
 			err = nil
 		}
 	}
 	if err != nil {
-		d.logger.Error("cannot use the directory's files; this peer keeps no part of it", "err", err)
+		d.logger.Error("cannot use the name registry's files; this peer stores no replica of it", "err", err)
 		d.path = ""
 		start.Records = nil
 		start.Unreadable = err.Error()
@@ -168,7 +168,7 @@ func (d *files) write(w *msg.DirectoryWrite) (err error) {
 		return d.dir.SetAside(logFile)
 	case w.Retired != 0:
 		name := msg.DirectoryName(w.Retired)
-		d.logger.Info("the log of a former directory stays under its ID", "folder", d.path, "id", name)
+		d.logger.Info("the log of a replaced name registry is kept under its ID", "folder", d.path, "id", name)
 		return d.dir.Retire(logFile, name)
 	}
 	return d.dir.Remove(logFile)

@@ -14,7 +14,7 @@ func (s *Service) Recover() { s.Loop.Step(&msg.DirectoryRecover{}) }
 // Keep carries out a person's choice between two directories.
 func (s *Service) Keep(name string) error {
 	if s.Client {
-		return raygo.Fail(raygo.CodeRefused, "a client keeps no directory: run the command at a peer")
+		return raygo.Fail(raygo.CodeRefused, "a client does not store the name registry: run the command on a peer")
 	}
 	var names []string
 	for _, id := range s.view().Choices {
@@ -26,14 +26,15 @@ func (s *Service) Keep(name string) error {
 	}
 	if len(names) == 0 {
 		return raygo.Fail(raygo.CodeRefused,
-			"this peer knows of no second directory; if there is one, 'raygo status' names the peers that do")
+			"this peer knows of no second name registry; if there is one, 'raygo status' names the peers that do")
 	}
-	return raygo.Fail(raygo.CodeRefused, "no directory has the ID %q: keep one of %s", name, strings.Join(names, ", "))
+	return raygo.Fail(raygo.CodeRefused,
+		"no name registry has the ID %q: keep one of %s", name, strings.Join(names, ", "))
 }
 
 // founded notes that this peer has begun a directory. The loop is held.
 func (s *Service) founded(e *msg.DirectoryFounded) {
-	s.Logger.Debug("began a directory", "without", e.Without)
+	s.Logger.Debug("created the name registry", "without", e.Without)
 	if e.Continued {
 		s.replaced(&msg.DirectoryReplaced{Emptied: e.Emptied})
 	}
@@ -41,16 +42,16 @@ func (s *Service) founded(e *msg.DirectoryFounded) {
 
 // replaced warns that keys may have lost their values. Each peer does, for the jobs that it owns. The loop is held.
 func (s *Service) replaced(e *msg.DirectoryReplaced) {
-	text := "most voters of the directory are gone for good, and it goes on from the newest copy that is left: " +
-		"the keys of internal_kv may lack their last changes"
+	text := "a majority of the name registry's voters are permanently lost, so it continues from the newest " +
+		"remaining copy: the keys of internal_kv may lack their last changes"
 	switch {
 	case e.Chosen:
-		text = "another directory was chosen with 'raygo recover names --keep': internal_kv now has its keys"
+		text = "another name registry was chosen with 'raygo recover names --keep': internal_kv now has its keys"
 	case e.Emptied:
-		text = "no copy of the directory is left, so it begins anew: living actors keep their names, " +
-			"and the keys of internal_kv are lost"
+		text = "no copy of the name registry is left, so a new one was created: living actors keep their names, and " +
+			"the keys of internal_kv are lost"
 	}
-	s.Logger.Warn("this peer has a new directory", "why", text)
+	s.Logger.Warn("this peer has a new name registry", "why", text)
 	for j := range s.Jobs.All() {
 		if j.Owner() == "" {
 			s.Jobs.Warn(j.ID, text, false)

@@ -92,9 +92,9 @@ func New(cfg Config) *Service {
 		disk:    &files{path: cfg.Path, device: cfg.Device, monitor: cfg.Disk, loop: cfg.Loop, logger: cfg.Logger},
 		surveys: make(chan struct{}, maxSurveys), calls: make(chan struct{}, maxValueCalls),
 		unknown: counter("raygo_names_not_known_total",
-			"Requests about names and values that failed since too few peers answered."),
+			"Name registry requests that failed because too few peers replied."),
 		lost: counter("raygo_names_lost_total",
-			"Actors and placement groups that were ended because their names had been given to others."),
+			"Actors and placement groups that were stopped because their names had been reassigned."),
 		lastID: rand.Uint64() >> 1, answers: map[uint64]chan *msg.DirectoryAnswer{}, claims: map[jobName]int{},
 		watched: map[msg.WatchGroup]bool{},
 	}
@@ -102,15 +102,15 @@ func New(cfg Config) *Service {
 		cfg.Registerer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help},
 			func() float64 { return float64(of(s.view())) }))
 	}
-	gauge("raygo_directory_voters", "Peers that keep the directory, as far as this one knows.",
+	gauge("raygo_directory_voters", "Raft voters of the name registry, as known to this peer.",
 		func(v msg.DirectoryView) int { return len(v.Voters) })
-	gauge("raygo_directory_requests", "Requests of this peer that wait for the directory.",
+	gauge("raygo_directory_requests", "Pending name registry requests from this peer.",
 		func(v msg.DirectoryView) int { return v.Requests })
-	gauge("raygo_directory_names", "Names in this peer's copy of the directory.",
+	gauge("raygo_directory_names", "Names in this peer's replica of the name registry.",
 		func(v msg.DirectoryView) int { return v.Names })
-	gauge("raygo_directory_keys", "Keys with a value in this peer's copy of the directory.",
+	gauge("raygo_directory_keys", "Keys in this peer's replica of the name registry.",
 		func(v msg.DirectoryView) int { return v.Keys })
-	gauge("raygo_directory_bytes", "Bytes of the keys and values in this peer's copy of the directory.",
+	gauge("raygo_directory_bytes", "Bytes of keys and values in this peer's replica of the name registry.",
 		func(v msg.DirectoryView) int { return v.Bytes })
 	return s
 }
@@ -187,7 +187,7 @@ func (s *Service) HandOver(ctx context.Context) {
 	defer cancel()
 	for s.view().Needed && s.Loop.Context().Err() == nil {
 		if !beat.Sleep(ctx, 20*time.Millisecond) {
-			s.Logger.Warn("the directory still counts on this peer; new names may have to wait until it is back")
+			s.Logger.Warn("the name registry still depends on this peer; new names may have to wait until it is back")
 			return
 		}
 	}

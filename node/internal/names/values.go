@@ -36,13 +36,13 @@ func (s *Service) Keys(ctx context.Context, job raygo.JobID, user string, q *ipc
 
 // value sends one request about keys and values to the directory, once fewer than maxValueCalls are under way.
 func (s *Service) value(ctx context.Context, job raygo.JobID, r msg.DirectoryRequest) (*msg.DirectoryAnswer, error) {
-	w, cancel := s.begin(ctx, job, fmt.Sprintf("what the directory has under the key %q", r.Key.Name))
+	w, cancel := s.begin(ctx, job, fmt.Sprintf("what the name registry has under the key %q", r.Key.Name))
 	defer cancel()
 	select {
 	case s.calls <- struct{}{}:
 		defer func() { <-s.calls }()
 		return w.request(r, nil)
 	case <-w.ctx.Done():
-		return nil, w.fail("earlier requests of this peer still wait for the directory")
+		return nil, w.fail("earlier requests of this peer still wait for the name registry")
 	}
 }

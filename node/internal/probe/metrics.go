@@ -16,8 +16,8 @@ type Counts struct {
 
 // Scrape reports the counts as metrics.
 func (c *Counts) Scrape(s scrape.Sink) {
-	s.Gauge("debugger_output_bytes", "Output of debuggers that is kept for their terminals.", float64(c.kept.Load()))
-	const cut = "Bytes dropped at a bound, by buffer: debugger, the oldest output; stack, the end of a long one."
+	s.Gauge("debugger_output_bytes", "Debugger output buffered for terminals.", float64(c.kept.Load()))
+	const cut = "Bytes dropped from full buffers: debugger (the oldest output) or stack (the end of a long trace)."
 	s.Counter("probe_dropped_bytes_total", cut, float64(c.outputCut.Load()), "buffer", "debugger")
 	s.Counter("probe_dropped_bytes_total", cut, float64(c.stacksCut.Load()), "buffer", "stack")
 }

@@ -33,7 +33,7 @@ func (w *Worker) Profile(ctx context.Context, seconds int) *ipc.Profile {
 		return p
 	case <-ctx.Done():
 		return &ipc.Profile{Error: "the process does not answer: it is stopped, is in native code that holds " +
-			"Python's lock, or was built with a raygo before 0.5.0"}
+			"Python's GIL, or was built with a raygo before 0.5.0"}
 	}
 }
 

@@ -44,7 +44,7 @@ func (s *Server) members(ctx context.Context, a *inspect.Asker) (*ipc.Rows[ipc.M
 // revoke expels a peer, named by its ID or the unique beginning of a known one, or revokes a token.
 func (s *Server) revoke(ctx context.Context, q *ipc.Query) (*ipc.Revoked, error) {
 	if s.Mesh == nil || s.Self.Membership.Loopback {
-		return nil, raygo.Fail(raygo.CodeRefused, "this peer is in no cluster from which others could be expelled: "+
+		return nil, raygo.Fail(raygo.CodeRefused, "this peer is in no cluster, so there is no membership to revoke: "+
 			"the peers of one user on one machine share a key")
 	}
 	if member.IsTokenID(q.ID) {

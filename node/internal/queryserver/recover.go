@@ -24,7 +24,7 @@ func (s *Server) giveUp(ctx context.Context, a *inspect.Asker, q *ipc.Query) ([]
 	byProvider := q.ID == ipc.RecoverEnded
 	if s.Mesh != nil && !a.Caller.HasKey && (byProvider || s.Self.Membership.Role() != member.RolePeer) {
 		return nil, raygo.Fail(raygo.CodeRefused,
-			"this member may not give others up: run 'raygo recover' at a peer, or with --cluster-key")
+			"this member may not declare peers permanently lost: run 'raygo recover' at a peer, or with --cluster-key")
 	}
 	if q.ID == ipc.RecoverDirectory && len(q.Filters) == 1 {
 		return []ipc.WaitingJob{}, s.Names.Keep(q.Filters[0])

@@ -212,7 +212,8 @@ func (d *Dir) reserve(id raygo.ObjectID, size uint64) error {
 	case d.newer[id] != nil:
 		return d.newer[id]
 	case len(d.jobs[id.Job()]) >= MaxFiles:
-		return fmt.Errorf("the job has %d objects on disk, the limit: release those that nobody needs", MaxFiles)
+		return fmt.Errorf(
+			"the job has %d objects on disk, the limit: release objects that are no longer needed", MaxFiles)
 	case total > 0 && used+float64(d.writing+size) > d.cfg.DiskHigh*total:
 		return fmt.Errorf("%w: %d more bytes would fill over %.4g %% of it", errNearlyFull, size, 100*d.cfg.DiskHigh)
 	}

@@ -53,8 +53,8 @@ func (i *Isolation) Check(l *launch.Launcher, log *slog.Logger) error {
 			"has neither; see raygo-peer doctor", startup.ErrConfig, i.Hide[0], r.Tier)
 	}
 	if !platform.IsLinux {
-		log.Warn("this peer runs no other member's job, since isolation needs Linux: it runs those of this user " +
-			"and of holders of the cluster's key, with all rights of this user")
+		log.Warn("this peer runs no other member's job, since isolation needs Linux: it runs the jobs of this user " +
+			"and of holders of the cluster key, with this user's full permissions")
 	} else if !r.Tier.AtLeast(launch.TierNamespaces) {
 		log.Warn("tasks are not isolated from this user: a task can do "+r.Tier.Means(),
 			"tier", r.Tier, "missing", r.Missing)

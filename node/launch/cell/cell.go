@@ -61,7 +61,7 @@ type Started struct {
 }
 
 // ErrOver is wrapped by errors of a cell that has ended.
-var ErrOver = errors.New("the cell has ended")
+var ErrOver = errors.New("the job's sandbox has ended")
 
 // ErrNeedsLinux is why the POSIX side has no isolation.
 var ErrNeedsLinux = errors.New("it needs Linux")

@@ -111,7 +111,7 @@ func (c *inside) adopt(pid int) error {
 		return fmt.Errorf("process %d is a worker already", pid)
 	}
 	if unix.Waitid(unix.P_PID, pid, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) != nil {
-		return fmt.Errorf("process %d is no child of the cell", pid)
+		return fmt.Errorf("process %d is not a child of the cell", pid)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func (d *Directory) ask(r msg.DirectoryRequest) {
 	failure := validate(&r)
 	if len(d.requests) >= maxRequests {
 		failure = raygo.Fail(raygo.CodeQueueFull,
-			"%d requests of this peer wait for the directory, which is the limit", maxRequests)
+			"%d requests of this peer wait for the name registry, which is the limit", maxRequests)
 	}
 	if failure != nil {
 		d.step.Emit(&msg.DirectoryAnswer{ID: r.ID, Failure: failure})
@@ -86,7 +86,7 @@ func (d *Directory) Waits(id uint64) string {
 	case r != nil && r.waits != "":
 		return r.waits
 	}
-	return "the directory's leader, peer " + d.following.peer + ", has not answered; see 'raygo status'"
+	return "the name registry's leader, peer " + d.following.peer + ", has not answered; see 'raygo status'"
 }
 
 // report tells the leader of names that are in use here, in parts. While there is no leader, the

@@ -72,9 +72,9 @@ func (d *Directory) awaitedAcquaintances() (peers []string) {
 
 // foundingObstacle says why this peer does not found the directory now, or is empty.
 func (d *Directory) foundingObstacle() string {
-	const advice = "if the cluster has no directory, run 'raygo recover names' at that peer"
+	const advice = "if the cluster has no name registry, run 'raygo recover names' at that peer"
 	if peers := d.awaitedAcquaintances(); len(peers) > 0 {
-		return fmt.Sprintf("peer %s reaches too few of its cluster: it misses %s; %s",
+		return fmt.Sprintf("peer %s reaches too few peers of its cluster, and is missing %s; %s",
 			d.self, some(peers), recoverAdvice)
 	}
 	switch {
@@ -87,14 +87,14 @@ func (d *Directory) foundingObstacle() string {
 	for _, peer := range d.linkedPeers() {
 		switch l := d.links[peer]; {
 		case l.isOlder:
-			return fmt.Sprintf("peer %s is to found the directory", peer)
+			return fmt.Sprintf("peer %s has yet to create the name registry", peer)
 		case l.rests: // The connected peers would have passed its charter on.
 		case l.status == nil:
-			return fmt.Sprintf("peer %s has not said whether it knows of a directory", peer)
+			return fmt.Sprintf("peer %s has not said whether it knows of a name registry", peer)
 		case l.status.Standing == msg.Joining && d.standing == msg.Joined:
 			return fmt.Sprintf("peer %s has not met its cluster yet; %s", peer, advice)
 		case l.status.Standing > d.standing, l.status.Standing == d.standing && peer < d.self:
-			return fmt.Sprintf("peer %s is to found the directory", peer)
+			return fmt.Sprintf("peer %s has yet to create the name registry", peer)
 		}
 	}
 	return ""

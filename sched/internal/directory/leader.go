@@ -110,7 +110,8 @@ func (l *leader) accept(w *waiter) {
 	l.open[w.from][w.ID] = w
 	failure := validate(w.DirectoryRequest)
 	if len(l.open[w.from]) > maxRequests {
-		failure = raygo.Fail(raygo.CodeQueueFull, "%d requests of peer %s wait for the directory, which is the limit",
+		failure = raygo.Fail(raygo.CodeQueueFull,
+			"%d requests of peer %s wait for the name registry, which is the limit",
 			maxRequests, w.from)
 	}
 	if failure != nil {
@@ -203,13 +204,14 @@ func validate(r *msg.DirectoryRequest) *raygo.Failure {
 	isAboutValues := r.Op >= msg.GetValue
 	switch {
 	case r.Op < msg.FindName || r.Op > msg.ListKeys || isAboutValues != (r.Key.Kind == msg.ValueKey):
-		return raygo.Fail(raygo.CodeRefused, "the directory has no operation %d for keys of kind %d", r.Op, r.Key.Kind)
+		return raygo.Fail(raygo.CodeRefused,
+			"the name registry has no operation %d for keys of kind %d", r.Op, r.Key.Kind)
 	case !fits(r.Key):
 		return raygo.Fail(raygo.CodeRefused, "a key and a namespace may have %d bytes each, and these have %d and %d",
 			maxKey, len(r.Key.Name), len(r.Key.Namespace))
 	case len(r.Value) > msg.MaxDirectoryValue:
-		return raygo.Fail(raygo.CodeRefused, "the value of key %q has %d bytes, and the directory takes %d MiB: "+
-			"keep larger data in an object or a file", r.Key.Name, len(r.Value), msg.MaxDirectoryValue>>20)
+		return raygo.Fail(raygo.CodeRefused, "the value of key %q has %d bytes, and the limit is %d MiB: keep larger "+
+			"data in an object or a file", r.Key.Name, len(r.Value), msg.MaxDirectoryValue>>20)
 	}
 	return nil
 }

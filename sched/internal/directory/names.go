@@ -76,7 +76,7 @@ func (l *leader) serveName(w *waiter) {
 
 // whoseReports says, for the programs that wait, which peers have yet to report their names.
 func (l *leader) whoseReports() string {
-	return "the directory waits to hear of the names at " + some(slices.Sorted(maps.Keys(l.awaited)))
+	return "the name registry is waiting for the list of names from " + some(slices.Sorted(maps.Keys(l.awaited)))
 }
 
 // ownersOf lists the peers that own the jobs with a user's named actors, sorted.
@@ -295,9 +295,10 @@ func (l *leader) judge(ck *check) {
 		l.checkAnew(ck.key)
 	case owner == nil && len(awaited) > 0:
 		l.scheduleRound(ck, awaited,
-			fmt.Sprintf("job %s has had it, and there is no answer from %s", c.job, some(awaited)))
+			fmt.Sprintf("it was last held by job %s, and there is no answer from %s", c.job, some(awaited)))
 	case owner == nil && hasLog:
-		l.scheduleRound(ck, nil, fmt.Sprintf("job %s has had it, and has no owner now; see 'raygo status'", c.job))
+		l.scheduleRound(ck, nil, fmt.Sprintf(
+			"it was last held by job %s, which has no owner now; see 'raygo status'", c.job))
 	case owner == nil && len(l.awaited) > 0: // One of those may have the job's log.
 		l.scheduleRound(ck, nil, l.whoseReports())
 	default:

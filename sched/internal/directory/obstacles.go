@@ -8,30 +8,31 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-const recoverAdvice = "if the missing peers are gone for good, run 'raygo recover names'"
+const recoverAdvice = "if the missing peers are permanently lost, run 'raygo recover names'"
 
 // obstacle says why this peer has no leader, and what a person can do about it.
 func (d *Directory) obstacle() string {
 	awaited := d.awaitedVoters()
 	switch {
 	case d.unreadable != "":
-		return fmt.Sprintf("peer %s cannot use its files of the directory: %s", d.self, d.unreadable)
+		return fmt.Sprintf("peer %s cannot use its files of the name registry: %s", d.self, d.unreadable)
 	case len(d.rivals()) > 0:
 		return d.describeChoices()
 	case d.isBeginning():
-		return fmt.Sprintf("peer %s has yet to write the directory to its disk; see 'raygo status'", d.self)
+		return fmt.Sprintf("peer %s has yet to write the name registry to its disk; see 'raygo status'", d.self)
 	case len(awaited) > 0:
-		return fmt.Sprintf("the directory reaches too few of its voters, and waits for %s; %s",
+		return fmt.Sprintf("the name registry reaches too few voters for a quorum, and waits for %s; %s",
 			some(awaited), recoverAdvice)
 	case d.isFounded() && len(d.missingVoters()) > 0:
-		return "the directory has lost voters, and looks for its newest copy at all peers, also silent ones; " +
+		return "the name registry has lost voters, and is asking all peers, including unreachable ones, for its " +
+			"newest copy; " +
 			recoverAdvice
 	case d.isFounded():
-		return "the directory has no leader yet; see 'raygo status'"
+		return "the name registry has no leader yet; see 'raygo status'"
 	case d.olderObstacle != "":
 		return d.olderObstacle
 	case d.isClient:
-		return "no peer in reach has met its cluster's directory; if there is none, run 'raygo recover names' at a peer"
+		return "no reachable peer knows the name registry; if there is none, run 'raygo recover names' on a peer"
 	}
 	return d.foundingObstacle()
 }
@@ -64,7 +65,7 @@ func (d *Directory) describeChoices() string {
 		}
 		each = append(each, text)
 	}
-	return fmt.Sprintf("the cluster has %d directories: %s; choose one with 'raygo recover names --keep ID'",
+	return fmt.Sprintf("the cluster has %d name registries: %s; choose one with 'raygo recover names --keep ID'",
 		len(each), strings.Join(each, ", and "))
 }
 

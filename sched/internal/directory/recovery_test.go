@@ -93,7 +93,7 @@ func TestAFormerVotersCopyDoesNotStandInForTheVoters(t *testing.T) {
 	voters := user.voters()
 	w.end(msg.PeerDead{Refused: true}, voters...)
 	former.start()
-	user.waits(5*time.Minute, "too few of its voters")
+	user.waits(5*time.Minute, "too few voters for a quorum")
 	voters[1].start()
 	voters[2].start()
 	former.reads("k", "")

@@ -34,8 +34,8 @@ func TestOfTwoDirectoriesNeitherChangesUntilAPersonChooses(t *testing.T) {
 			}
 			w.cut()
 			w.run(5 * time.Second)
-			lone.waits(time.Minute, "the cluster has 2 directories")
-			other.waits(time.Minute, "the cluster has 2 directories")
+			lone.waits(time.Minute, "the cluster has 2 name registries")
+			other.waits(time.Minute, "the cluster has 2 name registries")
 			if len(w.lost) > 0 {
 				t.Fatalf("actors have lost their names: %v", w.lost)
 			}

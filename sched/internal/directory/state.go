@@ -162,7 +162,7 @@ func (s *state) snapshot() []byte {
 	return b
 }
 
-var errEntry = errors.New("an entry of the directory is cut short, or of an unknown kind")
+var errEntry = errors.New("an entry of the name registry is truncated, or of an unknown kind")
 
 // apply applies entries. After an error the state is of no use.
 func (s *state) apply(b []byte) error {

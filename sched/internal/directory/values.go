@@ -29,7 +29,7 @@ func (s *state) roomFor(user string, more usage) *raygo.Failure {
 		return u.names <= maxNames/share && u.keys <= maxKeys/share && u.bytes <= maxBytes/share
 	}
 	full := func(whom string, u usage, share int) *raygo.Failure {
-		return raygo.Fail(raygo.CodeQueueFull, "the directory is full for %s, with %d of %d names, %d of %d keys "+
+		return raygo.Fail(raygo.CodeQueueFull, "the name registry is full for %s, with %d of %d names, %d of %d keys "+
 			"and %d of %d bytes: delete keys, or end named actors",
 			whom, u.names, maxNames/share, u.keys, maxKeys/share, u.bytes, maxBytes/share)
 	}

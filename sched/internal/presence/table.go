@@ -152,7 +152,7 @@ func (t *Table) Dead(e *msg.PeerDead) {
 func (t *Table) laterRun(r *row, incarnation uint64) *row {
 	if r.Incarnation != 0 && !r.MayRun() {
 		r = t.add(r.Peer)
-		t.beginSilence(r, "it has started again, out of this peer's reach")
+		t.beginSilence(r, "it has restarted, and is unreachable from this peer")
 	}
 	r.Incarnation, r.TookLeave = incarnation, false
 	delete(t.unmet, r.Peer)

@@ -14,15 +14,15 @@ import (
 func TestOptionsThatMakeNoSense(t *testing.T) {
 	simulate(t, func(ctx context.Context, _ *simnet.Cluster, there raygo.Option) {
 		for text, opt := range map[string]raygo.Option{
-			"MaxRestarts restarts an actor": raygo.MaxRetries(1),
-			"MaxRestarts: -2":               raygo.MaxRestarts(-2),
-			"MaxConcurrency: 0":             raygo.MaxConcurrency(0),
-			"the name is empty":             raygo.Named(""),
-			"GetIfExists needs Named":       raygo.GetIfExists(),
-			"Timeout: an actor has none":    raygo.Timeout(time.Second),
-			"Memoize":                       raygo.Memoize(),
-			"NumReturns":                    raygo.NumReturns(1),
-			"RetryExceptions":               raygo.RetryExceptions(true),
+			"MaxRestarts restarts an actor":    raygo.MaxRetries(1),
+			"MaxRestarts: -2":                  raygo.MaxRestarts(-2),
+			"MaxConcurrency: 0":                raygo.MaxConcurrency(0),
+			"the name is empty":                raygo.Named(""),
+			"GetIfExists needs Named":          raygo.GetIfExists(),
+			"Timeout: an actor has no timeout": raygo.Timeout(time.Second),
+			"Memoize":                          raygo.Memoize(),
+			"NumReturns":                       raygo.NumReturns(1),
+			"RetryExceptions":                  raygo.RetryExceptions(true),
 		} {
 			fails(ctx, t, Add.Remote(ctx, NewCounter.Options(opt).Remote(ctx, 0), 1), nil, text)
 		}

@@ -101,7 +101,8 @@ def parameters(function: griffe.Function) -> list[str]:
         word = stars.get(parameter.kind, "") + parameter.name
         if parameter.annotation:
             word += f": {parameter.annotation}"
-        if parameter.default and parameter.kind not in stars:
+        is_wire_key = str(parameter.default).startswith("_key(")  # how util.state decodes a field, not its default
+        if parameter.default and parameter.kind not in stars and not is_wire_key:
             word += f" = {parameter.default}"
         words.append(word)
     positional = sum(parameter.kind is kinds.positional_only for parameter in given)

@@ -26,7 +26,7 @@ def test_keys_are_put_found_and_deleted(session):
 
 
 def test_what_does_not_fit_is_refused(session):
-    with pytest.raises(ValueError, match="takes 4 MiB"):
+    with pytest.raises(ValueError, match="the limit is 4 MiB"):
         kv._internal_kv_put("large", bytes(5 << 20))
     with pytest.raises(raygo.exceptions.RayError, match="may have 2048 bytes"):
         kv._internal_kv_get("k" * 3000)

@@ -173,7 +173,7 @@ def test_tunes_registry_takes_a_large_trainable_and_goes_with_its_job(tmp_path):
 
             for number in range(8):
                 _internal_kv_put(f"ballast{number}", bytes(4_000_000))
-            with pytest.raises(ray.exceptions.RaySystemError, match="directory is full"):
+            with pytest.raises(ray.exceptions.RaySystemError, match="name registry is full"):
                 tune.register_env("large", lambda _, data=bytes(3 << 20): data)
             tune.register_env("small", print)
             _internal_kv_del("ballast", del_by_prefix=True)

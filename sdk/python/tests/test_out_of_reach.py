@@ -103,5 +103,5 @@ def test_a_job_that_no_peer_has_is_refused_or_not_known_yet(cluster, tmp_path):
     until(lambda: not all(row["alive"] for row in here.rows("nodes")))
     for command in ("logs 0123456789abcdef", "cancel 0123456789abcdef", "logs 0123", "wait 0123456789abcdef"):
         said = run("raygo", *command.split(), env=here.env, ok=False).stderr
-        doubt = "not known yet" if command.startswith("cancel") else "known to the peers that answer"
+        doubt = "not known yet" if command.startswith("cancel") else "known to the reachable peers"
         assert doubt in said and gone.ready["id"] in said

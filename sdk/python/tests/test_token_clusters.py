@@ -143,8 +143,8 @@ def test_symmetric_run_on_one_machine(site):
     done = run(*words, "--", sys.executable, "main.py", "--address", "--", env=site.env("head"), ok=False)
     assert (done.returncode, done.stdout) == (7, "3.0\n['--address', '--']\n"), done.stderr
     assert not _started.listens("127.0.0.1", site.port)
-    assert "behind --" in site.run("head", *words, "true", ok=False)
-    assert "for itself" in site.run("head", *words, "--min-nodes=2", "--", "true", ok=False)
+    assert "after --" in site.run("head", *words, "true", ok=False)
+    assert "to itself" in site.run("head", *words, "--min-nodes=2", "--", "true", ok=False)
 
 
 def test_init_admits_other_machines_only_if_a_variable_names_the_token(site):

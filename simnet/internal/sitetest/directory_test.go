@@ -112,7 +112,7 @@ func TestNoNameIsGivenThatTheDiskHasNotStored(t *testing.T) {
 			named := newTally.Options(raygo.Named(name))
 			makeRoom := s.Peer("first").Disk.Fill()
 			s.failsWith(named.Remote(ctx).Err(), raygo.ErrNotKnownYet)
-			s.warns("first", "directory of names")
+			s.warns("first", "name registry")
 			makeRoom()
 			s.check(named.Remote(ctx).Err())
 		}

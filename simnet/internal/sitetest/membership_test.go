@@ -41,8 +41,8 @@ func TestTheKeyLiesInASafeForMonths(t *testing.T) {
 		s.start("first", node.Config{})
 		time.Sleep(20 * time.Second)
 		s.whole("b", "c")
-		s.warns("first", "expelled", "[first]")
-		s.warns("b", "refused", "expelled", "[first]")
+		s.warns("first", "revoked", "[first]")
+		s.warns("b", "refused", "revoked", "[first]")
 	})
 }
 
@@ -120,7 +120,7 @@ func TestATokenIsRevokedWithAllWhoJoinedByIt(t *testing.T) {
 		s.withKey("a", ipc.Query{Op: ipc.QueryRevoke, ID: bad.ID, Filters: []string{"members"}}, &ipc.Revoked{})
 		time.Sleep(20 * time.Second)
 		s.whole("a", "b")
-		s.warns("x", "expelled", "[x y]")
+		s.warns("x", "revoked", "[x y]")
 		s.warns("a", "refused", bad.ID, "[x y]")
 
 		s.Kill("x")

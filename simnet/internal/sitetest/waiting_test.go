@@ -58,7 +58,7 @@ func TestAProgramThatSleptTooLongIsToldSoWhenItWakes(t *testing.T) {
 		ctx, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
 		_, err := raygo.Get(ctx, ref)
-		if err == nil || !strings.Contains(err.Error(), "this machine was out of reach") {
+		if err == nil || !strings.Contains(err.Error(), "this machine was unreachable") {
 			t.Errorf("the program is told: %v", err)
 		}
 	})

@@ -49,7 +49,7 @@ func (r *Report) Print(w io.Writer) {
 		{Head: "median", Cell: func(r Row) string { return figure(r.Value.Median) }},
 		{Head: "p10–p90", Cell: func(r Row) string { return span(r.Value) }},
 		{Head: "unit", Cell: func(r Row) string { return r.Unit }},
-		{Head: "floor", Cell: func(r Row) string { return median(r.FloorValue) }},
+		{Head: "baseline", Cell: func(r Row) string { return median(r.FloorValue) }},
 		{Head: "of", Cell: func(r Row) string { return r.Floor }},
 		{Head: "ratio", Cell: func(r Row) string { return r.ratio() }},
 		{Head: "cpu µs", Cell: func(r Row) string { return median(r.CPU) }},
@@ -62,7 +62,8 @@ func (r *Report) Print(w io.Writer) {
 			below++
 		}
 	}
-	fmt.Fprintf(w, "\n%d workloads, %d below target; %d CPUs, %s, %s. Ratios are medians over pairs taken in turns.\n",
+	fmt.Fprintf(w, "\n%d workloads, %d below target; %d CPUs, %s, %s. Ratios are medians of alternating runs of "+
+		"workload and baseline.\n",
 		len(r.Rows), below, r.CPUs, r.Go, r.Kernel)
 }
 

@@ -99,7 +99,7 @@ func (w *workload) measure(ctx context.Context, st *stage, runs int) (*Row, erro
 		if w.floor != nil {
 			f, err := w.floor(ctx, st)
 			if err != nil {
-				return nil, fmt.Errorf("floor (%s): %w", w.beside, err)
+				return nil, fmt.Errorf("baseline (%s): %w", w.beside, err)
 			}
 			floors = append(floors, f)
 		}

@@ -19,13 +19,13 @@ func New(s *cli.Flags) *cobra.Command {
 		Use:   "bench",
 		Short: "Measure raygo on this machine, and compare it with bare sockets and memory",
 		Long: `Measure calls, objects, queues and start-up times on a private peer, which runs in
-its own process. Each workload takes turns with its "floor": the same work done
+its own process. Each workload alternates with a baseline: the same work done
 without raygo, such as an echo over a bare socket. Compare the ratios, because
 absolute figures depend on what else the machine is doing.
 
 --peers N measures work between N peers over loopback instead: calls, transfers,
-broadcasts and joining. The floors then use a bare libp2p stream, or for data
-a plain TLS socket, between two processes.`,
+broadcasts and joining. The baselines then use a bare libp2p stream, or for data
+a plain TLS socket, between two processes. In JSON, the baseline is called "floor".`,
 		Example: "  raygo bench\n  raygo bench --peers 8\n  raygo bench --only 'tasks|put' --runs 15\n" +
 			"  raygo bench --format json > before.json",
 		Args: cobra.NoArgs,
@@ -53,7 +53,7 @@ a plain TLS socket, between two processes.`,
 		},
 	}
 	cmd.Flags().StringVar(&o.Only, "only", "", "measure only workloads whose name matches `REGEXP`")
-	cmd.Flags().IntVar(&o.Runs, "runs", 0, "run each workload and its floor `N` times (default 7, with --quick 1)")
+	cmd.Flags().IntVar(&o.Runs, "runs", 0, "run each workload and its baseline `N` times (default 7, with --quick 1)")
 	cmd.Flags().BoolVar(&o.Quick, "quick", false, "do a short run, only to check that everything works")
 	cmd.Flags().IntVar(&o.Peers, "peers", 0, "measure between `N` peers of this machine")
 	cmd.Flags().BoolVar(&o.Full, "full", false, "with --peers: broadcast 1 GiB instead of 256 MiB")

@@ -101,7 +101,8 @@ func (p *Place) bridge(ctx context.Context, addrs []string) (*p2p.Peer, error) {
 	case member.Final(err):
 		return nil, err
 	case ask.Elsewhere(p.Address) == "" && cfg.Join == "":
-		err = fmt.Errorf("%w; this is the cluster that this machine has joined, --address local works without it", err)
+		err = fmt.Errorf(
+			"%w; this is the cluster that this machine has joined; pass --address local to run without it", err)
 	}
 	return nil, fmt.Errorf("%w: %w", ask.ErrNoPeer, err)
 }

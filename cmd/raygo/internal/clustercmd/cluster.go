@@ -26,7 +26,8 @@ func New(s *cli.Flags) *cobra.Command {
   raygo cluster token > token                       # there; or an invite for each machine
   raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001   # on all others
 
-The key can then be put away: members stay members for 90 days without it.`,
+You can then keep the key offline. It is needed again to renew the members'
+certificates, which last 90 days.`,
 		RunE: cli.SubcommandNeeded,
 	}
 	cmd.AddCommand(newClusterCreate(s), newClusterToken(s), newClusterInvite(s), newClusterMembers(s),
@@ -46,8 +47,8 @@ func newClusterCreate(s *cli.Flags) *cobra.Command {
 		Use:   "create [FILE]",
 		Short: "Create the key of a new cluster",
 		Long: `Create the key of a new cluster in FILE, else in the file of --cluster-key, else
-as cluster.key in the data directory. It is for raygo-peer --cluster-key. Anyone with
-the key can admit and expel members, so keep it only on machines that should. An
+as cluster.key in the data directory. Pass it to raygo-peer --cluster-key. Anyone with
+the key can add and revoke members, so keep it only on trusted machines. An
 existing file is never replaced.`,
 		Example: "  ray get-auth-token | raygo cluster create --from-secret key    # the key of 'ray start'",
 		Args:    cobra.MaximumNArgs(1),
@@ -71,10 +72,10 @@ existing file is never replaced.`,
 			}
 			return s.Printer(cmd).Value(created{file, id}, func(w io.Writer) {
 				fmt.Fprintf(w, "made cluster %s\nits key: %s\n\n", id, file)
-				fmt.Fprintf(w, "On machines that may admit others:\n"+
-					"  raygo-peer --cluster-key %s --listen /ip4/0.0.0.0/tcp/4001\n", file)
-				fmt.Fprintf(w, "For any other, make an invite there, or a token for many:\n"+
-					"  raygo cluster invite\n  raygo cluster token\n")
+				fmt.Fprintf(w, "Start the first peer with the key:\n  raygo-peer --cluster-key %s --listen "+
+					"/ip4/0.0.0.0/tcp/4001\n", file)
+				fmt.Fprintf(w, "Then create an invite for one more machine, or a token for many:\n  raygo cluster "+
+					"invite\n  raygo cluster token\n")
 			})
 		},
 	}

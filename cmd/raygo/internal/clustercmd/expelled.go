@@ -84,7 +84,7 @@ func (e *expulsion) pickJobs(jobs livingJobs, members []ipc.MemberRow, user stri
 		isItsBridge := func(m ipc.MemberRow) bool { return m.PeerID == j.PeerID && m.Role == string(member.RoleClient) }
 		if len(j.Followers) == 0 && (expelled[j.PeerID] || slices.ContainsFunc(members, isItsBridge)) {
 			j.State = ipc.JobStopped
-			j.Reason = "its owner was expelled"
+			j.Reason = "its owner's membership was revoked"
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (e *expulsion) endJob(ctx context.Context, c *ask.Client, j *ipc.JobRow) er
 	q := ipc.Query{Op: ipc.QueryCancel, ID: j.JobID, Force: true}
 	if _, err := ask.One[ipc.CancelReport](ctx, c, q); err != nil {
 		e.giveUpVoters(ctx, c, j)
-		return fmt.Errorf("the expulsion holds, but job %s was not ended: %w", j.JobID, err)
+		return fmt.Errorf("the membership is revoked, but job %s was not ended: %w", j.JobID, err)
 	}
 	j.State = ipc.JobStopped
 	j.Reason = "it was cancelled"
@@ -132,7 +132,7 @@ func (e *expulsion) giveUpVoters(ctx context.Context, c *ask.Client, j *ipc.JobR
 // printJobs lists the jobs, and says how to end those that run.
 func (e *expulsion) printJobs(w io.Writer) {
 	if len(e.Jobs) > 0 {
-		fmt.Fprintln(w, "\nJobs of the expelled:")
+		fmt.Fprintln(w, "\nJobs of the revoked members:")
 		show.Rows(w, e.Jobs, jobColumns, false)
 	}
 	if slices.ContainsFunc(e.Jobs, func(j ipc.JobRow) bool { return j.State != ipc.JobStopped }) {

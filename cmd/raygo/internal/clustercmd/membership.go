@@ -21,21 +21,21 @@ func newClusterRevoke(s *cli.Flags) *cobra.Command {
 	var r revocation
 	cmd := &cobra.Command{
 		Use:   "revoke PEER|TOKEN",
-		Short: "Expel a peer from the cluster, or revoke a join token",
-		Long: `Expel a peer from the cluster, or revoke a join token. Run this on a machine whose
-peer has the cluster's key, or on any member with --cluster-key FILE.
+		Short: "Revoke a peer's membership or a join token",
+		Long: `Revoke a peer's membership or a join token. Run this on a machine whose peer has
+the cluster key, or on any member with --cluster-key FILE.
 
 PEER is a peer ID or a unique prefix of one. All members disconnect the peer and
-never admit it again. Its tasks run elsewhere.
+never admit it again. Its tasks are retried elsewhere.
 
-TOKEN is a token's ID, or a file that has the token. Nobody can join with it after that.
-Those who did stay members, unless you add --members.
+TOKEN is a token's ID, or a file that contains the token. The token then admits no
+more machines. Machines that joined with it remain members, unless you add --members.
 
-The jobs that expelled members have submitted are listed. They run on, with their
-detached actors, unless you add --end-jobs. The command can be repeated for that.
+The command lists the jobs that the revoked members submitted. These jobs and their
+detached actors keep running, unless you add --end-jobs, now or in a second run.
 
-A machine that has a valid token can join again under a new ID: revoke the token
-too. So can one that has the cluster's key: create a new cluster.`,
+A machine with a valid token can rejoin under a new ID, so revoke its token too.
+If the machine has the cluster key, create a new cluster.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.id, r.user = revokedID(args[0])
@@ -43,15 +43,16 @@ too. So can one that has the cluster's key: create a new cluster.`,
 			case r.id == "":
 				return cli.Usagef("raygo cluster revoke takes the ID of a peer; 'raygo cluster members' lists them")
 			case r.members && !member.IsTokenID(r.id):
-				return cli.Usagef("--members is for tokens, and this is neither the ID of one nor a file that has one")
+				return cli.Usagef("--members is for tokens, but the argument is neither a token's ID nor a file that " +
+					"contains a token")
 			case r.endsJobs && !r.expels():
-				return cli.Usagef("--end-jobs is for those who are expelled: add --members")
+				return cli.Usagef("--end-jobs applies to revoked members: add --members")
 			}
 			return r.run(cmd, s)
 		},
 	}
-	cmd.Flags().BoolVar(&r.members, "members", false, "also expel all who joined by the token")
-	cmd.Flags().BoolVar(&r.endsJobs, "end-jobs", false, "end the jobs and detached actors of those who are expelled")
+	cmd.Flags().BoolVar(&r.members, "members", false, "also revoke all members that joined with the token")
+	cmd.Flags().BoolVar(&r.endsJobs, "end-jobs", false, "stop the jobs and detached actors of the revoked members")
 	return cmd
 }
 
@@ -120,7 +121,7 @@ func revokedID(arg string) (id, user string) {
 // and members says that those who joined by the token were expelled too.
 func printRevoked(w io.Writer, r ipc.Revoked, before []ipc.MemberRow, members bool) {
 	if r.Token == "" {
-		fmt.Fprintf(w, "expelled %s; the deny list (epoch %d) names %s\n", r.PeerID, r.Epoch, show.Count(r.Denied))
+		fmt.Fprintf(w, "revoked %s; the deny list (epoch %d) names %s\n", r.PeerID, r.Epoch, show.Count(r.Denied))
 		return
 	}
 	joined := 0
@@ -131,9 +132,10 @@ func printRevoked(w io.Writer, r ipc.Revoked, before []ipc.MemberRow, members bo
 	}
 	fate := "stay members"
 	if members {
-		fate = "are expelled"
+		fate = "are revoked"
 	}
-	fmt.Fprintf(w, "revoked token %s; those who joined by it %s (%s connected)\n", r.Token, fate, show.Count(joined))
+	fmt.Fprintf(w,
+		"revoked token %s; the machines that joined with it %s (%s connected)\n", r.Token, fate, show.Count(joined))
 }
 
 func newClusterRenew(s *cli.Flags) *cobra.Command {
@@ -141,8 +143,8 @@ func newClusterRenew(s *cli.Flags) *cobra.Command {
 		Use:   "renew",
 		Short: "Renew the certificates of all running members",
 		Long: `Renew the certificates of all running members, for 90 days, and list the members.
-Run this on any member with --cluster-key FILE when 'raygo status' warns. The key
-stays in this command. While a peer with the key runs, there is no need for it.`,
+Run this on any member with --cluster-key FILE when 'raygo status' warns. The key is
+not sent to any peer. While a peer with the key is running, renewal is automatic.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := s.ConnectWithKey(cmd.Context())
@@ -162,7 +164,7 @@ stays in this command. While a peer with the key runs, there is no need for it.`
 func newClusterMembers(s *cli.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "members",
-		Short: "List the members that a peer is connected to, and those that were expelled",
+		Short: "List the connected and the revoked members",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := s.Dial(cmd)
@@ -185,7 +187,7 @@ var memberColumns = []show.Column[ipc.MemberRow]{
 	{Head: "role", Cell: func(r ipc.MemberRow) string { return r.Role }},
 	{Head: "state", Cell: func(r ipc.MemberRow) string { return r.State }},
 	{Head: "valid_until", Cell: func(r ipc.MemberRow) string { return date(r.Until) }},
-	{Head: "expelled", Cell: func(r ipc.MemberRow) string { return date(r.Since) }},
+	{Head: "revoked", Cell: func(r ipc.MemberRow) string { return date(r.Since) }},
 	{Head: "user", Cell: func(r ipc.MemberRow) string { return r.User }},
 	{Head: "token", Cell: func(r ipc.MemberRow) string { return r.Token }},
 }

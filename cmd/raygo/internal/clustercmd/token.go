@@ -35,12 +35,12 @@ func newClusterToken(s *cli.Flags) *cobra.Command {
 		Use:   "token",
 		Short: "Create a token that lets any number of machines join the cluster",
 		Long: `Create a token that lets any number of machines join the cluster, until it expires.
-Any member accepts it, and those who joined stay members afterwards. Run this on a
-machine whose peer has the cluster's key, or anywhere with --cluster-key FILE: then
-no peer has to run.
+Any member accepts it, and machines remain members after it expires. Run this on a
+machine whose peer has the cluster key, or anywhere with --cluster-key FILE, which
+needs no running peer.
 
-The token names a few peers that run now, or those of --bootstrap. If it names none,
-give the newcomers --bootstrap or --mdns.
+The token contains the addresses of a few running peers, or the addresses given to
+--bootstrap. If it contains none, start new peers with --bootstrap or --mdns.
 
 A token is a secret: treat it like a password, and hand it to peers by --join-file
 or $RAYGO_JOIN. 'raygo cluster revoke' takes its ID, which is printed on stderr.`,
@@ -58,8 +58,8 @@ or $RAYGO_JOIN. 'raygo cluster revoke' takes its ID, which is printed on stderr.
 			fmt.Fprintf(cmd.ErrOrStderr(), "raygo: token %s admits members of role %s until %s\n",
 				t.ID, t.Role, date(t.Expires))
 			if len(q.addrs) == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "raygo: it names no peer: give newcomers --bootstrap or --mdns; "+
-					"their membership ends with it unless a member of the cluster has met the key")
+				fmt.Fprintln(cmd.ErrOrStderr(), "raygo: the token names no peer, so start new peers with --bootstrap "+
+					"or --mdns; their membership expires with the token unless a member has used the cluster key")
 			}
 			return s.Printer(cmd).Value(t, func(w io.Writer) { fmt.Fprintln(w, t.Text) })
 		},
@@ -69,7 +69,7 @@ or $RAYGO_JOIN. 'raygo cluster revoke' takes its ID, which is printed on stderr.
 	cmd.Flags().StringVar(&q.user, "user", "",
 		"`NAME` of the machines' user; machines with the same name share jobs and actors (default none)")
 	cmd.Flags().StringArrayVar(&q.addrs, "bootstrap", nil,
-		"`MULTIADDR` of a peer to name in the token (repeatable; default some that run)")
+		"`MULTIADDR` of a peer to include in the token (repeatable; default up to four running peers)")
 	return cmd
 }
 

@@ -26,8 +26,8 @@ func newBreakpoint(s *cli.Flags) *cobra.Command {
 		Use:   "debug [TASK|JOB]",
 		Short: "Debug a Python task that waits at a breakpoint, or inspect a peer",
 		Long: `Connect this terminal to pdb in a Python task that has called breakpoint(), on any
-peer. If several tasks wait, they take turns, oldest first. The command ends with the
-last of them. Ctrl-D or Ctrl-C leaves the task as it is, and you can come back.
+peer. If several tasks are waiting, you debug them one after another, oldest first.
+Ctrl-D or Ctrl-C detaches and leaves the task paused, so you can attach again later.
 
 You need access to a task's job to debug it. Without an address, the private peers of
 your programs are asked too.`,
@@ -105,7 +105,8 @@ func (d *debugSession) run(ctx context.Context) error {
 		fmt.Fprintf(d.Notes, "raygo: debugging %s\n", describeTask(task))
 		switch err := d.converse(ctx, through[task.TaskID], task); {
 		case errors.Is(err, errLeft), ctx.Err() != nil:
-			fmt.Fprintf(d.Notes, "\nraygo: the task stays as it is; 'raygo debug %s' comes back to it\n", task.TaskID)
+			fmt.Fprintf(d.Notes,
+				"\nraygo: the task stays at its breakpoint; reattach with 'raygo debug %s'\n", task.TaskID)
 			return nil
 		case err != nil && !peerEnded(err):
 			return err

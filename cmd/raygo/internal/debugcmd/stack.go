@@ -23,7 +23,7 @@ import (
 func Stack(s *cli.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "stack [TASK|ACTOR|JOB]",
-		Short: "Show where running tasks and actors are, on all peers",
+		Short: "Print the stack traces of running tasks and actors, on all peers",
 		Long: `Print the stack of each running Go and Python task, oldest first, with the threads
 and goroutines that it started. Tasks keep running. It also works for a task in an
 endless loop or in native code. An actor, given by ID or by name, has one stack for all

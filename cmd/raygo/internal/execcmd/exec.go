@@ -95,7 +95,8 @@ func New(s *cli.Flags) *cobra.Command {
 	flags.StringVar(&f.labels, "labels", "",
 		"run only on peers whose labels match `SELECTOR`, such as zone=eu,disk!=hdd")
 	flags.VarP(&f.jobs, "jobs", "j",
-		"run `N` commands at once; +N, -N and N% go by the CPUs, and 0 is as many as possible (default one per CPU)")
+		"run `N` commands at once; +N, -N and N% are relative to the number of CPUs, and 0 is as many as possible "+
+			"(default one per CPU)")
 	flags.IntVar(&f.retries, "retries", 0, "retry a failed command up to `N` times")
 	flags.Var(&f.timeout, "timeout", "end a command after `TIME`, such as 90 or 1m30s; 0 means never")
 	flags.Int64Var(&f.keep, "max-output", 0, "keep at most `BYTES` each of a command's stdout and stderr (default all)")
@@ -159,7 +160,8 @@ func (f *execFlags) check(cmd *cobra.Command, words []string) error {
 	case (f.resume || f.resumeFailed) && f.jobLog == "":
 		return cli.Usagef("--resume and --resume-failed need --joblog FILE")
 	case f.workDir != "" && (len(f.baseFiles) > 0 || f.discard || f.as == shell.AsFile):
-		return cli.Usagef("--workdir copies no files, so it does not go with --basefile, --discard-files or --as file")
+		return cli.Usagef(
+			"--workdir copies no files, so it cannot be combined with --basefile, --discard-files or --as file")
 	}
 	return nil
 }

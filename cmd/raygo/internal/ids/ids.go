@@ -107,8 +107,8 @@ func Resolve(ctx context.Context, c *ask.Client, id string, kinds ...Kind) (stri
 		names, absent = append(names, k.What), missing
 	}
 	if len(absent) > 0 {
-		return "", fmt.Errorf("no %s whose ID begins with %q is known to the peers that answer, "+
-			"but these do not answer and may have it: %s", strings.Join(names, " or "), id, strings.Join(absent, ", "))
+		return "", fmt.Errorf("no %s whose ID begins with %q is known to the reachable peers, but these peers do not "+
+			"answer and may have it: %s", strings.Join(names, " or "), id, strings.Join(absent, ", "))
 	}
 	return "", fmt.Errorf("no %s whose ID begins with %q is known here", strings.Join(names, " or "), id)
 }

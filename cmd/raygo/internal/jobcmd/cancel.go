@@ -22,8 +22,8 @@ func Cancel(s *cli.Flags) *cobra.Command {
 		Long: `Cancel a task with its children, or all tasks of a job. A running task's context
 is cancelled; --force ends its process. A cancelled task is never retried.
 
-A submitted program gets SIGTERM, or SIGINT if it handles only that. Its job ends
-when it has, or after its --stop-timeout.`,
+A submitted program gets SIGTERM, or SIGINT if it handles only that. The job ends
+when the program exits, or after its --stop-timeout.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := s.Dial(cmd)

@@ -49,8 +49,8 @@ func Fetch(s *cli.Flags) *cobra.Command {
 from all its peers, also while it runs. A PATH is a file, a directory or a pattern,
 relative to those folders; the default is all.
 
-If peers wrote different files under one name, the latest gets the name, and each other
-one NAME.from-PEER. A file of yours with other content is replaced only with --overwrite.
+If peers wrote different files under one name, the newest keeps the name, and the others
+are saved as NAME.from-PEER. A local file that differs is replaced only with --overwrite.
 If files cannot be reached, the others are copied, and the exit code is 1.`,
 		Example: "  raygo fetch 4f1b…\n  raygo fetch 4f1b… -o results model.pt 'plots/*.png'",
 		Args:    cobra.MinimumNArgs(1),
@@ -89,7 +89,7 @@ func (f *fetching) fetch(cmd *cobra.Command, kept *results.Kept, job string, pat
 	err := f.flags.Printer(cmd).Value(report, func(w io.Writer) { printFiles(w, report.Files) })
 	gapsMatter := len(paths) == 0 && !f.list
 	if err == nil && (len(report.Unreached) > len(view.Gaps) || (gapsMatter && len(view.Gaps) > 0)) {
-		return errors.New("some files were not fetched: the same command brings those that can be reached later")
+		return errors.New("some files were not fetched: repeat the command when their peers are reachable")
 	}
 	return err
 }

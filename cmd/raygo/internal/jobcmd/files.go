@@ -107,12 +107,12 @@ func Files(s *cli.Flags) *cobra.Command {
 	l := &listing{finder: finder{flags: s}}
 	cmd := &cobra.Command{
 		Use:   "files [JOB]",
-		Short: "List or remove the files that are kept of jobs",
+		Short: "List or remove the stored files of jobs",
 		Long: `List the folders in which jobs have written files: at all peers, and on this machine,
 where private peers leave them. 'raygo fetch JOB --list' names the files themselves.
 
-A folder is deleted 30 days after its job, or after the --keep-files of its peer, and
-never to make room. --remove deletes the listed folders now, except those in use.`,
+A folder is deleted 30 days after its job ends (raygo-peer --keep-files), and never
+earlier to free space. --remove deletes the listed folders now, unless they are in use.`,
 		Example: "  raygo files\n  raygo files 4f1b… --remove\n  raygo files --older-than 168h --remove",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -20,25 +20,25 @@ func Recover(s *cli.Flags) *cobra.Command {
 	var keep string
 	cmd := &cobra.Command{
 		Use:   "recover [peers | names | PEER | JOB]",
-		Short: "Say that missing peers are gone for good",
-		Long: `Say that missing peers are gone for good, with their data directories. All peers
-learn it. Jobs and names that waited for them go on, and lists stop missing them.
-What only they had is lost.
+		Short: "Declare unreachable peers permanently lost, so that waiting jobs continue",
+		Long: `Declare that unreachable peers are permanently lost, including their data
+directories. All peers are told. Jobs and the name registry stop waiting for the
+lost peers and continue. Data that only the lost peers stored is gone.
 
-  peers   all that are out of this peer's reach ("names" means the same)
-  PEER    that one
-  JOB     those that this job waits for at this peer
+  peers   all peers that this peer cannot reach ("names" means the same)
+  PEER    one peer
+  JOB     the peers that this job is waiting for
 
-IDs are given in full. Without an argument, the command only lists the jobs that
-wait at this peer, and the peers that they miss.
+Give IDs in full. Without an argument, the command only lists the jobs that are
+waiting on this peer, and their missing peers.
 
-Make sure that those peers are not running behind a partition: a job could then
-have two owners. A peer that does come back counts again. The machines of
-'raygo up' do not need this command, if their provider says that they have ended.
+Make sure that the peers are not still running behind a network partition, or a job
+could get two owners. A peer that does return rejoins the cluster. 'raygo up' does
+all this automatically when its provider reports that a machine has terminated.
 
-If 'raygo status' shows two directories of names, 'recover names --keep ID' chooses
-one, and gives no peer up. The other one's keys are set aside. Its actors keep their
-names, unless the chosen directory has those too: then they are killed.`,
+If 'raygo status' shows two name registries, 'recover names --keep ID' chooses one,
+without declaring any peer lost. The other registry's keys are set aside. Its actors
+keep their names, but an actor whose name is also in the chosen registry is killed.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("keep") {
@@ -60,7 +60,7 @@ names, unless the chosen directory has those too: then they are killed.`,
 			return s.Printer(cmd).Value(jobs, func(w io.Writer) {
 				_, notJob := raygo.ParseJobID(q.ID)
 				if q.ID != "" && notJob != nil && len(jobs) == 1 {
-					fmt.Fprintln(w, "Gone for good:", cmp.Or(strings.Join(jobs[0].Peers, ", "), "none"))
+					fmt.Fprintln(w, "Declared permanently lost:", cmp.Or(strings.Join(jobs[0].Peers, ", "), "none"))
 					return
 				}
 				if len(jobs) == 0 {
@@ -72,13 +72,13 @@ names, unless the chosen directory has those too: then they are killed.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&keep, "keep", "", "of two directories of names, keep the one with this `ID`")
+	cmd.Flags().StringVar(&keep, "keep", "", "if the cluster has two name registries, keep the one with this `ID`")
 	return cmd
 }
 
 func keepDirectory(cmd *cobra.Command, s *cli.Flags, args []string, id string) error {
 	if len(args) == 0 || args[0] != ipc.RecoverNames {
-		return errors.New("--keep chooses a directory of names: run 'raygo recover names --keep ID'")
+		return errors.New("--keep chooses a name registry: run 'raygo recover names --keep ID'")
 	}
 	c, err := s.Dial(cmd)
 	if err != nil {
@@ -90,6 +90,6 @@ func keepDirectory(cmd *cobra.Command, s *cli.Flags, args []string, id string) e
 		return err
 	}
 	return s.Printer(cmd).Value(map[string]string{"kept": id}, func(w io.Writer) {
-		fmt.Fprintln(w, "The cluster keeps directory", id)
+		fmt.Fprintln(w, "The cluster keeps name registry", id)
 	})
 }

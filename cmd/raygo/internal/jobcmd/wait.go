@@ -57,7 +57,7 @@ func Wait(s *cli.Flags) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "wait JOB",
-		Short: "Wait until a job has ended, and end with its program's exit code",
+		Short: "Wait for a job to end, and exit with its program's exit code",
 		Long: `Wait until a job has ended, and say how. Ctrl-C ends the wait, not the job.
 
 The exit code is that of the program that 'raygo submit' ran. If there is none, it
@@ -213,7 +213,7 @@ func (w *jobWatch) look(ctx context.Context, id string) (row *ipc.JobRow, err er
 		w.hangUp()
 		return nil, err
 	case len(jobs.Rows) == 0 && len(jobs.Peers.Missing) > 0:
-		return nil, fmt.Errorf("%w; check the ID, or ask again when these are back: %s",
+		return nil, fmt.Errorf("%w; check the ID, or retry when these peers are back: %s",
 			errNotAllAnswer, strings.Join(jobs.Peers.Missing, ", "))
 	case len(jobs.Rows) == 0:
 		return nil, errNoSuchJob

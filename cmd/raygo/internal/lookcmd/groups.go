@@ -107,7 +107,8 @@ func groupDecision(r *ipc.GroupRow) string {
 	case msg.GroupRemoved:
 		text = "it was removed"
 	case msg.GroupRescheduling:
-		text = fmt.Sprintf("it has lost %d of its %d bundles, and waits to have them again", lacking, len(r.Bundles))
+		text = fmt.Sprintf(
+			"it has lost %d of its %d bundles, and is waiting for them to be placed again", lacking, len(r.Bundles))
 	default:
 		text = "it waits for " + msg.Many(lacking, "bundle")
 	}

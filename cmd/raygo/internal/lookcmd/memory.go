@@ -52,7 +52,7 @@ func printMemory(w io.Writer, m *ipc.MemoryReport) {
 	if st.Retained > 0 {
 		fmt.Fprintf(w, "Free, cached for reuse: %s\n", show.Bytes(st.Retained))
 	}
-	fmt.Fprintf(w, "Spilled: %s now, %s ever, %s read back; %s waiting for room\n",
+	fmt.Fprintf(w, "Spilled: %s now, %s in total, %s read back; %s waiting for free space\n",
 		show.Bytes(st.Spilled), show.Bytes(st.SpilledEver), show.Bytes(st.Restored), show.Many(st.Waiting, "puts"))
 	fmt.Fprintf(w, "Machine: %s free of %s; %s killed for lack of memory\n",
 		show.Bytes(m.Host.Available), show.Bytes(m.Host.Total), show.Many(m.Host.OOMKills, "workers"))

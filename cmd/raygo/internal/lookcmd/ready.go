@@ -14,13 +14,13 @@ import (
 func Ready(s *cli.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ready",
-		Short: "Exit with 0 if this machine's peer works in its cluster",
-		Long: `Exit with 0 if this machine's peer works in its cluster, and say why if it does not.
-Use it as a readiness probe, or before you restart the next peer.
+		Short: "Check that this machine's peer has joined its cluster and accepts work",
+		Long: `Exit with 0 if this machine's peer is ready, and otherwise print the reason.
+Use it as a readiness probe, or between the steps of a rolling restart.
 
-A peer is ready if it does not drain, and is linked with most of the peers that
-answer at its --bootstrap addresses. Without any link it is ready only if it
-expects nobody, or if those addresses lead to itself alone.`,
+A peer is ready if it is not draining, and is connected to a majority of the peers
+that respond at its --bootstrap addresses. A peer without connections is ready only
+if it expects no other peers, or if those addresses resolve only to itself.`,
 		Example: `  until raygo ready; do sleep 1; done`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -95,19 +95,30 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 // printAbsent lists the peers that the answering peer has no link to. Each line says since when, whether the peer is
 // still waited for or counts as gone, and why.
 func printAbsent(w io.Writer, nodes []ipc.NodeRow) {
-	heading := "\nWithout a link:\n"
+	heading := "\nDisconnected peers:\n"
 	for i := range nodes {
 		n := &nodes[i]
 		if n.AbsentSince.IsZero() {
 			continue
 		}
-		text := fmt.Sprintf("%s, since %s: %s", n.PeerID, show.Time(n.AbsentSince), n.Presence)
+		text := fmt.Sprintf("%s, since %s: %s", n.PeerID, show.Time(n.AbsentSince), describePresence(n.Presence))
 		if n.Proof != "" {
 			text += " (proof: " + n.Proof + ")"
 		}
 		fmt.Fprintf(w, "%s %s\n", heading, strings.Map(show.Printable, text+": "+n.Evidence))
 		heading = ""
 	}
+}
+
+// describePresence translates the JSON value of a peer's presence into the manual's term.
+func describePresence(presence string) string {
+	switch presence {
+	case "silent":
+		return "unreachable"
+	case "given up":
+		return "declared dead"
+	}
+	return presence
 }
 
 // printRemembered lists the peers that did not answer and that have no row in the table, so that only their IDs are
@@ -119,7 +130,7 @@ func printRemembered(w io.Writer, nodes *ipc.Rows[ipc.NodeRow]) {
 	if len(peers) == 0 {
 		return
 	}
-	fmt.Fprintln(w, "\nOut of reach without a goodbye (if gone for good, run 'raygo recover peers' at a peer):")
+	fmt.Fprintln(w, "\nUnreachable peers (if they are permanently lost, run 'raygo recover peers' on a peer):")
 	for _, id := range peers {
 		fmt.Fprintf(w, " %s\n", strings.Map(show.Printable, id))
 	}
@@ -227,7 +238,7 @@ func printUsage(w io.Writer, nodes []ipc.NodeRow) {
 	fmt.Fprintln(w)
 	for i := range nodes {
 		if s := &nodes[i].Store; nodes[i].Alive && s.Waiting > 0 {
-			fmt.Fprintf(w, " %s wait for room in the store of peer %s", show.Count(s.Waiting), nodes[i].PeerID)
+			fmt.Fprintf(w, " %s wait for free space in the store of peer %s", show.Count(s.Waiting), nodes[i].PeerID)
 			if s.MostJob != "" {
 				fmt.Fprintf(w, ": job %s has %s pinned there",
 					s.MostJob, show.Bytes(s.MostBytes))

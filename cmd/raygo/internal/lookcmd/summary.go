@@ -87,8 +87,8 @@ func noteRetries(w io.Writer, sum *ipc.Summary) {
 		retries += g.Retries
 	}
 	if retries > 0 {
-		fmt.Fprintf(w, "counts are of attempts, %s of them after a task's first: "+
-			"a FAILED one may have been retried\n", show.Count(retries))
+		fmt.Fprintf(w, "counts are of attempts, retries among them: %s; a FAILED attempt may have been retried\n",
+			show.Count(retries))
 	}
 }
 

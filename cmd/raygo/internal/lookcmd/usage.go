@@ -36,8 +36,8 @@ func summaryOfJobs(s *cli.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "jobs",
 		Short: "Sum up jobs and their CPU and GPU seconds by user",
-		Long: `Sum up the jobs that 'raygo list jobs' has, by user. The seconds are those for
-which CPUs and GPUs were reserved, whether or not they were busy.`,
+		Long: `Total the jobs in 'raygo list jobs' by user. CPU and GPU seconds count the time for
+which the resources were reserved, whether or not they were busy.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := s.Dial(cmd)

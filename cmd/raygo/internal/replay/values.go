@@ -40,7 +40,7 @@ func newArena() (*arena, error) {
 // room allocates size bytes for the object id, and returns the value that refers to them.
 func (a *arena) room(id raygo.ObjectID, f ipc.Format, size uint64) (ipc.Value, error) {
 	if size > arenaSize-a.next {
-		return ipc.Value{}, fmt.Errorf("no room for %d bytes", size)
+		return ipc.Value{}, fmt.Errorf("no space for %d bytes", size)
 	}
 	v := ipc.Value{Kind: ipc.ValueStored, Format: f, ID: id, Offset: a.next, Size: size}
 	a.next += (size + pageSize - 1) / pageSize * pageSize

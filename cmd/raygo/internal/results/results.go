@@ -143,7 +143,7 @@ func (k *Kept) lost() (gaps []string) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(last.Others)) {
 		if !slices.ContainsFunc(k.Folders, func(f ipc.JobFolder) bool { return f.ID == id }) {
-			gaps = append(gaps, fmt.Sprintf("no peer that answers has the files that were in %s", last.Others[id]))
+			gaps = append(gaps, fmt.Sprintf("no reachable peer has the files that were in %s", last.Others[id]))
 		}
 	}
 	return gaps

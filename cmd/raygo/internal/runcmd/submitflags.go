@@ -128,7 +128,7 @@ func (sub *submission) check() (err error) {
 	case s.TimeLimit < 0:
 		return cli.Usagef("--time-limit %s: want a positive time, or 0 for no limit", s.TimeLimit)
 	case sub.kind != goPackage && (sub.tags != "" || len(sub.platforms) > 0):
-		return cli.Usagef("--tags and --platform are for Go programs, and %s is no Go package", program)
+		return cli.Usagef("--tags and --platform are for Go programs, and %s is not a Go package", program)
 	case sub.kind == goPackage && sub.runtimeEnv+sub.workingDir != "":
 		return cli.Usagef("--runtime-env and --working-dir are for Python scripts and commands, and %s is taken for "+
 			"a Go package; put -- before a command", program)

@@ -302,7 +302,7 @@ func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 		r.Why = fmt.Sprintf("did not join within %s; it must be able to connect to this machine", timeout)
 	case overdue && m.State == provider.Unknown && m.Host == "":
 		// One that is known to run may be at work behind a partition. So may a host, which costs nothing.
-		r.Why = fmt.Sprintf("has been silent for %s", timeout.Round(time.Second))
+		r.Why = fmt.Sprintf("has been unreachable for %s", timeout.Round(time.Second))
 	}
 	return r, r.Why != ""
 }

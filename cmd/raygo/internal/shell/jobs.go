@@ -88,7 +88,7 @@ func (o *Options) plan(total float64) (window int, each float64) {
 		perCPU := math.Ceil(float64(window) / float64(cpus))
 		each = math.Floor(1e4/perCPU) / 1e4
 	case float64(window)*each > total && o.Jobs != "0":
-		o.Note(fmt.Sprintf("with --num-cpus %g, the %g CPUs have room for %d commands at once, not %d",
+		o.Note(fmt.Sprintf("with --num-cpus %g, the %g CPUs can run %d commands at once, not %d",
 			each, total, int(total/each), wanted))
 	}
 	if wanted > min(usualWorkers(cpus), maxWindow) && total > 0 {

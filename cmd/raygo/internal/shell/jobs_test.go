@@ -15,7 +15,7 @@ func TestAsManyCommandsFitAsJobsSays(t *testing.T) {
 	}
 	note := ""
 	o := Options{Jobs: "8", CPUs: 2, Note: func(text string) { note = text }}
-	if _, each := o.plan(4); each != 2 || !strings.Contains(note, "room for 2 commands") {
+	if _, each := o.plan(4); each != 2 || !strings.Contains(note, "can run 2 commands") {
 		t.Errorf("with --num-cpus 2 each has %g, and the note is %q", each, note)
 	}
 }

@@ -169,7 +169,8 @@ func (r *Result) keep(p *Part) error {
 	}
 	*to = append(*to, extent{r.received.size, int64(len(p.Data))})
 	if _, err := r.received.Write(p.Data); err != nil {
-		return fmt.Errorf("keep the output until its turn (set TMPDIR to a disk with more room): %w", err)
+		return fmt.Errorf(
+			"buffer the output until earlier commands finish (set TMPDIR to a disk with more free space): %w", err)
 	}
 	return nil
 }

@@ -90,7 +90,7 @@ func Clean(ctx context.Context, d Dir, notes io.Writer) (err error) {
 	}
 	l := newLoop(d, s, notes)
 	l.local, l.cleaning = &localPeer{Ready: client.ready}, true
-	l.note("the scaler has ended: machines are removed when their peers leave, and none is added")
+	l.note("the autoscaler has ended: machines are removed when their peers leave, and none is added")
 	return errors.Join(l.run(ctx), d.save(s))
 }
 

@@ -48,8 +48,8 @@ func Down(ctx context.Context, d Dir, forget bool, notes io.Writer) error {
 	if err := s.saveFiles(ctx, notes); err != nil {
 		keepsDisks := len(s.Config.Hosts) > 0
 		if !forget && !keepsDisks {
-			return fmt.Errorf("%w\nthe machines still run, since they have the only copies: make room or use "+
-				"'raygo fetch -o', and repeat 'raygo down'; 'raygo down --forget' gives the files up", err)
+			return fmt.Errorf("%w\nthe machines still run, since they have the only copies: free some disk space or "+
+				"use 'raygo fetch -o', and repeat 'raygo down'; 'raygo down --forget' discards the files", err)
 		}
 		fmt.Fprintf(notes, "raygo: these files stay only on their machines:\n%s\n", err)
 	}
@@ -59,7 +59,7 @@ func Down(ctx context.Context, d Dir, forget bool, notes io.Writer) error {
 		return d.clear()
 	}
 	if err != nil {
-		return fmt.Errorf("%w\n'raygo down' tries these again, and 'raygo down --forget' gives them up", err)
+		return fmt.Errorf("%w\n'raygo down' retries these machines, and 'raygo down --forget' abandons them", err)
 	}
 	return nil
 }

@@ -196,7 +196,7 @@ func (l *loop) noteEnded(m *scaler.Machine) {
 		return
 	}
 	if len(l.Ended) >= maxEnded {
-		l.note("the cluster was never told that peer %s is gone for good: 'raygo recover' does that", l.Ended[0])
+		l.note("the cluster was never told that peer %s is permanently lost: run 'raygo recover'", l.Ended[0])
 		l.Ended = l.Ended[1:]
 	}
 	l.Ended = append(l.Ended, m.Peer)
@@ -235,5 +235,5 @@ func (l *loop) discountOwnOutage(now time.Time) {
 }
 
 // CutOffNote says what the scaler does while most machines are silent.
-const CutOffNote = "most machines are silent, so this one may be cut off: none is removed unless its provider " +
-	"or 'raygo recover peers' says that it is gone"
+const CutOffNote = "most machines are unreachable, so this machine may be cut off: no machine is removed unless its " +
+	"provider or 'raygo recover peers' declares it lost"

@@ -50,7 +50,7 @@ func Run(ctx context.Context, d Dir, c *Config, notes io.Writer) error {
 	err = errors.Join(l.run(ctx), d.save(l.State))
 	l.local.release()
 	if c.Background {
-		l.note("the scaler ends")
+		l.note("the autoscaler ends")
 		return err
 	}
 	l.note("ending the cluster")
@@ -83,7 +83,7 @@ func (s *State) askedFor(c *Config) error {
 		was.Listen == c.Listen && was.LocalCPUs == c.LocalCPUs && s.Min == c.Min && s.Max == c.Max && s.Idle == c.Idle {
 		return nil
 	}
-	return fmt.Errorf("this machine has started a cluster already, with other flags, and its scaler has ended: "+
+	return fmt.Errorf("this machine has started a cluster already, with other flags, and its autoscaler has ended: "+
 		"'raygo down' ends the cluster, and this resumes it: %s", was.Command)
 }
 
@@ -135,7 +135,7 @@ func resume(ctx context.Context, d Dir, s *State, c *Config, notes io.Writer) (_
 	if l.key, err = member.LoadAuthority(d.path(keyName)); err != nil {
 		return nil, fmt.Errorf("resume the cluster: %w; 'raygo down' ends it", err)
 	}
-	l.note("resuming the cluster whose scaler had ended")
+	l.note("resuming the cluster whose autoscaler had ended")
 	l.local = adoptLocalPeer(ctx, d, s)
 	if l.local != nil {
 		return l, nil
@@ -156,7 +156,7 @@ func socketIsFree(ctx context.Context) error {
 		return nil
 	}
 	_ = c.Close()
-	return fmt.Errorf("a peer runs at %s, where the cluster's belongs: stop it first", c.Socket)
+	return fmt.Errorf("a peer runs at %s, which the cluster's local peer needs as its socket: stop it first", c.Socket)
 }
 
 // startPeer starts the peer of this machine. After a crash it has the same ID, and finds the others again.

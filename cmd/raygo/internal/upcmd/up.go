@@ -21,25 +21,26 @@ import (
 	"github.com/raygo/raygo/internal/platform"
 )
 
-const upHelp = `Start a cluster: a peer on this machine, which 'raygo run' and the other commands
-find, and peers on machines from one of three sources.
+const upHelp = `Start a cluster. This starts a local peer, through which 'raygo run' and the other
+commands reach the cluster, and a peer on each machine from one of three providers:
 
-  --ssh      hosts that your own ssh reaches without asking; raygo-peer is copied
-  --slurm    one batch job for each machine; what follows -- goes to sbatch
-  --add      your own command, which gets a name in $RAYGO_MACHINE and has a machine
-             run the script on its stdin (also the file $RAYGO_SCRIPT); --remove
-             and --state get the same name
+  --ssh      hosts that ssh reaches without a prompt; raygo-peer is copied to them
+  --slurm    one batch job per machine; arguments after -- are passed to sbatch
+  --add      your own command, which must start the machine named $RAYGO_MACHINE
+             and have it run the script on stdin (also in the file $RAYGO_SCRIPT);
+             --remove and --state get the same name
 
-The machines must be able to connect to this one and to each other.
+The machines must be able to connect to this machine and to each other.
 
-A scaler stays in the background. It keeps --min machines, and adds more, up to
---max, while tasks wait that fit them. Those leave after --idle-timeout without
-work. With --ssh and none of these three flags, all hosts stay until 'raygo down'.
+An autoscaler runs in the background. It keeps at least --min machines, and adds
+machines up to --max while tasks are waiting that could run on them. The extra
+machines leave after --idle-timeout without work. With --ssh and none of these three
+flags, all hosts stay until 'raygo down'.
 
-If the scaler dies, the machines stay while any of them works. Then they leave, and
---remove is still run. The same command starts a new scaler for the cluster.
+If the autoscaler crashes, the machines stay as long as any of them has work. They
+then leave, and --remove still runs. Repeat the command to start a new autoscaler.
 
-Without flags, the command shows the machines and the latest failures.`
+Without flags, the command shows the machines and recent failures.`
 
 // Up returns the command raygo up.
 func Up(s *cli.Flags) *cobra.Command {
@@ -47,7 +48,7 @@ func Up(s *cli.Flags) *cobra.Command {
 	foreground, cleaner := false, ""
 	cmd := &cobra.Command{
 		Use:   "up [--ssh HOSTS | --slurm | --add COMMAND --remove COMMAND] [flags] [-- SBATCH_ARGUMENT...]",
-		Short: "Start a cluster by SSH, Slurm or your own commands, and scale it with its work",
+		Short: "Start an autoscaling cluster with SSH, Slurm or your own commands",
 		Long:  upHelp,
 		Example: `  raygo up --ssh host1,host2,host3
   raygo up --slurm --min 0 --max 20 -- --gpus-per-node 1 --time 2:00:00
@@ -87,22 +88,24 @@ func Up(s *cli.Flags) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringArrayVar(&c.Hosts, "ssh", nil, "`HOSTS` as ssh takes them: a,b or on lines, node[01-04], or @FILE")
-	f.BoolVar(&c.Slurm, "slurm", false, "get machines by sbatch")
+	f.StringArrayVar(&c.Hosts, "ssh", nil,
+		"SSH `HOSTS`, separated by commas or newlines; also accepts node[01-04] and @FILE")
+	f.BoolVar(&c.Slurm, "slurm", false, "start machines as Slurm batch jobs")
 	f.StringVar(&c.Add, "add", "", "shell `COMMAND` that adds a machine")
-	f.StringVar(&c.Remove, "remove", "", "shell `COMMAND` that removes one; it must succeed if that is gone already")
-	f.StringVar(&c.StateOf, "state", "", "shell `COMMAND` that prints whether one is queued, running or ended")
-	f.IntVar(&c.Min, "min", 0, "machines to keep without work (default 0 with --max, else all hosts, or 1)")
-	f.IntVar(&c.Max, "max", 0, "limit of machines (default all hosts, or --min)")
-	f.DurationVar(&c.Idle, "idle-timeout", 5*time.Minute, "how long a machine stays without work")
+	f.StringVar(&c.Remove, "remove", "",
+		"shell `COMMAND` that removes a machine; it must succeed if the machine no longer exists")
+	f.StringVar(&c.StateOf, "state", "", "shell `COMMAND` that prints whether a machine is queued, running or ended")
+	f.IntVar(&c.Min, "min", 0, "minimum number of machines (default 0 with --max, else all hosts, or 1)")
+	f.IntVar(&c.Max, "max", 0, "maximum number of machines (default all hosts, or --min)")
+	f.DurationVar(&c.Idle, "idle-timeout", 5*time.Minute, "how long a machine may be idle before it is removed")
 	f.DurationVar(&c.Grace, "grace-period", 0,
-		"how long a machine may be frozen or cut off before its work is given up (default 1m)")
+		"how long a machine may be unreachable before it is declared dead (default 1m)")
 	f.StringArrayVar(&c.PeerFlags, "peer-flag", nil, "`FLAG` for the machines' peers, as --num-cpus=4 (repeatable)")
 	f.Float64Var(&c.LocalCPUs, "local-cpus", 0, "CPUs of this machine that tasks may use")
 	f.StringVar(&c.Listen, "listen", up.AnyAddress, "`MULTIADDR` or host:port at which the machines reach this one")
-	f.BoolVar(&foreground, "foreground", false, "run the scaler in this process; Ctrl-C ends the cluster")
-	f.BoolVar(&c.Background, "background", false, "be the scaler that raygo up leaves in the background")
-	f.StringVar(&cleaner, up.CleanerFlag, "", "be the process that removes machines after the scaler's death")
+	f.BoolVar(&foreground, "foreground", false, "run the autoscaler in this process; Ctrl-C ends the cluster")
+	f.BoolVar(&c.Background, "background", false, "be the autoscaler that raygo up leaves in the background")
+	f.StringVar(&cleaner, up.CleanerFlag, "", "be the process that removes machines after the autoscaler's death")
 	f.Lookup("background").Hidden, f.Lookup(up.CleanerFlag).Hidden = true, true
 	return cmd
 }
@@ -175,7 +178,7 @@ func completeUp(c *up.Config, flags *pflag.FlagSet) (err error) {
 func checkSource(c *up.Config) error {
 	sources := []bool{len(c.Hosts) > 0, c.Slurm, c.Add+c.Remove != ""}
 	if len(slices.DeleteFunc(sources, func(given bool) bool { return !given })) != 1 {
-		return cli.Usagef("say where machines come from, by one of --ssh, --slurm and --add")
+		return cli.Usagef("say where machines come from: pass one of --ssh, --slurm and --add")
 	}
 	if (c.Add == "") != (c.Remove == "") {
 		return cli.Usagef("--add and --remove: give both")
@@ -210,11 +213,11 @@ func Down(s *cli.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "down",
 		Short: "End the cluster that 'raygo up' has started on this machine",
-		Long: `End the cluster that 'raygo up' has started on this machine: its jobs, its scaler and
-all its machines. The files that jobs have written there are first copied to this
-machine: see 'raygo files'. The cluster's key is deleted. This machine's history of
-jobs is kept for the next cluster, and the logs stay until then. This works also if
-the scaler has died.`,
+		Long: `Shut down the cluster that 'raygo up' started on this machine: its jobs, its
+autoscaler and all its machines. The files that jobs wrote are first copied to this
+machine: see 'raygo files'. The cluster key is deleted. This machine's job history is
+kept for the next cluster, and the logs are kept until then. The command also works
+if the autoscaler has crashed.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if s.Place != (cli.Place{}) { // or it would end another cluster than the one that is meant
@@ -240,7 +243,7 @@ the scaler has died.`,
 		},
 	}
 	cmd.Flags().BoolVar(&forget, "forget", false,
-		"give up machines that cannot be removed, and files that cannot be saved")
+		"abandon machines that cannot be removed, and files that cannot be saved")
 	return cmd
 }
 
@@ -267,7 +270,8 @@ func NoPeerAdvice() string {
 	state, err := dir.Load()
 	switch {
 	case err == nil && !dir.Scaling(state):
-		return "This machine has lost touch with its cluster of 'raygo up'. This resumes it: " + state.Config.Command
+		return "This machine is disconnected from the cluster that 'raygo up' started. To resume it, " +
+			"run: " + state.Config.Command
 	case err != nil && len(dir.Others()) > 0:
 		return nothingUp(dir) + ". " + bare
 	}

@@ -57,7 +57,7 @@ func upInBackground(cmd *cobra.Command, dir up.Dir, c *up.Config) error {
 	child := outlivingCommand(self, args)
 	child.Stderr, child.SysProcAttr = log, &syscall.SysProcAttr{Setsid: true}
 	if err := child.Start(); err != nil {
-		return fmt.Errorf("start the scaler: %w", err)
+		return fmt.Errorf("start the autoscaler: %w", err)
 	}
 	ended := make(chan struct{})
 	go func() {
@@ -153,8 +153,8 @@ func reportStart(cmd *cobra.Command, dir up.Dir, s *up.State, isNew bool) error 
 		return errors.Join(errors.New("no machine has started, so there is no cluster"),
 			up.Down(cmd.Context(), dir, false, cmd.ErrOrStderr()))
 	case failed:
-		return fmt.Errorf("the cluster is up with only %d of %d machines, %d are queued, and the scaler keeps trying: "+
-			"'raygo up' shows it, and 'raygo down' ends it", joined, s.Min, queued)
+		return fmt.Errorf("the cluster is up with only %d of %d machines, %d are queued, and the autoscaler keeps "+
+			"trying: 'raygo up' shows it, and 'raygo down' ends it", joined, s.Min, queued)
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "the cluster is up with %d of at most %d machines: "+
 		"'raygo run' uses it, 'raygo up' shows it, and 'raygo down' ends it\n", joined, s.Max)
@@ -193,8 +193,8 @@ func showUp(cmd *cobra.Command, s *cli.Flags, dir up.Dir) error {
 		Machines: []machineRow{}, Problems: []string{}, Logs: dir.Logs(),
 	}
 	if !r.Scaling {
-		r.Problems = append(r.Problems, "the scaler has ended, and this is what was seen last; "+
-			"'raygo down' ends the cluster, and this starts a new scaler: "+state.Config.Command, provider.LingerAdvice)
+		r.Problems = append(r.Problems, "the autoscaler has ended, so this is the last known state; end the cluster "+
+			"with 'raygo down', or start a new autoscaler with: "+state.Config.Command, provider.LingerAdvice)
 	} else if state.CutOff() {
 		r.Problems = append(r.Problems, up.CutOffNote)
 	}

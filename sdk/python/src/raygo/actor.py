@@ -40,7 +40,7 @@ T = TypeVar("T")
 
 
 class ActorMethod:
-    """A method of an actor. It keeps the actor alive as the handle does that it came from."""
+    """A method of an actor. Like the handle that it came from, it keeps the actor alive."""
 
     __slots__ = ("_method", "_target")
 
@@ -52,7 +52,7 @@ class ActorMethod:
         """Call the method, and return the ref of its result without waiting.
 
         An argument that is a ref arrives as its value. Raises TypeError if the arguments do not fit the method or
-        cannot be pickled. If the actor's mailbox is full, this waits for room.
+        cannot be pickled. If the actor's mailbox is full, this blocks until there is space.
         """
         method = self._method
         if method.decorator:
@@ -101,7 +101,7 @@ def _method_of(target: Actor, name: str, options: dict[str, Any]) -> ActorMethod
 
 
 class ActorHandle(Generic[T]):
-    """Names an actor. Its attributes are the actor's methods.
+    """A reference to an actor. Its attributes are the actor's methods.
 
     A handle can be an argument, a result or part of any value. The actor ends when no handle and no call is left.
     """
@@ -154,7 +154,7 @@ _OF_HANDLES = frozenset({"__array__", "__getnewargs__", "__getnewargs_ex__", "__
 
 
 class ActorClassInheritanceException(TypeError):
-    """A class was derived from what `remote` made of another."""
+    """A class tried to inherit from a class that is decorated with `remote`."""
 
 
 class _Template:
@@ -177,25 +177,25 @@ class _Template:
 
 
 class ActorClass(Generic[T]):
-    """What `remote` makes of a class. The attributes of that class can be read and set through it.
+    """A class decorated with `remote`. The attributes of the original class can be read and set through it.
 
     These are the options of `remote` and `options`, beside those that place a task (`num_cpus`, `num_gpus`,
     `memory`, `resources`, `label_selector`, `scheduling_strategy`, `runtime_env` and so on). An actor holds its
-    resources for life. One that names none holds none, and one that names a GPU or a custom resource holds a CPU too.
+    resources until it dies. By default it holds none. Requesting a GPU or a custom resource also reserves a CPU.
 
     Args:
         name: Lets `get_actor` find it. It is unique in its namespace among living actors.
-        namespace: That of the name; by default the job's.
+        namespace: The namespace of the name; by default the job's.
         get_if_exists: If a living actor has the name, return it, and ignore the arguments.
         lifetime: "detached" lets it live without a handle, until it is killed.
         max_concurrency: Calls that run at once: 1 by default, and more means threads. With an `async def` method the
             default is 1000, and all run in one event loop.
         concurrency_groups: Further limits by name, as in {"io": 2}. `method` assigns them. Only for `remote`.
         allow_out_of_order_execution: A call need not wait for its caller's earlier ones, whose arguments may be late.
-        max_restarts: How often to run the constructor again after its process died; 0 by default, -1 for ever.
+        max_restarts: Restarts after the actor's process dies; 0 by default, -1 for no limit.
         checkpoint: True to save the instance with every call, or the seconds between saves. The actor then restarts
             with its state, for ever unless `max_restarts` is given, and interrupted calls are sent again.
-        max_task_retries: How often a call is repeated after that; 0 by default, so it runs at most once.
+        max_task_retries: Retries of a call that a restart interrupts; 0 by default, so it runs at most once.
         max_pending_calls: Unfinished calls of one handle, beyond which a call raises PendingCallsLimitExceeded.
 
     Details and limits:
@@ -214,10 +214,10 @@ class ActorClass(Generic[T]):
     - An actor that names no resource can enter a placement group's bundle that has no CPU.
     - An actor that waits without a timeout for a call that the same thread would have to run gets a `RuntimeError`.
     - Calls pass through the job's owner. To keep their order, a call with a large argument holds back its caller's
-      next one until the argument has reached the actor's peer. The next call's arguments travel while the first one
+      next one until the argument has reached the actor's peer. The next call's arguments are sent while the first
       runs.
     - A task that waits in `get` lends its CPU, and a new actor may start on it. If actors then hold so many CPUs
-      that the task could never get its own back, it goes on without one.
+      that the task could never get its own back, the task continues without a CPU.
     """
 
     def __init__(self, cls: type[T], options: Mapping[str, Any] | None = None) -> None:
@@ -364,9 +364,9 @@ def method(function: Any = None, /, *, read_only: bool = False, **options: Any) 
         max_task_retries: Overrides the actor's.
         retry_exceptions: True, or a list of classes, to use those retries after such exceptions too.
         timeout: Seconds from the call until `get` raises TaskTimeoutError. The call is cancelled then.
-        name: What logs and lists name the call. Only for `options`.
+        name: The call's name in logs and lists. Only for `options`.
         enable_task_events: False keeps the calls out of lists and timelines.
-        _generator_backpressure_num_objects: Items that a generator may be ahead; by default there is no limit.
+        _generator_backpressure_num_objects: How many items a generator may run ahead; by default there is no limit.
     """
 
     def annotate(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -416,7 +416,7 @@ def kill(actor: object, *, no_restart: bool = True) -> None:
 
 
 def exit_actor() -> NoReturn:
-    """End the actor that calls this, for good.
+    """Terminate the calling actor, without a restart.
 
     Calls that run beside this one get 30 seconds to finish, or 5 in an async actor, and all others fail.
     `__ray_shutdown__` and `atexit` handlers run. Raises TypeError outside an actor.

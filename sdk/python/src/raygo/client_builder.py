@@ -2,7 +2,7 @@
 
 from raygo._calls._notices import refusing
 
-_WHY = "raygo has no Ray Client. Call init('ray://HOST'), which reaches the cluster by raygo's own."
+_WHY = "raygo has no Ray Client. Call init('ray://HOST'), which connects with raygo's own protocol."
 
 client = refusing("client", _WHY)
 connect = refusing("connect", _WHY)

@@ -1,4 +1,4 @@
-"""The pickler that values travel with: all of the package cloudpickle, with what `register_serializer` has taught."""
+"""The pickler for arguments and results: the cloudpickle package, plus serializers from `register_serializer`."""
 
 from typing import Any
 
@@ -27,7 +27,7 @@ Pickler = CloudPickler
 
 
 def dumps_debug(obj: Any, *args: Any, **kwargs: Any) -> bytes:
-    """`dumps`, which also prints the way to the part that cannot be pickled."""
+    """`dumps`, which also prints the path to the part that cannot be pickled."""
     try:
         return bytes(dumps(obj, *args, **kwargs))
     except Exception:
@@ -36,7 +36,7 @@ def dumps_debug(obj: Any, *args: Any, **kwargs: Any) -> bytes:
 
 
 def dump_debug(obj: Any, file: Any, *args: Any, **kwargs: Any) -> None:
-    """`dump`, which also prints the way to the part that cannot be pickled."""
+    """`dump`, which also prints the path to the part that cannot be pickled."""
     file.write(dumps_debug(obj, *args, **kwargs))
 
 

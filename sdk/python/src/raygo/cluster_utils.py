@@ -24,7 +24,7 @@ _MAX_PARENT = 56  # bytes; the peers' sockets lie below it, and their paths may 
 
 
 class Node(_peer.PrivatePeer):
-    """A peer of a Cluster. Its address is one for raygo.init."""
+    """A peer of a Cluster. You can pass its address to raygo.init."""
 
     @property
     def node_id(self) -> str:
@@ -122,7 +122,7 @@ class Cluster:
 
         Settings are flags of raygo-peer: num_cpus (1), num_gpus (0), object_store_memory (1 GiB),
         memory, resources, labels and so on. Sizes are bytes. Raises ConnectionError with the
-        peer's own words if it refuses one.
+        peer's error message if it rejects a setting.
 
         _system_config holds for later peers and jobs too. {"max_direct_call_object_size": 0} keeps
         even small results at the peer that made them, so a test can lose them without making large values.
@@ -193,7 +193,7 @@ class Cluster:
         node.stop()
 
     def wait_for_nodes(self, timeout: float = 60) -> None:
-        """Waits until each peer sees just those that run. Raises TimeoutError after timeout seconds."""
+        """Waits until all peers agree on which peers are running. Raises TimeoutError after timeout seconds."""
         wanted, deadline = {node.node_id for node in self._nodes}, time.monotonic() + timeout
         for node in self._nodes:
             while (seen := node._sees()) != wanted:

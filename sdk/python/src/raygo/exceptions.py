@@ -70,7 +70,7 @@ class RayTaskError(RayError):
     def as_instanceof_cause(self) -> RayTaskError:
         """Return this error as an instance of its cause's class too, if that can be subclassed.
 
-        What would end the caller's program or loop in silence is left out: SystemExit and
+        Exceptions that would silently end the caller's program or loop are excluded: SystemExit and
         KeyboardInterrupt stay a plain RayTaskError, and StopIteration becomes a RuntimeError.
         """
         return self if isinstance(self, type(self.cause)) else _combined(self, self.__str__)
@@ -169,7 +169,7 @@ def _warn_once(name: str) -> None:
 
 
 class TaskCancelledError(RayError):
-    """The task was cancelled, or a task that it depends on was. `task_id` is the TaskID of that one."""
+    """The task was cancelled, or a task that it depends on was. `task_id` identifies the cancelled task."""
 
     task_id: Any = None
 
@@ -191,7 +191,7 @@ class NodeDiedError(RayError):
 
 
 class NotKnownYetError(NodeDiedError, ConnectionError):
-    """A detached job could not be reached in time. It may well go on: attach again later."""
+    """A detached job could not be reached in time. It may still be running: attach again later."""
 
 
 class OutOfMemoryError(RayError):
@@ -219,7 +219,7 @@ class ObjectReconstructionFailedError(ObjectLostError):
 
 
 class ObjectStoreFullError(RayError):
-    """The object store has no room, and nothing in it can move to disk."""
+    """The object store is full, and no object can be spilled to disk."""
 
 
 class OutOfDiskError(RayError):
@@ -244,7 +244,7 @@ class RaySystemError(RayError):
 
 
 class UnserializableException(RayError):
-    """Stands for an exception whose class this process cannot load. It has the bases that it can."""
+    """Replaces an exception whose class this process cannot import. It inherits from the importable base classes."""
 
 
 class OufOfBandObjectRefSerializationException(RayError):

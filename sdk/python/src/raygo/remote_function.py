@@ -171,7 +171,7 @@ def remote(*, num_returns: _options.Returns, **options: Unpack[_options.SameResu
 @overload
 def remote(**options: Unpack[ActorOptions]) -> ClassDecorator: ...
 def remote(function: Any = None, /, **options: Any) -> Any:
-    """Make a function callable as a task, with `function.remote(...)`. Of a class it makes an `ActorClass`.
+    """Make a function callable as a task, with `function.remote(...)`. A class becomes an `ActorClass`.
 
     >>> @raygo.remote(num_cpus=0.5)
     ... def square(x):
@@ -182,35 +182,35 @@ def remote(function: Any = None, /, **options: Any) -> Any:
     The function and the globals that it uses are pickled at its first call. In IPython and
     Jupyter that is done again in each cell.
 
-    - A `functools.cache` in a script is filled anew for each remote function, and for each call of an `Executor`.
+    - A `functools.cache` in a script starts empty for each remote function, and for each call of an `Executor`.
       One in a module is filled once in each worker.
     - A task can use the script's functions in a forked `multiprocessing.Pool`. For "spawn" and "forkserver", which
       is the default from Python 3.14 on, move them to a module or use `ray.Pool`.
 
     Args:
-        num_cpus: CPUs that the task takes; 1 by default. Fractions and 0 are allowed.
-        num_gpus: GPUs that it takes. It finds them in $CUDA_VISIBLE_DEVICES.
-        memory: Bytes that it takes. Where its peer has cgroups, a task that uses more is ended.
+        num_cpus: CPUs to reserve for the task; 1 by default. Fractions and 0 are allowed.
+        num_gpus: GPUs to reserve. The task finds them in $CUDA_VISIBLE_DEVICES.
+        memory: Bytes of memory to reserve. On a peer with cgroups, a task that uses more is killed.
         resources: Amounts of other resources that peers offer, by name.
         num_returns: 1 by default. With n, the function returns or yields n values and a call gives
             n refs; with 0 it gives None. For a generator the default is "streaming": a call gives an
             ObjectRefGenerator. With "dynamic" it gives one ref, whose value lists the items' refs.
-        max_retries: How often to run it again after its worker or peer died; 3 by default, -1 for ever.
+        max_retries: Retries after the task's worker or peer dies; 3 by default, -1 for no limit.
         retry_exceptions: True, or a list of classes, to retry after such exceptions too.
         max_calls: Calls after which a worker is replaced. The default is 1 with GPUs, else 0 for never.
         max_concurrent_calls: The most calls of the function that run at once in the job; 0 for no limit.
         timeout: Seconds that one attempt may run. Then it is stopped as by `cancel`, and `get` raises
             TaskTimeoutError.
-        priority: Of the job's tasks that wait, those with a higher one start first; 0 by default.
+        priority: Among the job's waiting tasks, a higher priority starts first; 0 by default.
         memoize: The function is pure, so a call may get the result of an earlier one with equal arguments.
-        name: What logs and lists call the task.
+        name: The task's name in logs and lists.
         enable_task_events: False keeps the task out of lists and timelines.
         scheduling_strategy: "DEFAULT", "SPREAD", or one of `raygo.util.scheduling_strategies`.
         label_selector: Labels that its peer must have, as in {"zone": "in(a,b)", "disk": "!hdd"}.
         fallback_strategy: A list of {"label_selector": ...} to try if no peer meets the first.
         accelerator_type: The value that the peer's label ray.io/accelerator-type must have.
         runtime_env: Variables, files and packages of its worker: see `raygo.runtime_env`.
-        _generator_backpressure_num_objects: Items that a generator may be ahead; -1 for no limit.
+        _generator_backpressure_num_objects: How many items a generator may run ahead; -1 for no limit.
 
     Raises:
         ValueError, TypeError: An option is unknown or has a bad value.

@@ -106,7 +106,7 @@ def _deprecated(instead: str) -> None:
 
 
 class RuntimeContext:
-    """Describes this process and the task that it runs. In a driver, what is about a task is None."""
+    """Describes this process and the task that it runs. In a driver, task-specific values are None."""
 
     worker = Process()
 
@@ -180,7 +180,7 @@ class RuntimeContext:
 
     @property
     def was_current_actor_restored(self) -> bool:
-        """Whether this process is an actor that goes on from a checkpoint."""
+        """Whether this process is an actor that was restored from a checkpoint."""
         actor = _session.current().actor
         return bool(actor and actor.restored)
 
@@ -190,7 +190,7 @@ class RuntimeContext:
         return str(membership[_groups.ID].hex()) if membership else None
 
     def get_assigned_resources(self) -> dict[str, float]:
-        """Return what the task takes, as in {"CPU": 1.0}. A driver takes nothing."""
+        """Return the task's reserved resources, as in {"CPU": 1.0}. A driver has none."""
         task = _session.current().task
         options = task.host.cls.options if task else {}
         amounts = {"CPU": options.get(_wire.CPU), "GPU": options.get(_wire.GPU), **options.get(_wire.CUSTOM, {})}
@@ -206,7 +206,7 @@ class RuntimeContext:
         return _cluster.labels_of(_cluster.own_row())
 
     def is_canceled(self) -> bool:
-        """Say whether the task or call was cancelled. Raises RuntimeError in an async actor, as Ray does."""
+        """Return whether the task or call was cancelled. Raises RuntimeError in an async actor, as Ray does."""
         session = _session.active()
         if session and session.actor and session.actor.is_async:
             raise RuntimeError("an async actor learns of a cancel by asyncio.CancelledError: catch that")
@@ -310,5 +310,5 @@ def get_gpu_ids() -> list[int | str]:
 
 
 def is_initialized() -> bool:
-    """Say whether this process is part of a job."""
+    """Return whether this process is part of a job."""
     return _session.active() is not None

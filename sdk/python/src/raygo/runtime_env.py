@@ -1,4 +1,4 @@
-"""What the workers of a job or a task are set up with. See docs/learn/python-clusters.md."""
+"""The variables, files and packages of a job's or a task's workers. See docs/learn/python-clusters.md."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ class RuntimeEnv(dict[str, Any]):
 
     In `env_vars`, an unset ``${NAME}`` becomes empty, and an unset ``$NAME`` stays as written. Besides `excludes`,
     `.rayignore` files count, and `.gitignore` files unless `RAY_RUNTIME_ENV_IGNORE_GITIGNORE=1`. `.git`, `.venv`
-    and `venv` stay behind. Beside "packages" may stand `pip_install_options` and `pip_version`, or
+    and `venv` are not uploaded. Next to "packages" you may set `pip_install_options` and `pip_version`, or
     `uv_pip_install_options` and `uv_version`. A `py_executable` must start the driver's version of Python.
 
     `conda` uses `$CONDA_EXE`, `$MAMBA_EXE`, or the first of `conda`, `mamba` and `micromamba` on the worker's
     `PATH`. Tasks must be allowed to read the tool and the environment. The environment needs the driver's version
     of Python, but not raygo. One that a peer makes gets that version, and goes when the job ends: name an existing
-    one to start faster. `conda` replaces an inherited `pip`, `uv` or `py_executable`, and cannot stand beside them.
+    one to start faster. `conda` replaces an inherited `pip`, `uv` or `py_executable`, and cannot be used with them.
 
     Fields:
         env_vars: variables of the workers. ``${NAME}`` in a value stands for the worker's own.
         working_dir: a folder, an archive or its URL. Tasks run in a copy of it, and import from it.
         py_modules: packages (folders or imported modules), ``.py`` files, wheels, and URLs of archives.
-        excludes: what to leave out of those two, written as in ``.gitignore``.
+        excludes: files to omit from working_dir and py_modules, written as in ``.gitignore``.
         pip, uv: requirements as a list, as a file, as ``uv.lock``, or as ``{"packages": ...}``.
         conda: the name or path of an environment, an ``environment.yml``, or its content as a dict.
         py_executable: a command that takes the place of ``python``.
@@ -125,7 +125,7 @@ class RuntimeEnv(dict[str, Any]):
 
 
 class RuntimeEnvConfig(dict[str, Any]):
-    """How long installing packages may take, in seconds; -1 is without end.
+    """How long installing packages may take, in seconds; -1 means no limit.
 
     ``eager_install`` has no effect: a peer installs when it gets the first task. Nor has ``log_files``.
     """

@@ -69,8 +69,10 @@ class Door:
             if doubt:
                 raise web.HTTPUnauthorized(
                     headers={"WWW-Authenticate": "Bearer"},
-                    text=f"this request needs the token, since {doubt}. Set RAY_AUTH_TOKEN to what "
-                    "`ray get-auth-token --generate` prints beside the server, or send Authorization: Bearer TOKEN",
+                    text=(
+                        f"this request needs the token, since {doubt}. Set RAY_AUTH_TOKEN to what `ray get-auth-token "
+                        "--generate` prints on the server's machine, or send Authorization: Bearer TOKEN"
+                    ),
                 )
         if request.protocol in self._strangers:
             self._known = {connection for connection in self._known if connection.transport}
@@ -113,7 +115,9 @@ def _shows_token(request: web.Request) -> bool:
     try:
         token = _auth_token.find() if shown else None
     except (OSError, ValueError):
-        raise web.HTTPForbidden(text="the server's token is unfit: `ray get-auth-token` says why there") from None
+        raise web.HTTPForbidden(
+            text="the server's token is invalid: run `ray get-auth-token` on the server to see why"
+        ) from None
     if token is None:
         return False
     for scheme, _, given in shown:

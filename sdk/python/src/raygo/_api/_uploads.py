@@ -103,7 +103,7 @@ class Uploads:
 
     def _fetch(self, url: object, scratch: Path, prefix: str) -> str:
         if not isinstance(url, str) or "://" not in url:
-            raise ValueError(f"runtime_env: {url!r} is no URL. Upload it, as `ray job submit` does")
+            raise ValueError(f"runtime_env: {url!r} is not a URL. Upload it, as `ray job submit` does")
         if not url.startswith("gcs://"):
             _urls.check(url)
             return url

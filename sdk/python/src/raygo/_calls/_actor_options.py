@@ -155,7 +155,7 @@ def check(options: Mapping[str, Any]) -> None:
     if interval is not None and interval is not False and not 0 < interval <= _MAX_COUNT:
         raise ValueError(f"checkpoint must be True (with every call), or a number of seconds above 0, got {interval}")
     if options.get("enable_tensor_transport"):
-        raise ValueError("raygo has no tensor transport: tensors travel through the object store")
+        raise ValueError("raygo has no tensor transport: tensors are passed through the object store")
     if options.get("object_store_memory") is not None:
         warnings.warn(
             "object_store_memory reserves nothing for an actor: leave it out",
@@ -246,7 +246,7 @@ def check_method(options: Mapping[str, Any], yields: bool) -> None:
     if isinstance(returns, int) and returns < 0:
         raise ValueError(f"num_returns cannot be negative, got {returns}")
     if shared.pop("tensor_transport", None) not in (None, "object_store", "OBJECT_STORE"):
-        raise ValueError("raygo has no tensor_transport: tensors travel through the object store")
+        raise ValueError("raygo has no tensor_transport: tensors are passed through the object store")
     _options.check(shared, yields)
 
 

@@ -27,19 +27,19 @@ def put(value: T, *, replicas: int = 1, _owner: object = None, _tensor_transport
     100 KiB outlast a lost peer anyway. `_owner` has no effect: a value outlives the process that put it.
 
     Raises TypeError if the value is a ref or cannot be pickled, and ObjectStoreFullError or
-    OutOfDiskError if there is no room for it.
+    OutOfDiskError if there is no space for it.
 
     >>> raygo.get(raygo.put({"a": 1}))
     {'a': 1}
 
-    A slice of an Arrow table travels with its own rows only; dictionaries, unions and string views go whole. A
+    A slice of an Arrow table is sent with only its rows, but with whole dictionaries, unions and string views. A
     sparse matrix that scipy would still sort is copied. A writable `numpy.memmap` arrives as a read-only copy,
     except through joblib: to write to the file, pass its path.
     """
     if isinstance(value, ObjectRef):
         raise TypeError("put() was given an ObjectRef: pass the ref as it is, or put a list that holds it")
     if _tensor_transport is not None:
-        raise TypeError("put(): raygo has no _tensor_transport; values travel through the object store")
+        raise TypeError("put(): raygo has no _tensor_transport; values are passed through the object store")
     if not isinstance(replicas, int) or not 0 <= replicas <= _MAX_REPLICAS:
         raise ValueError(f"replicas must be a whole number up to {_MAX_REPLICAS}, got {replicas!r}")
     session = _session.current()

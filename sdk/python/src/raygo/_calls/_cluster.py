@@ -187,7 +187,7 @@ def _sum(which: int) -> dict[str, float]:
 
 
 def cluster_resources() -> dict[str, float]:
-    """Return what the living peers offer together. "memory" and "object_store_memory" are bytes.
+    """Return the total resources of all live peers. "memory" and "object_store_memory" are bytes.
 
     >>> raygo.cluster_resources()["CPU"] >= raygo.available_resources().get("CPU", 0)
     True
@@ -196,7 +196,7 @@ def cluster_resources() -> dict[str, float]:
 
 
 def available_resources() -> dict[str, float]:
-    """Return what is free of `cluster_resources`. A resource that is used up is left out."""
+    """Return the cluster's free resources. A resource that is fully used is omitted."""
     return _sum(_FREE)
 
 

@@ -20,7 +20,7 @@ def keep(ref: ObjectRef[Any]) -> str:
 
 
 def release(ref: ObjectRef[Any]) -> None:
-    """Undo `keep`: the object goes with its last ref."""
+    """Undo `keep`, so that the object is freed when its last ref is deleted."""
     _tell(_wire.LET_GO, ref)
 
 

@@ -71,8 +71,8 @@ def _copied(name: str, value: Any, words: set[str], functions: list[FunctionType
         # The seed() of the module would not reach this copy, but one that was imported beside it does.
         if not any(_SEEDS & _variables(function).keys() for function in functions):
             yield (
-                f"{name} takes a copy of this program's generator along. "
-                f"Call it through its module, as in random.{value.__name__}()"
+                f"{name} captures a copy of this program's random generator. Call it through its module, as in "
+                f"random.{value.__name__}()"
             )
     elif _random.is_generator(value) and not words & _SEEDS:
         yield f"each gets a copy of the generator {name}. {_REMEDY}"

@@ -46,7 +46,7 @@ class LoggingConfig:
 
     @classmethod
     def from_dict(cls, fields: Mapping[str, Any]) -> LoggingConfig:
-        """Undo `to_dict`."""
+        """Create an instance from the result of `to_dict`."""
         return cls(**fields)
 
     def _apply(self) -> None:

@@ -142,7 +142,9 @@ def _quantity(name: str, amount: Any, unit: int = _wire.UNIT) -> int:
 def _resources(options: Mapping[str, Any]) -> dict[int, Any]:
     custom, cpus = options.get("resources") or {}, options.get("num_cpus")
     if any(not isinstance(name, str) or name in ("", "CPU", "GPU", "memory") for name in custom):
-        raise ValueError("resources takes names of your own: use num_cpus, num_gpus and memory for those")
+        raise ValueError(
+            "resources is for custom resources only: use num_cpus, num_gpus and memory for the built-in ones"
+        )
     gpus = _quantity("num_gpus", options.get("num_gpus") or 0)
     if gpus > _wire.UNIT and gpus % _wire.UNIT:
         raise ValueError(f"num_gpus above 1 must be a whole number, got {options['num_gpus']}")

@@ -74,7 +74,7 @@ Conditions = Mapping[str, In | Exists | DoesNotExist]
 
 
 class NodeLabelSchedulingStrategy:
-    """Run on a peer whose labels meet `hard`, and `soft` too if such a peer has room."""
+    """Run on a peer whose labels meet `hard`, and `soft` too if such a peer has free capacity."""
 
     def __init__(self, hard: Conditions | None, *, soft: Conditions | None = None) -> None:
         for name, conditions in (("hard", hard), ("soft", soft)):
@@ -87,7 +87,7 @@ class NodeLabelSchedulingStrategy:
 
 
 class PlacementGroupSchedulingStrategy:
-    """Run in a bundle of a placement group, with -1 in any. With `placement_group=None`, run outside."""
+    """Run in a bundle of a placement group; index -1 means any. `placement_group=None` means outside any group."""
 
     def __init__(
         self,

@@ -127,7 +127,7 @@ def warn_of_variables(private: bool) -> None:
     for name in sorted(os.environ.keys() - read):
         if name in of_peer:
             if not private:
-                _notices.no_effect(f"${name}", "the peer runs already; give raygo-peer the flag for it")
+                _notices.no_effect(f"${name}", "the peer is already running; pass the matching flag to raygo-peer")
         elif _UNREAD.fullmatch(name):
             _notices.no_effect(f"${name}", _OF_RAY)
 

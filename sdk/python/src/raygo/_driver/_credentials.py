@@ -29,7 +29,7 @@ def shared_secret() -> str | None:
 
 
 def exist() -> bool:
-    """Say whether this process was given the means to enter some cluster."""
+    """Return whether this process was given the means to enter some cluster."""
     return are_in_variables() or shared_secret() is not None
 
 

@@ -359,12 +359,12 @@ def init(
     _skip_env_hook: bool = False,
     **ignored: Any,
 ) -> RayContext:
-    """Begin a job. The first call, `put` or `get` does this by itself, with the defaults.
+    """Connect to a peer and start a job. The first call, `put` or `get` does this automatically, with defaults.
 
     >>> raygo.init(ignore_reinit_error=True)["address"].startswith("unix://")
     True
 
-    If the peer dies, what was under way fails with NodeDiedError. The next call begins a new job.
+    If the peer dies, unfinished calls fail with NodeDiedError. The next call begins a new job.
 
     Args:
         address: unix:///path of a peer's socket, or the multiaddr or host:port of a peer on another machine.
@@ -378,20 +378,20 @@ def init(
         num_cpus, num_gpus, resources, labels: What a private peer offers; by default what the
             machine has. Giving one of these or of the next two asks for a private peer, unless
             $RAYGO_ADDRESS is set.
-        object_store_memory: Bytes of its object store; 30 % of the machine's memory by default.
-        object_spilling_directory: Where it keeps objects that the store has no room for.
+        object_store_memory: Size of a private peer's store in bytes; 30 % of the machine's memory by default.
+        object_spilling_directory: Where a private peer spills objects that do not fit in memory.
         runtime_env: Variables, files and packages of all tasks: see `raygo.runtime_env`.
         job_config: Some of these settings as one object: see `raygo.job_config`.
-        log_to_driver: Show here what tasks print. The default is yes, unless RAY_LOG_TO_DRIVER=0.
+        log_to_driver: Print the output of tasks in the driver. The default is True, unless RAY_LOG_TO_DRIVER=0.
         ignore_reinit_error: Do nothing if there is a job already.
         configure_logging, logging_level, logging_format: Set up the logger "raygo".
         logging_config: Sets up the root logger here and in workers: see `LoggingConfig`.
-        namespace: Where the job's actors have their names. Without one, no other job finds them.
+        namespace: The namespace of the job's named actors. Without one, no other job finds them.
         local_mode: Run each call at once in this process, for debugging.
-        detached: Let the job go on when this program ends; see `keep`. It needs a peer that stays.
-        attach: The ID of a detached job to go on with.
+        detached: Keep the job running after this program exits; see `keep`. Not for a private peer.
+        attach: The ID of a detached job to attach to.
         _temp_dir: Where a private peer has its files; by default $RAY_TMPDIR, else $TMPDIR.
-        _system_config: Ray's settings for its own processes. docs/reference/ray-compatibility.md says which count.
+        _system_config: Ray's internal settings. docs/reference/ray-compatibility.md lists the supported keys.
         ignored: Ray's settings for its dashboard and its internals. A warning says that they have no effect.
 
     Raises:
@@ -512,7 +512,7 @@ def shutdown(_exiting_interpreter: bool = False) -> None:
 
     Arrays that `get` returned stay valid. Without a job, and in a task, this does nothing.
 
-    A detached job goes on. This first waits until two peers have its program and its large values on disk.
+    A detached job keeps running. This first waits until two peers have its program and large values on disk.
     If they cannot, it raises ObjectLostError, or at the end of the program makes the exit status 1.
     """
     with _lock:

@@ -10,15 +10,15 @@ from raygo._env import _runtime_env
 
 
 class JobConfig:
-    """For `init(job_config=...)`. What `init` is given as a keyword of its own counts first.
+    """For `init(job_config=...)`. Keyword arguments of `init` take precedence.
 
     Args:
         jvm_options: Unused, as there is no Java.
         code_search_path: Folders that the driver and its tasks import from.
         runtime_env: As for `init`.
-        metadata: Stays in this object: peers keep no notes on a job.
+        metadata: Kept in this object only, and not sent to the cluster.
         ray_namespace: The `namespace` of `init`.
-        default_actor_lifetime: The `lifetime` of the job's actors that name none.
+        default_actor_lifetime: The `lifetime` of actors that do not set one.
     """
 
     def __init__(

@@ -98,7 +98,7 @@ def _checked(entries: Iterable[Entry], archive: str) -> list[Entry]:
         if entry.name == "/" and entry.kind == "folder":  # some tools list the archive's own top
             continue
         if entry.name.startswith("/") or ".." in entry.name.split("/") or len(entry.name) > _MAX_NAME:
-            raise ValueError(f"{archive} has {entry.name[:200]!r}, which is no path inside its folder")
+            raise ValueError(f"{archive} has {entry.name[:200]!r}, which is not a path inside its folder")
         name = posixpath.normpath(entry.name)
         if name != ".":
             checked.append(entry._replace(name=name))

@@ -22,7 +22,7 @@ def own_folders() -> list[str]:
 
 
 def is_inside() -> bool:
-    """Say whether this process runs in such an environment."""
+    """Return whether this process runs in such an environment."""
     return os.path.basename(sys.prefix).startswith(_NAME)
 
 

@@ -49,7 +49,7 @@ REFUSED = {
     "ray.experimental.channel": _COMPILED,
     "ray.experimental.collective": _COMPILED,
     "ray.experimental.compiled_dag_ref": _COMPILED,
-    "ray.experimental.rdt": "raygo has no tensor transport. Tensors travel through the object store.",
+    "ray.experimental.rdt": "raygo has no tensor transport. Tensors are passed through the object store.",
 }
 
 

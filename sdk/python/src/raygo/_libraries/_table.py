@@ -51,7 +51,7 @@ def _refused_classes(why: str, *names: str) -> dict[str, Any]:
 
 _LOCAL_MODE = 2  # earlier releases compare the mode of a process with it
 _NO_JAVA = "raygo runs no Java."
-_NO_PROCESSES = "it is about Ray's own processes, and none of them runs."
+_NO_PROCESSES = "it is about Ray's own processes, which raygo does not run."
 
 # These have constants and plain helpers. What raygo's module lacks is taken from the wheel's.
 COMPLETED_BY_THE_WHEEL = ("ray._private.ray_constants", "ray.util.annotations", "ray.util.debug")
@@ -143,7 +143,7 @@ NAMES: dict[str, dict[str, Any]] = {
     "ray.cloudpickle": {"dumps": _process.dumps},
     "ray.experimental.internal_kv": {
         "_initialize_internal_kv": lambda gcs_client: None,  # every process has a client
-        **_refused("a job's files travel with it.", "_pin_runtime_env_uri"),
+        **_refused("a job's files are uploaded with the job.", "_pin_runtime_env_uri"),
     },
     "ray.experimental.tqdm_ray": {"RAY_TQDM_MAGIC": _bars.BAR},
     "ray.remote_function": {"RemoteFunction._define": Around(_places.define_task)},

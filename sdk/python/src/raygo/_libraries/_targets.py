@@ -42,8 +42,9 @@ def admit(wheel: Wheel, library: str | None) -> None:
 def refusal(wheel: Wheel, library: str | None, found: list[str]) -> ImportError:
     """Return the error for a release that the table does not fit."""
     return ImportError(
-        f"raygo cannot run {library or 'the libraries'} of Ray {wheel.version}, which differs where raygo must step "
-        f"in: {'; '.join(found)}. Upgrade raygo, or install a tested release: pip install 'ray{_wheel.TESTED}'"
+        f"raygo cannot run {library or 'the libraries'} of Ray {wheel.version}, which differs in the internals "
+        f"that raygo replaces: {'; '.join(found)}. Upgrade raygo, or install a tested release: pip install "
+        f"'ray{_wheel.TESTED}'"
     )
 
 
@@ -56,8 +57,8 @@ def _warn(wheel: Wheel) -> None:
         return
     os.environ[_WARNED] = wheel.version
     _notices.warn(
-        f"Ray {wheel.version} is newer than the releases that raygo is tested with. It has what raygo looks for, "
-        f"so it runs. If a library misbehaves: pip install 'ray{_wheel.TESTED}'"
+        f"Ray {wheel.version} is newer than the releases that raygo is tested with. It passes raygo's "
+        f"compatibility checks. If a library misbehaves: pip install 'ray{_wheel.TESTED}'"
     )
 
 

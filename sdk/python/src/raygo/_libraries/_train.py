@@ -28,7 +28,7 @@ def outlast_controller(original: Callable[..., Any], trainer: Any, **arguments: 
         except RayActorError as error:
             if isinstance(error, RayTaskError) or not error.preempted:
                 raise
-            logging.getLogger("ray.train").warning("The run goes on from its last checkpoint: %s", error)
+            logging.getLogger("ray.train").warning("The run continues from its last checkpoint: %s", error)
             _remove_groups(str(error.actor_id))
 
 

@@ -22,7 +22,7 @@ from raygo.exceptions import UnserializableException, _blank, _fill, _members, _
 _MAX_INLINE = 4 << 20  # bytes of fields in a failure; the others go to the store
 _COMPRESS_ABOVE = 64 << 10
 _MAX_DEPTH = 20  # of causes and groups
-_NO_TYPE = "the name of a remote class is no type: write super().method(), or Name.__ray_actor_class__"
+_NO_TYPE = "the name of a remote class is not a type: write super().method(), or Name.__ray_actor_class__"
 _ADVICE = {
     "read-only": "arrays reach a task read-only, since they are shared. Change a copy: array.copy()",
     "on __main__": "a spawned process cannot import the script: use get_context('fork'), raygo.Pool or a module",

@@ -22,7 +22,7 @@ class ObjectRefGenerator(Generic[T]):
     """Gives a ref for each item of a task, while the task runs. Use it with `for` or `async for`.
 
     If the task fails, one last ref holds the error. The task pauses when it is 64 items or 16 MiB
-    ahead, and is stopped when this object is collected. The method of an actor does neither.
+    ahead, and is stopped when this object is collected. Neither applies to an actor's method.
 
     >>> @raygo.remote
     ... def count(n):
@@ -39,7 +39,7 @@ class ObjectRefGenerator(Generic[T]):
     `completed()` changes nothing.
 
     A function that *returns* a generator fails with a `TypeError`, also in an `Executor` or a `Pool`: return a
-    list. If a generator yields more than its `num_returns`, that is an error with 1, and a warning with more.
+    list. If a generator yields more than its `num_returns`, you get a warning, or an error if that is 1.
     """
 
     _of_method = False  # whether the task is a call of an actor's method
@@ -149,11 +149,11 @@ class ObjectRefGenerator(Generic[T]):
     _generator_ref = property(completed)
 
     def next_ready(self) -> bool:
-        """Say whether `next` would return a ref without waiting."""
+        """Return whether `next` would return a ref without waiting."""
         return self._stream.taken < self._stream.produced + (self._stream.failure is not None)
 
     def is_finished(self) -> bool:
-        """Say whether the task has ended and every ref was taken."""
+        """Return whether the task has ended and every ref was taken."""
         return self._stream.ended and not self.next_ready()
 
     def task_id(self) -> TaskID:

@@ -43,7 +43,7 @@ class ID(bytes):
 
 
 class ObjectRef(Generic[T]):
-    """Names a value that a task will return, or that was put. The value lives as long as a ref does.
+    """A reference to a task's result or to a value from `put`. The value is kept while any ref to it exists.
 
     A ref that is an argument of a call arrives as its value. A ref inside a value arrives as a ref.
 
@@ -83,7 +83,7 @@ class ObjectRef(Generic[T]):
 
     @staticmethod
     def nil() -> ObjectRef[Any]:
-        """Return the ref that stands for no object."""
+        """Return the nil ref, which refers to no object."""
         return _Placeholder(_NIL)
 
     @staticmethod
@@ -97,7 +97,7 @@ class ObjectRef(Generic[T]):
         return _wire.OBJECT_ID
 
     def is_nil(self) -> bool:
-        """Say whether this is the ref that stands for no object."""
+        """Return whether this is the nil ref, which refers to no object."""
         return self._entry.id == _NIL
 
     def call_site(self) -> str:
@@ -157,7 +157,7 @@ class ObjectRef(Generic[T]):
 
     @property
     def add_done_callback(self) -> NoReturn:
-        """Fail with advice. `asyncio.wait` asks for this, since it takes whatever it gets for a future."""
+        """Raise an error, because a ref is not a future. For `asyncio.wait`, use `as_future()`."""
         raise AttributeError("an ObjectRef is not a future: use ref.as_future() for asyncio, else ref.future()")
 
     _condition = add_done_callback  # what concurrent.futures.wait asks for

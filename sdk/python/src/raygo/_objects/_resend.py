@@ -51,7 +51,7 @@ def _renewed(session: Session, record: Record) -> Record:
 
 def _store_again(session: Session, id: bytes, form: int, data: bytes) -> bytes:
     """Return a value as a frame carries it, or its failure."""
-    why = f"a value above {_journal.MAX_VALUE >> 20} MiB is not kept to be sent again, so put it anew"
+    why = f"a value above {_journal.MAX_VALUE >> 20} MiB is not kept for resending, so put it again"
     if data:
         try:
             return _store.place(session, id, (form, [data], len(data), []), crowded=True).removesuffix(_wire.NO_IDS)

@@ -547,7 +547,7 @@ def current() -> Session:
 def check_may_begin() -> None:
     """Raise if there is no job, and the user has forbidden that calls begin one."""
     if _active is None and (os.environ.get("RAY_ENABLE_AUTO_CONNECT") or "1").lower() not in ("1", "true"):
-        raise RaySystemError("there is no job, and RAY_ENABLE_AUTO_CONNECT=0 forbids to begin one: call init()")
+        raise RaySystemError("there is no job, and RAY_ENABLE_AUTO_CONNECT=0 prevents starting one: call init()")
 
 
 def of_object(id: bytes) -> Session:

@@ -138,8 +138,8 @@ def get(session: Session, refs: Sequence[ObjectRef[Any]], timeout: float | None)
     if not _settle(session, entries, timeout, early):
         late = [ref for ref in refs if ref._entry.value is None] or refs
         raise GetTimeoutError(
-            f"get() gave up after {timeout} s: {len(late)} of {len(refs)} objects are not ready. "
-            f"`raygo explain {late[0].task_id()}` says why."
+            f"get() timed out after {timeout} s: {len(late)} of {len(refs)} objects are not ready. `raygo explain "
+            f"{late[0].task_id()}` says why."
         )
     try:
         return _load_all(session, refs, entries, deadline, early)
@@ -253,5 +253,5 @@ def _fetched(session: Session, ref: ObjectRef[Any], answer: list[Value], deadlin
     if not session.until(answer.__len__, ROUND_TRIP):
         timeout = None if deadline is None else max(deadline - monotonic(), 0)
         if not session.block(answer.__len__, timeout):
-            raise GetTimeoutError(f"get() gave up: the value of {ref} has not reached this machine yet")
+            raise GetTimeoutError(f"get() timed out: the value of {ref} has not reached this machine yet")
     return answer[0]

@@ -122,7 +122,7 @@ class _Call:
 
 
 class Executor(concurrent.futures.Executor):
-    """Runs calls as tasks, for whatever takes a concurrent.futures.Executor.
+    """A concurrent.futures.Executor that runs each call as a task.
 
     >>> with Executor() as executor:
     ...     list(executor.map(lambda x: x * x, range(4)))
@@ -136,11 +136,11 @@ class Executor(concurrent.futures.Executor):
     - Locks and queues of `multiprocessing` cannot be shared with calls.
 
     Args:
-        max_workers: calls in flight at most; the others wait here and can still be cancelled.
+        max_workers: the maximum number of calls in flight. Further calls are queued and can still be cancelled.
             By default enough to keep every CPU of the cluster busy.
         initializer: called with initargs in each process before its first call.
         max_tasks_per_child: calls of a function after which a process is replaced.
-        options: those of raygo.remote, such as num_gpus=1, for every call.
+        options: options of raygo.remote, such as num_gpus=1, for every call.
     """
 
     def __init__(
@@ -204,7 +204,7 @@ class Executor(concurrent.futures.Executor):
         return itertools.chain.from_iterable(super().map(Each(fn), parts, timeout=timeout, **more))
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
-        """Takes no more calls. cancel_futures drops those that have not begun."""
+        """Stops accepting calls. cancel_futures cancels the calls that have not started."""
         with self._lock:
             self._closed = True
             dispatcher, unfinished = self._dispatcher, list(self._unfinished)

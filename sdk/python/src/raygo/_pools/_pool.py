@@ -162,11 +162,11 @@ class Pool:
     [8, 9]
 
     Args:
-        processes: calls that run at a time, as far as there are CPUs; by default one a CPU.
+        processes: the maximum number of concurrent calls; by default one per CPU.
         initializer: called with initargs in each process. Its error is raised here.
         maxtasksperchild: chunks after which a process is replaced.
         context: has no effect.
-        options: those of raygo.remote, for every call.
+        options: options of raygo.remote, for every call.
     """
 
     def __init__(
@@ -258,14 +258,14 @@ class Pool:
         return IMapIterator(self, func, chunks(iterable, chunksize), ordered=False)
 
     def close(self) -> None:
-        """Takes no more work. What it has taken is done, the rest of each imap included."""
+        """Stops accepting work. Submitted work still finishes, including the rest of each imap."""
         if not self._closed:
             for iterator in list(self._feeding):
                 iterator._feed(everything=True)
         self._closed = True
 
     def terminate(self) -> None:
-        """Takes no more work and cancels what has not ended."""
+        """Stops accepting work, and cancels unfinished calls."""
         self._closed = True
         self._executor.terminate_workers()
 

@@ -13,7 +13,7 @@ memory_summary = _notices.refusing("memory_summary", "use `raygo memory`, or lis
 
 
 def free(object_refs: ObjectRef[Any] | list[ObjectRef[Any]], local_only: bool = False) -> None:
-    """Warn that the objects stay: each goes with its last ref, so that a ref always has its value."""
+    """Only log a warning. An object is freed when its last ref is deleted, so a ref always has its value."""
     refs = [object_refs] if isinstance(object_refs, ObjectRef) else object_refs
     if not isinstance(refs, list) or not all(isinstance(ref, ObjectRef) for ref in refs):
         raise TypeError(f"free() takes an ObjectRef or a list of them, got {object_refs!r}")

@@ -23,22 +23,22 @@ class UniqueID(bytes):
 
     @classmethod
     def from_binary(cls, id: bytes) -> Self:
-        """Undo `binary`."""
+        """Create an ID from the result of `binary`."""
         return cls(id)
 
     @classmethod
     def from_hex(cls, text: str) -> Self:
-        """Undo `hex`."""
+        """Create an ID from the result of `hex`."""
         return cls(bytes.fromhex(text))
 
     @classmethod
     def from_random(cls) -> Self:
-        """Return an ID that nothing has."""
+        """Return a random, unused ID."""
         return cls(os.urandom(cls._SIZE))
 
     @classmethod
     def nil(cls) -> Self:
-        """Return the ID that stands for none."""
+        """Return the nil ID."""
         return cls(b"\xff" * cls._SIZE)
 
     @classmethod
@@ -47,7 +47,7 @@ class UniqueID(bytes):
         return cls._SIZE
 
     def is_nil(self) -> bool:
-        """Say whether this is the ID that stands for none."""
+        """Return whether this is the nil ID."""
         return self == self.nil()
 
     def binary(self) -> bytes:
@@ -67,7 +67,7 @@ class JobID(UniqueID):
 
 
 class TaskID(UniqueID):
-    """The ID of a task. It begins with that of its job."""
+    """The ID of a task. It begins with the ID of its job."""
 
     _SIZE = _wire.TASK_ID
 
@@ -89,7 +89,7 @@ class NodeID(UniqueID):
 
     @classmethod
     def from_hex(cls, text: str) -> Self:
-        """Undo `hex`."""
+        """Create an ID from the result of `hex`."""
         return cls(text.encode("latin-1"))
 
     @classmethod
@@ -103,7 +103,7 @@ class NodeID(UniqueID):
 
 
 class ActorID(UniqueID):
-    """The ID of an actor, which is that of the task that creates it."""
+    """The ID of an actor. It equals the ID of the task that creates it."""
 
     _SIZE = _wire.TASK_ID
 
@@ -114,18 +114,18 @@ class ActorID(UniqueID):
 
 
 class PlacementGroupID(UniqueID):
-    """The ID of a placement group, which is that of the call that creates it."""
+    """The ID of a placement group. It equals the ID of the call that creates it."""
 
     _SIZE = _wire.TASK_ID
 
 
 class ActorClassID(UniqueID):
-    """Nothing has one: a class is known by the hash of its pickle."""
+    """Exists for compatibility only: raygo identifies a class by the hash of its pickle."""
 
 
 class FunctionID(UniqueID):
-    """Nothing has one: a function is known by the hash of its pickle."""
+    """Exists for compatibility only: raygo identifies a function by the hash of its pickle."""
 
 
 class ClusterID(UniqueID):
-    """Nothing has one: a cluster is known by its key."""
+    """Exists for compatibility only: raygo identifies a cluster by its key."""

@@ -273,7 +273,9 @@ class Host:
                 rest = _QUIET_WAIT if last or saver.asked == ASK_LAST else self._quiet_wait
                 saver.not_before = time.monotonic() + rest
                 _later(rest, self._worker.tick_soon)
-                raise TimeoutError(f"some call has run for over {wait:g} s, and an actor is saved while none does")
+                raise TimeoutError(
+                    f"some call has run for over {wait:g} s, and an actor can be saved only between calls"
+                )
             if self._loop:
                 await self._loop.sleep(_QUIET_POLL)
             else:

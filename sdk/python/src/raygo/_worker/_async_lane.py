@@ -217,7 +217,7 @@ class AsyncLane:
         return constructing.result()
 
     def needs_this_thread(self) -> bool:
-        """Say whether this is the loop's thread."""
+        """Return whether this is the loop's thread."""
         return asyncio._get_running_loop() is self._loop
 
     def _cancel(self, call: Call) -> None:

@@ -82,8 +82,9 @@ def report_pause(actor: Actor, task: Attempt, wait: Callable[[float], bool]) -> 
 def report_full(own: Attempt, limit: int) -> None:
     """Tell of a call that an async actor has made to itself, and has no room for."""
     print(
-        f"raygo: {own.cls.name}() cannot begin: its actor has called it, and already runs the {limit} of its "
-        "max_concurrency. If those await it, they never end. Call the method on self, or raise max_concurrency.",
+        f"raygo: {own.cls.name}() cannot begin: its actor has called it, and already runs {limit} calls, which is "
+        "its max_concurrency. If those calls await it, they never end. Call the method on self, or raise "
+        "max_concurrency.",
         file=sys.stderr,
         flush=True,
     )

@@ -44,7 +44,7 @@ class MainLane:
         call.note_cancel()
 
     def needs_this_thread(self) -> bool:
-        """Say whether this is the main thread."""
+        """Return whether this is the main thread."""
         return threading.current_thread() is threading.main_thread()
 
 
@@ -82,7 +82,7 @@ class ThreadLane:
         call.note_cancel()
 
     def needs_this_thread(self) -> bool:
-        """Say whether this is the only thread that the lane may have."""
+        """Return whether this is the only thread that the lane may have."""
         return self._limit == 1 and threading.current_thread() in self._own
 
     def note_wait(self, tasks: list[bytes], queued: set[bytes]) -> bool:

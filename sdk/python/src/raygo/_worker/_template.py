@@ -131,7 +131,7 @@ def _native_threads() -> list[str]:
 
 
 def _refuse(why: str) -> NoReturn:
-    os.write(2, f"raygo: no template, since {why}\n".encode())
+    os.write(2, f"raygo: no fork server, since {why}\n".encode())
     os._exit(1)
 
 

@@ -1,4 +1,4 @@
-"""Sends requests for capacity to the scaler of `raygo up`. Their form is the Go type `Capacity` of sdk/ipc."""
+"""Requests capacity from the autoscaler of `raygo up`."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def request_resources(
     """Ask for a cluster that would fit these CPUs and bundles if it were idle. Nothing is reserved.
 
     The request replaces earlier ones of any program, and ends a minute after this process or its job. What Data and
-    Train ask for comes on top. Without `raygo up`, no machine comes of it.
+    Train request is added to it. Without `raygo up`, the request has no effect.
     """
     global _replaced
     wanted, session = _wanted(num_cpus, bundles, bundle_label_selectors), _session.current()

@@ -1,4 +1,4 @@
-"""Graphs of calls: `bind` describes a call, and `execute` makes all that a result needs.
+"""Graphs of calls: `bind` describes a call, and `execute` submits all the calls that a result needs.
 
 >>> add = raygo.remote(lambda a, b: a + b)
 >>> with InputNode() as x:

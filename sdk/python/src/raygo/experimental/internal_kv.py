@@ -1,4 +1,4 @@
-"""Small values that all jobs of one user share, and that outlive them. The cluster's directory keeps them.
+"""Small values that all jobs of one user share, and that outlive them. The name registry stores them.
 
 A key, a namespace or a value may be `str` or `bytes`, and comes back as `bytes`.
 """
@@ -36,8 +36,8 @@ def _ask(
     data = _as_bytes("value", value)
     if len(data) > _MAX_VALUE:
         raise ValueError(
-            f"the value of key {key!r} has {len(data)} bytes, and the directory takes {_MAX_VALUE >> 20} MiB: "
-            "keep larger data in an object or a file"
+            f"the value of key {key!r} has {len(data)} bytes, and the limit is {_MAX_VALUE >> 20} MiB: keep "
+            "larger data in an object or a file"
         )
     request = {
         _OP: op,
@@ -87,7 +87,7 @@ class _Client:
     def internal_kv_exists(
         self, key: str | bytes, namespace: str | bytes | None = None, timeout: float | None = None
     ) -> bool:
-        """Say whether a key has a value."""
+        """Return whether a key has a value."""
         return bool(_ask("has", key, namespace, timeout)[_COUNT])
 
     def internal_kv_keys(
@@ -106,7 +106,7 @@ def internal_kv_get_gcs_client() -> _Client:
 
 
 def _internal_kv_initialized() -> bool:
-    """Say whether this process has a job, so that using a key does not start one."""
+    """Return whether this process has a job, so that using a key does not start one."""
     return _session.active() is not None
 
 
@@ -116,14 +116,14 @@ def _internal_kv_get(key: str | bytes, *, namespace: str | bytes | None = None) 
 
 
 def _internal_kv_exists(key: str | bytes, *, namespace: str | bytes | None = None) -> bool:
-    """Say whether a key has a value."""
+    """Return whether a key has a value."""
     return _client.internal_kv_exists(key, namespace)
 
 
 def _internal_kv_put(
     key: str | bytes, value: str | bytes, overwrite: bool = True, *, namespace: str | bytes | None = None
 ) -> bool:
-    """Give a key a value, and say whether it had one. Without `overwrite`, that one stays."""
+    """Set a key, and return whether it already existed. Without `overwrite`, an existing value is kept."""
     return not _client.internal_kv_put(key, value, overwrite, namespace)
 
 

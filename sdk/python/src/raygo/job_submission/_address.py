@@ -11,7 +11,7 @@ from raygo._objects import _session
 
 
 def is_url(address: str) -> bool:
-    """Say whether this is the address of a server."""
+    """Return whether this is the address of a server."""
     return address.startswith(("http://", "https://"))
 
 

@@ -95,7 +95,7 @@ class JobSubmissionClient:
         return self._jobs.info(job_id)
 
     def get_job_status(self, job_id: str) -> JobStatus:
-        """Say whether a job waits or runs, or how it ended."""
+        """Return whether a job waits or runs, or how it ended."""
         return self.get_job_info(job_id).status
 
     def get_job_logs(self, job_id: str) -> str:

@@ -25,12 +25,12 @@ class JobStatus(_Word):
     FAILED = "FAILED"
 
     def is_terminal(self) -> bool:
-        """Say whether the job has ended."""
+        """Return whether the job has ended."""
         return self not in (JobStatus.PENDING, JobStatus.RUNNING)
 
 
 class JobType(_Word):
-    """Whether a job was submitted, or is of a program that its user started."""
+    """Whether a job was submitted, or started directly by a driver."""
 
     SUBMISSION = "SUBMISSION"
     DRIVER = "DRIVER"
@@ -53,7 +53,7 @@ class DriverInfo:
 
 @dataclasses.dataclass
 class JobDetails:
-    """A job. Times are milliseconds since 1970. Peers tell nobody a runtime_env, since it may hold secrets."""
+    """A job. Times are milliseconds since 1970. Peers do not return the runtime_env, since it may hold secrets."""
 
     type: JobType
     job_id: str

@@ -33,7 +33,9 @@ class Unlisted(Exception):
         self.job = job
         self.verdict: RuntimeError = NoSuchJob(f"no peer remembers job {name!r} any more: delete it to free its ID")
         if silent:
-            self.verdict = Unavailable(f"job {name!r} is not known while these do not answer: {', '.join(silent)}")
+            self.verdict = Unavailable(
+                f"job {name!r} is not known while these peers do not answer: {', '.join(silent)}"
+            )
 
 
 class Lookup:

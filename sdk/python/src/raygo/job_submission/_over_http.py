@@ -171,7 +171,7 @@ def _path(name: str) -> str:
 def _tls_context(verify: str | bool | None) -> ssl.SSLContext:
     if isinstance(verify, str):
         if not os.path.exists(verify):
-            raise FileNotFoundError(f"verify names {verify}, which is no file or folder of certificates")
+            raise FileNotFoundError(f"verify names {verify}, which is not a file or folder of certificates")
         if os.path.isdir(verify):
             return ssl.create_default_context(capath=verify)
         return ssl.create_default_context(cafile=verify)

@@ -25,21 +25,25 @@ _LOOPBACK = "127.0.0.1"
 def add_commands(add: AddParser) -> None:
     """Add `api-server`."""
     parser = command(add, "api-server", api_server)
-    parser.add_argument("--address", help="of a peer on this machine (default the one that a program would find)")
-    parser.add_argument("--host", default=_LOOPBACK, help="where to listen (default 127.0.0.1)")
-    parser.add_argument("--port", type=port_number, default=8265, help="0 takes a free one (default 8265)")
+    parser.add_argument("--address", help="address of a local peer (default: the peer that a program would use)")
+    parser.add_argument("--host", default=_LOOPBACK, help="address to listen on (default 127.0.0.1)")
+    parser.add_argument(
+        "--port", type=port_number, default=8265, help="port to listen on; 0 picks a free port (default 8265)"
+    )
 
 
 def add_flags(parser: argparse.ArgumentParser) -> None:
     """Add the flags of `start` that are about the server."""
-    parser.add_argument("--include-dashboard", default="true", metavar="BOOL", help="serve Ray's HTTP APIs at a head")
-    parser.add_argument("--dashboard-host", default=_LOOPBACK, help="where they listen (default 127.0.0.1)")
-    parser.add_argument("--dashboard-port", type=port_number, default=8265, help="0 takes a free one (default 8265)")
-    parser.add_argument("--dashboard-agent-listen-port", type=port_number, help="answer health probes there too")
+    parser.add_argument("--include-dashboard", default="true", metavar="BOOL", help="serve Ray's HTTP APIs on the head")
+    parser.add_argument("--dashboard-host", default=_LOOPBACK, help="address of the HTTP APIs (default 127.0.0.1)")
+    parser.add_argument(
+        "--dashboard-port", type=port_number, default=8265, help="port to listen on; 0 picks a free port (default 8265)"
+    )
+    parser.add_argument("--dashboard-agent-listen-port", type=port_number, help="additional port for health probes")
 
 
 def api_server(flags: Flags) -> None:
-    """Serve Ray's HTTP APIs for jobs and Serve beside a peer, until a signal."""
+    """Serve Ray's HTTP APIs for jobs and Serve through a local peer, until interrupted."""
     address = _address.of(flags.address)
     if address == "auto":
         address = _peer.default_address()

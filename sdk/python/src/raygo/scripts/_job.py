@@ -20,20 +20,20 @@ def add_commands(add: AddParser) -> None:
     runs = {"submit": submit, "status": status, "logs": logs, "stop": stop, "delete": delete, "list": list_jobs}
     parsers = {name: command(verbs.add_parser, name, run) for name, run in runs.items()}
     for name, parser in parsers.items():
-        parser.add_argument("--address")
+        parser.add_argument("--address", help="address of the cluster")
         parser.add_argument("--headers", type=json_object, default=os.environ.get("RAY_JOB_HEADERS") or None)
         parser.add_argument("--verify", default="true", help="false, or the certificates to trust for https")
         if name not in ("submit", "list"):
             parser.add_argument("job")
         if name in ("submit", "stop"):
-            parser.add_argument("--no-wait", action="store_true")
-    parsers["logs"].add_argument("-f", "--follow", action="store_true")
+            parser.add_argument("--no-wait", action="store_true", help="do not wait for the job to end")
+    parsers["logs"].add_argument("-f", "--follow", action="store_true", help="print new output until the job ends")
     parser = parsers["submit"]
-    parser.add_argument("--submission-id", "--job-id")
+    parser.add_argument("--submission-id", "--job-id", help="a unique name for the job")
     either = parser.add_mutually_exclusive_group()
     either.add_argument("--runtime-env", type=mapping_file, metavar="FILE")
     either.add_argument("--runtime-env-json", type=json_object, dest="runtime_env", metavar="JSON")
-    parser.add_argument("--working-dir")
+    parser.add_argument("--working-dir", help="directory to upload and to run the command in")
     for name in ("metadata-json", "entrypoint-resources", "entrypoint-label-selector"):
         parser.add_argument(f"--{name}", type=json_object, metavar="JSON")
     for name in ("num-cpus", "num-gpus", "memory"):
@@ -102,14 +102,14 @@ def submit(flags: Flags) -> int:
     try:
         ended = _follow(client, job)
     except KeyboardInterrupt:
-        print(f"The job goes on. To end it: ray job stop {job}", file=sys.stderr)
+        print(f"The job keeps running. To end it: ray job stop {job}", file=sys.stderr)
         raise
     print(_state(ended))
     return int(ended.status == JobStatus.FAILED)
 
 
 def status(flags: Flags) -> None:
-    """Say whether a job runs, or how it ended."""
+    """Print a job's status."""
     print(_state(_client(flags).get_job_info(flags.job)))
 
 
@@ -131,7 +131,7 @@ def stop(flags: Flags) -> None:
 
 
 def delete(flags: Flags) -> None:
-    """Take a job that has ended off the list, and free its submission ID."""
+    """Remove a finished job from the list, and free its submission ID."""
     _client(flags).delete_job(flags.job)
     print(f"Job '{flags.job}' deleted")
 

@@ -31,11 +31,13 @@ def add_commands(add: AddParser) -> None:
     runs = {"status": status, "list": list_rows, "get": get_row, "summary": summary, "health-check": health_check}
     parsers = {name: command(add, name, run) for name, run in runs.items()}
     for parser in parsers.values():
-        parser.add_argument("--address")
+        parser.add_argument("--address", help="address of the cluster")
         parser.add_argument("--timeout", "--redis_password", "--redis-password", help=argparse.SUPPRESS)
     for name in ("list", "get"):
         parsers[name].add_argument("what", choices=_COLUMNS, type=lambda text: text.replace("_", "-"))
-    parsers["health-check"].add_argument("--component", choices=("ray_client_server",), help="any peer serves clients")
+    parsers["health-check"].add_argument(
+        "--component", choices=("ray_client_server",), help="no effect: every peer serves clients"
+    )
     parsers["health-check"].add_argument("--skip-version-check", action="store_true", help=argparse.SUPPRESS)
     parsers["get"].add_argument("id")
     parsers["summary"].add_argument("what", choices=("tasks", "actors", "objects"))
@@ -90,7 +92,7 @@ def _print_fields(rows: list[dict[str, Any]]) -> None:
 
 
 def get_row(flags: Flags) -> None:
-    """Show one of those by its ID."""
+    """Show one node, job, actor, task, object, worker or placement group by its ID."""
     found = state.StateApiClient(_address.of(flags.address)).get(_kind(flags), flags.id)
     if not found:
         raise ValueError(f"{flags.id} is not among the {flags.what}: see `ray list {flags.what}`")

@@ -51,23 +51,27 @@ def add_commands(add: AddParser) -> None:
     """Add `start`."""
     parser = command(add, "start", start)
     role = parser.add_mutually_exclusive_group(required=True)
-    role.add_argument("--head", action="store_true", help="begin a cluster")
-    role.add_argument("--address", metavar="HOST:PORT", help="join the cluster of that head")
-    parser.add_argument("--port", type=port_number, default=6379, help="of a head; 0 takes a free one (default 6379)")
-    parser.add_argument("--node-manager-port", type=port_number, default=0, help="of a worker (default a free one)")
-    parser.add_argument("--node-ip-address", help="listen only there (default on all addresses)")
+    role.add_argument("--head", action="store_true", help="start a new cluster")
+    role.add_argument("--address", metavar="HOST:PORT", help="join the cluster of the head at this address")
+    parser.add_argument(
+        "--port", type=port_number, default=6379, help="port of the head; 0 picks a free port (default 6379)"
+    )
+    parser.add_argument(
+        "--node-manager-port", type=port_number, default=0, help="port of a worker node (default: a free port)"
+    )
+    parser.add_argument("--node-ip-address", help="address to listen on (default: all addresses)")
     _api.add_flags(parser)
     parser.add_argument(
-        "--ray-client-server-port", type=port_number, default=_started.CLIENT_PORT, help="of ray://HOST"
+        "--ray-client-server-port", type=port_number, default=_started.CLIENT_PORT, help="port for ray://HOST addresses"
     )
-    parser.add_argument("--block", action="store_true", help="stay until the peer ends")
+    parser.add_argument("--block", action="store_true", help="run in the foreground until the peer exits")
     for name in (*_OFFERS, "object_spilling_directory"):
         parser.add_argument("--" + name.replace("_", "-"))
     parser.add_argument("--resources", type=json_object, metavar="JSON")
     parser.add_argument("--labels", type=_labels, default={}, metavar="KEY=VALUE,...")
     parser.add_argument("--labels-file", type=mapping_file, default={})
     parser.add_argument("--system-config", type=json_object)
-    parser.add_argument("--temp-dir", help="where the peer has its files")
+    parser.add_argument("--temp-dir", help="directory for the peer's files")
     for name in _IGNORED_VALUES:
         parser.add_argument(f"--{name}", dest=name, help=argparse.SUPPRESS)
     for name in (*_IGNORED_SWITCHES, "disable-usage-stats", "enable-object-reconstruction"):  # these two always hold
@@ -84,7 +88,7 @@ def _labels(text: str) -> dict[str, str]:
 
 
 def start(flags: Flags) -> int:
-    """Start a peer, as the first of a cluster or as one more."""
+    """Start a peer, either as the first of a new cluster or to join an existing cluster."""
     ignored = [f"--{name}" for name in (*_IGNORED_VALUES, *_IGNORED_SWITCHES) if getattr(flags, name)]
     if ignored:
         print(f"ray (raygo): without effect, since Ray's processes do not run: {' '.join(ignored)}", file=sys.stderr)
@@ -132,10 +136,10 @@ def _greeting(node: Node) -> str:
     if not node.token:
         return f"A raygo peer has joined the cluster of {head}. `ray stop` ends it."
     return (
-        "A raygo peer has begun a cluster. `ray stop` ends it. To add a machine with the same token or home:\n"
+        "A raygo peer has started a cluster. `ray stop` ends it. To add a machine with the same token or home:\n"
         f"  python -m raygo ray start --address='{head}'\n"
-        f"Any other needs a copy of {node.folder}/keys/token, named in $RAYGO_JOIN_FILE.\n"
-        f"The page: raygo dashboard --address {node.address}"
+        f"Any other machine needs a copy of {node.folder}/keys/token, named in $RAYGO_JOIN_FILE.\n"
+        f"Dashboard: raygo dashboard --address {node.address}"
     )
 
 
@@ -162,8 +166,7 @@ def _await_head(address: str, has_credentials: bool) -> tuple[str, int, Node | N
     address = _started.host_port(*where)
     if not has_credentials and not _within(_JOIN_WAIT, lambda: _started.head_at(address)):
         raise ConnectionError(
-            f"the cluster at {address} admits only who has its token, and {_started.home()} has none. "
-            + _credentials.ADVICE
+            f"the cluster at {address} requires its token, and {_started.home()} has none. " + _credentials.ADVICE
         )
     return *where, _started.head_at(address)
 
@@ -285,7 +288,10 @@ class _Peer:
         given |= {"spill_dir": flags.object_spilling_directory, "labels": flags.labels_file | flags.labels}
         config, of_drivers = _config.translate(flags.system_config)
         if of_drivers:
-            print(f"ray (raygo): these are settings of a program, so export them there: {of_drivers}", file=sys.stderr)
+            print(
+                f"ray (raygo): these are driver settings, so export them in the driver's environment: {of_drivers}",
+                file=sys.stderr,
+            )
         return _peer.flags(**_config.overridden(config | {name: value for name, value in given.items() if value}))
 
     def _listen_at(self, default_ip: str, port: int) -> str:

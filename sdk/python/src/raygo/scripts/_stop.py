@@ -20,8 +20,10 @@ _CLEAN_UP = 30.0  # seconds that a peer gets to end its workers
 def add_commands(add: AddParser) -> None:
     """Add `stop`."""
     parser = command(add, "stop", stop)
-    parser.add_argument("-f", "--force", action="store_true", help="do not wait for tasks that run")
-    parser.add_argument("-g", "--grace-period", type=float, default=5, help="seconds that they get (default 5)")
+    parser.add_argument("-f", "--force", action="store_true", help="do not wait for running tasks")
+    parser.add_argument(
+        "-g", "--grace-period", type=float, default=5, help="seconds to wait for running tasks (default 5)"
+    )
 
 
 def forget(node: Node) -> None:
@@ -41,7 +43,7 @@ def sweep() -> None:
 
 
 def stop(flags: Flags) -> None:
-    """End the peers that `ray start` began on this machine, and nothing else."""
+    """Stop the peers that `ray start` started on this machine. Other processes are not affected."""
     nodes = list(filter(Node.runs, _started.own_nodes()))
     grace = 0 if flags.force else flags.grace_period
     # A peer drains at the first signal and stops at the second. Two of one kind could merge.

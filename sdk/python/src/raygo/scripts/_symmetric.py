@@ -27,14 +27,16 @@ def add_commands(add: AddParser) -> None:
     parser = command(add, "symmetric-run", symmetric_run)
     parser.usage = "%(prog)s --address HOST:PORT [--min-nodes N] [FLAGS OF ray start] -- COMMAND..."
     parser.add_argument("--address", required=True, metavar="HOST:PORT", help="of the head")
-    parser.add_argument("--min-nodes", type=int, default=1, metavar="N", help="machines to wait for (default 1)")
+    parser.add_argument(
+        "--min-nodes", type=int, default=1, metavar="N", help="number of machines to wait for (default 1)"
+    )
     parser.set_defaults(rest=[])
 
 
 def symmetric_run(flags: Flags) -> int:
     """Start a cluster on all machines that run this, run a command at its head, and end the cluster."""
     if "--" not in flags.rest[:-1]:
-        raise ValueError("write the command behind --, as in: ray symmetric-run --address node1:6379 -- python a.py")
+        raise ValueError("write the command after --, as in: ray symmetric-run --address node1:6379 -- python a.py")
     cut = flags.rest.index("--")
     start = flags.rest[:cut]
     for word in start:
@@ -51,7 +53,9 @@ def symmetric_run(flags: Flags) -> int:
             return _stay_with_head(worker, host, port)
     if host in ("localhost", *ips):  # a machine's name may mean loopback to itself, and another address to the others
         if flags.min_nodes > 1 and _started.is_local(ips[0]):
-            raise ValueError(f"each machine would take {host} for itself: give --address one that all of them reach")
+            raise ValueError(
+                f"each machine would resolve {host} to itself: use an --address that all machines can reach"
+            )
         start.append(f"--node-ip-address={host}")
     with _node(["--head", f"--port={port}", *start]):
         _await_nodes(flags.address, flags.min_nodes)

@@ -11,11 +11,11 @@ from raygo.scripts._flags import AddParser, Flags, command
 def add_commands(add: AddParser) -> None:
     """Add `get-auth-token`."""
     parser = command(add, "get-auth-token", get_auth_token)
-    parser.add_argument("--generate", action="store_true", help="make one in ~/.ray/auth_token if there is none")
+    parser.add_argument("--generate", action="store_true", help="create a token in ~/.ray/auth_token if none exists")
 
 
 def get_auth_token(flags: Flags) -> None:
-    """Print the token by which machines form a cluster."""
+    """Print the token with which machines join the cluster."""
     token = _auth_token.find()
     if token is None and not flags.generate:
         raise ValueError(

@@ -1,4 +1,4 @@
-"""raygo's own `ray`, for launchers that were written for Ray."""
+"""raygo's implementation of the `ray` command, for launchers and scripts that were written for Ray."""
 
 # The `ray` of Ray's wheel imports `main` from a module of this name. So under `python -m raygo` it ends up here too,
 # as when a launcher activates an environment that has it.

@@ -18,7 +18,7 @@ _NONE_LEFT = "every result was taken: has_next() says whether one is left"
 
 
 class ActorPool:
-    """Gives each value to an actor that is idle, or else to the next one that becomes so.
+    """Gives each value to an actor that is idle, or queues the value until an actor becomes idle.
 
     An actor leaves the pool when a call fails by its death. The last one stays until another is pushed, so that the
     remaining values fail with the cause.
@@ -75,7 +75,7 @@ class ActorPool:
         self._next_task_index += 1
 
     def has_next(self) -> bool:
-        """Say whether a result is still to be taken."""
+        """Return whether a result is still to be taken."""
         return bool(self._future_to_actor)
 
     def get_next(self, timeout: float | None = None, ignore_if_timedout: bool = False) -> Any:
@@ -104,8 +104,8 @@ class ActorPool:
         if ready:
             return get(self._retire(by_ref[ready[0]]))
         if give_up:
-            raise TimeoutError(f"no result came within {timeout} s, so the pool has given up {self._retire(keys[0])}")
-        raise TimeoutError(f"no result came within {timeout} s; the calls go on")
+            raise TimeoutError(f"no result came within {timeout} s, so the pool has abandoned {self._retire(keys[0])}")
+        raise TimeoutError(f"no result came within {timeout} s; the calls keep running")
 
     def _retire(self, key: Any) -> Any:
         """Forget a call and free its actor. Return what stands for its result."""
@@ -125,7 +125,7 @@ class ActorPool:
             self.submit(*self._pending_submits.pop(0))
 
     def has_free(self) -> bool:
-        """Say whether an actor is idle."""
+        """Return whether an actor is idle."""
         return bool(self._idle_actors) and not self._pending_submits
 
     def pop_idle(self) -> Any:

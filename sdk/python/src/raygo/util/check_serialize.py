@@ -25,7 +25,7 @@ def inspect_serializability(
 ) -> tuple[bool, set[FailureTuple]]:
     """Returns whether base_obj can be serialized, and the innermost parts that cannot.
 
-    It follows closures, globals, attributes and items for depth steps, and prints the way to each
+    It follows closures, globals, attributes and items for depth steps, and prints the path to each
     such part to print_file (by default stdout).
 
     >>> import threading

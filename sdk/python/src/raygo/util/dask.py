@@ -220,7 +220,7 @@ class _Submission:
 
 
 def enable_dask_on_ray(shuffle: str | None = "tasks", use_shuffle_optimization: bool = True) -> Any:
-    """Makes this dask's default scheduler, for good or for a with block."""
+    """Makes this dask's default scheduler, permanently or for a with block."""
     # dask's default shuffle goes through the disk of one machine.
     return dask.config.set({"scheduler": ray_dask_get, "dataframe.shuffle.method": shuffle})
 

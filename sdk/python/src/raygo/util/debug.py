@@ -13,7 +13,7 @@ _periodic = False
 
 
 def log_once(key: Hashable) -> bool:
-    """Say whether this is the first call with this key in this process.
+    """Return whether this is the first call with this key in this process.
 
     >>> log_once("slow disk"), log_once("slow disk")
     (True, False)

@@ -2,7 +2,7 @@
 
 >>> Counter("rows", "Rows that were read.", ("table",)).inc(3, {"table": "users"})
 
-A process reports every two seconds and at its orderly end, and its series go two minutes after it. A worker that is
+A process reports every two seconds and at its orderly end, and its series expire two minutes later. A worker that is
 killed, or whose job ends, loses what it has not reported. A process keeps up to 5,000 series, and a peer 20,000.
 """
 

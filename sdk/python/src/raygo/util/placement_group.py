@@ -107,7 +107,7 @@ def get_current_placement_group() -> PlacementGroup | None:
 
 
 def placement_group_table(placement_group: PlacementGroup | None = None) -> dict[str, Any]:
-    """Describe one group, or by their IDs all that `raygo list placement-groups` shows, of other jobs too."""
+    """Describe one placement group, or return the groups of all jobs as a dict keyed by ID."""
     if placement_group is None:
         return {entry["placement_group_id"]: entry for entry in map(_groups.entry_of, _groups.rows())}
     for entry in map(_groups.entry_of, _groups.rows(placement_group.id)):

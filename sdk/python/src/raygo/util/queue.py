@@ -58,15 +58,15 @@ class Queue:
     __len__ = size = qsize
 
     def empty(self) -> bool:
-        """Say whether there is no item."""
+        """Return whether there is no item."""
         return not self.qsize()
 
     def full(self) -> bool:
-        """Say whether `put` would wait."""
+        """Return whether `put` would wait."""
         return bool(get(self.actor.full.remote()))
 
     def put(self, item: Any, block: bool = True, timeout: float | None = None) -> None:
-        """Add an item. Raises Full if there is no room after `timeout` seconds, or without `block` at once."""
+        """Add an item. Raises Full if the queue is still full after `timeout` seconds, or without `block` at once."""
         for max_wait in _tries(block, timeout):
             if get(self.actor.offer.remote(item, max_wait)):
                 return
@@ -141,7 +141,7 @@ class Queue:
 def _tries(block: bool, timeout: float | None) -> Iterator[float]:
     """Yield how long each call may wait. The last one does not."""
     if block and timeout is not None and timeout < 0:
-        raise ValueError(f"timeout is None or seconds from 0 on, got {timeout}")
+        raise ValueError(f"timeout must be None or a non-negative number of seconds, got {timeout}")
     deadline = time.monotonic() + (math.inf if timeout is None else timeout)
     while block and time.monotonic() < deadline:
         yield min(deadline - time.monotonic(), _LONGEST)

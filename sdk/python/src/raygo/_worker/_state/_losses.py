@@ -34,7 +34,7 @@ class Loss(enum.Enum):
     """What a restore does to a value in the instance."""
 
     VIEW = f"is a view of another field, and a restore makes it a copy. {_REMAKE}"
-    BUFFER = "shares its memory with an array, and a restore parts the two. Use numpy arrays for both"
+    BUFFER = "shares its memory with an array, and a restore separates the two. Use numpy arrays for both"
     FILE = f"is an open file, and a restore makes it a copy in memory: writes would not reach the file. {_REMAKE}"
     MAPPING = f"lies in shared or mapped memory, and a restore makes it a private copy. {_REMAKE}"
     MEMMAP = (
