@@ -28,7 +28,7 @@ type Visiting struct {
 // ProxyAttach is the entry that makes a process the guest of a visitor.
 type ProxyAttach struct {
 	Proc      raygo.ProcID
-	msg.Visit //nolint:staticcheck // The alias keeps the released name of this field.
+	msg.Visit // a msg.ProxyAttach, under the released name of this field
 }
 
 // Visit is the former name of ProxyAttach.
