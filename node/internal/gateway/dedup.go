@@ -62,8 +62,8 @@ func (v *dedupState) restore(b []byte) {
 
 var (
 	errSuperseded = errors.New("a later incarnation of the proxy has taken over")
-	errExpired    = errors.New("it has been out of reach for so long that it has forgotten the call")
-	errSettled    = errors.New("its caller has given it up meanwhile")
+	errExpired    = errors.New("it has been unreachable for so long that it has forgotten the call")
+	errSettled    = errors.New("its caller has abandoned it")
 )
 
 // greet tells a new connection to the host for which visitor it stands, or asks for one. A visitor begins
