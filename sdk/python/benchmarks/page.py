@@ -83,7 +83,8 @@ def describe_machine() -> str:
     versions = [output_of(["raygo", "version"]).splitlines()[0], f"Python {platform.python_version()}"]
     versions += sorted({f"Ray {ray.version}" for ray in importlib.metadata.distributions(name="ray")})
     return (
-        f"The benchmarks ran on {kind} with {len(os.sched_getaffinity(0))} CPUs ({model[1] if model else platform.machine()}, "
+        f"The benchmarks ran on {kind} with {len(os.sched_getaffinity(0))} CPUs "
+        f"({model[1] if model else platform.machine()}, "
         f"{sha} SHA instructions) and {memory:.0f} GiB: Linux {platform.release().partition('-')[0]}, "
         f"{', '.join(versions)}."
     )
