@@ -94,6 +94,9 @@ func GetActor[S any](ctx context.Context, name string) (Actor[S], error) {
 	}
 	find := &shared.Request{Op: shared.OpFindActor, Name: name, Namespace: sc.s.namespace()}
 	h, err := awaitActor(ctx, request("raygo.GetActor", find).call(ctx).submit(), reflect.TypeFor[S]())
+	if errors.Is(err, ErrNoActor) && find.Namespace != "" {
+		err = fmt.Errorf("%w in namespace %q, among those of this job's user", err, find.Namespace)
+	}
 	if err != nil {
 		return Actor[S]{}, fmt.Errorf("get actor %q: %w", name, err)
 	}

@@ -30,7 +30,7 @@ func (p *Proc) groupBeyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 }
 
 // findGroup looks up a placement group by ID, or by name if group is zero. It answers the call and reports true, unless
-// the group belongs to the process's own job.
+// the group may belong to the process's own job: see find.
 func (p *Proc) findGroup(ctx context.Context, task raygo.TaskID, o *raygo.Options, group raygo.TaskID) (answered bool) {
 	t := p.table
 	var found *msg.NameHolder
@@ -43,9 +43,9 @@ func (p *Proc) findGroup(ctx context.Context, task raygo.TaskID, o *raygo.Option
 	switch {
 	case err != nil:
 		p.answerCall(task, o, msg.Fail(asFailure(err)))
-	case found == nil:
+	case found == nil && !group.IsZero():
 		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeGroupRemoved, "there is no such placement group")))
-	case found.ID.Job() == p.job.ID:
+	case found == nil || found.ID.Job() == p.job.ID:
 		return false
 	default:
 		p.answerCall(task, o, rawValue(slices.Concat(found.ID[:], found.Meta)))

@@ -94,17 +94,14 @@ func (p *Proc) claimSettled(answer raygo.ObjectID) {
 	}
 }
 
-// find looks up an actor by name and answers the call. If the actor belongs to the process's own job it reports false
-// instead, because the job's owner can tell whether the actor still lives.
+// find looks up an actor by name, and answers the call if another job has it. Otherwise it reports false, and the job's
+// owner answers. Only the owner knows whether an actor of its job lives: a directory that cannot reach the job frees
+// its names.
 func (p *Proc) find(ctx context.Context, task raygo.TaskID, o *raygo.Options) (answered bool) {
-	t, r := p.table, o.Request
-	switch found, err := t.Names.Find(ctx, p.job, p.nameIn(o)); {
+	switch found, err := p.table.Names.Find(ctx, p.job, p.nameIn(o)); {
 	case err != nil:
 		p.answerCall(task, o, msg.Fail(asFailure(err)))
-	case found == nil:
-		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeNoActor,
-			"no living actor has the name %q in namespace %q, among those of this job's user", r.Name, r.Namespace)))
-	case found.ID.Job() == p.job.ID:
+	case found == nil || found.ID.Job() == p.job.ID:
 		return false
 	default:
 		p.answerWith(task, o, found)
