@@ -29,6 +29,9 @@ type actor struct {
 	// callers has a record for each process that has unfinished calls of the actor.
 	callers map[raygo.ProcID]*caller
 
+	// route is the proxy that gets the calls of this one, which may be itself. It is nil until keepProxy has chosen.
+	route *job.Actor
+
 	// made has the groups that a restart may have to undo. It has at most job.MaxGroups.
 	made []madeGroup
 

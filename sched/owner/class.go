@@ -85,6 +85,9 @@ func (cl *Class) Submit(r *msg.Submit) {
 	if a := cl.state.Options.Actor; a != nil && a.OfJob {
 		e.Parent = o.parentForJob(r.Parent)
 	}
+	if method := cl.state.Options.Method; method != nil {
+		o.keepProxy(e, method)
+	}
 	o.noteLasting(r)
 	o.backups.noteCall(r)
 	o.Apply(e)

@@ -32,8 +32,7 @@
 //   - A job remembers the calls of 16,384 processes of other jobs, each until ten minutes after it has
 //     left. The calls of further ones, and of one that was away for longer, fail like a generator's.
 //   - Such a call passes through a peer of the caller's job. If that peer dies, a call whose large
-//     argument is still on its way fails without having run. A detached job's driver that loses its
-//     own peer and attaches again may see its new calls overtake those that were under way.
+//     argument is still on its way fails without having run.
 //
 // # What the caller sees
 //

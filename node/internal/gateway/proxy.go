@@ -172,6 +172,9 @@ func (p *proxy) fromHome(ctx context.Context, f frame) error {
 	case ipc.TypeClass:
 		class := &ipc.Class{}
 		id, err := ipc.ParseNumbered(f.payload, class)
+		if method := class.Options.Method; method != nil {
+			method.Caller = 0 // For the host, the proxy is the one caller, however often its driver has attached.
+		}
 		p.classes[id] = class
 		return err
 	case ipc.TypeForget:
