@@ -234,6 +234,11 @@ func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, own
 	cl.joinPlan()
 	cl.refused, cl.never = cl.homeRefuses()
 	cl.here = target{peer: &pl.self, class: cl}
+	for _, p := range pl.unreachable {
+		if pl.awaits(p.id) && cl.mayYetRun(p) {
+			cl.silent = append(cl.silent, p.id)
+		}
+	}
 	pl.classes = append(pl.classes, cl)
 	return cl
 }

@@ -29,6 +29,10 @@ type Placer struct {
 	peers     map[string]*peer
 	peerOrder []*peer
 
+	// unreachable has the peers that have lost their link, for classes that are defined during the outage. Those that
+	// are no longer waited for are dropped when the next one is added.
+	unreachable []*peer
+
 	// topology rises when a peer comes, goes or changes, and distances when a far peer's round trip
 	// was measured again. Classes compare them to see whether their caches are valid. topology
 	// starts at 1, so a cache of 0 never is.
@@ -216,6 +220,7 @@ func (pl *Placer) PeerDown(id string) {
 	if p == nil {
 		return
 	}
+	pl.unreachable = append(slices.DeleteFunc(pl.unreachable, func(q *peer) bool { return !pl.awaits(q.id) }), p)
 	delete(pl.peers, id)
 	pl.forgetCounts(p)
 	pl.forgetTransfers(func(tr *transfer) bool { return tr.to == p })

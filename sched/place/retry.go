@@ -104,9 +104,19 @@ func (cl *Class) hasUntriedPeer(t *ready.Ticket) bool {
 	return cl.atHome() && untried(&cl.pl.self) || slices.ContainsFunc(cl.feasible(), untried)
 }
 
+// awaitsUntriedPeer reports whether such a peer is unreachable, and not yet declared dead.
+func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
+	isAwaited := func(id string) bool { return cl.pl.awaits(id) && !slices.Contains(*t.FailedAt, id) }
+	return slices.ContainsFunc(cl.silent, isAwaited)
+}
+
 // mayRetryAt reports whether a retry may go to a peer now.
 func (cl *Class) mayRetryAt(t *ready.Ticket, p *peer) bool {
-	if !hasFailedAt(t, p) || !cl.hasUntriedPeer(t) {
+	if !hasFailedAt(t, p) {
+		return true
+	}
+	awaitsPeer := cl.awaitsUntriedPeer(t)
+	if !awaitsPeer && !cl.hasUntriedPeer(t) {
 		return true
 	}
 	waited := time.Duration(cl.pl.step.Now.UnixNano() - t.Since)
@@ -114,6 +124,8 @@ func (cl *Class) mayRetryAt(t *ready.Ticket, p *peer) bool {
 	switch failed := cl.timing.failures[p].count; {
 	case failed == 0, failed == 1 && hasSucceeded:
 		return waited >= retryWaitHealthy
+	case awaitsPeer: // A short outage must not use up the retries. The grace period bounds this wait.
+		return false
 	case cl.timing.running > 0 || cl.pl.step.Now.Sub(cl.timing.succeededAt) < retryWaitBlocked:
 		return min(waited, cl.pl.step.Now.Sub(cl.timing.succeededAt)) >= max(retryWaitMost, 2*cl.mean)
 	}
