@@ -209,6 +209,9 @@ type Simulation struct {
 	Worker func(ctx context.Context, conn *ipc.Conn) error
 	// Disk is under the logs and the saved objects. Default: the machine's.
 	Disk disk.Device
+	// NewJobID gives the ID of each job that begins at the peer. The ID decides which peers own and follow the job. It
+	// must not repeat, even after a restart. Default: random.
+	NewJobID func() [8]byte
 }
 
 // Ready is what a peer says when it serves: the line raygo-peer prints.

@@ -190,7 +190,7 @@ func (n *Node) openJobs() {
 		Programs: n.programs, JobLogs: n.jobLogs, Book: n.book, Spans: n.spans, Disk: n.disk,
 		RequireIsolation: c.RequireIsolation, WorkerStart: c.WorkerStart,
 		Client: c.Client, Private: n.dir.Private, Simulated: c.Simulation != nil,
-		Registerer: n.registry, Logger: n.log,
+		NewID: c.newJobID, Registerer: n.registry, Logger: n.log,
 	})
 	n.openFiles()
 	n.memos = memoizer.New(memoizer.Config{
@@ -203,6 +203,13 @@ func (n *Node) openJobs() {
 		AnnounceDrain: n.announceDrain, NewFollower: n.memos.ShareAll, Logger: n.log,
 	})
 	n.openNames()
+}
+
+func (c *Config) newJobID() raygo.JobID {
+	if c.Simulation != nil && c.Simulation.NewJobID != nil {
+		return c.Simulation.NewJobID()
+	}
+	return raygo.NewJobID()
 }
 
 // openFiles makes the part that keeps what jobs write.

@@ -110,6 +110,9 @@ type Peer struct {
 	stop []func()
 
 	connections int // that it has made or accepted
+
+	// ids counts the calls of NewID, over all incarnations.
+	ids atomic.Int64
 }
 
 // Run runs f in a world of its own, in virtual time. All hosts are closed after
@@ -173,6 +176,12 @@ func (w *World) Peer(name string) *Peer {
 	w.names[name] = p
 	w.byAddr[string(p.addr.Bytes())] = p
 	return p
+}
+
+// NewID returns the machine's next ID. The world's seed decides the sequence, whatever other machines do.
+func (p *Peer) NewID() [8]byte {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", p.ID, p.ids.Add(1)))
+	return [8]byte(sum[:])
 }
 
 // Info is where others find the peer.

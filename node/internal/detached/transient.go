@@ -17,6 +17,7 @@ import (
 
 const (
 	passOnPollMax = 250 * time.Millisecond // the longest pause between two tries to hand a job over
+	formingWait   = time.Second            // how long the first try waits for followers that are joining
 	// passOnWait is how long a stopping client waits until its jobs can do without it.
 	passOnWait = 10 * time.Second
 	// driverWait is how much of that time it waits for a program's connection to end.
@@ -35,7 +36,7 @@ func (k *Keeper) logOf(id raygo.JobID) (l sched.LogView, ok bool) {
 
 // passOn gives a job to a peer that stays. It returns when this peer's term as the owner is over.
 func (k *Keeper) passOn(j *jobs.Job, term uint32) {
-	ctx := k.Loop.Context()
+	ctx, began := k.Loop.Context(), time.Now()
 	for pause := safePoll; beat.Sleep(ctx, pause); pause = backoff.Next(pause, safePoll, passOnPollMax) {
 		k.Loop.Lock()
 		l, _ := k.logOf(j.ID)
@@ -45,7 +46,9 @@ func (k *Keeper) passOn(j *jobs.Job, term uint32) {
 		if !owns {
 			return
 		}
-		if !l.Stalled && !ending {
+		// The best successor may still be joining. Without this short wait, a race would choose the next owner.
+		isForming := len(l.Joining) > 0 && time.Since(began) < formingWait
+		if !l.Stalled && !ending && !isForming {
 			k.offer(ctx, j.ID, l.Successors)
 		}
 	}

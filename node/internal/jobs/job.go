@@ -134,7 +134,7 @@ func (t *Table) NewJob(h *ipc.Hello, sent *os.File, pid, uid int) (*Job, error) 
 		return nil, fmt.Errorf("open the program of process %d: %w", pid, err)
 	}
 	j := &Job{
-		table: t, ID: raygo.NewJobID(), program: prog, binaries: h.Binaries, builds: map[string]string{},
+		table: t, ID: t.NewID(), program: prog, binaries: h.Binaries, builds: map[string]string{},
 		interned: map[string]msg.ClassID{}, kept: make(chan struct{}),
 		JobInfo: wire.JobInfo{
 			Name: h.JobName, Binary: h.Program, Functions: h.Functions, Dir: h.Dir, Args: h.Args, Env: h.Env,

@@ -62,6 +62,9 @@ type Config struct {
 	Private          bool          // its data directory goes with it
 	Simulated        bool          // every job runs the current binary
 
+	// NewID gives the ID of a job that begins at this peer.
+	NewID func() raygo.JobID
+
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 	// Disk is told of writes that fail.

@@ -88,7 +88,9 @@ func (s *site) try(name string, cfg node.Config) error {
 	cfg.CPUs = max(0, cmp.Or(cfg.CPUs, 1))
 	cfg.ObjectStoreMemory = cmp.Or(cfg.ObjectStoreMemory, 64<<20)
 	cfg.Memory, cfg.HTTP, cfg.MemoryHigh = 1<<30, "off", 2
-	cfg.Simulation = &node.Simulation{Transport: p.Transport(), Dial: p.Dial, Worker: raygo.ServeOn, Disk: &p.Disk}
+	cfg.Simulation = &node.Simulation{
+		Transport: p.Transport(), Dial: p.Dial, Worker: raygo.ServeOn, Disk: &p.Disk, NewJobID: p.NewID,
+	}
 	if !cfg.Client {
 		cfg.Listen = []string{p.Addr().String()}
 	}
