@@ -173,6 +173,7 @@ func TestNamesAndKills(t *testing.T) {
 	call := s.submit(s.define(methodOpts(-1)), on(a))
 	s.ask(raygo.Request{Op: raygo.OpKillActor}, on(a))
 	s.says(call, raygo.CodeActorDied, "killed by the driver")
+	s.says(call, raygo.CodeActorDied, `actor Counter "n"`)
 	s.failed(s.ask(raygo.Request{Op: raygo.OpFindActor, Name: "n"}), raygo.CodeNoActor)
 	s.expect("deaths", len(find[*msg.ActorEnded](s.all)), 1)
 	s.free()
@@ -198,6 +199,18 @@ func TestAFailureCancelsNeitherCallsNorWhatTheyStarted(t *testing.T) {
 	s.fail(caller, "oops")
 	s.fail(call, "oops")
 	s.expect("stops", len(find[*msg.Stop](s.all)), 0)
+}
+
+func TestACancelReachesWhatACallSubmitsBeforeItStops(t *testing.T) {
+	for _, recursive := range []bool{true, false} {
+		s := newSim(t, 3)
+		call := s.submit(s.define(methodOpts(0)), on(s.actor(0, raygo.ActorOptions{})))
+		s.cancel(1, call, false, recursive)
+		late := s.submit(s.define(opts()), s.child(call))
+		s.fail(call, "interrupted")
+		isStopped := slices.ContainsFunc(find[*msg.Stop](s.all), func(e *msg.Stop) bool { return e.Task == late })
+		s.expect("the late child is stopped", isStopped, recursive)
+	}
 }
 
 func TestCancelAndTimeoutLeaveTheActorAlive(t *testing.T) {

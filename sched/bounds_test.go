@@ -65,8 +65,8 @@ func TestAGroupIsPlacedBehindThousandsThatCannotBe(t *testing.T) {
 }
 
 // BenchmarkWaitingGroups creates groups that have to wait, and removes each once it has had its turn. It
-// fails if one of 10,000 takes twice the CPU time of one of 1,000. -short only tries whether it runs,
-// perhaps beside other work, and judges no time.
+// fails if one of 10,000 takes twice the CPU time of one of 1,000. With -short it may run beside other work, so
+// the limit is four times. A quadratic cost approaches ten times.
 func BenchmarkWaitingGroups(b *testing.B) {
 	for _, kind := range []string{"equal", "unequal", "with-tasks"} {
 		b.Run(kind, func(b *testing.B) {
@@ -81,7 +81,11 @@ func BenchmarkWaitingGroups(b *testing.B) {
 			for n, d := range spent {
 				b.ReportMetric(float64(d.Microseconds())/10_000/float64(b.N), fmt.Sprintf("cpu-µs/group-of-%d", n))
 			}
-			if !testing.Short() && spent[10_000] > 2*spent[1000] {
+			limit := 2 * spent[1000]
+			if testing.Short() {
+				limit *= 2
+			}
+			if spent[10_000] > limit {
 				b.Errorf("10,000 groups took %s at once, and %s in tenths", spent[10_000], spent[1000])
 			}
 		})

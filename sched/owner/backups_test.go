@@ -74,6 +74,28 @@ func TestAResultIsSafeOnlyOnTwoDisksInAJobWithALog(t *testing.T) {
 	}
 }
 
+func TestAValueThatNeedsOnlyTwoStoresIsWrittenToNoDisk(t *testing.T) {
+	for where, want := range map[safety]int{inStores: 0, onDisks: 2} {
+		b := newBackupBench(t)
+		id := raygo.NewTaskID(jobID, 2, 1).Object(0)
+		b.o.Request(&msg.Put{Proc: 2, Object: id, Value: msg.Value{Kind: msg.Stored, Size: 64 << 10, Store: id}})
+		obj := b.o.State.Object(id)
+		b.o.copies.secure(obj, where)
+		b.o.Copied("b", obj.ID)
+		b.o.Copied("c", obj.ID)
+		asked := 0
+		for _, peer := range []string{"b", "c"} {
+			b.o.Saved(peer, &msg.Saved{All: true})
+			if d := b.o.copies.saves.disks[peer]; d != nil && b.o.copies.orders[obj.ID].to(d.holder) != nil {
+				asked++
+			}
+		}
+		if asked != want {
+			t.Errorf("safety %d: %d disks are asked to write the value, want %d", where, asked, want)
+		}
+	}
+}
+
 func TestTheStagedCopyOfALostAttemptIsDeleted(t *testing.T) {
 	b := newBackupBench(t)
 	b.ask()
