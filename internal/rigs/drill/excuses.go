@@ -25,29 +25,47 @@ func admit(what, page, quote string) *excuse {
 }
 
 var (
-	excuseJobEnds = admit("a program ends with its machine", "", "")
+	excuseJobEnds = admit("a program ends with its machine", "reference/failures.md",
+		"| The driver's machine | The driver and the job end.")
 
-	excuseJobLost = admit("calls fail in a program that has lost its job", "", "")
+	excuseJobLost = admit("calls fail in a program that has lost its job", "reference/failures.md",
+		"Unfinished calls have failed, as have refs whose values the driver had not received.")
 
-	excuseNoQuorum = admit("a program waits until lost peers are back", "", "")
+	excuseNoQuorum = admit("a program waits until lost peers are back", "reference/failures.md",
+		"Without a quorum, the job waits and reports which peers are missing.")
 
-	excuseScriptRestarts = admit("a script restarts after the loss of its machine", "", "")
+	excuseScriptRestarts = admit("a script restarts after the loss of its machine", "learn/jobs.md",
+		"With `--restarts N`, raygo starts the program again from the beginning")
 
-	excuseHealthyScriptRestarts = admit("a script restarts though its machine was not lost", "", "")
+	excuseHealthyScriptRestarts = admit("a script restarts though its machine was not lost", "learn/jobs.md",
+		"A machine that is cut off from the cluster kills the program after the grace period")
 
-	excuseActorRestarts = admit("an actor restarts without its state", "", "")
+	excuseActorRestarts = admit("an actor restarts without its state", "reference/failures.md",
+		"With `max_restarts`, it restarts without its state.")
 
-	excuseTaskFails = admit("a task without retries fails with its peer", "", "")
+	excuseTaskFails = admit("a task without retries fails with its peer", "reference/failures.md",
+		"Its actors restart elsewhere or die, and its remaining tasks fail.")
 
-	excuseDrainFailsTask = admit("a drain fails a task without retries", "", "")
+	excuseDrainFailsTask = admit("a drain fails a task without retries", "reference/failures.md",
+		"When a peer is declared dead or leaves, the work on it is lost.")
 
-	excuseTaskRunsTwice = admit("a task without retries runs twice", "", "")
+	excuseOnlySickHost = admit("a task uses up its retries on a sick host", "reference/failures.md",
+		"If no healthy peer is left, the task uses up its retries and fails.")
 
-	excuseForeignCallFails = admit("a call of another job's actor fails", "", "")
+	excuseScriptOnLaptop = admit("a script runs on a transient peer", "learn/jobs.md",
+		"The program runs on a `--transient` peer only if no permanent peer can run it.")
 
-	excuseForeignCallRepeats = admit("a retried call of another job's actor runs twice", "", "")
+	excuseTaskRunsTwice = admit("a task without retries runs twice", "reference/failures.md",
+		"A task that had just started may then run twice, even without retries, but only one result is used.")
 
-	excuseDirectoryUndecided = admit("a request to the directory times out", "", "")
+	excuseForeignCallFails = admit("a call of another job's actor fails", "learn/named-actors.md",
+		"if the actor's job stays unreachable, or if the proxy is lost together with the owner of the caller's job.")
+
+	excuseForeignCallRepeats = admit("a retried call of another job's actor runs twice", "learn/named-actors.md",
+		"| with retries | possibly more than once |")
+
+	excuseDirectoryUndecided = admit("a request to the directory times out", "reference/failures.md",
+		"A request to a name registry without a quorum fails with `ErrNotKnownYet`")
 )
 
 // excused returns applies, and counts a use of the excuse if that is true. Call it only after a law was found

@@ -181,7 +181,8 @@ func (r *run) stop(how func(name string)) {
 	for _, name := range r.victims {
 		r.logf("%s stops", name)
 		how(name)
-		if name == r.home {
+		if name == r.home && !r.start.submitted && r.driverEnded.IsZero() {
+			r.driverEnded = time.Now()
 			r.endDriver()
 		}
 		r.down = append(r.down, name)

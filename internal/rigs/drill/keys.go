@@ -71,7 +71,7 @@ func (r *run) checkKeys() {
 	close(r.scribing)
 	r.rivals.Wait()
 	for _, s := range r.scribes {
-		if s.err != nil && !r.mayFailToWrite(s) {
+		if s.err != nil && !r.mayFailToAsk(s.at) {
 			r.t.Errorf("%s: a request about a key fails at %s: %v", r.law(), s.at, s.err)
 		}
 	}
@@ -94,9 +94,10 @@ func (r *run) checkKeys() {
 	}
 }
 
-func (r *run) mayFailToWrite(s *scribe) bool {
-	return r.excused(excuseJobEnds, slices.Contains(r.struck(stops), s.at)) ||
-		r.excused(excuseDirectoryUndecided, r.lost(s.at) || r.mayBeUndecided())
+// mayFailToAsk reports whether a request to the directory may fail for a program at some machine.
+func (r *run) mayFailToAsk(at string) bool {
+	return r.excused(excuseJobEnds, slices.Contains(r.struck(stops), at)) ||
+		r.excused(excuseDirectoryUndecided, r.lost(at) || r.mayBeUndecided())
 }
 
 // withKeys calls f with the connection of a new job.

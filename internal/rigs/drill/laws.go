@@ -35,6 +35,7 @@ func (r *run) checkProgress() {
 	if !r.noted(noteEnded) && r.excused(excuseJobEnds, r.stoppedDriver()) {
 		r.wait(0.1, 2)
 		r.restart()
+		r.checkWithoutDriver()
 		return
 	}
 	stillWaits := len(r.down) > 0 && !r.await(4, func() bool { return r.noted(noteEnded) })
@@ -49,11 +50,38 @@ func (r *run) checkProgress() {
 	r.restart()
 }
 
-// latest returns the notes of the program's last run.
+// checkWithoutDriver sees that the cluster goes on after the driver's machine has stopped. The calls of a detached job
+// finish, any other job's calls end, and every peer runs a new program's task.
+func (r *run) checkWithoutDriver() {
+	r.Meet()
+	var row ipc.JobRow
+	var err error
+	isSettled := r.await(8, func() bool {
+		row, err = r.jobRow()
+		if !r.start.detached {
+			return row.State != ipc.JobRunning
+		}
+		return err == nil && row.State != ipc.JobUnknown && row.Finished+row.Failed >= row.Tasks
+	})
+	if !isSettled {
+		r.t.Errorf("%s: without its driver, the job stays at %+v, %v", lawLoss, row, err)
+	}
+	for _, at := range r.servers {
+		there := square.Options(raygo.Strategy(raygo.NodeAffinity(r.ID(at), false)))
+		r.must("run a new program's task at "+at, r.visit(r.Address(r.servers[0]), func(ctx context.Context) error {
+			_, err := raygo.Get(ctx, there.Remote(ctx, Program{}, 0))
+			return err
+		}))
+	}
+}
+
+// latest returns the notes of the program's last run, up to the end of its machine.
 func (r *run) latest(about string) []note {
 	alive := r.program.Journal.read(noteAlive)
 	last := alive[len(alive)-1].Copy
-	return slices.DeleteFunc(r.program.Journal.read(about), func(n note) bool { return n.Copy != last })
+	return slices.DeleteFunc(r.program.Journal.read(about), func(n note) bool {
+		return n.Copy != last || (!r.driverEnded.IsZero() && !n.Time.Before(r.driverEnded))
+	})
 }
 
 func (r *run) unanswered() (waits []string) {
@@ -82,7 +110,7 @@ func (r *run) checkScript() {
 		case seen[n.Copy]:
 			r.t.Errorf("%s: at %s the copy at %s still runs, after another has begun", lawScript, r.clock(n.Time), at)
 			return
-		case r.kinds[at] != Server && !r.lostAll():
+		case r.kinds[at] != Server && !r.excused(excuseScriptOnLaptop, r.lostAll()):
 			r.t.Errorf("%s: it runs on the laptop", lawScript)
 		case i == 0 || r.excused(excuseScriptRestarts, r.lost(r.programAt)):
 		case !r.excused(excuseHealthyScriptRestarts, r.mayWait()):
@@ -99,7 +127,8 @@ func (r *run) checkScript() {
 		row, err = r.jobRow()
 		return row.State == ipc.JobFinished || row.ProgramState == ipc.JobFinished
 	})
-	if !finished && len(r.struck(stops)) == 0 { // a simulated peer keeps no history on disk
+	isForgotten := err != nil && len(r.struck(stops)) > 0 // A simulated peer keeps no history on disk.
+	if !finished && !isForgotten {
 		r.t.Errorf("%s: the script has ended well, but its job is %s (%s, %v)", r.law(), row.State, row.Reason, err)
 	}
 }
@@ -116,6 +145,12 @@ func (r *run) named() map[string][]string {
 	return actors
 }
 
+// A lookup is another program's request for a name during a fault.
+type lookup struct {
+	at, name string
+	err      error
+}
+
 // race has programs on both sides of a fault ask for the names that are taken, and for a new one.
 func (r *run) race() {
 	taken := keys(r.named())
@@ -129,14 +164,12 @@ func (r *run) race() {
 		}
 		for _, name := range append(without(taken, []string{contestedName}), contestedName) {
 			address := r.Address(at)
-			mustWork := r.worst == delays && at != newcomer
+			l := &lookup{at: at, name: name}
+			r.lookups = append(r.lookups, l)
 			r.rivals.Go(func() {
-				err := r.visit(address, func(ctx context.Context) error {
+				l.err = r.visit(address, func(ctx context.Context) error {
 					return r.program.detachedCounter(ctx, name).Err()
 				})
-				if err != nil && mustWork {
-					r.t.Errorf("%s: another program, at %s, asks for the name %q: %v", lawSilence, at, name, err)
-				}
 			})
 		}
 	}
@@ -145,6 +178,11 @@ func (r *run) race() {
 // checkNames sees that all programs got one actor for a name, and that every peer can still call it.
 func (r *run) checkNames() {
 	r.rivals.Wait()
+	for _, l := range r.lookups {
+		if l.err != nil && !r.excused(excuseDirectoryUndecided, l.at == newcomer) && !r.mayFailToAsk(l.at) {
+			r.t.Errorf("%s: another program, at %s, asks for the name %q: %v", r.law(), l.at, l.name, l.err)
+		}
+	}
 	for name, ids := range r.named() {
 		if len(ids) > 1 {
 			r.t.Errorf("%s: programs got the actors %v for %q", lawNames, ids, name)

@@ -40,10 +40,6 @@ func (r *run) lostDriver() bool { return !r.start.submitted && r.lost(r.home) }
 // stoppedDriver reports whether it was lost because its machine stopped.
 func (r *run) stoppedDriver() bool { return r.lostDriver() && slices.Contains(r.struck(stops), r.home) }
 
-// mayAttachAgain reports whether a detached job's driver may have been parted from it for longer than the grace period.
-// Its new calls of another job's actor may then overtake the old ones: see node/internal/gateway.
-func (r *run) mayAttachAgain() bool { return r.start.detached && (r.lost(r.home) || r.lostVoters()) }
-
 // lostProxy reports whether the program may have lost its way to another job. Its proxies run at its job's owner,
 // which for a laptop's program or a submitted one may be another peer than its own.
 func (r *run) lostProxy() bool { return r.lost(r.programAt) || r.lostVoters() || r.lost(r.owner) }
@@ -63,11 +59,9 @@ func (r *run) lostHost(u use) bool {
 // mayBeUndecided reports whether the directory may have been unable to answer for longer than a request waits.
 func (r *run) mayBeUndecided() bool { return r.lostVoters() || len(r.struck(stalls)) > 0 }
 
-// mayHaveFreedNames reports whether the directory may have given up all peers with the job while its program reached
-// both. That takes a pair that has lost its link: the job goes on at one peer alone, and the directory at the other.
-func (r *run) mayHaveFreedNames() bool {
-	splitsPair := func(b blow) bool { return b.harm == cuts && len(without(r.servers, b.victims)) == 0 }
-	return len(r.servers) == 2 && !slices.Contains(r.servers, r.programAt) && slices.ContainsFunc(r.blows, splitsPair)
+// lostHealthyPeers reports whether the job may have been left with the sick host alone.
+func (r *run) lostHealthyPeers() bool {
+	return len(without(r.servers, append(r.losses(), r.host))) == 0 || slices.Contains(r.struck(cuts), r.host)
 }
 
 // mayWait reports whether the program may wait until the victims are back. A plain job's own work never waits

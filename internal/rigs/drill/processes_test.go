@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -59,10 +60,12 @@ type processes struct {
 	flags   [][]string // of each peer
 	byName  map[string]*peertest.Process
 	frozen  []string
+	// recordings is the directory for the recordings of the cores.
+	recordings string
 }
 
 func newProcesses(t *testing.T, command string) *processes {
-	c := &processes{t: t, command: command, byName: map[string]*peertest.Process{}}
+	c := &processes{t: t, command: command, byName: map[string]*peertest.Process{}, recordings: drill.RecordingDir(t)}
 	c.Processes = peertest.Cluster(t, 0, peertest.Options{
 		CPUs: 4, Args: []string{"--grace-period", grace.String()}, Each: func(i int) []string { return c.flags[i] },
 	})
@@ -89,7 +92,7 @@ func (c *processes) Start(name string, kind drill.Kind) {
 }
 
 func (c *processes) add(name string, flags ...string) {
-	c.flags = append(c.flags, flags)
+	c.flags = append(c.flags, append(flags, "--record", filepath.Join(c.recordings, name)))
 	c.byName[name] = c.Add()
 }
 

@@ -1,9 +1,8 @@
 package drill
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
+	"strings"
 
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -19,7 +18,7 @@ func (r *run) checkResults(want map[string][]note) {
 		r.checkUse(name, want[name])
 	}
 	ran := len(r.program.Journal.read(noteRan))
-	if ran > rounds*len(r.copies()) && !r.excused(excuseTaskRunsTwice, len(r.losses()) > 0) {
+	if ran > rounds*len(r.copies()) && !r.excused(excuseTaskRunsTwice, r.lost(r.owner) || r.lostVoters()) {
 		r.t.Errorf("%s: %d tasks without retries ran %d times", lawSilence, rounds, ran)
 	}
 }
@@ -30,11 +29,7 @@ func (r *run) checkUse(name string, want []note) {
 	last := countIn(want[0].Value)
 	last.calls--
 	unseen := (len(r.copies()) - 1) * (rounds + 1) // calls since last that may have counted
-	answers := r.latest(name)
-	if u.otherJob && r.mayAttachAgain() {
-		sortCounts(answers)
-	}
-	for _, n := range answers {
+	for _, n := range r.latest(name) {
 		expected := want[n.Round].Value
 		ok := n.Value == expected
 		switch {
@@ -51,22 +46,6 @@ func (r *run) checkUse(name string, want []note) {
 			r.t.Errorf("%s: at %s round %d of %s gives %q %q, not %q",
 				r.law(), r.clock(n.Time), n.Round, name, n.Value+n.Err, n.Kinds, expected)
 			return
-		}
-	}
-}
-
-// sortCounts hands the counts out among the calls that have not failed, in the order in which the actor gave them.
-func sortCounts(answers []note) {
-	sorted := slices.DeleteFunc(slices.Clone(answers), func(n note) bool { return n.Err != "" })
-	slices.SortFunc(sorted, func(a, b note) int {
-		x := countIn(a.Value)
-		y := countIn(b.Value)
-		return cmp.Or(cmp.Compare(x.restarts, y.restarts), cmp.Compare(x.calls, y.calls))
-	})
-	for i := range answers {
-		if answers[i].Err == "" {
-			answers[i].Value = sorted[0].Value
-			sorted = sorted[1:]
 		}
 	}
 }
@@ -113,16 +92,14 @@ func (r *run) lostWayTo(u use) bool { return u.inFlight && (r.lostProxy() || r.l
 func (r *run) mayFail(u use, n note) bool {
 	lostJob := r.lostDriver() || (r.lostAll() && !r.start.submitted)
 	switch {
-	case r.stoppedDriver(): // It outlives its simulated machine by a moment, and sees the peer end its workers.
-		return true
 	case lostJob && n.is(raygo.ErrPeerDied, raygo.ErrOwnerDied, raygo.ErrNotKnownYet, raygo.ErrObjectLost):
 		return r.excused(excuseJobLost, true)
 	case n.is(raygo.ErrActorUnavailable):
 		return r.excused(excuseForeignCallFails, r.lostWayTo(u))
 	case n.is(raygo.ErrNotKnownYet):
 		return r.excused(excuseDirectoryUndecided, u.majority && r.mayBeUndecided())
-	case n.is(raygo.ErrNoActor):
-		return u.majority && r.mayHaveFreedNames()
+	case strings.Contains(n.Err, errSick.Error()):
+		return r.excused(excuseOnlySickHost, r.lostHealthyPeers())
 	}
 	lostWithHost := u.noRetries && r.lostHost(u) && n.is(raygo.ErrPeerDied, raygo.ErrWorkerCrashed)
 	onlyDrained := r.drill.Fault == "drain" && r.drill.Then == ""

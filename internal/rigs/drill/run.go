@@ -114,8 +114,12 @@ type run struct {
 	// endDriver cancels the driver, as the loss of its machine would. It does nothing for a
 	// submitted program.
 	endDriver context.CancelFunc
+	// driverEnded is when the driver's machine stopped, or zero. A simulated driver outlives it by a moment.
+	driverEnded time.Time
 	// rivals counts the other programs that ask for actors' names during a fault, and the scribes.
 	rivals sync.WaitGroup
+	// lookups are the rivals' requests for names.
+	lookups []*lookup
 	// scribes use keys until scribing is closed. That is nil in a run without keys.
 	scribes  []*scribe
 	scribing chan struct{}
@@ -185,6 +189,9 @@ func (d Drill) begin(t *testing.T, c Cluster, pace time.Duration) *run {
 	journal := filepath.Join(t.TempDir(), "journal")
 	r.must("make the journal", os.WriteFile(journal, nil, 0o600))
 	r.program = Program{Journal: Journal(journal), Uses: d.Uses, Pace: pace, Host: c.ID(r.host)}
+	if d.Peers > 1 {
+		r.program.Sick = r.program.Host
+	}
 	if r.worst >= cuts {
 		r.program.Retries = 5
 	}
@@ -324,6 +331,7 @@ func (r *run) findRoles() {
 	for _, id := range row.Followers {
 		r.followers = append(r.followers, r.nameOf(id))
 	}
+	slices.Sort(r.followers)
 	r.logf("job %s: program at %s, owner %s, followers %v, host %s", r.job, r.programAt, r.owner, r.followers, r.host)
 	if r.kinds[r.owner] != Server {
 		r.t.Errorf("%s: the laptop owns the job", lawLaptop)

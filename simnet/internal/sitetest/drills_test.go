@@ -2,6 +2,8 @@ package sitetest
 
 import (
 	"context"
+	"fmt"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -85,7 +87,7 @@ func runDrills(t *testing.T, fullMesh int, sample []string) {
 			d.Run(t, func(t *testing.T, f func(*testing.T, drill.Cluster)) {
 				runSite(t, hosts.Config{Link: hosts.LAN, Seed: int64(d.Seed)}, func(s *site) {
 					s.fullMesh = fullMesh
-					f(s.T, &drillSite{site: s})
+					f(s.T, &drillSite{site: s, recordings: drill.RecordingDir(s.T)})
 				})
 			})
 		})
@@ -97,6 +99,19 @@ func runDrills(t *testing.T, fullMesh int, sample []string) {
 type drillSite struct {
 	*site
 	syncsLogs bool
+	// recordings is the directory for the cores' recordings, or "". starts numbers the files in it.
+	recordings string
+	starts     int
+}
+
+// start starts a peer, and records its core.
+func (s *drillSite) start(name string, cfg node.Config) {
+	s.T.Helper()
+	s.starts++
+	if s.recordings != "" {
+		cfg.Record = filepath.Join(s.recordings, fmt.Sprintf("%02d-%s", s.starts, name))
+	}
+	s.site.start(name, cfg)
 }
 
 func (s *drillSite) Grace() time.Duration       { return msg.DefaultGrace }

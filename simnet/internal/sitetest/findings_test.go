@@ -1,0 +1,138 @@
+package sitetest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/raygo/raygo/internal/rigs/drill"
+	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/simnet/hosts"
+)
+
+// What drills have found, as scripts. A drill's seed may stop reaching its bug after any change of timing.
+
+// laptopWith starts servers, and a client that is linked to them. The first server leads the directory.
+func (s *site) laptopWith(servers ...string) *drillSite {
+	d := &drillSite{site: s}
+	for _, name := range servers {
+		d.Start(name, drill.Server)
+	}
+	d.Start("laptop", drill.Client)
+	d.Meet()
+	return d
+}
+
+// settledJob returns the row of a laptop's job, once a server has taken that job over.
+func (s *site) settledJob(job string) ipc.JobRow {
+	s.T.Helper()
+	time.Sleep(5 * time.Second)
+	var jobs ipc.Rows[ipc.JobRow]
+	s.ask("a", ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + job}}, &jobs)
+	if len(jobs.Rows) != 1 {
+		s.T.Fatalf("job %s has the rows %+v", job, jobs.Rows)
+	}
+	return jobs.Rows[0]
+}
+
+func TestASeedDecidesTheJobAndItsOwner(t *testing.T) {
+	draw := func(seed int64) (drawn string) {
+		runSite(t, hosts.Config{Link: hosts.LAN, Seed: seed}, func(s *site) {
+			s.laptopWith("a", "b", "c")
+			_, session := s.mustSession("laptop")
+			drawn = session.JobID() + " at " + s.settledJob(session.JobID()).PeerID
+		})
+		return drawn
+	}
+	first, again, other := draw(1), draw(1), draw(2)
+	if first != again || first[:16] == other[:16] {
+		t.Errorf("seed 1 gives %s and %s, and seed 2 gives %s", first, again, other)
+	}
+}
+
+// The directory at one peer of a split pair frees the names of a job that goes on at the other.
+func TestAJobFindsItsOwnNamesAfterTheDirectoryHasFreedThem(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		d := s.laptopWith("a", "b")
+		ctx, session := s.mustSession("laptop", inShop)
+		for s.settledJob(session.JobID()).PeerID != s.id("b") {
+			s.check(session.Close())
+			ctx, session = s.mustSession("laptop", inShop)
+		}
+		d.BreakLink("a", "b")
+		time.Sleep(2 * time.Minute)
+		s.makeTally(ctx, "b")
+		for call := range 6 {
+			a, err := raygo.GetActor[*tally](ctx, "tally")
+			s.check(err)
+			s.counts(ctx, a, call+2)
+			time.Sleep(20 * time.Second)
+		}
+		_, err := raygo.GetActor[*tally](ctx, "nobody")
+		s.failsWith(err, raygo.ErrNoActor)
+	})
+}
+
+func slowTurnFn(_ context.Context, wait time.Duration) (int, error) {
+	time.Sleep(wait)
+	return 0, nil
+}
+
+func (t *tally) nextAfter(ctx context.Context, _ int) (int, error) { return t.next(ctx) }
+
+var (
+	slowTurn       = raygo.Func1(slowTurnFn)
+	tallyNextAfter = raygo.Method1((*tally).nextAfter)
+)
+
+func TestCallsOfAnotherJobsActorStayInOrderWhenTheDriverAttachesAgain(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second", "third")
+		makers, _ := s.mustSession("second", inShop)
+		s.makeTally(makers, "second")
+		ctx, _ := s.mustSession("first", inShop, raygo.Detached())
+		a, err := raygo.GetActor[*tally](ctx, "tally")
+		s.check(err)
+		atThird := raygo.Strategy(raygo.NodeAffinity(s.id("third"), false))
+		next := tallyNext.Options(raygo.MaxRetries(3))
+
+		// The first call waits for its argument through two outages.
+		late := slowTurn.Options(atThird).Remote(ctx, 9*time.Minute)
+		calls := []raygo.Ref[int]{tallyNextAfter.Options(raygo.MaxRetries(3)).RemoteArgs(ctx, a, late)}
+		for range 2 {
+			time.Sleep(10 * time.Second)
+			s.outOfReach("first", 3*time.Minute, func() { calls = append(calls, next.Remote(ctx, a)) })
+			calls = append(calls, next.Remote(ctx, a))
+		}
+		if counts, err := raygo.GetAll(ctx, calls); fmt.Sprint(counts) != "[2 3 4 5 6]" {
+			s.T.Fatalf("the calls count %v, %v", counts, err)
+		}
+		time.Sleep(10 * time.Second)
+		s.counts(ctx, a, 7)
+	})
+}
+
+func readAtFn(ctx context.Context, sick string) (bool, error) {
+	if raygo.Info(ctx).Peer == sick {
+		return false, errors.New("stale mount")
+	}
+	return true, nil
+}
+
+var readAt = raygo.Func1(readAtFn, raygo.RetryExceptions(true))
+
+func TestRetriesWaitForAHealthyPeerThatIsBrieflyUnreachable(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second")
+		ctx, _ := s.mustSession("first")
+		s.Partition([]string{"second"})
+		time.Sleep(15 * time.Second)
+		ref := readAt.Remote(ctx, s.id("first"))
+		time.Sleep(40 * time.Second)
+		s.Heal()
+		got(ctx, s, ref)
+	})
+}
