@@ -43,3 +43,12 @@ func TestAKillForMemoryLowersTheParallelism(t *testing.T) {
 	r.finish(r.execs[1], time.Second)
 	r.expect("starts once one has ended", len(r.execs), 4)
 }
+
+func TestAKillOfASmallCallDoesNotBlameItsFunction(t *testing.T) {
+	r := newRig(t, 4)
+	cl := r.class()
+	r.assign(cl, 0)
+	r.event(&msg.KillForMemory{Over: 1 << 30, Used: map[msg.WorkerID]int64{r.last().Worker: 1 << 20}})
+	r.expect("kills", len(effects[*msg.OOMKill](r)), 1)
+	r.expect("warnings, with that of the kill", len(effects[*msg.Warn](r)), 1)
+}

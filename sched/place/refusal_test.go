@@ -130,3 +130,14 @@ func TestAMessageHasOnlySomeReasons(t *testing.T) {
 		t.Errorf("%d peers: %s", peers, text)
 	}
 }
+
+func TestARetryCallsOtherPeersAtOnce(t *testing.T) {
+	r := newRig(t, 0, raygo.Strategy{})
+	r.push(1)
+	r.expect("self", "")
+	k := r.tasks[0]
+	r.cl.Left(&k.Ticket, k.id, "self", &msg.TaskResult{Status: raygo.StatusRetry})
+	k.fate = "-"
+	r.cl.Push(&k.Ticket, false)
+	r.expect("-", "Call:a Call:b")
+}
