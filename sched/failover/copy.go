@@ -155,7 +155,7 @@ type View struct {
 	CanMove bool
 
 	// Voters have the whole log, and the peers in Joining are still getting it. Successors are the
-	// voters to which the job could be handed over now.
+	// voters to which the job could be handed over now, the best first.
 	Voters     []string
 	Joining    []string
 	Successors []string
@@ -199,6 +199,7 @@ func (c *Copy) View() View {
 			}
 		}
 	}
+	c.rank(v.Successors)
 	return v
 }
 

@@ -120,8 +120,13 @@ func (c *Copy) needsClient(peer string) bool {
 // jobs evenly.
 func (c *Copy) stayers() []string {
 	peers := slices.DeleteFunc(slices.Sorted(maps.Keys(c.f.links)), func(p string) bool { return !c.mayOwn(p) })
-	slices.SortStableFunc(peers, func(a, b string) int { return cmp.Compare(weight(c.id, b), weight(c.id, a)) })
+	c.rank(peers)
 	return peers
+}
+
+// rank sorts peers by their rendezvous score for the job, the best first.
+func (c *Copy) rank(peers []string) {
+	slices.SortStableFunc(peers, func(a, b string) int { return cmp.Compare(weight(c.id, b), weight(c.id, a)) })
 }
 
 // mayOwn reports whether a peer is in reach, and could own the job for long.
