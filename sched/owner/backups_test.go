@@ -83,9 +83,11 @@ func TestAValueThatNeedsOnlyTwoStoresIsWrittenToNoDisk(t *testing.T) {
 		b.o.copies.secure(obj, where)
 		b.o.Copied("b", obj.ID)
 		b.o.Copied("c", obj.ID)
+		b.o.copies.spread(obj)
 		asked := 0
 		for _, peer := range []string{"b", "c"} {
 			b.o.Saved(peer, &msg.Saved{All: true})
+			b.o.copies.spread(obj)
 			if d := b.o.copies.saves.disks[peer]; d != nil && b.o.copies.orders[obj.ID].to(d.holder) != nil {
 				asked++
 			}
