@@ -124,27 +124,26 @@ def test_the_renewal_prolongs_all_memberships(space: Namespace) -> None:
     until("all are renewed", lambda: sum(end > token_end for end in ends()) == 3)
 
 
-def test_the_deployment_of_0_3_0_hands_over(space: Namespace) -> None:
+def test_a_rollout_upgrades_the_last_release(space: Namespace) -> None:
     if not os.environ["RAYGO_OLD_RELEASE"]:
-        pytest.skip("this checkout lacks release 0.3.0")
+        pytest.skip("this checkout lacks the last release")
     release = Path(os.environ["RAYGO_OLD_RELEASE"])
     variables = Image.of_stage("peer").variables
     variables |= {"PATH": f"{release}/bin:{variables['PATH']}", "PYTHONPATH": f"{release}/sdk/python/src"}
-    space.kubelet.images["raygo:0.1.0"] = Image(variables, [release])  # the tag in its manifest
+    manifest = release / "deploy/kubernetes/peers.yaml"
+    (tag,) = re.findall(r"image: (\S+)", manifest.read_text())
+    space.kubelet.images[tag] = Image(variables, [release])
     space.type(f"""
         {release}/bin/raygo cluster create cluster.key
-        {release}/bin/raygo cluster token --cluster-key cluster.key >token
+        {release}/bin/raygo cluster token --cluster-key cluster.key --user cluster >token
         kubectl create secret generic raygo --from-file=token
-        kubectl apply -f {release}/deploy/kubernetes/peers.yaml
-        kubectl rollout status deployment/raygo
+        kubectl apply -f {manifest}
+        {AWAIT_ROLLOUT}
     """)
     old = space.pods()
     assert_count(space, old[0].name, 1)
 
-    space.type("kubectl delete secret raygo")
-    space.type(commands_under("Deploying").splitlines()[-1])
-    space.type(commands_under("Kubernetes"))
-    space.type(commands_under("From the Deployment of 0.3.0"))
+    space.type(f"kubectl apply -f deploy/kubernetes/peers.yaml; {AWAIT_ROLLOUT}")
     assert [pod.exit_codes for pod in old] == [[0]] * 3
     assert space.ready() == set(PODS)
     assert_count(space, "raygo-0", 2)

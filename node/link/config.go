@@ -109,6 +109,8 @@ type Config struct {
 
 	// Required is the bits of Hello.Features without which a peer is refused, with ErrVersion.
 	Required uint64
+	// RequiredOf, if set, returns further such bits for the sender of a Hello.
+	RequiredOf func(*Hello) uint64
 
 	// Bulk serves a stream that another peer opened with OpenBulk. The stream
 	// is closed when it returns, and reset when the link goes. nil: refused.

@@ -75,7 +75,11 @@ func (m *Mesh) checkHello(id peer.ID, h *Hello) error {
 				h.Peer, speaks(h.Versions), m.name, speaks(own.Versions)),
 		}
 	}
-	if m.cfg.Required&^h.Features != 0 {
+	required := m.cfg.Required
+	if m.cfg.RequiredOf != nil {
+		required |= m.cfg.RequiredOf(h)
+	}
+	if required&^h.Features != 0 {
 		return &refusal{
 			refusedVersion,
 			fmt.Sprintf("peer %s runs a release of raygo that is too old for peer %s: upgrade it, "+

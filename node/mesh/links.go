@@ -21,13 +21,22 @@ func (m *Mesh) newLinks() (*link.Mesh, error) {
 		Host: m.host, Hello: m.hello(), Handler: (*linkHandler)(m), Admit: m.admit,
 		Bulk:       func(peer string, s network.Stream) { m.serveBulk(peer, s) },
 		DialFailed: m.roster.dialFailed, Registerer: m.cfg.Registerer, Logger: m.log,
-		Required: uint64(msg.RequiredFeatures), Rest: (*linkHandler)(m), Strain: m.roster.strain,
+		Required: uint64(msg.RequiredFeatures), RequiredOf: requiredOf,
+		Rest: (*linkHandler)(m), Strain: m.roster.strain,
 	}
 	if m.cfg.Host.Transport == nil { // a simulated network has no sockets
 		cfg.DialLane = m.membership.DialLane
 		cfg.Lane = func(peer string, s *link.Lane) { m.serveBulk(peer, s) }
 	}
 	return link.New(cfg)
+}
+
+// requiredOf is link.Config.RequiredOf. A member that offers no resources is a client.
+func requiredOf(h *link.Hello) uint64 {
+	if a, err := advertIn(h.Peer, h); err != nil || a.Totals == nil { // Up deals with a bad advert
+		return 0
+	}
+	return uint64(msg.RequiredOfPeers)
 }
 
 // hello is what this peer says first on every link.

@@ -2,29 +2,23 @@ package wire
 
 import raygo "github.com/raygo/raygo"
 
-// OpFolders has an ipc.FolderAsk as its Body, and is answered by an ipc.FolderAnswer. It needs msg.FeatureFolders.
+// OpFolders has an ipc.FolderAsk as its Body, and is answered by an ipc.FolderAnswer.
 const OpFolders Op = 30
 
-// OpFiles is for peers of release 0.3.0. It has a FilesAsk as its Body, and is answered by a FilesAnswer.
+// OpFiles is for clients of release 0.3.0. It has a FilesAsk as its Body, and is answered by a FilesAnswer.
 const OpFiles Op = 20
 
-// FilesAsk is about the files that a submitted program has left. Without Read or Offer it asks for their
-// manifest.
+// FilesAsk is about the files that a submitted program has left. Without Read it asks for their manifest.
 type FilesAsk struct {
 	Job raygo.JobID `cbor:"1,keyasint"`
 	// Read asks for some of their data from Offset on.
 	Read   bool  `cbor:"2,keyasint,omitempty"`
 	Offset int64 `cbor:"3,keyasint,omitempty"`
-	// Offer asks the receiver to copy the asker's files, which the program's attempt Attempt has
-	// left. The asker repeats it until the answer has Held.
-	Offer   bool   `cbor:"4,keyasint,omitempty"`
-	Attempt uint32 `cbor:"5,keyasint,omitempty"`
 }
 
 // FilesAnswer answers a FilesAsk.
 type FilesAnswer struct {
-	// Held says that the answering peer has the job's files. After an Offer it says that its copy
-	// is of that attempt or a later one.
+	// Held says that the answering peer has the job's files.
 	Held bool `cbor:"1,keyasint,omitempty"`
 
 	// BelongsTo is the identity that submitted the job. The asker checks it against its caller's

@@ -27,12 +27,7 @@ type Directory struct {
 	// Status tells a linked member what the sender knows of the directory.
 	Status *DirectoryStatus `cbor:"9,keyasint,omitempty"`
 
-	// Poll is the numbered question of a peer of 0.3.0 whether it may found a directory, and Polled is the answer.
-	Poll   uint64      `cbor:"10,keyasint,omitempty"`
-	Polled *PollAnswer `cbor:"11,keyasint,omitempty"`
-	// Wanted asks such a peer for a poll, or comes from one. Waiting answers why there is no leader.
-	Wanted  bool   `cbor:"12,keyasint,omitempty"`
-	Waiting string `cbor:"13,keyasint,omitempty"`
+	// Releases up to 0.4.0 use fields 10 to 13.
 
 	// Wakes says nothing. It gives a resting link a connection, on which the receiver sends its status.
 	Wakes bool `cbor:"14,keyasint,omitempty"`
@@ -121,12 +116,4 @@ type Fence struct {
 	Founding uint64 `cbor:"1,keyasint"`
 
 	Number uint64 `cbor:"2,keyasint"`
-}
-
-// PollAnswer answers Directory.Poll. 0.3.0 uses fields up to 9.
-type PollAnswer struct {
-	Poll    uint64  `cbor:"1,keyasint"`
-	Charter Charter `cbor:"2,keyasint"`
-	// Objection says why the sender does not agree. It ends the poll.
-	Objection string `cbor:"4,keyasint,omitempty"`
 }

@@ -63,8 +63,13 @@ var featureNames = [...]string{
 // AllFeatures is what this build has.
 const AllFeatures Features = 1<<len(featureNames) - 1
 
-// RequiredFeatures is what 0.3.0 has. A peer that lacks one gets no link, so no code asks for them.
+// RequiredFeatures is what 0.3.0 has. A member that lacks one gets no link, so no code asks for them. Clients of 0.3.0
+// are admitted because programs that were built with its sdk/p2p have one inside.
 const RequiredFeatures = FeatureKeep | FeatureClaims | FeatureActors | FeatureRejoin | FeatureGrace
+
+// RequiredOfPeers is what 0.4.0 has. Only a client gets a link without them.
+const RequiredOfPeers = RequiredFeatures | FeatureDirect | FeatureFolders | FeatureMedium | FeatureFounder |
+	FeatureVouch
 
 // Has reports whether every feature of want is in the set.
 func (f Features) Has(want Features) bool { return f&want == want }

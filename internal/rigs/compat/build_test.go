@@ -30,8 +30,11 @@ const (
 	withFolders     = "0.4.0" // all that tasks write is kept
 )
 
-// oldestAdmitted is the first release whose peers have msg.RequiredFeatures.
-const oldestAdmitted = "0.3.0"
+// The first releases that have msg.RequiredOfPeers and msg.RequiredFeatures.
+const (
+	oldestAdmitted = "0.4.0"
+	oldestClient   = "0.3.0"
+)
 
 // isAtLeast reports whether the release under test is the given one or a later one.
 func isAtLeast(first string) bool { return semver.Compare("v"+*number, "v"+first) >= 0 }

@@ -183,3 +183,15 @@ func TestAPeerOfAnEarlierReleaseIsAdmittedOrToldToUpgrade(t *testing.T) {
 	eventually(t, "raygo status says so", func() bool { return strings.Contains(recent.raygo("status"), "too old") })
 	meet(t, recent)
 }
+
+// A program that was built with sdk/p2p has such a client inside.
+func TestAClientOfTheReleaseUsesANewPeer(t *testing.T) {
+	needsRelease(t, oldestClient)
+	recent, old := newMachine(t, checkout), newMachine(t, release)
+	recent.raygo("cluster", "create", recent.path("key"))
+	recent.start("--cluster-key", recent.path("key"))
+	old.start("--cluster-key", recent.path("key"), "--bridge", recent.ready.Addrs[0])
+	equal(t, "the program printed", old.driver("calls"), callsOutput)
+	old.countRun(1)
+	old.fetchFiles(recent.writeFiles())
+}

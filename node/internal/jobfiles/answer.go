@@ -13,7 +13,6 @@ import (
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -133,8 +132,6 @@ func (s *Store) ask(ctx context.Context, q *ipc.FolderAsk) (*ipc.FolderAnswer, e
 		return s.answerHere(ctx, keeper, q)
 	case s.Mesh == nil || !s.Mesh.IsLinked(q.Holder):
 		return nil, fmt.Errorf("peer %s is unreachable", q.Holder)
-	case !s.Mesh.FeaturesOf(q.Holder).Has(msg.FeatureFolders):
-		return s.askOlderPeer(ctx, q)
 	}
 	a := &ipc.FolderAnswer{}
 	take := func(body []byte) error { return ipc.Unmarshal(body, a) }
@@ -169,15 +166,11 @@ func isEmpty(f *ipc.JobFolder) bool { return f.Files == 0 && f.End == nil }
 
 // find asks all peers for their folders of a job, or of all jobs.
 func (s *Store) find(ctx context.Context, job string, wait time.Duration) *ipc.FolderAnswer {
-	found := s.findHere(job)
-	var current, older []string
+	var peers []string
 	for _, p := range s.peers() {
-		if p.Features.Has(msg.FeatureFolders) {
-			current = append(current, p.Peer)
-		} else {
-			older = append(older, p.Peer)
-		}
+		peers = append(peers, p.Peer)
 	}
+	found := s.findHere(job)
 	answered := map[string]bool{s.Self: true}
 	take := func(peer string, body []byte) error {
 		var a ipc.FolderAnswer
@@ -194,8 +187,10 @@ func (s *Store) find(ctx context.Context, job string, wait time.Duration) *ipc.F
 		return nil
 	}
 	question := ipc.Marshal(&ipc.FolderAsk{Op: ipc.FolderFind, Job: job})
-	noteSilent(found, s.Mesh.AskEach(ctx, current, wire.OpFolders, question, wait, take))
-	noteSilent(found, s.findPacks(ctx, older, job, wait, found))
+	for peer, err := range s.Mesh.AskEach(ctx, peers, wire.OpFolders, question, wait, take) {
+		found.Silent = append(found.Silent, fmt.Sprintf("%s (%v)", peer, err))
+	}
+	slices.Sort(found.Silent)
 	found.Absent = s.Mesh.Absent()
 	for i := range found.Folders { // a folder that its own peer no longer has was emptied or removed, and is not missed
 		others := maps.Clone(found.Folders[i].Others)
@@ -203,13 +198,6 @@ func (s *Store) find(ctx context.Context, job string, wait time.Duration) *ipc.F
 		found.Folders[i].Others = others
 	}
 	return found
-}
-
-func noteSilent(found *ipc.FolderAnswer, errs map[string]error) {
-	for peer, err := range errs {
-		found.Silent = append(found.Silent, fmt.Sprintf("%s (%v)", peer, err))
-	}
-	slices.Sort(found.Silent)
 }
 
 // note answers ipc.FolderNote. For a submitted program raygo wait speaks instead.

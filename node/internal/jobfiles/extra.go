@@ -8,7 +8,6 @@ import (
 
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/jobdir"
-	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -65,7 +64,7 @@ func (s *Store) releaseCopies(ctx context.Context) {
 		}
 		stays := map[string]bool{}
 		for _, p := range s.peers() {
-			stays[p.Peer] = !p.Draining && p.Features.Has(msg.FeatureFolders)
+			stays[p.Peer] = !p.Draining
 		}
 		for _, e := range extra {
 			inTheWay := room < 0 && e.Copied > leastCopy

@@ -3,8 +3,6 @@ package jobfiles
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -16,105 +14,14 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Peers and commands of release 0.3.0 know one jobdir.Pack for each submitted job, and no folders. This file
-// translates both ways, and stores nothing.
+// The commands of release 0.3.0 know one jobdir.Pack for each submitted job, and no folders. This file presents a
+// folder to them in that form, and stores nothing.
 
 // maxNames bounds the bytes of all names in a manifest, so that it fits a frame.
 const maxNames = 2 << 20
 
-var errOlderPeer = errors.New("its release, 0.3.0, cannot do that: upgrade it")
-
-// findPacks adds the packs that older peers have of a job to found. They cannot list those of all jobs.
-func (s *Store) findPacks(
-	ctx context.Context, peers []string, job string, wait time.Duration, found *ipc.FolderAnswer,
-) map[string]error {
-	id, err := raygo.ParseJobID(job)
-	if err != nil {
-		return nil
-	}
-	take := func(peer string, body []byte) error {
-		var a wire.FilesAnswer
-		if err := wire.Decoded(body, &a); err != nil || !a.Held {
-			return err
-		}
-		m, err := jobdir.ParseManifest(a.Manifest)
-		if err == nil {
-			pack := jobdir.Pack{Manifest: m}
-			found.Folders = append(found.Folders, pack.Describe(job, ipc.FolderPlace{Peer: peer}))
-		}
-		return err
-	}
-	return s.Mesh.AskEach(ctx, peers, wire.OpFiles, wire.Encoded(&wire.FilesAsk{Job: id}), wait, take)
-}
-
-// packAt returns the pack that an older peer has of a job.
-func (s *Store) packAt(ctx context.Context, peer string, job raygo.JobID) (*jobdir.Pack, error) {
-	var a wire.FilesAnswer
-	if err := s.Mesh.Ask(ctx, peer, wire.OpFiles, &wire.FilesAsk{Job: job}, &a); err != nil {
-		return nil, err
-	}
-	if !a.Held {
-		return nil, fmt.Errorf("peer %s no longer has the files of job %s", peer, job)
-	}
-	m, err := jobdir.ParseManifest(a.Manifest)
-	return &jobdir.Pack{Manifest: m, Part: func(ctx context.Context, offset int64) ([]byte, error) {
-		var a wire.FilesAnswer
-		err := s.Mesh.Ask(ctx, peer, wire.OpFiles, &wire.FilesAsk{Job: job, Read: true, Offset: offset}, &a)
-		return a.Data, err
-	}}, err
-}
-
-// askOlderPeer is ask for a holder of release 0.3.0.
-func (s *Store) askOlderPeer(ctx context.Context, q *ipc.FolderAsk) (*ipc.FolderAnswer, error) {
-	job, err := raygo.ParseJobID(q.Job)
-	switch {
-	case err != nil:
-		return nil, err
-	case q.Op == ipc.FolderRemove:
-		return nil, errOlderPeer
-	case q.Op == ipc.FolderOffer && q.Offered != nil:
-		return s.offerPack(ctx, job, q)
-	}
-	pack, err := s.packAt(ctx, q.Holder, job)
-	if err != nil {
-		return nil, err
-	}
-	a, err := pack.Answer(ctx, *q)
-	if err == nil {
-		a.BelongsTo = pack.Job.BelongsTo
-	}
-	return a, err
-}
-
-// offerPack offers an older peer what it can take of a folder.
-func (s *Store) offerPack(ctx context.Context, job raygo.JobID, q *ipc.FolderAsk) (*ipc.FolderAnswer, error) {
-	f := q.Offered
-	var a wire.FilesAnswer
-	if f.End != nil {
-		offer := &wire.FilesAsk{Job: job, Offer: true, Attempt: f.End.Attempt}
-		if err := s.Mesh.Ask(ctx, q.Holder, wire.OpFiles, offer, &a); err != nil || !a.Held {
-			return &ipc.FolderAnswer{More: true}, err
-		}
-	}
-	fits := f.End != nil && f.Files <= ipc.MaxJobFiles && f.Bytes <= ipc.MaxJobFileBytes
-	if q.Whole && !fits {
-		return nil, errOlderPeer
-	}
-	return &ipc.FolderAnswer{}, nil
-}
-
-// AnswerOlderPeer answers wire.OpFiles.
-func (s *Store) AnswerOlderPeer(ctx context.Context, peer string, q *wire.FilesAsk) (*wire.FilesAnswer, error) {
-	isPeer := s.Mesh.RoleOf(peer) == member.RolePeer
-	if q.Offer && isPeer {
-		pack, err := s.packAt(ctx, peer, q.Job)
-		if err != nil {
-			return nil, err
-		}
-		offered := pack.Describe(q.Job.String(), ipc.FolderPlace{Peer: peer})
-		a, err := s.accept(&offered, true)
-		return &wire.FilesAnswer{Held: err == nil && !a.More}, err
-	}
+// AnswerOlderClient answers wire.OpFiles.
+func (s *Store) AnswerOlderClient(ctx context.Context, client string, q *wire.FilesAsk) (*wire.FilesAnswer, error) {
 	var here []ipc.JobFolder
 	for _, e := range s.entries(q.Job.String()) {
 		here = append(here, e.JobFolder)
@@ -123,7 +30,7 @@ func (s *Store) AnswerOlderPeer(ctx context.Context, peer string, q *wire.FilesA
 	if f == nil {
 		return &wire.FilesAnswer{}, nil
 	}
-	if !isPeer && !s.Mesh.CallerAt(peer).MayUse(f.BelongsTo) {
+	if !s.Mesh.CallerAt(client).MayUse(f.BelongsTo) {
 		return nil, history.NotYours(q.Job, f.BelongsTo)
 	}
 	p, err := s.pack(f)

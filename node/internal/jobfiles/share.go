@@ -45,8 +45,6 @@ func (s *Store) takers(ctx context.Context, f *ipc.JobFolder, whole bool) (ids [
 	mayRestart := f.End == nil || f.End.Job.State == ipc.JobUnknown
 	rank := func(p msg.PeerUp) int {
 		switch {
-		case !p.Features.Has(msg.FeatureFolders):
-			return 4
 		case p.Transient && f.Open && f.RanScript && mayRestart: // the program may restart while a laptop sleeps
 			return 3
 		case p.Peer == f.Submitter:
@@ -91,7 +89,7 @@ func (s *Store) roomAt(
 	for _, p := range peers {
 		room := &ipc.FolderAnswer{Room: size}
 		rooms[p.Peer] = room
-		if len(peers) == 1 || size <= leastCopy || !p.Features.Has(msg.FeatureFolders) {
+		if len(peers) == 1 || size <= leastCopy {
 			continue
 		}
 		asking.Go(func() {

@@ -61,7 +61,7 @@ func (h *Handler) filterClient(client string, m msg.Message) msg.Message {
 // its own user, and has no part in replicating or founding the directory. Unknown peers are removed, so that it cannot
 // make this peer wait for one that does not exist.
 func ownPart(user string, m *msg.Directory, isUnknown func(peer string) bool) *msg.Directory {
-	own := &msg.Directory{Cancel: m.Cancel, Wanted: m.Wanted, Request: m.Request, Checked: m.Checked, Report: m.Report}
+	own := &msg.Directory{Cancel: m.Cancel, Request: m.Request, Checked: m.Checked, Report: m.Report}
 	if m.Request != nil {
 		m.Request.Key.User, m.Request.Peers = user, slices.DeleteFunc(m.Request.Peers, isUnknown)
 	}

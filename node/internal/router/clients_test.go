@@ -14,7 +14,7 @@ func TestAClientSpeaksToTheDirectoryOnlyForItsUser(t *testing.T) {
 		Request: &msg.DirectoryRequest{Key: other, Peers: []string{"known", "unknown"}},
 		Checked: &msg.NameChecked{Check: msg.NameCheck{Key: other}},
 		Report:  &msg.NameReport{Names: []msg.ReportedName{{Key: other}, {Key: own}}},
-		Status:  &msg.DirectoryStatus{}, Log: &msg.DirectoryLog{}, Lost: &msg.NameLost{}, Poll: 1,
+		Status:  &msg.DirectoryStatus{}, Log: &msg.DirectoryLog{}, Lost: &msg.NameLost{}, Wakes: true,
 	}
 	want := &msg.Directory{
 		Request: &msg.DirectoryRequest{Key: own, Peers: []string{"known"}},

@@ -159,7 +159,7 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 		if err := wire.Decoded(q.Body, &ask); err != nil {
 			return nil, err
 		}
-		a, err := h.Files.AnswerOlderPeer(ctx, peer, &ask)
+		a, err := h.Files.AnswerOlderClient(ctx, peer, &ask)
 		return wire.Encoded(a), err
 	case wire.OpFolders:
 		var ask ipc.FolderAsk

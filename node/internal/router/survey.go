@@ -29,14 +29,6 @@ func (h *Handler) ReplyToSurvey(ctx context.Context, q *mesh.Question) ([]byte, 
 		if remotes.FailedWith(err, raygo.CodeJobEnded) {
 			return nil, err
 		}
-	case wire.OpFiles:
-		var ask wire.FilesAsk
-		if err := wire.Decoded(q.Body, &ask); err != nil {
-			return nil, err
-		}
-		if !ask.Offer && h.Files.HasNone(ask.Job.String()) {
-			return wire.Encoded(&wire.FilesAnswer{}), nil
-		}
 	case wire.OpFolders:
 		var ask ipc.FolderAsk
 		if err := ipc.Unmarshal(q.Body, &ask); err != nil {

@@ -67,7 +67,6 @@ type Directory struct {
 
 	client
 	founder
-	older
 
 	// voter is nil unless this peer has a copy of the log. leader is nil unless it serves requests
 	// too.
@@ -112,7 +111,6 @@ func (d *Directory) Step(ev msg.Event) {
 		d.seek()
 		d.watchVoters()
 		d.found()
-		d.urgeOlder()
 	}
 }
 
@@ -211,15 +209,9 @@ func (d *Directory) receive(from string, m *msg.Directory) {
 		if from == d.leaderInReach().peer {
 			d.step.Emit(m.Lost)
 		}
-	case m.Waiting != "":
-		d.olderObstacle = m.Waiting
 	case d.isClient, m.Wakes:
 	case m.Log != nil:
 		d.hearLog(from, m.Log)
-	case m.Poll != 0:
-		d.answerPoll(from, m.Poll)
-	case m.Wanted:
-		d.send(from, &msg.Directory{Waiting: d.objection()})
 	case d.leader != nil:
 		d.leader.receive(from, m)
 	}

@@ -9,7 +9,6 @@
 //	recovery.go   going on without a majority
 //	rivals.go     meeting another directory
 //	obstacles.go  why there is no leader, for people
-//	older.go      peers of 0.3.0
 //	voter.go      a copy of the log, and who should have one
 //	leader.go     serving requests
 //	names.go      giving names, and finding out whether one is still in use

@@ -86,8 +86,6 @@ func (d *Directory) foundingObstacle() string {
 	}
 	for _, peer := range d.linkedPeers() {
 		switch l := d.links[peer]; {
-		case l.isOlder:
-			return fmt.Sprintf("peer %s has yet to create the name registry", peer)
 		case l.rests: // The connected peers would have passed its charter on.
 		case l.status == nil:
 			return fmt.Sprintf("peer %s has not said whether it knows of a name registry", peer)

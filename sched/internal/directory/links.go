@@ -16,9 +16,6 @@ import (
 type link struct {
 	isClient, transient, draining bool
 
-	// isOlder says that the peer runs 0.3.0.
-	isOlder bool
-
 	// incarnation is about the time at which the peer started.
 	incarnation uint64
 
@@ -43,7 +40,6 @@ func (d *Directory) peerUp(e *msg.PeerUp) {
 		l = &link{isClient: e.Totals == nil, transient: e.Transient, incarnation: e.Incarnation}
 		d.links[e.Peer] = l
 	}
-	l.isOlder = !e.Features.Has(msg.FeatureFounder)
 	if l.rests != e.Resting {
 		l.rests = e.Resting
 		l.waking = false

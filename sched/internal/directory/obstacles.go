@@ -29,8 +29,6 @@ func (d *Directory) obstacle() string {
 			recoverAdvice
 	case d.isFounded():
 		return "the name registry has no leader yet; see 'raygo status'"
-	case d.olderObstacle != "":
-		return d.olderObstacle
 	case d.isClient:
 		return "no reachable peer knows the name registry; if there is none, run 'raygo recover names' on a peer"
 	}

@@ -45,7 +45,7 @@ func (d *Directory) hasNobodyToWaitFor() bool {
 
 // isOrphaned reports whether the directory should go on at this peer, unless another has a newer copy.
 func (d *Directory) isOrphaned() bool {
-	if !d.hasNobodyToWaitFor() || d.leavesToOlder() {
+	if !d.hasNobodyToWaitFor() {
 		return false
 	}
 	if d.votes() {

@@ -185,7 +185,7 @@ func (v *voter) Health(peer string) replica.Health {
 func (d *Directory) canVote(peer string) bool {
 	l := d.links[peer]
 	if l.status == nil { // Any other is about to send one.
-		return !l.draining && (l.rests || l.isOlder)
+		return !l.draining && l.rests
 	}
 	return !l.draining && d.strangers[peer] == nil && (!l.status.Temporary || d.isTemporary)
 }
