@@ -1,7 +1,6 @@
 package raygo
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -15,7 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -89,9 +87,10 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 		return errors.New("a submitted program has a job of its own, and cannot use Attach")
 	}
 	conf.address, conf.dialer, conf.conn = "", nil, nil // raygo submit has chosen the peer
-	conf.workingDir = cmp.Or(conf.workingDir, folder.WorkingDir)
-	if conf.workingDir != "" {
-		packed = ipc.Marshal(&ipc.Folder{Command: folder.Command})
+	if conf.workingDir != "" {                          // it takes the folder's place
+		_ = os.Remove(folder.Archive) // most folders have none
+		folder = ipc.Folder{Command: folder.Command}
+		packed = ipc.Marshal(&folder)
 	}
 	conf.detached, conf.logToDriver, conf.script = true, false, script
 	task := Func1(runScript, Name(ipc.ScriptName), NumCPUs(0), MaxRetries(script.Restarts), MaxCalls(1),
@@ -103,6 +102,15 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 	if err != nil {
 		return err
 	}
+	if folder.Archive != "" {
+		name, err := sendArchive(WithSession(ctx, s), folder.Archive)
+		switch {
+		case err == nil:
+			task = task.Options(Env(map[string]string{ipc.ScriptVariable: ipc.ScriptExecs, ipc.ArchivesVariable: name}))
+		case !isOlderPeer(err) || len(folder.Command) > 0:
+			return errors.Join(fmt.Errorf("upload the program's folder: %w", err), s.EndJob(ctx))
+		}
+	}
 	ref := task.Remote(WithSession(ctx, s), packed)
 	_ = ref.ID() // the job keeps the result, by which a later owner knows that the program has ended
 	return errors.Join(os.WriteFile(answer, []byte(s.JobID()), 0o600), s.Close())
@@ -110,15 +118,15 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 
 // runScript is the task. It replaces its worker with the program.
 func runScript(ctx context.Context, packed []byte) (bool, error) {
+	if !submitted() || os.Getenv(ipc.JobDirVariable) == "" {
+		return false, errors.New("a peer before raygo 0.4.0 cannot run this submitted program: upgrade it")
+	}
 	var folder ipc.Folder
 	if err := ipc.Unmarshal(packed, &folder); err != nil {
 		return false, err
 	}
-	if err := enterFolder(&folder); err != nil {
+	if err := enterFolder(ctx, &folder); err != nil {
 		return false, fmt.Errorf("unpack the program's folder: %w", err)
-	}
-	if !submitted() {
-		return false, errors.New("a peer of raygo 0.2.0 cannot run this submitted program: upgrade it")
 	}
 	socket := os.Getenv(ipc.ScriptSocketVariable)
 	dir, err := syscall.Getwd()
@@ -165,75 +173,6 @@ func markFolder(jobDir, folder string) error {
 	}
 	time.Sleep(fileClockTick)
 	return os.WriteFile(marker, []byte(folder), 0o600)
-}
-
-// enterFolder changes to a copy of the program's folder. A Go program stays in the original, if this
-// machine has the same files at the same path.
-func enterFolder(folder *ipc.Folder) error {
-	if isInWorkingDir() {
-		return nil
-	}
-	jobDir := os.Getenv(ipc.JobDirVariable)
-	work := filepath.Join(jobDir, jobdir.Work) // workers start there if the machine lacks the original
-	if jobDir == "" {
-		work = os.TempDir()
-	}
-	here, _ := os.Stat(".")
-	standIn, _ := os.Stat(work)
-	if len(folder.Command) == 0 && !os.SameFile(here, standIn) && hasFiles(folder.Files) {
-		return nil
-	}
-	if jobDir == "" {
-		return enterTemporaryFolder(folder)
-	}
-	for _, dir := range folder.Dirs {
-		if err := os.MkdirAll(filepath.Join(work, dir), 0o700); err != nil {
-			return err
-		}
-	}
-	for _, f := range folder.Files {
-		if err := jobdir.Give(jobDir, f.Name, f.Content, modeOf(&f)); err != nil {
-			return err
-		}
-	}
-	return os.Chdir(work)
-}
-
-func modeOf(f *ipc.File) os.FileMode {
-	if f.Executable {
-		return 0o700
-	}
-	return 0o600
-}
-
-// enterTemporaryFolder is enterFolder at a peer of release 0.3.0, which names no directory of the job.
-func enterTemporaryFolder(folder *ipc.Folder) error {
-	dir := filepath.Join(os.TempDir(), "folder")
-	if os.Chdir(dir) == nil {
-		return nil // an earlier attempt ran here
-	}
-	draft, err := os.MkdirTemp("", "folder-")
-	if err != nil {
-		return err
-	}
-	for _, f := range folder.Files {
-		path, mode := filepath.Join(draft, f.Name), modeOf(&f)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, f.Content, mode)); err != nil {
-			return err
-		}
-	}
-	return errors.Join(os.Rename(draft, dir), os.Chdir(dir))
-}
-
-// hasFiles reports whether the working directory has all these files, with the same contents.
-func hasFiles(files []ipc.File) bool {
-	for _, f := range files {
-		have, err := os.ReadFile(f.Name)
-		if err != nil || string(have) != string(f.Content) {
-			return false
-		}
-	}
-	return true
 }
 
 // joinSubmitted is Init in a submitted program, whose peer is chosen already. A cancel ends its context.

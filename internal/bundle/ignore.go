@@ -25,6 +25,8 @@ type pattern struct {
 	dirsOnly bool
 	// rule names the line for the user. It is empty if the line is negated.
 	rule string
+	// ofRayignore says that the line is in a .rayignore.
+	ofRayignore bool
 }
 
 // patterns is a list in which the last match counts.
@@ -41,7 +43,7 @@ func (all patterns) with(dir string, lines []string, source string) patterns {
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		p := pattern{dir: dir}
+		p := pattern{dir: dir, ofRayignore: filepath.Base(source) == ".rayignore"}
 		text, negated := strings.CutPrefix(line, "!")
 		if !negated {
 			p.rule = fmt.Sprintf("%s has the pattern %q", source, line)
@@ -79,14 +81,14 @@ func (all patterns) withFilesOf(top, dir string) (patterns, error) {
 	return all, nil
 }
 
-// rule says which pattern leaves a path out, or returns "". The directories above it were not left out.
-func (all patterns) rule(name string, isDir bool) string {
+// match returns the pattern that counts for a path, or the zero one. The directories above it were not left out.
+func (all patterns) match(name string, isDir bool) pattern {
 	for _, p := range slices.Backward(all) {
 		if (isDir || !p.dirsOnly) && matches(p.parts, strings.Split(strings.TrimPrefix(name, p.dir+"/"), "/")) {
-			return p.rule
+			return p
 		}
 	}
-	return ""
+	return pattern{}
 }
 
 func matches(parts, elements []string) bool {

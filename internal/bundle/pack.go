@@ -47,6 +47,8 @@ type Listing struct {
 
 	leftBytes int
 	excluded  patterns
+	// git is nil unless ListUnnamed has made the listing.
+	git gitView
 }
 
 // File is a regular file, or a link to one.
@@ -58,7 +60,11 @@ type File struct {
 // List walks a directory, and follows links. It leaves out what excludes, or a .gitignore or .rayignore in the
 // directory or below, name.
 func List(dir string, excludes ...string) (*Listing, error) {
-	l := &Listing{Dir: dir}
+	return list(dir, excludes, nil)
+}
+
+func list(dir string, excludes []string, git gitView) (*Listing, error) {
+	l := &Listing{Dir: dir, git: git}
 	l.excluded = l.excluded.with("", never, "raygo's own list").with("", excludes, "the list of excludes")
 	top, err := os.Stat(dir)
 	if err != nil {
@@ -107,11 +113,15 @@ func (l *Listing) walk(dir string, ignored patterns, above []fs.FileInfo) error 
 
 // ruleFor says why a path stays behind, or returns "".
 func (l *Listing) ruleFor(name string, isDir bool, ignored patterns) string {
-	if rule := l.excluded.rule(name, isDir); rule != "" {
+	if rule := l.excluded.match(name, isDir).rule; rule != "" {
 		return rule
 	}
-	if rule := ignored.rule(name, isDir); rule != "" {
-		return rule + ": to send it, add a line with ! and its path to .rayignore"
+	p := ignored.match(name, isDir)
+	if l.git != nil && !p.ofRayignore {
+		p.rule = l.git.rule(name, p.rule)
+	}
+	if p.rule != "" {
+		return p.rule + ": to send it, add a line with ! and its path to .rayignore"
 	}
 	return ""
 }

@@ -86,7 +86,7 @@ func TestWhatAJobWroteStaysAndWhatItWasGivenGoes(t *testing.T) {
 	must(0, os.Rename(f.at("program/work/dir"), f.at("program/work/done")))
 	f.write("new", "program/work/edited", "program/work/caf\xe9", "program/own/lab/cache", "program/above",
 		"files-1/work/task", "tmp/scratch", "tmp/folder/scratch", "program/work/__pycache__/a.pyc", Session+"/logs/log")
-	must(0, Give(f.Held.Dir, "input", nil, 0o600))
+	must(0, Give(f.Held.Dir, "input", strings.NewReader(""), 0o600))
 	must(0, syscall.Mkfifo(f.at("program/work/pipe"), 0o600))
 	want := []string{"above", "caf\xe9", "done/moved", "edited", "lab/cache", "task"}
 	wantNames(t, look(t, f), want...)

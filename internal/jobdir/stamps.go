@@ -103,7 +103,7 @@ func NoteUnpacked(root *os.Root, draft, dir string) error {
 
 // Give is for a worker. It puts a file that came with the program into Work of the job's directory dir, unless an
 // earlier run has left one of that name.
-func Give(dir, name string, content []byte, mode fs.FileMode) error {
+func Give(dir, name string, content io.Reader, mode fs.FileMode) error {
 	file := path.Join(dir, Work, name)
 	if _, err := os.Lstat(file); err == nil {
 		return nil
@@ -114,7 +114,12 @@ func Give(dir, name string, content []byte, mode fs.FileMode) error {
 	}
 	defer tmp.Close()
 	draft := newDraftName()
-	if err := errors.Join(os.MkdirAll(path.Dir(file), 0o700), tmp.WriteFile(draft, content, mode)); err != nil {
+	target, err := tmp.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(target, content)
+	if err := errors.Join(err, target.Close(), os.MkdirAll(path.Dir(file), 0o700)); err != nil {
 		return err
 	}
 	given, err := backdate(tmp, draft, path.Join(Work, name))

@@ -110,8 +110,9 @@ type Folder struct {
 	Command []string `cbor:"2,keyasint,omitempty"`
 	// Dirs are its directories, also the empty ones.
 	Dirs []string `cbor:"3,keyasint,omitempty"`
-	// WorkingDir, if set, is a directory that travels as the job's working directory, in place of Files and Dirs.
-	WorkingDir string `cbor:"4,keyasint,omitempty"`
+	// Archive, if set, is the path of an archive on the submitter's machine, which takes the place of Files and Dirs.
+	// The program deletes it to show that it has dealt with it. One that was built with 0.4.0 does not.
+	Archive string `cbor:"4,keyasint,omitempty"`
 }
 
 // File is one file of a Folder.

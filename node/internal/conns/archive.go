@@ -36,21 +36,31 @@ func (d *archiveDraft) close() {
 
 // answerArchive answers ipc.QueryArchive.
 func (p *Proc) answerArchive(ctx context.Context, question uint32, q *ipc.Query) {
-	var name string
+	var body any
 	var err error
 	switch {
 	case p.job == nil:
-		err = errors.New("only a process of a job can add an archive")
+		err = errors.New("only a process of a job can add or read an archive")
 	case q.Archive == nil:
-		name, err = p.job.AdoptArchive(q.ID)
+		body, err = p.job.AdoptArchive(q.ID)
+	case q.ID != "":
+		body, err = p.readPart(ctx, q.ID, q.Archive.Offset)
 	default:
-		name, err = p.addPart(ctx, q.Archive)
+		body, err = p.addPart(ctx, q.Archive)
 	}
 	if err != nil {
 		p.answer(question, &ipc.Answer{Failure: asFailure(err)})
 		return
 	}
-	p.answer(question, &ipc.Answer{Body: ipc.Marshal(name)})
+	p.answer(question, &ipc.Answer{Body: ipc.Marshal(body)})
+}
+
+func (p *Proc) readPart(ctx context.Context, name string, offset int64) (*ipc.ArchivePart, error) {
+	path, err := p.job.Archive(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return ipc.ReadArchivePart(path, offset)
 }
 
 // addPart returns the archive's CID after its last part.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 	"sync"
 
 	"github.com/raygo/raygo/node/internal/gateway"
@@ -30,6 +31,11 @@ type process interface {
 // startProcess starts a worker process and returns the connection to it. A simulation has no Launcher, and gets a
 // goroutine instead.
 func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
+	for name := range strings.FieldsSeq(spec.Env[ipc.ArchivesVariable]) {
+		if _, err := w.job.Archive(w.pool.Loop.Context(), name); err != nil {
+			return nil, nil, err
+		}
+	}
 	if w.pool.Launcher != nil {
 		p, err := w.pool.launch(w.job, spec)
 		if err != nil {

@@ -213,12 +213,32 @@ func (s *session) handle(t ipc.Type, payload []byte) (done bool, err error) {
 		return false, s.send(func(b []byte) []byte {
 			return ipc.AppendMark(b, ipc.TypeResume, ipc.Mark{Task: m.Task, Award: award})
 		})
+	case ipc.TypeQuery:
+		return false, s.answer(payload)
 	case ipc.TypeYield:
 		return false, s.yielded(payload)
 	case ipc.TypeResult:
 		return true, s.result(payload)
 	}
 	return false, nil
+}
+
+// answer answers a query. Without a cluster, the call can only read the archives of its job.
+func (s *session) answer(payload []byte) error {
+	var q ipc.Query
+	n, err := ipc.ParseNumbered(payload, &q)
+	if err != nil {
+		return err
+	}
+	a := &ipc.Answer{Failure: raygo.Fail(raygo.CodeRefused, "a replay runs one call alone, without a cluster to ask")}
+	if q.Op == ipc.QueryArchive && q.ID != "" && q.Archive != nil {
+		part, err := ipc.ReadArchivePart(archiveOf(s.spec, q.ID), q.Archive.Offset)
+		if err != nil {
+			return fmt.Errorf("read the job's files: %w", err)
+		}
+		a = &ipc.Answer{Body: ipc.Marshal(part)}
+	}
+	return s.send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeAnswer, n, a) })
 }
 
 // appendReady answers a request for objects. Only those that the call put are available; the others

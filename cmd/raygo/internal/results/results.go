@@ -35,10 +35,7 @@ func Find(ctx context.Context, c *ask.Client, job string) (*Kept, error) {
 		return k, nil
 	}
 	found, err := k.ask(ctx, &ipc.FolderAsk{Op: ipc.FolderFind, Job: job})
-	switch {
-	case err != nil && job != "" && strings.Contains(err.Error(), "does not know the question"):
-		return k, k.findPack(ctx, job)
-	case err != nil:
+	if err != nil {
 		return k, err
 	}
 	k.FolderAnswer = *found
@@ -51,25 +48,6 @@ func Find(ctx context.Context, c *ask.Client, job string) (*Kept, error) {
 func (k *Kept) ask(ctx context.Context, q *ipc.FolderAsk) (*ipc.FolderAnswer, error) {
 	a, err := ask.One[ipc.FolderAnswer](ctx, k.client, ipc.Query{Op: ipc.QueryFolders, Folders: q})
 	return &a, err
-}
-
-// findPack is Find at a peer of release 0.3.0.
-func (k *Kept) findPack(ctx context.Context, job string) error {
-	found, err := ask.One[ipc.JobFiles](ctx, k.client, ipc.Query{Op: ipc.QueryFiles, ID: job})
-	if err != nil || found.Manifest == nil {
-		return err
-	}
-	for _, holder := range found.Holders {
-		pack := &jobdir.Pack{Manifest: found.Manifest, Part: func(ctx context.Context, offset int64) ([]byte, error) {
-			q := ipc.Query{Op: ipc.QueryFiles, ID: job, Part: &ipc.FilesPart{Holder: holder, Offset: offset}}
-			a, err := ask.One[ipc.JobFiles](ctx, k.client, q)
-			return a.Data, err
-		}}
-		held := ipc.FolderPlace{Peer: holder}
-		k.Folders = append(k.Folders, pack.Describe(job, held))
-		k.sources[held] = pack.Answer
-	}
-	return nil
 }
 
 // Shelved returns the folders on shelves of this machine whose job's ID begins with prefix. They need no peer, so they

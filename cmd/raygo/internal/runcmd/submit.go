@@ -121,6 +121,7 @@ func (sub *submission) submit(ctx context.Context, at *cli.Place) (id string, er
 	written, unread := os.ReadFile(answer)
 	switch {
 	case ran == nil && unread == nil:
+		sub.warnOfUnsentArchive(dir)
 		sub.warn(ctx, peer, string(written))
 		return string(written), nil
 	case unread == nil:
@@ -159,7 +160,7 @@ func (sub *submission) command(ctx context.Context, dir, address string, peer *a
 // carrier returns a process of this binary that submits a shell command, with the files of its
 // folder. It is used where this machine or the cluster lacks the Python that normally does that.
 func (sub *submission) carrier(ctx context.Context, dir string) (*exec.Cmd, error) {
-	folder, err := sub.commandFolder()
+	folder, err := sub.commandFolder(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +186,7 @@ func (sub *submission) goCommand(ctx context.Context, dir, address string) (*exe
 	if err != nil {
 		return nil, err
 	}
-	folder, err := sub.programFolder()
+	folder, err := sub.programFolder(ctx, dir)
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,7 @@ func TestAFolderTravelsWithoutSourcesAndIgnoredFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	folder, err := (&submission{args: []string{"."}}).programFolder()
+	folder, err := (&submission{args: []string{"."}}).programFolder(t.Context(), t.TempDir())
 	if err != nil || len(folder.Files) != 1 || string(folder.Files[0].Content) != "data.txt" {
 		t.Errorf("%v: %v", err, folder)
 	}

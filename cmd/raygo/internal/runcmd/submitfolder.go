@@ -2,6 +2,7 @@ package runcmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -11,78 +12,89 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Up to these bounds a folder goes with the program's task, which peers and programs of 0.4.0 understand too. A larger
-// one must be the job's working directory.
+// Up to these bounds a folder is the argument of the program's task, which is all that peers and programs of 0.4.0
+// understand. A larger one is an archive.
 const (
 	maxInlineBytes = 64 << 20
 	maxInlineFiles = 10_000
 )
 
-var errNotInline = fmt.Errorf("it has over %d MiB or %d files", maxInlineBytes>>20, maxInlineFiles)
+// archiveName is the name of that archive in the submission's temporary directory.
+const archiveName = ".archive"
 
-// commandFolder returns the folder of a shell command.
-func (sub *submission) commandFolder() (*ipc.Folder, error) {
-	dir := cmp.Or(sub.workingDir, ".")
-	folder, err := sub.readFolder(dir)
-	if errors.Is(err, errNotInline) {
-		folder = &ipc.Folder{WorkingDir: dir}
-	} else if err != nil {
+// commandFolder returns the folder of a shell command. It has the files that Python would have sent.
+func (sub *submission) commandFolder(temp string) (*ipc.Folder, error) {
+	listing, err := bundle.List(cmp.Or(sub.workingDir, "."))
+	if err != nil {
 		return nil, fmt.Errorf("read the command's folder: %w; name another with --working-dir", err)
 	}
-	folder.Command = sub.args
-	return folder, nil
+	folder := &ipc.Folder{Command: sub.args}
+	return folder, sub.fillFolder(folder, listing, temp)
 }
 
 // programFolder returns the folder of a Go program. That is the current directory if the program's source is in it.
-// One that is large is left out with a note, since the peers may share the file system.
-func (sub *submission) programFolder() (*ipc.Folder, error) {
+// One that is too large is left out with a note, since the peers may share the file system.
+func (sub *submission) programFolder(ctx context.Context, temp string) (*ipc.Folder, error) {
+	folder := &ipc.Folder{}
 	_, missing := os.Stat(sub.args[0])
 	if missing != nil || !filepath.IsLocal(sub.args[0]) {
 		sub.leaveOutside("", "the current directory travels only with a package that is in it")
-		return &ipc.Folder{}, nil
+		return folder, nil
 	}
-	folder, err := sub.readFolder(".", bundle.GoSources)
+	listing, err := bundle.ListUnnamed(ctx, ".", bundle.GoSources)
 	switch {
-	case errors.Is(err, errNotInline), errors.Is(err, bundle.ErrTooLarge):
-		why := fmt.Sprintf("the current directory is not sent with the program, since %v, "+
-			"unless the program names it with raygo.WorkingDir; name large files in .gitignore to leave them out", err)
+	case errors.Is(err, bundle.ErrTooLarge):
+		why := fmt.Sprintf("the current directory is not sent with the program, since %v; "+
+			"name large files in .gitignore to leave them out", err)
 		fmt.Fprintln(sub.notes, "raygo:", why)
 		sub.leaveOutside("", why)
-		return &ipc.Folder{}, nil
+		return folder, nil
 	case err != nil:
 		return nil, fmt.Errorf("read the current directory, which is sent with the program: %w", err)
 	}
+	err = sub.fillFolder(folder, listing, temp)
 	sub.leaveOutside(".", "only the current directory travels with a Go program")
-	return folder, nil
+	return folder, err
 }
 
-// readFolder reads the files of a small directory, and records those that stay behind.
-func (sub *submission) readFolder(dir string, excludes ...string) (*ipc.Folder, error) {
-	listing, err := bundle.List(dir, excludes...)
-	if err != nil {
-		return nil, err
-	}
-	if listing.Bytes > maxInlineBytes || len(listing.Files) > maxInlineFiles {
-		return nil, errNotInline
-	}
-	folder := &ipc.Folder{Dirs: listing.Dirs}
-	for _, f := range listing.Files {
-		content, err := os.ReadFile(filepath.Join(dir, f.Name))
-		if err != nil {
-			return nil, err
-		}
-		folder.Files = append(folder.Files, ipc.File{Name: f.Name, Executable: f.Executable, Content: content})
-		if filepath.Base(f.Name) == ".env" {
-			fmt.Fprintf(sub.notes, "raygo: %s is uploaded with the job; if it has secrets, name it in .rayignore\n",
-				f.Name)
-		}
-	}
+// fillFolder puts the listed files into a folder, and records those that stay behind.
+func (sub *submission) fillFolder(folder *ipc.Folder, listing *bundle.Listing, temp string) error {
 	for _, left := range listing.Left {
 		for _, path := range left.Paths {
 			sub.leave(path, left.Rule)
 		}
 	}
-	return folder, nil
+	for _, f := range listing.Files {
+		if filepath.Base(f.Name) == ".env" {
+			fmt.Fprintf(sub.notes, "raygo: %s is uploaded with the job; if it has secrets, name it in .rayignore\n",
+				f.Name)
+		}
+	}
+	if listing.Bytes > maxInlineBytes || len(listing.Files) > maxInlineFiles {
+		folder.Archive = filepath.Join(temp, archiveName)
+		file, err := os.OpenFile(folder.Archive, os.O_WRONLY|os.O_CREATE, 0o600)
+		if err != nil {
+			return err
+		}
+		return errors.Join(listing.Pack(file), file.Close())
+	}
+	folder.Dirs = listing.Dirs
+	for _, f := range listing.Files {
+		content, err := os.ReadFile(filepath.Join(listing.Dir, f.Name))
+		if err != nil {
+			return err
+		}
+		folder.Files = append(folder.Files, ipc.File{Name: f.Name, Executable: f.Executable, Content: content})
+	}
+	return nil
+}
+
+// warnOfUnsentArchive tells the user if the program has not uploaded its folder.
+func (sub *submission) warnOfUnsentArchive(temp string) {
+	if _, err := os.Stat(filepath.Join(temp, archiveName)); err == nil {
+		fmt.Fprintf(sub.notes, "raygo: the current directory is not sent with the program: over %d MiB or %d files "+
+			"need raygo 0.5.0, in the program's go.mod and at its peer\n", maxInlineBytes>>20, maxInlineFiles)
+	}
 }
 
 // folderVariable writes a folder into dir, and returns the variable that names it to the program.

@@ -18,8 +18,8 @@ func TestAFolderTakesItsEmptyDirectoriesAndNamesWhatGitIgnores(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sub := &submission{}
-	folder, err := sub.readFolder(dir)
+	sub := &submission{workingDir: dir}
+	folder, err := sub.commandFolder(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
