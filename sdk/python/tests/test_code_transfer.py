@@ -62,6 +62,42 @@ def test_the_tasks_of_a_submitted_go_program_have_its_working_directory(home):
     assert "likemac.py" in home.raygo("logs", job, "-f", "--raw")
 
 
+@pytest.mark.long
+def test_a_large_folder_is_uploaded_without_python(home, tmp_path):
+    write(tmp_path, {"project/data/large": "x" * (65 << 20), "bin/other": ""})
+    shutil.copy(shutil.which("raygo"), tmp_path / "bin")
+    submit = ["raygo", "submit", "--", "/bin/sh", "-c", f"{shutil.which('wc')} -c <data/large >size"]
+    job = run(*submit, cwd=tmp_path / "project", env=home.env | {"PATH": str(tmp_path / "bin")}).stdout.strip()
+    home.raygo("wait", job)
+    home.raygo("fetch", job, "-o", tmp_path / "got")
+    assert {path.name: int(path.read_text()) for path in (tmp_path / "got").iterdir()} == {"size": 65 << 20}
+
+
+def test_large_modules_that_come_after_init_are_uploaded_once(home, tmp_path):
+    write(tmp_path, {f"late/lab/d\udce9{n}": "x" * (1 << 20) for n in range(34)})
+    count = "import glob; n = len(glob.glob(__path__[0] + '/d\\udce9*'))"
+    write(tmp_path, {"late/lab/__init__.py": count, "later/small.py": "n = 1"})
+    script = f"""
+        import shutil
+        def look(name):
+            return __import__(name).n
+        class Looker:
+            async def look(self, name):
+                return look(name)
+        actor = raygo.remote(Looker).remote()
+        raygo.get(actor.__ray_ready__.remote())
+        sys.path.append("{tmp_path}/late")
+        import lab
+        first = actor.look.remote("lab")
+        shutil.rmtree("{tmp_path}/late")
+        sys.path.append("{tmp_path}/later")
+        nested = raygo.remote(lambda name: raygo.get(raygo.remote(look).remote(name)))
+        print(raygo.get([first, nested.remote("lab"), nested.remote("small")]))
+    """
+    assert home.drive(tmp_path / "program", script).stdout == "[34, 34, 1]\n"
+    assert [file.stat().st_size >> 20 for file in home.home.glob("programs/[!.]*")].count(34) == 1
+
+
 def test_a_submitted_script_names_large_modules(home, tmp_path):
     script = """
         import ray

@@ -176,7 +176,7 @@ def test_unfit_uploads_are_refused(first):
     }.items():
         status, text = first.send("PUT", path, data)
         assert status == 400 and why in text
-    assert first.send("PUT", path, None, BEARER | {"Content-Length": str(1 << 30)})[0] == 413
+    assert first.send("PUT", path, None, BEARER | {"Content-Length": str((1 << 30) + 1)})[0] == 413
     assert first.send("PUT", "/api/packages/gcs/..%2Fout.zip", zipped({"a": ""}))[0] == 400
     assert first.send("GET", path)[0] == 404
 

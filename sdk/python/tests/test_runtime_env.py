@@ -131,7 +131,7 @@ def test_a_bundle_leaves_out_what_git_would_and_ignores_times(tmp_path):
     (tmp_path / "sub/loop").symlink_to(tmp_path)
 
     def pack():
-        with Bundle(file := io.BytesIO(), 1000, "") as bundle:
+        with Bundle(file := io.BytesIO()) as bundle:
             bundle.add_tree("w", tmp_path, [".gitignore"])
         assert set(bundle.namelist()) == {f"w/{name}" for name in [*kept, "deep/a/b/"]}
         return file.getvalue()

@@ -128,7 +128,7 @@ class RemoteFunction(Generic[Handle]):
         code = self._source.code(session, retry_on, self._returns == "dynamic")
         self._additions = code.additions
         env = _runtime_env.of_class(self._options.get("runtime_env")) | _threads.of_class(self._options.get("num_cpus"))
-        env |= code.variables
+        env |= code.variables | _late.variables(code.additions)
         written = getattr(self._function, "__code__", None)
         definition = {
             _wire.CLASS_FUNCTION: self._source.name,

@@ -18,6 +18,7 @@ from aiohttp import web
 from raygo._api import _uploads
 from raygo._api._serve import Serve
 from raygo._env import _wheel
+from raygo._env._archives import MAX_BYTES
 from raygo.exceptions import RayError
 from raygo.job_submission._jobs import Jobs
 from raygo.job_submission._request import Request
@@ -212,9 +213,9 @@ class Routes:
 
 
 def _check_size(size: int) -> None:
-    if size > _uploads.MAX_SIZE:
-        text = f"an upload may have {_uploads.MAX_SIZE >> 20} MiB: leave files out with 'excludes' in the runtime_env"
-        raise web.HTTPRequestEntityTooLarge(_uploads.MAX_SIZE, size, text=text)
+    if size > MAX_BYTES:
+        text = f"an upload may have {MAX_BYTES >> 20} MiB: leave files out with 'excludes' in the runtime_env"
+        raise web.HTTPRequestEntityTooLarge(MAX_BYTES, size, text=text)
 
 
 async def _keep_open(stream: web.WebSocketResponse) -> None:

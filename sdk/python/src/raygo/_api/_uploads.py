@@ -9,6 +9,7 @@ usage: python -m raygo._api._uploads ADDRESS FILE [JOB OBJECT...]
 from __future__ import annotations
 
 import re
+import signal
 import subprocess
 import sys
 import time
@@ -25,13 +26,12 @@ from raygo.job_submission._directory import Keys
 from raygo.job_submission._errors import Unavailable
 from raygo.job_submission._jobs import Jobs
 
-MAX_SIZE = 512 << 20
 _MAX_KEPT = 1000  # uploads of one user
 _MAX_KEPT_BYTES = 8 << 30
 # Seconds for which a client is spared an upload, and for which that is kept. The rest is for its other uploads.
 _OFFERED = 10 * 60
 _KEPT = 30 * 60
-_TRANSFER = 10 * 60
+_STALLED = 5 * 60  # seconds for one chunk
 _CHUNK = 8 << 20
 _NAMESPACE = "raygo.uploads"
 
@@ -120,10 +120,9 @@ class Uploads:
 
     def _transfer(self, file: Path, *source: str) -> str:
         command = [sys.executable, "-m", __name__, self._jobs.address, str(file), *source]
-        try:
-            done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=_TRANSFER)
-        except subprocess.TimeoutExpired:
-            raise Unavailable(f"the peers have not moved {file.name} in {_TRANSFER} s: see `raygo status`") from None
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True)
+        if done.returncode == -signal.SIGALRM:
+            raise Unavailable(f"the transfer of {file.name} has made no progress for {_STALLED} s: see `raygo status`")
         if done.returncode:
             raise Unavailable(f"the peers cannot keep or find {file.name}: {done.stderr.decode(errors='replace')}")
         return done.stdout.decode()
@@ -150,6 +149,7 @@ def _store(address: str, file: str) -> None:
     with open(file, "rb") as source:
         while chunk := source.read(_CHUNK):
             print(raygo.keep(raygo.put(chunk)))
+            signal.alarm(_STALLED)
 
 
 def _load(address: str, file: str, job: str, *objects: str) -> None:
@@ -157,17 +157,20 @@ def _load(address: str, file: str, job: str, *objects: str) -> None:
     with open(file, "wb") as target:
         for each in objects:
             target.write(raygo.get(raygo.ObjectRef(bytes.fromhex(each))))
+            signal.alarm(_STALLED)
 
 
 def main() -> None:
     """Store a file and print its job and objects, or load those into it."""
     arguments = sys.argv[1:]
     sys.argv = [_lookup.OF_SERVER]
+    signal.alarm(_STALLED)
     try:
         if len(arguments) == 2:
             _store(*arguments)
         else:
             _load(*arguments)
+        signal.alarm(0)  # `shutdown` waits for the second copy, and watches its progress itself
         raygo.shutdown()
     except (OSError, RayError) as error:
         sys.exit(str(error))

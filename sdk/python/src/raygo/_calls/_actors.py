@@ -146,6 +146,8 @@ class Method:
             session, tuple(retry) if isinstance(retry, (list, tuple)) else (), self.returns == "dynamic"
         )
         options = _actor_options.encode_method(session, self.options, self.returns)
+        if archives := _late.variables(code.additions):
+            options[_wire.ENV] = archives
         if self._interface.name in showing_all_output:
             options[_wire.METHOD][_wire.ALL_OUTPUT] = True
         definition = {
@@ -216,7 +218,7 @@ def create(
     meta = interface.encode()
     code = source.code(session, (), False)
     encoded = _actor_options.encode(session, options, interface, meta, source.function.__qualname__)
-    encoded[_wire.ENV] |= code.variables | source.variables
+    encoded[_wire.ENV] |= code.variables | source.variables | _late.variables(code.additions)
     if options.get("checkpoint"):  # a state may depend on hash(), as the shards of a table do
         encoded[_wire.ENV].setdefault("PYTHONHASHSEED", _repeatable.hash_seed(session.job))
     written = getattr(source.function.__init__, "__code__", None)

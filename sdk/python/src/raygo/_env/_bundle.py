@@ -3,7 +3,7 @@
 Equal files make equal bytes, so a peer that has a bundle does not fetch it again.
 
 Folders that are added to `sys.path` after `init`, and modules that are written or loaded then, travel with the next
-call, up to 32 MiB. If a file that was sent is edited, tasks keep the old version.
+call. If a file that was sent is edited, tasks keep the old version.
 
 A peer that has all files of the bundle at the same paths and with the same bytes, as on a shared file system,
 imports the originals. Tasks there find every file beside their modules. A submitted or detached job imports the
@@ -26,8 +26,7 @@ from raygo._env._ignore import Patterns
 from raygo._env._left import LeftBehind
 from raygo._env._own import Source
 
-_UTF8_FLAG = 0x800
-_ADVICE = "leave some out with runtime_env={'excludes': [...]}"
+UTF8_FLAG = 0x800
 
 
 class TooLarge(ValueError):
@@ -38,17 +37,17 @@ class _Entry(zipfile.ZipInfo):
     def _encodeFilenameFlags(self) -> tuple[bytes, int]:
         """Write the bytes that the name has on the disk. zipfile itself fails on those that are not UTF-8."""
         try:
-            return self.filename.encode(), self.flag_bits | (0 if self.filename.isascii() else _UTF8_FLAG)
+            return self.filename.encode(), self.flag_bits | (0 if self.filename.isascii() else UTF8_FLAG)
         except UnicodeEncodeError:
             return os.fsencode(self.filename), self.flag_bits
 
 
 class Bundle(zipfile.ZipFile):
-    """A bundle of at most limit bytes. advice says what to do about more."""
+    """A bundle that is being written. It raises TooLarge beyond the limits of `_archives`."""
 
-    def __init__(self, file: IO[bytes], limit: int = _archives.MAX_BYTES, advice: str = _ADVICE) -> None:
+    def __init__(self, file: IO[bytes]) -> None:
         super().__init__(file, "w")
-        self._limit, self._advice, self.size = limit, advice, 0
+        self.size = 0
         self.left_behind = LeftBehind()
 
     def add(self, name: str, file: Path | Source) -> None:
@@ -128,10 +127,10 @@ class Bundle(zipfile.ZipFile):
 
     def _count(self, origin: str, size: int) -> None:
         self.size += size
-        if self.size > self._limit or len(self.filelist) >= MAX_FILES:
+        if self.size > _archives.MAX_BYTES or len(self.filelist) >= MAX_FILES:
             raise TooLarge(
-                f"with {origin} there are more than {self._limit:,} bytes or {MAX_FILES:,} files to send: "
-                + self._advice
+                f"with {origin} there are more than {_archives.MAX_BYTES:,} bytes or {MAX_FILES:,} files to send: "
+                "leave some out with runtime_env={'excludes': [...]}"
             )
 
     def _copy(self, name: str, source: IO[bytes], size: int, mode: int) -> None:

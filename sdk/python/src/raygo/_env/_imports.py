@@ -132,6 +132,8 @@ def load(additions: bytes, function: bytes) -> Any:
     global received
     if _state.own and not _state.is_guest and additions != received:
         layout, files = pickle.loads(additions)
+        for archive in archives_in(additions):
+            _unpack(archive)
         for name, (content, mode) in files.items():
             _write(os.path.join(_state.own, name), content, mode)
         if isinstance(layout, list):  # what a submitted program has added to its path: see `_script_env`
@@ -142,6 +144,27 @@ def load(additions: bytes, function: bytes) -> Any:
         importlib.invalidate_caches()
         received = additions
     return pickle.loads(function)
+
+
+def archives_in(additions: bytes) -> list[str]:
+    """Return the CIDs that follow the pickle in `additions`."""
+    return additions[additions.rfind(pickle.STOP) + 1 :].decode().split()
+
+
+def _unpack(archive: str) -> None:
+    """Add the files of an archive to own/, unless another worker of the job has."""
+    import fcntl
+
+    from raygo._env import _task_files
+
+    scratch = os.path.normpath(f"{_state.own}/../../tmp")
+    os.makedirs(scratch, exist_ok=True)  # a replay has none
+    with open(f"{scratch}/.{archive}.unpacked", "ab") as done:
+        fcntl.flock(done, fcntl.LOCK_EX)
+        if done.seek(0, os.SEEK_END) == 0:
+            for name, (content, mode) in _task_files.receive(archive, scratch):
+                _write(os.path.join(_state.own, name), content, mode)
+            done.write(b"yes")
 
 
 def _has_originals(layout: Layout, own: str) -> bool:

@@ -1,12 +1,14 @@
 """Sends the modules that a driver has gained since `init`, and so are not in the job's bundle.
 
-They travel with each function, which takes them up when it is unpickled: see `_imports.load`.
+Each function names them, and takes them up when it is unpickled: see `_imports.load`. As with a task's own files, a
+small set is sent inline, and a larger one is uploaded once as an archive.
 """
 
 from __future__ import annotations
 
 import contextlib
 import functools
+import io
 import os
 import pickle
 import sys
@@ -14,13 +16,13 @@ import warnings
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any
 
-from raygo._env import _imports, _search, _versions
+from raygo._env import _imports, _runtime_env, _search, _versions
 from raygo._env._drift import Drift
 
 if TYPE_CHECKING:
     from raygo._env._own import Source
 
-MAX_BYTES = 32 << 20
+_ARCHIVES = "RAYGO_ARCHIVES"  # ArchivesVariable of sdk/ipc
 
 
 class Watch:
@@ -46,6 +48,9 @@ class Watch:
         self.additions = b""
         # The files that the bundle has, by their names in its folder own/.
         self.files: dict[str, Source] = {}
+        # The CIDs of the archives among the additions, and the files in them.
+        self._archives: list[str] = []
+        self._archived: dict[str, Source] = {}
         self._scan()
         # The search path, and the modules that are not on it, as they were when the job began.
         self.path = self._path
@@ -101,15 +106,38 @@ class Watch:
         sources = {name: source for name, source in self._choose(named).items() if self._is_new(name, source)}
         if self._path == self.path and named == self.named and not sources:
             return b""
-        files = read(sources)
-        if files is None:
+        from raygo._env._bundle import TooLarge
+
+        try:
+            files = self._send(sources)
+        except TooLarge as error:
             warnings.warn(
-                f"raygo: the modules imported since init() exceed {MAX_BYTES >> 20} MiB, so only peers that "
-                "have them at the same path can import them. Add their folders to sys.path before init().",
+                f"raygo: only peers that have them at the same path can import the modules added since init(): {error}",
                 stacklevel=2,
             )
             files = {}
-        return pickle.dumps((_imports.layout_of(self._path, named, origins_of(sources, files)), files), 5)
+        return self._pickled(_imports.layout_of(self._path, named, origins_of(sources, files | self._archived)), files)
+
+    def _send(self, sources: Mapping[str, Source]) -> dict[str, tuple[bytes, int]]:
+        """Upload the files that no archive has yet. If they are to be sent inline, return their contents and modes."""
+        new = {name: source for name, source in sources.items() if self._archived.get(name) != source}
+        if not new:
+            return {}
+        from raygo._env import _task_files
+
+        with _task_files.TaskFiles() as bundle:
+            for name, source in new.items():
+                with contextlib.suppress(FileNotFoundError):
+                    bundle.add(name, source)
+            if bundle.size <= _runtime_env.MAX_TASK_FILES or not _task_files.all_peers_take_archives():
+                return dict(_task_files.contents(io.BytesIO(bundle.finished().read())))
+            self._archives += _task_files.named_in([bundle.send()])
+            self._archived |= {name: new[name] for name in bundle.namelist()}
+            return {}
+
+    def _pickled(self, layout: object, files: dict[str, tuple[bytes, int]]) -> bytes:
+        """Return additions. The archives come after the pickle, where workers of 0.4.0 do not look."""
+        return pickle.dumps((layout, files), 5) + " ".join(self._archives).encode()
 
     def _is_new(self, name: str, source: Source) -> bool:
         if self.files.get(name) == source or name in self.in_work:
@@ -138,18 +166,6 @@ def origins_of(sources: Mapping[str, Source], names: Collection[str]) -> dict[st
     return {name: source.file for name, source in sources.items() if source.member is None and name in names}
 
 
-def read(sources: Mapping[str, Source]) -> dict[str, tuple[bytes, int]] | None:
-    """The content and mode of each file, or None if they are too large."""
-    files, left = {}, MAX_BYTES
-    for name, source in sources.items():
-        with contextlib.suppress(FileNotFoundError), source.open() as (file, _, mode):
-            files[name] = file.read(left + 1), 0o755 if mode & 0o100 else 0o644
-            left -= len(files[name][0])
-        if left < 0:
-            return None
-    return files
-
-
 watch: Watch | None = None  # of the driver's job; None in a worker
 
 
@@ -159,6 +175,12 @@ def additions(thorough: bool = False) -> bytes:
     thorough also looks for files that have appeared in the folders of sys.path.
     """
     return watch.current(thorough) if watch else _imports.received
+
+
+def variables(additions: bytes) -> dict[str, str]:
+    """Return the variables by which a class has peers fetch and keep the archives among the additions."""
+    archives = _imports.archives_in(additions)
+    return {_ARCHIVES: " ".join(archives)} if archives else {}
 
 
 def carrying(additions: bytes, function: bytes) -> bytes:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import json
 import os
-import pickle
 import sys
 from collections.abc import Callable, Mapping
 from typing import Any, TypedDict
@@ -150,13 +149,8 @@ class _Gains(_late.Watch):
         folder = os.path.join(self._setup["folder"], "")
         added = [entry.removeprefix(folder) for entry in entries if entry not in self._setup["path"]]
         modules = {name: file for name, file in sorted(self._modules.items()) if self._is_gained(name, file)}
-        files = _late.read({_search.place_of(name, file): Source(file) for name, file in modules.items()})
-        if files is None:
-            raise ValueError(
-                f"the modules that this program has imported from outside its folder exceed {_late.MAX_BYTES >> 20} "
-                "MiB: name them in py_modules of the job's runtime_env, as by raygo submit --runtime-env"
-            )
-        return pickle.dumps((added, files), 5) if added or files else b""
+        files = self._send({_search.place_of(name, file): Source(file) for name, file in modules.items()})
+        return self._pickled(added, files) if added or modules else b""
 
     def _is_gained(self, name: str, file: str) -> bool:
         if not os.path.isfile(file):

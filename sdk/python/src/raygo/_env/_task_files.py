@@ -1,20 +1,28 @@
-"""Packs the files of a task's runtime_env, and gives large ones to the peer. See sdk/ipc/archive.go."""
+"""Packs the files that a task needs beside the bundle, and exchanges large ones with the peer.
+
+See sdk/ipc/archive.go.
+"""
 
 from __future__ import annotations
 
 import base64
 import hashlib
+import os
 import tempfile
 import threading
-from collections.abc import Iterable
+import zipfile
+from collections.abc import Iterable, Iterator
 from typing import IO
 
-from raygo._env._bundle import Bundle
+from raygo._env._bundle import UTF8_FLAG, Bundle
 from raygo._objects import _session
 from raygo.exceptions import RayError
 
 MARK = b"raygo-archive::"
 _QUERY_FIELD = 32
+_OFFSET, _DATA, _LAST = 1, 2, 3  # of an ArchivePart
+_ROWS = 1
+_ALIVE, _VERSION = 2, 9  # of a NodeRow
 _PART_BYTES = 4 << 20
 
 _lock = threading.Lock()  # the peer takes one archive at a time
@@ -37,22 +45,24 @@ class TaskFiles(Bundle):
         """The bytes of the zip file so far."""
         return self._file.tell()
 
-    def inline(self) -> str:
-        """Finish the bundle, and return a field that has its bytes."""
+    def finished(self) -> IO[bytes]:
+        """Finish the bundle, and return its zip file."""
         self.close()
         self._file.seek(0)
-        return base64.b64encode(self._file.read()).decode()
+        return self._file
+
+    def inline(self) -> str:
+        """Finish the bundle, and return a field that has its bytes."""
+        return base64.b64encode(self.finished().read()).decode()
 
     def send(self, session: _session.Session | None = None) -> str:
         """Finish the bundle, add it to the job as an archive, and return a field that names it."""
         self.comment = MARK
-        self.close()
-        return _send(self._file, session or _session.current())
+        return _send(self.finished(), session or _session.current())
 
 
 def _send(file: IO[bytes], session: _session.Session) -> str:
     digest = hashlib.sha256()
-    file.seek(0)
     while data := file.read(_PART_BYTES):
         digest.update(data)
     key = session.job, digest.digest()
@@ -68,14 +78,44 @@ def _send_parts(file: IO[bytes], size: int, session: _session.Session) -> str:
     file.seek(0)
     name = ""
     for offset in range(0, size, _PART_BYTES):
-        part = {1: offset, 2: file.read(_PART_BYTES), 3: offset + _PART_BYTES >= size}
+        part = {_OFFSET: offset, _DATA: file.read(_PART_BYTES), _LAST: offset + _PART_BYTES >= size}
         try:
             name = session.query("archive", fields={_QUERY_FIELD: part})
         except RayError as error:
             raise ValueError(
-                f"the peer did not take the {size:,} bytes of files of a runtime_env (one before 0.5.0 cannot): {error}"
+                f"the peer did not take the {size:,} bytes of files for tasks (one before 0.5.0 cannot): {error}"
             ) from error
     return name
+
+
+def all_peers_take_archives() -> bool:
+    """Say whether no living peer is of 0.4.0, and this process's own peer is not either."""
+    session = _session.current()
+    try:
+        with _lock:
+            session.query("archive", fields={_QUERY_FIELD: {}})  # an empty first part: a client is in no list
+    except RayError:
+        return False
+    peers = session.query("nodes", limit=10_000)[_ROWS] or ()
+    return not any(peer[_ALIVE] and peer[_VERSION].startswith("0.4.") for peer in peers)
+
+
+def receive(name: str, scratch: str) -> Iterator[tuple[str, tuple[bytes, int]]]:
+    """Yield the `contents` of the archive with that CID, through a temporary file in the folder `scratch`."""
+    with tempfile.TemporaryFile(dir=scratch) as file:
+        part: dict[int, bytes] = {}
+        while not part.get(_LAST):
+            part = _session.current().query("archive", name, fields={_QUERY_FIELD: {_OFFSET: file.tell()}})
+            file.write(part.get(_DATA, b""))
+        yield from contents(file)
+
+
+def contents(file: IO[bytes]) -> Iterator[tuple[str, tuple[bytes, int]]]:
+    """Yield the name of each file in a bundle, with its content and mode."""
+    with zipfile.ZipFile(file) as bundle:
+        for info in bundle.infolist():
+            name = info.filename if info.flag_bits & UTF8_FLAG else os.fsdecode(info.filename.encode("cp437"))
+            yield name, (bundle.read(info), info.external_attr >> 16 & 0o777)
 
 
 def named_in(fields: Iterable[str]) -> list[str]:

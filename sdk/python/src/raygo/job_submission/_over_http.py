@@ -101,7 +101,7 @@ class JobsOverHTTP:
             with open(path, "rb") as wheel:
                 return self._put(wheel, ".whl")
         with tempfile.TemporaryFile() as file:
-            with _bundle.Package(file, _archives.MAX_BYTES, "leave some out with 'excludes'") as package:
+            with _bundle.Package(file) as package:
                 package.add_named({field: name if field == "working_dir" else [name], "excludes": excludes})
             return self._put(file, ".zip")
 
