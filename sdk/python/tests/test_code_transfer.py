@@ -137,7 +137,10 @@ def test_large_files_of_a_detached_actor_outlast_the_peers_that_used_them(tmp_pa
         assert int(others[0].drive(tmp_path / "two", ask).stdout) == 20 << 20
 
 
-def test_a_restarted_actor_ignores_an_edit_and_finds_the_files_beside_its_module(home, tmp_path):
+@pytest.mark.parametrize(
+    ("address", "option"), [(None, "checkpoint=True"), (None, "max_restarts=1"), ("local", "max_restarts=1")]
+)
+def test_a_restarted_actor_ignores_an_edit_and_finds_the_files_beside_its_module(home, tmp_path, address, option):
     shop = """
         import pathlib
         class Shop:
@@ -145,11 +148,12 @@ def test_a_restarted_actor_ignores_an_edit_and_finds_the_files_beside_its_module
                 return "old", pathlib.Path(__file__).with_name("sign").read_text()
     """
     write(tmp_path, {"shop.py": shop, "sign": "open"})
-    script = """
+    script = f"""
         import pathlib, shop
+        raygo.init({address!r})
         from raygo.util.scheduling_strategies import NodeAffinitySchedulingStrategy as At
         here = At(raygo.get_runtime_context().get_node_id(), soft=False)
-        actor = raygo.remote(checkpoint=True, num_cpus=0, scheduling_strategy=here)(shop.Shop).remote()
+        actor = raygo.remote({option}, max_task_retries=1, num_cpus=0, scheduling_strategy=here)(shop.Shop).remote()
         raygo.get(actor.look.remote())
         file = pathlib.Path(shop.__file__)
         file.write_text(file.read_text().replace("old", "edited"))

@@ -104,6 +104,18 @@ def set_up(start: Mapping[str, Any]) -> None:
     sys.meta_path.append(_LastResort())
 
 
+def begin_actor(actor: bytes) -> None:
+    """Have a restartable actor with that ID copy the modules that it imports, if the bundle has none."""
+    if _unedited.VARIABLE in os.environ and _state.at_driver and not _state.origins:
+        folder = os.path.join(_scratch(), ".raygo-code", actor.hex())
+        sys.meta_path.insert(sys.meta_path.index(PathFinder), _unedited.Copier(folder))
+
+
+def _scratch() -> str:
+    """Return the job's temporary folder, whatever the runtime_env has made of $TMPDIR."""
+    return os.path.normpath(f"{_state.own}/../../tmp")
+
+
 def layers_of(start: Mapping[str, Any]) -> list[str]:
     """Return the folders of the packages that a peer has installed for a worker. A peer of 0.3.0 has at most one."""
     return list(start.get("layers") or filter(None, [start["packages"]]))
@@ -157,7 +169,7 @@ def _unpack(archive: str) -> None:
 
     from raygo._env import _task_files
 
-    scratch = os.path.normpath(f"{_state.own}/../../tmp")
+    scratch = _scratch()
     os.makedirs(scratch, exist_ok=True)  # a replay has none
     with open(f"{scratch}/.{archive}.unpacked", "ab") as done:
         fcntl.flock(done, fcntl.LOCK_EX)

@@ -16,6 +16,7 @@ from typing import Any
 
 from raygo._calls import _trace
 from raygo._calls._results import LAZY, replying, results_of
+from raygo._env import _imports
 from raygo._objects import _errors, _pieces, _store, _values
 from raygo._objects._attempt import Attempt, Definition, Function
 from raygo._objects._refs import ObjectRef
@@ -257,6 +258,8 @@ class Task(Attempt):
         if cls.signature == _wire.CODE_IN_ARGUMENT and given[2] in functions.redefined:
             return functions.redefined[given[2]][0]
         modules = len(sys.modules)
+        if cls.constructs:
+            _imports.begin_actor(self.id)
         try:
             if cls.go:
                 function = Function(cls.go.function, (), False)
