@@ -91,6 +91,8 @@ type lasting struct {
 	// beganJob says that this process created a detached job, and did not attach to an existing
 	// one.
 	beganJob bool
+	// madeDetachedActor says that the program may be needed after this process has ended.
+	madeDetachedActor atomic.Bool
 }
 
 // ballastSize is the size of an unused allocation that makes garbage collections rarer. It is never

@@ -95,6 +95,9 @@ func (s *attachment) define(key string, def *ipc.Class) (cl *class, isNew bool) 
 		}
 	}
 	cl = &class{s: s, id: t.newNumber(), def: def, key: key}
+	if def.Options.Actor != nil && def.Options.Actor.KeepAlive {
+		s.madeDetachedActor.Store(true)
+	}
 	cl.users.Store(2) // the table and the caller
 	t.byKey[key], t.byAge = cl, append(t.byAge, cl)
 	_, _ = s.out.append(ipc.AppendNumbered(nil, ipc.TypeClass, cl.id, def)) // if this fails, so does the call

@@ -62,6 +62,7 @@ func (s *Session) Err() error { return context.Cause(s.ctx) }
 // In a detached job it first waits until the job's log has all that the session has submitted, and
 // two peers have the program and the large values on their disks. If the log takes over ten seconds, the
 // copies make no progress, or the peer dies meanwhile, it closes the session and returns an error.
+// A client that has made a detached actor waits in the same way until a peer has its program.
 func (s *Session) Close() error { return s.end(&ipc.Goodbye{State: ipc.JobFinished}) }
 
 // end is Close, and says how the job ended.
@@ -72,6 +73,8 @@ func (s *Session) end(g *ipc.Goodbye) (err error) {
 		a := s.now.Load().s
 		if a.welcome.Detached && !s.jobEnded.Load() {
 			err = a.confirm(g.State == ipc.JobStopped)
+		} else if g.State != ipc.JobStopped && a.madeDetachedActor.Load() && a.failure() == nil {
+			err = a.awaitSafety(false)
 		}
 		a.noteFiles(s.JobID())
 		a.end(g)

@@ -16,7 +16,8 @@ import (
 )
 
 // A driver may leave a detached job once the job's log, its program and the objects that it cannot
-// compute again are at two peers that stay, or at the only one.
+// compute again are at two peers that stay, or at the only one. The driver of any other job asks only if it
+// has made a detached actor. It waits only at a client, which stops with it, until its code has been uploaded.
 
 const (
 	// safeWait is how long one question of a driver waits for the job to become safe.
@@ -45,13 +46,17 @@ type Progress struct {
 // AwaitSafety waits a moment for the job of a process to be safe. It fails if there has been no progress
 // for too long.
 func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID, l *Progress) (*ipc.Safety, error) {
-	if j == nil || !j.Detached {
+	if j == nil {
 		return &ipc.Safety{Safe: true}, nil
 	}
 	var a *wire.SafeAnswer
 	until := time.Now().Add(safeWait)
 	for pause := safePoll; ; pause = backoff.Next(pause, safePoll, safePollMax) {
-		a = k.safety(ctx, j, proc)
+		if j.Detached {
+			a = k.safety(ctx, j, proc)
+		} else {
+			a = k.uploadSafety(ctx, j)
+		}
 		if a.Lacks == "" {
 			return &ipc.Safety{Safe: true, Text: a.Problem}, nil
 		}
@@ -79,6 +84,31 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 	}
 	return &ipc.Safety{Text: text}, nil
 }
+
+// uploadSafety says whether this client has the only copy of a job's code, while a peer could take it.
+func (k *Keeper) uploadSafety(ctx context.Context, j *jobs.Job) *wire.SafeAnswer {
+	if !k.Client {
+		return &wire.SafeAnswer{}
+	}
+	k.Loop.Lock()
+	l, _ := k.logOf(j.ID)
+	isOpen := j.IsOpen()
+	k.Loop.Unlock()
+	takers, hasTaker := l.Successors, l.CanMove
+	if owner := j.Owner(); owner != "" {
+		takers, hasTaker = []string{owner}, k.Mesh.IsLinked(owner)
+	}
+	if !isOpen || !hasTaker || k.withProgram(ctx, j, takers) > 0 {
+		return &wire.SafeAnswer{}
+	}
+	sent, _ := j.Uploaded()
+	return &wire.SafeAnswer{
+		Lacks: "the code of its detached actors is not yet uploaded", Uploaded: sent, Bytes: inFlight,
+	}
+}
+
+// inFlight is about how many bytes of an upload count as sent before they have arrived.
+const inFlight = 8 << 20
 
 // safety asks a job's owner which parts of what a process brought into the job still lack their copies.
 func (k *Keeper) safety(ctx context.Context, j *jobs.Job, proc raygo.ProcID) *wire.SafeAnswer {

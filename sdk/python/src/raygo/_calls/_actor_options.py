@@ -198,6 +198,7 @@ def encode(
     shared["max_retries"] = min(given.get("max_restarts", -1 if given.get("checkpoint") else 0), _MAX_COUNT)
     env = _runtime_env.of_class(given.get("runtime_env")) | _threads.of_class(cpus)
     is_detached = given.get("lifetime", session.actor_lifetime) == "detached"
+    session.made_detached_actor |= is_detached
     if shared["max_retries"]:  # an actor that never restarts can take a task's idle worker
         env[_unedited.VARIABLE] = "1"
     encoded = _options.encode(shared, 1 if "name" in given else 0, env, what)

@@ -140,6 +140,8 @@ class Driver(FutureSession):
             if self.detached and not self.error:
                 _leave.confirm(self)
                 unsafe = _leave.await_safety(self, hurried=self._goodbye(exiting)[1] == "STOPPED")
+            elif self.made_detached_actor and not self.error and self._goodbye(exiting)[1] != "STOPPED":
+                unsafe = _leave.await_safety(self, hurried=False)
             if not self.error:
                 _leave.note_files(self)
             if not self.error:

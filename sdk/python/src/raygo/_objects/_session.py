@@ -165,6 +165,7 @@ class Session(Connection, abc.ABC):
         self.namespace: str = welcome.get(19, "")
         # The lifetime of actors whose options give none.
         self.actor_lifetime = "non_detached"
+        self.made_detached_actor = False
         # The process number that this driver had in its first session of the job. It is 0 during that first session.
         self.first_process = 0
         self.actor: Resident | None = None  # if this process is one
