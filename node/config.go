@@ -125,6 +125,8 @@ type Config struct {
 	FilesDir string
 	// FilesDirTemporary says that neither FilesDir nor DataDir lasts. Files are then kept as those of a private peer.
 	FilesDirTemporary bool
+	// EphemeralDisk says that the machine's disks go with this peer. Other peers then keep their copies of its files.
+	EphemeralDisk bool
 	// KeepFiles is how long those files stay after their job. Default 30 days.
 	KeepFiles time.Duration
 	// JobLog says how the logs of detached jobs are stored: JobLogWrite (the default), JobLogSync or

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/libp2p/go-libp2p"
@@ -222,6 +224,8 @@ func (n *Node) openFiles() {
 		Simulated: c.Simulation != nil, Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Mesh: n.mesh,
 		Disk: n.disk, Registerer: n.registry, Logger: n.log,
 	}
+	inTemp := !c.FilesDirTemporary && filepath.Clean(c.FilesDir) == filepath.Clean(os.TempDir()) // by raygo up of 0.4.0
+	cfg.Ephemeral = c.EphemeralDisk || inTemp
 	if m := n.self.Membership; m != nil && !m.Loopback {
 		cfg.Cluster = m.ClusterID()
 	}

@@ -104,6 +104,8 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"`DIR` for the working directories of jobs and the files that they write (default the data directory)")
 	fs.BoolVar(&n.FilesDirTemporary, "files-dir-temporary", false,
 		"treat --files-dir and --data-dir as temporary, and keep a copy of jobs' files in ~/.local/share/raygo")
+	fs.BoolVar(&n.EphemeralDisk, "ephemeral-disk", false,
+		"the machine's disks are deleted with it, so other peers never delete their copies of its files early")
 	fs.DurationVar(&n.KeepFiles, "keep-files", n.KeepFiles, "how long to keep a job's files after the job ends")
 	fs.Var(oneOf{&n.JobLog, []string{node.JobLogWrite, node.JobLogSync, node.JobLogOff}}, "job-log",
 		"durability of job logs: write survives a crash of all peers, and sync also survives a power failure")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/jobdir"
+	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -57,7 +58,9 @@ func (s *Store) answerRoom(q *ipc.FolderAsk) *ipc.FolderAnswer {
 
 // releaseCopies deletes the extra copies that are needless or in the way, until ctx ends.
 func (s *Store) releaseCopies(ctx context.Context) {
+	var asked map[string]bool
 	for beat.Sleep(ctx, releaseEvery) && !s.IsLeaving() {
+		asked = s.findOriginals(ctx, asked)
 		extra, room := s.extraCopies()
 		if len(extra) == 0 {
 			continue
@@ -77,6 +80,37 @@ func (s *Store) releaseCopies(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// findOriginals asks new peers whether they have the originals of copies whose peer has left. A machine of raygo up or
+// ray start comes back with its files, but as another peer. It returns the linked peers that have been asked.
+func (s *Store) findOriginals(ctx context.Context, before map[string]bool) (asked map[string]bool) {
+	isOrphan := func(e entry) bool { return e.IsCopy() && e.Written.Peer != s.Self && !s.Mesh.IsLinked(e.Written.Peer) }
+	if !slices.ContainsFunc(s.entries(""), isOrphan) {
+		return nil
+	}
+	asked = map[string]bool{}
+	var fresh []string
+	for _, p := range s.peers() {
+		asked[p.Peer] = true
+		if !before[p.Peer] {
+			fresh = append(fresh, p.Peer)
+		}
+	}
+	question := ipc.Marshal(&ipc.FolderAsk{Op: ipc.FolderFind})
+	s.Mesh.AskEach(ctx, fresh, wire.OpFolders, question, findWait, func(peer string, body []byte) error {
+		var a ipc.FolderAnswer
+		err := ipc.Unmarshal(body, &a)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for _, f := range a.Folders {
+			if e := s.copies[f.ID]; e != nil && !f.IsCopy() && e.Written.Peer != s.Self {
+				e.Written.Peer = peer
+			}
+		}
+		return err
+	})
+	return asked
 }
 
 // release deletes a copy if its original is safe. The only backup of a submitted job must also be in the way.
@@ -129,8 +163,11 @@ func (s *Store) answerRelease(ctx context.Context, theirs *ipc.JobFolder) (*ipc.
 	}
 	s.mu.Unlock()
 	f, ok := s.folder(theirs.ID)
-	lasts := ok && s.outlastsPeer() && s.forCopies.Holds(&f) && !s.Transient && !s.isDraining() && !s.IsLeaving()
-	if !lasts || f.Open || f.Lacks > 0 || f.AsOf < theirs.AsOf {
+	staysInReach := !s.Private && !s.Transient && !s.isDraining() && !s.IsLeaving()
+	lasts := ok && s.LastingDir != "" && !s.Ephemeral && s.forCopies.Holds(&f)
+	// Two peers on one machine share a shelf, so the asker's copy may be the very one that this peer keeps.
+	isTheirs := f.Held.Host == theirs.Held.Host && f.Held.Dir == theirs.Held.Dir
+	if !staysInReach || !lasts || isTheirs || f.Open || f.Lacks > 0 || f.AsOf < theirs.AsOf {
 		return nil, errors.New("the original may not last")
 	}
 	entries, err := jobdir.Source(f.Answer).List(ctx)

@@ -58,6 +58,7 @@ type Config struct {
 
 	Private   bool // the peer serves one program, and nothing of earlier ones
 	Transient bool // its machine is the user's own, and keeps its disk when it leaves
+	Ephemeral bool // its files may be deleted once it has left
 	Simulated bool
 
 	Loop       *loop.Loop

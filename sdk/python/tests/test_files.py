@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
@@ -223,3 +224,39 @@ def test_the_copies_of_a_drain_go_when_its_peer_is_back_with_the_originals(tmp_p
         cluster.callback(Peer(restarts.home, [f"--bootstrap={stays.ready['addrs'][0]}"]).kill)
         until(lambda: not whole.exists())
         assert damaged.exists()  # the older copy was considered first
+
+
+def write_at(peer, host, folder):
+    """Runs a job that writes a large file at a host, and names it after the host."""
+    command = f"head -c 12000000 /dev/zero >{host}"
+    job = submit(peer, folder, f"--label-selector=host={host}", "--", "sh", "-c", command)
+    output_of(peer, job)
+    until(lambda: sum(not row["open"] and not row["lacks"] for row in folders(peer, job)) == 2)
+    return job
+
+
+@pytest.mark.long
+@pytest.mark.linux("tmpfs")
+def test_a_full_disk_gives_up_only_the_copies_whose_originals_last(tmp_path):
+    with Cluster() as cluster:
+        disk = cluster.shared
+        if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=100m", "none", disk]).returncode:
+            pytest.skip("a small disk needs root")
+        cluster.callback(run, "umount", "--lazy", disk)
+        run("raygo", "cluster", "create", cluster.dir / "key")
+        key = f"--cluster-key={cluster.dir}/key"
+        as_ray_start = [key, f"--files-dir={cluster.dir}/TMPDIR", "--files-dir-temporary"]
+        small = cluster.add(key, f"--files-dir={disk}", cpus=0)
+        cluster.add(key, "--labels=host=rented", "--ephemeral-disk")
+        first = cluster.add(*as_ray_start, "--labels=host=lasting")
+        write_at(small, "rented", tmp_path)
+        job = write_at(small, "lasting", tmp_path)
+        first.stop()
+        cluster.add(*as_ray_start)  # the same machine, as another peer
+        rented, lasting = (next(disk.rglob(name)) for name in ("rented", "lasting"))
+
+        (disk / "new work").write_bytes(bytes(70 << 20))
+        until(lambda: not lasting.exists())
+        assert rented.exists()  # the older copy was considered first
+        small.raygo("fetch", job, "-o", tmp_path / "got")
+        assert (tmp_path / "got/lasting").stat().st_size == 12_000_000

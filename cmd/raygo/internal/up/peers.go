@@ -78,6 +78,9 @@ func (s *State) script(name string, kept bool, token string) string {
 	if s.Config.hasPeerFlag("--files-dir") {
 		variables += " RAYGO_FILES_DIR=." // The flag overrides it, and the script does not call it temporary.
 	}
+	if s.Config.Add != "" { // Such a machine is deleted in the end, unlike a host of SSH or Slurm.
+		variables += " RAYGO_EPHEMERAL_DISK=true"
+	}
 	return "export " + variables + "\n" +
 		fmt.Sprintf(machineScript, strings.Join(otherCluster, " "), name, token, strings.Join(flags, " "))
 }

@@ -319,6 +319,8 @@ class _Peer:
             fcntl.flock(lock, fcntl.LOCK_EX)  # of several that start at once, one gets the default socket
             if not os.environ.get("RAYGO_FILES_DIR"):  # the files of jobs must outlast the data directory
                 settings += [f"--files-dir={self.folder.parent}", "--files-dir-temporary"]
+                if "KUBERNETES_SERVICE_HOST" in os.environ:  # a pod's home is deleted with it
+                    settings.append("--ephemeral-disk")
             settings += [f"--data-dir={self.folder}", f"--listen={self._listen_at(default_ip, port)}", *self._offer()]
             taken = _peer.dial_own(_peer.default_address())
             if taken:
