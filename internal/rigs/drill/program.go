@@ -31,6 +31,8 @@ type Program struct {
 	// Retries is how often its actors may restart and their calls be retried. It also limits the
 	// restarts of the program itself, if that is submitted.
 	Retries int
+	// Archive is the CID of an archive that only one server has at first, if the program uses archives.
+	Archive string
 }
 
 // Run runs the program, in a driver or as a submitted script.

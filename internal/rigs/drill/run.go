@@ -196,6 +196,7 @@ func (d Drill) begin(t *testing.T, c Cluster, pace time.Duration) *run {
 		r.program.Retries = 5
 	}
 	r.shareDialers()
+	r.uploadArchive()
 	for _, name := range d.Uses {
 		if uses[name].otherJob {
 			r.leaveActor(uses[name])

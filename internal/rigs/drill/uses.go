@@ -50,6 +50,7 @@ var uses = map[string]use{
 	"medium":         {begin: useMediumValues},
 	"medium-results": {begin: useMediumResults},
 	"files":          {begin: useFiles},
+	"archives":       {begin: useArchive},
 	"shuffle":        {begin: useShuffle},
 	"graph":          {begin: useGraph},
 	"sick-host":      {begin: useSickHost},
