@@ -1,4 +1,4 @@
-// Package simdisk is a disk for tests: it fills up, and it loses unsynced writes with its power. The files
+// Package simdisk is a disk for tests: it fills up, hangs, and loses unsynced writes with its power. The files
 // are real. Only their contents are at risk, not their names.
 package simdisk
 
@@ -20,6 +20,8 @@ type Disk struct {
 	writeErr, syncErr error
 	boots             int
 	unsynced          []file
+	// resumed is closed when the last hang ends. It is nil before the first.
+	resumed chan struct{}
 }
 
 // file is a file as it was before its first write that is not synced.
@@ -40,6 +42,24 @@ func (d *Disk) Fail(writes, syncs error) {
 func (d *Disk) Fill() (makeRoom func()) {
 	d.Fail(syscall.ENOSPC, nil)
 	return func() { d.Fail(nil, nil) }
+}
+
+// Hang blocks writes and syncs, until the result is called.
+func (d *Disk) Hang() (resume func()) {
+	resumed := make(chan struct{})
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.resumed = resumed
+	return sync.OnceFunc(func() { close(resumed) })
+}
+
+func (d *Disk) awaitResume() {
+	d.mu.Lock()
+	resumed := d.resumed
+	d.mu.Unlock()
+	if resumed != nil {
+		<-resumed
+	}
 }
 
 // CutPower calls stop, which must end all writers. Of each file's unsynced bytes, only a share stays.
@@ -70,6 +90,7 @@ type writer struct {
 }
 
 func (w writer) Write(b []byte) (int, error) {
+	w.awaitResume()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	info, err := w.f.Stat()
@@ -88,6 +109,7 @@ func (w writer) Write(b []byte) (int, error) {
 
 // Sync makes a file outlive CutPower.
 func (d *Disk) Sync(f *os.File) error {
+	d.awaitResume()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	info, err := f.Stat()

@@ -26,10 +26,8 @@ func (m *Meter) Now() *ipc.MachineUse {
 	if err == nil {
 		u.Memory, u.MemoryTotal = total-available, total
 	}
-	disk, err := machine.DiskUsage(m.disk)
-	if err == nil {
-		u.Disk, u.DiskTotal = disk.Total-disk.Free, disk.Total
-	}
+	space := m.space.Get()
+	u.Disk, u.DiskTotal = space.Total-space.Free, space.Total
 	u.OwnMemory, err = machine.PrivateMemory()
 	if err != nil {
 		m.log.Debug("read what this peer uses", "err", err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -43,9 +44,10 @@ type point struct {
 
 // Meter measures one machine. It is safe for concurrent use.
 type Meter struct {
-	disk string // a path on the disk that objects are written to
-	log  *slog.Logger
-	smi  string // path of nvidia-smi; "" for none
+	// space is that of the disk that objects are written to.
+	space *disk.Reading[machine.Disk]
+	log   *slog.Logger
+	smi   string // path of nvidia-smi; "" for none
 
 	mu     sync.Mutex       // guards all below
 	points []point          // oldest first
@@ -54,8 +56,11 @@ type Meter struct {
 }
 
 // New returns a Meter of this machine and of the disk that has the given path.
-func New(disk string, gpus bool, log *slog.Logger) *Meter {
-	m := &Meter{disk: disk, log: log}
+func New(path string, gpus bool, log *slog.Logger) *Meter {
+	m := &Meter{log: log, space: disk.NewReading(func() machine.Disk {
+		space, _ := machine.DiskUsage(path) // Zero stands for unknown.
+		return space
+	})}
 	if gpus {
 		m.smi, _ = exec.LookPath("nvidia-smi") // without it, GPUs are not measured
 	}

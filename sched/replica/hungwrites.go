@@ -8,6 +8,7 @@ import (
 
 // A leader whose disk hangs still answers pings, so its followers would wait for it for ever. It therefore
 // asks one of them to start an election. That is always safe in raft, and needs no write of its own.
+// A follower treats a hung write as a failing one, so a spare peer takes its place (failedwrites.go).
 const (
 	// A write counts as hung after hungChecks checks, hangCheckEvery apart. A failing write is reported
 	// sooner than that. Checks are counted so that a frozen process does not blame its disk.
@@ -22,7 +23,8 @@ type hang struct {
 
 // watchWrite is called while a record is being stored.
 func (l *Log) watchWrite() {
-	if l.err != nil || l.term == 0 || l.writeFails {
+	hasReturnedError := l.writeFails && l.hang.checks <= hungChecks
+	if l.err != nil || hasReturnedError {
 		l.hang = hang{}
 		return
 	}
@@ -33,6 +35,14 @@ func (l *Log) watchWrite() {
 	if l.hang.checks <= hungChecks {
 		return
 	}
+	l.WriteFails()
+	if l.term != 0 {
+		l.askForElection()
+	}
+}
+
+// askForElection picks the follower with the longest log, if the followers are a majority by themselves.
+func (l *Log) askForElection() {
 	status := l.node.Status()
 	var successor uint64
 	healthy := 0

@@ -129,7 +129,7 @@ type Log struct {
 	written bool
 	// writeFails says that storing it has failed for some time.
 	writeFails bool
-	// hang times a leader's write that neither ends nor fails.
+	// hang times a write that neither ends nor fails.
 	hang hang
 
 	// mayLackEntries says that the log may have lost entries that it had acknowledged. That

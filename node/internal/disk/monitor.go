@@ -64,16 +64,20 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Monitor knows which writes of a peer fail. It is safe for concurrent use. Note and Retry do not block,
+// Monitor knows which writes of a peer fail or hang. It is safe for concurrent use. Note and Retry do not block,
 // and do nothing for a nil Monitor.
 type Monitor struct {
 	cfg Config
 	// wake tells Run that a failure has begun.
 	wake chan struct{}
+	// aside lists the damaged files that were set aside.
+	aside *Reading[[]string]
 
 	mu      sync.Mutex // guards all below
 	failing map[Subject]*failure
 	total   int // failed writes so far
+	// calls has at most one entry for each goroutine that uses Watch.
+	calls map[*call]struct{}
 }
 
 // failure is a series of failed writes of one subject.
@@ -96,7 +100,10 @@ type failure struct {
 
 // NewMonitor makes the Monitor of a peer whose writes all work.
 func NewMonitor(cfg Config) *Monitor {
-	return &Monitor{cfg: cfg, wake: make(chan struct{}, 1), failing: map[Subject]*failure{}}
+	return &Monitor{
+		cfg: cfg, wake: make(chan struct{}, 1), failing: map[Subject]*failure{}, calls: map[*call]struct{}{},
+		aside: NewReading(func() []string { return findAside(cfg.Path) }),
+	}
 }
 
 // Note takes the outcome of a write that its writer repeats by itself. A nil error ends the subject's failure.
@@ -144,6 +151,9 @@ func (m *Monitor) note(s Subject, err error, again func() error) {
 
 // Run repeats writes and warns programs until ctx ends. Then each write gets a last try.
 func (m *Monitor) Run(ctx context.Context) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { m.watchForHangs(ctx) })
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
@@ -235,9 +245,9 @@ func (m *Monitor) describe(s Subject, err error) string {
 
 // Warnings says which writes fail, and which files were set aside.
 func (m *Monitor) Warnings() (all []string) {
-	if aside := findAside(m.cfg.Path); len(aside) > 0 {
-		all = append(all, fmt.Sprintf("has set damaged files aside, such as %s (%d in all): check the disk, and "+
-			"delete the files once you are sure that no data is missing", aside[0], len(aside)))
+	if aside := m.aside.Get(); len(aside) > 0 {
+		all = append(all, fmt.Sprintf("has set damaged files aside, such as %s (%d in all): check the disk, "+
+			"and remove them when you miss nothing", aside[0], len(aside)))
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

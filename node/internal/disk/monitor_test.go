@@ -48,3 +48,22 @@ func TestAFailedWriteIsRepeatedAndToldUntilItWorks(t *testing.T) {
 		after(time.Hour, 4, 0)
 	})
 }
+
+func TestAHungReadGivesTheLastValue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		values := make(chan int, 1)
+		r := NewReading(func() int { return <-values })
+		values <- 1
+		for range 3 {
+			if got := r.Get(); got != 1 {
+				t.Errorf("got %d, want 1", got)
+			}
+		}
+		values <- 2 // ends the one read that hangs
+		synctest.Wait()
+		values <- 3
+		if got := r.Get(); got != 3 {
+			t.Errorf("got %d after the hang, want 3", got)
+		}
+	})
+}

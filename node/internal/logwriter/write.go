@@ -66,6 +66,7 @@ func (s *Store) Run(ctx context.Context) error {
 
 // settle syncs the logs that have had no write for idle, and reports whether unsynced ones are left.
 func (s *Store) settle(idle time.Duration) bool {
+	defer s.Disk.Watch()()
 	more, err := s.dir.Settle(idle)
 	s.Disk.Note(syncs, err)
 	return more
@@ -111,6 +112,7 @@ func (s *Store) store(e *msg.WriteLog) (stored bool) {
 }
 
 func (s *Store) write(e *msg.WriteLog) (err error) {
+	defer s.Disk.Watch()()
 	switch refusal := s.refused[e.Job]; {
 	case refusal != nil && e.Record == nil:
 		return nil

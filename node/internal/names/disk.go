@@ -150,6 +150,7 @@ func (d *files) store(w *msg.DirectoryWrite) (stored bool) {
 
 // write appends a record to the log, or replaces the log or the charter. A write with neither removes the log.
 func (d *files) write(w *msg.DirectoryWrite) (err error) {
+	defer d.monitor.Watch()()
 	isAppend := w.Record != nil && w.Record.Snapshot == nil
 	if d.dir == nil {
 		d.dir, _, err = joblog.OpenOn(d.device, d.path, true)

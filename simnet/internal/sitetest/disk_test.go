@@ -73,6 +73,37 @@ func TestAnswersWaitForFullDisksAndOutliveARestart(t *testing.T) {
 	})
 }
 
+func TestLeadersWhoseDiskHangsAreReplaced(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second", "third")
+		job := s.leaveSavedTally() // The first peer leads its log, and the directory.
+		resume := s.Peer("first").Disk.Hang()
+		defer resume()
+
+		ctx, _ := s.mustSession("second", inShop)
+		s.check(newTally.Options(raygo.Named("new"), s.onlyAt("second")).Remote(ctx).Err())
+		if _, _, count := s.callSavedTally("third"); count != 2 {
+			t.Errorf("the second call counts %d", count)
+		}
+		s.warns("third", "the disk hangs", "[first]")
+
+		s.peer("fourth")
+		s.Eventually("a spare peer has a copy of the log", time.Minute, func() bool {
+			_, err := os.Stat(s.logFile("fourth", job))
+			return err == nil
+		})
+
+		resume()
+		time.Sleep(10 * time.Second)
+		if left := s.warnings("third"); left != "" {
+			t.Errorf("with a working disk, the status warns: %s", left)
+		}
+		if _, _, count := s.callSavedTally("first"); count != 3 {
+			t.Errorf("the third call counts %d", count)
+		}
+	})
+}
+
 func TestASparePeerReplacesAFollowerWithAFullDisk(t *testing.T) {
 	runSite(t, hosts.Config{}, func(s *site) {
 		s.cluster("second", "third")

@@ -59,14 +59,24 @@ class Baseline:
             signal.signal(signal.SIGPIPE, signal.SIG_IGN)
         for stream in self._streams:
             stream.restore()
-        try:
-            os.chdir(self._directory)
-        except OSError:  # it was removed
-            pass
+        _return_to(self._directory)
         if "asyncio.events" in sys.modules:
             _forget_closed_loop()
         if long:
             self.earlier = _platform.now()
+
+
+def _return_to(directory: bytes) -> None:
+    """Change the working directory only if it differs: on a hung file system `chdir` hangs, and `getcwd` does not."""
+    try:
+        if os.getcwdb() == directory:
+            return
+    except OSError:  # the present one was removed
+        pass
+    try:
+        os.chdir(directory)
+    except OSError:  # it was removed
+        pass
 
 
 def _forget_closed_loop() -> None:
