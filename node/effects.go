@@ -116,6 +116,6 @@ func (n *Node) carryRare(e msg.Effect) {
 // tellUser tells the core whose job has come here, so that it counts for that user's share.
 func (n *Node) tellUser(id raygo.JobID) {
 	if j := n.jobs.Get(id); j != nil {
-		n.loop.Later(&msg.JobBelongs{Job: j.ID, User: j.User(), FormerUser: j.FormerUser})
+		n.loop.Later(j.Belongs())
 	}
 }

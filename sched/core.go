@@ -257,6 +257,7 @@ func (c *Core) routeNews(ev msg.Event) {
 	case *msg.JobBelongs:
 		if j := c.liveJob(e.Job); j != nil {
 			j.run.SetUser(e.User, e.FormerUser)
+			j.run.SetPriority(e.Priority)
 		}
 	case *msg.GroupSeen:
 		if o := c.ownerOf(e.Job); o != nil {

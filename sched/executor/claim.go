@@ -141,7 +141,7 @@ func (c *claim) leavesToRanking(cl *Class) bool {
 	needsMore := needs.gpu > takes.gpu ||
 		slices.ContainsFunc(needs.amounts, func(a amount) bool { return a.q > takes.of(a.index) })
 	hasWaitedLong := cl.x.step.Now.Sub(c.since) >= unfairAfter+backfillFactor*c.longest
-	return !needsMore && !hasWaitedLong && cl.job.share.HoldsLess(&c.class.job.share)
+	return !needsMore && !hasWaitedLong && cl.job.share.GoesBefore(&c.class.job.share)
 }
 
 // backfills reports whether the claim will still be waiting when a task of cl has ended. It will if

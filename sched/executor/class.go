@@ -132,7 +132,7 @@ func (j *Job) Define(spec *msg.ClassOf) *Class {
 	if m := cl.opts.Group; m != nil {
 		cl.joinGroup(m)
 	}
-	cl.entry = rank.NewEntry(guest{cl}, &j.share, &cl.opts)
+	cl.entry = rank.Entry{Demand: guest{cl}, Share: &j.share, Priority: cl.opts.Priority}
 	cl.family = msg.WithoutNumbers(cl.function)
 	first, all := msg.Selectors(&cl.opts.Strategy)
 	cl.refusal, _ = cl.Refuses(first)

@@ -204,3 +204,6 @@ func (j *Job) sorted() []*attempt {
 func (j *Job) hint(format string, args ...any) {
 	j.x.step.Emit(&msg.Warn{Job: j.id, Hint: true, Text: fmt.Sprintf(format, args...)})
 }
+
+// SetPriority ranks the job's program, tasks and actors against those of its user's other jobs.
+func (j *Job) SetPriority(priority int) { j.x.ranking.SetPriority(&j.share, priority) }

@@ -71,6 +71,9 @@ type JobBelongs struct {
 	// FormerUser is the user that the same submitter counted as in 0.2.0, or "" if that is
 	// User too. The job may use that user's groups too.
 	FormerUser string
+
+	// Priority ranks the job among those of its user. The higher goes first.
+	Priority int
 }
 
 func (*GroupsEnded) effect() {}

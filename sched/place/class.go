@@ -221,7 +221,7 @@ func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, own
 		id: spec.Class, job: spec.Job, function: spec.Function, opts: spec.Options,
 	}
 	share, uses := home.Share()
-	cl.entry = rank.NewEntry(cl, share, &cl.opts)
+	cl.entry = rank.Entry{Demand: cl, Share: share, Priority: cl.opts.Priority}
 	cl.size, cl.uses = rank.Size(&cl.opts), uses
 	cl.selector, cl.others = msg.Selectors(&cl.opts.Strategy)
 	cl.selects = cl.opts.Strategy.Kind == raygo.StrategyLabels

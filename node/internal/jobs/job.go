@@ -224,7 +224,7 @@ func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
 		Job: j.ID, Driver: proc, Detached: j.Detached, Expire: max(expire, 0),
 		Info: wire.Encoded(&j.JobInfo), Platforms: j.Platforms,
 	})
-	t.Loop.Step(&msg.JobBelongs{Job: j.ID, User: j.User(), FormerUser: j.FormerUser})
+	t.Loop.Step(j.Belongs())
 }
 
 // Join adds a driver to a job that runs, without taking it for the job's program. The loop is held.

@@ -9,11 +9,19 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
+// Belongs returns the event that tells the core how to rank the job: by its user, and by its priority.
+func (j *Job) Belongs() *msg.JobBelongs {
+	e := &msg.JobBelongs{Job: j.ID, User: j.User(), FormerUser: j.FormerUser}
+	if j.Script != nil {
+		e.Priority = j.Script.Priority
+	}
+	return e
+}
+
 // PlaceScript gives the class of a script the resources and the peers that it was submitted for. Both are
 // ordinary options, so any later owner and the scaler obey them. The loop is held.
 func (t *Table) PlaceScript(s *ipc.Script, o *raygo.Options) {
 	o.CPU, o.GPU, o.Memory, o.Custom = max(o.CPU, s.CPU), max(o.GPU, s.GPU), max(o.Memory, s.Memory), s.Custom
-	o.Priority = s.Priority
 	if o.Strategy.Kind == raygo.StrategyDefault {
 		selector := scriptSelector(s, t.Self.ID, t.Remotes.Peers())
 		o.Strategy = raygo.Strategy{Kind: raygo.StrategyLabels, Selector: selector}

@@ -3,7 +3,7 @@
 // other owners. One rule orders them, and it does not ask who the owner is:
 //
 //  1. The user who holds the least of this machine, by the resource of which each holds most (share.go).
-//  2. Within a user, the queued job of the higher priority, then the job that holds the least, then the
+//  2. Within a user, the job with the higher priority, then the job that holds the least, then the
 //     one that was served longest ago.
 //  3. Within a job, the higher priority, then the deeper task. Children run before new parents, so the
 //     number of blocked workers grows with the depth of a program and not with its width.
@@ -20,7 +20,6 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -40,6 +39,9 @@ type Share struct {
 	// Slots counts the job's reservations here, without those whose CPU is lent. The executor keeps
 	// it up to date.
 	Slots int
+
+	// priority ranks the job among those of its user.
+	priority int
 
 	// held is what those reservations and the job's bundles hold. It counts for user too, which may be nil.
 	held Portion
@@ -84,9 +86,6 @@ type Entry struct {
 	Share    *Share
 	Priority int
 
-	// JobPriority ranks the program of a submitted job among the jobs of its user. It is 0 for other classes.
-	JobPriority int
-
 	need Need
 
 	// served is the queue's clock when the entry last had a turn, or first wanted one.
@@ -104,20 +103,12 @@ type Entry struct {
 	heapIndex   int
 }
 
-// NewEntry makes the entry of a class.
-func NewEntry(d Demand, share *Share, o *raygo.Options) Entry {
-	if msg.IsScript(o) {
-		return Entry{Demand: d, Share: share, JobPriority: o.Priority}
-	}
-	return Entry{Demand: d, Share: share, Priority: o.Priority}
-}
-
 // Outranks reports whether an entry has a higher priority than another that it can be compared with.
 func (e *Entry) Outranks(other *Entry) bool {
 	if e.Share == other.Share {
 		return e.Priority > other.Priority
 	}
-	return e.Share.user == other.Share.user && e.JobPriority > other.JobPriority
+	return e.Share.user == other.Share.user && e.Share.priority > other.Share.priority
 }
 
 // Active reports whether the entry gets turns.
@@ -263,8 +254,8 @@ func compare(a, b *Entry) int {
 		return order
 	}
 	switch {
-	case a.JobPriority != b.JobPriority:
-		return cmp.Compare(b.JobPriority, a.JobPriority)
+	case a.Share.priority != b.Share.priority:
+		return cmp.Compare(b.Share.priority, a.Share.priority)
 	case a.Share != b.Share && a.Share.held.dominant() != b.Share.held.dominant():
 		return cmp.Compare(a.Share.held.dominant(), b.Share.held.dominant())
 	case a.Share.Slots != b.Share.Slots:
@@ -311,6 +302,8 @@ func (q *Queue) Rival(e *Entry, uses uint64) Rival {
 		order := 0
 		if other.Share == e.Share {
 			order = cmp.Or(cmp.Compare(other.Priority, e.Priority), cmp.Compare(other.need.Depth, e.need.Depth))
+		} else if other.Share.user == e.Share.user {
+			order = cmp.Compare(other.Share.priority, e.Share.priority)
 		}
 		strongest = max(strongest, Equal+Rival(order))
 	}

@@ -52,6 +52,9 @@ func (q *Queue) SetUser(s *Share, name string) {
 	s.user.held.add(&s.held, 1)
 }
 
+// SetPriority ranks a job among those of its user. The higher goes first.
+func (q *Queue) SetPriority(s *Share, priority int) { s.priority, q.sorted = priority, false }
+
 // Forget takes a job that has gone away from its user.
 func (q *Queue) Forget(s *Share) {
 	u := s.user
@@ -88,7 +91,11 @@ func compareUsers(a, b *Share) int {
 	)
 }
 
-// HoldsLess reports whether a job is owed the next slot rather than another one.
-func (s *Share) HoldsLess(other *Share) bool {
-	return cmp.Or(compareUsers(s, other), cmp.Compare(s.held.dominant(), other.held.dominant())) < 0
+// GoesBefore reports whether a job is owed the next slot rather than another one.
+func (s *Share) GoesBefore(other *Share) bool {
+	return cmp.Or(
+		compareUsers(s, other),
+		cmp.Compare(other.priority, s.priority),
+		cmp.Compare(s.held.dominant(), other.held.dominant()),
+	) < 0
 }
