@@ -8,6 +8,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/place"
 )
 
 // JobView is a job's counts.
@@ -111,6 +112,9 @@ func (j *jobHere) demands() []executor.Demand {
 		d.Shape = Shape(&cl.spec.Options)
 		if cl.placed != nil {
 			d.Infeasible = cl.placed.Infeasible()
+			if cl.placed.AwaitsInputs() {
+				d.Waits = place.WaitsForInputs
+			}
 		}
 		all = append(all, d)
 	}

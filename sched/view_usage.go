@@ -4,6 +4,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/place"
 )
 
 // Uses calls f with each task, actor and bundle that has resources of this machine.
@@ -14,8 +15,11 @@ type Activity struct {
 	// Unfinished counts the job's tasks and calls, and Ended those that are over. A submitted program that has a
 	// place is not counted.
 	Unfinished, Ended int
-	// Working says that an executor has a task or call which is not known to be blocked.
+	// Working says that this peer has a task or call that is not blocked, or that inputs are being prefetched.
 	Working bool
+	// Elsewhere counts the tasks and calls at each other peer, which alone knows whether they are blocked. It is
+	// complete only if Working is false.
+	Elsewhere map[string]int
 	// Away says that another peer has a task, an actor or a bundle.
 	Away bool
 
@@ -30,6 +34,7 @@ func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
 		return a, false
 	}
 	s := j.own.State
+	a.Elsewhere = map[string]int{}
 	a.Unfinished, a.Ended = s.Load.Calls, s.Finished+s.Failed
 	for _, t := range s.Given() {
 		a.Away = a.Away || t.At != c.cfg.Self
@@ -37,9 +42,12 @@ func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
 			continue
 		}
 		v := j.own.View(t)
-		if cl := c.classes[v.Class]; cl != nil && msg.IsScript(&cl.spec.Options) {
+		switch cl := c.classes[v.Class]; {
+		case cl != nil && msg.IsScript(&cl.spec.Options):
 			a.Unfinished--
-		} else if v.State != raygo.RunningInGet {
+		case t.At != c.cfg.Self:
+			a.Elsewhere[t.At]++
+		case v.State != raygo.RunningInGet:
 			a.Working = true
 		}
 	}
@@ -47,6 +55,7 @@ func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
 		a.Away = a.Away || g.State() != msg.GroupRemoved
 	}
 	for _, d := range j.demands() {
+		a.Working = a.Working || d.Waits == place.WaitsForInputs
 		if d.Count > a.Queued.Count {
 			a.Queued = d
 		}

@@ -8,7 +8,7 @@
 // what programs poll for is asked only of those who know it (owners.go), or once for many askers (nodes.go).
 //
 // In the background it samples what jobs do (sample.go), collects those figures for the jobs that this peer owns
-// (accounts.go), and finds out why they wait (stalls.go).
+// (accounts.go), and finds out why they wait (stalls.go, holdings.go).
 //
 // Long scans release the loop every so often (scan.go), so a question never stalls scheduling.
 //

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -20,18 +21,20 @@ const (
 	// and asks again whenever the wait has grown by half, or by maxSurveyGap.
 	stallAfter   = time.Second
 	maxSurveyGap = 30 * time.Second
-	// maxSurveyed bounds the peers that are asked. In a larger cluster they are a sample.
-	maxSurveyed = 64
 
 	// Drivers are told of a wait that has lasted for warnAfter, and at most once in warnGap.
 	warnAfter = 15 * time.Second
 	warnGap   = 10 * time.Minute
 )
 
-// stall is a time in which a job has work that lacks a place, and nothing that runs.
+// stall is a time in which a job has work that lacks a place, and nothing that is known to run.
 type stall struct {
 	since  time.Time
 	queued executor.Demand
+	// elsewhere counts the job's tasks at other peers. The job waits only if all of them are blocked.
+	elsewhere map[string]int
+	// lastWorked is when another peer last said that it works for the job, or zero.
+	lastWorked time.Time
 	// nextSurvey is when to ask who holds the resources.
 	nextSurvey time.Time
 	// wait is what lists show, or nil. It is replaced, but never changed.
@@ -44,12 +47,16 @@ func (w *watchedJob) noteStall(a *sched.Activity, now time.Time) {
 	switch {
 	case a.Working || a.Queued.Count == 0:
 		w.stall = nil
-	case w.stall == nil || a.Ended != w.ended || a.Queued.Function != w.stall.queued.Function:
-		w.stall = &stall{since: now, queued: a.Queued, nextSurvey: now.Add(stallAfter)}
+	case w.stall == nil || a.Ended != w.ended || a.Queued.Function != w.stall.queued.Function,
+		!maps.Equal(a.Elsewhere, w.stall.elsewhere):
+		w.stall = &stall{since: now, queued: a.Queued, elsewhere: a.Elsewhere, nextSurvey: now.Add(stallAfter)}
 	default:
 		w.stall.queued = a.Queued
 	}
 }
+
+// isCertain reports whether the job is known to have no task that runs.
+func (s *stall) isCertain() bool { return s.wait != nil || len(s.elsewhere) == 0 }
 
 // obstacle says why free resources would not end the stall, or is "". It leaves out what peers said when they refused,
 // since every member sees it.
@@ -62,7 +69,7 @@ func (s *stall) obstacle() string {
 }
 
 func (s *stall) explain(id raygo.JobID, survey *accounting.Survey) *ipc.JobWait {
-	wait := &ipc.JobWait{Since: s.since, Function: s.queued.Function, Needs: s.queued.Shape}
+	wait := &ipc.JobWait{Since: cmp.Or(s.lastWorked, s.since), Function: s.queued.Function, Needs: s.queued.Shape}
 	survey.Explain(id.String(), wait, s.obstacle())
 	return wait
 }
@@ -86,39 +93,59 @@ func (in *Inspector) waitOf(id raygo.JobID) *ipc.JobWait {
 
 // explainStalls finds out why jobs of this peer stand still, and tells their drivers.
 func (in *Inspector) explainStalls(ctx context.Context) {
-	due, needsSurvey := map[raygo.JobID]*stall{}, false
+	due := in.dueStalls()
+	if len(due) == 0 {
+		return
+	}
+	poll := in.newPoll()
+	waiting := poll.findWaiting(ctx, due)
+	survey := poll.survey()
+
 	in.state.Lock()
+	defer in.state.Unlock()
+	now := time.Now()
+	for id, before := range due {
+		w := in.watched[id]
+		s := w.stall
+		if s == nil || !s.since.Equal(before.since) {
+			continue
+		}
+		gap := min(max(now.Sub(s.since)/2, stallAfter), maxSurveyGap)
+		s.wait, s.nextSurvey = nil, now.Add(max(gap, poll.pause()))
+		if waiting[id] {
+			s.wait = s.explain(id, survey)
+			in.warnOfStall(id, w, now)
+		} else {
+			s.lastWorked = now
+		}
+	}
+}
+
+// dueStalls returns copies of the stalls to explain now. Those that were explained before come along
+// with any that is due, so that a long queue does not ask more often than one job.
+func (in *Inspector) dueStalls() map[raygo.JobID]*stall {
+	in.state.Lock()
+	defer in.state.Unlock()
+	due, explained := map[raygo.JobID]*stall{}, map[raygo.JobID]*stall{}
 	for id, w := range in.watched {
 		if owner, runs := in.state.Owner(id); !runs || owner != "" {
 			w.stall = nil
 		}
-		if w.stall != nil && !time.Now().Before(w.stall.nextSurvey) {
-			due[id], needsSurvey = w.stall, needsSurvey || w.stall.obstacle() == ""
+		switch s := w.stall; {
+		case s == nil:
+		case !time.Now().Before(s.nextSurvey):
+			due[id] = new(*s)
+		case s.wait != nil:
+			explained[id] = new(*s)
 		}
 	}
-	in.state.Unlock()
-	if len(due) == 0 {
-		return
-	}
-	survey := accounting.NewSurvey(nil, false)
-	if needsSurvey {
-		survey = in.survey(ctx)
-	}
-	in.state.Lock()
-	defer in.state.Unlock()
-	now := time.Now()
-	for id, w := range in.watched {
-		s := w.stall
-		// One survey serves all jobs that wait, so that a long queue does not ask more often than one job.
-		if s == nil || s != due[id] && (s.wait == nil || !needsSurvey) {
-			continue
-		}
-		s.wait, s.nextSurvey = nil, now.Add(min(max(now.Sub(s.since)/2, stallAfter), maxSurveyGap))
-		if !survey.IsFetching(id.String()) {
-			s.wait = s.explain(id, survey)
-			in.warnOfStall(id, w, now)
+	for _, s := range due {
+		if s.isCertain() {
+			maps.Copy(due, explained)
+			break
 		}
 	}
+	return due
 }
 
 // warnOfStall tells a job's drivers who holds what it waits for. The core reports work that fits no peer. The loop is
@@ -126,65 +153,10 @@ func (in *Inspector) explainStalls(ctx context.Context) {
 func (in *Inspector) warnOfStall(id raygo.JobID, w *watchedJob, now time.Time) {
 	s := w.stall
 	isNews := now.Sub(w.warned) >= warnGap || s.wait.Deadlock && !s.warnedOfDeadlock
-	if waited := now.Sub(s.since); waited >= warnAfter && isNews && len(s.wait.Holders) > 0 {
+	if waited := now.Sub(s.wait.Since); waited >= warnAfter && isNews && len(s.wait.Holders) > 0 {
 		w.warned, s.warnedOfDeadlock = now, s.wait.Deadlock
 		in.state.Warn(id, fmt.Sprintf("for %s this job has been %s", waited.Round(time.Second), s.wait.Reason))
 	}
-}
-
-// survey asks who holds the cluster's resources.
-func (in *Inspector) survey(ctx context.Context) *accounting.Survey {
-	in.state.Lock()
-	offers := in.state.Offers()
-	in.state.Unlock()
-	var peers []string
-	for _, p := range first(offers, maxSurveyed) {
-		peers = append(peers, p.Peer)
-	}
-	all := []*accounting.Holdings{in.holdings()}
-	askOthers(ctx, in, peers, &ipc.Query{Op: queryHoldings}, gatherWait, func(_ string, h *accounting.Holdings) {
-		if len(all) <= len(peers) {
-			all = append(all, h)
-		}
-	})
-	return accounting.NewSurvey(all, len(all) > len(offers))
-}
-
-// holdings answers queryHoldings.
-func (in *Inspector) holdings() *accounting.Holdings {
-	in.state.Lock()
-	defer in.state.Unlock()
-	byJob := map[raygo.JobID]*accounting.Holding{}
-	for id := range in.state.Jobs() {
-		row := in.state.BareRow(id)
-		h := &accounting.Holding{
-			Holder: ipc.Holder{
-				JobID: id.String(), Name: cmp.Or(row.Name, row.Program), User: cmp.Or(row.User, row.BelongsTo),
-				Holds: map[string]float64{},
-			},
-			Script: map[string]float64{}, Fetching: in.book.Accounts.IsFetching(id),
-		}
-		if w := in.watched[id]; w != nil && w.stall != nil {
-			h.Needs = w.stall.queued.Shape
-		}
-		byJob[id] = h
-	}
-	in.core.Uses(func(u *executor.Use) {
-		h := byJob[u.Job]
-		if h == nil || u.InBundle {
-			return
-		}
-		u.AddTo(h.Holder.Holds)
-		if u.Phase == executor.PhaseScript {
-			u.AddTo(h.Script)
-		}
-	})
-	all := &accounting.Holdings{}
-	all.Total, _ = in.core.Capacity()
-	for _, h := range byJob {
-		all.Jobs = append(all.Jobs, *h)
-	}
-	return all
 }
 
 // countJobs adds the jobs of this peer to a status, and warns of those in a deadlock. The loop is held.

@@ -157,3 +157,22 @@ func (st *site) prefetchOthers() {
 		n.stolen = stolen
 	}
 }
+
+// WaitsForInputs is what the tasks of a class wait for while AwaitsInputs holds.
+const WaitsForInputs = "inputs that are being transferred"
+
+// AwaitsInputs reports whether transfers hold the class's ready tasks back, and not a lack of slots: a
+// slot is unused while inputs travel to its peer, and no task that has its inputs waits at any peer.
+func (cl *Class) AwaitsInputs() bool {
+	if cl.pool == nil {
+		return false
+	}
+	awaits := false
+	for _, st := range cl.pool.loaded {
+		if st.local.len > 0 {
+			return false
+		}
+		awaits = awaits || st.arriving.len > 0 && float64(st.given) < st.slots
+	}
+	return awaits
+}

@@ -34,6 +34,35 @@ type Holding struct {
 	Needs map[string]float64 `cbor:"3,keyasint,omitempty"`
 	// Fetching says that objects of the job are on their way to the peer.
 	Fetching bool `cbor:"4,keyasint,omitempty"`
+	// Working says that the peer has a task or call of the job that is not blocked.
+	Working bool `cbor:"5,keyasint,omitempty"`
+}
+
+// WorksFor reports whether the peer runs a task of a job, or fetches its objects.
+func (p *Holdings) WorksFor(job string) bool {
+	return slices.ContainsFunc(p.Jobs, func(h Holding) bool {
+		return h.Holder.JobID == job && (h.Working || h.Fetching)
+	})
+}
+
+// FitsBesidePrograms reports whether a task will find room at the peer even if no submitted program ends.
+func (p *Holdings) FitsBesidePrograms(needs map[string]float64) bool {
+	return fits(needs, p.roomBeside(func(string) bool { return true }))
+}
+
+// roomBeside returns what the peer has, without what the programs of some jobs hold.
+func (p *Holdings) roomBeside(chosen func(job string) bool) map[string]float64 {
+	room := map[string]float64{}
+	maps.Copy(room, p.Total)
+	for _, h := range p.Jobs {
+		if !chosen(h.Holder.JobID) {
+			continue
+		}
+		for name, amount := range h.Script {
+			room[name] -= amount
+		}
+	}
+	return room
 }
 
 // Survey is the holdings of the peers that were asked.
@@ -79,17 +108,7 @@ func (s *Survey) holdings(yield func(*Holding) bool) {
 // roomBesideDeadlocked returns what each peer has, without what the programs of deadlocked jobs hold.
 func (s *Survey) roomBesideDeadlocked() (rooms []map[string]float64) {
 	for _, p := range s.peers {
-		room := map[string]float64{}
-		maps.Copy(room, p.Total)
-		for _, h := range p.Jobs {
-			if !s.deadlocked[h.Holder.JobID] {
-				continue
-			}
-			for name, amount := range h.Script {
-				room[name] -= amount
-			}
-		}
-		rooms = append(rooms, room)
+		rooms = append(rooms, p.roomBeside(func(job string) bool { return s.deadlocked[job] }))
 	}
 	return rooms
 }
@@ -101,16 +120,6 @@ func fits(needs, room map[string]float64) bool {
 		}
 	}
 	return true
-}
-
-// IsFetching reports whether any peer is fetching objects for a job, which therefore does not stand still.
-func (s *Survey) IsFetching(job string) bool {
-	for h := range s.holdings {
-		if h.Fetching && h.Holder.JobID == job {
-			return true
-		}
-	}
-	return false
 }
 
 // Explain completes the wait of a job, of which Function and Needs are set. obstacle says why more free resources

@@ -199,16 +199,8 @@ func drillScriptFn(ctx context.Context, p drill.Program) (bool, error) { return 
 
 // Submit tells the peer what the SDK does under raygo submit, which itself needs processes.
 func (s *drillSite) Submit(name string, p drill.Program) error {
-	n := s.running[name]
-	dial := func(ctx context.Context) (*ipc.Conn, error) {
-		program, fromProgram := ipc.Pipe(0)
-		toPeer, peer := ipc.Pipe(0)
-		n.Attach(peer)
-		go relayAsScript(ctx, fromProgram, toPeer, &ipc.Script{Restarts: p.Retries})
-		return program, nil
-	}
 	ctx, session, err := raygo.Init(context.Background(),
-		raygo.WithConn(dial), raygo.Detached(), raygo.LogToDriver(false), drill.Namespace)
+		s.asScript(name, &ipc.Script{Restarts: p.Retries}), raygo.Detached(), raygo.LogToDriver(false), drill.Namespace)
 	if err != nil {
 		return err
 	}
@@ -217,6 +209,18 @@ func (s *drillSite) Submit(name string, p drill.Program) error {
 		raygo.Env(map[string]string{ipc.ScriptVariable: "1"}))
 	_ = script.Remote(ctx, p).ID() // so the job keeps the result
 	return session.Close()
+}
+
+// asScript connects a program to a peer as a submitted one.
+func (s *site) asScript(name string, script *ipc.Script) raygo.InitOption {
+	n := s.running[name]
+	return raygo.WithConn(func(ctx context.Context) (*ipc.Conn, error) {
+		program, fromProgram := ipc.Pipe(0)
+		toPeer, peer := ipc.Pipe(0)
+		n.Attach(peer)
+		go relayAsScript(ctx, fromProgram, toPeer, script)
+		return program, nil
+	})
 }
 
 // relayAsScript passes frames between a program and its peer, and adds the script to the program's Hello.
