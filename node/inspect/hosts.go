@@ -1,6 +1,16 @@
 package inspect
 
-import "github.com/raygo/raygo/sdk/ipc"
+import (
+	"github.com/raygo/raygo/internal/hostnames"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+func (in *Inspector) hosts() hostnames.Map {
+	if in.cfg.Hosts == nil {
+		return nil
+	}
+	return in.cfg.Hosts()
+}
 
 // nameHosts applies name to the sentences of an answer that may have the IDs of peers.
 func nameHosts(answer any, name func(string) string) {

@@ -27,6 +27,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/hostnames"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/disk"
@@ -128,6 +129,8 @@ type Config struct {
 	Stuck func() []ipc.Warning
 	// NameHosts adds the names of machines to the IDs of peers in a message. It may be nil.
 	NameHosts func(string) string
+	// Hosts answers ipc.QueryHosts. It may be nil.
+	Hosts func() hostnames.Map
 	// Command takes the queries that this package does not know, such as cancel.
 	Command func(context.Context, *Asker, *ipc.Query) (any, error)
 
@@ -223,6 +226,9 @@ func (in *Inspector) Run(ctx context.Context) error {
 // Answer answers a question. It gives the last part to last, and those before it to a.Part. A long
 // answer waits for its turn, and fails with raygo.CodeQueueFull after ten seconds without one.
 func (in *Inspector) Answer(ctx context.Context, a *Asker, q *ipc.Query, last func(body []byte) error) error {
+	if q.Op == ipc.QueryHosts {
+		return last(ipc.Marshal(in.hosts()))
+	}
 	if isList(q.Op) {
 		all := in.parts
 		if a.Wide {

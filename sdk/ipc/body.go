@@ -329,6 +329,7 @@ const (
 	QueryMembers   = "members" // Rows[MemberRow]
 	QueryRecover   = "recover" // []WaitingJob; the job in ID, if any, goes on; from commands only
 	QuerySafe      = "safe"    // Safety of the asker's own detached job; from drivers only
+	QueryHosts     = "hosts"   // map[string]string: host names by peer ID; empty if all peers share one host
 	QueryHTTP      = "http"    // HTTPAccess; from commands only
 
 	QueryFunctions = "functions" // Functions; of the job in ID, if any

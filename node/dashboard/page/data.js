@@ -177,7 +177,7 @@ export const peerNames = computed(() => {
 export const peerName = (id) => peerNames.value.get(id) ?? (id ? `…${id.slice(-5)}` : '');
 
 /** named is a text with the names of peers in place of their IDs. */
-export const named = (text) => text.replace(/12D3KooW[1-9A-HJ-NP-Za-km-z]{44}/g, peerName);
+export const named = (text) => text.replace(/(12D3KooW[1-9A-HJ-NP-Za-km-z]{44})(?: \(host [^)]*\))?/g, (_, id) => peerName(id));
 
 /** jobName is what people call a job. */
 export function jobName(id) {

@@ -104,6 +104,7 @@ func New(cfg Config) (_ *Server, err error) {
 	ic.Host, _ = os.Hostname() // without it, peers are named by their IDs
 	if s.Mesh != nil {
 		ic.Peers, ic.NameHosts, ic.IsLost = s.Mesh, s.Mesh.NameHosts, s.Detached.IsLost
+		ic.Hosts = s.Mesh.Hosts
 	}
 	if s.inspector, err = inspect.New(ic); err != nil {
 		return nil, err

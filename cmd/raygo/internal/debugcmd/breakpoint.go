@@ -49,7 +49,8 @@ your programs are asked too.`,
 			case err != nil:
 				return err
 			case list:
-				return s.Printer(cmd).Value(rows, func(w io.Writer) { printStacks(w, "waiting tasks", &rows) })
+				hosts := peers.hosts(cmd.Context())
+				return s.Printer(cmd).Value(rows, func(w io.Writer) { printStacks(w, "waiting tasks", &rows, hosts) })
 			case rows.Total == 0 && !quiet:
 				return fmt.Errorf("none of your tasks is waiting at a breakpoint (%s)", show.Answered(rows.Peers))
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
+	"github.com/raygo/raygo/internal/hostnames"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -50,21 +52,24 @@ Without an address, the private peers of your programs are asked too.`,
 				return fmt.Errorf("no running task, actor or job has an ID that begins with %s (%s)", id,
 					show.Answered(rows.Peers))
 			}
-			return s.Printer(cmd).Value(rows, func(w io.Writer) { printStacks(w, "running tasks", &rows) })
+			hosts := peers.hosts(cmd.Context())
+			return s.Printer(cmd).Value(rows, func(w io.Writer) { printStacks(w, "running tasks", &rows, hosts) })
 		},
 	}
 }
 
 // printStacks prints each row with its stack, and then their count. what names the rows in that count, in the plural.
-func printStacks(w io.Writer, what string, rows *ipc.Rows[ipc.StackRow]) {
+func printStacks(w io.Writer, what string, rows *ipc.Rows[ipc.StackRow], hosts hostnames.Map) {
 	idle := 0
 	for i := range rows.Rows {
 		r := &rows.Rows[i]
+		host := hosts.Suffix(r.PeerID)
 		if r.Idle {
 			idle++
-			fmt.Fprintf(w, "actor %s (pid %d, peer %s), idle\n", r.ActorID, r.WorkerPID, shortPeer(r.PeerID))
+			fmt.Fprintf(w, "actor %s (pid %d, peer %s), idle%s\n", r.ActorID, r.WorkerPID, shortPeer(r.PeerID), host)
 		} else {
-			fmt.Fprintf(w, "%s, running for %s\n", describeTask(r), show.Duration(max(time.Since(r.Started), 0)))
+			age := show.Duration(max(time.Since(r.Started), 0))
+			fmt.Fprintf(w, "%s, running for %s%s\n", describeTask(r), age, host)
 		}
 		for line := range strings.SplitSeq(strings.TrimRight(r.Stack+r.Error, "\n"), "\n") {
 			fmt.Fprintln(w, strings.TrimRight("  "+line, " "))
@@ -94,6 +99,14 @@ func shortPeer(id string) string { return id[max(0, len(id)-8):] }
 
 // clients are connections to peers that may be in different clusters.
 type clients []*ask.Client
+
+func (all clients) hosts(ctx context.Context) hostnames.Map {
+	hosts := hostnames.Map{}
+	for _, c := range all {
+		maps.Copy(hosts, c.Hosts(ctx))
+	}
+	return hosts
+}
 
 // dialAll connects to the peer that the flags select. Without an explicit address it also connects to the user's
 // private peers, which programs start for themselves: a program that hangs has often done so, and has not said where.

@@ -12,6 +12,7 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
+	"github.com/raygo/raygo/internal/hostnames"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -42,18 +43,19 @@ For a placement group, show where its bundles are, or why it waits for them.`,
 			if err != nil {
 				return err
 			}
+			hosts := c.Hosts(cmd.Context())
 			if job != nil {
-				return s.Printer(cmd).Value(job, func(w io.Writer) { printJobExplanation(w, job) })
+				return s.Printer(cmd).Value(job, withHosts(hosts, func(w io.Writer) { printJobExplanation(w, job) }))
 			}
 			e, err := explainTask(cmd.Context(), c, args[0])
 			if err == nil {
-				return s.Printer(cmd).Value(e, func(w io.Writer) { printExplanation(w, &e) })
+				return s.Printer(cmd).Value(e, withHosts(hosts, func(w io.Writer) { printExplanation(w, &e, hosts) }))
 			}
 			if actor := explainActor(cmd.Context(), c, args[0]); actor != nil {
-				return s.Printer(cmd).Value(actor, actor.print)
+				return s.Printer(cmd).Value(actor, withHosts(hosts, actor.print))
 			}
 			if group := explainGroup(cmd.Context(), c, args[0]); group != nil {
-				return s.Printer(cmd).Value(group, group.print)
+				return s.Printer(cmd).Value(group, withHosts(hosts, group.print))
 			}
 			return err
 		},
@@ -71,7 +73,7 @@ func explainTask(ctx context.Context, c *ask.Client, text string) (ipc.Explanati
 
 // printExplanation prints a task and the decisions about it. If several peers offered to run it, a table shows how long
 // each was expected to need.
-func printExplanation(w io.Writer, e *ipc.Explanation) {
+func printExplanation(w io.Writer, e *ipc.Explanation, hosts hostnames.Map) {
 	taskFields(w, e.Task)
 	fmt.Fprintln(w)
 	for _, d := range e.Decisions {
@@ -112,7 +114,7 @@ func printExplanation(w io.Writer, e *ipc.Explanation) {
 		}
 		return ""
 	}})
-	show.Rows(w, e.Detail.Bids, columns, false)
+	show.Rows(w, e.Detail.Bids, withHostColumn(hosts, columns), false)
 	for _, b := range e.Detail.Bids {
 		if b.Against != "" {
 			fmt.Fprintf(w, "Against peer %s: %s.\n", b.PeerID, b.Against)

@@ -71,14 +71,14 @@ func getOne[R any](s *cli.Flags, what, op string, print func(io.Writer, R), amon
 			if len(rows.Rows) == 0 {
 				return fmt.Errorf("no %s %s is known here; %s", among.What, args[0], show.Answered(rows.Peers))
 			}
-			return s.Printer(cmd).Value(rows, func(w io.Writer) {
+			return s.Printer(cmd).Value(rows, withHosts(c.Hosts(cmd.Context()), func(w io.Writer) {
 				for i, r := range rows.Rows {
 					if i > 0 {
 						fmt.Fprintln(w)
 					}
 					print(w, r)
 				}
-			})
+			}))
 		},
 	}
 }

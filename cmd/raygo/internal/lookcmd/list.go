@@ -76,7 +76,7 @@ func listOf[R any](s *cli.Flags, f *listFlags, what, op string, columns []show.C
 			if err != nil {
 				return err
 			}
-			err = show.List(s.Printer(cmd), things, rows, columns, f.detail)
+			err = show.List(s.Printer(cmd), things, rows, withHostColumn(c.Hosts(cmd.Context()), columns), f.detail)
 			if jobs, ok := any(rows.Rows).([]ipc.JobRow); ok && s.Format == "table" {
 				printWaits(cmd.ErrOrStderr(), jobs) // not among the rows, which scripts search for a job's ID
 			}

@@ -38,7 +38,8 @@ func Status(s *cli.Flags) *cobra.Command {
 			if st.Demands == nil {
 				st.Demands = []ipc.Demand{}
 			}
-			return s.Printer(cmd).Value(st, func(w io.Writer) { printStatus(w, &st) })
+			hosts := c.Hosts(cmd.Context())
+			return s.Printer(cmd).Value(st, withHosts(hosts, func(w io.Writer) { printStatus(w, &st) }))
 		},
 	}
 }
