@@ -103,7 +103,12 @@ func (j *jobHere) demands() []executor.Demand {
 	for _, cl := range j.classes {
 		d := cl.run.Demand(cl.backlog())
 		d.Count -= cl.own.Resting()
-		if cl.placed != nil {
+		switch {
+		case cl.placed == nil:
+		case cl.placed.AtLimit():
+			d.Waits = "other calls of the function, which is limited to " +
+				msg.Many(cl.spec.Options.MaxConcurrent, "call") + " at a time"
+		default:
 			d.Count = min(d.Count, cl.placed.MayStart())
 		}
 		if d.Count == 0 || cl.spec.Options.Group != nil { // more machines would not help the latter

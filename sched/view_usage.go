@@ -24,6 +24,7 @@ type Activity struct {
 	Away bool
 
 	// Queued is the largest set of like tasks or bundles that lack only a place. Its Count is 0 if there are none.
+	// Those that lack resources go before those that wait for something else.
 	Queued executor.Demand
 }
 
@@ -56,7 +57,9 @@ func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
 	}
 	for _, d := range j.demands() {
 		a.Working = a.Working || d.Waits == place.WaitsForInputs
-		if d.Count > a.Queued.Count {
+		lacksResources := d.Waits == ""
+		isAlike := lacksResources == (a.Queued.Waits == "")
+		if a.Queued.Count == 0 || isAlike && d.Count > a.Queued.Count || !isAlike && lacksResources {
 			a.Queued = d
 		}
 	}

@@ -33,10 +33,7 @@ func runBatchFn(ctx context.Context, b batch) (bool, error) {
 	return true, err
 }
 
-var (
-	runBatch  = raygo.Func1(runBatchFn)
-	oneCPU, _ = shared.NewQuantity(1)
-)
+var runBatch = raygo.Func1(runBatchFn)
 
 // submitBatch does what raygo submit does, and returns the job's ID.
 func (s *site) submitBatch(at string, script ipc.Script, b batch) string {
@@ -69,7 +66,7 @@ func TestQueuedJobsStartByPriorityAndThenInOrderOfArrival(t *testing.T) {
 		s.cluster("second", "third")
 		// The first three fill the cluster. All run equally long, so they end in the order of their start.
 		for i, priority := range []int{0, 0, 0, -1, 0, 2, 0, 1, 2, 0, 3} {
-			script := ipc.Script{Name: string(rune('a' + i)), CPU: oneCPU, Priority: priority}
+			script := ipc.Script{Name: string(rune('a' + i)), CPU: shared.Unit, Priority: priority}
 			s.submitBatch(s.names()[i%3], script, batch{Sleep: 30 * time.Second})
 			time.Sleep(2 * time.Second)
 		}
@@ -150,7 +147,7 @@ func TestADeadlockOfProgramsIsReported(t *testing.T) {
 		}
 		s.allMeet()
 		for _, name := range s.names() {
-			s.submitBatch(name, ipc.Script{CPU: oneCPU}, batch{Sleep: 20 * time.Second, Tasks: 1})
+			s.submitBatch(name, ipc.Script{CPU: shared.Unit}, batch{Sleep: 20 * time.Second, Tasks: 1})
 		}
 		s.Eventually("the status warns of a deadlock", time.Minute, func() bool {
 			time.Sleep(2 * time.Second)
