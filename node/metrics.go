@@ -14,6 +14,7 @@ import (
 	"github.com/raygo/raygo/node/usage"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Names follow Prometheus: they end in the base unit, and counters in _total. Each metric measures
@@ -83,9 +84,15 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 		float64(counts.Awaited))
 	s.Gauge("placement_transfers", "Task inputs of this peer's jobs that are being transferred (limit 16,384).",
 		float64(counts.Transfers))
-	s.Gauge("classes",
-		"Distinct combinations of a function and its options in use on this peer.", float64(counts.Classes))
-	s.Gauge("late_notices", "Notifications queued for programs that are not reading.", float64(attached.Missed))
+	for bound, times := range counts.Reached {
+		s.Counter("scheduler_limits_reached_total", "Times that the scheduler reached a limit. No task fails of it. "+
+			"At blocked_parents new calls wait; at the other limits placement works with less information.",
+			float64(times), "limit", msg.Bound(bound).String())
+	}
+	s.Gauge("equal_argument_held_bytes", "Repeated arguments that are kept between calls, of at most half the store.",
+		float64(attached.HeldBytes))
+	s.Gauge("classes", "Pairs of function and options that jobs have at this peer.", float64(counts.Classes))
+	s.Gauge("late_notices", "Notices that wait for a program that does not read.", float64(attached.Missed))
 	if n.mesh != nil {
 		s.Gauge("held_answers", "Replies queued for peers that are not reading.", float64(held))
 		s.Gauge("held_bytes",

@@ -174,6 +174,8 @@ type Counts struct {
 
 	// Transfers counts the objects that placement knows to be on their way to some peer.
 	Transfers int
+	// Reached counts how often each bound was reached.
+	Reached [msg.Bounds]int
 	// Impostors counts the requests of peers that had no right to make them.
 	Impostors int
 
@@ -191,7 +193,7 @@ type Counts struct {
 // Counts returns the totals.
 func (c *Core) Counts() Counts {
 	n := Counts{Impostors: c.impostors, PastBound: c.pastBound + c.owners.PastBound(), Actors: c.exec.Actors()}
-	n.Transfers = c.placer.Transfers()
+	n.Transfers, n.Reached = c.placer.Transfers(), c.step.Reached
 	n.Classes = len(c.classes)
 	n.Unfinished, n.Running, n.OOMKills = c.exec.Counts()
 	for _, j := range c.jobs {

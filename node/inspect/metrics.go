@@ -72,7 +72,12 @@ func (in *Inspector) metrics(s scrape.Sink) {
 			}
 		}
 	}
+	var jobs ipc.ClusterStatus
+	in.countJobs(&jobs)
 	in.state.Unlock()
+	s.Gauge("jobs_waiting", "Jobs of this peer that wait for resources, and have nothing that runs.",
+		float64(jobs.WaitingJobs))
+	in.book.Accounts.Scrape(s)
 	totals := in.book.Tallies(func(t *history.Tally) {
 		if t.Peer == "" {
 			sum := &of(t.Function).ended

@@ -95,7 +95,11 @@ func (cl *Class) learnFootprint(running []*worker, e *msg.KillForMemory) {
 	}
 	// Another program may have filled the machine for just a moment.
 	f.room = max(f.room, int64(cl.x.led.total[memory])/2)
-	if j.footprints == nil || len(j.footprints) == maxFootprints {
+	if len(j.footprints) == maxFootprints {
+		cl.x.step.Reached[msg.BoundFootprints]++
+		clear(j.footprints)
+	}
+	if j.footprints == nil {
 		j.footprints = map[string]footprint{}
 	}
 	j.footprints[cl.family] = f

@@ -47,6 +47,7 @@ func (cl *Class) pilesUp(next msg.NextTask) bool {
 	case cl.job.workers < allowed || x.count(isBlockedEqual) < allowed:
 		return false
 	case p.growsAt.IsZero():
+		x.step.Reached[msg.BoundBlockedParents]++
 		wait := pileWait
 		if p.factor == 1 {
 			wait = pileWaitFirst

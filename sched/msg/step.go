@@ -80,6 +80,9 @@ type Step struct {
 	// matter are dropped.
 	timers  timers.Heap[timer]
 	sweepAt int
+
+	// Reached counts how often each Bound was reached, over all steps.
+	Reached [Bounds]int
 }
 
 // Emit adds an effect.

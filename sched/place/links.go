@@ -150,7 +150,11 @@ func (pl *Placer) beginTransfers(in inputs, to *peer, measured bool, waiter *arr
 	takes := pl.transferTime(in, to)
 	var begun []*transfer
 	for i := range in {
-		if slices.Contains(in[i].Holders, to.id) || len(pl.transfers) >= maxTransfers {
+		if slices.Contains(in[i].Holders, to.id) {
+			continue
+		}
+		if len(pl.transfers) >= maxTransfers {
+			pl.step.Reached[msg.BoundTransfers]++
 			continue
 		}
 		tr := pl.transferOf(in[i].Object, to)
@@ -245,14 +249,18 @@ func (pl *Placer) Dropped(peer string, id raygo.ObjectID) {
 	bytes := max(tr.from.out.queued+tr.from.out.done, tr.to.in.queued+tr.to.in.done)
 	most := measuredRate(bytes, pl.step.Now.Sub(tr.began))
 	if tr.measured && most > 0 && most < pl.rate(tr.from, tr.to) {
-		tr.to.setRateFrom(tr.from, most/2)
+		pl.setRate(tr.to, tr.from, most/2)
 		pl.usualRate = cmp.Or(pl.usualRate, most/2)
 	}
 	pl.endTransfer(tr)
 }
 
-func (p *peer) setRateFrom(sender *peer, rate float64) {
-	if p.rateFrom == nil || len(p.rateFrom) >= maxRates {
+func (pl *Placer) setRate(p, sender *peer, rate float64) {
+	if len(p.rateFrom) >= maxRates {
+		pl.step.Reached[msg.BoundLinkRates]++
+		clear(p.rateFrom)
+	}
+	if p.rateFrom == nil {
 		p.rateFrom = map[uint64]float64{}
 	}
 	p.rateFrom[sender.serial] = rate
@@ -275,7 +283,7 @@ func (pl *Placer) Copied(peer string, id raygo.ObjectID) {
 	if !tr.measured || rate == 0 {
 		return
 	}
-	to.setRateFrom(from, learnRate(to.rateFrom[from.serial], rate))
+	pl.setRate(to, from, learnRate(to.rateFrom[from.serial], rate))
 	from.out.rate, to.in.rate = learnRate(from.out.rate, rate), learnRate(to.in.rate, rate)
 	pl.usualRate = learnRate(pl.usualRate, rate)
 }

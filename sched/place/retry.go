@@ -50,7 +50,11 @@ func (cl *Class) noteFailure(t *ready.Ticket, p *peer) {
 	if t.FailedAt == nil {
 		t.FailedAt = new([]string)
 	}
-	if !hasFailedAt(t, p) && len(*t.FailedAt) < maxFailedAt {
+	switch {
+	case hasFailedAt(t, p):
+	case len(*t.FailedAt) == maxFailedAt:
+		cl.pl.step.Reached[msg.BoundRetryPeers]++
+	default:
 		*t.FailedAt = append(*t.FailedAt, p.id)
 	}
 	f := cl.timing.failures[p]

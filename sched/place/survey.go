@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // A survey numbers a job's unfinished tasks in the order in which one CPU with little memory would run
@@ -117,6 +118,9 @@ func (pn *plan) survey(from *pool) {
 	pn.surveys.steps, pn.surveys.tasks = s.steps, len(s.numbered)
 	pn.surveys.debt = was.unpaid() + s.steps
 	pn.surveys.partial = s.steps >= surveySteps || len(seeds) >= maxSeeds
+	if pn.surveys.partial {
+		pn.pl.step.Reached[msg.BoundGraphSurvey]++
+	}
 	s.measurePaths()
 	for _, n := range pn.surveys.sources {
 		if was.newEdges > 0 && n.stretchAt != nil {

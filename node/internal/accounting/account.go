@@ -194,6 +194,15 @@ func (a *Account) widen() {
 	a.Buckets, a.Width = merged, 2*a.Width
 }
 
+// isFull reports whether one of the account's tables takes no more names.
+func (a *Account) isFull() bool {
+	most := max(len(a.Longest), len(a.Senders))
+	for _, functions := range a.Functions {
+		most = max(most, len(functions))
+	}
+	return most == maxNames
+}
+
 func (a *Account) total(measure int) (sum float64) {
 	for i := range a.Buckets {
 		sum += float64(a.Buckets[i].Sums[measure])

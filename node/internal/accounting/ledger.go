@@ -9,6 +9,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -29,6 +30,8 @@ type Ledger struct {
 	closed []raygo.JobID
 	// transfers counts the transfers that each job waits for now.
 	transfers map[raygo.JobID]int
+	// forgotten counts the jobs that were dropped at maxClosed, and uncollected the accounts that went missing.
+	forgotten, uncollected int
 }
 
 // entry is what a ledger has of one job.
@@ -84,6 +87,7 @@ func (l *Ledger) Record(peer, host string, now time.Time, samples map[raygo.JobI
 	for len(l.closed) > maxClosed {
 		delete(l.jobs, l.closed[0])
 		l.closed = l.closed[1:]
+		l.forgotten++
 	}
 }
 
@@ -136,7 +140,10 @@ func (l *Ledger) Collected(id raygo.JobID, peer string, a *Account, now time.Tim
 	}
 	if e.keep(peer, a, now) {
 		delete(e.missing, peer)
-	} else if len(e.missing) < ipc.MaxMissing {
+		return
+	}
+	l.uncollected++
+	if len(e.missing) < ipc.MaxMissing {
 		e.missing[peer] = true
 	}
 }
@@ -202,6 +209,26 @@ func (l *Ledger) Breakdown(id raygo.JobID, runs []Runs) *ipc.Breakdown {
 		b.Missing = missing
 	}
 	return b
+}
+
+// Scrape gives the Ledger's metrics.
+func (l *Ledger) Scrape(s scrape.Sink) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	accounts, full := 0, 0
+	for _, e := range l.jobs {
+		accounts += 1 + len(e.others)
+		if e.own.isFull() {
+			full++
+		}
+	}
+	s.Gauge("job_accounts", "Records of where a job's time went at one peer, for raygo explain.", float64(accounts))
+	s.Gauge("job_accounts_full", "Accounts that name 64 functions or senders, and count further ones without a name.",
+		float64(full))
+	s.Counter("job_accounts_dropped_total", "Accounts of ended jobs that were dropped to keep the last 128.",
+		float64(l.forgotten))
+	s.Counter("job_accounts_missed_total", "Times that another peer's account did not arrive, or exceeded a limit.",
+		float64(l.uncollected))
 }
 
 func rounded(seconds float64) float64 { return math.Round(seconds*100) / 100 }

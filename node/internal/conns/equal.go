@@ -178,6 +178,7 @@ func (p *Proc) lookUp(c *content) (*original, finding) {
 	o := originals[key]
 	if o == nil {
 		if len(originals) >= maxOriginals {
+			t.uncompared.Add(maxOriginals)
 			clear(originals)
 		}
 		originals[key] = &original{lastUse: now, holdFor: minHold}

@@ -123,11 +123,13 @@ type Counts struct {
 	Workers int // among them
 	Backlog int // bytes that wait for them to read
 	Missed  int // notices and answers that wait behind those
+	// HeldBytes is the size of the repeated arguments that are kept between calls.
+	HeldBytes uint64
 }
 
 // Counts sums up the table. The loop is held.
 func (t *Table) Counts() Counts {
-	c := Counts{Procs: len(t.procs)}
+	c := Counts{Procs: len(t.procs), HeldBytes: t.heldBytes}
 	for _, p := range t.procs {
 		if p.worker != 0 {
 			c.Workers++
