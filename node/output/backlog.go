@@ -2,6 +2,9 @@ package output
 
 import (
 	"bytes"
+	"errors"
+	"sync"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
@@ -14,14 +17,23 @@ const (
 	// lineOverhead is about what a waiting line takes beside its text.
 	lineOverhead = 160
 
+	// hungAfter is how long a worker waits for its line to be written. Then it goes on, and the line waits.
+	hungAfter = 20 * time.Second
+
 	linesLost = "(raygo: some output is lost here, because the peer could not write to its disk)"
 )
 
-// backlog has the lines that could not be written yet.
+var errHangs = errors.New("the disk hangs")
+
+// backlog has the lines that are not written yet.
 type backlog struct {
+	mu sync.Mutex // guards all below, and is never held during a write
+	// flushed is closed when the goroutine that writes the lines ends. It is nil while there is none.
+	flushed chan struct{}
+
 	lines []waitingLine
 	bytes int
-	// err is why the first line could not be written. It is nil exactly if there is none.
+	// err is why the first line could not be written, or nil.
 	err error
 	// cut has the workers whose last waiting line is linesLost.
 	cut map[msg.WorkerID]bool
@@ -42,16 +54,14 @@ func (l *Files) Write(w Worker, task raygo.TaskID, function string, line []byte)
 
 // Append is Write for text that has its own newlines. It may end within a line, which the next call then continues.
 func (l *Files) Append(w Worker, task raygo.TaskID, function string, text []byte) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	b := &l.backlog
-	if b.err == nil {
-		b.err = l.write(w, task, function, text)
-	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.add(waitingLine{w, task, function, bytes.Clone(text)})
 	if b.err != nil {
-		b.add(waitingLine{w, task, function, bytes.Clone(text)})
+		return b.err
 	}
-	return b.err
+	return l.awaitFlush()
 }
 
 func (b *backlog) add(line waitingLine) {
@@ -73,17 +83,59 @@ func (b *backlog) add(line waitingLine) {
 
 // CatchUp writes the lines that wait.
 func (l *Files) CatchUp() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	b := &l.backlog
-	for ; len(b.lines) > 0; b.lines = b.lines[1:] {
-		line := &b.lines[0]
-		b.err = l.write(line.worker, line.task, line.function, line.text)
-		if b.err != nil {
-			return b.err
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if errors.Is(b.err, errHangs) { // That write goes on by itself.
+		return b.err
+	}
+	return l.awaitFlush()
+}
+
+// awaitFlush has the backlog written by another goroutine, so that the caller can leave a write that
+// hangs. The backlog's mutex is held, and is released meanwhile.
+func (l *Files) awaitFlush() error {
+	b := &l.backlog
+	if b.flushed == nil {
+		b.flushed = make(chan struct{})
+		go l.flush()
+	}
+	flushed, timeout := b.flushed, time.NewTimer(l.patience)
+	defer timeout.Stop()
+	b.mu.Unlock()
+	select {
+	case <-flushed:
+	case <-timeout.C:
+	}
+	b.mu.Lock()
+	if b.flushed == flushed {
+		b.err = errHangs
+	}
+	return b.err
+}
+
+// flush writes lines until none is left or one fails.
+func (l *Files) flush() {
+	b := &l.backlog
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for len(b.lines) > 0 {
+		line := b.lines[0]
+		b.mu.Unlock()
+		l.mu.Lock()
+		err := l.write(line.worker, line.task, line.function, line.text)
+		l.mu.Unlock()
+		b.mu.Lock()
+		b.err = err
+		if err != nil {
+			break
 		}
+		b.lines = b.lines[1:]
 		b.bytes -= lineOverhead + len(line.text)
 	}
-	*b = backlog{}
-	return nil
+	if len(b.lines) == 0 {
+		b.lines, b.cut, b.err = nil, nil, nil
+	}
+	close(b.flushed)
+	b.flushed = nil
 }

@@ -48,6 +48,9 @@ type Worker struct {
 // Files holds the output of a peer's workers. It is safe for concurrent use.
 type Files struct {
 	dir string
+	// patience is hungAfter, except in tests.
+	patience time.Duration
+	backlog  backlog
 
 	mu sync.Mutex // guards all below
 	// files has the file that each worker writes to now.
@@ -63,8 +66,6 @@ type Files struct {
 	// firstPart is above the part number of every file that was removed. Readers know a file by its name, so no name
 	// may be used again.
 	firstPart int
-
-	backlog backlog
 }
 
 // logFile is a part of a worker's output. When it is full the next one begins.
@@ -110,7 +111,7 @@ func Open(dir string) (*Files, error) {
 	}
 	l := &Files{
 		dir: dir, files: map[msg.WorkerID]*logFile{}, segments: map[raygo.TaskID][]segment{},
-		whose: map[raygo.JobID]string{},
+		whose: map[raygo.JobID]string{}, patience: hungAfter,
 	}
 	paths, err := pruneLogs(dir)
 	for _, path := range paths {
