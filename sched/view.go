@@ -8,7 +8,6 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/place"
 )
 
 // JobView is a job's counts.
@@ -117,9 +116,7 @@ func (j *jobHere) demands() []executor.Demand {
 		d.Shape = Shape(&cl.spec.Options)
 		if cl.placed != nil {
 			d.Infeasible = cl.placed.Infeasible()
-			if cl.placed.AwaitsInputs() {
-				d.Waits = place.WaitsForInputs
-			}
+			d.AwaitsInputs = cl.placed.AwaitsInputs()
 		}
 		all = append(all, d)
 	}

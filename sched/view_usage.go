@@ -4,7 +4,6 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/place"
 )
 
 // Uses calls f with each task, actor and bundle that has resources of this machine.
@@ -56,7 +55,7 @@ func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
 		a.Away = a.Away || g.State() != msg.GroupRemoved
 	}
 	for _, d := range j.demands() {
-		a.Working = a.Working || d.Waits == place.WaitsForInputs
+		a.Working = a.Working || d.AwaitsInputs
 		lacksResources := d.Waits == ""
 		isAlike := lacksResources == (a.Queued.Waits == "")
 		if a.Queued.Count == 0 || isAlike && d.Count > a.Queued.Count || !isAlike && lacksResources {

@@ -227,7 +227,7 @@ func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
 	for _, d := range in.core.Demands() {
 		s.Demands = append(s.Demands, ipc.Demand{
 			Shape: d.Shape, FuncName: d.Function, Count: d.Count, Infeasible: d.Infeasible, Waits: d.Waits,
-			Selector: msg.Required(&d.Strategy), Apart: d.Apart, JobID: d.Job.String(),
+			Selector: msg.Required(&d.Strategy), Apart: d.Apart, JobID: d.Job.String(), AwaitsInputs: d.AwaitsInputs,
 		})
 	}
 	in.countJobs(s)

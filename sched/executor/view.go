@@ -143,6 +143,8 @@ type Demand struct {
 
 	// Waits says what the tasks wait for, if that is not a resource.
 	Waits string
+	// AwaitsInputs says that the inputs of the next tasks are on their way to a peer.
+	AwaitsInputs bool
 
 	// Apart says that this counts bundles, each of which needs a new peer of its own.
 	Apart bool

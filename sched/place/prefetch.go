@@ -158,11 +158,8 @@ func (st *site) prefetchOthers() {
 	}
 }
 
-// WaitsForInputs is what the tasks of a class wait for while AwaitsInputs holds.
-const WaitsForInputs = "inputs that are being transferred"
-
-// AwaitsInputs reports whether transfers hold the class's ready tasks back, and not a lack of slots: a
-// slot is unused while inputs travel to its peer, and no task that has its inputs waits at any peer.
+// AwaitsInputs reports whether the class's next tasks could not use a slot yet: their inputs are being
+// prefetched, and no task that has its inputs waits at any peer.
 func (cl *Class) AwaitsInputs() bool {
 	if cl.pool == nil {
 		return false
@@ -172,7 +169,7 @@ func (cl *Class) AwaitsInputs() bool {
 		if st.local.len > 0 {
 			return false
 		}
-		awaits = awaits || st.arriving.len > 0 && float64(st.given) < st.slots
+		awaits = awaits || st.arriving.len > 0
 	}
 	return awaits
 }

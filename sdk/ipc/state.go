@@ -263,6 +263,8 @@ type Demand struct {
 	// Apart says that these are bundles of a placement group, of which each needs a new peer of its
 	// own.
 	Apart bool `cbor:"7,keyasint,omitempty" json:"apart,omitempty"`
+	// AwaitsInputs says that the inputs of the next tasks are on their way to a peer.
+	AwaitsInputs bool `cbor:"71,keyasint,omitempty" json:"awaits_inputs,omitempty"`
 	// JobID is the job of the tasks.
 	JobID string `cbor:"70,keyasint,omitempty" json:"job_id,omitempty"`
 }

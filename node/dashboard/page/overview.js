@@ -115,7 +115,14 @@ function Wrong() {
   </section>`;
 }
 
-const reasons = (of) => of?.map((d) => (d.infeasible ? 'a peer that can run it' : d.waits_for || shape(d.shape) || 'a free worker')).join('; ');
+function reasonOf(d) {
+  if (d.infeasible) return 'a peer that can run it';
+  if (d.waits_for) return d.waits_for;
+  if (d.awaits_inputs) return 'inputs from another peer';
+  return shape(d.shape) || 'a free worker';
+}
+
+const reasons = (of) => [...new Set(of?.map(reasonOf))].join('; ');
 
 const Now = memo(({ row, waits, runs }) => html`<tr>
   <td><${Func} name=${row.name} pick /></td>

@@ -145,11 +145,26 @@ func (s *Survey) Explain(job string, w *ipc.JobWait, obstacle string) {
 	if more := len(holders) - maxHolders; more > 0 {
 		w.Reason += fmt.Sprintf("; %d more hold the rest", more)
 	}
+	if w.Function == ipc.ScriptName && s.hasRoom(w.Needs) {
+		w.Reason += ". Another peer has room, but the program may not use it: unless --label-selector names them, " +
+			"it avoids transient peers and the peer that it was submitted at"
+	}
 	w.Deadlock = s.deadlocked[job] && w.Function != ipc.ScriptName
 	if w.Deadlock {
 		w.Reason += ". This is a deadlock: submitted programs have reserved what their own tasks need, and keep it " +
 			"until they end. Cancel one, and submit it again without --num-cpus or the like"
 	}
+}
+
+// hasRoom reports whether the resources are free at some peer.
+func (s *Survey) hasRoom(needs map[string]float64) bool {
+	return slices.ContainsFunc(s.peers, func(p *Holdings) bool {
+		free := map[string]float64{}
+		for name := range needs {
+			free[name] = p.free(name)
+		}
+		return fits(needs, free)
+	})
 }
 
 // holdersOf lists the jobs that have resources which are lacking at peers that are large enough, the largest first.

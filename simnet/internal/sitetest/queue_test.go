@@ -10,6 +10,7 @@ import (
 
 	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/testmode"
+	"github.com/raygo/raygo/sched/msg"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/simnet/hosts"
@@ -63,18 +64,19 @@ func (s *site) jobsByEnd() []ipc.JobRow {
 
 func TestQueuedJobsStartByPriorityAndThenInOrderOfArrival(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
-		s.cluster("second", "third")
-		// The first three fill the cluster. All run equally long, so they end in the order of their start.
-		for i, priority := range []int{0, 0, 0, -1, 0, 2, 0, 1, 2, 0, 3} {
-			script := ipc.Script{Name: string(rune('a' + i)), CPU: shared.Unit, Priority: priority}
-			s.submitBatch(s.names()[i%3], script, batch{Sleep: 30 * time.Second})
+		s.cluster("second", "third", "fourth")
+		runners := fmt.Sprintf("%s in (%s,%s)", msg.PeerLabel, s.id("third"), s.id("fourth"))
+		// The first two take both peers. All run equally long, so they end in the order of their start.
+		for i, priority := range []int{0, 0, -1, 0, 2, 0, 1, 2, 0, 3} {
+			script := ipc.Script{Name: string(rune('a' + i)), CPU: shared.Unit, Priority: priority, Selector: runners}
+			s.submitBatch([]string{"first", "second"}[i%2], script, batch{Sleep: 30 * time.Second})
 			time.Sleep(2 * time.Second)
 		}
 		order := ""
 		for _, j := range s.jobsByEnd() {
 			order += j.Name
 		}
-		if want := "abckfihegjd"; order != want {
+		if want := "abjehgdfic"; order != want {
 			t.Errorf("the order is %s, want %s", order, want)
 		}
 	})
@@ -128,7 +130,7 @@ func TestATaskWhoseInputsTravelDoesNotWaitForACPU(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		var status ipc.ClusterStatus
 		s.ask("first", ipc.Query{Op: ipc.QueryStatus}, &status)
-		if len(status.Demands) != 1 || !strings.Contains(status.Demands[0].Waits, "inputs") {
+		if len(status.Demands) != 1 || !status.Demands[0].AwaitsInputs {
 			t.Errorf("the demands are %+v", status.Demands)
 		}
 		if w := s.explained(session.JobID()).Waiting; w != nil {
@@ -147,7 +149,8 @@ func TestADeadlockOfProgramsIsReported(t *testing.T) {
 		}
 		s.allMeet()
 		for _, name := range s.names() {
-			s.submitBatch(name, ipc.Script{CPU: shared.Unit}, batch{Sleep: 20 * time.Second, Tasks: 1})
+			script := ipc.Script{CPU: shared.Unit, Selector: msg.PeerLabel + "=" + s.id(name)}
+			s.submitBatch(name, script, batch{Sleep: 20 * time.Second, Tasks: 1})
 		}
 		s.Eventually("the status warns of a deadlock", time.Minute, func() bool {
 			time.Sleep(2 * time.Second)

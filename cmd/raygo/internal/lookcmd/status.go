@@ -81,10 +81,13 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 	}
 	for _, d := range st.Demands {
 		fmt.Fprintf(w, " %s × %s {%s}", show.Count(d.Count), d.FuncName, show.Quantities(d.Shape))
-		if d.Infeasible != "" {
+		switch {
+		case d.Infeasible != "":
 			fmt.Fprintf(w, ": fits no peer: %s", d.Infeasible)
-		} else if d.Waits != "" {
+		case d.Waits != "":
 			fmt.Fprintf(w, ": waits for %s", d.Waits)
+		case d.AwaitsInputs:
+			fmt.Fprint(w, ": waits for inputs from another peer")
 		}
 		if d.JobID != "" {
 			fmt.Fprintf(w, " (job %s)", d.JobID)
