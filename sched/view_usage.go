@@ -27,6 +27,9 @@ type Activity struct {
 	Queued executor.Demand
 }
 
+// fewTasks is the number above which Activity.Unfinished may include the program, to save a search.
+const fewTasks = 8
+
 // Activity describes a job, if this peer owns it.
 func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
 	j := c.liveJob(id)
@@ -38,7 +41,7 @@ func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
 	a.Unfinished, a.Ended = s.Load.Calls, s.Finished+s.Failed
 	for _, t := range s.Given() {
 		a.Away = a.Away || t.At != c.cfg.Self
-		if t.Serves || t.Settled || a.Working && a.Unfinished > 2 { // with more, only "several" matters
+		if t.Serves || t.Settled || a.Working && a.Unfinished > fewTasks {
 			continue
 		}
 		v := j.own.View(t)
@@ -62,7 +65,24 @@ func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
 			a.Queued = d
 		}
 	}
+	if a.Queued.Count == 0 && j.run.Waiting() > 0 {
+		a.Queued = j.queuedInGroups()
+	}
 	return a, true
+}
+
+// queuedInGroups returns the largest set of tasks that wait for room in a placement group.
+func (j *jobHere) queuedInGroups() (largest executor.Demand) {
+	for _, cl := range j.classes {
+		if cl.spec.Options.Group == nil {
+			continue
+		}
+		if d := cl.run.Demand(cl.backlog()); d.Count > largest.Count {
+			largest = d
+			largest.Shape, largest.Waits = Shape(&cl.spec.Options), "room in their placement group"
+		}
+	}
+	return largest
 }
 
 // OpenAt lists the linked peers that were told of a job of this peer. Only they can have its tasks and objects.

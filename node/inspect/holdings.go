@@ -165,7 +165,7 @@ func (in *Inspector) holdings() *accounting.Holdings {
 		if h == nil {
 			return
 		}
-		h.Working = h.Working || u.Phase != executor.PhaseHolding && u.Phase != executor.PhaseScript
+		h.Working = h.Working || u.Phase.MakesProgress()
 		if u.InBundle {
 			return
 		}

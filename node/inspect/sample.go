@@ -102,6 +102,8 @@ func addUse(s *accounting.Sample, u *executor.Use, now time.Time) {
 	case u.Phase == executor.PhaseFetching:
 		count(ipc.CauseFetching, accounting.FetchingCPUs)
 		s.Values[accounting.AnyFetching] = 1
+	case u.Phase == executor.PhaseBlocked:
+		s.Values[accounting.BlockedTasks]++
 	case u.Phase == executor.PhaseScript:
 		s.Values[accounting.ScriptCPUs] += u.CPU
 	case u.Phase == executor.PhaseRunning:
@@ -129,7 +131,7 @@ func (in *Inspector) sampleOwned(samples map[raygo.JobID]*accounting.Sample, now
 			}
 		}
 		v := &s.Values
-		v[accounting.Owned] = 1
+		v[accounting.Owned], v[accounting.UnfinishedTasks] = 1, float64(activity.Unfinished)
 		v[accounting.ClusterCPUs], v[accounting.ClusterGPUs] = total[raygo.CPU], total[raygo.GPU]
 		v[accounting.OneTask], v[accounting.NoTask] = oneIf(activity.Unfinished == 1), oneIf(activity.Unfinished == 0)
 		if activity.Queued.Count > 0 {

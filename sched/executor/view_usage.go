@@ -14,14 +14,21 @@ type Phase uint8
 
 // The phases.
 const (
-	// PhaseHolding is that of a bundle, an idle actor, or a task that waits for other tasks.
+	// PhaseHolding is that of a bundle or an idle actor.
 	PhaseHolding Phase = iota
 	PhaseStarting
 	PhaseFetching
 	PhaseRunning
 	// PhaseScript is that of a submitted program.
 	PhaseScript
+	// PhaseBlocked is that of a task or call that waits for other tasks.
+	PhaseBlocked
 )
+
+// MakesProgress reports whether a task in this phase goes on without any other task.
+func (p Phase) MakesProgress() bool {
+	return p == PhaseStarting || p == PhaseFetching || p == PhaseRunning
+}
 
 // Use is a task, an actor or a bundle that has resources of this machine.
 type Use struct {
@@ -103,7 +110,10 @@ func (w *worker) use() Use {
 		u.Phase = PhaseFetching
 	case msg.IsScript(&a.class.opts):
 		u.Phase = PhaseScript
-	case !a.serves && w.state != blocked:
+	case a.serves:
+	case w.state == blocked:
+		u.Phase = PhaseBlocked
+	default:
 		u.Phase = PhaseRunning
 	}
 	return u

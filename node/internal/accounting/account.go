@@ -31,12 +31,16 @@ const (
 	AnyFetching
 	AnySpilling
 
+	// BlockedTasks counts the tasks at that peer that wait for other tasks.
+	BlockedTasks
+
 	// Only the job's owner has the rest. Owned is always 1 there. The next three are 1 while the job has tasks that
 	// lack a place, exactly one unfinished task, and none.
 	Owned
 	AnyQueued
 	OneTask
 	NoTask
+	UnfinishedTasks
 	ClusterCPUs
 	ClusterGPUs
 

@@ -66,8 +66,9 @@ func (x *analysis) explainQueue(function string) (finding, advice string) {
 		return tinyTasks(function, &times)
 	}
 	return "The " + finding + " " + x.utilization(),
-		"Check what they ask for: GPUs, memory, custom resources, labels and limits can keep tasks off free CPUs. " +
-			"Idle actors and placement groups keep their resources. 'raygo status' shows what is in use."
+		"Check what they ask for: GPUs, memory, custom resources, labels, a limit on concurrent calls or a small " +
+			"placement group can keep tasks off free CPUs. Idle actors and placement groups keep their resources. " +
+			"'raygo status' shows what is in use."
 }
 
 func (x *analysis) explainTransfers(function string) (finding, advice string) {

@@ -1,6 +1,8 @@
 package accounting
 
 import (
+	"math"
+
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -103,6 +105,12 @@ func (x *analysis) divide(from, to int64) {
 	}
 	if sums[Owned] == 0 { // The account of that time's owner was lost with it.
 		return
+	}
+	// A task that calls one child at a time is a loop too, although the owner counts two unfinished tasks.
+	if sums[BlockedTasks] > 0 && math.Round((sums[UnfinishedTasks]-sums[BlockedTasks])/sums[Owned]) <= 1 {
+		withParents := sums[Owned] - sums[NoTask] - sums[OneTask]
+		sums[OneTask] += withParents
+		x.sums[OneTask] += withParents
 	}
 	seconds, queued, noTask := min(length, sums[Owned]), sums[AnyQueued]/sums[Owned], sums[NoTask]/sums[Owned]
 

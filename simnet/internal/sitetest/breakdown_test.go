@@ -21,14 +21,22 @@ func toilFn(ctx context.Context, d time.Duration) (bool, error) {
 	return true, nil
 }
 
+func toilInTurnFn(ctx context.Context, calls int) (done bool, err error) {
+	for i := 0; i < calls && err == nil; i++ {
+		done, err = raygo.Get(ctx, toil.Remote(ctx, time.Second))
+	}
+	return done, err
+}
+
 func makeBlockFn(_ context.Context, size int) ([]byte, error) { return make([]byte, size), nil }
 
 func readBlockFn(_ context.Context, b []byte) (int, error) { return len(b), nil }
 
 var (
-	toil      = raygo.Func1(toilFn)
-	makeBlock = raygo.Func1(makeBlockFn)
-	readBlock = raygo.Func1(readBlockFn)
+	toil       = raygo.Func1(toilFn)
+	toilInTurn = raygo.Func1(toilInTurnFn)
+	makeBlock  = raygo.Func1(makeBlockFn)
+	readBlock  = raygo.Func1(readBlockFn)
 )
 
 // explained returns a job's row with its breakdown, as a peer that is not its owner gives it.
@@ -84,6 +92,17 @@ func TestABreakdownNamesTheLargestCause(t *testing.T) {
 			for range 10 {
 				s.toilTogether(ctx, 1)
 			}
+		})
+		check(ipc.CauseIdle, "get in a loop", 0, func(ctx context.Context) {
+			got(ctx, s, toilInTurn.Options(s.onlyAt("second")).Remote(ctx, 10))
+		})
+		check(ipc.CauseQueue, "toilFn", 0, func(ctx context.Context) {
+			var refs []raygo.Ref[bool]
+			for range 10 {
+				refs = append(refs, toil.Options(raygo.MaxConcurrentCalls(1)).Remote(ctx, time.Second))
+			}
+			_, err := raygo.GetAll(ctx, refs)
+			s.check(err)
 		})
 		check(ipc.CauseIdle, "no tasks", 0, func(ctx context.Context) {
 			s.toilTogether(ctx, 1)
