@@ -1,5 +1,7 @@
 // What is written on the stream: names in its bars, crosses on what failed, and peers at the left.
 
+import { bytes } from './format.js';
+
 /** drawCrosses puts a cross on each run that failed, if it has room for one. */
 export function drawCrosses(context, { crosses, inks, view }) {
   context.strokeStyle = inks.css.ground;
@@ -14,13 +16,18 @@ export function drawCrosses(context, { crosses, inks, view }) {
   context.stroke();
 }
 
-/** drawLabels writes functions into their bars, and frames the one below the pointer. */
+function labelOf(bar, name) {
+  if (bar.k === 'transfer') return bytes(bar.bytes ?? 0);
+  return bar.n > 1 ? `${bar.n} × ${brief(name)}` : brief(name);
+}
+
+/** drawLabels writes functions and sizes of transfers into their bars, and frames the one below the pointer. */
 export function drawLabels(context, { labels, hover, inks, view }) {
   const { ratio } = view;
   context.font = `${10.5 * ratio}px ${inks.font}`;
   context.textBaseline = 'middle';
   for (const { left, right, y, high, color, name, bar } of labels) {
-    const text = fit(context, bar.n > 1 ? `${bar.n} × ${brief(name)}` : brief(name), right - left - 9 * ratio);
+    const text = fit(context, labelOf(bar, name), right - left - 9 * ratio);
     if (!text) continue;
     context.fillStyle = color;
     context.fillText(text, Math.round(left + 4.5 * ratio), Math.round(y + high / 2 + 0.5 * ratio));

@@ -124,3 +124,18 @@ export function totals(scene, { from, to }) {
   }
   return sums.filter(({ tasks }) => tasks).sort((a, b) => b.busy - a.busy || (a.name < b.name ? -1 : 1));
 }
+
+/** received sums up each peer's incoming transfers that touch a range. Overlapping ones count once for `busy`, in milliseconds. */
+export function received(scene, { from, to }) {
+  return scene.groups.filter((group) => group.transfers).map(({ id, transfers: { runs } }) => {
+    const sum = { id, objects: 0, size: 0, busy: 0 };
+    let counted = -Infinity;
+    for (let i = firstAfter(runs, from); i < runs.n && runs.from[i] < to; i++) {
+      sum.objects += runs.bars[i].n ?? 1;
+      sum.size += runs.bars[i].bytes ?? 0;
+      sum.busy += Math.max(0, runs.to[i] - Math.max(runs.from[i], counted)) * Math.min(runs.busy[i], 1);
+      counted = Math.max(counted, runs.to[i]);
+    }
+    return sum;
+  }).filter(({ busy }) => busy > 0).sort((a, b) => b.busy - a.busy);
+}

@@ -88,6 +88,8 @@ function drawRuns(pen, c, y, high) {
     if (hover === c.bars[i]) pen.hover = { left, y, wide: right - left, high };
     if (labelled && own && !hidden && right - left > wide) {
       pen.labels.push({ left, right, y, high, color: own.on, bar: c.bars[i], name: names[c.func[i]] });
+    } else if (labelled && kind === kinds.transfer && right - left > wide) {
+      pen.labels.push({ left, right, y, high, color: '#000', bar: c.bars[i] });
     }
     last = right;
   }

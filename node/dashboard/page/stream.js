@@ -1,7 +1,7 @@
 // The stream: what each worker did over time.
 
 import { html, useEffect, useRef, useMemo } from './ui.js';
-import { Answered, Func, Level, Swatch, Wrong } from './parts.js';
+import { Answered, Func, Level, Peer, Swatch, Wrong } from './parts.js';
 import { live, now, recorded } from './data.js';
 import { ago, bytes, clock, count, duration, known, plural } from './format.js';
 import { brief } from './labels.js';
@@ -11,7 +11,7 @@ import { Minimap } from './minimap.js';
 import { Perfetto } from './perfetto.js';
 import { Scope } from './scope.js';
 import { zoom } from './span.js';
-import { totals } from './lanes.js';
+import { received, totals } from './lanes.js';
 
 const lengths = [['10 s', 10_000], ['1 min', 60_000], ['10 min', 600_000], ['1 h', 3600_000]];
 
@@ -112,6 +112,25 @@ function Sums({ scope, sums }) {
   </section>`;
 }
 
+const mostReceivers = 10;
+
+// Transfers lists the peers that spent the longest on receiving objects, so that a slow link stands out.
+function Transfers({ scene, shown }) {
+  const all = scene && shown ? received(scene, shown) : [];
+  if (!all.length) return null;
+  return html`<section class="part">
+    <div class="head"><h2>Transfers in this range</h2>
+      ${all.length > mostReceivers && html`<span class="soft">${mostReceivers} of ${plural(all.length, 'peer')}</span>`}</div>
+    <div class="sheet scroll"><table>
+      <thead><tr><th>Received by</th><th class="num">Objects</th><th class="num">Size</th><th class="num">Time</th><th class="num">Rate</th></tr></thead>
+      <tbody>${all.slice(0, mostReceivers).map(({ id, objects, size, busy }) => html`<tr key=${id}>
+        <td><${Peer} id=${id} /></td><td class="num">${count(objects)}</td><td class="num">${bytes(size)}</td>
+        <td class="num">${duration(busy * 1e6)}</td><td class="num">${bytes(Math.round(1000 * size / busy))}/s</td>
+      </tr>`)}</tbody>
+    </table></div>
+  </section>`;
+}
+
 function Missing({ answer }) {
   if (!answer) return null;
   const lanes = answer.lanes?.length ?? 0;
@@ -166,6 +185,7 @@ function View({ args }) {
     </div>
     ${never && html`<${NoTasks} />`}
     <${Sums} scope=${scope} sums=${sums} />
+    <${Transfers} scene=${scene} shown=${shown} />
   </div>`;
 }
 
