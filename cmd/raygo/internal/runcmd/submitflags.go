@@ -40,7 +40,7 @@ func (sub *submission) addFlags(flags *pflag.FlagSet) {
 	flags.Func("stop-timeout", "kill the program `TIME` after a cancel (default 10s)", sub.setStopTimeout)
 	flags.DurationVar(&s.TimeLimit, "time-limit", 0,
 		"stop the program and fail the job once it has run for `TIME`, such as 90m (default no limit)")
-	flags.IntVar(&s.Priority, "priority", 0, "start before your queued jobs whose priority is below `N`")
+	flags.IntVar(&s.Priority, "priority", 0, "get free resources before your jobs with a priority below `N`")
 	flags.StringVar(&s.Name, "name", "", "the job's `NAME` in lists (default the program's)")
 	flags.StringArrayVar(&sub.metadata, "metadata", nil, "note `KEY=VALUE` in the job's JSON; may be repeated")
 	flags.StringVar(&sub.tags, "tags", "", "build `TAGS`, as for go build")
