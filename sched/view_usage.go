@@ -50,7 +50,7 @@ func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
 			a.Unfinished--
 		case t.At != c.cfg.Self:
 			a.Elsewhere[t.At]++
-		case v.State != raygo.RunningInGet:
+		case v.State != raygo.RunningInGet && v.State != raygo.RunningInWait:
 			a.Working = true
 		}
 	}

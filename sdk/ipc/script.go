@@ -71,7 +71,7 @@ type Script struct {
 	// AnyCommand says that the program is an arbitrary command, and neither a script nor a Go
 	// package.
 	AnyCommand bool `cbor:"12,keyasint,omitempty"`
-	// Priority orders the program among the queued programs of its user. The higher starts first.
+	// Priority ranks the job among those of its user. The higher gets free resources first.
 	Priority int `cbor:"30,keyasint,omitempty"`
 	// TimeLimit is how long the program may run, each time that it starts. 0 means no limit.
 	TimeLimit time.Duration `cbor:"31,keyasint,omitempty"`

@@ -20,6 +20,9 @@ import (
 type batch struct {
 	Sleep time.Duration
 	Tasks int
+	// Hold is how long it sleeps before that wait. A real program keeps its CPU while it waits, but here
+	// it is a task, which does not.
+	Hold time.Duration
 }
 
 func runBatchFn(ctx context.Context, b batch) (bool, error) {
@@ -29,6 +32,9 @@ func runBatchFn(ctx context.Context, b batch) (bool, error) {
 	var refs []raygo.Ref[bool]
 	for range b.Tasks {
 		refs = append(refs, toil.Remote(ctx, time.Second))
+	}
+	if _, err := toilFn(ctx, b.Hold); err != nil {
+		return false, err
 	}
 	_, err := raygo.GetAll(ctx, refs)
 	return true, err
@@ -104,7 +110,8 @@ func TestAJobWaitsWhileItsParentTaskIsBlockedElsewhere(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		ctx, waiter := s.mustSession("second")
 		defer raygo.Release(toil.Remote(ctx, time.Second))
-		parent := runBatch.Options(raygo.NumCPUs(0), s.onlyAt("third")).Remote(ctx, batch{10 * time.Second, 1})
+		parent := runBatch.Options(raygo.NumCPUs(0), s.onlyAt("third")).
+			Remote(ctx, batch{Sleep: 10 * time.Second, Tasks: 1})
 		time.Sleep(8 * time.Second)
 		if w := s.explained(waiter.JobID()).Waiting; w != nil {
 			t.Errorf("the job waits while the parent runs: %+v", w)
@@ -150,7 +157,7 @@ func TestADeadlockOfProgramsIsReported(t *testing.T) {
 		s.allMeet()
 		for _, name := range s.names() {
 			script := ipc.Script{CPU: shared.Unit, Selector: msg.PeerLabel + "=" + s.id(name)}
-			s.submitBatch(name, script, batch{Sleep: 20 * time.Second, Tasks: 1})
+			s.submitBatch(name, script, batch{Sleep: 20 * time.Second, Tasks: 1, Hold: time.Hour})
 		}
 		s.Eventually("the status warns of a deadlock", time.Minute, func() bool {
 			time.Sleep(2 * time.Second)
