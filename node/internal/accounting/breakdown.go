@@ -169,11 +169,20 @@ func (x *analysis) breakdown() *ipc.Breakdown {
 	}
 	b.Finding, b.Advice = x.explain(b.Largest)
 	for i := range b.Parts {
-		if p := &b.Parts[i]; p.Cause != b.Largest && p.Cause != ipc.CauseRunning && p.Seconds >= b.Seconds/4 {
+		if p := &b.Parts[i]; p.Cause != b.Largest && isNotable(p.Cause, p.Seconds/b.Seconds) {
 			p.Finding, p.Advice = x.explain(p.Cause)
 		}
 	}
 	return b
+}
+
+// isNotable reports whether a cause that is not the largest gets advice too. Every job starts workers and
+// has idle moments, whereas spilling and slow transfers can usually be avoided.
+func isNotable(cause string, share float64) bool {
+	if cause == ipc.CauseSpilling || cause == ipc.CauseFetching {
+		return share >= 0.1
+	}
+	return cause != ipc.CauseRunning && share >= 0.25
 }
 
 func (x *analysis) hostOf(peer string) string {

@@ -146,8 +146,8 @@ func (s *Survey) Explain(job string, w *ipc.JobWait, obstacle string) {
 		w.Reason += fmt.Sprintf("; %d more hold the rest", more)
 	}
 	if w.Function == ipc.ScriptName && s.hasRoom(w.Needs) {
-		w.Reason += ". Another peer has room, but the program may not use it: unless --label-selector names them, " +
-			"it avoids transient peers and the peer that it was submitted at"
+		w.Reason += ". Another peer has room, but is excluded by --label-selector, or because programs avoid " +
+			"transient peers and the peer that they were submitted at"
 	}
 	w.Deadlock = s.deadlocked[job] && w.Function != ipc.ScriptName
 	if w.Deadlock {
