@@ -91,8 +91,9 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 	}
 	s.Gauge("equal_argument_held_bytes", "Repeated arguments that are kept between calls, of at most half the store.",
 		float64(attached.HeldBytes))
-	s.Gauge("classes", "Pairs of function and options that jobs have at this peer.", float64(counts.Classes))
-	s.Gauge("late_notices", "Notices that wait for a program that does not read.", float64(attached.Missed))
+	s.Gauge("classes",
+		"Distinct combinations of a function and its options in use on this peer.", float64(counts.Classes))
+	s.Gauge("late_notices", "Notifications queued for programs that are not reading.", float64(attached.Missed))
 	if n.mesh != nil {
 		s.Gauge("held_answers", "Replies queued for peers that are not reading.", float64(held))
 		s.Gauge("held_bytes",

@@ -246,8 +246,8 @@ func (m *Monitor) describe(s Subject, err error) string {
 // Warnings says which writes fail, and which files were set aside.
 func (m *Monitor) Warnings() (all []string) {
 	if aside := m.aside.Get(); len(aside) > 0 {
-		all = append(all, fmt.Sprintf("has set damaged files aside, such as %s (%d in all): check the disk, "+
-			"and remove them when you miss nothing", aside[0], len(aside)))
+		all = append(all, fmt.Sprintf("has set damaged files aside, such as %s (%d in all): check the disk, and "+
+			"delete the files once you are sure that no data is missing", aside[0], len(aside)))
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
