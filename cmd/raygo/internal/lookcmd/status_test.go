@@ -23,8 +23,8 @@ func TestStatusSaysWhoWaitsForRoom(t *testing.T) {
 	var out strings.Builder
 	printStatus(&out, &st)
 	_, got, _ := strings.Cut(out.String(), " object store\n")
-	want := ` 3 wait for room in the store of peer filled: job greedy has 56 MiB pinned there
- 2 wait for room in the store of peer busy
+	want := ` 3 wait for free space in the store of peer filled: job greedy has 56 MiB pinned there
+ 2 wait for free space in the store of peer busy
 
 Demands (tasks waiting for resources):
  7 × fill {CPU=1}: waits for room in the object store
