@@ -202,6 +202,8 @@ const (
 // Node.Attach, and every job runs the current binary. Everything else is real. Package simnet
 // builds clusters of such peers.
 type Simulation struct {
+	// NewCluster says that no earlier cluster may dial this peer, so that it need not wait for one.
+	NewCluster bool
 	// Transport carries connections, in place of TCP and the handshake on it.
 	Transport libp2p.Option
 	// Dial opens the connections by which a newcomer asks to be admitted. Default: they fail.

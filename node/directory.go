@@ -2,6 +2,8 @@ package node
 
 import (
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/internal/gateway"
@@ -31,6 +33,9 @@ func (n *Node) openNames() {
 func (n *Node) bootstrap() names.Bootstrap {
 	b := names.Bootstrap{Addrs: n.cfg.Bootstrap, MDNS: n.cfg.MDNS}
 	b.MayReplace = n.self.Membership != nil && n.self.Membership.Authority.IsDerived()
+	hasPort := func(addr string) bool { return strings.Contains(addr, "/tcp/") && !strings.HasSuffix(addr, "/0") }
+	isNew := n.cfg.Simulation != nil && n.cfg.Simulation.NewCluster
+	b.MayBeReinstalled = !isNew && n.cfg.ClusterKeyFile != "" && slices.ContainsFunc(n.cfg.Listen, hasPort)
 	joined, err := member.Kept(datadir.MembershipIn(n.dir.Path))
 	if err == nil && n.self.Membership != nil && joined.Cert.Cluster == n.self.Membership.ClusterID() {
 		b.Admitted = !joined.IsByKey()

@@ -177,7 +177,9 @@ func (c *Cluster) start(i int) {
 		DataDir: m.home, Socket: filepath.Join(m.home, "none.sock"), CPUs: c.cfg.CPUsPerPeer, Memory: 8 << 30,
 		ObjectStoreMemory: 256 << 20, HTTP: "off", MemoryHigh: 2, ClusterKeyFile: c.key,
 		Listen: []string{p.Addr().String()}, LoopbackDir: m.home,
-		Simulation: &node.Simulation{Transport: p.Transport(), Dial: p.Dial, Worker: raygo.ServeOn, NewJobID: p.NewID},
+		Simulation: &node.Simulation{
+			Transport: p.Transport(), Dial: p.Dial, Worker: raygo.ServeOn, NewJobID: p.NewID, NewCluster: true,
+		},
 	}
 	if i > 0 {
 		first := c.world.Peer(c.peers[0].name)

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"net"
 	"slices"
+	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -23,26 +26,36 @@ const (
 	namedFirst = 250 * time.Millisecond // the pause between rounds doubles from this up to searchEvery
 	namedMost  = 8                      // addresses of one name that a round dials; gossip names the rest
 	namedWait  = 10 * time.Second       // for one round
+
+	// vacantEvery is the longest pause while no connection can be made. A first peer that starts there
+	// waits only a little longer for its cluster before it founds a directory of names.
+	vacantEvery = 2 * time.Second
 )
 
-// seekNamed dials the bootstrap addresses that have no ID, until ctx ends.
+// seekNamed dials whoever listens at the addresses that this peer was told to join, until ctx ends. That includes an
+// address with an ID while that peer is missing: a reinstalled first machine has a new ID, and knows nobody.
 func (m *Mesh) seekNamed(ctx context.Context) error {
 	var names sync.WaitGroup
-	for _, addr := range m.cfg.Bootstrap {
-		if member.WithoutID(addr) {
-			names.Go(func() { m.follow(ctx, addr) })
+	for _, addr := range slices.Concat(m.cfg.Bootstrap, m.membership.Addrs) {
+		addr, id, _ := strings.Cut(addr, "/p2p/")
+		if member.WithoutID(addr) && id != m.id && (id == "" || !m.cfg.Client) {
+			names.Go(func() { m.follow(ctx, addr, id) })
 		}
 	}
 	names.Wait()
 	return nil
 }
 
-// follow dials one such address in rounds. It warns once if that fails for long.
-func (m *Mesh) follow(ctx context.Context, addr string) {
+// follow dials one such address in rounds. id is the peer that is expected there, or "". It warns once if the dials
+// fail for long.
+func (m *Mesh) follow(ctx context.Context, addr, id string) {
+	if id != "" && !beat.Sleep(ctx, vacantEvery) { // The dialer goes first.
+		return
+	}
 	warned := false
 	for pause := namedFirst; ; pause = backoff.Next(pause, namedFirst, searchEvery) {
 		var err error
-		if m.roster.hasTurn() { // or all peers would stay connected to those at the address
+		if !m.IsLinked(id) && m.roster.hasTurn() { // or all peers would stay connected to those at the address
 			err = m.connectNamed(ctx, addr)
 		}
 		if err != nil && !warned && pause == searchEvery && !m.Joined() && ctx.Err() == nil {
@@ -52,10 +65,20 @@ func (m *Mesh) follow(ctx context.Context, addr string) {
 		if err == nil && m.Joined() {
 			pause = min(4*pause, searchEvery)
 		}
-		if !beat.Sleep(ctx, pause) {
+		wait := pause
+		if isVacant(err) || m.IsLinked(id) {
+			wait = min(pause, vacantEvery)
+		}
+		if !beat.Sleep(ctx, wait) {
 			return
 		}
 	}
+}
+
+// isVacant reports whether a dial has failed because nothing listens, or the machine is off.
+func isVacant(err error) bool {
+	failed, ok := errors.AsType[*net.OpError](err)
+	return (ok && failed.Op == "dial") || errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // connectNamed links to the peers at an address without an ID. It fails if no member is there.

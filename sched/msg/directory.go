@@ -165,6 +165,8 @@ type DirectoryStart struct {
 	// MeetWait is how long this peer looks for others before it counts as the First. Below zero it was told to join
 	// some, and a DirectoryBootstrap gives its Standing.
 	MeetWait time.Duration
+	// MeetsOne says that this wait ends with the first link.
+	MeetsOne bool
 
 	// Charter and Records are what earlier runs have stored: the last charter, and this peer's copy
 	// of the log if it was a voter.

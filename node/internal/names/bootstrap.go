@@ -27,6 +27,8 @@ type Bootstrap struct {
 	MDNS     bool
 	// MayReplace says that the peer may take the place of one whose cluster still runs, and will dial it.
 	MayReplace bool
+	// MayBeReinstalled says that the peer was given its cluster's key and a port, so others may know its address.
+	MayBeReinstalled bool
 }
 
 // meetWait returns the MeetWait of the directory's start.

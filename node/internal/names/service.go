@@ -127,6 +127,9 @@ func (s *Service) Open() {
 	start := &msg.DirectoryStart{
 		Incarnation: s.Mesh.Incarnation(), Client: s.Client, Temporary: s.Temporary, MeetWait: s.meetWait(),
 	}
+	if start.MeetWait == 0 && s.Bootstrap.MayBeReinstalled {
+		start.MeetWait, start.MeetsOne = dialTime, true
+	}
 	if !s.Client {
 		start.Remembered = slices.DeleteFunc(s.Mesh.Absent(), s.Mesh.IsGone)
 	}

@@ -19,13 +19,16 @@ type founder struct {
 	// remembered are the peers that earlier runs have met. Any of them may have a directory.
 	remembered []string
 
+	// meetsOne says that this peer is a first one as soon as it has a link.
+	meetsOne bool
+
 	// standing is what this peer's status says of it.
 	standing msg.Standing
 }
 
 // prepareFounding takes from the directory's start how this peer came to its cluster.
 func (d *Directory) prepareFounding(e *msg.DirectoryStart) {
-	d.remembered = e.Remembered
+	d.remembered, d.meetsOne = e.Remembered, e.MeetsOne
 	becomeFirst := func() {
 		d.bootstrap.Standing = msg.First
 		d.dirty = true
@@ -44,6 +47,9 @@ func (d *Directory) found() {
 		return
 	}
 	standing := d.bootstrap.Standing
+	if d.meetsOne && len(d.links) > 0 {
+		standing = msg.First
+	}
 	if len(d.awaitedAcquaintances()) > 0 {
 		standing = msg.Joining
 	}

@@ -1,6 +1,7 @@
 package sitetest
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"testing"
@@ -55,6 +56,33 @@ func TestNamesAreGivenAfterTheFirstPeerHasDiedWithoutUsingAny(t *testing.T) {
 		s.Kill("first")
 		s.shareTally()
 	})
+}
+
+func TestAReinstalledFirstMachineRejoinsWithItsNames(t *testing.T) {
+	for name, join := range map[string]func(s *site, name string){
+		"by invite":  func(s *site, name string) { s.start(name, s.invite("first")) },
+		"by address": func(s *site, name string) { s.startTold(name, "first") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			runSite(t, hosts.Config{}, func(s *site) {
+				s.peer("first")
+				join(s, "second")
+				join(s, "third")
+				s.whole()
+				s.leaveTally("second")
+				ctx, tally := s.findTally("third")
+				s.counts(ctx, tally, 1)
+				s.Kill("first")
+				time.Sleep(100 * time.Second)
+				s.check(os.RemoveAll(filepath.Join(s.dir, "first")))
+				first, fresh := s.Peer("first"), s.Peer("fresh")
+				first.Key, first.ID = fresh.Key, fresh.ID
+				s.peer("first")
+				ctx, _ = s.mustSession("first", inShop)
+				s.counts(ctx, sharedTally.Remote(ctx), 2)
+			})
+		})
+	}
 }
 
 func TestANewcomerThatIsCutOffMakesNoSecondActor(t *testing.T) {
