@@ -156,7 +156,8 @@ func (h failoverHost) Own(log *failover.Copy, state *job.State) bool {
 		p.forget(j)
 	}
 	former := c.peers[state.Owner]
-	handed := former != nil && (former.transient || c.cfg.Transient)
+	handed := former != nil && (former.transient || c.cfg.Transient ||
+		(log.WasHandedOver() && !c.presence.Get(former.id).Drains))
 	c.emit(&msg.JobTook{Job: j.id, From: state.Owner, Term: log.Term(), Handed: handed})
 	if !handed {
 		c.step.Warn(j.id, "this peer continues the job, which peer %s owned until now (term %d)",
@@ -237,8 +238,6 @@ func (h failoverHost) Move(id raygo.JobID, owner string) {
 func (h failoverHost) Attempts(id raygo.JobID) []msg.Mark { return h.c.jobs[id].attempts() }
 
 func (h failoverHost) HasActors(id raygo.JobID) bool { return h.c.jobs[id].run.HasActors() }
-
-func (h failoverHost) HasScript(id raygo.JobID) bool { return h.c.jobs[id].run.HasScript() }
 
 // detachedOwner is a job that this peer owns, as package failover sees it.
 type detachedOwner struct{ *jobHere }

@@ -84,7 +84,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	p.transient = e.Transient || e.Totals == nil
 	c.detached.PeerUp(p.id, failover.Traits{
 		Works: e.Totals[raygo.CPU] > 0, Leaving: e.Draining, Transient: p.transient, Client: e.Totals == nil,
-		Resting: e.Resting, Vouches: e.Features.Has(msg.FeatureVouch),
+		Resting: e.Resting,
 	})
 	if changed := c.placer.PeerUp(e); changed {
 		c.owners.PeerUp(e)

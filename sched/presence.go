@@ -23,8 +23,11 @@ func (c *Core) Grace() time.Duration { return c.step.Grace }
 // while there is one. It leaves out the time for an election, if one is to be expected.
 func (c *Core) OwnerlessSince(id raygo.JobID) time.Time { return c.detached.OwnerlessSince(id) }
 
-// VouchedUntil says how long a job's script may run here even so, because its voters have no owner either.
-func (c *Core) VouchedUntil(id raygo.JobID) time.Time { return c.detached.VouchedUntil(id) }
+// HasScript reports whether the submitted program of a job is placed at this peer.
+func (c *Core) HasScript(id raygo.JobID) bool {
+	j := c.liveJob(id)
+	return j != nil && j.run.HasScript()
+}
 
 // presenceChanged tells the parts that a peer has lost its link, is suspect, or is gone.
 func (c *Core) presenceChanged(peer string) {

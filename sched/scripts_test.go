@@ -8,19 +8,82 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // startScript begins a detached job at site 0, whose script runs at the given site.
 func startScript(t *testing.T, at int) (tw *cluster, script raygo.TaskID) {
-	tw = newCluster(t, 4, 2)
+	return startScriptAmong(t, 4, at)
+}
+
+func startScriptAmong(t *testing.T, sites, at int) (tw *cluster, script raygo.TaskID) {
+	tw = newCluster(t, sites, 2)
 	owner := tw.sites[0].startDetached()
 	o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: tw.sites[at].id, Soft: true}))
 	o.Name = ipc.ScriptName
 	script = owner.submit(owner.define("script", &kind{run: time.Hour}, o)).Task()
 	tw.run(time.Second)
 	return tw, script
+}
+
+// askForJob has the site ask for a job once a second for some time, as its node does while the script runs.
+func (s *site) askForJob(id raygo.JobID, seconds int) {
+	for i := range seconds {
+		s.tw.after(time.Duration(i)*time.Second, func() { s.step(&msg.ScriptRuns{Job: id}) })
+	}
+}
+
+func TestThePeerOfAScriptGetsItsJob(t *testing.T) {
+	for at := 1; at < 4; at++ { // One of them has no copy of the log.
+		tw, script := startScript(t, at)
+		for _, s := range tw.sites {
+			s.askForJob(script.Job(), 5)
+		}
+		tw.run(10 * time.Second)
+		owner := tw.ownerOf(script.Job())
+		term := owner.c.jobs[script.Job()].log.Term()
+		if owner != tw.sites[at] || term != 2 || tw.runs[script] != 1 || len(owner.warns) > 0 {
+			t.Errorf("the script at p%d has started %d times; %s owns its job in term %d, and warns %v",
+				at, tw.runs[script], owner.id, term, owner.warns)
+		}
+	}
+}
+
+func TestAJobStaysAwayFromAScriptThatIsAboutToEnd(t *testing.T) {
+	for name, prepare := range map[string]func(tw *cluster, script raygo.TaskID){
+		"its peer drains": func(tw *cluster, _ raygo.TaskID) { tw.sites[0].c.detached.Leaving(tw.sites[1].id) },
+		"its peer is transient": func(tw *cluster, _ raygo.TaskID) {
+			tw.sites[0].c.detached.PeerUp(tw.sites[1].id, failover.Traits{Works: true, Transient: true})
+		},
+		"it is cancelled": func(tw *cluster, script raygo.TaskID) {
+			tw.sites[0].step(&msg.Cancel{Task: script, Request: 1})
+		},
+	} {
+		tw, script := startScriptAmong(t, 2, 1)
+		prepare(tw, script)
+		tw.sites[0].step(&msg.Received{From: tw.sites[1].id, Msg: &msg.ScriptRuns{Job: script.Job()}})
+		tw.run(5 * time.Second)
+		if tw.ownerOf(script.Job()) != tw.sites[0] {
+			t.Errorf("the job has moved to its script, though %s", name)
+		}
+	}
+}
+
+func TestOfTwoPeersTheOneWithTheScriptGoesOn(t *testing.T) {
+	for name, lose := range map[string]func(*cluster, *site){
+		"kill": (*cluster).kill, "power cut": (*cluster).powerOff,
+		"partition": func(tw *cluster, s *site) { tw.isolate(s, 3*time.Minute) },
+	} {
+		tw, script := startScriptAmong(t, 2, 1)
+		tw.sites[1].askForJob(script.Job(), 1)
+		tw.after(time.Second, func() { lose(tw, tw.sites[0]) })
+		tw.after(6*time.Second, func() { tw.sites[1].step(&msg.PeerDead{Peer: tw.sites[0].id}) }) // a suspicion
+		if ran := tw.sites[1].runScript(script, 5*time.Minute); ran < 5*time.Minute {
+			t.Errorf("the script stops %s after the %s of its submitter", ran, name)
+		}
+	}
 }
 
 func TestAScriptBehindARefusalStartsAgainOnlyAfterItsLease(t *testing.T) {
@@ -56,11 +119,11 @@ func TestAScriptWhosePeerHasEndedStartsAgainAtOnce(t *testing.T) {
 
 // mayRunScript reports whether the lease of a job's script holds at a site, as its node would decide.
 func (s *site) mayRunScript(id raygo.JobID) bool {
-	if s.dead || s.c.jobs[id] == nil || !s.c.jobs[id].run.HasScript() {
+	if s.dead || !s.c.HasScript(id) {
 		return false
 	}
 	since := s.c.OwnerlessSince(id)
-	return since.IsZero() || s.tw.now.Before(since.Add(s.c.Grace())) || s.tw.now.Before(s.c.VouchedUntil(id))
+	return since.IsZero() || s.tw.now.Before(since.Add(s.c.Grace()))
 }
 
 // runScript lets time pass until the script's first copy must stop or up to a limit, and returns how long that took.
@@ -79,7 +142,7 @@ func (s *site) runScript(script raygo.TaskID, limit time.Duration) time.Duration
 	return tw.now.Sub(began)
 }
 
-func TestAScriptOutlastsItsOwnerAndAnyShortSilence(t *testing.T) {
+func TestAScriptOutlastsItsSubmitterAndAnyShortSilence(t *testing.T) {
 	const (
 		lossAt = time.Minute
 		limit  = 5 * time.Minute
@@ -88,6 +151,7 @@ func TestAScriptOutlastsItsOwnerAndAnyShortSilence(t *testing.T) {
 		for silent := 1; silent < 4; silent++ {
 			for silenceAt := 5 * time.Second; silenceAt < lossAt+80*time.Second; silenceAt += 7 * time.Second {
 				tw, script := startScript(t, at)
+				tw.sites[at].askForJob(script.Job(), 3)
 				tw.after(lossAt, func() { tw.powerOff(tw.sites[0]) })
 				tw.after(silenceAt, func() { tw.isolate(tw.sites[silent], 58*time.Second) })
 				if ran := tw.sites[at].runScript(script, limit); ran < limit {
@@ -98,7 +162,7 @@ func TestAScriptOutlastsItsOwnerAndAnyShortSilence(t *testing.T) {
 	}
 }
 
-func TestNobodyVouchesForAScriptThatAloneHasLostItsOwner(t *testing.T) {
+func TestAScriptThatAloneHasLostItsOwnerStops(t *testing.T) {
 	for at := 1; at < 4; at++ {
 		tw, script := startScript(t, at)
 		tw.cut(tw.sites[0], tw.sites[at], time.Hour)
@@ -110,7 +174,16 @@ func TestNobodyVouchesForAScriptThatAloneHasLostItsOwner(t *testing.T) {
 	}
 }
 
-func TestAnOwnerThatIsBackHearsOfVouches(t *testing.T) {
+func TestAScriptAwayFromItsOwnerOutlastsAnElection(t *testing.T) {
+	tw, script := startScript(t, 1)
+	tw.powerOff(tw.sites[0])
+	if ran := tw.sites[1].runScript(script, 5*time.Minute); ran < 5*time.Minute {
+		t.Errorf("the script stops after %s", ran)
+	}
+}
+
+// Followers of 0.4.0 renew a script's lease while they have no owner.
+func TestAnOwnerThatIsBackWaitsForWhatItsFollowersMayHaveRenewed(t *testing.T) {
 	for _, hasNoticed := range []bool{true, false} {
 		tw, script := startScript(t, 1)
 		owner := tw.sites[0]
@@ -124,10 +197,11 @@ func TestAnOwnerThatIsBackHearsOfVouches(t *testing.T) {
 			tw.after(40*time.Second, func() { other.step(&msg.PeerDown{Peer: owner.id, Reason: "frozen"}) })
 			tw.after(93*time.Second, func() { tw.cut(owner, other, time.Second) })
 		}
-		ran := tw.sites[1].runScript(script, 5*time.Minute)
+		tw.run(115 * time.Second)
+		early := tw.runs[script]
 		tw.run(2 * time.Minute)
-		if ran < 95*time.Second || tw.runs[script] != 2 {
-			t.Errorf("the script has run for %s, and started %d times", ran, tw.runs[script])
+		if early != 1 || tw.runs[script] != 2 {
+			t.Errorf("the script has started %d times within its lease, and %d in all", early, tw.runs[script])
 		}
 	}
 }
@@ -164,6 +238,9 @@ func TestNoBrokenLinksMakeTwoCopiesOfAScriptRun(t *testing.T) {
 					t.Logf("%s and %s are apart from %s to %s", a.id, b.id, from, from+length)
 					tw.after(from, func() { tw.cut(a, b, length) })
 				}
+			}
+			if seed%2 == 1 {
+				tw.after(someTime(), func() { tw.sites[at].askForJob(script.Job(), 200) })
 			}
 			tw.sites[at].runScript(script, 7*time.Minute)
 		})

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -165,6 +167,26 @@ func (g *gathering) findJob(ctx context.Context, a *Asker) (row *ipc.JobRow, abs
 		return nil, len(rows.Peers.Missing) > 0
 	}
 	return &rows.Rows[0], false
+}
+
+// A job has no owner for a moment while it is handed over. So a cancel is repeated for up to handOverWait.
+const (
+	handOverWait = 1500 * time.Millisecond
+	handOverPoll = 100 * time.Millisecond
+)
+
+// cancel has a job or task cancelled by its owner.
+func (g *gathering) cancel(ctx context.Context, a *Asker) (*ipc.CancelReport, error) {
+	for began := time.Now(); ; {
+		attempt := *g
+		report, err := attempt.cancelOnce(ctx, a)
+		if err == nil || notYours(err) || time.Since(began) > handOverWait {
+			return report, err
+		}
+		if row, _ := attempt.findJob(ctx, a); row == nil || !beat.Sleep(ctx, handOverPoll) {
+			return nil, err
+		}
+	}
 }
 
 // uncancelled is the answer when no peer has cancelled a job or task. Only an owner does that, so a job

@@ -349,7 +349,7 @@ func (g *gathering) explain(ctx context.Context, a *Asker) (*ipc.Explanation, er
 }
 
 // cancel reaches the owner, wherever it is: others do not have the job.
-func (g *gathering) cancel(ctx context.Context, a *Asker) (*ipc.CancelReport, error) {
+func (g *gathering) cancelOnce(ctx context.Context, a *Asker) (*ipc.CancelReport, error) {
 	r := here[ipc.CancelReport](ctx, g, a)
 	if r != nil {
 		return r, nil

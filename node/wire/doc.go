@@ -107,8 +107,9 @@ const (
 	KindFetched
 	KindClassesReleased
 	KindDirectory
-	KindVouch
+	KindVouch // only between peers of 0.4.0
 	KindBring
+	KindScriptRuns
 
 	KindPart      Kind = 64 // a piece of a message that is too long for a frame
 	KindLog       Kind = 65 // Log

@@ -65,7 +65,7 @@ var messages = [...]func() msg.Message{
 
 	KindClassesReleased: func() msg.Message { return new(msg.ClassesReleased) },
 	KindDirectory:       func() msg.Message { return new(msg.Directory) },
-	KindVouch:           func() msg.Message { return new(msg.Vouch) },
+	KindScriptRuns:      func() msg.Message { return new(msg.ScriptRuns) },
 	KindBring:           func() msg.Message { return new(msg.Bring) },
 }
 

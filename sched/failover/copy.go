@@ -42,9 +42,12 @@ type Copy struct {
 	elected bool
 	forced  bool
 
-	// vouched is the last known moment at which the time of the job's script may have begun anew, other than by a
-	// link to this peer: see vouch.go.
-	vouched time.Time
+	// leaseRenewed is the last known moment at which the lease of the job's script may have been renewed, other
+	// than by a link to this peer: see scripts.go.
+	leaseRenewed time.Time
+
+	// keepUntil is the end of the handOverPause after this peer's last failed handover.
+	keepUntil time.Time
 
 	// roster is set exactly while this peer owns the job. The fields below matter only then.
 	roster *Roster
@@ -125,6 +128,9 @@ func (c *Copy) End() {
 
 // Term is the Raft term in which this peer owns the job, or 0 if it does not.
 func (c *Copy) Term() uint32 { return uint32(c.log.Term()) }
+
+// WasHandedOver reports whether the last owner gave the job up by itself, and stayed one of its executors.
+func (c *Copy) WasHandedOver() bool { return c.log.Heard(c.state.Owner) != ownMark }
 
 // Stalled reports whether the owner cannot commit now.
 func (c *Copy) Stalled() bool { return c.roster != nil && c.roster.announced.Stalled }
@@ -221,13 +227,14 @@ func (c *Copy) run() bool {
 	}
 	if c.roster == nil && !c.elected && c.Term() != 0 && !c.log.HandsOver() {
 		c.touch().Depose(c.log.Term() + 1) // The handover has failed, and only a new term has an owner.
+		c.keepUntil = f.step.Now.Add(handOverPause)
 	}
 	stallIsOver := c.Stalled() && c.log.CanCommit() && !c.mayBeReplaced()
 	changed := c.recheck || stallIsOver
 	c.recheck = false
 	if r := c.roster; changed && r != nil {
 		c.announce()
-		c.preferTransient()
+		c.preferFollower()
 		for _, peer := range r.sortedPeers() {
 			r.judge(peer)
 		}
@@ -347,7 +354,7 @@ func (h host) Send(peer string, m *replica.Message) {
 	if m.Invites && h.roster != nil {
 		h.f.core.Open(h.id, peer) // a follower needs the program too
 	}
-	h.f.send(peer, &msg.Replica{Job: h.id, Log: *m, VouchAge: h.vouchAge()})
+	h.f.send(peer, &msg.Replica{Job: h.id, Log: *m, VouchAge: h.leaseAge()})
 }
 
 func (h host) Write(r *replica.Record) bool {

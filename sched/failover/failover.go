@@ -57,8 +57,6 @@ type Core interface {
 	Attempts(id raygo.JobID) []msg.Mark
 	// HasActors reports whether it has an actor of the job that is no proxy.
 	HasActors(id raygo.JobID) bool
-	// HasScript reports whether it has the job's submitted program.
-	HasScript(id raygo.JobID) bool
 	// Holdings lists the bundles of a job that it has.
 	Holdings(id raygo.JobID) []msg.Holding
 	// Yield makes this peer an executor of a job that it has owned until now. Its processes go on.
@@ -257,7 +255,7 @@ func (f *Jobs) Handle(ev msg.Event) bool {
 			break
 		}
 		c := f.newCopy(e.Job)
-		c.scriptMayRunFrom(f.step.Now) // Vouches are not stored.
+		c.scriptMayRunFrom(f.step.Now) // Renewals are not stored.
 		c.log = replica.Restore(host{c}, e.Records)
 		if e.Short {
 			c.log.MayLackEntries()
@@ -270,6 +268,8 @@ func (f *Jobs) Handle(ev msg.Event) bool {
 		if c := f.copies[e.Job]; c != nil {
 			c.handOver(e.To)
 		}
+	case *msg.ScriptRuns:
+		f.sessions[e.Job].askForJob()
 	case *msg.Recover:
 		if c := f.copies[e.Job]; c != nil {
 			c.recover(e.Outdated)
@@ -316,8 +316,8 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 		f.owns(from, m)
 	case *msg.Rejoin:
 		f.rejoin(from, m)
-	case *msg.Vouch:
-		f.sessions[m.Job].takeVouch(from, m)
+	case *msg.ScriptRuns:
+		f.copies[m.Job].followScript(from)
 	case *msg.Awaits:
 		f.rosters[m.Job].hear(from, m)
 	case *msg.Inventory:
@@ -357,7 +357,7 @@ func (f *Jobs) replica(from string, m *msg.Replica) {
 		c.log = replica.Join(host{c}, &m.Log)
 	}
 	if c != nil {
-		c.hearOfVouch(m.VouchAge)
+		c.hearLeaseAge(m.VouchAge)
 		c.touch().Receive(from, &m.Log)
 	} else if answer := m.Log.Refusal(); answer != nil {
 		answer.Damaged = f.damaged[m.Job]

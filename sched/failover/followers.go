@@ -23,8 +23,6 @@ type Traits struct {
 	Client bool
 	// Resting says that its connection is closed while idle, so a message to it costs a dial.
 	Resting bool
-	// Vouches says that it has msg.FeatureVouch.
-	Vouches bool
 }
 
 // stays reports whether the peer can be expected to remain in the cluster and do work, so that it could own
@@ -69,9 +67,9 @@ func (h host) Candidates() []string {
 	return peers
 }
 
-// preferTransient has a transient peer keep one of the copies, for the reason in Candidates. Such a peer loses its copy
-// whenever it sleeps, and no vacancy may ever give it back.
-func (c *Copy) preferTransient() {
+// preferFollower has the peer of the job's script keep one of the copies, or else a transient peer, for the reason in
+// Candidates. Such a peer loses its copy whenever it sleeps, and no vacancy may ever give it back.
+func (c *Copy) preferFollower() {
 	isTransient := func(peer string) bool {
 		l := c.f.links[peer]
 		return l != nil && l.Transient && !l.Client && !l.Leaving
@@ -87,6 +85,9 @@ func (c *Copy) preferTransient() {
 		if isTransient(m.Peer) {
 			preferred = m.Peer
 		}
+	}
+	if c.belongsAt(c.roster.scriptPeer) {
+		preferred = c.roster.scriptPeer
 	}
 	if c.log.Prefer(preferred) {
 		c.touch()

@@ -31,7 +31,6 @@ func (s *Session) awaitOwner() {
 		s.seek(peer)
 	}
 	lasts := func() bool { return s.f.sessions[s.job] == s && s.ownerless.Equal(since) }
-	s.seekVouches(lasts)
 	step.AfterIf(warnAfter, lasts, func() {
 		step.Warn(s.job, "this job waits for its owner, peer %s, which is unreachable or lacks a quorum; a quorum of "+
 			"the job's replicas replaces an unreachable owner after %s", s.owner, step.Grace)

@@ -50,6 +50,9 @@ type Roster struct {
 	// job's state knows of those, so the handover to successor waits until they are given.
 	owesAnswers bool
 	successor   string
+
+	// scriptPeer is the last peer that has asked for the job because it runs its script, or "".
+	scriptPeer string
 }
 
 // executor is a peer that has the job open, or may have.

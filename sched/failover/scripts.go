@@ -4,13 +4,58 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Two copies of a submitted script must never run at once, so its peer stops it after a grace period without
-// an owner. But a silent owner is replaced only after that time. So a script outlasts the election if its
-// peer still reaches a follower, and owners wait that much longer for the peer of a script. For an election that takes
-// longer, see vouch.go.
+// The peer that runs a submitted program, the script, owns its job. The script then needs no other machine than a
+// quorum of the log, and of two peers only its own. A peer that drains or is transient owns no job, so its script
+// depends on another owner. So does a script whose peer or owner is of 0.4.0.
+//
+// Two copies of a script must never run at once, so it runs under a lease. Its peer kills it after a grace period
+// without an owner that can commit, and an owner waits out the lease before it starts the next copy.
+
+// handOverPause is how long an owner keeps a job after a handover has failed, since each failure stalls the job.
+const handOverPause = time.Minute
+
+// askForJob asks the owner to hand the job over, since its script runs here. s may be nil.
+func (s *Session) askForJob() {
+	if s != nil {
+		s.f.send(s.owner, &msg.ScriptRuns{Job: s.job})
+	}
+}
+
+// followScript hands the job to the peer that runs its script. A peer that is no voter first gets a copy of the
+// log, and has the job when it asks again. c may be nil.
+func (c *Copy) followScript(peer string) {
+	if c == nil || c.roster == nil || !c.belongsAt(peer) {
+		return
+	}
+	c.roster.scriptPeer = peer
+	c.preferFollower()
+	c.handOver(peer)
+}
+
+// belongsAt reports whether a peer runs the job's script, and should be given the job now. A job that is being
+// cancelled stays, since its owner is to end it.
+func (c *Copy) belongsAt(peer string) bool {
+	l := c.f.links[peer]
+	if l == nil || l.Leaving || l.Transient || c.f.step.Now.Before(c.keepUntil) {
+		return false
+	}
+	script := c.scriptAt(peer)
+	return script != nil && script.Cancel == nil
+}
+
+// scriptAt returns the job's script if a peer has it, or nil.
+func (c *Copy) scriptAt(peer string) *job.Task {
+	for _, t := range c.state.GivenTo(peer) {
+		if msg.IsScript(&t.Class().Options) {
+			return t
+		}
+	}
+	return nil
+}
 
 // noticeSkew is by how much two peers may differ in noticing a silence, with the time for a vote.
 const noticeSkew = 12 * time.Second
@@ -53,23 +98,44 @@ func (s *Session) timeWithFollowers() time.Duration {
 // scriptStopsBy says until when the job's script may be running at a peer without a link, or is zero if it cannot be.
 // That includes a peer whose machine refuses connections, as a firewall does, and the job's last owner.
 func (r *Roster) scriptStopsBy(p msg.Presence) time.Time {
-	if !r.mode().HasLog() || !p.MayRun() || p.TookLeave {
+	if !r.mode().HasLog() || !p.MayRun() || p.TookLeave || r.log.scriptAt(p.Peer) == nil {
 		return time.Time{}
 	}
 	since := p.Since
-	if r.log.vouched.After(since) {
-		since = r.log.vouched
+	if r.log.leaseRenewed.After(since) {
+		since = r.log.leaseRenewed
 	}
-	for _, t := range r.log.state.GivenTo(p.Peer) {
-		if msg.IsScript(&t.Class().Options) {
-			return since.Add(scriptWait(r.f.step.Grace))
-		}
+	return since.Add(scriptWait(r.f.step.Grace))
+}
+
+// scriptMayRunFrom notes a moment at which the script's lease may have been renewed.
+func (c *Copy) scriptMayRunFrom(at time.Time) {
+	if at.After(c.leaseRenewed) {
+		c.leaseRenewed = at
 	}
-	return time.Time{}
+}
+
+// leaseAge says how long ago that was, or is 0 if it no longer matters. Every message about the log carries it,
+// because the last owner may have kept its quorum with another voter long after it lost its link to the next owner.
+func (c *Copy) leaseAge() time.Duration {
+	age := c.f.step.Now.Sub(c.leaseRenewed)
+	if age >= scriptWait(c.f.step.Grace) {
+		return 0
+	}
+	return max(age, 1)
+}
+
+// hearLeaseAge takes the leaseAge of another copy. A renewal seems later by its time on the way. So one that is only a
+// little later than the known one is taken for the same, or two busy peers would keep it young for ever.
+func (c *Copy) hearLeaseAge(age time.Duration) {
+	at := c.f.step.Now.Add(-age)
+	if age > 0 && at.Sub(c.leaseRenewed) > c.f.step.Grace/12 {
+		c.leaseRenewed = at
+	}
 }
 
 // scriptHasStopped reports whether a majority has answered since stopsBy, which has passed. Else it asks, and the
-// executor is judged again. An owner that was frozen may still count on links that have ended, and have missed vouches.
+// executor is judged again. An owner that was frozen may still count on links that have ended, and have missed renewals.
 func (r *Roster) scriptHasStopped(x *executor, stopsBy time.Time) bool {
 	if !x.confirmed.Before(stopsBy) {
 		return true

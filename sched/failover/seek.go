@@ -30,9 +30,6 @@ func (f *Jobs) sought(from string, m *msg.Rejoin) {
 		return
 	}
 	f.links[from].seeksUntil = f.step.Now.Add(f.ownerWait())
-	if m.Round != 0 {
-		f.copies[m.Job].vouch(from, m.Round)
-	}
 	r := f.rosters[m.Job]
 	if r != nil && r.mode().HasLog() && r.announced.Term > m.Term && r.executors[from] == nil {
 		r.greet(from)

@@ -40,12 +40,6 @@ type Session struct {
 	// ownerless is when the wait for such an owner began. It is zero whenever until is.
 	ownerless time.Time
 
-	// ownerHeedsVouches says that the owner has msg.FeatureVouch. round is the latest request for vouches, and
-	// vouched is when the latest one began that all voters have answered: see vouch.go.
-	ownerHeedsVouches bool
-	round             round
-	vouched           time.Time
-
 	// continues says that this peer has sent messages without numbers: before the owner's first Owns, or
 	// while it was the owner itself. Those cannot be repeated, so the session can go on only with an owner
 	// that knows of its beginning.
@@ -308,7 +302,6 @@ func (s *Session) accept(peer string) {
 	}
 	s.owner = peer
 	s.last = *m
-	s.ownerHeedsVouches = s.f.links[peer] != nil && s.f.links[peer].Vouches
 	if known {
 		return
 	}

@@ -15,7 +15,8 @@ type Replica struct {
 	Job raygo.JobID     `cbor:"1,keyasint"`
 	Log replica.Message `cbor:"2,keyasint"`
 
-	// VouchAge is the age of the latest Vouch that the sender knows of, or 0 if none matters any more.
+	// VouchAge is how long ago the lease of the job's script may last have been renewed, as far as the sender
+	// knows. It is 0 if that no longer matters.
 	VouchAge time.Duration `cbor:"3,keyasint,omitempty"`
 }
 
@@ -59,17 +60,13 @@ type Rejoin struct {
 	// counts, and accepts no owner.
 	NoLog bool `cbor:"4,keyasint,omitempty"`
 
-	// Round asks a follower for a Vouch, unless it is 0. It needs FeatureVouch.
-	Round uint64 `cbor:"5,keyasint,omitempty"`
+	// Key 5 is taken: with it, 0.4.0 asks followers to renew a script's lease.
 }
 
-// Vouch tells the peer of a job's script that the sender has no owner in reach either, and will have the next one
-// count the script's time from now.
-type Vouch struct {
-	Job   raygo.JobID `cbor:"1,keyasint"`
-	Round uint64      `cbor:"2,keyasint"`
-	// Voters are those of the sender's copy of the log.
-	Voters []string `cbor:"3,keyasint,omitempty"`
+// ScriptRuns says that a job's submitted program runs at a peer that does not own the job. It is an event there,
+// repeated for as long as that is so, and a message that asks the owner for a handover.
+type ScriptRuns struct {
+	Job raygo.JobID `cbor:"1,keyasint"`
 }
 
 // Awaits follows Rejoin. It names the objects that a process has submitted or borrowed, and whose
@@ -164,8 +161,8 @@ type Stopping struct{}
 type JobTook struct {
 	Job  raygo.JobID
 	From string
-	// Handed says that From is in reach, and that it or this peer is transient. The change of owner is
-	// then a planned handover and no failure.
+	// Handed says that From is in reach, and that the change of owner is routine: one of the two is
+	// transient, or the job moves to its script.
 	Handed bool
 	Term   uint32
 }
@@ -190,14 +187,15 @@ type JobMoved struct {
 	Owner string
 }
 
-func (*Replica) message()   {}
-func (*Owns) message()      {}
-func (*Rejoin) message()    {}
-func (*Awaits) message()    {}
-func (*Inventory) message() {}
-func (*Numbered) message()  {}
-func (*Committed) message() {}
-func (*Vouch) message()     {}
+func (*Replica) message()    {}
+func (*Owns) message()       {}
+func (*Rejoin) message()     {}
+func (*Awaits) message()     {}
+func (*Inventory) message()  {}
+func (*Numbered) message()   {}
+func (*Committed) message()  {}
+func (*ScriptRuns) message() {}
+func (*ScriptRuns) event()   {}
 
 func (*LogWritten) event() {}
 func (*LogFound) event()   {}

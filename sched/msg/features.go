@@ -36,7 +36,7 @@ const (
 	FeatureMedium
 	// FeatureFounder says that the peer tells its Standing, and holds no polls to found a directory.
 	FeatureFounder
-	// FeatureVouch says that the peer sends Vouch as a follower, and heeds Replica.VouchAge as an owner.
+	// FeatureVouch says that the peer passes Replica.VouchAge on, and heeds it as an owner.
 	FeatureVouch
 	// FeaturePlans says that the peer, as an executor, heeds Bring and Assigned.SlotOf, and sets Stand.StoredPercent.
 	FeaturePlans

@@ -14,7 +14,7 @@ var (
 	events = named[msg.Event](
 		&msg.DirectoryStart{}, &msg.DirectoryRequest{}, &msg.DirectoryCancel{}, &msg.DirectoryWritten{},
 		&msg.DirectoryRecover{}, &msg.DirectoryBootstrap{}, &msg.DirectoryChoice{},
-		&msg.NameChecked{}, &msg.NameReport{},
+		&msg.NameChecked{}, &msg.NameReport{}, &msg.ScriptRuns{},
 		&msg.JobStarted{}, &msg.JobAttached{}, &msg.JobEnded{}, &msg.ProcGone{},
 		&msg.ClassDefined{}, &msg.Submit{}, &msg.Put{}, &msg.Want{}, &msg.Borrow{},
 		&msg.Release{}, &msg.Result{}, &msg.Yield{}, &msg.Started{}, &msg.Blocked{},
@@ -41,7 +41,7 @@ var (
 		&msg.Borrow{}, &msg.Release{}, &msg.Cancel{}, &msg.StreamOpen{},
 		&msg.StreamTaken{}, &msg.StreamClose{}, &msg.FetchLost{}, &msg.Replicate{},
 		&msg.Notify{}, &msg.StreamState{}, &msg.Cancelled{}, &msg.Limits{},
-		&msg.Goodbye{}, &msg.Save{}, &msg.Saved{}, &msg.Vouch{},
+		&msg.Goodbye{}, &msg.Save{}, &msg.Saved{}, &msg.ScriptRuns{},
 		&msg.Survey{}, &msg.Capacity{}, &msg.Reserve{}, &msg.Reserved{}, &msg.Unreserve{}, &msg.Fetched{},
 		&msg.ClassesReleased{},
 	)

@@ -31,6 +31,12 @@ func (r *run) lostMajority() bool { return 2*len(without(r.servers, r.losses()))
 // lostVoters reports whether some log may have lost its majority. Two of its three copies can be anywhere.
 func (r *run) lostVoters() bool { return r.lostMajority() || (len(r.blows) > 1 && len(r.losses()) > 1) }
 
+// lostQuorumOfScript reports whether both followers of a submitted job may have been lost. Its script's machine cannot
+// tell that from being cut off itself.
+func (r *run) lostQuorumOfScript() bool {
+	return len(slices.Compact(slices.Sorted(slices.Values(r.losses())))) > 1
+}
+
 // lostAll reports whether no peer was left to run tasks.
 func (r *run) lostAll() bool { return len(without(r.servers, r.losses())) == 0 }
 
@@ -71,6 +77,6 @@ func (r *run) mayWait() bool {
 	asksOthers := slices.ContainsFunc(r.drill.Uses, func(name string) bool {
 		return uses[name].majority || uses[name].otherJob
 	})
-	needsElection := (r.start.submitted || r.start.detached) && r.lost(r.owner)
+	needsElection := (r.start.submitted && r.lost(r.programAt)) || (r.start.detached && r.lost(r.owner))
 	return r.lostAll() || (r.lostVoters() && (asksOthers || needsElection || len(r.losses()) > 1))
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -12,6 +13,7 @@ import (
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -160,12 +162,32 @@ func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID)
 	case awaitsArchive, k.withProgram(ctx, j, u.Keepers) < min(u.Want, len(u.Keepers)):
 		a.Lacks = "its program is not yet " + where
 		a.Bytes = programGuess
+	case k.leaveToOther(j, u.Keepers):
+		a.Lacks = "its owner is changing"
 	case u.InMemory:
 		a.Problem = "some of its peers keep large values in memory only: they run with --job-log off"
 	default:
 		a.Problem = ""
 	}
 	return a
+}
+
+// leaveToOther begins to hand a job that was submitted here to the only other peer that stays, unless its program
+// is placed here, and reports whether it does. Of two peers only the owner can go on alone, and the program may
+// not start, and ask for its job, until long after this machine is gone.
+func (k *Keeper) leaveToOther(j *jobs.Job, keepers []string) (moves bool) {
+	k.Loop.Turn(func() {
+		if j.Script == nil || j.Ending() || j.Followed == nil || j.Followed.Term > 1 {
+			return
+		}
+		l, _ := k.logOf(j.ID)
+		moves = l.Pending > 0 && !k.Loop.Core().HasScript(j.ID) &&
+			len(l.Successors) == 1 && slices.Contains(keepers, l.Successors[0])
+		if moves {
+			k.Loop.Step(&msg.HandOver{Job: j.ID, To: l.Successors[0]})
+		}
+	})
+	return moves
 }
 
 // programGuess is the size assumed for a program, to allow time for a transfer whose progress is not known here.

@@ -46,6 +46,9 @@ type script struct {
 	// worker instead.
 	execs bool
 
+	// hungUp says that the worker has closed its connection, as it does when the program replaces it.
+	hungUp atomic.Bool
+
 	// drivers has the processes of the program that have joined the job. It is nil unless execs is set.
 	drivers *conns.Script
 
@@ -91,13 +94,9 @@ func (s *script) renewLease() {
 		core := s.pool.Loop.Core()
 		grace := cmp.Or(core.Grace(), msg.DefaultGrace)
 		ownerless := core.OwnerlessSince(s.job.ID)
-		vouched := core.VouchedUntil(s.job.ID)
 		alone := s.job.Owner() == "" && ownerless.IsZero() && len(s.pool.Jobs.Remotes.Peers()) == 0
 		s.pool.Loop.Unlock()
 		deadline := l.renew(time.Now(), ownerless, grace)
-		if vouched.After(deadline) {
-			deadline = vouched
-		}
 		if alone && len(s.pool.Jobs.Mesh.Absent()) == 0 {
 			deadline = time.Now().Add(endless)
 		}
@@ -109,11 +108,20 @@ func (s *script) renewLease() {
 		if s.cell != nil {
 			s.cell.Lease(deadline)
 		}
+		s.askForJob()
 		select {
 		case <-s.process.Done():
 			return
 		case <-time.After(min(leasePoll(grace), time.Until(deadline))):
 		}
+	}
+}
+
+// askForJob asks for the script's job, if another peer owns that. It waits until the worker can no longer refuse the
+// task: only the owner remembers who has refused it, so the job would go from peer to peer without end.
+func (s *script) askForJob() {
+	if s.job.Owner() != "" && (!s.execs || s.hungUp.Load()) {
+		s.pool.Loop.Do(&msg.ScriptRuns{Job: s.job.ID})
 	}
 }
 
@@ -192,6 +200,8 @@ func (s *script) say(format string, args ...any) {
 // script that was killed has no result, and may start again.
 func (s *script) finish() {
 	pool := s.pool
+	s.hungUp.Store(true)
+	s.askForJob()
 	if !s.execs {
 		s.killAfter(scriptExitWait)
 	}
