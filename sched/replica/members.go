@@ -12,15 +12,27 @@ import (
 )
 
 // membership says who keeps a log, and when to review that.
+//
+// Invariant: at most one member can commit, unless a person has forced the log. With one voter or three, raft sees
+// to that. With two, it rests on the flags of contact: see outlivesOther.
 type membership struct {
 	// members are the peers that keep the log, as of the applied index.
+	//
+	// Invariant: they are raft's voters and learners. A peer is in the list at most once.
+	// Invariant: a leader proposes a change only if applied >= changeAt, so one is in flight at most.
 	members []Member
 
-	// lastID is the highest number that a member has ever had. Numbers are never used again.
+	// lastID is the highest number that a member has ever had.
+	//
+	// Invariant: m.ID <= lastID for every member, and a new member gets lastID+1. So a peer that has lost
+	// its disk never votes under its old number, and a number <= lastID that no member has was removed.
 	lastID uint64
 
 	// contacts has a record for every member, by number. It may also have one for a peer whose
 	// membership this log has not applied yet.
+	//
+	// Invariant: contacts[m.ID] != nil for every member. Once givenUp is set in a contact, it stays set.
+	// No flag is stored, so a restarted member goes on alone only after it has met the other again.
 	contacts map[uint64]*contact
 
 	// refused has the peers that turned an invitation down. They are not asked again before
@@ -32,12 +44,16 @@ type membership struct {
 	preferred string
 
 	// forced is true while this member goes on without a majority, on a person's order: see Force.
+	//
+	// Invariant: after reviewMembers, forced implies that some voter is givenUp.
 	forced bool
 
 	// neverEnds says that the log cannot have ended elsewhere: see NeverEnds.
 	neverEnds bool
 
 	// pairedAt is the log's last index at the time when three voters became two: see becomePair.
+	//
+	// Invariant: the other voter is unaware from then on, until it acknowledges an index > pairedAt.
 	pairedAt uint64
 
 	// review says that something about the members has changed, so Run must call reviewMembers.
@@ -45,6 +61,8 @@ type membership struct {
 
 	// lastLeader is the leader that this member has lost its link to, until there is a leader
 	// again. No election is started while that one may be right back, or is back and may still lead.
+	//
+	// Invariant: after reviewMembers, lastLeader, campaignAt and campaigns are zero if it found a leader.
 	lastLeader uint64
 
 	// campaignAt is when this member next starts an election, or zero. campaigns counts its elections that
@@ -372,111 +390,6 @@ func (l *Log) changeMembers(e *pb.Entry) {
 	}
 	if l.term != 0 {
 		l.host.MembersChanged()
-	}
-}
-
-// standIn lets the survivor of two voters go on. It votes and acknowledges in the name of the other
-// until that one is removed, and reports whether it does so.
-//
-// The leader does so when its follower is suspect, and the follower only when the leader's process has
-// certainly ended, so never both at once. This is safe because two
-// voters decide nothing without each other: the survivor has every
-// committed entry. That holds only up to the next change of members, so standIn commits that change
-// first and then looks again. If the change removes this peer, the other may have gone on alone, or
-// may come back and need this vote. Then this peer keeps its log and waits.
-func (l *Log) standIn() bool {
-	var gone []uint64
-	pair := l.voters() == 2 && l.isVoter(l.id) && l.removal(l.id) == 0 && !l.mayLackEntries
-	for _, m := range l.members {
-		c := l.contacts[m.ID]
-		cannotLead := c.follows && (!c.unaware || c.lost)
-		survives := c.agreed && l.health(m.ID) == Exited || cannotLead && l.health(m.ID) >= Suspect
-		if m.Voter && (pair && survives || l.forced && c.givenUp) {
-			gone = append(gone, m.ID)
-		}
-	}
-	if len(gone) == 0 {
-		l.forced = false
-		return false
-	}
-	s, open := l.node.BasicStatus(), l.store.between(l.applied, l.store.last())
-	upTo, change := l.store.last(), slices.IndexFunc(open, isChange)
-	if change >= 0 {
-		upTo = open[change].GetIndex()
-	}
-	// A change that the other proposed as this term's leader is on both disks. Committing it says nothing
-	// false in its name, and the members that follow from it may need the other's vote.
-	theirs := change >= 0 && open[change].GetTerm() == s.GetTerm() && s.GetVote() != l.id
-	for _, id := range gone {
-		l.contacts[id].givenUp = l.contacts[id].givenUp || !theirs
-		switch {
-		case l.removal(l.id) != 0: // forced: the change gives way to an empty entry of a later term
-			before, err := l.store.Term(upTo - 1)
-			must(err)
-			m := Message{Type: int32(pb.MsgApp), Term: s.GetTerm() + 1, Index: upTo - 1, LogTerm: before}
-			m.Entries = append([]Entry{{Index: upTo}}, plainEntries(open[change+1:])...)
-			for i := range m.Entries {
-				m.Entries[i].Term = m.Term
-			}
-			l.stepAs(id, m)
-		case s.RaftState == raft.StateLeader:
-			l.stepAs(id, Message{Type: int32(pb.MsgAppResp), Term: s.GetTerm(), Index: upTo})
-		case change >= 0:
-			l.stepAs(id, Message{Type: int32(pb.MsgHeartbeat), Term: s.GetTerm(), Commit: upTo})
-		case s.RaftState == raft.StateCandidate:
-			l.stepAs(id, Message{Type: int32(pb.MsgVoteResp), Term: s.GetTerm()})
-		case s.RaftState == raft.StatePreCandidate:
-			l.stepAs(id, Message{Type: int32(pb.MsgPreVoteResp), Term: s.GetTerm() + 1})
-		default:
-			must(l.node.Campaign())
-		}
-	}
-	return true
-}
-
-// removal is the index of the next change of members, if that removes a given one; else 0.
-func (l *Log) removal(id uint64) uint64 {
-	open := l.store.between(l.applied, l.store.last())
-	if i := slices.IndexFunc(open, isChange); i >= 0 {
-		var cc pb.ConfChange
-		must(proto.Unmarshal(open[i].GetData(), &cc))
-		if cc.GetType() == pb.ConfChangeRemoveNode && cc.GetNodeId() == id {
-			return open[i].GetIndex()
-		}
-	}
-	return 0
-}
-
-// stepAs gives raft a message in the name of a member.
-func (l *Log) stepAs(id uint64, m Message) {
-	m.From, m.To = id, l.id
-	l.step(m.raft())
-}
-
-// becomePair suspends this peer's right to go on alone. Until the other voter knows that the third is removed,
-// those two can elect a leader. It does know when it acknowledges a later entry, since that came with the commit.
-func (l *Log) becomePair() {
-	for _, m := range l.members {
-		l.contacts[m.ID].unaware = true
-	}
-	l.pairedAt = l.store.last()
-}
-
-// noteOtherLeader ends this peer's right to go on alone once it has voted for another or follows one. A member
-// that is given up does not count: it leads only in what standIn has said in its name.
-func (l *Log) noteOtherLeader() {
-	s := l.node.BasicStatus()
-	isOther := func(id uint64) bool {
-		if id == raft.None || id == l.id {
-			return false
-		}
-		c := l.contacts[id]
-		return c == nil || !c.givenUp
-	}
-	if isOther(s.Lead) || isOther(s.GetVote()) {
-		for _, m := range l.members {
-			l.contacts[m.ID].follows = false
-		}
 	}
 }
 

@@ -215,7 +215,8 @@ func (l *Log) receiveRaft(m *Message) {
 		l.review = l.review || !l.isVoter(m.From)
 	case pb.MsgPreVote:
 		l.seeksLeader(m.From)
-		if l.leader() != raft.None {
+		// A candidate that has just restarted does not know that the leader may be right back.
+		if l.leader() != raft.None || l.isSilent(l.lastLeader) {
 			return
 		}
 	case pb.MsgHeartbeatResp, pb.MsgPreVoteResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgTimeoutNow:
