@@ -86,6 +86,33 @@ func TestOfTwoPeersTheOneWithTheScriptGoesOn(t *testing.T) {
 	}
 }
 
+func TestAScriptOutlastsASilenceForWhichOnlyOneFollowerWaits(t *testing.T) {
+	tw, script := startScriptAmong(t, 3, 0)
+	tw.isolate(tw.sites[0], 30*time.Second)
+	tw.after(time.Second, func() { tw.sites[1].step(&msg.PeerDead{Peer: tw.sites[0].id, Refused: true}) })
+	if ran := tw.sites[0].runScript(script, 2*time.Minute); ran < 2*time.Minute {
+		t.Errorf("the script stops after %s", ran)
+	}
+}
+
+func TestAFailedHandoverToAScriptIsRepeatedOnlyAfterAPause(t *testing.T) {
+	tw, script := startScriptAmong(t, 2, 1)
+	first, second := tw.sites[0], tw.sites[1]
+	first.step(&msg.Received{From: second.id, Msg: &msg.ScriptRuns{Job: script.Job()}})
+	for i := 0; i < 1e4 && first.owns(script.Job()); i++ {
+		tw.after(10*time.Microsecond, func() {})
+		tw.run(10 * time.Microsecond)
+	}
+	tw.cut(first, second, 5*time.Second)
+	second.askForJob(script.Job(), 90)
+	for _, want := range []*site{first, second} {
+		tw.run(45 * time.Second)
+		if !want.owns(script.Job()) || tw.runs[script] != 1 {
+			t.Fatalf("%s does not own the job, or the script has started again: %d", want.id, tw.runs[script])
+		}
+	}
+}
+
 func TestAScriptBehindARefusalStartsAgainOnlyAfterItsLease(t *testing.T) {
 	for at, name := range []string{"at its owner", "elsewhere"} {
 		t.Run(name, func(t *testing.T) {

@@ -135,6 +135,8 @@ def test_two_copies_never_run_at_once(tmp_path, fault):
         first, runner = (cluster.add("--grace-period=12s") for _ in range(2))
         job = submit(first, tmp_path, "--restarts=1", "--", "sh", "-c", script)
         until(log.exists)
+        cluster.add("--grace-period=12s")  # The runner owns the job, and it takes two to replace an owner.
+        until(lambda: len(first.rows("jobs", "--detail")[0].get("followers", [])) == 2)
         os.kill(runner.process.pid, fault)
         try:
             until(lambda: log.read_text().count("\n") == 2 or raygo(first, "wait", job, "--timeout=1s").returncode == 5)
@@ -142,6 +144,19 @@ def test_two_copies_never_run_at_once(tmp_path, fault):
             runner.kill()
         assert log.read_text().count("\n") == 2
         first.raygo("cancel", job)
+
+
+def test_of_two_peers_the_other_runs_its_jobs_without_the_submitter(tmp_path):
+    """One job runs and one is queued behind it when their submitter is killed."""
+    script = f"until [ -e {tmp_path}/go ]; do sleep .1; done"
+    with Cluster() as cluster:
+        first, runner = cluster.add(), cluster.add("--labels=host=b", "--num-cpus=1")
+        flags = "--label-selector=host=b", "--num-cpus=1"
+        jobs = [submit(first, tmp_path, *flags, "--", "sh", "-c", script) for _ in range(2)]
+        first.kill()
+        (tmp_path / "go").touch()
+        for job in jobs:
+            runner.raygo("wait", job)
 
 
 def test_a_command_runs_where_there_is_no_python(cluster, tmp_path):

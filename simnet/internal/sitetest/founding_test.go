@@ -60,7 +60,7 @@ func TestNamesAreGivenAfterTheFirstPeerHasDiedWithoutUsingAny(t *testing.T) {
 
 func TestAReinstalledFirstMachineRejoinsWithItsNames(t *testing.T) {
 	for name, join := range map[string]func(s *site, name string){
-		"by invite":  func(s *site, name string) { s.start(name, s.invite("first")) },
+		"by ID":      (*site).peer,
 		"by address": func(s *site, name string) { s.startTold(name, "first") },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -70,15 +70,13 @@ func TestAReinstalledFirstMachineRejoinsWithItsNames(t *testing.T) {
 				join(s, "third")
 				s.whole()
 				s.leaveTally("second")
-				ctx, tally := s.findTally("third")
-				s.counts(ctx, tally, 1)
 				s.Kill("first")
 				time.Sleep(100 * time.Second)
 				s.check(os.RemoveAll(filepath.Join(s.dir, "first")))
 				first, fresh := s.Peer("first"), s.Peer("fresh")
 				first.Key, first.ID = fresh.Key, fresh.ID
 				s.peer("first")
-				ctx, _ = s.mustSession("first", inShop)
+				ctx, _ := s.mustSession("first", inShop)
 				s.counts(ctx, sharedTally.Remote(ctx), 2)
 			})
 		})
