@@ -53,7 +53,9 @@ func TestThePeerOfAScriptGetsItsJob(t *testing.T) {
 
 func TestAJobStaysAwayFromAScriptThatIsAboutToEnd(t *testing.T) {
 	for name, prepare := range map[string]func(tw *cluster, script raygo.TaskID){
-		"its peer drains": func(tw *cluster, _ raygo.TaskID) { tw.sites[0].c.detached.Leaving(tw.sites[1].id) },
+		"its peer drains": func(tw *cluster, _ raygo.TaskID) {
+			tw.sites[0].c.detached.PeerUp(tw.sites[1].id, failover.Traits{Works: true, Leaving: true})
+		},
 		"its peer is transient": func(tw *cluster, _ raygo.TaskID) {
 			tw.sites[0].c.detached.PeerUp(tw.sites[1].id, failover.Traits{Works: true, Transient: true})
 		},

@@ -37,9 +37,6 @@ var (
 	excuseScriptRestarts = admit("a script restarts after the loss of its machine", "learn/jobs.md",
 		"With `--restarts N`, raygo starts the program again from the beginning")
 
-	excuseHealthyScriptRestarts = admit("a script restarts though its machine was not lost", "learn/jobs.md",
-		"A machine that is cut off from the cluster kills the program after the grace period")
-
 	excuseActorRestarts = admit("an actor restarts without its state", "reference/failures.md",
 		"With `max_restarts`, it restarts without its state.")
 
