@@ -135,7 +135,7 @@ func (c *Copy) hearLeaseAge(age time.Duration) {
 }
 
 // scriptHasStopped reports whether a majority has answered since stopsBy, which has passed. Else it asks, and the
-// executor is judged again. An owner that was frozen may still count on links that have ended, and have missed renewals.
+// executor is judged again. An owner that was frozen may count on links that have ended, and have missed renewals.
 func (r *Roster) scriptHasStopped(x *executor, stopsBy time.Time) bool {
 	if !x.confirmed.Before(stopsBy) {
 		return true
