@@ -1,68 +1,195 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// lastHandOver is the least time that a drain has for what its tasks have left, also if they used up its timeout.
-const lastHandOver = 3 * time.Second
+const (
+	// lastHandOver is the least time for each step of an evacuation, also if tasks have used up the timeout.
+	lastHandOver = 3 * time.Second
+	// mostTimeouts is the most time for a step, as a multiple of Config.DrainTimeout.
+	mostTimeouts = 10
+	// drainPoll is how often a drain looks whether it can go on.
+	drainPoll = 20 * time.Millisecond
+)
 
-// Drain stops new tasks, hands over what others need of this peer, and waits for the running tasks, at most
-// Config.DrainTimeout. It may be called more than once.
-//
-// The handing over begins at once, since the machine may not last until the timeout. The core does so by itself for
-// objects, actors with checkpoints, and its votes in logs.
-func (n *Node) Drain(ctx context.Context) error {
+var errUndone = errors.New("the drain was undone")
+
+// Drain cordons the peer until its running tasks have ended, for at most Config.DrainTimeout, and then
+// evacuates it: see [msg.DrainPhase]. It cannot be undone, and may be called more than once.
+func (n *Node) Drain(ctx context.Context) error { return n.DrainWithin(ctx, n.cfg.DrainTimeout) }
+
+// DrainWithin is Drain with another timeout. It never extends a drain that has begun.
+func (n *Node) DrainWithin(ctx context.Context, timeout time.Duration) error {
 	if n.launcher != nil {
 		n.launcher.Drain()
 	}
-	deadline := time.Now().Add(n.cfg.DrainTimeout)
-	n.announceDrain()
-	untimed := ctx
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(n.ctx, func() { cancel(nil) })()
+	n.cordon(timeout)
+	return n.drain(ctx)
+}
 
-	var parts sync.WaitGroup
-	var tasksErr, jobsErr, filesErr error
-	tasksRun, endWait := context.WithDeadline(ctx, deadline)
-	parts.Go(func() {
-		n.detached.PassJobsOn(tasksRun)
-		jobsErr = n.detached.HandOver(ctx)
+// cordon begins a drain that cannot be undone.
+func (n *Node) cordon(timeout time.Duration) {
+	n.loop.Turn(func() {
+		if ends := time.Now().Add(timeout); !n.loop.Draining() || ends.Before(n.loop.DrainEnds) {
+			n.log.Info("draining: no new tasks", "timeout", timeout)
+			n.loop.DrainEnds = ends
+		}
+		n.loop.MustLeave = true
+		n.loop.Step(&msg.Drain{})
 	})
-	parts.Go(func() {
-		_ = n.files.HandOver(ctx) // What fails now is tried again, with the files that were written meanwhile.
-		<-tasksRun.Done()
-		filesErr = n.files.HandOver(ctx)
-	})
-	select {
-	case <-n.loop.Idle():
-	case <-tasksRun.Done():
-		tasksErr = fmt.Errorf("drain: tasks still run after %s: %w", n.cfg.DrainTimeout, tasksRun.Err())
+	n.mesh.AdvertiseDrain(n.isDraining)
+}
+
+// obeyDrain carries out raygo drain: it begins a drain, gives one a new timeout, or undoes it.
+func (n *Node) obeyDrain(r *ipc.DrainRequest) (err error) {
+	if n.cfg.Private || n.cfg.Client {
+		return raygo.Fail(raygo.CodeRefused, "this peer is part of a program, and ends with that program")
 	}
-	endWait()
+	n.loop.Turn(func() {
+		if n.loop.MustLeave {
+			err = raygo.Fail(raygo.CodeRefused, "its drain can no longer be changed: it is evacuating, "+
+				"or has got a signal to stop; start it again when it has left")
+			return
+		}
+		if r.Timeout > 0 || !n.loop.Draining() {
+			n.loop.DrainEnds = time.Now().Add(cmp.Or(r.Timeout, n.cfg.DrainTimeout))
+		}
+		n.loop.Step(&msg.Drain{Undo: r.Undo})
+	})
+	if err != nil {
+		return err
+	}
+	n.mesh.AdvertiseDrain(n.isDraining)
+	select {
+	case n.drainOrders <- struct{}{}:
+	default:
+	}
+	return nil
+}
 
-	timeout := time.AfterFunc(max(time.Until(deadline), lastHandOver), func() { cancel(context.DeadlineExceeded) })
-	defer timeout.Stop()
-	parts.Wait()
-	n.names.HandOver(untimed) // It has a limit of its own, since this peer may have the last copy.
+// runOrderedDrains stops the peer after the first drain by command that is not undone.
+func (n *Node) runOrderedDrains(context.Context) error {
+	for {
+		select {
+		case <-n.ctx.Done():
+			return nil
+		case <-n.drainOrders:
+		}
+		err := n.drain(n.ctx)
+		if errors.Is(err, errUndone) {
+			continue
+		}
+		if err != nil {
+			n.log.Warn("drain", "err", err)
+		}
+		n.Vacate(n.ctx)
+		return nil
+	}
+}
+
+// drain takes a cordoned peer through both phases. Jobs and files are handed over from the start, since the
+// machine may not last until the timeout. The core does the same for objects, actors and votes.
+func (n *Node) drain(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var parts sync.WaitGroup
+	defer parts.Wait()
+	defer cancel()
+	defer context.AfterFunc(n.ctx, cancel)()
+	if !n.isDraining() {
+		return errUndone
+	}
+	cordoned, endCordon := context.WithCancel(ctx)
+	parts.Go(func() { n.detached.PassJobsOn(ctx) })
+	parts.Go(func() { _ = n.files.HandOver(cordoned) }) // What fails now is tried again in the evacuation.
+	deadline, err := n.awaitTasks(ctx)
+	endCordon() // The files of running programs go first, since their restarts wait for them.
+	if !errors.Is(err, errUndone) && ctx.Err() == nil {
+		err = errors.Join(err, n.evacuate(ctx, deadline))
+	}
 	if n.ctx.Err() != nil {
 		return nil
 	}
-	return errors.Join(tasksErr, jobsErr, filesErr)
+	return cmp.Or(err, ctx.Err())
 }
 
-// announceDrain tells the core and the other peers that this one is about to leave.
-func (n *Node) announceDrain() {
-	n.loop.Turn(func() {
-		if !n.loop.Draining() {
-			n.log.Info("draining: no new tasks", "timeout", n.cfg.DrainTimeout)
+// awaitTasks waits for the end of the cordon, and begins the evacuation in the same turn, so that no task
+// starts in between. It returns the drain's deadline.
+func (n *Node) awaitTasks(ctx context.Context) (deadline time.Time, err error) {
+	n.pollUntil(ctx, func() bool {
+		c := n.loop.Core().Counts()
+		deadline = n.loop.DrainEnds
+		switch {
+		case !n.loop.Draining():
+			err = errUndone
+			return true
+		case c.Unfinished == 0, c.Running == 0 && c.Ready+c.Away == c.Yields:
+		case time.Now().Before(deadline):
+			return false
+		default:
+			err = fmt.Errorf("drain: tasks still run at the timeout: %w", context.DeadlineExceeded)
 		}
-		n.loop.Drain(time.Now().Add(n.cfg.DrainTimeout))
+		n.loop.MustLeave = true
+		n.loop.Step(&msg.Drain{Evacuate: true})
+		return true
 	})
-	n.mesh.Advertise(true)
+	return deadline, err
+}
+
+// evacuate stops the submitted programs, waits for the last checkpoints, and hands over what is left.
+func (n *Node) evacuate(ctx context.Context, deadline time.Time) error {
+	n.log.Info("evacuating")
+	limit := func() time.Duration {
+		return max(min(time.Until(deadline), mostTimeouts*n.cfg.DrainTimeout), lastHandOver)
+	}
+	n.pollUntil(ctx, func() bool { return n.workers.EvictScripts() == 0 })
+	n.loop.Do(&msg.Drain{Evacuate: true})
+	saving, cancel := context.WithTimeout(ctx, limit())
+	defer cancel()
+	n.pollUntil(saving, func() bool { return n.loop.Core().Counts().Retiring == 0 })
+
+	handing, cancel := context.WithTimeout(ctx, limit())
+	defer cancel()
+	files := make(chan error, 1)
+	go func() { files <- n.files.HandOver(handing) }()
+	err := errors.Join(n.detached.HandOver(handing), <-files)
+	n.names.HandOver(ctx) // It has a limit of its own, since this peer may have the last copy.
+	return err
+}
+
+// pollUntil calls done inside a turn of the loop, until it reports true or ctx ends.
+func (n *Node) pollUntil(ctx context.Context, done func() bool) {
+	for isDone := false; !isDone && beat.Sleep(ctx, drainPoll); {
+		n.loop.Turn(func() { isDone = done() })
+	}
+}
+
+func (n *Node) isDraining() bool {
+	n.loop.Lock()
+	defer n.loop.Unlock()
+	return n.loop.Draining()
+}
+
+// Vacate follows the last Drain of a peer that is about to stop. It has the files of jobs copied to peers that
+// stay, with what was written at the very end. Config.DrainTimeout does not bound that, since these may be the
+// only copies. The peer can do nothing but stop afterwards.
+func (n *Node) Vacate(ctx context.Context) {
+	if ctx.Err() != nil || !n.files.HasUnsaved() {
+		return
+	}
+	n.detached.PassAllOn()
+	n.loop.Do(&msg.Stopping{})
+	n.files.BeginLeaving()
+	n.workers.KillScripts()
+	n.files.Leave(ctx)
 }

@@ -98,6 +98,9 @@ type Node struct {
 	workers  *workers.Pool
 	queries  *queryserver.Server
 
+	// drainOrders wakes runOrderedDrains after a command. It has room for one wake-up.
+	drainOrders chan struct{}
+
 	// ballast is never read: see ballastSize.
 	ballast []byte
 }
@@ -114,7 +117,7 @@ func New(cfg Config) (*Node, error) {
 	}
 	n := &Node{
 		cfg: cfg, log: cfg.Logger, born: time.Now(), book: history.NewBook(cfg.MaxEvents),
-		registry: prometheus.NewRegistry(),
+		registry: prometheus.NewRegistry(), drainOrders: make(chan struct{}, 1),
 	}
 	if cfg.Simulation == nil { // Simulated peers share one heap.
 		n.ballast = make([]byte, ballastSize)
@@ -146,7 +149,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	})
 	defer stop()
 	parts := []func(context.Context) error{
-		n.store.Run, n.guardMemory, n.queries.Run, n.files.Run, n.loop.Run, n.disk.Run,
+		n.store.Run, n.guardMemory, n.queries.Run, n.files.Run, n.loop.Run, n.disk.Run, n.runOrderedDrains,
 	}
 	if n.port.Addr != "" {
 		parts = append(parts, n.serveHTTP)

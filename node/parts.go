@@ -200,9 +200,9 @@ func (n *Node) openJobs() {
 	})
 	n.detached = detached.New(detached.Config{
 		Self: &n.self, Loop: n.loop, Jobs: n.jobs, JobLogs: n.jobLogs, Mesh: n.mesh, Book: n.book,
-		Client: c.Client, Simulated: c.Simulation != nil, DrainTimeout: c.DrainTimeout,
+		Client: c.Client, Simulated: c.Simulation != nil,
 		Transient:     c.Transient || c.Client,
-		AnnounceDrain: n.announceDrain, NewFollower: n.memos.ShareAll, Logger: n.log,
+		AnnounceDrain: func() { n.cordon(c.DrainTimeout) }, NewFollower: n.memos.ShareAll, Logger: n.log,
 	})
 	n.openNames()
 }
@@ -275,6 +275,7 @@ func (n *Node) openQueries() (err error) {
 	if c.Simulation == nil && c.HistorySize > 0 && (!n.dir.Private || n.dir.Delegator != "") {
 		cfg.HistoryDir, cfg.HistorySize = datadir.HistoryIn(n.dir.Path), c.HistorySize
 	}
+	cfg.Drain = n.obeyDrain
 	n.queries, err = queryserver.New(cfg)
 	return err
 }

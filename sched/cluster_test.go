@@ -137,7 +137,7 @@ func (tw *cluster) kill(s *site) {
 	tw.powerOff(s)
 	for _, o := range tw.sites {
 		tw.after(time.Second, func() {
-			o.step(&msg.PeerDead{Peer: s.id, Reason: "killed", Refused: true, Exited: s.c.draining})
+			o.step(&msg.PeerDead{Peer: s.id, Reason: "killed", Refused: true, Exited: s.c.DrainPhase() != msg.Serving})
 		})
 	}
 }

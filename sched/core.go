@@ -75,9 +75,6 @@ type Core struct {
 	// nextClass is the last number that newClassID gave, without the bit ownClass.
 	nextClass msg.ClassID
 
-	// draining is true once this peer has begun to leave the cluster.
-	draining bool
-
 	// impostors counts the requests of peers that had no right to them, and pastBound the jobs and
 	// processes of other peers that were refused at a limit. Both are only reported.
 	impostors int
@@ -98,6 +95,7 @@ func New(cfg Config) *Core {
 		procs: map[raygo.ProcID]*proc{}, peers: map[string]*peer{},
 	}
 	c.step.Grace = cmp.Or(max(cfg.Grace, 0), msg.DefaultGrace)
+	c.step.Drains = msg.Drains{}
 	c.presence = presence.New(&c.step, c.presenceChanged)
 	c.directory = directory.New(cfg, &c.step, c.presence, c.hasNames)
 	c.ranking = rank.New(&c.step)
@@ -283,7 +281,7 @@ func (c *Core) routeNews(ev msg.Event) {
 	case *msg.PeerLoads:
 		c.placer.PeerLoads(e)
 	case *msg.Drain:
-		c.drain()
+		c.drain(e)
 	default:
 		panic(fmt.Sprintf("sched: event of unknown type %T", ev))
 	}

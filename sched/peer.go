@@ -77,9 +77,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 		c.peers[p.id], c.peerOrder = p, slices.Insert(c.peerOrder, i, p)
 	}
 	p.tag = e.Tag
-	if e.Draining {
-		c.presence.Leaving(p.id)
-	}
+	drainChanged := p.setDraining(e.Draining)
 	p.features = e.Features
 	p.transient = e.Transient || e.Totals == nil
 	c.detached.PeerUp(p.id, failover.Traits{
@@ -89,12 +87,15 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	if changed := c.placer.PeerUp(e); changed {
 		c.owners.PeerUp(e)
 	}
+	if drainChanged {
+		c.drainChanged(p.id)
+	}
 	if c.cfg.Transient {
 		for _, j := range c.ownJobs() {
 			j.seekOwner()
 		}
 	}
-	if c.draining {
+	if c.DrainPhase() != msg.Serving {
 		p.send(&msg.Leaving{})
 	}
 }
@@ -114,6 +115,7 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 		return ok && send.To == p.id
 	})
 	delete(c.peers, p.id)
+	c.setPhase(p.id, msg.Serving)
 	c.peerOrder = slices.DeleteFunc(c.peerOrder, func(q *peer) bool { return q == p })
 	maps.DeleteFunc(c.procs, func(_ raygo.ProcID, pr *proc) bool { return pr.peer == p })
 	c.owners.PeerDown(p.id)
@@ -127,26 +129,6 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 		}
 	}
 	c.presence.Down(p.id, e.Reason)
-}
-
-// drain makes this peer a leaving one.
-func (c *Core) drain() {
-	if c.draining {
-		return
-	}
-	c.draining = true
-	for _, p := range c.peerOrder {
-		p.send(&msg.Leaving{})
-	}
-	c.detached.Leaving(c.cfg.Self)
-	c.placer.Leaving(c.cfg.Self)
-	c.owners.Leaving(c.cfg.Self)
-	c.exec.Drain()
-	for _, j := range c.sortedJobs() {
-		if j.own == nil || j.own.Mode().HasLog() { // Any other job ends with this peer.
-			j.run.HandOverActors()
-		}
-	}
 }
 
 func (p *peer) send(m msg.Message) {

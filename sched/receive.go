@@ -25,10 +25,9 @@ func (p *peer) receive(message msg.Message) {
 	case *msg.JobOver:
 		p.jobOver(m)
 	case *msg.Leaving:
-		p.c.presence.Leaving(p.id)
-		p.c.detached.Leaving(p.id)
-		p.c.placer.Leaving(p.id)
-		p.c.owners.Leaving(p.id)
+		if changed := p.setDraining(!m.Undone); changed {
+			p.c.drainChanged(p.id)
+		}
 	default:
 		if !p.aboutBundles(m) {
 			p.asOwner(m)

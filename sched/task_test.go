@@ -240,18 +240,36 @@ func TestPendingTimeout(t *testing.T) {
 	s.free()
 }
 
-// Drain refuses new tasks, not those of running ones. Behaviour 96.
+// A cordoned peer starts no new tasks, but those that it had accepted, and those of running ones. Behaviour 96.
 func TestDrain(t *testing.T) {
 	s := newSim(t, 2)
 	cl := s.define(opts())
-	a := s.submit(cl)
+	a, b, queued := s.submit(cl), s.submit(cl), s.submit(cl)
 	s.one(&msg.Drain{})
 	s.one(&msg.Drain{})
-	s.failed(s.submit(cl).Object(0), raygo.CodeUnschedulable)
-	k := s.submit(cl, s.child(a))
-	s.ok(k, "")
-	s.ok(a, "")
+	late := s.submit(cl)
+	child := s.submit(cl, s.child(a))
+	s.tick(time.Millisecond)
+	for _, id := range []raygo.TaskID{b, child, a, queued} {
+		s.ok(id, "")
+	}
+	s.tick(time.Second)
+	s.expect("the new task", s.state(late), raygo.PendingNodeAssignment)
+	s.expect("tasks that the drain does not wait for", s.c.Counts().Yields, 1)
+	s.one(&msg.Drain{Undo: true})
+	s.ok(late, "")
 	s.free()
+}
+
+func TestAnEvacuatingPeerStartsNothing(t *testing.T) {
+	s := newSim(t, 2)
+	cl := s.define(opts())
+	parent := s.submit(cl)
+	s.one(&msg.Drain{Evacuate: true})
+	s.one(&msg.Drain{Undo: true})
+	child := s.submit(cl, s.child(parent))
+	s.tick(time.Second)
+	s.expect("the child", s.state(child), raygo.PendingNodeAssignment)
 }
 
 // A peer that drains leaves once nothing runs, and a task without retries would then fail.

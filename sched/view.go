@@ -182,9 +182,12 @@ type Counts struct {
 	// Away counts the tasks of this peer's jobs that other peers have.
 	Away int
 
-	// Yields counts those of Ready and Away whose job goes on elsewhere when this peer ends. A peer
-	// that drains does not wait for them.
+	// Yields counts those of Ready and Away for which a drain does not wait: their job goes on
+	// elsewhere, they were submitted after the cordon, or they are actors that have started.
 	Yields int
+
+	// Retiring counts the actors that were asked for their last checkpoint, and still owe it.
+	Retiring int
 }
 
 // Counts returns the totals.
@@ -192,28 +195,28 @@ func (c *Core) Counts() Counts {
 	n := Counts{Impostors: c.impostors, PastBound: c.pastBound + c.owners.PastBound(), Actors: c.exec.Actors()}
 	n.Transfers, n.Reached = c.placer.Transfers(), c.step.Reached
 	n.Classes = len(c.classes)
+	n.Retiring = c.exec.Retiring()
 	n.Unfinished, n.Running, n.OOMKills = c.exec.Counts()
 	for _, j := range c.jobs {
 		n.Ready += j.run.Waiting()
-		if j.outlivesPeer() {
+		if j.outlivesPeer() || (j.own != nil && !j.own.HasAccepted()) {
 			n.Yields += j.run.Waiting()
 		}
 	}
 	for _, j := range c.ownJobs() {
-		away := 0
+		outlives := j.outlivesPeer()
 		for _, t := range j.own.State.Given() {
 			if t.At != c.cfg.Self {
-				away++
+				n.Away++
+				if outlives || t.Serves {
+					n.Yields++
+				}
 			}
 		}
 		n.Unfinished += j.own.State.Load.Calls
-		n.Away += away
 		n.Exposed += j.own.Exposed()
 		callers, peers := j.own.Waits()
 		n.HeldBack, n.Awaited = n.HeldBack+callers, n.Awaited+peers
-		if j.outlivesPeer() {
-			n.Yields += away
-		}
 	}
 	return n
 }

@@ -114,7 +114,7 @@ func (c *Core) SoleOf(id raygo.JobID) int {
 // SoleHere is SoleAt for this peer, and for the jobs that outlive it.
 func (c *Core) SoleHere() (n int) {
 	for _, j := range c.sortedJobs() {
-		if c.draining && j.outlivesPeer() {
+		if c.DrainPhase() != msg.Serving && j.outlivesPeer() {
 			n += j.own.SoleAt(c.cfg.Self)
 		} else if j.session != nil {
 			n += j.session.Unaccounted()

@@ -26,9 +26,8 @@ const (
 	keptByInput = "stdin"
 	// idlePoll is how often a peer with --idle-timeout looks whether it has work.
 	idlePoll = 250 * time.Millisecond
-	// handOverTries is how many drains may fail, because no other peer takes this one's objects or jobs, before an idle
-	// peer stops anyway.
-	handOverTries = 10
+	// untilDone is the timeout of an idle peer's drain.
+	untilDone = 365 * 24 * time.Hour
 )
 
 // leaving holds the flags that decide when an idle peer stops by itself.
@@ -105,15 +104,8 @@ func (l *leaving) run(ctx context.Context, n *node.Node, in io.Reader, stop func
 	}
 	log.Info("leaving, because this peer is idle", "for", l.idle)
 	// Nobody is in a hurry, so a task that came at the last moment may take as long as it needs.
-	for tries := 0; tries < handOverTries && ctx.Err() == nil; {
-		err := n.Drain(ctx)
-		if err == nil {
-			break
-		}
+	if err := n.DrainWithin(ctx, untilDone); err != nil {
 		log.Warn("drain", "err", err)
-		if !n.Activity().Busy {
-			tries++
-		}
 	}
 	for n.Activity().Awaited { // the peers that could take its files have begun to leave too
 		if !beat.Sleep(ctx, idlePoll) {

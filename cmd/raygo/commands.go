@@ -103,7 +103,7 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 		debugcmd.Metrics(s), lookcmd.Ready(s))
 	group("act",
 		jobcmd.Cancel(s), jobcmd.Recover(s), debugcmd.Replay(s), debugcmd.Debug(s),
-		clustercmd.New(s), upcmd.Up(s), upcmd.Down(s))
+		clustercmd.New(s), clustercmd.Drain(s), upcmd.Up(s), upcmd.Down(s))
 	root.AddCommand(completion.Command(root), &cobra.Command{
 		Use:   "version",
 		Short: "Print the version, the commit, and the versions of protocols and formats",

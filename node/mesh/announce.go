@@ -60,7 +60,7 @@ func (m *Mesh) noticed(from string, e topic.Notice) {
 	}
 }
 
-// signAdvert builds and signs this peer's next advert. Once one has said that the peer drains, all later ones do.
+// signAdvert builds and signs this peer's next advert.
 func (w *roster) signAdvert(draining bool) error {
 	m, a := w.m, w.m.cfg.Advert
 	a.Incarnation, a.Addrs = m.incarnation, m.Addrs()
@@ -70,7 +70,7 @@ func (w *roster) signAdvert(draining bool) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	a.Seq, a.Draining, a.Client = w.own.Seq+1, draining || w.own.Draining, w.asClient()
+	a.Seq, a.Draining, a.Client = w.own.Seq+1, draining, w.asClient()
 	if !m.cfg.Client {
 		a.Grace, a.SetsGrace = cmp.Or(m.cfg.Grace, w.grace), m.cfg.Grace > 0
 	}
@@ -111,14 +111,21 @@ func (m *Mesh) tell(e topic.Notice) {
 	}
 }
 
-// Advertise signs a new advert and spreads it. Call it when the peer begins to drain, which it never stops.
+// Advertise signs a new advert and spreads it. It says that the peer drains if draining is set, or if the
+// last one did.
 func (m *Mesh) Advertise(draining bool) {
+	m.AdvertiseDrain(func() bool { return draining || m.roster.ownAdvert().Draining })
+}
+
+// AdvertiseDrain is Advertise for a drain that may have been undone. It calls drains while no other advert is
+// being made, so the last of several concurrent calls spreads the latest state.
+func (m *Mesh) AdvertiseDrain(drains func() bool) {
 	if m == nil {
 		return
 	}
 	m.advertising.Lock()
 	defer m.advertising.Unlock()
-	if err := m.roster.signAdvert(draining); err != nil {
+	if err := m.roster.signAdvert(drains()); err != nil {
 		m.log.Error("describe this peer", "err", err)
 		return
 	}

@@ -34,6 +34,8 @@ type actor struct {
 	// groups has the concurrency groups that have had a call.
 	groups []*concurrencyGroup
 
+	// retiring says that the actor was asked for its last checkpoint.
+	retiring bool
 	// retired says that the actor has saved its last checkpoint, and begins no more calls.
 	retired bool
 }

@@ -142,7 +142,7 @@ func (b *bundle) kinds() int { return len(b.slot.demand.amounts) + min(1, len(b.
 // free, and what will be free once the tasks younger than m.Patience have ended.
 func (x *Executor) Survey(m *msg.Survey) *msg.Capacity {
 	room := &msg.Capacity{Job: m.Job, Round: m.Round}
-	if x.draining {
+	if x.phase() == msg.Evacuating {
 		return room
 	}
 	free := x.led.clone()
@@ -251,7 +251,7 @@ func (r *request) try() {
 	cl, x := r.class, r.class.x
 	x.makeRoom(x.led, &cl.demand, nil)
 	switch {
-	case cl.job.ended || x.draining:
+	case cl.job.ended || cl.job.evacuates():
 		r.answer("it is draining, or the job has ended there")
 	case r.fits(x.led.clone()) && !cl.yields(msg.NextTask{}, false):
 		r.grant()

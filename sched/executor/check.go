@@ -119,6 +119,9 @@ func (x *Executor) checkWorkers() error {
 func (cl *Class) CheckBusy(from msg.Backlog) error {
 	x := cl.x
 	waiting, next := cl.waiting(from)
+	if x.phase() != msg.Serving { // New work waits for another peer.
+		return nil
+	}
 	if waiting == 0 || cl.group != nil || cl.refusal != "" || cl.crowded(next) || cl.awaitsWorker() {
 		return nil
 	}

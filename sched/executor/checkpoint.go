@@ -11,30 +11,43 @@ import (
 // CheckpointEvery from filling the peer's time with timers.
 const leastInterval = 10 * time.Millisecond
 
-// HandOverActors has the job's actors with checkpoints save their last one, since this peer drains.
+// HandOverActors follows each change of the drain's phase, for a job that outlasts this peer. Once the job
+// is evacuated, the actors that its owner has not moved save their last checkpoints too.
 func (j *Job) HandOverActors() {
-	j.handsOver = true
+	j.handsOver = j.x.phase() != msg.Serving
 	for _, w := range j.x.actors {
-		if h := w.actor; w.job == j && h.creation.serves && h.handsOver() {
-			h.ask(raygo.AskLastCheckpoint)
+		if w.job == j && w.actor.creation.serves && j.evacuates() {
+			w.actor.retire()
 		}
 	}
 }
 
-// handsOver reports whether the actor still owes its last checkpoint, for which a peer that drains
-// has to stay.
-func (h *actor) handsOver() bool {
-	return h.w.job.handsOver && h.creation.class.opts.Checkpoints() && !h.creation.over && !h.retired
+// retire asks an actor with checkpoints for its last one, once.
+func (h *actor) retire() {
+	if h.creation.class.opts.Checkpoints() && !h.creation.over && !h.retiring {
+		h.retiring = true
+		h.ask(raygo.AskLastCheckpoint)
+	}
+}
+
+// Retiring counts the actors that still owe their last checkpoint.
+func (x *Executor) Retiring() (n int) {
+	for _, w := range x.actors {
+		if h := w.actor; h.retiring && !h.retired && !h.creation.over {
+			n++
+		}
+	}
+	return n
 }
 
 // scheduleCheckpoint asks for the next checkpoint when it is due.
 func (h *actor) scheduleCheckpoint() {
 	opts := h.creation.class.opts.Actor
 	switch {
-	case h.handsOver():
-		h.ask(raygo.AskLastCheckpoint)
+	case h.w.job.handsOver && h.w.job.evacuates():
+		h.retire()
 	case opts.Checkpoint && opts.CheckpointEvery > 0:
-		runs := func() bool { return !h.creation.over && !h.w.job.handsOver }
+		runs := func() bool { return !h.creation.over && !h.retiring }
 		h.w.x.step.AfterIf(max(opts.CheckpointEvery, leastInterval), runs, func() {
 			h.ask(raygo.AskCheckpoint)
 			h.scheduleCheckpoint()

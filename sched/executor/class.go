@@ -200,6 +200,9 @@ func (cl *Class) room(next msg.NextTask, hasSlot bool) bool {
 // hasSlot says that an offer or a lease holds its resources already.
 func (cl *Class) lacking(next msg.NextTask, hasSlot bool) string {
 	x := cl.x
+	if cl.job.evacuates() {
+		return "another peer, since this one is leaving"
+	}
 	if cl.crowded(next) {
 		return whyCrowded
 	}

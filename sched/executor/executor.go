@@ -111,9 +111,6 @@ type Executor struct {
 
 	// storeUsed is how full the object store is, as last reported. Bids pass it on.
 	storeUsed float64
-
-	// draining is true once the peer has begun to leave. It then takes no tasks from other peers.
-	draining bool
 }
 
 // New makes an executor without jobs or workers.
@@ -171,11 +168,17 @@ func (x *Executor) Handle(ev msg.Event) bool {
 	return true
 }
 
-// Drain ends all offers, hands back what has not begun, and takes no more from other peers.
+func (x *Executor) phase() msg.DrainPhase { return x.step.Drains[x.cfg.Self] }
+
+// evacuates reports whether the peer starts nothing more for the job. Until then it is the owner that
+// keeps new work away. A submitted program may need tasks and actors to save its work.
+func (j *Job) evacuates() bool { return j.x.phase() == msg.Evacuating && !j.HasScript() }
+
+// Drain says that this peer's drain has begun or was undone. It ends all offers, and hands back what
+// has not begun, so that the owners decide anew.
 func (x *Executor) Drain() {
-	x.draining = true
 	for _, w := range x.order {
-		w.sawDrain = true
+		w.sawDrain = x.phase() != msg.Serving
 	}
 	byID := func(a, b *Job) int { return slices.Compare(a.id[:], b.id[:]) }
 	for _, j := range slices.SortedFunc(maps.Values(x.jobs), byID) {

@@ -233,10 +233,10 @@ func TestHintOnBlockedWorkers(t *testing.T) {
 	r.oneHint("16 worker")
 }
 
-func TestADrainingExecutorHandsTasksBack(t *testing.T) {
+func TestAnEvacuatingExecutorHandsTasksBack(t *testing.T) {
 	r := newRig(t, 1)
 	cl := r.class()
-	r.do(r.x.Drain)
+	r.x.step.Drains = msg.Drains{r.x.cfg.Self: msg.Evacuating}
 	id := r.assign(cl, 0)
 	r.expect("reports", r.results, []msg.TaskResult{{Task: id, Award: award, Status: raygo.StatusNotStarted}})
 }
@@ -245,6 +245,7 @@ func TestAWorkerThatDiesInADrainCostsNoRetry(t *testing.T) {
 	for retries, want := range map[int]any{3: raygo.StatusNotStarted, 0: raygo.StatusDied} {
 		r := newRig(t, 1)
 		r.assign(r.class(func(o *raygo.Options) { o.MaxRetries = retries }), 0)
+		r.x.step.Drains = msg.Drains{r.x.cfg.Self: msg.Cordoned}
 		r.do(r.x.Drain)
 		r.event(&msg.WorkerGone{Worker: 1})
 		r.expect("status", r.results[0].Status, want)

@@ -112,7 +112,7 @@ func (cl *Class) Assign(m *msg.Assign) {
 			continue // a report would go to the owner of another job
 		}
 		cl.seen++
-		if j.ended || x.draining || j.attempts[t.Task] != nil || x.guests >= x.cfg.MaxTasks {
+		if j.ended || j.evacuates() || j.attempts[t.Task] != nil || x.guests >= x.cfg.MaxTasks {
 			x.host.Report(msg.TaskResult{Task: t.Task, Award: t.Award, Status: raygo.StatusNotStarted})
 			cl.reportSlotsLater()
 			continue

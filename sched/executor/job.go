@@ -58,8 +58,7 @@ type Job struct {
 	// ended is set by End. The record stays until the job's last worker is gone.
 	ended bool
 
-	// handsOver says that the job's actors were asked for their last checkpoint: see
-	// HandOverActors.
+	// handsOver says that the peer drains, and the job outlasts it: see HandOverActors.
 	handsOver bool
 
 	// endedByForce says that the job was ended by force, so its tasks have no time to clean up.
@@ -185,9 +184,12 @@ func (w *worker) killToCancel() {
 	w.stop(true)
 }
 
-// Credit tells a generator how many of its items were taken.
+// Credit tells a generator how many of its items were taken. For an actor's creation task, it asks
+// for the last checkpoint.
 func (j *Job) Credit(m *msg.CreditTask) {
-	if a := j.attempts[m.Task]; a != nil {
+	if a := j.attempts[m.Task]; a != nil && a.serves {
+		a.worker.actor.retire()
+	} else if a != nil {
 		a.Taken = max(a.Taken, m.N)
 		if a.worker != nil {
 			j.x.step.Emit(&msg.Credit{Worker: a.worker.id, Task: a.Task, N: m.N})

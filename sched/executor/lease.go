@@ -18,7 +18,7 @@ const offerFor = 2 * time.Second
 
 // whyNoBid says why this peer offers the class no slots at all. It is "" if it may, now or later.
 func (cl *Class) whyNoBid() string {
-	if cl.x.draining {
+	if cl.job.evacuates() {
 		return "it is draining"
 	}
 	return cl.refusal
@@ -160,7 +160,7 @@ func (cl *Class) takeSlot() reservation {
 // the ranking decides.
 func (cl *Class) mayLease() bool {
 	x := cl.x
-	if cl.job.local || cl.job.ended || cl.queue.Len() > 0 || x.draining || cl.opts.MaxCalls > 0 {
+	if cl.job.local || cl.job.ended || cl.queue.Len() > 0 || x.phase() != msg.Serving || cl.opts.MaxCalls > 0 {
 		return false
 	}
 	return x.ranking.Rival(&cl.entry, cl.demand.uses) == rank.NoRival

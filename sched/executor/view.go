@@ -175,7 +175,7 @@ func (j *Job) Counts() (pending, running, finished, failed int) {
 func (x *Executor) Counts() (guests, running, oomKills int) {
 	running = x.count(func(w *worker) bool { return w.executes() || w.bound != nil })
 	for _, w := range x.actors {
-		if w.actor.handsOver() || w.actor.holdsDrain() {
+		if w.actor.holdsDrain() {
 			guests++ // A drain must wait for it even if its job has no unfinished task.
 			running++
 		} else if !w.current().serves && !w.actor.retired {

@@ -147,7 +147,7 @@ func (cl *Class) pool(gpus []string) poolKey {
 func (cl *Class) warmUp() {
 	x, j := cl.x, cl.job
 	needsNoWorker := cl.opts.Method != nil || cl.opts.Request != nil
-	if needsNoWorker || j.warmed || cl.env != "" || cl.demand.gpu > 0 || cl.refusal != "" || x.draining {
+	if needsNoWorker || j.warmed || cl.env != "" || cl.demand.gpu > 0 || cl.refusal != "" {
 		return
 	}
 	j.warmed = true

@@ -90,9 +90,8 @@ type Jobs struct {
 	// memory.
 	disk bool
 
-	// transient says that this peer's machine may go at any time, and draining that the peer has
-	// begun to leave.
-	transient, draining bool
+	// transient says that this peer's machine may go at any time.
+	transient bool
 
 	// links has the peers that can be reached now. A new link gets a new record.
 	links map[string]*link
@@ -210,12 +209,10 @@ func (f *Jobs) PeerUp(peer string, traits Traits) {
 	}
 }
 
-// Leaving says that a peer in reach drains, or this one.
+// Leaving says that the drain of a peer in reach, or of this one, has begun or was undone.
 func (f *Jobs) Leaving(peer string) {
-	if peer == f.self {
-		f.draining = true
-	} else {
-		f.links[peer].Leaving = true
+	if l := f.links[peer]; l != nil {
+		l.Leaving = f.step.Drains.Has(peer)
 	}
 	for _, c := range f.Copies() {
 		c.touch().Review()

@@ -111,7 +111,7 @@ func (c *Copy) needsClient(peer string) bool {
 		return false
 	}
 	n := c.f.countLinks(3, c.mayOwn)
-	if !c.f.transient && !c.f.draining {
+	if !c.f.transient && !c.f.step.Drains.Has(c.f.self) {
 		n++
 	}
 	return n == 0 || n == 2

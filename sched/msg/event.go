@@ -415,9 +415,6 @@ type Replicate struct {
 	Copies int            `cbor:"3,keyasint,omitempty"`
 }
 
-// Drain asks the peer to take no new tasks.
-type Drain struct{}
-
 // Tick only lets time pass.
 type Tick struct{}
 

@@ -42,6 +42,8 @@ const (
 	FeaturePlans
 	// FeatureBackups says that the peer sends Want.Results as an executor, and heeds it as an owner.
 	FeatureBackups
+	// FeatureCordon says that the peer drains in two phases, on command too, and heeds Leaving.Undone.
+	FeatureCordon
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -58,6 +60,7 @@ var featureNames = [...]string{
 	"vouch",
 	"plans",
 	"backups",
+	"cordon",
 }
 
 // AllFeatures is what this build has.

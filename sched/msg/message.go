@@ -316,9 +316,12 @@ type CopyObject struct {
 	Source Source `cbor:"1,keyasint"`
 }
 
-// Leaving says that the sender is draining. Owners place no more tasks there, and have the objects
+// Leaving says that the sender is draining. Owners place no new work there, and have the objects
 // that only it holds copied elsewhere.
-type Leaving struct{}
+type Leaving struct {
+	// Undone takes that back. It is sent only to peers with FeatureCordon.
+	Undone bool `cbor:"1,keyasint,omitempty"`
+}
 
 // RollCall is sent by an owner from time to time, to find tasks that an executor has lost without a
 // report. The answer is a Present with the same Number, which is never 0.

@@ -76,6 +76,9 @@ type Step struct {
 	// Grace is how long a silent peer is waited for.
 	Grace time.Duration
 
+	// Drains says which peers drain.
+	Drains Drains
+
 	// timers has the timers that are set. When there are sweepAt of them, those that no longer
 	// matter are dropped.
 	timers  timers.Heap[timer]

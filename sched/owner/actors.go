@@ -20,6 +20,9 @@ const (
 
 // actor is the owner's own record of an actor. It is not replicated: see resumeActors.
 type actor struct {
+	// moved says that it was asked to leave a peer that drains. If it has to return, it is not asked again.
+	moved bool
+
 	o     *Owner
 	state *job.Actor
 

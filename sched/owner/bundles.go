@@ -131,7 +131,11 @@ func (o *Owner) compareBundles(peer string, held []msg.Holding) {
 type gangHost struct{ o *Owner }
 
 func (h gangHost) Machines() []gang.Machine {
-	return h.o.g.placer.Machines(h.o.State.Builds, h.o.State.Term > 1)
+	machines := h.o.g.placer.Machines(h.o.State.Builds, h.o.State.Term > 1)
+	if h.o.drain.exemptsBundles {
+		return append(machines, h.o.g.placer.DrainingMachines(h.o.State.Builds)...)
+	}
+	return machines
 }
 
 // Prospect implements gang.Host.

@@ -110,33 +110,12 @@ func (cl *Class) Submit(r *msg.Submit) {
 func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
 	o, g := cl.o, cl.o.g
 	calls, args := o.State.Load.Calls+1, o.State.Load.Args+int64(len(r.Args))
-	switch left := g.left(); {
-	case calls > haltAt*left.Calls+UnderWay || args > haltAt*left.Args+UnderWayBytes:
+	if left := g.left(); calls > haltAt*left.Calls+UnderWay || args > haltAt*left.Args+UnderWayBytes {
 		return raygo.Fail(raygo.CodeQueueFull, "this job has %d unfinished calls with %d bytes of arguments; the "+
 			"peer accepts %d calls with %d bytes in total, and reserves capacity for other jobs: wait for some "+
 			"results before submitting more", calls, args, g.cfg.MaxTasks, g.cfg.MaxArgs)
-	case g.draining && cl.isNewWork(r) && !o.outlastsDrain(r.Proc):
-		return raygo.Fail(raygo.CodeUnschedulable, "the peer is draining and takes no new tasks")
 	}
 	return cl.dispatcher.Unschedulable()
-}
-
-// isNewWork reports whether no unfinished task needs a call. A proxy has no parent, but is no work of its own: the
-// call for which it is made follows, and is judged by itself.
-func (cl *Class) isNewWork(r *msg.Submit) bool {
-	actor := cl.state.Options.Actor
-	isProxy := actor != nil && actor.IsProxy()
-	return !isProxy && cl.o.State.Task(r.Parent) == nil
-}
-
-// outlastsDrain reports whether the calls of a process can go on at another owner when this peer has left.
-// A visitor's do, because its proxy starts again elsewhere. So do all calls in a host, which has only
-// what outlives its owner.
-func (o *Owner) outlastsDrain(proc raygo.ProcID) bool {
-	p := o.State.Proc(proc)
-	isGuest := p != nil && p.Visitor != 0
-	movesAlong := o.Mode() == job.Host || (o.Mode().IsDetached() && o.g.host.CanMove(o.State.ID))
-	return o.Mode().HasLog() && (isGuest || o.peerOf(proc) != o.g.cfg.Self || movesAlong)
 }
 
 // tickets implements place.Owner. A dispatcher knows a task only by its ready.Ticket, and asks here for the

@@ -125,10 +125,9 @@ func (c *copies) retry() {
 // with its owner.
 func (c *copies) stays(peer string) bool {
 	if peer == c.g.cfg.Self {
-		return !c.g.draining || !c.o.Mode().HasLog()
+		return !c.g.drains(peer) || !c.o.Mode().HasLog()
 	}
-	p := c.g.peers[peer]
-	return p == nil || !p.draining
+	return !c.g.drains(peer)
 }
 
 // safe counts the copies that are kept by peers that stay, other than except.

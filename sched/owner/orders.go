@@ -230,12 +230,12 @@ func (c *copies) choose(d *order, src *msg.Source, keepers []string) (best strin
 }
 
 // takesCopies reports whether the peer may be asked to keep a copy. It is false for nil.
-func (p *peer) takesCopies() bool { return p != nil && p.offers && !p.draining }
+func (p *peer) takesCopies() bool { return p != nil && p.offers && !p.drains.Has(p.id) }
 
 // takesCopyHere reports whether this peer may keep a copy of so many bytes. Any owner can keep a
 // medium value for a job that ends with it.
 func (c *copies) takesCopyHere(size uint64) bool {
-	return (!c.g.draining && !c.g.isClient()) || (msg.IsMedium(size) && !c.o.Mode().HasLog())
+	return (!c.g.drains(c.g.cfg.Self) && !c.g.isClient()) || (msg.IsMedium(size) && !c.o.Mode().HasLog())
 }
 
 // stores counts, up to safeCopies, the peers other than except that could keep so many bytes.

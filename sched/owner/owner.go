@@ -88,8 +88,7 @@ type Owner struct {
 	// putOff has the requests that wait for an absent holder: see wantLater.
 	putOff map[*msg.Want]bool
 
-	// watchesRetired says that a call of moveRetired is due.
-	watchesRetired bool
+	drain drainReview
 
 	// unfetched says, by object, when fetches of it began to fail: see inFetchGrace.
 	unfetched map[raygo.ObjectID]time.Time
@@ -165,7 +164,7 @@ func (o *Owner) Resume() {
 	o.resumeHosting()
 	o.resumeDrivers()
 	o.resumeVisitors()
-	o.moveRetired()
+	o.reviewDrainsIn(0)
 	if o.Mode().IsDetached() && o.State.Expire > 0 {
 		o.watchUse(0)
 	}
@@ -240,6 +239,9 @@ func (o *Owner) act(result job.Result) {
 		o.commitIf(r.Actor.Options().KeepAlive)
 	case job.Checkpointed:
 		o.actor(r.Actor).checkpointed()
+		if r.Actor.Retired { // The drain may have been undone meanwhile.
+			o.reviewDrainsIn(0)
+		}
 	case job.Unwanted:
 		o.task(r.Life).unwanted()
 	case job.GroupChanged:

@@ -64,9 +64,6 @@ type Owners struct {
 	// shared is true once there has been another peer. From then on every job keeps lineage.
 	shared bool
 
-	// draining is true once this peer has begun to leave the cluster.
-	draining bool
-
 	// load is the sum of the loads of all jobs, without their Excess and their Lineage.
 	load job.Load
 
@@ -111,7 +108,9 @@ type peer struct {
 
 	features msg.Features
 	hasCPU   bool
-	draining bool
+
+	// drains is Step.Drains.
+	drains msg.Drains
 
 	// denied counts, since deniedSince, the objects that the peer has made and then turned out not
 	// to have: see MaxDenied.
@@ -145,9 +144,9 @@ func NewOwners(cfg msg.Config, step *msg.Step, host Host, placer *place.Placer, 
 // PeerUp adds another peer, or changes what is known of it.
 func (g *Owners) PeerUp(e *msg.PeerUp) {
 	p := g.peers[e.Peer]
-	takesMore := p == nil || p.draining && !e.Draining
-	if p == nil {
-		p = &peer{id: e.Peer}
+	isNew := p == nil
+	if isNew {
+		p = &peer{id: e.Peer, drains: g.step.Drains}
 		i, _ := slices.BinarySearchFunc(g.order, p.id, func(q *peer, id string) int { return cmp.Compare(q.id, id) })
 		g.peers[p.id], g.order = p, slices.Insert(g.order, i, p)
 		for _, o := range g.owners { // a job with a session keeps its tasks there while the link is mended
@@ -159,13 +158,9 @@ func (g *Owners) PeerUp(e *msg.PeerUp) {
 	p.offers, p.hasCPU = e.Totals != nil, e.Totals[raygo.CPU] > 0
 	p.features = e.Features
 	g.shared = true
-	if e.Draining {
-		g.Leaving(p.id)
-	}
-	p.draining = e.Draining
 	for _, o := range g.owners {
 		o.share()
-		if takesMore {
+		if isNew {
 			o.copies.retry()
 			o.Gangs.Joined()
 		}
@@ -183,25 +178,6 @@ func (g *Owners) PeerDown(id string) {
 		o.copies.saves.disks[id].close()
 		o.copies.retry() // It may lose the peer later, but need not wait for copies from there.
 		o.copies.keepSpares(id)
-	}
-}
-
-// Leaving says that a peer drains, which may be this one. What only it has is copied to others.
-func (g *Owners) Leaving(id string) {
-	switch p := g.peers[id]; {
-	case id == g.cfg.Self:
-		g.draining = true
-	case p == nil || p.draining:
-		return
-	default:
-		p.draining = true
-	}
-	for _, o := range g.owners {
-		o.Gangs.MachinesChanged()
-		o.moveRetired()
-		for _, obj := range o.heldBy(id) {
-			o.copies.review(obj)
-		}
 	}
 }
 

@@ -354,7 +354,7 @@ func (s *saves) keepers() (have []string, want int) {
 	}
 	want = len(have)
 	for _, p := range g.order {
-		if p.hasCPU && !p.draining && !slices.Contains(have, p.id) {
+		if p.hasCPU && !p.drains.Has(p.id) && !slices.Contains(have, p.id) {
 			want++
 		}
 	}
@@ -366,7 +366,7 @@ func (s *saves) keepers() (have []string, want int) {
 func (s *saves) counts(id string) bool {
 	g := s.o.g
 	if id == g.cfg.Self {
-		return !g.isClient() && !g.draining
+		return !g.isClient() && !g.drains(id)
 	}
 	p := g.peers[id]
 	return p.takesCopies() || (p == nil && s.hasLog(id))

@@ -108,6 +108,9 @@ func (t *task) enqueue(front bool) {
 	}
 	t.Reads = readsStored(s)
 	cl.dispatcher.Push(&t.Ticket, front)
+	if len(step.Drains) > 0 {
+		cl.o.reviewDrainsIn(0)
+	}
 }
 
 // sourcesOf says where a task's stored arguments are.

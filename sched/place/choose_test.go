@@ -145,7 +145,7 @@ func TestAClaimEndsWhenItsPeerDrains(t *testing.T) {
 	if !r.claimed {
 		t.Fatal("an overdue class has made no claim")
 	}
-	r.pl.Leaving("self")
+	r.cordon("self")
 	if r.claimed {
 		t.Error("its claim stands on a peer that drains")
 	}

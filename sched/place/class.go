@@ -108,6 +108,9 @@ type Class struct {
 	// pooled lists those whose order and place the pool decides, and retries those that have failed.
 	queue, pooled, retries ready.Queue
 
+	// exempt has those of them that may go to a peer that drains, and some that have left the queues.
+	exempt []*ready.Ticket
+
 	// entry is the class's place in the ranking. It wants room exactly while there are tasks that
 	// can run somewhere: see rerank.
 	entry rank.Entry
@@ -289,7 +292,7 @@ func (cl *Class) Push(t *ready.Ticket, front bool) {
 	cl.pl.inputsOf = nil
 	cl.enqueue(t, front)
 	cl.rerank()
-	if !cl.warned && cl.Refused() && !cl.Shared() {
+	if !cl.warned && cl.Refused() && !cl.Shared() && (t.Depth == 0 || len(cl.drainingPeers()) == 0) {
 		cl.warned = true
 		const text = "%s cannot run on the current peers: %s; it waits until a suitable peer joins"
 		cl.pl.step.Warn(cl.job, text, cl.function, cl.Infeasible())

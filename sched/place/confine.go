@@ -81,11 +81,11 @@ func (cl *Class) narrowAgain() {
 // Machines are the peers that take bundles of a program, with all their resources. This one comes first.
 func (pl *Placer) Machines(builds []string, inherited bool) []gang.Machine {
 	all := []gang.Machine{}
-	if !pl.draining && (!inherited || pl.self.runs(builds)) {
+	if !pl.drains(&pl.self) && (!inherited || pl.self.runs(builds)) {
 		all = append(all, pl.self.machine())
 	}
 	for _, p := range pl.peerOrder {
-		if p.takesTasks() && p.runs(builds) {
+		if pl.takesTasks(p) && p.runs(builds) {
 			all = append(all, p.machine())
 		}
 	}

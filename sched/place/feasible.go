@@ -97,7 +97,7 @@ func (cl *Class) feasible() []*peer {
 		switch {
 		case at >= 0:
 			cl.peers = cl.peers[at : at+1]
-		case !s.Soft || s.Peer == pl.cfg.Self && cl.refused == "":
+		case !s.Soft || s.Peer == pl.cfg.Self && cl.refused == "" && !pl.drains(&pl.self):
 			cl.peers = nil
 		}
 	}
@@ -125,7 +125,7 @@ func (cl *Class) chooseSelector() {
 	for _, s := range cl.others {
 		cl.selector = s
 		cl.refused, cl.never = cl.homeRefuses()
-		if cl.refused == "" || slices.ContainsFunc(pl.peerOrder, cl.suits) {
+		if (cl.refused == "" && !pl.drains(&pl.self)) || slices.ContainsFunc(pl.peerOrder, cl.suits) {
 			return
 		}
 	}
@@ -135,8 +135,8 @@ func (cl *Class) chooseSelector() {
 
 // suits reports whether a peer as a whole could run tasks of the class.
 func (cl *Class) suits(p *peer) bool {
-	return p.takesTasks() && p.runs(cl.builds) && cl.hasResources(p) && !cl.avoids(p) && cl.confined.allows(p.id) &&
-		!cl.wouldOutlive(p)
+	return cl.pl.takesTasks(p) && p.runs(cl.builds) && cl.hasResources(p) && !cl.avoids(p) &&
+		cl.confined.allows(p.id) && !cl.wouldOutlive(p)
 }
 
 // hasResources reports whether a peer has what tasks of the class ask for.
@@ -163,7 +163,7 @@ func covers(have map[string]raygo.Quantity, o *raygo.Options) bool {
 // atHome reports whether tasks of the class may run on this peer.
 func (cl *Class) atHome() bool {
 	cl.chooseSelector()
-	if cl.refused != "" || !cl.confined.allows(cl.pl.cfg.Self) || cl.pl.draining && len(cl.feasible()) > 0 {
+	if cl.refused != "" || !cl.confined.allows(cl.pl.cfg.Self) || cl.pl.drains(&cl.pl.self) {
 		return false
 	}
 	if cl.isNeedlessRisk(&cl.pl.self) && slices.ContainsFunc(cl.feasible(), stays) {

@@ -63,7 +63,7 @@ func TestWhoTakesBundles(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("%v take bundles, want %v", got, want)
 		}
-		r.pl.Leaving("self")
+		r.cordon("self")
 	}
 }
 

@@ -196,9 +196,14 @@ func TestAFarPeerIsAskedOnlyAfterAWait(t *testing.T) {
 	r.expect("b", "Assign:b")
 }
 
+func (r *rig) cordon(peer string) {
+	r.pl.step.Drains = msg.Drains{peer: msg.Cordoned}
+	r.pl.Leaving(peer)
+}
+
 func TestLeavingAndDistrustedPeersAreNotAsked(t *testing.T) {
 	r := newRig(t, 3, raygo.Strategy{})
-	r.pl.Leaving("a")
+	r.cordon("a")
 	r.pl.Distrust("b")
 	r.push(2)
 	r.expect("self -", "")

@@ -39,9 +39,6 @@ type Placer struct {
 	topology  uint64
 	distances uint64
 
-	// draining is true once this peer has begun to leave the cluster.
-	draining bool
-
 	// classes has every class that is not closed, in no particular order.
 	classes []*Class
 
@@ -118,9 +115,8 @@ type peer struct {
 	// transient says that the machine may go at any time: see transient.go.
 	transient bool
 
-	// The peer gets no tasks while one of these is set. draining says that it is leaving,
-	// distrusted that Distrust was called, and rumouredDead that another peer has found it dead.
-	draining     bool
+	// The peer gets no tasks while one of these is set. distrusted says that Distrust was called,
+	// and rumouredDead that another peer has found it dead.
 	distrusted   bool
 	rumouredDead bool
 
@@ -149,7 +145,7 @@ type peer struct {
 	weight float64
 }
 
-func (p *peer) takesTasks() bool { return !p.draining && !p.distrusted && !p.rumouredDead }
+func (pl *Placer) takesTasks(p *peer) bool { return !pl.drains(p) && !p.distrusted && !p.rumouredDead }
 
 // anyOf reports whether there is some of any resource.
 func anyOf(totals map[string]raygo.Quantity) bool {
@@ -195,13 +191,13 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) (changed bool) {
 		pl.peerOrder = slices.Insert(pl.peerOrder, i, p)
 	}
 	was := *p
-	p.totals, p.labels, p.platform, p.draining = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform, e.Draining
+	p.totals, p.labels, p.platform = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform
 	p.resting, p.rumouredDead = e.Resting, e.Doubted
 	p.offers = anyOf(e.Totals)
 	p.transient = e.Transient
 	p.hasGPUs, p.takesPlans = e.Totals[raygo.GPU] > 0, e.Features.Has(msg.FeaturePlans)
 	// A call for bids wakes links. If that ended the pause between calls, each would wake more.
-	changed = isNew || was.resting == p.resting || !p.suitsAs(&was) || was.draining != p.draining
+	changed = isNew || was.resting == p.resting || !p.suitsAs(&was)
 	if changed {
 		pl.topologyChanged()
 	}
@@ -210,7 +206,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) (changed bool) {
 
 // suitsAs reports whether two records of a peer allow the same tasks there.
 func (p *peer) suitsAs(q *peer) bool {
-	return p.takesTasks() == q.takesTasks() && p.platform == q.platform &&
+	return p.rumouredDead == q.rumouredDead && p.platform == q.platform &&
 		maps.Equal(p.totals, q.totals) && maps.Equal(p.labels, q.labels)
 }
 
@@ -275,18 +271,6 @@ func (pl *Placer) PeerStats(e *msg.PeerStats) {
 func (pl *Placer) StoreUsed(id string, share float64) {
 	if p := pl.peerOrSelf(id); p != nil {
 		p.stored = share
-	}
-}
-
-// Leaving says that a peer drains, and gets no more tasks. If it is this peer, it still gets those
-// that can run nowhere else.
-func (pl *Placer) Leaving(id string) {
-	if id == pl.cfg.Self {
-		pl.draining = true
-		pl.topologyChanged()
-	} else if p := pl.peers[id]; p != nil && !p.draining {
-		p.draining = true
-		pl.topologyChanged()
 	}
 }
 

@@ -151,14 +151,17 @@ func (cl *Class) awaitHealthy(p *peer) {
 }
 
 // mayYetRun reports whether a peer that is out of reach could run the class once it is back.
-func (cl *Class) mayYetRun(p *peer) bool {
+func (cl *Class) mayYetRun(p *peer) bool { return cl.refusals[p] == nil && cl.couldRunAt(p) }
+
+// couldRunAt reports whether the class's options allow a peer, whatever state that is in.
+func (cl *Class) couldRunAt(p *peer) bool {
 	selected := meets(cl, p.labels) || slices.ContainsFunc(cl.others, func(selector string) bool {
 		ok, err := msg.Match(selector, p.labels)
 		return ok && err == nil
 	})
 	allowed := (cl.pinnedTo() == "" || cl.pinnedTo() == p.id) &&
 		(cl.confined == nil || slices.Contains(cl.confined.Peers, p.id))
-	return cl.refusals[p] == nil && selected && allowed && p.runs(cl.builds) && p.fits(&cl.opts)
+	return selected && allowed && p.runs(cl.builds) && p.fits(&cl.opts)
 }
 
 // awaitsReturn reports whether a peer that had not refused is silent or rumoured dead, and may come back.

@@ -64,7 +64,7 @@ type target struct {
 
 // free is the number of tasks that could start there at once.
 func (to *target) free(now time.Time) int {
-	if !to.peer.takesTasks() || to.class.avoids(to.peer) {
+	if !to.class.pl.takesTasks(to.peer) || to.class.avoids(to.peer) {
 		return 0
 	}
 	n := to.offered

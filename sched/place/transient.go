@@ -53,7 +53,7 @@ func (cl *Class) wouldOutlive(p *peer) bool {
 
 // withoutNeedlessRisks takes such peers out of the feasible ones, if one that stays could run the class.
 func (cl *Class) withoutNeedlessRisks(peers []*peer) []*peer {
-	staysHere := stays(&cl.pl.self) && cl.refused == "" && !cl.pl.draining
+	staysHere := stays(&cl.pl.self) && cl.refused == "" && !cl.pl.drains(&cl.pl.self)
 	if staysHere || slices.ContainsFunc(peers, stays) {
 		return slices.DeleteFunc(peers, cl.isNeedlessRisk)
 	}

@@ -51,6 +51,9 @@ func (cl *Class) unbound() int {
 
 // MayGoAhead reports whether the next task may wait behind another one on a worker here.
 func (cl *Class) MayGoAhead() bool {
+	if cl.pl.drains(&cl.pl.self) {
+		return false
+	}
 	if cl.avoids(&cl.pl.self) || cl.limit != nil || cl.retries.Len() > 0 && cl.retryFor(&cl.pl.self) != nil {
 		return false
 	}
@@ -161,6 +164,9 @@ func (cl *Class) rerank() {
 		if cl.limit != nil {
 			need.Kind = rank.Mix(need.Kind, cl.limit.serial)
 		}
+		if cl.nextExempt() != nil { // It may find room where a class of its kind finds none.
+			need.Wanted, need.Kind = true, rank.Mix(need.Kind, uint64(cl.id))
+		}
 		if here {
 			need.Uses = cl.uses
 			need.Kind++ // The hash covers only other peers, and must differ if this one can run the tasks too.
@@ -193,6 +199,7 @@ func (cl *Class) Turn() bool {
 	case cl.queue.Len() > 0:
 		placed = cl.placeAnywhere(cl.queue.Head(), fits)
 	}
+	placed = placed || cl.placeExempt()
 	if !placed {
 		cl.keepWaiting()
 		cl.widen()

@@ -47,6 +47,8 @@ func (cl *Class) whyNoPlace() string {
 		return msg.Many(cl.asking.asked, "other peer") + " asked for resources, not all have answered"
 	case cl.Shared():
 		return cl.whoHasNoRoom()
+	case !cl.atHome() && len(cl.drainingPeers()) > 0:
+		return "only peers that drain could run it, and those take no new work"
 	case cl.Refused():
 		return "infeasible: " + cl.Infeasible()
 	}
@@ -68,7 +70,7 @@ func (cl *Class) whyNoBuild() string {
 		if s := &cl.opts.Strategy; s.Kind == raygo.StrategyAffinity && s.Peer != p.id && !s.Soft {
 			continue
 		}
-		if !p.draining && !p.runs(cl.builds) && cl.hasResources(p) {
+		if !cl.pl.drains(p) && !p.runs(cl.builds) && cl.hasResources(p) {
 			return msg.Lacks(p.id, p.platform, cl.builds)
 		}
 	}
@@ -86,7 +88,7 @@ func (cl *Class) tooLarge() string {
 	}
 	var among []*peer
 	for _, p := range pl.peerOrder {
-		if p.takesTasks() && p.offers && meets(cl, p.labels) {
+		if pl.takesTasks(p) && p.offers && meets(cl, p.labels) {
 			among = append(among, p)
 		}
 	}

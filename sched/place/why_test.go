@@ -14,7 +14,7 @@ func TestWhy(t *testing.T) {
 	}
 	for want, set := range map[string]func(r *rig){
 		"3 peers could run it (this one and 2 more)":    func(*rig) {},
-		"2 peers could run it (not counting this peer)": func(r *rig) { r.pl.Leaving("self") },
+		"2 peers could run it (not counting this peer)": func(r *rig) { r.cordon("self") },
 		"1 of them have such high latency":              func(r *rig) { r.distance("b", 100*ms, 0) },
 		"infeasible: needs 5 CPUs, and no peer has more than 4": func(r *rig) {
 			define(r, raygo.Options{CPU: 5 * raygo.Unit})

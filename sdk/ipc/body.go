@@ -292,6 +292,9 @@ type Query struct {
 	// A cancel waits only a moment for a submitted program to end.
 	Brief bool `cbor:"12,keyasint,omitempty"`
 
+	// Drain is for QueryDrain.
+	Drain *DrainRequest `cbor:"58,keyasint,omitempty"`
+
 	// Seconds is the length of a QueryProfile.
 	Seconds int `cbor:"70,keyasint,omitempty"`
 

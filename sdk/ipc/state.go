@@ -154,6 +154,19 @@ type NodeRow struct {
 	Owns bool `cbor:"56,keyasint,omitempty" json:"-"`
 	// DrainEnds is when a peer that drains stops waiting for its tasks, in Unix milliseconds by its own clock.
 	DrainEnds int64 `cbor:"57,keyasint,omitempty" json:"drain_deadline_ms,omitempty"`
+	// DrainPhase is cordoned or evacuating while the State is DRAINING. Peers before 0.5.0 leave it empty.
+	DrainPhase string `cbor:"58,keyasint,omitempty" json:"drain_phase,omitempty"`
+}
+
+// QueryDrain drains the peer whose full ID is in the Query. The answer is its NodeRow. Only commands may ask.
+const QueryDrain = "drain"
+
+// DrainRequest is the body of a QueryDrain.
+type DrainRequest struct {
+	// Timeout is how long running tasks get from now on. With 0, a new drain has the peer's own timeout.
+	Timeout time.Duration `cbor:"1,keyasint,omitempty"`
+	// Undo returns a cordoned peer to service.
+	Undo bool `cbor:"2,keyasint,omitempty"`
 }
 
 // LinkRow is one peer's link to another, as that one peer sees it.

@@ -207,7 +207,7 @@ func (p *Proc) barred(j *jobs.Job) *raygo.Failure {
 	// A drain waits for the parent of a child, and for the task whose call a guest carries.
 	isNewWork := j != nil && !p.joined && p.guest == nil
 	if p.table.Loop.Stopped() || (p.table.Loop.Draining() && isNewWork) {
-		return raygo.Fail(raygo.CodePeerDied, "the peer is stopping")
+		return raygo.Fail(raygo.CodePeerDied, "the peer is stopping or draining, and takes no new programs")
 	}
 	if len(p.table.procs) >= maxConns {
 		return raygo.Fail(raygo.CodeQueueFull, "%d programs are attached to this peer, its limit", maxConns)

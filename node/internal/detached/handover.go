@@ -62,8 +62,8 @@ func (k *Keeper) HandOver(ctx context.Context) error {
 		case <-k.Loop.Context().Done():
 			return nil
 		case <-ctx.Done():
-			return fmt.Errorf("drain: objects that only this peer has are still needed, %d of them, after %s: %w",
-				left, k.DrainTimeout, context.Cause(ctx))
+			return fmt.Errorf("drain: objects that only this peer has are still needed, %d of them: %w",
+				left, context.Cause(ctx))
 		case <-tick.C:
 		}
 	}
@@ -102,8 +102,8 @@ func (k *Keeper) leaveJobs(ctx context.Context) error {
 			if owned == 0 {
 				return nil
 			}
-			return fmt.Errorf("drain: no other peer has the log and the program of %d detached jobs after %s: %w",
-				owned, k.DrainTimeout, context.Cause(ctx))
+			return fmt.Errorf("drain: no other peer has the log and the program of %d detached jobs: %w",
+				owned, context.Cause(ctx))
 		case <-time.After(soleEvery):
 		}
 	}

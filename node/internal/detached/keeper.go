@@ -44,9 +44,8 @@ type Config struct {
 
 	Transient bool // the peer's machine may go at any time
 	// Client says that the peer is a client: it is transient, and stops when its program does.
-	Client       bool
-	Simulated    bool // every peer has every program
-	DrainTimeout time.Duration
+	Client    bool
+	Simulated bool // every peer has every program
 	// AnnounceDrain tells the core and the other peers that this one is about to leave.
 	AnnounceDrain func()
 	// NewFollower is told when a peer begins to follow one of this peer's jobs. The loop is held.

@@ -105,7 +105,11 @@ func (o *Open) take(from *jobdir.Reachable, items []*jobdir.Item, user int) erro
 // another peer.
 func (o *Open) EndScript(end *ipc.Manifest, output []byte) {
 	s := o.store
-	ctx, cancel := context.WithTimeout(s.Loop.Context(), shareWait)
+	wait := shareWait
+	if s.isDraining() { // An earlier restart would fetch the files from here a second time.
+		wait = leaveWait
+	}
+	ctx, cancel := context.WithTimeout(s.Loop.Context(), wait)
 	defer cancel()
 	others := map[string]ipc.FolderPlace{}
 	for _, f := range s.find(ctx, o.key.job.ID.String(), noteWait).Folders {

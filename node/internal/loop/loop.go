@@ -33,10 +33,14 @@ type Config struct {
 
 // Loop guards a peer's core, and the tables that the parts of the peer keep beside it.
 type Loop struct {
-	cfg  Config
-	ctx  context.Context
-	wg   sync.WaitGroup // connections, workers and everything they start
-	idle chan struct{}  // closed when draining and nothing runs
+	// DrainEnds is when a drain stops waiting for tasks. MustLeave says that the drain cannot be undone. The
+	// loop guards both, and only package node writes them.
+	DrainEnds time.Time
+	MustLeave bool
+
+	cfg Config
+	ctx context.Context
+	wg  sync.WaitGroup // connections, workers and everything they start
 
 	mu sync.Mutex // guards the rest
 
@@ -51,8 +55,8 @@ type Loop struct {
 	armed        time.Time
 	catchUpTimer *time.Timer
 	catchUpAt    time.Time // when it fires; zero: nothing waits
-	drainEnds    time.Time // zero until the peer drains
-	stopped      bool
+
+	stopped bool
 }
 
 // An Outbox stands for a connection whose frames are flushed after the turn that queued them.
@@ -69,7 +73,7 @@ func New(ctx context.Context, cfg Config) (*Loop, error) {
 		return nil, err
 	}
 	return &Loop{
-		cfg: cfg, ctx: ctx, idle: make(chan struct{}), core: sched.New(cfg.Core), record: record,
+		cfg: cfg, ctx: ctx, core: sched.New(cfg.Core), record: record,
 		timer: time.NewTimer(time.Hour), catchUpTimer: time.NewTimer(time.Hour),
 	}, nil
 }
@@ -155,20 +159,11 @@ func (l *Loop) stepOnce(now time.Time, ev msg.Event) {
 // Later queues an event for the end of the step that is being carried out.
 func (l *Loop) Later(ev msg.Event) { l.pending = append(l.pending, ev) }
 
-// afterTurn sets the timer for the core's next Tick, and closes idle once a draining peer has nothing left to run.
+// afterTurn sets the timer for the core's next Tick.
 func (l *Loop) afterTurn() {
 	if next := l.core.Next(); !next.IsZero() && (l.armed.IsZero() || next.Before(l.armed)) {
 		l.armed = next
 		l.timer.Reset(time.Until(next))
-	}
-	if l.Draining() && !l.stopped {
-		if c := l.core.Counts(); c.Unfinished == 0 || c.Running == 0 && c.Ready+c.Away == c.Yields {
-			select {
-			case <-l.idle:
-			default:
-				close(l.idle)
-			}
-		}
 	}
 }
 
@@ -215,23 +210,8 @@ func (l *Loop) Go(f func()) { l.wg.Go(f) }
 // Wait waits for all that Go has started.
 func (l *Loop) Wait() { l.wg.Wait() }
 
-// Drain tells the core to take no new tasks, and notes until when the others may run. It must be called inside a turn.
-func (l *Loop) Drain(ends time.Time) {
-	isNews := !l.Draining()
-	l.drainEnds = ends
-	if isNews {
-		l.Step(&msg.Drain{})
-	}
-}
-
-// Draining reports whether Drain was called. The loop is held.
-func (l *Loop) Draining() bool { return !l.drainEnds.IsZero() }
-
-// DrainEnds is when the drain stops waiting for tasks, or zero. The loop is held.
-func (l *Loop) DrainEnds() time.Time { return l.drainEnds }
-
-// Idle is closed once the peer drains and nothing runs.
-func (l *Loop) Idle() <-chan struct{} { return l.idle }
+// Draining reports whether the peer is cordoned or evacuating. The loop is held.
+func (l *Loop) Draining() bool { return l.core.DrainPhase() != msg.Serving }
 
 // Stop notes that the peer stops, so that nothing new begins. The loop is held.
 func (l *Loop) Stop() { l.stopped = true }

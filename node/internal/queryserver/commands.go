@@ -20,6 +20,8 @@ func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (a
 		return s.cancel(ctx, a, q)
 	case ipc.QueryRecover:
 		return s.giveUp(ctx, a, q)
+	case ipc.QueryDrain:
+		return s.drain(ctx, a, q)
 	case ipc.QueryPresence:
 		return s.Mesh.States(q.Filters), nil
 	case ipc.QueryReplay:

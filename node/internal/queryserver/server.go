@@ -53,6 +53,9 @@ type Config struct {
 	Meter    *usage.Meter
 	Port     *httpport.Port
 
+	// Drain begins, changes or undoes the drain of this peer.
+	Drain func(*ipc.DrainRequest) error
+
 	// What the peer says of itself.
 	Version string
 	Started time.Time
@@ -179,6 +182,7 @@ func (s *Server) answerAs(ctx context.Context, a *inspect.Asker, ask *mesh.Quest
 	if err := s.Mesh.MayQuery(ask.From, q.Op); err != nil {
 		return nil, err
 	}
+	a.Governs = q.Op == ipc.QueryDrain && q.ID == s.Self.ID && a.Caller.HasKey
 	a.Lists, a.Part = ask.Lists, ask.Part
 	a.Gone = func() bool { return ctx.Err() != nil }
 	err = s.inspector.Answer(ctx, a, &q, func(b []byte) error { last = b; return nil })

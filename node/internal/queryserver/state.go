@@ -106,7 +106,8 @@ func (s *Server) ownRow() ipc.NodeRow {
 	r.Total, r.Free = s.Loop.Core().Capacity()
 	if s.Loop.Draining() {
 		r.State = "DRAINING"
-		r.DrainEnds = s.Loop.DrainEnds().UnixMilli()
+		r.DrainEnds = s.Loop.DrainEnds.UnixMilli()
+		r.DrainPhase = s.Loop.Core().DrainPhase().String()
 	}
 	return r
 }

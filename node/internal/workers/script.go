@@ -61,6 +61,9 @@ type script struct {
 	// overTime says that it was interrupted for its time limit. The loop guards it.
 	overTime bool
 
+	// evicted says that it was interrupted because this peer evacuates. The loop guards it.
+	evicted bool
+
 	// tail is the end of the script's output, which is kept with the job's files.
 	tail []byte
 
@@ -164,6 +167,27 @@ func (s *script) enforceTimeLimit() {
 // The loop is held.
 func (s *script) mayGoOnElsewhere() bool { return s.job.HasLeft() || s.pool.Loop.Stopped() }
 
+// EvictScripts stops the scripts that run here as a cancel does, but so that they may start again elsewhere. It
+// returns how many have yet to end and to hand their files over. The loop is held.
+func (pool *Pool) EvictScripts() (left int) {
+	for _, w := range pool.workers {
+		s := w.script.Load()
+		if s == nil {
+			continue
+		}
+		left++
+		switch {
+		case s.interrupted:
+		case s.execs:
+			s.evicted = true
+			s.interrupt()
+		default: // A script inside its worker would take the request for a cancel.
+			s.process.Kill()
+		}
+	}
+	return left
+}
+
 // KillScripts kills the scripts that run here, and waits until they have ended. A peer calls it before it
 // says goodbye to the others, because they then start those scripts again. The loop must not be held.
 func (pool *Pool) KillScripts() {
@@ -223,17 +247,19 @@ func (s *script) finish() {
 	}
 	pool.Loop.Lock()
 	// Slurm and systemd signal all processes of a machine that is to leave. That is no fault of the program.
-	lost := exit.Code < 0 || exit.OutOfMemory || exit.Code != 0 && pool.Loop.Draining() && s.job.MayRestart()
+	lost := exit.Code < 0 || exit.OutOfMemory || exit.Code != 0 && pool.Loop.MustLeave && s.job.MayRestart()
+	evicted := s.evicted // It has not finished, whatever its handler of the signal returns.
+	lost = lost || evicted
 	if s.overTime { // However it has ended, it has failed and does not start again.
 		exit.Code, lost = exitOverTime, false
 	}
 	m, moves := s.manifest(exit.Code, lost), s.mayGoOnElsewhere()
 	pool.Loop.Unlock()
+	if evicted {
+		s.say("the program was stopped, since its peer drains")
+	}
 	if s.execs && !moves && s.folder != nil {
 		s.folder.EndScript(m, s.tail)
-	}
-	if lost && pool.Files.IsLeaving() { // A restart now would fetch the files from here a second time.
-		<-pool.Loop.Context().Done()
 	}
 	if !lost {
 		pool.Loop.Turn(func() { s.report(exit.Code) })
@@ -269,7 +295,7 @@ func (s *script) manifest(code int, lost bool) *ipc.Manifest {
 	m := &ipc.Manifest{Job: s.job.BareRow(), Attempt: s.attempt, Submitter: s.job.Script.Submitter}
 	end, restarts := ipc.Goodbye{State: ipc.JobUnknown}, s.job.Script.Restarts
 	switch {
-	case s.interrupted && !s.overTime:
+	case s.interrupted && !s.overTime && !s.evicted:
 		end, _ = ipc.ScriptEnd(raygo.Fail(raygo.CodeCancelled, "it was cancelled"))
 	case !lost:
 		end, m.Job.ExitCode = ipc.ScriptEnd(s.failure(code))

@@ -171,15 +171,15 @@ func (w *worker) run(env map[string]string) {
 	}
 	<-process.Done()
 	pool.Loop.Turn(w.tellCrash)
-	pool.Loop.Lock()
-	delete(pool.workers, w.id)
-	pool.Ended(w.id, w.lastRow())
-	pool.Loop.Unlock()
 	gone := &msg.WorkerGone{Worker: w.id, Reason: w.withHost(process.Exit().Report())}
 	if process.Exit().OutOfMemory {
 		gone.OOM = w.overLimit()
 	}
-	pool.Loop.Do(gone)
+	pool.Loop.Turn(func() {
+		delete(pool.workers, w.id)
+		pool.Ended(w.id, w.lastRow())
+		pool.Loop.Step(gone)
+	})
 }
 
 // checkLibraries returns an error if report, of a failed start, is due to the program's C libraries.

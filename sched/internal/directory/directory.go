@@ -35,7 +35,6 @@ type Directory struct {
 	isTemporary bool
 
 	incarnation uint64
-	draining    bool
 
 	// rand is the directory's own source, so that its use changes no decision about tasks.
 	rand *rand.Rand
@@ -144,8 +143,7 @@ func (d *Directory) handle(ev msg.Event) bool {
 		return d.received(e)
 	case *msg.PeerUp:
 		d.peerUp(e)
-	case *msg.Drain:
-		d.draining = true
+	case *msg.Drain: // Step.Drains has changed.
 	case *msg.Stopping:
 		d.running = false
 	case *msg.DirectoryRequest:
@@ -185,8 +183,7 @@ func (d *Directory) received(e *msg.Received) bool {
 			d.receive(e.From, m)
 		}
 	case *msg.Leaving:
-		if l := d.links[e.From]; l != nil {
-			l.draining = true
+		if d.links[e.From] != nil {
 			d.peerChanged(e.From)
 		}
 	default:

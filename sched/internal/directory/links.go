@@ -14,7 +14,7 @@ import (
 
 // link is a peer or a client in reach.
 type link struct {
-	isClient, transient, draining bool
+	isClient, transient bool
 
 	// incarnation is about the time at which the peer started.
 	incarnation uint64
@@ -44,7 +44,6 @@ func (d *Directory) peerUp(e *msg.PeerUp) {
 		l.rests = e.Resting
 		l.waking = false
 	}
-	l.draining = l.draining || e.Draining
 	if d.isOwedStatus(l) {
 		d.tell(e.Peer)
 	}

@@ -131,14 +131,16 @@ func (v *voter) run() {
 	}
 }
 
+func (d *Directory) drains(peer string) bool { return d.step.Drains.Has(peer) }
+
 // heir names a voter that should lead in this one's place, because it is likelier to stay.
 func (v *voter) heir() string {
 	d := v.d
-	if (!d.draining && !d.transient) || d.step.Now.Before(v.steadyAt) {
+	if (!d.drains(d.self) && !d.transient) || d.step.Now.Before(v.steadyAt) {
 		return ""
 	}
 	for _, peer := range v.Candidates() {
-		if (d.draining || !d.links[peer].transient) && v.log.CanHandOver(peer) {
+		if (d.drains(d.self) || !d.links[peer].transient) && v.log.CanHandOver(peer) {
 			return peer
 		}
 	}
@@ -174,8 +176,8 @@ func (v *voter) Health(peer string) replica.Health {
 		return replica.Up
 	case l == nil:
 		return absentHealth(d.presence.Watch(peer))
-	case d.draining && len(v.Candidates()) == 0: // The whole cluster stops, and any two voters may start it again.
-	case l.draining || (l.transient && l.status != nil && !slices.Contains(v.Candidates(), peer)):
+	case d.drains(d.self) && len(v.Candidates()) == 0: // All peers stop, and any two voters may start again.
+	case d.drains(peer) || (l.transient && l.status != nil && !slices.Contains(v.Candidates(), peer)):
 		return replica.Leaving
 	}
 	return replica.Up
@@ -185,9 +187,9 @@ func (v *voter) Health(peer string) replica.Health {
 func (d *Directory) canVote(peer string) bool {
 	l := d.links[peer]
 	if l.status == nil { // Any other is about to send one.
-		return !l.draining && l.rests
+		return !d.drains(peer) && l.rests
 	}
-	return !l.draining && d.strangers[peer] == nil && (!l.status.Temporary || d.isTemporary)
+	return !d.drains(peer) && d.strangers[peer] == nil && (!l.status.Temporary || d.isTemporary)
 }
 
 // Candidates lists the peers that have run longest first, and transient ones only where there are too few others.

@@ -184,7 +184,7 @@ func (w *world) link(a, b *machine) {
 func (m *machine) describe(o *machine) {
 	m.do(&msg.PeerUp{
 		Peer: o.id, Incarnation: o.incarnation, Totals: map[string]raygo.Quantity{}, Transient: o.transient,
-		Draining: o.d.draining, Features: msg.AllFeatures, Resting: m.w.wires[[2]*machine{m, o}].rests,
+		Draining: o.d.drains(o.id), Features: msg.AllFeatures, Resting: m.w.wires[[2]*machine{m, o}].rests,
 	})
 }
 
@@ -236,7 +236,7 @@ func (w *world) cut(side ...*machine) {
 
 func (m *machine) start() {
 	p := &process{
-		step: msg.Step{Grace: msg.DefaultGrace}, actors: map[msg.Key]raygo.TaskID{},
+		step: msg.Step{Grace: msg.DefaultGrace, Drains: msg.Drains{}}, actors: map[msg.Key]raygo.TaskID{},
 		claims: map[msg.Key]int{}, waiting: map[uint64]func(*msg.DirectoryAnswer){},
 	}
 	number := m.w.number()
@@ -314,11 +314,29 @@ func (m *machine) send(to *machine, message msg.Message) {
 	}
 }
 
+// noteDrains keeps Step.Drains as the core does.
+func (m *machine) noteDrains(ev msg.Event) {
+	switch e := ev.(type) {
+	case *msg.Drain:
+		m.step.Drains[m.id] = msg.Cordoned
+	case *msg.PeerUp:
+		delete(m.step.Drains, e.Peer)
+		if e.Draining {
+			m.step.Drains[e.Peer] = msg.Cordoned
+		}
+	case *msg.Received:
+		if _, leaves := e.Msg.(*msg.Leaving); leaves && m.d.links[e.From] != nil {
+			m.step.Drains[e.From] = msg.Cordoned
+		}
+	}
+}
+
 // do steps a machine's directory as the core does, and carries the effects out.
 func (m *machine) do(first msg.Event) {
 	for events := []msg.Event{first}; len(events) > 0; events = events[1:] {
 		m.step.Now, m.step.Out = m.w.clock.Now, nil
 		m.step.Fire()
+		m.noteDrains(events[0])
 		switch e := events[0].(type) {
 		case *msg.PeerUp:
 			m.table.Up(e.Peer, e.Incarnation)

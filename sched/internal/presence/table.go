@@ -96,8 +96,8 @@ func (t *Table) Up(peer string, incarnation uint64) {
 	delete(t.unmet, peer)
 }
 
-// Leaving notes that a linked peer drains.
-func (t *Table) Leaving(peer string) { t.rows[peer].Drains = true }
+// Leaving notes whether a linked peer drains, which explains the end of its link later.
+func (t *Table) Leaving(peer string, drains bool) { t.rows[peer].Drains = drains }
 
 // Goodbye notes that a linked peer stops. It has left when its link ends.
 func (t *Table) Goodbye(peer string) { t.rows[peer].saidGoodbye = true }

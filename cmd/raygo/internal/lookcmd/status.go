@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -69,6 +70,7 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 		{Head: "address", Cell: func(r ipc.NodeRow) string { return mainAddr(&r) }},
 		{Head: "host", Cell: func(r ipc.NodeRow) string { return r.Hostname }},
 	}, false)
+	printDrains(w, st.Nodes.Rows)
 	printAbsent(w, st.Nodes.Rows)
 	printRemembered(w, &st.Nodes)
 	printUnhealthy(w, st.Nodes.Rows)
@@ -93,6 +95,19 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 			fmt.Fprintf(w, " (job %s)", d.JobID)
 		}
 		fmt.Fprintln(w)
+	}
+}
+
+// printDrains gives the phase of each peer that drains.
+func printDrains(w io.Writer, nodes []ipc.NodeRow) {
+	heading := "\nDraining:\n"
+	for i := range nodes {
+		if n := &nodes[i]; n.DrainPhase != "" {
+			text := fmt.Sprintf("%s (%s): %s, timeout at %s", n.PeerID, n.Hostname, n.DrainPhase,
+				show.Time(time.UnixMilli(n.DrainEnds)))
+			fmt.Fprintf(w, "%s %s\n", heading, strings.Map(show.Printable, text))
+			heading = ""
+		}
 	}
 }
 
