@@ -37,7 +37,7 @@ func (sub *submission) addFlags(flags *pflag.FlagSet) {
 	})
 	flags.Func("resources", "reserve custom resources for the program itself: `NAME=N,...` or JSON", sub.addResources)
 	flags.StringVar(&s.Selector, "label-selector", "", "run on a peer whose labels match `SELECTOR`, such as zone=eu")
-	flags.Func("stop-timeout", "kill the program `TIME` after a cancel (default 10s)", sub.setStopTimeout)
+	flags.Func("stop-timeout", "kill the program `TIME` after a cancel or a drain (default 10s)", sub.setStopTimeout)
 	flags.DurationVar(&s.TimeLimit, "time-limit", 0,
 		"stop the program and fail the job once it has run for `TIME`, such as 90m (default no limit)")
 	flags.IntVar(&s.Priority, "priority", 0, "get free resources before your jobs with a priority below `N`")
