@@ -261,6 +261,19 @@ func TestDrain(t *testing.T) {
 	s.free()
 }
 
+func TestACordonExemptsWhatATaskWasGivenButNoActorThatHoldsADrain(t *testing.T) {
+	s := newSim(t, 4)
+	cl := s.define(opts())
+	parent := s.submit(cl)
+	s.one(&msg.Drain{})
+	given := s.submit(cl)
+	s.submit(cl, s.child(parent), func(e *msg.Submit) { e.Nested = []raygo.ObjectID{given.Object(0)} })
+	replica := s.submit(s.define(actorOpts(0, raygo.ActorOptions{HoldsDrain: true})), s.child(parent))
+	s.tick(time.Millisecond)
+	s.ok(given, "")
+	s.expect("the actor", s.state(replica), raygo.PendingNodeAssignment)
+}
+
 func TestAnEvacuatingPeerStartsNothing(t *testing.T) {
 	s := newSim(t, 2)
 	cl := s.define(opts())

@@ -42,7 +42,7 @@ func (cl *Class) drainingPeers() []*peer {
 // placeExempt gives an exempt task to a draining peer with room, or else calls such peers for bids.
 func (cl *Class) placeExempt() bool {
 	t := cl.nextExempt()
-	if t == nil {
+	if t == nil || cl.awaitsBids() { // A serving peer may have room.
 		return false
 	}
 	for _, p := range cl.drainingPeers() {
