@@ -43,9 +43,6 @@ var (
 	excuseTaskFails = admit("a task without retries fails with its peer", "reference/failures.md",
 		"Its actors restart elsewhere or die, and its remaining tasks fail.")
 
-	excuseDrainFailsTask = admit("a drain fails a task without retries", "reference/failures.md",
-		"When a peer is declared dead or leaves, the work on it is lost.")
-
 	excuseOnlySickHost = admit("a task uses up its retries on a sick host", "reference/failures.md",
 		"If no healthy peer is left, the task uses up its retries and fails.")
 

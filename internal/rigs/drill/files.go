@@ -90,14 +90,6 @@ func (p Program) jobDir(ctx context.Context) (string, error) {
 	return a.Text, err
 }
 
-// drain has the victims leave. If they are the first to suffer and another server stays, their files stay too.
-func (r *run) drain() {
-	r.stop(r.Drain)
-	if staying := without(r.servers, r.down); len(staying) > 0 && len(r.blows) == 0 {
-		r.fetchFiles(staying[0])
-	}
-}
-
 // checkFiles sees that no fault has cost a file, once all peers are back.
 func (r *run) checkFiles() {
 	if r.noted(noteWrote) {

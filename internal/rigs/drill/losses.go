@@ -29,7 +29,9 @@ func (r *run) lost(name string) bool { return slices.Contains(r.losses(), name) 
 func (r *run) lostMajority() bool { return 2*len(without(r.servers, r.losses())) <= len(r.servers) }
 
 // lostVoters reports whether some log may have lost its majority. Two of its three copies can be anywhere.
-func (r *run) lostVoters() bool { return r.lostMajority() || (len(r.blows) > 1 && len(r.losses()) > 1) }
+func (r *run) lostVoters() bool {
+	return (r.lostMajority() && !r.onlyDrained()) || (len(r.blows) > 1 && len(r.losses()) > 1)
+}
 
 // lostQuorumOfScript reports whether both followers of a submitted job may have been lost. Its script's machine cannot
 // tell that from being cut off itself.

@@ -76,7 +76,8 @@ func (c *processes) Grace() time.Duration  { return grace }
 func (c *processes) ID(name string) string { return c.byName[name].Ready.ID }
 func (c *processes) Kill(name string)      { c.byName[name].Kill() }
 func (c *processes) Crash(name string)     { c.Kill(name) }
-func (c *processes) Drain(name string)     { c.byName[name].Drain() }
+
+func (c *processes) Drain(name string) error { c.byName[name].Drain(); return nil }
 
 func (c *processes) Start(name string, kind drill.Kind) {
 	switch {

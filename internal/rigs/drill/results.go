@@ -102,6 +102,5 @@ func (r *run) mayFail(u use, n note) bool {
 		return r.excused(excuseOnlySickHost, r.lostHealthyPeers())
 	}
 	lostWithHost := u.noRetries && r.lostHost(u) && n.is(raygo.ErrPeerDied, raygo.ErrWorkerCrashed)
-	onlyDrained := r.drill.Fault == "drain" && r.drill.Then == ""
-	return r.excused(excuseDrainFailsTask, lostWithHost && onlyDrained) || r.excused(excuseTaskFails, lostWithHost)
+	return r.excused(excuseTaskFails, lostWithHost && !r.onlyDrained())
 }

@@ -64,7 +64,7 @@ type Cluster interface {
 	// Kill ends a peer's process, Crash its machine, and Drain has it leave in order.
 	Kill(name string)
 	Crash(name string)
-	Drain(name string)
+	Drain(name string) error
 }
 
 // Dial opens a connection to a peer.
@@ -261,7 +261,7 @@ func (r *run) anyServer() string { return r.servers[r.rand.IntN(len(r.servers))]
 func (r *run) submit() {
 	r.must("submit", r.Submit(r.home, r.program))
 	if r.start.from == Client {
-		r.Drain(r.home)
+		r.must("leave", r.Drain(r.home))
 		r.down = append(r.down, r.home)
 	}
 }

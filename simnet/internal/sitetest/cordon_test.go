@@ -14,10 +14,12 @@ import (
 )
 
 // A clerk is an actor that has its work done by tasks.
-type clerk struct{}
+type clerk struct{ moves byte }
 
-func (*clerk) MarshalBinary() ([]byte, error) { return []byte{1}, nil }
-func (*clerk) UnmarshalBinary([]byte) error   { return nil }
+func (c *clerk) MarshalBinary() ([]byte, error) { return []byte{c.moves}, nil }
+func (c *clerk) UnmarshalBinary(b []byte) error { c.moves = b[0] + 1; return nil }
+
+func (c *clerk) moved(context.Context) (byte, error) { return c.moves, nil }
 
 func newClerkFn(context.Context) (*clerk, error) { return &clerk{}, nil }
 
@@ -31,7 +33,8 @@ func useCardFn(ctx context.Context) (string, error) {
 
 // handOutFn returns the ref of a task that has not run.
 func handOutFn(ctx context.Context) ([]raygo.Ref[string], error) {
-	return []raygo.Ref[string]{whereAfter.Options(onCard).Remote(ctx, time.Second)}, nil
+	slow := whereAfter.Remote(ctx, 2*time.Second)
+	return []raygo.Ref[string]{passOnPeer.Options(onCard).RemoteArgs(ctx, slow)}, nil
 }
 
 func passOnFn(_ context.Context, peer string) (string, error) { return peer, nil }
@@ -78,6 +81,7 @@ var (
 	onCard        = raygo.Resource("card", 1)
 	newClerk      = raygo.Actor0(newClerkFn)
 	clerkWhere    = raygo.Method0((*clerk).where)
+	clerkMoves    = raygo.Method0((*clerk).moved)
 	clerkDelegate = raygo.Method0((*clerk).delegate)
 	useCard       = raygo.Func0(useCardFn)
 	handOut       = raygo.Func0(handOutFn)
@@ -235,6 +239,21 @@ func TestAnActorLeavesACordonedPeerOnlyForAnotherPlace(t *testing.T) {
 		})
 		if n := got(ctx, s, savedTallyNext.Remote(ctx, bound)); n != 3 {
 			t.Errorf("the evacuated actor counts %d, want 3", n)
+		}
+	})
+}
+
+func TestAnActorThatFindsNoRoomReturnsToItsCordonedPeerOnce(t *testing.T) {
+	runWithCard(t, func(s *site) {
+		ctx, _ := s.mustSession("first")
+		defer runtime.KeepAlive(whereAfter.Options(s.onlyAt("first"), raygo.NumCPUs(2)).Remote(ctx, time.Hour))
+		a := s.startClerk(ctx, raygo.NumCPUs(1), s.preferLeaving(), raygo.Checkpoint(0))
+		defer runtime.KeepAlive(s.cordonLeaving(ctx))
+		for range 3 {
+			if moves := got(ctx, s, clerkMoves.Remote(ctx, a)); moves != 1 {
+				t.Errorf("the actor was restored %d times", moves)
+			}
+			time.Sleep(2 * time.Second)
 		}
 	})
 }

@@ -173,13 +173,12 @@ func (s *drillSite) BreakLink(a, b string) func() {
 	return func() { s.SetLink(a, b, linkBetween(a, b)) }
 }
 
-func (s *drillSite) Drain(name string) {
-	if err := s.running[name].Drain(s.T.Context()); err != nil {
-		s.T.Logf("%s leaves all the same: %v", name, err)
-	}
+func (s *drillSite) Drain(name string) error {
+	err := s.running[name].Drain(s.T.Context())
 	s.running[name].Vacate(s.T.Context())
 	s.exit[name]()
 	s.Kill(name)
+	return err
 }
 
 func (s *drillSite) Address(name string) raygo.InitOption { return raygo.WithConn(s.Dialer(name)) }
