@@ -274,6 +274,18 @@ func TestACordonExemptsWhatATaskWasGivenButNoActorThatHoldsADrain(t *testing.T) 
 	s.expect("the actor", s.state(replica), raygo.PendingNodeAssignment)
 }
 
+func TestACordonExemptsATaskWhoseRefAWorkerHolds(t *testing.T) {
+	s := newSim(t, 2)
+	cl := s.define(opts())
+	var fromWorker msg.Submit
+	s.child(s.submit(cl))(&fromWorker)
+	s.one(&msg.Drain{})
+	late := s.submit(cl)
+	s.one(&msg.Borrow{Proc: fromWorker.Proc, Objects: []raygo.ObjectID{late.Object(0)}})
+	s.tick(time.Second)
+	s.ok(late, "")
+}
+
 func TestAnEvacuatingPeerStartsNothing(t *testing.T) {
 	s := newSim(t, 2)
 	cl := s.define(opts())
