@@ -37,6 +37,9 @@ var (
 	excuseScriptRestarts = admit("a script restarts after the loss of its machine", "learn/jobs.md",
 		"With `--restarts N`, raygo starts the program again from the beginning")
 
+	excuseScriptLosesQuorum = admit("a script restarts after the loss of both followers", "learn/jobs.md",
+		"A machine that loses both followers of the job cannot tell that from being cut off, and does the same.")
+
 	excuseActorRestarts = admit("an actor restarts without its state", "reference/failures.md",
 		"With `max_restarts`, it restarts without its state.")
 

@@ -175,14 +175,19 @@ func (r *run) addNewcomer() {
 	r.startScribe(newcomer)
 }
 
+// exitTime bounds how long a simulated peer takes to exit, after a crash or at the end of a drain. Its driver runs on
+// meanwhile, and sees the simulation kill every worker.
+const exitTime = 3 * time.Second
+
 // stop ends the peer of each victim by calling how, and marks it as down. A driver on such a
 // machine ends with it.
 func (r *run) stop(how func(name string)) {
 	for _, name := range r.victims {
 		r.logf("%s stops", name)
+		began := time.Now()
 		how(name)
 		if name == r.home && !r.start.submitted && r.driverEnded.IsZero() {
-			r.driverEnded = time.Now()
+			r.driverEnded = began.Add(max(0, time.Since(began)-exitTime))
 			r.endDriver()
 		}
 		r.down = append(r.down, name)

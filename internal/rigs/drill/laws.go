@@ -112,7 +112,8 @@ func (r *run) checkScript() {
 			return
 		case r.kinds[at] != Server && !r.excused(excuseScriptOnLaptop, r.lostAll()):
 			r.t.Errorf("%s: it runs on the laptop", lawScript)
-		case i > 0 && !r.excused(excuseScriptRestarts, r.lost(r.programAt) || r.lostQuorumOfScript()):
+		case i == 0 || r.excused(excuseScriptRestarts, r.lost(r.programAt)):
+		case !r.excused(excuseScriptLosesQuorum, r.lostQuorumOfScript()):
 			r.t.Errorf("%s: at %s the script starts again, though its machine was not lost", r.law(), r.clock(n.Time))
 		}
 		seen[n.Copy] = true

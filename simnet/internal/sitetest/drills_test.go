@@ -52,6 +52,7 @@ var drillSample = []string{
 	"laptop-detached,2-peers,foreign-checkpoints,kill,at-follower,then-long-silence,then-at-follower,1798618843045",
 	"up,4-peers,files,foreign-actor,foreign-checkpoints,nested,streams,early-silence,at-program,1798618843076",
 	"peer-submitted,4-peers,actors,large,named-actors,power-off,at-owner,then-silence,then-at-follower,1798618843103",
+	"peer,2-peers,everything,power-off,at-home,4",
 }
 
 // Package drill has the laws, and the flags that choose other drills.
