@@ -9,11 +9,15 @@ import (
 )
 
 func TestAScriptGetsACopyOfItsFolderOnlyWhereThatIsMissing(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
+	jobDir := t.TempDir()
+	t.Setenv(ipc.JobDirVariable, jobDir)
+	if err := os.Mkdir(filepath.Join(jobDir, "tmp"), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	t.Chdir(t.TempDir())
 	folder := &ipc.Folder{Files: []ipc.File{{Name: filepath.Join("data", "x"), Content: []byte("1")}}}
 	enter := func() string {
-		if err := enterFolder(folder); err != nil {
+		if err := enterFolder(t.Context(), folder); err != nil {
 			t.Fatal(err)
 		}
 		if b, err := os.ReadFile("data/x"); err != nil || string(b) != "1" {
@@ -22,7 +26,12 @@ func TestAScriptGetsACopyOfItsFolderOnlyWhereThatIsMissing(t *testing.T) {
 		dir, _ := os.Getwd()
 		return dir
 	}
-	if first, second := enter(), enter(); first != second {
+	first, _ := os.Getwd()
+	if err := os.CopyFS(first, os.DirFS(enter())); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(first)
+	if second := enter(); first != second {
 		t.Errorf("it left %s, which has the files, for %s", first, second)
 	}
 }
