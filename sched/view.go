@@ -107,6 +107,8 @@ func (j *jobHere) demands() []executor.Demand {
 		case cl.placed.AtLimit():
 			d.Waits = "other calls of the function, which is limited to " +
 				msg.Many(cl.spec.Options.MaxConcurrent, "call") + " at a time"
+		case cl.placed.IsPaused():
+			d.Waits = "readers of its earlier results"
 		default:
 			d.Count = min(d.Count, cl.placed.MayStart())
 		}

@@ -35,6 +35,13 @@ func (cl *Class) WhyTask(t *ready.Ticket) string {
 	return cl.Why()
 }
 
+// IsPaused reports whether the class's next task is held back because its result would only pile up.
+func (cl *Class) IsPaused() bool {
+	t := cl.head()
+	return t != nil && isPooled(t) && !nodeOf(t).reads && cl.pl.step.Now.Before(cl.pool.pause.until) &&
+		cl.pool.pause.length > 0
+}
+
 const whyNotMoved = "an idle peer takes it over if moving costs less than waiting"
 
 func (cl *Class) whyNoPlace() string {

@@ -118,7 +118,7 @@ function Wrong() {
 function reasonOf(d) {
   if (d.infeasible) return 'a peer that can run it';
   if (d.waits_for) return d.waits_for;
-  if (d.awaits_inputs) return 'inputs from another peer';
+  if (d.awaits_inputs) return 'input transfers';
   return shape(d.shape) || 'a free worker';
 }
 

@@ -146,6 +146,31 @@ func TestATaskWhoseInputsTravelDoesNotWaitForACPU(t *testing.T) {
 	})
 }
 
+func loadBlockFn(ctx context.Context, size int) ([]byte, error) {
+	_, err := toilFn(ctx, 200*time.Millisecond)
+	return make([]byte, size), err
+}
+
+var loadBlock = raygo.Func1(loadBlockFn)
+
+func TestPausedLoadsDoNotWaitForACPU(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.found("second", "third")
+		s.SetLink("second", "third", hosts.Link{Bandwidth: 1 << 18})
+		ctx, _ := s.mustSession("first")
+		for range 30 {
+			block := loadBlock.Options(s.onlyAt("second")).Remote(ctx, 4<<20)
+			defer raygo.Release(readBlock.Options(s.onlyAt("third")).RemoteArgs(ctx, block))
+		}
+		s.Eventually("the loads wait for their readers", 10*time.Second, func() bool {
+			var status ipc.ClusterStatus
+			s.ask("first", ipc.Query{Op: ipc.QueryStatus}, &status)
+			isPaused := func(d ipc.Demand) bool { return strings.Contains(d.Waits, "readers") }
+			return slices.ContainsFunc(status.Demands, isPaused)
+		})
+	})
+}
+
 // In full, the cluster is larger than the sample of peers that an owner asks first.
 func TestADeadlockOfProgramsIsReported(t *testing.T) {
 	peers := testmode.Size(3, 67)
