@@ -63,7 +63,9 @@ func TestAJobStaysAwayFromAScriptThatIsAboutToEnd(t *testing.T) {
 			tw.sites[0].step(&msg.Cancel{Task: script, Request: 1})
 		},
 	} {
-		tw, script := startScriptAmong(t, 2, 1)
+		tw, script := startScriptAmong(t, 3, 1)
+		tw.cut(tw.sites[0], tw.sites[2], time.Minute) // Meanwhile a peer that drains keeps its vote.
+		tw.run(time.Second)
 		prepare(tw, script)
 		tw.sites[0].step(&msg.Received{From: tw.sites[1].id, Msg: &msg.ScriptRuns{Job: script.Job()}})
 		tw.run(5 * time.Second)

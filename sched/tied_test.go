@@ -36,6 +36,24 @@ func TestAProgramWithADetachedActorOutlivesAllFollowers(t *testing.T) {
 	}
 }
 
+func TestAnswersWaitForTheLogAgainOnceFollowersAreBack(t *testing.T) {
+	c, owner, _ := newHost(t)
+	voters := owner.c.Logs()[0].Voters
+	for _, peer := range voters {
+		c.crash(c.site(peer))
+	}
+	c.run(time.Minute)
+	log := owner.c.jobs[owner.job].log
+	var before, after bool
+	log.Hold(func() { before = true })
+	owner.step(&msg.PeerUp{Peer: voters[0], Features: msg.AllFeatures}) // It acknowledges nothing.
+	log.Hold(func() { after = true })
+	owner.step(&msg.Tick{})
+	if !before || after {
+		t.Errorf("released: the answer from before the return %t, the one from after it %t", before, after)
+	}
+}
+
 // Followers behind a firewall may elect another owner, whose incarnation of the actor would answer too.
 func TestCallsOfADetachedActorWaitForFollowersThatRefuse(t *testing.T) {
 	c, owner, call := newHost(t)
