@@ -10,10 +10,15 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
+// exitTime is the last part of a drain, in which the peer may already be exiting. A driver there is judged until then.
+const exitTime = 10 * time.Second
+
 // drain has the victims leave. If nothing else has happened to the cluster, the drain must hand everything over,
 // and must fail no task that ends within its timeout.
 func (r *run) drain() {
 	r.stop(func(name string) {
+		began := time.Now()
+		defer func() { r.endDriverAt(name, began.Add(max(0, time.Since(began)-exitTime))) }()
 		if len(r.blows) > 0 || r.kinds[name] != Server {
 			r.logf("%s has drained: %v", name, r.Drain(name))
 			return

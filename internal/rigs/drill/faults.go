@@ -175,9 +175,14 @@ func (r *run) addNewcomer() {
 	r.startScribe(newcomer)
 }
 
-// exitTime bounds how long a simulated peer takes to exit, after a crash or at the end of a drain. Its driver runs on
-// meanwhile, and sees the simulation kill every worker.
-const exitTime = 3 * time.Second
+// endDriverAt ends the driver if it runs on that machine. What it notes from then on does not count: a simulated peer
+// takes a while to exit, and the driver would see the simulation kill every worker.
+func (r *run) endDriverAt(name string, when time.Time) {
+	if name == r.home && !r.start.submitted && r.driverEnded.IsZero() {
+		r.driverEnded = when
+		r.endDriver()
+	}
+}
 
 // stop ends the peer of each victim by calling how, and marks it as down. A driver on such a
 // machine ends with it.
@@ -186,10 +191,7 @@ func (r *run) stop(how func(name string)) {
 		r.logf("%s stops", name)
 		began := time.Now()
 		how(name)
-		if name == r.home && !r.start.submitted && r.driverEnded.IsZero() {
-			r.driverEnded = began.Add(max(0, time.Since(began)-exitTime))
-			r.endDriver()
-		}
+		r.endDriverAt(name, began)
 		r.down = append(r.down, name)
 	}
 }
