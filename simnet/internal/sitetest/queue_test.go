@@ -176,16 +176,20 @@ func TestADeadlockOfProgramsIsReported(t *testing.T) {
 	peers := testmode.Size(3, 67)
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		for i := range peers {
-			s.start(fmt.Sprint("p", i), s.large())
+			cfg := s.large()
+			if i > 2 {
+				cfg.CPUs = -1 // none, so that three programs fill the cluster
+			}
+			s.start(fmt.Sprint("p", i), cfg)
 			time.Sleep(100 * time.Millisecond)
 		}
 		s.allMeet()
-		for _, name := range s.names() {
+		for _, name := range []string{"p0", "p1", "p2"} {
 			script := ipc.Script{CPU: shared.Unit, Selector: msg.PeerLabel + "=" + s.id(name)}
-			s.submitBatch(name, script, batch{Sleep: 20 * time.Second, Tasks: 1, Hold: time.Hour})
+			s.submitBatch(name, script, batch{Sleep: 5 * time.Second, Tasks: 1, Hold: time.Hour})
 		}
 		s.Eventually("the status warns of a deadlock", time.Minute, func() bool {
-			time.Sleep(2 * time.Second)
+			time.Sleep(10 * time.Second)
 			return strings.Contains(s.warnings("p0"), "deadlock")
 		})
 	})
