@@ -74,7 +74,7 @@ func TestAClusterThatIsOutOfReachIsNamed(t *testing.T) {
 		t.Errorf("raygo down beside another machine's cluster: exit code %d: %s", code, &out)
 	}
 	os.Rename(other, string(here))
-	if advice := upcmd.NoPeerAdvice(); !strings.Contains(advice, "resumes it: raygo up --ssh a") {
+	if advice := upcmd.NoPeerAdvice(); !strings.Contains(advice, "run: raygo up --ssh a") {
 		t.Errorf("after the scaler's end: %s", advice)
 	}
 }
