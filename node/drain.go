@@ -129,11 +129,12 @@ func (n *Node) awaitTasks(ctx context.Context) (deadline time.Time, err error) {
 	n.pollUntil(ctx, func() bool {
 		c := n.loop.Core().Counts()
 		deadline = n.loop.DrainEnds
+		haveEnded := c.Unfinished == 0 || (c.Running == 0 && c.Ready+c.Away == c.Yields)
 		switch {
 		case !n.loop.Draining():
 			err = errUndone
 			return true
-		case c.Unfinished == 0, c.Running == 0 && c.Ready+c.Away == c.Yields:
+		case haveEnded && c.Reporting == 0:
 		case time.Now().Before(deadline):
 			return false
 		default:
@@ -156,7 +157,10 @@ func (n *Node) evacuate(ctx context.Context, deadline time.Time) error {
 	n.loop.Do(&msg.Drain{Evacuate: true})
 	saving, cancel := context.WithTimeout(ctx, limit())
 	defer cancel()
-	n.pollUntil(saving, func() bool { return n.loop.Core().Counts().Retiring == 0 })
+	n.pollUntil(saving, func() bool {
+		c := n.loop.Core().Counts()
+		return c.Retiring+c.Reporting == 0
+	})
 
 	handing, cancel := context.WithTimeout(ctx, limit())
 	defer cancel()

@@ -190,6 +190,9 @@ type Counts struct {
 
 	// Retiring counts the actors that were asked for their last checkpoint, and still owe it.
 	Retiring int
+
+	// Reporting counts the workers whose reports wait for copies. Their tasks would be lost with this peer.
+	Reporting int
 }
 
 // Counts returns the totals.
@@ -200,6 +203,9 @@ func (c *Core) Counts() Counts {
 	n.Retiring = c.exec.Retiring()
 	n.Unfinished, n.Running, n.OOMKills = c.exec.Counts()
 	for _, j := range c.jobs {
+		for _, g := range j.gates {
+			n.Reporting += min(len(g.queue), 1)
+		}
 		n.Ready += j.run.Waiting()
 		if j.outlivesPeer() || (j.own != nil && !j.own.HasAccepted()) {
 			n.Yields += j.run.Waiting()

@@ -156,7 +156,7 @@ func Binary(goos, goarch, path string) InitOption {
 // Detached lets the job outlive this process and its peer. If that peer dies or drains, another
 // peer of the cluster takes over. Use Attach to return to the job.
 //
-// A large value from Put is lost if only a dead peer had it; see Replicas.
+// A large value from Put is saved on other peers in the background. Until then it is lost with its peer.
 //
 // A context cancels its calls as in any job, but the end of the driver cancels nothing. The driver
 // ends when its function returns, when its session is closed or over, or when the context of Main or

@@ -339,3 +339,17 @@ func TestMoreMediumValuesThanAreCopiedAtATimeOutlastTheirPeer(t *testing.T) {
 		s.check(err)
 	})
 }
+
+// Law 19. The task has ended at its peer long before its results have crossed the slow link.
+func TestADrainWaitsForTheCopiesOfMediumResults(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.Link{Latency: time.Millisecond, Bandwidth: 1 << 20}}, func(s *site) {
+		s.cluster("second")
+		ctx, _ := s.mustSession("first")
+		got(ctx, s, medium.Options(s.onlyAt("second")).Remote(ctx, 0))
+		parts := raygo.Unpack(lateParts.Options(s.onlyAt("second"), raygo.MaxRetries(0)).Remote(ctx))
+		time.Sleep(time.Second / 2)
+		s.check(s.running["second"].Drain(s.T.Context()))
+		s.Kill("second")
+		s.hasMedium(ctx, "parts", parts[:mediumCount])
+	})
+}
