@@ -9,7 +9,8 @@ import (
 )
 
 // AllCopiesGone is the Reason of a job that has failed because no peer has its log.
-const AllCopiesGone = "every peer that had its log is permanently lost, and no other has seen it end; run it again"
+// Stored histories and older peers are compared with this text, so it must not change.
+const AllCopiesGone = "every peer that had its log is gone for good, and no other has seen it end; run it again"
 
 // isTrueEnd reports whether a row has the end of its job, and not only that of the job's time at one peer.
 func isTrueEnd(r *ipc.JobRow) bool {
