@@ -45,6 +45,7 @@ NOT_RUN = {
     "a person to end it": r"dashboard|^raygo-peer --| raygo-peer$",
     "a task that runs, or is at a breakpoint": r"^raygo (stack TASK|debug|debug TASK)$",
     "a job that runs; test_debugging.py has one": r"^raygo profile ",
+    "a peer that may leave; test_drain.py has one": r"^raygo drain ",
     "an actor or a placement group that lives": r"\b(ACTOR|GROUP_ID|GROUP|ID)\b",
     "half a minute": r"--seconds 30",
     "other programs": r"\bsox\b|\| less$",

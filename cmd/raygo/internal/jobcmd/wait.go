@@ -126,7 +126,7 @@ var (
 	// errNoSuchJob means that all peers answered, and none listed the job.
 	errNoSuchJob = errors.New("no peer of the cluster knows it")
 	// errNotAllAnswer means that no peer listed the job, but some did not answer.
-	errNotAllAnswer = errors.New("it is not known to the peers that answer")
+	errNotAllAnswer = errors.New("it is not known to the reachable peers")
 )
 
 // await polls until the job whose ID begins with prefix has ended, and returns its final row.
