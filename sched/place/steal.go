@@ -55,6 +55,9 @@ func (st *site) usableSlots() float64 {
 func (st *site) wait(n *node) time.Duration {
 	late := st.pool.plan.pl.step.Now.Sub(st.lastStart)
 	if float64(st.given+st.len()) <= st.slots {
+		if st.stalled { // It has handed its last task back, so that was no start.
+			return time.Duration(st.pool.plan.pl.step.Now.UnixNano() - n.ticket.Since)
+		}
 		return late
 	}
 	if st.given > 0 {
