@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/cmd/raygo/internal/up"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -29,7 +31,10 @@ submitted programs get SIGTERM and their --stop-timeout, its data moves to other
 peers, and its process exits. An idle peer therefore leaves at once.
 
 While the peer is cordoned, you can set a new --timeout, or --undo the drain.
-Draining another machine's peer needs the cluster's key.`,
+Draining another machine's peer needs the cluster's key.
+
+On the machine that ran 'raygo up --ssh', HOST may also be a name given to
+--ssh. The autoscaler starts no peer on a drained host until you --undo.`,
 		Example: `  raygo drain gpu3 --timeout 2h
   raygo drain gpu3 --undo`,
 		Args: cobra.ExactArgs(1),
@@ -42,44 +47,98 @@ Draining another machine's peer needs the cluster's key.`,
 				return err
 			}
 			defer c.Close()
-			id, err := findPeer(cmd.Context(), c, args[0])
+			row, err := drain(cmd.Context(), c, args[0], &request, cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
-			row, err := ask.One[ipc.NodeRow](cmd.Context(), c, ipc.Query{Op: ipc.QueryDrain, ID: id, Drain: &request})
-			if err != nil && strings.Contains(err.Error(), "does not know the question") {
-				return fmt.Errorf("%w; upgrade it, or send SIGTERM to the peer that is to drain", err)
-			} else if err != nil {
-				return fmt.Errorf("drain %s: %w", args[0], err)
-			}
 			return s.Printer(cmd).Value(row, func(w io.Writer) {
-				if row.DrainPhase == "" {
+				switch {
+				case row.PeerID == "":
+					fmt.Fprintf(w, "%s has no reachable peer now.\n", args[0])
+				case row.DrainPhase == "":
 					fmt.Fprintf(w, "%s takes new work.\n", args[0])
-					return
+				default:
+					fmt.Fprintf(w, "%s is %s. It waits for its running tasks (%d) until %s, and then leaves.\n",
+						args[0], row.DrainPhase, row.Running, time.UnixMilli(row.DrainEnds).Format(time.DateTime))
 				}
-				fmt.Fprintf(w, "%s is %s. It waits for its running tasks (%d) until %s, and then leaves.\n",
-					args[0], row.DrainPhase, row.Running, time.UnixMilli(row.DrainEnds).Format(time.DateTime))
 			})
 		},
 	}
 	cmd.Flags().DurationVar(&request.Timeout, "timeout", 0,
 		"wait at most `TIME` for running tasks (default the peer's --drain-timeout)")
-	cmd.Flags().BoolVar(&request.Undo, "undo", false, "return a cordoned peer to service")
+	cmd.Flags().BoolVar(&request.Undo, "undo", false, "return a cordoned peer, or a drained SSH host, to service")
 	return cmd
+}
+
+// drain sends a request to the peer that a name stands for, and returns its row. If that is an SSH host of raygo up, it
+// tells the autoscaler first. Such a host may have no peer, and its row then has no ID.
+func drain(ctx context.Context, c *ask.Client, name string, r *ipc.DrainRequest, notes io.Writer) (ipc.NodeRow, error) {
+	status, err := ask.One[ipc.ClusterStatus](ctx, c, ipc.Query{Op: ipc.QueryStatus})
+	if err != nil {
+		return ipc.NodeRow{}, err
+	}
+	id, host, err := findTarget(status.Nodes.Rows, up.Hosts(c.Peer), name)
+	if err != nil {
+		return ipc.NodeRow{}, err
+	}
+	if host != nil {
+		if err := tellScaler(host, r.Undo, notes); err != nil {
+			return ipc.NodeRow{}, err
+		}
+	}
+	if id == "" {
+		return ipc.NodeRow{Hostname: name}, nil
+	}
+	row, err := ask.One[ipc.NodeRow](ctx, c, ipc.Query{Op: ipc.QueryDrain, ID: id, Drain: r})
+	if err != nil && strings.Contains(err.Error(), "does not know the question") {
+		return row, fmt.Errorf("%w; upgrade it, or send SIGTERM to the peer that is to drain", err)
+	} else if err != nil {
+		return row, fmt.Errorf("drain %s: %w", name, err)
+	}
+	return row, nil
+}
+
+func tellScaler(host *up.Host, undo bool, notes io.Writer) error {
+	if err := host.SetDrained(!undo); err != nil {
+		return fmt.Errorf("tell the autoscaler about %s: %w", host.Name, err)
+	}
+	if undo {
+		fmt.Fprintf(notes, "raygo: the autoscaler may use %s again\n", host.Name)
+		return nil
+	}
+	fmt.Fprintln(notes, "raygo:", up.DrainedNote(host.Name))
+	if host.Starting {
+		return fmt.Errorf("a peer is already starting on %s: repeat this command when it has joined", host.Name)
+	}
+	return nil
+}
+
+// findTarget returns the living peer and the SSH host that a name stands for. One of them may be missing.
+func findTarget(peers []ipc.NodeRow, hosts []up.Host, name string) (id string, host *up.Host, err error) {
+	named := slices.IndexFunc(hosts, func(h up.Host) bool { return h.Name == name })
+	if named >= 0 {
+		id, _ = findPeer(peers, hosts[named].Peer)
+		return id, &hosts[named], nil
+	}
+	id, err = findPeer(peers, name)
+	if err != nil {
+		return "", nil, err
+	}
+	ofPeer := slices.IndexFunc(hosts, func(h up.Host) bool { return h.Peer == id })
+	if ofPeer >= 0 {
+		host = &hosts[ofPeer]
+	}
+	return id, host, nil
 }
 
 // leastIDPart is the shortest end of an ID that names a peer. A mistyped host name must not match by chance.
 const leastIDPart = 6
 
 // findPeer returns the ID of the one living peer that a name stands for.
-func findPeer(ctx context.Context, c *ask.Client, name string) (string, error) {
-	status, err := ask.One[ipc.ClusterStatus](ctx, c, ipc.Query{Op: ipc.QueryStatus})
-	if err != nil {
-		return "", err
-	}
+func findPeer(peers []ipc.NodeRow, name string) (string, error) {
 	var ids []string
-	for i := range status.Nodes.Rows {
-		r := &status.Nodes.Rows[i]
+	for i := range peers {
+		r := &peers[i]
 		short, _, _ := strings.Cut(r.Hostname, ".")
 		byID := len(name) >= leastIDPart && (strings.HasPrefix(r.PeerID, name) || strings.HasSuffix(r.PeerID, name))
 		if r.Alive && name != "" && (byID || name == r.Hostname || name == short || name == r.IP) {

@@ -63,6 +63,8 @@ type Pool struct {
 	Offer Resources `json:"offer,omitempty"`
 	// Labels are those that its next machine will have, as learnt from the last one that joined.
 	Labels Labels `json:"labels,omitempty"`
+	// Drained says that an operator has taken its host out of service, so it gives no machine.
+	Drained bool `json:"-"`
 
 	// Failures counts the failures since a machine last joined, and Failure describes the latest.
 	Failures int    `json:"failures,omitempty"`
@@ -310,7 +312,7 @@ func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 // mayAdd reports whether a pool may give another machine. After a failure it gives one at a time.
 func (d *decision) mayAdd(pool int) bool {
 	p := &d.Pools[pool]
-	return d.count < d.Max && d.used[pool] < p.Size && !d.now.Before(p.Retry) &&
+	return d.count < d.Max && d.used[pool] < p.Size && !p.Drained && !d.now.Before(p.Retry) &&
 		(p.Failures == 0 || d.starting[pool] == 0)
 }
 

@@ -109,6 +109,19 @@ func TestWaitingTasksGetAsManyMachinesAsTheyFill(t *testing.T) {
 	}
 }
 
+func TestADrainedHostGetsNoPeerUntilThatIsUndone(t *testing.T) {
+	w := newWorld(t, 2, 2, four, four)
+	w.wait(Demand{Shape: cpu, Count: 100})
+	w.run(time.Minute)
+	w.Pools[0].Drained = true
+	w.Machines[0].Present, w.Machines[0].Left = false, true
+	w.run(time.Hour)
+	w.expect(1, 2)
+	w.Pools[0].Drained = false
+	w.run(time.Minute)
+	w.expect(2, 3)
+}
+
 func TestAShortWaitGetsNoMachine(t *testing.T) {
 	w := newWorld(t, 0, 10, four)
 	w.wait(Demand{Shape: cpu, Count: 100})

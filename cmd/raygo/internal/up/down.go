@@ -137,5 +137,8 @@ func (d Dir) clear() error {
 			errs = append(errs, os.RemoveAll(filepath.Join(d.path(peerDir), e.Name())))
 		}
 	}
-	return errors.Join(append(errs, os.RemoveAll(d.path(keyName)), os.RemoveAll(d.path(stateName)))...)
+	for _, name := range []string{drainedDir, keyName, stateName} {
+		errs = append(errs, os.RemoveAll(d.path(name)))
+	}
+	return errors.Join(errs...)
 }

@@ -125,6 +125,7 @@ func (l *loop) step(ctx context.Context) error {
 		return errors.Join(fmt.Errorf("ask the peer of this machine: %w", err), l.dir.save(l.State))
 	}
 	l.pollProvider(ctx)
+	l.dir.ReadDrained(l.State)
 	plan := scaler.Decide(time.Now(), &l.Cluster)
 	for _, r := range plan.Remove {
 		l.remove(ctx, r)

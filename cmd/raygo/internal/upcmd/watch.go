@@ -201,8 +201,11 @@ func showUp(cmd *cobra.Command, s *cli.Flags, dir up.Dir) error {
 	for _, m := range state.Machines {
 		r.Machines = append(r.Machines, machineRow{Name: m.Name, Host: m.Host, State: machineState(m), Peer: m.Peer})
 	}
+	dir.ReadDrained(state)
 	for _, p := range state.Pools {
-		if p.Failures > 0 {
+		if p.Drained {
+			r.Problems = append(r.Problems, up.DrainedNote(p.Host))
+		} else if p.Failures > 0 {
 			r.Problems = append(r.Problems, fmt.Sprintf("%s (failure %d in a row; no try before %s)",
 				p.Failure, p.Failures, show.Time(p.Retry)))
 		}
