@@ -148,6 +148,21 @@ func TestAScriptWhosePeerHasEndedStartsAgainAtOnce(t *testing.T) {
 	}
 }
 
+// Its node kills each copy of a script whose owner cannot commit, which would use up all restarts at once.
+func TestAScriptStartsAgainOnlyWhenTheLogHasItsLastEnd(t *testing.T) {
+	tw, script := startScriptAmong(t, 3, 0)
+	owner := tw.sites[0]
+	tw.isolate(owner, 30*time.Second)
+	tw.run(time.Second)
+	owner.step(&msg.WorkerGone{Worker: owner.execs[script].Worker, Reason: "signal: killed"})
+	tw.run(20 * time.Second)
+	early := tw.runs[script]
+	tw.run(time.Minute)
+	if early != 1 || tw.runs[script] != 2 {
+		t.Errorf("the script has started %d times without a quorum, and %d in all", early, tw.runs[script])
+	}
+}
+
 // mayRunScript reports whether the lease of a job's script holds at a site, as its node would decide.
 func (s *site) mayRunScript(id raygo.JobID) bool {
 	if s.dead || !s.c.HasScript(id) {

@@ -26,6 +26,8 @@ type Program struct {
 	// Host is the ID of the peer that is preferred for its actors, its stream and its tasks without
 	// retries.
 	Host string
+	// Runner is the ID of the peer that a simulated cluster prefers for the program itself, if that is submitted.
+	Runner string
 	// Sick is the ID of the peer at which the tasks of "sick-host" fail, or "" if there is only one peer.
 	Sick string
 	// Retries is how often its actors may restart and their calls be retried. It also limits the

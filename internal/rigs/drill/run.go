@@ -259,6 +259,10 @@ func (r *run) anyServer() string { return r.servers[r.rand.IntN(len(r.servers))]
 
 // submit submits the program at home. A client then leaves, as the command raygo submit does.
 func (r *run) submit() {
+	others := without(r.servers, []string{r.home})
+	if len(others) > 0 { // The race of bids would otherwise choose among them, and so choose the job's owner.
+		r.program.Runner = r.ID(others[r.drill.Seed%uint64(len(others))])
+	}
 	r.must("submit", r.Submit(r.home, r.program))
 	if r.start.from == Client {
 		r.must("leave", r.Drain(r.home))

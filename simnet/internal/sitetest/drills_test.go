@@ -199,8 +199,12 @@ func drillScriptFn(ctx context.Context, p drill.Program) (bool, error) { return 
 
 // Submit tells the peer what the SDK does under raygo submit, which itself needs processes.
 func (s *drillSite) Submit(name string, p drill.Program) error {
+	submitted := &ipc.Script{Restarts: p.Retries}
+	if p.Runner != "" {
+		submitted.Selector = fmt.Sprintf("%s in (%s);%[1]s=*", msg.PeerLabel, p.Runner)
+	}
 	ctx, session, err := raygo.Init(context.Background(),
-		s.asScript(name, &ipc.Script{Restarts: p.Retries}), raygo.Detached(), raygo.LogToDriver(false), drill.Namespace)
+		s.asScript(name, submitted), raygo.Detached(), raygo.LogToDriver(false), drill.Namespace)
 	if err != nil {
 		return err
 	}

@@ -136,3 +136,52 @@ func TestRetriesWaitForAHealthyPeerThatIsBrieflyUnreachable(t *testing.T) {
 		got(ctx, s, ref)
 	})
 }
+
+// The laptop has a copy of the job's log, and learns of the end from the other follower's copy.
+func TestAProgramThatIsCutOffFromItsOwnerAloneIsToldWhyItsJobEnded(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		d := &drillSite{site: s}
+		d.Start("laptop", drill.Transient)
+		d.Start("a", drill.Server)
+		d.Start("b", drill.Server)
+		d.Meet()
+		ctx, session := s.mustSession("laptop")
+		ref := slowTurn.Remote(ctx, time.Hour)
+		owner := "a"
+		if s.settledJob(session.JobID()).PeerID != s.id(owner) {
+			owner = "b"
+		}
+		d.BreakLink("laptop", owner)
+		_, err := raygo.Get(ctx, ref)
+		s.failsWith(err, raygo.ErrPeerDied)
+	})
+}
+
+func TestCallsOfAnotherJobsActorGoOnThroughADrainOfEitherOwner(t *testing.T) {
+	for _, leaving := range []string{"first", "b"} {
+		t.Run(leaving, func(t *testing.T) {
+			runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+				s.cluster("b")
+				s.leaveSavedTally()
+				d := s.laptopWith()
+				ctx, a, before := s.callSavedTally("laptop")
+				time.Sleep(5 * time.Second)
+				calls := make(chan raygo.Ref[byte], 100)
+				go func() {
+					defer close(calls)
+					for range cap(calls) {
+						calls <- savedTallyNext.Remote(ctx, a)
+						time.Sleep(20 * time.Millisecond)
+					}
+				}()
+				s.check(d.Drain(leaving))
+				for call := range calls {
+					before++
+					if n := got(ctx, s, call); n != before {
+						t.Fatalf("the actor counts %d, want %d", n, before)
+					}
+				}
+			})
+		})
+	}
+}
