@@ -49,7 +49,7 @@ const (
 	WantLogged WantMode = 3 // to know that no later owner of the job will take it for unfinished; only for proxies
 )
 
-// VisitState is what a job tells a proxy that has attached in the name of a visitor: see ipc.Visit.
+// VisitState is what a job tells a proxy that has attached in the name of a visitor: see ipc.ProxyAttach.
 type VisitState uint8
 
 // The states of a visit.

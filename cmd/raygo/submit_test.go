@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -42,6 +43,19 @@ func TestASubmittedProgramMayUseInitAndItsFolder(t *testing.T) {
 	if out := succeeds(t, "logs", job, "-f", "--raw"); out != "'of the folder' "+job+" <nil>\n" {
 		t.Errorf("it printed %q", out)
 	}
+	succeeds(t, "wait", job)
+}
+
+func TestADrainedProgramSavesItsWorkAndGoesOnElsewhere(t *testing.T) {
+	home(t)
+	c := peertest.Cluster(t, 2)
+	t.Setenv("RAYGO_ADDRESS", "unix://"+c.Peer(0).Ready.Socket)
+	t.Chdir("testdata/resumes")
+	job := strings.TrimSpace(succeeds(t, "submit", "--restarts=1", "--stop-timeout=2m", "."))
+	printed := func(text string) bool { return strings.Contains(succeeds(t, "logs", job, "--raw"), text) }
+	peertest.Eventually(t, "the program runs", func() bool { return printed("waiting") })
+	succeeds(t, "drain", c.IDs()[1], "--timeout=1ms")
+	peertest.Eventually(t, "the program resumes", func() bool { return printed("resumed from weights.zip") })
 	succeeds(t, "wait", job)
 }
 

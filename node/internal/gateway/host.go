@@ -34,7 +34,7 @@ func (p *proxy) reachHost(ctx context.Context) bool {
 	return err == nil
 }
 
-// isStopping reports whether a failure to attach comes from the proxy's own peer, which drains.
+// isStopping reports whether a failure to attach says that the proxy's own peer is stopping.
 func isStopping(err error) bool {
 	f, _ := errors.AsType[*raygo.Failure](err)
 	return f != nil && f.Code == raygo.CodePeerDied

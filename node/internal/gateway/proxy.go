@@ -54,7 +54,7 @@ type proxy struct {
 	// so that they do not wait twice.
 	refused   error
 	refusedAt time.Time
-	// mustMove says that the proxy's peer drains and lets it attach no more. The proxy then ends as if it had
+	// mustMove says that the proxy's peer stops and lets it attach no more. The proxy then ends as if it had
 	// crashed, so that its calls go to an incarnation at another peer.
 	mustMove bool
 

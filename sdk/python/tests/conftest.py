@@ -1,5 +1,7 @@
 """Tests run against real peers. raygo-peer comes from the installed wheel, or from PATH."""
 
+from pathlib import Path
+
 import pytest
 
 import raygo
@@ -12,6 +14,21 @@ def pytest_runtest_setup(item):
     mark = item.get_closest_marker("linux")
     if mark and not _platform.IS_LINUX:
         pytest.skip(f"only Linux has {mark.args[0]}")
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _away_from_the_users_token(tmp_path_factory):
+    """Ray leaves a token in the home directory. The rest of the home stays visible, for its caches and settings."""
+    with pytest.MonkeyPatch.context() as patch:
+        for name in ("RAY_AUTH_MODE", "RAY_AUTH_TOKEN", "RAY_AUTH_TOKEN_PATH"):
+            patch.delenv(name, raising=False)
+        if (Path.home() / ".ray/auth_token").exists():
+            home = tmp_path_factory.mktemp("home")
+            for entry in Path.home().iterdir():
+                if entry.name != ".ray":
+                    (home / entry.name).symlink_to(entry)
+            patch.setenv("HOME", str(home))
+        yield
 
 
 @pytest.fixture(autouse=True)
