@@ -224,7 +224,13 @@ def test_what_the_start_of_an_interpreter_leaves_is_not_shared(tmp_path, file, c
         write(packages, {file: code, "outer.pth": "\n".join(site.getsitepackages())})
         program = "import raygo\n" + PROGRAM + "started(Plain, forked=[False] * 3)"
         peer = cluster.add(cpus=3)
-        run(cluster.shared / "bin/python", write(tmp_path, {"main.py": program}) / "main.py", env=peer.env)
+        for as_ray in (), ("-m", "raygo"):
+            run(cluster.shared / "bin/python", *as_ray, write(tmp_path, {"main.py": program}) / "main.py", env=peer.env)
+
+
+def test_the_workers_of_an_unedited_ray_program_are_forked(peer, tmp_path):
+    write(tmp_path, {"main.py": "import ray as raygo\n" + PROGRAM + "started(Frames)"})
+    run(sys.executable, "-m", "raygo", tmp_path / "main.py", env=peer.env)
 
 
 def test_the_setting_turns_templates_off(peer, tmp_path):

@@ -85,7 +85,8 @@ def _check_start() -> None:
     """Exit if the interpreter's start has run a module that expects to run in every process, or left a file open."""
     for name in ("sitecustomize", "usercustomize"):
         file = getattr(sys.modules.get(name), "__file__", None)
-        if file and os.path.dirname(file) != _search.STDLIB:  # Debian has one in its standard library
+        # Debian has one in its standard library. That of raygo gives its place in sys.modules to any that it shadows.
+        if file and os.path.dirname(file) != _search.STDLIB and not file.endswith("/_as_ray/sitecustomize.py"):
             _refuse(f"{file} must run in each worker")
     if _linux.count_descriptors() > _CONNECTION + 1:
         _refuse("a .pth file has left a file open")
