@@ -2,7 +2,9 @@ package bench
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
 	"strconv"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/fleet"
@@ -51,6 +53,15 @@ func broadcast(n int, o *Options) []workload {
 	}
 }
 
+// uniqueBytes returns a value that no earlier run has sent. Equal arguments would share one object.
+func uniqueBytes(size int) []byte {
+	value := make([]byte, size)
+	for i := 0; i+8 <= size; i += 512 {
+		binary.LittleEndian.PutUint64(value[i:], rand.Uint64())
+	}
+	return value
+}
+
 // mib formats a size in bytes as whole MiB or GiB, for a workload's name.
 func mib(size int) string {
 	if size >= 1<<30 {
@@ -61,10 +72,7 @@ func mib(size int) string {
 
 // broadcast runs one broadcast. It returns the rate, and how many copies the driver's peer sent.
 func (w *world) broadcast(ctx context.Context, size int) (gbs, copies float64, err error) {
-	value := make([]byte, size)
-	for i := 0; i < size; i += 512 {
-		value[i] = byte(i >> 9 * 7)
-	}
+	value := uniqueBytes(size)
 	want, err := checksum(ctx, value)
 	if err != nil {
 		return 0, 0, err

@@ -103,7 +103,7 @@ func transfer(size, most int) workload {
 			if err != nil {
 				return 0, err
 			}
-			ref, err := raygo.Put(w.ctx, make([]byte, size))
+			ref, err := raygo.Put(w.ctx, uniqueBytes(size))
 			if err != nil {
 				return 0, err
 			}
