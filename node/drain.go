@@ -88,6 +88,7 @@ func (n *Node) runOrderedDrains(context.Context) error {
 		}
 		err := n.drain(n.ctx)
 		if errors.Is(err, errUndone) {
+			n.files.ForgetSaved()
 			continue
 		}
 		if err != nil {

@@ -320,3 +320,15 @@ func TestMaxTasks(t *testing.T) {
 	s.ok(c, "")
 	s.free()
 }
+
+func TestADrainWaitsForACallThatFetchesItsArgument(t *testing.T) {
+	s := newSim(t, 2)
+	a, add := s.actor(0, raygo.ActorOptions{}), s.define(methodOpts(0))
+	argument := s.put(msg.Value{Kind: msg.Stored, Size: 1 << 26})
+	call := s.submit(add, on(a), func(e *msg.Submit) { e.Deps = []raygo.ObjectID{argument} })
+	s.one(&msg.Drain{})
+	s.expect("running", s.c.Counts().Running, 1)
+	s.one(&msg.ArgsReady{Task: call, Award: 1})
+	s.ok(call, "")
+	s.expect("running", s.c.Counts().Running, 0)
+}

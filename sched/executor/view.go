@@ -178,8 +178,8 @@ func (x *Executor) Counts() (guests, running, oomKills int) {
 		if w.actor.holdsDrain() {
 			guests++ // A drain must wait for it even if its job has no unfinished task.
 			running++
-		} else if !w.current().serves && !w.actor.retired {
-			running++
+		} else if (!w.current().serves || len(w.actor.fetching) > 0) && !w.actor.retired {
+			running++ // A call that fetches its arguments cannot move to another peer.
 		}
 	}
 	return guests + x.guests, running, x.oomKills

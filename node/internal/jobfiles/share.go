@@ -208,6 +208,18 @@ func (s *Store) HandOver(ctx context.Context) (failed error) {
 	return failed
 }
 
+// ForgetSaved has the next drain offer all folders again. The peers that took them in an undone drain may have left
+// by then.
+func (s *Store) ForgetSaved() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, table := range []map[string]*entry{s.originals, s.copies} {
+		for _, e := range table {
+			e.savedAt = ""
+		}
+	}
+}
+
 // HasUnsaved reports whether Leave may have something to copy.
 func (s *Store) HasUnsaved() bool { return len(s.unsaved()) > 0 }
 

@@ -2,8 +2,11 @@
 
 import json
 import subprocess
+import time
 
 from peers import PATIENCE, Cluster, until, write
+from test_files import write_at
+from test_submit_process import output_of, submit
 
 PROGRAM = """
     import os, pathlib, signal, subprocess, sys, time, ray
@@ -80,3 +83,23 @@ def test_a_drained_program_saves_its_work_and_goes_on_elsewhere(tmp_path):
         assert leaving.process.wait(PATIENCE) == 0
         peer.raygo("wait", job)
         assert "resumed from weights.zip" in peer.raygo("logs", job, "--raw")
+
+
+def test_a_drain_after_an_undone_one_hands_the_files_over_again(tmp_path):
+    with Cluster() as cluster:
+        first, leaving = cluster.add(cpus=0), cluster.add("--labels=host=model")
+        write_at(first, "model", tmp_path)
+        seen = cluster.shared
+        seen.chmod(0o777)
+        hold = f"touch {seen}/began; until [ -e {seen}/go ]; do sleep 0.1; done"
+        job = submit(first, tmp_path, "--label-selector=host=model", "--", "sh", "-c", hold)
+        until((seen / "began").exists)
+        first.raygo("drain", leaving.ready["id"], "--timeout=1h")
+        time.sleep(1)  # for the cordon's offers, which copy nothing new
+        first.raygo("drain", leaving.ready["id"], "--undo")
+        (seen / "go").touch()
+        output_of(first, job)
+        first.stop()
+        heir = cluster.add()
+        leaving.stop()
+        assert list(heir.home.rglob("model"))

@@ -1,7 +1,9 @@
 package clustercmd
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -117,8 +119,11 @@ func tellScaler(host *up.Host, undo bool, notes io.Writer) error {
 func findTarget(peers []ipc.NodeRow, hosts []up.Host, name string) (id string, host *up.Host, err error) {
 	named := slices.IndexFunc(hosts, func(h up.Host) bool { return h.Name == name })
 	if named >= 0 {
-		id, _ = findPeer(peers, hosts[named].Peer)
-		return id, &hosts[named], nil
+		id, err = findPeer(peers, cmp.Or(hosts[named].Peer, name)) // a peer may have been started by hand
+		if errors.Is(err, errNoPeer) {
+			err = nil
+		}
+		return id, &hosts[named], err
 	}
 	id, err = findPeer(peers, name)
 	if err != nil {
@@ -130,6 +135,8 @@ func findTarget(peers []ipc.NodeRow, hosts []up.Host, name string) (id string, h
 	}
 	return id, host, nil
 }
+
+var errNoPeer = errors.New("no reachable peer")
 
 // leastIDPart is the shortest end of an ID that names a peer. A mistyped host name must not match by chance.
 const leastIDPart = 6
@@ -147,7 +154,7 @@ func findPeer(peers []ipc.NodeRow, name string) (string, error) {
 	}
 	switch len(ids) {
 	case 0:
-		return "", fmt.Errorf("no reachable peer is called %q; 'raygo status' lists the peers", name)
+		return "", fmt.Errorf("%w is called %q; 'raygo status' lists the peers", errNoPeer, name)
 	case 1:
 		return ids[0], nil
 	}
