@@ -110,7 +110,9 @@ func (w *waits) hold(n uint64, refs int, ids ...raygo.ObjectID) {
 func (w *waits) answered(answer msg.Answer) bool {
 	switch a := answer.(type) {
 	case *msg.Notify:
-		delete(w.results, a.Object)
+		if a.Mode != msg.WantSafe { // That answer has no value.
+			delete(w.results, a.Object)
+		}
 		if a.Wanted {
 			delete(w.questions, question{object: a.Object, mode: a.Mode})
 		}

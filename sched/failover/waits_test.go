@@ -43,3 +43,12 @@ func TestWhatTheNextOwnerIsAskedAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestAResultIsStillAwaitedOnceItIsSafe(t *testing.T) {
+	task, w := raygo.NewTaskID(theJob, 1, 1), newWaits()
+	w.asked(1, &msg.Submit{Task: task, Proc: 1}, &raygo.Options{NumReturns: 1})
+	w.answered(&msg.Notify{Proc: 1, Object: task.Object(0), Wanted: true, Mode: msg.WantSafe})
+	if len(w.again(theJob, 1, 1)) != 1 {
+		t.Error("the next owner is not asked for the result")
+	}
+}

@@ -130,7 +130,7 @@ func (o *Owner) wantLater(w *msg.Want) {
 	})
 }
 
-// Questions is [job.State.Questions], with those that wantLater keeps from the state.
+// Questions is [job.State.Questions], with those that only this owner knows.
 func (o *Owner) Questions(peer string) []msg.Request {
 	open := o.State.Questions(peer)
 	for w := range o.putOff {

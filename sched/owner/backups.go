@@ -111,7 +111,11 @@ func (b *backups) wantSafe(r *msg.Want) {
 	} else {
 		b.addValues(proc, ids...)
 	}
+	open := *r
+	open.Objects = ids
+	o.putOff[&open] = true
 	b.add(proc, &backup{then: func() {
+		delete(o.putOff, &open)
 		for _, id := range ids {
 			o.g.host.Tell(o.peerOf(proc), &msg.Notify{Proc: proc, Object: id, Wanted: true, Mode: msg.WantSafe})
 		}

@@ -175,3 +175,21 @@ func TestAJobGoesOnWithoutACopyOnlyIfItsMakerIsReachable(t *testing.T) {
 		}
 	}
 }
+
+func TestAHandoverKeepsTheQuestionWhetherAResultIsSafe(t *testing.T) {
+	b := newBackupBench(t)
+	isOpen := func() bool {
+		return slices.ContainsFunc(b.o.Questions("b"), func(r msg.Request) bool {
+			w, ok := r.(*msg.Want)
+			return ok && w.Mode == msg.WantSafe && len(w.Results) == 1
+		})
+	}
+	b.ask()
+	if !isOpen() {
+		t.Fatal("the next owner would not be asked")
+	}
+	b.pass(backupPatience)
+	if isOpen() {
+		t.Error("the question stays open after its answer")
+	}
+}

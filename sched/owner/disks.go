@@ -77,7 +77,7 @@ func (s *saves) open(id string) *disk {
 	p := g.peers[id]
 	takesPart := !g.isClient()
 	if id != g.cfg.Self {
-		takesPart = p != nil && p.offers && (s.hasLog(id) || p.features.Has(msg.FeatureMedium))
+		takesPart = p != nil && p.offers
 	}
 	if !takesPart {
 		return nil

@@ -85,7 +85,7 @@ type Owner struct {
 	// with its next Inventory, or when it is given up.
 	absent map[string]bool
 
-	// putOff has the requests that wait for an absent holder: see wantLater.
+	// putOff has the open requests that the job's state does not know: see wantLater and wantSafe.
 	putOff map[*msg.Want]bool
 
 	drain drainReview
