@@ -29,6 +29,9 @@ type pattern struct {
 	ofRayignore bool
 }
 
+// ranges rewrites Git's character classes for path.Match, which negates with ^ and wants a literal - escaped.
+var ranges = strings.NewReplacer(`\-`, `\-`, "[!-", `[^\-`, "[^-", `[^\-`, "[!", "[^", "[-", `[\-`, "-]", `\-]`)
+
 // patterns is a list in which the last match counts.
 type patterns []pattern
 
@@ -55,7 +58,7 @@ func (all patterns) with(dir string, lines []string, source string) patterns {
 		if strings.HasSuffix(text, "/**") { // it matches what is inside, and not the directory itself
 			text += "/*"
 		}
-		p.parts = strings.Split(strings.ReplaceAll(strings.TrimPrefix(text, "/"), "[!", "[^"), "/")
+		p.parts = strings.Split(ranges.Replace(strings.TrimPrefix(text, "/")), "/")
 		all = append(all, p)
 	}
 	return all
@@ -82,10 +85,19 @@ func (all patterns) withFilesOf(top, dir string) (patterns, error) {
 }
 
 // match returns the pattern that counts for a path, or the zero one. The directories above it were not left out.
+// Inside a directory that a .rayignore names with !, the patterns of earlier files do not count.
 func (all patterns) match(name string, isDir bool) pattern {
+	var included *pattern
 	for _, p := range slices.Backward(all) {
-		if (isDir || !p.dirsOnly) && matches(p.parts, strings.Split(strings.TrimPrefix(name, p.dir+"/"), "/")) {
+		if included != nil && (p.dir != included.dir || !p.ofRayignore) {
+			break
+		}
+		elements := strings.Split(strings.TrimPrefix(name, p.dir+"/"), "/")
+		if (isDir || !p.dirsOnly) && matches(p.parts, elements) {
 			return p
+		}
+		if p.ofRayignore && p.rule == "" && matches(slices.Concat(p.parts, []string{"**", "*"}), elements) {
+			included = &p
 		}
 	}
 	return pattern{}

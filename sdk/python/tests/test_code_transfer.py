@@ -35,6 +35,9 @@ def test_go_and_python_send_the_same_files(home, program, tmp_path):
     write(tmp_path, {prefix + name: "" for name in names for prefix in ("", "sub/", "other/")})
     rules = "# top\n*.log\n!keep.log\n/top\nbuild/\ncache/\ndocs/**/*.tmp\nout/*\n!out/y\n\\#x\nn[!0-9]  \r\n**/x/y\n"
     write(tmp_path, {".gitignore": rules, ".rayignore": "secret\n!/a.log", "sub/.gitignore": "!*.log\n/n?\ndocs/**"})
+    write(tmp_path, {"only/.gitignore": "*\n!*/\n!*.py", "only/sub/a.py": "", "only/sub/a.txt": ""})
+    write(tmp_path, {"but/.gitignore": "data/**\n!data/keep\n*[-_]key", "but/data/keep": "", "but/a-key": ""})
+    write(tmp_path, {"back/.rayignore": "!data/", "back/data/deep/a.log": "", "back/a.log": ""})
     (tmp_path / "link").symlink_to("other/docs")
     (tmp_path / "sub/loop").symlink_to("..")
     (tmp_path / "dangling").symlink_to("nothing")
@@ -42,6 +45,7 @@ def test_go_and_python_send_the_same_files(home, program, tmp_path):
         bundle.add_tree(".", tmp_path, ["*.go", "*.excluded"])
     by_python = {name for name in bundle.namelist() if not name.endswith("/")}
     assert {"./a.log", "./link/c.tmp", "./out/y"} <= by_python and "./secret" not in by_python
+    assert {"./only/sub/a.py", "./but/data/keep", "./back/data/deep/a.log"} <= by_python
     assert set(run(program, "find . -type f", cwd=tmp_path, env=home.env).stdout.splitlines()) == by_python
 
 
@@ -96,6 +100,39 @@ def test_large_modules_that_come_after_init_are_uploaded_once(home, tmp_path):
     """
     assert home.drive(tmp_path / "program", script).stdout == "[34, 34, 1]\n"
     assert [file.stat().st_size >> 20 for file in home.home.glob("programs/[!.]*")].count(34) == 1
+
+
+def test_a_module_that_comes_after_init_ignores_an_edit(home, tmp_path):
+    write(tmp_path, {"late/lab.py": "n = 1", "later/small.py": ""})
+    script = f"""
+        import pathlib
+        raygo.init()
+        look = raygo.remote(max_calls=1)(lambda: __import__("lab").n)
+        sys.path.append("{tmp_path}/late")
+        import lab
+        raygo.get(look.remote())
+        pathlib.Path(lab.__file__).write_text("n = 22")
+        sys.path.append("{tmp_path}/later")
+        print(raygo.get(look.remote()))
+    """
+    assert home.drive(tmp_path / "program", script).stdout == "1\n"
+
+
+def test_an_interrupted_upload_of_modules_is_repeated(home, tmp_path):
+    write(tmp_path, {"late/lab.py": "n = 1 #" + "x" * 700_000})
+    script = f"""
+        from unittest import mock
+        raygo.init()
+        look = raygo.remote(lambda: __import__("lab").n)
+        sys.path.append("{tmp_path}/late")
+        import lab
+        try:
+            with mock.patch("raygo._env._task_files._send_parts", side_effect=KeyboardInterrupt):
+                look.remote()
+        except KeyboardInterrupt:
+            print(raygo.get(look.remote()))
+    """
+    assert home.drive(tmp_path / "program", script).stdout == "1\n"
 
 
 def test_a_submitted_script_names_large_modules(home, tmp_path):

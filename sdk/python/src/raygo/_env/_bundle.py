@@ -12,6 +12,7 @@ copies all the same, so later edits do not reach it. On other peers than the dri
 
 from __future__ import annotations
 
+import io
 import os
 import shutil
 import zipfile
@@ -54,6 +55,12 @@ class Bundle(zipfile.ZipFile):
         """Adds a file. Of two with one name the first counts, as on sys.path."""
         with (Source(str(file)) if isinstance(file, Path) else file).open() as (source, size, mode):
             self._copy(name, source, size, mode)
+
+    def add_content(self, name: str, content: bytes, mode: int) -> None:
+        """Adds a file that has been read before."""
+        source = io.BytesIO(content)
+        source.name = name
+        self._copy(name, source, len(content), mode)
 
     def add_installed(self, name: str, folder: Path) -> None:
         """Adds an installed package, whatever Git thinks of the place where it lies."""

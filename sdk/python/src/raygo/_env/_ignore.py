@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 from collections.abc import Iterable
 from pathlib import Path
 from typing import NamedTuple
@@ -15,8 +16,10 @@ _NEVER = (".git/", "__pycache__/", ".venv/", "venv/")
 
 class _List(NamedTuple):
     folder: str  # with a final slash
-    spec: GitIgnoreSpec
-    lines: list[str]  # of the spec's patterns
+    for_files: GitIgnoreSpec
+    # The same without final slashes. Given "data/", pathspec would apply the patterns for that folder's files.
+    for_folders: GitIgnoreSpec
+    lines: list[str]  # of their patterns
     source: str  # what has them, in the user's words
 
 
@@ -33,7 +36,8 @@ class Patterns:
             with contextlib.suppress(ValueError):  # as in Git, a malformed pattern matches nothing
                 GitIgnoreSpec.from_lines([line])
                 valid.append(line)
-        more = _List(os.path.join(folder, ""), GitIgnoreSpec.from_lines(valid), valid, source)
+        for_folders = GitIgnoreSpec.from_lines(re.sub(r"(?<=[^!\\\s])/\s*$", "", line) for line in valid)
+        more = _List(os.path.join(folder, ""), GitIgnoreSpec.from_lines(valid), for_folders, valid, source)
         return Patterns((*self._lists, more))
 
     def add_files_of(self, folder: Path) -> Patterns:
@@ -50,14 +54,17 @@ class Patterns:
         return self.add(folder, text.split("\n"), str(file))
 
     def match(self, path: Path, is_folder: bool) -> bool:
-        """Report whether a path is left out. The folders above it must have been asked about before."""
-        return bool(self.rule(path, is_folder))
+        """Report whether a module is left out, or a package as a whole, as by "gen/**".
 
-    def rule(self, path: Path, is_folder: bool) -> str:
+        The folders above it must have been asked about before.
+        """
+        return bool(self.rule(f"{path}/" if is_folder else path, is_folder=False))
+
+    def rule(self, path: Path | str, is_folder: bool) -> str:
         """Say which pattern leaves a path out. Return "" if none does."""
-        text = f"{path}/" if is_folder else str(path)
-        for folder, spec, lines, source in reversed(self._lists):
-            verdict = spec.check_file(text.removeprefix(folder))
+        for folder, for_files, for_folders, lines, source in reversed(self._lists):
+            spec = for_folders if is_folder else for_files
+            verdict = spec.check_file(str(path).removeprefix(folder))
             if verdict.include is not None:
                 return f"{source} has the pattern {lines[verdict.index or 0].strip()!r}" if verdict.include else ""
         return ""

@@ -51,6 +51,8 @@ class Watch:
         # The CIDs of the archives among the additions, and the files in them.
         self._archives: list[str] = []
         self._archived: dict[str, Source] = {}
+        # The contents and modes of the files that were sent inline. An edit must not change what later tasks get.
+        self._inline: dict[Source, tuple[bytes, int]] = {}
         self._scan()
         # The search path, and the modules that are not on it, as they were when the job began.
         self.path = self._path
@@ -66,10 +68,11 @@ class Watch:
         self._drift.check(thorough)
         if thorough or self._stale or len(sys.modules) != self._count or sys.path != self._sys_path:
             if self._scan() or self._stale:
-                self._stale = False
+                self._stale = True  # for the next call, if the upload fails or is interrupted
                 additions = self._pack()
                 if additions != self.additions:
                     self.additions = additions
+                self._stale = False
         return self.additions
 
     def _scan(self) -> bool:
@@ -127,10 +130,15 @@ class Watch:
 
         with _task_files.TaskFiles() as bundle:
             for name, source in new.items():
+                if source in self._inline:
+                    bundle.add_content(name, *self._inline[source])
+                    continue
                 with contextlib.suppress(FileNotFoundError):
                     bundle.add(name, source)
             if bundle.size <= _runtime_env.MAX_TASK_FILES or not _task_files.all_peers_take_archives():
-                return dict(_task_files.contents(io.BytesIO(bundle.finished().read())))
+                files = dict(_task_files.contents(io.BytesIO(bundle.finished().read())))
+                self._inline = {new[name]: file for name, file in files.items()}
+                return files
             self._archives += _task_files.named_in([bundle.send()])
             self._archived |= {name: new[name] for name in bundle.namelist()}
             return {}
