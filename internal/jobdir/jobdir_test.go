@@ -232,3 +232,12 @@ func FuzzMessages(f *testing.F) {
 		}
 	})
 }
+
+func TestAnEnvironmentThatAnOlderPeerKeptIsNotMissing(t *testing.T) {
+	f := open(newShelf(t))
+	f.write("x", Work+"/model")
+	must(0, f.Close())
+	f.write("x", Work+"/venv/pyvenv.cfg")
+	f.Files++ // as 0.4.0 counted
+	wantNames(t, look(t, f), "model", "venv/pyvenv.cfg")
+}

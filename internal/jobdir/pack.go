@@ -1,7 +1,6 @@
 package jobdir
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -22,8 +21,8 @@ const MaxOutput = 1 << 20
 // shelf it is a directory with the bare ID of its job for a name, and the files "manifest" and "data".
 type Pack struct {
 	*ipc.Manifest
-	// Part returns some of the contents from an offset on.
-	Part func(ctx context.Context, offset int64) ([]byte, error)
+	// data is the path of the file with the contents.
+	data string
 }
 
 func (f *Folder) isPack() bool { return !strings.Contains(filepath.Base(f.path), "-") }
@@ -38,14 +37,7 @@ func (f *Folder) pack() (*Pack, error) {
 		return nil, err
 	}
 	m, err := ParseManifest(encoded)
-	return &Pack{Manifest: m, Part: func(_ context.Context, offset int64) ([]byte, error) {
-		data, err := os.Open(filepath.Join(f.path, "data"))
-		if err != nil {
-			return nil, err
-		}
-		defer data.Close()
-		return io.ReadAll(io.NewSectionReader(data, offset, maxAnswer))
-	}}, err
+	return &Pack{Manifest: m, data: filepath.Join(f.path, "data")}, err
 }
 
 // ParseManifest decodes a manifest, and refuses one that no peer would have made.
@@ -88,14 +80,17 @@ func (p *Pack) entries() []ipc.FileEntry {
 	return all
 }
 
-// Answer is the Source of a pack. Its entries have their hashes, so it is never asked for one.
-func (p *Pack) Answer(ctx context.Context, q ipc.FolderAsk) (*ipc.FolderAnswer, error) {
+// Answer answers for a pack as a Source does. Its entries have their hashes, so it is never asked for one.
+func (p *Pack) Answer(q ipc.FolderAsk) (*ipc.FolderAnswer, error) {
 	entries := p.entries()
 	if q.Op == ipc.FolderList {
 		return &ipc.FolderAnswer{Entries: entries}, nil
 	}
-	var part []byte // the latest, which often has the next small file too
-	var partAt int64
+	data, err := os.Open(p.data)
+	if err != nil {
+		return nil, err
+	}
+	defer data.Close()
 	return readPieces(q, func(asked ipc.FilePiece, room int64) (_ ipc.FilePiece, err error) {
 		e, start, found := findPacked(entries, asked.Path)
 		if !found {
@@ -105,16 +100,8 @@ func (p *Pack) Answer(ctx context.Context, q ipc.FolderAsk) (*ipc.FolderAnswer, 
 		if asked.Offset >= e.Size {
 			return piece, nil
 		}
-		offset := start + asked.Offset
-		if offset < partAt || offset >= partAt+int64(len(part)) {
-			partAt = offset
-			if part, err = p.Part(ctx, offset); err != nil {
-				return piece, err
-			}
-		}
-		rest := part[offset-partAt:]
-		piece.Data = rest[:min(int64(len(rest)), e.Size-asked.Offset, room)]
-		return piece, nil
+		piece.Data, err = io.ReadAll(io.NewSectionReader(data, start+asked.Offset, min(e.Size-asked.Offset, room)))
+		return piece, err
 	})
 }
 

@@ -46,7 +46,7 @@ func (f *Folder) Answer(ctx context.Context, q ipc.FolderAsk) (*ipc.FolderAnswer
 		if err != nil {
 			return nil, err
 		}
-		return pack.Answer(ctx, q)
+		return pack.Answer(q)
 	}
 	if q.Op == ipc.FolderList {
 		return f.list(q.After)

@@ -24,6 +24,8 @@ const maxPath = 4096
 type tree struct {
 	root  *os.Root
 	given stamps
+	// closed says that the folder's record counts what is left. Release 0.4.0 left some Python environments.
+	closed bool
 	// inOldWork says that a program ran in oldWork. The files there that have not changed since began came with it.
 	inOldWork bool
 	began     time.Time
@@ -35,7 +37,7 @@ func openTree(f *Folder) (*tree, error) {
 		return nil, err
 	}
 	if !f.InUse() { // it has nothing but what was written
-		return &tree{root: root, inOldWork: true}, nil
+		return &tree{root: root, inOldWork: true, closed: true}, nil
 	}
 	t := &tree{root: root, given: readGiven(root)}
 	ranIn, _, _ := readSmall(root, ipc.ScriptMarker, maxPath) // there is none unless a submitted program ran here
@@ -61,7 +63,7 @@ func (t *tree) classOf(file string, info fs.FileInfo) class {
 		return scratch
 	case file == ipc.ScriptMarker && t.inOldWork: // the folder may have to be closed once more
 		return unlisted
-	case info.IsDir() && t.isVirtualEnv(file):
+	case info.IsDir() && !t.closed && t.isVirtualEnv(file):
 		return scratch
 	case info.IsDir():
 	case !info.Mode().IsRegular() && info.Mode().Type() != fs.ModeSymlink:

@@ -139,6 +139,9 @@ func (d *Dir) Used(name string) {
 		d.Logger.Debug("note that a program is used", "program", name, "err", err)
 	}
 	needed, err := d.Needed(now)
+	for _, other := range needed { // After a restart, an archive counts as needed only once its job has resumed.
+		_ = os.Chtimes(d.File(other), now, now) // It may still be on its way.
+	}
 	if err == nil {
 		err = prune(d.Path, now, needed...)
 	}

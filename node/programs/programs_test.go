@@ -108,3 +108,23 @@ func TestKeepReplacesASpoiltCopy(t *testing.T) {
 		t.Error("a sound copy was written again")
 	}
 }
+
+func TestANeededArchiveOutlastsARestart(t *testing.T) {
+	needed := []string{"archive"}
+	d := &Dir{Path: t.TempDir(), Needed: func(time.Time) ([]string, error) { return needed, nil }}
+	use := func(name string) {
+		if err := os.WriteFile(d.File(name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		d.Used(name)
+	}
+	use("archive")
+	for i := range maxPrograms {
+		use(fmt.Sprint(i))
+	}
+	needed = nil
+	use("next")
+	if _, err := os.Stat(d.File("archive")); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,6 +1,7 @@
 package jobfiles
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"os"
@@ -42,5 +43,15 @@ func TestAFolderIsOnlyItsUsersAndItsClusters(t *testing.T) {
 				t.Errorf("%s for %+v: %v, and %d folders are listed", op, c, err, len(listed.Folders))
 			}
 		}
+	}
+}
+
+func TestKeepDoesNotOutwaitItsContextForAnotherFolder(t *testing.T) {
+	s := New(Config{Dir: t.TempDir(), LastingDir: t.TempDir(), Registerer: prometheus.NewRegistry()})
+	s.keeping <- struct{}{}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if s.keep(ctx, jobdir.Folder{JobFolder: ipc.JobFolder{Files: 1}}) {
+		t.Error("it claims a copy")
 	}
 }

@@ -17,7 +17,11 @@ func (s *Store) keep(ctx context.Context, f jobdir.Folder) bool {
 	if s.LastingDir == "" || s.forCopies.Holds(&f) || inDataDir || isEmpty(&f.JobFolder) {
 		return s.LastingDir != ""
 	}
-	s.keeping <- struct{}{}
+	select {
+	case s.keeping <- struct{}{}:
+	case <-ctx.Done(): // Another folder's copy may take hours.
+		return false
+	}
 	defer func() { <-s.keeping }()
 	if s.hasCopy(&f.JobFolder) {
 		return true
