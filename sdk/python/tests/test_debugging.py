@@ -191,7 +191,7 @@ BURN = """
 """
 
 
-@pytest.mark.linux
+@pytest.mark.linux("py-spy without root")
 def test_a_profile_names_the_busy_function(home, tmp_path):
     with started(script(tmp_path, BURN), home.env) as driver:
         job = driver.stdout.readline().strip()

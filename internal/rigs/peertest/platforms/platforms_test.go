@@ -136,7 +136,7 @@ func TestPeersOfTwoPlatforms(t *testing.T) {
 		for _, l := range own.Links {
 			fetched += l.Fetched
 		}
-		if fetched < size {
+		if fetched < size/5 { // Its blocks are compressed.
 			t.Errorf("it fetched %d bytes, the program has %d", fetched, size)
 		}
 		intsTravel(ctx, t, ids[1])
