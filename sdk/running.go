@@ -179,8 +179,13 @@ func (w *worker) ended(r *running, out *outbound) {
 		s.endLoan(l)
 	}
 	r.loans = nil
+	hasWaits := len(r.waits) > 0
+	r.endWaits() // Goroutines may outlive their task, which gets no Resume any more.
 	idle := w.dismiss(r)
 	s.mu.Unlock()
+	if hasWaits {
+		s.poke() // One of them may be the reader.
+	}
 	w.ran.Store(true)
 	if w.leaving.Load() {
 		if idle {
@@ -282,6 +287,11 @@ func (w *worker) resumed(m ipc.Mark) {
 		return
 	}
 	r.state = stateRunning
+	r.endWaits()
+}
+
+// endWaits wakes the goroutines that wait for the task's CPU. The attachment's mu is held.
+func (r *running) endWaits() {
 	for _, x := range r.waits {
 		x.fired(0, false)
 	}

@@ -270,3 +270,19 @@ func FuzzGoEncoding(f *testing.F) {
 		}
 	})
 }
+
+// This is for the race detector: a message initializes itself at its first use.
+func TestGoroutinesMaySendOneMessage(t *testing.T) {
+	for range 500 {
+		message := &structpb.Struct{}
+		var senders sync.WaitGroup
+		for range 4 {
+			senders.Go(func() {
+				if _, _, err := encodeFor(thisBuild, reflect.ValueOf(&message).Elem()); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		senders.Wait()
+	}
+}

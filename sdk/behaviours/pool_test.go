@@ -81,3 +81,32 @@ func TestPoolPassesOverDeadActors(t *testing.T) {
 		}
 	})
 }
+
+var (
+	keptPool  *raygo.Pool[*napper]
+	leavePool = raygo.Func0(leavePoolFn)
+)
+
+// leavePoolFn ends while the pool's goroutine waits for the task's CPU.
+func leavePoolFn(ctx context.Context) (_ bool, err error) {
+	keptPool, err = raygo.NewPool(ctx, 1, newNapper.Options(raygo.NumCPUs(0)).Remote)
+	if err != nil {
+		return false, err
+	}
+	takeNap.On(keptPool)(ctx, 5*time.Second)
+	sleep.Remote(ctx, 15*time.Second)
+	time.Sleep(5*time.Second + 50*time.Millisecond)
+	return true, nil
+}
+
+func TestAPoolOutlivesItsTask(t *testing.T) {
+	simnet.Run(t, simnet.Config{Peers: 1, CPUsPerPeer: 1}, func(c *simnet.Cluster) {
+		ctx := c.Driver(0)
+		if _, err := raygo.Get(ctx, leavePool.Remote(ctx)); err != nil {
+			t.Fatal(err)
+		}
+		hang := time.AfterFunc(time.Second, func() { panic("Close waits for a goroutine of the task that has ended") })
+		defer hang.Stop()
+		keptPool.Close()
+	})
+}

@@ -33,7 +33,8 @@ func (plan *Plan) encodePointer(e *Encoder, p unsafe.Pointer) error {
 		return err
 	}
 	elem := plan.elem
-	if (elem.name != "" || canBeNil(elem.typ)) && elem.at(target).IsZero() {
+	// A value with its own encoder is beyond CBOR already, and may guard its fields, as a protobuf message does.
+	if e.BeyondCBOR == "" && (elem.name != "" || canBeNil(elem.typ)) && elem.at(target).IsZero() {
 		e.beyondCBOR("a pointer to an empty value")
 	}
 	err := elem.encode(e, target)
