@@ -1,6 +1,7 @@
 package main
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -50,8 +51,8 @@ func TestADrainedProgramSavesItsWorkAndGoesOnElsewhere(t *testing.T) {
 	home(t)
 	c := peertest.Cluster(t, 2)
 	t.Setenv("RAYGO_ADDRESS", "unix://"+c.Peer(0).Ready.Socket)
-	t.Chdir("testdata/resumes")
-	job := strings.TrimSpace(succeeds(t, "submit", "--restarts=1", "--stop-timeout=2m", "."))
+	saved := filepath.Join(t.TempDir(), "saved")
+	job := strings.TrimSpace(succeeds(t, "submit", "--restarts=1", "--stop-timeout=2m", "./testdata/resumes", saved))
 	printed := func(text string) bool { return strings.Contains(succeeds(t, "logs", job, "--raw"), text) }
 	peertest.Eventually(t, "the program runs", func() bool { return printed("waiting") })
 	succeeds(t, "drain", c.IDs()[1], "--timeout=1ms")

@@ -1,4 +1,4 @@
-// Command resumes saves a task's result when it is told to stop, and prints that result in its next run.
+// Command resumes writes a result to the given file when it is told to stop, and prints it in its next run.
 package main
 
 import (
@@ -14,7 +14,7 @@ var pack = raygo.Func1(packed)
 func packed(_ context.Context, s string) (string, error) { return s + ".zip", nil }
 
 func run(ctx context.Context) error {
-	saved, err := os.ReadFile("saved")
+	saved, err := os.ReadFile(os.Args[1])
 	if err == nil {
 		fmt.Printf("resumed from %s\n", saved)
 		return nil
@@ -26,7 +26,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile("saved", []byte(text), 0o600)
+	return os.WriteFile(os.Args[1], []byte(text), 0o600)
 }
 
 func main() { raygo.Main(run) }
