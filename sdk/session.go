@@ -75,6 +75,10 @@ func (s *Session) end(g *ipc.Goodbye) (err error) {
 			err = a.confirm(g.State == ipc.JobStopped)
 		} else if g.State != ipc.JobStopped && a.madeDetachedActor.Load() && a.failure() == nil {
 			err = a.awaitSafety(false)
+			if errors.Is(err, ErrPeerDied) { // Close does not fail either if the death was noticed earlier.
+				say("%s", err)
+				err = nil
+			}
 		}
 		a.noteFiles(s.JobID())
 		a.end(g)

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import signal
 import threading
 import time
 
@@ -310,6 +311,18 @@ def test_a_detached_actor_outlives_all_peers(no_session, peers):
             cluster.callback(peer.kill)
             peer.process.stdout.readline()
         assert get([counter.add.remote() for counter in find(again[-1])]) == [4, 4]
+
+
+def test_shutdown_does_not_fail_if_the_peer_of_a_detached_actor_dies_meanwhile(no_session):
+    with Cluster() as cluster:
+        peer = cluster.add()
+        raygo.init(peer.env["RAYGO_ADDRESS"], namespace="shop")
+        assert get(Counter.options(name="counter", lifetime="detached").remote().add.remote()) == 1
+        peer.process.send_signal(signal.SIGSTOP)
+        os.waitpid(peer.process.pid, os.WUNTRACED)
+        threading.Timer(1, peer.process.kill).start()
+        raygo.shutdown()
+        assert not raygo.is_initialized()
 
 
 @pytest.mark.parametrize("victim", ["the caller's owner", "the actor's owner"])

@@ -41,6 +41,9 @@ def await_safety(session: Session, hurried: bool) -> RayError | None:
         try:
             answer = session.query("safe") or {}
         except (ObjectLostError, NodeDiedError) as error:
+            if isinstance(error, NodeDiedError) and not session.detached:  # a dead peer does not fail its shutdown
+                print(f"raygo: {_unsafe(session, str(error))}", file=sys.stderr)
+                return None
             return _unsafe(session, str(error))
         except RayError:
             return None  # the peer is of a release that cannot say, or the job has ended
