@@ -112,6 +112,10 @@ func (c *Copy) beginStall() {
 		default:
 			effect = "this job waits"
 		}
+		if len(c.log.WaitsFor()) == 0 {
+			step.Warn(c.id, "%s, because its log has no quorum until the reachable replicas have answered", effect)
+			return
+		}
 		step.Warn(c.id, "%s, because its log has no quorum; these peers are unreachable: %s; if they are permanently "+
 			"lost, run raygo recover", effect, strings.Join(c.log.WaitsFor(), ", "))
 	})

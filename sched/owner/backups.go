@@ -51,8 +51,9 @@ type backups struct {
 	// newArguments has the stored arguments of this period of the timer, and oldArguments those of the last.
 	newArguments, oldArguments []raygo.ObjectID
 
-	// timed is true while the timer for check is set.
-	timed bool
+	// timed is true while the timer for check is set, and timedAt says when it was set.
+	timed   bool
+	timedAt time.Time
 }
 
 // backupQueue has the values of one process that are not safe yet, and what waits behind them. Each entry stands for
@@ -339,10 +340,10 @@ func (o *Owner) readerOf(obj *job.Object, maker *job.Task) string {
 }
 
 // stalledFor says for how long no copy has come from a value's peer. An unreachable peer does not stall: it is
-// waited for.
+// waited for. Nor does time count in which this peer was frozen, as its late timer shows.
 func (b *backups) stalledFor(x *backup) time.Duration {
 	now := b.o.g.step.Now
-	if !b.o.g.isLinked(x.from) {
+	if !b.o.g.isLinked(x.from) || now.Sub(b.timedAt) > backupStall {
 		x.asked = now
 	}
 	return min(now.Sub(x.asked), now.Sub(b.progress[x.from]))
@@ -360,20 +361,20 @@ func (b *backups) givesUp(x *backup) bool {
 
 func (b *backups) checkLater() {
 	if !b.timed {
-		b.timed = true
+		b.timed, b.timedAt = true, b.o.g.step.Now
 		b.o.after(backupCheck, b.check)
 	}
 }
 
 // check is the timer. It queues the puts that have stayed, and sees to the copies that do not come.
 func (b *backups) check() {
-	b.timed = false
 	for _, proc := range slices.Sorted(maps.Keys(b.putsBy)) {
 		b.queuePuts(proc)
 	}
 	b.addValues(0, b.oldArguments...)
 	b.oldArguments, b.newArguments = b.newArguments, nil
 	b.retry()
+	b.timed = false
 	if len(b.queues)+len(b.oldArguments) > 0 {
 		b.checkLater()
 	} else {

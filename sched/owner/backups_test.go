@@ -193,3 +193,17 @@ func TestAHandoverKeepsTheQuestionWhetherAResultIsSafe(t *testing.T) {
 		t.Error("the question stays open after its answer")
 	}
 }
+
+func TestAnOwnerThatWasFrozenStillWaitsForACopy(t *testing.T) {
+	b := newBackupBench(t)
+	b.ask()
+	b.step.Now = b.step.Now.Add(2 * backupPatience)
+	b.pass(backupPatience / 2)
+	if len(b.told) > 0 {
+		t.Fatal("the result is called safe without a copy")
+	}
+	b.pass(backupPatience)
+	if len(b.told) == 0 {
+		t.Error("the wait has no end")
+	}
+}
