@@ -19,8 +19,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// grace is short, since these drills take real time. It is well above what the failure detector needs.
-const grace = 20 * time.Second
+// grace is the default. A short silence may last nearly as long, and on a busy machine the peers need some seconds of
+// the remainder to reconnect.
+const grace = time.Minute
 
 func TestMain(m *testing.M) {
 	if os.Getenv(raygo.WorkerEnv) != "" {
