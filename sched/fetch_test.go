@@ -164,3 +164,20 @@ func TestTheLastCopyIsKept(t *testing.T) {
 		t.Errorf("%d were asked to keep it", len(asked))
 	}
 }
+
+func TestACopyThatArrivesAfterItsObjectWasFreedIsDeleted(t *testing.T) {
+	tw := newCluster(t, 2, 1)
+	owner := tw.sites[0].start()
+	input := owner.made(tw.sites[1])
+	owner.submit(owner.define("read", &kind{big: 1 << 20}, opts()), input) // Its lineage keeps the input's record.
+	owner.step(&msg.Release{Proc: owner.driver, Objects: []raygo.ObjectID{input}})
+	tw.run(time.Second)
+	for _, s := range tw.sites {
+		s.store[input] = true
+		s.step(&msg.Copied{Object: input})
+		tw.run(time.Second)
+		if s.store[input] {
+			t.Errorf("%s keeps a copy that nothing needs", s.id)
+		}
+	}
+}

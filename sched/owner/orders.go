@@ -271,7 +271,16 @@ func (o *Owner) Copied(peer string, id raygo.ObjectID) {
 		e.Keeps = k.state == copyAwaited && k.link == o.g.peers[peer]
 		o.copies.withdraw(id, peer)
 	}
+	if isOnlyLineage(o.State.Object(id)) { // A prefetch has outlasted the last reader. Nothing would free its copy.
+		o.free(job.Free{Peer: peer, Object: id})
+		return
+	}
 	o.Apply(e)
+}
+
+// isOnlyLineage reports whether the bytes of an object, which may be nil, were freed, and nothing has needed it since.
+func isOnlyLineage(obj *job.Object) bool {
+	return obj != nil && !obj.Needed() && obj.Copies != nil && obj.Copies.Freed && len(obj.Holders()) == 0
 }
 
 // Dropped handles a peer's report that it has no copy, or could not make one.
