@@ -253,9 +253,11 @@ func TestAsCompletedWhenThePeerDies(t *testing.T) {
 func TestAsCompletedOfManyWhenThePeerDies(t *testing.T) {
 	s, p := fakeSession(t)
 	refs := make([]Ref[int], 600_000)
-	for i := range refs {
-		refs[i] = Ref[int]{h: s.intern(shared.NewTaskID(s.welcome.Job, 9, uint32(i)).Object(0))}
+	s.mu.Lock()
+	for i := range refs { // These get no cleanups, behind which those of later tests would wait.
+		refs[i].h, _ = s.internLocked(shared.NewTaskID(s.welcome.Job, 9, uint32(i)).Object(0))
 	}
+	s.mu.Unlock()
 	_ = p.conn.Close()
 	ctx, cancel := context.WithTimeout(onlyOf(context.Background(), s), 3*time.Minute)
 	defer cancel()
