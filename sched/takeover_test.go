@@ -1,6 +1,7 @@
 package sched
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -134,5 +135,38 @@ func TestALateRefusalIsNotTheEndOfAJob(t *testing.T) {
 		if former.c.liveJob(owner.job) == nil {
 			t.Fatalf("%+v has ended the job", refusal)
 		}
+	}
+}
+
+// A peer that was cut off has declared all others dead. Its links return one after the other.
+func TestANewOwnerThatWasCutOffWaitsForItsExecutors(t *testing.T) {
+	const silence = 90 * time.Second
+	for name, takeOver := range map[string]func(c *counters){
+		"by a handover": func(c *counters) {
+			first, host := c.sites[0], c.sites[1]
+			followers := slices.DeleteFunc(first.c.Logs()[0].Successors, func(id string) bool { return id == host.id })
+			next := c.site(followers[0])
+			c.cut(next, host, silence+3*time.Second)
+			c.after(silence, func() { first.step(&msg.HandOver{Job: first.job, To: next.id}) })
+		},
+		"by an election": func(c *counters) {
+			for _, s := range c.sites[2:] {
+				c.cut(s, c.sites[1], silence+3*time.Second)
+			}
+			c.after(silence, func() { c.crash(c.sites[0]) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCounters(t, (*site).startDetached)
+			takeOver(c)
+			c.run(silence + time.Minute)
+			if c.ownerOf(c.actor.Job()) == c.sites[0] {
+				t.Fatal("the job has no new owner")
+			}
+			c.wantAt(c.sites[1].id)
+			if starts := c.runs[c.actor]; starts != 1 {
+				t.Errorf("the actor has started %d times", starts)
+			}
+		})
 	}
 }

@@ -56,6 +56,10 @@ type Copy struct {
 	// after more than warnAfter.
 	stalledSince, backSince time.Time
 
+	// tookOver is when this peer took the job over from formerOwner. Both are zero at the job's first owner.
+	tookOver    time.Time
+	formerOwner string
+
 	// held queues the actions that wait for a commit while the job ends with its owner: see Hold. They are kept here,
 	// and not in the log, so that they can be released if the followers die. released counts those that
 	// have left the queue.

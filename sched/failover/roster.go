@@ -222,12 +222,18 @@ func (r *Roster) doWithout(p msg.Presence) {
 }
 
 // returnTimeLeft says how much longer a peer is waited for whose silence may have been this owner's own. Links come
-// back one after the other, so the majority's may be first.
+// back one after the other, so the majority's may be first. A new owner may have been cut off as well, so it also waits
+// for a peer that it lost well before it took over. Only the former owner's loss has been confirmed by a majority.
 func (r *Roster) returnTimeLeft(p msg.Presence) time.Duration {
-	if !r.mode().HasLog() || r.log.backSince.IsZero() || !p.MayRun() {
+	if !r.mode().HasLog() || !p.MayRun() {
 		return 0
 	}
-	return r.log.backSince.Add(returnWait).Sub(r.f.step.Now)
+	since := r.log.backSince
+	wasLostEarlier := r.log.tookOver.Sub(p.Since) > warnAfter && p.Peer != r.log.formerOwner
+	if wasLostEarlier && r.log.tookOver.After(since) {
+		since = r.log.tookOver
+	}
+	return max(since.Add(returnWait).Sub(r.f.step.Now), 0)
 }
 
 func (r *Roster) sortedPeers() []string { return slices.Sorted(maps.Keys(r.executors)) }

@@ -27,6 +27,7 @@ func (c *Copy) takeOver() {
 		f.core.Close(c.id, "its last owner had declared this peer dead", false)
 		s = nil
 	}
+	c.tookOver, c.formerOwner = f.step.Now, c.state.Owner
 	if !f.core.Own(c, c.state) {
 		return
 	}
