@@ -86,6 +86,26 @@ def test_fetch_joins_the_peers_of_a_running_job(tmp_path):
         assert not list(cluster.dir.rglob("part?"))
 
 
+def test_files_can_be_removed_as_soon_as_their_job_has_ended(tmp_path):
+    script = """
+        import os, pathlib, tempfile, ray
+
+        @ray.remote
+        def train():
+            pathlib.Path("model").write_text("weights")
+            for index in range(2_000):  # the peer deletes these after the job has ended
+                os.mkdir(f"{tempfile.gettempdir()}/{index}")
+
+        ray.get(train.remote())
+    """
+    with Cluster() as cluster:
+        peer = cluster.add()
+        job = submit(peer, write(tmp_path, {"main.py": script}), "main.py")
+        peer.raygo("wait", job)
+        assert "1 folder removed" in peer.raygo("files", job, "--remove")
+        assert not list(cluster.dir.rglob("model"))
+
+
 def test_a_file_beyond_the_limit_of_copies_stays_and_is_named_when_its_peer_dies(tmp_path):
     write(tmp_path, {"same.txt": "same", "log.txt": "old"})
     script = "echo new >log.txt; mkdir out; seq 300000 >out/many; truncate -s 2G huge; "

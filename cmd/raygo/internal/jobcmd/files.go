@@ -2,6 +2,7 @@ package jobcmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,8 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
 	"github.com/raygo/raygo/cmd/raygo/internal/results"
 	"github.com/raygo/raygo/cmd/raygo/internal/up"
+	"github.com/raygo/raygo/internal/backoff"
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -26,7 +29,13 @@ import (
 type finder struct {
 	flags *cli.Flags
 	dirs  []string
+
+	// waitsForClose says that the folders of a job that has just ended are of no use until they are closed.
+	waitsForClose bool
 }
+
+// closeWait is how long peers are given to stop an ended job's processes and delete its temporary files.
+const closeWait = time.Minute
 
 func (f *finder) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.dirs, "dir", nil,
@@ -58,12 +67,32 @@ func (f *finder) with(cmd *cobra.Command, args []string, use func(*results.Kept)
 			return err
 		}
 	}
+	if f.waitsForClose && job != "" && c != nil {
+		awaitClose(cmd.Context(), c, job)
+	}
 	kept, err := results.Find(cmd.Context(), c, job)
 	if err != nil {
 		return err
 	}
 	kept.Add(shelved)
 	return use(kept)
+}
+
+// awaitClose waits until the folders of a job are closed, if the job has ended. Peers may still be cleaning up when
+// raygo wait returns. Errors end the wait, and are left for the caller's own query to report.
+func awaitClose(ctx context.Context, c *ask.Client, job string) {
+	jobs, err := ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + job}})
+	if err != nil || len(jobs.Rows) == 0 || !hasEnded(&jobs.Rows[0]) {
+		return
+	}
+	deadline := time.Now().Add(closeWait)
+	for pause := firstPoll; time.Now().Before(deadline); pause = backoff.Next(pause, firstPoll, lastPoll) {
+		kept, err := results.Find(ctx, c, job)
+		if err != nil || !kept.InUse() {
+			return
+		}
+		beat.Sleep(ctx, pause)
+	}
 }
 
 func (f *finder) shelved(prefix string, notes io.Writer) []jobdir.Folder {
@@ -119,6 +148,7 @@ earlier to free space. --remove deletes the listed folders now, unless they are 
 			if l.remove && len(args) == 0 && !cmd.Flags().Changed("older-than") {
 				return cli.Usagef("--remove needs a JOB or --older-than; --older-than 0 means all ended jobs")
 			}
+			l.waitsForClose = l.remove
 			return l.with(cmd, args, func(kept *results.Kept) error { return l.run(cmd, kept) })
 		},
 	}

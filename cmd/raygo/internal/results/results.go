@@ -83,6 +83,11 @@ func (k *Kept) Add(folders []jobdir.Folder) {
 	}
 }
 
+// InUse reports whether a process of a job may still write in one of the folders.
+func (k *Kept) InUse() bool {
+	return slices.ContainsFunc(k.Folders, func(f ipc.JobFolder) bool { return f.Open && !f.IsCopy() })
+}
+
 // End returns how the job's submitted program has ended, or nil if no folder says so.
 func (k *Kept) End() *ipc.Manifest {
 	if last := jobdir.LastRun(k.Folders); last != nil {

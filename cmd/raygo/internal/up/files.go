@@ -43,7 +43,7 @@ func (s *State) saveFiles(ctx context.Context, notes io.Writer) (unsaved error) 
 	var kept *results.Kept
 	poll(ctx, closeWait, func() bool {
 		kept, err = results.Find(ctx, c, "")
-		return !slices.ContainsFunc(kept.Folders, func(f ipc.JobFolder) bool { return f.Open && !f.IsCopy() })
+		return !kept.InUse()
 	})
 	if err != nil {
 		cannotAsk(err)
