@@ -64,6 +64,35 @@ func TestAGroupIsPlacedBehindThousandsThatCannotBe(t *testing.T) {
 	}
 }
 
+// A peer reviews its waiting requests in every step, so they must not grow with the groups that wait.
+func TestAJobAsksAPeerForNoMoreBundlesThanItCanHold(t *testing.T) {
+	const cpus = 4
+	tw := newCluster(t, 1, 0)
+	tw.add("host", cpus, nil)
+	s := tw.sites[0].start()
+	open := map[msg.Holding]bool{}
+	tw.onSend = func(_ string, m msg.Message) {
+		switch m := m.(type) {
+		case *msg.Reserve:
+			open[m.Holding] = true
+		case *msg.Reserved:
+			delete(open, m.Holding)
+		}
+	}
+	var groups []raygo.TaskID
+	for range 100 {
+		groups = append(groups, s.reserve(raygo.GroupPack, 1, 1))
+	}
+	tw.run(time.Second)
+	for _, id := range groups {
+		tw.run(20 * time.Millisecond)
+		if state := s.groupView(id).State; state != msg.GroupCreated || len(open) > cpus {
+			t.Fatalf("the oldest group is %s, and %d requests wait for %d CPUs", state, len(open), cpus)
+		}
+		s.removeGroup(id)
+	}
+}
+
 // BenchmarkWaitingGroups creates groups that have to wait, and removes each once it has had its turn. It
 // fails if one of 10,000 takes twice the CPU time of one of 1,000. With -short it may run beside other work, so
 // the limit is four times. A quadratic cost approaches ten times.

@@ -47,6 +47,9 @@ type Placer struct {
 	// fresh are the shapes that have got a group since the last round, and may find room for it.
 	fresh []*shape
 
+	// trying has exactly the groups whose try is not nil.
+	trying map[*want]bool
+
 	// beatable are the groups with a try for which the next round seeks a quicker plan, because a peer has come.
 	beatable []*want
 
@@ -115,6 +118,7 @@ func New(step *msg.Step, host Host, job raygo.JobID, self string, term uint64) *
 	return &Placer{
 		step: step, host: host, job: job, self: self, number: term << termShift,
 		byID: map[raygo.TaskID]*want{}, shapes: map[string]*shape{}, warned: map[string]bool{},
+		trying: map[*want]bool{},
 	}
 }
 
@@ -152,7 +156,7 @@ func (p *Placer) Forget(id raygo.TaskID) {
 // Close forgets all groups and tells no peer, because the job has ended here.
 func (p *Placer) Close() {
 	for _, w := range slices.Collect(values[*want](&p.waiting)) {
-		w.try = nil
+		p.endTry(w)
 		p.drop(w)
 	}
 	p.round = nil

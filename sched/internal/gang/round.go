@@ -1,6 +1,7 @@
 package gang
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -181,6 +182,7 @@ func (p *Placer) endRound(r *round) {
 	p.judgeAll()
 	someWait := p.feasible.Len() > oldestShapes
 	wants := slices.Concat(r.beatable, nextOf(slices.Concat(r.shapes, p.fresh)))
+	wants = slices.AppendSeq(wants, maps.Keys(p.trying))
 	slices.SortFunc(wants, byTurn)
 	for wants = slices.Compact(wants); len(wants) > 0; {
 		w := wants[0]
@@ -190,7 +192,11 @@ func (p *Placer) endRound(r *round) {
 			continue
 		}
 		if w.try != nil {
-			p.beat(w, r)
+			if slices.Contains(r.beatable, w) {
+				p.beat(w, r)
+			} else {
+				r.takeAwaited(w)
+			}
 			continue
 		}
 		spots := r.plan(w)
@@ -235,5 +241,16 @@ func (r *round) take(w *want, spots []Spot) {
 		i := slices.IndexFunc(r.free, func(m Machine) bool { return m.Peer == s.Peer })
 		deduct(&r.free[i].Room, &w.options.Bundles[s.Bundle])
 		deduct(&r.soon[i].Room, &w.options.Bundles[s.Bundle])
+	}
+}
+
+// takeAwaited deducts the bundles for which a group's try still waits. Otherwise each round would promise the same
+// room to further groups, and their requests would pile up at the peers.
+func (r *round) takeAwaited(w *want) {
+	for _, s := range w.try.spots {
+		i := slices.IndexFunc(r.soon, func(m Machine) bool { return m.Peer == s.Peer })
+		if i >= 0 && w.try.silent[s.Peer] {
+			deduct(&r.soon[i].Room, &w.options.Bundles[s.Bundle])
+		}
 	}
 }

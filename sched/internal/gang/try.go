@@ -42,6 +42,7 @@ func (p *Placer) reserve(w *want, spots []Spot, shortRun time.Duration) {
 		t.silent[s.Peer] = true
 	}
 	w.try = t
+	p.trying[w] = true
 	for _, peer := range slices.Sorted(maps.Keys(shares)) {
 		if w.try == t {
 			t.peers = append(t.peers, peer)
@@ -71,7 +72,7 @@ func (p *Placer) Reserved(peer string, m *msg.Reserved) {
 		p.abort(w, "peer "+peer+" refused: "+m.Refusal)
 		p.pause(0)
 	case len(t.silent) == 0:
-		w.try = nil
+		p.endTry(w)
 		p.drop(w)
 		p.host.Placed(t.holding, t.spots)
 	}
@@ -101,13 +102,20 @@ func (p *Placer) beat(w *want, r *round) {
 	}
 }
 
+// endTry forgets a group's try, and tells no peer.
+func (p *Placer) endTry(w *want) {
+	w.try = nil
+	delete(p.trying, w)
+}
+
 // abort ends a group's try, if it has one, and gives back what that has won.
 func (p *Placer) abort(w *want, why string) {
 	t := w.try
 	if t == nil {
 		return
 	}
-	w.try, w.refusal = nil, cmp.Or(why, w.refusal)
+	p.endTry(w)
+	w.refusal = cmp.Or(why, w.refusal)
 	for _, peer := range t.peers {
 		p.host.Send(peer, new(msg.Unreserve(t.holding)))
 	}
