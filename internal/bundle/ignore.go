@@ -39,9 +39,9 @@ type patterns []pattern
 func (all patterns) with(dir string, lines []string, source string) patterns {
 	all = slices.Clip(all)
 	for _, line := range lines {
-		line = strings.TrimSuffix(line, "\r")
+		line = strings.TrimRight(line, "\t\r\n")
 		if !strings.HasSuffix(line, `\ `) {
-			line = strings.TrimRight(line, " ")
+			line = strings.TrimRight(line, " \t")
 		}
 		if line == "" || line[0] == '#' {
 			continue

@@ -2,6 +2,7 @@
 
 import io
 import os
+import random
 import shutil
 from pathlib import Path
 
@@ -37,16 +38,39 @@ def test_go_and_python_send_the_same_files(home, program, tmp_path):
     write(tmp_path, {".gitignore": rules, ".rayignore": "secret\n!/a.log", "sub/.gitignore": "!*.log\n/n?\ndocs/**"})
     write(tmp_path, {"only/.gitignore": "*\n!*/\n!*.py", "only/sub/a.py": "", "only/sub/a.txt": ""})
     write(tmp_path, {"but/.gitignore": "data/**\n!data/keep\n*[-_]key", "but/data/keep": "", "but/a-key": ""})
-    write(tmp_path, {"back/.rayignore": "!data/", "back/data/deep/a.log": "", "back/a.log": ""})
+    write(tmp_path, {"back/.rayignore": "!data/\t", "back/data/deep/a.log": "", "back/a.log": ""})
     (tmp_path / "link").symlink_to("other/docs")
     (tmp_path / "sub/loop").symlink_to("..")
     (tmp_path / "dangling").symlink_to("nothing")
     with Bundle(io.BytesIO()) as bundle:
-        bundle.add_tree(".", tmp_path, ["*.go", "*.excluded"])
+        bundle.add_tree(".", tmp_path, ["*.go", "*.excluded\n"])
     by_python = {name for name in bundle.namelist() if not name.endswith("/")}
     assert {"./a.log", "./link/c.tmp", "./out/y"} <= by_python and "./secret" not in by_python
     assert {"./only/sub/a.py", "./but/data/keep", "./back/data/deep/a.log"} <= by_python
     assert set(run(program, "find . -type f", cwd=tmp_path, env=home.env).stdout.splitlines()) == by_python
+
+
+@pytest.mark.parametrize("lists", [[".gitignore"], [".gitignore", ".rayignore"]])
+def test_drawn_patterns_mean_the_same_to_go_python_and_git(home, program, tmp_path, lists):
+    draw = random.Random(1)
+
+    def pattern():
+        elements = draw.choices(["a", "b", "*", "**", "*.log", "x", "[ab]", "?"], k=draw.choice([1, 1, 2, 3]))
+        return draw.choice(["", "!"]) + draw.choice(["", "", "/"]) + "/".join(elements) + draw.choice(["", "/"])
+
+    for case in range(150):
+        folders = [f"{case}/{below}" for below in ("", "a/", "b/", "a/b/", "a/b/a/")]
+        write(tmp_path, {folder + name: "" for folder in folders for name in ("x", "x.log")})
+        files = [folder + name for folder in folders[:2] for name in lists]
+        write(tmp_path, {file: "\n".join(pattern() for _ in range(3)) for file in files})
+    with Bundle(io.BytesIO()) as bundle:
+        bundle.add_tree(".", tmp_path)
+    by_python = {name for name in bundle.namelist() if not name.endswith("/")}
+    assert set(run(program, "find . -type f", cwd=tmp_path, env=home.env).stdout.splitlines()) == by_python
+    if lists == [".gitignore"]:
+        run("git", "init", cwd=tmp_path)
+        by_git = run("git", "ls-files", "--others", "--exclude-per-directory=.gitignore", cwd=tmp_path).stdout
+        assert {f"./{name}" for name in by_git.splitlines()} == by_python
 
 
 def test_go_tasks_run_in_a_copy_of_the_working_directory(home, program, tmp_path):

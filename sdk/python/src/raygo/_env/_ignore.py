@@ -1,4 +1,7 @@
-"""Decides which files stay out of a bundle, by patterns as gitignore(5) describes them."""
+"""Decides which files stay out of a bundle, by patterns as gitignore(5) describes them.
+
+internal/bundle/ignore.go has the same rules, and test_code_transfer.py compares the two with each other and with Git.
+"""
 
 from __future__ import annotations
 
@@ -9,18 +12,42 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import NamedTuple
 
-from pathspec import GitIgnoreSpec
+from pathspec import GitIgnoreSpec, Pattern
 
 _NEVER = (".git/", "__pycache__/", ".venv/", "venv/")
+# pathspec applies the pattern of a folder to all that is below it, and Git does not. So patterns and paths get a last
+# element that no real path has. It also says whether the path is a folder.
+_FILE, _FOLDER, _EITHER = "/\0f", "/\0d", "/\0?"
+
+
+class _Line(NamedTuple):
+    text: str
+    pattern: Pattern
+    # For a line with ! in a .rayignore, what is inside the folders that it names. Earlier files do not count there.
+    inside: Pattern | None
+    rule: str  # names the line for the user; empty if it is negated
 
 
 class _List(NamedTuple):
     folder: str  # with a final slash
-    for_files: GitIgnoreSpec
-    # The same without final slashes. Given "data/", pathspec would apply the patterns for that folder's files.
-    for_folders: GitIgnoreSpec
-    lines: list[str]  # of their patterns
-    source: str  # what has them, in the user's words
+    lines: list[_Line]
+
+
+def _parsed(line: str, source: str) -> _Line:
+    text = line.removeprefix("!").removesuffix("/")
+    if "/" not in text:
+        text = f"**/{text}"
+    if text.endswith("/**"):  # it matches what is inside, and not the folder itself
+        text += "/*"
+    text = "/" + text.removeprefix("/")
+    pattern = _compiled(text + (_FOLDER if line.endswith("/") else _EITHER))
+    if not line.startswith("!"):
+        return _Line(line, pattern, None, f"{source} has the pattern {line!r}")
+    return _Line(line, pattern, _compiled(f"{text}/**/*{_EITHER}") if source.endswith(".rayignore") else None, "")
+
+
+def _compiled(text: str) -> Pattern:
+    return next(iter(GitIgnoreSpec.from_lines([text]).patterns))
 
 
 class Patterns:
@@ -32,13 +59,14 @@ class Patterns:
     def add(self, folder: Path, lines: Iterable[str], source: str) -> Patterns:
         """Return these and more."""
         valid = []
-        for line in filter(None, lines):
-            with contextlib.suppress(ValueError):  # as in Git, a malformed pattern matches nothing
-                GitIgnoreSpec.from_lines([line])
-                valid.append(line)
-        for_folders = GitIgnoreSpec.from_lines(re.sub(r"(?<=[^!\\\s])/\s*$", "", line) for line in valid)
-        more = _List(os.path.join(folder, ""), GitIgnoreSpec.from_lines(valid), for_folders, valid, source)
-        return Patterns((*self._lists, more))
+        for given in lines:
+            line = given.rstrip("\t\r\n")
+            if not line.endswith("\\ "):
+                line = line.rstrip(" \t")
+            if line.removeprefix("!").strip("/") and not line.startswith("#"):
+                with contextlib.suppress(ValueError, re.error):  # as in Git, a malformed pattern matches nothing
+                    valid.append(_parsed(line, source))
+        return Patterns((*self._lists, _List(os.path.join(folder, ""), valid)))
 
     def add_files_of(self, folder: Path) -> Patterns:
         """Return these and the patterns in a folder's .gitignore and .rayignore."""
@@ -58,16 +86,33 @@ class Patterns:
 
         The folders above it must have been asked about before.
         """
-        return bool(self.rule(f"{path}/" if is_folder else path, is_folder=False))
+        if self.rule(path, is_folder):
+            return True
+        of_contents = self._deciding(path / "\0", is_folder=False) if is_folder else None
+        return bool(of_contents and of_contents.rule and of_contents.text.endswith("/**"))
 
-    def rule(self, path: Path | str, is_folder: bool) -> str:
-        """Say which pattern leaves a path out. Return "" if none does."""
-        for folder, for_files, for_folders, lines, source in reversed(self._lists):
-            spec = for_folders if is_folder else for_files
-            verdict = spec.check_file(str(path).removeprefix(folder))
-            if verdict.include is not None:
-                return f"{source} has the pattern {lines[verdict.index or 0].strip()!r}" if verdict.include else ""
-        return ""
+    def covers(self, file: Path) -> bool:
+        """Report whether a file is left out. If no pattern names it, the nearest folder that one names decides."""
+        for path in (file, *file.parents[:-1]):
+            line = self._deciding(path, is_folder=path != file)
+            if line:
+                return bool(line.rule)
+        return False
+
+    def rule(self, path: Path, is_folder: bool) -> str:
+        """Say which pattern leaves a path out. Return "" if none does. The folders above it were not left out."""
+        line = self._deciding(path, is_folder)
+        return line.rule if line else ""
+
+    def _deciding(self, path: Path, is_folder: bool) -> _Line | None:
+        for folder, lines in reversed(self._lists):
+            name = str(path).removeprefix(folder) + (_FOLDER if is_folder else _FILE)
+            for line in reversed(lines):
+                if line.pattern.match_file(name):
+                    return line
+            if any(line.inside and line.inside.match_file(name) for line in lines):
+                break
+        return None
 
 
 def excluded(folder: Path, excludes: Iterable[str]) -> Patterns:

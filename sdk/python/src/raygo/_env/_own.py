@@ -113,7 +113,7 @@ class _Choice:
     def add_imported(self, name: str, file: str) -> None:
         """Add the file of a module that is in use, unless `excludes` names it."""
         place = _search.place_of(name, file)
-        if place not in self.files and os.path.isfile(file) and not self._excluded.match(Path("/", place), False):
+        if place not in self.files and os.path.isfile(file) and not self._excluded.covers(Path("/", place)):
             self._add(place, Path(file))
 
     def add_entry(self, entry: str, behind: bool) -> None:
@@ -200,7 +200,7 @@ class _Choice:
                 name, is_folder = re.split("[./]", place)[0], "/" in place
                 if not member.startswith(inside) or member.endswith("/") or ".." in place.split("/") or not name:
                     continue
-                if not self._is_shadowed(name, is_folder, behind) and not self._excluded.match(Path("/", place), False):
+                if not self._is_shadowed(name, is_folder, behind) and not self._excluded.covers(Path("/", place)):
                     self.files.setdefault(place, Source(archive, member))
                     if place in (f"{name}.py", f"{name}/__init__.py"):
                         found[name] = is_folder
