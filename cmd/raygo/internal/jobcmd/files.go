@@ -68,7 +68,9 @@ func (f *finder) with(cmd *cobra.Command, args []string, use func(*results.Kept)
 		}
 	}
 	if f.waitsForClose && job != "" && c != nil {
-		awaitClose(cmd.Context(), c, job)
+		if err := awaitClose(cmd.Context(), c, job); err != nil {
+			return err
+		}
 	}
 	kept, err := results.Find(cmd.Context(), c, job)
 	if err != nil {
@@ -79,20 +81,21 @@ func (f *finder) with(cmd *cobra.Command, args []string, use func(*results.Kept)
 }
 
 // awaitClose waits until the folders of a job are closed, if the job has ended. Peers may still be cleaning up when
-// raygo wait returns. Errors end the wait, and are left for the caller's own query to report.
-func awaitClose(ctx context.Context, c *ask.Client, job string) {
+// raygo wait returns.
+func awaitClose(ctx context.Context, c *ask.Client, job string) error {
 	jobs, err := ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + job}})
 	if err != nil || len(jobs.Rows) == 0 || !hasEnded(&jobs.Rows[0]) {
-		return
+		return err
 	}
 	deadline := time.Now().Add(closeWait)
 	for pause := firstPoll; time.Now().Before(deadline); pause = backoff.Next(pause, firstPoll, lastPoll) {
 		kept, err := results.Find(ctx, c, job)
 		if err != nil || !kept.InUse() {
-			return
+			return err
 		}
 		beat.Sleep(ctx, pause)
 	}
+	return fmt.Errorf("job %s has ended, but peers are still cleaning up after it: try again later", job)
 }
 
 func (f *finder) shelved(prefix string, notes io.Writer) []jobdir.Folder {
@@ -182,13 +185,7 @@ func (l *listing) run(cmd *cobra.Command, kept *results.Kept) error {
 			return fmt.Errorf("job %s still runs: wait for it, or end it with 'raygo cancel %[1]s'", rows[0].Job)
 		}
 		verb = "removed"
-		rows = slices.DeleteFunc(rows, func(f ipc.JobFolder) bool {
-			err := kept.Remove(cmd.Context(), &f)
-			if err != nil {
-				failed = errors.Join(failed, fmt.Errorf("remove %s: %w", f.Held, err))
-			}
-			return err != nil
-		})
+		rows, failed = kept.RemoveAll(cmd.Context(), rows)
 	}
 	value := map[string]any{"rows": append([]ipc.JobFolder{}, rows...), "doubts": append([]string{}, kept.Unasked()...)}
 	return errors.Join(failed, l.flags.Printer(cmd).Value(value, func(w io.Writer) {

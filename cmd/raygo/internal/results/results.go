@@ -22,6 +22,7 @@ type Kept struct {
 	ipc.FolderAnswer
 
 	client *ask.Client
+	job    string // or "" for all jobs
 	// sources has the way to each folder, and shelved those that are read from this machine's disk, by their places.
 	sources map[ipc.FolderPlace]jobdir.Source
 	shelved map[ipc.FolderPlace]*jobdir.Folder
@@ -30,7 +31,10 @@ type Kept struct {
 // Find asks the cluster for the folders of the job with that ID, or of all jobs if it is empty. With a nil client it
 // finds none.
 func Find(ctx context.Context, c *ask.Client, job string) (*Kept, error) {
-	k := &Kept{client: c, sources: map[ipc.FolderPlace]jobdir.Source{}, shelved: map[ipc.FolderPlace]*jobdir.Folder{}}
+	k := &Kept{
+		client: c, job: job,
+		sources: map[ipc.FolderPlace]jobdir.Source{}, shelved: map[ipc.FolderPlace]*jobdir.Folder{},
+	}
 	if c == nil {
 		return k, nil
 	}
@@ -148,15 +152,6 @@ func (k *Kept) Unasked() (doubts []string) {
 		doubts = append(doubts, "there are more folders than one list holds, and the older ones are left out")
 	}
 	return doubts
-}
-
-// Remove deletes one of the folders.
-func (k *Kept) Remove(ctx context.Context, f *ipc.JobFolder) error {
-	if here := k.shelved[f.Held]; here != nil {
-		return here.Remove()
-	}
-	_, err := k.ask(ctx, &ipc.FolderAsk{Op: ipc.FolderRemove, Job: f.Job, Holder: f.Held.Peer, ID: f.ID})
-	return err
 }
 
 // SaveAtPeer has the client's peer copy one of the folders whole.
