@@ -68,6 +68,26 @@ func TestObjectsThatAPeerDenies(t *testing.T) {
 	}
 }
 
+// The loss may have had a passing cause, and a task may have no other peer.
+func TestAPeerThatLostObjectsIsTriedAgain(t *testing.T) {
+	tw := newCluster(t, 2, 2)
+	a, b := tw.sites[0].start(), tw.sites[1]
+	b.denies = true
+	cl := a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, opts(
+		strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id}),
+		func(o *raygo.Options) { o.MaxRetries = -1 }))
+	x := a.submit(cl)
+	tw.run(100 * time.Millisecond)
+	a.want(x)
+	tw.run(30 * time.Second)
+	if !strings.Contains(strings.Join(a.warns, "\n"), "has lost tasks or objects") {
+		t.Errorf("%q", a.warns)
+	}
+	b.denies = false
+	tw.run(time.Minute)
+	a.all([]raygo.ObjectID{x})
+}
+
 // What only takes long is not taken for lost.
 func TestLongTasksAreNotLost(t *testing.T) {
 	tw := newCluster(t, 2, 2)

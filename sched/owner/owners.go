@@ -113,9 +113,10 @@ type peer struct {
 	drains msg.Drains
 
 	// denied counts, since deniedSince, the objects that the peer has made and then turned out not
-	// to have: see MaxDenied.
+	// to have: see MaxDenied. paused says that it gets no tasks for that reason.
 	denied      int
 	deniedSince time.Time
+	paused      bool
 
 	// roll is the number of the roll call that the peer has yet to answer, or 0, and rollAt is when
 	// that was sent. rollWaited is how long it has been open. It grows by RollEvery with each
@@ -131,7 +132,7 @@ type peer struct {
 	// period. It is 0 again once the peer has answered that one or a later one.
 	overdue uint64
 
-	// faulty says that the peer has lost tasks or objects while it was answering. A later answer
+	// faulty says that the peer has lost tasks while it was answering. A later answer
 	// does not make it trusted again.
 	faulty bool
 }

@@ -18,10 +18,12 @@ import (
 const RollEvery = 5 * time.Second
 
 // A peer that loses what it has just made would have it made again for ever. After MaxDenied objects
-// within deniedIn it gets no more tasks.
+// within deniedIn it gets no tasks for deniedPause. Then it is tried again: the cause may have passed, as when a
+// cleaner has emptied its spill directory once, and some tasks may have no other peer.
 const (
-	MaxDenied = 8
-	deniedIn  = 10 * time.Second
+	MaxDenied   = 8
+	deniedIn    = 10 * time.Second
+	deniedPause = time.Minute
 )
 
 // rollLater sets the timer for the next round of roll calls, unless it is set.
@@ -72,9 +74,7 @@ func (g *Owners) Present(peer string, m *msg.Present) {
 	if p.overdue != 0 && m.Number >= p.overdue {
 		// It was only slow, or this peer was. Its bundles and the tasks that are bound to it have no other place.
 		p.overdue = 0
-		if !p.faulty {
-			g.placer.Trust(peer)
-		}
+		g.trustAgain(p)
 	}
 	if m.Number == p.roll {
 		g.endRoll(p, m.Tasks, fmt.Sprintf("peer %s accepted it and then lost it", peer))
@@ -114,7 +114,7 @@ func (t *task) leftBefore(moment time.Time) bool {
 }
 
 // denied notes that a peer does not have an object which it has made. After MaxDenied of those
-// within deniedIn, the peer is distrusted.
+// within deniedIn, the peer is distrusted for a while.
 func (o *Owner) denied(peer string) {
 	p, now := o.g.peers[peer], o.g.step.Now
 	if p == nil {
@@ -124,8 +124,25 @@ func (o *Owner) denied(peer string) {
 		p.denied, p.deniedSince = 0, now
 	}
 	p.denied++
-	if p.denied >= MaxDenied {
-		o.distrust(p, fmt.Sprintf("peer %s does not have %d objects that it has just made", peer, p.denied), true)
+	if p.denied < MaxDenied || p.paused {
+		return
+	}
+	g := o.g
+	p.paused = true
+	if g.placer.Distrust(peer) {
+		const text = "peer %s does not have %d objects that it has just made: it gets no tasks for %s"
+		g.step.Warn(o.State.ID, text, peer, p.denied, deniedPause)
+	}
+	g.step.After(deniedPause, func() {
+		p.paused = false
+		g.trustAgain(p)
+	})
+}
+
+// trustAgain gives a peer tasks again, unless a reason against that remains.
+func (g *Owners) trustAgain(p *peer) {
+	if g.peers[p.id] == p && !p.faulty && !p.paused && p.overdue == 0 {
+		g.placer.Trust(p.id)
 	}
 }
 

@@ -67,7 +67,17 @@ func (cl *Class) Infeasible() string {
 	if !cl.Refused() || cl.Shared() {
 		return ""
 	}
-	return cmp.Or(cl.whyNoBuild(), cl.tooLarge(), cl.refused)
+	return cmp.Or(cl.whyDistrusted(), cl.whyNoBuild(), cl.tooLarge(), cl.refused)
+}
+
+// whyDistrusted names a peer that could run the class if it were trusted, or returns "".
+func (cl *Class) whyDistrusted() string {
+	for _, p := range cl.pl.peerOrder {
+		if p.distrusted && cl.couldRunAt(p) {
+			return fmt.Sprintf("peer %s could run it, but has lost tasks or objects and gets no new tasks", p.id)
+		}
+	}
+	return ""
 }
 
 // whyNoBuild names a peer that could run the class if the program were built for its platform. It
