@@ -74,10 +74,7 @@ func (c *session) readBlock(ctx context.Context, in io.Reader, h head, edition u
 		return err
 	}
 	b := takeBlock()
-	r.flight.arriving.Add(1)
-	_, err := io.ReadFull(in, b[:n])
-	r.flight.arriving.Add(-1)
-	if err != nil {
+	if err := c.fillBlock(r.flight, in, b[:n]); err != nil {
 		giveBlock(b)
 		return err
 	}

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -255,4 +257,46 @@ func TestAHolderThatDripsIsGivenUp(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	c.gone(want.Object)
+}
+
+// A block may take any time, provided that its parts keep coming, or those of a block before it.
+func TestABlockIsAwaitedOnASlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		const giveUp = 400 * time.Millisecond
+		a, c := w.join("a", nil, 64<<20), w.join("c", func(c *Config) { c.GiveUp = giveUp }, 64<<20)
+		data := content(1, objects.BlockSize)
+		want := a.put(object(1), data)
+		a.serve = func(ctx context.Context, st Stream, from string) error {
+			return a.Serve(ctx, slowStream{st, giveUp / 2}, from)
+		}
+		other := a.put(object(2), content(2, objects.BlockSize))
+		queued := make(chan error)
+		go func() {
+			_, err := c.Fetch(t.Context(), other)
+			queued <- err
+		}()
+		c.mustFetch(want, data)
+		if err := <-queued; err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// slowStream pauses before each progressBytes that it writes.
+type slowStream struct {
+	Stream
+	pause time.Duration
+}
+
+func (s slowStream) Write(b []byte) (written int, _ error) {
+	for part := range slices.Chunk(b, progressBytes) {
+		time.Sleep(s.pause)
+		n, err := s.Stream.Write(part)
+		written += n
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
 }

@@ -369,7 +369,11 @@ func (f *flight) sleepTime(now time.Time) time.Duration {
 		}
 	}
 	if f.opened || !f.opening {
-		sooner(f.moved.Add(f.s.cfg.GiveUp))
+		due := f.moved.Add(f.s.cfg.GiveUp)
+		if due.Before(now) { // On a slow link that may stay so for long.
+			due = now.Add(f.s.cfg.Poll)
+		}
+		sooner(due)
 	}
 	active := 0
 	if f.asking != nil {

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
+
+	raygo "github.com/raygo/raygo"
 )
 
 // Bounds on what is remembered of peers.
@@ -180,6 +183,7 @@ func (s *Swarm) tidy(now time.Time) {
 	}
 	s.ledger.tidy(now)
 	s.uploads.tidy(now)
+	maps.DeleteFunc(s.lastServed, func(_ raygo.JobID, at time.Time) bool { return now.Sub(at) > uploadIdle })
 }
 
 // errIdle ends a session that was unused for Config.Idle. The holder may be dialled again at once.

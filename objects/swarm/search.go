@@ -95,7 +95,7 @@ func (f *flight) dropUnlisted(names []string) {
 	}
 }
 
-// trickleFactor times GiveUp is how long a fetch waits for a block that is trickling in.
+// trickleFactor times GiveUp is how long a fetch waits for the next progressBytes of a block that is trickling in.
 const trickleFactor = 3
 
 // stuckFor is how long a fetch with no outstanding blocks waits before it calls Find.
@@ -147,7 +147,8 @@ func (f *flight) failIfHopeless(now time.Time) {
 	}
 	quiet := now.Sub(f.moved)
 	idle := !f.expecting() && !f.starved && (f.asking == nil || now.Sub(f.askedAt) > f.s.cfg.GiveUp+f.hashTime())
-	if idle && quiet >= f.s.cfg.GiveUp || !f.starved && f.asking == nil && quiet >= trickleFactor*f.s.cfg.GiveUp {
+	drips := !f.starved && f.asking == nil && quiet >= trickleFactor*f.s.cfg.GiveUp && !f.isArriving(now)
+	if idle && quiet >= f.s.cfg.GiveUp || drips {
 		f.fail(f.goneError(ErrUnreachable))
 	}
 }

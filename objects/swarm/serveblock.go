@@ -76,6 +76,7 @@ func (v *served) sendBlock(ctx context.Context, j *job, src source, i int) error
 			head{typ: typeCompressed, len: indexLen + n, id: j.id}.append(v.batch) // over the head of the Block
 		}
 	}
+	v.s.noteServed(j.key.Object)
 	v.batch = batch
 	if len(batch) >= batchBytes {
 		if err := v.flush(); err != nil {

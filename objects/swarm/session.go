@@ -22,6 +22,8 @@ type session struct {
 	peer  string
 	used  atomic.Int64 // when something was last asked, in Unix nanoseconds
 	heard atomic.Int64 // when bytes last came, likewise
+	// arrived is when the latest part of a block was read, in Unix nanoseconds: see progressBytes.
+	arrived atomic.Int64
 	// ctx ends with the session, and working counts the goroutines of its lanes.
 	ctx     context.Context
 	stop    context.CancelFunc

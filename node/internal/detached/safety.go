@@ -32,6 +32,8 @@ const (
 	safeTimeout = 30 * time.Second
 	// safeRate is the bytes per second that even a slow link is expected to move.
 	safeRate = 100e3
+	// blockTimeout keeps a driver waiting on a link that is slower still, for so long after each block that it carries.
+	blockTimeout = 5 * time.Minute
 )
 
 // Progress records how far a driver's wait for its job's safety has come, from one question to the
@@ -43,6 +45,8 @@ type Progress struct {
 	since time.Time
 	// problem is when a failure to save was first reported after that, or zero.
 	problem time.Time
+	// served is when this peer last sent a block of the job's objects while bytes had yet to move, or zero.
+	served time.Time
 }
 
 // AwaitSafety waits a moment for the job of a process to be safe. It fails if there has been no progress
@@ -73,7 +77,10 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 	defer k.Loop.Unlock()
 	now := time.Now()
 	if l.since.IsZero() || a.Objects < l.least.Objects || a.Uploaded > l.least.Uploaded {
-		*l = Progress{least: *a, since: now}
+		*l = Progress{least: *a, since: now, served: l.served}
+	}
+	if a.Bytes > 0 && k.Mesh != nil { // The program may wait behind objects on the same link.
+		l.served = cmp.Or(k.Mesh.Swarm.LastServed(j.ID), l.served)
 	}
 	text := a.Lacks
 	if a.Problem != "" {
@@ -81,7 +88,8 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 		l.problem = cmp.Or(l.problem, now)
 	}
 	timeout := safeTimeout + time.Duration(float64(a.Bytes)/safeRate*float64(time.Second))
-	if now.Sub(l.since) > timeout || a.Problem != "" && now.Sub(l.problem) > safeTimeout/2 {
+	stalled := now.Sub(l.since) > timeout && now.Sub(l.served) > blockTimeout
+	if stalled || a.Problem != "" && now.Sub(l.problem) > safeTimeout/2 {
 		return nil, raygo.Fail(raygo.CodeObjectLost, "after %s, %s", now.Sub(l.since).Round(time.Second), text)
 	}
 	return &ipc.Safety{Text: text}, nil

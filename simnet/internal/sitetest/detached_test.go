@@ -428,3 +428,19 @@ func (s *site) amongFaults(seed uint64) {
 		s.check(s.read(some(), a, 4*time.Minute))
 	}
 }
+
+// Uploads to the HTTP API are stored in this way.
+func TestAValueIsSavedOverAVerySlowLink(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.Link{Latency: time.Millisecond, Bandwidth: 60_000}}, func(s *site) {
+		s.cluster("second")
+		ctx, session, err := s.session(s.T.Context(), "first", raygo.Detached())
+		s.check(err)
+		put, err := raygo.Put(ctx, randomBytes(7<<20))
+		s.check(err)
+		id := put.ID()
+		s.check(session.Close())
+		if files := s.savedFiles(); len(files) != 2 {
+			s.T.Errorf("Close has returned, and object %s has the files %v", id, files)
+		}
+	})
+}

@@ -8,6 +8,7 @@ usage: python -m raygo._api._uploads ADDRESS FILE [JOB OBJECT...]
 
 from __future__ import annotations
 
+import contextlib
 import re
 import signal
 import subprocess
@@ -20,7 +21,7 @@ from typing import Any, NamedTuple
 import raygo
 from raygo._driver import _driver
 from raygo._env import _archives, _urls
-from raygo.exceptions import RayError
+from raygo.exceptions import GetTimeoutError, RayError
 from raygo.job_submission import _lookup
 from raygo.job_submission._directory import Keys
 from raygo.job_submission._errors import Unavailable
@@ -31,8 +32,10 @@ _MAX_KEPT_BYTES = 8 << 30
 # Seconds for which a client is spared an upload, and for which that is kept. The rest is for its other uploads.
 _OFFERED = 10 * 60
 _KEPT = 30 * 60
-_STALLED = 5 * 60  # seconds for one chunk
+_STALLED = 5 * 60  # seconds without progress
+_POLL = 10
 _CHUNK = 8 << 20
+_ROWS, _LINKS, _FETCHED = 1, 20, 5  # of Rows, NodeRow and LinkRow in sdk/ipc
 _NAMESPACE = "raygo.uploads"
 
 
@@ -156,8 +159,25 @@ def _load(address: str, file: str, job: str, *objects: str) -> None:
     raygo.init(address, attach=job, _skip_env_hook=True)
     with open(file, "wb") as target:
         for each in objects:
-            target.write(raygo.get(raygo.ObjectRef(bytes.fromhex(each))))
+            target.write(_get(address, raygo.ObjectRef(bytes.fromhex(each))))
             signal.alarm(_STALLED)
+
+
+def _get(address: str, chunk: raygo.ObjectRef[bytes]) -> bytes:
+    """Put the alarm off for as long as bytes reach the peer, however slowly."""
+    fetched = 0
+    while True:
+        with contextlib.suppress(GetTimeoutError):
+            return raygo.get(chunk, timeout=_POLL)
+        before, fetched = fetched, _bytes_fetched(address)
+        if fetched > before:
+            signal.alarm(_STALLED)
+
+
+def _bytes_fetched(address: str) -> int:
+    with Jobs(address).asking() as ask:
+        rows = ask("nodes", filters=[f"peer_id={raygo.get_runtime_context().get_node_id()}"])[_ROWS]
+    return sum(link.get(_FETCHED, 0) for row in rows for link in row.get(_LINKS, ()))
 
 
 def main() -> None:

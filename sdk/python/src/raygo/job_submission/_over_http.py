@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import hashlib
 import http.client
 import json
 import os
+import socket
 import ssl
 import tempfile
 import urllib.error
@@ -22,7 +24,8 @@ from raygo.job_submission import _errors
 from raygo.job_submission._details import JobDetails
 from raygo.job_submission._request import Request
 
-_SILENCE = 600.0  # seconds; a submission is answered once two peers have its files
+_SILENCE = 600.0  # seconds
+_PROBE_AFTER = 60  # seconds of silence, after which TCP checks that the server is still there
 _ERRORS: dict[int, type[Exception]] = {
     401: AuthenticationError,
     403: AuthenticationError,
@@ -36,6 +39,29 @@ class _NoRedirection(urllib.request.HTTPRedirectHandler):
 
     def redirect_request(self, *_: object, **__: object) -> None:
         return None
+
+
+class _Response(http.client.HTTPResponse):
+    """Waits for the answer to an upload or a submission as long as the connection lives.
+
+    Those are answered once two peers have the files. The server gives up if that makes no progress.
+    """
+
+    def __init__(self, sock: socket.socket, debuglevel: int = 0, method: str | None = None) -> None:
+        if method in ("PUT", "POST"):
+            idle = getattr(socket, "TCP_KEEPIDLE", None) or getattr(socket, "TCP_KEEPALIVE", None)
+            with contextlib.suppress(OSError):  # then the timeout stays
+                sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+                if idle:
+                    sock.setsockopt(socket.IPPROTO_TCP, idle, _PROBE_AFTER)
+                sock.settimeout(None)
+        super().__init__(sock, debuglevel, method)
+
+
+class _Handler(urllib.request.HTTPSHandler, urllib.request.HTTPHandler):
+    def do_open(self, http_class: Any, req: urllib.request.Request, **options: Any) -> http.client.HTTPResponse:
+        patient: Any = type("Connection", (http_class,), {"response_class": _Response})
+        return super().do_open(patient, req, **options)
 
 
 class JobsOverHTTP:
@@ -56,8 +82,7 @@ class JobsOverHTTP:
         host = urllib.parse.urlsplit(address).hostname or ""
         self._is_direct = host == "localhost" or _started.is_local(host)
         proxies = urllib.request.ProxyHandler({} if self._is_direct else None)
-        secure = urllib.request.HTTPSHandler(context=self._tls)
-        self._opener = urllib.request.build_opener(proxies, secure, _NoRedirection)
+        self._opener = urllib.request.build_opener(proxies, _Handler(context=self._tls), _NoRedirection)
 
     def _send(self, method: str, path: str, body: bytes | IO[bytes] | None = None, **headers: str) -> Any:
         headers = self._headers | {name.replace("_", "-"): value for name, value in headers.items()}
