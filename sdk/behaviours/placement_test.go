@@ -38,10 +38,12 @@ func soon(ctx context.Context, t *testing.T, d time.Duration) context.Context {
 	return ctx
 }
 
-var packedAfter = raygo.Func1(packedAfterFn, raygo.Strategy(raygo.Pack()))
+var packedAfter = raygo.Func2(packedAfterFn, raygo.Strategy(raygo.Pack()))
 
-func packedAfterFn(ctx context.Context, _ string) (string, error) {
-	return whereAfterFn(ctx, 2*time.Second)
+// packedAfterFn keeps its CPU until the test lets it go, however long other peers need for their first worker.
+func packedAfterFn(ctx context.Context, path, _ string) (string, error) {
+	_, err := atDesk(ctx, path, "packed")
+	return raygo.Info(ctx).Peer, err
 }
 
 // isIdle reports whether a peer says that all its CPUs are free.
@@ -75,7 +77,7 @@ func TestPlacement(t *testing.T) {
 		gate := visit.Options(peertest.On(ids[0])).Remote(ctx, d.path, "gate")
 		var refs []raygo.Ref[string]
 		for range 4 {
-			refs = append(refs, packedAfter.RemoteArgs(ctx, gate))
+			refs = append(refs, packedAfter.RemoteArgs(ctx, raygo.Val(d.path), gate))
 		}
 		eventually(t, "the peer has all calls", func() bool {
 			var rows ipc.Rows[ipc.TaskRow]
@@ -83,6 +85,9 @@ func TestPlacement(t *testing.T) {
 			return rows.Total == 5
 		})
 		d.several(t, 1)[0].leave(t, "")
+		for _, v := range d.several(t, 4) {
+			v.leave(t, "")
+		}
 		if n := where(ctx, t, refs); len(n) != 2 {
 			t.Fatalf("4 tasks were packed onto %v", n)
 		}
