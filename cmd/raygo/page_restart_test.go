@@ -61,7 +61,8 @@ func TestThePageGoesOnWhenItsPeerIsBack(t *testing.T) {
 	p.Wait(`!document.querySelector(".problem")`)
 
 	after, _ := begin(own, "after")
-	last := sayTask.Remote(after, "a line", gate)
+	// It asks for no CPU, since the retry of a held task may have taken the only free one.
+	last := sayTask.Options(raygo.NumCPUs(0)).Remote(after, "a line", gate)
 	p.Wait(jobIs("before", "finished") + ` && ` + jobIs("meanwhile", "running") + ` && ` + jobIs("after", "running"))
 	show("#/overview") // is of what goes on: the peers together know but a part of what ran before
 	p.Wait(`document.querySelector("main [title='raygo.hold']") && document.querySelector("main [title='raygo.say']")`)
