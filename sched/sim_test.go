@@ -8,9 +8,15 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
+
+func TestMain(m *testing.M) {
+	testmode.MostlyComputes()
+	m.Run()
+}
 
 // sim drives a core by hand: it answers starts and ends of workers at once
 // unless told otherwise, and keeps what it was told. Every step is checked.

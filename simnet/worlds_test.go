@@ -98,6 +98,11 @@ func keep(seed uint64) {
 
 var keptFile = filepath.Join("testdata", "seeds")
 
+func TestMain(m *testing.M) {
+	testmode.MostlyComputes()
+	m.Run()
+}
+
 // All laws of the design in worlds of 3 to 50 peers, most of them with faults.
 // behaviours 234, 235, 236, 108
 func TestWorlds(t *testing.T) {

@@ -3,6 +3,7 @@ package testmode
 import (
 	"flag"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 )
 
@@ -34,5 +35,15 @@ func MostlyWaits() {
 	}
 	if err := flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0)))); err != nil {
 		panic(err)
+	}
+}
+
+// MostlyComputes is for the TestMain of a package of simulations. It trades memory for time: they
+// allocate much and keep little, so by default the collector runs all the time.
+// Benchmarks keep the default, which is what a peer has.
+func MostlyComputes() {
+	flag.Parse()
+	if flag.Lookup("test.bench").Value.String() == "" {
+		debug.SetGCPercent(400)
 	}
 }

@@ -37,6 +37,7 @@ const shown = `document.querySelector("main").innerText.length > 60 && ` +
 
 // Each view is there, complains of nothing, keeps nobody out, and fits on a phone.
 func TestViewsInABrowser(t *testing.T) {
+	t.Parallel()
 	for _, scenario := range []string{"empty", "broken"} {
 		t.Run(scenario, func(t *testing.T) {
 			url, source := serve(t, scenario)
@@ -174,6 +175,7 @@ func TestPictures(t *testing.T) {
 
 // A page whose peer is away says so, and goes on when it is back.
 func TestThePageOutlivesItsPeer(t *testing.T) {
+	t.Parallel()
 	source, err := newFake("three", time.Minute)
 	if err != nil {
 		t.Fatal(err)

@@ -28,6 +28,7 @@ func (l *lateAtFirst) Ask(ctx context.Context, q *ipc.Query, fn func([]byte) err
 }
 
 func TestWhatChartsAskFor(t *testing.T) {
+	t.Parallel()
 	source, err := newFake("three", 2*time.Minute)
 	if err != nil {
 		t.Fatal(err)

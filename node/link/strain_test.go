@@ -29,6 +29,7 @@ func (s *slowCaller) CallBack(ctx context.Context, _ string) error {
 }
 
 func TestUnderStrainLinksWakeInTurns(t *testing.T) {
+	t.Parallel()
 	const links = 3
 	rester := &slowCaller{end: make(chan struct{})}
 	defer close(rester.end)

@@ -29,6 +29,11 @@ var meanings = []struct {
 	{"actors, groups and names", "0.2.0", "5c990e21a4605b2c1d3bc1f8", openingWithActors, (*author).nextWithActors},
 }
 
+func TestMain(m *testing.M) {
+	testmode.MostlyComputes()
+	m.Run()
+}
+
 // Followers of other releases, and later ones that read a stored log, apply the same entries. If they
 // came to another state, nothing would notice. So a change to what an entry does needs new rules.
 func TestEntriesKeepTheirMeaning(t *testing.T) {

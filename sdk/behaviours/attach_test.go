@@ -32,6 +32,7 @@ func readerRole() {
 // What a task writes reaches the program that is attached
 // elsewhere than at the owner, before the result, and that of the owner's program.
 func TestOutputReachesEveryDriver(t *testing.T) {
+	t.Parallel()
 	c := peertest.Cluster(t, 3, peertest.Options{CPUs: 2})
 	_, s := c.Peer(0).Session(t, raygo.Detached())
 	for i, id := range c.IDs() {
@@ -53,6 +54,7 @@ func TestOutputReachesEveryDriver(t *testing.T) {
 
 // Programs attach to a job at any peer while its owner lives.
 func TestAttachAnywhere(t *testing.T) {
+	t.Parallel()
 	c := peertest.Cluster(t, 3, peertest.Options{CPUs: 2})
 	ctx, s := c.Peer(0).Session(t, raygo.Detached())
 	blob, err := raygo.Put(ctx, bytes.Repeat([]byte{6}, 1<<20))

@@ -104,6 +104,7 @@ func leaverRole(ctx context.Context) error {
 }
 
 func TestTheEndOfADetachedDriverCancelsNothing(t *testing.T) {
+	t.Parallel()
 	p := peertest.Cluster(t, 1, peertest.Options{CPUs: 1}).Peer(0)
 	for _, end := range []string{"return", "failure", "signal"} {
 		t.Run(end, func(t *testing.T) {
@@ -124,6 +125,7 @@ func TestTheEndOfADetachedDriverCancelsNothing(t *testing.T) {
 
 // A program submits a detached job and leaves, and its machine is switched off at once.
 func TestWhatWasSubmittedBeforeCloseOutlivesThePeer(t *testing.T) {
+	t.Parallel()
 	c := peertest.Cluster(t, 3, peertest.Options{CPUs: 1})
 	ctx, s := c.Peer(0).Session(t, raygo.Detached())
 	last := gated.Options(raygo.Resource("that nobody has", 1))
@@ -142,6 +144,7 @@ func TestWhatWasSubmittedBeforeCloseOutlivesThePeer(t *testing.T) {
 }
 
 func TestCloseSaysWhenADetachedJobIsNotConfirmed(t *testing.T) {
+	t.Parallel()
 	p := peertest.Cluster(t, 1, peertest.Options{CPUs: 1}).Peer(0)
 	ctx, s := p.Session(t, raygo.Detached())
 	p.Pause()

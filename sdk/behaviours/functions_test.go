@@ -81,6 +81,7 @@ func TestFunctionsAreCounted(t *testing.T) {
 
 // An attempt that one peer owns and another ran is counted once, also when the other is gone.
 func TestFunctionsOfAllPeersAreCountedOnce(t *testing.T) {
+	t.Parallel()
 	c := peertest.Cluster(t, 3)
 	ctx := c.Peer(0).Driver()
 	var refs []raygo.Ref[int]

@@ -32,6 +32,7 @@ func works(ctx context.Context, t *testing.T) {
 // behaviour 110: what was under way when its peer died fails and says so, and so do the
 // refs of then; new calls work when it is back, as a new job.
 func TestASessionOutlivesItsPeer(t *testing.T) {
+	t.Parallel()
 	c := peertest.Cluster(t, 1, peertest.Options{CPUs: 3})
 	p := c.Peer(0)
 	ctx, s := p.Session(t)
@@ -154,6 +155,7 @@ func TestASessionIsOver(t *testing.T) {
 // A detached job goes on while the peer of its program is away, and the program goes on
 // with it.
 func TestADetachedSessionComesBackToItsJob(t *testing.T) {
+	t.Parallel()
 	c := peertest.Cluster(t, 3, peertest.Options{CPUs: 1})
 	ctx, s := c.Peer(0).Session(t, raygo.Detached())
 	job := s.JobID()

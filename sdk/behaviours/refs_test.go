@@ -327,10 +327,7 @@ func withBadFn(_ context.Context, b []byte, n int) (int, error) { return len(b) 
 
 // behaviour 148
 func TestManyDroppedRefs(t *testing.T) {
-	n := 1_000_000
-	if testmode.Reduced() {
-		n = 100_000
-	}
+	n := testmode.Size(100_000, 1_000_000)
 	p := peertest.Start(t, node.Config{MaxEvents: 1000}) // what is kept of finished tasks is bounded as well
 	ctx := p.Driver()
 	// Each ref is dropped at once; now and then one is got, or the queue would

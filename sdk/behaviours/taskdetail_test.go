@@ -88,6 +88,7 @@ func scatterFn(ctx context.Context, peers []string) (int, error) {
 
 // A task's children are shown wherever they ran, also on a peer that never heard of the task.
 func TestChildrenOnOtherPeersAreShown(t *testing.T) {
+	t.Parallel()
 	const each = 40 // on three peers, more than are listed
 	c := peertest.Cluster(t, 3)
 	ctx := c.Peer(0).Driver()

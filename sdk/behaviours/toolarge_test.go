@@ -27,6 +27,7 @@ func TestArgumentsThatCanNeverFitAreNotFetched(t *testing.T) {
 }
 
 func TestWhatDoesNotFitTheStoreIsMappedFromDisk(t *testing.T) {
+	t.Parallel()
 	c := peertest.Cluster(t, 2, peertest.Options{Args: []string{"--object-store-memory", "4MiB"}})
 	ctx := c.Peer(0).Driver()
 	value := bytes.Repeat([]byte("seven.."), 1<<20)

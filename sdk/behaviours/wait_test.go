@@ -67,6 +67,7 @@ func TestWhatAnEarlyWaitLeftGoesOn(t *testing.T) {
 
 // behaviour 45: Wait once left the bytes where they were, whatever it was told.
 func TestWaitBringsTheBytesHere(t *testing.T) {
+	t.Parallel()
 	c := peertest.Cluster(t, 2)
 	ctx := c.Peer(0).Driver()
 	there := bigBlob.Options(raygo.Strategy(raygo.NodeAffinity(c.IDs()[1], false)), raygo.MaxRetries(0))

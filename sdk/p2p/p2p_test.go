@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/internal/platform"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/p2p"
@@ -140,6 +141,7 @@ func TestACallThatAPrivatePeerCannotRun(t *testing.T) {
 
 // Who finds no peer is told what came of dialling.
 func TestWhyNoPeerAnswers(t *testing.T) {
+	testmode.OnlyLong(t) // it waits until the bridge gives up
 	p, err := p2p.Start(t.Context(), p2p.Config{NumCPUs: 1, Listen: []string{"/ip4/127.0.0.1/tcp/0"}})
 	if err != nil {
 		t.Fatal(err)

@@ -9,10 +9,16 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/dht"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/simnet/hosts"
 )
 
 var many = flag.Int("hosts", 40, "peers of TestTableOfManyPeers")
+
+func TestMain(m *testing.M) {
+	testmode.MostlyComputes()
+	m.Run()
+}
 
 // The hash table finds what there is however many peers there are. With -hosts 1000
 // it takes minutes and gigabytes.

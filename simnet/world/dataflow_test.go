@@ -36,6 +36,11 @@ func pinnedTo(peer string) func(*raygo.Options) {
 	return func(o *raygo.Options) { o.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: peer} }
 }
 
+func TestMain(m *testing.M) {
+	testmode.MostlyComputes()
+	m.Run()
+}
+
 // With -v this prints the makespan, the bytes moved and the peak storage of each graph.
 func TestGraphsRunNearlyAsPlanned(t *testing.T) {
 	for _, c := range []struct {

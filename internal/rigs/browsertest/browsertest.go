@@ -184,7 +184,9 @@ var axe string
 // Barriers returns the accessibility violations that axe finds on the page.
 func (p *Page) Barriers() []string {
 	p.t.Helper()
-	Value[bool](p, axe+"; true")
+	if !Value[bool](p, `"axe" in window`) {
+		Value[bool](p, axe+"; true")
+	}
 	return Value[[]string](p,
 		`axe.run(document, { resultTypes: ["violations"] }).then(({ violations }) => violations.map((v) =>
 		v.impact + ": " + v.help + ": " +

@@ -16,6 +16,7 @@ import (
 // A program that asks for lists and reads none is not listened to any more when a few
 // megabytes wait for it; others are answered meanwhile, and so is it when it reads.
 func TestAnswersThatNobodyReadsAreBounded(t *testing.T) {
+	t.Parallel()
 	const most = 16 << 20
 	p := peertest.Start(t, node.Config{CPUs: 1})
 	ctx := p.Driver()

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/raygo/raygo/internal/rigs/drill"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -42,9 +42,8 @@ type site struct {
 	exiting  sync.Mutex        // lets several peers end at once
 }
 
-// TestMain trades memory for time. Whole peers have thousands of stacks, which each collection scans.
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(400)
+	testmode.MostlyComputes()
 	m.Run()
 	fmt.Print(drill.ExcuseReport())
 }
