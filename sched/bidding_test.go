@@ -311,3 +311,20 @@ func TestDecisionsAreKept(t *testing.T) {
 		}
 	}
 }
+
+// A laptop is equally far from all peers, also from those to which it has no connection yet.
+func TestAPeerThatWasNotMeasuredMakesNoOtherFar(t *testing.T) {
+	tw := newCluster(t, 1, 0)
+	measured := tw.add("measured", 1, nil)
+	tw.add("unmeasured", 1, nil)
+	owner := tw.sites[0].start()
+	owner.step(&msg.PeerStats{Peer: measured.id, RTT: 100 * time.Millisecond})
+	cl := owner.define("f", &kind{run: 10 * time.Millisecond}, opts())
+	for range 10 {
+		owner.submit(cl)
+	}
+	tw.run(time.Second)
+	if len(owner.values) != 10 || measured.ran == 0 {
+		t.Errorf("%d tasks have ended, %d of them at the measured peer", len(owner.values), measured.ran)
+	}
+}

@@ -129,6 +129,9 @@ type Config struct {
 	Strain func() int
 	// DialFailed, if set, is told why a kept peer could not be dialled.
 	DialFailed func(p string, err error)
+	// Measured, if set, is told the shortest round trip after each of a new connection's first measurements. It may
+	// block as Handler.Frames may. RoundTrips has the later measurements.
+	Measured func(p string, rtt time.Duration)
 
 	MaxLinks  int          // most links, and most kept peers (4,096)
 	MaxQueue  [classes]int // bytes that wait to be sent to one peer, per class (8 MiB, 64 MiB)

@@ -201,10 +201,9 @@ func (m *Mesh) keepUp(ctx context.Context) {
 			if err := l.health(now, awake); err != nil {
 				l.end(err.Error(), true)
 			} else if ping {
-				if !many || l.needsPing(now) {
+				if !l.isOpening(now) && (!many || l.needsPing(now)) {
 					l.pinged = now
-					l.outs[Control].sendNote(notePing, l.trip.out(now))
-					l.outs[Control].flush()
+					l.ping(Control, now)
 				}
 				for _, o := range l.outs {
 					o.trim()

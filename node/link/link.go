@@ -31,7 +31,7 @@ type link struct {
 
 	// heard is when something last arrived on either stream, in Unix nanoseconds.
 	heard atomic.Int64
-	// pinged is when the last ping was sent. Only keepUp uses it.
+	// pinged is when the last periodic ping was sent. Only keepUp uses it.
 	pinged time.Time
 	trip   trip
 	bulk   bulks
@@ -109,6 +109,7 @@ func newLink(m *Mesh, id peer.ID, h Hello, offered uint64, streams [classes]netw
 func (l *link) run() {
 	defer close(l.done)
 	l.m.cfg.Host.ConnManager().Protect(l.id, protectTag)
+	l.ping(Task, time.Now()) // before up, which lets frames out
 	isUp := l.m.up(l)
 	for c := range classes {
 		l.wait.Go(func() { l.fail(l.read(c)) })
@@ -275,7 +276,7 @@ func (l *link) note(c Class, kind note, body []byte) error {
 		if err != nil {
 			return err
 		}
-		l.trip.back(n, time.Now())
+		l.heardPong(c, n)
 	case noteRest:
 		l.ins[c].rests = true
 	case noteStay:
@@ -303,47 +304,3 @@ func lost(err error) error {
 }
 
 func broke(err error) error { return fmt.Errorf("the link broke: %w", err) }
-
-// trip measures a link's round-trip time, with one ping under way at a time.
-type trip struct {
-	mu sync.Mutex
-	// number is that of the latest ping. A pong with another number is ignored.
-	number uint64
-	sent   time.Time // zero: nothing is under way
-	// mean is the moving average of the round trips, and shortest their minimum. Both are 0 before the first pong.
-	mean     time.Duration
-	shortest time.Duration
-}
-
-// out starts a measurement, abandons the previous one, and returns the number for the ping.
-func (t *trip) out(now time.Time) uint64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.number++
-	t.sent = now
-	return t.number
-}
-
-// back ends a measurement when the pong with number n arrives.
-func (t *trip) back(n uint64, now time.Time) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if n != t.number || t.sent.IsZero() {
-		return
-	}
-	d := now.Sub(t.sent)
-	t.sent = time.Time{}
-	if t.mean == 0 {
-		t.mean, t.shortest = d, d
-		return
-	}
-	t.mean += (d - t.mean) / 8
-	t.shortest = min(t.shortest, d)
-}
-
-// times are the smoothed round trip and the shortest.
-func (t *trip) times() (mean, shortest time.Duration) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.mean, t.shortest
-}

@@ -22,6 +22,7 @@ import (
 // deafHandler takes the mesh's news, and has an empty table.
 type deafHandler struct{ Handler }
 
+func (deafHandler) LinkMeasured(string, time.Duration)      {}
 func (deafHandler) LinkUp(string, member.Role, *msg.PeerUp) {}
 func (deafHandler) PeerChanged(*msg.PeerUp)                 {}
 func (deafHandler) PeerDead(*msg.PeerDead)                  {}

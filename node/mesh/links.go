@@ -3,6 +3,7 @@ package mesh
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 
@@ -22,7 +23,7 @@ func (m *Mesh) newLinks() (*link.Mesh, error) {
 		Bulk:       func(peer string, s network.Stream) { m.serveBulk(peer, s) },
 		DialFailed: m.roster.dialFailed, Registerer: m.cfg.Registerer, Logger: m.log,
 		Required: uint64(msg.RequiredFeatures), RequiredOf: requiredOf,
-		Rest: (*linkHandler)(m), Strain: m.roster.strain,
+		Rest: (*linkHandler)(m), Strain: m.roster.strain, Measured: m.linkMeasured,
 	}
 	if m.cfg.Host.Transport == nil { // a simulated network has no sockets
 		cfg.DialLane = m.membership.DialLane
@@ -95,6 +96,12 @@ func (h *linkHandler) Down(peer, reason string) {
 		m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: peer, Reason: "it left", Exited: true})
 	case slices.ContainsFunc(m.membership.AllDenied(), expelled):
 		m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: peer, Reason: "its membership was revoked", Refused: true})
+	}
+}
+
+func (m *Mesh) linkMeasured(peer string, rtt time.Duration) {
+	if !m.reads {
+		m.cfg.Handler.LinkMeasured(peer, rtt)
 	}
 }
 

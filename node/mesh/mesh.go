@@ -75,6 +75,8 @@ type Handler interface {
 	// LinkUp and LinkDown bracket a link to a peer or client. Frames come between them, in order.
 	LinkUp(peer string, role member.Role, up *msg.PeerUp)
 	LinkDown(peer, reason string)
+	// LinkMeasured takes the round trip of a new connection, as soon as it is known.
+	LinkMeasured(peer string, rtt time.Duration)
 	// Frames takes frames of the task stream. An error bans the sender.
 	Frames(peer string, frames [][]byte) error
 	// PeerChanged takes what a linked peer offers now.

@@ -41,7 +41,7 @@ type nearby struct {
 }
 
 // near returns which peers are near: those within farAway of the nearest peer that can run the
-// class, which may be this one.
+// class, which may be this one. A peer that was not measured is near, but does not count as the nearest.
 func (cl *Class) near() *nearby {
 	pl := cl.pl
 	n := &cl.nearby
@@ -59,7 +59,12 @@ func (cl *Class) near() *nearby {
 		n.slots = pl.self.slots(&cl.opts)
 	}
 	for _, p := range peers {
-		nearest = min(nearest, p.rtt)
+		if p.rtt > 0 {
+			nearest = min(nearest, p.rtt)
+		}
+	}
+	if nearest == math.MaxInt64 {
+		return n
 	}
 	n.limit = nearest + farAway
 	for _, p := range peers {

@@ -33,8 +33,8 @@ type Placer struct {
 	// are no longer waited for are dropped when the next one is added.
 	unreachable []*peer
 
-	// topology rises when a peer comes, goes or changes, and distances when a far peer's round trip
-	// was measured again. Classes compare them to see whether their caches are valid. topology
+	// topology rises when a peer comes, goes or changes, and distances when a peer's round trip is first
+	// measured, or a far peer's again. Classes compare them to see whether their caches are valid. topology
 	// starts at 1, so a cache of 0 never is.
 	topology  uint64
 	distances uint64
@@ -257,7 +257,7 @@ func (pl *Placer) PeerStats(e *msg.PeerStats) {
 		return
 	}
 	if e.RTT > 0 {
-		if max(p.rtt, e.RTT) >= farAway {
+		if p.rtt == 0 || max(p.rtt, e.RTT) >= farAway {
 			pl.distances++
 		}
 		p.rtt, pl.slowestRTT = e.RTT, max(pl.slowestRTT, e.RTT)

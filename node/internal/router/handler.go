@@ -77,6 +77,11 @@ func (h *Handler) PeerDead(death *msg.PeerDead) {
 	})
 }
 
+// LinkMeasured tells the core how far away a peer is, in time for that peer's first bid.
+func (h *Handler) LinkMeasured(peer string, rtt time.Duration) {
+	h.Loop.Do(&msg.PeerStats{Peer: peer, RTT: rtt})
+}
+
 // Frames decodes another core's messages and steps them all in one turn.
 func (h *Handler) Frames(peer string, frames [][]byte) error {
 	h.Loop.Lock()
