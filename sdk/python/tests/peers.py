@@ -3,7 +3,9 @@
 import contextlib
 import json
 import os
+import random
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -18,6 +20,10 @@ from raygo import _platform
 
 PATIENCE = 180  # seconds; no test waits so long unless it fails
 
+# Linux chooses ports from 32768 up for sockets that name none, and macOS from 49152. The order is random
+# so that test runs on one machine do not try the same ports.
+UNTRIED_PORTS = random.sample(range(20_000, 30_000), k=10_000)
+
 
 def until(condition):
     deadline = time.monotonic() + PATIENCE
@@ -25,6 +31,14 @@ def until(condition):
         assert time.monotonic() < deadline
         time.sleep(0.05)
     return result
+
+
+def free_port():
+    """A port for a server that starts later. The kernel does not give it to another socket in the meantime."""
+    while True:
+        port = UNTRIED_PORTS.pop()
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            return port
 
 
 def write(folder, files):

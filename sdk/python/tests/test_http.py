@@ -12,7 +12,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from peers import PATIENCE, Cluster, run, until, wheel, write
+from peers import PATIENCE, Cluster, free_port, run, until, wheel, write
 from servers import BEARER, RAY, TOKEN, Server, send, zipped
 
 from raygo.job_submission import JobStatus, JobSubmissionClient, _directory
@@ -206,7 +206,7 @@ def test_at_the_bound_only_ids_of_ended_jobs_go(cluster, monkeypatch):
 
 
 def test_a_head_serves_until_it_stops_and_starts_if_it_cannot():
-    with Cluster() as cluster, socket.create_server(("127.0.0.1", 0)) as reserved:
+    with Cluster() as cluster, socket.create_server(("127.0.0.1", free_port())) as reserved:
         env = os.environ | dict.fromkeys(("XDG_RUNTIME_DIR", "RAY_TMPDIR"), str(cluster.dir))
         env["XDG_DATA_HOME"] = str(cluster.shared)
         start = ["start", "--head", "--port=0", "--node-ip-address=127.0.0.1"]

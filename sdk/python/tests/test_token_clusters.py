@@ -2,13 +2,12 @@
 
 import os
 import signal
-import socket
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
-from peers import PATIENCE, Cluster, run, until, write
+from peers import PATIENCE, Cluster, free_port, run, until, write
 
 from raygo import _platform
 from raygo._driver import _peer, _started
@@ -16,11 +15,6 @@ from raygo._driver import _peer, _started
 TOKEN = "c2l4dGVlbiBieXRlcyBh+mQgc2l4dGVlbiBt/3JlISE="
 RAY = (sys.executable, "-m", "raygo.scripts.scripts")
 COUNT = "import raygo; raygo.init(); print(raygo.get(raygo.remote(raygo.cluster_resources).remote())['CPU'])"
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return server.getsockname()[1]
 
 
 class Site:

@@ -5,7 +5,6 @@ import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -13,7 +12,7 @@ import urllib.request
 from pathlib import Path
 
 import pytest
-from peers import until, write
+from peers import free_port, until, write
 
 PAGE = (Path(__file__).resolve().parents[3] / "docs/learn/tutorial.md").read_text()
 ANSWER = "5,761,455 primes below 100,000,000"
@@ -81,8 +80,7 @@ def terminal():
 def commands():
     """The page's commands, with a free port, no browser, and the small count in place of the large one."""
     text = re.sub(r"```.*?```", "", PAGE, flags=re.DOTALL)
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        text = text.replace("4001", str(free.getsockname()[1]))
+    text = text.replace("4001", str(free_port()))
     text = text.replace("raygo dashboard", "raygo dashboard --no-browser").replace("10_000_000_000", "100_000_000")
     return re.findall(r"^    (\S.*)", text, re.MULTILINE)
 
