@@ -132,7 +132,9 @@ func TestExecUsage(t *testing.T) {
 func opensWhenRunning(t *testing.T, n int) (gate string) {
 	t.Helper()
 	gate = fmt.Sprint("/tmp/raygo-gate-", os.Getpid()) // this test's TMPDIR is private
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	// Only a guard against a hang. It includes sending the executable to every peer, which can take
+	// more than a minute under the race detector.
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	var watcher sync.WaitGroup
 	t.Cleanup(func() { cancel(); watcher.Wait(); _ = os.Remove(gate) })
 	watcher.Go(func() {

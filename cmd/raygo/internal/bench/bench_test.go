@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/raygo/raygo/internal/testmode"
 )
 
 // TestMain makes the test binary one of the processes of a benchmark.
@@ -25,7 +27,10 @@ func TestEchoWithMuchUnderWay(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.close()
-	const calls = 200_000
+	calls := 200_000
+	if testmode.Reduced() {
+		calls = 20_000
+	}
 	if err := s.echo(ctx, calls, calls); err != nil {
 		t.Errorf("%d calls under way: %v", calls, err)
 	}
