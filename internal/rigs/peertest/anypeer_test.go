@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/rigs/peertest"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -70,7 +71,11 @@ func TestSharedArgument(t *testing.T) {
 	t.Parallel()
 	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 4})
 	ctx := c.Peer(0).Driver()
-	for round := range 5 {
+	rounds := 5
+	if testmode.Reduced() {
+		rounds = 1 // the race detector checks each byte that a task adds up
+	}
+	for round := range rounds {
 		blob, err := raygo.Put(ctx, bytes.Repeat([]byte{byte(round + 1)}, 24<<20))
 		if err != nil {
 			t.Fatal(err)
