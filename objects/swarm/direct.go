@@ -31,7 +31,13 @@ const (
 const makerTries = 2
 
 // uses reports whether the flight has any use for a holder now.
-func (f *flight) uses(h *holder) bool { return f.course != makerOnly || h.name == f.want.Maker }
+func (f *flight) uses(h *holder) bool {
+	if h.spare {
+		uploader := f.holders[f.want.Maker]
+		return uploader == nil || uploader.state != holderUp
+	}
+	return f.course != makerOnly || h.name == f.want.Maker
+}
 
 // spread has a direct fetch turn to other holders too.
 func (f *flight) spread() {

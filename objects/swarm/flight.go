@@ -67,6 +67,7 @@ type flight struct {
 	// load.
 	holders map[string]*holder
 	order   []*holder
+	hints   int // holders that were added by addHint
 	blocks  plan
 	// overdue says that the flight has waited in vain for the peers that the uploader named. It lasts until one of
 	// them sends a block.

@@ -36,6 +36,9 @@ type holder struct {
 	listed  bool // named by Holders or Find, not just by another peer
 	state   holderState
 	session *session
+	// spare says that the holder is dialled only if the uploader is lost. It ends when the holder is listed, or when
+	// another refers to it.
+	spare bool
 	// open has the requests that the session has open. Its mutex guards them.
 	open []*request
 	// all says that the holder is taken to have every block. Otherwise have lists those that it has
@@ -85,7 +88,21 @@ func (f *flight) addHolder(name string, listed bool) *holder {
 		f.order = slices.Insert(f.order, at, h)
 	}
 	h.listed = h.listed || listed
+	h.spare = false
 	return h
+}
+
+// addHint adds a peer that wants the same object, and so will have blocks of it.
+func (f *flight) addHint(name string) {
+	if f.holders[name] != nil {
+		return
+	}
+	h := f.addHolder(name, false)
+	if h == nil {
+		return
+	}
+	f.hints++
+	h.spare = f.want.Object.IsZero() && f.hints > uploadHints
 }
 
 // dial connects to idle holders, up to maxHolders.
@@ -309,8 +326,8 @@ func (e evHas) apply(f *flight) {
 		}
 		h.have.or(int(e.has.from), e.has.bits)
 	}
-	for _, p := range e.has.peers {
-		f.addHolder(p, false)
+	for _, i := range rand.Perm(len(e.has.peers)) { // or all peers would follow the same hints
+		f.addHint(e.has.peers[i])
 	}
 }
 
@@ -318,7 +335,7 @@ func (e evHas) apply(f *flight) {
 type evMeet struct{ peer string }
 
 func (e evMeet) apply(f *flight) {
-	f.addHolder(e.peer, false)
+	f.addHint(e.peer)
 	f.spread()
 }
 

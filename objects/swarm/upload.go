@@ -15,6 +15,9 @@ const (
 	// maxReceivers is how many peers get blocks from the uploader at a time. With more, no block would be complete
 	// before all are. With one, a slow receiver would hold up the cluster.
 	maxReceivers = 2
+	// uploadHints is how many other fetching peers a flight dials without being referred to them. Every peer of a job
+	// fetches its program, and in a large cluster each dial opens a connection.
+	uploadHints = 2
 	// receiverIdle is how long a receiver keeps its place without taking a block.
 	receiverIdle = 10 * time.Second
 	// uploadIdle is how long an upload is remembered after its last block.

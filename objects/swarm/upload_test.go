@@ -91,6 +91,54 @@ func TestAProgramIsUploadedOnceAndCompressed(t *testing.T) {
 	}
 }
 
+// In a large cluster each dial costs a handshake, and leaves a connection that both ends must watch.
+func TestAProgramSpreadsWithFewDials(t *testing.T) {
+	const peers = 24
+	program := content(4, 3*objects.BlockSize)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		laptop := w.join("laptop", nil, 8<<20)
+		laptop.throttle(10e6)
+		want := laptop.offer(program)
+		var fetching sync.WaitGroup
+		for i := range peers {
+			peer := w.join(fmt.Sprint("peer", i), nil, 8<<20)
+			fetching.Go(func() { peer.download(want, program) })
+		}
+		fetching.Wait()
+		synctest.Wait()
+		dials := 0
+		for _, m := range w.peers {
+			dials += m.dialed
+		}
+		if dials > 5*peers {
+			t.Errorf("%d peers have made %d dials", peers, dials)
+		}
+	})
+}
+
+func TestAllHintsAreFollowedOnceTheUploaderIsLost(t *testing.T) {
+	program := content(5, 2*objects.BlockSize)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		laptop := w.join("laptop", nil, 8<<20)
+		laptop.throttle(15e3)
+		want := laptop.offer(program)
+		w.join("holder", nil, 8<<20).offer(program)
+		asked := target{Key: want.key(), grain: byCID}
+		laptop.ledger.ask(asked, "holder", time.Now())
+		for i := range maxHints - 1 {
+			laptop.ledger.ask(asked, fmt.Sprint("gone", i), time.Now())
+		}
+		peer := w.join("peer", nil, 8<<20)
+		var fetching sync.WaitGroup
+		fetching.Go(func() { peer.download(want, program) })
+		time.Sleep(time.Second)
+		w.kill(laptop)
+		fetching.Wait()
+	})
+}
+
 func TestAnUploadGoesOnWhileBytesArrive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
