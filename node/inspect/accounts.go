@@ -28,6 +28,9 @@ const (
 	// An owner collects the accounts of a job that works elsewhere ever less often, as the job grows older.
 	minCollectGap = 5 * time.Second
 	maxCollectGap = time.Minute
+	// pausePerPeer lengthens the time between an owner's rounds of questions as they go to more peers. So the
+	// answers cost it about the same in a cluster of any size.
+	pausePerPeer = 100 * time.Millisecond
 	// maxCollecting bounds the jobs whose accounts are collected at once.
 	maxCollecting = 16
 )
@@ -91,6 +94,7 @@ func (in *Inspector) dueAccounts() (due []raygo.JobID) {
 	defer in.state.Unlock()
 	for id, w := range in.watched {
 		gap := min(max(time.Since(w.began)/10, minCollectGap), maxCollectGap)
+		gap = max(gap, time.Duration(len(w.peers))*pausePerPeer)
 		if w.gone || w.active && time.Since(w.collected) >= gap {
 			due = append(due, id)
 		}

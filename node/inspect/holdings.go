@@ -14,13 +14,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-const (
-	// maxSurveyed is the size of the sample of peers that are asked who holds what a job needs. The
-	// others are asked only if the sample looks like a deadlock.
-	maxSurveyed = 64
-	// pausePerPeer limits how often such a job's owner asks, since in a deadlock all owners do so.
-	pausePerPeer = 100 * time.Millisecond
-)
+// maxSurveyed is the size of the sample of peers that are asked who holds what a job needs. The
+// others are asked only if the sample looks like a deadlock.
+const maxSurveyed = 64
 
 // poll is one round in which an owner asks for the holdings of peers. It asks each peer at most once.
 type poll struct {
@@ -138,7 +134,7 @@ func (p *poll) survey() *accounting.Survey {
 	return accounting.NewSurvey(slices.Collect(maps.Values(p.answers)), !slices.ContainsFunc(p.offers, isMissing))
 }
 
-// pause is the least time until the next poll for the same jobs.
+// pause is the least time until the next poll for the same jobs. In a deadlock, all owners poll all peers.
 func (p *poll) pause() time.Duration { return time.Duration(len(p.asked)-maxSurveyed) * pausePerPeer }
 
 // holdings answers queryHoldings.
