@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/platform"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -151,7 +152,7 @@ func (j *Job) Run(ctx context.Context) (*Result, error) {
 }
 
 func executableSize() int64 {
-	path, err := os.Executable()
+	path, err := platform.Executable()
 	if err != nil {
 		return 0
 	}
