@@ -69,12 +69,16 @@ func TestAnyPeerAnswersForAll(t *testing.T) {
 // for each other's.
 func TestSharedArgument(t *testing.T) {
 	t.Parallel()
-	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 4})
+	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 4, Args: []string{"--http", "127.0.0.1:0"}})
 	ctx := c.Peer(0).Driver()
 	rounds := 5
 	if testmode.Reduced() {
 		rounds = 1 // the race detector checks each byte that a task adds up
 	}
+	if _, err := raygo.Get(ctx, makeBytes.Options(on(c.IDs()[1])).Remote(ctx, 1)); err != nil { // fetches the program
+		t.Fatal(err)
+	}
+	before := sumOfSeries(t, c.Peer(1).Metrics(), "raygo_object_transfer_bytes_total", `direction="in"`)
 	for round := range rounds {
 		blob, err := raygo.Put(ctx, bytes.Repeat([]byte{byte(round + 1)}, 24<<20))
 		if err != nil {
@@ -88,6 +92,11 @@ func TestSharedArgument(t *testing.T) {
 		if err != nil || got[7] != (round+1)*24<<20 {
 			t.Fatalf("round %d: %v, %v", round, got, err)
 		}
+		fetched := sumOfSeries(t, c.Peer(1).Metrics(), "raygo_object_transfer_bytes_total", `direction="in"`) - before
+		if fetched < 24<<20 || fetched >= 2*24<<20 { // a block is asked for again if its stream stalls
+			t.Errorf("round %d: %.0f bytes were fetched for a value of %d", round, fetched, 24<<20)
+		}
+		before += fetched
 	}
 }
 
