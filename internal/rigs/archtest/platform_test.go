@@ -1,6 +1,7 @@
 package archtest
 
 import (
+	"bytes"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -36,6 +37,9 @@ func TestOnlyLinuxsFilesNameProc(t *testing.T) {
 			return nil
 		}
 		text, err := os.ReadFile(path)
+		if bytes.Contains(text, []byte("os.Executable(")) && !strings.HasPrefix(path, "internal/platform/") {
+			t.Errorf("%s: os.Executable reads /proc, which the portable tests hide: use platform.Executable", path)
+		}
 		for _, line := range namesProc.FindAll(text, -1) {
 			if slices.ContainsFunc(mayNameProc, func(end string) bool { return strings.HasSuffix(path, end) }) {
 				allowed++
