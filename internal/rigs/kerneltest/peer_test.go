@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/raygo/raygo/internal/rigs/testcache"
 	"github.com/raygo/raygo/node/cgroup"
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -75,9 +76,10 @@ func newUnit(t *testing.T) *unit {
 	}
 	u := &unit{t: t, program: *peerProgram}
 	if u.program == "" {
+		const pkg = "../../../cmd/raygo-peer"
+		must(t, testcache.DependOn(pkg))
 		u.program = filepath.Join(t.TempDir(), "raygo-peer")
-		out, err := exec.CommandContext(t.Context(), "go", "build", "-o", u.program, "../../../cmd/raygo-peer").
-			CombinedOutput()
+		out, err := exec.CommandContext(t.Context(), "go", "build", "-o", u.program, pkg).CombinedOutput()
 		if err != nil {
 			t.Fatalf("build the peer: %v\n%s", err, out)
 		}

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/raygo/raygo/internal/rigs/testcache"
 	"github.com/raygo/raygo/internal/testmode"
 )
 
@@ -23,6 +24,9 @@ const stripped = "-ldflags=-s"
 func Build(t testing.TB, platform, how, pkg string) string {
 	t.Helper()
 	testmode.NeedsPeer(t)
+	if err := testcache.DependOn(pkg); err != nil {
+		t.Fatal(err)
+	}
 	goos, arch, _ := strings.Cut(platform, "/")
 	file := filepath.Join(t.TempDir(), path.Base(pkg)+"-"+arch)
 	cmd := exec.Command("go", append(strings.Fields(how), stripped, "-o", file, pkg)...)
@@ -58,6 +62,10 @@ func Program(t testing.TB, folder string) string {
 // build writes to a fixed path, where go build leaves an unchanged executable alone. Concurrent test
 // processes take turns.
 func build(folder string) (string, error) {
+	pkg := "github.com/raygo/raygo/" + folder
+	if err := testcache.DependOn(pkg); err != nil {
+		return "", err
+	}
 	dir, err := buildDir()
 	if err != nil {
 		return "", err
@@ -75,7 +83,7 @@ func build(folder string) (string, error) {
 		return "", fmt.Errorf("wait for another test that builds: %w", err)
 	}
 	file := filepath.Join(dir, path.Base(folder))
-	out, err := exec.Command("go", "build", stripped, "-o", file, "github.com/raygo/raygo/"+folder).CombinedOutput()
+	out, err := exec.Command("go", "build", stripped, "-o", file, pkg).CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("build %s: %w\n%s", folder, err, out)
 	}
