@@ -5,6 +5,7 @@ version: "2"
 run:
   timeout: 45m
   tests: true
+  build-tags: [slow]
 
 linters:
   default: none

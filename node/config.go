@@ -228,7 +228,7 @@ type Ready struct {
 }
 
 // Version is the version of this build.
-const Version = "0.5.0"
+const Version = "0.6.0"
 
 // defaultHistory is the default of Config.HistorySize.
 const defaultHistory = 256 << 20

@@ -1,3 +1,5 @@
+//go:build slow
+
 package main
 
 import (
@@ -17,7 +19,7 @@ import (
 
 // These benchmarks time the page's questions:
 //
-//	go test ./cmd/raygo -run '^$' -bench Page -benchtime 21x
+//	go test -tags slow ./cmd/raygo -run '^$' -bench Page -benchtime 21x
 
 const million = 1_000_000
 

@@ -1,3 +1,5 @@
+//go:build slow
+
 package dashboard_test
 
 import (
@@ -144,7 +146,7 @@ var pictures = flag.String("pictures", "", "write the pictures of README.md and 
 
 // TestPictures makes them anew:
 //
-//	go test ./node/dashboard -run TestPictures -pictures ../../docs/cluster
+//	go test -tags slow ./node/dashboard -run TestPictures -pictures ../../docs/cluster
 func TestPictures(t *testing.T) {
 	if *pictures == "" {
 		t.Skip("this writes the pictures of the documents, and needs -pictures FOLDER")

@@ -121,7 +121,8 @@ var listed = sync.OnceValues(func() (map[string]*pkg, error) {
 
 func goList(args ...string) (map[string]*pkg, error) {
 	cmd := exec.Command("go", append([]string{
-		"list", "-e", "-json=ImportPath,Dir,Name,GoFiles,TestGoFiles,XTestGoFiles,Imports,Deps,Standard,Export,Module",
+		"list", "-e", "-tags=slow",
+		"-json=ImportPath,Dir,Name,GoFiles,TestGoFiles,XTestGoFiles,Imports,Deps,Standard,Export,Module",
 	}, args...)...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr

@@ -6,9 +6,9 @@
 // Drills run on any [Cluster]. Package internal/rigs/sitetest has one in virtual time, and this
 // package's own test has one of real processes:
 //
-//	go test ./internal/rigs/sitetest -run Drills -drills 50 -first 1000
-//	go test ./internal/rigs/sitetest -run Drills -drills 10 -drill submitted,long-silence
-//	RAYGO_LONG_TESTS=1 go test ./internal/rigs/drill -drill laptop,3-peers,actors,kill,at-owner,7
+//	go test -tags slow ./internal/rigs/sitetest -run Drills -drills 50 -first 1000
+//	go test -tags slow ./internal/rigs/sitetest -run Drills -drills 10 -drill submitted,long-silence
+//	RAYGO_LONG_TESTS=1 go test -tags slow ./internal/rigs/drill -drill laptop,3-peers,actors,kill,at-owner,7
 //
 // To add a feature, a start, a fault or a role, add a row to its table: uses, starts, faults or roles.
 package drill

@@ -4,5 +4,5 @@
 // The tests are skipped where they were not given a control group. There are two ways to run them:
 //
 //	.ci/run vm
-//	systemd-run --user --scope -p Delegate=yes go test ./internal/rigs/kerneltest
+//	systemd-run --user --scope -p Delegate=yes go test -tags slow ./internal/rigs/kerneltest
 package kerneltest

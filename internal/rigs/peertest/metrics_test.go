@@ -1,3 +1,5 @@
+//go:build slow
+
 package peertest_test
 
 import (
@@ -142,7 +144,7 @@ func documented(t *testing.T, all map[string]*family) {
 			t.Fatal(err)
 		}
 	} else if b.String() != string(old) {
-		t.Errorf("%s is out of date: go test ./internal/rigs/peertest -run TestMetrics -update writes it",
+		t.Errorf("%s is out of date: go test -tags slow ./internal/rigs/peertest -run TestMetrics -update writes it",
 			path)
 	}
 }
