@@ -103,7 +103,7 @@ func New(cfg Config) *Core {
 	c.placer = place.New(cfg, &c.step, c.ranking, failoverHost{c}.Introduce)
 	c.owners = owner.NewOwners(cfg, &c.step, ownerHost{c}, c.placer, c.exec)
 	c.detached = failover.New(cfg, &c.step, c.presence, failoverHost{c})
-	c.placer.Awaited = c.isAwaited
+	c.placer.Awaited, c.placer.ChildrenRun = c.isAwaited, executorHost{c}.ChildrenRun
 	return c
 }
 

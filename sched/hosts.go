@@ -90,6 +90,11 @@ func (h executorHost) HoldsRefs(id raygo.ProcID) bool {
 	return known != nil && known.Holds() > 0
 }
 
+func (h executorHost) ChildrenRun(id raygo.JobID, depth int32) bool {
+	o := h.c.ownerOf(id)
+	return o != nil && o.State.ChildrenRun(depth)
+}
+
 func (h executorHost) Vacated(id raygo.JobID) {
 	for _, a := range h.c.jobs[id].cancels {
 		h.c.emit(&a)

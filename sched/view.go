@@ -195,6 +195,9 @@ type Counts struct {
 	Reporting int
 }
 
+// WatchesMemory reports whether the core has a use for [msg.MemoryUsed].
+func (c *Core) WatchesMemory() bool { return c.exec.WatchesMemory() }
+
 // Counts returns the totals.
 func (c *Core) Counts() Counts {
 	n := Counts{Impostors: c.impostors, PastBound: c.pastBound + c.owners.PastBound(), Actors: c.exec.Actors()}

@@ -36,6 +36,9 @@ type attempt struct {
 	// started is when the task began to run, in Unix nanoseconds, or 0 if it has not.
 	started int64
 
+	// peak is the most memory that its worker was measured to use: see footprint.go.
+	peak int64
+
 	// slot is held exactly while the attempt is bound to a starting worker, or is first in a
 	// worker's queue. reservedAt is when it got the slot, in Unix nanoseconds. It is 0 without a
 	// slot, and for an actor.
@@ -270,6 +273,7 @@ func (x *Executor) result(e *msg.Result) {
 	if e.Status != raygo.StatusNotStarted && w.queue[0] == a {
 		ran = a.ran(e.Run)
 		a.class.measure(ran)
+		a.noteFootprint()
 	}
 	w.detach(a)
 	switch {

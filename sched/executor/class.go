@@ -84,6 +84,9 @@ type Class struct {
 	// aheadFrom is the value that runs must reach before tasks are sent ahead again: see printed.
 	aheadFrom int
 
+	// pileTimed is true while the timer for reviewPile is set.
+	pileTimed bool
+
 	// The rest is for an owner at another peer.
 
 	// The fields from here on serve an owner at another peer.
@@ -311,7 +314,6 @@ func (cl *Class) take(from msg.Backlog) *attempt {
 // measure learns how long tasks of the class run.
 func (cl *Class) measure(d time.Duration) {
 	cl.runs++
-	cl.job.pile.noteEnd(cl.family)
 	cl.mean = msg.Mean(cl.mean, d)
 	if cl.runs == hintRuns && cl.mean < hintMean && !cl.job.advisedSize {
 		cl.job.advisedSize = true

@@ -27,6 +27,8 @@ type Host interface {
 	Detach(proc raygo.ProcID)
 	// HoldsRefs reports whether the end of a process would drop refs.
 	HoldsRefs(proc raygo.ProcID) bool
+	// ChildrenRun is [msg.Call.ChildrenRun] for a job that this peer owns.
+	ChildrenRun(job raygo.JobID, depth int32) bool
 	// Vacated says that a job has ended and its last worker is gone.
 	Vacated(job raygo.JobID)
 }
@@ -156,6 +158,8 @@ func (x *Executor) Handle(ev msg.Event) bool {
 		x.workerGone(e)
 	case *msg.KillForMemory:
 		x.killForMemory(e)
+	case *msg.MemoryUsed:
+		x.noteMemory(e.Used)
 	case *msg.StoreUsed:
 		x.storeUsed = e.Used
 	case *msg.ProgramHere:

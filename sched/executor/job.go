@@ -31,9 +31,11 @@ type Job struct {
 	// share counts the job's slots, by which the ranking keeps jobs fair to each other.
 	share rank.Share
 
-	// pile bounds its blocked workers, and footprints has its functions that were killed for their memory.
-	pile       pile
-	footprints map[string]footprint
+	// pileFactor multiplies the allowance of blocked calls: see parents.go.
+	pileFactor int
+
+	// footprints has the job's functions that were killed for their memory, by Class.family.
+	footprints map[string]*footprint
 
 	// workers counts the job's workers in any state, actors included.
 	workers int
@@ -73,10 +75,9 @@ type Job struct {
 func (x *Executor) Open(id raygo.JobID, owner string) *Job {
 	local := owner == x.cfg.Self
 	j := &Job{
-		x: x, id: id, local: local, program: local,
+		x: x, id: id, local: local, program: local, pileFactor: 1,
 		attempts: map[raygo.TaskID]*attempt{}, startFailures: map[workerKind]*startFailure{},
 	}
-	j.pile.factor = 1
 	x.jobs[id] = j
 	x.ranking.SetUser(&j.share, "")
 	return j

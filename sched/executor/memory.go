@@ -64,77 +64,9 @@ func (x *Executor) killForMemory(e *msg.KillForMemory) {
 	victim.killedFor = raygo.Fail(raygo.CodeOutOfMemory,
 		"its worker was killed because the machine was low on memory: %s", e.Reason)
 	victim.killedForMemory(victim.queue[0], e.Reason)
-	victim.queue[0].class.learnFootprint(running, e)
+	victim.learnFootprint(running, e)
 	victim.stop(true)
-}
-
-const (
-	// maxFootprints bounds the functions of one job whose size is kept. At the bound all are learnt anew.
-	maxFootprints = 256
-
-	whyFootprint = "memory (a call of the function ran out of memory, so its measured size counts as its request)"
-)
-
-// footprint is the most memory that a call of a function was seen to use when one was killed, and how
-// much the running tasks could have together at that time.
-type footprint struct{ size, room int64 }
-
-// learnFootprint has the measured size of the class's function count as its request from now on.
-func (cl *Class) learnFootprint(running []*worker, e *msg.KillForMemory) {
-	j := cl.job
-	f, known := j.footprints[cl.family]
-	f.room = -e.Over
-	for _, w := range running {
-		f.room += e.Used[w.id]
-		if w.job == j && w.queue[0].class.family == cl.family {
-			f.size = max(f.size, e.Used[w.id])
-		}
-	}
-	if f.size <= max(cl.opts.Memory, alikeBytes) || cl.isActor() {
-		return
-	}
-	// Another program may have filled the machine for just a moment.
-	f.room = max(f.room, int64(cl.x.led.total[memory])/2)
-	if len(j.footprints) == maxFootprints {
-		cl.x.step.Reached[msg.BoundFootprints]++
-		clear(j.footprints)
-	}
-	if j.footprints == nil {
-		j.footprints = map[string]footprint{}
-	}
-	j.footprints[cl.family] = f
-	if !known {
-		cl.x.step.Warn(j.id, "%s has used %s in one call, so this peer now runs fewer of its calls at once; "+
-			"request that memory for the function to avoid such kills", cl.function, raygo.SizeText(f.size))
-	}
-}
-
-// exceedsMemory reports whether one more call of a function with a footprint would not fit beside the
-// others. One may always run, and blocked ones may be waiting for it.
-func (cl *Class) exceedsMemory(hasSlot bool) bool {
-	if len(cl.job.footprints) == 0 {
-		return false
-	}
-	f, known := cl.job.footprints[cl.family]
-	if !known {
-		return false
-	}
-	var measured, requested int64
-	if !hasSlot {
-		measured = f.size * int64(len(cl.offers))
-	}
-	for _, w := range cl.x.order {
-		a := w.holder()
-		if a == nil || w.state == blocked {
-			continue
-		}
-		if size := w.job.footprints[a.class.family].size; size > 0 {
-			measured += size
-		} else {
-			requested += a.class.opts.Memory
-		}
-	}
-	return measured > 0 && measured+requested+f.size > f.room
+	x.noteMemory(e.Used)
 }
 
 // killedForMemory counts and tells of a worker that was killed for its memory, by this

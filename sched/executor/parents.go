@@ -7,12 +7,19 @@ import (
 )
 
 // A task that blocks lends its CPU to the next one, which may block too, until each waiting task has a
-// process. So only some blocked calls of a function are allowed for each slot. If none of them ends for a
-// while, the program may need them all at once, and the allowance grows.
+// process. So only some blocked calls of a function are allowed for each slot: they form a pile.
+//
+// That is right while what they wait for stands in a queue, which more callers would only lengthen.
+// Otherwise the program may need more of them at once, so a full pile is reviewed, and the allowance grows:
+//
+//   - at each review, if a CPU is idle and the calls that the pile waits for have begun, up to MaxWorkers;
+//   - in any case, if no call has joined the pile for a longer time.
 const (
 	blockedPerSlot = 8
+	pileReview     = time.Second
 
-	// The allowance doubles after pileWaitFirst, and then grows by pileGrowth every pileWait.
+	// A pile that stands still doubles the allowance after pileWaitFirst, and later makes it grow by
+	// pileGrowth after pileWait.
 	pileWaitFirst = 5 * time.Second
 	pileWait      = 30 * time.Second
 	pileGrowth    = 4
@@ -20,57 +27,65 @@ const (
 	whyPiledUp = "a worker process (many calls of the function are blocked already; more start after a pause)"
 )
 
-// pile is a job's allowance of blocked workers.
-type pile struct {
-	// factor multiplies blockedPerSlot.
-	factor int
+// pileLimit is how many calls of the class's function may be blocked at one depth.
+func (cl *Class) pileLimit() int {
+	return cl.job.pileFactor * blockedPerSlot * max(1, int(cl.x.led.total[cpu]/cl.demand.cpu))
+}
 
-	// function is the one that is held back, and growsAt is when factor grows unless one of its calls ends
-	// first. growsAt is zero while none is held back.
-	function string
-	growsAt  time.Time
+// pile counts the blocked calls of the class's function at a depth, and says how long the newest has run.
+func (cl *Class) pile(depth int32) (calls int, newest time.Duration) {
+	for _, w := range cl.x.order {
+		if w.state != blocked || w.awaitsStore || w.paused || w.job != cl.job {
+			continue
+		}
+		if a := w.queue[0]; a.Depth == depth && a.class.family == cl.family {
+			if calls == 0 || a.age() < newest {
+				newest = a.age()
+			}
+			calls++
+		}
+	}
+	return calls, newest
 }
 
 // pilesUp reports whether another call of the function would only add to too many blocked ones. Deeper
 // calls are let through, since those are what parents wait for.
 func (cl *Class) pilesUp(next msg.NextTask) bool {
-	x, p := cl.x, &cl.job.pile
-	if cl.job.workers < blockedPerSlot || cl.demand.cpu == 0 {
+	if cl.job.workers < blockedPerSlot || cl.demand.cpu == 0 || cl.job.workers < cl.pileLimit() {
 		return false
 	}
-	allowed := p.factor * blockedPerSlot * max(1, int(x.led.total[cpu]/cl.demand.cpu))
-	isBlockedEqual := func(w *worker) bool {
-		return w.state == blocked && !w.awaitsStore && !w.paused && w.job == cl.job &&
-			w.queue[0].Depth == next.Depth && w.queue[0].class.family == cl.family
-	}
-	switch {
-	case cl.job.workers < allowed || x.count(isBlockedEqual) < allowed:
+	if calls, _ := cl.pile(next.Depth); calls < cl.pileLimit() {
 		return false
-	case p.growsAt.IsZero():
-		x.step.Reached[msg.BoundBlockedParents]++
-		wait := pileWait
-		if p.factor == 1 {
-			wait = pileWaitFirst
-		}
-		at := x.step.Now.Add(wait)
-		p.function, p.growsAt = cl.family, at
-		x.step.AfterIf(wait, func() bool { return p.growsAt.Equal(at) }, p.grow)
+	}
+	if !cl.pileTimed {
+		cl.pileTimed = true
+		cl.x.step.Reached[msg.BoundBlockedParents]++
+		cl.x.step.After(pileReview, func() { cl.reviewPile(next.Depth) })
 	}
 	return true
 }
 
-func (p *pile) grow() {
-	p.growsAt = time.Time{}
-	if p.factor == 1 {
-		p.factor = 2
-	} else {
-		p.factor *= pileGrowth
+// reviewPile is a timer. It lets the job's allowance grow if a pile is still full.
+func (cl *Class) reviewPile(depth int32) {
+	x, j := cl.x, cl.job
+	cl.pileTimed = false
+	calls, newest := cl.pile(depth)
+	hasIdleCPU := cl.led.free[cpu] >= cl.demand.cpu
+	switch {
+	case j.ended || calls < cl.pileLimit():
+	case hasIdleCPU && calls < x.cfg.MaxWorkers && cl.childrenRun(depth):
+		j.pileFactor *= 2
+	case j.pileFactor == 1 && newest >= pileWaitFirst:
+		j.pileFactor = 2
+	case newest >= pileWait:
+		j.pileFactor *= pileGrowth
 	}
 }
 
-// noteEnd keeps the allowance as it is while calls of the function go on ending.
-func (p *pile) noteEnd(function string) {
-	if function == p.function {
-		p.growsAt = time.Time{}
+// childrenRun is the owner's word that the calls which the job's tasks of a depth wait for have begun.
+func (cl *Class) childrenRun(depth int32) bool {
+	if cl.job.local {
+		return cl.x.host.ChildrenRun(cl.job.id, depth)
 	}
+	return cl.call.Depth == depth && cl.call.ChildrenRun
 }

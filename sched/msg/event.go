@@ -265,6 +265,12 @@ type KillForMemory struct {
 	Used map[WorkerID]int64
 }
 
+// MemoryUsed is a measurement of the workers, made while the core watches their memory.
+type MemoryUsed struct {
+	// Used is as in KillForMemory.
+	Used map[WorkerID]int64
+}
+
 // ArgsReady says that the bytes of a task's stored arguments are here and
 // pinned.
 type ArgsReady Mark
@@ -445,6 +451,7 @@ func (*WorkerStarted) event() {}
 func (*WorkerFailed) event()  {}
 func (*WorkerGone) event()    {}
 func (*KillForMemory) event() {}
+func (*MemoryUsed) event()    {}
 func (*ArgsReady) event()     {}
 func (*ArgsWait) event()      {}
 func (*ArgsFailed) event()    {}

@@ -68,6 +68,10 @@ type Call struct {
 	// Overdue says that the tasks have waited too long: what falls free is to be set aside until one
 	// slot can be offered. An executor that skips this still offers what happens to be free.
 	Overdue bool `cbor:"8,keyasint,omitempty"`
+
+	// ChildrenRun says that the calls which the job's running tasks of this Depth have made stand in no
+	// queue. An executor at which many such tasks are blocked then soon admits more.
+	ChildrenRun bool `cbor:"9,keyasint,omitempty"`
 }
 
 // Bid is an executor's answer to a Call. One call may get several bids, as slots become free. The

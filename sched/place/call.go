@@ -115,6 +115,7 @@ func (to *target) call(m *msg.Call) {
 	cl, pl := to.class, to.class.pl
 	next := cl.Next()
 	m.Class, m.Depth, m.Reads = cl.id, next.Depth, next.Reads
+	m.ChildrenRun = pl.ChildrenRun != nil && pl.ChildrenRun(cl.job, next.Depth)
 	cl.calling, cl.allStandUntil = true, time.Time{}
 	to.wanting, to.brief, to.claimed = m.Want, m.Brief, m.Overdue
 	to.callUntil = pl.step.Now.Add(msg.StandFor)

@@ -16,6 +16,8 @@ import (
 type Placer struct {
 	// Awaited reports whether a peer without a link may still come back. If it is nil, none does.
 	Awaited func(peer string) bool
+	// ChildrenRun answers for [msg.Call.ChildrenRun]. It may be nil.
+	ChildrenRun func(job raygo.JobID, depth int32) bool
 
 	cfg     msg.Config
 	step    *msg.Step

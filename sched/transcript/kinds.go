@@ -20,7 +20,7 @@ var (
 		&msg.Release{}, &msg.Result{}, &msg.Yield{}, &msg.Started{}, &msg.Blocked{},
 		&msg.Unblocked{}, &msg.Returned{}, &msg.Cancel{}, &msg.StreamOpen{},
 		&msg.StreamTaken{}, &msg.StreamClose{}, &msg.WorkerStarted{}, &msg.WorkerFailed{},
-		&msg.WorkerGone{}, &msg.KillForMemory{}, &msg.ArgsReady{}, &msg.ArgsWait{},
+		&msg.WorkerGone{}, &msg.KillForMemory{}, &msg.MemoryUsed{}, &msg.ArgsReady{}, &msg.ArgsWait{},
 		&msg.ArgsFailed{}, &msg.MemoAnswer{}, &msg.ObjectLost{}, &msg.Drain{},
 		&msg.Tick{}, &msg.PeerUp{}, &msg.PeerDown{}, &msg.PeerDead{}, &msg.JobShown{},
 		&msg.HandOver{}, &msg.PeerStats{}, &msg.PeerLoads{}, &msg.Received{}, &msg.ProgramHere{},

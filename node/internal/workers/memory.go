@@ -57,6 +57,7 @@ func (pool *Pool) GuardMemory(ctx context.Context, guard MemoryGuard) error {
 		}
 		used := 1 - float64(available)/float64(total)
 		if used < guard.High || pool.victimDying() {
+			pool.measureIfWatched()
 			continue
 		}
 		own, top := pool.memoryUsers()
@@ -74,6 +75,17 @@ func (pool *Pool) busy() bool {
 	pool.Loop.Lock()
 	defer pool.Loop.Unlock()
 	return pool.Loop.Core().Counts().Running > 0
+}
+
+// measureIfWatched tells the core what the workers use, if it runs fewer calls of a function after a kill.
+func (pool *Pool) measureIfWatched() {
+	pool.Loop.Lock()
+	watched := pool.Loop.Core().WatchesMemory()
+	pool.Loop.Unlock()
+	if watched {
+		own, _ := pool.memoryUsers()
+		pool.Loop.Do(&msg.MemoryUsed{Used: own})
+	}
 }
 
 // victimDying reports whether a worker that was killed is still there.
