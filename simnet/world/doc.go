@@ -8,7 +8,8 @@
 // die, and its values are read at the last owner.
 //
 // Worlds of their own have actors and placement groups: see [Actors]. [Load] and [Dataflow] measure
-// placement, and [Churn] replaces the peers of a large cluster under a job.
+// placement, and [Churn] replaces the peers of a large cluster under a job. A [Workload] is a random
+// ordinary job, on which the tests compare the scheduler with a plain queue.
 //
 // In most worlds the stores have room for only a few calls, so copies are evicted and fetched
 // again. Peers also freeze and restart in the middle of transfers.

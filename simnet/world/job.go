@@ -65,6 +65,9 @@ type Job struct {
 	// asked maps the request number of each unanswered cancel to the index of its call.
 	asked map[uint32]int
 
+	// meetings has those to which a task has come.
+	meetings map[*Meeting]*attendance
+
 	// requests is the number of the latest cancel.
 	requests uint32
 
@@ -122,7 +125,7 @@ type node struct {
 func (w *World) Start(peer int, at time.Duration, g *Program) *Job {
 	j := &Job{
 		Program: g, w: w, n: len(w.jobs), owner: w.peers[peer], nodes: make([]node, len(g.Tasks)),
-		users: make([]int, len(g.Tasks)), asked: map[uint32]int{},
+		users: make([]int, len(g.Tasks)), asked: map[uint32]int{}, meetings: map[*Meeting]*attendance{},
 	}
 	j.ID = raygo.JobID{
 		'j', byte(j.n >> 8), byte(j.n), byte(w.cfg.Seed >> 24), byte(w.cfg.Seed >> 16), byte(w.cfg.Seed >> 8),

@@ -36,8 +36,9 @@ type laws struct {
 	// gifts marks the tasks that were assigned to a lying peer. It forges no messages about those.
 	gifts map[gift]bool
 
-	// fits tracks how long each waiting class has had room at a peer (law 4).
+	// fits and idle track how long each waiting class has had room at a peer (law 4).
 	fits map[chance]*waiting
+	idle map[chance]idleness
 
 	// known marks the tasks that were settled from a memoized result, and so must never begin.
 	known map[raygo.TaskID]bool
@@ -223,6 +224,7 @@ func (l *laws) sweep() {
 		return
 	}
 	l.starving()
+	l.idleCPUs()
 	l.leftovers()
 	l.spread()
 	l.memos()

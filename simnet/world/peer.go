@@ -105,6 +105,14 @@ type Peer struct {
 	// steps counts the events that the peer's cores have handled, for Config.CheckEvery.
 	steps int
 
+	// starts counts the executions that have begun here, and failures those of each class that have
+	// failed since its last success (law 4).
+	starts   int
+	failures map[classKey]int
+
+	// storeUse is the share of the store that was in use when the core was last told.
+	storeUse float64
+
 	draining bool
 
 	// logs are the logs of jobs on the peer's disk. They survive a restart.
@@ -151,7 +159,7 @@ type process interface {
 func newPeer(w *World, i int, m *Machine) *Peer {
 	return &Peer{
 		Name: fmt.Sprintf("p%d", i), w: w, index: i, m: m, logs: map[raygo.JobID]*msg.LogFound{},
-		saved: map[raygo.ObjectID]*stored{}, sending: map[raygo.ObjectID]int{},
+		saved: map[raygo.ObjectID]*stored{}, sending: map[raygo.ObjectID]int{}, failures: map[classKey]int{},
 	}
 }
 

@@ -51,6 +51,10 @@ type Task struct {
 	// apart.
 	Lot bool
 
+	// Meets is where the call waits for others before it begins its work, or nil.
+	Meets *Meeting
+
+	BloatFirst int     // this many attempts use all memory of their machine
 	CrashFirst int     // this many attempts crash their worker
 	FailFirst  int     // this many attempts return an error that is retried
 	Crash      float64 // an attempt's chance to crash its worker

@@ -178,6 +178,7 @@ func (r *run) forget() {
 func (r *run) report(status raygo.Status, outs []msg.Outcome) {
 	k := r.k
 	r.end()
+	r.countOutcome(status)
 	k.queue = k.queue[1:]
 	k.waiting = false
 	k.p.step(&msg.Result{

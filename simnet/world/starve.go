@@ -32,12 +32,11 @@ type waiting struct {
 // demandsChecked bounds the classes of one owner that a sweep looks at, since each task may have its own.
 const demandsChecked = 64
 
-// starving checks law 4: a waiting task that fits a live peer starts within Config.StarveAfter. It
-// skips classes that may be waiting for another class on purpose, and the time just after a fault.
-func (l *laws) starving() {
+// chances calls f for each waiting class and each peer that has room for it. It skips classes that may be
+// waiting for another class on purpose or for a transfer, and the time just after a fault.
+func (l *laws) chances(f func(j *Job, class int, k chance)) {
 	w := l.w
 	if w.now-w.lastFault < 3*w.cfg.Detect && w.faulty {
-		clear(l.fits)
 		return
 	}
 	for _, j := range w.jobs {
@@ -47,16 +46,22 @@ func (l *laws) starving() {
 		demands := j.owner.core.Demands()
 		for _, d := range demands[:min(len(demands), demandsChecked)] {
 			class := j.classNamed(d.Function)
-			if class < 0 || d.Infeasible != "" || j.awaitsTransfer(class) {
+			if class < 0 || d.Job != j.ID || d.Infeasible != "" || j.awaitsTransfer(class) {
 				continue
 			}
 			for _, p := range w.peers {
 				if o := &j.Program.Classes[class].Options; l.room(j, p, o) && !l.setAside(p, o) {
-					l.waits1(chance{d.Function, p})
+					f(j, class, chance{d.Function, p})
 				}
 			}
 		}
 	}
+}
+
+// starving checks law 4: a waiting task that fits a live peer starts within Config.StarveAfter.
+func (l *laws) starving() {
+	w := l.w
+	l.chances(func(_ *Job, _ int, k chance) { l.waits1(k) })
 	for k, x := range l.fits {
 		if x.seen != w.now {
 			delete(l.fits, k)
@@ -178,8 +183,11 @@ func (l *laws) suits(p *Peer, o *raygo.Options) bool {
 	return true
 }
 
-// classNamed undoes Job.function. It is -1 for a function of another job.
+// classNamed undoes Job.function, or finds a class by Options.Name. It is -1 for a function of another job.
 func (j *Job) classNamed(function string) int {
+	if i := slices.IndexFunc(j.Program.Classes, func(c Class) bool { return c.Options.Name == function }); i >= 0 {
+		return i
+	}
 	job, class, _ := strings.Cut(function, ".c")
 	i, err := strconv.Atoi(class)
 	if err != nil || job != "j"+strconv.Itoa(j.n) {

@@ -2,6 +2,7 @@ package world
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 	"time"
 
@@ -117,6 +118,7 @@ func (p *Peer) deleteObject(id raygo.ObjectID) {
 		o.deleted = true
 		if o.pins == 0 {
 			delete(p.store, id)
+			p.makeRoom()
 		}
 	}
 }
@@ -160,6 +162,7 @@ func (p *Peer) makeRoom() {
 			used += o.size
 		}
 	}
+	p.tellStoreUse(used)
 	for used > p.m.Store {
 		var least raygo.ObjectID
 		var found *stored
@@ -179,6 +182,19 @@ func (p *Peer) makeRoom() {
 		if found.cached {
 			p.drop(least)
 		}
+	}
+}
+
+// crowdedFrom is the share from which a store counts as crowded (law 4).
+const crowdedFrom = 0.7
+
+// tellStoreUse tells the core how full the store is, if that has changed by much.
+func (p *Peer) tellStoreUse(used uint64) {
+	const noticed = 0.05
+	share := min(float64(used)/float64(p.m.Store), 1)
+	if p.w.cfg.TellStoreUse && math.Abs(share-p.storeUse) >= noticed {
+		p.storeUse = share
+		p.at(0, func() { p.step(&msg.StoreUsed{Used: share}) })
 	}
 }
 

@@ -169,6 +169,7 @@ func (k *worker) execute(e *msg.Execute) {
 func (k *worker) begin(ahead bool) {
 	r := k.queue[0]
 	r.began = k.p.w.now
+	k.p.starts++
 	if r.failsToLoad() {
 		return
 	}
@@ -176,11 +177,20 @@ func (k *worker) begin(ahead bool) {
 	if ahead {
 		k.p.step(&msg.Started{Worker: k.id, Task: r.x.Task, Award: r.x.Award})
 	}
-	long := r.length()
+	if waits := r.meet(); !waits {
+		r.work()
+	}
+}
+
+// work has a run spend its time, and meet with its planned end.
+func (r *run) work() {
+	k, long := r.k, r.length()
 	if int(r.x.Attempt) < r.task.CrashFirst || k.p.w.chance(r.task.Crash) {
 		r.later(time.Duration(float64(long)*k.p.w.rng.Float64()), func() { k.end("signal 9") })
 	}
 	switch {
+	case int(r.x.Attempt) < r.task.BloatFirst:
+		r.later(long/4, r.bloat)
 	case len(r.task.Children) > 0:
 		r.later(long/2, r.call)
 	case r.x.Stream:
@@ -188,6 +198,18 @@ func (k *worker) begin(ahead bool) {
 	default:
 		r.later(long, r.finish)
 	}
+}
+
+// bloat has the run use all memory of its machine, so that the memory guard acts.
+func (r *run) bloat() {
+	const usual = 32 << 20
+	p := r.k.p
+	used := map[msg.WorkerID]int64{}
+	for id := range p.workers {
+		used[id] = usual
+	}
+	used[r.k.id] = p.m.Resources.Memory
+	p.step(&msg.KillForMemory{Reason: "all is in use", Over: int64(len(used)) * usual, Used: used})
 }
 
 // length returns the task's run time on this machine.
@@ -259,13 +281,17 @@ func (k *worker) notify(n *msg.Notify) {
 	})
 }
 
-// resume lets a task that waited for its children run the second half of its time.
+// resume lets a task go on that has waited at a meeting, or for its children after half of its time.
 func (k *worker) resume(e *msg.Resume) {
 	if len(k.queue) == 0 || !k.waiting || k.queue[0].x.Task != e.Task || k.queue[0].x.Award != e.Award {
 		return
 	}
 	k.waiting = false
 	r := k.queue[0]
+	if r.task.Meets != nil {
+		r.work()
+		return
+	}
 	r.later(r.length()/2, r.finish)
 }
 

@@ -36,6 +36,9 @@ type Config struct {
 	// a rumour, which it believes after a while. Without it, the link breaks as any other does.
 	Rumours bool
 
+	// TellStoreUse has peers with a limited store tell their core how full it is.
+	TellStoreUse bool
+
 	// Record, if set, makes a recorder for each incarnation of a peer.
 	Record func(peer string, made sched.Config) *transcript.Recorder
 

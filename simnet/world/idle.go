@@ -1,0 +1,82 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+)
+
+const (
+	// idleMost is the bound of law 4. A peer with room for a waiting task starts some task within this
+	// time, unless a present fact is against it.
+	idleMost = 5 * time.Second
+	// idleCheckEvery is how often that is checked in a world without the other laws.
+	idleCheckEvery = time.Second
+	// errorsRepeat is the number of failures in a row from which a peer's bad outcomes are such a fact.
+	errorsRepeat = 3
+)
+
+// idleness is how long a peer has had room for a waiting class, and has started nothing.
+type idleness struct {
+	since time.Duration
+	// starts is the peer's count of them at that time.
+	starts int
+}
+
+// watchIdleCPUs checks only the bound of law 4, from now on.
+func (l *laws) watchIdleCPUs() {
+	l.idleCPUs()
+	l.w.after(idleCheckEvery, l.watchIdleCPUs)
+}
+
+// idleCPUs checks the bound of law 4. Unlike starving, it is not satisfied by tasks that start at other peers.
+func (l *laws) idleCPUs() {
+	w, before, bound := l.w, l.idle, max(idleMost, l.w.cfg.StarveAfter)
+	l.idle = map[chance]idleness{}
+	l.chances(func(j *Job, class int, k chance) {
+		x, known := before[k]
+		if !known || x.starts != k.peer.starts {
+			x = idleness{since: w.now, starts: k.peer.starts}
+		}
+		l.idle[k] = x
+		if idle := w.now - x.since; idle > bound && idle > bound+j.factsAllow(class, k.peer) {
+			w.Fail("law 4: %s has had room for a task of %s for %s, and has started nothing; waiting are: %s",
+				k.peer.Name, k.class, idle, l.demands())
+		}
+	})
+}
+
+// factsAllow is for how long present facts allow a peer to leave the tasks of a class waiting: repeated bad
+// outcomes, a crowded store, or the time to move the arguments.
+func (j *Job) factsAllow(class int, p *Peer) time.Duration {
+	isCrowded := func(q *Peer) bool { return q.storeUse > crowdedFrom }
+	if p.failures[classKey{j.ID, class}] >= errorsRepeat || slices.ContainsFunc(j.w.peers, isCrowded) {
+		return forever
+	}
+	var most uint64
+	for i := range j.Program.Tasks {
+		if t := &j.Program.Tasks[i]; t.Class == class && !j.nodes[i].done {
+			var bytes uint64
+			for _, d := range t.Deps {
+				bytes += j.Program.Tasks[d].Size
+			}
+			most = max(most, bytes)
+		}
+	}
+	// Until it has measured a link, the owner takes it for gigabit Ethernet. Its measurements include other traffic.
+	const guessedRate, sharedBy = 120e6, 4
+	rate := min(j.w.cfg.Net.Bandwidth, guessedRate) / sharedBy
+	return time.Duration(float64(most) / rate * float64(time.Second))
+}
+
+// countOutcome keeps Peer.failures up to date.
+func (r *run) countOutcome(status raygo.Status) {
+	key := classKey{r.k.job.ID, r.task.Class}
+	switch status {
+	case raygo.StatusOK:
+		delete(r.k.p.failures, key)
+	case raygo.StatusRetry:
+		r.k.p.failures[key]++
+	}
+}
