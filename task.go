@@ -163,10 +163,14 @@ type Options struct {
 	// them from a peer directly.
 	Group *Membership `cbor:"28,keyasint,omitempty"`
 
-	// MaxConcurrent bounds the calls of the function that run at once in the job. 0 means no bound. LimitOf
-	// is that function, whatever Name says; the caller's peer fills it in.
+	// MaxConcurrent bounds the calls of the function that run at once in the job. 0 means no bound. Calls
+	// with the same LimitOf count together. If the SDK leaves it empty, it is the function's name.
 	MaxConcurrent int    `cbor:"29,keyasint,omitempty" joblog:"-"`
 	LimitOf       string `cbor:"30,keyasint,omitempty" joblog:"-"`
+
+	// Origin tells the function's code from other code that has the same name, or is given the same Name.
+	// It may be empty.
+	Origin string `cbor:"31,keyasint,omitempty" joblog:"-"`
 }
 
 // Parts is the number of objects that a task's result contains as its parts. It is 0 unless that result is a

@@ -91,6 +91,23 @@ func TestAFunctionLimitsItsConcurrentCalls(t *testing.T) {
 	}
 }
 
+func TestALimitHoldsWhileAPeerIsUnreachable(t *testing.T) {
+	tw, a := crowd(t, 2, 1)
+	var at []*site
+	query := &kind{do: func(s *site, _ *msg.Execute) { at = append(at, s) }}
+	a.submit(a.define("query", query, opts(func(o *raygo.Options) { o.MaxConcurrent = 1 })))
+	tw.run(time.Second)
+	tw.isolate(at[0], time.Hour)
+	tw.run(msg.DefaultGrace / 2)
+	if len(at) != 1 {
+		t.Errorf("%d calls run under a limit of 1", len(at))
+	}
+	tw.run(2 * msg.DefaultGrace)
+	if len(at) != 2 {
+		t.Errorf("the call has begun %d times, although its peer is dead", len(at))
+	}
+}
+
 func TestGPUsArePacked(t *testing.T) {
 	tw := newCluster(t, 1, 0)
 	for i := range 3 {

@@ -58,6 +58,9 @@ func (co *callOptions) classIn(s *attachment, who readers) (*class, error) {
 	if err := s.completeActors(&opts); err != nil {
 		return nil, err
 	}
+	if opts.Plain() {
+		opts.Origin = co.f.name
+	}
 	if co.f.python {
 		opts.Env = co.pythonEnv()
 	}

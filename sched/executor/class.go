@@ -32,7 +32,7 @@ type Class struct {
 	function string
 	opts     raygo.Options
 
-	// family is the same for classes whose names differ only by a number.
+	// family is the same for the classes that learn from each other: see msg.Family.
 	family string
 
 	// isBundles marks the stand-in of a request for bundles.
@@ -136,7 +136,7 @@ func (j *Job) Define(spec *msg.ClassOf) *Class {
 		cl.joinGroup(m)
 	}
 	cl.entry = rank.Entry{Demand: guest{cl}, Share: &j.share, Priority: cl.opts.Priority}
-	cl.family = msg.WithoutNumbers(cl.function)
+	cl.family = msg.Family(cl.function, &cl.opts)
 	first, all := msg.Selectors(&cl.opts.Strategy)
 	cl.refusal, _ = cl.Refuses(first)
 	for _, s := range all { // any will do, since the owner chooses among them

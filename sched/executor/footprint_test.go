@@ -139,3 +139,25 @@ func TestSmallCallsAfterLargeOnesGetAllCPUs(t *testing.T) {
 		t.Errorf("%+v, want at most %s", got, limit)
 	}
 }
+
+func TestAKillSaysNothingOfAnotherFunctionOfTheSameName(t *testing.T) {
+	r := newRig(t, 4)
+	j := r.class().job
+	define := func(id msg.ClassID, origin string) *Class {
+		spec := &msg.ClassOf{Class: id, Function: "wrapper", Options: raygo.DefaultOptions()}
+		spec.Options.Origin = origin
+		return j.Define(spec)
+	}
+	large, small := define(10, "large"), define(11, "small")
+	used := map[msg.WorkerID]int64{}
+	for range 2 {
+		r.assign(large, 0)
+		used[r.last().Worker] = 1 << 30
+	}
+	r.event(&msg.KillForMemory{Over: 1 << 20, Used: used})
+	r.event(&msg.WorkerGone{Worker: effects[*msg.OOMKill](r)[0].Worker})
+	for range 3 {
+		r.assign(small, 0)
+	}
+	r.expect("starts", len(r.execs), 5)
+}

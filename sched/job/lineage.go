@@ -187,11 +187,15 @@ func (o *Object) rebuild() {
 	s.rebuilt = append(s.rebuilt, t)
 }
 
+// MayRunTwice reports whether the task may start elsewhere while an unreachable peer may still run it. That
+// would exceed a limit on the concurrent calls of its function.
+func (t *Task) MayRunTwice() bool { return msg.Movable(t.options()) && !msg.IsLimited(t.options()) }
+
 // CanBeMadeElsewhere reports whether the object could be made again without the peer that made it.
 func (o *Object) CanBeMadeElsewhere() bool {
 	s, id := o.job, o.ID.Task()
 	if t := s.Task(id); t != nil {
-		return msg.Movable(t.options())
+		return t.MayRunTwice()
 	}
 	return o.whyLost() == nil && msg.Movable(&s.class(s.lineage[id].Number).Options)
 }

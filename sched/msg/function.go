@@ -9,6 +9,11 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
+// Family is the key under which peers keep what they learn about the tasks of a class, such as run times and
+// failures. name is what the tasks are shown as. One wrapper may run unlike work under several names, and
+// unlike functions may have one name, so both count.
+func Family(name string, o *raygo.Options) string { return WithoutNumbers(name) + "\x00" + o.Origin }
+
 // WithoutNumbers drops the numbers and hashes from a task's name, so that "load-17" learns from "load-16".
 func WithoutNumbers(name string) string {
 	words := strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
@@ -43,6 +48,9 @@ func FromLog(o raygo.Options) raygo.Options {
 	}
 	return o
 }
+
+// IsLimited reports whether options that come from a job's log have a MaxConcurrent.
+func IsLimited(logged *raygo.Options) bool { return logged.Env[limitVariable] != "" }
 
 // IsScript reports whether a class is that of a submitted program.
 func IsScript(o *raygo.Options) bool { return o.Name == scriptName }

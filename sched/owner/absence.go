@@ -31,7 +31,7 @@ func (o *Owner) Absent(peer, reason string) {
 	for _, t := range o.State.GivenTo(peer) {
 		opts := &t.Class().Options
 		hasRetry := opts.MaxRetries < 0 || int(t.Crashes) < opts.MaxRetries
-		if t.At == peer && msg.Movable(opts) && hasRetry {
+		if t.At == peer && t.MayRunTwice() && hasRetry {
 			o.Report(peer, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusDied, Failure: why})
 		}
 	}

@@ -71,7 +71,7 @@ func (cl *Class) joinPlan() {
 		pn.limits = map[string]*callLimit{}
 		cl.pl.plans[cl.job] = pn
 	}
-	name := msg.WithoutNumbers(cl.function)
+	name := msg.Family(cl.function, &cl.opts)
 	if pn.functions[name] == nil {
 		pn.functions[name] = &function{logRuns: map[*peer]float64{}, failures: map[*peer]failures{}}
 	}
@@ -87,7 +87,7 @@ func (cl *Class) leavePlan() {
 	cl.leaveLimit()
 	cl.timing.classes--
 	if cl.timing.classes == 0 {
-		delete(cl.plan.functions, msg.WithoutNumbers(cl.function))
+		delete(cl.plan.functions, msg.Family(cl.function, &cl.opts))
 	}
 	cl.plan.classes--
 	if cl.plan.classes == 0 {

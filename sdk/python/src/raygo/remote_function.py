@@ -130,10 +130,14 @@ class RemoteFunction(Generic[Handle]):
         env = _runtime_env.of_class(self._options.get("runtime_env")) | _threads.of_class(self._options.get("num_cpus"))
         env |= code.variables | _late.variables(code.additions)
         written = getattr(self._function, "__code__", None)
+        options = _options.encode(self._options, self._returns, env | self._source.variables)
+        options[_wire.ORIGIN] = self._source.origin
+        if _wire.MAX_CONCURRENT in options:
+            options[_wire.LIMIT_OF] = self._source.identity
         definition = {
             _wire.CLASS_FUNCTION: self._source.name,
             _wire.CLASS_SIGNATURE: code.digest,
-            _wire.CLASS_OPTIONS: _options.encode(self._options, self._returns, env | self._source.variables),
+            _wire.CLASS_OPTIONS: options,
             _wire.CLASS_CALLER: f"{written.co_filename}:{written.co_firstlineno}" if written else "",
             _wire.CLASS_CODE: code.data,
         }
@@ -146,10 +150,14 @@ class RemoteFunction(Generic[Handle]):
         return f"<remote function {self._source.name}>"
 
     def __getstate__(self) -> tuple[Any, ...]:
+        if self._options.get("max_concurrent_calls"):  # the copy shares the limit, even if captured values change
+            return self._function, self._options, self._source.identity
         return self._function, self._options
 
     def __setstate__(self, state: tuple[Any, ...]) -> None:
         RemoteFunction.__init__(self, Source(state[0]), state[1])
+        if len(state) > 2:
+            self._source.identity = state[2]
 
 
 @overload

@@ -6,11 +6,12 @@ later calls name it by a number. A small pickle travels in that definition, and 
 
 from __future__ import annotations
 
+import functools
 import inspect
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from raygo._calls import _call, _draws
+from raygo._calls import _call, _draws, _identity
 from raygo._env import _heavy, _late
 from raygo._objects import _annotations, _pieces, _store, _values
 from raygo._objects._refs import ObjectRef, check_out_of_band
@@ -55,6 +56,16 @@ class Source:
         self.draws: _draws.Watch | None = _draws.Watch(self.name, function)
         self.cutter = _pieces.Cutter()
         self._codes: dict[object, Code] = {}
+
+    @functools.cached_property
+    def origin(self) -> str:
+        """Tells the function's code from other code of the same name."""
+        return _identity.of_code(self.function)
+
+    @functools.cached_property
+    def identity(self) -> str:
+        """Calls with the same identity count toward one `max_concurrent_calls`."""
+        return _identity.of_function(self.function)
 
     def check(self, shape: object, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
         """Raise TypeError if the function cannot be called with these arguments."""

@@ -167,6 +167,7 @@ class Executor(concurrent.futures.Executor):
         self._setup = [put((initializer, tuple(initargs)))] if initializer else []
         self._pid = os.getpid()
         self._id = os.urandom(8).hex()
+        self._task._source.identity = f"Executor {self._id}"  # all executors call `_run`, but each has its own limit
 
         # There are `max_workers` lanes, numbered from 0, and each runs one call at a time. Only the dispatcher's thread
         # touches them: other threads send it events. `_idle` is an ordered set of those without a call.
