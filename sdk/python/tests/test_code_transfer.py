@@ -4,6 +4,7 @@ import io
 import os
 import random
 import shutil
+import sys
 from pathlib import Path
 
 import pytest
@@ -71,6 +72,20 @@ def test_drawn_patterns_mean_the_same_to_go_python_and_git(home, program, tmp_pa
         run("git", "init", cwd=tmp_path)
         by_git = run("git", "ls-files", "--others", "--exclude-per-directory=.gitignore", cwd=tmp_path).stdout
         assert {f"./{name}" for name in by_git.splitlines()} == by_python
+
+
+@pytest.mark.parametrize("encoding, end", [("utf-8", "\r"), ("utf-8-sig", "\r\n"), ("utf-16", "\r\n")])
+def test_an_ignore_file_means_the_same_in_an_ascii_locale_however_it_is_saved(tmp_path, encoding, end):
+    write(tmp_path, dict.fromkeys([".env", "clé", "né", "ü/x", "kept"], ""))
+    (tmp_path / ".rayignore").write_bytes(end.join([".env", "clé", "n?", ".rayignore"]).encode(encoding))
+    script = """if True:
+        import io, pathlib, raygo._env._bundle
+        with raygo._env._bundle.Bundle(io.BytesIO()) as bundle:
+            bundle.add_tree(".", pathlib.Path.cwd(), ["\\xfc"])
+        print(*map(ascii, bundle.namelist()))
+    """
+    plain = {"LC_ALL": "C", "PYTHONCOERCECLOCALE": "0", "PYTHONUTF8": "0"}
+    assert run(sys.executable, "-c", script, cwd=tmp_path, env=os.environ | plain).stdout == "'./kept'\n"
 
 
 def test_go_tasks_run_in_a_copy_of_the_working_directory(home, program, tmp_path):

@@ -5,6 +5,7 @@ internal/bundle/ignore.go has the same rules, and test_code_transfer.py compares
 
 from __future__ import annotations
 
+import codecs
 import contextlib
 import os
 import re
@@ -50,6 +51,21 @@ def _compiled(text: str) -> Pattern:
     return next(iter(GitIgnoreSpec.from_lines([text]).patterns))
 
 
+def _decoded(data: bytes) -> str:
+    """Return the text of an ignore file. It is UTF-8, unless it begins with the mark of UTF-16, as PowerShell's do."""
+    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return data.decode("utf-16", "replace")
+    return data.decode("utf-8-sig", "surrogateescape")
+
+
+def _as_utf8(name: str) -> str:
+    """Return a file's name as a UTF-8 locale has it. Text that no file can be named in this locale stays."""
+    try:
+        return os.fsencode(name).decode("utf-8", "surrogateescape")
+    except UnicodeEncodeError:
+        return name
+
+
 class Patterns:
     """Lists of patterns, each for the paths below one folder. Of two that match, the later counts."""
 
@@ -78,8 +94,7 @@ class Patterns:
     def _add_file(self, folder: Path, file: Path) -> Patterns:
         if not os.path.isfile(file):
             return self
-        text = file.read_text(encoding="utf-8-sig", errors="surrogateescape")
-        return self.add(folder, text.split("\n"), str(file))
+        return self.add(folder, re.split(r"[\r\n]", _decoded(file.read_bytes())), str(file))
 
     def match(self, path: Path, is_folder: bool) -> bool:
         """Report whether a module is left out, or a package as a whole, as by "gen/**".
@@ -106,7 +121,7 @@ class Patterns:
 
     def _deciding(self, path: Path, is_folder: bool) -> _Line | None:
         for folder, lines in reversed(self._lists):
-            name = str(path).removeprefix(folder) + (_FOLDER if is_folder else _FILE)
+            name = _as_utf8(str(path).removeprefix(folder)) + (_FOLDER if is_folder else _FILE)
             for line in reversed(lines):
                 if line.pattern.match_file(name):
                     return line
@@ -117,7 +132,8 @@ class Patterns:
 
 def excluded(folder: Path, excludes: Iterable[str]) -> Patterns:
     """The `excludes` of a runtime_env, and what never travels."""
-    return Patterns().add(folder, _NEVER, "raygo's own list").add(folder, excludes, "`excludes` of the runtime_env")
+    never = Patterns().add(folder, _NEVER, "raygo's own list")
+    return never.add(folder, map(_as_utf8, excludes), "`excludes` of the runtime_env")
 
 
 def inherited(folder: Path) -> Patterns:
