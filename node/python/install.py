@@ -152,7 +152,8 @@ def install_by_index(tool: str, installed: list[Path], stage: Path, arguments: l
     file = stage / "requirements.txt"
     indexes: dict[str, str] = {}  # their lines, by their numbers
     general: list[str] = []  # the lines of those that may serve any package
-    groups: dict[tuple[str, bool], list[str]] = {}  # requirements, by their index and whether it has its own builds
+    # Requirements by their index, whether it has its own builds, and whether they have hashes: pip wants all or none.
+    groups: dict[tuple[str, bool, bool], list[str]] = {}
     untied: list[str] = []
     for whole in file.read_text("utf-8").splitlines():
         line, _, comment = whole.partition(NOTE)
@@ -162,7 +163,7 @@ def install_by_index(tool: str, installed: list[Path], stage: Path, arguments: l
             if "explicit" not in note:
                 general.append(indexes[note["index"]])
         elif "from" in note:
-            groups.setdefault((note["from"], "own-build" in note), []).append(line)
+            groups.setdefault((note["from"], "own-build" in note, "--hash=" in line), []).append(line)
         else:
             untied.append(line)
     configured = os.environ.get("UV_INDEX", "").split()
@@ -176,7 +177,7 @@ def install_by_index(tool: str, installed: list[Path], stage: Path, arguments: l
         file.write_text("\n".join(lines) + "\n", "utf-8")
         install(tool, seen, stage, [*arguments, *(option for option in options if option not in arguments)])
 
-    for (number, is_own_build), requirements in groups.items():
+    for (number, is_own_build, _), requirements in groups.items():
         option, _, url = indexes.get(number, "").partition(" ")
         seen = [] if is_own_build else installed
         os.environ["UV_INDEX_STRATEGY"] = "first-index" if url else strategy

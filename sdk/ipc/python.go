@@ -72,6 +72,7 @@ type CallersPython struct {
 	Version    string `json:"version,omitempty"`
 	Executable string `json:"executable,omitempty"`
 	// Installed has a requirement for each of its packages, by NAME-VERSION as in the name of a .dist-info folder.
+	// If markers choose among its builds, it has a line for each.
 	Installed map[string]string `json:"installed,omitempty"`
 	// System is the GOOS of the caller, unless that is Linux. On another system its packages may require more.
 	System string `json:"system,omitempty"`

@@ -62,3 +62,74 @@ def test_each_package_comes_from_its_own_index(site, tmp_path, way):
     command = ["main.py"] if env else ["uv", "run", "main.py"]
     done = run(sys.executable, "-m", "raygo", *command, cwd=tmp_path, env=head.env | login)
     assert done.stdout == "main private\n" and "secret" not in done.stderr, done.stderr
+
+
+def uv_run(site, folder, *options):
+    """Run the program in a project, and return the indexes from which the far peer has its packages."""
+    head, _ = site
+    login = {"UV_INDEX_OUR_VENDOR_USERNAME": "ann", "UV_INDEX_OUR_VENDOR_PASSWORD": "secret"}
+    done = run(sys.executable, "-m", "raygo", "uv", "run", *options, "main.py", cwd=folder, env=head.env | login)
+    assert "raygo:" not in done.stderr
+    return done.stdout.split()
+
+
+def project(url, settings, name="lab"):
+    return f"""
+        [project]
+        name = "{name}"
+        version = "1"
+        {settings}
+        [[tool.uv.index]]
+        url = "{url}/main"
+        default = true
+        [[tool.uv.index]]
+        name = "plain"
+        url = "{url}/mirror"
+        explicit = true
+        [[tool.uv.index]]
+        name = "our-vendor"
+        url = "{url}/private"
+        explicit = true
+    """
+
+
+BY_MARKERS = """dependencies = ["kernels", "tensors"]
+        [tool.uv.sources]
+        tensors = [
+            { index = "plain", marker = "sys_platform == 'win32'" },
+            { index = "our-vendor", marker = "sys_platform != 'win32'" },
+        ]"""
+BY_EXTRAS = """dependencies = ["kernels"]
+        optional-dependencies = { cpu = ["tensors"], gpu = ["tensors"] }
+        [tool.uv]
+        conflicts = [[{ extra = "cpu" }, { extra = "gpu" }]]
+        sources.tensors = [{ index = "plain", extra = "cpu" }, { index = "our-vendor", extra = "gpu" }]"""
+
+
+def test_markers_choose_between_two_builds_of_one_version(site, tmp_path):
+    write(tmp_path, {"pyproject.toml": project(site[1], BY_MARKERS), "main.py": PROGRAM.format(env=None)})
+    assert uv_run(site, tmp_path) == ["main", "private"]
+
+
+@pytest.mark.linux("the command line of uv, or a build that fits the peer")
+def test_extras_choose_between_two_builds_of_one_version(site, tmp_path):
+    write(tmp_path, {"pyproject.toml": project(site[1], BY_EXTRAS), "main.py": PROGRAM.format(env=None)})
+    assert uv_run(site, tmp_path, "--extra", "gpu") == ["main", "private"]
+    assert uv_run(site, tmp_path) == ["main", "private"]  # it is still installed, and nothing says from where
+
+
+def test_the_index_of_a_workspace_member_keeps_its_login(site, tmp_path):
+    root = f"""
+        [project]
+        name = "lab"
+        version = "1"
+        dependencies = ["kernels", "part"]
+        [tool.uv]
+        workspace.members = ["parts/*"]
+        sources.part.workspace = true
+        index = [{{ url = "{site[1]}/main", default = true }}]
+    """
+    needs = 'dependencies = ["tensors"]\n        [tool.uv]\n        package = false\n        '
+    member = project(site[1], needs + 'sources.tensors.index = "our-vendor"', "part")
+    write(tmp_path, {"pyproject.toml": root, "parts/part/pyproject.toml": member, "main.py": PROGRAM.format(env=None)})
+    assert uv_run(site, tmp_path) == ["main", "private"]

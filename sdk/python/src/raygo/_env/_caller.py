@@ -25,19 +25,20 @@ class Environment(NamedTuple):
     """An environment, in the two parts in which it travels."""
 
     described: dict[str, Any]
-    # The files of the packages that no index has, by their paths below site-packages.
+    # The files of the packages that no index is known to have, by their paths below site-packages.
     files: dict[str, Path]
 
 
 def of_driver() -> Environment:
     """Describe the environment of a program that begins a job, and can put files into its bundle."""
     packages, sources = _versions.installed(_folders()), _sources()
-    from_folders = sources.from_folders
+    from_folders = {name for name, package in packages.items() if sources.is_from_folder(name, package.version)}
     files: dict[str, Path] = {}
     for_macs = _only_for_macs(packages) if sys.platform == "darwin" else set()
     room = _MAX_SHIPPED
     for name, package in sorted(packages.items()):
-        if name in from_folders or _origin(package).get("url", "").startswith("file:"):
+        is_from_file = name in from_folders or _origin(package).get("url", "").startswith("file:")
+        if is_from_file or (sys.platform == "linux" and sources.is_undecided(name, package.version)):
             own = _files_of(package)
             size = sum(path.stat().st_size for path in own.values())
             if own and size <= room:

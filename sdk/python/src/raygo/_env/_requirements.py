@@ -5,12 +5,9 @@ from __future__ import annotations
 import codecs
 import os
 import re
-import shutil
-import subprocess
-import sys
 from pathlib import Path
 
-from raygo._env import _indexes, _versions
+from raygo._env import _indexes, _uv, _versions
 
 _INCLUDE = re.compile(r"\s*(?:-r|--requirement|(?P<constrains>-c|--constraint))[\s=]*(?P<file>.+?)(\s+#.*)?\s*")
 _MAX_DEPTH = 20
@@ -64,16 +61,14 @@ def with_included(lines: list[str], folder: str) -> tuple[list[str], list[str]]:
 
 def _exported(lock: str) -> list[str]:
     """The versions and hashes of a lock file. The project's own code travels in the bundle."""
-    uv = shutil.which("uv", path=os.path.dirname(sys.executable)) or shutil.which("uv")
-    if uv is None:
-        raise ValueError(f"runtime_env: reading {lock} needs uv, which is not on PATH")
-    command = [uv, "export", "--frozen", "--no-dev", "--no-emit-workspace", "--no-emit-package", "raygo"]
-    done = subprocess.run(command, cwd=os.path.dirname(lock) or ".", capture_output=True, text=True)
-    if done.returncode:
-        raise ValueError(f"runtime_env: uv cannot read {lock}: {done.stderr.strip()}")
-    sources = _indexes.of_project(lock)
-    lines = re.sub(r"(?m)(^|\s)#.*", "", done.stdout).replace("\\\n", "").splitlines()
-    return [*sources.lines(), *(sources.tied(line.strip()) for line in lines if line.strip())]
+    selection = ["--no-dev"]
+    try:
+        text = _uv.export(Path(lock).parent, "--frozen", *selection, "--no-emit-workspace", "--no-emit-package=raygo")
+    except ValueError as error:
+        raise ValueError(f"runtime_env: uv cannot read {lock}: {error}") from None
+    sources = _indexes.of_project(lock, selection)
+    lines = re.sub(r"(?m)(^|\s)#.*", "", text).replace("\\\n", "").splitlines()
+    return [*sources.lines(), *(sources.tied_export(line.strip()) for line in lines if line.strip())]
 
 
 def of_wheels(paths: list[str]) -> list[str]:
