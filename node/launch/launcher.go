@@ -200,6 +200,9 @@ func (l *Launcher) startIn(ctx context.Context, box *sandbox, s *Spec) (*Process
 		Dir: s.Dir, Args: append([]string{s.Name}, s.Args...), Env: environ(os.Environ(), s, box.tmp, l.cfg.HasGPUs),
 		Program: s.Program.file,
 	}
+	if script != nil {
+		script.stopSignal = stopSignalOf(worker.Env)
+	}
 	if s.ByEnv {
 		worker.Args = slices.Insert(worker.Args, 1, loaderVariables(worker.Env)...)
 	}

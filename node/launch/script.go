@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
@@ -12,6 +14,8 @@ import (
 // plan of its job's, so all that it starts can be signalled and ends with it.
 type Script struct {
 	cell *cell.Cell
+	// stopSignal is 0 unless the program's variables name one.
+	stopSignal unix.Signal
 }
 
 // Script returns nil unless the process was started with Spec.Script.
@@ -30,6 +34,12 @@ func (l *Launcher) openScript(ctx context.Context, box *sandbox) (*Script, error
 	return &Script{cell: c}, nil
 }
 
+// stopSignalOf returns the signal that a program's environment asks for by Ray's variable, or 0.
+func stopSignalOf(env []string) unix.Signal {
+	name := variablesOf(env)["RAY_JOB_STOP_SIGNAL"]
+	return map[string]unix.Signal{"SIGINT": unix.SIGINT, "SIGTERM": unix.SIGTERM}[name]
+}
+
 // close returns when all processes of the script are dead. It does nothing for nil.
 func (s *Script) close() {
 	if s != nil {
@@ -39,7 +49,7 @@ func (s *Script) close() {
 }
 
 // Interrupt asks the script's processes to end. It has ended only when they all have.
-func (s *Script) Interrupt() { s.cell.Interrupt() }
+func (s *Script) Interrupt() { s.cell.InterruptWith(s.stopSignal) }
 
 // Lease has the script's processes killed at a deadline, unless it is called again before.
 func (s *Script) Lease(deadline time.Time) { s.cell.Lease(deadline) }

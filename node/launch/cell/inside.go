@@ -166,7 +166,7 @@ func (c *inside) obey() (told bool) {
 		case o.Tie:
 			c.tie(o.ID)
 		case o.Interrupt:
-			c.interrupt()
+			c.interrupt(unix.Signal(o.Signal))
 		case o.Until != 0:
 			c.renew(o.Until)
 		default:

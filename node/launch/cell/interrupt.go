@@ -1,6 +1,8 @@
 package cell
 
 import (
+	"cmp"
+
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/platform"
@@ -8,14 +10,19 @@ import (
 
 // Interrupt asks all processes of the cell to end. From then on a worker's end is reported only with that
 // of the last process: a shell dies at once, and must not take along a child that is saving its work.
-func (c *Cell) Interrupt() { c.order(&Order{Interrupt: true}) }
+func (c *Cell) Interrupt() { c.InterruptWith(0) }
 
-func (c *inside) interrupt() {
+// InterruptWith is Interrupt with one signal for all processes. With 0, each gets the one that suits it.
+func (c *Cell) InterruptWith(signal unix.Signal) {
+	c.order(&Order{Interrupt: true, Signal: int(signal)})
+}
+
+func (c *inside) interrupt(signal unix.Signal) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.interrupted = true
 	for _, p := range members() {
-		_ = unix.Kill(p.PID, stopSignal(p)) // it may be gone already
+		_ = unix.Kill(p.PID, cmp.Or(signal, stopSignal(p))) // it may be gone already
 	}
 }
 

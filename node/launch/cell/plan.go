@@ -65,6 +65,7 @@ type Order struct {
 
 	Adopt     int           // a process in the cell's namespace; see Cell.Adopt
 	Interrupt bool          // see Cell.Interrupt
+	Signal    int           // see Cell.InterruptWith
 	Until     time.Duration // since boot; see Cell.Lease
 }
 

@@ -235,6 +235,33 @@ def test_a_jobs_log_has_its_lines_as_they_were_printed(head):
         assert log.replace("€" * 2_000_000, "long").splitlines() == [*map(str, range(200)), "long", "accuracy: 0.9"]
 
 
+def test_a_job_is_stopped_by_the_signal_that_it_asked_for(head):
+    client = JobSubmissionClient()
+    line = "trap 'echo by INT; exit' INT; trap 'echo by TERM; exit' TERM; echo began; while true; do sleep 1; done"
+    job = client.submit_job(entrypoint=line, runtime_env={"env_vars": {"RAY_JOB_STOP_SIGNAL": "SIGINT"}})
+    until(lambda: "began" in client.get_job_logs(job))
+    assert client.stop_job(job)
+    until(lambda: client.get_job_status(job) == JobStatus.STOPPED)
+    assert "by INT" in client.get_job_logs(job)
+
+
+def test_the_tasks_of_a_job_run_in_the_folder_of_the_head_unless_they_name_another(head):
+    script = """
+        import ray
+        look = ray.remote(lambda: open("sign").read())
+        ray.init(runtime_env={"worker_process_setup_hook": "os.getpid"})
+        print(ray.get([look.remote(), look.options(runtime_env={"working_dir": "repo"}).remote()]))
+        ray.shutdown()
+        ray.init(runtime_env={"working_dir": "repo"})
+        print(ray.get(look.remote()))
+    """
+    write(Path.cwd(), {"sign": "head", "repo/sign": "repo", "repo/main.py": script})
+    client = JobSubmissionClient()
+    job = client.submit_job(entrypoint="python repo/main.py")
+    until(lambda: client.get_job_status(job).is_terminal())
+    assert "['head', 'repo']\nrepo\n" in client.get_job_logs(job)
+
+
 @pytest.mark.long
 def test_a_stopped_job_gets_the_time_that_it_asked_for(head):
     client = JobSubmissionClient()

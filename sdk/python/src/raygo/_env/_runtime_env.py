@@ -11,7 +11,7 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from raygo._env import _ray_name
+from raygo._env import _in_place, _ray_name
 
 if TYPE_CHECKING:
     from raygo._objects._session import Session
@@ -107,6 +107,8 @@ def begin_worker(start: dict[str, Any]) -> None:
         os.environ.update({name: value for name, value in changed.items() if name not in setup.get("env_vars", ())})
     if os.environ.get(_ray_name.VARIABLE):
         _ray_name.hand_down()
+    if _in_place.FOLDER in setup.get("env_vars", ()) and "work" not in setup:
+        _in_place.enter()
     for module in current().get("preload_modules", ()):
         try:
             __import__(module)
@@ -152,6 +154,12 @@ def of_class(env: Mapping[str, Any] | None) -> dict[str, str]:
     setup |= _files(changes)
     as_ray = {_ray_name.VARIABLE: "1"} if _ray_name.VARIABLE in os.environ else {}  # a replay has only these variables
     return {VARIABLE: json.dumps(setup, sort_keys=True, default=str), **as_ray}
+
+
+def of_group() -> dict[str, str]:
+    """The Env of a request for a placement group. It has only the variables that this process's calls inherit."""
+    variables = inherited.get("env_vars")
+    return {VARIABLE: json.dumps({"env_vars": variables}, sort_keys=True)} if variables else {}
 
 
 def _changed(env: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:

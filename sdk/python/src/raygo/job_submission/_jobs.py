@@ -13,6 +13,7 @@ import shlex
 import subprocess
 import tempfile
 import time
+import warnings
 from collections.abc import AsyncGenerator, Iterator
 from pathlib import Path
 from typing import Any
@@ -39,6 +40,7 @@ BEFORE_LOG = "\nThe end of its log:\n"
 # Lists show this many characters of an entrypoint, and more while the job's notes stay within _NOTES_ROOM bytes.
 _ALWAYS_SHOWN = 2000
 _NOTES_ROOM = 7000
+_STOP_SIGNAL = "RAY_JOB_STOP_SIGNAL"
 _STOP_WAIT = "RAY_JOB_STOP_WAIT_TIME_S"
 _MAX_STOP_WAIT = 3600  # MaxStopTimeout of sdk/ipc, in seconds
 # How much of its log a failed job has in its message.
@@ -97,8 +99,9 @@ class Jobs:
         if head and "working_dir" not in env:
             entrypoint = f"cd {shlex.quote(head.cwd)}\n{entrypoint}"
             env["env_vars"][_in_place.FOLDER] = head.cwd
-            env.setdefault("worker_process_setup_hook", f"{_in_place.__name__}.enter")
         entrypoint = f"exec 2>&1; {entrypoint}"  # one pipe keeps the order of stdout and stderr
+        if env["env_vars"].get(_STOP_SIGNAL, "SIGTERM") not in ("SIGINT", "SIGTERM"):
+            warnings.warn(f"{_STOP_SIGNAL} has no effect unless it is SIGINT or SIGTERM", stacklevel=4)
         flags += _peer.flags(stop_timeout=_stop_timeout(env["env_vars"]))
         flags += [f"--name={name}", *(f"--metadata={key}={value}" for key, value in notes.items())]
         with tempfile.TemporaryDirectory(prefix="raygo-job-") as scratch:
