@@ -316,7 +316,7 @@ func (c *Config) resources(m *machine.Machine) (r msg.Resources, err error) {
 	if r.CPU, err = raygo.QuantityOf(cpus); err != nil {
 		return r, fmt.Errorf("CPUs: %w", err)
 	}
-	r.GPUIDs = m.GPUIDs
+	r.GPUIDs, r.GPUAliases, r.Accelerators = m.GPUIDs, m.GPUAliases, m.Accelerators
 	r.Memory = c.Memory
 	if r.Memory == 0 {
 		r.Memory = m.Memory / 10 * 7

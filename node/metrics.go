@@ -26,6 +26,7 @@ func (n *Node) openMetrics() {
 	n.registry.MustRegister(scrape.Func(n.coreMetrics), scrape.Func(n.storeMetrics),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.meter = usage.New(cmp.Or(n.store.SpillPath(), n.dir.Path), len(n.res.GPUIDs) > 0, n.log)
+	n.meter.KeepTo(n.machine.GPUCards)
 	if n.cfg.Simulation != nil {
 		return
 	}

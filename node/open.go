@@ -42,7 +42,7 @@ func (n *Node) open() (err error) {
 	var keyErr error
 	var identifying sync.WaitGroup // side by side: each takes a millisecond or two
 	identifying.Go(func() { keyErr = n.identify() })
-	n.machine, err = machine.Detect(n.ctx, machine.Options{GPUs: n.cfg.GPUs})
+	n.machine, err = machine.Detect(n.ctx, machine.Options{GPUs: n.cfg.GPUs, Resources: n.cfg.Resources})
 	identifying.Wait()
 	if keyErr != nil {
 		return keyErr
@@ -52,6 +52,12 @@ func (n *Node) open() (err error) {
 	}
 	if n.machine.GPUWarning != "" {
 		n.log.Warn("check which GPUs this peer offers", "why", n.machine.GPUWarning)
+	}
+	for _, g := range n.machine.GPUsLeftOut {
+		n.log.Info("this peer leaves out a GPU", "gpu", g.Device, "why", g.Why)
+	}
+	for _, why := range n.machine.Unnumbered {
+		n.log.Warn("tasks will not be told which of these accelerators they hold", "why", why)
 	}
 	known, err := n.joinCluster()
 	if err != nil {

@@ -256,6 +256,7 @@ func (c *Core) routeNews(ev msg.Event) {
 		if j := c.liveJob(e.Job); j != nil {
 			j.run.SetUser(e.User, e.FormerUser)
 			j.run.SetPriority(e.Priority)
+			j.run.SetDevices(e.Devices)
 		}
 	case *msg.GroupSeen:
 		if o := c.ownerOf(e.Job); o != nil {

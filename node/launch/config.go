@@ -128,6 +128,10 @@ type Spec struct {
 	GPULimit []string
 	// AMD says that they are AMD's, and become HIP_VISIBLE_DEVICES too.
 	AMD bool
+	// Accelerators has the IDs of the worker's other devices, by resource.
+	Accelerators map[string][]string
+	// PeersTPUs counts the TPU chips that the peer offers.
+	PeersTPUs int
 	// PeerHasGPUs says that the peer offers GPUs, so workers join the groups of their devices.
 	PeerHasGPUs bool
 	// Dir is the working directory. If it is "" or hidden, that is jobdir.Work in the job's directory.

@@ -43,7 +43,7 @@ func environ(own []string, s *Spec, tmp string, hasGPUs bool) []string {
 	if socket := s.Env[ipc.JobSocketVariable]; socket != "" { // env_vars may be a copy of another process's variables
 		vars[ipc.JobSocketVariable] = socket
 	}
-	showGPUs(vars, own, s, hasGPUs)
+	showDevices(vars, own, s, hasGPUs)
 	out := make([]string, 0, len(vars))
 	for k, v := range vars {
 		out = append(out, k+"="+v)

@@ -69,7 +69,7 @@ type templates struct {
 func mayFork(s *Spec, own, env []string) bool {
 	const off = TemplatesVariable + "=off"
 	wanted := !slices.Contains(own, off) && !slices.Contains(env, off)
-	return wanted && s.Forks && s.Script == "" && len(s.GPUIDs) == 0 && s.Memory == 0
+	return wanted && s.Forks && s.Script == "" && len(s.GPUIDs)+len(s.Accelerators) == 0 && s.Memory == 0
 }
 
 // use notes the start of a worker. It returns the kind if the worker is to be forked; call done afterwards.

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/raygo/raygo/internal/devices"
 )
 
 // This file decides whose variable a worker gets: its program's or its peer's. docs/reference/variables.md has the
@@ -137,7 +139,7 @@ func (s *Spec) mayHave(name string, private names) bool {
 // travels reports whether a variable of the driver holds at this peer, which is not the driver's.
 func (s *Spec) travels(name, value string, peerHasIt bool) bool {
 	switch {
-	case ofMachine.has(name), ofSession.has(name), slices.Contains(deviceLists, name):
+	case ofMachine.has(name), ofSession.has(name), devices.IsList(name):
 		return false
 	case name == "LC_CTYPE" && value == "UTF-8": // the terminals of macOS set it, and Linux has no such locale
 		return false

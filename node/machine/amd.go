@@ -1,13 +1,15 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"github.com/raygo/raygo/internal/devices"
 )
 
 // amdModels are the names that programs give as accelerator_type, by PCI device ID.
@@ -29,41 +31,87 @@ var amdModels = map[int64]string{
 // kfdNodes is where AMD's compute driver has a numbered directory for each CPU and GPU.
 const kfdNodes = "sys/class/kfd/kfd/topology/nodes"
 
+// builtInTargets are the values of gfx_target_version that only the graphics inside a Ryzen or Athlon have.
+var builtInTargets = []int64{
+	80001, 90002, 90009, 90012, 100103, 100303, 100305, 100306, 100307, 110003, 110500, 110501, 110502, 110503,
+}
+
+// isBuiltIn recognises such graphics by the properties of their node. Later models give themselves away by their size.
+func isBuiltIn(properties map[string]int64) bool {
+	const unitsOfSmallestCard = 8
+	return slices.Contains(builtInTargets, properties["gfx_target_version"]) ||
+		properties["simd_count"] < unitsOfSmallestCard*properties["simd_per_cu"]
+}
+
 // amdGPUs reads the topology of AMD's compute driver. As ROCm does, it numbers the GPUs in the order
 // of their nodes, and leaves out those whose device this process may not use.
-func (r root) amdGPUs() []gpu {
+func (m *Machine) amdGPUs(r root) (all []gpu) {
 	nodes, _ := os.ReadDir(filepath.Join(string(r), kfdNodes)) // none without that driver
-	var all []gpu
-	for node := range len(nodes) { // by number: ReadDir puts 10 before 2
+	for node := range len(nodes) {                             // by number: ReadDir puts 10 before 2
 		properties := map[string]int64{}
 		for line := range strings.Lines(r.read(kfdNodes, strconv.Itoa(node), "properties")) {
 			key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 			properties[key] = number(value)
 		}
-		isCPU := properties["simd_count"] == 0
-		device := filepath.Join(string(r), fmt.Sprint("dev/dri/renderD", properties["drm_render_minor"]))
-		if isCPU || unix.Access(device, unix.R_OK|unix.W_OK) != nil {
+		if properties["simd_count"] == 0 { // a CPU
 			continue
 		}
-		all = append(all, gpu{id: strconv.Itoa(len(all)), model: amdModels[properties["device_id"]]})
+		g := gpu{
+			id: strconv.Itoa(len(all)), number: len(all), model: amdModels[properties["device_id"]],
+			isBuiltIn: isBuiltIn(properties),
+		}
+		render := fmt.Sprint("/dev/dri/renderD", properties["drm_render_minor"])
+		if err := cmp.Or(r.mayOpen("/dev/kfd"), r.mayOpen(render)); err != nil {
+			g.id = fmt.Sprint("AMD node ", node)
+			m.leaveOut(g, err.Error())
+			continue
+		}
+		all = append(all, g)
 	}
 	return all
 }
 
 // applyROCrVisible returns the GPUs that ROCR_VISIBLE_DEVICES leaves, and the name of the variable that selects among
 // those. AMD's runtime applies ROCR_VISIBLE_DEVICES first, and HIP numbers the remaining GPUs from 0.
-func (o *Options) applyROCrVisible(all []gpu) (left []gpu, variable string) {
-	visible, narrowed := o.Env("ROCR_VISIBLE_DEVICES")
+func (m *Machine) applyROCrVisible(o *Options, all []gpu) (left []gpu, variable string) {
+	visible, narrowed := o.Env(devices.ROCr)
 	if !narrowed {
-		if _, set := o.Env("HIP_VISIBLE_DEVICES"); !set {
-			return all, "CUDA_VISIBLE_DEVICES" // HIP obeys it too
+		if _, set := o.Env(devices.HIP); !set {
+			return all, devices.CUDA // HIP obeys it too
 		}
-		return all, "HIP_VISIBLE_DEVICES"
+		return all, devices.HIP
+	}
+	left = m.keepVisible(all, visible, fmt.Sprintf("%s=%q", devices.ROCr, visible))
+	for i := range left {
+		g := &left[i]
+		g.alias, g.id, g.number = g.id, strconv.Itoa(i), i
 	}
 	// Slurm sets CUDA_VISIBLE_DEVICES to the same list, which would select a second time.
-	ids := allowedGPUs(visible)
-	for i, id := range ids[:min(len(ids), len(all))] {
-		left = append(left, gpu{id: strconv.Itoa(i), model: commonModel(all, []string{id})})
+	return left, devices.HIP
+}
+
+// withoutBuiltIn leaves out the graphics inside a processor, which the kernel lists on any desktop. They count only
+// where somebody has installed ROCm, and has no card to use it with.
+func (m *Machine) withoutBuiltIn(o *Options, gpus []gpu) (kept []gpu) {
+	hasCard := slices.ContainsFunc(gpus, func(g gpu) bool { return !g.isBuiltIn })
+	for _, g := range gpus {
+		switch {
+		case g.isBuiltIn && hasCard:
+			m.leaveOut(g, "it is the processor's built-in graphics, beside a graphics card")
+		case g.isBuiltIn && !o.hasROCm():
+			m.leaveOut(g, "it is the processor's built-in graphics, and ROCm is not installed")
+		default:
+			kept = append(kept, g)
+		}
 	}
-	return left, "HIP_VISIBLE_DEVICES"
+	return kept
+}
+
+// hasROCm looks for ROCm where AMD's installer and the distributions put it.
+func (o *Options) hasROCm() bool {
+	places := []string{"opt/rocm*", "usr/lib*/libhsa-runtime64.so*", "usr/lib/*/libhsa-runtime64.so*"}
+	return o.getenv("ROCM_PATH") != "" || slices.ContainsFunc(places, func(pattern string) bool {
+		found, _ := filepath.Glob(filepath.Join(o.Root, pattern)) // the patterns are well-formed
+		return len(found) > 0
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,7 +46,7 @@ func DoctorFor(ctx context.Context, dirs ...string) []Finding {
 	r := root("/")
 	m, err := Detect(ctx, Options{GPUs: -1})
 	report := launch.Probe(ctx)
-	out := []Finding{cores(m), gpus(m), memory(m, err)}
+	out := slices.Concat([]Finding{cores(m), gpus(m)}, gpusLeftOut(m), []Finding{memory(m, err)}, r.lockedMemory())
 	if platform.IsLinux {
 		out = append(out, sharedMemory(), memfd(), r.hugePages(), r.cgroup2(), landlockFinding(report),
 			namespaces(report))
@@ -77,6 +78,37 @@ func gpus(m Machine) Finding {
 		f.Advice = "run nvidia-modprobe -u -c 0 once after each boot"
 	}
 	return f
+}
+
+// gpusLeftOut has a line for each GPU that a peer would not offer. That is usually as it should be.
+func gpusLeftOut(m Machine) (all []Finding) {
+	for _, g := range m.GPUsLeftOut {
+		all = append(all, Finding{
+			"GPU left out", true, g.Device + ": " + g.Why, "to offer it all the same, give --num-gpus",
+		})
+	}
+	return all
+}
+
+// lockedMemory checks that tasks may pin memory for InfiniBand, on a machine that has an adapter.
+func (r root) lockedMemory() []Finding {
+	const name = "locked memory"
+	adapters, _ := os.ReadDir(filepath.Join(string(r), "sys/class/infiniband")) // none without that driver
+	if len(adapters) == 0 {
+		return nil
+	}
+	var lim unix.Rlimit
+	if err := unix.Getrlimit(unix.RLIMIT_MEMLOCK, &lim); err != nil {
+		return []Finding{{name, false, err.Error(), ""}}
+	}
+	if lim.Cur == unix.RLIM_INFINITY {
+		return []Finding{{name, true, "unlimited", ""}}
+	}
+	return []Finding{{
+		name, false, size(int64(lim.Cur)) + ", with InfiniBand",
+		"NCCL and MPI need it unlimited: ulimit -l unlimited, LimitMEMLOCK=infinity in the peer's unit, " +
+			"or --ulimit memlock=-1 for a container",
+	}}
 }
 
 // memory checks that there is enough memory. err is the error of Detect.

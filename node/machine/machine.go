@@ -27,6 +27,8 @@ type Options struct {
 	// GPUs is how many to offer. If fewer are found, the rest get numbers as IDs. Negative: as many
 	// as found. The zero value offers none.
 	GPUs int
+	// Resources are the custom resources that the peer declares.
+	Resources map[string]float64
 	// Env looks up the variables by which a user or Slurm allots GPUs, CPUs and memory. Default: this
 	// process's own when Root is "/", otherwise none.
 	Env func(name string) (value string, set bool)
@@ -46,6 +48,14 @@ type Machine struct {
 	Memory int64
 	// GPUIDs are the IDs for CUDA_VISIBLE_DEVICES, or for HIP_VISIBLE_DEVICES if GPUVendor is AMD.
 	GPUIDs []string
+	// GPUAliases has another name for each of them, such as the number that goes with a UUID, or "".
+	GPUAliases []string
+	// GPUsByBus says that the aliases are numbers, which CUDA takes if CUDA_DEVICE_ORDER is PCI_BUS_ID.
+	GPUsByBus bool
+	// GPUCards has the UUID of the card of each of them. It is nil unless all are known.
+	GPUCards []string
+	// GPUsLeftOut are the machine's other GPUs, unless the user has said how many to offer.
+	GPUsLeftOut []LeftOut
 	// GPUVendor says which of those variables applies.
 	GPUVendor Vendor
 	// GPUsNamed says that the IDs were chosen by the user, in that variable, or by Slurm.
@@ -56,6 +66,10 @@ type Machine struct {
 	GPULimit []string
 	// GPUWarning says why the GPUs found may not be those that the user expects. It is "" if there is no such doubt.
 	GPUWarning string
+	// Accelerators has the IDs of the devices behind some custom resources, by resource.
+	Accelerators map[string][]string
+	// Unnumbered says why a resource that stands for accelerators is not among them.
+	Unnumbered []string
 	// Platform is like "linux/amd64".
 	Platform string
 	// Hostname is the machine's name.
@@ -83,6 +97,7 @@ func Detect(ctx context.Context, o Options) (Machine, error) {
 	if err := m.findGPUs(ctx, &o); err != nil {
 		return m, err
 	}
+	m.numberAccelerators(&o)
 	if m.Hostname, err = os.Hostname(); err != nil {
 		return m, fmt.Errorf("detect hostname: %w", err)
 	}
@@ -120,6 +135,15 @@ func (r root) read(path ...string) string {
 		return ""
 	}
 	return strings.TrimSpace(string(b))
+}
+
+// mayOpen returns an error unless this process may use a device. The kernel asks the device control group too. Opening
+// the device itself would wake the GPU, which takes seconds.
+func (r root) mayOpen(device string) error {
+	if err := unix.Access(filepath.Join(string(r), device), unix.R_OK|unix.W_OK); err != nil {
+		return fmt.Errorf("cannot open %s: %w", device, err)
+	}
+	return nil
 }
 
 // clockError says what is wrong with the time of day, given when the machine

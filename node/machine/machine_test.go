@@ -116,8 +116,9 @@ func TestGPUs(t *testing.T) {
 	const a, b = "proc/driver/nvidia/gpus/0000:01:00.0/information", "proc/driver/nvidia/gpus/0000:02:00.0/information"
 	driver := tree(t, map[string]string{
 		"proc/meminfo": meminfo,
-		a:              "Model: \t A100\nGPU UUID: \t GPU-aa-11\n",
-		b:              "Model: \t A100\nGPU UUID: \t GPU-????????-????\n",
+		"dev/nvidia0":  "", "dev/nvidia1": "",
+		a: "Model: \t A100\nGPU UUID: \t GPU-aa-11\n",
+		b: "Model: \t A100\nGPU UUID: \t GPU-????????-????\n",
 	})
 	bare := tree(t, map[string]string{
 		"proc/meminfo": meminfo,

@@ -9,28 +9,57 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// nvidiaGPUs lists NVIDIA's GPUs. It prefers nvidia-smi, because the driver's files list all GPUs of the host, even
-// those that a container or a device control group does not let this process open. The warning says why the list may be
-// wrong.
-func (r root) nvidiaGPUs(ctx context.Context, o *Options) (found []gpu, warning string) {
+// nvidiaGPUs lists those of NVIDIA's GPUs that this process can use. It prefers nvidia-smi, which has tried them.
+func (m *Machine) nvidiaGPUs(ctx context.Context, o *Options) []gpu {
+	r := root(o.Root)
 	listing, err := askTool(ctx, o.SMITimeout, o.SMI, "-L")
-	found = parseSMI(listing)
+	found, why := parseSMI(listing), "nvidia-smi does not list it"
+	var refusal *exec.ExitError
 	switch {
 	case o.SMI == "", errors.Is(err, exec.ErrNotFound):
-		return r.driverGPUs(), ""
+		return m.accessibleGPUs(r)
 	case err == nil, strings.HasPrefix(listing, "No devices"): // as in a Slurm job that was given no GPU
-		return found, ""
 	case len(found) > 0:
-		return found, fmt.Sprintf("nvidia-smi -L failed (%v), so only the %d GPUs it listed count", err, len(found))
+		m.GPUWarning = fmt.Sprintf("nvidia-smi -L failed (%v), so only the %d GPUs it listed count", err, len(found))
+	case errors.As(err, &refusal): // CUDA would fail in the same way
+		answer, _, _ := strings.Cut(strings.TrimSpace(listing+string(refusal.Stderr)), "\n")
+		why = fmt.Sprintf("nvidia-smi -L failed (%v: %.200s)", err, answer)
+		m.GPUWarning = why + ", so no GPU of NVIDIA's counts: fix the driver or reboot, or give --num-gpus"
+	default:
+		found = m.accessibleGPUs(r)
+		m.GPUWarning = fmt.Sprintf("nvidia-smi -L failed (%v), so the %d GPUs in "+nvidiaDir+" count, even if broken "+
+			"or split by MIG: fix the driver, or give --num-gpus and CUDA_VISIBLE_DEVICES", err, len(found))
+		return found
 	}
-	found = r.driverGPUs()
-	return found, fmt.Sprintf("nvidia-smi -L failed (%v), so the %d GPUs in "+nvidiaDir+" count, even if broken "+
-		"or split by MIG: fix the driver, or give --num-gpus and CUDA_VISIBLE_DEVICES", err, len(found))
+	for _, g := range r.driverGPUs() {
+		isListed := slices.ContainsFunc(found, func(listed gpu) bool { return listed.card == g.card })
+		if !isListed && (g.card != "" || len(found) == 0) {
+			m.leaveOut(g.gpu, why)
+		}
+	}
+	return found
+}
+
+// accessibleGPUs lists the GPUs in the driver's files whose device this process may open. Those files have all GPUs of
+// the host, also in a container that was given none. CUDA numbers only the GPUs that it can open.
+func (m *Machine) accessibleGPUs(r root) (found []gpu) {
+	for _, g := range r.driverGPUs() {
+		if err := r.mayOpen(g.device); err != nil {
+			m.leaveOut(g.gpu, err.Error())
+			continue
+		}
+		g.number = len(found)
+		g.alias = strconv.Itoa(g.number)
+		g.id = cmp.Or(g.card, g.alias)
+		found = append(found, g.gpu)
+	}
+	return found
 }
 
 // askTool returns what a program prints, also if it fails or is killed for taking too long.
@@ -46,26 +75,30 @@ func askTool(ctx context.Context, timeout time.Duration, program string, args ..
 // The lines of nvidia-smi -L. MIG instances follow their GPU.
 var (
 	smiGPU = regexp.MustCompile(`^GPU \d+: (.*) \(UUID: (GPU-[0-9a-fA-F-]+)\)`)
-	smiMIG = regexp.MustCompile(`^\s+MIG .*\(UUID: (MIG-[^)\s]+)\)`)
+	smiMIG = regexp.MustCompile(`^\s+MIG (\S+).*\(UUID: (MIG-[^)\s]+)\)`)
 )
 
 // parseSMI parses the output of nvidia-smi -L. A GPU that is partitioned (Multi-Instance GPU, MIG) is listed as its
 // instances, since a process cannot use it whole.
 func parseSMI(listing string) []gpu {
 	var all []gpu
+	card := gpu{number: -1}
 	for line := range strings.Lines(listing) {
 		if m := smiGPU.FindStringSubmatch(line); m != nil {
-			all = append(all, gpu{id: m[2], model: nvidiaModel(m[1])})
+			number := card.number + 1
+			card = gpu{id: m[2], alias: strconv.Itoa(number), model: nvidiaModel(m[1]), number: number, card: m[2]}
+			all = append(all, card)
 		}
 		m := smiMIG.FindStringSubmatch(line)
 		if m == nil || len(all) == 0 {
 			continue
 		}
-		last := &all[len(all)-1]
-		if IsMIG(last.id) {
-			all = append(all, gpu{id: m[1], model: last.model})
+		instance := card
+		instance.id, instance.model = m[2], card.model+"-MIG-"+strings.ReplaceAll(m[1], "+", "-")
+		if all[len(all)-1] == card {
+			all[len(all)-1] = instance
 		} else {
-			last.id = m[1]
+			all = append(all, instance)
 		}
 	}
 	return all
@@ -93,25 +126,28 @@ func nvidiaModel(name string) string {
 	return strings.TrimPrefix(strings.Join(words, "-"), "NVIDIA-")
 }
 
-// driverGPUs reads what NVIDIA's driver shows in /proc, one directory for each
-// GPU named by its place on the bus. CUDA's numbers follow that order when
-// CUDA_DEVICE_ORDER is PCI_BUS_ID, so GPUs are named by UUID where it is known.
-func (r root) driverGPUs() []gpu {
-	dirs, err := os.ReadDir(filepath.Join(string(r), nvidiaDir, "gpus"))
-	if err != nil {
-		return nil
-	}
-	var all []gpu
-	for i, d := range dirs { // ReadDir sorts by name, which is by bus
-		g := gpu{id: strconv.Itoa(i)}
+// driversGPU is a GPU that the driver knows, with the file by which a process opens it. Its ID is its UUID or its place
+// on the bus.
+type driversGPU struct {
+	gpu
+	device string
+}
+
+// driverGPUs reads what NVIDIA's driver shows in /proc: a directory for each GPU, named by its place on the bus.
+func (r root) driverGPUs() (all []driversGPU) {
+	dirs, _ := os.ReadDir(filepath.Join(string(r), nvidiaDir, "gpus")) // none without that driver
+	for i, d := range dirs {                                           // ReadDir sorts by name, which is by bus
+		g := driversGPU{gpu: gpu{id: d.Name()}, device: fmt.Sprint("/dev/nvidia", i)}
 		for line := range strings.Lines(r.read(nvidiaDir, "gpus", d.Name(), "information")) {
 			key, value, _ := strings.Cut(line, ":")
 			value = strings.TrimSpace(value)
 			switch {
 			case key == "Model":
 				g.model = nvidiaModel(value)
+			case key == "Device Minor":
+				g.device = fmt.Sprint("/dev/nvidia", number(value))
 			case key == "GPU UUID" && uuidPattern.MatchString(value):
-				g.id = value
+				g.id, g.card = value, value
 			}
 		}
 		all = append(all, g)

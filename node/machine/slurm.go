@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/raygo/raygo/internal/devices"
 )
 
 // withinAllocation limits CPUs and memory to what Slurm gave this job on this node. Slurm enforces
@@ -42,12 +44,12 @@ func (o *Options) askedPerNode(ctx context.Context) bool {
 // allottedGPUs returns those of the GPUs found that Slurm gave this job, as a value for CUDA_VISIBLE_DEVICES, and sets
 // m.GPULimit. It is for when that variable is unset: Slurm sets none in a job without GPUs, and by default hides no
 // device either. limited is false if Slurm does not narrow the choice.
-func (m *Machine) allottedGPUs(o *Options, found []string) (visible string, limited bool) {
+func (m *Machine) allottedGPUs(o *Options, found []gpu) (visible string, limited bool) {
 	_, byROCr := o.Env("ROCR_VISIBLE_DEVICES")
 	if o.getenv("SLURM_CPUS_ON_NODE") == "" || byROCr && m.GPUVendor == AMD {
 		return "", false
 	}
-	numbers := allowedGPUs(cmp.Or(o.getenv("SLURM_STEP_GPUS"), o.getenv("SLURM_JOB_GPUS")))
+	numbers := devices.Entries(cmp.Or(o.getenv("SLURM_STEP_GPUS"), o.getenv("SLURM_JOB_GPUS")))
 	count := cmp.Or(len(numbers), int(number(o.getenv("SLURM_GPUS_ON_NODE"))))
 	// A site may have GPUs that Slurm does not manage, so the user has the last word.
 	if count >= len(found) || o.GPUs > len(numbers) {
@@ -56,7 +58,7 @@ func (m *Machine) allottedGPUs(o *Options, found []string) (visible string, limi
 	var ids []string
 	for _, text := range numbers {
 		if i := int(number(text)); i < len(found) {
-			ids = append(ids, found[i])
+			ids = append(ids, found[i].id)
 		}
 	}
 	if len(ids) == 0 {

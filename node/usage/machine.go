@@ -2,6 +2,7 @@ package usage
 
 import (
 	"context"
+	"slices"
 
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/machine"
@@ -41,6 +42,7 @@ func (m *Meter) readGPUs(ctx context.Context) {
 	if err != nil && ctx.Err() == nil {
 		m.log.Debug("read what the GPUs do", "err", err)
 	}
+	gpus = slices.DeleteFunc(gpus, func(g ipc.GPUUse) bool { return m.cards != nil && !slices.Contains(m.cards, g.ID) })
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.gpus = gpus

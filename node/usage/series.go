@@ -48,6 +48,8 @@ type Meter struct {
 	space *disk.Reading[machine.Disk]
 	log   *slog.Logger
 	smi   string // path of nvidia-smi; "" for none
+	// cards has the UUIDs of the GPUs to measure. Nil stands for all.
+	cards []string
 
 	mu     sync.Mutex       // guards all below
 	points []point          // oldest first
@@ -66,6 +68,9 @@ func New(path string, gpus bool, log *slog.Logger) *Meter {
 	}
 	return m
 }
+
+// KeepTo has only the GPUs with these UUIDs measured, unless there are none. Call it before the Meter runs.
+func (m *Meter) KeepTo(cards []string) { m.cards = cards }
 
 // Counts are the peer's own figures at one moment.
 type Counts struct {

@@ -111,7 +111,7 @@ func (cl *Class) lackingInBundles(next msg.NextTask) (lacks string) {
 		}
 	}
 	if len(suitable) == 0 {
-		return "a bundle of its placement group"
+		return cl.demand.lackingBundle()
 	}
 	slices.SortStableFunc(suitable, func(a, b *bundle) int { return cmp.Compare(a.kinds(), b.kinds()) })
 	for _, b := range suitable {
@@ -125,6 +125,17 @@ func (cl *Class) lackingInBundles(next msg.NextTask) (lacks string) {
 	return lacks + " in its bundle"
 }
 
+// lackingBundle says what a class waits for while no bundle here could hold it.
+func (d *demand) lackingBundle() string {
+	const lacks = "a bundle of its placement group"
+	for i := range d.devices {
+		if n := &d.devices[i]; n.chosen != "" {
+			return lacks + " with its " + n.String()
+		}
+	}
+	return lacks
+}
+
 // pacesStarts reports whether a task of a group has to wait for the workers that are starting. Many tasks
 // without CPUs fit the bundles at once, and starting a process for each would take longer than running them
 // all on a few.
@@ -136,7 +147,7 @@ func (cl *Class) pacesStarts() bool {
 }
 
 // kinds counts the resources that the bundle has some of.
-func (b *bundle) kinds() int { return len(b.slot.demand.amounts) + min(1, len(b.slot.gpus)) }
+func (b *bundle) kinds() int { return len(b.slot.demand.amounts) + int(min(1, b.slot.demand.gpu)) }
 
 // Survey answers an owner that plans a placement group. It says what is free now, counting leases as
 // free, and what will be free once the tasks younger than m.Patience have ended.
@@ -153,7 +164,11 @@ func (x *Executor) Survey(m *msg.Survey) *msg.Capacity {
 			}
 		}
 	}
-	room.Free, room.Soon = free.space(), x.ledgerSoon(m.Patience).space()
+	c := choices{own: m.Devices}
+	if j := x.jobs[m.Job]; j != nil {
+		c.ofDriver = j.devices
+	}
+	room.Free, room.Soon = free.space(c), x.ledgerSoon(m.Patience).space(c)
 	return room
 }
 
@@ -217,11 +232,13 @@ func (j *Job) Reserve(m *msg.Reserve) {
 	if all.GPU > raygo.Unit {
 		all.GPU = (all.GPU + raygo.Unit - 1) / raygo.Unit * raygo.Unit
 	}
-	r.class.demand = x.led.demandOf(&all)
+	r.class.demand = x.led.demandOf(&all, r.choices())
 	j.closeReplaced(m)
 	x.requests = append(x.requests, r)
 	r.try()
 }
+
+func (r *request) choices() choices { return choices{own: r.Devices, ofDriver: r.class.job.devices} }
 
 // closeReplaced ends what an earlier try has left of the same bundles, when its Unreserve was lost.
 func (j *Job) closeReplaced(m *msg.Reserve) {
@@ -270,11 +287,11 @@ func (r *request) try() {
 // fits takes the bundles out of a copy of the ledger, and reports whether all of them fit.
 func (r *request) fits(l *ledger) bool {
 	for i := range r.Bundles {
-		d := l.demandOfBundle(&r.Bundles[i].Bundle)
+		d := l.demandOfBundle(&r.Bundles[i].Bundle, r.choices())
 		if fits, _ := l.fits(d); !fits {
 			return false
 		}
-		l.add(&reservation{demand: d, gpus: l.chooseGPUs(d.gpu)}, -1)
+		l.add(&reservation{demand: d, devices: l.pickAll(d)}, -1)
 	}
 	return true
 }
@@ -285,7 +302,7 @@ func (r *request) grant() {
 	g := x.group(r.Holding.Group)
 	for i := range r.Bundles {
 		b := &bundle{job: j, holding: r.Holding, index: r.Bundles[i].Index, since: x.step.Now}
-		b.slot = x.led.reserve(x.led.demandOfBundle(&r.Bundles[i].Bundle), &j.share)
+		b.slot = x.led.reserve(x.led.demandOfBundle(&r.Bundles[i].Bundle, r.choices()), &j.share)
 		x.led.unbundled.add(&b.slot, -1)
 		b.led = x.led.child(b)
 		g.bundles, x.bundles = append(g.bundles, b), append(x.bundles, b)

@@ -47,23 +47,23 @@ func (x *Executor) checkLedger() error {
 		if b.closed && b.led.slots == 0 || !b.closed && b.job.ended {
 			return fmt.Errorf("bundle %d of group %s has outlived its use", b.index, b.holding.Group)
 		}
-		if err := b.led.check(held[b.led], b.led.unbundled.gpuFree); err != nil {
+		if err := b.led.check(held[b.led], b.led.unbundled.deviceFree); err != nil {
 			return err
 		}
 	}
-	return x.led.check(held[x.led], wholeGPUs(len(x.led.gpuIDs)))
+	return x.led.check(held[x.led], wholeDevices(len(x.led.devices)))
 }
 
 // check verifies law 3 for one ledger: given back, the held reservations make its totals exactly.
-func (l *ledger) check(held []reservation, gpuTotal []raygo.Quantity) error {
+func (l *ledger) check(held []reservation, deviceTotal []raygo.Quantity) error {
 	sum := l.clone()
-	if slices.ContainsFunc(slices.Concat(l.gpuFree, l.free), func(q raygo.Quantity) bool { return q < 0 }) {
+	if slices.ContainsFunc(slices.Concat(l.deviceFree, l.free), func(q raygo.Quantity) bool { return q < 0 }) {
 		return fmt.Errorf("more is held than there is: %+v", sum)
 	}
 	for i := range held {
 		sum.add(&held[i], 1)
 	}
-	isWhole := slices.Equal(sum.free, l.total) && slices.Equal(sum.gpuFree, gpuTotal) && len(sum.quotas) == 0
+	isWhole := slices.Equal(sum.free, l.total) && slices.Equal(sum.deviceFree, deviceTotal) && len(sum.quotas) == 0
 	if !isWhole || len(held) != l.slots {
 		return fmt.Errorf("what is free and what is held do not add up to the totals: %+v", sum)
 	}

@@ -192,10 +192,15 @@ func (l *ledger) deprives(d, other *demand, held bool) bool {
 	if d.uses&other.uses == 0 {
 		return false
 	}
-	if !held {
-		trial := reservation{demand: d}
-		if d.gpu > 0 {
-			trial.gpus = l.chooseGPUs(d.gpu)
+	var taken []int // the devices that the slot may have
+	if held {
+		for _, n := range d.devices {
+			taken = append(taken, n.among...)
+		}
+	} else {
+		trial := reservation{demand: d, devices: l.pickAll(d)}
+		for _, share := range trial.devices {
+			taken = append(taken, share.index)
 		}
 		l.add(&trial, -1)
 		defer l.add(&trial, 1)
@@ -205,5 +210,5 @@ func (l *ledger) deprives(d, other *demand, held bool) bool {
 			return true
 		}
 	}
-	return d.gpu > 0 && other.gpu > 0 && l.chooseGPUs(other.gpu) == nil
+	return l.lacksOneOf(other, taken)
 }

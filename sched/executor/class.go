@@ -130,8 +130,9 @@ type Class struct {
 func (j *Job) Define(spec *msg.ClassOf) *Class {
 	cl := &Class{
 		x: j.x, job: j, led: j.x.led, id: spec.Class, function: spec.Function, opts: spec.Options,
-		env: raygo.EnvKey(spec.Options.Env), demand: j.x.led.demandOf(&spec.Options), size: rank.Size(&spec.Options),
+		env: raygo.EnvKey(spec.Options.Env), size: rank.Size(&spec.Options),
 	}
+	cl.setDemand()
 	if m := cl.opts.Group; m != nil {
 		cl.joinGroup(m)
 	}
@@ -149,6 +150,29 @@ func (j *Job) Define(spec *msg.ClassOf) *Class {
 		cl.warmUp()
 	}
 	return cl
+}
+
+// setDemand translates the class's options for the ledger. In a placement group, the driver's list of devices has
+// had its say on the bundles.
+func (cl *Class) setDemand() {
+	c := choices{own: msg.DeviceChoice(cl.opts.Env[msg.DevicesVariable])}
+	if cl.opts.Group == nil {
+		c.ofDriver = cl.job.devices
+	}
+	cl.demand = cl.x.led.demandOf(&cl.opts, c)
+	for _, n := range cl.demand.devices {
+		for _, b := range []byte(n.chosen) { // classes with other devices find room in other places
+			cl.size = rank.Mix(cl.size, uint64(b))
+		}
+		cl.job.adviseOnDevices(n.resource, c.own)
+	}
+	if r := cl.opts.Request; r != nil && r.Group != nil {
+		for i := range r.Group.Bundles {
+			for _, n := range cl.x.led.demandOfBundle(&r.Group.Bundles[i], c).devices {
+				cl.job.adviseOnDevices(n.resource, c.own)
+			}
+		}
+	}
 }
 
 // Refuses says why the class cannot run here under a label selector, or "". If never is set, it can
@@ -263,8 +287,8 @@ func (cl *Class) Start(from msg.Backlog) bool {
 		cl.take(from).refuse()
 		return true
 	}
-	gpus := slot.gpuNames()
-	w := cl.findWorker(cl.pool(gpus))
+	devices := slot.deviceIDs()
+	w := cl.findWorker(cl.pool(devices))
 	if w == nil {
 		if cl.pacesStarts() {
 			slot.release()
@@ -276,7 +300,7 @@ func (cl *Class) Start(from msg.Backlog) bool {
 			cl.lacks = "a worker process (limit reached)"
 			return false
 		}
-		w = cl.startWorker(gpus)
+		w = cl.startWorker(devices)
 	}
 	a := cl.take(from)
 	a.slot, a.reservedAt = slot, x.step.Now.UnixNano()

@@ -27,7 +27,7 @@
 //
 // # Workers
 //
-// A worker serves one job, environment and set of GPUs (worker.go). A job's first ordinary task
+// A worker serves one job, environment and set of devices (worker.go). A job's first ordinary task
 // starts one worker for each CPU, because a task that waits for a start holds its CPU meanwhile.
 //
 // An attempt takes a slot, gets a worker, has its stored arguments fetched, and runs (attempt.go).

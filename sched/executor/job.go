@@ -20,6 +20,11 @@ type Job struct {
 	user       string
 	formerUser string
 
+	// devices are those that the environment of its driver names, if that is at this peer. advisedDevices says that
+	// the program has had the hint about them.
+	devices        msg.DeviceChoice
+	advisedDevices bool
+
 	classes []*Class
 
 	// attempts has the latest attempt of each task, until that is reported to the owner.

@@ -60,7 +60,8 @@ func (cl *Class) TakeSlotOf(other *Class) {
 	if other == nil || other.job != cl.job || !other.hasSlot() || cl.group != nil || other.group != nil {
 		return
 	}
-	if cl.refusal != "" || !slices.Equal(cl.demand.amounts, other.demand.amounts) || cl.demand.gpu != other.demand.gpu {
+	needsSame := slices.Equal(cl.demand.amounts, other.demand.amounts) && cl.demand.takesSameDevices(&other.demand)
+	if cl.refusal != "" || !needsSame {
 		return
 	}
 	slot := other.takeSlot()
@@ -116,10 +117,9 @@ func (cl *Class) Bid() msg.Bid {
 			b.Warm++
 		}
 	}
-	if cl.demand.gpu > 0 {
-		b.FreeGPUs = cl.demand.gpu * raygo.Quantity(len(cl.offers)+len(cl.leases))
-		for _, free := range x.led.gpuFree {
-			b.FreeGPUs += free
+	for i := range cl.demand.devices {
+		if n := &cl.demand.devices[i]; n.resource == raygo.GPU {
+			b.FreeGPUs = n.q*raygo.Quantity(len(cl.offers)+len(cl.leases)) + x.led.freeOf(n)
 		}
 	}
 	used := x.led.total[cpu] - x.led.free[cpu]

@@ -12,7 +12,7 @@ import (
 )
 
 // The ledger numbers its resources, so that admission touches no map. Custom ones follow these, by
-// name. GPUs are apart, because it matters which ones a task has.
+// name. GPUs are apart: see devices.go.
 const (
 	cpu    = iota
 	memory // in bytes
@@ -25,6 +25,9 @@ type demand struct {
 
 	// amounts has all resources except GPUs, and none that is zero.
 	amounts []amount
+
+	// devices has an element for GPUs, and for each other resource of which it needs devices.
+	devices []deviceNeed
 
 	// missing describes a custom resource that is needed and that this machine does not have, or is
 	// "".
@@ -72,9 +75,10 @@ type ledger struct {
 	names       []string
 	total, free []raygo.Quantity
 
-	// gpuIDs names each GPU, and gpuFree says how much of it is free.
-	gpuIDs  []string
-	gpuFree []raygo.Quantity
+	// devices names each device, and deviceFree says how much of it is free. The first gpus of them are GPUs.
+	devices    []device
+	deviceFree []raygo.Quantity
+	gpus       int
 
 	// quotas counts the reservations under each quota that has any.
 	quotas map[string]int
@@ -93,26 +97,30 @@ type ledger struct {
 func newLedger(r msg.Resources) *ledger {
 	l := &ledger{
 		names: []string{raygo.CPU, raygo.Memory}, total: []raygo.Quantity{r.CPU, raygo.Quantity(r.Memory)},
-		gpuIDs: r.GPUIDs, gpuFree: wholeGPUs(len(r.GPUIDs)),
+		devices: devicesOf(&r), gpus: len(r.GPUIDs),
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Custom)) {
 		l.names, l.total = append(l.names, name), append(l.total, r.Custom[name])
 	}
-	l.free = slices.Clone(l.total)
+	l.free, l.deviceFree = slices.Clone(l.total), wholeDevices(len(l.devices))
 	l.unbundled = l.clone()
 	return l
 }
 
-func wholeGPUs(n int) []raygo.Quantity { return slices.Repeat([]raygo.Quantity{raygo.Unit}, n) }
+func wholeDevices(n int) []raygo.Quantity { return slices.Repeat([]raygo.Quantity{raygo.Unit}, n) }
 
 // demandOf translates a class's options into this ledger's numbers of resources.
-func (l *ledger) demandOf(o *raygo.Options) demand {
+func (l *ledger) demandOf(o *raygo.Options, c choices) demand {
 	d := demand{cpu: o.CPU, gpu: o.GPU, amounts: []amount{{cpu, o.CPU}, {memory, raygo.Quantity(o.Memory)}}}
 	for _, name := range slices.Sorted(maps.Keys(o.Custom)) {
 		if i, ok := slices.BinarySearch(l.names[custom:], name); ok {
 			d.amounts = append(d.amounts, amount{custom + i, o.Custom[name]})
 		} else if o.Custom[name] != 0 {
 			d.missing = shortage(name, o.Custom[name], 0)
+		}
+		hasDevices := slices.ContainsFunc(l.devices, func(each device) bool { return each.resource == name })
+		if hasDevices && o.Custom[name] > 0 {
+			d.devices = append(d.devices, l.needOf(name, o.Custom[name], c))
 		}
 	}
 	d.amounts = slices.DeleteFunc(d.amounts, func(a amount) bool { return a.q == 0 })
@@ -123,7 +131,8 @@ func (l *ledger) demandOf(o *raygo.Options) demand {
 	}
 	if d.gpu > 0 {
 		d.uses |= gpuBit
-		d.portion[custom+1] = millionths(d.gpu, raygo.Unit*raygo.Quantity(len(l.gpuIDs)))
+		d.portion[custom+1] = millionths(d.gpu, raygo.Unit*raygo.Quantity(l.gpus))
+		d.devices = append(d.devices, l.needOf(raygo.GPU, d.gpu, c))
 	}
 	d.quota = quotaOf(o)
 	if d.quota.limit > 0 {
@@ -134,7 +143,7 @@ func (l *ledger) demandOf(o *raygo.Options) demand {
 
 // offersNothing is true of a peer that only connects programs to a cluster.
 func (l *ledger) offersNothing() bool {
-	return len(l.gpuIDs) == 0 && !slices.ContainsFunc(l.total, func(q raygo.Quantity) bool { return q > 0 })
+	return l.gpus == 0 && !slices.ContainsFunc(l.total, func(q raygo.Quantity) bool { return q > 0 })
 }
 
 // impossible says why d can never fit this machine, or "".
@@ -148,8 +157,14 @@ func (l *ledger) impossible(d *demand) string {
 			why = append(why, shortage(name, a.q, has))
 		}
 	}
-	if has := raygo.Unit * raygo.Quantity(len(l.gpuIDs)); d.gpu > has {
+	if has := raygo.Unit * raygo.Quantity(l.gpus); d.gpu > has {
 		why = append(why, shortage(raygo.GPU, d.gpu, has))
+	}
+	for _, n := range d.devices {
+		if n.chosen != "" && n.q > raygo.Unit*raygo.Quantity(len(n.among)) {
+			why = append(why, fmt.Sprintf("it needs %s, but a variable such as CUDA_VISIBLE_DEVICES allows only %s, "+
+				"of which the peer has %d", msg.AmountOf(n.resource, n.q), n.chosen, len(n.among)))
+		}
 	}
 	return strings.Join(why, "; ")
 }
@@ -169,8 +184,10 @@ func (l *ledger) fits(d *demand) (bool, string) {
 			return false, l.names[a.index]
 		}
 	}
-	if d.gpu > 0 && l.chooseGPUs(d.gpu) == nil {
-		return false, raygo.GPU
+	for i := range d.devices {
+		if n := &d.devices[i]; l.pick(n) == nil {
+			return false, n.String()
+		}
 	}
 	if l.isUsedUp(d.quota) {
 		return false, d.quota.name
@@ -178,7 +195,13 @@ func (l *ledger) fits(d *demand) (bool, string) {
 	return d.missing == "", d.missing
 }
 
-func (l *ledger) chooseGPUs(q raygo.Quantity) []int { return msg.ChooseGPUs(l.gpuFree, q) }
+// freeGPUs sums up what is free of all GPUs.
+func (l *ledger) freeGPUs() (sum raygo.Quantity) {
+	for _, q := range l.deviceFree[:l.gpus] {
+		sum += q
+	}
+	return sum
+}
 
 // of is the amount that the demand has of the resource at an index.
 func (d *demand) of(index int) raygo.Quantity {

@@ -17,9 +17,8 @@ type reservation struct {
 	// share counts the reservation in its Slots, except while lent is set.
 	share *rank.Share
 
-	// gpus are the indices of the GPUs that it holds. It has a whole one of each, or the fraction
-	// demand.gpu if that is less.
-	gpus []int
+	// devices says how much it holds of which devices.
+	devices []deviceShare
 
 	// lent says that the CPU is back in the ledger, because the task is blocked.
 	lent bool
@@ -27,10 +26,7 @@ type reservation struct {
 
 // reserve takes a slot for a job. The demand must fit.
 func (l *ledger) reserve(d *demand, share *rank.Share) reservation {
-	r := reservation{ledger: l, demand: d, share: share}
-	if d.gpu > 0 {
-		r.gpus = l.chooseGPUs(d.gpu)
-	}
+	r := reservation{ledger: l, demand: d, share: share, devices: l.pickAll(d)}
 	l.add(&r, -1)
 	l.slots++
 	r.count(1)
@@ -59,8 +55,8 @@ func (l *ledger) add(r *reservation, sign raygo.Quantity) {
 		}
 	}
 	l.count(r.demand.quota, -int(sign))
-	for _, i := range r.gpus {
-		l.gpuFree[i] += sign * min(r.demand.gpu, raygo.Unit)
+	for _, share := range r.devices {
+		l.deviceFree[share.index] += sign * share.q
 	}
 }
 
@@ -105,14 +101,6 @@ func (r *reservation) reclaim() {
 	r.count(-1)
 	r.lent = false
 	r.count(1)
-}
-
-func (r *reservation) gpuNames() []string {
-	var ids []string
-	for _, i := range r.gpus {
-		ids = append(ids, r.ledger.gpuIDs[i])
-	}
-	return ids
 }
 
 // reservations are those that a class keeps for tasks to come.

@@ -28,20 +28,20 @@ const (
 	programWait = 3 * time.Second
 )
 
-// workerKind is the workers of a job that start in the same way: a poolKey without the choice of GPUs.
+// workerKind is the workers of a job that start in the same way: a poolKey without the choice of devices.
 type workerKind struct {
-	env    string
-	memory int64
-	gpu    bool
+	env        string
+	memory     int64
+	hasDevices bool
 }
 
 func (k poolKey) kind() workerKind {
-	return workerKind{env: k.env, memory: k.memory, gpu: k.gpus != ""}
+	return workerKind{env: k.env, memory: k.memory, hasDevices: k.devices != ""}
 }
 
 func (cl *Class) workerKind() workerKind {
 	kind := cl.pool(nil).kind()
-	kind.gpu = cl.demand.gpu > 0
+	kind.hasDevices = len(cl.demand.devices) > 0
 	return kind
 }
 
@@ -53,9 +53,9 @@ type startFailure struct {
 	// tries counts the failed starts in a row. Workers that were started together count as one.
 	tries int
 
-	// class and gpus are what probes are started with.
-	class *Class
-	gpus  []string
+	// class and devices are what probes are started with.
+	class   *Class
+	devices workerDevices
 
 	// refuseUntil is zero until tries reaches startTries. No probe starts before it.
 	refuseUntil time.Time
@@ -71,7 +71,7 @@ func (cl *Class) startFailure() *startFailure {
 		return nil
 	}
 	kind := cl.workerKind()
-	if !kind.gpu && cl.job.hasWorker(kind, idle) {
+	if !kind.hasDevices && cl.job.hasWorker(kind, idle) {
 		return nil
 	}
 	return cl.job.startFailures[kind]
@@ -102,7 +102,7 @@ func (cl *Class) probe(next msg.NextTask) (lacks string) {
 	x, f := cl.x, cl.startFailure()
 	due := !x.step.Now.Before(f.refuseUntil) && !cl.job.hasWorker(cl.workerKind(), starting)
 	if due && x.canStartWorker(next.Depth) {
-		f.class.startWorker(f.gpus)
+		f.class.startWorker(f.devices)
 	}
 	return "a worker process (none starts on this peer)"
 }
@@ -135,7 +135,7 @@ func (w *worker) startFailed(reason string) {
 	}
 	switch {
 	case f.tries < startTries:
-		f.class.startWorker(f.gpus)
+		f.class.startWorker(f.devices)
 	case j.hasWorker(w.key.kind(), busy):
 		f.refuseUntil = x.step.Now.Add(refuseFor)
 		x.step.After(refuseFor, func() {}) // for the next probe
@@ -161,7 +161,7 @@ func (w *worker) noteStartFailure(reason string) *startFailure {
 		f = &startFailure{}
 		j.startFailures[kind] = f
 	}
-	f.reason, f.class, f.gpus = reason, w.startedFor, w.gpus
+	f.reason, f.class, f.devices = reason, w.startedFor, w.devices
 	x.noteFault(faultKey{job: j, workers: kind}, "workers do not start", reason)
 
 	for _, other := range x.order {

@@ -9,11 +9,11 @@ import (
 )
 
 // child makes the ledger of a bundle, which has what the bundle's reservation holds. It numbers resources
-// and GPUs as the machine's does, so that a demand means the same in both.
+// and devices as the machine's does, so that a demand means the same in both.
 func (l *ledger) child(b *bundle) *ledger {
 	c := &ledger{
 		names: l.names, free: make([]raygo.Quantity, len(l.free)),
-		gpuIDs: l.gpuIDs, gpuFree: make([]raygo.Quantity, len(l.gpuFree)), bundle: b,
+		devices: l.devices, deviceFree: make([]raygo.Quantity, len(l.devices)), gpus: l.gpus, bundle: b,
 	}
 	c.add(&b.slot, 1)
 	c.total, c.unbundled = slices.Clone(c.free), c.clone()
@@ -23,8 +23,8 @@ func (l *ledger) child(b *bundle) *ledger {
 // clone is a copy for trials.
 func (l *ledger) clone() *ledger {
 	return &ledger{
-		names: l.names, total: l.total, free: slices.Clone(l.free), gpuIDs: l.gpuIDs, gpuFree: slices.Clone(l.gpuFree),
-		quotas: maps.Clone(l.quotas),
+		names: l.names, total: l.total, free: slices.Clone(l.free), quotas: maps.Clone(l.quotas),
+		devices: l.devices, deviceFree: slices.Clone(l.deviceFree), gpus: l.gpus,
 	}
 }
 
@@ -40,15 +40,24 @@ func (l *ledger) couldHold(d *demand) bool {
 // closed reports whether the ledger is that of a bundle which gives no more slots.
 func (l *ledger) closed() bool { return l.bundle != nil && l.bundle.closed }
 
-func (l *ledger) demandOfBundle(b *raygo.Bundle) *demand {
-	return new(l.demandOf(&raygo.Options{CPU: b.CPU, GPU: b.GPU, Memory: b.Memory, Custom: b.Custom}))
+func (l *ledger) demandOfBundle(b *raygo.Bundle, c choices) *demand {
+	return new(l.demandOf(&raygo.Options{CPU: b.CPU, GPU: b.GPU, Memory: b.Memory, Custom: b.Custom}, c))
 }
 
-// space is what is free, for an owner.
-func (l *ledger) space() msg.Space {
-	s := msg.Space{Amounts: map[string]raygo.Quantity{}, GPUs: slices.Clone(l.gpuFree)}
+// space is what is free, for an owner. The devices that are not chosen count as taken.
+func (l *ledger) space(c choices) msg.Space {
+	s := msg.Space{Amounts: map[string]raygo.Quantity{}, GPUs: slices.Clone(l.deviceFree[:l.gpus])}
 	for i, name := range l.names {
 		s.Amounts[name] = l.free[i]
+		if n := l.needOf(name, 0, c); n.chosen != "" {
+			s.Amounts[name] = l.freeOf(&n)
+		}
+	}
+	allowed := l.needOf(raygo.GPU, 0, c).among
+	for i := range s.GPUs {
+		if !slices.Contains(allowed, i) {
+			s.GPUs[i] = 0
+		}
 	}
 	return s
 }
@@ -59,11 +68,7 @@ func (l *ledger) amounts() map[string]float64 {
 	for i, name := range l.names {
 		all[name] = l.free[i].Float()
 	}
-	var gpus raygo.Quantity
-	for _, q := range l.gpuFree {
-		gpus += q
-	}
-	all[raygo.GPU], all[raygo.Memory] = gpus.Float(), float64(l.free[memory])
+	all[raygo.GPU], all[raygo.Memory] = l.freeGPUs().Float(), float64(l.free[memory])
 	maps.DeleteFunc(all, func(_ string, v float64) bool { return v == 0 })
 	return all
 }

@@ -3,6 +3,7 @@ package executor
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -237,7 +238,8 @@ type WorkerView struct {
 func (x *Executor) Workers() []WorkerView {
 	vs := make([]WorkerView, 0, len(x.workers))
 	for w := range x.allWorkers {
-		v := WorkerView{ID: w.id, PID: w.pid, Job: w.key.job, GPUs: w.key.gpus, Calls: w.calls}
+		v := WorkerView{ID: w.id, PID: w.pid, Job: w.key.job, Calls: w.calls}
+		v.GPUs = strings.Join(w.devices[raygo.GPU], ",")
 		v.State, v.Actor = WorkerStates()[w.state], w.actorID()
 		if t := w.current(); t != nil {
 			v.Task, v.Func, v.Class, v.Attempt = t.Task, t.class.function, t.class.id, t.Attempt
@@ -264,13 +266,8 @@ func (x *Executor) RunsNow(id msg.WorkerID) (task raygo.TaskID, function string,
 func (x *Executor) Capacity() (total, free map[string]float64) {
 	l := x.led
 	total, free = map[string]float64{}, map[string]float64{}
-	if len(l.gpuIDs) > 0 {
-		total[raygo.GPU] = float64(len(l.gpuIDs))
-		var q raygo.Quantity
-		for _, f := range l.gpuFree {
-			q += f
-		}
-		free[raygo.GPU] = q.Float()
+	if l.gpus > 0 {
+		total[raygo.GPU], free[raygo.GPU] = float64(l.gpus), l.freeGPUs().Float()
 	}
 	for i, name := range l.names {
 		total[name], free[name] = l.total[i].Float(), l.free[i].Float()

@@ -1,7 +1,6 @@
 package executor
 
 import (
-	"strings"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -20,9 +19,9 @@ const (
 // poolKey says which tasks a worker can serve. The job is part of it, so that no program can map
 // another's objects or meet its leftovers.
 type poolKey struct {
-	job  raygo.JobID
-	env  string
-	gpus string
+	job     raygo.JobID
+	env     string
+	devices msg.DeviceChoice
 
 	// memory is the limit of the worker's memory in bytes, or 0 for none.
 	memory int64
@@ -55,10 +54,10 @@ type worker struct {
 	// since is when the worker last became idle, or busy after being idle.
 	since time.Time
 
-	// startedFor and gpus are what the worker was started with, so that a failed start can be tried
+	// startedFor and devices are what the worker was started with, so that a failed start can be tried
 	// again.
 	startedFor *Class
-	gpus       []string
+	devices    workerDevices
 
 	// actor is nil while the worker is in the pool. It never returns there.
 	actor *actor
@@ -133,9 +132,12 @@ func (x *Executor) cpus() int { return max(1, int(x.led.total[cpu]/raygo.Unit)) 
 // keptWarm is how many idle workers are kept warm in all.
 func (x *Executor) keptWarm() int { return max(x.cpus(), x.cfg.MaxWorkers/warmShare) }
 
-// pool returns the key of the workers that can run the class on the given GPUs.
-func (cl *Class) pool(gpus []string) poolKey {
-	key := poolKey{job: cl.job.id, env: cl.env, gpus: strings.Join(gpus, ",")}
+// pool returns the key of the workers that can run the class on the given devices.
+func (cl *Class) pool(devices workerDevices) poolKey {
+	key := poolKey{job: cl.job.id, env: cl.env}
+	if devices != nil {
+		key.devices = msg.ChoiceOf(devices)
+	}
 	if cl.x.cfg.HoldMemory {
 		key.memory = cl.opts.Memory
 	}
@@ -147,7 +149,7 @@ func (cl *Class) pool(gpus []string) poolKey {
 func (cl *Class) warmUp() {
 	x, j := cl.x, cl.job
 	needsNoWorker := cl.opts.Method != nil || cl.opts.Request != nil
-	if needsNoWorker || j.warmed || cl.env != "" || cl.demand.gpu > 0 || cl.refusal != "" {
+	if needsNoWorker || j.warmed || cl.env != "" || len(cl.demand.devices) > 0 || cl.refusal != "" {
 		return
 	}
 	j.warmed = true
@@ -207,14 +209,17 @@ func (x *Executor) canStartWorker(depth int32) bool {
 	return depth > deepest || stuck && len(x.resume) == 0
 }
 
-func (cl *Class) startWorker(gpus []string) *worker {
-	x, j, key := cl.x, cl.job, cl.pool(gpus)
+func (cl *Class) startWorker(devices workerDevices) *worker {
+	x, j, key := cl.x, cl.job, cl.pool(devices)
 	x.lastWorker++
-	w := &worker{x: x, id: x.lastWorker, key: key, job: j, startedFor: cl, gpus: gpus}
+	w := &worker{x: x, id: x.lastWorker, key: key, job: j, startedFor: cl, devices: devices}
 	x.workers[w.id] = w
 	x.order = append(x.order, w)
 	j.workers++
-	x.step.Emit(&msg.StartWorker{Worker: w.id, Job: j.id, Env: cl.opts.Env, GPUs: gpus, Memory: key.memory})
+	x.step.Emit(&msg.StartWorker{
+		Worker: w.id, Job: j.id, Env: cl.opts.Env, Memory: key.memory,
+		GPUs: devices[raygo.GPU], Accelerators: devices.accelerators(),
+	})
 	w.watchProgram()
 	return w
 }

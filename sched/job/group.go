@@ -155,6 +155,11 @@ func (g *PlacementGroup) Request() *raygo.Request { return g.job.class(g.Number)
 // Options are the group's bundles and its strategy.
 func (g *PlacementGroup) Options() *raygo.GroupOptions { return g.Request().Group }
 
+// Devices are the only ones that its bundles may take.
+func (g *PlacementGroup) Devices() msg.DeviceChoice {
+	return msg.DeviceChoice(g.job.class(g.Number).Options.Env[msg.DevicesVariable])
+}
+
 // Bundles are the group's bundles. Those of a foreign one may not be known yet.
 func (g *PlacementGroup) Bundles() []raygo.Bundle {
 	if g.Foreign() {

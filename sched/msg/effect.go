@@ -16,6 +16,8 @@ type StartWorker struct {
 	Job    raygo.JobID
 	Env    map[string]string
 	GPUs   []string
+	// Accelerators has the IDs of its other devices, by resource.
+	Accelerators map[string][]string
 	// Memory is the limit of the process in bytes, or 0 for no limit.
 	Memory int64
 }

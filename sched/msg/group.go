@@ -74,6 +74,9 @@ type JobBelongs struct {
 
 	// Priority ranks the job among those of its user. The higher goes first.
 	Priority int
+
+	// Devices are those that the environment of the job's driver names, if the job began at this peer.
+	Devices DeviceChoice
 }
 
 func (*GroupsEnded) effect() {}
@@ -88,6 +91,8 @@ type Survey struct {
 	Round uint64      `cbor:"2,keyasint"`
 	// Patience is how long a task may have run and still be expected to end soon.
 	Patience time.Duration `cbor:"3,keyasint,omitempty"`
+	// Devices are the only ones to report as free.
+	Devices DeviceChoice `cbor:"4,keyasint,omitempty"`
 }
 
 // Capacity answers a Survey. It reserves nothing, so a later Reserve may still be refused.
@@ -136,6 +141,9 @@ type Reserve struct {
 
 	// Patience lets the peer wait for tasks to end, as in Survey. With none it answers at once.
 	Patience time.Duration `cbor:"3,keyasint,omitempty"`
+
+	// Devices are the only ones that the bundles may take.
+	Devices DeviceChoice `cbor:"4,keyasint,omitempty"`
 }
 
 // Reserved says that a peer holds the bundles until Unreserve or the job's end there, or why it does not.

@@ -13,6 +13,11 @@ type Resources struct {
 	Memory int64 // bytes
 	GPUIDs []string
 	Custom map[string]raygo.Quantity
+
+	// GPUAliases has a second name for each of GPUIDs, such as the number that goes with a UUID. It may be empty.
+	GPUAliases []string
+	// Accelerators has the IDs of the devices behind some of Custom, one for each unit.
+	Accelerators map[string][]string
 }
 
 // Times and counts that owners and executors agree on.

@@ -29,7 +29,7 @@ func (o *Owner) groupChanged(g *job.PlacementGroup) {
 	case g.Removed != "" || g.Whole():
 		o.Gangs.Forget(g.ID)
 	default:
-		o.Gangs.Want(g.ID, g.Options(), g.At, g.Placed)
+		o.Gangs.Want(g.ID, g.Options(), g.Devices(), g.At, g.Placed)
 	}
 }
 

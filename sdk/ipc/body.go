@@ -140,6 +140,8 @@ type Welcome struct {
 
 	// GPUIDs are the GPUs that a worker may use.
 	GPUIDs []string `cbor:"8,keyasint,omitempty"`
+	// Accelerators has the other devices that it may use. Each resource that stands for devices is a key.
+	Accelerators map[string][]string `cbor:"75,keyasint,omitempty"`
 	// PID is a worker's process ID as the machine sees it, which may differ from what the worker
 	// sees.
 	PID int `cbor:"9,keyasint,omitempty"`

@@ -21,7 +21,9 @@ type Parent struct {
 	// Task counts as the caller of the child's calls, so they end with an attempt of it. It is zero for a child that
 	// has outlived its task.
 	Task raygo.TaskID
-	GPUs []string
+	// GPUs and Accelerators are the task's devices.
+	GPUs         []string
+	Accelerators map[string][]string
 	// Script is nil unless the task is a submitted program.
 	Script *Script
 }
@@ -137,6 +139,7 @@ func (s *Script) isFor(p *Proc, l *ipc.Log) bool {
 // detached job.
 func (p *Proc) welcomeChild(w *ipc.Welcome) {
 	w.Socket, w.GPUIDs, w.Detached = p.socket, p.parent.GPUs, p.hello.Detached
+	maps.Copy(w.Accelerators, p.parent.Accelerators)
 }
 
 // forget removes a driver, and does nothing for nil. The driver's calls go on, since some may be those of a detached

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -335,6 +336,7 @@ func (p *Proc) defineClass(b []byte) error {
 		return p.bad("%.100s requests a negative amount, or a number of results outside 0 to %d",
 			def.Function, raygo.MaxReturns)
 	}
+	jobs.NoteDevices(&def.Options)
 	p.forgetClass(local)
 	p.defined++
 	p.requests[local] = def.Options.Request != nil

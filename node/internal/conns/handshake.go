@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/devices"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/sched/msg"
@@ -222,6 +224,10 @@ func (p *Proc) welcome() error {
 	w := &ipc.Welcome{
 		Version: p.version, Proc: p.id, Peer: t.Self.ID, Socket: t.Socket, InlineLimit: raygo.InlineLimit, FirstSeq: 1,
 		Reads: t.Self.Reads, Actors: true, Checkpoints: true, LongLived: true,
+		Accelerators: map[string][]string{},
+	}
+	for _, kind := range devices.Declared {
+		w.Accelerators[kind.Resource] = nil
 	}
 	if t.Spans != nil {
 		w.Spans, w.Sampled = true, t.Spans.Sampled()
@@ -239,6 +245,7 @@ func (p *Proc) welcome() error {
 	}
 	if p.self != nil {
 		w.GPUIDs, w.PID, w.Cleanup = p.self.GPUs(), p.pid, p.job.Cleanup
+		maps.Copy(w.Accelerators, p.self.Accelerators())
 	}
 	if p.parent != nil {
 		p.welcomeChild(w)

@@ -130,8 +130,9 @@ type missed struct {
 // Worker is what the connection of a worker process needs of that process. Only the connection's reader
 // calls it, without the loop, unless a method says otherwise.
 type Worker interface {
-	// GPUs are those that it was given. The loop is held.
+	// GPUs and Accelerators are the devices that it was given. The loop is held.
 	GPUs() []string
+	Accelerators() map[string][]string
 	// HasMemoryLimit reports whether the kernel limits its memory. Any goroutine may call it.
 	HasMemoryLimit() bool
 	// Quiet reports whether its task leaves no events.

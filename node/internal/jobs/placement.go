@@ -9,9 +9,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Belongs returns the event that tells the core how to rank the job: by its user, and by its priority.
+// Belongs returns the event that tells the core the job's user, its priority and its driver's devices.
 func (j *Job) Belongs() *msg.JobBelongs {
-	e := &msg.JobBelongs{Job: j.ID, User: j.User(), FormerUser: j.FormerUser}
+	e := &msg.JobBelongs{Job: j.ID, User: j.User(), FormerUser: j.FormerUser, Devices: j.driversDevices()}
 	if j.Script != nil {
 		e.Priority = j.Script.Priority
 	}

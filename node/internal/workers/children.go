@@ -43,7 +43,7 @@ func (pool *Pool) parentOf(job raygo.JobID, process launch.Lineage) *conns.Paren
 
 // asParent describes the worker for a process that it has started. The loop is held.
 func (w *worker) asParent() *conns.Parent {
-	parent := &conns.Parent{Job: w.job, GPUs: w.gpus}
+	parent := &conns.Parent{Job: w.job, GPUs: w.gpus, Accelerators: w.accelerators}
 	script, actor := w.script.Load(), w.actor.Load()
 	switch {
 	case script != nil:

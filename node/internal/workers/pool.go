@@ -96,7 +96,7 @@ func (pool *Pool) Start(e *msg.StartWorker) {
 	w := &worker{
 		pool: pool, id: e.Worker, job: j, memory: e.Memory, started: time.Now(), sent: map[msg.ClassID]bool{},
 	}
-	w.gpus, w.byBus = pool.gpuNames(e)
+	w.gpus, w.accelerators = pool.gpuNames(e), e.Accelerators
 	pool.workers[w.id] = w
 	pool.Loop.Go(func() { w.run(e.Env) })
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/devices"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/internal/gateway"
@@ -29,9 +30,10 @@ type worker struct {
 	id      msg.WorkerID
 	job     *jobs.Job
 	gpus    []string // its GPUs, by the names that the process is given
-	byBus   bool     // gpus are numbered in the order of the PCI bus; see gpuNames
 	memory  int64    // its limit in bytes; 0: none
 	started time.Time
+	// accelerators has the IDs of its other devices, by resource.
+	accelerators map[string][]string
 
 	// folder is held by the worker of a submitted program, and is nil for others. Only run uses it.
 	folder *jobfiles.Open
@@ -99,7 +101,8 @@ func (w *worker) start(env map[string]string) (process, *ipc.Conn, error) {
 	spec := launch.Spec{
 		Program: program, Job: w.job.ID, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.Dir,
 		Driver: w.job.Env, Away: w.job.Guest, Ambient: w.job.Ambient, Private: w.job.Private,
-		PeerHasGPUs: len(pool.GPUIDs) > 0, GPUsByBus: w.byBus,
+		PeerHasGPUs: len(pool.GPUIDs) > 0, GPUsByBus: pool.Machine.GPUsByBus,
+		Accelerators: w.accelerators, PeersTPUs: len(pool.Machine.Accelerators[devices.TPU]),
 		AMD: pool.Machine.GPUVendor == machine.AMD, GPULimit: pool.Machine.GPULimit,
 		Trusted: pool.Isolation.trusts(w.job), Own: w.job.Own, Least: pool.Isolation.leastTier(w.job.Isolation),
 		Name:    fmt.Sprintf("worker-%d", w.id),
@@ -292,10 +295,11 @@ func (w *worker) killAfter(d time.Duration) {
 	})
 }
 
-func (w *worker) GPUs() []string       { return w.gpus }
-func (w *worker) HasMemoryLimit() bool { return w.memory > 0 }
-func (w *worker) Quiet() bool          { return w.quiet.Load() }
-func (w *worker) Talks() bool          { return w.hasPrinted.Load() }
-func (w *worker) Blocked()             { w.waitsSince.Store(time.Now().UnixNano()) }
+func (w *worker) GPUs() []string                    { return w.gpus }
+func (w *worker) Accelerators() map[string][]string { return w.accelerators }
+func (w *worker) HasMemoryLimit() bool              { return w.memory > 0 }
+func (w *worker) Quiet() bool                       { return w.quiet.Load() }
+func (w *worker) Talks() bool                       { return w.hasPrinted.Load() }
+func (w *worker) Blocked()                          { w.waitsSince.Store(time.Now().UnixNano()) }
 
 func (w *worker) Probed(t ipc.Type, payload []byte) error { return w.probe.Handle(t, payload) }

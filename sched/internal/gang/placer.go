@@ -123,14 +123,16 @@ func New(step *msg.Step, host Host, job raygo.JobID, self string, term uint64) *
 }
 
 // Want has a group's bundles placed that have no peer in at. It replaces what was wanted for it before.
-func (p *Placer) Want(id raygo.TaskID, options *raygo.GroupOptions, at []string, repair bool) {
+func (p *Placer) Want(
+	id raygo.TaskID, options *raygo.GroupOptions, devices msg.DeviceChoice, at []string, repair bool,
+) {
 	p.arrivals++
 	w := &want{id: id, since: p.step.Now, arrival: p.arrivals}
 	if old := p.byID[id]; old != nil {
 		w.since = old.since
 		p.drop(old)
 	}
-	w.shape = p.shapeOf(id, options, at, repair)
+	w.shape = p.shapeOf(id, options, devices, at, repair)
 	p.byID[id], w.inShape, w.inWaiting = w, w.wants.PushBack(w), p.waiting.PushBack(w)
 	if p.judged && w.wants.Len() == 1 {
 		p.judge(w)

@@ -36,7 +36,7 @@ func TestAGroupIsPlacedOnlyWhenItsPeerHasReserved(t *testing.T) {
 	host, step := &onePeer{}, &msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}
 	p := New(step, host, raygo.JobID{1}, "self", 1)
 	options := &raygo.GroupOptions{Bundles: []raygo.Bundle{{CPU: raygo.Unit}}}
-	p.Want(raygo.NewTaskID(raygo.JobID{1}, 1, 1), options, []string{""}, false)
+	p.Want(raygo.NewTaskID(raygo.JobID{1}, 1, 1), options, "", []string{""}, false)
 
 	for _, refusal := range []string{"another job was quicker", ""} {
 		step.Now = step.Now.Add(pauseFirst * 4)

@@ -112,7 +112,7 @@ func (p *Placer) beginRound() {
 		shapes: shapes, beatable: beatable,
 	}
 	p.round = r
-	survey := &msg.Survey{Job: p.job, Round: r.number, Patience: r.shortRun}
+	survey := &msg.Survey{Job: p.job, Round: r.number, Patience: r.shortRun, Devices: commonDevices(wants)}
 	ask := func(m Machine) {
 		r.silent[m.Peer] = m
 		r.asked++
@@ -134,6 +134,15 @@ func (p *Placer) beginRound() {
 			p.run()
 		})
 	}
+}
+
+// commonDevices is the choice of devices that all the groups have made, if there is one. Otherwise a plan may count on
+// devices that its group must not take, and the peer refuses it.
+func commonDevices(wants []*want) msg.DeviceChoice {
+	if slices.ContainsFunc(wants, func(w *want) bool { return w.devices != wants[0].devices }) {
+		return ""
+	}
+	return wants[0].devices
 }
 
 // packsHere reports whether a new group that is to be packed fits this peer, so that no other has to be

@@ -62,7 +62,7 @@ func TestAGroupThatWaitsLongKeepsFewLinksAwakeAndFindsRoom(t *testing.T) {
 	host := &fullCluster{step: step, asked: map[string]time.Time{}, surveys: map[string]uint64{}}
 	p := New(step, host, raygo.JobID{1}, "self", 1)
 	options := &raygo.GroupOptions{Bundles: []raygo.Bundle{{CPU: raygo.Unit}}}
-	p.Want(raygo.NewTaskID(raygo.JobID{1}, 1, 1), options, []string{""}, false)
+	p.Want(raygo.NewTaskID(raygo.JobID{1}, 1, 1), options, "", []string{""}, false)
 	host.run(p, 2*time.Minute)
 
 	awake := 0
@@ -101,7 +101,7 @@ func TestARoundAsksAllPeersThatAScarceBundleFits(t *testing.T) {
 	tape := raygo.Bundle{Custom: map[string]raygo.Quantity{"tape": raygo.Unit}}
 	options := &raygo.GroupOptions{Bundles: append([]raygo.Bundle{{CPU: raygo.Unit}}, tape, tape, tape)}
 	p := New(step, host, raygo.JobID{1}, "self", 1)
-	p.Want(raygo.NewTaskID(raygo.JobID{1}, 1, 1), options, make([]string, 4), false)
+	p.Want(raygo.NewTaskID(raygo.JobID{1}, 1, 1), options, "", make([]string, 4), false)
 	for i := range 8 {
 		if peer := fmt.Sprint("peer", 100*i); host.surveys[peer] == 0 {
 			t.Errorf("%s was not asked", peer)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // How many shapes a round plans beside the new ones. So it costs the same however many groups wait.
@@ -27,6 +28,7 @@ type shape struct {
 	// key is the shape's key in Placer.shapes.
 	key     string
 	options *raygo.GroupOptions
+	devices msg.DeviceChoice
 	at      []string
 
 	// repair says that the shape has just one group, which was whole and has lost bundles. at then
@@ -69,13 +71,15 @@ func untriedFrom(e *list.Element) *want {
 }
 
 // shapeOf finds or makes the shape of a group.
-func (p *Placer) shapeOf(id raygo.TaskID, options *raygo.GroupOptions, at []string, repair bool) *shape {
+func (p *Placer) shapeOf(
+	id raygo.TaskID, options *raygo.GroupOptions, devices msg.DeviceChoice, at []string, repair bool,
+) *shape {
 	key := id.String()
 	if !repair {
-		key = fmt.Sprintf("%#v", *options)
+		key = fmt.Sprintf("%#v %s", *options, devices)
 	}
 	if p.shapes[key] == nil {
-		p.shapes[key] = &shape{key: key, options: options, at: slices.Clone(at), repair: repair}
+		p.shapes[key] = &shape{key: key, options: options, devices: devices, at: slices.Clone(at), repair: repair}
 	}
 	return p.shapes[key]
 }

@@ -46,7 +46,9 @@ func (p *Placer) reserve(w *want, spots []Spot, shortRun time.Duration) {
 	for _, peer := range slices.Sorted(maps.Keys(shares)) {
 		if w.try == t {
 			t.peers = append(t.peers, peer)
-			p.host.Send(peer, &msg.Reserve{Holding: t.holding, Bundles: shares[peer], Patience: shortRun})
+			p.host.Send(peer, &msg.Reserve{
+				Holding: t.holding, Bundles: shares[peer], Patience: shortRun, Devices: w.devices,
+			})
 		}
 	}
 	if w.try != t {

@@ -198,8 +198,10 @@ class RuntimeContext:
         return {name: amount / _wire.UNIT for name, amount in amounts.items() if amount}
 
     def get_accelerator_ids(self) -> dict[str, list[str]]:
-        """Return the task's GPUs, as in {"GPU": ["0"]}."""
-        return {"GPU": list(_session.current().gpu_ids)}
+        """Return the task's devices for each kind of accelerator, as in {"GPU": ["0"], "TPU": [], ...}."""
+        session = _session.current()
+        ids = {"GPU": session.gpu_ids, **session.accelerator_ids}
+        return {resource: list(held or ()) for resource, held in ids.items()}
 
     def get_node_labels(self) -> dict[str, str]:
         """Return the labels of this process's peer."""

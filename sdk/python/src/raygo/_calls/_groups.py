@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from raygo._calls import _call, _strategies
+from raygo._env import _runtime_env
 from raygo._objects import _session, _store, _values
 from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
@@ -83,6 +84,8 @@ def ask(request: dict[int, Any], argument: bytes) -> ObjectRef[Any]:
         raise RaySystemError("the raygo-peer of this machine runs a release without placement groups: upgrade it")
     session.may_stall = True
     options = {_wire.NUM_RETURNS: 1, _wire.NO_EVENTS: True, _REQUEST: request}
+    if request[OP] == CREATE:  # variables such as CUDA_VISIBLE_DEVICES choose the bundles' devices
+        options[_wire.ENV] = _runtime_env.of_group()
     number = _call.define(session, {_wire.CLASS_FUNCTION: "placement_group", _wire.CLASS_OPTIONS: options})
     section = b"\1" + _wire.SIZED.pack(_wire.ARG_INLINE, _values.RAW, len(argument)) + argument + _wire.NO_IDS
     answer: ObjectRef[Any] = _call.submit(session, number, 1, (section, ()))

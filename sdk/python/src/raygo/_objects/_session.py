@@ -144,6 +144,8 @@ class Session(Connection, abc.ABC):
         # The largest value, in bytes, that may travel in a frame instead of through the store.
         self.inline_limit: int = welcome[7]
         self.gpu_ids: list[str] = welcome.get(8, [])
+        # The IDs of its other devices, with a key for each resource that stands for devices.
+        self.accelerator_ids: dict[str, list[str] | None] = welcome.get(75, {})
         self.pid: int = welcome.get(9, os.getpid())
         overflow = Overflow(self.descriptors.pop(1), base=welcome[6]) if welcome.get(60) else None
         self.arena = Arena(self.descriptors[0] if self.descriptors else -1, welcome.get(10, 0), overflow)
