@@ -124,6 +124,12 @@ func (c *Core) Unplaced(p Part, f func(*TaskView)) {
 	}
 }
 
+// HasEnded reports whether this peer owns a task's job, and the task is not among its unfinished ones.
+func (c *Core) HasEnded(id raygo.TaskID) bool {
+	o := c.ownerOf(id.Job())
+	return o != nil && o.State.Task(id) == nil
+}
+
 // Task is one unfinished task, with its demand and the reason why it is where it is.
 func (c *Core) Task(id raygo.TaskID) (v TaskView, ok bool) {
 	j := c.liveJob(id.Job())

@@ -21,6 +21,9 @@ import (
 const (
 	maxMemos     = 10_000
 	maxMemoBytes = 64 << 20
+	// maxAsked bounds the keys of unfinished tasks, and is above the default limit of those. At the bound, the
+	// result of a further task is not kept.
+	maxAsked = 1 << 22
 )
 
 // Table holds results by key and drops the least recently used. It is not safe for concurrent use.
@@ -28,7 +31,16 @@ type Table struct {
 	byKey  map[scoped]*list.Element
 	recent *list.List // of *entry, most recently used first
 	bytes  int
-	asked  map[raygo.TaskID]scoped // tasks that run because nothing was found
+	asked  map[raygo.TaskID]question // tasks that run because nothing was found
+	// untilSweep counts down the calls of Sweep that do nothing.
+	untilSweep int
+}
+
+// question is the key of a task that has no result yet.
+type question struct {
+	key scoped
+	// ended says that the last Sweep has found the task ended.
+	ended bool
 }
 
 // Key is the hash of a program, a function and its arguments' content.
@@ -48,7 +60,7 @@ type entry struct {
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{byKey: map[scoped]*list.Element{}, recent: list.New(), asked: map[raygo.TaskID]scoped{}}
+	return &Table{byKey: map[scoped]*list.Element{}, recent: list.New(), asked: map[raygo.TaskID]question{}}
 }
 
 // Find returns the result kept under a key. A stored result counts only within its own job, and
@@ -84,18 +96,39 @@ func (m *Table) Learn(task raygo.TaskID, key Key, v msg.Value) {
 
 // ask remembers the key of a task that has to run, so that its result can be kept under that key.
 func (m *Table) ask(task raygo.TaskID, key scoped) {
-	if len(m.asked) >= maxMemos {
-		for t := range m.asked { // most likely of a task that failed
-			delete(m.asked, t)
-			break
+	if len(m.asked) < maxAsked {
+		m.asked[task] = question{key: key}
+	}
+}
+
+// Sweep forgets the keys of tasks that have ended without a result, and returns those tasks. Call it with each
+// Find: it takes a turn only once in many calls. A key goes at the second turn that finds its task ended,
+// because a result may reach Keep a moment after that end.
+func (m *Table) Sweep(hasEnded func(raygo.TaskID) bool) (forgotten []raygo.TaskID) {
+	m.untilSweep--
+	if m.untilSweep > 0 {
+		return nil
+	}
+	unfinished := 0
+	for task, q := range m.asked {
+		switch {
+		case !hasEnded(task):
+			unfinished++
+		case q.ended:
+			delete(m.asked, task)
+			forgotten = append(forgotten, task)
+		default:
+			m.asked[task] = question{key: q.key, ended: true}
 		}
 	}
-	m.asked[task] = key
+	m.untilSweep = max(unfinished, maxMemos)
+	return forgotten
 }
 
 // Keep keeps the result of a task that Find found nothing for, and returns its key.
 func (m *Table) Keep(task raygo.TaskID, v msg.Value) (_ Key, kept bool) {
-	key, ok := m.asked[task]
+	q, ok := m.asked[task]
+	key := q.key
 	delete(m.asked, task)
 	if !ok || v.Kind != msg.Inline && v.Kind != msg.Stored {
 		return Key{}, false
@@ -125,9 +158,9 @@ func (m *Table) Of(job raygo.JobID, f func(raygo.TaskID, Key, msg.Value)) {
 			f(e.task, e.key.Key, e.value)
 		}
 	}
-	for task, key := range m.asked {
+	for task, q := range m.asked {
 		if task.Job() == job {
-			f(task, key.Key, msg.Value{})
+			f(task, q.key.Key, msg.Value{})
 		}
 	}
 }

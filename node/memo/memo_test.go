@@ -117,15 +117,33 @@ func TestMemosAreBounded(t *testing.T) {
 	if m.bytes > maxMemoBytes || ask(1, 1).Kind != msg.None || ask(99, 1).Kind != msg.Inline {
 		t.Errorf("%d bytes are kept, or not what was used last", m.bytes)
 	}
-	for i := range maxMemos + 10 { // tasks that never have a result
+	for i := range 6 * maxMemos { // tasks that never have a result
 		ask(i, 2)
+		m.Sweep(func(raygo.TaskID) bool { return true })
 	}
-	if len(m.asked) > maxMemos {
+	if len(m.asked) > 2*maxMemos {
 		t.Errorf("%d questions are remembered", len(m.asked))
 	}
 	m.EndJob(job)
 	if len(m.asked) != 0 {
 		t.Errorf("%d questions of a job that ended", len(m.asked))
+	}
+}
+
+func TestWaitingCallsPushOutNoOther(t *testing.T) {
+	const count = 5 * maxMemos
+	m, job := New(), raygo.NewJobID()
+	task := func(i int) raygo.TaskID { return raygo.NewTaskID(job, 1, uint32(i)) }
+	key := func(i int) Key { return Key{byte(i), byte(i >> 8)} }
+	for i := range count {
+		m.Find(task(i), key(i), nil)
+		m.Sweep(func(raygo.TaskID) bool { return false })
+	}
+	for i := range 100 {
+		m.Keep(task(i), msg.Value{Kind: msg.Inline})
+		if m.Find(task(count+i), key(i), nil).Kind != msg.Inline {
+			t.Fatalf("result %d was not kept", i)
+		}
 	}
 }
 

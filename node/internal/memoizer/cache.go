@@ -66,10 +66,20 @@ func (c *Cache) Lookup(e *msg.Memo) {
 			if ok {
 				answer.Value = c.table.Find(e.Task, key, exists)
 				c.share(j, &wire.Memo{Task: e.Task, Key: key, Value: answer.Value})
+				c.sweep()
 			}
 			c.Loop.Step(answer)
 		})
 	})
+}
+
+// sweep forgets the calls that have failed, here and at their jobs' followers. The loop is held.
+func (c *Cache) sweep() {
+	for _, task := range c.table.Sweep(c.Loop.Core().HasEnded) {
+		if j := c.Jobs.Get(task.Job()); j != nil {
+			c.share(j, &wire.Memo{Task: task, Value: msg.Value{Kind: msg.Failed}})
+		}
+	}
 }
 
 // Keep keeps the result of a memoized call. The loop is held.
