@@ -8,7 +8,8 @@
 //
 // A frame has at most MaxFrame bytes. Batches that are longer are sent as several
 // messages of their kind. A single message that is longer is cut into frames of
-// the kind Part, one after the other on the same stream, up to MaxMessage.
+// the kind Part, one after the other on the same stream, up to MaxMessage. A message that lists the
+// arguments of a task may have MaxLongMessage bytes, between peers with msg.FeatureLong.
 //
 // History:
 //
@@ -35,8 +36,10 @@ const (
 	MaxFrame   = 4 << 20
 	MaxMessage = 20 << 20
 	maxBatch   = MaxFrame - 64<<10 // bodies of batches
-	maxParts   = MaxMessage/maxBatch + 1
 	headSize   = 2
+
+	// MaxLongMessage is above what the small values of one job can add up to in one call.
+	MaxLongMessage = 2 << 30
 
 	maxElements = 1 << 20 // of a list
 )
@@ -44,7 +47,7 @@ const (
 // ErrFrame is wrapped by errors about malformed frames.
 var ErrFrame = errors.New("bad frame")
 
-// ErrTooLarge is wrapped when a message does not fit MaxMessage.
+// ErrTooLarge is wrapped when a message is above its limit.
 var ErrTooLarge = errors.New("message too large")
 
 // Kind says what a frame holds.
@@ -134,6 +137,14 @@ func must[M any](m M, err error) M {
 		panic(err)
 	}
 	return m
+}
+
+// limitOf is the most bytes of a message of a kind. long says that both peers have msg.FeatureLong.
+func limitOf(k Kind, long bool) int {
+	if long && (k == KindAssign || k == KindBring) {
+		return MaxLongMessage
+	}
+	return MaxMessage
 }
 
 // KindOf reads a frame's head. Frames of another version are refused: peers agree

@@ -26,6 +26,19 @@ const (
 	itemTrue  = 0xf5
 )
 
+// SizeOfAssign estimates the bytes of an Assign's frame.
+func SizeOfAssign(m *msg.Assign) int {
+	size := 32
+	for i := range m.Tasks {
+		t := &m.Tasks[i]
+		size += 80 + len(t.Args) + 128*len(t.Sources)
+		for j := range t.Values {
+			size += 80 + len(t.Values[j].Value.Bytes)
+		}
+	}
+	return size
+}
+
 // fastFrame is the frame of an Assign or a Done; false if it is to be encoded by
 // enc.
 func fastFrame(k Kind, body any) ([]byte, bool) {
@@ -35,15 +48,7 @@ func fastFrame(k Kind, body any) ([]byte, bool) {
 		if m.Tasks == nil {
 			return nil, false
 		}
-		size := 32
-		for i := range m.Tasks {
-			t := &m.Tasks[i]
-			size += 80 + len(t.Args) + 128*len(t.Sources)
-			for j := range t.Values {
-				size += 80 + len(t.Values[j].Value.Bytes)
-			}
-		}
-		w.b = append(make([]byte, 0, size), Version, byte(k))
+		w.b = append(make([]byte, 0, SizeOfAssign(m)), Version, byte(k))
 		w.assign(m)
 	case *msg.Done:
 		size := 32 + 32*len(m.Stands)

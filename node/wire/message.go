@@ -91,25 +91,32 @@ func fresh(k Kind) msg.Message {
 
 // Encode calls each with the frames of a message, in order, and each may keep them. It splits a long
 // batch. If a single task or result does not fit, it goes on with the rest and returns a *TooLargeError.
-func Encode(m msg.Message, each func(frame []byte) error) error {
+func Encode(m msg.Message, each func(frame []byte) error) error { return EncodeFor(0, m, each) }
+
+// EncodeFor is Encode for a peer with these features.
+func EncodeFor(features msg.Features, m msg.Message, each func(frame []byte) error) error {
 	var left []msg.Message
-	if err := encode(m, each, &left); err != nil || left == nil {
+	long := features.Has(msg.FeatureLong)
+	if err := encode(m, long, each, &left); err != nil || left == nil {
 		return err
 	}
-	return &TooLargeError{Unsent: left}
+	return &TooLargeError{Unsent: left, limit: limitOf(kinds[reflect.TypeOf(m)], long)}
 }
 
 // TooLargeError names the parts of a message that were not sent. It matches ErrTooLarge.
-type TooLargeError struct{ Unsent []msg.Message }
+type TooLargeError struct {
+	Unsent []msg.Message
+	limit  int
+}
 
-func (*TooLargeError) Error() string {
-	return fmt.Sprintf("%v: the limit is %d bytes", ErrTooLarge, MaxMessage)
+func (e *TooLargeError) Error() string {
+	return fmt.Sprintf("%v: the limit is %d bytes and %d values", ErrTooLarge, e.limit, maxElements)
 }
 func (*TooLargeError) Unwrap() error { return ErrTooLarge }
 
 // encode passes each the frames of one message. A large message is halved while it has a list to
-// halve, and is then cut into parts. One above MaxMessage is added to unsent instead.
-func encode(m msg.Message, each func(frame []byte) error, unsent *[]msg.Message) error {
+// halve, and is then cut into parts. One above its limit is added to unsent instead.
+func encode(m msg.Message, long bool, each func(frame []byte) error, unsent *[]msg.Message) error {
 	k := kinds[reflect.TypeOf(m)]
 	if k == 0 {
 		return fmt.Errorf("encode %T: %w", m, ErrFrame)
@@ -122,16 +129,27 @@ func encode(m msg.Message, each func(frame []byte) error, unsent *[]msg.Message)
 		return each(b)
 	}
 	if left, right := halves(m); left != nil {
-		if err := encode(left, each, unsent); err != nil {
+		if err := encode(left, long, each, unsent); err != nil {
 			return err
 		}
-		return encode(right, each, unsent)
+		return encode(right, long, each, unsent)
 	}
-	if len(b) > MaxMessage {
+	if len(b) > limitOf(k, long) || listsTooMuch(m) {
 		*unsent = append(*unsent, m)
 		return nil
 	}
 	return cut(b, each)
+}
+
+// listsTooMuch reports whether a message that cannot be halved has a list that its reader would refuse.
+func listsTooMuch(m msg.Message) bool {
+	switch m := m.(type) {
+	case *msg.Assign:
+		return len(m.Tasks[0].Values) > maxElements
+	case *msg.Bring:
+		return len(m.Sources) > maxElements
+	}
+	return false
 }
 
 // halves splits a batch in two. It returns nil if m is not a batch or has only one element.

@@ -31,6 +31,9 @@ func cut(b []byte, each func([]byte) error) error {
 
 // Joiner reassembles messages from their Parts. Each stream needs its own.
 type Joiner struct {
+	// Long allows the messages of msg.FeatureLong.
+	Long bool
+
 	// have is the message's frame so far, and parts counts the Parts that it came in.
 	have  []byte
 	parts int
@@ -39,11 +42,15 @@ type Joiner struct {
 // Add takes the body of a Part. It returns the message's kind and body when that
 // was the last one.
 func (j *Joiner) Add(body []byte) (k Kind, whole []byte, done bool, err error) {
+	limit := MaxMessage
+	if len(j.have) >= headSize {
+		limit = limitOf(Kind(j.have[1]), j.Long)
+	}
 	switch {
 	case len(body) < 2 || body[0] > partLast:
 		return 0, nil, false, fmt.Errorf("%w: a part of %d bytes", ErrFrame, len(body))
-	case j.parts >= maxParts || len(j.have)+len(body)-1 > MaxMessage:
-		return 0, nil, false, fmt.Errorf("%w: more than %d bytes", ErrTooLarge, MaxMessage)
+	case j.parts > limit/maxBatch || len(j.have)+len(body)-1 > limit:
+		return 0, nil, false, fmt.Errorf("%w: more than %d bytes", ErrTooLarge, limit)
 	}
 	j.have = append(j.have, body[1:]...)
 	j.parts++
@@ -59,7 +66,7 @@ func (j *Joiner) Add(body []byte) (k Kind, whole []byte, done bool, err error) {
 }
 
 // Reader decodes the frames of one stream.
-type Reader struct{ joiner Joiner }
+type Reader struct{ Joiner Joiner }
 
 // Read takes one frame. k is 0 while a message is not whole; m is set for a
 // core's message, body for any other.
@@ -70,7 +77,7 @@ func (r *Reader) Read(frame []byte) (k Kind, m msg.Message, body []byte, err err
 	}
 	if k == KindPart {
 		var done bool
-		if k, body, done, err = r.joiner.Add(body); err != nil || !done {
+		if k, body, done, err = r.Joiner.Add(body); err != nil || !done {
 			return 0, nil, nil, err
 		}
 	}

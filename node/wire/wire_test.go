@@ -276,8 +276,28 @@ func TestOneTaskThatIsTooLargeLeavesItsBatchAlone(t *testing.T) {
 	}
 }
 
+func TestALongAssignNeedsTheFeatureOnBothSides(t *testing.T) {
+	a := &msg.Assign{Tasks: []msg.Assigned{{Award: 1, Args: bytes.Repeat([]byte("abc"), MaxMessage/2)}}}
+	for _, long := range []bool{true, false} {
+		r := Reader{Joiner: Joiner{Long: long}}
+		var got msg.Message
+		err := EncodeFor(msg.FeatureLong, a, func(b []byte) (err error) {
+			_, got, _, err = r.Read(b)
+			return err
+		})
+		if long && !reflect.DeepEqual(got, a) || !long && !errors.Is(err, ErrTooLarge) {
+			t.Errorf("long %v: came back as %T, %v", long, got, err)
+		}
+	}
+	a.Tasks[0] = msg.Assigned{Values: make([]msg.Resolved, maxElements+1)}
+	if err := EncodeFor(msg.FeatureLong, a, func([]byte) error { return nil }); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("more values than a reader takes: %v", err)
+	}
+}
+
 func TestPartsWithoutEndAreRefused(t *testing.T) {
-	var r Reader
+	const maxParts = MaxMessage/maxBatch + 1
+	r := Reader{Joiner: Joiner{Long: true}}
 	part := append([]byte{Version, byte(KindPart), partMore}, make([]byte, maxBatch)...)
 	for range maxParts + 1 {
 		if _, _, _, err := r.Read(part); err != nil {

@@ -15,6 +15,12 @@ const (
 	killBackoffMax = 20 * time.Second
 )
 
+// Up to so many arguments, or bytes in one, repeating a value costs less than noticing the repeat.
+const (
+	fewArguments = 8
+	fewBytes     = 64
+)
+
 // termShift puts the owner's term into the high bits of an award. An owner may give a task to an
 // executor and die before that entry is committed, and the next owner must not use the same award.
 const termShift = 20
@@ -67,7 +73,17 @@ func (t *Task) Assignment(a *msg.Assigned) {
 		Task: t.ID, Parent: t.Parent, Attempt: t.Attempt, Award: t.Award, Depth: t.Depth, Args: t.Args,
 		Created: t.Created,
 	}
+	var sent map[*Object]bool // A call may have one ref many times, and needs its bytes once.
+	if len(t.Deps) > fewArguments {
+		sent = map[*Object]bool{}
+	}
 	for o := range t.Arguments {
+		if sent[o] {
+			continue
+		}
+		if sent != nil && len(o.Value.Bytes) > fewBytes {
+			sent[o] = true
+		}
 		a.Values = append(a.Values, msg.Resolved{ID: o.ID, Value: o.Value})
 		if b := o.Bytes(); b != nil && (t.At != t.job.Owner || !b.onlyAtOwner()) {
 			a.Sources = append(a.Sources, b.Source())

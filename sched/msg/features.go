@@ -44,6 +44,8 @@ const (
 	FeatureBackups
 	// FeatureCordon says that the peer drains in two phases, on command too, and heeds Leaving.Undone.
 	FeatureCordon
+	// FeatureLong says that the peer reads an Assign or a Bring of up to wire.MaxLongMessage bytes.
+	FeatureLong
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -61,6 +63,7 @@ var featureNames = [...]string{
 	"plans",
 	"backups",
 	"cordon",
+	"long",
 }
 
 // AllFeatures is what this build has.

@@ -36,16 +36,25 @@ func (r *Remote) hold(m msg.Message) bool {
 	return true
 }
 
-// comesInBursts reports whether a message is one of those that are all sent anew when a link is back. They can
-// be more than a link queues, and if it were dropped for that, the next one would fare no better.
+// comesInBursts reports whether a message can be long, or is one of those that are all sent anew when a link is
+// back. They can be more than a link queues, and if it were dropped for that, the next one would fare no better.
 func comesInBursts(m msg.Message) bool {
 	switch m := m.(type) {
-	case *msg.Numbered:
+	case *msg.Numbered, *msg.Bring:
 		return true
 	case *msg.Assign:
 		return len(m.Actor) > 0
 	}
 	return false
+}
+
+// pacedItem is a frame that waits for room on a link, or an Assign that waits to be encoded: see heavy.go.
+type pacedItem struct {
+	frame  []byte
+	assign *msg.Assign
+	// counted is the item's part of Table.pacedBytes. The frames of a heavy Assign have none: each link has those
+	// of only one.
+	counted int
 }
 
 // pace queues a frame until the link has room for it. The loop is held.
@@ -54,7 +63,8 @@ func (r *Remote) pace(frame []byte) error {
 	if t.pacedBytes+len(frame) > maxPaced {
 		return fmt.Errorf("%d bytes wait for slow peers, the limit", t.pacedBytes)
 	}
-	r.paced, t.pacedBytes = append(r.paced, frame), t.pacedBytes+len(frame)
+	r.paced = append(r.paced, pacedItem{frame: frame, counted: len(frame)})
+	t.pacedBytes += len(frame)
 	t.Loop.CatchUpIn(loop.CatchUpPeriod)
 	return nil
 }
@@ -63,9 +73,14 @@ func (r *Remote) pace(frame []byte) error {
 func (r *Remote) sendPaced() {
 	t := r.table
 	for len(r.paced) > 0 && !r.dropping && !t.Behind(r.id) {
-		frame := r.paced[0]
-		r.paced[0], r.paced, t.pacedBytes = nil, r.paced[1:], t.pacedBytes-len(frame)
-		if err := r.sendFrame(frame); err != nil {
+		first := r.paced[0]
+		if first.assign != nil {
+			r.encodeFirst()
+			continue
+		}
+		r.paced[0], r.paced = pacedItem{}, r.paced[1:]
+		t.pacedBytes -= first.counted
+		if err := r.sendFrame(first.frame); err != nil {
 			r.sendFailed(err)
 		}
 		t.Loop.FlushLink(&r.outbox)

@@ -31,7 +31,7 @@ type Remote struct {
 	unshown map[raygo.JobID]int
 	// held has the answers to the peer's processes that wait while its link is backed up.
 	held  []msg.Message
-	paced [][]byte // frames that wait for room on the link; later messages queue behind them
+	paced []pacedItem // what waits for room on the link; later messages queue behind it
 }
 
 // Send sends a message to another core. If the queue is full the link is dropped, so both cores
@@ -54,13 +54,23 @@ func (r *Remote) sendNow(m msg.Message) {
 	if len(r.logs) > 0 {
 		r.flushLogs()
 	}
-	paces := len(r.paced) > 0 || comesInBursts(m) && r.table.Behind(r.id)
-	err := wire.Encode(m, func(frame []byte) error {
-		if paces {
+	if assign, ok := m.(*msg.Assign); ok && wire.SizeOfAssign(assign) > heavyAssign {
+		r.paceAssign(assign)
+		r.sendPaced()
+		r.table.Loop.CatchUpIn(loop.CatchUpPeriod)
+		return
+	}
+	r.encode(m, func(frame []byte) error {
+		if len(r.paced) > 0 || comesInBursts(m) && r.table.Behind(r.id) {
 			return r.pace(frame)
 		}
 		return r.sendFrame(frame)
 	})
+}
+
+// encode passes the frames of a message to queue, and deals with what cannot be sent. The loop is held.
+func (r *Remote) encode(m msg.Message, queue func(frame []byte) error) {
+	err := wire.EncodeFor(r.offer.Features, m, queue)
 	switch large, ok := errors.AsType[*wire.TooLargeError](err); {
 	case ok:
 		for _, part := range large.Unsent {
@@ -128,6 +138,7 @@ func (r *Remote) tooLarge(m msg.Message, err error) {
 			})
 		}
 		t.Send(&msg.Send{To: r.id, Msg: short})
+	case *msg.Bring: // The owner stops waiting, and the executor fetches the arguments with their task.
 	default:
 		t.Logger.Error("a message is too large to be sent", "peer", r.id, "err", err)
 		r.drop(err.Error())

@@ -37,7 +37,7 @@ type Table struct {
 	// dead has the deaths of peers that are still linked. The core gets each when the link is down.
 	dead map[string]*msg.PeerDead
 
-	// pacedBytes is the size of the frames in Remote.paced of all peers, at most maxPaced.
+	// pacedBytes is the size of the counted frames in Remote.paced of all peers, at most maxPaced.
 	pacedBytes int
 }
 
@@ -95,8 +95,8 @@ func (t *Table) Peers() (all []msg.PeerUp) {
 
 // Down tells the core that a link has ended.
 func (t *Table) Down(peer, reason string) {
-	for _, frame := range t.linked[peer].paced {
-		t.pacedBytes -= len(frame)
+	for _, item := range t.linked[peer].paced {
+		t.pacedBytes -= item.counted
 	}
 	delete(t.linked, peer)
 	t.Loop.Step(&msg.PeerDown{Peer: peer, Reason: reason})
