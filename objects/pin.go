@@ -185,7 +185,8 @@ func (s *Store) giveUpPin(w *pinWait, why func() error, always bool) {
 	s.allocator.advance()
 }
 
-// Unpin gives back one pin of each object. Objects of closed jobs are passed over.
+// Unpin gives back one pin of each object. Objects of closed jobs are passed over. An object whose range of the
+// arena's file is locked stays pinned until that lock ends.
 func (s *Store) Unpin(ids ...raygo.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -194,7 +195,7 @@ func (s *Store) Unpin(ids ...raygo.ObjectID) {
 		if j == nil {
 			continue
 		}
-		if e := j.entries[id]; e != nil && e.pins > 0 {
+		if e := j.entries[id]; e != nil && e.pins > 0 && !s.keepsForChild(e) {
 			s.allocator.unpin(e)
 		}
 	}

@@ -83,7 +83,7 @@ func (s *Store) removeAll() error {
 		if s.unused(j) {
 			err = errors.Join(err, j.window.close())
 		}
-		err = errors.Join(err, j.arena.Close(), j.overflow.close())
+		err = errors.Join(err, j.closeOverflow(), j.arena.Close())
 	}
 	if s.disk != nil {
 		err = errors.Join(err, s.disk.close())
@@ -183,11 +183,11 @@ func (s *Store) punch(j *job, ext Extent) {
 	s.allocator.advance()
 }
 
-// freeJob gives back the memory of a closed job, even if a process still maps it.
+// freeJob gives back the memory of a closed job, even if a process still maps it without a lock.
 func (s *Store) freeJob(j *job) {
 	size := j.ranges.used()
 	all := Extent{0, s.cfg.ArenaSize}
-	err := errors.Join(j.window.close(), punch(j.arena, all), j.arena.Close(), j.overflow.close())
+	err := errors.Join(j.window.close(), j.punchUnlocked(all), j.closeOverflow(), j.arena.Close())
 	if err != nil {
 		s.cfg.Logger.Error("free the memory of a job", "job", j.id, "err", err)
 	}

@@ -29,6 +29,9 @@ type Store struct {
 
 	// stalled counts the calls of each job that wait for the disk. mu guards it.
 	stalled map[raygo.JobID]int
+	// inherited has the objects on which the store holds a pin for forked children. It is nil unless a timer
+	// watches them. mu guards it.
+	inherited map[*entry]struct{}
 }
 
 // shared is what the parts of a Store have in common: settings, the disk and one lock.

@@ -32,6 +32,20 @@ func Reserve(f *os.File, offset, size int64) error {
 	return control(f, func(fd int) error { return reserve(fd, offset, size) })
 }
 
+// LockIn returns the range of some lock of another process that overlaps a range of a file. A lock without an end
+// has the size that was asked about.
+func LockIn(f *os.File, offset, size int64) (lockOffset, lockSize int64, found bool) {
+	lock := unix.Flock_t{Type: unix.F_WRLCK, Start: offset, Len: size}
+	err := control(f, func(fd int) error { return unix.FcntlFlock(uintptr(fd), unix.F_GETLK, &lock) })
+	if err != nil || lock.Type == unix.F_UNLCK { // Where locks cannot be seen, none can be taken.
+		return 0, 0, false
+	}
+	if lock.Len == 0 {
+		return offset, size, true
+	}
+	return lock.Start, lock.Len, true
+}
+
 // Duplicate returns another descriptor of an open file.
 func Duplicate(f *os.File) (*os.File, error) {
 	fd, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 0)
