@@ -32,6 +32,12 @@ func (o *Owner) cancel(r *msg.Cancel) {
 	if e.Why != nil && !e.Task.IsZero() {
 		e.Proc = e.Task.Proc()
 	}
+	if e.IfWaiting != nil {
+		if t := o.State.Task(*e.IfWaiting); t != nil && t.At == "" && t.Attempt == 0 {
+			e.Task = t.ID
+		}
+		e.IfWaiting = nil
+	}
 	o.Apply(&e)
 }
 

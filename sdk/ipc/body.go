@@ -67,6 +67,8 @@ type Hello struct {
 	Waits bool `cbor:"23,keyasint,omitempty"`
 	// Overflow says that the process can use the job's overflow: see [Conn.Overflow].
 	Overflow bool `cbor:"60,keyasint,omitempty"`
+	// Parts says that the process reads Part frames. [Conn.Handshake] sets it.
+	Parts bool `cbor:"61,keyasint,omitempty"`
 	// Dumps is set by a worker that wants the socket that [Stack] describes.
 	Dumps bool `cbor:"24,keyasint,omitempty"`
 	// Script is set by a driver that submits its program: see ScriptName. The job must be Detached.

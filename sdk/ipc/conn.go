@@ -31,6 +31,9 @@ type Conn struct {
 	in    []byte
 	start int
 	end   int
+	// joins says that Part frames are put together, in joiner. A peer takes none from a process.
+	joins  bool
+	joiner joiner
 	// received counts all bytes read so far. It says where to go on in the other side's spool.
 	received uint64
 	// spoolFile is the other side's spool, or nil. It is set before the Welcome.
@@ -110,10 +113,17 @@ func newConn(c wire, limit int) *Conn {
 // clean end is io.EOF.
 func (n *Conn) Read() (Type, []byte, error) {
 	for {
-		if t, p, ok, err := n.next(); ok || err != nil {
-			return t, p, err
+		t, p, ok, err := n.next()
+		switch {
+		case err != nil:
+		case !ok:
+			err = n.fill()
+		case t == TypePart && n.joins:
+			err = n.joiner.add(p)
+		default:
+			return t, n.joiner.finish(p), nil
 		}
-		if err := n.fill(); err != nil {
+		if err != nil {
 			return 0, nil, err
 		}
 	}

@@ -20,6 +20,10 @@
 // connection with a Refused frame that says why; nobody else is affected.
 // Frames of unknown type are skipped, so new types can be added within a version.
 //
+// The values in an Execute can add up to more than MaxFrame. A worker that sets Hello.Parts
+// then gets Part frames before it: their payloads and that of the Execute, in order, are the
+// whole payload, of at most MaxJoined bytes. Any other worker gets failures in place of the values.
+//
 // # Handshake
 //
 // The process speaks first: Hello. Its payload begins with a fixed part that
@@ -117,7 +121,8 @@
 // that contained them is released, and count until Release. Counts add up: two
 // Borrows need two Releases. A process that ends releases everything.
 // ValueStored in a Ready pins the bytes for the process until Unpin; in an
-// Execute, until that task's Result.
+// Execute, until that task's Result. A read lock on a value's range of the arena's file extends its
+// pin, even beyond the end of the job. A process takes those for a child that it forks.
 //
 // A process sends Argument before the Put of a value that it passes to a call. It then
 // names that object only as an ArgRef of its Submit, and in one Release. The peer may

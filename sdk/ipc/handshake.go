@@ -44,7 +44,9 @@ func (n *Conn) SendWelcome(w *Welcome, arena *os.File) error {
 func (n *Conn) Handshake(ctx context.Context, h *Hello) (*Welcome, *os.File, error) {
 	stop := context.AfterFunc(ctx, func() { _ = n.c.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
-	if err := n.sendHello(h); err != nil {
+	hello := *h
+	hello.Parts, n.joins = true, true
+	if err := n.sendHello(&hello); err != nil {
 		return nil, nil, fmt.Errorf("send hello: %w", err)
 	}
 	var fds []int

@@ -84,13 +84,17 @@ func AppendUnblocked(b []byte, m Mark) []byte { return AppendMark(b, TypeUnblock
 
 // CancelRequest asks for a task to be cancelled.
 //
-//	request uint32 · task (20) · flags uint8 (1 force, 2 recursive)
+//	request uint32 · task (20) · flags uint8 (1 force, 2 recursive) · [waiting task (20)]
 type CancelRequest struct {
 	// Request is a number of the sender's choice, which the Cancelled frame repeats.
 	Request   uint32
 	Task      raygo.TaskID
 	Force     bool
 	Recursive bool
+
+	// IfWaiting names a task to cancel only if it has not started. Task must then be an ID of the job that no task
+	// has. The outcome is CancelAlreadyDone if it is too late, and at a peer before 0.6.0.
+	IfWaiting *raygo.TaskID
 }
 
 // AppendCancel writes a Cancel frame.
@@ -105,7 +109,11 @@ func AppendCancel(b []byte, r CancelRequest) []byte {
 	if r.Recursive {
 		flags |= 2
 	}
-	return End(append(b, flags), at)
+	b = append(b, flags)
+	if r.IfWaiting != nil {
+		b = append(b, r.IfWaiting[:]...)
+	}
+	return End(b, at)
 }
 
 // ParseCancel reads a Cancel payload.
@@ -114,6 +122,9 @@ func ParseCancel(p []byte) (CancelRequest, error) {
 	r := CancelRequest{Request: c.u32(), Task: c.task()}
 	flags := c.u8()
 	r.Force, r.Recursive = flags&1 != 0, flags&2 != 0
+	if len(c.b) > 0 {
+		r.IfWaiting = new(c.task())
+	}
 	return r, c.end("cancel")
 }
 

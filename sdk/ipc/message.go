@@ -2,6 +2,7 @@ package ipc
 
 import (
 	"fmt"
+	"slices"
 
 	raygo "github.com/raygo/raygo"
 )
@@ -192,8 +193,20 @@ type Resolved struct {
 	Value Value
 }
 
-// AppendExecute writes an Execute frame.
+// Size is the length of the call as one frame, which is what MaxFrame bounds.
+func (e *Execute) Size() int {
+	size := 1 + len(e.Task) + 3*4 + len(e.Args.Raw) + 4
+	for i := range e.Values {
+		size += len(e.Values[i].ID) + e.Values[i].Value.size()
+	}
+	return size
+}
+
+// AppendExecute writes an Execute frame, after Part frames if it is above MaxFrame.
 func AppendExecute(b []byte, e *Execute) []byte {
+	if size := e.Size(); size > MaxFrame {
+		b = slices.Grow(b, size+(size/partSize+1)*headerLen)
+	}
 	b, at := Begin(b, TypeExecute)
 	b = append(b, e.Task[:]...)
 	b = u32(b, e.Attempt)
@@ -205,7 +218,7 @@ func AppendExecute(b []byte, e *Execute) []byte {
 		b = append(b, e.Values[i].ID[:]...)
 		b = e.Values[i].Value.Append(b)
 	}
-	return End(b, at)
+	return endInParts(b, at)
 }
 
 // ParseExecute reads an Execute payload; the result points into it.

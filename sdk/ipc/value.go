@@ -86,6 +86,19 @@ func (v *Value) Append(b []byte) []byte {
 	return b
 }
 
+// size is the number of bytes that Append writes.
+func (v *Value) size() int {
+	switch v.Kind {
+	case ValueStored:
+		return 2 + len(v.ID) + 8 + 8
+	case ValueComposite:
+		return 1 + 4
+	case ValueElsewhere:
+		return 2 + 8
+	}
+	return 2 + 4 + len(v.Bytes)
+}
+
 // value reads a Value, whose layout depends on its kind.
 func (c *cursor) value() (v Value) {
 	v.Kind = ValueKind(c.u8())

@@ -45,7 +45,10 @@ func (p *Proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 		return &msg.Replicate{Proc: p.id, Object: id, Copies: int(copies)}, err
 	case ipc.TypeCancel:
 		r, err := ipc.ParseCancel(b)
-		return &msg.Cancel{Request: r.Request, Proc: p.id, Task: r.Task, Force: r.Force, Recursive: r.Recursive}, err
+		return &msg.Cancel{
+			Request: r.Request, Proc: p.id, Task: r.Task, Force: r.Force, Recursive: r.Recursive,
+			IfWaiting: r.IfWaiting,
+		}, err
 	case ipc.TypeAlloc:
 		p.batch.do(p.table.Loop) // a release before it frees memory that is quicker to fill than fresh pages
 		return nil, p.alloc(b)

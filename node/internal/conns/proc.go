@@ -177,6 +177,14 @@ func (p *Proc) Send(fn func([]byte) []byte) {
 	p.table.Loop.FlushConn(&p.outbox)
 }
 
+// MaxExecute is the size in bytes of the longest call that the process can read.
+func (p *Proc) MaxExecute() int {
+	if p.hello.Parts {
+		return ipc.MaxJoined
+	}
+	return ipc.MaxFrame
+}
+
 // MarkKilled stops all frames to a process, which may be nil, whose kill has been ordered. Others hear of its death at
 // once, but on a busy machine it runs on for a moment, and must not act on what they do next. The loop is held.
 func (p *Proc) MarkKilled() {

@@ -176,7 +176,7 @@ func (pool *Pool) Execute(e *msg.Execute) {
 		Task: e.Task, Attempt: e.Attempt, Award: e.Award, Class: uint32(e.Class), Args: ipc.Args{Raw: e.Args},
 	}
 	if len(e.Values) > 0 {
-		x.Values = w.argumentValues(e)
+		w.addValues(&x, e)
 	}
 	p.Send(func(b []byte) []byte {
 		if e.Stream && (e.From > 0 || e.Taken > 0) {
