@@ -22,7 +22,7 @@ func (c *Core) StoresResults(task raygo.TaskID) (class msg.ClassID, stores bool)
 func (c *Core) StoresPuts(id raygo.ProcID, isDriver bool) bool {
 	p := c.procs[id]
 	switch {
-	case p == nil || !p.job.storesMedium():
+	case p == nil || !p.job.storesMedium() && !p.job.hasManyValues():
 		return false
 	case isDriver: // A job that can outlive its driver's peer has them in its log.
 		return p.job.endsHere()
@@ -66,6 +66,13 @@ func (j *jobHere) storesMedium() bool {
 	}
 	return j.owner.features.Has(msg.FeatureMedium)
 }
+
+// inlinePuts is how many bytes of values a job on a single peer has in its state before medium puts are stored
+// too. The state is quicker to read, but only the store has a limit that the user sets, and spills.
+const inlinePuts = 8 << 20
+
+// hasManyValues reports whether the job would end with this peer, and has more than inlinePuts in its state.
+func (j *jobHere) hasManyValues() bool { return j.endsHere() && j.own.State.Load.Values > inlinePuts }
 
 // endsHere reports whether the job would end with this peer.
 func (j *jobHere) endsHere() bool { return j.own != nil && !j.leadsLog() }

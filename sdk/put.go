@@ -112,6 +112,9 @@ func (sc *scope) putObject(
 	}
 	e.out.Store(o)
 	h := s.made(e)
+	if len(o.bytes) > ipc.PushLimit && !isArgument {
+		recentPuts.add(e)
+	}
 	if isArgument { // If this fails, so does the Put.
 		_, _ = s.out.append(ipc.AppendIDs(nil, ipc.TypeArgument, []shared.ObjectID{id}))
 	}
