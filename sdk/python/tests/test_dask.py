@@ -10,6 +10,7 @@ import dask.dataframe
 import numpy as np
 import pandas as pd
 import pytest
+from waiting import eventually
 
 import raygo
 from raygo._objects import _session
@@ -70,3 +71,27 @@ def test_graphs_with_many_selections_give_dasks_own_results():
     smooth = x.map_overlap(lambda block: np.roll(block, 1, 0), depth={0: 2}, boundary="none")
     for each in (dask.array.linalg.svd(x)[0], smooth, x.rechunk((64, 1)), x[3:40][::2]):
         np.testing.assert_allclose(each.compute(), each.compute(scheduler="sync"))
+
+
+@pytest.mark.parametrize("persist", [False, True])
+def test_after_an_error_no_more_nodes_start(tmp_path, persist):
+    def fail():
+        eventually((tmp_path / "began").exists)
+        raise KeyError
+
+    def first():
+        (tmp_path / "began").touch()
+        eventually((tmp_path / "go").exists)
+        (tmp_path / "ended").touch()
+
+    def later(*_):
+        (tmp_path / "later").touch()
+
+    graph = {"fail": (fail,), "first": (first,), "later": (later, "first"), "last": (later, "later", "fail")}
+    with pytest.raises(KeyError):
+        ray_dask_get(graph, "last", ray_persist=persist)
+    raygo.get(raygo.remote(abs).remote(0))  # the peer has read what was sent before
+    (tmp_path / "go").touch()
+    raygo.get(raygo.remote(num_cpus=4)(abs).remote(0))
+    eventually(lambda: raygo.available_resources().get("CPU") == 4)
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["began", "ended", "go"]

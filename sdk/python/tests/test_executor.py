@@ -1,6 +1,7 @@
 """Executor and Pool behave as those of the standard library do."""
 
 import asyncio
+import concurrent.futures
 import itertools
 import multiprocessing
 import os
@@ -8,6 +9,7 @@ import threading
 import time
 
 import pytest
+from waiting import eventually
 
 import raygo
 from raygo.util import multiprocessing as ray_multiprocessing
@@ -132,3 +134,29 @@ def test_the_pool_for_ray_programs_yields_errors():
         one, failed = pool.imap(int, "1x")
     assert one == 1
     assert isinstance(failed.underlying, ValueError)
+
+
+@pytest.mark.parametrize("how", ["map", "submit"])
+@pytest.mark.parametrize("error", [ValueError, KeyboardInterrupt])
+def test_an_error_or_an_interrupt_stops_the_calls_that_have_not_started(tmp_path, how, error):
+    def call(number):
+        (tmp_path / f"began {number}").touch()
+        if number:
+            eventually((tmp_path / "open").exists)
+            (tmp_path / f"ended {number}").touch()
+
+    with pytest.raises(error), raygo.Executor(num_cpus=raygo.cluster_resources()["CPU"]) as executor:
+        executor.submit(call, 0).result()
+        futures = [executor.submit(call, number) for number in (1, 2)]
+        eventually((tmp_path / "began 1").exists)
+        futures[1].add_done_callback(lambda _: (tmp_path / "open").touch())
+        if how == "map":
+            results = executor.map(call, range(3, 60), timeout=0.1)
+            with pytest.raises(concurrent.futures.TimeoutError):
+                next(results)
+            assert not futures[0].cancel()
+            assert futures[1].cancel()
+            executor.shutdown()
+        raise error
+    assert [future.cancelled() for future in futures] == [False, True]
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["began 0", "began 1", "ended 1", "open"]

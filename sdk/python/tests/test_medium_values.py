@@ -1,5 +1,7 @@
 """Values of 8 to 100 KiB, which go from peer to peer and still outlast the peer that made them."""
 
+import tracemalloc
+
 import numpy as np
 from waiting import DEADLINE
 
@@ -53,3 +55,15 @@ def test_arrays_of_one_shape_keep_their_own_data_and_type() -> None:
         data = b"".join(parts)
         assert len(data) == size
         np.testing.assert_array_equal(_values.decode(form, data), array, strict=True)
+
+
+def test_many_medium_puts_are_kept_once_and_in_the_store(session: None) -> None:
+    tracemalloc.start()
+    try:
+        refs = [raygo.put(np.full(10_000, n)) for n in range(400)]
+        kept, _ = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert kept < 400 * 80_000 / 4
+    assert [array[-1] for array in raygo.get(refs)] == list(range(400))
+    assert get_object_locations(refs[-1:])[refs[-1]]["node_ids"]

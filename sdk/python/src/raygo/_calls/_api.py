@@ -312,5 +312,10 @@ def cancel(
         session.check()
     if force and (ray_waitable._entry.of_method if isinstance(ray_waitable, ObjectRef) else ray_waitable._of_method):
         raise ValueError("force=True would kill the actor that has this call: leave it out, or use kill()")
+    session.tell_job(cancel_frame(ray_waitable.task_id(), force, recursive))
+
+
+def cancel_frame(task: bytes, force: bool = False, recursive: bool = True) -> bytes:
+    """Encode a request to cancel a task, whose answer nobody waits for."""
     flags = bytes([bool(force) | bool(recursive) << 1])
-    session.tell_job(_wire.frame(_wire.CANCEL, _wire.U32.pack(0) + ray_waitable.task_id() + flags))
+    return _wire.frame(_wire.CANCEL, _wire.U32.pack(0) + task + flags)

@@ -15,7 +15,7 @@ from typing import Any, cast
 
 import cloudpickle
 
-from raygo._objects import _annotations
+from raygo._objects import _annotations, _lazy_imports
 from raygo.exceptions import _blank, _fill, _members, _state
 
 CACHED = type(functools.cache(abs))
@@ -38,6 +38,8 @@ def reducer_of(cls: type) -> Reducer | None:
     """Return how instances of a class travel, if that is not as pickle has it."""
     if issubclass(cls, BaseException):
         return _exception
+    if cls is _lazy_imports.TYPE:
+        return _lazy_imports.reduce
     names = {f"{getattr(base, '__module__', '')}.{base.__name__}" for base in cls.__mro__}
     if "pyarrow.lib.Array" in names:  # tables and batches are pickled as their arrays
         return _arrow

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
+import weakref
 from collections.abc import Callable, Generator, Iterator
 from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar, cast
 
@@ -136,9 +137,14 @@ class ObjectRef(Generic[T]):
             else:
                 awaited.set_exception(error)
 
+        def cancel(_: Future[T]) -> None:
+            if pending := weak():
+                pending.cancel()
+
         awaited: Future[T] = Future()
         future = self.future()
-        awaited.add_done_callback(lambda _: future.cancel())
+        weak = weakref.ref(future)  # in a cycle, the two would keep the value until the next collection
+        awaited.add_done_callback(cancel)
         future.add_done_callback(pass_on)
         return asyncio.wrap_future(awaited)
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import _thread
 import abc
 import contextlib
 import itertools
 import os
 import socket
+import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
@@ -104,7 +104,7 @@ class Stream:
         self.failure: Value | None = None
         # The values of the items that have arrived and are not yet taken, by object ID.
         self.items: dict[bytes, Value] = {}
-        self.reader = _thread.get_ident()  # the thread that last took an item
+        self.reader = threading.get_ident()  # the thread that last took an item
 
     def outcome(self) -> Value:
         """Return the value of its `Completion`, once it has ended."""
@@ -196,6 +196,12 @@ class Session(Connection, abc.ABC):
         self.rooms: dict[bytes, list[Value]] = {}
         # The pending requests for the bytes of objects, which are answered in the same way.
         self._fetches: dict[bytes, list[Value]] = {}
+        # What to call with the answer to such a request, by object ID.
+        self._on_fetch: dict[bytes, Callable[[Value], object]] = {}
+        # The outcomes of the requests to cancel for which a thread waits, by request number.
+        self.cancels: dict[bytes, list[int]] = {}
+        # The last medium values that this process has put. Only these keep their bytes in their entries.
+        self.recent_puts: deque[Entry] = deque()
         # The parts of the answers to pending queries, by request number.
         self._answers: dict[bytes, list[_queries.Part]] = {}
         # The first counts updates to objects and streams, and the second those that were failures. A waiting thread
@@ -217,6 +223,7 @@ class Session(Connection, abc.ABC):
             _wire.READY: self._on_ready,
             _wire.ALLOCED: self._on_alloced,
             _wire.STREAM_STATE: self._on_stream_state,
+            _wire.CANCELLED: lambda payload: self.cancels.get(payload[:4], []).append(payload[4]),
             _wire.LIMITS: self._on_limits,
             _wire.ANSWER: self._on_answer,
             _wire.LOG: lambda payload: _logs.show(_cbor.loads(payload)),
@@ -243,6 +250,10 @@ class Session(Connection, abc.ABC):
         if number < _wire.SEQ_LIMIT:
             return self.process + number.to_bytes(4, "big")
         return _wire.task_id(self.job_id, self._process_id, number)
+
+    def new_request(self) -> bytes:
+        """Make the number by which the peer names its answer to a request."""
+        return U32.pack(next(self._sequence) % (1 << 32))
 
     def tell_job(self, frame: bytes) -> None:
         """Send a frame now, and journal it if there is a journal. It must do no harm if it arrives twice."""
@@ -354,6 +365,12 @@ class Session(Connection, abc.ABC):
             self.send_later(_wire.id_frames(_wire.WANT, ids, _wire.WANT_VALUE))
         return answers
 
+    def fetch_then(self, id: bytes, action: Callable[[Value], object]) -> None:
+        """Ask for the bytes of an object. `action` gets its value with the lock held. An object has one at a time."""
+        with self.lock:
+            self._on_fetch[id] = action
+            self.fetch([id])
+
     def block(
         self, condition: Condition, timeout: float | None = None, why: int = _wire.IN_GET, needs: Needs | None = None
     ) -> bool:
@@ -394,7 +411,7 @@ class Session(Connection, abc.ABC):
 
         Raises TimeoutError after `timeout` seconds.
         """
-        request = U32.pack(next(self._sequence) % (1 << 32))
+        request = self.new_request()
         answers = self._answers[request] = []
         self.send(_queries.frame(request, op, id, filters, limit, detail, page, fields))
         if not self.until(lambda: _queries.is_whole(answers), timeout):
@@ -422,6 +439,8 @@ class Session(Connection, abc.ABC):
             self.journal.on_receipt()
         if self._fetches and kind != ELSEWHERE and id in self._fetches:
             self._fetches.pop(id).append(value)
+            if action := self._on_fetch.pop(id, None):
+                action(value)
         if kind == STORED:
             value[2].pin = _Pin(self, id)
             value = (ELSEWHERE, value[1], value[2].size)
@@ -519,6 +538,8 @@ _active: Session | None = None
 _begin: Callable[[], Session] = NotImplemented  # importing raygo sets it
 # The sessions that this process inherited through forks, by job ID. None of them is usable here.
 _parents: dict[bytes, Session] = {}
+# The arena that each thread has prepared for its fork, by the thread's ID.
+_forking: dict[int, Arena] = {}
 
 
 def begin_with(begin: Callable[[], Session]) -> Callable[[], Session]:
@@ -559,15 +580,27 @@ def of_object(id: bytes) -> Session:
     return _parents[job] if job in _parents and not (_active and _active.job_id == job) else current()
 
 
+def _before_fork() -> None:
+    if _active:
+        _forking[threading.get_ident()] = _active.arena
+        _active.arena.before_fork()
+
+
+def _after_fork_in_parent() -> None:
+    if arena := _forking.pop(threading.get_ident(), None):
+        arena.after_fork()
+
+
 def _after_fork() -> None:
+    _forking.clear()
     if _active:
         _parents[_active.job_id] = _active
         _active.disown()
-        _active.arena.close()
+        _active.arena.disown()
         activate(None)
 
 
-os.register_at_fork(after_in_child=_after_fork)
+os.register_at_fork(before=_before_fork, after_in_parent=_after_fork_in_parent, after_in_child=_after_fork)
 
 
 def _lowered(limit: int) -> int:

@@ -20,6 +20,7 @@ _LEND_CPU_AFTER = 0.1  # seconds that a task waits for the store before it lends
 _MAX_AWAITED = 64  # the owner ignores longer lists when it orders tasks
 _FETCH_AHEAD = 8 << 20  # bytes that `get` asks for at once, unless one value is larger
 _PUSHED = 8 << 10  # bytes up to which a result comes without being asked for
+_RECENT_PUTS = 32  # medium values of which the process that has put them keeps a copy
 _NOT_FETCHED = (_wire.OBJECT_LOST, _wire.STORE_FULL, _wire.OUT_OF_DISK)  # failures that a later fetch may not have
 
 Fetches = dict[bytes, list[Value]]  # the answers to `Session.fetch`, by object ID
@@ -35,10 +36,23 @@ def put(session: Session, encoded: Encoded, inline: int = 0, is_argument: bool =
         placed = place(session, id, encoded, inline=inline)
         if is_argument:
             session.send_later(_wire.id_frames(_wire.ARGUMENT, [id]))
-        return put_placed(session, id, placed, encoded[1])
+        ref = put_placed(session, id, placed, encoded[1])
+        if placed[0] == INLINE and encoded[2] > _PUSHED and not is_argument:
+            _note_medium_put(session, ref._entry)
+        return ref
     except BaseException:  # an interrupt may come between the two; after the second, the peer ignores this
         session.send(_wire.id_frames(_wire.ABANDON, [id]))
         raise
+
+
+def _note_medium_put(session: Session, entry: Entry) -> None:
+    """Drop the bytes of an older put, which the peer has too. The recent ones spare `get` a round trip."""
+    with session.lock:
+        session.recent_puts.append(entry)
+        if len(session.recent_puts) > _RECENT_PUTS:
+            oldest = session.recent_puts.popleft()
+            if oldest.value and oldest.value[0] == INLINE:
+                oldest.value = (ELSEWHERE, oldest.value[1], len(oldest.value[2]))
 
 
 def put_placed(session: Session, id: bytes, placed: bytes, parts: Sequence[bytes | memoryview] = ()) -> ObjectRef[Any]:

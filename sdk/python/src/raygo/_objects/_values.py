@@ -22,7 +22,7 @@ from typing import Any, TypeVar
 
 import cloudpickle
 
-from raygo._objects import _annotations, _reducers, _repeatable
+from raygo._objects import _annotations, _lazy_imports, _reducers, _repeatable
 from raygo._objects._refs import ObjectRef, pickling
 from raygo._protocol import _cbor, _failures
 from raygo._protocol._arena import ALIGNMENT, aligned
@@ -61,6 +61,8 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
     dispatch_table = ChainMap({CodeType: _reduce_code}, *cloudpickle.Pickler.dispatch_table.maps)
 
     def _dynamic_function_reduce(self, function: FunctionType) -> Any:
+        if _lazy_imports.TYPE:
+            _lazy_imports.resolve_for(function)
         lazy = getattr(function, "__annotate__", None)
         return super()._dynamic_function_reduce(_annotations.evaluated(function) if lazy else function)
 

@@ -28,6 +28,7 @@ Poller = _side.Poller
 command_line_memory = _side.command_line_memory
 dump_stacks_on_input = _side.dump_stacks_on_input
 let_children_trace = _side.let_children_trace
+lock_ranges = _side.lock_ranges
 make_private = _side.make_private
 may_have_children = _side.may_have_children
 nameless_file = _side.nameless_file

@@ -13,10 +13,10 @@ import select
 import signal
 import socket
 import struct
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import IO, Any
 
-from raygo._platform import _posix
+from raygo._platform import _native, _posix
 from raygo._platform._libc import libc, map_memory
 
 MAP_POPULATE: int = mmap.MAP_POPULATE  # 0 where pages cannot be mapped in advance
@@ -25,6 +25,8 @@ _MREMAP_TO = 3  # MREMAP_MAYMOVE | MREMAP_FIXED
 _DUMP_SIGNAL = signal.SIGRTMAX - 1
 _F_SETOWN_EX = 15
 _F_OWNER_TID = 0
+_F_OFD_SETLK = 37
+_FLOCK = struct.Struct("hhqqi4x")  # type, whence, start, length, pid
 _PR_SET_PDEATHSIG = 1
 _PR_GET_PDEATHSIG = 2
 _PR_SET_PTRACER = 0x59616D61
@@ -58,6 +60,27 @@ def make_private(address: int, size: int) -> None:
     libc.mremap(ctypes.c_void_p(copy), length, length, _MREMAP_TO, ctypes.c_void_p(address))
 
 
+def lock_ranges(fd: int, ranges: Iterable[tuple[int, int]]) -> Callable[[], object] | None:
+    """Take read locks that forked children inherit, on ranges of a file, each an offset and a size.
+
+    Return a function that gives up this process's share, or None if there are no such locks. A child's share ends when
+    it exits or calls exec. It is a mapping, since a child may close all its descriptors.
+    """
+    try:
+        own = os.open(f"/proc/self/fd/{fd}", os.O_RDONLY)  # locks belong to an opening of the file, not to a process
+    except OSError:
+        return None
+    try:
+        for offset, size in ranges:
+            fcntl.fcntl(own, _F_OFD_SETLK, _FLOCK.pack(fcntl.F_RDLCK, os.SEEK_SET, offset, size, 0))
+        address = map_memory(1, mmap.PROT_READ, mmap.MAP_SHARED, own, 0)
+    except (OSError, MemoryError):
+        return None
+    finally:
+        os.close(own)
+    return lambda: libc.munmap(address, 1)
+
+
 def may_have_children() -> bool:
     """Return False if it is cheap to tell that this process has no child."""
     try:
@@ -86,9 +109,9 @@ def dump_stacks_on_input(fd: int) -> None:
     """Take over a socket, and answer each byte with all stacks, even while native code holds the interpreter's lock."""
     os.set_inheritable(fd, False)
     faulthandler.register(_DUMP_SIGNAL, fd, all_threads=True)
-    armed = _thread.allocate_lock()
+    armed = _native.allocate_lock()
     armed.acquire()
-    _thread.start_new_thread(_await_dumps, (fd, armed))
+    _native.start_new_thread(_await_dumps, (fd, armed))
     armed.acquire()  # a task may take the interpreter's lock and never give it back
 
 
@@ -106,7 +129,7 @@ def _await_dumps(fd: int, armed: _thread.LockType) -> None:
             fcntl.fcntl(fd, fcntl.F_SETFL, os.O_ASYNC)
         finally:
             armed.release()
-        readable = select.poll()  # a thread that waits in read would get the byte and no signal
+        readable = _native.poll()  # a thread that waits in read would get the byte and no signal
         readable.register(fd, select.POLLIN)
         while readable.poll() and os.read(fd, 1024):
             pass

@@ -8,8 +8,10 @@ import mmap
 import os
 import select
 import socket
+from collections.abc import Callable, Iterable
 from typing import IO
 
+from raygo._platform import _native
 from raygo._platform._libc import map_memory
 
 MAP_POPULATE = 0
@@ -24,7 +26,7 @@ class Poller:
     def __init__(self) -> None:
         self._events: dict[socket.socket, int] = {}
         # A call of poll(2) does not see later changes, so a byte on this pair ends it.
-        self._change_sender, self._change_receiver = socket.socketpair()
+        self._change_sender, self._change_receiver = _native.socketpair()
         self._change_sender.setblocking(False)
 
     def register(self, sock: socket.socket, events: int) -> None:
@@ -37,7 +39,7 @@ class Poller:
                 self._change_sender.send(b"\0")
 
     def poll(self, timeout: float | None, _most: int) -> list[tuple[int, int]]:
-        poller = select.poll()
+        poller = _native.poll()
         poller.register(self._change_receiver, select.POLLIN)
         for sock, events in self._events.items():
             if events:
@@ -75,6 +77,10 @@ def make_private(address: int, size: int) -> None:
         file.write((ctypes.c_ubyte * size).from_address(address))
         file.flush()
         map_memory(size, mmap.PROT_READ | mmap.PROT_WRITE, mmap.MAP_PRIVATE | _MAP_FIXED, file.fileno(), 0, address)
+
+
+def lock_ranges(fd: int, ranges: Iterable[tuple[int, int]]) -> Callable[[], object] | None:
+    return None  # a child inherits no lock of POSIX
 
 
 def may_have_children() -> bool:

@@ -16,10 +16,10 @@ from typing import Any, ParamSpec, TypeVar
 
 from raygo._calls._api import cancel, get, put
 from raygo._calls._cluster import cluster_resources
-from raygo._objects import _session
+from raygo._objects import _session, _withdraw
 from raygo._objects._refs import ObjectRef
 from raygo._protocol._connection import FORKED
-from raygo.exceptions import RayError, RayTaskError, _combined
+from raygo.exceptions import RayError, RayTaskError, TaskCancelledError, _combined
 from raygo.remote_function import remote
 from raygo.runtime_context import is_initialized
 
@@ -100,7 +100,55 @@ def _as_raised(error: BaseException) -> BaseException:
 
 
 class Future(concurrent.futures.Future[T]):
-    """A future that lends the CPU of a task out while the task waits for it."""
+    """A future that can be cancelled until its task starts, and lends the CPU of a task that waits for it.
+
+    Calls are submitted ahead, and most then wait in the cluster. So the base class never learns that one runs.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        # Whoever takes it first decides whether the call is submitted or cancelled. It is never released.
+        self._decided = threading.Lock()
+        self._is_submitted = False
+        self._is_withdrawn = False  # the cluster was asked to drop the call, if it has not started
+        self._ref: ObjectRef[Any] | None = None
+
+    def cancel(self) -> bool:
+        if self._cancel_unsubmitted():
+            return True
+        ref = self._ref
+        if ref is None:
+            return self.cancelled()
+        self._is_withdrawn = True
+        return _withdraw.withdraw(ref._entry.session, ref.task_id()) and super().cancel()
+
+    def running(self) -> bool:
+        return self._is_submitted and not self.done()
+
+    def _cancel_unsubmitted(self) -> bool:
+        return self._decided.acquire(blocking=False) and super().cancel()
+
+    def _begin(self) -> bool:
+        """Say whether to submit the call. If not, the future ends as cancelled."""
+        self._is_submitted = self._decided.acquire(blocking=False)
+        if not self._is_submitted:
+            self._end_cancelled()
+        return self._is_submitted
+
+    def _end(self, done: concurrent.futures.Future[T]) -> None:
+        """Take the outcome of the call."""
+        self._ref = None
+        error = done.exception()
+        if self.cancelled() or (self._is_withdrawn and type(error) is TaskCancelledError):
+            self._end_cancelled()
+        elif error is not None:
+            self.set_exception(_as_raised(error))
+        else:
+            self.set_result(done.result())
+
+    def _end_cancelled(self) -> None:
+        super().cancel()
+        self.set_running_or_notify_cancel()
 
     def result(self, timeout: float | None = None) -> T:
         self.exception(timeout)
@@ -132,11 +180,12 @@ class Executor(concurrent.futures.Executor):
     Arrays arrive read-only. A call whose worker dies is run again, as any task is.
 
     - An error has its own class and text, and is a `RayTaskError` too. Its `__cause__` shows the remote traceback.
+    - A call can be cancelled until it starts. An error or Ctrl-C that leaves a `with` block cancels all such calls.
     - A process that was idle for long is replaced, and the initializer runs again.
     - Locks and queues of `multiprocessing` cannot be shared with calls.
 
     Args:
-        max_workers: the maximum number of calls in flight. Further calls are queued and can still be cancelled.
+        max_workers: the maximum number of calls in flight. Further calls are queued in this process.
             By default enough to keep every CPU of the cluster busy.
         initializer: called with initargs in each process before its first call.
         max_tasks_per_child: calls of a function after which a process is replaced.
@@ -171,7 +220,6 @@ class Executor(concurrent.futures.Executor):
 
         # There are `max_workers` lanes, numbered from 0, and each runs one call at a time. Only the dispatcher's thread
         # touches them: other threads send it events. `_idle` is an ordered set of those without a call.
-        # threads send it events.
         self._idle = dict.fromkeys(range(self._max_workers))
         # The ref of the call that each busy lane runs.
         self._running: dict[int, ObjectRef[Any]] = {}
@@ -183,7 +231,7 @@ class Executor(concurrent.futures.Executor):
 
         self._lock = threading.RLock()  # guards the fields below
         self._dispatcher: threading.Thread | None = None  # there only while there is work
-        self._unfinished: set[Future[Any]] = set()
+        self._unfinished: dict[Future[Any], None] = {}  # an ordered set
         self._closed = False
 
     def submit(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
@@ -208,18 +256,32 @@ class Executor(concurrent.futures.Executor):
         """Stops accepting calls. cancel_futures cancels the calls that have not started."""
         with self._lock:
             self._closed = True
-            dispatcher, unfinished = self._dispatcher, list(self._unfinished)
+            dispatcher = self._dispatcher
         if cancel_futures:
-            for future in unfinished:
+            for future in self._drop_queue():
                 future.cancel()
         if wait and dispatcher and dispatcher is not threading.current_thread():
-            with blocked():
-                dispatcher.join()
+            try:
+                with blocked():
+                    dispatcher.join()
+            except KeyboardInterrupt:
+                self.shutdown(wait=False, cancel_futures=True)
+                raise
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self.shutdown(cancel_futures=isinstance(error, (Exception, KeyboardInterrupt)))
 
     def terminate_workers(self) -> None:
         """Shuts down at once. Calls in flight end with TaskCancelledError."""
-        self.shutdown(wait=False, cancel_futures=True)
+        self.shutdown(wait=False)
+        self._drop_queue()
         self._post(self._cancel_running)
+
+    def _drop_queue(self) -> list[Future[Any]]:
+        """Cancel the calls that were not submitted yet. Return the futures of the others, the latest first."""
+        with self._lock:
+            unfinished = list(reversed(self._unfinished))
+        return [future for future in unfinished if not future._cancel_unsubmitted()]
 
     def _submit(
         self, lane: int | None, fn: Callable[..., T], args: tuple[Any, ...], kwargs: dict[str, Any]
@@ -230,14 +292,14 @@ class Executor(concurrent.futures.Executor):
         with self._lock:
             if self._closed:
                 raise RuntimeError("cannot schedule new futures after shutdown")
-            self._unfinished.add(call.future)
+            self._unfinished[call.future] = None
             call.future.add_done_callback(self._forget)
             self._post(lambda: self._enqueue(lane, call))
         return call.future
 
     def _forget(self, future: Any) -> None:
         with self._lock:
-            self._unfinished.discard(future)
+            self._unfinished.pop(future, None)
 
     def _post(self, event: Callable[[], None]) -> None:
         with self._lock:
@@ -266,7 +328,7 @@ class Executor(concurrent.futures.Executor):
         """Starts the lane's next call, or marks it idle."""
         while waiting := self._waiting.get(lane) or self._waiting.get(None):
             call = waiting.popleft()
-            if call.future.set_running_or_notify_cancel():
+            if call.future._begin():
                 try:
                     return self._start(lane, call)
                 except Exception as error:
@@ -278,6 +340,7 @@ class Executor(concurrent.futures.Executor):
             raise concurrent.futures.BrokenExecutor("raygo was shut down before this call began")
         ref = self._variant(call.fn, lane).remote(self._setup, call.fn, call.kwargs, *call.args)
         future = call.future
+        future._ref = ref
         ref.future().add_done_callback(lambda done: self._post(lambda: self._finish(lane, future, done)))
         self._running[lane] = ref
 
@@ -297,10 +360,7 @@ class Executor(concurrent.futures.Executor):
     def _finish(self, lane: int, future: Future[Any], done: concurrent.futures.Future[Any]) -> None:
         del self._running[lane]
         self._advance(lane)
-        if (error := done.exception()) is not None:
-            future.set_exception(_as_raised(error))
-        else:
-            future.set_result(done.result())
+        future._end(done)
 
     def _cancel_running(self) -> None:
         for ref in self._running.values():

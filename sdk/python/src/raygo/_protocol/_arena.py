@@ -10,7 +10,7 @@ import ctypes
 import mmap
 import os
 import weakref
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from raygo import _platform
@@ -66,6 +66,10 @@ class Arena:
         self._views: dict[int, weakref.ref[_Memory]] = {}
         # The size of each live view's mapping, by its address.
         self._sizes: dict[int, int] = {}
+        # The addresses of the views that are private copies by now.
+        self._copies: set[int] = set()
+        # Ends this process's share of the locks for a child. Only a thread that holds `_mapping` uses it.
+        self._unlock: Callable[[], object] | None = None
         # The addresses of unused mappings that are kept for reuse, by offset, size and protection, oldest first.
         # Finalizers change it without a lock, so each change must be one atomic operation.
         self._spare: dict[tuple[int, int, int], int] = {}
@@ -151,11 +155,46 @@ class Arena:
 
     def detach(self) -> None:
         """Put a private copy in the place of each view, so that arrays outlive the job's memory."""
-        self.close()  # or a copy might become a spare mapping
-        for weak in self._views.copy().values():
-            if (memory := weak()) is not None:
-                address = ctypes.addressof(memory)
-                _platform.make_private(address, self._sizes[address])
+        self.close()
+        self._copy_views()
+
+    def before_fork(self) -> None:
+        """Keep the values of the views in place for the child, or else copy them. No new view begins meanwhile."""
+        self._mapping.acquire()
+        if self._fd < 0:
+            return
+        if ranges := self._viewed_ranges():
+            self._unlock = _platform.lock_ranges(self._fd, ranges)
+            if not self._unlock:
+                self._copy_views()
+
+    def after_fork(self) -> None:
+        """In the parent of a fork: leave the locks to the child."""
+        unlock, self._unlock = self._unlock, None
+        if unlock:
+            unlock()
+        self._mapping.release()
+
+    def disown(self) -> None:
+        """In the child of a fork: keep only the views."""
+        self._mapping = RLock()
+        self.close()
+
+    def _shared_views(self) -> list[tuple[int, _Memory]]:
+        """Return the offset and the memory of each view that maps the store, by offset."""
+        views = [(offset, weak()) for offset, weak in sorted(self._views.copy().items())]
+        return [(at, view) for at, view in views if view is not None and ctypes.addressof(view) not in self._copies]
+
+    def _viewed_ranges(self) -> list[tuple[int, int]]:
+        """Return the offset and size of each view in whole pages, so that the locks of neighbours merge."""
+        sizes = [(offset, self._sizes[ctypes.addressof(memory)]) for offset, memory in self._shared_views()]
+        return [(offset, size + -size % mmap.PAGESIZE) for offset, size in sizes]
+
+    def _copy_views(self) -> None:
+        for _, memory in self._shared_views():
+            address = ctypes.addressof(memory)
+            _platform.make_private(address, self._sizes[address])
+            self._copies.add(address)
 
     def close(self) -> None:
         """Close the files. Views stay mapped."""
@@ -176,7 +215,11 @@ class Arena:
             self._views.pop(extent.offset, None)
         del self._sizes[address]
         self._viewed -= 0 if self._on_disk(extent) else extent.size
-        self._put_back(extent, mmap.PROT_READ, address)
+        if address in self._copies:
+            self._copies.remove(address)
+            libc.munmap(address, extent.size)
+        else:
+            self._put_back(extent, mmap.PROT_READ, address)
 
     def _take(self, extent: Extent, protection: int, flags: int = 0) -> int:
         """Return the address of a mapping of the extent: a spare one if there is one, or else a new one."""

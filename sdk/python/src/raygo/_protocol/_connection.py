@@ -18,11 +18,12 @@ from time import monotonic
 from typing import Any
 
 from raygo import _platform
+from raygo._platform import _native
 from raygo._protocol import _cbor, _failures, _wire
 from raygo._protocol._locks import RLock
 from raygo.exceptions import NodeDiedError, RayError, RaySystemError
 
-_MAPS_REFS, _OVERFLOW = 45, 60  # fields of ipc.Hello
+_MAPS_REFS, _OVERFLOW, _PARTS = 45, 60, 61  # fields of ipc.Hello
 _PYTHON = 17  # another
 _BUNDLE = 5  # a field of ipc.Python
 _HANDSHAKE = 120.0  # seconds; the peer reads the program's bundle meanwhile
@@ -54,7 +55,7 @@ def handshake(sock: socket.socket, hello: dict[int, Any]) -> tuple[dict[int, Any
 
     sock.settimeout(_HANDSHAKE)
     versions = struct.pack("<HH", _wire.VERSION, _wire.VERSION)
-    hello = {**hello, _MAPS_REFS: True, _OVERFLOW: True}
+    hello = {**hello, _MAPS_REFS: True, _OVERFLOW: True, _PARTS: True}
     frame = _wire.frame(_wire.HELLO, b"raygo" + versions + _cbor.dumps(hello))
     _platform.widen(sock)
     if _BUNDLE in (hello.get(_PYTHON) or {}):
@@ -98,11 +99,11 @@ class Connection:
         # Whether the reader will tick, that is call `tidy` and `flush`, without being woken.
         self._ticking = False
         # A byte that is sent to `_wake_sender` wakes the reader, which polls `_wake_receiver`.
-        self._wake_sender, self._wake_receiver = socket.socketpair()
+        self._wake_sender, self._wake_receiver = _native.socketpair()
         for end in (sock, self._wake_sender, self._wake_receiver):
             end.setblocking(False)
         self._poller = _platform.Poller()
-        self._readable = select.poll()
+        self._readable = _native.poll()
         self._poller.register(sock, select.POLLIN)
         self._poller.register(self._wake_receiver, select.POLLIN)
         self._readable.register(sock, select.POLLIN)
@@ -113,7 +114,7 @@ class Connection:
 
     def start(self) -> None:
         """Start the reader. It ends with the connection, and tasks do not see it in `threading`."""
-        self._reader = _thread.start_new_thread(self._run, ())
+        self._reader = _native.start_new_thread(self._run, ())
 
     def send(self, frames: bytes) -> None:
         """Send frames now."""
@@ -178,9 +179,9 @@ class Connection:
 
     def until(self, condition: Condition, timeout: float | None = None) -> bool:
         """Wait for a condition. Return False after `timeout` seconds; raise if the connection ends."""
-        gate = _thread.allocate_lock()
+        gate = _native.allocate_lock()
         gate.acquire()
-        if self._inline_reader and self._inline_reader == _thread.get_ident():  # in a signal handler or a finalizer
+        if self._inline_reader and self._inline_reader == _native.get_ident():  # in a signal handler or a finalizer
             self._end_inline_read()
         try:
             self.when(condition, gate.release)
@@ -196,7 +197,7 @@ class Connection:
     def may_wait(self) -> bool:
         """Say whether this thread can wait for the peer. A finalizer cannot if it has interrupted the reader's work."""
         locks: Any = (self.lock, self._writing)
-        return _thread.get_ident() != self._reader and not any(lock._is_owned() for lock in locks)
+        return _native.get_ident() != self._reader and not any(lock._is_owned() for lock in locks)
 
     def check(self) -> None:
         """Raise if the connection is over."""
@@ -276,7 +277,7 @@ class Connection:
             with self.lock:
                 if condition():
                     return
-                self._inline_reader = _thread.get_ident()
+                self._inline_reader = _native.get_ident()
             self._poller.modify(self._sock, 0)
             self._readable.poll(timeout * 1000)
             with self.lock:

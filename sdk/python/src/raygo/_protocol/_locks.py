@@ -9,8 +9,10 @@ import sys
 import threading
 from typing import TYPE_CHECKING
 
-if TYPE_CHECKING or sys.version_info < (3, 14):
+if TYPE_CHECKING:
     RLock = threading.RLock
+elif sys.version_info < (3, 14):
+    RLock = _thread.RLock  # gevent changes what `threading.RLock` makes
 else:
 
     class RLock(_thread.RLock):

@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from raygo._calls import _interface
 from raygo._objects._session import Session
+from raygo._platform import _native
 from raygo._protocol import _failures, _wire
 from raygo._worker import _process
 from raygo._worker._checkpoints import ASK_LAST, INDEX, LAST_INDEX, Saver
@@ -509,11 +510,11 @@ def _repr_of(instance: object) -> str:
 
 
 def _later(seconds: float, action: Callable[[], None]) -> None:
-    import threading
+    def wait() -> None:
+        _native.sleep(seconds)
+        action()
 
-    timer = threading.Timer(seconds, action)
-    timer.name, timer.daemon = "raygo-timer", True
-    timer.start()
+    _native.start_daemon("raygo-timer", wait)
 
 
 def _flush() -> None:

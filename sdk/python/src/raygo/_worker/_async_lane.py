@@ -7,7 +7,6 @@ import contextlib
 import contextvars
 import importlib
 import os
-import threading
 import warnings
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
@@ -16,6 +15,7 @@ from time import monotonic_ns
 from types import AsyncGeneratorType, CoroutineType
 from typing import Any, Protocol
 
+from raygo._platform import _native
 from raygo._protocol import _wire
 from raygo._worker import _deadlocks
 from raygo._worker._lanes import allow_signals
@@ -160,7 +160,7 @@ class AsyncLane:
             allow_signals()
             self.run(asyncio.Event().wait())
 
-        threading.Thread(target=serve, name=f"raygo-{name}", daemon=True).start()
+        _native.start_daemon(f"raygo-{name}", serve)
 
     def run(self, until: Awaitable[Any]) -> Any:
         """Run the loop in this thread until something is done, and return its result."""

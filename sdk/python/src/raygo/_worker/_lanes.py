@@ -7,9 +7,9 @@ import threading
 from collections import deque
 from collections.abc import Callable
 from contextvars import Context
-from queue import SimpleQueue
 from typing import Protocol
 
+from raygo._platform import _native
 from raygo._worker._method import Call
 
 
@@ -53,13 +53,13 @@ class ThreadLane:
 
     def __init__(self, name: str, limit: int, run: Callable[[Call], None], context: Context) -> None:
         self._context = context
-        self._own: set[threading.Thread] = set()  # the lane's threads
+        self._own: set[int] = set()  # the IDs of the lane's threads
         # The IDs of the tasks that each of those threads waits for without a timeout: see `note_wait`.
-        self._awaited: dict[threading.Thread, set[bytes]] = {}
+        self._awaited: dict[int, set[bytes]] = {}
         self._name = name
         self._limit = limit
         self._run = run
-        self._queue: SimpleQueue[Call] = SimpleQueue()
+        self._queue: _native.SimpleQueue[Call] = _native.SimpleQueue()
         self._threads = 0
         self._added = 0  # calls so far
         self._finished: list[int] = []  # calls that each thread has run; one counter for all would need a lock
@@ -71,10 +71,7 @@ class ThreadLane:
         if self._threads < self._limit and self._added - sum(self._finished) > self._threads:
             self._finished.append(0)
             name = f"raygo-{self._name or 'actor'}-{self._threads}"
-            run = self._context.copy().run
-            thread = threading.Thread(target=run, args=(self._serve, self._threads), name=name, daemon=True)
-            self._own.add(thread)
-            thread.start()
+            _native.start_daemon(name, self._context.copy().run, self._serve, self._threads)
             self._threads += 1
 
     def cancel(self, call: Call) -> None:
@@ -83,7 +80,7 @@ class ThreadLane:
 
     def needs_this_thread(self) -> bool:
         """Return whether this is the only thread that the lane may have."""
-        return self._limit == 1 and threading.current_thread() in self._own
+        return self._limit == 1 and _native.get_ident() in self._own
 
     def note_wait(self, tasks: list[bytes], queued: set[bytes]) -> bool:
         """Note which tasks this thread waits for, and say whether that is a deadlock.
@@ -91,13 +88,14 @@ class ThreadLane:
         It is if the lane has all the threads that it may have, and each waits for one of `queued`: the lane's
         own calls that have not begun.
         """
-        thread = threading.current_thread()
+        thread = _native.get_ident()
         if thread not in self._own:
             return False
         self._awaited[thread] = set(tasks)
         return len(self._awaited) == self._limit and all(ids & queued for ids in self._awaited.values())
 
     def _serve(self, number: int) -> None:
+        self._own.add(_native.get_ident())
         allow_signals()
         while True:
             self._run(self._queue.get())

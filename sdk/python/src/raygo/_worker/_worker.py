@@ -16,7 +16,6 @@ import os
 import signal
 import socket
 import sys
-import threading
 import time
 from collections import deque
 from collections.abc import Iterator
@@ -27,6 +26,7 @@ from raygo._calls import _forks, _job
 from raygo._env import _imports, _parent, _runtime_env, _threads
 from raygo._objects import _session
 from raygo._objects._futures import FutureSession
+from raygo._platform import _native
 from raygo._protocol import _cbor, _wire
 from raygo._protocol._connection import Condition
 from raygo._protocol._wire import TASK_ID, U32
@@ -60,7 +60,7 @@ class Worker(FutureSession):
         self._baseline = Baseline({signal.SIGINT: self._on_sigint, signal.SIGTERM: self._on_sigterm})
         self._has_run = False
         self._title = _title.Title()
-        self._main = threading.get_ident()
+        self._main = _native.get_ident()
         # The actor that this worker has become. It is None in a worker of tasks.
         self._host: Host | None = None
         # Whether the actor has warned that a paused generator keeps other calls waiting. It does so once.
@@ -73,6 +73,8 @@ class Worker(FutureSession):
         self._queue: deque[Task] = deque()
         # How far a generator had come whose Execute frame is about to arrive: its `sent` and `credit`, by task ID.
         self._resumed: dict[bytes, tuple[int, int]] = {}
+        # The payloads of the Part frames that have come since the last Execute.
+        self._parts: list[bytes] = []
         self._cpu = _HELD
         # The number of the running task's threads that are inside `blocked`.
         self._waiting = 0
@@ -81,6 +83,7 @@ class Worker(FutureSession):
         self.handlers |= {
             _wire.CLASS: self._on_class,
             _wire.FORGET: self._on_forget,
+            _wire.PART: self._parts.append,
             _wire.EXECUTE: self._on_execute,
             _wire.STOP: self._on_stop,
             _wire.RESUME: self._on_resume,
@@ -156,7 +159,7 @@ class Worker(FutureSession):
 
         self.actor = self._host = host = Host(self, constructor, self.known, self.functions, self._title)
         self.handlers |= {
-            _wire.EXECUTE: lambda payload: host.on_execute(payload, self._resume),
+            _wire.EXECUTE: lambda payload: host.on_execute(self._whole(payload), self._resume),
             _wire.STOP: host.on_stop,
             _wire.SHUTDOWN: host.on_shutdown,
         }
@@ -190,7 +193,7 @@ class Worker(FutureSession):
         elif host:
             _deadlocks.refuse_own_call(host, task, needs)
         try:
-            holds_up_all = threading.get_ident() == self._main and not (host and host.has_groups)
+            holds_up_all = _native.get_ident() == self._main and not (host and host.has_groups)
             if holds_up_all and self.notes_waits:
                 return _deadlocks.watch(self, task, host, needs, wait, timeout)
             if host and timeout is None:
@@ -234,10 +237,18 @@ class Worker(FutureSession):
         self.known.pop(U32.unpack_from(payload)[0], None)
 
     def _on_execute(self, payload: bytes) -> None:
-        task = Task(self, payload, self.known, self.functions)
+        task = Task(self, self._whole(payload), self.known, self.functions)
         self._resume(task)
         if self._cpu == _HELD:
             self._queue.append(task)
+
+    def _whole(self, last: bytes) -> bytes:
+        """Return the payload of an Execute, with the parts that have come before it."""
+        if not self._parts:
+            return last
+        whole = b"".join([*self._parts, last])
+        self._parts.clear()
+        return whole
 
     def _resume(self, task: Task) -> None:
         """Tell a generator's new attempt how many items earlier ones have sent, and how many were taken."""
@@ -281,7 +292,7 @@ class Worker(FutureSession):
     def _interrupt(self, task: Task) -> None:
         if not task.cancelled:
             task.cancelled = True
-            _thread.start_new_thread(self._stop, (task,))
+            _native.start_new_thread(self._stop, (task,))
 
     def _stop(self, task: Task) -> None:
         """Do to a task and its commands what Ctrl-C would, but not in the middle of an import."""
@@ -294,10 +305,10 @@ class Worker(FutureSession):
             signal.pthread_kill(self._main, signal.SIGINT)
         if commands:
             _commands.interrupt(commands)
-            _thread.start_new_thread(_commands.kill_later, (commands,))
+            _native.start_new_thread(_commands.kill_later, (commands,))
         deadline = time.monotonic() + _IMPORT
         while task.interruptible:
-            time.sleep(_POLL)
+            _native.sleep(_POLL)
             with self.lock:
                 if not (task.interruptible and task.interrupt_later):
                     continue
@@ -331,7 +342,7 @@ class Worker(FutureSession):
         super()._run()
         if task := self._running:
             self._interrupt(task)
-        time.sleep(self.cleanup)  # the main thread ends the process as soon as the task returns
+        _native.sleep(self.cleanup)  # the main thread ends the process as soon as the task returns
         _vanish()
 
 

@@ -20,10 +20,13 @@ from dask.utils import key_split
 
 import raygo
 from raygo._calls import _notices
+from raygo._calls._api import cancel_frame
+from raygo._objects import _session, _withdraw
 from raygo._protocol import _wire
 from raygo.util import _dask_nodes
 
 _HOOKS = ("ray_presubmit", "ray_postsubmit", "ray_pretask", "ray_posttask", "ray_postsubmit_all", "ray_finish")
+_FAILURE_POLL = 0.2  # seconds between two looks for a failure, while results are awaited in place
 _MAX_SELECTIONS = 256  # that a task returns; further ones are tasks of their own
 
 dataframe_optimize = None  # dask's data frames optimize themselves
@@ -113,6 +116,8 @@ def ray_dask_get(
 
     A ref in the graph arrives as its value, also inside lists, tuples and dicts. With ray_persist, and for
     dask's `persist`, the results stay in the cluster: this waits for them, and returns their refs.
+
+    After an error, no more nodes start. Ctrl-C also interrupts those that run.
     """
     around = dask.base.get_annotations()
     if "resources" in others or "resources" in around:
@@ -121,15 +126,20 @@ def ray_dask_get(
     callbacks = list(RayDaskCallback._active if ray_callbacks is None else ray_callbacks)
     wanted = list(flatten([keys]))
     nodes = cull(convert_legacy_graph(dict(graph if isinstance(graph, Mapping) else graph.__dask_graph__())), wanted)
-    refs = _Submission(nodes, wanted, callbacks, common, annotated).submit_all()
-    for callback in callbacks:
-        _call(callback, "postsubmit_all", nested_get(keys, refs), nodes)
-    # dask does not tell a scheduler that it persists, and a patch would miss `from dask import persist`.
-    if ray_persist or sys._getframe(1).f_code is ray_dask_persist.__code__:
-        _await_in_place(list(dict.fromkeys(refs.values())))
-        result = nested_get(keys, refs)
-    else:
-        result = nested_get(keys, dict(zip(wanted, raygo.get([refs[key] for key in wanted]), strict=True)))
+    submission = _Submission(nodes, wanted, callbacks, common, annotated)
+    try:
+        refs = submission.submit_all()
+        for callback in callbacks:
+            _call(callback, "postsubmit_all", nested_get(keys, refs), nodes)
+        # dask does not tell a scheduler that it persists, and a patch would miss `from dask import persist`.
+        if ray_persist or sys._getframe(1).f_code is ray_dask_persist.__code__:
+            _await_in_place(list(dict.fromkeys(refs.values())))
+            result = nested_get(keys, refs)
+        else:
+            result = nested_get(keys, dict(zip(wanted, raygo.get([refs[key] for key in wanted]), strict=True)))
+    except BaseException as error:
+        submission.cancel(interrupt=not isinstance(error, Exception))
+        raise
     for callback in callbacks:
         _call(callback, "finish", result)
     return result
@@ -140,9 +150,9 @@ ray_dask_get_sync = ray_dask_get  # which submits from one thread anyway
 
 def _await_in_place(refs: list[raygo.ObjectRef[Any]]) -> None:
     """Wait for objects without fetching them, and raise the first failure."""
-    if refs:
-        raygo.wait(refs, num_returns=len(refs), fetch_local=False)
-        raygo.get([ref for ref in refs if ref._entry.value and ref._entry.value[0] == _wire.FAILED])
+    while refs:
+        ready, refs = raygo.wait(refs, num_returns=len(refs), timeout=_FAILURE_POLL, fetch_local=False)
+        raygo.get([ref for ref in ready if ref._entry.value and ref._entry.value[0] == _wire.FAILED])
 
 
 class _Submission:
@@ -165,6 +175,7 @@ class _Submission:
         self._function = functools.cache(lambda name, n: task.options(**{"name": name, **common, "num_returns": n}))
         # The refs of the submitted nodes. Each is dropped once its uses are submitted too.
         self._refs: dict[Any, Any] = {}
+        self._tasks: list[bytes] = []  # the ID of each call so far
         self._uses = Counter(wanted) + Counter(key for node in nodes.values() for key in node.dependencies)
         # The keys of the nodes that only select from a node, by the key of that. Its task returns them as further
         # results, so that a whole block never travels, or is stored twice, for the sake of a part.
@@ -183,6 +194,15 @@ class _Submission:
                 if not self._uses[need]:
                     self._refs.pop(need, None)
         return self._refs
+
+    def cancel(self, interrupt: bool) -> None:
+        """Cancel the calls that have not started, and with `interrupt` the others too."""
+        session = _session.active()
+        if session is None or session.error:
+            return
+        tasks = self._tasks[::-1]  # or the end of one would make room for a later one
+        frames = [cancel_frame(task) if interrupt else _withdraw.frame(session, task) for task in tasks]
+        session.tell_job(b"".join(frames))
 
     def _needs_own_task(self, key: Any) -> bool:
         return bool(self._callbacks or self._annotated.get(key))
@@ -206,6 +226,7 @@ class _Submission:
         if self._annotated.get(key):
             function = function.options(**self._annotated[key])
         made = function.remote(rest, list(deps), list(outputs.values()), *deps.values(), *literals)
+        self._tasks.append((made[0] if len(outputs) > 1 else made).task_id())
         for callback in self._callbacks:
             _call(callback, "postsubmit", node, node.key, deps, made)
         return dict(zip(outputs or [key], made if len(outputs) > 1 else [made], strict=True))

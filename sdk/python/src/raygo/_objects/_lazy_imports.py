@@ -1,0 +1,57 @@
+"""Pickles the names that `lazy import` binds, from Python 3.15 on."""
+
+from __future__ import annotations
+
+import contextlib
+import gc
+import importlib
+import sys
+import types
+from typing import Any
+
+# The type of a name that was imported lazily and is not used yet. It is None in an older Python.
+TYPE: type | None = getattr(types, "LazyImportType", None)
+
+
+def resolve_for(function: types.FunctionType) -> None:
+    """Do the lazy imports that a function names, so that it and its modules are sent as after ordinary ones.
+
+    An import that fails stays lazy. The function may never reach it, or its worker may have the module.
+    """
+    names, words = function.__globals__, _words_of(function.__code__)
+    for name in words & names.keys():
+        with contextlib.suppress(Exception):
+            if type(names[name]) is TYPE:
+                names[name] = names[name].resolve()
+            if isinstance(names[name], types.ModuleType):
+                _import_submodules(names[name].__name__, words)
+
+
+def _words_of(code: types.CodeType) -> set[str]:
+    """Return the names of globals and attributes in some code, and in the code that it defines."""
+    inner = [_words_of(constant) for constant in code.co_consts if isinstance(constant, types.CodeType)]
+    return set(code.co_names).union(*inner)
+
+
+def _import_submodules(package: str, words: set[str]) -> None:
+    """After `lazy import a.b`, the use of `a` leaves `a.b` for later, and only this process knows of that."""
+    for module in list(getattr(sys, "lazy_modules", ())):
+        rest = module.removeprefix(package + ".")
+        if rest != module and words.issuperset(rest.split(".")):
+            with contextlib.suppress(ImportError):  # the names of `lazy from` are listed too
+                importlib.import_module(module)
+
+
+def reduce(lazy: Any) -> tuple[Any, ...]:
+    """Reduce a lazy import to its statement. The type has no attributes that tell it."""
+    path = repr(lazy).split("'")[1]
+    module, _, last = path.rpartition(".")
+    if module and any(type(held) is str and held == last for held in gc.get_referents(lazy)):
+        return _import, (f"lazy from {module} import {last}", last)
+    return _import, (f"lazy import {path}", path.partition(".")[0])
+
+
+def _import(statement: str, name: str) -> object:
+    names: dict[str, object] = {"__name__": "__main__"}
+    exec(statement, names)  # only the statement makes a lazy import
+    return names[name]

@@ -1,0 +1,71 @@
+"""A random program gives the same values as running it sequentially. $SEED sets the first seed of the long test."""
+
+import os
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+from peers import Cluster, run
+
+PROGRAM = Path(__file__).parent / "testdata/random_program.py"
+JOBS = ["ordinary", "namespaced", "detached", "submitted"]
+
+
+@pytest.fixture(scope="module", params=[1, 3], ids=["one peer", "three peers"])
+def cluster(request):
+    with Cluster() as cluster:
+        for number in range(request.param):
+            cluster.add(f"--resources=place{number}=1", cpus=2)
+        yield cluster
+
+
+def compare(cluster, folder, job, seeds):
+    peer, command = cluster.peers[0], [shutil.copy(PROGRAM, folder), job, *map(str, seeds)]
+    if job == "submitted":
+        output = peer.raygo("logs", peer.raygo("submit", *command).strip(), "-f", "--raw")
+    else:
+        output = run(sys.executable, *command, env=peer.env).stdout
+    assert "all equal" in output, output
+
+
+@pytest.mark.parametrize("job", JOBS)
+def test_fixed_seeds(cluster, tmp_path, job):
+    compare(cluster, tmp_path, job, [10 * len(cluster.peers) + JOBS.index(job)])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("offset", range(8))
+@pytest.mark.parametrize("job", JOBS)
+def test_fresh_seeds(cluster, tmp_path, job, offset):
+    compare(cluster, tmp_path, job, [int(os.environ.get("SEED", 100)) + len(JOBS) * offset + JOBS.index(job)])
+
+
+WIDE = """
+    @raygo.remote(num_returns={count}, resources={{"place0": 0.1}})
+    def parts():
+        return (i.to_bytes(4, "big") + bytes({size}) for i in range({count}))
+
+    def check(*parts):
+        return [int.from_bytes(part[:4], "big") for part in parts] == list(range({count}))
+
+    @raygo.remote(resources={{"{last}": 0.1}})
+    class Actor:
+        def __init__(self, *parts):
+            self.right = check(*parts)
+
+        def check(self, *parts):
+            return self.right and check(*parts)
+
+    refs = parts.remote()
+    calls = [raygo.remote(resources={{"{last}": 0.1}})(check).remote(*refs) for _ in range(3)]
+    assert all(raygo.get([*calls, Actor.remote(*refs).check.remote(*refs)]))
+"""
+
+
+@pytest.mark.parametrize(
+    ("count", "size"),
+    [(4000, 6000), *(pytest.param(99_990, size, marks=pytest.mark.long) for size in (10, 2000, 9000))],
+)
+def test_arguments_beyond_a_frame_and_a_message(cluster, tmp_path, count, size):
+    cluster.peers[0].drive(tmp_path, WIDE.format(count=count, size=size, last=f"place{len(cluster.peers) - 1}"))
