@@ -102,6 +102,39 @@ func TestManySmallArgumentsOfOneTask(t *testing.T) {
 	}
 }
 
+func TestSmallArgumentsBeyondAFrame(t *testing.T) {
+	ctx := peertest.Run(t, node.Config{})
+	const count, size = 3000, 8000
+	refs := make([]raygo.Ref[[]byte], count)
+	for i := range refs {
+		var err error
+		if refs[i], err = raygo.Put(ctx, bytes.Repeat([]byte{byte(i)}, size)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if n, err := raygo.Get(ctx, lengths.RemoteArgs(ctx, raygo.All(refs))); n != count*size || err != nil {
+		t.Errorf("%d bytes, %v", n, err)
+	}
+}
+
+// A process keeps the bytes of only its last medium puts.
+func TestEarlierMediumPutsComeBackFromThePeer(t *testing.T) {
+	ctx := peertest.Run(t, node.Config{})
+	value := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, 90_000) }
+	refs := make([]raygo.Ref[[]byte], 200)
+	for i := range refs {
+		var err error
+		if refs[i], err = raygo.Put(ctx, value(i)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i, ref := range refs {
+		if got, err := raygo.Get(ctx, ref); err != nil || !bytes.Equal(got, value(i)) {
+			t.Fatalf("put %d: %d bytes, %v", i, len(got), err)
+		}
+	}
+}
+
 // behaviour 28
 func TestGetAllKeepsOrder(t *testing.T) {
 	ctx := peertest.Run(t, node.Config{})

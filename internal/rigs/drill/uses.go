@@ -43,6 +43,7 @@ type use struct {
 var uses = map[string]use{
 	"tasks":          {begin: useTasks},
 	"huge":           {begin: useHugeValues},
+	"wide":           {begin: useWideCalls},
 	"nested":         {begin: useNestedTasks},
 	"no-retries":     {begin: useTasksWithoutRetries, noRetries: true},
 	"streams":        {begin: useStream},
