@@ -97,6 +97,11 @@ class Chain:
 
 
 class AsyncChain(Chain):
+    """An async actor runs its calls in no fixed order, so they leave its state alone."""
+
+    def add(self, shape: Shape, /, *args: Any, **kwargs: Any) -> Any:
+        return make(shape, digest((self.kept, args, kwargs)))
+
     async def idle(self) -> None:
         pass
 
