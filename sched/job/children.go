@@ -4,20 +4,23 @@ package job
 const childrenSample = 128
 
 // ChildrenRun reports whether most of the calls that the running tasks of a depth have made last have begun.
-// If most stand in a queue instead, more tasks of that depth would only make it longer.
+// If most stand in a queue instead, more tasks of that depth would only make it longer. Tasks that wait for
+// a ref that they were given have no calls, and lengthen no queue.
 func (s *State) ChildrenRun(depth int32) bool {
-	running, queued := 0, 0
+	running, queued, childless := 0, 0, 0
 	step := len(s.given)/childrenSample | 1 // odd, since parents and children may alternate
 	for i := 0; i < len(s.given); i += step {
 		switch t := s.given[i]; {
-		case t.Depth != depth || t.child == nil:
+		case t.Depth != depth:
+		case t.child == nil:
+			childless++
 		case t.child.isQueued():
 			queued++
 		default:
 			running++
 		}
 	}
-	return running > 0 && running >= queued
+	return running+childless > 0 && running >= queued
 }
 
 // isQueued reports whether a task waits for a slot, or calls an actor that has more calls than it can run.
