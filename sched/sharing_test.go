@@ -3,7 +3,6 @@ package sched
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -51,19 +50,6 @@ func TestASickPeerIsPausedAndNamed(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestARetryReturnsIfNoOtherPeerEverHasRoom(t *testing.T) {
-	tw, a := crowd(t, 1, 1)
-	id := a.submit(a.define("f", &kind{do: func(s *site, e *msg.Execute) {
-		s.endAfter(time.Millisecond, e, []raygo.Status{raygo.StatusRetry, raygo.StatusOK}[e.Attempt], func() {})
-	}}, opts()))
-	tw.run(5 * time.Second)
-	if v, _ := a.c.Task(id.Task()); !strings.Contains(v.Reason, "it has failed at peer x0") {
-		t.Errorf("it waits because %q", v.Reason)
-	}
-	tw.run(30 * time.Second)
-	a.expectOutcomes([]raygo.ObjectID{id}, 1, 0)
 }
 
 func TestAFunctionLimitsItsConcurrentCalls(t *testing.T) {

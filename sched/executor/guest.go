@@ -61,6 +61,7 @@ func (cl *Class) rerank() {
 	}
 	cl.x.ranking.Update(&cl.entry, rank.Need{
 		NextTask: cl.next(), Tasks: cl.queue.Len(), Wanted: wanted, Uses: cl.demand.uses, Kind: cl.size,
+		Excluded: cl.call.Excluded,
 	})
 }
 

@@ -201,14 +201,16 @@ func (cl *Class) leaseDue() {
 }
 
 // makeRoom reports whether a demand fits the ledger, and if not, which resource is short. If it does not
-// fit at first, the leases that use its resources are ended, but for those of the class except.
+// fit at first, the leases that use its resources are ended, but for those of the class except, and of its job's
+// classes that have fewer places.
 func (x *Executor) makeRoom(l *ledger, d *demand, except *Class) (fits bool, lacks string) {
 	fits, lacks = l.fits(d)
 	if fits || len(x.leased) == 0 {
 		return fits, lacks
 	}
 	for _, cl := range slices.Clone(x.leased) {
-		if cl != except && cl.demand.uses&d.uses != 0 {
+		isKept := except != nil && (cl == except || cl.entry.HasFewerPlaces(&except.entry))
+		if !isKept && cl.demand.uses&d.uses != 0 {
 			cl.revokeLeases()
 		}
 	}

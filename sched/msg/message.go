@@ -64,6 +64,9 @@ type Call struct {
 	// Reads says that the first waiting task has arguments in an object store. An executor whose store is full
 	// admits more such tasks than others, because their end can free room.
 	Reads bool `cbor:"7,keyasint,omitempty"`
+	// Excluded counts the peers that could run an ordinary task, and cannot run these. Within a job, the
+	// class with the higher count gets a slot first.
+	Excluded int `cbor:"10,keyasint,omitempty"`
 
 	// Overdue says that the tasks have waited too long: what falls free is to be set aside until one
 	// slot can be offered. An executor that skips this still offers what happens to be free.

@@ -117,6 +117,7 @@ func (to *target) call(m *msg.Call) {
 	m.Class, m.Depth, m.Reads = cl.id, next.Depth, next.Reads
 	m.ChildrenRun = pl.ChildrenRun != nil && pl.ChildrenRun(cl.job, next.Depth)
 	cl.calling, cl.allStandUntil = true, time.Time{}
+	m.Excluded = cl.excludedPeers()
 	to.wanting, to.brief, to.claimed = m.Want, m.Brief, m.Overdue
 	to.callUntil = pl.step.Now.Add(msg.StandFor)
 	if m.Brief {
@@ -196,6 +197,8 @@ func (cl *Class) Bid(id string, m *msg.Bid) {
 	}
 	if m.Slots > 0 {
 		to.listOpen()
+	} else {
+		to.idle = idleness{}
 	}
 	if m.Slots > 0 && to.sent == 0 && pl.samples() {
 		cl.backoff = min(cl.backoff, backoffGrowing)

@@ -149,6 +149,9 @@ type Class struct {
 	peersHash     uint64
 	peersTopology uint64
 
+	// excluded is cached with them, and counts the other peers that have CPUs and are not among them.
+	excluded int
+
 	// together caches what those peers have. Read it by capacity.
 	together capacity
 
@@ -203,6 +206,9 @@ type Class struct {
 
 	// thievesAt is when idle peers are next considered for the tasks that wait at others.
 	thievesAt time.Time
+
+	// lookAt is when peers are next asked whether they stand idle.
+	lookAt time.Time
 
 	// These let callSites and callThieves go on where they last stopped.
 	sitesCursor, thievesCursor int

@@ -52,8 +52,8 @@ type Terms struct {
 	Run     time.Duration
 	Correct float64
 
-	// Load is the round trip, plus penalties for a busy peer, a crowded store and GPUs that the task
-	// leaves unused. SpareGPUs says that it needs none of them, and Crowded that the store counts.
+	// Load is the round trip, plus penalties for a busy peer, an earlier failure there, a crowded store and GPUs
+	// that the task leaves unused. SpareGPUs says that it needs none of them, and Crowded that the store counts.
 	Load               time.Duration
 	SpareGPUs, Crowded bool
 
@@ -108,6 +108,9 @@ func (cl *Class) cost(t *ready.Ticket, p *peer) Terms {
 	e.SpareGPUs, e.Crowded = cl.wastesGPUs(p), cl.wouldSpill(p) && in.heldBy(p) < cl.expectedSize()+e.Bytes
 	if e.SpareGPUs || e.Crowded {
 		e.Load += e.Run
+	}
+	if hasFailedAt(t, p) {
+		e.Load += e.Run + shunWeight
 	}
 	e.Total = e.Move + e.Meet + e.Running() + e.Load
 	return e

@@ -38,6 +38,7 @@ const (
 	whyFar     = "its high latency cost less than a wait for a nearer peer"
 	whyHolder  = "it had the most of the task's inputs"
 	whyPartner = "the task's result is needed there, together with other values"
+	whyIdle    = "it had stood idle for seconds while the task waited for a better place or time"
 	whyStolen  = "moving the task cost less than a wait for the peer where it would have run best"
 )
 

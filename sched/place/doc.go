@@ -6,11 +6,32 @@
 // to a machine late. Each class gets its [Class.Turn] from the ranking, which it shares with
 // the calls of other peers. A step begins with [msg.Step.Fire] and ends with [Placer.Flush].
 //
-// # The cost model
+// # Filters
 //
-// One estimate says what a task would cost at a peer: the wait, the start, moving its inputs and its result,
-// and its run at that peer's speed (cost.go). Rates between peers (links.go), and run times, result sizes and
-// speeds (speed.go) are measured as the job runs. The estimate is used in two directions:
+// A peer gets no task of a class while one of these is against it. All are facts, and none is a guess:
+//
+//	resources, labels, platform  it lacks what the class asks for             feasible.go
+//	affinity, placement group    the class is tied to other peers             feasible.go, confine.go
+//	drain, distrust, rumour      it takes no tasks at all                     drain.go, placer.go
+//	transient                    it may vanish, and another peer would do     transient.go
+//	refusal                      it could not set a task up, or is sick       refusal.go, health.go
+//	repeated failures            retries have kept failing there              retry.go
+//	limit                        the function runs as many calls as it may    limit.go
+//
+// # Cost terms
+//
+// One estimate, [Terms], says what a task would cost at each remaining peer. It is the sum of:
+//
+//	Wait     the work that is queued for the peer                             steal.go
+//	Program  bringing the job's program                                       cost.go
+//	Start    starting a worker                                                cost.go
+//	Move     bringing the inputs, and the result back from a far peer         links.go, far.go
+//	Meet     bringing the result to the other arguments of its reader         graph.go
+//	Run      the function's run time, at the peer's measured speed            speed.go
+//	Load     the round trip, and penalties: for busy CPUs, a crowded store,   cost.go
+//	         unused or scattered GPUs, and the task's earlier failure there
+//
+// The estimate is used in two directions:
 //
 //   - A task that is tied to no peer goes to the best bid (choose.go). SPREAD and PACK compare counts instead.
 //   - A task with stored inputs, or whose result meets others, waits for the peer where the fewest bytes move
@@ -26,6 +47,15 @@
 // that are neighbours in that order go to one peer (stretch.go). Readers go before sources, and what is awaited
 // or on a long chain before both, within bounds (order.go).
 //
+// # Waits
+//
+// These guesses leave a free slot unused. idle.go ends each of them within a few seconds, whatever it says:
+//
+//   - A task waits for its site, or for a prefetch (steal.go, prefetch.go).
+//   - A source waits for its readers to catch up (pause.go).
+//   - A task waits for a near peer (far.go), or under SPREAD for an emptier one (spread.go).
+//   - A retry waits for a peer at which it has not failed (retry.go).
+//
 // # Getting slots
 //
 //   - A task starts here without a message if its inputs are here and half of the CPUs stay free (turn.go).
@@ -34,9 +64,7 @@
 //   - Short tasks are sent ahead to busy peers, and recalled when another is idle (ahead.go).
 //   - The bid of a peer with a high latency is not waited for (far.go).
 //   - A class that has placed nothing for a second has a few peers set room aside (overdue.go).
-//   - A peer that could not set a task up is left out for a while, unless no other is left (refusal.go).
-//   - A retry waits for a peer at which it has not failed (retry.go).
-//   - A function may limit its concurrent calls (limit.go).
+//   - Of two classes of a job, the one that fewer peers can run gets a slot first (package rank).
 //
 // The last 8,192 decisions are kept with the terms of each bid, for raygo explain (decision.go).
 //

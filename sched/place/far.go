@@ -122,7 +122,7 @@ func (to *target) detour(t *ready.Ticket) time.Duration {
 
 // waited is how long a task has been waiting while no place near by fell free.
 func (cl *Class) waited(now time.Time, t *ready.Ticket) time.Duration {
-	return min(now.Sub(cl.nearAt), time.Duration(now.UnixNano()-t.Since))
+	return min(now.Sub(cl.nearAt), cl.age(t))
 }
 
 // taskForFarPeer picks the task that this far peer should have: the next one, or else the one that

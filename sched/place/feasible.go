@@ -105,7 +105,28 @@ func (cl *Class) feasible() []*peer {
 	for _, p := range cl.peers {
 		cl.peersHash = rank.Mix(cl.peersHash, p.serial)
 	}
+	cl.excluded = pl.countWithCPUs(pl.peerOrder) - pl.countWithCPUs(cl.peers)
 	return cl.peers
+}
+
+// countWithCPUs counts those of the peers that could run an ordinary task.
+func (pl *Placer) countWithCPUs(peers []*peer) (n int) {
+	for _, p := range peers {
+		if p.totals[raygo.CPU] > 0 && pl.takesTasks(p) {
+			n++
+		}
+	}
+	return n
+}
+
+// excludedPeers counts the peers, with this one, that could run an ordinary task and cannot run the class.
+// The more they are, the sooner the class gets room at the rest: see [rank.Need].
+func (cl *Class) excludedPeers() int {
+	cl.feasible()
+	if pl := cl.pl; pl.cfg.Resources.CPU > 0 && !cl.atHome() && !pl.drains(&pl.self) {
+		return cl.excluded + 1
+	}
+	return cl.excluded
 }
 
 // placesHash is equal for classes of about one size that have the same feasible peers.

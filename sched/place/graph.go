@@ -73,7 +73,7 @@ func (cl *Class) joinPlan() {
 	}
 	name := msg.Family(cl.function, &cl.opts)
 	if pn.functions[name] == nil {
-		pn.functions[name] = &function{logRuns: map[*peer]float64{}, failures: map[*peer]failures{}}
+		pn.functions[name] = &function{logRuns: map[*peer]float64{}, records: map[*peer]*record{}}
 	}
 	cl.plan, cl.timing = pn, pn.functions[name]
 	pn.classes++
@@ -145,6 +145,9 @@ type node struct {
 	// stretchAt is the peer that has taken this source together with its neighbours, or nil.
 	stretchAt *peer
 
+	// isPaused says that queue is one of pool.paused.
+	isPaused bool
+
 	// stolen says that site has taken the task over from another peer, at stolenAt.
 	stolen   bool
 	stolenAt time.Time
@@ -152,6 +155,9 @@ type node struct {
 	reviewed bool
 	// arrival is set while the task's inputs are being prefetched.
 	arrival *arrival
+
+	// finishedArguments counts the first arguments that no task has yet to make. Surveys skip them.
+	finishedArguments int
 
 	visit surveyVisit
 }
@@ -205,7 +211,7 @@ func (pn *plan) hasConsumer(t *ready.Ticket) bool {
 // GotConsumer says that a task which waits for a result of t has been submitted.
 func (cl *Class) GotConsumer(t *ready.Ticket) {
 	cl.plan.surveys.newEdges++
-	if t.Queued() && t.FailedAt == nil && !isPooled(t) && cl.belongsInPool(t) {
+	if t.Queued() && t.Failures == nil && !isPooled(t) && cl.belongsInPool(t) {
 		cl.dequeue(t)
 		cl.enqueue(t, false)
 		cl.rerank()

@@ -15,6 +15,7 @@ func (cl *Class) placePooled(fits bool) bool {
 	if po.placesChanged {
 		cl.reviewSites()
 	}
+	po.resumeLoads()
 	if len(free) > 0 {
 		if po.plan.surveys.isDue(cl.pl.step.Now) {
 			po.plan.survey(po)
@@ -108,7 +109,7 @@ func (cl *Class) lastResortAt(p *peer) *node {
 		}
 		st.steal(n)
 	}
-	if n := st.local.first(); !cl.pauses(n) {
+	if n := st.local.first(); !n.pause() {
 		return n
 	}
 	return nil
@@ -152,10 +153,7 @@ func (cl *Class) hasUseFor(p *peer) bool {
 		return false
 	}
 	st := cl.siteAt(p)
-	if n := st.local.first(); n != nil {
-		return !cl.pauses(n)
-	}
-	return st.findTheft(0) != nil
+	return st.local.len > 0 || st.findTheft(0) != nil
 }
 
 // callSites has a call stand at the peers for which tasks wait. No round is needed, since nothing is compared.
@@ -167,7 +165,7 @@ func (cl *Class) callSites() {
 		if st.len() == st.lacking.len { // The last prefetchOwn has stopped at its bound.
 			st.prefetchOwn()
 		}
-		if st.local.len > 0 && cl.mayCall(st.peer) && !cl.pauses(st.local.first()) {
+		if st.local.len > 0 && cl.mayCall(st.peer) {
 			cl.callAt(st.peer)
 		}
 	}

@@ -3,7 +3,6 @@ package place
 import (
 	"time"
 
-	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/sched/internal/ready"
 )
 
@@ -12,15 +11,10 @@ const (
 	// the whole cluster needs for the job's remaining work.
 	criticalShare = 0.75
 
-	// Every oldestEvery tasks, the oldest one goes before those that were submitted at least oldestAge
+	// Every oldestEvery tasks, the oldest one goes before those that became ready at least oldestAge
 	// later. So an endless stream of calls cannot keep a task waiting.
 	oldestEvery = 16
 	oldestAge   = time.Second
-
-	// readersPerSlot is how many readers may wait for each slot before the loads that feed them pause.
-	readersPerSlot = 2
-	// pauseDepth is how many steps after a load its readers are looked for.
-	pauseDepth = 4
 )
 
 // pick chooses the task that a free slot should run: one of own, which may be nil, or one that can run
@@ -33,21 +27,37 @@ func (cl *Class) pick(own *taskQueue) *ready.Ticket {
 	if own == nil {
 		own = &taskQueue{}
 	}
+	for range maxRefiled {
+		n := cl.firstOf(own)
+		switch {
+		case n == nil:
+			return call
+		case n.pause():
+		case call != nil && cl.callGoesFirst(call, n):
+			return call
+		default:
+			return n.ticket
+		}
+	}
+	cl.pl.wake(0) // The next step pauses more.
+	return call
+}
+
+// firstOf is the pool's task that goes first, of own and those that can run anywhere; nil if there is none.
+func (cl *Class) firstOf(own *taskQueue) *node {
+	po := cl.pool
 	n := best(own.first(), po.anywhere.first(), runsBefore)
 	if n == nil {
-		return call
+		return nil
 	}
 	urgent := best(own.mostUrgent(), po.anywhere.mostUrgent(), isMoreUrgent)
 	if cl.isUrgent(urgent) && (urgent.reads || cl.hasFewReaders(n)) {
 		n = urgent
 	}
-	if oldest := best(own.oldest(), po.anywhere.oldest(), isOlder); po.isOverdue(oldest.submitted, n) {
-		n = oldest
+	if oldest := best(own.oldest(), po.anywhere.oldest(), isOlder); po.isOverdue(oldest.ticket, n) {
+		return oldest
 	}
-	if cl.pauses(n) || call != nil && cl.callGoesFirst(call, n) {
-		return call
-	}
-	return n.ticket
+	return n
 }
 
 // hasFewReaders reports whether a source may go before first without piling up stored values.
@@ -71,9 +81,9 @@ func (cl *Class) isUrgent(n *node) bool {
 	return n.order != unsurveyed && float64(n.path) >= criticalShare*work/cl.clusterSlots()
 }
 
-// isOverdue reports whether it is the turn of a task that was submitted at that time, and not that of next.
-func (po *pool) isOverdue(submitted int64, next *node) bool {
-	return po.starts%oldestEvery == oldestEvery-1 && time.Duration(next.submitted-submitted) >= oldestAge
+// isOverdue reports whether it is the turn of an old task, and not that of next.
+func (po *pool) isOverdue(old *ready.Ticket, next *node) bool {
+	return po.starts%oldestEvery == oldestEvery-1 && time.Duration(next.ticket.Since-old.Since) >= oldestAge
 }
 
 // callGoesFirst compares the class's next independent call with a task of the pool.
@@ -82,7 +92,7 @@ func (cl *Class) callGoesFirst(call *ready.Ticket, n *node) bool {
 	switch {
 	case call.Depth != n.ticket.Depth:
 		return call.Depth > n.ticket.Depth
-	case cl.pool.isOverdue(submitted, n):
+	case cl.pool.isOverdue(call, n):
 		return true
 	case n.reads || n.awaited || cl.isUrgent(n) && n.path > cl.expectedRun():
 		return false
@@ -92,60 +102,6 @@ func (cl *Class) callGoesFirst(call *ready.Ticket, n *node) bool {
 		return cl.owner.ID(call).Seq() < n.sequence
 	}
 	return submitted < n.submitted
-}
-
-// loadPause is the state of a pool whose sources wait for their readers to catch up.
-type loadPause struct {
-	// until is when one source starts anyway, in case the readers wait for it in a way that the graph does
-	// not show. length is the time from one such source to the next, and 0 while there is no pause.
-	until  time.Time
-	length time.Duration
-
-	// passed is the pool's starts when until was set.
-	passed int
-}
-
-// pauses reports whether a source has to wait, because its result would only pile up. Readers of its own
-// pool need no pause: they go first.
-func (cl *Class) pauses(n *node) bool {
-	if n.reads || n.awaited {
-		return false
-	}
-	p, now := &cl.pool.pause, cl.pl.step.Now
-	if !n.feedsBusyReaders() {
-		p.length = 0
-		return false
-	}
-	if p.length == 0 || !now.Before(p.until) && p.passed != cl.pool.starts {
-		p.length = backoff.Next(p.length, overdueAfter, pauseMost)
-		p.until, p.passed = now.Add(p.length), cl.pool.starts
-	}
-	return now.Before(p.until)
-}
-
-// feedsBusyReaders reports whether a task's stored result leads to another pool, in which readers run and
-// plenty more wait. While a store is crowded, one for each running reader is plenty.
-func (n *node) feedsBusyReaders() bool {
-	cl, t := n.class, n.ticket
-	if len(cl.plan.pools) == 1 || cl.timing.size <= largeInputs {
-		return false
-	}
-	for range pauseDepth {
-		consumers := cl.owner.Consumers(t, nil, 1)
-		if len(consumers) == 0 {
-			return false
-		}
-		t = consumers[0]
-		reader, _ := cl.owner.Describe(t)
-		po := reader.pool
-		if po == nil || po == cl.pool || po.given == 0 || po.readers < po.given {
-			continue
-		}
-		if cl.storeIsCrowded(n) || float64(po.readers) >= readersPerSlot*max(cl.clusterSlots(), reader.clusterSlots()) {
-			return true
-		}
-	}
-	return false
 }
 
 // storeIsCrowded reports whether the store is crowded at the task's site, or at all peers that have room.

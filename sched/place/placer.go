@@ -226,7 +226,7 @@ func (pl *Placer) PeerDown(id string) {
 	for _, cl := range pl.classes {
 		cl.awaitHealthy(p)
 		cl.timing.forget(p)
-		delete(cl.timing.failures, p)
+		delete(cl.timing.records, p)
 		if cl.pool != nil {
 			delete(cl.pool.sites, p)
 		}

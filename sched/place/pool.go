@@ -50,7 +50,8 @@ type pool struct {
 	// starts counts the tasks of its classes that were given to peers.
 	starts int
 
-	pause loadPause
+	// paused has the sources that wait for their readers to catch up. They count in waiting, and have no site.
+	paused []*pausedLoads
 }
 
 // poolKey is equal for classes whose slots are interchangeable.
@@ -212,8 +213,8 @@ func (cl *Class) readsMuch(t *ready.Ticket) bool {
 
 // enqueue has a ready task wait among the retries, in the pool, or among the class's independent calls.
 func (cl *Class) enqueue(t *ready.Ticket, front bool) {
-	if t.FailedAt != nil {
-		cl.retries.Push(t, false)
+	if t.Failures != nil {
+		cl.enqueueRetry(t)
 		return
 	}
 	if !cl.belongsInPool(t) {
@@ -229,7 +230,7 @@ func (cl *Class) enqueue(t *ready.Ticket, front bool) {
 
 // dequeue undoes enqueue.
 func (cl *Class) dequeue(t *ready.Ticket) {
-	if t.FailedAt != nil {
+	if t.Failures != nil {
 		cl.retries.Remove(t)
 		return
 	}
@@ -374,7 +375,7 @@ func (n *node) unfile() {
 	po, st := n.class.pool, n.site
 	po.count(n, -1)
 	n.queue.remove(n)
-	n.site, n.arrival = nil, nil
+	n.site, n.arrival, n.isPaused = nil, nil, false
 	if st == nil {
 		return
 	}

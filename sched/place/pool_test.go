@@ -130,6 +130,17 @@ func TestAFunctionIsForgottenWithItsLastClass(t *testing.T) {
 	}
 }
 
+func TestAJobIsForgottenWithItsLastClass(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	reader := r.pushReader("a")
+	other := r.pl.Define(&msg.ClassOf{Class: 2, Job: reader.id.Job()}, nil, false, r, r)
+	r.pl.beginTransfers(reader.inputs, &r.pl.self, true, nil)
+	other.Close()
+	if len(r.pl.plans) != 1 || r.pl.Transfers() != 0 {
+		t.Errorf("one of two jobs has ended, and %d plans and %d transfers are kept", len(r.pl.plans), r.pl.Transfers())
+	}
+}
+
 func TestIdleTimeDoesNotLowerAMeasuredRate(t *testing.T) {
 	var link traffic
 	for hour := range int64(2) {
@@ -151,6 +162,9 @@ func TestASurveyNeedsNewsAndMustBePaidFor(t *testing.T) {
 		"new edges": {surveys{newEdges: 1}, true},
 		"new times": {surveys{staleTimes: true}, true},
 		"in debt":   {surveys{newEdges: 1, debt: 2 * surveyDebtMost}, false},
+
+		"a part is used up": {surveys{partial: true, started: 1}, true},
+		"the same, in debt": {surveys{partial: true, started: 1, debt: 2 * surveyDebtMost}, false},
 	} {
 		if due := c.isDue(time.Unix(1000, 0)); due != c.want {
 			t.Errorf("%s: due is %t", name, due)

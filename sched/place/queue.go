@@ -1,6 +1,7 @@
 package place
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/raygo/raygo/sched/internal/rank"
@@ -54,7 +55,10 @@ func isMoreUrgent(a, b *node) bool {
 	return runsBefore(a, b)
 }
 
-func isOlder(a, b *node) bool { return bySubmission(a, b) < 0 }
+// isOlder puts the task first that has been ready for longer.
+func isOlder(a, b *node) bool {
+	return cmp.Or(cmp.Compare(a.ticket.Since, b.ticket.Since), bySubmission(a, b)) < 0
+}
 
 // best returns the node that comes first by an order. Either may be nil.
 func best(a, b *node, before func(a, b *node) bool) *node {

@@ -1,139 +1,152 @@
 package place
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// A machine with a stale mount fails every task at once, and so always has room. Therefore a retry waits for
-// a peer at which it has not failed. It returns to one at which it has only after a wait:
+// A retry prefers a peer at which it has not failed. If none of those offers room, it returns to one at which it
+// has. Only repeated failures keep it away, because a broken machine fails at once and so always has room:
+//
+//   - A suspect peer (health.go) gets one retry at a time, as a probe. The pause doubles when a probe fails.
+//   - A task's last attempt is never a probe. It waits for a better peer.
 const (
-	// retryWaitHealthy, if the function has succeeded there since, or right before;
-	retryWaitHealthy = time.Second
-	// retryWaitBlocked, if no other peer runs a task of the function, so that none may ever have room;
-	retryWaitBlocked = 30 * time.Second
-	// and retryWaitMost after the last success, because the running tasks may be waiting for this one.
-	retryWaitMost = 10 * time.Minute
+	// probeFirst is the first pause between probes.
+	probeFirst = time.Second
 
-	// sickAfter is how many failures in a row make a peer sick, once one of those tasks has succeeded elsewhere.
-	sickAfter = 3
+	// lastTryLeast is how long a last attempt waits if no other peer runs the function, so that none may ever have
+	// room. Otherwise it waits until lastTryMost after the last success: the running tasks may be waiting for it.
+	lastTryLeast = 30 * time.Second
+	lastTryMost  = 10 * time.Minute
+
 	// maxFailedAt bounds the peers that a task remembers, and searchRetries the tasks that a turn looks at.
 	maxFailedAt   = 16
 	searchRetries = 16
 )
 
-// failures counts the attempts of a function that have failed at a peer since its last success there.
-type failures struct {
-	count int
-	sick  bool
+// probes paces the retries at a suspect peer.
+type probes struct {
+	// last is the latest probe, until it has failed. None starts before next.
+	last *ready.Ticket
+	next time.Time
+
+	// failures counts the probes that have failed.
+	failures int
 }
 
-// mayBePeersFault reports whether an attempt has failed in a way that may not happen at another peer.
-// Failures of the set-up are refusals, and are not counted twice.
-func mayBePeersFault(r *msg.TaskResult) bool {
-	if r.Status == raygo.StatusDied && r.Failure != nil {
-		return r.Failure.Code == raygo.CodeWorkerCrashed || r.Failure.Code == raygo.CodeTaskTimeout
+func (p *probes) pause() time.Duration { return backoff.After(p.failures, probeFirst, lastTryMost) }
+
+// failed takes a failed attempt at the peer, which need not have been a probe.
+func (p *probes) failed(t *ready.Ticket, now time.Time) {
+	if t == p.last {
+		p.last, p.next = nil, now.Add(p.pause())
+		p.failures++
 	}
-	return r.Status == raygo.StatusRetry && r.Failure == nil
 }
 
-// noteFailure remembers where an attempt has failed.
-func (cl *Class) noteFailure(t *ready.Ticket, p *peer) {
-	if p == nil || cl.opts.Actor != nil || msg.IsScript(&cl.opts) {
-		return
+// noteRetry is called when a peer gets a task that has failed before.
+func (cl *Class) noteRetry(t *ready.Ticket, p *peer) {
+	if r := cl.timing.records[p]; r != nil && r.isSuspect() && cl.hasBetterPeer(p) {
+		probes := &r.run.probes
+		probes.last, probes.next = t, cl.pl.step.Now.Add(probes.pause())
 	}
-	if t.FailedAt == nil {
-		t.FailedAt = new([]string)
+}
+
+// rememberFailure notes on a task where an attempt has failed.
+func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) {
+	if t.Failures == nil {
+		t.Failures = &ready.Failures{}
 	}
+	t.Failures.Count++
 	switch {
 	case hasFailedAt(t, p):
-	case len(*t.FailedAt) == maxFailedAt:
+	case len(t.Failures.Peers) == maxFailedAt:
 		cl.pl.step.Reached[msg.BoundRetryPeers]++
 	default:
-		*t.FailedAt = append(*t.FailedAt, p.id)
-	}
-	f := cl.timing.failures[p]
-	f.count++
-	cl.timing.failures[p] = f
-	if f.sick {
-		cl.pauseSick(t, p)
+		t.Failures.Peers = append(t.Failures.Peers, p.id)
 	}
 }
 
-// noteSuccess clears a peer's failures, and blames those at which the same task has failed.
-func (cl *Class) noteSuccess(t *ready.Ticket, at *peer) {
-	if len(cl.timing.failures) == 0 {
-		return
-	}
-	cl.timing.succeededAt = cl.pl.step.Now
-	delete(cl.timing.failures, at)
-	if t.FailedAt == nil {
-		return
-	}
-	for _, id := range *t.FailedAt {
-		p := cl.pl.peerOrSelf(id)
-		if f := cl.timing.failures[p]; f.count >= sickAfter && !f.sick {
-			cl.timing.failures[p] = failures{f.count, true}
-			cl.pl.step.Warn(cl.job, "%s fails at peer %s and succeeds at others, so that peer is paused for it",
-				cl.function, id)
-			cl.pauseSick(t, p)
-		}
-	}
-}
-
-// pauseSick treats a peer as if it had refused the class, and tells it so, for raygo status.
-func (cl *Class) pauseSick(t *ready.Ticket, p *peer) {
-	reason := fmt.Sprintf("%d attempts in a row have failed there, and such tasks succeed at other peers",
-		cl.timing.failures[p].count)
-	cl.Refuse(t, Refusal{Peer: p.id, Reason: reason})
-	if p == &cl.pl.self {
-		cl.home.Blame(reason)
-	} else {
-		cl.pl.send(p, &msg.Free{Class: cl.id, Blame: reason})
+// enqueueRetry queues a task that has failed, and gives the other peers the time to bid for it.
+func (cl *Class) enqueueRetry(t *ready.Ticket) {
+	pl := cl.pl
+	cl.retries.Push(t, false)
+	if cl.hasUntriedPeer(t) {
+		wait := min(max(2*pl.answerTime, 2*pl.slowestRTT, answerLeast), answerMost)
+		t.Failures.ReturnsAt = pl.step.Now.Add(wait)
+		pl.wake(wait)
 	}
 }
 
 func hasFailedAt(t *ready.Ticket, p *peer) bool {
-	return t.FailedAt != nil && slices.Contains(*t.FailedAt, p.id)
+	return t.Failures != nil && slices.Contains(t.Failures.Peers, p.id)
 }
 
-// hasUntriedPeer reports whether some peer could run a task and has neither failed nor refused it.
+// isLastTry reports whether a task that has failed may have no retry left after the next.
+func (cl *Class) isLastTry(t *ready.Ticket) bool {
+	return cl.opts.MaxRetries >= 0 && t.Failures.Count >= cl.opts.MaxRetries
+}
+
+// hasPeer reports whether some such peer could run the class, and has not refused it.
+func (cl *Class) hasPeer(such func(*peer) bool) bool {
+	serves := func(p *peer) bool { return such(p) && cl.refusals[p] == nil }
+	return cl.atHome() && serves(&cl.pl.self) || slices.ContainsFunc(cl.feasible(), serves)
+}
+
 func (cl *Class) hasUntriedPeer(t *ready.Ticket) bool {
-	untried := func(p *peer) bool { return !hasFailedAt(t, p) && cl.refusals[p] == nil }
-	return cl.atHome() && untried(&cl.pl.self) || slices.ContainsFunc(cl.feasible(), untried)
+	return cl.hasPeer(func(p *peer) bool { return !hasFailedAt(t, p) })
 }
 
-// awaitsUntriedPeer reports whether such a peer is unreachable, and not yet declared dead.
+// hasBetterPeer reports whether some peer has a much shorter run of failures than p, or may return with none.
+func (cl *Class) hasBetterPeer(p *peer) bool {
+	failures := cl.timing.failuresAt(p)
+	return cl.hasPeer(func(q *peer) bool { return 2*cl.timing.failuresAt(q) < failures }) ||
+		slices.ContainsFunc(cl.silent, cl.pl.awaits)
+}
+
+// awaitsUntriedPeer reports whether a peer at which a task has not failed is unreachable, and not yet declared dead.
 func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
-	isAwaited := func(id string) bool { return cl.pl.awaits(id) && !slices.Contains(*t.FailedAt, id) }
+	isAwaited := func(id string) bool { return cl.pl.awaits(id) && !slices.Contains(t.Failures.Peers, id) }
 	return slices.ContainsFunc(cl.silent, isAwaited)
 }
 
-// mayRetryAt reports whether a retry may go to a peer now.
-func (cl *Class) mayRetryAt(t *ready.Ticket, p *peer) bool {
-	if !hasFailedAt(t, p) {
-		return true
+// runsElsewhere reports whether other peers than p run calls of the function.
+func (cl *Class) runsElsewhere(p *peer) bool {
+	if to := cl.targets[p]; to != nil {
+		return cl.timing.running > to.inflight
 	}
-	awaitsPeer := cl.awaitsUntriedPeer(t)
-	if !awaitsPeer && !cl.hasUntriedPeer(t) {
-		return true
-	}
-	waited := time.Duration(cl.pl.step.Now.UnixNano() - t.Since)
-	_, hasSucceeded := cl.timing.logRuns[p]
-	switch failed := cl.timing.failures[p].count; {
-	case failed == 0, failed == 1 && hasSucceeded:
-		return waited >= retryWaitHealthy
-	case awaitsPeer: // A short outage must not use up the retries. The grace period bounds this wait.
+	return cl.away > 0
+}
+
+// failuresBar reports whether failures at a peer keep a task away from it, even if the peer is idle.
+func (cl *Class) failuresBar(t *ready.Ticket, p *peer) bool {
+	r, now := cl.timing.records[p], cl.pl.step.Now
+	switch {
+	case t.Failures == nil || r == nil || r.run.length == 0:
 		return false
-	case cl.timing.running > 0 || cl.pl.step.Now.Sub(cl.timing.succeededAt) < retryWaitBlocked:
-		return min(waited, cl.pl.step.Now.Sub(cl.timing.succeededAt)) >= max(retryWaitMost, 2*cl.mean)
+	case !cl.isLastTry(t):
+		return now.Before(r.run.probes.next) && cl.hasBetterPeer(p)
+	case cl.awaitsUntriedPeer(t): // A short outage must not fail the task. The grace period bounds this wait.
+		return true
+	case r.run.length < shortestRun || !cl.hasBetterPeer(p):
+		return false
 	}
-	return waited >= retryWaitBlocked
+	waited, sinceSuccess := cl.age(t), now.Sub(cl.timing.succeededAt)
+	if cl.runsElsewhere(p) || sinceSuccess < lastTryLeast {
+		return min(waited, sinceSuccess) < max(lastTryMost, 2*cl.mean)
+	}
+	return waited < lastTryLeast
+}
+
+// mayRetryAt reports whether a retry should go to a peer now. A last attempt returns only to a peer that has
+// stood idle: see idle.go.
+func (cl *Class) mayRetryAt(t *ready.Ticket, p *peer) bool {
+	hasHeardOthers := !cl.isLastTry(t) && !cl.pl.step.Now.Before(t.Failures.ReturnsAt)
+	return (!hasFailedAt(t, p) || hasHeardOthers || !cl.hasUntriedPeer(t)) && !cl.failuresBar(t, p)
 }
 
 // retryFor is the first waiting retry that may go to a peer, or nil.

@@ -28,8 +28,8 @@ type function struct {
 	// running counts the calls that executors have.
 	classes, running int
 
-	// failures has the peers whose last attempt has failed. succeededAt is kept only while there are some.
-	failures    map[*peer]failures
+	// records is empty until an attempt has failed. From then on, succeededAt is the time of the last success.
+	records     map[*peer]*record
 	succeededAt time.Time
 
 	// mean and size are moving averages of the run time and of the stored bytes of a result.

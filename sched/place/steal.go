@@ -56,7 +56,7 @@ func (st *site) wait(n *node) time.Duration {
 	late := st.pool.plan.pl.step.Now.Sub(st.lastStart)
 	if float64(st.given+st.len()) <= st.slots {
 		if st.stalled { // It has handed its last task back, so that was no start.
-			return time.Duration(st.pool.plan.pl.step.Now.UnixNano() - n.ticket.Since)
+			return n.class.age(n.ticket)
 		}
 		return late
 	}
@@ -91,8 +91,7 @@ func (st *site) weighTheft(n *node, delay time.Duration) theft {
 	cl, victim := n.class, n.site
 	there, here := cl.cost(n.ticket, victim.peer), cl.cost(n.ticket, st.peer)
 	move := max(0, here.Move+here.Meet-there.Meet)
-	waited := time.Duration(cl.pl.step.Now.UnixNano() - n.ticket.Since)
-	if waited < min(move, stealAfterMost) {
+	if cl.age(n.ticket) < min(move, stealAfterMost) {
 		return theft{}
 	}
 	// A stolen task moves again only to start at once, or if it is stuck. Otherwise thieves could pass it

@@ -28,15 +28,15 @@ func (st *site) takeStretch(first *node) {
 	shortest, longest := int(fair*(1-stretchSlack)), int(math.Ceil(fair*(1+stretchSlack)))
 	rest := all[first.visit.index:]
 
-	end, widest := 1, 0
+	end, highest := 1, 0
 	for i := 1; i <= longest; i++ {
-		if i == len(rest) || rest[i].visit.gap == unrelated || !st.mayStretchTo(rest[i]) {
+		if i == len(rest) || rest[i].visit.meetLevel == neverMeets || !st.mayStretchTo(rest[i]) {
 			end = i
 			break
 		}
-		gap := rest[i].visit.gap
-		if i >= shortest && (gap > widest || gap == widest && float64(i-1) < fair) {
-			end, widest = i, gap
+		level := rest[i].visit.meetLevel
+		if i >= shortest && (level > highest || level == highest && float64(i-1) < fair) {
+			end, highest = i, level
 		}
 	}
 	st.bind(first.visit.index, first.visit.index+end)
@@ -55,7 +55,7 @@ func (st *site) splitStretch(last *node) {
 	end := last.visit.index + 1
 	begin := end - 1
 	for i := begin - 1; i >= 0 && float64(end-i) <= part && all[i].queue == last.queue; i-- {
-		if all[i].visit.gap >= all[begin].visit.gap {
+		if all[i].visit.meetLevel >= all[begin].visit.meetLevel {
 			begin = i
 		}
 	}
@@ -68,7 +68,7 @@ func (st *site) splitStretch(last *node) {
 func (st *site) bind(begin, end int) {
 	all := st.pool.plan.surveys.sources
 	fromBothEnds := end < len(all) && !slices.ContainsFunc(all[begin+1:end], func(n *node) bool {
-		return n.visit.gap < all[end].visit.gap
+		return n.visit.meetLevel < all[end].visit.meetLevel
 	})
 	for i, n := range all[begin:end] {
 		if n.reads {

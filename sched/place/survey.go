@@ -10,56 +10,49 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// A survey numbers a job's unfinished tasks in the order in which one CPU with little memory would run
-// them. It numbers every task as soon as its producers have their numbers. When there is no such task, it
-// turns to the consumer that is nearest to the sources, and numbers the next source that this one needs.
-// So sources whose results meet become neighbours, whatever the order of their submission.
+// A survey numbers a job's unfinished tasks in the order in which one CPU with little memory would run them.
+// It numbers a task as soon as its producers have their numbers. When there is no such task, it turns to a
+// goal: a consumer that has some of its producers numbered. Of those it takes the one nearest to the sources, and
+// numbers the next source that this one needs. So sources whose results meet become neighbours, whatever the
+// order of their submission. For example, with the sources submitted as a, b, c, d:
+//
+//	level 2        z          number  task  because
+//	             /   \          0      a    it was submitted first; x becomes a goal
+//	level 1     x     y         1      c    the goal x needs it, so it meets a at level 1
+//	           / \   / \        2      x    its producers have numbers; z becomes a goal
+//	level 0   a   c b   d       3      b    the goal z needs it, so it meets a and c at level 2; y becomes a goal
+//	                            4      d    the goal y is lower than z; it meets b at level 1
+//	                          5, 6    y, z  their producers have numbers
+//
+// The sources are then a, c, b, d. Two peers should divide them before b, where they meet highest: see stretch.go.
+// resurvey.go says when a survey takes place, and how many steps it may take.
 const (
-	// surveySteps bounds the tasks and edges that one survey looks at. The rest of a larger graph is
-	// surveyed when the job gets there.
-	surveySteps = 1 << 16
-	// surveyPause is the time between two surveys for each step of the first, unless the graph has changed
-	// by much. It keeps surveys to a small share of the owner's CPU.
-	surveyPause = 10 * time.Microsecond
-
-	// Each submitted edge and each started task pays for stepsPerChange steps, and surveys may run ahead of
-	// that by surveyDebtMost. So their cost for one task does not depend on how many wait.
-	stepsPerChange = 12
-	surveyDebtMost = 2 * surveySteps
+	// maxSeeds bounds the tasks with which a survey begins.
+	maxSeeds = surveySteps / 8
 
 	// unsurveyed is the order of a task that no survey has reached.
 	unsurveyed = math.MaxUint64
-	// unrelated is the gap before a source whose result meets none of those before it.
-	unrelated = math.MaxInt
+	// neverMeets is the meetLevel of a source whose result meets none of those before it.
+	neverMeets = math.MaxInt
 )
 
-// surveys is what a plan keeps from one survey to the next.
-type surveys struct {
-	// count numbers the surveys.
-	count uint64
+// visitState is how far a survey has come with a task. It only rises during one survey.
+type visitState uint8
 
-	// sources are those that the last survey found and that had not begun, in its order.
-	sources []*node
-
-	// The last survey took place at this time, with so many steps, and numbered so many tasks. partial
-	// says that it ran out of steps.
-	at           time.Time
-	steps, tasks int
-	partial      bool
-
-	// debt counts the steps that were not paid for at that time.
-	debt int
-
-	// newEdges and started count the dependencies that were submitted and the pooled tasks that were given
-	// to peers since then. staleTimes says that a function's run time or result has turned out very different.
-	newEdges, started int
-	staleTimes        bool
-}
+const (
+	// reached says that the survey has seen the task.
+	reached visitState = iota
+	// isGoal says that it is in surveyor.goals, because some of its producers have numbers and others lack one.
+	isGoal
+	// numbered says that it is in surveyor.order, behind all its producers.
+	numbered
+)
 
 // surveyVisit is what one survey notes of a node.
 type surveyVisit struct {
-	// survey is the number of that survey.
+	// survey is the number of that survey. reach clears the notes of an earlier one.
 	survey uint64
+	state  visitState
 
 	// level is the task's distance from the sources.
 	level int
@@ -68,40 +61,33 @@ type surveyVisit struct {
 	// producers counts the tasks of the survey that this one waits for, without widely shared ones.
 	producers int
 
-	numbered, isGoal, widelyShared bool
+	// widelyShared says that the task has more than manyReaders consumers, which it does not make goals.
+	widelyShared bool
 
-	// For a source, index is its position in surveys.sources. gap is the level of the task in which its
-	// result meets an earlier one: the higher, the better a place to divide the sources among peers.
-	index, gap int
-}
-
-func (s *surveys) unpaid() int { return max(0, s.debt-stepsPerChange*(s.newEdges+s.started)) }
-
-// isDue reports whether a survey would tell something new, and is worth its cost.
-func (s *surveys) isDue(now time.Time) bool {
-	if s.partial && s.started > s.tasks/2 {
-		return true
-	}
-	if s.newEdges == 0 && !s.staleTimes || s.unpaid() > surveyDebtMost {
-		return false
-	}
-	return s.newEdges > s.steps/8 || now.Sub(s.at) >= time.Duration(s.steps)*surveyPause
+	// These are set for a source that has not begun. index is its position in surveys.sources. meetLevel is the
+	// level of the task in which its result meets an earlier one: the higher, the better a place to divide the
+	// sources among peers.
+	index, meetLevel int
 }
 
 // surveyor is the state of one survey.
 type surveyor struct {
 	*plan
+
+	// steps counts the tasks and edges that it has looked at.
 	steps int
 
-	// numbered has the tasks in their order, and consumers the consumers of each.
-	numbered  []*node
+	// order has the numbered tasks, and consumers[i] the consumers of order[i].
+	order     []*node
 	consumers [][]*ready.Ticket
 
-	// goals are the consumers that have a numbered producer and wait for others.
+	// goals has the tasks in the state isGoal, and some that have been numbered since.
 	goals goalHeap
 	// later are the consumers of widely shared values. They count as sources.
 	later []*ready.Ticket
 }
+
+func (s *surveyor) hasStepsLeft() bool { return s.steps < surveySteps }
 
 // survey orders the job's graph, beginning with what runs and what is ready in a pool.
 func (pn *plan) survey(from *pool) {
@@ -112,16 +98,17 @@ func (pn *plan) survey(from *pool) {
 	for _, n := range seeds {
 		s.explore(n)
 	}
-	for i := 0; i < len(s.later) && s.steps < surveySteps; i++ {
+	for i := 0; i < len(s.later) && s.hasStepsLeft(); i++ {
 		s.explore(pn.node(s.later[i]))
 	}
-	pn.surveys.steps, pn.surveys.tasks = s.steps, len(s.numbered)
+	pn.surveys.steps, pn.surveys.tasks = s.steps, len(s.order)
 	pn.surveys.debt = was.unpaid() + s.steps
-	pn.surveys.partial = s.steps >= surveySteps || len(seeds) >= maxSeeds
+	pn.surveys.partial = !s.hasStepsLeft() || len(seeds) >= maxSeeds
 	if pn.surveys.partial {
 		pn.pl.step.Reached[msg.BoundGraphSurvey]++
 	}
 	s.measurePaths()
+	// Stretches that were cut from a smaller graph are cut anew.
 	for _, n := range pn.surveys.sources {
 		if was.newEdges > 0 && n.stretchAt != nil {
 			n.update(func() { n.stretchAt, n.lead = nil, 0 })
@@ -133,9 +120,6 @@ func (pn *plan) survey(from *pool) {
 		}
 	}
 }
-
-// maxSeeds bounds the tasks with which a survey begins.
-const maxSeeds = surveySteps / 8
 
 // seeds lists the job's running tasks that have consumers, and then the pool's first ready ones.
 func (po *pool) seeds() (seeds []*node) {
@@ -158,6 +142,9 @@ func (po *pool) seeds() (seeds []*node) {
 			add(q, maxSeeds*3/4)
 		}
 	}
+	for _, loads := range po.paused {
+		add(&loads.queue, maxSeeds*7/8)
+	}
 	add(&po.anywhere, maxSeeds)
 	slices.SortFunc(seeds, bySubmission)
 	return seeds
@@ -167,24 +154,25 @@ func (po *pool) seeds() (seeds []*node) {
 func (s *surveyor) reach(n *node) *node {
 	s.steps++
 	if n.visit.survey != s.surveys.count {
-		n.visit = surveyVisit{survey: s.surveys.count}
+		n.visit = surveyVisit{survey: s.surveys.count, cursor: n.finishedArguments}
 	}
 	return n
 }
 
 // explore numbers a task and all that is connected with it.
 func (s *surveyor) explore(seed *node) {
-	gap := unrelated
-	for s.steps < surveySteps {
+	// The next source meets the earlier ones in the highest goal that was turned to since the last source.
+	meetLevel := neverMeets
+	for s.hasStepsLeft() {
 		goal := s.reach(seed)
 		if len(s.goals) > 0 {
 			goal = s.goals[0].node
-			gap = max(gap, s.goals[0].level)
+			meetLevel = max(meetLevel, s.goals[0].level)
 		}
 		switch {
-		case !goal.visit.numbered:
-			if s.numberNextFor(goal, gap) {
-				gap = 0
+		case goal.visit.state != numbered:
+			if s.numberNextFor(goal, meetLevel) {
+				meetLevel = 0
 			}
 		case len(s.goals) == 0:
 			return
@@ -196,20 +184,20 @@ func (s *surveyor) explore(seed *node) {
 
 // numberNextFor numbers the first task that a goal needs, and all that can follow it. It reports whether
 // that task is a source which has not begun.
-func (s *surveyor) numberNextFor(goal *node, gap int) (isSource bool) {
+func (s *surveyor) numberNextFor(goal *node, meetLevel int) (isSource bool) {
 	n := goal
 	for p := s.nextProducer(n); p != nil; p = s.nextProducer(n) {
-		if s.steps >= surveySteps {
+		if !s.hasStepsLeft() {
 			return false
 		}
 		n = p
 	}
 	isSource = !n.reads && s.owner.RunsAt(n.ticket) == ""
 	if isSource {
-		n.visit.index, n.visit.gap = len(s.surveys.sources), gap
+		n.visit.index, n.visit.meetLevel = len(s.surveys.sources), meetLevel
 		s.surveys.sources = append(s.surveys.sources, n)
 	}
-	for stack := []*node{n}; len(stack) > 0 && s.steps < surveySteps; {
+	for stack := []*node{n}; len(stack) > 0 && s.hasStepsLeft(); {
 		last := len(stack) - 1
 		stack = s.number(stack[last], stack[:last])
 	}
@@ -222,9 +210,12 @@ func (s *surveyor) nextProducer(n *node) *node {
 		t := s.owner.Producer(n.ticket, v.cursor)
 		if t == nil {
 			s.steps++
+			if v.cursor == n.finishedArguments {
+				n.finishedArguments++
+			}
 			continue
 		}
-		if p := s.reach(s.node(t)); !p.visit.numbered {
+		if p := s.reach(s.node(t)); p.visit.state != numbered {
 			return p
 		}
 	}
@@ -233,12 +224,12 @@ func (s *surveyor) nextProducer(n *node) *node {
 
 // number gives a task the next position. It pushes the consumers that can follow onto the stack.
 func (s *surveyor) number(n *node, stack []*node) []*node {
-	if n.visit.numbered {
+	if n.visit.state == numbered {
 		return stack
 	}
-	n.visit.numbered = true
+	n.visit.state = numbered
 	consumers := s.owner.Consumers(n.ticket, nil, maxSeeds)
-	s.numbered, s.consumers = append(s.numbered, n), append(s.consumers, consumers)
+	s.order, s.consumers = append(s.order, n), append(s.consumers, consumers)
 	if len(consumers) > manyReaders {
 		n.visit.widelyShared = true
 		s.later = append(s.later, consumers...)
@@ -252,8 +243,8 @@ func (s *surveyor) number(n *node, stack []*node) []*node {
 		switch {
 		case s.nextProducer(c) == nil:
 			stack = append(stack, c)
-		case !c.visit.isGoal:
-			c.visit.isGoal = true
+		case c.visit.state == reached:
+			c.visit.state = isGoal
 			heap.Push(&s.goals, goal{c, c.visit.level})
 		}
 	}
@@ -264,7 +255,7 @@ func (s *surveyor) number(n *node, stack []*node) []*node {
 func (s *surveyor) measurePaths() {
 	// What only an earlier survey has reached goes behind, since its neighbours are no longer known.
 	first := unsurveyed - s.surveys.count*2*surveySteps
-	for i, n := range slices.Backward(s.numbered) {
+	for i, n := range slices.Backward(s.order) {
 		n.class.timing.surveyedRun, n.class.timing.surveyedSize = n.class.expectedRun(), n.class.expectedSize()
 		if s.owner.RunsAt(n.ticket) != "" {
 			continue
@@ -304,7 +295,7 @@ func (h goalHeap) Less(i, k int) bool {
 	if h[i].level != h[k].level {
 		return h[i].level < h[k].level
 	}
-	return isOlder(h[i].node, h[k].node)
+	return bySubmission(h[i].node, h[k].node) < 0
 }
 
 // Push implements heap.Interface.

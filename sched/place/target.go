@@ -58,6 +58,9 @@ type target struct {
 	// way.
 	sent uint64
 
+	// idle says for how long the class has left room there unused.
+	idle idleness
+
 	// used is when the last task was sent.
 	used time.Time
 }

@@ -129,6 +129,9 @@ func (cl *Class) award(t *ready.Ticket, to *target, a *msg.Assigned) {
 	cl.endWait()
 	cl.count(p.id, 1)
 	cl.setRunning(t, true)
+	if t.Failures != nil {
+		cl.noteRetry(t, p)
+	}
 	to.bid.FreeGPUs -= cl.opts.GPU
 	if t.Reads && len(cl.pl.peers) > 0 {
 		hasWorker := to.bid.Warm > 0 || to.sent > uint64(to.inflight)
@@ -155,7 +158,7 @@ func (cl *Class) rerank() {
 	need := rank.Need{NextTask: cl.Next(), Tasks: cl.Len()}
 	if need.Tasks > 0 {
 		here := cl.atHome()
-		need.Wanted = here || cl.Shared()
+		need.Wanted, need.Excluded = here || cl.Shared(), cl.excludedPeers()
 		need.Kind = cl.placesHash()
 		// Pooled tasks may leave a free slot unused, so they must not suspend classes that would use it.
 		if cl.queue.Len() == 0 {
@@ -199,9 +202,10 @@ func (cl *Class) Turn() bool {
 	case cl.queue.Len() > 0:
 		placed = cl.placeAnywhere(cl.queue.Head(), fits)
 	}
-	placed = placed || cl.placeExempt()
+	placed = placed || cl.placeExempt() || cl.placeAtIdlePeer(fits)
 	if !placed {
 		cl.keepWaiting()
+		cl.lookForIdlePeers()
 		cl.widen()
 	}
 	return placed

@@ -20,10 +20,10 @@ func (cl *Class) WhyTask(t *ready.Ticket) string {
 	n := nodeOf(t)
 	switch {
 	case cl.AtLimit() || cl.Infeasible() != "":
-	case t.FailedAt != nil && cl.hasUntriedPeer(t):
-		return "it has failed at peer " + strings.Join(*t.FailedAt, " and ") + ", and waits for capacity elsewhere"
+	case t.Failures != nil && cl.hasUntriedPeer(t):
+		return "it has failed at peer " + strings.Join(t.Failures.Peers, " and ") + ", and waits for capacity elsewhere"
 	case !isPooled(t):
-	case !n.reads && cl.pool.pause.length > 0:
+	case n.isPaused:
 		return "it is paused until the tasks that read the earlier results have caught up"
 	case n.arrival != nil:
 		return "its inputs are on their way to peer " + n.site.peer.id
@@ -38,8 +38,7 @@ func (cl *Class) WhyTask(t *ready.Ticket) string {
 // IsPaused reports whether the class's next task is held back because its result would only pile up.
 func (cl *Class) IsPaused() bool {
 	t := cl.head()
-	return t != nil && isPooled(t) && !nodeOf(t).reads && cl.pl.step.Now.Before(cl.pool.pause.until) &&
-		cl.pool.pause.length > 0
+	return t != nil && isPooled(t) && nodeOf(t).isPaused
 }
 
 const whyNotMoved = "an idle peer takes it over if moving costs less than waiting"

@@ -122,6 +122,38 @@ func TestLoadsWaitForScarceReaders(t *testing.T) {
 	}
 }
 
+func TestPausedLoadsHoldUpNoOtherWork(t *testing.T) {
+	for _, other := range []string{"simulate", "load"} { // The second is one function for unlike work.
+		b := newBuilder(4, 100*slowLink)
+		b.define("infer", func(o *raygo.Options) { o.GPU = raygo.Unit })
+		b.wait()
+		b.apply("infer", 500*ms, 0, b.loads("load", 15, mib))
+		reports := each(40, func(int) int { return b.call("report", ms, 0, b.call(other, 500*ms, mib)) })
+		peers := Hosts(4)
+		peers[0].Resources.GPUIDs = []string{"0"}
+		if done := b.measure(t, 1, peers).Done[reports[len(reports)-1]]; done > 9*time.Second {
+			t.Errorf("20 s of %s on three spare CPUs took %s", other, done)
+		}
+	}
+}
+
+// The loads pause for the GPU, which looks as if it had plenty to do. But the last load is the longest by far.
+func TestAWrongPauseCostsOnlySeconds(t *testing.T) {
+	for _, cpus := range [][]int{{8}, {0, 8}} {
+		b := newBuilder(8, 100*slowLink)
+		b.define("infer", func(o *raygo.Options) { o.GPU = raygo.Unit })
+		b.wait()
+		loads := b.loads("load", 5, mib)
+		b.Tasks[loads[len(loads)-1]].Run = 400 * time.Second
+		b.apply("infer", 10*time.Second, 0, loads)
+		peers := Hosts(cpus...)
+		peers[len(peers)-1].Resources.GPUIDs = []string{"0"}
+		if f := b.measure(t, 1, peers); f.Makespan > 425*time.Second {
+			t.Errorf("CPUs %v: a chain of 410 s took %s", cpus, f.Makespan)
+		}
+	}
+}
+
 func TestAStreamOfReadersStarvesNobody(t *testing.T) {
 	b := newBuilder(2, slowLink)
 	table := b.call("table", ms, mib)

@@ -48,7 +48,7 @@ func (l *laws) idleCPUs() {
 }
 
 // factsAllow is for how long present facts allow a peer to leave the tasks of a class waiting: repeated bad
-// outcomes, a crowded store, or the time to move the arguments.
+// outcomes, a crowded store, or the time to move the arguments and the result.
 func (j *Job) factsAllow(class int, p *Peer) time.Duration {
 	isCrowded := func(q *Peer) bool { return q.storeUse > crowdedFrom }
 	if p.failures[classKey{j.ID, class}] >= errorsRepeat || slices.ContainsFunc(j.w.peers, isCrowded) {
@@ -57,17 +57,19 @@ func (j *Job) factsAllow(class int, p *Peer) time.Duration {
 	var most uint64
 	for i := range j.Program.Tasks {
 		if t := &j.Program.Tasks[i]; t.Class == class && !j.nodes[i].done {
-			var bytes uint64
+			bytes := t.Size
 			for _, d := range t.Deps {
 				bytes += j.Program.Tasks[d].Size
 			}
 			most = max(most, bytes)
 		}
 	}
-	// Until it has measured a link, the owner takes it for gigabit Ethernet. Its measurements include other traffic.
-	const guessedRate, sharedBy = 120e6, 4
-	rate := min(j.w.cfg.Net.Bandwidth, guessedRate) / sharedBy
-	return time.Duration(float64(most) / rate * float64(time.Second))
+	// Until it has measured a link, the owner takes it for gigabit Ethernet, or for one window in each round trip.
+	// Its measurements include other traffic.
+	const guessedRate, window, sharedBy, roundTrips = 120e6, 256 << 10, 4, 3
+	rtt := 2 * (p.m.Far + j.w.cfg.Net.Latency)
+	rate := min(min(j.w.cfg.Net.Bandwidth, guessedRate)/sharedBy, window/rtt.Seconds())
+	return roundTrips*rtt + time.Duration(float64(most)/rate*float64(time.Second))
 }
 
 // countOutcome keeps Peer.failures up to date.

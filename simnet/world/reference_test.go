@@ -11,8 +11,8 @@ import (
 )
 
 // plainQueue is the scheduler that raygo's is compared with. Tasks start in the order in which they became ready,
-// each on any free CPU, and fetch their arguments from there. A task that fits nowhere is passed over. Decisions,
-// messages and workers cost nothing, and a sick peer is known from the start.
+// each on any free CPU, and fetch their arguments from there. A task that fits nowhere is passed over. Decisions
+// and messages cost nothing, and a sick peer is known from the start. Workers start, and write results, as in a world.
 type plainQueue struct {
 	*Workload
 	rng    *rand.Rand
@@ -41,6 +41,11 @@ type host struct {
 	// resumes are the tasks that were blocked, and get the next free CPUs.
 	resumes []*call
 	running []*call
+
+	// workers counts the processes that it has started.
+	workers int
+
+	hasStore bool
 }
 
 // call is a task of the driver, or one call of a child.
@@ -56,7 +61,12 @@ type call struct {
 
 	// wanted is set while the result has to be made, and placed once the call is ready or runs.
 	wanted, placed, hasEnded, hasMet bool
-	children                         int
+
+	// children and missing count the children and the arguments that it waits for.
+	children, missing int
+
+	// readers are the calls that wait for its result.
+	readers []*call
 
 	// copies has the moment from which each host has the result. It is nil while there is no result.
 	copies map[*host]time.Duration
@@ -91,6 +101,7 @@ func (q *plainQueue) planHosts() {
 		h := &host{free: map[string]float64{
 			raygo.CPU: r.CPU.Float(), raygo.GPU: float64(len(r.GPUIDs)), scarce: r.Custom[scarce].Float(),
 		}}
+		h.hasStore = m.Store > 0
 		q.hosts = append(q.hosts, h)
 		q.events.push(m.Late, func() { h.up = !m.Broken.Sick })
 	}
@@ -117,22 +128,22 @@ func (q *plainQueue) beginStage() {
 
 // queueIfReady queues a call whose arguments exist. It has those made again that were lost.
 func (q *plainQueue) queueIfReady(c *call) {
-	if c.wanted && !c.placed && q.hasArguments(c) {
+	if c.wanted && !c.placed && c.missing == 0 && q.hasArguments(c) {
 		c.placed, q.ready = true, append(q.ready, c)
 	}
 }
 
 func (q *plainQueue) hasArguments(c *call) bool {
-	has := true
 	for _, d := range c.Deps {
 		arg := q.calls[d]
-		has = has && arg.copies != nil
-		if arg.copies == nil && !arg.wanted {
-			arg.wanted = true
-			q.queueIfReady(arg)
+		if arg.copies != nil {
+			continue
 		}
+		c.missing, arg.readers = c.missing+1, append(arg.readers, c)
+		arg.wanted = true
+		q.queueIfReady(arg)
 	}
-	return has
+	return c.missing == 0
 }
 
 // dispatch gives out the free CPUs.
@@ -145,12 +156,13 @@ func (q *plainQueue) dispatch() {
 			if c.Meets != nil {
 				q.work(c)
 			} else {
-				q.during(c, c.Run/2, func() { q.finish(c) })
+				q.during(c, c.Run/2+c.writing(), func() { q.finish(c) })
 			}
 		}
 	}
 	fitsNowhere := make([]bool, len(q.needs))
-	for i := 0; i < len(q.ready); i++ {
+	hasFreeCPU := func(h *host) bool { return h.up && h.free[raygo.CPU] >= 1 }
+	for i := 0; i < len(q.ready) && slices.ContainsFunc(q.hosts, hasFreeCPU); i++ {
 		c := q.ready[i]
 		if fitsNowhere[c.Class] {
 			continue
@@ -209,6 +221,10 @@ func (q *plainQueue) start(c *call, h *host) {
 	c.at, h.running = h, append(h.running, c)
 	q.reserve(c, 1)
 	arrives := q.now
+	if len(h.running) > h.workers {
+		h.workers++
+		arrives += usualStart
+	}
 	for _, d := range c.Deps {
 		arrives = max(arrives, q.fetch(q.calls[d], h))
 	}
@@ -267,8 +283,16 @@ func (q *plainQueue) work(c *call) {
 	case len(c.Children) > 0:
 		q.during(c, c.Run/2, func() { q.callChildren(c) })
 	default:
-		q.during(c, c.Run, func() { q.finish(c) })
+		q.during(c, c.Run+c.writing(), func() { q.finish(c) })
 	}
+}
+
+// writing is the time that the current attempt takes to write its result.
+func (c *call) writing() time.Duration {
+	if !c.at.hasStore || c.try < c.FailFirst {
+		return 0
+	}
+	return time.Duration(float64(c.Size) / writeRate * float64(time.Second))
 }
 
 func (q *plainQueue) callChildren(c *call) {
@@ -315,8 +339,11 @@ func (q *plainQueue) childEnded(parent *call) {
 }
 
 func (q *plainQueue) driversCallEnded(c *call) {
-	for _, other := range q.calls {
-		q.queueIfReady(other)
+	readers := c.readers
+	c.readers = nil
+	for _, reader := range readers {
+		reader.missing--
+		q.queueIfReady(reader)
 	}
 	if !c.hasEnded {
 		c.hasEnded = true

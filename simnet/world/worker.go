@@ -81,6 +81,9 @@ func (r *run) end() {
 	r.forget()
 }
 
+// usualStart is a worker's start-up time, unless its Machine says otherwise.
+const usualStart = 50 * time.Millisecond
+
 // startWorker starts a worker once its job's program is here, and tells the core after the start-up
 // time.
 func (p *Peer) startWorker(e *msg.StartWorker) {
@@ -89,7 +92,7 @@ func (p *Peer) startWorker(e *msg.StartWorker) {
 	begin := func() {
 		start := p.m.Start
 		if start == 0 {
-			start = 50 * time.Millisecond
+			start = usualStart
 		}
 		p.at(start, func() {
 			if p.workers[e.Worker] != k {

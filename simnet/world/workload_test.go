@@ -12,13 +12,14 @@ import (
 	"testing"
 	"time"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/testmode"
 )
 
 var (
 	workloads     = flag.Int("workloads", 40, "seeds that TestNeverMuchWorseThanAPlainQueue runs")
 	firstWorkload = flag.Uint64("first", 1, "the first of them")
-	traits        = HeavyTails | Data | Nesting | Tenants | Wrapper | Turnover
+	traits        = AllTraits
 )
 
 func init() { flag.Var(&traits, "traits", "the traits that those workloads may have") }
@@ -150,5 +151,71 @@ func TestNeverMuchWorseThanAPlainQueue(t *testing.T) {
 		math.Exp(logSum/float64(len(all))), 100*effort)
 	if allowed := (n + 99) / 100; unusual > allowed {
 		t.Errorf("%d workloads exceed the usual factor, want at most %d", unusual, allowed)
+	}
+}
+
+// Each of these programs was once much slower than with a plain queue.
+func TestOrdinaryProgramsKeepUpWithAPlainQueue(t *testing.T) {
+	needsDatabase := func(o *raygo.Options) { o.Custom = map[string]raygo.Quantity{scarce: raygo.Unit} }
+	withDatabase := func(peer int, peers []Machine) []Machine {
+		peers[peer].Resources.Custom = map[string]raygo.Quantity{scarce: 2 * raygo.Unit}
+		return peers
+	}
+	loadAndFit := func(b *builder, n int, m *Meeting) {
+		b.define("load", needsDatabase)
+		for range n {
+			b.Tasks[b.call("fit", 4*time.Second, 0, b.call("load", 50*ms, mib))].Meets = m
+		}
+	}
+	for name, build := range map[string]func(b *builder, wl *Workload){
+		"only another peer can load": func(b *builder, wl *Workload) {
+			wl.Peers = withDatabase(1, Hosts(4, 2, 4))
+			loadAndFit(b, 60, nil)
+		},
+		"only the owner can load": func(b *builder, wl *Workload) {
+			wl.Peers = withDatabase(0, Hosts(2, 4, 4))
+			loadAndFit(b, 60, nil)
+		},
+		"ranks need every CPU and their loads": func(b *builder, wl *Workload) {
+			wl.Peers = withDatabase(1, Hosts(2, 2, 2))
+			loadAndFit(b, 6, &Meeting{Size: 6})
+		},
+		"retries beside a full peer": func(b *builder, wl *Workload) {
+			wl.Peers, wl.Tenants = Hosts(4, 1), []Tenant{{Peer: 1, CPUs: 1, Until: forever}}
+			b.call("download", 20*time.Second, 0)
+			last := b.call("download", ms, 0)
+			for range 30 {
+				b.Tasks[last].FailFirst = 2
+				last = b.call("download", ms, 0, last)
+			}
+		},
+		"half of all attempts fail": func(b *builder, wl *Workload) {
+			wl.Peers = Hosts(2, 2, 2)
+			b.define("fetch", func(o *raygo.Options) { o.MaxRetries = 40 })
+			for i := range 600 {
+				task := &b.Tasks[b.call("fetch", 200*ms, 0)]
+				for luck := mix(uint64(i), 0); luck%2 == 1; luck /= 2 {
+					task.FailFirst++
+				}
+			}
+		},
+		"a wide reduction": func(b *builder, wl *Workload) {
+			wl.Peers = Hosts(8)
+			parts := each(8400, func(int) int { return b.call("measure", 5*ms, 0) })
+			each(8, func(int) int { return b.call("statistic", ms, 0, parts...) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := &builder{classes: map[string]int{}}
+			wl := &Workload{Seed: 1, Bandwidth: 100 * mib, Program: &b.Program}
+			build(b, wl)
+			c := compare(wl)
+			t.Log(c)
+			c.check(t)
+			if c.factor() > 1 {
+				t.Errorf("want at most %s more", slack)
+			}
+		})
 	}
 }

@@ -26,11 +26,12 @@ const (
 // bucketKey is what the entries of a bucket have in common, besides their job. The next task is part of
 // it because a deeper one, or one that reads stored values, may be what all others wait for.
 type bucketKey struct {
-	kind uint64
-	next msg.NextTask
+	kind     uint64
+	next     msg.NextTask
+	excluded int
 }
 
-func keyOf(n *Need) bucketKey { return bucketKey{kind: n.Kind, next: n.NextTask} }
+func keyOf(n *Need) bucketKey { return bucketKey{kind: n.Kind, next: n.NextTask, excluded: n.Excluded} }
 
 // bucket is the entries of a job that would find room in about the same places. None is suspended
 // unless MaxActive are active, and none that is suspended has a higher priority than an active one.

@@ -7,7 +7,8 @@
 //     one that was served longest ago.
 //  3. Within a job, the higher priority, then the deeper task. Children run before new parents, so the
 //     number of blocked workers grows with the depth of a program and not with its width.
-//  4. The entry that was served longest ago. One that reads stored values has a bounded lead, because
+//  4. The entry that fewer peers can run. The other need not take the only place that it has.
+//  5. The entry that was served longest ago. One that reads stored values has a bounded lead, because
 //     its tasks free the memory that others fill.
 //
 // A program may have a class for each of its tasks, so a step must not look at every entry. Entries
@@ -73,6 +74,9 @@ type Need struct {
 	// Wanted is false if the entry has no use for a turn, as when its tasks can run nowhere.
 	Wanted bool
 
+	// Excluded counts the peers that could run an ordinary task, and cannot run these.
+	Excluded int
+
 	// Uses has a bit for each resource of this machine that a task would take.
 	Uses uint64
 
@@ -109,6 +113,11 @@ func (e *Entry) Outranks(other *Entry) bool {
 		return e.Priority > other.Priority
 	}
 	return e.Share.user == other.Share.user && e.Share.priority > other.Share.priority
+}
+
+// HasFewerPlaces reports whether an entry goes before another of its job because fewer peers can run it.
+func (e *Entry) HasFewerPlaces(other *Entry) bool {
+	return e.Share == other.Share && e.Priority == other.Priority && e.need.Excluded > other.need.Excluded
 }
 
 // Active reports whether the entry gets turns.
@@ -266,6 +275,8 @@ func compare(a, b *Entry) int {
 		return cmp.Compare(b.Priority, a.Priority)
 	case a.need.Depth != b.need.Depth:
 		return cmp.Compare(b.need.Depth, a.need.Depth)
+	case a.need.Excluded != b.need.Excluded:
+		return cmp.Compare(b.need.Excluded, a.need.Excluded)
 	}
 	return cmp.Compare(a.turnAt(), b.turnAt())
 }

@@ -4,6 +4,7 @@ package ready
 import (
 	"cmp"
 	"slices"
+	"time"
 )
 
 // Ticket stands for a task in a queue. It is a field of the task's record, so waiting allocates
@@ -21,8 +22,8 @@ type Ticket struct {
 	// Node is placement's record of the task, or nil. The queue never looks inside.
 	Node any
 
-	// FailedAt lists the peers at which attempts have failed. It is nil until one has.
-	FailedAt *[]string
+	// Failures is nil until an attempt has failed.
+	Failures *Failures
 
 	// Depth is 0 for a driver's task, 1 for its children, and so on.
 	Depth int32
@@ -39,6 +40,16 @@ type Ticket struct {
 	queued bool
 	// prev and next are the ticket's neighbours in its level, and nil at the ends.
 	prev, next *Ticket
+}
+
+// Failures is what placement remembers of a task's failed attempts.
+type Failures struct {
+	// Count is their number, and Peers lists where they ran.
+	Count int
+	Peers []string
+
+	// ReturnsAt is the time until which the task waits for the bids of other peers.
+	ReturnsAt time.Time
 }
 
 // Queued reports whether the task waits in a queue.

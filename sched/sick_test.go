@@ -1,0 +1,86 @@
+package sched
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// failingFirst is a function whose first attempts fail, wherever they run.
+func failingFirst(failures uint32) *kind {
+	return &kind{do: func(s *site, e *msg.Execute) {
+		status := raygo.StatusOK
+		if e.Attempt < failures {
+			status = raygo.StatusRetry
+		}
+		s.endAfter(time.Millisecond, e, status, func() {})
+	}}
+}
+
+func TestHowSoonARetryReturnsIfNoOtherPeerEverHasRoom(t *testing.T) {
+	for _, c := range []struct {
+		name           string
+		failures       uint32
+		retries        int
+		notYet, within time.Duration
+	}{
+		{"after one failure", 1, 3, 0, 500 * time.Millisecond},
+		{"after two", 2, 3, 0, 500 * time.Millisecond},
+		{"as a last attempt", 1, 1, time.Second, 4 * time.Second},
+		{"as one probe after another", 6, 10, 7 * time.Second, 11 * time.Second},
+		{"as a last attempt after repeated failures", 3, 3, 29 * time.Second, 35 * time.Second},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			tw, a := crowd(t, 1, 1)
+			id := a.submit(a.define("f", failingFirst(c.failures), opts(func(o *raygo.Options) { o.MaxRetries = c.retries })))
+			if c.notYet > 0 {
+				tw.run(c.notYet)
+				if v, _ := a.c.Task(id.Task()); !strings.Contains(v.Reason, "it has failed at peer x0") {
+					t.Errorf("after %s it waits because %q", c.notYet, v.Reason)
+				}
+			}
+			tw.run(c.within - c.notYet)
+			a.expectOutcomes([]raygo.ObjectID{id}, 1, 0)
+		})
+	}
+}
+
+func TestARetryPrefersAnotherPeerWithRoom(t *testing.T) {
+	tw := newCluster(t, 2, 4)
+	a := tw.sites[0].start()
+	a.calls(a.define("f", failingFirst(1), opts()), 1)
+	tw.run(time.Second)
+	if counts := tw.counts(); counts[0] != 1 || counts[1] != 1 {
+		t.Errorf("the peers have run %v attempts", counts)
+	}
+}
+
+// One peer fails an attempt with one probability, and the others with another.
+func TestAPeerIsSickOnlyIfItFailsClearlyMoreOften(t *testing.T) {
+	for _, c := range []struct {
+		there, elsewhere float64
+		isSick           bool
+	}{{0.05, 0.05, false}, {0.5, 0.5, false}, {0.8, 0.8, false}, {0.9, 0.02, true}, {1, 0.5, true}} {
+		tw := newCluster(t, 3, 2)
+		a, dice := tw.sites[0].start(), rand.New(rand.NewPCG(1, 1))
+		ids := a.calls(a.define("f", &kind{do: func(s *site, e *msg.Execute) {
+			rate, status := c.elsewhere, raygo.StatusOK
+			if s == tw.sites[1] {
+				rate = c.there
+			}
+			if dice.Float64() < rate {
+				status = raygo.StatusRetry
+			}
+			s.endAfter(100*time.Millisecond, e, status, func() {})
+		}}, opts(func(o *raygo.Options) { o.MaxRetries = -1 })), 200)
+		tw.run(time.Minute)
+		a.expectOutcomes(ids, 200, 0)
+		if isSick := len(a.warns) > 0; isSick != c.isSick {
+			t.Errorf("failure rates of %g and %g: the warnings are %q", c.there, c.elsewhere, a.warns)
+		}
+	}
+}
