@@ -109,7 +109,11 @@ func (j *jobHere) unusedClasses() []*classHere {
 			used[cl.spec.Class] = true
 		}
 	}
-	for _, m := range j.session.Unconfirmed() {
+	session := j.session
+	if j.roster != nil {
+		session = j.roster.Local
+	}
+	for _, m := range session.Unconfirmed() {
 		if call, ok := m.(*msg.Submit); ok {
 			used[call.Class] = true
 		}

@@ -162,8 +162,12 @@ func (c *Core) deliver() {
 // deliverReports hands the executor's reports to the owners here. That may lead to more reports.
 func (c *Core) deliverReports() {
 	for i := 0; i < len(c.reports); i++ {
-		if o := c.ownerOf(c.reports[i].Task.Job()); o != nil {
-			o.Report(c.cfg.Self, &c.reports[i])
+		switch j := c.liveJob(c.reports[i].Task.Job()); {
+		case j == nil:
+		case j.own != nil:
+			j.reportToSelf(&c.reports[i])
+		default: // This peer has been deposed in this step.
+			j.report(&c.reports[i])
 		}
 	}
 	clear(c.reports)

@@ -71,17 +71,50 @@ func (j *jobHere) leave(reason string, force bool) {
 }
 
 // say sends the job's owner at another peer a message that the session keeps, to repeat it after a
-// broken link. It copies what belongs to the core's caller.
+// broken link.
 func (j *jobHere) say(message msg.Message) {
-	var options *raygo.Options
+	j.c.outgoing.flush()
+	j.session.Say(j.retain(message))
+}
+
+// sayToSelf comes before the owner applies a message of its own peer. It notes what the next owner would have to be
+// told.
+func (j *jobHere) sayToSelf(message msg.Message) {
+	switch r := j.roster; {
+	case r.Numbers():
+		r.Keep(j.retain(message))
+	case r.Local != nil:
+		r.Local.Asked(message, j.optionsOf(message))
+	}
+}
+
+// retain returns a message that a session may keep, and its optionsOf. It copies what belongs to the core's caller.
+func (j *jobHere) retain(message msg.Message) (msg.Message, *raygo.Options) {
 	switch m := message.(type) {
 	case *msg.Submit:
-		message, options = new(*m), &j.c.classes[m.Class].spec.Options
+		message = new(*m)
 	case *msg.Release:
 		message = &msg.Release{Proc: m.Proc, Objects: slices.Clone(m.Objects), ForJob: m.ForJob}
 	}
-	j.c.outgoing.flush()
-	j.session.Say(message, options)
+	return message, j.optionsOf(message)
+}
+
+// optionsOf returns the options of a Submit's class, and nil for any other message.
+func (j *jobHere) optionsOf(message msg.Message) *raygo.Options {
+	if call, ok := message.(*msg.Submit); ok {
+		return &j.c.classes[call.Class].spec.Options
+	}
+	return nil
+}
+
+// reportToSelf gives the owner here a report of this peer's executor.
+func (j *jobHere) reportToSelf(r *msg.TaskResult) {
+	if j.roster.Numbers() {
+		kept := *r
+		kept.Outcomes = slices.Clone(r.Outcomes) // they belong to the core's caller
+		j.roster.Keep(&msg.Done{Results: []msg.TaskResult{kept}}, nil)
+	}
+	j.own.Report(j.c.cfg.Self, r)
 }
 
 // maxReportBatch keeps a batch of results far below one frame. The wire would split a longer one,

@@ -130,6 +130,7 @@ func (h ownerHost) Free(peer string, id raygo.ObjectID) {
 	} else if peer == h.c.cfg.Self {
 		if j := h.c.jobs[id.Job()]; j != nil {
 			j.settle(id.Task().Proc(), id)
+			j.roster.Freed(id)
 		}
 		h.c.emit(&msg.Delete{Object: id})
 	} else if p := h.c.peers[peer]; p != nil {

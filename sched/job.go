@@ -233,6 +233,9 @@ func (c *Core) toOwner(id raygo.JobID, m msg.Message) {
 	switch j := c.liveJob(id); {
 	case j == nil:
 	case j.own != nil:
+		if isRepeated(m) {
+			j.sayToSelf(m)
+		}
 		c.hear(c.cfg.Self, m)
 	case isRepeated(m):
 		j.say(m)

@@ -82,7 +82,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	p.transient = e.Transient || e.Totals == nil
 	c.detached.PeerUp(p.id, failover.Traits{
 		Works: e.Totals[raygo.CPU] > 0, Leaving: e.Draining, Transient: p.transient, Client: e.Totals == nil,
-		Resting: e.Resting,
+		Resting: e.Resting, StartsAtOnce: !e.Features.Has(msg.FeatureProceed),
 	})
 	if changed := c.placer.PeerUp(e); changed {
 		c.owners.PeerUp(e)

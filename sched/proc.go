@@ -42,6 +42,7 @@ func (j *jobHere) attach(id raygo.ProcID, at *peer) bool {
 		at.procs++
 		j.own.Join(id, at.id)
 	case j.own != nil:
+		j.sayToSelf(&msg.ProcJoined{Proc: id, Job: j.id})
 		j.own.Join(id, c.cfg.Self)
 	default:
 		c.toOwner(j.id, &msg.ProcJoined{Proc: id, Job: j.id})
@@ -64,7 +65,7 @@ func (c *Core) detach(id raygo.ProcID) {
 		c.toOwner(j.id, left)
 		return
 	}
-	j.roster.Local.Asked(left, nil)
+	j.sayToSelf(left)
 	j.procLeft(left)
 }
 
@@ -119,7 +120,7 @@ func (p *proc) pass(r msg.Request) {
 		p.relay(r)
 		return
 	}
-	p.job.roster.Local.Asked(r, nil)
+	p.job.sayToSelf(r)
 	p.job.own.Request(r)
 }
 
@@ -142,8 +143,8 @@ func (p *proc) submit(cl *classHere, r *msg.Submit) {
 	switch {
 	case cl == nil || cl.job != p.job:
 	case cl.own != nil:
-		if local := p.job.roster.Local; local != nil && p.peer == nil {
-			local.Asked(r, &cl.spec.Options)
+		if p.peer == nil {
+			p.job.sayToSelf(r)
 		}
 		cl.own.Submit(r)
 	default:

@@ -82,6 +82,10 @@ func (p *peer) asOwner(message msg.Message) {
 		if j := p.itsJob(m.Task.Job()); j != nil {
 			j.run.Credit(m)
 		}
+	case *msg.Proceed:
+		if j := p.itsJob(m.Job); j != nil {
+			j.run.Proceed(m)
+		}
 	case *msg.RollCall:
 		p.rollCall = m.Number
 		p.touch()

@@ -113,6 +113,7 @@ const (
 	KindVouch // only between peers of 0.4.0
 	KindBring
 	KindScriptRuns
+	KindProceed
 
 	KindPart      Kind = 64 // a piece of a message that is too long for a frame
 	KindLog       Kind = 65 // Log

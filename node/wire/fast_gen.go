@@ -161,6 +161,10 @@ func (w *fastWriter) assigned(m *msg.Assigned) {
 		w.key(at, 17)
 		w.bool(m.Rebuildable)
 	}
+	if m.Unlogged {
+		w.key(at, 18)
+		w.bool(m.Unlogged)
+	}
 }
 
 func (r *fastReader) assigned(m *msg.Assigned) {
@@ -206,6 +210,8 @@ func (r *fastReader) assigned(m *msg.Assigned) {
 			m.SlotOf = unsigned[msg.ClassID](r)
 		case 17:
 			m.Rebuildable = r.bool()
+		case 18:
+			m.Unlogged = r.bool()
 		default:
 			r.fail()
 		}

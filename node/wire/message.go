@@ -66,6 +66,7 @@ var messages = [...]func() msg.Message{
 	KindClassesReleased: func() msg.Message { return new(msg.ClassesReleased) },
 	KindDirectory:       func() msg.Message { return new(msg.Directory) },
 	KindScriptRuns:      func() msg.Message { return new(msg.ScriptRuns) },
+	KindProceed:         func() msg.Message { return new(msg.Proceed) },
 	KindBring:           func() msg.Message { return new(msg.Bring) },
 }
 

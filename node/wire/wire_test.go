@@ -132,6 +132,7 @@ func samples() map[Kind]any {
 		KindAwaits:     &msg.Awaits{Job: job, Proc: task.Proc(), Objects: []raygo.ObjectID{obj}},
 		KindRejoin:     &msg.Rejoin{Job: job, Term: 2, Session: 3},
 		KindScriptRuns: &msg.ScriptRuns{Job: job},
+		KindProceed:    &msg.Proceed{Job: job, Tasks: []msg.Mark{{Task: task, Award: 3}}},
 		KindInventory: &msg.Inventory{
 			Job: job, Objects: []raygo.ObjectID{obj}, Tasks: []msg.Mark{{Task: task, Award: 3}}, Last: true,
 		},

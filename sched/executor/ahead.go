@@ -98,13 +98,18 @@ func (w *worker) recallDue() {
 	if len(w.queue) < 2 || w.state != busy {
 		return
 	}
-	if ran := time.Duration(w.x.step.Now.UnixNano() - w.queue[0].started); ran < recallAfter {
+	var ran time.Duration
+	if !w.queue[0].held {
+		ran = time.Duration(w.x.step.Now.UnixNano() - w.queue[0].started)
+	}
+	if ran < recallAfter {
 		w.recallTimed = true
 		w.x.step.After(recallAfter-ran, w.recallDue)
 		return
 	}
 	w.noAhead = true
-	if !w.recalled {
+	w.takeBackHeld()
+	if !w.recalled && len(w.queue) > 1 {
 		w.recalled = true
 		w.x.step.Emit(&msg.Recall{Worker: w.id})
 	}

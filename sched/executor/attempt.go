@@ -60,6 +60,9 @@ type attempt struct {
 	// hasArgs says that an actor's call only waits for earlier ones of its pipeline.
 	hasArgs bool
 
+	// held says that the attempt waits in its worker's queue for its owner's Proceed: see unlogged.go.
+	held bool
+
 	// cancelled says that the attempt was told to stop. forced says that its worker is to be killed
 	// for that, once it is certain that this attempt is the one that runs: see killSoon.
 	cancelled bool
@@ -149,8 +152,17 @@ func (a *attempt) unpin() {
 	}
 }
 
-// execute sends an attempt whose arguments are here to the worker's process.
+// execute runs an attempt whose arguments are here, now or when its owner allows it.
 func (w *worker) execute(a *attempt) {
+	if w.mustHold(a) {
+		a.hold()
+		return
+	}
+	w.dispatch(a)
+}
+
+// dispatch sends an attempt to the worker's process.
+func (w *worker) dispatch(a *attempt) {
 	a.state = raygo.SubmittedToWorker
 	if w.queue[0] == a {
 		w.begin()
@@ -321,11 +333,13 @@ func (a *attempt) ran(reported time.Duration) time.Duration {
 
 // detach takes an attempt off the worker. The next one is of the same class, and takes its slot.
 func (w *worker) detach(a *attempt) {
-	i := slices.Index(w.queue, a)
+	i, wasHeld := slices.Index(w.queue, a), a.held
 	if i == 0 && len(w.queue) > 1 {
 		w.queue[1].slot, w.queue[1].reservedAt = a.slot.move(), w.x.step.Now.UnixNano()
 		w.queue[0], w.queue = nil, w.queue[1:]
-		w.begin()
+		if !w.queue[0].held {
+			w.begin()
+		}
 	} else {
 		if i == 0 {
 			w.leaveClass()
@@ -334,6 +348,9 @@ func (w *worker) detach(a *attempt) {
 		w.queue = slices.Delete(w.queue, i, i+1)
 	}
 	a.release()
+	if wasHeld {
+		w.sendHeld()
+	}
 }
 
 // unbind takes the attempt off the worker that is being started for it, if there is one.
@@ -358,6 +375,7 @@ func (a *attempt) release() {
 	}
 	cl.freeSlot(&a.slot)
 	a.unpin()
+	a.held = false
 	cl.job.running--
 	cl.active--
 	cl.x.resume = without(cl.x.resume, a)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/internal/rank"
@@ -53,6 +54,10 @@ type Job struct {
 	// finished and failed count the attempts that have ended here for an owner at another peer.
 	finished, failed int
 
+	// unloggedTimed is true while the timer of watchUnlogged is set. proceedWait is the length of its last one, or 0.
+	unloggedTimed bool
+	proceedWait   time.Duration
+
 	// local says that this peer owns the job.
 	local bool
 
@@ -89,7 +94,7 @@ func (x *Executor) Open(id raygo.JobID, owner string) *Job {
 }
 
 // SetOwner gives the job to another owner, or to none that can be reached. What runs goes on.
-// Calls, offers and leases end.
+// Calls, offers and leases end, and attempts that wait for the last owner's Proceed go back.
 func (j *Job) SetOwner(owner string) {
 	j.local = owner == j.x.cfg.Self
 	j.withdrawRequests(everyHolding)
@@ -100,6 +105,7 @@ func (j *Job) SetOwner(owner string) {
 			cl.handBack(cl.queue.Len())
 		}
 	}
+	j.handBackUnlogged(j.x.step.Now)
 	for _, a := range j.sorted() {
 		setCounted(&a.guest, &a.class.x.guests, !j.local)
 	}

@@ -99,6 +99,8 @@ func (j *Job) Why(id raygo.TaskID) string {
 		return a.class.Why(a.class.queue.Len())
 	case a.worker == nil:
 		return "it has its resources and waits for a worker process to start"
+	case a.held:
+		return "it has its resources, and starts when the job's log has stored where it runs"
 	case a.worker.awaitsStore && a.state == raygo.PendingArgsFetch:
 		return fmt.Sprintf(awaitsStore, a.worker.pid, "its arguments")
 	case a.worker.awaitsStore:

@@ -329,9 +329,10 @@ func (x *Executor) workerGone(e *msg.WorkerGone) {
 	queue := w.queue
 	w.queue, w.state = nil, stopping
 	for i, a := range queue {
+		hasBegun := i == 0 && !a.held
 		a.release()
 		switch {
-		case i > 0:
+		case !hasBegun:
 			a.giveBack()
 		case a.over || a.cancelled:
 			a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})

@@ -49,8 +49,16 @@ type Copy struct {
 	// keepUntil is the end of the handOverPause after this peer's last failed handover.
 	keepUntil time.Time
 
+	// lastLeader is the last peer that was known to lead the log. elections has the times of the latest ones that
+	// replaced a leader out of reach, at most maxEarlyElections.
+	lastLeader string
+	elections  []time.Time
+
 	// roster is set exactly while this peer owns the job. The fields below matter only then.
 	roster *Roster
+
+	// runsScript says that the job's script was last placed at this peer.
+	runsScript bool
 
 	// stalledSince is when the owner last became unable to commit. backSince is when it last got its majority back
 	// after more than warnAfter.
@@ -126,6 +134,7 @@ func (c *Copy) touch() *replica.Log {
 // then the job goes on, since another owner may.
 func (c *Copy) End() {
 	if c.roster != nil {
+		c.roster.ends = true
 		c.touch().End()
 	}
 }
@@ -133,7 +142,7 @@ func (c *Copy) End() {
 // Term is the Raft term in which this peer owns the job, or 0 if it does not.
 func (c *Copy) Term() uint32 { return uint32(c.log.Term()) }
 
-// WasHandedOver reports whether the last owner gave the job up by itself, and stayed one of its executors.
+// WasHandedOver reports whether the last owner stays one of the job's executors.
 func (c *Copy) WasHandedOver() bool { return c.log.Heard(c.state.Owner) != ownMark }
 
 // Stalled reports whether the owner cannot commit now.
@@ -154,6 +163,9 @@ type View struct {
 
 	// Owner is the peer that leads the log, or "" if none is in reach.
 	Owner string
+
+	// SilentOwner is the job's last owner, if that is out of reach and is waited for.
+	SilentOwner string
 
 	// Stalled says that this peer owns the job and cannot commit.
 	Stalled bool
@@ -188,6 +200,9 @@ func (c *Copy) View() View {
 	}
 	if s := c.state; s != nil {
 		v.Info, v.Pending, v.Finished, v.Failed = s.Info, s.Load.Calls, s.Finished, s.Failed
+		if s.Owner != c.f.self && c.f.peers.Get(s.Owner).WaitedFor() {
+			v.SilentOwner = s.Owner
+		}
 	}
 	v.LastTerm, v.LastIndex = c.log.Position()
 	isCandidate := c.mayOwn
@@ -222,10 +237,14 @@ func (c *Copy) run() bool {
 		c.drop(err)
 		return true
 	}
+	c.noteLeader()
 	if c.elected {
 		c.takeOver()
 	}
 	c.yieldIfDue()
+	if c.roster != nil {
+		c.reviewReplaceable()
+	}
 	if s := f.sessions[c.id]; s != nil && len(s.offers) > 0 {
 		s.choose()
 	}
@@ -340,6 +359,8 @@ func (c *Copy) recover(outdated bool) {
 type host struct{ *Copy }
 
 func (h host) Reset() { h.state = job.New(h.id) }
+
+func (h host) MayReplace(leader string) bool { return h.mayReplace(leader) }
 
 func (h host) Lead() { h.elected = true }
 

@@ -22,9 +22,10 @@
 // # Silence
 //
 // While a peer is silent, both sides keep all that they have. Once it is suspect, the owner starts its tasks
-// elsewhere if they have retries. Once it is gone, its session is closed for good, and if it was the owner
-// its followers elect another. A new owner places ready tasks at once. Until all executors have rejoined,
-// it cannot be sure that a cancelled task runs nowhere (strays.go).
+// elsewhere if they have retries. Once it is gone, its session is closed for good. The followers replace an
+// owner when it is suspect (early.go), or if the job's program runs there, when it is gone. A new owner places
+// ready tasks at once. Until all executors have rejoined, it cannot be sure that a cancelled task runs nowhere
+// (strays.go).
 //
 // # Whom an executor believes
 //

@@ -120,7 +120,7 @@ func TestOnlyAnOwnerThatCannotCommitBelievesItIsReplaced(t *testing.T) {
 	n.run(time.Second)
 	a.Receive("x", &msg.Owns{Job: theJob, Term: 9})
 	n.run(time.Second)
-	a.wait(0, "job")
+	a.wait(0, "ownership")
 }
 
 func TestAnOwnerGivesNobodyUpWhileItIsCutOff(t *testing.T) {

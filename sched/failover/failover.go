@@ -97,6 +97,8 @@ type Jobs struct {
 	links map[string]*link
 	// transients has those of them that are transient, so that no job has to read all links.
 	transients map[string]bool
+	// startAtOnce has those that are executors with Traits.StartsAtOnce.
+	startAtOnce map[string]bool
 
 	// copies has the jobs whose log this peer keeps, rosters those that it owns, and sessions those
 	// of other owners that it has open.
@@ -147,7 +149,7 @@ type link struct {
 func New(cfg msg.Config, step *msg.Step, peers *presence.Table, core Core) *Jobs {
 	return &Jobs{
 		step: step, peers: peers, core: core, self: cfg.Self, disk: cfg.Disk, transient: cfg.Transient,
-		links: map[string]*link{}, transients: map[string]bool{},
+		links: map[string]*link{}, transients: map[string]bool{}, startAtOnce: map[string]bool{},
 		copies: map[raygo.JobID]*Copy{}, rosters: map[raygo.JobID]*Roster{}, sessions: map[raygo.JobID]*Session{},
 		farewells: map[raygo.JobID]*farewell{}, damaged: map[raygo.JobID]bool{},
 	}
@@ -180,6 +182,9 @@ func inOrder[T any](m map[raygo.JobID]T) (all []T) {
 func (f *Jobs) PeerUp(peer string, traits Traits) {
 	if traits.Transient {
 		f.transients[peer] = true
+	}
+	if traits.StartsAtOnce && !traits.Client {
+		f.startAtOnce[peer] = true
 	}
 	l := f.links[peer]
 	if l != nil {
@@ -226,6 +231,7 @@ func (f *Jobs) PeerChanged(peer string) {
 	hadLink := f.links[peer] != nil
 	delete(f.links, peer)
 	delete(f.transients, peer)
+	delete(f.startAtOnce, peer)
 	for _, c := range f.Copies() {
 		c.peerChanged(peer)
 	}
@@ -371,10 +377,15 @@ func (f *Jobs) owns(from string, m *msg.Owns) {
 	if c := f.copies[m.Job]; c != nil && !c.log.CanCommit() {
 		c.touch().Depose(uint64(m.Term))
 	}
-	if s != nil {
+	s = f.sessions[m.Job] // A deposed owner has one now.
+	switch r := f.rosters[m.Job]; {
+	case s != nil:
 		s.offers[from] = m
 		s.choose()
-	} else {
+	case r != nil && m.Term < r.announced.Term: // It will learn that it is deposed, and must give nothing up until then.
+	case r != nil && r.numbers: // If that is true, the log is about to depose this peer.
+		r.Local.offers[from] = m
+	default:
 		f.send(from, &msg.Rejoin{Job: m.Job, Term: m.Term})
 	}
 }

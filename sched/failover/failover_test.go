@@ -18,7 +18,7 @@ var theJob = raygo.JobID{1}
 type rig struct {
 	*Jobs
 	t    *testing.T
-	lost []string // peers that were given up, and "job" if the job was closed
+	lost []string // peers that were given up, "job" if the job was closed, and "ownership" if it was yielded
 }
 
 var giveUpAfter = msg.GiveUpAfter(msg.DefaultGrace)
@@ -51,20 +51,21 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-func (*rig) Open(raygo.JobID, string)            {}
-func (*rig) Own(*Copy, *job.State) bool          { return false }
-func (*rig) Yield(raygo.JobID, string, *Session) {}
-func (*rig) Move(raygo.JobID, string)            {}
-func (*rig) Introduce(string, msg.ClassID)       {}
-func (*rig) Attempts(raygo.JobID) []msg.Mark     { return nil }
-func (*rig) HasActors(raygo.JobID) bool          { return false }
-func (*rig) Questions(string) []msg.Request      { return nil }
-func (*rig) Holdings(raygo.JobID) []msg.Holding  { return nil }
-func (*rig) Joined(string, bool)                 {}
-func (*rig) Keepers([]string)                    {}
-func (*rig) End(raygo.JobID)                     {}
-func (*rig) Hear(string, msg.Message)            {}
-func (*rig) Absent(string, string)               {}
+func (r *rig) Yield(raygo.JobID, string, *Session) { r.lost = append(r.lost, "ownership") }
+
+func (*rig) Open(raygo.JobID, string)           {}
+func (*rig) Own(*Copy, *job.State) bool         { return false }
+func (*rig) Move(raygo.JobID, string)           {}
+func (*rig) Introduce(string, msg.ClassID)      {}
+func (*rig) Attempts(raygo.JobID) []msg.Mark    { return nil }
+func (*rig) HasActors(raygo.JobID) bool         { return false }
+func (*rig) Questions(string) []msg.Request     { return nil }
+func (*rig) Holdings(raygo.JobID) []msg.Holding { return nil }
+func (*rig) Joined(string, bool)                {}
+func (*rig) Keepers([]string)                   {}
+func (*rig) End(raygo.JobID)                    {}
+func (*rig) Hear(string, msg.Message)           {}
+func (*rig) Absent(string, string)              {}
 
 func (r *rig) Close(raygo.JobID, string, bool) { r.lost = append(r.lost, "job") }
 func (r *rig) Lose(peer, _ string)             { r.lost = append(r.lost, peer) }

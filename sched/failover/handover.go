@@ -7,7 +7,7 @@ import (
 
 // An owner that hands its job over becomes one of the job's executors, so what runs there goes on. For that it needs a
 // session that knows what its processes wait for: Roster.Local. A transient peer keeps one from the job's start. Any
-// other spares its calls that cost, and derives the session from the job's state when it drains.
+// other spares its calls that cost, and derives the session from the job's state when it drains or becomes replaceable.
 
 // handOver gives the job to a voter, as soon as Roster.Local is complete.
 func (c *Copy) handOver(to string) {
@@ -31,7 +31,10 @@ func (c *Copy) beginLocal() {
 		r.Local.Asked(q, nil)
 	}
 	r.owesAnswers = true
-	c.touch().Hold(func() { r.owesAnswers = false })
+	c.touch().Hold(func() {
+		r.owesAnswers = false
+		c.markLocal()
+	})
 }
 
 // yieldIfDue carries out a handover that was asked for. This peer stops acting as the owner in the same step in which
@@ -47,15 +50,23 @@ func (c *Copy) yieldIfDue() {
 		return
 	}
 	s := r.Local
+	s.continues = true
+	c.SetHeard(c.f.self, replica.Mark{Session: s.id, N: s.lastNumber})
+	c.touch().HandOver(to)
+	c.becomeExecutor(to)
+	s.choose()
+}
+
+// becomeExecutor ends this peer's time as the owner, and goes on with Roster.Local as its session. next is the peer
+// that is expected to own the job.
+func (c *Copy) becomeExecutor(next string) {
+	r := c.roster
+	s := r.Local
 	for _, obj := range c.state.CopiesAt(c.f.self) {
 		s.objects[obj.ID] = struct{}{}
 	}
-	c.SetHeard(c.f.self, replica.Mark{Session: s.id})
-	c.touch().HandOver(to)
 	c.stepDown()
 	c.f.sessions[c.id] = s
 	s.last = r.announced
-	s.continues = true
-	s.choose()
-	c.f.core.Yield(c.id, to, s)
+	c.f.core.Yield(c.id, next, s)
 }

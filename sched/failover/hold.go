@@ -8,6 +8,7 @@ import (
 
 // Append adds an entry that the owner applies.
 func (c *Copy) Append(e job.Entry) {
+	c.noteScript(e)
 	if c.touch().TakesEntries() {
 		c.log.Batch = job.Append(c.log.Batch, e)
 	}

@@ -33,7 +33,7 @@ func (s *Session) awaitOwner() {
 	lasts := func() bool { return s.f.sessions[s.job] == s && s.ownerless.Equal(since) }
 	step.AfterIf(warnAfter, lasts, func() {
 		step.Warn(s.job, "this job waits for its owner, peer %s, which is unreachable or lacks a quorum; a quorum of "+
-			"the job's replicas replaces an unreachable owner after %s", s.owner, step.Grace)
+			"the job's replicas replaces an unreachable owner, at the latest after %s", s.owner, step.Grace)
 	})
 }
 

@@ -43,8 +43,18 @@ type Roster struct {
 	log   *Copy
 
 	// Local follows the processes at this peer, so that they can go on under the next owner. It is nil unless
-	// this peer is transient or about to hand the job over: see handover.go.
+	// this peer is transient, about to hand the job over (handover.go), or replaceable (early.go).
 	Local *Session
+
+	// numbers says that the owner is replaceable, so Local numbers and keeps this peer's messages.
+	// stopsNumbering says that a reason to end that waits for its commit.
+	//
+	// Invariant: numbers implies that Local and log are set.
+	numbers        bool
+	stopsNumbering bool
+
+	// ends says that the log was asked to end the job.
+	ends bool
 
 	// owesAnswers says that answers from before Local was made still wait for the log. Neither Local nor the
 	// job's state knows of those, so the handover to successor waits until they are given.
@@ -171,6 +181,9 @@ func (r *Roster) linked(peer string) {
 func (r *Roster) unlinked(peer string) {
 	if x := r.executors[peer]; x != nil {
 		r.executors[peer] = &executor{absent: x.absent}
+	}
+	if r.Local != nil {
+		delete(r.Local.offers, peer)
 	}
 }
 

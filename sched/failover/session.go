@@ -133,15 +133,20 @@ func (s *Session) say(now, again msg.Message, options *raygo.Options) {
 		s.send(0, now)
 		return
 	}
-	s.lastNumber++
-	s.Asked(now, options)
-	s.outbox.Add(again, sizeOf(again))
+	s.keep(now, again, options)
 	if s.outbox.Bytes() > maxOutbox {
 		s.f.full = append(s.f.full, s)
 	}
 	if s.joined {
 		s.send(s.lastNumber, now)
 	}
+}
+
+// keep gives a message the next number, and puts it into the outbox.
+func (s *Session) keep(now, again msg.Message, options *raygo.Options) {
+	s.lastNumber++
+	s.Asked(now, options)
+	s.outbox.Add(again, sizeOf(again))
 }
 
 // uninvited reports whether the job has no log and its owner has not yet sent Owns, which invites this peer

@@ -12,8 +12,8 @@ import (
 	"github.com/raygo/raygo/sched/replica"
 )
 
-// ownMark is the mark of an owner. No session has its number, so what an owner had is lost with it, unless
-// it hands the job over.
+// ownMark is the mark of an owner that is not replaceable. No session has its number, so what that owner had is lost
+// with it, unless it hands the job over.
 var ownMark = replica.Mark{Session: math.MaxUint64, N: closed}
 
 // takeOver makes this peer the owner. It rejoins itself as any executor would.
@@ -37,8 +37,11 @@ func (c *Copy) takeOver() {
 	if s == nil || s.id != mark.Session && mark.Session != 0 {
 		r.owner.Lose(f.self, "it has reopened the job")
 	}
+	c.runsScript = c.scriptAt(f.self) != nil
 	if s != nil {
-		if r.Local != nil {
+		if c.shouldBeReplaceable() {
+			c.keepSession(s)
+		} else if r.Local != nil {
 			r.Local.inherit(s)
 		}
 		s.repeat(mark, func(_ uint64, m msg.Message) { r.owner.Hear(f.self, m) })
@@ -50,6 +53,7 @@ func (c *Copy) takeOver() {
 	}
 	c.listed(f.self)
 	c.SetHeard(f.self, ownMark)
+	c.markLocal()
 }
 
 // Proclaim tells the peers about a new owner. It must come before all else that the owner says.
@@ -152,8 +156,8 @@ func (c *Copy) keepFarewell(last msg.Owns) {
 // farewell has the last Owns of a former owner, for each of its executors.
 type farewell struct{ to map[string]*msg.Owns }
 
-// Resign closes the job here. The owner's own processes go with it, since the next owner may not know what
-// they have asked.
+// Resign ends this peer's time as the owner. Its processes go on only if it can tell the next owner all that they have
+// asked. Otherwise the job closes here, as it does if it was about to end.
 func (h host) Resign() {
 	h.elected = false
 	h.state.ChangeMode(job.OwnerMayChange)
@@ -161,6 +165,8 @@ func (h host) Resign() {
 	case h.roster == nil:
 	case errors.Is(h.log.Err(), replica.ErrEnded): // Then drop ends the job.
 		h.roster = nil
+	case h.roster.numbers && !h.roster.owesAnswers && !h.roster.ends && len(h.roster.announced.Followers) > 0:
+		h.rejoinAsExecutor()
 	default:
 		h.stepDown()
 		h.f.core.Close(h.id, "another peer has taken it over", false)

@@ -46,6 +46,8 @@ const (
 	FeatureCordon
 	// FeatureLong says that the peer reads an Assign or a Bring of up to wire.MaxLongMessage bytes.
 	FeatureLong
+	// FeatureProceed says that the peer, as an executor, holds a task that is Unlogged until Proceed.
+	FeatureProceed
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -64,6 +66,7 @@ var featureNames = [...]string{
 	"backups",
 	"cordon",
 	"long",
+	"proceed",
 }
 
 // AllFeatures is what this build has.

@@ -157,6 +157,16 @@ type Assigned struct {
 
 	// Rebuildable says that medium results need no second copy, so the executor reports them without asking.
 	Rebuildable bool `cbor:"17,keyasint,omitempty"`
+
+	// Unlogged says that the task must not start before a Proceed names it.
+	Unlogged bool `cbor:"18,keyasint,omitempty"`
+}
+
+// Proceed tells an executor that the job's log has committed the awards of tasks that were Unlogged. It is not
+// repeated after a broken link: the executor then hands such tasks back.
+type Proceed struct {
+	Job   raygo.JobID `cbor:"1,keyasint"`
+	Tasks []Mark      `cbor:"2,keyasint"`
 }
 
 // Bring asks an executor to prefetch the arguments of a task that it will probably be given. It answers
@@ -357,6 +367,7 @@ func (*Fetched) message()     {}
 func (*Yielded) message()     {}
 func (*StopTask) message()    {}
 func (*RecallTasks) message() {}
+func (*Proceed) message()     {}
 func (*CreditTask) message()  {}
 func (*ProcJoined) message()  {}
 func (*ProcLeft) message()    {}

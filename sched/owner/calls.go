@@ -127,10 +127,11 @@ type delivery struct {
 	actor *actor
 }
 
-// Deliver sends the calls that may leave, and asks for urgent copies. It reports whether it did
-// anything, which may have made other tasks ready.
+// Deliver sends the calls that may leave, lets held tasks start, and asks for urgent copies. It reports whether
+// it did anything, which may have made other tasks ready.
 func (g *Owners) Deliver() (did bool) {
-	did = len(g.dirty)+len(g.committed)+len(g.backupQueues) > 0
+	did = len(g.dirty)+len(g.committed)+len(g.backupQueues)+len(g.logged) > 0
+	g.proceed()
 	for i := 0; i < len(g.dirty); i++ { // it may grow
 		a := g.dirty[i]
 		g.dirty[i], a.dirty = nil, false

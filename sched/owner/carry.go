@@ -28,6 +28,7 @@ func (g *Owners) HasOtherStores() bool {
 // assignment fills in what the executor of a task that was just given needs to know.
 func (t *task) assignment(a *msg.Assigned) {
 	t.state.Assignment(a)
+	t.holdUntilLogged(a)
 	t.lineage = needsBackup
 	if g := t.class.o.g; g.HasOtherStores() {
 		executor := g.peers[t.state.At]

@@ -29,6 +29,8 @@ type Log interface {
 	// MayHaveStrays reports whether some peer may still run attempts that an earlier owner gave it and that
 	// this owner does not know of. Such attempts are called strays.
 	MayHaveStrays() bool
+	// IsReplaceable reports whether this owner could be deposed in a short outage, and go on as an executor.
+	IsReplaceable() bool
 }
 
 // Owner drives one job at the peer that leads it. Only State is replicated. The next owner derives
@@ -300,11 +302,11 @@ func (o *Owner) tell(a msg.Answer) {
 }
 
 // endsWithOwner reports whether the processes at a peer cannot go on under another owner, so that their
-// answers need not wait for the log. That holds for this peer's own processes, if it is not transient, the
-// job is not detached, and its program has not ended. Otherwise their calls would wait for a laptop that has
-// handed its job over and is the only follower.
+// answers need not wait for the log. That holds for this peer's own processes, if it is neither transient nor
+// replaceable, the job is not detached, and its program has not ended. Otherwise their calls would wait for a laptop
+// that has handed its job over and is the only follower.
 func (o *Owner) endsWithOwner(peer string) bool {
-	return peer == o.g.cfg.Self && !o.g.cfg.Transient && !o.Mode().AllLasts()
+	return peer == o.g.cfg.Self && !o.g.cfg.Transient && !o.Mode().AllLasts() && !o.isReplaceable()
 }
 
 // peerOf returns the peer at which a process is attached, or this peer if that is not known.

@@ -30,6 +30,7 @@ func (b *bench) Append(e job.Entry)               { b.log = job.Append(b.log, e)
 func (b *bench) Hold(f func())                    { b.held = append(b.held, f) }
 func (b *bench) Repeats(string) bool              { return false }
 func (b *bench) MayHaveStrays() bool              { return false }
+func (b *bench) IsReplaceable() bool              { return false }
 func (b *bench) Serves(string) bool               { return true }
 func (b *bench) Tell(_ string, a msg.Answer)      { b.told = append(b.told, a) }
 func (b *bench) Free(_ string, id raygo.ObjectID) { b.freed = append(b.freed, id) }

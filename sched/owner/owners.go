@@ -79,6 +79,9 @@ type Owners struct {
 	dirty     []*actor
 	committed []*delivery
 
+	// logged has the awards of Unlogged tasks that the log has just committed. Deliver empties it.
+	logged []award
+
 	// backupQueues has the queues that may advance, and writing the disks that may have requests
 	// to send. Deliver empties them too.
 	backupQueues []*backupQueue

@@ -13,10 +13,10 @@
 // # No heartbeats
 //
 // Peers already watch their links, so a log at rest sends nothing and sets no timer. A follower
-// stands for election when its leader is given up. It ignores candidates
-// while it has a link to its leader. Raft draws election timeouts from a source that no seed
-// controls. We never tick a follower, so they have no effect, and the same calls always give the
-// same results.
+// stands for election when its leader is given up, or suspect if the host is [Impatient]. It
+// ignores candidates while it has a link to its leader. Raft draws election timeouts from a source
+// that no seed controls. We never tick a follower, so they have no effect, and the same calls always
+// give the same results.
 //
 // # Members
 //

@@ -90,6 +90,12 @@ type Host interface {
 	MembersChanged()
 }
 
+// Impatient is a Host that may not want to wait until a silent leader is given up.
+type Impatient interface {
+	// MayReplace reports whether to elect another leader in the place of one that is Suspect.
+	MayReplace(leader string) bool
+}
+
 // Log is one peer's copy of one job's log. Call Run after any other method that changes it, and at
 // the time that Next names.
 type Log struct {

@@ -75,6 +75,9 @@ type membership struct {
 // is the log's own.
 func (l *Log) Members() []Member { return l.members }
 
+// Voters counts the members that vote.
+func (l *Log) Voters() int { return l.voters() }
+
 // Prefer has the leader give a peer in reach a copy, in the place of another follower if need be. "" names none. It
 // reports whether that is news, for which the log must run.
 func (l *Log) Prefer(peer string) bool {
@@ -190,6 +193,14 @@ func (l *Log) health(id uint64) Health {
 // isSilent reports whether a member is out of reach and is waited for.
 func (l *Log) isSilent(id uint64) bool { return l.health(id) == Down || l.health(id) == Suspect }
 
+// awaitsLeader reports whether the last leader is out of reach, and is not to be replaced yet.
+func (l *Log) awaitsLeader() bool {
+	if host, ok := l.host.(Impatient); ok && l.health(l.lastLeader) == Suspect {
+		return !host.MayReplace(l.contacts[l.lastLeader].peer)
+	}
+	return l.isSilent(l.lastLeader)
+}
+
 // count counts the members that f is true of.
 func (g *membership) count(f func(Member) bool) (n int) {
 	for _, m := range g.members {
@@ -256,7 +267,7 @@ func (l *Log) forgetLostLeader() {
 // keeps votes from splitting without any chance involved.
 func (l *Log) campaign() {
 	others := l.count(func(m Member) bool { return m.ID != l.id && l.health(m.ID) < Down })
-	if l.isSilent(l.lastLeader) || others == 0 && !l.reachesMajority() {
+	if l.awaitsLeader() || others == 0 && !l.reachesMajority() {
 		l.campaignAt = time.Time{} // the leader may be right back, or there is nobody to ask
 		return
 	}

@@ -216,7 +216,7 @@ func (l *Log) receiveRaft(m *Message) {
 	case pb.MsgPreVote:
 		l.seeksLeader(m.From)
 		// A candidate that has just restarted does not know that the leader may be right back.
-		if l.leader() != raft.None || l.isSilent(l.lastLeader) {
+		if l.leader() != raft.None || l.awaitsLeader() {
 			return
 		}
 	case pb.MsgHeartbeatResp, pb.MsgPreVoteResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgTimeoutNow:

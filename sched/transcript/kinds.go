@@ -41,7 +41,7 @@ var (
 		&msg.Borrow{}, &msg.Release{}, &msg.Cancel{}, &msg.StreamOpen{},
 		&msg.StreamTaken{}, &msg.StreamClose{}, &msg.FetchLost{}, &msg.Replicate{},
 		&msg.Notify{}, &msg.StreamState{}, &msg.Cancelled{}, &msg.Limits{},
-		&msg.Goodbye{}, &msg.Save{}, &msg.Saved{}, &msg.ScriptRuns{},
+		&msg.Goodbye{}, &msg.Save{}, &msg.Saved{}, &msg.ScriptRuns{}, &msg.Proceed{},
 		&msg.Survey{}, &msg.Capacity{}, &msg.Reserve{}, &msg.Reserved{}, &msg.Unreserve{}, &msg.Fetched{},
 		&msg.ClassesReleased{},
 	)

@@ -357,6 +357,8 @@ func (p *Peer) carry(e msg.Effect) {
 		p.writeLog(e)
 	case *msg.Save:
 		p.at(ipcDelay, func() { p.save(e) })
+	case *msg.JobMoved:
+		p.keepProgram(e.Job)
 	case *msg.JobTook:
 		p.w.took(p, e)
 	case *msg.JobDone:

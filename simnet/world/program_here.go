@@ -28,6 +28,13 @@ func (p *Peer) openJob(e *msg.JobOpened) {
 	})
 }
 
+// keepProgram lets the peer at which a job began go on with it under another owner.
+func (p *Peer) keepProgram(job raygo.JobID) {
+	if p.programs[job] == nil {
+		p.programs[job] = &program{here: true}
+	}
+}
+
 // knowClass notes which class of a program the core's class ID stands for. A class's definition is
 // its index in the program.
 func (p *Peer) knowClass(e *msg.ClassKnown) {

@@ -10,8 +10,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Stuck warns of the jobs whose log is here, and which cannot go on here without a person's help or
-// another peer's return, and likewise of the directory. The loop must not be held.
+// Stuck warns of the jobs whose log is here and which have no owner, and likewise of the directory.
+// The loop must not be held.
 func (k *Keeper) Stuck() (all []ipc.Warning) {
 	warn := func(format string, args ...any) {
 		all = append(all, ipc.Warning{Text: fmt.Sprintf(format, args...), Peers: []string{k.Self.ID}})
@@ -19,8 +19,12 @@ func (k *Keeper) Stuck() (all []ipc.Warning) {
 	k.Loop.Lock()
 	defer k.Loop.Unlock()
 	for _, l := range k.Loop.Core().Logs() {
-		if len(l.WaitsFor) > 0 {
+		switch {
+		case len(l.WaitsFor) > 0:
 			warn("job %s has no owner: %s", l.Job, waitingFor(k.Self.ID, l.WaitsFor))
+		case l.Owner == "" && l.SilentOwner != "":
+			warn("job %s has no owner, so its calls wait: peer %s is unreachable; the job goes on when that peer "+
+				"returns or another is elected, at the latest when it is declared dead", l.Job, l.SilentOwner)
 		}
 	}
 	if why := k.Loop.Core().Directory().Warning; why != "" {

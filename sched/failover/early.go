@@ -1,0 +1,199 @@
+package failover
+
+import (
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/replica"
+)
+
+// Electing an owner is separate from declaring a machine dead. The followers replace a *replaceable* owner as soon
+// as it is suspect. Its peer is then waited for like any executor, and rejoins as one if it returns.
+//
+// So that a short outage changes no result, a replaceable owner acts as if its own peer were another:
+//
+//   - What its processes and its executor tell it is numbered, and kept in Roster.Local until it is committed.
+//   - Its answers to them wait for the log.
+//   - A task that must not run twice starts only when its award is committed: see msg.Proceed.
+//
+// The log says whether an owner does all this, because only then has its peer the mark of a session and not ownMark.
+
+const (
+	// earlyVoters is the least number of voters with which a majority remains without the owner.
+	earlyVoters = 3
+
+	// A voter that has seen maxEarlyElections within earlyWindow waits for the next owner until that is declared
+	// dead. So peers that stall in turns do not pass a job round and round.
+	maxEarlyElections = 3
+	earlyWindow       = 5 * time.Minute
+)
+
+// IsReplaceable reports whether this peer owns the job, and could be deposed in a short outage.
+func (c *Copy) IsReplaceable() bool { return c.roster != nil && c.roster.numbers }
+
+// goesOnWithout reports whether the job could safely have another owner while its present one is away, and would
+// gain by that. One whose program ends with the owner's peer would not.
+func (c *Copy) goesOnWithout(owner string, runsScript bool) bool {
+	switch mode := c.Mode(); {
+	case c.log.Voters() < earlyVoters, mode.EndsWithOwner(), len(c.f.startAtOnce) > 0:
+		return false
+	case mode.ProgramHasEnded():
+		return true
+	case mode.IsDetached():
+		return !runsScript
+	}
+	return c.driverPeer() != owner
+}
+
+// shouldBeReplaceable is goesOnWithout for the owner itself.
+func (c *Copy) shouldBeReplaceable() bool { return c.goesOnWithout(c.f.self, c.runsScript) }
+
+// noteScript follows where the job's script is placed, so that the owner need not search its tasks for it.
+func (c *Copy) noteScript(e job.Entry) {
+	give, ok := e.(*job.Give)
+	if !ok {
+		return
+	}
+	if t := c.state.Task(give.Task); t != nil && msg.IsScript(&t.Class().Options) {
+		c.runsScript = give.Peer == c.f.self
+	}
+}
+
+// reviewReplaceable makes the owner replaceable as soon as it should be. It ends that only once the reason is
+// committed, because until then the followers may elect.
+func (c *Copy) reviewReplaceable() {
+	r := c.roster
+	switch should := c.shouldBeReplaceable(); {
+	case should && !r.numbers:
+		c.beginNumbering()
+	case !should && r.numbers && !r.stopsNumbering && c.Mode().AllLasts():
+		// In other modes, answers that skip the log from then on could overtake those that still wait for it.
+		r.stopsNumbering = true
+		c.Hold(func() {
+			r.stopsNumbering = false
+			if c.roster == r && !c.shouldBeReplaceable() {
+				c.endNumbering()
+			}
+		})
+	}
+}
+
+// beginNumbering gives the owner a new session with itself. An earlier one could not go on, since it lacks the
+// messages that have been applied without numbers.
+func (c *Copy) beginNumbering() {
+	r := c.roster
+	if r.Local == nil {
+		c.beginLocal()
+	} else {
+		r.renewLocal()
+	}
+	r.numbers, r.Local.continues = true, true
+	c.markLocal()
+}
+
+// endNumbering spares the owner's processes the cost of the session. A handover still needs to know their waits.
+func (c *Copy) endNumbering() {
+	r := c.roster
+	r.numbers = false
+	c.SetHeard(c.f.self, ownMark)
+	if c.f.transient || r.successor != "" {
+		r.renewLocal()
+	} else {
+		r.Local = nil
+	}
+}
+
+// renewLocal replaces Local by a session that no log knows.
+func (r *Roster) renewLocal() {
+	earlier := r.Local
+	r.Local = r.f.newSession(r.id, r.f.self)
+	r.Local.inherit(earlier)
+}
+
+// keepSession makes the session that a new owner had with the last one its session with itself. Until its first
+// batch is committed, yet another owner would need those messages again.
+func (c *Copy) keepSession(s *Session) {
+	s.owner, s.joined = c.f.self, false
+	s.ownerless, s.until = time.Time{}, time.Time{}
+	clear(s.offers)
+	c.roster.Local, c.roster.numbers = s, true
+}
+
+// markLocal logs that all messages of Local have been applied, as soon as Local knows all that is waited for.
+func (c *Copy) markLocal() {
+	if r := c.roster; r.numbers && !r.owesAnswers {
+		c.SetHeard(c.f.self, replica.Mark{Session: r.Local.id, N: r.Local.lastNumber})
+	}
+}
+
+// Numbers reports whether the owner's own peer must pass its messages to Keep.
+func (r *Roster) Numbers() bool { return r.numbers }
+
+// Keep is [Session.Say] for a message of the owner's own peer. The caller then applies the message.
+func (r *Roster) Keep(m msg.Message, options *raygo.Options) {
+	s := r.Local
+	s.objects.Note(m)
+	s.keep(m, m, options)
+	r.log.markLocal()
+	if n := s.lastNumber; n%ackEvery == 0 {
+		r.log.log.AfterCommit(func() { s.outbox.Commit(n) })
+	}
+}
+
+// Freed says that the bytes of an object are no longer at the owner's peer. r may be nil.
+func (r *Roster) Freed(id raygo.ObjectID) {
+	if r != nil && r.Local != nil {
+		r.Local.Freed(id)
+	}
+}
+
+// mayReplace reports whether this voter would replace a suspect leader now.
+func (c *Copy) mayReplace(leader string) bool {
+	mark := c.log.Heard(leader)
+	if c.state == nil || mark.Session == 0 || mark.N == closed {
+		return false
+	}
+	c.forgetOldElections()
+	return len(c.elections) < maxEarlyElections && c.goesOnWithout(leader, c.scriptAt(leader) != nil)
+}
+
+// noteLeader counts an election if the log has a new leader, and the last one is out of reach.
+func (c *Copy) noteLeader() {
+	leader := c.log.Leader()
+	if leader == "" || leader == c.lastLeader {
+		return
+	}
+	if last := c.lastLeader; last != "" && last != c.f.self && c.f.links[last] == nil {
+		c.noteElection()
+	}
+	c.lastLeader = leader
+}
+
+func (c *Copy) noteElection() {
+	c.elections = append(c.elections, c.f.step.Now)
+	c.elections = c.elections[max(len(c.elections)-maxEarlyElections, 0):]
+}
+
+func (c *Copy) forgetOldElections() {
+	c.elections = slices.DeleteFunc(c.elections, func(at time.Time) bool { return c.f.step.Now.Sub(at) > earlyWindow })
+}
+
+// rejoinAsExecutor is what a replaceable owner does when it learns that it has been deposed.
+func (c *Copy) rejoinAsExecutor() {
+	r := c.roster
+	c.noteElection()
+	wasStalled := c.Stalled()
+	next := c.log.Leader()
+	if next == "" || next == c.f.self { // Any will do: it is believed only once it says so itself.
+		next = r.announced.Followers[0]
+	}
+	c.becomeExecutor(next)
+	s := r.Local
+	s.choose()
+	if wasStalled && !s.ownerless.IsZero() { // The lease of a script here has been running since then.
+		s.ownerless = c.stalledSince
+	}
+}
