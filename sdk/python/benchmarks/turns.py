@@ -102,17 +102,20 @@ def load(folder: str) -> Figures:
     return json.loads(Path(folder, "figures.json").read_text())
 
 
-def run_turn(system: str, part: str, as_ray: bool) -> Figures:
-    """Run one turn in a process of its own."""
+def run_turn(
+    system: str, part: str, as_ray: bool, interpreter: str = sys.executable, script: list[str] | None = None
+) -> Figures:
+    """Run one turn in a process of its own. `script` is a file with its options, and by default the calling one."""
     env = dict(os.environ)
+    env["PATH"] = os.pathsep.join([os.path.dirname(interpreter), *os.get_exec_path()])
     if system == "raygo-without-sha":
         system = "raygo"
         env["GODEBUG"] = NO_SHA
     offline = without_network()
     if not offline and (as_ray or system == "ray"):
         sys.exit("unshare cannot make a network namespace here, and without one Ray's code asks metadata addresses")
-    python = [sys.executable, "-m", "raygo"] if as_ray and system == "raygo" else [sys.executable]
-    script = [os.path.abspath(sys.argv[0]), *sys.argv[1:]]
+    python = [interpreter, "-m", "raygo"] if as_ray and system == "raygo" else [interpreter]
+    script = script or [os.path.abspath(sys.argv[0]), *sys.argv[1:]]
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         env |= dict.fromkeys(("HOME", "XDG_RUNTIME_DIR", "RAY_TMPDIR"), folder)
         env |= {"XDG_DATA_HOME": f"{folder}/data", "RAY_USAGE_STATS_ENABLED": "0", "no_proxy": "*"}
