@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -20,27 +19,46 @@ const (
 // them, are safe (sched/owner/backups.go). So if this peer is lost, a task either has not ended and is tried again, or
 // has left nothing that is lost. The worker goes on meanwhile.
 type gate struct {
-	// unasked has the values for which no report waits yet. The arguments of calls are under the task that
-	// has made the call, and all others under the zero ID. putBy is the reverse index.
-	unasked map[raygo.TaskID]map[raygo.ObjectID]bool
-	putBy   map[raygo.ObjectID]raygo.TaskID
+	// A value is first in unasked, and moves to asked when a report waits for it. It leaves the gate when it is safe or
+	// freed.
+	unasked unaskedValues
+	asked   map[raygo.ObjectID][]*gated
 
-	// asked has those for which reports wait. A value leaves the gate when it is safe or freed.
-	asked map[raygo.ObjectID][]*gated
-
-	// queue has the messages that wait, in their order.
+	// queue has the messages that wait. They leave in this order, since the owner must hear them in it.
 	queue []*gated
 }
 
-// gated is a report, or a release that must not overtake one.
+// gatedKind says what waits in a gate.
+type gatedKind uint8
+
+const (
+	// gatedReport is the end of an attempt, and gatedItem an item of its stream. Only these wait for values.
+	gatedReport gatedKind = iota
+	gatedItem
+	// gatedRefusal is the report of a call that has found no actor: see gateBefore.
+	gatedRefusal
+	// gatedRelease must not overtake a report, which may have the same refs inside.
+	gatedRelease
+	// gatedExit is the end of the worker's process, which releases all its refs.
+	gatedExit
+)
+
+// gated is a message in a gate.
 type gated struct {
-	// ends is the attempt whose end the message reports, or zero.
-	ends msg.Mark
-	// endsActor says that the attempt is an incarnation of an actor.
+	kind gatedKind
+
+	// result is set for gatedReport and gatedRefusal, item for gatedItem, and release for gatedRelease.
+	result  *msg.TaskResult
+	item    *msg.Yielded
+	release *msg.Release
+
+	// endsActor says that result ends an incarnation of an actor.
 	endsActor bool
-	// lacks counts the values for which it waits.
+
+	// lacks counts the values for which the message waits.
+	//
+	// Invariant: it is the number of times that the message is in gate.asked.
 	lacks int
-	send  func()
 }
 
 // notePut has the process's next report wait for a value, if that is necessary.
@@ -49,15 +67,12 @@ func (p *proc) notePut(r *msg.Put) {
 	if r.Value.Kind != msg.Stored || !msg.IsMedium(r.Value.Size) || j.endsHere() || !j.storesMedium() {
 		return
 	}
-	j.gateOf(p.id).add(r.Object, raygo.TaskID{})
+	j.gateOf(p.id).unasked.put(r.Object)
 }
 
 func (j *jobHere) gateOf(proc raygo.ProcID) *gate {
 	if j.gates[proc] == nil {
-		j.gates[proc] = &gate{
-			unasked: map[raygo.TaskID]map[raygo.ObjectID]bool{}, putBy: map[raygo.ObjectID]raygo.TaskID{},
-			asked: map[raygo.ObjectID][]*gated{},
-		}
+		j.gates[proc] = &gate{unasked: newUnaskedValues(), asked: map[raygo.ObjectID][]*gated{}}
 	}
 	return j.gates[proc]
 }
@@ -70,15 +85,11 @@ func (p *proc) noteCall(r *msg.Submit) {
 		return
 	}
 	for _, id := range r.Deps {
-		if g := j.gates[p.id]; id.Task().Seq() >= raygo.SeqLimit && g.unasked[raygo.TaskID{}][id] {
-			g.remove(id)
-			g.add(id, r.Parent)
+		if isArgument := id.Task().Seq() >= raygo.SeqLimit; isArgument {
+			j.gates[p.id].unasked.passedBy(id, r.Parent)
 		}
 	}
 }
-
-// severalCalls stands in a gate for the callers of an argument that is used again. Every report waits for those.
-var severalCalls = raygo.TaskID{0: 1}
 
 // noteBorrow notes the stored arguments that further calls are to get.
 func (p *proc) noteBorrow(r *msg.Borrow) {
@@ -87,39 +98,8 @@ func (p *proc) noteBorrow(r *msg.Borrow) {
 		return
 	}
 	for _, id := range r.Objects {
-		if _, isUnasked := g.putBy[id]; isUnasked {
-			g.remove(id)
-			g.add(id, severalCalls)
-		}
+		g.unasked.reused(id)
 	}
-}
-
-func (g *gate) add(id raygo.ObjectID, by raygo.TaskID) {
-	if g.unasked[by] == nil {
-		g.unasked[by] = map[raygo.ObjectID]bool{}
-	}
-	g.unasked[by][id] = true
-	g.putBy[id] = by
-}
-
-func (g *gate) remove(id raygo.ObjectID) {
-	by := g.putBy[id]
-	delete(g.putBy, id)
-	delete(g.unasked[by], id)
-	if len(g.unasked[by]) == 0 {
-		delete(g.unasked, by)
-	}
-}
-
-// neededBy lists the unasked values on which a task's report may rely. A ref in it may lead to any.
-func (g *gate) neededBy(task raygo.TaskID, outcomes []msg.Outcome) []raygo.ObjectID {
-	if slices.ContainsFunc(outcomes, func(o msg.Outcome) bool { return len(o.Nested) > 0 }) {
-		return slices.SortedFunc(maps.Keys(g.putBy), job.ByObjectID)
-	}
-	ids := slices.AppendSeq(slices.Collect(maps.Keys(g.unasked[task])), maps.Keys(g.unasked[raygo.TaskID{}]))
-	ids = slices.AppendSeq(ids, maps.Keys(g.unasked[severalCalls]))
-	slices.SortFunc(ids, job.ByObjectID)
-	return ids
 }
 
 // gatedWorker returns the process that has a task, if it has a gate, and otherwise 0.
@@ -165,7 +145,8 @@ func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated)
 	proc, _ := j.run.Process(of.Task)
 	g := j.gateOf(proc)
 	var questions []*msg.Want
-	for puts := range slices.Chunk(g.neededBy(of.Task, outcomes), maxNamed) {
+	hasRefs := slices.ContainsFunc(outcomes, func(o msg.Outcome) bool { return len(o.Nested) > 0 })
+	for puts := range slices.Chunk(g.unasked.neededBy(of.Task, hasRefs), maxNamed) {
 		questions = append(questions, &msg.Want{Proc: proc, Mode: msg.WantSafe, Objects: puts})
 	}
 	if j.hasUnsafeResults(of.Task, outcomes...) {
@@ -180,7 +161,7 @@ func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated)
 		for _, id := range q.Objects {
 			report.lacks++
 			g.asked[id] = append(g.asked[id], report)
-			g.remove(id)
+			g.unasked.remove(id)
 		}
 	}
 	g.queue = append(g.queue, report)
@@ -209,7 +190,7 @@ func (p *proc) holdsDetach() bool {
 		delete(p.job.gates, p.id)
 		return false
 	}
-	g.queue = append(g.queue, &gated{send: func() { p.job.c.detach(p.id) }})
+	g.queue = append(g.queue, &gated{kind: gatedExit})
 	return true
 }
 
@@ -220,7 +201,7 @@ func (p *proc) holdsRelease(r *msg.Release) bool {
 		return false
 	}
 	release := &msg.Release{Proc: r.Proc, Objects: slices.Clone(r.Objects), ForJob: r.ForJob}
-	g.queue = append(g.queue, &gated{send: func() { p.pass(release) }})
+	g.queue = append(g.queue, &gated{kind: gatedRelease, release: release})
 	p.job.openGate(p.id)
 	return true
 }
@@ -232,10 +213,13 @@ func (j *jobHere) settle(proc raygo.ProcID, id raygo.ObjectID) {
 		return
 	}
 	for _, report := range g.asked[id] {
+		if report.lacks == 0 {
+			panic("sched: a report in a gate waits for more values than it counts")
+		}
 		report.lacks--
 	}
 	delete(g.asked, id)
-	g.remove(id)
+	g.unasked.remove(id)
 	j.c.later(func() { j.openGate(proc) })
 }
 
@@ -257,15 +241,31 @@ func (j *jobHere) openGate(proc raygo.ProcID) {
 	if g == nil {
 		return
 	}
-	for len(g.queue) > 0 && !j.ended && (g.queue[0].lacks <= 0 || len(g.queue) > maxGated) {
+	for len(g.queue) > 0 && !j.ended && (g.queue[0].lacks == 0 || len(g.queue) > maxGated) {
 		first := g.queue[0]
 		g.queue[0] = nil
 		g.queue = g.queue[1:]
-		first.send()
+		j.sendGated(proc, first)
 		j.c.deliverReports()
 	}
-	if len(g.queue)+len(g.unasked) == 0 {
+	if len(g.queue)+g.unasked.len() == 0 {
 		delete(j.gates, proc)
+	}
+}
+
+// sendGated does what a message of a process has waited for.
+func (j *jobHere) sendGated(proc raygo.ProcID, m *gated) {
+	switch m.kind {
+	case gatedReport:
+		j.report(m.result)
+	case gatedItem:
+		j.c.toOwner(j.id, m.item)
+	case gatedRefusal: // The end of another actor may be held by now.
+		executorHost{j.c}.Report(*m.result)
+	case gatedRelease:
+		j.c.procs[proc].pass(m.release)
+	case gatedExit:
+		j.c.detach(proc)
 	}
 }
 
@@ -274,8 +274,8 @@ func (j *jobHere) attempts() []msg.Mark {
 	all := j.run.Attempts()
 	for _, proc := range slices.Sorted(maps.Keys(j.gates)) {
 		for _, m := range j.gates[proc].queue {
-			if !m.ends.Task.IsZero() {
-				all = append(all, m.ends)
+			if m.result != nil {
+				all = append(all, msg.Mark{Task: m.result.Task, Award: m.result.Award})
 			}
 		}
 	}

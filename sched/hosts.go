@@ -18,8 +18,7 @@ func (h executorHost) Report(r msg.TaskResult) {
 	}
 	if g := j.gateBefore(&r); g != nil {
 		refusal := r
-		attempt := msg.Mark{Task: r.Task, Award: r.Award}
-		g.queue = append(g.queue, &gated{ends: attempt, send: func() { h.Report(refusal) }})
+		g.queue = append(g.queue, &gated{kind: gatedRefusal, result: &refusal})
 		return
 	}
 	if !j.mustHold(r.Task, r.Outcomes...) {
@@ -29,9 +28,7 @@ func (h executorHost) Report(r msg.TaskResult) {
 	held := r
 	held.Outcomes = slices.Clone(r.Outcomes) // they belong to the core's caller
 	attempt := msg.Mark{Task: r.Task, Award: r.Award}
-	j.holdReport(attempt, held.Outcomes, &gated{
-		ends: attempt, endsActor: j.run.IsActor(r.Task), send: func() { j.report(&held) },
-	})
+	j.holdReport(attempt, held.Outcomes, &gated{kind: gatedReport, result: &held, endsActor: j.run.IsActor(r.Task)})
 }
 
 // report queues the end of an attempt for the job's owner, here or at another peer.
@@ -52,7 +49,7 @@ func (h executorHost) Stand(id raygo.JobID, s msg.Stand) {
 func (h executorHost) Send(id raygo.JobID, m msg.Message) {
 	if item, ok := m.(*msg.Yielded); ok && h.c.jobs[id].mustHold(item.Task, item.Outcome) {
 		attempt := msg.Mark{Task: item.Task, Award: item.Award}
-		h.c.jobs[id].holdReport(attempt, []msg.Outcome{item.Outcome}, &gated{send: func() { h.c.toOwner(id, m) }})
+		h.c.jobs[id].holdReport(attempt, []msg.Outcome{item.Outcome}, &gated{kind: gatedItem, item: item})
 		return
 	}
 	if _, ok := m.(*msg.Bid); ok { // The owner can then give the slot to a reader of the result that freed it.

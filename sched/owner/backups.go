@@ -10,20 +10,32 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
+// backupWindow is how many of one process's values are copied at a time. That fills a link, and each request takes
+// memory at its receiver.
+const backupWindow = 256
+
+// A copy is asked for when something waits for the value, or else by a timer. If it does not come, the owner first
+// fetches the value itself, and at last goes on without it:
+//
+//	asked ── backupStall ──▶ relayed by the owner ── backupPatience ──▶ given up, with a warning
+//
+// Both times count from the last copy that came from the value's peer, so a long queue is no stall.
 const (
-	// backupWindow is how many of one process's values are copied at a time. That fills a link, and each request
-	// takes memory at its receiver.
-	backupWindow = 256
 	// backupCheck is the period of the timer. A put that nothing waits for is copied within two periods.
-	backupCheck = time.Second
-	// If no copy has come from a peer for backupStall, the owner fetches the values itself. After backupPatience
-	// the job goes on without the copies, and warns.
+	backupCheck    = time.Second
 	backupStall    = 3 * time.Second
 	backupPatience = 10 * time.Second
-	// A task with several results gives its caller readerWait for each, to submit the tasks that read them.
+)
+
+// The best place for a copy is where the value will be read. So a task with several results gives its caller
+// readerWait for each, up to maxReaderWait, to submit the tasks that read them.
+const (
 	readerWait    = 3 * time.Millisecond
 	maxReaderWait = 250 * time.Millisecond
 )
+
+// nobody stands for the process of values for which nothing waits. No process has that ID.
+const nobody raygo.ProcID = 0
 
 // backups makes a medium value (msg.IsMedium) safe before anybody hears of it. A result that lineage can rebuild needs
 // no copy (rebuildable.go). Any other value is copied to its reader's peer if that is known and is another, and
@@ -34,7 +46,7 @@ const (
 type backups struct {
 	o *Owner
 
-	// queues has a queue for each process with values to copy. Nothing waits in that of process 0.
+	// queues has a queue for each process with values to copy, and one for nobody. No queue is empty.
 	queues map[raygo.ProcID]*backupQueue
 
 	// copying has the entries whose copies are under way. A value may be in several queues.
@@ -73,23 +85,39 @@ type backupQueue struct {
 	touched bool
 }
 
-// backup is a value that is to be copied, or else only something that waits for the values before it.
+// backupKind says what an entry of a queue is.
+type backupKind uint8
+
+const (
+	// knownValue is a value that the job's state has.
+	knownValue backupKind = iota
+	// heldResult is a result whose report its executor holds back, so the state does not have it yet.
+	heldResult
+	// waiter has no value. It stands for an answer or a call that waits for the values before it.
+	waiter
+)
+
+// backup is an entry of a backupQueue.
 type backup struct {
+	kind  backupKind
 	queue *backupQueue
 	value msg.Source
 
-	// award is that of the attempt which has made the value and has yet to report it. It is 0 if the job's state
-	// has the value.
-	award uint32
-
-	// notBefore is the earliest time to ask for the copy, since its reader may yet become known.
+	// award is that of the attempt which has made a heldResult. notBefore is the earliest time to ask for its copy,
+	// since its reader may yet become known.
+	award     uint32
 	notBefore time.Time
 
-	// from is the peer that has the value, and asked is when its copy was first asked for.
-	from  string
-	asked time.Time
+	// from is the peer that has the value.
+	from string
 
-	// then is set in an entry without a value. It is called when the entry leaves the queue.
+	// isCopying says that the copy was asked for, at the time asked.
+	//
+	// Invariant: the entry is in backups.copying exactly while isCopying is set and the entry is queued.
+	isCopying bool
+	asked     time.Time
+
+	// then is called when a waiter leaves the queue.
 	then func()
 }
 
@@ -115,7 +143,7 @@ func (b *backups) wantSafe(r *msg.Want) {
 	open := *r
 	open.Objects = ids
 	o.putOff[&open] = true
-	b.add(proc, &backup{then: func() {
+	b.add(proc, &backup{kind: waiter, then: func() {
 		delete(o.putOff, &open)
 		for _, id := range ids {
 			o.g.host.Tell(o.peerOf(proc), &msg.Notify{Proc: proc, Object: id, Wanted: true, Mode: msg.WantSafe})
@@ -139,7 +167,7 @@ func (b *backups) addResults(r *msg.Want) {
 	notBefore := time.Unix(0, state.Created).Add(min(time.Duration(len(r.Results)-1)*readerWait, maxReaderWait))
 	for _, result := range r.Results {
 		if result.Object.Task() == state.ID {
-			b.add(r.Proc, &backup{value: result, award: r.Award, from: state.At, notBefore: notBefore})
+			b.add(r.Proc, &backup{kind: heldResult, value: result, award: r.Award, from: state.At, notBefore: notBefore})
 		}
 	}
 	if wait := notBefore.Sub(o.g.step.Now); wait > 0 {
@@ -151,7 +179,7 @@ func (b *backups) addResults(r *msg.Want) {
 func (b *backups) addValues(proc raygo.ProcID, ids ...raygo.ObjectID) {
 	for _, id := range ids {
 		if b.needsCopy(b.o.State.Object(id)) {
-			b.add(proc, &backup{value: msg.Source{Object: id}})
+			b.add(proc, &backup{kind: knownValue, value: msg.Source{Object: id}})
 		}
 	}
 }
@@ -186,7 +214,7 @@ func (b *backups) noteCall(r *msg.Submit) {
 	}
 	id := r.Task
 	b.heldCalls[id] = true
-	b.add(r.Proc, &backup{then: func() {
+	b.add(r.Proc, &backup{kind: waiter, then: func() {
 		delete(b.heldCalls, id)
 		if t := b.o.State.Task(id); t != nil {
 			b.o.task(t).enqueue(false)
@@ -199,7 +227,7 @@ func (b *backups) queuePuts(proc raygo.ProcID) {
 	delete(b.putsBy, proc)
 	if q := b.queues[proc]; q != nil {
 		q.putBatches++
-		b.add(proc, &backup{then: func() { q.putBatches-- }})
+		b.add(proc, &backup{kind: waiter, then: func() { q.putBatches-- }})
 	}
 }
 
@@ -209,7 +237,7 @@ func (b *backups) noteResults(t *job.Task, outcomes ...msg.Outcome) {
 	for i := 0; t != nil && i < len(outcomes); i++ {
 		obj := b.o.State.Object(t.ID.Object(outcomes[i].Index))
 		if b.needsCopy(obj) && (b.o.task(t).lineage != rebuildable || !obj.CanBeMadeElsewhere()) {
-			b.addValues(0, obj.ID)
+			b.addValues(nobody, obj.ID)
 		}
 	}
 }
@@ -220,7 +248,7 @@ func (b *backups) resume() {
 	for _, peer := range slices.Concat(o.State.Peers(), o.State.Disks()) {
 		for _, obj := range o.heldBy(peer) {
 			if b.needsCopy(obj) && !o.canRebuild(obj, peer) {
-				b.addValues(0, obj.ID)
+				b.addValues(nobody, obj.ID)
 			}
 		}
 	}
@@ -262,12 +290,12 @@ func (q *backupQueue) advance() {
 	for len(q.entries) > 0 && !b.o.ended {
 		for ; q.begun < min(len(q.entries), backupWindow) && !b.awaitsReader(q.entries[q.begun]); q.begun++ {
 			if x := q.entries[q.begun]; !b.secure(x) {
-				x.asked = now
+				x.isCopying, x.asked = true, now
 				b.copying[x.value.Object] = append(b.copying[x.value.Object], x)
 			}
 		}
 		first := q.entries[0]
-		if q.begun == 0 || (!first.asked.IsZero() && !b.secure(first) && !b.givesUp(first)) {
+		if q.begun == 0 || (first.isCopying && !b.secure(first) && !b.givesUp(first)) {
 			return
 		}
 		q.pop()
@@ -282,13 +310,23 @@ func (q *backupQueue) pop() {
 	if len(q.entries) == 0 {
 		delete(q.b.queues, q.proc)
 	}
-	copying, id := q.b.copying, first.value.Object
-	copying[id] = slices.DeleteFunc(copying[id], func(x *backup) bool { return x == first })
-	if len(copying[id]) == 0 {
-		delete(copying, id)
-	}
-	if first.then != nil {
+	switch {
+	case first.kind == waiter:
 		first.then()
+	case first.isCopying:
+		q.b.stopCopying(first)
+	}
+}
+
+func (b *backups) stopCopying(x *backup) {
+	id := x.value.Object
+	i := slices.Index(b.copying[id], x)
+	if i < 0 {
+		panic("owner: a backup that is being copied is not listed")
+	}
+	b.copying[id] = slices.Delete(b.copying[id], i, i+1)
+	if len(b.copying[id]) == 0 {
+		delete(b.copying, id)
 	}
 }
 
@@ -300,12 +338,15 @@ func (b *backups) awaitsReader(x *backup) bool {
 
 // secure asks for the copies that a value lacks. It reports whether the value has all that it can get.
 func (b *backups) secure(x *backup) (safe bool) {
+	if x.kind == waiter {
+		return true
+	}
 	o, c := b.o, &b.o.copies
 	obj, where := o.State.Object(x.value.Object), inStores
 	if reader := obj.Reader(); o.outlivesPowerCut() || (c.saves.begun && reader != nil && reader.Lasts) {
 		where = onDisks
 	}
-	if x.award != 0 {
+	if x.kind == heldResult {
 		t := o.State.Awarded(x.value.Object.Task(), x.award)
 		isUnwanted := t == nil || t.Settled
 		hasValue := obj != nil && obj.Value.Kind != msg.None // Its task ran again for another result.
@@ -371,7 +412,7 @@ func (b *backups) check() {
 	for _, proc := range slices.Sorted(maps.Keys(b.putsBy)) {
 		b.queuePuts(proc)
 	}
-	b.addValues(0, b.oldArguments...)
+	b.addValues(nobody, b.oldArguments...)
 	b.oldArguments, b.newArguments = b.newArguments, nil
 	b.retry()
 	b.timed = false
@@ -388,7 +429,7 @@ func (b *backups) retry() {
 		q := b.queues[proc]
 		q.touch()
 		for _, x := range q.entries[:q.begun] {
-			if !x.asked.IsZero() && !b.secure(x) && b.stalledFor(x) >= backupStall {
+			if x.isCopying && !b.secure(x) && b.stalledFor(x) >= backupStall {
 				b.o.copies.relay(x.value.Object)
 			}
 		}

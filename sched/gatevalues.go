@@ -1,0 +1,101 @@
+package sched
+
+import (
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+)
+
+// valueUse says which of a worker's reports may rely on a medium value that it has stored.
+type valueUse uint8
+
+const (
+	// justPut: any report may.
+	justPut valueUse = iota
+	// argumentOfOne: the value is an argument of a call, and nobody has a ref to it. Only the report of the task that
+	// has made that call may rely on it.
+	argumentOfOne
+	// argumentOfMany: further calls have got the same value, so again any report may.
+	argumentOfMany
+)
+
+// unaskedValues are the medium values of one worker that may lack a second copy, and for which no report waits yet.
+//
+// Invariant: a value is in uses, and in exactly one of forAll and forOne. It is in forOne[uses[id].caller] if and only
+// if its use is argumentOfOne. No set in forOne is empty.
+type unaskedValues struct {
+	uses   map[raygo.ObjectID]unaskedValue
+	forAll map[raygo.ObjectID]bool
+	forOne map[raygo.TaskID]map[raygo.ObjectID]bool
+}
+
+type unaskedValue struct {
+	use valueUse
+	// caller is set for argumentOfOne.
+	caller raygo.TaskID
+}
+
+func newUnaskedValues() unaskedValues {
+	return unaskedValues{
+		uses: map[raygo.ObjectID]unaskedValue{}, forAll: map[raygo.ObjectID]bool{},
+		forOne: map[raygo.TaskID]map[raygo.ObjectID]bool{},
+	}
+}
+
+func (u *unaskedValues) len() int { return len(u.uses) }
+
+// put adds a value that the worker has stored.
+func (u *unaskedValues) put(id raygo.ObjectID) { u.set(id, unaskedValue{use: justPut}) }
+
+// passedBy notes that a task has made a call with a value as its argument.
+func (u *unaskedValues) passedBy(id raygo.ObjectID, caller raygo.TaskID) {
+	if v, ok := u.uses[id]; ok && v.use == justPut {
+		u.set(id, unaskedValue{use: argumentOfOne, caller: caller})
+	}
+}
+
+// reused notes that further calls are to get a value.
+func (u *unaskedValues) reused(id raygo.ObjectID) {
+	if _, ok := u.uses[id]; ok {
+		u.set(id, unaskedValue{use: argumentOfMany})
+	}
+}
+
+func (u *unaskedValues) set(id raygo.ObjectID, v unaskedValue) {
+	u.remove(id)
+	u.uses[id] = v
+	if v.use != argumentOfOne {
+		u.forAll[id] = true
+		return
+	}
+	if u.forOne[v.caller] == nil {
+		u.forOne[v.caller] = map[raygo.ObjectID]bool{}
+	}
+	u.forOne[v.caller][id] = true
+}
+
+// remove drops a value, if it is there.
+func (u *unaskedValues) remove(id raygo.ObjectID) {
+	v := u.uses[id]
+	delete(u.uses, id)
+	if v.use != argumentOfOne {
+		delete(u.forAll, id)
+		return
+	}
+	delete(u.forOne[v.caller], id)
+	if len(u.forOne[v.caller]) == 0 {
+		delete(u.forOne, v.caller)
+	}
+}
+
+// neededBy lists the values on which a task's report may rely. If the report has a ref inside, that may lead to any.
+func (u *unaskedValues) neededBy(task raygo.TaskID, hasRefs bool) []raygo.ObjectID {
+	if hasRefs {
+		return slices.SortedFunc(maps.Keys(u.uses), job.ByObjectID)
+	}
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(u.forOne[task])), maps.Keys(u.forAll))
+	slices.SortFunc(ids, job.ByObjectID)
+	return ids
+}
