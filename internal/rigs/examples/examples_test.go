@@ -17,17 +17,21 @@ func TestHello(t *testing.T) {
 	wantLines(t, run(t, "hello"), "[1 4 9 16]")
 }
 
-func TestTheReadmeShowsThisProgram(t *testing.T) {
-	readme, err := os.ReadFile("../../../README.md")
+func TestTheReadmeShowsThisProgram(t *testing.T) { wantProgram(t, "README.md", "hello") }
+
+// wantProgram fails the test unless a page has the whole of an example.
+func wantProgram(t *testing.T, page, example string) {
+	t.Helper()
+	text, err := os.ReadFile("../../../" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	program, err := os.ReadFile(filepath.Join(folder, "hello", "main.go"))
+	program, err := os.ReadFile(filepath.Join(folder, example, "main.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.Contains(readme, []byte("```go\n"+string(program)+"```\n")) {
-		t.Error("no ```go block of README.md is sdk/examples/hello/main.go: copy the program there")
+	if !bytes.Contains(text, []byte("```go\n"+string(program)+"```\n")) {
+		t.Errorf("no ```go block of %s is sdk/examples/%s/main.go: copy the program there", page, example)
 	}
 }
 

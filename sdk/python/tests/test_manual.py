@@ -12,6 +12,7 @@ from peers import Cluster, run, write
 ROOT = Path(__file__).resolve().parents[3]
 PAGES = [ROOT / "README.md", ROOT / "sdk/python/README.md", *sorted(ROOT.glob("docs/*/*.md"))]
 PAGES.remove(ROOT / "docs/learn/tutorial.md")  # its steps build on each other, so test_tutorial.py runs them
+PAGES.remove(ROOT / "docs/learn/go-tutorial.md")  # it needs a Go module; internal/rigs/examples runs its program
 
 # What the Python of a page leaves to its reader, and what must hold after it.
 AROUND = {
