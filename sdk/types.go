@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"reflect"
+	"time"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -36,6 +37,19 @@ func RegisterCodec[T, S any](encode func(T) (S, error), decode func(S) (T, error
 		panic(fmt.Sprintf("raygo: %s: RegisterCodec: %v", callerLine(), err))
 	}
 	return struct{}{}
+}
+
+// RegisterZone has times in that zone arrive with the *time.Location that it returns. Go compares zones by their
+// address, so this makes them equal to the program's own times, by == and as keys of maps:
+//
+//	var tokyo = raygo.RegisterZone(time.FixedZone("JST", 9*3600))
+//
+// Call it in a package-level variable, so that every process does. time.UTC and time.Local need no registration.
+func RegisterZone(zone *time.Location) *time.Location {
+	if zone == nil {
+		panic(fmt.Sprintf("raygo: %s: RegisterZone: the zone is nil", callerLine()))
+	}
+	return govalue.RegisterZone(zone)
 }
 
 // valueHost is the part of a govalue.Host that needs no state.

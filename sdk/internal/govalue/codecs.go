@@ -22,6 +22,8 @@ type codec struct {
 	// encode returns the address of what is sent for the value at p. decode does the reverse.
 	encode func(p unsafe.Pointer) (sent unsafe.Pointer, err error)
 	decode func(sent, p unsafe.Pointer) error
+	// verify checks that decode would restore the value at p. It is nil if the codec is trusted.
+	verify func(host Host, p, sent unsafe.Pointer) error
 }
 
 var codecs sync.Map // reflect.Type to the *codec that was registered for it
@@ -88,9 +90,9 @@ func codecOf(t reflect.Type) *codec {
 	case hidden > 0 && declares[gobMethods](t):
 		return byMethods(t, "gob", t == reflect.TypeFor[big.Int](), gobMethods.GobEncode, gobMethods.GobDecode)
 	case opaque && declares[textMethods](t):
-		return byMethods(t, "text", false, textMethods.MarshalText, textMethods.UnmarshalText)
+		return verified(t, byMethods(t, "text", false, textMethods.MarshalText, textMethods.UnmarshalText))
 	case opaque && declares[jsonMethods](t):
-		return byMethods(t, "JSON", false, jsonMethods.MarshalJSON, jsonMethods.UnmarshalJSON)
+		return verified(t, byMethods(t, "JSON", false, jsonMethods.MarshalJSON, jsonMethods.UnmarshalJSON))
 	}
 	return nil
 }
@@ -182,6 +184,7 @@ func overrides[M any](t reflect.Type) bool {
 func (plan *Plan) useCodec(c *codec) {
 	plan.name, plan.beyondCBOR = c.name+" "+plan.typ.Name(), !c.asInCBOR
 	skipsNil := canBeNil(plan.typ) && !c.asInCBOR
+	varies := c.variationOf(plan.typ)
 	plan.encode = func(e *Encoder, p unsafe.Pointer) error {
 		if skipsNil && plan.at(p).IsNil() {
 			e.byte(0)
@@ -198,10 +201,15 @@ func (plan *Plan) useCodec(c *codec) {
 		var sent unsafe.Pointer
 		err := plan.guard(func() (err error) {
 			sent, err = c.encode(p)
+			if err == nil && c.verify != nil {
+				err = c.verify(e.Host, p, sent)
+			}
 			return err
 		})
 		if err == nil {
+			start := len(e.buf)
 			err = plan.elem.encode(e, sent)
+			e.vary(start, varies)
 		}
 		e.depth--
 		return err

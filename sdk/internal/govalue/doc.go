@@ -22,4 +22,5 @@
 //	ref         count · what the Host has made of it
 //
 // Equal values give equal bytes, as far as their own marshalers do. So the entries of a map are sorted.
+// canonical.go has the exceptions.
 package govalue

@@ -86,6 +86,7 @@ func (plan *Plan) encodeHeld(e *Encoder, v reflect.Value) error {
 	b, err := e.Host.EncodeUntyped(v.Interface())
 	e.byte(holdsUntyped)
 	e.bytes(b)
+	e.vary(start, variesInOrder)
 	e.warn(t, "a %s in an any loses its type, and arrives as plain maps, slices and numbers: "+
 		"call raygo.RegisterType[%[1]s]() in an init function", t)
 	return err

@@ -177,6 +177,10 @@ func IsLink(t reflect.Type) bool {
 func (plan *Plan) useLink() {
 	plan.name = "link"
 	plan.encode = func(e *Encoder, p unsafe.Pointer) error {
+		e.Varies = true
+		if e.isCanonical {
+			return nil
+		}
 		b, err := e.Host.EncodeLink(reflect.NewAt(plan.typ, p).Interface())
 		e.bytes(b)
 		return err

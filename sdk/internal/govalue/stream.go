@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 	"unsafe"
 )
 
@@ -45,6 +46,12 @@ type Encoder struct {
 	Host EncodingHost
 	// BeyondCBOR names a part of the last value that CBOR might not keep. It is empty if there is none.
 	BeyondCBOR string
+	// Varies says that a value equal to the last one may have other bytes: see canonical.go.
+	Varies bool
+
+	isCanonical bool
+	// zone is the last one that was registered for this value.
+	zone *time.Location
 
 	buf []byte
 	// start is where the value begins in buf.
@@ -74,15 +81,16 @@ type note struct {
 func (e *Encoder) Append(b []byte, plan *Plan, p unsafe.Pointer) ([]byte, error) {
 	survey := plan.Survey()
 	if survey.Refused != nil {
+		e.isCanonical = false
 		return b, survey.Refused
 	}
-	e.start, e.BeyondCBOR = len(b), ""
+	e.start, e.BeyondCBOR, e.Varies = len(b), "", false
 	e.buf = append(append(b, Magic), survey.hash[:]...)
 	e.account(survey)
 	err := plan.encode(e, p)
 	out, notes := e.buf, e.notes
 	clear(e.path)
-	*e = Encoder{Host: e.Host, BeyondCBOR: e.BeyondCBOR, path: e.path[:0]}
+	*e = Encoder{Host: e.Host, BeyondCBOR: e.BeyondCBOR, Varies: e.Varies, path: e.path[:0]}
 	if err != nil {
 		return b, within(plan.typ.String(), err)
 	}
@@ -209,6 +217,8 @@ type decoder struct {
 	// shareFrom is the size from which a slice may point into the input. It is 0 if none may.
 	shareFrom int
 	zone      lastZone
+	// foreignTimes counts the times so far whose zone is not the program's own.
+	foreignTimes int
 }
 
 // ErrOtherType means that a value was written as a type with another structure.
