@@ -51,12 +51,7 @@ const (
 // stored is the location of a value in the arena.
 type stored struct {
 	offset, size uint64
-	// Guarded by attachment.mu.
-	//
-	// users counts the reads in progress and the mappings. The value stays pinned while there are any.
-	users, mappings int
-	// view is the read-only one of the mappings, or nil.
-	view *mapping
+	uses
 }
 
 func newArena(file, overflow *os.File, size uint64) *arena {

@@ -69,9 +69,9 @@ type attachment struct {
 	mu      sync.Mutex // guards everything below; nothing is called while it is held
 	table   table      // the objects that this process knows
 	streams map[shared.TaskID]*streamCore
-	// pinned counts the bytes that Get has mapped, and views has the mappings that do not end with a task.
-	pinned int64
-	views  map[*mapping]loan
+	// mappedBytes counts the bytes that Get has mapped, and views has the mappings that do not end with a task.
+	mappedBytes int64
+	views       map[*mapping]loan
 	// touched says that refs were made since gcPrompter last checked.
 	touched bool
 	allocs  map[shared.ObjectID]*allocWait // requests for room in the arena that wait for their answer
@@ -252,7 +252,7 @@ func (s *attachment) fail(err error) {
 // loseAll fails the objects and streams whose values only the peer had. s.mu is held.
 func (s *attachment) loseAll() {
 	for _, view := range s.views { // The peer may give their memory to other values.
-		s.endLoan(view)
+		view.end()
 	}
 	lost := s.lostOutcome()
 	for e := range s.table.all() {

@@ -68,6 +68,9 @@ type codec struct {
 	stream bool   // a *Stream
 	view   bool   // a View
 	refs   bool   // a slice of Refs
+	// isShared says that the codec is that of a Shared. All other fields then describe the type inside it, which
+	// has the same memory.
+	isShared bool
 
 	// lastPushed says that the last value of this type that a Get waited for was small enough for the peer
 	// to send it unasked. The next Get then expects the same, and saves its Want frame.
@@ -92,7 +95,7 @@ func codecOf[T any]() *codec {
 	t := reflect.TypeFor[T]()
 	slot := &recent[reflect.ValueOf(t).Pointer()%uintptr(len(recent))]
 	c := slot.Load()
-	if c == nil || c.typ != t {
+	if c == nil || c.typ != t || c.isShared {
 		c = codecFor(t)
 		slot.Store(c)
 	}
@@ -102,6 +105,16 @@ func codecOf[T any]() *codec {
 func codecFor(t reflect.Type) *codec {
 	if c, ok := codecs.Load(t); ok {
 		return c.(*codec)
+	}
+	c, _ := codecs.LoadOrStore(t, newCodec(t))
+	return c.(*codec)
+}
+
+func newCodec(t reflect.Type) *codec {
+	if isShared(t) {
+		c := newCodec(t.Field(0).Type)
+		c.isShared = true
+		return c
 	}
 	c := &codec{typ: t, size: t.Size(), traits: traitsOf(t), plan: govalue.For(t), noCBOR: checkCBOR(t)}
 	switch k := t.Kind(); {
@@ -119,8 +132,7 @@ func codecFor(t reflect.Type) *codec {
 			c.parts = append(c.parts, part{codecFor(f.Type), f.Offset})
 		}
 	}
-	got, _ := codecs.LoadOrStore(t, c)
-	return got.(*codec)
+	return c
 }
 
 // isRef reports whether t is a Ref, and not a type that embeds one.

@@ -2,6 +2,7 @@ package raygo
 
 import (
 	"fmt"
+	"slices"
 
 	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -49,6 +50,7 @@ func (s *attachment) handle(t ipc.Type, p []byte) error {
 		if err := ipc.Unmarshal(p, &l); err != nil {
 			return err
 		}
+		l.Lines = slices.DeleteFunc(l.Lines, s.hints.isRepeated)
 		printLog(&l)
 	case ipc.TypeAnswer:
 		var a ipc.Answer

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -68,7 +69,8 @@ func ShowProgress(label string) EachOption {
 // tasks. It must submit them with the context that it is given.
 //
 // A failed call yields its input with the error, and the loop may go on. Leaving the loop cancels
-// the unfinished calls. If ctx or the session ends, Each yields that error and stops.
+// the unfinished calls, and a loop that runs to its end cancels nothing. If ctx or the session ends,
+// Each yields that error and stops.
 //
 // The options are [Limit], [Unordered] and [ShowProgress]. Use [Map] for results that only other
 // tasks read.
@@ -99,16 +101,51 @@ func each[A, R any](
 		}
 		w.bar = newProgressBar(ctx, w.label, total)
 		defer w.bar.finish()
-		ctx, cancel := context.WithCancel(ctx)
 		defer w.watchers.Wait()
-		defer cancel()
+		loop := newLoopContext(ctx)
+		defer loop.leave()
 		for input := range inputs {
-			w.add(ctx, input, call(ctx, input))
-			if !w.deliver(ctx, w.currentLimit(ctx)-1) {
+			w.add(loop, input, call(loop, input))
+			if !w.deliver(loop, w.currentLimit(loop)-1) {
 				return
 			}
 		}
-		w.deliver(ctx, 0)
+		if w.deliver(loop, 0) {
+			loop.complete()
+		}
+	}
+}
+
+// loopContext is the context of a loop's calls. It ends if the loop is left early, and otherwise with its parent.
+type loopContext struct {
+	context.Context
+	parent     context.Context
+	cancel     context.CancelFunc
+	isComplete bool
+}
+
+func newLoopContext(parent context.Context) *loopContext {
+	ctx, cancel := context.WithCancel(parent)
+	return &loopContext{Context: ctx, parent: parent, cancel: cancel}
+}
+
+func (loop *loopContext) leave() {
+	if !loop.isComplete {
+		loop.cancel()
+	}
+}
+
+// complete lets the loop's calls go on. A server runs any number of loops under one parent, which must not remember
+// them all. So the parent takes over the calls, and the context is cancelled once nothing can reach it.
+func (loop *loopContext) complete() {
+	loop.isComplete = true
+	sc, err := scopeNow(loop)
+	if err != nil {
+		return
+	}
+	sc.handOver(loop, loop.parent)
+	if !sc.s.conf.inside {
+		runtime.AddCleanup(loop, func(cancel context.CancelFunc) { cancel() }, loop.cancel)
 	}
 }
 
@@ -180,7 +217,7 @@ func (w *callWindow[A, R]) add(ctx context.Context, input A, ref Ref[R]) {
 	c := eachCall[A, R]{w.made, input, ref}
 	w.made++
 	w.watchers.Go(func() {
-		_, _, _ = Wait(ctx, []Ref[R]{ref}, 1) // Get reports the error.
+		_, _, _ = Wait(inBackground(ctx), []Ref[R]{ref}, 1) // Get reports the error.
 		select {
 		case w.arrivals <- c:
 		case <-ctx.Done():
@@ -212,13 +249,25 @@ func (w *callWindow[A, R]) deliver(ctx context.Context, keep int) bool {
 		if w.made-w.yielded <= keep {
 			break
 		}
+		awaitBackground(ctx, func() { w.awaitDue(ctx) })
+	}
+	return true
+}
+
+// awaitDue waits until the result that is to be yielded next has arrived, or ctx has ended.
+func (w *callWindow[A, R]) awaitDue(ctx context.Context) {
+	for {
 		select {
 		case c := <-w.arrivals:
 			w.arrive(c)
 		case <-ctx.Done():
+			return
 		}
+		if _, isDue := w.ready[w.yielded]; isDue {
+			return
+		}
+		w.bar.show()
 	}
-	return true
 }
 
 func (w *callWindow[A, R]) arrive(c eachCall[A, R]) {

@@ -29,6 +29,8 @@ type follower struct {
 	// ctx is the context whose end cancels the calls.
 	ctx context.Context
 	followed
+	// stop keeps ended from being called, and reports whether it was in time.
+	stop func() bool
 
 	mu sync.Mutex // guards calls, over
 	// calls has the calls' sequence numbers as ranges: pairs of the first and the one after the
@@ -82,6 +84,26 @@ func (sc *scope) follow(ctx context.Context, task shared.TaskID) {
 	f.add(task.Seq())
 }
 
+// handOver has the calls so far of one context follow another instead.
+func (sc *scope) handOver(from, to context.Context) {
+	fs := &sc.s.followers
+	fs.mu.Lock()
+	f := fs.all[followed{from.Done(), sc.s.welcome.Proc}]
+	fs.mu.Unlock()
+	if f == nil || !f.stop() {
+		return
+	}
+	f.forget()
+	f.mu.Lock()
+	calls := f.unfinished(f.calls, false)
+	f.mu.Unlock()
+	for i := 0; i < len(calls); i += 2 {
+		for seq := calls[i]; seq < calls[i+1]; seq++ {
+			sc.follow(to, shared.NewTaskID(sc.s.welcome.Job, f.proc, seq))
+		}
+	}
+}
+
 // of returns the follower for key, and makes it if there is none.
 func (fs *followers) of(ctx context.Context, sc *scope, key followed) *follower {
 	fs.mu.Lock()
@@ -96,7 +118,7 @@ func (fs *followers) of(ctx context.Context, sc *scope, key followed) *follower 
 			fs.all = map[followed]*follower{}
 		}
 		fs.all[key] = f
-		context.AfterFunc(ctx, f.ended) // outlives the session only if ctx does, and then does nothing
+		f.stop = context.AfterFunc(ctx, f.ended) // outlives the session only if ctx does, and then does nothing
 	}
 	return f
 }
@@ -135,6 +157,10 @@ func (f *follower) end() {
 	if !f.spared() {
 		f.cancel()
 	}
+	f.forget()
+}
+
+func (f *follower) forget() {
 	fs := &f.s.followers
 	fs.mu.Lock()
 	defer fs.mu.Unlock()

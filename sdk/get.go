@@ -26,7 +26,7 @@ const (
 // The value can still be fetched later, unless that deadline also cancelled the call. With a
 // deadline that has already passed, Get only polls.
 //
-// The value is the caller's own copy. To read a large slice in place, see [View].
+// The value is the caller's own copy. To avoid the copy, see [View] and [Shared].
 func Get[T any](ctx context.Context, ref Ref[T]) (T, error) {
 	var v T
 	err := getInto(ctx, ref.h, codecOf[T](), unsafe.Pointer(&v))
@@ -43,6 +43,23 @@ func getInto(ctx context.Context, h *handle, c *codec, p unsafe.Pointer) error {
 	case h == nil:
 		return errZeroRef
 	}
+	if c.isShared && sc.task != nil && h.localError() == nil && h.e.out.Load() != freed {
+		// One task may get any number of tables, so only those of its latest Get are spared.
+		tables, user := &sc.task.w.tables, h.e.id.Task()
+		defer tables.trim(user)
+		return tables.load(user, h.e.id, c, p, func() (uint64, error) {
+			err := sc.getValue(ctx, h, c, p)
+			if err != nil {
+				return 0, err
+			}
+			return h.e.out.Load().size, nil
+		})
+	}
+	return sc.getValue(ctx, h, c, p)
+}
+
+// getValue is getInto for a caller that needs a new copy.
+func (sc *scope) getValue(ctx context.Context, h *handle, c *codec, p unsafe.Pointer) (err error) {
 	if o := h.e.out.Load(); o != nil && o.kind == ipc.ValueInline {
 		return sc.s.decode(c, p, o.format, o.bytes)
 	}
@@ -133,10 +150,37 @@ func (sc *scope) wait(ctx context.Context, kind ipc.BlockKind, w *waiter, grace 
 		}
 		return context.Cause(ctx)
 	}
-	if sc.task == nil {
+	if sc.task == nil || sc.keepsCPU {
 		return sc.s.await(ctx, w)
 	}
 	return sc.task.blocked(ctx, kind, w)
+}
+
+// inBackground returns a context whose waits leave a task its CPU.
+func inBackground(ctx context.Context) context.Context {
+	sc, err := scopeNow(ctx)
+	if err != nil || sc.task == nil {
+		return ctx
+	}
+	background := *sc
+	background.keepsCPU = true
+	return context.WithValue(ctx, scopeKey{}, &background)
+}
+
+// awaitBackground calls wait, which waits for goroutines that use inBackground. A task lends its CPU meanwhile.
+// wait must return when ctx ends.
+func awaitBackground(ctx context.Context, wait func()) {
+	sc, err := scopeNow(ctx)
+	if err != nil || sc.task == nil || sc.task.actor != nil {
+		wait()
+		return
+	}
+	// An error is the end of ctx or of the session, which the caller finds for itself.
+	_ = sc.task.lendCPU(ctx, ipc.BlockWait, nil, func() error {
+		_ = sc.s.out.flush()
+		wait()
+		return nil
+	})
 }
 
 // waitError returns the error of a failed wait, with context if ctx ended it.

@@ -57,7 +57,7 @@ func (s *attachment) letGo(e *entry) {
 		return
 	}
 	s.table.drop(e)
-	if o := e.out.Load(); o != nil && o.kind == ipc.ValueStored && o.stored.users == 0 {
+	if o := e.out.Load(); o != nil && o.kind == ipc.ValueStored && !o.stored.inUse() {
 		// The value was fetched but never read, so it is still pinned.
 		e.out.Store(&outcome{kind: ipc.ValueElsewhere, format: o.format, size: o.size})
 		s.unpin(e.id)

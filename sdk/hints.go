@@ -16,6 +16,8 @@ import (
 // HintsEnv names the environment variable that silences hints when it is "off".
 const HintsEnv = "RAYGO_HINTS"
 
+const hintPrefix = "(raygo hint) "
+
 // Thresholds for hints.
 const (
 	hintWaits = 50                   // calls waited for one by one
@@ -69,7 +71,24 @@ func (h *hints) tell(about, format string, args ...any) {
 		h.told = map[string]bool{}
 	}
 	h.told[about] = true
-	writeStderr(fmt.Sprintf("(raygo hint) "+strings.TrimSpace(format)+"\n", args...))
+	writeStderr(fmt.Sprintf(hintPrefix+strings.TrimSpace(format)+"\n", args...))
+}
+
+// isRepeated reports whether a line of a worker's output is a hint that another worker has printed before.
+func (h *hints) isRepeated(line string) bool {
+	if !strings.HasPrefix(line, hintPrefix) {
+		return false
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	wasTold := h.told[line]
+	if h.told == nil {
+		h.told = map[string]bool{}
+	}
+	if len(h.told) < maxValueHints {
+		h.told[line] = true
+	}
+	return wasTold
 }
 
 // waiting records that a Get starts to wait for id. next is the sequence number of the next call.

@@ -3,6 +3,7 @@ package raygo
 import (
 	"fmt"
 	"reflect"
+	"time"
 	"unsafe"
 
 	shared "github.com/raygo/raygo"
@@ -17,6 +18,8 @@ type inbound struct {
 	index map[shared.ObjectID]*ipc.Value
 	// gathered is the size of all stored values of the All that is being decoded.
 	gathered uint64
+	// hasTables says that an argument is a Shared.
+	hasTables bool
 }
 
 // reset lets go of the frame, and keeps the room of its list of arguments.
@@ -82,6 +85,27 @@ func (in *inbound) object(id shared.ObjectID, c *codec, p unsafe.Pointer) error 
 	if err != nil {
 		return err
 	}
+	if c.isShared && v.Kind != ipc.ValueFailed {
+		in.hasTables = true
+		return in.r.w.tables.load(in.r.id, id, c, p, func() (uint64, error) {
+			return in.sizeOf(id, v), in.decode(id, v, c, p)
+		})
+	}
+	return in.decode(id, v, c, p)
+}
+
+// sizeOf returns the encoded size of a value, with its parts.
+func (in *inbound) sizeOf(id shared.ObjectID, v *ipc.Value) uint64 {
+	size := v.Size + uint64(len(v.Bytes))
+	for i := range v.Parts {
+		if part, err := in.valueOf(id.Task().Object(i + 1)); err == nil {
+			size += part.Size + uint64(len(part.Bytes))
+		}
+	}
+	return size
+}
+
+func (in *inbound) decode(id shared.ObjectID, v *ipc.Value, c *codec, p unsafe.Pointer) error {
 	switch v.Kind {
 	case ipc.ValueInline:
 		return in.r.w.s.decode(c, p, v.Format, v.Bytes)
@@ -107,10 +131,11 @@ func (in *inbound) stored(id shared.ObjectID, v *ipc.Value, c *codec, p unsafe.P
 		m = s.arena.mapValue(id, st, r.scope.accessTo(c, v.Format, max(v.Size, in.gathered)))
 	}
 	if m == nil {
+		defer r.noteCopy(id, c, v.Size, time.Now())
 		return s.copyOut(&outcome{format: v.Format, stored: st}, c, p)
 	}
 	s.mu.Lock()
-	r.loans = append(r.loans, loan{mapping: m})
+	r.mappedArguments = append(r.mappedArguments, m)
 	s.mu.Unlock()
 	return c.decode(p, v.Format, m.bytes, true)
 }

@@ -45,7 +45,7 @@ func printLog(l *ipc.Log) {
 	case l.Hint && os.Getenv(HintsEnv) == "off":
 		return
 	case l.Hint:
-		prefix = "(raygo hint) "
+		prefix = hintPrefix
 	case l.Warning || l.Function == "":
 		prefix = fmt.Sprintf("(raygo peer=%s) ", shortPeer(l.Peer))
 	}

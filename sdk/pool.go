@@ -114,17 +114,26 @@ func CallPool[S, R any](ctx context.Context, pool *Pool[S], call func(Actor[S]) 
 // acquire waits for a living actor that is free.
 func (p *Pool[S]) acquire(ctx context.Context) (Actor[S], error) {
 	for p.open.Err() == nil {
+		var actor Actor[S]
 		select {
-		case actor := <-p.free:
-			p.mu.Lock()
-			dead := p.dead[actor]
-			p.mu.Unlock()
-			if !dead {
-				return actor, nil
-			}
-		case <-ctx.Done():
+		case actor = <-p.free:
+		default:
+			awaitBackground(ctx, func() {
+				select {
+				case actor = <-p.free:
+				case <-ctx.Done():
+				case <-p.open.Done():
+				}
+			})
+		}
+		p.mu.Lock()
+		dead := p.dead[actor]
+		p.mu.Unlock()
+		switch {
+		case actor.h != nil && !dead:
+			return actor, nil
+		case ctx.Err() != nil:
 			return Actor[S]{}, overError(ctx, "the pool")
-		case <-p.open.Done():
 		}
 	}
 	return Actor[S]{}, context.Cause(p.open)
@@ -141,7 +150,7 @@ func (p *Pool[S]) watch(ctx context.Context, actor Actor[S], call AnyRef) {
 		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 		defer cancel()
 		defer context.AfterFunc(p.open, cancel)()
-		_, _, _ = Wait(ctx, []AnyRef{call}, 1, FetchLocal(false)) // The caller's Get reports the error.
+		_, _, _ = Wait(inBackground(ctx), []AnyRef{call}, 1, FetchLocal(false)) // The caller's Get has the error.
 		switch failure := failureOf(call); {
 		case failure.Actor != actor.ID(): // An argument may have failed with another actor.
 		case failure.Code == shared.CodeActorDied:

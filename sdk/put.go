@@ -230,13 +230,13 @@ func (s *attachment) releaseHandle(h *handle) {
 	e := h.e
 	s.mu.Lock()
 	if o := e.out.Load(); o != nil && o.stored != nil && o.stored.view != nil {
-		s.endLoan(loan{o.stored.view, e, o})
+		loan{o.stored.view, pinned{s, e, o}}.end()
 	}
 	holds, kept := e.holds, e.kept
 	e.holds, e.kept = 0, false
 	s.table.drop(e)
 	if e.out.Load() != freed {
-		if o := e.out.Load(); o != nil && o.kind == ipc.ValueStored && o.stored.users == 0 {
+		if o := e.out.Load(); o != nil && o.kind == ipc.ValueStored && !o.stored.inUse() {
 			s.unpin(e.id) // Otherwise its last user does.
 		}
 		if e.waiters != nil {

@@ -52,13 +52,17 @@ type running struct {
 	streams []*streamCore
 	from    uint32 // items that earlier attempts yielded
 	scope   scope
+	// recopied is about the arguments that earlier tasks of this worker had copied too.
+	recopied recopied
 
 	// Guarded by s.mu.
 	state    blockState
 	blockers int       // the task's goroutines that wait in blocked
 	waits    []*waiter // those that are done with that, and wait for Resume to give the CPU back
-	loans    []loan
-	credit   uint32 // items of the task's stream that were consumed
+	// loans has the mappings that the task's Gets have made. They and mappedArguments end with the task.
+	loans           []loan
+	mappedArguments []*mapping
+	credit          uint32 // items of the task's stream that were consumed
 	// creditWait is the generator's wait for items to be consumed. It is nil while the generator
 	// runs.
 	creditWait *waiter
@@ -105,6 +109,9 @@ func (w *worker) begin(frame []byte) *running {
 		}
 		if err != nil {
 			r.refused = shared.Fail(shared.CodeApp, "decode the arguments: %v", err)
+		}
+		if in.hasTables {
+			w.tables.trim(r.id)
 		}
 	}
 	return r
@@ -160,6 +167,9 @@ func (w *worker) ended(r *running, out *outbound) {
 		out.fail(r.failure(shared.CodeApp, "the function ended its goroutine (runtime.Goexit) without returning"))
 	}
 	r.cancel(errReturned)
+	if r.recopied.took > 0 {
+		w.copies.ended(r)
+	}
 	if r.stopTimer != nil {
 		r.stopTimer()
 	}
@@ -175,10 +185,13 @@ func (w *worker) ended(r *running, out *outbound) {
 	if marked {
 		w.earlier = mark
 	}
-	for _, l := range r.loans { // before the result, at which the peer unpins the arguments
-		s.endLoan(l)
+	for _, l := range r.loans {
+		l.end()
 	}
-	r.loans = nil
+	for _, m := range r.mappedArguments { // before the result, at which the peer unpins them
+		m.revoke()
+	}
+	r.loans, r.mappedArguments = nil, nil
 	hasWaits := len(r.waits) > 0
 	r.endWaits() // Goroutines may outlive their task, which gets no Resume any more.
 	idle := w.dismiss(r)
@@ -225,13 +238,19 @@ func (s *attachment) pid() int {
 	return os.Getpid()
 }
 
-// blocked gives up the task's CPU while it waits for w. If several goroutines of a task block, the
-// first gives up the CPU, and the last to wake takes it back. An actor keeps its CPU.
+// blocked gives up the task's CPU while it waits for w. An actor keeps its CPU.
 func (r *running) blocked(ctx context.Context, kind ipc.BlockKind, w *waiter) error {
 	s := r.w.s
 	if r.actor != nil {
 		return s.await(ctx, w)
 	}
+	return r.lendCPU(ctx, kind, w, func() error { return s.await(ctx, w) })
+}
+
+// lendCPU gives up the task's CPU while wait runs, unless w is done already. w may be nil. If several goroutines
+// of a task block, the first gives up the CPU, and the last to wake takes it back.
+func (r *running) lendCPU(ctx context.Context, kind ipc.BlockKind, w *waiter, wait func() error) error {
+	s := r.w.s
 	s.mu.Lock()
 	for r.state == stateResuming && r.w.current == r {
 		// Another goroutine has asked for the CPU. It can be given up again only once it is here.
@@ -243,7 +262,7 @@ func (r *running) blocked(ctx context.Context, kind ipc.BlockKind, w *waiter) er
 		}
 		s.mu.Lock()
 	}
-	if w.done.Load() {
+	if w != nil && w.done.Load() {
 		s.mu.Unlock()
 		return nil
 	}
@@ -257,7 +276,7 @@ func (r *running) blocked(ctx context.Context, kind ipc.BlockKind, w *waiter) er
 	if first {
 		_, _ = s.out.append(ipc.AppendBlocked(nil, ipc.Mark{Task: r.id, Award: r.award, Arg: uint8(kind)}))
 	}
-	err := s.await(ctx, w)
+	err := wait()
 	s.mu.Lock()
 	r.blockers--
 	if r.blockers > 0 || r.state == stateRunning || r.w.current != r {

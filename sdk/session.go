@@ -113,6 +113,8 @@ type scope struct {
 	s    *attachment
 	task *running // nil in a driver
 	copy bool     // values are copied out of the store, never mapped
+	// keepsCPU says that the waits are those of a goroutine in the background, beside which the task may work.
+	keepsCPU bool
 	// together is the size of all values of a GetAll that is in progress.
 	together uint64
 

@@ -44,7 +44,7 @@ const (
 // accessTo chooses the access to a value. size includes the values that are read together with it.
 func (sc *scope) accessTo(c *codec, f ipc.Format, size uint64) access {
 	switch {
-	case f != ipc.FormatRaw || c.raw == 0 || sc.copy:
+	case f != ipc.FormatRaw || c.raw == 0 || sc.copy || c.isShared:
 		return copied
 	case c.view:
 		return readOnly
@@ -54,98 +54,60 @@ func (sc *scope) accessTo(c *codec, f ipc.Format, size uint64) access {
 	return copied
 }
 
-// loan is a mapping that a task has until it returns.
-type loan struct {
-	*mapping
-	// e and o are the object and its outcome if Get made the mapping, and nil for an argument.
-	e *entry
-	o *outcome
-}
-
 // fromStore reads the value of e from the arena into p. It reports false if o is no longer e's outcome, and the
 // caller must start over.
 func (sc *scope) fromStore(e *entry, o *outcome, c *codec, p unsafe.Pointer) (bool, error) {
-	s := sc.s
-	s.mu.Lock()
-	if e.out.Load() != o {
-		s.mu.Unlock()
+	value := pinned{sc.s, e, o}
+	m, isCurrent := sc.beginRead(value, sc.accessTo(c, o.format, max(o.size, sc.together)))
+	switch {
+	case !isCurrent:
 		return false, nil
-	}
-	m := sc.mapValue(e, o, sc.accessTo(c, o.format, max(o.size, sc.together)))
-	if m != nil {
-		s.mu.Unlock()
+	case m != nil:
 		return true, c.decode(p, o.format, m.bytes, true)
 	}
-	o.stored.users++
-	s.mu.Unlock()
-	err := s.copyOut(o, c, p)
-	s.mu.Lock()
-	s.endUse(e, o)
-	s.mu.Unlock()
-	return true, err
+	defer value.endCopy()
+	return true, sc.s.copyOut(o, c, p)
+}
+
+// beginRead maps a value, or else begins a copy, which the caller must end. It does neither if the value has moved.
+func (sc *scope) beginRead(value pinned, how access) (m *mapping, isCurrent bool) {
+	sc.s.mu.Lock()
+	defer sc.s.mu.Unlock()
+	if value.e.out.Load() != value.o {
+		return nil, false
+	}
+	m = sc.mapValue(value, how)
+	if m == nil {
+		value.beginCopy()
+	}
+	return m, true
 }
 
 // mapValue returns a mapping of a value for Get. It returns nil if the value must be copied, as when the process
-// would pin more bytes than its peer allows. s.mu is held.
-func (sc *scope) mapValue(e *entry, o *outcome, how access) *mapping {
-	s, st := sc.s, o.stored
+// would map more bytes than its peer allows. s.mu is held.
+func (sc *scope) mapValue(value pinned, how access) *mapping {
+	s, st := sc.s, value.o.stored
 	inTask := sc.task != nil && sc.task.actor == nil
+	hasReturned := inTask && sc.task.w.current != sc.task
 	switch {
-	case how == copied, inTask && sc.task.w.current != sc.task:
+	case how == copied, hasReturned:
 		return nil
 	case how == readOnly && st.view != nil:
 		return st.view
-	case st.mappings == 0 && uint64(s.pinned+s.arena.memoryOf(st)) > s.welcome.ViewBudget:
+	case !value.fitsBudget():
 		return nil
 	}
-	m := s.arena.mapValue(e.id, st, how)
+	m := s.arena.mapValue(value.e.id, st, how)
 	if m == nil {
 		return nil
 	}
-	if st.mappings == 0 {
-		s.pinned += s.arena.memoryOf(st)
-	}
-	st.mappings++
-	st.users++
-	if how == readOnly {
-		st.view = m
-	}
+	l := value.lend(m)
 	if inTask {
-		sc.task.loans = append(sc.task.loans, loan{m, e, o})
+		sc.task.loans = append(sc.task.loans, l)
 	} else {
-		s.views[m] = loan{m, e, o}
+		s.views[m] = l
 	}
 	return m
-}
-
-// endLoan revokes a mapping, unless that was done before. s.mu is held.
-func (s *attachment) endLoan(l loan) {
-	revoked := l.revoke()
-	if !revoked || l.e == nil {
-		return
-	}
-	delete(s.views, l.mapping)
-	st := l.o.stored
-	if st.view == l.mapping {
-		st.view = nil
-	}
-	st.mappings--
-	if st.mappings == 0 {
-		s.pinned -= s.arena.memoryOf(st)
-	}
-	s.endUse(l.e, l.o)
-}
-
-// endUse ends one use of a stored value. After the last, the peer may move or free it. s.mu is held.
-func (s *attachment) endUse(e *entry, o *outcome) {
-	o.stored.users--
-	if o.stored.users > 0 {
-		return
-	}
-	if e.out.Load() == o {
-		e.out.Store(&outcome{kind: ipc.ValueElsewhere, format: o.format, size: o.size})
-	}
-	s.unpin(e.id)
 }
 
 // copyOut copies a value out of the arena and decodes it.

@@ -27,6 +27,9 @@ type worker struct {
 	in  inbound
 	out outbound
 
+	tables tables
+	copies copyWatch
+
 	unsent atomic.Int32 // results since the last flushResults
 	late   *time.Timer  // calls flushResults if the task goroutine does not get to it in time
 

@@ -144,3 +144,76 @@ func TestEachReportsErrors(t *testing.T) {
 		t.Errorf("after the session: %v", err)
 	}
 }
+
+func TestACompleteLoopCancelsNothing(t *testing.T) {
+	simnet.Run(t, simnet.Config{Peers: 1}, func(c *simnet.Cluster) {
+		ctx, nap := c.Driver(0), sleep.Options(raygo.NumCPUs(0))
+		parent, cancel := context.WithCancel(ctx)
+		defer cancel()
+		var short, long []raygo.Ref[time.Duration]
+		call := func(ctx context.Context, n int) raygo.Ref[int] {
+			limited, cancel := context.WithTimeout(ctx, 24*time.Hour)
+			t.Cleanup(cancel)
+			short = append(short, nap.Remote(ctx, time.Minute), nap.Remote(limited, time.Minute))
+			long = append(long, nap.Remote(ctx, time.Hour), nap.Remote(limited, time.Hour))
+			return square.Remote(ctx, n)
+		}
+		for _, err := range raygo.Each(parent, call, []int{1, 2}) {
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, err := raygo.GetAll(ctx, short); err != nil {
+			t.Errorf("after the loop: %v", err)
+		}
+		cancel()
+		for _, ref := range long {
+			if _, err := raygo.Get(ctx, ref); !errors.Is(err, raygo.ErrTaskCancelled) {
+				t.Errorf("after the end of the loop's own context: %v", err)
+			}
+		}
+	})
+}
+
+var workInLoop = raygo.Func1(workInLoopFn)
+
+// workInLoopFn works for a minute while its second call runs, and returns when that work began.
+func workInLoopFn(ctx context.Context, usesPool bool) (began time.Time, _ error) {
+	call := func(ctx context.Context, d time.Duration) raygo.Ref[string] {
+		return whereAfter.Options(raygo.NumCPUs(0)).Remote(ctx, d)
+	}
+	if usesPool {
+		pool, err := raygo.NewPool(ctx, 2, newNapper.Remote)
+		if err != nil {
+			return began, err
+		}
+		defer pool.Close()
+		call = takeNap.On(pool)
+	}
+	for r, err := range raygo.Each(ctx, call, []time.Duration{time.Second, 10 * time.Minute}) {
+		if err != nil {
+			return began, err
+		}
+		if r.Index == 0 {
+			began = time.Now()
+			time.Sleep(time.Minute)
+		}
+	}
+	return began, nil
+}
+
+func TestATaskKeepsItsCPUWhileItsLoopWorks(t *testing.T) {
+	simnet.Run(t, simnet.Config{Peers: 1, CPUsPerPeer: 1}, func(c *simnet.Cluster) {
+		ctx := c.Driver(0)
+		for _, usesPool := range []bool{false, true} {
+			began, err := raygo.GetAll(ctx, raygo.Map(ctx, workInLoop, []bool{usesPool, usesPool}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			// The second body runs while the first loop waits, and no sooner.
+			if apart := began[0].Sub(began[1]).Abs(); apart < time.Minute || apart > 2*time.Minute {
+				t.Errorf("with a pool %v: on one CPU, two bodies of a minute began %s apart", usesPool, apart)
+			}
+		}
+	})
+}
