@@ -52,6 +52,9 @@ func (co *callOptions) classIn(s *attachment, who readers) (*class, error) {
 		return nil, err
 	}
 	opts.RetryOn = names
+	if co.changedItems {
+		opts.RetryOn = append(opts.RetryOn, ipc.ChangedItems)
+	}
 	if opts.Group == outside {
 		opts.Group = nil
 	}

@@ -26,6 +26,10 @@ type encoder struct {
 	inGo    govalue.Encoder
 	slow    bytes.Buffer // scratch space for the CBOR library
 
+	// canonical is the canonical form of the last value, if its encoding has given that, and otherwise nil. It is
+	// valid until buf is written to again.
+	canonical []byte
+
 	// uncounted says that nobody gets nested. The refs are then treated as if the program had encoded them.
 	uncounted bool
 
@@ -57,7 +61,7 @@ func newEncoder(s *attachment) *encoder {
 // free returns the encoder and its buffer to their pools.
 func (e *encoder) free() {
 	clear(e.keep)
-	e.s, e.keep = nil, e.keep[:0]
+	e.s, e.keep, e.canonical = nil, e.keep[:0], nil
 	switch {
 	case cap(e.buf) <= largeBuffer && e.slow.Cap() <= largeBuffer:
 		encoders.Put(e)
@@ -68,12 +72,15 @@ func (e *encoder) free() {
 
 // append writes the value at p at the end of e.buf.
 func (e *encoder) append(c *codec, p unsafe.Pointer) (ipc.Format, error) {
+	e.canonical = nil
 	if c.isRaw(p) {
 		e.buf = append(e.buf, c.rawBytes(p)...)
 		return ipc.FormatRaw, nil
 	}
 	if c.fast != reflect.Invalid {
+		start := len(e.buf)
 		e.buf = appendFast(e.buf, c.fast, p)
+		e.canonical = e.buf[start:]
 		return ipc.FormatCBOR, nil
 	}
 	if c.lastLarge.Load() && cap(e.buf) <= largeBuffer {
@@ -101,6 +108,9 @@ func (e *encoder) appendForReaders(c *codec, p unsafe.Pointer) (_ ipc.Format, er
 		return 0, fmt.Errorf("encode %w", err)
 	}
 	if e.readers == thisBuild || c.noCBOR != nil {
+		if !e.inGo.Varies {
+			e.canonical = e.buf[start:]
+		}
 		return ipc.FormatGo, nil
 	}
 	v, lost := reflect.NewAt(c.typ, p), e.inGo.BeyondCBOR

@@ -214,4 +214,6 @@ type callOptions struct {
 
 	// limitProcs is set by LimitGOMAXPROCS.
 	limitProcs bool
+	// changedItems is set by AllowChangedItems.
+	changedItems bool
 }

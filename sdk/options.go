@@ -28,6 +28,7 @@ type settings struct {
 
 	restartsGiven bool
 	limitProcs    bool
+	changedItems  bool
 }
 
 // newCallOptions returns the default options of f with opts applied.
@@ -48,7 +49,7 @@ func newCallOptions(f *function, opts []Option) *callOptions {
 // with returns a copy with opts applied.
 func (co *callOptions) with(opts []Option) *callOptions {
 	st := settings{wire: co.wire, f: co.f, retry: co.retry, packages: co.packages, cpuGiven: co.cpuGiven}
-	st.restartsGiven, st.limitProcs = co.restartsGiven, co.limitProcs
+	st.restartsGiven, st.limitProcs, st.changedItems = co.restartsGiven, co.limitProcs, co.changedItems
 	out := &callOptions{f: co.f, err: co.err}
 	for _, o := range opts {
 		if o == nil {
@@ -63,7 +64,7 @@ func (co *callOptions) with(opts []Option) *callOptions {
 	}
 	st.settleGOMAXPROCS()
 	out.wire, out.retry, out.packages, out.cpuGiven = st.wire, st.retry, st.packages, st.cpuGiven
-	out.restartsGiven, out.limitProcs = st.restartsGiven, st.limitProcs
+	out.restartsGiven, out.limitProcs, out.changedItems = st.restartsGiven, st.limitProcs, st.changedItems
 	return out
 }
 
@@ -264,6 +265,19 @@ func Backpressure(items int, bytes int64) Option {
 				"want at least 1 of each, or nothing could be yielded", items, bytes)
 		}
 		s.wire.BackpressureItems, s.wire.BackpressureBytes = items, bytes
+		return nil
+	}
+}
+
+// AllowChangedItems lets a generator yield other items when it runs again after a failure, such as items with a
+// timestamp. A retry skips as many items as it has yielded before. Without this option the stream fails if those
+// differ, because its reader could miss some items and get others twice.
+func AllowChangedItems() Option {
+	return func(s *settings) error {
+		if !s.f.yields {
+			return fmt.Errorf("AllowChangedItems: %s is not a generator", s.f.name)
+		}
+		s.changedItems = true
 		return nil
 	}
 }

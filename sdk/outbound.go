@@ -29,6 +29,8 @@ type outbound struct {
 	ahead int64
 	// counted is the number of consumed items that have been taken out of sizes.
 	counted uint32
+	// digest covers a generator's items. It is nil if they are not compared.
+	digest *itemDigest
 }
 
 // frameInline limits the inline bytes of one frame. Further values go through the store, however

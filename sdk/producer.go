@@ -20,8 +20,9 @@ type resume struct {
 // produce runs a generator: each item is sent when it is yielded, and the
 // generator waits while its consumer is too far behind.
 func produce[R any](ctx context.Context, out *outbound, seq iter.Seq2[R, error]) error {
+	out.digest = newItemDigest(out.r)
 	if seq == nil {
-		return nil
+		return out.endItems(ctx)
 	}
 	for v, err := range seq {
 		if err != nil {
@@ -31,10 +32,18 @@ func produce[R any](ctx context.Context, out *outbound, seq iter.Seq2[R, error])
 			return err
 		}
 	}
-	return nil
+	return out.endItems(ctx)
 }
 
-// yield sends one item. Items that an earlier attempt sent are only counted.
+// endItems has the owner notice if a retry has ended with fewer items than earlier attempts have sent.
+func (out *outbound) endItems(ctx context.Context) error {
+	if out.res.Items >= out.r.from || ctx.Err() != nil {
+		return nil
+	}
+	return out.sendSkipped()
+}
+
+// yield sends one item, unless an earlier attempt has.
 func (out *outbound) yield(ctx context.Context, p unsafe.Pointer) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -44,25 +53,23 @@ func (out *outbound) yield(ctx context.Context, p unsafe.Pointer) error {
 		return fmt.Errorf("a generator can yield at most %d items", shared.MaxYields)
 	}
 	if i < r.from {
-		out.res.Items++
-		out.sizes = append(out.sizes, 0)
-		return nil
+		return out.skip(p)
 	}
+	e := out.enc
 	o, sp, err := out.encode(i, r.class.f.result, p)
+	if err == nil {
+		err = out.digest.add(r.class.f.result, p, e.canonical)
+	}
 	if err != nil {
 		return fmt.Errorf("item %d: %w", i, err)
 	}
-	e := out.enc
 	size := int64(o.Value.Size)
 	if o.Value.Kind == ipc.ValueInline {
 		o.Value.Bytes = e.buf[sp.from:sp.to]
 		size = int64(len(o.Value.Bytes))
 	}
 	o.Nested = e.nested[sp.nestedFrom:sp.nestedTo]
-	frame := newEncoder(r.w.s)
-	frame.buf = ipc.AppendYield(frame.buf, &ipc.Yield{Task: r.id, Award: r.award, Outcome: o})
-	err = r.w.s.out.soon(frame.buf)
-	frame.free()
+	err = out.sendItem(&o)
 	clear(e.keep)
 	e.buf, e.nested, e.keep = e.buf[:0], e.nested[:0], e.keep[:0]
 	if err != nil {
@@ -70,6 +77,37 @@ func (out *outbound) yield(ctx context.Context, p unsafe.Pointer) error {
 	}
 	out.res.Items++
 	return out.await(ctx, size)
+}
+
+// skip passes over an item that an earlier attempt has sent.
+func (out *outbound) skip(p unsafe.Pointer) error {
+	if err := out.digest.add(out.r.class.f.result, p, nil); err != nil {
+		return fmt.Errorf("item %d: %w", out.res.Items, err)
+	}
+	out.res.Items++
+	out.sizes = append(out.sizes, 0)
+	if out.res.Items < out.r.from {
+		return nil
+	}
+	return out.sendSkipped()
+}
+
+// sendSkipped gives the owner the digest of the skipped items, for it to compare.
+func (out *outbound) sendSkipped() error {
+	if out.digest == nil {
+		return nil
+	}
+	empty := ipc.Value{Kind: ipc.ValueInline, Format: ipc.FormatRaw}
+	return out.sendItem(&ipc.Outcome{Index: out.r.from - 1, Value: empty})
+}
+
+func (out *outbound) sendItem(item *ipc.Outcome) error {
+	r := out.r
+	frame := newEncoder(r.w.s)
+	defer frame.free()
+	frame.buf = ipc.AppendYield(frame.buf,
+		&ipc.Yield{Task: r.id, Award: r.award, Outcome: *item, Digest: out.digest.value()})
+	return r.w.s.out.soon(frame.buf)
 }
 
 // await applies backpressure: it waits while too many items or bytes are unread.

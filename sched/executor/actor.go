@@ -293,7 +293,7 @@ func (h *actor) yield(e *msg.Yield) {
 		x.host.Discard(e.Task, []msg.Outcome{e.Outcome})
 		return
 	}
-	item := &msg.Yielded{Task: a.Task, Award: a.Award, Outcome: e.Outcome}
+	item := e.Report(a.Award)
 	if a == h.creation {
 		if a.guest {
 			a.record(raygo.Finished, msg.Value{}, true)

@@ -270,7 +270,7 @@ func (x *Executor) yield(e *msg.Yield) {
 		x.host.Discard(e.Task, []msg.Outcome{e.Outcome})
 		return
 	}
-	x.host.Send(a.class.job.id, &msg.Yielded{Task: a.Task, Award: a.Award, Outcome: e.Outcome})
+	x.host.Send(a.class.job.id, e.Report(a.Award))
 }
 
 // result takes a worker's result of an attempt, reports it to the owner, and moves the worker on to

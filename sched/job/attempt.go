@@ -163,6 +163,9 @@ func (t *Task) succeed(from string, outs []msg.Outcome) {
 }
 
 func (e *Yield) apply(s *State) {
+	if e.Peer == "" {
+		s.restoreDigest(e)
+	}
 	t, item := s.Awarded(e.Task, e.Award), e.Outcome
 	if t == nil || t.At != e.Peer || t.Settled {
 		s.discard(e.Peer, e.Task, item)
@@ -178,7 +181,7 @@ func (e *Yield) apply(s *State) {
 		t.actor.PID = e.PID
 	}
 	item.Value = msg.Sound(t.ID.Object(item.Index), item.Value)
-	t.results().yield(t, e.Peer, item)
+	t.takeItem(e, item)
 }
 
 func (e *Reuse) apply(s *State) {

@@ -64,6 +64,9 @@ type Copies struct {
 
 	// reader is the last task that took the value as an argument. It is a hint for the owner, and not logged.
 	reader raygo.TaskID
+
+	// digest is that of a generator's item, or 0: see digest.go. A snapshot does not keep it.
+	digest uint64
 }
 
 // Reader returns an unfinished task that has an object among its arguments, if one is known. The object may be nil.

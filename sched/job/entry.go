@@ -118,8 +118,8 @@ type (
 		Peer string
 		msg.Yielded
 
-		// Time is when the report came, in Unix nanoseconds. It is set only if the item is a
-		// checkpoint.
+		// Time is when the report of a checkpoint came, in Unix nanoseconds. For any other item it
+		// holds the digest: see digest.go.
 		Time int64
 	}
 

@@ -193,7 +193,8 @@ func fill(t *testing.T, sh *shape, v reflect.Value) string {
 				"MethodOptions.ReadOnly", "Borrow.Visits", "ActorOptions.OfJob", "MethodOptions.AllOutput",
 				"TaskResult.Worker", "TaskResult.Started", "Strategy.Prefer", "Strategy.Spread",
 				"Options.MaxConcurrent", "Options.LimitOf", // see msg.ForLog
-				"Options.Origin",             // Without it, the next owner learns by name.
+				"Options.Origin",                    // Without it, the next owner learns by name.
+				"Yielded.Digest", "Yielded.Lenient", // see NewYield
 				"Want.Results", "Want.Award", // A Want that has these is not logged.
 			}, name)
 			encoded := slices.ContainsFunc(sh.fields, func(f *shape) bool { return f.index == i })

@@ -40,6 +40,7 @@ func (s *State) snapshotRecords(add func(Entry)) {
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(s.streams), byTaskID) {
 		add(s.streams[id])
+		s.streams[id].snapshotDigest(add)
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(s.lineage), byTaskID) {
 		add(s.lineage[id])

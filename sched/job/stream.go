@@ -50,6 +50,9 @@ type stream struct {
 	Held   []msg.Outcome
 	HeldAt string
 
+	// digest covers the items so far, or is 0: see digest.go.
+	digest uint64
+
 	job *State
 
 	// task is the generator. It is nil once the stream has ended.

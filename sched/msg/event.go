@@ -143,6 +143,14 @@ type Yield struct {
 	Task    raygo.TaskID
 	Award   uint32
 	Outcome Outcome
+	// Digest and Lenient are as in [Yielded].
+	Digest  uint64
+	Lenient bool
+}
+
+// Report returns the message for the job's owner about the attempt with that award.
+func (e *Yield) Report(award uint32) *Yielded {
+	return &Yielded{Task: e.Task, Award: award, Outcome: e.Outcome, Digest: e.Digest, Lenient: e.Lenient}
 }
 
 // Started says that a worker has begun a task which was waiting in its queue.

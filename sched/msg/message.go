@@ -262,6 +262,11 @@ type Yielded struct {
 	Outcome Outcome      `cbor:"3,keyasint"`
 	// PID is set in that case only, and is the actor's process ID.
 	PID int `cbor:"4,keyasint,omitempty"`
+
+	// Digest covers the item and all before it, or is 0. If it differs from that of an earlier attempt, the owner
+	// fails the task, or with Lenient warns. An older owner does neither.
+	Digest  uint64 `cbor:"5,keyasint,omitempty" joblog:"-"`
+	Lenient bool   `cbor:"6,keyasint,omitempty" joblog:"-"`
 }
 
 // Fetched tells an owner that a call of an actor, named by its task and award, has its stored arguments and is in the

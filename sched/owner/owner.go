@@ -102,6 +102,7 @@ type Owner struct {
 	// These record which warnings the driver has had, so that it gets each once. warnedRefusal is
 	// keyed by peer.
 	warnedHalt, warnedKept, warnedFull, warnedExposed bool
+	warnedChangedItems                                bool
 	warnedRefusal                                     map[string]bool
 
 	// submit, give and end are the entries that every task needs. They are reused, so that they

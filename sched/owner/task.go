@@ -235,7 +235,10 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 
 // Yielded takes a peer's report of a generator's item.
 func (o *Owner) Yielded(peer string, m *msg.Yielded) {
-	e := &job.Yield{Peer: peer, Yielded: *m}
+	if o.refusesChangedItem(peer, m) {
+		return
+	}
+	e := job.NewYield(peer, m)
 	if m.Outcome.IsCheckpoint() {
 		if !o.keepsCheckpoint(m.Task) {
 			return

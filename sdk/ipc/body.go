@@ -179,6 +179,8 @@ type Welcome struct {
 
 	// Checkpoints says that the peer keeps actors' checkpoints. See checkpoint.go.
 	Checkpoints bool `cbor:"35,keyasint,omitempty"`
+	// Digests says that the peer reads the digests of items. See digest.go.
+	Digests bool `cbor:"36,keyasint,omitempty"`
 	// MapsRefs repeats that field of the Hello that began the job.
 	MapsRefs bool `cbor:"45,keyasint,omitempty"`
 	// Pairs says whether the job's programs read Go's own encoding. See govalues.go.

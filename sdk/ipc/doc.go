@@ -150,7 +150,8 @@
 // the items' refs; hold it with Borrow and ask for it with Want.
 //
 // Before the Execute of a retry, the worker gets a StreamState with the number of
-// items that exist already. It generates those again, but does not send them.
+// items that exist already. It generates those again, but does not send them. digest.go says how
+// they are compared.
 //
 // # Versions
 //

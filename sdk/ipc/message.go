@@ -336,12 +336,15 @@ func (r *Result) Parse(p []byte) error {
 
 // Yield is one item of a generator.
 //
-//	task (20) · award uint32 · outcome (as in Result)
+//	task (20) · award uint32 · outcome (as in Result) · [digest uint64 · lenient uint8]
 type Yield struct {
 	Task raygo.TaskID
 	// Award repeats that of the Execute.
 	Award   uint32
 	Outcome Outcome
+	// Digest is 0 if the frame has none. See digest.go for both.
+	Digest  uint64
+	Lenient bool
 }
 
 // AppendYield writes a Yield frame.
@@ -350,6 +353,12 @@ func AppendYield(b []byte, y *Yield) []byte {
 	b = append(b, y.Task[:]...)
 	b = u32(b, y.Award)
 	b = y.Outcome.append(b)
+	if y.Digest != 0 {
+		b = append(u64(b, y.Digest), 0)
+		if y.Lenient {
+			b[len(b)-1] = 1
+		}
+	}
 	return End(b, at)
 }
 
@@ -359,5 +368,9 @@ func ParseYield(p []byte) (y Yield, err error) {
 	y.Task = c.task()
 	y.Award = c.u32()
 	y.Outcome = c.outcome()
+	if len(c.b) > 0 {
+		y.Digest = c.u64()
+		y.Lenient = c.u8() != 0 && y.Digest != 0
+	}
 	return y, c.end("yield")
 }

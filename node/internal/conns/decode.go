@@ -182,7 +182,9 @@ func (p *Proc) decodeYield(b []byte) (msg.Event, error) {
 		p.self.Yielded(y.Task, y.Outcome.Value.Bytes)
 	}
 	out, err := p.outcome(y.Task, &y.Outcome, p.storesResults(y.Task, y.Outcome))
-	return &msg.Yield{Worker: p.worker, Task: y.Task, Award: y.Award, Outcome: out}, err
+	return &msg.Yield{
+		Worker: p.worker, Task: y.Task, Award: y.Award, Outcome: out, Digest: y.Digest, Lenient: y.Lenient,
+	}, err
 }
 
 // outcome converts one result of a worker's task for the core.

@@ -1,4 +1,5 @@
 import asyncio
+import contextlib
 import io
 import itertools
 import os
@@ -70,6 +71,33 @@ def test_a_retry_gives_each_item_once():
             yield i
 
     assert [raygo.get(ref) for ref in crashes.remote()] == list(range(300))
+
+
+WARNING = "yielded other items than before"
+
+
+def _rerun(first, later, **options):
+    """Read a generator that fails after the items `first`, and then yields `later`. Return whether raygo warned."""
+
+    @raygo.remote(retry_exceptions=True, **options)
+    def twice():
+        yield from later() if attempt() else first()
+        if not attempt():
+            raise ValueError("the first attempt fails")
+
+    stderr = io.StringIO()
+    with contextlib.redirect_stderr(stderr):
+        assert len([raygo.get(ref) for ref in twice.remote()]) == 2
+        raygo.get(raygo.remote(lambda: print("the end", file=sys.stderr)).remote())
+        eventually(lambda: "the end" in stderr.getvalue())
+    return WARNING in stderr.getvalue()
+
+
+def test_a_retry_with_other_items_warns_once():
+    assert not _rerun(lambda: [{"a": 1, "b": 2}, [raygo.put(1)]], lambda: [{"b": 2, "a": 1}, [raygo.put(1)]])
+    assert not _rerun(lambda: [1, 2], lambda: [2, 1], allow_changed_items=True)
+    assert _rerun(lambda: [1, 2], lambda: [2, 1])
+    assert not _rerun(lambda: [1, 2], lambda: [2, 1])
 
 
 def test_a_producer_waits_for_its_consumer_and_stops_without_one(monkeypatch):

@@ -56,6 +56,7 @@ class SameResult(TypedDict, total=False):
     retry_exceptions: bool | Sequence[type[BaseException]] | None
     timeout: float | None
     enable_task_events: bool | None
+    allow_changed_items: bool | None
     _generator_backpressure_num_objects: int | None
 
 

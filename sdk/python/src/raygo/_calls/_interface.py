@@ -34,6 +34,7 @@ ATTRIBUTES = {
         "retry_exceptions",
         "enable_task_events",
         "timeout",
+        "allow_changed_items",
         "_generator_backpressure_num_objects",
     )
 }

@@ -35,6 +35,7 @@ class SameResult(TypedDict, total=False):
     label_selector: Mapping[str, str] | None
     fallback_strategy: Sequence[Mapping[str, Mapping[str, str]]] | None
     runtime_env: Mapping[str, Any] | None
+    allow_changed_items: bool | None
     _generator_backpressure_num_objects: int | None
 
 
@@ -50,6 +51,7 @@ _TYPES = {
     "name": str,
     "accelerator_type": str,
     "enable_task_events": bool,
+    "allow_changed_items": bool,
     "priority": int,
     "memoize": bool,
     "_labels": Mapping,
@@ -195,6 +197,8 @@ def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str], 
         encoded[_wire.GENERATOR] = True
         encoded[_wire.AHEAD_ITEMS] = _wire.UNBOUNDED if ahead == -1 else ahead or _AHEAD_ITEMS
         encoded[_wire.AHEAD_BYTES] = _wire.UNBOUNDED if ahead else _AHEAD_BYTES
+        if given.get("allow_changed_items"):
+            encoded[_wire.RETRY_ON] = [_wire.CHANGED_ITEMS]
     return encoded
 
 

@@ -154,9 +154,10 @@ class Session(Connection, abc.ABC):
         self.cleanup: float = max(welcome.get(13, 1.5e9), 0) / 1e9  # seconds for tasks when the job ends
         self.traced: bool = welcome.get(16, False)
         self.sampled: float = welcome.get(17, 0.0)
-        # These two say what the peer supports, not what the job has made.
+        # These three say what the peer supports, not what the job has made.
         self.has_checkpoints: bool = welcome.get(35, False)
         self.has_actors: bool = welcome.get(18, False)
+        self.reads_digests: bool = welcome.get(36, False)
         long_lived = welcome.get(25, False)
         # Whether the peer may be told which tasks a long wait is for. An older peer would take that for progress.
         self.notes_waits: bool = long_lived

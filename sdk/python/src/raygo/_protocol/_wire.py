@@ -31,12 +31,13 @@ AWAY = 0x80  # in the format of a value that is ELSEWHERE: only other machines h
 # Fields of a Class, and of its options.
 CLASS_FUNCTION, CLASS_SIGNATURE, CLASS_OPTIONS, CLASS_CALLER, CLASS_CODE = range(1, 6)
 CPU, GPU, MEMORY, CUSTOM, STRATEGY, MAX_RETRIES, RETRY_EXCEPTIONS = range(1, 8)
-RETRY_BASE, RETRY_MAX, TIMEOUT, PENDING_TIMEOUT, PRIORITY = range(9, 14)
+RETRY_ON, RETRY_BASE, RETRY_MAX, TIMEOUT, PENDING_TIMEOUT, PRIORITY = range(8, 14)
 NUM_RETURNS, GENERATOR, FIXED_YIELDS, AHEAD_ITEMS, AHEAD_BYTES, NO_EVENTS, NAME, ENV, MAX_CALLS = range(14, 23)
 MEMOIZE = 23
 ACTOR, METHOD, REQUEST = range(25, 28)
 MAX_CONCURRENT, LIMIT_OF, ORIGIN = range(29, 32)
 CODE_IN_ARGUMENT = "redefined"  # the signature of a class whose calls each bring their function
+CHANGED_ITEMS = "raygo: changed items"  # in the list RETRY_ON: see digest.go
 UNBOUNDED = 1 << 60  # as AHEAD_ITEMS or AHEAD_BYTES
 UNIT = 10_000  # one CPU, or one of any other resource
 

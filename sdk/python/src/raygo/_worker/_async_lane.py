@@ -74,6 +74,7 @@ class AsyncCall(Call):
                 del item
                 if not self._may_go_on():
                     await self._await_consumer()
+        self._end_stream()
 
     async def _await_consumer(self) -> None:
         loop, near = asyncio.get_running_loop(), asyncio.Event()

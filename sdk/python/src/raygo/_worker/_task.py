@@ -24,6 +24,7 @@ from raygo._objects._session import Session
 from raygo._objects._unread import Call
 from raygo._protocol import _failures, _wire
 from raygo._protocol._wire import ARG_INLINE, INLINE, NO_IDS, OBJECT_ID, STORED, U32, Value
+from raygo._worker import _digest
 from raygo._worker._baseline import Baseline
 from raygo._worker._from_go import Caller
 from raygo._worker._functions import Functions
@@ -91,6 +92,8 @@ class Task(Attempt):
     # The size in bytes of each item that was sent and not yet taken, oldest first. `_ahead_bytes` is their sum.
     _ahead: deque[int]
     _ahead_bytes = 0
+    # The digest of the generator's items so far. It is None if they are not compared.
+    _digest: int | None = None
 
     def __init__(self, worker: Session, frame: bytes, classes: dict[int, Class], functions: Functions) -> None:
         id, self.attempt, award, number = _EXECUTE.unpack_from(frame)
@@ -280,7 +283,10 @@ class Task(Attempt):
 
     def _outcome(self, index: int, value: Any, crowded: bool = False) -> bytes:
         """Encode a value as the result with this index. `crowded` sends even a small one through the store."""
-        form, parts, size, refs = encoded = self.cls.encode(value)
+        return self._place(index, self.cls.encode(value), crowded)
+
+    def _place(self, index: int, encoded: _values.Encoded, crowded: bool = False) -> bytes:
+        form, parts, size, refs = encoded
         if size <= self._worker.inline and not refs and not crowded:  # most results need no more than this
             return b"".join((_INLINE.pack(index, INLINE, form, size), *parts, NO_IDS))
         self._refs += refs
@@ -306,19 +312,43 @@ class Task(Attempt):
                 del item
                 if not self._may_go_on() and not self._worker.until(self._may_go_on, _LEND_CPU_AFTER):
                     self._worker.pause(self._may_go_on, _wire.IN_ITEM if self.cls.own_limit else _wire.IN_GET)
+        self._end_stream()
 
     def _begin_stream(self) -> None:
+        if self._worker.reads_digests and _wire.CHANGED_ITEMS not in self.cls.options.get(_wire.RETRY_ON, ()):
+            self._digest = 0
         self._ahead = deque()
         self._most = int(os.environ.get("RAY_max_num_generator_returns", -1))
 
+    def _end_stream(self) -> None:
+        if self.items < self.sent:
+            self._send_skipped()
+
+    def _skip_item(self, item: Any) -> None:
+        if self._digest is not None:
+            self._digest = _digest.extend(self._digest, item, self.cls.encode(item))
+        self.items += 1
+        if self.items == self.sent:
+            self._send_skipped()
+
+    def _send_skipped(self) -> None:
+        """Give the job's owner the digest of the items that this attempt has skipped, for it to compare."""
+        if self._digest is not None:
+            empty = _INLINE.pack(self.sent - 1, INLINE, _values.RAW, 0) + NO_IDS
+            self._worker.send(_wire.frame(_wire.YIELD, self.mark + empty + _digest.trailer(self._digest)))
+
     def _send_item(self, item: Any) -> None:
         if self.items < self.sent:
-            self.items += 1
+            self._skip_item(item)
             return
         if self.items == self._most:
             raise ValueError(f"the generator yields more than the {self._most} of RAY_max_num_generator_returns")
-        outcome = self._outcome(self.items, item)
-        self._yield(outcome)
+        encoded, trailer = self.cls.encode(item), b""
+        outcome = self._place(self.items, encoded)
+        if self._digest is not None:
+            self._digest = _digest.extend(self._digest, item, encoded)
+            trailer = _digest.trailer(self._digest)
+        self._yield(outcome, trailer)
         self._ahead.append(_wire.PLACED.unpack_from(outcome, 4)[4] if outcome[4] == STORED else len(outcome))
         self._ahead_bytes += self._ahead[-1]
 
@@ -331,8 +361,8 @@ class Task(Attempt):
             return True
         return bool(len(ahead) < options[_wire.AHEAD_ITEMS] and self._ahead_bytes < options[_wire.AHEAD_BYTES])
 
-    def _yield(self, outcome: bytes) -> None:
-        self._worker.send(_wire.frame(_wire.YIELD, self.mark + outcome))
+    def _yield(self, outcome: bytes, trailer: bytes = b"") -> None:
+        self._worker.send(_wire.frame(_wire.YIELD, b"".join((self.mark, outcome, trailer))))
         self._refs.clear()
         self.items += 1
         _store.drain(self._worker)
