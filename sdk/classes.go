@@ -69,7 +69,7 @@ func (co *callOptions) classIn(s *attachment, who readers) (*class, error) {
 	}
 	def := &ipc.Class{Function: co.f.name, Signature: co.f.sig, Options: opts, Caller: co.f.caller}
 	if !co.f.python && opts.Request == nil {
-		def.Code = []byte{byte(who)}
+		def.Code = append([]byte{byte(who)}, co.f.outline...)
 	}
 	key, err := canonicalMode.Marshal(def)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 type function struct {
 	name   string // main.square
 	full   string // example.com/program.square
-	sig    string // stands for the types of its parameters and result; driver and worker must agree on it
+	sig    string // stands for the types of its parameters and result
 	caller string // file:line of the registration
 	params []*codec
 	result *codec
@@ -29,6 +29,9 @@ type function struct {
 	python bool // it is declared here, and written in Python
 	role   role
 	state  reflect.Type // of the actor that it makes, or whose method it is
+
+	// outline is like sig, but stays the same if the fields of a struct change.
+	outline []byte
 
 	// prepare decodes the arguments of a call in a worker, and returns the body that runs the function with
 	// them. The generated code sets it, because only that knows the types.
@@ -100,7 +103,8 @@ func (f *function) register(fn any, result reflect.Type, params []reflect.Type, 
 	if f.yields {
 		kind = "gen"
 	}
-	f.sig = signatureOf(kind, append([]reflect.Type{result}, params...)...)
+	types := append([]reflect.Type{result}, params...)
+	f.sig, f.outline = signatureOf(kind, types...), outlineOf(kind, types...)
 	co := newCallOptions(f, opts)
 	if co.err != nil {
 		panic(fmt.Sprintf("raygo: %s: %s: %v", f.caller, name, co.err))

@@ -7,7 +7,8 @@ import (
 )
 
 // readers says who may read a value, which decides how it is encoded: see sdk/ipc/govalues.go. The Code of a Go
-// function's class is thisBuild or anyBuild, as one byte. It holds for the results, and for all that the task makes.
+// function's class is thisBuild or anyBuild, as one byte, and then the function's outline. That byte holds for the
+// results, and for all that the task makes.
 type readers uint8
 
 const (

@@ -11,14 +11,45 @@ import (
 // signatureOf hashes the structure of a function's parameters and results, to detect builds that
 // disagree about them.
 func signatureOf(kind string, types ...reflect.Type) string {
+	return hex.EncodeToString(hashTypes(kind, types, func(b *strings.Builder, t reflect.Type) { describe(b, t, nil) }))
+}
+
+// outlineOf is signatureOf without the fields of structs. Builds that agree on it can call each other, since they
+// match fields by name. Anything else must be equal: a slice of numbers travels as memory, without its type.
+func outlineOf(kind string, types ...reflect.Type) []byte {
+	return hashTypes(kind, types, func(b *strings.Builder, t reflect.Type) { outline(b, t, maxOutline) })
+}
+
+// maxOutline is the depth at which an outline ends, as that of a type must which contains itself.
+const maxOutline = 8
+
+func outline(b *strings.Builder, t reflect.Type, depth int) {
+	switch kind := t.Kind(); {
+	case depth == 0:
+	case t == typeTime || isLinked(t) || encodesItself(t):
+		b.WriteString(t.String())
+	case isTuple(t) || isShared(t):
+		for f := range t.Fields() {
+			outline(b, f.Type, depth-1)
+			b.WriteByte(';')
+		}
+	case kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Array || kind == reflect.Map:
+		b.WriteString(kind.String() + " ")
+		outline(b, t.Elem(), depth-1)
+	default:
+		b.WriteString(kind.String())
+	}
+}
+
+func hashTypes(kind string, types []reflect.Type, write func(*strings.Builder, reflect.Type)) []byte {
 	var b strings.Builder
 	b.WriteString(kind)
 	for _, t := range types {
 		b.WriteByte('|')
-		describe(&b, t, nil)
+		write(&b, t)
 	}
 	sum := sha256.Sum256([]byte(b.String()))
-	return hex.EncodeToString(sum[:8])
+	return sum[:8]
 }
 
 // describe writes the structure of t. A type that contains itself is written as

@@ -1,7 +1,9 @@
 package raygo
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"os/signal"
@@ -315,7 +317,11 @@ func resolveClass(c ipc.Class) *workerClass {
 		k.f = nil
 	case c.Signature == "":
 		k.f, k.err = k.f.forPython(&c.Options)
-	case k.f.sig != c.Signature:
+	case k.f.sig == c.Signature:
+	case len(c.Code) > 1 && bytes.Equal(c.Code[1:], k.f.outline):
+		valueHost{}.Warn(fmt.Sprintf("%s was called by a build whose structs have other fields: it runs the code of "+
+			"its own build, and gets and returns only the fields that both builds have", c.Function))
+	default:
 		k.err = shared.Fail(shared.CodeSetup, "function %q has other types in the worker's program (signature %s) "+
 			"than in the driver's (%s): they are different builds", c.Function, k.f.sig, c.Signature)
 		k.f = nil

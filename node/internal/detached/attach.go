@@ -151,7 +151,7 @@ func (k *Keeper) JobToAttach(h *ipc.Hello) (*jobs.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	if diff := registryDiff(j.Functions, h.Functions); diff != "" {
+	if diff := registryDiff(j.Functions, h.Functions); diff != "" && !shareAName(j.Functions, h.Functions) {
 		return nil, raygo.Fail(raygo.CodeRefused, "this program is not the job's: %s", diff)
 	}
 	return j, nil
@@ -332,6 +332,17 @@ func (k *Keeper) jobShown(ctx context.Context, id raygo.JobID) (*jobs.Job, error
 			return nil, jobs.NotKnownYet(id, "its owner has not opened it at this peer")
 		}
 	}
+}
+
+// shareAName reports whether two programs have a function of one name, and so may be builds of one program. A
+// worker checks each function that is called.
+func shareAName(a, b map[string]string) bool {
+	for name := range a {
+		if _, isShared := b[name]; isShared {
+			return true
+		}
+	}
+	return false
 }
 
 // registryDiff lists how the functions that a program registers differ from the job's, or returns "".
