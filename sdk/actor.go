@@ -165,6 +165,7 @@ func (c *call) create() *handle {
 	}
 	s, name := c.sc.s, c.co.wire.Actor.Name
 	own := s.made(s.newEntry(c.task.Object(shared.HandleIndex)))
+	own.isReplaceable = name == "" && !c.co.wire.Actor.Checkpoint
 	own.escape()
 	var answer *handle
 	if name != "" {
@@ -195,6 +196,9 @@ func (co *callOptions) method(ctx context.Context, actor *handle) *call {
 	if id := c.nestActor(actor); c.err == nil {
 		if id.Job() != c.task.Job() {
 			c.enc.readers = c.sc.s.readersInOtherJob()
+		}
+		if co.mayMove(actor) {
+			c.movesFrom = actor
 		}
 		c.sc.s.hints.method.Store(c.task.Seq())
 		c.err = c.sc.awaitMailbox(ctx, id)

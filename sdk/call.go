@@ -38,6 +38,8 @@ type call struct {
 	stored []*handle
 	// held keeps the streams among the arguments from being collected until the call is sent.
 	held []any
+	// movesFrom is the actor of a call that its pool may send to another, and otherwise nil.
+	movesFrom *handle
 	// err is the first error. Once it is set, further arguments are ignored and nothing is sent.
 	err error
 }
@@ -157,7 +159,7 @@ func (c *call) value(p unsafe.Pointer) {
 // object adds an argument that travels through the store. It returns false if the store is full and
 // the argument fits in the frame instead.
 func (c *call) object(f ipc.Format, b []byte, nested []shared.ObjectID) bool {
-	h, err := c.sc.putObject(c.ctx, f, b, nested, true)
+	h, err := c.sc.putObject(c.ctx, f, b, nested, c.movesFrom == nil)
 	switch {
 	case err == nil:
 		c.stored = append(c.stored, h)
@@ -200,6 +202,7 @@ func (c *call) refArgument(h *handle) (shared.ObjectID, bool) {
 		c.fail(fmt.Errorf("argument %d: ref %s: %w", c.next, h.e.id, c.sc.s.refuse(h.e.s)))
 	default:
 		c.enc.keep = append(c.enc.keep, h)
+		h.isArgument.Store(true)
 		return h.e.id, true
 	}
 	return shared.ObjectID{}, false
@@ -291,6 +294,9 @@ func (c *call) submit() *handle {
 		return failedHandle(s, err)
 	}
 	c.sc.follow(c.ctx, c.task)
+	if c.movesFrom != nil && len(c.held) == 0 { // A stream among the arguments is partly consumed.
+		c.keepMovable(frame, h)
+	}
 	return h
 }
 
@@ -322,6 +328,6 @@ func (c *call) free() {
 		c.sc.s.releaseHandle(h)
 	}
 	clear(c.stored)
-	c.sc, c.ctx, c.co, c.class, c.enc, c.held = nil, nil, nil, nil, nil, nil
+	c.sc, c.ctx, c.co, c.class, c.enc, c.held, c.movesFrom = nil, nil, nil, nil, nil, nil, nil
 	calls.Put(c)
 }

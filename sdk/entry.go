@@ -16,7 +16,8 @@ import (
 // would otherwise be a thousand.
 type handle struct {
 	e *entry
-	_ [56]byte
+	mobility
+	_ [32]byte
 }
 
 // entry is one object as this process knows it.
@@ -24,7 +25,7 @@ type entry struct {
 	s    *attachment // nil for a call that failed before it had a session
 	id   shared.ObjectID
 	out  atomic.Pointer[outcome] // nil until something is known
-	next atomic.Pointer[handle]  // stands for the object in a later attachment: see adopt
+	next atomic.Pointer[handle]  // stands for the object from now on: see adopt and forward
 
 	// encoding counts raygo's own encodings of this ref that are in progress. At 0, Ref.MarshalCBOR knows
 	// that something else has called it.
@@ -113,6 +114,14 @@ func (e *entry) level() level {
 	default:
 		return levelValue
 	}
+}
+
+// size returns the encoded size of the value, or 0 if that is not known.
+func (e *entry) size() uint64 {
+	if o := e.out.Load(); o != nil {
+		return o.size
+	}
+	return 0
 }
 
 // waitNode links a waiter into the list of an entry or a stream.

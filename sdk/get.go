@@ -52,7 +52,7 @@ func getInto(ctx context.Context, h *handle, c *codec, p unsafe.Pointer) error {
 			if err != nil {
 				return 0, err
 			}
-			return h.e.out.Load().size, nil
+			return h.adopted().e.size(), nil
 		})
 	}
 	return sc.getValue(ctx, h, c, p)
@@ -171,7 +171,7 @@ func inBackground(ctx context.Context) context.Context {
 // wait must return when ctx ends.
 func awaitBackground(ctx context.Context, wait func()) {
 	sc, err := scopeNow(ctx)
-	if err != nil || sc.task == nil || sc.task.actor != nil {
+	if err != nil || sc.task == nil || sc.task.actor != nil || sc.keepsCPU {
 		wait()
 		return
 	}
@@ -215,6 +215,8 @@ func (sc *scope) fromEntry(ctx context.Context, e *entry, c *codec, p unsafe.Poi
 		return sc.fromStore(e, o, c, p)
 	case ipc.ValueComposite:
 		return true, sc.gather(ctx, e, o, c, p)
+	case valueMoved:
+		return true, sc.get(ctx, sc.s.adoptLost(e.next.Load()).e, c, p)
 	}
 	return false, nil
 }

@@ -4,38 +4,36 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
-	"time"
 
 	shared "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Pool is a set of interchangeable actors. Each call goes to an actor that is free:
+// Pool is a set of interchangeable actors. Each call goes to an actor that is ready and free:
 //
 //	pool, err := raygo.NewPool(ctx, 4, NewModel.Remote)
 //	…
 //	defer pool.Close()
 //	for r, err := range raygo.Each(ctx, Predict.On(pool), images) { … }
 //
-// An actor that is dead for good gets no further calls, and once all are dead, calls fail with
-// ErrActorDied. The pool repeats no call: use [MaxRestarts] and [MaxRetries] for that.
+// An actor gets no calls while it waits for a place or runs its constructor. One that is dead for good
+// gets no further calls, and once all are dead, calls fail with ErrActorDied. To survive crashes, use
+// [MaxRestarts] and [MaxRetries]. A call with retries goes to another actor if a restart takes long.
+//
+// If the session loses its peer and goes on as a new job, the next call starts all actors again.
 //
 // Any goroutine may use a Pool. It cannot be sent to another process, but its [Pool.Actors] can.
 type Pool[S any] struct {
-	actors []Actor[S]
-	// free has an actor once for each further call that it may take, and has room for all of them.
-	free chan Actor[S]
-	// open ends when the pool takes no more calls. Its cause is the error of later calls.
-	open context.Context
-	shut context.CancelCauseFunc
-	// watchers has a goroutine for each unfinished call.
-	watchers sync.WaitGroup
+	poolSettings
+	size  int
+	start func(context.Context) Actor[S]
+	// base is the context that NewPool was given, without its end.
+	base context.Context
 
-	// mu guards dead, and orders the start of a watcher before the wait in Close.
-	mu   sync.Mutex
-	dead map[Actor[S]]bool
+	// mu guards the rest, and is held while a new crew is started.
+	mu       sync.Mutex
+	crew     *crew
+	isClosed bool
 }
 
 // PoolOption is an option of [NewPool].
@@ -50,12 +48,9 @@ func CallsPerActor(n int) PoolOption { return func(s *poolSettings) { s.callsPer
 // ErrPoolClosed is the error of a call that is made after [Pool.Close].
 var ErrPoolClosed = errors.New("the pool is closed")
 
-// restartPause is how long a pool passes over an actor that is restarting. Its calls may fail at
-// once, so it would otherwise be free all the time, and attract most calls.
-const restartPause = time.Second
-
 // NewPool calls start size times, and returns a pool of those actors without waiting for their
 // constructors. start is the method Remote of a constructor, or a closure that gives it arguments.
+// The pool calls it again in each new job of the session, where refs of the earlier job are useless.
 func NewPool[S any](
 	ctx context.Context, size int, start func(context.Context) Actor[S], opts ...PoolOption,
 ) (*Pool[S], error) {
@@ -69,121 +64,91 @@ func NewPool[S any](
 		return nil, fmt.Errorf("a pool of %d actors with %d calls each: want at least 1 of both, and at most %d calls",
 			size, conf.callsPerActor, shared.MaxConcurrency)
 	}
-	p := &Pool[S]{free: make(chan Actor[S], size*conf.callsPerActor), dead: map[Actor[S]]bool{}}
-	p.open, p.shut = context.WithCancelCause(context.Background())
-	for i := range size {
-		actor := start(ctx)
-		if err := actor.Err(); err != nil {
-			p.Close()
-			return nil, fmt.Errorf("start actor %d of the pool: %w", i+1, err)
-		}
-		p.actors = append(p.actors, actor)
+	if ctx == nil {
+		return nil, ErrNoSession
 	}
-	for i := range cap(p.free) {
-		p.free <- p.actors[i%size]
+	p := &Pool[S]{poolSettings: conf, size: size, start: start, base: context.WithoutCancel(ctx)}
+	var err error
+	if p.crew, err = p.startCrew(ctx); err != nil {
+		return nil, err
 	}
 	return p, nil
 }
 
-// Actors returns all actors of the pool, for example to send each of them new weights.
-func (p *Pool[S]) Actors() []Actor[S] { return slices.Clone(p.actors) }
+func (p *Pool[S]) startCrew(ctx context.Context) (*crew, error) {
+	sc, err := scopeNow(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("start the pool: %w", err)
+	}
+	var actors []*handle
+	for i := range p.size {
+		actor := p.start(ctx)
+		if err := actor.Err(); err != nil {
+			for _, h := range actors {
+				Release(Actor[S]{h: h})
+			}
+			return nil, fmt.Errorf("start actor %d of the pool: %w", i+1, err)
+		}
+		actors = append(actors, actor.h)
+	}
+	return newCrew(p.base, sc.s.welcome.Job, actors, p.callsPerActor), nil
+}
+
+// currentCrew returns the crew of the session's job, and starts it if that job is new. With an error it returns
+// the last crew.
+func (p *Pool[S]) currentCrew() (*crew, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.isClosed {
+		return p.crew, ErrPoolClosed
+	}
+	if sc, err := scopeNow(p.base); err != nil || sc.s.welcome.Job == p.crew.job {
+		return p.crew, err
+	}
+	next, err := p.startCrew(p.base)
+	if err != nil {
+		return p.crew, fmt.Errorf("the pool's job has ended with its peer: %w", err)
+	}
+	p.crew.close(fmt.Errorf("the pool's job has ended: %w", ErrPeerDied))
+	p.crew = next
+	return next, nil
+}
+
+// Actors returns all actors of the pool, for example to send each of them new weights. In a new job of the
+// session they are other ones.
+func (p *Pool[S]) Actors() []Actor[S] {
+	c, _ := p.currentCrew() // After an error, calls of the old actors fail.
+	actors := make([]Actor[S], len(c.members))
+	for i, m := range c.members {
+		actors[i].h = m.actor.h
+	}
+	return actors
+}
 
 // Close releases the actors, which end once they have finished the calls that they have.
 func (p *Pool[S]) Close() {
 	p.mu.Lock()
-	p.shut(ErrPoolClosed)
-	p.mu.Unlock()
-	p.watchers.Wait()
-	for _, actor := range p.actors {
-		Release(actor)
-	}
+	defer p.mu.Unlock()
+	p.isClosed = true
+	p.crew.close(ErrPoolClosed)
 }
 
-// CallPool waits until an actor of the pool is free, passes it to call, and returns the ref that
-// call returns. The actor counts as busy until that ref is ready or released. Use CallPool for
+// CallPool waits until an actor of the pool is ready and free, passes it to call, and returns the ref
+// that call returns. The actor counts as busy until that ref is ready or released. Use CallPool for
 // arguments that are refs; [ActorMethod1.On] is shorter for plain values.
 func CallPool[S, R any](ctx context.Context, pool *Pool[S], call func(Actor[S]) Ref[R]) (ref Ref[R]) {
-	actor, err := pool.acquire(ctx)
+	c, err := pool.currentCrew()
 	if err != nil {
 		return Ref[R]{h: failedHandle(nil, err)}
 	}
-	defer func() { pool.watch(ctx, actor, ref) }() // also if call panics, which a web server survives
-	return call(actor)
-}
-
-// acquire waits for a living actor that is free.
-func (p *Pool[S]) acquire(ctx context.Context) (Actor[S], error) {
-	for p.open.Err() == nil {
-		var actor Actor[S]
-		select {
-		case actor = <-p.free:
-		default:
-			awaitBackground(ctx, func() {
-				select {
-				case actor = <-p.free:
-				case <-ctx.Done():
-				case <-p.open.Done():
-				}
-			})
-		}
-		p.mu.Lock()
-		dead := p.dead[actor]
-		p.mu.Unlock()
-		switch {
-		case actor.h != nil && !dead:
-			return actor, nil
-		case ctx.Err() != nil:
-			return Actor[S]{}, overError(ctx, "the pool")
-		}
+	m, err := c.acquire(ctx)
+	if err != nil {
+		return Ref[R]{h: failedHandle(nil, err)}
 	}
-	return Actor[S]{}, context.Cause(p.open)
-}
-
-// watch frees the actor when its call has ended, which may be after the caller's context has.
-func (p *Pool[S]) watch(ctx context.Context, actor Actor[S], call AnyRef) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.open.Err() != nil {
-		return
-	}
-	p.watchers.Go(func() {
-		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-		defer cancel()
-		defer context.AfterFunc(p.open, cancel)()
-		_, _, _ = Wait(inBackground(ctx), []AnyRef{call}, 1, FetchLocal(false)) // The caller's Get has the error.
-		switch failure := failureOf(call); {
-		case failure.Actor != actor.ID(): // An argument may have failed with another actor.
-		case failure.Code == shared.CodeActorDied:
-			p.remove(actor, errorOf(&failure))
-		case failure.Code == shared.CodeActorUnavailable:
-			select {
-			case <-time.After(restartPause):
-			case <-ctx.Done():
-			}
-		}
-		p.free <- actor
-	})
-}
-
-// remove takes a dead actor out of the pool, and shuts the pool after the last one.
-func (p *Pool[S]) remove(actor Actor[S], cause error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.dead[actor] = true
-	if !slices.ContainsFunc(p.actors, func(a Actor[S]) bool { return !p.dead[a] }) {
-		p.shut(fmt.Errorf("all actors of the pool are dead; the last: %w", cause))
-	}
-}
-
-// failureOf returns the failure that the peer has reported for ref, or the zero value. Unlike Get,
-// it fetches no value.
-func failureOf(ref AnyRef) (failure shared.Failure) {
-	h := ref.link().h.latest()
-	if h == nil {
-		return failure
-	}
-	if o := h.e.out.Load(); o != nil && o.kind == ipc.ValueFailed {
-		_ = ipc.Unmarshal(o.bytes, &failure) // A failure that arose in this process has no bytes.
-	}
-	return failure
+	m.actor.h.poolCalls.Add(1)
+	defer func() { // also if call panics, which a web server survives
+		m.actor.h.poolCalls.Add(-1)
+		c.watch(m, ref.h)
+	}()
+	return call(Actor[S]{h: m.actor.h})
 }

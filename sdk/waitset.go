@@ -295,7 +295,7 @@ func (set *waitSet) restore(got []int32) {
 // is reports whether the member is the object or the stream that l points to.
 func (m *waitLink) is(l link) bool {
 	if l.h != nil {
-		return m.e == l.h.e
+		return m.e == l.h.e || m.e != nil && m.e.out.Load() == moved && m.e.next.Load().adopted() == l.h
 	}
 	return m.st == l.st && m.e == nil
 }

@@ -307,6 +307,9 @@ func (w *worker) handle(t ipc.Type, p []byte) error {
 // resolveClass finds the function of c in this program, and checks its role and its signature.
 func resolveClass(c ipc.Class) *workerClass {
 	k := &workerClass{class: c, f: functionNamed(c.Function), run: roleOf(&c.Options).runner()}
+	if c.Function == readyMethod.name {
+		k.f = readyMethod
+	}
 	switch {
 	case k.f == nil:
 		k.err = shared.Fail(shared.CodeSetup, "the worker's program has no function %q: register it in a "+
