@@ -4,6 +4,7 @@ import asyncio
 import os
 
 import numpy
+import pytest
 
 import raygo
 from raygo.util.queue import Queue
@@ -47,3 +48,17 @@ def test_actors_keep_more_arrays_than_the_store_holds(no_session):
         raygo.get(shelf.add.remote(raygo.put(array)))
     assert [queue.get()[0] for _ in range(24)] == list(range(24))
     assert [raygo.get(shelf.item.remote(i))[0] for i in range(24)] == list(range(24))
+
+
+@pytest.mark.long
+def test_a_result_with_more_refs_than_a_frame_holds_fails_only_its_call(session):
+    @raygo.remote
+    class Maker:
+        def make(self, count):
+            ref = raygo.put(0)
+            return [raygo.ObjectRef(ref.binary()) for _ in range(count)]
+
+    maker = Maker.remote()
+    with pytest.raises(ValueError, match="too many for one message"):
+        raygo.get(maker.make.remote(710_000))
+    assert raygo.get(raygo.get(maker.make.remote(1))) == [0]

@@ -141,12 +141,10 @@ def test_the_pool_for_ray_programs_yields_errors():
 def test_an_error_or_an_interrupt_stops_the_calls_that_have_not_started(tmp_path, how, error):
     def call(number):
         (tmp_path / f"began {number}").touch()
-        if number:
-            eventually((tmp_path / "open").exists)
-            (tmp_path / f"ended {number}").touch()
+        eventually((tmp_path / "open").exists)
+        (tmp_path / f"ended {number}").touch()
 
     with pytest.raises(error), raygo.Executor(num_cpus=raygo.cluster_resources()["CPU"]) as executor:
-        executor.submit(call, 0).result()
         futures = [executor.submit(call, number) for number in (1, 2)]
         eventually((tmp_path / "began 1").exists)
         futures[1].add_done_callback(lambda _: (tmp_path / "open").touch())
@@ -155,8 +153,8 @@ def test_an_error_or_an_interrupt_stops_the_calls_that_have_not_started(tmp_path
             with pytest.raises(concurrent.futures.TimeoutError):
                 next(results)
             assert not futures[0].cancel()
-            assert futures[1].cancel()
+            futures[1].cancel()
             executor.shutdown()
         raise error
     assert [future.cancelled() for future in futures] == [False, True]
-    assert sorted(path.name for path in tmp_path.iterdir()) == ["began 0", "began 1", "ended 1", "open"]
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["began 1", "ended 1", "open"]

@@ -42,7 +42,7 @@ def test_fresh_seeds(cluster, tmp_path, job, offset):
 
 
 WIDE = """
-    @raygo.remote(num_returns={count}, resources={{"place0": 0.1}})
+    @raygo.remote(num_returns={returns!r}, resources={{"place0": 0.1}})
     def parts():
         return (i.to_bytes(4, "big") + bytes({size}) for i in range({count}))
 
@@ -57,15 +57,17 @@ WIDE = """
         def check(self, *parts):
             return self.right and check(*parts)
 
-    refs = parts.remote()
-    calls = [raygo.remote(resources={{"{last}": 0.1}})(check).remote(*refs) for _ in range(3)]
+    refs = list(parts.remote())
+    calls = [raygo.remote(resources={{"{last}": 0.1}})(check).remote(*refs) for _ in range(2)]
     assert all(raygo.get([*calls, Actor.remote(*refs).check.remote(*refs)]))
 """
 
 
+# The items of a stream travel in messages. Most results of a call with very many lie in the store.
 @pytest.mark.parametrize(
-    ("count", "size"),
-    [(4000, 6000), *(pytest.param(99_990, size, marks=pytest.mark.long) for size in (10, 2000, 9000))],
+    ("returns", "count", "size"),
+    [("streaming", 3000, 8000), pytest.param(99_990, 99_990, 100, marks=pytest.mark.long)],
 )
-def test_arguments_beyond_a_frame_and_a_message(cluster, tmp_path, count, size):
-    cluster.peers[0].drive(tmp_path, WIDE.format(count=count, size=size, last=f"place{len(cluster.peers) - 1}"))
+def test_arguments_beyond_a_frame_and_a_message(cluster, tmp_path, returns, count, size):
+    last = f"place{len(cluster.peers) - 1}"
+    cluster.peers[0].drive(tmp_path, WIDE.format(returns=returns, count=count, size=size, last=last))

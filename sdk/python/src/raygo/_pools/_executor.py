@@ -109,6 +109,9 @@ class Future(concurrent.futures.Future[T]):
         super().__init__()
         # Whoever takes it first decides whether the call is submitted or cancelled. It is never released.
         self._decided = threading.Lock()
+        # It is held until the call has been submitted, or has been found cancelled.
+        self._unsettled = threading.Lock()
+        self._unsettled.acquire()
         self._is_submitted = False
         self._is_withdrawn = False  # the cluster was asked to drop the call, if it has not started
         self._ref: ObjectRef[Any] | None = None
@@ -116,6 +119,8 @@ class Future(concurrent.futures.Future[T]):
     def cancel(self) -> bool:
         if self._cancel_unsubmitted():
             return True
+        if not self.done() and self._unsettled.acquire(timeout=_session.ROUND_TRIP):
+            self._unsettled.release()
         ref = self._ref
         if ref is None:
             return self.cancelled()
@@ -328,11 +333,13 @@ class Executor(concurrent.futures.Executor):
         """Starts the lane's next call, or marks it idle."""
         while waiting := self._waiting.get(lane) or self._waiting.get(None):
             call = waiting.popleft()
-            if call.future._begin():
-                try:
+            try:
+                if call.future._begin():
                     return self._start(lane, call)
-                except Exception as error:
-                    call.future.set_exception(error)
+            except Exception as error:
+                call.future.set_exception(error)
+            finally:
+                call.future._unsettled.release()
         self._idle[lane] = None
 
     def _start(self, lane: int, call: _Call) -> None:

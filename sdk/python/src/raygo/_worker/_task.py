@@ -180,6 +180,9 @@ class Task(Attempt):
             self._outcomes.append(self._outcome(0, result))
         else:
             self._return_each(function, result)
+        if self._refs and 1 + RESULT.size + sum(map(len, self._outcomes)) > _wire.MAX_FRAME:
+            self._drop_outcomes()
+            raise ValueError(f"the result has {len(self._refs)} refs inside, too many for one message: return fewer")
 
     def _prepare(self) -> tuple[Function, Any, Any]:
         cls = self.cls
@@ -391,10 +394,15 @@ class Task(Attempt):
             if len(outcomes) > 1 and len(missing) * len(failure) < _MAX_INLINE:
                 outcomes += [U32.pack(index) + failure for index in missing]
                 return _wire.STATUS_OK
-        stored = [_wire.object_id(self.id, i) for i, outcome in enumerate(outcomes) if outcome[4] == STORED]
-        worker.send_later(_wire.id_frames(_wire.ABANDON, stored))
-        outcomes[:] = [U32.pack(0) + failure]
+        self._drop_outcomes()
+        outcomes.append(U32.pack(0) + failure)
         return _wire.STATUS_CANCELLED if cancelled else _wire.STATUS_RETRY if retry else _wire.STATUS_FAILED
+
+    def _drop_outcomes(self) -> None:
+        """Forget the results so far, and give their room in the store back."""
+        stored = [_wire.object_id(self.id, i) for i, outcome in enumerate(self._outcomes) if outcome[4] == STORED]
+        self._worker.send_later(_wire.id_frames(_wire.ABANDON, stored))
+        self._outcomes.clear()
 
     def _refusal(self, error: BaseException) -> _failures.Refusal | None:
         """Return a Refusal if the error may be this peer's alone, such as a missing module. Otherwise return None."""
