@@ -113,6 +113,9 @@ func (out *outbound) encode(index uint32, c *codec, p unsafe.Pointer) (ipc.Outco
 		}
 	}
 	format, err := e.append(c, p)
+	if err == nil {
+		err = checkNested(len(e.nested) - sp.nestedFrom)
+	}
 	if err != nil {
 		e.buf, e.nested = e.buf[:sp.from], e.nested[:sp.nestedFrom]
 		return o, sp, fmt.Errorf("the result cannot be sent: %w", err)
@@ -211,6 +214,7 @@ func (out *outbound) fail(f *shared.Failure) {
 func (out *outbound) send() {
 	s := out.r.w.s
 	out.fill()
+	out.failIfTooLong()
 	if stored := out.addCheckpoint(); stored.h != nil {
 		defer Release(stored)
 	}

@@ -92,6 +92,9 @@ func (sc *scope) putObject(
 	ctx context.Context, f ipc.Format, b []byte, nested []shared.ObjectID, isArgument bool,
 ) (*handle, error) {
 	s := sc.s
+	if err := checkNested(len(nested)); err != nil {
+		return nil, fmt.Errorf("put: %w", err)
+	}
 	if err := sc.awaitJournal(ctx); err != nil {
 		return nil, err
 	}

@@ -2,11 +2,13 @@ package behaviours
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"strings"
 	"testing"
 
 	"github.com/raygo/raygo/internal/rigs/peertest"
+	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -48,5 +50,19 @@ func TestWhatDoesNotFitTheStoreIsMappedFromDisk(t *testing.T) {
 		if n, err := raygo.Get(ctx, both.RemoteArgs(ctx, a, b)); err != nil || n != 6<<20 {
 			t.Errorf("arguments that are too large together: %d, %v", n, err)
 		}
+	}
+}
+
+var failAtLength = raygo.Func1(failAtLengthFn, raygo.MaxRetries(0))
+
+func failAtLengthFn(_ context.Context, length int) (int, error) {
+	return 0, errors.New(strings.Repeat("x", length))
+}
+
+func TestAnErrorAboveAFrameKillsNoWorker(t *testing.T) {
+	ctx := peertest.Run(t, node.Config{})
+	_, err := raygo.Get(ctx, failAtLength.Remote(ctx, 17<<20))
+	if err == nil || errors.Is(err, raygo.ErrWorkerCrashed) || !strings.Contains(err.Error(), "too long") {
+		t.Errorf("%.300v", err)
 	}
 }

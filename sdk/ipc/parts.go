@@ -3,6 +3,8 @@ package ipc
 import (
 	"fmt"
 	"slices"
+
+	raygo "github.com/raygo/raygo"
 )
 
 const (
@@ -30,6 +32,15 @@ func endInParts(b []byte, at int) []byte {
 		t = TypePart
 	}
 	return b
+}
+
+// Size is the length of the result's outcomes in its frame.
+func (r *Result) Size() (size int) {
+	for i := range r.Outcomes {
+		o := &r.Outcomes[i]
+		size += 4 + o.Value.size() + 4 + len(o.Nested)*len(raygo.ObjectID{})
+	}
+	return size
 }
 
 // joiner puts a payload together from its Part frames and the frame that follows them.
