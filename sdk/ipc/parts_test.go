@@ -10,7 +10,8 @@ func TestALongExecuteArrivesWhole(t *testing.T) {
 	both(t, func(t *testing.T, pair func(testing.TB, int) (*Conn, *Conn)) {
 		peer, worker := pair(t, 0)
 		worker.joins = true
-		call := Execute{Args: Args{Raw: AppendArgs(nil, nil, nil)}, Values: []Resolved{{Value: Value{Kind: ValueInline}}}}
+		call := Execute{Args: Args{Raw: AppendArgs(nil, nil, nil)}}
+		call.Values = []Resolved{{Value: Value{Kind: ValueInline}}}
 		fits := MaxFrame + 4 - len(AppendExecute(nil, &call))
 		for _, size := range []int{fits, fits + 1, fits + 2, fits + partSize + 1, 10} {
 			value := make([]byte, size)

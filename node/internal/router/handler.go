@@ -50,8 +50,9 @@ func (h *Handler) LinkUp(peer string, role member.Role, up *msg.PeerUp) {
 			return
 		}
 		h.Remotes.Up(peer, role != member.RolePeer, up)
-		h.Remotes.Get(peer).Reader.Joiner.Long = role.Allows(member.RoleClient) // A reader has no tasks to assign.
-		h.Book.PeerUp(peer, up.Incarnation)                                     // after the step, which may end attempts of its last incarnation
+		// A member that may only read has no tasks to assign.
+		h.Remotes.Get(peer).Reader.Joiner.Long = role.Allows(member.RoleClient)
+		h.Book.PeerUp(peer, up.Incarnation) // after the step, which may end attempts of its last incarnation
 	})
 }
 

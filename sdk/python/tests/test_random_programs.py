@@ -44,7 +44,8 @@ def test_fresh_seeds(cluster, tmp_path, job, offset):
 WIDE = """
     @raygo.remote(num_returns={returns!r}, resources={{"place0": 0.1}})
     def parts():
-        return (i.to_bytes(4, "big") + bytes({size}) for i in range({count}))
+        for i in range({count}):
+            yield i.to_bytes(4, "big") + bytes({size})
 
     def check(*parts):
         return [int.from_bytes(part[:4], "big") for part in parts] == list(range({count}))
