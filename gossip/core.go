@@ -84,6 +84,7 @@ type SelfLoad struct {
 	Free   int64
 	Queued uint32
 	Other  map[string]raygo.Quantity
+	Held   map[uint32]uint64
 }
 
 // Learnt brings an advert that has arrived by another way than gossip.
@@ -275,8 +276,9 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		c.isUnknown = e.Advert.isForLinksOnly()
 		c.learn(&e.Advert, "")
 	case *SelfLoad:
-		if c.own.differs(&Load{Free: e.Free, Queued: e.Queued, Other: e.Other}) {
-			c.own.Free, c.own.Queued, c.own.Other = e.Free, e.Queued, e.Other
+		held := boundedUsers(e.Held)
+		if c.own.differs(&Load{Free: e.Free, Queued: e.Queued, Other: e.Other, Held: held}) {
+			c.own.Free, c.own.Queued, c.own.Other, c.own.Held = e.Free, e.Queued, e.Other, held
 			c.changed, c.ownChangedAt = true, now
 			c.noteChange(now)
 			c.tickSoon(now)

@@ -13,6 +13,9 @@ const (
 	maxOtherName = 64 // bytes
 )
 
+// maxUsers bounds Load.Held. At the bound, the users with the lowest keys stay.
+const maxUsers = 32
+
 // milli is a thousandth of a CPU.
 const milli = raygo.Unit / 1000
 
@@ -27,6 +30,9 @@ type Load struct {
 	// Other is what is free besides CPUs, in the units of Advert.Totals. It is never changed once it is
 	// set.
 	Other map[string]raygo.Quantity `cbor:"6,keyasint,omitempty"`
+
+	// Held says what each user holds there, in the scheduler's encoding. It is never changed once it is set.
+	Held map[uint32]uint64 `cbor:"7,keyasint,omitempty"`
 }
 
 // newer reports whether l replaces b, which may be nil.
@@ -36,7 +42,8 @@ func (l *Load) newer(b *Load) bool {
 
 // differs reports whether two loads say something else, and not only that time has passed. b may be nil.
 func (l *Load) differs(b *Load) bool {
-	return b == nil || l.Free != b.Free || l.Queued != b.Queued || !maps.Equal(l.Other, b.Other)
+	return b == nil || l.Free != b.Free || l.Queued != b.Queued || !maps.Equal(l.Other, b.Other) ||
+		!maps.Equal(l.Held, b.Held)
 }
 
 // Resources is all that the load says is free.
@@ -76,6 +83,18 @@ func bounded(other map[string]raygo.Quantity) map[string]raygo.Quantity {
 		if other[name] > 0 && len(kept) < maxOther && len(name) <= maxOtherName {
 			kept[name] = other[name]
 		}
+	}
+	return kept
+}
+
+// boundedUsers leaves out what exceeds the bound of Load.Held.
+func boundedUsers(held map[uint32]uint64) map[uint32]uint64 {
+	if len(held) <= maxUsers {
+		return held
+	}
+	kept := make(map[uint32]uint64, maxUsers)
+	for _, user := range slices.Sorted(maps.Keys(held))[:maxUsers] {
+		kept[user] = held[user]
 	}
 	return kept
 }

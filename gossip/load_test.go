@@ -35,3 +35,22 @@ func TestALoadIsBounded(t *testing.T) {
 		t.Errorf("the load has %v", got)
 	}
 }
+
+func TestWhatUsersHoldIsBounded(t *testing.T) {
+	v := NewView("self", func(string, []byte, []byte) bool { return true })
+	if _, err := v.Put(&Advert{Peer: "other", Incarnation: 1}); err != nil {
+		t.Fatal(err)
+	}
+	load := Load{Peer: "other", Incarnation: 1, Held: map[uint32]uint64{}}
+	for user := range uint32(10 * maxUsers) {
+		load.Held[user] = 1
+	}
+	m, err := parse((&message{Kind: kindPush, Loads: []Load{load}}).bytes())
+	if err != nil {
+		t.Fatal(err)
+	}
+	v.PutLoad(m.Loads[0])
+	if n := len(v.Load("other").Held); n != maxUsers {
+		t.Errorf("%d users are kept, want %d", n, maxUsers)
+	}
+}

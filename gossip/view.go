@@ -181,7 +181,7 @@ func (v *View) PutLoad(l Load) (news, wanted bool) {
 	if !l.newer(e.load) {
 		return false, false
 	}
-	l.Other = bounded(l.Other)
+	l.Other, l.Held = bounded(l.Other), boundedUsers(l.Held)
 	v.setLoad(e, &l)
 	return true, false
 }

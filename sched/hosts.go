@@ -92,6 +92,11 @@ func (h executorHost) ChildrenRun(id raygo.JobID, depth int32) bool {
 	return o != nil && o.State.ChildrenRun(depth)
 }
 
+func (h executorHost) Runs(class msg.ClassID) bool {
+	cl := h.c.classes[class]
+	return cl != nil && cl.placed != nil && cl.placed.Runs()
+}
+
 func (h executorHost) Vacated(id raygo.JobID) {
 	for _, a := range h.c.jobs[id].cancels {
 		h.c.emit(&a)

@@ -79,6 +79,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	p.tag = e.Tag
 	drainChanged := p.setDraining(e.Draining)
 	p.features = e.Features
+	c.ranking.SetPeer(p.id, e.Totals)
 	p.transient = e.Transient || e.Totals == nil
 	c.detached.PeerUp(p.id, failover.Traits{
 		Works: e.Totals[raygo.CPU] > 0, Leaving: e.Draining, Transient: p.transient, Client: e.Totals == nil,
@@ -120,6 +121,7 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 	maps.DeleteFunc(c.procs, func(_ raygo.ProcID, pr *proc) bool { return pr.peer == p })
 	c.owners.PeerDown(p.id)
 	c.placer.PeerDown(p.id)
+	c.ranking.SetPeer(p.id, nil)
 	for _, j := range c.sortedJobs() {
 		switch {
 		case j.owner == p && !j.ended:

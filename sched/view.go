@@ -195,6 +195,12 @@ type Counts struct {
 	Reporting int
 }
 
+// Holdings is what users hold of this machine. isShared says that several have a job here, so that news of
+// the other machines matters.
+func (c *Core) Holdings() (held msg.Holdings, isShared bool) {
+	return c.ranking.Holdings(), c.ranking.IsShared()
+}
+
 // WatchesMemory reports whether the core has a use for [msg.MemoryUsed].
 func (c *Core) WatchesMemory() bool { return c.exec.WatchesMemory() }
 

@@ -61,6 +61,9 @@ type roster struct {
 	heard []string
 	// newLoads has the latest load of each peer that the scheduler has not been told of yet.
 	newLoads map[string]*gossip.Load
+	// holdings has those of the others at which users hold anything. newHoldings has the changes to it that the
+	// scheduler has not been told of yet.
+	holdings, newHoldings map[string]msg.Holdings
 	// firstUp is when the first link came up.
 	firstUp time.Time
 	grace   time.Duration // the cluster's grace period; 0 is the default
@@ -100,6 +103,7 @@ func newRoster(m *Mesh) (*roster, error) {
 		probes: make(chan struct{}, maxProbes), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{},
 		absent: map[string]*absence{}, others: map[string]*otherPeer{}, grace: m.cfg.Grace,
 		rumoursDue: map[string]time.Time{}, checks: map[string]time.Time{}, newLoads: map[string]*gossip.Load{},
+		holdings: map[string]msg.Holdings{}, newHoldings: map[string]msg.Holdings{},
 		index: newIndex(m.id, m.cfg.FullMesh), rumoured: map[string]bool{}, reviews: beat.NewLazy(seekEvery),
 	}
 	w.core = gossip.New(gossip.Config{

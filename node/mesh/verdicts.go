@@ -155,6 +155,7 @@ func (w *roster) forgetDead(now time.Time) {
 			}
 			delete(w.others, id)
 			delete(w.newLoads, id)
+			w.noteHoldings(id, nil)
 			w.reindex(id)
 		}
 	}

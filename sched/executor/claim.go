@@ -40,6 +40,10 @@ type claim struct {
 	// since is when the claim was made. patience is that of a request for bundles, which has waited before.
 	since    time.Time
 	patience time.Duration
+
+	// collects says that the claim has kept resources from another user's smaller tasks. It then goes on doing
+	// so, although that lowers the other user's share.
+	collects bool
 }
 
 // Claim sets room aside for the class's next task, until that has a slot or Unclaim is called. A
@@ -94,6 +98,7 @@ func (cl *Class) sendBehind(chosen func(*claim) bool) {
 // of how long a task would delay a claim: see backfills.
 func (cl *Class) slotWasHeld(d time.Duration) {
 	cl.longest = max(cl.longest, d)
+	cl.x.ranking.NoteRun(&cl.job.share, d)
 	for _, c := range cl.x.claims {
 		c.longest = max(c.longest, d)
 	}
@@ -135,13 +140,20 @@ func (c *claim) binds(cl *Class, next msg.NextTask, older bool) bool {
 }
 
 // leavesToRanking reports whether a class may pass the claim because its job is owed the slot. That holds
-// only if the slot would do for the claimant too, so that nothing has to be collected.
+// if the slot would do for the claimant too, so that nothing has to be collected, or if the claimant's user is ahead.
 func (c *claim) leavesToRanking(cl *Class) bool {
 	needs, takes := &c.class.demand, &cl.demand
 	needsMore := needs.gpu > takes.gpu ||
 		slices.ContainsFunc(needs.amounts, func(a amount) bool { return a.q > takes.of(a.index) })
+	if needsMore {
+		c.collects = c.collects || cl.job.user != c.class.job.user && !c.isAheadOf(cl)
+		return !c.collects && c.isAheadOf(cl)
+	}
+	if c.isAheadOf(cl) || cl.job.user != c.class.job.user && cl.x.ranking.IsDeferred(&c.class.job.share) {
+		return true
+	}
 	hasWaitedLong := cl.x.step.Now.Sub(c.since) >= unfairAfter+backfillFactor*c.longest
-	return !needsMore && !hasWaitedLong && cl.job.share.GoesBefore(&c.class.job.share)
+	return !hasWaitedLong && cl.job.share.GoesBefore(&c.class.job.share)
 }
 
 // backfills reports whether the claim will still be waiting when a task of cl has ended. It will if

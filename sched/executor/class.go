@@ -118,6 +118,9 @@ type Class struct {
 	leases      reservations
 	leasesUntil time.Time
 
+	// owedUntil is until when the leases do not give way to other users: see keepsLeasesFrom.
+	owedUntil time.Time
+
 	// mustBid and mustReportSlots say that Flush has to send the owner a Bid, even one without slots, and
 	// a Stand.
 	mustBid, mustReportSlots bool
@@ -266,6 +269,8 @@ func (cl *Class) lackingInLedger(next msg.NextTask) string {
 		return whyPaused
 	case cl.yields(next, false):
 		return whyClaimed
+	case cl.awaitsHandover():
+		return whyHandover
 	case cl.delaysChild(next):
 		return "CPU (a blocked task's CPU is reserved for its child)"
 	}

@@ -19,8 +19,9 @@
 //	an attempt   a task runs in it, or waits for its worker or its arguments
 //	a lease      its task has ended, and it stays for 100 ms so that the next task needs no call
 //
-// A lease gives way to anybody who lacks room. An owner on this machine answers within the step, so
-// it needs neither offers nor leases. Assigned tasks that find no room for 300 ms go back.
+// A lease gives way to anybody who lacks room, unless its user is owed the slot (users.go). An owner on
+// this machine answers within the step, so it needs neither offers nor leases. Assigned tasks that find no
+// room for 300 ms go back.
 //
 // A class whose owner says that it is overdue has a claim: what it needs is set aside as it falls
 // free. Otherwise small tasks could keep a large one waiting for ever (claim.go).

@@ -29,6 +29,8 @@ type Host interface {
 	HoldsRefs(proc raygo.ProcID) bool
 	// ChildrenRun is [msg.Call.ChildrenRun] for a job that this peer owns.
 	ChildrenRun(job raygo.JobID, depth int32) bool
+	// Runs is [msg.Call.Runs] for a class of a job that this peer owns.
+	Runs(class msg.ClassID) bool
 	// Vacated says that a job has ended and its last worker is gone.
 	Vacated(job raygo.JobID)
 }
@@ -117,6 +119,7 @@ type Executor struct {
 
 // New makes an executor without jobs or workers.
 func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, host Host) *Executor {
+	ranking.SetMachine(cfg.Self, &cfg.Resources)
 	return &Executor{
 		cfg: cfg, step: step, ranking: ranking, host: host, led: newLedger(cfg.Resources),
 		jobs: map[raygo.JobID]*Job{}, workers: map[msg.WorkerID]*worker{}, groups: map[raygo.TaskID]*placementGroup{},
@@ -158,6 +161,8 @@ func (x *Executor) Handle(ev msg.Event) bool {
 		x.workerGone(e)
 	case *msg.KillForMemory:
 		x.killForMemory(e)
+	case *msg.PeerHoldings:
+		x.ranking.SetHoldings(e)
 	case *msg.MemoryUsed:
 		x.noteMemory(e.Used)
 	case *msg.StoreUsed:

@@ -11,7 +11,7 @@ import (
 
 // An owner at another peer answers only after a round trip, so slots are kept for it in two ways. An
 // offer is a slot that a bid has promised. A lease is a slot whose task has ended: it promises
-// nothing, and gives way to anybody who lacks room.
+// nothing, and gives way to anybody who lacks room, but see keepsLeasesFrom.
 
 // offerFor is how long an offered slot is held.
 const offerFor = 2 * time.Second
@@ -157,13 +157,13 @@ func (cl *Class) takeSlot() reservation {
 }
 
 // mayLease reports whether a slot that falls free stays with its owner. If anybody else wants it,
-// the ranking decides.
+// the ranking decides, unless all those are other users who are ahead.
 func (cl *Class) mayLease() bool {
 	x := cl.x
 	if cl.job.local || cl.job.ended || cl.queue.Len() > 0 || x.phase() != msg.Serving || cl.opts.MaxCalls > 0 {
 		return false
 	}
-	return x.ranking.Rival(&cl.entry, cl.demand.uses) == rank.NoRival
+	return cl.isOwedSlot() || x.ranking.Rival(&cl.entry, cl.demand.uses) == rank.NoRival
 }
 
 // freeSlot makes a lease of a slot whose task ended, or releases it.
@@ -210,7 +210,7 @@ func (x *Executor) makeRoom(l *ledger, d *demand, except *Class) (fits bool, lac
 	}
 	for _, cl := range slices.Clone(x.leased) {
 		isKept := except != nil && (cl == except || cl.entry.HasFewerPlaces(&except.entry))
-		if !isKept && cl.demand.uses&d.uses != 0 {
+		if !isKept && !cl.keepsLeasesFrom(except) && cl.demand.uses&d.uses != 0 {
 			cl.revokeLeases()
 		}
 	}

@@ -47,6 +47,7 @@ func (r *rig) Attach(raygo.JobID, raygo.ProcID) bool { return true }
 func (r *rig) Detach(raygo.ProcID)                   {}
 func (r *rig) HoldsRefs(raygo.ProcID) bool           { return r.holdsRefs }
 func (r *rig) ChildrenRun(raygo.JobID, int32) bool   { return false }
+func (r *rig) Runs(msg.ClassID) bool                 { return false }
 func (r *rig) Vacated(raygo.JobID)                   { r.vacated++ }
 
 func (r *rig) Send(_ raygo.JobID, m msg.Message) {

@@ -75,6 +75,9 @@ type Call struct {
 	// ChildrenRun says that the calls which the job's running tasks of this Depth have made stand in no
 	// queue. An executor at which many such tasks are blocked then soon admits more.
 	ChildrenRun bool `cbor:"9,keyasint,omitempty"`
+
+	// Runs goes with Overdue. It says that other calls of the function run, so the job does not starve.
+	Runs bool `cbor:"12,keyasint,omitempty"`
 }
 
 // Bid is an executor's answer to a Call. One call may get several bids, as slots become free. The

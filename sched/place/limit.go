@@ -47,6 +47,9 @@ func (cl *Class) MayStart() int {
 	return max(0, cl.opts.MaxConcurrent-cl.limit.running)
 }
 
+// Runs reports whether an executor has a call of the class's function.
+func (cl *Class) Runs() bool { return cl.timing.running > 0 }
+
 // setRunning notes whether an executor has a task. To say the same twice changes nothing.
 func (cl *Class) setRunning(t *ready.Ticket, running bool) {
 	if t.Running == running {

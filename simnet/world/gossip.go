@@ -3,6 +3,7 @@ package world
 import (
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/raygo/raygo/gossip"
@@ -38,6 +39,9 @@ type gossiper struct {
 
 	// heard are the loads that its core will be told at the next sample.
 	heard []msg.PeerLoad
+
+	// holdings are the changed ones among those loads.
+	holdings map[string]msg.Holdings
 
 	// stirred is true if it has heard of a changed load since its last round.
 	stirred bool
@@ -76,10 +80,15 @@ func (g *gossiper) sample(p *Peer, all []*gossiper, rng *rand.Rand) {
 		p.step(&msg.PeerLoads{List: g.heard})
 		g.heard = nil
 	}
+	if len(g.holdings) > 0 {
+		p.step(&msg.PeerHoldings{ByPeer: g.holdings})
+		g.holdings = nil
+	}
+	held, _ := p.core.Holdings()
 	_, free := p.core.Capacity()
 	now := gossip.NewSelfLoad(free, 0)
 	g.calm++
-	changed := now.Free != g.own.Free || !maps.Equal(now.Other, g.own.Other)
+	changed := now.Free != g.own.Free || !maps.Equal(now.Other, g.own.Other) || !maps.Equal(held, g.own.Held)
 	if !changed && g.calm < gossipCalm {
 		return
 	}
@@ -89,7 +98,7 @@ func (g *gossiper) sample(p *Peer, all []*gossiper, rng *rand.Rand) {
 	}
 	g.calm, g.stirred = 0, false
 	g.own.Beat++
-	g.own.Free, g.own.Other = now.Free, now.Other
+	g.own.Free, g.own.Other, g.own.Held = now.Free, now.Other, held
 	g.view.SetLoad(g.own)
 	push := g.view.Digest(gossipDigest)
 	for range fanOut {
@@ -110,8 +119,19 @@ func (g *gossiper) hear(p *Peer, loads []gossip.Load) {
 		if news && (before == nil || before.Free != l.Free || !maps.Equal(before.Other, l.Other)) {
 			g.stirred = true
 		}
+		if news && (before == nil || !maps.Equal(before.Held, l.Held)) && p.w.hasUsers() {
+			if g.holdings == nil {
+				g.holdings = map[string]msg.Holdings{}
+			}
+			g.holdings[l.Peer], g.stirred = l.Held, true
+		}
 		if news && p.drives { // other cores have no use for it
 			g.heard = append(g.heard, msg.PeerLoad{Peer: l.Peer, Free: l.Resources()})
 		}
 	}
+}
+
+// hasUsers reports whether a program names its user. Otherwise no core has a use for holdings.
+func (w *World) hasUsers() bool {
+	return slices.ContainsFunc(w.jobs, func(j *Job) bool { return j.Program.User != "" })
 }

@@ -56,7 +56,7 @@ func TestTwoUsersGetHalfEach(t *testing.T) {
 		{[]int{3, 1, 2}, 500 * ms, 5 * time.Second},
 		{[]int{0, 2, 2}, time.Minute, time.Minute},
 	} {
-		w := New(Config{Seed: 1, Peers: Hosts(c.cpus...), CheckEvery: 1000, Share: true})
+		w := New(Config{Seed: 1, Peers: Hosts(c.cpus...), CheckEvery: 1000, Share: true, Gossip: true})
 		w.laws.off = true
 		span, rng := 40*max(c.ann, c.bob), rand.New(rand.NewPCG(1, 1))
 		start := func(peer int, user string, run time.Duration) {

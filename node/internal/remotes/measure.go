@@ -43,14 +43,18 @@ func (t *Table) Measure(ctx context.Context) error {
 		t.Loop.Lock()
 		_, free := t.Loop.Core().Capacity()
 		queued := t.Loop.Core().Counts().Ready
+		held, isShared := t.Loop.Core().Holdings()
 		t.Loop.Unlock()
-		t.Mesh.SetLoad(free, queued)
-		if queued > 0 || !maps.Equal(free, wasFree) {
+		t.Mesh.SetLoad(free, queued, held)
+		if queued > 0 || isShared && len(held) > 0 || !maps.Equal(free, wasFree) {
 			tick.Stir()
 		}
 		wasFree = free
 		if loads := t.Mesh.NewLoads(); loads != nil {
 			evs = append(evs, loads)
+		}
+		if holdings := t.Mesh.NewHoldings(); holdings != nil {
+			evs = append(evs, holdings)
 		}
 		u := t.Store.Usage()
 		if now := min(float64(u.Used)/float64(max(u.Limit, 1)), 1); now-used > 0.02 || used-now > 0.02 {

@@ -2,7 +2,8 @@
 // peer's one [Queue]: the ready tasks of the jobs that it owns, and the calls and assigned tasks of
 // other owners. One rule orders them, and it does not ask who the owner is:
 //
-//  1. The user who holds the least of this machine, by the resource of which each holds most (share.go).
+//  1. The user who holds the least of the cluster, by the resource of which each holds most (share.go,
+//     cluster.go). Slots pass from one user to another only a few at a time (handover.go).
 //  2. Within a user, the job with the higher priority, then the job that holds the least, then the
 //     one that was served longest ago.
 //  3. Within a job, the higher priority, then the deeper task. Children run before new parents, so the
@@ -147,12 +148,20 @@ type Queue struct {
 	// users are those who have a job here. accounted is the time up to which their usage is known.
 	users     []*user
 	accounted time.Time
+	cluster   cluster
+
+	// Until pausedUntil, no long task takes the resources in pausedUses: see Defers. alarm is when its timer is due.
+	pausedUntil, alarm time.Time
+	pausedUses         uint64
 
 	scratch []*Entry
 }
 
 // New makes an empty queue.
-func New(step *msg.Step) *Queue { return &Queue{step: step} }
+func New(step *msg.Step) *Queue {
+	c := cluster{sizes: map[string]amounts{}, holdings: map[string]msg.Holdings{}, weight: amounts{1, 1, 1, 1}}
+	return &Queue{step: step, cluster: c}
+}
 
 // Len is the number of active entries. It is zero only if nothing wants room.
 func (q *Queue) Len() int { return len(q.active) }

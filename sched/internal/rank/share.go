@@ -7,7 +7,7 @@ import (
 )
 
 // Portion is a part of this machine: millionths of its CPUs, its memory, its custom resources and its GPUs.
-type Portion [4]int64
+type Portion [kinds]int64
 
 // dominant is the part of the resource of which most is held.
 func (p *Portion) dominant() int64 { return max(p[0], p[1], p[2], p[3]) }
@@ -18,18 +18,26 @@ func (p *Portion) add(other *Portion, sign int64) {
 	}
 }
 
-// usageWindow is about how long a user's past use of the machine counts.
-const usageWindow = 5 * time.Minute
+// usageWindow is about how long a user's past share counts. It is longer than most tasks, so that a user with
+// short tasks is owed a slot for as long as another's task has had it.
+const usageWindow = 12 * time.Hour
 
-// user is one person's part of this machine. It exists while that person has a job here.
+// user is one person's part of the cluster. It exists while that person has a job here.
 type user struct {
+	// key stands for name in msg.Holdings.
 	name string
+	key  uint32
 	jobs int
-	held Portion
 
-	// usage is a moving average of held over time. It decides between users who hold the same, so that
-	// long tasks gain nothing over short ones.
+	// held is the user's part of this machine, and elsewhere its part of the cluster at the other machines.
+	held, elsewhere Portion
+	cluster         *cluster
+
+	// usage is a moving average of the user's share over the time in which it had company here. It decides
+	// between users who hold the same, so that long tasks gain nothing over short ones.
 	usage float64
+
+	growth
 }
 
 // Hold adds to what a job holds, or with a sign of -1 takes away from it.
@@ -45,11 +53,15 @@ func (q *Queue) SetUser(s *Share, name string) {
 	q.Forget(s)
 	i := slices.IndexFunc(q.users, func(u *user) bool { return u.name == name })
 	if i < 0 {
-		i, q.users = len(q.users), append(q.users, &user{name: name})
+		i, q.users = len(q.users), append(q.users, &user{name: name, key: keyOfUser(name), cluster: &q.cluster})
+		q.cluster.isStale = true
 	}
 	s.user, q.sorted = q.users[i], false
 	s.user.jobs++
 	s.user.held.add(&s.held, 1)
+	if name != "" { // Each job begins without a name.
+		q.sumUp()
+	}
 }
 
 // SetPriority ranks a job among those of its user. The higher goes first.
@@ -71,10 +83,12 @@ func (q *Queue) Forget(s *Share) {
 
 // Account charges users for what they have held since the last call. It comes at the start of each step.
 func (q *Queue) Account() {
-	if len(q.users) > 1 {
+	if q.IsShared() {
+		q.sumUp()
 		weight := min(1, float64(q.step.Now.Sub(q.accounted))/float64(usageWindow))
 		for _, u := range q.users {
-			u.usage += weight * (float64(u.held.dominant()) - u.usage)
+			u.usage += weight * (float64(u.share()) - u.usage)
+			u.noteHeld(q.step.Now)
 		}
 	}
 	q.accounted = q.step.Now
@@ -82,13 +96,20 @@ func (q *Queue) Account() {
 
 // compareUsers is negative if a's user goes first, and 0 only if both have the same.
 func compareUsers(a, b *Share) int {
-	u, v := a.user, b.user
-	if u == v || u == nil || v == nil {
+	if a.user == nil || b.user == nil {
 		return 0
 	}
-	return cmp.Or(
-		cmp.Compare(u.held.dominant(), v.held.dominant()), cmp.Compare(u.usage, v.usage), cmp.Compare(u.name, v.name),
-	)
+	return a.user.compare(b.user)
+}
+
+func (u *user) compare(v *user) int {
+	if u == v {
+		return 0
+	}
+	if lead := u.share() - v.share(); max(lead, -lead) > u.cluster.blur() {
+		return cmp.Compare(lead, 0)
+	}
+	return cmp.Or(cmp.Compare(u.usage, v.usage), cmp.Compare(u.name, v.name))
 }
 
 // GoesBefore reports whether a job is owed the next slot rather than another one.
@@ -98,4 +119,12 @@ func (s *Share) GoesBefore(other *Share) bool {
 		cmp.Compare(other.priority, s.priority),
 		cmp.Compare(s.held.dominant(), other.held.dominant()),
 	) < 0
+}
+
+// UserGoesFirst reports whether all other entries that want some of the resources in uses are of users who
+// rank behind that of e.
+func (q *Queue) UserGoesFirst(e *Entry, uses uint64) bool {
+	return !slices.ContainsFunc(q.active, func(other *Entry) bool {
+		return other != e && other.need.Uses&uses != 0 && compareUsers(e.Share, other.Share) >= 0
+	})
 }
