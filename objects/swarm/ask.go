@@ -3,6 +3,8 @@ package swarm
 import (
 	"slices"
 	"time"
+
+	"github.com/raygo/raygo/internal/backoff"
 )
 
 // Limits for choosing what to ask of whom. A block that is overdue at one holder is asked of a
@@ -175,6 +177,7 @@ func (f *flight) holdersOf(i int, alone bool) (n int) {
 // overtake chooses blocks that are overdue at other holders, to ask h for them too.
 func (f *flight) overtake(h *holder, room int, now time.Time) []int {
 	var picked []int
+	room, least := f.overtakingOfProgram(h, room, now)
 	for _, other := range f.order {
 		if other == h || len(other.asked) == 0 {
 			continue
@@ -187,10 +190,14 @@ func (f *flight) overtake(h *holder, room int, now time.Time) []int {
 		for i, a := range other.asked {
 			_, no := h.declined[i]
 			if len(picked) < room && !no && h.has(i) && h.asked[i] == nil && f.blocks.asked[i] == 1 &&
-				now.Sub(a.at) > after {
+				now.Sub(a.at) > max(after, least) {
 				picked = append(picked, i)
 			}
 		}
+	}
+	if len(picked) > 0 && h.lag == 0 {
+		f.trialAt = now.Add(backoff.After(f.trials, blindOvertake, f.s.cfg.Stall))
+		f.trials++
 	}
 	f.s.overtaken(len(picked))
 	return picked

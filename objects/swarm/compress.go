@@ -3,11 +3,43 @@ package swarm
 import (
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/raygo/raygo/objects"
 )
+
+// packingShare says that at most one part in so many of a stream's time goes into compression.
+const packingShare = 5
+
+// packing decides which blocks of an upload are compressed. A slow link leaves time for all of them. On a fast one,
+// compression would take longer than the bytes that it saves, so most blocks go as they are.
+type packing struct {
+	// credit is the time that may be spent, as of at. cost is what the last block took.
+	credit, cost time.Duration
+	at           time.Time
+}
+
+// isAffordable reports whether the next block may be compressed. Credit is saved for a few blocks, since
+// requests come in bursts.
+func (p *packing) isAffordable(now time.Time) bool {
+	const burst = 3
+	p.credit = min(p.credit+now.Sub(p.at)/packingShare, burst*p.cost)
+	p.at = now
+	return p.credit >= 0
+}
+
+// spend counts the compression of a block. Any time beyond mostCost was spent waiting for a CPU, which
+// says nothing about the link.
+func (p *packing) spend(cost time.Duration) {
+	const mostCost = 20 * time.Millisecond
+	cost = min(cost, mostCost)
+	if p.cost == 0 { // The first blocks go before anything is known of the link.
+		p.credit = 2 * cost
+	}
+	p.credit, p.cost = p.credit-cost, cost
+}
 
 // codec compresses blocks. Its coders are pooled, so that an idle peer gives their memory back.
 type codec struct{ encoders, decoders sync.Pool }

@@ -31,8 +31,8 @@
 //
 // # Uploads
 //
-// The maker of a program compresses its blocks, sends each of them once, and serves two receivers at a time. It
-// refers all other requests to those. A receiver that waits in vain for the other one gets a block again, and a peer
+// The maker of a program sends each block once, compressed if the link is slow, and serves two receivers at a time.
+// It refers all other requests to those. A receiver that waits in vain for the other one gets a block again, and a peer
 // that cannot reach them gets all. While the maker answers, a peer dials only the peers that it is referred to, and two
 // others at random.
 //

@@ -72,6 +72,11 @@ type flight struct {
 	// overdue says that the flight has waited in vain for the peers that the uploader named. It lasts until one of
 	// them sends a block.
 	overdue bool
+	// lag is that of the holder that sent a block last. trials counts the blocks with which a holder without
+	// a lag has overtaken another, and none is asked for before trialAt.
+	lag     time.Duration
+	trials  int
+	trialAt time.Time
 	// moved is when the flight last made progress: it began, opened its sink, or got a manifest or a block.
 	moved   time.Time
 	bad     int      // holders that were banned for this object

@@ -59,6 +59,8 @@ type holder struct {
 	fails int
 	got   int   // new blocks received from it
 	err   error // its last error
+	// lag is how long its last block took from the request, or 0 if it has sent none.
+	lag time.Duration
 }
 
 // asked is a requested block that has not arrived.
@@ -251,6 +253,10 @@ type evBlock struct {
 }
 
 func (e evBlock) apply(f *flight) {
+	if a := e.h.asked[e.i]; a != nil {
+		e.h.lag = max(time.Since(a.at), 1)
+		f.lag = e.h.lag
+	}
 	f.answered(e.h, e.i)
 	var own *sinkError
 	switch {

@@ -132,6 +132,7 @@ type served struct {
 	batch   []byte
 	blocks  blockReader
 	hashing errgroup.Group
+	packing packing
 
 	mu      sync.Mutex
 	queue   []*job

@@ -68,9 +68,11 @@ func (v *served) sendBlock(ctx context.Context, j *job, src source, i int) error
 		v.refuse(j, one, err)
 		return nil
 	}
-	if isUpload {
+	if began := time.Now(); isUpload && v.packing.isAffordable(began) {
 		start := len(batch) - n
-		if shorter := v.s.codec.compress(batch[start:]); shorter < n {
+		shorter := v.s.codec.compress(batch[start:])
+		v.packing.spend(time.Since(began))
+		if shorter < n {
 			n = shorter
 			batch = batch[:start+n]
 			head{typ: typeCompressed, len: indexLen + n, id: j.id}.append(v.batch) // over the head of the Block

@@ -9,7 +9,7 @@ import (
 )
 
 // An upload is the transfer of a program from the peer where its job began, which is often a laptop on a slow link.
-// That peer sends each block once, compressed, and the receivers pass it on.
+// That peer sends each block once, compressed unless the link is fast, and the receivers pass it on.
 
 const (
 	// maxReceivers is how many peers get blocks from the uploader at a time. With more, no block would be complete
@@ -102,6 +102,21 @@ func (f *flight) uploadWindow(h *holder) int {
 		return 1
 	}
 	return min(2+h.got/4, f.s.cfg.PerHolder)
+}
+
+// overtakingOfProgram narrows what h may overtake: at most so many of room blocks, which are at least so old. All
+// peers of a job fetch its program at once, so a slow holder is no sign that another is faster, and blocks that come
+// twice slow all down further. A holder that has sent nothing yet gets one block as a trial.
+func (f *flight) overtakingOfProgram(h *holder, room int, now time.Time) (blocks int, least time.Duration) {
+	switch {
+	case !f.want.Object.IsZero():
+		return room, 0
+	case h.lag > 0:
+		return room, 2 * h.lag
+	case now.Before(f.trialAt):
+		return 0, 0
+	}
+	return 1, f.lag
 }
 
 // flagsFor returns the flags of a request for blocks.

@@ -196,3 +196,24 @@ func FuzzDecompress(f *testing.F) {
 		}
 	})
 }
+
+func TestCompressionDoesNotHoldUpAFastLink(t *testing.T) {
+	const blocks, cost = 70, 5 * time.Millisecond
+	for _, c := range []struct {
+		link        time.Duration // for one block
+		least, most int
+	}{{time.Millisecond, 0, 8}, {40 * time.Millisecond, blocks, blocks}} {
+		var p packing
+		now, packed := time.Unix(1000, 0), 0
+		for range blocks {
+			if p.isAffordable(now) {
+				p.spend(cost)
+				now, packed = now.Add(cost), packed+1
+			}
+			now = now.Add(c.link)
+		}
+		if packed < c.least || packed > c.most {
+			t.Errorf("at %s a block, %d of %d are compressed", c.link, packed, blocks)
+		}
+	}
+}
