@@ -190,6 +190,21 @@ func TestExecOverACluster(t *testing.T) {
 	}
 }
 
+func TestExecRetriesAvoidASickPeer(t *testing.T) {
+	f := peersElsewhere(t, 2)
+	t.Setenv("MOUNT_IS_STALE", "1")
+	if _, err := f.Add(t.Context(), "sick"); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("MOUNT_IS_STALE", "")
+	t.Setenv("RAYGO_ADDRESS", f.Peers()[0].Address)
+	command := `: {}; [ -z "$MOUNT_IS_STALE" ] && sleep 0.2`
+	code, out, errOut := raygoExec(t, strings.Repeat("x\n", 30), "--retries", "2", "--", command)
+	if code != cli.ExitDone {
+		t.Errorf("exit code %d: %s%s", code, out, errOut)
+	}
+}
+
 // Ctrl-C ends all that runs, what commands have started too.
 func TestExecInterrupted(t *testing.T) {
 	dir := home(t)

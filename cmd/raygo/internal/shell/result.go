@@ -22,9 +22,6 @@ type Result struct {
 	Command string
 	// Ended describes the last run. It is zero if that run did not report its end.
 	Ended
-	// Tries counts the first run and the retries after it. Runs that a lost peer caused do not
-	// count.
-	Tries int
 	// Fault says why the command did not run to its end, or why its files did not come back. An
 	// exit code other than 0 is not a Fault.
 	Fault error
@@ -84,34 +81,27 @@ func (r *Result) Hint() string {
 // a command need not write the same bytes twice.
 var errMixedRuns = errors.New("its peer was lost repeatedly while sending the output")
 
-// maxMixedRuns bounds how often a command runs again for that reason.
-const maxMixedRuns = 3
+// maxLosses bounds how often a command is submitted anew because runs of it were lost.
+const maxLosses = 3
 
-// await reads the outcome of a command from stream into r. If the command fails or times out, await
-// submits it anew by calling again, up to o.Retries times.
+// await reads the outcome of a command from stream into r. If that was lost, await submits the command
+// anew by calling again.
 func (r *Result) await(
 	ctx context.Context, stream *raygo.Stream[Piece], again func() *raygo.Stream[Piece], o *Options,
 ) {
-	for mixed := 0; ; stream = again() {
-		r.Tries++
+	for losses := 0; ; losses++ {
 		r.Fault = errors.Join(r.receive(ctx, stream), r.received.endWrites())
 		if r.Fault != nil {
 			r.forget()
+			r.Tries = 1
 		}
-		switch {
-		case errors.Is(r.Fault, errMixedRuns) && mixed < maxMixedRuns:
-			mixed++
-			r.Tries--
-			continue
-		case r.Fault != nil:
-			return
-		case r.TimedOut:
+		if r.TimedOut {
 			r.Fault = fmt.Errorf("timed out after %s on peer %s", o.Timeout, r.Peer)
 		}
-		if r.OK() || r.Tries > o.Retries || ctx.Err() != nil {
+		if !isLoss(r.Fault, o.Retries) || losses == maxLosses || ctx.Err() != nil {
 			return
 		}
-		r.forget()
+		stream = again()
 	}
 }
 
@@ -127,6 +117,8 @@ func (r *Result) receive(ctx context.Context, stream *raygo.Stream[Piece]) error
 	run, ended := "", false
 	for piece, err := range stream.Values(ctx) {
 		switch {
+		case ended && r.Code != 0 && errors.Is(err, errRunsLost): // it had retries left
+			return err
 		case ended: // the task's own end is all that is missing
 			return nil
 		case err != nil:

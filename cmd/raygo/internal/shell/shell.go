@@ -182,11 +182,11 @@ func newRunner(ctx context.Context, o *Options) (*runner, error) {
 		return nil, fmt.Errorf("ask how many CPUs there are: %w", err)
 	}
 	window, each := o.plan(cpus)
-	task := runTask.Options(raygo.NumCPUs(each))
+	options := append(retryOptions(o.Retries), raygo.NumCPUs(each))
 	if o.Labels != "" {
-		task = runTask.Options(raygo.NumCPUs(each), raygo.Strategy(raygo.Labels(o.Labels)))
+		options = append(options, raygo.Strategy(raygo.Labels(o.Labels)))
 	}
-	r := &runner{o: o, task: task, cpus: max(1, int(cpus)), window: window}
+	r := &runner{o: o, task: runTask.Options(options...), cpus: max(1, int(cpus)), window: window}
 	r.ended = make(chan *pending, r.window)
 	if r.dir, err = os.Getwd(); err == nil {
 		r.dir, err = filepath.EvalSymlinks(r.dir) // so that .. is the same directory in the copy
@@ -243,7 +243,7 @@ func (r *runner) begin(ctx context.Context, goroutines *sync.WaitGroup, input []
 	if r.o.Log.skips(p.Seq, p.Command) {
 		return
 	}
-	call := Call{Dir: r.dir, Discard: r.o.Discard, Timeout: r.o.Timeout, Most: r.o.Most}
+	call := Call{Dir: r.dir, Discard: r.o.Discard, Timeout: r.o.Timeout, Retries: r.o.Retries, Most: r.o.Most}
 	p.Fault = errors.Join(missing, err)
 	switch {
 	case p.Fault != nil:

@@ -2,6 +2,7 @@ package shell
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -44,6 +45,8 @@ type Call struct {
 	Files   []File
 	// Timeout limits the command's running time. 0 means no limit.
 	Timeout time.Duration
+	// Retries is how often the command runs again if it fails.
+	Retries int
 	// Most is how many bytes are kept of each of stdout and stderr. 0 keeps all.
 	Most int64
 
@@ -105,6 +108,8 @@ type Ended struct {
 	Signal int
 	// Why explains a signal or a failure to start, and is empty otherwise.
 	Why string
+	// Tries counts this run and the earlier ones. Without Call.Retries it is 1.
+	Tries int
 	// Peer is the ID of the peer that ran it.
 	Peer string
 	// User is the Unix user ID that it ran as.
@@ -121,7 +126,7 @@ type Ended struct {
 }
 
 // runCommand runs one command in a worker, and then yields its output and files. A failed command is
-// a normal result, so raygo does not retry the task.
+// a normal result, unless it has retries: see retry.go.
 func runCommand(ctx context.Context, c Call) iter.Seq2[Piece, error] {
 	return func(yield func(Piece, error) bool) {
 		s := &sender{yield: yield, piece: Piece{Run: rand.Text()}}
@@ -146,6 +151,13 @@ type sender struct {
 
 // run lays out the files of a call, runs its command, and sends the outcome.
 func (s *sender) run(ctx context.Context, c *Call) error {
+	earlier := 0
+	if c.Retries > 0 {
+		earlier = raygo.Info(ctx).Attempt
+	}
+	if earlier > c.Retries {
+		return errRunsLost
+	}
 	tmp, err := os.MkdirTemp("", "exec-")
 	if err == nil {
 		defer removeTree(tmp)
@@ -170,7 +182,14 @@ func (s *sender) run(ctx context.Context, c *Call) error {
 	if err = errors.Join(err, out.endWrites(), errOut.endWrites()); err != nil {
 		return err
 	}
-	ended.Peer, ended.User = raygo.Info(ctx).Peer, os.Getuid()
+	var verdict error
+	if c.Retries > 0 && (ended.Code != 0 || ended.TimedOut) {
+		verdict = errFailed
+	}
+	if verdict != nil && earlier < c.Retries {
+		return fmt.Errorf("%w with the exit code %d", verdict, ended.Code)
+	}
+	ended.Tries, ended.Peer, ended.User = earlier+1, raygo.Info(ctx).Peer, os.Getuid()
 	ended.Tier = os.Getenv("RAYGO_TASK_ISOLATION")
 	for stream, from := range []*spool{streamOut: out, streamErr: errOut} {
 		err := from.read([]extent{{0, from.size}}, func(r io.Reader) error { return s.send(stream, nil, r) })
@@ -184,7 +203,7 @@ func (s *sender) run(ctx context.Context, c *Call) error {
 		}
 	}
 	s.piece.Ended = &ended
-	return s.flush()
+	return cmp.Or(s.flush(), verdict)
 }
 
 // sendChanges sends each file that the command has made, changed or removed, as a stream of its own.
