@@ -1,7 +1,8 @@
 package rank
 
 import (
-	"hash/fnv"
+	"maps"
+	"slices"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
@@ -51,19 +52,14 @@ type cluster struct {
 // sizeOf makes a machine's size of its totals. Custom resources have no common unit, so every machine that
 // has some counts the same.
 func sizeOf(totals map[string]raygo.Quantity) (size amounts) {
-	for name, q := range totals {
-		switch {
-		case q <= 0:
-		case name == raygo.CPU:
-			size[cpus] = float64(q)
-		case name == raygo.Memory:
-			size[memory] = float64(q)
-		case name == raygo.GPU:
-			size[gpus] = float64(q)
-		default:
-			size[custom] = 1
+	others := len(totals)
+	for kind, name := range [kinds]string{cpus: raygo.CPU, memory: raygo.Memory, gpus: raygo.GPU} {
+		if q, isThere := totals[name]; isThere {
+			size[kind] = float64(max(q, 0))
+			others--
 		}
 	}
+	size[custom] = float64(min(others, 1))
 	return size
 }
 
@@ -89,8 +85,8 @@ func (q *Queue) SetPeer(id string, totals map[string]raygo.Quantity) {
 // SetHoldings takes what gossip says of other peers.
 func (q *Queue) SetHoldings(e *msg.PeerHoldings) {
 	c := &q.cluster
-	for id, held := range e.ByPeer {
-		if len(held) == 0 {
+	for _, id := range slices.Sorted(maps.Keys(e.ByPeer)) {
+		if held := e.ByPeer[id]; len(held) == 0 {
 			delete(c.holdings, id)
 		} else {
 			c.holdings[id] = held
@@ -121,10 +117,13 @@ func (q *Queue) Holdings() (all msg.Holdings) {
 // IsShared reports whether more than one user has a job here.
 func (q *Queue) IsShared() bool { return len(q.users) > 1 }
 
+// keyOfUser is part of the protocol: all peers must come to the same key.
 func keyOfUser(name string) uint32 {
-	h := fnv.New32a()
-	_, _ = h.Write([]byte(name)) // a hash never fails
-	return h.Sum32()
+	var h uint64
+	for _, c := range []byte(name) {
+		h = Mix(h, uint64(c))
+	}
+	return uint32(h)
 }
 
 // sumUp brings the users' shares of the other machines up to date, if there is anybody to compare. It sums whole
