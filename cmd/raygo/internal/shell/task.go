@@ -23,8 +23,10 @@ import (
 //
 // Its backpressure limits are so high that it never waits for the driver. A generator that waits
 // lends its CPU to the next command, and its remaining output would then wait until that has ended.
-// The object store spills to disk what the driver has not fetched yet.
-var runTask = raygo.Gen1(runCommand, raygo.Name(ipc.CommandName), raygo.Backpressure(1<<20, 1<<50))
+// The object store spills to disk what the driver has not fetched yet. Each run yields other
+// items, which the driver sees by Piece.Run.
+var runTask = raygo.Gen1(runCommand,
+	raygo.Name(ipc.CommandName), raygo.Backpressure(1<<20, 1<<50), raygo.AllowChangedItems())
 
 // chunkSize bounds the bytes of files and output in one object.
 const chunkSize = 4 << 20
