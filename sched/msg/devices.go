@@ -2,8 +2,11 @@ package msg
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"strings"
+
+	raygo "github.com/raygo/raygo"
 )
 
 // DevicesVariable in the Env of a class has a DeviceChoice, which the caller's peer has made from the class's other
@@ -31,6 +34,22 @@ func (c DeviceChoice) Of(resource string) []string {
 		}
 	}
 	return nil
+}
+
+// Most is how much of a resource the choice leaves on any one peer.
+func (c DeviceChoice) Most(resource string) raygo.Quantity {
+	if names := c.Of(resource); names != nil {
+		return raygo.Quantity(len(names)) * raygo.Unit
+	}
+	return math.MaxInt64
+}
+
+// Remark is a clause to add to the reason for a wait. It is "" if any device will do.
+func (c DeviceChoice) Remark() string {
+	if c == "" {
+		return ""
+	}
+	return " (a variable such as CUDA_VISIBLE_DEVICES allows only " + string(c) + " at each peer)"
 }
 
 // NamesDevice reports whether an entry of a list such as CUDA_VISIBLE_DEVICES stands for a device's ID. A UUID may be

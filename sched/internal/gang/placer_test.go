@@ -2,6 +2,8 @@ package gang
 
 import (
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,6 +47,25 @@ func TestAGroupIsPlacedOnlyWhenItsPeerHasReserved(t *testing.T) {
 		p.Reserved("peer", &msg.Reserved{Holding: host.reserve.Holding, Refusal: refusal})
 		if host.placed != (refusal == "") {
 			t.Fatalf("after the refusal %q, placed is %t", refusal, host.placed)
+		}
+	}
+}
+
+// fourGPUs is onePeer with other resources.
+type fourGPUs struct{ onePeer }
+
+func (*fourGPUs) Machines() []Machine {
+	return []Machine{{Peer: "peer", Room: msg.Space{GPUs: slices.Repeat([]raygo.Quantity{raygo.Unit}, 4)}}}
+}
+
+func TestAGroupThatHasChosenTooFewGPUsIsToldSo(t *testing.T) {
+	for bundles, want := range map[int]bool{2: false, 3: true} {
+		host, step := &fourGPUs{}, &msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}
+		p, id := New(step, host, raygo.JobID{1}, "self", 1), raygo.NewTaskID(raygo.JobID{1}, 1, 1)
+		options := &raygo.GroupOptions{Bundles: slices.Repeat([]raygo.Bundle{{GPU: raygo.Unit}}, bundles)}
+		p.Want(id, options, "GPU=2,3", make([]string, bundles), false)
+		if why, infeasible := p.Why(id); infeasible != want || !strings.Contains(why, "allows only GPU=2,3") {
+			t.Errorf("%d bundles: %q, %t", bundles, why, infeasible)
 		}
 	}
 }

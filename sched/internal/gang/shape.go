@@ -89,6 +89,12 @@ func (p *Placer) shapeOf(
 func (p *Placer) judge(w *want) {
 	s := w.shape
 	s.verdict = verdictOn(s.options, s.at, p.machines)
+	if s.infeasible == "" && s.devices != "" {
+		s.verdict = verdictOn(s.options, s.at, keptTo(s.devices, p.machines))
+		if s.infeasible != "" {
+			s.infeasible += s.devices.Remark()
+		}
+	}
 	p.leaveLine(s)
 	switch {
 	case s.infeasible == "" && s.repair:

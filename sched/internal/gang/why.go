@@ -21,9 +21,10 @@ func (p *Placer) Why(id raygo.TaskID) (why string, infeasible bool) {
 		return "its resources are being reserved; it waits for peer " +
 			strings.Join(slices.Sorted(maps.Keys(w.try.silent)), ", "), false
 	case w.refusal != "":
-		return noRoom + "; at its last try, " + w.refusal, false
+		return noRoom + w.devices.Remark() + "; at its last try, " + w.refusal, false
+	default:
+		return noRoom + w.devices.Remark(), false
 	}
-	return noRoom, false
 }
 
 const noRoom = "it fits the peers, but groups, actors or long-running tasks hold the resources"
@@ -62,6 +63,20 @@ func verdictOn(group *raygo.GroupOptions, at []string, machines []Machine) (v ve
 			msg.Many(len(p.bins), "peer"), bundles)
 	}
 	return v
+}
+
+// keptTo returns the machines with no more devices than a choice names. Only a peer knows which of them it has.
+func keptTo(choice msg.DeviceChoice, machines []Machine) (kept []Machine) {
+	for _, m := range machines {
+		m.Room.Amounts = maps.Clone(m.Room.Amounts)
+		for _, resource := range slices.Sorted(maps.Keys(m.Room.Amounts)) {
+			m.Room.Amounts[resource] = min(m.Room.Amounts[resource], choice.Most(resource))
+		}
+		gpus := min(raygo.Quantity(len(m.Room.GPUs)), choice.Most(raygo.GPU)/raygo.Unit)
+		m.Room.GPUs = m.Room.GPUs[:gpus]
+		kept = append(kept, m)
+	}
+	return kept
 }
 
 func describe(b *raygo.Bundle) string {
