@@ -3,6 +3,7 @@ package sched
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -166,5 +167,19 @@ func TestLargeRequestsGetATurnBesideShortLivedGroups(t *testing.T) {
 			}
 			t.Errorf("as a group: %v; it has waited for 25 s beside trials of 3 s", asGroup)
 		})
+	}
+}
+
+func TestATaskThatHasChosenTooFewGPUsIsToldSo(t *testing.T) {
+	tw := newCluster(t, 1, 0)
+	g := tw.add("g", 2, nil, func(c *Config) { c.Resources.GPUIDs = []string{"0", "1", "2", "3"} })
+	a := tw.sites[0].start()
+	a.made(g)
+	a.submit(a.define("large", &kind{}, opts(func(o *raygo.Options) {
+		o.GPU, o.Env = q(3), map[string]string{msg.DevicesVariable: "GPU=2,3"}
+	})))
+	tw.run(time.Minute)
+	if said := strings.Join(a.warns, "\n"); !strings.Contains(said, "more devices than it may take") {
+		t.Errorf("the warnings are %q", said)
 	}
 }

@@ -161,7 +161,20 @@ func (cl *Class) suits(p *peer) bool {
 }
 
 // hasResources reports whether a peer has what tasks of the class ask for.
-func (cl *Class) hasResources(p *peer) bool { return p.fits(&cl.opts) && meets(cl, p.labels) }
+func (cl *Class) hasResources(p *peer) bool {
+	return p.fits(&cl.opts) && meets(cl, p.labels) && !cl.choseTooFew()
+}
+
+func (cl *Class) devices() msg.DeviceChoice {
+	return msg.DeviceChoice(cl.opts.Env[msg.DevicesVariable])
+}
+
+// choseTooFew reports whether the class needs more devices than it may take at any peer.
+func (cl *Class) choseTooFew() bool {
+	choice := cl.devices()
+	isShort := func(n need) bool { return n.want > choice.Most(n.name) }
+	return choice != "" && slices.ContainsFunc(needs(&cl.opts), isShort)
+}
 
 // fits reports whether a peer's totals are enough for one task. One that offers nothing runs not even
 // what asks for nothing.

@@ -66,6 +66,9 @@ func (cl *Class) Infeasible() string {
 	if !cl.Refused() || cl.Shared() {
 		return ""
 	}
+	if cl.choseTooFew() {
+		return "it needs more devices than it may take" + cl.devices().Remark()
+	}
 	return cmp.Or(cl.whyDistrusted(), cl.whyNoBuild(), cl.tooLarge(), cl.refused)
 }
 
@@ -186,5 +189,5 @@ func (cl *Class) whoHasNoRoom() string {
 	if far > 0 {
 		text += fmt.Sprintf("; %d of them have such high latency that waiting is probably faster", far)
 	}
-	return text
+	return text + cl.devices().Remark()
 }
