@@ -49,7 +49,7 @@ const helpExamples = `  # a peer for this user, until Ctrl-C
   # a cluster of several machines: the first, and each of the others
   raygo cluster create ~/cluster.key
   raygo-peer --cluster-key ~/cluster.key --listen /ip4/0.0.0.0/tcp/4001
-  raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001   # 'raygo cluster token > token' on the first
+  raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001   # from 'raygo cluster token --mine' on the first
 
   # check this machine's setup
   raygo-peer doctor`

@@ -54,14 +54,18 @@ func (b *Book) MayUse(w member.Caller, id raygo.JobID) error {
 	return NotYours(id, identity)
 }
 
-// NotYours is the error for a job that belongs to another identity.
+// NotYours is the error for a job that belongs to another identity. It says how to get access.
 func NotYours(id raygo.JobID, identity string) error {
+	access := "give the command the key and a peer's address: --cluster-key FILE --address HOST:PORT"
 	if identity == "" {
 		identity = "a user that this peer no longer knows"
+	} else {
+		access = "let this machine join by a token from 'raygo cluster token --user " + member.UserOf(identity) +
+			"', or " + access
 	}
 	return raygo.Fail(raygo.CodeNotYours,
 		"job %s belongs to %s: only they and holders of the cluster's key may see its values and output, "+
-			"cancel it and attach to it", id, identity)
+			"cancel it and attach to it. To get access, %s", id, identity, access)
 }
 
 // JobEnded keeps the last state of a job.

@@ -1,5 +1,11 @@
 package member
 
+import (
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
 // Caller is the identity on whose behalf something is asked. The zero Caller is nobody: a reader,
 // a task, or somebody who asks through another member.
 //
@@ -16,12 +22,36 @@ type Caller struct {
 // token without a user shares them too: such machines are what one person makes a cluster of.
 const ClusterUser = "cluster"
 
+// userPrefix begins the identity of a user. No peer's ID has a space.
+const userPrefix = "user "
+
+// UserOf names the user to which a machine must belong to share the jobs of an identity. For a member without a user,
+// such as a holder of the cluster's key, that name is made of its peer ID. So the member needs no new certificate, its
+// earlier jobs are shared too, and no user with an ordinary name gains anything. The machines of such a user also count
+// as those of ClusterUser.
+func UserOf(identity string) string {
+	if name, isUser := strings.CutPrefix(identity, userPrefix); isUser {
+		return name
+	}
+	return ClusterUser + "." + identity
+}
+
+// IsUserOfPeer reports whether UserOf has made a user's name of a peer ID.
+func IsUserOfPeer(user string) bool {
+	id, hasPrefix := strings.CutPrefix(user, ClusterUser+".")
+	if !hasPrefix {
+		return false
+	}
+	_, err := peer.Decode(id)
+	return err == nil
+}
+
 // Caller is the identity that the certificate's holder acts as.
 func (c Certificate) Caller() Caller {
 	if !c.Role.Allows(RoleClient) {
 		return Caller{}
 	}
-	shares := c.User == ClusterUser || c.User == "" && c.Token != "" && c.Role == RolePeer
+	shares := c.User == ClusterUser || IsUserOfPeer(c.User) || c.User == "" && c.Token != "" && c.Role == RolePeer
 	return Caller{Identity: c.Identity(), HasKey: c.Governs, Shares: shares && !c.Governs}
 }
 
@@ -42,7 +72,10 @@ func (o *Opened) Caller() Caller {
 
 // MayUse reports whether the caller may use what belongs to an identity.
 func (c Caller) MayUse(identity string) bool {
-	return c.HasKey || c.Identity != "" && c.Identity == identity
+	if c.HasKey || c.Identity != "" && c.Identity == identity {
+		return true
+	}
+	return c.Identity != "" && identity != "" && UserOf(c.Identity) == UserOf(identity)
 }
 
 // IsClusters reports whether the caller shares the names of actors with the key's holders.

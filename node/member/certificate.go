@@ -61,7 +61,7 @@ type Certificate struct {
 // otherwise the member itself. All members of one user share their jobs.
 func (c Certificate) Identity() string {
 	if c.User != "" {
-		return "user " + c.User // no peer's ID has a space
+		return userPrefix + c.User
 	}
 	return c.Member().String()
 }

@@ -275,9 +275,10 @@ func (o *Opened) joinByToken(ctx context.Context, cfg OpenConfig, self peer.ID, 
 }
 
 // willDo reports whether a member that is given a valid token has no need of it. One that joined by
-// another token moves to this one, and so does one whose time runs out.
+// another token moves to this one. So does one whose time runs out, or to which the token opens the jobs of a peer.
 func (c Certificate) willDo(t Token, now time.Time) bool {
-	if c.Token == "" {
+	opensJobs := IsUserOfPeer(t.User) && t.User != UserOf(c.Identity())
+	if c.Token == "" && !opensJobs {
 		return c.NotAfter.Sub(now) > WarnAhead
 	}
 	return c.Token == t.ID() && c.validAt(now) == nil

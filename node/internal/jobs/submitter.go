@@ -27,7 +27,7 @@ func loginOf(uid int) string {
 
 // describeSubmitter fills in whose a job is, and by which membership it came.
 func describeSubmitter(r *ipc.JobRow, info *wire.JobInfo) {
-	if name, isNamed := strings.CutPrefix(info.BelongsTo, "user "); isNamed {
+	if name := member.UserOf(info.BelongsTo); info.BelongsTo != "" && !member.IsUserOfPeer(name) {
 		r.User = name
 	} else {
 		r.User = strings.ToValidUTF8(info.Login[:min(len(info.Login), maxLogin)], "")

@@ -23,7 +23,7 @@ func New(s *cli.Flags) *cobra.Command {
 
   raygo cluster create                              # on the first machine
   raygo-peer --cluster-key FILE --listen /ip4/0.0.0.0/tcp/4001
-  raygo cluster token > token                       # there; or an invite for each machine
+  raygo cluster token --mine > token                # there; or an invite for each machine
   raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001   # on all others
 
 You can then keep the key offline. It is needed again to renew the members'
@@ -75,7 +75,8 @@ existing file is never replaced.`,
 				fmt.Fprintf(w, "Start the first peer with the key:\n  raygo-peer --cluster-key %s --listen "+
 					"/ip4/0.0.0.0/tcp/4001\n", file)
 				fmt.Fprintf(w, "Then create an invite for one more machine, or a token for many:\n  raygo cluster "+
-					"invite\n  raygo cluster token\n")
+					"invite --mine\n  raygo cluster token --mine\n")
+				fmt.Fprintln(w, "For another person's machines, pass --user NAME instead of --mine.")
 			})
 		},
 	}
@@ -85,7 +86,8 @@ existing file is never replaced.`,
 }
 
 func newClusterInvite(s *cli.Flags) *cobra.Command {
-	role, ttl, user := "peer", time.Hour, ""
+	role, ttl := "peer", time.Hour
+	var owner ownerFlags
 	cmd := &cobra.Command{
 		Use:   "invite",
 		Short: "Create an invite that lets one machine join the cluster",
@@ -98,7 +100,7 @@ resources. The role read has read-only access.
 
 A job belongs to the machine that submitted it. Others see it in lists, but cannot
 read its values or output, cancel it or attach to it. Machines invited with the
-same --user share their jobs.`,
+same --user share their jobs, and those invited with --mine share this machine's.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch role {
@@ -106,15 +108,22 @@ same --user share their jobs.`,
 			default:
 				return cli.Usagef("--role %q is not one of peer, client, read", role)
 			}
-			filters := []string{"ttl=" + ttl.String()}
-			if user != "" {
-				filters = append(filters, "user="+user)
+			if err := owner.check(); err != nil {
+				return err
 			}
 			c, err := s.Dial(cmd)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
+			user, err := owner.userAt(cmd.Context(), c)
+			if err != nil {
+				return err
+			}
+			filters := []string{"ttl=" + ttl.String()}
+			if user != "" {
+				filters = append(filters, "user="+user)
+			}
 			inv, err := ask.One[ipc.Invite](cmd.Context(), c,
 				ipc.Query{Op: ipc.QueryInvite, ID: role, Filters: filters})
 			if err != nil {
@@ -125,7 +134,6 @@ same --user share their jobs.`,
 	}
 	cmd.Flags().StringVar(&role, "role", role, "role of the new machine: peer, client or read")
 	cmd.Flags().Var(lifetime.Flag(&ttl), "ttl", "how long the invite can be used, such as 12h or 30d")
-	cmd.Flags().StringVar(&user, "user", user,
-		"`NAME` of the machine's user; machines with the same name share jobs and actors (default none)")
+	owner.addTo(cmd.Flags())
 	return cmd
 }

@@ -2,6 +2,7 @@ package clustercmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -24,9 +25,10 @@ const tokenPeers = 4
 
 // tokenRequest is what the flags of cluster token ask for.
 type tokenRequest struct {
-	role, user string
-	ttl        time.Duration
-	addrs      []string // the addresses that new members dial; if empty, make picks those of running peers
+	role  string
+	owner ownerFlags
+	ttl   time.Duration
+	addrs []string // the addresses that new members dial; if empty, make picks those of running peers
 }
 
 func newClusterToken(s *cli.Flags) *cobra.Command {
@@ -42,14 +44,20 @@ needs no running peer.
 The token contains the addresses of a few running peers, or the addresses given to
 --bootstrap. If it contains none, start new peers with --bootstrap or --mdns.
 
+For your own machines pass --mine. You can then read, fetch, cancel and attach to
+your jobs from any of them, even when this one is gone.
+
 A token is a secret: treat it like a password, and hand it to peers by --join-file
 or $RAYGO_JOIN. 'raygo cluster revoke' takes its ID, which is printed on stderr.`,
-		Example: `  (umask 077; raygo cluster token --ttl 30d > token)
+		Example: `  (umask 077; raygo cluster token --mine --ttl 30d > token)
   raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001    # on each machine`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if _, err := member.ParseRole(q.role); err != nil {
 				return cli.Usagef("--%w", err)
+			}
+			if err := q.owner.check(); err != nil {
+				return err
 			}
 			t, err := q.make(cmd, s)
 			if err != nil {
@@ -66,8 +74,7 @@ or $RAYGO_JOIN. 'raygo cluster revoke' takes its ID, which is printed on stderr.
 	}
 	cmd.Flags().StringVar(&q.role, "role", q.role, "role of the new machines: peer, client or read")
 	cmd.Flags().Var(lifetime.Flag(&q.ttl), "ttl", "how long the token is valid, such as 12h or 30d")
-	cmd.Flags().StringVar(&q.user, "user", "",
-		"`NAME` of the machines' user; machines with the same name share jobs and actors (default none)")
+	q.owner.addTo(cmd.Flags())
 	cmd.Flags().StringArrayVar(&q.addrs, "bootstrap", nil,
 		"`MULTIADDR` of a peer to include in the token (repeatable; default up to four running peers)")
 	return cmd
@@ -84,6 +91,10 @@ func (q *tokenRequest) make(cmd *cobra.Command, s *cli.Flags) (ipc.Token, error)
 		return ipc.Token{}, fmt.Errorf("%w; with --cluster-key FILE a token is made without a peer", err)
 	}
 	defer c.Close()
+	user, err := q.owner.userAt(ctx, c)
+	if err != nil {
+		return ipc.Token{}, err
+	}
 	if len(q.addrs) == 0 {
 		st, err := ask.One[ipc.ClusterStatus](ctx, c, ipc.Query{Op: ipc.QueryStatus})
 		if err != nil {
@@ -91,7 +102,7 @@ func (q *tokenRequest) make(cmd *cobra.Command, s *cli.Flags) (ipc.Token, error)
 		}
 		q.addrs = addrsForToken(st.Nodes.Rows)
 	}
-	filters := []string{"ttl=" + q.ttl.String(), "user=" + q.user}
+	filters := []string{"ttl=" + q.ttl.String(), "user=" + user}
 	for _, addr := range q.addrs {
 		filters = append(filters, "addr="+addr)
 	}
@@ -110,26 +121,42 @@ func (q *tokenRequest) sign(ctx context.Context, s *cli.Flags) (ipc.Token, error
 	if len(q.addrs) == 0 {
 		q.addrs = addrsForToken(peersOf(ctx, &s.Place, a.ClusterID()))
 	}
-	t, err := a.NewToken(q.user, member.Role(q.role), q.ttl, time.Now(), q.addrs)
+	user, err := q.owner.userIn(ctx, &s.Place, a.ClusterID())
+	if err != nil {
+		return ipc.Token{}, err
+	}
+	t, err := a.NewToken(user, member.Role(q.role), q.ttl, time.Now(), q.addrs)
 	if err != nil {
 		return ipc.Token{}, cli.Usage(err)
 	}
 	return ipc.Token{
-		Text: t.String(), ID: t.ID(), Cluster: t.ClusterID(), Role: q.role, User: q.user, Expires: t.Expires,
+		Text: t.String(), ID: t.ID(), Cluster: t.ClusterID(), Role: q.role, User: user, Expires: t.Expires,
 	}, nil
+}
+
+// connectTo connects to this machine's peer, and fails unless that is a member of the cluster.
+func connectTo(ctx context.Context, p *cli.Place, cluster string) (*ask.Client, error) {
+	c, err := p.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	own, err := ask.One[ipc.Membership](ctx, c, ipc.Query{Op: ipc.QueryMembership})
+	if err == nil && own.Cluster != cluster {
+		err = fmt.Errorf("peer %s is not in the cluster of this key", c.Peer)
+	}
+	if err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
 }
 
 // peersOf lists the peers of a cluster, if this machine reaches it.
 func peersOf(ctx context.Context, p *cli.Place, cluster string) []ipc.NodeRow {
-	c, err := p.Connect(ctx)
+	c, err := connectTo(ctx, p, cluster)
 	if err != nil {
 		return nil
 	}
 	defer c.Close()
-	own, err := ask.One[ipc.Membership](ctx, c, ipc.Query{Op: ipc.QueryMembership})
-	if err != nil || own.Cluster != cluster {
-		return nil
-	}
 	st, err := ask.One[ipc.ClusterStatus](ctx, c, ipc.Query{Op: ipc.QueryStatus})
 	if err != nil {
 		return nil
