@@ -78,7 +78,7 @@ func (p *proxy) submit(c *call) {
 	p.host.send(func(b []byte) []byte { return ipc.AppendSubmit(b, &s) })
 	p.releaseCopies(c)
 	c.atHost, p.sent[s.Task], p.hasSubmitted = s.Task, c, true
-	if p.visiting() && c.repeatable() && !c.awaitsLog {
+	if p.visit.isOpen() && c.repeatable() && !c.awaitsLog {
 		c.awaitsLog = true
 		p.awaitLogged(c)
 	}

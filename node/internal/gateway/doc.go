@@ -7,7 +7,8 @@
 //
 //	proxy.go       the life of a proxy
 //	host.go        its connection to the actor's job
-//	dedup.go       calls of an actor with checkpoints, which count once
+//	visit.go       how the job of an actor with checkpoints remembers a proxy
+//	dedup.go       calls of such an actor, which count once
 //	arguments.go   a call on its way to the actor
 //	results.go     its results and items on their way back
 //	copier.go      the objects behind the refs in both

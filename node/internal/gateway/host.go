@@ -23,7 +23,7 @@ func (p *proxy) reachHost(ctx context.Context) bool {
 	}
 	switch {
 	case err == nil:
-	case p.visiting() && isStopping(err):
+	case p.visit.isOpen() && isStopping(err):
 		p.mustMove = true
 	case p.waitsForHost(err):
 		p.retry = time.After(hostRetry)
@@ -74,7 +74,7 @@ func (p *proxy) loseHost(ctx context.Context, why error) {
 		c.arguments = arguments{}
 	}
 	p.requeue()
-	if len(p.sent) > 0 || p.visiting() { // An idle proxy attaches too, or its visitor would expire.
+	if len(p.sent) > 0 || p.visit.isOpen() { // An idle proxy attaches too, or its visitor would expire.
 		p.reachHost(ctx)
 		p.failAll(p.sent, unavailable(p.actor, why))
 	}

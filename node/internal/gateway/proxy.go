@@ -36,7 +36,8 @@ type proxy struct {
 	arrivals     uint64
 	hasSubmitted bool
 
-	dedupState
+	// visit lets the proxy send calls of an actor with checkpoints again.
+	visit visit
 
 	// early is the last Credit for an unknown call. A generator's first Credit comes just before
 	// its Execute.
@@ -277,13 +278,13 @@ func (p *proxy) fromHost(f frame) error {
 func (p *proxy) execute(ctx context.Context, x *ipc.Execute) {
 	p.arrivals++
 	c := &call{Execute: *x, options: &p.classes[x.Class].Options, number: p.arrivals, arrived: time.Now()}
-	c.mayHaveRun = x.Attempt > 0 && p.visitor != 0 && c.repeatable()
+	c.mayHaveRun = x.Attempt > 0 && p.visit.phase != visitNone && c.repeatable()
 	switch o := c.options; {
 	case o.Actor != nil && o.Actor.IsProxy():
 		p.construct(ctx, c)
 	case o.Method == nil:
 		p.fail(c, failed(raygo.Fail(raygo.CodeRefused, "the variable %s is for the peer's own use", WorkerMark)))
-	case c.mayHaveRun && p.expired && o.MaxRetries == 0:
+	case c.mayHaveRun && p.visit.phase == visitExpired && o.MaxRetries == 0:
 		p.fail(c, failed(unavailable(p.actor, errExpired)))
 	default:
 		if p.early.task == x.Task {
@@ -299,14 +300,14 @@ func (p *proxy) construct(ctx context.Context, c *call) {
 	p.creation, p.actor = ipc.Mark{Task: c.Task, Award: c.Award}, *c.options.Actor.ProxyOf
 	for i := range c.Values {
 		if c.Values[i].ID.Index() == raygo.CheckpointIndex {
-			p.restore(c.Values[i].Value.Bytes)
+			p.visit.restore(c.Values[i].Value.Bytes)
 		}
 	}
 	if c.Attempt == 0 {
 		p.refused, p.refusedAt = p.attach(ctx), time.Now()
 	}
 	p.yield(0, nil)
-	if p.visiting() { // Its visitor would expire while it is idle.
+	if p.visit.isOpen() { // Its visitor would expire while it is idle.
 		p.reachHost(ctx)
 	}
 }
