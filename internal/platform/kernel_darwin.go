@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -150,3 +151,16 @@ func Opener() (program string, hasScreen bool) { return "open", os.Getenv("SSH_C
 
 // IsInMemory is false, since macOS keeps temporary files on its disk.
 func IsInMemory(string) bool { return false }
+
+// SendingOf describes a TCP socket. It reports false for any other, and unless the connection is established.
+func SendingOf(fd uintptr) (Sending, bool) {
+	const established = 4 // TCPS_ESTABLISHED
+	info, err := unix.GetsockoptTCPConnectionInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_CONNECTION_INFO)
+	if err != nil || info.State != established {
+		return Sending{}, false
+	}
+	return Sending{
+		Backlog: int(info.Snd_sbbytes), Segment: int(info.Maxseg),
+		RoundTrip: time.Duration(info.Srtt) * time.Millisecond,
+	}, true
+}

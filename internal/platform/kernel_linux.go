@@ -163,3 +163,16 @@ func IsInMemory(dir string) bool {
 	var st unix.Statfs_t
 	return unix.Statfs(dir, &st) == nil && st.Type == unix.TMPFS_MAGIC
 }
+
+// SendingOf describes a TCP socket. It reports false for any other, and unless the connection is established.
+func SendingOf(fd uintptr) (Sending, bool) {
+	const established = 1 // TCP_ESTABLISHED
+	info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil || info.State != established {
+		return Sending{}, false
+	}
+	backlog, err := unix.IoctlGetUint32(int(fd), unix.SIOCOUTQ)
+	return Sending{
+		Backlog: int(backlog), Segment: int(info.Snd_mss), RoundTrip: time.Duration(info.Rtt) * time.Microsecond,
+	}, err == nil
+}

@@ -87,3 +87,13 @@ func Send(c Messenger, b []byte, fds ...int) error {
 	}
 	return err
 }
+
+// Sending is the state of the sending half of a TCP connection.
+type Sending struct {
+	// Backlog counts the bytes that were written, and are not yet acknowledged.
+	Backlog int
+	// Segment is the most bytes in one packet.
+	Segment int
+	// RoundTrip is the kernel's moving average.
+	RoundTrip time.Duration
+}

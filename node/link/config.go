@@ -132,6 +132,9 @@ type Config struct {
 	// Measured, if set, is told the shortest round trip after each of a new connection's first measurements. It may
 	// block as Handler.Frames may. RoundTrips has the later measurements.
 	Measured func(p string, rtt time.Duration)
+	// Arriving, if set, is told that bytes have come from a peer that Handler.Frames does not show: those of objects,
+	// or a part of a frame. It must not block.
+	Arriving func(p string)
 
 	MaxLinks  int          // most links, and most kept peers (4,096)
 	MaxQueue  [classes]int // bytes that wait to be sent to one peer, per class (8 MiB, 64 MiB)

@@ -198,6 +198,7 @@ func (m *Mesh) keepUp(ctx context.Context) {
 		}
 		for _, l := range links {
 			l.mayRest(now)
+			l.noteBulk(now)
 			if err := l.health(now, awake); err != nil {
 				l.end(err.Error(), true)
 			} else if ping {

@@ -29,12 +29,14 @@ type link struct {
 	ins     [classes]in
 	wait    sync.WaitGroup // readers and writers
 
-	// heard is when something last arrived on either stream, in Unix nanoseconds.
+	// heard is when something last arrived on any stream, in Unix nanoseconds.
 	heard atomic.Int64
 	// pinged is when the last periodic ping was sent. Only keepUp uses it.
 	pinged time.Time
 	trip   trip
 	bulk   bulks
+	// bulkSeen is how many bulk bytes had arrived at the last noteBulk. Only keepUp uses it.
+	bulkSeen uint64
 
 	// offered is the session of a resting link that this side offered to resume in its Hello, or 0.
 	offered uint64
@@ -217,6 +219,8 @@ func (l *link) read(c Class) error {
 			l.m.cfg.Handler.Frames(l.name, c, frames)
 			l.heard.Store(time.Now().UnixNano())
 			i.handling.Store(false)
+		} else if r.w > 0 {
+			l.noteArriving()
 		}
 		o.countRead(r.n)
 		if i.rests {
@@ -225,6 +229,22 @@ func (l *link) read(c Class) error {
 				return err
 			}
 		}
+	}
+}
+
+// noteBulk takes the bulk bytes that have arrived since its last call for a sign of life. On a slow link, the answers
+// to pings wait behind them.
+func (l *link) noteBulk(now time.Time) {
+	if n := l.bulk.in.Load(); n != l.bulkSeen {
+		l.bulkSeen = n
+		l.heard.Store(now.UnixNano())
+		l.noteArriving()
+	}
+}
+
+func (l *link) noteArriving() {
+	if l.m.cfg.Arriving != nil {
+		l.m.cfg.Arriving(l.name)
 	}
 }
 

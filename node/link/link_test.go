@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -370,6 +371,23 @@ func TestBulkStreamsAreBoundedAndEndWithTheLink(t *testing.T) {
 	if _, err := s.Read(make([]byte, 1)); err == nil || errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a stream of a link that went reads %v", err)
 	}
+}
+
+func TestBulkBytesAreASignOfLife(t *testing.T) {
+	var arrived atomic.Bool
+	a, b := pair(t, func(c *Config) {
+		c.Bulk = func(_ string, s network.Stream) { _, _ = io.Copy(io.Discard, s) }
+		c.Arriving = func(string) { arrived.Store(true) }
+	})
+	s, err := a.mesh.OpenBulk(t.Context(), b.name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if _, err := s.Write([]byte("block")); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "the bytes are reported", arrived.Load)
 }
 
 // A handler that takes its time does not cost the link, however long.

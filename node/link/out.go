@@ -23,8 +23,9 @@ const (
 	ackReads = inlineWrites / 2
 )
 
-// piece is the largest single write. A link is stuck if one write takes longer than Config.Silence.
-const piece = 256 << 10
+// piece is the largest single write. A link is stuck if one write takes longer than Config.Silence. The
+// other end sees nothing of a write before it has all of it, so one must not take long even on a slow link.
+const piece = 64 << 10
 
 // keepSpare is the largest buffer that is kept for reuse. keepIdle is the largest empty buffer that
 // trim keeps.

@@ -14,7 +14,7 @@ const (
 // a system call and usually wakes the other end. Between hold and send, gather collects the records
 // into one write.
 type gather struct {
-	net.Conn // a socket is wrapped by package nowait
+	net.Conn // from wrapSocket
 
 	mu   sync.Mutex
 	held bool

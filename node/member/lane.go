@@ -13,8 +13,6 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	mss "github.com/multiformats/go-multistream"
 	"golang.org/x/sys/unix"
-
-	"github.com/raygo/raygo/internal/nowait"
 )
 
 // laneALPN marks a lane: a connection between members that carries one stream, without a muxer. It
@@ -48,7 +46,7 @@ func (m *Membership) DialLane(ctx context.Context, at ma.Multiaddr, p peer.ID) (
 	conf, keys := m.current().ConfigForPeer(p)
 	v := chain(conf, keys, m.checkLeaf)
 	conf.NextProtos = []string{laneALPN}
-	out := &gather{Conn: nowait.New(raw)}
+	out := &gather{Conn: wrapSocket(raw)}
 	c, err := m.handshake(ctx, out, tls.Client(out, conf), v)
 	if err != nil {
 		return nil, err
@@ -67,7 +65,7 @@ func (m *Membership) takeLane(c *secured, socket net.Conn) error {
 	if err != nil {
 		return fmt.Errorf("take a lane: %w", err)
 	}
-	c.out.Conn = nowait.New(own)
+	c.out.Conn = wrapSocket(own)
 	(*accept)(c.peer, lane{c})
 	return errLane
 }

@@ -14,8 +14,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/libp2p/go-libp2p/core/sec"
 	"github.com/libp2p/go-libp2p/p2p/net/upgrader"
-
-	"github.com/raygo/raygo/internal/nowait"
 )
 
 // Protocol is the security protocol of members on TCP: libp2p's TLS 1.3 with certificates of
@@ -68,7 +66,7 @@ func (s *security) SecureInbound(ctx context.Context, insecure net.Conn, p peer.
 		}
 		return conf, nil
 	}
-	out := &gather{Conn: nowait.New(insecure)}
+	out := &gather{Conn: wrapSocket(insecure)}
 	c, err := s.m.handshake(ctx, out, tls.Server(out, conf), v)
 	if err != nil {
 		return nil, err
@@ -86,7 +84,7 @@ func (s *security) SecureOutbound(ctx context.Context, insecure net.Conn, p peer
 	s.m.explainClock(conf)
 	v := chain(conf, keys, s.m.checkLeaf)
 	conf.NextProtos = append(slices.Clone(s.muxers), conf.NextProtos...)
-	out := &gather{Conn: nowait.New(insecure)}
+	out := &gather{Conn: wrapSocket(insecure)}
 	c, err := s.m.handshake(ctx, out, tls.Client(out, conf), v)
 	if err != nil {
 		return nil, err

@@ -72,3 +72,32 @@ func TestNamesOfUsers(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheUserOfAPeerSharesItsJobs(t *testing.T) {
+	_, first := testKey(t, 11)
+	_, other := testKey(t, 12)
+	caller := func(user string, role Role) Caller {
+		return Certificate{Peer: other, Role: role, User: user, Token: "any"}.Caller()
+	}
+	if err := CheckUser(UserOf(first.String())); err != nil {
+		t.Fatal(err)
+	}
+	mine, withoutKey := caller(UserOf(first.String()), RolePeer), Caller{Identity: first.String()}
+	if !mine.MayUse(first.String()) || !withoutKey.MayUse(mine.Identity) || !mine.IsClusters() || mine.HasKey {
+		t.Errorf("the first machine and %+v are not one user", mine)
+	}
+	if mine.MayUse(other.String()) || mine.MayUse("user "+ClusterUser) || mine.MayUse("") {
+		t.Errorf("%+v may use the jobs of others", mine)
+	}
+	for _, c := range []Caller{
+		{}, caller("", RolePeer), caller(ClusterUser, RolePeer), caller(first.String(), RolePeer),
+		caller(UserOf(other.String()), RolePeer), caller(UserOf(first.String()), RoleRead),
+	} {
+		if c.MayUse(first.String()) || c.MayUse(mine.Identity) {
+			t.Errorf("%+v has gained a right", c)
+		}
+	}
+	if caller("cluster.ann", RolePeer).IsClusters() {
+		t.Error("an ordinary name shares the cluster's actors")
+	}
+}

@@ -103,7 +103,7 @@ func (w *roster) takeHeard() []string {
 	return out
 }
 
-// markHeard records that a frame came from a peer. The next tick passes that to the failure detector.
+// markHeard records that bytes came from a peer. The next tick passes that to the failure detector.
 func (w *roster) markHeard(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

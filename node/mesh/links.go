@@ -23,7 +23,7 @@ func (m *Mesh) newLinks() (*link.Mesh, error) {
 		Bulk:       func(peer string, s network.Stream) { m.serveBulk(peer, s) },
 		DialFailed: m.roster.dialFailed, Registerer: m.cfg.Registerer, Logger: m.log,
 		Required: uint64(msg.RequiredFeatures), RequiredOf: requiredOf,
-		Rest: (*linkHandler)(m), Strain: m.roster.strain, Measured: m.linkMeasured,
+		Rest: (*linkHandler)(m), Strain: m.roster.strain, Measured: m.linkMeasured, Arriving: m.roster.markHeard,
 	}
 	if m.cfg.Host.Transport == nil { // a simulated network has no sockets
 		cfg.DialLane = m.membership.DialLane
