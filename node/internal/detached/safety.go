@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
+	"strings"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -14,6 +16,7 @@ import (
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/owner"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -36,17 +39,48 @@ const (
 	blockTimeout = 5 * time.Minute
 )
 
+// ownerChanges is what a job lacks while no owner can answer for it.
+const ownerChanges = "its owner is changing"
+
 // Progress records how far a driver's wait for its job's safety has come, from one question to the
 // next. The loop guards it.
 type Progress struct {
-	// least is the first answer that had the fewest unsaved objects, or the most uploaded code, so far.
-	least wire.SafeAnswer
-	// since is when that answer came. The timeout counts from then.
+	// objects is the fewest unsaved objects so far, and uploaded the most bytes of code that were sent.
+	objects  int
+	uploaded uint64
+	// since is when one of them last improved. The timeout counts from then.
 	since time.Time
+	// bytes is the most that an answer has said to remain since then. A transfer can delay the questions about it, so
+	// its allowance must outlast an answer that is missing.
+	bytes uint64
 	// problem is when a failure to save was first reported after that, or zero.
 	problem time.Time
 	// served is when this peer last sent a block of the job's objects while bytes had yet to move, or zero.
 	served time.Time
+}
+
+// note takes an answer. isOwners is false for one that only says why the owner gave none.
+func (l *Progress) note(a *wire.SafeAnswer, isOwners bool, now time.Time) {
+	if l.since.IsZero() {
+		l.objects, l.since = math.MaxInt, now
+	}
+	if isOwners && a.Lacks != ownerChanges && a.Objects < l.objects {
+		l.objects, l.since, l.bytes, l.problem = a.Objects, now, 0, time.Time{}
+	}
+	if a.Uploaded > l.uploaded {
+		l.uploaded, l.since, l.problem = a.Uploaded, now, time.Time{}
+	}
+	l.bytes = max(l.bytes, a.Bytes)
+	if a.Problem != "" {
+		l.problem = cmp.Or(l.problem, now)
+	}
+}
+
+// isHopeless reports whether the wait should fail after the answer a.
+func (l *Progress) isHopeless(a *wire.SafeAnswer, now time.Time) bool {
+	timeout := safeTimeout + time.Duration(float64(l.bytes)/safeRate*float64(time.Second))
+	stalled := now.Sub(l.since) > timeout && now.Sub(l.served) > blockTimeout
+	return stalled || a.Problem != "" && now.Sub(l.problem) > safeTimeout/2
 }
 
 // AwaitSafety waits a moment for the job of a process to be safe. It fails if there has been no progress
@@ -56,10 +90,11 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 		return &ipc.Safety{Safe: true}, nil
 	}
 	var a *wire.SafeAnswer
+	isOwners := true
 	until := time.Now().Add(safeWait)
 	for pause := safePoll; ; pause = backoff.Next(pause, safePoll, safePollMax) {
 		if j.Detached {
-			a = k.safety(ctx, j, proc)
+			a, isOwners = k.safety(ctx, j, proc)
 		} else {
 			a = k.uploadSafety(ctx, j)
 		}
@@ -73,23 +108,21 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 			return nil, raygo.Fail(raygo.CodePeerDied, "its peer is stopping, and %s", a.Lacks)
 		}
 	}
+	sent, _ := j.Uploaded() // The code leaves from here, even if another peer has taken the job over.
+	a.Uploaded = max(a.Uploaded, sent)
+
 	k.Loop.Lock()
 	defer k.Loop.Unlock()
 	now := time.Now()
-	if l.since.IsZero() || a.Objects < l.least.Objects || a.Uploaded > l.least.Uploaded {
-		*l = Progress{least: *a, since: now, served: l.served}
-	}
-	if a.Bytes > 0 && k.Mesh != nil { // The program may wait behind objects on the same link.
+	l.note(a, isOwners, now)
+	if l.bytes > 0 && k.Mesh != nil { // The program may wait behind objects on the same link.
 		l.served = cmp.Or(k.Mesh.Swarm.LastServed(j.ID), l.served)
 	}
 	text := a.Lacks
 	if a.Problem != "" {
 		text += "; " + a.Problem
-		l.problem = cmp.Or(l.problem, now)
 	}
-	timeout := safeTimeout + time.Duration(float64(a.Bytes)/safeRate*float64(time.Second))
-	stalled := now.Sub(l.since) > timeout && now.Sub(l.served) > blockTimeout
-	if stalled || a.Problem != "" && now.Sub(l.problem) > safeTimeout/2 {
+	if l.isHopeless(a, now) {
 		return nil, raygo.Fail(raygo.CodeObjectLost, "after %s, %s", now.Sub(l.since).Round(time.Second), text)
 	}
 	return &ipc.Safety{Text: text}, nil
@@ -111,33 +144,31 @@ func (k *Keeper) uploadSafety(ctx context.Context, j *jobs.Job) *wire.SafeAnswer
 	if !isOpen || !hasTaker || k.withProgram(ctx, j, takers) > 0 {
 		return &wire.SafeAnswer{}
 	}
-	sent, _ := j.Uploaded()
-	return &wire.SafeAnswer{
-		Lacks: "the code of its detached actors is not yet uploaded", Uploaded: sent, Bytes: inFlight,
-	}
+	return &wire.SafeAnswer{Lacks: "the code of its detached actors is not yet uploaded", Bytes: inFlight}
 }
 
 // inFlight is about how many bytes of an upload count as sent before they have arrived.
 const inFlight = 8 << 20
 
 // safety asks a job's owner which parts of what a process brought into the job still lack their copies.
-func (k *Keeper) safety(ctx context.Context, j *jobs.Job, proc raygo.ProcID) *wire.SafeAnswer {
+// isOwners is false if the owner did not answer.
+func (k *Keeper) safety(ctx context.Context, j *jobs.Job, proc raygo.ProcID) (a *wire.SafeAnswer, isOwners bool) {
 	owner := j.Owner()
 	if owner == "" {
-		return k.safetyHere(ctx, j, proc)
+		return k.safetyHere(ctx, j, proc), true
 	}
-	a := &wire.SafeAnswer{}
+	a = &wire.SafeAnswer{}
 	if err := k.Mesh.Ask(ctx, owner, wire.OpSafe, &wire.SafeAsk{Job: j.ID, Proc: proc}, a); err != nil {
-		a.Lacks = fmt.Sprintf("its owner, peer %s, does not answer: %v", owner, err)
+		return &wire.SafeAnswer{Lacks: fmt.Sprintf("its owner, peer %s, does not answer: %v", owner, err)}, false
 	}
-	return a
+	return a, true
 }
 
 // AnswerSafe tells a driver at another peer what its job still lacks before that driver may leave.
 func (k *Keeper) AnswerSafe(ctx context.Context, peer string, q *wire.SafeAsk) (*wire.SafeAnswer, error) {
 	j := k.usable(q.Job)
 	if j == nil {
-		return &wire.SafeAnswer{Lacks: "its owner is changing"}, nil
+		return &wire.SafeAnswer{Lacks: ownerChanges}, nil
 	}
 	if err := k.Book.MayUse(k.Mesh.CallerAt(peer), q.Job); err != nil {
 		return nil, err
@@ -160,7 +191,7 @@ func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID)
 	}
 	switch {
 	case !owns:
-		a.Lacks = "its owner is changing"
+		a.Lacks = ownerChanges
 	case runs:
 		a.Lacks = "its owner has not heard that its program has ended"
 	case len(u.Keepers) < u.Want && !k.isDraining():
@@ -171,13 +202,31 @@ func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID)
 		a.Lacks = "its program is not yet " + where
 		a.Bytes = programGuess
 	case k.leaveToOther(j, u.Keepers):
-		a.Lacks = "its owner is changing"
-	case u.InMemory:
-		a.Problem = "some of its peers keep large values in memory only: they run with --job-log off"
+		a.Lacks = ownerChanges
 	default:
-		a.Problem = ""
+		a.Problem = k.remainingRisk(ctx, &u)
 	}
 	return a
+}
+
+// remainingRisk returns the warning for a job that is as safe as it can be made now, or "" if it needs none. A peer
+// that is unreachable may stay so for days, so nobody waits for it.
+func (k *Keeper) remainingRisk(ctx context.Context, u *owner.Unsaved) string {
+	var risks []string
+	if len(u.Keepers) < 2 {
+		holder := k.Self.ID
+		if len(u.Keepers) > 0 {
+			holder = u.Keepers[0]
+		}
+		if lost := k.Mesh.Lost(ctx, u.Keepers); len(lost) > 0 {
+			risks = append(risks, fmt.Sprintf("it has only one copy, at peer %s, because other peers are unreachable "+
+				"(%d of them). Leave that machine on until one is back, or the job is lost with it", holder, len(lost)))
+		}
+	}
+	if u.InMemory {
+		risks = append(risks, "some of its peers keep large values in memory only: they run with --job-log off")
+	}
+	return strings.Join(risks, "; ")
 }
 
 // leaveToOther begins to hand a job that was submitted here to the only other peer that stays, unless its program

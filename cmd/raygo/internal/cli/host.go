@@ -118,6 +118,9 @@ func (h *Hosted) Stop() error {
 	return nil
 }
 
+// IsBridge reports whether the peer only forwards to a cluster, and ends with this command.
+func (h *Hosted) IsBridge() bool { return h.bridged != "" }
+
 // Where describes where a program runs if it connects to this peer. The program prints the phrase
 // in its first line of output.
 func (h *Hosted) Where() string {

@@ -96,12 +96,19 @@ func (sub *submission) submit(ctx context.Context, at *cli.Place) (id string, er
 	if err != nil {
 		return "", fmt.Errorf("create a directory for the program: %w", err)
 	}
-	defer func() { err = errors.Join(err, remove()) }()
+	cleanUp := func(step func() error) {
+		if failed := step(); failed != nil && err == nil {
+			fmt.Fprintln(sub.notes, "raygo: warning:", failed) // the job runs, so the command has not failed
+		} else {
+			err = errors.Join(err, failed)
+		}
+	}
+	defer cleanUp(remove)
 	h, err := cli.FindPeer(ctx, at)
 	if err != nil {
 		return "", fmt.Errorf("a submitted job needs a peer that outlives this command: %w", err)
 	}
-	defer func() { err = errors.Join(err, h.Stop()) }() // a bridge hands the job over
+	defer cleanUp(h.Stop) // a bridge hands the job over
 	peer, err := ask.Dial(ctx, h.Address)
 	if err != nil {
 		return "", err
@@ -120,13 +127,15 @@ func (sub *submission) submit(ctx context.Context, at *cli.Place) (id string, er
 	ran := c.Run()
 	written, unread := os.ReadFile(answer)
 	switch {
-	case ran == nil && unread == nil:
+	case unread == nil:
+		if ran != nil {
+			if err := sub.settleUnsafe(ctx, peer, h.IsBridge(), string(written), ran); err != nil {
+				return "", err
+			}
+		}
 		sub.warnOfUnsentArchive(dir)
 		sub.warn(ctx, peer, string(written))
 		return string(written), nil
-	case unread == nil:
-		return "", fmt.Errorf("job %s has begun, but may not outlive this machine (%w): "+
-			"see 'raygo list jobs', and cancel it before you submit it again", written, ran)
 	case ran != nil:
 		return "", fmt.Errorf("%s was not submitted: %w", sub.args[0], ran)
 	}
