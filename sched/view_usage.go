@@ -1,8 +1,11 @@
 package sched
 
 import (
+	"time"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -25,10 +28,35 @@ type Activity struct {
 	// Queued is the largest set of like tasks or bundles that lack only a place. Its Count is 0 if there are none.
 	// Those that lack resources go before those that wait for something else.
 	Queued executor.Demand
+
+	// Restarts counts how often a submitted program that has a place was started again.
+	Restarts int
+	// Stranded is set while the peer of that program is unreachable.
+	Stranded *Stranded
 }
 
-// fewTasks is the number above which Activity.Unfinished may include the program, to save a search.
-const fewTasks = 8
+// Stranded is a submitted program at a peer without a link. It may still run there, so no other copy may start yet.
+type Stranded struct {
+	Peer string
+	// Since is when the link ended, and StopsBy when the program must have stopped. Either may be zero.
+	Since, StopsBy time.Time
+	// MayRestart says that it starts again then. Otherwise its job fails.
+	MayRestart bool
+}
+
+// noteScript adds what is known of a job's submitted program.
+func (a *Activity) noteScript(j *jobHere, script *job.Task) {
+	a.Unfinished--
+	a.Restarts = int(script.Crashes)
+	if script.At == j.c.cfg.Self || j.c.peers[script.At] != nil {
+		return
+	}
+	limit := script.Class().Options.MaxRetries
+	a.Stranded = &Stranded{
+		Peer: script.At, Since: j.c.presence.Get(script.At).Since, StopsBy: j.roster.ScriptStopsBy(script.At),
+		MayRestart: script.Cancel == nil && (limit < 0 || a.Restarts < int(limit)),
+	}
+}
 
 // Activity describes a job, if this peer owns it.
 func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
@@ -41,17 +69,16 @@ func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
 	a.Unfinished, a.Ended = s.Load.Calls, s.Finished+s.Failed
 	for _, t := range s.Given() {
 		a.Away = a.Away || t.At != c.cfg.Self
-		if t.Serves || t.Settled || a.Working && a.Unfinished > fewTasks {
-			continue
-		}
-		v := j.own.View(t)
-		switch cl := c.classes[v.Class]; {
-		case cl != nil && msg.IsScript(&cl.spec.Options):
-			a.Unfinished--
+		switch {
+		case t.Serves || t.Settled:
+		case msg.IsScript(&t.Class().Options):
+			a.noteScript(j, t)
+		case a.Working: // It is known that the job does not stand still.
 		case t.At != c.cfg.Self:
 			a.Elsewhere[t.At]++
-		case v.State != raygo.RunningInGet && v.State != raygo.RunningInWait:
-			a.Working = true
+		default:
+			state := j.own.View(t).State
+			a.Working = a.Working || state != raygo.RunningInGet && state != raygo.RunningInWait
 		}
 	}
 	for _, g := range s.Groups() {

@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"reflect"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/internal/accounting"
@@ -33,6 +34,9 @@ func (b *Book) FillAccount(id raygo.JobID, row *ipc.JobRow) {
 	}
 	b.mu.Unlock()
 	row.Breakdown = b.Accounts.Breakdown(id, runs)
+	if row.Breakdown != nil && !row.Started.IsZero() {
+		accounting.NoteGap(row.Breakdown, cmp.Or(row.Ended, time.Now()).Sub(row.Started))
+	}
 	row.CPUSeconds, row.GPUSeconds = b.Accounts.Used(id)
 }
 

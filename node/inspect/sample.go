@@ -134,7 +134,12 @@ func (in *Inspector) sampleOwned(samples map[raygo.JobID]*accounting.Sample, now
 		v[accounting.Owned], v[accounting.UnfinishedTasks] = 1, float64(activity.Unfinished)
 		v[accounting.ClusterCPUs], v[accounting.ClusterGPUs] = total[raygo.CPU], total[raygo.GPU]
 		v[accounting.OneTask], v[accounting.NoTask] = oneIf(activity.Unfinished == 1), oneIf(activity.Unfinished == 0)
-		if activity.Queued.Count > 0 {
+		s.Restarts = activity.Restarts
+		switch {
+		case activity.Stranded != nil:
+			v[accounting.AnyQueued], s.StrandedAt = 1, activity.Stranded.Peer
+			s.Functions[accounting.Blame{Cause: ipc.CauseQueue, Function: ipc.ScriptName}] = 1
+		case activity.Queued.Count > 0:
 			v[accounting.AnyQueued] = 1
 			s.Functions[accounting.Blame{Cause: ipc.CauseQueue, Function: activity.Queued.Function}] = 1
 		}

@@ -81,6 +81,9 @@ func (in *Inspector) waitOf(id raygo.JobID) *ipc.JobWait {
 		return nil
 	}
 	in.watch(id, &activity, time.Now())
+	if activity.Stranded != nil {
+		return waitForProgram(activity.Stranded)
+	}
 	switch s := in.watched[id].stall; {
 	case s == nil:
 		return nil
@@ -88,6 +91,25 @@ func (in *Inspector) waitOf(id raygo.JobID) *ipc.JobWait {
 		return s.explain(id, accounting.NewSurvey(nil, false))
 	default:
 		return s.wait
+	}
+}
+
+// waitForProgram explains a job whose submitted program is at an unreachable peer. The text has no countdown, since
+// 'raygo wait' prints each change of it.
+func waitForProgram(s *sched.Stranded) *ipc.JobWait {
+	next := "the job fails"
+	if s.MayRestart {
+		next = "the program restarts"
+	}
+	when := "once the old run must have stopped"
+	if s.StopsBy.After(time.Now()) {
+		when += ", at about " + s.StopsBy.UTC().Format("15:04:05 MST")
+	}
+	return &ipc.JobWait{
+		Since: s.Since, Function: ipc.ScriptName,
+		Reason: fmt.Sprintf("waiting for the unreachable peer %s, where its program may still run. Unless that peer "+
+			"returns, %s %s. If the machine is permanently lost, 'raygo recover peers' ends the wait",
+			s.Peer, next, when),
 	}
 }
 

@@ -108,6 +108,9 @@ func (r *Roster) scriptStopsBy(p msg.Presence) time.Time {
 	return since.Add(scriptWait(r.f.step.Grace))
 }
 
+// ScriptStopsBy is until when the job's script is waited for at a peer without a link. It may be zero, or have passed.
+func (r *Roster) ScriptStopsBy(peer string) time.Time { return r.scriptStopsBy(r.f.peers.Get(peer)) }
+
 // scriptMayRunFrom notes a moment at which the script's lease may have been renewed.
 func (c *Copy) scriptMayRunFrom(at time.Time) {
 	if at.After(c.leaseRenewed) {

@@ -2,7 +2,8 @@ package ipc
 
 import "time"
 
-// JobWait says why a job makes no progress: it has work that lacks only a place, and nothing that runs.
+// JobWait says why a job makes no progress: it has work that lacks only a place, and nothing that runs. Or the peer of
+// its submitted program is unreachable.
 type JobWait struct {
 	Since time.Time `cbor:"1,keyasint" json:"since"`
 	// Reason says all of the fields below in a sentence.
@@ -45,6 +46,8 @@ type Breakdown struct {
 	Advice  string `cbor:"5,keyasint" json:"advice"`
 	// Missing names some of the peers whose latest figures are lacking.
 	Missing []string `cbor:"6,keyasint,omitempty" json:"missing,omitempty"`
+	// Notes are sentences on what else a reader must know: a lost machine, a restart, or time that was not measured.
+	Notes []string `cbor:"7,keyasint,omitempty" json:"notes,omitempty"`
 }
 
 // TimePart is the time that went to one cause, with the function and the machine that had the most of it.

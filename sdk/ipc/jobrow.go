@@ -59,7 +59,7 @@ type JobRow struct {
 	Priority  int           `cbor:"70,keyasint,omitempty" json:"priority,omitempty"`
 	TimeLimit time.Duration `cbor:"71,keyasint,omitempty" json:"time_limit_ns,omitempty"`
 
-	// Waiting is set while the job stands still for lack of resources. Its State does not change for that.
+	// Waiting is set while the job stands still: see JobWait. Its State does not change for that.
 	Waiting *JobWait `cbor:"72,keyasint,omitempty" json:"waiting,omitempty"`
 	// CPUSeconds and GPUSeconds are what its tasks, actors, placement groups and submitted program have reserved.
 	CPUSeconds float64 `cbor:"73,keyasint,omitempty" json:"cpu_seconds"`

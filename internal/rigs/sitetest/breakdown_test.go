@@ -30,6 +30,8 @@ func toilInTurnFn(ctx context.Context, calls int) (done bool, err error) {
 	return done, err
 }
 
+func toilAfterFn(ctx context.Context, _ bool) (bool, error) { return toilFn(ctx, time.Second) }
+
 func makeBlockFn(_ context.Context, size int) ([]byte, error) { return make([]byte, size), nil }
 
 func readBlockFn(_ context.Context, b []byte) (int, error) { return len(b), nil }
@@ -37,6 +39,7 @@ func readBlockFn(_ context.Context, b []byte) (int, error) { return len(b), nil 
 var (
 	toil       = raygo.Func1(toilFn)
 	toilInTurn = raygo.Func1(toilInTurnFn)
+	toilAfter  = raygo.Func1(toilAfterFn)
 	makeBlock  = raygo.Func1(makeBlockFn)
 	readBlock  = raygo.Func1(readBlockFn)
 )
@@ -97,6 +100,18 @@ func TestABreakdownNamesTheLargestCause(t *testing.T) {
 		})
 		check(ipc.CauseIdle, "get in a loop", 0, func(ctx context.Context) {
 			got(ctx, s, toilInTurn.Options(s.onlyAt("second")).Remote(ctx, 10))
+		})
+		check(ipc.CauseIdle, "get in a loop", 0, func(ctx context.Context) {
+			for range 5 {
+				got(ctx, s, toilAfter.RemoteArgs(ctx, toil.Remote(ctx, time.Second)))
+			}
+		})
+		check(ipc.CauseIdle, "too few tasks were ready", 0, func(ctx context.Context) {
+			chain := toil.Remote(ctx, time.Second)
+			for range 10 {
+				chain = toilAfter.RemoteArgs(ctx, chain)
+			}
+			got(ctx, s, chain)
 		})
 		check(ipc.CauseQueue, "toilFn", 0, func(ctx context.Context) {
 			var refs []raygo.Ref[bool]

@@ -206,8 +206,11 @@ function Peers() {
   </section>`;
 }
 
-/** Warnings are those of the cluster's membership and links. */
-const Warnings = () => (live.status.value.warnings ?? []).map(({ text, peer_ids: peers }) => {
+/** isAboutOtherJob tells a warning about one job, such as a deadlock, that would mislead on the page of the job id. */
+const isAboutOtherJob = (text, id) => /^job [0-9a-f]{16} /.test(text) && !text.startsWith(`job ${id}`);
+
+/** Warnings are those of the cluster's membership, links and jobs. On the page of one job, other jobs are left out. */
+const Warnings = ({ one }) => (live.status.value.warnings ?? []).filter(({ text }) => !(one && isAboutOtherJob(text, one))).map(({ text, peer_ids: peers }) => {
   const names = (peers ?? []).slice(0, 3).map(peerName).join(', ');
   const more = peers?.length > 3 ? ` and ${count(peers.length - 3)} more` : '';
   return html`<p class="note warn" key=${text}>${names && `${names}${more}: `}${named(text)}</p>`;
@@ -227,7 +230,7 @@ function View() {
   return html`
     ${one && html`<${JobHead} id=${one} />`}
     <${Answered} peers=${of?.peers} />
-    <${Warnings} />
+    <${Warnings} one=${one} />
     ${of && !empty && html`<${Figures} />`}
     <${Wrong} />
     ${!one && html`<${Waits} />`}

@@ -63,6 +63,10 @@ type Sample struct {
 	Oldest Task
 	// Functions has, for each cause, how many CPUs or tasks of each function it affects.
 	Functions map[Blame]float64
+	// StrandedAt is the peer of the job's submitted program, if that is unreachable. Restarts is how often the program
+	// has been started again. Only the job's owner sets them.
+	StrandedAt string
+	Restarts   int
 }
 
 // Blame is a cause, such as ipc.CauseQueue, with a function that it affects.
@@ -97,6 +101,10 @@ type Account struct {
 
 	// Now is the peer's clock when it made this copy.
 	Now int64 `cbor:"11,keyasint,omitempty"`
+
+	// Stranded has the seconds for which each peer was Sample.StrandedAt. Restarts is the most of any sample.
+	Stranded weights `cbor:"12,keyasint,omitempty"`
+	Restarts int     `cbor:"13,keyasint,omitempty"`
 
 	peer string
 }
@@ -134,7 +142,7 @@ func newAccount(peer, host string, now time.Time) *Account {
 	at := now.UnixNano()
 	return &Account{
 		peer: peer, Host: host, Opened: at, Start: at, End: at, Width: int64(firstWidth),
-		Functions: map[string]weights{}, Senders: weights{},
+		Functions: map[string]weights{}, Senders: weights{}, Stranded: weights{},
 	}
 }
 
@@ -146,6 +154,10 @@ func (a *Account) add(s *Sample, passed time.Duration) {
 		}
 		a.Functions[blame.Cause].addBounded(shortName(blame.Function), amount*passed.Seconds())
 	}
+	if s.StrandedAt != "" {
+		a.Stranded.addBounded(s.StrandedAt, passed.Seconds())
+	}
+	a.Restarts = max(a.Restarts, s.Restarts)
 	function, end := a.noteLongest(s.Oldest), a.End+int64(passed)
 	for end-a.Start > maxBuckets*a.Width {
 		a.widen()
@@ -236,7 +248,7 @@ func (a *Account) between(from, to int64) (sums [measures]float64, function stri
 func (a *Account) clone() *Account {
 	c := *a
 	c.Buckets, c.Longest = slices.Clone(a.Buckets), slices.Clone(a.Longest)
-	c.Functions, c.Senders = map[string]weights{}, maps.Clone(a.Senders)
+	c.Functions, c.Senders, c.Stranded = map[string]weights{}, maps.Clone(a.Senders), maps.Clone(a.Stranded)
 	for i := range c.Buckets {
 		c.Buckets[i].Sums = slices.Clone(c.Buckets[i].Sums)
 	}
@@ -263,7 +275,7 @@ func (a *Account) isValid() bool {
 	}
 	return a.Width > 0 && a.Width <= maxWidth && a.Start > 0 && a.End >= a.Start &&
 		a.End-a.Start <= maxBuckets*a.Width && len(a.Buckets) <= maxBuckets &&
-		max(len(a.Longest), len(a.Functions), len(a.Senders)) <= maxNames
+		max(len(a.Longest), len(a.Functions), len(a.Senders), len(a.Stranded)) <= maxNames
 }
 
 func shortName(name string) string {

@@ -3,9 +3,12 @@ package accounting
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -17,6 +20,11 @@ const (
 	outlier = 3
 	// tinyTask is the run time below which a call costs about as much as its work.
 	tinyTask = time.Millisecond
+	// rounds is by how much the calls of a function must outnumber the most unfinished tasks, to show that the program
+	// made them in several rounds.
+	rounds = 1.5
+	// leastGap is the unmeasured time that the pauses between samples and the skew of clocks cannot explain.
+	leastGap = 10 * time.Second
 
 	profileAdvice = "'raygo profile JOB' shows where the code spends its time."
 )
@@ -57,6 +65,10 @@ func tinyTasks(function string, times *ipc.Histogram) (finding, advice string) {
 }
 
 func (x *analysis) explainQueue(function string) (finding, advice string) {
+	if peer := x.stranded.top(); x.stranded[peer] > x.seconds[ipc.CauseQueue]/2 {
+		return "The job waited for the unreachable machine of its program: " + x.machine(peer) + ".",
+			"Check that machine and its network. If a machine is permanently lost, 'raygo recover peers' ends the wait."
+	}
 	finding = subject(function) + " waited for resources."
 	if others := ratio(x.sums[OthersCPUs], x.sums[ClusterCPUs]); others >= 0.25 {
 		return fmt.Sprintf("The %s Other jobs held %.0f%% of the cluster's CPUs.", finding, 100*min(1, others)),
@@ -128,9 +140,34 @@ func (x *analysis) explainIdle(function string) (finding, advice string) {
 	case x.isMethod(function):
 		return fmt.Sprintf("CPUs were idle while actors ran %s. %s", function, x.utilization()),
 			"Spread the calls over more actors, or move work that needs no state into tasks."
+	case times.Count >= fewTasks && float64(times.Count) > rounds*x.mostUnfinished:
+		return fmt.Sprintf("CPUs were idle, because the program waited for its calls of %s before it made more, as a "+
+				"get in a loop does. At most %.0f tasks were unfinished at a time.", function, max(x.mostUnfinished, 1)),
+			"Submit all the calls first, and then get their results together. A call can take the ref of another."
 	}
 	return fmt.Sprintf("CPUs were idle, because too few tasks were ready while %s ran. %s", function, x.utilization()),
 		"Split the work into more tasks that do not depend on each other."
+}
+
+// incidents tells what has happened to the job's submitted program.
+func (x *analysis) incidents() (notes []string) {
+	for _, peer := range slices.Sorted(maps.Keys(x.stranded)) {
+		notes = append(notes, fmt.Sprintf("The program ran on %s, which became unreachable.", x.machine(peer)))
+	}
+	if x.restarts > 0 {
+		notes = append(notes, fmt.Sprintf("The program was restarted %s.", english.Plural(x.restarts, "time", "")))
+	}
+	return notes
+}
+
+// NoteGap adds a note to a breakdown that lacks a good part of the time for which its job has lasted.
+func NoteGap(b *ipc.Breakdown, lasted time.Duration) {
+	measured := time.Duration(b.Seconds * float64(time.Second))
+	if gap := lasted - measured; gap > leastGap && gap > lasted/10 {
+		b.Notes = append(b.Notes, fmt.Sprintf("These figures cover only %s of the job's %s. The rest was lost with an "+
+			"earlier owner of the job, or passed while it had none.",
+			measured.Round(time.Second), lasted.Round(time.Second)))
+	}
 }
 
 func (x *analysis) utilization() string {

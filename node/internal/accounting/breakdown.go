@@ -40,11 +40,16 @@ type analysis struct {
 	functions, peers map[string]weights
 	// idleOneTask and idleNoTask are the parts of the idle time in which the job had one unfinished task, and none.
 	idleOneTask, idleNoTask float64
+	// mostUnfinished is the largest number of unfinished tasks, each averaged over a short stretch.
+	mostUnfinished float64
+	// stranded and restarts join those of the accounts.
+	stranded weights
+	restarts int
 }
 
 func analyse(accounts []*Account, runs []Runs) *analysis {
 	x := &analysis{
-		accounts: accounts, runs: runs, seconds: weights{},
+		accounts: accounts, runs: runs, seconds: weights{}, stranded: weights{},
 		functions: map[string]weights{}, peers: map[string]weights{},
 	}
 	for _, cause := range causes {
@@ -57,6 +62,10 @@ func analyse(accounts []*Account, runs []Runs) *analysis {
 			x.peers[d.cause][a.peer] += a.total(d.some)
 		}
 		x.peers[ipc.CauseRunning][a.peer] += a.total(RunningCPUs)
+		for peer, seconds := range a.Stranded {
+			x.stranded[peer] += seconds
+		}
+		x.restarts = max(x.restarts, a.Restarts)
 	}
 	x.blameFunctions()
 	step := (end-start)/maxBuckets + 1
@@ -106,6 +115,7 @@ func (x *analysis) divide(from, to int64) {
 	if sums[Owned] == 0 { // The account of that time's owner was lost with it.
 		return
 	}
+	x.mostUnfinished = max(x.mostUnfinished, sums[UnfinishedTasks]/sums[Owned])
 	// A task that calls one child at a time is a loop too, although the owner counts two unfinished tasks.
 	if sums[BlockedTasks] > 0 && math.Round((sums[UnfinishedTasks]-sums[BlockedTasks])/sums[Owned]) <= 1 {
 		withParents := sums[Owned] - sums[NoTask] - sums[OneTask]
@@ -168,6 +178,7 @@ func (x *analysis) breakdown() *ipc.Breakdown {
 		return nil
 	}
 	b.Finding, b.Advice = x.explain(b.Largest)
+	b.Notes = x.incidents()
 	for i := range b.Parts {
 		if p := &b.Parts[i]; p.Cause != b.Largest && isNotable(p.Cause, p.Seconds/b.Seconds) {
 			p.Finding, p.Advice = x.explain(p.Cause)

@@ -58,6 +58,12 @@ func printJobExplanation(w io.Writer, job *ipc.JobRow) {
 		say("Its time was not measured: it was too short, its peer was lost, or that peer is older than 0.5.0.")
 		return
 	}
+	for _, note := range b.Notes {
+		say("%s", note)
+	}
+	if len(b.Notes) > 0 {
+		fmt.Fprintln(w)
+	}
 	const barWidth = 20
 	share := func(p ipc.TimePart) float64 { return min(max(p.Seconds/b.Seconds, 0), 1) }
 	show.Rows(w, b.Parts, []show.Column[ipc.TimePart]{
