@@ -83,8 +83,8 @@ func TestTransfersFillALinkButNotItsQueue(t *testing.T) {
 		for i := range senders {
 			arrived += senders[i].arrived
 		}
-		// The failure detector suspects a peer whose answer takes 1.5 s.
-		if used := float64(arrived) / link.rate / length.Seconds(); used < 0.9 || longest > 1500*time.Millisecond {
+		// The window takes some round trips to grow. The failure detector suspects a peer whose answer takes 1.5 s.
+		if used := float64(arrived) / link.rate / length.Seconds(); used < 0.85 || longest > 1500*time.Millisecond {
 			t.Errorf("%s: %.0f%% of the link was used, and its queue grew to %s", name, 100*used, longest)
 		}
 	}

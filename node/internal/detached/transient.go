@@ -107,5 +107,6 @@ func (k *Keeper) needsThisPeer(ctx context.Context, j *jobs.Job, stopping time.T
 	case runs && !j.Detached: // The job ends with its program, which gets a moment to disconnect.
 		return time.Since(stopping) < driverWait
 	}
-	return k.safety(ctx, j, 0).Lacks != ""
+	a, _ := k.safety(ctx, j, 0)
+	return a.Lacks != ""
 }
