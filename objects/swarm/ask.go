@@ -189,8 +189,9 @@ func (f *flight) overtake(h *holder, room int, now time.Time) []int {
 		}
 		for i, a := range other.asked {
 			_, no := h.declined[i]
-			if len(picked) < room && !no && h.has(i) && h.asked[i] == nil && f.blocks.asked[i] == 1 &&
-				now.Sub(a.at) > max(after, least) {
+			// A block that has come another way stays asked for, if its request also waits for others.
+			isOverdue := !f.blocks.done.has(i) && f.blocks.asked[i] == 1 && now.Sub(a.at) > max(after, least)
+			if len(picked) < room && !no && h.has(i) && h.asked[i] == nil && isOverdue {
 				picked = append(picked, i)
 			}
 		}

@@ -32,9 +32,9 @@
 // # Uploads
 //
 // The maker of a program sends each block once, compressed if the link is slow, and serves two receivers at a time.
-// It refers all other requests to those. A receiver that waits in vain for the other one gets a block again, and a peer
-// that cannot reach them gets all. While the maker answers, a peer dials only the peers that it is referred to, and two
-// others at random.
+// It refers all other requests to those. A peer gets a block again if its first receiver is much slower than others, or
+// does not pass it on. One that cannot reach the receivers gets all. While the maker answers, a peer dials only the
+// peers that it is referred to, and two others at random.
 //
 // # Bounds
 //

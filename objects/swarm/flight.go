@@ -72,6 +72,8 @@ type flight struct {
 	// overdue says that the flight has waited in vain for the peers that the uploader named. It lasts until one of
 	// them sends a block.
 	overdue bool
+	// referredAt is when the uploader last named such a peer.
+	referredAt time.Time
 	// lag is that of the holder that sent a block last. trials counts the blocks with which a holder without
 	// a lag has overtaken another, and none is asked for before trialAt.
 	lag     time.Duration
@@ -210,7 +212,8 @@ func (f *flight) work(now time.Time) {
 	if !f.starved {
 		f.s.budget.leave(&f.wait, now)
 	}
-	if f.want.Object.IsZero() && f.arriving.Load() > 0 { // a program is waited for, however slow its link is
+	// A program is waited for, however slow its link is.
+	if f.want.Object.IsZero() && (f.arriving.Load() > 0 || f.awaitsOthers(now)) {
 		f.noteProgress()
 		return
 	}

@@ -401,6 +401,7 @@ func (f *flight) referred(by *holder, peer string, now time.Time) {
 		wasDropped := slices.ContainsFunc(f.gone, func(h *holder) bool { return h.name == peer })
 		useless = useless || wasDropped || other.state == holderLacks
 		f.overdue = f.overdue || len(by.asked) == 0 && now.Sub(f.moved) > stuckFor
+		f.referredAt = now
 	}
 	if useless {
 		by.avoid = peer

@@ -37,9 +37,13 @@ func (v *served) sendBlock(ctx context.Context, j *job, src source, i int) error
 	isUpload := j.flags.has(askUpload) && src.place == inPrograms && src.grain == byCID
 	spread := !isUpload && v.s.spreads(src)
 	answer := typeElsewhere
+	written := 0 // bytes on the wire
 	// Nobody is told when a peer gets a program of a single block, so that would cost more time than it saves.
 	if blocks := byCID.blocks(src.size); isUpload && blocks > 1 && i < blocks {
 		answer, one.peer = v.s.uploads.admit(src, i, v.from, j.flags, time.Now())
+		if answer == typeBlock {
+			defer func() { v.s.uploads.written(src, i, v.from, written, time.Now()) }()
+		}
 	} else if spread {
 		one.peer = v.s.ledger.send(src.target, i, v.from, j.flags.has(askInsist), time.Now())
 	}
@@ -91,6 +95,7 @@ func (v *served) sendBlock(ctx context.Context, j *job, src source, i int) error
 	if spread {
 		v.s.ledger.sent(src.target, i, v.from, time.Now())
 	}
+	written = n
 	v.s.sent(v.from, n)
 	return nil
 }

@@ -1,11 +1,14 @@
 package swarm
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 	"time"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/raygo/raygo/objects"
 )
 
 // An upload is the transfer of a program from the peer where its job began, which is often a laptop on a slow link.
@@ -22,6 +25,9 @@ const (
 	receiverIdle = 10 * time.Second
 	// uploadIdle is how long an upload is remembered after its last block.
 	uploadIdle = time.Minute
+	// slowerBy is how many times longer than the upload's quickest block another must take for its receiver to count as
+	// slow. Up to that, the uploader's own link may be the cause, since the number of its receivers varies.
+	slowerBy = 4
 )
 
 // uploads records who got which block of a program. It has at most one entry for each program at this peer.
@@ -32,21 +38,39 @@ type uploads struct {
 
 type upload struct {
 	size uint64
-	// sentTo has the latest receiver of each block that was sent.
-	sentTo map[int]string
+	// sends has the latest send of each block that was sent.
+	sends map[int]*blockSend
+	// quickest is the shortest time that a send has taken, scaled to a whole block. It is 0 until one was measured.
+	quickest time.Duration
 	// receivers has the peers that get blocks from here, and when each last took one.
 	receivers map[string]time.Time
 	lastSent  time.Time
 }
 
+// blockSend is the sending of one block of an upload.
+type blockSend struct {
+	to string
+	// ended is zero while the block is being written.
+	began, ended time.Time
+}
+
+// isOverdue reports whether a block should have reached other peers by now, so that it is worth sending again. On a
+// slow uplink every block takes long, and a second copy would only make all of them slower.
+func (x *upload) isOverdue(b *blockSend, now time.Time) bool {
+	if b.ended.IsZero() {
+		return x.quickest > 0 && now.Sub(b.began) > slowerBy*x.quickest
+	}
+	return now.Sub(b.ended) > b.ended.Sub(b.began)/slowerBy // its last bytes were still on their way
+}
+
 // admit decides how to answer a peer's request for a block: with typeBlock, or with a refusal and the peer to ask
-// instead.
+// instead. After typeBlock the caller must call written.
 func (u *uploads) admit(src source, block int, to string, flags askFlags, now time.Time) (frameType, string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	x := u.byCID[src.CID]
 	if x == nil {
-		x = &upload{size: src.size, sentTo: map[int]string{}, receivers: map[string]time.Time{}}
+		x = &upload{size: src.size, sends: map[int]*blockSend{}, receivers: map[string]time.Time{}}
 		u.byCID[src.CID] = x
 	}
 	maps.DeleteFunc(x.receivers, func(_ string, at time.Time) bool { return now.Sub(at) > receiverIdle })
@@ -56,13 +80,44 @@ func (u *uploads) admit(src source, block int, to string, flags askFlags, now ti
 			return typeBusy, receiver
 		}
 	}
-	if earlier := x.sentTo[block]; earlier != "" && earlier != to && !flags.has(askInsist|askOverdue) {
-		return typeElsewhere, earlier
+	if earlier := x.sends[block]; earlier != nil && earlier.to != to && !flags.has(askInsist) {
+		if !flags.has(askOverdue) || !x.isOverdue(earlier, now) {
+			return typeElsewhere, earlier.to
+		}
 	}
-	x.sentTo[block] = to
+	x.sends[block] = &blockSend{to: to, began: now}
 	x.receivers[to] = now
 	x.lastSent = now
 	return typeBlock, ""
+}
+
+// written records the end of a send that admit has allowed. bytes is its size on the wire, or 0 if it has failed.
+func (u *uploads) written(src source, block int, to string, bytes int, now time.Time) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	x := u.byCID[src.CID]
+	if x == nil {
+		return
+	}
+	b := x.sends[block]
+	if b == nil || b.to != to || !b.ended.IsZero() { // another send has taken its place
+		return
+	}
+	b.ended, x.lastSent = now, now
+	if bytes >= batchBytes { // less may only have reached a buffer
+		took := max(time.Duration(float64(now.Sub(b.began))*objects.BlockSize/float64(bytes)), 1)
+		x.quickest = min(cmp.Or(x.quickest, took), took)
+	}
+}
+
+// isWriting reports whether a block is being sent.
+func (x *upload) isWriting() bool {
+	for _, b := range x.sends {
+		if b.ended.IsZero() {
+			return true
+		}
+	}
+	return false
 }
 
 // forget frees the place of a receiver that is gone.
@@ -77,7 +132,9 @@ func (u *uploads) forget(peer string) {
 func (u *uploads) tidy(now time.Time) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	maps.DeleteFunc(u.byCID, func(_ cid.Cid, x *upload) bool { return now.Sub(x.lastSent) > uploadIdle })
+	maps.DeleteFunc(u.byCID, func(_ cid.Cid, x *upload) bool {
+		return now.Sub(x.lastSent) > uploadIdle && !x.isWriting()
+	})
 }
 
 // Uploaded says how many bytes of a program this peer has sent lately, before compression, and how many it has.
@@ -89,7 +146,7 @@ func (s *Swarm) Uploaded(c cid.Cid) (sent, size uint64) {
 	if x == nil {
 		return 0, 0
 	}
-	return min(uint64(byCID.offset(len(x.sentTo))), x.size), x.size
+	return min(uint64(byCID.offset(len(x.sends))), x.size), x.size
 }
 
 // isUploader reports whether a holder is the peer from which a program spreads.
@@ -117,6 +174,11 @@ func (f *flight) overtakingOfProgram(h *holder, room int, now time.Time) (blocks
 		return 0, 0
 	}
 	return 1, f.lag
+}
+
+// awaitsOthers reports whether the uploader has lately said that the missing blocks are on their way to other peers.
+func (f *flight) awaitsOthers(now time.Time) bool {
+	return now.Sub(f.referredAt) < 2*lastRetry
 }
 
 // flagsFor returns the flags of a request for blocks.

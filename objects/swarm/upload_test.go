@@ -91,6 +91,29 @@ func TestAProgramIsUploadedOnceAndCompressed(t *testing.T) {
 	}
 }
 
+func TestASlowUplinkCarriesEachBlockOnce(t *testing.T) {
+	for _, size := range []int{1100e3, 2500e3, 6000e3} {
+		for _, rate := range []int{16e3, 64e3} {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t)
+				laptop := w.join("laptop", nil, 8<<20)
+				laptop.throttle(rate)
+				program := content(6, size)
+				want := laptop.offer(program)
+				var fetching sync.WaitGroup
+				for i := range 3 {
+					peer := w.join(fmt.Sprint("peer", i), nil, 8<<20)
+					fetching.Go(func() { peer.download(want, program) })
+				}
+				fetching.Wait()
+				if sent := laptop.Stats().Totals.BytesOut; sent > int64(size) {
+					t.Errorf("at %d bytes a second it sent %d bytes for %d", rate, sent, size)
+				}
+			})
+		}
+	}
+}
+
 // In a large cluster each dial costs a handshake, and leaves a connection that both ends must watch.
 func TestAProgramSpreadsWithFewDials(t *testing.T) {
 	const peers = 24
