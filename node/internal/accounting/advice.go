@@ -142,7 +142,8 @@ func (x *analysis) explainIdle(function string) (finding, advice string) {
 			"Spread the calls over more actors, or move work that needs no state into tasks."
 	case times.Count >= fewTasks && float64(times.Count) > rounds*x.mostUnfinished:
 		return fmt.Sprintf("CPUs were idle, because the program waited for its calls of %s before it made more, as a "+
-				"get in a loop does. At most %.0f tasks were unfinished at a time.", function, max(x.mostUnfinished, 1)),
+				"get in a loop does. At most %.0f tasks were unfinished at a time.",
+				function, max(x.mostUnfinished, 1)),
 			"Submit all the calls first, and then get their results together. A call can take the ref of another."
 	}
 	return fmt.Sprintf("CPUs were idle, because too few tasks were ready while %s ran. %s", function, x.utilization()),

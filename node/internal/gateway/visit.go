@@ -13,8 +13,8 @@ import (
 )
 
 // A proxy stands between two jobs: home is the caller's, and the host is the actor's. The host takes each connection
-// for a new process, and forgets a process's calls when it goes. For an actor with checkpoints that will not do, since a
-// call that was interrupted must be sent again without running twice.
+// for a new process, and forgets a process's calls when it goes. For an actor with checkpoints that will not do, since
+// a call that was interrupted must be sent again without running twice.
 //
 // So the proxy begins a visit. The host then keeps its calls under one process ID, the visitor, which outlasts the
 // proxy's connections and incarnations. dedup.go uses that to send calls again, and ipc.ProxyAttach has the frames.
@@ -31,8 +31,8 @@ const (
 type visitPhase uint8
 
 const (
-	// visitNone is the phase of a proxy whose actor has no checkpoints, or that has not reached the host yet. A visit can
-	// begin only before the first call is submitted, because the host must know all calls that home may send again.
+	// visitNone is the phase of a proxy whose actor has no checkpoints, or that has not reached the host yet. A visit
+	// can begin only before the first call is submitted, because the host must know all calls that home may send again.
 	visitNone visitPhase = iota
 	// visitOpen says that the host remembers the calls.
 	visitOpen
