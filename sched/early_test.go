@@ -71,7 +71,7 @@ func TestNoEarlyElectionBesideAPeerThatCannotHoldTasks(t *testing.T) {
 	}
 }
 
-// Law 16 for the owner's own peer: whoever is cut off for less than the grace period, the counter and its callers go on.
+// Law 16 for the owner's own peer: the counter and its callers outlast an outage of any owner.
 func TestOwnersThatAreDeposedLoseNothing(t *testing.T) {
 	for seed := range testmode.Seeds(100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

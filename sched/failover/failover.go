@@ -382,7 +382,8 @@ func (f *Jobs) owns(from string, m *msg.Owns) {
 	case s != nil:
 		s.offers[from] = m
 		s.choose()
-	case r != nil && m.Term < r.announced.Term: // It will learn that it is deposed, and must give nothing up until then.
+	case r != nil && m.Term < r.announced.Term:
+		// The sender will learn that it is deposed, and must give nothing up until then.
 	case r != nil && r.numbers: // If that is true, the log is about to depose this peer.
 		r.Local.offers[from] = m
 	default:

@@ -167,7 +167,9 @@ func (b *backups) addResults(r *msg.Want) {
 	notBefore := time.Unix(0, state.Created).Add(min(time.Duration(len(r.Results)-1)*readerWait, maxReaderWait))
 	for _, result := range r.Results {
 		if result.Object.Task() == state.ID {
-			b.add(r.Proc, &backup{kind: heldResult, value: result, award: r.Award, from: state.At, notBefore: notBefore})
+			b.add(r.Proc, &backup{
+				kind: heldResult, value: result, award: r.Award, from: state.At, notBefore: notBefore,
+			})
 		}
 	}
 	if wait := notBefore.Sub(o.g.step.Now); wait > 0 {
