@@ -36,7 +36,8 @@ func TestHowSoonARetryReturnsIfNoOtherPeerEverHasRoom(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			tw, a := crowd(t, 1, 1)
-			id := a.submit(a.define("f", failingFirst(c.failures), opts(func(o *raygo.Options) { o.MaxRetries = c.retries })))
+			o := opts(func(o *raygo.Options) { o.MaxRetries = c.retries })
+			id := a.submit(a.define("f", failingFirst(c.failures), o))
 			if c.notYet > 0 {
 				tw.run(c.notYet)
 				if v, _ := a.c.Task(id.Task()); !strings.Contains(v.Reason, "it has failed at peer x0") {

@@ -115,14 +115,12 @@ type node struct {
 	reads bool
 	// awaited says that a program is blocked until the task has run.
 	awaited bool
-	// lead is above 0 for a source in a stretch. The higher goes first.
-	lead int
+	// stretchAt is the peer that has taken this source together with its neighbours, or nil.
+	stretchAt *peer
 	// order is the task's position in the last survey that reached it, or unsurveyed.
 	order uint64
 	// path is the expected time of the longest chain of tasks that begins with this one.
 	path time.Duration
-	// follows is the expected time of the later tasks that need this one alone, and so run where it does.
-	follows time.Duration
 	// fetch is the task's part of the bytes that its site has to fetch.
 	fetch uint64
 	// run is the task's own expected time.
@@ -141,9 +139,6 @@ type node struct {
 	// bytes have to move if the result is made elsewhere.
 	partner *peer
 	meets   uint64
-
-	// stretchAt is the peer that has taken this source together with its neighbours, or nil.
-	stretchAt *peer
 
 	// isPaused says that queue is one of pool.paused.
 	isPaused bool

@@ -23,7 +23,7 @@ func (cl *Class) placePooled(fits bool) bool {
 		po.settleAnywhere()
 	}
 	for _, to := range free {
-		if n := cl.nextAt(to.peer); n != nil && !cl.offersToOthers(n, free) && cl.giveOwn(n, to) {
+		if n := cl.nextAt(to.peer); n != nil && cl.giveOwn(n, to) {
 			return true
 		}
 	}
@@ -83,21 +83,6 @@ func (cl *Class) nextAt(p *peer) *node {
 
 // behindPerSlot is how many readers for each slot may wait for their turn on the network before loads pause.
 const behindPerSlot = 4
-
-// offersToOthers lets an idle peer have a task of a peer that the class shuns, and reports whether one took it.
-func (cl *Class) offersToOthers(n *node, free []*target) bool {
-	if n.stolen || !cl.shuns(n.site.peer) {
-		return false
-	}
-	for _, to := range free {
-		st := cl.siteAt(to.peer)
-		if st.len() == 0 && !cl.shuns(to.peer) && st.weighTheft(n, 0).gain > 0 {
-			st.steal(n)
-			return true
-		}
-	}
-	return false
-}
 
 // lastResortAt finds a task for a slot that would otherwise stay idle, or returns nil.
 func (cl *Class) lastResortAt(p *peer) *node {

@@ -81,10 +81,9 @@ type site struct {
 	// and lacking those whose inputs have yet to be asked for.
 	local, arriving, lacking taskQueue
 
-	// given counts the pool's tasks that the peer has. givenRun and givenFollows are their sums of node.run
-	// and node.follows.
-	given                  int
-	givenRun, givenFollows time.Duration
+	// given counts the pool's tasks that the peer has. givenRun is their sum of node.run.
+	given    int
+	givenRun time.Duration
 
 	// loadedSince is when tasks began to wait at the site. lastStart is when it last got a task, or
 	// loadedSince if that is later.
@@ -421,7 +420,6 @@ func (st *site) countGiven(n *node, sign int) {
 	st.given += sign
 	st.pool.given += sign
 	st.givenRun += time.Duration(sign) * n.run
-	st.givenFollows += time.Duration(sign) * n.follows
 	st.nothingToStealUntil = time.Time{}
 	st.noteChange()
 }

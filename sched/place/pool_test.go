@@ -91,6 +91,19 @@ func TestTheLastUnboundTasksAreNotQueuedBehindOthers(t *testing.T) {
 	}
 }
 
+func TestAReaderOnItsWayTakesTheSlotOfACrowdedPeer(t *testing.T) {
+	for stored, wantsSlot := range map[float64]bool{0.1: false, 0.9: true} {
+		r := newRig(t, 4, raygo.Strategy{})
+		a := r.pl.peers["a"]
+		a.takesPlans, a.stored = true, stored
+		n := nodeOf(&r.pushReader("b").Ticket)
+		r.cl.siteAt(a).steal(n)
+		if next := r.cl.nextAt(a); (next == n) != wantsSlot {
+			t.Errorf("in a store that is %g full, it takes a slot before its input has come: %t", stored, next == n)
+		}
+	}
+}
+
 func TestAnExplanationShowsTheHolderAmongManyPeers(t *testing.T) {
 	r := newRig(t, 4, raygo.Strategy{})
 	for _, id := range []string{"c", "d", "e"} {

@@ -16,7 +16,7 @@ type taskQueue struct {
 	// len counts the nodes, and readers those that read stored inputs.
 	len, readers int
 
-	// work is the sum of run and follows over the nodes, and fetch that of fetch.
+	// work is the sum of run over the nodes, and fetch that of fetch.
 	work  time.Duration
 	fetch uint64
 }
@@ -28,15 +28,15 @@ type treeLinks struct {
 }
 
 // runsBefore is the usual order of a pool's tasks: children before new parents, readers before sources,
-// and then the order of the graph.
+// sources in a stretch before others, and then the order of the graph.
 func runsBefore(a, b *node) bool {
 	switch {
 	case a.ticket.Depth != b.ticket.Depth:
 		return a.ticket.Depth > b.ticket.Depth
 	case a.reads != b.reads:
 		return a.reads
-	case a.lead != b.lead:
-		return a.lead > b.lead
+	case (a.stretchAt == nil) != (b.stretchAt == nil):
+		return a.stretchAt != nil
 	case a.order != b.order:
 		return a.order < b.order
 	}
@@ -82,7 +82,7 @@ func (q *taskQueue) remove(n *node) {
 
 func (q *taskQueue) count(n *node, sign int) {
 	q.len += sign
-	q.work += time.Duration(sign) * (n.run + n.follows)
+	q.work += time.Duration(sign) * n.run
 	q.fetch += uint64(sign) * n.fetch
 	if n.reads {
 		q.readers += sign

@@ -37,7 +37,7 @@ func (st *site) fetchBacklog() time.Duration {
 }
 
 func (st *site) computeBacklog() time.Duration {
-	work := st.local.work + st.arriving.work + st.lacking.work + st.givenFollows + st.givenRun/2
+	work := st.local.work + st.arriving.work + st.lacking.work + st.givenRun/2
 	return time.Duration(float64(work) * st.peer.speed.slowness(st.pool.plan.pl.step.Now) / st.usableSlots())
 }
 
@@ -64,7 +64,7 @@ func (st *site) wait(n *node) time.Duration {
 		late -= st.givenRun / time.Duration(st.given)
 	}
 	// The tasks may have been queued before their run time was known.
-	others := float64(st.computeBacklog()) - float64(n.run+n.follows)/st.usableSlots()
+	others := float64(st.computeBacklog()) - float64(n.run)/st.usableSlots()
 	others *= float64(n.class.expectedRun()) / float64(n.run)
 	return time.Duration(others) + max(late, 0)
 }

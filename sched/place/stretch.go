@@ -1,9 +1,6 @@
 package place
 
-import (
-	"math"
-	"slices"
-)
+import "math"
 
 // A stretch is a run of sources that are neighbours in a survey's order, and whose results meet. The peer
 // that gets one source takes a stretch, so only the results at its two ends have to travel.
@@ -62,23 +59,13 @@ func (st *site) splitStretch(last *node) {
 	st.bind(begin, end)
 }
 
-// bind gives the site the sources from begin to before end. If the stretch is tied as closely to the next
-// source as its own are to each other, it is worked off from both ends. Then the values that neighbours
-// need are made early, and travel while the middle is computed.
+// bind gives the site the sources from begin to before end.
 func (st *site) bind(begin, end int) {
-	all := st.pool.plan.surveys.sources
-	fromBothEnds := end < len(all) && !slices.ContainsFunc(all[begin+1:end], func(n *node) bool {
-		return n.visit.meetLevel < all[end].visit.meetLevel
-	})
-	for i, n := range all[begin:end] {
+	for _, n := range st.pool.plan.surveys.sources[begin:end] {
 		if n.reads {
 			continue
 		}
-		lead := 1
-		if fromBothEnds {
-			lead += max(i, end-begin-1-i)
-		}
-		n.update(func() { n.stretchAt, n.lead = st.peer, lead })
+		n.update(func() { n.stretchAt = st.peer })
 		if n.queue != nil {
 			n.class.refile(n)
 		}

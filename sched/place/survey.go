@@ -58,8 +58,6 @@ type surveyVisit struct {
 	level int
 	// cursor is the first argument whose producer may still lack a number.
 	cursor int
-	// producers counts the tasks of the survey that this one waits for, without widely shared ones.
-	producers int
 
 	// widelyShared says that the task has more than manyReaders consumers, which it does not make goals.
 	widelyShared bool
@@ -111,7 +109,7 @@ func (pn *plan) survey(from *pool) {
 	// Stretches that were cut from a smaller graph are cut anew.
 	for _, n := range pn.surveys.sources {
 		if was.newEdges > 0 && n.stretchAt != nil {
-			n.update(func() { n.stretchAt, n.lead = nil, 0 })
+			n.update(func() { n.stretchAt = nil })
 		}
 	}
 	for _, n := range pn.surveys.sources {
@@ -239,7 +237,6 @@ func (s *surveyor) number(n *node, stack []*node) []*node {
 	for _, t := range slices.Backward(consumers) {
 		c := s.reach(s.node(t))
 		c.visit.level = max(c.visit.level, n.visit.level+1)
-		c.visit.producers++
 		switch {
 		case s.nextProducer(c) == nil:
 			stack = append(stack, c)
@@ -260,20 +257,15 @@ func (s *surveyor) measurePaths() {
 		if s.owner.RunsAt(n.ticket) != "" {
 			continue
 		}
-		var longest, follows time.Duration
+		var longest time.Duration
 		for _, t := range s.consumers[i] {
-			c := nodeOf(t)
-			if c == nil {
-				continue
-			}
-			longest = max(longest, c.path)
-			if c.visit.producers == 1 && !n.visit.widelyShared {
-				follows += c.run + c.follows
+			if c := nodeOf(t); c != nil {
+				longest = max(longest, c.path)
 			}
 		}
 		n.update(func() {
 			n.order, n.run = first+uint64(i), n.class.expectedRun()
-			n.path, n.follows = n.run+longest, follows
+			n.path = n.run + longest
 		})
 		n.setWork(n.run)
 	}
