@@ -153,7 +153,8 @@ func (c *claim) leavesToRanking(cl *Class) bool {
 		return true
 	}
 	hasWaitedLong := cl.x.step.Now.Sub(c.since) >= unfairAfter+backfillFactor*c.longest
-	return !hasWaitedLong && cl.job.share.GoesBefore(&c.class.job.share)
+	// Within a job, the slot is owed to the class that fewer peers can run.
+	return !hasWaitedLong && (cl.job.share.GoesBefore(&c.class.job.share) || cl.entry.HasFewerPlaces(&c.class.entry))
 }
 
 // backfills reports whether the claim will still be waiting when a task of cl has ended. It will if

@@ -44,11 +44,27 @@ func (cl *Class) age(t *ready.Ticket) time.Duration {
 // patience is how long a peer may stand idle while a task waits that it could run. It reports false if the task
 // must not go there at all.
 func (cl *Class) patience(t *ready.Ticket, p *peer) (wait time.Duration, mayGo bool) {
-	wait = max(idleMost, cl.cost(t, p).Move+farRoundTrips*p.rtt)
+	wait = max(idleMost, cl.tripTime(t, p))
 	if isPooled(t) && !nodeOf(t).reads && cl.wouldSpill(p) {
 		wait = max(wait, crowdedMost)
 	}
 	return wait, !cl.failuresBar(t, p)
+}
+
+// tripTime is the time to bring a task's inputs to a peer, and its result back if the peer is far. Transfers share
+// a link, so a small one does not wait for the end of all that are under way.
+func (cl *Class) tripTime(t *ready.Ticket, p *peer) time.Duration {
+	const slowedMost = 3
+	pl, in := cl.pl, cl.inputs(t)
+	var alone time.Duration
+	for i := range in {
+		alone += took(float64(in[i:i+1].missingAt(p)), pl.rate(pl.sender(&in[i], p), p))
+	}
+	trip := min(pl.transferTime(in, p), slowedMost*alone)
+	if p.rtt >= farAway {
+		trip += farRoundTrips*p.rtt + cl.returnTime(p)
+	}
+	return trip
 }
 
 // placeAtIdlePeer follows a turn that has placed nothing. It gives a task to a peer that has stood idle for too long,

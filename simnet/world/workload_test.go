@@ -180,6 +180,14 @@ func TestOrdinaryProgramsKeepUpWithAPlainQueue(t *testing.T) {
 			wl.Peers = withDatabase(1, Hosts(2, 2, 2))
 			loadAndFit(b, 6, &Meeting{Size: 6})
 		},
+		"ranks need their loads while the other peer is busy": func(b *builder, wl *Workload) {
+			wl.Peers, wl.Tenants = withDatabase(1, Hosts(8, 2)), []Tenant{{Peer: 0, CPUs: 8, Until: 20 * time.Second}}
+			b.define("load", needsDatabase)
+			m := &Meeting{Size: 10}
+			for range m.Size {
+				b.Tasks[b.call("fit", time.Second, 0, b.call("load", time.Second, mib))].Meets = m
+			}
+		},
 		"retries beside a full peer": func(b *builder, wl *Workload) {
 			wl.Peers, wl.Tenants = Hosts(4, 1), []Tenant{{Peer: 1, CPUs: 1, Until: forever}}
 			b.call("download", 20*time.Second, 0)
