@@ -7,7 +7,7 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// The uses of the SDK's helpers: Shuffle, Reduce, Each and Pool.
+// The uses of the SDK's helpers: Shuffle, Reduce, Each, Pool and Shared.
 
 var (
 	splitRows = raygo.Func2(splitRowsFn, light, spread)
@@ -72,4 +72,29 @@ func usePool(ctx context.Context, p Program) (call, error) {
 			return doubles, nil
 		}
 	}, err
+}
+
+var (
+	makeTable = raygo.Func0(makeTableFn, light, spread)
+	lookUp    = raygo.Func3(lookUpFn, light, spread)
+)
+
+func makeTableFn(context.Context) (map[int][]byte, error) {
+	table := map[int][]byte{}
+	for round := range rounds {
+		table[round] = make([]byte, largeSize/rounds+round)
+	}
+	return table, nil
+}
+
+func lookUpFn(ctx context.Context, p Program, table raygo.Shared[map[int][]byte], round int) (int, error) {
+	return len(table.Value[round]), sleep(ctx, p.Pace)
+}
+
+// useSharedValue has every round read one table, which a worker may have decoded before a fault.
+func useSharedValue(ctx context.Context, p Program) (call, error) {
+	table := raygo.AsShared(makeTable.Remote(ctx))
+	return func(round int) answer {
+		return get(ctx, lookUp.RemoteArgs(ctx, raygo.Val(p), table, raygo.Val(round)))
+	}, nil
 }

@@ -58,6 +58,7 @@ var uses = map[string]use{
 	"call-limit":     {begin: useCallLimit},
 	"peer-limit":     {begin: usePeerLimit},
 	"pool":           {begin: usePool},
+	"shared-value":   {begin: useSharedValue},
 	"groups":         {begin: useGroup},
 	"actors":         {begin: useActor, stateful: true},
 	"offspring":      {begin: useOffspring},
