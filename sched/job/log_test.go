@@ -195,6 +195,7 @@ func fill(t *testing.T, sh *shape, v reflect.Value) string {
 				"Options.MaxConcurrent", "Options.LimitOf", // see msg.ForLog
 				"Options.Origin",                    // Without it, the next owner learns by name.
 				"Yielded.Digest", "Yielded.Lenient", // see NewYield
+				"Cancel.IfWaiting",           // The owner logs what it has led to.
 				"Want.Results", "Want.Award", // A Want that has these is not logged.
 			}, name)
 			encoded := slices.ContainsFunc(sh.fields, func(f *shape) bool { return f.index == i })

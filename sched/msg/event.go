@@ -213,7 +213,7 @@ type Cancel struct {
 
 	// IfWaiting names a task to cancel only if it has not been given to an executor yet. Task is then the ID of no
 	// task. So the answer is AlreadyDone if it is too late, and from an owner that does not know this field.
-	IfWaiting *raygo.TaskID `cbor:"8,keyasint,omitempty"`
+	IfWaiting *raygo.TaskID `cbor:"8,keyasint,omitempty" joblog:"-"`
 }
 
 // Span is a range of the sequence numbers of one process's calls. It includes From and excludes To.
