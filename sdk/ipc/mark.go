@@ -122,7 +122,7 @@ func ParseCancel(p []byte) (CancelRequest, error) {
 	r := CancelRequest{Request: c.u32(), Task: c.task()}
 	flags := c.u8()
 	r.Force, r.Recursive = flags&1 != 0, flags&2 != 0
-	if len(c.b) > 0 {
+	if len(c.b) >= len(r.Task) {
 		r.IfWaiting = new(c.task())
 	}
 	return r, c.end("cancel")

@@ -368,7 +368,7 @@ func ParseYield(p []byte) (y Yield, err error) {
 	y.Task = c.task()
 	y.Award = c.u32()
 	y.Outcome = c.outcome()
-	if len(c.b) > 0 {
+	if len(c.b) >= 8+1 { // Fewer bytes are no digest with its flag, and are ignored like any at a frame's end.
 		y.Digest = c.u64()
 		y.Lenient = c.u8() != 0 && y.Digest != 0
 	}
