@@ -54,7 +54,7 @@ func (a *Activity) noteScript(j *jobHere, script *job.Task) {
 	limit := script.Class().Options.MaxRetries
 	a.Stranded = &Stranded{
 		Peer: script.At, Since: j.c.presence.Get(script.At).Since, StopsBy: j.roster.ScriptStopsBy(script.At),
-		MayRestart: script.Cancel == nil && (limit < 0 || a.Restarts < int(limit)),
+		MayRestart: script.Cancel == nil && (limit < 0 || a.Restarts < limit),
 	}
 }
 
