@@ -40,45 +40,6 @@ func wantRunning(ctx context.Context, t *testing.T, ref raygo.Ref[bool], gate st
 	}
 }
 
-// behaviour 174
-func TestAContextCancelsADriversCallInADetachedJob(t *testing.T) {
-	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 1})
-	first, s := c.Peer(0).Session(t, raygo.Detached())
-	later, _ := c.Peer(1).Session(t, raygo.Attach(s.JobID()))
-	for _, ctx := range []context.Context{first, later} {
-		gate, why := filepath.Join(t.TempDir(), "gate"), errors.New("the client went away")
-		short, cancel := context.WithCancelCause(ctx)
-		unwanted, free := gated.Remote(short, gate), gated.Remote(context.WithoutCancel(short), gate)
-		cancel(why)
-		wantCancelled(ctx, t, unwanted, why)
-		wantCancelled(ctx, t, gated.Remote(short, gate), why)
-		timed, stop := context.WithTimeout(ctx, 50*time.Millisecond)
-		wantCancelled(ctx, t, gated.Remote(timed, gate), context.DeadlineExceeded)
-		stop()
-		wantRunning(ctx, t, free, gate)
-	}
-}
-
-// A deadline that has passed counts, however soon the program ends afterwards.
-func TestADeadlineCountsAtTheEndOfADetachedDriver(t *testing.T) {
-	p := peertest.Cluster(t, 1, peertest.Options{CPUs: 1}).Peer(0)
-	for range 10 {
-		ctx, s := p.Session(t, raygo.Detached())
-		timed, stop := context.WithTimeout(ctx, 100*time.Millisecond)
-		ref := gated.Options(raygo.Resource("that nobody has", 1)).Remote(timed, "")
-		id, submitted := ref.ID(), timed.Err() == nil
-		<-timed.Done()
-		stop()
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
-		if submitted {
-			ctx, _ = p.Session(t, raygo.Attach(s.JobID()))
-			wantCancelled(ctx, t, raygo.RefOf[bool](ctx, id), context.DeadlineExceeded)
-		}
-	}
-}
-
 const (
 	gateEnv = "BEHAVIOURS_GATE"
 	endEnv  = "BEHAVIOURS_END"

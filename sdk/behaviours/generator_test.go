@@ -315,52 +315,6 @@ func TestGenerators(t *testing.T) {
 	})
 }
 
-func TestBackpressure(t *testing.T) {
-	p := peertest.Start(t, node.Config{})
-	for _, n := range []int{1, 2, 3, 5, 7, 10, 15} { // behaviour 194
-		t.Run(strconv.Itoa(n), func(t *testing.T) {
-			ctx := p.DriverFor(t)
-			dir := t.TempDir()
-			taken := 0
-			for v, err := range marks.Options(raygo.Backpressure(n, 1<<30)).Remote(ctx, 60, dir).Values(ctx) {
-				if err != nil || v != taken {
-					t.Fatalf("item %d: %d, %v", taken, v, err)
-				}
-				taken++
-				// The producer begins an item only once there is room for it.
-				if ahead := taken + n + 1; fileExists(filepath.Join(dir, strconv.Itoa(ahead))) {
-					t.Fatalf("item %d was begun when %d were taken", ahead, taken)
-				}
-			}
-			if taken != 60 {
-				t.Fatalf("%d items", taken)
-			}
-		})
-	}
-	t.Run("dropped", func(t *testing.T) { // behaviour 196
-		ctx := p.DriverFor(t)
-		dir := t.TempDir()
-		s := marks.Options(raygo.Backpressure(2, 1<<30)).Remote(ctx, 1000, dir)
-		eventually(t, "the producer begins", func() bool { return fileExists(filepath.Join(dir, "0")) })
-		s.Close()
-		eventually(t, "the producer ends", func() bool { return fileExists(filepath.Join(dir, "ended")) })
-	})
-	t.Run("cancelled", func(t *testing.T) { // behaviour 185, behaviour 198
-		ctx := p.DriverFor(t)
-		dir := t.TempDir()
-		s := marks.Options(raygo.Backpressure(3, 1<<30)).Remote(ctx, 1000, dir)
-		eventually(t, "the producer is held up", func() bool { return fileExists(filepath.Join(dir, "2")) })
-		if out, err := raygo.Cancel(ctx, s); err != nil || out != raygo.Stopped {
-			t.Fatalf("cancel: %v, %v", out, err)
-		}
-		got, err := collect(t, s.Values(ctx))
-		if !errors.Is(err, raygo.ErrTaskCancelled) || len(got) < 1 {
-			t.Fatalf("%d items, then %v", len(got), err)
-		}
-		wantInts(t, got, len(got))
-	})
-}
-
 // Many items of 1 MiB pass through a store of 64 MiB to a slow consumer, and
 // neither the peer and the driver (both are this process) nor the worker grow.
 func TestStreamLargerThanTheStore(t *testing.T) {

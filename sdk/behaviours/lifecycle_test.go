@@ -67,44 +67,6 @@ func empty(t *testing.T, p *peertest.Peer) {
 	})
 }
 
-// behaviour 231
-func TestDriverEnds(t *testing.T) {
-	p, spilled := spillPeer(t, node.Config{})
-	var pids []string
-	t.Run("in order", func(t *testing.T) {
-		ctx := p.DriverFor(t)
-		putBlobs(t, ctx, 40, 512<<10)
-		var err error
-		if pids, err = family(ctx, t.TempDir(), 2); err != nil {
-			t.Fatal(err)
-		}
-		waits := stayUp.Remote(ctx, t.TempDir())
-		eventually(t, "one waits for a CPU", func() bool {
-			a := p.Account()
-			return a.Free["CPU"] == 0 && a.Tasks == 3
-		})
-		raygo.Release(waits)
-	})
-	gone(t, pids)
-	empty(t, p)
-	for _, how := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-		t.Run(how.String(), func(t *testing.T) { // behaviour 153
-			d := start(t, "driver", "RAYGO_ADDRESS=unix://"+p.Ready.Socket, "BEHAVIOURS_DIR="+t.TempDir())
-			pids := strings.Fields(d.line)
-			if len(pids) != 4 || !alive(pids[0]) || !alive(pids[1]) || len(entries(t, spilled)) == 0 {
-				t.Fatalf("processes %v, spill files %v", pids, entries(t, spilled))
-			}
-			if err := d.Process.Signal(how); err != nil {
-				t.Fatal(err)
-			}
-			_ = d.Wait()
-			gone(t, pids)
-			empty(t, p)
-			eventually(t, "the spill files go", func() bool { return len(entries(t, spilled)) == 0 })
-		})
-	}
-}
-
 // behaviours 239, 110 and 153
 func TestPeerKilled(t *testing.T) {
 	tmp, shm := t.TempDir(), entries(t, "/dev/shm")

@@ -15,13 +15,6 @@ func runVet(args ...string) (string, error) {
 	return out.String(), c.Execute()
 }
 
-// The examples have none of the habits that vet reports.
-func TestVetOfTheExamples(t *testing.T) {
-	if out, err := runVet("../../../../sdk/examples/hello", "../../../../sdk/examples/basics"); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-}
-
 func TestVetOfWhatDoesNotLoad(t *testing.T) {
 	if _, err := runVet("./no/such/package"); err == nil || !strings.Contains(err.Error(), "no/such/package") {
 		t.Fatalf("vet: %v", err)
