@@ -113,3 +113,11 @@ func TestEachCallCountsOnceWhateverBecomesOfUnsafeCheckpoints(t *testing.T) {
 		}
 	}
 }
+
+// The owner asks this at each restart, and an actor can die in its constructor.
+func TestAnActorRefersToNothingBeforeItsFirstCheckpoint(t *testing.T) {
+	c := newSavedCounter(t)
+	if saved := c.s.Actor(c.actor).InCheckpoint(); len(saved) != 0 {
+		t.Errorf("it refers to %v", saved)
+	}
+}

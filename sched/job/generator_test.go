@@ -89,6 +89,24 @@ func TestHowARegenerationEnds(t *testing.T) {
 	}
 }
 
+// The disks of a detached job keep what is irreplaceable, and need not wait for the generator's end to know.
+func TestItemsOfARunningGeneratorAreIrreplaceableIfItCannotRunAgain(t *testing.T) {
+	for _, tc := range []struct {
+		retries         int
+		noLineage, want bool
+	}{{3, false, false}, {0, false, true}, {3, true, true}} {
+		s := begin(t).State
+		s.NoLineage = tc.noLineage
+		s.Apply(&Define{Options: raygo.Options{NumReturns: 1, MaxRetries: tc.retries, Generator: true}}, nil)
+		s.Apply(submit(1, fixed+1), nil)
+		s.Apply(&Give{taskID(1), "b"}, nil)
+		yieldStored(s, 1, 0, 1)
+		if got := s.Object(result(1)).Irreplaceable(); got != tc.want {
+			t.Errorf("%+v: the item is irreplaceable: %t", tc, got)
+		}
+	}
+}
+
 // Making one item again costs the same however many other objects the job has.
 func BenchmarkRegenerate(b *testing.B) {
 	for _, others := range []uint32{1_000, 100_000} {
