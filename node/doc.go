@@ -31,7 +31,7 @@
 //
 //	processes    launch cgroup python machine procs internal/probe internal/startup
 //	storage      programs memo joblog internal/datadir internal/disk internal/saved
-//	network      mesh host link wire member fetch internal/identity internal/socket
+//	network      mesh host link wire member fetch internal/access internal/identity internal/socket
 //	observation  inspect history archive output timeline usage tracing otlp dashboard
 //	             internal/httpport internal/appmetrics internal/accounting
 //

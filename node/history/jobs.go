@@ -2,7 +2,7 @@ package history
 
 import (
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/internal/access"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -46,7 +46,7 @@ func (b *Book) IdentityOf(id raygo.JobID) string {
 }
 
 // MayUse returns an error unless the caller may read, cancel or attach to the job.
-func (b *Book) MayUse(w member.Caller, id raygo.JobID) error {
+func (b *Book) MayUse(w access.Caller, id raygo.JobID) error {
 	identity := b.IdentityOf(id)
 	if w.MayUse(identity) {
 		return nil
@@ -56,16 +56,16 @@ func (b *Book) MayUse(w member.Caller, id raygo.JobID) error {
 
 // NotYours is the error for a job that belongs to another identity. It says how to get access.
 func NotYours(id raygo.JobID, identity string) error {
-	access := "give the command the key and a peer's address: --cluster-key FILE --address HOST:PORT"
+	how := "give the command the key and a peer's address: --cluster-key FILE --address HOST:PORT"
 	if identity == "" {
 		identity = "a user that this peer no longer knows"
 	} else {
-		access = "let this machine join by a token from 'raygo cluster token --user " + member.UserOf(identity) +
-			"', or " + access
+		how = "let this machine join by a token from 'raygo cluster token --user " + access.UserOf(identity) +
+			"', or " + how
 	}
 	return raygo.Fail(raygo.CodeNotYours,
 		"job %s belongs to %s: only they and holders of the cluster's key may see its values and output, "+
-			"cancel it and attach to it. To get access, %s", id, identity, access)
+			"cancel it and attach to it. To get access, %s", id, identity, how)
 }
 
 // JobEnded keeps the last state of a job.

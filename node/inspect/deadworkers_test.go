@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/raygo/raygo/node/history"
-	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/internal/access"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -17,7 +17,7 @@ func TestRowsOfDeadWorkersAreBoundedAndRedacted(t *testing.T) {
 	for pid := range last + 1 {
 		in.WorkerEnded(msg.WorkerID(pid), &ipc.WorkerRow{PID: pid, Exit: strings.Repeat("€", maxExitBytes)})
 	}
-	for _, caller := range []member.Caller{{HasKey: true}, {Identity: "stranger"}} {
+	for _, caller := range []access.Caller{{HasKey: true}, {Identity: "stranger"}} {
 		got, err := in.workerRows(&Asker{Caller: caller}, &ipc.Query{Filters: []string{"state=dead"}, Limit: last})
 		if err != nil {
 			t.Fatal(err)

@@ -30,9 +30,9 @@ import (
 	"github.com/raygo/raygo/internal/hostnames"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/internal/access"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/probe"
-	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/node/usage"
 	"github.com/raygo/raygo/node/wire"
@@ -254,7 +254,7 @@ func (in *Inspector) Answer(ctx context.Context, a *Asker, q *ipc.Query, last fu
 
 // Asker is the party that put a question.
 type Asker struct {
-	Caller member.Caller // on whose behalf it asks
+	Caller access.Caller // on whose behalf it asks
 	// Wide asks for what the whole cluster knows, not only this peer.
 	Wide bool
 	// Governs lets it decide who is a member. Commands of this machine's user may; tasks and other
@@ -276,7 +276,7 @@ func (a *Asker) Denied() bool { return a.denied.Load() }
 
 // op returns the operation by which other peers are asked on the asker's behalf.
 func (a *Asker) op() wire.Op {
-	if a.Caller == (member.Caller{}) {
+	if a.Caller == (access.Caller{}) {
 		return wire.OpLook // or they would answer with this peer's rights
 	}
 	return wire.OpQuery

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/raygo/raygo/node/internal/access"
 )
 
 // Limits of certificates.
@@ -61,7 +63,7 @@ type Certificate struct {
 // otherwise the member itself. All members of one user share their jobs.
 func (c Certificate) Identity() string {
 	if c.User != "" {
-		return userPrefix + c.User
+		return access.UserPrefix + c.User
 	}
 	return c.Member().String()
 }

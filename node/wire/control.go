@@ -6,7 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/internal/access"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -51,7 +51,7 @@ type Answer struct {
 type ProgramAsk struct {
 	Job      raygo.JobID `cbor:"1,keyasint"`
 	Platform string      `cbor:"2,keyasint"` // os/arch
-	// Archive asks for the archive with this CID instead. Job is then zero, which a peer of 0.4.0 refuses.
+	// Archive asks for the archive with this CID instead. Job is then zero.
 	Archive string `cbor:"3,keyasint,omitempty"`
 	// Keep names archives of the job. The peer fetches them, and refuses until it has them.
 	Keep []string `cbor:"4,keyasint,omitempty"`
@@ -260,7 +260,7 @@ type JobInfo struct {
 }
 
 // User returns the user under which the names of the job's actors are kept.
-func (j *JobInfo) User() string { return member.Caller{Identity: j.BelongsTo, HasKey: j.ByKey}.User() }
+func (j *JobInfo) User() string { return access.Caller{Identity: j.BelongsTo, HasKey: j.ByKey}.User() }
 
 // Script describes the program of a submitted job, which runs as one of its tasks.
 type Script struct {

@@ -110,7 +110,7 @@ const (
 	KindFetched
 	KindClassesReleased
 	KindDirectory
-	KindVouch // only between peers of 0.4.0
+	KindVouch // no longer sent
 	KindBring
 	KindScriptRuns
 	KindProceed
