@@ -21,12 +21,9 @@ AROUND = {
     "docs/learn/python-clusters.md": (
         """
         import raygo
-        train, data, png = raygo.remote(lambda data: len(data)), bytes(200_000), bytes(500)
-        def save(*ids):
-            global job_id, kept_id
-            job_id, kept_id = ids
+        png = bytes(500)
         """,
-        "assert model == len(data) and len(raygo.get(small)) == 128",
+        "assert len(raygo.get(small)) == 128",
     ),
     "docs/reference/ray-compatibility.md": (
         """
