@@ -15,7 +15,7 @@ func (c *Core) drain(e *msg.Drain) {
 	}
 	if changed := c.setPhase(c.cfg.Self, phase); changed {
 		for _, p := range c.peerOrder {
-			if !e.Undo || p.features.Has(msg.FeatureCordon) { // An older peer learns of an undo from the advert.
+			if !e.Undo || p.features.Has(msg.FeatureCordon) { // A client of 0.4.0 learns of it from the advert.
 				p.send(&msg.Leaving{Undone: e.Undo})
 			}
 		}

@@ -207,7 +207,7 @@ func TestAScriptAwayFromItsOwnerOutlastsAnElection(t *testing.T) {
 	}
 }
 
-// Followers of 0.4.0 renew a script's lease while they have no owner.
+// An owner that was away cannot know whether another one has renewed the script's lease.
 func TestAnOwnerThatIsBackWaitsForWhatItsFollowersMayHaveRenewed(t *testing.T) {
 	for _, hasNoticed := range []bool{true, false} {
 		tw, script := startScript(t, 1)

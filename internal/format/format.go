@@ -12,7 +12,7 @@
 //   - An event or a field of one: raise transcript.Version, once in a release.
 //   - Any other file: raise its version, and keep reading the old one.
 //
-// internal/rigs/compat runs programs and files of every release, and peers of 0.4.0, against the
+// internal/rigs/compat runs programs and files of every release, and peers of the last one, against the
 // checkout.
 package format
 

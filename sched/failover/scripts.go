@@ -10,7 +10,7 @@ import (
 
 // The peer that runs a submitted program, the script, owns its job. The script then needs no other machine than a
 // quorum of the log, and of two peers only its own. A peer that drains or is transient owns no job, so its script
-// depends on another owner. So does a script whose peer or owner is of 0.4.0.
+// depends on another owner.
 //
 // Two copies of a script must never run at once, so it runs under a lease. Its peer kills it after a grace period
 // without an owner that can commit, and an owner waits out the lease before it starts the next copy.

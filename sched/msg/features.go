@@ -76,9 +76,9 @@ const AllFeatures Features = 1<<len(featureNames) - 1
 // are admitted because programs that were built with its sdk/p2p have one inside.
 const RequiredFeatures = FeatureKeep | FeatureClaims | FeatureActors | FeatureRejoin | FeatureGrace
 
-// RequiredOfPeers is what 0.4.0 has. Only a client gets a link without them.
+// RequiredOfPeers is what 0.5.0 has. Only a client gets a link without them.
 const RequiredOfPeers = RequiredFeatures | FeatureDirect | FeatureFolders | FeatureMedium | FeatureFounder |
-	FeatureVouch
+	FeatureVouch | FeaturePlans | FeatureBackups | FeatureCordon
 
 // Has reports whether every feature of want is in the set.
 func (f Features) Has(want Features) bool { return f&want == want }

@@ -32,6 +32,7 @@ func (t *task) assignment(a *msg.Assigned) {
 	t.lineage = needsBackup
 	if g := t.class.o.g; g.HasOtherStores() {
 		executor := g.peers[t.state.At]
+		// A client of 0.4.0 does not ask. It executes the calls of its proxies.
 		asksFirst := executor == nil || executor.features.Has(msg.FeatureBackups)
 		if t.class.storesMedium || !asksFirst {
 			t.lineage = t.judgeLineage()

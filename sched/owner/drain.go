@@ -174,8 +174,7 @@ func (o *Owner) moveActor(a *job.Actor) {
 		o.restartRetired(t)
 		return
 	}
-	p := o.g.peers[t.At]
-	if !o.g.drains(t.At) || !p.features.Has(msg.FeatureCordon) || o.actor(a).moved {
+	if !o.g.drains(t.At) || o.actor(a).moved {
 		return
 	}
 	if classOf(t).hasServingPeer() && o.bundlesHoldOnly(t, (*job.Actor).Saves) {

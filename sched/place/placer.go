@@ -68,10 +68,6 @@ type Placer struct {
 	withOffers []*Class
 	aheads     []*Class
 
-	// ceded has the targets at peers of 0.4.0 whose slots went to other classes in this step. Such a peer
-	// cannot pass a slot on, so the slot is freed right behind the task.
-	ceded []*target
-
 	// inputs caches the stored arguments of the task inputsOf, during one turn or one Push.
 	inputs   []msg.Source
 	inputsOf *ready.Ticket
@@ -140,8 +136,8 @@ type peer struct {
 	// stored is the share of its object store that was in use when it last said so.
 	stored float64
 
-	// hasGPUs says that totals has some, and takesPlans that the peer has msg.FeaturePlans.
-	hasGPUs, takesPlans bool
+	// hasGPUs says that totals has some.
+	hasGPUs bool
 
 	// weight is 0 except during bestSite.
 	weight float64
@@ -173,7 +169,7 @@ func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, introduce func(pee
 		cfg: cfg, step: step, ranking: ranking, introduce: introduce, peers: map[string]*peer{},
 		self: peer{
 			id: cfg.Self, totals: totals, offers: anyOf(totals), labels: labels, platform: cfg.Platform,
-			transient: cfg.Transient, hasGPUs: len(r.GPUIDs) > 0, takesPlans: true,
+			transient: cfg.Transient, hasGPUs: len(r.GPUIDs) > 0,
 		},
 		plans: map[raygo.JobID]*plan{}, transfers: map[raygo.ObjectID][]*transfer{},
 		tallies:  map[tallyKey]*tally{},
@@ -197,7 +193,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) (changed bool) {
 	p.resting, p.rumouredDead = e.Resting, e.Doubted
 	p.offers = anyOf(e.Totals)
 	p.transient = e.Transient
-	p.hasGPUs, p.takesPlans = e.Totals[raygo.GPU] > 0, e.Features.Has(msg.FeaturePlans)
+	p.hasGPUs = e.Totals[raygo.GPU] > 0
 	// A call for bids wakes links. If that ended the pause between calls, each would wake more.
 	changed = isNew || was.resting == p.resting || !p.suitsAs(&was)
 	if changed {

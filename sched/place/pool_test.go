@@ -95,7 +95,7 @@ func TestAReaderOnItsWayTakesTheSlotOfACrowdedPeer(t *testing.T) {
 	for stored, wantsSlot := range map[float64]bool{0.1: false, 0.9: true} {
 		r := newRig(t, 4, raygo.Strategy{})
 		a := r.pl.peers["a"]
-		a.takesPlans, a.stored = true, stored
+		a.stored = stored
 		n := nodeOf(&r.pushReader("b").Ticket)
 		r.cl.siteAt(a).steal(n)
 		if next := r.cl.nextAt(a); (next == n) != wantsSlot {

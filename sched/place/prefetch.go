@@ -26,7 +26,7 @@ type arrival struct {
 
 // lacksInputsAt reports whether a prefetch to a peer would help a task.
 func (n *node) lacksInputsAt(p *peer) bool {
-	if !n.reads || !p.takesPlans {
+	if !n.reads {
 		return false
 	}
 	in := n.class.inputs(n.ticket)

@@ -114,9 +114,7 @@ func (cl *Class) Stand(id string, st msg.Stand) {
 		return
 	}
 	to.recalled = false
-	if to.peer.takesPlans {
-		to.peer.stored = float64(st.StoredPercent) / 100
-	}
+	to.peer.stored = float64(st.StoredPercent) / 100
 	onTheWay := int(to.sent - min(st.Seen, to.sent))
 	to.lease = max(0, st.Slots-onTheWay)
 	to.running = st.Running + min(onTheWay, st.Slots)
@@ -151,11 +149,7 @@ func (to *target) assign(t *ready.Ticket) {
 		return
 	}
 	to.class.endWait()
-	if to.peer.takesPlans {
-		own.batch[len(own.batch)-1].SlotOf = to.class.id
-	} else {
-		to.class.pl.ceded = append(to.class.pl.ceded, to)
-	}
+	own.batch[len(own.batch)-1].SlotOf = to.class.id
 }
 
 // giveBack frees the offers that the class has at the peer, and ends its call.
@@ -194,10 +188,6 @@ func (pl *Placer) flushTargets() {
 	}
 	clear(pl.assigning)
 	pl.assigning = pl.assigning[:0]
-	for _, to := range pl.ceded {
-		to.giveBack()
-	}
-	pl.ceded = nil
 	for _, cl := range pl.withOffers {
 		if cl.closed || cl.asking != nil {
 			continue

@@ -34,7 +34,7 @@ const (
 
 // The first releases that have msg.RequiredOfPeers and msg.RequiredFeatures.
 const (
-	oldestAdmitted = "0.4.0"
+	oldestAdmitted = "0.5.0"
 	oldestClient   = "0.3.0"
 )
 

@@ -77,8 +77,8 @@ func (s *Store) takers(ctx context.Context, f *ipc.JobFolder, whole bool) (ids [
 	return ids
 }
 
-// roomAt asks peers how much they would take of a folder of that size. One that does not say, as one of 0.4.0, is taken
-// to have just enough room.
+// roomAt asks peers how much they would take of a folder of that size. One that does not answer is taken to have
+// just enough room.
 func (s *Store) roomAt(
 	ctx context.Context, peers []msg.PeerUp, id string, size int64, whole bool,
 ) map[string]*ipc.FolderAnswer {

@@ -6,7 +6,6 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -25,9 +24,6 @@ func (s *Server) drain(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*ip
 		return new(s.ownRow()), err
 	case s.Mesh == nil || !s.Mesh.IsLinked(q.ID):
 		return nil, raygo.Fail(raygo.CodeRefused, "it is unreachable")
-	case !s.Mesh.FeaturesOf(q.ID).Has(msg.FeatureCordon):
-		return nil, raygo.Fail(raygo.CodeRefused,
-			"it runs a raygo before 0.5.0, which drains only on SIGTERM: send that signal on its machine")
 	}
 	var row ipc.NodeRow
 	decode := func(body []byte) error { return ipc.Unmarshal(body, &row) }

@@ -135,7 +135,7 @@ class Watch:
                     continue
                 with contextlib.suppress(FileNotFoundError):
                     bundle.add(name, source)
-            if bundle.size <= _runtime_env.MAX_TASK_FILES or not _task_files.all_peers_take_archives():
+            if bundle.size <= _runtime_env.MAX_TASK_FILES:
                 files = dict(_task_files.contents(io.BytesIO(bundle.finished().read())))
                 self._inline = {new[name]: file for name, file in files.items()}
                 return files

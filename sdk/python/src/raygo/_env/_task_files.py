@@ -21,8 +21,6 @@ from raygo.exceptions import RayError
 MARK = b"raygo-archive::"
 _QUERY_FIELD = 32
 _OFFSET, _DATA, _LAST = 1, 2, 3  # of an ArchivePart
-_ROWS = 1
-_ALIVE, _VERSION = 2, 9  # of a NodeRow
 _PART_BYTES = 4 << 20
 
 _lock = threading.Lock()  # the peer takes one archive at a time
@@ -86,18 +84,6 @@ def _send_parts(file: IO[bytes], size: int, session: _session.Session) -> str:
                 f"the peer did not take the {size:,} bytes of files for tasks (one before 0.5.0 cannot): {error}"
             ) from error
     return name
-
-
-def all_peers_take_archives() -> bool:
-    """Say whether no living peer is of 0.4.0, and this process's own peer is not either."""
-    session = _session.current()
-    try:
-        with _lock:
-            session.query("archive", fields={_QUERY_FIELD: {}})  # an empty first part: a client is in no list
-    except RayError:
-        return False
-    peers = session.query("nodes", limit=10_000)[_ROWS] or ()
-    return not any(peer[_ALIVE] and peer[_VERSION].startswith("0.4.") for peer in peers)
 
 
 def receive(name: str, scratch: str) -> Iterator[tuple[str, tuple[bytes, int]]]:
