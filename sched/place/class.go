@@ -368,6 +368,7 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 	}
 	if r.Failure != nil && r.Failure.Code == raygo.CodeOutOfMemory {
 		cl.separate() // Executors will run fewer of it at once.
+		cl.rememberFailure(t, p)
 	}
 	if r.Status != raygo.StatusOK {
 		return

@@ -31,6 +31,9 @@ func TestTheTermsOfAnEstimate(t *testing.T) {
 		"a full store":     {func(r *rig, _ *target) { r.cl.StoreFull("a") }, nil, shunWeight},
 		"a measured rate":  {func(r *rig, _ *target) { r.distance("a", 0, 1e6) }, atB, time.Second},
 		"far, with inputs": {func(r *rig, _ *target) { r.distance("a", 50*ms, 1e6) }, atB, time.Second + 100*ms},
+		"a failure there": {func(r *rig, to *target) {
+			r.cl.rememberFailure(&r.tasks[0].Ticket, to.peer)
+		}, nil, shunWeight},
 		"far, with a result": {func(r *rig, _ *target) {
 			r.distance("a", 50*ms, 1e6)
 			r.cl.resultSize = 1e6

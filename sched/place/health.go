@@ -90,10 +90,11 @@ func mayBePeersFault(r *msg.TaskResult) bool {
 
 // noteFailure counts a failed attempt against a peer, which is nil if it has gone since.
 func (cl *Class) noteFailure(t *ready.Ticket, p *peer) {
-	if p == nil || cl.opts.Actor != nil || msg.IsScript(&cl.opts) {
+	isRemembered := cl.rememberFailure(t, p)
+	if !isRemembered {
 		return
 	}
-	cl.rememberFailure(t, p)
+	t.Failures.Count++
 	run := &cl.timing.recordAt(p).run
 	run.length++
 	run.probes.failed(t, cl.pl.step.Now)
@@ -115,6 +116,10 @@ func (cl *Class) noteSuccess(t *ready.Ticket, p *peer) {
 	}
 	f.succeededAt = cl.pl.step.Now
 	r := f.recordAt(p)
+	if r.run.isSick { // A task that began before the pause has succeeded.
+		delete(cl.refusals, p)
+		cl.chooseAvoided()
+	}
 	*r = record{failures: r.failures + float64(r.run.length), successes: r.successes + 1}
 	if r.failures+r.successes > 2*recordLength {
 		r.failures, r.successes = r.failures/2, r.successes/2

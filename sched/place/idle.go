@@ -60,7 +60,11 @@ func (cl *Class) tripTime(t *ready.Ticket, p *peer) time.Duration {
 	for i := range in {
 		alone += took(float64(in[i:i+1].missingAt(p)), pl.rate(pl.sender(&in[i], p), p))
 	}
-	trip := min(pl.transferTime(in, p), slowedMost*alone)
+	trip := slowedMost * alone
+	// A prefetch that has not ended by now shows that the links are slower than the estimate.
+	if n := nodeOf(t); n == nil || n.arrival == nil {
+		trip = min(trip, pl.transferTime(in, p))
+	}
 	if p.rtt >= farAway {
 		trip += farRoundTrips*p.rtt + cl.returnTime(p)
 	}

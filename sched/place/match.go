@@ -21,6 +21,9 @@ func (cl *Class) placePooled(fits bool) bool {
 			po.plan.survey(po)
 		}
 		po.settleAnywhere()
+		if len(po.loaded) > 0 && po.isOldestsTurn() {
+			cl.siteAt(free[0].peer).stealStranded()
+		}
 	}
 	for _, to := range free {
 		if n := cl.nextAt(to.peer); n != nil && cl.giveOwn(n, to) {

@@ -12,7 +12,7 @@ const (
 	criticalShare = 0.75
 
 	// Every oldestEvery tasks, the oldest one goes before those that became ready at least oldestAge
-	// later. So an endless stream of calls cannot keep a task waiting.
+	// later. So an endless stream of calls cannot keep a task waiting. See also stealStranded.
 	oldestEvery = 16
 	oldestAge   = time.Second
 )
@@ -83,7 +83,29 @@ func (cl *Class) isUrgent(n *node) bool {
 
 // isOverdue reports whether it is the turn of an old task, and not that of next.
 func (po *pool) isOverdue(old *ready.Ticket, next *node) bool {
-	return po.starts%oldestEvery == oldestEvery-1 && time.Duration(next.ticket.Since-old.Since) >= oldestAge
+	return time.Duration(next.ticket.Since-old.Since) >= oldestAge && po.isOldestsTurn()
+}
+
+// isOldestsTurn reports whether oldestEvery tasks have started since the last such turn, or would have if the running
+// ones had ended in time. Tasks that overstay may be waiting for an old one, as at a barrier, and leave few slots.
+func (po *pool) isOldestsTurn() bool {
+	if po.starts == oldestEvery-1 {
+		return true
+	}
+	if po.given == 0 {
+		return false
+	}
+	meanRun := po.givenRun / time.Duration(po.given)
+	return po.plan.pl.step.Now.Sub(po.oldestAt) >= oldestEvery*meanRun/time.Duration(po.given)
+}
+
+// countStart notes that a task of the pool's classes is given to a peer.
+func (po *pool) countStart() {
+	if po.isOldestsTurn() {
+		po.starts, po.oldestAt = 0, po.plan.pl.step.Now
+	} else {
+		po.starts++
+	}
 }
 
 // callGoesFirst compares the class's next independent call with a task of the pool.

@@ -29,8 +29,9 @@ type pool struct {
 	classes int
 
 	// waiting counts the tasks in all queues, and readers those of them that read stored inputs. given
-	// counts the tasks that executors have.
+	// counts the tasks that executors have, and givenRun is their sum of node.run.
 	waiting, readers, given int
+	givenRun                time.Duration
 
 	// anywhere has the tasks that run as well at one peer as at another.
 	anywhere taskQueue
@@ -47,8 +48,9 @@ type pool struct {
 	// cursor moves on with each search, so that searches of bounded length reach all peers in turn.
 	cursor int
 
-	// starts counts the tasks of its classes that were given to peers.
-	starts int
+	// starts counts the tasks of its classes that were given to peers since oldestAt, the last turn of the oldest.
+	starts   int
+	oldestAt time.Time
 
 	// paused has the sources that wait for their readers to catch up. They count in waiting, and have no site.
 	paused []*pausedLoads
@@ -420,6 +422,7 @@ func (st *site) countGiven(n *node, sign int) {
 	st.given += sign
 	st.pool.given += sign
 	st.givenRun += time.Duration(sign) * n.run
+	st.pool.givenRun += time.Duration(sign) * n.run
 	st.nothingToStealUntil = time.Time{}
 	st.noteChange()
 }

@@ -56,12 +56,15 @@ func (cl *Class) noteRetry(t *ready.Ticket, p *peer) {
 	}
 }
 
-// rememberFailure notes on a task where an attempt has failed.
-func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) {
+// rememberFailure notes on a task where an attempt has failed, or was killed for memory. The task then goes before
+// those that have not begun. It reports false for a task that is placed as if it were new.
+func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) bool {
+	if p == nil || cl.opts.Actor != nil || msg.IsScript(&cl.opts) {
+		return false
+	}
 	if t.Failures == nil {
 		t.Failures = &ready.Failures{}
 	}
-	t.Failures.Count++
 	switch {
 	case hasFailedAt(t, p):
 	case len(t.Failures.Peers) == maxFailedAt:
@@ -69,6 +72,7 @@ func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) {
 	default:
 		t.Failures.Peers = append(t.Failures.Peers, p.id)
 	}
+	return true
 }
 
 // enqueueRetry queues a task that has failed, and gives the other peers the time to bid for it.

@@ -68,7 +68,8 @@ func (cl *Class) joinTallies(asked bool) {
 	case cl.opts.Actor != nil:
 		kind = spreadActors
 	}
-	for _, key := range []tallyKey{ofFunction: {cl.job, cl.function + "()", kind}, ofJob: {cl.job, "", kind}} {
+	function := cl.function + "\x00" + cl.opts.Origin
+	for _, key := range []tallyKey{ofFunction: {cl.job, function, kind}, ofJob: {cl.job, "", kind}} {
 		t := cl.pl.tallies[key]
 		if t == nil {
 			t = &tally{key: key, counts: map[*peer]int{}, full: map[*peer]bool{}}

@@ -51,6 +51,19 @@ func TestSpreadCountsAcrossNamesAndFunctions(t *testing.T) {
 	}
 }
 
+func TestSpreadTellsFunctionsOfOneNameApart(t *testing.T) {
+	r := newRig(t, 0, raygo.Strategy{})
+	got := map[string]int{}
+	for range 3 {
+		for _, origin := range []string{"load", "train", "score"} {
+			got[origin+" at "+r.placeOne("wrapper", raygo.Options{Strategy: spread, Origin: origin}, "a", "b")]++
+		}
+	}
+	if len(got) != 9 {
+		t.Errorf("three calls of each function went to %v", got)
+	}
+}
+
 func TestSpreadOwesAPeerThatWasBusyOnlyAFewTasks(t *testing.T) {
 	r := newRig(t, 0, raygo.Strategy{})
 	o := raygo.Options{Strategy: spread}

@@ -160,6 +160,26 @@ func (st *site) findTheft(delay time.Duration) *node {
 	return found.task
 }
 
+// stealStranded takes over the oldest task of a site that has stopped starting any. Other thefts need a thief that runs
+// out of work, so that task would wait for all later ones.
+func (st *site) stealStranded() {
+	po := st.pool
+	po.cursor++
+	for i := range min(len(po.loaded), searchSites) {
+		victim := po.loaded[(po.cursor+i)%len(po.loaded)]
+		if n := victim.local.oldest(); n != nil && victim != st && victim.isStuck() && st.weighTheft(n, 0).gain > 0 {
+			st.steal(n)
+			return
+		}
+	}
+}
+
+// isStuck reports whether the site has started nothing for much longer than its tasks should take.
+func (st *site) isStuck() bool {
+	meanRun := st.givenRun / time.Duration(max(st.given, 1))
+	return st.pool.plan.pl.step.Now.Sub(st.lastStart) >= oldestAge+2*meanRun
+}
+
 // steal moves a task to the site, with its neighbours if it is a source. Its inputs are prefetched, and
 // until they have arrived the victim may still take the task back.
 func (st *site) steal(n *node) {

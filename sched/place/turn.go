@@ -138,7 +138,7 @@ func (cl *Class) award(t *ready.Ticket, to *target, a *msg.Assigned) {
 		cl.pl.beginTransfers(cl.inputs(t), p, hasWorker && cl.opts.Actor == nil, nil)
 	}
 	if cl.pool != nil {
-		cl.pool.starts++
+		cl.pool.countStart()
 	}
 	if n := nodeOf(t); n != nil {
 		n.setWork(0)

@@ -206,6 +206,24 @@ func TestATaskLeavesAHolderThatStaysBusy(t *testing.T) {
 	}
 }
 
+func TestATaskLeavesABlockedHolderThoughOtherPeersHaveWork(t *testing.T) {
+	b := newBuilder(2, slowLink)
+	b.define("pinned", pinnedTo("p1"))
+	block := b.call("pinned", ms, 4*mib)
+	b.wait()
+	b.call("pinned", time.Minute, 0)
+	b.at += 100 * ms
+	reader := b.call("step", 100*ms, 0, block)
+	b.at += 2 * ms
+	for i := range 500 {
+		b.call("report", 50*ms, 0, b.call("work", 50*ms, 0))
+		b.at += time.Duration(min(i/20, 1)) * 50 * ms // twice what the free CPU can do
+	}
+	if f := b.measure(t, 1, Hosts(0, 1, 1)); f.Done[reader] > 10*time.Second {
+		t.Errorf("a move of 0.4 s took %s", f.Done[reader])
+	}
+}
+
 func TestSlowPeersAndSpareGPUsAreUsedLast(t *testing.T) {
 	for name, spoil := range map[string]func(*Machine){
 		"slow": func(m *Machine) { m.Slow = 10 },

@@ -154,6 +154,21 @@ func TestNeverMuchWorseThanAPlainQueue(t *testing.T) {
 	}
 }
 
+// Each of these workloads once broke a bound.
+func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"a barrier's last load is killed for memory":  49,
+		"a paused peer's earlier tasks succeed":       1974,
+		"a prefetch is slower than the owner guesses": 3934,
+	} {
+		c := compare(DrawWorkload(seed, AllTraits))
+		c.check(t)
+		if c.factor() > 1.5 {
+			t.Errorf("%s: %v", name, c)
+		}
+	}
+}
+
 // Each of these programs was once much slower than with a plain queue.
 func TestOrdinaryProgramsKeepUpWithAPlainQueue(t *testing.T) {
 	needsDatabase := func(o *raygo.Options) { o.Custom = map[string]raygo.Quantity{scarce: raygo.Unit} }

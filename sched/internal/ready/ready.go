@@ -44,7 +44,7 @@ type Ticket struct {
 
 // Failures is what placement remembers of a task's failed attempts.
 type Failures struct {
-	// Count is their number, and Peers lists where they ran.
+	// Count is their number, without kills for memory, which have retries of their own. Peers lists where all ran.
 	Count int
 	Peers []string
 

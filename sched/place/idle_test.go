@@ -1,0 +1,98 @@
+package place
+
+import (
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// feeding shows all of a rig's tasks as loads for a reader of another class.
+type feeding struct {
+	*rig
+	reader *Class
+	ticket *ready.Ticket
+}
+
+func (f feeding) Consumers(t *ready.Ticket, buf []*ready.Ticket, _ int) []*ready.Ticket {
+	if t == f.ticket {
+		return buf
+	}
+	return append(buf, f.ticket)
+}
+
+func (f feeding) Describe(t *ready.Ticket) (*Class, int64) {
+	if t == f.ticket {
+		return f.reader, 0
+	}
+	return f.rig.Describe(t)
+}
+
+// newLoadingRig has eight loads, and four free CPUs here. One of their readers runs on a GPU, and so many wait.
+func newLoadingRig(t *testing.T, readers int, stored float64) *rig {
+	r := newRig(t, 0, raygo.Strategy{})
+	r.pl.PeerDown("a")
+	r.pl.PeerDown("b")
+	reader := r.pl.Define(&msg.ClassOf{Class: 2, Function: "infer", Options: raygo.Options{GPU: raygo.Unit}},
+		nil, false, r, r)
+	reader.pool.given, reader.pool.readers = 1, readers
+	graph := feeding{r, reader, &ready.Ticket{Task: &task{}}}
+	r.cl.owner, r.cl.plan.owner = graph, graph
+	r.cl.timing.mean, r.cl.timing.size, r.pl.self.stored = time.Second, 1<<20, stored
+	r.push(8)
+	r.endStep()
+	return r
+}
+
+// idleFor ends a step every 100 ms.
+func (r *rig) idleFor(d time.Duration) {
+	for range d / (100 * ms) {
+		r.pass(100 * ms)
+		r.endStep()
+	}
+}
+
+func TestHowLongPausedLoadsLeaveCPUsIdle(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		readers int
+		stored  float64
+		after   time.Duration
+		started int
+	}{
+		{"few readers wait", 1, 0.1, 0, 4},
+		{"plenty wait", 1000, 0.1, time.Second, 0},
+		{"plenty have waited for seconds", 1000, 0.1, 2 * time.Second, 4},
+		{"few wait at a crowded store", 1, 0.9, crowdedMost - time.Second, 0},
+		{"the store has been crowded for long", 1, 0.9, crowdedMost + 5*time.Second, 1},
+	} {
+		r := newLoadingRig(t, c.readers, c.stored)
+		r.idleFor(c.after)
+		if r.used != c.started {
+			t.Errorf("%s: %d loads have started, want %d", c.name, r.used, c.started)
+		}
+	}
+}
+
+func TestAPausedLoadStartsWhenAProgramWaitsForIt(t *testing.T) {
+	r := newLoadingRig(t, 1000, 0.1)
+	last := r.tasks[len(r.tasks)-1]
+	n := nodeOf(&last.Ticket)
+	n.update(func() { n.awaited = true })
+	r.endStep()
+	if last.fate != "self" || r.used != 1 {
+		t.Errorf("it is at %q, and %d loads have started", last.fate, r.used)
+	}
+}
+
+func TestAFarPeerMayStayIdleForTheTripOfAResult(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.push(1)
+	r.distance("a", 50*ms, 1e6)
+	r.cl.resultSize = 10e6
+	if wait, _ := r.cl.patience(&r.tasks[0].Ticket, r.pl.peers["a"]); wait.Round(time.Second) != 10*time.Second {
+		t.Errorf("for a result that takes 10 s to return, it may stay idle for %s", wait)
+	}
+}

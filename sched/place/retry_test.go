@@ -1,0 +1,100 @@
+package place
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// failAt returns a task of which so many attempts have just failed at a peer.
+func (r *rig) failAt(p *peer, attempts int) *ready.Ticket {
+	t := &ready.Ticket{Task: &task{}, Since: r.step.Now.UnixNano()}
+	for range attempts {
+		r.cl.noteFailure(t, p)
+	}
+	return t
+}
+
+func TestALastAttemptWaitsLongerWhileOtherPeersRunItsFunction(t *testing.T) {
+	for running, want := range map[int]time.Duration{0: lastTryLeast, 1: lastTryMost} {
+		r := newRig(t, 4, raygo.Strategy{})
+		r.define(raygo.Options{MaxRetries: 3})
+		a := r.pl.peers["a"]
+		retry := r.failAt(a, 3)
+		r.cl.timing.succeededAt = r.step.Now
+		r.cl.away = running
+		r.pass(want - time.Second)
+		before := r.cl.failuresBar(retry, a)
+		r.pass(2 * time.Second)
+		if !before || r.cl.failuresBar(retry, a) {
+			t.Errorf("with %d calls elsewhere it does not wait for %s", running, want)
+		}
+	}
+}
+
+func TestALastAttemptWaitsForAnUnreachablePeer(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.define(raygo.Options{MaxRetries: 1})
+	a, mayReturn := r.pl.peers["a"], true
+	r.pl.Awaited = func(string) bool { return mayReturn }
+	r.pl.PeerDown("b")
+	retry := r.failAt(a, 1)
+	for _, mayReturn = range []bool{true, false} {
+		if waits := r.cl.failuresBar(retry, a); waits != mayReturn {
+			t.Errorf("the other peer may return: %t; the task waits: %t", mayReturn, waits)
+		}
+	}
+}
+
+func TestAPeersRateOfFailuresForgetsTheDistantPast(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	a := r.pl.peers["a"]
+	r.failAt(a, 1)
+	for range 10_000 {
+		r.cl.noteSuccess(&ready.Ticket{}, a)
+	}
+	for range 5 * recordLength {
+		r.cl.noteSuccess(r.failAt(a, 1), a)
+	}
+	if rate := r.cl.timing.records[a].rate(); math.Abs(rate-0.5) > 0.05 {
+		t.Errorf("every second attempt has failed of late, and the rate is %.2f", rate)
+	}
+}
+
+func TestOneSuccessEndsThePauseOfASickPeer(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	a := r.pl.peers["a"]
+	r.cl.noteSuccess(r.failAt(a, 1), r.pl.peers["b"])
+	r.failAt(a, 20)
+	if r.cl.runsAt(a) {
+		t.Fatal("the peer is not paused")
+	}
+	r.cl.noteSuccess(&ready.Ticket{}, a)
+	if !r.cl.runsAt(a) {
+		t.Error("the peer is still paused")
+	}
+}
+
+func TestACallThatWasKilledForMemoryPrefersAnotherPeerAndGoesFirst(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.define(raygo.Options{MaxRetries: 3})
+	r.push(3)
+	r.expect("- - -", "Call:a Call:b")
+	r.bid("a", 1, 0)
+	r.bid("b", 0, 1)
+	r.endStep()
+	killed := r.tasks[0]
+	why := raygo.Fail(raygo.CodeOutOfMemory, "it used too much")
+	r.cl.Left(&killed.Ticket, killed.id, "a", &msg.TaskResult{Status: raygo.StatusDied, Failure: why})
+	r.cl.Push(&killed.Ticket, false)
+	r.bid("a", 1, 0)
+	r.bid("b", 1, 0)
+	r.endStep()
+	if killed.fate != "b" {
+		t.Errorf("it is at %q", killed.fate)
+	}
+}
