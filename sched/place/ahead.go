@@ -72,7 +72,7 @@ func (cl *Class) sendAheadTo(st *site) {
 		if n.site == nil && float64(st.pool.anywhere.len) < cl.clusterSlots() {
 			return // The last ones go to whoever is free first.
 		}
-		limit := st.usableSlots() * float64(1+n.class.aheadDepth(st.peer))
+		limit := st.slots * float64(1+n.class.aheadDepth(st.peer))
 		isFull := float64(st.given) >= limit || float64(st.givenRun) >= limit*float64(n.class.mean)
 		if n.class.aheadDepth(st.peer) == 0 || isFull {
 			return

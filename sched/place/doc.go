@@ -44,8 +44,12 @@
 // # The order
 //
 // A survey numbers the submitted graph so that results are read soon after they are made (survey.go). Sources
-// that are neighbours in that order go to one peer (stretch.go). Readers go before sources, and what is awaited
-// or on a long chain before both, within bounds (order.go).
+// that are neighbours in that order go to one peer (stretch.go). A free slot then gets the first of these:
+//
+//	a retry                                                                   retry.go
+//	the oldest task, at every 16th start or when running tasks overstay       order.go
+//	what a program waits for, or what begins a long chain                     order.go
+//	a child, then a reader, then a source, each in the survey's order         queue.go
 //
 // # Waits
 //

@@ -37,7 +37,7 @@ const (
 	manyReaders = 8
 	// maxAwaited bounds the tasks that one wait of a program moves to the front.
 	maxAwaited = 256
-	// partnerDepth is how many steps along the graph the search for a partner goes, in each direction.
+	// partnerDepth is how many steps back from a consumer the search for a partner goes.
 	partnerDepth = 3
 	// partnerArguments is the most arguments of a consumer whose producers count as partners.
 	partnerArguments = 4
@@ -115,8 +115,6 @@ type node struct {
 	reads bool
 	// awaited says that a program is blocked until the task has run.
 	awaited bool
-	// stretchAt is the peer that has taken this source together with its neighbours, or nil.
-	stretchAt *peer
 	// order is the task's position in the last survey that reached it, or unsurveyed.
 	order uint64
 	// path is the expected time of the longest chain of tasks that begins with this one.
@@ -135,6 +133,9 @@ type node struct {
 	// work is what the task adds to plan.work until it is given to a peer.
 	work time.Duration
 
+	// stretchAt is the peer that has taken this source together with its neighbours, or nil.
+	stretchAt *peer
+
 	// partner is the peer where the task's result will probably be needed, or nil. meets is how many
 	// bytes have to move if the result is made elsewhere.
 	partner *peer
@@ -150,9 +151,6 @@ type node struct {
 	reviewed bool
 	// arrival is set while the task's inputs are being prefetched.
 	arrival *arrival
-
-	// finishedArguments counts the first arguments that no task has yet to make. Surveys skip them.
-	finishedArguments int
 
 	visit surveyVisit
 }
@@ -252,9 +250,9 @@ func (n *node) update(change func()) {
 	}
 }
 
-// findPartner looks for the nearest task in which a result of t meets another value, and returns where
+// findPartner looks for a consumer in which a result of t meets another value, and returns where
 // that value is or is being made, and its size.
-func (pn *plan) findPartner(t *ready.Ticket, depth int) (*peer, uint64) {
+func (pn *plan) findPartner(t *ready.Ticket) (*peer, uint64) {
 	consumers := pn.owner.Consumers(t, nil, manyReaders+1)
 	if len(consumers) > manyReaders {
 		return nil, 0
@@ -263,9 +261,6 @@ func (pn *plan) findPartner(t *ready.Ticket, depth int) (*peer, uint64) {
 		if p, size := pn.locateInput(c, t, partnerDepth); p != nil {
 			return p, size
 		}
-	}
-	if len(consumers) == 1 && depth > 1 && pn.node(consumers[0]).class.expectedSize() > 0 {
-		return pn.findPartner(consumers[0], depth-1)
 	}
 	return nil, 0
 }

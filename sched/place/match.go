@@ -16,14 +16,11 @@ func (cl *Class) placePooled(fits bool) bool {
 		cl.reviewSites()
 	}
 	po.resumeLoads()
-	if len(free) > 0 {
-		if po.plan.surveys.isDue(cl.pl.step.Now) {
-			po.plan.survey(po)
-		}
-		po.settleAnywhere()
-		if len(po.loaded) > 0 && po.isOldestsTurn() {
-			cl.siteAt(free[0].peer).stealStranded()
-		}
+	if len(free) > 0 && po.plan.surveys.isDue(cl.pl.step.Now) {
+		po.plan.survey(po)
+	}
+	if len(free) > 0 && len(po.loaded) > 0 && po.isOldestsTurn() {
+		cl.siteAt(free[0].peer).stealStranded()
 	}
 	for _, to := range free {
 		if n := cl.nextAt(to.peer); n != nil && cl.giveOwn(n, to) {

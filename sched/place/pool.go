@@ -87,9 +87,8 @@ type site struct {
 	given    int
 	givenRun time.Duration
 
-	// loadedSince is when tasks began to wait at the site. lastStart is when it last got a task, or
-	// loadedSince if that is later.
-	loadedSince, lastStart time.Time
+	// lastStart is when the site last got a task, or when tasks began to wait there if that is later.
+	lastStart time.Time
 
 	// nothingToStealUntil spares the search for a while after one that found nothing.
 	nothingToStealUntil time.Time
@@ -263,7 +262,7 @@ func (cl *Class) bestSite(n *node) *site {
 	case n.stretchAt != nil && !n.reads:
 		n.partner = n.stretchAt
 	case n.meets > 0 && n.order != unsurveyed:
-		partner, size := cl.plan.findPartner(n.ticket, partnerDepth)
+		partner, size := cl.plan.findPartner(n.ticket)
 		n.partner, n.meets = partner, min(n.meets, size)
 	}
 
@@ -359,7 +358,7 @@ func (n *node) file(st *site) {
 	}
 	if st.len() == 0 {
 		st.loadedIndex, po.loaded = len(po.loaded), append(po.loaded, st)
-		st.loadedSince, st.lastStart = po.plan.pl.step.Now, po.plan.pl.step.Now
+		st.lastStart = po.plan.pl.step.Now
 	}
 	startsAtOnce := float64(st.given+st.len()) < st.slots && n.class.OnlyPeer() != ""
 	if !startsAtOnce && n.lacksInputsAt(st.peer) {

@@ -28,15 +28,13 @@ type treeLinks struct {
 }
 
 // runsBefore is the usual order of a pool's tasks: children before new parents, readers before sources,
-// sources in a stretch before others, and then the order of the graph.
+// and then the order of the graph.
 func runsBefore(a, b *node) bool {
 	switch {
 	case a.ticket.Depth != b.ticket.Depth:
 		return a.ticket.Depth > b.ticket.Depth
 	case a.reads != b.reads:
 		return a.reads
-	case (a.stretchAt == nil) != (b.stretchAt == nil):
-		return a.stretchAt != nil
 	case a.order != b.order:
 		return a.order < b.order
 	}

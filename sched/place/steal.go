@@ -38,16 +38,7 @@ func (st *site) fetchBacklog() time.Duration {
 
 func (st *site) computeBacklog() time.Duration {
 	work := st.local.work + st.arriving.work + st.lacking.work + st.givenRun/2
-	return time.Duration(float64(work) * st.peer.speed.slowness(st.pool.plan.pl.step.Now) / st.usableSlots())
-}
-
-// usableSlots is how many tasks the peer runs at once. If it has left slots unused while tasks waited, then
-// others have those.
-func (st *site) usableSlots() float64 {
-	if st.local.len > 0 && st.pool.plan.pl.step.Now.Sub(st.loadedSince) > answerMost {
-		return min(st.slots, float64(st.given+1))
-	}
-	return st.slots
+	return time.Duration(float64(work) * st.peer.speed.slowness(st.pool.plan.pl.step.Now) / st.slots)
 }
 
 // wait is the expected time until n, a task of the site, starts there if it goes last. A site that is
@@ -63,27 +54,13 @@ func (st *site) wait(n *node) time.Duration {
 	if st.given > 0 {
 		late -= st.givenRun / time.Duration(st.given)
 	}
-	// The tasks may have been queued before their run time was known.
-	others := float64(st.computeBacklog()) - float64(n.run)/st.usableSlots()
-	others *= float64(n.class.expectedRun()) / float64(n.run)
-	return time.Duration(others) + max(late, 0)
+	return st.computeBacklog() - time.Duration(float64(n.run)/st.slots) + max(late, 0)
 }
 
 // theft is a task that a peer could steal, with what that would cost and save.
 type theft struct {
 	task       *node
 	move, gain time.Duration
-}
-
-// isBetter prefers a task that needs no transfer, and then the larger gain.
-func (t theft) isBetter(other theft) bool {
-	switch {
-	case t.gain <= 0:
-		return false
-	case other.task != nil && (t.move == 0) != (other.move == 0):
-		return t.move == 0
-	}
-	return t.gain > other.gain
 }
 
 // weighTheft compares a task at its site with the same task at the thief, which has room after a delay.
@@ -100,17 +77,8 @@ func (st *site) weighTheft(n *node, delay time.Duration) theft {
 	if n.stolen && !startsAtOnce && cl.pl.step.Now.Sub(n.stolenAt) < overdueAfter {
 		return theft{}
 	}
-	// A penalty drives a task away from a peer, but does not leave that peer idle while others have a queue.
-	penalty := there.Load - here.Load
-	if !n.stolen {
-		penalty = max(penalty, victim.peer.rtt-st.peer.rtt)
-	}
-	arrives, saved := there.Move, time.Duration(0)
-	if n.queue == &victim.lacking { // Its transfer comes last, and is not needed if the task moves.
-		arrives, saved = max(arrives, victim.fetchBacklog()), there.Move
-	}
-	stays := max(victim.wait(n), arrives) + there.Running() + penalty
-	goes := delay + move + (moveMargin-1)*max(0, move-saved) + here.Running()
+	stays := max(victim.wait(n), there.Move) + there.Running() + there.Load
+	goes := delay + moveMargin*move + here.Running() + here.Load
 	if st.peer.rtt > cl.near().limit {
 		goes += farMargin * farRoundTrips * st.peer.rtt
 		if to := cl.targets[st.peer]; to == nil || to.sent == 0 {
@@ -136,7 +104,7 @@ func (st *site) findTheft(delay time.Duration) *node {
 			}
 			left--
 			inputs += len(n.class.inputs(n.ticket))
-			if t := st.weighTheft(n, delay); t.isBetter(found) && (mayMove || t.move == 0) {
+			if t := st.weighTheft(n, delay); t.gain > found.gain && (mayMove || t.move == 0) {
 				found = t
 			}
 		}

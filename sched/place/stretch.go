@@ -65,7 +65,7 @@ func (st *site) bind(begin, end int) {
 		if n.reads {
 			continue
 		}
-		n.update(func() { n.stretchAt = st.peer })
+		n.stretchAt = st.peer
 		if n.queue != nil {
 			n.class.refile(n)
 		}

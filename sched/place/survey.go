@@ -108,8 +108,8 @@ func (pn *plan) survey(from *pool) {
 	s.measurePaths()
 	// Stretches that were cut from a smaller graph are cut anew.
 	for _, n := range pn.surveys.sources {
-		if was.newEdges > 0 && n.stretchAt != nil {
-			n.update(func() { n.stretchAt = nil })
+		if was.newEdges > 0 {
+			n.stretchAt = nil
 		}
 	}
 	for _, n := range pn.surveys.sources {
@@ -140,9 +140,6 @@ func (po *pool) seeds() (seeds []*node) {
 			add(q, maxSeeds*3/4)
 		}
 	}
-	for _, loads := range po.paused {
-		add(&loads.queue, maxSeeds*7/8)
-	}
 	add(&po.anywhere, maxSeeds)
 	slices.SortFunc(seeds, bySubmission)
 	return seeds
@@ -152,7 +149,7 @@ func (po *pool) seeds() (seeds []*node) {
 func (s *surveyor) reach(n *node) *node {
 	s.steps++
 	if n.visit.survey != s.surveys.count {
-		n.visit = surveyVisit{survey: s.surveys.count, cursor: n.finishedArguments}
+		n.visit = surveyVisit{survey: s.surveys.count}
 	}
 	return n
 }
@@ -208,9 +205,6 @@ func (s *surveyor) nextProducer(n *node) *node {
 		t := s.owner.Producer(n.ticket, v.cursor)
 		if t == nil {
 			s.steps++
-			if v.cursor == n.finishedArguments {
-				n.finishedArguments++
-			}
 			continue
 		}
 		if p := s.reach(s.node(t)); p.visit.state != numbered {

@@ -175,6 +175,24 @@ func TestAStreamOfReadersStarvesNobody(t *testing.T) {
 	}
 }
 
+// Seven ranks hold their CPUs at a barrier. The input of the last one is a source, which all readers would overtake.
+func TestABarrierGetsItsLastInputBeforeLaterWork(t *testing.T) {
+	b := newBuilder(8, slowLink)
+	table, m := b.call("table", ms, mib), &Meeting{Size: 8}
+	b.wait()
+	b.call("step", 10*time.Second, 0, table)
+	for range m.Size - 1 {
+		b.Tasks[b.call("step", ms, 0, table)].Meets = m
+	}
+	last := b.call("step", ms, 0, b.call("step", ms, mib))
+	b.Tasks[last].Meets = m
+	b.at += 2 * time.Second
+	each(45, func(int) int { return b.call("step", 10*time.Second, 0, table) })
+	if f := b.measure(t, 1, Hosts(8)); f.Done[last] > 25*time.Second {
+		t.Errorf("a CPU fell free every 10 s, and the barrier opened after %s", f.Done[last])
+	}
+}
+
 func TestTasksLeaveTheirDataOnlyOverAFastLink(t *testing.T) {
 	for link, wantMoved := range map[float64]bool{2 * mib: false, 500 * mib: true} {
 		b := newBuilder(4, link)
@@ -214,11 +232,7 @@ func TestATaskLeavesABlockedHolderThoughOtherPeersHaveWork(t *testing.T) {
 	b.call("pinned", time.Minute, 0)
 	b.at += 100 * ms
 	reader := b.call("step", 100*ms, 0, block)
-	b.at += 2 * ms
-	for i := range 500 {
-		b.call("report", 50*ms, 0, b.call("work", 50*ms, 0))
-		b.at += time.Duration(min(i/20, 1)) * 50 * ms // twice what the free CPU can do
-	}
+	each(500, func(int) int { return b.call("step", 100*ms, 0) })
 	if f := b.measure(t, 1, Hosts(0, 1, 1)); f.Done[reader] > 10*time.Second {
 		t.Errorf("a move of 0.4 s took %s", f.Done[reader])
 	}
