@@ -56,6 +56,23 @@ func (t *Table) Nth(_ context.Context, n int) (int, error) {
 
 type service struct{ tables *raygo.Pool[*Table] }
 
+// nth asks the pool. Calls fail while this program's own peer restarts, so it waits up to a minute for that.
+func (s service) nth(ctx context.Context, n int) (int, error) {
+	for giveUp := time.After(time.Minute); ; {
+		prime, err := raygo.Get(ctx, Nth.On(s.tables)(ctx, n))
+		if !errors.Is(err, raygo.ErrPeerDied) {
+			return prime, err
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-giveUp:
+			return 0, err
+		case <-ctx.Done():
+			return 0, err
+		}
+	}
+}
+
 func (s service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context() // a client that hangs up cancels its call
 	n, err := strconv.Atoi(r.PathValue("n"))
@@ -63,7 +80,7 @@ func (s service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "want a whole number, as in /prime/1000", http.StatusBadRequest)
 		return
 	}
-	switch prime, err := raygo.Get(ctx, Nth.On(s.tables)(ctx, n)); {
+	switch prime, err := s.nth(ctx, n); {
 	case errors.Is(err, ErrRange):
 		http.Error(w, ErrRange.Error(), http.StatusNotFound)
 	case err != nil:
