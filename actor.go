@@ -117,7 +117,22 @@ const (
 	OpRestartActor Op = 3
 	// OpNamedActors lists the names of living actors.
 	OpNamedActors Op = 4
+	// OpActorClass returns the encoded class of the constructor of the actor whose handle is the first nested ref.
+	OpActorClass Op = 5
 )
+
+// UpgradeVariable in the Env of a constructor's class has the ID of an actor. A call of that class makes no actor. It
+// moves this one to the class, and its result 0 is empty once that is done: see sched/job/upgrade.go.
+const UpgradeVariable = "RAYGO_UPGRADE_OF"
+
+// Upgrades returns the actor that UpgradeVariable names, or nil.
+func (o *Options) Upgrades() *TaskID {
+	if o.Actor == nil || o.Env[UpgradeVariable] == "" {
+		return nil
+	}
+	actor, _ := ParseTaskID(o.Env[UpgradeVariable]) // A bad ID names no actor.
+	return &actor
+}
 
 // Request makes a class one whose calls run nowhere: the job's owner answers them itself, as result 0.
 // So they keep their order among a process's other calls, and survive a change of owner as those do.

@@ -187,6 +187,9 @@ func (c *call) create() *handle {
 	if err != nil {
 		return failedHandle(s, fmt.Errorf("make actor %q: %w", name, err))
 	}
+	if found.e.id != own.e.id {
+		s.tellOfOtherBuild(c.ctx, found.e.id.Task(), c.co.wire.Actor)
+	}
 	return found
 }
 

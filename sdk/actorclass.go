@@ -213,7 +213,8 @@ func Named(name string) Option {
 }
 
 // GetIfExists goes with Named. If a living actor has the name, Remote returns that one, and ignores its own
-// arguments and options. Programs that race for a name get the same actor.
+// arguments and options. Programs that race for a name get the same actor. If it runs another build, the program says
+// so once: see [Upgrade].
 func GetIfExists() Option {
 	return actorOption("GetIfExists", func(s *settings) error {
 		s.actorOptions().GetIfExists = true

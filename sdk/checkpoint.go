@@ -331,16 +331,16 @@ func (w *worker) pauseCalls(last bool) (resume func(), err error) {
 	return resume, nil
 }
 
-// restorer returns what runs in the place of the constructor, or nil if the task has no checkpoint.
+// hasCheckpoint reports whether a checkpoint came with the constructor of an actor.
+func (in *inbound) hasCheckpoint(actor shared.TaskID) bool {
+	v, err := in.valueOf(actor.Object(shared.CheckpointIndex))
+	return err == nil && len(v.Bytes) > 0
+}
+
+// restorer returns what runs in the place of a constructor that has a checkpoint.
 func (in *inbound) restorer() body {
 	r := in.r
-	if !r.class.class.Options.Checkpoints() {
-		return nil
-	}
-	v, err := in.valueOf(r.id.Object(shared.CheckpointIndex))
-	if err != nil || len(v.Bytes) == 0 {
-		return nil
-	}
+	v, _ := in.valueOf(r.id.Object(shared.CheckpointIndex))
 	checkpoint := bytes.Clone(v.Bytes)
 	return func(ctx context.Context, _ *outbound) error {
 		if err := r.restore(ctx, checkpoint[0], checkpoint[1:]); err != nil {

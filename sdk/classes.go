@@ -66,8 +66,13 @@ func (co *callOptions) classIn(s *attachment, who readers) (*class, error) {
 	}
 	if co.f.python {
 		opts.Env = co.pythonEnv()
+	} else {
+		s.inheritBuild(&opts)
 	}
 	def := &ipc.Class{Function: co.f.name, Signature: co.f.sig, Options: opts, Caller: co.f.caller}
+	if opts.Actor != nil && opts.Actor.Name != "" {
+		def.Build = s.buildOfNewActors()
+	}
 	if !co.f.python && opts.Request == nil {
 		def.Code = append([]byte{byte(who)}, co.f.outline...)
 	}

@@ -98,15 +98,15 @@ func (w *worker) begin(frame []byte) *running {
 			"the peer sent a task of class %d without defining that class", e.Class)
 	case r.class.err != nil:
 		r.refused = r.class.err
+	case r.class.class.Options.Checkpoints() && in.hasCheckpoint(r.id): // An upgrade sends no arguments.
+		in.r = r
+		r.body = in.restorer()
 	case len(e.Args.List) != len(r.class.f.params):
 		r.refused = shared.Fail(shared.CodeSetup, "%s takes %d arguments and was sent %d",
 			r.class.f.name, len(r.class.f.params), len(e.Args.List))
 	default:
 		in.r = r
-		r.body = in.restorer()
-		if r.body == nil {
-			r.body, err = r.class.f.prepare(in)
-		}
+		r.body, err = r.class.f.prepare(in)
 		if err != nil {
 			r.refused = shared.Fail(shared.CodeApp, "decode the arguments: %v", err)
 		}

@@ -186,3 +186,7 @@ func (e Exit) Report() string {
 	}
 	return e.String() + "; its last output on stderr:\n" + strings.Join(e.StderrTail, "\n")
 }
+
+// EnvProgram is the Program of a Spec with ByEnv. It finds a command with the worker's own $PATH and rights, and runs
+// scripts too.
+const EnvProgram = "/usr/bin/env"

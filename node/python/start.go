@@ -7,10 +7,6 @@ import (
 	"github.com/raygo/raygo/node/launch"
 )
 
-// envProgram starts the processes of a Python job. It finds a command with the worker's own $PATH
-// and rights, and runs scripts too.
-const envProgram = "/usr/bin/env"
-
 // Start starts a worker of the job. spec.Program is the bundle. It waits while packages are
 // installed.
 func (j *Job) Start(ctx context.Context, l *launch.Launcher, spec launch.Spec) (*launch.Process, error) {
@@ -39,7 +35,7 @@ type launchSandbox struct {
 }
 
 func (box launchSandbox) start(ctx context.Context, c *Command) (*launch.Process, error) {
-	env, err := launch.OpenFile(envProgram)
+	env, err := launch.OpenFile(launch.EnvProgram)
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ type Actor struct {
 	// ID is the ID of the actor's creation task.
 	ID raygo.TaskID
 
-	// Number is the number of that task's class.
+	// Number is the number of that task's class, except while the task is on trial: see upgrade.go.
 	Number uint32
 
 	// Creator is the actor that created this one, or zero if this one does not depend on another.
@@ -65,8 +65,11 @@ type Actor struct {
 	Unsafe []Report
 
 	// Retired says that the current incarnation has sent its last report, because its peer is
-	// leaving or its state could not be saved. Its end uses up no restart.
+	// leaving, it is upgraded or its state could not be saved. Its end uses up no restart.
 	Retired bool
+
+	// Upgrade is nil unless the actor is moving to other code: see upgrade.go.
+	Upgrade *Upgrade
 
 	// Soft is where the owner attaches its own record of the actor. It is not logged, and Apply
 	// never reads it.

@@ -93,6 +93,9 @@ func (t *Task) Assignment(a *msg.Assigned) {
 		id := t.ID.Object(raygo.CheckpointIndex)
 		a.Values = append(a.Values, msg.Resolved{ID: id, Value: t.actor.Checkpoint.Value})
 	}
+	if t.IsOnTrial() && t.actor.Upgrade != nil {
+		a.Args = t.actor.Upgrade.Args
+	}
 	t.recovery().startAt(t, a)
 }
 

@@ -268,6 +268,8 @@ func (a *Actor) retire(broken bool) {
 	switch {
 	case broken:
 		a.restart("its state could not be saved")
+	case a.Upgrade != nil:
+		a.restart("it moves to new code")
 	case a.creation.At != a.job.Owner && a.creation.options().Group == nil:
 		a.restart("its peer is leaving")
 	}

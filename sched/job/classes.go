@@ -58,6 +58,9 @@ func (s *State) NeededClasses() map[uint32]bool {
 	}
 	for _, a := range s.actors {
 		needed[a.Number] = true
+		if a.Upgrade != nil {
+			needed[a.Upgrade.Number] = true
+		}
 	}
 	for _, g := range s.groups.byID {
 		needed[g.Number] = true

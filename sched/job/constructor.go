@@ -11,6 +11,10 @@ type constructor struct{}
 // submit makes the actor's record, its handle and its creation task. If a living actor has the
 // name, it makes nothing, and answers with that actor or with a failure.
 func (constructor) submit(s *State, e *Submit, from *Proc) {
+	if e.Upgrades != nil {
+		s.upgrade(e, from)
+		return
+	}
 	opts := s.class(uint32(e.Class)).Options.Actor
 	switch other := s.named[actorName{opts.Namespace, opts.Name}]; {
 	case other != nil && opts.GetIfExists:
@@ -63,7 +67,10 @@ func (constructor) ended(t *Task, e *End) {
 	if t.Serves && e.Status == raygo.StatusFailed { // It has ended itself, and what it did before that counts.
 		a.takeUnsafe()
 	}
+	defer a.chooseCode()
 	switch {
+	case t.IsOnTrial() && a.Death == nil:
+		a.trialEnded(e)
 	case a.Dying:
 		a.crashed(a.Crash)
 	case a.Death != nil:
@@ -132,7 +139,10 @@ func (a *Actor) constructed(repr []byte) {
 	}
 	if a.Death != nil {
 		a.stopCreation(false)
+	} else if t.IsOnTrial() {
+		a.completeUpgrade()
 	}
+	a.askToRetire()
 	s.emit(ActorChanged{a})
 }
 

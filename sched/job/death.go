@@ -53,6 +53,7 @@ func (a *Actor) die(reason raygo.Reason, cause string, inner []byte) {
 	s := a.job
 	a.Death = raygo.Fail(raygo.CodeActorDied, "%s died: %s", a, cause).For(reason)
 	a.Death.Actor, a.Death.PID, a.Death.Inner = a.ID.String(), a.PID, inner
+	a.endUpgrade(msg.Fail(a.Death))
 	a.dropUnsafe()
 	s.dropCheckpoint(a.Checkpoint)
 	a.Checkpoint = nil

@@ -83,6 +83,9 @@ type (
 
 		// Refused is why the task fails at once, or nil if it is accepted.
 		Refused *raygo.Failure
+
+		// Upgrades is the actor that is to move to the class, or nil. No task is made then.
+		Upgrades *raygo.TaskID
 	}
 
 	// Put adds an object whose value a process supplies.

@@ -27,10 +27,7 @@ func (method) admit(t *Task, nested []raygo.ObjectID) bool {
 	case id.IsZero():
 		t.fail(raygo.Fail(raygo.CodeRefused, "the call names no actor"))
 	case a == nil:
-		t.fail(&raygo.Failure{
-			Code: raygo.CodeActorDied, Reason: raygo.ReasonUnwanted, Actor: id.String(),
-			Message: "actor " + id.String() + " has died and no handle to it was left, or it is of another job",
-		})
+		t.fail(forgotten(id))
 	case a.Death != nil:
 		t.fail(a.Death)
 	default:
@@ -38,6 +35,14 @@ func (method) admit(t *Task, nested []raygo.ObjectID) bool {
 		return true
 	}
 	return false
+}
+
+// forgotten is the failure of a request about an actor of which the job has no record.
+func forgotten(id raygo.TaskID) *raygo.Failure {
+	return &raygo.Failure{
+		Code: raygo.CodeActorDied, Reason: raygo.ReasonUnwanted, Actor: id.String(),
+		Message: "actor " + id.String() + " has died and no handle to it was left, or it is of another job",
+	}
 }
 
 // actorOf is the actor whose handle is the first of some refs; zero if that is no handle.

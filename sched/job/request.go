@@ -41,6 +41,8 @@ func (request) submit(s *State, e *Submit, from *Proc) {
 		s.answer(e, from, raw(nil))
 	case raygo.OpNamedActors:
 		s.answer(e, from, s.actorNames())
+	case raygo.OpActorClass:
+		s.answer(e, from, s.classOfActor(actorOf(e.Nested)))
 	case raygo.OpCreateGroup, raygo.OpAwaitGroup, raygo.OpRemoveGroup, raygo.OpFindGroup:
 		s.groupRequest(e, from, r)
 	case raygo.OpPromise:

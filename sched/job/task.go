@@ -355,7 +355,11 @@ func (t *Task) recordEnd(v msg.Value, final bool) {
 }
 
 func (e *Abort) apply(s *State) {
-	if t := s.Task(e.Task); t != nil {
+	switch t := s.Task(e.Task); {
+	case t == nil:
+	case t.IsOnTrial() && t.actor.Death == nil && e.Why.Code != raygo.CodeActorDied:
+		t.actor.abortTrial(&e.Why)
+	default:
 		t.stop(false)
 		t.fail(&e.Why)
 	}

@@ -48,6 +48,8 @@ const (
 	FeatureLong
 	// FeatureProceed says that the peer, as an executor, holds a task that is Unlogged until Proceed.
 	FeatureProceed
+	// FeatureUpgrades says that the peer can follow a job while an actor of it moves to new code, and runs that.
+	FeatureUpgrades
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -67,6 +69,7 @@ var featureNames = [...]string{
 	"cordon",
 	"long",
 	"proceed",
+	"upgrades",
 }
 
 // AllFeatures is what this build has.

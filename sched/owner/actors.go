@@ -215,6 +215,9 @@ func (o *Owner) resumeActors() {
 		for _, t := range inOrderOfArrival(a.Calls()) {
 			o.task(t).called()
 		}
+		if a.Upgrade != nil {
+			o.after(0, o.actor(a).resumeUpgrade)
+		}
 		if len(a.Unsafe) > 0 {
 			o.after(shortestSecurePoll, o.actor(a).secure) // It knows the job's disks by then.
 		}

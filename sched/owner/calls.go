@@ -175,6 +175,7 @@ func (o *Owner) inventoried(peer string) {
 			o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: creation.ID, Award: creation.Award, Force: true}})
 		default:
 			o.actor(a).touch()
+			o.actor(a).resumeUpgrade()
 		}
 	}
 }

@@ -81,7 +81,13 @@ func (o *Owner) classes(yield func(*Class) bool) {
 func (cl *Class) Submit(r *msg.Submit) {
 	o, e := cl.o, &cl.o.submit
 	e.Submit, e.Created, e.Excess, e.Refused = *r, o.g.step.Now.UnixNano(), o.tooManyCalls(haltAt), cl.refusal(r)
-	e.Class = msg.ClassID(cl.state.Number)
+	e.Class, e.Upgrades = msg.ClassID(cl.state.Number), cl.state.Options.Upgrades()
+	if e.Upgrades != nil { // Older followers could not read the entry even of a refused one.
+		if why := o.g.refusesUpgrades(); why != nil {
+			o.refuseUpgrade(r, why)
+			return
+		}
+	}
 	if a := cl.state.Options.Actor; a != nil && a.OfJob {
 		e.Parent = o.parentForJob(r.Parent)
 	}

@@ -210,8 +210,10 @@ func (o *Owner) Apply(e job.Entry) {
 func (o *Owner) act(result job.Result) {
 	switch r := result.(type) {
 	case job.Ready:
+		o.followClass(r.Task)
 		o.task(r.Task).enqueue(false)
 	case job.Retry:
+		o.followClass(r.Task)
 		if a := r.Task.Actor(); a != nil && a.Creation() == r.Task {
 			o.actor(a).undoUnsaved()
 		}
@@ -245,6 +247,8 @@ func (o *Owner) act(result job.Result) {
 		if r.Actor.Retired { // The drain may have been undone meanwhile.
 			o.reviewDrainsIn(0)
 		}
+	case job.Upgraded:
+		o.actor(r.Actor).holdValuesUntilCommit()
 	case job.Unwanted:
 		o.task(r.Life).unwanted()
 	case job.GroupChanged:

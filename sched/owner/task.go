@@ -225,7 +225,7 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 	if len(r.Missing) > 0 {
 		o.discountFailedFetch(e)
 	}
-	if isRefusal(&e.TaskResult) {
+	if isRefusal(&e.TaskResult) && !o.isOnTrial(e) { // An actor's calls must not wait while other peers are tried.
 		o.reportRefusal(e)
 	} else {
 		o.Apply(e)

@@ -77,7 +77,7 @@ func ArchiveNamedBy(files []byte) (cid string, ok bool) {
 
 // Archives returns the CIDs of the archives that the class names.
 func (c *Class) Archives() (cids []string) {
-	cids = strings.Fields(c.Options.Env[ArchivesVariable])
+	cids = ArchivesIn(c.Options.Env[ArchivesVariable])
 	text := c.Options.Env[PythonVariable]
 	var env PythonEnv
 	// The mark's length is a multiple of three, so its encoding does not depend on what follows.

@@ -203,6 +203,9 @@ type Class struct {
 	// Code is a pickled Python function. For a Go function it says how to encode the results; without it they
 	// are CBOR. Peers pass it on unread.
 	Code []byte `cbor:"5,keyasint,omitempty"`
+
+	// Build tells the builds of a Go program apart. It is set only for an actor that others may find.
+	Build string `cbor:"6,keyasint,omitempty"`
 }
 
 // Note is what a worker reports about a running task: a named span of time, its progress, or what
@@ -311,6 +314,8 @@ type Query struct {
 	Folders *FolderAsk    `cbor:"31,keyasint,omitempty"`
 	// Archive is for QueryArchive.
 	Archive *ArchivePart `cbor:"32,keyasint,omitempty"`
+	// Upgrade is for QueryUpgrade.
+	Upgrade *Upgrade `cbor:"33,keyasint,omitempty"`
 }
 
 // The operations of a Query and what the Answer's body is.

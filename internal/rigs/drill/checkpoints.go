@@ -60,6 +60,21 @@ func useForeignCheckpoints(ctx context.Context, p Program) (call, error) {
 	return p.tallying(ctx, detached.Remote(ctx))
 }
 
+// useUpgrades upgrades a tally for each round, while calls are under way.
+func useUpgrades(ctx context.Context, p Program) (call, error) {
+	a := newTally.Options(p.atHost()).Remote(ctx)
+	count, err := p.tallying(ctx, a)
+	return func(round int) answer {
+		counted := count(round)
+		return func() (any, error) {
+			if err := raygo.Upgrade(ctx, a); err != nil {
+				return nil, err
+			}
+			return counted()
+		}
+	}, err
+}
+
 // tallying calls a tally once before the rounds, and then in each.
 func (p Program) tallying(ctx context.Context, a raygo.Actor[*tally]) (call, error) {
 	caller := rand.Uint64()

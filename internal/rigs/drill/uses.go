@@ -68,6 +68,7 @@ var uses = map[string]use{
 	"foreign-actor":  {begin: useForeignActor, stateful: true, inFlight: true, otherJob: true},
 
 	"foreign-checkpoints": {begin: useForeignCheckpoints, otherJob: true},
+	"upgrades":            {begin: useUpgrades},
 	"equal-arguments":     {begin: useEqualArguments},
 	"ended-actor":         {begin: useEndedActor},
 }

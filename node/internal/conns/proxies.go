@@ -172,7 +172,8 @@ func (p *Proc) admitGuest() error {
 	if err != nil {
 		return err
 	}
-	if j.User() == "" || !slices.Contains(p.guest.users, j.User()) {
+	isOfUser := j.User() != "" && slices.Contains(p.guest.users, j.User())
+	if !isOfUser && j.ID != p.guest.caller {
 		return raygo.Fail(raygo.CodeNotYours, "it is of job %s, which belongs to %s: "+
 			"only that user's programs may use it", j.ID, j.BelongsTo)
 	}

@@ -54,6 +54,10 @@ func (p *Proc) query(b []byte) error {
 			p.answerArchive(ctx, id, &q)
 			return
 		}
+		if q.Op == ipc.QueryActorBuild || q.Op == ipc.QueryUpgrade {
+			p.answerAboutCode(ctx, id, &q)
+			return
+		}
 		if q.Op == ipc.QuerySafe {
 			p.answerSafety(ctx, id)
 			return

@@ -16,6 +16,7 @@
 //	older.go       changing the IDs in them, for programs of 0.2.0
 //	pairs.go       cutting off what programs before 0.5.0 cannot read
 //	kill.go        killing an actor of another job, and removing its placement group
+//	upgrade.go     moving an actor to the code of another job's program
 //	session.go     a connection to one job
 //
 // A proxy serves one process and one actor. It submits calls in the order in which they reach it. If

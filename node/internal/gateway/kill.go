@@ -47,11 +47,7 @@ func request(ctx context.Context, conn *ipc.Conn, r raygo.Request, args []byte) 
 		return err
 	}
 	defer host.close()
-	call := ipc.Submit{Task: host.newTask(), Class: 1, Args: ipc.Args{Raw: args}}
-	host.send(func(b []byte) []byte {
-		return ipc.AppendSubmit(ipc.AppendNumbered(b, ipc.TypeClass, call.Class, requestClass(r)), &call)
-	})
-	answer, err := host.await(ctx)
+	answer, err := host.call(ctx, requestClass(r), args)
 	if err != nil || answer.Kind != ipc.ValueFailed {
 		return err
 	}

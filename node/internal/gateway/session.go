@@ -101,6 +101,20 @@ func (s *session) await(ctx context.Context) (ipc.Value, error) {
 	}
 }
 
+// call makes one call of a class on a session that has no other, and returns its result.
+func (s *session) call(ctx context.Context, class *ipc.Class, args []byte) (ipc.Value, error) {
+	call := ipc.Submit{Task: s.newTask(), Class: 1, Args: ipc.Args{Raw: args}}
+	s.send(func(b []byte) []byte {
+		return ipc.AppendSubmit(ipc.AppendNumbered(b, ipc.TypeClass, call.Class, class), &call)
+	})
+	answer, err := s.await(ctx)
+	if err != nil || answer.Kind != ipc.ValueElsewhere {
+		return answer, err
+	}
+	s.want(ipc.WantValue, call.Task.Object(0)) // Only a short result comes unasked.
+	return s.await(ctx)
+}
+
 func (s *session) close() {
 	close(s.done)
 	_ = s.conn.Close()

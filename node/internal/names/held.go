@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// The loop is held for all of this file, except for ownerOf.
+// The loop is held for all of this file, except for ownerOf and Keepers.
 
 // jobName is a name as one job has or claims it.
 type jobName struct {
@@ -106,6 +106,14 @@ func (s *Service) peersOf(job raygo.JobID) (peers []string, hasLog bool) {
 		add(s.Loop.Core().Followers(job)...)
 	}
 	return peers, hasLog
+}
+
+// Keepers lists a job's owner and the peers with its log, as far as this one knows them. It takes the loop.
+func (s *Service) Keepers(job raygo.JobID) []string {
+	s.Loop.Lock()
+	defer s.Loop.Unlock()
+	peers, _ := s.peersOf(job)
+	return peers
 }
 
 func (s *Service) ownerOf(j *jobs.Job) string {

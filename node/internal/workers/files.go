@@ -59,5 +59,5 @@ func (pool *Pool) startInWorkingDir(j *jobs.Job, spec launch.Spec) (*launch.Proc
 	env := map[string]string{ipc.WorkingDirVariable: spec.Dir}
 	maps.Copy(env, spec.Env)
 	spec.Env = env
-	return pool.Launcher.Start(ctx, spec)
+	return pool.startGo(j, spec)
 }

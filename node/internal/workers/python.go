@@ -105,14 +105,14 @@ func (pool *Pool) endPython(j *jobs.Job) {
 // launch starts the process of a worker. For a job with Python code spec.Program is the
 // bundle.
 func (pool *Pool) launch(j *jobs.Job, spec launch.Spec) (*launch.Process, error) {
-	if j.PythonCode == nil {
+	if j.PythonCode == nil || buildOf(&spec) != "" {
 		if _, wanted := spec.Env[ipc.PythonVariable]; wanted {
 			return nil, errors.New("the job has no Python code: give raygo.PythonDir to raygo.Main or raygo.Init")
 		}
 		if j.WorkingDir != "" {
 			return pool.startInWorkingDir(j, spec)
 		}
-		return pool.Launcher.Start(pool.Loop.Context(), spec)
+		return pool.startGo(j, spec)
 	}
 	py := pool.holdPython(j, &spec)
 	if py == nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"strings"
 	"sync"
 
 	"github.com/raygo/raygo/node/internal/gateway"
@@ -31,7 +30,7 @@ type process interface {
 // startProcess starts a worker process and returns the connection to it. A simulation has no Launcher, and gets a
 // goroutine instead.
 func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
-	for name := range strings.FieldsSeq(spec.Env[ipc.ArchivesVariable]) {
+	for _, name := range ipc.ArchivesIn(spec.Env[ipc.ArchivesVariable]) {
 		if _, err := w.job.Archive(w.pool.Loop.Context(), name); err != nil {
 			return nil, nil, err
 		}

@@ -37,7 +37,7 @@ from raygo._protocol._ids import (
     UniqueID,
     WorkerID,
 )
-from raygo.actor import get_actor, kill, method
+from raygo.actor import get_actor, kill, method, upgrade
 from raygo.remote_function import remote
 from raygo.runtime_context import SCRIPT_MODE, WORKER_MODE, get_gpu_ids, get_runtime_context, is_initialized
 
@@ -83,6 +83,7 @@ __all__ = [
     "remote",
     "shutdown",
     "timeline",
+    "upgrade",
     "wait",
 ]
 

@@ -186,7 +186,8 @@ class ActorClass(Generic[T]):
     Args:
         name: Lets `get_actor` find it. It is unique in its namespace among living actors.
         namespace: The namespace of the name; by default the job's.
-        get_if_exists: If a living actor has the name, return it, and ignore the arguments.
+        get_if_exists: If a living actor has the name, return it, and ignore the arguments. If it has other code, the
+            program says so once: see `upgrade`.
         lifetime: "detached" lets it live without a handle, until it is killed.
         max_concurrency: Calls that run at once: 1 by default, and more means threads. With an `async def` method the
             default is 1000, and all run in one event loop.
@@ -414,6 +415,26 @@ def kill(actor: object, *, no_restart: bool = True) -> None:
         _session.check_may_begin()
         raise ValueError(f"kill() takes an actor's handle, got {type(actor).__name__}: cancel() stops a task")
     _actors.kill(actor._ray_target, may_restart=not no_restart)
+
+
+def upgrade(actor: object, actor_class: Any) -> ActorHandle[Any]:
+    """Restart an actor that has checkpoints on a class of this program, and return a handle with its methods.
+
+    The actor finishes its running calls and saves its state, and the new class loads that without running `__init__`.
+    Other calls wait meanwhile, and none is lost or repeated. The actor gets this program's modules and the
+    `runtime_env` of `actor_class`. It keeps its name, its handles and its other options.
+
+    Raises RaySystemError if the actor has no checkpoints, or the new code cannot load the state. The actor then goes
+    on with its old code.
+    """
+    if not isinstance(actor, ActorHandle):
+        raise TypeError(f"upgrade() takes an actor's handle, got {type(actor).__name__}: get_actor(name) finds one")
+    if not isinstance(actor_class, ActorClass):
+        raise TypeError(f"upgrade() takes a class that is decorated with remote, got {actor_class!r}")
+    from raygo._calls import _upgrade  # workers start faster without it
+
+    template, env = actor_class._ray_template, actor_class._default_options.get("runtime_env")
+    return ActorHandle(_upgrade.upgrade(actor._ray_target, template.cls, template.interface, env or {}))
 
 
 def exit_actor() -> NoReturn:

@@ -8,7 +8,7 @@ import struct
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from raygo._calls import _actor_options, _call, _interface
+from raygo._calls import _actor_options, _call, _interface, _notices
 from raygo._calls._interface import Interface
 from raygo._calls._source import Source
 from raygo._env import _late
@@ -208,9 +208,11 @@ def create(
     session, name = _current(), options.get("name")
     if name:
         session.tidy()  # the last handle of an actor with that name may have just gone
+        interface = interface._replace(code=source.class_code)
     if options.get("get_if_exists"):
         living = find(options["name"], options.get("namespace"), keep=True)
         if living:
+            _tell_of_other_code(living, interface, options)
             return living
     _interface.check(f"{interface.name}.__init__", interface.methods["__init__"].parameters, args, kwargs)
     if draws := source.draws:
@@ -239,8 +241,27 @@ def create(
     if name:
         found = _found(session, answer, keep=True)
         if found.id != id:
+            _tell_of_other_code(found, interface, options)
             return found
     return actor
+
+
+def _tell_of_other_code(found: Actor, asked: Interface, options: Mapping[str, Any]) -> None:
+    """Warn if the actor that `get_if_exists` has found is not of the class that was asked for."""
+    if found.meta.startswith(b"go:"):
+        return
+    theirs = found.interface
+    if theirs.code:
+        is_same = theirs.code == asked.code
+    else:
+        is_same = theirs.methods.keys() == asked.methods.keys()
+    if is_same:
+        return
+    if options.get("checkpoint"):
+        remedy = f"ray.upgrade(handle, {asked.name}) moves it to this code, with its state"
+    else:
+        remedy = "To run this code, end the actor with ray.kill(handle), which discards its state"
+    _notices.warn(f"actor {options['name']!r} exists already, and runs other code than this {asked.name}. {remedy}.")
 
 
 def _found(session: Session, answer: ObjectRef[bytes], keep: bool) -> Actor:

@@ -74,6 +74,7 @@ class Interface(NamedTuple):
     is_async: bool
     methods: dict[str, Method]
     options: dict[str, Any]
+    code: str = ""  # see `_identity.of_class`; it is empty for an actor without a name, and before 0.6.0
 
     def groups(self) -> set[str | None]:
         """Return the concurrency groups that methods name."""
@@ -83,7 +84,7 @@ class Interface(NamedTuple):
         """Return the `Meta`. Parameters are left out if there is no room for them."""
         for keep in (True, False):
             methods = {name: (m.parameters if keep else None, m.yields, m.options) for name, m in self.methods.items()}
-            data = pickle.dumps((self.name, self.is_async, methods, self.options), 5)
+            data = pickle.dumps((self.name, self.is_async, methods, self.options, self.code), 5)
             if len(data) > _COMPRESS_ABOVE:
                 data = zlib.compress(data, 1)
             if len(data) <= _MAX_META:
@@ -98,8 +99,9 @@ def parse(meta: bytes) -> Interface:
     """Undo `Interface.encode`."""
     if not meta or meta.startswith(b"go:"):
         raise ValueError(f"Python cannot call the methods of an actor that is written in Go: {meta[3:].decode()}")
-    name, is_async, methods, options, *_ = pickle.loads(meta if meta[:1] == _PICKLE else zlib.decompress(meta))
-    return Interface(name, is_async, {name: Method(*fields[:3]) for name, fields in methods.items()}, options)
+    name, is_async, methods, options, *more = pickle.loads(meta if meta[:1] == _PICKLE else zlib.decompress(meta))
+    methods = {name: Method(*fields[:3]) for name, fields in methods.items()}
+    return Interface(name, is_async, methods, options, *more[:1])
 
 
 def describe(cls: type) -> Interface:

@@ -67,6 +67,11 @@ class Source:
         """Calls with the same identity count toward one `max_concurrent_calls`."""
         return _identity.of_function(self.function)
 
+    @functools.cached_property
+    def class_code(self) -> str:
+        """Tells an actor's class from its other versions."""
+        return _identity.of_class(self.function)
+
     def check(self, shape: object, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
         """Raise TypeError if the function cannot be called with these arguments."""
         try:

@@ -1,0 +1,69 @@
+"""Moves an actor with checkpoints to a class of this program. sdk/ipc/upgrade.go has the protocol."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping
+from typing import Any
+
+from raygo._calls import _call, _identity
+from raygo._calls._actors import Actor
+from raygo._calls._interface import Interface
+from raygo._env import _guest, _runtime_env
+from raygo._objects import _session, _values
+from raygo._protocol import _wire
+from raygo.exceptions import RaySystemError
+
+_QUERY_FIELD = 33
+_CLASS, _ARGS = 1, 2  # of an Upgrade
+_MAX_CODE = 4 << 20  # bytes of the pickled class, which goes into the job's log
+
+
+def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any]) -> Actor:
+    """Move an actor to `cls` in the runtime_env `env`, and return it with its new interface."""
+    session, old = _session.current(), actor.interface
+    if interface.is_async != old.is_async:
+        raise ValueError(
+            f"{interface.name} must have async methods if and only if the actor's class has: "
+            "an upgrade does not change how many calls run at once"
+        )
+    if unknown := interface.groups() - {None, *old.options.get("concurrency_groups", ())}:
+        raise ValueError(f"an upgrade cannot add concurrency groups, and the actor lacks {sorted(map(str, unknown))}")
+    meta = interface._replace(options=old.options, code=_identity.of_class(cls)).encode()
+    code = _pickled(cls)
+    of_guest, _ = _guest.runtime_env(env)
+    definition = {
+        _wire.CLASS_FUNCTION: f"{interface.name}.__init__",
+        _wire.CLASS_SIGNATURE: hashlib.sha256(code).hexdigest(),
+        _wire.CLASS_OPTIONS: {
+            _wire.ENV: _runtime_env.of_class(of_guest),
+            _wire.ACTOR: {_wire.ACTOR_CLASS: interface.name, _wire.META: meta},
+        },
+        _wire.CLASS_CODE: code,
+    }
+    no_arguments, _ = _call.pack(session, (), {}, None)
+    try:
+        session.query("upgrade", actor.id.hex(), fields={_QUERY_FIELD: {_CLASS: definition, _ARGS: no_arguments}})
+    except RaySystemError as error:
+        if "does not know the question" not in str(error):
+            raise
+        raise RaySystemError(
+            f"an actor can be upgraded only if all peers run raygo 0.6.0 or later, and peer {session.peer} does not"
+        ) from None
+    return Actor(actor.id, meta, actor.ref)
+
+
+def _pickled(cls: type) -> bytes:
+    """Pickle a class as `Source` does. It must stand alone, since the actor's job outlives this program's objects."""
+    code, refs = _values.pickled((cls, (), False))
+    if refs:
+        raise ValueError(
+            f"{cls.__name__} uses a ref or a handle through a global or a closure, which cannot move to the actor's "
+            "job: pass it to a method instead"
+        )
+    if len(code) > _MAX_CODE:
+        raise ValueError(
+            f"{cls.__name__} takes {len(code):,} bytes with the globals that it uses, and the limit of an upgrade is "
+            f"{_MAX_CODE:,}: pass large values to a method instead"
+        )
+    return code

@@ -1,0 +1,141 @@
+"""An actor with checkpoints moves to the code of a later program."""
+
+import pytest
+from peers import Cluster, write
+
+import raygo
+from raygo.exceptions import RaySystemError
+
+LEDGER = """
+    import prices
+    raygo.init(namespace="shop")
+
+    @raygo.remote
+    def quote():
+        return prices.PRICE
+
+    @raygo.remote(checkpoint=True, name="ledger", lifetime="detached", get_if_exists=True)
+    class Ledger:
+        def __init__(self, start):
+            self.count = start
+
+        def add(self):
+            self.count += 1
+            return self.count, prices.PRICE
+
+        def delegate(self):
+            return raygo.get(quote.remote())
+"""
+
+SECOND = (
+    LEDGER
+    + """
+        def total(self):
+            return self.count
+"""
+)
+
+BROKEN = (
+    LEDGER
+    + """
+        def __setstate__(self, state):
+            raise ValueError("unknown format")
+"""
+)
+
+UPGRADE_IN_VAIN = """
+    try:
+        raygo.upgrade(raygo.get_actor("ledger"), Ledger)
+    except raygo.exceptions.RaySystemError as error:
+        print(error)
+"""
+
+UPGRADE_UNDER_LOAD = """
+    import threading
+    old = Ledger.remote(0)
+    Ledger.remote(0)
+    answers = [raygo.get(old.add.remote())]
+
+    def load():
+        while answers[-1][1] == 1:
+            answers.extend(raygo.get([old.add.remote() for _ in range(20)]))
+
+    loading = threading.Thread(target=load)
+    loading.start()
+    new = raygo.upgrade(old, Ledger)
+    loading.join()
+    assert [count for count, _ in answers] == list(range(102, 102 + len(answers))), answers
+    assert raygo.get([new.total.remote(), new.delegate.remote()]) == [answers[-1][0], 2]
+"""
+
+NOTICE = "runs other code"
+
+
+def test_a_later_program_moves_a_detached_actor_to_its_class_and_modules():
+    with Cluster() as cluster:
+        peer, other = cluster.add(), cluster.add()
+        write(cluster.shared, {"prices.py": "PRICE = 1"})
+        peer.drive(cluster.shared, LEDGER + "    raygo.get(Ledger.remote(100).add.remote())")
+        assert NOTICE not in other.drive(cluster.shared, "    # a remark" + LEDGER + "    Ledger.remote(0)").stderr
+
+        write(cluster.shared, {"prices.py": "PRICE = 2  # it has risen"})
+        assert "unknown format" in other.drive(cluster.shared, BROKEN + UPGRADE_IN_VAIN).stdout
+        assert other.drive(cluster.shared, SECOND + UPGRADE_UNDER_LOAD).stderr.count(NOTICE) == 1
+
+        write(cluster.shared, {"prices.py": "PRICE = 3"})
+        restart = """
+    ledger = Ledger.remote(0)
+    raygo.kill(ledger, no_restart=False)
+    assert raygo.get(ledger.add.remote())[1] == 2 and raygo.get(ledger.total.remote()) > 102
+"""
+        assert NOTICE not in peer.drive(cluster.shared, SECOND + restart).stderr
+
+
+def counter(step, padding=b"", **options):
+    @raygo.remote(num_cpus=0, **options)
+    class Counter:
+        count = 0
+
+        def add(self):
+            self.count += step + padding.count(1)
+            return self.count
+
+    return Counter
+
+
+def test_an_upgrade_saves_the_latest_state_and_uses_up_no_restart(session):
+    actor = counter(1, bytes(100_000), checkpoint=3600, max_restarts=0).remote()  # a class that travels as an object
+    assert raygo.get(actor.add.remote()) == 1
+    raygo.upgrade(actor, counter(10))
+    assert raygo.get(actor.add.remote()) == 11
+    raygo.upgrade(actor, counter(100, bytes(100_000)))
+    assert raygo.get(actor.add.remote()) == 111
+    raygo.upgrade(actor, counter(1000, bytes(3 << 20)))
+    raygo.upgrade(actor, counter(10_000))
+    assert raygo.get(actor.add.remote()) == 10_111
+
+
+def test_the_old_code_goes_on_if_the_new_one_crashes(session):
+    @raygo.remote
+    class Crashing:
+        def __setstate__(self, state):
+            import os
+
+            os._exit(3)
+
+    actor = counter(1, checkpoint=True, max_restarts=0).remote()
+    assert raygo.get(actor.add.remote()) == 1
+    with pytest.raises(RaySystemError, match="was not upgraded"):
+        raygo.upgrade(actor, Crashing)
+    assert raygo.get(actor.add.remote()) == 2
+
+
+def test_what_cannot_be_upgraded(session):
+    with pytest.raises(RaySystemError, match="has no checkpoints"):
+        raygo.upgrade(counter(1).remote(), counter(2))
+    actor = counter(1, checkpoint=True).remote()
+    with pytest.raises(ValueError, match="uses a ref"):
+        raygo.upgrade(actor, counter(raygo.put(1)))
+    raygo.kill(actor)
+    with pytest.raises(raygo.exceptions.ActorDiedError):
+        raygo.upgrade(actor, counter(2))
