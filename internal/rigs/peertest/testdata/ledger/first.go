@@ -1,0 +1,11 @@
+//go:build !second && !broken
+
+package main
+
+const build = "first"
+
+// Receipt is the answer to a call.
+type Receipt struct {
+	Count int
+	Build string
+}
