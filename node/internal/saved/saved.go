@@ -98,7 +98,7 @@ func (d *Dir) Load(job raygo.JobID) error {
 		if notOurs != nil || id.Job() != job {
 			continue
 		}
-		m, readErr := readHead(path)
+		m, readErr := readManifest(path)
 		switch {
 		case readErr == nil:
 			d.enter(id, m)

@@ -94,7 +94,7 @@ func TestDamageIsNeverRead(t *testing.T) {
 
 func TestANewerFileIsLeftAlone(t *testing.T) {
 	cfg, path, _ := written(t)
-	newer := append(format.Header(kind, Version+1), "anything"...)
+	newer := append(format.Header(objectKind, Version+1), "anything"...)
 	must(t, os.WriteFile(path, newer, 0o600))
 	d := New(cfg)
 	for _, err := range []error{d.Load(job), write(d)} {
