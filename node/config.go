@@ -120,6 +120,8 @@ type Config struct {
 	// HistorySize bounds the on-disk history of this peer's jobs, in bytes; the oldest goes first.
 	// Default 256 MiB; negative keeps none. A private peer has none.
 	HistorySize int64
+	// CacheSize bounds the results of memoized calls on disk, in bytes. Default 10 GiB; negative keeps none.
+	CacheSize int64
 	// FilesDir is the directory below which jobs run, and what they write stays. Default: the data directory, or
 	// the user's default one for a private peer.
 	FilesDir string
@@ -233,6 +235,9 @@ const Version = "0.6.0"
 // defaultHistory is the default of Config.HistorySize.
 const defaultHistory = 256 << 20
 
+// DefaultCacheSize is the default of Config.CacheSize.
+const DefaultCacheSize = 10 << 30
+
 // complete fills in defaults and checks the rest.
 func (c *Config) complete() error {
 	if err := c.completeMembership(); err != nil {
@@ -268,6 +273,7 @@ func (c *Config) complete() error {
 		*field = cmp.Or(*field, d)
 	}
 	c.HistorySize = cmp.Or(c.HistorySize, defaultHistory)
+	c.CacheSize = cmp.Or(c.CacheSize, DefaultCacheSize)
 	c.MemoryHigh = cmp.Or(c.MemoryHigh, 0.95)
 	if c.MemoryHigh < 0 {
 		return fmt.Errorf("memory share %v is negative", c.MemoryHigh)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/raygo/raygo/internal/lockdir"
 	"github.com/raygo/raygo/node/internal/datadir"
+	"github.com/raygo/raygo/node/internal/memoizer"
+	"github.com/raygo/raygo/node/memo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -71,3 +73,13 @@ func PrivateSockets() []string { return datadir.PrivateSockets() }
 // Shelves lists the directories on this machine in which the user's peers may have left files of jobs. dirs are further
 // values of Config.DataDir or Config.FilesDir.
 func Shelves(dirs ...string) []string { return datadir.Shelves(dirs) }
+
+// LocalCache lists the results that the user's private peers have cached on this machine, or removes them. The
+// arguments are those of ipc.QueryCache and ipc.QueryClearCache.
+func LocalCache(functions []string, remove bool) ([]ipc.CacheRow, error) {
+	disk := memo.NewDisk(memo.DiskConfig{Path: datadir.UsersCache()})
+	if remove {
+		return disk.Clear(memoizer.LocalUser, functions)
+	}
+	return disk.List(memoizer.LocalUser, functions)
+}

@@ -32,6 +32,7 @@ import (
 	"github.com/raygo/raygo/node/internal/saved"
 	"github.com/raygo/raygo/node/internal/startup"
 	"github.com/raygo/raygo/node/internal/workers"
+	"github.com/raygo/raygo/node/memo"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/programs"
 	"github.com/raygo/raygo/node/python"
@@ -195,9 +196,7 @@ func (n *Node) openJobs() {
 		NewID: c.newJobID, Registerer: n.registry, Logger: n.log,
 	})
 	n.openFiles()
-	n.memos = memoizer.New(memoizer.Config{
-		Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Fetcher: n.fetcher, Logger: n.log,
-	})
+	n.openMemos()
 	n.detached = detached.New(detached.Config{
 		Self: &n.self, Loop: n.loop, Jobs: n.jobs, JobLogs: n.jobLogs, Mesh: n.mesh, Book: n.book,
 		Client: c.Client, Simulated: c.Simulation != nil,
@@ -212,6 +211,23 @@ func (c *Config) newJobID() raygo.JobID {
 		return c.Simulation.NewJobID()
 	}
 	return raygo.NewJobID()
+}
+
+// cacheMargin is the share of the disk that cached results leave below Config.DiskHigh, for what cannot be recomputed.
+const cacheMargin = 0.05
+
+// openMemos makes the part that keeps the results of memoized calls.
+func (n *Node) openMemos() {
+	c := &n.cfg
+	isTemporary := (n.dir.Private || c.FilesDirTemporary) && c.Simulation == nil
+	n.memos = memoizer.New(memoizer.Config{
+		Self: &n.self, Mesh: n.mesh, Store: n.store, Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes,
+		Fetcher: n.fetcher, Logger: n.log,
+		Disk: memo.NewDisk(memo.DiskConfig{
+			Path: n.dir.Cache(isTemporary), Limit: c.CacheSize, DiskHigh: cmp.Or(c.DiskHigh, diskHigh) - cacheMargin,
+		}),
+	})
+	n.registry.MustRegister(scrape.Func(n.memos.Scrape))
 }
 
 // openFiles makes the part that keeps what jobs write.
@@ -249,8 +265,8 @@ func (n *Node) openProcesses(linesDropped prometheus.Counter) {
 		n.registry.MustRegister(scrape.Func(n.launcher.Scrape))
 	}
 	pool := workers.Config{
-		Files: n.files,
-		Self:  n.self.ID, Loop: n.loop, Jobs: n.jobs, Conns: n.conns, Fetcher: n.fetcher, Book: n.book,
+		Files: n.files, Memos: n.memos,
+		Self: n.self.ID, Loop: n.loop, Jobs: n.jobs, Conns: n.conns, Fetcher: n.fetcher, Book: n.book,
 		Output: n.output, Probes: probes, Launcher: n.launcher, Isolation: c.isolation(), Pythons: n.pythons,
 		Machine: &n.machine, GPUIDs: n.res.GPUIDs, Disk: n.disk, WorkerStart: c.WorkerStart, Logger: n.log,
 		Ended: func(id msg.WorkerID, row *ipc.WorkerRow) { n.queries.WorkerEnded(id, row) },
@@ -265,8 +281,8 @@ func (n *Node) openProcesses(linesDropped prometheus.Counter) {
 func (n *Node) openQueries() (err error) {
 	c := &n.cfg
 	cfg := queryserver.Config{
-		Files: n.files,
-		Self:  &n.self, Loop: n.loop, Jobs: n.jobs, Workers: n.workers, Remotes: n.remotes, Detached: n.detached,
+		Files: n.files, Memos: n.memos,
+		Self: &n.self, Loop: n.loop, Jobs: n.jobs, Workers: n.workers, Remotes: n.remotes, Detached: n.detached,
 		Names: n.names, Mesh: n.mesh, Store: n.store, Book: n.book, Output: n.output, Meter: n.meter, Port: n.port,
 		Version: Version, Started: n.born, Disk: n.disk, Labels: c.Labels, Pythons: n.pythons.Versions(),
 		Tier: workers.Tier(n.launcher), Client: c.Client, Simulated: c.Simulation != nil, HasPage: c.Page != nil,

@@ -56,6 +56,9 @@ type attachment struct {
 	seq       atomic.Uint64 // the number of the next call or Put: see nextTask
 	requests  atomic.Uint32 // the number of the last question in asks
 
+	// summary is the line that the job has for the program's end: see ipc.Log.Summary.
+	summary atomic.Pointer[string]
+
 	// These are the limits that the peer has set (limits.go). While halted is set, all calls wait. full
 	// lists the actors whose mailboxes are full, so that calls of them wait. A value of more than inline
 	// bytes goes into the object store, and not into a frame.
@@ -221,6 +224,7 @@ func (s *attachment) end(g *ipc.Goodbye) {
 		s.pump.stop()
 		s.overdue.stop()
 		s.routines.Wait()
+		s.showSummary()
 		sessions.Lock()
 		setOpenSessions(slices.DeleteFunc(sessions.open, func(x *attachment) bool { return x == s }))
 		sessions.Unlock()

@@ -74,6 +74,9 @@ func (c *call) begin() error {
 		c.sc = next
 	}
 	s := c.sc.s
+	if err := c.checkMemo(); err != nil {
+		return err
+	}
 	cl, err := c.co.capturedBy(c.sc.task).classIn(s, c.resultReaders())
 	if err != nil {
 		return err
@@ -82,6 +85,7 @@ func (c *call) begin() error {
 	c.enc = newEncoder(s)
 	c.enc.readers = c.argumentReaders()
 	c.enc.sorted = c.enc.sorted || c.co.wire.Memoize
+	c.enc.inGo.Unsteady = ""
 	b, at := ipc.Begin(c.enc.buf, ipc.TypeSubmit)
 	c.frame = at
 	b = append(b, c.task[:]...)
@@ -92,6 +96,9 @@ func (c *call) begin() error {
 		b = append(b, 0)
 	}
 	params := byte(len(c.co.f.params))
+	if c.co.memo != nil {
+		params++ // see finish
+	}
 	if s.traced() {
 		if in := c.sc.spanOf(c.ctx); !in.IsZero() {
 			c.enc.buf = ipc.AppendSpan(append(b, params+1), &in)
@@ -260,6 +267,9 @@ func (c *call) finish() ([]byte, error) {
 	e := c.enc
 	if n := c.refs + len(e.nested); n > shared.MaxArgs {
 		return nil, fmt.Errorf("%d refs in the arguments, the limit is %d", n, shared.MaxArgs)
+	}
+	if c.co.memo != nil {
+		e.buf = c.describeMemo(e.buf)
 	}
 	b := binary.LittleEndian.AppendUint32(e.buf, uint32(len(e.nested)))
 	for i := range e.nested {

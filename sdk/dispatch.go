@@ -50,6 +50,10 @@ func (s *attachment) handle(t ipc.Type, p []byte) error {
 		if err := ipc.Unmarshal(p, &l); err != nil {
 			return err
 		}
+		if l.Summary != "" {
+			s.summarize(&l)
+			return nil
+		}
 		l.Lines = slices.DeleteFunc(l.Lines, s.hints.isRepeated)
 		printLog(&l)
 	case ipc.TypeAnswer:

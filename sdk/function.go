@@ -220,4 +220,6 @@ type callOptions struct {
 	limitProcs bool
 	// changedItems is set by AllowChangedItems.
 	changedItems bool
+	// memo is set by MemoizeVersion.
+	memo *memoVersion
 }

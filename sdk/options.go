@@ -29,6 +29,7 @@ type settings struct {
 	restartsGiven bool
 	limitProcs    bool
 	changedItems  bool
+	memo          *memoVersion
 }
 
 // newCallOptions returns the default options of f with opts applied.
@@ -50,6 +51,7 @@ func newCallOptions(f *function, opts []Option) *callOptions {
 func (co *callOptions) with(opts []Option) *callOptions {
 	st := settings{wire: co.wire, f: co.f, retry: co.retry, packages: co.packages, cpuGiven: co.cpuGiven}
 	st.restartsGiven, st.limitProcs, st.changedItems = co.restartsGiven, co.limitProcs, co.changedItems
+	st.memo = co.memo
 	out := &callOptions{f: co.f, err: co.err}
 	for _, o := range opts {
 		if o == nil {
@@ -65,6 +67,7 @@ func (co *callOptions) with(opts []Option) *callOptions {
 	st.settleGOMAXPROCS()
 	out.wire, out.retry, out.packages, out.cpuGiven = st.wire, st.retry, st.packages, st.cpuGiven
 	out.restartsGiven, out.limitProcs, out.changedItems = st.restartsGiven, st.limitProcs, st.changedItems
+	out.memo = st.memo
 	return out
 }
 
@@ -330,18 +333,6 @@ func MaxConcurrentCalls(n int) Option {
 			return fmt.Errorf("MaxConcurrentCalls: %d is negative", n)
 		}
 		s.wire.MaxConcurrent = n
-		return nil
-	}
-}
-
-// Memoize declares the function pure: a call with the same arguments may be
-// answered with an earlier result.
-func Memoize() Option {
-	return func(s *settings) error {
-		if s.f.yields {
-			return errors.New("Memoize: a generator cannot be memoized")
-		}
-		s.wire.Memoize = true
 		return nil
 	}
 }

@@ -39,7 +39,7 @@ func newSettings() *settings {
 			DiskHigh: 0.95, MemoryHigh: 0.95, MemoryCheck: 250 * time.Millisecond,
 			WorkerIdle: time.Minute, WorkerStart: 30 * time.Second, DrainTimeout: 30 * time.Second,
 			MaxTasks: 4_000_000, MaxEvents: 500_000, HistorySize: 256 << 20, JobLog: node.JobLogWrite,
-			CertificateTTL: member.DefaultTTL, KeepFiles: jobdir.Retention,
+			CertificateTTL: member.DefaultTTL, KeepFiles: jobdir.Retention, CacheSize: node.DefaultCacheSize,
 		},
 	}
 }
@@ -100,6 +100,8 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.IntVar(&n.MaxEvents, "max-events", n.MaxEvents, "how many task events to keep in memory")
 	fs.Var(offValue{sizeValue{&n.HistorySize, ""}}, "history-size",
 		"disk space for the history of tasks, or off")
+	fs.Var(offValue{sizeValue{&n.CacheSize, ""}}, "cache-size",
+		"disk space for the results of memoized calls, or off; the least recently used go first")
 	fs.StringVar(&n.FilesDir, "files-dir", "",
 		"`DIR` for the working directories of jobs and the files that they write (default the data directory)")
 	fs.BoolVar(&n.FilesDirTemporary, "files-dir-temporary", false,

@@ -102,7 +102,7 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 		lookcmd.Logs(s), debugcmd.Stack(s), debugcmd.JobProfile(s), lookcmd.Timeline(s), lookcmd.Memory(s),
 		debugcmd.Metrics(s), lookcmd.Ready(s))
 	group("act",
-		jobcmd.Cancel(s), jobcmd.Recover(s), debugcmd.Replay(s), debugcmd.Debug(s),
+		jobcmd.Cancel(s), jobcmd.Recover(s), jobcmd.Cache(s), debugcmd.Replay(s), debugcmd.Debug(s),
 		clustercmd.New(s), clustercmd.Drain(s), upcmd.Up(s), upcmd.Down(s))
 	root.AddCommand(completion.Command(root), &cobra.Command{
 		Use:   "version",

@@ -1,4 +1,5 @@
-// Package memo owns the results of pure functions, kept by what they were computed from.
+// Package memo owns the results of pure functions, kept by what they were computed from. A Table has them in
+// memory, and a Disk has those of functions with a version.
 //
 // This package is a part of the peer, and not for programs to import.
 package memo

@@ -50,6 +50,8 @@ const (
 	FeatureProceed
 	// FeatureUpgrades says that the peer can follow a job while an actor of it moves to new code, and runs that.
 	FeatureUpgrades
+	// FeatureCache says that the peer keeps the results of memoized calls on disk, and answers wire.OpCache.
+	FeatureCache
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -70,6 +72,7 @@ var featureNames = [...]string{
 	"long",
 	"proceed",
 	"upgrades",
+	"cache",
 }
 
 // AllFeatures is what this build has.

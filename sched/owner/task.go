@@ -56,6 +56,8 @@ const (
 	unasked memo = iota
 	asked
 	answered
+	// loaded says that the answer's value is being entered as the result of an attempt here: see takeLoaded.
+	loaded
 )
 
 // task returns the owner's record of a task, and makes it if need be.
@@ -156,7 +158,25 @@ func (o *Owner) MemoAnswer(e *msg.MemoAnswer) {
 		return
 	}
 	t.Sent = o.g.step.Now.UnixNano()
+	if e.Value.Kind == msg.Stored && e.Value.Store == e.Task.Object(0) {
+		t.takeLoaded(e.Value)
+		return
+	}
 	o.Apply(&job.Reuse{Task: e.Task, Value: e.Value})
+}
+
+// takeLoaded finishes the task with a value that this peer has read from a cache into its store. The log shows that
+// as an attempt here, so the value has a lineage like any other, and followers of any release understand it.
+func (t *task) takeLoaded(v msg.Value) {
+	o, s := t.class.o, t.state
+	if s.Phase() != job.Placing {
+		return
+	}
+	o.giveTo(t, o.g.cfg.Self)
+	t.memo = loaded
+	o.Report(o.g.cfg.Self, &msg.TaskResult{
+		Task: s.ID, Award: s.Award, Status: raygo.StatusOK, Started: t.Sent, Outcomes: []msg.Outcome{{Value: v}},
+	})
 }
 
 // retry puts a task back among the ready ones, after a wait.
@@ -263,7 +283,11 @@ func (t *task) report() *msg.TaskResult {
 }
 
 // left tells the dispatcher that the task's executor no longer has it.
-func (t *task) left() { t.class.dispatcher.Left(&t.Ticket, t.state.ID, t.peer, t.report()) }
+func (t *task) left() {
+	if t.memo != loaded { // The dispatcher has never had that one.
+		t.class.dispatcher.Left(&t.Ticket, t.state.ID, t.peer, t.report())
+	}
+}
 
 // over completes the record of an attempt that has ended with what only the owner knows, and emits it.
 // It also takes the task out of its dispatcher.

@@ -276,6 +276,9 @@ type Log struct {
 
 	// Inventory is that of a worker which has just started. It comes as a Warning without lines.
 	Inventory *Inventory `cbor:"70,keyasint,omitempty"`
+	// Summary is a line that a driver shows at its end, in place of the last Summary. It comes as a Warning without
+	// lines. If Lines repeats it, the driver shows it at once instead.
+	Summary string `cbor:"71,keyasint,omitempty"`
 }
 
 // Query is a question about the state of a peer or its cluster.

@@ -236,6 +236,7 @@ func (e *Execute) Parse(p []byte) error {
 	e.Award = c.u32()
 	e.Class = c.u32()
 	c.args(&e.Args)
+	e.Args.List, _ = CutMemoCall(e.Args.List) // which is for peers
 	n := int(c.u32())
 	if c.err == nil && n > len(c.b)/len(raygo.ObjectID{}) {
 		c.err = fmt.Errorf("%w: %d values in %d bytes", ErrFrame, n, len(c.b))

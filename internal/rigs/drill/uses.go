@@ -51,6 +51,7 @@ var uses = map[string]use{
 	"medium":         {begin: useMediumValues},
 	"medium-results": {begin: useMediumResults},
 	"files":          {begin: useFiles},
+	"cache":          {begin: useCache},
 	"archives":       {begin: useArchive},
 	"shuffle":        {begin: useShuffle},
 	"graph":          {begin: useGraph},

@@ -117,7 +117,7 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 		p.batch.events = append(p.batch.events, ev)
 		return &msg.Release{Proc: p.id, Objects: held}, nil
 	}
-	if p.keeps[s.Class] {
+	if _, onDisk := ipc.CutMemoCall(s.Args.List); p.keeps[s.Class] && onDisk == nil {
 		p.batch.events = append(p.batch.events, ev)
 		return &msg.Borrow{Proc: p.id, Objects: []raygo.ObjectID{s.Task.Object(0)}, ForJob: true}, nil
 	}
@@ -167,6 +167,7 @@ func (p *Proc) decodeResult(b []byte) (msg.Event, error) {
 	if failed := r.Status == ipc.StatusFailed || r.Status == ipc.StatusRetry; failed && len(r.Outcomes) > 0 {
 		ev.Refusal = ipc.RefusalOf(r.Outcomes[0].Value.Bytes)
 	}
+	p.self.Finished(ev)
 	return ev, nil
 }
 

@@ -28,14 +28,22 @@ func (p *Proc) Show(l *ipc.Log) {
 		p.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeLog, l) })
 		return
 	}
-	p.table.LinesDropped.Add(float64(len(l.Lines)))
-	p.unshown += len(l.Lines)
+	if l.Summary != "" {
+		p.summary = l
+	} else {
+		p.table.LinesDropped.Add(float64(len(l.Lines)))
+		p.unshown += len(l.Lines)
+	}
 	p.table.late[p] = struct{}{}
 	p.table.Loop.CatchUpIn(loop.CatchUpPeriod)
 }
 
-// tellUnshown tells a driver how many lines it has missed, if any.
+// tellUnshown tells a driver how many lines it has missed, if any, and sends it the summary that it has missed.
 func (p *Proc) tellUnshown() {
+	if l := p.summary; l != nil {
+		p.summary = nil
+		p.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeLog, l) })
+	}
 	if p.unshown > 0 {
 		l := remotes.DroppedLines(p.table.Self.ID, p.job.ID, p.unshown)
 		p.unshown = 0

@@ -153,7 +153,7 @@ func (p *Proc) catchUp() {
 			p.ready(m.id, failedValue(raygo.Fail(raygo.CodeObjectFreed, "object %s was released", m.id)))
 		}
 	}
-	if len(p.missed) == 0 && (p.unshown == 0 || p.conn.Backlog() < softBacklog/2) {
+	if len(p.missed) == 0 && (p.unshown == 0 && p.summary == nil || p.conn.Backlog() < softBacklog/2) {
 		p.tellUnshown()
 		p.missed = nil
 		delete(t.late, p)

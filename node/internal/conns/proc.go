@@ -75,6 +75,8 @@ type Proc struct {
 	undrained bool
 	// unshown counts the lines of output that were dropped, and that the process was not told of. The loop guards it.
 	unshown int
+	// summary is the latest ipc.Log.Summary, if the process was too far behind for it. The loop guards it.
+	summary *ipc.Log
 
 	// halted says that the process was told to stop making calls, because its job is at its limit.
 	halted atomic.Bool
@@ -145,6 +147,8 @@ type Worker interface {
 	Yielded(task raygo.TaskID, item []byte)
 	// Blocked notes that its task has begun to wait.
 	Blocked()
+	// Finished is given each result before the core, and may write it to disk. The loop is not held.
+	Finished(*msg.Result)
 	// KeepStack is given each result that is no success.
 	KeepStack(*ipc.Result)
 	// Explain returns the encoded failure of its task, with what only the peer knows of the cause.

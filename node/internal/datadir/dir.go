@@ -158,6 +158,26 @@ func (d *Dir) JobLogs() string { return filepath.Join(d.Path, "detached") }
 // Packages has the Python packages that the peer has installed.
 func (d *Dir) Packages() string { return filepath.Join(d.Path, "python") }
 
+// Cache has the results of memoized calls. temporary says that the data directory does not last, so they go into the
+// user's default one. It returns "" if the user has none.
+func (d *Dir) Cache(temporary bool) string {
+	if !temporary {
+		return filepath.Join(d.Path, cacheDir)
+	}
+	return UsersCache()
+}
+
+const cacheDir = "cache"
+
+// UsersCache is the Cache of the default data directory, or "" if the user has no home to write to.
+func UsersCache() string {
+	data, err := OfHost()
+	if err != nil || checkHome(data) != nil {
+		return ""
+	}
+	return filepath.Join(data, cacheDir)
+}
+
 // HistoryIn is where a data directory keeps the archive of ended jobs.
 func HistoryIn(dataDir string) string { return filepath.Join(dataDir, "history") }
 

@@ -168,9 +168,17 @@ func (u *userDirs) prepare(log *slog.Logger) []string {
 	return append(dirs, parent)
 }
 
-// makeInHome makes a directory and its parents, unless root would make them in another user's
-// directory. That happens under sudo -E, and would lock that user out of them.
+// makeInHome makes a directory and its parents, if checkHome allows that.
 func makeInHome(dir string) error {
+	if err := checkHome(dir); err != nil {
+		return err
+	}
+	return os.MkdirAll(dir, 0o700)
+}
+
+// checkHome returns an error if root would make dir in another user's directory. That happens under sudo -E, and
+// would lock that user out of it.
+func checkHome(dir string) error {
 	var st unix.Stat_t
 	up := dir
 	for errors.Is(unix.Stat(up, &st), fs.ErrNotExist) && up != filepath.Dir(up) {
@@ -179,7 +187,7 @@ func makeInHome(dir string) error {
 	if os.Geteuid() == 0 && st.Uid != 0 {
 		return fmt.Errorf("%s belongs to user %d", up, st.Uid)
 	}
-	return os.MkdirAll(dir, 0o700)
+	return nil
 }
 
 func (u *userDirs) close() {

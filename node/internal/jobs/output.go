@@ -46,6 +46,19 @@ func (t *Table) Warn(id raygo.JobID, text string, hint bool) {
 	j.logToDrivers(&ipc.Log{Peer: t.Self.ID, Warning: !hint, Hint: hint, Lines: []string{text}})
 }
 
+// Summarize gives the job's drivers a line to show at their end, in place of the last such line. With now, they show
+// it at once. The loop is held.
+func (j *Job) Summarize(text string, now bool) {
+	if j.ended {
+		return
+	}
+	l := &ipc.Log{Peer: j.table.Self.ID, Warning: true, Summary: text}
+	if now {
+		l.Lines = []string{text}
+	}
+	j.logToDrivers(l)
+}
+
 // Listeners counts, for each job that is open here, its drivers and the peers that read its output.
 func (t *Table) Listeners() map[raygo.JobID]int {
 	t.Loop.Lock()
@@ -103,7 +116,7 @@ func (j *Job) logToDrivers(l *ipc.Log) {
 		}
 	}
 	for _, d := range j.drivers {
-		if d.WantsOutput() {
+		if d.WantsOutput() || l.Summary != "" {
 			d.Show(l)
 		}
 	}

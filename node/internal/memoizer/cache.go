@@ -1,26 +1,38 @@
 // Package memoizer answers the core's questions about memoized calls, and shares their results
-// with the followers of a job. Package memo has the keys and the table.
+// with the followers of a job. Those with a version are cached on disk instead: see lasting.go. Package memo
+// has the keys, the table and the files.
 package memoizer
 
 import (
 	"cmp"
+	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/memo"
+	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Config is what a Cache works with.
 type Config struct {
+	Self    *identity.Peer
+	Mesh    *mesh.Mesh // nil for a peer that works alone
+	Store   *objects.Store
+	Disk    *memo.Disk
 	Loop    *loop.Loop
 	Jobs    *jobs.Table
 	Remotes *remotes.Table
@@ -32,10 +44,21 @@ type Config struct {
 type Cache struct {
 	Config
 	table *memo.Table // guarded by the loop
+	// states has the jobs that have made lasting calls. The loop guards it.
+	states map[raygo.JobID]*jobState
+	// loading is a semaphore of maxLoads.
+	loading *semaphore.Weighted
+
+	// These count the lookups of lasting calls, and the results that could not be cached.
+	hits, misses, unwritten atomic.Int64
 }
 
 // New makes an empty cache.
-func New(cfg Config) *Cache { return &Cache{Config: cfg, table: memo.New()} }
+func New(cfg Config) *Cache {
+	return &Cache{
+		Config: cfg, table: memo.New(), states: map[raygo.JobID]*jobState{}, loading: semaphore.NewWeighted(maxLoads),
+	}
+}
 
 // Lookup answers whether the result of a call is known. Hashing stored arguments can be slow,
 // so it runs in the background. The loop is held.
@@ -43,13 +66,29 @@ func (c *Cache) Lookup(e *msg.Memo) {
 	cl, j := c.Jobs.Class(e.Class), c.Jobs.Get(e.Task.Job())
 	answer := &msg.MemoAnswer{Task: e.Task, Award: e.Award}
 	args, err := ipc.ParseArgs(e.Args)
-	if cl == nil || j == nil || err != nil || len(args.Nested) > 0 {
-		c.Loop.Later(answer) // a ref inside has no content yet
+	if cl == nil || j == nil || err != nil {
+		c.Loop.Later(answer)
 		return
 	}
+	switch lasting, err := lastingCallOf(j, args, e.Values); {
+	case lasting != nil:
+		c.lookUpLasting(lasting, e)
+	case err != nil:
+		c.warnOnce(j, cl.Def.Function, fmt.Sprintf("a call of %s is not cached: %v", cl.Def.Function, err))
+		c.Loop.Later(answer)
+	case len(args.Nested) > 0: // a ref inside has no content yet
+		c.Loop.Later(answer)
+	default:
+		c.lookUpInMemory(j, &cl.Def, args.List, e)
+	}
+}
+
+// lookUpInMemory looks for the result of a call without a version. The loop is held.
+func (c *Cache) lookUpInMemory(j *jobs.Job, class *ipc.Class, args []ipc.Arg, e *msg.Memo) {
+	answer := &msg.MemoAnswer{Task: e.Task, Award: e.Award}
 	mayRestart := j.MayRestart()
 	c.Loop.Go(func() {
-		call := memo.Call{Identity: j.BelongsTo, Class: &cl.Def, Args: args.List, Values: e.Values}
+		call := memo.Call{Identity: j.BelongsTo, Class: class, Args: args, Values: e.Values}
 		// Without a CID no other job shares results. A job that may restart needs the same keys at a later
 		// owner, which may not have the program.
 		call.Program = j.ID.String()
@@ -172,4 +211,13 @@ func (c *Cache) Receive(from string, body []byte) {
 }
 
 // EndJob forgets a job's calls whose results were still awaited. The loop is held.
-func (c *Cache) EndJob(id raygo.JobID) { c.table.EndJob(id) }
+func (c *Cache) EndJob(id raygo.JobID) {
+	c.table.EndJob(id)
+	if s := c.states[id]; s != nil {
+		s.search.waiting = nil
+		if s.timer != nil {
+			s.timer.Stop()
+		}
+		delete(c.states, id)
+	}
+}

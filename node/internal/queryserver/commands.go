@@ -32,6 +32,8 @@ func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (a
 		return s.Files.AnswerOlderCommand(ctx, a.Caller, q)
 	case ipc.QueryFolders:
 		return s.Files.Answer(ctx, a.Caller, q.Folders)
+	case ipc.QueryCache, ipc.QueryClearCache:
+		return s.cache(ctx, a, q)
 	case ipc.QueryRecord:
 		return struct{}{}, s.recorded.Record(time.Now(), q.Filters)
 	case ipc.QueryReady:
@@ -40,6 +42,14 @@ func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (a
 		return s.httpAccess(a)
 	}
 	return nil, fmt.Errorf("this peer (raygo %s) does not know the question %q", s.Version, q.Op)
+}
+
+// cache lists or clears cached results. Peers ask each other with wire.OpCache instead.
+func (s *Server) cache(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*ipc.CacheReport, error) {
+	if a.Caller != s.Self.Caller() || a.Caller.Identity == "" {
+		return nil, raygo.Fail(raygo.CodeNotYours, "a task or a read-only member may not list or clear cached results")
+	}
+	return s.Memos.AnswerCommand(ctx, q)
 }
 
 // cancel cancels a task, or every task of a job and the job with it.

@@ -24,6 +24,7 @@ import (
 	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/memoizer"
 	"github.com/raygo/raygo/node/internal/names"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/internal/workers"
@@ -42,6 +43,7 @@ type Config struct {
 	Loop     *loop.Loop
 	Jobs     *jobs.Table
 	Files    *jobfiles.Store
+	Memos    *memoizer.Cache
 	Workers  *workers.Pool
 	Remotes  *remotes.Table
 	Detached *detached.Keeper

@@ -10,8 +10,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// ReplyToSurvey implements mesh.Handler. Of a job's log, program, files or names, it only ever says that this
-// peer has none.
+// ReplyToSurvey implements mesh.Handler. Of a job's log, program, files, names or cached results, it only ever
+// says that this peer has none.
 func (h *Handler) ReplyToSurvey(ctx context.Context, q *mesh.Question) ([]byte, error) {
 	switch q.Op {
 	case wire.OpQuery, wire.OpLook:
@@ -37,6 +37,8 @@ func (h *Handler) ReplyToSurvey(ctx context.Context, q *mesh.Question) ([]byte, 
 		if ask.Op == ipc.FolderFind && h.Files.HasNone(ask.Job) {
 			return ipc.Marshal(&ipc.FolderAnswer{}), nil
 		}
+	case wire.OpCache:
+		return h.Memos.AnswerSurvey(q.Body)
 	case wire.OpName:
 		var ask wire.NameAsk
 		if err := wire.Decoded(q.Body, &ask); err != nil {

@@ -31,6 +31,7 @@ import (
 	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/memoizer"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/machine"
@@ -45,6 +46,7 @@ type Config struct {
 	Loop    *loop.Loop
 	Jobs    *jobs.Table
 	Files   *jobfiles.Store
+	Memos   *memoizer.Cache
 	Conns   *conns.Table
 	Fetcher *fetch.Fetcher
 	Book    *history.Book // records how long tasks waited
@@ -165,6 +167,9 @@ func (pool *Pool) Execute(e *msg.Execute) {
 	if w.job.Script != nil && cl != nil && cl.Def.Options.Name == ipc.ScriptName {
 		w.beginScript(e, &cl.Def.Options)
 	}
+	if cl != nil && cl.Def.Options.Memoize {
+		pool.Memos.Begin(&w.memos, w.job, e)
+	}
 	if cl != nil && !w.sent[e.Class] {
 		w.sent[e.Class] = true
 		if cl.Def.Options.Name == ipc.CommandName && w.job.PythonCode == nil {
@@ -186,6 +191,9 @@ func (pool *Pool) Execute(e *msg.Execute) {
 		return ipc.AppendExecute(b, &x)
 	})
 }
+
+// Finished implements conns.Worker.
+func (w *worker) Finished(r *msg.Result) { w.pool.Memos.End(&w.memos, r) }
 
 // Resume lets a task that has waited go on.
 func (pool *Pool) Resume(e *msg.Resume) {

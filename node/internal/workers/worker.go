@@ -14,6 +14,7 @@ import (
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/memoizer"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/machine"
@@ -34,6 +35,8 @@ type worker struct {
 	started time.Time
 	// accelerators has the IDs of its other devices, by resource.
 	accelerators map[string][]string
+	// memos has its calls whose results are to be cached on disk.
+	memos memoizer.Attempts
 
 	// folder is held by the worker of a submitted program, and is nil for others. Only run uses it.
 	folder *jobfiles.Open

@@ -210,6 +210,9 @@ func (plan *Plan) useCodec(c *codec) {
 			start := len(e.buf)
 			err = plan.elem.encode(e, sent)
 			e.vary(start, varies)
+			if varies != variesNever {
+				e.Unsteady = plan.typ.String()
+			}
 		}
 		e.depth--
 		return err

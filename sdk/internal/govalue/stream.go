@@ -48,6 +48,8 @@ type Encoder struct {
 	BeyondCBOR string
 	// Varies says that a value equal to the last one may have other bytes: see canonical.go.
 	Varies bool
+	// Unsteady names a type whose own encoder may give other bytes for an equal value. Only the caller resets it.
+	Unsteady string
 
 	isCanonical bool
 	// zone is the last one that was registered for this value.
@@ -90,7 +92,7 @@ func (e *Encoder) Append(b []byte, plan *Plan, p unsafe.Pointer) ([]byte, error)
 	err := plan.encode(e, p)
 	out, notes := e.buf, e.notes
 	clear(e.path)
-	*e = Encoder{Host: e.Host, BeyondCBOR: e.BeyondCBOR, Varies: e.Varies, path: e.path[:0]}
+	*e = Encoder{Host: e.Host, BeyondCBOR: e.BeyondCBOR, Varies: e.Varies, Unsteady: e.Unsteady, path: e.path[:0]}
 	if err != nil {
 		return b, within(plan.typ.String(), err)
 	}

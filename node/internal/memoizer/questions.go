@@ -1,0 +1,102 @@
+package memoizer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// listWait is how long a peer may take to list or remove its results. There may be millions of files.
+const listWait = 2 * time.Minute
+
+// AnswerPeer answers wire.OpCache.
+func (c *Cache) AnswerPeer(from string, body []byte) ([]byte, error) {
+	var ask wire.CacheAsk
+	if err := wire.Decoded(body, &ask); err != nil {
+		return nil, err
+	}
+	// As with the users of jobs, only peers and holders of the cluster's key may speak for others.
+	asker := c.Mesh.CallerAt(from)
+	if c.Mesh.RoleOf(from) != member.RolePeer && !asker.HasKey && (asker.Identity == "" || asker.User() != ask.User) {
+		return nil, raygo.Fail(raygo.CodeNotYours, "the cached results of %q belong to another user", ask.User)
+	}
+	switch {
+	case ask.Read != nil:
+		return c.readHere(ask.User, ask.Read)
+	case ask.List != nil:
+		rows, err := c.listHere(ask.User, ask.List)
+		return ipc.Marshal(&ipc.CacheReport{Rows: rows}), err
+	}
+	found, err := c.findAll(&ask)
+	return wire.Encoded(found), err
+}
+
+// AnswerSurvey answers wire.OpCache through other peers. It only ever says that this peer has none of the results.
+func (c *Cache) AnswerSurvey(body []byte) ([]byte, error) {
+	var ask wire.CacheAsk
+	if err := wire.Decoded(body, &ask); err != nil {
+		return nil, err
+	}
+	found, err := c.findAll(&ask)
+	if err != nil || len(ask.Find) == 0 || len(found.Hits) > 0 {
+		return nil, mesh.ErrAskDirectly
+	}
+	return wire.Encoded(found), nil
+}
+
+func (c *Cache) findAll(ask *wire.CacheAsk) (*wire.CacheHits, error) {
+	found := &wire.CacheHits{}
+	if len(ask.Find) > wire.MaxCacheKeys {
+		return found, fmt.Errorf("%d keys in one question, the limit is %d", len(ask.Find), wire.MaxCacheKeys)
+	}
+	for i, key := range ask.Find {
+		if hit, ok := c.findHere(ask.User, key); ok {
+			hit.Index = i
+			found.Hits = append(found.Hits, hit)
+		}
+	}
+	return found, nil
+}
+
+// AnswerCommand answers ipc.QueryCache and ipc.QueryClearCache for this machine's user, from all peers.
+func (c *Cache) AnswerCommand(ctx context.Context, q *ipc.Query) (*ipc.CacheReport, error) {
+	caller := c.Self.Caller()
+	list := &wire.CacheList{Functions: q.Filters, Clear: q.Op == ipc.QueryClearCache}
+	rows, err := c.listHere(caller.User(), list)
+	if err != nil {
+		return nil, err
+	}
+	report := &ipc.CacheReport{Rows: rows}
+	if c.Mesh == nil {
+		return report, nil
+	}
+	ask := wire.Encoded(&wire.CacheAsk{User: caller.User(), List: list})
+	failed := c.Mesh.AskEach(ctx, c.otherCaches(), wire.OpCache, ask, listWait, func(_ string, body []byte) error {
+		var part ipc.CacheReport
+		err := ipc.Unmarshal(body, &part)
+		report.Rows = append(report.Rows, part.Rows...)
+		return err
+	})
+	for peer, err := range failed {
+		report.Problems = append(report.Problems, c.Mesh.NameHosts(fmt.Sprintf("peer %s: %v", peer, err)))
+	}
+	for _, peer := range c.Mesh.Absent() {
+		report.Problems = append(report.Problems, c.Mesh.NameHosts(fmt.Sprintf("peer %s is unreachable", peer)))
+	}
+	slices.Sort(report.Problems)
+	return report, nil
+}
+
+func (c *Cache) listHere(user string, list *wire.CacheList) ([]ipc.CacheRow, error) {
+	if list.Clear {
+		return c.Disk.Clear(c.onDisk(user), list.Functions)
+	}
+	return c.Disk.List(c.onDisk(user), list.Functions)
+}

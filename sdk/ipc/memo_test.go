@@ -1,0 +1,29 @@
+package ipc
+
+import (
+	"reflect"
+	"testing"
+
+	raygo "github.com/raygo/raygo"
+)
+
+func FuzzMemoCall(f *testing.F) {
+	const head = 6 // of an inline argument
+	sample := MemoCall{Version: "v1", Function: "load", Source: "a.py", Whole: true, Refs: []raygo.ObjectID{{1}}}
+	f.Add(sample.AppendArg(nil)[head:])
+	f.Add([]byte{})
+	f.Fuzz(func(t *testing.T, b []byte) {
+		m, err := ParseMemoCall(b)
+		if err != nil {
+			return
+		}
+		args, err := ParseArgs(appendIDs(m.AppendArg([]byte{1}), nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		own, encoded := CutMemoCall(args.List)
+		if again, err := ParseMemoCall(encoded); err != nil || len(own) > 0 || !reflect.DeepEqual(again, m) {
+			t.Errorf("%+v came back as %+v, beside %d arguments: %v", m, again, len(own), err)
+		}
+	})
+}
