@@ -58,6 +58,7 @@ def submit(runtime_env: dict[str, Any], argv: list[str], script: dict[int, Any],
     sys.argv = argv
     if not getattr(sys.flags, "safe_path", sys.flags.isolated):
         sys.path[:1] = [] if is_archive else [str(first)]
+    os.environ[_repeatable.HOME] = named if "://" in named else str(folder)
     _importer.install()
     session = _driver.begin_submitted({**runtime_env, "working_dir": named if "://" in named else str(folder)}, script)
     name = script.get(_METADATA, {}).get(SUBMISSION_ID)

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
     from raygo._calls._actor_options import ActorOptions
     from raygo._calls._dag import FunctionNode
+    from raygo._calls._memo import Memo
     from raygo._typed import AnyResultDecorator, Class, ClassDecorator, Decorator, Typed, TypedClass
 
 P = ParamSpec("P")
@@ -47,6 +48,8 @@ class RemoteFunction(Generic[Handle]):
         # The peer knows the function with its options by a number: see `_call.define`. This caches the session's
         # epoch for which that is good, the number, and the ref of the pickled function if it travels as an object.
         self._class: tuple[object, bytes, ObjectRef[Any] | None] = (None, b"", None)
+        # For a function whose results are cached on disk: the pickle that was last described, and its description.
+        self._memo: tuple[bytes, Memo] | None = None
         self._additions = b""  # the modules that were pickled with the function: see `_late`
 
     def remote(self, /, *args: Any, **kwargs: Any) -> Handle:
@@ -79,7 +82,10 @@ class RemoteFunction(Generic[Handle]):
                 handle = _local.call(session, self._function, self._returns, args, kwargs)
                 return handle
             epoch, number, code = self._class = self._define(session)
-        arguments = _call.pack(session, args, kwargs, code, cutter=self._cutter)
+        memo = self._memo[1].describe(session, args, kwargs) if self._memo else None
+        if self._memo and not memo:
+            return self._uncached._submit(args, kwargs)  # type: ignore[no-any-return]
+        arguments = _call.pack(session, args, kwargs, code, cutter=self._cutter, memo=memo)
         handle = _call.submit(session, number, self._returns, arguments)
         if type(handle) is ObjectRefGenerator and self._options.get("_generator_backpressure_num_objects"):
             handle._own_limit = session.may_stall = True
@@ -108,6 +114,10 @@ class RemoteFunction(Generic[Handle]):
         return FunctionNode(self, args, kwargs)
 
     @functools.cached_property
+    def _uncached(self) -> RemoteFunction[Any]:
+        return RemoteFunction(self._source, {**self._options, "memoize": False})
+
+    @functools.cached_property
     def _function_name(self) -> str:
         """Frameworks read this, and some set it. The option `name` is what names a task."""
         return f"{self._function.__module__}.{self._source.name}"
@@ -127,6 +137,11 @@ class RemoteFunction(Generic[Handle]):
         retry_on = tuple(retry) if isinstance(retry, (list, tuple)) else ()
         code = self._source.code(session, retry_on, self._returns == "dynamic")
         self._additions = code.additions
+        is_described = self._memo and self._memo[0] is code.pickled[0]
+        if isinstance(self._options.get("memoize"), str) and not is_described:
+            from raygo._calls._memo import Memo  # workers start faster without it
+
+            self._memo = code.pickled[0], Memo(session, self._source.name, code, self._options)
         env = _runtime_env.of_class(self._options.get("runtime_env")) | _threads.of_class(self._options.get("num_cpus"))
         env |= code.variables | _late.variables(code.additions)
         written = getattr(self._function, "__code__", None)
@@ -210,7 +225,9 @@ def remote(function: Any = None, /, **options: Any) -> Any:
         timeout: Seconds that one attempt may run. Then it is stopped as by `cancel`, and `get` raises
             TaskTimeoutError.
         priority: Among the job's waiting tasks, a higher priority starts first; 0 by default.
-        memoize: The function is pure, so a call may get the result of an earlier one with equal arguments.
+        memoize: The function is pure, so a call may get the result of an earlier one with equal arguments. With a
+            version such as "v1", results are cached on disk and outlast edits elsewhere in the program. Change the
+            version when a data file or a called function changes. With True, they are kept in memory.
         name: The task's name in logs and lists.
         enable_task_events: False keeps the task out of lists and timelines.
         scheduling_strategy: "DEFAULT", "SPREAD", or one of `raygo.util.scheduling_strategies`.

@@ -44,6 +44,7 @@ def put(value: T, *, replicas: int = 1, _owner: object = None, _tensor_transport
         raise ValueError(f"replicas must be a whole number up to {_MAX_REPLICAS}, got {replicas!r}")
     session = _session.current()
     ref = _store.put(session, _values.encode(value))
+    ref._entry.is_put = True
     if replicas > 1 and (placed := ref._entry.value) and placed[0] == _wire.ELSEWHERE:
         session.tell_job(_wire.frame(_wire.REPLICATE, ref.binary() + _wire.U32.pack(replicas)))
     return ref

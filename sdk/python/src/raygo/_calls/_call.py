@@ -7,6 +7,8 @@ A call of a pickled function has these arguments on the wire:
 3. the pickled function, if it is too large for its class or is redefined again and again
 4. and on: if the first is the last piece of a pickle, the earlier pieces (see `_pieces`)
 
+A memoized call with a version has no pieces, but ends with its description (see `_memo`).
+
 A call by name has its arguments one by one, in the formats that Go reads.
 """
 
@@ -14,7 +16,7 @@ from __future__ import annotations
 
 import pickle
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from raygo._calls import _trace
 from raygo._objects import _pieces, _store, _values
@@ -34,6 +36,13 @@ _ONE_ID = _wire.U32.pack(1)
 
 # The argument section of a call, and the refs that must live until the call is queued.
 Arguments = tuple[bytes, Sequence[ObjectRef[Any]]]
+
+
+class Description(NamedTuple):
+    """The last argument of a memoized call with a version, and the refs whose values the peer has to compare."""
+
+    argument: bytes
+    refs: list[ObjectRef[Any]]
 
 
 def define(session: Session, definition: dict[int, Any]) -> bytes:
@@ -70,18 +79,21 @@ def pack(
     code: ObjectRef[Any] | None,
     first: bytes = b"",
     cutter: _pieces.Cutter | None = None,
+    memo: Description | None = None,
 ) -> Arguments:
     """Encode the arguments for a pickled function.
 
     `code` is the function, if it travels as an object. `first` is the ID of an object to list before the refs nested in
     the arguments: a call of a method names its actor's handle so. Only a `cutter` cuts the pickle.
     """
-    if not kwargs and code is None and (not args or SCALARS.issuperset(map(type, args))):
+    if not kwargs and code is None and not (memo and memo.refs) and SCALARS.issuperset(map(type, args)):
         data = pickle.dumps((args, kwargs, ()), 5)
         fits = len(data) <= session.inline
         if len(data) > _pieces.SMALL and fits and cutter and len(args) > 1:
             cutter.note_uncut(len(data))
             fits = cutter.credit <= 0
+        if fits and memo:
+            return b"\2" + SIZED.pack(ARG_INLINE, PICKLE, len(data)) + data + memo.argument + NO_IDS, ()
         if fits:
             return b"\1" + SIZED.pack(ARG_INLINE, PICKLE, len(data)) + data + (_ONE_ID + first if first else NO_IDS), ()
     refs = {slot: arg for slot, arg in (*enumerate(args), *kwargs.items()) if isinstance(arg, ObjectRef)}
@@ -96,6 +108,12 @@ def pack(
         *earlier, encoded = cutter.encode(whole, [arg for arg in (*positional, *named.values()) if arg is not None])
         if earlier:
             return _section(session, [encoded, list(refs.values()), code or [], *earlier], first)
+    if memo:
+        # The call also waits for the refs inside its arguments, since their values decide what it returns.
+        given = set(refs.values())
+        awaited = [*refs.values(), *(ref for ref in memo.refs if ref not in given)]
+        session.has_graph |= bool(awaited)
+        return _section(session, [encoded, awaited, *([code] if code else [])], last=memo.argument)
     if not refs and not code:
         return _section(session, [encoded], first)
     return _section(session, [encoded, list(refs.values()), *([code] if code else [])], first)
@@ -114,9 +132,10 @@ def pack_plain(session: Session, args: Sequence[Any]) -> Arguments:
 
 
 def _section(
-    session: Session, args: list[Encoded | ObjectRef[Any] | list[ObjectRef[Any]]], first: bytes = b""
+    session: Session, args: list[Encoded | ObjectRef[Any] | list[ObjectRef[Any]]], first: bytes = b"", last: bytes = b""
 ) -> Arguments:
-    parts: list[bytes | memoryview] = [bytes([len(args)])]
+    """`last` is one more argument, which is encoded already."""
+    parts: list[bytes | memoryview] = [bytes([len(args) + bool(last)])]
     needed: list[ObjectRef[Any]] = []
     nested: list[ObjectRef[Any]] = []
     for arg in args:
@@ -134,7 +153,7 @@ def _section(
             nested += refs
     if len(needed) + len(nested) > _wire.MAX_REFS:
         raise ValueError(f"a call has {len(needed) + len(nested)} refs in its arguments; the limit is {_wire.MAX_REFS}")
-    parts.append(_wire.id_list(([first] if first else []) + ids_in(session, nested)))
+    parts += last, _wire.id_list(([first] if first else []) + ids_in(session, nested))
     return b"".join(parts), needed + nested
 
 

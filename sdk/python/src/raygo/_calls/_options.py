@@ -30,7 +30,7 @@ class SameResult(TypedDict, total=False):
     enable_task_events: bool
     timeout: float | None
     priority: int | None
-    memoize: bool | None
+    memoize: bool | str | None
     scheduling_strategy: _strategies.SchedulingStrategyT
     label_selector: Mapping[str, str] | None
     fallback_strategy: Sequence[Mapping[str, Mapping[str, str]]] | None
@@ -53,7 +53,6 @@ _TYPES = {
     "enable_task_events": bool,
     "allow_changed_items": bool,
     "priority": int,
-    "memoize": bool,
     "_labels": Mapping,
 }
 # The lowest value that each of these options may have.
@@ -96,6 +95,7 @@ def check(options: Mapping[str, Any], yields: bool) -> None:
     _check_timeout(options.get("timeout"))
     if abs(options.get("priority") or 0) >= 1 << 31:
         raise ValueError(f"priority must fit in 32 bits, got {options['priority']}")
+    _check_memoize(options.get("memoize"))
     returns = options.get("num_returns")
     if options.get("memoize") and (returns not in (None, 1) or (yields and returns is None)):
         raise ValueError("memoize needs a function with one result: it is not for generators or num_returns")
@@ -120,6 +120,13 @@ def _check_returns(count: object, yields: bool) -> None:
         raise TypeError(f"num_returns must be of type int or str, got {count!r}")
     elif count is not None and not (isinstance(count, int) and 0 <= count <= _wire.MAX_REFS):
         raise ValueError(f"num_returns is a count from 0 to {_wire.MAX_REFS}, 'streaming' or 'dynamic', got {count!r}")
+
+
+def _check_memoize(value: object) -> None:
+    if not isinstance(value, bool | str | None):
+        raise TypeError(f'memoize must be a bool, or a version such as "v1"; got {value!r}')
+    if isinstance(value, str) and not 0 < len(value.encode(errors="backslashreplace")) <= _wire.MAX_MEMO_VERSION:
+        raise ValueError(f"the version in memoize must have 1 to {_wire.MAX_MEMO_VERSION} bytes, got {value!r:.80}")
 
 
 def _check_timeout(seconds: Any) -> None:

@@ -21,7 +21,7 @@ from raygo._driver import _config, _ending, _head, _leave, _peer, _remote, _sett
 from raygo._driver._job_config import JobConfig
 from raygo._driver._settings import Place, Settings
 from raygo._env import _imports, _parent, _program, _ray_name, _runtime_env, _wheel
-from raygo._objects import _logs, _reach, _session
+from raygo._objects import _logs, _reach, _repeatable, _session
 from raygo._objects._futures import FutureSession
 from raygo._objects._session import Session
 from raygo._protocol import _cbor, _failures, _wire
@@ -154,6 +154,7 @@ class Driver(FutureSession):
         finally:
             self.hang_up()
             _logs.repeats.flush()
+            _logs.show_summary()
             self.report_unread()
             self.arena.close()
             self._restore_variables()
@@ -271,7 +272,7 @@ def hello(settings: Settings, program: dict[int, Any]) -> dict[int, Any]:
 
     private = ["RAYGO_*", *os.environ.get("RAYGO_PRIVATE_ENV", "").replace(",", " ").split()]
     hidden = {name for pattern in private for name in fnmatch.filter(os.environ, pattern)}
-    hidden -= {"RAYGO_HINTS", "RAYGO_TEMPLATES", _ray_name.VARIABLE}
+    hidden -= {"RAYGO_HINTS", "RAYGO_TEMPLATES", _ray_name.VARIABLE, _repeatable.HOME}
     variables = {name: value for name, value in os.environ.items() if name not in hidden}
     logging_config = settings.logging_config.to_dict() if settings.logging_config else None
     variables |= _job.encode(settings.namespace, logging_config, settings.actor_lifetime)

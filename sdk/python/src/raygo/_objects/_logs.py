@@ -11,11 +11,22 @@ from raygo._objects._bars import BAR, draw
 from raygo._objects._repeats import Repeats, write
 
 _FUNCTION, _PID, _PEER, _STDERR, _LINES, _WARNING, _HINT, _ACTOR = range(1, 9)
+_SUMMARY = 71
 
 BREAKPOINT = "raygo: this task waits at a breakpoint,"  # begins the line that a driver with a terminal acts on
 
 repeats = Repeats()
 os.register_at_fork(after_in_child=lambda: Repeats.__init__(repeats))
+
+
+# The line that the job has for the program's end, if any.
+_summary: list[str] = []
+
+
+def show_summary() -> None:
+    """Write that line. A driver calls this when it leaves its job."""
+    while _summary:
+        write(sys.stderr, f"(raygo) {_summary.pop()}\n")
 
 
 def _drawn(line: str) -> bool:
@@ -24,6 +35,11 @@ def _drawn(line: str) -> bool:
 
 def show(log: dict[int, Any]) -> None:
     """Write the lines of a Log to the stream that the task wrote them to."""
+    if summary := log.get(_SUMMARY):
+        _summary[:] = [summary]
+        if log.get(_LINES):
+            show_summary()
+        return
     if log.get(_HINT):
         if os.environ.get("RAYGO_HINTS") == "off":
             return

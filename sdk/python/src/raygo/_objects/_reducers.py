@@ -29,6 +29,8 @@ _sent: weakref.WeakSet[type] = weakref.WeakSet()
 received: weakref.WeakValueDictionary[str, type] = weakref.WeakValueDictionary()
 # All classes that have arrived by value. Sending one on does not make it this process's own.
 _copies: weakref.WeakSet[type] = weakref.WeakSet()
+# The classes that a cached result has brought along, each with its reduction: see `_cached.find_class`.
+from_cache: weakref.WeakKeyDictionary[type, tuple[Any, ...]] = weakref.WeakKeyDictionary()
 
 Reducer = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented
 
@@ -145,6 +147,8 @@ def of_class(cls: type, reduced: Any) -> Any:
     """Amend cloudpickle's reduction of a class, which would overwrite the class when a copy of it comes home."""
     if reduced is NotImplemented or len(reduced) < 6:
         return reduced
+    if cls in from_cache:
+        return from_cache[cls]
     if cls not in _copies:
         _sent.add(cls)
     if _annotations.ARE_LAZY and vars(cls).get("__annotate_func__"):  # cloudpickle drops that function
@@ -154,6 +158,11 @@ def of_class(cls: type, reduced: Any) -> Any:
         # Otherwise the copy's instances have a dict, and the class itself cannot take them back.
         args = (*args[:3], {**args[3], "__slots__": vars(cls)["__slots__"]}, *args[4:])
     return make, args, (reduced[5], reduced[2]), None, None, _set_class
+
+
+def sent() -> list[type]:
+    """List the classes that this process has defined and pickled by value."""
+    return list(_sent)
 
 
 def _set_class(cls: type, how: tuple[Callable[[type, Any], object], Any]) -> None:

@@ -24,6 +24,9 @@ import cloudpickle
 
 _MAX_ROLL = 1 << 20  # bytes, at nine for each process
 
+# This variable of a submitted job has the folder that was submitted, as its own machine names it.
+HOME = "RAYGO_SUBMITTED_FOLDER"
+
 _folder = ""  # the working directory with a final slash; empty unless this process runs a script
 
 
@@ -100,17 +103,38 @@ def path(file: Any) -> Any:
     return file.removeprefix(_folder) if _folder and isinstance(file, str) else file
 
 
+def is_submitted() -> bool:
+    """Say whether this process belongs to a submitted script."""
+    return bool(_folder)
+
+
+def at_home(file: str) -> str:
+    """In a submitted job, turn a relative path into that of the original file."""
+    return os.path.join(os.environ.get(HOME, ""), file)
+
+
+def original(value: Any) -> Any:
+    """In a submitted job, turn a path in the working directory into that of the original file."""
+    if HOME not in os.environ:
+        return value
+    folder = _folder or os.path.join(_working_dir(), "")
+    if not _is_in_folder(value, folder):
+        return value
+    return type(value)(os.environ[HOME] + os.fspath(value)[len(folder) - 1 :])
+
+
 def of_function(reduced: Any) -> Any:
     """Amend cloudpickle's reduction of a function, whose globals have `__file__` and paths made from it."""
     if _folder and reduced is not NotImplemented and len(reduced) == 6:
         for names in (reduced[1][1], reduced[2][1]["__globals__"]):
-            names.update({name: _Travelling(value) for name, value in names.items() if _is_in_folder(value)})
+            paths = {name: value for name, value in names.items() if _is_in_folder(value, _folder)}
+            names.update({name: _Travelling(value) for name, value in paths.items()})
     return reduced
 
 
-def _is_in_folder(value: Any) -> bool:
+def _is_in_folder(value: Any, folder: str) -> bool:
     kinds = (str, getattr(sys.modules.get("pathlib"), "PosixPath", None))
-    return type(value) in kinds and f"{value}/".startswith(_folder)
+    return type(value) in kinds and f"{value}/".startswith(folder)
 
 
 class _Travelling:
@@ -124,4 +148,8 @@ class _Travelling:
 
 
 def _arrived(kind: type, ending: str) -> Any:
-    return kind((os.environ.get("RAY_RUNTIME_ENV_CREATE_WORKING_DIR") or os.getcwd()) + ending)
+    return kind(_working_dir() + ending)
+
+
+def _working_dir() -> str:
+    return os.environ.get("RAY_RUNTIME_ENV_CREATE_WORKING_DIR") or os.getcwd()

@@ -37,7 +37,19 @@ Needs = Callable[[], list[bytes]]  # returns the tasks without which a wait cann
 class Entry:
     """What this process knows of an object. It stands for one hold on the object at the peer."""
 
-    __slots__ = ("asked", "call", "callbacks", "coming", "id", "of_method", "refs", "session", "unread", "value")
+    __slots__ = (
+        "asked",
+        "call",
+        "callbacks",
+        "coming",
+        "id",
+        "is_put",
+        "of_method",
+        "refs",
+        "session",
+        "unread",
+        "value",
+    )
 
     def __init__(self, session: Session, id: bytes, asked: bool) -> None:
         self.session = session
@@ -52,6 +64,7 @@ class Entry:
         self.unread = False
         self.call: Call | None = None
         self.of_method = False  # it is the result of a call of an actor
+        self.is_put = False  # this process has made it with `put`
         self.coming = False  # the peer was asked to bring its bytes to this machine
         # The object's value or failure, or None until it is ready. A value in the store is recorded as ELSEWHERE, with
         # its size, because a STORED one would pin the bytes.

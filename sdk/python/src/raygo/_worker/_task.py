@@ -11,13 +11,14 @@ import threading
 import weakref
 from collections import deque
 from collections.abc import Callable
+from itertools import islice
 from time import monotonic_ns
 from typing import Any
 
-from raygo._calls import _trace
+from raygo._calls import _notices, _trace
 from raygo._calls._results import LAZY, replying, results_of
 from raygo._env import _imports
-from raygo._objects import _errors, _pieces, _store, _values
+from raygo._objects import _cached, _errors, _pieces, _store, _values
 from raygo._objects._attempt import Attempt, Definition, Function
 from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
@@ -37,6 +38,7 @@ RESULT = struct.Struct("<24sBQII")  # task and award, status, nanoseconds, items
 _INLINE = struct.Struct("<IBBI")  # an outcome's index, kind, format and length
 _ONE_PICKLE = bytes([1, ARG_INLINE, _values.PICKLE])  # how the arguments of a call without refs begin
 _MAX_INLINE = 4 << 20  # bytes of values in one Result
+_MAX_CHECKED = 16  # refs of a memoized call
 _UNSHARED_VIEWS = 1 / 8  # of the budget, for arguments given by value: no other process would share those views
 _LEND_CPU_AFTER = 0.01  # seconds that a generator waits for its consumer before it lends its CPU
 
@@ -59,6 +61,8 @@ class Class(Definition):
         # The concurrency group of a method. It is "" for the default group.
         self.group: str = self.options.get(_wire.METHOD, {}).get(_wire.METHOD_GROUP, "")
         self.encode: Callable[[Any], _values.Encoded] = _printable if replay else _values.encode
+        # Whether `_check_compared_refs` has seen one of its calls.
+        self.checked_refs = False
         # How to convert arguments and results if the caller is Go code. It is None if the caller is Python.
         self.go: Caller | None = None
         if self.signature.startswith("go:"):
@@ -79,6 +83,8 @@ class Task(Attempt):
     interrupt_later = False
     # Whether a KeyboardInterrupt may be raised now, because `run` would catch it and put it into the Result.
     interruptible = False
+    # The description of a call whose result will be cached on disk, and empty for any other: see `_calls/_memo`.
+    _memo = b""
     begun = False  # the function was called
     # Whether the attempt was cancelled because its timeout ran out.
     late = False
@@ -188,16 +194,29 @@ class Task(Attempt):
         cls = self.cls
         given, values = self._parse()
         function = self.function = self.function or self._import(given, values)
+        if self._memo and not cls.go and not cls.checked_refs:
+            self._check_compared_refs(values)
         if not cls.go:
             # Arrays that earlier calls have kept cannot be spilled. Once they take much of the store, calls get copies.
             kept = self._worker.arena.budget_used()
             args, kwargs, slots = self._load_by_value(given, values, in_place=kept < _UNSHARED_VIEWS)
             if slots:
-                for slot, value in zip(slots, self._load(given[1], values, in_place=kept < 1), strict=True):
+                refs = given[1][: len(slots)]  # a memoized call also waits for the refs inside its arguments
+                for slot, value in zip(slots, self._load(refs, values, in_place=kept < 1), strict=True):
                     (args if isinstance(slot, int) else kwargs)[slot] = value
         else:
             args, kwargs = self._load_from_go(cls.go, given, values), {}
         return function, args, kwargs
+
+    def _check_compared_refs(self, values: dict[bytes, Value]) -> None:
+        """Warn if the peer compares a ref by bytes that a later run may not give. The first such call is a sample."""
+        compared = [value for id, value in islice(values.items(), _MAX_CHECKED) if id in self._memo]
+        self.cls.checked_refs = bool(compared)
+        if any(kind == INLINE and _cached.may_differ_between_runs(form, data) for kind, form, data in compared):
+            _notices.warn(
+                f"cached results of {self.cls.function} may not be found again: an argument comes from a task "
+                "without a version, and has a set or a class of the script. Give that task a memoize version too"
+            )
 
     def _parse(self) -> tuple[list[Any], dict[bytes, Value]]:
         """Return the arguments, each (format, bytes) or an ID or a list of IDs, and the IDs' values."""
@@ -207,7 +226,10 @@ class Task(Attempt):
             kind, start = frame[at], at
             if kind == ARG_INLINE:
                 at += 6 + U32.unpack_from(frame, at + 2)[0]
-                given.append((frame[start + 1], frame[start + 6 : at]))
+                if frame[start + 1] == _wire.FORMAT_MEMO:
+                    self._memo = frame[start + 6 : at]
+                else:
+                    given.append((frame[start + 1], frame[start + 6 : at]))
             elif kind == _wire.ARG_REF:
                 at += 1 + OBJECT_ID
                 given.append(frame[start + 1 : at])
@@ -286,7 +308,10 @@ class Task(Attempt):
 
     def _outcome(self, index: int, value: Any, crowded: bool = False) -> bytes:
         """Encode a value as the result with this index. `crowded` sends even a small one through the store."""
-        return self._place(index, self.cls.encode(value), crowded)
+        encode = self.cls.encode
+        if self._memo and encode is _values.encode:
+            encode = _cached.encode
+        return self._place(index, encode(value), crowded)
 
     def _place(self, index: int, encoded: _values.Encoded, crowded: bool = False) -> bytes:
         form, parts, size, refs = encoded
