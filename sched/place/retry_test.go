@@ -69,6 +69,10 @@ func TestOneSuccessEndsThePauseOfASickPeer(t *testing.T) {
 	r := newRig(t, 4, raygo.Strategy{})
 	a := r.pl.peers["a"]
 	r.cl.noteSuccess(r.failAt(a, 1), r.pl.peers["b"])
+	r.failAt(a, shortestRun)
+	if !r.cl.runsAt(a) {
+		t.Fatal("one success elsewhere has made a few failures a reason to pause")
+	}
 	r.failAt(a, 20)
 	if r.cl.runsAt(a) {
 		t.Fatal("the peer is not paused")
