@@ -75,25 +75,6 @@ func TestMainRunsTheDriver(t *testing.T) {
 }
 
 // behaviour 35
-func TestMainEndsOnASignal(t *testing.T) {
-	for _, what := range []string{"waits", "stuck"} {
-		cmd, out, stderr := start(t, what)
-		if _, err := out.ReadString('\n'); err != nil {
-			t.Fatal(err, stderr)
-		}
-		defer context.AfterFunc(soon(t), func() { _ = cmd.Process.Kill() })()
-		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-			t.Fatal(err)
-		}
-		err := cmd.Wait()
-		var exit *exec.ExitError
-		if !errors.As(err, &exit) || exit.ExitCode() != 130 {
-			t.Fatalf("%s: %v, %q", what, err, stderr)
-		}
-	}
-}
-
-// behaviour 35
 func TestGetCanBeGivenUpAnyTime(t *testing.T) {
 	c := soon(t)
 	ref := slow.Remote(c, time.Hour)

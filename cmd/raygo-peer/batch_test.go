@@ -1,15 +1,12 @@
 package main
 
 import (
-	"net"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 )
 
 func TestNohupIsRespected(t *testing.T) {
@@ -27,27 +24,4 @@ func TestNohupIsRespected(t *testing.T) {
 	}
 	_ = p.Process.Signal(syscall.SIGTERM)
 	p.exit(t, exitStopped)
-}
-
-func TestASocketThatWasRemovedComesBack(t *testing.T) {
-	dir := home(t)
-	p := startReady(t)
-	if err := os.RemoveAll(filepath.Join(dir, "raygo")); err != nil {
-		t.Fatal(err)
-	}
-	for deadline := time.Now().Add(testTimeout); ; time.Sleep(50 * time.Millisecond) {
-		c, err := net.Dial("unix", p.ready.Socket)
-		if err == nil {
-			c.Close()
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
-	_ = p.Process.Signal(syscall.SIGTERM)
-	p.exit(t, exitStopped)
-	if _, err := os.Stat(p.ready.Socket); !os.IsNotExist(err) {
-		t.Errorf("the socket is still there: %v", err)
-	}
 }

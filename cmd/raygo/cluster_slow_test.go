@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/json"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -90,4 +91,43 @@ func TestExplainCountsTheOwnerAmongThePeers(t *testing.T) {
 	s.untilStates("raygo.hold", map[string]int{"RUNNING": 4, "PENDING_NODE_ASSIGNMENT": 3})
 	s.untilExplained(refs, "1 peer could run it (not counting this peer)")
 	s.open()
+}
+
+// Peers of a cluster with a key may listen on loopback as this user's own do;
+// with which membership a bridge comes is told by whom it has met with it.
+func TestAnInviteIsNeededOnceOnLoopbackToo(t *testing.T) {
+	dir := home(t)
+	key := filepath.Join(dir, "cluster.key")
+	if code, _, errOut := try(t, "cluster", "create", key); code != cli.ExitDone {
+		t.Fatalf("exit code %d: %s", code, errOut)
+	}
+	peer := func(cfg p2p.Config) string {
+		cfg.NumCPUs, cfg.ObjectStoreMemory, cfg.Listen = 1, 64<<20, []string{"/ip4/127.0.0.1/tcp/0"}
+		p, err := p2p.Start(t.Context(), cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() {
+			if err := p.Stop(); err != nil {
+				t.Errorf("stop a peer: %v", err)
+			}
+		})
+		t.Setenv("RAYGO_ADDRESS", p.Address())
+		return p.Addrs()[0]
+	}
+	ours := peer(p2p.Config{})
+	theirs := peer(p2p.Config{ClusterKeyFile: key})
+	code, invite, errOut := try(t, "cluster", "invite", "--role", "client", "--format", "json")
+	var i ipc.Invite
+	if err := json.Unmarshal([]byte(invite), &i); code != cli.ExitDone || err != nil {
+		t.Fatalf("exit code %d, %v: %s", code, err, errOut)
+	}
+	for _, args := range [][]string{
+		{"--address", theirs, "--join", i.Text}, {"--address", theirs}, {"--address", ours},
+	} {
+		if code, out, errOut := try(t, append(args, "status")...); code != cli.ExitDone ||
+			!strings.Contains(out, "1 of 1 peers answered") {
+			t.Errorf("%q: exit code %d: %s%s", args, code, out, errOut)
+		}
+	}
 }

@@ -150,3 +150,14 @@ func TestExecRetriesAvoidASickPeer(t *testing.T) {
 		t.Errorf("exit code %d: %s%s", code, out, errOut)
 	}
 }
+
+// A command may signal its own process group, as scripts do to clean up.
+func TestExecCommandKillsItsGroup(t *testing.T) {
+	count := filepath.Join(home(t), "count")
+	code, out, errOut := raygoExec(t, "", "--", "sh", "-c", "trap 'kill 0' EXIT; echo ran >>"+count+"; echo {}",
+		":::", "a")
+	runs, _ := os.ReadFile(count)
+	if string(runs) != "ran\n" || out != "a\n" {
+		t.Errorf("it wrote %q, and ended with %d: %s%s", runs, code, out, errOut)
+	}
+}

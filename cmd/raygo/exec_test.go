@@ -109,17 +109,6 @@ func TestExecInterrupted(t *testing.T) {
 	leavesNothing(t, dir)
 }
 
-// A command may signal its own process group, as scripts do to clean up.
-func TestExecCommandKillsItsGroup(t *testing.T) {
-	count := filepath.Join(home(t), "count")
-	code, out, errOut := raygoExec(t, "", "--", "sh", "-c", "trap 'kill 0' EXIT; echo ran >>"+count+"; echo {}",
-		":::", "a")
-	runs, _ := os.ReadFile(count)
-	if string(runs) != "ran\n" || out != "a\n" {
-		t.Errorf("it wrote %q, and ended with %d: %s%s", runs, code, out, errOut)
-	}
-}
-
 // What a command has started dies with its worker. The next run waits for the lock that it held.
 func TestExecWorkerDies(t *testing.T) {
 	line := fmt.Sprintf("exec 9>%[1]s/lock; flock -w 60 9 || exit 1; [ -e %[1]s/once ] && exec echo {}; "+

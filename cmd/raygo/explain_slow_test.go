@@ -3,9 +3,14 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/google/pprof/profile"
+
+	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -28,5 +33,19 @@ func TestADeadlockAndTheQueueBehindItAreShown(t *testing.T) {
 	}
 	if attempts := s.tasks("job_id="+queued, "func_name="+ipc.ScriptName); len(attempts) != 1 {
 		t.Errorf("it was started again: %+v", attempts)
+	}
+}
+
+func TestAProfileShowsTheJobsOwnCode(t *testing.T) {
+	s := look(t)
+	defer raygo.Release(burnTask.Remote(s.ctx))
+	s.until("the task runs", func() bool { return len(s.tasks("state=RUNNING")) == 1 })
+	file := filepath.Join(t.TempDir(), "cpu.pprof")
+	if out := s.command("profile", s.session.JobID(), "--seconds=1", "-o", file); !strings.Contains(out, ".burn") {
+		t.Errorf("the function is missing:\n%s", out)
+	}
+	written, _ := os.ReadFile(file)
+	if _, err := profile.ParseData(written); err != nil {
+		t.Error(err)
 	}
 }

@@ -3,13 +3,8 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
-
-	"github.com/google/pprof/profile"
 
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -22,20 +17,6 @@ func burn(ctx context.Context) (rounds int, _ error) {
 		rounds++
 	}
 	return rounds, nil
-}
-
-func TestAProfileShowsTheJobsOwnCode(t *testing.T) {
-	s := look(t)
-	defer raygo.Release(burnTask.Remote(s.ctx))
-	s.until("the task runs", func() bool { return len(s.tasks("state=RUNNING")) == 1 })
-	file := filepath.Join(t.TempDir(), "cpu.pprof")
-	if out := s.command("profile", s.session.JobID(), "--seconds=1", "-o", file); !strings.Contains(out, ".burn") {
-		t.Errorf("the function is missing:\n%s", out)
-	}
-	written, _ := os.ReadFile(file)
-	if _, err := profile.ParseData(written); err != nil {
-		t.Error(err)
-	}
 }
 
 func TestExplainCountsTimeOnSpilledData(t *testing.T) {

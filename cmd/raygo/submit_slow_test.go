@@ -51,3 +51,13 @@ func TestADrainedProgramSavesItsWorkAndGoesOnElsewhere(t *testing.T) {
 	peertest.Eventually(t, "the program resumes", func() bool { return printed("resumed from weights.zip") })
 	succeeds(t, "wait", job)
 }
+
+func TestASubmittedProgramMayUseInitAndItsFolder(t *testing.T) {
+	servingPeer(t)
+	t.Chdir("testdata/submitted")
+	job := strings.TrimSpace(succeeds(t, "submit", "."))
+	if out := succeeds(t, "logs", job, "-f", "--raw"); out != "'of the folder' "+job+" <nil>\n" {
+		t.Errorf("it printed %q", out)
+	}
+	succeeds(t, "wait", job)
+}

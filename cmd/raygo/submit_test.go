@@ -8,16 +8,6 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-func TestASubmittedProgramMayUseInitAndItsFolder(t *testing.T) {
-	servingPeer(t)
-	t.Chdir("testdata/submitted")
-	job := strings.TrimSpace(succeeds(t, "submit", "."))
-	if out := succeeds(t, "logs", job, "-f", "--raw"); out != "'of the folder' "+job+" <nil>\n" {
-		t.Errorf("it printed %q", out)
-	}
-	succeeds(t, "wait", job)
-}
-
 func TestSubmitRefusesFlagsThatMakeNoSense(t *testing.T) {
 	for _, flag := range []string{
 		"--num-cpus=-1", "--num-cpus=NaN", "--num-gpus=1.5", "--memory=1,5GB", "--resources=CPU=1", "--metadata=x",

@@ -88,6 +88,7 @@ func cancelItFn(ctx context.Context, box refBox) (int, error) {
 }
 
 func TestCancel(t *testing.T) {
+	t.Parallel()
 	p := peertest.Start(t, node.Config{CPUs: 1})
 	began := func(t *testing.T, dir string) {
 		t.Helper()

@@ -3,10 +3,13 @@
 package behaviours
 
 import (
+	"context"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	raygo "github.com/raygo/raygo/sdk"
@@ -54,5 +57,38 @@ func TestTasksCleanUpWhenTheirJobEnds(t *testing.T) {
 			tidied, _ := filepath.Glob(filepath.Join(dir, "*.tidied"))
 			return len(tidied) == x.tasks
 		})
+	}
+}
+
+// A task with a long CleanupTime still cleans up after the tasks of two later jobs were killed: one
+// had no time, and one the default. Those two share a CPU, which is free only after each kill.
+func TestCleanupTimeSaysWhenTasksAreKilled(t *testing.T) {
+	p := peertest.Cluster(t, 1, peertest.Options{CPUs: 2}).Peer(0)
+	dir := t.TempDir()
+	endJob := func(name string, opts ...raygo.InitOption) string {
+		ctx, s := p.Session(t, opts...)
+		path := filepath.Join(dir, name)
+		slowTidy.Remote(context.WithoutCancel(ctx), path)
+		eventually(t, name+": its task runs", func() bool { return fileExists(path) })
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	long := endJob("long", raygo.CleanupTime(ipc.MaxCleanup))
+	endJob("none", raygo.CleanupTime(0))
+	endJob("default")
+	ctx, _ := p.Session(t)
+	peertest.Await(ctx, t, square.Remote(ctx, 2))
+	if err := os.WriteFile(long+".go", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the task with more time cleans up", func() bool { return fileExists(long + ".tidied") })
+
+	for _, d := range []time.Duration{-1, ipc.MaxCleanup + 1} {
+		_, _, err := raygo.Init(t.Context(), raygo.CleanupTime(d))
+		if err == nil || !strings.Contains(err.Error(), "want 0 to 1m") {
+			t.Errorf("CleanupTime(%s): %v", d, err)
+		}
 	}
 }

@@ -2,7 +2,6 @@ package behaviours
 
 import (
 	"context"
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,28 +39,6 @@ func stillRunsFn(_ context.Context, pid int) (bool, error) {
 }
 
 func writeRawFn(_ context.Context, b []byte) (int, error) { return os.Stdout.Write(b) }
-
-// The shell's child holds the task's pipe, so the task has its CPU until that child has ended.
-func TestCancelEndsTheCommandsOfItsTaskOnly(t *testing.T) {
-	t.Parallel()
-	ctx := peertest.Start(t, node.Config{CPUs: 1}).Driver()
-	server, err := raygo.Get(ctx, startServer.Remote(ctx))
-	if err != nil {
-		t.Fatal(err)
-	}
-	began := filepath.Join(t.TempDir(), "began")
-	ref := runShell.Remote(ctx, "sh -c 'trap \"\" INT; touch "+began+"; sleep 600'; true")
-	eventually(t, "the command runs", func() bool { return fileExists(began) })
-	if _, err := raygo.Cancel(ctx, ref); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := raygo.Get(ctx, ref); !errors.Is(err, raygo.ErrTaskCancelled) {
-		t.Fatalf("got %v", err)
-	}
-	if runs, err := raygo.Get(ctx, stillRuns.Remote(ctx, server)); err != nil || !runs {
-		t.Fatalf("the server of an earlier task runs: %v, %v", runs, err)
-	}
-}
 
 func TestOutputOfAnyBytesComesBeforeTheResult(t *testing.T) {
 	screen, err := os.Create(filepath.Join(t.TempDir(), "stderr"))

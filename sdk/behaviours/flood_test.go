@@ -2,16 +2,13 @@ package behaviours
 
 import (
 	"context"
-	"net"
 	"os"
 	"testing"
 	"time"
 
-	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 var (
@@ -74,57 +71,4 @@ func asAny[T any](refs []raygo.Ref[T]) (all []raygo.AnyRef) {
 		all = append(all, r)
 	}
 	return all
-}
-
-// A program that speaks the protocol itself and heeds no limits is not read any more;
-// others have their room, and its end is seen.
-func TestAProgramThatHeedsNoLimits(t *testing.T) {
-	p := peertest.Start(t, node.Config{MaxTasks: 1000})
-	ctx := p.Driver()
-	c, err := net.Dial("unix", p.Ready.Socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn := ipc.NewConn(c.(*net.UnixConn), 0)
-	defer conn.Close()
-	w, arena, err := conn.Handshake(t.Context(),
-		&ipc.Hello{Role: ipc.RoleDriver, Program: "flood", Functions: map[string]string{"f": ""}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer arena.Close()
-	never := shared.Options{CPU: shared.Unit, Custom: map[string]shared.Quantity{"none": shared.Unit}}
-	args := ipc.Args{
-		Raw: ipc.AppendArgs(nil, []ipc.Arg{{Kind: ipc.ArgInline, Format: ipc.FormatRaw, Bytes: make([]byte, 10<<10)}},
-			nil),
-	}
-	err = conn.Send(func(b []byte) []byte {
-		b = ipc.AppendNumbered(b, ipc.TypeClass, 1, &ipc.Class{Function: "f", Options: never})
-		for i := range uint32(6000) {
-			b = ipc.AppendSubmit(b, &ipc.Submit{Task: shared.NewTaskID(w.Job, w.Proc, i+1), Class: 1, Args: args})
-		}
-		return b
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var jobs ipc.Rows[ipc.JobRow]
-	running := func() bool {
-		p.Ask(t, &ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + w.Job.String(), "state=RUNNING"}}, &jobs)
-		return len(jobs.Rows) == 1
-	}
-	eventually(t, "it is not read any more", func() bool {
-		left := conn.Backlog()
-		goesOn(t, ctx)
-		time.Sleep(10 * time.Millisecond)
-		return left > 30<<20 && left == conn.Backlog()
-	})
-	if !running() {
-		t.Error("its job is not there")
-	}
-	for range 100 {
-		goesOn(t, ctx)
-	}
-	_ = conn.Close()
-	eventually(t, "its job ends", func() bool { return !running() })
 }

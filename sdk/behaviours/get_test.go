@@ -35,6 +35,7 @@ func getsOfFn(ctx context.Context, b wordBox) (string, error) {
 }
 
 func TestGet(t *testing.T) {
+	t.Parallel()
 	p := peertest.Start(t, node.Config{})
 	t.Run("a deadline", func(t *testing.T) { // behaviour 29, behaviour 30
 		ctx, d := p.DriverFor(t), newDesk(t)

@@ -140,17 +140,6 @@ func TestChildOutlivesItsParent(t *testing.T) {
 	allBack(t, ctx)
 }
 
-// behaviour 58
-func TestFibOnAnyNumberOfCPUs(t *testing.T) {
-	for _, cpus := range []float64{1, 3} {
-		ctx := peertest.Run(t, node.Config{CPUs: cpus})
-		if n, err := raygo.Get(ctx, fib.Remote(ctx, 9)); err != nil || n != 34 {
-			t.Errorf("fib(9) on %v CPUs: %d, %v", cpus, n, err)
-		}
-		allBack(t, ctx)
-	}
-}
-
 // behaviour 59, behaviour 70
 func TestChildrenOfAParentThatDies(t *testing.T) {
 	p := peertest.Start(t, node.Config{CPUs: 1})

@@ -3,9 +3,12 @@
 package behaviours
 
 import (
+	"bytes"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -54,5 +57,49 @@ func TestHints(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// behaviour 240
+func TestDivideAndConquer(t *testing.T) {
+	p := peertest.Start(t, node.Config{})
+	ctx := p.Driver()
+	rng := rand.New(rand.NewPCG(1, 2))
+	x := make([]int64, 64*sortCutoff)
+	for i := range x {
+		x[i] = rng.Int64()
+	}
+	got, err := raygo.Get(ctx, sortInts.Remote(ctx, x))
+	if err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(x)
+	if !slices.Equal(got, x) {
+		t.Fatal("it is not sorted")
+	}
+	eventually(t, "every CPU is free", func() bool { return p.Account().Free["CPU"] == 2 })
+}
+
+// behaviour 244
+func TestLargeResultsOneByOne(t *testing.T) {
+	p, _ := spillPeer(t, node.Config{})
+	ctx := p.Driver()
+	const n, size = 40, 2 << 20
+	i := 0
+	for b, err := range wideItems.Options(raygo.Backpressure(2, 2*size)).Remote(ctx, n, size).Values(ctx) {
+		switch {
+		case err != nil:
+			t.Fatal(err)
+		case i < n && !bytes.Equal(b, blobOf(i, size)):
+			t.Fatalf("item %d is another", i)
+		case i == n:
+			if most, err := strconv.Atoi(string(b)); err != nil || most > 4*size {
+				t.Fatalf("the producer had %s bytes more in use, one item has %d", b, size)
+			}
+		}
+		i++
+	}
+	if u := p.Account().Store; i != n+1 || u.Used > u.Limit {
+		t.Fatalf("%d items, %+v", i, u)
 	}
 }

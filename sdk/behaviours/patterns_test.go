@@ -1,11 +1,9 @@
 package behaviours
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"iter"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -121,26 +119,6 @@ func wideItemsFn(_ context.Context, n, size int) iter.Seq2[[]byte, error] {
 	}
 }
 
-// behaviour 240
-func TestDivideAndConquer(t *testing.T) {
-	p := peertest.Start(t, node.Config{})
-	ctx := p.Driver()
-	rng := rand.New(rand.NewPCG(1, 2))
-	x := make([]int64, 64*sortCutoff)
-	for i := range x {
-		x[i] = rng.Int64()
-	}
-	got, err := raygo.Get(ctx, sortInts.Remote(ctx, x))
-	if err != nil {
-		t.Fatal(err)
-	}
-	slices.Sort(x)
-	if !slices.Equal(got, x) {
-		t.Fatal("it is not sorted")
-	}
-	eventually(t, "every CPU is free", func() bool { return p.Account().Free["CPU"] == 2 })
-}
-
 // behaviour 242
 func TestShareOfAResource(t *testing.T) {
 	p := peertest.Start(t, node.Config{CPUs: 8, Resources: map[string]float64{"licence": 3}})
@@ -174,30 +152,6 @@ func TestStagesOverlap(t *testing.T) {
 	got, err := collect(t, double.RemoteArgs(ctx, raygo.Val(first), raygo.Val(dir)).Values(ctx))
 	if err != nil || len(got) != 50 || got[49] != 98 {
 		t.Fatalf("%v, %v", got, err)
-	}
-}
-
-// behaviour 244
-func TestLargeResultsOneByOne(t *testing.T) {
-	p, _ := spillPeer(t, node.Config{})
-	ctx := p.Driver()
-	const n, size = 40, 2 << 20
-	i := 0
-	for b, err := range wideItems.Options(raygo.Backpressure(2, 2*size)).Remote(ctx, n, size).Values(ctx) {
-		switch {
-		case err != nil:
-			t.Fatal(err)
-		case i < n && !bytes.Equal(b, blobOf(i, size)):
-			t.Fatalf("item %d is another", i)
-		case i == n:
-			if most, err := strconv.Atoi(string(b)); err != nil || most > 4*size {
-				t.Fatalf("the producer had %s bytes more in use, one item has %d", b, size)
-			}
-		}
-		i++
-	}
-	if u := p.Account().Store; i != n+1 || u.Used > u.Limit {
-		t.Fatalf("%d items, %+v", i, u)
 	}
 }
 

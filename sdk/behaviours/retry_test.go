@@ -102,6 +102,7 @@ func runs(t *testing.T, dir string) int {
 }
 
 func TestFailures(t *testing.T) {
+	t.Parallel()
 	p := peertest.Start(t, node.Config{})
 	t.Run("errors keep their identity", func(t *testing.T) { // behaviour 98
 		ctx := p.DriverFor(t)

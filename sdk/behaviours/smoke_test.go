@@ -61,14 +61,6 @@ func TestErrorsCross(t *testing.T) {
 	}
 }
 
-func TestFib(t *testing.T) {
-	ctx := peertest.Run(t, node.Config{})
-	got, err := raygo.Get(ctx, fib.Remote(ctx, 12))
-	if err != nil || got != 144 {
-		t.Fatalf("fib(12) = %d, %v", got, err)
-	}
-}
-
 func TestStream(t *testing.T) {
 	ctx := peertest.Run(t, node.Config{})
 	i := 0

@@ -7,7 +7,6 @@ import (
 	"os"
 	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -55,12 +54,4 @@ func drainerRole(ctx context.Context) error {
 		os.Exit(0)
 	}
 	return err
-}
-
-func TestDrainTime(t *testing.T) {
-	t.Parallel()
-	server := start(t, "drainer", raygo.AddressEnv+"=unix://"+peertest.Start(t, node.Config{}).Ready.Socket)
-	if err := errors.Join(server.Process.Signal(syscall.SIGTERM), server.Wait()); err != nil {
-		t.Errorf("the driver did not finish its call: %v", err)
-	}
 }

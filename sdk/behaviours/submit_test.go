@@ -80,6 +80,7 @@ func addUpFn(_ context.Context, ns []int) (sum int, _ error) {
 }
 
 func TestSubmit(t *testing.T) {
+	t.Parallel()
 	p := peertest.Start(t, node.Config{CPUs: 1})
 	t.Run("a ref before the run", func(t *testing.T) { testRefBeforeTheRun(t, p) })
 	t.Run("each other", func(t *testing.T) { // behaviour 9

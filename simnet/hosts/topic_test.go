@@ -1,3 +1,5 @@
+//go:build slow
+
 package hosts_test
 
 import (
