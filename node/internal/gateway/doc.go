@@ -21,20 +21,7 @@
 //
 // A proxy serves one process and one actor. It submits calls in the order in which they reach it. If
 // it loses the actor's job, the calls that were under way fail, unless the actor has checkpoints: that job
-// then remembers them, and they are sent again.
-//
-// # Limits of calls that count once
-//
-//   - A call from another job counts once, even if either job changes its owner. It waits for an
-//     unreachable detached actor for five minutes, and for any other actor for the grace period. Then
-//     it fails with ActorUnavailableError, and has changed the state once or not at all. A generator's
-//     call fails in this way as soon as the connection between the two jobs is lost.
-//   - Before its first call a process cannot know which kind the actor is. That call waits for the five
-//     minutes if a peer in reach has the log of the actor's job.
-//   - A job remembers the calls of 16,384 processes of other jobs, each until ten minutes after it has
-//     left. The calls of further ones, and of one that was away for longer, fail like a generator's.
-//   - Such a call passes through a peer of the caller's job. If that peer dies, a call whose large
-//     argument is still on its way fails without having run.
+// then remembers them, and they are sent again. docs/learn/checkpoints.md has the limits of that.
 //
 // # What the caller sees
 //
