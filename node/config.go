@@ -111,6 +111,9 @@ type Config struct {
 	// NoLineage makes a lost object an error in the jobs that begin at this peer. They then keep
 	// no arguments of finished tasks.
 	NoLineage bool
+	// Publish says when a job's owner hears of the calls and puts of this peer's workers: PublishOnNeed (the default),
+	// PublishAlways or PublishAtRandom.
+	Publish string
 	// MaxEvents bounds the ended attempts that are listed and drawn, at 130 bytes each.
 	// All are counted. Default 500,000.
 	MaxEvents int
@@ -193,6 +196,22 @@ type Config struct {
 	Logger *slog.Logger
 }
 
+// The values of Config.Publish.
+const (
+	// PublishOnNeed lets workers call actors directly, and keeps their nested tasks and small puts at this peer.
+	PublishOnNeed = "on-need"
+	// PublishAlways sends all that through the job's owner.
+	PublishAlways = "always"
+	// PublishAtRandom changes between the two at random steps. It is for tests.
+	PublishAtRandom = "random"
+)
+
+// publishing has the core's setting for each value of Config.Publish.
+var publishing = map[string]msg.Publishing{
+	"": msg.PublishOnNeed, PublishOnNeed: msg.PublishOnNeed, PublishAlways: msg.PublishAlways,
+	PublishAtRandom: msg.PublishAtRandom,
+}
+
 // The values of Config.JobLog.
 const (
 	JobLogWrite = "write" // a job outlives the processes of all its peers
@@ -244,6 +263,8 @@ func (c *Config) complete() error {
 		return err
 	}
 	switch {
+	case c.Publish != PublishAlways && publishing[c.Publish] == msg.PublishAlways:
+		return fmt.Errorf("publish %q: choose on-need, always or random", c.Publish)
 	case c.JobLog != "" && c.JobLog != JobLogWrite && c.JobLog != JobLogSync && c.JobLog != JobLogOff:
 		return fmt.Errorf("job log %q: choose write, sync or off", c.JobLog)
 	case c.Private:

@@ -81,13 +81,20 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 		float64(counts.HeldBack))
 	s.Gauge("values_exposed", "Values of 8 to 100 KiB in this peer's jobs that wait for a second copy.",
 		float64(counts.Exposed))
+	const private = "Calls and values of this peer's workers that no owner keeps (limit 131,072 for each job)."
+	s.Gauge("private_records", private, float64(counts.PrivateCalls), "kind", "calls")
+	s.Gauge("private_records", private, float64(counts.PrivateObjects), "kind", "objects")
+	const routes = "Routes for direct calls: out from workers here (limit 4,096 for each), and in to actors here."
+	s.Gauge("routes", routes, float64(counts.Routes), "side", "out")
+	s.Gauge("routes", routes, float64(counts.Inlets), "side", "in")
 	s.Gauge("awaited_peers", "Unreachable peers that jobs with actors wait for, counted for each job.",
 		float64(counts.Awaited))
 	s.Gauge("placement_transfers", "Task inputs of this peer's jobs that are being transferred (limit 16,384).",
 		float64(counts.Transfers))
 	for bound, times := range counts.Reached {
 		s.Counter("scheduler_limits_reached_total", "Times that the scheduler reached a limit. No task fails of it. "+
-			"At blocked_parents new calls wait; at the other limits placement works with less information.",
+			"At blocked_parents new calls wait, and at private_calls and routes they pass through the job's owner. "+
+			"At the other limits placement works with less information.",
 			float64(times), "limit", msg.Bound(bound).String())
 	}
 	s.Gauge("equal_argument_held_bytes", "Repeated arguments that are kept between calls, of at most half the store.",

@@ -55,7 +55,7 @@ func (n *Node) openLoop() (err error) {
 		MaxValues:  min(max(n.res.Memory/8, 128<<20), 4<<30),
 		WorkerIdle: n.cfg.WorkerIdle, HoldMemory: n.cfg.Groups != nil, Disk: n.cfg.JobLog != JobLogOff,
 		Grace: n.cfg.GracePeriod, Transient: n.cfg.Transient || n.cfg.Client,
-		FullMesh: raygo.FullMesh(n.cfg.FullMesh),
+		FullMesh: raygo.FullMesh(n.cfg.FullMesh), Publishing: publishing[n.cfg.Publish],
 		Platform: python.Platform(jobs.Platform, n.pythons.Versions()),
 	}
 	n.loop, err = loop.New(n.ctx, loop.Config{

@@ -93,6 +93,7 @@ func (j *jobHere) sweepClasses() {
 		freed.Classes = append(freed.Classes, cl.spec.Class)
 	}
 	j.classes = slices.DeleteFunc(j.classes, isGone)
+	j.private.Undefine(freed.Classes)
 	j.run.DropClosed()
 	for _, p := range c.peerOrder {
 		p.releaseClasses(freed.Classes)
@@ -104,6 +105,7 @@ func (j *jobHere) sweepClasses() {
 // state may still need them: see undefine.
 func (j *jobHere) unusedClasses() []*classHere {
 	used := j.run.BusyClasses()
+	j.private.MarkUsed(used)
 	for _, p := range j.c.peerOrder {
 		for _, cl := range p.theirs {
 			used[cl.spec.Class] = true

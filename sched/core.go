@@ -68,6 +68,12 @@ type Core struct {
 	// deferred is what else must not run inside a call of the executor or of an owner.
 	deferred []func()
 
+	// touched has the jobs whose tables of private calls have something to do in this step.
+	touched []*jobHere
+
+	// olderPeers has the peers that do not know private calls and are not gone. While there is any, nothing is private.
+	olderPeers map[string]bool
+
 	// dirtyPeers are the peers for which something was collected, to be sent at the end of the
 	// step.
 	dirtyPeers []*peer
@@ -92,7 +98,7 @@ func New(cfg Config) *Core {
 	c := &Core{
 		cfg: cfg, step: msg.Step{Rand: rand.New(rand.NewPCG(cfg.Seed, 0x7261_7967_6f))},
 		jobs: map[raygo.JobID]*jobHere{}, classes: map[msg.ClassID]*classHere{},
-		procs: map[raygo.ProcID]*proc{}, peers: map[string]*peer{},
+		procs: map[raygo.ProcID]*proc{}, peers: map[string]*peer{}, olderPeers: map[string]bool{},
 	}
 	c.step.Grace = cmp.Or(max(cfg.Grace, 0), msg.DefaultGrace)
 	c.step.Drains = msg.Drains{}
@@ -140,7 +146,7 @@ func (c *Core) schedule() {
 		c.deliver()
 		c.exec.Resume()
 		c.ranking.Run()
-		again = len(c.reports)+len(c.deferred) > 0 || c.owners.Deliver()
+		again = len(c.reports)+len(c.deferred) > 0 || c.runPrivate() || c.owners.Deliver()
 	}
 }
 
@@ -167,7 +173,7 @@ func (c *Core) deliverReports() {
 		case j.own != nil:
 			j.reportToSelf(&c.reports[i])
 		default: // This peer has been deposed in this step.
-			j.report(&c.reports[i])
+			j.reportToOwner(&c.reports[i])
 		}
 	}
 	clear(c.reports)
@@ -222,10 +228,13 @@ func (c *Core) routeNews(ev msg.Event) {
 			c.toOwner(e.Object.Job(), &msg.Holds{Objects: some})
 		}
 	case *msg.Evicted:
+		c.expose(e.Object)
 		c.toOwner(e.Object.Job(), &msg.Drops{Objects: []raygo.ObjectID{e.Object}})
 	case *msg.Named:
+		c.expose(e.Object)
 		c.toOwner(e.Object.Job(), new(msg.NamedAs(*e)))
 	case *msg.ObjectLost:
+		c.expose(e.Object)
 		if o := c.ownerOf(e.Object.Job()); o != nil {
 			o.Apply((*job.Damage)(e))
 		}

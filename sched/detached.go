@@ -265,6 +265,7 @@ func (h failoverHost) Move(id raygo.JobID, owner string) {
 	}
 	j.run.SetOwner(owner)
 	h.c.outgoing.flush()
+	j.private.OwnerChanged()
 	h.c.emit(&msg.JobMoved{Job: id, Owner: owner})
 }
 

@@ -20,6 +20,9 @@ func (c *Core) drain(e *msg.Drain) {
 			}
 		}
 		c.drainChanged(c.cfg.Self)
+		if phase != msg.Serving {
+			c.publishAll()
+		}
 		c.exec.Drain()
 	}
 	for _, j := range c.sortedJobs() {

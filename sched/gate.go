@@ -17,7 +17,8 @@ const (
 
 // gate holds back the reports of a worker until their medium results, and the medium values that it has put before
 // them, are safe (sched/owner/backups.go). So if this peer is lost, a task either has not ended and is tried again, or
-// has left nothing that is lost. The worker goes on meanwhile.
+// has left nothing that is lost. Reports wait here for the receipts of direct calls too, and the end of an actor for
+// the acks of its results (package private). The worker goes on meanwhile.
 type gate struct {
 	// A value is first in unasked, and moves to asked when a report waits for it. It leaves the gate when it is safe or
 	// freed.
@@ -141,7 +142,8 @@ func (j *jobHere) gateBefore(r *msg.TaskResult) *gate {
 }
 
 // holdReport queues a report of an attempt in its worker's gate, and asks the owner about the values that it needs.
-func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated) {
+// It also waits until the direct calls in awaited have reached their actors.
+func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated, awaited ...raygo.TaskID) {
 	proc, _ := j.run.Process(of.Task)
 	g := j.gateOf(proc)
 	var questions []*msg.Want
@@ -164,6 +166,10 @@ func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated)
 			g.unasked.remove(id)
 		}
 	}
+	for _, call := range awaited {
+		report.lacks++
+		g.asked[receiptOf(call)] = append(g.asked[receiptOf(call)], report)
+	}
 	g.queue = append(g.queue, report)
 	j.c.later(func() {
 		for _, q := range questions {
@@ -172,6 +178,9 @@ func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated)
 		j.openGate(proc)
 	})
 }
+
+// receiptOf is the key in gate.asked for the receipt of a direct call. It names no object.
+func receiptOf(call raygo.TaskID) raygo.ObjectID { return call.Object(raygo.HandleIndex) }
 
 func mediumResults(task raygo.TaskID, outcomes []msg.Outcome) (results []msg.Source) {
 	for i := range outcomes {
@@ -227,6 +236,9 @@ func (j *jobHere) settle(proc raygo.ProcID, id raygo.ObjectID) {
 func (p *proc) settledBy(a msg.Answer) bool {
 	n, ok := a.(*msg.Notify)
 	if !ok || n.Mode != msg.WantSafe {
+		if p != nil {
+			p.job.private.Answered(a)
+		}
 		return false
 	}
 	if p != nil {
@@ -243,6 +255,9 @@ func (j *jobHere) openGate(proc raygo.ProcID) {
 	}
 	for len(g.queue) > 0 && !j.ended && (g.queue[0].lacks == 0 || len(g.queue) > maxGated) {
 		first := g.queue[0]
+		if first.endsActor && !j.private.MayEnd(first.result) {
+			return
+		}
 		g.queue[0] = nil
 		g.queue = g.queue[1:]
 		j.sendGated(proc, first)
@@ -259,11 +274,11 @@ func (j *jobHere) sendGated(proc raygo.ProcID, m *gated) {
 	case gatedReport:
 		j.report(m.result)
 	case gatedItem:
-		j.c.toOwner(j.id, m.item)
+		j.sendItem(m.item)
 	case gatedRefusal: // The end of another actor may be held by now.
 		executorHost{j.c}.Report(*m.result)
 	case gatedRelease:
-		j.c.procs[proc].pass(m.release)
+		j.private.Request(m.release)
 	case gatedExit:
 		j.c.detach(proc)
 	}
@@ -279,5 +294,5 @@ func (j *jobHere) attempts() []msg.Mark {
 			}
 		}
 	}
-	return all
+	return j.private.ForOwner(all)
 }

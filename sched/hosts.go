@@ -21,18 +21,37 @@ func (h executorHost) Report(r msg.TaskResult) {
 		g.queue = append(g.queue, &gated{kind: gatedRefusal, result: &refusal})
 		return
 	}
-	if !j.mustHold(r.Task, r.Outcomes...) {
+	proc, _ := j.run.Process(r.Task)
+	awaited := j.private.BeforeReport(&r, proc)
+	endsServer := j.private.HasInlets() && j.run.IsActor(r.Task) && proc != 0
+	if len(awaited) == 0 && !endsServer && !j.mustHold(r.Task, r.Outcomes...) {
 		j.report(&r)
 		return
 	}
 	held := r
 	held.Outcomes = slices.Clone(r.Outcomes) // they belong to the core's caller
 	attempt := msg.Mark{Task: r.Task, Award: r.Award}
-	j.holdReport(attempt, held.Outcomes, &gated{kind: gatedReport, result: &held, endsActor: j.run.IsActor(r.Task)})
+	report := &gated{kind: gatedReport, result: &held, endsActor: j.run.IsActor(r.Task)}
+	j.holdReport(attempt, held.Outcomes, report, awaited...)
 }
 
-// report queues the end of an attempt for the job's owner, here or at another peer.
+// report passes on the end of an attempt that waits for nothing more.
 func (j *jobHere) report(r *msg.TaskResult) {
+	if isPrivate := j.private.Report(r); !isPrivate {
+		j.reportToOwner(r)
+	}
+}
+
+// sendItem is report for an item.
+func (j *jobHere) sendItem(item *msg.Yielded) {
+	if isPrivate := j.private.Item(item); !isPrivate {
+		j.c.toOwner(j.id, item)
+	}
+}
+
+// reportToOwner queues the end of an attempt for the job's owner, here or at another peer.
+func (j *jobHere) reportToOwner(r *msg.TaskResult) {
+	j.private.Tally()
 	if j.owner == nil {
 		j.c.reports = append(j.c.reports, *r)
 	} else {
@@ -47,15 +66,25 @@ func (h executorHost) Stand(id raygo.JobID, s msg.Stand) {
 }
 
 func (h executorHost) Send(id raygo.JobID, m msg.Message) {
-	if item, ok := m.(*msg.Yielded); ok && h.c.jobs[id].mustHold(item.Task, item.Outcome) {
-		attempt := msg.Mark{Task: item.Task, Award: item.Award}
-		h.c.jobs[id].holdReport(attempt, []msg.Outcome{item.Outcome}, &gated{kind: gatedItem, item: item})
+	if item, ok := m.(*msg.Yielded); ok {
+		h.c.jobs[id].yield(item)
 		return
 	}
 	if _, ok := m.(*msg.Bid); ok { // The owner can then give the slot to a reader of the result that freed it.
 		h.c.outgoing.flush()
 	}
 	h.c.toOwner(id, m)
+}
+
+// yield takes an item from this peer's executor.
+func (j *jobHere) yield(item *msg.Yielded) {
+	j.private.Expose(item.Outcome.Nested...)
+	if !j.mustHold(item.Task, item.Outcome) {
+		j.sendItem(item)
+		return
+	}
+	attempt := msg.Mark{Task: item.Task, Award: item.Award}
+	j.holdReport(attempt, []msg.Outcome{item.Outcome}, &gated{kind: gatedItem, item: item})
 }
 
 // Discard has the stored values of an attempt that does not count deleted. If this peer owns the job,
@@ -80,6 +109,9 @@ func (h executorHost) Detach(proc raygo.ProcID) { h.c.detach(proc) }
 
 func (h executorHost) HoldsRefs(id raygo.ProcID) bool {
 	p := h.c.procs[id]
+	if p != nil && p.job.private.HoldsRefs(id) {
+		return true
+	}
 	if p == nil || p.job.own == nil {
 		return p != nil && p.refs > 0
 	}

@@ -9,6 +9,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/failover"
+	"github.com/raygo/raygo/sched/internal/private"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
@@ -55,6 +56,11 @@ type jobHere struct {
 
 	// full has the peers that had no room for the job, so that its driver is warned once for each.
 	full map[string]bool
+
+	// private has the calls and values of this peer's workers that the owner does not know. isTouched is true while
+	// the job is in Core.touched.
+	private   *private.Table
+	isTouched bool
 
 	// gates has a gate for each process here with medium values that may lack a second copy.
 	gates map[raygo.ProcID]*gate
@@ -122,6 +128,7 @@ func (c *Core) addJob(id raygo.JobID, ownedBy string) *jobHere {
 		c: c, id: id, run: c.exec.Open(id, ownedBy), owner: c.peers[ownedBy], done: msg.JobDone{Job: id},
 		byDef: map[string]*classHere{}, full: map[string]bool{}, gates: map[raygo.ProcID]*gate{},
 	}
+	j.private = private.New(id, &c.cfg, &c.step, j.run, privateHost{j})
 	c.jobs[id] = j
 	return j
 }
@@ -169,6 +176,7 @@ func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 	}
 	j.own = o
 	o.Resume()
+	j.c.later(j.private.OwnerChanged)
 }
 
 // define makes a class known to the executor here, and to the owner if that is this peer. A class
@@ -259,9 +267,15 @@ func isRepeated(m msg.Message) bool {
 func (j *jobHere) end(reason string, force bool) {
 	if !j.ended {
 		var greeted []string
+		if j.own != nil {
+			j.private.Tally()
+		}
 		v := j.view()
 		j.ended, j.done.Finished, j.done.Failed, j.done.Stopped = true, v.Finished, v.Failed+v.Pending, v.Pending
 		if j.own != nil {
+			if j.c.cfg.Publishing != msg.PublishAlways || v.Paths.Direct > 0 {
+				j.done.Paths = &v.Paths
+			}
 			j.cancels = j.own.End(reason)
 			j.own, greeted = nil, j.roster.Greeted()
 			j.roster.Close()
@@ -271,6 +285,7 @@ func (j *jobHere) end(reason string, force bool) {
 			j.session.Close()
 		}
 		j.roster, j.log, j.session = nil, nil, nil
+		j.private.Close()
 		j.forget(&msg.JobOver{Job: j.id, Reason: reason, Force: force}, greeted...)
 	}
 	j.run.End(reason, force)

@@ -42,6 +42,9 @@ func (c *Core) StoresRepeatedArguments(id raygo.ProcID, isDriver bool, class msg
 	if cl == nil || c.procs[id] == nil || (isDriver && !cl.job.endsHere()) {
 		return false
 	}
+	if cl.job.private.InlinesArguments(id, &cl.spec) {
+		return false
+	}
 	o := &cl.spec.Options
 	return o.Actor == nil && o.Request == nil && !o.Memoize && cl.job.storesMedium()
 }

@@ -11,7 +11,8 @@ func (c *Core) Needs(id string) bool {
 	if p == nil {
 		return c.placer.IsPinnedTo(id)
 	}
-	if p.procs > 0 || slices.ContainsFunc(c.sortedJobs(), func(j *jobHere) bool { return j.needsOwner(id) }) {
+	needs := func(j *jobHere) bool { return j.needsOwner(id) || j.private.Needs(id) }
+	if p.procs > 0 || slices.ContainsFunc(c.sortedJobs(), needs) {
 		return true
 	}
 	for _, log := range c.Logs() {

@@ -79,6 +79,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	p.tag = e.Tag
 	drainChanged := p.setDraining(e.Draining)
 	p.features = e.Features
+	c.noteRelease(e)
 	c.ranking.SetPeer(p.id, e.Totals)
 	p.transient = e.Transient || e.Totals == nil
 	c.detached.PeerUp(p.id, failover.Traits{
@@ -131,6 +132,9 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 		}
 	}
 	c.presence.Down(p.id, e.Reason)
+	for _, j := range c.sortedJobs() {
+		j.private.PeerDown(p.id)
+	}
 }
 
 func (p *peer) send(m msg.Message) {

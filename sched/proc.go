@@ -56,6 +56,9 @@ func (c *Core) detach(id raygo.ProcID) {
 	if p == nil || p.holdsDetach() {
 		return
 	}
+	if mayGo := p.job.private.Leave(id); !mayGo {
+		return
+	}
 	p.forget()
 	j, left := p.job, &msg.ProcLeft{Proc: id}
 	if end := j.programEnd; end != nil && id == j.driver {
@@ -97,25 +100,24 @@ func (c *Core) request(r msg.Request) {
 		}
 		return
 	}
+	if release, ok := r.(*msg.Release); ok && p.holdsRelease(release) {
+		return
+	}
+	p.job.private.Request(r)
+}
+
+// toOwner gives a request that is not private to the job's owner, here or at another peer.
+func (p *proc) toOwner(r msg.Request) {
 	switch e := r.(type) {
 	case *msg.Submit:
 		p.noteCall(e)
-		p.submit(c.classes[e.Class], e)
+		p.submit(p.job.c.classes[e.Class], e)
 		return
 	case *msg.Put:
 		p.notePut(e)
 	case *msg.Borrow:
 		p.noteBorrow(e)
-	case *msg.Release:
-		if p.holdsRelease(e) {
-			return
-		}
 	}
-	p.pass(r)
-}
-
-// pass gives a request other than a call to the job's owner, here or at another peer.
-func (p *proc) pass(r msg.Request) {
 	if p.job.own == nil {
 		p.relay(r)
 		return
@@ -166,8 +168,12 @@ func (p *proc) relay(r msg.Request) {
 // refsAdded is about how many more refs a process holds after a request.
 func refsAdded(r msg.Request) int {
 	switch r := r.(type) {
-	case *msg.Submit, *msg.Put:
+	case *msg.Submit:
 		return 1
+	case *msg.Put:
+		if r.Value.Kind != msg.None {
+			return 1
+		}
 	case *msg.Borrow:
 		if !r.ForJob {
 			return len(r.Objects)

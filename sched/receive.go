@@ -29,7 +29,7 @@ func (p *peer) receive(message msg.Message) {
 			p.c.drainChanged(p.id)
 		}
 	default:
-		if !p.aboutBundles(m) {
+		if !p.aboutRoutes(m) && !p.aboutBundles(m) {
 			p.asOwner(m)
 		}
 	}
@@ -187,6 +187,14 @@ func (c *Core) hear(from string, message msg.Message) {
 	case *msg.Fetched:
 		if o := c.ownerOf(m.Task.Job()); o != nil {
 			o.Fetched(from, m)
+		}
+	case *msg.RouteRequest:
+		if o := c.ownerOf(m.Route.Actor.Job()); o != nil {
+			o.RouteRequest(from, m)
+		}
+	case *msg.Tally:
+		if o := c.ownerOf(m.Job); o != nil && (from == c.cfg.Self || c.jobs[m.Job].roster.Joined(from)) {
+			o.Tally(m)
 		}
 	case *msg.Reserved:
 		if o := c.ownerOf(m.Holding.Group.Job()); o != nil {

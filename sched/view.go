@@ -29,6 +29,9 @@ type JobView struct {
 
 	// Followers are the peers that have all of the job's log.
 	Followers []string
+
+	// Paths says which calls have passed through the owner. It is zero at other peers.
+	Paths msg.Paths
 }
 
 // Jobs lists the jobs that are not over.
@@ -55,7 +58,7 @@ func (j *jobHere) view() JobView {
 	}
 	s := j.own.State
 	v.Detached = j.own.Mode().IsDetached()
-	v.Pending = s.Load.Calls
+	v.Pending, v.Paths = s.Load.Calls, j.own.Paths()
 	v.Running = 0
 	for _, t := range s.Given() {
 		if !t.Serves {
@@ -193,6 +196,10 @@ type Counts struct {
 
 	// Reporting counts the workers whose reports wait for copies. Their tasks would be lost with this peer.
 	Reporting int
+
+	// PrivateCalls and PrivateObjects count what this peer's workers have made and no owner keeps for them. Routes
+	// counts their routes to actors, and Inlets the routes to actors here.
+	PrivateCalls, PrivateObjects, Routes, Inlets int
 }
 
 // Holdings is what users hold of this machine. isShared says that several have a job here, so that news of
@@ -215,6 +222,12 @@ func (c *Core) Counts() Counts {
 		for _, g := range j.gates {
 			n.Reporting += min(len(g.queue), 1)
 		}
+		private := j.private.Counts()
+		n.PrivateCalls += private.Calls
+		n.PrivateObjects += private.Objects
+		n.Routes += private.Routes
+		n.Inlets += private.Inlets
+		n.Reporting += private.Unclaimed
 		n.Ready += j.run.Waiting()
 		if j.outlivesPeer() || (j.own != nil && !j.own.HasAccepted()) {
 			n.Yields += j.run.Waiting()
@@ -248,6 +261,11 @@ func (c *Core) Check() error {
 		if p.procs != n[p] || n[p] > maxTheirProcs { // law 9
 			return fmt.Errorf("peer %s counts %d processes that are attached here; there are %d, and may be %d",
 				p.id, p.procs, n[p], maxTheirProcs)
+		}
+	}
+	for _, j := range c.jobs {
+		if err := j.private.Check(); err != nil {
+			return err
 		}
 	}
 	return cmp.Or(c.exec.Check(), c.owners.Check())

@@ -40,20 +40,34 @@ func (v *ObjectView) show(o *job.Object) {
 // during the call.
 func (c *Core) Objects(f func(*ObjectView) bool) {
 	var v ObjectView
-	for _, j := range c.ownJobs() {
-		for o := range j.own.State.Objects {
-			v.show(o)
-			isValue := o.ID.Index() != raygo.StreamIndex && o.ID.Index() != raygo.HandleIndex
-			if isValue && o.Needed() && !f(&v) {
-				return
-			}
+	goOn := true
+	show := func(o *job.Object) bool {
+		v.show(o)
+		isValue := o.ID.Index() != raygo.StreamIndex && o.ID.Index() != raygo.HandleIndex
+		goOn = !isValue || !o.Needed() || f(&v)
+		return goOn
+	}
+	for _, j := range c.sortedJobs() {
+		if goOn && j.own != nil {
+			j.own.State.Objects(show)
+		}
+		if goOn {
+			j.private.Objects(show)
 		}
 	}
 }
 
+// object finds an object of a job that this peer owns, or one that is private to this peer.
 func (c *Core) object(id raygo.ObjectID) *job.Object {
-	if o := c.ownerOf(id.Job()); o != nil {
-		return o.State.Object(id)
+	j := c.jobs[id.Job()]
+	if j == nil {
+		return nil
+	}
+	if j.own != nil && j.own.State.Object(id) != nil {
+		return j.own.State.Object(id)
+	}
+	if o := j.private.Object(id); o != nil && !o.Published() {
+		return o
 	}
 	return nil
 }

@@ -22,18 +22,30 @@ type (
 	WorkerView = executor.WorkerView
 )
 
-// given yields the job's unfinished tasks that an executor has. They are few.
-func (j *jobHere) given(yield func(*TaskView) bool) {
-	var v TaskView
-	if j.own == nil {
-		for _, a := range j.run.Attempts() {
-			v, _ = j.run.Attempt(a.Task)
-			if !v.Serves && !yield(&v) {
-				return
-			}
+// foreign yields the job's unfinished tasks at this peer that are not in a state here: those of another owner, and
+// private ones. It reports whether yield has taken all.
+func (j *jobHere) foreign(yield func(*TaskView) bool) bool {
+	for _, a := range j.run.Attempts() {
+		v, _ := j.run.Attempt(a.Task)
+		isKnown := j.own != nil && j.own.State.Task(a.Task) != nil
+		if v.Foreign && !isKnown && !v.Serves && !yield(&v) {
+			return false
 		}
+	}
+	for v := range j.private.Waiting {
+		if !yield(&v) {
+			return false
+		}
+	}
+	return true
+}
+
+// given yields those, and the job's unfinished tasks that an executor has. They are few.
+func (j *jobHere) given(yield func(*TaskView) bool) {
+	if goOn := j.foreign(yield); !goOn || j.own == nil {
 		return
 	}
+	var v TaskView
 	for _, t := range j.own.State.Given() {
 		v = j.own.View(t)
 		if !t.Settled && !v.Serves && !yield(&v) {
@@ -45,8 +57,7 @@ func (j *jobHere) given(yield func(*TaskView) bool) {
 // tasks yields a job's unfinished tasks: all of them at its owner, and elsewhere those that this
 // peer was given. The view is reused, so copy what is kept.
 func (j *jobHere) tasks(yield func(*TaskView) bool) {
-	if j.own == nil {
-		j.given(yield)
+	if goOn := j.foreign(yield); !goOn || j.own == nil {
 		return
 	}
 	var v TaskView
@@ -81,7 +92,7 @@ func (c *Core) Placed(f func(*TaskView)) {
 	}
 }
 
-// Part is a few tasks that one process submitted in a row, or all that are here of another peer's job.
+// Part is a few tasks that one process submitted in a row, or all of a job that are here and in no state.
 type Part struct {
 	job  *jobHere
 	part job.Part
@@ -93,8 +104,10 @@ func (p Part) Follows(q Part) bool { return p.job == q.job && p.part.Follows(q.p
 // Parts cover all unfinished tasks, those of each process from the oldest on.
 func (c *Core) Parts() (all []Part) {
 	for _, j := range c.sortedJobs() {
-		if j.own == nil {
+		if j.own == nil || j.private.HasCalls() {
 			all = append(all, Part{job: j})
+		}
+		if j.own == nil {
 			continue
 		}
 		for _, p := range j.own.State.Parts() {
@@ -107,13 +120,14 @@ func (c *Core) Parts() (all []Part) {
 // Unplaced calls f for the tasks of a part that have no place yet, the oldest first.
 func (c *Core) Unplaced(p Part, f func(*TaskView)) {
 	switch o := p.job.own; {
-	case o == nil:
-		for v := range p.job.given {
+	case p.part.Job() == nil:
+		p.job.foreign(func(v *TaskView) bool {
 			if !v.Placed() {
 				f(v)
 			}
-		}
-	case o.State == p.part.Job():
+			return true
+		})
+	case o != nil && o.State == p.part.Job():
 		var v TaskView
 		for t := range p.part.Tasks {
 			v = o.View(t)
@@ -137,12 +151,15 @@ func (c *Core) Task(id raygo.TaskID) (v TaskView, ok bool) {
 		return v, false
 	}
 	v, here := j.run.Attempt(id)
+	waiting, isWaiting := j.private.View(id)
 	switch o := j.own; {
-	case o == nil && here:
-		v.Reason = j.run.Why(id)
 	case o != nil && o.State.Task(id) != nil:
 		v = o.View(o.State.Task(id))
 		v.Reason = o.Why(o.State.Task(id))
+	case here && v.Foreign:
+		v.Reason = j.run.Why(id)
+	case isWaiting:
+		v = waiting
 	default:
 		return TaskView{}, false
 	}

@@ -74,6 +74,7 @@ func actorWorld(t *testing.T, seed uint64, o world.Options) {
 	if *words != "" {
 		o.Trace = 1 << 18
 	}
+	o.Publishing = publishingOf(seed)
 	w := world.Actors(seed, o)
 	switch err := w.Finish(limit); {
 	case err != nil:

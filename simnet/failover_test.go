@@ -91,6 +91,7 @@ func failoverWorld(t *testing.T, seed uint64, o world.Options) {
 	if *words != "" {
 		o.Trace = 1 << 18
 	}
+	o.Publishing = publishingOf(seed)
 	w := world.Failover(seed, o)
 	if err := w.Finish(limit); err != nil {
 		t.Error(err)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/testmode"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/simnet/world"
 )
 
@@ -22,15 +23,34 @@ var (
 		"steps that name one of these, separated by commas, are the transcript of a failure")
 	first = flag.Uint64("first", 1, "the first of them")
 
+	publish = flag.String("publish", "", "always, on-need or random for all worlds; by default the seed decides")
+
 	neighbours = flag.Int("neighbours", 0, "neighbours of each peer in the worlds; its other links rest; 0: all")
 )
 
 // limit is how long a world's work may take after its last fault.
 const limit = 90 * time.Second
 
+// publishingOf lets the worlds of consecutive seeds take turns with the settings, unless the flag names one. Half of
+// them have the default.
+func publishingOf(seed uint64) msg.Publishing {
+	named := map[string]msg.Publishing{
+		"always": msg.PublishAlways, "on-need": msg.PublishOnNeed, "random": msg.PublishAtRandom,
+	}
+	if setting, ok := named[*publish]; ok {
+		return setting
+	}
+	// The low bits of a seed choose the kind of its world.
+	turns := [...]msg.Publishing{msg.PublishOnNeed, msg.PublishAtRandom, msg.PublishOnNeed, msg.PublishAlways}
+	return turns[(seed+seed/4)%4]
+}
+
 // once runs the world of a seed and fails with a transcript.
 func once(t *testing.T, seed uint64, o world.Options) {
 	o.Peers = *peers
+	if o.Made == world.Newest {
+		o.Publishing = publishingOf(seed)
+	}
 	if *words != "" {
 		o.Trace = 1 << 18
 	}

@@ -95,6 +95,9 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"`PATH` that tasks must not see, such as your home or a directory of keys (repeatable)")
 	fs.BoolVar(&n.NoLineage, "no-lineage", false,
 		"disable reconstruction of lost objects for jobs started here, so that arguments of finished tasks are freed")
+	fs.Var(oneOf{&n.Publish, []string{node.PublishOnNeed, node.PublishAlways, node.PublishAtRandom}}, "publish",
+		"when a job's owner hears of the calls and puts of tasks here; always switches direct calls off "+
+			"(default on-need)")
 	fs.IntVar(&n.MaxTasks, "max-tasks", n.MaxTasks,
 		"maximum number of unfinished tasks; a job's calls block when it has used three quarters")
 	fs.IntVar(&n.MaxEvents, "max-events", n.MaxEvents, "how many task events to keep in memory")

@@ -167,7 +167,7 @@ func (in *Inspector) withBreakdowns(ctx context.Context, q *ipc.Query, rows []ip
 	for i := range rows {
 		r := &rows[i]
 		if !q.Detail || r.JobID != asked {
-			r.Breakdown = nil
+			r.Breakdown, r.Calls = nil, nil
 			continue
 		}
 		id, _ := raygo.ParseJobID(r.JobID) // a row has a valid ID

@@ -125,6 +125,19 @@ const (
 	KindAnswer    Kind = 98 // Answer
 )
 
+// The messages of cores go on here.
+const (
+	KindInquiry Kind = iota + 128
+	KindTally
+	KindRouteRequest
+	KindRouteOrder
+	KindRouteOpened
+	KindRouteClass
+	KindDirectCalls
+	KindDirectAnswers
+	KindOwnerless
+)
+
 var (
 	enc = must(cbor.CoreDetEncOptions().UserBufferEncMode())
 	// Text may have any bytes, as paths, arguments and variables do.

@@ -8,9 +8,9 @@ import (
 
 //go:generate go run ./gen
 
-// Every remote task has an Assign and a Done, so these two are written and read without reflection
-// (see BenchmarkFast). fast_gen.go has the code for their fields; this file and fastread.go have the
-// CBOR items. The bytes are exactly the library's, and the library takes any unusual message.
+// Every remote task has an Assign and a Done, and every direct call its DirectCalls and DirectAnswers. So these are
+// written and read without reflection (see BenchmarkFast). fast_gen.go has the code for their fields; this file and
+// fastread.go have the CBOR items. The bytes are exactly the library's, and the library takes any unusual message.
 
 // The major types of CBOR that these messages have, in the top three bits of an
 // item's first byte, and the items that are one byte.
@@ -30,17 +30,31 @@ const (
 func SizeOfAssign(m *msg.Assign) int {
 	size := 32
 	for i := range m.Tasks {
-		t := &m.Tasks[i]
-		size += 80 + len(t.Args) + 128*len(t.Sources)
-		for j := range t.Values {
-			size += 80 + len(t.Values[j].Value.Bytes)
+		size += sizeOfTask(&m.Tasks[i])
+	}
+	return size
+}
+
+func sizeOfTask(t *msg.Assigned) int {
+	size := 80 + len(t.Args) + 128*len(t.Sources)
+	for i := range t.Values {
+		size += 80 + len(t.Values[i].Value.Bytes)
+	}
+	return size
+}
+
+func sizeOfResults(results []msg.TaskResult) (size int) {
+	for i := range results {
+		r := &results[i]
+		size += 48 + 32*len(r.Missing)
+		for j := range r.Outcomes {
+			size += 48 + len(r.Outcomes[j].Value.Bytes) + 32*len(r.Outcomes[j].Nested)
 		}
 	}
 	return size
 }
 
-// fastFrame is the frame of an Assign or a Done; false if it is to be encoded by
-// enc.
+// fastFrame is the frame of one of those messages; false if it is to be encoded by enc.
 func fastFrame(k Kind, body any) ([]byte, bool) {
 	var w fastWriter
 	switch m := body.(type) {
@@ -51,16 +65,22 @@ func fastFrame(k Kind, body any) ([]byte, bool) {
 		w.b = append(make([]byte, 0, SizeOfAssign(m)), Version, byte(k))
 		w.assign(m)
 	case *msg.Done:
-		size := 32 + 32*len(m.Stands)
-		for i := range m.Results {
-			r := &m.Results[i]
-			size += 48 + 32*len(r.Missing)
-			for j := range r.Outcomes {
-				size += 48 + len(r.Outcomes[j].Value.Bytes) + 32*len(r.Outcomes[j].Nested)
-			}
+		w.b = append(make([]byte, 0, 32+32*len(m.Stands)+sizeOfResults(m.Results)), Version, byte(k))
+		w.done(m)
+	case *msg.DirectCalls:
+		size := 48 + 48*len(m.Acks)
+		for i := range m.Calls {
+			size += 16 + sizeOfTask(&m.Calls[i].Call)
 		}
 		w.b = append(make([]byte, 0, size), Version, byte(k))
-		w.done(m)
+		w.directCalls(m)
+	case *msg.DirectAnswers:
+		size := 64 + sizeOfResults(m.Results)
+		for i := range m.Items {
+			size += 80 + len(m.Items[i].Outcome.Value.Bytes)
+		}
+		w.b = append(make([]byte, 0, size), Version, byte(k))
+		w.directAnswers(m)
 	default:
 		return nil, false
 	}

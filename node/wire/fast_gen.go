@@ -91,6 +91,150 @@ func (r *fastReader) done(m *msg.Done) {
 	}
 }
 
+func (w *fastWriter) directCalls(m *msg.DirectCalls) {
+	at := w.open()
+	w.key(at, 1)
+	w.bytes(m.Job[:])
+	w.key(at, 2)
+	w.head(majorUint, uint64(m.Route))
+	if len(m.Calls) > 0 {
+		w.key(at, 3)
+		w.head(majorArray, uint64(len(m.Calls)))
+		for i := range m.Calls {
+			w.directCall(&m.Calls[i])
+		}
+	}
+	if len(m.Acks) > 0 {
+		w.key(at, 4)
+		w.head(majorArray, uint64(len(m.Acks)))
+		for i := range m.Acks {
+			w.directAck(&m.Acks[i])
+		}
+	}
+	if m.WantsReceipt {
+		w.key(at, 5)
+		w.bool(m.WantsReceipt)
+	}
+	if m.Closed {
+		w.key(at, 6)
+		w.bool(m.Closed)
+	}
+}
+
+func (r *fastReader) directCalls(m *msg.DirectCalls) {
+	for f := r.open(); r.next(&f); {
+		switch f.key {
+		case 1:
+			r.fill(m.Job[:])
+		case 2:
+			m.Route = unsigned[uint64](r)
+		case 3:
+			m.Calls = make([]msg.DirectCall, r.count(51))
+			for i := range m.Calls {
+				r.directCall(&m.Calls[i])
+			}
+		case 4:
+			m.Acks = make([]msg.DirectAck, r.count(23))
+			for i := range m.Acks {
+				r.directAck(&m.Acks[i])
+			}
+		case 5:
+			m.WantsReceipt = r.bool()
+		case 6:
+			m.Closed = r.bool()
+		default:
+			r.fail()
+		}
+	}
+}
+
+func (w *fastWriter) directAnswers(m *msg.DirectAnswers) {
+	at := w.open()
+	w.key(at, 1)
+	w.bytes(m.Job[:])
+	w.key(at, 2)
+	w.head(majorUint, uint64(m.Route))
+	if m.Received != 0 {
+		w.key(at, 3)
+		w.head(majorUint, uint64(m.Received))
+	}
+	if len(m.Items) > 0 {
+		w.key(at, 4)
+		w.head(majorArray, uint64(len(m.Items)))
+		for i := range m.Items {
+			w.yielded(&m.Items[i])
+		}
+	}
+	if len(m.Results) > 0 {
+		w.key(at, 5)
+		w.head(majorArray, uint64(len(m.Results)))
+		for i := range m.Results {
+			w.taskResult(&m.Results[i])
+		}
+	}
+	if len(m.Publish) > 0 {
+		w.key(at, 6)
+		w.head(majorArray, uint64(len(m.Publish)))
+		for i := range m.Publish {
+			w.bytes(m.Publish[i][:])
+		}
+	}
+	if m.WantsAcks {
+		w.key(at, 7)
+		w.bool(m.WantsAcks)
+	}
+	if m.Closed {
+		w.key(at, 8)
+		w.bool(m.Closed)
+	}
+	if m.Finished != 0 {
+		w.key(at, 9)
+		w.head(majorUint, uint64(m.Finished))
+	}
+	if m.Failed != 0 {
+		w.key(at, 10)
+		w.head(majorUint, uint64(m.Failed))
+	}
+}
+
+func (r *fastReader) directAnswers(m *msg.DirectAnswers) {
+	for f := r.open(); r.next(&f); {
+		switch f.key {
+		case 1:
+			r.fill(m.Job[:])
+		case 2:
+			m.Route = unsigned[uint64](r)
+		case 3:
+			m.Received = unsigned[uint64](r)
+		case 4:
+			m.Items = make([]msg.Yielded, r.count(55))
+			for i := range m.Items {
+				r.yielded(&m.Items[i])
+			}
+		case 5:
+			m.Results = make([]msg.TaskResult, r.count(25))
+			for i := range m.Results {
+				r.taskResult(&m.Results[i])
+			}
+		case 6:
+			m.Publish = make([]raygo.TaskID, r.count(21))
+			for i := range m.Publish {
+				r.fill(m.Publish[i][:])
+			}
+		case 7:
+			m.WantsAcks = r.bool()
+		case 8:
+			m.Closed = r.bool()
+		case 9:
+			m.Finished = unsigned[uint32](r)
+		case 10:
+			m.Failed = unsigned[uint32](r)
+		default:
+			r.fail()
+		}
+	}
+}
+
 func (w *fastWriter) assigned(m *msg.Assigned) {
 	at := w.open()
 	w.key(at, 1)
@@ -165,6 +309,10 @@ func (w *fastWriter) assigned(m *msg.Assigned) {
 		w.key(at, 18)
 		w.bool(m.Unlogged)
 	}
+	if m.Claim {
+		w.key(at, 19)
+		w.bool(m.Claim)
+	}
 }
 
 func (r *fastReader) assigned(m *msg.Assigned) {
@@ -212,6 +360,8 @@ func (r *fastReader) assigned(m *msg.Assigned) {
 			m.Rebuildable = r.bool()
 		case 18:
 			m.Unlogged = r.bool()
+		case 19:
+			m.Claim = r.bool()
 		default:
 			r.fail()
 		}
@@ -362,6 +512,111 @@ func (r *fastReader) stand(m *msg.Stand) {
 			m.Seen = unsigned[uint64](r)
 		case 5:
 			m.StoredPercent = signed[int](r)
+		default:
+			r.fail()
+		}
+	}
+}
+
+func (w *fastWriter) directCall(m *msg.DirectCall) {
+	at := w.open()
+	w.key(at, 1)
+	w.head(majorUint, uint64(m.Class))
+	w.key(at, 2)
+	w.assigned(&m.Call)
+}
+
+func (r *fastReader) directCall(m *msg.DirectCall) {
+	for f := r.open(); r.next(&f); {
+		switch f.key {
+		case 1:
+			m.Class = unsigned[msg.ClassID](r)
+		case 2:
+			r.assigned(&m.Call)
+		default:
+			r.fail()
+		}
+	}
+}
+
+func (w *fastWriter) directAck(m *msg.DirectAck) {
+	at := w.open()
+	w.key(at, 1)
+	w.bytes(m.Task[:])
+	if m.Done {
+		w.key(at, 2)
+		w.bool(m.Done)
+	}
+	if m.Items != 0 {
+		w.key(at, 3)
+		w.head(majorUint, uint64(m.Items))
+	}
+	if m.Taken != 0 {
+		w.key(at, 4)
+		w.head(majorUint, uint64(m.Taken))
+	}
+	if m.Stop {
+		w.key(at, 5)
+		w.bool(m.Stop)
+	}
+}
+
+func (r *fastReader) directAck(m *msg.DirectAck) {
+	for f := r.open(); r.next(&f); {
+		switch f.key {
+		case 1:
+			r.fill(m.Task[:])
+		case 2:
+			m.Done = r.bool()
+		case 3:
+			m.Items = unsigned[uint32](r)
+		case 4:
+			m.Taken = unsigned[uint32](r)
+		case 5:
+			m.Stop = r.bool()
+		default:
+			r.fail()
+		}
+	}
+}
+
+func (w *fastWriter) yielded(m *msg.Yielded) {
+	at := w.open()
+	w.key(at, 1)
+	w.bytes(m.Task[:])
+	w.key(at, 2)
+	w.head(majorUint, uint64(m.Award))
+	w.key(at, 3)
+	w.outcome(&m.Outcome)
+	if m.PID != 0 {
+		w.key(at, 4)
+		w.int(int64(m.PID))
+	}
+	if m.Digest != 0 {
+		w.key(at, 5)
+		w.head(majorUint, uint64(m.Digest))
+	}
+	if m.Lenient {
+		w.key(at, 6)
+		w.bool(m.Lenient)
+	}
+}
+
+func (r *fastReader) yielded(m *msg.Yielded) {
+	for f := r.open(); r.next(&f); {
+		switch f.key {
+		case 1:
+			r.fill(m.Task[:])
+		case 2:
+			m.Award = unsigned[uint32](r)
+		case 3:
+			r.outcome(&m.Outcome)
+		case 4:
+			m.PID = signed[int](r)
+		case 5:
+			m.Digest = unsigned[uint64](r)
+		case 6:
+			m.Lenient = r.bool()
 		default:
 			r.fail()
 		}

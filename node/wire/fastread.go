@@ -21,6 +21,14 @@ func fastBody(k Kind, body []byte) msg.Message {
 		d := new(msg.Done)
 		r.done(d)
 		m = d
+	case KindDirectCalls:
+		calls := new(msg.DirectCalls)
+		r.directCalls(calls)
+		m = calls
+	case KindDirectAnswers:
+		answers := new(msg.DirectAnswers)
+		r.directAnswers(answers)
+		m = answers
 	default:
 		return nil
 	}

@@ -68,6 +68,16 @@ var messages = [...]func() msg.Message{
 	KindScriptRuns:      func() msg.Message { return new(msg.ScriptRuns) },
 	KindProceed:         func() msg.Message { return new(msg.Proceed) },
 	KindBring:           func() msg.Message { return new(msg.Bring) },
+
+	KindInquiry:       func() msg.Message { return new(msg.Inquiry) },
+	KindTally:         func() msg.Message { return new(msg.Tally) },
+	KindRouteRequest:  func() msg.Message { return new(msg.RouteRequest) },
+	KindRouteOrder:    func() msg.Message { return new(msg.RouteOrder) },
+	KindRouteOpened:   func() msg.Message { return new(msg.RouteOpened) },
+	KindRouteClass:    func() msg.Message { return new(msg.RouteClass) },
+	KindDirectCalls:   func() msg.Message { return new(msg.DirectCalls) },
+	KindDirectAnswers: func() msg.Message { return new(msg.DirectAnswers) },
+	KindOwnerless:     func() msg.Message { return new(msg.Ownerless) },
 }
 
 // kinds are the kinds of the cores' messages.

@@ -133,6 +133,32 @@ func samples() map[Kind]any {
 		KindRejoin:     &msg.Rejoin{Job: job, Term: 2, Session: 3},
 		KindScriptRuns: &msg.ScriptRuns{Job: job},
 		KindProceed:    &msg.Proceed{Job: job, Tasks: []msg.Mark{{Task: task, Award: 3}}},
+		KindInquiry:    &msg.Inquiry{Proc: task.Proc(), Object: obj},
+		KindTally:      &msg.Tally{Job: job, Finished: 7, Failed: 1},
+		KindOwnerless:  &msg.Ownerless{Job: job},
+		KindRouteRequest: &msg.RouteRequest{
+			Kind: msg.RouteInUse, Route: msg.Route{ID: 9, Proc: task.Proc(), Actor: task}, Ticket: 2, Incarnation: 3,
+		},
+		KindRouteOrder: &msg.RouteOrder{
+			Kind: msg.RouteFence, Route: msg.Route{ID: 9, Proc: task.Proc(), Actor: task}, Ticket: 2, Peer: "b",
+			Incarnation: 3,
+		},
+		KindRouteOpened: &msg.RouteOpened{
+			Route: msg.Route{ID: 9, Proc: task.Proc(), Actor: task}, Ticket: 2, Incarnation: 3, Unordered: true,
+		},
+		KindRouteClass: &msg.RouteClass{Route: 9, Class: msg.ClassOf{
+			Class: 4, Job: job, Function: "f", Options: raygo.Options{Method: &raygo.MethodOptions{Group: "io"}},
+		}},
+		KindDirectCalls: &msg.DirectCalls{
+			Job: job, Route: 9, WantsReceipt: true, Closed: true,
+			Calls: []msg.DirectCall{{Class: 4, Call: msg.Assigned{Task: task, Award: msg.FirstAward, Args: []byte{1}}}},
+			Acks:  []msg.DirectAck{{Task: task, Done: true, Items: 2, Taken: 1, Stop: true}},
+		},
+		KindDirectAnswers: &msg.DirectAnswers{
+			Job: job, Route: 9, Received: 5, Publish: []raygo.TaskID{task}, WantsAcks: true, Closed: true, Finished: 2,
+			Failed: 1, Items: []msg.Yielded{{Task: task, Award: msg.FirstAward, Digest: 6}},
+			Results: []msg.TaskResult{{Task: task, Award: msg.FirstAward, Outcomes: []msg.Outcome{{Index: 1}}}},
+		},
 		KindInventory: &msg.Inventory{
 			Job: job, Objects: []raygo.ObjectID{obj}, Tasks: []msg.Mark{{Task: task, Award: 3}}, Last: true,
 		},

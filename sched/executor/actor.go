@@ -141,6 +141,9 @@ func (cl *Class) AssignCalls(m *msg.Assign) {
 // the time of that report.
 func (cl *Class) Call(to msg.Mark, call *msg.Assigned) {
 	x, j := cl.x, cl.job
+	if j.private != nil && !cl.isPrivate() && j.private.Claim(to, call) {
+		return
+	}
 	creation := j.attempts[to.Task]
 	here := creation != nil && creation.Award == to.Award && creation.worker != nil && creation.worker.actor != nil
 	if !here || creation.worker.actor.creation != creation || cl.opts.Method == nil || x.guests >= x.cfg.MaxTasks {

@@ -50,8 +50,8 @@ type attempt struct {
 	// worker does not count.
 	mark uint32
 
-	// guest says that another peer owns the task, and has not had its report. Executor.guests
-	// counts these.
+	// guest says that another peer owns the task or that it began privately, and that it has not been reported.
+	// Executor.guests counts these.
 	guest bool
 
 	// pinned is true from the Fetch of the stored arguments until their Unpin.
@@ -97,6 +97,10 @@ func (cl *Class) newAttempt() *attempt {
 func (a *attempt) admit() {
 	j := a.class.job
 	a.state, a.mark = raygo.PendingNodeAssignment, a.Award
+	if a.class.isPrivate() { // A task that was given back returns under the same award.
+		j.x.privateAttempts++
+		a.mark += uint32(j.x.privateAttempts)
+	}
 	a.ticket = ready.Ticket{Task: a, Depth: a.Depth, Since: j.x.step.Now.UnixNano()}
 	for i := range a.Values {
 		if v := &a.Values[i].Value; v.Kind == msg.Stored {
@@ -109,7 +113,7 @@ func (a *attempt) admit() {
 		j.x.step.After(0, old.abandon)
 	}
 	j.attempts[a.Task] = a
-	setCounted(&a.guest, &a.class.x.guests, !j.local)
+	setCounted(&a.guest, &a.class.x.guests, a.class.hasGuests())
 }
 
 // abandon stops an attempt that a later one has replaced, if nobody has. It runs from a timer,
@@ -388,7 +392,7 @@ func (a *attempt) giveBack() {
 	switch {
 	case a.cancelled:
 		a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelNeverStarted})
-	case a.guest:
+	case a.guest && !a.class.isPrivate():
 		a.mark++
 		a.class.enqueue(a, true)
 	default:

@@ -76,8 +76,10 @@ func (x *Executor) checkWorkers() error {
 	for _, j := range x.jobs {
 		unplaced += len(j.attempts)
 		running += j.running
-		if !j.local {
-			guests -= len(j.attempts)
+		for _, a := range j.attempts {
+			if a.class.hasGuests() {
+				guests--
+			}
 		}
 		for _, cl := range j.classes {
 			unplaced -= cl.queue.Len()

@@ -87,7 +87,8 @@ type Class struct {
 	// pileTimed is true while the timer for reviewPile is set.
 	pileTimed bool
 
-	// The rest is for an owner at another peer.
+	// backlog has the waiting tasks of a private class, and is nil for any other: see private.go.
+	backlog msg.Backlog
 
 	// The fields from here on serve an owner at another peer.
 	//

@@ -57,6 +57,9 @@ type Executor struct {
 	order   []*worker
 	actors  []*worker
 
+	// byProc has the workers that have started, by their process.
+	byProc map[raygo.ProcID]*worker
+
 	// resume queues the attempts that were blocked and now wait to get their CPU back. While one
 	// waits, no new task gets a CPU from the same ledger.
 	resume []*attempt
@@ -102,6 +105,9 @@ type Executor struct {
 	executes slab.Of[msg.Execute]
 	records  slab.Of[msg.Ended]
 
+	// privateAttempts counts those, to tell their marks apart.
+	privateAttempts uint16
+
 	// lastWorker is the ID of the last worker that was started.
 	lastWorker msg.WorkerID
 
@@ -123,6 +129,7 @@ func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, host Host) *Execut
 	return &Executor{
 		cfg: cfg, step: step, ranking: ranking, host: host, led: newLedger(cfg.Resources),
 		jobs: map[raygo.JobID]*Job{}, workers: map[msg.WorkerID]*worker{}, groups: map[raygo.TaskID]*placementGroup{},
+		byProc: map[raygo.ProcID]*worker{},
 	}
 }
 

@@ -15,6 +15,8 @@ type guest struct{ *Class }
 // Turn starts one assigned task, or offers one slot.
 func (g guest) Turn() bool {
 	switch {
+	case g.isPrivate():
+		return g.Room(g.next()) && g.Start(g.backlog)
 	case g.queue.Len() > 0:
 		return g.startAssigned()
 	case g.x.step.Now.After(g.callUntil):
@@ -33,9 +35,20 @@ func (g guest) Turn() bool {
 
 // SendAhead queues assigned tasks behind running ones.
 func (g guest) SendAhead() {
-	if g.queue.Len() > 0 {
-		g.Class.SendAhead(&g.entry, nil)
+	if g.queued() > 0 {
+		g.Class.SendAhead(&g.entry, g.backlog)
 	}
+}
+
+// hasGuests reports whether the class's attempts come from anybody but an owner on this machine.
+func (cl *Class) hasGuests() bool { return !cl.job.local || cl.isPrivate() }
+
+// queued counts the tasks that wait for the class's entry to have its turn.
+func (cl *Class) queued() int {
+	if cl.isPrivate() {
+		return cl.backlog.Len()
+	}
+	return cl.queue.Len()
 }
 
 // Suspend stops setting resources aside for the class. Its next turn does so again.
@@ -46,6 +59,9 @@ func (cl *Class) startAssigned() bool { return cl.Room(cl.next()) && cl.Start(ni
 
 // next describes the task for which another peer wants room.
 func (cl *Class) next() msg.NextTask {
+	if cl.isPrivate() {
+		return cl.backlog.Next()
+	}
 	if t := cl.queue.Head(); t != nil {
 		return msg.NextTask{Depth: t.Depth, Reads: t.Reads}
 	}
@@ -55,12 +71,12 @@ func (cl *Class) next() msg.NextTask {
 // rerank tells the ranking what the class needs now. It must follow each change of the queue or the
 // call.
 func (cl *Class) rerank() {
-	wanted := cl.refusal == "" && (cl.queue.Len() > 0 || cl.call.Want > 0)
+	wanted := cl.refusal == "" && (cl.queued() > 0 || cl.call.Want > 0)
 	if !wanted {
 		cl.Unclaim()
 	}
 	cl.x.ranking.Update(&cl.entry, rank.Need{
-		NextTask: cl.next(), Tasks: cl.queue.Len(), Wanted: wanted, Uses: cl.demand.uses, Kind: cl.size,
+		NextTask: cl.next(), Tasks: cl.queued(), Wanted: wanted, Uses: cl.demand.uses, Kind: cl.size,
 		Excluded: cl.call.Excluded,
 	})
 }

@@ -28,6 +28,9 @@ type Job struct {
 
 	classes []*Class
 
+	// private may be nil.
+	private Private
+
 	// attempts has the latest attempt of each task, until that is reported to the owner.
 	attempts map[raygo.TaskID]*attempt
 
@@ -107,7 +110,7 @@ func (j *Job) SetOwner(owner string) {
 	}
 	j.handBackUnlogged(j.x.step.Now)
 	for _, a := range j.sorted() {
-		setCounted(&a.guest, &a.class.x.guests, !j.local)
+		setCounted(&a.guest, &a.class.x.guests, a.class.hasGuests())
 	}
 }
 
@@ -155,7 +158,14 @@ func (j *Job) mayBeVacated() {
 
 // Stop cancels an attempt. Its end is reported when it is certain.
 func (j *Job) Stop(m *msg.StopTask) {
-	if a := j.attempts[m.Task]; a != nil && a.Award == m.Award {
+	a := j.attempts[m.Task]
+	if a == nil || m.Award == msg.UnclaimedAward || (a.Award != m.Award && a.Award != msg.FirstAward) {
+		return
+	}
+	if j.private != nil {
+		j.private.Stopping(m.Task)
+	}
+	if j.attempts[m.Task] == a { // An owner here may have acted on what was published.
 		a.stop(m.Force)
 	}
 }

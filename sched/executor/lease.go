@@ -102,7 +102,7 @@ func (x *Executor) Flush() {
 
 // reportSlotsLater has Flush tell the owner how many leases and tasks the class has here.
 func (cl *Class) reportSlotsLater() {
-	if !cl.mustReportSlots {
+	if !cl.mustReportSlots && !cl.isPrivate() {
 		cl.mustReportSlots = true
 		cl.x.reporting = append(cl.x.reporting, cl)
 	}
@@ -160,7 +160,10 @@ func (cl *Class) takeSlot() reservation {
 // the ranking decides, unless all those are other users who are ahead.
 func (cl *Class) mayLease() bool {
 	x := cl.x
-	if cl.job.local || cl.job.ended || cl.queue.Len() > 0 || x.phase() != msg.Serving || cl.opts.MaxCalls > 0 {
+	if cl.job.local || cl.isPrivate() {
+		return false
+	}
+	if cl.job.ended || cl.queue.Len() > 0 || x.phase() != msg.Serving || cl.opts.MaxCalls > 0 {
 		return false
 	}
 	return cl.isOwedSlot() || x.ranking.Rival(&cl.entry, cl.demand.uses) == rank.NoRival

@@ -1,8 +1,6 @@
 package executor
 
 import (
-	"slices"
-
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -24,9 +22,8 @@ func (j *Job) IsRebuildable(task raygo.TaskID) bool {
 
 // SavesCheckpoints reports whether a process is an actor with checkpoints.
 func (x *Executor) SavesCheckpoints(proc raygo.ProcID) bool {
-	return slices.ContainsFunc(x.actors, func(w *worker) bool {
-		return w.proc == proc && w.actor.creation.class.opts.Checkpoints()
-	})
+	w := x.byProc[proc]
+	return w != nil && w.actor != nil && w.actor.creation.class.opts.Checkpoints()
 }
 
 // IsActor reports whether a task that is here is an incarnation of an actor.

@@ -204,10 +204,7 @@ func (j *Job) HasScript() bool {
 func (x *Executor) Actors() int { return len(x.actors) }
 
 // IsWorker reports whether a process is one of the workers.
-func (x *Executor) IsWorker(id raygo.ProcID) bool {
-	has := func(w *worker) bool { return w.proc == id }
-	return slices.ContainsFunc(x.order, has) || slices.ContainsFunc(x.actors, has)
-}
+func (x *Executor) IsWorker(id raygo.ProcID) bool { return x.byProc[id] != nil }
 
 // WorkerStates are all that a WorkerView can have.
 func WorkerStates() []string { return []string{"STARTING", "IDLE", "BUSY", "BLOCKED", "STOPPING"} }

@@ -232,6 +232,7 @@ func (x *Executor) workerStarted(e *msg.WorkerStarted) {
 		return
 	}
 	w.proc, w.pid = e.Proc, e.PID
+	x.byProc[w.proc] = w
 	w.startSucceeded()
 	if a := w.bound; a != nil {
 		w.bound = nil
@@ -373,6 +374,7 @@ func (w *worker) causeOfDeath(a *attempt, e *msg.WorkerGone) *raygo.Failure {
 func (w *worker) forget() {
 	setCounted(&w.awaitsStore, &w.x.storeWaiters, false)
 	delete(w.x.workers, w.id)
+	delete(w.x.byProc, w.proc)
 	w.x.order = without(w.x.order, w)
 	w.job.workers--
 	w.job.mayBeVacated()

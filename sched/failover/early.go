@@ -117,7 +117,7 @@ func (r *Roster) renewLocal() {
 // batch is committed, yet another owner would need those messages again.
 func (c *Copy) keepSession(s *Session) {
 	s.owner, s.joined = c.f.self, false
-	s.ownerless, s.until = time.Time{}, time.Time{}
+	s.ownerless, s.until, s.unconfirmed = time.Time{}, time.Time{}, time.Time{}
 	clear(s.offers)
 	c.roster.Local, c.roster.numbers = s, true
 }
@@ -194,6 +194,6 @@ func (c *Copy) rejoinAsExecutor() {
 	s := r.Local
 	s.choose()
 	if wasStalled && !s.ownerless.IsZero() { // The lease of a script here has been running since then.
-		s.ownerless = c.stalledSince
+		s.ownerless, s.unconfirmed = c.stalledSince, c.stalledSince
 	}
 }

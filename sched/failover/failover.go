@@ -328,6 +328,8 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 	case *msg.JobOver:
 		f.sessions[m.Job].over(from, m)
 		return m.Session == 0
+	case *msg.Ownerless:
+		f.sessions[m.Job].vouch(from)
 	case *msg.Goodbye:
 		f.peers.Goodbye(from)
 	case *msg.Save:

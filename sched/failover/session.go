@@ -40,6 +40,11 @@ type Session struct {
 	// ownerless is when the wait for such an owner began. It is zero whenever until is.
 	ownerless time.Time
 
+	// unconfirmed is since when the job has had no owner in reach that can commit, or zero. vouched says when each
+	// follower last said that it has lost the owner too: see lease.go.
+	unconfirmed time.Time
+	vouched     map[string]time.Time
+
 	// continues says that this peer has sent messages without numbers: before the owner's first Owns, or
 	// while it was the owner itself. Those cannot be repeated, so the session can go on only with an owner
 	// that knows of its beginning.
@@ -273,6 +278,7 @@ func (s *Session) choose() {
 		}
 		s.accept(peers[i])
 	}
+	s.noteConfirmation()
 	if s.joined && (!s.last.Stalled || s.last.GoesOn) {
 		s.ownerless, s.until = time.Time{}, time.Time{}
 	} else if s.until.IsZero() {

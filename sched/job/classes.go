@@ -78,7 +78,7 @@ func (e *Undefine) apply(s *State) {
 		}
 	}
 	for _, o := range s.objects.all() {
-		if s.class(o.Maker) == nil {
+		if s.class(o.Maker) == nil && !o.wasPrivate() {
 			o.Maker = 0
 		}
 	}

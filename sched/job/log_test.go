@@ -197,6 +197,8 @@ func fill(t *testing.T, sh *shape, v reflect.Value) string {
 				"Yielded.Digest", "Yielded.Lenient", // see NewYield
 				"Cancel.IfWaiting",           // The owner logs what it has led to.
 				"Want.Results", "Want.Award", // A Want that has these is not logged.
+				// The owner logs what these lead to.
+				"Submit.Detour", "Submit.Published", "Submit.Host", "Put.WasPrivate", "Put.Stream",
 			}, name)
 			encoded := slices.ContainsFunc(sh.fields, func(f *shape) bool { return f.index == i })
 			if sh.typ.Field(i).IsExported() && !local && !encoded {

@@ -31,7 +31,7 @@ type Object struct {
 	Submitter raygo.ProcID
 
 	// Maker is the number of the class of the object's task. It is 0 if no task makes the object,
-	// or if the class was dropped.
+	// or if the class was dropped. See also privateMaker.
 	Maker uint32
 
 	// These count what keeps the object (law 6). Refs counts the holds of processes. TaskPins
@@ -61,6 +61,9 @@ type Object struct {
 
 	// listed is true while the object is in State.unneeded, so that it is added only once.
 	listed bool
+
+	// published is set only in a private State: see MarkPublished.
+	published bool
 
 	job *State
 
@@ -283,6 +286,9 @@ func (o *Object) collect() {
 	}
 	if len(o.Holders()) > 0 {
 		o.Copies.Freed = true
+	}
+	if o.published {
+		s.emit(Collected{o.ID})
 	}
 	o.freeBytes()
 	if o.LineagePins > 0 && o.Value.Kind != msg.None {

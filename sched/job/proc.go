@@ -99,7 +99,12 @@ func (s *State) forgetProc(p *Proc, wholly bool) {
 func (e *Put) apply(s *State) {
 	p := s.asker(e.Proc)
 	if p != nil && s.Promised(e.Object, p.ID) {
-		s.keepPromise(cmp.Or(p.Peer, s.Owner), e.Object, msg.Sound(e.Object, e.Value), e.Nested)
+		v := e.Value
+		isWhole := v.Kind == msg.Composite && int(v.Parts) == len(e.Nested)
+		if !isWhole || !s.Object(e.Object).wasPrivate() {
+			v = msg.Sound(e.Object, v)
+		}
+		s.keepPromise(cmp.Or(p.Peer, s.Owner), e.Object, v, e.Nested)
 		return
 	}
 	if p == nil || e.Object.Job() != s.ID || s.knows(e.Object.Task()) || s.Object(e.Object) != nil {

@@ -40,14 +40,15 @@ func (s *State) keepPromise(from string, id raygo.ObjectID, v msg.Value, nested 
 	s.resolve(from, id, v, nested)
 }
 
-// breakPromises fails the objects that a process has promised and not put, because it ends. A job
-// that has had only plain classes has made no request, and so no promise.
+// breakPromises fails the objects that a process has promised and not put, because it ends.
 func (s *State) breakPromises(p *Proc) {
-	if s.plain {
-		return
-	}
 	for id := range p.refs.sorted() {
-		if s.Promised(id, p.ID) {
+		switch {
+		case !s.Promised(id, p.ID):
+		case s.Object(id).wasPrivate():
+			s.keepPromise(s.Owner, id, failure(raygo.CodeObjectFreed,
+				"object %s was released when the process that made it ended", id), nil)
+		default:
 			s.keepPromise(s.Owner, id, failure(raygo.CodeObjectLost,
 				"object %s is of another job, and the process that passed it on ended before it had a value", id), nil)
 		}

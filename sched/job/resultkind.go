@@ -50,7 +50,7 @@ func (t *Task) results() resultKind {
 type singleResult struct{}
 
 func (singleResult) promise(t *Task, submitter *Proc) {
-	if t.options().NumReturns != 0 {
+	if t.options().NumReturns != 0 && !t.takeExpected(0) {
 		o := t.job.newObject(t.ID.Object(0), t.Number)
 		o.Submitter = submitter.ID
 		submitter.hold(o, 1)
@@ -82,6 +82,15 @@ func (singleResult) fail(t *Task, why msg.Value) { t.job.failObject(t.ID.Object(
 // partsResult is a composite with index 0, which contains the objects 1 to NumReturns. The submitter
 // holds the composite. A part gets its record when somebody names it, or with its value.
 type partsResult struct{ singleResult }
+
+func (k partsResult) promise(t *Task, submitter *Proc) {
+	k.singleResult.promise(t, submitter)
+	for i := range uint32(t.options().Parts()) {
+		if t.takeExpected(i + 1) {
+			submitter.hold(t.job.Object(t.ID.Object(i+1)), -1)
+		}
+	}
+}
 
 func (partsResult) refer(t *Task, id raygo.ObjectID) *Object {
 	if id.Index() > uint32(t.options().Parts()) {

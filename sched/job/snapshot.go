@@ -141,6 +141,7 @@ func (st *stream) apply(s *State) {
 	own.job = s
 	s.streams[st.ID] = &own
 	s.Load.Values += st.heldBytes()
+	own.keepPublishedItems()
 	if t := s.Task(st.ID); t != nil && !st.Ended {
 		own.task, t.stream = t, &own
 	}

@@ -154,13 +154,13 @@ func (st *stream) add(from string, item msg.Outcome) {
 // publish turns an item into an object with a value.
 func (st *stream) publish(from string, out msg.Outcome) {
 	o := st.item(out.Index)
-	if o != nil {
-		st.Expected--
-	} else {
+	if o == nil {
 		o = st.job.newObject(st.ID.Object(out.Index), st.task.Number)
 		if len(st.Consumers) > 0 {
 			o.Submitter = st.Consumers[0]
 		}
+	} else if !o.wasPrivate() { // One that Expect has made was never counted.
+		st.Expected--
 	}
 	o.Untaken = !st.Released && out.Index >= st.Taken
 	if list := st.item(raygo.CompletedIndex); list != nil {

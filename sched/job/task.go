@@ -157,7 +157,7 @@ func (e *Submit) apply(s *State) {
 	if p.Visitor != 0 && !s.MayGive(p.ID, e.Task) { // A later guest has superseded it.
 		return
 	}
-	if s.knows(e.Task) {
+	if s.knows(e.Task) && !s.precedesItsCall(e) {
 		s.submittedAgain(p, e.Task)
 		return
 	}

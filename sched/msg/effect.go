@@ -189,6 +189,9 @@ type JobDone struct {
 	Stopped int
 	// Expired is the reason if the job ended by itself, and is empty otherwise.
 	Expired string
+
+	// Paths is set at the job's owner, unless that keeps nothing private and no other peer has.
+	Paths *Paths
 }
 
 // Send sends a message to another peer's core.

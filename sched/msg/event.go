@@ -64,6 +64,12 @@ type Submit struct {
 	Nested []raygo.ObjectID `cbor:"7,keyasint,omitempty"`
 	// Streams are the generators whose streams are passed as arguments.
 	Streams []raygo.TaskID `cbor:"8,keyasint,omitempty"`
+
+	// The process's peer sets the rest. Published is nil unless the call has been private.
+	Detour    Detour     `cbor:"9,keyasint,omitempty" joblog:"-"`
+	Published *Published `cbor:"10,keyasint,omitempty" joblog:"-"`
+	// Host is the actor that runs Parent, if that is a direct call of which the owner may not know.
+	Host *raygo.TaskID `cbor:"11,keyasint,omitempty" joblog:"-"`
 }
 
 // Put is a value that a process stored.
@@ -72,6 +78,11 @@ type Put struct {
 	Proc   raygo.ProcID     `cbor:"2,keyasint"`
 	Value  Value            `cbor:"3,keyasint,omitempty"`
 	Nested []raygo.ObjectID `cbor:"4,keyasint,omitempty"`
+
+	// WasPrivate says that the process's peer publishes the object, which may be any result of a call. Stream goes
+	// with the handle of a stream that has ended.
+	WasPrivate bool            `cbor:"5,keyasint,omitempty" joblog:"-"`
+	Stream     *StreamPosition `cbor:"6,keyasint,omitempty" joblog:"-"`
 }
 
 // Want asks to be told when objects are ready.

@@ -52,6 +52,8 @@ const (
 	FeatureUpgrades
 	// FeatureCache says that the peer keeps the results of memoized calls on disk, and answers wire.OpCache.
 	FeatureCache
+	// FeaturePrivate says that the peer knows private calls: it publishes and takes them, and serves routes.
+	FeaturePrivate
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -73,6 +75,7 @@ var featureNames = [...]string{
 	"proceed",
 	"upgrades",
 	"cache",
+	"private",
 }
 
 // AllFeatures is what this build has.

@@ -163,6 +163,9 @@ type Assigned struct {
 
 	// Unlogged says that the task must not start before a Proceed names it.
 	Unlogged bool `cbor:"18,keyasint,omitempty"`
+
+	// Claim says that the call may also have been sent on a route. It must run only once.
+	Claim bool `cbor:"19,keyasint,omitempty"`
 }
 
 // Proceed tells an executor that the job's log has committed the awards of tasks that were Unlogged. It is not

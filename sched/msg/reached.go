@@ -11,6 +11,8 @@ const (
 	BoundLinkRates
 	BoundRetryPeers
 	BoundTransfers
+	BoundPrivate
+	BoundRoutes
 	Bounds
 )
 
@@ -18,5 +20,6 @@ const (
 func (b Bound) String() string {
 	return [Bounds]string{
 		"blocked_parents", "memory_footprints", "graph_survey", "link_rates", "retry_peers", "transfers",
+		"private_calls", "routes",
 	}[b]
 }

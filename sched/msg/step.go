@@ -41,6 +41,9 @@ type Config struct {
 	// NoLineage says that jobs which begin here do not make lost objects again.
 	NoLineage bool
 
+	// Publishing says when job owners hear of the calls and puts of this peer's workers.
+	Publishing Publishing
+
 	// NoDecisions keeps no record of where tasks were placed and why. Simulations of a thousand
 	// peers set it to save memory.
 	NoDecisions bool

@@ -35,6 +35,8 @@ type actor struct {
 	// route is the proxy that gets the calls of this one, which may be itself. It is nil until keepProxy has chosen.
 	route *job.Actor
 
+	routes routes
+
 	// made has the groups that a restart may have to undo. It has at most job.MaxGroups.
 	made []madeGroup
 
@@ -172,6 +174,9 @@ func (t *task) awaitRestart() {
 // changed acts on a change of the actor's state. It records a death, lets calls go to a new
 // incarnation, or bounds their wait for a restart.
 func (a *actor) changed() {
+	if !a.state.Alive() {
+		a.endRoutes()
+	}
 	switch s := a.state; {
 	case s.Death != nil:
 		a.recordEnd(s.Death)

@@ -154,7 +154,9 @@ func (b *backups) wantSafe(r *msg.Want) {
 // addResults queues the results of an attempt whose report is held back.
 func (b *backups) addResults(r *msg.Want) {
 	o := b.o
-	state := o.State.Awarded(r.Results[0].Object.Task(), r.Award)
+	id := r.Results[0].Object.Task()
+	award := o.awardOf(o.peerOf(r.Proc), id, r.Award)
+	state := o.State.Awarded(id, award)
 	if state == nil || state.At != o.peerOf(r.Proc) || state.Actor().Saves() { // For the last, see checkpoints.go.
 		return
 	}
@@ -168,7 +170,7 @@ func (b *backups) addResults(r *msg.Want) {
 	for _, result := range r.Results {
 		if result.Object.Task() == state.ID {
 			b.add(r.Proc, &backup{
-				kind: heldResult, value: result, award: r.Award, from: state.At, notBefore: notBefore,
+				kind: heldResult, value: result, award: award, from: state.At, notBefore: notBefore,
 			})
 		}
 	}

@@ -39,6 +39,7 @@ func (d *toActors) Push(tk *ready.Ticket, _ bool) {
 	d.waiting.Push(tk, false)
 	t.call.box.Ready(&t.call.Call, tk.Reads, t.weigh())
 	t.call.actor.touch()
+	t.call.actor.mayLag()
 }
 
 // Remove is called when an attempt is over, also for a call that does not wait.
@@ -123,6 +124,9 @@ type delivery struct {
 	tasks  []*task
 	awards []uint32
 
+	// orders are about routes, and follow the calls.
+	orders []*msg.RouteOrder
+
 	// actor is set only in a delivery that waits for the log, and so counts in actor.held.
 	actor *actor
 }
@@ -136,6 +140,7 @@ func (g *Owners) Deliver() (did bool) {
 		a := g.dirty[i]
 		g.dirty[i], a.dirty = nil, false
 		a.give()
+		a.deferRequests()
 	}
 	g.dirty = g.dirty[:0]
 	for i, d := range g.committed {
@@ -178,6 +183,7 @@ func (o *Owner) inventoried(peer string) {
 			o.actor(a).resumeUpgrade()
 		}
 	}
+	o.inquireAgain(peer)
 }
 
 // give awards to the actor's incarnation all the calls that its mailboxes let go.
@@ -191,6 +197,10 @@ func (a *actor) give() {
 		o: o, to: msg.Mark{Task: creation.ID, Award: creation.Award}, peer: creation.At, link: o.links[creation.At],
 		tasks: d.tasks[:0], awards: d.awards[:0],
 	}
+	for _, c := range a.routes.claims {
+		d.tasks, d.awards = append(d.tasks, c.task), append(d.awards, c.award)
+	}
+	a.routes.claims = nil
 	for _, group := range a.groups {
 		group.box.Pipelines = d.peer == g.cfg.Self || g.peers[d.peer].features.Has(msg.FeatureMedium)
 		for c := group.box.Next(); c != nil; c = group.box.Next() {
@@ -205,8 +215,9 @@ func (a *actor) give() {
 			d.tasks, d.awards = append(d.tasks, t), append(d.awards, t.state.Award)
 		}
 	}
+	d.orders = a.takeOrders()
 	switch {
-	case len(d.tasks) == 0:
+	case len(d.tasks)+len(d.orders) == 0:
 	case !o.Mode().HasLog(), o.Mode().EndsWithOwner() && (!creation.Lasts || a.state.Options().IsProxy()),
 		a.held == 0 && d.endsWithOwner():
 		d.send()
@@ -228,9 +239,10 @@ func (a *actor) give() {
 func (d *delivery) endsWithOwner() bool {
 	o := d.o
 	needsLog := func(t *task) bool {
-		return t.state.Lasts || t.state.Created != o.g.step.Now.UnixNano() || o.peerOf(t.call.caller.proc) != d.peer
+		return t.call == nil || t.state.Lasts || t.state.Created != o.g.step.Now.UnixNano() ||
+			o.peerOf(t.call.caller.proc) != d.peer
 	}
-	return o.endsWithOwner(d.peer) && !slices.ContainsFunc(d.tasks, needsLog)
+	return o.endsWithOwner(d.peer) && len(d.orders) == 0 && !slices.ContainsFunc(d.tasks, needsLog)
 }
 
 // send hands the calls to the executor, in one message for each run of one class.
@@ -240,17 +252,24 @@ func (d *delivery) send() {
 		return // the peer's next Inventory, or its loss, brings them back
 	}
 	var run *msg.Assign
+	var stopped []*task
+	isWhole := true
 	for i, t := range d.tasks {
 		s := t.state
+		isStopped := s.Settled || s.Cancel != nil // while it waited for the log
+		if s.At == d.peer && s.Award == d.awards[i] && isStopped && t.mayHaveBegun() {
+			stopped, isStopped = append(stopped, t), false
+		}
 		switch {
 		case s.At != d.peer || s.Award != d.awards[i]:
-		case s.Settled || s.Cancel != nil || (o.Mode().HasLog() && s.LacksArgs()), // while it waited for the log
-			t.call.WouldOvertake():
+		case isStopped, o.Mode().HasLog() && s.LacksArgs(), t.call != nil && t.call.WouldOvertake():
+			isWhole = false
 			o.Report(d.peer, &msg.TaskResult{Task: s.ID, Award: s.Award, Status: raygo.StatusNotStarted})
 		case d.peer == o.g.cfg.Self:
 			var call msg.Assigned
 			t.assignment(&call)
 			dispatcher, _ := t.class.dispatcher.(*toActors)
+			t.unsent = 0
 			dispatcher.here.Call(d.to, &call)
 		default:
 			if run == nil || run.Class != t.class.id {
@@ -263,7 +282,20 @@ func (d *delivery) send() {
 		}
 	}
 	d.flush(run)
+	for _, t := range stopped { // Only its peer knows whether it has begun. The first order may have come too early.
+		o.stop(&job.Stop{Peer: d.peer, StopTask: msg.StopTask{Task: t.state.ID, Award: t.state.Award}})
+	}
+	for _, m := range d.orders {
+		if m.Kind == msg.RouteGrant && !isWhole { // Direct calls would overtake one that has come back.
+			o.orderCaller(msg.RouteFence, m.Route, 0)
+		} else {
+			o.g.host.Order(d.peer, m)
+		}
+	}
 }
+
+// mayHaveBegun reports whether the current attempt of a call was sent on a route before it was published.
+func (t *task) mayHaveBegun() bool { return t.wasPrivate && t.state.Attempt == 0 }
 
 // flush sends a batch of calls of one class, if it is not nil.
 func (d *delivery) flush(run *msg.Assign) {

@@ -29,6 +29,7 @@ func (g *Owners) HasOtherStores() bool {
 func (t *task) assignment(a *msg.Assigned) {
 	t.state.Assignment(a)
 	t.holdUntilLogged(a)
+	t.fenceLagging()
 	t.lineage = needsBackup
 	if g := t.class.o.g; g.HasOtherStores() {
 		executor := g.peers[t.state.At]
@@ -42,6 +43,7 @@ func (t *task) assignment(a *msg.Assigned) {
 	}
 	if t.call != nil {
 		a.Pipeline, a.Follows = t.call.Pipeline()
+		a.Claim = t.mayHaveBegun() || (t.inherited && t.state.Attempt == 0)
 	}
 }
 

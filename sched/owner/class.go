@@ -77,8 +77,8 @@ func (o *Owner) classes(yield func(*Class) bool) {
 	}
 }
 
-// Submit takes a call of the class.
-func (cl *Class) Submit(r *msg.Submit) {
+// submit adds a call of the class to the job's state.
+func (cl *Class) submit(r *msg.Submit) {
 	o, e := cl.o, &cl.o.submit
 	e.Submit, e.Created, e.Excess, e.Refused = *r, o.g.step.Now.UnixNano(), o.tooManyCalls(haltAt), cl.refusal(r)
 	e.Class, e.Upgrades = msg.ClassID(cl.state.Number), cl.state.Options.Upgrades()
@@ -86,6 +86,12 @@ func (cl *Class) Submit(r *msg.Submit) {
 		if why := o.g.refusesUpgrades(); why != nil {
 			o.refuseUpgrade(r, why)
 			return
+		}
+	}
+	if p := r.Published; p != nil {
+		e.Created -= int64(max(p.Age, 0))
+		if p.Peer != "" { // It runs already.
+			e.Refused = nil
 		}
 	}
 	if a := cl.state.Options.Actor; a != nil && a.OfJob {

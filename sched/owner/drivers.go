@@ -19,6 +19,7 @@ func (o *Owner) borrow(r *msg.Borrow) {
 	case r.Visits != nil:
 		o.visit(r.Proc, r.Visits)
 	case r.Resumes == nil:
+		o.expect(r.Proc, r.Objects)
 		o.Apply((*job.Borrow)(r))
 	default:
 		o.Apply(&job.Resume{Proc: r.Proc, Resumption: *r.Resumes})
@@ -38,7 +39,9 @@ func (o *Owner) cancel(r *msg.Cancel) {
 		}
 		e.IfWaiting = nil
 	}
-	o.Apply(&e)
+	if !o.putsOffCancel(&e) {
+		o.Apply(&e)
+	}
 }
 
 // awaitDriver gives a driver up unless it attaches again in time.

@@ -92,6 +92,16 @@ type Owner struct {
 
 	drain drainReview
 
+	// fostered has the unfinished tasks that direct calls have made, by that parent, and cancels the cancels that wait
+	// for an inquiry, by their task: see published.go.
+	fostered map[raygo.TaskID]map[*task]bool
+	cancels  map[raygo.TaskID][]*job.Cancel
+	paths    msg.Paths
+
+	// hasRoutes says that some actor has had a route. lagging has those whose calls may be waiting here: see routes.go.
+	hasRoutes bool
+	lagging   []*actor
+
 	// unfetched says, by object, when fetches of it began to fail: see inFetchGrace.
 	unfetched map[raygo.ObjectID]time.Time
 
@@ -130,6 +140,7 @@ func (g *Owners) Own(state *job.State, term uint64, here *executor.Job, log Log)
 	o.Gangs = gang.New(g.step, gangHost{o}, state.ID, g.cfg.Self, term)
 	g.owners = append(g.owners, o)
 	o.putOff = map[*msg.Want]bool{}
+	o.fostered, o.cancels = map[raygo.TaskID]map[*task]bool{}, map[raygo.TaskID][]*job.Cancel{}
 	o.Apply(&job.Elect{Peer: g.cfg.Self, Term: term})
 	o.share()
 	return o
@@ -190,9 +201,13 @@ func (o *Owner) Apply(e job.Entry) {
 		o.log.Append(e)
 	}
 	o.results = o.State.Apply(e, o.results)
-	if o.acting {
-		return
+	if !o.acting {
+		o.actOnResults()
 	}
+}
+
+// actOnResults works through the results of the entries that were applied.
+func (o *Owner) actOnResults() {
 	o.acting = true
 	for i := 0; i < len(o.results); i++ {
 		o.act(o.results[i])
@@ -365,18 +380,14 @@ func (o *Owner) Request(request msg.Request) {
 		if r.Mode == msg.WantSafe {
 			o.backups.wantSafe(r)
 		} else {
+			o.expect(r.Proc, r.Objects)
 			o.Apply((*job.Want)(r))
 			o.noteWait(r)
 		}
 	case *msg.Borrow:
 		o.borrow(r)
 	case *msg.Put:
-		e := job.Put(*r)
-		if !o.hasRoom(job.InlineBytes(&e.Value)) {
-			e.Value = o.noRoom()
-		}
-		o.Apply(&e)
-		o.backups.notePut(r)
+		o.put(r)
 	case *msg.Cancel:
 		o.cancel(r)
 	case *msg.StreamOpen:
@@ -426,70 +437,4 @@ func (o *Owner) watchUse(unused int) {
 			o.g.host.Expire(s.ID, fmt.Sprintf("it had no running task and no attached program for %s", s.Expire))
 		}
 	})
-}
-
-// End records the unfinished tasks as failed and throws the owner away. It appends no entry and tells
-// no executor. The owner's State is empty afterwards. It returns the answers to open cancels, which
-// are true once the job's workers here are gone.
-func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
-	g, s := o.g, o.State
-	// The failure of a task that was still queued says why its class found no place. All other tasks
-	// share the failure under the key nil.
-	whys := map[*Class]msg.Value{nil: msg.Fail(raygo.Fail(raygo.CodeJobEnded, "job finished: %s", reason))}
-	g.step.Out = slices.Grow(g.step.Out, s.Load.Calls)
-	o.endActors(reason)
-	o.endGroups(reason)
-	for t := range s.Tasks {
-		if t.Serves {
-			continue
-		}
-		var waitsIn *Class
-		if o.task(t).Queued() {
-			waitsIn = classOf(t)
-		}
-		if _, ok := whys[waitsIn]; !ok {
-			whys[waitsIn] = msg.Fail(raygo.Fail(raygo.CodeJobEnded,
-				"job finished: %s; it was still waiting for resources: %s", reason, waitsIn.dispatcher.Why()))
-		}
-		r := &msg.Ended{}
-		t.Record(r, whys[waitsIn])
-		r.Final = true
-		o.task(t).over(r)
-	}
-	stopping = o.openCancels()
-	o.Close()
-	return stopping
-}
-
-// Close throws the owner away, and leaves the job as it is for the next one.
-func (o *Owner) Close() {
-	g, s := o.g, o.State
-	for cl := range o.classes {
-		cl.dispatcher.Close()
-	}
-	o.Gangs.Close()
-	o.ended, o.State = true, s.Emptied()
-	g.owners = slices.DeleteFunc(g.owners, func(other *Owner) bool { return other == o })
-	g.step.Sweep()
-	o.updateLoad()
-}
-
-// openCancels makes the answers to the cancels of this peer's processes that are still open. Only a
-// task on this machine is certain to stop.
-func (o *Owner) openCancels() (answers []msg.Cancelled) {
-	for _, t := range o.State.Given() {
-		if t.Cancel == nil {
-			continue
-		}
-		for _, a := range t.Cancel.Asked {
-			a.Outcome = raygo.CancelUnreachable
-			if t.At == o.g.cfg.Self {
-				a.Outcome = raygo.CancelStopped
-			}
-			if o.peerOf(a.Proc) == o.g.cfg.Self {
-				answers = append(answers, a)
-			}
-		}
-	}
-	return answers
 }

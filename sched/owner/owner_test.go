@@ -39,6 +39,7 @@ func (b *bench) Expire(raygo.JobID, string)       {}
 func (b *bench) Vacate(raygo.JobID)               {}
 func (b *bench) CanMove(raygo.JobID) bool         { return false }
 func (b *bench) Introduce(string, msg.ClassID)    {}
+func (b *bench) Order(string, msg.Message)        {}
 func (b *bench) Later(f func())                   { b.Hold(f) }
 
 func (b *bench) commit() {

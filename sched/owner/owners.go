@@ -14,10 +14,12 @@ import (
 	"github.com/raygo/raygo/sched/place"
 )
 
-// Host connects owners to processes and peers. In Tell and Free the peer may be this one.
+// Host connects owners to processes and peers. In Tell, Order and Free the peer may be this one.
 type Host interface {
 	// Tell gives an answer to a process at a peer.
 	Tell(peer string, a msg.Answer)
+	// Order gives a peer a message about its private calls or routes.
+	Order(peer string, m msg.Message)
 	// Free has a peer delete the bytes of an object.
 	Free(peer string, id raygo.ObjectID)
 	// Open makes a job known to another peer, unless it is.

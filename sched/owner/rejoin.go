@@ -35,10 +35,19 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 		return
 	}
 	o.compareBundles(peer, m.Bundles)
+	o.forgetClaims(peer)
 	has := make(map[msg.Mark]bool, len(m.Tasks))
 	for _, held := range m.Tasks {
-		has[held] = true
-		if t := o.State.Awarded(held.Task, held.Award); t == nil || t.At != peer {
+		mark := msg.Mark{Task: held.Task, Award: o.awardOf(peer, held.Task, held.Award)}
+		has[mark] = true
+		t := o.State.Awarded(mark.Task, mark.Award)
+		if held.Award == msg.UnclaimedAward {
+			if t != nil && t.Actor() != nil { // Its claim was lost, or has not left.
+				o.actor(t.Actor()).claim(o.task(t))
+			}
+			continue
+		}
+		if t == nil || t.At != peer {
 			o.noteStray(held)
 			o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: held.Task, Award: held.Award, Force: true}})
 		}

@@ -47,6 +47,13 @@ type task struct {
 	// unsent is the award of an actor's call that is not sent until the log has committed that award. A
 	// roll call (trust.go) does not expect the executor to have it.
 	unsent uint32
+
+	// wasPrivate says that the first attempt may have begun before the task was published. isRecorded says that this
+	// peer's executor has recorded the attempt that has just ended, for that reason.
+	wasPrivate, isRecorded bool
+
+	// trueParent is set while the state has the task under the actor of its parent: see foster.
+	trueParent *raygo.TaskID
 }
 
 // memo says how far the lookup of a memoized result for the task has come.
@@ -222,6 +229,16 @@ func (t *task) sent() {
 
 // Report takes a peer's report that an attempt has ended.
 func (o *Owner) Report(peer string, r *msg.TaskResult) {
+	if award := o.awardOf(peer, r.Task, r.Award); award != r.Award {
+		own := *r
+		own.Award, r = award, &own
+		if t := o.State.Task(r.Task); t != nil {
+			o.task(t).isRecorded = peer == o.g.cfg.Self && r.Status != raygo.StatusNotStarted
+		}
+	}
+	if o.hasRoutes {
+		o.fenceCallsOf(o.State.Task(r.Task))
+	}
 	if o.State.Term > 1 {
 		if t := o.State.Task(r.Task); t != nil && o.task(t).stray == r.Award {
 			o.task(t).stray = 0
@@ -255,6 +272,13 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 
 // Yielded takes a peer's report of a generator's item.
 func (o *Owner) Yielded(peer string, m *msg.Yielded) {
+	if award := o.awardOf(peer, m.Task, m.Award); award != m.Award {
+		own := *m
+		own.Award, m = award, &own
+	}
+	if m.PID != 0 { // A constructor has returned.
+		o.fenceCallsOf(o.State.Task(m.Task))
+	}
 	if o.refusesChangedItem(peer, m) {
 		return
 	}
@@ -316,7 +340,16 @@ func (t *task) over(e *msg.Ended) {
 	t.Since = 0
 	delete(t.class.backingOff, t)
 	t.class.dispatcher.Remove(&t.Ticket)
-	o.g.step.Emit(e)
+	if t.trueParent != nil {
+		e.Parent = *t.trueParent
+		if t.state.Settled {
+			t.unfoster()
+		}
+	}
+	if !t.isRecorded {
+		o.g.step.Emit(e)
+	}
+	t.isRecorded = false
 }
 
 // stop tells a task's executor to stop it. If the executor has not reported within CancelGrace, or
@@ -324,6 +357,11 @@ func (t *task) over(e *msg.Ended) {
 func (o *Owner) stop(r *job.Stop) {
 	if t := o.State.Awarded(r.Task, r.Award); t != nil && r.Force {
 		o.task(t).killed = r.Award
+	}
+	if t := o.State.Task(r.Task); t != nil && t.Cancel != nil && !t.Cancel.Alone {
+		for _, child := range o.fosteredBy(t.ID) {
+			o.task(t).cancelLateChild(child)
+		}
 	}
 	grace := CancelGrace
 	if r.Peer == o.g.cfg.Self {

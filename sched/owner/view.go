@@ -20,7 +20,11 @@ func (o *Owner) View(t *job.Task) executor.TaskView {
 	if a := t.Actor(); a != nil {
 		v.Actor = a.ID
 	}
-	switch notes, ok := t.Soft.(*task); {
+	notes, ok := t.Soft.(*task)
+	if ok && notes.trueParent != nil {
+		v.Parent = *notes.trueParent
+	}
+	switch {
 	case !ok: // The owner has no record of it yet, so it still waits for its arguments.
 	case t.At == o.g.cfg.Self:
 		a, runs := o.here.Attempt(t.ID)

@@ -45,6 +45,8 @@ var (
 		&msg.Goodbye{}, &msg.Save{}, &msg.Saved{}, &msg.ScriptRuns{}, &msg.Proceed{},
 		&msg.Survey{}, &msg.Capacity{}, &msg.Reserve{}, &msg.Reserved{}, &msg.Unreserve{}, &msg.Fetched{},
 		&msg.ClassesReleased{},
+		&msg.Inquiry{}, &msg.Tally{}, &msg.RouteRequest{}, &msg.RouteOrder{}, &msg.RouteOpened{}, &msg.RouteClass{},
+		&msg.DirectCalls{}, &msg.DirectAnswers{}, &msg.Ownerless{},
 	)
 )
 

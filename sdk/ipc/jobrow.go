@@ -66,6 +66,21 @@ type JobRow struct {
 	GPUSeconds float64 `cbor:"74,keyasint,omitempty" json:"gpu_seconds"`
 	// Breakdown is set if the Query asks for the Detail of this job by its job_id.
 	Breakdown *Breakdown `cbor:"75,keyasint,omitempty" json:"breakdown,omitempty"`
+	// Calls is set together with Breakdown. Owners older than 0.6.0 leave it nil.
+	Calls *CallPaths `cbor:"76,keyasint,omitempty" json:"calls,omitempty"`
+}
+
+// CallPaths counts the calls of a job by whether they have passed through its owner. It begins anew with each owner.
+type CallPaths struct {
+	Direct int `cbor:"1,keyasint,omitempty" json:"direct"`
+	// ThroughOwner has the others, the commonest reason first.
+	ThroughOwner []CallDetour `cbor:"2,keyasint,omitempty" json:"through_owner"`
+}
+
+// CallDetour counts the calls that have passed through the owner for one reason.
+type CallDetour struct {
+	Reason string `cbor:"1,keyasint" json:"reason"`
+	Calls  int    `cbor:"2,keyasint" json:"calls"`
 }
 
 // A submission ID is the name that a client of Ray's Jobs API knows a job by. It is also the job's Name.

@@ -19,7 +19,7 @@ func Actors(seed uint64, o Options) *World {
 	d := &plan{rng: rand.New(rand.NewPCG(seed, 0x6163746f))}
 	d.cfg = Config{Seed: seed, CheckEvery: 20, MaxSteps: 500_000, KeepTrace: o.Trace, Record: o.Record}
 	d.cfg.Neighbours = o.Neighbours
-	d.cfg.Medium = o.Medium
+	d.cfg.Medium, d.cfg.Publishing = o.Medium, o.Publishing
 	d.cfg.Net = Net{Latency: d.time(100*time.Microsecond, 10*time.Millisecond), Jitter: d.time(1, 5*time.Millisecond)}
 	d.cfg.StarveAfter = time.Minute // an owner without a majority rightly waits
 	for range d.n(3, 5) {

@@ -20,7 +20,7 @@ func Failover(seed uint64, o Options) *World {
 	d := &plan{rng: rand.New(rand.NewPCG(seed, 0x6661696c))}
 	d.cfg = Config{Seed: seed, CheckEvery: 50, MaxSteps: 500_000, KeepTrace: o.Trace, Record: o.Record}
 	d.cfg.Neighbours = o.Neighbours
-	d.cfg.Medium = o.Medium
+	d.cfg.Medium, d.cfg.Publishing = o.Medium, o.Publishing
 	d.cfg.Net = Net{Latency: d.time(100*time.Microsecond, 20*time.Millisecond), Jitter: d.time(1, 10*time.Millisecond)}
 	d.cfg.StarveAfter = time.Minute // an owner without a majority rightly waits
 	for range d.n(2, 6) {

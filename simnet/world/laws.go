@@ -133,7 +133,7 @@ func (l *laws) resolved(p *Peer, e *msg.Notify) {
 		return
 	}
 	now := told{failed: v.Kind == msg.Failed, code: v.Code, inline: v.Kind == msg.Inline}
-	if now.inline {
+	if now.inline && e.Object.Index() < raygo.MaxYields { // Others are the core's own, as the list of a stream's items.
 		now.sum = l.w.parse(v).sum
 	}
 	old, ok := l.told[e.Object]

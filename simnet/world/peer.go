@@ -180,7 +180,7 @@ func (w *World) boot(p *Peer) {
 	cfg := sched.Config{
 		Self: p.Name, Seed: w.cfg.Seed<<8 + uint64(p.index) + uint64(p.inc)<<40, Resources: p.m.Resources,
 		Labels: p.m.Labels, MaxWorkers: p.m.MaxWorkers, MaxTasks: p.m.MaxTasks,
-		Disk: true,
+		Disk: true, Publishing: w.cfg.Publishing,
 	}
 	p.core = sched.New(cfg)
 	p.record = nil
@@ -308,6 +308,9 @@ func (p *Peer) tickWhenDue() {
 
 // carry carries out one effect. What it causes comes after the whole step.
 func (p *Peer) carry(e msg.Effect) {
+	if p.w.intercept != nil && p.w.intercept(p, e) {
+		return
+	}
 	switch e := e.(type) {
 	case *msg.Send:
 		if over, ok := e.Msg.(*msg.JobOver); ok && over.Reason == "it cannot be opened yet" {

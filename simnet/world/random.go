@@ -48,6 +48,8 @@ type Options struct {
 	Neighbours int  // as in Config
 	Medium     bool // as in Config
 
+	Publishing msg.Publishing // as in Config
+
 	Record func(peer string, made sched.Config) *transcript.Recorder // as in Config
 }
 
@@ -86,7 +88,7 @@ func Random(seed uint64, o Options) *World {
 		n = d.n(9, 20)
 	}
 	d.cfg.KeepTrace, d.cfg.Record, d.cfg.Neighbours = o.Trace, o.Record, o.Neighbours
-	d.cfg.Medium = o.Medium
+	d.cfg.Medium, d.cfg.Publishing = o.Medium, o.Publishing
 	if o.Peers > 0 {
 		n = o.Peers
 	}

@@ -118,6 +118,7 @@ type Began struct {
 func (wl *Workload) Config() Config {
 	return Config{
 		Seed: wl.Seed, Peers: slices.Clone(wl.Peers), CheckEvery: 500, Share: true, TellStoreUse: true,
+		Publishing: msg.PublishOnNeed,
 		Net: Net{
 			Latency: 300 * time.Microsecond, Jitter: 400 * time.Microsecond, Bandwidth: wl.Bandwidth, Switched: true,
 		},

@@ -16,6 +16,9 @@ type Config struct {
 	// Medium makes every stored value one of medium size.
 	Medium bool
 
+	// Publishing is the setting of every core.
+	Publishing msg.Publishing
+
 	Seed  uint64
 	Peers []Machine
 	Net   Net
@@ -95,6 +98,9 @@ type World struct {
 	byJob map[raygo.JobID]*Job
 
 	service *service // nil unless the world has actors
+
+	// intercept, if set, sees each effect first, and reports whether it has carried it out.
+	intercept func(*Peer, msg.Effect) bool
 
 	// strikes are the planned faults that still wait for a transfer to hit.
 	strikes []strike

@@ -47,6 +47,12 @@ var anyOrder = map[string]string{
 
 	"wasRefusedWithin": "it reports whether any of them is recent",
 
+	"beforeCancel": "it collects calls to publish, and publish sorts them",
+	"unsent":       "the same",
+	"orderedWith":  "the same",
+	"markReturned": "it changes each call by itself",
+	"Needs":        "it reports whether any of them needs the link",
+
 	"Questions": "the session that takes them keeps them by key, and sorts what it repeats",
 	"Objects":   "a query for lists, which sort; it changes nothing and makes no effects",
 	"all":       "the order is its caller's affair, whose loops over it are checked",

@@ -62,6 +62,7 @@ var uses = map[string]use{
 	"shared-value":   {begin: useSharedValue},
 	"groups":         {begin: useGroup},
 	"actors":         {begin: useActor, stateful: true},
+	"direct-calls":   {begin: useDirectCalls},
 	"offspring":      {begin: useOffspring},
 	"checkpoints":    {begin: useCheckpoints},
 	"named-actors":   {begin: useNames, majority: true},

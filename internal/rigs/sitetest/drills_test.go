@@ -3,7 +3,9 @@
 package sitetest
 
 import (
+	"cmp"
 	"context"
+	"flag"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -90,11 +92,19 @@ func runDrills(t *testing.T, fullMesh int, sample []string) {
 			d.Run(t, func(t *testing.T, f func(*testing.T, drill.Cluster)) {
 				runSite(t, hosts.Config{Link: hosts.LAN, Seed: int64(d.Seed)}, func(s *site) {
 					s.fullMesh = fullMesh
-					f(s.T, &drillSite{site: s, recordings: drill.RecordingDir(s.T)})
+					f(s.T, &drillSite{site: s, recordings: drill.RecordingDir(s.T), publish: publishing(d)})
 				})
 			})
 		})
 	}
+}
+
+var publish = flag.String("publish", "", "always, on-need or random for all drills; by default their seed decides")
+
+// publishing lets drills take turns with the settings. Half of them have the default.
+func publishing(d drill.Drill) string {
+	turns := []string{node.PublishOnNeed, node.PublishOnNeed, node.PublishAtRandom, node.PublishAlways}
+	return cmp.Or(*publish, turns[d.Seed%4])
 }
 
 // drillSite is a site as a drill.Cluster. Its silences are cuts: all machines share one virtual clock, so
@@ -102,6 +112,7 @@ func runDrills(t *testing.T, fullMesh int, sample []string) {
 type drillSite struct {
 	*site
 	syncsLogs bool
+	publish   string
 	// recordings is the directory for the cores' recordings, or "". starts numbers the files in it.
 	recordings string
 	starts     int
@@ -128,7 +139,7 @@ func (s *drillSite) FillDisk(name string) func() { return s.Peer(name).Disk.Fill
 func (s *drillSite) SyncLogs()                   { s.syncsLogs = true }
 
 func (s *drillSite) server() node.Config {
-	cfg := node.Config{ClusterKeyFile: s.key, CPUs: 4, ObjectStoreMemory: drill.SmallStore}
+	cfg := node.Config{ClusterKeyFile: s.key, CPUs: 4, ObjectStoreMemory: drill.SmallStore, Publish: s.publish}
 	if s.syncsLogs {
 		cfg.JobLog = node.JobLogSync
 	}

@@ -76,6 +76,9 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 	if j.Owner() == "" {
 		row := j.Row(&sched.JobView{ID: id, Finished: e.Finished, Failed: e.Failed})
 		row.Stopped = e.Stopped
+		if e.Paths != nil {
+			row.Calls = callPaths(e.Paths)
+		}
 		if j.left { // its unfinished tasks have not failed
 			row.Failed, row.Stopped = e.Failed-e.Stopped, 0
 		}

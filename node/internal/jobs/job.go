@@ -274,7 +274,7 @@ func (t *Table) RowOf(id raygo.JobID, info *wire.JobInfo, v *sched.JobView) ipc.
 		JobID: id.String(), Name: info.Name, State: ipc.JobRunning, Program: info.Binary, PID: info.PID,
 		Started: time.Unix(0, info.Started), PeerID: t.Self.ID, Tasks: v.Pending + v.Finished + v.Failed,
 		Finished: v.Finished, Failed: v.Failed, Followers: v.Followers,
-		BelongsTo: info.BelongsTo, Submitted: info.Script != nil,
+		BelongsTo: info.BelongsTo, Submitted: info.Script != nil, Calls: callPaths(&v.Paths),
 	}
 	describeSubmitter(&r, info)
 	if r.Submitted {

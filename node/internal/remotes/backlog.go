@@ -40,7 +40,7 @@ func (r *Remote) hold(m msg.Message) bool {
 // back. They can be more than a link queues, and if it were dropped for that, the next one would fare no better.
 func comesInBursts(m msg.Message) bool {
 	switch m := m.(type) {
-	case *msg.Numbered, *msg.Bring:
+	case *msg.Numbered, *msg.Bring, *msg.DirectCalls, *msg.DirectAnswers:
 		return true
 	case *msg.Assign:
 		return len(m.Actor) > 0

@@ -38,6 +38,7 @@ func (t *Table) SendLog(peer string, id raygo.JobID, l *ipc.Log) {
 	if r == nil {
 		return
 	}
+	t.hasLogs = true
 	if k := len(r.logs) - 1; k >= 0 && r.logs[k].job == id && sameSource(&r.logs[k].log, l) {
 		r.logs[k].log.Lines = append(r.logs[k].log.Lines, l.Lines...)
 	} else {
@@ -61,6 +62,20 @@ func sameSource(a, b *ipc.Log) bool {
 	return a.PID == b.PID && a.Stderr == b.Stderr && a.Function == b.Function && a.Peer == b.Peer &&
 		a.Actor == b.Actor && a.Warning == b.Warning && a.Hint == b.Hint && slices.Equal(a.Calls, b.Calls) &&
 		a.ForCallers == b.ForCallers && a.Inventory == b.Inventory
+}
+
+// flushAllLogs comes before a result that passes no owner. A job may end as soon as that result has arrived, and what
+// its call has printed must be at the owner by then. The loop is held.
+func (t *Table) flushAllLogs() {
+	if !t.hasLogs {
+		return
+	}
+	t.hasLogs = false
+	for _, r := range t.linked {
+		if len(r.logs) > 0 {
+			r.flushLogs()
+		}
+	}
 }
 
 // flushLogs sends the lines that wait. The loop is held.

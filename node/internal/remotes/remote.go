@@ -44,6 +44,9 @@ func (t *Table) Send(e *msg.Send) {
 	if _, leaving := e.Msg.(*msg.Leaving); leaving && t.Mesh.Rests(r.id) {
 		return // this peer's advert says the same, without a dial
 	}
+	if _, isResult := e.Msg.(*msg.DirectAnswers); isResult {
+		t.flushAllLogs()
+	}
 	if !r.hold(e.Msg) {
 		r.sendNow(e.Msg)
 	}

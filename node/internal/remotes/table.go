@@ -37,6 +37,9 @@ type Table struct {
 	// dead has the deaths of peers that are still linked. The core gets each when the link is down.
 	dead map[string]*msg.PeerDead
 
+	// hasLogs is false if no output waits for any peer.
+	hasLogs bool
+
 	// pacedBytes is the size of the counted frames in Remote.paced of all peers, at most maxPaced.
 	pacedBytes int
 }

@@ -44,7 +44,10 @@ type generator struct {
 
 // source returns the formatted content of the generated file.
 func source() []byte {
-	g := &generator{types: []reflect.Type{reflect.TypeFor[msg.Assign](), reflect.TypeFor[msg.Done]()}}
+	g := &generator{types: []reflect.Type{
+		reflect.TypeFor[msg.Assign](), reflect.TypeFor[msg.Done](),
+		reflect.TypeFor[msg.DirectCalls](), reflect.TypeFor[msg.DirectAnswers](),
+	}}
 	g.WriteString(header)
 	for i := 0; i < len(g.types); i++ {
 		g.writer(g.types[i])

@@ -56,6 +56,9 @@ type Call struct {
 	listed bool
 	sent   bool
 
+	// returned says that the call has been sent before.
+	returned bool
+
 	// fetching is true while the call counts in its lane's fetching.
 	fetching bool
 
@@ -116,9 +119,11 @@ type Box struct {
 	queue []*Call
 
 	// lanes has a lane for each caller whose calls are held back. woken are those whose first call
-	// may be able to leave now. They go before the queue.
-	lanes map[raygo.ProcID]*lane
-	woken []*lane
+	// may be able to leave now. They go before the queue, and the oldest call first, so that calls which have come
+	// back keep their order among callers. isSorted says that woken is in that order.
+	lanes    map[raygo.ProcID]*lane
+	woken    []*lane
+	isSorted bool
 
 	// listed counts the calls in the queue and the lanes, and stale those of them that have ended.
 	listed, stale int
@@ -157,7 +162,12 @@ func (b *Box) Adopt(c *Call, reads bool, bytes int) {
 // Ready says that a call has its arguments, with so many bytes in the call itself.
 func (b *Box) Ready(c *Call, reads bool, bytes int) {
 	c.ready, c.reads, c.bytes = true, reads, bytes
-	if !c.listed {
+	switch {
+	case c.listed:
+	case c.returned: // The box is unordered. It stays ahead of later calls, but waits for none of its caller's.
+		b.hold(c, anyCaller)
+		b.wake(anyCaller)
+	default:
 		b.enqueue(c)
 	}
 	b.wake(c.Caller)
@@ -181,10 +191,18 @@ func (b *Box) Return(c *Call) {
 		c.pipeline.broken = true
 	}
 	b.leave(c)
-	if !b.ordered {
-		return
+	c.returned = true
+	if b.ordered {
+		b.hold(c, c.Caller)
 	}
-	l := b.lane(c.Caller)
+}
+
+// anyCaller names the lane of an unordered box for calls that have come back and are ready. No process has that ID.
+const anyCaller raygo.ProcID = 0
+
+// hold puts a call into a lane, at its place by age.
+func (b *Box) hold(c *Call, caller raygo.ProcID) {
+	l := b.lane(caller)
 	i, _ := slices.BinarySearchFunc(l.held, c.Seq, func(h *Call, seq uint64) int { return cmp.Compare(h.Seq, seq) })
 	l.held = slices.Insert(l.held, i, c)
 	c.listed = true
@@ -233,13 +251,26 @@ func (b *Box) Next() *Call {
 	return c
 }
 
+// IsBacklogged reports, once Next has returned nil, whether calls wait only because the window is full.
+func (b *Box) IsBacklogged() bool { return len(b.queue)+len(b.woken) > 0 }
+
+// HoldsBack reports, once Next has returned nil, whether some call of a caller may yet have to wait or to come back.
+func (b *Box) HoldsBack(caller raygo.ProcID) bool {
+	return b.lanes[caller] != nil || b.pipelines[caller] != nil
+}
+
 // nextOfLanes takes the first call that may leave from a woken lane, or is nil. Lanes that cannot
 // go on are put back to sleep, and empty ones are dropped.
 func (b *Box) nextOfLanes() *Call {
+	if !b.isSorted && len(b.woken) > 1 {
+		slices.SortStableFunc(b.woken, byFirstCall)
+	}
+	b.isSorted = true
 	for len(b.woken) > 0 {
 		l := b.woken[0]
-		for len(l.held) > 0 && l.held[0].ended {
-			b.unlist(shift(&l.held))
+		if len(l.held) > 0 && l.held[0].ended {
+			b.unlist(b.shiftFirstLane())
+			continue
 		}
 		p := b.pipelines[l.caller]
 		open := l.fetching == 0 && (p == nil || !p.broken)
@@ -247,7 +278,7 @@ func (b *Box) nextOfLanes() *Call {
 			if b.tooManyReaders(l.held[0]) {
 				return nil
 			}
-			return shift(&l.held)
+			return b.shiftFirstLane()
 		}
 		shift(&b.woken).woken = false
 		if open && len(l.held) == 0 {
@@ -255,6 +286,24 @@ func (b *Box) nextOfLanes() *Call {
 		}
 	}
 	return nil
+}
+
+// byFirstCall orders lanes by the age of their first call. Empty ones come first.
+func byFirstCall(a, b *lane) int {
+	if len(a.held) == 0 || len(b.held) == 0 {
+		return cmp.Compare(len(a.held), len(b.held))
+	}
+	return cmp.Compare(a.held[0].Seq, b.held[0].Seq)
+}
+
+// shiftFirstLane takes the first call of the first woken lane, and moves that lane to its new place.
+func (b *Box) shiftFirstLane() *Call {
+	l := b.woken[0]
+	c := shift(&l.held)
+	behind, _ := slices.BinarySearchFunc(b.woken[1:], l, byFirstCall)
+	copy(b.woken, b.woken[1:1+behind])
+	b.woken[behind] = l
+	return c
 }
 
 // nextOfQueue takes the first call that may leave from the queue, or is nil. Calls before it that
@@ -354,6 +403,7 @@ func (b *Box) lane(caller raygo.ProcID) *lane {
 
 // wake has Next check a caller's lane again, if it has one.
 func (b *Box) wake(caller raygo.ProcID) {
+	b.isSorted = false
 	if l := b.lanes[caller]; l != nil && !l.woken {
 		l.woken = true
 		b.woken = append(b.woken, l)

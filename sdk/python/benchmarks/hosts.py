@@ -103,6 +103,7 @@ def turn(
     args: argparse.Namespace,
     build: Callable[[argparse.Namespace], None] = lambda args: build_network(int(args.part)),
     drive: Callable[[argparse.Namespace], Figures] = lambda args: measure(int(args.part), args.only, args.quick),
+    driver_host: int = 0,
 ) -> Figures:
     """A turn enters two more namespaces, each by running this script again at its next stage."""
     again = [sys.executable, *sys.argv, "--stage"]
@@ -110,7 +111,7 @@ def turn(
         return drive(args)
     if args.stage == "network":
         build(args)
-        run(*on_host(0), *again, "driver")
+        run(*on_host(driver_host), *again, "driver")
     else:
         if args.system == "ray":
             os.environ.update(RAY_AUTH_MODE="token", RAY_AUTH_TOKEN=secrets.token_hex())

@@ -53,6 +53,7 @@ func printJobExplanation(w io.Writer, job *ipc.JobRow) {
 		say("Reason: %s", reason)
 	}
 	fmt.Fprintln(w)
+	defer printCallPaths(w, job.Calls)
 	b := job.Breakdown
 	if b == nil || b.Seconds <= 0 {
 		say("Its time was not measured: it was too short, its peer was lost, or that peer is older than 0.5.0.")
@@ -89,6 +90,23 @@ func printJobExplanation(w io.Writer, job *ipc.JobRow) {
 	if len(b.Missing) > 0 {
 		say("These peers gave no recent figures, so their work may count as idle time: %s",
 			strings.Join(b.Missing, ", "))
+	}
+}
+
+// printCallPaths says what share of a job's calls has passed through its owner, and why. paths may be nil.
+func printCallPaths(w io.Writer, paths *ipc.CallPaths) {
+	if paths == nil {
+		return
+	}
+	through := 0
+	for _, d := range paths.ThroughOwner {
+		through += d.Calls
+	}
+	all := float64(max(through+paths.Direct, 1))
+	fmt.Fprintf(w, "\n%.0f%% of its calls passed through its owner (%s of %s).\n", 100*float64(through)/all,
+		show.Count(int64(through)), show.Count(int64(all)))
+	for _, d := range paths.ThroughOwner {
+		fmt.Fprintf(w, "  %3.0f%%  %s\n", 100*float64(d.Calls)/all, strings.Map(show.Printable, d.Reason))
 	}
 }
 

@@ -1,0 +1,465 @@
+package private
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// An inlet is the actor's side of a route. It passes calls to the executor, and keeps what they make until the caller's
+// peer has acknowledged it or the owner has claimed the call.
+
+const (
+	// These bound one job's inlets at one peer, and what they keep. At a bound, calls go through the owner.
+	maxInlets       = 1 << 16
+	maxServed       = 1 << 16
+	maxServedBytes  = 256 << 20
+	maxInletClasses = 1024
+
+	// watchEvery is the period of watchInlets. A peer whose timer is later than that by frozenAfter has been frozen.
+	watchEvery  = 5 * time.Second
+	frozenAfter = 5 * time.Second
+
+	// endWait bounds how long the end of an actor waits for its last results to be acknowledged or claimed.
+	endWait = 5 * time.Second
+)
+
+type inlet struct {
+	t    *Table
+	name msg.Route
+	// peer is the caller's. to is the incarnation, and proc its process.
+	peer string
+	to   msg.Mark
+	proc raygo.ProcID
+
+	// classes has the classes of the route, by the numbers of the caller's peer.
+	classes map[msg.ClassID]*class
+	// received counts the calls that were passed to the actor. calls has those that are still kept.
+	received uint64
+	calls    map[*served]bool
+
+	// An inlet that isEnding or isClosed takes no more calls. The caller's peer has been told of the latter.
+	isEnding, isClosed bool
+
+	// out is the next message, and outBytes its size. It is sent if mustAnswer is set.
+	out                 msg.DirectAnswers
+	outBytes            int
+	mustAnswer, isDirty bool
+}
+
+// servedState says who gets what a direct call makes.
+type servedState uint8
+
+const (
+	// toCaller: the caller's peer does, and it is kept until that has acknowledged it.
+	toCaller servedState = iota
+	// awaitsClaim: it is only kept. The caller's peer was asked to publish the call.
+	awaitsClaim
+	// toOwner: the owner has claimed the call.
+	toOwner
+	// toNobody: the caller is gone, and has not published the call.
+	toNobody
+)
+
+// served is a direct call at its actor's peer. The record goes when the call has ended and nothing of it is kept.
+type served struct {
+	inlet *inlet
+	task  raygo.TaskID
+	class *class
+	state servedState
+
+	// items and result are what is kept. pins are the refs inside, on which the actor's process has a hold meanwhile.
+	items  []*msg.Yielded
+	result *msg.TaskResult
+	pins   []raygo.ObjectID
+	// bytes is the size of all that and of the call's arguments.
+	bytes int
+
+	// detoured has the unanswered calls of actors that it has made through the owner, up to maxDetoured.
+	// hasPublicChildren says that it has made any call through the owner, and hasManyDetoured that some were not noted.
+	detoured                           []raygo.TaskID
+	hasPublicChildren, hasManyDetoured bool
+}
+
+// grant opens an inlet, and tells the caller's peer.
+func (t *Table) grant(m *msg.RouteOrder) {
+	to := msg.Mark{Task: m.Route.Actor, Award: m.Incarnation}
+	proc, opts := t.run.Incarnation(to)
+	in := t.inlets[m.Route.ID]
+	if in == nil && len(t.inlets) >= maxInlets {
+		t.step.Reached[msg.BoundRoutes]++
+		opts = nil
+	}
+	isLinked := m.Peer == t.self || t.host.IsLinked(m.Peer)
+	isOther := in != nil && (in.isClosed || in.isEnding || in.to != to || in.peer != m.Peer)
+	if opts == nil || !executor.TakesDirectCalls(opts) || !isLinked || isOther || t.isDraining() {
+		t.host.Say(&msg.RouteRequest{Kind: msg.RouteNoLink, Route: m.Route, Ticket: m.Ticket})
+		return
+	}
+	if in == nil {
+		t.inlets[m.Route.ID] = &inlet{
+			t: t, name: m.Route, peer: m.Peer, to: to, proc: proc, classes: map[msg.ClassID]*class{},
+			calls: map[*served]bool{},
+		}
+		t.watchLater()
+	}
+	t.send(m.Peer, &msg.RouteOpened{
+		Route: m.Route, Ticket: m.Ticket, Incarnation: m.Incarnation, Unordered: opts.Actor.Unordered,
+	})
+}
+
+func (t *Table) isDraining() bool { return t.step.Drains.Has(t.self) }
+
+// define learns a class of the caller's peer.
+func (in *inlet) define(spec *msg.ClassOf) {
+	isSound := spec.Job == in.t.id && spec.Options.Method != nil && spec.Options.InRange()
+	if !isSound || len(in.classes) >= maxInletClasses || in.isClosed {
+		in.close()
+		return
+	}
+	if in.peer == in.t.self {
+		spec = in.t.host.Class(spec.Class)
+		in.classes[spec.Class] = in.t.classOf(spec)
+		return
+	}
+	in.classes[spec.Class] = in.t.classOf(in.t.host.Learn(spec))
+}
+
+// take handles a message of the caller's peer.
+func (in *inlet) take(m *msg.DirectCalls) {
+	if len(m.Calls) > 0 && !in.t.host.HasLease() {
+		in.close()
+	}
+	for i := range m.Calls {
+		in.call(&m.Calls[i])
+	}
+	for i := range m.Acks {
+		if s := in.t.served[m.Acks[i].Task]; s != nil && s.inlet == in && s.state <= awaitsClaim {
+			s.acknowledged(&m.Acks[i])
+		}
+	}
+	if m.WantsReceipt {
+		in.answer()
+	}
+	if m.Closed {
+		in.isClosed = true
+		in.mayGo()
+	}
+}
+
+// call passes a call to the actor. If it cannot, the inlet closes, so that the call and all later ones go through the
+// owner.
+func (in *inlet) call(m *msg.DirectCall) {
+	t, a, cl := in.t, &m.Call, in.classes[m.Class]
+	if in.isClosed || in.isEnding {
+		return
+	}
+	if len(t.served) >= maxServed || t.servedBytes >= maxServedBytes {
+		t.step.Reached[msg.BoundRoutes]++
+		in.close()
+		return
+	}
+	_, exists := t.run.Attempt(a.Task)
+	isOwn := a.Task.Job() == t.id && in.name.Proc.Gave(a.Task) && !exists && t.served[a.Task] == nil
+	isStored := func(v msg.Resolved) bool { return v.Value.Kind == msg.Stored }
+	_, opts := t.run.Incarnation(in.to)
+	if opts == nil || cl == nil || !isOwn || slices.ContainsFunc(a.Values, isStored) {
+		in.close()
+		return
+	}
+	s := &served{inlet: in, task: a.Task, class: cl}
+	t.served[a.Task], in.calls[s] = s, true
+	s.weigh(len(a.Args))
+	in.received++
+	cl.run.Call(in.to, &msg.Assigned{
+		Task: a.Task, Parent: a.Parent, Award: msg.FirstAward, Depth: a.Depth, Args: a.Args, Values: a.Values,
+		Taken: a.Taken, Stream: a.Stream, Created: a.Created, Carry: true,
+	})
+}
+
+// answer has a message sent to the caller's peer before the step ends.
+func (in *inlet) answer() {
+	in.mustAnswer = true
+	if !in.isDirty {
+		in.isDirty = true
+		in.t.dirtyInlets = append(in.t.dirtyInlets, in)
+		in.t.host.Touch()
+	}
+}
+
+// grow counts what was added to the next message. That is sent if it is large, unless it stays at this peer.
+func (in *inlet) grow(bytes int) {
+	in.answer()
+	in.outBytes += bytes
+	if in.outBytes >= maxMessageBytes && in.peer != in.t.self {
+		in.sendAnswers()
+	}
+}
+
+func (in *inlet) flush() {
+	in.isDirty = false
+	if in.mustAnswer {
+		in.sendAnswers()
+	}
+}
+
+func (in *inlet) sendAnswers() {
+	t, m := in.t, in.out
+	in.out, in.outBytes, in.mustAnswer = msg.DirectAnswers{}, 0, false
+	m.Job, m.Route, m.Received = t.id, in.name.ID, in.received
+	if len(m.Results) > 0 && in.peer != t.self && !in.isClosed {
+		m.Finished, m.Failed, t.untold = t.untold.Finished, t.untold.Failed, msg.Tally{}
+	}
+	t.send(in.peer, &m)
+}
+
+// close refuses further calls for good, and tells the caller's peer.
+func (in *inlet) close() {
+	if !in.isClosed {
+		in.isClosed, in.out.Closed = true, true
+		in.answer()
+		in.mayGo()
+	}
+}
+
+// mayGo drops a closed inlet that keeps nothing.
+func (in *inlet) mayGo() {
+	if in.isClosed && len(in.calls) == 0 && in.t.inlets[in.name.ID] == in {
+		delete(in.t.inlets, in.name.ID)
+	}
+}
+
+func (in *inlet) sortedCalls() []*served {
+	byTask := func(a, b *served) int { return slices.Compare(a.task[:], b.task[:]) }
+	return slices.SortedFunc(maps.Keys(in.calls), byTask)
+}
+
+func (s *served) weigh(bytes int) {
+	s.bytes += bytes
+	s.inlet.t.servedBytes += bytes
+}
+
+// keep counts outcomes that are kept, and holds the refs inside them.
+func (s *served) keep(outcomes ...msg.Outcome) {
+	s.weigh(sizeOf(outcomes...))
+	for i := range outcomes {
+		if refs := outcomes[i].Nested; len(refs) > 0 {
+			s.pins = append(s.pins, refs...)
+			s.inlet.t.request(&msg.Borrow{Proc: s.inlet.proc, Objects: refs})
+		}
+	}
+}
+
+// askToPublish has the caller's peer publish the call, once.
+func (s *served) askToPublish() {
+	if s.state == toCaller {
+		s.state = awaitsClaim
+		s.inlet.out.Publish = append(s.inlet.out.Publish, s.task)
+		s.inlet.answer()
+	}
+}
+
+// takeItem takes an item from the executor. It reports false if that is for the owner.
+func (s *served) takeItem(item *msg.Yielded) bool {
+	switch s.state {
+	case toOwner:
+		return false
+	case toNobody:
+		s.inlet.t.host.Discard(s.task, []msg.Outcome{item.Outcome})
+		return true
+	case toCaller, awaitsClaim:
+	}
+	s.items = append(s.items, item)
+	s.keep(item.Outcome)
+	if !isPrivateValue(&item.Outcome) {
+		s.askToPublish()
+	}
+	if in := s.inlet; s.state == toCaller && !in.isClosed {
+		in.out.Items = append(in.out.Items, *item)
+		in.grow(sizeOf(item.Outcome))
+	}
+	return true
+}
+
+// takeResult takes the end of the call from the executor. It reports false if that is for the owner.
+func (s *served) takeResult(r *msg.TaskResult) bool {
+	if s.state == toOwner || s.state == toNobody {
+		if s.state == toNobody {
+			s.inlet.t.host.Discard(s.task, r.Outcomes)
+		}
+		s.forget()
+		return s.state == toNobody
+	}
+	kept := *r
+	kept.Outcomes = slices.Clone(r.Outcomes) // They belong to the core's caller.
+	s.result = &kept
+	s.keep(kept.Outcomes...)
+	size := sizeOf(kept.Outcomes...)
+	isForCaller := r.Status == raygo.StatusNotStarted || endsPrivately(r, &s.class.spec.Options, true)
+	if !isForCaller || size > maxCallBytes || len(s.detoured) > 0 || s.hasManyDetoured {
+		s.askToPublish()
+	}
+	if in := s.inlet; s.state == toCaller && !in.isClosed {
+		in.out.Results = append(in.out.Results, kept)
+		in.grow(size)
+	}
+	return true
+}
+
+// acknowledged drops what the caller's peer has, and passes its wishes on to a generator.
+func (s *served) acknowledged(ack *msg.DirectAck) {
+	t := s.inlet.t
+	if ack.Done && s.result != nil {
+		s.forget()
+		return
+	}
+	for len(s.items) > 0 && s.items[0].Outcome.Index < ack.Items {
+		s.weigh(-sizeOf(s.items[0].Outcome))
+		s.items[0], s.items = nil, s.items[1:]
+	}
+	switch {
+	case s.result != nil:
+	case ack.Stop && (s.hasPublicChildren || len(t.children[s.task]) > 0): // The owner cancels those too.
+		s.askToPublish()
+	case ack.Stop:
+		t.run.Stop(&msg.StopTask{Task: s.task, Award: msg.FirstAward})
+	case ack.Taken > 0:
+		t.run.Credit(&msg.CreditTask{Task: s.task, N: ack.Taken})
+	}
+}
+
+// letGo drops all that is kept. The holds on its refs end after the reports that are on their way to the owner.
+func (s *served) letGo() {
+	in, pins := s.inlet, s.pins
+	s.weigh(-s.bytes)
+	s.items, s.result, s.pins = nil, nil, nil
+	if len(pins) > 0 {
+		in.t.host.Later(func() { in.t.request(&msg.Release{Proc: in.proc, Objects: pins}) })
+	}
+	if in.isEnding {
+		in.t.host.RetryEnd(in.proc)
+	}
+}
+
+// forget drops the record.
+func (s *served) forget() {
+	in := s.inlet
+	s.letGo()
+	for _, id := range s.detoured {
+		delete(in.t.detoured, id)
+	}
+	delete(in.t.served, s.task)
+	delete(in.calls, s)
+	in.mayGo()
+}
+
+// discard deletes what the call has made, because nobody will ask for it.
+func (s *served) discard() {
+	t := s.inlet.t
+	for _, item := range s.items {
+		t.host.Discard(s.task, []msg.Outcome{item.Outcome})
+	}
+	if s.result != nil {
+		t.host.Discard(s.task, s.result.Outcomes)
+	}
+}
+
+// Claim takes a call from the owner, and reports whether it has come on a route before. Then the owner gets what was
+// kept, and all that follows. Otherwise the call must not be taken from its route any more.
+func (t *Table) Claim(to msg.Mark, call *msg.Assigned) bool {
+	s := t.served[call.Task]
+	if s != nil && (call.Attempt > 0 || s.inlet.to != to) {
+		s.discard()
+		s.forget()
+		return false
+	}
+	if s == nil {
+		for _, in := range t.inletsOf(call, to) {
+			in.close()
+		}
+		return false
+	}
+	items, result := s.items, s.result
+	s.state = toOwner
+	t.run.Published(s.task)
+	for _, item := range items {
+		if item.Outcome.Index >= call.From {
+			t.host.Say(item)
+		}
+	}
+	if result != nil {
+		t.host.Report(result)
+		s.forget()
+		return true
+	}
+	s.letGo()
+	if call.Stream {
+		t.run.Credit(&msg.CreditTask{Task: s.task, N: call.Taken})
+	}
+	return true
+}
+
+// inletsOf returns the inlets on which a claimed call may yet come.
+func (t *Table) inletsOf(call *msg.Assigned, to msg.Mark) []*inlet {
+	if !call.Claim || len(t.inlets) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(t.sortedInlets(), func(in *inlet) bool {
+		return in.to != to || !in.name.Proc.Gave(call.Task)
+	})
+}
+
+// drop ends the wait for claims on an inlet. Calls run on for their effects, but a generator would wait for ever.
+func (t *Table) drop(route uint64) {
+	in := t.inlets[route]
+	if in == nil {
+		return
+	}
+	in.close()
+	for _, s := range in.sortedCalls() {
+		if s.state > awaitsClaim {
+			continue
+		}
+		s.discard()
+		s.state = toNobody
+		if s.result != nil {
+			s.forget()
+			continue
+		}
+		s.letGo()
+		if s.class.spec.Options.Generator {
+			t.run.Stop(&msg.StopTask{Task: s.task, Award: msg.FirstAward})
+		}
+	}
+}
+
+func (t *Table) watchLater() {
+	if t.watches {
+		return
+	}
+	t.watches = true
+	due := t.step.Now.Add(watchEvery)
+	t.after(watchEvery, always, func() { t.watchInlets(t.step.Now.Sub(due) > frozenAfter) })
+}
+
+// watchInlets asks the owner about calls that nobody has claimed. After a freeze it closes all inlets, since this peer
+// has yet to learn whether it was given up meanwhile.
+func (t *Table) watchInlets(wasFrozen bool) {
+	t.watches = false
+	for _, in := range t.sortedInlets() {
+		isUnclaimed := func(s *served) bool { return s.state <= awaitsClaim }
+		if in.isClosed && t.host.ReachesOwner() && slices.ContainsFunc(in.sortedCalls(), isUnclaimed) {
+			t.host.Say(&msg.RouteRequest{Kind: msg.RouteLeftovers, Route: in.name})
+		}
+		if wasFrozen {
+			in.close()
+		}
+	}
+	if len(t.inlets) > 0 {
+		t.watchLater()
+	}
+}
