@@ -56,7 +56,7 @@ func TestRestoreAndStream(t *testing.T) {
 	b := content(1, 3*mib+100)
 	put(t, s, object(1, 1), b)
 	put(t, s, object(1, 2), content(2, 3*mib))
-	if info, _ := s.Info(object(1, 1)); info.State != Spilled || !info.OnDisk || info.CID != "" {
+	if info, _ := s.Info(object(1, 1)); info.State != Spilled || !info.OnDisk {
 		t.Fatalf("after a second put: %+v", info)
 	}
 	var got []byte

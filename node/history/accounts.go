@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -22,22 +23,33 @@ func (b *Book) signalJobsChanged() {
 
 // FillAccount sets what a job of this peer has used, and where its time went, from the accounts that are here.
 func (b *Book) FillAccount(id raygo.JobID, row *ipc.JobRow) {
-	var runs []accounting.Runs
+	row.Breakdown = b.Accounts.Breakdown(id, b.runsOf(id, row.PeerID))
+	if row.Breakdown != nil && !row.Started.IsZero() {
+		accounting.NoteGap(row.Breakdown, cmp.Or(row.Ended, time.Now()).Sub(row.Started))
+	}
+	row.CPUSeconds, row.GPUSeconds = b.Accounts.Used(id)
+}
+
+// OwnAccount returns this peer's account of a job, for its owner.
+func (b *Book) OwnAccount(id raygo.JobID) *accounting.Account {
+	a := b.Accounts.Own(id, time.Now())
+	a.SetRuns(slices.DeleteFunc(b.runsOf(id, ""), func(r accounting.Runs) bool { return r.Peer != "" }))
+	return a
+}
+
+// runsOf returns the run times of a job's tasks. self is the name that it gives to this peer.
+func (b *Book) runsOf(id raygo.JobID, self string) (runs []accounting.Runs) {
 	b.mu.Lock()
+	defer b.mu.Unlock()
 	for _, t := range b.tallies.old {
 		if t.Job == id {
-			r := accounting.Runs{Function: t.Function, Peer: cmp.Or(PeerID(t.Peer), row.PeerID)}
+			r := accounting.Runs{Function: t.Function, Peer: cmp.Or(PeerID(t.Peer), self)}
 			r.IsMethod = t.Type == ipc.ActorTask
 			r.Times.Merge(&t.whole().Run)
 			runs = append(runs, r)
 		}
 	}
-	b.mu.Unlock()
-	row.Breakdown = b.Accounts.Breakdown(id, runs)
-	if row.Breakdown != nil && !row.Started.IsZero() {
-		accounting.NoteGap(row.Breakdown, cmp.Or(row.Ended, time.Now()).Sub(row.Started))
-	}
-	row.CPUSeconds, row.GPUSeconds = b.Accounts.Used(id)
+	return runs
 }
 
 // CloseAccount corrects the last row of a job that has ended at this peer, once the others have given their accounts.

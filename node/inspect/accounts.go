@@ -157,7 +157,7 @@ func askOthers[T any](
 // ownAccount answers queryAccount.
 func (in *Inspector) ownAccount(q *ipc.Query) (*accounting.Account, error) {
 	id, err := raygo.ParseJobID(q.ID)
-	return in.book.Accounts.Own(id, time.Now()), err
+	return in.book.OwnAccount(id), err
 }
 
 // withBreakdowns brings the figures of one job up to date, if the question asks for its details. It removes the

@@ -114,7 +114,7 @@ func (t *talker) kill(ctx context.Context) (bool, error) {
 // lend passes the only handle of its callee on.
 func (t *talker) lend(ctx context.Context, to raygo.Actor[*talker]) (int, error) {
 	ref := talkerKeep.Remote(ctx, to, t.callee)
-	raygo.Release(raygo.Ref[*tally](t.callee))
+	raygo.Release(raygo.Ref[*tally](t.callee), raygo.Ref[*talker](to))
 	return raygo.Get(ctx, ref)
 }
 

@@ -7,6 +7,7 @@
 package accounting
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -106,7 +107,19 @@ type Account struct {
 	Stranded weights `cbor:"12,keyasint,omitempty"`
 	Restarts int     `cbor:"13,keyasint,omitempty"`
 
+	// Runs has the tasks that have ended at the peer. Only a copy for the owner has it: see SetRuns.
+	Runs []Runs `cbor:"14,keyasint,omitempty"`
+
 	peer string
+}
+
+// SetRuns gives the account the runs of the functions that took the most time.
+func (a *Account) SetRuns(runs []Runs) {
+	slices.SortStableFunc(runs, func(x, y Runs) int { return cmp.Compare(y.Times.Sum, x.Times.Sum) })
+	a.Runs = runs[:min(len(runs), maxNames)]
+	for i := range a.Runs {
+		a.Runs[i].Function = shortName(a.Runs[i].Function)
+	}
 }
 
 // bucket is a stretch of an account's time.
@@ -275,7 +288,7 @@ func (a *Account) isValid() bool {
 	}
 	return a.Width > 0 && a.Width <= maxWidth && a.Start > 0 && a.End >= a.Start &&
 		a.End-a.Start <= maxBuckets*a.Width && len(a.Buckets) <= maxBuckets &&
-		max(len(a.Longest), len(a.Functions), len(a.Senders), len(a.Stranded)) <= maxNames
+		max(len(a.Longest), len(a.Functions), len(a.Senders), len(a.Stranded), len(a.Runs)) <= maxNames
 }
 
 func shortName(name string) string {

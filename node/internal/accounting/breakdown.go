@@ -2,6 +2,7 @@ package accounting
 
 import (
 	"math"
+	"slices"
 
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -24,9 +25,33 @@ var delays = [...]struct {
 
 // Runs has the run times of the ended tasks of one function at one peer.
 type Runs struct {
-	Function, Peer string
-	IsMethod       bool // of an actor
-	Times          ipc.Histogram
+	Function string        `cbor:"1,keyasint"`
+	Peer     string        `cbor:"-"`
+	IsMethod bool          `cbor:"2,keyasint,omitempty"` // of an actor
+	Times    ipc.Histogram `cbor:"3,keyasint"`
+}
+
+// withPrivateRuns completes the runs that an owner knows of. It has not seen private calls, so an executor's own runs
+// take the place of the owner's where they are more.
+func withPrivateRuns(owners []Runs, accounts []*Account) []Runs {
+	type key struct{ function, peer string }
+	runs, places := slices.Clone(owners), map[key]int{}
+	for i, r := range runs {
+		places[key{shortName(r.Function), r.Peer}] = i
+	}
+	for _, a := range accounts {
+		for _, r := range a.Runs {
+			r.Peer = a.peer
+			i, isKnown := places[key{r.Function, r.Peer}]
+			if !isKnown {
+				places[key{r.Function, r.Peer}] = len(runs)
+				runs = append(runs, r)
+			} else if r.Times.Count > runs[i].Times.Count {
+				runs[i] = r
+			}
+		}
+	}
+	return runs
 }
 
 // analysis joins the accounts of one job.
@@ -49,7 +74,7 @@ type analysis struct {
 
 func analyse(accounts []*Account, runs []Runs) *analysis {
 	x := &analysis{
-		accounts: accounts, runs: runs, seconds: weights{}, stranded: weights{},
+		accounts: accounts, runs: withPrivateRuns(runs, accounts), seconds: weights{}, stranded: weights{},
 		functions: map[string]weights{}, peers: map[string]weights{},
 	}
 	for _, cause := range causes {
