@@ -27,7 +27,7 @@ TIMEOUT = 2  # seconds after which a request counts as failed
 
 # In pixels.
 WIDTH, HEIGHT = 760, 300
-LEFT, RIGHT, TOP, BOTTOM = 50, 740, 80, 255
+LEFT, RIGHT, TOP, BOTTOM = 50, 740, 84, 255
 
 
 def deploy() -> None:
@@ -87,7 +87,10 @@ def measure(args: argparse.Namespace) -> Figures:
     for host in (FIRST, SECOND, THIRD):
         wait_until(f"the proxy of host {host} answers", lambda host=host: asyncio.run(is_answered(host)))
     time.sleep(10)  # for the last replica
-    return asyncio.run(count_answers(args.seconds))
+    figures = asyncio.run(count_answers(args.seconds))
+    if asyncio.run(is_answered(FIRST)):
+        sys.exit("the first host has survived its power cut")
+    return figures
 
 
 def draw(answers: dict[str, list[float]]) -> str:
@@ -113,7 +116,8 @@ def draw(answers: dict[str, list[float]]) -> str:
         shapes.append(text(x(second), BOTTOM + 18, str(second - BEFORE_CUT), 'text-anchor="middle"'))
     for place, (system, counts) in enumerate(answers.items()):
         points = " ".join(f"{x(second + 0.5):.0f},{y(count):.0f}" for second, count in enumerate(counts))
-        stroke = f'fill="none" stroke="{COLOURS[system]}" stroke-width="2"'
+        width = 2 + 4 * (len(answers) - 1 - place)  # so that a line shows behind an equal one
+        stroke = f'fill="none" stroke="{COLOURS[system]}" stroke-width="{width}"'
         shapes.append(f'<polyline points="{points}" {stroke}/>')
         shapes.append(f'<path d="M{LEFT + 90 * place} 61h16" {stroke}/>')
         shapes.append(text(LEFT + 90 * place + 22, 65, turns.TITLES[system]))
