@@ -68,6 +68,7 @@ func TestEveryFlagHasAVariableAndAKey(t *testing.T) {
 		"duration": "7s", "bool": "true", "string": "x", "stringArray": "/ip4/127.0.0.1/tcp/1",
 		"debug|info|warn|error": "warn", "text|json": "json", "public|private": "private",
 		"user|namespaces|landlock|process-group": "landlock", "write|sync|off": "sync",
+		"on-need|always|random": "always",
 	}
 	newSettings().flagNames(func(f *pflag.Flag) {
 		value, ok := values[f.Value.Type()]

@@ -425,9 +425,6 @@ func (ch *chatter) checkRest() {
 
 // Laws 1, 5, 6, 14 and 16 for the calls of workers, whenever their peers publish them.
 func TestChatter(t *testing.T) {
-	settings := map[string]msg.Publishing{
-		"always": msg.PublishAlways, "on-need": msg.PublishOnNeed, "random": msg.PublishAtRandom,
-	}
 	for name, setting := range settings {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

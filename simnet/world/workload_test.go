@@ -14,6 +14,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/testmode"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 var (
@@ -42,6 +43,13 @@ type comparison struct {
 	err   error
 }
 
+var (
+	publish  = flag.String("publish", "on-need", "always, on-need or random, for the workloads")
+	settings = map[string]msg.Publishing{
+		"always": msg.PublishAlways, "on-need": msg.PublishOnNeed, "random": msg.PublishAtRandom,
+	}
+)
+
 // compare runs a workload on both schedulers. It returns nil if the program hangs with a plain queue.
 func compare(wl *Workload) *comparison {
 	plain, finishes := plainMakespan(wl)
@@ -49,7 +57,9 @@ func compare(wl *Workload) *comparison {
 		return nil
 	}
 	c := &comparison{Workload: wl, plain: plain}
-	c.Outcome, c.err = wl.Run(wl.Config(), 4*plain+time.Minute)
+	cfg := wl.Config()
+	cfg.Publishing = settings[*publish]
+	c.Outcome, c.err = wl.Run(cfg, 4*plain+time.Minute)
 	return c
 }
 
