@@ -58,7 +58,7 @@ RAYGO_SCRIPT
 $outlive sh -s "$dir" <<'RAYGO_LAUNCH'
 setsid sh -c 'trap "touch \"\$0/signalled\"" TERM HUP; exec 9<"$0"; flock -sn 9 2>/dev/null
 	sh "$0/start" 9<&- && [ ! -e "$0/signalled" ] && rm -rf "$0"' "$1" </dev/null >"$1/log" 2>&1 &
-echo $! >"$1/pid"
+{ echo $! >"$1/pid"; } 2>/dev/null || [ ! -d "$1" ] # A short script has deleted its folder by now.
 RAYGO_LAUNCH
 `
 
