@@ -194,7 +194,7 @@ func (c *Core) hear(from string, message msg.Message) {
 		}
 	case *msg.Tally:
 		if o := c.ownerOf(m.Job); o != nil && (from == c.cfg.Self || c.jobs[m.Job].roster.Joined(from)) {
-			o.Tally(m)
+			o.Tally(from, m)
 		}
 	case *msg.Reserved:
 		if o := c.ownerOf(m.Holding.Group.Job()); o != nil {

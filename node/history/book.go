@@ -183,7 +183,7 @@ func (b *Book) peerName(peer string) *string {
 // keepForReplay keeps the arguments of the last attempts.
 func (b *Book) keepForReplay(e *msg.Ended, cl *Class) {
 	size := replaySize(e)
-	if size > maxReplaySize || e.Started.IsZero() {
+	if size > maxReplaySize || e.Started.IsZero() || e.Needs != nil { // A sample has no arguments.
 		return
 	}
 	b.kept += size

@@ -134,8 +134,10 @@ func samples() map[Kind]any {
 		KindScriptRuns: &msg.ScriptRuns{Job: job},
 		KindProceed:    &msg.Proceed{Job: job, Tasks: []msg.Mark{{Task: task, Award: 3}}},
 		KindInquiry:    &msg.Inquiry{Proc: task.Proc(), Object: obj},
-		KindTally:      &msg.Tally{Job: job, Finished: 7, Failed: 1},
-		KindOwnerless:  &msg.Ownerless{Job: job},
+		KindTally: &msg.Tally{Job: job, Finished: 7, Failed: 1, Now: 9, Samples: []msg.Sample{{
+			Function: "f", Calls: []msg.PastCall{{Task: task, Actor: &task, Peer: "p", PID: 3, Created: 1, Ended: 8}},
+		}}},
+		KindOwnerless: &msg.Ownerless{Job: job},
 		KindRouteRequest: &msg.RouteRequest{
 			Kind: msg.RouteInUse, Route: msg.Route{ID: 9, Proc: task.Proc(), Actor: task}, Ticket: 2, Incarnation: 3,
 		},

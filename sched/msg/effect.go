@@ -177,6 +177,8 @@ type Ended struct {
 	Final  bool
 	Args   []byte
 	Values []Resolved
+	// Needs is set, instead of Class, for a private call of another peer: see [Sample].
+	Needs *raygo.Options
 }
 
 // JobDone says that nothing of a job is left at this peer: it has ended here, and its last worker

@@ -117,6 +117,34 @@ type Tally struct {
 	Job      raygo.JobID `cbor:"1,keyasint"`
 	Finished uint32      `cbor:"2,keyasint,omitempty"`
 	Failed   uint32      `cbor:"3,keyasint,omitempty"`
+
+	// Samples has some of those calls, for the job's history. Now is the sender's clock.
+	Samples []Sample `cbor:"4,keyasint,omitempty"`
+	Now     int64    `cbor:"5,keyasint,omitempty"`
+}
+
+// Sample has private calls of one class that have ended.
+type Sample struct {
+	Function string `cbor:"1,keyasint"`
+	// Needs has only the class's resources and placement group.
+	Needs raygo.Options `cbor:"2,keyasint"`
+	Calls []PastCall    `cbor:"3,keyasint"`
+}
+
+// PastCall is a private call that has ended. Its times are in Unix nanoseconds.
+type PastCall struct {
+	Task   raygo.TaskID  `cbor:"1,keyasint"`
+	Parent raygo.TaskID  `cbor:"2,keyasint"`
+	Actor  *raygo.TaskID `cbor:"3,keyasint,omitempty"`
+	Depth  int32         `cbor:"4,keyasint,omitempty"`
+	// Peer has had the call. It is empty for the sender. PID is 0 if the call has not begun.
+	Peer string `cbor:"5,keyasint,omitempty"`
+	PID  int    `cbor:"6,keyasint,omitempty"`
+
+	Created int64         `cbor:"7,keyasint"`
+	Ended   int64         `cbor:"8,keyasint"`
+	Run     time.Duration `cbor:"9,keyasint,omitempty"`
+	Failure Value         `cbor:"10,keyasint,omitempty"`
 }
 
 // Route names the way on which one process calls one incarnation of an actor.

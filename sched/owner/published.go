@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -22,10 +23,40 @@ const (
 // Paths counts the job's calls since this peer became its owner.
 func (o *Owner) Paths() msg.Paths { return o.paths }
 
-// Tally counts private calls that have ended.
-func (o *Owner) Tally(m *msg.Tally) {
+// Tally counts a peer's private calls that have ended, and records its samples.
+func (o *Owner) Tally(from string, m *msg.Tally) {
 	o.paths.Direct += int(m.Finished) + int(m.Failed)
 	o.Apply(o.State.Counting(int(m.Finished), int(m.Failed)))
+	skew := o.g.step.Now.UnixNano() - m.Now
+	for i := range m.Samples {
+		sample := &m.Samples[i]
+		for k := range sample.Calls {
+			o.recordSample(from, sample, &sample.Calls[k], skew)
+		}
+	}
+}
+
+// recordSample adds a private call to the history, unless this peer has had it and so has recorded it already.
+func (o *Owner) recordSample(from string, sample *msg.Sample, c *msg.PastCall, skew int64) {
+	peer := cmp.Or(c.Peer, from)
+	if peer == o.g.cfg.Self || c.Task.Job() != o.State.ID {
+		return
+	}
+	e := &msg.Ended{
+		Task: c.Task, Parent: c.Parent, Job: o.State.ID, Function: sample.Function, Needs: &sample.Needs,
+		Depth: int(c.Depth), Peer: peer, PID: c.PID, State: raygo.Finished, Failure: c.Failure, Final: true,
+		Created: msg.When(c.Created + skew), Ended: msg.When(c.Ended + skew),
+	}
+	if c.Actor != nil {
+		e.Actor = *c.Actor
+	}
+	if c.PID != 0 {
+		e.Started = e.Ended.Add(-c.Run)
+	}
+	if c.Failure.Kind != msg.None {
+		e.State = raygo.Failed
+	}
+	o.g.step.Emit(e)
 }
 
 // together has the entries that f applies take effect before the owner acts on any of their results.

@@ -39,6 +39,7 @@ import (
 	"github.com/raygo/raygo/node/programs"
 	"github.com/raygo/raygo/node/tracing"
 	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -132,6 +133,10 @@ func (t *Table) AttemptEnded(e *msg.Ended) {
 		if e.State == raygo.Failed {
 			t.failedHere++
 		}
+	}
+	if e.Needs != nil {
+		t.Book.Ended(e, &history.Class{Job: e.Job, Def: ipc.Class{Options: *e.Needs}, Demand: sched.Shape(e.Needs)})
+		return
 	}
 	cl := t.classes[e.Class]
 	t.Book.Ended(e, cl)

@@ -30,6 +30,9 @@ type call struct {
 	// order numbers the table's calls, so a call comes after its parent and its arguments.
 	order   uint64
 	created time.Time
+	// pid and ran are from its result.
+	pid int
+	ran time.Duration
 
 	// ticket is in the class's queue exactly while a task is ready. Its Depth is set for any call.
 	ticket ready.Ticket
@@ -114,6 +117,7 @@ func (c *call) takeItem(item *msg.Yielded) {
 
 func (c *call) takeResult(r *msg.TaskResult) {
 	t := c.class.t
+	c.pid, c.ran = r.PID, r.Run
 	e := &job.End{Peer: t.self, TaskResult: *r}
 	e.Award = t.state.Task(c.id()).Award
 	t.apply(e)
@@ -149,6 +153,7 @@ func (c *call) ended(record *msg.Ended) {
 	} else {
 		t.untold.Failed++
 	}
+	t.sampler.add(c, record)
 	t.tickLater()
 	if c.phase != isSent {
 		own := *record

@@ -287,8 +287,9 @@ func (t *Table) sortedObjects(meets func(*job.Object) bool) (ids []raygo.ObjectI
 
 // Tally tells the owner of the private calls that have ended since the last time, if there are any.
 func (t *Table) Tally() {
-	if t.untold.Finished+t.untold.Failed > 0 {
+	if t.untold.Finished+t.untold.Failed > 0 || len(t.sampler.samples) > 0 {
 		tally := msg.Tally{Job: t.id, Finished: t.untold.Finished, Failed: t.untold.Failed}
+		tally.Samples, tally.Now = t.sampler.take(t.step.Now), t.step.Now.UnixNano()
 		t.untold = msg.Tally{}
 		t.host.Say(&tally)
 	}

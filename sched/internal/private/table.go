@@ -107,7 +107,8 @@ type Table struct {
 	dirtyInlets   []*inlet
 
 	// untold counts the private calls that have ended and that no owner has heard of.
-	untold msg.Tally
+	untold  msg.Tally
+	sampler sampler
 
 	// aging has the private values that the last tick has seen.
 	aging map[raygo.ObjectID]bool
