@@ -189,3 +189,10 @@ func FuzzPlay(f *testing.F) {
 		}
 	})
 }
+
+func TestTheEndOfAJobShowsItsPaths(t *testing.T) {
+	done := &msg.JobDone{Paths: &msg.Paths{Detours: [msg.Detours]int{7}}}
+	if text := Text(done); !strings.Contains(text, "detours=[7 0") {
+		t.Error(text)
+	}
+}

@@ -73,7 +73,7 @@ func appendValue(b []byte, v reflect.Value) []byte {
 			b = appendValue(append(appendValue(b, k), '='), v.MapIndex(k))
 		}
 		return append(b, '}')
-	case reflect.Slice:
+	case reflect.Slice, reflect.Array:
 		b = append(b, '[')
 		for i := range v.Len() {
 			if i > 0 {
