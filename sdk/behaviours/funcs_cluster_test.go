@@ -62,7 +62,8 @@ func farBlobsFn(ctx context.Context, n int, pause time.Duration) iter.Seq2[[]byt
 func treeFn(ctx context.Context, depth, width int) (map[string]int, error) {
 	n := map[string]int{raygo.Info(ctx).Peer: 1}
 	if depth == 0 {
-		_, err := sleepFn(ctx, 20*time.Millisecond)
+		// On one peer the tree would then take longer than the 5 s for which law 4 lets other peers stay idle.
+		_, err := sleepFn(ctx, 200*time.Millisecond)
 		return n, err
 	}
 	var refs []raygo.Ref[map[string]int]
