@@ -18,6 +18,7 @@
 // # A value
 //
 // A value is published when a message to the owner names it, when the owner asks for it, or after about two seconds.
+// A put is also published if it is still held when a task of its process ends.
 // It stays readable here, and the table has one hold at the owner for as long as it needs the value (publish.go).
 //
 // # Invariants

@@ -57,6 +57,7 @@ func (t *Table) BeforeReport(r *msg.TaskResult, proc raygo.ProcID) (awaited []ra
 	for i := range r.Outcomes {
 		t.Expose(r.Outcomes[i].Nested...)
 	}
+	t.exposePuts(proc)
 	if len(t.children[r.Task]) == 0 {
 		return nil
 	}

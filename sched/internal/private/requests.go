@@ -66,6 +66,28 @@ func (t *Table) put(r *msg.Put) {
 	t.join(r.Proc)
 	t.tickLater()
 	t.apply((*job.Put)(r))
+	p := t.processes[r.Proc]
+	if len(p.puts) == cap(p.puts) { // So the list stays within a few times the size of the table.
+		p.puts = slices.DeleteFunc(p.puts, func(id raygo.ObjectID) bool { return !t.isHeldPrivately(id) })
+		p.puts = slices.Grow(p.puts, len(p.puts))
+	}
+	p.puts = append(p.puts, r.Object)
+}
+
+func (t *Table) isHeldPrivately(id raygo.ObjectID) bool {
+	o := t.state.Object(id)
+	return o != nil && o.Refs > 0 && !o.Published()
+}
+
+// exposePuts publishes the puts that a process still holds when it reports. Its result may have their refs as text.
+func (t *Table) exposePuts(proc raygo.ProcID) {
+	p := t.processes[proc]
+	if p == nil {
+		return
+	}
+	held := slices.DeleteFunc(p.puts, func(id raygo.ObjectID) bool { return !t.isHeldPrivately(id) })
+	p.puts = nil
+	t.Expose(held...)
 }
 
 // refuses reports whether a process can have no new private records, and why.

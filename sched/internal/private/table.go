@@ -125,6 +125,8 @@ type process struct {
 	routes map[raygo.TaskID]*route
 	// next is a task that may wait for the CPU which the process lends when it blocks.
 	next *call
+	// puts has the puts since its last report. Some have been released or published since.
+	puts []raygo.ObjectID
 
 	// loans has the handles that it has passed to other peers, and flushes numbers its requests to end them.
 	loans   map[loanKey]*loan
