@@ -1,6 +1,7 @@
 package world
 
 import (
+	"hash/crc32"
 	"slices"
 	"time"
 
@@ -133,8 +134,12 @@ func (l *laws) resolved(p *Peer, e *msg.Notify) {
 		return
 	}
 	now := told{failed: v.Kind == msg.Failed, code: v.Code, inline: v.Kind == msg.Inline}
-	if now.inline && e.Object.Index() < raygo.MaxYields { // Others are the core's own, as the list of a stream's items.
+	switch {
+	case !now.inline:
+	case e.Object.Index() < raygo.MaxYields:
 		now.sum = l.w.parse(v).sum
+	default: // The core has made it, as the list of a stream's items.
+		now.sum = uint64(crc32.ChecksumIEEE(v.Bytes))
 	}
 	old, ok := l.told[e.Object]
 	l.told[e.Object] = now
