@@ -60,12 +60,11 @@ func actorWorkloads() []workload {
 	}
 }
 
-// ownerOfActors measures the highest rate of actor calls that a job's owner can forward, since all of them pass through
-// it. On one machine the other processes take most of the CPUs, so the figure is calls per second of the owner's CPU
-// time.
+// ownerOfActors measures at what rate of calls from tasks to actors a job's owner would become the limit. On one machine
+// the other processes take most of the CPUs, so the figure is calls per second of the owner's CPU time.
 func ownerOfActors(peers int) workload {
 	return workload{
-		name: "actor_calls_owner", what: "calls between peers that pass through the owner in a second of its CPU time",
+		name: "actor_calls_owner", what: "calls between other peers for each second of the owner's CPU time",
 		unit: "calls/s", higher: true,
 		run: func(ctx context.Context, st *stage) (_ float64, err error) {
 			w, err := st.world(ctx, peers)

@@ -214,9 +214,8 @@ class ActorClass(Generic[T]):
     - With `local_mode`, actors still run in processes of their own.
     - An actor that names no resource can enter a placement group's bundle that has no CPU.
     - An actor that waits without a timeout for a call that the same thread would have to run gets a `RuntimeError`.
-    - Calls pass through the job's owner. To keep their order, a call with a large argument holds back its caller's
-      next one until the argument has reached the actor's peer. The next call's arguments are sent while the first
-      runs.
+    - To keep the order of calls, one with a large argument holds back its caller's next one until the argument has
+      reached the actor's peer. The next call's arguments are sent while the first runs.
     - A task that waits in `get` lends its CPU, and a new actor may start on it. If actors then hold so many CPUs
       that the task could never get its own back, the task continues without a CPU.
     """
