@@ -69,7 +69,7 @@ type backups struct {
 }
 
 // backupQueue has the values of one process that are not safe yet, and what waits behind them. Each entry stands for
-// an object or a task of the job, so the job's limits bound it.
+// an object, a task or a route of the job, so the job's limits bound it.
 type backupQueue struct {
 	b       *backups
 	proc    raygo.ProcID
@@ -78,8 +78,9 @@ type backupQueue struct {
 	// begun counts the first entries whose copies have been asked for. It is at most backupWindow.
 	begun int
 
-	// putBatches counts the batches of puts among the entries. While there is one, the process's calls wait.
-	putBatches int
+	// barriers counts the entries that the process's next call must not overtake: the end of each batch of puts, and
+	// all that waits behind one.
+	barriers int
 
 	// touched is true while the queue is in Owners.backupQueues.
 	touched bool
@@ -93,7 +94,7 @@ const (
 	knownValue backupKind = iota
 	// heldResult is a result whose report its executor holds back, so the state does not have it yet.
 	heldResult
-	// waiter has no value. It stands for an answer or a call that waits for the values before it.
+	// waiter has no value. It stands for an answer, a call or a route that waits for the values before it.
 	waiter
 )
 
@@ -213,25 +214,39 @@ func (b *backups) noteCall(r *msg.Submit) {
 	if len(b.putsBy[r.Proc]) > 0 {
 		b.queuePuts(r.Proc)
 	}
-	if q := b.queues[r.Proc]; q == nil || q.putBatches == 0 {
+	if !b.holdsBack(r.Proc) {
 		return
 	}
 	id := r.Task
 	b.heldCalls[id] = true
-	b.add(r.Proc, &backup{kind: waiter, then: func() {
+	b.addBarrier(r.Proc, func() {
 		delete(b.heldCalls, id)
 		if t := b.o.State.Task(id); t != nil {
 			b.o.task(t).enqueue(false)
 		}
+	})
+}
+
+// holdsBack reports whether a process's next call has to wait in its queue.
+func (b *backups) holdsBack(proc raygo.ProcID) bool {
+	return b.queues[proc] != nil && b.queues[proc].barriers > 0
+}
+
+// addBarrier has a function called once all that is in a process's queue has left. That queue must exist.
+func (b *backups) addBarrier(proc raygo.ProcID, then func()) {
+	q := b.queues[proc]
+	q.barriers++
+	b.add(proc, &backup{kind: waiter, then: func() {
+		q.barriers--
+		then()
 	}})
 }
 
 func (b *backups) queuePuts(proc raygo.ProcID) {
 	b.addValues(proc, b.putsBy[proc]...)
 	delete(b.putsBy, proc)
-	if q := b.queues[proc]; q != nil {
-		q.putBatches++
-		b.add(proc, &backup{kind: waiter, then: func() { q.putBatches-- }})
+	if b.queues[proc] != nil {
+		b.addBarrier(proc, func() {})
 	}
 }
 

@@ -51,6 +51,10 @@ func (o *Owner) RouteRequest(peer string, m *msg.RouteRequest) {
 	isCallers := caller != nil && caller.Peer == peer
 	isActors := isAlive && state.Creation().At == peer
 	switch {
+	case m.Kind == msg.RouteOpen && isCallers && o.backups.holdsBack(caller.ID):
+		// The calls that wait there are in no mailbox yet, so the grant would overtake them.
+		request := *m
+		o.backups.addBarrier(caller.ID, func() { o.openRoute(o.State.Actor(request.Route.Actor), &request) })
 	case m.Kind == msg.RouteOpen && isCallers:
 		o.openRoute(state, m)
 	case m.Kind == msg.RouteInUse && isCallers:
