@@ -309,8 +309,11 @@ func (o *Owner) inquireAgain(peer string) {
 // answered ends an inquiry. What the peer has not published by now does not exist.
 func (o *Owner) answered(r *msg.Put) {
 	if obj := o.State.Object(r.Object); obj != nil && obj.IsExpected() {
-		why := raygo.Fail(raygo.CodeObjectFreed, "object %s was released, or is of another job", r.Object)
-		o.Apply(&job.Put{Object: r.Object, Proc: r.Proc, Value: msg.Fail(why)})
+		why := msg.Fail(raygo.Fail(raygo.CodeObjectFreed, "object %s was released, or is of another job", r.Object))
+		if whole := o.State.Object(r.Object.Task().Object(0)); whole != nil && whole.Value.Kind == msg.Failed {
+			why = whole.Value // The parts of a result that has failed have no records of their own.
+		}
+		o.Apply(&job.Put{Object: r.Object, Proc: r.Proc, Value: why})
 		o.Apply(&job.Release{Proc: r.Proc, Objects: []raygo.ObjectID{r.Object}})
 	}
 	waiting := o.cancels[r.Object.Task()]
