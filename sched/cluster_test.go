@@ -187,6 +187,14 @@ func (tw *cluster) cut(a, b *site, d time.Duration) {
 	})
 }
 
+// unlink breaks the link of two sites for a while, and neither takes the other for dead.
+func (tw *cluster) unlink(a, b *site, d time.Duration) {
+	tw.cut(a, b, 0)
+	link := linkOf(a.id, b.id)
+	tw.breaks[link]++ // So the cut does not heal.
+	tw.after(d, func() { tw.cut(a, b, 0) })
+}
+
 func (tw *cluster) counts() (n []int) {
 	for _, s := range tw.sites {
 		n = append(n, s.ran)

@@ -159,6 +159,11 @@ func (t *Table) Check() error {
 			return fmt.Errorf("private call %s has no route that holds its actor", id)
 		}
 	}
+	for id := range t.classes {
+		if t.host.Class(id) == nil || len(t.state.Classes()) != len(t.classes) {
+			return fmt.Errorf("the private classes of job %s, such as %d, are not those of its peer and state", t.id, id)
+		}
+	}
 	bytes := 0
 	for id, s := range t.served {
 		bytes += s.bytes

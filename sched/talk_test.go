@@ -1,0 +1,164 @@
+package sched
+
+import (
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// talk is a cluster for scripted tests of private calls. The job's owner has no workers. The test speaks for an actor
+// at the near peer, whose route to the callee at the far peer is open.
+type talk struct {
+	*cluster
+	owner, near, far *site
+	caller           *speaker
+	callee           raygo.TaskID
+	// echo answers at once with its arguments, and hang when the test says so.
+	echo, hang msg.ClassID
+}
+
+// speaker is the process of an actor, whose requests a test makes.
+type speaker struct {
+	*site
+	actor raygo.TaskID
+	proc  raygo.ProcID
+	count uint32
+}
+
+var (
+	echoing = &kind{run: time.Millisecond}
+	hanging = &kind{do: func(*site, *msg.Execute) {}}
+)
+
+func newTalk(t *testing.T, change ...func(*raygo.Options)) *talk {
+	t.Helper()
+	k := &talk{cluster: newCluster(t, 0, 0)}
+	k.owner, k.near, k.far = k.add("owner", 0, nil, onNeed), k.add("near", 1, nil, onNeed), k.add("far", 1, nil, onNeed)
+	k.owner.start()
+	k.near.job, k.far.job = k.owner.job, k.owner.job
+	k.caller, k.callee = k.speakerAt(k.near), k.actorAt(k.far, change...)
+	k.echo, k.hang = k.near.define("echo", echoing, methodOpts(0)), k.near.define("hang", hanging, methodOpts(0))
+	k.wantValue(k.call(k.echo))
+	k.run(5 * time.Second)
+	if paths := k.paths(); paths.Direct != 1 {
+		t.Fatalf("the first call was not direct: %+v", paths)
+	}
+	return k
+}
+
+// actorAt starts an actor that needs no CPU.
+func (k *talk) actorAt(s *site, change ...func(*raygo.Options)) raygo.TaskID {
+	o := actorOpts(0, raygo.ActorOptions{})
+	o.CPU, o.Strategy = 0, onPeer(s).Strategy
+	for _, f := range change {
+		f(&o)
+	}
+	id := k.owner.submit(k.owner.define(k.owner.newName(), idleActor, o)).Task()
+	k.run(time.Second)
+	return id
+}
+
+func (s *site) newName() string { return s.id + string(rune('A'+s.nextC)) }
+
+func (k *talk) speakerAt(s *site) *speaker {
+	id := k.actorAt(s)
+	return &speaker{site: s, actor: id, proc: s.procs[s.execs[id].Worker]}
+}
+
+func onNeed(c *Config)            { c.Publishing = msg.PublishOnNeed }
+func restarting(o *raygo.Options) { o.MaxRetries = -1 }
+
+func (p *speaker) nextID() raygo.TaskID {
+	p.count++
+	return raygo.NewTaskID(p.job, p.proc, p.count)
+}
+
+// submit makes a call, and returns its result.
+func (p *speaker) submit(cl msg.ClassID, set ...func(*msg.Submit)) raygo.ObjectID {
+	e := &msg.Submit{Task: p.nextID(), Class: cl, Proc: p.proc, Parent: p.actor, Args: []byte("x")}
+	for _, f := range set {
+		f(e)
+	}
+	p.step(e)
+	return e.Task.Object(0)
+}
+
+func (p *speaker) put(v msg.Value) raygo.ObjectID {
+	id := p.nextID().Object(0)
+	if v.Kind == msg.Stored {
+		v.Store, p.store[id] = id, true
+	}
+	p.step(&msg.Put{Object: id, Proc: p.proc, Value: v})
+	return id
+}
+
+func (p *speaker) release(ids ...raygo.ObjectID) { p.step(&msg.Release{Proc: p.proc, Objects: ids}) }
+
+// call has the caller call the callee.
+func (k *talk) call(cl msg.ClassID, set ...func(*msg.Submit)) raygo.ObjectID {
+	return k.caller.submit(cl, append([]func(*msg.Submit){on(k.callee)}, set...)...)
+}
+
+func withArgs(b []byte) func(*msg.Submit) { return func(e *msg.Submit) { e.Args = b } }
+
+// begun returns the execution of a call of the callee, once that has it.
+func (k *talk) begun(id raygo.ObjectID) *msg.Execute {
+	k.t.Helper()
+	k.run(10 * time.Millisecond)
+	e := k.far.execs[id.Task()]
+	if e == nil {
+		k.t.Fatalf("call %d has not begun", id.Task().Seq())
+	}
+	return e
+}
+
+// endCallee has the callee's process end.
+func (k *talk) endCallee() {
+	worker := k.far.execs[k.callee].Worker
+	delete(k.far.queues, worker)
+	k.far.step(&msg.WorkerGone{Worker: worker, Reason: "signal: killed"})
+}
+
+// storedAt makes a large value of an object at a site.
+func storedAt(s *site, id raygo.ObjectID) msg.Value {
+	s.store[id] = true
+	return msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: id}
+}
+
+// wantValue gives the caller a moment to get results.
+func (k *talk) wantValue(ids ...raygo.ObjectID) {
+	k.t.Helper()
+	k.run(100 * time.Millisecond)
+	k.near.all(ids)
+}
+
+func (k *talk) wantFailure(id raygo.ObjectID, code raygo.Code) {
+	k.t.Helper()
+	k.run(100 * time.Millisecond)
+	if v := k.near.values[id]; v.Kind != msg.Failed || v.Code != code {
+		k.t.Fatalf("call %d has the value %+v (%v), want %s", id.Task().Seq(), v, v.Failure, code)
+	}
+}
+
+func (k *talk) paths() msg.Paths { return k.owner.c.Jobs()[0].Paths }
+
+func (k *talk) wantDetours(why msg.Detour, want int) {
+	k.t.Helper()
+	k.run(100 * time.Millisecond)
+	if got := k.paths().Detours[why]; got != want {
+		k.t.Fatalf("%d calls have passed the owner because %s, want %d: %+v", got, why, want, k.paths())
+	}
+}
+
+// lastSent returns where the last message of a type that any peer sends from now on is kept.
+func lastSent[M msg.Message](tw *cluster) *M {
+	var last M
+	tw.onSend = func(_ string, m msg.Message) {
+		if m, ok := m.(M); ok {
+			last = m
+		}
+	}
+	return &last
+}
