@@ -26,6 +26,7 @@ type cluster struct {
 	quick  bool // do not check the laws after each step
 	ranAt  func(raygo.TaskID)
 	onSend func(to string, m msg.Message)
+	onEnd  func(*site, *msg.Ended)
 	breaks map[[2]string]int // of links, counted: what is on its way is lost with one
 }
 

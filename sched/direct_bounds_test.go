@@ -146,10 +146,7 @@ func TestTheOwnerGetsAllCountsAndASampleOfPrivateCalls(t *testing.T) {
 	}
 	k.run(100 * time.Millisecond)
 	e := k.begun(k.call(k.hang))
-	k.far.over(&msg.Result{
-		Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusFailed,
-		Outcomes: []msg.Outcome{{Value: failure("as planned")}},
-	})
+	k.far.fail(e, raygo.StatusFailed)
 	k.run(10 * time.Second)
 	if got := fmt.Sprint(sampled); got != "map[hang:1 instant:1000]" {
 		t.Errorf("the samples have %s", got)

@@ -1,7 +1,6 @@
 package sched
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,23 +8,6 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
 )
-
-// Law 14. The owner holds a call back until its caller's earlier puts have a copy.
-func TestADirectCallStaysBehindOneThatWaitsForACopy(t *testing.T) {
-	k := newTalk(t, func(o *raygo.Options) { o.Actor.Unordered, o.Actor.Concurrency = true, 100 })
-	var order []raygo.ObjectID
-	k.ranAt = func(id raygo.TaskID) { order = append(order, id.Object(0)) }
-	k.owner.copying = func(id raygo.ObjectID) {
-		k.after(50*time.Millisecond, func() { k.owner.step(&msg.Copied{Object: id}) })
-	}
-	medium := k.caller.put(msg.Value{Kind: msg.Stored, Size: 50 << 10})
-	first := k.call(k.echo, func(e *msg.Submit) { e.Nested = append(e.Nested, medium) })
-	second := k.call(k.echo)
-	k.wantValue(first, second)
-	if !slices.Equal(order, []raygo.ObjectID{first, second}) {
-		t.Errorf("the calls have run in the order %v", order)
-	}
-}
 
 func TestPrivateCallsSayWhyTheyWait(t *testing.T) {
 	k := newTalk(t)
@@ -57,6 +39,7 @@ func TestPrivateCallsSayWhyTheyWait(t *testing.T) {
 			t.Errorf("want %+v; listed: %t, as %+v", want, ok, v)
 		}
 	}
+	k.caller.submit(task)
 	k.caller.put(inline("a"))
 	k.caller.put(inline("b"))
 	shown := 0
@@ -163,13 +146,6 @@ func TestAPrivateTaskIsCancelledIfItWaits(t *testing.T) {
 	k.wantFailure(id, raygo.CodeCancelled)
 }
 
-func TestADirectCallStaysBehindTheCancelOfItsActor(t *testing.T) {
-	k := newTalk(t)
-	k.owner.far = 20 * time.Millisecond
-	k.caller.step(&msg.Cancel{Request: 1, Proc: k.caller.proc, Task: k.callee, Force: true})
-	k.wantFailure(k.call(k.echo), raygo.CodeActorDied)
-}
-
 // Such a cancel cannot say that the call is done, because the owner has never heard of it.
 func TestACancelGivesUpOnASilentPeer(t *testing.T) {
 	k := newTalk(t)
@@ -188,10 +164,7 @@ func TestAPartOfAFailedPrivateResultHasItsFailure(t *testing.T) {
 	o.NumReturns = 2
 	id := k.call(k.near.define("parts", hanging, o))
 	e := k.begun(id)
-	k.far.over(&msg.Result{
-		Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusFailed,
-		Outcomes: []msg.Outcome{{Value: failure("as planned")}},
-	})
+	k.far.fail(e, raygo.StatusFailed)
 	k.wantFailure(id, raygo.CodeApp)
 	part := id.Task().Object(2)
 	k.owner.take(part)
@@ -258,19 +231,15 @@ func TestAResultIsDeletedWhenItsDirectCallerIsLost(t *testing.T) {
 // wantFreeCallee checks that the callee answers the driver, and that its peer keeps nothing for a lost caller.
 func (k *talk) wantFreeCallee() {
 	k.t.Helper()
-	k.owner.seq++
-	id := raygo.NewTaskID(k.owner.job, k.owner.driver, k.owner.seq)
-	e := &msg.Submit{Task: id, Class: k.owner.define("echo", echoing, methodOpts(0)), Proc: k.owner.driver}
-	on(k.callee)(e)
-	k.owner.step(e)
+	id := k.driver.callOf(k.callee, echoing)
 	k.run(time.Second)
-	k.owner.all([]raygo.ObjectID{id.Object(0)})
+	k.owner.all([]raygo.ObjectID{id})
 	if n := k.far.c.Counts(); n.Inlets+n.Reporting > 0 {
 		k.t.Errorf("the actor's peer is left with %+v", n)
 	}
 }
 
-// Law 16: what an actor has answered does not turn into its death.
+// What an actor has answered does not turn into its death.
 func TestTheLastResultOfAnActorOutlivesIt(t *testing.T) {
 	for _, outage := range []time.Duration{0, 20 * time.Second} {
 		k := newTalk(t)
@@ -325,7 +294,7 @@ func TestADirectCallOfAPastIncarnationIsNotRepeated(t *testing.T) {
 	}
 }
 
-// Law 15: an owner may have started the next incarnation by then.
+// Law 14: an owner may have started the next incarnation by then.
 func TestDirectCallsEndWithTheLeaseOfTheActorsPeer(t *testing.T) {
 	k := newTalk(t)
 	k.unlink(k.far, k.owner, time.Hour)
@@ -341,7 +310,7 @@ func TestDirectCallsEndWithTheLeaseOfTheActorsPeer(t *testing.T) {
 
 func TestALentHandleOutlivesItsLender(t *testing.T) {
 	k := newTalk(t)
-	lent := k.actorAt(k.far)
+	lent := k.actorAt(k.near)
 	handle := []raygo.ObjectID{handleOf(lent)}
 	k.caller.step(&msg.Borrow{Proc: k.caller.proc, Objects: handle})
 	k.run(10 * time.Millisecond)
@@ -352,50 +321,14 @@ func TestALentHandleOutlivesItsLender(t *testing.T) {
 	k.far.step(&msg.Borrow{Proc: k.far.procs[e.Worker], Objects: handle})
 	k.far.finish(e, inline(""))
 	k.run(10 * time.Millisecond)
+	k.caller.release(handle...)
 	k.near.step(&msg.WorkerGone{Worker: k.near.execs[k.caller.actor].Worker, Reason: "signal: killed"})
 	k.run(10 * time.Second)
 
-	state := k.owner.c.ownerOf(k.owner.job).State
-	if a := state.Actor(lent); a == nil || !a.Alive() {
+	if !k.isAlive(lent) {
 		t.Error("the actor has ended, although the callee has its handle")
 	}
-	if state.Proc(k.caller.proc) != nil {
+	if k.owner.c.ownerOf(k.owner.job).State.Proc(k.caller.proc) != nil {
 		t.Error("the owner has not heard of the lender's end")
 	}
-}
-
-// Law 10: a peer is believed only about its own calls, and a route takes no value that the owner must know.
-func TestRoutesRefuseWhatNoPeerWouldSend(t *testing.T) {
-	t.Run("a call of another process", func(t *testing.T) {
-		k := newTalk(t)
-		last := lastSent[*msg.DirectCalls](k.cluster)
-		k.wantValue(k.call(k.echo))
-		forged := **last
-		forged.Calls = slices.Clone(forged.Calls)
-		forged.Calls[0].Call.Task = raygo.NewTaskID(k.owner.job, k.owner.driver, 1000)
-		k.far.step(&msg.Received{From: k.near.id, Msg: &forged})
-		k.wantValue(k.call(k.echo))
-		if k.runs[forged.Calls[0].Call.Task] > 0 {
-			t.Error("it has run")
-		}
-	})
-	t.Run("a stored result", func(t *testing.T) {
-		k := newTalk(t)
-		last := lastSent[*msg.DirectCalls](k.cluster)
-		id := k.call(k.hang)
-		k.near.step(&msg.Received{From: k.far.id, Msg: &msg.DirectAnswers{
-			Job: k.owner.job, Route: (*last).Route, Received: 2, Results: []msg.TaskResult{
-				{Task: id.Task(), Award: msg.FirstAward, Outcomes: []msg.Outcome{{Value: storedAt(k.far, id)}}},
-			},
-		}})
-		k.wantDetours(msg.DetourFailure, 1)
-	})
-	t.Run("a grant of another peer", func(t *testing.T) {
-		k := newTalk(t)
-		last := lastSent[*msg.DirectCalls](k.cluster)
-		k.wantValue(k.call(k.echo))
-		route := msg.Route{ID: (*last).Route, Proc: k.caller.proc, Actor: k.callee}
-		k.near.step(&msg.Received{From: k.owner.id, Msg: &msg.RouteOpened{Route: route, Ticket: 1}})
-		k.wantValue(k.call(k.echo))
-	})
 }

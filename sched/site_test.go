@@ -134,6 +134,10 @@ func (s *site) carry(e msg.Effect) {
 				s.over(&msg.Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusCancelled})
 			})
 		}
+	case *msg.Ended:
+		if tw.onEnd != nil {
+			tw.onEnd(s, e)
+		}
 	case *msg.Cancelled:
 		s.outcome[e.Request] = e.Outcome
 	case *msg.StreamState:

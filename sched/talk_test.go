@@ -1,6 +1,8 @@
 package sched
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -13,18 +15,18 @@ import (
 type talk struct {
 	*cluster
 	owner, near, far *site
-	caller           *speaker
+	driver, caller   *speaker
 	callee           raygo.TaskID
 	// echo answers at once with its arguments, and hang when the test says so.
 	echo, hang msg.ClassID
 }
 
-// speaker is the process of an actor, whose requests a test makes.
+// speaker is a process whose requests a test makes. They belong to the task parent.
 type speaker struct {
 	*site
-	actor raygo.TaskID
-	proc  raygo.ProcID
-	count uint32
+	actor, parent raygo.TaskID
+	proc          raygo.ProcID
+	count         uint32
 }
 
 var (
@@ -34,9 +36,16 @@ var (
 
 func newTalk(t *testing.T, change ...func(*raygo.Options)) *talk {
 	t.Helper()
+	return newTalkOf(t, (*site).start, change...)
+}
+
+func newTalkOf(t *testing.T, start func(*site) *site, change ...func(*raygo.Options)) *talk {
+	t.Helper()
 	k := &talk{cluster: newCluster(t, 0, 0)}
 	k.owner, k.near, k.far = k.add("owner", 0, nil, onNeed), k.add("near", 1, nil, onNeed), k.add("far", 1, nil, onNeed)
-	k.owner.start()
+	start(k.owner)
+	k.run(time.Second)
+	k.driver = &speaker{site: k.owner, proc: k.owner.driver, count: 1 << 20}
 	k.near.job, k.far.job = k.owner.job, k.owner.job
 	k.caller, k.callee = k.speakerAt(k.near), k.actorAt(k.far, change...)
 	k.echo, k.hang = k.near.define("echo", echoing, methodOpts(0)), k.near.define("hang", hanging, methodOpts(0))
@@ -57,14 +66,68 @@ func (k *talk) actorAt(s *site, change ...func(*raygo.Options)) raygo.TaskID {
 	}
 	id := k.owner.submit(k.owner.define(k.owner.newName(), idleActor, o)).Task()
 	k.run(time.Second)
+	k.driver.release(id.Object(0))
 	return id
 }
 
-func (s *site) newName() string { return s.id + string(rune('A'+s.nextC)) }
+func (s *site) newName() string { return fmt.Sprint(s.id, s.nextC) }
 
 func (k *talk) speakerAt(s *site) *speaker {
-	id := k.actorAt(s)
-	return &speaker{site: s, actor: id, proc: s.procs[s.execs[id].Worker]}
+	return s.speakerOf(k.actorAt(s))
+}
+
+// speakerOf returns the process that runs a task or an actor.
+func (s *site) speakerOf(id raygo.TaskID) *speaker {
+	return &speaker{site: s, actor: id, parent: id, proc: s.procs[s.execs[id].Worker]}
+}
+
+// within returns the speaker's process while it runs a call.
+func (p *speaker) within(e *msg.Execute) *speaker {
+	p.count += 1000
+	return &speaker{site: p.site, actor: p.actor, parent: e.Task, proc: p.proc, count: p.count - 500}
+}
+
+// callOf calls an actor's method of some kind.
+func (p *speaker) callOf(actor raygo.TaskID, k *kind, set ...func(*msg.Submit)) raygo.ObjectID {
+	return p.submit(p.define(p.newName(), k, methodOpts(0)), append([]func(*msg.Submit){on(actor)}, set...)...)
+}
+
+// occupy has one speaker make a call of another that lasts until the test ends it.
+func (k *talk) occupy(p, by *speaker) *msg.Execute {
+	id := by.callOf(p.actor, hanging)
+	k.run(200 * time.Millisecond)
+	return p.execs[id.Task()]
+}
+
+// oversized makes a call too large for a route.
+var oversized = withArgs(make([]byte, 1<<20+1))
+
+// watchOrder returns a function that checks in which order some calls have run since.
+func (k *talk) watchOrder() (want func(...raygo.ObjectID)) {
+	var order []raygo.ObjectID
+	k.ranAt = func(id raygo.TaskID) { order = append(order, id.Object(0)) }
+	return func(want ...raygo.ObjectID) {
+		k.t.Helper()
+		k.run(3 * time.Second)
+		got := slices.DeleteFunc(order, func(id raygo.ObjectID) bool { return !slices.Contains(want, id) })
+		if !slices.Equal(got, want) {
+			k.t.Errorf("the calls have run in the order %v, want %v", got, want)
+		}
+	}
+}
+
+// isAlive reports whether an actor runs, and has not been asked to end.
+func (k *talk) isAlive(actor raygo.TaskID) bool {
+	a := k.owner.c.ownerOf(k.owner.job).State.Actor(actor)
+	return a != nil && a.Alive() && !a.Dying
+}
+
+// fail ends an execution with an error of its function.
+func (s *site) fail(e *msg.Execute, status raygo.Status) {
+	s.over(&msg.Result{
+		Worker: e.Worker, Task: e.Task, Award: e.Award, Status: status, Run: time.Millisecond,
+		Outcomes: []msg.Outcome{{Value: failure("as planned")}},
+	})
 }
 
 func onNeed(c *Config)            { c.Publishing = msg.PublishOnNeed }
@@ -77,7 +140,7 @@ func (p *speaker) nextID() raygo.TaskID {
 
 // submit makes a call, and returns its result.
 func (p *speaker) submit(cl msg.ClassID, set ...func(*msg.Submit)) raygo.ObjectID {
-	e := &msg.Submit{Task: p.nextID(), Class: cl, Proc: p.proc, Parent: p.actor, Args: []byte("x")}
+	e := &msg.Submit{Task: p.nextID(), Class: cl, Proc: p.proc, Parent: p.parent, Args: []byte("x")}
 	for _, f := range set {
 		f(e)
 	}

@@ -78,10 +78,10 @@ func (t *Table) noteSharing(o *job.Object) {
 // publish hands unfinished calls over to the owner, with all that cannot stay private without them. It skips those
 // that are over.
 func (t *Table) publish(why msg.Detour, first ...*call) {
-	all := t.closure(first)
-	if len(all) == 0 {
+	if len(first) == 0 { // So it is in most steps.
 		return
 	}
+	all := t.closure(first)
 	t.busy++
 	defer t.done()
 	for _, c := range all { // The owner's claim of a call should not arrive before the call.
@@ -107,9 +107,6 @@ func (t *Table) publish(why msg.Detour, first ...*call) {
 
 // closure returns some calls with those that must be published together with them, in the order of their making.
 func (t *Table) closure(first []*call) (all []*call) {
-	if len(first) == 0 {
-		return nil
-	}
 	has, covered := map[*call]bool{}, map[*route]uint64{}
 	add := func(c *call) {
 		if c != nil && c.phase != isOver && !has[c] {

@@ -70,9 +70,6 @@ func (t *Table) BeforeReport(r *msg.TaskResult, proc raygo.ProcID) (awaited []ra
 	outliving := slices.DeleteFunc(t.childrenOf(r.Task), func(c *call) bool { return !needsOwner(c) })
 	t.publish(msg.DetourOutlived, outliving...)
 	calls := slices.DeleteFunc(t.childrenOf(r.Task), func(c *call) bool { return !c.route.await(c) })
-	if len(calls) == 0 {
-		return nil
-	}
 	isAwaited := func(c *call) bool { return c.isAwaited }
 	t.after(answerWait, func() bool { return slices.ContainsFunc(calls, isAwaited) }, func() {
 		t.publish(msg.DetourNoRoute, slices.DeleteFunc(calls, func(c *call) bool { return !c.isAwaited })...)
@@ -155,9 +152,6 @@ func (t *Table) noteHost(r *msg.Submit, opts *raygo.Options) {
 
 // Answered notes an answer of the owner to a process here.
 func (t *Table) Answered(answer msg.Answer) {
-	if len(t.detoured) == 0 {
-		return
-	}
 	var task raygo.TaskID
 	switch a := answer.(type) {
 	case *msg.Notify:

@@ -205,9 +205,6 @@ func (cl *class) isShort() bool { return cl.mean > 0 && cl.mean < shortTask }
 
 // spillNewTasks publishes those tasks of this step that have found no room, and will find none soon.
 func (t *Table) spillNewTasks() {
-	if len(t.newTasks) == 0 {
-		return
-	}
 	tasks := slices.DeleteFunc(t.newTasks, func(c *call) bool { return !c.ticket.Queued() })
 	t.newTasks = nil
 	for _, c := range tasks {

@@ -159,10 +159,8 @@ func (t *Table) Check() error {
 			return fmt.Errorf("private call %s has no route that holds its actor", id)
 		}
 	}
-	for id := range t.classes {
-		if t.host.Class(id) == nil || len(t.state.Classes()) != len(t.classes) {
-			return fmt.Errorf("the private classes of job %s, such as %d, are not those of its peer and state", t.id, id)
-		}
+	if err := t.checkLeftovers(); err != nil {
+		return err
 	}
 	bytes := 0
 	for id, s := range t.served {
@@ -175,4 +173,27 @@ func (t *Table) Check() error {
 		return fmt.Errorf("the direct calls of job %s keep %d bytes, and %d are counted", t.id, bytes, t.servedBytes)
 	}
 	return t.state.Check()
+}
+
+// checkLeftovers looks for records that should have gone.
+func (t *Table) checkLeftovers() error {
+	for id := range t.classes {
+		if t.host.Class(id) == nil && !t.closed {
+			return fmt.Errorf("private class %d has outlived its peer's", id)
+		}
+	}
+	if n := len(t.state.Classes()); n != len(t.classes) && !t.closed {
+		return fmt.Errorf("job %s has %d private classes, and their state has %d", t.id, len(t.classes), n)
+	}
+	for parent, children := range t.children {
+		if len(children) == 0 {
+			return fmt.Errorf("task %s is listed without private children", parent)
+		}
+	}
+	for id, p := range t.lenders {
+		if len(p.loans) == 0 {
+			return fmt.Errorf("process %d is listed without loans", id)
+		}
+	}
+	return nil
 }

@@ -1,0 +1,110 @@
+package sched
+
+import (
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+func (p *speaker) submitAll(cl msg.ClassID, n int) (ids []raygo.ObjectID) {
+	for range n {
+		ids = append(ids, p.submit(cl))
+	}
+	return ids
+}
+
+func TestShortNestedTasksWaitAtTheirPeerAndLongOnesLeave(t *testing.T) {
+	k := newTalk(t)
+	short := k.near.define("short", &kind{run: 100 * time.Microsecond}, opts())
+	k.wantValue(k.caller.submit(short))
+	k.wantValue(k.caller.submitAll(short, 100)...)
+	k.wantDetours(msg.DetourOverflow, 0)
+
+	long := k.caller.submitAll(k.near.define("long", &kind{run: time.Second}, opts()), 2)
+	k.run(10 * time.Millisecond)
+	if k.where[long[0].Task()] != k.near || k.where[long[1].Task()] != k.far {
+		t.Error("the two tasks should have begun, one at each peer")
+	}
+}
+
+func TestShortNestedTasksLeaveAPeerThatStaysBusy(t *testing.T) {
+	k := newTalk(t)
+	short := k.near.define("short", &kind{run: 100 * time.Microsecond}, opts())
+	k.wantValue(k.caller.submit(short))
+	k.caller.submit(k.near.define("long", hanging, opts()))
+	k.run(time.Second)
+	id := k.caller.submit(short)
+	if took := k.near.timeTo(id, time.Second); took < 100*time.Millisecond || k.where[id.Task()] != k.far {
+		t.Errorf("the task has ended after %s, at %s", took, k.where[id.Task()].id)
+	}
+}
+
+func TestATasksChildWaitsForTheCPUThatItLends(t *testing.T) {
+	k := newTalk(t)
+	parent := k.caller.submit(k.near.define("parent", hanging, opts())).Task()
+	k.run(10 * time.Millisecond)
+	child := k.near.speakerOf(parent).submit(k.near.define("child", echoing, opts()))
+	k.run(time.Millisecond)
+	k.near.await(k.near.execs[parent], []raygo.ObjectID{child}, func() {})
+	k.wantDetours(msg.DetourOverflow, 0)
+	if k.where[child.Task()] != k.near {
+		t.Error("the child has not run at its parent's peer")
+	}
+}
+
+func TestNestedTasksThatOnlyTheOwnerCanPlace(t *testing.T) {
+	k := newTalk(t)
+	k.caller.submit(k.near.define("too large", echoing, opts(func(o *raygo.Options) { o.CPU = q(2) })))
+	k.caller.submit(k.near.define("no CPU", echoing, opts(func(o *raygo.Options) { o.CPU = 0 })))
+	k.wantDetours(msg.DetourOptions, 2)
+
+	actor := actorOpts(0, raygo.ActorOptions{})
+	before := k.paths().Detours[msg.DetourCreation]
+	k.caller.submit(k.near.define("actor", idleActor, actor))
+	k.wantDetours(msg.DetourCreation, before+1)
+}
+
+func TestNestedTasksStayWhileTheOwnerIsOutOfReach(t *testing.T) {
+	k := newTalk(t)
+	k.unlink(k.near, k.owner, time.Hour)
+	ids := k.caller.submitAll(k.near.define("long", &kind{run: time.Second}, opts()), 3)
+	ids = append(ids, k.caller.submit(k.near.define("no CPU", echoing, opts(func(o *raygo.Options) { o.CPU = 0 }))))
+	k.run(4 * time.Second)
+	k.wantValue(ids...)
+}
+
+// The owner may know that the peer is sick. Without an owner, a try is better than a wait.
+func TestNestedTasksThatKeepFailingAreLeftToTheOwner(t *testing.T) {
+	k := newTalk(t)
+	isSick := true
+	cl := k.near.define("f", &kind{do: func(s *site, e *msg.Execute) {
+		if isSick && e.Attempt == 0 {
+			s.fail(e, raygo.StatusRetry)
+		} else {
+			s.finish(e, inline(""))
+		}
+	}}, opts(func(o *raygo.Options) { o.MaxRetries = 1 }))
+	for range 3 {
+		id := k.caller.submit(cl)
+		k.run(2 * time.Second)
+		k.wantValue(id)
+	}
+	isSick = false
+	k.wantValue(k.caller.submit(cl))
+	k.wantDetours(msg.DetourFailure, 4)
+
+	k.unlink(k.near, k.owner, time.Hour)
+	k.wantValue(k.caller.submit(cl))
+}
+
+func TestNothingIsPrivateWhereThatIsSwitchedOffOrOfNoUse(t *testing.T) {
+	k := newTalk(t)
+	always := k.add("always", 1, nil)
+	always.job = k.owner.job
+	k.speakerAt(always).callOf(k.callee, echoing)
+	k.wantDetours(msg.DetourOff, 1)
+	k.speakerAt(k.owner).callOf(k.callee, echoing)
+	k.wantDetours(msg.DetourAtOwner, 1)
+}

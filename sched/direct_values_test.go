@@ -1,0 +1,116 @@
+package sched
+
+import (
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// wantAtOwner checks whether the owner has an object, sooner than its age would have it published.
+func (k *talk) wantAtOwner(id raygo.ObjectID, want bool) {
+	k.t.Helper()
+	k.run(100 * time.Millisecond)
+	if _, has := k.owner.c.Object(id); has != want {
+		k.t.Errorf("the owner has object %d: %t", id.Task().Seq(), has)
+	}
+}
+
+func TestAPrivateValueIsPublishedWhenAnotherNeedsIt(t *testing.T) {
+	for name, need := range map[string]func(*talk, *speaker, []raygo.ObjectID){
+		"a process beside it": func(k *talk, neighbour *speaker, ids []raygo.ObjectID) {
+			k.near.step(&msg.Borrow{Proc: neighbour.proc, Objects: ids})
+			k.caller.release(ids...)
+		},
+		"the job": func(k *talk, _ *speaker, ids []raygo.ObjectID) {
+			k.near.step(&msg.Borrow{Proc: k.caller.proc, Objects: ids, ForJob: true})
+			k.caller.release(ids...)
+		},
+		"the store": func(k *talk, _ *speaker, ids []raygo.ObjectID) { k.near.step(&msg.Evicted{Object: ids[0]}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := newTalkOf(t, (*site).startDetached)
+			neighbour := k.speakerAt(k.near)
+			id := k.caller.put(msg.Value{Kind: msg.Stored, Size: 50 << 10})
+			k.wantAtOwner(id, false)
+			need(k, neighbour, []raygo.ObjectID{id})
+			k.wantAtOwner(id, true)
+			if !k.near.store[id] {
+				t.Error("its bytes are deleted")
+			}
+		})
+	}
+}
+
+func TestAPrivateValueThatIsHeldForLongIsPublished(t *testing.T) {
+	k := newTalk(t)
+	id := k.caller.put(inline("x"))
+	k.run(2 * time.Second)
+	k.wantAtOwner(id, true)
+}
+
+func TestAGetOfPrivateAndPublishedValuesNeedsTheOwnerOnlyForTheLatter(t *testing.T) {
+	k := newTalk(t)
+	private, public := k.caller.put(inline("x")), k.driver.put(inline("y"))
+	k.unlink(k.near, k.owner, time.Second)
+	k.near.step(&msg.Want{Proc: k.caller.proc, Objects: []raygo.ObjectID{private, public}})
+	k.wantValue(private)
+	k.run(time.Second)
+	k.wantValue(public)
+}
+
+func TestAStreamThatItsCallerReadsStaysPrivate(t *testing.T) {
+	k := newTalk(t)
+	id := k.stream(false)
+	k.run(10 * time.Millisecond)
+	k.near.step(&msg.StreamTaken{Proc: k.caller.proc, Task: id, N: 2})
+	k.wantDetours(msg.DetourPassedOn, 0)
+	if n := k.far.credits[id]; n != 2 {
+		t.Errorf("the generator has a credit of %d", n)
+	}
+	k.near.step(&msg.Want{Proc: k.caller.proc, Objects: []raygo.ObjectID{id.Object(3)}})
+	e := k.begun(id.Object(0))
+	k.far.step(&msg.Yield{Worker: e.Worker, Task: id, Award: e.Award, Outcome: msg.Outcome{Index: 3, Value: inline("")}})
+	k.wantValue(id.Object(3))
+}
+
+func TestTheCreditOfAGeneratorSurvivesItsRoute(t *testing.T) {
+	k := newTalk(t)
+	id := k.stream(false)
+	k.run(10 * time.Millisecond)
+	k.near.step(&msg.StreamTaken{Proc: k.caller.proc, Task: id, N: 3})
+	k.unlink(k.near, k.far, time.Hour)
+	k.run(100 * time.Millisecond)
+	if n := k.far.credits[id]; n != 3 {
+		t.Errorf("the generator has a credit of %d", n)
+	}
+}
+
+func TestALargeResultOfAPrivateTaskIsNoFailure(t *testing.T) {
+	k := newTalk(t)
+	k.wantValue(k.caller.submit(k.near.define("large", &kind{big: 1 << 20}, opts())))
+	k.wantDetours(msg.DetourResult, 1)
+}
+
+func TestACallWithARefInsideGoesThroughTheOwnerAtOnce(t *testing.T) {
+	k := newTalk(t)
+	before := k.sent["*msg.Borrow"]
+	k.wantValue(k.call(k.echo, func(e *msg.Submit) { e.Nested = append(e.Nested, k.driver.put(inline("x"))) }))
+	k.wantDetours(msg.DetourArguments, 1)
+	if n := k.sent["*msg.Borrow"] - before; n > 0 {
+		t.Errorf("the owner has had %d requests for holds", n)
+	}
+}
+
+func TestALoanEndsWithItsBorrower(t *testing.T) {
+	k := newTalk(t)
+	lent := k.actorAt(k.far)
+	k.begun(k.call(k.hang, func(e *msg.Submit) { e.Nested = append(e.Nested, handleOf(lent)) }))
+	k.driver.release(handleOf(lent))
+	k.endCallee()
+	k.run(5 * time.Second)
+	if k.isAlive(lent) {
+		t.Error("the loan keeps its actor")
+	}
+}
