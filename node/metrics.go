@@ -94,6 +94,7 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 	for bound, times := range counts.Reached {
 		s.Counter("scheduler_limits_reached_total", "Times that the scheduler reached a limit. No task fails of it. "+
 			"At blocked_parents new calls wait, and at private_calls and routes they pass through the job's owner. "+
+			"At history_samples a job's stored history leaves a call out. "+
 			"At the other limits placement works with less information.",
 			float64(times), "limit", msg.Bound(bound).String())
 	}

@@ -151,6 +151,7 @@ func TestTheOwnerGetsAllCountsAndASampleOfPrivateCalls(t *testing.T) {
 	if got := fmt.Sprint(sampled); got != "map[hang:1 instant:1000]" {
 		t.Errorf("the samples have %s", got)
 	}
+	k.wantReached(k.near, msg.BoundSamples)
 	if n := k.paths().Direct; n != 2003 {
 		t.Errorf("the owner counts %d direct calls", n)
 	}

@@ -13,6 +13,7 @@ const (
 	BoundTransfers
 	BoundPrivate
 	BoundRoutes
+	BoundSamples
 	Bounds
 )
 
@@ -20,6 +21,6 @@ const (
 func (b Bound) String() string {
 	return [Bounds]string{
 		"blocked_parents", "memory_footprints", "graph_survey", "link_rates", "retry_peers", "transfers",
-		"private_calls", "routes",
+		"private_calls", "routes", "history_samples",
 	}[b]
 }

@@ -40,7 +40,11 @@ func (s *sampler) add(c *call, e *msg.Ended) {
 	if e.State == raygo.Finished {
 		limit -= failureTokens
 	}
-	if spec.Options.NoEvents || s.spent+cost > limit {
+	if spec.Options.NoEvents {
+		return
+	}
+	if s.spent+cost > limit {
+		c.class.t.step.Reached[msg.BoundSamples]++
 		return
 	}
 	s.spent += cost
