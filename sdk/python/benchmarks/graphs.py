@@ -178,10 +178,13 @@ def main() -> None:
         turns.save(hosts.turn(args, build_network, measure), args.folder)
         return
     page.use_own_commands()
-    sides = {system: measure_side(args, system) for system in args.systems}
+    sides = {}
+    for system in args.systems:
+        sides[system] = measure_side(args, system)
+        if args.page:  # At once, or a later system's failure would lose half an hour of figures.
+            graph_table.SAVED.write_text(json.dumps(graph_table.saved() | sides) + "\n")
     print(graph_table.section(sides))
     if args.page:
-        graph_table.SAVED.write_text(json.dumps(graph_table.saved() | sides) + "\n")
         page.write_graphs()
 
 

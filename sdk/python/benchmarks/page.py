@@ -28,7 +28,7 @@ PAGE = HERE.parents[2] / "docs/reference/performance.md"
 GRAPHS = re.compile(r"^## Graphs\n.*?(?=^## )", re.MULTILINE | re.DOTALL)
 
 OF_ONE_PEER = "^single.*(_sync|10000)|put_giga|^actor_calls_a?sync|^checkpoint_calls|first_result|idle_memory"
-OF_PEERS = "^remote_task(_sync|s_2)|^detached|owner|^join"
+OF_PEERS = "^remote_task(_sync|s_2)|^detached|^join"
 BRIEF_CALLS = "^(?!10,000|actors with|make|wait)(?!.*(async|four actors))"  # leaves out most of Ray's minutes
 
 

@@ -60,11 +60,13 @@ func actorWorkloads() []workload {
 	}
 }
 
-// ownerOfActors measures at what rate of calls from tasks to actors a job's owner would become the limit. On one machine
-// the other processes take most of the CPUs, so the figure is calls per second of the owner's CPU time.
+// ownerOfActors measures at what rate of calls from tasks to actors a job's owner would become the limit. On one
+// machine the other processes take most of the CPUs, so the figure is calls per second of the owner's CPU time. The
+// kernel counts that in ticks of 10 ms, and direct calls may need less than one, so the figure is only rough.
 func ownerOfActors(peers int) workload {
 	return workload{
-		name: "actor_calls_owner", what: "calls between other peers for each second of the owner's CPU time",
+		name: "actor_calls_owner",
+		what: "direct calls for each second of the owner's CPU time, of which 10 ms are assumed at least",
 		unit: "calls/s", higher: true,
 		run: func(ctx context.Context, st *stage) (_ float64, err error) {
 			w, err := st.world(ctx, peers)
