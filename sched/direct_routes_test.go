@@ -156,7 +156,7 @@ func TestARouteThatDoesNotPayOffIsAskedForLessOften(t *testing.T) {
 		return k.sent["*msg.RouteRequest"] - before
 	}
 	if used, unused := requests(3), requests(1); used != 40 || unused > 10 {
-		t.Errorf("40 rounds have asked %d times for a route that was used, and %d times for a single call", used, unused)
+		t.Errorf("40 rounds have asked %d times for a route in use, and %d times for a single call", used, unused)
 	}
 }
 

@@ -71,7 +71,8 @@ func TestAStreamThatItsCallerReadsStaysPrivate(t *testing.T) {
 	}
 	k.near.step(&msg.Want{Proc: k.caller.proc, Objects: []raygo.ObjectID{id.Object(3)}})
 	e := k.begun(id.Object(0))
-	k.far.step(&msg.Yield{Worker: e.Worker, Task: id, Award: e.Award, Outcome: msg.Outcome{Index: 3, Value: inline("")}})
+	item := msg.Outcome{Index: 3, Value: inline("")}
+	k.far.step(&msg.Yield{Worker: e.Worker, Task: id, Award: e.Award, Outcome: item})
 	k.wantValue(id.Object(3))
 }
 

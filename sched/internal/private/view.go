@@ -2,6 +2,7 @@ package private
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
@@ -177,7 +178,7 @@ func (t *Table) Check() error {
 
 // checkLeftovers looks for records that should have gone.
 func (t *Table) checkLeftovers() error {
-	for id := range t.classes {
+	for _, id := range slices.Sorted(maps.Keys(t.classes)) {
 		if t.host.Class(id) == nil && !t.closed {
 			return fmt.Errorf("private class %d has outlived its peer's", id)
 		}
@@ -185,15 +186,19 @@ func (t *Table) checkLeftovers() error {
 	if n := len(t.state.Classes()); n != len(t.classes) && !t.closed {
 		return fmt.Errorf("job %s has %d private classes, and their state has %d", t.id, len(t.classes), n)
 	}
-	for parent, children := range t.children {
+	empty := 0
+	for _, children := range t.children {
 		if len(children) == 0 {
-			return fmt.Errorf("task %s is listed without private children", parent)
+			empty++
 		}
 	}
-	for id, p := range t.lenders {
+	for _, p := range t.lenders {
 		if len(p.loans) == 0 {
-			return fmt.Errorf("process %d is listed without loans", id)
+			empty++
 		}
+	}
+	if empty > 0 {
+		return fmt.Errorf("job %s lists %d parents without private children, or lenders without loans", t.id, empty)
 	}
 	return nil
 }
