@@ -185,6 +185,8 @@ func (h failoverHost) Own(log *failover.Copy, state *job.State) bool {
 		j = c.addJob(state.ID, c.cfg.Self)
 		c.emit(&msg.JobOpened{Job: j.id, Owner: c.cfg.Self, Info: state.Info})
 	}
+	// The executor hands attempts back. What follows from that goes into the session, which the new owner reads.
+	j.run.SetOwner(c.cfg.Self)
 	for _, p := range c.peerOrder {
 		p.forget(j)
 	}

@@ -156,11 +156,11 @@ func (c *Core) startJob(e *msg.JobStarted) {
 	j.seekOwner()
 }
 
-// becomeOwner makes this peer the owner of a job in any state. What runs here goes on.
+// becomeOwner makes this peer the owner of a job in any state. What runs here goes on. The executor must know of
+// its new owner already.
 func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 	o := j.c.owners.Own(state, term, j.run, log)
 	j.owner = nil
-	j.run.SetOwner(j.c.cfg.Self)
 	for _, known := range state.Classes() {
 		cl := j.byDef[string(known.Def)]
 		if cl == nil || cl.own != nil {

@@ -112,10 +112,6 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 		return
 	}
 	p.down = true
-	c.step.Out = slices.DeleteFunc(c.step.Out, func(effect msg.Effect) bool { // Timers may have sent in this step.
-		send, ok := effect.(*msg.Send)
-		return ok && send.To == p.id
-	})
 	delete(c.peers, p.id)
 	c.setPhase(p.id, msg.Serving)
 	c.peerOrder = slices.DeleteFunc(c.peerOrder, func(q *peer) bool { return q == p })
@@ -135,6 +131,11 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 	for _, j := range c.sortedJobs() {
 		j.private.PeerDown(p.id)
 	}
+	// Timers may have sent in this step, and so may sessions before they heard of the link's end.
+	c.step.Out = slices.DeleteFunc(c.step.Out, func(effect msg.Effect) bool {
+		send, ok := effect.(*msg.Send)
+		return ok && send.To == p.id
+	})
 }
 
 func (p *peer) send(m msg.Message) {

@@ -109,7 +109,11 @@ func (s *Session) over(from string, m *msg.JobOver) {
 			s.f.send(from, &msg.Rejoin{Job: m.Job, Term: s.last.Term})
 		}
 		s.f.core.Close(m.Job, m.Reason, m.Force)
-	case !s.HasNoLog() && !s.joined && s.keepsLog(from):
+	case s.HasNoLog() || !s.keepsLog(from):
+	case !s.joined:
+		s.f.core.Close(m.Job, m.Reason, m.Force)
+	case m.Reason == endedMeanwhile && (from == s.owner || s.last.Stalled):
+		// The session has accepted an offer from before the end, or an owner that has missed the end itself.
 		s.f.core.Close(m.Job, m.Reason, m.Force)
 	}
 }

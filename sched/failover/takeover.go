@@ -137,7 +137,15 @@ func (c *Copy) stepDown() {
 	}
 	c.keepFarewell(last)
 	c.roster.Close()
-	c.roster, c.held, c.recheck = nil, nil, true
+	c.dropRoster()
+	c.held, c.recheck = nil, true
+}
+
+// dropRoster parts the copy from its owner. The core has that owner until later in the step, and what its own peer
+// tells it meanwhile can reach no log.
+func (c *Copy) dropRoster() {
+	c.roster.numbers = false
+	c.roster = nil
 }
 
 // keepFarewell has the last Owns of this owner repeated on its executors' next links. One that is silent now may
@@ -164,7 +172,7 @@ func (h host) Resign() {
 	switch {
 	case h.roster == nil:
 	case errors.Is(h.log.Err(), replica.ErrEnded): // Then drop ends the job.
-		h.roster = nil
+		h.dropRoster()
 	case h.roster.numbers && !h.roster.owesAnswers && !h.roster.ends && len(h.roster.announced.Followers) > 0:
 		h.rejoinAsExecutor()
 	default:

@@ -33,6 +33,8 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 		r := &msg.Ended{}
 		t.Record(r, whys[waitsIn])
 		r.Final = true
+		attempt, _ := o.here.Attempt(t.ID)
+		o.task(t).isRecorded = attempt.Foreign // It has begun privately, so the executor here records its end.
 		o.task(t).over(r)
 	}
 	stopping = o.openCancels()

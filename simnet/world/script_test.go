@@ -49,7 +49,7 @@ func (s *script) begin() {
 	if c.actor < 0 {
 		c.runs++
 	}
-	if c.runs > 1 && c.outcome != retriedError {
+	if c.runs > 1 && c.outcome != retriedError && (c.actor >= 0 || !ch.tasksMayRepeat) {
 		ch.w.Fail("law 14: call %s has no retries, and runs twice", show(c.id))
 	}
 	for _, dep := range c.deps {

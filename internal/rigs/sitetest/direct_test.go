@@ -290,3 +290,20 @@ func pester(ctx context.Context, a raygo.Actor[*tally]) (int, error) {
 		lastAnswer.Store(new(time.Now()))
 	}
 }
+
+func TestADetachedJobIsCancelledWhileItsOwnerMakesDirectCalls(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.cluster("second", "third")
+		ctx, driver := s.mustSession("first", raygo.Detached())
+		a := newTalker.Options(s.on("first")).Remote(ctx)
+		_, err := raygo.Get(ctx, talkerKeep.Remote(ctx, a, newTally.Options(s.on("third")).Remote(ctx)))
+		s.check(err)
+		talking := talkerTalk.Remote(ctx, a, "call", time.Hour)
+		time.Sleep(5500 * time.Millisecond)
+		s.ask("second", ipc.Query{Op: ipc.QueryCancel, ID: driver.JobID()}, new(ipc.CancelReport))
+		if _, err := raygo.Get(ctx, talking); err == nil {
+			s.T.Error("the talker has outlived its job")
+		}
+		s.whole()
+	})
+}
