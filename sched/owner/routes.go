@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -13,13 +14,14 @@ import (
 // behind the calls that it has. When a direct call could overtake one of those, it fences the actor's routes, whose
 // callers then need new grants. None of this is logged: the callers' peers tell the next owner again.
 
-// maxRoutes bounds the routes of one actor, with the requests that wait. Further ones are refused.
-const maxRoutes = 1 << 16
+// maxDrops bounds routes.drops. The actor's peer asks again about those that were left out.
+const maxDrops = 1 << 16
 
-// routes is what an owner knows of the routes to one actor.
+// routes is what an owner knows of the routes to one actor. A process has one at a time, so the limits on a job's
+// processes bound the routes and the requests.
 type routes struct {
-	// granted has the routes that may be open, by their ID. Those of ended processes go when it has pruneAt.
-	granted map[uint64]msg.Route
+	// granted has each caller's latest route, which may be open. Those of ended processes go when it has pruneAt.
+	granted map[raygo.ProcID]msg.Route
 	pruneAt int
 
 	// requests wait for their grant, at most one for each process. drops wait to be sent.
@@ -74,7 +76,7 @@ func (o *Owner) RouteRequest(peer string, m *msg.RouteRequest) {
 	case m.Kind == msg.RouteLeftovers && isActors && caller != nil:
 		o.orderCaller(msg.RouteQuery, m.Route, 0)
 	case m.Kind == msg.RouteLeftovers && isActors, m.Kind == msg.RouteUnused && isCallers && isAlive:
-		if a := o.actor(state); !slices.Contains(a.routes.drops, m.Route) && len(a.routes.drops) < maxRoutes {
+		if a := o.actor(state); !slices.Contains(a.routes.drops, m.Route) && len(a.routes.drops) < maxDrops {
 			a.routes.drops = append(a.routes.drops, m.Route)
 			a.touch()
 		}
@@ -96,12 +98,9 @@ func (o *Owner) openRoute(state *job.Actor, m *msg.RouteRequest) {
 	}
 	a := o.actor(state)
 	r := &a.routes
-	r.requests = slices.DeleteFunc(r.requests, func(old *routeRequest) bool { return old.Route.Proc == m.Route.Proc })
-	if len(r.granted)+len(r.requests) >= maxRoutes {
-		o.g.step.Reached[msg.BoundRoutes]++
-		o.orderCaller(msg.RouteRefused, m.Route, m.Ticket)
-		return
-	}
+	r.requests = slices.DeleteFunc(r.requests, func(old *routeRequest) bool {
+		return old.Route.Proc == m.Route.Proc || o.State.Proc(old.Route.Proc) == nil
+	})
 	r.requests = append(r.requests, &routeRequest{RouteRequest: *m})
 	a.touch()
 }
@@ -110,13 +109,13 @@ func (o *Owner) openRoute(state *job.Actor, m *msg.RouteRequest) {
 func (a *actor) note(route msg.Route) {
 	r := &a.routes
 	if r.granted == nil {
-		r.granted = map[uint64]msg.Route{}
+		r.granted = map[raygo.ProcID]msg.Route{}
 	}
 	if len(r.granted) >= r.pruneAt {
-		maps.DeleteFunc(r.granted, func(_ uint64, old msg.Route) bool { return a.o.State.Proc(old.Proc) == nil })
+		maps.DeleteFunc(r.granted, func(caller raygo.ProcID, _ msg.Route) bool { return a.o.State.Proc(caller) == nil })
 		r.pruneAt = max(2*len(r.granted), 64)
 	}
-	r.granted[route.ID] = route
+	r.granted[route.Proc] = route
 	a.o.hasRoutes = true
 }
 
@@ -199,9 +198,9 @@ func (a *actor) endRoutes() {
 // the task except, which may be nil.
 func (a *actor) orderAll(kind msg.RouteOrderKind, except *job.Task) {
 	granted := a.routes.granted
-	for _, id := range slices.Sorted(maps.Keys(granted)) {
-		if route := granted[id]; except == nil || route.Proc != a.o.State.Giver(except.ID) {
-			delete(granted, id)
+	for _, caller := range slices.Sorted(maps.Keys(granted)) {
+		if route := granted[caller]; except == nil || caller != a.o.State.Giver(except.ID) {
+			delete(granted, caller)
 			a.o.orderCaller(kind, route, 0)
 		}
 	}
