@@ -79,6 +79,9 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 	s.Counter("peer_requests_refused_total", refused, float64(counts.PastBound), "reason", "bound")
 	s.Gauge("actor_callers_held", "Processes of this peer's jobs that have filled the mailbox of an actor.",
 		float64(counts.HeldBack))
+	s.Gauge("actor_upgrade_requests",
+		"Requests that wait for an actor of this peer's jobs to be upgraded (limit 256 for each actor).",
+		float64(counts.UpgradeRequests))
 	s.Gauge("values_exposed", "Values of 8 to 100 KiB in this peer's jobs that wait for a second copy.",
 		float64(counts.Exposed))
 	const private = "Calls and values of this peer's workers that no owner keeps (limit 131,072 for each job)."

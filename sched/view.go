@@ -194,6 +194,9 @@ type Counts struct {
 	// Retiring counts the actors that were asked for their last checkpoint, and still owe it.
 	Retiring int
 
+	// UpgradeRequests counts the requests that wait for an actor of this peer's jobs to get new code.
+	UpgradeRequests int
+
 	// Reporting counts the workers whose reports wait for copies. Their tasks would be lost with this peer.
 	Reporting int
 
@@ -244,6 +247,7 @@ func (c *Core) Counts() Counts {
 			}
 		}
 		n.Unfinished += j.own.State.Load.Calls
+		n.UpgradeRequests += j.own.State.UpgradeRequests()
 		n.Exposed += j.own.Exposed()
 		callers, peers := j.own.Waits()
 		n.HeldBack, n.Awaited = n.HeldBack+callers, n.Awaited+peers

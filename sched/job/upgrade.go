@@ -85,6 +85,16 @@ func (u *Upgrade) countWaiters(s *State) int {
 	return len(u.Waiters)
 }
 
+// UpgradeRequests counts the requests that wait for the upgrades of the job's actors.
+func (s *State) UpgradeRequests() (n int) {
+	for _, a := range s.actors {
+		if a.Upgrade != nil {
+			n += len(a.Upgrade.Waiters)
+		}
+	}
+	return n
+}
+
 // awaitUpgrade has a request wait for its upgrade, which begins unless it is under way.
 func (a *Actor) awaitUpgrade(e *Submit, from *Proc) {
 	if a.Upgrade == nil {
