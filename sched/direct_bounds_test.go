@@ -185,3 +185,42 @@ func TestClassesOfPrivateTasksGoWhenTheyAreUnused(t *testing.T) {
 		t.Errorf("the peer has %d classes: %v", n, err)
 	}
 }
+
+func TestADirectCallTakesOneMessageEachWayAndAnAck(t *testing.T) {
+	k := newTalk(t)
+	clear(k.sent)
+	k.wantValue(k.caller.callOf(k.actorAt(k.far), echoing))
+	k.run(10 * time.Second)
+	if calls, answers := k.sent["*msg.DirectCalls"], k.sent["*msg.DirectAnswers"]; calls != 2 || answers != 1 {
+		t.Errorf("the caller's peer has sent %d messages, and the actor's %d", calls, answers)
+	}
+}
+
+func TestTheCountOfADirectCallsOwnCallsTravelsWithItsResult(t *testing.T) {
+	k := newTalk(t)
+	relay, before := k.speakerAt(k.far), k.paths().Direct
+	outer := k.occupy(k.caller, k.driver)
+	inner := k.occupy(relay, k.caller.within(outer))
+	relay.within(inner).callOf(k.callee, echoing)
+	k.run(10 * time.Millisecond)
+	k.far.finish(inner, inline(""))
+	k.run(10 * time.Millisecond)
+	k.near.finish(outer, inline(""))
+	k.run(10 * time.Millisecond)
+	if n := k.paths().Direct - before; n != 2 {
+		t.Errorf("with the driver's result, the owner has counted %d of 2 direct calls", n)
+	}
+}
+
+func TestLongErrorsMakeTheSampleSmaller(t *testing.T) {
+	k := newTalk(t)
+	tally := lastSent[*msg.Tally](k.cluster)
+	failed := k.caller.put(msg.Fail(raygo.Fail(raygo.CodeApp, "%030000d", 0)))
+	for range 100 {
+		k.call(k.echo, deps(failed.Task()))
+	}
+	k.run(time.Second)
+	if m := *tally; m.Failed != 100 || len(m.Samples[0].Calls) > 20 {
+		t.Errorf("the tally counts %d calls, and has the errors of %d", m.Failed, len(m.Samples[0].Calls))
+	}
+}

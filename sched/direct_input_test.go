@@ -53,6 +53,11 @@ func TestRoutesRefuseWhatNoPeerWouldSend(t *testing.T) {
 		k.run(10 * time.Second)
 		k.wantFreeCallee()
 	})
+	t.Run("a call of an unknown class", func(t *testing.T) {
+		k := newTalk(t)
+		k.call(9999)
+		k.wantValue(k.call(k.echo))
+	})
 	t.Run("a call without a handle", func(t *testing.T) {
 		k := newTalk(t)
 		k.wantFailure(k.caller.submit(k.echo), raygo.CodeRefused)

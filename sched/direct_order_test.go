@@ -13,7 +13,7 @@ import (
 
 // The owner holds a call back until its caller's earlier puts have a copy.
 func TestADirectCallStaysBehindOneThatWaitsForACopy(t *testing.T) {
-	k := newTalk(t, func(o *raygo.Options) { o.Actor.Unordered, o.Actor.Concurrency = true, 100 })
+	k := newTalk(t, unordered)
 	wantOrder := k.watchOrder()
 	k.owner.copying = func(id raygo.ObjectID) {
 		k.after(50*time.Millisecond, func() { k.owner.step(&msg.Copied{Object: id}) })
@@ -221,4 +221,39 @@ func TestACallThatIsLostOnItsRouteRunsOnce(t *testing.T) {
 	if n := k.runs[id.Task()]; n != 1 {
 		t.Errorf("the call has run %d times", n)
 	}
+}
+
+func TestADirectCallStaysBehindTheCallsOfAConstructorThatHasReturned(t *testing.T) {
+	k := newTalk(t)
+	o := actorOpts(0, raygo.ActorOptions{})
+	o.Strategy = onPeer(k.near).Strategy
+	actor := k.driver.submit(k.owner.define("constructor", hanging, o)).Task()
+	k.run(time.Second)
+	wantOrder := k.watchOrder()
+	k.unlink(k.far, k.owner, 700*time.Millisecond)
+	first := k.near.speakerOf(actor).callOf(k.callee, echoing)
+	idleActor.do(k.near, k.near.execs[actor])
+	k.run(100 * time.Millisecond)
+	wantOrder(first, k.call(k.echo))
+}
+
+// The first call waits for a put, and for a result whose copy takes longer. The second is made between the two copies.
+func TestACallThroughTheOwnerStaysBehindOneThatWaitsForACopy(t *testing.T) {
+	k := newTalk(t, unordered)
+	e := k.occupy(k.caller, k.driver)
+	wantOrder := k.watchOrder()
+	var delay time.Duration
+	k.owner.copying = func(id raygo.ObjectID) {
+		delay += 100 * time.Millisecond
+		k.after(delay, func() { k.owner.step(&msg.Copied{Object: id}) })
+	}
+	medium := k.caller.put(msg.Value{Kind: msg.Stored, Size: 50 << 10})
+	k.call(k.echo, inside(medium))
+	result := storedAt(k.near, e.Task.Object(0))
+	result.Size = 50 << 10
+	k.near.finish(e, result)
+	k.run(10 * time.Millisecond)
+	first := k.call(k.echo, oversized)
+	k.run(140 * time.Millisecond)
+	wantOrder(first, k.call(k.echo, oversized))
 }

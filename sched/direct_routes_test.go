@@ -45,7 +45,7 @@ func TestAnUnclaimedResultIsDeletedWhenItsCallerIsLost(t *testing.T) {
 
 func TestARouteGoesWithEitherOfItsProcesses(t *testing.T) {
 	for name, end := range map[string]func(*talk){
-		"caller": func(k *talk) { k.near.step(&msg.WorkerGone{Worker: k.near.execs[k.caller.actor].Worker}) },
+		"caller": (*talk).endCaller,
 		"callee": (*talk).endCallee,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -116,7 +116,7 @@ func TestARouteDoesNotKeepItsActor(t *testing.T) {
 func TestCallsDoNotWaitForARouteThatCannotOpen(t *testing.T) {
 	t.Run("the actor has no place yet", func(t *testing.T) {
 		k := newTalk(t)
-		unplaced := k.actorAt(k.far, func(o *raygo.Options) { o.CPU, o.Strategy = q(2), raygo.Strategy{} })
+		unplaced := k.unplacedActor()
 		k.caller.submit(k.echo, on(unplaced))
 		k.wantDetours(msg.DetourNoRoute, 1)
 		k.owner.far = time.Second
@@ -283,7 +283,7 @@ func TestAResultWaitsForACallerThatTheOwnerCannotReach(t *testing.T) {
 }
 
 func TestACallThatGetsReadyAfterAFenceAsksForItsRoute(t *testing.T) {
-	k := newTalk(t, func(o *raygo.Options) { o.Actor.Unordered, o.Actor.Concurrency = true, 100 })
+	k := newTalk(t, unordered)
 	slow := k.caller.submit(k.near.define("slow", &kind{run: 500 * time.Millisecond}, opts()))
 	late := k.call(k.echo, deps(slow.Task()))
 	k.wantValue(k.call(k.echo, oversized)) // It closes the route.

@@ -108,3 +108,90 @@ func TestNothingIsPrivateWhereThatIsSwitchedOffOrOfNoUse(t *testing.T) {
 	k.speakerAt(k.owner).callOf(k.callee, echoing)
 	k.wantDetours(msg.DetourAtOwner, 1)
 }
+
+func TestANestedTaskThatItsPeerCannotRunGoesToTheOwnerAtOnce(t *testing.T) {
+	k := newTalk(t)
+	k.caller.submit(k.near.define("GPU", echoing, opts(func(o *raygo.Options) { o.GPU = q(1) })))
+	k.wantDetours(msg.DetourOptions, 1)
+}
+
+func TestTheDeepestPrivateTaskStartsFirst(t *testing.T) {
+	k := newTalk(t)
+	k.unlink(k.near, k.owner, time.Hour)
+	parent := k.caller.submit(k.near.define("parent", hanging, opts())).Task()
+	k.run(10 * time.Millisecond)
+	wantOrder := k.watchOrder()
+	withoutParent := func(e *msg.Submit) { e.Parent = raygo.TaskID{} }
+	orphan := k.caller.submit(k.near.define("orphan", echoing, opts()), withoutParent)
+	sibling := k.caller.submit(k.near.define("sibling", echoing, opts()))
+	child := k.near.speakerOf(parent).submit(k.near.define("child", echoing, opts()))
+	e := k.near.execs[parent]
+	k.near.await(e, []raygo.ObjectID{child}, func() { k.near.finish(e, inline("")) })
+	wantOrder(child, sibling, orphan)
+}
+
+func TestOneRunShowsThatNestedTasksAreLong(t *testing.T) {
+	k := newTalk(t)
+	long := k.near.define("long", &kind{run: 10 * time.Millisecond}, opts())
+	k.wantValue(k.caller.submit(long))
+	k.caller.submitAll(long, 3)
+	k.wantDetours(msg.DetourOverflow, 2)
+}
+
+func TestAShortTaskWaitsItsFullTimeWhateverCameBefore(t *testing.T) {
+	k := newTalk(t)
+	short := k.near.define("short", &kind{run: 100 * time.Microsecond}, opts())
+	k.wantValue(k.caller.submit(short))
+	k.caller.submitAll(short, 2) // The second sets the timer.
+	k.run(5 * time.Millisecond)
+	k.caller.submit(k.near.define("long", &kind{run: 150 * time.Millisecond}, opts()))
+	k.run(85 * time.Millisecond)
+	k.wantValue(k.caller.submit(short))
+	k.wantDetours(msg.DetourOverflow, 0)
+}
+
+func TestNestedTasksThatHaveWaitedOutAnOutageLeaveAfterIt(t *testing.T) {
+	k := newTalk(t)
+	k.quick = true
+	k.unlink(k.near, k.owner, 500*time.Millisecond)
+	before := k.far.ran
+	k.caller.submitAll(k.near.define("steady", &kind{run: 10 * time.Millisecond}, opts()), 300)
+	k.run(2 * time.Second)
+	if k.far.ran == before {
+		t.Error("the other peer stays idle")
+	}
+}
+
+func TestAPublishedTaskMayLeaveItsResultInTheStore(t *testing.T) {
+	k := newTalk(t)
+	id := k.caller.submit(k.near.define("task", hanging, opts()))
+	k.run(10 * time.Millisecond)
+	_, before := k.near.c.StoresResults(id.Task())
+	k.owner.take(id)
+	k.run(10 * time.Millisecond)
+	if _, after := k.near.c.StoresResults(id.Task()); before || !after {
+		t.Errorf("a medium result is stored while the task is private: %t; after that: %t", before, after)
+	}
+}
+
+func TestEveryPeerListsItsPrivateTasksOnce(t *testing.T) {
+	k := newTalkOf(t, (*site).startDetached)
+	for _, p := range []*speaker{k.caller, k.speakerAt(k.owner)} {
+		sent := p.callOf(k.callee, hanging)
+		p.callOf(k.callee, echoing, deps(sent.Task()))
+		p.callOf(k.callee, echoing)
+		k.run(100 * time.Millisecond)
+		unplaced, placed, first := 0, 0, 0
+		for _, part := range p.c.Parts() {
+			p.c.Unplaced(part, func(*TaskView) { unplaced++ })
+		}
+		p.c.Placed(func(*TaskView) { placed++ })
+		p.c.Tasks(func(*TaskView) bool { first++; return false })
+		if unplaced != 2 || placed != 0 || first != 1 {
+			t.Errorf("%s lists %d unplaced calls, %d placed ones and %d first ones", p.id, unplaced, placed, first)
+		}
+		if v, _ := k.far.c.Task(sent.Task()); v.ID != sent.Task() {
+			t.Error("the actor's peer does not show the call that it has")
+		}
+	}
+}

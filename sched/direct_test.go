@@ -160,9 +160,7 @@ func TestACancelGivesUpOnASilentPeer(t *testing.T) {
 
 func TestAPartOfAFailedPrivateResultHasItsFailure(t *testing.T) {
 	k := newTalk(t)
-	o := methodOpts(0)
-	o.NumReturns = 2
-	id := k.call(k.near.define("parts", hanging, o))
+	id := k.call(k.near.define("parts", hanging, twoParts()))
 	e := k.begun(id)
 	k.far.fail(e, raygo.StatusFailed)
 	k.wantFailure(id, raygo.CodeApp)
@@ -322,7 +320,7 @@ func TestALentHandleOutlivesItsLender(t *testing.T) {
 	k.far.finish(e, inline(""))
 	k.run(10 * time.Millisecond)
 	k.caller.release(handle...)
-	k.near.step(&msg.WorkerGone{Worker: k.near.execs[k.caller.actor].Worker, Reason: "signal: killed"})
+	k.endCaller()
 	k.run(10 * time.Second)
 
 	if !k.isAlive(lent) {

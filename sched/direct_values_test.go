@@ -115,3 +115,55 @@ func TestALoanEndsWithItsBorrower(t *testing.T) {
 		t.Error("the loan keeps its actor")
 	}
 }
+
+func TestTheBytesOfAPrivateValueGoWithItsLastRef(t *testing.T) {
+	k := newTalk(t)
+	id := k.caller.put(msg.Value{Kind: msg.Stored, Size: 50 << 10})
+	if _, isShown := k.near.c.Object(id); !isShown {
+		t.Error("its peer does not show the value")
+	}
+	k.caller.release(id)
+	if k.near.store[id] {
+		t.Error("its bytes are still stored")
+	}
+}
+
+func TestAPublishedCallLeavesNoRecordAtItsPeer(t *testing.T) {
+	k := newTalk(t)
+	id := k.call(k.hang)
+	k.begun(id)
+	before := k.near.c.Counts()
+	k.owner.take(id)
+	k.run(10 * time.Millisecond)
+	if n := k.near.c.Counts(); n.PrivateCalls > 0 || n.PrivateObjects != before.PrivateObjects-1 {
+		t.Errorf("the peer has %d calls and %d objects", n.PrivateCalls, n.PrivateObjects)
+	}
+}
+
+func TestAnItemThatIsAwaitedEarlyKeepsItsStreamPrivate(t *testing.T) {
+	k := newTalk(t)
+	k.owner.mute = true
+	item := []raygo.ObjectID{k.stream(false).Object(2)}
+	k.near.step(&msg.Borrow{Proc: k.caller.proc, Objects: item})
+	k.near.step(&msg.Want{Proc: k.caller.proc, Objects: item})
+	k.wantValue(item...)
+	k.wantAtOwner(item[0], false)
+}
+
+func TestLoansEndWithOneExchangeForEachBorrower(t *testing.T) {
+	k := newTalk(t)
+	lent := inside(handleOf(k.actorAt(k.far)), handleOf(k.actorAt(k.far)), handleOf(k.actorAt(k.far)))
+	other, log := k.actorAt(k.far), k.watchRoutes()
+	k.wantValue(k.call(k.echo, lent), k.caller.callOf(other, echoing, lent))
+	k.run(10 * time.Second)
+	if n := len(log.requests[msg.RouteFlush]); n != 2 {
+		t.Fatalf("there were %d", n)
+	}
+
+	k.begun(k.call(k.hang, lent))
+	before := k.sent["*msg.Release"]
+	k.order(k.near, log.orders[msg.RouteFlushed][0])
+	if k.sent["*msg.Release"] > before {
+		t.Error("the answer about an earlier loan has ended a new one")
+	}
+}

@@ -32,6 +32,7 @@ type site struct {
 	resumes map[raygo.TaskID]func()
 	queues  map[msg.WorkerID][]*msg.Execute
 	warns   []string
+	done    *msg.JobDone
 	loses   bool                    // every task that it is given
 	broken  string                  // why its workers do not start
 	denies  bool                    // what it has
@@ -43,6 +44,7 @@ type site struct {
 	mute    bool          // what it says is lost
 	alarm   time.Time
 	ran     int
+	given   int // tasks that its workers were sent, begun or not
 	gen     int
 	unread  map[msg.WorkerID][]msg.Result // if not nil, results reach the core in batches
 }
@@ -162,6 +164,7 @@ func (s *site) carry(e msg.Effect) {
 	case *msg.Delete:
 		delete(s.store, e.Object)
 	case *msg.JobDone:
+		s.done = e
 		for id := range s.store {
 			if id.Job() == e.Job {
 				delete(s.store, id)
@@ -174,6 +177,7 @@ func (s *site) carry(e msg.Effect) {
 
 // execute queues a task at its worker, which does one at a time.
 func (s *site) execute(e *msg.Execute) {
+	s.given++
 	s.queues[e.Worker] = append(s.queues[e.Worker], e)
 	if len(s.queues[e.Worker]) == 1 {
 		s.begin(e)

@@ -132,6 +132,19 @@ func (s *site) fail(e *msg.Execute, status raygo.Status) {
 
 func onNeed(c *Config)            { c.Publishing = msg.PublishOnNeed }
 func restarting(o *raygo.Options) { o.MaxRetries = -1 }
+func unordered(o *raygo.Options)  { o.Actor.Unordered, o.Actor.Concurrency = true, 100 }
+
+// twoParts are the options of a method with two results.
+func twoParts() raygo.Options {
+	o := methodOpts(0)
+	o.NumReturns = 2
+	return o
+}
+
+// inside puts refs into the arguments of a call.
+func inside(ids ...raygo.ObjectID) func(*msg.Submit) {
+	return func(e *msg.Submit) { e.Nested = append(e.Nested, ids...) }
+}
 
 func (p *speaker) nextID() raygo.TaskID {
 	p.count++
@@ -182,6 +195,24 @@ func (k *talk) endCallee() {
 	worker := k.far.execs[k.callee].Worker
 	delete(k.far.queues, worker)
 	k.far.step(&msg.WorkerGone{Worker: worker, Reason: "signal: killed"})
+}
+
+func (k *talk) endCaller() {
+	k.near.step(&msg.WorkerGone{Worker: k.near.execs[k.caller.actor].Worker, Reason: "signal: killed"})
+}
+
+// addWithout adds a peer that lacks a feature. Only the owner knows that yet.
+func (k *talk) addWithout(feature msg.Features) *site {
+	s := k.add("older", 1, nil)
+	s.job = k.owner.job
+	k.withdraw(s, feature)
+	return s
+}
+
+func (k *talk) withdraw(s *site, feature msg.Features) {
+	up := s.up(s.c.cfg)
+	up.Features &^= feature
+	k.owner.step(up)
 }
 
 // storedAt makes a large value of an object at a site.

@@ -266,3 +266,32 @@ func TestACallReachesOnlyTheIncarnationThatItWasGivenTo(t *testing.T) {
 	r.do(func() { method.Call(msg.Mark{Task: actor, Award: award}, &call) })
 	r.expect("the last to run", r.last().Task, call.Task)
 }
+
+func TestAPileThatHasShrunkGetsNoLargerAllowance(t *testing.T) {
+	r := newRig(t, 1)
+	cl := r.class()
+	for range blockedPerSlot {
+		r.assign(cl, 0)
+		r.block(r.last())
+	}
+	r.wait(pileWaitFirst)
+	waiting := r.assign(cl, 0)
+	for _, task := range []raygo.TaskID{waiting, r.last().Task} {
+		r.do(func() { cl.job.Stop(&msg.StopTask{Task: task, Award: award, Force: true}) })
+	}
+	r.wait(pileReview)
+	r.expect("allowed", cl.pileLimit(), blockedPerSlot)
+}
+
+func TestATaskThatIsSentAheadIsRecalledOnlyBehindALongOne(t *testing.T) {
+	r := newRig(t, 1)
+	cl := r.shortClass()
+	r.assign(cl, 0)
+	r.assign(cl, 0)
+	r.wait(recallAfter / 2)
+	r.finish(r.execs[0], time.Microsecond)
+	r.wait(recallAfter / 2)
+	r.expect("recalls", len(effects[*msg.Recall](r)), 0)
+	r.wait(recallAfter / 2)
+	r.expect("recalls", len(effects[*msg.Recall](r)), 1)
+}

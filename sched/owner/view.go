@@ -3,6 +3,7 @@ package owner
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
@@ -123,12 +124,30 @@ func (o *Owner) check() error {
 			return fmt.Errorf("task %s is in phase %d, and its owner notes %+v", state.ID, state.Phase(), *t)
 		}
 	}
+	if err := o.checkFostered(); err != nil {
+		return err
+	}
 	for cl := range o.classes {
 		p, r := cl.Counts()
 		pending, ready = pending-p, ready-r
 	}
 	if pending != 0 || ready != 0 {
 		return fmt.Errorf("the classes of job %s miss %d unfinished and %d ready tasks", o.State.ID, pending, ready)
+	}
+	return nil
+}
+
+// checkFostered verifies that only parents with unfinished children are listed.
+func (o *Owner) checkFostered() error {
+	leftovers := 0
+	for parent := range o.fostered {
+		children := o.fosteredBy(parent)
+		if len(children) == 0 || slices.ContainsFunc(children, func(t *task) bool { return t.state.Settled }) {
+			leftovers++
+		}
+	}
+	if leftovers > 0 {
+		return fmt.Errorf("job %s lists %d direct calls with settled children, or with none", o.State.ID, leftovers)
 	}
 	return nil
 }

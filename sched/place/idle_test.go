@@ -1,6 +1,8 @@
 package place
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -94,5 +96,61 @@ func TestAFarPeerMayStayIdleForTheTripOfAResult(t *testing.T) {
 	r.cl.resultSize = 10e6
 	if wait, _ := r.cl.patience(&r.tasks[0].Ticket, r.pl.peers["a"]); wait.Round(time.Second) != 10*time.Second {
 		t.Errorf("for a result that takes 10 s to return, it may stay idle for %s", wait)
+	}
+}
+
+func TestAPeerThatWasFullMeanwhileHasNotStoodIdle(t *testing.T) {
+	r := newLoadingRig(t, 1000, 0.1)
+	r.idleFor(time.Second)
+	r.used = 4
+	r.idleFor(200 * ms)
+	r.used = 0
+	r.idleFor(time.Second)
+	if r.used > 0 {
+		t.Errorf("%d loads have started", r.used)
+	}
+}
+
+func TestAPausedLoadSaysSo(t *testing.T) {
+	r := newLoadingRig(t, 1000, 0.1)
+	if why := r.cl.WhyTask(&r.tasks[0].Ticket); !strings.Contains(why, "paused") {
+		t.Errorf("it says %q", why)
+	}
+}
+
+func TestAPeerMayStayIdleForOneTransferOfTheInputs(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.push(1, msg.Source{Size: 10 << 30, Holders: []string{"a"}})
+	task, b := &r.tasks[0].Ticket, r.pl.peers["b"]
+	want := r.pl.transferTime(r.cl.inputs(task), b)
+	if wait, _ := r.cl.patience(task, b); wait != want {
+		t.Errorf("it may stay idle for %s, and the transfer takes %s", wait, want)
+	}
+}
+
+func TestALargeClusterIsSearchedForIdlePeersAPartAtATime(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	isFull := map[string]bool{}
+	for i := range 10 * askAtMost {
+		id := fmt.Sprint("p", i)
+		r.pl.PeerUp(&msg.PeerUp{Peer: id, Totals: map[string]raygo.Quantity{raygo.CPU: raygo.Unit}})
+		if i%2 == 0 {
+			isFull[id], r.pl.peers[id].free = true, map[string]raygo.Quantity{}
+		}
+	}
+	r.pushReader("a")
+	r.pass(lookEvery)
+	r.cl.lookForIdlePeers()
+	calls := 0
+	for p, to := range r.cl.targets {
+		if to.callStands() {
+			calls++
+		}
+		if to.callStands() && isFull[p.id] {
+			t.Errorf("peer %s is called, although gossip says that it is full", p.id)
+		}
+	}
+	if calls != askAtMost {
+		t.Errorf("%d peers are called", calls)
 	}
 }

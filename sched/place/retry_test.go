@@ -1,6 +1,7 @@
 package place
 
 import (
+	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -100,5 +101,40 @@ func TestACallThatWasKilledForMemoryPrefersAnotherPeerAndGoesFirst(t *testing.T)
 	r.endStep()
 	if killed.fate != "b" {
 		t.Errorf("it is at %q", killed.fate)
+	}
+}
+
+func TestATaskRemembersOnlySomeOfThePeersAtWhichItHasFailed(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	var retry ready.Ticket
+	for i := range maxFailedAt + 1 {
+		r.cl.rememberFailure(&retry, &peer{id: fmt.Sprint(i)})
+	}
+	if n, reached := len(retry.Failures.Peers), r.step.Reached[msg.BoundRetryPeers]; n != maxFailedAt || reached != 1 {
+		t.Errorf("it remembers %d, and the bound was reached %d times", n, reached)
+	}
+}
+
+func TestALastAttemptDoesNotWaitForTheCallsAtItsOwnPeer(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.define(raygo.Options{MaxRetries: 3})
+	r.push(1)
+	r.endStep()
+	r.bid("a", 1, 0)
+	r.bid("b", 0, 1)
+	r.expect("a", "Assign:a")
+	a := r.pl.peers["a"]
+	retry := r.failAt(a, 3)
+	r.pass(lastTryLeast)
+	if r.cl.failuresBar(retry, a) {
+		t.Error("it still waits")
+	}
+}
+
+func TestASuccessAtAPeerThatHasLeftIsNotRecorded(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.cl.noteSuccess(r.failAt(r.pl.peers["a"], 1), nil)
+	if n := len(r.cl.timing.records); n != 1 {
+		t.Errorf("%d peers have records", n)
 	}
 }

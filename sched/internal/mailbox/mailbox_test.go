@@ -192,3 +192,24 @@ func TestAPipelineBeginsAnewOnlyWhenAllItsCallsAreBack(t *testing.T) {
 		t.Fatal("the executor is not told that the pipeline begins anew")
 	}
 }
+
+func TestWithoutOrderAReturnedCallStaysAheadOfLaterOnes(t *testing.T) {
+	r := &rig{Box: New(4, false), t: t}
+	first := r.ready(1, false, 0)
+	r.leaves(first)
+	later := r.ready(1, false, 0)
+	r.Return(first)
+	r.Ready(first, false, 0)
+	r.leaves(first, later)
+}
+
+func TestReturnedCallsOfSeveralCallersLeaveInTheirOldOrder(t *testing.T) {
+	r := &rig{Box: New(1, true), t: t}
+	first, second := r.ready(1, false, 0), r.ready(2, false, 0)
+	r.leaves(first, second)
+	for _, c := range []*Call{second, first} {
+		r.Return(c)
+		r.Ready(c, false, 0)
+	}
+	r.leaves(first, second)
+}

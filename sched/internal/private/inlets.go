@@ -322,7 +322,6 @@ func (s *served) acknowledged(ack *msg.DirectAck) {
 		s.items[0], s.items = nil, s.items[1:]
 	}
 	switch {
-	case s.result != nil:
 	case ack.Stop && (s.hasPublicChildren || len(t.children[s.task]) > 0): // The owner cancels those too.
 		s.askToPublish()
 	case ack.Stop:

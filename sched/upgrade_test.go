@@ -1,0 +1,76 @@
+package sched
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+func withCheckpoints(o *raygo.Options) { o.MaxRetries, o.Actor.Checkpoint = -1, true }
+
+// newCode defines the class whose calls ask for an actor to be upgraded.
+func (k *talk) newCode(actor raygo.TaskID, name string) msg.ClassID {
+	o := actorOpts(-1, raygo.ActorOptions{Checkpoint: true, Name: name})
+	o.Env = map[string]string{raygo.UpgradeVariable: actor.String()}
+	return k.owner.define(k.owner.newName(), idleActor, o)
+}
+
+func (k *talk) wantRefusal(id raygo.ObjectID, text string) {
+	k.t.Helper()
+	k.run(100 * time.Millisecond)
+	if f := k.owner.values[id].Failure; f == nil || !strings.Contains(f.Message, text) {
+		k.t.Errorf("the request has the failure %v, want one with %q", f, text)
+	}
+}
+
+func TestTheRequestsForOneUpgradeAreBoundedAndCounted(t *testing.T) {
+	k := newTalk(t)
+	code := k.newCode(k.actorAt(k.far, withCheckpoints), "")
+	k.driver.submitAll(code, 256)
+	k.wantRefusal(k.driver.submit(code), "the limit")
+	if n := k.owner.c.Counts().UpgradeRequests; n != 256 {
+		t.Errorf("%d requests are counted", n)
+	}
+}
+
+func TestARefusedUpgradeSaysWhy(t *testing.T) {
+	k := newTalk(t)
+	saving, killed := k.actorAt(k.far, withCheckpoints), k.actorAt(k.far, withCheckpoints)
+	k.driver.submit(k.owner.define("kill", nil, raygo.Options{
+		NumReturns: 1, Request: &raygo.Request{Op: raygo.OpKillActor},
+	}), on(killed))
+	k.run(time.Second)
+	k.wantRefusal(k.driver.submit(k.newCode(k.driver.nextID(), "")), "actor")
+	k.wantRefusal(k.driver.submit(k.newCode(killed, "")), "killed")
+	k.wantRefusal(k.driver.submit(k.newCode(k.callee, "")), "no checkpoints")
+	k.wantRefusal(k.driver.submit(k.newCode(saving, "another name")), "cannot change the options")
+
+	k.addWithout(msg.FeatureUpgrades)
+	k.wantRefusal(k.driver.submit(k.newCode(saving, "")), "peer older does not")
+}
+
+func TestAnUpgradeOutlastsABrokenLinkToItsActor(t *testing.T) {
+	for _, outage := range []time.Duration{0, time.Second} {
+		k := newTalk(t)
+		actor := k.actorAt(k.far, withCheckpoints)
+		id := k.driver.submit(k.newCode(actor, ""))
+		if outage > 0 {
+			k.unlink(k.far, k.owner, outage)
+		}
+		k.run(2 * time.Second)
+		if k.far.credits[actor] != raygo.AskLastCheckpoint {
+			t.Fatal("the actor was not asked for its last checkpoint")
+		}
+		e, last := k.far.execs[actor], msg.Outcome{Index: raygo.LastCheckpointIndex, Value: inline("state")}
+		oldCode := k.far.names[e.Class]
+		k.far.step(&msg.Yield{Worker: e.Worker, Task: actor, Award: e.Award, Outcome: last})
+		k.run(20 * time.Second)
+		k.owner.all([]raygo.ObjectID{id})
+		if s := k.where[actor]; s.names[s.execs[actor].Class] == oldCode {
+			t.Error("the actor has its old code")
+		}
+	}
+}
