@@ -84,6 +84,10 @@ func TestAWorkerStaysWhileItHoldsAPrivateValue(t *testing.T) {
 	if holdsRefs() {
 		t.Error("the worker is kept after its release")
 	}
+	worker.put(msg.Value{Kind: msg.Stored, Size: 1 << 20})
+	if !holdsRefs() {
+		t.Error("a value that was never private does not count")
+	}
 }
 
 func TestCallsWhoseRefsArePassedOnEarlyStopTakingTheRoute(t *testing.T) {

@@ -216,3 +216,45 @@ func TestARetryDoesNotGetTheResultThatWasKeptOfTheFirstAttempt(t *testing.T) {
 		t.Errorf("the call has run %d times; its first result is stored: %t", runs, k.far.store[id])
 	}
 }
+
+func TestARouteIsLeftClosedWhileAllCallsPassTheOwner(t *testing.T) {
+	k := newTalk(t)
+	k.quick, k.owner.far = true, 5*time.Millisecond
+	withRef, log := inside(k.driver.put(inline("x"))), k.watchRoutes()
+	k.call(k.echo, withRef)
+	k.call(k.echo) // It asks for a grant, which the next call makes stale.
+	for range 200 {
+		k.call(k.echo, withRef)
+		k.run(5 * time.Millisecond)
+	}
+	if n := len(log.requests[msg.RouteOpen]); n > 10 {
+		t.Errorf("it was asked for %d times", n)
+	}
+}
+
+// Both calls get their arguments in one step. The second is then too large for the route, and is published with the
+// first, which has just left.
+func TestTheClaimOfACallDoesNotBreakItsRoute(t *testing.T) {
+	k := newTalk(t)
+	actor := k.actorAt(k.owner)
+	k.wantValue(k.caller.callOf(actor, echoing))
+	argument := deps(k.call(k.echo).Task())
+	k.onSend = func(_ string, m msg.Message) {
+		if m, ok := m.(*msg.DirectAnswers); ok && m.Closed {
+			t.Error("the claim has come first, and has closed the route")
+		}
+	}
+	first := k.caller.callOf(actor, echoing, argument)
+	k.wantValue(first, k.caller.callOf(actor, echoing, argument, withArgs(make([]byte, 1<<20))))
+	k.wantDetours(msg.DetourArguments, 2)
+}
+
+func TestARouteWhoseCallsAllWaitSendsNothing(t *testing.T) {
+	k := newTalk(t)
+	clear(k.sent)
+	k.call(k.echo, deps(k.caller.submit(k.near.define("slow", hanging, opts())).Task()))
+	k.call(k.echo)
+	if n := k.sent["*msg.DirectCalls"]; n > 0 {
+		t.Errorf("it has sent %d messages", n)
+	}
+}

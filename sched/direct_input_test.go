@@ -58,6 +58,15 @@ func TestRoutesRefuseWhatNoPeerWouldSend(t *testing.T) {
 		k.call(9999)
 		k.wantValue(k.call(k.echo))
 	})
+	t.Run("the bytes of another object", func(t *testing.T) {
+		k := newTalk(t)
+		id := k.caller.nextID().Object(0)
+		k.near.step(&msg.Put{
+			Object: id, Proc: k.caller.proc, Value: storedAt(k.near, k.driver.nextID().Object(0)), WasPrivate: true,
+		})
+		k.near.step(&msg.Want{Proc: k.caller.proc, Objects: []raygo.ObjectID{id}})
+		k.wantFailure(id, raygo.CodeRefused)
+	})
 	t.Run("a call without a handle", func(t *testing.T) {
 		k := newTalk(t)
 		k.wantFailure(k.caller.submit(k.echo), raygo.CodeRefused)

@@ -139,12 +139,13 @@ func TestAPublishedCallKeepsItsAgeAndItsParent(t *testing.T) {
 	}
 }
 
-// A drain publishes the task, and makes its only peer one that takes no new tasks.
+// A drain publishes the task, whose only peer offers no CPU by then.
 func TestARunningTaskIsNotRefusedWhenItIsPublished(t *testing.T) {
 	k := newTalk(t)
 	o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: k.near.id}))
 	id := k.caller.submit(k.near.define("pinned", &kind{run: time.Second}, o))
 	k.run(10 * time.Millisecond)
+	k.owner.step(k.near.up(Config{}))
 	k.near.step(&msg.Drain{})
 	k.wantDetours(msg.DetourOff, 1)
 	k.run(time.Second)
@@ -215,7 +216,7 @@ func TestAPublishedCallThatHasTimedOutLeavesNoAttemptBehind(t *testing.T) {
 	o.Timeout = time.Second
 	before := k.owner.c.Counts().Away
 	id := k.call(k.near.define("timed", hanging, o))
-	k.run(3 * time.Second)
+	k.run(o.Timeout)
 	k.wantFailure(id, raygo.CodeTaskTimeout)
 	if n := k.owner.c.Counts().Away - before; n > 0 {
 		t.Errorf("the owner still waits for %d reports", n)
@@ -290,4 +291,42 @@ func TestAnExpectedValueOutlastsTheSweepOfClasses(t *testing.T) {
 	k.far.finish(e, inline(""))
 	k.run(100 * time.Millisecond)
 	k.owner.all([]raygo.ObjectID{id})
+}
+
+func TestAClosedStreamWithAnAwaitedItemIsClosedAtTheOwnerToo(t *testing.T) {
+	k := newTalk(t)
+	o := generator(methodOpts(0))
+	o.NumReturns = 0
+	id := k.call(k.near.define("stream", hanging, o))
+	k.begun(id)
+	item := id.Task().Object(1)
+	k.near.step(&msg.Borrow{Proc: k.caller.proc, Objects: []raygo.ObjectID{item}})
+	k.near.step(&msg.StreamClose{Proc: k.caller.proc, Task: id.Task()})
+	k.unlink(k.near, k.far, time.Hour)
+	k.run(10 * time.Millisecond)
+	k.caller.release(item)
+	k.wantValue(k.call(k.echo))
+}
+
+func TestAStreamThatIsSubmittedTwiceRunsOnce(t *testing.T) {
+	k := newTalk(t)
+	cl := k.owner.define("stream", hanging, generator(opts()))
+	id := k.driver.submit(cl).Task()
+	k.driver.submit(cl, func(e *msg.Submit) { e.Task = id })
+	k.run(time.Second)
+	if n := k.runs[id]; n != 1 {
+		t.Errorf("it has run %d times", n)
+	}
+}
+
+// Such a cancel has a task's ID only to say how the IDs of its calls begin, and gets no answer.
+func TestTheEndOfAContextAsksNoOtherPeer(t *testing.T) {
+	k := newTalk(t)
+	k.owner.step(&msg.Cancel{
+		Proc: k.driver.proc, Task: k.caller.nextID(), Calls: []msg.Span{{From: 1, To: 2}},
+		Why: raygo.Fail(raygo.CodeCancelled, "its context has ended"),
+	})
+	if n := k.sent["*msg.Inquiry"]; n > 0 {
+		t.Errorf("there were %d inquiries", n)
+	}
 }

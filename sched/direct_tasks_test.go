@@ -142,7 +142,8 @@ func TestAShortTaskWaitsItsFullTimeWhateverCameBefore(t *testing.T) {
 	k := newTalk(t)
 	short := k.near.define("short", &kind{run: 100 * time.Microsecond}, opts())
 	k.wantValue(k.caller.submit(short))
-	k.caller.submitAll(short, 2) // The second sets the timer.
+	k.caller.submit(k.near.define("brief", &kind{run: 2 * time.Millisecond}, opts()))
+	k.caller.submit(short) // It sets the timer.
 	k.run(5 * time.Millisecond)
 	k.caller.submit(k.near.define("long", &kind{run: 150 * time.Millisecond}, opts()))
 	k.run(85 * time.Millisecond)
@@ -193,5 +194,20 @@ func TestEveryPeerListsItsPrivateTasksOnce(t *testing.T) {
 		if v, _ := k.far.c.Task(sent.Task()); v.ID != sent.Task() {
 			t.Error("the actor's peer does not show the call that it has")
 		}
+	}
+}
+
+func TestALateWordAboutAPrivateTaskThatWasGivenBackIsIgnored(t *testing.T) {
+	k := newTalk(t)
+	id := k.caller.submit(k.near.define("task", hanging, opts())).Task()
+	k.run(10 * time.Millisecond)
+	first := k.near.execs[id]
+	givenBack := &msg.Result{Worker: first.Worker, Task: id, Award: first.Award, Status: raygo.StatusNotStarted}
+	k.near.over(givenBack)
+	k.run(10 * time.Millisecond)
+	before := k.near.given
+	k.near.step(givenBack)
+	if runs := k.runs[id]; runs != 2 || k.near.given > before {
+		t.Errorf("a worker has had the task %d times, and gets it %d more times", runs, k.near.given-before)
 	}
 }

@@ -147,7 +147,9 @@ func TestAnItemThatIsAwaitedEarlyKeepsItsStreamPrivate(t *testing.T) {
 	k.near.step(&msg.Borrow{Proc: k.caller.proc, Objects: item})
 	k.near.step(&msg.Want{Proc: k.caller.proc, Objects: item})
 	k.wantValue(item...)
-	k.wantAtOwner(item[0], false)
+	if n := k.sent["*msg.Want"]; n > 0 {
+		t.Errorf("the owner was asked %d times", n)
+	}
 }
 
 func TestLoansEndWithOneExchangeForEachBorrower(t *testing.T) {

@@ -31,20 +31,23 @@ func TestAnOwnerIsReplaceableOnlyWhileTheProgramRunsElsewhere(t *testing.T) {
 }
 
 func TestADeposedOwnerRepeatsCallsWhoseClassesWereReleased(t *testing.T) {
-	tw := newCluster(t, 3, 0)
+	tw := newCluster(t, 3, 1)
 	tw.quick = true
-	owner := tw.add("owner", 1, nil).startDetached()
+	owner := tw.sites[0].startDetached()
 	tw.run(time.Second)
 	tw.isolate(owner, 20*time.Second)
-	var ids []raygo.ObjectID
-	for range 3 * sweepAfter {
+	const calls = 2 * sweepAfter
+	for range calls {
 		cl := owner.define(owner.newName(), echoing, opts())
-		ids = append(ids, owner.submit(cl))
+		owner.step(&msg.Release{Proc: owner.driver, Objects: []raygo.ObjectID{owner.submit(cl)}})
 		owner.step(&msg.ClassesReleased{Classes: []msg.ClassID{cl}})
 		tw.run(5 * time.Millisecond)
 	}
 	tw.run(time.Minute)
-	owner.all(ids)
+	next := tw.ownerOf(owner.job)
+	if n := next.c.Jobs()[0].Finished; next == owner || n != calls {
+		t.Errorf("%s owns the job, and counts %d finished tasks", next.id, n)
+	}
 }
 
 func TestADeposedOwnerRepeatsWhatItsWorkersHaveReported(t *testing.T) {
@@ -128,18 +131,6 @@ func TestAPeerWithPrivateCallsAndAHeldTaskTakesAJobOver(t *testing.T) {
 	if owner := k.ownerOf(k.owner.job); owner != k.near || k.runs[id.Task()] != 1 {
 		t.Fatalf("%s owns the job, and the task has run %d times", owner.id, k.runs[id.Task()])
 	}
-}
-
-// The old owner opens the job again at its followers, who must not keep it for long.
-func TestAnOwnerThatHasMissedTheEndOfItsJobLeavesNothingOpen(t *testing.T) {
-	tw := newCluster(t, 4, 2)
-	first := tw.sites[0].startDetached()
-	tw.run(time.Second)
-	tw.isolate(first, 30*time.Second)
-	first.burst(first.define("long", hanging, opts()), 8)
-	tw.run(10 * time.Second)
-	tw.newestOwner(first.job).step(&msg.JobEnded{Job: first.job})
-	tw.wantNoJobs(30 * time.Second)
 }
 
 func TestTheActorsOfAProgramThatHasEndedGetAnotherOwnerEarly(t *testing.T) {
@@ -229,5 +220,51 @@ func TestALeaseEndsBesideAnOwnerWithoutAQuorum(t *testing.T) {
 	}
 	if outsider.c.detached.HasLease(k.owner.job) {
 		t.Error("its actors still take direct calls")
+	}
+}
+
+// The job gets another owner and ends there. The peer may still have its link to the old owner, which knows of neither.
+func TestAPeerThatWasCutOffLearnsOfTheEndOfItsJobFromAFollower(t *testing.T) {
+	for _, reachesOldOwner := range []bool{false, true} {
+		k := newTalkOf(t, (*site).startDetached)
+		outsider := k.speakerAt(k.add("outsider", 1, nil)).site
+		for _, follower := range []*site{k.near, k.far} {
+			k.cut(k.owner, follower, time.Hour)
+			k.cut(outsider, follower, 30*time.Second)
+		}
+		if !reachesOldOwner {
+			k.cut(outsider, k.owner, time.Hour)
+		}
+		k.run(10 * time.Second)
+		k.newestOwner(k.owner.job).step(&msg.JobEnded{Job: k.owner.job})
+		k.run(25 * time.Second)
+		if n := len(outsider.c.Workers()); n > 0 {
+			t.Errorf("it reaches the old owner: %t; it still has %d workers", reachesOldOwner, n)
+		}
+	}
+}
+
+func TestOnlyAPeerWithTheLogIsBelievedThatAJobHasEnded(t *testing.T) {
+	k := newTalkOf(t, (*site).startDetached)
+	stranger, seeking := k.add("stranger", 0, nil), lastSent[*msg.Rejoin](k.cluster)
+	k.unlink(k.near, k.owner, time.Hour)
+	k.near.step(&msg.Received{From: stranger.id, Msg: &msg.JobOver{Job: k.owner.job, Session: (*seeking).Session}})
+	k.wantValue(k.call(k.echo))
+}
+
+// It hears of the election from a follower, and has no link to its successor.
+func TestTheLeaseOfADeposedOwnerRunsFromTheStartOfItsOutage(t *testing.T) {
+	k := newTalkOf(t, (*site).startDetached)
+	k.actorAt(k.owner)
+	k.isolate(k.owner, time.Hour)
+	k.run(50 * time.Second)
+	follower := k.near
+	if k.newestOwner(k.owner.job) == k.near {
+		follower = k.far
+	}
+	k.cut(k.owner, follower, 0)
+	k.run(20 * time.Second)
+	if owns, hasLease := k.owner.owns(k.owner.job), k.owner.c.detached.HasLease(k.owner.job); owns || hasLease {
+		t.Errorf("it owns the job: %t; its actors take direct calls: %t", owns, hasLease)
 	}
 }

@@ -64,3 +64,13 @@ func TestParentsDoNotPileUpBehindAQueue(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTasksOfTheirOwnDepthSayWhetherChildrenRun(t *testing.T) {
+	s := newCluster(t, 1, 2).sites[0].start()
+	s.submit(s.define("f", hanging, opts()))
+	s.tw.run(time.Second)
+	state := s.c.ownerOf(s.job).State
+	if own, other := state.ChildrenRun(0), state.ChildrenRun(1); !own || other {
+		t.Errorf("at the task's depth: %t; at a depth without tasks: %t", own, other)
+	}
+}

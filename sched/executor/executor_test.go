@@ -273,12 +273,11 @@ func TestAPileThatHasShrunkGetsNoLargerAllowance(t *testing.T) {
 	for range blockedPerSlot {
 		r.assign(cl, 0)
 		r.block(r.last())
+		r.wait(pileWaitFirst)
 	}
-	r.wait(pileWaitFirst)
-	waiting := r.assign(cl, 0)
-	for _, task := range []raygo.TaskID{waiting, r.last().Task} {
-		r.do(func() { cl.job.Stop(&msg.StopTask{Task: task, Award: award, Force: true}) })
-	}
+	r.call(cl, 1)
+	r.expect("times that the pile was full", r.step.Reached[msg.BoundBlockedParents], 1)
+	r.event(&msg.WorkerGone{Worker: r.last().Worker})
 	r.wait(pileReview)
 	r.expect("allowed", cl.pileLimit(), blockedPerSlot)
 }

@@ -51,10 +51,16 @@ func TestAHeldTaskFollowsOneThatRuns(t *testing.T) {
 func TestTheTasksBehindAHeldOneGoOnWhenItIsCancelled(t *testing.T) {
 	r := newRig(t, 1)
 	cl := r.shortClass()
-	held, behind := r.assignUnlogged(cl), r.assign(cl, 0)
+	held := r.assignUnlogged(cl)
+	behind := r.assign(cl, 0)
+	for range 10 { // A worker gets several tasks ahead only from a long queue.
+		r.assign(cl, 0)
+	}
+	r.expect("the task behind is held", cl.job.attempts[behind].held, true)
 	r.expect("tasks that the worker has got", len(r.execs), 1)
 	r.do(func() { cl.job.Stop(&msg.StopTask{Task: held.Task, Award: award}) })
-	r.expect("its next task", r.last().Task, behind)
+	r.expect("it is still held", cl.job.attempts[behind].held, false)
+	r.expect("the worker's next task", r.execs[1].Task, behind)
 }
 
 func TestEachHeldTaskGoesBackInTime(t *testing.T) {

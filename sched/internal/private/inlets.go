@@ -121,11 +121,6 @@ func (in *inlet) define(spec *msg.ClassOf) {
 		in.close()
 		return
 	}
-	if in.peer == in.t.self {
-		spec = in.t.host.Class(spec.Class)
-		in.classes[spec.Class] = in.t.classOf(spec)
-		return
-	}
 	in.classes[spec.Class] = in.t.classOf(in.t.host.Learn(spec))
 }
 

@@ -48,9 +48,6 @@ func (r *route) advance(l *lane) {
 			r.send(c)
 		}
 	}
-	if r.state == deferred && l.isReady() {
-		r.putOff()
-	}
 }
 
 // send adds a call to the next message, unless it turns out to need the owner.

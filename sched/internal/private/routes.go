@@ -24,7 +24,7 @@ const (
 	idle routeState = iota
 	// asking: calls wait here for the grant.
 	asking
-	// deferred: the grant may take long, so calls go through the owner.
+	// deferred: the grant may take long, so calls go through the owner. None waits here.
 	deferred
 	// open: calls are sent as soon as they are ready.
 	open

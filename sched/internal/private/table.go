@@ -43,7 +43,7 @@ type Host interface {
 	// RetryLeave has [Table.Leave] called again.
 	RetryLeave(proc raygo.ProcID)
 
-	// Class finds a class of the job, or is nil. Learn returns this peer's class for one of another peer.
+	// Class finds a class of the job, or is nil. Learn returns this peer's class for one of any peer.
 	Class(id msg.ClassID) *msg.ClassOf
 	Learn(spec *msg.ClassOf) *msg.ClassOf
 

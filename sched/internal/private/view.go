@@ -158,6 +158,8 @@ func (t *Table) Check() error {
 			return fmt.Errorf("private task %s is in phase %d, and its class's queue disagrees", id, c.phase)
 		case c.route != nil && (t.routes[c.route.name.ID] != c.route || !c.route.calls[c] || !c.route.holdsHandle):
 			return fmt.Errorf("private call %s has no route that holds its actor", id)
+		case c.route != nil && c.route.state == deferred && c.phase != isSent:
+			return fmt.Errorf("private call %s waits for a route that is deferred", id)
 		}
 	}
 	if err := t.checkLeftovers(); err != nil {
@@ -185,6 +187,16 @@ func (t *Table) checkLeftovers() error {
 	}
 	if n := len(t.state.Classes()); n != len(t.classes) && !t.closed {
 		return fmt.Errorf("job %s has %d private classes, and their state has %d", t.id, len(t.classes), n)
+	}
+	for _, known := range t.state.Given() {
+		if known.Settled {
+			return fmt.Errorf("private call %s is over, and its state still waits for its report", known.ID)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(t.processes)) {
+		if n := len(t.processes[id].puts); n > 3*maxRecords {
+			return fmt.Errorf("process %d lists %d private puts", id, n)
+		}
 	}
 	empty := 0
 	for _, children := range t.children {
