@@ -257,3 +257,13 @@ func TestACallThroughTheOwnerStaysBehindOneThatWaitsForACopy(t *testing.T) {
 	k.run(140 * time.Millisecond)
 	wantOrder(first, k.call(k.echo, oversized))
 }
+
+func TestACancelReachesThePrivateChildOfATaskThatGoesOn(t *testing.T) {
+	k := newTalk(t)
+	e := k.occupy(k.caller, k.driver)
+	child := k.caller.within(e).callOf(k.callee, hanging)
+	k.begun(child)
+	delete(k.near.execs, e.Task) // So it ignores a request to stop.
+	k.owner.step(&msg.Cancel{Request: 1, Proc: k.driver.proc, Task: e.Task, Recursive: true})
+	k.wantFailure(child, raygo.CodeCancelled)
+}

@@ -183,16 +183,18 @@ func TestAClosedStreamDoesNotRunAgainWhenItIsPublished(t *testing.T) {
 }
 
 func TestACancelSparesAnActorThatItsTaskCreatesMeanwhile(t *testing.T) {
-	k := newTalk(t)
-	relay := k.speakerAt(k.far)
-	e := k.occupy(relay, k.caller)
-	k.far.far = 50 * time.Millisecond
-	k.near.step(&msg.Cancel{Request: 1, Proc: k.caller.proc, Task: e.Task, Recursive: true})
-	actor := relay.within(e).submit(k.far.define("actor", idleActor, actorOpts(0, raygo.ActorOptions{})))
-	k.run(2 * time.Second)
-	k.wantFailure(e.Task.Object(0), raygo.CodeCancelled)
-	if !k.isAlive(actor.Task()) {
-		t.Error("the actor has ended, although its creator has its handle")
+	for _, force := range []bool{false, true} {
+		k := newTalk(t)
+		relay := k.speakerAt(k.far)
+		e := k.occupy(relay, k.caller)
+		k.far.far = 50 * time.Millisecond
+		k.near.step(&msg.Cancel{Request: 1, Proc: k.caller.proc, Task: e.Task, Recursive: true, Force: force})
+		actor := relay.within(e).submit(k.far.define("actor", idleActor, actorOpts(0, raygo.ActorOptions{})))
+		k.run(2 * time.Second)
+		k.wantFailure(e.Task.Object(0), raygo.CodeCancelled)
+		if !k.isAlive(actor.Task()) {
+			t.Error("the actor has ended, although its creator has its handle")
+		}
 	}
 }
 

@@ -169,3 +169,19 @@ func TestLoansEndWithOneExchangeForEachBorrower(t *testing.T) {
 		t.Error("the answer about an earlier loan has ended a new one")
 	}
 }
+
+func TestAPeerListsTheObjectsThatItOwnsAndItsPrivateOnes(t *testing.T) {
+	k := newTalkOf(t, (*site).startDetached)
+	private := k.speakerAt(k.owner).put(inline("x"))
+	public := k.driver.put(inline("y"))
+	listed := map[raygo.ObjectID]int{}
+	for v := range k.owner.c.Objects {
+		listed[v.ID]++
+	}
+	if listed[private] != 1 || listed[public] != 1 {
+		t.Errorf("it lists %v", listed)
+	}
+	if _, isShown := k.owner.c.Object(raygo.NewTaskID(raygo.JobID{99}, 1, 1).Object(0)); isShown {
+		t.Error("it shows an object of an unknown job")
+	}
+}

@@ -252,10 +252,8 @@ func TestOnlyAPeerWithTheLogIsBelievedThatAJobHasEnded(t *testing.T) {
 	k.wantValue(k.call(k.echo))
 }
 
-// It hears of the election from a follower, and has no link to its successor.
-func TestTheLeaseOfADeposedOwnerRunsFromTheStartOfItsOutage(t *testing.T) {
-	k := newTalkOf(t, (*site).startDetached)
-	k.actorAt(k.owner)
+// deposeOwner has the owner hear of an election from a follower after 50 s. It has no link to its successor.
+func (k *talk) deposeOwner() {
 	k.isolate(k.owner, time.Hour)
 	k.run(50 * time.Second)
 	follower := k.near
@@ -263,8 +261,60 @@ func TestTheLeaseOfADeposedOwnerRunsFromTheStartOfItsOutage(t *testing.T) {
 		follower = k.far
 	}
 	k.cut(k.owner, follower, 0)
+}
+
+func TestTheLeaseOfADeposedOwnerRunsFromTheStartOfItsOutage(t *testing.T) {
+	k := newTalkOf(t, (*site).startDetached)
+	k.actorAt(k.owner)
+	k.deposeOwner()
 	k.run(20 * time.Second)
 	if owns, hasLease := k.owner.owns(k.owner.job), k.owner.c.detached.HasLease(k.owner.job); owns || hasLease {
 		t.Errorf("it owns the job: %t; its actors take direct calls: %t", owns, hasLease)
+	}
+}
+
+// The program starts at the owner, which so stops being replaceable, in the commit for which a handover waits.
+func TestAHandoverOutlastsTheEndOfItsOwnersNumbering(t *testing.T) {
+	for moment := range time.Duration(40) {
+		tw := newCluster(t, 3, 2)
+		owner := tw.sites[0].startDetached()
+		tw.run(moment * tw.lag / 2)
+		o := onPeer(owner)
+		o.Name = ipc.ScriptName
+		script := owner.submit(owner.define("script", hanging, o)).Task()
+		owner.handOver()
+		tw.run(time.Minute)
+		if tw.runs[script] != 1 {
+			t.Errorf("moment %d: the program has started %d times", moment, tw.runs[script])
+		}
+	}
+}
+
+func TestADeposedOwnerWaitsForAFollowerAndTakesNoOfferOfAPastLink(t *testing.T) {
+	k := newTalkOf(t, (*site).startDetached)
+	k.actorAt(k.owner)
+	for _, follower := range []*site{k.near, k.far} {
+		k.owner.step(&msg.Received{From: follower.id, Msg: &msg.Owns{Job: k.owner.job, Term: 2}})
+	}
+	k.deposeOwner()
+	k.run(5 * time.Second)
+	if n := k.owner.c.Counts().Actors; n != 1 {
+		t.Fatalf("it has %d actors", n)
+	}
+	if awaited := k.owner.c.jobs[k.owner.job].owner.id; awaited != k.near.id && awaited != k.far.id {
+		t.Errorf("it waits for %q", awaited)
+	}
+}
+
+// A Rejoin without a session would say that this peer has lost the job.
+func TestAnOwnerDoesNotAnswerItsPredecessor(t *testing.T) {
+	tw, script := startScriptAmong(t, 3, 1)
+	former, owner := tw.sites[0], tw.sites[1]
+	owner.askForJob(script.Job(), 5)
+	tw.run(10 * time.Second)
+	answer := lastSent[*msg.Rejoin](tw)
+	owner.step(&msg.Received{From: former.id, Msg: &msg.Owns{Job: script.Job(), Term: 1}})
+	if !owner.owns(script.Job()) || *answer != nil {
+		t.Errorf("it owns the job: %t; it answers %+v", owner.owns(script.Job()), *answer)
 	}
 }

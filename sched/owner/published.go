@@ -210,12 +210,10 @@ func (o *Owner) fosteredBy(parent raygo.TaskID) (children []*task) {
 	return children
 }
 
-// cancelLateChild extends the recursive cancel of a task to a child of which the state did not know then.
+// cancelLateChild extends the recursive cancel of a task to a child of which the state did not know then. That
+// spares a new actor, which ignores the second kind of Cancel below.
 func (t *task) cancelLateChild(child *task) {
 	o, id := t.class.o, child.state.ID
-	if child.class.state.Options.Actor != nil {
-		return
-	}
 	force := t.killed == t.state.Award && child.state.Actor() == nil
 	o.after(0, func() {
 		if force {
@@ -325,9 +323,6 @@ func (o *Owner) answered(r *msg.Put) {
 
 // putsOffCancel reports whether a cancel has to wait for the peer to which its task may be private, and asks that peer.
 func (o *Owner) putsOffCancel(e *job.Cancel) bool {
-	if e.Why != nil {
-		return false
-	}
 	p := o.keeperOf(e.Task, e.Proc)
 	if p == nil {
 		return false

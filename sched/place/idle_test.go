@@ -154,3 +154,13 @@ func TestALargeClusterIsSearchedForIdlePeersAPartAtATime(t *testing.T) {
 		t.Errorf("%d peers are called", calls)
 	}
 }
+
+func TestAnIdlePeerGetsNoTaskWhileBidsAreOpen(t *testing.T) {
+	r := newRig(t, 3, raygo.Strategy{})
+	r.push(1)
+	r.expect("-", "Call:a Call:b")
+	longAgo := r.step.Now.Add(-2 * idleMost)
+	r.tasks[0].Since, r.cl.here.idle = longAgo.UnixNano(), idleness{since: longAgo, until: r.step.Now}
+	r.bid("a", 1, 0)
+	r.expect("-", "")
+}

@@ -133,6 +133,10 @@ func (l *laws) resolved(p *Peer, e *msg.Notify) {
 	if v.Kind == msg.Failed && v.Code == raygo.CodeObjectFreed {
 		return
 	}
+	// A new owner fails the calls of a program that has ended with the last one. Its node has nobody to tell of that.
+	if v.Kind == msg.Failed && raygo.PeerTag(e.Proc) != p.tag() {
+		return
+	}
 	now := told{failed: v.Kind == msg.Failed, code: v.Code, inline: v.Kind == msg.Inline}
 	switch {
 	case !now.inline:

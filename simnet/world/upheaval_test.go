@@ -82,9 +82,14 @@ func TestChatterThatIsCutShort(t *testing.T) {
 			t.Parallel()
 			d := &plan{rng: rand.New(rand.NewPCG(seed, 0x656e64))}
 			ch := newChatter(seed, msg.Publishing(d.n(int(msg.PublishOnNeed), int(msg.PublishAtRandom))))
-			ch.harmless, ch.j.detached = false, !d.one(4)
+			ch.harmless, ch.j.detached = false, d.one(2)
 			ch.runUntilBusy(d)
 			ch.j.gone = true // So its end is no surprise to the world.
+			if !ch.j.detached && !d.one(4) { // It gets a log, as for a detached actor or a laptop.
+				ch.j.detached = true
+				ch.j.owner.run(func() { ch.j.owner.step(&msg.StartLog{Job: ch.j.ID}) })
+				ch.runUntilBusy(d)
+			}
 			for range d.n(0, 2) {
 				if owners := ch.owners(); len(owners) > 0 {
 					ch.upset(d, owners[0])
