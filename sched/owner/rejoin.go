@@ -82,3 +82,21 @@ func (o *Owner) noteStray(held msg.Mark) {
 		o.task(t).stray = math.MaxUint32
 	}
 }
+
+// restoreCancel comes before the report of an attempt. An order to stop does not wait for the log, so an earlier owner
+// may have stopped the attempt for a cancel that was lost with it. The task would then run again, which it must not if
+// it has no retries, or if a checkpoint keeps what it has changed. An actor that was stopped counts as crashed.
+func (o *Owner) restoreCancel(peer string, r *msg.TaskResult) {
+	if r.Status != raygo.StatusCancelled || r.Cancel != raygo.CancelStopped {
+		return
+	}
+	t := o.State.Awarded(r.Task, r.Award)
+	if t == nil || t.At != peer || t.Settled || t.Cancel != nil || !o.task(t).inherited {
+		return
+	}
+	opts := &t.Class().Options
+	_, checkpoint := msg.CutCheckpoint(r.Outcomes)
+	if opts.Actor == nil && (opts.MaxRetries == 0 || checkpoint != nil) {
+		o.Apply(&job.Cancel{Task: t.ID})
+	}
+}

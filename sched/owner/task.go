@@ -243,6 +243,7 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 		if t := o.State.Task(r.Task); t != nil && o.task(t).stray == r.Award {
 			o.task(t).stray = 0
 		}
+		o.restoreCancel(peer, r)
 	}
 	if slices.ContainsFunc(r.Outcomes, msg.Outcome.IsStoredMedium) {
 		defer o.backups.noteResults(o.State.Awarded(r.Task, r.Award), r.Outcomes...)

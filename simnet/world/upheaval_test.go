@@ -84,7 +84,7 @@ func TestChatterThatIsCutShort(t *testing.T) {
 			ch := newChatter(seed, msg.Publishing(d.n(int(msg.PublishOnNeed), int(msg.PublishAtRandom))))
 			ch.harmless, ch.j.detached = false, d.one(2)
 			ch.runUntilBusy(d)
-			ch.j.gone = true // So its end is no surprise to the world.
+			ch.j.gone = true                 // So its end is no surprise to the world.
 			if !ch.j.detached && !d.one(4) { // It gets a log, as for a detached actor or a laptop.
 				ch.j.detached = true
 				ch.j.owner.run(func() { ch.j.owner.step(&msg.StartLog{Job: ch.j.ID}) })

@@ -1,0 +1,61 @@
+package sched
+
+import (
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// loseCancel cancels a task just before an outage of the owner. The order to stop reaches an executor that is no
+// follower, and the cancel reaches no follower.
+func (k *talk) loseCancel(id raygo.TaskID) {
+	k.run(time.Second)
+	k.near.far, k.far.far = time.Second, time.Second
+	k.owner.step(&msg.Cancel{Request: 1, Proc: k.driver.proc, Task: id})
+	k.run(10 * time.Millisecond)
+	k.isolate(k.owner, 20*time.Second)
+	k.near.far, k.far.far = 0, 0
+	k.run(time.Minute)
+}
+
+func TestWorkWithoutRetriesDoesNotRunAgainIfItsCancelIsLostWithItsOwner(t *testing.T) {
+	for name, begin := range map[string]func(*talk, *site) raygo.TaskID{
+		"a task": func(k *talk, at *site) raygo.TaskID {
+			return k.driver.submit(k.owner.define("once", hanging, opts(once, strategy(onPeer(at).Strategy)))).Task()
+		},
+		"a call":   func(k *talk, at *site) raygo.TaskID { return k.driver.callOf(k.actorAt(at), hanging).Task() },
+		"an actor": func(k *talk, at *site) raygo.TaskID { return k.actorAt(at) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := newTalkOf(t, (*site).startDetached)
+			id := begin(k, k.add("outsider", 1, nil))
+			k.loseCancel(id)
+			if _, isAnswered := k.owner.outcome[1]; k.runs[id] != 1 || !isAnswered {
+				t.Errorf("it has run %d times; the cancel is answered: %t", k.runs[id], isAnswered)
+			}
+			if v := k.owner.values[id.Object(0)]; name != "an actor" && v.Code != raygo.CodeCancelled {
+				t.Errorf("it has the value %+v", v)
+			}
+		})
+	}
+}
+
+// Law 17: the checkpoint has what the call did before it stopped.
+func TestACallWithACheckpointIsNotAppliedAgainIfItsCancelIsLost(t *testing.T) {
+	k := newTalkOf(t, (*site).startDetached)
+	actor := k.actorAt(k.add("outsider", 1, nil), withCheckpoints)
+	id := k.driver.submit(k.owner.define("add", &kind{do: func(s *site, e *msg.Execute) {
+		delete(s.execs, e.Task) // So it ignores the request to stop.
+		k.after(1500*time.Millisecond, func() {
+			s.over(&msg.Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcomes: []msg.Outcome{
+				{Value: inline("sum")}, {Index: raygo.CheckpointIndex, Value: inline("state")},
+			}})
+		})
+	}}, methodOpts(3)), on(actor)).Task()
+	k.loseCancel(id)
+	if n := k.runs[id]; n != 1 {
+		t.Errorf("it has run %d times", n)
+	}
+}
