@@ -11,6 +11,10 @@ import (
 // long, and nothing that it has is given up.
 const DefaultGrace = time.Minute
 
+// ReturnWait is how long a peer that was cut off waits for those that it has given up meanwhile. It is above the
+// longest pause between two dials of a lost peer.
+const ReturnWait = 6 * time.Second
+
 // GiveUpAfter is how long after the end of its link a silent peer is given up. The sixth beyond the grace
 // period is for a returning peer to be dialled, and for a cut-off one to stop what must not run twice.
 func GiveUpAfter(grace time.Duration) time.Duration {

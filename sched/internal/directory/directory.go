@@ -48,6 +48,9 @@ type Directory struct {
 	// links has the peers and clients in reach.
 	links map[string]*link
 
+	// rejoinedAt is when a link to a peer last began while no leader was in reach, as it does when an outage ends.
+	rejoinedAt time.Time
+
 	// strangers has the last status of each peer that belongs to another directory.
 	strangers map[string]*msg.DirectoryStatus
 

@@ -273,3 +273,33 @@ func TestANameStaysWhileAPeerHasItsJobsLog(t *testing.T) {
 		t.Errorf("the answer is %+v, and the reason to wait %q", a, why)
 	}
 }
+
+// All machines have given each other up. The voters then meet a little sooner than the holder of a name meets them.
+func TestANameOutlastsAnOutageOfAllLinks(t *testing.T) {
+	for holderReturns, wantCreated := range map[bool]bool{true: false, false: true} {
+		w := newWorld(t, 1, 5)
+		w.run(10 * time.Second)
+		isNoVoter := func(m *machine) bool { return m.d.voter == nil }
+		holder := w.machines[slices.IndexFunc(w.machines, isNoVoter)]
+		holder.getOrCreate(nameKey("till"), func(raygo.TaskID, bool) {})
+		w.run(10 * time.Second)
+		for i, m := range w.machines {
+			m.side = i
+		}
+		w.rewire()
+		w.run(2 * time.Minute)
+
+		var answers []bool
+		note := func(_ raygo.TaskID, isCreated bool) { answers = append(answers, isCreated) }
+		w.machines[0].getOrCreate(nameKey("till"), note)
+		w.cut(holder)
+		w.run(4 * time.Second)
+		if holderReturns {
+			w.cut()
+		}
+		w.run(5 * time.Second)
+		if !slices.Equal(answers, []bool{wantCreated}) {
+			t.Errorf("the holder returns: %t; another actor was created: %v", holderReturns, answers)
+		}
+	}
+}

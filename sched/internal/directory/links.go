@@ -39,6 +39,9 @@ func (d *Directory) peerUp(e *msg.PeerUp) {
 	if isNew {
 		l = &link{isClient: e.Totals == nil, transient: e.Transient, incarnation: e.Incarnation}
 		d.links[e.Peer] = l
+		if !l.isClient && d.leaderInReach().peer == "" {
+			d.rejoinedAt = d.step.Now
+		}
 	}
 	if l.rests != e.Resting {
 		l.rests = e.Resting

@@ -249,9 +249,15 @@ func (l *leader) checked(from string, a *msg.NameChecked) {
 	l.judge(ck)
 }
 
-// isOut reports whether a peer will never answer a check.
+// isOut reports whether a peer will never answer a check. A leader that was itself cut off has given up peers whose
+// links are only a little later than those of its majority.
 func (l *leader) isOut(peer string) bool {
-	return !l.d.reaches(peer) && !l.d.presence.Watch(peer).WaitedFor()
+	if l.d.reaches(peer) {
+		return false
+	}
+	p := l.d.presence.Watch(peer)
+	mayBeLate := p.MayRun() && l.d.step.Now.Sub(l.d.rejoinedAt) < msg.ReturnWait
+	return !p.WaitedFor() && !mayBeLate
 }
 
 // judge concludes a round as soon as its answers allow: the name is in use, is free, or must be checked
