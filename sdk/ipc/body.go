@@ -385,7 +385,8 @@ type Answer struct {
 // enc and dec are the CBOR modes of the protocol: times as RFC 3339 with
 // nanoseconds, bounded decoding.
 var (
-	enc = must(cbor.EncOptions{Time: cbor.TimeRFC3339Nano}.EncMode())
+	enc       = must(cbor.EncOptions{Time: cbor.TimeRFC3339Nano}.EncMode())
+	sortedEnc = must(cbor.EncOptions{Time: cbor.TimeRFC3339Nano, Sort: cbor.SortCoreDeterministic}.EncMode())
 	// Text may have any bytes, as paths, arguments and variables do.
 	dec = must(cbor.DecOptions{
 		MaxArrayElements: 1 << 20, MaxMapPairs: 1 << 20, MaxNestedLevels: 32, UTF8: cbor.UTF8DecodeInvalid,
@@ -408,6 +409,9 @@ func Marshal(v any) []byte {
 	}
 	return b
 }
+
+// Canonical is [Marshal] with sorted maps, so that equal classes have equal bytes.
+func (c *Class) Canonical() []byte { return must(sortedEnc.Marshal(c)) }
 
 // Unmarshal decodes a body of the protocol.
 func Unmarshal(b []byte, v any) error {

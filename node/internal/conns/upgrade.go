@@ -39,6 +39,6 @@ func (p *Proc) aboutCode(ctx context.Context, q *ipc.Query) (any, error) {
 	secure := func(ctx context.Context, archives []string) error {
 		return p.table.Detached.AwaitArchives(ctx, actor.Job(), archives, p.table.Names.Keepers)
 	}
-	upgrade := gateway.Upgrade{Dial: dial, Actor: actor, Code: q.Upgrade, Secure: secure}
+	upgrade := gateway.Upgrade{Dial: dial, Actor: actor, Code: q.Upgrade, Secure: secure, IsAbandoned: p.hungUp.Load}
 	return true, upgrade.Run(ctx)
 }

@@ -29,6 +29,8 @@ type Upgrade struct {
 	Code  *ipc.Upgrade
 	// Secure returns once the actor's job would keep these archives if it lost this peer.
 	Secure func(ctx context.Context, archives []string) error
+	// IsAbandoned reports whether the connection that has asked for the upgrade has ended.
+	IsAbandoned func() bool
 }
 
 // finalError is a failure that another try would only repeat.
@@ -76,12 +78,17 @@ func (u *Upgrade) request(ctx context.Context, host *session) error {
 	if err != nil {
 		return err
 	}
+	if u.IsAbandoned() { // Its user may have asked for later code since, which this request would replace.
+		return finalError{errAbandoned}
+	}
 	answer, err := host.ask(ctx, class, u.Code.Args)
 	if err == nil && len(answer) > 0 { // An older owner has taken the job over, and has found the actor's name.
 		return finalError{errOlderOwner}
 	}
 	return err
 }
+
+var errAbandoned = raygo.Fail(raygo.CodeCancelled, "the program that has asked for the upgrade is gone")
 
 var errOlderOwner = raygo.Fail(raygo.CodeRefused,
 	"an actor can be upgraded only if all peers run raygo 0.6.0 or later, and the owner of its job does not")

@@ -27,7 +27,7 @@ func (j *Job) ClassCount() int { return len(j.classes) }
 // InternClass returns the number of a class, which is the same for equal classes of a job. The number is valid until
 // the caller passes it to ReleaseClasses.
 func (j *Job) InternClass(def *ipc.Class) msg.ClassID {
-	t, key := j.table, string(ipc.Marshal(def))
+	t, key := j.table, string(def.Canonical())
 	id, known := j.interned[key]
 	if !known {
 		id = t.newClassID()
