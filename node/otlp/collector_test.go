@@ -3,11 +3,14 @@ package otlp
 import (
 	"encoding/pem"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,8 +26,9 @@ func (h inMemory) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func sendTo(t *testing.T, collector inMemory, spans ...Span) *Exporter {
-	e := New(Config{URL: "http://collector"}, "1", slog.New(slog.DiscardHandler))
-	e.client.Transport = collector
+	cfg := Config{URL: "http://me:secret@collector/in?key=7", Resource: []Attribute{{Key: "service.name", Text: "s"}}}
+	e := New(cfg, "1", slog.New(slog.DiscardHandler))
+	e.client = newClient(&e.cfg, collector)
 	e.send(t.Context(), spans)
 	return e
 }
@@ -47,6 +51,7 @@ func TestRetryAfterIsObeyed(t *testing.T) {
 
 func TestRejectedSpansAreCounted(t *testing.T) {
 	e := sendTo(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/x-protobuf")
 		w.Write([]byte("\x0a\x07\x08\x02\x12\x03old"))
 	}, sample(), sample(), sample())
 	if sent, _, refused := e.Counts(); sent != 1 || refused != 2 {
@@ -80,7 +85,54 @@ func TestACollectorWithItsOwnAuthority(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a := New(cfg, "1", slog.New(slog.DiscardHandler)).post(t.Context(), nil); a.err != nil {
-		t.Error(a.err)
+	e := New(cfg, "1", slog.New(slog.DiscardHandler))
+	e.send(t.Context(), []Span{sample()})
+	if sent, _, _ := e.Counts(); sent != 1 {
+		t.Errorf("%d spans are sent, want 1", sent)
+	}
+}
+
+func TestTheLoginInTheURLGoesOnlyToItsServer(t *testing.T) {
+	var got []string
+	sendTo(t, func(w http.ResponseWriter, r *http.Request) {
+		_, password, _ := r.BasicAuth()
+		got = append(got, r.URL.String(), password)
+		if r.URL.Host == "collector" {
+			http.Redirect(w, r, "http://other/", http.StatusTemporaryRedirect)
+		}
+	}, sample())
+	if want := []string{"http://collector/in?key=7", "secret", "http://other/", ""}; !slices.Equal(got, want) {
+		t.Errorf("the requests and their passwords are %q, want %q", got, want)
+	}
+}
+
+func TestBytesThatAreNoTextCostNoSpan(t *testing.T) {
+	odd := Span{Name: "\xff", Error: "caf\xe9", Attributes: []Attribute{{Key: "\xff", Text: "\xff"}}}
+	e := sendTo(t, func(http.ResponseWriter, *http.Request) {}, sample(), odd)
+	if sent, _, _ := e.Counts(); sent != 2 {
+		t.Errorf("%d spans are sent, want 2", sent)
+	}
+}
+
+// restarting is a collector that refuses connections until some time.
+type restarting struct{ until time.Time }
+
+func (c restarting) RoundTrip(*http.Request) (*http.Response, error) {
+	if time.Now().Before(c.until) {
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	}
+	return httptest.NewRecorder().Result(), nil
+}
+
+func TestSpansWaitForACollectorThatRestartsButNotForEver(t *testing.T) {
+	for outage, want := range map[time.Duration]uint64{5 * time.Second: 1, time.Hour: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			e := New(Config{URL: "http://collector"}, "1", slog.New(slog.DiscardHandler))
+			e.client = newClient(&e.cfg, restarting{time.Now().Add(outage)})
+			e.send(t.Context(), []Span{sample()})
+			if sent, _, refused := e.Counts(); sent != want || refused != 1-want {
+				t.Errorf("with an outage of %s, %d spans are sent and %d refused", outage, sent, refused)
+			}
+		})
 	}
 }

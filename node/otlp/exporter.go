@@ -1,6 +1,7 @@
-// Package otlp owns the sending of spans to an OpenTelemetry collector, by OTLP over HTTP. Its
-// queue is bounded and never blocks a task. We do not use the official exporter, because it makes a
-// peer 3 MB larger.
+// Package otlp feeds spans to OpenTelemetry's exporter for OTLP over HTTP, which encodes, sends and retries.
+//
+// It owns two things that OpenTelemetry's SDK does otherwise. Its bounded queue counts what it drops, and builds spans
+// outside the peer's main lock. And it refuses a bad setting, where the SDK would go on with a default.
 //
 // # Variables
 //
@@ -17,21 +18,18 @@
 package otlp
 
 import (
-	"bytes"
 	"context"
-	"fmt"
-	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/raygo/raygo/internal/backoff"
-	"google.golang.org/protobuf/encoding/protowire"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
+	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
+	resourcepb "go.opentelemetry.io/proto/otlp/resource/v1"
+	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 )
 
 // Limits of the queue.
@@ -41,23 +39,21 @@ const (
 	maxText    = 512   // bytes of a text that comes from a program
 )
 
-// When spans are sent, and how often one request is tried.
+// When spans are sent.
 const (
-	gather     = time.Second // the longest wait for a batch to fill
-	tries      = 5
-	firstPause = 500 * time.Millisecond
-	maxPause   = 2 * time.Minute // also of those that a collector asks for
-	farewell   = 2 * time.Second // time to flush the queue at shutdown
+	gather   = time.Second     // the longest wait for a batch to fill
+	farewell = 2 * time.Second // time to flush the queue at shutdown
 )
 
 // Exporter sends spans to a collector.
 type Exporter struct {
-	cfg     Config
-	version string
-	log     *slog.Logger
-	client  *http.Client
-	queue   chan func() Span
-	failing bool // a failure has been logged; only Run uses this
+	cfg       Config
+	version   string
+	log       *slog.Logger
+	client    otlptrace.Client
+	transport *http.Transport
+	queue     chan func() Span
+	failing   bool // a failure has been logged; only Run uses this
 
 	sent, noRoom, refused atomic.Uint64
 }
@@ -72,7 +68,7 @@ func New(cfg Config, version string, log *slog.Logger) *Exporter {
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg.TLS, ForceAttemptHTTP2: true}
 	return &Exporter{
-		cfg: cfg, version: version, log: log, client: &http.Client{Timeout: cfg.Timeout, Transport: transport},
+		cfg: cfg, version: version, log: log, client: newClient(&cfg, transport), transport: transport,
 		queue: make(chan func() Span, maxWaiting),
 	}
 }
@@ -106,7 +102,7 @@ func (e *Exporter) Counts() (sent, noRoom, refused uint64) {
 
 // Run sends spans until ctx ends, then flushes the queue.
 func (e *Exporter) Run(ctx context.Context) error {
-	defer e.client.CloseIdleConnections()
+	defer e.transport.CloseIdleConnections()
 	out, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(farewell, cancel) })
@@ -151,30 +147,24 @@ func (e *Exporter) batch(ctx context.Context, first func() Span) []Span {
 	return spans
 }
 
-// send posts spans, and retries after temporary failures.
+// send exports a batch, and counts what became of it.
 func (e *Exporter) send(ctx context.Context, spans []Span) {
-	body := encode(e.cfg.Resource, e.version, spans)
-	a := e.post(ctx, body)
-	for try := 1; try < tries && a.temporary && ctx.Err() == nil; try++ {
-		// Peers that were refused together should not come back together.
-		pause := backoff.After(try-1, firstPause, maxPause)
-		select {
-		case <-time.After(max(pause, a.retryAfter) + rand.N(pause/2)):
-			a = e.post(ctx, body)
-		case <-ctx.Done():
-		}
+	scope := &tracepb.ScopeSpans{Scope: &commonpb.InstrumentationScope{Name: "raygo", Version: e.version}}
+	for i := range spans {
+		scope.Spans = append(scope.Spans, spans[i].message())
 	}
-	dropped := min(a.rejected, uint64(len(spans)))
-	if a.err != nil && dropped == 0 {
-		dropped = uint64(len(spans))
-	}
+	err := e.client.UploadTraces(ctx, []*tracepb.ResourceSpans{{
+		Resource:   &resourcepb.Resource{Attributes: keyValues(e.cfg.Resource)},
+		ScopeSpans: []*tracepb.ScopeSpans{scope},
+	}})
+	dropped := rejected(err, uint64(len(spans)))
 	e.sent.Add(uint64(len(spans)) - dropped)
 	e.refused.Add(dropped)
-	if a.err != nil && !e.failing {
+	if dropped > 0 && !e.failing {
 		e.log.Warn("spans are dropped: the collector of OTEL_EXPORTER_OTLP_ENDPOINT does not accept them",
-			"url", e.shownURL(), "err", a.err)
+			"url", e.shownURL(), "err", Clip(err.Error()))
 	}
-	e.failing = a.err != nil
+	e.failing = dropped > 0
 }
 
 // shownURL is the collector's address without its password.
@@ -184,75 +174,4 @@ func (e *Exporter) shownURL() string {
 		return ""
 	}
 	return u.Redacted()
-}
-
-// An answer is what became of one request.
-type answer struct {
-	err        error
-	temporary  bool          // the same request may succeed later
-	retryAfter time.Duration // but not sooner than this
-	rejected   uint64        // if above 0, the collector took all spans but so many
-}
-
-func (e *Exporter) post(ctx context.Context, body []byte) answer {
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.cfg.URL, bytes.NewReader(body))
-	if err != nil {
-		return answer{err: err}
-	}
-	r.Header.Set("Content-Type", "application/x-protobuf")
-	for k, v := range e.cfg.Headers {
-		r.Header.Set(k, v)
-	}
-	resp, err := e.client.Do(r)
-	if err != nil {
-		return answer{err: err, temporary: true}
-	}
-	defer resp.Body.Close()
-	reply, _ := io.ReadAll(io.LimitReader(resp.Body, 16<<10))
-	a := answer{err: fmt.Errorf("%s: %q", resp.Status, Clip(string(reply)))}
-	switch resp.StatusCode {
-	case http.StatusOK, http.StatusAccepted, http.StatusNoContent:
-		return partialSuccess(reply)
-	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		a.temporary, a.retryAfter = true, retryAfter(resp.Header.Get("Retry-After"))
-	}
-	return a
-}
-
-// retryAfter reads that header, which is seconds or a date.
-func retryAfter(header string) time.Duration {
-	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil {
-		return min(time.Duration(seconds)*time.Second, maxPause)
-	}
-	if at, err := http.ParseTime(header); err == nil {
-		return min(time.Until(at), maxPause)
-	}
-	return 0
-}
-
-// partialSuccess reads an ExportTraceServiceResponse. Its field 1 holds the number of rejected spans
-// (1) and a message (2).
-func partialSuccess(response []byte) answer {
-	partial, _ := protowire.ConsumeBytes(fieldOf(response, 1))
-	rejected, _ := protowire.ConsumeVarint(fieldOf(partial, 1))
-	if rejected == 0 {
-		return answer{}
-	}
-	message, _ := protowire.ConsumeString(fieldOf(partial, 2))
-	return answer{rejected: rejected, err: fmt.Errorf("it rejected %d spans: %q", rejected, Clip(message))}
-}
-
-// fieldOf returns the encoded value of a message's field, or nil.
-func fieldOf(message []byte, want protowire.Number) []byte {
-	for {
-		number, _, size := protowire.ConsumeField(message)
-		if size < 0 {
-			return nil
-		}
-		if number == want {
-			_, _, tagSize := protowire.ConsumeTag(message)
-			return message[tagSize:size]
-		}
-		message = message[size:]
-	}
 }

@@ -3,6 +3,7 @@ package otlp
 import (
 	"context"
 	"encoding/hex"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -82,14 +83,18 @@ func sample() Span {
 	}
 }
 
-// golden is what the official decoder reads as the sample: see the numbers in encode.go.
+// golden is the request that released peers send for the sample.
 const golden = "0aa3010a150a130a0c736572766963652e6e616d6512030a01731289010a0a0a05726179676f120131127b0a10" +
 	"0102000000000000000000000000000012080300000000000000220804000000000000002a066d61696e2e6630" +
 	"053900e40b540200000041f4afa68f020000004a080a016b12030a01764a070a016e120218076a1c0a10010200" +
 	"00000000000000000000000000120805000000000000007a0612026e6f1802"
 
 func TestEncode(t *testing.T) {
-	got := hex.EncodeToString(encode([]Attribute{{Key: "service.name", Text: "s"}}, "1", []Span{sample()}))
+	var got string
+	sendTo(t, func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		got = hex.EncodeToString(body)
+	}, sample())
 	if got != golden {
 		t.Errorf("the request is\n%s, want\n%s", got, golden)
 	}
