@@ -12,8 +12,9 @@ import (
 )
 
 // Unpack unpacks a bundle as the directory name in a job's directory, unless that exists, and returns its path. user
-// is to own the files, unless it is negative. The caller keeps two calls for one directory apart.
-func Unpack(bundle io.ReaderAt, size int64, jobDir, name string, user int) (string, error) {
+// is to own the files, unless it is negative. The caller keeps two calls for one directory apart. It fails if
+// the bundle includes an archive that is not given.
+func Unpack(bundle io.ReaderAt, size int64, jobDir, name string, user int, archives ...Included) (string, error) {
 	dir := filepath.Join(jobDir, name)
 	if _, err := os.Stat(dir); err == nil {
 		return dir, nil
@@ -24,7 +25,7 @@ func Unpack(bundle io.ReaderAt, size int64, jobDir, name string, user int) (stri
 	}
 	defer root.Close()
 	draft := name + ".partial"
-	if err = unpack(bundle, size, root, draft); err == nil {
+	if err = unpack(bundle, size, archives, root, draft); err == nil {
 		err = errors.Join(jobdir.NoteUnpacked(root, draft, name), Give(root, draft, user))
 	}
 	if err != nil {
@@ -48,13 +49,25 @@ func UnpackFile(file, jobDir, name string, user int) (string, error) {
 }
 
 // unpack writes the files of a bundle into the new directory dir of root.
-func unpack(bundle io.ReaderAt, size int64, root *os.Root, dir string) error {
+func unpack(bundle io.ReaderAt, size int64, archives []Included, root *os.Root, dir string) error {
 	z, err := zip.NewReader(bundle, size)
 	if err != nil {
 		return err
 	}
+	entries := z.File
+	for _, in := range archives {
+		archive, err := zip.OpenReader(in.File)
+		if err != nil {
+			return err
+		}
+		defer archive.Close()
+		entries = in.replaceIn(entries, archive.File)
+		if len(entries) > MaxFiles+len(archives) {
+			return ErrTooLarge
+		}
+	}
 	left := uint64(MaxBytes)
-	for i, f := range z.File {
+	for i, f := range entries {
 		if i == MaxFiles || f.UncompressedSize64 > left { // zip fails on more bytes than were declared
 			return ErrTooLarge
 		}
@@ -68,7 +81,7 @@ func unpack(bundle io.ReaderAt, size int64, root *os.Root, dir string) error {
 		return err
 	}
 	defer into.Close()
-	for _, f := range z.File {
+	for _, f := range entries {
 		if err := extract(f, into); err != nil {
 			return err
 		}

@@ -128,7 +128,7 @@ func BuildsOnSharedDisk(p *ipc.Python) []string {
 // Worker is the command of a worker for a class with the Env env. dir is the driver's working
 // directory. It waits while packages are installed.
 func (j *Job) Worker(ctx context.Context, box Sandbox, b Bundle, dir string, env map[string]string) (*Command, error) {
-	files, err := j.files(box, b, programDir)
+	files, err := j.files(ctx, box, b, programDir)
 	if err != nil {
 		return nil, fmt.Errorf("unpack the program: %w", err)
 	}
@@ -186,10 +186,19 @@ func LeftBehind(text string) string {
 }
 
 // files is the directory of the unpacked bundle. Each sandbox has its own, since tasks write there.
-func (j *Job) files(box Sandbox, b Bundle, name string) (string, error) {
+func (j *Job) files(ctx context.Context, box Sandbox, b Bundle, name string) (dir string, err error) {
+	if dir = filepath.Join(box.Dir(), name); exists(dir) {
+		return dir, nil
+	}
+	archives := bundle.Includes(b, b.Size())
+	for i := range archives {
+		if archives[i].File, err = j.Archive(ctx, archives[i].CID); err != nil {
+			return "", err
+		}
+	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return bundle.Unpack(b, b.Size(), box.Dir(), name, box.User())
+	return bundle.Unpack(b, b.Size(), box.Dir(), name, box.User(), archives...)
 }
 
 // filesOfEnv is files for a field of an ipc.PythonEnv, which has a small bundle or names an archive.
@@ -197,7 +206,7 @@ func (j *Job) filesOfEnv(ctx context.Context, box Sandbox, field []byte) (string
 	dir := jobdir.EnvPrefix + hash(string(field))
 	name, isArchive := ipc.ArchiveNamedBy(field)
 	if !isArchive {
-		return j.files(box, bytes.NewReader(field), dir)
+		return j.files(ctx, box, bytes.NewReader(field), dir)
 	}
 	file, err := j.Archive(ctx, name)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 )
 
 // An archive is a zip file with files of a job that its program lacks: the folder of a Go program, large files of a
-// PythonEnv, or modules that were imported after init. Peers keep and fetch it by its CID, as they do a program.
+// PythonEnv, modules that were imported after init, or an upload over HTTP. Peers keep and fetch it by its CID, as they
+// do a program.
 
 // ArchivesVariable in the Env of a class has the CIDs of the archives that its tasks read, with spaces between them.
 // A worker of the class starts only when its peer has them.

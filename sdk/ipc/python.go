@@ -11,6 +11,8 @@ package ipc
 //	sdk/         the package raygo and what it imports
 //	layout.json  where the driver has those modules; only sdk/ reads it
 //	go/OS-ARCH   a Go executable that registers functions
+//
+// Files of work/ and modules/ may be in archives that the bundle only names: see internal/bundle/included.go.
 type Python struct {
 	// Version is the driver's major.minor. Workers have the same: functions travel as bytecode.
 	Version string `cbor:"1,keyasint" json:"version"`

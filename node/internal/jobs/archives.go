@@ -13,10 +13,12 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/bundle"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -80,6 +82,39 @@ func (j *Job) needArchives(names ...string) {
 			_, _ = j.needArchive(name)
 		}
 	}
+}
+
+// includedIn names the archives that are parts of the job's program. It reads the file, so the loop is not held.
+func (j *Job) includedIn(program *launch.Program) (names []string) {
+	if j.PythonCode == nil || program == nil {
+		return nil
+	}
+	for _, in := range bundle.Includes(program, program.Size()) {
+		names = append(names, in.CID)
+	}
+	return names
+}
+
+// announceProgram tells the core that the program is here, once the archives that it includes are too. The loop is
+// held.
+func (j *Job) announceProgram(included []string) {
+	loop := j.table.Loop
+	if len(included) == 0 {
+		loop.Step(&msg.ProgramHere{Job: j.ID})
+		return
+	}
+	a, err := j.needArchive(included[0])
+	if err != nil {
+		return // a worker gets the error
+	}
+	loop.Go(func() {
+		<-a.over
+		loop.Turn(func() {
+			if a.isHere && !j.ended {
+				j.announceProgram(included[1:])
+			}
+		})
+	})
 }
 
 // dropArchives ends the downloads of a job that has ended. The loop is held.

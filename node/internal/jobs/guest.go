@@ -66,6 +66,7 @@ func (j *Job) bringProgram(ctx context.Context) {
 	if err == nil && j.HasLog() {
 		j.table.JobLogs.NoteProgram(j.ID, name)
 	}
+	included := j.includedIn(prog)
 	j.table.Loop.Turn(func() {
 		switch {
 		case err != nil:
@@ -79,7 +80,8 @@ func (j *Job) bringProgram(ctx context.Context) {
 			}
 			j.program = prog
 			j.cid.Store(&name)
-			j.table.Loop.Step(&msg.ProgramHere{Job: j.ID})
+			j.needArchives(included...)
+			j.announceProgram(included)
 		}
 		close(j.kept)
 	})

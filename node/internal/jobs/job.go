@@ -74,6 +74,8 @@ type Job struct {
 	// exitCode is the exit code of a submitted program, if it has ended by itself.
 	exitCode *int
 	binaries map[string]string // paths of builds for other platforms
+	// included names the archives that are parts of the program, if its driver began the job here.
+	included []string
 	// kept is closed when the work of storing or fetching the program is over, whether or not it
 	// has succeeded. cid, builds and unusable do not change afterwards.
 	kept chan struct{}
@@ -178,6 +180,7 @@ func (t *Table) NewJob(h *ipc.Hello, sent *os.File, pid, uid int) (*Job, error) 
 		_ = prog.Close()
 		return nil, fmt.Errorf("open the job's arena: %w", err)
 	}
+	j.included = j.includedIn(prog)
 	j.keepProgram()
 	return j, nil
 }
@@ -218,6 +221,7 @@ func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
 	j.drivers = append(j.drivers, d)
 	t.running[j.ID] = j
 	j.needArchives(j.WorkingDir)
+	j.needArchives(j.included...)
 	t.Book.Belongs(j.ID, j.BelongsTo)
 	t.Book.JobChanged(j.ID, j.Row(&sched.JobView{}))
 	t.Loop.Step(&msg.JobStarted{

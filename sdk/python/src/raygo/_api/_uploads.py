@@ -1,9 +1,10 @@
 """Keeps an upload in the cluster until its job is submitted, which may be at another server.
 
-Its bytes are objects of a detached job, so they are on the disks of that job's peers, and go when it expires. The
-directory has the objects' IDs. A process has one job at a time, so each transfer is a process:
+It becomes an archive, which the bundles of submitted jobs only name. So a peer receives it once, however many jobs use
+it. Until then a detached job has it, which keeps it at two peers, and expires. The directory has the archive's CID.
+A process has one job at a time, so each transfer is a process:
 
-usage: python -m raygo._api._uploads ADDRESS FILE [JOB OBJECT...]
+usage: python -m raygo._api._uploads ADDRESS FILE [JOB CONTENT]
 """
 
 from __future__ import annotations
@@ -13,15 +14,19 @@ import re
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import IO, Any, NamedTuple
 
 import raygo
+from raygo._api import _older_uploads
+from raygo._api._older_uploads import STALLED
 from raygo._driver import _driver
-from raygo._env import _archives, _urls
-from raygo.exceptions import GetTimeoutError, RayError
+from raygo._env import _archives, _bundle, _task_files, _urls
+from raygo._objects import _session
+from raygo.exceptions import RayError
 from raygo.job_submission import _lookup
 from raygo.job_submission._directory import Keys
 from raygo.job_submission._errors import Unavailable
@@ -32,10 +37,8 @@ _MAX_KEPT_BYTES = 8 << 30
 # Seconds for which a client is spared an upload, and for which that is kept. The rest is for its other uploads.
 _OFFERED = 10 * 60
 _KEPT = 30 * 60
-_STALLED = 5 * 60  # seconds without progress
-_POLL = 10
-_CHUNK = 8 << 20
-_ROWS, _LINKS, _FETCHED = 1, 20, 5  # of Rows, NodeRow and LinkRow in sdk/ipc
+_PEERS_PATIENCE = 30  # seconds without progress after which a peer answers with an error, and goes on trying
+_ARCHIVE = "archive:"  # and a CID are the content of an upload. Any other content lists objects.
 _NAMESPACE = "raygo.uploads"
 
 
@@ -86,14 +89,15 @@ class Uploads:
     def put(self, file: Path) -> None:
         """Keep an archive under the name of its file. Raises ValueError if it is unfit."""
         _archives.verify(file)
-        size = file.stat().st_size
+        with _archives.read(file) as entries:  # peers keep it without compression
+            size = max(file.stat().st_size, sum(entry.size for entry in entries))
         with self._jobs.asking() as ask:
             keys = Keys(ask, _NAMESPACE)
             _make_room(keys, size)
-            job, *objects = self._transfer(file).split()
+            job, *content = self._transfer(file).split()
             replaced = _listed(keys, f"{file.name} ")
             when = max([int(time.time()), *(upload.time + 1 for upload in replaced)])  # clocks differ
-            keys.add(_Upload(file.name, when, size, job).key, " ".join(objects))
+            keys.add(_Upload(file.name, when, size, job).key, " ".join(content))
 
     def fetched(self, runtime_env: Mapping[str, Any], scratch: Path) -> dict[str, Any]:
         """Return a runtime_env that names files in `scratch` in the place of uploads."""
@@ -114,18 +118,23 @@ class Uploads:
         with self._jobs.asking() as ask:
             keys = Keys(ask, _NAMESPACE)
             newest = max(_listed(keys, f"{name} "), default=None)
-            objects = keys.get(newest.key).split() if newest and newest.age < _KEPT else []
-        if not (newest and objects):
+            content = keys.get(newest.key) if newest and newest.age < _KEPT else ""
+        if not (newest and content):
             raise ValueError(f"{url} was not uploaded in the last {_KEPT // 60} minutes: send it again")
+        if content.startswith(_ARCHIVE):
+            name += "" if name.endswith((".zip", ".whl")) else ".zip"  # which it has become
+            if not _older_uploads.are_needed(self._jobs.address):
+                scratch /= _bundle.AT_PEERS + content.removeprefix(_ARCHIVE)
+                scratch.mkdir(exist_ok=True)
         file = scratch / (prefix + name.removeprefix(prefix))
-        self._transfer(file, newest.job, *objects)
+        self._transfer(file, newest.job, content)
         return str(file)
 
     def _transfer(self, file: Path, *source: str) -> str:
         command = [sys.executable, "-m", __name__, self._jobs.address, str(file), *source]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True)
         if done.returncode == -signal.SIGALRM:
-            raise Unavailable(f"the transfer of {file.name} has made no progress for {_STALLED} s: see `raygo status`")
+            raise Unavailable(f"the transfer of {file.name} has made no progress for {STALLED} s: see `raygo status`")
         if done.returncode:
             raise Unavailable(f"the peers cannot keep or find {file.name}: {done.stderr.decode(errors='replace')}")
         return done.stdout.decode()
@@ -149,42 +158,41 @@ def _store(address: str, file: str) -> None:
     _driver.UNUSED_FOR = _KEPT * 10**9
     raygo.init(address, detached=True, _skip_env_hook=True)
     print(raygo.get_runtime_context().get_job_id())
-    with open(file, "rb") as source:
-        while chunk := source.read(_CHUNK):
-            print(raygo.keep(raygo.put(chunk)))
-            signal.alarm(_STALLED)
+    if _older_uploads.are_needed(address):
+        with open(file, "rb") as source:
+            print(*_older_uploads.store(source))
+        return
+    with tempfile.TemporaryFile(dir=Path(file).parent) as archive:
+        with _bundle.Package(archive) as package, _archives.read(Path(file)) as entries:
+            package.comment = _task_files.MARK
+            package.add_entries("work", entries)
+        archive.seek(0)
+        signal.alarm(STALLED)
+        print(_ARCHIVE + _task_files.send(archive, _session.current()))
 
 
-def _load(address: str, file: str, job: str, *objects: str) -> None:
+def _load(address: str, file: str, job: str, content: str) -> None:
     raygo.init(address, attach=job, _skip_env_hook=True)
     with open(file, "wb") as target:
-        for each in objects:
-            target.write(_get(address, raygo.ObjectRef(bytes.fromhex(each))))
-            signal.alarm(_STALLED)
+        if content.startswith(_ARCHIVE):
+            _download(content.removeprefix(_ARCHIVE), target)
+        else:
+            _older_uploads.load(address, content.split(), target)
 
 
-def _get(address: str, chunk: raygo.ObjectRef[bytes]) -> bytes:
-    """Put the alarm off for as long as bytes reach the peer, however slowly."""
-    fetched = 0
-    while True:
-        with contextlib.suppress(GetTimeoutError):
-            return raygo.get(chunk, timeout=_POLL)
-        before, fetched = fetched, _bytes_fetched(address)
-        if fetched > before:
-            signal.alarm(_STALLED)
-
-
-def _bytes_fetched(address: str) -> int:
-    with Jobs(address).asking() as ask:
-        rows = ask("nodes", filters=[f"peer_id={raygo.get_runtime_context().get_node_id()}"])[_ROWS]
-    return sum(link.get(_FETCHED, 0) for row in rows for link in row.get(_LINKS, ()))
+def _download(archive: str, target: IO[bytes]) -> None:
+    signal.alarm(0)  # the peer watches the progress
+    for _ in range(STALLED // _PEERS_PATIENCE - 1):
+        with contextlib.suppress(RayError):
+            return _task_files.download(archive, target)
+    _task_files.download(archive, target)
 
 
 def main() -> None:
-    """Store a file and print its job and objects, or load those into it."""
+    """Store a file and print its job and content, or load that into it."""
     arguments = sys.argv[1:]
     sys.argv = [_lookup.OF_SERVER]
-    signal.alarm(_STALLED)
+    signal.alarm(STALLED)
     try:
         if len(arguments) == 2:
             _store(*arguments)
@@ -192,7 +200,7 @@ def main() -> None:
             _load(*arguments)
         signal.alarm(0)  # `shutdown` waits for the second copy, and watches its progress itself
         raygo.shutdown()
-    except (OSError, RayError) as error:
+    except (OSError, ValueError, RayError) as error:
         sys.exit(str(error))
 
 

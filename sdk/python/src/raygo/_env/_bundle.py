@@ -28,6 +28,9 @@ from raygo._env._left import LeftBehind
 from raygo._env._own import Source
 
 UTF8_FLAG = 0x800
+# A folder whose name is this and a CID has a copy of that archive of the peers. A bundle then only names the archive.
+AT_PEERS = ".raygo-at-peers."
+_INCLUDE = "/needs-raygo-0.6.0"  # includePrefix of internal/bundle
 
 
 class TooLarge(ValueError):
@@ -50,6 +53,7 @@ class Bundle(zipfile.ZipFile):
         super().__init__(file, "w")
         self.size = 0
         self.left_behind = LeftBehind()
+        self._included: set[str] = set()  # the names of the files in archives that it only names
 
     def add(self, name: str, file: Path | Source) -> None:
         """Adds a file. Of two with one name the first counts, as on sys.path."""
@@ -96,33 +100,52 @@ class Bundle(zipfile.ZipFile):
     def _add_work(self, given: str | os.PathLike[str], excludes: Iterable[str]) -> None:
         if _urls.is_remote(given):
             with _urls.read("working_dir", str(given)) as entries:
-                self._add_entries("work", entries)
+                self.add_entries("work", entries)
             return
         path = _existing("working_dir", given)
         if path.is_dir():
             self.add_tree("work", path, excludes)
             return
+        if path.parent.name.startswith(AT_PEERS):
+            self._include("work", path)
+            return
         with _archives.read(path) as entries:
             is_bare = path.name.startswith(_archives.PACKED)
-            self._add_entries("work", entries if is_bare else _archives.unwrapped(entries))
+            self.add_entries("work", entries if is_bare else _archives.unwrapped(entries))
 
     def _add_module(self, given: str | os.PathLike[str], excludes: Iterable[str]) -> None:
         if _urls.is_remote(given):
             with _urls.read("py_modules", str(given)) as entries:
-                self._add_entries("modules", entries)
+                self.add_entries("modules", entries)
             return
         path = _existing("py_modules", given)
         if path.is_dir():
             self.add_tree(f"modules/{path.name}", path, excludes)
+        elif path.parent.name.startswith(AT_PEERS):
+            self._include("modules", path)
         elif path.suffix == ".py":
             self.add(f"modules/{path.name}", path)
         else:
             with _archives.read(path) as entries:
-                self._add_entries("modules", entries)
+                self.add_entries("modules", entries)
                 if str(given).startswith("file://") and path.suffix != ".whl":  # it is both a path and a URL
-                    self._add_entries("modules", _archives.unwrapped(entries, keep_package=True))
+                    self.add_entries("modules", _archives.unwrapped(entries, keep_package=True))
 
-    def _add_entries(self, name: str, entries: Iterable[_archives.Entry]) -> None:
+    def _include(self, name: str, copy: Path) -> None:
+        """Name an archive that peers unpack into a folder. Its files count toward the limits."""
+        with zipfile.ZipFile(copy) as archive:
+            for info in archive.infolist():
+                place = f"{name}/{info.filename}"
+                if not self._has(place):
+                    self._count(copy.name, info.file_size)
+                    self._included.add(place)
+        self.add_content(f"{_INCLUDE}/{name}/{copy.parent.name.removeprefix(AT_PEERS)}", b"", 0)
+
+    def _has(self, name: str) -> bool:
+        return name in self.NameToInfo or name in self._included
+
+    def add_entries(self, name: str, entries: Iterable[_archives.Entry]) -> None:
+        """Adds the members of an archive to a folder."""
         for entry in entries:
             if entry.kind == "odd":
                 self.left_behind.add(entry.name, _archives.ODD)
@@ -134,14 +157,14 @@ class Bundle(zipfile.ZipFile):
 
     def _count(self, origin: str, size: int) -> None:
         self.size += size
-        if self.size > _archives.MAX_BYTES or len(self.filelist) >= MAX_FILES:
+        if self.size > _archives.MAX_BYTES or len(self.filelist) + len(self._included) >= MAX_FILES:
             raise TooLarge(
                 f"with {origin} there are more than {_archives.MAX_BYTES:,} bytes or {MAX_FILES:,} files to send: "
                 "leave some out with runtime_env={'excludes': [...]}"
             )
 
     def _copy(self, name: str, source: IO[bytes], size: int, mode: int) -> None:
-        if name in self.NameToInfo:
+        if self._has(name):
             return
         self._count(source.name, size)
         info = _Entry(name)

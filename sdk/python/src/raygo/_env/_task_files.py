@@ -56,10 +56,12 @@ class TaskFiles(Bundle):
     def send(self, session: _session.Session | None = None) -> str:
         """Finish the bundle, add it to the job as an archive, and return a field that names it."""
         self.comment = MARK
-        return _send(self.finished(), session or _session.current())
+        name = send(self.finished(), session or _session.current())
+        return base64.b64encode(MARK + name.encode()).decode()
 
 
-def _send(file: IO[bytes], session: _session.Session) -> str:
+def send(file: IO[bytes], session: _session.Session) -> str:
+    """Add a zip file whose comment is MARK to the job, and return its CID."""
     digest = hashlib.sha256()
     while data := file.read(_PART_BYTES):
         digest.update(data)
@@ -69,7 +71,7 @@ def _send(file: IO[bytes], session: _session.Session) -> str:
             _sent.clear()
         if key not in _sent:
             _sent[key] = _send_parts(file, file.tell(), session)
-        return base64.b64encode(MARK + _sent[key].encode()).decode()
+        return _sent[key]
 
 
 def _send_parts(file: IO[bytes], size: int, session: _session.Session) -> str:
@@ -89,11 +91,16 @@ def _send_parts(file: IO[bytes], size: int, session: _session.Session) -> str:
 def receive(name: str, scratch: str) -> Iterator[tuple[str, tuple[bytes, int]]]:
     """Yield the `contents` of the archive with that CID, through a temporary file in the folder `scratch`."""
     with tempfile.TemporaryFile(dir=scratch) as file:
-        part: dict[int, bytes] = {}
-        while not part.get(_LAST):
-            part = _session.current().query("archive", name, fields={_QUERY_FIELD: {_OFFSET: file.tell()}})
-            file.write(part.get(_DATA, b""))
+        download(name, file)
         yield from contents(file)
+
+
+def download(name: str, file: IO[bytes]) -> None:
+    """Append what a file lacks of the archive with that CID. The peer waits while its transfer makes progress."""
+    part: dict[int, bytes] = {}
+    while not part.get(_LAST):
+        part = _session.current().query("archive", name, fields={_QUERY_FIELD: {_OFFSET: file.tell()}})
+        file.write(part.get(_DATA, b""))
 
 
 def contents(file: IO[bytes]) -> Iterator[tuple[str, tuple[bytes, int]]]:
