@@ -59,3 +59,17 @@ func TestACallWithACheckpointIsNotAppliedAgainIfItsCancelIsLost(t *testing.T) {
 		t.Errorf("it has run %d times", n)
 	}
 }
+
+func TestWorkWhoseOwnerChangesIsNotTakenForCancelled(t *testing.T) {
+	k := newTalkOf(t, (*site).startDetached)
+	at := k.add("outsider", 1, nil)
+	id := k.driver.submit(k.owner.define("once", hanging, opts(once, strategy(onPeer(at).Strategy))))
+	k.run(time.Second)
+	k.isolate(k.owner, 20*time.Second)
+	k.run(time.Minute)
+	stale := &msg.TaskResult{Task: id.Task(), Award: 99, Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped}
+	k.newestOwner(k.owner.job).c.ownerOf(k.owner.job).Report(at.id, stale)
+	at.finish(at.execs[id.Task()], inline("done"))
+	k.run(time.Second)
+	k.owner.all([]raygo.ObjectID{id})
+}

@@ -77,3 +77,24 @@ func TestEachHeldTaskGoesBackInTime(t *testing.T) {
 	r.wait(4 * leastProceedWait)
 	r.expect("tasks that went back", len(r.results), 3)
 }
+
+func TestManyHeldTasksDoubleTheWaitOnlyOnce(t *testing.T) {
+	r := newRig(t, 4)
+	cl := r.class()
+	for range 4 {
+		r.assignUnlogged(cl)
+	}
+	r.wait(time.Hour)
+	r.assignUnlogged(cl)
+	r.wait(2 * leastProceedWait)
+	r.expect("tasks that went back", len(r.results), 5)
+}
+
+// The age of a call that is killed for memory says for how long its function is held back.
+func TestAHeldTaskHasNoAge(t *testing.T) {
+	r := newRig(t, 1)
+	cl := r.class()
+	held := r.assignUnlogged(cl)
+	r.wait(time.Second)
+	r.expect("its age", cl.job.attempts[held.Task].age(), time.Duration(0))
+}

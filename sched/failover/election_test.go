@@ -216,3 +216,23 @@ func TestAPeerThatNeverAnswersItsGreetingIsGivenUp(t *testing.T) {
 	r.wait(giveUpAfter/2, "")
 	r.wait(giveUpAfter, "a")
 }
+
+func TestAnOwnerIsReplaceableOnceItsScriptHasEnded(t *testing.T) {
+	c := newNetwork(t).peers["a"].log()
+	c.runsScript = true
+	whileItRuns := c.shouldBeReplaceable()
+	c.state.Apply(&job.ProgramEnded{}, nil)
+	if afterwards := c.shouldBeReplaceable(); whileItRuns || !afterwards {
+		t.Errorf("replaceable while the script runs: %t, and afterwards: %t", whileItRuns, afterwards)
+	}
+}
+
+// Its answers skip the log until the end of its program is known.
+func TestTheOwnerOfATiedJobIsNotReplaceableEvenWithoutItsDriver(t *testing.T) {
+	c := newNetwork(t).peers["a"].log()
+	c.state = job.New(theJob)
+	c.state.ChangeMode(job.LogBegins)
+	if c.shouldBeReplaceable() {
+		t.Error("it is replaceable")
+	}
+}

@@ -152,6 +152,16 @@ func TestPutsAndArgumentsThatNothingWaitsForAreCopiedSoon(t *testing.T) {
 	}
 }
 
+func TestACallWaitsForTheCopyOfAnEarlierPut(t *testing.T) {
+	b := newBackupBench(t)
+	id := raygo.NewTaskID(jobID, 2, 1).Object(0)
+	b.o.Request(&msg.Put{Proc: 2, Object: id, Value: msg.Value{Kind: msg.Stored, Size: 64 << 10, Store: id}})
+	b.class.Submit(&msg.Submit{Task: raygo.NewTaskID(jobID, 2, 2), Proc: 2})
+	if _, ready := b.class.Counts(); ready != 0 {
+		t.Error("the call is ready, and could pass on the ref of a value that has one copy")
+	}
+}
+
 func TestASmallPutHoldsNoCallBehindAResult(t *testing.T) {
 	b := newBackupBench(t)
 	b.ask()

@@ -29,3 +29,28 @@ func TestAWaitForManyResultsCostsPlacementNothing(t *testing.T) {
 		t.Errorf("it takes %g allocations", n)
 	}
 }
+
+func TestTheSearchAmongChildrenCanStopAtTheYoungest(t *testing.T) {
+	b := newBench(t, nil, raygo.Options{NumReturns: 1})
+	parent := b.submit(1)
+	for seq := range uint32(3) {
+		b.class.Submit(&msg.Submit{Task: raygo.NewTaskID(jobID, 1, 2+seq), Class: 1, Proc: 1, Parent: parent})
+	}
+	var first uint32
+	for child := range b.o.State.Task(parent).Children {
+		first = child.ID.Seq()
+		break
+	}
+	if first != 4 {
+		t.Errorf("the first child is number %d, want 4", first)
+	}
+}
+
+func TestAnOwnerWithoutALogExpectsNothingOfItsOwnPeer(t *testing.T) {
+	b := newBench(t, nil, raygo.Options{NumReturns: 1})
+	b.o.Join(2, "a")
+	unknown := raygo.NewTaskID(jobID, 2, 1).Object(0)
+	if task := b.o.State.Task(b.submit(1, unknown)); task != nil {
+		t.Error("a task waits for an argument that nobody has")
+	}
+}

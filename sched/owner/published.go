@@ -159,9 +159,6 @@ func (t *task) adopt(r *msg.Submit) (interrupted *job.Task) {
 // uses up one of the retries for errors.
 func (t *task) interrupt() {
 	s := t.state
-	if s.Settled {
-		return
-	}
 	why := raygo.Fail(raygo.CodeActorUnavailable, "%s has restarted, and the call may or may not have run", s.Actor())
 	if s.Actor().Crash != nil {
 		why = s.Actor().Unavailable("the call may or may not have run")

@@ -56,11 +56,9 @@ func (g *Owners) proceed() {
 			}
 			return joins
 		})
-		switch {
-		case first.o.ended:
-		case first.peer == g.cfg.Self:
+		if first.peer == g.cfg.Self {
 			first.o.here.Proceed(m)
-		default:
+		} else {
 			g.send(first.peer, m)
 		}
 	}

@@ -164,3 +164,44 @@ func TestAnIdlePeerGetsNoTaskWhileBidsAreOpen(t *testing.T) {
 	r.bid("a", 1, 0)
 	r.expect("-", "")
 }
+
+// watched counts how often the inputs of a rig's tasks are looked at. Each input has very many readers.
+type watched struct {
+	*rig
+	looks *int
+}
+
+func (watched) Readers(raygo.ObjectID) int { return manyReaders + 1 }
+
+func (w watched) Inputs(t *ready.Ticket, buf []msg.Source) []msg.Source {
+	*w.looks++
+	return w.rig.Inputs(t, buf)
+}
+
+func TestASearchForAnIdleSlotThatFoundNothingIsNotRepeatedAtOnce(t *testing.T) {
+	r, looks := newRig(t, 0, raygo.Strategy{}), 0
+	r.cl.owner = watched{r, &looks}
+	r.push(8, msg.Source{Size: 1 << 40, Holders: []string{"a"}})
+	for range 3 {
+		r.step.Now = r.step.Now.Add(lookEvery)
+		looks = 0
+		r.cl.placeAtIdlePeer(true)
+	}
+	first := looks
+	r.cl.placeAtIdlePeer(true)
+	if first == 0 || looks != first {
+		t.Errorf("the first search has looked at %d tasks, and the next at %d", first, looks-first)
+	}
+}
+
+func TestASmallValueThatAllTasksReadIsNotPrefetched(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.cl.owner = watched{r, new(int)}
+	r.push(1, msg.Source{Size: largeInputs, Holders: []string{"a"}})
+	r.pl.PeerStats(&msg.PeerStats{Peer: "a", RTT: 10 * ms})
+	ticket := &r.tasks[0].Ticket
+	n := &node{class: r.cl, ticket: ticket, reads: r.cl.readsMuch(ticket)}
+	if n.lacksInputsAt(&r.pl.self) {
+		t.Error("the task would be bound to this peer for the sake of that value")
+	}
+}

@@ -19,9 +19,6 @@ const sharingMemory = 10 * time.Second
 
 // Expose makes sure that the owner knows these objects, if they are private.
 func (t *Table) Expose(ids ...raygo.ObjectID) {
-	if len(t.processes) == 0 || len(ids) == 0 {
-		return
-	}
 	t.busy++
 	defer t.done()
 	for _, id := range ids {

@@ -220,17 +220,13 @@ func (t *Table) beforeCancel(r *msg.Cancel) {
 // split divides the objects of a request into those that the table answers for and the others, which it publishes
 // if they are private to another process.
 func (t *Table) split(proc raygo.ProcID, ids []raygo.ObjectID) (private, public []raygo.ObjectID) {
-	isPrivate := func(id raygo.ObjectID) bool { return proc.Gave(id.Task()) && t.state.CanRefer(id) }
-	if !slices.ContainsFunc(ids, func(id raygo.ObjectID) bool { return !isPrivate(id) }) {
-		return ids, nil
-	}
 	for _, id := range ids {
 		if !proc.Gave(id.Task()) {
 			t.Expose(id) // That may publish calls of this process too.
 		}
 	}
 	for _, id := range ids {
-		if isPrivate(id) {
+		if proc.Gave(id.Task()) && t.state.CanRefer(id) {
 			private = append(private, id)
 		} else {
 			public = append(public, id)

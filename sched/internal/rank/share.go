@@ -103,9 +103,6 @@ func compareUsers(a, b *Share) int {
 }
 
 func (u *user) compare(v *user) int {
-	if u == v {
-		return 0
-	}
 	if lead := u.share() - v.share(); max(lead, -lead) > u.cluster.blur() {
 		return cmp.Compare(lead, 0)
 	}

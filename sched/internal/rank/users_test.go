@@ -137,3 +137,21 @@ func TestOneMachineNeedsNoHandover(t *testing.T) {
 	r.ann.Hold(&Portion{memory: whole}, 1)
 	r.wantSlots(10)
 }
+
+func TestSharesAreSummedUpOnlyAfterNews(t *testing.T) {
+	r := newRivals(t)
+	r.q.sorted = true
+	r.q.sumUp()
+	if !r.q.sorted {
+		t.Error("the queue has to be sorted again, although no machine has changed")
+	}
+}
+
+func TestAJobThatHasGoneIsRankedWithoutItsUser(t *testing.T) {
+	r := newRivals(t)
+	r.q.Forget(&r.bob)
+	r.q.NoteRun(&r.bob, time.Millisecond)
+	if r.bob.GoesBefore(&r.ann) || r.ann.GoesBefore(&r.bob) {
+		t.Error("of two jobs that hold nothing here, one goes first")
+	}
+}
