@@ -187,7 +187,8 @@ func LeftBehind(text string) string {
 
 // files is the directory of the unpacked bundle. Each sandbox has its own, since tasks write there.
 func (j *Job) files(ctx context.Context, box Sandbox, b Bundle, name string) (dir string, err error) {
-	if dir = filepath.Join(box.Dir(), name); exists(dir) {
+	dir = filepath.Join(box.Dir(), name)
+	if exists(dir) {
 		return dir, nil
 	}
 	archives := bundle.Includes(b, b.Size())
