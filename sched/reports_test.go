@@ -87,3 +87,27 @@ func TestAnEmptyMailboxPutsNothingBehindTheLog(t *testing.T) {
 		t.Errorf("it takes %g allocations", allocations)
 	}
 }
+
+// The owner has one claim waiting when the inventory asks for another. The second would find the call forgotten.
+func TestAFinishedCallThatIsPublishedDuringAnOutageIsClaimedOnce(t *testing.T) {
+	for _, start := range []func(*site) *site{(*site).start, (*site).startDetached} {
+		k := newTalkOf(t, start)
+		id := k.call(k.hang)
+		e := k.begun(id)
+		k.unlink(k.far, k.owner, 500*time.Millisecond)
+		k.unlink(k.far, k.near, 500*time.Millisecond)
+		k.run(100 * time.Millisecond)
+		k.far.finish(e, inline("done"))
+		claims := 0
+		k.onSend = func(_ string, m msg.Message) {
+			if assign, ok := m.(*msg.Assign); ok {
+				claims += len(assign.Tasks)
+			}
+		}
+		k.run(3 * time.Second)
+		k.wantValue(id)
+		if runs := k.runs[id.Task()]; claims != 1 || runs != 1 {
+			t.Errorf("it was claimed %d times, and has run %d times", claims, runs)
+		}
+	}
+}
