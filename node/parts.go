@@ -119,6 +119,7 @@ func (n *Node) openDisk() {
 			}
 		},
 	}
+	n.programs.Resume()
 	if n.cfg.JobLog == JobLogOff {
 		return
 	}

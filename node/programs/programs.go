@@ -31,8 +31,12 @@ const maxPrograms = 64
 // copy or fetch, and is removed.
 const fetchLeft = time.Hour
 
+// resumeWait is how long after a restart the files stay that were needed before it. An archive counts as needed only
+// once its job has resumed, and an upload over HTTP only when it is submitted, which may be half an hour later.
+const resumeWait = time.Hour
+
 // Dir is the directory of programs. A program's name in it is its content ID (CID), which is a hash of its bytes. All
-// fields must be set. Dir is safe for concurrent use.
+// exported fields must be set. Dir is safe for concurrent use.
 type Dir struct {
 	Path string
 	// Needed names the programs that must stay, however old they are.
@@ -41,6 +45,34 @@ type Dir struct {
 	// the file again.
 	Checked func(objects.Manifest)
 	Logger  *slog.Logger
+
+	// inherited names the files that stay until inheritedUntil. Only Resume writes them.
+	inherited      []string
+	inheritedUntil time.Time
+}
+
+// Resume keeps the files that the peer's last run needed, for resumeWait. They are the newest, because Used marks them
+// all at once. Call it before the other methods.
+func (d *Dir) Resume() {
+	entries, _ := os.ReadDir(d.Path) // Used reports the error
+	usedAt := map[string]time.Time{}
+	var newest time.Time
+	for _, e := range entries {
+		info, err := e.Info()
+		if err != nil || strings.HasPrefix(e.Name(), ".") {
+			continue
+		}
+		usedAt[e.Name()] = info.ModTime()
+		if info.ModTime().After(newest) {
+			newest = info.ModTime()
+		}
+	}
+	for name, at := range usedAt {
+		if newest.Sub(at) < time.Minute { // Two calls of Used may have overlapped.
+			d.inherited = append(d.inherited, name)
+		}
+	}
+	d.inheritedUntil = time.Now().Add(resumeWait)
 }
 
 // File returns the path of the program with this name, whether or not it exists.
@@ -139,8 +171,11 @@ func (d *Dir) Used(name string) {
 		d.Logger.Debug("note that a program is used", "program", name, "err", err)
 	}
 	needed, err := d.Needed(now)
-	for _, other := range needed { // After a restart, an archive counts as needed only once its job has resumed.
+	for _, other := range needed { // for Resume
 		_ = os.Chtimes(d.File(other), now, now) // It may still be on its way.
+	}
+	if now.Before(d.inheritedUntil) {
+		needed = slices.Concat(needed, d.inherited)
 	}
 	if err == nil {
 		err = prune(d.Path, now, needed...)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raygo/raygo/node/launch"
@@ -127,4 +128,33 @@ func TestANeededArchiveOutlastsARestart(t *testing.T) {
 	if _, err := os.Stat(d.File("archive")); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestAllThatWasNeededStaysForAWhileAfterARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var needed []string
+		d := &Dir{Path: t.TempDir(), Needed: func(time.Time) ([]string, error) { return needed, nil }}
+		use := func(name string) (files int) {
+			time.Sleep(2 * time.Minute)
+			if err := os.WriteFile(d.File(name), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			d.Used(name)
+			left, _ := os.ReadDir(d.Path)
+			return len(left)
+		}
+		for i := range 2 * maxPrograms {
+			needed = append(needed, fmt.Sprint(i))
+			use(needed[i])
+		}
+		needed = nil
+		d.Resume()
+		if files := use("soon"); files != 2*maxPrograms+1 {
+			t.Errorf("%d files are left just after the restart", files)
+		}
+		time.Sleep(resumeWait)
+		if files := use("later"); files != maxPrograms {
+			t.Errorf("%d files are left in the end", files)
+		}
+	})
 }
