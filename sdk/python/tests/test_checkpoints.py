@@ -12,6 +12,8 @@ from peers import Cluster, Peer, until
 from waiting import DEADLINE, eventually
 
 import raygo
+from raygo._calls import _actors
+from raygo._objects import _session
 from raygo.exceptions import ActorUnavailableError, ObjectLostError
 from raygo.util import placement_group
 from raygo.util.scheduling_strategies import PlacementGroupSchedulingStrategy
@@ -397,3 +399,25 @@ def test_what_was_made_since_the_last_interval_goes_unless_another_has_it(no_ses
     restart(manager)
     get(manager.hire.remote("second"))
     assert get([manager.ask.remote(), given.add.remote()]) == [[2, 2], 1]
+
+
+def test_a_lookup_just_before_a_restart_keeps_nothing(no_session, monkeypatch):
+    raygo.init("local", num_cpus=1)
+    manager = raygo.remote(checkpoint=3600, lifetime="detached")(Managing).remote(None)
+    get(manager.hire.remote("second"))
+    session, request = _session.current(), _actors._request
+
+    def request_and_stall(*args):
+        answer = request(*args)
+        session.flush()
+        time.sleep(1)
+        return answer
+
+    with monkeypatch.context() as starved:  # as if this process got no CPU just after the kill
+        starved.setattr(type(session), "tick_soon", lambda _: None)
+        starved.setattr(_actors, "_request", request_and_stall)
+        time.sleep(0.5)  # for a tick that is due already
+        raygo.get_actor("second")  # its answer has the handle
+        restart(manager)
+    get(manager.hire.remote("second"))
+    assert get(manager.ask.remote()) == [2, 2]

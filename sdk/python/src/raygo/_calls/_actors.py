@@ -300,6 +300,8 @@ def kill(actor: Actor, may_restart: bool) -> None:
     if _session.active() is None and actor.ref:
         return  # the job has ended
     session = _current()
+    if may_restart and session.may_wait():
+        session.tidy()  # a restart spares the unsaved actors whose handles this process still holds
     answer = _request(session, {_OP: _RESTART if may_restart else _KILL}, 1, [actor.handle])
     if session.may_wait():
         _store.get(session, [answer], None)
