@@ -249,7 +249,7 @@ type Ready struct {
 }
 
 // Version is the version of this build.
-const Version = "0.6.0"
+const Version = "0.7.0"
 
 // defaultHistory is the default of Config.HistorySize.
 const defaultHistory = 256 << 20

@@ -1,4 +1,4 @@
-# A tag such as v0.6.0 makes a draft of a release, which a maintainer publishes.
+# A tag such as v0.7.0 makes a draft of a release, which a maintainer publishes.
 name: release
 
 on:
