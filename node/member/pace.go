@@ -13,14 +13,28 @@ import (
 // Most kinds of TCP send faster until a packet is lost. The router of a slow link may queue half a minute of packets
 // before it drops one, and then every ping of this machine waits that long behind its own transfer. So each connection
 // limits the bytes that it has on their way, and lowers the limit while its round trips take too long.
+//
+// Other programs fill the same queue, and take all that a connection yields. So a connection that has shrunk its window
+// in vain stops yielding for a while, and leaves the sharing to TCP.
 
 const (
-	// maxQueueing is how much a connection may add to its round trip. It is far below the failure detector's times,
-	// and above the queues of most links, where the limit then has no effect.
-	maxQueueing = 400 * time.Millisecond
-	// maxBaseTrip bounds the round trip that is taken for the path's own. A connection that begins beside a transfer
-	// sees that one's queue from the start, and would add its own on top.
-	maxBaseTrip = time.Second
+	// usualTrip is the round trip above which a window shrinks. The failure detector suspects a peer at 1.5 s. All
+	// connections have the same limit, so that they yield together, and none takes another for foreign traffic.
+	usualTrip = 900 * time.Millisecond
+	// contestedTrip takes its place beside foreign traffic. The failure detector closes a connection at 5 s.
+	contestedTrip = 3 * time.Second
+	// A contest ends at the next multiple of contestPeriod on the clock. Connections that ended theirs at different
+	// times would find each other's queue, and go on for ever.
+	contestPeriod = time.Minute
+
+	// Yielding is in vain if, after yieldTrips round trips, they still take unchangedShare of the longest.
+	yieldTrips     = 4
+	unchangedShare = 0.85
+
+	// In one round trip a window grows or shrinks by at least leastChange of its size. It doubles only if the round
+	// trip is at least doublingRoom below the limit.
+	leastChange  = 0.125
+	doublingRoom = 200 * time.Millisecond
 
 	// A window begins at firstWindow bytes. It has at least leastWindow bytes and leastSegments segments: the
 	// receiver delays its acknowledgement of a single one.
@@ -44,6 +58,17 @@ type window struct {
 	// backlog is what the socket had at the time looked, plus all that was written since.
 	backlog int
 	looked  time.Time
+
+	yield yield
+	// contestEnds is the time until which contestedTrip applies.
+	contestEnds time.Time
+}
+
+// yield is a time in which a window shrinks. The zero value is none.
+type yield struct {
+	began       time.Time
+	sizeBefore  float64
+	longestTrip time.Duration
 }
 
 // wrote counts bytes that the socket has taken.
@@ -58,7 +83,8 @@ func (w *window) room(now time.Time, s platform.Sending) int {
 		w.baseTrip = s.RoundTrip
 	}
 	if arrived := w.backlog - s.Backlog; arrived > 0 {
-		w.adjust(float64(arrived), now.Sub(w.looked), s.RoundTrip)
+		w.detectContest(now, s)
+		w.adjust(now, float64(arrived), s.RoundTrip)
 		w.looked = now
 	}
 	w.backlog = s.Backlog
@@ -70,18 +96,40 @@ func (w *window) room(now time.Time, s platform.Sending) int {
 	return room
 }
 
+// detectContest begins a contest if the round trips stay long although the window shrinks.
+func (w *window) detectContest(now time.Time, s platform.Sending) {
+	y, isWindowUsed := &w.yield, float64(2*w.backlog) >= w.size
+	if s.RoundTrip <= usualTrip || now.Before(w.contestEnds) || !isWindowUsed {
+		*y = yield{}
+		return
+	}
+	if y.began.IsZero() || float64(s.RoundTrip) < unchangedShare*float64(y.longestTrip) {
+		*y = yield{began: now, sizeBefore: w.size}
+	}
+	y.longestTrip = max(y.longestTrip, s.RoundTrip)
+	if now.Sub(y.began) >= yieldTrips*y.longestTrip {
+		w.size, w.contestEnds = y.sizeBefore, now.Truncate(contestPeriod).Add(contestPeriod)
+	}
+}
+
 // adjust doubles the window in each round trip while nothing queues, and at most halves it while too much does. arrived
-// is the bytes that were acknowledged within the time took.
-func (w *window) adjust(arrived float64, took, trip time.Duration) {
-	allowed := min(w.baseTrip, maxBaseTrip) + maxQueueing
-	headroom := min(max(float64(allowed-trip)/float64(maxQueueing), -0.5), 1)
-	if headroom < 0 {
-		w.size = min(w.size, float64(w.backlog)) + headroom*arrived
+// is the bytes that were acknowledged since the last look.
+func (w *window) adjust(now time.Time, arrived float64, trip time.Duration) {
+	allowed := usualTrip
+	if now.Before(w.contestEnds) {
+		allowed = contestedTrip
+	}
+	if trip > allowed {
+		excess := float64(trip-allowed) / float64(trip)
+		w.size = min(w.size, float64(w.backlog)) - min(leastChange+excess, 0.5)*arrived
 		return
 	}
 	// A connection that sends little learns nothing of the link's rate, so its window must not grow.
-	proven := 2 * arrived * float64(allowed) / float64(max(took, time.Microsecond))
-	w.size = max(w.size, min(w.size+headroom*arrived, proven))
+	proven := 2 * arrived * float64(allowed) / float64(max(now.Sub(w.looked), time.Microsecond))
+	// The kernel's average lags behind the queue, so growth slows well before the limit.
+	headroom := float64(allowed-trip) / float64(max(allowed-w.baseTrip, doublingRoom))
+	growth := max(headroom*headroom, leastChange)
+	w.size = max(w.size, min(w.size+growth*arrived, proven))
 }
 
 // paced is a TCP connection whose writes wait for room in a window. One goroutine at a time may write.

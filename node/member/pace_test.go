@@ -2,6 +2,7 @@ package member
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"io"
@@ -86,6 +87,67 @@ func TestTransfersFillALinkButNotItsQueue(t *testing.T) {
 		// The window takes some round trips to grow. The failure detector suspects a peer whose answer takes 1.5 s.
 		if used := float64(arrived) / link.rate / length.Seconds(); used < 0.85 || longest > 1500*time.Millisecond {
 			t.Errorf("%s: %.0f%% of the link was used, and its queue grew to %s", name, 100*used, longest)
+		}
+	}
+}
+
+// useLink lets senders transfer for a time. Another program fills its queue up to the length foreign, and each sender's
+// TCP allows it the part fair of that. It returns the part of the link that the senders got, and the longest queue.
+func useLink(
+	link *bottleneck, senders []sender, from time.Time, length, foreign time.Duration, fair float64,
+) (used float64, longest time.Duration) {
+	for now := from; now.Sub(from) < length; now = now.Add(lastLookPause) {
+		for i := range senders {
+			s, most := &senders[i], maxCredit
+			if foreign > 0 {
+				most = int(fair * link.rate * lastLookPause.Seconds())
+			}
+			s.arrived, s.state.Segment = 0, segment
+			s.state.RoundTrip = cmp.Or(s.state.RoundTrip, link.trip+max(link.freeAt.Sub(now), 0))
+			s.step(now, link, most)
+			used += float64(s.arrived) / link.rate / length.Seconds()
+		}
+		if full := now.Add(foreign); link.freeAt.Before(full) {
+			link.freeAt = full
+		}
+		longest = max(longest, link.freeAt.Sub(now))
+	}
+	return used, longest
+}
+
+func TestTransfersKeepTheirShareBesideOtherTraffic(t *testing.T) {
+	const length, fair = 3 * time.Minute, 1.0 / 3
+	for _, milliseconds := range []time.Duration{300, 750, 950, 1000, 1500, 2400} {
+		link, senders := &bottleneck{rate: 1e6, trip: 20 * time.Millisecond}, make([]sender, 2)
+		now, foreign := time.Unix(1e9, 0), milliseconds*time.Millisecond
+		useLink(link, senders, now.Add(-time.Minute), time.Minute, foreign, fair) // The windows grow.
+		used, _ := useLink(link, senders, now, length, foreign, fair)
+		if used < 0.6*2*fair {
+			t.Errorf("beside a queue of %s, two of three connections got %.0f%% of the link", foreign, 100*used)
+		}
+		now = now.Add(length)
+		_, atFirst := useLink(link, senders, now, contestPeriod, 0, 0)
+		_, later := useLink(link, senders, now.Add(contestPeriod), length, 0, 0)
+		// The failure detector closes a connection after 5 s, and suspects a peer after 1.5 s.
+		if atFirst >= 5*time.Second || later > 1500*time.Millisecond {
+			t.Errorf("after a foreign queue of %s, their own grew to %s, and later to %s", foreign, atFirst, later)
+		}
+	}
+}
+
+func TestTransfersDoNotTakeEachOtherForForeignTraffic(t *testing.T) {
+	const apart = 13 * time.Second
+	for _, rate := range []float64{64e3, 250e3, 2e6} {
+		link, senders := &bottleneck{rate: rate, trip: 20 * time.Millisecond}, make([]sender, 6)
+		now := time.Unix(1e9, 0)
+		for n := range 20 {
+			useLink(link, senders[:min(n+1, len(senders))], now, apart, 0, 0)
+			now = now.Add(apart)
+		}
+		for i := range senders {
+			if !senders[i].window.contestEnds.IsZero() {
+				t.Errorf("at %g bytes a second, connection %d has stopped yielding", rate, i)
+			}
 		}
 	}
 }
