@@ -19,6 +19,9 @@ func (cl *Class) placePooled(fits bool) bool {
 	if len(free) > 0 && po.plan.surveys.isDue(cl.pl.step.Now) {
 		po.plan.survey(po)
 	}
+	if len(free) > 0 {
+		po.settleAnywhere()
+	}
 	if len(free) > 0 && len(po.loaded) > 0 && po.isOldestsTurn() {
 		cl.siteAt(free[0].peer).stealStranded()
 	}

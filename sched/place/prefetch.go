@@ -123,11 +123,27 @@ func (st *site) hasPlentyBefore(n *node) bool {
 	return false
 }
 
+// settleAnywhere moves the next tasks for any peer to those that have got their inputs since. Otherwise each reader of
+// a value that the driver has put would take a copy to another peer.
+func (po *pool) settleAnywhere() {
+	for range maxRefiled {
+		n := po.anywhere.first()
+		if n == nil || !n.reads {
+			return
+		}
+		n.class.refile(n)
+		if n.site == nil {
+			return
+		}
+	}
+}
+
 // prefetchOthers finds a busy site that is running out of tasks its next ones, so that their inputs
 // travel while it computes.
 func (st *site) prefetchOthers() {
 	po := st.pool
 	for st.len() < st.given && float64(st.len()) < st.slots {
+		po.settleAnywhere()
 		n := po.anywhere.first()
 		if n == nil {
 			n = st.findTheft(st.backlog() + st.givenRun/time.Duration(st.given))

@@ -153,6 +153,14 @@ var graphs = []graph{
 		each(8*b.slots, func(int) int { return b.call("step", 500*ms, 0, b.put(size)) })
 		return 4*mib/b.link + 4
 	}},
+	{"driver's parts", 3.5, 7, func(b *builder) float64 {
+		b.wait()
+		parts := each(3*b.slots, func(int) int { return b.put(uint64(8 * mib / b.slots)) })
+		for range 8 {
+			b.apply("step", 150*ms, 0, parts)
+		}
+		return 8*mib/b.link + 3.6
+	}},
 	{"critical path", 0, 0, func(b *builder) float64 {
 		b.wait()
 		each(20*(b.slots-1), func(int) int { return b.call("load", 200*ms, 0) })
