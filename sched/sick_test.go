@@ -31,7 +31,7 @@ func TestHowSoonARetryReturnsIfNoOtherPeerEverHasRoom(t *testing.T) {
 		{"after one failure", 1, 3, 0, 500 * time.Millisecond},
 		{"after two", 2, 3, 0, 500 * time.Millisecond},
 		{"as a last attempt", 1, 1, time.Second, 4 * time.Second},
-		{"as one probe after another", 6, 10, 7 * time.Second, 11 * time.Second},
+		{"one at a time, while the job runs elsewhere", 6, 10, 7 * time.Second, 13 * time.Second},
 		{"as a last attempt after repeated failures", 3, 3, 29 * time.Second, 35 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {

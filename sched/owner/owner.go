@@ -156,7 +156,7 @@ func (o *Owner) Resume() {
 		o.task(t).sent()
 		classOf(t).dispatcher.Adopt(t.At)
 		if cl := placedClass(t); cl != nil {
-			cl.Inherit(&o.task(t).Ticket)
+			cl.Inherit(&o.task(t).Ticket, t.At)
 		}
 	}
 	o.resumeActors()

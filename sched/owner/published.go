@@ -140,7 +140,7 @@ func (t *task) adopt(r *msg.Submit) (interrupted *job.Task) {
 		o.giveTo(t, o.peerOf(r.Proc))
 		t.class.dispatcher.Adopt(s.At)
 		if cl := placedClass(s); cl != nil {
-			cl.Inherit(&t.Ticket)
+			cl.Inherit(&t.Ticket, s.At)
 		}
 	case a.Alive() && a.Creation().Award == p.Incarnation:
 		o.giveTo(t, a.Creation().At)

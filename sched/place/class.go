@@ -340,7 +340,7 @@ func (cl *Class) Adopt(peer string) {
 // Left notes that a peer, which may be this one, no longer has a task. If the peer reported a
 // result, the class learns from it.
 func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.TaskResult) {
-	cl.setRunning(t, false)
+	cl.setRunning(t, "")
 	explained := t.Explained
 	t.Explained = false
 	if n := nodeOf(t); n != nil && n.site != nil {

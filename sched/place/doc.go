@@ -15,7 +15,7 @@
 //	drain, distrust, rumour      it takes no tasks at all                     drain.go, placer.go
 //	transient                    it may vanish, and another peer would do     transient.go
 //	refusal                      it could not set a task up, or is sick       refusal.go, health.go
-//	repeated failures            retries have kept failing there              retry.go
+//	repeated failures            calls fail there, and run elsewhere          retry.go
 //	limit                        the function runs as many calls as it may    limit.go
 //
 // # Cost terms

@@ -123,10 +123,17 @@ func (pl *Placer) countWithCPUs(peers []*peer) (n int) {
 // The more they are, the sooner the class gets room at the rest: see [rank.Need].
 func (cl *Class) excludedPeers() int {
 	cl.feasible()
+	excluded := cl.excluded
 	if pl := cl.pl; pl.cfg.Resources.CPU > 0 && !cl.atHome() && !pl.drains(&pl.self) {
-		return cl.excluded + 1
+		excluded++
 	}
-	return cl.excluded
+	// A sick peer is probably of no more use to the functions that have not found that out yet.
+	for p, r := range cl.refusals {
+		if record := cl.timing.records[p]; r.avoided && record != nil && record.run.isSick {
+			excluded--
+		}
+	}
+	return max(excluded, 0)
 }
 
 // placesHash is equal for classes of about one size that have the same feasible peers.

@@ -53,6 +53,12 @@ type plan struct {
 	functions map[string]*function
 	limits    map[string]*callLimit
 
+	// running counts the tasks that executors have, without actors and the program itself.
+	running countByPeer
+
+	// returnedAt is the latest record.returnedAt of all functions and peers.
+	returnedAt time.Time
+
 	// These are moving averages over all functions, and the guess for one that has not run yet.
 	typicalRun  time.Duration
 	typicalSize uint64
@@ -67,13 +73,18 @@ type plan struct {
 func (cl *Class) joinPlan() {
 	pn := cl.pl.plans[cl.job]
 	if pn == nil {
-		pn = &plan{pl: cl.pl, owner: cl.owner, pools: map[poolKey]*pool{}, functions: map[string]*function{}}
+		pn = &plan{
+			pl: cl.pl, owner: cl.owner, pools: map[poolKey]*pool{}, functions: map[string]*function{},
+			running: countByPeer{},
+		}
 		pn.limits = map[string]*callLimit{}
 		cl.pl.plans[cl.job] = pn
 	}
 	name := msg.Family(cl.function, &cl.opts)
 	if pn.functions[name] == nil {
-		pn.functions[name] = &function{logRuns: map[*peer]float64{}, records: map[*peer]*record{}}
+		pn.functions[name] = &function{
+			running: countByPeer{}, logRuns: map[*peer]float64{}, records: map[*peer]*record{},
+		}
 	}
 	cl.plan, cl.timing = pn, pn.functions[name]
 	pn.classes++

@@ -3,6 +3,7 @@ package place
 import (
 	"fmt"
 	"math"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/internal/ready"
@@ -12,7 +13,7 @@ import (
 // A machine with a stale mount fails every task, and a busy service fails some tasks everywhere. To tell the
 // two apart, a run of failures at a peer is compared with the rate at which the function usually fails:
 //
-//   - The peer is suspect if its own earlier rate cannot explain the run. It then gets few retries (retry.go).
+//   - The peer is suspect if its own earlier rate cannot explain the run. It may then get few retries (retry.go).
 //   - It is sick if one of those tasks has succeeded elsewhere, and the rate there cannot explain the run either.
 //     It then gets no tasks for a while (refusal.go).
 //
@@ -33,6 +34,9 @@ type record struct {
 
 	// run is what has happened since.
 	run failureRun
+
+	// succeededAt is the time of the last success. returnedAt is when a task last came back for its last attempt.
+	succeededAt, returnedAt time.Time
 }
 
 // failureRun is the failures in a row at a peer. The zero value is a peer whose last attempt has succeeded.
@@ -42,8 +46,6 @@ type failureRun struct {
 	// witness is the record of a peer at which one of the failed tasks has succeeded, or nil.
 	witness *record
 	isSick  bool
-
-	probes probes
 }
 
 // recordAt returns the function's record at a peer, and makes it if need be.
@@ -73,6 +75,13 @@ func (r *record) isSuspect() bool {
 	return r.run.exceeds((r.failures + assumedFailures) / (r.failures + r.successes + assumedAttempts))
 }
 
+// isBetterThan reports whether a peer gives more hope than a suspect one. If a function fails everywhere, the runs
+// differ as the peers' CPUs do, so only a far shorter run counts.
+func (r *record) isBetterThan(suspect *record) bool {
+	const farShorter = 16
+	return !r.isSuspect() || r == suspect.run.witness || farShorter*r.run.length < suspect.run.length
+}
+
 // rate is the share of attempts that fail. It is near one half while there are few, as in Laplace's rule.
 func (r *record) rate() float64 {
 	failures := r.failures + float64(r.run.length)
@@ -97,7 +106,7 @@ func (cl *Class) noteFailure(t *ready.Ticket, p *peer) {
 	t.Failures.Count++
 	run := &cl.timing.recordAt(p).run
 	run.length++
-	run.probes.failed(t, cl.pl.step.Now)
+	cl.forgetLesserFailures(t, p)
 	if !run.isSick && run.witness != nil && run.exceeds(run.witness.rate()) {
 		run.isSick = true
 		cl.pl.step.Warn(cl.job, "%s fails at peer %s and succeeds at others, so that peer is paused for it",
@@ -114,13 +123,14 @@ func (cl *Class) noteSuccess(t *ready.Ticket, p *peer) {
 	if len(f.records) == 0 || p == nil {
 		return
 	}
-	f.succeededAt = cl.pl.step.Now
 	r := f.recordAt(p)
 	if r.run.isSick { // A task that began before the pause has succeeded.
 		delete(cl.refusals, p)
 		cl.chooseAvoided()
 	}
-	*r = record{failures: r.failures + float64(r.run.length), successes: r.successes + 1}
+	r.failures += float64(r.run.length)
+	r.successes++
+	r.run, r.succeededAt = failureRun{}, cl.pl.step.Now
 	if r.failures+r.successes > 2*recordLength {
 		r.failures, r.successes = r.failures/2, r.successes/2
 	}

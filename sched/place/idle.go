@@ -48,6 +48,9 @@ func (cl *Class) patience(t *ready.Ticket, p *peer) (wait time.Duration, mayGo b
 	if isPooled(t) && !nodeOf(t).reads && cl.wouldSpill(p) {
 		wait = max(wait, crowdedMost)
 	}
+	if cl.awaitsBetterPeer(t, p) {
+		wait = max(wait, suspectIdle)
+	}
 	return wait, !cl.failuresBar(t, p)
 }
 

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // callLimit counts the running calls of a function that has Options.MaxConcurrent, over all its classes.
@@ -48,23 +49,38 @@ func (cl *Class) MayStart() int {
 }
 
 // Runs reports whether an executor has a call of the class's function.
-func (cl *Class) Runs() bool { return cl.timing.running > 0 }
+func (cl *Class) Runs() bool { return len(cl.timing.running) > 0 }
 
-// setRunning notes whether an executor has a task. To say the same twice changes nothing.
-func (cl *Class) setRunning(t *ready.Ticket, running bool) {
-	if t.Running == running {
-		return
+// countByPeer has a count for each peer's ID, unless that is 0.
+type countByPeer map[string]int
+
+func (c countByPeer) add(id string, change int) {
+	c[id] += change
+	if c[id] == 0 {
+		delete(c, id)
 	}
-	t.Running = running
-	change := -1
-	if running {
-		change = 1
+}
+
+// setRunning notes which executor has a task, or with "" that none has. To say the same twice changes nothing.
+func (cl *Class) setRunning(t *ready.Ticket, peer string) {
+	if t.RunsAt != "" {
+		cl.countRunning(t.RunsAt, -1)
 	}
-	cl.timing.running += change
+	t.RunsAt = peer
+	if peer != "" {
+		cl.countRunning(peer, 1)
+	}
+}
+
+func (cl *Class) countRunning(peer string, change int) {
+	cl.timing.running.add(peer, change)
+	if cl.opts.Actor == nil && !msg.IsScript(&cl.opts) {
+		cl.plan.running.add(peer, change)
+	}
 	if cl.limit != nil {
 		cl.limit.running += change
 	}
 }
 
 // Inherit notes a running task that an earlier owner has placed.
-func (cl *Class) Inherit(t *ready.Ticket) { cl.setRunning(t, true) }
+func (cl *Class) Inherit(t *ready.Ticket, peer string) { cl.setRunning(t, peer) }

@@ -22,6 +22,8 @@ const (
 	maxTransfers = 1 << 14
 	// maxRates bounds the senders whose rates are kept for one receiver. At the bound all are learnt anew.
 	maxRates = 64
+	// conclusiveAfter is how long a single transfer must take to show that its link is slower than the others.
+	conclusiveAfter = 500 * time.Millisecond
 	// transferLost is the time, beyond several times its estimate, after which a transfer is forgotten.
 	transferLost = 30 * time.Second
 )
@@ -283,7 +285,12 @@ func (pl *Placer) Copied(peer string, id raygo.ObjectID) {
 	if !tr.measured || rate == 0 {
 		return
 	}
-	pl.setRate(to, from, learnRate(to.rateFrom[from.serial], rate))
+	known := to.rateFrom[from.serial]
+	// A link that counts as slow is avoided, and so never measured again. One short delay must not have that effect.
+	if known == 0 && rate < pl.usualRate && now.Sub(tr.began) < conclusiveAfter {
+		known = pl.usualRate
+	}
+	pl.setRate(to, from, learnRate(known, rate))
 	from.out.rate, to.in.rate = learnRate(from.out.rate, rate), learnRate(to.in.rate, rate)
 	pl.usualRate = learnRate(pl.usualRate, rate)
 }

@@ -1,60 +1,47 @@
 package place
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// A retry prefers a peer at which it has not failed. If none of those offers room, it returns to one at which it
-// has. Only repeated failures keep it away, because a broken machine fails at once and so always has room:
+// A retry prefers a peer at which it has not failed. If none of those offers room, it returns to one at which it has.
 //
-//   - A suspect peer (health.go) gets one retry at a time, as a probe. The pause doubles when a probe fails.
-//   - A task's last attempt is never a probe. It waits for a better peer.
+// A broken machine fails at once, so it always has room, and would use up the retries of a whole batch. Retries
+// therefore shun a suspect peer (health.go), but only while the job is making progress at another. The suspect then
+// gets one of them at a time (idle.go), and no last attempt.
 const (
-	// probeFirst is the first pause between probes.
-	probeFirst = time.Second
+	// suspectIdle is how long a suspect peer stands idle before each such retry.
+	suspectIdle = 2 * time.Second
 
-	// lastTryLeast is how long a last attempt waits if no other peer runs the function, so that none may ever have
-	// room. Otherwise it waits until lastTryMost after the last success: the running tasks may be waiting for it.
-	lastTryLeast = 30 * time.Second
-	lastTryMost  = 10 * time.Minute
+	// These bound a task's wait over all its attempts, because the running tasks may be waiting for it. The first
+	// applies if another peer runs its function, and the second if another peer runs other tasks of its job.
+	// They hold for up to usualRetries, and grow in proportion for a function that asks for more.
+	functionWaitMost = time.Hour
+	jobWaitMost      = 30 * time.Second
+	usualRetries     = 3
+
+	// recently is for how long a success, or a wait in vain, predicts the next.
+	recently = 30 * time.Second
 
 	// maxFailedAt bounds the peers that a task remembers, and searchRetries the tasks that a turn looks at.
 	maxFailedAt   = 16
 	searchRetries = 16
 )
 
-// probes paces the retries at a suspect peer.
-type probes struct {
-	// last is the latest probe, until it has failed. None starts before next.
-	last *ready.Ticket
-	next time.Time
-
-	// failures counts the probes that have failed.
-	failures int
-}
-
-func (p *probes) pause() time.Duration { return backoff.After(p.failures, probeFirst, lastTryMost) }
-
-// failed takes a failed attempt at the peer, which need not have been a probe.
-func (p *probes) failed(t *ready.Ticket, now time.Time) {
-	if t == p.last {
-		p.last, p.next = nil, now.Add(p.pause())
-		p.failures++
-	}
-}
-
-// noteRetry is called when a peer gets a task that has failed before.
+// noteRetry is called when a peer gets a task that has failed before. A last attempt that returns has waited in vain.
+// The next ones do not repeat its wait, or a program that makes a few calls at a time would pay that for each.
 func (cl *Class) noteRetry(t *ready.Ticket, p *peer) {
-	if r := cl.timing.records[p]; r != nil && r.isSuspect() && cl.hasBetterPeer(p) {
-		probes := &r.run.probes
-		probes.last, probes.next = t, cl.pl.step.Now.Add(probes.pause())
+	if r := cl.timing.records[p]; r != nil && cl.isLastTry(t) && hasFailedAt(t, p) {
+		r.returnedAt, cl.plan.returnedAt = cl.pl.step.Now, cl.pl.step.Now
 	}
 }
+
+func (cl *Class) isRecent(t time.Time) bool { return cl.pl.step.Now.Sub(t) < recently }
 
 // rememberFailure notes on a task where an attempt has failed, or was killed for memory. The task then goes before
 // those that have not begun. It reports false for a task that is placed as if it were new.
@@ -63,7 +50,7 @@ func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) bool {
 		return false
 	}
 	if t.Failures == nil {
-		t.Failures = &ready.Failures{}
+		t.Failures = &ready.Failures{FirstAt: cl.pl.step.Now}
 	}
 	switch {
 	case hasFailedAt(t, p):
@@ -73,6 +60,16 @@ func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) bool {
 		t.Failures.Peers = append(t.Failures.Peers, p.id)
 	}
 	return true
+}
+
+// forgetLesserFailures lets a task that has just failed at p prefer the peers at which its function fails less.
+// Otherwise one mishap at the only healthy peer would leave the task to a broken one.
+func (cl *Class) forgetLesserFailures(t *ready.Ticket, p *peer) {
+	worse := cl.timing.failuresAt(p)
+	t.Failures.Peers = slices.DeleteFunc(t.Failures.Peers, func(id string) bool {
+		other := cl.pl.peerOrSelf(id)
+		return other != nil && cl.timing.failuresAt(other) < worse
+	})
 }
 
 // enqueueRetry queues a task that has failed, and gives the other peers the time to bid for it.
@@ -105,52 +102,55 @@ func (cl *Class) hasUntriedPeer(t *ready.Ticket) bool {
 	return cl.hasPeer(func(p *peer) bool { return !hasFailedAt(t, p) })
 }
 
-// hasBetterPeer reports whether some peer has a much shorter run of failures than p, or may return with none.
-func (cl *Class) hasBetterPeer(p *peer) bool {
-	failures := cl.timing.failuresAt(p)
-	return cl.hasPeer(func(q *peer) bool { return 2*cl.timing.failuresAt(q) < failures }) ||
-		slices.ContainsFunc(cl.silent, cl.pl.awaits)
-}
-
 // awaitsUntriedPeer reports whether a peer at which a task has not failed is unreachable, and not yet declared dead.
 func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
 	isAwaited := func(id string) bool { return cl.pl.awaits(id) && !slices.Contains(t.Failures.Peers, id) }
 	return slices.ContainsFunc(cl.silent, isAwaited)
 }
 
-// runsElsewhere reports whether other peers than p run calls of the function.
-func (cl *Class) runsElsewhere(p *peer) bool {
-	if to := cl.targets[p]; to != nil {
-		return cl.timing.running > to.inflight
+// awaitsBetterPeer reports whether p is suspect, and a retry can expect a slot at a better peer. A peer that
+// actors or other jobs fill may never have one. While calls succeed elsewhere, the retries are first in line there.
+func (cl *Class) awaitsBetterPeer(t *ready.Ticket, p *peer) bool {
+	f, now := cl.timing, cl.pl.step.Now
+	suspect := f.records[p]
+	if t.Failures == nil || suspect == nil || !suspect.isSuspect() {
+		return false
 	}
-	return cl.away > 0
+	waited := now.Sub(t.Failures.FirstAt)
+	return cl.hasPeer(func(q *peer) bool {
+		r := cmp.Or(f.records[q], &record{})
+		switch {
+		case !r.isBetterThan(suspect):
+			return false
+		case cl.isRecent(r.succeededAt):
+			return true
+		case f.running[q.id] > 0:
+			return cl.mayWait(min(waited, now.Sub(r.succeededAt)), max(functionWaitMost, 2*cl.mean))
+		}
+		return cl.plan.running[q.id] > 0 && cl.mayWait(waited, jobWaitMost) && !cl.isRecent(suspect.returnedAt)
+	})
+}
+
+// mayWait reports whether a wait is within a bound, which it scales to the class's retries.
+func (cl *Class) mayWait(waited, most time.Duration) bool {
+	retries := cl.opts.MaxRetries
+	return retries < 0 || waited/time.Duration(max(retries, usualRetries)) < most/usualRetries
 }
 
 // failuresBar reports whether failures at a peer keep a task away from it, even if the peer is idle.
 func (cl *Class) failuresBar(t *ready.Ticket, p *peer) bool {
-	r, now := cl.timing.records[p], cl.pl.step.Now
-	switch {
-	case t.Failures == nil || r == nil || r.run.length == 0:
-		return false
-	case !cl.isLastTry(t):
-		return now.Before(r.run.probes.next) && cl.hasBetterPeer(p)
-	case cl.awaitsUntriedPeer(t): // A short outage must not fail the task. The grace period bounds this wait.
-		return true
-	case r.run.length < shortestRun || !cl.hasBetterPeer(p):
+	if t.Failures == nil || !cl.isLastTry(t) || cl.timing.failuresAt(p) == 0 {
 		return false
 	}
-	waited, sinceSuccess := cl.age(t), now.Sub(cl.timing.succeededAt)
-	if cl.runsElsewhere(p) || sinceSuccess < lastTryLeast {
-		return min(waited, sinceSuccess) < max(lastTryMost, 2*cl.mean)
-	}
-	return waited < lastTryLeast
+	// A short outage must not fail the task. The grace period bounds that wait.
+	return cl.awaitsUntriedPeer(t) || cl.awaitsBetterPeer(t, p)
 }
 
-// mayRetryAt reports whether a retry should go to a peer now. A last attempt returns only to a peer that has
-// stood idle: see idle.go.
+// mayRetryAt reports whether a retry should go to a peer now. If not, it may still go once the peer has stood idle.
 func (cl *Class) mayRetryAt(t *ready.Ticket, p *peer) bool {
-	hasHeardOthers := !cl.isLastTry(t) && !cl.pl.step.Now.Before(t.Failures.ReturnsAt)
-	return (!hasFailedAt(t, p) || hasHeardOthers || !cl.hasUntriedPeer(t)) && !cl.failuresBar(t, p)
+	awaitsOthers := cl.pl.step.Now.Before(t.Failures.ReturnsAt) || cl.isLastTry(t) && !cl.isRecent(cl.plan.returnedAt)
+	isChoice := !hasFailedAt(t, p) || !awaitsOthers || !cl.hasUntriedPeer(t)
+	return isChoice && !cl.awaitsBetterPeer(t, p) && !cl.failuresBar(t, p)
 }
 
 // retryFor is the first waiting retry that may go to a peer, or nil.

@@ -20,19 +20,30 @@ func (r *rig) failAt(p *peer, attempts int) *ready.Ticket {
 	return t
 }
 
-func TestALastAttemptWaitsLongerWhileOtherPeersRunItsFunction(t *testing.T) {
-	for running, want := range map[int]time.Duration{0: lastTryLeast, 1: lastTryMost} {
+func TestHowLongALastAttemptShunsASuspectPeer(t *testing.T) {
+	runsFunction := func(r *rig) { r.cl.Inherit(&ready.Ticket{}, "b") }
+	for name, c := range map[string]struct {
+		otherPeer func(*rig)
+		want      time.Duration
+	}{
+		"is full of other jobs":    {func(*rig) {}, 0},
+		"runs the function":        {runsFunction, functionWaitMost},
+		"fails the function too":   {func(r *rig) { runsFunction(r); r.failAt(r.pl.peers["b"], 3) }, 0},
+		"runs another function":    {func(r *rig) { r.cl.plan.running.add("b", 1) }, jobWaitMost},
+		"has just finished a call": {func(r *rig) { r.cl.noteSuccess(&ready.Ticket{}, r.pl.peers["b"]) }, recently},
+	} {
 		r := newRig(t, 4, raygo.Strategy{})
 		r.define(raygo.Options{MaxRetries: 3})
 		a := r.pl.peers["a"]
 		retry := r.failAt(a, 3)
-		r.cl.timing.succeededAt = r.step.Now
-		r.cl.away = running
-		r.pass(want - time.Second)
-		before := r.cl.failuresBar(retry, a)
-		r.pass(2 * time.Second)
-		if !before || r.cl.failuresBar(retry, a) {
-			t.Errorf("with %d calls elsewhere it does not wait for %s", running, want)
+		c.otherPeer(r)
+		var waited time.Duration
+		for ; waited < 2*time.Hour && r.cl.failuresBar(retry, a); waited += time.Second {
+			r.pass(time.Second)
+			retry.Since = r.step.Now.UnixNano() // A new attempt does not begin the wait anew.
+		}
+		if waited != c.want {
+			t.Errorf("the other peer %s: it waits for %s, want %s", name, waited, c.want)
 		}
 	}
 }
@@ -125,9 +136,8 @@ func TestALastAttemptDoesNotWaitForTheCallsAtItsOwnPeer(t *testing.T) {
 	r.expect("a", "Assign:a")
 	a := r.pl.peers["a"]
 	retry := r.failAt(a, 3)
-	r.pass(lastTryLeast)
 	if r.cl.failuresBar(retry, a) {
-		t.Error("it still waits")
+		t.Error("it waits")
 	}
 }
 

@@ -25,12 +25,13 @@ const (
 
 // function has what was measured of one function of a job, whatever the options of its calls.
 type function struct {
-	// running counts the calls that executors have.
-	classes, running int
+	classes int
 
-	// records is empty until an attempt has failed. From then on, succeededAt is the time of the last success.
-	records     map[*peer]*record
-	succeededAt time.Time
+	// running counts the calls that executors have.
+	running countByPeer
+
+	// records is empty until an attempt has failed.
+	records map[*peer]*record
 
 	// mean and size are moving averages of the run time and of the stored bytes of a result.
 	mean time.Duration

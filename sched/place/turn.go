@@ -128,7 +128,7 @@ func (cl *Class) award(t *ready.Ticket, to *target, a *msg.Assigned) {
 	cl.rerank()
 	cl.endWait()
 	cl.count(p.id, 1)
-	cl.setRunning(t, true)
+	cl.setRunning(t, p.id)
 	if t.Failures != nil {
 		cl.noteRetry(t, p)
 	}

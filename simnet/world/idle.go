@@ -13,7 +13,7 @@ const (
 	idleMost = 5 * time.Second
 	// idleCheckEvery is how often that is checked in a world without the other laws.
 	idleCheckEvery = time.Second
-	// errorsRepeat is the number of failures in a row from which a peer's bad outcomes are such a fact.
+	// errorsRepeat is the number of failures in a row from which a peer looks broken.
 	errorsRepeat = 3
 )
 
@@ -36,7 +36,7 @@ func (l *laws) idleCPUs() {
 	l.idle = map[chance]idleness{}
 	l.chances(func(j *Job, class int, k chance) {
 		x, known := before[k]
-		if !known || x.starts != k.peer.starts {
+		if !known || x.starts != k.peer.starts || j.savesLastAttempt(class, k.peer) {
 			x = idleness{since: w.now, starts: k.peer.starts}
 		}
 		l.idle[k] = x
@@ -47,11 +47,11 @@ func (l *laws) idleCPUs() {
 	})
 }
 
-// factsAllow is for how long present facts allow a peer to leave the tasks of a class waiting: repeated bad
-// outcomes, a crowded store, or the time to move the arguments and the result.
+// factsAllow is for how long present facts allow a peer to leave the tasks of a class waiting: a crowded
+// store, or the time to move the arguments and the result.
 func (j *Job) factsAllow(class int, p *Peer) time.Duration {
 	isCrowded := func(q *Peer) bool { return q.storeUse > crowdedFrom }
-	if p.failures[classKey{j.ID, class}] >= errorsRepeat || slices.ContainsFunc(j.w.peers, isCrowded) {
+	if slices.ContainsFunc(j.w.peers, isCrowded) {
 		return forever
 	}
 	var most uint64
@@ -72,7 +72,23 @@ func (j *Job) factsAllow(class int, p *Peer) time.Duration {
 	return roundTrips*rtt + time.Duration(float64(most)/rate*float64(time.Second))
 }
 
-// countOutcome keeps Peer.failures up to date.
+// savesLastAttempt reports whether a task may keep its last attempt from a peer that looks broken, because the job
+// itself occupies a slot at another peer. Failures alone excuse no idle CPU.
+func (j *Job) savesLastAttempt(class int, p *Peer) bool {
+	if p.failures[classKey{j.ID, class}] < errorsRepeat || !j.hasLastTries[class] {
+		return false
+	}
+	for _, other := range j.w.peers {
+		for _, k := range other.workers {
+			if other != p && k.job == j && len(k.queue) > 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// countOutcome keeps Peer.failures and Job.hasLastTries up to date.
 func (r *run) countOutcome(status raygo.Status) {
 	key := classKey{r.k.job.ID, r.task.Class}
 	switch status {
@@ -80,5 +96,8 @@ func (r *run) countOutcome(status raygo.Status) {
 		delete(r.k.p.failures, key)
 	case raygo.StatusRetry:
 		r.k.p.failures[key]++
+		if j := r.k.job; int(r.x.Attempt)+1 >= j.Program.Classes[r.task.Class].Options.MaxRetries {
+			j.hasLastTries[r.task.Class] = true
+		}
 	}
 }

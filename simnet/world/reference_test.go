@@ -59,6 +59,11 @@ type call struct {
 	try int
 	at  *host
 
+	// errors counts the attempts that have raised one. hasFailed says that the call has failed for good, or will
+	// because a child has.
+	errors    int
+	hasFailed bool
+
 	// wanted is set while the result has to be made, and placed once the call is ready or runs.
 	wanted, placed, hasEnded, hasMet bool
 
@@ -128,7 +133,12 @@ func (q *plainQueue) beginStage() {
 
 // queueIfReady queues a call whose arguments exist. It has those made again that were lost.
 func (q *plainQueue) queueIfReady(c *call) {
-	if c.wanted && !c.placed && c.missing == 0 && q.hasArguments(c) {
+	switch {
+	case !c.wanted || c.placed || c.missing > 0 || !q.hasArguments(c):
+	case slices.ContainsFunc(c.Deps, func(d int) bool { return q.calls[d].hasFailed }):
+		c.hasFailed, c.wanted = true, false
+		q.driversCallEnded(c)
+	default:
 		c.placed, q.ready = true, append(q.ready, c)
 	}
 }
@@ -136,7 +146,7 @@ func (q *plainQueue) queueIfReady(c *call) {
 func (q *plainQueue) hasArguments(c *call) bool {
 	for _, d := range c.Deps {
 		arg := q.calls[d]
-		if arg.copies != nil {
+		if arg.copies != nil || arg.hasFailed && !arg.wanted {
 			continue
 		}
 		c.missing, arg.readers = c.missing+1, append(arg.readers, c)
@@ -233,7 +243,7 @@ func (q *plainQueue) start(c *call, h *host) {
 
 // fetch brings a call's result to a host, from the holder whose link is free first. It returns when that is done.
 func (q *plainQueue) fetch(c *call, to *host) time.Duration {
-	if _, has := c.copies[to]; has || c.Size <= raygo.InlineLimit {
+	if _, has := c.copies[to]; has || c.hasFailed || c.Size <= raygo.InlineLimit {
 		return c.copies[to]
 	}
 	var from *host
@@ -316,15 +326,20 @@ func (q *plainQueue) retry(c *call) {
 }
 
 func (q *plainQueue) finish(c *call) {
-	if c.try < c.FailFirst {
-		q.retry(c)
-		return
+	if c.try < c.FailFirst && !c.hasFailed {
+		c.errors++
+		if c.errors <= q.Program.Classes[c.Class].Options.MaxRetries {
+			q.retry(c)
+			return
+		}
+		c.hasFailed = true
 	}
 	c.copies, c.wanted = map[*host]time.Duration{c.at: q.now}, false
 	q.leave(c)
 	switch {
 	case c.isOrphan():
 	case c.parent != nil:
+		c.parent.hasFailed = c.parent.hasFailed || c.hasFailed
 		q.during(c.parent, max(q.fetch(c, c.parent.at)-q.now, 0), func() { q.childEnded(c.parent) })
 	default:
 		q.driversCallEnded(c)

@@ -28,13 +28,17 @@ const (
 	SickPeer                         // every attempt fails at one peer
 	MemoryOutliers                   // a few attempts use all memory, and are killed
 	Turnover                         // a peer joins late, and another crashes
+	DefaultRetries                   // functions have three retries in place of 100
+	BadInputs                        // likewise, and some or all calls of a function fail at every attempt
+	FullPeer                         // another job fills a whole machine for good
 
 	AllTraits Trait = 1<<iota - 1
 )
 
 // traitNames has the traits' names in the order of their bits.
 var traitNames = strings.Fields(
-	"tails data nesting scarcity tenants wrapper gangs rendezvous rare-errors frequent-errors sick memory turnover")
+	"tails data nesting scarcity tenants wrapper gangs rendezvous rare-errors frequent-errors sick memory turnover " +
+		"default-retries bad-inputs full-peer")
 
 // String lists the names of the traits in a set.
 func (set Trait) String() string {

@@ -39,7 +39,7 @@ func DrawWorkload(seed uint64, allowed Trait) *Workload {
 		Workload: &Workload{Seed: seed, Program: &Program{}},
 		rng:      rand.New(rand.NewPCG(seed, 0x776f726b)), wrappers: map[need]int{},
 	}
-	for t := Trait(1); t < AllTraits; t <<= 1 {
+	for t := Trait(1); t&lastingFailures == 0; t <<= 1 {
 		if a.oneIn(4) || t == Data && a.oneIn(2) {
 			a.Traits |= t & allowed
 		}
@@ -60,6 +60,7 @@ func DrawWorkload(seed uint64, allowed Trait) *Workload {
 		a.drawStage()
 		a.stage, a.at = a.stage+1, 0
 	}
+	a.drawLastingFailures(allowed)
 	return a.Workload
 }
 

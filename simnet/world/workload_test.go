@@ -166,12 +166,16 @@ func TestNeverMuchWorseThanAPlainQueue(t *testing.T) {
 
 // Each of these workloads once broke a bound.
 func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
-	for name, seed := range map[string]uint64{
-		"a barrier's last load is killed for memory":  49,
-		"a paused peer's earlier tasks succeed":       1974,
-		"a prefetch is slower than the owner guesses": 3934,
+	const earlierTraits = AllTraits &^ lastingFailures
+	for name, wl := range map[string]*Workload{
+		"a barrier's last load is killed for memory":  DrawWorkload(49, earlierTraits),
+		"a paused peer's earlier tasks succeed":       DrawWorkload(1974, earlierTraits),
+		"a prefetch is slower than the owner guesses": DrawWorkload(3934, earlierTraits),
+		"one short transfer makes a link look slow":   DrawWorkload(477, AllTraits),
+		"a call is killed at the only healthy peer":   DrawWorkload(2117, AllTraits),
+		"a sick peer is paused for only one function": DrawWorkload(3812, AllTraits),
 	} {
-		c := compare(DrawWorkload(seed, AllTraits))
+		c := compare(wl)
 		c.check(t)
 		if c.factor() > 1.5 {
 			t.Errorf("%s: %v", name, c)
@@ -190,6 +194,12 @@ func TestOrdinaryProgramsKeepUpWithAPlainQueue(t *testing.T) {
 		b.define("load", needsDatabase)
 		for range n {
 			b.Tasks[b.call("fit", 4*time.Second, 0, b.call("load", 50*ms, mib))].Meets = m
+		}
+	}
+	failing := func(b *builder, n int) {
+		for range n {
+			task := &b.Tasks[b.call("decode", 100*ms, 0)]
+			task.FailFirst, task.MayFail = everyAttempt, true
 		}
 	}
 	for name, build := range map[string]func(b *builder, wl *Workload){
@@ -221,6 +231,34 @@ func TestOrdinaryProgramsKeepUpWithAPlainQueue(t *testing.T) {
 				b.Tasks[last].FailFirst = 2
 				last = b.call("download", ms, 0, last)
 			}
+		},
+		"a failing batch beside a full peer": func(b *builder, wl *Workload) {
+			wl.Peers, wl.Tenants = Hosts(4, 2), []Tenant{{Peer: 1, CPUs: 2, Until: forever}}
+			failing(b, 100)
+		},
+		"failing calls, a few at a time, beside a full peer": func(b *builder, wl *Workload) {
+			wl.Peers, wl.Tenants = Hosts(4, 2), []Tenant{{Peer: 1, CPUs: 2, Until: forever}}
+			for range 15 {
+				failing(b, 3)
+				b.call("decode", 100*ms, 0)
+				b.wait()
+			}
+		},
+		"a failing batch on unequal peers": func(b *builder, wl *Workload) {
+			wl.Peers = Hosts(16, 1)
+			failing(b, 500)
+		},
+		"a sick peer fails many calls before the first succeeds": func(b *builder, wl *Workload) {
+			wl.Peers = Hosts(0, 2, 2)
+			wl.Peers[2].Broken = Broken{Until: forever, Sick: true}
+			each(8, func(int) int { return b.call("train", 20*time.Minute, 0) })
+		},
+		"a sick peer is free while another function fills the rest": func(b *builder, wl *Workload) {
+			wl.Peers = Hosts(0, 2, 2)
+			wl.Peers[2].Broken = Broken{Until: forever, Sick: true}
+			each(2, func(int) int { return b.call("train", 20*time.Second, 0) })
+			b.at += time.Second
+			each(4, func(int) int { return b.call("score", time.Second, 0) })
 		},
 		"half of all attempts fail": func(b *builder, wl *Workload) {
 			wl.Peers = Hosts(2, 2, 2)

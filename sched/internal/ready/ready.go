@@ -25,6 +25,9 @@ type Ticket struct {
 	// Failures is nil until an attempt has failed.
 	Failures *Failures
 
+	// RunsAt is the peer among whose tasks placement counts this one, or "".
+	RunsAt string
+
 	// Depth is 0 for a driver's task, 1 for its children, and so on.
 	Depth int32
 
@@ -34,9 +37,6 @@ type Ticket struct {
 	// Explained says that a decision was recorded for the current attempt.
 	Explained bool
 
-	// Running says that placement counts the task among those that executors have.
-	Running bool
-
 	queued bool
 	// prev and next are the ticket's neighbours in its level, and nil at the ends.
 	prev, next *Ticket
@@ -44,9 +44,12 @@ type Ticket struct {
 
 // Failures is what placement remembers of a task's failed attempts.
 type Failures struct {
-	// Count is their number, without kills for memory, which have retries of their own. Peers lists where all ran.
+	// Count is their number, without kills for memory, which have retries of their own. Peers lists those to avoid.
 	Count int
 	Peers []string
+
+	// FirstAt is the time of the first failure.
+	FirstAt time.Time
 
 	// ReturnsAt is the time until which the task waits for the bids of other peers.
 	ReturnsAt time.Time
