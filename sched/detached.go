@@ -187,6 +187,7 @@ func (h failoverHost) Own(log *failover.Copy, state *job.State) bool {
 	}
 	// The executor hands attempts back. What follows from that goes into the session, which the new owner reads.
 	j.run.SetOwner(c.cfg.Self)
+	j.private.RepeatBacklog()
 	for _, p := range c.peerOrder {
 		p.forget(j)
 	}

@@ -99,7 +99,7 @@ func TestADirectCallWhoseOwnCallsHaveEndedAnswersDirectly(t *testing.T) {
 	relay := k.speakerAt(k.far)
 	e := k.occupy(relay, k.caller)
 	relay.within(e).callOf(k.callee, echoing, oversized)
-	relay.within(e).submit(k.far.define("spread", hanging, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread}))))
+	relay.within(e).submit(k.far.define("spread", echoing, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread}))))
 	k.run(100 * time.Millisecond)
 	relay.finish(e, inline(""))
 	k.wantValue(e.Task.Object(0))

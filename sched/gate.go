@@ -27,6 +27,8 @@ type gate struct {
 
 	// queue has the messages that wait. They leave in this order, since the owner must hear them in it.
 	queue []*gated
+	// claimed counts the first messages, which are of direct calls that the owner has claimed: see holdClaimed.
+	claimed int
 }
 
 // gatedKind says what waits in a gate.
@@ -40,6 +42,8 @@ const (
 	gatedRefusal
 	// gatedRelease must not overtake a report, which may have the same refs inside.
 	gatedRelease
+	// gatedUnpin is such a release that the table of private calls has made.
+	gatedUnpin
 	// gatedExit is the end of the worker's process, which releases all its refs.
 	gatedExit
 )
@@ -48,7 +52,7 @@ const (
 type gated struct {
 	kind gatedKind
 
-	// result is set for gatedReport and gatedRefusal, item for gatedItem, and release for gatedRelease.
+	// result is set for gatedReport and gatedRefusal, item for gatedItem, and release for the two releases.
 	result  *msg.TaskResult
 	item    *msg.Yielded
 	release *msg.Release
@@ -119,6 +123,10 @@ func (j *jobHere) hasUnsafeResults(task raygo.TaskID, outcomes ...msg.Outcome) b
 		return false
 	}
 	proc, _ := j.run.Process(task)
+	return j.canAskForCopies(proc) && !j.private.Has(task) // A direct call is asked about when it is claimed.
+}
+
+func (j *jobHere) canAskForCopies(proc raygo.ProcID) bool {
 	return j.c.procs[proc] != nil && (j.own != nil || j.owner.features.Has(msg.FeatureBackups))
 }
 
@@ -152,13 +160,50 @@ func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated,
 		questions = append(questions, &msg.Want{Proc: proc, Mode: msg.WantSafe, Objects: puts})
 	}
 	if j.hasUnsafeResults(of.Task, outcomes...) {
-		for results := range slices.Chunk(mediumResults(of.Task, outcomes), maxNamed) {
-			questions = append(questions, &msg.Want{
-				Proc: proc, Mode: msg.WantSafe, Objects: []raygo.ObjectID{results[0].Object},
-				Results: results, Award: of.Award,
-			})
-		}
+		questions = append(questions, aboutResults(proc, of, outcomes)...)
 	}
+	for _, call := range awaited {
+		report.lacks++
+		g.asked[receiptOf(call)] = append(g.asked[receiptOf(call)], report)
+	}
+	g.queue = append(g.queue, report)
+	j.askFor(proc, report, questions)
+}
+
+// holdClaimed takes what was kept of a direct call, when the owner claims that. It reports whether that has to wait for
+// copies, which the owner could not make before. It has passed the gate once, so it goes before all that has not.
+func (j *jobHere) holdClaimed(proc raygo.ProcID, of msg.Mark, outcomes []msg.Outcome, report *gated) bool {
+	var questions []*msg.Want
+	if !j.endsHere() && j.canAskForCopies(proc) {
+		questions = aboutResults(proc, of, outcomes)
+	}
+	if len(questions) == 0 && (j.gates[proc] == nil || j.gates[proc].claimed == 0) {
+		return false
+	}
+	j.gateOf(proc).addClaimed(report)
+	j.askFor(proc, report, questions)
+	return true
+}
+
+func (g *gate) addClaimed(m *gated) {
+	g.queue = slices.Insert(g.queue, g.claimed, m)
+	g.claimed++
+}
+
+// aboutResults returns the questions whether the medium results of an attempt are safe.
+func aboutResults(proc raygo.ProcID, of msg.Mark, outcomes []msg.Outcome) (questions []*msg.Want) {
+	for results := range slices.Chunk(mediumResults(of.Task, outcomes), maxNamed) {
+		questions = append(questions, &msg.Want{
+			Proc: proc, Mode: msg.WantSafe, Objects: []raygo.ObjectID{results[0].Object},
+			Results: results, Award: of.Award,
+		})
+	}
+	return questions
+}
+
+// askFor has a report in a process's gate wait for the owner's answers.
+func (j *jobHere) askFor(proc raygo.ProcID, report *gated, questions []*msg.Want) {
+	g := j.gates[proc]
 	for _, q := range questions {
 		for _, id := range q.Objects {
 			report.lacks++
@@ -166,11 +211,6 @@ func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated,
 			g.unasked.remove(id)
 		}
 	}
-	for _, call := range awaited {
-		report.lacks++
-		g.asked[receiptOf(call)] = append(g.asked[receiptOf(call)], report)
-	}
-	g.queue = append(g.queue, report)
 	j.c.later(func() {
 		for _, q := range questions {
 			j.c.request(q)
@@ -259,7 +299,7 @@ func (j *jobHere) openGate(proc raygo.ProcID) {
 			return
 		}
 		g.queue[0] = nil
-		g.queue = g.queue[1:]
+		g.queue, g.claimed = g.queue[1:], max(g.claimed-1, 0)
 		j.sendGated(proc, first)
 		j.c.deliverReports()
 	}
@@ -279,6 +319,8 @@ func (j *jobHere) sendGated(proc raygo.ProcID, m *gated) {
 		executorHost{j.c}.Report(*m.result)
 	case gatedRelease:
 		j.private.Request(m.release)
+	case gatedUnpin:
+		privateHost{j}.Request(m.release)
 	case gatedExit:
 		j.c.detach(proc)
 	}

@@ -78,7 +78,7 @@ func (h executorHost) Send(id raygo.JobID, m msg.Message) {
 
 // yield takes an item from this peer's executor.
 func (j *jobHere) yield(item *msg.Yielded) {
-	j.private.Expose(item.Outcome.Nested...)
+	j.private.BeforeOutcomes(item.Task, item.Outcome)
 	if !j.mustHold(item.Task, item.Outcome) {
 		j.sendItem(item)
 		return

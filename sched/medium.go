@@ -14,7 +14,8 @@ func (c *Core) StoresResults(task raygo.TaskID) (class msg.ClassID, stores bool)
 	if j == nil || !j.storesMedium() {
 		return 0, false
 	}
-	return j.run.StoresResults(task)
+	class, stores = j.run.StoresResults(task)
+	return class, stores && !j.private.Carries(task)
 }
 
 // StoresPuts reports whether the medium values that a process puts should be stored. isDriver says that the
@@ -33,16 +34,20 @@ func (c *Core) StoresPuts(id raygo.ProcID, isDriver bool) bool {
 // StoresArguments is StoresPuts for the arguments of a call. Beside an owner without a log, they already
 // travel just once. A driver's go into the log, so that its calls run while its machine is away.
 func (c *Core) StoresArguments(id raygo.ProcID, isDriver bool, class msg.ClassID) bool {
-	return c.StoresRepeatedArguments(id, isDriver, class) && !c.classes[class].job.endsHere()
+	return c.storesArguments(id, isDriver, class, false) && !c.classes[class].job.endsHere()
 }
 
 // StoresRepeatedArguments is StoresArguments for a value that earlier calls have had too.
 func (c *Core) StoresRepeatedArguments(id raygo.ProcID, isDriver bool, class msg.ClassID) bool {
+	return c.storesArguments(id, isDriver, class, true)
+}
+
+func (c *Core) storesArguments(id raygo.ProcID, isDriver bool, class msg.ClassID, isRepeated bool) bool {
 	cl := c.classes[class]
 	if cl == nil || c.procs[id] == nil || (isDriver && !cl.job.endsHere()) {
 		return false
 	}
-	if cl.job.private.InlinesArguments(id, &cl.spec) {
+	if cl.job.private.InlinesArguments(id, &cl.spec, isRepeated) {
 		return false
 	}
 	o := &cl.spec.Options

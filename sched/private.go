@@ -30,8 +30,35 @@ func (j privateHost) ReachesOwner() bool {
 func (j privateHost) HasLease() bool            { return j.c.detached.HasLease(j.id) }
 func (j privateHost) IsLinked(peer string) bool { return j.c.peers[peer] != nil }
 func (j privateHost) Say(m msg.Message)         { j.c.toOwner(j.id, m) }
-func (j privateHost) Report(r *msg.TaskResult)  { j.reportToOwner(r) }
-func (j privateHost) Later(f func())            { j.c.later(f) }
+
+func (j privateHost) HasPenalty(opts *raygo.Options, stores bool) bool {
+	return j.c.placer.HasPenalty(opts, stores)
+}
+
+func (j privateHost) Report(proc raygo.ProcID, r *msg.TaskResult) {
+	attempt := msg.Mark{Task: r.Task, Award: r.Award}
+	if isHeld := j.holdClaimed(proc, attempt, r.Outcomes, &gated{kind: gatedReport, result: r}); !isHeld {
+		j.reportToOwner(r)
+	}
+}
+
+func (j privateHost) Yield(proc raygo.ProcID, item *msg.Yielded) {
+	attempt, made := msg.Mark{Task: item.Task, Award: item.Award}, []msg.Outcome{item.Outcome}
+	if isHeld := j.holdClaimed(proc, attempt, made, &gated{kind: gatedItem, item: item}); !isHeld {
+		j.Say(item)
+	}
+}
+
+func (j privateHost) ReleaseLater(proc raygo.ProcID, ids []raygo.ObjectID) {
+	j.c.later(func() {
+		release := &msg.Release{Proc: proc, Objects: ids}
+		if g := j.gates[proc]; g != nil && g.claimed > 0 {
+			g.addClaimed(&gated{kind: gatedUnpin, release: release})
+			return
+		}
+		j.Request(release)
+	})
+}
 
 func (j privateHost) Request(r msg.Request) {
 	if p := j.c.procs[r.Asker()]; p != nil && p.job == j.jobHere && p.peer == nil {

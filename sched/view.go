@@ -58,8 +58,9 @@ func (j *jobHere) view() JobView {
 	}
 	s := j.own.State
 	v.Detached = j.own.Mode().IsDetached()
-	v.Pending, v.Paths = s.Load.Calls, j.own.Paths()
-	v.Running = 0
+	v.Paths = j.own.Paths()
+	v.Pending, v.Running = j.own.PrivateCalls()
+	v.Pending += s.Load.Calls
 	for _, t := range s.Given() {
 		if !t.Serves {
 			v.Running++

@@ -66,7 +66,8 @@ func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
 	}
 	s := j.own.State
 	a.Elsewhere = map[string]int{}
-	a.Unfinished, a.Ended = s.Load.Calls, s.Finished+s.Failed
+	private, _ := j.own.PrivateCalls()
+	a.Unfinished, a.Ended = s.Load.Calls+private, s.Finished+s.Failed
 	for _, t := range s.Given() {
 		a.Away = a.Away || t.At != c.cfg.Self
 		switch {

@@ -195,6 +195,10 @@ func (w *fastWriter) directAnswers(m *msg.DirectAnswers) {
 		w.key(at, 10)
 		w.head(majorUint, uint64(m.Failed))
 	}
+	if m.Busy {
+		w.key(at, 11)
+		w.bool(m.Busy)
+	}
 }
 
 func (r *fastReader) directAnswers(m *msg.DirectAnswers) {
@@ -229,6 +233,8 @@ func (r *fastReader) directAnswers(m *msg.DirectAnswers) {
 			m.Finished = unsigned[uint32](r)
 		case 10:
 			m.Failed = unsigned[uint32](r)
+		case 11:
+			m.Busy = r.bool()
 		default:
 			r.fail()
 		}
@@ -559,6 +565,10 @@ func (w *fastWriter) directAck(m *msg.DirectAck) {
 		w.key(at, 5)
 		w.bool(m.Stop)
 	}
+	if m.Store {
+		w.key(at, 6)
+		w.bool(m.Store)
+	}
 }
 
 func (r *fastReader) directAck(m *msg.DirectAck) {
@@ -574,6 +584,8 @@ func (r *fastReader) directAck(m *msg.DirectAck) {
 			m.Taken = unsigned[uint32](r)
 		case 5:
 			m.Stop = r.bool()
+		case 6:
+			m.Store = r.bool()
 		default:
 			r.fail()
 		}

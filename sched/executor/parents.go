@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"iter"
 	"time"
 
 	"github.com/raygo/raygo/sched/msg"
@@ -32,18 +33,27 @@ func (cl *Class) pileLimit() int {
 	return cl.job.pileFactor * blockedPerSlot * max(1, int(cl.x.led.total[cpu]/cl.demand.cpu))
 }
 
-// pile counts the blocked calls of the class's function at a depth, and says how long the newest has run.
-func (cl *Class) pile(depth int32) (calls int, newest time.Duration) {
-	for _, w := range cl.x.order {
-		if w.state != blocked || w.awaitsStore || w.paused || w.job != cl.job {
-			continue
-		}
-		if a := w.queue[0]; a.Depth == depth && a.class.family == cl.family {
-			if calls == 0 || a.age() < newest {
-				newest = a.age()
+// piled yields the blocked calls of the class's function at a depth.
+func (cl *Class) piled(depth int32) iter.Seq[*attempt] {
+	return func(yield func(*attempt) bool) {
+		for _, w := range cl.x.order {
+			if w.state != blocked || w.awaitsStore || w.paused || w.job != cl.job {
+				continue
 			}
-			calls++
+			if a := w.queue[0]; a.Depth == depth && a.class.family == cl.family && !yield(a) {
+				return
+			}
 		}
+	}
+}
+
+// pile counts those calls, and says how long the newest has run.
+func (cl *Class) pile(depth int32) (calls int, newest time.Duration) {
+	for a := range cl.piled(depth) {
+		if calls == 0 || a.age() < newest {
+			newest = a.age()
+		}
+		calls++
 	}
 	return calls, newest
 }
@@ -61,6 +71,9 @@ func (cl *Class) pilesUp(next msg.NextTask) bool {
 		cl.pileTimed = true
 		cl.x.step.Reached[msg.BoundBlockedParents]++
 		cl.x.step.After(pileReview, func() { cl.reviewPile(next.Depth) })
+		if cl.job.private != nil {
+			cl.job.private.AskActors()
+		}
 	}
 	return true
 }
@@ -73,7 +86,7 @@ func (cl *Class) reviewPile(depth int32) {
 	hasIdleCPU := cl.led.free[cpu] >= cl.demand.cpu
 	switch {
 	case j.ended || calls < cl.pileLimit():
-	case hasIdleCPU && calls < x.cfg.MaxWorkers && cl.childrenRun(depth):
+	case hasIdleCPU && calls < x.cfg.MaxWorkers && cl.childrenRun(depth) && 2*cl.queuedPrivately(depth) <= calls:
 		j.pileFactor *= 2
 	case j.pileFactor == 1 && newest >= pileWaitFirst:
 		j.pileFactor = 2
@@ -88,4 +101,14 @@ func (cl *Class) childrenRun(depth int32) bool {
 		return cl.x.host.ChildrenRun(cl.job.id, depth)
 	}
 	return cl.call.Depth == depth && cl.call.ChildrenRun
+}
+
+// queuedPrivately counts the calls of a pile that wait for a queued call of which the owner does not know.
+func (cl *Class) queuedPrivately(depth int32) (calls int) {
+	for a := range cl.piled(depth) {
+		if cl.job.private != nil && cl.job.private.IsChildQueued(a.Task) {
+			calls++
+		}
+	}
+	return calls
 }

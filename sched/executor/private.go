@@ -9,12 +9,16 @@ import (
 // msg.FirstAward in a class of its own, of which no owner hears: such a class has no offers, leases or Stands. This
 // peer records the attempt in its history, as it does those of other owners.
 
-// Private is told of the owner's orders that may concern private attempts.
+// Private keeps a job's private calls. It is told of the owner's orders that may concern them.
 type Private interface {
 	// Claim reports whether a call from the owner has already come on a route, so that it must not run again.
 	Claim(to msg.Mark, call *msg.Assigned) bool
 	// Stopping comes before an attempt is cancelled.
 	Stopping(task raygo.TaskID)
+
+	// IsChildQueued reports whether the last private call of a task stands in a queue. AskActors refreshes that.
+	IsChildQueued(parent raygo.TaskID) bool
+	AskActors()
 }
 
 // SetPrivate names the keeper of the job's private calls.
@@ -39,13 +43,6 @@ func (cl *Class) Slots() int {
 		return 0
 	}
 	return int(cl.x.led.total[cpu] / max(cl.demand.cpu, 1))
-}
-
-// Published says that the owner knows a private attempt now, so that its medium results may stay in the store.
-func (j *Job) Published(task raygo.TaskID) {
-	if a := j.attempts[task]; a != nil {
-		a.Carry = false
-	}
 }
 
 // Caller is the kind of a process that makes calls.
@@ -103,4 +100,24 @@ func (j *Job) Incarnation(of msg.Mark) (raygo.ProcID, *raygo.Options) {
 		return 0, nil
 	}
 	return creation.worker.proc, &creation.class.opts
+}
+
+// IsBusy reports whether an actor here has more calls than it can run in a concurrency group.
+func (j *Job) IsBusy(actor raygo.TaskID, group string) bool {
+	creation := j.attempts[actor]
+	if creation == nil || !creation.serves {
+		return false
+	}
+	for _, g := range creation.worker.actor.groups {
+		if g.name == group {
+			return len(g.calls) > g.limit
+		}
+	}
+	return false
+}
+
+// IsCancelled reports whether an attempt here was told to stop.
+func (j *Job) IsCancelled(task raygo.TaskID) bool {
+	a := j.attempts[task]
+	return a != nil && a.cancelled
 }

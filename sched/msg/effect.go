@@ -148,6 +148,10 @@ type Limits struct {
 	// Full lists the actors that the process must not call, because they have as many of its
 	// unfinished calls as they may.
 	Full []raygo.TaskID `cbor:"4,keyasint,omitempty"`
+
+	// Publish is for the process's peer, which is to keep none of its new calls and puts private. The owner has no room
+	// for their values, and could not refuse them later.
+	Publish bool `cbor:"5,keyasint,omitempty"`
 }
 
 // Delete frees the bytes of a stored object in this peer's store.

@@ -1,6 +1,7 @@
 package msg
 
 import (
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -121,6 +122,35 @@ type Tally struct {
 	// Samples has some of those calls, for the job's history. Now is the sender's clock.
 	Samples []Sample `cbor:"4,keyasint,omitempty"`
 	Now     int64    `cbor:"5,keyasint,omitempty"`
+
+	// Unfinished is nil if those counts have not changed.
+	Unfinished *Unfinished `cbor:"6,keyasint,omitempty"`
+}
+
+// MaxCalledActors bounds [Unfinished.Actors]. The calls of further actors count only in the totals.
+const MaxCalledActors = 1 << 14
+
+// Unfinished counts the private calls of a peer's processes that have not ended.
+type Unfinished struct {
+	// Calls counts all, and Given those that an executor has.
+	Calls uint32 `cbor:"1,keyasint,omitempty"`
+	Given uint32 `cbor:"2,keyasint,omitempty"`
+	// FailWithPeer counts those that have no retries and are at no other peer.
+	FailWithPeer uint32 `cbor:"3,keyasint,omitempty"`
+
+	Actors []CalledActor `cbor:"4,keyasint,omitempty"`
+}
+
+// CalledActor is one actor's share of [Unfinished].
+type CalledActor struct {
+	Actor raygo.TaskID `cbor:"1,keyasint"`
+	Calls uint32       `cbor:"2,keyasint"`
+}
+
+// Equal reports whether all counts are the same.
+func (u *Unfinished) Equal(v *Unfinished) bool {
+	return u.Calls == v.Calls && u.Given == v.Given && u.FailWithPeer == v.FailWithPeer &&
+		slices.Equal(u.Actors, v.Actors)
 }
 
 // Sample has private calls of one class that have ended.
@@ -268,6 +298,9 @@ type DirectAck struct {
 	Taken uint32 `cbor:"4,keyasint,omitempty"`
 	// Stop says that nobody wants more items.
 	Stop bool `cbor:"5,keyasint,omitempty"`
+
+	// Store takes back the call's Carry: its further medium results are to stay in their store.
+	Store bool `cbor:"6,keyasint,omitempty"`
 }
 
 // DirectAnswers goes from an actor's peer to a caller's. Its fields apply in their order.
@@ -291,6 +324,9 @@ type DirectAnswers struct {
 	// when it hears of anything that has followed from those.
 	Finished uint32 `cbor:"9,keyasint,omitempty"`
 	Failed   uint32 `cbor:"10,keyasint,omitempty"`
+
+	// Busy says that the actor has more calls than it can run, in the concurrency group of the route's last call.
+	Busy bool `cbor:"11,keyasint,omitempty"`
 }
 
 // UnknownCount is DirectAnswers.Received for a route of which the sender has no record. Any call may have run.

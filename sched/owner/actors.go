@@ -257,7 +257,7 @@ func (o *Owner) ActorView(a *job.Actor) msg.Actor {
 	v := msg.Actor{
 		ID: a.ID, Class: opts.Class, Name: opts.Name, Namespace: opts.Namespace, KeepAlive: opts.KeepAlive,
 		Options: &a.Class().Options, Created: msg.When(a.Created), Peer: a.Peer, PID: a.PID, Repr: a.Repr,
-		Restarts: int(a.Restarts), Calls: a.Pending(), Death: a.Death,
+		Restarts: int(a.Restarts), Calls: a.Pending() + o.backlog.byActor[a.ID], Death: a.Death,
 	}
 	if c := a.Checkpoint; c != nil && !opts.IsProxy() {
 		v.Saved, v.SavedBytes = msg.When(c.Saved), c.Bytes(o.State)

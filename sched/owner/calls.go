@@ -69,13 +69,14 @@ func (*toActors) Close()                        {}
 // WhyTask says why a call that has its arguments has not been sent.
 func (*toActors) WhyTask(tk *ready.Ticket) string {
 	a := taskOf(tk).call.actor
-	if v := a.o.ActorView(a.state); v.State != msg.ActorAlive {
+	v := a.o.ActorView(a.state)
+	if v.State != msg.ActorAlive {
 		return "its actor is " + v.State + ": " + v.Reason
 	}
 	if !a.o.reaches(a.state.Creation().At) {
 		return "its actor is at peer " + a.state.Creation().At + ", which is unreachable"
 	}
-	return "it waits behind earlier calls of its actor, which has " + msg.Many(a.state.Pending(), "unfinished call")
+	return "it waits behind earlier calls of its actor, which has " + msg.Many(v.Calls, "unfinished call")
 }
 
 // Fetched handles a peer's report that a call has its stored arguments. Later calls cannot overtake it

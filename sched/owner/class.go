@@ -122,7 +122,13 @@ func (cl *Class) submit(r *msg.Submit) {
 func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
 	o, g := cl.o, cl.o.g
 	calls, args := o.State.Load.Calls+1, o.State.Load.Args+int64(len(r.Args))
-	if left := g.left(); calls > haltAt*left.Calls+UnderWay || args > haltAt*left.Args+UnderWayBytes {
+	left := g.left()
+	maxCalls, maxArgs := haltAt*left.Calls+UnderWay, haltAt*left.Args+UnderWayBytes
+	if r.Published != nil { // Its process could not be halted in time.
+		maxCalls += maxPublishedCalls * (len(g.peers) + 1)
+		maxArgs += maxPublishedBytes * int64(len(g.peers)+1)
+	}
+	if calls > maxCalls || args > maxArgs {
 		return raygo.Fail(raygo.CodeQueueFull, "this job has %d unfinished calls with %d bytes of arguments; the "+
 			"peer accepts %d calls with %d bytes in total, and reserves capacity for other jobs: wait for some "+
 			"results before submitting more", calls, args, g.cfg.MaxTasks, g.cfg.MaxArgs)

@@ -27,6 +27,12 @@ const (
 	UnderWayBytes = 32 << 20 // bytes of their arguments, or of values
 )
 
+// No peer keeps more than this private for a job, so this much is accepted of each beyond the other bounds.
+const (
+	maxPublishedCalls = 1 << 17
+	maxPublishedBytes = 512 << 20
+)
+
 // SmallInline is the largest value, in bytes, that a process may send in a frame while its job is above
 // storeAt. Larger ones go into the object store.
 const SmallInline = 4 << 10
@@ -45,13 +51,18 @@ func (g *Owners) left() job.Load {
 // others.
 func (o *Owner) updateLoad() {
 	g, s := o.g, o.State
-	now := job.Load{Calls: s.Load.Calls - s.Excess.Calls, Args: s.Load.Args - s.Excess.Args, Values: s.Load.Values}
+	now := job.Load{Calls: s.Load.Calls - s.Excess.Calls, Args: s.Load.Args - s.Excess.Args}
+	if o.overdraft > 0 {
+		o.overdraft = min(o.overdraft, max(0, s.Load.Values-o.shareOfValues()))
+	}
+	now.Values = s.Load.Values - o.overdraft
 	g.load.Calls += now.Calls - o.counted.Calls
 	g.load.Args += now.Args - o.counted.Args
 	g.load.Values += now.Values - o.counted.Values
 	o.counted = now
-	if tight := o.tooManyBytes(storeAt) || o.tight && o.tooManyBytes(storeAt/2); tight != o.tight {
-		o.tight = tight
+	tight, isOverdrawn := o.tooManyBytes(storeAt) || o.tight && o.tooManyBytes(storeAt/2), o.overdraft > 0
+	if tight != o.tight || isOverdrawn != o.isOverdrawn {
+		o.tight, o.isOverdrawn = tight, isOverdrawn
 		for _, p := range s.Procs() {
 			o.TellLimits(p.ID)
 		}
@@ -83,7 +94,37 @@ func (o *Owner) tooManyCalls(times int) bool {
 
 // hasRoom reports whether the job may keep n more bytes of values.
 func (o *Owner) hasRoom(n int64) bool {
-	return n == 0 || o.State.Load.Values+n <= haltAt*max(0, o.g.left().Values-n)+UnderWayBytes
+	return n == 0 || o.State.Load.Values-o.overdraft+n <= haltAt*max(0, o.g.left().Values-n)+UnderWayBytes
+}
+
+// shareOfValues is the number of bytes of values with which the job would reach haltAt.
+func (o *Owner) shareOfValues() int64 {
+	others := o.g.load.Values - o.counted.Values
+	return max(0, o.g.cfg.MaxValues-others) / (haltAt + 1) * haltAt
+}
+
+// overdraw makes room for n bytes that a peer publishes, since a process may have seen those values already. What
+// exceeds the job's share takes no room from other values. Until it is freed, the peers keep nothing new private, so
+// the overdraft is bounded by what they had.
+func (o *Owner) overdraw(n int64) (hasRoom bool) {
+	beyond := min(n, o.State.Load.Values-o.overdraft+n-o.shareOfValues())
+	if beyond <= 0 {
+		return true
+	}
+	o.g.step.Reached[msg.BoundPrivate]++
+	if o.overdraft+beyond > maxPublishedBytes*int64(len(o.g.peers)+1) {
+		return false
+	}
+	o.overdraft += beyond
+	return true
+}
+
+// takes reports whether the job keeps n more bytes of values.
+func (o *Owner) takes(n int64, wasPrivate bool) bool {
+	if wasPrivate {
+		return o.overdraw(n)
+	}
+	return o.hasRoom(n)
 }
 
 func (o *Owner) noRoom() msg.Value {
@@ -93,12 +134,12 @@ func (o *Owner) noRoom() msg.Value {
 }
 
 // admit returns a task's results, with failures for the small values if there is no room for them.
-func (o *Owner) admit(outs []msg.Outcome) []msg.Outcome {
+func (o *Owner) admit(outs []msg.Outcome, wasPrivate bool) []msg.Outcome {
 	var n int64
 	for i := range outs {
 		n += job.InlineBytes(&outs[i].Value)
 	}
-	if o.hasRoom(n) {
+	if o.takes(n, wasPrivate) {
 		return outs
 	}
 	outs = slices.Clone(outs)
@@ -153,6 +194,7 @@ func (o *Owner) TellLimits(proc raygo.ProcID) {
 		return
 	}
 	l := &msg.Limits{Proc: p.ID, Halt: o.Halted(p.ID), Full: slices.Concat(o.full[p.ID], o.full[p.Visitor])}
+	l.Publish = o.isOverdrawn
 	if o.tight {
 		l.Inline = SmallInline
 	}

@@ -70,6 +70,11 @@ type Owner struct {
 	// values above SmallInline into the object store.
 	tight bool
 
+	// overdraft is how many bytes of published values the job has beyond its room: see overdraw. isOverdrawn says that
+	// its processes were told of that.
+	overdraft   int64
+	isOverdrawn bool
+
 	// full lists, for each process, the actors whose mailboxes it has filled. The process must not
 	// call them until it is told otherwise.
 	full map[raygo.ProcID][]raygo.TaskID
@@ -97,6 +102,7 @@ type Owner struct {
 	fostered map[raygo.TaskID]map[*task]bool
 	cancels  map[raygo.TaskID][]*job.Cancel
 	paths    msg.Paths
+	backlog  backlog
 
 	// hasRoutes says that some actor has had a route. lagging has those whose calls may be waiting here: see routes.go.
 	hasRoutes bool
@@ -136,7 +142,7 @@ func (g *Owners) Own(state *job.State, term uint64, here *executor.Job, log Log)
 	o.unfetched, o.lasting = map[raygo.ObjectID]time.Time{}, map[raygo.ProcID]bool{}
 	o.copies = copies{o: o, g: g, orders: map[raygo.ObjectID]*order{}, saves: newSaves(o)}
 	o.copies.staged = map[raygo.TaskID]map[raygo.ObjectID]bool{}
-	o.backups = newBackups(o)
+	o.backups, o.backlog = newBackups(o), newBacklog()
 	o.Gangs = gang.New(g.step, gangHost{o}, state.ID, g.cfg.Self, term)
 	g.owners = append(g.owners, o)
 	o.putOff = map[*msg.Want]bool{}
@@ -366,7 +372,7 @@ func (o *Owner) warnOnce(warned *bool, format string, args ...any) {
 // Join attaches a process at a peer.
 func (o *Owner) Join(proc raygo.ProcID, peer string) {
 	o.Apply(&job.Join{Proc: proc, Peer: peer})
-	if o.tight {
+	if o.tight || o.isOverdrawn {
 		o.TellLimits(proc)
 	}
 }
@@ -409,6 +415,7 @@ func (o *Owner) Request(request msg.Request) {
 func (o *Owner) Lose(peer, reason string) {
 	delete(o.absent, peer)
 	o.Gangs.Lost(peer)
+	o.loseBacklog(peer)
 	if slices.Contains(o.State.Peers(), peer) {
 		o.Apply(&job.PeerLost{Peer: peer, Reason: reason})
 	}
@@ -429,7 +436,7 @@ func (o *Owner) watchUse(unused int) {
 	program := func(p *job.Proc) bool { return p.ID != s.Driver && p.Peer != "" && !o.g.exec.IsWorker(p.ID) }
 	o.after(max(s.Expire, time.Second)/expiryChecks, func() {
 		switch {
-		case !s.DriverLeft || s.Load.Calls+s.KeptAlive() > 0 || slices.ContainsFunc(s.Procs(), program):
+		case !s.DriverLeft, s.Load.Calls+o.backlog.calls+s.KeptAlive() > 0, slices.ContainsFunc(s.Procs(), program):
 			o.watchUse(0)
 		case unused < expiryChecks:
 			o.watchUse(unused + 1)

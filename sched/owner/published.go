@@ -23,10 +23,15 @@ const (
 // Paths counts the job's calls since this peer became its owner.
 func (o *Owner) Paths() msg.Paths { return o.paths }
 
-// Tally counts a peer's private calls that have ended, and records its samples.
+// Tally counts a peer's private calls, and records its samples.
 func (o *Owner) Tally(from string, m *msg.Tally) {
 	o.paths.Direct += int(m.Finished) + int(m.Failed)
-	o.Apply(o.State.Counting(int(m.Finished), int(m.Failed)))
+	if m.Finished > 0 || m.Failed > 0 {
+		o.Apply(o.State.Counting(int(m.Finished), int(m.Failed)))
+	}
+	if m.Unfinished != nil {
+		o.backlog.set(from, m.Unfinished)
+	}
 	skew := o.g.step.Now.UnixNano() - m.Now
 	for i := range m.Samples {
 		sample := &m.Samples[i]
@@ -239,7 +244,7 @@ func (o *Owner) put(r *msg.Put) {
 		return
 	}
 	e := job.Put(*r)
-	if !o.hasRoom(job.InlineBytes(&e.Value)) {
+	if !o.takes(job.InlineBytes(&e.Value), r.WasPrivate) {
 		e.Value = o.noRoom()
 	}
 	o.Apply(&e)

@@ -229,6 +229,7 @@ func (t *task) sent() {
 
 // Report takes a peer's report that an attempt has ended.
 func (o *Owner) Report(peer string, r *msg.TaskResult) {
+	wasPrivate := r.Award == msg.FirstAward
 	if award := o.awardOf(peer, r.Task, r.Award); award != r.Award {
 		own := *r
 		own.Award, r = award, &own
@@ -250,7 +251,7 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 	}
 	e := &o.end
 	e.Peer, e.TaskResult = peer, *r
-	e.Outcomes = o.admit(r.Outcomes)
+	e.Outcomes = o.admit(r.Outcomes, wasPrivate)
 	if _, state := msg.CutCheckpoint(r.Outcomes); state != nil {
 		e.Time = o.g.step.Now.UnixNano()
 	}
@@ -273,6 +274,7 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 
 // Yielded takes a peer's report of a generator's item.
 func (o *Owner) Yielded(peer string, m *msg.Yielded) {
+	wasPrivate := m.Award == msg.FirstAward
 	if award := o.awardOf(peer, m.Task, m.Award); award != m.Award {
 		own := *m
 		own.Award, m = award, &own
@@ -290,7 +292,7 @@ func (o *Owner) Yielded(peer string, m *msg.Yielded) {
 		}
 		e.Time = o.g.step.Now.UnixNano()
 	}
-	if !o.hasRoom(job.InlineBytes(&e.Outcome.Value)) {
+	if !o.takes(job.InlineBytes(&e.Outcome.Value), wasPrivate) {
 		e.Outcome.Value = o.noRoom()
 	}
 	o.Apply(e)

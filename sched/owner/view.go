@@ -98,7 +98,7 @@ func (g *Owners) Check() error {
 		}
 		load.Calls += o.State.Load.Calls - o.State.Excess.Calls
 		load.Args += o.State.Load.Args - o.State.Excess.Args
-		load.Values += o.State.Load.Values
+		load.Values += o.State.Load.Values - o.overdraft
 	}
 	if load != g.load {
 		return fmt.Errorf("a load of %+v is counted of all jobs, it is %+v", g.load, load)

@@ -47,6 +47,8 @@ type call struct {
 	isReturned bool
 	// isAwaited says that a report of its process waits until the actor has it.
 	isAwaited bool
+	// isCarrying says that the actor's peer was asked to carry its medium results.
+	isCarrying bool
 	// lends says that the refs inside its arguments are held by loans.
 	lends bool
 	// ack is the index of its element in the route's next message, plus one, or 0.
@@ -75,6 +77,13 @@ func (t *Table) add(p *process, cl *class, r *msg.Submit, way *route) {
 		Submit:  msg.Submit{Task: r.Task, Class: msg.ClassID(cl.number), Proc: r.Proc, Args: r.Args, Deps: r.Deps},
 		Created: t.step.Now.UnixNano(),
 	})
+	if way != nil && !t.run.IsActor(way.name.Actor) {
+		for _, id := range r.Deps {
+			if o := t.state.Object(id); o != nil {
+				t.noteSharing(o)
+			}
+		}
+	}
 }
 
 // pins are the refs inside the call's arguments. Its route holds the handle of the actor that it calls.
@@ -86,6 +95,8 @@ func (c *call) pins() []raygo.ObjectID {
 }
 
 func (c *call) id() raygo.TaskID { return c.submit.Task }
+
+func (c *call) hasRetries() bool { return c.class.spec.Options.MaxRetries != 0 }
 
 // ready takes a call whose arguments have their values, or a task that the executor has given back.
 func (c *call) ready() {
@@ -104,7 +115,6 @@ func (c *call) give(a *msg.Assigned) {
 	t.apply(&job.Give{Task: c.id(), Peer: t.self})
 	t.state.Task(c.id()).Assignment(a)
 	a.Award, a.Parent, a.Depth = msg.FirstAward, c.submit.Parent, c.ticket.Depth
-	a.Carry = true // A stored result would have to be published.
 }
 
 // takeItem and takeResult give the table's state what the first attempt has sent.
@@ -148,13 +158,8 @@ func (c *call) streamClosed() {
 // ended counts a call that the table's state has settled. An executor records those that it has had.
 func (c *call) ended(record *msg.Ended) {
 	t := c.class.t
-	if record.State == raygo.Finished {
-		t.untold.Finished++
-	} else {
-		t.untold.Failed++
-	}
+	t.count(record.State == raygo.Finished)
 	t.sampler.add(c, record)
-	t.tickLater()
 	if c.phase != isSent {
 		own := *record
 		own.Parent, own.Depth, own.Class = c.submit.Parent, int(c.ticket.Depth), c.class.spec.Class
@@ -165,6 +170,7 @@ func (c *call) ended(record *msg.Ended) {
 		t.step.Emit(&own)
 	}
 	c.class.trust.hit()
+	c.class.publishedBytes = 0
 	c.remove()
 }
 
@@ -178,6 +184,14 @@ func (c *call) remove() {
 	delete(t.children[parent], c)
 	if len(t.children[parent]) == 0 {
 		delete(t.children, parent)
+	}
+	if c.isCarrying {
+		c.class.carrying--
+	}
+	t.tickLater()
+	if len(t.calls) == 0 && t.backlog.Calls > 0 { // The job may be about to end, and must not count them as stopped.
+		t.countBacklog()
+		t.host.Touch()
 	}
 	c.unpin()
 	if c.route != nil {

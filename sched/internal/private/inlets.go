@@ -41,6 +41,12 @@ type inlet struct {
 	// received counts the calls that were passed to the actor. calls has those that are still kept.
 	received uint64
 	calls    map[*served]bool
+	// keptBytes is the size of what those have made, and running counts those that have not ended.
+	keptBytes, running int
+	// group is the concurrency group of the last call.
+	group string
+	// holdsHandle says that the actor's process holds its own handle for the running calls: see keepActor.
+	holdsHandle bool
 
 	// An inlet that isEnding or isClosed takes no more calls. The caller's peer has been told of the latter.
 	isEnding, isClosed bool
@@ -49,40 +55,6 @@ type inlet struct {
 	out                 msg.DirectAnswers
 	outBytes            int
 	mustAnswer, isDirty bool
-}
-
-// servedState says who gets what a direct call makes.
-type servedState uint8
-
-const (
-	// toCaller: the caller's peer does, and it is kept until that has acknowledged it.
-	toCaller servedState = iota
-	// awaitsClaim: it is only kept. The caller's peer was asked to publish the call.
-	awaitsClaim
-	// toOwner: the owner has claimed the call.
-	toOwner
-	// toNobody: the caller is gone, and has not published the call.
-	toNobody
-)
-
-// served is a direct call at its actor's peer. The record goes when the call has ended and nothing of it is kept.
-type served struct {
-	inlet *inlet
-	task  raygo.TaskID
-	class *class
-	state servedState
-
-	// items and result are what is kept. pins are the refs inside, on which the actor's process has a hold meanwhile.
-	items  []*msg.Yielded
-	result *msg.TaskResult
-	pins   []raygo.ObjectID
-	// bytes is the size of all that and of the call's arguments.
-	bytes int
-
-	// detoured has the unanswered calls of actors that it has made through the owner, up to maxDetoured.
-	// hasPublicChildren says that it has made any call through the owner, and hasManyDetoured that some were not noted.
-	detoured                           []raygo.TaskID
-	hasPublicChildren, hasManyDetoured bool
 }
 
 // grant opens an inlet, and tells the caller's peer.
@@ -166,13 +138,15 @@ func (in *inlet) call(m *msg.DirectCall) {
 		in.close()
 		return
 	}
-	s := &served{inlet: in, task: a.Task, class: cl}
+	s := &served{inlet: in, task: a.Task, class: cl, carries: a.Carry, isRunning: true}
 	t.served[a.Task], in.calls[s] = s, true
 	s.weigh(len(a.Args))
 	in.received++
+	in.running++
+	in.group = cl.spec.Options.Method.Group
 	cl.run.Call(in.to, &msg.Assigned{
 		Task: a.Task, Parent: a.Parent, Award: msg.FirstAward, Depth: a.Depth, Args: a.Args, Values: a.Values,
-		Taken: a.Taken, Stream: a.Stream, Created: a.Created, Carry: true,
+		Taken: a.Taken, Stream: a.Stream, Created: a.Created,
 	})
 }
 
@@ -206,6 +180,7 @@ func (in *inlet) sendAnswers() {
 	t, m := in.t, in.out
 	in.out, in.outBytes, in.mustAnswer = msg.DirectAnswers{}, 0, false
 	m.Job, m.Route, m.Received = t.id, in.name.ID, in.received
+	m.Busy = t.run.IsBusy(in.name.Actor, in.group)
 	if len(m.Results) > 0 && in.peer != t.self && !in.isClosed {
 		m.Finished, m.Failed, t.untold = t.untold.Finished, t.untold.Failed, msg.Tally{}
 	}
@@ -217,7 +192,16 @@ func (in *inlet) close() {
 	if !in.isClosed {
 		in.isClosed, in.out.Closed = true, true
 		in.answer()
+		in.keepActor()
 		in.mayGo()
+	}
+}
+
+// keepActor has the actor live until the inlet's calls have ended, even if their caller is lost with the last handle.
+func (in *inlet) keepActor() {
+	if in.running > 0 && !in.holdsHandle {
+		in.holdsHandle = true
+		in.t.request(&msg.Borrow{Proc: in.proc, Objects: handleOf(&in.name)})
 	}
 }
 
@@ -231,135 +215,6 @@ func (in *inlet) mayGo() {
 func (in *inlet) sortedCalls() []*served {
 	byTask := func(a, b *served) int { return slices.Compare(a.task[:], b.task[:]) }
 	return slices.SortedFunc(maps.Keys(in.calls), byTask)
-}
-
-func (s *served) weigh(bytes int) {
-	s.bytes += bytes
-	s.inlet.t.servedBytes += bytes
-}
-
-// keep counts outcomes that are kept, and holds the refs inside them.
-func (s *served) keep(outcomes ...msg.Outcome) {
-	s.weigh(sizeOf(outcomes...))
-	for i := range outcomes {
-		if refs := outcomes[i].Nested; len(refs) > 0 {
-			s.pins = append(s.pins, refs...)
-			s.inlet.t.request(&msg.Borrow{Proc: s.inlet.proc, Objects: refs})
-		}
-	}
-}
-
-// askToPublish has the caller's peer publish the call, once.
-func (s *served) askToPublish() {
-	if s.state == toCaller {
-		s.state = awaitsClaim
-		s.inlet.out.Publish = append(s.inlet.out.Publish, s.task)
-		s.inlet.answer()
-	}
-}
-
-// takeItem takes an item from the executor. It reports false if that is for the owner.
-func (s *served) takeItem(item *msg.Yielded) bool {
-	switch s.state {
-	case toOwner:
-		return false
-	case toNobody:
-		s.inlet.t.host.Discard(s.task, []msg.Outcome{item.Outcome})
-		return true
-	case toCaller, awaitsClaim:
-	}
-	s.items = append(s.items, item)
-	s.keep(item.Outcome)
-	if !isPrivateValue(&item.Outcome) {
-		s.askToPublish()
-	}
-	if in := s.inlet; s.state == toCaller && !in.isClosed {
-		in.out.Items = append(in.out.Items, *item)
-		in.grow(sizeOf(item.Outcome))
-	}
-	return true
-}
-
-// takeResult takes the end of the call from the executor. It reports false if that is for the owner.
-func (s *served) takeResult(r *msg.TaskResult) bool {
-	if s.state == toOwner || s.state == toNobody {
-		if s.state == toNobody {
-			s.inlet.t.host.Discard(s.task, r.Outcomes)
-		}
-		s.forget()
-		return s.state == toNobody
-	}
-	kept := *r
-	kept.Outcomes = slices.Clone(r.Outcomes) // They belong to the core's caller.
-	s.result = &kept
-	s.keep(kept.Outcomes...)
-	size := sizeOf(kept.Outcomes...)
-	isForCaller := r.Status == raygo.StatusNotStarted || endsPrivately(r, &s.class.spec.Options, true)
-	if !isForCaller || size > maxCallBytes || len(s.detoured) > 0 || s.hasManyDetoured {
-		s.askToPublish()
-	}
-	if in := s.inlet; s.state == toCaller && !in.isClosed {
-		in.out.Results = append(in.out.Results, kept)
-		in.grow(size)
-	}
-	return true
-}
-
-// acknowledged drops what the caller's peer has, and passes its wishes on to a generator.
-func (s *served) acknowledged(ack *msg.DirectAck) {
-	t := s.inlet.t
-	if ack.Done && s.result != nil {
-		s.forget()
-		return
-	}
-	for len(s.items) > 0 && s.items[0].Outcome.Index < ack.Items {
-		s.weigh(-sizeOf(s.items[0].Outcome))
-		s.items[0], s.items = nil, s.items[1:]
-	}
-	switch {
-	case ack.Stop && (s.hasPublicChildren || len(t.children[s.task]) > 0): // The owner cancels those too.
-		s.askToPublish()
-	case ack.Stop:
-		t.run.Stop(&msg.StopTask{Task: s.task, Award: msg.FirstAward})
-	case ack.Taken > 0:
-		t.run.Credit(&msg.CreditTask{Task: s.task, N: ack.Taken})
-	}
-}
-
-// letGo drops all that is kept. The holds on its refs end after the reports that are on their way to the owner.
-func (s *served) letGo() {
-	in, pins := s.inlet, s.pins
-	s.weigh(-s.bytes)
-	s.items, s.result, s.pins = nil, nil, nil
-	if len(pins) > 0 {
-		in.t.host.Later(func() { in.t.request(&msg.Release{Proc: in.proc, Objects: pins}) })
-	}
-	if in.isEnding {
-		in.t.host.RetryEnd(in.proc)
-	}
-}
-
-// forget drops the record.
-func (s *served) forget() {
-	in := s.inlet
-	s.letGo()
-	for _, id := range s.detoured {
-		delete(in.t.detoured, id)
-	}
-	delete(in.t.served, s.task)
-	delete(in.calls, s)
-	in.mayGo()
-}
-
-// discard deletes what the call has made, because nobody will ask for it.
-func (s *served) discard() {
-	t := s.inlet.t
-	for _, item := range s.items {
-		t.host.Discard(s.task, []msg.Outcome{item.Outcome})
-	}
-	if s.result != nil {
-		t.host.Discard(s.task, s.result.Outcomes)
-	}
 }
 
 // Claim takes a call from the owner, and reports whether it has come on a route before. Then the owner gets what was
@@ -379,14 +234,13 @@ func (t *Table) Claim(to msg.Mark, call *msg.Assigned) bool {
 	}
 	items, result := s.items, s.result
 	s.state = toOwner
-	t.run.Published(s.task)
 	for _, item := range items {
 		if item.Outcome.Index >= call.From {
-			t.host.Say(item)
+			t.host.Yield(s.inlet.proc, item)
 		}
 	}
 	if result != nil {
-		t.host.Report(result)
+		t.host.Report(s.inlet.proc, result)
 		s.forget()
 		return true
 	}
@@ -420,6 +274,9 @@ func (t *Table) drop(route uint64) {
 		}
 		s.discard()
 		s.state = toNobody
+		if s.isUnheard {
+			t.count(s.result.Status == raygo.StatusOK)
+		}
 		if s.result != nil {
 			s.forget()
 			continue
@@ -449,6 +306,7 @@ func (t *Table) watchInlets(wasFrozen bool) {
 		if in.isClosed && t.host.ReachesOwner() && slices.ContainsFunc(in.sortedCalls(), isUnclaimed) {
 			t.host.Say(&msg.RouteRequest{Kind: msg.RouteLeftovers, Route: in.name})
 		}
+		in.keepActor() // The owner may lose the caller's peer before this one does.
 		if wasFrozen {
 			in.close()
 		}

@@ -11,11 +11,9 @@ import (
 )
 
 // tickEvery is the period of the table's timer, which runs while there is anything to do. A value is published by the
-// second tick that finds it held, because its ref may have left as text.
+// second tick that finds it held, because its ref may have left as text. A medium result is not, since the owner's
+// link would then carry those of the whole cluster.
 const tickEvery = time.Second
-
-// sharingMemory is how long it counts against a class that one of its medium results was passed on.
-const sharingMemory = 10 * time.Second
 
 // Expose makes sure that the owner knows these objects, if they are private.
 func (t *Table) Expose(ids ...raygo.ObjectID) {
@@ -25,7 +23,6 @@ func (t *Table) Expose(ids ...raygo.ObjectID) {
 		o, c := t.state.Object(id), t.calls[id.Task()]
 		switch {
 		case o != nil && o.Value.Kind != msg.None && id.Index() != raygo.StreamIndex:
-			t.noteSharing(o)
 			t.share(o)
 		case c != nil && t.state.CanRefer(id):
 			if c.route != nil {
@@ -46,6 +43,7 @@ func (t *Table) share(o *job.Object) {
 	if o.Published() {
 		return
 	}
+	t.noteSharing(o)
 	o.MarkPublished()
 	for _, id := range o.Nested {
 		t.share(t.state.Object(id))
@@ -54,22 +52,6 @@ func (t *Table) share(o *job.Object) {
 		Object: o.ID, Proc: t.state.Giver(o.ID.Task()), Value: o.Value, Nested: slices.Clone(o.Nested),
 		WasPrivate: true,
 	})
-}
-
-// noteSharing learns from a result that is passed on. A medium one would have gone from store to store, had the owner
-// placed its call.
-func (t *Table) noteSharing(o *job.Object) {
-	known := t.state.Class(o.Maker)
-	if known == nil || o.Published() || len(o.Value.Bytes) <= msg.SmallLimit {
-		return
-	}
-	if cl, ok := known.Soft.(*class); ok {
-		if t.step.Now.Sub(cl.lastShared) > sharingMemory {
-			cl.sharing.hit()
-		}
-		cl.lastShared = t.step.Now
-		cl.sharing.miss()
-	}
 }
 
 // publish hands unfinished calls over to the owner, with all that cannot stay private without them. It skips those
@@ -81,6 +63,9 @@ func (t *Table) publish(why msg.Detour, first ...*call) {
 	all := t.closure(first)
 	t.busy++
 	defer t.done()
+	for _, c := range all {
+		c.stopCarrying()
+	}
 	for _, c := range all { // The owner's claim of a call should not arrive before the call.
 		if c.route != nil && c.route.peer != t.self {
 			c.route.sendCalls()
@@ -146,6 +131,7 @@ func (t *Table) submitPublished(c *call, why msg.Detour) {
 		}
 	}
 	t.shareItems(c.id())
+	c.class.notePublished(&r)
 	r.Detour = why
 	r.Published = &msg.Published{Age: t.step.Now.Sub(c.created), Stream: t.state.Position(c.id())}
 	switch {
@@ -154,7 +140,6 @@ func (t *Table) submitPublished(c *call, why msg.Detour) {
 		r.Published.Peer, r.Published.Incarnation = c.route.peer, c.route.incarnation
 	default:
 		r.Published.Peer = t.self
-		t.run.Published(c.id())
 	}
 	t.noteHost(&r, &c.class.spec.Options)
 	t.request(&r)
@@ -279,16 +264,6 @@ func (t *Table) sortedObjects(meets func(*job.Object) bool) (ids []raygo.ObjectI
 	return ids
 }
 
-// Tally tells the owner of the private calls that have ended since the last time, if there are any.
-func (t *Table) Tally() {
-	if t.untold.Finished+t.untold.Failed > 0 || len(t.sampler.samples) > 0 {
-		tally := msg.Tally{Job: t.id, Finished: t.untold.Finished, Failed: t.untold.Failed}
-		tally.Samples, tally.Now = t.sampler.take(t.step.Now), t.step.Now.UnixNano()
-		t.untold = msg.Tally{}
-		t.host.Say(&tally)
-	}
-}
-
 func (t *Table) tickLater() {
 	if !t.ticks {
 		t.ticks = true
@@ -299,6 +274,8 @@ func (t *Table) tickLater() {
 // tick does all that may wait: counts, acks, idle routes and aged values.
 func (t *Table) tick() {
 	t.ticks = false
+	t.publishUnattended()
+	t.countBacklog()
 	t.Tally()
 	t.flushLoans()
 	for _, r := range sortedRoutes(t.routes) {
@@ -311,7 +288,8 @@ func (t *Table) tick() {
 	}
 	seen := t.aging
 	t.aging = map[raygo.ObjectID]bool{}
-	for _, id := range t.sortedObjects(func(o *job.Object) bool { return isHeldValue(o) && !o.Published() }) {
+	ages := func(o *job.Object) bool { return isHeldValue(o) && !o.Published() && (o.Put || !isCarried(&o.Value)) }
+	for _, id := range t.sortedObjects(ages) {
 		if seen[id] {
 			t.share(t.state.Object(id))
 		} else {
@@ -326,6 +304,31 @@ func (t *Table) tick() {
 	if len(t.aging) > 0 {
 		t.tickLater()
 	}
+}
+
+// publishUnattended publishes the older calls with retries that no retry of their caller would be sure to make again.
+// Nobody holds their ref, or a background thread has made them.
+func (t *Table) publishUnattended() {
+	var unattended []*call
+	for _, c := range t.sortedCalls() {
+		switch {
+		case !c.hasRetries() || c.isAttended():
+		case t.step.Now.Sub(c.created) < tickEvery || !t.host.ReachesOwner():
+			t.tickLater()
+		default:
+			unattended = append(unattended, c)
+		}
+	}
+	t.publish(msg.DetourOutlived, unattended...)
+}
+
+// isAttended reports whether the task or method that has made the call still runs, and needs its result.
+func (c *call) isAttended() bool {
+	t, parent := c.class.t, c.submit.Parent
+	if proc, _ := t.run.Process(parent); proc == 0 || t.run.IsActor(parent) {
+		return false
+	}
+	return c.class.spec.Options.Generator || slices.ContainsFunc(t.state.ObjectsOf(c.id()), (*job.Object).Needed)
 }
 
 // publishAtRandom now and then does what a program could cause at any step. No result may change by it.

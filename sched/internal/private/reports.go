@@ -50,29 +50,52 @@ func (t *Table) childrenOf(parent raygo.TaskID) []*call {
 	return slices.SortedFunc(maps.Keys(t.children[parent]), byOrder)
 }
 
+// BeforeOutcomes publishes the refs inside what an attempt has made. If it has stored a value, that publishes a private
+// task too, since the owner may be asked for a copy before it gets the report.
+func (t *Table) BeforeOutcomes(task raygo.TaskID, made ...msg.Outcome) {
+	for i := range made {
+		t.Expose(made[i].Nested...)
+		if made[i].Value.Kind != msg.Stored {
+			continue
+		}
+		if id, _ := t.run.StoresResults(task); t.classes[id] != nil {
+			t.classes[id].stores = true
+		}
+		if c := t.calls[task]; c != nil && c.route == nil && made[i].IsStoredMedium() {
+			t.publish(msg.DetourResult, c)
+		}
+	}
+}
+
 // BeforeReport publishes what must outlive an attempt that has ended in a process. It returns the calls that the
 // attempt has made and that have yet to reach their actors. Its report must wait until [Host.Settle] has named each, so
 // that whoever gets its result cannot overtake them, and the loss of this peer cannot lose them.
 func (t *Table) BeforeReport(r *msg.TaskResult, proc raygo.ProcID) (awaited []raygo.TaskID) {
-	for i := range r.Outcomes {
-		t.Expose(r.Outcomes[i].Nested...)
-	}
+	t.BeforeOutcomes(r.Task, r.Outcomes...)
 	t.exposePuts(proc)
 	if len(t.children[r.Task]) == 0 {
 		return nil
 	}
-	// An actor is still there to publish a call that needs a retry.
-	staysInActor := t.run.IsCall(r.Task)
 	needsOwner := func(c *call) bool {
-		return c.route == nil || c.phase == awaitsArgs || c.process.id != proc ||
-			(c.class.spec.Options.MaxRetries != 0 && !staysInActor)
+		return c.route == nil || c.phase == awaitsArgs || c.process.id != proc || c.hasRetries()
 	}
 	outliving := slices.DeleteFunc(t.childrenOf(r.Task), func(c *call) bool { return !needsOwner(c) })
+	for _, c := range outliving {
+		if c.route != nil {
+			c.class.miss(msg.DetourOutlived)
+		}
+	}
 	t.publish(msg.DetourOutlived, outliving...)
 	calls := slices.DeleteFunc(t.childrenOf(r.Task), func(c *call) bool { return !c.route.await(c) })
 	isAwaited := func(c *call) bool { return c.isAwaited }
 	t.after(answerWait, func() bool { return slices.ContainsFunc(calls, isAwaited) }, func() {
-		t.publish(msg.DetourNoRoute, slices.DeleteFunc(calls, func(c *call) bool { return !c.isAwaited })...)
+		late := slices.DeleteFunc(calls, func(c *call) bool { return !c.isAwaited })
+		t.publish(msg.DetourNoRoute, late...)
+		for _, c := range late { // Further reports should not wait for the same silent peer.
+			if c.route.state == open {
+				c.route.askWithoutWaiting()
+			}
+		}
 	})
 	for _, c := range calls {
 		awaited = append(awaited, c.id())
@@ -141,8 +164,9 @@ func (t *Table) noteHost(r *msg.Submit, opts *raygo.Options) {
 	}
 	r.Host, s.hasPublicChildren = &s.inlet.name.Actor, true
 	// Until such a call has ended, only the owner can keep it ahead of the calls that follow from the parent's result.
+	// And only if that result passes the owner is it certain that the owner has the call, and can retry it.
 	switch {
-	case opts.Method == nil || s.result != nil:
+	case s.result != nil, opts.Actor != nil, opts.Request != nil, opts.Method == nil && opts.MaxRetries == 0:
 	case len(s.detoured) < maxDetoured:
 		s.detoured, t.detoured[r.Task] = append(s.detoured, r.Task), s
 	default:
@@ -158,6 +182,11 @@ func (t *Table) Answered(answer msg.Answer) {
 		task = a.Object.Task()
 	case *msg.StreamState:
 		task = a.Task
+	case *msg.Limits:
+		delete(t.overdrawn, a.Proc)
+		if a.Publish {
+			t.overdrawn[a.Proc] = true
+		}
 	}
 	if s := t.detoured[task]; s != nil {
 		delete(t.detoured, task)

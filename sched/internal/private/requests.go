@@ -104,7 +104,7 @@ func (t *Table) refuses(proc raygo.ProcID) (why msg.Detour, refused bool) {
 	if why, off := t.host.Off(); off {
 		return why, true
 	}
-	if t.isFull(1) {
+	if t.isFull(1) || t.overdrawn[proc] {
 		t.step.Reached[msg.BoundPrivate]++
 		return msg.DetourFull, true
 	}
@@ -140,6 +140,8 @@ func (t *Table) tryPrivately(r *msg.Submit, spec *msg.ClassOf) (why msg.Detour, 
 	switch {
 	case opts.Actor != nil || opts.Request != nil:
 		return msg.DetourCreation, true
+	case t.run.IsCancelled(r.Parent): // The owner knows whether the cancel is recursive.
+		return msg.DetourCancel, true
 	case opts.FixedYields || opts.MaxConcurrent > 0 || opts.PendingTimeout > 0:
 		return msg.DetourOptions, true
 	case len(r.Streams) > 0 || !t.hasArguments(r, opts) || !r.Proc.Gave(r.Task) || t.state.CanRefer(r.Task.Object(0)):
@@ -151,6 +153,9 @@ func (t *Table) tryPrivately(r *msg.Submit, spec *msg.ClassOf) (why msg.Detour, 
 	}
 	if !cl.mayRunHere() {
 		return msg.DetourOptions, true
+	}
+	if cl.isBetterElsewhere() {
+		return msg.DetourOverflow, true
 	}
 	if why, rests := cl.rests(); rests {
 		return why, true
@@ -276,6 +281,9 @@ func (t *Table) release(r *msg.Release) {
 	for i, id := range r.Objects {
 		if t.state.Proc(p.id).HoldsOf(id) > 0 {
 			t.apply(&job.Release{Proc: p.id, Objects: r.Objects[i : i+1]})
+			if t.calls[id.Task()] != nil { // See publishUnattended.
+				t.tickLater()
+			}
 			continue
 		}
 		public = append(public, id)

@@ -67,7 +67,12 @@ func (r *route) send(c *call) {
 	r.sent++
 	c.position = r.sent
 	r.out.Calls = append(r.out.Calls, msg.DirectCall{Class: c.class.spec.Class})
-	c.give(&r.out.Calls[len(r.out.Calls)-1].Call)
+	assigned := &r.out.Calls[len(r.out.Calls)-1].Call
+	c.give(assigned)
+	if c.class.carries() {
+		assigned.Carry, c.isCarrying = true, true
+		c.class.carrying++
+	}
 	if c.isAwaited {
 		r.awaited, r.out.WantsReceipt = append(r.awaited, c), true
 	}
@@ -138,6 +143,7 @@ func (t *Table) answers(from string, m *msg.DirectAnswers) {
 	if r == nil || r.peer != from {
 		return
 	}
+	r.isActorBusy = m.Busy
 	if m.Received != msg.UnknownCount {
 		r.receipt(m.Received)
 	}
@@ -191,6 +197,7 @@ func (r *route) item(item *msg.Yielded) {
 		r.acknowledge(c).Items = item.Outcome.Index + 1
 		r.ackBytes += len(item.Outcome.Value.Bytes)
 		c.takeItem(item)
+		c.class.reviewCarrying()
 	}
 }
 
@@ -206,6 +213,7 @@ func (r *route) result(result *msg.TaskResult) {
 		r.acknowledge(c).Done = true
 		r.ackBytes += sizeOf(result.Outcomes...)
 		c.takeResult(result)
+		c.class.reviewCarrying()
 	}
 }
 

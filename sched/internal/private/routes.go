@@ -74,6 +74,8 @@ type route struct {
 	peer        string
 	incarnation uint32
 	isUnordered bool
+	// isActorBusy is from the last answer.
+	isActorBusy bool
 
 	// calls are the unfinished calls, and bytes is the size of their arguments.
 	calls map[*call]bool
@@ -112,6 +114,9 @@ type lane struct {
 func (t *Table) tryRoute(call *msg.Submit, cl *class) (why msg.Detour, refused bool) {
 	if len(call.Nested) == 0 || call.Nested[0].Index() != raygo.HandleIndex || call.Nested[0].Job() != t.id {
 		return msg.DetourCheckpoints, true
+	}
+	if !t.run.IsActor(call.Nested[0].Task()) {
+		cl.remoteUntil = t.step.Now.Add(sharingMemory)
 	}
 	p := t.join(call.Proc)
 	r := t.routeOf(p, call.Nested[0].Task())
@@ -164,6 +169,9 @@ func (r *route) admit() (why msg.Detour, refused bool) {
 		return msg.DetourCheckpoints, true
 	case r.state != idle && now.Sub(r.askedAt) < askAgainAfter, r.trust.skip():
 		return msg.DetourNoRoute, true
+	case r.state == deferred: // The next grant is unlikely to come sooner.
+		r.askWithoutWaiting()
+		return msg.DetourNoRoute, true
 	default:
 		r.ask()
 	}
@@ -184,6 +192,12 @@ func (r *route) ask() {
 	if len(r.calls) > 0 {
 		r.limitWait()
 	}
+}
+
+// askWithoutWaiting sends calls through the owner until the actor's peer has answered a new grant.
+func (r *route) askWithoutWaiting() {
+	r.ask()
+	r.putOff()
 }
 
 // limitWait sends the calls through the owner if the grant does not come soon.
@@ -281,6 +295,7 @@ func (r *route) fence() {
 
 // OwnerChanged repeats to the owner what it may have lost, after an election or a broken link.
 func (t *Table) OwnerChanged() {
+	t.RepeatBacklog()
 	for _, r := range sortedRoutes(t.routes) {
 		switch r.state {
 		case open:
@@ -362,8 +377,8 @@ func (r *route) end() {
 	}
 }
 
-func (r *route) handle() []raygo.ObjectID {
-	return []raygo.ObjectID{r.name.Actor.Object(raygo.HandleIndex)}
+func handleOf(r *msg.Route) []raygo.ObjectID {
+	return []raygo.ObjectID{r.Actor.Object(raygo.HandleIndex)}
 }
 
 // add takes a new call.
@@ -373,7 +388,7 @@ func (r *route) add(c *call) {
 	r.wasUsed, r.isReleased = true, false
 	if !r.holdsHandle {
 		r.holdsHandle = true
-		r.t.request(&msg.Borrow{Proc: r.name.Proc, Objects: r.handle()})
+		r.t.request(&msg.Borrow{Proc: r.name.Proc, Objects: handleOf(&r.name)})
 	}
 	r.list(c)
 	if r.state == asking {
@@ -427,7 +442,7 @@ func (r *route) handleReleased() {
 func (r *route) releaseHandle() {
 	if r.holdsHandle {
 		r.holdsHandle = false
-		r.t.request(&msg.Release{Proc: r.name.Proc, Objects: r.handle()})
+		r.t.request(&msg.Release{Proc: r.name.Proc, Objects: handleOf(&r.name)})
 	}
 }
 

@@ -28,12 +28,17 @@ type Host interface {
 	HasLease() bool
 	// IsLinked reports whether a message could be sent to another peer now.
 	IsLinked(peer string) bool
+	// HasPenalty reports whether an owner may rather place a task elsewhere. stores says that it will fill the store.
+	HasPenalty(opts *raygo.Options, stores bool) bool
 
 	// Request gives the owner a request in the name of a process here, and Say any other message.
 	Request(r msg.Request)
 	Say(m msg.Message)
-	// Report gives the owner the end of an attempt. Discard deletes the stored values of one that does not count.
-	Report(r *msg.TaskResult)
+	// Report and Yield give the owner what a process has made for a direct call. ReleaseLater ends holds after those.
+	Report(proc raygo.ProcID, r *msg.TaskResult)
+	Yield(proc raygo.ProcID, item *msg.Yielded)
+	ReleaseLater(proc raygo.ProcID, ids []raygo.ObjectID)
+	// Discard deletes the stored values of an attempt that does not count.
 	Discard(task raygo.TaskID, made []msg.Outcome)
 
 	// Settle says that a process's reports need not wait for a call any more: see [Table.BeforeReport].
@@ -47,9 +52,8 @@ type Host interface {
 	Class(id msg.ClassID) *msg.ClassOf
 	Learn(spec *msg.ClassOf) *msg.ClassOf
 
-	// Touch has [Table.Run] called before the step ends. Later has f called when the owner has all reports so far.
+	// Touch has [Table.Run] called before the step ends.
 	Touch()
-	Later(f func())
 }
 
 // Table has one job's private calls and values at one peer, and the direct calls that its actors there have got. It is
@@ -109,6 +113,12 @@ type Table struct {
 	// untold counts the private calls that have ended and that no owner has heard of.
 	untold  msg.Tally
 	sampler sampler
+	// backlog is the last count of the calls that have not. isBacklogUntold says that the owner lacks it.
+	backlog         msg.Unfinished
+	isBacklogUntold bool
+
+	// overdrawn has the processes of which the owner wants nothing kept private: see msg.Limits.
+	overdrawn map[raygo.ProcID]bool
 
 	// aging has the private values that the last tick has seen.
 	aging map[raygo.ObjectID]bool
@@ -143,7 +153,7 @@ func New(id raygo.JobID, cfg *msg.Config, step *msg.Step, run *executor.Job, hos
 		calls: map[raygo.TaskID]*call{}, children: map[raygo.TaskID]map[*call]bool{},
 		routes: map[uint64]*route{}, inlets: map[uint64]*inlet{}, served: map[raygo.TaskID]*served{},
 		endings: map[raygo.TaskID]time.Time{}, detoured: map[raygo.TaskID]*served{},
-		lenders: map[raygo.ProcID]*process{},
+		lenders: map[raygo.ProcID]*process{}, overdrawn: map[raygo.ProcID]bool{},
 	}
 	t.apply(&job.Elect{Peer: t.self})
 	run.SetPrivate(t)
@@ -263,6 +273,7 @@ func (t *Table) join(id raygo.ProcID) *process {
 // Leave comes before the owner hears of the end of a process. Its unfinished calls go on at the owner. It reports
 // false if that news has to wait.
 func (t *Table) Leave(id raygo.ProcID) (mayGo bool) {
+	delete(t.overdrawn, id)
 	p := t.processes[id]
 	if p == nil {
 		return true
@@ -290,6 +301,9 @@ func (t *Table) Run() (did bool) {
 	did = len(t.newTasks)+len(t.closedStreams)+len(t.dirtyRoutes)+len(t.dirtyInlets) > 0
 	if t.closed {
 		return false
+	}
+	if t.isBacklogUntold {
+		t.Tally()
 	}
 	t.spillNewTasks()
 	closed := t.closedStreams

@@ -44,12 +44,20 @@ type class struct {
 	// unfinished counts its private calls.
 	unfinished int
 
-	// trust judges how the class's calls end, and lastMiss says why the last one was published. sharing judges its
-	// medium results, which are best left in stores if they are passed on. lastShared is when one last was.
-	trust      trust
-	lastMiss   msg.Detour
-	sharing    trust
-	lastShared time.Time
+	// trust judges how the class's calls end, and lastMiss says why the last one was published.
+	trust    trust
+	lastMiss msg.Detour
+
+	// Its medium results stay in their stores until sharedUntil. carrying counts its calls with isCarrying.
+	sharedUntil time.Time
+	carrying    int
+	// publishedBytes counts the medium arguments that have gone to the owner since a call last ended here.
+	publishedBytes       int
+	storesArgumentsUntil time.Time
+	// Until remoteUntil it counts as a method whose actors are at other peers.
+	remoteUntil time.Time
+	// stores says that one of its tasks has left a result in this peer's store.
+	stores bool
 
 	// isRefused says that the last call of a method has found no route.
 	isRefused bool
@@ -113,13 +121,7 @@ func (t *Table) Undefine(ids []msg.ClassID) {
 
 // rests reports whether a call is to go through the owner at once because of its forerunners, and counts it if so.
 func (cl *class) rests() (why msg.Detour, rests bool) {
-	switch {
-	case !cl.t.host.ReachesOwner():
-		return 0, false
-	case cl.trust.skip():
-		return cl.lastMiss, true
-	}
-	return msg.DetourPassedOn, cl.sharing.skip()
+	return cl.lastMiss, cl.t.host.ReachesOwner() && cl.trust.skip()
 }
 
 // miss notes that a call had to be published for a reason that is likely to hold for the next.
@@ -142,6 +144,12 @@ func (cl *class) mayRunHere() bool {
 		return !cl.t.host.ReachesOwner()
 	}
 	return isFree || isBoundHere
+}
+
+// isBetterElsewhere reports whether the owner should weigh this machine against others, although it has room.
+func (cl *class) isBetterElsewhere() bool {
+	o, host := &cl.spec.Options, cl.t.host
+	return o.Strategy.Kind == raygo.StrategyDefault && host.HasPenalty(o, cl.stores) && host.ReachesOwner()
 }
 
 func callOf(tk *ready.Ticket) *call {

@@ -97,18 +97,6 @@ func (t *Table) HoldsRefs(proc raygo.ProcID) bool {
 	return p != nil && p.Holds() > 0
 }
 
-// InlinesArguments reports whether the medium arguments of a call should stay in the call, because it is likely to go
-// straight to its actor.
-func (t *Table) InlinesArguments(proc raygo.ProcID, spec *msg.ClassOf) bool {
-	kind := t.run.Caller(proc)
-	_, off := t.host.Off()
-	if spec.Options.Method == nil || off || (kind != executor.PoolWorker && kind != executor.ServingActor) {
-		return false
-	}
-	cl := t.classes[spec.Class]
-	return cl == nil || (!cl.isRefused && !cl.trust.rests() && !cl.sharing.rests())
-}
-
 // Needs reports whether a direct call depends on the link to a peer.
 func (t *Table) Needs(peer string) bool {
 	for _, r := range t.routes {

@@ -1,0 +1,18 @@
+package place
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// HasPenalty reports whether an owner may hold this machine's GPUs or its crowded store against a task, and prefer
+// another peer. stores says that the task's function has left results in a store.
+func (pl *Placer) HasPenalty(opts *raygo.Options, stores bool) bool {
+	if stores && pl.self.stored > storeCrowded {
+		return true
+	}
+	return opts.GPU == 0 && pl.self.hasGPUs && slices.ContainsFunc(pl.peerOrder, func(p *peer) bool {
+		return !p.hasGPUs && p.totals[raygo.CPU] > 0 && p.fits(opts)
+	})
+}
