@@ -69,6 +69,9 @@ type chat struct {
 	mayFail bool
 	parent  *chat
 	runs    int
+
+	// body, if set, runs instead of a random script.
+	body func(*script)
 }
 
 // isAbandoned reports whether the call may be cancelled with itself or an ancestor.

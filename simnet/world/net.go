@@ -339,6 +339,7 @@ type Stats struct {
 	Bytes    map[string]int
 	Fetched  int // bytes of objects moved
 	Dropped  int // copies that went to make room
+	Spilled  int // bytes of objects that went to disk
 	Taken    int // jobs taken over
 	Known    int // calls settled from a memoized result
 	Dials    int // of resting links

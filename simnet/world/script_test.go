@@ -27,6 +27,8 @@ type script struct {
 	seen []*chat
 
 	hasBegun, isStopped bool
+	// began is set only for a chat with a body. Others report a fixed time.
+	began time.Duration
 	// onResume and onCredit go on after a wait for the CPU, and for the consumer.
 	onResume, onCredit func()
 	taken              uint32
@@ -48,6 +50,11 @@ func (s *script) begin() {
 	s.hasBegun = true
 	if c.actor < 0 {
 		c.runs++
+	}
+	if c.body != nil {
+		s.began = ch.w.now
+		c.body(s)
+		return
 	}
 	if c.runs > 1 && c.outcome != retriedError && (c.actor >= 0 || !ch.tasksMayRepeat) {
 		ch.w.Fail("law 14: call %s has no retries, and runs twice", show(c.id))
@@ -411,9 +418,12 @@ func (s *script) letGo() {
 func (s *script) report(status raygo.Status, outcomes ...msg.Outcome) {
 	x := s.proc
 	x.queue = slices.DeleteFunc(x.queue, func(other *script) bool { return other == s })
+	ran := 100 * time.Microsecond
+	if s.began > 0 {
+		ran = x.ch.w.now - s.began
+	}
 	s.step(&msg.Result{
-		Worker: x.k.id, Task: s.x.Task, Award: s.x.Award, Status: status, Outcomes: outcomes,
-		Run: 100 * time.Microsecond,
+		Worker: x.k.id, Task: s.x.Task, Award: s.x.Award, Status: status, Outcomes: outcomes, Run: ran,
 	})
 	s.letGo()
 	if len(x.queue) > 0 && !x.queue[0].hasBegun {

@@ -181,6 +181,8 @@ func (p *Peer) makeRoom() {
 		found.disk = true
 		if found.cached {
 			p.drop(least)
+		} else {
+			p.w.Stats.Spilled += int(found.size)
 		}
 	}
 }
