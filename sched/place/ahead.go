@@ -106,6 +106,14 @@ func (cl *Class) aheadDepth(p *peer) int {
 	return 0
 }
 
+// taskCounts are the fields of a target that change when a task comes, starts or leaves.
+type taskCounts struct {
+	sent              uint64
+	inflight, running int
+}
+
+func (to *target) counts() taskCounts { return taskCounts{to.sent, to.inflight, to.running} }
+
 // recallAhead asks the peer with the most tasks that were sent ahead to give up to half of them
 // back, if there is room for them elsewhere.
 func (cl *Class) recallAhead() {
@@ -114,7 +122,7 @@ func (cl *Class) recallAhead() {
 	for _, p := range cl.feasible() {
 		if to := cl.targets[p]; to != nil {
 			room += to.free(cl.pl.step.Now)
-			if n := to.inflight - to.running; n > over && !to.recalled {
+			if n := to.inflight - to.running; n > over && !to.recalled && to.counts() != to.recalledFrom {
 				most, over = to, n
 			}
 		}
@@ -126,7 +134,7 @@ func (cl *Class) recallAhead() {
 		room = 1
 	}
 	if room > 0 {
-		most.recalled = true
+		most.recalled, most.recalledFrom = true, most.counts()
 		cl.pl.send(most.peer, &msg.RecallTasks{Class: cl.id, N: min((over+1)/2, room)})
 	}
 }

@@ -48,6 +48,7 @@
 //
 //	a retry                                                                   retry.go
 //	the oldest task, at every 16th start or when running tasks overstay       order.go
+//	the last reader, when running tasks overstay by far                       order.go
 //	what a program waits for, or what begins a long chain                     order.go
 //	a child, then a reader, then a source, each in the survey's order         queue.go
 //

@@ -57,6 +57,12 @@ func (cl *Class) firstOf(own *taskQueue) *node {
 	if oldest := best(own.oldest(), po.anywhere.oldest(), isOlder); po.isOverdue(oldest.ticket, n) {
 		return oldest
 	}
+	// The head of the queue has not released the tasks that overstay. A latecomer to their barrier is at its end.
+	if po.isStalled() {
+		if last := own.last(); last != nil && last.reads && time.Duration(last.ticket.Since-n.ticket.Since) >= oldestAge {
+			return last
+		}
+	}
 	return n
 }
 
@@ -98,6 +104,9 @@ func (po *pool) isOldestsTurn() bool {
 	meanRun := po.givenRun / time.Duration(po.given)
 	return po.plan.pl.step.Now.Sub(po.oldestAt) >= oldestEvery*meanRun/time.Duration(po.given)
 }
+
+// isStalled reports whether the oldest's turn has come after less than a quarter of the expected starts.
+func (po *pool) isStalled() bool { return po.starts < oldestEvery/4 && po.isOldestsTurn() }
 
 // countStart notes that a task of the pool's classes is given to a peer.
 func (po *pool) countStart() {

@@ -92,6 +92,12 @@ func (cl *Class) isLastTry(t *ready.Ticket) bool {
 	return cl.opts.MaxRetries >= 0 && t.Failures.Count >= cl.opts.MaxRetries
 }
 
+// hasRetriesToSpare reports whether a task has used only a few of many retries. Its author expects failures in a row.
+func (cl *Class) hasRetriesToSpare(t *ready.Ticket) bool {
+	const spareShare, spareMost = 4, 16
+	return t.Failures.Count < min(cl.opts.MaxRetries/spareShare, spareMost)
+}
+
 // hasPeer reports whether some such peer could run the class, and has not refused it.
 func (cl *Class) hasPeer(such func(*peer) bool) bool {
 	serves := func(p *peer) bool { return such(p) && cl.refusals[p] == nil }
@@ -113,7 +119,7 @@ func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
 func (cl *Class) awaitsBetterPeer(t *ready.Ticket, p *peer) bool {
 	f, now := cl.timing, cl.pl.step.Now
 	suspect := f.records[p]
-	if t.Failures == nil || suspect == nil || !suspect.isSuspect() {
+	if t.Failures == nil || suspect == nil || !suspect.isSuspect() || cl.hasRetriesToSpare(t) {
 		return false
 	}
 	waited := now.Sub(t.Failures.FirstAt)

@@ -51,6 +51,9 @@ type target struct {
 	// recalled is true from a RecallTasks until the peer next reports its leases and tasks (msg.Stand).
 	recalled bool
 
+	// recalledFrom is the state at the last RecallTasks. While that lasts, the peer has nothing to give back.
+	recalledFrom taskCounts
+
 	// stalled says that the last task to leave came back unstarted. None is sent ahead meanwhile.
 	stalled bool
 
