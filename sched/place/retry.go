@@ -152,11 +152,23 @@ func (cl *Class) failuresBar(t *ready.Ticket, p *peer) bool {
 	return cl.awaitsUntriedPeer(t) || cl.awaitsBetterPeer(t, p)
 }
 
+// staysWithInputs reports whether moving a retry's inputs to p would take long, while nothing but its own failure
+// speaks against a peer that has fetched them.
+func (cl *Class) staysWithInputs(t *ready.Ticket, p *peer) bool {
+	if !t.Reads || cl.isLastTry(t) || hasFailedAt(t, p) || cl.pl.transferTime(cl.inputs(t), p) <= idleMost {
+		return false
+	}
+	return cl.hasPeer(func(q *peer) bool {
+		r := cl.timing.records[q]
+		return hasFailedAt(t, q) && t.Failures.Count > 0 && r != nil && !r.isSuspect()
+	})
+}
+
 // mayRetryAt reports whether a retry should go to a peer now. If not, it may still go once the peer has stood idle.
 func (cl *Class) mayRetryAt(t *ready.Ticket, p *peer) bool {
 	awaitsOthers := cl.pl.step.Now.Before(t.Failures.ReturnsAt) || cl.isLastTry(t) && !cl.isRecent(cl.plan.returnedAt)
 	isChoice := !hasFailedAt(t, p) || !awaitsOthers || !cl.hasUntriedPeer(t)
-	return isChoice && !cl.awaitsBetterPeer(t, p) && !cl.failuresBar(t, p)
+	return isChoice && !cl.staysWithInputs(t, p) && !cl.awaitsBetterPeer(t, p) && !cl.failuresBar(t, p)
 }
 
 // retryFor is the first waiting retry that may go to a peer, or nil.

@@ -174,6 +174,7 @@ func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 		"one short transfer makes a link look slow":   DrawWorkload(477, AllTraits),
 		"a call is killed at the only healthy peer":   DrawWorkload(2117, AllTraits),
 		"a sick peer is paused for only one function": DrawWorkload(3812, AllTraits),
+		"a retry has large inputs":                    DrawWorkload(1798892000436, AllTraits),
 		"a barrier's last rank is ready late":         DrawWorkload(1798890002989, AllTraits),
 		"a peer has none of the recalled tasks":       DrawWorkload(1798891000405, AllTraits),
 		"a call with many retries fails ten times":    DrawWorkload(1798891000548, AllTraits),
