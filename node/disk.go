@@ -11,8 +11,9 @@ import (
 func (n *Node) openMonitor() {
 	n.disk = disk.NewMonitor(disk.Config{
 		Path: n.dir.Path, Logger: n.log,
-		Jobs: func() map[raygo.JobID]int { return n.jobs.Listeners() },
-		Warn: func(job raygo.JobID, text string, callersToo bool) { n.jobs.WarnOfPeer(job, text, callersToo) },
+		MakeRoom: func(failed error) { n.memos.Yield(n.dir.Path, 0, failed) },
+		Jobs:     func() map[raygo.JobID]int { return n.jobs.Listeners() },
+		Warn:     func(job raygo.JobID, text string, callersToo bool) { n.jobs.WarnOfPeer(job, text, callersToo) },
 	})
 }
 

@@ -123,8 +123,9 @@ func (n *Node) openStore() error {
 	sc := objects.Config{
 		Limit: n.cfg.ObjectStoreMemory, SpillDir: spill, Overflow: true, DiskHigh: n.cfg.DiskHigh,
 		PutWait: n.cfg.PutWait, Logger: n.log,
-		Dropped: func(ids []raygo.ObjectID) { n.fetcher.Evicted(ids) },
-		Named:   func(id raygo.ObjectID, c cid.Cid) { n.fetcher.Named(id, c) },
+		MakeRoom: func(size uint64, failed error) { n.memos.Yield(spill, size, failed) },
+		Dropped:  func(ids []raygo.ObjectID) { n.fetcher.Evicted(ids) },
+		Named:    func(id raygo.ObjectID, c cid.Cid) { n.fetcher.Named(id, c) },
 	}
 	if n.cfg.SpillDir == "" && n.cfg.Private && platform.IsInMemory(spill) { // nobody has chosen that place
 		sc.Spilling = n.warnOfSpillsIntoMemory

@@ -125,6 +125,7 @@ func (n *Node) openDisk() {
 	}
 	n.saved = saved.New(saved.Config{
 		Path: n.dir.JobLogs(), DiskHigh: cmp.Or(n.cfg.DiskHigh, diskHigh), Disk: n.disk, Device: n.cfg.device(),
+		MakeRoom: func(size uint64) { n.memos.Yield(n.dir.Path, size, nil) },
 		Damaged: func(id raygo.ObjectID, err error) {
 			n.log.Error("a saved object is damaged, and is set aside", "object", id, "err", err)
 			n.loop.Go(func() { n.loop.Do(&msg.Saved{Job: id.Job(), Gone: []raygo.ObjectID{id}}) })
@@ -226,6 +227,7 @@ func (n *Node) openMemos() {
 		Fetcher: n.fetcher, Logger: n.log,
 		Disk: memo.NewDisk(memo.DiskConfig{
 			Path: n.dir.Cache(isTemporary), Limit: c.CacheSize, DiskHigh: cmp.Or(c.DiskHigh, diskHigh) - cacheMargin,
+			OthersHigh: cmp.Or(c.DiskHigh, diskHigh),
 		}),
 	})
 	n.registry.MustRegister(scrape.Func(n.memos.Scrape))

@@ -30,6 +30,9 @@ type Config struct {
 	// DiskHigh is the share of the spill disk above which nothing more is
 	// written to it. Default: 0.95.
 	DiskHigh float64
+	// MakeRoom, if set, may free space on the spill disk. It is called before so many bytes are written, and again
+	// with the error if that has failed. No lock is held.
+	MakeRoom func(size uint64, failed error)
 	// PutWait is how long an Alloc may wait for room before ErrStoreFull.
 	// Default: 30 s.
 	PutWait time.Duration
@@ -136,5 +139,11 @@ func setDefault[T comparable](field *T, value T) {
 	var zero T
 	if *field == zero {
 		*field = value
+	}
+}
+
+func (c *Config) makeRoom(size uint64, failed error) {
+	if c.MakeRoom != nil {
+		c.MakeRoom(size, failed)
 	}
 }

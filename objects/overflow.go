@@ -144,6 +144,7 @@ func (s *Store) allocMapped(id raygo.ObjectID, size uint64) (*entry, error) {
 		return nil, err
 	}
 	defer s.release(e)
+	s.cfg.makeRoom(size, nil)
 	if err := e.job.overflow.reserve(e.ext, s.cfg.DiskHigh); err != nil {
 		s.Abort(id)
 		return nil, err

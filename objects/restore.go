@@ -51,6 +51,7 @@ func (sp *spiller) restore(e *entry) {
 // readBack copies a spilled object into its range, and checks it on the way.
 func (sp *spiller) readBack(e *entry) error {
 	if e.mapped {
+		sp.cfg.makeRoom(e.size, nil)
 		if err := e.job.overflow.reserve(e.ext, sp.cfg.DiskHigh); err != nil {
 			return &RestoreError{e.id, err}
 		}

@@ -67,6 +67,11 @@ func (sp *spiller) victims(short int64) []*entry {
 
 // spill writes the objects from victims to disk. Each can be evicted as soon as it is written.
 func (sp *spiller) spill(victims []*entry) {
+	var size uint64
+	for _, e := range victims {
+		size += e.size
+	}
+	sp.cfg.makeRoom(size, nil)
 	err := sp.files.checkDisk()
 	for _, e := range victims {
 		var at location
@@ -86,6 +91,9 @@ func (sp *spiller) spill(victims []*entry) {
 			}
 		}
 		sp.mu.Unlock()
+	}
+	if err != nil {
+		sp.cfg.makeRoom(size, err)
 	}
 	sp.mu.Lock()
 	defer sp.mu.Unlock()

@@ -73,6 +73,9 @@ func (co *callOptions) classIn(s *attachment, who readers) (*class, error) {
 	if opts.Actor != nil && opts.Actor.Name != "" {
 		def.Build = s.buildOfNewActors()
 	}
+	if co.memo != nil {
+		def.Memo = &ipc.MemoClass{Parts: memoParts(co.f, co.wire.Env)}
+	}
 	if !co.f.python && opts.Request == nil {
 		def.Code = append([]byte{byte(who)}, co.f.outline...)
 	}

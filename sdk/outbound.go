@@ -221,7 +221,12 @@ func (out *outbound) send() {
 	out.res.Task, out.res.Award = out.r.id, out.r.award
 	out.res.RunNanos = uint64(time.Since(out.r.start))
 	s.out.appendBorrows()
-	_ = s.conn.Append(func(b []byte) []byte { return ipc.AppendResult(b, &out.res) })
+	_ = s.conn.Append(func(b []byte) []byte {
+		if cached := out.r.cached; cached != nil {
+			b = ipc.AppendMemoNote(b, &cached.note)
+		}
+		return ipc.AppendResult(b, &out.res)
+	})
 	out.enc.free()
 	clear(out.res.Outcomes)
 	*out = outbound{res: ipc.Result{Outcomes: out.res.Outcomes[:0]}, spans: out.spans[:0]}

@@ -31,6 +31,8 @@ type running struct {
 	class   *workerClass
 	actor   *instance // that it makes, or is a call of; nil for an ordinary task
 	body    body
+	// cached is nil unless the result is to be cached on disk.
+	cached *cachedCall
 
 	// refused is set if the task cannot run. It is sent as the task's result, and body is not called.
 	refused *shared.Failure
@@ -105,7 +107,7 @@ func (w *worker) begin(frame []byte) *running {
 		r.refused = shared.Fail(shared.CodeSetup, "%s takes %d arguments and was sent %d",
 			r.class.f.name, len(r.class.f.params), len(e.Args.List))
 	default:
-		in.r = r
+		in.r, r.cached = r, newCachedCall(e)
 		r.body, err = r.class.f.prepare(in)
 		if err != nil {
 			r.refused = shared.Fail(shared.CodeApp, "decode the arguments: %v", err)
@@ -156,6 +158,9 @@ func (r *running) call(ctx context.Context, out *outbound) (err error) {
 			err = newPanicError(p)
 		}
 	}()
+	if r.cached != nil {
+		return r.cached.call(ctx, r.body, out)
+	}
 	return r.body(ctx, out)
 }
 

@@ -6,12 +6,12 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -19,26 +19,29 @@ import (
 	"unicode/utf8"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/node/internal/saved"
 	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // The results of calls with a version are files, and nothing else knows of them: there is no index that could be
 // lost or disagree. So several peers can use one directory at once, as a user's private peers do.
 //
 //	usage            an upper bound of the bytes in use: see room.go
-//	FOLDER/about     the user, and the name, version and source of the function, in JSON
+//	FOLDER/about     the user, and the name, version, source and latest parts of the function, in JSON
 //	FOLDER/KEY       a result, in the format of package saved
 //
-// FOLDER is a hash of all that is in about. A result's label is its folder's hash, its key and the format of its
+// FOLDER is a hash of about without the parts. A result's label is its folder's hash, its key and the format of its
 // value, so a file under another name counts as damaged. A file's time of modification is that of its last use.
 //
-// Files are not synced. One that a power cut has damaged fails its checksums, and the call runs again.
+// A result with conditions is of another kind. Its label begins with their length as a uint32, and the conditions.
+//
+// Results are not synced. One that a power cut has damaged fails its checksums, and the call runs again.
 
 const (
 	resultKind  = "result"
+	checkedKind = "checked-result"
 	aboutName   = "about"
 	draftSuffix = ".new"
 	labelSize   = 2*sha256.Size + 1
@@ -76,12 +79,6 @@ func keyOf(texts ...string) Key {
 	return sha256.Sum256(b)
 }
 
-// about is the content of the file aboutName.
-type about struct {
-	User string `json:"user"`
-	Function
-}
-
 // Entry names a result on disk.
 type Entry struct {
 	User     string
@@ -103,8 +100,8 @@ type DiskConfig struct {
 	Path string
 	// Limit is in bytes. At the limit, the results that were used least recently are removed.
 	Limit int64
-	// DiskHigh is the share of the disk that no write may fill.
-	DiskHigh float64
+	// DiskHigh is the share of the disk that no result may fill, and OthersHigh is the same for other writes.
+	DiskHigh, OthersHigh float64
 }
 
 // Disk keeps results in a directory. It is safe for concurrent use, also beside other processes.
@@ -115,10 +112,18 @@ type Disk struct {
 	Damaged, Evicted atomic.Int64
 	// Used is the content of the usage file when this process last changed it.
 	Used atomic.Int64
+	// Swept counts the steps of evictions, which shows that a long one makes progress.
+	Swept atomic.Int64
+	// LastEvicted is when the result that was evicted last had been used, in Unix nanoseconds.
+	LastEvicted atomic.Int64
 
-	mu sync.Mutex // guards credit, and is held while room is made
+	abouts aboutCache
+
+	mu sync.Mutex // guards the rest, and is held while room is made
 	// credit is the part of the usage file's count that this process has not used yet.
 	credit int64
+	// tooMuch is a number of bytes that no eviction could free since the last write, or 0. It spares counting again.
+	tooMuch int64
 }
 
 // NewDisk returns a Disk. It reads and writes nothing yet.
@@ -135,17 +140,32 @@ type Value struct {
 	Manifest objects.Manifest
 	// Read fills a buffer with the bytes from an offset.
 	Read func(b []byte, offset int64) error
+	// Conditions are kept with the result, and Parts with its function. Both may be empty.
+	Conditions []byte
+	Parts      map[string]string
 }
 
 // Write keeps the result of a call.
 func (d *Disk) Write(user string, f Function, call Key, v Value) error {
+	err := d.write(user, f, call, v)
+	if lacksRoom(err) && d.Yield(d.cfg.Path, int64(v.Manifest.Size), err) == nil {
+		return d.write(user, f, call, v)
+	}
+	return err
+}
+
+func (d *Disk) write(user string, f Function, call Key, v Value) error {
 	e := Entry{User: user, Function: f.Key(), Call: call}
 	head := &saved.Head{Kind: resultKind, Label: append(e.label(), byte(v.Format)), Manifest: v.Manifest}
+	if len(v.Conditions) > 0 {
+		length := binary.LittleEndian.AppendUint32(nil, uint32(len(v.Conditions)))
+		head.Kind, head.Label = checkedKind, slices.Concat(length, v.Conditions, head.Label)
+	}
 	if err := d.reserve(onDisk(head.FileSize())); err != nil {
 		return err
 	}
 	path := d.pathOf(e)
-	if err := d.describe(filepath.Dir(path), about{User: user, Function: f}); err != nil {
+	if err := d.describe(filepath.Dir(path), about{User: user, Function: f, Parts: v.Parts}); err != nil {
 		return err
 	}
 	draft := path + "." + rand.Text() + draftSuffix
@@ -163,29 +183,11 @@ func (d *Disk) Write(user string, f Function, call Key, v Value) error {
 	return err
 }
 
-// describe makes a function's folder, unless it is there. Another process may remove it at any time.
-func (d *Disk) describe(folder string, a about) error {
-	path := filepath.Join(folder, aboutName)
-	if _, err := os.Lstat(path); err == nil {
-		return nil
-	}
-	text, err := json.Marshal(a)
-	if err != nil {
-		return err
-	}
-	if err := d.reserve(folderSize); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(folder, 0o700); err != nil {
-		return err
-	}
-	return atomicfile.Write(path, text)
-}
-
 // Result is an open file of a result. It stays readable if the entry is removed or replaced.
 type Result struct {
-	Format   raygo.Format
-	Manifest objects.Manifest
+	Format     raygo.Format
+	Manifest   objects.Manifest
+	Conditions []byte
 
 	disk *Disk
 	file *os.File
@@ -198,8 +200,8 @@ func (d *Disk) Open(e Entry) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	head, err := saved.ReadHead(file, resultKind, labelSize)
-	if err == nil && !bytes.HasPrefix(head.Label, e.label()) {
+	head, conditions, err := readHead(file)
+	if err == nil && !bytes.HasPrefix(head.Label[len(head.Label)-labelSize:], e.label()) {
 		err = fmt.Errorf("%s is the result of another call: %w", file.Name(), objects.ErrCorrupt)
 	}
 	if err == nil {
@@ -213,30 +215,26 @@ func (d *Disk) Open(e Entry) (*Result, error) {
 		_ = os.Chtimes(file.Name(), time.Time{}, time.Now()) // it is only evicted earlier without this
 	}
 	return &Result{
-		Format: raygo.Format(head.Label[labelSize-1]), Manifest: head.Manifest, disk: d, file: file, head: head,
+		Format: raygo.Format(head.Label[len(head.Label)-1]), Manifest: head.Manifest, Conditions: conditions,
+		disk: d, file: file, head: head,
 	}, nil
 }
 
-// checkAbout removes a folder whose description is missing or damaged. Clear would pass over its results, so they
-// must not be reused.
-func (d *Disk) checkAbout(folder string, e Entry) error {
-	a, err := readAbout(folder)
-	if err == nil && a.User == e.User && a.Key() == e.Function {
-		return nil
+// readHead reads the head of a result of either kind.
+func readHead(file *os.File) (head *saved.Head, conditions []byte, err error) {
+	const lengthSize = 4
+	line := format.Header(checkedKind, saved.Version)
+	start := make([]byte, len(line)+lengthSize)
+	if _, err := file.ReadAt(start, 0); err != nil || !bytes.Contains(start, []byte(checkedKind)) {
+		head, err = saved.ReadHead(file, resultKind, labelSize)
+		return head, nil, err
 	}
-	if _, isSystems := errors.AsType[*fs.PathError](err); isSystems && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	length := int(min(binary.LittleEndian.Uint32(start[len(line):]), ipc.MaxMemoConditions))
+	head, err = saved.ReadHead(file, checkedKind, lengthSize+length+labelSize)
+	if err != nil {
+		return nil, nil, err
 	}
-	d.Damaged.Add(1)
-	return errors.Join(fmt.Errorf("the description of %s: %w", folder, objects.ErrCorrupt), os.RemoveAll(folder))
-}
-
-func readAbout(folder string) (a about, err error) {
-	text, err := os.ReadFile(filepath.Join(folder, aboutName))
-	if err == nil {
-		err = json.Unmarshal(text, &a)
-	}
-	return a, err
+	return head, head.Label[lengthSize:][:length], nil
 }
 
 // removeIfDamaged removes a result that could not be read, unless the reason may pass or another release can read it.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ import (
 var load = Function{Name: "load", Version: "v1", Source: "/home/ada/train.py"}
 
 func diskIn(dir string, limit int64) *Disk {
-	return NewDisk(DiskConfig{Path: dir, Limit: limit, DiskHigh: 2})
+	return NewDisk(DiskConfig{Path: dir, Limit: limit, DiskHigh: 2, OthersHigh: 2})
 }
 
 func entryOf(call int) Entry { return Entry{User: "ada", Function: load.Key(), Call: Key{byte(call)}} }
@@ -187,5 +188,43 @@ func TestUsersAndFunctionsAreApart(t *testing.T) {
 	}
 	if rows, err := d.List("bob", nil); len(rows) != 1 || rows[0].Results != 1 {
 		t.Errorf("bob has %v: %v", rows, err)
+	}
+}
+
+func TestResultsGiveWayToOtherWrites(t *testing.T) {
+	dir := t.TempDir()
+	d := diskIn(dir, 1<<30)
+	for call := range 8 {
+		mustWrite(t, d, call, make([]byte, 100_000))
+	}
+	for _, step := range []struct {
+		what    string
+		size    int64
+		failed  error
+		evicted int64
+	}{
+		{"a write that fits", 1, nil, 0},
+		{"an error that is not about room", 1, syscall.EIO, 0},
+		{"a quota that is used up", 1, syscall.EDQUOT, 5},
+		{"a write that fills the disk", 1 << 60, nil, 8},
+	} {
+		if err := d.Yield(dir, step.size, step.failed); err != nil || d.Evicted.Load() != step.evicted {
+			t.Errorf("after %s, %d results are evicted, want %d: %v", step.what, d.Evicted.Load(), step.evicted, err)
+		}
+	}
+}
+
+func TestAWriteMendsADescriptionThatAPowerCutHasEmptied(t *testing.T) {
+	d := diskIn(t.TempDir(), 1<<20)
+	mustWrite(t, d, 1, []byte("old"))
+	if err := os.Truncate(filepath.Join(filepath.Dir(d.pathOf(entryOf(1))), aboutName), 0); err != nil {
+		t.Fatal(err)
+	}
+	mustWrite(t, d, 2, []byte("new"))
+	if got, err := read(d, entryOf(2)); string(got) != "new" {
+		t.Errorf("got %q: %v", got, err)
+	}
+	if _, err := read(d, entryOf(1)); err == nil {
+		t.Error("a result that Clear could not see is reused")
 	}
 }

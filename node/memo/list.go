@@ -41,14 +41,14 @@ func (d *Disk) each(user string, names []string, visit func(file) error) (rows [
 		return nil, fmt.Errorf("list cached results: %w", err)
 	}
 	for _, folder := range folders {
-		a, err := readAbout(folder.path) // without one, the folder's results are not reused either
+		a, err := d.abouts.read(folder.path) // without one, the folder's results are not reused either
 		if err != nil || a.User != user || len(names) > 0 && !slices.ContainsFunc(names, a.isCalled) {
 			continue
 		}
 		row := ipc.CacheRow{
 			Function: a.Name, Version: a.Version, Source: a.Source, Host: lockdir.Host(), Dir: d.cfg.Path,
 		}
-		for _, f := range folder.scan() {
+		for _, f := range folder.scan(&d.Swept) {
 			if err := visit(f); err != nil {
 				return rows, err
 			}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -58,32 +59,11 @@ func (d *Disk) reserve(size int64) error {
 		}
 		d.credit = more
 	}
-	if err := d.checkFree(size); err != nil {
+	if err := d.freeDisk(size); err != nil {
 		return err
 	}
 	d.credit -= size
-	return nil
-}
-
-// checkFree returns an error if size more bytes, or one more file, would fill too much of the disk.
-func (d *Disk) checkFree(size int64) error {
-	var stat unix.Statfs_t
-	err := unix.Statfs(d.cfg.Path, &stat)
-	if errors.Is(err, fs.ErrNotExist) { // the user has removed the directory, and the count with it
-		if err = d.addToUsage(d.credit); err == nil {
-			err = unix.Statfs(d.cfg.Path, &stat)
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("size of the disk of %s: %w", d.cfg.Path, err)
-	}
-	used := float64(stat.Blocks-stat.Bfree) * float64(stat.Bsize)
-	total := used + float64(stat.Bavail)*float64(stat.Bsize)
-	lacksBytes := total > 0 && used+float64(size) > d.cfg.DiskHigh*total
-	lacksFiles := stat.Files > stat.Ffree && float64(stat.Files-stat.Ffree) > d.cfg.DiskHigh*float64(stat.Files)
-	if lacksBytes || lacksFiles {
-		return fmt.Errorf("the disk of %s would be over %.4g %% full: free some space", d.cfg.Path, 100*d.cfg.DiskHigh)
-	}
+	d.tooMuch = 0
 	return nil
 }
 
@@ -100,7 +80,8 @@ func (d *Disk) addToUsage(more int64) (err error) {
 	}
 	used, unreadable := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
 	if unreadable != nil || used < 0 || used > d.cfg.Limit-more {
-		if used, err = d.evictDownTo(d.cfg.Limit - max(more, d.cfg.Limit/spareShare)); err != nil {
+		target := func(int64) int64 { return d.cfg.Limit - max(more, d.cfg.Limit/spareShare) }
+		if used, err = d.evict(target); err != nil {
 			return err
 		}
 	}
@@ -162,9 +143,10 @@ func (d *Disk) folders() (all []*folder, err error) {
 }
 
 // scan lists the files of a folder, without its description. Those that vanish meanwhile are left out.
-func (f *folder) scan() (files []file) {
+func (f *folder) scan(steps *atomic.Int64) (files []file) {
 	entries, _ := os.ReadDir(f.path)
 	for _, e := range entries {
+		steps.Add(1)
 		if info, err := e.Info(); err == nil && e.Name() != aboutName {
 			files = append(files, file{f, e.Name(), onDisk(info.Size()), info.ModTime().UnixNano()})
 		}
@@ -173,21 +155,22 @@ func (f *folder) scan() (files []file) {
 	return files
 }
 
-// evictDownTo removes the results that were used least recently until at most target bytes are in use, and returns
-// how many are.
-func (d *Disk) evictDownTo(target int64) (used int64, err error) {
+// evict counts the bytes in use, asks keep how many may stay, and removes the results that were used least recently.
+// It returns the bytes that are left.
+func (d *Disk) evict(keep func(used int64) int64) (used int64, err error) {
 	folders, err := d.folders()
 	if err != nil {
 		return 0, err
 	}
 	var files []file
 	for _, f := range folders {
-		files = append(files, f.scan()...)
+		files = append(files, f.scan(&d.Swept)...)
 		used += folderSize
 	}
 	for _, f := range files {
 		used += f.size
 	}
+	target := keep(used)
 	slices.SortFunc(files, func(a, b file) int { return cmp.Compare(a.used, b.used) })
 	for _, f := range files {
 		if used <= target {
@@ -198,6 +181,8 @@ func (d *Disk) evictDownTo(target int64) (used int64, err error) {
 			return 0, err
 		}
 		d.Evicted.Add(1)
+		d.Swept.Add(1)
+		d.LastEvicted.Store(f.used)
 		used -= f.size
 		f.folder.files--
 		if f.folder.files == 0 && os.RemoveAll(f.folder.path) == nil {

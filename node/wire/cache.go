@@ -8,16 +8,40 @@ const OpCache Op = 40
 // MaxCacheKeys bounds CacheAsk.Find.
 const MaxCacheKeys = 256
 
-// CacheAsk is about the results of memoized calls that a peer keeps on disk. One of Find, Read and List is set.
+// CacheAsk is about the results of memoized calls that a peer keeps on disk. One of Find, Load, Read and List is
+// set.
 type CacheAsk struct {
 	// User is whose results are meant, as in JobInfo.User. A client can name only its own.
 	User string `cbor:"1,keyasint,omitempty"`
 	// Find is answered by a CacheHits.
 	Find []CacheKey `cbor:"2,keyasint,omitempty"`
-	// Read is answered by the bytes of the block, without any encoding.
+	// Read is answered by the bytes of the block, without any encoding. One of the two peers is of 0.6.0.
 	Read *CacheBlock `cbor:"3,keyasint,omitempty"`
 	// List is answered by an ipc.CacheReport.
 	List *CacheList `cbor:"4,keyasint,omitempty"`
+
+	// The rest needs msg.FeatureCacheChecks.
+
+	// Load has an empty answer. Only the owner of the task's job may ask.
+	Load *CacheLoad `cbor:"5,keyasint,omitempty"`
+	// Paged says that the asker heeds CacheHits.Rest.
+	Paged bool `cbor:"6,keyasint,omitempty"`
+	// Describe asks for CacheHits.Function, about the first key of Find.
+	Describe bool `cbor:"7,keyasint,omitempty"`
+}
+
+// CacheLoad has a peer read a result into its own store, as that of a task.
+type CacheLoad struct {
+	Key CacheKey `cbor:"1,keyasint"`
+	// CID is that of the CacheHit. Another result may have replaced that one meanwhile.
+	CID  string       `cbor:"2,keyasint,omitempty"`
+	Task raygo.TaskID `cbor:"3,keyasint"`
+}
+
+// CacheFunction describes a function as it was when a peer last cached a result of it.
+type CacheFunction struct {
+	// Parts is that of its ipc.MemoClass. It is empty if only programs of 0.6.0 have cached results.
+	Parts map[string]string `cbor:"1,keyasint,omitempty"`
 }
 
 // CacheKey names the result of a call.
@@ -29,6 +53,10 @@ type CacheKey struct {
 // CacheHits has the results that a peer has found.
 type CacheHits struct {
 	Hits []CacheHit `cbor:"1,keyasint,omitempty"`
+	// Rest counts the keys at the end of Find that were not looked up, because the answer is full.
+	Rest int `cbor:"2,keyasint,omitempty"`
+	// Function is nil if the peer has no results of the function.
+	Function *CacheFunction `cbor:"3,keyasint,omitempty"`
 }
 
 // CacheHit describes one result.
@@ -37,9 +65,12 @@ type CacheHit struct {
 	Index  int          `cbor:"1,keyasint,omitempty"`
 	Format raygo.Format `cbor:"2,keyasint,omitempty"`
 	Size   uint64       `cbor:"3,keyasint,omitempty"`
-	// A result of up to msg.SmallLimit comes in Bytes. Any other has a CID, and is read block by block.
+	// A result of up to msg.SmallLimit comes in Bytes, or up to raygo.InlineLimit if the question is Paged. Any other
+	// has a CID.
 	Bytes []byte `cbor:"4,keyasint,omitempty"`
 	CID   string `cbor:"5,keyasint,omitempty"`
+	// Conditions are those of the result's ipc.MemoNote.
+	Conditions []byte `cbor:"6,keyasint,omitempty"`
 }
 
 // CacheBlock names one block of a result.

@@ -69,23 +69,6 @@ type Unpin struct {
 	Objects []raygo.ObjectID
 }
 
-// Memo asks whether a task's result is known; the answer is MemoAnswer.
-type Memo struct {
-	Task   raygo.TaskID
-	Award  uint32
-	Class  ClassID
-	Args   []byte
-	Values []Resolved
-	// Sources say where the stored ones among the Values are.
-	Sources []Source
-}
-
-// MemoKeep offers the result of a task that Memo was asked about.
-type MemoKeep struct {
-	Task  raygo.TaskID
-	Value Value
-}
-
 // Resume gives a blocked task its CPU back.
 type Resume OnWorker
 

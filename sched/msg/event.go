@@ -313,14 +313,6 @@ type ArgsFailed struct {
 	Denied  []string
 }
 
-// MemoAnswer answers Memo: a value found, or nothing (Kind None). A stored value is that of an earlier task
-// of the job, or lies in this peer's store as the task's own result.
-type MemoAnswer struct {
-	Task  raygo.TaskID
-	Award uint32
-	Value Value
-}
-
 // ObjectLost says that the bytes of a stored object are gone.
 type ObjectLost struct {
 	Object  raygo.ObjectID

@@ -54,6 +54,8 @@ const (
 	FeatureCache
 	// FeaturePrivate says that the peer knows private calls: it publishes and takes them, and serves routes.
 	FeaturePrivate
+	// FeatureCacheChecks says that the peer caches results with their conditions, and loads them into its own store.
+	FeatureCacheChecks
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -76,6 +78,7 @@ var featureNames = [...]string{
 	"upgrades",
 	"cache",
 	"private",
+	"cache-checks",
 }
 
 // AllFeatures is what this build has.

@@ -28,6 +28,9 @@ func (g *Owners) HasOtherStores() bool {
 // assignment fills in what the executor of a task that was just given needs to know.
 func (t *task) assignment(a *msg.Assigned) {
 	t.state.Assignment(a)
+	if t.miss != nil && t.miss.offer != nil {
+		a.Args = t.miss.offer
+	}
 	t.holdUntilLogged(a)
 	t.fenceLagging()
 	t.lineage = needsBackup

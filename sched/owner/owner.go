@@ -129,6 +129,9 @@ type Owner struct {
 	end    job.End
 
 	tasks slab.Of[task]
+
+	// hasCacheMisses says that some task has had a cacheMiss.
+	hasCacheMisses bool
 }
 
 // maxResults bounds the room for results that is kept between entries.

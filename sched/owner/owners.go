@@ -170,6 +170,9 @@ func (g *Owners) PeerUp(e *msg.PeerUp) {
 			o.copies.retry()
 			o.Gangs.Joined()
 		}
+		if isNew && p.offers {
+			o.askCachesAgain()
+		}
 		o.Gangs.MachinesChanged()
 	}
 }

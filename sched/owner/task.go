@@ -29,6 +29,8 @@ type task struct {
 	call *call
 
 	memo memo
+	// miss is nil unless the caches on disk were asked for the result, and the task has to be placed.
+	miss *cacheMiss
 
 	// lineage says whether the medium results of the current attempt need a copy.
 	lineage verdict
@@ -56,17 +58,6 @@ type task struct {
 	trueParent *raygo.TaskID
 }
 
-// memo says how far the lookup of a memoized result for the task has come.
-type memo uint8
-
-const (
-	unasked memo = iota
-	asked
-	answered
-	// loaded says that the answer's value is being entered as the result of an attempt here: see takeLoaded.
-	loaded
-)
-
 // task returns the owner's record of a task, and makes it if need be.
 func (o *Owner) task(state *job.Task) *task {
 	t, ok := state.Soft.(*task)
@@ -92,19 +83,14 @@ func (t *task) enqueue(front bool) {
 		return
 	}
 	t.peer, t.Sent = "", 0
-	opts := &cl.state.Options
-	if opts.Memoize && t.memo == unasked && !s.Rebuilt && !opts.Generator && opts.NumReturns == 1 && !opts.OnePart {
-		t.memo = asked
-		step.Emit(&msg.Memo{
-			Task: s.ID, Award: s.Award, Class: cl.id, Args: s.Args, Values: s.Values(), Sources: sourcesOf(s),
-		})
+	if t.askForResult() {
 		return
 	}
 	if why := cl.dispatcher.Unschedulable(); why != nil {
 		t.abort(why)
 		return
 	}
-	switch limit, now := opts.PendingTimeout, step.Now.UnixNano(); {
+	switch limit, now := cl.state.Options.PendingTimeout, step.Now.UnixNano(); {
 	case t.Since == 0:
 		t.Since = now
 		if limit > 0 {
@@ -151,40 +137,6 @@ func (t *task) pendingTimeout() {
 }
 
 func (t *task) abort(why *raygo.Failure) { t.class.o.Apply(&job.Abort{Task: t.state.ID, Why: *why}) }
-
-// MemoAnswer takes the answer to a msg.Memo.
-func (o *Owner) MemoAnswer(e *msg.MemoAnswer) {
-	state := o.State.Task(e.Task)
-	if state == nil || state.Award != e.Award || o.task(state).memo != asked {
-		return
-	}
-	t := o.task(state)
-	t.memo = answered
-	if e.Value.Kind == msg.None || !o.hasRoom(job.InlineBytes(&e.Value)) {
-		t.enqueue(false)
-		return
-	}
-	t.Sent = o.g.step.Now.UnixNano()
-	if e.Value.Kind == msg.Stored && e.Value.Store == e.Task.Object(0) {
-		t.takeLoaded(e.Value)
-		return
-	}
-	o.Apply(&job.Reuse{Task: e.Task, Value: e.Value})
-}
-
-// takeLoaded finishes the task with a value that this peer has read from a cache into its store. The log shows that
-// as an attempt here, so the value has a lineage like any other, and followers of any release understand it.
-func (t *task) takeLoaded(v msg.Value) {
-	o, s := t.class.o, t.state
-	if s.Phase() != job.Placing {
-		return
-	}
-	o.giveTo(t, o.g.cfg.Self)
-	t.memo = loaded
-	o.Report(o.g.cfg.Self, &msg.TaskResult{
-		Task: s.ID, Award: s.Award, Status: raygo.StatusOK, Started: t.Sent, Outcomes: []msg.Outcome{{Value: v}},
-	})
-}
 
 // retry puts a task back among the ready ones, after a wait.
 func (t *task) retry(wait time.Duration) {
@@ -237,6 +189,7 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 			o.task(t).isRecorded = peer == o.g.cfg.Self && r.Status != raygo.StatusNotStarted
 		}
 	}
+	r = o.takeConfirmation(peer, r)
 	if o.hasRoutes {
 		o.fenceCallsOf(o.State.Task(r.Task))
 	}
@@ -340,7 +293,7 @@ func (t *task) over(e *msg.Ended) {
 	if t.call != nil && e.Final && t.call.actor.state.Saves() {
 		t.copyResults()
 	}
-	t.Since = 0
+	t.Since, t.miss = 0, nil
 	delete(t.class.backingOff, t)
 	t.class.dispatcher.Remove(&t.Ticket)
 	if t.trueParent != nil {

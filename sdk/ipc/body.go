@@ -181,6 +181,8 @@ type Welcome struct {
 	Checkpoints bool `cbor:"35,keyasint,omitempty"`
 	// Digests says that the peer reads the digests of items. See digest.go.
 	Digests bool `cbor:"36,keyasint,omitempty"`
+	// MemoNotes says that the peer reads a MemoNote.
+	MemoNotes bool `cbor:"37,keyasint,omitempty"`
 	// MapsRefs repeats that field of the Hello that began the job.
 	MapsRefs bool `cbor:"45,keyasint,omitempty"`
 	// Pairs says whether the job's programs read Go's own encoding. See govalues.go.
@@ -206,6 +208,9 @@ type Class struct {
 
 	// Build tells the builds of a Go program apart. It is set only for an actor that others may find.
 	Build string `cbor:"6,keyasint,omitempty"`
+
+	// Memo is set if the results are cached on disk.
+	Memo *MemoClass `cbor:"7,keyasint,omitempty"`
 }
 
 // Note is what a worker reports about a running task: a named span of time, its progress, or what

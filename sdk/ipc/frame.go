@@ -85,6 +85,7 @@ const (
 	TypeLogged   Type = 53 // peer: IDs; to a proxy, the answer to a Want with raygo.WantLogged
 	TypeArgument Type = 54 // process: IDs, just one; its Put follows, and only makes an argument for one call
 	TypePart     Type = 55 // peer: bytes that begin the payload of the next frame of another type
+	TypeMemoNote Type = 56 // worker: MemoNote
 )
 
 // ErrFrame is wrapped by every error about bytes that are not the protocol.

@@ -185,6 +185,8 @@ type Execute struct {
 	Args  Args
 	// Values has the values of the objects that the task is given.
 	Values []Resolved
+	// Memo is the encoded MemoCall, or nil. Parse takes it out of Args.List.
+	Memo []byte
 }
 
 // Resolved is an object with its value.
@@ -236,7 +238,7 @@ func (e *Execute) Parse(p []byte) error {
 	e.Award = c.u32()
 	e.Class = c.u32()
 	c.args(&e.Args)
-	e.Args.List, _ = CutMemoCall(e.Args.List) // which is for peers
+	e.Args.List, e.Memo = CutMemoCall(e.Args.List)
 	n := int(c.u32())
 	if c.err == nil && n > len(c.b)/len(raygo.ObjectID{}) {
 		c.err = fmt.Errorf("%w: %d values in %d bytes", ErrFrame, n, len(c.b))

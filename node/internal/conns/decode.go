@@ -22,6 +22,8 @@ func (p *Proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 		return p.decodeSubmit(b)
 	case ipc.TypeResult:
 		return p.decodeResult(b)
+	case ipc.TypeMemoNote:
+		return nil, p.noteMemo(b)
 	case ipc.TypeYield:
 		return p.decodeYield(b)
 	case ipc.TypePut:
@@ -169,6 +171,14 @@ func (p *Proc) decodeResult(b []byte) (msg.Event, error) {
 	}
 	p.self.Finished(ev)
 	return ev, nil
+}
+
+func (p *Proc) noteMemo(b []byte) error {
+	note, err := ipc.ParseMemoNote(b)
+	if err == nil && p.self != nil {
+		p.self.NoteMemo(&note)
+	}
+	return err
 }
 
 func (p *Proc) decodeYield(b []byte) (msg.Event, error) {

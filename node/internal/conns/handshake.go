@@ -223,7 +223,7 @@ func (p *Proc) welcome() error {
 	t := p.table
 	w := &ipc.Welcome{
 		Version: p.version, Proc: p.id, Peer: t.Self.ID, Socket: t.Socket, InlineLimit: raygo.InlineLimit, FirstSeq: 1,
-		Reads: t.Self.Reads, Actors: true, Checkpoints: true, LongLived: true, Digests: true,
+		Reads: t.Self.Reads, Actors: true, Checkpoints: true, LongLived: true, Digests: true, MemoNotes: true,
 		Accelerators: map[string][]string{},
 	}
 	for _, kind := range devices.Declared {

@@ -147,6 +147,8 @@ type Worker interface {
 	Yielded(task raygo.TaskID, item []byte)
 	// Blocked notes that its task has begun to wait.
 	Blocked()
+	// NoteMemo is given what it says of the next result of a memoized call.
+	NoteMemo(*ipc.MemoNote)
 	// Finished is given each result before the core, and may write it to disk. The loop is not held.
 	Finished(*msg.Result)
 	// KeepStack is given each result that is no success.

@@ -57,6 +57,7 @@ func (m *Monitor) watchForHangs(ctx context.Context) {
 	for tick.Wait(ctx) {
 		m.checkCalls()
 		_ = probe.Get() // An error is an answer too. Writers report those that matter.
+		m.makeRoom()
 	}
 }
 

@@ -59,9 +59,12 @@ type Subject struct {
 type Config struct {
 	Path string // the data directory
 	// Jobs counts the listeners of each open job, and Warn shows a text to those of one. Only Run calls them.
-	Jobs   func() map[raygo.JobID]int
-	Warn   func(job raygo.JobID, text string, callersToo bool)
-	Logger *slog.Logger
+	Jobs func() map[raygo.JobID]int
+	Warn func(job raygo.JobID, text string, callersToo bool)
+	// MakeRoom, if set, may free space. Run calls it with the error of a write that has lacked room, and every few
+	// seconds with nil, for the sake of what tasks write.
+	MakeRoom func(failed error)
+	Logger   *slog.Logger
 }
 
 // Monitor knows which writes of a peer fail or hang. It is safe for concurrent use. Note and Retry do not block,
@@ -76,6 +79,8 @@ type Monitor struct {
 	mu      sync.Mutex // guards all below
 	failing map[Subject]*failure
 	total   int // failed writes so far
+	// noRoom is the error of a write that has lacked room since the last makeRoom, or nil.
+	noRoom error
 	// calls has at most one entry for each goroutine that uses Watch.
 	calls map[*call]struct{}
 }
@@ -131,6 +136,9 @@ func (m *Monitor) note(s Subject, err error, again func() error) {
 		return
 	}
 	m.total++
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		m.noRoom = err
+	}
 	if f == nil {
 		m.cfg.Logger.Error("cannot write", "what", s.What, "effect", s.Effect, "err", err)
 		if len(m.failing) >= maxFailures && s.Job != (raygo.JobID{}) {
@@ -160,6 +168,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		case <-m.wake:
 		}
 		for len(m.subjects()) > 0 && beat.Sleep(ctx, RetryEvery) {
+			m.makeRoom()
 			jobs := m.cfg.Jobs()
 			for _, s := range m.subjects() {
 				m.repeat(s, time.Now())
@@ -174,6 +183,16 @@ func (m *Monitor) Run(ctx context.Context) error {
 		m.repeat(s, time.Now().Add(longestPause))
 	}
 	return nil
+}
+
+func (m *Monitor) makeRoom() {
+	m.mu.Lock()
+	failed := m.noRoom
+	m.noRoom = nil
+	m.mu.Unlock()
+	if m.cfg.MakeRoom != nil {
+		m.cfg.MakeRoom(failed)
+	}
 }
 
 // subjects lists those that fail, and forgets those that have lapsed.

@@ -76,7 +76,7 @@ func (j *Job) bringProgram(ctx context.Context) {
 			j.unusable = "the job has ended"
 		default:
 			if st, err := os.Stat(j.Dir); err != nil || !st.IsDir() {
-				j.Dir = "" // the driver's directory is on its own machine
+				j.Dir, j.AbsentDir = "", j.Dir // the driver's directory is on its own machine
 			}
 			j.program = prog
 			j.cid.Store(&name)

@@ -33,6 +33,8 @@ type Job struct {
 	// Guest says that another peer owned the job when it was opened here. It stays set if this peer
 	// takes the job over.
 	Guest bool
+	// AbsentDir is the driver's working directory if this machine lacks it. Dir is then empty.
+	AbsentDir string
 	// Own says that the job's workers run as this peer's user. See package identity.
 	Own        bool
 	PythonCode *ipc.Python // JobInfo.Python, decoded; if set, the program is a bundle

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 
 	raygo "github.com/raygo/raygo"
@@ -22,17 +23,19 @@ const minSweep = 1024
 type Attempts struct {
 	mu    sync.Mutex // guards the rest
 	calls map[raygo.TaskID]*lastingCall
+	// note is the worker's latest.
+	note *ipc.MemoNote
 	// kept is the length of calls after the last sweep.
 	kept int
 }
 
 // Begin notes that a worker gets a memoized call. The loop is held.
-func (c *Cache) Begin(a *Attempts, j *jobs.Job, e *msg.Execute) {
+func (c *Cache) Begin(a *Attempts, j *jobs.Job, class *ipc.Class, e *msg.Execute) {
 	args, err := ipc.ParseArgs(e.Args)
 	if err != nil {
 		return
 	}
-	call, _ := lastingCallOf(j, args, append([]msg.Resolved(nil), e.Values...)) // the owner warns of an error
+	call, _ := lastingCallOf(j, class, args, append([]msg.Resolved(nil), e.Values...)) // the owner warns of an error
 	if call == nil {
 		return
 	}
@@ -51,54 +54,112 @@ func (c *Cache) Begin(a *Attempts, j *jobs.Job, e *msg.Execute) {
 	a.calls[e.Task] = call
 }
 
+// Note keeps what a worker says of its next result.
+func (a *Attempts) Note(n *ipc.MemoNote) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.note = n
+}
+
 // End writes a worker's result to disk, if its call is a lasting one and has succeeded. Call it without the loop, and
 // before the core gets the result: until then, the result and the call's arguments stay in the store.
 func (c *Cache) End(a *Attempts, r *msg.Result) {
 	a.mu.Lock()
-	call := a.calls[r.Task]
+	call, note := a.calls[r.Task], a.note
 	delete(a.calls, r.Task)
+	a.note = nil
 	a.mu.Unlock()
-	if call == nil || r.Status != raygo.StatusOK || len(r.Outcomes) != 1 {
+	if call == nil || r.Status != raygo.StatusOK || len(r.Outcomes) != 1 || r.Outcomes[0].Value.IsConfirmation() {
 		return
 	}
-	if err := c.write(call, &r.Outcomes[0]); err != nil {
+	switch {
+	case !call.described.Checked:
+		note = &ipc.MemoNote{}
+	case note == nil || note.Task != r.Task || call.class == nil:
+		note = &ipc.MemoNote{Refusal: "its job uses raygo 0.6.0, which does not compare files"}
+	case note.Changed != "":
+		c.tell(call, recomputed, "%s runs again, because %s has changed", note.Changed)
+	}
+	evicted := c.Disk.Evicted.Load()
+	if err := c.write(call, note, &r.Outcomes[0]); err != nil {
 		c.unwritten.Add(1)
-		text := fmt.Sprintf("a result of %s is not cached, so its call will run again: %v", call.function.Name, err)
-		c.Loop.Turn(func() { c.warnOnce(call.job, call.function.Name, text) })
+		c.tell(call, uncached, "a result of %s is not cached, so its call will run again: %v", err)
+	}
+	if c.Disk.Evicted.Load() > evicted && c.Disk.LastEvicted.Load() > call.job.Started {
+		c.tell(call, evicting, "the cache is too small for this job: results of %s evict others that were used "+
+			"since the job began. Raise raygo-peer --cache-size or RAYGO_CACHE_SIZE, or free the disk")
 	}
 }
 
-func (c *Cache) write(call *lastingCall, out *msg.Outcome) error {
-	ctx := c.Loop.Context()
-	if len(out.Nested) > 0 {
+func (c *Cache) write(call *lastingCall, note *ipc.MemoNote, out *msg.Outcome) error {
+	switch {
+	case note.Refusal != "":
+		return errors.New(note.Refusal)
+	case len(note.Conditions) > ipc.MaxMemoConditions:
+		return errors.New("it uses too many files to compare them")
+	case len(out.Nested) > 0:
 		return errors.New("it has a ref or an actor's handle inside it, which ends with the job: return values")
-	}
-	key, err := call.key(ctx, c.Store)
-	if err != nil {
-		return err
-	}
-	v := memo.Value{Format: out.Value.Format}
-	switch out.Value.Kind {
-	case msg.Inline:
-		r := bytes.NewReader(out.Value.Bytes)
-		v.Manifest, err = objects.ManifestOf(r, r.Size())
-		v.Read = func(b []byte, offset int64) error {
-			copy(b, out.Value.Bytes[offset:])
-			return nil
-		}
-	case msg.Stored:
-		v.Manifest, err = c.Store.Manifest(ctx, out.Value.Store)
-		v.Read = func(b []byte, offset int64) error {
-			if n, err := c.Store.Read(ctx, out.Value.Store, offset, b); n < len(b) {
-				return fmt.Errorf("read it from the store: %w", err)
-			}
-			return ctx.Err()
-		}
-	default:
+	case out.Value.Kind != msg.Inline && out.Value.Kind != msg.Stored:
 		return nil
 	}
+	key, err := call.key(c.Loop.Context(), c.Store)
 	if err != nil {
 		return err
 	}
-	return c.Disk.Write(c.onDisk(call.job.User()), call.function, key.Call, v)
+	v, err := c.valueOf(out.Value)
+	if err != nil {
+		return err
+	}
+	v.Conditions = note.Conditions
+	if call.class != nil && len(call.class.Parts) <= ipc.MaxMemoParts {
+		v.Parts = call.class.Parts
+	}
+	entry := c.entryOf(call.job.User(), key)
+	differs, err := unlessHung(c, func(progress func()) (bool, error) {
+		read := v.Read
+		v.Read = func(b []byte, offset int64) error {
+			progress()
+			return read(b, offset)
+		}
+		differs := c.hasAnother(entry, &v)
+		return differs, c.Disk.Write(entry.User, call.function, key.Call, v)
+	})
+	if differs {
+		c.tell(call, differing, "equal calls of %s have returned different bytes, and later runs get one result for "+
+			"all of them. If the function is random, pass a seed or the number of the trial")
+	}
+	return err
+}
+
+// hasAnother reports whether the disk has a different result for the same call and files.
+func (c *Cache) hasAnother(entry memo.Entry, v *memo.Value) bool {
+	old, err := c.Disk.Open(entry)
+	if err != nil {
+		return false
+	}
+	defer old.Close()
+	return bytes.Equal(old.Conditions, v.Conditions) && !slices.Equal(old.Manifest.Digests, v.Manifest.Digests)
+}
+
+// valueOf describes an inline or a stored value for the disk.
+func (c *Cache) valueOf(value msg.Value) (v memo.Value, err error) {
+	ctx := c.Loop.Context()
+	v.Format = value.Format
+	if value.Kind == msg.Inline {
+		r := bytes.NewReader(value.Bytes)
+		v.Manifest, err = objects.ManifestOf(r, r.Size())
+		v.Read = func(b []byte, offset int64) error {
+			copy(b, value.Bytes[offset:])
+			return nil
+		}
+		return v, err
+	}
+	v.Manifest, err = c.Store.Manifest(ctx, value.Store)
+	v.Read = func(b []byte, offset int64) error {
+		if n, err := c.Store.Read(ctx, value.Store, offset, b); n < len(b) {
+			return fmt.Errorf("read it from the store: %w", err)
+		}
+		return ctx.Err()
+	}
+	return v, err
 }

@@ -48,6 +48,8 @@ type Cache struct {
 	states map[raygo.JobID]*jobState
 	// loading is a semaphore of maxLoads.
 	loading *semaphore.Weighted
+	// hung counts the uses of the disk that were given up, and have not returned yet.
+	hung atomic.Int64
 
 	// These count the lookups of lasting calls, and the results that could not be cached.
 	hits, misses, unwritten atomic.Int64
@@ -70,11 +72,12 @@ func (c *Cache) Lookup(e *msg.Memo) {
 		c.Loop.Later(answer)
 		return
 	}
-	switch lasting, err := lastingCallOf(j, args, e.Values); {
+	switch lasting, err := lastingCallOf(j, &cl.Def, args, e.Values); {
 	case lasting != nil:
 		c.lookUpLasting(lasting, e)
 	case err != nil:
-		c.warnOnce(j, cl.Def.Function, fmt.Sprintf("a call of %s is not cached: %v", cl.Def.Function, err))
+		text := fmt.Sprintf("a call of %s is not cached: %v", cl.Def.Function, err)
+		c.warnOnce(j, warning{cl.Def.Function, uncached}, text)
 		c.Loop.Later(answer)
 	case len(args.Nested) > 0: // a ref inside has no content yet
 		c.Loop.Later(answer)

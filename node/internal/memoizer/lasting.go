@@ -1,6 +1,7 @@
 package memoizer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -17,20 +18,26 @@ import (
 //
 // The peer that runs the call writes the result to its disk before it reports it (attempts.go). So no value travels
 // for the cache's sake, and whatever a program has seen is on a disk. A job's owner asks all peers before it places
-// such a call (find.go), and copies what they have into the job (load.go). Both compute the same key.
+// such a call (find.go), and has the holder of a large result load it into its own store (load.go). Both compute the
+// same key.
+//
+// A result may have conditions: the files that its call has used. A peer cannot compare those, since it has neither
+// the worker's view of the disk nor its rights. So the owner offers them to a worker: see ipc.MemoCall.
 
 // lastingCall is a memoized call with a version.
 type lastingCall struct {
 	job       *jobs.Job
 	function  memo.Function
 	described ipc.MemoCall
+	// class is nil if the program, or a peer that has passed the class on, is of 0.6.0.
+	class *ipc.MemoClass
 	// args are the function's own arguments, and values those of the refs among them.
 	args   ipc.Args
 	values []msg.Resolved
 }
 
 // lastingCallOf returns nil if the arguments are not those of a lasting call. An error says that they are malformed.
-func lastingCallOf(j *jobs.Job, args ipc.Args, values []msg.Resolved) (*lastingCall, error) {
+func lastingCallOf(j *jobs.Job, class *ipc.Class, args ipc.Args, values []msg.Resolved) (*lastingCall, error) {
 	own, encoded := ipc.CutMemoCall(args.List)
 	if encoded == nil {
 		return nil, nil
@@ -41,11 +48,13 @@ func lastingCallOf(j *jobs.Job, args ipc.Args, values []msg.Resolved) (*lastingC
 	}
 	source := described.Source
 	if !filepath.IsAbs(source) {
-		source = filepath.Join(j.Dir, source)
+		source = filepath.Join(cmp.Or(j.Dir, j.AbsentDir), source)
+	} else if described.Checked { // Programs of 0.6.0 find their results under the path as it is.
+		source = filepath.Clean(source)
 	}
 	args.List = own
 	return &lastingCall{
-		job: j, described: described, args: args, values: values,
+		job: j, described: described, class: class.Memo, args: args, values: values,
 		function: memo.NewFunction(described.Function, described.Version, source),
 	}, nil
 }

@@ -5,22 +5,27 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/memo"
+	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Bounds of loading. Together they leave room for this peer's other questions to a holder.
 const (
-	maxLoads  = 4 // results at a time
-	maxBlocks = 2 // blocks of one result at a time
-	blockWait = time.Minute
+	// maxLoads bounds the results that an owner has loaded at a time. It leaves room for other questions to a holder.
+	maxLoads = 8
+	// A holder has loadWait, and the time for a result's bytes at loadRate a second.
+	loadWait = time.Minute
+	loadRate = 10 << 20
+	// openPoll is how often a holder looks whether a job has arrived.
+	openPoll = 5 * time.Millisecond
 )
 
-// load copies a result from the first holder that can give it, and answers the core. If none can, the call runs.
+// load has the first holder that can read a result put it into its own store, and answers the core. If none can, the
+// call runs.
 func (c *Cache) load(l *lookup) {
 	ctx := c.Loop.Context()
 	if c.loading.Acquire(ctx, 1) != nil {
@@ -28,84 +33,104 @@ func (c *Cache) load(l *lookup) {
 	}
 	defer c.loading.Release(1)
 	for _, from := range l.holders {
-		v, err := c.loadFrom(ctx, l, from)
+		if ctx.Err() != nil || c.Jobs.Find(l.job.ID) == nil {
+			return
+		}
+		err := c.loadAt(ctx, l, from)
 		if err == nil {
-			l.answer.Value = v
 			break
 		}
 		if ctx.Err() == nil && c.Jobs.Find(l.job.ID) != nil {
 			c.Logger.Warn("a cached result cannot be loaded", "task", l.answer.Task, "peer", from.peer, "err", err)
 		}
 	}
-	c.answer([]*lookup{l})
+	c.Loop.Turn(func() { c.answer([]*lookup{l}) })
 }
 
-// loadFrom returns a result as an inline value, or puts it into the store as the task's own.
-func (c *Cache) loadFrom(ctx context.Context, l *lookup, from holder) (_ msg.Value, err error) {
-	size := from.hit.Size
-	read := func(i int) ([]byte, error) {
-		b, err := c.readBlock(ctx, from.peer, l.job.User(), &wire.CacheBlock{Key: l.key, CID: from.hit.CID, Index: i})
-		if want := min(objects.BlockSize, size-uint64(i)*objects.BlockSize); err == nil && uint64(len(b)) != want {
-			err = fmt.Errorf("block %d has %d bytes, and should have %d", i, len(b), want)
-		}
-		return b, err
+// loadAt makes a result the task's own object at its holder, and completes the lookup's answer.
+func (c *Cache) loadAt(ctx context.Context, l *lookup, from holder) (err error) {
+	load := &wire.CacheLoad{Key: l.key, CID: from.hit.CID, Task: l.answer.Task}
+	switch {
+	case from.peer == c.Self.ID:
+		err = c.loadHere(ctx, l.job.User(), load)
+	case !c.Mesh.FeaturesOf(from.peer).Has(msg.FeatureCacheChecks):
+		return c.copyFromOlder(ctx, l, from)
+	default:
+		c.Loop.Do(&msg.MemoAnswer{Task: l.answer.Task, Award: l.answer.Award, Holder: from.peer})
+		wait := loadWait + time.Duration(from.hit.Size/loadRate)*time.Second
+		ctx, cancel := context.WithTimeout(ctx, min(wait, mesh.MaxAskWait))
+		defer cancel()
+		ask := wire.Encoded(&wire.CacheAsk{User: l.job.User(), Load: load})
+		err = c.Mesh.AskParts(ctx, from.peer, wire.OpCache, ask, func([]byte) error { return nil })
 	}
-	if size <= raygo.InlineLimit {
-		b, err := read(0)
-		return msg.Value{Kind: msg.Inline, Format: from.hit.Format, Bytes: b, Size: size}, err
-	}
-
-	draft := c.Store.Draft(l.job.ID)
-	if _, err := c.Store.Alloc(ctx, draft, size); err != nil {
-		return msg.Value{}, err
-	}
-	blocks, failed := errgroup.WithContext(ctx)
-	blocks.SetLimit(maxBlocks)
-	for i := 0; uint64(i)*objects.BlockSize < size && failed.Err() == nil; i++ {
-		blocks.Go(func() error {
-			b, err := read(i)
-			if err == nil {
-				_, err = c.Store.WriteUnsealed(draft, b, int64(i)*objects.BlockSize)
-			}
-			return err
-		})
-	}
-	err = blocks.Wait()
 	if err == nil {
-		err = ctx.Err()
+		l.setStored(from.peer, &from.hit)
 	}
-	if err != nil {
-		c.Store.Abort(draft)
-		return msg.Value{}, err
-	}
-	id := l.answer.Task.Object(0)
-	size, err = c.Store.SealAs(draft, id)
-	return msg.Value{Kind: msg.Stored, Format: from.hit.Format, Size: size, Store: id}, err
+	return err
 }
 
-// readBlock gets a block from another peer's disk, or from this one's if peer is empty. The holder verifies it.
-func (c *Cache) readBlock(ctx context.Context, peer, user string, block *wire.CacheBlock) (b []byte, err error) {
-	if peer == "" {
-		return c.readHere(user, block)
-	}
-	ctx, cancel := context.WithTimeout(ctx, blockWait)
+func (l *lookup) setStored(peer string, hit *wire.CacheHit) {
+	l.answer.Holder = peer
+	l.answer.Value = msg.Value{Kind: msg.Stored, Format: hit.Format, Size: hit.Size, Store: l.answer.Task.Object(0)}
+}
+
+// loadFor loads a result for the owner of a job. The question may have overtaken the message that opens the job here.
+func (c *Cache) loadFor(ctx context.Context, owner string, load *wire.CacheLoad) error {
+	opening, cancel := context.WithTimeout(ctx, mesh.AskWait)
 	defer cancel()
-	ask := wire.Encoded(&wire.CacheAsk{User: user, Read: block})
-	err = c.Mesh.AskParts(ctx, peer, wire.OpCache, ask, func(body []byte) error {
-		b = body
-		return nil
-	})
-	return b, err
+	for {
+		if j := c.Jobs.Find(load.Task.Job()); j != nil && j.Owner() == owner {
+			return c.loadHere(ctx, j.User(), load)
+		}
+		if !beat.Sleep(opening, openPoll) {
+			return raygo.Fail(raygo.CodeNotYours, "peer %s has not opened job %s here", owner, load.Task.Job())
+		}
+	}
 }
 
-func (c *Cache) readHere(user string, block *wire.CacheBlock) ([]byte, error) {
-	r, err := c.Disk.Open(c.entryOf(user, block.Key))
+// loadHere reads a result from this peer's disk into its store.
+func (c *Cache) loadHere(ctx context.Context, user string, load *wire.CacheLoad) error {
+	r, err := c.open(user, load.Key, load.CID)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer r.Close()
-	if r.Manifest.CID().String() != block.CID {
-		return nil, fmt.Errorf("the cached result %s was replaced", block.CID)
+	return c.store(ctx, load.Task, r.Manifest.Size, func(i int) ([]byte, error) { return c.block(r, i) })
+}
+
+// open opens the result that a lookup has found.
+func (c *Cache) open(user string, key wire.CacheKey, cid string) (*memo.Result, error) {
+	r, err := unlessHung(c, func(func()) (*memo.Result, error) { return c.Disk.Open(c.entryOf(user, key)) })
+	if err == nil && r.Manifest.CID().String() != cid {
+		r.Close()
+		return nil, fmt.Errorf("the cached result %s was replaced", cid)
 	}
-	return r.Block(block.Index)
+	return r, err
+}
+
+func (c *Cache) block(r *memo.Result, i int) ([]byte, error) {
+	return unlessHung(c, func(func()) ([]byte, error) { return r.Block(i) })
+}
+
+// store makes a task's result of the blocks that read returns.
+func (c *Cache) store(ctx context.Context, task raygo.TaskID, size uint64, read func(int) ([]byte, error)) error {
+	draft := c.Store.Draft(task.Job())
+	if _, err := c.Store.Alloc(ctx, draft, size); err != nil {
+		return err
+	}
+	for i := 0; uint64(i)*objects.BlockSize < size; i++ {
+		b, err := read(i)
+		if err == nil {
+			_, err = c.Store.WriteUnsealed(draft, b, int64(i)*objects.BlockSize)
+		}
+		if err == nil {
+			err = ctx.Err()
+		}
+		if err != nil {
+			c.Store.Abort(draft)
+			return err
+		}
+	}
+	_, err := c.Store.SealAs(draft, task.Object(0))
+	return err
 }

@@ -2,12 +2,15 @@ package memoizer
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/memo"
+	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -17,7 +20,7 @@ const (
 	tellAfter = time.Minute
 	// maxNamed bounds the functions that the notice names.
 	maxNamed = 5
-	// maxWarned bounds the functions of one job that get a warning. Further ones are only counted in the metric.
+	// maxWarned bounds the warnings of one job. Further ones are only counted in the metric.
 	maxWarned = 100
 )
 
@@ -30,14 +33,32 @@ type jobState struct {
 	functions []string
 	// timer shows the notice to a program that runs for long. It is nil before the first reuse.
 	timer  *time.Timer
-	warned map[string]bool
+	warned map[warning]bool
 }
+
+// warning is something that a job is told once.
+type warning struct {
+	function string
+	topic    topic
+}
+
+type topic uint8
+
+const (
+	uncached topic = iota
+	recomputed
+	differing
+	evicting
+	olderPeers
+	hanging
+)
 
 // stateOf returns the state of a job that has not ended, and makes it if need be. The loop is held.
 func (c *Cache) stateOf(j *jobs.Job) *jobState {
 	s := c.states[j.ID]
 	if s == nil {
-		s = &jobState{search: search{shunned: map[string]time.Time{}}, warned: map[string]bool{}}
+		s = &jobState{warned: map[warning]bool{}}
+		s.search = search{shunned: map[string]time.Time{}, stored: map[memo.Function][]wire.CacheFunction{}}
 		c.states[j.ID] = s
 	}
 	return s
@@ -53,6 +74,7 @@ func (c *Cache) countReuse(done []*lookup) {
 	before := s.reused
 	for _, l := range done {
 		if l.answer.Value.Kind == msg.None {
+			c.noteMiss(l)
 			continue
 		}
 		s.reused++
@@ -62,7 +84,6 @@ func (c *Cache) countReuse(done []*lookup) {
 	}
 	found := s.reused - before
 	c.hits.Add(int64(found))
-	c.misses.Add(int64(len(done) - found))
 	if found == 0 {
 		return
 	}
@@ -75,21 +96,69 @@ func (c *Cache) countReuse(done []*lookup) {
 }
 
 func (s *jobState) notice() string {
-	names := strings.Join(slices.Sorted(slices.Values(s.functions[:min(len(s.functions), maxNamed)])), ", ")
-	if len(s.functions) > maxNamed {
-		names += " and others"
-	}
 	return fmt.Sprintf("reused %s of %s from the cache. To recompute, change the memoize version or run "+
-		"'raygo cache --clear'.", msg.Many(s.reused, "call"), names)
+		"'raygo cache --clear'.", msg.Many(s.reused, "call"), listed(s.functions))
 }
 
-// warnOnce shows a warning to a job's drivers, unless they have had one about that function. The loop is held.
-func (c *Cache) warnOnce(j *jobs.Job, function, text string) {
+// listed joins the first few names.
+func listed(names []string) string {
+	text := strings.Join(slices.Sorted(slices.Values(names[:min(len(names), maxNamed)])), ", ")
+	if len(names) > maxNamed {
+		text += " and others"
+	}
+	return text
+}
+
+// noteMiss counts a call that has found no result. If its function has other results, it says why those do not fit.
+// The loop is held.
+func (c *Cache) noteMiss(l *lookup) {
+	if l.again || len(l.offers) > 0 { // Its worker knows the outcome.
+		return
+	}
+	c.misses.Add(1)
+	w := warning{l.function.Name, recomputed}
+	if len(l.stored) > 0 && l.class != nil && !c.stateOf(l.job).warned[w] {
+		c.warnOnce(l.job, w, fmt.Sprintf("%s runs again, because %s", w.function, whyMissed(l.class.Parts, l.stored)))
+	}
+}
+
+// whyMissed compares a function's parts with the most similar ones that peers have stored.
+func whyMissed(parts map[string]string, stored []wire.CacheFunction) string {
+	var fewest []string
+	for _, f := range stored {
+		if len(f.Parts) == 0 {
+			continue
+		}
+		all := maps.Clone(f.Parts)
+		maps.Copy(all, parts)
+		isSame := func(name string) bool { return f.Parts[name] == parts[name] }
+		changed := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), isSame)
+		if len(changed) == 0 {
+			return "the cache has no result for these arguments"
+		}
+		if fewest == nil || len(changed) < len(fewest) {
+			fewest = changed
+		}
+	}
+	if fewest == nil {
+		return "its cached results are from raygo 0.6.0, which compared neither helpers nor files"
+	}
+	return "of a change in " + listed(fewest)
+}
+
+// tell is warnOnce without the loop. The first verb of the format is for the function's name.
+func (c *Cache) tell(call *lastingCall, t topic, format string, more ...any) {
+	text := fmt.Sprintf(format, append([]any{call.function.Name}, more...)...)
+	c.Loop.Turn(func() { c.warnOnce(call.job, warning{call.function.Name, t}, text) })
+}
+
+// warnOnce shows a warning to a job's drivers, unless they have had it. The loop is held.
+func (c *Cache) warnOnce(j *jobs.Job, w warning, text string) {
 	if j.Ended() {
 		return
 	}
-	if s := c.stateOf(j); !s.warned[function] && len(s.warned) < maxWarned {
-		s.warned[function] = true
+	if s := c.stateOf(j); !s.warned[w] && len(s.warned) < maxWarned {
+		s.warned[w] = true
 		c.Logger.Warn(text, "job", j.ID)
 		j.Print(&ipc.Log{Peer: c.Self.ID, Warning: true, Lines: []string{text}})
 	}

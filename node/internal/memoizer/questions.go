@@ -2,7 +2,9 @@ package memoizer
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -10,14 +12,18 @@ import (
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // listWait is how long a peer may take to list or remove its results. There may be millions of files.
 const listWait = 2 * time.Minute
 
+// pageSize is the number of bytes from which an answer leaves the other keys to the next question.
+const pageSize = 1 << 20
+
 // AnswerPeer answers wire.OpCache.
-func (c *Cache) AnswerPeer(from string, body []byte) ([]byte, error) {
+func (c *Cache) AnswerPeer(ctx context.Context, from string, body []byte) ([]byte, error) {
 	var ask wire.CacheAsk
 	if err := wire.Decoded(body, &ask); err != nil {
 		return nil, err
@@ -29,13 +35,18 @@ func (c *Cache) AnswerPeer(from string, body []byte) ([]byte, error) {
 	}
 	switch {
 	case ask.Read != nil:
-		return c.readHere(ask.User, ask.Read)
+		return c.readForOlder(ask.User, ask.Read)
+	case ask.Load != nil:
+		return nil, c.loadFor(ctx, from, ask.Load)
 	case ask.List != nil:
 		rows, err := c.listHere(ask.User, ask.List)
 		return ipc.Marshal(&ipc.CacheReport{Rows: rows}), err
 	}
 	found, err := c.findAll(&ask)
-	return wire.Encoded(found), err
+	if err != nil {
+		return nil, err
+	}
+	return wire.Encoded(found), nil
 }
 
 // AnswerSurvey answers wire.OpCache through other peers. It only ever says that this peer has none of the results.
@@ -45,24 +56,56 @@ func (c *Cache) AnswerSurvey(body []byte) ([]byte, error) {
 		return nil, err
 	}
 	found, err := c.findAll(&ask)
-	if err != nil || len(ask.Find) == 0 || len(found.Hits) > 0 {
+	if err != nil || len(ask.Find) == 0 || len(found.Hits) > 0 || found.Function != nil {
 		return nil, mesh.ErrAskDirectly
 	}
 	return wire.Encoded(found), nil
 }
 
+// findAll looks on this peer's disk.
 func (c *Cache) findAll(ask *wire.CacheAsk) (*wire.CacheHits, error) {
-	found := &wire.CacheHits{}
 	if len(ask.Find) > wire.MaxCacheKeys {
-		return found, fmt.Errorf("%d keys in one question, the limit is %d", len(ask.Find), wire.MaxCacheKeys)
+		return nil, fmt.Errorf("%d keys in one question, the limit is %d", len(ask.Find), wire.MaxCacheKeys)
 	}
-	for i, key := range ask.Find {
-		if hit, ok := c.findHere(ask.User, key); ok {
-			hit.Index = i
-			found.Hits = append(found.Hits, hit)
+	return unlessHung(c, func(progress func()) (*wire.CacheHits, error) {
+		found := &wire.CacheHits{}
+		if ask.Describe && len(ask.Find) > 0 {
+			if parts, ok := c.Disk.Parts(c.entryOf(ask.User, ask.Find[0])); ok {
+				found.Function = &wire.CacheFunction{Parts: parts}
+			}
+		}
+		size := 0
+		for i, key := range ask.Find {
+			if ask.Paged && size >= pageSize {
+				found.Rest = len(ask.Find) - i
+				break
+			}
+			progress()
+			if hit, ok := c.findOne(ask, key); ok {
+				hit.Index = i
+				found.Hits = append(found.Hits, hit)
+				size += len(hit.Bytes) + len(hit.Conditions)
+			}
+		}
+		return found, nil
+	})
+}
+
+func (c *Cache) findOne(ask *wire.CacheAsk, key wire.CacheKey) (hit wire.CacheHit, ok bool) {
+	r, err := c.Disk.Open(c.entryOf(ask.User, key))
+	if err == nil {
+		defer r.Close()
+		hit = wire.CacheHit{Format: r.Format, Size: r.Manifest.Size, Conditions: r.Conditions}
+		if hit.Size <= msg.SmallLimit || (ask.Paged && hit.Size <= raygo.InlineLimit) {
+			hit.Bytes, err = r.Block(0)
+		} else {
+			hit.CID = r.Manifest.CID().String()
 		}
 	}
-	return found, nil
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		c.Logger.Warn("a cached result cannot be read, so its call runs again", "err", err)
+	}
+	return hit, err == nil
 }
 
 // AnswerCommand answers ipc.QueryCache and ipc.QueryClearCache for this machine's user, from all peers.
@@ -78,7 +121,9 @@ func (c *Cache) AnswerCommand(ctx context.Context, q *ipc.Query) (*ipc.CacheRepo
 		return report, nil
 	}
 	ask := wire.Encoded(&wire.CacheAsk{User: caller.User(), List: list})
-	failed := c.Mesh.AskEach(ctx, c.otherCaches(), wire.OpCache, ask, listWait, func(_ string, body []byte) error {
+	var peers []string
+	c.Loop.Turn(func() { peers = c.peersWith(msg.FeatureCache) })
+	failed := c.Mesh.AskEach(ctx, peers, wire.OpCache, ask, listWait, func(_ string, body []byte) error {
 		var part ipc.CacheReport
 		err := ipc.Unmarshal(body, &part)
 		report.Rows = append(report.Rows, part.Rows...)

@@ -176,7 +176,7 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 		a, err := h.Files.AnswerPeer(ctx, peer, &ask)
 		return ipc.Marshal(a), err
 	case wire.OpCache:
-		return h.Memos.AnswerPeer(peer, q.Body)
+		return h.Memos.AnswerPeer(ctx, peer, q.Body)
 	case wire.OpJobNews:
 		var news wire.JobNews
 		if err := wire.Decoded(q.Body, &news); err != nil {

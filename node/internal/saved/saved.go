@@ -48,6 +48,8 @@ type Config struct {
 	Path string
 	// DiskHigh is the share of the disk that no write may fill.
 	DiskHigh float64
+	// MakeRoom, if set, may free space for a write that would exceed it.
+	MakeRoom func(size uint64)
 	// Damaged is told of a file that was found damaged and set aside. It must not block.
 	Damaged func(id raygo.ObjectID, err error)
 	// Disk is told of writes that fail.
@@ -177,7 +179,12 @@ func (d *Dir) write(id raygo.ObjectID, m objects.Manifest, read func(b []byte, o
 	if err := os.MkdirAll(d.dirOf(id.Job()), 0o700); err != nil {
 		return err
 	}
-	if err := d.reserve(id, m.Size); err != nil {
+	err := d.reserve(id, m.Size)
+	if errors.Is(err, errNearlyFull) && d.cfg.MakeRoom != nil {
+		d.cfg.MakeRoom(m.Size)
+		err = d.reserve(id, m.Size)
+	}
+	if err != nil {
 		return err
 	}
 	defer func() {
@@ -186,7 +193,7 @@ func (d *Dir) write(id raygo.ObjectID, m objects.Manifest, read func(b []byte, o
 		d.writing -= m.Size
 	}()
 	path := d.fileOf(id)
-	err := d.writeFile(path+draftSuffix, m, read)
+	err = d.writeFile(path+draftSuffix, m, read)
 	if err == nil {
 		err = os.Rename(path+draftSuffix, path)
 	}

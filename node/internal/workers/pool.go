@@ -168,7 +168,7 @@ func (pool *Pool) Execute(e *msg.Execute) {
 		w.beginScript(e, &cl.Def.Options)
 	}
 	if cl != nil && cl.Def.Options.Memoize {
-		pool.Memos.Begin(&w.memos, w.job, e)
+		pool.Memos.Begin(&w.memos, w.job, &cl.Def, e)
 	}
 	if cl != nil && !w.sent[e.Class] {
 		w.sent[e.Class] = true
@@ -191,6 +191,9 @@ func (pool *Pool) Execute(e *msg.Execute) {
 		return ipc.AppendExecute(b, &x)
 	})
 }
+
+// NoteMemo implements conns.Worker.
+func (w *worker) NoteMemo(n *ipc.MemoNote) { w.memos.Note(n) }
 
 // Finished implements conns.Worker.
 func (w *worker) Finished(r *msg.Result) { w.pool.Memos.End(&w.memos, r) }

@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -17,6 +19,7 @@ import (
 
 var (
 	noise  = raygo.Func2(noiseFn, raygo.MemoizeVersion("v1"))
+	padded = raygo.Func1(paddedFn, raygo.MemoizeVersion("v1"))
 	salted = raygo.Func1(saltedFn, raygo.MemoizeVersion("v1"))
 )
 
@@ -112,4 +115,63 @@ func TestNoUserGetsTheCachedResultsOfAnother(t *testing.T) {
 	wantReused(t, "for that user again", len(guests), guests, cachedRun(t, guest, c.IDs()[:1])[0])
 	guest.Ask(&ipc.Query{Op: ipc.QueryClearCache}, &ipc.CacheReport{})
 	wantReused(t, "after another user has cleared", len(owners), owners, cachedRun(t, c.Peer(0), c.IDs()[:1])[0])
+}
+
+// paddedFn returns a file's content, and then many random bytes.
+func paddedFn(ctx context.Context, path string) ([]byte, error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	padding, err := noiseFn(ctx, nil, 200_000)
+	return append(content, padding...), err
+}
+
+func TestACachedResultFollowsTheFileThatItsArgumentNames(t *testing.T) {
+	t.Parallel()
+	c := peertest.Cluster(t, 2)
+	path := filepath.Join(t.TempDir(), "counts.txt")
+	run := func(content string, peer int) [][]byte {
+		t.Helper()
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		ctx, s := c.Peer(0).Session(t)
+		defer s.Close()
+		got, err := raygo.Get(ctx, padded.Options(peertest.On(c.IDs()[peer]), raygo.MaxRetries(0)).Remote(ctx, path))
+		if err != nil || !bytes.HasPrefix(got, []byte(content)) {
+			t.Fatalf("got %.5q for %q: %v", got, content, err)
+		}
+		return [][]byte{bytes.Clone(got)}
+	}
+	north := run("north", 1)
+	wantReused(t, "when another peer compares the file", 1, north, run("north", 0))
+	south := run("south", 0)
+	wantReused(t, "of two for one call", 1, south, run("south", 1))
+	wantReused(t, "when the file is as before", 1, north, run("north", 1))
+}
+
+func TestAPeerThatComesLateUsesItsCache(t *testing.T) {
+	t.Parallel()
+	c := peertest.Cluster(t, 2, peertest.Options{
+		Each: func(i int) []string { return []string{"--resources", fmt.Sprintf("peer%d=1", i)} },
+	})
+	holder := c.Peer(1)
+	late := noise.Options(raygo.Resource("peer1", 1))
+	ctx, s := c.Peer(0).Session(t)
+	defer s.Close()
+	first, err := raygo.Get(ctx, late.Remote(ctx, nil, 16))
+	if err != nil {
+		t.Fatal(err)
+	}
+	holder.Kill()
+	waiting := late.Remote(ctx, nil, 16)
+	if _, err := raygo.Get(ctx, noise.Remote(ctx, nil, 17)); err != nil { // Lookups end in their order.
+		t.Fatal(err)
+	}
+	holder.Start()
+	c.Meet()
+	if again, err := raygo.Get(ctx, waiting); err != nil || !bytes.Equal(first, again) {
+		t.Errorf("got %x, and %x is cached: %v", again, first, err)
+	}
 }

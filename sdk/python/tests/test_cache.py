@@ -48,7 +48,7 @@ class Project:
         script.write_text("\n" * self.runs + PRELUDE + textwrap.dedent(text))  # every function moves
         log.write_text("")
         env = self.env | env | {"PYTHONHASHSEED": str(self.runs)}
-        done = subprocess.run([sys.executable, script], env=env, cwd=self.folder, capture_output=True, text=True)
+        done = subprocess.run([sys.executable, file], env=env, cwd=self.folder, capture_output=True, text=True)
         assert done.returncode == code, done.stderr
         self.out, self.err = done.stdout, done.stderr
         return sorted(log.read_text().split())
@@ -96,9 +96,13 @@ def test_only_what_has_changed_runs_again(project):
     assert project.err.count("reused") == 1
     assert "reused 4 calls of load, report, total" in project.err
     assert project.run(PIPELINE.replace("+ 1", "+ 2")) == ["report"]
+    assert project.err.count("runs again") == 1
+    assert "report runs again, because of a change in report\n" in project.err
     assert project.out == "1200002\n"
     assert project.run(PIPELINE.replace("400_000", "10")) == everything
+    assert project.err.count("load runs again, because of a change in SIZE\n") == 1
     assert project.run(PIPELINE, VERSION="v2") == everything
+    assert project.run(PIPELINE, file="./main.py") == []
     assert project.run(PIPELINE, file="other/main.py") == everything
 
 
@@ -143,7 +147,7 @@ VALUES = """
         return cached(lambda x: ran("scaled") or x * factor)
 
     words = {"alpha", "beta", "gamma", "delta"}
-    values = [1, 1.0, True, "1", b"1", (1,), [1], {1}, words, {word: len(word) for word in words}, Point(1), Point(2)]
+    values = [1, 1.0, True, "1", b"1", (1,), [1], {1}, words, dict.fromkeys(sorted(words)), Point(1), Point(2)]
     values += [Color.RED, Color.BLUE, {Point(1), Point(2), Color.RED}, "x" * 300_000]
     for value in values:
         result = raygo.get(same.remote(value))
@@ -154,7 +158,7 @@ VALUES = """
     assert raygo.get(same.remote(raygo.put(Point(3)))) == Point(3)
     assert raygo.get(same.remote(same.remote(Point(1)))) == Point(1)
     assert raygo.get(raygo.remote(lambda x: x).remote(same.remote(Point(2)))) == Point(2)
-    assert raygo.get(same.remote(**{word: 1 for word in words})) == dict.fromkeys(words, 1)
+    assert raygo.get(same.remote(**dict.fromkeys(sorted(words), 1))) == dict.fromkeys(words, 1)
     assert raygo.get([scaled(factor).remote(5) for factor in range(12)]) == list(range(0, 60, 5))
 """
 
@@ -228,18 +232,143 @@ def test_the_key_has_the_globals_that_workers_got(project):
     assert project.out == "15\n"
 
 
+FILES = """
+    import pathlib, subprocess, tempfile
+
+    @cached
+    def convert(source, folder):
+        ran(source)
+        with tempfile.NamedTemporaryFile(delete=False) as scratch:
+            scratch.write(os.urandom(8))
+        (folder / source).write_bytes(subprocess.check_output(["head", "-c1", source]))
+        return bytes(200_000)
+
+    @cached
+    def join(folder):
+        ran("join")
+        return subprocess.getoutput(f"cat {folder}/*")
+
+    raygo.get([convert.remote(name, pathlib.Path("out")) for name in ("a", "b", "large")])
+    print(raygo.get(join.remote("out")))
+"""
+
+
+def test_a_result_is_reused_only_while_its_files_are_as_it_left_them(project):
+    write(project.folder, {"a": "1", "b": "2", "large": "3", "out/a": ""})
+    os.truncate(project.folder / "large", 1 << 40)  # reading it would not end
+    assert project.run(FILES) == ["a", "b", "join", "large"]
+    (project.folder / "a").touch()
+    (project.folder / "out/b").unlink()
+    assert project.run(FILES) == ["b"]
+    assert re.search("convert runs again, because .*/out/b has changed", project.err)
+    write(project.folder, {"a": "4"})
+    (project.folder / "large").touch()
+    assert project.run(FILES) == ["a", "join", "large"]
+    assert project.out == "423\n"
+
+
+def test_what_reaches_a_call_by_way_of_other_tasks_counts(project):
+    library = """
+        import functools
+
+        class Scale:
+            def of(self, x):
+                return x * 2
+
+        @functools.cache
+        def model():
+            return open("weights").read()
+    """
+    script = """
+    import lib
+    apply = cached(lambda scale: scale.of(5))
+    predict = cached(lambda: lib.model())
+    print(raygo.get(apply.remote(raygo.remote(lambda: lib.Scale()).remote())))
+    raygo.get(raygo.remote(lambda: lib.model()).remote())
+    print(raygo.get(predict.remote()))
+    """
+    for factor, weights in ((2, "a"), (30, "b")):
+        write(project.folder, {"lib.py": library.replace("2", str(factor)), "weights": weights})
+        project.run(script)
+        assert project.out.split() == [str(5 * factor), weights]
+
+
+def test_the_variables_of_the_job_count(project):
+    script = """
+    import subprocess
+    raygo.shutdown()
+    raygo.init("local", num_cpus=1, runtime_env={"env_vars": {"MODE": "%s"}})
+    print(raygo.get(cached(lambda: subprocess.getoutput("echo $MODE")).remote()))
+    """
+    for mode in ("fast", "exact"):
+        project.run(script % mode)
+        assert project.out == f"{mode}\n"
+    assert "env_vars['MODE']" in project.err
+
+
+def test_a_model_that_the_program_has_loaded_too_does_not_count_and_a_connection_is_said(project):
+    library = """
+        import sqlite3
+        database = sqlite3.connect(":memory:")
+        _model = None
+
+        def model():
+            global _model
+            _model = _model or (n for n in range(3))
+            return _model
+    """
+    script = """
+    import lib
+    lib.model()
+    raygo.get(cached(lambda: ran("model") or bool(lib.model())).remote())
+    query = cached(lambda n: ran("query") or bool(lib.database))
+    raygo.get([query.remote(1), query.remote(2)])
+    """
+    write(project.folder, {"lib.py": library})
+    project.run(script)
+    assert project.run(script) == ["query", "query"]
+    assert project.err.count("lib.database cannot be compared") == 1
+
+
+def test_random_results_and_a_cache_that_is_too_small_are_said_once(project):
+    script = """
+    @cached
+    def trial(_start):
+        return os.urandom(8)
+
+    start = raygo.remote(lambda: 1).remote()
+    raygo.get([trial.remote(start) for _ in range(50)])
+    fill = cached(lambda n: bytes(300_000))
+    raygo.get([fill.remote(n) for n in range(8)])
+    """
+    project.run(script, RAYGO_CACHE_SIZE="1MiB")
+    assert project.err.count("equal calls of trial have returned different bytes") == 1
+    assert project.err.count("the cache is too small for this job") == 1
+
+
+def test_a_disk_that_hangs_holds_no_result_back(project):
+    script = "    print(raygo.get(cached(abs).remote(-3)))"
+    project.run(script)
+    (result,) = (project.folder / "data/raygo/cache").glob("*/" + "?" * 64)
+    result.unlink()
+    os.mkfifo(result)  # opening it never returns
+    project.run(script)
+    assert project.out == "3\n"
+    assert "the disk of the cache does not answer" in project.err
+
+
 def test_a_submitted_script_finds_the_results_of_its_last_job(tmp_path):
     script = """
         import os, pathlib, raygo
         DATA = pathlib.Path(__file__).parent / "data"
-        draw = raygo.remote(memoize="v1")(lambda n: (DATA.name, os.urandom(8).hex()))
-        print("drawn", raygo.get([draw.remote(1), raygo.remote(lambda: raygo.get(draw.remote(2))).remote()]))
+        draw = raygo.remote(memoize="v1")(lambda n: (DATA.read_text(), os.urandom(8).hex()))
+        print("drawn", raygo.get([draw.remote(DATA), raygo.remote(lambda: raygo.get(draw.remote(2))).remote()]))
     """
     drawn = []
     with Cluster() as cluster:
         peer = cluster.add()
         for folder, edit in (("a", ""), ("a", "    pass"), ("b", "")):
-            write(tmp_path, {f"{folder}/main.py": script + edit})
+            write(tmp_path, {f"{folder}/main.py": script + edit, f"{folder}/data": "1"})
             job = peer.raygo("submit", tmp_path / folder / "main.py").strip()
             peer.raygo("wait", job)
             output = peer.raygo("logs", job)

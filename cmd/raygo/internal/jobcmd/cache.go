@@ -29,7 +29,9 @@ or MemoizeVersion in Go: at all peers, and on this machine, where private peers 
 them. Only your own results are shown.
 
 --clear deletes the listed results, so their calls run again. It fails if a peer does
-not answer, because that peer still has its results.`,
+not answer, because that peer still has its results. Machines that have left the cluster,
+such as those that the autoscaler has released, keep theirs too. To be sure that calls
+run again, change the version.`,
 		Example: "  raygo cache\n  raygo cache embed --clear\n  raygo cache --clear",
 		RunE: func(cmd *cobra.Command, functions []string) error {
 			report, err := cacheReport(cmd, s, functions, remove)
@@ -38,6 +40,10 @@ not answer, because that peer still has its results.`,
 			}
 			note(cmd.ErrOrStderr(), "", report.Problems)
 			err = s.Printer(cmd).Value(report, func(w io.Writer) { printCache(w, report.Rows, remove) })
+			if remove {
+				fmt.Fprintln(cmd.ErrOrStderr(), "raygo: machines that are not in the cluster now keep their results, "+
+					"and reuse them when they return: clear again then, or change the memoize version")
+			}
 			if remove && len(report.Problems) > 0 {
 				return errors.Join(err, errors.New("some peers keep their results: clear again when they are back"))
 			}

@@ -58,7 +58,9 @@ def submit(runtime_env: dict[str, Any], argv: list[str], script: dict[int, Any],
     sys.argv = argv
     if not getattr(sys.flags, "safe_path", sys.flags.isolated):
         sys.path[:1] = [] if is_archive else [str(first)]
-    os.environ[_repeatable.HOME] = named if "://" in named else str(folder)
+    # An upload over HTTP, and a job without files, come in a new temporary folder each time.
+    is_upload = any(part.startswith(("raygo-upload-", "raygo-job-")) for part in folder.parts)
+    os.environ[_repeatable.HOME] = named if "://" in named else "/(upload)" if is_upload else str(folder)
     _importer.install()
     session = _driver.begin_submitted({**runtime_env, "working_dir": named if "://" in named else str(folder)}, script)
     name = script.get(_METADATA, {}).get(SUBMISSION_ID)

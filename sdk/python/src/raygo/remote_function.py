@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Generic, NoReturn, ParamSpec, TypeVar, ov
 from raygo._calls import _call, _groups, _options
 from raygo._calls._source import Source
 from raygo._env import _late, _runtime_env, _threads
-from raygo._objects import _session, _values
+from raygo._objects import _cached, _session, _values
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
@@ -43,6 +43,8 @@ class RemoteFunction(Generic[Handle]):
         self._options = options
         # A memoized call is known by the bytes of its arguments, so those must not depend on earlier calls.
         self._cutter = None if options.get("memoize") else source.cutter
+        if isinstance(options.get("memoize"), str):
+            _cached.variables[_cached.WATCH_FILES] = "1"
         # The arguments and the result of the last call of `options` that could be cached.
         self._variant: tuple[object, RemoteFunction[Any]] | None = None
         # The peer knows the function with its options by a number: see `_call.define`. This caches the session's
@@ -143,7 +145,7 @@ class RemoteFunction(Generic[Handle]):
 
             self._memo = code.pickled[0], Memo(session, self._source.name, code, self._options)
         env = _runtime_env.of_class(self._options.get("runtime_env")) | _threads.of_class(self._options.get("num_cpus"))
-        env |= code.variables | _late.variables(code.additions)
+        env |= code.variables | _late.variables(code.additions) | _cached.variables
         written = getattr(self._function, "__code__", None)
         options = _options.encode(self._options, self._returns, env | self._source.variables)
         options[_wire.ORIGIN] = self._source.origin
@@ -156,6 +158,8 @@ class RemoteFunction(Generic[Handle]):
             _wire.CLASS_CALLER: f"{written.co_filename}:{written.co_firstlineno}" if written else "",
             _wire.CLASS_CODE: code.data,
         }
+        if self._memo:
+            definition[_wire.CLASS_MEMO] = self._memo[1].definition
         return code.epoch, _call.define(session, definition), code.ref
 
     def __call__(self, *_args: object, **_kwargs: object) -> NoReturn:
@@ -226,8 +230,8 @@ def remote(function: Any = None, /, **options: Any) -> Any:
             TaskTimeoutError.
         priority: Among the job's waiting tasks, a higher priority starts first; 0 by default.
         memoize: The function is pure, so a call may get the result of an earlier one with equal arguments. With a
-            version such as "v1", results are cached on disk and outlast edits elsewhere in the program. Change the
-            version when a data file or a called function changes. With True, they are kept in memory.
+            version such as "v1", results are cached on disk, and reused while the code, settings and files that the
+            call uses are unchanged. With True, they are kept in memory.
         name: The task's name in logs and lists.
         enable_task_events: False keeps the task out of lists and timelines.
         scheduling_strategy: "DEFAULT", "SPREAD", or one of `raygo.util.scheduling_strategies`.

@@ -251,7 +251,7 @@ def _tell_of_other_code(found: Actor, asked: Interface, options: Mapping[str, An
     if found.meta.startswith(b"go:"):
         return
     theirs = found.interface
-    if theirs.code:
+    if theirs.code and len(theirs.code) == len(asked.code):  # 0.6.0 has a shorter one, made by other rules
         is_same = theirs.code == asked.code
     else:
         is_same = theirs.methods.keys() == asked.methods.keys()

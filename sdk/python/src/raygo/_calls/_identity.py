@@ -14,8 +14,6 @@ import zlib
 from collections import deque
 from collections.abc import Callable, Iterable
 
-from raygo._objects._reducers import names_in
-
 _MOST_PARTS = 1000  # of one function's captured values; what lies beyond does not count
 _PLAIN = (str, bytes, int, float, complex, bool, type(None))
 
@@ -36,50 +34,15 @@ def of_class(cls: object) -> str:
 
     Comments, line numbers and the values of variables do not count, so each run of a program gives the same answer.
     """
-    module = getattr(cls, "__module__", None)
-    words: list[str] = []
-    waiting = deque([cls])
-    followed: set[int] = set()
-    while waiting and len(followed) < _MOST_PARTS:
-        part = waiting.popleft()
-        if id(part) in followed:
-            continue
-        followed.add(id(part))
-        if isinstance(part, types.CodeType):
-            words.append(f"{part.co_name} {part.co_code.hex()} {part.co_names}")
-            words += (_constant(each) for each in part.co_consts)
-        waiting += filter(_is_code, _code_in(part, module))
-    text = "\0".join(words).encode(errors="backslashreplace")
-    return f"{zlib.crc32(text):08x}{zlib.adler32(text):08x}"
+    import hashlib  # workers start faster without these
 
+    from raygo._calls._definitions import CodeOnly
+    from raygo._calls._fingerprint import IncomparableError
 
-def _is_code(value: object) -> bool:
-    return issubclass(type(value), (type, types.FunctionType, types.CodeType, staticmethod, classmethod, property))
-
-
-def _code_in(part: object, module: str | None) -> Iterable[object]:
-    """List what a part of a class leads to. Globals count only if they are of the class's module."""
-    if isinstance(part, type):
-        return [*(member for _, member in sorted(vars(part).items())), *part.__bases__]
-    if isinstance(part, staticmethod | classmethod):
-        return [part.__func__]
-    if isinstance(part, property):
-        return [part.fget, part.fset]
-    if isinstance(part, types.CodeType):
-        return part.co_consts
-    if not isinstance(part, types.FunctionType):
-        return ()
-    named = filter(_is_code, map(part.__globals__.get, sorted(names_in(part.__code__))))
-    own = [each for each in named if getattr(each, "__module__", None) == module]
-    return [part.__code__, vars(part).get("__wrapped__"), *own]
-
-
-def _constant(value: object) -> str:
-    if isinstance(value, frozenset):  # each process has another order
-        return str(sorted(map(_constant, value)))
-    if isinstance(value, tuple):
-        return str([_constant(each) for each in value])
-    return "code" if isinstance(value, types.CodeType) else _of_value(value)[0]
+    try:
+        return hashlib.sha256(CodeOnly(lambda _ref: None, cls).whole(cls)).hexdigest()[:24]
+    except IncomparableError:
+        return ""
 
 
 def _name(thing: object) -> str:

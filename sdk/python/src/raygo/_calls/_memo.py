@@ -12,15 +12,22 @@ import weakref
 from collections.abc import Mapping
 from typing import Any
 
-from raygo._calls import _call, _fingerprint, _notices
-from raygo._calls._fingerprint import IncomparableError, Walk
+from raygo._calls import _call, _fingerprint, _notices, _paths
+from raygo._calls._definitions import Reach
+from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
-from raygo._objects import _repeatable, _store, _values
+from raygo._env import _runtime_env
+from raygo._objects import _reducers, _repeatable, _store, _values
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
 from raygo._protocol import _wire
 
 _MAX_TEXT = 1000  # characters of a function's name or file; a longer one loses its beginning
+_READS_VARIABLES = ("environ", "getenv")
+_MAX_PATHS = 256  # among a function's settings that workers try
+_MAX_KNOWN = 1024  # definitions in arguments whose digests are kept
+# These variables differ between runs, and describe a job or a machine.
+_UNSTEADY = ("RAY_JOB_", "RAYGO_", "RAY_RUNTIME_ENV_", "TMPDIR", "CUDA_VISIBLE_DEVICES", "POOL_WORKER_ID")
 
 # The digests of the values that this process has put.
 _puts: weakref.WeakKeyDictionary[ObjectRef[Any], bytes] = weakref.WeakKeyDictionary()
@@ -37,38 +44,120 @@ class Memo:
         texts = [options["memoize"], name[-_MAX_TEXT:], _source_of(session, function)[-_MAX_TEXT:]]
         encoded = [text.encode(errors="backslashreplace") for text in texts]
         self._head = session.job_id + b"".join(_wire.U32.pack(len(text)) + text for text in encoded)
-        walk = Walk(functools.partial(_content_of, session), root=function)
+        flags = getattr(getattr(function, "__code__", None), "co_flags", inspect.CO_VARKEYWORDS)
+        self._sees_order_of_keywords = bool(flags & inspect.CO_VARKEYWORDS)
+        self._known: dict[object, bytes] = {}
         # This is None if the function cannot be compared.
         self._digest: bytes | None = None
+        self._refs: list[ObjectRef[Any]] = []
+        # The MemoClass of sdk/ipc.
+        self.definition: dict[int, Any] = {}
         try:
-            self._digest = walk.digest([sys.implementation.cache_tag, options.get("runtime_env"), function])
+            self._compare(session, function, options)
         except IncomparableError as error:
-            self._warn("a variable that it uses", error)
-        self._refs = list(walk.refs)
+            self._warn(str(error))
 
-    def _warn(self, what: str, error: IncomparableError) -> None:
+    def _compare(self, session: Session, function: Any, options: Mapping[str, Any]) -> None:
+        if not session.reads_memo_notes:
+            raise IncomparableError("its peer does not compare files: upgrade it to raygo 0.7.0 or later")
+        walk = Reach(functools.partial(_content_of, session), root=function)
+        whole = walk.whole(function)
+        around = _surroundings(walk) | _environment(options.get("runtime_env") or {})
+        around["Python's version"] = sys.implementation.cache_tag
+        self._digest = hashlib.sha256(whole + walk.whole(sorted(around.items()))).digest()
+        self._refs = list(walk.refs)
+        self._reads_variables = not walk.words.isdisjoint(_READS_VARIABLES)
+        paths = sorted(text for text in walk.texts if _paths.is_likely(text) and not text.endswith(".py"))
+        self.definition = {
+            _wire.MEMO_PARTS: _shown(walk.parts | {name: walk.digest(value) for name, value in around.items()}),
+            _wire.MEMO_PATHS: [_repeatable.path(path).encode(errors="replace") for path in paths[:_MAX_PATHS]],
+            _wire.MEMO_IMPORTS: not walk.words.isdisjoint(("import_module", "__import__", "resolve_name")),
+        }
+
+    def _warn(self, why: str) -> None:
         if not self._warned:
             self._warned = True
-            _notices.warn(f"a call of {self._name} is not cached, because of {what}: {error}")
+            _notices.warn(f"a call of {self._name} is not cached, because {why}")
 
     def describe(self, session: Session, args: tuple[Any, ...], kwargs: dict[str, Any]) -> _call.Description | None:
         """Describe a call. Return None, with a warning, if a later run could not recognize it."""
         if self._digest is None:
             return None
         refs = self._refs
-        if not kwargs and _values.SCALARS.issuperset(map(type, args)):
+        if not kwargs and not self._reads_variables and _values.SCALARS.issuperset(map(type, args)):
             arguments = _fingerprint.of_scalars(args)
         else:
-            walk = Walk(functools.partial(_content_of, session))
+            walk = _Arguments(session, self._known)
+            walk.words.update(_READS_VARIABLES if self._reads_variables else ())
+            keywords = kwargs if self._sees_order_of_keywords else dict(sorted(kwargs.items()))
             try:
-                arguments = b"?" + walk.digest((args, kwargs))
+                arguments = b"?" + _with_surroundings(walk, (args, keywords))
             except IncomparableError as error:
-                self._warn("an argument", error)
+                self._warn(f"of an argument: {error}")
                 return None
             refs = [*refs, *walk.refs]
         digest = hashlib.sha256(self._digest + arguments).digest()
-        data = self._head + digest + b"\0" + (_wire.id_list(ids_in(session, refs)) if refs else _wire.NO_IDS)
+        for_older_peers = hashlib.sha256(session.job_id + digest).digest()
+        ids = _wire.id_list(ids_in(session, refs)) if refs else _wire.NO_IDS
+        data = b"".join((self._head, for_older_peers, b"\0", ids, digest, b"\0"))
         return _call.Description(_wire.SIZED.pack(_wire.ARG_INLINE, _wire.FORMAT_MEMO, len(data)) + data, refs)
+
+
+class _Arguments(Reach):
+    """Follows an importable definition only in the first call that has it. Workers import it only once, too."""
+
+    def __init__(self, session: Session, known: dict[object, bytes]) -> None:
+        super().__init__(functools.partial(_content_of, session))
+        self._known = known
+
+    def _of_compound(self, value: Any) -> bytes:
+        if not issubclass(type(value), (type, types.FunctionType)):
+            return super()._of_compound(value)
+        if value not in self._known:
+            if not _reducers.has_name(value):
+                return super()._of_compound(value)
+            if len(self._known) >= _MAX_KNOWN:
+                self._known.clear()
+            self._known[value] = _with_surroundings(Reach(self._content_of), value)
+        return self._known[value]
+
+
+def _with_surroundings(walk: Reach, value: Any) -> bytes:
+    whole = walk.whole(value)
+    around = _surroundings(walk)
+    return hashlib.sha256(whole + walk.digest(around) if around else whole).digest()
+
+
+def _surroundings(walk: Reach) -> dict[str, Any]:
+    """Return what the code of a walk may read from its process. Workers inherit all that from the program."""
+    found: dict[str, Any] = {}
+    if not walk.words.isdisjoint(_READS_VARIABLES):
+        names = sorted(walk.texts.intersection(os.environ))
+        found |= {f"${name}": os.environ[name] for name in names if not name.startswith(_UNSTEADY)}
+    if not walk.words.isdisjoint(("argv", "parse_args", "parse_known_args")):
+        found["the command line"] = sys.argv[1:]
+    if not walk.words.isdisjoint(("getcwd", "cwd")):
+        found["the working directory"] = os.getcwd()
+    return found
+
+
+def _environment(own: Mapping[str, Any]) -> dict[str, Any]:
+    """Return what counts of the job's runtime_env and of a function's `own`. Modules and files count by their use."""
+    of_job = _runtime_env.current()
+    variables = of_job.get("env_vars", {}) | own.get("env_vars", {})
+    found = {f"env_vars[{name!r}]": value for name, value in variables.items() if not name.startswith(_UNSTEADY)}
+    fields = {name: of_job[name] for name in ("pip", "uv", "conda") if name in of_job} | dict(own)
+    return found | {f"runtime_env[{name!r}]": value for name, value in fields.items() if name != "env_vars"}
+
+
+def _shown(parts: dict[str, bytes]) -> dict[str, str]:
+    """Join the parts that have one name, and those beyond the bound, and shorten their digests."""
+    joined: dict[str, set[bytes]] = {}
+    for name, digest in parts.items():
+        shown = name.partition(" (")[0][-100:].encode(errors="replace").decode()
+        is_beyond = shown not in joined and len(joined) >= _wire.MAX_MEMO_PARTS - 1
+        joined.setdefault("other code or settings" if is_beyond else shown, set()).add(digest)
+    return {name: hashlib.sha256(b"".join(sorted(digests))).hexdigest()[:8] for name, digests in joined.items()}
 
 
 def _content_of(session: Session, ref: ObjectRef[Any]) -> bytes | None:
@@ -76,8 +165,8 @@ def _content_of(session: Session, ref: ObjectRef[Any]) -> bytes | None:
     if not ref._entry.is_put:
         return None
     if ref not in _puts:
-        walk = Walk(functools.partial(_content_of, session))
-        digest = walk.digest(["put", _store.get(session, [ref], None)[0]])
+        walk = Reach(functools.partial(_content_of, session))
+        digest = _with_surroundings(walk, ["put", _store.get(session, [ref], None)[0]])
         if walk.refs:
             raise IncomparableError("a value that was put has the ref of a task inside it")
         _puts[ref] = digest

@@ -113,14 +113,18 @@ def at_home(file: str) -> str:
     return os.path.join(os.environ.get(HOME, ""), file)
 
 
-def original(value: Any) -> Any:
-    """In a submitted job, turn a path in the working directory into that of the original file."""
-    if HOME not in os.environ:
-        return value
-    folder = _folder or os.path.join(_working_dir(), "")
-    if not _is_in_folder(value, folder):
-        return value
-    return type(value)(os.environ[HOME] + os.fspath(value)[len(folder) - 1 :])
+def original(text: str) -> str:
+    """Return a text as every run has it. A path in a submitted job's copy of a folder becomes that of the original."""
+    if not text.startswith("/"):
+        return text
+    if HOME in os.environ:
+        folder = _folder or os.path.join(_working_dir(), "")
+        if _is_in_folder(text, folder):
+            return os.environ[HOME] + text[len(folder) - 1 :]
+    script = os.path.dirname(getattr(sys.modules["__main__"], "__file__", None) or "")
+    if "/." in script and _is_in_folder(text, f"{script}/"):  # as after `python ./job.py`
+        return os.path.normpath(script) + text[len(script) :]
+    return text
 
 
 def of_function(reduced: Any) -> Any:

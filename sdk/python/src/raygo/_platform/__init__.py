@@ -12,6 +12,7 @@ from raygo._platform._process import Moment as Moment
 from raygo._platform._process import Process as Process
 
 IS_LINUX = sys.platform == "linux" and os.path.islink("/proc/self")
+KERNEL_FOLDERS = ("/proc/", "/sys/", "/dev/")  # their files describe the machine
 
 if TYPE_CHECKING or IS_LINUX:
     from raygo._platform import _linux as _side

@@ -61,6 +61,10 @@ class Class(Definition):
         # The concurrency group of a method. It is "" for the default group.
         self.group: str = self.options.get(_wire.METHOD, {}).get(_wire.METHOD_GROUP, "")
         self.encode: Callable[[Any], _values.Encoded] = _printable if replay else _values.encode
+        # The MemoClass of sdk/ipc, if the results are cached on disk.
+        self.memo: dict[int, Any] | None = None if replay else definition.get(_wire.CLASS_MEMO)
+        # Whether the files that its calls open are noted.
+        self.is_watched = self.memo is not None or _cached.WATCH_FILES in self.options.get(_wire.ENV, ())
         # Whether `_check_compared_refs` has seen one of its calls.
         self.checked_refs = False
         # How to convert arguments and results if the caller is Go code. It is None if the caller is Python.
@@ -85,6 +89,11 @@ class Task(Attempt):
     interruptible = False
     # The description of a call whose result will be cached on disk, and empty for any other: see `_calls/_memo`.
     _memo = b""
+    # For such a call: the frame that precedes its Result, its parsed arguments until they are loaded, and what notes
+    # the classes in the values of its refs.
+    _note = b""
+    _parsed: tuple[list[Any], dict[bytes, Value]] | None = None
+    _loading_refs: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
     begun = False  # the function was called
     # Whether the attempt was cancelled because its timeout ran out.
     late = False
@@ -139,7 +148,7 @@ class Task(Attempt):
             if self._worker.forked:
                 raise
             status = self._fail(error)
-        return self._result(status, start)
+        return self._note + self._result(status, start)
 
     def _result(self, status: int, start: int) -> bytes:
         if self._stored:
@@ -163,8 +172,29 @@ class Task(Attempt):
         return timer
 
     def _call(self) -> None:
+        if self.cls.is_watched:
+            self._call_watched()
+            return
         function, args, kwargs = self._begin()
         self._return(function, function.call(*args, **kwargs))
+
+    def _call_watched(self) -> None:
+        from raygo._worker._cache._call import Call  # other workers start faster without it
+
+        call = Call(self.cls.memo)
+        if self.cls.memo is not None:
+            self._parsed = self._parse()
+            if digest := call.confirm(self._memo):
+                self._parsed = None
+                self._outcomes.append(_INLINE.pack(0, INLINE, _wire.FORMAT_MEMO, len(digest)) + digest + NO_IDS)
+                return
+            self._loading_refs = call.use
+        function, args, kwargs = self._begin()
+        if self.cls.go:  # Its caller cannot compare its code.
+            call.use.code.add(f"{function.call.__module__}:{getattr(function.call, '__qualname__', '')}")
+        call.run(function.call, args, kwargs, lambda result: self._return(function, result))
+        if self._memo:
+            self._note = call.note(self.id)
 
     def _begin(self) -> tuple[Function, Any, Any]:
         """Return the function, its positional arguments and its keywords."""
@@ -192,7 +222,8 @@ class Task(Attempt):
 
     def _prepare(self) -> tuple[Function, Any, Any]:
         cls = self.cls
-        given, values = self._parse()
+        given, values = self._parsed or self._parse()
+        self._parsed = None
         function = self.function = self.function or self._import(given, values)
         if self._memo and not cls.go and not cls.checked_refs:
             self._check_compared_refs(values)
@@ -202,7 +233,9 @@ class Task(Attempt):
             args, kwargs, slots = self._load_by_value(given, values, in_place=kept < _UNSHARED_VIEWS)
             if slots:
                 refs = given[1][: len(slots)]  # a memoized call also waits for the refs inside its arguments
-                for slot, value in zip(slots, self._load(refs, values, in_place=kept < 1), strict=True):
+                with self._loading_refs:
+                    loaded = self._load(refs, values, in_place=kept < 1)
+                for slot, value in zip(slots, loaded, strict=True):
                     (args if isinstance(slot, int) else kwargs)[slot] = value
         else:
             args, kwargs = self._load_from_go(cls.go, given, values), {}

@@ -16,28 +16,16 @@ import sys
 from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from types import CellType, FunctionType, MethodType, ModuleType
+from types import FunctionType, ModuleType
 from typing import Any
 
-from raygo._env import _search
-from raygo._objects._reducers import CACHED, names_in
+from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_own
+from raygo._objects._reducers import names_in
 from raygo._objects._values import SCALARS
-
-ABSENT: Any = object()  # the value of a variable that is not set
 
 _MAX_STEPS = 20_000  # of one walk. It goes by breadth, so it leaves out what is farthest from the class.
 _MAX_ITEMS = 64  # of a container in which code and markers are looked for
 _RESTORERS = ("__setstate__", "__reduce__", "__reduce_ex__")
-_WRAPPED = {
-    staticmethod: ("__func__",),
-    classmethod: ("__func__",),
-    MethodType: ("__func__",),
-    property: ("fget", "fset", "fdel"),
-    functools.cached_property: ("func",),
-    functools.partial: ("func",),
-    functools.partialmethod: ("func",),
-    CACHED: ("__wrapped__",),
-}
 
 
 @dataclass(eq=False)
@@ -91,14 +79,7 @@ class Code:
 
     def is_own(self, module: object) -> bool:
         """Say whether the module of this name is the user's: not installed, or of the package of the actor's class."""
-        top = str(module).partition(".")[0]
-        if top in ("ray", "raygo"):
-            return False
-        if top in ("__main__", self._package):
-            return True
-        if top not in sys.modules:  # its code has come by value
-            return top not in sys.stdlib_module_names
-        return bool(_search.own_modules([str(module)]))
+        return is_own(module, self._package)
 
     def is_intact(self, cls: type) -> bool:
         """Say whether a class has the methods that it was loaded with. A copy in a call's arguments replaces them."""
@@ -187,8 +168,8 @@ class Code:
         elif kind is ModuleType:
             if self.is_own(value.__name__):
                 self._modules.append(self._globals(vars(value)))
-        elif kind in _WRAPPED:
-            self._queue += ((path, getattr(value, name)) for name in _WRAPPED[kind])
+        elif kind in WRAPPED:
+            self._queue += ((path, getattr(value, name)) for name in WRAPPED[kind])
         elif kind in (list, tuple):
             self._queue += ((f"{path}[{index}]", item) for index, item in enumerate(value[:_MAX_ITEMS]))
         elif kind is dict:
@@ -272,14 +253,6 @@ class Code:
     def _add(self, variable: Variable) -> None:
         self.variables[variable.label] = variable
         self._queue.append((variable.label, variable.read()))
-
-
-def contents(cell: CellType) -> Any:
-    """Return the value of a closure's variable, or ABSENT."""
-    try:
-        return cell.cell_contents
-    except ValueError:
-        return ABSENT
 
 
 def _is_variable(scope: Scope, name: str) -> bool:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import contextlib
 import contextvars
 import pickle
 import zlib
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
+from raygo._calls._own_code import fields_of
 from raygo._worker._state import _memory
 from raygo._worker._state._code import Code
 
@@ -86,20 +86,6 @@ class _Pickler(pickle.Pickler):
 def _standing_for(parts: Any) -> Any:
     # As a state, the parts may lead back to their whole.
     return tuple, (), parts
-
-
-def fields_of(value: Any) -> dict[str, Any]:
-    """Return an object's attributes, with those in slots, without running any of its code."""
-    fields: dict[str, Any] = {}
-    with contextlib.suppress(AttributeError, TypeError):
-        fields.update(object.__getattribute__(value, "__dict__"))
-    for base in type(value).__mro__:
-        if "__slots__" in vars(base):
-            for name, member in vars(base).items():
-                if type(member).__name__ == "member_descriptor":
-                    with contextlib.suppress(AttributeError):
-                        fields[name] = member.__get__(value)
-    return fields
 
 
 def of(value: Any, code: Code) -> Fingerprint:

@@ -13,9 +13,9 @@ from collections.abc import Iterable, Iterator
 from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
+from raygo._calls._own_code import fields_of
 from raygo._objects._values import SCALARS
 from raygo._worker._state._code import Code, Variable
-from raygo._worker._state._fingerprint import fields_of
 
 _MAX_TOLD = 32  # warnings of one actor
 _MAX_FIELDS = 2000  # values that `fields` lists

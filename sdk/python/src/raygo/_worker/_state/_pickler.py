@@ -16,11 +16,11 @@ from collections.abc import Callable
 from types import CellType, FunctionType, MappingProxyType, ModuleType
 from typing import Any, NamedTuple
 
+from raygo._calls._own_code import ABSENT, contents, fields_of
 from raygo._objects import _random, _reducers, _values
 from raygo._objects._refs import ObjectRef, pickling
 from raygo._worker._state import _memory, _rebuild
-from raygo._worker._state._code import ABSENT, Code, contents
-from raygo._worker._state._fingerprint import fields_of
+from raygo._worker._state._code import Code
 from raygo._worker._state._losses import Loss
 from raygo._worker._state._rebuild import Call
 

@@ -11,9 +11,10 @@ from collections.abc import Callable, Container
 from types import FunctionType
 from typing import Any
 
+from raygo._calls._own_code import ABSENT, fields_of
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _fingerprint, _losses, _memory, _rebuild
-from raygo._worker._state._code import ABSENT, Code, Variable
+from raygo._worker._state._code import Code, Variable
 from raygo._worker._state._losses import Losses
 
 MAX_KEPT = 100 << 10  # bytes. A larger variable is probably a cache, which every call would pay for.
@@ -75,7 +76,7 @@ class Variables:
         """Make each field that equals a constant of the code that very object. Programs compare with `is`."""
         values = (variable.read() for variable in self._code.variables.values())
         constants = {pickle.dumps(value): value for value in values if _is_constant(value)}
-        for name, value in _fingerprint.fields_of(instance).items():
+        for name, value in fields_of(instance).items():
             if _is_constant(value):
                 _rebuild.set_fields(instance, {name: constants.get(pickle.dumps(value), value)})
 

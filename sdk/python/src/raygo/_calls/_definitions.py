@@ -1,0 +1,228 @@
+"""Hashes values together with all of the user's code and settings that they can reach.
+
+A function, a class or a module of the user's is a *definition*. Inside a value it counts by its name. Its content, and
+each global that it reads, become *parts* with digests of their own, so a message can say which has changed. The walk
+stops at installed packages.
+"""
+
+from __future__ import annotations
+
+import enum
+import functools
+import importlib.util
+import inspect
+import sys
+import types
+from collections import Counter, deque
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from raygo._calls import _own_code
+from raygo._calls._fingerprint import IncomparableError, Walk
+from raygo._calls._own_code import ABSENT
+from raygo._objects import _annotations, _reducers, _values
+from raygo._objects._refs import ObjectRef
+
+# Python keeps these in a class. They differ between runs, or between a class and its pickled copy.
+_BOOKKEEPING = frozenset(
+    "__module__ __qualname__ __firstlineno__ __static_attributes__ __slotnames__ __slots__ _abc_impl "
+    "__annotate_func__ __annotations__ __annotations_cache__".split()
+)
+
+
+class Reach(Walk):
+    """A walk that follows definitions."""
+
+    def __init__(self, content_of: Callable[[ObjectRef[Any]], bytes | None], root: object = None) -> None:
+        """`root` is a function or a class that counts as the user's even if it is installed."""
+        super().__init__(content_of)
+        self._root = root
+        self.parts: dict[str, bytes] = {}
+        self._waiting: deque[tuple[str, Callable[[], Any]]] = deque()
+        self._namesakes: Counter[str] = Counter()
+        self._followed: set[object] = set()
+
+    def whole(self, value: Any) -> bytes:
+        """Return the digest of a value with all its parts. Raises IncomparableError."""
+        digest = self.digest(value)
+        while self._waiting:
+            name, content = self._waiting.popleft()
+            try:
+                self.parts[name] = self.digest(content())
+            except Exception as error:
+                raise IncomparableError(f"{name} cannot be compared: {error}") from None
+        return digest + b"".join(self.parts.values())
+
+    def _add(self, name: str, content: Callable[[], Any]) -> bytes:
+        """Make a part, and return the digest of its name."""
+        name = name.removeprefix("__main__.")
+        self._namesakes[name] += 1
+        if self._namesakes[name] > 1:
+            name += f" ({self._namesakes[name]})"
+        self._waiting.append((name, content))
+        return self._ordered("definition", [name.encode(errors="backslashreplace")])
+
+    def _is_first(self, key: object) -> bool:
+        is_first = key not in self._followed
+        self._followed.add(key)
+        return is_first
+
+    def _is_followed(self, module: object) -> bool:
+        return _own_code.is_own(module)
+
+    def _setting(self, value: Any) -> Any:
+        """Return what counts of a variable's value."""
+        return value
+
+    def _of_function(self, function: types.FunctionType) -> bytes:
+        if function is not self._root and not self._is_followed(function.__globals__.get("__name__")):
+            return super()._of_function(function)
+        return self._add(f"{function.__module__}.{function.__qualname__}", lambda: self._function(function))
+
+    def _of_class(self, cls: type) -> bytes:
+        is_made_for_user = cls.__module__ in ("types", "abc") and not _reducers.has_name(cls)  # as by make_dataclass
+        if cls is not self._root and not self._is_followed(cls.__module__) and not is_made_for_user:
+            return super()._of_class(cls)
+        return self._add(f"{cls.__module__}.{cls.__qualname__}", lambda: self._class(cls))
+
+    def _of_module(self, module: types.ModuleType) -> bytes:
+        """A module that is passed on, or searched with getattr, counts with all that is in it."""
+        if not self._is_followed_module(module):
+            return super()._of_module(module)
+        return self._add(module.__name__, lambda: self._all_globals(vars(module)))
+
+    def _is_followed_module(self, module: types.ModuleType) -> bool:
+        if vars(module).get("__file__") is None and "__path__" in vars(module):  # a folder without __init__.py
+            return _own_code.find_own(module.__name__) is not None
+        return self._is_followed(module.__name__)
+
+    def _function(self, function: types.FunctionType) -> Any:
+        scope, uses = function.__globals__, _own_code.uses(function.__code__)
+        for chain in uses.chains:
+            if chain[0] in ("globals", "eval", "exec"):
+                self._all_globals(scope)
+            elif not (chain[0] in uses.assigned and _is_loaded_lazily(scope, chain[0])):
+                self._global(scope, chain)
+        for statement in uses.imports:
+            self._import(statement, scope.get("__package__"))
+        cells = [_own_code.contents(cell) for cell in function.__closure__ or ()]
+        values = [function.__defaults__, function.__kwdefaults__, *cells, *vars(function).values()]
+        return function.__code__, list(vars(function)), list(map(self._setting, values))
+
+    def _all_globals(self, scope: Mapping[str, Any]) -> list[str]:
+        names = sorted(name for name in scope if not name.endswith("__") or name == "__getattr__")
+        for name in names:
+            self._global(scope, (name,))
+        return names
+
+    def _global(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> None:
+        """Make a part of a global. Of `config.RATE` only that attribute counts, so other settings may change."""
+        if chain[0] not in scope:
+            return
+        name, value = f"{scope.get('__name__')}.{chain[0]}", scope[chain[0]]
+        for attribute in chain[1:]:
+            inner = self._attribute(value, attribute)
+            if inner is ABSENT:
+                break
+            name = f"{value.__name__ if type(value) is types.ModuleType else name}.{attribute}"
+            value = inner
+        if self._is_first((id(scope), chain, name)):
+            self._add(name, lambda: self._setting(value))
+
+    def _attribute(self, holder: Any, name: str) -> Any:
+        """Return an attribute that is read without running any code, or else ABSENT."""
+        kind = type(holder)
+        if kind is types.ModuleType:
+            return vars(holder).get(name, ABSENT) if self._is_followed_module(holder) else ABSENT
+        if isinstance(kind.__getattribute__, types.FunctionType):
+            return ABSENT
+        value = inspect.getattr_static(holder, name, ABSENT)
+        return ABSENT if hasattr(type(value), "__get__") else value
+
+    def _import(self, statement: _own_code.Import, package: str | None) -> None:
+        """Follow an import inside a function. A module that this process has not loaded counts by its source."""
+        if statement.module.startswith(".") and not package:
+            return
+        name = importlib.util.resolve_name(statement.module, package)
+        spec = _own_code.find_own(name)
+        if spec is None or not self._is_first((name, statement.names)):
+            return
+        if "." in name and (not statement.names or name.rpartition(".")[0] not in sys.modules):
+            self._import(_own_code.Import(name.rpartition(".")[0], ()), None)
+        scope = vars(sys.modules[name]) if name in sys.modules else {}
+        if not scope:
+            self._add(name, functools.partial(self._source, spec))
+        elif not statement.names or "*" in statement.names or "__getattr__" in scope:
+            self._all_globals(scope)
+        for member in statement.names:
+            if member in scope:
+                self._global(scope, (member,))
+            else:
+                self._import(_own_code.Import(f"{name}.{member}", ()), None)
+
+    def _source(self, spec: Any) -> types.CodeType | None:
+        code = _own_code.compiled(spec)
+        for statement in _own_code.uses(code).imports if code else ():
+            self._import(statement, spec.parent)
+        return code
+
+    def _class(self, cls: type) -> Any:
+        members = {name: self._setting(value) for name, value in vars(cls).items() if _counts(cls, name, value)}
+        return type(cls), cls.__bases__, sorted(members.items()), self._setting(_declarations(cls))
+
+
+class CodeOnly(Reach):
+    """A walk over the code of a class, and of what it uses in its own module. Values do not count."""
+
+    def _is_followed(self, module: object) -> bool:
+        bases = getattr(self._root, "__mro__", ())
+        return module == self._root.__module__ or any(
+            base.__module__ == module and _own_code.is_own(module) for base in bases
+        )
+
+    def _setting(self, value: Any) -> Any:
+        kinds = (type, types.FunctionType, staticmethod, classmethod, property)
+        return value if issubclass(type(value), kinds) else None
+
+    def _of_function(self, function: types.FunctionType) -> bytes:
+        if self._is_followed(function.__globals__.get("__name__")):
+            return super()._of_function(function)
+        return self._ordered("function", [function.__qualname__, self._setting(vars(function).get("__wrapped__"))])
+
+    def _import(self, statement: _own_code.Import, package: str | None) -> None:
+        """Other modules do not count."""
+
+
+def _is_loaded_lazily(scope: Mapping[str, Any], name: str) -> bool:
+    """Say whether a global that a function assigns is like `_model = None`. Each worker then makes its own value."""
+    module = str(scope.get("__name__"))
+    is_imported = module != "__main__" and getattr(sys.modules.get(module), "__dict__", None) is scope
+    return is_imported and _own_code.begins_as_none(module, name)
+
+
+def _counts(cls: type, name: str, value: Any) -> bool:
+    """Say whether a member of a class counts. Libraries add much under special names that differs between runs."""
+    kind = type(value)
+    if name in _BOOKKEEPING or kind in (types.MemberDescriptorType, types.GetSetDescriptorType):
+        return False
+    if name == "__doc__":
+        return not str(value).startswith(f"{cls.__name__}(")  # not the one that a dataclass makes of its defaults
+    if name == "__hash__" and hasattr(cls, "__attrs_attrs__"):  # its code has the hash of a string
+        return False
+    if name.startswith("_") and name.endswith("_"):
+        return kind in _values.SCALARS or kind is types.FunctionType or kind in _own_code.WRAPPED
+    return not (isinstance(cls, enum.EnumMeta) and name in cls.__members__)
+
+
+def _declarations(cls: Any) -> list[Any]:
+    """List the fields of a class, which libraries keep under special names."""
+    names = vars(cls)
+    declared: list[Any] = [_annotations.of(cls) if _annotations.ARE_LAZY else names.get("__annotations__", {})]
+    if isinstance(cls, enum.EnumMeta):
+        members: Any = cls.__members__
+        declared += [(name, member.value) for name, member in members.items()]
+    for field in names.get("__dataclass_fields__", {}).values():
+        declared.append((field.name, field.default, field.default_factory, field.metadata))
+    for field in names.get("__attrs_attrs__", ()):
+        declared.append((field.name, field.default, field.converter, field.validator))
+    return [*declared, names.get("__pydantic_fields__"), names.get("__private_attributes__")]

@@ -1,0 +1,148 @@
+"""Tells the user's code from installed code, and finds what a function refers to.
+
+The cache, checkpoints and upgrades all follow code by these rules.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dis
+import functools
+import importlib.machinery
+import itertools
+import sys
+from collections.abc import Iterator
+from types import CellType, CodeType, MethodType
+from typing import Any, NamedTuple
+
+from raygo._env import _search
+from raygo._objects._reducers import CACHED
+
+ABSENT: Any = object()  # the value of a variable that is not set
+
+# The attributes in which Python's wrappers keep their functions.
+WRAPPED: dict[type, tuple[str, ...]] = {
+    staticmethod: ("__func__",),
+    classmethod: ("__func__",),
+    MethodType: ("__func__",),
+    property: ("fget", "fset", "fdel"),
+    functools.cached_property: ("func",),
+    functools.partial: ("func",),
+    functools.partialmethod: ("func",),
+    CACHED: ("__wrapped__",),
+}
+
+
+class Import(NamedTuple):
+    """An import statement."""
+
+    module: str  # a relative one begins with dots
+    names: tuple[str, ...]  # those after `from module import`
+
+
+class Uses(NamedTuple):
+    """What some code refers to, with the code inside it."""
+
+    # Each global that is read, with the attributes that are taken from it at once: ("config", "RATE").
+    chains: list[tuple[str, ...]]
+    assigned: set[str]  # globals
+    imports: list[Import]
+
+
+def is_own(module: object, package: str = "") -> bool:
+    """Say whether the module of this name is the user's: not installed, or in `package`."""
+    top = str(module).partition(".")[0]
+    if top in ("ray", "raygo"):
+        return False
+    if top in ("__main__", "__mp_main__", package):
+        return True
+    if top not in sys.modules:  # its code has come by value
+        return top not in sys.stdlib_module_names
+    return bool(_search.own_modules([str(module)]))
+
+
+def contents(cell: CellType) -> Any:
+    """Return the value of a closure's variable, or ABSENT."""
+    try:
+        return cell.cell_contents
+    except ValueError:
+        return ABSENT
+
+
+def fields_of(value: Any) -> dict[str, Any]:
+    """Return an object's attributes, with those in slots, without running any of its code."""
+    fields: dict[str, Any] = {}
+    with contextlib.suppress(AttributeError, TypeError):
+        fields.update(object.__getattribute__(value, "__dict__"))
+    for base in type(value).__mro__:
+        if "__slots__" in vars(base):
+            for name, member in vars(base).items():
+                if type(member).__name__ == "member_descriptor":
+                    with contextlib.suppress(AttributeError):
+                        fields[name] = member.__get__(value)
+    return fields
+
+
+def _instructions(code: CodeType) -> list[dis.Instruction]:
+    return [each for each in dis.get_instructions(code) if each.opname != "EXTENDED_ARG"]
+
+
+def _with_inner(code: CodeType) -> Iterator[CodeType]:
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _with_inner(constant)
+
+
+@functools.lru_cache(4096)
+def uses(code: CodeType) -> Uses:
+    """Read from its instructions what some code refers to."""
+    chains, assigned, imports = set(), set(), []
+    for steps in map(_instructions, _with_inner(code)):
+        for index, step in enumerate(steps):
+            if step.opname in ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS"):
+                end = index + 1
+                while steps[end].opname in ("LOAD_ATTR", "LOAD_METHOD"):
+                    end += 1
+                chains.add(tuple(each.argval for each in steps[index:end]))
+            elif step.opname == "STORE_GLOBAL":
+                assigned.add(step.argval)
+            elif step.opname == "IMPORT_NAME":
+                level, names = steps[index - 2].argval, steps[index - 1].argval
+                imports.append(Import("." * level + step.argval, names or ()))
+    return Uses(sorted(chains), assigned, imports)
+
+
+def find_own(module: str) -> importlib.machinery.ModuleSpec | None:
+    """Find a module without importing it or its package. Return None if it is missing or installed."""
+    if module in sys.modules:
+        spec = getattr(sys.modules[module], "__spec__", None)
+    else:
+        package = module.rpartition(".")[0]
+        parent = find_own(package) if package else None
+        if package and not (parent and parent.submodule_search_locations):
+            return None
+        path = parent.submodule_search_locations if parent else None
+        finders = (finder for finder in sys.meta_path if hasattr(finder, "find_spec"))
+        spec = next(filter(None, (finder.find_spec(module, path) for finder in finders)), None)
+    if spec is None or module.partition(".")[0] in ("ray", "raygo"):
+        return None
+    places = [str(spec.origin)] if spec.has_location else list(spec.submodule_search_locations or ())
+    return spec if places and not all(map(_search.is_installed, places)) else None
+
+
+def compiled(spec: importlib.machinery.ModuleSpec) -> CodeType | None:
+    """Return the code of a module, or None if it has no source."""
+    loader: Any = spec.loader
+    source = loader.get_source(spec.name) if hasattr(loader, "get_source") else None
+    return compile(source, str(spec.origin), "exec", dont_inherit=True) if source else None
+
+
+@functools.lru_cache(256)
+def begins_as_none(module: str, name: str) -> bool:
+    """Say whether the top level of a module assigns None to a global, and nothing else."""
+    spec = find_own(module)
+    code = compiled(spec) if spec else None
+    pairs = itertools.pairwise(_instructions(code) if code else ())
+    values = [value for value, store in pairs if store.opname.startswith("STORE_") and store.argval == name]
+    return bool(values) and all(value.opname == "LOAD_CONST" and value.argval is None for value in values)

@@ -1,0 +1,62 @@
+"""Finds the texts among values that may name files."""
+
+from __future__ import annotations
+
+import itertools
+import os
+import re
+import sys
+from typing import Any
+
+from raygo._calls import _own_code
+from raygo._objects import _values
+
+_MAX_LENGTH = 1024
+_MAX_VALUES = 100_000  # that one search looks at
+_MAX_WORDS = 64  # texts without a slash or an extension that one search returns
+_LIKELY = re.compile(r"/|\.[A-Za-z]\w{0,11}$")
+_NAME = re.compile(r"\w")
+
+
+def is_possible(text: str) -> bool:
+    """Say whether a text could be meant as a path. A separator such as "/" is not."""
+    if len(text) > _MAX_LENGTH or "\0" in text or "\n" in text or "://" in text:
+        return False
+    return bool(_NAME.search(text))
+
+
+def is_likely(text: str) -> bool:
+    """Say whether a text has a slash or an extension, as most paths have."""
+    return is_possible(text) and bool(_LIKELY.search(text))
+
+
+def named_in(whole: Any) -> dict[str, bool]:
+    """Return the possible paths in a value, and say of each whether it is surely meant as one."""
+    found: dict[str, bool] = {}
+    queue, seen, words = [whole], set(), 0
+    path_class = getattr(sys.modules.get("pathlib"), "PurePath", ())
+    for value in queue:
+        kind = type(value)
+        if issubclass(kind, str):
+            if is_likely(value):
+                found.setdefault(value, " " not in value and len(found) < _MAX_WORDS)
+            elif words < _MAX_WORDS and is_possible(value):
+                words += 1
+                found.setdefault(value, False)
+        elif issubclass(kind, path_class):
+            found[os.fspath(value)] = True
+        elif kind not in _values.SCALARS and id(value) not in seen:
+            seen.add(id(value))
+            queue += itertools.islice(_parts(value), _MAX_VALUES - len(queue))
+    return found
+
+
+def _parts(value: Any) -> Any:
+    kind = type(value)
+    if issubclass(kind, dict):
+        return itertools.chain(dict.values(value), dict.keys(value))
+    if issubclass(kind, (list, tuple, set, frozenset)):
+        return () if {int, float}.issuperset(map(type, value)) else value
+    if kind.__name__.endswith("Namespace") or _own_code.is_own(kind.__module__):
+        return _own_code.fields_of(value).values()
+    return ()

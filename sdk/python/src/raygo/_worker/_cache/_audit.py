@@ -1,0 +1,171 @@
+"""Learns from Python's audit events which of the user's files a call opens."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import os
+import sys
+from types import CodeType, FrameType
+from typing import Any
+
+from raygo import _platform
+from raygo._calls import _own_code
+from raygo._env import _runtime_env, _search
+from raygo._worker._cache import _conditions
+from raygo._worker._cache._conditions import MAX_FILES, Version
+from raygo._worker._cache._retained import Stack
+
+_EVENTS = frozenset("open os.rename os.link os.symlink os.listdir os.scandir pickle.find_class".split())
+# These modules open code and logs.
+_HOUSEKEEPERS = ("importlib._", "importlib.metadata", "_frozen_importlib", "zipimport", "linecache", "tokenize")
+_LOGGERS = ("logging", "loguru")
+_SYSTEM = ("/etc/", "/usr/lib/", "/usr/share/", "/run/", "/var/cache/")
+_CACHE_VARIABLES = ("XDG_CACHE_HOME", "HF_HOME", "HF_HUB_CACHE", "TORCH_HOME", "TRITON_CACHE_DIR", "NUMBA_CACHE_DIR")
+
+# The files and folders whose content earlier calls have kept in this process, as they were then. Beyond MAX_FILES,
+# no further result of the process is cached.
+retained: dict[str, Version] = {}
+# Whether a call that has retained a file has used a relative path.
+has_relative = False
+# The files that the process has appended to, up to MAX_FILES.
+logs: set[str] = set()
+
+_current: Use | None = None
+
+
+class Use:
+    """What one call has done to files, in any thread. All paths are absolute."""
+
+    def __init__(self) -> None:
+        self.read: dict[str, Version] = {}  # each as it was when it was first opened
+        self.written: set[str] = set()
+        self.listed: set[str] = set()
+        # The user's importable classes and functions in the pickles that it has loaded, as "module:name".
+        self.code: set[str] = set()
+        self.has_relative = False
+        # Why the rest is incomplete, or "".
+        self.problem = ""
+        self.function: object = None  # None until its arguments are loaded
+        self._stacks: dict[tuple[CodeType, ...], tuple[Stack, set[str]]] = {}
+
+    def __enter__(self) -> None:
+        global _current
+        _install()
+        _current = self
+
+    def __exit__(self, *_error: object) -> None:
+        global _current
+        _current = None
+
+    def note_retained(self, named: set[str]) -> None:
+        """Update `retained`. A later call that needs a file which the arguments have `named` will name it too."""
+        global has_relative
+        for stack, paths in self._stacks.values():
+            is_retained = True
+            with contextlib.suppress(Exception):  # a thread may be changing a container
+                is_retained = stack.has_retained()
+            for path in paths if is_retained else ():
+                if path not in named and path not in self.written and len(retained) <= MAX_FILES:
+                    retained.setdefault(path, self.read[path])
+                    has_relative |= self.has_relative
+
+    def note(self, event: str, args: tuple[Any, ...], frame: FrameType) -> None:
+        """Take an audit event that the code in `frame` has caused."""
+        if event == "pickle.find_class":
+            if args[0] != "__main__" and _is_own_module(args[0]):
+                self.code.add(f"{args[0]}:{args[1]}")
+            return
+        while frame.f_back and str(frame.f_globals.get("__name__")).startswith("pathlib"):
+            frame = frame.f_back
+        is_link = event in ("os.rename", "os.link", "os.symlink")
+        given, opener = args[is_link] or ".", str(frame.f_globals.get("__name__"))
+        if self.function is None or isinstance(args[is_link], int) or opener.startswith(_HOUSEKEEPERS):
+            return
+        path = os.path.abspath(os.fsdecode(given))
+        flags = args[2] if event == "open" else os.O_WRONLY if is_link else os.O_RDONLY
+        if flags & os.O_APPEND or opener.partition(".")[0] in _LOGGERS:
+            if len(logs) < MAX_FILES:
+                logs.add(path)
+            return
+        if not _is_users(path, opener):
+            return
+        # A library may have made a relative path absolute.
+        self.has_relative |= not os.path.isabs(given) or path.startswith(os.getcwd())
+        if len(self.read) + len(self.written) + len(self.listed) >= MAX_FILES:
+            self.problem = f"it uses over {MAX_FILES:,} files"
+        elif event in ("os.listdir", "os.scandir"):
+            self.listed.add(path)
+            self._note_read(path, frame)
+        elif flags & (os.O_WRONLY | os.O_RDWR):
+            self.written.add(path)
+        else:
+            self._note_read(path, frame)
+
+    def _note_read(self, path: str, frame: FrameType | None) -> None:
+        frames = []
+        while frame and not str(frame.f_globals.get("__name__")).startswith("raygo._worker"):
+            if _own_code.is_own(frame.f_globals.get("__name__")):
+                frames.append(frame)
+            frame = frame.f_back
+        codes = tuple(each.f_code for each in frames)
+        if codes not in self._stacks:
+            self._stacks[codes] = Stack(frames, self.function), set()
+        if path not in self.read:
+            self.read[path] = _conditions.version(path)
+        self._stacks[codes][1].add(path)
+
+
+@functools.cache
+def _install() -> None:
+    sys.addaudithook(_hook)
+
+
+def _hook(event: str, args: tuple[Any, ...]) -> None:
+    if event not in _EVENTS:
+        return
+    use = _current
+    if use is not None:
+        try:
+            use.note(event, args, sys._getframe(1))
+        except Exception as error:  # it would fail the user's own operation
+            use.problem = f"its files could not be noted: {error!r}"
+
+
+@functools.lru_cache(1024)
+def _is_own_module(name: str) -> bool:
+    return _own_code.find_own(name) is not None
+
+
+def _is_users(path: str, opener: str) -> bool:
+    """Say whether a file is neither temporary, nor a device, nor one that a library keeps for itself."""
+    if path.startswith(_platform.KERNEL_FOLDERS) and not path.startswith("/dev/shm/"):
+        return False
+    if (
+        opener.startswith(("raygo._env", "raygo._platform", "raygo._calls"))
+        or _search.is_installed(path)
+        or "/__pycache__" in path
+    ):
+        return False
+    if f"{path}/".startswith(_temporary()):
+        return False
+    if _own_code.is_own(opener) or _conditions.is_in_job(path):
+        return True
+    return not path.startswith(_of_libraries())
+
+
+@functools.cache
+def _temporary() -> tuple[str, ...]:
+    """A $TMPDIR that the user has chosen may have data too. What a call has made and removed there does not count."""
+    folder = os.environ.get("TMPDIR")
+    if not folder or "TMPDIR" in _runtime_env.inherited.get("env_vars", ()):
+        return ()
+    return os.path.join(folder, ""), os.path.join(os.path.realpath(folder), "")
+
+
+@functools.cache
+def _of_libraries() -> tuple[str, ...]:
+    """List the beginnings of paths, apart from those that the working directory has."""
+    named = [os.path.join(os.environ[name], "") for name in _CACHE_VARIABLES if os.environ.get(name)]
+    in_home = [os.path.expanduser(f"~/.{name}/") for name in ("cache", "config", "keras", "triton", "nv", "aws")]
+    return tuple(start for start in (*_SYSTEM, *named, *in_home) if not f"{os.getcwd()}/".startswith(start))

@@ -1,0 +1,161 @@
+"""Describes files as a call has left them, and compares them later. These are the conditions of sdk/ipc's MemoNote.
+
+A condition has a kind, a name and a stamp. They are stored, so the meaning of a kind must not change.
+"""
+
+from __future__ import annotations
+
+import functools
+import hashlib
+import json
+import os
+import pkgutil
+import stat
+import time
+import zlib
+from collections.abc import Callable, Iterator
+
+from raygo._calls._definitions import Reach
+from raygo._calls._fingerprint import IncomparableError
+from raygo._env import _parent
+
+MAX_FILES = 10_000  # of a call, and of a folder
+_MAX_READ = 16 << 20  # bytes of a file or a folder that count by content. The rest counts by place, size and time.
+_SETTLED = 2e9  # nanoseconds after its last change from which another change surely gives a file another time
+_IN_JOB = "<job>"  # stands for the job's folder, which has another path in each job and at each peer
+
+FILE, TREE, NAMES, WORKING_DIR, PLACE, CODE = "file", "tree", "names", "cwd", "place", "code"
+
+Condition = tuple[str, str]
+Version = tuple[int, ...] | None
+
+
+@functools.cache
+def job_folder() -> str:
+    """Return the folder in which this peer keeps the job's files, with a final slash."""
+    worker = _parent.Worker(**json.loads(os.environ[_parent.VARIABLE]))
+    return os.path.join(os.path.dirname(worker.start), "")
+
+
+def _portable(path: str) -> str:
+    for folder in _spellings():
+        if path.startswith(folder):
+            return f"{_IN_JOB}/{path.removeprefix(folder)}"
+    return path
+
+
+@functools.cache
+def _spellings() -> tuple[str, str]:
+    return job_folder(), os.path.join(os.path.realpath(job_folder()), "")
+
+
+def is_in_job(path: str) -> bool:
+    """Say whether a path lies in the job's folder."""
+    return path.startswith(_spellings())
+
+
+def version(path: str) -> Version:
+    """Return something that changes when a file does, without reading it. Return None if it is no regular file."""
+    try:
+        info = os.stat(path)
+    except (OSError, ValueError):
+        return None
+    return (info.st_size, info.st_mtime_ns, info.st_ctime_ns, info.st_ino) if stat.S_ISREG(info.st_mode) else None
+
+
+def files_in(folder: str) -> Iterator[str]:
+    """List the files below a folder in a fixed order, without hidden ones."""
+    steps = 0
+    for parent, folders, names in os.walk(folder, followlinks=True):
+        folders[:] = sorted(filter(_is_visible, folders))
+        for name in ["", *sorted(filter(_is_visible, names))]:
+            steps += 1
+            if steps > MAX_FILES:
+                raise IncomparableError(f"{folder} has over {MAX_FILES:,} files: pass the files that the call reads")
+            if name:
+                yield os.path.join(parent, name)
+
+
+def _is_visible(name: str) -> bool:
+    return not name.startswith(".") and name != "__pycache__"
+
+
+@functools.lru_cache(MAX_FILES)
+def _content(path: str, _version: Version) -> str:
+    try:
+        with open(path, "rb") as file:
+            return hashlib.sha256(file.read(_MAX_READ)).hexdigest()
+    except PermissionError:
+        return "unreadable"
+
+
+def _of_file(path: str, room: int = _MAX_READ) -> object:
+    now = version(path)
+    if now is None:
+        return os.path.exists(path)
+    size, modified, changed, _ = now
+    if size > room:
+        return os.path.realpath(path), size, modified
+    return _content(path, now) if time.time_ns() - changed > _SETTLED else _content.__wrapped__(path, now)
+
+
+def _of_tree(folder: str) -> object:
+    stamps, room = [], _MAX_READ
+    for path in files_in(folder):
+        stamps.append((path.removeprefix(folder), _of_file(path, room)))
+        room -= (version(path) or [0])[0]
+    return os.path.isdir(folder), stamps
+
+
+def _of_names(folder: str) -> object:
+    return sorted(filter(_is_visible, os.listdir(folder))) if os.path.isdir(folder) else None
+
+
+@functools.lru_cache(1024)
+def _of_code(name: str) -> object:
+    """A process keeps the code that it has imported, so the first answer holds."""
+    return Reach(lambda _ref: None).whole(pkgutil.resolve_name(name))
+
+
+_STAMPS: dict[str, Callable[[str], object]] = {
+    FILE: _of_file,
+    TREE: _of_tree,
+    NAMES: _of_names,
+    WORKING_DIR: lambda _name: _portable(os.getcwd()),
+    PLACE: lambda _name: job_folder(),
+    CODE: _of_code,
+}
+
+
+def stamp(kind: str, name: str) -> str:
+    """Describe something as it is now. Raises IncomparableError or OSError."""
+    return _short(_STAMPS[kind](name))
+
+
+def stamp_of_working_dir(folder: str) -> str:
+    """Describe the directory in which a call began. It may have left that."""
+    return _short(_portable(folder))
+
+
+def _short(description: object) -> str:
+    return hashlib.sha256(ascii(description).encode()).hexdigest()[:20]
+
+
+def encode(stamps: dict[Condition, str]) -> bytes:
+    """Encode conditions. Equal ones give equal bytes, and none give no bytes."""
+    if not stamps:
+        return b""
+    rows = sorted((kind, _portable(name), value) for (kind, name), value in stamps.items())
+    return zlib.compress(json.dumps(rows).encode())
+
+
+def changed(encoded: bytes) -> str:
+    """Name something that is no longer as the conditions say, or return ""."""
+    for kind, name, value in json.loads(zlib.decompress(encoded)):
+        here: str = job_folder() + name[len(_IN_JOB) + 1 :] if name.startswith(_IN_JOB) else name
+        try:
+            if stamp(kind, here) != value:
+                return here
+        except Exception:  # the call will meet the cause, if that matters
+            return here
+    return ""
