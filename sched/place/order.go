@@ -59,7 +59,8 @@ func (cl *Class) firstOf(own *taskQueue) *node {
 	}
 	// The head of the queue has not released the tasks that overstay. A latecomer to their barrier is at its end.
 	if po.isStalled() {
-		if last := own.last(); last != nil && last.reads && time.Duration(last.ticket.Since-n.ticket.Since) >= oldestAge {
+		last := own.last()
+		if last != nil && last.reads && time.Duration(last.ticket.Since-n.ticket.Since) >= oldestAge {
 			return last
 		}
 	}
