@@ -1,10 +1,13 @@
 package raygo
 
 import (
+	"cmp"
+	"container/list"
 	"context"
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -14,17 +17,20 @@ import (
 type crew struct {
 	job     shared.JobID
 	members []*member
-	// free has a member once for each further call that it may take, and has room for all of them. One that is not
-	// ready any more may still be in it.
-	free chan *member
 	// open ends when the crew takes no more calls. Its cause is the error of later calls. It carries the session.
 	open context.Context
 	shut context.CancelCauseFunc
 	// routines has a goroutine for each unfinished call, and for each member that is starting.
 	routines sync.WaitGroup
 
-	// mu guards the members' states, and orders the start of a goroutine before the wait in close.
+	// mu guards the rest and the members' states, and orders the start of a goroutine before the wait in close.
 	mu sync.Mutex
+	// waiting has a chan *member for each goroutine in acquire, the oldest first. It is empty while a member is free.
+	waiting list.List
+	// callsPerActor is 1 until the members have started: see raiseLimit.
+	callsPerActor int
+	// next is the index of the member that goes first among equally busy ones, so that they take turns.
+	next int
 }
 
 type memberState uint8
@@ -38,20 +44,65 @@ const (
 type member struct {
 	actor Actor[any]
 	state memberState
-	// withheld counts the member's turns that are kept out of crew.free, and is 0 while it is ready.
-	withheld int
+	// calls counts the calls between acquire and release. sent has the *handle of those in watch, the oldest first.
+	calls int
+	sent  list.List
+}
+
+// unfinished leaves out the calls that have just ended. A caller that has their results may be quicker with its next
+// call than watch is with their release.
+func (m *member) unfinished() int {
+	n := m.calls
+	for call := m.sent.Front(); call != nil; call = call.Next() {
+		if h := call.Value.(*handle); h != nil && h.e.out.Load() == nil {
+			break
+		}
+		n--
+	}
+	return n
 }
 
 func newCrew(ctx context.Context, job shared.JobID, actors []*handle, callsPerActor int) *crew {
-	c := &crew{job: job, free: make(chan *member, len(actors)*callsPerActor)}
+	c := &crew{job: job, callsPerActor: 1}
 	c.open, c.shut = context.WithCancelCause(inBackground(ctx))
 	for _, h := range actors {
-		c.members = append(c.members, &member{actor: Actor[any]{h: h}, withheld: callsPerActor})
+		c.members = append(c.members, &member{actor: Actor[any]{h: h}})
 	}
+	started := make(chan struct{}, len(actors))
 	for _, m := range c.members {
-		c.spawn(func() { c.awaitStart(m) })
+		c.spawn(func() {
+			c.awaitStart(m)
+			started <- struct{}{}
+		})
 	}
+	c.spawn(func() { c.raiseLimit(callsPerActor, started) })
 	return c
+}
+
+// startSpread is how long a pool waits for its other actors after the first has started.
+const startSpread = 2 * time.Second
+
+// raiseLimit lets members take several calls once all have started, so that the first does not get the calls of the
+// others. It does not wait long, since an actor may never find a place.
+func (c *crew) raiseLimit(callsPerActor int, started <-chan struct{}) {
+	var late <-chan time.Time
+	for starting := len(c.members); starting > 0; {
+		select {
+		case <-started:
+			starting--
+			if late == nil {
+				late = time.After(startSpread)
+			}
+		case <-late:
+			starting = 0
+		case <-c.open.Done():
+			return
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.callsPerActor = callsPerActor
+	c.serveWaiting()
 }
 
 // spawn starts a goroutine, unless the crew is shut.
@@ -73,50 +124,97 @@ func (c *crew) close(cause error) {
 	}
 }
 
-// acquire waits for a member that is ready and free. The caller gives it back with release.
+// acquire waits for a member that is ready and free, and takes the least busy one. The caller gives it back with
+// release.
 func (c *crew) acquire(ctx context.Context) (*member, error) {
-	for c.open.Err() == nil {
-		var m *member
-		select {
-		case m = <-c.free:
-		default:
-			awaitBackground(ctx, func() {
-				select {
-				case m = <-c.free:
-				case <-ctx.Done():
-				case <-c.open.Done():
-				}
-			})
-		}
-		switch {
-		case m != nil && !c.withholds(m):
-			return m, nil
-		case ctx.Err() != nil:
-			return nil, overError(ctx, "the pool")
-		}
+	if c.open.Err() != nil {
+		return nil, context.Cause(c.open)
 	}
-	return nil, context.Cause(c.open)
+	c.mu.Lock()
+	m := c.takeLeastBusy()
+	if m != nil {
+		c.mu.Unlock()
+		return m, nil
+	}
+	given := make(chan *member, 1)
+	place := c.waiting.PushBack(given)
+	c.mu.Unlock()
+
+	awaitBackground(ctx, func() {
+		select {
+		case m = <-given:
+		case <-ctx.Done():
+		case <-c.open.Done():
+		}
+	})
+	if m != nil {
+		return m, nil
+	}
+	c.mu.Lock()
+	c.waiting.Remove(place)
+	c.mu.Unlock()
+	if len(given) > 0 {
+		c.release(<-given)
+	}
+	if ctx.Err() != nil {
+		return nil, overError(ctx, "the pool")
+	}
+	return nil, cmp.Or(context.Cause(c.open), ErrPeerDied) // A task's wait also ends with its session.
 }
 
-// withholds keeps a turn of a member that is not ready, and reports whether it has.
-func (c *crew) withholds(m *member) bool {
+func (c *crew) isFree(m *member) bool { return m.state == memberReady && m.calls < c.callsPerActor }
+
+// takeLeastBusy counts a call for the free member with the fewest, and returns it or nil. c.mu is held.
+func (c *crew) takeLeastBusy() (best *member) {
+	first := c.next
+	for i := range c.members {
+		at := (first + i) % len(c.members)
+		if m := c.members[at]; c.isFree(m) && (best == nil || m.unfinished() < best.unfinished()) {
+			best, c.next = m, at+1
+		}
+	}
+	if best != nil {
+		best.calls++
+	}
+	return best
+}
+
+func (c *crew) release(m *member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if m.state == memberReady {
-		return false
-	}
-	m.withheld++
-	return true
+	c.releaseLocked(m)
 }
 
-func (c *crew) release(m *member) { c.free <- m }
+func (c *crew) releaseLocked(m *member) {
+	m.calls--
+	c.serveWaiting()
+}
+
+// serveWaiting gives the free members to the goroutines that wait. c.mu is held.
+func (c *crew) serveWaiting() {
+	for c.waiting.Len() > 0 {
+		m := c.takeLeastBusy()
+		if m == nil {
+			return
+		}
+		c.waiting.Remove(c.waiting.Front()).(chan *member) <- m
+	}
+}
 
 // watch releases a member when its call has ended, which may be after the caller's context has.
 func (c *crew) watch(m *member, call *handle) {
 	ref := Ref[any]{h: call}
 	kept := takeMovable(call, m.actor.h)
+	c.mu.Lock()
+	sent := m.sent.PushBack(call)
+	c.mu.Unlock()
 	c.spawn(func() {
-		defer c.release(m)
+		defer func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			m.sent.Remove(sent)
+			c.releaseLocked(m)
+		}()
 		if kept != nil {
 			defer c.moveIfStuck(kept, m)()
 		}
@@ -159,9 +257,7 @@ func (c *crew) awaitStart(m *member) {
 		return
 	}
 	m.state = memberReady
-	for ; m.withheld > 0; m.withheld-- {
-		c.release(m)
-	}
+	c.serveWaiting()
 }
 
 // remove takes a dead member out, and shuts the crew after the last one.

@@ -9,7 +9,7 @@ import (
 	shared "github.com/raygo/raygo"
 )
 
-// Pool is a set of interchangeable actors. Each call goes to an actor that is ready and free:
+// Pool is a set of interchangeable actors. Each call goes to the ready actor with the fewest unfinished calls:
 //
 //	pool, err := raygo.NewPool(ctx, 4, NewModel.Remote)
 //	…

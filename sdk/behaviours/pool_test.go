@@ -50,6 +50,26 @@ func TestPoolCallsGoToFreeActors(t *testing.T) {
 	})
 }
 
+func TestAPoolUsesItsLeastBusyActor(t *testing.T) {
+	simnet.Run(t, simnet.Config{Peers: 1}, func(c *simnet.Cluster) {
+		ctx := c.Driver(0)
+		pool, err := raygo.NewPool(ctx, 4, newNapper.Remote, raygo.CallsPerActor(4))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer pool.Close()
+		nap := takeNap.On(pool)
+		nap(ctx, time.Hour)
+		for round := range 6 { // The first begins while the actors start.
+			began := time.Now()
+			refs := []raygo.Ref[string]{nap(ctx, time.Minute), nap(ctx, time.Minute), nap(ctx, time.Minute)}
+			if _, err := raygo.GetAll(ctx, refs); err != nil || time.Since(began) >= 2*time.Minute {
+				t.Fatalf("round %d: three calls of a minute took %s, %v", round, time.Since(began), err)
+			}
+		}
+	})
+}
+
 func TestPoolPassesOverDeadActors(t *testing.T) {
 	simnet.Run(t, simnet.Config{Peers: 1}, func(c *simnet.Cluster) {
 		ctx := c.Driver(0)
