@@ -64,14 +64,18 @@ type digestHost struct{ encoder }
 
 // EncodeUntyped leaves out a value that has refs inside, since their IDs differ in each attempt.
 func (h *digestHost) EncodeUntyped(v any) ([]byte, error) {
+	value, err := unshared(reflect.ValueOf(v))
+	if err != nil {
+		return nil, err
+	}
 	hasRefs := false
-	err := walkLinks(reflect.ValueOf(v), 0, func(AnyRef) error {
+	err = walkLinks(value, 0, func(AnyRef) error {
 		hasRefs = true
 		return nil
 	})
 	if err != nil || hasRefs {
 		return nil, err
 	}
-	err = h.marshal(reflect.ValueOf(v))
+	err = h.marshal(value)
 	return h.slow.Bytes(), err
 }

@@ -114,7 +114,10 @@ func (e *encoder) appendForReaders(c *codec, p unsafe.Pointer) (_ ipc.Format, er
 		return ipc.FormatGo, nil
 	}
 	v, lost := reflect.NewAt(c.typ, p), e.inGo.BeyondCBOR
-	if lost != "" { // CBOR may follow other pointers than a codec does, and does not notice a cycle.
+	if e.inGo.Locked {
+		v, err = c.copyForCBOR(p)
+	}
+	if err == nil && lost != "" { // CBOR may follow other pointers than a codec does, and does not notice a cycle.
 		err = walkLinks(v, 0, func(AnyRef) error { return nil })
 	}
 	if err != nil || e.marshal(v) != nil { // No older program can have exchanged such a value.
@@ -150,11 +153,32 @@ func (e *encoder) appendCBOR(c *codec, p unsafe.Pointer) error {
 
 // EncodeUntyped returns v in CBOR, valid until the next call, and records the refs inside it.
 func (e *encoder) EncodeUntyped(v any) ([]byte, error) {
-	err := walkLinks(reflect.ValueOf(v), 0, e.collect)
+	value, err := unshared(reflect.ValueOf(v))
 	if err == nil {
-		err = e.marshal(reflect.ValueOf(v))
+		err = walkLinks(value, 0, e.collect)
+	}
+	if err == nil {
+		err = e.marshal(value)
 	}
 	return e.slow.Bytes(), err
+}
+
+// unshared returns v, or a copy of it if the CBOR library must not read v itself.
+func unshared(v reflect.Value) (reflect.Value, error) {
+	survey := govalue.For(v.Type()).Survey()
+	if !survey.Locked || survey.Refused != nil {
+		return v, nil
+	}
+	held := reflect.New(v.Type())
+	held.Elem().Set(v)
+	return codecFor(v.Type()).copyForCBOR(held.UnsafePointer())
+}
+
+// copyForCBOR returns a pointer to a copy of the value at p, which has parts with locks. Their codecs make the copy,
+// so the CBOR library can read its fields while the program goes on using the value.
+func (c *codec) copyForCBOR(p unsafe.Pointer) (reflect.Value, error) {
+	copied := reflect.New(c.typ)
+	return copied, c.copyValue(copied.UnsafePointer(), p)
 }
 
 // marshal leaves the CBOR of v in e.slow.

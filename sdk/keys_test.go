@@ -66,12 +66,23 @@ type jsonList[T any] struct{ items []T }
 func (l *jsonList[T]) MarshalJSON() ([]byte, error) { return json.Marshal(l.items) }
 func (l *jsonList[T]) UnmarshalJSON(b []byte) error { return json.Unmarshal(b, &l.items) }
 
+type firstLetter struct{ text string }
+
+func (f *firstLetter) MarshalText() ([]byte, error) { return []byte(f.text), nil }
+
+func (f *firstLetter) UnmarshalText(b []byte) error {
+	f.text = string(b[:1])
+	return nil
+}
+
 func TestJSONMethodsChangeNothingInSilence(t *testing.T) {
 	arrivesWhole(t, &jsonList[int64]{[]int64{1<<53 + 1}})
 	type number any
-	arrivesWhole(t, &jsonList[number]{[]number{"text"}})
-	if _, said, err := send(thisBuild, &jsonList[number]{[]number{1}}); !strings.Contains(said, "arrives changed") {
+	if _, said, err := send(thisBuild, &jsonList[number]{[]number{1}}); !strings.Contains(said, "arrive changed") {
 		t.Errorf("an int that becomes a float64: warned %q, %v", said, err)
+	}
+	if _, said, err := send(thisBuild, &firstLetter{"word"}); !strings.Contains(said, "arrives changed") {
+		t.Errorf("a decoder that loses something: warned %q, %v", said, err)
 	}
 	unreadable := &jsonList[error]{[]error{&CountMismatchError{}}}
 	if _, _, err := encodeFor(thisBuild, reflect.ValueOf(&unreadable).Elem()); err == nil {

@@ -36,14 +36,19 @@ func (c *codec) asReceived(p unsafe.Pointer) error {
 	if c.fast != reflect.Invalid || c.stream || c.view {
 		return nil
 	}
+	return c.copyValue(p, p)
+}
+
+// copyValue stores at to what another process would receive for the value at from. They may be the same.
+func (c *codec) copyValue(to, from unsafe.Pointer) error {
 	host := new(localHost)
 	defer host.letGo()
-	b, err := (&govalue.Encoder{Host: host}).Append(nil, c.plan, p)
-	reflect.NewAt(c.typ, p).Elem().SetZero()
+	b, err := (&govalue.Encoder{Host: host}).Append(nil, c.plan, from)
+	reflect.NewAt(c.typ, to).Elem().SetZero()
 	if err != nil {
 		return fmt.Errorf("encode %w", err)
 	}
-	return c.plan.Decode(host, b, p, true)
+	return c.plan.Decode(host, b, to, true)
 }
 
 // localArguments replaces the arguments of a call of Local, given by their addresses, by what a worker would get.

@@ -36,31 +36,23 @@ func (c *codec) variationOf(t reflect.Type) variation {
 	switch {
 	case c.name == "gob" && t.PkgPath() != "math/big":
 		return variesWholly
-	case c.name != "protobuf" && mayHoldMap(t, map[reflect.Type]bool{}):
+	case c.name != "protobuf" && hasPart(t, mayBeMap):
 		return variesInOrder
 	}
 	return variesNever
 }
 
-// mayHoldMap looks at all fields of t, exported or not.
-func mayHoldMap(t reflect.Type, seen map[reflect.Type]bool) bool {
-	if seen[t] {
-		return false
+func mayBeMap(t reflect.Type) bool {
+	return t.Kind() == reflect.Map || t.Kind() == reflect.Interface || t.Kind() == reflect.UnsafePointer
+}
+
+// unorderedHash is the same for all orders of the bytes.
+func unorderedHash(data []byte) (sum uint64) {
+	for _, b := range data {
+		x := (uint64(b) + 1) * 0x9e3779b97f4a7c15
+		sum += x ^ x>>29
 	}
-	seen[t] = true
-	switch t.Kind() {
-	case reflect.Map, reflect.Interface, reflect.UnsafePointer:
-		return true
-	case reflect.Pointer, reflect.Slice, reflect.Array:
-		return mayHoldMap(t.Elem(), seen)
-	case reflect.Struct:
-		for f := range t.Fields() {
-			if mayHoldMap(f.Type, seen) {
-				return true
-			}
-		}
-	}
-	return false
+	return sum
 }
 
 // vary notes how the bytes from start on may differ for an equal value, and in the canonical form replaces them.
@@ -74,10 +66,7 @@ func (e *Encoder) vary(start int, how variation) {
 	}
 	var sum uint64
 	if how == variesInOrder {
-		for _, b := range e.buf[start:] {
-			x := (uint64(b) + 1) * 0x9e3779b97f4a7c15
-			sum += x ^ x>>29
-		}
+		sum = unorderedHash(e.buf[start:])
 	}
 	e.buf = binary.LittleEndian.AppendUint64(e.buf[:start], sum)
 }

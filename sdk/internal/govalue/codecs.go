@@ -22,8 +22,8 @@ type codec struct {
 	// encode returns the address of what is sent for the value at p. decode does the reverse.
 	encode func(p unsafe.Pointer) (sent unsafe.Pointer, err error)
 	decode func(sent, p unsafe.Pointer) error
-	// verify checks that decode would restore the value at p. It is nil if the codec is trusted.
-	verify func(host Host, p, sent unsafe.Pointer) error
+	// verify checks that decode can restore a value from what is sent. It is nil if the codec is trusted.
+	verify func(host Host, sent unsafe.Pointer) error
 }
 
 var codecs sync.Map // reflect.Type to the *codec that was registered for it
@@ -181,10 +181,15 @@ func overrides[M any](t reflect.Type) bool {
 	}
 }
 
+func isLock(t reflect.Type) bool {
+	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]()
+}
+
 func (plan *Plan) useCodec(c *codec) {
 	plan.name, plan.beyondCBOR = c.name+" "+plan.typ.Name(), !c.asInCBOR
 	skipsNil := canBeNil(plan.typ) && !c.asInCBOR
 	varies := c.variationOf(plan.typ)
+	plan.isLocked = !c.asInCBOR && hasPart(plan.typ, isLock)
 	plan.encode = func(e *Encoder, p unsafe.Pointer) error {
 		if skipsNil && plan.at(p).IsNil() {
 			e.byte(0)
@@ -202,7 +207,7 @@ func (plan *Plan) useCodec(c *codec) {
 		err := plan.guard(func() (err error) {
 			sent, err = c.encode(p)
 			if err == nil && c.verify != nil {
-				err = c.verify(e.Host, p, sent)
+				err = c.verify(e.Host, sent)
 			}
 			return err
 		})

@@ -24,6 +24,8 @@ type Plan struct {
 	refusal string
 	// beyondCBOR says that CBOR might not keep the type's values, whatever its parts are.
 	beyondCBOR bool
+	// isLocked says that the type has a lock, and a codec that the CBOR library does not call.
+	isLocked bool
 
 	// key and elem are the parts of a container. elem is also the type that a codec sends.
 	key, elem *Plan

@@ -48,6 +48,8 @@ type Encoder struct {
 	BeyondCBOR string
 	// Varies says that a value equal to the last one may have other bytes: see canonical.go.
 	Varies bool
+	// Locked is [Survey.Locked] for the last value, with what its interfaces hold.
+	Locked bool
 	// Unsteady names a type whose own encoder may give other bytes for an equal value. Only the caller resets it.
 	Unsteady string
 
@@ -86,13 +88,16 @@ func (e *Encoder) Append(b []byte, plan *Plan, p unsafe.Pointer) ([]byte, error)
 		e.isCanonical = false
 		return b, survey.Refused
 	}
-	e.start, e.BeyondCBOR, e.Varies = len(b), "", false
+	e.start, e.BeyondCBOR, e.Varies, e.Locked = len(b), "", false, false
 	e.buf = append(append(b, Magic), survey.hash[:]...)
 	e.account(survey)
 	err := plan.encode(e, p)
 	out, notes := e.buf, e.notes
 	clear(e.path)
-	*e = Encoder{Host: e.Host, BeyondCBOR: e.BeyondCBOR, Varies: e.Varies, Unsteady: e.Unsteady, path: e.path[:0]}
+	*e = Encoder{
+		Host: e.Host, BeyondCBOR: e.BeyondCBOR, Varies: e.Varies, Locked: e.Locked, Unsteady: e.Unsteady,
+		path: e.path[:0],
+	}
 	if err != nil {
 		return b, within(plan.typ.String(), err)
 	}
@@ -105,6 +110,7 @@ func (e *Encoder) Append(b []byte, plan *Plan, p unsafe.Pointer) ([]byte, error)
 // account passes on what holds for all values of a type.
 func (e *Encoder) account(survey *Survey) {
 	e.beyondCBOR(survey.beyondCBOR)
+	e.Locked = e.Locked || survey.Locked
 	for _, text := range survey.Omitted {
 		e.Host.Warn(text)
 	}

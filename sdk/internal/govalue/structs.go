@@ -3,6 +3,7 @@ package govalue
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"strings"
 	"unsafe"
 )
@@ -163,6 +164,30 @@ func isWhole(t, avoid reflect.Type, seen map[reflect.Type]bool) bool {
 		}
 	}
 	return true
+}
+
+// hasPart reports whether t or a type inside it matches. It looks at all fields, exported or not.
+func hasPart(t reflect.Type, matches func(reflect.Type) bool) bool {
+	parts := []reflect.Type{t}
+	add := func(part reflect.Type) {
+		if !slices.Contains(parts, part) {
+			parts = append(parts, part)
+		}
+	}
+	for i := 0; i < len(parts); i++ {
+		switch part := parts[i]; part.Kind() {
+		case reflect.Map:
+			add(part.Key())
+			add(part.Elem())
+		case reflect.Pointer, reflect.Slice, reflect.Array:
+			add(part.Elem())
+		case reflect.Struct:
+			for f := range part.Fields() {
+				add(f.Type)
+			}
+		}
+	}
+	return slices.ContainsFunc(parts, matches)
 }
 
 // repeatedName returns a name that CBOR would give to two fields of t and of the structs that it embeds, or "".

@@ -23,6 +23,8 @@ type Survey struct {
 	LostInCBOR string
 	// Links says that a value may hold refs.
 	Links bool
+	// Locked says that a part has a lock, which only its codec takes. The CBOR library would read its fields without.
+	Locked bool
 	// FitsCBOR says that CBOR keeps every value of the type whole.
 	FitsCBOR bool
 
@@ -65,6 +67,7 @@ func (s *surveyor) visit(plan *Plan, path string) {
 	if plan.beyondCBOR {
 		s.beyondCBOR = cmp.Or(s.beyondCBOR, "parts of "+path)
 	}
+	s.Locked = s.Locked || plan.isLocked
 	s.Links = s.Links || IsLink(t) || t.Kind() == reflect.Interface
 	s.structure.WriteString(cmp.Or(plan.name, t.Kind().String()) + "(")
 	if t.Kind() == reflect.Array {

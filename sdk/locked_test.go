@@ -1,0 +1,78 @@
+package raygo
+
+import (
+	"encoding/json"
+	"maps"
+	"reflect"
+	"sync"
+	"testing"
+
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// The methods of these types hide the entry "busy", which stands for a write under way. So it shows without a race
+// when anything else has read their fields.
+type (
+	lockedByJSON struct {
+		mu sync.Mutex
+		of map[string]int
+	}
+	lockedByGob struct {
+		mu sync.Mutex
+		Of map[string]int
+	}
+	lockedByCodec struct {
+		mu *sync.Mutex
+		Of map[string]int
+	}
+)
+
+func settledEntries(mu *sync.Mutex, of map[string]int) map[string]int {
+	mu.Lock()
+	defer mu.Unlock()
+	of = maps.Clone(of)
+	delete(of, "busy")
+	return of
+}
+
+func (l *lockedByJSON) MarshalJSON() ([]byte, error) {
+	return json.Marshal(settledEntries(&l.mu, l.of))
+}
+func (l *lockedByJSON) UnmarshalJSON(b []byte) error { return json.Unmarshal(b, &l.of) }
+func (l *lockedByGob) GobEncode() ([]byte, error)    { return json.Marshal(settledEntries(&l.mu, l.Of)) }
+func (l *lockedByGob) GobDecode(b []byte) error      { return json.Unmarshal(b, &l.Of) }
+
+var _ = RegisterCodec(
+	func(l *lockedByCodec) (map[string]int, error) { return settledEntries(l.mu, l.Of), nil },
+	func(of map[string]int) (*lockedByCodec, error) { return &lockedByCodec{new(sync.Mutex), of}, nil })
+
+func TestTheTrialOfJSONMethodsReadsNoField(t *testing.T) {
+	nested := map[string][]*lockedByJSON{"sets": {{of: map[string]int{"a": 1, "busy": 1}}}}
+	for _, who := range []readers{thisBuild, anyBuild} {
+		got, said, err := send(who, nested)
+		if err != nil || said != "" || len(got["sets"][0].of) != 1 {
+			t.Errorf("readers %d: got %v, %v; warned %q", who, got, err, said)
+		}
+	}
+}
+
+func TestTheCBOROfALockedValueComesFromItsMethods(t *testing.T) {
+	entries := map[string]int{"a": 1, "busy": 1}
+	byGob, byCodec := &lockedByGob{Of: entries}, &lockedByCodec{new(sync.Mutex), entries}
+	for _, list := range []any{&[]*lockedByGob{byGob}, &[]*lockedByCodec{byCodec}, &[]any{byCodec}, &[]any{byGob}} {
+		for _, who := range []readers{anyBuild, olderBuild, pythonCode} {
+			if _, inAny := list.(*[]any); inAny && who == pythonCode {
+				continue // The manual states this limit.
+			}
+			format, b, err := encodeFor(who, reflect.ValueOf(list).Elem())
+			if err != nil {
+				t.Fatal(err)
+			}
+			inCBOR, _ := ipc.SplitPair(format, b)
+			var got []struct{ Of map[string]int }
+			if err := decMode.Unmarshal(inCBOR, &got); err != nil || len(got[0].Of) != 1 {
+				t.Errorf("%T, readers %d: got %v, %v", list, who, got, err)
+			}
+		}
+	}
+}
