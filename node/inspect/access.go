@@ -11,6 +11,9 @@ import (
 // mayUse returns an error unless the asker may see the job's data, and records a refusal for Asker.Denied. Every
 // check of Book.MayUse in this package must go through it, or Denied would miss that refusal.
 func (in *Inspector) mayUse(a *Asker, job raygo.JobID) error {
+	if job == a.TaskOf && !job.IsZero() {
+		return nil
+	}
 	err := in.book.MayUse(a.Caller, job)
 	if err != nil {
 		a.denied.Store(true)

@@ -128,7 +128,7 @@ type gathering struct {
 // here answers for this peer alone. On a refusal it returns nil and keeps the error in g.err, since other peers may
 // know more.
 func here[T any](ctx context.Context, g *gathering, a *Asker) *T {
-	body, err := g.in.askHere(ctx, &Asker{Part: a.Part, Gone: a.Gone, Caller: a.Caller}, g.q)
+	body, err := g.in.askHere(ctx, &Asker{Part: a.Part, Gone: a.Gone, Caller: a.Caller, TaskOf: a.TaskOf}, g.q)
 	if err != nil {
 		g.err = err
 		return nil
@@ -421,7 +421,7 @@ func (g *gathering) logs(ctx context.Context, a *Asker) (*ipc.LogChunk, error) {
 		defer close(done)
 		others = g.readLogs(ctx, a)
 	}()
-	last, err := g.in.askHere(ctx, &Asker{Part: a.Part, Gone: a.Gone, Caller: a.Caller}, g.q)
+	last, err := g.in.askHere(ctx, &Asker{Part: a.Part, Gone: a.Gone, Caller: a.Caller, TaskOf: a.TaskOf}, g.q)
 	for waiting := true; waiting; {
 		select {
 		case <-done:

@@ -255,6 +255,8 @@ func (in *Inspector) Answer(ctx context.Context, a *Asker, q *ipc.Query, last fu
 // Asker is the party that put a question.
 type Asker struct {
 	Caller access.Caller // on whose behalf it asks
+	// TaskOf is the job of the task that asks, or zero. A task has no Caller, and may look into its own job only.
+	TaskOf raygo.JobID
 	// Wide asks for what the whole cluster knows, not only this peer.
 	Wide bool
 	// Governs lets it decide who is a member. Commands of this machine's user may; tasks and other

@@ -309,6 +309,9 @@ type Query struct {
 	// A cancel waits only a moment for a submitted program to end.
 	Brief bool `cbor:"12,keyasint,omitempty"`
 
+	// TaskOf is the job of the task that asks, if a task does. Its peer sets it for the peers that it asks in turn.
+	TaskOf string `cbor:"13,keyasint,omitempty"`
+
 	// Drain is for QueryDrain.
 	Drain *DrainRequest `cbor:"58,keyasint,omitempty"`
 

@@ -67,6 +67,10 @@ func (p *Proc) query(b []byte) error {
 			Caller: p.caller(), Lists: p.listing,
 			Part: func(b []byte) { p.answer(id, &ipc.Answer{Body: b, More: true}) },
 		}
+		q.TaskOf = "" // A process cannot claim a job.
+		if p.hello.Role == ipc.RoleWorker {
+			asks.TaskOf, q.TaskOf = p.job.ID, p.job.ID.String()
+		}
 		err := t.Answer(ctx, asks, &q, func(b []byte) error {
 			if len(b) > ipc.MaxFrame-1024 {
 				return fmt.Errorf("the answer has %d bytes, and the limit is %d: ask for fewer rows with a limit",
@@ -113,7 +117,7 @@ func asFailure(err error) *raygo.Failure {
 }
 
 // caller returns the identity that a local process asks as. A task has none, so it can read no
-// job's data. Nor has a child, unless it is of a program that this peer's user has submitted.
+// other job's data. Nor has a child, unless it is of a program that this peer's user has submitted.
 func (p *Proc) caller() member.Caller {
 	if p.hello.Role == ipc.RoleWorker || (p.parent != nil && !p.parent.actsAsUser()) {
 		return member.Caller{}

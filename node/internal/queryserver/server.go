@@ -161,7 +161,23 @@ func (s *Server) AnswerPeer(ctx context.Context, ask *mesh.Question) ([]byte, er
 	if ask.Op == wire.OpQuery {
 		a.Caller = s.Mesh.CallerAt(ask.From)
 	}
+	if ask.Op == wire.OpLook {
+		a.TaskOf = s.jobOfAsker(ask)
+	}
 	return s.answerAs(ctx, a, ask)
+}
+
+// jobOfAsker returns the job of the task for which a peer asks, or zero. The task gets no right that its peer lacks.
+func (s *Server) jobOfAsker(ask *mesh.Question) raygo.JobID {
+	var q ipc.Query
+	if ipc.Unmarshal(ask.Body, &q) != nil {
+		return raygo.JobID{}
+	}
+	job, err := raygo.ParseJobID(q.TaskOf)
+	if err != nil || s.Book.MayUse(s.Mesh.CallerAt(ask.From), job) != nil {
+		return raygo.JobID{}
+	}
+	return job
 }
 
 // AnswerSurvey answers a question that other peers have passed on, with no rights to any job. If the asker could be

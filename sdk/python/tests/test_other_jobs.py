@@ -1,6 +1,11 @@
 """What a program shares with the detached actor and the detached group of an earlier one."""
 
 from peers import Cluster
+from waiting import eventually
+
+import raygo
+from raygo import cluster_utils
+from raygo.util import state
 
 LEAVE = """
     raygo.init(namespace="shop")
@@ -59,3 +64,39 @@ def test_refs_handles_and_groups_cross_between_jobs():
         peer = cluster.add()
         peer.drive(cluster.shared, LEAVE)
         peer.drive(cluster.shared, USE)
+
+
+def test_a_task_reads_the_output_and_errors_of_its_own_job_only(no_session):
+    @raygo.remote(resources={"far": 1})
+    def fail():
+        print("about to fail")
+        raise ValueError("a secret")
+
+    @raygo.remote
+    def read(task):
+        has_error = "a secret" in (state.get_task(task).error_message or "")
+        try:
+            return has_error, list(state.get_log(task_id=task))
+        except Exception as error:
+            assert "belongs to" in str(error)
+            return has_error, "refused"
+
+    def failed_task():
+        ref = fail.remote()
+        raygo.wait([ref])
+        task = ref.task_id().hex()
+        eventually(lambda: list(state.get_log(task_id=task)) and state.get_task(task).error_message)
+        return task
+
+    with cluster_utils.Cluster() as cluster:
+        for name in ("owner", "far", "third"):
+            cluster.add_node(resources={name: 1})
+        cluster.connect()
+        foreign = failed_task()
+        raygo.shutdown()
+        cluster.connect()
+        own = failed_task()
+        for name in ("owner", "far", "third"):
+            there = read.options(resources={name: 1})
+            assert raygo.get(there.remote(own)) == (True, ["about to fail\n"])
+            assert raygo.get(there.remote(foreign)) == (False, "refused")
