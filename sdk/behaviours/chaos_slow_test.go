@@ -23,6 +23,7 @@ import (
 // values through a store that is too small for them. Every value is right, every
 // resource is back, nothing is left. behaviours 70, 103, 104, 140, 141, 149 and 190
 func TestChaos(t *testing.T) {
+	peertest.NeedsDriver(t, "it would kill its own actor")
 	const trees, depth = 12, 3 // 12 trees of 15 tasks with two children each: 540 tasks
 	for seed := range testmode.Seeds(2) {
 		t.Run(strconv.Itoa(int(seed)), func(t *testing.T) {
@@ -76,6 +77,7 @@ func TestChaos(t *testing.T) {
 // A driver that asks for a great deal and does not read costs the peer no more
 // than a bounded backlog, and the others nothing. When it reads it gets it all.
 func TestDriverThatDoesNotRead(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "its program connects to the peer by itself")
 	p := peertest.Start(t, node.Config{})
 	ctx := p.Driver()
 	c, err := net.Dial("unix", p.Ready.Socket)

@@ -186,6 +186,7 @@ func TestWorkerWritesRubbish(t *testing.T) {
 // again, and gets the room that its first attempt was waiting for. behaviours 103
 // and 140
 func TestKilledWhileItWaitsForRoom(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "its puts must fill the store of the only worker")
 	p := peertest.Start(t, node.Config{CPUs: 1, ObjectStoreMemory: smallStore, SpillDir: "off"})
 	ctx := p.Driver()
 	refs := putBlobs(t, ctx, 7, 1<<20)

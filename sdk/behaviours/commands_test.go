@@ -41,6 +41,7 @@ func stillRunsFn(_ context.Context, pid int) (bool, error) {
 func writeRawFn(_ context.Context, b []byte) (int, error) { return os.Stdout.Write(b) }
 
 func TestOutputOfAnyBytesComesBeforeTheResult(t *testing.T) {
+	peertest.NeedsDriver(t, "it reads the driver's output")
 	screen, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
 	if err != nil {
 		t.Fatal(err)

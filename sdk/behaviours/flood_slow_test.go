@@ -18,6 +18,7 @@ import (
 // Small values that a job has too many of go to the object store, and from there to
 // disk: arguments that wait, and results that nobody has released.
 func TestManySmallValuesGoToDisk(t *testing.T) {
+	peertest.NeedsOneStore(t)
 	p, dir := spillPeer(t, node.Config{CPUs: 2, Memory: 1 << 30})
 	ctx := p.Driver()
 	const n, size = 1600, 60 << 10 // more than what a peer keeps in its own memory
@@ -59,6 +60,7 @@ func TestManySmallValuesGoToDisk(t *testing.T) {
 // A program that speaks the protocol itself and heeds no limits is not read any more;
 // others have their room, and its end is seen.
 func TestAProgramThatHeedsNoLimits(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "its program connects to the peer by itself")
 	p := peertest.Start(t, node.Config{MaxTasks: 1000})
 	ctx := p.Driver()
 	c, err := net.Dial("unix", p.Ready.Socket)

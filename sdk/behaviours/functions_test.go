@@ -36,6 +36,7 @@ func functionRow(t *testing.T, p asked, function string) (row ipc.FunctionRow) {
 
 // behaviour 211
 func TestFunctionsAreCounted(t *testing.T) {
+	peertest.NeedsDriver(t, "it counts all tasks or workers of its job")
 	p := peertest.Start(t, node.Config{MaxEvents: 10}) // counts go on when rows are forgotten
 	ctx := p.Driver()
 	var refs []raygo.Ref[int]

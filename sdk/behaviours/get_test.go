@@ -122,6 +122,7 @@ func testGetGivenUp(t *testing.T, p *peertest.Peer) {
 
 // behaviour 36
 func testOneCopy(t *testing.T, p *peertest.Peer) {
+	peertest.NeedsOwnPeers(t, "a row counts only the mappings at the job's owner")
 	ctx, d := p.DriverFor(t), newDesk(t)
 	const size = 4 << 20
 	ref, err := raygo.Put(ctx, blobOf(3, size))

@@ -29,6 +29,7 @@ func invokedFn(context.Context) (invocation, error) { return invocation{os.Args,
 
 // A driver that was started with more than tasks can be given is told so.
 func TestTooLargeAnEnvironmentIsRefused(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "its program connects to the peer by itself")
 	t.Setenv("INVOCATION_LONG", strings.Repeat("x", 100<<10))
 	for _, name := range strings.Fields("A B C D E F G H I J K") {
 		t.Setenv("INVOCATION_LONG_"+name, strings.Repeat("x", 100<<10))

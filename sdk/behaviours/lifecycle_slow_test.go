@@ -7,12 +7,14 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
 // behaviour 231
 func TestDriverEnds(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "it counts the tasks that one peer both owns and runs")
 	p, spilled := spillPeer(t, node.Config{})
 	var pids []string
 	t.Run("in order", func(t *testing.T) {

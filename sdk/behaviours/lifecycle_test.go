@@ -107,6 +107,7 @@ func TestPeerKilled(t *testing.T) {
 
 // behaviours 239 and 96
 func TestDrain(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "it stops the driver's peer")
 	dir := t.TempDir()
 	p := peertest.Start(t, node.Config{})
 	ctx := p.Driver()
@@ -180,6 +181,7 @@ func TestJobsAtOnce(t *testing.T) {
 
 // behaviour 237
 func TestIdleWorkersGo(t *testing.T) {
+	peertest.NeedsDriver(t, "it counts all tasks or workers of its job")
 	p := peertest.Start(t, node.Config{})
 	ctx := p.Driver()
 	dir := t.TempDir()

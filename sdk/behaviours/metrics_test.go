@@ -11,6 +11,7 @@ import (
 
 // behaviour 227
 func TestMetricsOfAJobGoWithIt(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "it reads the metrics of the job's owner")
 	p := peertest.Start(t, node.Config{HTTP: "127.0.0.1:0"})
 	scrape := func() string { return p.Metrics(t) }
 	const series = `raygo_job_tasks{job_name="measured",state="finished"}`

@@ -58,6 +58,7 @@ func isFree(t *testing.T, ctx context.Context, what map[string]float64) {
 // behaviour 50, behaviour 52, behaviour 54: a parent that waits gives its CPU to
 // another, nothing else, and takes it again before it goes on.
 func TestBlockedParentGivesOnlyItsCPU(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "other peers would add to the free memory")
 	p := peertest.Start(t, node.Config{CPUs: 1, GPUs: 2, Memory: 1 << 30, Resources: map[string]float64{"seat": 3}})
 	ctx, d := p.Driver(), newDesk(t)
 	parent := parentAt.Options(raygo.NumCPUs(0.75), raygo.NumGPUs(1), raygo.Memory(1<<28),

@@ -22,6 +22,7 @@ import (
 // to, and has nothing to say to others. behaviours 245, 247, 248
 // and 253
 func TestHints(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "its program connects to the peer by itself")
 	p := peertest.Start(t, node.Config{ObjectStoreMemory: 64 << 20})
 	for _, c := range []struct {
 		name, habits, hints string

@@ -142,6 +142,7 @@ func stillThere(ctx context.Context, r raygo.Ref[[]byte]) (int, error) {
 }
 
 func TestRefs(t *testing.T) {
+	peertest.NeedsDriver(t, "the collector releases no refs of a worker inside the test's process")
 	t.Parallel()
 	p := peertest.Start(t, node.Config{})
 	none := func(t *testing.T) { t.Helper(); holds(t, p, 0) }

@@ -52,6 +52,9 @@ func TestAdmission(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name == "memory" {
+				peertest.NeedsOwnPeers(t, "other peers would add to the free memory")
+			}
 			ctx, d := p.DriverFor(t), newDesk(t)
 			var refs []raygo.Ref[string]
 			for i := range c.n {
@@ -91,6 +94,7 @@ func TestAdmission(t *testing.T) {
 
 // behaviour 62, behaviour 71, behaviour 73
 func TestAccountsAreExact(t *testing.T) {
+	peertest.NeedsDriver(t, "it needs an idle peer")
 	p := peertest.Start(t, node.Config{CPUs: 2, Resources: map[string]float64{"x": 1}})
 	ctx := p.Driver()
 	before, err := raygo.ClusterResources(ctx)

@@ -99,6 +99,7 @@ func (l *lockedLog) String() string {
 
 // behaviour 67
 func TestWhatNeverFitsWaitsAndIsWarnedOfOnce(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "it reads the log of the job's owner")
 	log := &lockedLog{}
 	p := peertest.Start(t, node.Config{
 		Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})),

@@ -242,6 +242,7 @@ func testCrashRetries(t *testing.T, p *peertest.Peer) {
 
 // behaviour 110
 func TestPeerGone(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "it stops the driver's peer")
 	p := peertest.Start(t, node.Config{})
 	ctx := p.Driver()
 	ref := sleep.Remote(ctx, time.Hour)

@@ -168,6 +168,7 @@ func TestRowsOfAttempts(t *testing.T) {
 
 // behaviour 216, behaviour 227, behaviour 231
 func TestAfterTheJob(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "its program connects to the peer by itself")
 	p := peertest.Start(t, node.Config{HTTP: "127.0.0.1:0"})
 	ctx, s, err := raygo.Init(context.Background(), raygo.Address("unix://"+p.Ready.Socket), raygo.JobName("short"))
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 
 // behaviours 149, 151, 152 and 153
 func TestTenTimesTheStore(t *testing.T) {
+	peertest.NeedsOneStore(t)
 	p, dir := spillPeer(t, node.Config{})
 	ctx := p.Driver()
 	const n, size = 160, 512 << 10
@@ -93,6 +94,7 @@ func TestSpillAndRestoreAtOnce(t *testing.T) {
 // A store full of what nobody needs any more is not full: the collectors of the
 // programs are nudged while a put waits. behaviour 146
 func TestGarbageMakesRoom(t *testing.T) {
+	peertest.NeedsDriver(t, "the collector releases no refs of a worker inside the test's process")
 	ctx := peertest.Run(t, node.Config{ObjectStoreMemory: smallStore, SpillDir: "off", PutWait: 20 * time.Second})
 	b := make([]byte, 1<<20)
 	for i := range 3 * smallStore >> 20 {

@@ -100,6 +100,7 @@ func putBlobs(t *testing.T, ctx context.Context, n, size int) []raygo.Ref[[]byte
 
 // behaviour 153
 func TestSpillGoesWithTheJob(t *testing.T) {
+	peertest.NeedsOneStore(t)
 	p, dir := spillPeer(t, node.Config{})
 	t.Run("job", func(t *testing.T) {
 		ctx := p.DriverFor(t)
@@ -165,6 +166,7 @@ func TestTwoTasksThatFitOnlyAlone(t *testing.T) {
 
 // behaviour 155
 func TestDiskFull(t *testing.T) {
+	peertest.NeedsOneStore(t)
 	p, _ := spillPeer(t, node.Config{DiskHigh: 1e-9, PutWait: 200 * time.Millisecond})
 	ctx := p.Driver()
 	fillUntil(t, ctx, raygo.ErrOutOfDisk)
@@ -173,6 +175,7 @@ func TestDiskFull(t *testing.T) {
 
 // behaviour 156
 func TestNoDisk(t *testing.T) {
+	peertest.NeedsOneStore(t)
 	ctx := peertest.Run(t, node.Config{ObjectStoreMemory: smallStore, SpillDir: "off", PutWait: 200 * time.Millisecond})
 	refs := fillUntil(t, ctx, raygo.ErrStoreFull)
 	raygo.Release(refs[0])
@@ -188,6 +191,7 @@ func TestNoDisk(t *testing.T) {
 // A job that fills a store which cannot spill waits by itself: its tasks give their
 // CPUs back, others run and store values, and whoever asks is told why.
 func TestAFullStoreHoldsUpOneJob(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "it reads the status of the only peer")
 	p := peertest.Start(t, node.Config{CPUs: 2, ObjectStoreMemory: smallStore, SpillDir: "off", PutWait: time.Hour})
 	hog, other := p.Driver(), p.Driver()
 	var made []raygo.Ref[[]byte]
@@ -275,6 +279,7 @@ func goesOn(t *testing.T, ctx context.Context) {
 // A spill directory that goes away, or becomes one that cannot be written, fails
 // those who need it, and nobody else. behaviour 159
 func TestSpillDirectoryGoes(t *testing.T) {
+	peertest.NeedsOneStore(t)
 	for name, spoil := range map[string]func(dir string) error{
 		"removed": os.RemoveAll,
 		"a file": func(dir string) error {

@@ -76,12 +76,8 @@ type Process struct {
 func Cluster(t testing.TB, n int, opts ...Options) *Processes {
 	t.Helper()
 	testmode.NeedsPeer(t)
-	dir, err := os.MkdirTemp("", "rc") // short: it is part of sockets' paths
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	c := &Processes{t: t, dir: dir}
+	NeedsOwnPeers(t, "it starts a cluster of its own")
+	c := &Processes{t: t, dir: socketDir(t)}
 	if len(opts) > 0 {
 		c.opts = opts[0]
 	}
@@ -170,7 +166,7 @@ func (c *Processes) Meet() {
 	deadline := time.Now().Add(meetTime)
 	for _, p := range live {
 		for {
-			seen, err := p.sees()
+			seen, err := p.asker().sees()
 			missing := ""
 			for _, q := range live {
 				if !seen[q.Ready.ID] {
@@ -189,9 +185,9 @@ func (c *Processes) Meet() {
 }
 
 // sees returns the peers that this one knows, and whether each is alive.
-func (p *Process) sees() (map[string]bool, error) {
+func (p *Peer) sees() (map[string]bool, error) {
 	var rows ipc.Rows[ipc.NodeRow]
-	if err := p.asker().Asked(&ipc.Query{Op: ipc.QueryNodes, Limit: 1000}, &rows); err != nil {
+	if err := p.Asked(&ipc.Query{Op: ipc.QueryNodes, Limit: 1000}, &rows); err != nil {
 		return nil, err
 	}
 	seen := map[string]bool{}

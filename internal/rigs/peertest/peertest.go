@@ -16,6 +16,9 @@ import (
 // endTime bounds how long a peer may take to end.
 const endTime = 20 * time.Second
 
+// jobTime bounds how long the calls of a test may take.
+const jobTime = 2 * time.Minute
+
 // Peer is a running peer of a test.
 type Peer struct {
 	*node.Node
@@ -25,11 +28,14 @@ type Peer struct {
 
 	// ended receives the result of the node's Run. It is nil once Stop has taken that.
 	ended chan error
+
+	// setting has the other peers of the current [Setting], and is nil without one.
+	setting *surroundings
 }
 
 // Start runs a private peer until the test ends, and checks then that it gave everything back. A
 // CPUs of 0 in cfg means 2; a negative one means none. The limits on the machine's disk and memory
-// use are off, unless cfg sets them.
+// use are off, unless cfg sets them. A [Setting] adds other peers.
 func Start(t testing.TB, cfg node.Config) *Peer {
 	t.Helper()
 	testmode.NeedsPeer(t)
@@ -39,13 +45,21 @@ func Start(t testing.TB, cfg node.Config) *Peer {
 	case cfg.CPUs < 0:
 		cfg.CPUs = 0
 	}
+	cfg.Private = true
+	if CurrentSetting(t) != NoSetting {
+		return startInSetting(t, cfg)
+	}
+	return start(t, cfg)
+}
+
+func start(t testing.TB, cfg node.Config) *Peer {
+	t.Helper()
 	if cfg.DiskHigh == 0 {
 		cfg.DiskHigh = 1
 	}
 	if cfg.MemoryHigh == 0 && cfg.MemoryProbe == nil {
 		cfg.MemoryHigh = 2
 	}
-	cfg.Private = true
 	if cfg.HTTP == "" {
 		cfg.HTTP = "off"
 	}
@@ -97,11 +111,14 @@ func (p *Peer) Driver(opts ...raygo.InitOption) context.Context {
 // DriverFor is Driver for a subtest: the job ends with t.
 func (p *Peer) DriverFor(t testing.TB, opts ...raygo.InitOption) context.Context {
 	t.Helper()
+	if p.setting != nil {
+		return p.setting.caller(t, opts)
+	}
 	ctx, _ := p.session(t, opts...)
 	return ctx
 }
 
-// session attaches a driver whose job ends with t. Its context expires after two minutes.
+// session attaches a driver whose job ends with t. Its context expires after jobTime.
 func (p *Peer) session(t testing.TB, opts ...raygo.InitOption) (context.Context, *raygo.Session) {
 	t.Helper()
 	ctx, s, err := raygo.Init(context.Background(),
@@ -110,7 +127,7 @@ func (p *Peer) session(t testing.TB, opts ...raygo.InitOption) (context.Context,
 		t.Fatalf("attach to the peer: %v", err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, jobTime)
 	t.Cleanup(cancel)
 	return ctx, s
 }

@@ -10,14 +10,23 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/rigs/peertest"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/simnet"
 )
 
-// simulate runs a test in virtual time. there places on another peer than the driver's.
+// simulate runs a test in virtual time, in the current setting. there places on another peer than the driver's.
 func simulate(t *testing.T, test func(ctx context.Context, c *simnet.Cluster, there raygo.Option)) {
-	simnet.Run(t, simnet.Config{Peers: 2}, func(c *simnet.Cluster) {
-		ctx, cancel := context.WithTimeout(c.Driver(0), time.Hour)
+	setting, peers := peertest.CurrentSetting(t), 2
+	if setting == peertest.RemoteActor {
+		peers++
+	}
+	simnet.Run(t, simnet.Config{Peers: peers}, func(c *simnet.Cluster) {
+		ctx := c.Driver(0, setting.InitOptions()...)
+		if setting.IsInActor() {
+			ctx = peertest.EnterActor(ctx, t, c.ID(peers-1))
+		}
+		ctx, cancel := context.WithTimeout(ctx, time.Hour)
 		defer cancel()
 		test(ctx, c, raygo.Strategy(raygo.NodeAffinity(c.ID(1), false)))
 	})
@@ -146,6 +155,10 @@ func TestMaxConcurrency(t *testing.T) {
 
 func TestResourcesAreHeldForLife(t *testing.T) {
 	simulate(t, func(ctx context.Context, c *simnet.Cluster, there raygo.Option) {
+		total, err := raygo.ClusterResources(ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
 		free := func(cpus float64) {
 			t.Helper()
 			c.Advance(5 * time.Second)
@@ -158,9 +171,9 @@ func TestResourcesAreHeldForLife(t *testing.T) {
 			t.Errorf("actor %s says %+v", big, in)
 		}
 		want(ctx, t, Add.Remote(ctx, NewCounter.Options(there).Remote(ctx, 1), 1), 2) // it needs no free CPU
-		free(2)
+		free(total["CPU"] - 2)
 		raygo.Release(big)
-		free(4)
+		free(total["CPU"])
 	})
 }
 

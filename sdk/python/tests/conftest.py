@@ -1,8 +1,10 @@
 """Tests run against real peers. raygo-peer comes from the installed wheel, or from PATH."""
 
+import inspect
 from pathlib import Path
 
 import pytest
+import settings
 
 import raygo
 from raygo import _platform
@@ -10,10 +12,39 @@ from raygo import _platform
 _shared_job = None
 
 
+def pytest_collection_modifyitems(config, items):
+    """In a setting, keep only the tests that it changes."""
+    if not settings.CURRENT:
+        return
+    if settings.CURRENT not in settings.ALL:
+        raise pytest.UsageError(f"RAYGO_TEST_SETTING={settings.CURRENT}: choose one of {', '.join(settings.ALL)}")
+    chosen = [item for item in items if "session" in item.fixturenames and settings.is_in_share(item.nodeid)]
+    config.hook.pytest_deselected(items=[item for item in items if item not in chosen])
+    items[:] = chosen
+
+
 def pytest_runtest_setup(item):
     mark = item.get_closest_marker("linux")
     if mark and not _platform.IS_LINUX:
         pytest.skip(f"only Linux has {mark.args[0]}")
+    for name, excluded in (("needs_driver", settings.IN_ACTOR), ("needs_one_peer", settings.ALL)):
+        mark = item.get_closest_marker(name)
+        if mark and settings.CURRENT in excluded:
+            pytest.skip(mark.args[0])
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_pyfunc_call(pyfuncitem):
+    if settings.CURRENT not in settings.IN_ACTOR:
+        return None
+    test, fixtures = pyfuncitem.obj, pyfuncitem.funcargs
+    fixtures["_setting"].run_in_actor(test, {name: fixtures[name] for name in inspect.signature(test).parameters})
+    return True
+
+
+def pytest_exception_interact():
+    """End the job of a failed test, since what that has left running would fail later tests."""
+    raygo.shutdown()
 
 
 @pytest.fixture(autouse=True, scope="session")
@@ -38,14 +69,39 @@ def _away_from_the_users_peer(monkeypatch, tmp_path_factory):
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path_factory.getbasetemp()))
 
 
+@pytest.fixture(scope="session")
+def _setting():
+    if not settings.CURRENT:
+        yield None
+        return
+    with settings.Setting() as setting:
+        yield setting
+
+
 @pytest.fixture
-def session():
-    """A job on a private peer with four CPUs. Tests that follow one another share it."""
+def session(_setting):
+    """A job with four CPUs, on a private peer or in the current setting. Tests that follow one another share it."""
     global _shared_job
     if not raygo.is_initialized() or raygo.get_runtime_context().get_job_id() != _shared_job:
         raygo.shutdown()
-        raygo.init("local", num_cpus=4)
+        if _setting:
+            _setting.begin_job()
+        else:
+            raygo.init("local", num_cpus=settings.CPUS)
         _shared_job = raygo.get_runtime_context().get_job_id()
+
+
+@pytest.fixture
+def in_caller(session, _setting):
+    """Runs a function in the process that makes the test's calls, for a fixture that sets that process up."""
+
+    def run(function):
+        if settings.CURRENT not in settings.IN_ACTOR:
+            function()
+        elif raygo.is_initialized():
+            _setting.run_in_actor(function, {})
+
+    return run
 
 
 @pytest.fixture

@@ -12,6 +12,7 @@ import sys
 import time
 
 import pytest
+import settings
 from waiting import DEADLINE, eventually, is_gone, when_exists
 
 import raygo
@@ -206,6 +207,10 @@ def test_an_actor_that_exits_cleans_up_in_order(tmp_path):
         with pytest.raises(RayActorError, match="exit_actor"):
             raygo.get(ref)
     assert raygo.get(before) and (tmp_path / "notes").read_text().split() == ["shutdown", "atexit", "del"]
+
+
+@pytest.mark.needs_driver("it would end the actor")
+def test_only_an_actor_can_exit():
     with pytest.raises(TypeError, match="outside an actor"):
         raygo.actor.exit_actor()
 
@@ -281,6 +286,7 @@ def test_a_generator_runs_to_its_end_without_its_consumer():
     eventually(lambda: not raygo._objects._session.current().streams)
 
 
+@pytest.mark.needs_one_peer("in a cluster, the actor waits for a peer to join")
 def test_an_actor_that_no_peer_can_run_says_so():
     with pytest.raises(ActorUnschedulableError, match="TPU") as raised:
         raygo.get(Log.options(resources={"TPU": 1}).remote().pid.remote())
@@ -289,7 +295,7 @@ def test_an_actor_that_no_peer_can_run_says_so():
 
 def test_an_actor_that_is_bound_to_a_missing_or_full_peer_says_so():
     """The class of the error goes by the peer's words, so each of them has a case, here or above."""
-    here = raygo.get_runtime_context().get_node_id()
+    here = raygo.get(raygo.remote(lambda: raygo.get_runtime_context().get_node_id()).remote())
     missing = NodeAffinitySchedulingStrategy(raygo.NodeID.from_random().hex(), False)
     with pytest.raises(ActorUnschedulableError, match="its affinity is to peer"):
         raygo.get(Log.options(scheduling_strategy=missing).remote().pid.remote(), timeout=DEADLINE)
@@ -306,6 +312,7 @@ def test_an_actor_whose_worker_cannot_start_says_so():
     assert isinstance(raised.value, ActorDiedError)
 
 
+@pytest.mark.needs_driver("it reads the driver's output")
 def test_the_driver_sees_who_prints_and_who_dies_though_it_reads_no_result(monkeypatch):
     @raygo.remote
     class Parrot:
@@ -337,6 +344,7 @@ def test_the_driver_sees_who_prints_and_who_dies_though_it_reads_no_result(monke
 
 def test_a_handle_in_garbage_does_not_keep_the_resources_that_its_program_waits_for():
     whole = Log.options(num_cpus=raygo.cluster_resources()["CPU"])
+    raygo._objects._session.current().stalls.next_collection = 0  # An earlier test may have used up its share of time.
     gc.disable()
     try:
         cycle = [whole.remote()]
@@ -363,6 +371,7 @@ def test_the_error_of_a_method_says_which_actor_raised_it():
     assert str(pickle.loads(pickle.dumps(raised.value))) == str(raised.value)
 
 
+@pytest.mark.needs_driver("it reads the driver's output")
 def test_a_driver_that_waits_long_is_told_once_of_an_actor_without_room(monkeypatch):
     monkeypatch.setattr("raygo._objects._stalls._WARN_AFTER", 0.02)
     monkeypatch.setattr("sys.stderr", screen := io.StringIO())
@@ -372,8 +381,9 @@ def test_a_driver_that_waits_long_is_told_once_of_an_actor_without_room(monkeypa
     raygo._objects._session.current().stalls._warned.clear()
     second = whole.remote()
     waiting = second.pid.remote()
-    warning = f"actor Log ({second._actor_id.hex()}) has not started: not enough CPU"
+    warning = f"actor Log ({second._actor_id.hex()}) has not started: "
     eventually(lambda: not raygo.wait([waiting], timeout=0.2)[0] and warning in screen.getvalue())
     del first
     raygo.get(waiting)
     assert screen.getvalue().count(warning) == 1
+    assert warning + ("all peers are busy" if settings.CURRENT else "not enough CPU") in screen.getvalue()

@@ -49,6 +49,7 @@ def looker():
     return raygo.remote(look)
 
 
+@pytest.mark.needs_driver("its server counts the requests in pytest's process")
 def test_the_urls_of_a_task_are_downloaded_once_at_a_peer(session, site, tmp_path):
     url, asked = site
     look = looker()
@@ -59,6 +60,7 @@ def test_the_urls_of_a_task_are_downloaded_once_at_a_peer(session, site, tmp_pat
     assert len(asked) == 3
 
 
+@pytest.mark.needs_driver("its server counts the requests in pytest's process")
 def test_a_failed_download_is_explained_without_its_secrets(session, site):
     url, asked = site
     env = {"working_dir": url.replace("//", "//ann:secret@") + "/none.zip?key=secret"}

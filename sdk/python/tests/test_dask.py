@@ -14,13 +14,14 @@ from waiting import eventually
 
 import raygo
 from raygo._objects import _session
-from raygo.util.dask import enable_dask_on_ray, ray_dask_get
+from raygo.util.dask import disable_dask_on_ray, enable_dask_on_ray, ray_dask_get
 
 
 @pytest.fixture(autouse=True)
-def _on_raygo(session):
-    with enable_dask_on_ray():
-        yield
+def _on_raygo(in_caller):
+    in_caller(enable_dask_on_ray)
+    yield
+    in_caller(disable_dask_on_ray)
 
 
 def test_a_ref_in_a_graph_arrives_as_its_value():

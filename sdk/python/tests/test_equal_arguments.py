@@ -20,6 +20,7 @@ VALUES = {
 
 
 @pytest.mark.parametrize("kind", VALUES)
+@pytest.mark.needs_one_peer("in a cluster, sharing may begin at the second use, and outlasts the calls")
 def test_waiting_calls_share_one_copy(session, kind):
     @raygo.remote(num_cpus=0)
     class Counter:

@@ -90,6 +90,7 @@ def test_a_crash_is_charged_to_its_own_task():
             raygo.get(ref)
 
 
+@pytest.mark.needs_driver("it reads the driver's output")
 def test_a_crash_in_native_code_shows_where_it_was_called(monkeypatch):
     @raygo.remote(max_retries=0)
     def culprit():
@@ -102,16 +103,15 @@ def test_a_crash_in_native_code_shows_where_it_was_called(monkeypatch):
 
 
 @pytest.mark.parametrize("force", [False, True])
-def test_cancel_reaches_children_and_dependents(monkeypatch, force):
+def test_cancel_reaches_children_and_dependents(tmp_path, force):
     @raygo.remote(num_cpus=4)
     def child():
-        print("started", force)
+        (tmp_path / "started").touch()
         time.sleep(3600)
 
-    monkeypatch.setattr(sys, "stdout", io.StringIO())
     parent = raygo.remote(lambda: raygo.get(child.remote())).remote()
     dependent = raygo.remote(abs).remote(parent)
-    eventually(lambda: "started" in sys.stdout.getvalue())
+    eventually((tmp_path / "started").exists)
     raygo.cancel(parent, force=force)
     assert isinstance(error_of(dependent), exceptions.TaskCancelledError)
     assert raygo.get(raygo.remote(abs).remote(-1), timeout=DEADLINE) == 1  # the child's CPUs are free
@@ -137,6 +137,7 @@ def test_an_exception_that_except_cannot_catch_is_warned_of_once(caplog):
 
 
 @pytest.mark.parametrize("soft", [False, True])
+@pytest.mark.needs_one_peer("in a cluster, the task waits for a peer to join")
 def test_an_affinity_is_blamed_only_if_it_is_hard(soft):
     here = NodeAffinitySchedulingStrategy(raygo.get_runtime_context().get_node_id(), soft)
     ref = fail.options(num_cpus=5, scheduling_strategy=here).remote(None)

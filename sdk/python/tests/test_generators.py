@@ -93,6 +93,7 @@ def _rerun(first, later, **options):
     return WARNING in stderr.getvalue()
 
 
+@pytest.mark.needs_driver("it reads the driver's output")
 def test_a_retry_with_other_items_warns_once():
     assert not _rerun(lambda: [{"a": 1, "b": 2}, [raygo.put(1)]], lambda: [{"b": 2, "a": 1}, [raygo.put(1)]])
     assert not _rerun(lambda: [1, 2], lambda: [2, 1], allow_changed_items=True)
@@ -100,6 +101,7 @@ def test_a_retry_with_other_items_warns_once():
     assert not _rerun(lambda: [1, 2], lambda: [2, 1])
 
 
+@pytest.mark.needs_driver("it reads the driver's output")
 def test_a_producer_waits_for_its_consumer_and_stops_without_one(monkeypatch):
     @raygo.remote(_generator_backpressure_num_objects=3, num_cpus=4)
     def endless():

@@ -10,6 +10,7 @@ from waiting import eventually, when_exists
 
 import raygo
 from raygo.dag import InputNode, MultiOutputNode
+from raygo.util import state
 
 pytestmark = pytest.mark.usefixtures("session")
 
@@ -27,7 +28,8 @@ def test_tasks_with_a_higher_priority_start_first(tmp_path):
     refs = [blocker.remote()]
     eventually((tmp_path / "runs").exists)
     refs += [whole.options(priority=priority).remote(tmp_path / "log", priority) for priority in (-1, 0, 7, 3)]
-    raygo.available_resources()  # the peer has the calls when it has answered this
+    waiting = [("func_or_class_name", "=", "note"), ("state", "=", "PENDING_NODE_ASSIGNMENT")]
+    eventually(lambda: len(state.list_tasks(filters=waiting)) == 4)
     (tmp_path / "go").touch()
     raygo.get(refs)
     assert (tmp_path / "log").read_text().split() == ["7", "3", "0", "-1"]

@@ -76,7 +76,7 @@ def test_a_task_reads_the_output_and_errors_of_its_own_job_only(no_session):
     def read(task):
         has_error = "a secret" in (state.get_task(task).error_message or "")
         try:
-            return has_error, list(state.get_log(task_id=task))
+            return has_error, next(state.get_log(task_id=task))
         except Exception as error:
             assert "belongs to" in str(error)
             return has_error, "refused"
@@ -98,5 +98,5 @@ def test_a_task_reads_the_output_and_errors_of_its_own_job_only(no_session):
         own = failed_task()
         for name in ("owner", "far", "third"):
             there = read.options(resources={name: 1})
-            assert raygo.get(there.remote(own)) == (True, ["about to fail\n"])
+            assert raygo.get(there.remote(own)) == (True, "about to fail\n")
             assert raygo.get(there.remote(foreign)) == (False, "refused")

@@ -4,6 +4,7 @@ import io
 import re
 import time
 
+import pytest
 from waiting import eventually
 
 import raygo
@@ -21,6 +22,7 @@ def test_only_lines_of_other_workers_are_folded(monkeypatch):
     assert out.getvalue().startswith("(c) step 3 [repeated 2x by other workers]")
 
 
+@pytest.mark.needs_driver("it reads the driver's output")
 def test_the_driver_draws_the_bar_of_a_task(session, monkeypatch):
     screen = io.StringIO()
     monkeypatch.setattr("sys.stderr", screen)

@@ -22,6 +22,7 @@ def test_a_reason_counts_before_the_words(code, reason, older_words, cls):
     assert not isinstance(_failures.error_of({1: code, 2: older_words, 14: _reasons.CRASHED}), cls)
 
 
+@pytest.mark.needs_one_peer("in a cluster, the actor waits for a peer to join")
 def test_the_peer_sends_the_reason(session):
     cls = raygo.remote(type("Idle", (), {}))
     killed = cls.remote()

@@ -19,6 +19,7 @@ def test_a_long_list_is_whole():
     assert {row.object_id for row in state.list_objects(limit=10_000)} >= ids
 
 
+@pytest.mark.needs_driver("it looks for its own process as the driver")
 def test_rows_have_rays_fields_or_say_that_they_have_not():
     context, ref = raygo.get_runtime_context(), raygo.put(1)
     (node,) = state.list_nodes(None, [("is_head_node", "=", True)], 10)

@@ -130,6 +130,7 @@ def test_one_thread_gets_an_error_if_all_wait_for_calls_behind_them():
         assert answer == "answered" and "and so does every other thread" in error
 
 
+@pytest.mark.needs_driver("it reads the driver's output")
 def test_the_driver_is_told_of_a_paused_generator_that_keeps_a_call_waiting(monkeypatch):
     @raygo.remote
     class Feed:
@@ -151,6 +152,7 @@ def test_the_driver_is_told_of_a_paused_generator_that_keeps_a_call_waiting(monk
     assert raygo.get(ping) == "free"
 
 
+@pytest.mark.needs_driver("it reads the driver's output")
 def test_the_driver_is_told_of_a_full_async_actor_that_awaits_itself(monkeypatch):
     @raygo.remote(max_concurrency=1)
     class Desk:
@@ -175,6 +177,7 @@ def test_the_driver_is_told_of_a_full_async_actor_that_awaits_itself(monkeypatch
     raygo.wait(calls, num_returns=2)
 
 
+@pytest.mark.needs_driver("it reads the driver's output")
 def test_the_driver_is_told_of_a_cycle_of_waits(monkeypatch):
     @raygo.remote
     def relay():
@@ -196,6 +199,7 @@ def test_the_driver_is_told_of_a_cycle_of_waits(monkeypatch):
         raygo.kill(actor)
 
 
+@pytest.mark.needs_driver("it reads the driver's output")
 def test_the_driver_is_told_what_a_reservation_keeps_out(monkeypatch):
     first = raygo.util.placement_group([{"CPU": 4}])
     raygo.get(first.ready())

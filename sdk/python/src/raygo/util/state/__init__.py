@@ -7,8 +7,8 @@ timeout, since the peer bounds its wait for others. Times are milliseconds since
 
 Without a job, or with an address, they ask the peer that init would use for "auto" or for that address.
 
->>> [node.state for node in list_nodes()]
-['ALIVE']
+>>> {node.state for node in list_nodes()}
+{'ALIVE'}
 """
 
 from collections.abc import Iterable
