@@ -113,7 +113,7 @@ func (j *jobHere) unusedClasses() []*classHere {
 	}
 	session := j.session
 	if j.roster != nil {
-		session = j.roster.Local
+		session = j.roster.Self()
 	}
 	for _, m := range session.Unconfirmed() {
 		if call, ok := m.(*msg.Submit); ok {

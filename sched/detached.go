@@ -81,10 +81,10 @@ func (j *jobHere) say(message msg.Message) {
 // told.
 func (j *jobHere) sayToSelf(message msg.Message) {
 	switch r := j.roster; {
-	case r.Numbers():
+	case r.KeepsOwnMessages():
 		r.Keep(j.retain(message))
-	case r.Local != nil:
-		r.Local.Asked(message, j.optionsOf(message))
+	case r.Self() != nil:
+		r.Self().Asked(message, j.optionsOf(message))
 	}
 }
 
@@ -109,7 +109,7 @@ func (j *jobHere) optionsOf(message msg.Message) *raygo.Options {
 
 // reportToSelf gives the owner here a report of this peer's executor.
 func (j *jobHere) reportToSelf(r *msg.TaskResult) {
-	if j.roster.Numbers() {
+	if j.roster.KeepsOwnMessages() {
 		kept := *r
 		kept.Outcomes = slices.Clone(r.Outcomes) // they belong to the core's caller
 		j.roster.Keep(&msg.Done{Results: []msg.TaskResult{kept}}, nil)

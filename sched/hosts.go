@@ -145,8 +145,8 @@ type ownerHost struct{ c *Core }
 func (h ownerHost) Tell(peer string, a msg.Answer) {
 	if peer == h.c.cfg.Self {
 		p := h.c.procs[a.Reader()]
-		if p != nil && p.job.roster != nil && p.job.roster.Local != nil {
-			p.job.roster.Local.Answered(a)
+		if p != nil && p.job.roster != nil && p.job.roster.Self() != nil {
+			p.job.roster.Self().Answered(a)
 		}
 		if !p.settledBy(a) {
 			h.c.emit(a)

@@ -134,7 +134,7 @@ func (c *Copy) touch() *replica.Log {
 // then the job goes on, since another owner may.
 func (c *Copy) End() {
 	if c.roster != nil {
-		c.roster.ends = true
+		c.roster.isEnding = true
 		c.touch().End()
 	}
 }

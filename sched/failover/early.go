@@ -15,7 +15,7 @@ import (
 //
 // So that a short outage changes no result, a replaceable owner acts as if its own peer were another:
 //
-//   - What its processes and its executor tell it is numbered, and kept in Roster.Local until it is committed.
+//   - What its processes and its executor tell it is numbered, and kept in Roster.self until it is committed.
 //   - Its answers to them wait for the log.
 //   - A task that must not run twice starts only when its award is committed: see msg.Proceed.
 //
@@ -32,7 +32,7 @@ const (
 )
 
 // IsReplaceable reports whether this peer owns the job, and could be deposed in a short outage.
-func (c *Copy) IsReplaceable() bool { return c.roster != nil && c.roster.numbers }
+func (c *Copy) IsReplaceable() bool { return c.roster != nil && c.roster.KeepsOwnMessages() }
 
 // goesOnWithout reports whether the job could safely have another owner while its present one is away, and would
 // gain by that. One whose program ends with the owner's peer would not.
@@ -67,15 +67,16 @@ func (c *Copy) noteScript(e job.Entry) {
 func (c *Copy) reviewReplaceable() {
 	r := c.roster
 	switch should := c.shouldBeReplaceable(); {
-	case should && !r.numbers:
+	case should && !r.self.keepsMessages():
 		c.beginNumbering()
-	case !should && r.numbers && !r.stopsNumbering && c.Mode().AllLasts():
+	case !should && r.self.allows(revertBegun) && c.Mode().AllLasts():
 		// In other modes, answers that skip the log from then on could overtake those that still wait for it.
-		r.stopsNumbering = true
+		r.self.apply(revertBegun)
 		c.Hold(func() {
-			r.stopsNumbering = false
 			if c.roster == r && !c.shouldBeReplaceable() {
 				c.endNumbering()
+			} else {
+				r.self.apply(revertCancelled)
 			}
 		})
 	}
@@ -85,32 +86,34 @@ func (c *Copy) reviewReplaceable() {
 // messages that have been applied without numbers.
 func (c *Copy) beginNumbering() {
 	r := c.roster
-	if r.Local == nil {
+	if r.self.session == nil {
 		c.beginLocal()
 	} else {
 		r.renewLocal()
 	}
-	r.numbers, r.Local.continues = true, true
+	r.self.apply(becameReplaceable)
+	r.self.session.continues = true
 	c.markLocal()
 }
 
 // endNumbering spares the owner's processes the cost of the session. A handover still needs to know their waits.
 func (c *Copy) endNumbering() {
 	r := c.roster
-	r.numbers = false
+	r.self.apply(revertDone)
 	c.SetHeard(c.f.self, ownMark)
 	if c.f.transient || r.successor != "" {
 		r.renewLocal()
 	} else {
-		r.Local = nil
+		r.self.session = nil
+		r.self.apply(discarded)
 	}
 }
 
-// renewLocal replaces Local by a session that no log knows.
+// renewLocal replaces the owner's session by one that no log knows.
 func (r *Roster) renewLocal() {
-	earlier := r.Local
-	r.Local = r.f.newSession(r.id, r.f.self)
-	r.Local.inherit(earlier)
+	earlier := r.self.session
+	r.self.session = r.f.newSession(r.id, r.f.self)
+	r.self.session.inherit(earlier)
 }
 
 // keepSession makes the session that a new owner had with the last one its session with itself. Until its first
@@ -119,22 +122,23 @@ func (c *Copy) keepSession(s *Session) {
 	s.owner, s.joined = c.f.self, false
 	s.ownerless, s.until, s.unconfirmed = time.Time{}, time.Time{}, time.Time{}
 	clear(s.offers)
-	c.roster.Local, c.roster.numbers = s, true
+	c.roster.self.session = s
+	c.roster.self.apply(becameReplaceable)
 }
 
-// markLocal logs that all messages of Local have been applied, as soon as Local knows all that is waited for.
+// markLocal logs that all messages of the owner's session have been applied, unless that is catching up.
 func (c *Copy) markLocal() {
-	if r := c.roster; r.numbers && !r.owesAnswers {
-		c.SetHeard(c.f.self, replica.Mark{Session: r.Local.id, N: r.Local.lastNumber})
+	if r := c.roster; r.self.isResumable() {
+		c.SetHeard(c.f.self, replica.Mark{Session: r.self.session.id, N: r.self.session.lastNumber})
 	}
 }
 
-// Numbers reports whether the owner's own peer must pass its messages to Keep.
-func (r *Roster) Numbers() bool { return r.numbers }
+// KeepsOwnMessages reports whether the owner's own peer must pass its messages to Keep.
+func (r *Roster) KeepsOwnMessages() bool { return r.self.keepsMessages() }
 
 // Keep is [Session.Say] for a message of the owner's own peer. The caller then applies the message.
 func (r *Roster) Keep(m msg.Message, options *raygo.Options) {
-	s := r.Local
+	s := r.self.session
 	s.objects.Note(m)
 	s.keep(m, m, options)
 	r.log.markLocal()
@@ -145,8 +149,8 @@ func (r *Roster) Keep(m msg.Message, options *raygo.Options) {
 
 // Freed says that the bytes of an object are no longer at the owner's peer. r may be nil.
 func (r *Roster) Freed(id raygo.ObjectID) {
-	if r != nil && r.Local != nil {
-		r.Local.Freed(id)
+	if r != nil && r.self.session != nil {
+		r.self.session.Freed(id)
 	}
 }
 
@@ -191,7 +195,7 @@ func (c *Copy) rejoinAsExecutor() {
 		next = r.announced.Followers[0]
 	}
 	c.becomeExecutor(next)
-	s := r.Local
+	s := r.self.session
 	s.choose()
 	if wasStalled && !s.ownerless.IsZero() { // The lease of a script here has been running since then.
 		s.ownerless, s.unconfirmed = c.stalledSince, c.stalledSince

@@ -6,33 +6,33 @@ import (
 )
 
 // An owner that hands its job over becomes one of the job's executors, so what runs there goes on. For that it needs a
-// session that knows what its processes wait for: Roster.Local. A transient peer keeps one from the job's start. Any
+// session that knows what its processes wait for: Roster.self. A transient peer keeps one from the job's start. Any
 // other spares its calls that cost, and derives the session from the job's state when it drains or becomes replaceable.
 
-// handOver gives the job to a voter, as soon as Roster.Local is complete.
+// handOver gives the job to a voter, as soon as Roster.self is complete.
 func (c *Copy) handOver(to string) {
 	r := c.roster
 	if r == nil || !c.log.CanHandOver(to) {
 		return
 	}
-	if r.Local == nil {
+	if r.self.session == nil {
 		c.beginLocal()
 	}
 	r.successor = to
 	c.yieldIfDue()
 }
 
-// beginLocal makes Roster.Local in the middle of a job.
+// beginLocal makes Roster.self in the middle of a job.
 func (c *Copy) beginLocal() {
 	r := c.roster
 	c.state.ChangeMode(job.OwnerMayChange)
-	r.Local = c.f.newSession(c.id, c.f.self)
+	r.self.session = c.f.newSession(c.id, c.f.self)
 	for _, q := range r.owner.Questions(c.f.self) {
-		r.Local.Asked(q, nil)
+		r.self.session.Asked(q, nil)
 	}
-	r.owesAnswers = true
+	r.self.apply(begunLate)
 	c.touch().Hold(func() {
-		r.owesAnswers = false
+		r.self.apply(caughtUp)
 		c.markLocal()
 	})
 }
@@ -41,7 +41,7 @@ func (c *Copy) beginLocal() {
 // it proposes its last entries, so the next owner knows of every task that was started.
 func (c *Copy) yieldIfDue() {
 	r := c.roster
-	if r == nil || r.successor == "" || r.owesAnswers {
+	if r == nil || r.successor == "" || r.self.isCatchingUp() {
 		return
 	}
 	to := r.successor
@@ -49,7 +49,7 @@ func (c *Copy) yieldIfDue() {
 	if !c.log.CanHandOver(to) {
 		return
 	}
-	s := r.Local
+	s := r.self.session
 	s.continues = true
 	c.SetHeard(c.f.self, replica.Mark{Session: s.id, N: s.lastNumber})
 	c.touch().HandOver(to)
@@ -57,11 +57,11 @@ func (c *Copy) yieldIfDue() {
 	s.choose()
 }
 
-// becomeExecutor ends this peer's time as the owner, and goes on with Roster.Local as its session. next is the peer
+// becomeExecutor ends this peer's time as the owner, and goes on with Roster.self as its session. next is the peer
 // that is expected to own the job.
 func (c *Copy) becomeExecutor(next string) {
 	r := c.roster
-	s := r.Local
+	s := r.self.session
 	for _, obj := range c.state.CopiesAt(c.f.self) {
 		s.objects[obj.ID] = struct{}{}
 	}

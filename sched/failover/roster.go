@@ -42,51 +42,16 @@ type Roster struct {
 	marks marks
 	log   *Copy
 
-	// Local follows the processes at this peer, so that they can go on under the next owner. It is nil unless
-	// this peer is transient, about to hand the job over (handover.go), or replaceable (early.go).
-	Local *Session
+	self selfSession
 
-	// numbers says that the owner is replaceable, so Local numbers and keeps this peer's messages.
-	// stopsNumbering says that a reason to end that waits for its commit.
-	//
-	// Invariant: numbers implies that Local and log are set.
-	numbers        bool
-	stopsNumbering bool
+	// isEnding says that the log was asked to end the job.
+	isEnding bool
 
-	// ends says that the log was asked to end the job.
-	ends bool
-
-	// owesAnswers says that answers from before Local was made still wait for the log. Neither Local nor the
-	// job's state knows of those, so the handover to successor waits until they are given.
-	owesAnswers bool
-	successor   string
+	// successor is the peer to which the job is handed over as soon as self has caught up, or "".
+	successor string
 
 	// scriptPeer is the last peer that has asked for the job because it runs its script, or "".
 	scriptPeer string
-}
-
-// executor is a peer that has the job open, or may have.
-type executor struct {
-	// joined says that the peer has accepted this owner on its present link. Its numbered messages
-	// count only then.
-	joined bool
-
-	// opening says that it was sent JobOpen on its present link, and has not answered that yet.
-	opening bool
-
-	// committed says that the log has committed its session, or need not. Its bids wait until then:
-	// see strays.go.
-	committed bool
-
-	// absent says that the peer is suspect, and that the tasks which can run elsewhere have been
-	// taken from it.
-	absent bool
-
-	// fenced says that the job's programs were told that the peer is waited for because of their script.
-	fenced bool
-
-	// confirmed is when the owner asked for the last commit that it got while it waited for that script.
-	confirmed time.Time
 }
 
 // marks keeps, for each peer, its session and the number of its last message that the owner has applied.
@@ -109,7 +74,8 @@ func (f *Jobs) Start(state *job.State, owner Owner) *Roster {
 		announced: msg.Owns{Job: id, Term: firstTerm, NoLog: true},
 	}
 	if f.transient {
-		r.Local = f.newSession(id, f.self)
+		r.self.session = f.newSession(id, f.self)
+		r.self.apply(begunWithJob)
 	}
 	f.rosters[id] = r
 	delete(f.farewells, id)
@@ -137,7 +103,9 @@ func (r *Roster) IsGreeted(peer string) bool { return r.executors[peer] != nil &
 // Opened begins a session with a peer that has just been sent JobOpen.
 func (r *Roster) Opened(peer string) {
 	r.greet(peer)
-	r.executors[peer].opening = !r.executors[peer].joined
+	if x := r.executors[peer]; x.state == greeted {
+		x.state = opening
+	}
 }
 
 // greet sends a peer Owns, which says who owns the job and which of the peer's messages were applied.
@@ -156,7 +124,7 @@ func (r *Roster) greet(peer string) {
 // expectAnswer gives up a faulty peer that keeps its link and does not answer a greeting.
 func (r *Roster) expectAnswer(peer string) {
 	x, l := r.executors[peer], r.f.links[peer]
-	if l == nil || x.joined || r.marks.Heard(peer).Session == 0 {
+	if l == nil || x.hasJoined() || r.marks.Heard(peer).Session == 0 {
 		return
 	}
 	unanswered := func() bool { return r.executors[peer] == x && r.f.links[peer] == l }
@@ -180,10 +148,10 @@ func (r *Roster) linked(peer string) {
 // unlinked notes that what was on its way to or from a peer is lost.
 func (r *Roster) unlinked(peer string) {
 	if x := r.executors[peer]; x != nil {
-		r.executors[peer] = &executor{absent: x.absent}
+		r.executors[peer] = &executor{absence: min(x.absence, suspect)}
 	}
-	if r.Local != nil {
-		delete(r.Local.offers, peer)
+	if r.self.session != nil {
+		delete(r.self.session.offers, peer)
 	}
 }
 
@@ -228,8 +196,8 @@ func (r *Roster) judge(peer string) {
 
 // doWithout takes the tasks that can run elsewhere from an executor that is still waited for.
 func (r *Roster) doWithout(p msg.Presence) {
-	if x := r.executors[p.Peer]; !x.absent {
-		x.absent = true
+	if x := r.executors[p.Peer]; x.absence == notSuspect {
+		x.absence = suspect
 		r.owner.Absent(p.Peer, p.Reason)
 	}
 }
@@ -306,12 +274,12 @@ func (r *Roster) lacksJob(peer string) {
 	x := r.executors[peer]
 	r.log.closedAt(peer)
 	r.lose(peer, "it no longer has the job")
-	if x == nil || !x.opening {
+	if x == nil || x.state != opening {
 		r.owner.Joined(peer, false)
 		return
 	}
-	// The word is older than a JobOpen, which has an answer of its own.
-	r.executors[peer] = &executor{opening: true}
+	// The peer sent this before it got the JobOpen, which it will answer separately.
+	r.executors[peer] = &executor{state: opening}
 	if !r.mode().HasLog() {
 		r.greet(peer)
 	}
@@ -319,20 +287,25 @@ func (r *Roster) lacksJob(peer string) {
 
 // admit marks a peer as joined. Its bids count once the log has committed its session.
 func (r *Roster) admit(peer string) {
-	x := &executor{joined: true, committed: r.mode().EndsWithOwner()}
+	x := &executor{state: admitting}
+	if r.mode().EndsWithOwner() {
+		x.state = admitted
+	}
 	r.executors[peer] = x
 	if r.mode().HasLog() {
-		r.log.Hold(func() { x.committed = true })
+		r.log.Hold(func() { x.state = admitted })
 	}
 }
 
 // Joined reports whether a peer has accepted this owner, on its present link.
 func (r *Roster) Joined(peer string) bool {
-	return r != nil && r.executors[peer] != nil && r.executors[peer].joined
+	return r != nil && r.executors[peer] != nil && r.executors[peer].hasJoined()
 }
 
 // Admitting reports whether a peer's session is not committed yet. Its bids have to wait: see strays.go.
-func (r *Roster) Admitting(peer string) bool { return r.Joined(peer) && !r.executors[peer].committed }
+func (r *Roster) Admitting(peer string) bool {
+	return r.Joined(peer) && r.executors[peer].state == admitting
+}
 
 // hear passes an Awaits or an Inventory of a joined peer to the owner, and drops that of any other.
 func (r *Roster) hear(peer string, m msg.Message) {

@@ -151,8 +151,8 @@ func (r *Roster) scriptHasStopped(x *executor, stopsBy time.Time) bool {
 // awaitScript goes on without the peer of the job's script as far as that is safe, and says why the rest waits.
 func (r *Roster) awaitScript(p msg.Presence, left time.Duration) {
 	r.doWithout(p)
-	if x := r.executors[p.Peer]; x != nil && !x.fenced {
-		x.fenced = true
+	if x := r.executors[p.Peer]; x != nil && x.absence != awaitedForScript {
+		x.absence = awaitedForScript
 		r.f.step.Warn(r.id, "the program of this job may still run at peer %s (%s), so it is waited for %s more; if "+
 			"that machine is permanently lost, run raygo recover peers", p.Peer, p.Reason, left.Round(time.Second))
 	}

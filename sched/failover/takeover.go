@@ -41,8 +41,8 @@ func (c *Copy) takeOver() {
 	if s != nil {
 		if c.shouldBeReplaceable() {
 			c.keepSession(s)
-		} else if r.Local != nil {
-			r.Local.inherit(s)
+		} else if r.self.session != nil {
+			r.self.session.inherit(s)
 		}
 		s.repeat(mark, func(_ uint64, m msg.Message) { r.owner.Hear(f.self, m) })
 	}
@@ -144,7 +144,7 @@ func (c *Copy) stepDown() {
 // dropRoster parts the copy from its owner. The core has that owner until later in the step, and what its own peer
 // tells it meanwhile can reach no log.
 func (c *Copy) dropRoster() {
-	c.roster.numbers = false
+	c.roster.self.state = selfDeposed
 	c.roster = nil
 }
 
@@ -173,7 +173,7 @@ func (h host) Resign() {
 	case h.roster == nil:
 	case errors.Is(h.log.Err(), replica.ErrEnded): // Then drop ends the job.
 		h.dropRoster()
-	case h.roster.numbers && !h.roster.owesAnswers && !h.roster.ends && len(h.roster.announced.Followers) > 0:
+	case h.roster.self.isResumable() && !h.roster.isEnding && len(h.roster.announced.Followers) > 0:
 		h.rejoinAsExecutor()
 	default:
 		h.stepDown()
