@@ -172,7 +172,7 @@ func (h failoverHost) Introduce(peer string, class msg.ClassID) {
 
 // Own makes this peer the owner of a job whose log it now leads. It reports false while an earlier
 // run of the job is still ending here.
-func (h failoverHost) Own(log *failover.Copy, state *job.State) bool {
+func (h failoverHost) Own(log *failover.Replica, state *job.State) bool {
 	c, j := h.c, h.c.jobs[state.ID]
 	if j != nil && (j.ended || j.session == nil) { // an earlier run here is in the way
 		j.end("this peer takes it over", true)

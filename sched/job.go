@@ -35,7 +35,7 @@ type jobHere struct {
 	// roster is set while this peer owns the job, and log too if followers are to keep its log.
 	// session is set while another peer owns it.
 	roster  *failover.Roster
-	log     *failover.Copy
+	log     *failover.Replica
 	session *failover.Session
 
 	// ending is an order to end the job that waits until the log has committed the end, or nil.

@@ -3,8 +3,8 @@
 // mends what was on its way.
 //
 // A peer can have three things of a job. A [Session] is what an executor remembers of its talk with the
-// owner, and the [Roster] is the owner's side of all those. A [Copy] is the job's log and state, at the
-// owner and its followers. A job that nobody follows has no Copy, and what its owner has heard counts as
+// owner, and the [Roster] is the owner's side of all those. A [Replica] is the job's log and state, at the
+// owner and its followers. A job that nobody follows has no Replica, and what its owner has heard counts as
 // committed.
 //
 // # Rejoining

@@ -19,7 +19,7 @@ import (
 //   - Its answers to them wait for the log.
 //   - A task that must not run twice starts only when its award is committed: see msg.Proceed.
 //
-// The log says whether an owner does all this, because only then has its peer the mark of a session and not ownMark.
+// The log says whether an owner does all this, because otherwise its entry for that peer is noSelfSession.
 
 const (
 	// earlyVoters is the least number of voters with which a majority remains without the owner.
@@ -32,11 +32,11 @@ const (
 )
 
 // IsReplaceable reports whether this peer owns the job, and could be deposed in a short outage.
-func (c *Copy) IsReplaceable() bool { return c.roster != nil && c.roster.KeepsOwnMessages() }
+func (c *Replica) IsReplaceable() bool { return c.roster != nil && c.roster.KeepsOwnMessages() }
 
 // goesOnWithout reports whether the job could safely have another owner while its present one is away, and would
 // gain by that. One whose program ends with the owner's peer would not.
-func (c *Copy) goesOnWithout(owner string, runsScript bool) bool {
+func (c *Replica) goesOnWithout(owner string, runsScript bool) bool {
 	switch mode := c.Mode(); {
 	case c.log.Voters() < earlyVoters, mode.EndsWithOwner(), len(c.f.startAtOnce) > 0:
 		return false
@@ -49,10 +49,10 @@ func (c *Copy) goesOnWithout(owner string, runsScript bool) bool {
 }
 
 // shouldBeReplaceable is goesOnWithout for the owner itself.
-func (c *Copy) shouldBeReplaceable() bool { return c.goesOnWithout(c.f.self, c.runsScript) }
+func (c *Replica) shouldBeReplaceable() bool { return c.goesOnWithout(c.f.self, c.runsScript) }
 
 // noteScript follows where the job's script is placed, so that the owner need not search its tasks for it.
-func (c *Copy) noteScript(e job.Entry) {
+func (c *Replica) noteScript(e job.Entry) {
 	give, ok := e.(*job.Give)
 	if !ok {
 		return
@@ -64,17 +64,17 @@ func (c *Copy) noteScript(e job.Entry) {
 
 // reviewReplaceable makes the owner replaceable as soon as it should be. It ends that only once the reason is
 // committed, because until then the followers may elect.
-func (c *Copy) reviewReplaceable() {
+func (c *Replica) reviewReplaceable() {
 	r := c.roster
 	switch should := c.shouldBeReplaceable(); {
 	case should && !r.self.keepsMessages():
-		c.beginNumbering()
+		c.becomeReplaceable()
 	case !should && r.self.allows(revertBegun) && c.Mode().AllLasts():
 		// In other modes, answers that skip the log from then on could overtake those that still wait for it.
 		r.self.apply(revertBegun)
 		c.Hold(func() {
 			if c.roster == r && !c.shouldBeReplaceable() {
-				c.endNumbering()
+				c.becomeIrreplaceable()
 			} else {
 				r.self.apply(revertCancelled)
 			}
@@ -82,35 +82,35 @@ func (c *Copy) reviewReplaceable() {
 	}
 }
 
-// beginNumbering gives the owner a new session with itself. An earlier one could not go on, since it lacks the
+// becomeReplaceable gives the owner a new session with itself. An earlier one could not go on, since it lacks the
 // messages that have been applied without numbers.
-func (c *Copy) beginNumbering() {
+func (c *Replica) becomeReplaceable() {
 	r := c.roster
 	if r.self.session == nil {
-		c.beginLocal()
+		c.beginSelfSession()
 	} else {
-		r.renewLocal()
+		r.renewSelfSession()
 	}
 	r.self.apply(becameReplaceable)
 	r.self.session.continues = true
-	c.markLocal()
+	c.logSelfProgress()
 }
 
-// endNumbering spares the owner's processes the cost of the session. A handover still needs to know their waits.
-func (c *Copy) endNumbering() {
+// becomeIrreplaceable spares the owner's processes the cost of the session. A handover still needs to know their waits.
+func (c *Replica) becomeIrreplaceable() {
 	r := c.roster
 	r.self.apply(revertDone)
-	c.SetHeard(c.f.self, ownMark)
+	c.SetHeard(c.f.self, noSelfSession)
 	if c.f.transient || r.successor != "" {
-		r.renewLocal()
+		r.renewSelfSession()
 	} else {
 		r.self.session = nil
 		r.self.apply(discarded)
 	}
 }
 
-// renewLocal replaces the owner's session by one that no log knows.
-func (r *Roster) renewLocal() {
+// renewSelfSession replaces the owner's session by one that no log knows.
+func (r *Roster) renewSelfSession() {
 	earlier := r.self.session
 	r.self.session = r.f.newSession(r.id, r.f.self)
 	r.self.session.inherit(earlier)
@@ -118,7 +118,7 @@ func (r *Roster) renewLocal() {
 
 // keepSession makes the session that a new owner had with the last one its session with itself. Until its first
 // batch is committed, yet another owner would need those messages again.
-func (c *Copy) keepSession(s *Session) {
+func (c *Replica) keepSession(s *Session) {
 	s.owner, s.joined = c.f.self, false
 	s.ownerless, s.until, s.unconfirmed = time.Time{}, time.Time{}, time.Time{}
 	clear(s.offers)
@@ -126,10 +126,10 @@ func (c *Copy) keepSession(s *Session) {
 	c.roster.self.apply(becameReplaceable)
 }
 
-// markLocal logs that all messages of the owner's session have been applied, unless that is catching up.
-func (c *Copy) markLocal() {
+// logSelfProgress logs that all messages of the owner's session have been applied, unless that is catching up.
+func (c *Replica) logSelfProgress() {
 	if r := c.roster; r.self.isResumable() {
-		c.SetHeard(c.f.self, replica.Mark{Session: r.self.session.id, N: r.self.session.lastNumber})
+		c.SetHeard(c.f.self, replica.AppliedSeq{Session: r.self.session.id, N: r.self.session.lastNumber})
 	}
 }
 
@@ -141,9 +141,9 @@ func (r *Roster) Keep(m msg.Message, options *raygo.Options) {
 	s := r.self.session
 	s.objects.Note(m)
 	s.keep(m, m, options)
-	r.log.markLocal()
+	r.replica.logSelfProgress()
 	if n := s.lastNumber; n%ackEvery == 0 {
-		r.log.log.AfterCommit(func() { s.outbox.Commit(n) })
+		r.replica.log.AfterCommit(func() { s.outbox.Commit(n) })
 	}
 }
 
@@ -155,9 +155,9 @@ func (r *Roster) Freed(id raygo.ObjectID) {
 }
 
 // mayReplace reports whether this voter would replace a suspect leader now.
-func (c *Copy) mayReplace(leader string) bool {
+func (c *Replica) mayReplace(leader string) bool {
 	mark := c.log.Heard(leader)
-	if c.state == nil || mark.Session == 0 || mark.N == closed {
+	if c.state == nil || mark.Session == 0 || mark.N == expiredSeq {
 		return false
 	}
 	c.forgetOldElections()
@@ -165,7 +165,7 @@ func (c *Copy) mayReplace(leader string) bool {
 }
 
 // noteLeader counts an election if the log has a new leader, and the last one is out of reach.
-func (c *Copy) noteLeader() {
+func (c *Replica) noteLeader() {
 	leader := c.log.Leader()
 	if leader == "" || leader == c.lastLeader {
 		return
@@ -176,17 +176,17 @@ func (c *Copy) noteLeader() {
 	c.lastLeader = leader
 }
 
-func (c *Copy) noteElection() {
+func (c *Replica) noteElection() {
 	c.elections = append(c.elections, c.f.step.Now)
 	c.elections = c.elections[max(len(c.elections)-maxEarlyElections, 0):]
 }
 
-func (c *Copy) forgetOldElections() {
+func (c *Replica) forgetOldElections() {
 	c.elections = slices.DeleteFunc(c.elections, func(at time.Time) bool { return c.f.step.Now.Sub(at) > earlyWindow })
 }
 
 // rejoinAsExecutor is what a replaceable owner does when it learns that it has been deposed.
-func (c *Copy) rejoinAsExecutor() {
+func (c *Replica) rejoinAsExecutor() {
 	r := c.roster
 	c.noteElection()
 	wasStalled := c.Stalled()

@@ -51,7 +51,7 @@ func newNetwork(t *testing.T) *network {
 	return n
 }
 
-func (m *member) log() *Copy { return m.copies[theJob] }
+func (m *member) log() *Replica { return m.copies[theJob] }
 
 func (m *member) Open(id raygo.JobID, peer string) {
 	if other := m.net.peers[peer]; other.sessions[id] == nil {
@@ -60,7 +60,7 @@ func (m *member) Open(id raygo.JobID, peer string) {
 	}
 }
 
-func (m *member) Own(c *Copy, _ *job.State) bool {
+func (m *member) Own(c *Replica, _ *job.State) bool {
 	if m.closing {
 		return false
 	}

@@ -43,7 +43,7 @@ type Core interface {
 	Open(id raygo.JobID, peer string)
 	// Own makes this peer the owner of a job, and calls Proclaim. It reports false while the job is
 	// still closing here.
-	Own(c *Copy, state *job.State) bool
+	Own(c *Replica, state *job.State) bool
 	// Close ends a job at this peer alone. With force its tasks have no time to clean up.
 	Close(id raygo.JobID, reason string, force bool)
 	// End ends a job whose log has ended.
@@ -101,7 +101,7 @@ type Jobs struct {
 
 	// copies has the jobs whose log this peer keeps, rosters those that it owns, and sessions those
 	// of other owners that it has open.
-	copies   map[raygo.JobID]*Copy
+	copies   map[raygo.JobID]*Replica
 	rosters  map[raygo.JobID]*Roster
 	sessions map[raygo.JobID]*Session
 
@@ -116,7 +116,7 @@ type Jobs struct {
 
 	// touched has the copies that must run, and full the sessions whose outbox has passed
 	// maxOutbox. Run empties both at the end of the step.
-	touched []*Copy
+	touched []*Replica
 	full    []*Session
 
 	// timers says when the copy or the session of a job is due. Entries are never removed early, so
@@ -149,7 +149,7 @@ func New(cfg msg.Config, step *msg.Step, peers *presence.Table, core Core) *Jobs
 	return &Jobs{
 		step: step, peers: peers, core: core, self: cfg.Self, disk: cfg.Disk, transient: cfg.Transient,
 		links: map[string]*link{}, transients: map[string]bool{}, startAtOnce: map[string]bool{},
-		copies: map[raygo.JobID]*Copy{}, rosters: map[raygo.JobID]*Roster{}, sessions: map[raygo.JobID]*Session{},
+		copies: map[raygo.JobID]*Replica{}, rosters: map[raygo.JobID]*Roster{}, sessions: map[raygo.JobID]*Session{},
 		farewells: map[raygo.JobID]*farewell{}, damaged: map[raygo.JobID]bool{},
 	}
 }
@@ -165,7 +165,7 @@ func (f *Jobs) send(peer string, m msg.Message) {
 func (f *Jobs) Stopped() bool { return f.stopped }
 
 // Copies returns the logs that this peer keeps, by job ID.
-func (f *Jobs) Copies() []*Copy { return inOrder(f.copies) }
+func (f *Jobs) Copies() []*Replica { return inOrder(f.copies) }
 
 // inOrder returns the values of a map by job ID.
 func inOrder[T any](m map[raygo.JobID]T) (all []T) {
@@ -219,7 +219,8 @@ func (f *Jobs) Leaving(peer string) {
 		l.Leaving = f.step.Drains.Has(peer)
 	}
 	for _, c := range f.Copies() {
-		c.touch().Review()
+		c.scheduleRun()
+		c.log.Review()
 		c.recheck = true
 	}
 }
@@ -238,7 +239,7 @@ func (f *Jobs) PeerChanged(peer string) {
 		if hadLink {
 			r.unlinked(peer)
 		}
-		r.judge(peer)
+		r.checkLiveness(peer)
 	}
 	for _, s := range inOrder(f.sessions) {
 		if hadLink {
@@ -256,7 +257,7 @@ func (f *Jobs) Handle(ev msg.Event) bool {
 			f.noteDamaged(e.Job)
 			break
 		}
-		c := f.newCopy(e.Job)
+		c := f.newReplica(e.Job)
 		c.scriptMayRunFrom(f.step.Now) // Renewals are not stored.
 		c.log = replica.Restore(host{c}, e.Records)
 		if e.Short {
@@ -357,12 +358,13 @@ func (f *Jobs) replica(from string, m *msg.Replica) {
 		if s := f.sessions[m.Job]; s == nil || s.owner != from {
 			return // the invitation comes again
 		}
-		c = f.newCopy(m.Job)
+		c = f.newReplica(m.Job)
 		c.log = replica.Join(host{c}, &m.Log)
 	}
 	if c != nil {
 		c.hearLeaseAge(m.VouchAge)
-		c.touch().Receive(from, &m.Log)
+		c.scheduleRun()
+		c.log.Receive(from, &m.Log)
 	} else if answer := m.Log.Refusal(); answer != nil {
 		answer.Damaged = f.damaged[m.Job]
 		f.send(from, &msg.Replica{Job: m.Job, Log: *answer})
@@ -376,7 +378,8 @@ func (f *Jobs) owns(from string, m *msg.Owns) {
 		return // This invitation follows a JobOpen that was refused, or repeats one that was accepted.
 	}
 	if c := f.copies[m.Job]; c != nil && !c.log.CanCommit() {
-		c.touch().Depose(uint64(m.Term))
+		c.scheduleRun()
+		c.log.Depose(uint64(m.Term))
 	}
 	s = f.sessions[m.Job] // A deposed owner has one now.
 	switch r := f.rosters[m.Job]; {
@@ -395,7 +398,7 @@ func (f *Jobs) owns(from string, m *msg.Owns) {
 // Done says that nothing of a job runs here any more.
 func (f *Jobs) Done(id raygo.JobID) {
 	if c := f.copies[id]; c != nil {
-		c.touch()
+		c.scheduleRun()
 	}
 }
 
@@ -406,7 +409,7 @@ func (f *Jobs) Run() bool {
 		id := f.timers.Pop()
 		if c := f.copies[id]; c != nil {
 			c.timer, c.recheck = time.Time{}, true
-			c.touch()
+			c.scheduleRun()
 		}
 		if s := f.sessions[id]; s != nil && !s.until.IsZero() && !f.step.Now.Before(s.until) {
 			s.timedOut()

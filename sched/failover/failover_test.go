@@ -54,7 +54,7 @@ func newRig(t *testing.T) *rig {
 func (r *rig) Yield(raygo.JobID, string, *Session) { r.lost = append(r.lost, "ownership") }
 
 func (*rig) Open(raygo.JobID, string)           {}
-func (*rig) Own(*Copy, *job.State) bool         { return false }
+func (*rig) Own(*Replica, *job.State) bool      { return false }
 func (*rig) Move(raygo.JobID, string)           {}
 func (*rig) Introduce(string, msg.ClassID)      {}
 func (*rig) Attempts(raygo.JobID) []msg.Mark    { return nil }

@@ -71,7 +71,7 @@ func (h host) Candidates() []string {
 
 // preferFollower has the peer of the job's script keep one of the copies, or else a transient peer, for the reason in
 // Candidates. Such a peer loses its copy whenever it sleeps, and no vacancy may ever give it back.
-func (c *Copy) preferFollower() {
+func (c *Replica) preferFollower() {
 	isTransient := func(peer string) bool {
 		l := c.f.links[peer]
 		return l != nil && l.Transient && !l.Client && !l.Leaving
@@ -92,13 +92,13 @@ func (c *Copy) preferFollower() {
 		preferred = c.roster.scriptPeer
 	}
 	if c.log.Prefer(preferred) {
-		c.touch()
+		c.scheduleRun()
 	}
 }
 
 // driverPeer names the peer at which the job's driver runs. It is "" if the driver has gone, or the job is
 // detached and does not depend on it.
-func (c *Copy) driverPeer() string {
+func (c *Replica) driverPeer() string {
 	if s := c.state; s != nil && !c.Mode().IsDetached() && s.Proc(s.Driver) != nil {
 		return s.Proc(s.Driver).Peer
 	}
@@ -108,7 +108,7 @@ func (c *Copy) driverPeer() string {
 // needsClient reports whether a client that runs the job's driver should vote in the job's log. It should if
 // no peer that stays can vote, or as the third voter beside two that can. Beside only one it should not: a
 // majority of two is both, so every commit would have to travel to the client.
-func (c *Copy) needsClient(peer string) bool {
+func (c *Replica) needsClient(peer string) bool {
 	if peer != c.driverPeer() {
 		return false
 	}
@@ -121,19 +121,19 @@ func (c *Copy) needsClient(peer string) bool {
 
 // stayers lists the peers for which mayOwn holds, the best first. They are ranked by rendezvous hashing, which spreads
 // jobs evenly.
-func (c *Copy) stayers() []string {
+func (c *Replica) stayers() []string {
 	peers := slices.DeleteFunc(slices.Sorted(maps.Keys(c.f.links)), func(p string) bool { return !c.mayOwn(p) })
 	c.rank(peers)
 	return peers
 }
 
 // rank sorts peers by their rendezvous score for the job, the best first.
-func (c *Copy) rank(peers []string) {
+func (c *Replica) rank(peers []string) {
 	slices.SortStableFunc(peers, func(a, b string) int { return cmp.Compare(weight(c.id, b), weight(c.id, a)) })
 }
 
 // mayOwn reports whether a peer is in reach, and could own the job for long.
-func (c *Copy) mayOwn(peer string) bool {
+func (c *Replica) mayOwn(peer string) bool {
 	l := c.f.links[peer]
 	return l != nil && l.stays()
 }

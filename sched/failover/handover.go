@@ -10,20 +10,20 @@ import (
 // other spares its calls that cost, and derives the session from the job's state when it drains or becomes replaceable.
 
 // handOver gives the job to a voter, as soon as Roster.self is complete.
-func (c *Copy) handOver(to string) {
+func (c *Replica) handOver(to string) {
 	r := c.roster
 	if r == nil || !c.log.CanHandOver(to) {
 		return
 	}
 	if r.self.session == nil {
-		c.beginLocal()
+		c.beginSelfSession()
 	}
 	r.successor = to
 	c.yieldIfDue()
 }
 
-// beginLocal makes Roster.self in the middle of a job.
-func (c *Copy) beginLocal() {
+// beginSelfSession makes Roster.self in the middle of a job.
+func (c *Replica) beginSelfSession() {
 	r := c.roster
 	c.state.ChangeMode(job.OwnerMayChange)
 	r.self.session = c.f.newSession(c.id, c.f.self)
@@ -31,15 +31,16 @@ func (c *Copy) beginLocal() {
 		r.self.session.Asked(q, nil)
 	}
 	r.self.apply(begunLate)
-	c.touch().Hold(func() {
+	c.scheduleRun()
+	c.log.Hold(func() {
 		r.self.apply(caughtUp)
-		c.markLocal()
+		c.logSelfProgress()
 	})
 }
 
 // yieldIfDue carries out a handover that was asked for. This peer stops acting as the owner in the same step in which
 // it proposes its last entries, so the next owner knows of every task that was started.
-func (c *Copy) yieldIfDue() {
+func (c *Replica) yieldIfDue() {
 	r := c.roster
 	if r == nil || r.successor == "" || r.self.isCatchingUp() {
 		return
@@ -51,15 +52,16 @@ func (c *Copy) yieldIfDue() {
 	}
 	s := r.self.session
 	s.continues = true
-	c.SetHeard(c.f.self, replica.Mark{Session: s.id, N: s.lastNumber})
-	c.touch().HandOver(to)
+	c.SetHeard(c.f.self, replica.AppliedSeq{Session: s.id, N: s.lastNumber})
+	c.scheduleRun()
+	c.log.HandOver(to)
 	c.becomeExecutor(to)
 	s.choose()
 }
 
 // becomeExecutor ends this peer's time as the owner, and goes on with Roster.self as its session. next is the peer
 // that is expected to own the job.
-func (c *Copy) becomeExecutor(next string) {
+func (c *Replica) becomeExecutor(next string) {
 	r := c.roster
 	s := r.self.session
 	for _, obj := range c.state.CopiesAt(c.f.self) {

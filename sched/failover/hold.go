@@ -7,19 +7,20 @@ import (
 )
 
 // Append adds an entry that the owner applies.
-func (c *Copy) Append(e job.Entry) {
+func (c *Replica) Append(e job.Entry) {
 	c.noteScript(e)
-	if c.touch().TakesEntries() {
+	c.scheduleRun()
+	if c.log.TakesEntries() {
 		c.log.Batch = job.Append(c.log.Batch, e)
 	}
 }
 
 // Mode is the job's mode, as far as this peer knows it. The copy must have a state.
-func (c *Copy) Mode() job.Mode { return c.state.Mode() }
+func (c *Replica) Mode() job.Mode { return c.state.Mode() }
 
-// reviewQuorum moves a job that ends with this owner between Tied and Unprotected. It releases the calls that
+// reviewQuorum moves a job that ends with this owner between Tied and Unprotected. It runs the callbacks that
 // need no commit, and reports whether there were any.
-func (c *Copy) reviewQuorum() bool {
+func (c *Replica) reviewQuorum() bool {
 	wasUnprotected := c.Mode() == job.Unprotected
 	// Followers that may still run could elect another owner.
 	mayRun := func(peer string) bool { return c.f.peers.Get(peer).MayRun() }
@@ -35,22 +36,22 @@ func (c *Copy) reviewQuorum() bool {
 	return true
 }
 
-// Hold calls release once all entries so far are committed, or the job is unprotected. Calls keep their order.
-func (c *Copy) Hold(release func()) {
-	log := c.touch()
+// Hold calls release once all entries so far are committed, or the job is unprotected. Callbacks keep their order.
+func (c *Replica) Hold(release func()) {
+	c.scheduleRun()
 	if !c.Mode().EndsWithOwner() {
-		log.Hold(release)
+		c.log.Hold(release)
 		return
 	}
 	c.held = append(c.held, release)
 	if c.Mode() != job.Unprotected {
 		upTo := c.released + len(c.held)
-		log.Hold(func() { c.release(upTo - c.released) })
+		c.log.Hold(func() { c.release(upTo - c.released) })
 	}
 }
 
-// release lets the first n of the held calls happen.
-func (c *Copy) release(n int) {
+// release runs the first n of the held callbacks.
+func (c *Replica) release(n int) {
 	for ; n > 0 && len(c.held) > 0; n-- {
 		first := c.held[0]
 		c.held[0], c.held = nil, c.held[1:]

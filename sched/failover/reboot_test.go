@@ -60,7 +60,7 @@ func (ms *machines) run(d time.Duration) {
 	}
 }
 
-func (ms *machines) owner() *Copy {
+func (ms *machines) owner() *Replica {
 	for _, m := range ms.peers {
 		if m.log().roster != nil {
 			return m.log()

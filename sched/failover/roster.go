@@ -4,7 +4,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
@@ -15,9 +14,9 @@ import (
 // firstTerm is the term in which every job begins. A job without a log never has another.
 const firstTerm = 1
 
-// closed is the N of a session's mark once the owner has given that session up. No message can
+// expiredSeq is the N of a session's mark once the owner has given that session up. No message can
 // follow it.
-const closed = math.MaxUint64
+const expiredSeq = math.MaxUint64
 
 // GivenUp is the reason of the one JobOver that does not say that a job is over. It is part of the protocol.
 const GivenUp = "its owner had declared this peer dead"
@@ -36,11 +35,11 @@ type Roster struct {
 	// owner can commit.
 	announced msg.Owns
 
-	// marks says how many messages of each session the owner has applied. log is the job's log, or
+	// marks says how many messages of each session the owner has applied. replica is the job's log, or
 	// nil if it has no followers. Once there is a log the marks are kept in it, so that the next
 	// owner knows them.
-	marks marks
-	log   *Copy
+	marks   marks
+	replica *Replica
 
 	self selfSession
 
@@ -56,15 +55,15 @@ type Roster struct {
 
 // marks keeps, for each peer, its session and the number of its last message that the owner has applied.
 type marks interface {
-	Heard(peer string) replica.Mark
-	SetHeard(peer string, mark replica.Mark)
+	Heard(peer string) replica.AppliedSeq
+	SetHeard(peer string, mark replica.AppliedSeq)
 }
 
 // unlogged has the marks of a job without a log.
-type unlogged map[string]replica.Mark
+type unlogged map[string]replica.AppliedSeq
 
-func (u unlogged) Heard(peer string) replica.Mark          { return u[peer] }
-func (u unlogged) SetHeard(peer string, mark replica.Mark) { u[peer] = mark }
+func (u unlogged) Heard(peer string) replica.AppliedSeq          { return u[peer] }
+func (u unlogged) SetHeard(peer string, mark replica.AppliedSeq) { u[peer] = mark }
 
 // Start begins a job that this peer owns. No other peer keeps its log until [Roster.StartLog].
 func (f *Jobs) Start(state *job.State, owner Owner) *Roster {
@@ -114,7 +113,7 @@ func (r *Roster) greet(peer string) {
 		r.executors[peer] = &executor{}
 	}
 	m, mark := r.announced, r.marks.Heard(peer)
-	if r.mode().HasLog() || mark.N != closed { // Without a log, Owns with no session invites to a new one.
+	if r.mode().HasLog() || mark.N != expiredSeq { // Without a log, Owns with no session invites to a new one.
 		m.Session, m.Heard = mark.Session, mark.N
 	}
 	r.f.send(peer, &m)
@@ -129,8 +128,8 @@ func (r *Roster) expectAnswer(peer string) {
 	}
 	unanswered := func() bool { return r.executors[peer] == x && r.f.links[peer] == l }
 	r.f.step.AfterIf(msg.GiveUpAfter(r.f.step.Grace), unanswered, func() {
-		if r.decides() {
-			r.lose(peer, "it does not answer about this job")
+		if r.mayExpire() {
+			r.expire(peer, "it does not answer about this job")
 		}
 	})
 }
@@ -155,78 +154,7 @@ func (r *Roster) unlinked(peer string) {
 	}
 }
 
-// decides reports whether this owner may give peers up. One that lacks a majority may be the one that is lost.
-func (r *Roster) decides() bool {
-	return r.mode().EndsWithOwner() || (r.log.log.CanCommit() && !r.log.Stalled())
-}
-
-// judge acts on the state of an executor without a link. It gives up one that is gone, and takes
-// the tasks that can run elsewhere from one that is suspect.
-func (r *Roster) judge(peer string) {
-	x := r.executors[peer]
-	if x == nil || r.f.links[peer] != nil || !r.decides() {
-		return
-	}
-	p := r.f.peers.Watch(peer)
-	mark := r.marks.Heard(peer)
-	hasSession := mark.Session != 0 && mark.N != closed
-	if hasSession && p.WaitedFor() {
-		if p.Suspect {
-			r.doWithout(p)
-		}
-		return
-	}
-	var wait time.Duration
-	if hasSession {
-		wait = r.returnTimeLeft(p)
-	}
-	stopsBy := r.scriptStopsBy(p)
-	if left := stopsBy.Sub(r.f.step.Now); left > max(wait, 0) {
-		wait = left
-		r.awaitScript(p, left)
-	}
-	if wait <= 0 {
-		if stopsBy.IsZero() || r.scriptHasStopped(x, stopsBy) {
-			r.lose(peer, p.Reason)
-		}
-		return
-	}
-	r.f.step.AfterIf(wait, func() bool { return r.executors[peer] == x }, func() { r.judge(peer) })
-}
-
-// doWithout takes the tasks that can run elsewhere from an executor that is still waited for.
-func (r *Roster) doWithout(p msg.Presence) {
-	if x := r.executors[p.Peer]; x.absence == notSuspect {
-		x.absence = suspect
-		r.owner.Absent(p.Peer, p.Reason)
-	}
-}
-
-// returnTimeLeft says how much longer a peer is waited for whose silence may have been this owner's own. Links come
-// back one after the other, so the majority's may be first. A new owner may have been cut off as well, so it also waits
-// for a peer that it lost well before it took over. Only the former owner's loss has been confirmed by a majority.
-func (r *Roster) returnTimeLeft(p msg.Presence) time.Duration {
-	if !r.mode().HasLog() || !p.MayRun() {
-		return 0
-	}
-	since := r.log.backSince
-	wasLostEarlier := r.log.tookOver.Sub(p.Since) > warnAfter && p.Peer != r.log.formerOwner
-	if wasLostEarlier && r.log.tookOver.After(since) {
-		since = r.log.tookOver
-	}
-	return max(since.Add(returnWait).Sub(r.f.step.Now), 0)
-}
-
 func (r *Roster) sortedPeers() []string { return slices.Sorted(maps.Keys(r.executors)) }
-
-// lose closes a peer's session for good.
-func (r *Roster) lose(peer, reason string) {
-	delete(r.executors, peer)
-	if mark := r.marks.Heard(peer); mark.Session != 0 {
-		r.marks.SetHeard(peer, replica.Mark{Session: mark.Session, N: closed})
-	}
-	r.owner.Lose(peer, reason)
-}
 
 // rejoin handles a Rejoin, which answers Owns, seeks an owner, or asks whether a session still counts.
 func (f *Jobs) rejoin(from string, m *msg.Rejoin) {
@@ -238,7 +166,7 @@ func (f *Jobs) rejoin(from string, m *msg.Rejoin) {
 		f.sought(from, m)
 	case r == nil:
 		f.send(from, &msg.JobOver{Job: m.Job, Session: m.Session, Reason: "it has ended at its owner"})
-	case r.marks.Heard(from).Session != m.Session || r.marks.Heard(from).N == closed:
+	case r.marks.Heard(from).Session != m.Session || r.marks.Heard(from).N == expiredSeq:
 		f.send(from, &msg.JobOver{Job: m.Job, Session: m.Session, Reason: GivenUp, Force: true})
 	}
 }
@@ -252,7 +180,7 @@ func (r *Roster) rejoin(peer string, session uint64) {
 	case session == 0:
 		r.lacksJob(peer)
 		return
-	case session == mark.Session && mark.N == closed:
+	case session == mark.Session && mark.N == expiredSeq:
 		r.f.send(peer, &msg.JobOver{Job: r.id, Reason: GivenUp, Force: true})
 		r.owner.Joined(peer, false)
 		return
@@ -262,18 +190,18 @@ func (r *Roster) rejoin(peer string, session uint64) {
 		if mark.Session != 0 {
 			r.owner.Lose(peer, "it has reopened the job")
 		}
-		r.marks.SetHeard(peer, replica.Mark{Session: session})
+		r.marks.SetHeard(peer, replica.AppliedSeq{Session: session})
 	}
 	r.admit(peer)
-	r.log.expectList(peer)
+	r.replica.expectList(peer)
 	r.owner.Joined(peer, true)
 }
 
 // lacksJob handles a peer's answer that it does not have the job open.
 func (r *Roster) lacksJob(peer string) {
 	x := r.executors[peer]
-	r.log.closedAt(peer)
-	r.lose(peer, "it no longer has the job")
+	r.replica.closedAt(peer)
+	r.expire(peer, "it no longer has the job")
 	if x == nil || x.state != opening {
 		r.owner.Joined(peer, false)
 		return
@@ -293,7 +221,7 @@ func (r *Roster) admit(peer string) {
 	}
 	r.executors[peer] = x
 	if r.mode().HasLog() {
-		r.log.Hold(func() { x.state = admitted })
+		r.replica.Hold(func() { x.state = admitted })
 	}
 }
 
@@ -314,7 +242,7 @@ func (r *Roster) hear(peer string, m msg.Message) {
 	}
 	r.owner.Hear(peer, m)
 	if list, ok := m.(*msg.Inventory); ok && list.Last && r.mode().HasLog() {
-		r.log.listed(peer)
+		r.replica.listed(peer)
 	}
 }
 
@@ -336,14 +264,15 @@ func (r *Roster) accept(peer string, n *msg.Numbered) bool {
 }
 
 // confirm lets a peer forget its messages up to a mark, once no later owner can need them.
-func (r *Roster) confirm(peer string, mark replica.Mark, urgent bool) {
+func (r *Roster) confirm(peer string, mark replica.AppliedSeq, urgent bool) {
 	send := func() { r.f.send(peer, &msg.Committed{Job: r.id, Session: mark.Session, N: mark.N}) }
 	switch {
 	case !r.mode().HasLog(), urgent && r.announced.GoesOn:
 		send()
 	case urgent:
-		r.log.Hold(send)
+		r.replica.Hold(send)
 	case !r.announced.GoesOn:
-		r.log.touch().AfterCommit(send)
+		r.replica.scheduleRun()
+		r.replica.log.AfterCommit(send)
 	}
 }

@@ -27,7 +27,7 @@ func (s *Session) askForJob() {
 
 // followScript hands the job to the peer that runs its script. A peer that is no voter first gets a copy of the
 // log, and has the job when it asks again. c may be nil.
-func (c *Copy) followScript(peer string) {
+func (c *Replica) followScript(peer string) {
 	if c == nil || c.roster == nil || !c.belongsAt(peer) {
 		return
 	}
@@ -38,7 +38,7 @@ func (c *Copy) followScript(peer string) {
 
 // belongsAt reports whether a peer runs the job's script, and should be given the job now. A job that is being
 // cancelled stays, since its owner is to end it.
-func (c *Copy) belongsAt(peer string) bool {
+func (c *Replica) belongsAt(peer string) bool {
 	l := c.f.links[peer]
 	if l == nil || l.Leaving || l.Transient || c.f.step.Now.Before(c.keepUntil) {
 		return false
@@ -48,7 +48,7 @@ func (c *Copy) belongsAt(peer string) bool {
 }
 
 // scriptAt returns the job's script if a peer has it, or nil.
-func (c *Copy) scriptAt(peer string) *job.Task {
+func (c *Replica) scriptAt(peer string) *job.Task {
 	for _, t := range c.state.GivenTo(peer) {
 		if msg.IsScript(&t.Class().Options) {
 			return t
@@ -98,12 +98,12 @@ func (s *Session) timeWithFollowers() time.Duration {
 // scriptStopsBy says until when the job's script may be running at a peer without a link, or is zero if it cannot be.
 // That includes a peer whose machine refuses connections, as a firewall does, and the job's last owner.
 func (r *Roster) scriptStopsBy(p msg.Presence) time.Time {
-	if !r.mode().HasLog() || !p.MayRun() || p.TookLeave || r.log.scriptAt(p.Peer) == nil {
+	if !r.mode().HasLog() || !p.MayRun() || p.TookLeave || r.replica.scriptAt(p.Peer) == nil {
 		return time.Time{}
 	}
 	since := p.Since
-	if r.log.leaseRenewed.After(since) {
-		since = r.log.leaseRenewed
+	if r.replica.leaseRenewed.After(since) {
+		since = r.replica.leaseRenewed
 	}
 	return since.Add(scriptWait(r.f.step.Grace))
 }
@@ -112,7 +112,7 @@ func (r *Roster) scriptStopsBy(p msg.Presence) time.Time {
 func (r *Roster) ScriptStopsBy(peer string) time.Time { return r.scriptStopsBy(r.f.peers.Get(peer)) }
 
 // scriptMayRunFrom notes a moment at which the script's lease may have been renewed.
-func (c *Copy) scriptMayRunFrom(at time.Time) {
+func (c *Replica) scriptMayRunFrom(at time.Time) {
 	if at.After(c.leaseRenewed) {
 		c.leaseRenewed = at
 	}
@@ -120,7 +120,7 @@ func (c *Copy) scriptMayRunFrom(at time.Time) {
 
 // leaseAge says how long ago that was, or is 0 if it no longer matters. Every message about the log carries it,
 // because the last owner may have kept its quorum with another voter long after it lost its link to the next owner.
-func (c *Copy) leaseAge() time.Duration {
+func (c *Replica) leaseAge() time.Duration {
 	age := c.f.step.Now.Sub(c.leaseRenewed)
 	if age >= scriptWait(c.f.step.Grace) {
 		return 0
@@ -130,7 +130,7 @@ func (c *Copy) leaseAge() time.Duration {
 
 // hearLeaseAge takes the leaseAge of another copy. A renewal seems later by its time on the way. So one that is only a
 // little later than the known one is taken for the same, or two busy peers would keep it young for ever.
-func (c *Copy) hearLeaseAge(age time.Duration) {
+func (c *Replica) hearLeaseAge(age time.Duration) {
 	at := c.f.step.Now.Add(-age)
 	if age > 0 && at.Sub(c.leaseRenewed) > c.f.step.Grace/12 {
 		c.leaseRenewed = at
@@ -138,19 +138,19 @@ func (c *Copy) hearLeaseAge(age time.Duration) {
 }
 
 // scriptHasStopped reports whether a majority has answered since stopsBy, which has passed. Else it asks, and the
-// executor is judged again. An owner that was frozen may count on links that have ended, and have missed renewals.
+// executor is checked again. An owner that was frozen may count on links that have ended, and have missed renewals.
 func (r *Roster) scriptHasStopped(x *executor, stopsBy time.Time) bool {
 	if !x.confirmed.Before(stopsBy) {
 		return true
 	}
 	asked := r.f.step.Now
-	r.log.Later(func() { x.confirmed = asked })
+	r.replica.Later(func() { x.confirmed = asked })
 	return false
 }
 
 // awaitScript goes on without the peer of the job's script as far as that is safe, and says why the rest waits.
 func (r *Roster) awaitScript(p msg.Presence, left time.Duration) {
-	r.doWithout(p)
+	r.markSuspect(p)
 	if x := r.executors[p.Peer]; x != nil && x.absence != awaitedForScript {
 		x.absence = awaitedForScript
 		r.f.step.Warn(r.id, "the program of this job may still run at peer %s (%s), so it is waited for %s more; if "+

@@ -38,7 +38,7 @@ func (f *Jobs) sought(from string, m *msg.Rejoin) {
 }
 
 // audience lists the peers in reach that are told of a change of owner.
-func (c *Copy) audience() []string {
+func (c *Replica) audience() []string {
 	named := map[string]bool{}
 	for _, peer := range c.log.Senders() {
 		named[peer] = true

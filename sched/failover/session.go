@@ -320,7 +320,7 @@ func (s *Session) accept(peer string) {
 		s.begin()
 		return
 	}
-	mark := replica.Mark{Session: m.Session, N: m.Heard}
+	mark := replica.AppliedSeq{Session: m.Session, N: m.Heard}
 	if !s.canResume(mark) {
 		s.giveUp("its owner, peer " + peer + ", could not reach this peer and continued without it")
 		return
@@ -340,7 +340,7 @@ func (s *Session) begin() {
 }
 
 // heard returns how many of this session's messages an owner with that mark has applied.
-func (s *Session) heard(mark replica.Mark) uint64 {
+func (s *Session) heard(mark replica.AppliedSeq) uint64 {
 	if mark.Session != s.id {
 		return 0
 	}
@@ -349,14 +349,14 @@ func (s *Session) heard(mark replica.Mark) uint64 {
 
 // canResume reports whether this peer can repeat all that an owner lacks who has applied its messages up to
 // mark.
-func (s *Session) canResume(mark replica.Mark) bool {
+func (s *Session) canResume(mark replica.AppliedSeq) bool {
 	_, ok := s.outbox.After(s.heard(mark))
 	return ok && (!s.continues || mark.Session == s.id)
 }
 
 // repeat sends all that an owner needs who has applied this peer's messages up to mark: the open
 // questions of its processes, the later messages, and the Inventory.
-func (s *Session) repeat(mark replica.Mark, say func(n uint64, m msg.Message)) {
+func (s *Session) repeat(mark replica.AppliedSeq, say func(n uint64, m msg.Message)) {
 	heard, tasks := s.heard(mark), s.f.core.Attempts(s.job)
 	for _, proc := range slices.Sorted(maps.Keys(s.procs)) {
 		for _, m := range s.procs[proc].again(s.job, proc, heard) {

@@ -57,7 +57,7 @@ func TestTheCountOfAnotherSessionSaysNothingOfThisOne(t *testing.T) {
 func TestAnExecutorThatWasGivenUpClosesTheJob(t *testing.T) {
 	r, s := joinedSession(t)
 	r.PeerDown("a")
-	r.answers("b", &msg.Owns{Job: theJob, Term: 2, Session: s.id, Heard: closed}, "Rejoin")
+	r.answers("b", &msg.Owns{Job: theJob, Term: 2, Session: s.id, Heard: expiredSeq}, "Rejoin")
 	r.wait(0, "job")
 }
 

@@ -14,7 +14,7 @@ const closeWait = 2 * time.Second
 
 // Later calls do once the entries so far are committed, as Hold does. It also has the owner review
 // its executors then, so use it for what may let tasks start.
-func (c *Copy) Later(do func()) {
+func (c *Replica) Later(do func()) {
 	c.Hold(func() {
 		c.recheck = true
 		do()
@@ -23,30 +23,30 @@ func (c *Copy) Later(do func()) {
 
 // Repeats reports whether a peer is still repeating to this owner what it told an earlier one. A
 // task that it submits meanwhile may already run as a stray.
-func (c *Copy) Repeats(peer string) bool { return slices.Contains(c.unlisted, peer) }
+func (c *Replica) Repeats(peer string) bool { return slices.Contains(c.unlisted, peer) }
 
 // MayHaveStrays reports whether some peer may run tasks of which it has not told this owner.
-func (c *Copy) MayHaveStrays() bool {
+func (c *Replica) MayHaveStrays() bool {
 	return c.f.step.Now.Before(c.closedBy) ||
 		slices.ContainsFunc(c.unlisted, func(peer string) bool { return c.f.peers.Get(peer).MayRun() })
 }
 
 // expectList notes that a peer has joined an owner which is not the job's first, and has yet to
 // list its tasks. c may be nil, for a job without a log.
-func (c *Copy) expectList(peer string) {
+func (c *Replica) expectList(peer string) {
 	if c != nil && c.Term() > firstTerm && !c.Repeats(peer) {
 		c.unlisted = append(c.unlisted, peer)
 	}
 }
 
 // listed notes that a peer has listed all its tasks, so none of them is a stray.
-func (c *Copy) listed(peer string) {
+func (c *Replica) listed(peer string) {
 	c.unlisted = slices.DeleteFunc(c.unlisted, func(p string) bool { return p == peer })
 }
 
 // closedAt notes that a peer which was to list its tasks does not have the job open. Its workers
 // may run on for closeWait. c may be nil.
-func (c *Copy) closedAt(peer string) {
+func (c *Replica) closedAt(peer string) {
 	if c != nil && c.Repeats(peer) {
 		c.listed(peer)
 		c.closedBy = c.f.step.Now.Add(closeWait)

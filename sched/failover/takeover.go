@@ -12,12 +12,12 @@ import (
 	"github.com/raygo/raygo/sched/replica"
 )
 
-// ownMark is the mark of an owner that is not replaceable. No session has its number, so what that owner had is lost
-// with it, unless it hands the job over.
-var ownMark = replica.Mark{Session: math.MaxUint64, N: closed}
+// noSelfSession is the mark of an owner that is not replaceable. No session has its number, so what that owner had is
+// lost with it, unless it hands the job over.
+var noSelfSession = replica.AppliedSeq{Session: math.MaxUint64, N: expiredSeq}
 
 // takeOver makes this peer the owner. It rejoins itself as any executor would.
-func (c *Copy) takeOver() {
+func (c *Replica) takeOver() {
 	f := c.f
 	s, mark := f.sessions[c.id], c.log.Heard(f.self)
 	if s != nil { // An owner that hands over may reach a script that this peer has long been cut off from.
@@ -52,15 +52,15 @@ func (c *Copy) takeOver() {
 			"peer's copy; calls missing from that copy are lost, and tasks whose results are missing run again")
 	}
 	c.listed(f.self)
-	c.SetHeard(f.self, ownMark)
-	c.markLocal()
+	c.SetHeard(f.self, noSelfSession)
+	c.logSelfProgress()
 }
 
 // Proclaim tells the peers about a new owner. It must come before all else that the owner says.
-func (c *Copy) Proclaim(owner Owner) *Roster {
+func (c *Replica) Proclaim(owner Owner) *Roster {
 	f := c.f
 	r := f.Start(c.state, owner)
-	c.roster, r.log, r.marks = r, c, c
+	c.roster, r.replica, r.marks = r, c, c
 	for _, peer := range slices.Concat(c.state.Peers(), c.audience()) {
 		if peer != f.self {
 			r.executors[peer] = &executor{}
@@ -71,7 +71,7 @@ func (c *Copy) Proclaim(owner Owner) *Roster {
 }
 
 // announce sends the executors Owns if the followers, or the owner's ability to commit, have changed.
-func (c *Copy) announce() {
+func (c *Replica) announce() {
 	r, v := c.roster, c.View()
 	was := r.announced
 	now := msg.Owns{
@@ -97,12 +97,12 @@ func (c *Copy) announce() {
 
 // mayBeReplaced reports whether a stalled owner has yet to hear from the voters that are back. They may have elected
 // another, so their links alone must not give the job's script new time.
-func (c *Copy) mayBeReplaced() bool {
+func (c *Replica) mayBeReplaced() bool {
 	return c.Stalled() && !c.Mode().EndsWithOwner() && !c.log.HasHeardMajority()
 }
 
 // beginStall notes that the owner has lost its majority, and soon tells the job's programs why they wait.
-func (c *Copy) beginStall() {
+func (c *Replica) beginStall() {
 	step, r := c.f.step, c.roster
 	since := step.Now
 	c.stalledSince = since
@@ -127,7 +127,7 @@ func (c *Copy) beginStall() {
 }
 
 // stepDown ends this peer's time as the owner, and tells the others to expect a new one.
-func (c *Copy) stepDown() {
+func (c *Replica) stepDown() {
 	last := c.roster.announced
 	last.Stalled, last.GoesOn = true, false
 	for _, peer := range c.audience() { // Any may be about to rejoin.
@@ -143,14 +143,14 @@ func (c *Copy) stepDown() {
 
 // dropRoster parts the copy from its owner. The core has that owner until later in the step, and what its own peer
 // tells it meanwhile can reach no log.
-func (c *Copy) dropRoster() {
+func (c *Replica) dropRoster() {
 	c.roster.self.state = selfDeposed
 	c.roster = nil
 }
 
 // keepFarewell has the last Owns of this owner repeated on its executors' next links. One that is silent now may
 // not know the present followers, and so would believe none of them.
-func (c *Copy) keepFarewell(last msg.Owns) {
+func (c *Replica) keepFarewell(last msg.Owns) {
 	f, id, kept := c.f, c.id, &farewell{to: map[string]*msg.Owns{}}
 	for _, peer := range c.roster.sortedPeers() {
 		mark := c.log.Heard(peer)

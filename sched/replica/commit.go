@@ -64,7 +64,7 @@ func (l *Log) commit(e *pb.Entry) {
 	case len(e.GetData()) == 0: // a leader's first entry
 		l.partial = nil
 		if s := l.node.BasicStatus(); s.RaftState == raft.StateLeader && s.GetTerm() == e.GetTerm() {
-			l.owner, l.review = owner{term: e.GetTerm(), last: l.applied, marks: map[string]Mark{}}, true
+			l.owner, l.review = owner{term: e.GetTerm(), last: l.applied, marks: map[string]AppliedSeq{}}, true
 			l.host.Lead()
 		}
 	case l.term == 0:
@@ -121,7 +121,7 @@ func (l *Log) Unapplied(apply func(entries []byte) error) {
 			var batch []byte
 			batch, partial = addPiece(partial, e.GetData())
 			if batch != nil {
-				entries, err := unseal(batch, map[string]Mark{})
+				entries, err := unseal(batch, map[string]AppliedSeq{})
 				must(err)
 				must(apply(entries))
 			}

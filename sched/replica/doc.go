@@ -34,7 +34,7 @@
 //
 // Other peers number what they tell the owner and keep it in an [Outbox]. The log records how far
 // each sender has been heard, in the same batch as the entries that its messages caused. A new
-// owner reads that [Mark], and the sender repeats the rest.
+// owner reads that [AppliedSeq], and the sender repeats the rest.
 //
 // Like the rest of the core, the package has no clock, goroutine or I/O.
 //

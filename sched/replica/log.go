@@ -120,8 +120,8 @@ type Log struct {
 	// stands there. The owner's state is ahead, because it applies entries before it proposes them.
 	applied uint64
 
-	// heard has, for each sender, how many of its messages have gone into the host's state: see Mark.
-	heard map[string]Mark
+	// heard has, for each sender, how many of its messages have gone into the host's state: see AppliedSeq.
+	heard map[string]AppliedSeq
 
 	// partial collects the committed pieces of a large batch, which is applied with its last piece.
 	partial []byte
@@ -152,7 +152,7 @@ type Log struct {
 
 func newLog(host Host, id uint64) *Log {
 	return &Log{
-		host: host, id: id, heard: map[string]Mark{}, store: storage{MemoryStorage: raft.NewMemoryStorage()},
+		host: host, id: id, heard: map[string]AppliedSeq{}, store: storage{MemoryStorage: raft.NewMemoryStorage()},
 		membership: membership{contacts: map[uint64]*contact{}, refused: map[string]bool{}, review: true},
 	}
 }
@@ -171,7 +171,7 @@ func Start(host Host, self string, now time.Time) *Log {
 		l.node.Advance(rd)
 	}
 	l.applied = l.store.last()
-	l.owner = owner{term: 1, last: l.applied, marks: map[string]Mark{}, formBy: now.Add(formWait)}
+	l.owner = owner{term: 1, last: l.applied, marks: map[string]AppliedSeq{}, formBy: now.Add(formWait)}
 	l.Hold(func() {}) // causes that write
 	return l
 }

@@ -223,15 +223,15 @@ func TestForce(t *testing.T) {
 func TestAllRestart(t *testing.T) {
 	for n := 1; n <= 3; n++ {
 		c := newCluster(t, n, 0)
-		c.peers[0].log.SetHeard("x", Mark{Session: 7, N: 3})
-		c.mustWork().log.SetHeard("x", Mark{Session: 7, N: 4}) // never committed
+		c.peers[0].log.SetHeard("x", AppliedSeq{Session: 7, N: 3})
+		c.mustWork().log.SetHeard("x", AppliedSeq{Session: 7, N: 4}) // never committed
 		for _, p := range c.peers {
 			p.kill()
 		}
 		for _, p := range c.peers {
 			p.restart()
 		}
-		if got := c.mustWork().log.Heard("x"); got != (Mark{Session: 7, N: 3}) {
+		if got := c.mustWork().log.Heard("x"); got != (AppliedSeq{Session: 7, N: 3}) {
 			t.Fatalf("%d peers: the mark is %v", n, got)
 		}
 	}

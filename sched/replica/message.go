@@ -166,7 +166,7 @@ const (
 var errBatch = errors.New("a batch is cut short")
 
 // seal appends marks to entries.
-func seal(entries []byte, marks map[string]Mark) []byte {
+func seal(entries []byte, marks map[string]AppliedSeq) []byte {
 	le, b := binary.LittleEndian, entries
 	for _, peer := range slices.Sorted(maps.Keys(marks)) {
 		b = le.AppendUint64(le.AppendUint64(b, marks[peer].Session), marks[peer].N)
@@ -176,7 +176,7 @@ func seal(entries []byte, marks map[string]Mark) []byte {
 }
 
 // unseal returns the entries of a batch and adds its marks to marks.
-func unseal(b []byte, marks map[string]Mark) ([]byte, error) {
+func unseal(b []byte, marks map[string]AppliedSeq) ([]byte, error) {
 	le, end := binary.LittleEndian, len(b)-lengthSize
 	if end < 0 || uint64(le.Uint32(b[end:])) > uint64(end) {
 		return nil, errBatch
@@ -187,7 +187,7 @@ func unseal(b []byte, marks map[string]Mark) ([]byte, error) {
 			return nil, errBatch
 		}
 		size := markSize + int(le.Uint32(rest[16:]))
-		marks[string(rest[markSize:size])] = Mark{Session: le.Uint64(rest), N: le.Uint64(rest[8:])}
+		marks[string(rest[markSize:size])] = AppliedSeq{Session: le.Uint64(rest), N: le.Uint64(rest[8:])}
 		rest = rest[size:]
 	}
 	return b[:start:start], nil

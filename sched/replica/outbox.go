@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// Mark says how many of one sender's messages the owner has applied: the first N of the session with
+// AppliedSeq says how many of one sender's messages the owner has applied: the first N of the session with
 // that ID. A peer begins a new session each time that it opens the job.
-type Mark struct {
+type AppliedSeq struct {
 	Session uint64
 	N       uint64
 }
 
 // Heard returns the mark of a peer.
-func (l *Log) Heard(peer string) Mark { return l.heard[peer] }
+func (l *Log) Heard(peer string) AppliedSeq { return l.heard[peer] }
 
 // Senders names the peers that have a mark or keep the log.
 func (l *Log) Senders() []string {
@@ -25,7 +25,7 @@ func (l *Log) Senders() []string {
 }
 
 // SetHeard moves the mark of a peer, as part of the current batch.
-func (l *Log) SetHeard(peer string, m Mark) { l.heard[peer], l.marks[peer] = m, m }
+func (l *Log) SetHeard(peer string, m AppliedSeq) { l.heard[peer], l.marks[peer] = m, m }
 
 // Outbox keeps a sender's messages until they are committed. They are numbered from one. The zero
 // value is empty.

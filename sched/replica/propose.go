@@ -20,7 +20,7 @@ type owner struct {
 
 	// marks and held belong to Log.Batch. marks are those that have moved since the last proposal,
 	// and are proposed with the batch. held are the functions to call once the batch is committed.
-	marks map[string]Mark
+	marks map[string]AppliedSeq
 	held  []func()
 
 	// flights has one element for each piece of a batch that is proposed and not committed, oldest

@@ -12,8 +12,8 @@ import (
 	"github.com/raygo/raygo/sched/replica"
 )
 
-// Copy is a job's log at this peer, and the state that it leads to.
-type Copy struct {
+// Replica is a job's log at this peer, and the state that it leads to.
+type Replica struct {
 	f   *Jobs
 	id  raygo.JobID
 	log *replica.Log
@@ -82,31 +82,31 @@ type Copy struct {
 	closedBy time.Time
 }
 
-// newCopy makes the record of a job's log. The caller must set its log.
-func (f *Jobs) newCopy(id raygo.JobID) *Copy {
-	c := &Copy{f: f, id: id, recheck: true}
+// newReplica makes the record of a job's log. The caller must set its log.
+func (f *Jobs) newReplica(id raygo.JobID) *Replica {
+	c := &Replica{f: f, id: id, recheck: true}
 	f.copies[id] = c
 	delete(f.damaged, id)
-	c.touch()
+	c.scheduleRun()
 	return c
 }
 
 // StartLog has followers keep the job's log, which begins with the present state.
-func (r *Roster) StartLog() *Copy {
+func (r *Roster) StartLog() *Replica {
 	f := r.f
-	c := f.newCopy(r.id)
+	c := f.newReplica(r.id)
 	c.state, c.roster = r.state, r
 	c.state.ChangeMode(job.LogBegins)
 	if f.transient {
 		c.state.ChangeMode(job.OwnerMayChange)
 	}
 	c.log = replica.Start(host{c}, f.self, f.step.Now)
-	c.SetHeard(f.self, ownMark)
+	c.SetHeard(f.self, noSelfSession)
 	heard, _ := r.marks.(unlogged)
 	for _, peer := range slices.Sorted(maps.Keys(heard)) {
 		c.SetHeard(peer, heard[peer])
 	}
-	r.log, r.marks = c, c
+	r.replica, r.marks = c, c
 	for _, peer := range r.sortedPeers() {
 		if r.Joined(peer) {
 			r.admit(peer)
@@ -117,40 +117,43 @@ func (r *Roster) StartLog() *Copy {
 }
 
 // Heard says how many of a peer's numbered messages the log has applied, and of which session.
-func (c *Copy) Heard(peer string) replica.Mark { return c.log.Heard(peer) }
+func (c *Replica) Heard(peer string) replica.AppliedSeq { return c.log.Heard(peer) }
 
 // SetHeard moves that mark, in one batch with the entries that the peer's messages have caused.
-func (c *Copy) SetHeard(peer string, mark replica.Mark) { c.touch().SetHeard(peer, mark) }
+func (c *Replica) SetHeard(peer string, mark replica.AppliedSeq) {
+	c.scheduleRun()
+	c.log.SetHeard(peer, mark)
+}
 
-// touch returns the log, and has it run at the end of the step.
-func (c *Copy) touch() *replica.Log {
+// scheduleRun has the log run at the end of the step. Every change of the log needs that.
+func (c *Replica) scheduleRun() {
 	if !c.touched {
 		c.touched, c.f.touched = true, append(c.f.touched, c)
 	}
-	return c.log
 }
 
 // End ends the job for good, if this peer still owns it. Core.End follows once that is committed. Until
 // then the job goes on, since another owner may.
-func (c *Copy) End() {
+func (c *Replica) End() {
 	if c.roster != nil {
 		c.roster.isEnding = true
-		c.touch().End()
+		c.scheduleRun()
+		c.log.End()
 	}
 }
 
 // Term is the Raft term in which this peer owns the job, or 0 if it does not.
-func (c *Copy) Term() uint32 { return uint32(c.log.Term()) }
+func (c *Replica) Term() uint32 { return uint32(c.log.Term()) }
 
 // WasHandedOver reports whether the last owner stays one of the job's executors.
-func (c *Copy) WasHandedOver() bool { return c.log.Heard(c.state.Owner) != ownMark }
+func (c *Replica) WasHandedOver() bool { return c.log.Heard(c.state.Owner) != noSelfSession }
 
 // Stalled reports whether the owner cannot commit now.
-func (c *Copy) Stalled() bool { return c.roster != nil && c.roster.announced.Stalled }
+func (c *Replica) Stalled() bool { return c.roster != nil && c.roster.announced.Stalled }
 
 // State returns the job as far as this copy knows it, which may be nil, and an owner in reach that is not
 // known to be stalled.
-func (c *Copy) State() (s *job.State, owner string) {
+func (c *Replica) State() (s *job.State, owner string) {
 	if c.Term() != 0 && !c.log.CanCommit() {
 		return c.state, ""
 	}
@@ -194,7 +197,7 @@ type View struct {
 }
 
 // View describes the copy.
-func (c *Copy) View() View {
+func (c *Replica) View() View {
 	v := View{
 		Job: c.id, Owner: c.log.Leader(), Stalled: c.Term() != 0 && !c.log.CanCommit(), WaitsFor: c.log.WaitsFor(),
 	}
@@ -229,7 +232,7 @@ func (c *Copy) View() View {
 }
 
 // run runs the log, and reports whether that may have given the rest of the core work.
-func (c *Copy) run() bool {
+func (c *Replica) run() bool {
 	f := c.f
 	c.log.SetLazy(c.roster != nil && c.Mode().EndsWithOwner())
 	c.log.Run(f.step.Now)
@@ -249,7 +252,8 @@ func (c *Copy) run() bool {
 		s.choose()
 	}
 	if c.roster == nil && !c.elected && c.Term() != 0 && !c.log.HandsOver() {
-		c.touch().Depose(c.log.Term() + 1) // The handover has failed, and only a new term has an owner.
+		c.scheduleRun()
+		c.log.Depose(c.log.Term() + 1) // The handover has failed, and only a new term has an owner.
 		c.keepUntil = f.step.Now.Add(handOverPause)
 	}
 	stallIsOver := c.Stalled() && c.log.CanCommit() && !c.mayBeReplaced()
@@ -259,7 +263,7 @@ func (c *Copy) run() bool {
 		c.announce()
 		c.preferFollower()
 		for _, peer := range r.sortedPeers() {
-			r.judge(peer)
+			r.checkLiveness(peer)
 		}
 		r.owner.Keepers(c.View().Voters)
 	}
@@ -271,7 +275,7 @@ func (c *Copy) run() bool {
 }
 
 // wake sets a timer to run the copy at a time, unless that is zero or an earlier one is set.
-func (c *Copy) wake(at time.Time) {
+func (c *Replica) wake(at time.Time) {
 	if !at.IsZero() && (c.timer.IsZero() || at.Before(c.timer)) {
 		c.timer = at
 		c.f.timers.Push(at, c.id)
@@ -280,7 +284,7 @@ func (c *Copy) wake(at time.Time) {
 
 // drop forgets a copy whose log has closed, and has it deleted from disk or set aside. If the log says
 // that the job is over, the job ends here too.
-func (c *Copy) drop(why error) {
+func (c *Replica) drop(why error) {
 	f := c.f
 	delete(f.copies, c.id)
 	if f.disk {
@@ -308,7 +312,7 @@ func (f *Jobs) noteDamaged(id raygo.JobID) {
 
 // endJob ends the job here, as its log says. A program that is cut off from the owner has lost its job by
 // that, and is told the same as at a peer without a copy.
-func (c *Copy) endJob() {
+func (c *Replica) endJob() {
 	s := c.f.sessions[c.id]
 	isCutOff := s != nil && !s.joined
 	mayHaveProgram := c.state == nil || c.Mode() == job.Movable
@@ -320,43 +324,47 @@ func (c *Copy) endJob() {
 }
 
 // written takes the disk's answer to a write.
-func (c *Copy) written(e *msg.LogWritten) {
+func (c *Replica) written(e *msg.LogWritten) {
 	switch {
 	case e.Write != c.write:
 	case e.Fails:
 		c.log.WriteFails()
 	default:
-		c.touch().Written()
+		c.scheduleRun()
+		c.log.Written()
 	}
 }
 
 // peerChanged tells the log that a peer's link or traits have changed, and has the executors reviewed.
-func (c *Copy) peerChanged(peer string) {
+func (c *Replica) peerChanged(peer string) {
 	if c.f.links[peer] == nil && peer == c.log.Leader() { // Until now, the script may have run by this copy's vote.
 		c.scriptMayRunFrom(c.f.step.Now)
 	}
-	c.touch().PeerChanged(peer)
+	c.scheduleRun()
+	c.log.PeerChanged(peer)
 	c.recheck = true
 }
 
 // Serves reports whether a peer has accepted this owner and has no reason to look for another.
-func (c *Copy) Serves(peer string) bool { return c.roster.Joined(peer) && !c.Stalled() }
+func (c *Replica) Serves(peer string) bool { return c.roster.Joined(peer) && !c.Stalled() }
 
 // recover ends the wait of a copy whose other voters are gone for good. An outdated copy is
 // dropped, and any other goes on without them.
-func (c *Copy) recover(outdated bool) {
+func (c *Replica) recover(outdated bool) {
 	switch {
 	case len(c.log.WaitsFor()) == 0:
 	case outdated:
-		c.touch().Dismiss()
+		c.scheduleRun()
+		c.log.Dismiss()
 	default:
 		c.forced = c.roster == nil
-		c.touch().Force()
+		c.scheduleRun()
+		c.log.Force()
 	}
 }
 
-// host is a Copy as its log sees it. It implements replica.Host, which documents the methods.
-type host struct{ *Copy }
+// host is a Replica as its log sees it. It implements replica.Host, which documents the methods.
+type host struct{ *Replica }
 
 func (h host) Reset() { h.state = job.New(h.id) }
 
