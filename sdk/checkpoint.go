@@ -342,8 +342,10 @@ func (in *inbound) restorer() body {
 	r := in.r
 	v, _ := in.valueOf(r.id.Object(shared.CheckpointIndex))
 	checkpoint := bytes.Clone(v.Bytes)
+	_, unmarked := in.valueOf(r.id.Object(shared.LastCheckpointIndex))
+	isUpgrade := unmarked == nil
 	return func(ctx context.Context, _ *outbound) error {
-		if err := r.restore(ctx, checkpoint[0], checkpoint[1:]); err != nil {
+		if err := r.restore(ctx, checkpoint[0], checkpoint[1:], isUpgrade); err != nil {
 			return fmt.Errorf("restore the actor from its checkpoint: %w", err)
 		}
 		return nil
@@ -352,7 +354,7 @@ func (in *inbound) restorer() body {
 
 // restore makes the actor's state from a checkpoint. form is stateInline if b is the encoded state,
 // and stateStored if b is the ID of an object that has it.
-func (r *running) restore(ctx context.Context, form byte, b []byte) (err error) {
+func (r *running) restore(ctx context.Context, form byte, b []byte, isUpgrade bool) (err error) {
 	if form == stateStored {
 		stored := Ref[[]byte]{h: r.w.s.intern(shared.ObjectID(b))}
 		defer Release(stored)
@@ -366,6 +368,11 @@ func (r *running) restore(ctx context.Context, form byte, b []byte) (err error) 
 	state, _ := holder.Elem().Interface().(savable)
 	if err := r.w.unmarshal(state, b); err != nil {
 		return err
+	}
+	if isUpgrade {
+		if err := r.w.checkUpgrade(state, b); err != nil {
+			return err
+		}
 	}
 	r.actor.saver.restored = true
 	r.actor.saver.watch = nil

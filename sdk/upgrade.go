@@ -15,6 +15,7 @@ import (
 
 	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/platform"
+	"github.com/raygo/raygo/sdk/internal/unsaved"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -22,6 +23,10 @@ import (
 // calls and saves its state, and this build's UnmarshalBinary loads that. Other calls wait meanwhile, and none is
 // lost or repeated. Upgrade returns when the new code serves them. If that cannot load the state, Upgrade fails,
 // and the actor goes on with its old code.
+//
+// Upgrade also fails if the state is JSON, gob or CBOR, and this build does not read one of its fields. To drop
+// fields on purpose, give any field of the state the tag raygo:"drop=A,B". The check may call UnmarshalBinary on
+// further values, so leave effects on the process to AfterRestore.
 //
 // The actor keeps its name, its handles and its options, and its job's arguments, variables and working directory.
 // The tasks and actors that it starts from then on run the new code too.
@@ -70,6 +75,25 @@ func upgrade(ctx context.Context, actor string, state reflect.Type) error {
 			"and peer %s does not", ErrRefused, sc.s.welcome.Peer)
 	}
 	return err
+}
+
+// checkUpgrade returns an error if a state has lost a field of the checkpoint that another build has saved.
+func (w *worker) checkUpgrade(state savable, checkpoint []byte) error {
+	t := reflect.TypeOf(state).Elem()
+	reload := func(b []byte) (again []byte) {
+		defer func() { _ = recover() }() // It may count on the field that the check has left out.
+		other, _ := reflect.New(t).Interface().(savable)
+		if w.unmarshal(other, b) == nil {
+			again, _, _ = w.marshal(other)
+		}
+		return again
+	}
+	again, _, _ := w.marshal(state) // A state that can be saved only after AfterRestore cannot be checked.
+	if field := unsaved.Dropped(t, checkpoint, again, reload); field != "" {
+		return fmt.Errorf(`this build does not read the saved field %s: keep it, convert it in UnmarshalBinary, or `+
+			`give a field of %s the tag raygo:"drop=%[1]s"`, field, t)
+	}
+	return nil
 }
 
 // constructorOf returns a constructor of a state, or nil. Any will do, since a restore does not run it.

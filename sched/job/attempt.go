@@ -95,6 +95,8 @@ func (t *Task) Assignment(a *msg.Assigned) {
 	}
 	if t.IsOnTrial() && t.actor.Upgrade != nil {
 		a.Args = t.actor.Upgrade.Args
+		mark := msg.Resolved{ID: t.ID.Object(raygo.LastCheckpointIndex), Value: msg.Value{Kind: msg.Inline}}
+		a.Values = append(a.Values, mark) // It tells the worker that it may still refuse the state.
 	}
 	t.recovery().startAt(t, a)
 }

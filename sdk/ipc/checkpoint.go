@@ -21,3 +21,4 @@ package ipc
 //
 // If the Execute of the constructor has a value for its own object raygo.CheckpointIndex, the worker makes the
 // state from that, and does not run the constructor.
+// An empty value for raygo.LastCheckpointIndex says that other code has saved the state, and goes on if this fails.

@@ -125,6 +125,7 @@ func TestAnActorMovesToANewBuildUnderLoad(t *testing.T) {
 			load.isAnsweredBy("first")
 
 			failsSaying(t, "unknown format", c.Peer(2), broken, "upgrade")
+			failsSaying(t, "does not read the saved field Counts", c.Peer(2), ledgerBuild(t, "renamed"), "upgrade")
 			asks(first, "first first", 0)
 			succeeds(t, c.Peer(2), second, "upgrade")
 			load.isAnsweredBy("second")

@@ -1,5 +1,7 @@
 """An actor with checkpoints moves to the code of a later program."""
 
+import dataclasses
+
 import pytest
 from peers import Cluster, write
 
@@ -139,3 +141,45 @@ def test_what_cannot_be_upgraded(session):
     raygo.kill(actor)
     with pytest.raises(raygo.exceptions.ActorDiedError):
         raygo.upgrade(actor, counter(2))
+
+
+def test_a_renamed_attribute_is_refused_until_the_state_is_converted(session):
+    class Old:
+        def __init__(self):
+            self.sum, self.padding = 70, bytes(200_000)
+
+    class New:
+        total = 0
+
+        def __init__(self):
+            self.total, self.padding = 0, b""
+
+        def read(self):
+            return self.total
+
+    class Converting(New):
+        def __setstate__(self, state):
+            self.total = state["sum"]
+
+    actor = raygo.remote(checkpoint=True)(Old).remote()
+    with pytest.raises(RaySystemError, match="saved attribute sum"):
+        raygo.upgrade(actor, raygo.remote(New))
+    assert raygo.get(raygo.upgrade(actor, raygo.remote(Converting)).read.remote()) == 70
+
+
+def test_keys_that_would_become_one_are_refused(session):
+    def version():
+        @dataclasses.dataclass(frozen=True)
+        class Account:
+            number: int
+
+        @raygo.remote(checkpoint=True)
+        class Bank:
+            def __init__(self, other):
+                self.balances = {Account(1): 70, other: 30}
+
+        return Account, Bank
+
+    actor = version()[1].remote(version()[0](1))
+    with pytest.raises(RaySystemError, match="keys of the class Account are equal"):
+        raygo.upgrade(actor, version()[1])

@@ -1,4 +1,4 @@
-//go:build !second && !broken
+//go:build !second && !broken && !renamed
 
 package main
 

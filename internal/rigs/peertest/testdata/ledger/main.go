@@ -59,12 +59,20 @@ func (l *Ledger) Delegate(ctx context.Context) (Receipt, error) {
 }
 
 // MarshalBinary saves the state.
-func (l *Ledger) MarshalBinary() ([]byte, error) { return json.Marshal(l) }
+func (l *Ledger) MarshalBinary() ([]byte, error) {
+	if build == "renamed" {
+		return json.Marshal(struct{ Totals map[int]int }{l.Counts})
+	}
+	return json.Marshal(l)
+}
 
 // UnmarshalBinary loads the state.
 func (l *Ledger) UnmarshalBinary(b []byte) error {
 	if build == "broken" {
 		return errors.New("unknown format")
+	}
+	if build == "renamed" {
+		return json.Unmarshal(b, &struct{ Totals *map[int]int }{&l.Counts})
 	}
 	return json.Unmarshal(b, l)
 }

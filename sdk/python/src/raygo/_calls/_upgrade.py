@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
+import sys
 from collections.abc import Mapping
 from typing import Any
 
-from raygo._calls import _call, _identity
+from raygo._calls import _call, _identity, _notices
 from raygo._calls._actors import Actor
-from raygo._calls._interface import Interface
+from raygo._calls._interface import SCRIPT_CLASSES, Interface
 from raygo._env import _guest, _runtime_env
 from raygo._objects import _session, _values
 from raygo._protocol import _wire
@@ -17,6 +19,7 @@ from raygo.exceptions import RaySystemError
 _QUERY_FIELD = 33
 _CLASS, _ARGS = 1, 2  # of an Upgrade
 _MAX_CODE = 4 << 20  # bytes of the pickled class, which goes into the job's log
+_CODE_LENGTH_OF_0_6 = 16  # of Interface.code
 
 
 def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any]) -> Actor:
@@ -29,6 +32,11 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
         )
     if unknown := interface.groups() - {None, *old.options.get("concurrency_groups", ())}:
         raise ValueError(f"an upgrade cannot add concurrency groups, and the actor lacks {sorted(map(str, unknown))}")
+    if len(old.code) == _CODE_LENGTH_OF_0_6:
+        _notices.warn(
+            f"{old.name} was created by raygo 0.6.0, and keeps that release. Its upgrades do not check the state, and "
+            "can mix up the classes, lambdas and settings in it: check the actor's answers"
+        )
     meta = interface._replace(options=old.options, code=_identity.of_class(cls)).encode()
     code = _pickled(cls)
     of_guest, _ = _guest.runtime_env(env)
@@ -41,9 +49,9 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
         },
         _wire.CLASS_CODE: code,
     }
-    no_arguments, _ = _call.pack(session, (), {}, None)
+    arguments, _ = _call.pack(session, (), {SCRIPT_CLASSES: _classes_of_script(session.inline * 3 // 4)}, None)
     try:
-        session.query("upgrade", actor.id.hex(), fields={_QUERY_FIELD: {_CLASS: definition, _ARGS: no_arguments}})
+        session.query("upgrade", actor.id.hex(), fields={_QUERY_FIELD: {_CLASS: definition, _ARGS: arguments}})
     except RaySystemError as error:
         if "does not know the question" not in str(error):
             raise
@@ -51,6 +59,19 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
             f"an actor can be upgraded only if all peers run raygo 0.6.0 or later, and peer {session.peer} does not"
         ) from None
     return Actor(actor.id, meta, actor.ref)
+
+
+def _classes_of_script(room: int) -> dict[str, bytes]:
+    """Pickle the script's classes that fit. The state may have instances of one that only the actor's callers name."""
+    classes = {}
+    for name, value in vars(sys.modules["__main__"]).copy().items():
+        if issubclass(type(value), type) and value.__module__ == "__main__":
+            with contextlib.suppress(Exception):  # then no caller can send it either
+                data, refs = _values.pickled(value)
+                if not refs and len(name) + len(data) <= room:
+                    classes[name] = data
+                    room -= len(name) + len(data)
+    return classes
 
 
 def _pickled(cls: type) -> bytes:

@@ -203,10 +203,10 @@ class Host:
             checkpoint = self.constructor.checkpoint() if self.saver else b""
             cls, args, kwargs = self.constructor.prepare()
             if self.saver:
-                self.saver.watch(cls)
+                self.saver.watch(cls, self.constructor.cls)
             if self.saver and checkpoint:
                 self.restored = True
-                self._instance = self.saver.restore(cls, checkpoint)
+                self._instance = self.saver.restore(cls, checkpoint, kwargs)
                 self.saver.instance = self._instance
                 return None
             _process.explain_pid(cls.__init__, self._worker.pid)

@@ -9,8 +9,9 @@ import sys
 import time
 from typing import Any
 
-from raygo._calls._interface import READ_ONLY
+from raygo._calls._interface import READ_ONLY, SCRIPT_CLASSES
 from raygo._objects import _store, _values
+from raygo._objects._attempt import Definition
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
 from raygo._protocol import _wire
@@ -30,8 +31,10 @@ def own_class() -> type:
 
 def from_store(ref: ObjectRef[Any]) -> Any:
     """Stand for a large state in a checkpoint. Stored checkpoints name this function, so it must not move."""
+    from raygo._worker._state import _rebuild
+
     ((data, buffers, _),) = _store.get(ref._entry.session, [ref], None)
-    return pickle.loads(data, buffers=[_writable(buffer) for buffer in buffers])
+    return _rebuild.loads(data, [_writable(buffer) for buffer in buffers])
 
 
 def _writable(buffer: memoryview) -> memoryview:
@@ -80,16 +83,19 @@ class Saver:
         others = [] if threading is None else [t for t in threading.enumerate() if t is not threading.main_thread()]
         return self.changed or any(not thread.name.startswith("raygo") for thread in others)
 
-    def watch(self, cls: type) -> None:
+    def watch(self, cls: type, definition: Definition) -> None:
         """Note how the actor's code and process are before there is an instance."""
-        from raygo._worker._state._snapshot import State  # other workers start faster without it
+        import hashlib  # other workers start faster without these
 
-        self._state = State(cls)
+        from raygo._worker._state._snapshot import State
 
-    def restore(self, cls: type, checkpoint: bytes) -> Any:
-        """Return the instance that a checkpoint has."""
+        code = definition.signature, sorted(definition.options.get(_wire.ENV, {}).items())  # those name its modules
+        self._state = State(cls, hashlib.sha256(ascii(code).encode()).digest()[:8])
+
+    def restore(self, cls: type, checkpoint: bytes, keywords: dict[str, Any]) -> Any:
+        """Return the instance that a checkpoint has. `keywords` are those of the constructor's call."""
         try:
-            return self._state.restore(checkpoint)
+            return self._state.restore(checkpoint, keywords.get(SCRIPT_CLASSES))
         except Exception as error:
             raise RuntimeError(f"{cls.__name__} cannot be restored from its checkpoint: {error!r}") from error
 
@@ -111,7 +117,7 @@ class Saver:
         """
         if index == LAST_INDEX:
             self._state.need_audit()
-        state, refs = self._state.save(self.instance)
+        state, refs = self._state.save(self.instance, index == LAST_INDEX)
         data, buffers = (state, []) if isinstance(state, bytes) else self._join(state)
         if buffers or len(data) > self._worker.inline_limit:
             views = [pickle.PickleBuffer(buffer.raw()) for buffer in buffers]

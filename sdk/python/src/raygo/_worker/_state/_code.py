@@ -1,7 +1,8 @@
 """Finds the user's code that an actor's class leads to, with its variables.
 
-Every incarnation loads the same class, and walks it before the constructor or the restore runs. So a label, such as
-"shop.Ledger.orders", means the same in each, and checkpoints refer to the code by labels.
+Every incarnation walks its class before the constructor or the restore runs. So a label, such as "shop.Ledger.orders",
+means the same in all that have the same code, and checkpoints refer to the code by labels. After an upgrade, `_names`
+says what they stand for.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from raygo._objects._reducers import names_in
 from raygo._objects._values import SCALARS
 
 _MAX_STEPS = 20_000  # of one walk. It goes by breadth, so it leaves out what is farthest from the class.
-_MAX_ITEMS = 64  # of a container in which code and markers are looked for
+MAX_ITEMS = 64  # of a container in which code and markers are looked for
 _RESTORERS = ("__setstate__", "__reduce__", "__reduce_ex__")
 
 
@@ -171,9 +172,9 @@ class Code:
         elif kind in WRAPPED:
             self._queue += ((path, getattr(value, name)) for name in WRAPPED[kind])
         elif kind in (list, tuple):
-            self._queue += ((f"{path}[{index}]", item) for index, item in enumerate(value[:_MAX_ITEMS]))
+            self._queue += ((f"{path}[{index}]", item) for index, item in enumerate(value[:MAX_ITEMS]))
         elif kind is dict:
-            items = itertools.islice(value.items(), _MAX_ITEMS)
+            items = itertools.islice(value.items(), MAX_ITEMS)
             self._queue += ((f"{path}[{key!r}]", item) for key, item in items if type(key) in SCALARS)
         elif kind is object:
             self._label(path, value)

@@ -5,21 +5,23 @@ No library is imported here: a value of one exists only where the library is loa
 
 from __future__ import annotations
 
+import enum
 import functools
 import io
 import mmap
+import operator
 import pickle
 import pkgutil
 import sys
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from types import CellType, FunctionType, MappingProxyType, ModuleType
 from typing import Any, NamedTuple
 
 from raygo._calls._own_code import ABSENT, contents, fields_of
 from raygo._objects import _random, _reducers, _values
 from raygo._objects._refs import ObjectRef, pickling
-from raygo._worker._state import _memory, _rebuild
+from raygo._worker._state import _manifest, _memory, _names, _rebuild
 from raygo._worker._state._code import Code
 from raygo._worker._state._losses import Loss
 from raygo._worker._state._rebuild import Call
@@ -58,26 +60,34 @@ class Pickled(NamedTuple):
 class Pickler(_values.Pickler):
     """Refers to what came with the actor's class instead of copying it. Each incarnation gets that class."""
 
-    def __init__(self, code: Code) -> None:
+    def __init__(self, code: Code, manifest: _manifest.Writer) -> None:
         self._file = io.BytesIO()
         super().__init__(self._file, 5, lambda buffer: self._buffers.append(buffer))
         self._code = code
+        self._manifest = manifest
         self._rules: dict[type, Rule | None] = {}
         # Whether to add nothing to what pickle itself would save of a value.
         self._is_plain = False
         # The user's importable classes that were met, and that `code` does not know.
         self.unknown: set[str] = set()
-        self._met: set[type] = set()  # all importable classes that were met
+        self._met: dict[type, bool] = {}  # says of each importable class that was met whether it is the user's
         self._reset()
 
     def _reset(self) -> None:
         self._buffers: list[pickle.PickleBuffer] = []
+        self._used = _manifest.Used(set(), set(), set(), set())
+        self._replaced: list[Any] = []  # the classes whose names belong to others
         self._table: _memory.Table | None = None
         self._suspects: dict[Loss, list[Any]] = {}
         self._private: dict[int, Any] = {}  # the arrays that must share no memory, by id()
 
-    def pickle(self, value: Any, plain: bool = False, among: set[int] | None = None) -> Pickled:
-        """Pickle a value. Of the id()s in `among`, only those are left whose objects are in the pickle."""
+    def pickle(
+        self, value: Any, plain: bool = False, among: set[int] | None = None, variables: Iterable[str] = ()
+    ) -> Pickled:
+        """Pickle a value. Of the id()s in `among`, only those are left whose objects are in the pickle.
+
+        `variables` has the labels of those that the value assigns.
+        """
         refs: list[ObjectRef[Any]] = []
         pickling.refs = refs
         self._is_plain = plain
@@ -85,6 +95,8 @@ class Pickler(_values.Pickler):
             self.dump(value)
             if among:
                 among.intersection_update(self.memo.copy())
+            self._used.variables.update(variables)
+            self._file.write(self._manifest.end(self._used))
             return Pickled(self._file.getvalue(), self._buffers, refs, self._table, self._suspects)
         finally:
             pickling.refs = None
@@ -105,7 +117,7 @@ class Pickler(_values.Pickler):
     def reducer_override(self, value: Any) -> Any:
         """Say how a value is pickled, or return NotImplemented."""
         kind = type(value)
-        if self._is_plain and value is not self._code.cls:
+        if self._is_plain and not issubclass(kind, (type, enum.Enum)):
             return super().reducer_override(value)
         try:
             rule = self._rules[kind]
@@ -130,6 +142,8 @@ class Pickler(_values.Pickler):
             return exact[kind]
         if kind in self.dispatch_table:
             return None
+        if issubclass(kind, enum.Enum) and self._code.is_own(kind.__module__):
+            return _member
         # The classes that say how instances of this one are pickled.
         authors = [base for base in kind.__mro__[:-1] if _PROTOCOL & vars(base).keys()]
         if any(self._code.is_own(base.__module__) for base in authors):
@@ -186,32 +200,47 @@ class Pickler(_values.Pickler):
     def _filled(self, base: type, value: Any) -> Any:
         fields = fields_of(value)
         early = {name: fields.pop(name) for name, item in list(fields.items()) if _is_constant(item)}
-        made = type(value), base, self._code.labels.get(id(value)), early
+        made = type(value), base, self._label(value) if id(value) in self._code.labels else None, early
         is_own_dict = type(value).__dictoffset__ and vars(value) is value
         state = base, None if is_own_dict else fields, _ITEMS[base](value)
         return _rebuild.instance, made, state, None, None, _rebuild.fill
+
+    def _label(self, value: Any) -> str:
+        label = self._code.labels[id(value)]
+        self._used.objects.add(label)
+        return label
 
     def _class(self, cls: type) -> Any:
         code = self._code
         if cls is code.cls:
             return _rebuild.own_class, ()
-        if cls in self._met:
-            return NotImplemented
-        if id(cls) in code.loaded and code.is_intact(cls):
-            return NotImplemented if _reducers.has_name(cls) else (_rebuild.loaded, (code.loaded[id(cls)],))
-        reduced = super().reducer_override(cls)
-        if reduced is NotImplemented:
-            self._met.add(cls)
-            if code.is_own(cls.__module__):
+        if cls not in self._met:
+            is_loaded = id(cls) in code.loaded and code.is_intact(cls)
+            if is_loaded and not _reducers.has_name(cls):
+                return _rebuild.loaded, (self._label(cls),)
+            reduced = NotImplemented if is_loaded else super().reducer_override(cls)
+            if reduced is not NotImplemented:
+                return self._copied_class(cls, reduced)
+            self._met[cls] = code.is_own(cls.__module__)
+            if self._met[cls] and not is_loaded:
                 self.unknown.add(f"{cls.__module__}:{cls.__qualname__}")
-        return reduced
+        if self._met[cls]:
+            self._used.importable.add(cls)
+        return NotImplemented
+
+    def _copied_class(self, cls: type, reduced: Any) -> Any:
+        if len(reduced) < 6 or not self._code.is_own(cls.__module__) or cls in self._replaced:
+            return reduced
+        self._replaced.append(_names.predecessor(cls))
+        made = _names.outline(cls), _names.of_definition(cls) in self._code.objects, *reduced[:2]
+        return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 
     def _function(self, function: FunctionType) -> Any:
         if function.__globals__ is vars(_rebuild):
             return NotImplemented
         loaded = self._code.loaded
         if id(function) in loaded and not _reducers.has_name(function):
-            return _rebuild.loaded, (loaded[id(function)],)
+            return _rebuild.loaded, (self._label(function),)
         reduced = super().reducer_override(function)
         if reduced is NotImplemented or reduced[0].__name__ != "_make_function":
             return reduced
@@ -220,20 +249,26 @@ class Pickler(_values.Pickler):
         slots = reduced[2][1]
         slots["__closure__"] = None
         if id(function.__globals__) in loaded:
-            names = Call(_rebuild.loaded, loaded[id(function.__globals__)])
+            names = Call(_rebuild.loaded, self._label(function.__globals__))
+            self._used.needs.update((loaded[id(function.__globals__)], each) for each in slots["__globals__"])
             slots["__globals__"] = {}
-        return reduced[0], (code, names, name, defaults, function.__closure__), *reduced[2:]
+        made = reduced[0], (code, names, name, defaults, function.__closure__)
+        original = self._code.objects.get(_names.of_definition(function))
+        if type(original) is FunctionType and original.__code__ == code and function.__qualname__.isidentifier():
+            state = reduced[5], reduced[2]
+            return _rebuild.copied_function, (self._label(original), *made), state, None, None, _rebuild.fill_copy
+        return *made, *reduced[2:]
 
     def _cell(self, cell: CellType) -> Any:
         if id(cell) in self._code.loaded:
-            return _rebuild.loaded, (self._code.loaded[id(cell)],)
+            return _rebuild.loaded, (self._label(cell),)
         value = contents(cell)
         return _rebuild.cell, (), None if value is ABSENT else (value,), None, None, _rebuild.fill_cell
 
     def _marker(self, value: Any) -> Any:
         kind: Any = type(value)
         if id(value) in self._code.labels:
-            return _rebuild.instance, (kind, object, self._code.labels[id(value)], {})
+            return _rebuild.instance, (kind, object, self._label(value), {})
         found = _markers(kind, len(sys.modules)).get(id(value))
         return (_rebuild.marker, (found[0], kind)) if found and not fields_of(value) else NotImplemented
 
@@ -313,6 +348,16 @@ class Pickler(_values.Pickler):
         fields = fields_of(optimizer)
         fields.pop("step", None)  # a scheduler's wrapper, which only serves its warnings
         return *optimizer.__reduce_ex__(5)[:2], fields
+
+
+def _member(value: Any) -> Any:
+    """Pickle would save the value of an enum's member, which `auto()` takes from its position."""
+    members = type(value).__members__
+    if value._name_ in members:
+        return _rebuild.member, (type(value), value._name_)
+    names = [name for name, flag in members.items() if isinstance(value, enum.Flag) and flag and flag in value]
+    is_whole = names and functools.reduce(operator.or_, map(members.get, names)) == value
+    return (_rebuild.member, (type(value), *names)) if is_whole else NotImplemented
 
 
 def _with_fields(value: Any) -> Any:

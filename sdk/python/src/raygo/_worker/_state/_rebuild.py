@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import functools
 import importlib
+import operator
 import os
 import pkgutil
 from collections import OrderedDict, defaultdict, deque
@@ -15,6 +17,8 @@ from raygo._worker._state._code import Code
 # These are set while a checkpoint is loaded.
 code: Code = NotImplemented
 arrays: list[Any] = []
+loads: Callable[[Any, Any], Any] = NotImplemented  # takes a pickle with its manifest, and its buffers
+upgrade: Any = None  # an `Upgrade`, or None if this code has saved the checkpoint
 
 
 class Call:
@@ -45,7 +49,7 @@ def last(*values: Any) -> Any:
 
 def assign(label: str, value: Any) -> None:
     """Set a variable of the code."""
-    code.assign(label, value)
+    (upgrade or code).assign(label, value)
 
 
 def own_class() -> type:
@@ -55,20 +59,52 @@ def own_class() -> type:
 
 def loaded(label: str) -> Any:
     """Return a class, a function, a cell or the globals that came with the actor's class."""
-    return code.objects[label]
+    return upgrade.find(label) if upgrade else code.objects[label]
+
+
+def copied_class(outline: Any, is_of_code: bool, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+    """Begin a class that was saved with its methods. New code has its own."""
+    found = upgrade.namesake(outline, is_of_code) if upgrade else None
+    return make(*args) if found is None else found
+
+
+def copied_function(label: str, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+    """Begin a caller's copy of a function that the actor's code has too. New code has its own."""
+    return upgrade.function(label) if upgrade else make(*args)
+
+
+def fill_copy(value: Any, how: tuple[Callable[[Any, Any], object], Any]) -> None:
+    """Complete what `copied_class` or `copied_function` has begun."""
+    if not _is_of_new_code(value):
+        how[0](value, how[1])
+
+
+def _is_of_new_code(value: Any) -> bool:
+    return upgrade is not None and id(value) in upgrade.untouched
+
+
+def member(cls: Any, *names: str) -> Any:
+    """Return a member of an enum, or several flags. New code may number them in another way."""
+    for name in names:
+        if name not in cls.__members__:
+            raise LookupError(f"the state has {cls.__name__}.{name}, which the new code lacks")
+    return functools.reduce(operator.or_, [cls.__members__[name] for name in names])
 
 
 def instance(cls: type, base: Any, label: str | None, early: dict[str, Any]) -> Any:
     """Return the code's object of this label, or else an empty one, with the attributes that its hash may need."""
-    found = code.objects.get(label or "")
+    found = upgrade.instance(cls, label) if upgrade and label else code.objects.get(label or "")
     if type(found) is not cls:
         found = base.__new__(cls)
-    set_fields(found, early)
+    if not _is_of_new_code(found):
+        set_fields(found, early)
     return found
 
 
 def fill(value: Any, state: tuple[Any, dict[str, Any] | None, Any]) -> None:
     """Give an object its attributes, and the items of its built-in base. No method of its own class runs."""
+    if _is_of_new_code(value):
+        return
     base, fields, items = state
     if fields is None:  # its items are its attributes
         object.__setattr__(value, "__dict__", value)

@@ -8,17 +8,20 @@ the time.
 from __future__ import annotations
 
 import contextlib
+import functools
 import pickle
 import time
 from typing import Any
 
 from raygo._objects._refs import ObjectRef
-from raygo._worker._state import _losses, _rebuild
+from raygo._worker._state import _losses, _manifest, _rebuild
 from raygo._worker._state._code import Code
 from raygo._worker._state._losses import Loss, Losses
+from raygo._worker._state._names import Names
 from raygo._worker._state._pickler import Pickled, Pickler
 from raygo._worker._state._rebuild import Call, Parts
 from raygo._worker._state._settings import Settings
+from raygo._worker._state._upgrade import Upgrade
 from raygo._worker._state._variables import Variables
 
 _AUDIT_SHARE = 0.01  # of the time
@@ -29,13 +32,17 @@ _MAX_DEPTH = 8  # of the path to a value that cannot be pickled
 class State:
     """The state of the actor in this process. It is made before the instance, to learn what the actor changes."""
 
-    def __init__(self, cls: type) -> None:
+    def __init__(self, cls: type, identity: bytes) -> None:
+        """`identity` is the same in all incarnations that have the same code."""
+        self._identity = identity
         self._code = Code(cls)
         self._code.add_imported()
         self._losses = Losses(self._code)
         self._variables = Variables(self._code, self._losses)
         self._settings = Settings(self._code, self._losses)
-        self._pickler = Pickler(self._code)
+        self._names = Names(self._code)
+        self._manifest = _manifest.Writer(self._names, identity)
+        self._pickler = Pickler(self._code, self._manifest)
         self._suspected: set[Loss] = set()  # the kinds of loss that the pickler has noted so far
         self._is_audit_needed = True
         # The time by monotonic() from which audits have not used more than their share.
@@ -45,13 +52,28 @@ class State:
         """Have the next checkpoint look at everything."""
         self._is_audit_needed = True
 
-    def restore(self, checkpoint: bytes) -> Any:
-        """Return the instance that a checkpoint has, and set its code and its process up as they were."""
+    def restore(self, checkpoint: bytes, script: Any) -> Any:
+        """Return the instance that a checkpoint has, and set its code and its process up as they were.
+
+        `script` is that of `Upgrade`, if other code has saved the checkpoint.
+        """
         _rebuild.code = self._code
-        saved = pickle.loads(checkpoint)
+        _rebuild.loads = functools.partial(self._loads, script)
+        saved = _rebuild.loads(checkpoint, ())
         instance = self._restore_parts(saved) if type(saved) is Parts else saved
         self._variables.share_constants(instance)
         return instance
+
+    def _loads(self, script: Any, data: Any, buffers: Any) -> Any:
+        self._names.add_new()
+        manifest = _manifest.of_other_code(data, self._identity)
+        if manifest is None:
+            return pickle.loads(data, buffers=buffers)
+        _rebuild.upgrade = Upgrade(self._names, manifest, script or {})
+        try:
+            return _rebuild.upgrade.load(data, buffers)
+        finally:
+            _rebuild.upgrade = None
 
     def _restore_parts(self, parts: Parts) -> Any:
         self._losses.told |= parts.told
@@ -61,14 +83,15 @@ class State:
         self._variables.watch_new()
         _rebuild.arrays = parts.arrays
         try:
-            instance = pickle.loads(parts.pickled, buffers=parts.buffers)
+            instance = _rebuild.loads(parts.pickled, parts.buffers)
         finally:
             _rebuild.arrays = []
         self._settings.restore(parts.settings, generators=True)
         return instance
 
-    def save(self, instance: Any) -> tuple[bytes | Parts, list[ObjectRef[Any]]]:
+    def save(self, instance: Any, is_last: bool = False) -> tuple[bytes | Parts, list[ObjectRef[Any]]]:
         """Return a pickle or the parts for one, and the refs in it. Raises TypeError if there can be none."""
+        self._manifest.is_last = is_last
         try:
             pickled = self._pickle(instance)
         except Exception as error:
@@ -95,9 +118,10 @@ class State:
     def _pickle_with_variables(self, instance: Any) -> Pickled:
         if not self._variables.kept:
             return self._pickler.pickle(instance)
+        labels = [each.label for each in self._variables.kept]
         # They come first, since a __setstate__ may read them.
         variables = [Call(_rebuild.assign, each.label, each.read()) for each in self._variables.kept]
-        return self._pickler.pickle(Call(_rebuild.last, variables, instance))
+        return self._pickler.pickle(Call(_rebuild.last, variables, instance), variables=labels)
 
     def _audit(self, instance: Any) -> Pickled:
         began = time.thread_time()
@@ -120,6 +144,7 @@ class State:
         while self._pickler.unknown:
             self._code.add_late(self._pickler.unknown.pop())
         self._variables.watch_new()
+        self._names.add_new()
 
         earliest = time.monotonic() - _AUDIT_BURST / _AUDIT_SHARE
         self._next_audit = max(self._next_audit, earliest) + (time.thread_time() - began) / _AUDIT_SHARE

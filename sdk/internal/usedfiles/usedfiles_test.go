@@ -1,0 +1,37 @@
+package usedfiles
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestOnlyTheFilesOfACallCount(t *testing.T) {
+	for changed, want := range map[string]string{
+		"in/a": "in", "in/new": "in", "out/own": "out/own", "flag.csv": "flag.csv", "absent.txt": "absent.txt",
+		"out/other": "", "run.log": "", "unnamed": "",
+	} {
+		t.Chdir(t.TempDir())
+		write := func(content string, paths ...string) {
+			for _, path := range paths {
+				if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+					t.Fatal(err)
+				}
+				if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		write("1", "in/a", "out/other", "flag.csv", "run.log", "unnamed")
+		var s Set
+		s.AddArgument(&struct{ Paths []string }{[]string{"in", "out", "absent.txt", "/", "word"}})
+		s.AddFlags([]string{"-data=flag.csv", "-log", "run.log"})
+		s.Begin()
+		write("1", "out/own")
+		conditions, err := s.Conditions()
+		write("2", changed)
+		if got := Changed(conditions); got != want || err != nil {
+			t.Errorf("after a change to %s, got %q, want %q: %v", changed, got, want, err)
+		}
+	}
+}

@@ -1,0 +1,232 @@
+"""Loads a checkpoint that other code has saved: by name, or not at all."""
+
+from __future__ import annotations
+
+import contextlib
+import enum
+import inspect
+import io
+import pickle
+import pkgutil
+from collections.abc import Callable
+from types import FunctionType
+from typing import Any
+
+from raygo._calls._own_code import ABSENT, fields_of
+from raygo._objects._values import SCALARS
+from raygo._worker._state import _names
+from raygo._worker._state._manifest import Manifest
+from raygo._worker._state._names import Names, Outline
+
+_MAX_DEPTH = 16  # of the containers in a setting that stay shared with the instance
+
+
+class MismatchError(Exception):
+    """Something in a checkpoint has no certain match in the new code."""
+
+
+class Upgrade:
+    """Finds in this code what a checkpoint of other code refers to."""
+
+    def __init__(self, names: Names, manifest: Manifest, script: dict[str, bytes]) -> None:
+        """`script` has the pickled classes of the new program, by name. The actor's class need not lead to them."""
+        self._names = names
+        self._code = names.code
+        self._saved = manifest
+        self._script = script
+        # The objects of the new code that must not get the saved content, by id().
+        self.untouched: dict[int, Any] = {}
+        # The label that each matched object has had, by id().
+        self._matched: dict[int, str] = {}
+
+    def load(self, data: Any, buffers: Any) -> Any:
+        """Return the saved instance."""
+        for name, outline in self._saved.classes.items():
+            if ":" in name:
+                with contextlib.suppress(ImportError, AttributeError):  # pickle reports those
+                    self._check_fields(outline, pkgutil.resolve_name(name))
+        for scope, name in sorted(self._saved.needs):
+            if name not in self.find(scope):
+                raise MismatchError(f"a function in the state reads {name}, which the new code does not use")
+        data = bytes(data)
+        if b"copied_class" in data:  # Two of those may become one, and their instances equal.
+            instance = _CountingUnpickler(io.BytesIO(data), buffers=buffers).load()
+        else:
+            instance = pickle.loads(data, buffers=buffers)
+        self._check_attributes(instance)
+        return instance
+
+    def find(self, label: str) -> Any:
+        """Return the one object that has the names of a saved one."""
+        about = self._saved.objects[label]
+        outline = self._saved.classes.get(label)
+        found = self._names.candidates(about.names)
+        if about.is_definition:
+            found = self._names.candidates(about.names[:1])  # What a table has in its place is something else.
+        if len(found) > 1:
+            found = [each for each in found if self._names.about(each).digest == about.digest]
+        if not found and outline:
+            found = self._in_script(outline)
+        if len(found) != 1 or self._matched.setdefault(id(found[0]), label) != label:
+            shown = about.names[0] if about.names else label
+            raise MismatchError(f"the state has {shown}, which has no certain match in the new code: keep its name")
+        if outline:
+            self._check_fields(outline, found[0])
+        return found[0]
+
+    def _in_script(self, outline: Outline) -> list[Any]:
+        pickled = self._script.get(outline.name) if outline.module == "__main__" else None
+        return [pickle.loads(pickled)] if pickled else []
+
+    def namesake(self, outline: Outline, is_needed: bool) -> Any:
+        """Return the new class for one that was saved with its code, or None if that is to stay."""
+        name = f"{outline.module}.{outline.name}"
+        found = self._names.candidates([name]) or self._in_script(outline)
+        if len(found) > 1 or (is_needed and not found):
+            raise MismatchError(f"the state has {name}, which has no certain match in the new code: keep its name")
+        if not found:
+            return None
+        self._check_fields(outline, found[0])
+        self.untouched[id(found[0])] = found[0]
+        return found[0]
+
+    def function(self, label: str) -> Any:
+        """Return the new function for a saved copy of one of the old code's."""
+        found = self.find(label)
+        self.untouched[id(found)] = found
+        return found
+
+    def instance(self, cls: type, label: str) -> Any:
+        """Return the new code's object for one that the old code has made."""
+        found = self.find(label)
+        if type(found) is not cls:
+            raise MismatchError(f"the state has {label}, which is of another class in the new code")
+        if self._names.about(found).digest != self._saved.objects[label].digest:
+            self._check_unchanged(label)
+            self.untouched[id(found)] = found
+        return found
+
+    def assign(self, label: str, value: Any) -> None:
+        """Give a variable its saved value, unless it is a setting that only the new code has changed."""
+        old_owner, _, name = label.rpartition(".")
+        owners = self._names.candidates(self._saved.objects[old_owner].names)
+        targets = [f"{self._code.labels[id(owner)]}.{name}" for owner in owners]
+        existing = [target for target in targets if target in self._code.variables]
+        initial = self._saved.initial[label]
+        if not existing and not initial and name in self._code.words:
+            existing = targets  # the actor has made it
+        if len(existing) != 1:
+            if self._may_have_changed(label):
+                raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
+            return
+        (target,) = existing
+        if initial and self._names.initial.get(target) != initial:
+            is_replaced = self._saved.changed is not None and label in self._saved.changed and _is_whole(value)
+            if not is_replaced:
+                self._check_unchanged(label)
+                value = self._graft(value, self._code.variables[target].read(), _MAX_DEPTH)
+        self._code.assign(target, value)
+
+    def _may_have_changed(self, label: str) -> bool:
+        return self._saved.changed is None or label in self._saved.changed
+
+    def _check_unchanged(self, label: str) -> None:
+        if self._saved.changed is None:
+            raise MismatchError(f"the new code changes {label}, and the actor may have too: upgrade it while it runs")
+        if label in self._saved.changed:
+            raise MismatchError(f"both the actor and the new code have changed {label}: make that change in a method")
+
+    def _graft(self, old: Any, new: Any, depth: int) -> Any:
+        """Return the new value of a setting, in the old one's containers. The instance may share those."""
+        kind = type(new)
+        if old is new or type(old) is not kind or not depth or id(new) in self._code.labels:
+            return new
+        if issubclass(kind, dict):
+            items = {key: self._graft(old.get(key, ABSENT), item, depth - 1) for key, item in new.items()}
+            old.clear()
+            old.update(items)
+            if hasattr(new, "default_factory"):
+                old.default_factory = new.default_factory
+        elif kind is list:
+            equal = {self._names.digest(item): item for item in old if type(item) in (dict, list, set)}
+            old[:] = [equal.pop(self._names.digest(item), item) if equal else item for item in new]
+        elif kind is set:
+            old.clear()
+            old.update(new)
+        elif kind.__name__ in ("Namespace", "SimpleNamespace"):
+            self._graft(vars(old), vars(new), depth)
+        else:
+            return new
+        return old
+
+    def _converts(self, cls: type) -> bool:
+        """Say whether the user has given a class a __setstate__, which then answers for its fields."""
+        return self._code.is_own(getattr(getattr(cls, "__setstate__", None), "__module__", "builtins"))
+
+    def _check_fields(self, old: Outline, cls: Any) -> None:
+        if not issubclass(type(cls), type) or self._converts(cls):
+            return
+        new = _names.outline(cls)
+        added = [name for name in new.fields if name not in old.fields]
+        if lost := [name for name in old.fields if name not in new.fields]:
+            problem = f"lacks the saved field {lost[0]}"
+        elif old.is_positional != new.is_positional or (old.is_positional and new.fields != old.fields + added):
+            problem = "keeps its fields in another order or form"
+        elif old.fields and (unset := [name for name in added if not _has_default(cls, name)]):
+            problem = f"has no plain default for the field {unset[0]}"
+        elif renamed := _renamed(old.attributes, cls, self._code.words):
+            problem = renamed
+        else:
+            return
+        raise MismatchError(f"the new {old.name} {problem}: undo that, or convert the state in __setstate__")
+
+    def _check_attributes(self, instance: Any) -> None:
+        cls = type(instance)
+        if not self._converts(cls) and (renamed := _renamed(list(fields_of(instance)), cls, self._code.words)):
+            raise MismatchError(f"the new {cls.__name__} {renamed}: convert the state in __setstate__")
+
+
+def _renamed(saved: list[str], cls: type, words: set[str]) -> str:
+    """Describe an attribute that no new code names, if the constructor sets one that is not saved."""
+    assigned = _names.assigned_in_constructor(cls)
+    unread = [name for name in saved if name not in words and name not in assigned]
+    missing = [name for name in assigned if name not in saved]
+    return f"does not use the saved attribute {unread[0]}, and expects {missing[0]}" if unread and missing else ""
+
+
+def _has_default(cls: Any, field: str) -> bool:
+    if issubclass(cls, tuple):
+        return field in cls._field_defaults
+    return hasattr(cls, field) and not inspect.ismemberdescriptor(getattr(cls, field))
+
+
+def _is_whole(value: Any) -> bool:
+    """Say whether a value has no parts that the actor could have left as they were."""
+    return type(value) in (*SCALARS, FunctionType, object) or issubclass(type(value), (type, enum.Enum))
+
+
+def _counting(opcode: bytes, width: int) -> Callable[[Any], None]:
+    """Wrap the step that adds the keys on the stack, `width` entries each, to the container below them."""
+    load = pickle._Unpickler.dispatch[opcode[0]]
+
+    def counted(unpickler: Any) -> None:
+        if opcode == pickle.SETITEM:
+            container, keys = unpickler.stack[-3], unpickler.stack[-2:-1]
+        else:
+            container = () if opcode == pickle.FROZENSET else unpickler.metastack[-1][-1]
+            keys = unpickler.stack[::width]
+        own = [key for key in keys if type(key) not in SCALARS]
+        if len(set(own)) < len(own) or any(key in container for key in own):
+            raise MismatchError(f"different keys of the class {type(own[0]).__name__} are equal in the new code")
+        load(unpickler)
+
+    return counted
+
+
+class _CountingUnpickler(pickle._Unpickler):
+    """Refuses to drop a key of a dict or a set because it equals another. It is much slower than pickle's own."""
+
+    dispatch = pickle._Unpickler.dispatch | {
+        opcode[0]: _counting(opcode, width)
+        for opcode, width in ((pickle.SETITEM, 2), (pickle.SETITEMS, 2), (pickle.ADDITEMS, 1), (pickle.FROZENSET, 1))
+    }

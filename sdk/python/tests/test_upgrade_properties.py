@@ -1,0 +1,197 @@
+"""Draws actors from the things that people keep in a state, edits their code, and upgrades them from a second run.
+
+An upgraded actor must answer as one of the new code does after the same calls. Otherwise the upgrade must be refused,
+and the old actor must answer as before. Set $SEED for other programs.
+"""
+
+import json
+import os
+import random
+from typing import NamedTuple
+
+import pytest
+from peers import Cluster, write
+
+
+class Part(NamedTuple):
+    """In all texts, $ stands for the part's number."""
+
+    definitions: str
+    kept: str  # the expression whose value the actor keeps. It may use `given`.
+    answer: str  # an expression of `kept`
+    safe: list[tuple[str, str]]  # edits that must succeed
+    risky: list[tuple[str, str]]  # edits that may be refused
+    given: str = "None"  # by the caller
+
+
+ACCOUNT = "@dataclass(frozen=True)\nclass Account$:\n    number: int = 0\n    def fee(self): return 1"
+OF_ACCOUNT = [("return 1", "return 2"), ("int = 0", "int = 0\n    bank: str = 'x'")]
+RENAMES = [("Account$", "Client$"), ("number", "code")]
+COLOR = "class Color$(enum.Flag):\n    RED = enum.auto()\n    BLUE = enum.auto()"
+NEW_COLOR = [("    RED", "    GREEN = enum.auto()\n    RED")]
+PLAN = "class Plan$:\n    def __init__(self, price): self.price = price\n"
+SLOTTED = ACCOUNT.replace("frozen=True", "frozen=True, slots=True")
+PARTS = [
+    Part(SLOTTED, "{given: 70}", "kept.get(Account$(1))", OF_ACCOUNT[:1], OF_ACCOUNT[1:], "Account$(1)"),
+    Part(SLOTTED, "Account$(1)", "kept == Account$(1), kept.fee()", OF_ACCOUNT[:1], []),
+    Part(ACCOUNT, "{given: 70}", "kept.get(Account$(1)), [a.fee() for a in kept]", OF_ACCOUNT, RENAMES, "Account$(1)"),
+    Part(ACCOUNT, "{Account$(1)}", "Account$(1) in kept, [a.fee() for a in kept]", OF_ACCOUNT, RENAMES),
+    Part(ACCOUNT, "{given: 70}", "kept.get(given), [a.fee() for a in kept]", OF_ACCOUNT, RENAMES[1:], "Account$(1)"),
+    Part(COLOR, "given", "kept is Color$.BLUE", NEW_COLOR, [("BLUE", "NAVY")], "Color$.BLUE"),
+    Part(COLOR, "Color$.RED | Color$.BLUE", "Color$.BLUE in kept", NEW_COLOR, [("BLUE", "NAVY")]),
+    Part("Pair$ = namedtuple('Pair$', 'x y')", "Pair$(x=1, y=2)", "kept.x", [], [("x y", "y x")]),
+    Part(
+        "RULES$ = {'half': lambda p: p // 2, 'full': lambda p: p}\nDEFAULT$ = RULES$['full']",
+        "[RULES$['half'], RULES$['full']]",
+        "[rule(100) for rule in kept], DEFAULT$(8)",
+        [("{'half'", "{'free': lambda p: 0, 'half'"), ("// 2", "// 4")],
+        [("'half'", "'reduced'"), ("= RULES$['full']", "= RULES$['half']")],
+    ),
+    Part(
+        "def times$(n): return lambda p: p * n\nSTEPS$ = [times$(2), times$(3)]",
+        "STEPS$[-1]",
+        "kept(5), kept in STEPS$",
+        [("[times", "[times$(7), times")],
+        [("(3)", "(4)")],
+    ),
+    Part(
+        PLAN + "PLANS$ = [Plan$(5), Plan$(9)]",
+        "PLANS$[-1]",
+        "kept.price, [plan.price for plan in PLANS$], kept in PLANS$",
+        [("[Plan", "[Plan$(0), Plan")],
+        [("(9)", "(8)")],
+    ),
+    Part(PLAN + "GOLD$ = Plan$(5)", "GOLD$", "kept is GOLD$, GOLD$.price", [("(5)", "(6)")], [("GOLD", "BEST")]),
+    Part(PLAN + "    price = 0", "Plan$(5)", "kept.price", [], [("price", "cost")]),
+    Part(
+        "SETTINGS$ = {'currencies': ['EUR'], 'fee': 2.5}",
+        "SETTINGS$['currencies']",
+        "kept, SETTINGS$['fee'], kept is SETTINGS$['currencies']",
+        [("2.5", "3.5"), ("'EUR'", "'EUR', 'USD'")],
+        [],
+    ),
+    Part("STATS$ = {'calls': 0, 'limit': 5}", "STATS$.update(calls=1)", "STATS$", [], [("5", "6"), ("STATS", "ALL")]),
+    Part(
+        "class Log$:\n    lines = []\n    limit = 1.5",
+        "Log$.lines.append(1)",
+        "Log$.lines, Log$.limit",
+        [("1.5", "2.5")],
+        [("Log", "Book")],
+    ),
+    Part("UNSET$ = object()", "UNSET$", "kept is UNSET$", [], [("UNSET", "MISSING")]),
+    Part(
+        "def tax$(p): return p + 1", "[tax$, given]", "[f(1) for f in kept]", [("+ 1", "+ 2")], [("tax", "vat")], "tax$"
+    ),
+    Part("START$ = 3", "defaultdict(lambda: START$)", "kept.default_factory()", [("3", "4")], [("START", "FIRST")]),
+    Part(
+        "def counter$(n):\n    def step(by):\n        nonlocal n\n        n += by\n        return n\n    return step\n"
+        "a$, b$ = counter$(0), counter$(10)",
+        "b$(5)",
+        "a$(0), b$(0)",
+        [("a$", "z$")],
+        [("b$", "c$")],
+    ),
+]
+
+IMPORTS = "import enum, json\nfrom collections import defaultdict, namedtuple\nfrom dataclasses import dataclass\n"
+ACTOR = """
+@raygo.remote(checkpoint=True, num_cpus=0)
+class {name}:
+    fills = []
+
+    def fill(self, givens):
+        self.fills.append(1)
+        self.kept = [keep(given) for keep, given in zip([{kept}], givens)]
+
+    def answer(self, givens):
+        return [self.fills, *(repr(answer(*pair)) for answer, *pair in zip([{answers}], self.kept, givens))]
+{more}
+ACTORS.append(({name}, [{givens}], {restarts}))
+"""
+START = """
+raygo.init(namespace="shop")
+answers = []
+for number, (cls, givens, restarts) in enumerate(ACTORS):
+    actor = cls.options(name=str(number), lifetime="detached").remote()
+    raygo.get(actor.fill.remote(givens))
+    if restarts:
+        raygo.kill(actor, no_restart=False)
+    answers.append(actor.answer.remote([None] * len(givens)))
+print(json.dumps(raygo.get(answers)))
+"""
+UPGRADE = """
+raygo.init(namespace="shop")
+outcomes = []
+for number, (cls, givens, restarts) in enumerate(ACTORS):
+    actor = raygo.get_actor(str(number))
+    try:
+        actor = raygo.upgrade(actor, cls)
+    except raygo.exceptions.RaySystemError as error:
+        outcomes.append([str(error), raygo.get(actor.answer.remote([None] * len(givens))), None])
+    else:
+        if restarts:
+            raygo.kill(actor, no_restart=False)
+        answer = raygo.get(actor.answer.remote(givens))
+        fresh = cls.__ray_actor_class__()
+        fresh.fill(givens)
+        outcomes.append(["", answer, fresh.answer(givens)])
+    raygo.kill(actor)
+print(json.dumps(outcomes))
+"""
+
+
+class Drawn(NamedTuple):
+    parts: list[tuple[Part, tuple[str, str], bool]]  # each with its edit, and whether it is in a module
+    is_risky: bool
+    is_renamed: bool
+    restarts: bool
+
+
+def draw(rng, risky_count):
+    def edited(part, edits):
+        return part, rng.choice(edits or [("", "")]), rng.random() < 0.3
+
+    actors = [Drawn([edited(part, []) for part in PARTS], False, False, True)]
+    actors += [Drawn([edited(part, part.safe) for part in PARTS], False, flag, flag) for flag in (False, True)]
+    risks = [(part, edit) for part in PARTS for edit in part.risky]
+    for part, edit in rng.sample(risks, min(risky_count, len(risks))):
+        parts = [edited(part, [edit]), *(edited(other, other.safe) for other in rng.sample(PARTS, 2))]
+        actors.append(Drawn(parts, True, rng.random() < 0.5, False))
+    return actors
+
+
+def program(folder, actors, is_edited):
+    """Write the modules, and return the script."""
+    script = IMPORTS + "ACTORS = []\n"
+    for number, actor in enumerate(actors):
+        kept = answers = givens = ""
+        for index, (part, edit, is_in_module) in enumerate(actor.parts):
+            texts = [part.definitions, part.kept, part.answer, part.given]
+            texts = [(text.replace(*edit) if is_edited else text).replace("$", f"_{number}_{index}") for text in texts]
+            if is_in_module:
+                write(folder, {f"part_{number}_{index}.py": IMPORTS + texts[0]})
+            script += f"from part_{number}_{index} import *\n" if is_in_module else texts[0] + "\n"
+            kept += f"lambda given: {texts[1]}, "
+            answers += f"lambda kept, given: ({texts[2]}), "
+            givens += f"{texts[3]}, "
+        is_new = is_edited and actor.is_renamed
+        name, more = (f"Store{number}", "    def added(self): pass") if is_new else (f"Shop{number}", "")
+        script += ACTOR.format(name=name, more=more, kept=kept, answers=answers, givens=givens, restarts=actor.restarts)
+    return script
+
+
+FIRST = int(os.environ.get("SEED", "1"))
+RUNS = [(FIRST, 5), *(pytest.param(FIRST + n, 100, marks=pytest.mark.long) for n in range(1, 4))]
+
+
+@pytest.mark.parametrize(("seed", "risky_count"), RUNS)
+def test_an_upgraded_actor_answers_as_the_new_code_or_the_old_one_goes_on(seed, risky_count, monkeypatch):
+    monkeypatch.setenv("PYTHONDONTWRITEBYTECODE", "1")
+    actors = draw(random.Random(seed), risky_count)
+    with Cluster() as cluster:
+        peer, folder = cluster.add(), cluster.shared
+        before = json.loads(peer.drive(folder, program(folder, actors, False) + START).stdout)
+        after = json.loads(peer.drive(folder, program(folder, actors, True) + UPGRADE).stdout)
+    for actor, old, (refusal, answer, fresh) in zip(actors, before, after, strict=True):
+        assert actor.is_risky or not refusal, refusal
+        assert answer == (old if refusal else fresh), (actor.parts[0], refusal)
