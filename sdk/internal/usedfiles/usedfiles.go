@@ -90,7 +90,7 @@ func (s *Set) AddFlags(args []string) {
 func (s *Set) add(text string) {
 	isName := func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
 	if len(text) > maxPath || strings.ContainsAny(text, "\x00\n") || strings.Contains(text, "://") ||
-		!strings.ContainsFunc(text, isName) || filepath.Ext(text) == ".log" {
+		!strings.ContainsFunc(text, isName) {
 		return
 	}
 	isLikely := strings.Contains(text, "/") || strings.ContainsFunc(filepath.Ext(text), unicode.IsLetter)

@@ -9,7 +9,7 @@ import (
 func TestOnlyTheFilesOfACallCount(t *testing.T) {
 	for changed, want := range map[string]string{
 		"in/a": "in", "in/new": "in", "out/own": "out/own", "flag.csv": "flag.csv", "absent.txt": "absent.txt",
-		"out/other": "", "run.log": "", "unnamed": "",
+		"out/other": "", "access.log": "access.log", "unnamed": "",
 	} {
 		t.Chdir(t.TempDir())
 		write := func(content string, paths ...string) {
@@ -22,10 +22,10 @@ func TestOnlyTheFilesOfACallCount(t *testing.T) {
 				}
 			}
 		}
-		write("1", "in/a", "out/other", "flag.csv", "run.log", "unnamed")
+		write("1", "in/a", "out/other", "flag.csv", "access.log", "unnamed")
 		var s Set
 		s.AddArgument(&struct{ Paths []string }{[]string{"in", "out", "absent.txt", "/", "word"}})
-		s.AddFlags([]string{"-data=flag.csv", "-log", "run.log"})
+		s.AddFlags([]string{"-data=flag.csv", "-in", "access.log"})
 		s.Begin()
 		write("1", "out/own")
 		conditions, err := s.Conditions()

@@ -293,6 +293,17 @@ def test_what_reaches_a_call_by_way_of_other_tasks_counts(project):
         assert project.out.split() == [str(5 * factor), weights]
 
 
+def test_a_log_counts_for_the_call_that_reads_it(project):
+    script = """
+    import subprocess
+    raygo.get(raygo.remote(lambda: open("access.log", "a").write("x")).remote())
+    print(raygo.get(cached(lambda log: subprocess.getoutput(f"cat {log}")).remote("access.log")))
+    """
+    for content in ("x", "xx"):
+        project.run(script)
+        assert project.out == f"{content}\n"
+
+
 def test_the_variables_of_the_job_count(project):
     script = """
     import subprocess

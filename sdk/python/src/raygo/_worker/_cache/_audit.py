@@ -40,6 +40,7 @@ class Use:
     def __init__(self) -> None:
         self.read: dict[str, Version] = {}  # each as it was when it was first opened
         self.written: set[str] = set()
+        self.appended: set[str] = set()
         self.listed: set[str] = set()
         # The user's importable classes and functions in the pickles that it has loaded, as "module:name".
         self.code: set[str] = set()
@@ -87,6 +88,7 @@ class Use:
         if flags & os.O_APPEND or opener.partition(".")[0] in _LOGGERS:
             if len(logs) < MAX_FILES:
                 logs.add(path)
+                self.appended.add(path)
             return
         if not _is_users(path, opener):
             return

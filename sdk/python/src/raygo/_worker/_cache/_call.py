@@ -78,7 +78,9 @@ class Call:
         settings = [name for name in settings if os.path.normpath(os.path.join(folder, name)) not in markers]
         for name in {*named, *returned, *settings}:
             path = os.path.normpath(os.path.join(folder, name))
-            if path in _audit.logs or path.endswith(".log") or _search.is_installed(path):
+            # What an earlier call has appended to may be the input of this one.
+            is_log = path in (use.appended if name in named else _audit.logs)
+            if is_log or _search.is_installed(path):
                 continue
             if name in named and os.path.isdir(path):
                 wanted |= self._of_folder(path, began)
@@ -117,7 +119,7 @@ class Call:
     def _of_folder(self, folder: str, began: int) -> set[Condition]:
         """A folder counts with all its files. Other calls will add to one for output, so there only the new ones do."""
         inside = os.path.join(folder, "")
-        if any(path.startswith(inside) for path in (*self.use.written, *_audit.logs)):
+        if any(path.startswith(inside) for path in (*self.use.written, *self.use.appended)):
             return set()
         listing = _conditions.files_in(folder)
         files = list(itertools.islice(listing, _SMALL_FOLDER + 1))
