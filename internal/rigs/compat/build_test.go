@@ -30,6 +30,7 @@ const (
 	withActors      = "0.2.0" // also groups, tokens, raygo submit and raygo up
 	withCheckpoints = "0.3.0" // also the directory and a job's files
 	withFolders     = "0.4.0" // all that tasks write is kept
+	withCache       = "0.6.0" // also upgrades of actors, and direct calls
 )
 
 // The first releases that have msg.RequiredOfPeers and msg.RequiredFeatures.
@@ -100,6 +101,9 @@ func build(dir string) error {
 	}
 	if isAtLeast(withCheckpoints) {
 		programs = append(programs, "./internal/programs/ledger")
+	}
+	if isAtLeast(withCache) {
+		programs = append(programs, "./internal/programs/shop")
 	}
 	archive := filepath.Join(dir, "release.tar")
 	commands := []string{"./cmd/raygo", "./cmd/raygo-peer"}
