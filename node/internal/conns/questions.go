@@ -64,12 +64,12 @@ func (p *Proc) query(b []byte) error {
 		}
 		asks := &inspect.Asker{
 			Wide: true, Governs: p.hello.Role == ipc.RoleCommand && p.parent == nil, Gone: p.hungUp.Load,
-			Caller: p.caller(), Lists: p.listing,
+			Caller: p.caller(), TaskOf: p.taskOf(), Lists: p.listing,
 			Part: func(b []byte) { p.answer(id, &ipc.Answer{Body: b, More: true}) },
 		}
 		q.TaskOf = "" // A process cannot claim a job.
-		if p.hello.Role == ipc.RoleWorker {
-			asks.TaskOf, q.TaskOf = p.job.ID, p.job.ID.String()
+		if !asks.TaskOf.IsZero() {
+			q.TaskOf = asks.TaskOf.String()
 		}
 		err := t.Answer(ctx, asks, &q, func(b []byte) error {
 			if len(b) > ipc.MaxFrame-1024 {
@@ -123,6 +123,17 @@ func (p *Proc) caller() member.Caller {
 		return member.Caller{}
 	}
 	return p.table.Self.Caller()
+}
+
+// taskOf returns the job of a worker, or of the task that has started a child. It is zero for any other process.
+func (p *Proc) taskOf() raygo.JobID {
+	switch {
+	case p.parent != nil:
+		return p.parent.Job.ID
+	case p.hello.Role == ipc.RoleWorker:
+		return p.job.ID
+	}
+	return raygo.JobID{}
 }
 
 // answerSafety answers ipc.QuerySafe.
