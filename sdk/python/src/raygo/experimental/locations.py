@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from time import monotonic
 from typing import Any
 
+from raygo._calls._api import put
 from raygo._objects import _session
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo.exceptions import GetTimeoutError
@@ -41,12 +42,21 @@ def get_object_locations(obj_refs: Sequence[ObjectRef[Any]], timeout_ms: int = -
         return None if deadline is None else max(deadline - monotonic(), 0)
 
     rows: dict[str, dict[int, Any]] = {}
-    try:
-        if ids and not session.catch_up(left()):  # the owner may not yet have heard of the latest objects
+
+    def ask(wanted: list[str]) -> None:
+        if not session.catch_up(left()):  # the owner may not yet have heard of the latest objects
             raise TimeoutError
+        answer = session.query("locations", filters=wanted, limit=_AT_ONCE, timeout=left())
+        rows.update({row[_ID]: row for row in answer[1] or ()})
+
+    try:
         for i in range(0, len(ids), _AT_ONCE):
-            answer = session.query("locations", filters=ids[i : i + _AT_ONCE], limit=_AT_ONCE, timeout=left())
-            rows |= {row[_ID]: row for row in answer[1] or ()}
+            part = dict(zip(ids[i : i + _AT_ONCE], refs[i : i + _AT_ONCE], strict=True))
+            ask(list(part))
+            unknown = [id for id in part if id not in rows]
+            if unknown and session.is_worker:
+                put([part[id] for id in unknown])  # They may be private. A value that holds them publishes them.
+                ask(unknown)
     except TimeoutError:
         raise GetTimeoutError(f"the peers did not say within {timeout_ms} ms where the objects are") from None
     return {ref: _location(rows[id]) for ref, id in zip(refs, ids, strict=True) if id in rows}
