@@ -181,7 +181,7 @@ func TestJobsAtOnce(t *testing.T) {
 
 // behaviour 237
 func TestIdleWorkersGo(t *testing.T) {
-	peertest.NeedsDriver(t, "it counts all tasks or workers of its job")
+	peertest.NeedsOwnPeers(t, "its tasks need no CPU, so they would spread over the peers")
 	p := peertest.Start(t, node.Config{})
 	ctx := p.Driver()
 	dir := t.TempDir()

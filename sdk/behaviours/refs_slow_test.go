@@ -13,7 +13,7 @@ import (
 
 // behaviour 148
 func TestManyDroppedRefs(t *testing.T) {
-	peertest.NeedsDriver(t, "the collector releases no refs of a worker inside the test's process")
+	peertest.NeedsOwnPeers(t, "its bound on the heap is for one peer without a log")
 	n := testmode.Size(100_000, 1_000_000)
 	p := peertest.Start(t, node.Config{MaxEvents: 1000}) // what is kept of finished tasks is bounded as well
 	ctx := p.Driver()

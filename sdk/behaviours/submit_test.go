@@ -256,6 +256,7 @@ func TestWorkersThatDoNotWork(t *testing.T) {
 
 // behaviour 24
 func TestWorkerThatNeverSpeaks(t *testing.T) {
+	peertest.NeedsOwnPeers(t, "its short timeout would also apply to the program's transfer")
 	ctx := peertest.Run(t, node.Config{WorkerStart: 300 * time.Millisecond})
 	if _, err := raygo.Get(ctx, doesNotStart(ctx, "silence")); !errors.Is(err, raygo.ErrSetup) ||
 		!strings.Contains(err.Error(), "did not register") {

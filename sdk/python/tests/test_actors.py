@@ -344,13 +344,13 @@ def test_the_driver_sees_who_prints_and_who_dies_though_it_reads_no_result(monke
 
 def test_a_handle_in_garbage_does_not_keep_the_resources_that_its_program_waits_for():
     whole = Log.options(num_cpus=raygo.cluster_resources()["CPU"])
-    raygo._objects._session.current().stalls.next_collection = 0  # An earlier test may have used up its share of time.
     gc.disable()
     try:
         cycle = [whole.remote()]
         cycle.append(cycle)
         first = raygo.get(cycle[0].pid.remote())
         del cycle
+        raygo._objects._session.current().stalls.next_collection = 0  # Earlier waits may have used up its time.
         assert raygo.get(whole.remote().pid.remote(), timeout=DEADLINE) != first
     finally:
         gc.enable()

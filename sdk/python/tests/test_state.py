@@ -34,7 +34,8 @@ def test_rows_have_rays_fields_or_say_that_they_have_not():
 def test_the_client_has_lists_rows_and_summaries():
     client, peer = state.StateApiClient(), raygo.get_runtime_context().get_node_id()
     assert client.list(StateResource.ACTORS, ListApiOptions(filters=[("name", "=", "nobody")]), False) == []
-    assert raygo.get(raygo.remote(lambda listed=state.list_nodes: listed()[0].is_head_node).remote())
+    heads = raygo.remote(lambda listed=state.list_nodes: sum(node.is_head_node for node in listed()))
+    assert raygo.get(heads.remote()) == 1
     assert client.get(StateResource.NODES, peer, GetApiOptions()).state == "ALIVE"
     assert client.summary(SummaryResource.TASKS, options=SummaryApiOptions())["cluster"]["total_tasks"] > 0
 

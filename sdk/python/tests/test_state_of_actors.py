@@ -32,6 +32,7 @@ def test_an_actor_is_listed_from_its_start_to_its_death(tmp_path):
     calls = [polly.hold.remote(tmp_path / "go") for _ in range(3)]
     queued = [("actor_id", "=", id), ("STATE", "=", "PENDING_ACTOR_TASK_ORDERING_OR_CONCURRENCY")]
     eventually(lambda: len(state.list_tasks(filters=queued)) == 2)
+    eventually(lambda: state.get_actor(id).unfinished_calls == 3)  # Peers report direct calls periodically.
     row = state.get_actor(id)
     assert (row.state, row.name, row.pid, row.unfinished_calls, row.death_cause) == ("ALIVE", "polly", pid, 3, None)
     assert state.list_actors(filters=[("pid", "=", pid), ("is_detached", "=", False)]) == [row]

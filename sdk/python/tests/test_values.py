@@ -96,6 +96,7 @@ def test_joblibs_settings_count():
         assert first(joblib.delayed(os.getenv)("OPENBLAS_NUM_THREADS")) == "3"
 
 
+@pytest.mark.needs_driver("it takes its own OMP_NUM_THREADS for the user's")
 def test_threads_follow_the_cpus_unless_the_user_says():
     threads = raygo.remote(lambda: os.environ["OMP_NUM_THREADS"])
     refs = [threads.options(num_cpus=cpus).remote() for cpus in (0.5, 3, 1)]
