@@ -248,3 +248,16 @@ func askForPrime(url string) error {
 	}
 	return err
 }
+
+func TestTheFlagsOfAProgramCountForItsCachedCalls(t *testing.T) {
+	t.Parallel()
+	p, program := peertest.Cluster(t, 1).Peer(0), ledgerBuild(t, "first")
+	for _, run := range []struct{ flag, notice string }{
+		{"-rate=2", ""}, {"-rate=3", "a change in the program's flags"}, {"-rate=2", "reused 1 call"},
+	} {
+		got, said := succeeds(t, p, program, "cached", run.flag)
+		if got != run.flag || !strings.Contains(said, run.notice) {
+			t.Errorf("with %s, got %q, and want the notice %q:\n%s", run.flag, got, run.notice, said)
+		}
+	}
+}

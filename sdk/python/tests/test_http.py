@@ -262,3 +262,14 @@ def test_what_a_server_took_outlives_it(lost):
         assert set(sizes) == {20 << 20}
         peers[1].kill()
         assert other.send("GET", "/api/healthz")[0] == other.send("GET", "/api/jobs/runs")[0] == 503
+
+
+def test_a_job_that_is_uploaded_again_finds_its_cached_results(first):
+    script = "import os, raygo\nread = raygo.remote(memoize='v1')(lambda: open('data').read() + os.urandom(8).hex())\n"
+    script += "print('got', raygo.get(read.remote()))"
+    results = []
+    for number, data in enumerate("aab"):
+        first.json("PUT", f"/api/packages/gcs/cached{number}.zip", zipped({"job.py": script, "data": data}))
+        said = first.output(entrypoint="python job.py", runtime_env={"working_dir": f"gcs://cached{number}.zip"})
+        results += re.findall(r"got (\w+)", said)
+    assert results[0] == results[1] and results[2].startswith("b")

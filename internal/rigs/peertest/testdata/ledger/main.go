@@ -37,6 +37,7 @@ var (
 	Add      = raygo.Method1((*Ledger).Add)
 	Delegate = raygo.Method0((*Ledger).Delegate, raygo.ReadOnly())
 	Issue    = raygo.Func0(issue)
+	Quote    = raygo.Func0(quote, raygo.MemoizeVersion("1"))
 )
 
 func newLedger(_ context.Context, gate string) (*Ledger, error) {
@@ -101,7 +102,7 @@ func main() {
 	}
 	commands := map[string]func(context.Context) error{
 		"make": create, "load": load, "upgrade": upgrade, "ask": ask, "forgetful": forgetful,
-		"keep": keep, "read": read,
+		"keep": keep, "read": read, "cached": cached,
 	}
 	raygo.Main(commands[os.Args[1]], options...)
 }
@@ -183,5 +184,14 @@ func keep(ctx context.Context) error {
 func read(ctx context.Context) error {
 	receipt, err := raygo.Get(ctx, raygo.RefOf[Receipt](ctx, os.Args[3]))
 	fmt.Println(receipt.Count, receipt.Build)
+	return err
+}
+
+func quote(context.Context) (string, error) { return os.Args[2], nil }
+
+// cached prints the result of a cached call that reads the command line.
+func cached(ctx context.Context) error {
+	text, err := raygo.Get(ctx, Quote.Remote(ctx))
+	fmt.Println(text)
 	return err
 }
