@@ -27,11 +27,6 @@ func TestACallWithRetriesSurvivesThePeerOfItsCaller(t *testing.T) {
 			k.run(2 * time.Second)
 			return id
 		},
-		"a background thread has made it": func(k *talk, task msg.ClassID) raygo.ObjectID {
-			id := k.call(task)
-			k.run(2100 * time.Millisecond)
-			return id
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := newTalk(t, restarting)
@@ -210,7 +205,7 @@ func TestMediumResultsStayInTheirStoreIfTheyPileUpOrArePassedOn(t *testing.T) {
 	k.owner.take(held[0])
 	k.run(100 * time.Millisecond)
 	next(true)
-	k.run(time.Minute)
+	k.run(time.Second)
 	next(false)
 }
 
@@ -235,7 +230,34 @@ func TestARepeatedArgumentIsStoredIfItWouldCrossTheNetwork(t *testing.T) {
 	k := newTalk(t)
 	k.caller.submit(k.hang, on(k.actorAt(k.near)))
 	stores := func(class msg.ClassID) bool { return k.near.c.StoresRepeatedArguments(k.caller.proc, false, class) }
+	o := methodOpts(0)
+	o.Generator = true
+	request := k.near.define("request", hanging, o)
+	k.call(request)
+	if stores(request) {
+		t.Error("it is stored for a generator")
+	}
 	if !stores(k.echo) || stores(k.hang) {
 		t.Errorf("it is stored for another peer: %t, and for this one: %t", stores(k.echo), stores(k.hang))
+	}
+}
+
+func TestHeldResultsDoNotKeepOthersFromBeingCarried(t *testing.T) {
+	k := newTalk(t)
+	for range 128 {
+		k.storesNextResult()
+	}
+	collector := k.caller
+	k.caller = k.speakerAt(k.near)
+	if _, stores := k.storesNextResult(); stores {
+		t.Error("the results of another process are stored")
+	}
+	k.caller = collector
+	id := k.call(k.hang)
+	k.far.finish(k.begun(id), storedAt(k.far, id))
+	k.wantValue(id)
+	k.caller.release(id)
+	if _, stores := k.storesNextResult(); stores {
+		t.Error("the results of a process that has stopped collecting them are stored")
 	}
 }

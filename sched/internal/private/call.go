@@ -123,6 +123,7 @@ func (c *call) takeItem(item *msg.Yielded) {
 	e := job.NewYield(t.self, item)
 	e.Award = t.state.Task(c.id()).Award
 	t.apply(e)
+	c.noteCarried(item.Outcome)
 }
 
 func (c *call) takeResult(r *msg.TaskResult) {
@@ -131,6 +132,7 @@ func (c *call) takeResult(r *msg.TaskResult) {
 	e := &job.End{Peer: t.self, TaskResult: *r}
 	e.Award = t.state.Task(c.id()).Award
 	t.apply(e)
+	c.noteCarried(r.Outcomes...)
 }
 
 // credit lets a generator go on.
@@ -184,9 +186,6 @@ func (c *call) remove() {
 	delete(t.children[parent], c)
 	if len(t.children[parent]) == 0 {
 		delete(t.children, parent)
-	}
-	if c.isCarrying {
-		c.class.carrying--
 	}
 	t.tickLater()
 	if len(t.calls) == 0 && t.backlog.Calls > 0 { // The job may be about to end, and must not count them as stopped.

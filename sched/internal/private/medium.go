@@ -1,6 +1,8 @@
 package private
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -13,20 +15,89 @@ import (
 // If results pile up or are passed on, the next ones stay in their store instead. Their calls are then published, as
 // for a large result, so the owner learns only where they are. The same goes for medium arguments.
 const (
-	// maxCarried is how many bytes of values a table may have while further ones are carried, and so for arguments.
+	// maxCarried is how many bytes of one class's results a process may hold while further ones are carried. It also
+	// bounds the arguments in a table's calls.
 	maxCarried = 8 << 20
+	// maxGathered takes its place for a process that has dropped such results before, and for an actor at this peer,
+	// whose stored results would each be copied to another.
+	maxGathered = 28 << 20
+	// maxCarriedToTable leaves room for small values. A table that stays half full gives its values to the owner.
+	maxCarriedToTable = maxBytes / 4 * 3
 	// maxUnacknowledged bounds what an actor's peer carries on one route before it has heard from the caller's.
 	maxUnacknowledged = 4 << 20
 	// sharingMemory is how long a class's values stay in their stores after they have travelled twice.
+	// For results, that time grows by sharingStep with each one.
 	sharingMemory = time.Minute
+	sharingStep   = 250 * time.Millisecond
 )
 
 func isCarried(v *msg.Value) bool { return v.Kind == msg.Inline && len(v.Bytes) > msg.SmallLimit }
 
-// carries reports whether the medium results of the class are to come to this table.
-func (cl *class) carries() bool {
-	t := cl.t
-	if t.state.Load.Values < maxCarried && !t.step.Now.Before(cl.sharedUntil) {
+// holding has the medium results of one class that were carried to one process. Some may be freed by now.
+type holding struct {
+	results      []raygo.ObjectID
+	bytes, bound int
+	// lastResult is that of the process's latest call of the class, or its last part, or its first item.
+	lastResult raygo.ObjectID
+}
+
+// noteCarried counts the medium ones among a call's outcomes against its process.
+func (c *call) noteCarried(made ...msg.Outcome) {
+	holdings, id := c.process.holdings, c.class.spec.Class
+	for i := range made {
+		if !isCarried(&made[i].Value) {
+			continue
+		}
+		if holdings[id] == nil {
+			holdings[id] = &holding{bound: maxCarried}
+			if c.route != nil && c.route.peer == c.class.t.self {
+				holdings[id].bound = maxGathered
+			}
+		}
+		h := holdings[id]
+		h.results, h.bytes = append(h.results, c.id().Object(made[i].Index)), h.bytes+len(made[i].Value.Bytes)
+		c.class.t.isAtBound(h) // That keeps the list short.
+	}
+}
+
+// isAtBound reports whether a holding, which may be nil, is full. It drops the freed results first.
+func (t *Table) isAtBound(h *holding) bool {
+	if h == nil || h.bytes < h.bound {
+		return false
+	}
+	h.results = slices.DeleteFunc(h.results, func(id raygo.ObjectID) bool { return t.state.Object(id) == nil })
+	h.bytes = 0
+	for _, id := range h.results {
+		h.bytes += len(t.state.Object(id).Value.Bytes)
+	}
+	return h.bytes >= h.bound
+}
+
+// noteCall comes before each call of the process, private or not.
+func (p *process) noteCall(r *msg.Submit, opts *raygo.Options) {
+	if h := p.holdings[r.Class]; h != nil {
+		h.lastResult = r.Task.Object(uint32(opts.Parts()))
+	}
+}
+
+// noteRelease empties a holding if its process drops its latest result. It has then stopped collecting them.
+func (p *process) noteRelease(id raygo.ObjectID) {
+	if len(p.holdings) == 0 {
+		return
+	}
+	for _, class := range slices.Sorted(maps.Keys(p.holdings)) {
+		h := p.holdings[class]
+		if id.Task() == h.lastResult.Task() && id.Index() >= h.lastResult.Index() {
+			h.results, h.bytes, h.bound = nil, 0, maxGathered
+		}
+	}
+}
+
+// carries reports whether the medium results of the call are to come to this table.
+func (c *call) carries() bool {
+	t := c.class.t
+	hasRoom := t.state.Load.Values < maxCarriedToTable && !t.isAtBound(c.process.holdings[c.class.spec.Class])
+	if hasRoom && !t.step.Now.Before(c.class.sharedUntil) {
 		return true
 	}
 	return !t.host.ReachesOwner() && !t.isFull(1)
@@ -37,7 +108,7 @@ func (t *Table) Carries(task raygo.TaskID) bool {
 	if s := t.served[task]; s != nil {
 		return s.carries && s.state == toCaller && !s.inlet.isClosed && s.inlet.keptBytes < maxUnacknowledged
 	}
-	return t.calls[task] != nil && t.calls[task].class.carries()
+	return t.calls[task] != nil && t.calls[task].carries()
 }
 
 // noteSharing learns from a result that goes on to the owner or to another peer. It may still lack its value.
@@ -46,20 +117,28 @@ func (t *Table) noteSharing(o *job.Object) {
 	if known == nil || (o.Value.Kind != msg.None && !isCarried(&o.Value)) {
 		return
 	}
-	if cl, ok := known.Soft.(*class); ok {
-		cl.sharedUntil = t.step.Now.Add(sharingMemory)
-		cl.reviewCarrying()
+	cl, _ := known.Soft.(*class)
+	isNews := !t.step.Now.Before(cl.sharedUntil)
+	left := max(cl.sharedUntil.Sub(t.step.Now), 0)
+	cl.sharedUntil = t.step.Now.Add(min(left+sharingStep, sharingMemory))
+	if !isNews {
+		return
+	}
+	for _, c := range t.sortedCalls() {
+		if c.class == cl && !c.carries() {
+			c.stopCarrying()
+		}
 	}
 }
 
-// reviewCarrying tells the actors that have calls of the class if their results are to be carried no more.
-func (cl *class) reviewCarrying() {
-	if cl.carrying == 0 || cl.carries() {
+// reviewCarrying tells the actors that have the route's calls if results like that of c are to be carried no more.
+func (r *route) reviewCarrying(c *call) {
+	if !c.isCarrying || c.carries() {
 		return
 	}
-	for _, c := range cl.t.sortedCalls() {
-		if c.class == cl {
-			c.stopCarrying()
+	for _, other := range slices.SortedFunc(maps.Keys(r.calls), byOrder) {
+		if other.class == c.class {
+			other.stopCarrying()
 		}
 	}
 }
@@ -68,7 +147,6 @@ func (cl *class) reviewCarrying() {
 func (c *call) stopCarrying() {
 	if c.isCarrying {
 		c.isCarrying = false
-		c.class.carrying--
 		c.route.acknowledge(c).Store = true
 		c.route.touch()
 	}
@@ -85,7 +163,8 @@ func (cl *class) notePublished(r *msg.Submit) {
 }
 
 // InlinesArguments reports whether the medium arguments of a call should stay in the call, because it is likely to go
-// straight to its actor. One that isRepeated stays only if it crosses no network, or if there is no other way.
+// straight to its actor. One that isRepeated stays only if it crosses no network, or if there is no other way. It
+// also stays in the call of a generator, such as a request of Serve, all of whose items would else pass the owner.
 func (t *Table) InlinesArguments(proc raygo.ProcID, spec *msg.ClassOf, isRepeated bool) bool {
 	kind := t.run.Caller(proc)
 	_, off := t.host.Off()
@@ -103,5 +182,5 @@ func (t *Table) InlinesArguments(proc raygo.ProcID, spec *msg.ClassOf, isRepeate
 	case t.state.Load.Args >= maxCarried, t.step.Now.Before(cl.storesArgumentsUntil):
 		return false
 	}
-	return !cl.trust.rests() && (!isRepeated || t.step.Now.After(cl.remoteUntil))
+	return !cl.trust.rests() && (!isRepeated || spec.Options.Generator || t.step.Now.After(cl.remoteUntil))
 }

@@ -11,8 +11,8 @@ import (
 )
 
 // tickEvery is the period of the table's timer, which runs while there is anything to do. A value is published by the
-// second tick that finds it held, because its ref may have left as text. A medium result is not, since the owner's
-// link would then carry those of the whole cluster.
+// second tick that finds it held, because its ref may have left as text. A medium result is published only to make
+// room, since the owner's link would otherwise carry those of the whole cluster.
 const tickEvery = time.Second
 
 // Expose makes sure that the owner knows these objects, if they are private.
@@ -288,7 +288,9 @@ func (t *Table) tick() {
 	}
 	seen := t.aging
 	t.aging = map[raygo.ObjectID]bool{}
-	ages := func(o *job.Object) bool { return isHeldValue(o) && !o.Published() && (o.Put || !isCarried(&o.Value)) }
+	ages := func(o *job.Object) bool {
+		return isHeldValue(o) && !o.Published() && (o.Put || !isCarried(&o.Value) || t.isFull(2))
+	}
 	for _, id := range t.sortedObjects(ages) {
 		if seen[id] {
 			t.share(t.state.Object(id))
@@ -306,8 +308,8 @@ func (t *Table) tick() {
 	}
 }
 
-// publishUnattended publishes the older calls with retries that no retry of their caller would be sure to make again.
-// Nobody holds their ref, or a background thread has made them.
+// publishUnattended publishes the older calls with retries whose refs were dropped. Their caller relies on them, and
+// may not return for a long time.
 func (t *Table) publishUnattended() {
 	var unattended []*call
 	for _, c := range t.sortedCalls() {
@@ -322,13 +324,10 @@ func (t *Table) publishUnattended() {
 	t.publish(msg.DetourOutlived, unattended...)
 }
 
-// isAttended reports whether the task or method that has made the call still runs, and needs its result.
+// isAttended reports whether the call's process still needs its result.
 func (c *call) isAttended() bool {
-	t, parent := c.class.t, c.submit.Parent
-	if proc, _ := t.run.Process(parent); proc == 0 || t.run.IsActor(parent) {
-		return false
-	}
-	return c.class.spec.Options.Generator || slices.ContainsFunc(t.state.ObjectsOf(c.id()), (*job.Object).Needed)
+	cl := c.class
+	return cl.spec.Options.Generator || slices.ContainsFunc(cl.t.state.ObjectsOf(c.id()), (*job.Object).Needed)
 }
 
 // publishAtRandom now and then does what a program could cause at any step. No result may change by it.

@@ -117,6 +117,9 @@ func (t *Table) submit(r *msg.Submit) {
 	if spec == nil {
 		return
 	}
+	if p := t.processes[r.Proc]; p != nil {
+		p.noteCall(r, &spec.Options)
+	}
 	why, refused := t.refuses(r.Proc)
 	if !refused {
 		why, refused = t.tryPrivately(r, spec)
@@ -287,6 +290,7 @@ func (t *Table) release(r *msg.Release) {
 			continue
 		}
 		public = append(public, id)
+		p.noteRelease(id)
 		if way := p.routes[id.Task()]; way != nil && id.Index() == raygo.HandleIndex {
 			way.handleReleased()
 		}

@@ -69,10 +69,8 @@ func (r *route) send(c *call) {
 	r.out.Calls = append(r.out.Calls, msg.DirectCall{Class: c.class.spec.Class})
 	assigned := &r.out.Calls[len(r.out.Calls)-1].Call
 	c.give(assigned)
-	if c.class.carries() {
-		assigned.Carry, c.isCarrying = true, true
-		c.class.carrying++
-	}
+	c.isCarrying = c.carries()
+	assigned.Carry = c.isCarrying
 	if c.isAwaited {
 		r.awaited, r.out.WantsReceipt = append(r.awaited, c), true
 	}
@@ -197,7 +195,7 @@ func (r *route) item(item *msg.Yielded) {
 		r.acknowledge(c).Items = item.Outcome.Index + 1
 		r.ackBytes += len(item.Outcome.Value.Bytes)
 		c.takeItem(item)
-		c.class.reviewCarrying()
+		r.reviewCarrying(c)
 	}
 }
 
@@ -213,7 +211,7 @@ func (r *route) result(result *msg.TaskResult) {
 		r.acknowledge(c).Done = true
 		r.ackBytes += sizeOf(result.Outcomes...)
 		c.takeResult(result)
-		c.class.reviewCarrying()
+		r.reviewCarrying(c)
 	}
 }
 

@@ -137,6 +137,8 @@ type process struct {
 	next *call
 	// puts has the puts since its last report. Some have been released or published since.
 	puts []raygo.ObjectID
+	// holdings has the medium results that were carried to it.
+	holdings map[msg.ClassID]*holding
 
 	// loans has the handles that it has passed to other peers, and flushes numbers its requests to end them.
 	loans   map[loanKey]*loan
@@ -264,7 +266,9 @@ func (t *Table) withCall(id raygo.TaskID, do func(*call)) {
 // join returns the record of a process, and makes it if need be.
 func (t *Table) join(id raygo.ProcID) *process {
 	if t.processes[id] == nil {
-		t.processes[id] = &process{id: id, routes: map[raygo.TaskID]*route{}, loans: map[loanKey]*loan{}}
+		t.processes[id] = &process{
+			id: id, routes: map[raygo.TaskID]*route{}, loans: map[loanKey]*loan{}, holdings: map[msg.ClassID]*holding{},
+		}
 		t.apply(&job.Join{Proc: id, Peer: t.self})
 	}
 	return t.processes[id]

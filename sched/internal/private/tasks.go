@@ -48,9 +48,8 @@ type class struct {
 	trust    trust
 	lastMiss msg.Detour
 
-	// Its medium results stay in their stores until sharedUntil. carrying counts its calls with isCarrying.
+	// Its medium results stay in their stores until sharedUntil.
 	sharedUntil time.Time
-	carrying    int
 	// publishedBytes counts the medium arguments that have gone to the owner since a call last ended here.
 	publishedBytes       int
 	storesArgumentsUntil time.Time
@@ -109,6 +108,9 @@ func (t *Table) Undefine(ids []msg.ClassID) {
 			delete(t.classes, id)
 			cl.run.Close()
 			numbers = append(numbers, cl.number)
+			for _, p := range t.processes {
+				delete(p.holdings, id)
+			}
 			for _, r := range t.routes {
 				delete(r.classes, cl)
 			}
