@@ -35,8 +35,9 @@ type record struct {
 	// run is what has happened since.
 	run failureRun
 
-	// succeededAt is the time of the last success. returnedAt is when a task last came back for its last attempt.
-	succeededAt, returnedAt time.Time
+	// succeededAt and failedAt are the times of the last such attempts. returnedAt is when a task last came back for
+	// its last attempt, after a long wait for other peers.
+	succeededAt, failedAt, returnedAt time.Time
 }
 
 // failureRun is the failures in a row at a peer. The zero value is a peer whose last attempt has succeeded.
@@ -106,6 +107,7 @@ func (cl *Class) noteFailure(t *ready.Ticket, p *peer) {
 	t.Failures.Count++
 	run := &cl.timing.recordAt(p).run
 	run.length++
+	cl.timing.records[p].failedAt = cl.pl.step.Now
 	cl.forgetLesserFailures(t, p)
 	if !run.isSick && run.witness != nil && run.exceeds(run.witness.rate()) {
 		run.isSick = true

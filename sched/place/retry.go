@@ -36,8 +36,14 @@ const (
 // noteRetry is called when a peer gets a task that has failed before. A last attempt that returns has waited in vain.
 // The next ones do not repeat its wait, or a program that makes a few calls at a time would pay that for each.
 func (cl *Class) noteRetry(t *ready.Ticket, p *peer) {
-	if r := cl.timing.records[p]; r != nil && cl.isLastTry(t) && hasFailedAt(t, p) {
-		r.returnedAt, cl.plan.returnedAt = cl.pl.step.Now, cl.pl.step.Now
+	r, now := cl.timing.records[p], cl.pl.step.Now
+	if r == nil || !cl.isLastTry(t) || !hasFailedAt(t, p) {
+		return
+	}
+	cl.plan.returnedAt = now
+	// A short wait in vain says nothing about a long one.
+	if now.Sub(t.Failures.FirstAt) >= jobWaitMost || cl.isRecent(r.returnedAt) {
+		r.returnedAt = now
 	}
 }
 
@@ -125,8 +131,10 @@ func (cl *Class) awaitsBetterPeer(t *ready.Ticket, p *peer) bool {
 	waited := now.Sub(t.Failures.FirstAt)
 	return cl.hasPeer(func(q *peer) bool {
 		r := cmp.Or(f.records[q], &record{})
+		// Bad inputs make a healthy peer suspect too. So a last attempt waits to see how the calls there end.
+		isUndecided := q != p && cl.isLastTry(t) && f.running[q.id] > 0 && r.failedAt.UnixNano() < t.Since
 		switch {
-		case !r.isBetterThan(suspect):
+		case !r.isBetterThan(suspect) && !isUndecided:
 			return false
 		case cl.isRecent(r.succeededAt):
 			return true

@@ -148,3 +148,31 @@ func TestASuccessAtAPeerThatHasLeftIsNotRecorded(t *testing.T) {
 		t.Errorf("%d peers have records", n)
 	}
 }
+
+func TestALastAttemptAwaitsTheCallsAtAPeerThatBadInputsHaveMadeSuspect(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.define(raygo.Options{MaxRetries: 3})
+	broken, healthy := r.pl.peers["a"], r.pl.peers["b"]
+	r.failAt(healthy, 6)
+	r.cl.Inherit(&ready.Ticket{}, "b")
+	r.pass(time.Millisecond)
+	retry := r.failAt(broken, 3)
+	if !r.cl.failuresBar(retry, broken) {
+		t.Error("it does not wait for the call that runs")
+	}
+	r.failAt(healthy, 1)
+	if r.cl.failuresBar(retry, broken) {
+		t.Error("it still waits after that call has failed")
+	}
+}
+
+func TestAShortWaitInVainDoesNotCancelALongOne(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.define(raygo.Options{MaxRetries: 1})
+	broken := r.pl.peers["a"]
+	r.cl.plan.running.add("b", 1)
+	r.cl.noteRetry(r.failAt(broken, 1), broken)
+	if !r.cl.failuresBar(r.failAt(broken, 2), broken) {
+		t.Error("a last attempt goes to the suspect, although the job runs at another peer")
+	}
+}
