@@ -64,12 +64,9 @@ type digestHost struct{ encoder }
 
 // EncodeUntyped leaves out a value that has refs inside, since their IDs differ in each attempt.
 func (h *digestHost) EncodeUntyped(v any) ([]byte, error) {
-	value, err := unshared(reflect.ValueOf(v))
-	if err != nil {
-		return nil, err
-	}
+	value := unshared(reflect.ValueOf(v))
 	hasRefs := false
-	err = walkLinks(value, 0, func(AnyRef) error {
+	err := walkLinks(value, 0, func(AnyRef) error {
 		hasRefs = true
 		return nil
 	})

@@ -153,10 +153,8 @@ func (e *encoder) appendCBOR(c *codec, p unsafe.Pointer) error {
 
 // EncodeUntyped returns v in CBOR, valid until the next call, and records the refs inside it.
 func (e *encoder) EncodeUntyped(v any) ([]byte, error) {
-	value, err := unshared(reflect.ValueOf(v))
-	if err == nil {
-		err = walkLinks(value, 0, e.collect)
-	}
+	value := unshared(reflect.ValueOf(v))
+	err := walkLinks(value, 0, e.collect)
 	if err == nil {
 		err = e.marshal(value)
 	}
@@ -164,14 +162,18 @@ func (e *encoder) EncodeUntyped(v any) ([]byte, error) {
 }
 
 // unshared returns v, or a copy of it if the CBOR library must not read v itself.
-func unshared(v reflect.Value) (reflect.Value, error) {
+func unshared(v reflect.Value) reflect.Value {
 	survey := govalue.For(v.Type()).Survey()
 	if !survey.Locked || survey.Refused != nil {
-		return v, nil
+		return v
 	}
 	held := reflect.New(v.Type())
 	held.Elem().Set(v)
-	return codecFor(v.Type()).copyForCBOR(held.UnsafePointer())
+	copied, err := codecFor(v.Type()).copyForCBOR(held.UnsafePointer())
+	if err != nil { // CBOR can send some values that have no native encoding, such as unregistered types in interfaces.
+		return v
+	}
+	return copied
 }
 
 // copyForCBOR returns a pointer to a copy of the value at p, which has parts with locks. Their codecs make the copy,

@@ -76,3 +76,23 @@ func TestTheCBOROfALockedValueComesFromItsMethods(t *testing.T) {
 		}
 	}
 }
+
+type unregisteredName string
+
+func (n unregisteredName) String() string { return string(n) }
+
+func TestALockedValueThatCannotBeCopiedIsStillSent(t *testing.T) {
+	type event struct {
+		Counts *lockedByGob
+		Name   interface{ String() string }
+	}
+	if _, _, err := send(thisBuild, []any{event{&lockedByGob{}, unregisteredName("a")}}); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAValueWithoutExportedFieldsIsNotCopiedForCBOR(t *testing.T) {
+	if codecFor(reflect.TypeFor[*lockedByJSON]()).plan.Survey().Locked {
+		t.Error("it would be decoded at its sender")
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"math/big"
 	"reflect"
 	"runtime"
+	"slices"
 	"sync"
 	"unsafe"
 
@@ -185,11 +186,21 @@ func isLock(t reflect.Type) bool {
 	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]()
 }
 
+// showsContent reports whether the CBOR library would read anything of a t. It skips unexported fields.
+func showsContent(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	isRead := func(f reflect.StructField) bool { return f.IsExported() && !isLock(f.Type) }
+	return t.Kind() != reflect.Struct || slices.ContainsFunc(reflect.VisibleFields(t), isRead)
+}
+
 func (plan *Plan) useCodec(c *codec) {
 	plan.name, plan.beyondCBOR = c.name+" "+plan.typ.Name(), !c.asInCBOR
 	skipsNil := canBeNil(plan.typ) && !c.asInCBOR
 	varies := c.variationOf(plan.typ)
-	plan.isLocked = !c.asInCBOR && hasPart(plan.typ, isLock)
+	// The mutex in a protobuf message only keeps it from being copied.
+	plan.isLocked = !c.asInCBOR && c.name != "protobuf" && showsContent(plan.typ) && hasPart(plan.typ, isLock)
 	plan.encode = func(e *Encoder, p unsafe.Pointer) error {
 		if skipsNil && plan.at(p).IsNil() {
 			e.byte(0)
