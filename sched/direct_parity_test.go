@@ -200,9 +200,12 @@ func TestMediumResultsStayInTheirStoreIfTheyPileUpOrArePassedOn(t *testing.T) {
 	if n := k.owner.c.ownerOf(k.owner.job).State.Load.Values; n > msg.SmallLimit {
 		t.Errorf("the owner has got %d bytes that only their caller needs", n)
 	}
-	k.caller.release(held[1:]...)
+	k.caller.release(held[9:]...)
 	next(false)
 	k.owner.take(held[0])
+	k.run(100 * time.Millisecond)
+	next(false)
+	k.owner.take(held[1:9]...)
 	k.run(100 * time.Millisecond)
 	next(true)
 	k.run(time.Second)
@@ -260,4 +263,15 @@ func TestHeldResultsDoNotKeepOthersFromBeingCarried(t *testing.T) {
 	if _, stores := k.storesNextResult(); stores {
 		t.Error("the results of a process that has stopped collecting them are stored")
 	}
+}
+
+func TestADirectAnswerDoesNotWaitForTheCopyOfAnotherResult(t *testing.T) {
+	k := newTalk(t)
+	k.near.copying = func(raygo.ObjectID) {}
+	id := k.call(k.hang)
+	k.far.store[id] = true
+	k.far.finish(k.begun(id), msg.Value{Kind: msg.Stored, Size: 50 << 10, Store: id})
+	k.run(100 * time.Millisecond)
+	k.owner.mute = true
+	k.wantValue(k.call(k.echo))
 }

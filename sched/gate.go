@@ -29,6 +29,8 @@ type gate struct {
 	queue []*gated
 	// claimed counts the first messages, which are of direct calls that the owner has claimed: see holdClaimed.
 	claimed int
+	// barriers counts the messages with isBarrier.
+	barriers int
 }
 
 // gatedKind says what waits in a gate.
@@ -59,6 +61,8 @@ type gated struct {
 
 	// endsActor says that result ends an incarnation of an actor.
 	endsActor bool
+	// isBarrier says that not even a private report may overtake this one: see mustHold.
+	isBarrier bool
 
 	// lacks counts the values for which the message waits.
 	//
@@ -130,9 +134,18 @@ func (j *jobHere) canAskForCopies(proc raygo.ProcID) bool {
 	return j.c.procs[proc] != nil && (j.own != nil || j.owner.features.Has(msg.FeatureBackups))
 }
 
-// mustHold reports whether a report with these outcomes has to pass a gate.
+// mustHold reports whether a report with these outcomes has to pass a gate. A private one need not wait while the
+// results of other calls are copied, so that direct calls go on without the owner.
 func (j *jobHere) mustHold(task raygo.TaskID, outcomes ...msg.Outcome) bool {
-	return j.gatedWorker(task) != 0 || j.hasUnsafeResults(task, outcomes...)
+	g := j.gates[j.gatedWorker(task)]
+	if g == nil {
+		return j.hasUnsafeResults(task, outcomes...)
+	}
+	return !j.private.Has(task) || g.barriers+g.unasked.len() > 0 || hasRefs(outcomes)
+}
+
+func hasRefs(outcomes []msg.Outcome) bool {
+	return slices.ContainsFunc(outcomes, func(o msg.Outcome) bool { return len(o.Nested) > 0 })
 }
 
 // gateBefore returns a gate that holds the end of an actor, if a report says that a call has found no actor. The owner
@@ -155,9 +168,12 @@ func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated,
 	proc, _ := j.run.Process(of.Task)
 	g := j.gateOf(proc)
 	var questions []*msg.Want
-	hasRefs := slices.ContainsFunc(outcomes, func(o msg.Outcome) bool { return len(o.Nested) > 0 })
-	for puts := range slices.Chunk(g.unasked.neededBy(of.Task, hasRefs), maxNamed) {
+	for puts := range slices.Chunk(g.unasked.neededBy(of.Task, hasRefs(outcomes)), maxNamed) {
 		questions = append(questions, &msg.Want{Proc: proc, Mode: msg.WantSafe, Objects: puts})
+	}
+	if len(questions)+len(awaited) > 0 || report.endsActor || j.private.Has(of.Task) {
+		report.isBarrier = true
+		g.barriers++
 	}
 	if j.hasUnsafeResults(of.Task, outcomes...) {
 		questions = append(questions, aboutResults(proc, of, outcomes)...)
@@ -297,6 +313,9 @@ func (j *jobHere) openGate(proc raygo.ProcID) {
 		first := g.queue[0]
 		if first.endsActor && !j.private.MayEnd(first.result) {
 			return
+		}
+		if first.isBarrier {
+			g.barriers--
 		}
 		g.queue[0] = nil
 		g.queue, g.claimed = g.queue[1:], max(g.claimed-1, 0)

@@ -68,6 +68,7 @@ func (t *Table) add(p *process, cl *class, r *msg.Submit, way *route) {
 	}
 	t.children[r.Parent][c] = true
 	cl.unfinished++
+	cl.unshared = min(cl.unshared+1, maxUnshared)
 	c.pin()
 	if way != nil {
 		way.add(c)

@@ -29,6 +29,9 @@ const (
 	// For results, that time grows by sharingStep with each one.
 	sharingMemory = time.Minute
 	sharingStep   = 250 * time.Millisecond
+	// One result in callsPerShare may be passed on without that effect, judged by the last maxUnshared calls.
+	callsPerShare = 4
+	maxUnshared   = 32
 )
 
 func isCarried(v *msg.Value) bool { return v.Kind == msg.Inline && len(v.Bytes) > msg.SmallLimit }
@@ -118,6 +121,10 @@ func (t *Table) noteSharing(o *job.Object) {
 		return
 	}
 	cl, _ := known.Soft.(*class)
+	cl.unshared = max(cl.unshared-callsPerShare, 0)
+	if cl.unshared > 0 {
+		return
+	}
 	isNews := !t.step.Now.Before(cl.sharedUntil)
 	left := max(cl.sharedUntil.Sub(t.step.Now), 0)
 	cl.sharedUntil = t.step.Now.Add(min(left+sharingStep, sharingMemory))

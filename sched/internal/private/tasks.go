@@ -48,7 +48,9 @@ type class struct {
 	trust    trust
 	lastMiss msg.Detour
 
-	// Its medium results stay in their stores until sharedUntil.
+	// Its medium results stay in their stores until sharedUntil. unshared rises with each call, and falls with each
+	// result that is passed on.
+	unshared    int
 	sharedUntil time.Time
 	// publishedBytes counts the medium arguments that have gone to the owner since a call last ended here.
 	publishedBytes       int
