@@ -193,7 +193,7 @@ func TestMediumResultsStayInTheirStoreIfTheyPileUpOrArePassedOn(t *testing.T) {
 		}
 		held = append(held, id)
 	}
-	for range 128 {
+	for range 448 {
 		next(false)
 	}
 	next(true)
@@ -247,7 +247,7 @@ func TestARepeatedArgumentIsStoredIfItWouldCrossTheNetwork(t *testing.T) {
 
 func TestHeldResultsDoNotKeepOthersFromBeingCarried(t *testing.T) {
 	k := newTalk(t)
-	for range 128 {
+	for range 448 {
 		k.storesNextResult()
 	}
 	collector := k.caller
@@ -274,4 +274,21 @@ func TestADirectAnswerDoesNotWaitForTheCopyOfAnotherResult(t *testing.T) {
 	k.run(100 * time.Millisecond)
 	k.owner.mute = true
 	k.wantValue(k.call(k.echo))
+}
+
+func TestAStreamThatRunsAheadOfItsReaderIsCarried(t *testing.T) {
+	k := newTalk(t)
+	o := methodOpts(0)
+	o.Generator = true
+	e := k.begun(k.call(k.near.define("frames", hanging, o)))
+	for i := range uint32(500) {
+		item := msg.Outcome{Index: i, Value: msg.Value{Kind: msg.Inline, Bytes: make([]byte, 64<<10)}}
+		k.far.step(&msg.Yield{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcome: item})
+	}
+	for _, when := range []string{"under way", "unread"} {
+		if _, stores := k.far.c.StoresResults(e.Task); stores {
+			t.Errorf("the next item is stored, because the others are %s", when)
+		}
+		k.run(100 * time.Millisecond)
+	}
 }

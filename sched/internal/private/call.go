@@ -124,7 +124,6 @@ func (c *call) takeItem(item *msg.Yielded) {
 	e := job.NewYield(t.self, item)
 	e.Award = t.state.Task(c.id()).Award
 	t.apply(e)
-	c.noteCarried(item.Outcome)
 }
 
 func (c *call) takeResult(r *msg.TaskResult) {

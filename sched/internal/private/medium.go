@@ -18,13 +18,11 @@ const (
 	// maxCarried is how many bytes of one class's results a process may hold while further ones are carried. It also
 	// bounds the arguments in a table's calls.
 	maxCarried = 8 << 20
-	// maxGathered takes its place for a process that has dropped such results before, and for an actor at this peer,
-	// whose stored results would each be copied to another.
+	// maxGathered takes its place for a process that has dropped such results before, and for the results of actors,
+	// each of which needs a second copy once it is stored. It also bounds what is under way on one route.
 	maxGathered = 28 << 20
 	// maxCarriedToTable leaves room for small values. A table that stays half full gives its values to the owner.
 	maxCarriedToTable = maxBytes / 4 * 3
-	// maxUnacknowledged bounds what an actor's peer carries on one route before it has heard from the caller's.
-	maxUnacknowledged = 4 << 20
 	// sharingMemory is how long a class's values stay in their stores after they have travelled twice.
 	// For results, that time grows by sharingStep with each one.
 	sharingMemory = time.Minute
@@ -40,7 +38,7 @@ func isCarried(v *msg.Value) bool { return v.Kind == msg.Inline && len(v.Bytes) 
 type holding struct {
 	results      []raygo.ObjectID
 	bytes, bound int
-	// lastResult is that of the process's latest call of the class, or its last part, or its first item.
+	// lastResult is that of the process's latest call of the class, or its last part.
 	lastResult raygo.ObjectID
 }
 
@@ -53,7 +51,7 @@ func (c *call) noteCarried(made ...msg.Outcome) {
 		}
 		if holdings[id] == nil {
 			holdings[id] = &holding{bound: maxCarried}
-			if c.route != nil && c.route.peer == c.class.t.self {
+			if c.route != nil {
 				holdings[id].bound = maxGathered
 			}
 		}
@@ -90,7 +88,7 @@ func (p *process) noteRelease(id raygo.ObjectID) {
 	}
 	for _, class := range slices.Sorted(maps.Keys(p.holdings)) {
 		h := p.holdings[class]
-		if id.Task() == h.lastResult.Task() && id.Index() >= h.lastResult.Index() {
+		if id == h.lastResult {
 			h.results, h.bytes, h.bound = nil, 0, maxGathered
 		}
 	}
@@ -100,7 +98,8 @@ func (p *process) noteRelease(id raygo.ObjectID) {
 func (c *call) carries() bool {
 	t := c.class.t
 	hasRoom := t.state.Load.Values < maxCarriedToTable && !t.isAtBound(c.process.holdings[c.class.spec.Class])
-	if hasRoom && !t.step.Now.Before(c.class.sharedUntil) {
+	// A stream has its backpressure, and one stored item would send all the rest through the owner.
+	if (hasRoom || c.class.spec.Options.Generator) && !t.step.Now.Before(c.class.sharedUntil) {
 		return true
 	}
 	return !t.host.ReachesOwner() && !t.isFull(1)
@@ -109,7 +108,8 @@ func (c *call) carries() bool {
 // Carries reports whether a task that runs here is private, and is to send its medium results in a message.
 func (t *Table) Carries(task raygo.TaskID) bool {
 	if s := t.served[task]; s != nil {
-		return s.carries && s.state == toCaller && !s.inlet.isClosed && s.inlet.keptBytes < maxUnacknowledged
+		hasRoom := s.class.spec.Options.Generator || s.inlet.keptBytes < maxGathered
+		return hasRoom && s.carries && s.state == toCaller && !s.inlet.isClosed
 	}
 	return t.calls[task] != nil && t.calls[task].carries()
 }

@@ -195,7 +195,6 @@ func (r *route) item(item *msg.Yielded) {
 		r.acknowledge(c).Items = item.Outcome.Index + 1
 		r.ackBytes += len(item.Outcome.Value.Bytes)
 		c.takeItem(item)
-		r.reviewCarrying(c)
 	}
 }
 
