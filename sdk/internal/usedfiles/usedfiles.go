@@ -208,7 +208,7 @@ func stampOf(path string) (string, error) {
 	return fmt.Sprintf("%.12x", digest.Sum(nil)), nil
 }
 
-// describe writes a file's content, or its place and time if it has more than room bytes.
+// describe writes a file's digest, or its place and time if it has more than room bytes.
 func describe(w io.Writer, path string, room int64) (read int64, err error) {
 	info, _ := os.Stat(path)
 	if info == nil || !info.Mode().IsRegular() {
@@ -220,10 +220,7 @@ func describe(w io.Writer, path string, room int64) (read int64, err error) {
 		fmt.Fprintf(w, "%q %d\n", place, info.ModTime().UnixNano())
 		return 0, err
 	}
-	file, err := os.Open(path)
-	if err != nil {
-		return 0, err
-	}
-	defer file.Close()
-	return io.Copy(w, io.LimitReader(file, info.Size()))
+	digest, err := digestOf(path, info, time.Now())
+	fmt.Fprintf(w, "%x\n", digest)
+	return info.Size(), err
 }

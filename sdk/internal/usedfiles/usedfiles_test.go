@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 )
 
 func TestOnlyTheFilesOfACallCount(t *testing.T) {
@@ -32,6 +33,26 @@ func TestOnlyTheFilesOfACallCount(t *testing.T) {
 		write("2", changed)
 		if got := Changed(conditions); got != want || err != nil {
 			t.Errorf("after a change to %s, got %q, want %q: %v", changed, got, want, err)
+		}
+	}
+}
+
+func TestOnlyASettledFileIsReadJustOnce(t *testing.T) {
+	for age, isReadAgain := range map[time.Duration]bool{0: true, time.Minute: false} {
+		path := filepath.Join(t.TempDir(), "data")
+		if err := os.WriteFile(path, []byte("1"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		info, _ := os.Stat(path)
+		now := info.ModTime().Add(age)
+		if _, err := digestOf(path, info, now); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := digestOf(path, info, now); (err != nil) != isReadAgain {
+			t.Errorf("%s after its last change, the second look at a file gives: %v", age, err)
 		}
 	}
 }
