@@ -14,7 +14,7 @@ from typing import Any
 
 from raygo._calls._own_code import ABSENT, fields_of
 from raygo._objects._values import SCALARS
-from raygo._worker._state import _names
+from raygo._worker._state import _losses, _names, _sharing
 from raygo._worker._state._manifest import Manifest
 from raygo._worker._state._names import Names, Outline
 
@@ -38,6 +38,9 @@ class Upgrade:
         self.untouched: dict[int, Any] = {}
         # The label that each matched object has had, by id().
         self._matched: dict[int, str] = {}
+        # The containers of edited settings that the new code has no place for, by id(), each with its setting's label.
+        self._dropped: dict[int, tuple[str, Any]] = {}
+        self._assigned: list[Any] = []
 
     def load(self, data: Any, buffers: Any) -> Any:
         """Return the saved instance."""
@@ -54,6 +57,7 @@ class Upgrade:
         else:
             instance = pickle.loads(data, buffers=buffers)
         self._check_attributes(instance)
+        self._check_dropped(instance)
         return instance
 
     def find(self, label: str) -> Any:
@@ -97,14 +101,23 @@ class Upgrade:
         return found
 
     def instance(self, cls: type, label: str) -> Any:
-        """Return the new code's object for one that the old code has made."""
+        """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
         found = self.find(label)
         if type(found) is not cls:
             raise MismatchError(f"the state has {label}, which is of another class in the new code")
         if self._names.about(found).digest != self._saved.objects[label].digest:
             self._check_unchanged(label)
+            if cls.__hash__ not in (None, object.__hash__):
+                return None  # It is a value, like a number, and may be a key.
+            self._check_sharing(label, self._code.labels[id(found)])
             self.untouched[id(found)] = found
         return found
+
+    def shared_fields(self, new: Any, fields: dict[str, Any], items: Any) -> dict[str, Any]:
+        """Return the attributes of an edited object, in the containers of its saved `fields`."""
+        label = self._matched[id(new)]
+        self._edit(label, items, None)
+        return dict(self._edit(label, fields, fields_of(new)))
 
     def assign(self, label: str, value: Any) -> None:
         """Give a variable its saved value, unless it is a setting that only the new code has changed."""
@@ -124,7 +137,11 @@ class Upgrade:
             is_replaced = self._saved.changed is not None and label in self._saved.changed and _is_whole(value)
             if not is_replaced:
                 self._check_unchanged(label)
-                value = self._graft(value, self._code.variables[target].read(), _MAX_DEPTH)
+                new = self._code.variables[target].read()
+                if id(new) not in self._code.labels:
+                    self._check_sharing(label, target)
+                value = self._edit(label, value, new)
+        self._assigned.append(value)
         self._code.assign(target, value)
 
     def _may_have_changed(self, label: str) -> bool:
@@ -135,6 +152,34 @@ class Upgrade:
             raise MismatchError(f"the new code changes {label}, and the actor may have too: upgrade it while it runs")
         if label in self._saved.changed:
             raise MismatchError(f"both the actor and the new code have changed {label}: make that change in a method")
+
+    def _check_sharing(self, label: str, target: str) -> None:
+        if self._saved.sharing.get(label) != self._names.sharing.get(target):
+            raise MismatchError(
+                f"the new code changes what {label} shares with other settings, and the state has a part of it: "
+                "give the new setting another name"
+            )
+
+    def _check_dropped(self, instance: Any) -> None:
+        for root in (instance, *self._assigned) if self._dropped else ():
+            for key in self._dropped.keys() & _losses.fields(root).keys():
+                raise MismatchError(
+                    f"the state has a part of {self._dropped[key][0]}, which has no certain match in the new code: "
+                    "give the new setting another name"
+                )
+
+    def _edit(self, label: str, old: Any, new: Any) -> Any:
+        """Graft a setting, and note the containers that this leaves out."""
+        if id(old) in self._code.labels:
+            return new
+        dropped = {
+            id(part): (label, part) for _, part in _sharing.parts_of(old, self._code) if _sharing.is_mutable(part)
+        }
+        value = self._graft(old, new, _MAX_DEPTH)
+        for _, part in _sharing.parts_of(value, self._code):
+            dropped.pop(id(part), None)
+        self._dropped |= dropped
+        return value
 
     def _graft(self, old: Any, new: Any, depth: int) -> Any:
         """Return the new value of a setting, in the old one's containers. The instance may share those."""
@@ -148,14 +193,18 @@ class Upgrade:
             if hasattr(new, "default_factory"):
                 old.default_factory = new.default_factory
         elif kind is list:
-            equal = {self._names.digest(item): item for item in old if type(item) in (dict, list, set)}
+            equal = {
+                self._names.digest(item): item
+                for item in old
+                if type(item) not in SCALARS and id(item) not in self._code.labels
+            }
             old[:] = [equal.pop(self._names.digest(item), item) if equal else item for item in new]
         elif kind is set:
             old.clear()
             old.update(new)
         elif kind.__name__ in ("Namespace", "SimpleNamespace"):
             self._graft(vars(old), vars(new), depth)
-        else:
+        elif kind in SCALARS or id(old) in self._code.labels or self._names.digest(old) != self._names.digest(new):
             return new
         return old
 
