@@ -88,6 +88,8 @@ PARTS = [
         [("1)  #", "2)  #")],
         [],
     ),
+    Part("USE$ = {'since': time.time(), 'max': 5}", "USE$.update(n=1)", "USE$['n'], USE$['max']", [], [("5", "6")]),
+    Part("DICE$ = random.Random()", "DICE$.seed(1)", "DICE$.getstate()[1][:3]", [], []),
     Part("STATS$ = {'calls': 0, 'limit': 5}", "STATS$.update(calls=1)", "STATS$", [], [("5", "6"), ("STATS", "ALL")]),
     Part(
         "class Log$:\n    lines = []\n    limit = 1.5",
@@ -111,7 +113,11 @@ PARTS = [
     ),
 ]
 
-IMPORTS = "import enum, json\nfrom collections import defaultdict, namedtuple\nfrom dataclasses import dataclass\n"
+IMPORTS = """
+import enum, json, random, time
+from collections import defaultdict, namedtuple
+from dataclasses import dataclass
+"""
 ACTOR = """
 @raygo.remote(checkpoint=True, num_cpus=0)
 class {name}:

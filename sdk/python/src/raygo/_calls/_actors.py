@@ -8,7 +8,7 @@ import struct
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from raygo._calls import _actor_options, _call, _interface, _notices
+from raygo._calls import _actor_options, _call, _identity, _interface, _notices
 from raygo._calls._interface import Interface
 from raygo._calls._source import Source
 from raygo._env import _late
@@ -209,6 +209,8 @@ def create(
     if name:
         session.tidy()  # the last handle of an actor with that name may have just gone
         interface = interface._replace(code=source.class_code)
+    if options.get("checkpoint"):
+        interface = interface._replace(recipes=_identity.recipes())
     if options.get("get_if_exists"):
         living = find(options["name"], options.get("namespace"), keep=True)
         if living:

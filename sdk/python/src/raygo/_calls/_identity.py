@@ -45,6 +45,13 @@ def of_class(cls: object) -> str:
         return ""
 
 
+def recipes() -> tuple[tuple[str, bytes], ...]:
+    """Return `_top_level.recipes` of the script, whose source an actor's worker does not have."""
+    from raygo._calls import _top_level  # workers start faster without it
+
+    return tuple(_top_level.recipes("__main__").items())
+
+
 def _name(thing: object) -> str:
     named = thing if isinstance(getattr(thing, "__qualname__", None), str) else type(thing)
     return f"{getattr(named, '__module__', '')}.{getattr(named, '__qualname__', '')}"

@@ -76,6 +76,7 @@ class Interface(NamedTuple):
     methods: dict[str, Method]
     options: dict[str, Any]
     code: str = ""  # see `_identity.of_class`; it is empty for an actor without a name, and before 0.6.0
+    recipes: tuple[tuple[str, bytes], ...] = ()  # see `_identity.recipes`; only an actor with checkpoints has them
 
     def groups(self) -> set[str | None]:
         """Return the concurrency groups that methods name."""
@@ -85,7 +86,7 @@ class Interface(NamedTuple):
         """Return the `Meta`. Parameters are left out if there is no room for them."""
         for keep in (True, False):
             methods = {name: (m.parameters if keep else None, m.yields, m.options) for name, m in self.methods.items()}
-            data = pickle.dumps((self.name, self.is_async, methods, self.options, self.code), 5)
+            data = pickle.dumps((self.name, self.is_async, methods, self.options, self.code, self.recipes), 5)
             if len(data) > _COMPRESS_ABOVE:
                 data = zlib.compress(data, 1)
             if len(data) <= _MAX_META:
@@ -102,7 +103,7 @@ def parse(meta: bytes) -> Interface:
         raise ValueError(f"Python cannot call the methods of an actor that is written in Go: {meta[3:].decode()}")
     name, is_async, methods, options, *more = pickle.loads(meta if meta[:1] == _PICKLE else zlib.decompress(meta))
     methods = {name: Method(*fields[:3]) for name, fields in methods.items()}
-    return Interface(name, is_async, methods, options, *more[:1])
+    return Interface(name, is_async, methods, options, *more[:2])
 
 
 def describe(cls: type) -> Interface:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import sys
+import zlib
 from collections.abc import Mapping
 from typing import Any
 
@@ -37,7 +38,7 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
             f"{old.name} was created by raygo 0.6.0, and keeps that release. Its upgrades do not check the state, and "
             "can mix up the classes, lambdas and settings in it: check the actor's answers"
         )
-    meta = interface._replace(options=old.options, code=_identity.of_class(cls)).encode()
+    meta = interface._replace(options=old.options, code=_identity.of_class(cls), recipes=_identity.recipes()).encode()
     code = _pickled(cls)
     of_guest, _ = _guest.runtime_env(env)
     definition = {
@@ -62,15 +63,18 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
 
 
 def _classes_of_script(room: int) -> dict[str, bytes]:
-    """Pickle the script's classes that fit. The state may have instances of one that only the actor's callers name."""
+    """Pickle the script's classes that fit. The state may have instances of one that only the actor's callers name.
+
+    The pickles are compressed. The other classes get no bytes, so that a state with them is refused.
+    """
     classes = {}
     for name, value in vars(sys.modules["__main__"]).copy().items():
         if issubclass(type(value), type) and value.__module__ == "__main__":
             with contextlib.suppress(Exception):  # then no caller can send it either
                 data, refs = _values.pickled(value)
-                if not refs and len(name) + len(data) <= room:
-                    classes[name] = data
-                    room -= len(name) + len(data)
+                data = zlib.compress(data)
+                classes[name] = data if not refs and len(name) + len(data) <= room else b""
+                room -= len(name) + len(classes[name])
     return classes
 
 

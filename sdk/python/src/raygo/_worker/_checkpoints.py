@@ -9,7 +9,7 @@ import sys
 import time
 from typing import Any
 
-from raygo._calls._interface import READ_ONLY, SCRIPT_CLASSES
+from raygo._calls._interface import READ_ONLY, SCRIPT_CLASSES, parse
 from raygo._objects import _store, _values
 from raygo._objects._attempt import Definition
 from raygo._objects._refs import ObjectRef, ids_in
@@ -90,7 +90,8 @@ class Saver:
         from raygo._worker._state._snapshot import State
 
         code = definition.signature, sorted(definition.options.get(_wire.ENV, {}).items())  # those name its modules
-        self._state = State(cls, hashlib.sha256(ascii(code).encode()).digest()[:8])
+        recipes = dict(parse(definition.options[_wire.ACTOR][_wire.META]).recipes)
+        self._state = State(cls, hashlib.sha256(ascii(code).encode()).digest()[:8], recipes)
 
     def restore(self, cls: type, checkpoint: bytes, keywords: dict[str, Any]) -> Any:
         """Return the instance that a checkpoint has. `keywords` are those of the constructor's call."""

@@ -11,12 +11,14 @@ import dis
 import enum
 import functools
 import itertools
+import re
 import sys
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from types import CodeType, FunctionType
 from typing import Any, NamedTuple
 
+from raygo._calls import _top_level
 from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of
 from raygo._objects._values import SCALARS
@@ -146,8 +148,9 @@ def _is_large(value: Any) -> bool:
 class Names:
     """The names of the objects in an actor's code, and digests of how the code has made them."""
 
-    def __init__(self, code: Code) -> None:
+    def __init__(self, code: Code, recipes: dict[str, bytes]) -> None:
         self.code = code
+        self._recipes = recipes  # see `_top_level.recipes`
         self._of: dict[int, list[str]] = defaultdict(list)  # by id()
         self._named: dict[str, list[Any]] = defaultdict(list)
         # The digests of the objects, by id(), and of the values of the variables, by label.
@@ -165,6 +168,13 @@ class Names:
             return walk.digest(value)[:8]
         except IncomparableError:
             return repr(tuple(_fingerprint.of(value, self.code))).encode()
+
+    def recipe(self, label: str) -> bytes | None:
+        """Return the digest of the source that has made a variable or an object, if that differs in each run."""
+        name = re.sub(r"#\d+|\[.*", "", label)
+        while name and name not in self._recipes:
+            name = name.rpartition(".")[0]
+        return self._recipes.get(name)
 
     def about(self, value: Any) -> About:
         """Describe an object of the code by the names that it alone has."""
@@ -192,6 +202,8 @@ class Names:
             value = code.objects[label]
             if type(value) is dict:
                 queue.append((_of_globals(value), value))
+                if value.get("__name__") != "__main__":
+                    self._recipes |= _top_level.recipes(str(value.get("__name__")))
                 continue
             self._digests[id(value)] = self.digest(value, walk)
             has_name = type(value) is FunctionType and "<" not in value.__qualname__

@@ -32,15 +32,15 @@ _MAX_DEPTH = 8  # of the path to a value that cannot be pickled
 class State:
     """The state of the actor in this process. It is made before the instance, to learn what the actor changes."""
 
-    def __init__(self, cls: type, identity: bytes) -> None:
-        """`identity` is the same in all incarnations that have the same code."""
+    def __init__(self, cls: type, identity: bytes, recipes: dict[str, bytes]) -> None:
+        """`identity` is the same in all incarnations that have the same code. `recipes` are those of the script."""
         self._identity = identity
         self._code = Code(cls)
         self._code.add_imported()
         self._losses = Losses(self._code)
         self._variables = Variables(self._code, self._losses)
         self._settings = Settings(self._code, self._losses)
-        self._names = Names(self._code)
+        self._names = Names(self._code, recipes)
         self._manifest = _manifest.Writer(self._names, identity)
         self._pickler = Pickler(self._code, self._manifest)
         self._suspected: set[Loss] = set()  # the kinds of loss that the pickler has noted so far

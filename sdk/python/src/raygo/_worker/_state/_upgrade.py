@@ -8,6 +8,7 @@ import inspect
 import io
 import pickle
 import pkgutil
+import zlib
 from collections.abc import Callable
 from types import FunctionType
 from typing import Any
@@ -80,7 +81,9 @@ class Upgrade:
 
     def _in_script(self, outline: Outline) -> list[Any]:
         pickled = self._script.get(outline.name) if outline.module == "__main__" else None
-        return [pickle.loads(pickled)] if pickled else []
+        if pickled == b"":
+            raise MismatchError(f"the state has {outline.name}, which could not be sent: name it in the actor's class")
+        return [pickle.loads(zlib.decompress(pickled))] if pickled else []
 
     def namesake(self, outline: Outline, is_needed: bool) -> Any:
         """Return the new class for one that was saved with its code, or None if that is to stay."""
@@ -100,16 +103,18 @@ class Upgrade:
         self.untouched[id(found)] = found
         return found
 
-    def instance(self, cls: type, label: str) -> Any:
+    def instance(self, cls: Any, label: str) -> Any:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
         found = self.find(label)
         if type(found) is not cls:
             raise MismatchError(f"the state has {label}, which is of another class in the new code")
-        if self._names.about(found).digest != self._saved.objects[label].digest:
+        target = self._code.labels[id(found)]
+        differs = self._names.about(found).digest != self._saved.objects[label].digest
+        if differs and not self._is_actors(label, target):
             self._check_unchanged(label)
             if cls.__hash__ not in (None, object.__hash__):
                 return None  # It is a value, like a number, and may be a key.
-            self._check_sharing(label, self._code.labels[id(found)])
+            self._check_sharing(label, target)
             self.untouched[id(found)] = found
         return found
 
@@ -133,7 +138,7 @@ class Upgrade:
                 raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
             return
         (target,) = existing
-        if initial and self._names.initial.get(target) != initial:
+        if initial and self._names.initial.get(target) != initial and not self._is_actors(label, target):
             is_replaced = self._saved.changed is not None and label in self._saved.changed and _is_whole(value)
             if not is_replaced:
                 self._check_unchanged(label)
@@ -143,6 +148,10 @@ class Upgrade:
                 value = self._edit(label, value, new)
         self._assigned.append(value)
         self._code.assign(target, value)
+
+    def _is_actors(self, label: str, target: str) -> bool:
+        """Say whether the actor has changed a value that differs in each run, and whose source is as it was."""
+        return self._may_have_changed(label) and self._saved.recipes.get(label, b"") == self._names.recipe(target)
 
     def _may_have_changed(self, label: str) -> bool:
         return self._saved.changed is None or label in self._saved.changed
