@@ -293,6 +293,20 @@ def test_what_reaches_a_call_by_way_of_other_tasks_counts(project):
         assert project.out.split() == [str(5 * factor), weights]
 
 
+def test_calls_that_each_load_their_own_file_through_a_cache_do_not_depend_on_the_others(project):
+    script = """
+    import functools
+    load = functools.lru_cache(2)(lambda n: open(f"part{n}").read())
+    read = cached(lambda n: ran(n) or load(n))
+    print(*[raygo.get(read.remote(n)) for n in range(4)])
+    """
+    write(project.folder, {f"part{n}": "a" for n in range(4)})
+    project.run(script)
+    write(project.folder, {"part0": "b"})
+    assert project.run(script) == ["0"]
+    assert project.out == "b a a a\n"
+
+
 def test_a_log_counts_for_the_call_that_reads_it(project):
     script = """
     import subprocess

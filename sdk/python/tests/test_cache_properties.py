@@ -42,6 +42,12 @@ SETTINGS = [
     ("WEIGHTS@ = np.arange(3) * VALUE", "int(WEIGHTS@.sum())"),
     ("def rate@(*, value=VALUE):\n    return value", "rate@()"),
     ("def rate@():\n    return rate@.value\nrate@.value = VALUE", "rate@()"),
+    ("class Base@:\n    pass\nclass Sub@(Base@):\n    rate = VALUE", "[c.rate for c in Base@.__subclasses__()]"),
+    ("import setup@", "setup@.rate()"),
+    ("import setup@", "setup@.of_library()"),
+    ("", "linecache.getline('data%d.txt' % int('@'), 1)"),
+    ("", "len(glob.glob('runs@/*/2.txt'))"),
+    ("", "len(list(pathlib.Path('runs@').glob('*/2.txt')))"),
     ("", "os.environ['RATE@']"),
     ("", "importlib.import_module('whole' + str(@)).RATE"),
     ("", "open('data@.txt').read()"),
@@ -67,6 +73,12 @@ HELPERS = [
     ("log@ = logging.getLogger('x')\ndef h@():\n    log@.debug('x')\n    return INNER", "h@()"),
 ]
 LAZY_HELPERS = [
+    (
+        "from concurrent.futures import ThreadPoolExecutor\nm@ = []\ndef h@():\n    if not m@:\n"
+        "        m@.append(ThreadPoolExecutor().submit(lambda: INNER).result())\n    return m@[0]",
+        "h@()",
+    ),
+    ("m@ = collections.UserDict()\ndef h@():\n    if not m@:\n        m@[0] = INNER\n    return m@[0]", "h@()"),
     ("^functools.cache\ndef h@():\n    return INNER", "h@()"),
     ("m@ = None\ndef h@():\n    global m@\n    if m@ is None:\n        m@ = INNER\n    return m@", "h@()"),
     ("m@ = {}\ndef h@():\n    if not m@:\n        m@[0] = INNER\n    return m@[0]", "h@()"),
@@ -79,7 +91,7 @@ LAZY_HELPERS = [
 
 IMPORTS = """
 import abc, argparse, contextlib, dataclasses, datetime, enum, functools, importlib, json, logging, os, pathlib, re
-import subprocess, threading, typing
+import collections, glob, linecache, subprocess, threading, typing
 import numpy as np
 """
 IN_MODULE = """
@@ -89,6 +101,24 @@ def unused():
 def entry():
     with lock:
         return INNER
+"""
+SETUP = """
+import string
+UNUSED = {}
+UNUSED["a"] = OTHER
+RATE = VALUE
+_rate = None
+def rate(default=0):
+    global _rate
+    _rate = _rate or default
+    return _rate
+def of_library():
+    return string.rate@
+if RATE:
+    rate(RATE)
+string.rate@ = RATE
+if __name__ == "__main__":
+    rate(OTHER)
 """
 TASK = """
 ^raygo.remote(memoize="v1", OPTIONS)
@@ -110,6 +140,7 @@ def draw(rng, setting, helpers):
     options = "runtime_env={'env_vars': {'OWN': '@'}}" if re.search("txt|listdir|import_module", expression) else ""
     files = {"config@.py": "RATE = VALUE\nUNUSED = OTHER", "data@.txt": "VALUE", "folder@/VALUE": ""}
     files |= {"whole@.py": "RATE = VALUE", "space@/inner.py": "RATE = VALUE"}
+    files |= {"setup@.py": SETUP, "runs@/a/VALUE.txt": ""}
     for depth, (definition, call) in enumerate(helpers):
         text += "\n" + definition.replace("@", f"@_{depth}").replace("INNER", expression)
         expression = call.replace("@", f"@_{depth}")

@@ -7,6 +7,7 @@ stops at installed packages.
 
 from __future__ import annotations
 
+import contextlib
 import enum
 import functools
 import importlib.util
@@ -17,7 +18,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from raygo._calls import _own_code
+from raygo._calls import _own_code, _top_level
 from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import ABSENT
 from raygo._objects import _annotations, _reducers, _values
@@ -41,6 +42,7 @@ class Reach(Walk):
         self._waiting: deque[tuple[str, Callable[[], Any]]] = deque()
         self._namesakes: Counter[str] = Counter()
         self._followed: set[object] = set()
+        self._bases: list[type] = []  # the classes whose subclasses were not followed yet
 
     def whole(self, value: Any) -> bytes:
         """Return the digest of a value with all its parts. Raises IncomparableError."""
@@ -51,6 +53,9 @@ class Reach(Walk):
                 self.parts[name] = self.digest(content())
             except Exception as error:
                 raise IncomparableError(f"{name} cannot be compared: {error}") from None
+            while self._bases and "__subclasses__" in self.words:
+                base = self._bases.pop()
+                self._add(f"the subclasses of {base.__qualname__}", functools.partial(type.__subclasses__, base))
         return digest + b"".join(self.parts.values())
 
     def _add(self, name: str, content: Callable[[], Any]) -> bytes:
@@ -98,6 +103,7 @@ class Reach(Walk):
 
     def _function(self, function: types.FunctionType) -> Any:
         scope, uses = function.__globals__, _own_code.uses(function.__code__)
+        self._setup(str(scope.get("__name__")))
         for chain in uses.chains:
             if chain[0] in ("globals", "eval", "exec"):
                 self._all_globals(scope)
@@ -108,6 +114,29 @@ class Reach(Walk):
         cells = [_own_code.contents(cell) for cell in function.__closure__ or ()]
         values = [function.__defaults__, function.__kwdefaults__, *cells, *vars(function).values()]
         return function.__code__, list(vars(function)), list(map(self._setting, values))
+
+    def _setup(self, module: str) -> None:
+        """Make parts of what importing a module does to a worker. The top level of the script does not run there."""
+        if module == "__main__" or module not in sys.modules or not self._is_first(("setup", module)):
+            return
+        if not self._is_followed(module):
+            return
+        version = _top_level.version(module)
+        if effects := _top_level.effects(module, version):
+            self._add(f"the top level of {module}", lambda: self._effects(effects, vars(sys.modules[module])))
+        for imported in _top_level.imports(module, version):
+            self._setup(imported)
+
+    def _effects(self, effects: list[types.CodeType], scope: Mapping[str, Any]) -> Any:
+        """A value that cannot be compared, such as a connection, matters only to the functions that use it."""
+        for code in effects:
+            for chain in _own_code.uses(code).chains:
+                with contextlib.suppress(IncomparableError):
+                    trial = _WithoutSetup(self._content_of)
+                    trial._global(scope, chain)
+                    trial.whole(None)
+                    self._global(scope, chain)
+        return effects
 
     def _all_globals(self, scope: Mapping[str, Any]) -> list[str]:
         names = sorted(name for name in scope if not name.endswith("__") or name == "__getattr__")
@@ -121,6 +150,8 @@ class Reach(Walk):
             return
         name, value = f"{scope.get('__name__')}.{chain[0]}", scope[chain[0]]
         for attribute in chain[1:]:
+            if type(value) is types.ModuleType:
+                self._setup(value.__name__)
             inner = self._attribute(value, attribute)
             if inner is ABSENT:
                 break
@@ -149,6 +180,7 @@ class Reach(Walk):
             return
         if "." in name and (not statement.names or name.rpartition(".")[0] not in sys.modules):
             self._import(_own_code.Import(name.rpartition(".")[0], ()), None)
+        self._setup(name)
         scope = vars(sys.modules[name]) if name in sys.modules else {}
         if not scope:
             self._add(name, functools.partial(self._source, spec))
@@ -167,11 +199,17 @@ class Reach(Walk):
         return code
 
     def _class(self, cls: type) -> Any:
+        self._bases.append(cls)
         members = {name: self._setting(value) for name, value in vars(cls).items() if _counts(cls, name, value)}
         return type(cls), cls.__bases__, sorted(members.items()), self._setting(_declarations(cls))
 
 
-class CodeOnly(Reach):
+class _WithoutSetup(Reach):
+    def _setup(self, module: str) -> None:
+        """The top levels of modules do not count."""
+
+
+class CodeOnly(_WithoutSetup):
     """A walk over the code of a class, and of what it uses in its own module. Values do not count."""
 
     def _is_followed(self, module: object) -> bool:

@@ -28,7 +28,7 @@ _CODE_FLAGS = 0x2AC  # those of *args, **kwargs, generators and coroutines
 _CHUNK = 16 << 20  # bytes of an array that are copied at a time, if it is not contiguous
 _MAX_TEXTS = 10_000  # that a walk lists
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
-_SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
+SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
 _SERVICE_CLASSES = ("multiprocessing.synchronize.", "os._Environ", "weakref.Weak", "_weakrefset.", "filelock.")
 
 
@@ -221,7 +221,7 @@ def _is_raygos(value: object, name: str) -> bool:
 
 def _is_service(value: Any) -> bool:
     cls = type(value)
-    if str(cls.__module__).partition(".")[0] in _SERVICES:
+    if str(cls.__module__).partition(".")[0] in SERVICES:
         return True
     if issubclass(cls, io.IOBase):  # a log, or the standard output
         return not value.closed and not value.readable()

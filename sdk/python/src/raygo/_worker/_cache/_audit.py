@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import _thread
 import contextlib
 import functools
+import glob
 import os
 import sys
-from types import CodeType, FrameType
+from types import FrameType
 from typing import Any
 
 from raygo import _platform
@@ -16,16 +18,21 @@ from raygo._worker._cache import _conditions
 from raygo._worker._cache._conditions import MAX_FILES, Version
 from raygo._worker._cache._retained import Stack
 
-_EVENTS = frozenset("open os.rename os.link os.symlink os.listdir os.scandir pickle.find_class".split())
+_GLOBS = frozenset(("glob.glob/2", "pathlib.Path.glob", "pathlib.Path.rglob"))
+_EVENTS = _GLOBS | frozenset("open os.rename os.link os.symlink os.listdir os.scandir pickle.find_class".split())
 # These modules open code and logs.
-_HOUSEKEEPERS = ("importlib._", "importlib.metadata", "_frozen_importlib", "zipimport", "linecache", "tokenize")
+_HOUSEKEEPERS = ("importlib._", "importlib.metadata", "_frozen_importlib", "zipimport")
+_SOURCE_READERS = ("linecache", "tokenize")
 _LOGGERS = ("logging", "loguru")
+_MAX_CACHES = 64  # in `_unused`
 _SYSTEM = ("/etc/", "/usr/lib/", "/usr/share/", "/run/", "/var/cache/")
 _CACHE_VARIABLES = ("XDG_CACHE_HOME", "HF_HOME", "HF_HUB_CACHE", "TORCH_HOME", "TRITON_CACHE_DIR", "NUMBA_CACHE_DIR")
 
 # The files and folders whose content earlier calls have kept in this process, as they were then. Beyond MAX_FILES,
 # no further result of the process is cached.
 retained: dict[str, Version] = {}
+# The same for each `functools.cache` that has had no hit yet. Until then no other call has got that content.
+_unused: dict[Any, dict[str, Version]] = {}
 # Whether a call that has retained a file has used a relative path.
 has_relative = False
 # The files that the process has appended to, up to MAX_FILES.
@@ -48,7 +55,8 @@ class Use:
         # Why the rest is incomplete, or "".
         self.problem = ""
         self.function: object = None  # None until its arguments are loaded
-        self._stacks: dict[tuple[CodeType, ...], tuple[Stack, set[str]]] = {}
+        self._thread = _thread.get_ident()
+        self._stacks: dict[frozenset[int], tuple[Stack, set[str]]] = {}
 
     def __enter__(self) -> None:
         global _current
@@ -66,10 +74,12 @@ class Use:
             is_retained = True
             with contextlib.suppress(Exception):  # a thread may be changing a container
                 is_retained = stack.has_retained()
-            for path in paths if is_retained else ():
-                if path not in named and path not in self.written and len(retained) <= MAX_FILES:
-                    retained.setdefault(path, self.read[path])
-                    has_relative |= self.has_relative
+            tables = [retained] if is_retained else [_unused.setdefault(cache, {}) for cache in stack.caches]
+            for table in tables:
+                for path in paths - named - self.written:
+                    if len(table) <= MAX_FILES:
+                        table.setdefault(path, self.read[path])
+                        has_relative |= self.has_relative
 
     def note(self, event: str, args: tuple[Any, ...], frame: FrameType) -> None:
         """Take an audit event that the code in `frame` has caused."""
@@ -77,6 +87,11 @@ class Use:
             if args[0] != "__main__" and _is_own_module(args[0]):
                 self.code.add(f"{args[0]}:{args[1]}")
             return
+        if event in _GLOBS:
+            pattern = _pattern(event, args)
+            if _is_found_by_listing(pattern):
+                return
+            event, args = "os.scandir", (pattern,)
         while frame.f_back and str(frame.f_globals.get("__name__")).startswith("pathlib"):
             frame = frame.f_back
         is_link = event in ("os.rename", "os.link", "os.symlink")
@@ -84,13 +99,15 @@ class Use:
         if self.function is None or isinstance(args[is_link], int) or opener.startswith(_HOUSEKEEPERS):
             return
         path = os.path.abspath(os.fsdecode(given))
+        if opener in _SOURCE_READERS and path.endswith(".py"):  # for a traceback or a warning
+            return
         flags = args[2] if event == "open" else os.O_WRONLY if is_link else os.O_RDONLY
         if flags & os.O_APPEND or opener.partition(".")[0] in _LOGGERS:
             if len(logs) < MAX_FILES:
                 logs.add(path)
                 self.appended.add(path)
             return
-        if not _is_users(path, opener):
+        if not _is_users(path.rpartition("/")[0] + "/" if event == "open" else path, opener):
             return
         # A library may have made a relative path absolute.
         self.has_relative |= not os.path.isabs(given) or path.startswith(os.getcwd())
@@ -105,17 +122,46 @@ class Use:
             self._note_read(path, frame)
 
     def _note_read(self, path: str, frame: FrameType | None) -> None:
-        frames = []
-        while frame and not str(frame.f_globals.get("__name__")).startswith("raygo._worker"):
-            if _own_code.is_own(frame.f_globals.get("__name__")):
-                frames.append(frame)
-            frame = frame.f_back
-        codes = tuple(each.f_code for each in frames)
+        frames = _frames_from(frame)
+        if _thread.get_ident() != self._thread:  # the call may keep what its pool of threads has read
+            of_call = _frames_from(sys._current_frames().get(self._thread))
+            frames += [each for each in of_call if _own_code.is_own(each.f_globals.get("__name__"))]
+        codes = frozenset([id(each.f_code) for each in frames])  # the Stack keeps them
         if codes not in self._stacks:
             self._stacks[codes] = Stack(frames, self.function), set()
         if path not in self.read:
             self.read[path] = _conditions.version(path)
         self._stacks[codes][1].add(path)
+
+
+def _frames_from(frame: FrameType | None) -> list[FrameType]:
+    frames = []
+    while frame and not str(frame.f_globals.get("__name__")).startswith("raygo._worker"):
+        frames.append(frame)
+        frame = frame.f_back
+    return frames
+
+
+def note_hits() -> None:
+    """Add to `retained` what a `functools.cache` may have given out. Any later call may have got it from there."""
+    for cache in list(_unused):
+        counts = cache.cache_info()
+        if counts.hits or not counts.misses or len(_unused) > _MAX_CACHES:  # clearing it resets the counts
+            for path, version in _unused.pop(cache).items():
+                if len(retained) <= MAX_FILES:
+                    retained.setdefault(path, version)
+
+
+def _pattern(event: str, args: tuple[Any, ...]) -> str:
+    root, pattern = (args[2] or "", args[0]) if event == "glob.glob/2" else args
+    middle = "**" if event.endswith("rglob") else ""
+    return os.path.join(glob.escape(os.fsdecode(root)), middle, os.fsdecode(pattern))
+
+
+def _is_found_by_listing(pattern: str) -> bool:
+    """A plain name after a wildcard, as in `runs/*/metrics.json`, is only tested, which causes no event."""
+    wild = [glob.has_magic(part) for part in pattern.split("/") if part]
+    return any(wild) and wild == sorted(wild)
 
 
 @functools.cache
@@ -139,8 +185,9 @@ def _is_own_module(name: str) -> bool:
     return _own_code.find_own(name) is not None
 
 
+@functools.lru_cache(1024)
 def _is_users(path: str, opener: str) -> bool:
-    """Say whether a file is neither temporary, nor a device, nor one that a library keeps for itself."""
+    """Say whether what is at a path is neither temporary, nor a device, nor one that a library keeps for itself."""
     if path.startswith(_platform.KERNEL_FOLDERS) and not path.startswith("/dev/shm/"):
         return False
     if (

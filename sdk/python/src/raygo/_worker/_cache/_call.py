@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import glob
 import hashlib
 import itertools
 import os
@@ -17,7 +18,7 @@ from raygo._env import _search
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
 from raygo._worker._cache import _audit, _conditions
-from raygo._worker._cache._conditions import CODE, FILE, MAX_FILES, NAMES, PLACE, TREE, WORKING_DIR, Condition
+from raygo._worker._cache._conditions import CODE, FILE, MATCHES, MAX_FILES, NAMES, PLACE, TREE, WORKING_DIR, Condition
 
 _JOB_ID, _DIGEST = 8, 32  # bytes
 _SMALL_FOLDER = 64  # files
@@ -55,6 +56,7 @@ class Call:
             if use.read:
                 given = named if is_cached else _named_in([*args, *kwargs.values()])
                 use.note_retained({os.path.normpath(os.path.join(folder, name)) for name in given})
+            _audit.note_hits()
         if is_cached:
             try:
                 self._conditions = self._describe(named, _named_in([result]), began, folder)
@@ -112,8 +114,11 @@ class Call:
             now = _conditions.version(path)
             if now is not None and now != version:
                 raise IncomparableError(f"{path} has changed since its worker has read it")
-            is_listing = now is None and (path in use.listed or path in _audit.retained) and os.path.isdir(path)
-            wanted.add((NAMES if is_listing else FILE, path))
+            may_be_listed = now is None and (path in use.listed or path in _audit.retained)
+            if may_be_listed and os.path.isdir(path):
+                wanted.add((NAMES, path))
+            else:
+                wanted.add((MATCHES if may_be_listed and glob.has_magic(path) else FILE, path))
         return wanted
 
     def _of_folder(self, folder: str, began: int) -> set[Condition]:

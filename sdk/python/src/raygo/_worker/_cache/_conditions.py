@@ -6,6 +6,7 @@ A condition has a kind, a name and a stamp. They are stored, so the meaning of a
 from __future__ import annotations
 
 import functools
+import glob
 import hashlib
 import json
 import os
@@ -25,6 +26,7 @@ _SETTLED = 2e9  # nanoseconds after its last change from which another change su
 _IN_JOB = "<job>"  # stands for the job's folder, which has another path in each job and at each peer
 
 FILE, TREE, NAMES, WORKING_DIR, PLACE, CODE = "file", "tree", "names", "cwd", "place", "code"
+MATCHES = "glob"
 
 Condition = tuple[str, str]
 Version = tuple[int, ...] | None
@@ -121,6 +123,7 @@ _STAMPS: dict[str, Callable[[str], object]] = {
     FILE: _of_file,
     TREE: _of_tree,
     NAMES: _of_names,
+    MATCHES: lambda pattern: sorted(map(_portable, glob.glob(pattern, recursive=True))),
     WORKING_DIR: lambda _name: _portable(os.getcwd()),
     PLACE: lambda _name: job_folder(),
     CODE: _of_code,

@@ -1,7 +1,7 @@
 """Tells whether the code that opens a file keeps something for later calls, as one that loads a model does.
 
 Those calls depend on the file without opening it. The sign is that something changes which the functions on the stack
-can name: a global, a class attribute, a container, a closure or a `functools.cache`.
+can name: a global, a class attribute, a container, a closure, an object or a `functools.cache`.
 """
 
 from __future__ import annotations
@@ -11,33 +11,48 @@ from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any
 
 from raygo._calls import _own_code
+from raygo._calls._fingerprint import SERVICES
 from raygo._objects._reducers import CACHED
 from raygo._objects._values import SCALARS
 
 _MAX_VALUES = 2000  # of one look. It goes by breadth, so it leaves out what is farthest from the functions.
 _MAX_ITEMS = 16  # of a container that are looked at, beside its length
+# The objects of these packages change as they are used.
+_KEEP_NO_CONTENT = SERVICES | {"pathlib", "raygo"}
 
 
 class Stack:
-    """The user's functions that were running when a file was opened."""
+    """The functions that were running when a file was opened."""
 
     def __init__(self, frames: list[FrameType], function: object) -> None:
         """`function` is that of the task, which no global need name."""
-        self._scopes = [(frame.f_code, frame.f_globals) for frame in frames]
+        own = [frame for frame in frames if _own_code.is_own(frame.f_globals.get("__name__"))]
+        self._scopes = [(frame.f_code, frame.f_globals) for frame in own]
         self._codes = {frame.f_code for frame in frames}
-        self._names = {name for code in self._codes for name in code.co_names}
+        self._names = {name for frame in own for name in frame.f_code.co_names}
         self._function = function
-        self._is_kept = any(code.co_name == "<module>" for code in self._codes)
+        self._is_kept = any(frame.f_code.co_name == "<module>" for frame in own)
+        # Of a library's globals only the tables count, such as that of linecache.
+        of_libraries = [
+            frame.f_globals.get(name)
+            for frame in frames
+            if frame not in own
+            for name in (frame.f_code.co_name, *frame.f_code.co_names)
+        ]
+        self._tables = [value for value in of_libraries if type(value) in (dict, CACHED)]
+        # The `functools.cache`s around the running functions. They tell when they give out what they have kept.
+        self.caches: set[Any] = set()
         self._before = self._look()
 
     def has_retained(self) -> bool:
-        """Say whether they have kept something since."""
+        """Say whether they have kept something since, other than in `caches`."""
         return self._is_kept or self._look() != self._before
 
     def _look(self) -> list[object]:
         queue: list[Any] = [
             self._function,
-            *(scope.get(name) for code, scope in self._scopes for name in code.co_names),
+            *(scope.get(name) for code, scope in self._scopes for name in (code.co_name, *code.co_names)),
+            *self._tables,
         ]
         marks: list[object] = []
         seen = set()
@@ -49,10 +64,10 @@ class Stack:
             seen.add(id(value))
             if issubclass(kind, (dict, list, set)):
                 marks.append(len(value))
+            elif kind is CACHED and getattr(value.__wrapped__, "__code__", None) in self._codes:
+                self.caches.add(value)
             elif kind is CACHED and self._may_be_running(value.__wrapped__):
-                marks.append(value.cache_info().currsize)
-                code: Any = getattr(value.__wrapped__, "__code__", None)
-                self._is_kept |= code in self._codes  # a full cache does not grow
+                marks.append(value.cache_info().misses)
             queue += self._parts(value)
         return marks
 
@@ -78,6 +93,6 @@ class Stack:
             return [vars(base)[name] for base in own for name in self._names if name in vars(base)]
         if kind.__name__ == "_local":
             return list(vars(value).values())
-        if _own_code.is_own(kind.__module__) or kind.__module__.startswith(("types", "argparse", "cachetools")):
-            return [kind, *_own_code.fields_of(value).values()]
-        return []
+        if str(kind.__module__).partition(".")[0] in _KEEP_NO_CONTENT:
+            return []
+        return [kind, *_own_code.fields_of(value).values()]
