@@ -103,7 +103,7 @@ class Upgrade:
         self.untouched[id(found)] = found
         return found
 
-    def instance(self, cls: Any, label: str) -> Any:
+    def instance(self, cls: type, label: str) -> Any:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
         found = self.find(label)
         if type(found) is not cls:
@@ -112,7 +112,7 @@ class Upgrade:
         differs = self._names.about(found).digest != self._saved.objects[label].digest
         if differs and not self._is_actors(label, target):
             self._check_unchanged(label)
-            if cls.__hash__ not in (None, object.__hash__):
+            if inspect.getattr_static(cls, "__hash__") not in (None, object.__hash__):
                 return None  # It is a value, like a number, and may be a key.
             self._check_sharing(label, target)
             self.untouched[id(found)] = found
