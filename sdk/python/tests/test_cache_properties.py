@@ -74,6 +74,11 @@ HELPERS = [
 ]
 LAZY_HELPERS = [
     (
+        "class H@:\n    m = 0\n    def get(self):\n        self.m = self.m or INNER\n        return self.m\n"
+        "^functools.cache\ndef h@():\n    return H@()",
+        "h@().get()",
+    ),
+    (
         "from concurrent.futures import ThreadPoolExecutor\nm@ = []\ndef h@():\n    if not m@:\n"
         "        m@.append(ThreadPoolExecutor().submit(lambda: INNER).result())\n    return m@[0]",
         "h@()",

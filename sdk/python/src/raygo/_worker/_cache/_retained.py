@@ -6,6 +6,7 @@ can name: a global, a class attribute, a container, a closure, an object or a `f
 
 from __future__ import annotations
 
+import gc
 import itertools
 from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any
@@ -69,7 +70,12 @@ class Stack:
             elif kind is CACHED and self._may_be_running(value.__wrapped__):
                 marks.append(value.cache_info().misses)
             queue += self._parts(value)
+            queue += filter(self._has_running_method, _behind(value))
         return marks
+
+    def _has_running_method(self, value: Any) -> bool:
+        methods = (vars(base).get(code.co_name) for base in type(value).__mro__ for code in self._codes)
+        return any(type(method) is FunctionType and method.__code__ in self._codes for method in methods)
 
     def _may_be_running(self, function: Any) -> bool:
         code: CodeType | None = getattr(function, "__code__", None)
@@ -96,3 +102,15 @@ class Stack:
         if str(kind.__module__).partition(".")[0] in _KEEP_NO_CONTENT:
             return []
         return [kind, *_own_code.fields_of(value).values()]
+
+
+def _behind(accessor: Any) -> list[Any]:
+    """List the objects that a function may have returned, as in `environment().get_template(name)`."""
+    if type(accessor) is FunctionType:
+        held = [accessor.__globals__.get(name) for name in accessor.__code__.co_names]
+    elif type(accessor) is CACHED and accessor.cache_info().currsize <= _MAX_ITEMS:
+        held = gc.get_referents(accessor)
+    else:
+        return []
+    items = [item for table in held if type(table) is dict for item in itertools.islice(table.values(), _MAX_ITEMS)]
+    return [value for value in (*held, *items) if type(value).__module__ != "builtins"]
