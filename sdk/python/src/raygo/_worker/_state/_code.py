@@ -210,6 +210,8 @@ class Code:
         for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
             if id(cell) not in self.labels and name != "__class__":
                 self._label(f"the cell of {label}.{name}", cell)
+                if name == "__classdict__":  # Python 3.14 keeps a class's own namespace there for its annotations
+                    continue
                 write = functools.partial(setattr, cell, "cell_contents")
                 self._add(Variable(f"{label}.{name}", "variable", functools.partial(contents, cell), write))
         for name in ("__defaults__", "__kwdefaults__"):
