@@ -164,13 +164,13 @@ func (e *encoder) EncodeUntyped(v any) ([]byte, error) {
 // unshared returns v, or a copy of it if the CBOR library must not read v itself.
 func unshared(v reflect.Value) reflect.Value {
 	survey := govalue.For(v.Type()).Survey()
-	if !survey.Locked || survey.Refused != nil {
+	if !survey.Locked || survey.Refused != nil || survey.Links { // An interface could lead back to v.
 		return v
 	}
 	held := reflect.New(v.Type())
 	held.Elem().Set(v)
 	copied, err := codecFor(v.Type()).copyForCBOR(held.UnsafePointer())
-	if err != nil { // CBOR can send some values that have no native encoding, such as unregistered types in interfaces.
+	if err != nil { // CBOR can send some values that have no native encoding.
 		return v
 	}
 	return copied

@@ -96,3 +96,15 @@ func TestAValueWithoutExportedFieldsIsNotCopiedForCBOR(t *testing.T) {
 		t.Error("it would be decoded at its sender")
 	}
 }
+
+func TestACycleBesideALockedValueIsAnError(t *testing.T) {
+	type node struct {
+		Counts *lockedByGob
+		Next   any
+	}
+	n := &node{Counts: &lockedByGob{}}
+	n.Next = n
+	if _, _, err := encodeFor(thisBuild, reflect.ValueOf(&[]any{n}).Elem()); err == nil {
+		t.Error("it was sent")
+	}
+}
