@@ -131,10 +131,8 @@ func (cl *Class) awaitsBetterPeer(t *ready.Ticket, p *peer) bool {
 	waited := now.Sub(t.Failures.FirstAt)
 	return cl.hasPeer(func(q *peer) bool {
 		r := cmp.Or(f.records[q], &record{})
-		// Bad inputs make a healthy peer suspect too. So a last attempt waits to see how the calls there end.
-		isUndecided := q != p && cl.isLastTry(t) && f.running[q.id] > 0 && r.failedAt.UnixNano() < t.Since
 		switch {
-		case !r.isBetterThan(suspect) && !isUndecided:
+		case !r.isBetterThan(suspect, cl.isLastTry(t)):
 			return false
 		case cl.isRecent(r.succeededAt):
 			return true
