@@ -200,15 +200,16 @@ func TestMediumResultsStayInTheirStoreIfTheyPileUpOrArePassedOn(t *testing.T) {
 	if n := k.owner.c.ownerOf(k.owner.job).State.Load.Values; n > msg.SmallLimit {
 		t.Errorf("the owner has got %d bytes that only their caller needs", n)
 	}
-	k.caller.release(held[9:]...)
+	k.caller.release(held...)
 	next(false)
-	k.owner.take(held[0])
-	k.run(100 * time.Millisecond)
-	next(false)
-	k.owner.take(held[1:9]...)
-	k.run(100 * time.Millisecond)
-	next(true)
-	k.run(time.Second)
+
+	passed := k.begun(k.call(k.hang))
+	k.call(k.echo, deps(passed.Task))
+	k.run(10 * time.Millisecond)
+	if _, stores := k.far.c.StoresResults(passed.Task); !stores {
+		t.Error("a result that is passed on would go by way of its caller")
+	}
+	k.far.finish(passed, inline(""))
 	next(false)
 }
 
@@ -290,5 +291,19 @@ func TestAStreamThatRunsAheadOfItsReaderIsCarried(t *testing.T) {
 			t.Errorf("the next item is stored, because the others are %s", when)
 		}
 		k.run(100 * time.Millisecond)
+	}
+}
+
+func TestOnlyTheExcessOfHeldResultsMovesToTheOwner(t *testing.T) {
+	k := newTalk(t)
+	for range 34 {
+		for range 16 {
+			k.call(k.echo, withArgs(make([]byte, 64<<10)))
+		}
+		k.run(30 * time.Millisecond)
+	}
+	k.run(5 * time.Second)
+	if n := k.owner.c.ownerOf(k.owner.job).State.Load.Values; n>>20 != 2 {
+		t.Errorf("the owner has got %d bytes of 34 MiB", n)
 	}
 }

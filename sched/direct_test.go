@@ -74,6 +74,22 @@ func TestMediumArgumentsStayOnlyInDirectCalls(t *testing.T) {
 	}
 }
 
+func TestMediumResultsThatArePassedOnGoThroughTheOwner(t *testing.T) {
+	k := newTalk(t)
+	passOn := func(times int, pause time.Duration) {
+		for range times {
+			id := k.call(k.echo, withArgs(make([]byte, 50<<10)))
+			k.wantValue(id)
+			k.owner.take(id)
+			k.run(pause)
+		}
+	}
+	passOn(5, 15*time.Second)
+	k.wantDetours(msg.DetourPassedOn, 0)
+	passOn(5, 100*time.Millisecond)
+	k.wantDetours(msg.DetourPassedOn, 2)
+}
+
 func TestSomeOptionsOfATaskNeedTheOwner(t *testing.T) {
 	k := newTalk(t)
 	limited := opts(func(o *raygo.Options) { o.MaxConcurrent = 1 })

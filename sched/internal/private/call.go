@@ -37,6 +37,9 @@ type call struct {
 	// ticket is in the class's queue exactly while a task is ready. Its Depth is set for any call.
 	ticket ready.Ticket
 
+	// isPassedOn says that its result is an argument for an actor at another peer.
+	isPassedOn bool
+
 	// route is nil for a task. The rest is set only with it.
 	route *route
 	// position counts the route's calls up to this one, once it is sent.
@@ -68,7 +71,6 @@ func (t *Table) add(p *process, cl *class, r *msg.Submit, way *route) {
 	}
 	t.children[r.Parent][c] = true
 	cl.unfinished++
-	cl.unshared = min(cl.unshared+1, maxUnshared)
 	c.pin()
 	if way != nil {
 		way.add(c)
@@ -79,11 +81,7 @@ func (t *Table) add(p *process, cl *class, r *msg.Submit, way *route) {
 		Created: t.step.Now.UnixNano(),
 	})
 	if way != nil && !t.run.IsActor(way.name.Actor) {
-		for _, id := range r.Deps {
-			if o := t.state.Object(id); o != nil {
-				t.noteSharing(o)
-			}
-		}
+		t.notePassedOn(r.Deps)
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 )
 
 // A medium result (msg.IsMedium) is carried to its caller in a message, which is best if the caller reads and drops it.
-// If results pile up or are passed on, the next ones stay in their store instead. Their calls are then published, as
-// for a large result, so the owner learns only where they are. The same goes for medium arguments.
+// It stays in its store instead if its ref has been passed on, or if its caller holds many. The call is then published,
+// as for a large result, so the owner learns only where the value is. Medium arguments are treated alike.
 const (
 	// maxCarried is how many bytes of one class's results a process may hold while further ones are carried. It also
 	// bounds the arguments in a table's calls.
@@ -23,13 +23,10 @@ const (
 	maxGathered = 28 << 20
 	// maxCarriedToTable leaves room for small values. A table that stays half full gives its values to the owner.
 	maxCarriedToTable = maxBytes / 4 * 3
-	// sharingMemory is how long a class's values stay in their stores after they have travelled twice.
-	// For results, that time grows by sharingStep with each one.
-	sharingMemory = time.Minute
-	sharingStep   = 250 * time.Millisecond
-	// One result in callsPerShare may be passed on without that effect, judged by the last maxUnshared calls.
-	callsPerShare = 4
-	maxUnshared   = 32
+	// sharingMemory is how long it counts against a class that one of its medium results was published.
+	sharingMemory = 10 * time.Second
+	// argumentMemory is how long a class remembers where its medium arguments have gone.
+	argumentMemory = time.Minute
 )
 
 func isCarried(v *msg.Value) bool { return v.Kind == msg.Inline && len(v.Bytes) > msg.SmallLimit }
@@ -99,7 +96,7 @@ func (c *call) carries() bool {
 	t := c.class.t
 	hasRoom := t.state.Load.Values < maxCarriedToTable && !t.isAtBound(c.process.holdings[c.class.spec.Class])
 	// A stream has its backpressure, and one stored item would send all the rest through the owner.
-	if (hasRoom || c.class.spec.Options.Generator) && !t.step.Now.Before(c.class.sharedUntil) {
+	if (hasRoom || c.class.spec.Options.Generator) && !c.isPassedOn {
 		return true
 	}
 	return !t.host.ReachesOwner() && !t.isFull(1)
@@ -114,25 +111,27 @@ func (t *Table) Carries(task raygo.TaskID) bool {
 	return t.calls[task] != nil && t.calls[task].carries()
 }
 
-// noteSharing learns from a result that goes on to the owner or to another peer. It may still lack its value.
+// noteSharing learns from a result that is passed on. A medium one would have gone from store to store, had the owner
+// placed its call.
 func (t *Table) noteSharing(o *job.Object) {
 	known := t.state.Class(o.Maker)
-	if known == nil || (o.Value.Kind != msg.None && !isCarried(&o.Value)) {
+	if known == nil || o.Published() || len(o.Value.Bytes) <= msg.SmallLimit {
 		return
 	}
-	cl, _ := known.Soft.(*class)
-	cl.unshared = max(cl.unshared-callsPerShare, 0)
-	if cl.unshared > 0 {
-		return
+	if cl, ok := known.Soft.(*class); ok {
+		if t.step.Now.Sub(cl.lastShared) > sharingMemory {
+			cl.sharing.hit()
+		}
+		cl.lastShared = t.step.Now
+		cl.sharing.miss()
 	}
-	isNews := !t.step.Now.Before(cl.sharedUntil)
-	left := max(cl.sharedUntil.Sub(t.step.Now), 0)
-	cl.sharedUntil = t.step.Now.Add(min(left+sharingStep, sharingMemory))
-	if !isNews {
-		return
-	}
-	for _, c := range t.sortedCalls() {
-		if c.class == cl && !c.carries() {
+}
+
+// notePassedOn has the results of unfinished calls stored, if they are arguments for an actor at another peer.
+func (t *Table) notePassedOn(ids []raygo.ObjectID) {
+	for _, id := range ids {
+		if c := t.calls[id.Task()]; c != nil && !c.class.spec.Options.Generator {
+			c.isPassedOn = true
 			c.stopCarrying()
 		}
 	}
@@ -165,7 +164,7 @@ func (cl *class) notePublished(r *msg.Submit) {
 		cl.publishedBytes += len(r.Args)
 	}
 	if cl.publishedBytes > maxCallBytes {
-		cl.publishedBytes, cl.storesArgumentsUntil = 0, cl.t.step.Now.Add(sharingMemory)
+		cl.publishedBytes, cl.storesArgumentsUntil = 0, cl.t.step.Now.Add(argumentMemory)
 	}
 }
 
@@ -186,7 +185,7 @@ func (t *Table) InlinesArguments(proc raygo.ProcID, spec *msg.ClassOf, isRepeate
 		return false
 	case !t.host.ReachesOwner():
 		return true
-	case t.state.Load.Args >= maxCarried, t.step.Now.Before(cl.storesArgumentsUntil):
+	case cl.sharing.rests(), t.state.Load.Args >= maxCarried, t.step.Now.Before(cl.storesArgumentsUntil):
 		return false
 	}
 	return !cl.trust.rests() && (!isRepeated || spec.Options.Generator || t.step.Now.After(cl.remoteUntil))

@@ -23,6 +23,7 @@ func (t *Table) Expose(ids ...raygo.ObjectID) {
 		o, c := t.state.Object(id), t.calls[id.Task()]
 		switch {
 		case o != nil && o.Value.Kind != msg.None && id.Index() != raygo.StreamIndex:
+			t.noteSharing(o)
 			t.share(o)
 		case c != nil && t.state.CanRefer(id):
 			if c.route != nil {
@@ -43,7 +44,6 @@ func (t *Table) share(o *job.Object) {
 	if o.Published() {
 		return
 	}
-	t.noteSharing(o)
 	o.MarkPublished()
 	for _, id := range o.Nested {
 		t.share(t.state.Object(id))
@@ -288,13 +288,15 @@ func (t *Table) tick() {
 	}
 	seen := t.aging
 	t.aging = map[raygo.ObjectID]bool{}
-	ages := func(o *job.Object) bool {
-		return isHeldValue(o) && !o.Published() && (o.Put || !isCarried(&o.Value) || t.isFull(2))
-	}
-	for _, id := range t.sortedObjects(ages) {
-		if seen[id] {
-			t.share(t.state.Object(id))
-		} else {
+	excess := t.state.Load.Values - maxBytes/2
+	for _, id := range t.sortedObjects(func(o *job.Object) bool { return isHeldValue(o) && !o.Published() }) {
+		switch o := t.state.Object(id); {
+		case !o.Put && isCarried(&o.Value) && excess <= 0:
+		case seen[id]:
+			excess -= job.InlineBytes(&o.Value)
+			t.noteSharing(o)
+			t.share(o)
+		default:
 			t.aging[id] = true
 		}
 	}

@@ -116,7 +116,7 @@ func (t *Table) tryRoute(call *msg.Submit, cl *class) (why msg.Detour, refused b
 		return msg.DetourCheckpoints, true
 	}
 	if !t.run.IsActor(call.Nested[0].Task()) {
-		cl.remoteUntil = t.step.Now.Add(sharingMemory)
+		cl.remoteUntil = t.step.Now.Add(argumentMemory)
 	}
 	p := t.join(call.Proc)
 	r := t.routeOf(p, call.Nested[0].Task())

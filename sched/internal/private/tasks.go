@@ -48,10 +48,10 @@ type class struct {
 	trust    trust
 	lastMiss msg.Detour
 
-	// Its medium results stay in their stores until sharedUntil. unshared rises with each call, and falls with each
-	// result that is passed on.
-	unshared    int
-	sharedUntil time.Time
+	// sharing judges its medium results, which are best left in stores if they get published. lastShared is when one
+	// last was.
+	sharing    trust
+	lastShared time.Time
 	// publishedBytes counts the medium arguments that have gone to the owner since a call last ended here.
 	publishedBytes       int
 	storesArgumentsUntil time.Time
@@ -125,7 +125,13 @@ func (t *Table) Undefine(ids []msg.ClassID) {
 
 // rests reports whether a call is to go through the owner at once because of its forerunners, and counts it if so.
 func (cl *class) rests() (why msg.Detour, rests bool) {
-	return cl.lastMiss, cl.t.host.ReachesOwner() && cl.trust.skip()
+	switch {
+	case !cl.t.host.ReachesOwner():
+		return 0, false
+	case cl.trust.skip():
+		return cl.lastMiss, true
+	}
+	return msg.DetourPassedOn, cl.sharing.skip()
 }
 
 // miss notes that a call had to be published for a reason that is likely to hold for the next.
