@@ -35,9 +35,9 @@ type record struct {
 	// run is what has happened since.
 	run failureRun
 
-	// succeededAt is the time of the last success. returnedAt is when a task last came back for its
-	// last attempt, after a long wait for other peers.
-	succeededAt, returnedAt time.Time
+	// succeededAt and failedAt are the times of the last such attempts. returnedAt is when a task last came back for
+	// its last attempt, after a long wait for other peers.
+	succeededAt, failedAt, returnedAt time.Time
 }
 
 // failureRun is the failures in a row at a peer. The zero value is a peer whose last attempt has succeeded.
@@ -77,11 +77,11 @@ func (r *record) isSuspect() bool {
 }
 
 // isBetterThan reports whether a peer gives more hope than a suspect one. If a function fails everywhere, the runs
-// differ as the peers' CPUs do, so only a far shorter run counts. Less is enough for a last attempt, because bad inputs
-// make a healthy peer suspect too.
-func (r *record) isBetterThan(suspect *record, isLastTry bool) bool {
+// differ as the peers' CPUs do, so only a far shorter run counts. Bad inputs make a healthy peer suspect too, so less
+// is enough for one that has not failed while a last attempt has waited.
+func (r *record) isBetterThan(suspect *record, mayHaveRecovered bool) bool {
 	farShorter := 16
-	if isLastTry {
+	if mayHaveRecovered {
 		farShorter = 2
 	}
 	return !r.isSuspect() || r == suspect.run.witness || farShorter*r.run.length < suspect.run.length
@@ -111,6 +111,7 @@ func (cl *Class) noteFailure(t *ready.Ticket, p *peer) {
 	t.Failures.Count++
 	run := &cl.timing.recordAt(p).run
 	run.length++
+	cl.timing.records[p].failedAt = cl.pl.step.Now
 	cl.forgetLesserFailures(t, p)
 	if !run.isSick && run.witness != nil && run.exceeds(run.witness.rate()) {
 		run.isSick = true

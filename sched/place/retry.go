@@ -131,8 +131,9 @@ func (cl *Class) awaitsBetterPeer(t *ready.Ticket, p *peer) bool {
 	waited := now.Sub(t.Failures.FirstAt)
 	return cl.hasPeer(func(q *peer) bool {
 		r := cmp.Or(f.records[q], &record{})
+		mayHaveRecovered := cl.isLastTry(t) && r.failedAt.UnixNano() < t.Since
 		switch {
-		case !r.isBetterThan(suspect, cl.isLastTry(t)):
+		case !r.isBetterThan(suspect, mayHaveRecovered):
 			return false
 		case cl.isRecent(r.succeededAt):
 			return true

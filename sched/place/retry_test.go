@@ -155,7 +155,8 @@ func TestALastAttemptAwaitsTheCallsAtAPeerThatBadInputsHaveMadeSuspect(t *testin
 	broken, healthy := r.pl.peers["a"], r.pl.peers["b"]
 	r.failAt(healthy, 6)
 	r.cl.Inherit(&ready.Ticket{}, "b")
-	retry := r.failAt(broken, 13)
+	r.pass(time.Millisecond)
+	retry := r.failAt(broken, 20)
 	if !r.cl.failuresBar(retry, broken) {
 		t.Error("it does not wait for the call that runs")
 	}
