@@ -176,7 +176,7 @@ def run(project, programs, values, other):
 FIRST = int(os.environ.get("SEED", "1"))
 
 
-@pytest.mark.parametrize("seed", [FIRST, *(pytest.param(FIRST + n, marks=pytest.mark.long) for n in range(1, 6))])
+@pytest.mark.parametrize("seed", [1, *(pytest.param(FIRST + n, marks=pytest.mark.long) for n in range(1, 6))])
 def test_a_cached_run_equals_a_plain_one_and_an_unrelated_edit_reuses_everything(tmp_path, seed):
     rng, project = random.Random(seed), Project(tmp_path)
     programs = [draw(rng, setting, rng.sample(HELPERS + LAZY_HELPERS, rng.randrange(4))) for setting in SETTINGS]

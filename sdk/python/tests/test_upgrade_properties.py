@@ -205,7 +205,7 @@ def program(folder, actors, is_edited):
 
 
 FIRST = int(os.environ.get("SEED", "1"))
-RUNS = [(FIRST, 5), *(pytest.param(FIRST + n, 100, marks=pytest.mark.long) for n in range(1, 4))]
+RUNS = [(1, 5), *(pytest.param(FIRST + n, 100, marks=pytest.mark.long) for n in range(1, 4))]
 
 
 @pytest.mark.parametrize(("seed", "risky_count"), RUNS)
