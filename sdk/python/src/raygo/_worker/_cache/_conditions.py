@@ -39,6 +39,7 @@ def job_folder() -> str:
     return os.path.join(os.path.dirname(worker.start), "")
 
 
+@functools.lru_cache(MAX_FILES)
 def _portable(path: str) -> str:
     for folder in _spellings():
         if path.startswith(folder):
@@ -132,7 +133,16 @@ _STAMPS: dict[str, Callable[[str], object]] = {
 
 def stamp(kind: str, name: str) -> str:
     """Describe something as it is now. Raises IncomparableError or OSError."""
+    now = version(name) if kind == FILE else None
+    if now is not None and time.time_ns() - now[2] > _SETTLED:
+        return _stamp_of_settled(name, now)
     return _short(_STAMPS[kind](name))
+
+
+@functools.lru_cache(MAX_FILES)
+def _stamp_of_settled(path: str, _version: Version) -> str:
+    """Each call of a worker may depend on the same hundreds of files."""
+    return _short(_of_file(path))
 
 
 def stamp_of_working_dir(folder: str) -> str:
@@ -149,7 +159,7 @@ def encode(stamps: dict[Condition, str]) -> bytes:
     if not stamps:
         return b""
     rows = sorted((kind, _portable(name), value) for (kind, name), value in stamps.items())
-    return zlib.compress(json.dumps(rows).encode())
+    return zlib.compress(json.dumps(rows).encode(), 1)
 
 
 def changed(encoded: bytes) -> str:

@@ -236,7 +236,13 @@ class Names:
                 queue += ((name + step, part) for step, part in parts if self._may_lead_on(part))
 
     def _may_lead_on(self, value: Any) -> bool:
-        return id(value) in self.code.labels or type(value) in (list, tuple, dict, FunctionType, *WRAPPED)
+        kind = type(value)
+        if id(value) in self.code.labels:
+            return True
+        if kind in (list, tuple, dict):
+            items = itertools.islice(value.values() if kind is dict else value, MAX_ITEMS)
+            return not SCALARS.issuperset(map(type, items))
+        return kind is FunctionType or kind in WRAPPED
 
     def _members(self, value: Any) -> Iterator[tuple[str, Any]]:
         if type(value) is FunctionType:
