@@ -79,12 +79,14 @@ func (r *record) isSuspect() bool {
 // isBetterThan reports whether a peer gives more hope than a suspect one. If a function fails everywhere, the runs
 // differ as the peers' CPUs do, so only a far shorter run counts. Bad inputs make a healthy peer suspect too, so less
 // is enough for one that has not failed while a last attempt has waited.
+//
+// This must stay a strict order, so that some peer defers to no other.
 func (r *record) isBetterThan(suspect *record, mayHaveRecovered bool) bool {
 	farShorter := 16
 	if mayHaveRecovered {
 		farShorter = 2
 	}
-	return !r.isSuspect() || r == suspect.run.witness || farShorter*r.run.length < suspect.run.length
+	return !r.isSuspect() || farShorter*r.run.length < suspect.run.length
 }
 
 // rate is the share of attempts that fail. It is near one half while there are few, as in Laplace's rule.

@@ -3,6 +3,7 @@ package place
 import (
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -174,5 +175,28 @@ func TestAShortWaitInVainDoesNotCancelALongOne(t *testing.T) {
 	r.cl.noteRetry(r.failAt(broken, 1), broken)
 	if !r.cl.failuresBar(r.failAt(broken, 2), broken) {
 		t.Error("a last attempt goes to the suspect, although the job runs at another peer")
+	}
+}
+
+func TestSomePeerAlwaysTakesALastAttempt(t *testing.T) {
+	for seed := range uint64(300) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		r := newRig(t, 4, raygo.Strategy{})
+		r.define(raygo.Options{MaxRetries: 1})
+		peers := []*peer{r.pl.peers["a"], r.pl.peers["b"]}
+		for _, p := range peers {
+			r.cl.Inherit(&ready.Ticket{}, p.id)
+		}
+		for step := range 8 {
+			r.pass(time.Millisecond)
+			at := random.IntN(2)
+			retry := r.failAt(peers[at], 1+random.IntN(4))
+			if r.cl.failuresBar(retry, peers[0]) && r.cl.failuresBar(retry, peers[1]) {
+				t.Fatalf("seed %d, step %d: each peer leaves the retry to the other", seed, step)
+			}
+			if step == 0 {
+				r.cl.noteSuccess(retry, peers[1-at])
+			}
+		}
 	}
 }
