@@ -16,11 +16,10 @@ import (
 // as for a large result, so the owner learns only where the value is. Medium arguments are treated alike.
 const (
 	// maxCarried is how many bytes of one class's results a process may hold while further ones are carried. It also
-	// bounds the arguments in a table's calls.
-	maxCarried = 8 << 20
-	// maxGathered takes its place for a process that has dropped such results before, and for the results of actors,
-	// each of which needs a second copy once it is stored. It also bounds what is under way on one route.
-	maxGathered = 28 << 20
+	// bounds what is under way on one route.
+	maxCarried = 28 << 20
+	// maxArguments bounds the medium arguments in a table's calls.
+	maxArguments = 8 << 20
 	// maxCarriedToTable leaves room for small values. A table that stays half full gives its values to the owner.
 	maxCarriedToTable = maxBytes / 4 * 3
 	// sharingMemory is how long it counts against a class that one of its medium results was published.
@@ -33,8 +32,8 @@ func isCarried(v *msg.Value) bool { return v.Kind == msg.Inline && len(v.Bytes) 
 
 // holding has the medium results of one class that were carried to one process. Some may be freed by now.
 type holding struct {
-	results      []raygo.ObjectID
-	bytes, bound int
+	results []raygo.ObjectID
+	bytes   int
 	// lastResult is that of the process's latest call of the class, or its last part.
 	lastResult raygo.ObjectID
 }
@@ -47,10 +46,7 @@ func (c *call) noteCarried(made ...msg.Outcome) {
 			continue
 		}
 		if holdings[id] == nil {
-			holdings[id] = &holding{bound: maxCarried}
-			if c.route != nil {
-				holdings[id].bound = maxGathered
-			}
+			holdings[id] = &holding{}
 		}
 		h := holdings[id]
 		h.results, h.bytes = append(h.results, c.id().Object(made[i].Index)), h.bytes+len(made[i].Value.Bytes)
@@ -60,7 +56,7 @@ func (c *call) noteCarried(made ...msg.Outcome) {
 
 // isAtBound reports whether a holding, which may be nil, is full. It drops the freed results first.
 func (t *Table) isAtBound(h *holding) bool {
-	if h == nil || h.bytes < h.bound {
+	if h == nil || h.bytes < maxCarried {
 		return false
 	}
 	h.results = slices.DeleteFunc(h.results, func(id raygo.ObjectID) bool { return t.state.Object(id) == nil })
@@ -68,7 +64,7 @@ func (t *Table) isAtBound(h *holding) bool {
 	for _, id := range h.results {
 		h.bytes += len(t.state.Object(id).Value.Bytes)
 	}
-	return h.bytes >= h.bound
+	return h.bytes >= maxCarried
 }
 
 // noteCall comes before each call of the process, private or not.
@@ -86,7 +82,7 @@ func (p *process) noteRelease(id raygo.ObjectID) {
 	for _, class := range slices.Sorted(maps.Keys(p.holdings)) {
 		h := p.holdings[class]
 		if id == h.lastResult {
-			h.results, h.bytes, h.bound = nil, 0, maxGathered
+			h.results, h.bytes = nil, 0
 		}
 	}
 }
@@ -105,7 +101,7 @@ func (c *call) carries() bool {
 // Carries reports whether a task that runs here is private, and is to send its medium results in a message.
 func (t *Table) Carries(task raygo.TaskID) bool {
 	if s := t.served[task]; s != nil {
-		hasRoom := s.class.spec.Options.Generator || s.inlet.keptBytes < maxGathered
+		hasRoom := s.class.spec.Options.Generator || s.inlet.keptBytes < maxCarried
 		return hasRoom && s.carries && s.state == toCaller && !s.inlet.isClosed
 	}
 	return t.calls[task] != nil && t.calls[task].carries()
@@ -185,7 +181,7 @@ func (t *Table) InlinesArguments(proc raygo.ProcID, spec *msg.ClassOf, isRepeate
 		return false
 	case !t.host.ReachesOwner():
 		return true
-	case cl.sharing.rests(), t.state.Load.Args >= maxCarried, t.step.Now.Before(cl.storesArgumentsUntil):
+	case cl.sharing.rests(), t.state.Load.Args >= maxArguments, t.step.Now.Before(cl.storesArgumentsUntil):
 		return false
 	}
 	return !cl.trust.rests() && (!isRepeated || spec.Options.Generator || t.step.Now.After(cl.remoteUntil))
