@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/raygo/raygo/sdk/internal/govalue"
 )
 
 // This file says how the CBOR library sees a type. Python and older Go programs get values in that way.
@@ -114,8 +116,9 @@ func fieldsOf(t reflect.Type) func(yield func(reflect.StructField) bool) {
 
 // traits are what a walk over values of a type has to look for.
 type traits struct {
-	links bool // may hold a Ref or a Stream
-	deep  bool // may nest without limit, or contain itself
+	links  bool // may hold a Ref or a Stream
+	deep   bool // may nest without limit, or contain itself
+	locked bool // has a part with a lock: see unshared
 }
 
 var traitTable sync.Map // reflect.Type to traits
@@ -143,6 +146,12 @@ func findTraits(t reflect.Type, above map[reflect.Type]bool) (tr traits) {
 	}
 	above[t] = true
 	defer delete(above, t)
+	tr = traitsOfParts(t, above)
+	tr.locked = tr.locked || govalue.For(t).IsLocked()
+	return tr
+}
+
+func traitsOfParts(t reflect.Type, above map[reflect.Type]bool) (tr traits) {
 	switch t.Kind() {
 	case reflect.Interface:
 		return traits{links: true, deep: true}
@@ -150,12 +159,13 @@ func findTraits(t reflect.Type, above map[reflect.Type]bool) (tr traits) {
 		return findTraits(t.Elem(), above)
 	case reflect.Map:
 		k, v := findTraits(t.Key(), above), findTraits(t.Elem(), above)
-		return traits{links: k.links || v.links, deep: k.deep || v.deep}
+		return traits{links: k.links || v.links, deep: k.deep || v.deep, locked: v.locked}
 	case reflect.Struct:
 		for f := range fieldsOf(t) {
 			if f.IsExported() || f.Anonymous {
 				x := findTraits(f.Type, above)
 				tr.links, tr.deep = tr.links || x.links, tr.deep || x.deep
+				tr.locked = tr.locked || x.locked
 			}
 		}
 	}
@@ -165,19 +175,35 @@ func findTraits(t reflect.Type, above map[reflect.Type]bool) (tr traits) {
 // maxDepth limits the nesting of a value, so that a cycle is an error and not a stack overflow.
 const maxDepth = 10_000
 
+var errTooDeep = fmt.Errorf("the value nests deeper than %d levels, or contains itself", maxDepth)
+
 // walkLinks visits the refs and streams inside v.
 func walkLinks(v reflect.Value, depth int, visit func(AnyRef) error) error {
+	return linkWalk{visit: visit}.walk(v, depth)
+}
+
+type linkWalk struct {
+	visit func(AnyRef) error
+	// stopsAtLock ends the walk with errLocked, before it reads a part that others may be changing.
+	stopsAtLock bool
+}
+
+func (w linkWalk) walk(v reflect.Value, depth int) error {
 	if depth > maxDepth {
-		return fmt.Errorf("the value nests deeper than %d levels, or contains itself", maxDepth)
+		return errTooDeep
 	}
 	t := v.Type()
 	if isLinked(t) {
 		if v.Kind() == reflect.Pointer && v.IsNil() || !v.CanInterface() {
 			return nil
 		}
-		return visit(v.Interface().(AnyRef))
+		return w.visit(v.Interface().(AnyRef))
 	}
-	if tr := traitsOf(t); !tr.links && !tr.deep {
+	tr := traitsOf(t)
+	if tr.locked && w.stopsAtLock {
+		return errLocked
+	}
+	if !tr.links && !tr.deep {
 		return nil
 	}
 	switch v.Kind() {
@@ -185,26 +211,26 @@ func walkLinks(v reflect.Value, depth int, visit func(AnyRef) error) error {
 		if v.IsNil() {
 			return nil
 		}
-		return walkLinks(v.Elem(), depth+1, visit)
+		return w.walk(v.Elem(), depth+1)
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {
-			if err := walkLinks(v.Index(i), depth+1, visit); err != nil {
+			if err := w.walk(v.Index(i), depth+1); err != nil {
 				return err
 			}
 		}
 	case reflect.Map:
 		for it := v.MapRange(); it.Next(); {
-			if err := walkLinks(it.Key(), depth+1, visit); err != nil {
+			if err := w.walk(it.Key(), depth+1); err != nil {
 				return err
 			}
-			if err := walkLinks(it.Value(), depth+1, visit); err != nil {
+			if err := w.walk(it.Value(), depth+1); err != nil {
 				return err
 			}
 		}
 	case reflect.Struct:
 		for f := range fieldsOf(t) {
 			if f.IsExported() || f.Anonymous {
-				if err := walkLinks(v.Field(f.Index[0]), depth+1, visit); err != nil {
+				if err := w.walk(v.Field(f.Index[0]), depth+1); err != nil {
 					return err
 				}
 			}

@@ -64,12 +64,11 @@ type digestHost struct{ encoder }
 
 // EncodeUntyped leaves out a value that has refs inside, since their IDs differ in each attempt.
 func (h *digestHost) EncodeUntyped(v any) ([]byte, error) {
-	value := unshared(reflect.ValueOf(v))
 	hasRefs := false
-	err := walkLinks(value, 0, func(AnyRef) error {
+	value, err := readable(v, func(AnyRef) error {
 		hasRefs = true
 		return nil
-	})
+	}, func() {})
 	if err != nil || hasRefs {
 		return nil, err
 	}

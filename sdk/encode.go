@@ -115,7 +115,7 @@ func (e *encoder) appendForReaders(c *codec, p unsafe.Pointer) (_ ipc.Format, er
 	}
 	v, lost := reflect.NewAt(c.typ, p), e.inGo.BeyondCBOR
 	if e.inGo.Locked {
-		v, err = c.copyForCBOR(p)
+		v, err = unshared(v, 0)
 	}
 	if err == nil && lost != "" { // CBOR may follow other pointers than a codec does, and does not notice a cycle.
 		err = walkLinks(v, 0, func(AnyRef) error { return nil })
@@ -153,34 +153,15 @@ func (e *encoder) appendCBOR(c *codec, p unsafe.Pointer) error {
 
 // EncodeUntyped returns v in CBOR, valid until the next call, and records the refs inside it.
 func (e *encoder) EncodeUntyped(v any) ([]byte, error) {
-	value := unshared(reflect.ValueOf(v))
-	err := walkLinks(value, 0, e.collect)
+	refs := len(e.nested)
+	value, err := readable(v, e.collect, func() {
+		e.inGo.Locked = true
+		e.nested = e.nested[:refs]
+	})
 	if err == nil {
 		err = e.marshal(value)
 	}
 	return e.slow.Bytes(), err
-}
-
-// unshared returns v, or a copy of it if the CBOR library must not read v itself.
-func unshared(v reflect.Value) reflect.Value {
-	survey := govalue.For(v.Type()).Survey()
-	if !survey.Locked || survey.Refused != nil || survey.Links { // An interface could lead back to v.
-		return v
-	}
-	held := reflect.New(v.Type())
-	held.Elem().Set(v)
-	copied, err := codecFor(v.Type()).copyForCBOR(held.UnsafePointer())
-	if err != nil { // CBOR can send some values that have no native encoding.
-		return v
-	}
-	return copied
-}
-
-// copyForCBOR returns a pointer to a copy of the value at p, which has parts with locks. Their codecs make the copy,
-// so the CBOR library can read its fields while the program goes on using the value.
-func (c *codec) copyForCBOR(p unsafe.Pointer) (reflect.Value, error) {
-	copied := reflect.New(c.typ)
-	return copied, c.copyValue(copied.UnsafePointer(), p)
 }
 
 // marshal leaves the CBOR of v in e.slow.

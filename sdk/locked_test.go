@@ -1,6 +1,7 @@
 package raygo
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"reflect"
@@ -61,9 +62,6 @@ func TestTheCBOROfALockedValueComesFromItsMethods(t *testing.T) {
 	byGob, byCodec := &lockedByGob{Of: entries}, &lockedByCodec{new(sync.Mutex), entries}
 	for _, list := range []any{&[]*lockedByGob{byGob}, &[]*lockedByCodec{byCodec}, &[]any{byCodec}, &[]any{byGob}} {
 		for _, who := range []readers{anyBuild, olderBuild, pythonCode} {
-			if _, inAny := list.(*[]any); inAny && who == pythonCode {
-				continue // The manual states this limit.
-			}
 			format, b, err := encodeFor(who, reflect.ValueOf(list).Elem())
 			if err != nil {
 				t.Fatal(err)
@@ -106,5 +104,21 @@ func TestACycleBesideALockedValueIsAnError(t *testing.T) {
 	n.Next = n
 	if _, _, err := encodeFor(thisBuild, reflect.ValueOf(&[]any{n}).Elem()); err == nil {
 		t.Error("it was sent")
+	}
+}
+
+func TestALockedValueInsideUnregisteredTypesIsReadByItsMethods(t *testing.T) {
+	type report struct {
+		Counts *lockedByGob
+		Extra  any
+	}
+	counts := &lockedByGob{Of: map[string]int{"a": 1, "busy": 1}}
+	for _, value := range []any{report{counts, 1}, report{nil, map[string]any{"inner": []report{{Counts: counts}}}}} {
+		for _, who := range []readers{thisBuild, anyBuild, olderBuild, pythonCode} {
+			_, b, err := encodeFor(who, reflect.ValueOf(&value).Elem())
+			if err != nil || bytes.Contains(b, []byte("busy")) || !bytes.Contains(b, []byte("Of")) {
+				t.Errorf("readers %d: %q, %v", who, b, err)
+			}
+		}
 	}
 }

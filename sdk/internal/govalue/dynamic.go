@@ -83,7 +83,6 @@ func (plan *Plan) encodeHeld(e *Encoder, v reflect.Value) error {
 		return fmt.Errorf("the interface holds a %s, which is not registered: "+
 			"call raygo.RegisterType[%[1]s]() in an init function, or raygo.RegisterCodec", t)
 	}
-	e.Locked = e.Locked || For(t).Survey().Locked
 	b, err := e.Host.EncodeUntyped(v.Interface())
 	e.byte(holdsUntyped)
 	e.bytes(b)

@@ -207,3 +207,6 @@ func (plan *Plan) decodeValue(d *decoder) reflect.Value {
 	plan.decode(d, held.UnsafePointer())
 	return held.Elem()
 }
+
+// IsLocked reports whether the type has a lock, and a codec that the CBOR library does not call.
+func (plan *Plan) IsLocked() bool { return plan.isLocked }
