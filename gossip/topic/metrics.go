@@ -32,6 +32,8 @@ type metrics struct {
 	messages *prometheus.CounterVec
 	mesh     *prometheus.GaugeVec
 	reg      prometheus.Registerer
+	// neighbours has the mesh of each topic. Only the goroutine of the pubsub uses it.
+	neighbours map[string]map[peer.ID]bool
 }
 
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
@@ -46,6 +48,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	} {
 		m.messages.WithLabelValues(o)
 	}
+	m.neighbours = map[string]map[peer.ID]bool{}
 	m.mesh = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "raygo_topic_mesh", Help: "Neighbours that gossip is forwarded to, by topic.",
 	}, []string{"topic"})
@@ -102,16 +105,29 @@ func (m *metrics) SendRPC(*pubsub.RPC, peer.ID) { m.count(sent) }
 func (m *metrics) UndeliverableMessage(*pubsub.Message) { m.count(undeliverable) }
 
 // Graft counts a neighbour to which messages of a topic are passed on.
-func (m *metrics) Graft(_ peer.ID, topic string) { m.mesh.WithLabelValues(topic).Inc() }
+func (m *metrics) Graft(p peer.ID, topic string) {
+	if m.neighbours[topic] == nil {
+		m.neighbours[topic] = map[peer.ID]bool{}
+	}
+	m.neighbours[topic][p] = true
+	m.mesh.WithLabelValues(topic).Set(float64(len(m.neighbours[topic])))
+}
 
 // Prune undoes Graft.
-func (m *metrics) Prune(_ peer.ID, topic string) { m.mesh.WithLabelValues(topic).Dec() }
+func (m *metrics) Prune(p peer.ID, topic string) {
+	delete(m.neighbours[topic], p)
+	m.mesh.WithLabelValues(topic).Set(float64(len(m.neighbours[topic])))
+}
 
 // OnNewOutboundStream is not counted.
 func (m *metrics) OnNewOutboundStream(peer.ID, protocol.ID) {}
 
-// OnClosedOutboundStream is not counted.
-func (m *metrics) OnClosedOutboundStream(peer.ID) {}
+// OnClosedOutboundStream takes a neighbour out of all meshes, which the pubsub does without a Prune.
+func (m *metrics) OnClosedOutboundStream(p peer.ID) {
+	for topic := range m.neighbours {
+		m.Prune(p, topic)
+	}
+}
 
 // Join creates the topic's series, so that it starts at 0.
 func (m *metrics) Join(topic string) { m.mesh.WithLabelValues(topic) }
