@@ -3,7 +3,7 @@
 //
 // Each job has its own files, called segments, named by a rising number and the job's ID. A segment
 // is a list of records. Each has a checksum, and its length at both ends. Open cuts off a damaged
-// or half-written end. When the archive exceeds its limit, the oldest segments are removed.
+// or half-written end. When the archive exceeds its limit, one job loses its oldest segment: see package eviction.
 //
 // Writes are not synced. They survive the end of the process, but a power cut may lose the latest.
 //

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/internal/disk"
+	"github.com/raygo/raygo/node/internal/eviction"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -271,15 +273,19 @@ func (a *Files) writeRecord(w *waitingRecord) error {
 	return nil
 }
 
-// makeRoom removes the oldest segments until the archive is within its limits. It never removes the segment but, which
+// makeRoom removes segments until the archive is within its limits. It never removes the segment but, which
 // may be nil, or a later one. mu is held, except in Open.
 func (a *Files) makeRoom(but *segment) error {
-	for len(a.order) > 0 && a.order[0] != but && (a.size > a.limit || len(a.jobs) > MaxJobs) {
-		s := a.order[0]
+	for a.size > a.limit || len(a.jobs) > MaxJobs {
+		i := a.firstToGo(but)
+		if i < 0 {
+			return nil
+		}
+		s := a.order[i]
 		if err := os.Remove(a.path(s)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove the oldest history: %w", err)
 		}
-		a.order = a.order[1:]
+		a.order = slices.Delete(a.order, i, i+1)
 		a.size -= s.onDisk()
 		k := s.job
 		k.segments = slices.DeleteFunc(k.segments, func(o *segment) bool { return o == s })
@@ -291,6 +297,23 @@ func (a *Files) makeRoom(but *segment) error {
 		}
 	}
 	return nil
+}
+
+// firstToGo returns the index of the next segment to remove, or -1. mu is held.
+func (a *Files) firstToGo(but *segment) int {
+	limit := a.limit
+	if a.size <= limit { // Only the number of jobs is too high, so a large one is not in the way.
+		limit = math.MaxInt64
+	}
+	others := func(yield func(raygo.JobID, int64) bool) {
+		for _, s := range a.order {
+			if s != but && !yield(s.job.id, s.onDisk()) {
+				return
+			}
+		}
+	}
+	job := eviction.Choose(others, limit, func(id raygo.JobID) bool { return a.jobs[id] != nil && a.jobs[id].running })
+	return slices.IndexFunc(a.order, func(s *segment) bool { return s != but && s.job.id == job })
 }
 
 // Jobs implements Archive.

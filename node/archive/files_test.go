@@ -185,7 +185,7 @@ func TestTheOldestGoes(t *testing.T) {
 	}
 }
 
-func TestAQuietJobGoesOnAfterABusyOnePushedItOut(t *testing.T) {
+func TestABusyJobDoesNotPushAQuietOneOut(t *testing.T) {
 	a, quiet, busy := open(t, t.TempDir(), 256<<10), raygo.NewJobID(), raygo.NewJobID()
 	must(t, a.Job(begun(quiet)))
 	must(t, a.Add(quiet, attempts(quiet, 0, 3), 0))
@@ -194,8 +194,27 @@ func TestAQuietJobGoesOnAfterABusyOnePushedItOut(t *testing.T) {
 		must(t, a.Add(busy, attempts(busy, 2000*i, 2000), 0))
 	}
 	must(t, a.Add(quiet, attempts(quiet, 3, 2), 0))
-	if got, missing := read(t, a, quiet); len(got) != 2 || missing != 3 {
-		t.Errorf("%d attempts and %d that are missing, want 2 and 3", len(got), missing)
+	if got, missing := read(t, a, quiet); len(got) != 5 || missing != 0 {
+		t.Errorf("%d attempts and %d that are missing, want 5 and 0", len(got), missing)
+	}
+}
+
+func TestARunningJobGivesWayOnlyToOthersThatRun(t *testing.T) {
+	for othersEnd, wantMissing := range map[bool]int{true: 0, false: 3} {
+		a, first := open(t, t.TempDir(), 16*leastOnDisk), raygo.NewJobID()
+		must(t, a.Job(begun(first)))
+		must(t, a.Add(first, attempts(first, 0, 3), 0))
+		for range 20 {
+			row := begun(raygo.NewJobID())
+			if othersEnd {
+				row.Ended = time.Now()
+			}
+			must(t, a.Job(row))
+		}
+		must(t, a.Add(first, attempts(first, 3, 2), 0))
+		if got, missing := read(t, a, first); len(got)+missing != 5 || missing != wantMissing {
+			t.Errorf("others end: %t; %d attempts and %d that are missing", othersEnd, len(got), missing)
+		}
 	}
 }
 

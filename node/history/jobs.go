@@ -35,6 +35,13 @@ func (b *Book) Left(id raygo.JobID) {
 	}
 }
 
+// Runs reports whether a job is at this peer now.
+func (b *Book) Runs(id raygo.JobID) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.whose[id] != nil && b.whose[id].live
+}
+
 // IdentityOf returns the identity that a job belongs to, or "" if it is unknown.
 func (b *Book) IdentityOf(id raygo.JobID) string {
 	b.mu.Lock()

@@ -1,6 +1,8 @@
 package history
 
 import (
+	"errors"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -99,7 +101,9 @@ func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.
 			}
 		}
 	})
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) { // A power cut has left nothing of the job.
+		p.catchUpAfter(p.archive.Job(row))
+	} else if err != nil {
 		return err
 	}
 	for _, a := range left.Begun {

@@ -12,6 +12,9 @@ import (
 // maxTallies bounds the tallies of single jobs, and separately the merged tallies of old jobs.
 const maxTallies = 2_000
 
+// fewTallies is how many a job gets although running jobs have all maxTallies. That may double the bound.
+const fewTallies = 50
+
 // tallyKey is what attempts are counted by.
 type tallyKey struct {
 	Job      raygo.JobID // zero in a tally that merges several jobs
@@ -109,6 +112,8 @@ type tallies struct {
 	all map[tallyKey]*Tally
 	// old has the tallies of single jobs, oldest first. The merged ones are only in all.
 	old []*Tally
+	// ofJob counts those for each job.
+	ofJob map[raygo.JobID]int
 }
 
 // of finds a tally, or makes one. over reports whether a job has ended.
@@ -116,7 +121,8 @@ func (ts *tallies) of(k tallyKey, over func(raygo.JobID) bool) *Tally {
 	if t := ts.all[k]; t != nil {
 		return t
 	}
-	if !k.Job.IsZero() && len(ts.old) >= maxTallies && !ts.makeRoom(over) {
+	hasFew := ts.ofJob[k.Job] < fewTallies && len(ts.old) < 2*maxTallies
+	if !k.Job.IsZero() && len(ts.old) >= maxTallies && !ts.makeRoom(over) && !hasFew {
 		return ts.of(tallyKey{Function: k.Function, Peer: k.Peer}, over)
 	}
 	if k.Job.IsZero() && len(ts.all)-len(ts.old) >= maxTallies && k.Function != ipc.OtherFunctions {
@@ -125,10 +131,12 @@ func (ts *tallies) of(k tallyKey, over func(raygo.JobID) bool) *Tally {
 	t := &Tally{tallyKey: k}
 	if ts.all == nil {
 		ts.all = map[tallyKey]*Tally{}
+		ts.ofJob = map[raygo.JobID]int{}
 	}
 	ts.all[k] = t
 	if !k.Job.IsZero() {
 		ts.old = append(ts.old, t)
+		ts.ofJob[k.Job]++
 	}
 	return t
 }
@@ -139,6 +147,10 @@ func (ts *tallies) makeRoom(over func(raygo.JobID) bool) bool {
 		if over(t.Job) {
 			ts.old = append(ts.old[:i], ts.old[i+1:]...)
 			delete(ts.all, t.tallyKey)
+			ts.ofJob[t.Job]--
+			if ts.ofJob[t.Job] == 0 {
+				delete(ts.ofJob, t.Job)
+			}
 			ts.of(tallyKey{Function: t.Function, Peer: t.Peer}, over).take(t)
 			return true
 		}

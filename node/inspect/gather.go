@@ -278,6 +278,9 @@ func saysMore(a, b *ipc.TaskRow) bool {
 	return b.Started.IsZero() && !a.Started.IsZero()
 }
 
+// newestJobs come first in a list. The running jobs follow, so that they are on its first page however old they are.
+const newestJobs = 50
+
 // mergeJobs lists each job once. If a job changed owners, the last owner's row wins.
 func mergeJobs(rows []ipc.JobRow) []ipc.JobRow {
 	kept := unique(rows, func(r *ipc.JobRow) string { return r.JobID }, func(a, b *ipc.JobRow) bool {
@@ -290,6 +293,13 @@ func mergeJobs(rows []ipc.JobRow) []ipc.JobRow {
 		return a.Ended.IsZero() || !b.Ended.IsZero() && a.Ended.After(b.Ended)
 	})
 	slices.SortStableFunc(kept, func(a, b ipc.JobRow) int { return b.Started.Compare(a.Started) })
+	rank := func(r *ipc.JobRow) int {
+		if r.Ended.IsZero() {
+			return 0
+		}
+		return 1
+	}
+	slices.SortStableFunc(kept[min(len(kept), newestJobs):], func(a, b ipc.JobRow) int { return rank(&a) - rank(&b) })
 	return kept
 }
 

@@ -26,9 +26,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/internal/hostnames"
 	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/node/archive"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/access"
 	"github.com/raygo/raygo/node/internal/disk"
@@ -195,15 +195,18 @@ func New(cfg Config) (in *Inspector, err error) {
 		in.book.Belongs(job, identity)
 		in.book.Left(job)
 	}
+	cfg.Output.Spare(in.book.Runs)
+	cfg.Registerer.MustRegister(scrape.Func(cfg.Output.Scrape))
 	if cfg.HistoryDir != "" {
 		in.archiver, err = history.OpenArchiver(history.ArchiveConfig{
 			Self: cfg.Self, Dir: cfg.HistoryDir, Size: cfg.HistorySize, Book: cfg.Book, Running: in.unfinished,
 			Changed: in.changed, Disk: cfg.Disk, Registerer: cfg.Registerer, Logger: cfg.Logger,
 		})
-		if errors.Is(err, format.ErrNewer) {
-			in.log.Error("this run keeps no history on disk", "err", err)
-		} else if err != nil {
+		if errors.Is(err, archive.ErrFull) {
 			return nil, err
+		}
+		if err != nil {
+			in.log.Error("this run keeps no history on disk", "err", err)
 		}
 	}
 	cfg.Registerer.MustRegister(scrape.Func(in.metrics), scrape.Func(in.actorMetrics), scrape.Func(in.groupMetrics))

@@ -2,13 +2,14 @@ package output
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	raygo "github.com/raygo/raygo"
@@ -72,10 +73,33 @@ func (f *logFile) writeMark(task raygo.TaskID, from int64) error {
 }
 
 func (f *logFile) close() {
-	_ = f.f.Close()
-	if f.marks != nil {
-		_ = f.marks.Close()
+	_ = f.f.Close() // either may be nil
+	_ = f.marks.Close()
+	f.f, f.marks = nil, nil
+}
+
+// reopen undoes close.
+func (f *logFile) reopen() (err error) {
+	f.f, err = os.OpenFile(f.path, os.O_WRONLY, 0)
+	if err == nil {
+		f.marks, err = os.OpenFile(f.path+marksSuffix, os.O_WRONLY, 0)
 	}
+	if err == nil {
+		_, err = f.marks.Seek(0, io.SeekEnd)
+	}
+	if err != nil {
+		f.close()
+	}
+	return err
+}
+
+func (f *logFile) readAt(b []byte, from int64) (int, error) {
+	file, err := os.Open(f.path)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	return file.ReadAt(b, from)
 }
 
 func removeLog(path string) error {
@@ -85,25 +109,19 @@ func removeLog(path string) error {
 	return os.Remove(path)
 }
 
-// openOld opens a log of an earlier run, and returns its job and that job's identity.
-func (l *Files) openOld(path string) (job raygo.JobID, identity string, err error) {
-	f := &logFile{path: path, old: true}
-	id, rest, _ := strings.Cut(filepath.Base(path), "-worker-")
-	if f.job, err = raygo.ParseJobID(id); err != nil {
-		return job, "", nil // not ours
+// enterOld takes a file of an earlier run, if it is a log.
+func (l *Files) enterOld(info fs.FileInfo) {
+	id, rest, _ := strings.Cut(info.Name(), "-worker-")
+	job, err := raygo.ParseJobID(id)
+	f := &logFile{
+		path: filepath.Join(l.dir, info.Name()), job: job, size: info.Size(), written: info.ModTime(), old: true,
 	}
-	if n, _ := fmt.Sscanf(rest, "%d.%d.log", &f.worker, &f.part); n != 2 {
-		return job, "", nil
+	if n, _ := fmt.Sscanf(rest, "%d.%d.log", &f.worker, &f.part); err != nil || n != 2 || filepath.Ext(rest) != ".log" {
+		return
 	}
-	if f.f, err = os.Open(path); err != nil {
-		return job, "", err
-	}
-	st, err := f.f.Stat()
-	if err != nil {
-		return job, "", errors.Join(err, f.f.Close())
-	}
-	f.size = st.Size()
 	l.order = append(l.order, f)
+	l.bytes.Add(f.counted())
+	var identity string
 	// Without an index the identity stays empty, and only holders of the cluster's key may read.
 	_ = f.eachMark(func(first raygo.TaskID, from int64) bool {
 		if from == wholeFile {
@@ -111,7 +129,7 @@ func (l *Files) openOld(path string) (job raygo.JobID, identity string, err erro
 		}
 		return false
 	}, &identity)
-	return f.job, identity, nil
+	l.whose[job] = cmp.Or(identity, l.whose[job])
 }
 
 // eachMark calls f with the marks of an old file until it returns false.
@@ -138,17 +156,23 @@ func (f *logFile) eachMark(each func(task raygo.TaskID, from int64) bool, identi
 	}
 }
 
-// oldSegments are what a task wrote before this peer was started.
+// oldSegments are what a task wrote before this peer was started, or so long ago that only the index on disk has it.
 func (l *Files) oldSegments(task raygo.TaskID) (segs []segment) {
+	var files []segment
 	l.mu.Lock()
-	files := slices.DeleteFunc(slices.Clone(l.order), func(f *logFile) bool { return !f.old || f.job != task.Job() })
+	for _, f := range l.order {
+		if f.job == task.Job() && (f.old || len(l.tasks) >= maxSegments) {
+			files = append(files, segment{file: f, to: f.size})
+		}
+	}
 	l.mu.Unlock()
-	for _, f := range files {
+	for _, whole := range files {
+		f, size := whole.file, whole.to
 		var identity string
 		begun := int64(-1)
 		end := func(to int64) {
-			if begun >= 0 && begun < min(to, f.size) {
-				segs = append(segs, segment{file: f, from: begun, to: min(to, f.size)})
+			if begun >= 0 && begun < min(to, size) {
+				segs = append(segs, segment{file: f, from: begun, to: min(to, size)})
 			}
 			begun = -1
 		}
@@ -159,7 +183,7 @@ func (l *Files) oldSegments(task raygo.TaskID) (segs []segment) {
 			}
 			return true
 		}, &identity)
-		end(f.size)
+		end(size)
 	}
 	return segs
 }

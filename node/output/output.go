@@ -12,11 +12,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -25,10 +27,7 @@ import (
 
 // Bounds of what is kept of tasks' output.
 const (
-	maxLogFile  = 4 << 20
-	maxLogFiles = 256
-	// maxSpared is how many of the oldest files firstToGo examines for one that is not a script's latest.
-	maxSpared = 32
+	maxLogFile = 4 << 20
 	// maxSegments bounds the tasks whose output is indexed in memory.
 	maxSegments = 100_000
 	maxBursts   = 200_000
@@ -50,13 +49,23 @@ type Files struct {
 	dir string
 	// patience is hungAfter, except in tests.
 	patience time.Duration
-	backlog  backlog
+	// limit is maxBytes, except in tests.
+	limit   int64
+	backlog backlog
+	// bytes is what the files count toward the limit, and removed how many have gone for it.
+	bytes, removed atomic.Int64
 
 	mu sync.Mutex // guards all below
 	// files has the file that each worker writes to now.
 	files map[msg.WorkerID]*logFile
 	// order has all kept files, oldest first.
 	order []*logFile
+	// writing has the files that were opened last, oldest first. No others are open.
+	writing []*logFile
+	// cut has the jobs that have lost files, oldest first.
+	cut    []raygo.JobID
+	runs   func(raygo.JobID) bool // see Spare
+	closed bool
 	// segments says where the output of each task of this run is.
 	segments map[raygo.TaskID][]segment
 	tasks    []raygo.TaskID         // in order of their first segment
@@ -74,12 +83,13 @@ type logFile struct {
 	// script says that the worker runs the program of a submitted job.
 	script bool
 	// part numbers the files of one worker.
-	part  int
-	path  string
-	job   raygo.JobID
-	actor raygo.TaskID // whose process wrote the whole file; zero for none
-	f     *os.File
-	size  int64
+	part    int
+	path    string
+	job     raygo.JobID
+	actor   raygo.TaskID // whose process wrote the whole file; zero for none
+	f       *os.File     // nil while it is closed
+	size    int64
+	written time.Time // last
 	// inLine says that the last line has no end yet.
 	inLine bool
 
@@ -104,50 +114,32 @@ type burst struct {
 	function string
 }
 
-// Open opens the output in dir. If earlier runs left too many files, it removes the oldest.
+// Open opens the output in dir, with that of earlier runs.
 func Open(dir string) (*Files, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	l := &Files{
-		dir: dir, files: map[msg.WorkerID]*logFile{}, segments: map[raygo.TaskID][]segment{},
-		whose: map[raygo.JobID]string{}, patience: hungAfter,
-	}
-	paths, err := pruneLogs(dir)
-	for _, path := range paths {
-		job, identity, err := l.openOld(path)
-		if err != nil {
-			l.Close()
-			return nil, err
-		}
-		if !job.IsZero() {
-			l.whose[job] = identity
-		}
-	}
-	return l, err
-}
-
-// pruneLogs leaves the newest files only, and lists them by age.
-func pruneLogs(dir string) ([]string, error) {
-	paths, err := filepath.Glob(filepath.Join(dir, "*-worker-*.log"))
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	age := map[string]time.Time{}
-	for _, path := range paths {
-		st, err := os.Stat(path)
-		if err != nil {
-			return nil, err
-		}
-		age[path] = st.ModTime()
-	}
-	slices.SortFunc(paths, func(a, b string) int { return age[a].Compare(age[b]) })
-	for ; len(paths) > maxLogFiles; paths = paths[1:] {
-		if err := removeLog(paths[0]); err != nil {
-			return nil, err
+	var found []fs.FileInfo
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && info.Mode().IsRegular() && filepath.Ext(e.Name()) != marksSuffix {
+			found = append(found, info)
 		}
 	}
-	return paths, nil
+	slices.SortStableFunc(found, func(a, b fs.FileInfo) int { return a.ModTime().Compare(b.ModTime()) })
+	l := &Files{
+		dir: dir, files: map[msg.WorkerID]*logFile{}, segments: map[raygo.TaskID][]segment{},
+		whose: map[raygo.JobID]string{}, patience: hungAfter, limit: maxBytes,
+		runs: func(raygo.JobID) bool { return false },
+	}
+	for _, info := range found {
+		l.enterOld(info)
+		l.enterCut(info.Name())
+	}
+	return l, nil
 }
 
 // write is Append without the backlog. After an error it may be repeated. The mutex is held.
@@ -166,8 +158,11 @@ func (l *Files) write(w Worker, task raygo.TaskID, function string, text []byte)
 	if err != nil {
 		return err // the next try overwrites a partial write
 	}
-	from := f.size
+	from, before := f.size, f.counted()
 	f.size += int64(n)
+	f.written = time.Now()
+	l.bytes.Add(f.counted() - before)
+	l.makeRoom(f)
 	if !f.inLine { // other workers' bursts must not be sorted into the middle of a line
 		l.burst(f, task, function, from)
 	}
@@ -186,9 +181,12 @@ func (l *Files) burst(f *logFile, task raygo.TaskID, function string, from int64
 		if function == "" && task == f.writes {
 			function = last.function
 		}
-		if function == last.function && now.Sub(last.at) < burstTime || l.bursts >= maxBursts {
+		if function == last.function && now.Sub(last.at) < burstTime {
 			return
 		}
+	}
+	if l.bursts >= maxBursts {
+		l.forgetBursts()
 	}
 	l.bursts++
 	f.bursts = append(f.bursts, burst{from, now, function})
@@ -213,12 +211,18 @@ func (l *Files) attribute(task raygo.TaskID, s segment) {
 
 // file is the worker's file with room for a line, made when there is none.
 func (l *Files) file(w Worker, room int64) (*logFile, error) {
+	if l.closed {
+		return nil, os.ErrClosed
+	}
 	part := l.firstPart
 	if f := l.files[w.ID]; f != nil {
-		if f.size+room <= maxLogFile {
+		if f.f == nil && f.reopen() == nil {
+			l.noteOpened(f)
+		}
+		if f.f != nil && f.size+room <= maxLogFile {
 			return f, nil
 		}
-		part = f.part + 1
+		part = max(part, f.part+1)
 	}
 	f := &logFile{worker: w.ID, job: w.Job, pid: w.PID, script: w.Script}
 	var err error
@@ -237,47 +241,30 @@ func (l *Files) file(w Worker, room int64) (*logFile, error) {
 	}
 	l.files[w.ID] = f
 	l.order = append(l.order, f)
-	if len(l.order) > maxLogFiles {
-		i := l.firstToGo()
-		old := l.order[i]
-		l.order = slices.Delete(l.order, i, i+1)
-		if l.files[old.worker] == old {
-			delete(l.files, old.worker)
-		}
-		l.firstPart = max(l.firstPart, old.part+1)
-		old.close()
-		l.bursts -= len(old.bursts)
-		_ = removeLog(old.path)
-	}
+	l.bytes.Add(f.counted())
+	l.noteOpened(f)
 	return f, nil
-}
-
-// firstToGo is the index of the oldest file. It spares the latest files of scripts, since a script
-// outlives the many workers of its tasks.
-func (l *Files) firstToGo() int {
-	for i, f := range l.order[:maxSpared] {
-		if !f.script || l.files[f.worker] != f {
-			return i
-		}
-	}
-	return 0
 }
 
 // Close closes all files.
 func (l *Files) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, f := range l.order {
+	l.closed = true
+	for _, f := range l.writing {
 		f.close()
 	}
 }
 
-// Jobs lists the IDs of the jobs whose output is kept, once for each file.
+// Jobs lists the IDs of the jobs whose output is kept or was removed. It may repeat them.
 func (l *Files) Jobs() (ids []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, f := range l.order {
 		ids = append(ids, f.job.String())
+	}
+	for _, job := range l.cut {
+		ids = append(ids, job.String())
 	}
 	return ids
 }

@@ -11,12 +11,15 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
+const maxLogFiles = maxWriting + 10
+
 func someLogs(t *testing.T) *Files {
 	t.Helper()
 	l, err := Open(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
+	l.limit = maxLogFiles * leastCounted
 	t.Cleanup(l.Close)
 	return l
 }
@@ -100,14 +103,14 @@ func TestOldLogsGo(t *testing.T) {
 		say(t, l, Worker{ID: msg.WorkerID(i + 1), Job: j, Identity: "ann"}, task, fmt.Sprint("worker ", i))
 	}
 	entries, err := os.ReadDir(l.dir)
-	if err != nil || len(entries) != 2*maxLogFiles { // each with one that says who wrote
-		t.Errorf("%d files, want %d: %v", len(entries), 2*maxLogFiles, err)
+	if err != nil || len(entries) != 2*maxLogFiles+1 { // each with one that says who wrote, and the note of the cut
+		t.Errorf("%d files, want %d: %v", len(entries), 2*maxLogFiles+1, err)
 	}
 	got := l.OfTask(task).all(t)
 	if !strings.HasPrefix(got, logGone+"worker 3\n") || strings.Count(got, "\n") != maxLogFiles+1 {
 		t.Errorf("it begins with %.80q and has %d lines", got, strings.Count(got, "\n"))
 	}
-	if got := l.OfJob(j).all(t); strings.Count(got, "\n") != maxLogFiles {
+	if got := l.OfJob(j).all(t); strings.Count(got, "\n") != maxLogFiles+1 {
 		t.Errorf("the job's log has %d lines", strings.Count(got, "\n"))
 	}
 	// The worker of a file that went begins another.
@@ -171,7 +174,39 @@ func TestAScriptsOutputOutlastsThatOfItsTasks(t *testing.T) {
 	for i := range maxLogFiles + 3 {
 		say(t, l, Worker{ID: msg.WorkerID(i + 1), Job: j, Script: i == 0}, raygo.TaskID{}, fmt.Sprint("worker ", i))
 	}
-	if got := l.OfJob(j).all(t); !strings.HasPrefix(got, "worker 0\nworker 4\n") {
+	if got := l.OfJob(j).all(t); !strings.HasPrefix(got, logGone+"worker 0\nworker 4\n") {
 		t.Errorf("it begins with %.80q", got)
+	}
+}
+
+func TestOtherJobsLeaveTheOutputOfARunningOne(t *testing.T) {
+	l := someLogs(t)
+	service, first, small, flood := raygo.NewJobID(), raygo.NewJobID(), raygo.NewJobID(), raygo.NewJobID()
+	l.Spare(func(id raygo.JobID) bool { return id == service || id == flood })
+	next := msg.WorkerID(0)
+	inNewWorker := func(job raygo.JobID) {
+		next++
+		say(t, l, Worker{ID: next, Job: job}, raygo.TaskID{}, "hello")
+	}
+	inNewWorker(service)
+	inNewWorker(first)
+	for range maxLogFiles {
+		inNewWorker(raygo.NewJobID())
+	}
+	inNewWorker(small)
+	for range maxLogFiles {
+		inNewWorker(flood)
+	}
+	say(t, l, Worker{ID: 1, Job: service}, raygo.TaskID{}, "again")
+	restarted, err := Open(l.dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, l := range []*Files{l, restarted} {
+		for job, want := range map[raygo.JobID]string{service: "hello\nagain\n", small: "hello\n", first: logGone} {
+			if got := l.OfJob(job).all(t); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
 	}
 }

@@ -15,7 +15,7 @@ func (f *logFile) name() string { return filepath.Base(f.path) }
 // Position says how far each file has been read. It stays valid when the peer restarts.
 func (r *Reader) Position() string {
 	if r.task.IsZero() { // a long job drops files without end
-		kept := map[string]bool{}
+		kept := map[string]bool{gapTold: true}
 		r.l.mu.Lock()
 		for _, f := range r.l.order {
 			kept[f.name()] = true

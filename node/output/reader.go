@@ -57,6 +57,10 @@ func (l *Files) OfJob(job raygo.JobID) *Reader {
 
 // Next returns the next piece, or nil if everything written so far has been read.
 func (r *Reader) Next() ([]byte, error) {
+	if r.beginsWithGap() {
+		r.done[gapTold], r.gone, r.by = 1, true, &burst{}
+		return []byte(logGone), nil
+	}
 	for {
 		if len(r.left) == 0 {
 			r.left = r.parts()
@@ -72,9 +76,9 @@ func (r *Reader) Next() ([]byte, error) {
 		}
 		r.by, r.pid = &s.by, s.file.pid
 		b := make([]byte, min(s.to-from, maxLogRead))
-		k, err := s.file.f.ReadAt(b, from)
+		k, err := s.file.readAt(b, from)
 		switch {
-		case errors.Is(err, os.ErrClosed):
+		case errors.Is(err, os.ErrNotExist):
 			r.done[s.file.name()] = s.to
 			if !r.gone {
 				r.gone = true
@@ -98,6 +102,28 @@ func (r *Reader) Next() ([]byte, error) {
 		}
 		return b, nil
 	}
+}
+
+// gapTold is a key of Reader.done that names no file.
+const gapTold = "gap"
+
+// beginsWithGap reports whether nothing has been read yet, and the beginning of what is wanted may have been removed.
+func (r *Reader) beginsWithGap() bool {
+	if len(r.done) > 0 {
+		return false
+	}
+	job := r.job
+	if !r.task.IsZero() {
+		job = r.task.Job()
+	}
+	r.l.mu.Lock()
+	isCut := slices.Contains(r.l.cut, job)
+	r.l.mu.Unlock()
+	if !isCut {
+		return false
+	}
+	r.left = r.parts()
+	return r.wholeFiles || len(r.left) == 0
 }
 
 // wholeLines cuts a piece after its last newline. If it has none, it leaves out the last character, which may be

@@ -1,0 +1,33 @@
+// Package eviction chooses which job gives way when the output or the history of all jobs has reached its limit.
+package eviction
+
+import (
+	"iter"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// largeShare says that a job is large if it has more than this part of the limit: a quarter.
+const largeShare = 4
+
+// Choose returns the job that gives way, or zero if there is none. pieces yields what is kept, oldest first.
+//
+// A large job goes first, so that it cannot erase all others. Then the oldest job that has ended does, and only then
+// the running job that has most.
+func Choose(pieces iter.Seq2[raygo.JobID, int64], limit int64, runs func(raygo.JobID) bool) raygo.JobID {
+	var largest, ended raygo.JobID
+	sizes := map[raygo.JobID]int64{}
+	for job, size := range pieces {
+		sizes[job] += size
+		if sizes[job] > sizes[largest] {
+			largest = job
+		}
+		if ended.IsZero() && !runs(job) {
+			ended = job
+		}
+	}
+	if ended.IsZero() || sizes[largest] > limit/largeShare {
+		return largest
+	}
+	return ended
+}
