@@ -111,7 +111,7 @@ func (n *Node) openDisk() {
 		Path: n.dir.Programs(), Logger: n.log,
 		Needed: func(now time.Time) ([]string, error) {
 			names, err := n.jobLogs.NeededPrograms(now)
-			return append(names, n.jobs.NeededArchives()...), err
+			return append(names, n.jobs.NeededCode()...), err
 		},
 		Checked: func(m objects.Manifest) {
 			if n.mesh != nil {
@@ -278,6 +278,7 @@ func (n *Node) openProcesses(linesDropped prometheus.Counter) {
 		pool.Simulate = c.Simulation.Worker
 	}
 	n.workers = workers.New(pool)
+	n.jobs.Unpacker = n.workers
 }
 
 // openQueries makes the part that answers questions and commands.

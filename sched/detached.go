@@ -194,7 +194,7 @@ func (h failoverHost) Own(log *failover.Replica, state *job.State) bool {
 	former := c.peers[state.Owner]
 	handed := former != nil && (former.transient || c.cfg.Transient ||
 		(log.WasHandedOver() && !c.presence.Get(former.id).Drains))
-	c.emit(&msg.JobTook{Job: j.id, From: state.Owner, Term: log.Term(), Handed: handed})
+	c.emit(&msg.JobTook{Job: j.id, From: state.Owner, Term: log.Term(), Handed: handed, Short: log.LeadsWithDoubt()})
 	if !handed {
 		c.step.Warn(j.id, "this peer continues the job, which peer %s owned until now (term %d)",
 			state.Owner, log.Term())

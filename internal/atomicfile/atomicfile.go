@@ -1,4 +1,4 @@
-// Package atomicfile owns the replacing of a file in one step.
+// Package atomicfile owns the replacing of a file in one step, and making files survive a loss of power.
 package atomicfile
 
 import (
@@ -16,11 +16,7 @@ func WriteSynced(path string, b []byte) error {
 	if err := write(path, b, true); err != nil {
 		return err
 	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return Sync(filepath.Dir(path))
 }
 
 func write(path string, b []byte, sync bool) error {
@@ -30,7 +26,7 @@ func write(path string, b []byte, sync bool) error {
 	}
 	_, err = f.Write(b)
 	if err == nil && sync {
-		err = f.Sync()
+		err = unlessUnsupported(f.Sync())
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
 		err = os.Rename(f.Name(), path)

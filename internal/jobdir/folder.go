@@ -41,10 +41,13 @@ type Folder struct {
 	lock *os.File
 }
 
-// Save writes the folder's record.
+// Save writes the folder's record. That of a job which has only begun is not synced, since its first call waits.
 func (f *Folder) Save() error {
 	record := append(format.Header(recordKind, recordVersion), ipc.Marshal(&f.JobFolder)...)
-	return atomicfile.Write(filepath.Join(f.path, recordName), record)
+	if f.InUse() && !f.RanScript {
+		return atomicfile.Write(filepath.Join(f.path, recordName), record)
+	}
+	return atomicfile.WriteSynced(filepath.Join(f.path, recordName), record)
 }
 
 // Exists reports whether nobody has removed the folder.
@@ -100,13 +103,14 @@ func (f *Folder) Close() error {
 	}
 	f.Open = false
 	f.Expires = time.Now().Add(cmp.Or(f.Retention, Retention))
-	if f.End == nil {
+	if f.End == nil && f.Unsynced == 0 {
 		_ = os.Remove(f.Held.Dir) // it fails unless the directory is empty
 	}
 	if !f.Exists() {
 		return f.Remove()
 	}
 	f.count(math.MaxInt)
+	err = errors.Join(err, f.Sync())
 	// A later job may get the user that this one had.
 	if unsaved := errors.Join(os.Chmod(f.Held.Dir, 0o700), f.Save()); unsaved != nil {
 		return errors.Join(err, unsaved) // the lock's file stays, so the next sweep closes the folder again

@@ -7,6 +7,7 @@
 //	layout.go, stamps.go   which files of a directory are the user's
 //	walk.go                finding those, and clearing the others away
 //	folder.go, shelf.go    folders on a disk, and their expiry
+//	durable.go             what a loss of power leaves of a folder
 //	serve.go, pack.go      a folder as a Source, also one of release 0.3.0
 //	copy.go                copying files from a Source
 //	view.go                the files of all folders of a job, as one tree

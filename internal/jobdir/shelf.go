@@ -17,6 +17,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/internal/lockdir"
+	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -38,6 +39,7 @@ func (s Shelf) Open(about ipc.JobFolder, elsewhere string) (Folder, error) {
 	f.ID = rand.Text()
 	f.Written = f.Held
 	f.Open = true
+	f.Boot = platform.BootID()
 	f.Retention = s.Retention
 	if f.lock, err = lockdir.Hold(f.path, lockName); err != nil {
 		return f, errors.Join(err, os.Remove(f.Held.Dir), os.RemoveAll(f.path))
@@ -150,10 +152,12 @@ func (s Shelf) read(job, path string) (Folder, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return f, err
 	}
+	hasRecord := err == nil
 	if record, err = format.Body(file, record, recordKind, recordVersion); err != nil {
 		return f, err
 	}
-	if ipc.Unmarshal(record, &f.JobFolder) != nil {
+	isUnreadable := ipc.Unmarshal(record, &f.JobFolder) != nil
+	if isUnreadable {
 		if err := s.describeAnew(&f, job); err != nil {
 			return f, fmt.Errorf("read the files of job %s in %s: %w", job, path, err)
 		}
@@ -161,6 +165,9 @@ func (s Shelf) read(job, path string) (Folder, error) {
 	f.locate()
 	halfClosed := f.InUse() && errors.Is(unlocked, fs.ErrNotExist) && isSettled(path) // by a power cut
 	if f.lock != nil || halfClosed {
+		if f.InUse() && (f.hasRebooted() || hasRecord && isUnreadable) {
+			f.checkAfterReboot()
+		}
 		_ = f.Close() // its files can be read all the same, and the next sweep tries again
 	}
 	return f, nil

@@ -32,6 +32,16 @@ func (s stamps) addList(list []byte) {
 	}
 }
 
+// withoutSizes returns the stamps that the same files would have if they were empty.
+func (s stamps) withoutSizes() stamps {
+	empty := stamps{}
+	for one := range s {
+		_, rest, _ := strings.Cut(string(one), " ")
+		empty[stamp("0 "+rest)] = true
+	}
+	return empty
+}
+
 // readGiven returns the stamps of the files that raygo has put into a job's directory.
 func readGiven(root *os.Root) stamps {
 	given := stamps{}

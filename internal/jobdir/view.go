@@ -73,7 +73,10 @@ func Look(ctx context.Context, folders []Reachable) *View {
 	outdated := stamps{}
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		files, whole := v.list(ctx, byID[id])
-		if whole {
+		if best := byID[id][0]; best.Unsynced > 0 {
+			v.Doubts = append(v.Doubts, fmt.Sprintf("the machine stopped while the job wrote to %s: "+
+				"up to %d of its newest files may be missing, outdated or cut short", best.Written, best.Unsynced))
+		} else if whole {
 			maps.Copy(outdated, replaced(ctx, files))
 		}
 		all = slices.AppendSeq(all, maps.Values(files))
@@ -121,6 +124,9 @@ func (v *View) list(ctx context.Context, holders []*Reachable) (files map[string
 				missing, in.Files, in.Held))
 			continue
 		}
+		if in.Unsynced > 0 { // An earlier copy may have what it has lost.
+			continue
+		}
 		if in.Open && in.IsCopy() && !in.Final {
 			v.Doubts = append(v.Doubts, fmt.Sprintf("%s is unreachable, and its copy has what was written until %s",
 				in.Written, time.Unix(0, in.AsOf).Format(time.DateTime)))
@@ -130,7 +136,9 @@ func (v *View) list(ctx context.Context, holders []*Reachable) (files map[string
 		}
 		break
 	}
-	v.Gaps = append(v.Gaps, gap)
+	if gap != "" {
+		v.Gaps = append(v.Gaps, gap)
+	}
 	v.Interrupted = v.Interrupted || interrupted
 	return files, false
 }

@@ -183,6 +183,19 @@ func (t *tree) clear() error {
 	return nil
 }
 
+// RemoveGiven removes from one directory of a running job all that the job has not written.
+func RemoveGiven(jobDir, dir string) error {
+	root, err := os.OpenRoot(jobDir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	t := &tree{root: root, given: readGiven(root)}
+	err = t.tidy(dir)
+	_ = root.Remove(dir) // it fails unless the directory is empty
+	return err
+}
+
 // tidy removes the scratch files below dir, and the directories that are empty then. What it cannot look at stays.
 func (t *tree) tidy(dir string) (failed error) {
 	names, _ := namesIn(t.root, dir)

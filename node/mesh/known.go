@@ -425,7 +425,7 @@ func (k *Known) save() error {
 	}
 	b, err := json.MarshalIndent(k.ranked(time.Now()), "", " ")
 	if err == nil {
-		err = atomicfile.Write(k.path, b)
+		err = atomicfile.WriteSynced(k.path, b)
 	}
 	if err != nil {
 		k.mu.Lock()

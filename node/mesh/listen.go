@@ -95,7 +95,7 @@ func (m *Mesh) keepListen(now listening) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(filepath.Join(m.cfg.Dir, listenFile), append(b, '\n'))
+	return atomicfile.WriteSynced(filepath.Join(m.cfg.Dir, listenFile), append(b, '\n'))
 }
 
 // useLastListen replaces the default addresses in cfg with those that this member was last given, and reports whether
@@ -154,7 +154,7 @@ func lastPort(path string) string {
 func keepPort(path string, addrs []ma.Multiaddr) error {
 	for _, a := range addrs {
 		if port, err := a.ValueForProtocol(ma.P_TCP); err == nil {
-			return atomicfile.Write(path, []byte(port+"\n"))
+			return atomicfile.WriteSynced(path, []byte(port+"\n"))
 		}
 	}
 	return fmt.Errorf("this peer listens on no TCP port, only on %v", addrs)

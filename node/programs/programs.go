@@ -18,14 +18,21 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/objects"
 )
 
-// maxPrograms bounds the programs that are kept, apart from those that Dir.Needed names. The least recently used are
-// removed first.
-const maxPrograms = 64
+// Bounds of the programs that are kept, apart from those that Dir.Needed names. The least recently used are removed
+// first.
+const (
+	maxPrograms = 64
+	maxBytes    = 4 << 30
+)
+
+// claimWait is how long a file counts as new. It then stays whatever its size, since its job may not have named it yet.
+const claimWait = time.Minute
 
 // fetchLeft is the age at which a temporary file, whose name begins with a dot, counts as left behind by an unfinished
 // copy or fetch, and is removed.
@@ -84,9 +91,13 @@ func (d *Dir) Keep(ctx context.Context, p *launch.Program) (string, error) {
 	name, _, err := p.Keep(ctx, d.Path, nameInto(&m))
 	if err == nil {
 		d.Checked(m)
+		_ = os.Chtimes(d.File(name), time.Time{}, time.Now()) // An old copy would be the next to go.
 	}
 	return name, err
 }
+
+// Sync makes a kept file survive a loss of power. Without that it is only checked when it is opened.
+func (d *Dir) Sync(name string) error { return atomicfile.Sync(d.File(name), d.Path) }
 
 // Draft returns an empty file without a name, on the directory's disk.
 func (d *Dir) Draft() (*os.File, error) {
@@ -132,8 +143,8 @@ func nameInto(m *objects.Manifest) func(r io.ReaderAt, size int64) (string, erro
 	}
 }
 
-// prune removes the least recently used programs beyond maxPrograms, except those that are needed, and old temporary
-// files. A running job is not harmed: this peer holds its program open, and others can fetch it again.
+// prune removes the least recently used programs beyond the bounds, except those that are needed, and old temporary
+// files.
 func prune(dir string, now time.Time, needed ...string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -145,7 +156,7 @@ func prune(dir string, now time.Time, needed ...string) error {
 		switch {
 		case err != nil || !info.Mode().IsRegular(): // removed meanwhile, or not a program
 		case strings.HasSuffix(e.Name(), disk.Damaged):
-		case slices.Contains(needed, e.Name()): // by a detached job, after a restart too
+		case slices.Contains(needed, e.Name()):
 		case !strings.HasPrefix(e.Name(), "."):
 			kept = append(kept, info)
 		case now.Sub(info.ModTime()) > fetchLeft:
@@ -155,7 +166,12 @@ func prune(dir string, now time.Time, needed ...string) error {
 	slices.SortFunc(kept, func(a, b fs.FileInfo) int {
 		return cmp.Compare(b.ModTime().UnixNano(), a.ModTime().UnixNano())
 	})
-	for _, old := range kept[min(len(kept), maxPrograms):] {
+	var bytes int64
+	for i, old := range kept {
+		bytes += old.Size()
+		if i < maxPrograms && (bytes <= maxBytes || now.Sub(old.ModTime()) < claimWait) {
+			continue
+		}
 		if err := os.Remove(filepath.Join(dir, old.Name())); err != nil {
 			return err
 		}

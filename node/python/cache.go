@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/raygo/raygo/internal/atomicfile"
 )
 
 // Bounds on the sets of packages that no job uses. Those used longest ago go first. The last one
@@ -144,8 +146,9 @@ func sizeOf(dir string) (size int64) {
 const partial = ".partial"
 
 // copyTree makes dir, whole or not at all, and readable for all. Files keep their times, by which
-// Python knows that their bytecode is current.
-func copyTree(from fs.FS, dir string) error {
+// Python knows that their bytecode is current. If it is to last, it is whole after a loss of power too.
+func copyTree(from fs.FS, dir string, toLast bool) error {
+	var names []string
 	tmp := dir + partial
 	err := errors.Join(os.RemoveAll(tmp), os.CopyFS(tmp, from))
 	if err == nil {
@@ -157,6 +160,7 @@ func copyTree(from fs.FS, dir string) error {
 			if err != nil {
 				return err
 			}
+			names = append(names, name)
 			mode, path := fs.FileMode(0o644), filepath.Join(tmp, name)
 			if st.Mode()&0o100 != 0 {
 				mode = 0o755
@@ -164,10 +168,22 @@ func copyTree(from fs.FS, dir string) error {
 			return errors.Join(os.Chmod(path, mode), os.Chtimes(path, time.Time{}, st.ModTime()))
 		})
 	}
+	if err == nil && toLast {
+		err = syncTree(tmp, names)
+	}
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(tmp))
 	}
 	return os.Rename(tmp, dir)
+}
+
+func syncTree(dir string, names []string) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	return atomicfile.SyncTree(root, slices.Values(names))
 }
 
 func hash(parts ...string) string {

@@ -77,7 +77,7 @@ func (j *Job) packages(
 	if exists(own) {
 		return own, nil
 	}
-	return own, copyTree(os.DirFS(dir), own)
+	return own, copyTree(os.DirFS(dir), own, false)
 }
 
 // toolOf is the installer's argument TOOL.
@@ -221,7 +221,7 @@ func (j *Job) install(
 	if err != nil {
 		return err
 	}
-	return errors.Join(copyTree(made, dir), j.Cache.Prune())
+	return errors.Join(copyTree(made, dir, true), j.Cache.Prune())
 }
 
 // withSetupTimeout applies the Timeout of ipc.Packages.

@@ -82,6 +82,8 @@ type Job struct {
 	// Archive returns the path of the archive with a CID, once that is here.
 	Archive func(ctx context.Context, cid string) (string, error)
 
+	unpacked unpacked
+
 	mu sync.Mutex // guards the fields below, and is held while the bundle is unpacked
 	// listed caches the results of installed.
 	listed map[string]string
@@ -215,7 +217,7 @@ func (j *Job) filesOfEnv(ctx context.Context, box Sandbox, field []byte) (string
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return bundle.UnpackFile(file, box.Dir(), dir, box.User())
+	return bundle.UnpackFile(file, box.Dir(), j.unpacked.nameIn(box.Dir(), name, dir), box.User())
 }
 
 // start is what raygo/_boot.py reads. It is a file, since a lock file is too long for a variable.

@@ -55,6 +55,10 @@ type ProgramAsk struct {
 	Archive string `cbor:"3,keyasint,omitempty"`
 	// Keep names archives of the job. The peer fetches them, and refuses until it has them.
 	Keep []string `cbor:"4,keyasint,omitempty"`
+	// ByOwner says that Keep has all archives of the job's owner.
+	ByOwner bool `cbor:"5,keyasint,omitempty"`
+	// Release names an archive that the job no longer needs for new classes.
+	Release string `cbor:"6,keyasint,omitempty"`
 }
 
 // ProgramAnswer names the program for the platform.

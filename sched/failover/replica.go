@@ -145,6 +145,9 @@ func (c *Replica) End() {
 // Term is the Raft term in which this peer owns the job, or 0 if it does not.
 func (c *Replica) Term() uint32 { return uint32(c.log.Term()) }
 
+// LeadsWithDoubt reports whether the log may have lost committed entries in a power cut.
+func (c *Replica) LeadsWithDoubt() bool { return c.log.LeadsWithDoubt() }
+
 // WasHandedOver reports whether the last owner stays one of the job's executors.
 func (c *Replica) WasHandedOver() bool { return c.log.Heard(c.state.Owner) != noSelfSession }
 

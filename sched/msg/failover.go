@@ -165,6 +165,8 @@ type JobTook struct {
 	// transient, or the job moves to its script.
 	Handed bool
 	Term   uint32
+	// Short says that the log may have lost its last entries, with the power of its peers.
+	Short bool
 }
 
 // JobFollowed names the followers of a job that this peer owns, whenever they change.

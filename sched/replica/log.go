@@ -141,6 +141,8 @@ type Log struct {
 	// mayLackEntries says that the log may have lost entries that it had acknowledged. That
 	// restricts its votes until it has caught up with a leader: see lostwrites.go.
 	mayLackEntries bool
+	// doubtfulTerm is the term in which that doubt has ended, or 0.
+	doubtfulTerm uint64
 
 	// leaderCommit is the highest commit index that a leader has named meanwhile, in an append that
 	// matched this log. The log has not caught up before it has committed that much.

@@ -77,5 +77,9 @@ func (l *Log) checkCaughtUp() {
 	term, err := l.store.Term(l.hard.GetCommit())
 	if err == nil && term == l.hard.GetTerm() && (l.leader() == l.id || l.leaderCommit != 0) {
 		l.mayLackEntries, l.review = false, true
+		l.doubtfulTerm = term
 	}
 }
+
+// LeadsWithDoubt reports whether this leader was elected with a log that may lack entries. No other voter had more.
+func (l *Log) LeadsWithDoubt() bool { return l.mayLackEntries || l.doubtfulTerm == l.hard.GetTerm() }

@@ -32,6 +32,8 @@ const (
 	FolderSave = "save"
 	// FolderOffer asks a peer to copy the asker's folder Offered. It is repeated while the answer has More.
 	FolderOffer = "offer"
+	// FolderHave asks a peer which of the folders in AsOf it has whole. The answer is Have.
+	FolderHave = "have"
 	// FolderRoom asks a peer for its Room, and how much it has Copied of the folder ID.
 	FolderRoom = "room"
 	// FolderRelease says that the asker wants to delete its copy Offered. It fails unless the original is safe.
@@ -51,6 +53,8 @@ type FolderAsk struct {
 	Offered *JobFolder  `cbor:"7,keyasint,omitempty"`
 	// Whole lifts MaxJobFiles and MaxJobFileBytes from an offer, because the asker is about to leave.
 	Whole bool `cbor:"8,keyasint,omitempty"`
+	// AsOf has the JobFolder.AsOf of folders, by their IDs.
+	AsOf map[string]int64 `cbor:"9,keyasint,omitempty"`
 }
 
 // FolderAnswer answers a FolderAsk.
@@ -70,6 +74,8 @@ type FolderAnswer struct {
 	BelongsTo string `cbor:"9,keyasint,omitempty"`
 	// Room is how many more bytes the peer takes for a copy.
 	Room int64 `cbor:"10,keyasint,omitempty"`
+	// Have has IDs of folders.
+	Have []string `cbor:"11,keyasint,omitempty"`
 }
 
 // JobFolder describes what one job has written at one peer, or a copy of that. It is also stored.
@@ -107,6 +113,13 @@ type JobFolder struct {
 	Expires   time.Time     `cbor:"14,keyasint,omitempty" json:"expires,omitzero"`
 	// Temporary says that the system may delete the folder sooner, and that its machine has no better place for it.
 	Temporary bool `cbor:"24,keyasint,omitempty" json:"temporary,omitempty"`
+
+	// Boot names the boot of the machine in which the original was opened.
+	Boot string `cbor:"25,keyasint,omitempty" json:"-"`
+	// Synced is when the holder last synced the folder, in Unix nanoseconds.
+	Synced int64 `cbor:"26,keyasint,omitempty" json:"-"`
+	// Unsynced counts the files that may be missing or cut short, because the original's machine stopped.
+	Unsynced int `cbor:"27,keyasint,omitempty" json:"unsynced,omitempty"`
 
 	// Submitted says that the job is a submitted one, and Submitter is its Manifest.Submitter.
 	Submitted bool   `cbor:"15,keyasint,omitempty" json:"-"`

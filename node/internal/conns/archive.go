@@ -43,6 +43,8 @@ func (p *Proc) answerArchive(ctx context.Context, question uint32, q *ipc.Query)
 		err = errors.New("only a process of a job can add or read an archive")
 	case q.Archive == nil:
 		body, err = p.job.AdoptArchive(q.ID)
+	case q.Archive.Release:
+		p.job.ReleaseArchive(q.ID)
 	case q.ID != "":
 		body, err = p.readPart(ctx, q.ID, q.Archive.Offset)
 	default:

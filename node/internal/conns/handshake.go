@@ -185,6 +185,8 @@ func (p *Proc) enter(j *jobs.Job) error {
 	err := p.welcome()
 	if err != nil {
 		p.table.Loop.Step(&msg.ProcGone{Proc: p.id})
+	} else if j != nil {
+		j.Greet(p)
 	}
 	return err
 }

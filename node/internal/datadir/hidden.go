@@ -127,7 +127,7 @@ func addNotes(more []note) error {
 	if err != nil {
 		return err
 	}
-	if err := atomicfile.Write(path, b); err != nil || unread == nil {
+	if err := atomicfile.WriteSynced(path, b); err != nil || unread == nil {
 		return err
 	}
 	return fmt.Errorf("%w: %w", errNotesLost, unread)

@@ -155,14 +155,14 @@ func (s site) take(dir string, f *os.File, adopt bool) error {
 	case !adopt || s.network && fresh:
 		return s.inUse(dir, f)
 	}
-	_ = atomicfile.Write(filepath.Join(dir, hostName), []byte(s.host+"\n")) // a full disk does not stop a peer
+	_ = atomicfile.WriteSynced(filepath.Join(dir, hostName), []byte(s.host+"\n")) // a full disk stops no peer
 	return nil
 }
 
 // name writes the host's name into dir. Of hosts that try at once, all but one get fs.ErrExist.
 func (s site) name(dir string) error {
 	draft := filepath.Join(dir, "."+hostName+"-"+s.host)
-	if err := atomicfile.Write(draft, []byte(s.host+"\n")); err != nil {
+	if err := atomicfile.WriteSynced(draft, []byte(s.host+"\n")); err != nil {
 		return err
 	}
 	defer os.Remove(draft)

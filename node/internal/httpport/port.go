@@ -77,7 +77,7 @@ func token(path string) (string, error) {
 		return "", err
 	}
 	t := rand.Text()
-	return t, atomicfile.Write(path, []byte(t+"\n"))
+	return t, atomicfile.WriteSynced(path, []byte(t+"\n"))
 }
 
 // Serve answers until ctx ends. page handles all paths but those of metrics and profiles, and may be nil.

@@ -72,6 +72,8 @@ func (s *Store) AnswerPeer(ctx context.Context, peer string, q *ipc.FolderAsk) (
 	case q.Op == ipc.FolderOffer && isPeer && q.Offered != nil:
 		q.Offered.Held.Peer = peer
 		return s.accept(q.Offered, q.Whole)
+	case q.Op == ipc.FolderHave && isPeer:
+		return s.answerHave(q), nil
 	case q.Op == ipc.FolderRoom && isPeer:
 		return s.answerRoom(q), nil
 	case q.Op == ipc.FolderRelease && isPeer && q.Offered != nil:
@@ -162,7 +164,7 @@ func (s *Store) findHere(job string) *ipc.FolderAnswer {
 }
 
 // isEmpty reports whether a folder has nothing that others could ask for.
-func isEmpty(f *ipc.JobFolder) bool { return f.Files == 0 && f.End == nil }
+func isEmpty(f *ipc.JobFolder) bool { return f.Files == 0 && f.End == nil && f.Unsynced == 0 }
 
 // find asks all peers for their folders of a job, or of all jobs.
 func (s *Store) find(ctx context.Context, job string, wait time.Duration) *ipc.FolderAnswer {

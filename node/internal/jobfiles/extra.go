@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/node/wire"
@@ -19,18 +20,25 @@ import (
 const (
 	releaseEvery = 2 * time.Second
 	releasePause = time.Minute // for a copy whose original was not confirmed
+	// longestPause is what that grows to. The only backups of a month of jobs are never confirmed.
+	longestPause = 6 * time.Hour
 )
 
-// extraCopies lists them, the oldest first. room is how many more bytes they may take, and may be negative.
-func (s *Store) extraCopies() (extra []entry, room int64) {
-	_, room = s.forCopies.Room()
-	for _, e := range slices.Backward(s.entries("")) {
-		if e.IsCopy() && e.Written.Peer != s.Self && s.Mesh.IsLinked(e.Written.Peer) {
-			extra = append(extra, e)
+// isExtra reports whether a folder is an extra copy.
+func (s *Store) isExtra(e *entry, linked map[string]bool) bool {
+	return e.Written.Peer != s.Self && linked[e.Written.Peer] && e.IsCopy()
+}
+
+// roomForExtra is how many more bytes the extra copies may take. It may be negative.
+func (s *Store) roomForExtra() int64 {
+	_, room := s.forCopies.Room()
+	linked := s.linked()
+	for e := range s.all {
+		if s.isExtra(e, linked) {
 			room -= e.Copied
 		}
 	}
-	return extra, room / 2
+	return room / 2
 }
 
 // room says how many more bytes this peer takes for a copy. One from a peer that leaves may be the last, so it gets all
@@ -39,7 +47,7 @@ func (s *Store) room(whole bool) (bytes int64) {
 	if whole {
 		_, bytes = s.forCopies.Room()
 	} else {
-		_, bytes = s.extraCopies()
+		bytes = s.roomForExtra()
 	}
 	return bytes
 }
@@ -60,8 +68,20 @@ func (s *Store) answerRoom(q *ipc.FolderAsk) *ipc.FolderAnswer {
 func (s *Store) releaseCopies(ctx context.Context) {
 	var asked map[string]bool
 	for beat.Sleep(ctx, releaseEvery) && !s.IsLeaving() {
+		if !s.hasAny((*entry).IsCopy) {
+			continue
+		}
 		asked = s.findOriginals(ctx, asked)
-		extra, room := s.extraCopies()
+		room, linked, now := s.roomForExtra(), s.linked(), time.Now()
+		extra := s.entriesWhere(func(e *entry) bool {
+			switch {
+			case isInTheWay(e, room):
+				return s.isExtra(e, linked) && now.Sub(e.releaseTried) >= releasePause
+			case s.isForDrain(e):
+				return s.isExtra(e, linked) && now.Sub(e.releaseTried) >= e.releasePause
+			}
+			return false
+		})
 		if len(extra) == 0 {
 			continue
 		}
@@ -69,10 +89,9 @@ func (s *Store) releaseCopies(ctx context.Context) {
 		for _, p := range s.peers() {
 			stays[p.Peer] = !p.Draining
 		}
-		for _, e := range extra {
-			inTheWay := room < 0 && e.Copied > leastCopy
-			forDrain := e.LastCopy && !s.Transient && e.Submitter != s.Self
-			if !inTheWay && !forDrain || !stays[e.Written.Peer] || time.Since(e.releaseTried) < releasePause {
+		for _, e := range slices.Backward(extra) {
+			inTheWay := isInTheWay(&e, room)
+			if !inTheWay && !s.isForDrain(&e) || !stays[e.Written.Peer] {
 				continue
 			}
 			if s.release(ctx, &e.Folder, inTheWay) {
@@ -82,11 +101,16 @@ func (s *Store) releaseCopies(ctx context.Context) {
 	}
 }
 
+func isInTheWay(e *entry, room int64) bool { return room < 0 && e.Copied > leastCopy }
+
+func (s *Store) isForDrain(e *entry) bool { return e.LastCopy && !s.Transient && e.Submitter != s.Self }
+
 // findOriginals asks new peers whether they have the originals of copies whose peer has left. A machine of raygo up or
 // ray start comes back with its files, but as another peer. It returns the linked peers that have been asked.
 func (s *Store) findOriginals(ctx context.Context, before map[string]bool) (asked map[string]bool) {
-	isOrphan := func(e entry) bool { return e.IsCopy() && e.Written.Peer != s.Self && !s.Mesh.IsLinked(e.Written.Peer) }
-	if !slices.ContainsFunc(s.entries(""), isOrphan) {
+	linked := s.linked()
+	isOrphan := func(e *entry) bool { return e.Written.Peer != s.Self && !linked[e.Written.Peer] && e.IsCopy() }
+	if !s.hasAny(isOrphan) {
 		return nil
 	}
 	asked = map[string]bool{}
@@ -121,6 +145,7 @@ func (s *Store) release(ctx context.Context, f *jobdir.Folder, inTheWay bool) bo
 		s.mu.Unlock()
 		return false
 	}
+	e.releasePause = backoff.Next(e.releasePause, releasePause, longestPause)
 	e.releaseTried = time.Now()
 	s.releasing = f.ID
 	s.mu.Unlock()
@@ -167,7 +192,7 @@ func (s *Store) answerRelease(ctx context.Context, theirs *ipc.JobFolder) (*ipc.
 	lasts := ok && s.LastingDir != "" && !s.Ephemeral && s.forCopies.Holds(&f)
 	// Two peers on one machine share a shelf, so the asker's copy may be the very one that this peer keeps.
 	isTheirs := f.Held.Host == theirs.Held.Host && f.Held.Dir == theirs.Held.Dir
-	if !staysInReach || !lasts || isTheirs || f.Open || f.Lacks > 0 || f.AsOf < theirs.AsOf {
+	if !staysInReach || !lasts || isTheirs || f.Open || f.Lacks+f.Unsynced > 0 || f.AsOf < theirs.AsOf {
 		return nil, errors.New("the original may not last")
 	}
 	entries, err := jobdir.Source(f.Answer).List(ctx)

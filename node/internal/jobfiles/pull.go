@@ -8,12 +8,9 @@ import (
 	"maps"
 	"math"
 	"os"
-	"path"
 	"slices"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -22,7 +19,6 @@ import (
 const (
 	offerWait = time.Second // for a pull, before the offer is answered with "not yet"
 	maxPulls  = 8           // further offers get "not yet"
-	maxSyncs  = 16          // files that are synced at once, which lets a file system join their commits
 	// leastCopy is what a copy may take of any disk: the output and the smallest results.
 	leastCopy = 2 * jobdir.MaxOutput
 )
@@ -52,10 +48,7 @@ func (s *Store) accept(offered *ipc.JobFolder, whole bool) (*ipc.FolderAnswer, e
 	if s.isDraining() { // or two peers could leave their files with each other
 		return nil, errors.New("it is leaving too")
 	}
-	s.mu.Lock()
-	mayGo := s.releasing == offered.ID
-	s.mu.Unlock()
-	if mayGo {
+	if s.isReleasing(offered.ID) {
 		time.Sleep(offerWait)
 		return &ipc.FolderAnswer{More: true}, nil
 	}
@@ -159,9 +152,10 @@ func (s *Store) pull(ctx context.Context, offered *ipc.JobFolder, p *pull) error
 		failed = fmt.Errorf("its disk has no space for %q", jobdir.NameOf(lacking[len(chosen)].Path))
 	}
 	lacks := offered.Lacks + len(lacking) - got
-	// Until the copy is whole, a checkpoint that the job has deleted may be the latest one here. What a cleaner has
-	// taken from the original stays too.
-	if files, _ := jobdir.Count(theirs); lacks == 0 && (offered.Open || files >= offered.Files) {
+	// Until the copy is whole, a checkpoint that the job has deleted may be the latest one here. What a cleaner or a
+	// power cut has taken from the original stays too.
+	if files, _ := jobdir.Count(theirs); lacks == 0 && offered.Unsynced == 0 &&
+		(offered.Open || files >= offered.Files) {
 		failed = removeSurplus(&f, surplus, lacking)
 	}
 	return errors.Join(failed, s.record(f, lacks))
@@ -185,6 +179,7 @@ func (s *Store) describeCopy(f *jobdir.Folder, offered *ipc.JobFolder) {
 	f.JobFolder = *offered
 	f.Held = own.Held
 	f.Copied = own.Copied
+	f.Synced = own.Synced
 	f.LastCopy = own.LastCopy
 	f.Cluster = s.Cluster
 	f.Temporary = s.LastingDir == ""
@@ -259,38 +254,17 @@ func (s *Store) fill(
 	defer root.Close()
 	copier := jobdir.Copier{From: from, OpenDir: jobdir.Within(root), Progress: func(n int) { p.copied.Add(int64(n)) }}
 	copier.Copy(ctx, items)
-	unsynced := map[string]bool{}
 	for _, item := range items {
-		switch {
-		case errors.Is(item.Err, jobdir.ErrDeleted):
-		case item.Err != nil:
+		if item.Err == nil || errors.Is(item.Err, jobdir.ErrDeleted) {
+			got++
+		} else {
 			failed = cmp.Or(failed, fmt.Errorf("%q: %w", item.Path, item.Err))
-			continue
-		case item.Link == "":
-			unsynced[item.To] = true
-			unsynced[path.Dir(item.To)] = true
 		}
-		got++
 	}
-	if err := syncAll(root, unsynced); err != nil {
+	if err := f.Sync(); err != nil {
 		return 0, err
 	}
 	return got, failed
-}
-
-func syncAll(root *os.Root, files map[string]bool) error {
-	var syncing errgroup.Group
-	syncing.SetLimit(maxSyncs)
-	for name := range files {
-		syncing.Go(func() error {
-			f, err := root.Open(name)
-			if err != nil {
-				return err
-			}
-			return errors.Join(f.Sync(), f.Close())
-		})
-	}
-	return syncing.Wait()
 }
 
 // removeSurplus deletes from a copy what the job has deleted from its original. The copied items stay.

@@ -59,6 +59,11 @@ func (o *Open) restore(own *jobdir.Folder, user int, say func(string)) (missing 
 		}
 	}
 	view := jobdir.Look(o.running, runs)
+	for _, run := range runs {
+		if run.Unsynced > 0 && !run.IsCopy() {
+			say(fmt.Sprintf("the newest files of the earlier run in %s may be cut short: its machine stopped", run.Held))
+		}
+	}
 	wanted := map[*jobdir.Reachable][]*jobdir.Item{}
 	for _, versions := range view.Files {
 		if f := versions[0]; f.In.ID != own.ID && jobdir.CanRestore(f.Path) {
@@ -101,8 +106,8 @@ func (o *Open) take(from *jobdir.Reachable, items []*jobdir.Item, user int) erro
 	return jobdir.NoteTaken(root, got)
 }
 
-// EndScript records how the job's program has ended, with the end of its output. It waits a while for a copy at
-// another peer.
+// EndScript records how the job's program has ended, with the end of its output. It waits a while for the disk,
+// and for a copy at another peer.
 func (o *Open) EndScript(end *ipc.Manifest, output []byte) {
 	s := o.store
 	wait := shareWait
@@ -125,7 +130,25 @@ func (o *Open) EndScript(end *ipc.Manifest, output []byte) {
 		f.End = end
 		f.Others = others
 	})
+	synced := make(chan struct{})
+	s.Loop.Go(func() {
+		defer close(synced)
+		o.sync(f)
+	})
 	if ctx.Err() == nil {
 		s.backUp(ctx, f)
 	}
+	select {
+	case <-synced:
+	case <-ctx.Done():
+	}
+}
+
+// sync makes the files of the open folder f survive a loss of power.
+func (o *Open) sync(f jobdir.Folder) {
+	if err := f.Sync(); err != nil {
+		o.store.Logger.Warn("sync the files of a job", "job", f.Job, "err", err)
+		return
+	}
+	o.update(func(now *jobdir.Folder) { now.Synced = max(now.Synced, f.Synced) })
 }

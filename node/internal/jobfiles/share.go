@@ -183,10 +183,10 @@ func (s *Store) saveAt(ctx context.Context, peer string, q *ipc.FolderAsk) (*ipc
 
 // unsaved lists the folders that this peer would take along if it left now, those of running jobs first.
 func (s *Store) unsaved() (all []jobdir.Folder) {
-	for _, e := range s.entries("") {
+	for _, e := range s.entriesWhere(func(e *entry) bool { return e.savedAt == "" }) {
 		_, hasOriginal := s.lookUp(s.originals, e.ID)
 		switch {
-		case e.savedAt != "", e.IsCopy() && hasOriginal:
+		case e.IsCopy() && hasOriginal:
 		case (s.Transient || s.Private) && (e.IsCopy() || !e.Submitted):
 		case e.InUse():
 			all = slices.Insert(all, 0, e.Folder)
@@ -200,7 +200,11 @@ func (s *Store) unsaved() (all []jobdir.Folder) {
 // HandOver has all of this peer's folders copied whole to peers that stay, if there are any. A further call copies
 // only what jobs have written since.
 func (s *Store) HandOver(ctx context.Context) (failed error) {
+	s.findSaved(ctx)
 	for _, f := range s.unsaved() {
+		if ctx.Err() != nil {
+			return cmp.Or(failed, ctx.Err())
+		}
 		if err := s.share(ctx, f, true); !errors.Is(err, errNoTaker) {
 			failed = cmp.Or(failed, err)
 		}
@@ -256,9 +260,9 @@ func (s *Store) Leave(ctx context.Context) {
 // for the sake of an earlier cluster's peer that never comes back.
 func (s *Store) Awaited() bool {
 	stranded := !s.outlastsPeer() && !slices.ContainsFunc(s.peers(), func(p msg.PeerUp) bool { return !p.Draining })
-	return slices.ContainsFunc(s.entries(""), func(e entry) bool {
+	return s.hasAny(func(e *entry) bool {
 		wouldLose := stranded && e.Files > 0 && e.savedAt == "" && e.isRecent()
-		return wouldLose || (!s.Transient && s.isToDeliver(&e))
+		return wouldLose || (!s.Transient && s.isToDeliver(e))
 	})
 }
 
@@ -274,8 +278,9 @@ func (s *Store) isToDeliver(e *entry) bool {
 func (s *Store) deliver(ctx context.Context) {
 	for pause := deliverEvery; beat.Sleep(ctx, pause) && !s.IsLeaving(); {
 		pause = deliverEvery
-		for _, e := range s.entries("") {
-			if !s.isToDeliver(&e) || !s.Mesh.IsLinked(e.Submitter) || s.forgetIfGone(&e.Folder) {
+		linked := s.linked()
+		for _, e := range s.entriesWhere(func(e *entry) bool { return linked[e.Submitter] && s.isToDeliver(e) }) {
+			if !s.Mesh.IsLinked(e.Submitter) || s.forgetIfGone(&e.Folder) {
 				continue
 			}
 			if err := s.offer(ctx, &e.Folder, e.Submitter, false); err != nil {

@@ -6,6 +6,7 @@
 //	script.go    what a submitted program leaves, and what it gets back when it restarts
 //	answer.go    the questions of commands and other peers
 //	share.go     offering folders to peers that stay
+//	saved.go     finding out which of many folders need no offer
 //	pull.go      copying an offered folder
 //	keep.go      copying a folder out of a temporary directory
 //	extra.go     the room for copies, and giving them up
@@ -105,8 +106,9 @@ type entry struct {
 	delivered bool
 	// savedAt is a peer that has all of the closed folder, or "".
 	savedAt string
-	// releaseTried is when this peer last tried to give up its copy.
+	// releaseTried is when this peer last tried to give up its copy, and releasePause how long it waits since.
 	releaseTried time.Time
+	releasePause time.Duration
 }
 
 // New makes a Store, with the folders of earlier runs.
@@ -136,7 +138,7 @@ func New(cfg Config) *Store {
 }
 
 func (s *Store) size() (bytes float64) {
-	for _, e := range s.entries("") {
+	for e := range s.all {
 		if e.Lacks > 0 {
 			bytes += float64(e.Copied)
 		} else {
@@ -194,14 +196,49 @@ func (s *Store) forgetIfGone(f *jobdir.Folder) bool {
 }
 
 // entries returns the folders of a job, or of all jobs, the latest first.
-func (s *Store) entries(job string) (all []entry) {
+func (s *Store) entries(job string) []entry {
+	return s.entriesWhere(func(e *entry) bool { return job == "" || e.Job == job })
+}
+
+// all yields the folders with s.mu held. There may be those of a month, so what runs often must not copy them.
+func (s *Store) all(yield func(*entry) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, table := range []map[string]*entry{s.originals, s.copies} {
 		for _, e := range table {
-			if job == "" || e.Job == job {
-				all = append(all, *e)
+			if !yield(e) {
+				return
 			}
+		}
+	}
+}
+
+// hasAny reports whether a folder is wanted. That function is called with s.mu held.
+func (s *Store) hasAny(wanted func(*entry) bool) bool {
+	for e := range s.all {
+		if wanted(e) {
+			return true
+		}
+	}
+	return false
+}
+
+// linked returns the set of linked peers.
+func (s *Store) linked() map[string]bool {
+	linked := map[string]bool{}
+	if s.Mesh != nil {
+		for _, peer := range s.Mesh.Linked() {
+			linked[peer] = true
+		}
+	}
+	return linked
+}
+
+// entriesWhere returns the wanted folders, the latest first. That function is called with s.mu held.
+func (s *Store) entriesWhere(wanted func(*entry) bool) (all []entry) {
+	for e := range s.all {
+		if wanted(e) {
+			all = append(all, *e)
 		}
 	}
 	slices.SortFunc(all, func(a, b entry) int { return cmp.Compare(b.AsOf, a.AsOf) })
@@ -290,7 +327,7 @@ var muchMore = disk.Subject{
 
 // checkRoom fails if the peer has folders, and a shelf's disk is nearly full.
 func (s *Store) checkRoom() error {
-	if s.Simulated || len(s.entries("")) == 0 {
+	if s.Simulated || !s.hasAny(func(*entry) bool { return true }) {
 		return nil
 	}
 	for _, shelf := range []jobdir.Shelf{s.shelves[0], s.forCopies} {
@@ -303,8 +340,8 @@ func (s *Store) checkRoom() error {
 
 // Warnings says, for raygo status, which files a peer has taken along.
 func (s *Store) Warnings() (all []ipc.Warning) {
-	for _, e := range s.entries("") {
-		if e.Lacks > 0 && e.LastCopy && s.Mesh != nil && !s.Mesh.IsLinked(e.Written.Peer) && e.Written.Peer != s.Self {
+	for _, e := range s.entriesWhere(func(e *entry) bool { return e.Lacks > 0 && e.LastCopy }) {
+		if s.Mesh != nil && !s.Mesh.IsLinked(e.Written.Peer) && e.Written.Peer != s.Self {
 			all = append(all, ipc.Warning{Peers: []string{e.Written.Peer}, Text: fmt.Sprintf(
 				"%d files of job %s may be only in %s, whose peer has left: see 'raygo files %[2]s'",
 				e.Lacks, e.Job, e.Written)})

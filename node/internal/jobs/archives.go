@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -23,7 +21,8 @@ import (
 )
 
 // sdk/ipc/archive.go says what an archive is. A peer fetches one as soon as it hears of it, and keeps it for as long as
-// it has the job. The job's owner names its archives to the followers, so they are as safe as the program.
+// it has the job, or until that releases it. The job's owner names its archives to the followers, so they are as safe
+// as the program.
 
 const (
 	maxArchives = 1024 // of one job
@@ -42,6 +41,8 @@ type archive struct {
 	over   chan struct{}
 	err    error
 	isHere bool
+	// isReleased says that it may go: see release.go. The loop guards it.
+	isReleased bool
 }
 
 // needArchive has an archive brought here, unless that has begun. The loop is held.
@@ -60,7 +61,7 @@ func (j *Job) needArchive(name string) (*archive, error) {
 	ctx, cancel := context.WithCancel(t.Loop.Context())
 	if j.archives == nil {
 		j.archives = map[string]*archive{}
-		t.Loop.Go(func() { j.shareArchives(ctx) })
+		t.Loop.Go(func() { j.tendArchives(t.Loop.Context()) })
 	}
 	a := &archive{download: download{job: j, what: "archive"}, cancel: cancel, over: make(chan struct{})}
 	j.archives[name] = a
@@ -132,7 +133,9 @@ func isCID(name string) bool {
 
 func (a *archive) bring(ctx context.Context, name string) error {
 	t := a.job.table
+	t.removing.RLock()
 	file, err := t.Programs.Open(name)
+	t.removing.RUnlock()
 	got := name
 	if err != nil && t.Mesh != nil {
 		file, got, err = a.open(ctx, &wire.ProgramAsk{Archive: name})
@@ -146,6 +149,9 @@ func (a *archive) bring(ctx context.Context, name string) error {
 	_, err = file.ReadAt(mark, file.Size()-int64(len(mark)))
 	if err != nil || got != name || string(mark) != ipc.ArchiveMark {
 		return fmt.Errorf("%s %w: it is not an archive", name, errForGood)
+	}
+	if a.job.HasLog() {
+		return t.Programs.Sync(name)
 	}
 	return nil
 }
@@ -169,10 +175,11 @@ func (j *Job) AdoptArchive(name string) (string, error) {
 	j.table.Loop.Lock()
 	defer j.table.Loop.Unlock()
 	a, err := j.needArchive(name)
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", err
-	case a.isHere || a.err != nil:
+	}
+	a.isReleased = false
+	if a.isHere || a.err != nil {
 		return name, a.err
 	}
 	if last := a.lastErr.Load(); last != nil {
@@ -188,7 +195,12 @@ func (j *Job) AddArchive(ctx context.Context, sent *os.File) (name string, err e
 		return "", err
 	}
 	defer file.Close()
-	if name, err = j.table.Programs.Keep(ctx, file); err != nil {
+	j.table.removing.RLock()
+	if name, err = j.table.Programs.Keep(ctx, file); err == nil {
+		_, _ = j.AdoptArchive(name) // Archive gives the error
+	}
+	j.table.removing.RUnlock()
+	if err != nil {
 		return "", err
 	}
 	_, err = j.Archive(ctx, name)
@@ -227,22 +239,13 @@ func (j *Job) AwaitsArchive() bool {
 	return false
 }
 
-// NeededArchives names the archives of the running jobs.
-func (t *Table) NeededArchives() (names []string) {
-	t.Loop.Lock()
-	defer t.Loop.Unlock()
-	for _, j := range t.running {
-		names = slices.AppendSeq(names, maps.Keys(j.archives))
-	}
-	return names
-}
-
 // AskHasCode fails unless a peer has a job's program, and those of its archives that this one has. The peer begins to
 // fetch what it lacks.
 func (t *Table) AskHasCode(ctx context.Context, peer string, id raygo.JobID) error {
 	q := &wire.ProgramAsk{Job: id}
 	t.Loop.Lock()
 	if j := t.running[id]; j != nil {
+		q.ByOwner = j.Owner() == ""
 		for name, a := range j.archives {
 			if a.err == nil && (a.isHere || a.lastErr.Load() == nil) { // a lost one must not hold up a handover
 				q.Keep = append(q.Keep, name)
@@ -253,13 +256,17 @@ func (t *Table) AskHasCode(ctx context.Context, peer string, id raygo.JobID) err
 	return t.Mesh.Ask(ctx, peer, wire.OpProgram, q, &wire.ProgramAnswer{})
 }
 
-// shareArchives has the followers keep the job's archives whenever this peer owns it, until ctx ends.
-func (j *Job) shareArchives(ctx context.Context) {
+// tendArchives frees released archives, and has the followers keep the others whenever this peer owns the job.
+func (j *Job) tendArchives(ctx context.Context) {
 	t := j.table
 	for more := true; more; more = beat.Sleep(ctx, shareEvery) {
 		t.Loop.Lock()
-		followed := j.Followed
+		followed, ended := j.Followed, j.ended
 		t.Loop.Unlock()
+		if ended {
+			return
+		}
+		j.freeReleased(ctx)
 		if followed == nil || j.Owner() != "" {
 			continue
 		}

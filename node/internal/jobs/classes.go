@@ -9,13 +9,15 @@ import (
 
 // The loop is held for all of this file.
 
-// classUse counts the users of a class at this peer. It is zero for a class that only another peer
+// classUse counts the users of a class at this peer. It has no holders for a class that only another peer
 // has defined.
 type classUse struct {
 	// key is the encoded class, under which Job.interned has it.
 	key string
 	// holders counts the calls of InternClass and HoldClass that have not been released.
 	holders int
+	// archives has those that the class names.
+	archives []string
 }
 
 // Class returns a class of a running job, or nil.
@@ -75,12 +77,12 @@ func (j *Job) addClass(id msg.ClassID, def *ipc.Class) {
 	if j.classes == nil {
 		j.classes = map[msg.ClassID]*classUse{}
 	}
-	j.classes[id] = &classUse{}
+	j.classes[id] = &classUse{archives: def.Archives()}
 	j.table.classes[id] = &history.Class{
 		ID: id, Job: j.ID, Command: j.Args, Python: j.PythonCode, Def: *def, Demand: sched.Shape(&def.Options),
 		WorkingDir: j.WorkingDir,
 	}
-	j.needArchives(def.Archives()...)
+	j.needArchives(j.classes[id].archives...)
 }
 
 // ClassKnown notes a class that another peer defined.

@@ -80,6 +80,7 @@ func (j *Job) bringProgram(ctx context.Context) {
 			}
 			j.program = prog
 			j.cid.Store(&name)
+			j.included = included
 			j.needArchives(included...)
 			j.announceProgram(included)
 		}
@@ -117,6 +118,10 @@ func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.Pr
 	j := t.running[q.Job]
 	if j != nil {
 		j.needArchives(q.Keep...)
+		j.markReleased(q.Release)
+		if q.ByOwner {
+			j.ownersArchives = q.Keep
+		}
 	}
 	lacksArchive := slices.ContainsFunc(q.Keep, func(name string) bool { return j == nil || !j.HasArchive(name) })
 	unusable := j != nil && j.unusable != ""

@@ -2,7 +2,11 @@ package jobs
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
 
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
@@ -40,9 +44,15 @@ func (t *Table) Logged(e *msg.JobLogged) {
 		return
 	}
 	j.logged.Store(true)
+	archives := slices.Collect(maps.Keys(j.archives))
 	t.Loop.Go(func() {
 		if name := j.ProgramName(t.Loop.Context()); name != "" {
 			t.JobLogs.NoteProgram(j.ID, name)
+		}
+		for _, name := range archives {
+			if err := t.Programs.Sync(name); err != nil && !errors.Is(err, fs.ErrNotExist) { // or it is on its way
+				t.Logger.Warn("sync an archive", "job", j.ID, "err", err)
+			}
 		}
 	})
 }

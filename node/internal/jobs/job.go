@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,6 +70,8 @@ type Job struct {
 	ended bool
 	// handed says that this peer once owned the job, and handed it to another.
 	handed bool
+	// isShort says that this peer has taken the job over with a log that may lack its end.
+	isShort bool
 	// left says that the job is closing at this peer only, and may go on elsewhere.
 	left bool
 	// end is how the job ends, or nil while that is not known.
@@ -76,7 +79,7 @@ type Job struct {
 	// exitCode is the exit code of a submitted program, if it has ended by itself.
 	exitCode *int
 	binaries map[string]string // paths of builds for other platforms
-	// included names the archives that are parts of the program, if its driver began the job here.
+	// included names the archives that are parts of the program.
 	included []string
 	// kept is closed when the work of storing or fetching the program is over, whether or not it
 	// has succeeded. cid, builds and unusable do not change afterwards.
@@ -109,6 +112,8 @@ type Job struct {
 	fetch *download
 	// archives has those that the job needs here, by their CIDs. The loop guards it.
 	archives map[string]*archive
+	// ownersArchives names those that the owner has, if this peer follows the job. The loop guards it.
+	ownersArchives []string
 	// showsUpload says that the goroutine of showUpload runs.
 	showsUpload atomic.Bool
 }
@@ -240,6 +245,13 @@ func (j *Job) Join(d Driver, proc raygo.ProcID) {
 	j.askForOutput()
 }
 
+// Greet tells a driver that has got its Welcome what it should know of the job. The loop is held.
+func (j *Job) Greet(d Driver) {
+	if j.isShort && d.WantsOutput() {
+		d.Show(&ipc.Log{Peer: j.table.Self.ID, Warning: true, Lines: []string{ShortLog}})
+	}
+}
+
 // Detach removes a driver whose connection has ended. The loop is held.
 func (j *Job) Detach(d Driver) {
 	j.drivers = slices.DeleteFunc(j.drivers, func(other Driver) bool { return other == d })
@@ -271,6 +283,9 @@ func (j *Job) Row(v *sched.JobView) ipc.JobRow {
 		r.Reason = cut.Reason
 	}
 	j.describeHost(&r, v.KeptAlive)
+	if j.isShort {
+		r.Reason = strings.TrimPrefix(r.Reason+"; "+ShortLog, "; ")
+	}
 	return r
 }
 

@@ -7,6 +7,10 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
+// ShortLog is what the user of a job is told after [msg.JobTook] with Short.
+const ShortLog = "the job continues from a log that was not synced when its machine stopped. If its other peers " +
+	"stopped too, the last calls and checkpoints before that may be lost; raygo-peer --job-log sync prevents this"
+
 // Took makes another peer's job one of this peer's. The loop is held.
 func (t *Table) Took(e *msg.JobTook) {
 	j := t.running[e.Job]
@@ -15,6 +19,10 @@ func (t *Table) Took(e *msg.JobTook) {
 	}
 	j.owner.Store(nil)
 	j.outputFrom = ""
+	if e.Short {
+		j.isShort = true
+		t.Warn(j.ID, ShortLog, false)
+	}
 	t.Book.JobChanged(e.Job, j.Row(&sched.JobView{}))
 	if !e.Handed {
 		t.taken.Inc()

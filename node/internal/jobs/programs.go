@@ -3,7 +3,9 @@ package jobs
 import (
 	"cmp"
 	"context"
+	"maps"
 	"os"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -144,7 +146,9 @@ func (j *Job) keepBuilds() {
 		if err != nil && t.Loop.Context().Err() == nil {
 			t.Logger.Warn("keep a build of the program", "platform", platform, "err", err)
 		}
+		t.Loop.Lock()
 		j.builds[platform] = id
+		t.Loop.Unlock()
 		_ = prog.Close()
 	}
 }
@@ -187,4 +191,16 @@ func (j *Job) CID() string {
 		return *id
 	}
 	return ""
+}
+
+// NeededCode names the programs, builds and archives of the running jobs. A peer that joins may ask for any of them.
+func (t *Table) NeededCode() (names []string) {
+	t.Loop.Lock()
+	defer t.Loop.Unlock()
+	for _, j := range t.running {
+		names = append(names, j.CID())
+		names = slices.AppendSeq(names, maps.Values(j.builds))
+		names = slices.AppendSeq(names, maps.Keys(j.archives))
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }

@@ -23,6 +23,7 @@ import (
 	"iter"
 	"log/slog"
 	"maps"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -75,6 +76,10 @@ type Config struct {
 // Table has the jobs that run at a peer: its own, and those of other peers.
 type Table struct {
 	Config
+	// Unpacker must be set before the first job begins.
+	Unpacker Unpacker
+	// removing is held while archives are removed, and for reading while one comes into use.
+	removing sync.RWMutex
 	// taken counts the jobs that this peer took over from owners that were gone.
 	taken prometheus.Counter
 	// archives counts those of the running jobs.

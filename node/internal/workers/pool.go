@@ -99,6 +99,7 @@ func (pool *Pool) Start(e *msg.StartWorker) {
 		pool: pool, id: e.Worker, job: j, memory: e.Memory, started: time.Now(), sent: map[msg.ClassID]bool{},
 	}
 	w.gpus, w.accelerators = pool.gpuNames(e), e.Accelerators
+	w.env = e.Env
 	pool.workers[w.id] = w
 	pool.Loop.Go(func() { w.run(e.Env) })
 }

@@ -35,6 +35,8 @@ type worker struct {
 	started time.Time
 	// accelerators has the IDs of its other devices, by resource.
 	accelerators map[string][]string
+	// env is the Env of its classes.
+	env map[string]string
 	// memos has its calls whose results are to be cached on disk.
 	memos memoizer.Attempts
 

@@ -1,6 +1,7 @@
 """Programs deploy to a Serve that an earlier program has started, and whose job has other files."""
 
 import os
+import random
 import shutil
 import sys
 from pathlib import Path
@@ -135,3 +136,20 @@ def test_modules_of_the_first_program_are_out_of_sight(project):
     assert answer() == "two - -"
     project.run("none", "deploy.py", '{"excludes": ["beside.py"]}')
     assert answer() == "- - -"
+
+
+@pytest.mark.each_release
+def test_the_files_of_replaced_deployments_are_removed(project):
+    def deploy(number):
+        write(project.folder, {"project/app/model": random.Random(number).randbytes(2 << 20).hex()})
+        project.run(str(number), "deploy.py", WITH_FILES)
+        assert answer() == f"{number} {number} {number}"
+
+    def versions():
+        found = run("find", project.far.home, "-ignore_readdir_race", "-type", "f", "-size", "+2048k").stdout
+        return found.count("/programs/"), found.count("/work/model")
+
+    for number in range(6):
+        deploy(number)
+    until(lambda: versions() == (3, 3))  # the one that began the job, and the last two
+    deploy(1)  # a roll-back

@@ -74,6 +74,8 @@ class Node(NamedTuple):
             os.makedirs(folder, 0o700, exist_ok=True)
         with open(os.open(self.file + ".new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
             json.dump({"version": _VERSION, **self._asdict()}, file)
+            file.flush()
+            os.fsync(file.fileno())
         os.replace(self.file + ".new", self.file)
 
     def ports_for(self, address: str) -> tuple[int, ...]:

@@ -38,6 +38,12 @@ def runtime_env(env: Mapping[str, Any]) -> tuple[dict[str, str], list[str]]:
     return {_runtime_env.GUEST: json.dumps(setup, sort_keys=True)}, named_in(setup[part] for part in _PARTS)
 
 
+def archives_of(env: Mapping[str, Any]) -> list[str]:
+    """Return the archives that a result of `runtime_env` names, and none for any other runtime_env."""
+    setup = json.loads(env.get(_runtime_env.GUEST, "{}"))
+    return named_in(setup.get(part, "") for part in _PARTS)
+
+
 def _is_in(path: str, *folders: str) -> bool:
     return any(Path(path).is_relative_to(folder) for folder in folders)
 

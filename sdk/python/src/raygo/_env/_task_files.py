@@ -20,7 +20,7 @@ from raygo.exceptions import RayError
 
 MARK = b"raygo-archive::"
 _QUERY_FIELD = 32
-_OFFSET, _DATA, _LAST = 1, 2, 3  # of an ArchivePart
+_OFFSET, _DATA, _LAST, _RELEASE = 1, 2, 3, 4  # of an ArchivePart
 _PART_BYTES = 4 << 20
 
 _lock = threading.Lock()  # the peer takes one archive at a time
@@ -86,6 +86,11 @@ def _send_parts(file: IO[bytes], size: int, session: _session.Session) -> str:
                 f"the peer did not take the {size:,} bytes of files for tasks (one before 0.5.0 cannot): {error}"
             ) from error
     return name
+
+
+def release(name: str) -> None:
+    """Let peers remove an archive that the job has adopted, once its tasks and actors with that archive have ended."""
+    _session.current().query("archive", name, fields={_QUERY_FIELD: {_RELEASE: True}})
 
 
 def receive(name: str, scratch: str) -> Iterator[tuple[str, tuple[bytes, int]]]:

@@ -16,6 +16,10 @@ from raygo.exceptions import RayTaskError
 
 _FILES = ("working_dir", "py_modules")
 _ANEW = "run `serve shutdown` first, which ends all applications"
+_DEPLOYING = 3600  # seconds that a program may take from sending its files to deploying them
+
+# In the controller: until when each archive stays even if no deployment has it.
+_kept_until: dict[str, float] = {}
 
 
 def deploy_args(original: Callable[..., Any], name: str, replica_config: Any, *args: Any, **kwargs: Any) -> Any:
@@ -55,9 +59,25 @@ def _for_controller(env: dict[str, Any]) -> dict[str, Any]:
     return {field: value for field, value in env.items() if field not in _FILES or value != given.get(field)}
 
 
-def _keep(_controller: object, archives: list[str]) -> bool:
+def _keep(controller: Any, archives: list[str]) -> bool:
     """Have the controller's job keep archives, and say whether they have arrived. The controller must not wait."""
+    _release_replaced(controller, archives)
     return all([_session.current().query("archive", name) for name in archives])
+
+
+def _release_replaced(controller: Any, coming: list[str]) -> None:
+    """Release the archives that no deployment has any more. The controller's job never ends, and would keep them."""
+    from raygo._env import _guest, _task_files
+
+    now = time.monotonic()
+    for info, _route in controller.list_deployments_internal().values():
+        deployed = _guest.archives_of(info.replica_config.ray_actor_options.get("runtime_env") or {})
+        _kept_until.update(dict.fromkeys(deployed, now))
+    _kept_until.update(dict.fromkeys(coming, now + _DEPLOYING))
+    for name, until in list(_kept_until.items()):
+        if until < now:
+            del _kept_until[name]
+            _task_files.release(name)
 
 
 def _program(_controller: object = None) -> list[object]:

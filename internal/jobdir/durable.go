@@ -1,0 +1,79 @@
+package jobdir
+
+import (
+	"path/filepath"
+	"time"
+
+	"github.com/raygo/raygo/internal/atomicfile"
+	"github.com/raygo/raygo/internal/platform"
+)
+
+// A folder is synced when its program ends, and before it is recorded as closed or as a whole copy. So only one that
+// was open when its machine stopped can have files that are cut short.
+
+// writeBack is more than a kernel waits before it writes a file to the disk by itself.
+const writeBack = 15 * time.Minute
+
+// Sync makes the files that the folder has now survive a loss of power. It sets Synced, but does not save the record.
+func (f *Folder) Sync() error {
+	t, err := openTree(f)
+	if err != nil {
+		return err
+	}
+	defer t.root.Close()
+	began := time.Now()
+	settled := time.Unix(0, f.Synced).Add(-coarsestClock)
+	err = atomicfile.SyncTree(t.root, func(yield func(string) bool) {
+		for e := range t.entries("") {
+			isFile := e.Link == "" && e.Unreadable == ""
+			if isFile && t.changed(e.Path).After(settled) && !yield(e.Path) {
+				return
+			}
+		}
+		if f.InUse() && yield(givenByPeer) {
+			yield(givenByWorker)
+		}
+	})
+	if err == nil {
+		err = atomicfile.Sync(filepath.Dir(f.path))
+	}
+	if err == nil {
+		f.Synced = began.UnixNano()
+	}
+	return err
+}
+
+// hasRebooted reports whether the machine has stopped since the folder was opened.
+func (f *Folder) hasRebooted() bool {
+	now := platform.BootID()
+	return f.Boot != "" && now != "" && f.Boot != now
+}
+
+// checkAfterReboot counts in Unsynced the files that may not have reached the disk. It removes the empty ones among
+// them: they have nothing to lose, and would hide a copy, or replace a file of the program when that restarts.
+func (f *Folder) checkAfterReboot() {
+	t, err := openTree(f)
+	if err != nil {
+		return // whoever lists the folder gets this error
+	}
+	defer t.root.Close()
+	safe := time.Unix(0, f.Synced)
+	for e := range t.entries("") {
+		if written := t.changed(e.Path).Add(-writeBack); written.After(safe) {
+			safe = written
+		}
+	}
+	given := t.given.withoutSizes()
+	for e := range t.entries("") {
+		switch {
+		case e.Link != "", e.Unreadable != "":
+		case given[stampOf(e.Path, 0, e.Modified)]: // It came with the program.
+			_ = t.root.Remove(e.Path)
+		case t.changed(e.Path).After(safe):
+			f.Unsynced++
+			if e.Size == 0 {
+				_ = t.root.Remove(e.Path) // or it stays, with the same doubt as the others
+			}
+		}
+	}
+}

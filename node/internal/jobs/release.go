@@ -1,0 +1,91 @@
+package jobs
+
+import (
+	"context"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/wire"
+)
+
+// Only a job's program knows whether it will name an archive again, so one stays until the program releases it. Serve
+// does that for the files of replaced deployments. Each peer then frees the archive once no class or worker there
+// names it, and a follower only after the owner has.
+
+// Unpacker has the workers of jobs, and the files that were unpacked for them. The loop is held for its methods.
+type Unpacker interface {
+	// ArchivesInUse names the archives of a job's workers.
+	ArchivesInUse(*Job) []string
+	// DropUnpacked removes the files that came from an archive.
+	DropUnpacked(j *Job, archive string)
+}
+
+// ReleaseArchive tells all peers that the job will define no more classes with an archive, unless it adopts that again.
+func (j *Job) ReleaseArchive(name string) {
+	t := j.table
+	t.Loop.Lock()
+	defer t.Loop.Unlock()
+	j.markReleased(name)
+	if t.Mesh == nil || t.Loop.Stopped() {
+		return
+	}
+	t.Loop.Go(func() { // A peer that does not hear this keeps the archive until it restarts.
+		question := wire.Encoded(&wire.ProgramAsk{Job: j.ID, Release: name})
+		ignore := func(string, []byte) error { return nil }
+		t.Mesh.AskEach(t.Loop.Context(), t.Mesh.Linked(), wire.OpProgram, question, mesh.AskWait, ignore)
+	})
+}
+
+// markReleased is ReleaseArchive for this peer. The loop is held.
+func (j *Job) markReleased(name string) {
+	if a := j.archives[name]; a != nil && name != j.WorkingDir && !slices.Contains(j.included, name) {
+		a.isReleased = true
+	}
+}
+
+// freeReleased removes the released archives that nothing here needs any more.
+func (j *Job) freeReleased(ctx context.Context) {
+	t := j.table
+	unused := j.forgetUnused()
+	if len(unused) == 0 || ctx.Err() != nil {
+		return
+	}
+	t.removing.Lock()
+	defer t.removing.Unlock()
+	needed := t.NeededCode()
+	for _, name := range unused {
+		if !slices.Contains(needed, name) {
+			_ = os.Remove(t.Programs.File(name)) // or it goes as any unused program does
+		}
+	}
+}
+
+func (j *Job) forgetUnused() []string {
+	t := j.table
+	t.Loop.Lock()
+	defer t.Loop.Unlock()
+	unused := maps.Clone(j.archives)
+	maps.DeleteFunc(unused, func(_ string, a *archive) bool { return !a.isReleased })
+	if len(unused) == 0 || j.ended || t.Loop.Stopped() {
+		return nil
+	}
+	used := t.Unpacker.ArchivesInUse(j)
+	for _, use := range j.classes {
+		used = append(used, use.archives...)
+	}
+	if j.Owner() != "" {
+		used = append(used, j.ownersArchives...)
+	}
+	for _, name := range used {
+		delete(unused, name)
+	}
+	for name, a := range unused {
+		a.cancel()
+		delete(j.archives, name)
+		t.archives.Dec()
+		t.Unpacker.DropUnpacked(j, name)
+	}
+	return slices.Collect(maps.Keys(unused))
+}
