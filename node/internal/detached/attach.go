@@ -54,7 +54,7 @@ func (k *Keeper) Show(peer string, q *wire.ShowAsk) (*wire.ShowAnswer, error) {
 		switch {
 		case q.CopyOnly:
 			a, err = k.describeCopy(id, asker)
-		case j == nil || j.Left() || j.Owner() != "":
+		case j == nil || j.HasLeft() || j.Owner() != "":
 			a, err = k.knowledgeOf(id, asker)
 		case !j.Detached && !q.Actors:
 			err = notDetached(id)
@@ -214,7 +214,7 @@ func (k *Keeper) jobHere(ctx context.Context, q *wire.ShowAsk, until time.Time) 
 func (k *Keeper) usable(id raygo.JobID) *jobs.Job {
 	k.Loop.Lock()
 	defer k.Loop.Unlock()
-	if j := k.Jobs.Get(id); j != nil && !j.Left() {
+	if j := k.Jobs.Get(id); j != nil && !j.HasLeft() {
 		return j
 	}
 	return nil

@@ -138,7 +138,7 @@ func (k *Keeper) AwaitEnd(ctx context.Context, j *jobs.Job) error {
 	defer cancel()
 	for pause := time.Millisecond; ; pause = backoff.Next(pause, time.Millisecond, soleEvery) {
 		k.Loop.Lock()
-		logs, left := k.Loop.Core().Logs(), j.Left()
+		logs, left := k.Loop.Core().Logs(), j.HasLeft()
 		k.Loop.Unlock()
 		i := slices.IndexFunc(logs, func(l sched.LogView) bool { return l.Job == j.ID })
 		switch {

@@ -55,7 +55,7 @@ func (j *Job) needArchive(name string) (*archive, error) {
 		return nil, fmt.Errorf("%.80q does not name an archive", name)
 	case len(j.archives) == maxArchives:
 		return nil, errManyArchives
-	case j.ended || t.Loop.Stopped():
+	case j.Ended() || t.Loop.Stopped():
 		return nil, errors.New("the job has ended")
 	}
 	ctx, cancel := context.WithCancel(t.Loop.Context())
@@ -111,7 +111,7 @@ func (j *Job) announceProgram(included []string) {
 	loop.Go(func() {
 		<-a.over
 		loop.Turn(func() {
-			if a.isHere && !j.ended {
+			if a.isHere && !j.Ended() {
 				j.announceProgram(included[1:])
 			}
 		})
@@ -261,9 +261,9 @@ func (j *Job) tendArchives(ctx context.Context) {
 	t := j.table
 	for more := true; more; more = beat.Sleep(ctx, shareEvery) {
 		t.Loop.Lock()
-		followed, ended := j.Followed, j.ended
+		followed, hasEnded := j.Followed, j.Ended()
 		t.Loop.Unlock()
-		if ended {
+		if hasEnded {
 			return
 		}
 		j.freeReleased(ctx)

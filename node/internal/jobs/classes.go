@@ -67,7 +67,7 @@ func (j *Job) ReleaseClasses(ids ...msg.ClassID) {
 			released = append(released, id)
 		}
 	}
-	if len(released) > 0 && !j.ended {
+	if len(released) > 0 && !j.Ended() {
 		j.table.Loop.Step(&msg.ClassesReleased{Classes: released})
 	}
 }

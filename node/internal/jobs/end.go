@@ -10,6 +10,19 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
+// stage is how far a job has come at one peer. Job.end says with which outcome.
+//
+//	running --Table.Done--> ended
+//	running --Table.Left--> leaving --Table.Done--> left
+type stage int
+
+const (
+	running stage = iota
+	ended         // Its last task here has stopped, and the table has dropped it.
+	leaving       // It closes at this peer only, and may go on at another.
+	left          // It has closed so, and the table has dropped it.
+)
+
 // EndsAs records how a job ends. The first reason wins, because later ones follow from it. The loop
 // is held.
 func (j *Job) EndsAs(state, reason string) {
@@ -22,10 +35,10 @@ func (j *Job) EndsAs(state, reason string) {
 func (j *Job) Ending() bool { return j.end != nil }
 
 // Ended reports whether the job's last task here has stopped. The loop is held.
-func (j *Job) Ended() bool { return j.ended }
+func (j *Job) Ended() bool { return j.stage == ended || j.stage == left }
 
 // HasLeft reports whether the job closes at this peer only, and may go on at another. The loop is held.
-func (j *Job) HasLeft() bool { return j.left }
+func (j *Job) HasLeft() bool { return j.stage == leaving || j.stage == left }
 
 // DriverEnded records how a job ends when its driver disconnects. g is the driver's goodbye, or nil if it
 // sent none. A detached job keeps running. The loop is held.
@@ -45,7 +58,7 @@ func (j *Job) DriverEnded(g *ipc.Goodbye) {
 
 // howEnded returns the final state of a job that has stopped running. The loop is held.
 func (j *Job) howEnded() *ipc.Goodbye {
-	if j.Script != nil && j.programEnd != nil && !j.left {
+	if j.Script != nil && j.programEnd != nil && !j.HasLeft() {
 		// Whoever waited has been told this already. What ends the job's detached actors later does not change it.
 		j.end = j.programEnd
 	}
@@ -64,7 +77,7 @@ func (j *Job) howEnded() *ipc.Goodbye {
 func (t *Table) Done(e *msg.JobDone) *Job {
 	id := e.Job
 	j := t.running[id]
-	if j == nil || j.ended {
+	if j == nil || j.Ended() {
 		return nil
 	}
 	if cut := j.cutOff(); e.Expired != "" && cut != nil {
@@ -79,12 +92,12 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 		if e.Paths != nil {
 			row.Calls = callPaths(e.Paths)
 		}
-		if j.left { // its unfinished tasks have not failed
+		if j.HasLeft() { // its unfinished tasks have not failed
 			row.Failed, row.Stopped = e.Failed-e.Stopped, 0
 		}
 		end := j.howEnded()
 		row.State, row.Reason, row.Ended = end.State, end.Reason, time.Now()
-		if !j.left {
+		if !j.HasLeft() {
 			row.ExitCode = j.exitCode
 		}
 		t.Book.FillAccount(id, &row)
@@ -96,14 +109,18 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 		// show the owner's row instead.
 		row := j.Row(&sched.JobView{})
 		row.State, row.Reason, row.Ended = ipc.JobUnknown, "it was handed to peer "+j.Owner(), time.Now()
-		if j.end != nil && !j.left {
+		if j.end != nil && !j.HasLeft() {
 			row.ProgramState = j.end.State
 		}
 		t.Book.JobEnded(row)
 		t.Book.JobChanged(id, row)
 		t.Book.SettleAll(nil) // the owner's row may have come first
 	}
-	j.ended = true
+	if j.stage == leaving {
+		j.stage = left
+	} else {
+		j.stage = ended
+	}
 	j.dropArchives()
 	delete(t.running, id)
 	t.Book.Left(id)
@@ -115,7 +132,7 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 	switch {
 	case t.Loop.Stopped():
 		why = raygo.Fail(raygo.CodePeerDied, "the peer stopped")
-	case j.left:
+	case j.HasLeft():
 		why = j.whyLeft()
 	}
 	for _, d := range j.drivers {

@@ -71,7 +71,7 @@ func (j *Job) bringProgram(ctx context.Context) {
 		switch {
 		case err != nil:
 			j.unusable = err.Error()
-		case j.ended:
+		case j.Ended():
 			_ = prog.Close()
 			j.unusable = "the job has ended"
 		default:

@@ -66,14 +66,12 @@ type Job struct {
 	interned map[string]msg.ClassID
 	// classes has the interned classes, and those that other peers have defined.
 	classes map[msg.ClassID]*classUse
-	// ended says that the job's last task here has stopped, and that the table has dropped the job.
-	ended bool
+	// stage is how far the job has come at this peer.
+	stage stage
 	// handed says that this peer once owned the job, and handed it to another.
 	handed bool
 	// isShort says that this peer has taken the job over with a log that may lack its end.
 	isShort bool
-	// left says that the job is closing at this peer only, and may go on elsewhere.
-	left bool
 	// end is how the job ends, or nil while that is not known.
 	end *ipc.Goodbye
 	// exitCode is the exit code of a submitted program, if it has ended by itself.
@@ -262,7 +260,7 @@ func (j *Job) Detach(d Driver) {
 func (j *Job) HasDrivers() bool { return len(j.drivers) > 0 }
 
 // IsOpen reports whether the job runs here and does not close. The loop is held.
-func (j *Job) IsOpen() bool { return j.table.running[j.ID] == j && !j.left }
+func (j *Job) IsOpen() bool { return j.table.running[j.ID] == j && !j.HasLeft() }
 
 // Owner returns the peer that owns the job, or "" for this one.
 func (j *Job) Owner() string {

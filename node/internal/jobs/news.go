@@ -14,7 +14,7 @@ import (
 
 // noteDriver notes how a program of a detached job ended. The job goes on. The loop is held.
 func (j *Job) noteDriver(g *ipc.Goodbye) {
-	if j.ended || j.left || j.Script != nil {
+	if j.Ended() || j.HasLeft() || j.Script != nil {
 		return
 	}
 	j.lastDriver = g
@@ -35,7 +35,7 @@ func (j *Job) ShareLastDriver() {
 // shareEnd gives the last row of this peer's job to its followers, and to the peer that submitted it.
 // The loop is held.
 func (j *Job) shareEnd(row *ipc.JobRow) {
-	if j.Followed == nil || j.left || j.table.Loop.Stopped() {
+	if j.Followed == nil || j.HasLeft() || j.table.Loop.Stopped() {
 		return
 	}
 	peers := slices.Clone(j.Followed.Followers)

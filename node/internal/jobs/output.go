@@ -49,7 +49,7 @@ func (t *Table) Warn(id raygo.JobID, text string, hint bool) {
 // Summarize gives the job's drivers a line to show at their end, in place of the last such line. With now, they show
 // it at once. The loop is held.
 func (j *Job) Summarize(text string, now bool) {
-	if j.ended {
+	if j.Ended() {
 		return
 	}
 	l := &ipc.Log{Peer: j.table.Self.ID, Warning: true, Summary: text}
@@ -135,7 +135,7 @@ func (j *Job) askForOutput() {
 	if slices.ContainsFunc(j.drivers, Driver.WantsOutput) {
 		reads = owner
 	}
-	if owner == "" || j.ended || !j.showsWarnings() || reads == j.outputFrom {
+	if owner == "" || j.Ended() || !j.showsWarnings() || reads == j.outputFrom {
 		return
 	}
 	r := j.table.Remotes.Usable(owner)

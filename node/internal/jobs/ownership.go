@@ -52,15 +52,12 @@ func (t *Table) Left(e *msg.JobLeft) {
 	if j == nil {
 		return
 	}
-	j.left = true
+	j.stage = leaving
 	j.end = &ipc.Goodbye{State: ipc.JobUnknown, Reason: "it has left this peer: " + e.Reason}
 	if !t.Loop.Stopped() {
 		j.Dismiss(j.whyLeft())
 	}
 }
-
-// Left reports whether the job closes here and may go on elsewhere. The loop is held.
-func (j *Job) Left() bool { return j.left }
 
 // whyLeft is what the programs here are told of a job that has left. Only a detached job can be attached to
 // again.

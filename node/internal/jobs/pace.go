@@ -97,7 +97,7 @@ func (j *Job) keepPaused() {
 				since = time.Now()
 			}
 			j.pace.stuck = time.Since(since) > OutputWait
-			pause = queued > OutputAhead && !j.pace.stuck && !j.ended
+			pause = queued > OutputAhead && !j.pace.stuck && !j.Ended()
 			for peer := range j.pace.writers {
 				j.askPause(peer, pause)
 			}

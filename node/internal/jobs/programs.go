@@ -81,10 +81,10 @@ func (j *Job) copyProgramAgain() error {
 func (j *Job) HoldProgram() bool {
 	j.table.Loop.Lock()
 	defer j.table.Loop.Unlock()
-	if !j.ended {
+	if !j.Ended() {
 		j.program.Hold()
 	}
-	return !j.ended
+	return !j.Ended()
 }
 
 // lendProgram lets other peers fetch a program from the driver's own file while its job runs. So a job
@@ -98,7 +98,7 @@ func (j *Job) lendProgram(p *launch.Program) {
 	}
 	t.Loop.Lock()
 	defer t.Loop.Unlock()
-	if t.Mesh != nil && !j.ended {
+	if t.Mesh != nil && !j.Ended() {
 		j.takeBackProgram = t.Mesh.Swarm.LendProgram(m, p.Path())
 		j.lentSize = m.Size
 		j.cid.Store(new(m.CID().String()))
@@ -126,7 +126,7 @@ func (j *Job) WantProgram() {
 func (j *Job) keepingEnded() {
 	j.table.Loop.Lock()
 	defer j.table.Loop.Unlock()
-	if id := j.cid.Load(); id != nil && j.ended {
+	if id := j.cid.Load(); id != nil && j.Ended() {
 		j.table.Book.SetProgram(j.ID, *id)
 	}
 	delete(j.table.keeping, j.ID)

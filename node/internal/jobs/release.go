@@ -68,7 +68,7 @@ func (j *Job) forgetUnused() []string {
 	defer t.Loop.Unlock()
 	unused := maps.Clone(j.archives)
 	maps.DeleteFunc(unused, func(_ string, a *archive) bool { return !a.isReleased })
-	if len(unused) == 0 || j.ended || t.Loop.Stopped() {
+	if len(unused) == 0 || j.Ended() || t.Loop.Stopped() {
 		return nil
 	}
 	used := t.Unpacker.ArchivesInUse(j)

@@ -129,7 +129,7 @@ func (t *Table) All() iter.Seq[*Job] { return maps.Values(t.running) }
 // AttemptEnded records the end of an attempt. The loop is held.
 func (t *Table) AttemptEnded(e *msg.Ended) {
 	if e.Failure.Code == raygo.CodeJobEnded {
-		if j := t.running[e.Job]; j != nil && j.left { // the task goes on with its job
+		if j := t.running[e.Job]; j != nil && j.HasLeft() { // the task goes on with its job
 			return
 		}
 	}
