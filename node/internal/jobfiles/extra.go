@@ -67,7 +67,7 @@ func (s *Store) answerRoom(q *ipc.FolderAsk) *ipc.FolderAnswer {
 // releaseCopies deletes the extra copies that are needless or in the way, until ctx ends.
 func (s *Store) releaseCopies(ctx context.Context) {
 	var asked map[string]bool
-	for beat.Sleep(ctx, releaseEvery) && !s.IsLeaving() {
+	for beat.Sleep(ctx, s.scanPause(releaseEvery)) && !s.IsLeaving() {
 		if !s.hasAny((*entry).IsCopy) {
 			continue
 		}

@@ -277,7 +277,7 @@ func (s *Store) isToDeliver(e *entry) bool {
 // deliver offers folders to the submitters that come back, until ctx ends.
 func (s *Store) deliver(ctx context.Context) {
 	for pause := deliverEvery; beat.Sleep(ctx, pause) && !s.IsLeaving(); {
-		pause = deliverEvery
+		pause = s.scanPause(deliverEvery)
 		linked := s.linked()
 		for _, e := range s.entriesWhere(func(e *entry) bool { return linked[e.Submitter] && s.isToDeliver(e) }) {
 			if !s.Mesh.IsLinked(e.Submitter) || s.forgetIfGone(&e.Folder) {

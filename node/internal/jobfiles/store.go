@@ -213,6 +213,13 @@ func (s *Store) all(yield func(*entry) bool) {
 	}
 }
 
+// scanPause lengthens the pause between two looks at all folders, so that an idle peer with many stays idle.
+func (s *Store) scanPause(usual time.Duration) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return max(usual, time.Duration(len(s.originals)+len(s.copies))*time.Millisecond)
+}
+
 // hasAny reports whether a folder is wanted. That function is called with s.mu held.
 func (s *Store) hasAny(wanted func(*entry) bool) bool {
 	for e := range s.all {
