@@ -1,6 +1,7 @@
 """Another peer takes each package of a uv project from the index that the driver has it from."""
 
 import os
+import re
 import sys
 import textwrap
 import zipfile
@@ -62,6 +63,24 @@ def test_each_package_comes_from_its_own_index(site, tmp_path, way):
     command = ["main.py"] if env else ["uv", "run", "main.py"]
     done = run(sys.executable, "-m", "raygo", *command, cwd=tmp_path, env=head.env | login)
     assert done.stdout == "main private\n" and "secret" not in done.stderr, done.stderr
+
+
+def test_no_variable_unties_a_package_from_its_index(site, tmp_path):
+    head, url = site
+    settings = "[project]\nname = 'lab'\nversion = '1'\n" + SETTINGS.format(url=url, private=f"{url}/private")
+    write(tmp_path, {"lab/pyproject.toml": settings})
+    env = head.env | {"UV_INDEX_OUR_VENDOR_USERNAME": "ann", "UV_INDEX_OUR_VENDOR_PASSWORD": "secret"}
+    run("uv", "lock", cwd=tmp_path / "lab", env=env)
+    version = re.search(r'name = "tensors"\nversion = "(.*)"', (tmp_path / "lab/uv.lock").read_text())[1]
+    code = f"from raygo._env._indexes import *; print(of_project('lab/uv.lock').tied('tensors=={version}'))"
+
+    def tied(**variables):
+        return run(sys.executable, "-c", code, cwd=tmp_path, env=env | variables).stdout
+
+    usual = tied()
+    assert "raygo:from=2" in usual
+    assert tied(UV_PROJECT="lab", UV_WORKING_DIR="lab", UV_NO_SOURCES="1", FORCE_COLOR="1") == usual
+    assert "raygo:from=2" in tied(UV="false")
 
 
 def uv_run(site, folder, *options):

@@ -11,6 +11,7 @@ index serves only the packages that name it. With `own-build`, a peer's package 
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import glob
@@ -181,8 +182,8 @@ def of_project(lock: str, selection: Iterable[str] = _uv.EVERYTHING) -> Sources:
     if not declared and registries <= {_PYPI}:  # most projects, which then start without a run of uv
         return Sources()
     has_conflicts = any(each.get("conflicts") for each in settings)
-    in_use = functools.cache(lambda: _builds(folder, "--frozen", *_uv.selection()))
-    builds = _builds(folder, "--frozen", *selection, or_else=in_use if has_conflicts else None)
+    in_use = functools.cache(lambda: _builds(Path(lock).absolute(), "--frozen", *_uv.selection()))
+    builds = _builds(Path(lock).absolute(), "--frozen", *selection, or_else=in_use if has_conflicts else None)
     return Sources(declared, builds, folder, in_use if has_conflicts else None)
 
 
@@ -194,19 +195,24 @@ def of_script(script: str) -> Sources:
     settings = _toml(re.sub(r"(?m)^# ?", "", header[1])).get("tool", {}).get("uv", {})
     path, declared = Path(script).absolute(), list(_declared(settings))
     if os.path.isfile(f"{path}.lock"):
-        return Sources(declared, _builds(path.parent, "--frozen", f"--script={path}"), path.parent)
-    builds = _builds(path.parent, f"--script={path}") if settings.get("sources") else []
+        return Sources(declared, _builds(Path(f"{path}.lock"), "--frozen", f"--script={path}"), path.parent)
+    builds = _builds(Path(f"{path}.lock"), f"--script={path}") if settings.get("sources") else []
     return Sources(declared, [build._replace(version="", hashes=()) for build in builds], path.parent)
 
 
-def _builds(folder: Path, *arguments: str, or_else: Callable[[], list[Build]] | None = None) -> list[Build]:
+def _builds(lock: Path, *arguments: str, or_else: Callable[[], list[Build]] | None = None) -> list[Build]:
+    """A package must never lose its index: a peer would look for its name on the public one."""
     try:
-        return _uv.builds(folder, *arguments)
+        return _uv.builds(lock.parent, *arguments)
     except ValueError as error:
         if or_else:  # an older uv cannot list extras that exclude each other
             return or_else()
-        _warn(f"peers may take packages from other indexes than yours, since `uv export` has failed: {error}")
-        return []
+        with contextlib.suppress(ValueError, OSError, KeyError):
+            return _uv.builds_in_lock(lock)
+        raise ValueError(
+            f"the indexes of this program's packages are unknown, since `uv export` has failed: {error}. "
+            f"Make {lock} with `uv lock`"
+        ) from None
 
 
 def _settings_in(folder: Path) -> dict[str, Any]:

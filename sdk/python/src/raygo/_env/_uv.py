@@ -20,6 +20,11 @@ EVERYTHING = ("--all-packages", "--all-extras", "--all-groups")
 # The options by which `uv run` and `uv export` both choose what is installed.
 _SWITCHES = {*EVERYTHING, "--no-dev", "--only-dev", "--no-default-groups"}
 _WITH_VALUE = {"--extra", "--no-extra", "--group", "--no-group", "--only-group", "--package"}
+# The beginnings of uv's variables that say where things are and how to reach them. Others may change what it exports.
+_HARMLESS = tuple(
+    "INDEX DEFAULT_INDEX EXTRA_INDEX_URL FIND_LINKS KEYRING_PROVIDER CREDENTIALS_DIR INSECURE_HOST NATIVE_TLS "
+    "SYSTEM_CERTS HTTP_ OFFLINE CACHE_DIR NO_CACHE CONFIG_FILE NO_CONFIG PYTHON_".split()
+)
 
 
 class Build(NamedTuple):
@@ -37,13 +42,33 @@ def export(folder: Path, *arguments: str) -> str:
     uv = shutil.which(os.environ.get("UV", "uv")) or shutil.which("uv", path=os.path.dirname(sys.executable))
     if uv is None:
         raise ValueError("uv is not on PATH")
-    variables = {name: value for name, value in os.environ.items() if name not in ("UV_LOCKED", "UV_FROZEN")}
+    variables = {name: value for name, value in os.environ.items() if _is_passed_on(name)}
+    for name in variables.keys() & {"UV_CONFIG_FILE", "UV_CACHE_DIR"}:
+        variables[name] = variables[name] and os.path.abspath(variables[name])
     done = subprocess.run(
-        [uv, "export", *arguments], cwd=folder, env=variables, stdin=subprocess.DEVNULL, capture_output=True
+        [uv, "export", "--color=never", *arguments],
+        cwd=folder,
+        env=variables,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
     )
     if done.returncode:
         raise ValueError(done.stderr.decode(errors="replace").strip())
     return done.stdout.decode()
+
+
+def _is_passed_on(variable: str) -> bool:
+    return not variable.startswith("UV_") or variable.removeprefix("UV_").startswith(_HARMLESS)
+
+
+def builds_in_lock(lock: Path) -> list[Build]:
+    """List the builds of a lock file without uv, and so without their markers. Raises ValueError or OSError."""
+    packages = toml(lock.read_text("utf-8")).get("package", ())
+    return [
+        Build(_versions.normal(package["name"]), package["version"], package["source"]["registry"], "", ())
+        for package in packages
+        if "registry" in package.get("source", ())
+    ]
 
 
 def builds(folder: Path, *arguments: str) -> list[Build]:
