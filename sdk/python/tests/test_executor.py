@@ -59,6 +59,15 @@ def test_calls_beyond_max_workers_wait_and_can_be_cancelled(gate, tmp_path):
     assert not (tmp_path / "ran").exists()
 
 
+def test_a_future_that_says_it_runs_is_not_cancelled(gate):
+    with raygo.Executor(8) as executor:
+        last = [executor.submit(gate) for _ in range(8)][-1]
+        eventually(last.running)
+        was_cancelled = last.cancel()
+        gate.open()
+    assert not was_cancelled and last.exception() is None
+
+
 def test_asyncio_takes_the_executor():
     async def main():
         return await asyncio.get_running_loop().run_in_executor(raygo.Executor(), pow, 2, 5)

@@ -13,9 +13,8 @@ from raygo._driver._settings import Place, Settings
 from raygo._env import _script_env
 from raygo._objects import _repeatable
 from raygo._objects._session import Session
+from raygo._protocol import _hello
 from raygo._worker import _breakpoints, _stacks
-
-_DUMPS = 24  # Hello of sdk/ipc
 
 
 class _AsWorker:
@@ -48,7 +47,7 @@ class _Driver(_driver.Driver):
         return _settings.joining(f"unix://{os.environ[_script_env.SOCKET]}")
 
     def _hello_to_join(self) -> dict[int, Any]:
-        return super()._hello_to_join() | {_DUMPS: True}
+        return super()._hello_to_join() | {_hello.DUMPS: True}
 
 
 def install() -> None:

@@ -24,11 +24,10 @@ from raygo._env import _imports, _parent, _program, _ray_name, _runtime_env, _wh
 from raygo._objects import _logs, _reach, _repeatable, _session
 from raygo._objects._futures import FutureSession
 from raygo._objects._session import Session
-from raygo._protocol import _cbor, _failures, _wire
+from raygo._protocol import _cbor, _failures, _hello, _wire
 from raygo.exceptions import NodeDiedError, NotKnownYetError, ObjectLostError, RayError, RaySystemError
 
 _PARENT_ADDRESS = "RAYGO_PARENT_ADDRESS"  # lets a child process find our private peer with "auto"
-_ENV = 14  # Hello of sdk/ipc
 _FAREWELL = 5.0  # seconds that the peer gets to send the last lines of tasks
 UNUSED_FOR = 7 * 24 * 3600 * 10**9  # nanoseconds after which a detached job ends that nobody uses
 
@@ -104,7 +103,7 @@ class Driver(FutureSession):
         from raygo._env import _script_env  # other programs start faster without it
 
         message = hello(self.settings, {})
-        variables = dict(variable.split("=", 1) for variable in message.pop(_ENV))
+        variables = dict(variable.split("=", 1) for variable in message.pop(_hello.ENV))
         self._add_files = _script_env.join(self.settings.runtime_env, variables)
         return message
 
@@ -279,24 +278,24 @@ def hello(settings: Settings, program: dict[int, Any]) -> dict[int, Any]:
     if settings.detached:
         variables[_imports.OUTLIVES] = "1"
     name = valid(os.path.basename(sys.argv[0] if sys.argv else "")) or "python"
-    return {  # Hello of sdk/ipc
-        1: "driver",
-        2: os.getpid(),
-        3: name,
-        4: sys.platform,
-        5: _platform.go_arch(),
-        6: name,
-        8: settings.log_to_driver,
-        9: settings.detached,
-        10: settings.attach,
-        12: sys.argv,
-        13: os.getcwd(),
-        14: [f"{key}={value}" for key, value in variables.items()],
-        16: UNUSED_FOR,
-        17: program,
-        23: True,
-        30: settings.script,
-        70: private[1:],
+    return {
+        _hello.ROLE: "driver",
+        _hello.PID: os.getpid(),
+        _hello.PROGRAM: name,
+        _hello.OS: sys.platform,
+        _hello.ARCH: _platform.go_arch(),
+        _hello.JOB_NAME: name,
+        _hello.LOG_TO_DRIVER: settings.log_to_driver,
+        _hello.DETACHED: settings.detached,
+        _hello.ATTACH: settings.attach,
+        _hello.ARGS: sys.argv,
+        _hello.DIR: os.getcwd(),
+        _hello.ENV: [f"{key}={value}" for key, value in variables.items()],
+        _hello.EXPIRE: UNUSED_FOR,
+        _hello.PYTHON: program,
+        _hello.WAITS: True,
+        _hello.SCRIPT: settings.script,
+        _hello.PRIVATE: private[1:],
     }
 
 

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from raygo._calls import _cluster
 from raygo._driver import _credentials, _peer, _started
-from raygo._protocol import _connection, _queries
+from raygo._protocol import _connection, _hello, _queries
 
 # The socket of a peer in the cluster, and that peer if it had to be started.
 Entrance = tuple[str, _peer.PrivatePeer | None]
@@ -96,7 +96,7 @@ def _joined(address: str, temp_dir: str | None) -> Iterator[Entrance]:
 
 def _has_peer_on(socket: str, host: str) -> bool:
     with _peer.dial(socket) as sock:
-        _connection.handshake(sock, {1: "command", 2: os.getpid()})
+        _connection.handshake(sock, {_hello.ROLE: "command", _hello.PID: os.getpid()})
         rows = _queries.ask(sock, "nodes", limit=10_000)[_ROWS]
     ips = set(_started.ips_of(host))
     return any(ips.intersection(_cluster.hosts_of(row)) for row in rows)

@@ -113,6 +113,7 @@ class Future(concurrent.futures.Future[T]):
         self._unsettled = threading.Lock()
         self._unsettled.acquire()
         self._is_submitted = False
+        self._was_seen_running = False  # such a future cannot be cancelled, by the contract of the base class
         self._is_withdrawn = False  # the cluster was asked to drop the call, if it has not started
         self._ref: ObjectRef[Any] | None = None
 
@@ -122,13 +123,15 @@ class Future(concurrent.futures.Future[T]):
         if not self.done() and self._unsettled.acquire(timeout=_session.ROUND_TRIP):
             self._unsettled.release()
         ref = self._ref
-        if ref is None:
+        if ref is None or self._was_seen_running:
             return self.cancelled()
         self._is_withdrawn = True
         return _withdraw.withdraw(ref._entry.session, ref.task_id()) and super().cancel()
 
     def running(self) -> bool:
-        return self._is_submitted and not self.done()
+        is_running = self._is_submitted and not self.done()
+        self._was_seen_running |= is_running
+        return is_running
 
     def _cancel_unsubmitted(self) -> bool:
         return self._decided.acquire(blocking=False) and super().cancel()

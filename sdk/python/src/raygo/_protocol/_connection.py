@@ -19,12 +19,10 @@ from typing import Any
 
 from raygo import _platform
 from raygo._platform import _native
-from raygo._protocol import _cbor, _failures, _wire
+from raygo._protocol import _cbor, _failures, _hello, _wire
 from raygo._protocol._locks import RLock
 from raygo.exceptions import NodeDiedError, RayError, RaySystemError
 
-_MAPS_REFS, _OVERFLOW, _PARTS = 45, 60, 61  # fields of ipc.Hello
-_PYTHON = 17  # another
 _BUNDLE = 5  # a field of ipc.Python
 _HANDSHAKE = 120.0  # seconds; the peer reads the program's bundle meanwhile
 _TICK = 0.001  # seconds that a frame may wait for others to go with it
@@ -55,11 +53,11 @@ def handshake(sock: socket.socket, hello: dict[int, Any]) -> tuple[dict[int, Any
 
     sock.settimeout(_HANDSHAKE)
     versions = struct.pack("<HH", _wire.VERSION, _wire.VERSION)
-    hello = {**hello, _MAPS_REFS: True, _OVERFLOW: True, _PARTS: True}
+    hello = {**hello, _hello.MAPS_REFS: True, _hello.OVERFLOW: True, _hello.PARTS: True}
     frame = _wire.frame(_wire.HELLO, b"raygo" + versions + _cbor.dumps(hello))
     _platform.widen(sock)
-    if _BUNDLE in (hello.get(_PYTHON) or {}):
-        _platform.send_with_file(sock, frame, hello[_PYTHON][_BUNDLE])
+    if _BUNDLE in (hello.get(_hello.PYTHON) or {}):
+        _platform.send_with_file(sock, frame, hello[_hello.PYTHON][_BUNDLE])
     else:
         sock.sendall(frame)
     size, kind = _wire.HEADER.unpack(read(_wire.HEADER.size))

@@ -27,7 +27,7 @@ from raygo._env import _imports, _parent, _runtime_env, _threads
 from raygo._objects import _session
 from raygo._objects._futures import FutureSession
 from raygo._platform import _native
-from raygo._protocol import _cbor, _wire
+from raygo._protocol import _cbor, _hello, _wire
 from raygo._protocol._connection import Condition
 from raygo._protocol._wire import TASK_ID, U32
 from raygo._worker import _breakpoints, _commands, _deadlocks, _draining, _script, _stacks, _streams, _title
@@ -55,7 +55,15 @@ class Worker(FutureSession):
     is_worker = True
 
     def __init__(self, sock: socket.socket) -> None:
-        super().__init__(sock, {1: "worker", 2: os.getpid(), 24: True, 71: _imports.inventory(_runtime_env.inherited)})
+        super().__init__(
+            sock,
+            {
+                _hello.ROLE: "worker",
+                _hello.PID: os.getpid(),
+                _hello.DUMPS: True,
+                _hello.INVENTORY: _imports.inventory(_runtime_env.inherited),
+            },
+        )
         self.functions = Functions()
         self._baseline = Baseline({signal.SIGINT: self._on_sigint, signal.SIGTERM: self._on_sigterm})
         self._has_run = False

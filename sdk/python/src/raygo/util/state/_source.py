@@ -11,7 +11,7 @@ from typing import Any
 
 from raygo._driver import _driver, _settings
 from raygo._objects import _session
-from raygo._protocol import _connection, _queries
+from raygo._protocol import _connection, _hello, _queries
 from raygo.util.state.exception import ServerUnavailable
 
 Ask = Callable[..., Any]  # takes what `Session.query` does
@@ -40,7 +40,7 @@ def connected(address: str | None) -> Iterator[socket.socket]:
         raise ServerUnavailable(str(error)) from None
     try:
         with sock:
-            _connection.handshake(sock, {1: "command", 2: os.getpid()})
+            _connection.handshake(sock, {_hello.ROLE: "command", _hello.PID: os.getpid()})
             sock.settimeout(None)
             yield sock
     finally:

@@ -1,0 +1,11 @@
+"""The keys of a process's first message to its peer. Hello of sdk/ipc describes each."""
+
+ROLE, PID, PROGRAM, OS, ARCH, JOB_NAME = 1, 2, 3, 4, 5, 6
+LOG_TO_DRIVER, DETACHED, ATTACH = 8, 9, 10
+ARGS, DIR, ENV = 12, 13, 14
+EXPIRE, PYTHON = 16, 17
+WAITS, DUMPS = 23, 24
+SCRIPT = 30
+MAPS_REFS = 45
+OVERFLOW, PARTS = 60, 61
+PRIVATE, INVENTORY = 70, 71
