@@ -12,6 +12,9 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/go-logr/logr"
+	"go.opentelemetry.io/otel"
+
 	"github.com/raygo/raygo/internal/hangup"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/node/cgroup"
@@ -27,6 +30,8 @@ func serve(ctx context.Context, cfg node.Config, leave leaving, in io.Reader, ou
 	signal.Notify(signals, hangup.And(syscall.SIGINT, syscall.SIGTERM)...)
 	defer signal.Stop(signals)
 
+	// The exporter of spans reads its variables again, and would complain in plain lines that quote the headers.
+	otel.SetLogger(logr.Discard())
 	cfg.GiveUp = cfg.Private
 	if !cfg.Private && !cfg.Client { // a private peer stays in its program's cgroup
 		var err error
@@ -58,6 +63,7 @@ func serve(ctx context.Context, cfg node.Config, leave leaving, in io.Reader, ou
 		})
 	}
 	beside.Go(func() { stopOnSignal(ctx, n, signals, timeUp, stop, cfg.Logger) })
+	beside.Go(func() { reapOrphans(ctx) })
 	beside.Go(func() { procs.Adapt(ctx) })
 	err = n.Run(ctx, func(r node.Ready) { announce(out, r, cfg.Logger, stop) })
 	stop()

@@ -23,6 +23,8 @@ type Config struct {
 	// Sampled is the share of new traces that are reported, 0 to 1. A span with a parent follows
 	// its parent's decision.
 	Sampled float64
+	// Ignored describes a setting that has no effect, or is empty.
+	Ignored string
 }
 
 // FromEnvironment reads the variables that OpenTelemetry defines for this:
@@ -63,6 +65,9 @@ func FromEnvironment(get func(string) string) (Config, error) {
 			return Config{}, fmt.Errorf("OTEL_EXPORTER_OTLP_TIMEOUT: %q: want milliseconds", v)
 		}
 		c.Timeout = time.Duration(ms) * time.Millisecond
+	}
+	if v := strings.TrimSpace(either("COMPRESSION")); v != "" && v != "none" && v != "gzip" {
+		c.Ignored = fmt.Sprintf("OTEL_EXPORTER_OTLP_COMPRESSION: %q: want gzip or none; spans are sent uncompressed", v)
 	}
 	headers, err := pairs(either("HEADERS"))
 	if err != nil {

@@ -35,6 +35,9 @@ func New(peer, version string, log *slog.Logger) *Tracer {
 		log.Warn("spans of tasks are not reported", "err", err)
 		return nil
 	}
+	if cfg.Ignored != "" {
+		log.Warn(cfg.Ignored)
+	}
 	host, _ := os.Hostname()
 	cfg.Describe("service.name", "raygo")
 	cfg.Describe("service.version", version)
