@@ -15,6 +15,11 @@ concurrency:
 
 jobs:
   gate:
+    name: ${{ matrix.lane }}
+    strategy:
+      fail-fast: false
+      matrix:
+        lane: [go-lane, programs-lane, source-lane]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
@@ -30,4 +35,4 @@ jobs:
           python-version: "3.12"
       - name: Allow user namespaces, which isolate tasks and the tests of Ray's libraries
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.lane }}

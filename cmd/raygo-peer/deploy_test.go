@@ -37,7 +37,9 @@ func TestTheRecipesOfDeploySuitStrictSites(t *testing.T) {
 		}
 	}
 	pod, _ := os.ReadFile("../../deploy/kubernetes/peers.yaml")
-	for _, want := range []string{"seccompProfile:", "mountPath: /dev/shm", "--memory-high="} {
+	for _, want := range []string{
+		"seccompProfile:", "mountPath: /dev/shm", "sizeLimit:", "topologySpreadConstraints:", "--memory-high=",
+	} {
 		if !strings.Contains(string(pod), want) {
 			t.Errorf("the pod lacks %s", want)
 		}

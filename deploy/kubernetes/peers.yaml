@@ -32,7 +32,17 @@ spec:
       labels:
         app.kubernetes.io/name: raygo
     spec:
-      terminationGracePeriodSeconds: 120 # above --drain-timeout
+      # A pod goes as soon as it has drained. This covers --drain-timeout, then the longest --stop-timeout of a
+      # submitted program (an hour), and then the copies of its files.
+      terminationGracePeriodSeconds: 4500
+      topologySpreadConstraints: # so that the loss of one node leaves a majority, if there are three
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: raygo
       automountServiceAccountToken: false # tasks run in this pod
       enableServiceLinks: false # the peer reads variables that begin with RAYGO_
       securityContext:
@@ -72,6 +82,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 10
             failureThreshold: 60
+            terminationGracePeriodSeconds: 120
           readinessProbe: # a rollout stops at a peer that cannot join the others
             exec:
               command: [raygo, ready]
@@ -83,6 +94,7 @@ spec:
             periodSeconds: 30
             timeoutSeconds: 20
             failureThreshold: 4
+            terminationGracePeriodSeconds: 120 # a peer that hangs will not drain
           volumeMounts:
             - name: token
               mountPath: /etc/raygo
@@ -95,6 +107,7 @@ spec:
         - name: shm # for the libraries of tasks, which would get 64 MiB; what they use counts towards the limit
           emptyDir:
             medium: Memory
+            sizeLimit: 1Gi # its files outlive a container, and must leave room for the next
         - name: token
           secret:
             secretName: raygo

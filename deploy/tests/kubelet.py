@@ -194,7 +194,8 @@ class Kubelet(threading.Thread):
     def run(self) -> None:
         room = {"cpu": "100", "memory": "1Ti", "pods": "100"}
         status = {"capacity": room, "conditions": [{"type": "Ready", "status": "True"}]}
-        self.plane.ask("POST", "/api/v1/nodes", {"metadata": {"name": "node"}, "status": status})
+        metadata = {"name": "node", "labels": {"kubernetes.io/hostname": "node"}}
+        self.plane.ask("POST", "/api/v1/nodes", {"metadata": metadata, "status": status})
         self.plane.ask("PATCH", "/api/v1/nodes/node", {"spec": {"taints": None}})
         while True:
             self._provide_volumes()

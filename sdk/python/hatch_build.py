@@ -106,7 +106,7 @@ class GoCommands(BuildHookInterface):
         build_data["shared_scripts"] = {os.path.join(self.built.name, c): c for c in COMMANDS}
         licences = Path(self.built.name, "THIRD_PARTY_LICENSES")
         licences.write_text(third_party_licences(go), "utf-8")
-        build_data["extra_metadata"] = {str(file): file.name for file in (checkout / "LICENSE", licences)}
+        build_data["force_include"][str(licences)] = f"raygo-{self.metadata.version}.dist-info/licenses/{licences.name}"
         build_data["pure_python"] = False
 
     def finalize(self, version, build_data, artifact_path):
