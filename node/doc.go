@@ -30,7 +30,7 @@
 // refuse to start.
 //
 //	processes    launch cgroup python machine procs internal/probe internal/startup
-//	storage      programs memo joblog internal/datadir internal/disk internal/saved
+//	storage      programs memo joblog internal/datadir internal/disk internal/saved internal/eviction
 //	network      mesh host link wire member fetch internal/access internal/identity internal/socket
 //	observation  inspect history archive output timeline usage tracing otlp dashboard
 //	             internal/httpport internal/appmetrics internal/accounting

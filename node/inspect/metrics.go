@@ -51,13 +51,15 @@ func (in *Inspector) metrics(s scrape.Sink) {
 	jobsOf := map[string][]raygo.JobID{}
 	totals := in.book.Tallies(func(t *history.Tally) {
 		if t.Peer == "" {
-			ended := functionCount{finished: t.Finished, failed: t.Failed, run: *timesOf(&t.Run), wait: *timesOf(&t.Wait)}
-			of(t.Function).addEnded(&ended, 1)
+			of(t.Function).addEnded(&functionCount{
+				finished: t.Finished, failed: t.Failed, run: *timesOf(&t.Run), wait: *timesOf(&t.Wait),
+			}, 1)
 			jobsOf[t.Function] = append(jobsOf[t.Function], t.Job)
 		}
 	})
 	for name, jobs := range jobsOf {
-		if running := slices.DeleteFunc(jobs, func(id raygo.JobID) bool { return !in.book.Runs(id) }); len(running) > 0 {
+		running := slices.DeleteFunc(jobs, func(id raygo.JobID) bool { return !in.book.Runs(id) })
+		if len(running) > 0 {
 			all[name].job = slices.MinFunc(running, func(a, b raygo.JobID) int { return slices.Compare(a[:], b[:]) })
 		}
 	}

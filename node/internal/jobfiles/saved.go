@@ -31,12 +31,13 @@ func (s *Store) findSaved(ctx context.Context) {
 		for i := range part {
 			q.AsOf[part[i].ID] = part[i].AsOf
 		}
-		failed := s.Mesh.AskEach(ctx, peers, wire.OpFolders, ipc.Marshal(q), findWait, func(peer string, b []byte) error {
+		take := func(peer string, b []byte) error {
 			var a ipc.FolderAnswer
 			err := ipc.Unmarshal(b, &a)
 			s.noteSaved(peer, a.Have, q.AsOf)
 			return err
-		})
+		}
+		failed := s.Mesh.AskEach(ctx, peers, wire.OpFolders, ipc.Marshal(q), findWait, take)
 		peers = slices.DeleteFunc(peers, func(peer string) bool { return failed[peer] != nil })
 	}
 }

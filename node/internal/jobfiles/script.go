@@ -61,7 +61,7 @@ func (o *Open) restore(own *jobdir.Folder, user int, say func(string)) (missing 
 	view := jobdir.Look(o.running, runs)
 	for _, run := range runs {
 		if run.Unsynced > 0 && !run.IsCopy() {
-			say(fmt.Sprintf("the newest files of the earlier run in %s may be cut short: its machine stopped", run.Held))
+			say(fmt.Sprintf("the newest files of the run in %s may be cut short: its machine stopped", run.Held))
 		}
 	}
 	wanted := map[*jobdir.Reachable][]*jobdir.Item{}

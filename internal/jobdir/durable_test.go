@@ -1,0 +1,47 @@
+package jobdir
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/platform"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+func TestWhatARebootLeavesOfAnOpenFolder(t *testing.T) {
+	if platform.BootID() == "" {
+		t.Skip("this system does not name its boots")
+	}
+	for name, c := range map[string]struct {
+		boot          string
+		isSynced      bool
+		files, doubts int
+	}{
+		"only the peer has died": {platform.BootID(), false, 2, 0},
+		"after a sync":           {"earlier", true, 2, 0},
+		"before a sync":          {"earlier", false, 1, 1},
+	} {
+		shelf := Shelf{Dir: t.TempDir()}
+		f, err := shelf.Open(ipc.JobFolder{Job: raygo.NewJobID().String()}, "")
+		for file, content := range map[string]string{"model": "weights", "empty": ""} {
+			err = errors.Join(err, os.WriteFile(filepath.Join(f.Held.Dir, file), []byte(content), 0o600))
+		}
+		if c.isSynced {
+			err = errors.Join(err, f.Sync())
+		}
+		f.Boot = c.boot
+		if err := errors.Join(err, f.Save(), f.lock.Close()); err != nil {
+			t.Fatal(err)
+		}
+		var found []Reachable
+		for f := range shelf.Folders() {
+			found = append(found, Reachable{f.JobFolder, f.Answer})
+		}
+		if v := Look(t.Context(), found); len(v.Files) != c.files || len(v.Doubts) != c.doubts || len(v.Gaps) > 0 {
+			t.Errorf("%s: %d files, with the doubts %q and the gaps %q", name, len(v.Files), v.Doubts, v.Gaps)
+		}
+	}
+}
