@@ -14,7 +14,7 @@ import (
 )
 
 // table is the file that lists behaviours and their tests.
-const table = "docs/develop/behaviours.md"
+const table = "sdk/behaviours/README.md"
 
 const updateCommand = "go test ./internal/rigs/archtest -update"
 

@@ -142,7 +142,7 @@ def measure_side(args: argparse.Namespace, system: str) -> graph_table.Side:
         version = page.output_of(["raygo", "version"]).splitlines()[0]
     else:
         version = f"{graph_table.TITLES[system]} {importlib.metadata.version(system)}"
-    method = [f"{version} ran on {len(os.sched_getaffinity(0))} real CPUs", f"at niceness {os.nice(0)}", args.note]
+    method = [f"{version} ran on {len(os.sched_getaffinity(0))} real CPUs", args.note]
     return {"cluster": describe_cluster(args), "method": ", ".join(filter(None, method)) + ".", "cases": cases}
 
 

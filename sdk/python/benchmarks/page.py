@@ -60,7 +60,7 @@ def commands(args: argparse.Namespace) -> dict[str, list[str]]:
         "peers": bench(OF_PEERS, "--peers", "2"),
         "tls": bench("transfer|broadcast.*_4_", "--peers", "4"),
         "hashing": ["env", f"GODEBUG={turns.NO_SHA}", *bench("broadcast.*_4_peers$", "--peers", "4")],
-        "transfers": script("transfers.py", [*both, "raygo-without-sha"], "--only", "nodes", "spill", "data"),
+        "transfers": script("transfers.py", both, "--only", "nodes", "spill", "data"),
         "growth": script("transfers.py", where_slow, "--only", "growth"),
         "calls": script("calls.py", both, *if_brief("--only", BRIEF_CALLS)),
         "hosts": script("hosts.py", where_slow),

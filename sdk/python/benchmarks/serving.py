@@ -1,4 +1,4 @@
-"""Serve's answers each second while the first host loses power, on raygo and on Ray. It draws the manual's chart.
+"""Serve's answers each second while the first host loses power, on raygo and on Ray.
 
 Three hosts, which are network namespaces, each have a replica and a proxy. The first has started the cluster, and the
 program that deployed the application still runs there. A client on a fourth host sends requests to the other two

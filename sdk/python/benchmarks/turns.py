@@ -78,7 +78,7 @@ def compare(
             cells = [case, *(figure(case, each, calls) for each in amounts.values())]
             if has_ratio:
                 ratio = round(statistics.median(amounts["ray"]) / statistics.median(amounts["raygo"]), 1)
-                cells.append(f"**{ratio}×**" if ratio < 1 else f"{ratio}×")
+                cells.append(f"**{ratio}×**" if ratio < 1 else f"{ratio}×" if ratio <= 100 else "over 100×")
             print(row(cells), flush=True)
 
 
