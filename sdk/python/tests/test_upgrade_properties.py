@@ -98,6 +98,11 @@ PARTS = [
         [("1.5", "2.5")],
         [("Log", "Book")],
     ),
+    Part("IDS$ = {w: n for n, w in enumerate(set('abcdefgh'))}", "[IDS$, dict(IDS$)]", "kept[0] == kept[1]", [], []),
+    Part(PLAN + "ANY$ = Plan$(random.random())", "[ANY$, ANY$.price]", "kept[0].price == kept[1]", [], []),
+    Part("ALL$ = [[1], [9]]\nONE$ = ALL$[0]", "[ONE$, list(ONE$)]", "kept[0] == kept[1]", [], [("$[0]", "$[1]")]),
+    Part(PLAN + "A$ = Plan$(1)\nB$ = Plan$(9)\nC$ = A$", "{C$: C$.price}", "kept[C$]", [], [("= A$", "= B$")]),
+    Part("ROWS$ = dict(enumerate([['a'], ['b']]))", "max(ROWS$.values())", "kept", [], [("[['a'", "[[''], ['a'")]),
     Part("UNSET$ = object()", "UNSET$", "kept is UNSET$", [], [("UNSET", "MISSING")]),
     Part(
         "def tax$(p): return p + 1", "[tax$, given]", "[f(1) for f in kept]", [("+ 1", "+ 2")], [("tax", "vat")], "tax$"

@@ -14,6 +14,7 @@ from types import FunctionType
 from typing import Any
 
 from raygo._calls._own_code import ABSENT, fields_of
+from raygo._calls._top_level import LITERAL
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _losses, _names, _sharing
 from raygo._worker._state._manifest import Manifest
@@ -115,6 +116,8 @@ class Upgrade:
             if inspect.getattr_static(cls, "__hash__") not in (None, object.__hash__):
                 return None  # It is a value, like a number, and may be a key.
             self._check_sharing(label, target)
+            if self._names.recipe(target) != LITERAL:
+                self._dropped[id(found)] = label, found
             self.untouched[id(found)] = found
         return found
 
@@ -145,13 +148,13 @@ class Upgrade:
                 new = self._code.variables[target].read()
                 if id(new) not in self._code.labels:
                     self._check_sharing(label, target)
-                value = self._edit(label, value, new)
+                value = self._edit(label, value, new, in_place=self._names.recipe(target) == LITERAL)
         self._assigned.append(value)
         self._code.assign(target, value)
 
     def _is_actors(self, label: str, target: str) -> bool:
-        """Say whether the actor has changed a value that differs in each run, and whose source is as it was."""
-        return self._may_have_changed(label) and self._saved.recipes.get(label, b"") == self._names.recipe(target)
+        """Say whether a saved value is one that differs in each run, and whose source is as it was."""
+        return self._saved.recipes.get(label, b"") == self._names.recipe(target) != LITERAL
 
     def _may_have_changed(self, label: str) -> bool:
         return self._saved.changed is None or label in self._saved.changed
@@ -177,18 +180,30 @@ class Upgrade:
                     "give the new setting another name"
                 )
 
-    def _edit(self, label: str, old: Any, new: Any) -> Any:
+    def _edit(self, label: str, old: Any, new: Any, in_place: bool = True) -> Any:
         """Graft a setting, and note the containers that this leaves out."""
         if id(old) in self._code.labels:
             return new
         dropped = {
             id(part): (label, part) for _, part in _sharing.parts_of(old, self._code) if _sharing.is_mutable(part)
         }
-        value = self._graft(old, new, _MAX_DEPTH)
+        value = (self._graft if in_place else self._with_equal_parts)(old, new, _MAX_DEPTH)
         for _, part in _sharing.parts_of(value, self._code):
             dropped.pop(id(part), None)
         self._dropped |= dropped
         return value
+
+    def _with_equal_parts(self, old: Any, new: Any, depth: int) -> Any:
+        """Return the new value of a setting with those of the old one's parts that are equal. It changes none."""
+        if type(new) in SCALARS or type(old) is not type(new) or not depth or id(new) in self._code.labels:
+            return new
+        if self._names.digest(old) == self._names.digest(new) and id(old) not in self._code.labels:
+            return old
+        if type(new).__name__.endswith("Namespace"):
+            self._with_equal_parts(vars(old), vars(new), depth)
+        elif type(new) is dict:
+            new.update({key: self._with_equal_parts(old.get(key), item, depth - 1) for key, item in new.items()})
+        return new
 
     def _graft(self, old: Any, new: Any, depth: int) -> Any:
         """Return the new value of a setting, in the old one's containers. The instance may share those."""
@@ -196,7 +211,10 @@ class Upgrade:
         if old is new or type(old) is not kind or not depth or id(new) in self._code.labels:
             return new
         if issubclass(kind, dict):
-            items = {key: self._graft(old.get(key, ABSENT), item, depth - 1) for key, item in new.items()}
+            items = {}
+            for key, item in new.items():
+                join = self._with_equal_parts if type(key) is int else self._graft  # a number may be a position
+                items[key] = join(old.get(key, ABSENT), item, depth - 1)
             old.clear()
             old.update(items)
             if hasattr(new, "default_factory"):
@@ -248,6 +266,7 @@ def _renamed(saved: list[str], cls: type, words: set[str]) -> str:
     """Describe an attribute that no new code names, if the constructor sets one that is not saved."""
     assigned = _names.assigned_in_constructor(cls)
     unread = [name for name in saved if name not in words and name not in assigned]
+    unread += [name for name in saved if isinstance(inspect.getattr_static(cls, name, None), property)]
     missing = [name for name in assigned if name not in saved]
     return f"does not use the saved attribute {unread[0]}, and expects {missing[0]}" if unread and missing else ""
 
