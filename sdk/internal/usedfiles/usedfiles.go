@@ -13,6 +13,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 )
@@ -27,9 +28,14 @@ const (
 	maxPath   = 1024
 	// maxWords bounds the texts without a slash or an extension that are tried as paths.
 	maxWords = 64
+	// maxOfFlag bounds the files of a folder on the command line that count for every call.
+	maxOfFlag = 256
 
 	absent = "absent"
 )
+
+// foldersOfFlags has the results of fewFilesIn. The command line bounds it.
+var foldersOfFlags sync.Map
 
 var errTooMany = fmt.Errorf("its arguments name over %d files, too many to compare", maxFiles)
 
@@ -72,7 +78,7 @@ func (s *Set) AddArgument(argument any) {
 	}
 }
 
-// AddFlags adds the regular files that a command line names.
+// AddFlags adds the files and folders that a command line names. It comes after the arguments.
 func (s *Set) AddFlags(args []string) {
 	for _, arg := range args {
 		if strings.HasPrefix(arg, "-test.") { // go test writes to those files
@@ -81,10 +87,44 @@ func (s *Set) AddFlags(args []string) {
 		if strings.HasPrefix(arg, "-") {
 			_, arg, _ = strings.Cut(arg, "=")
 		}
-		if info, err := os.Stat(arg); err == nil && info.Mode().IsRegular() {
+		switch info, err := os.Stat(arg); {
+		case err != nil:
+		case info.Mode().IsRegular():
 			s.add(arg)
+		case info.IsDir():
+			s.addFolderOfFlag(filepath.Clean(arg))
 		}
 	}
+}
+
+// addFolderOfFlag adds those of its files that the arguments name, or else those that it had at first.
+func (s *Set) addFolderOfFlag(folder string) {
+	hasShare := false
+	for _, text := range slices.Collect(maps.Keys(s.paths)) {
+		joined := filepath.Join(folder, text)
+		if _, err := os.Stat(joined); err == nil {
+			s.paths[joined], hasShare = true, true
+		}
+		hasShare = hasShare || strings.HasPrefix(filepath.Clean(text)+"/", folder+"/")
+	}
+	if !hasShare {
+		for _, file := range fewFilesIn(folder) {
+			s.add(file)
+		}
+	}
+}
+
+// fewFilesIn lists the files of a small folder as they were at its first use, and none of a large one.
+func fewFilesIn(folder string) []string {
+	if known, ok := foldersOfFlags.Load(folder); ok {
+		return known.([]string)
+	}
+	files, err := filesIn(folder)
+	if err != nil || len(files) > maxOfFlag {
+		files = nil
+	}
+	foldersOfFlags.Store(folder, files)
+	return files
 }
 
 func (s *Set) add(text string) {
@@ -145,14 +185,19 @@ func (s *Set) Conditions() (conditions []byte, err error) {
 }
 
 // partsOf returns what counts of a path. If files were written into a folder during the call, other calls are likely
-// to add more, so only the written ones count.
+// to add more, so the other files with the same extensions do not count.
 func (s *Set) partsOf(path string) []string {
 	files, err := filesIn(path)
-	written := slices.DeleteFunc(files, func(file string) bool { return modified(file).Equal(s.before[file]) })
-	if err == nil && len(written) > 0 {
-		return written
+	written, ofOutputs := map[string]bool{}, map[string]bool{}
+	for _, file := range files {
+		if !modified(file).Equal(s.before[file]) {
+			written[file], ofOutputs[filepath.Ext(file)] = true, true
+		}
 	}
-	return []string{path}
+	if err != nil || len(written) == 0 {
+		return []string{path}
+	}
+	return slices.DeleteFunc(files, func(file string) bool { return ofOutputs[filepath.Ext(file)] && !written[file] })
 }
 
 // Changed names a file that is not as some conditions describe it, or returns "".

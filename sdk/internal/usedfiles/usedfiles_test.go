@@ -56,3 +56,31 @@ func TestOnlyASettledFileIsReadJustOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestInputsCountBesideOutputsAndInTheFolderOfAFlag(t *testing.T) {
+	for name, add := range map[string]func(s *Set, folder string){
+		"as an argument": func(s *Set, folder string) { s.AddArgument(folder) },
+		"as a flag":      func(s *Set, folder string) { s.AddFlags([]string{"-data", folder}) },
+	} {
+		folder := t.TempDir()
+		put := func(file, content string) {
+			if err := os.WriteFile(folder+"/"+file, []byte(content), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var s Set
+		put("1.txt", "old")
+		add(&s, folder)
+		s.Begin()
+		put("1.out", "its own")
+		conditions, err := s.Conditions()
+		put("2.out", "another call's")
+		if err != nil || Changed(conditions) != "" {
+			t.Errorf("%s: %q has changed, %v", name, Changed(conditions), err)
+		}
+		put("1.txt", "new")
+		if Changed(conditions) == "" {
+			t.Errorf("%s: an edited input is not noticed", name)
+		}
+	}
+}

@@ -48,6 +48,9 @@ SETTINGS = [
     ("", "linecache.getline('data%d.txt' % int('@'), 1)"),
     ("", "len(glob.glob('runs@/*/2.txt'))"),
     ("", "len(list(pathlib.Path('runs@').glob('*/2.txt')))"),
+    ("import early@", "early@.by_cache()"),
+    ("import early@", "early@.by_global()"),
+    ("import pkgutil, whole@", "pkgutil.get_data('whole@', 'data%d.txt' % int('@')).decode()"),
     ("", "os.environ['RATE@']"),
     ("", "importlib.import_module('whole' + str(@)).RATE"),
     ("", "open('data@.txt').read()"),
@@ -73,6 +76,7 @@ HELPERS = [
     ("log@ = logging.getLogger('x')\ndef h@():\n    log@.debug('x')\n    return INNER", "h@()"),
 ]
 LAZY_HELPERS = [
+    ("m@ = dict.fromkeys(range(30))\ndef h@():\n    m@[20] = m@[20] or INNER\n    return m@[20]", "h@()"),
     (
         "class H@:\n    m = 0\n    def get(self):\n        self.m = self.m or INNER\n        return self.m\n"
         "^functools.cache\ndef h@():\n    return H@()",
@@ -125,6 +129,18 @@ string.rate@ = RATE
 if __name__ == "__main__":
     rate(OTHER)
 """
+EARLY = """
+import functools
+_rate = None
+^functools.cache
+def by_cache():
+    return open("data%d.txt" % int("@")).read()
+def by_global():
+    global _rate
+    _rate = _rate or open("data%d.txt" % int("@")).read()
+    return _rate
+by_cache(), by_global()
+"""
 TASK = """
 ^raygo.remote(memoize="v1", OPTIONS)
 def task@(x):
@@ -142,10 +158,10 @@ def draw(rng, setting, helpers):
     """Return the files of a program. Its part of the script has the name ""."""
     text, expression = setting
     # What one program has loaded would make the calls of all others in its worker run again, and hide their faults.
-    options = "runtime_env={'env_vars': {'OWN': '@'}}" if re.search("txt|listdir|import_module", expression) else ""
+    options = "runtime_env={'env_vars': {'OWN': '@'}}" if re.search("txt|listdir|import_|early", expression) else ""
     files = {"config@.py": "RATE = VALUE\nUNUSED = OTHER", "data@.txt": "VALUE", "folder@/VALUE": ""}
     files |= {"whole@.py": "RATE = VALUE", "space@/inner.py": "RATE = VALUE"}
-    files |= {"setup@.py": SETUP, "runs@/a/VALUE.txt": ""}
+    files |= {"setup@.py": SETUP, "early@.py": EARLY, "runs@/a/VALUE.txt": ""}
     for depth, (definition, call) in enumerate(helpers):
         text += "\n" + definition.replace("@", f"@_{depth}").replace("INNER", expression)
         expression = call.replace("@", f"@_{depth}")

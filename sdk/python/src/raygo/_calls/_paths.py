@@ -6,6 +6,7 @@ import itertools
 import os
 import re
 import sys
+from collections.abc import Callable
 from typing import Any
 
 from raygo._calls import _own_code
@@ -14,6 +15,7 @@ from raygo._objects import _values
 _MAX_LENGTH = 1024
 _MAX_VALUES = 100_000  # that one search looks at
 _MAX_WORDS = 64  # texts without a slash or an extension that one search returns
+_MANY, _SAMPLE = 128, 16  # items of a container
 _LIKELY = re.compile(r"/|\.[A-Za-z]\w{0,11}$")
 _NAME = re.compile(r"\w")
 
@@ -30,7 +32,7 @@ def is_likely(text: str) -> bool:
     return is_possible(text) and bool(_LIKELY.search(text))
 
 
-def named_in(whole: Any) -> dict[str, bool]:
+def named_in(whole: Any, parts_of: Callable[[Any], Any] | None = None) -> dict[str, bool]:
     """Return the possible paths in a value, and say of each whether it is surely meant as one."""
     found: dict[str, bool] = {}
     queue, seen, words = [whole], set(), 0
@@ -47,16 +49,37 @@ def named_in(whole: Any) -> dict[str, bool]:
             found[os.fspath(value)] = True
         elif kind not in _values.SCALARS and id(value) not in seen:
             seen.add(id(value))
-            queue += itertools.islice(_parts(value), _MAX_VALUES - len(queue))
+            queue += itertools.islice((parts_of or _parts)(value), _MAX_VALUES - len(queue))
     return found
 
 
+def _may_list_files(container: Any) -> bool:
+    """Tell from a sample whether a large container has paths, or is data such as a corpus."""
+    if isinstance(container, (list, tuple)):
+        sample = [*container[:: len(container) // _SAMPLE], container[-1]]
+    else:
+        sample = list(itertools.islice(container.items() if isinstance(container, dict) else container, _SAMPLE))
+    texts = named_in(sample, _first_parts)
+    return any(os.path.exists(os.path.dirname(text) or text) for text in texts)
+
+
+def _first_parts(value: Any) -> Any:
+    return itertools.islice(_all_parts(value), _SAMPLE)
+
+
 def _parts(value: Any) -> Any:
+    is_large = issubclass(type(value), (dict, list, tuple, set, frozenset)) and len(value) > _MANY
+    if is_large and not _may_list_files(value):
+        return ()
+    return _all_parts(value)
+
+
+def _all_parts(value: Any) -> Any:
     kind = type(value)
     if issubclass(kind, dict):
         return itertools.chain(dict.values(value), dict.keys(value))
     if issubclass(kind, (list, tuple, set, frozenset)):
-        return () if {int, float}.issuperset(map(type, value)) else value
+        return value
     if kind.__name__.endswith("Namespace") or _own_code.is_own(kind.__module__):
         return _own_code.fields_of(value).values()
     return ()

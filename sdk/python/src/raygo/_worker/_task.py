@@ -189,7 +189,7 @@ class Task(Attempt):
                 self._outcomes.append(_INLINE.pack(0, INLINE, _wire.FORMAT_MEMO, len(digest)) + digest + NO_IDS)
                 return
             self._loading_refs = call.use
-        function, args, kwargs = self._begin()
+        function, args, kwargs = call.load(self._begin)
         if self.cls.go:  # Its caller cannot compare its code.
             call.use.code.add(f"{function.call.__module__}:{getattr(function.call, '__qualname__', '')}")
         call.run(function.call, args, kwargs, lambda result: self._return(function, result))

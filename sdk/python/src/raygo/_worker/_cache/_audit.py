@@ -6,6 +6,7 @@ import _thread
 import contextlib
 import functools
 import glob
+import importlib.util
 import os
 import sys
 from types import FrameType
@@ -24,6 +25,7 @@ _EVENTS = _GLOBS | frozenset("open os.rename os.link os.symlink os.listdir os.sc
 _HOUSEKEEPERS = ("importlib._", "importlib.metadata", "_frozen_importlib", "zipimport")
 _SOURCE_READERS = ("linecache", "tokenize")
 _LOGGERS = ("logging", "loguru")
+_FEW = 32  # retained files
 _MAX_CACHES = 64  # in `_unused`
 _SYSTEM = ("/etc/", "/usr/lib/", "/usr/share/", "/run/", "/var/cache/")
 _CACHE_VARIABLES = ("XDG_CACHE_HOME", "HF_HOME", "HF_HUB_CACHE", "TORCH_HOME", "TRITON_CACHE_DIR", "NUMBA_CACHE_DIR")
@@ -48,6 +50,7 @@ class Use:
         self.read: dict[str, Version] = {}  # each as it was when it was first opened
         self.written: set[str] = set()
         self.appended: set[str] = set()
+        self.may_have_read: dict[str, Version] = {}  # those of them that were opened with "a+"
         self.listed: set[str] = set()
         # The user's importable classes and functions in the pickles that it has loaded, as "module:name".
         self.code: set[str] = set()
@@ -55,20 +58,21 @@ class Use:
         # Why the rest is incomplete, or "".
         self.problem = ""
         self.function: object = None  # None until its arguments are loaded
+        self._outer: Use | None = None
         self._thread = _thread.get_ident()
         self._stacks: dict[frozenset[int], tuple[Stack, set[str]]] = {}
 
     def __enter__(self) -> None:
         global _current
         _install()
-        _current = self
+        self._outer, _current = _current, self
 
     def __exit__(self, *_error: object) -> None:
         global _current
-        _current = None
+        _current = self._outer
 
     def note_retained(self, named: set[str]) -> None:
-        """Update `retained`. A later call that needs a file which the arguments have `named` will name it too."""
+        """Update `retained`. If calls keep many files that their arguments have `named`, each needs only its own."""
         global has_relative
         for stack, paths in self._stacks.values():
             is_retained = True
@@ -76,8 +80,8 @@ class Use:
                 is_retained = stack.has_retained()
             tables = [retained] if is_retained else [_unused.setdefault(cache, {}) for cache in stack.caches]
             for table in tables:
-                for path in paths - named - self.written:
-                    if len(table) <= MAX_FILES:
+                for path in paths - self.written:
+                    if len(table) <= MAX_FILES and (path not in named or max(len(table), len(retained)) < _FEW):
                         table.setdefault(path, self.read[path])
                         has_relative |= self.has_relative
 
@@ -96,8 +100,14 @@ class Use:
             frame = frame.f_back
         is_link = event in ("os.rename", "os.link", "os.symlink")
         given, opener = args[is_link] or ".", str(frame.f_globals.get("__name__"))
-        if self.function is None or isinstance(args[is_link], int) or opener.startswith(_HOUSEKEEPERS):
+        if self.function is None or isinstance(args[is_link], int):
             return
+        if opener.startswith(_HOUSEKEEPERS):
+            opener = _user_of_loader(frame)
+            if not opener:
+                return
+            with contextlib.suppress(ValueError):  # it is no bytecode
+                given = importlib.util.source_from_cache(given)
         path = os.path.abspath(os.fsdecode(given))
         if opener in _SOURCE_READERS and path.endswith(".py"):  # for a traceback or a warning
             return
@@ -106,6 +116,8 @@ class Use:
             if len(logs) < MAX_FILES:
                 logs.add(path)
                 self.appended.add(path)
+                if flags & os.O_RDWR and _own_code.is_own(opener):
+                    self.may_have_read.setdefault(path, _conditions.version(path))
             return
         if not _is_users(path.rpartition("/")[0] + "/" if event == "open" else path, opener):
             return
@@ -132,6 +144,17 @@ class Use:
         if path not in self.read:
             self.read[path] = _conditions.version(path)
         self._stacks[codes][1].add(path)
+
+
+def _user_of_loader(frame: FrameType) -> str:
+    """Name the module that reads a file with a loader, as `pkgutil.get_data` does. For an import, return ""."""
+    if frame.f_code.co_name != "get_data":
+        return ""
+    while frame.f_back and str(frame.f_globals.get("__name__")).startswith(_HOUSEKEEPERS):
+        if frame.f_code.co_name == "_load_unlocked":
+            return ""
+        frame = frame.f_back
+    return str(frame.f_globals.get("__name__"))
 
 
 def _frames_from(frame: FrameType | None) -> list[FrameType]:

@@ -10,7 +10,7 @@ import os
 import sys
 import time
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import Any, TypeVar
 
 from raygo._calls import _paths
 from raygo._calls._fingerprint import IncomparableError
@@ -19,7 +19,9 @@ from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
 from raygo._worker._cache import _audit, _conditions
 from raygo._worker._cache._conditions import CODE, FILE, MATCHES, MAX_FILES, NAMES, PLACE, TREE, WORKING_DIR, Condition
+from raygo._worker._cache._retained import IMPORTING
 
+_T = TypeVar("_T")
 _JOB_ID, _DIGEST = 8, 32  # bytes
 _SMALL_FOLDER = 64  # files
 _NO_PATHS = SCALARS - {str}
@@ -41,6 +43,16 @@ class Call:
             if not self._changed:
                 return hashlib.sha256(offer).digest()
         return b""
+
+    def load(self, loader: Callable[[], _T]) -> _T:
+        """Load the function and its arguments. A module may call a lazy loader of its own while it is imported."""
+        use = _audit.Use()
+        use.function = IMPORTING
+        try:
+            with use:
+                return loader()
+        finally:
+            use.note_retained(set())
 
     def run(self, function: Callable[..., Any], args: Any, kwargs: Any, finish: Callable[[Any], None]) -> None:
         """Call a function, give its result to `finish`, and note what it has used."""
@@ -108,6 +120,7 @@ class Call:
         use = self.use
         wanted = {(CODE, name) for name in use.code}
         wanted |= {(FILE, path) for path in use.written if os.path.isfile(path)}
+        wanted |= {(FILE, path) for path, was in use.may_have_read.items() if was == _conditions.version(path)}
         for path, version in itertools.chain(use.read.items(), _audit.retained.items()):
             if path in use.written:
                 continue
@@ -122,18 +135,24 @@ class Call:
         return wanted
 
     def _of_folder(self, folder: str, began: int) -> set[Condition]:
-        """A folder counts with all its files. Other calls will add to one for output, so there only the new ones do."""
+        """A folder counts with all its files, except for the outputs of other calls."""
         inside = os.path.join(folder, "")
         if any(path.startswith(inside) for path in (*self.use.written, *self.use.appended)):
             return set()
-        listing = _conditions.files_in(folder)
-        files = list(itertools.islice(listing, _SMALL_FOLDER + 1))
-        if len(files) > _SMALL_FOLDER and any(
-            path.startswith(inside) for path in self.use.read.keys() - self.use.listed
-        ):
+        if any(path.startswith(inside) for path in self.use.read.keys() - self.use.listed) and _is_large(folder):
             return set()  # It is a data set, of which the call was seen to read its share.
-        new = {(FILE, path) for path in (*files, *listing) if began < _modified(path) <= time.time_ns()}
-        return new or {(TREE, folder)}
+        files = list(_conditions.files_in(folder))
+        new = [path for path in files if began < _modified(path) <= time.time_ns()]
+        if not new:
+            return {(TREE, folder)}
+        of_outputs = tuple({os.path.splitext(path)[1] for path in new})
+        return {(FILE, path) for path in (*new, *(path for path in files if not path.endswith(of_outputs)))}
+
+
+def _is_large(folder: str) -> bool:
+    with os.scandir(folder) as entries:
+        listings = entries, _conditions.files_in(folder)  # the second reads and sorts a whole directory
+        return any(next(itertools.islice(listing, _SMALL_FOLDER, None), None) for listing in listings)
 
 
 def _is_marker(path: str, working_dir: str) -> bool:

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import gc
 import itertools
-from types import CodeType, FrameType, FunctionType, ModuleType
+import operator
+from types import CodeType, FrameType, FunctionType, ModuleType, NoneType
 from typing import Any
 
 from raygo._calls import _own_code
@@ -21,12 +22,16 @@ _MAX_ITEMS = 16  # of a container that are looked at, beside its length
 # The objects of these packages change as they are used.
 _KEEP_NO_CONTENT = SERVICES | {"pathlib", "raygo"}
 
+IMPORTING = object()  # stands for a task's function while that is being loaded
+
 
 class Stack:
     """The functions that were running when a file was opened."""
 
     def __init__(self, frames: list[FrameType], function: object) -> None:
-        """`function` is that of the task, which no global need name."""
+        """`function` is that of the task, which no global need name, or IMPORTING."""
+        if function is IMPORTING:  # The call's key has the globals that a module's top level has made.
+            frames = list(itertools.takewhile(lambda frame: frame.f_code.co_name != "<module>", frames))
         own = [frame for frame in frames if _own_code.is_own(frame.f_globals.get("__name__"))]
         self._scopes = [(frame.f_code, frame.f_globals) for frame in own]
         self._codes = {frame.f_code for frame in frames}
@@ -59,12 +64,12 @@ class Stack:
         seen = set()
         for value in itertools.islice(queue, _MAX_VALUES):
             kind = type(value)
-            marks.append(kind if kind in (int, float) else id(value))  # counters and timers retain nothing
+            marks.append(value > 0 if kind in (int, float) else id(value))  # a counter grows, and retains nothing
             if kind in SCALARS or id(value) in seen:
                 continue
             seen.add(id(value))
             if issubclass(kind, (dict, list, set)):
-                marks.append(len(value))
+                marks.append(_fullness(value))
             elif kind is CACHED and getattr(value.__wrapped__, "__code__", None) in self._codes:
                 self.caches.add(value)
             elif kind is CACHED and self._may_be_running(value.__wrapped__):
@@ -102,6 +107,14 @@ class Stack:
         if str(kind.__module__).partition(".")[0] in _KEEP_NO_CONTENT:
             return []
         return [kind, *_own_code.fields_of(value).values()]
+
+
+def _fullness(container: Any) -> tuple[int, int]:
+    """Return a container's length and its free slots. A list or a set that keeps growing is a log, and no table."""
+    is_table = isinstance(container, dict)
+    items = itertools.islice(dict.values(container) if is_table else container, _MAX_VALUES)
+    length = len(container) if is_table else min(len(container), _MAX_ITEMS)
+    return length, operator.countOf(map(type, items), NoneType)
 
 
 def _behind(accessor: Any) -> list[Any]:
