@@ -65,7 +65,7 @@ type digestHost struct{ encoder }
 // EncodeUntyped leaves out a value that has refs inside, since their IDs differ in each attempt.
 func (h *digestHost) EncodeUntyped(v any) ([]byte, error) {
 	hasRefs := false
-	value, err := readable(v, func(AnyRef) error {
+	value, err := h.readable(v, func(AnyRef) error {
 		hasRefs = true
 		return nil
 	}, func() {})

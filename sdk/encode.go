@@ -30,6 +30,9 @@ type encoder struct {
 	// valid until buf is written to again.
 	canonical []byte
 
+	// depth is how deep its values lie inside another that is being encoded: see copyLocked.
+	depth int
+
 	// uncounted says that nobody gets nested. The refs are then treated as if the program had encoded them.
 	uncounted bool
 
@@ -154,7 +157,7 @@ func (e *encoder) appendCBOR(c *codec, p unsafe.Pointer) error {
 // EncodeUntyped returns v in CBOR, valid until the next call, and records the refs inside it.
 func (e *encoder) EncodeUntyped(v any) ([]byte, error) {
 	refs := len(e.nested)
-	value, err := readable(v, e.collect, func() {
+	value, err := e.readable(v, e.collect, func() {
 		e.inGo.Locked = true
 		e.nested = e.nested[:refs]
 	})

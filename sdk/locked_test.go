@@ -122,3 +122,21 @@ func TestALockedValueInsideUnregisteredTypesIsReadByItsMethods(t *testing.T) {
 		}
 	}
 }
+
+type lockedBag struct {
+	Mu sync.Mutex
+	Of map[string]any
+}
+
+var _ = RegisterCodec(
+	func(b *lockedBag) (map[string]any, error) { return b.Of, nil },
+	func(of map[string]any) (*lockedBag, error) { return &lockedBag{Of: of}, nil })
+
+func TestACycleThroughALockedValueIsAnError(t *testing.T) {
+	type parent struct{ Left, Right any }
+	bag := &lockedBag{Of: map[string]any{}}
+	bag.Of["parent"] = &parent{bag, bag}
+	if _, _, err := encodeFor(thisBuild, reflect.ValueOf(&bag).Elem()); err == nil {
+		t.Error("it was sent")
+	}
+}

@@ -14,14 +14,14 @@ var errLocked = errors.New("a part of the value has a lock")
 
 // readable returns v as the CBOR library may read it, and visits its refs. If it meets a lock, it calls restart, and
 // visits the refs of a copy instead.
-func readable(v any, visit func(AnyRef) error, restart func()) (reflect.Value, error) {
+func (e *encoder) readable(v any, visit func(AnyRef) error, restart func()) (reflect.Value, error) {
 	value := reflect.ValueOf(v)
 	err := linkWalk{visit: visit, stopsAtLock: true}.walk(value, 0)
 	if !errors.Is(err, errLocked) {
 		return value, err
 	}
 	restart()
-	if value, err = unshared(value, 0); err != nil {
+	if value, err = unshared(value, e.depth); err != nil {
 		return value, err
 	}
 	return value, walkLinks(value, 0, visit)
@@ -44,10 +44,7 @@ func copyUnshared(to, from reflect.Value, depth int) error {
 		to.Set(from)
 		return nil
 	case govalue.For(t).IsLocked():
-		if codecFor(t).copyValue(to.Addr().UnsafePointer(), addressable(from).Addr().UnsafePointer()) != nil {
-			to.Set(from) // CBOR can send some values that their codecs refuse.
-		}
-		return nil
+		return copyLocked(to, addressable(from), depth)
 	case t.Kind() == reflect.Struct:
 		return copyFields(to, addressable(from), depth+1)
 	case t.Kind() == reflect.Array:
@@ -66,6 +63,19 @@ func copyUnshared(to, from reflect.Value, depth int) error {
 	}
 	to.Set(elem)
 	return err
+}
+
+// copyLocked has a codec make the copy. An interface in what that sends may lead back here, so the depth goes along.
+func copyLocked(to, from reflect.Value, depth int) error {
+	const levelsOfCodec = 100 // Each turn of a cycle costs a whole encoder.
+	err := codecFor(to.Type()).copyAtDepth(to.Addr().UnsafePointer(), from.Addr().UnsafePointer(), depth+levelsOfCodec)
+	if errors.Is(err, errTooDeep) {
+		return errTooDeep
+	}
+	if err != nil {
+		to.Set(from) // CBOR can send some values that their codecs refuse.
+	}
+	return nil
 }
 
 func addressable(v reflect.Value) reflect.Value {
