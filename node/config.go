@@ -97,7 +97,7 @@ type Config struct {
 	// peers that stay. A Client is always transient.
 	Transient bool
 
-	// WorkerIdle is how long an idle worker is kept. Default 60 s.
+	// WorkerIdle is how long an idle worker is kept. By default, a job keeps up to one for each CPU until it ends.
 	WorkerIdle time.Duration
 	// WorkerStart is how long a worker may take to its first message. Default
 	// 30 s.
@@ -274,7 +274,7 @@ func (c *Config) complete() error {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	for field, d := range map[*time.Duration]time.Duration{
-		&c.WorkerIdle: time.Minute, &c.WorkerStart: 30 * time.Second, &c.KeepFiles: jobdir.Retention,
+		&c.WorkerIdle: 0, &c.WorkerStart: 30 * time.Second, &c.KeepFiles: jobdir.Retention,
 		&c.DrainTimeout: 30 * time.Second,
 		&c.GracePeriod:  0,
 		&c.MemoryCheck:  250 * time.Millisecond,

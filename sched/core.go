@@ -94,7 +94,7 @@ func New(cfg Config) *Core {
 	cfg.MaxTasks = cmp.Or(max(cfg.MaxTasks, 0), 4_000_000)
 	cfg.MaxArgs = cmp.Or(max(cfg.MaxArgs, 0), 256<<20)
 	cfg.MaxValues = cmp.Or(max(cfg.MaxValues, 0), 1<<30)
-	cfg.WorkerIdle = cmp.Or(max(cfg.WorkerIdle, 0), time.Minute)
+	cfg.WorkerIdle = max(cfg.WorkerIdle, 0)
 	c := &Core{
 		cfg: cfg, step: msg.Step{Rand: rand.New(rand.NewPCG(cfg.Seed, 0x7261_7967_6f))},
 		jobs: map[raygo.JobID]*jobHere{}, classes: map[msg.ClassID]*classHere{},

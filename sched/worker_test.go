@@ -114,8 +114,38 @@ func TestIdle(t *testing.T) {
 	}
 }
 
+func TestAJobKeepsItsLatestWorkersUntilMemoryIsShort(t *testing.T) {
+	s := newSim(t, 2)
+	var used []msg.WorkerID
+	for _, model := range []string{"a", "b", "c"} {
+		task := s.submit(s.define(opts(func(o *raygo.Options) { o.Env = map[string]string{"MODEL": model} })))
+		used = append(used, s.exec(task).Worker)
+		s.ok(task, "v")
+		s.tick(time.Hour)
+	}
+	s.expect("workers", len(s.procs), 2)
+	s.expect("the oldest is there", s.procs[used[0]] != 0, false)
+	s.one(&msg.KillForMemory{ParkedOnly: true, Over: 1, Used: map[msg.WorkerID]int64{used[1]: 5, used[2]: 9}})
+	s.tick(time.Second)
+	s.expect("workers", len(s.procs), 1)
+}
+
+func TestAParkedWorkerLeavesItsGPUToAnother(t *testing.T) {
+	s := newSim(t, 2, func(c *Config) { c.Resources.GPUIDs = []string{"0"} })
+	for _, model := range []string{"a", "b"} {
+		task := s.submit(s.define(opts(func(o *raygo.Options) {
+			o.GPU, o.Env = raygo.Unit, map[string]string{"MODEL": model}
+		})))
+		s.tick(time.Hour)
+		s.expect("workers while it runs", len(s.procs), 1)
+		s.ok(task, "v")
+		s.tick(time.Hour)
+		s.expect("workers after a pause", len(s.procs), 1)
+	}
+}
+
 // A peer that is given a task of another's job starts workers for the next ones,
-// up to its CPUs, and keeps them until they have been idle for a minute.
+// up to its CPUs, and keeps the unused ones for a minute.
 func TestWorkersAheadOfNeedAtAnExecutor(t *testing.T) {
 	tw := newCluster(t, 2, 4)
 	a, b := tw.sites[0].start(), tw.sites[1]
@@ -126,7 +156,7 @@ func TestWorkersAheadOfNeedAtAnExecutor(t *testing.T) {
 		t.Fatalf("after a task of a job there are %d workers for it on 4 CPUs", n)
 	}
 	tw.run(2 * time.Minute)
-	if n := len(b.c.Workers()); n != 0 {
+	if n := len(b.c.Workers()); n != 1 {
 		t.Fatalf("%d workers were idle for two minutes", n)
 	}
 }

@@ -37,7 +37,7 @@ func newSettings() *settings {
 		node: node.Config{
 			Resources: map[string]float64{}, Labels: map[string]string{},
 			DiskHigh: 0.95, MemoryHigh: 0.95, MemoryCheck: 250 * time.Millisecond,
-			WorkerIdle: time.Minute, WorkerStart: 30 * time.Second, DrainTimeout: 30 * time.Second,
+			WorkerStart: 30 * time.Second, DrainTimeout: 30 * time.Second,
 			MaxTasks: 4_000_000, MaxEvents: 500_000, HistorySize: 256 << 20, JobLog: node.JobLogWrite,
 			CertificateTTL: member.DefaultTTL, KeepFiles: jobdir.Retention, CacheSize: node.DefaultCacheSize,
 		},
@@ -81,7 +81,8 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 
 	fs.IntVar(&n.MaxWorkers, "max-workers", n.MaxWorkers,
 		"maximum number of worker processes (default 64 + 16 per CPU)")
-	fs.DurationVar(&n.WorkerIdle, "worker-idle", n.WorkerIdle, "how long an idle worker process is kept")
+	fs.Var(optionalDuration{&n.WorkerIdle}, "worker-idle",
+		"how long an idle worker process is kept (default: a job keeps up to one for each CPU until it ends)")
 	fs.DurationVar(&n.WorkerStart, "worker-start", n.WorkerStart,
 		"how long a worker process may take to start")
 	fs.StringArrayVar(&n.Pythons, "python", nil,
@@ -170,7 +171,7 @@ func (s *settings) configuration(errOut io.Writer) (node.Config, error) {
 	for _, d := range []struct {
 		flag  string
 		value time.Duration
-	}{{"memory-check", cfg.MemoryCheck}, {"worker-idle", cfg.WorkerIdle}, {"worker-start", cfg.WorkerStart}} {
+	}{{"memory-check", cfg.MemoryCheck}, {"worker-start", cfg.WorkerStart}} {
 		if d.value <= 0 {
 			return cfg, usagef("--%s %v: a positive duration is needed, such as 30s", d.flag, d.value)
 		}

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/dustin/go-humanize"
 
@@ -171,4 +173,24 @@ func (v oneOf) Set(s string) error {
 	}
 	*v.value = s
 	return nil
+}
+
+// optionalDuration is a flag for a positive duration. It is 0 unless it is set.
+type optionalDuration struct{ to *time.Duration }
+
+func (optionalDuration) Type() string { return "duration" }
+
+func (v optionalDuration) String() string {
+	if *v.to == 0 {
+		return ""
+	}
+	return v.to.String()
+}
+
+func (v optionalDuration) Set(text string) (err error) {
+	*v.to, err = time.ParseDuration(text)
+	if err == nil && *v.to <= 0 {
+		return errors.New("a positive duration is needed, such as 30s")
+	}
+	return err
 }

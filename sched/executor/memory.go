@@ -19,7 +19,7 @@ const (
 // have. The largest go first, and those that hold refs last.
 func (x *Executor) killIdle(e *msg.KillForMemory) (enough bool) {
 	spare := slices.DeleteFunc(slices.Clone(x.order), func(w *worker) bool {
-		return w.state != idle || e.Used[w.id] <= 0
+		return w.state != idle || e.Used[w.id] <= 0 || e.ParkedOnly && !w.isParked()
 	})
 	slices.SortStableFunc(spare, func(a, b *worker) int { return cmp.Compare(e.Used[b.id], e.Used[a.id]) })
 	var freed int64
@@ -39,7 +39,7 @@ func (x *Executor) killIdle(e *msg.KillForMemory) (enough bool) {
 // Among equals that is the newest whose task can be tried again; only if there is
 // none, the newest.
 func (x *Executor) killForMemory(e *msg.KillForMemory) {
-	if x.killIdle(e) {
+	if enough := x.killIdle(e); enough || e.ParkedOnly {
 		return
 	}
 	var running []*worker

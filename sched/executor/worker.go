@@ -211,6 +211,7 @@ func (x *Executor) canStartWorker(depth int32) bool {
 
 func (cl *Class) startWorker(devices workerDevices) *worker {
 	x, j, key := cl.x, cl.job, cl.pool(devices)
+	x.freeDevices(devices)
 	x.lastWorker++
 	w := &worker{x: x, id: x.lastWorker, key: key, job: j, startedFor: cl, devices: devices}
 	x.workers[w.id] = w
@@ -262,29 +263,7 @@ func (w *worker) next() {
 	w.state, w.since = idle, x.step.Now
 	if !w.idleTimed {
 		w.idleTimed = true
-		x.step.After(min(idleOverLimit, x.cfg.WorkerIdle), w.idleDue)
-	}
-}
-
-// idleDue stops a worker that has been idle long enough, unless it holds refs.
-func (w *worker) idleDue() {
-	x := w.x
-	w.idleTimed = w.state == idle
-	if !w.idleTimed {
-		return
-	}
-	limit := x.cfg.WorkerIdle
-	if x.count(func(o *worker) bool { return o.state == idle && o.key == w.key }) > x.cpus() ||
-		x.count(func(o *worker) bool { return o.state == idle }) > x.keptWarm() {
-		limit = min(limit, idleOverLimit)
-	}
-	switch rest := w.since.Add(limit).Sub(x.step.Now); {
-	case rest > 0:
-		x.step.After(min(rest, idleOverLimit), w.idleDue) // more may become idle meanwhile
-	case x.host.HoldsRefs(w.proc):
-		x.step.After(idleOverLimit, w.idleDue)
-	default:
-		w.stop(false)
+		x.step.After(min(idleOverLimit, x.idleLimit()), w.idleDue)
 	}
 }
 

@@ -286,6 +286,9 @@ type KillForMemory struct {
 	Reason string
 	// Used has the bytes that each worker uses by itself. A worker that is not listed uses none.
 	Used map[WorkerID]int64
+
+	// ParkedOnly says that no task runs, so only the workers that have long been idle are to go.
+	ParkedOnly bool
 }
 
 // MemoryUsed is a measurement of the workers, made while the core watches their memory.

@@ -61,8 +61,8 @@ type Config struct {
 	// HoldMemory limits each worker to the Memory that its tasks ask for. Tasks that ask for
 	// different amounts then need different workers.
 	HoldMemory bool
-	// WorkerIdle is how long idle workers are kept, up to one for each CPU in each pool. The
-	// default is a minute.
+	// WorkerIdle is how long idle workers are kept, up to one for each CPU in each pool. By
+	// default, a job keeps up to one used worker for each CPU until it ends, and others for a minute.
 	WorkerIdle time.Duration
 	// FullMesh says when the cluster is large. Until then, a core has no use for PeerLoads.
 	FullMesh raygo.FullMesh

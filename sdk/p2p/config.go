@@ -51,7 +51,7 @@ type Config struct {
 	Hide []string
 	// MaxWorkers bounds worker processes. Default: 64 + 16 per CPU.
 	MaxWorkers int
-	// WorkerIdle is how long an idle worker is kept. Default: 60 s.
+	// WorkerIdle is how long an idle worker is kept. By default, a job keeps up to one for each CPU until it ends.
 	WorkerIdle time.Duration
 	// DrainTimeout is how long running tasks get when the peer is drained.
 	// Default: 30 s.

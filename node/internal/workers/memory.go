@@ -17,6 +17,9 @@ import (
 // topUsers is how many of the largest workers are named when one is killed.
 const topUsers = 5
 
+// idleProbe is how often memory is read while no task runs. Workers do not grow then, but other programs may.
+const idleProbe = 5 * time.Second
+
 // MemoryGuard says when a worker is killed to keep the machine from running out of memory.
 type MemoryGuard struct {
 	High  float64 // the share of memory that may be in use; above 1 there is no guard
@@ -46,11 +49,15 @@ func (pool *Pool) GuardMemory(ctx context.Context, guard MemoryGuard) error {
 	pool.Loop.Lock()
 	pool.guardTick = tick
 	pool.Loop.Unlock()
+	var probed time.Time
 	for tick.Wait(ctx) {
-		if !pool.busy() { // skip the probe, which reads several files
+		isBusy, hasProcesses := pool.activity()
+		if isBusy {
+			tick.Stir()
+		} else if !hasProcesses || time.Since(probed) < idleProbe { // skip the probe, which reads several files
 			continue
 		}
-		tick.Stir()
+		probed = time.Now()
 		total, available := probe()
 		if total <= 0 {
 			continue
@@ -62,7 +69,7 @@ func (pool *Pool) GuardMemory(ctx context.Context, guard MemoryGuard) error {
 		}
 		own, top := pool.memoryUsers()
 		pool.Loop.Do(&msg.KillForMemory{
-			Over: int64((used - guard.High) * float64(total)),
+			Over: int64((used - guard.High) * float64(total)), ParkedOnly: !isBusy,
 			Used: own, Reason: fmt.Sprintf("%.1f %% of %d MiB are in use, the limit is %.1f %%; most is used by %s",
 				100*used, total>>20, 100*guard.High, top),
 		})
@@ -70,11 +77,11 @@ func (pool *Pool) GuardMemory(ctx context.Context, guard MemoryGuard) error {
 	return nil
 }
 
-// busy reports whether any task runs. While none does, the workers do not grow.
-func (pool *Pool) busy() bool {
+// activity reports whether any task runs, and whether there may be workers or fork servers.
+func (pool *Pool) activity() (isBusy, hasProcesses bool) {
 	pool.Loop.Lock()
 	defer pool.Loop.Unlock()
-	return pool.Loop.Core().Counts().Running > 0
+	return pool.Loop.Core().Counts().Running > 0, len(pool.workers)+len(pool.pythonJobs) > 0
 }
 
 // measureIfWatched tells the core what the workers use, if it runs fewer calls of a function after a kill.
