@@ -257,7 +257,7 @@ func NumReturns(n int) Option {
 }
 
 // Backpressure pauses a generator when so many items or bytes are unread. The defaults are 64 items
-// and 16 MiB.
+// and 16 MiB. Unlike limits that are set here, they grow while the consumer takes nothing.
 func Backpressure(items int, bytes int64) Option {
 	return func(s *settings) error {
 		switch {
@@ -268,6 +268,9 @@ func Backpressure(items int, bytes int64) Option {
 				"want at least 1 of each, or nothing could be yielded", items, bytes)
 		}
 		s.wire.BackpressureItems, s.wire.BackpressureBytes = items, bytes
+		if hasDefaultBackpressure(&s.wire) {
+			s.wire.BackpressureBytes-- // A worker knows the defaults by their values.
+		}
 		return nil
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"os"
+	"time"
 	"unsafe"
 
 	shared "github.com/raygo/raygo"
@@ -125,19 +127,41 @@ func (out *outbound) await(ctx context.Context, size int64) error {
 			out.ahead -= out.sizes[0]
 			out.sizes = out.sizes[1:]
 			out.counted++
+			out.window.doublings = 0
 		}
 		behind := int(out.res.Items - out.counted)
-		if behind < opts.BackpressureItems && (out.ahead < opts.BackpressureBytes || behind == 0) {
+		if out.window.allows(opts, behind, out.ahead) {
 			s.mu.Unlock()
 			return nil
 		}
 		w := &waiter{left: 1, bad: -1}
 		r.creditWait = w
 		s.mu.Unlock()
-		if err := r.blocked(ctx, ipc.BlockGet, w); err != nil {
+		if err := out.pause(ctx, behind, w); err != nil {
 			return err
 		}
 	}
+}
+
+// pause waits for the consumer. With the default limits it gives up after a while, and doubles them.
+func (out *outbound) pause(ctx context.Context, behind int, w *waiter) error {
+	r, opts := out.r, &out.r.class.class.Options
+	kind := ipc.BlockGet
+	switch {
+	case !hasDefaultBackpressure(opts):
+	case !isFinal(opts, behind, out.ahead):
+		var patience time.Duration
+		kind, patience = out.window.pause(out.counted > 0, out.ahead)
+		out.window.doublings++
+		worker, task := r.w, r.id
+		defer time.AfterFunc(patience, func() { worker.credit(task, 0) }).Stop()
+	case keepsResources(opts) && !out.window.hasWarned:
+		out.window.hasWarned = true
+		fmt.Fprintf(os.Stderr, "raygo: %s pauses with %d unread items of %d MiB, and keeps its resources other than "+
+			"CPUs. Read or close its stream, or raise the limit with raygo.Backpressure.\n",
+			r.class.f.name, behind, out.ahead>>20)
+	}
+	return r.blocked(ctx, kind, w)
 }
 
 // credit handles a Credit frame, which says how many items were consumed.

@@ -9,7 +9,6 @@ import struct
 import sys
 import threading
 import weakref
-from collections import deque
 from collections.abc import Callable
 from itertools import islice
 from time import monotonic_ns
@@ -29,6 +28,7 @@ from raygo._worker import _digest
 from raygo._worker._baseline import Baseline
 from raygo._worker._from_go import Caller
 from raygo._worker._functions import Functions
+from raygo._worker._window import Window
 from raygo.exceptions import ObjectStoreFullError, RayError, TaskTimeoutError
 
 # How an Execute frame begins: the task's ID, the attempt's number, the number of the award (the owner's grant of the
@@ -104,9 +104,7 @@ class Task(Attempt):
     sent = 0
     # The number of items that the consumer has taken.
     credit = 0
-    # The size in bytes of each item that was sent and not yet taken, oldest first. `_ahead_bytes` is their sum.
-    _ahead: deque[int]
-    _ahead_bytes = 0
+    _window: Window
     # The digest of the generator's items so far. It is None if they are not compared.
     _digest: int | None = None
 
@@ -372,13 +370,13 @@ class Task(Attempt):
                 took = monotonic_ns() - start
                 del item
                 if not self._may_go_on() and not self._worker.until(self._may_go_on, _LEND_CPU_AFTER):
-                    self._worker.pause(self._may_go_on, _wire.IN_ITEM if self.cls.own_limit else _wire.IN_GET)
+                    self._pause()
         self._end_stream()
 
     def _begin_stream(self) -> None:
         if self._worker.reads_digests and _wire.CHANGED_ITEMS not in self.cls.options.get(_wire.RETRY_ON, ()):
             self._digest = 0
-        self._ahead = deque()
+        self._window = Window(self.cls.name, self.cls.options)
         self._most = int(os.environ.get("RAY_max_num_generator_returns", -1))
 
     def _end_stream(self) -> None:
@@ -410,17 +408,25 @@ class Task(Attempt):
             self._digest = _digest.extend(self._digest, item, encoded)
             trailer = _digest.trailer(self._digest)
         self._yield(outcome, trailer)
-        self._ahead.append(_wire.PLACED.unpack_from(outcome, 4)[4] if outcome[4] == STORED else len(outcome))
-        self._ahead_bytes += self._ahead[-1]
+        self._window.add(_wire.PLACED.unpack_from(outcome, 4)[4] if outcome[4] == STORED else len(outcome))
 
     def _may_go_on(self) -> bool:
         """Say whether the generator's consumer is near enough for one more item."""
-        options, ahead = self.cls.options, self._ahead
-        while ahead and self.items - len(ahead) < self.credit:
-            self._ahead_bytes -= ahead.popleft()
-        if not ahead or options.get(_wire.FIXED_YIELDS):
-            return True
-        return bool(len(ahead) < options[_wire.AHEAD_ITEMS] and self._ahead_bytes < options[_wire.AHEAD_BYTES])
+        return self._window.has_room(self.items - self.credit)
+
+    def _pause(self) -> None:
+        if self.cls.own_limit:
+            self._worker.pause(self._may_go_on, _wire.IN_ITEM)
+            return
+        while not self._may_go_on():
+            credit = self.credit
+            seconds, why = self._window.next_pause()
+            self._worker.block(self._may_go_on if seconds else self._has_left_bound, seconds, why=why)
+            if self.credit == credit:
+                self._window.widen()
+
+    def _has_left_bound(self) -> bool:
+        return self._may_go_on() or not self._window.is_final()
 
     def _yield(self, outcome: bytes, trailer: bytes = b"") -> None:
         self._worker.send(_wire.frame(_wire.YIELD, b"".join((self.mark, outcome, trailer))))
