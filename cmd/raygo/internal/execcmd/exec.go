@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raygo/raygo/cmd/internal/flagtext"
 	"github.com/raygo/raygo/cmd/raygo/internal/builds"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/shell"
@@ -29,7 +30,8 @@ type execFlags struct {
 	replace, colsep     string
 	jobLog              string
 	baseFiles, argFiles []string
-	cpus                float64
+	cpus, gpus          float64
+	memory              int64
 	jobs                shell.Jobs
 	retries             int
 	timeout             secondsOrDuration
@@ -92,6 +94,11 @@ func New(s *cli.Flags) *cobra.Command {
 	flags.BoolVar(&f.discard, "discard-files", false, "do not bring back the files that commands write")
 	flags.StringVar(&f.workDir, "workdir", "", "run in `DIR`, which every peer has, and copy no files")
 	flags.Float64Var(&f.cpus, "num-cpus", f.cpus, "reserve `N` CPUs for each command")
+	flags.Float64Var(&f.gpus, "num-gpus", 0, "reserve `N` GPUs for each command, which sees only those")
+	flags.Func("memory", "reserve `SIZE` for each command, such as 2GiB", func(text string) (err error) {
+		f.memory, err = flagtext.Size(text)
+		return err
+	})
 	flags.StringVar(&f.labels, "labels", "",
 		"run only on peers whose labels match `SELECTOR`, such as zone=eu,disk!=hdd")
 	flags.VarP(&f.jobs, "jobs", "j",
@@ -149,6 +156,8 @@ func (f *execFlags) check(cmd *cobra.Command, words []string) error {
 		return cli.Usagef("--as %q is not one of %s", f.as, strings.Join(shell.Forms, ", "))
 	case f.cpus < 0 || math.IsNaN(f.cpus) || math.IsInf(f.cpus, 0):
 		return cli.Usagef("--num-cpus %v is not a valid number of CPUs", f.cpus)
+	case !(f.gpus >= 0) || math.IsInf(f.gpus, 0) || f.gpus > 1 && f.gpus != math.Trunc(f.gpus):
+		return cli.Usagef("--num-gpus %v: give a whole number of GPUs, or a fraction of one", f.gpus)
 	case f.retries < 0, f.timeout < 0:
 		return cli.Usagef("--retries and --timeout cannot be negative")
 	case f.keep < 1 && cmd.Flags().Changed("max-output"):
@@ -171,7 +180,7 @@ func (f *execFlags) options(t *shell.Template) (o *shell.Options, err error) {
 	o = &shell.Options{
 		Template: t, As: f.as, BaseFiles: f.baseFiles, Overwrite: f.overwrite, Discard: f.discard,
 		Jobs: f.jobs, Retries: f.retries, Timeout: time.Duration(f.timeout), Most: f.keep, Halt: f.halt,
-		CPUs: f.cpus, Labels: f.labels,
+		CPUs: f.cpus, GPUs: f.gpus, Memory: f.memory, Labels: f.labels,
 	}
 	if f.workDir != "" {
 		o.As = shell.AsText
@@ -251,6 +260,7 @@ func (f *execFlags) execute(
 		return err
 	}
 	o.Note, o.ShareCPUs = report.note, !cmd.Flags().Changed("num-cpus")
+	o.NoteGPUs = !cmd.Flags().Changed("num-gpus")
 	h, err := cli.HostPeer(cmd.Context(), &s.Place, cmd.ErrOrStderr())
 	if err != nil {
 		return err

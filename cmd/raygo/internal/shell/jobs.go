@@ -54,21 +54,22 @@ func (j *Jobs) count(cpus int) int {
 	return max(n, 1)
 }
 
-// usableCPUs returns the total CPUs of the live peers whose labels match selector. An empty
+// usable returns the total CPUs and GPUs of the live peers whose labels match selector. An empty
 // selector matches all.
-func usableCPUs(ctx context.Context, selector string) (cpus float64, err error) {
+func usable(ctx context.Context, selector string) (cpus, gpus float64, err error) {
 	if selector == "" {
 		all, err := raygo.ClusterResources(ctx)
-		return all["CPU"], err
+		return all["CPU"], all["GPU"], err
 	}
 	peers, err := raygo.Nodes(ctx)
 	for _, peer := range peers {
 		matches, _ := msg.Match(selector, peer.Labels) // the first command reports a bad selector
 		if matches && peer.Alive {
 			cpus += peer.Total["CPU"]
+			gpus += peer.Total["GPU"]
 		}
 	}
-	return cpus, err
+	return cpus, gpus, err
 }
 
 // plan returns how many commands are kept submitted at a time, and the CPUs that each reserves. total is the

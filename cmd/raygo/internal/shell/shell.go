@@ -55,6 +55,11 @@ type Options struct {
 	// ShareCPUs says that, if Jobs is set, each command reserves the fraction of a CPU at which
 	// that many fit at once, instead of CPUs.
 	ShareCPUs bool
+	// GPUs and Memory, in bytes, are what else each command reserves.
+	GPUs   float64
+	Memory int64
+	// NoteGPUs asks for a note if the peers have GPUs, since the commands will see none.
+	NoteGPUs bool
 	// Retries is how often a command that failed runs again.
 	Retries int
 	// Timeout limits each run of a command. 0 means no limit.
@@ -177,12 +182,15 @@ func Run(ctx context.Context, o *Options, inputs Inputs, done func(*Result) erro
 }
 
 func newRunner(ctx context.Context, o *Options) (*runner, error) {
-	cpus, err := usableCPUs(ctx, o.Labels)
+	cpus, gpus, err := usable(ctx, o.Labels)
 	if err != nil {
 		return nil, fmt.Errorf("ask how many CPUs there are: %w", err)
 	}
+	if gpus > 0 && o.NoteGPUs {
+		o.Note("the commands see no GPU: --num-gpus 1 gives each one, and --num-gpus 0 omits this note")
+	}
 	window, each := o.plan(cpus)
-	options := append(retryOptions(o.Retries), raygo.NumCPUs(each))
+	options := append(retryOptions(o.Retries), raygo.NumCPUs(each), raygo.NumGPUs(o.GPUs), raygo.Memory(o.Memory))
 	if o.Labels != "" {
 		options = append(options, raygo.Strategy(raygo.Labels(o.Labels)))
 	}
