@@ -31,7 +31,7 @@ func (f *Flags) Printer(cmd *cobra.Command) show.Printer {
 // Dial connects to the peer that the flags name. For a remote peer it starts a bridge, a peer in
 // this process that forwards to the cluster. The bridge stops when the client is closed.
 func (f *Flags) Dial(cmd *cobra.Command) (*ask.Client, error) {
-	return f.Connect(cmd.Context())
+	return f.connectOrParent(cmd.Context())
 }
 
 // IsTerminal reports whether w is a terminal of known width on which progress bars can be drawn.

@@ -119,6 +119,24 @@ func (p *Place) Connect(ctx context.Context) (*ask.Client, error) {
 	return p.connectAt(ctx, addrs)
 }
 
+// parentVariable has the address of the private peer of the Python program that has started this command.
+const parentVariable = "RAYGO_PARENT_ADDRESS"
+
+// connectOrParent is Connect. If no address is given and no peer answers, it tries the private peer of the program
+// that has started this command, such as a notebook.
+func (p *Place) connectOrParent(ctx context.Context) (*ask.Client, error) {
+	c, err := p.Connect(ctx)
+	parent := os.Getenv(parentVariable)
+	isNamed := cmp.Or(p.Address, os.Getenv(ask.Variable), p.Join, p.JoinFile, ask.Auto) != ask.Auto
+	if !errors.Is(err, ask.ErrNoPeer) || parent == "" || isNamed {
+		return c, err
+	}
+	if ofParent, parentErr := ask.Dial(ctx, parent); parentErr == nil {
+		return ofParent, nil
+	}
+	return nil, err
+}
+
 // connectAt starts a bridge to the cluster at addrs and connects to it. Closing the client stops
 // the bridge.
 func (p *Place) connectAt(ctx context.Context, addrs []string) (*ask.Client, error) {

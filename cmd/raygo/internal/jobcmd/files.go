@@ -52,7 +52,7 @@ func (f *finder) with(cmd *cobra.Command, args []string, use func(*results.Kept)
 		}
 	}
 	shelved := f.shelved(job, cmd.ErrOrStderr())
-	c, err := f.flags.Dial(cmd)
+	c, err := f.flags.Connect(cmd.Context())
 	unnamed := f.flags.Address == "" && errors.Is(err, ask.ErrNoPeer)
 	switch {
 	case err == nil:

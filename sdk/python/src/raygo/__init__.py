@@ -114,6 +114,8 @@ _session.begin_with(lambda: importlib.import_module("raygo._driver._driver").ens
 # A worker may have a copy of all the variables of a submitted program: vLLM makes one.
 if "RAYGO_SCRIPT_SETUP" in os.environ and os.environ.keys().isdisjoint(("RAYGO_WORKER_FD", "RAYGO_PARENT_WORKER")):
     importlib.import_module("raygo._in_script").install()
+if os.environ.keys().isdisjoint(("RAYGO_WORKER_FD", "RAYGO_AS_RAY")):
+    importlib.import_module("raygo._calls._two_cores").watch()
 del os
 
 if TYPE_CHECKING:

@@ -78,7 +78,7 @@ _HARMLESS = ("redis_password", "redis_username", "enable_object_reconstruction")
 # own that begin with RAY_, so these are named.
 _UNREAD = re.compile(
     r"RAY_(?:[a-z]\w+|USE_TLS|TLS_\w+|ENABLE_K8S_\w+|REDIS_\w+|CGRAPH_\w+|DEFAULT_\w+|JOB_CONFIG_JSON_ENV_VAR"
-    r"|ENABLE_ZERO_COPY_TORCH_TENSORS|OBJECT_STORE_ALLOW_SLOW_STORAGE|DEBUG|DEBUG_POST_MORTEM)"
+    r"|OBJECT_STORE_ALLOW_SLOW_STORAGE|DEBUG|DEBUG_POST_MORTEM)"
 )
 _LABEL_VARIABLES = {
     "RAY_NODE_MARKET_TYPE": "ray.io/market-type",

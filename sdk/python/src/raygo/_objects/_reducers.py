@@ -15,7 +15,8 @@ from typing import Any, cast
 
 import cloudpickle
 
-from raygo._objects import _annotations, _lazy_imports
+from raygo._objects import _annotations, _lazy_imports, _tensors
+from raygo._protocol._arena import shares_tensors
 from raygo.exceptions import _blank, _fill, _members, _state
 
 CACHED = type(functools.cache(abs))
@@ -42,6 +43,8 @@ def reducer_of(cls: type) -> Reducer | None:
         return _exception
     if cls is _lazy_imports.TYPE:
         return _lazy_imports.reduce
+    if cls is getattr(sys.modules.get("torch"), "Tensor", None) and shares_tensors():
+        return _tensors.reduce
     names = {f"{getattr(base, '__module__', '')}.{base.__name__}" for base in cls.__mro__}
     if "pyarrow.lib.Array" in names:  # tables and batches are pickled as their arrays
         return _arrow

@@ -227,6 +227,7 @@ class Session(Connection, abc.ABC):
         self.deaths = Deaths()
         # Counts the notices of medium values: those that fit a frame, and come only when they are asked for.
         self.medium_notices = 0
+        self.loaded_bytes = 0  # of large values, since a worker has last looked for garbage
         self.read_medium = False  # the last `get` had such a value
         self.halted = False  # the peer has asked for no more calls for now
         self.full: frozenset[bytes] = frozenset()  # actors that take no more calls of this process for now

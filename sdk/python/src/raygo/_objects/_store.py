@@ -131,6 +131,7 @@ def load(
     elif kind == STORED and payload.size <= session.inline_limit:  # a copy costs less than a mapping, and pins nothing
         result = decode(form, session.arena.read(payload), in_place=True)
     elif kind == STORED:
+        session.loaded_bytes += payload.size
         in_place = session.arena.may_keep(payload) if ref else in_place or session.arena.is_free(payload)
         result = decode(form, session.arena.view(payload, ref), in_place)
     elif kind == FAILED:

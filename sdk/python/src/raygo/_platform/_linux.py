@@ -135,6 +135,22 @@ def _await_dumps(fd: int, armed: _thread.LockType) -> None:
             pass
 
 
+def private_memory() -> int:
+    """Return the bytes that this process has in use, without files and shared memory. Return 0 if that is unknown."""
+    try:
+        with open("/proc/self/statm", "rb") as file:
+            _, resident, shared, *_ = map(int, file.read().split())
+    except OSError:  # a task has used up the descriptors
+        return 0
+    return (resident - shared) * mmap.PAGESIZE
+
+
+def release_freed_memory() -> None:
+    """Give the system the memory that glibc keeps for reuse."""
+    if hasattr(libc, "malloc_trim"):
+        libc.malloc_trim(ctypes.c_size_t(0))
+
+
 # The rest is for templates, which peers start only on Linux.
 
 
@@ -155,9 +171,13 @@ def let_children_trace() -> None:
     libc.prctl(_PR_SET_PTRACER, ctypes.c_ulong(os.getpid()))
 
 
-def count_descriptors() -> int:
-    """Count the open files of this process."""
-    return len(os.listdir("/proc/self/fd")) - 1  # the listing has one too
+def open_files() -> dict[int, str]:
+    """Name the open files of this process, by descriptor."""
+    files = {}
+    for number in os.listdir("/proc/self/fd"):
+        with contextlib.suppress(FileNotFoundError):  # that of the listing
+            files[int(number)] = os.readlink(f"/proc/self/fd/{number}")
+    return files
 
 
 def other_threads() -> list[str]:

@@ -6,6 +6,8 @@ import contextlib
 import ctypes
 import mmap
 import os
+import resource
+import sys
 import select
 import socket
 from collections.abc import Callable, Iterable
@@ -105,3 +107,12 @@ def dump_stacks_on_input(fd: int) -> None:
 
 def uts_namespace() -> str:
     return ""
+
+
+def private_memory() -> int:
+    """Return the most bytes that this process has had in use, since POSIX does not tell the present number."""
+    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * (1 if sys.platform == "darwin" else 1024)
+
+
+def release_freed_memory() -> None:
+    """Do nothing: the allocator decides."""

@@ -7,6 +7,7 @@ next task. They pin nothing: a mapping shows whatever the peer has at its place 
 from __future__ import annotations
 
 import ctypes
+import functools
 import mmap
 import os
 import weakref
@@ -31,6 +32,12 @@ class _Memory(ctypes.Array[ctypes.c_ubyte]):
 
     _type_ = ctypes.c_ubyte
     _length_ = 1 << 48
+
+
+@functools.cache
+def shares_tensors() -> bool:
+    """Say whether torch's tensors point into views. They can be written to, so views are then copy-on-write."""
+    return os.environ.get("RAY_ENABLE_ZERO_COPY_TORCH_TENSORS", "").lower() in ("1", "true")
 
 
 def aligned(size: int) -> memoryview:
@@ -131,7 +138,10 @@ class Arena:
         with self._mapping:
             memory = self._mapped(extent)
             if memory is None:
-                address = self._take(extent, mmap.PROT_READ)
+                if shares_tensors():
+                    address = map_memory(extent.size, _WRITABLE, mmap.MAP_PRIVATE, *self._place(extent))
+                else:
+                    address = self._take(extent, mmap.PROT_READ)
                 memory = _Memory.from_address(address)
                 self._views[extent.offset] = weakref.ref(memory)
                 self._sizes[address] = extent.size
@@ -215,8 +225,8 @@ class Arena:
             self._views.pop(extent.offset, None)
         del self._sizes[address]
         self._viewed -= 0 if self._on_disk(extent) else extent.size
-        if address in self._copies:
-            self._copies.remove(address)
+        if address in self._copies or shares_tensors():
+            self._copies.discard(address)
             libc.munmap(address, extent.size)
         else:
             self._put_back(extent, mmap.PROT_READ, address)

@@ -24,7 +24,7 @@ from raygo._objects._session import Session
 from raygo._objects._unread import Call
 from raygo._protocol import _failures, _wire
 from raygo._protocol._wire import ARG_INLINE, INLINE, NO_IDS, OBJECT_ID, STORED, U32, Value
-from raygo._worker import _digest
+from raygo._worker import _digest, _garbage
 from raygo._worker._baseline import Baseline
 from raygo._worker._from_go import Caller
 from raygo._worker._functions import Functions
@@ -149,6 +149,9 @@ class Task(Attempt):
         return self._note + self._result(status, start)
 
     def _result(self, status: int, start: int) -> bytes:
+        if self._worker.loaded_bytes >= _garbage.CHECK_AFTER:
+            self._worker.loaded_bytes = 0
+            _garbage.collect_if_grown()
         if self._stored:
             self._pin_survivors()
         head = RESULT.pack(self.mark, status, monotonic_ns() - start, self.items, len(self._outcomes))
@@ -330,11 +333,14 @@ class Task(Attempt):
             raise RuntimeError(f"a worker could not load the {what}: {error!r}") from error
         if len(sys.modules) != modules:
             self._worker.keep_process_state()
+        if cls.go:
+            return function
+        kind, _, payload = (INLINE, 0, cls.code) if cls.code else values[given[2]]
+        size = payload.size if kind == STORED else len(payload)
         if cls.signature == _wire.CODE_IN_ARGUMENT:
-            kind, _, payload = values[given[2]]
-            functions.add_redefined(given[2], function, payload.size if kind == STORED else len(payload))
-        elif not cls.go:
-            functions.add(cls.signature, function)
+            functions.add_redefined(given[2], function, size)
+        else:
+            functions.add(cls.signature, function, cls.function, size)
         return function
 
     def _outcome(self, index: int, value: Any, crowded: bool = False) -> bytes:

@@ -88,7 +88,8 @@ def _check_start() -> None:
         # Debian has one in its standard library. That of raygo gives its place in sys.modules to any that it shadows.
         if file and os.path.dirname(file) != _search.STDLIB and not file.endswith("/_as_ray/sitecustomize.py"):
             _refuse(f"{file} must run in each worker")
-    if _linux.count_descriptors() > _CONNECTION + 1:
+    # The inheritable ones have come from the peer, and a new worker would have them too.
+    if not all(map(os.get_inheritable, _linux.open_files())):
         _refuse("a .pth file has left a file open")
 
 
@@ -105,7 +106,7 @@ def _import(packages: Sequence[str], installed: tuple[str, ...]) -> None:
     _streams.standard()  # packages keep sys.stderr for their logs
     begin = _session.begin_with(lambda: _refuse("an import has used the job"))
     modules = set(sys.modules)
-    descriptors = _linux.count_descriptors()
+    descriptors = _linux.open_files()
     gc.disable()  # imports leave little garbage, and looking for it takes an eighth of their time
     for name in packages:
         importlib.import_module(name)
@@ -114,7 +115,7 @@ def _import(packages: Sequence[str], installed: tuple[str, ...]) -> None:
     for name, file in _search.own_modules(sys.modules.keys() - modules).items():
         if not file.startswith(installed):
             _refuse(f"{name} is a module of the program")
-    if _linux.count_descriptors() != descriptors:
+    if _linux.open_files() != descriptors:
         _refuse("an import has left a file open")
 
 
