@@ -196,6 +196,9 @@ const (
 // ImportsVariable in the Env of a class lists the Python packages that its worker may have imported in advance.
 const ImportsVariable = "RAYGO_IMPORTS"
 
+// SharedModulesVariable in the Env of a class lists the Python modules that its workers share with their fork server.
+const SharedModulesVariable = "RAYGO_SHARED_MODULES"
+
 // PerPeerVariable in the Env of a class is "LIMIT NAME". A peer starts a task or an actor of the class only while it
 // runs fewer than LIMIT with that NAME. Peers before 0.5.0 ignore it.
 const PerPeerVariable = "RAYGO_PER_PEER"

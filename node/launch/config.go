@@ -147,6 +147,8 @@ type Spec struct {
 	Args []string
 	// Forks says that the program can serve as a template, from which such workers are forked.
 	Forks bool
+	// Auxiliary says that the process only prepares for workers, as an installer does.
+	Auxiliary bool
 	// ByEnv says that Program is env(1), which runs the command in Args.
 	ByEnv bool
 	// Name is the worker's argv[0]. Default: the program's path.

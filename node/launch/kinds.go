@@ -47,7 +47,8 @@ type kind struct {
 
 	// templates.mu guards the rest.
 	idle     *time.Timer
-	users    int  // workers that are starting from the template
+	users    int  // workers that are starting from the template, or that share its modules
+	shares   bool // its template imports shared modules: see shared.go
 	admitted bool // it has had a place among maxTemplates
 	counted  bool // it has one now
 }
@@ -80,7 +81,8 @@ func (t *templates) use(box *sandbox, w *cell.Worker) *kind {
 	k := t.kinds[key]
 	if k == nil && len(t.kinds) < maxKinds {
 		k = t.add(key)
-		if !slices.ContainsFunc(w.Env, namesImports) {
+		k.shares = slices.ContainsFunc(w.Env, namesSharedModules)
+		if !k.shares && !slices.ContainsFunc(w.Env, namesImports) {
 			return nil
 		}
 	}
@@ -102,6 +104,10 @@ func namesImports(variable string) bool {
 	return strings.HasPrefix(variable, raygo.ImportsVariable+"=")
 }
 
+func namesSharedModules(variable string) bool {
+	return strings.HasPrefix(variable, raygo.SharedModulesVariable+"=")
+}
+
 // add makes a kind. t.mu is held.
 func (t *templates) add(key kindKey) *kind {
 	k := &kind{kindKey: key, template: template{turn: make(chan struct{}, 1)}}
@@ -119,7 +125,11 @@ func (t *templates) done(k *kind) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	k.users--
-	if k.users == 0 && t.kinds[k.kindKey] == k {
+	switch {
+	case k.users > 0 || t.kinds[k.kindKey] != k:
+	case k.shares && k.life.Err() == nil:
+		k.idle.Reset(sharedIdle)
+	default:
 		k.idle.Reset(templateIdle)
 	}
 }

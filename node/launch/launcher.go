@@ -234,6 +234,12 @@ func (l *Launcher) startIn(ctx context.Context, box *sandbox, s *Spec) (*Process
 func (l *Launcher) forkOrExecute(
 	ctx context.Context, box *sandbox, s *Spec, w cell.Worker, sc *Script,
 ) (*Process, error) {
+	if s.sharesModules() {
+		if p := l.forkShared(ctx, box, s, w); p != nil {
+			return p, nil
+		}
+		return l.execute(ctx, box, s, w, sc)
+	}
 	// Only on Linux can a cell adopt a fork, and the libraries of macOS do not survive one.
 	if platform.IsLinux && mayFork(s, os.Environ(), w.Env) {
 		if k := l.templates.use(box, &w); k != nil {

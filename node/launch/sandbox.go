@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"path/filepath"
+	"sync"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -36,6 +37,8 @@ type sandbox struct {
 	socketErr error
 	// err is why the sandbox could not be set up. cell is nil then.
 	err error
+	// unshared has the reasons that sayUnshared has given, which are a few constants.
+	unshared sync.Map
 
 	// Launcher.mu guards the rest.
 	workers int  // running or starting

@@ -18,7 +18,8 @@ import (
 // A template is a worker's command with templateArgument at its end. Its descriptor 3 carries this protocol, in
 // which numbers are big-endian:
 //
-//  1. The template sends one byte when it is ready. If it writes any output before that, it is not used.
+//  1. The template sends one byte when it is ready. If it writes any output before that, it is not used, unless
+//     it has shared modules.
 //  2. The peer sends a worker's soft RLIMIT_LOCKS in eight bytes, with the worker's descriptors 0 to 3.
 //  3. The template forks twice, so that the worker becomes a child of the cell. It puts the worker into a process
 //     group of its own, and answers with the process ID in four bytes.
@@ -33,6 +34,8 @@ const (
 	readyWait = time.Minute
 	forkWait  = 10 * time.Second
 )
+
+var errExplained = errors.New("it refuses to fork")
 
 // template is a process from which workers with one command, directory and environment are forked.
 type template struct {
@@ -73,6 +76,9 @@ func (l *Launcher) forkFrom(ctx context.Context, k *kind, s *Spec, worker cell.W
 	if ctx.Err() == nil && k.life.Err() == nil {
 		l.templates.failures.Add(1)
 		l.log.Info("a fork server failed, so workers start as new processes", "job", s.Job, "err", err)
+		if s.sharesModules() && !served && !errors.Is(err, errExplained) {
+			k.sandbox.sayUnshared(s, "their fork server has died or hung: see the peer's log")
+		}
 	}
 	k.end()
 	if served { // another template may well work. One that never did is not tried again while its kind is in use.
@@ -85,8 +91,12 @@ func (l *Launcher) forkFrom(ctx context.Context, k *kind, s *Spec, worker cell.W
 func (l *Launcher) startTemplate(ctx context.Context, k *kind, s *Spec, worker cell.Worker) error {
 	var spoke atomic.Bool
 	quiet := *s
-	quiet.OutputPart = nil
-	quiet.Output = func(bool, []byte) { spoke.Store(true) }
+	wait := sharedReadyWait
+	if !s.sharesModules() {
+		wait = readyWait
+		quiet.OutputPart = nil
+		quiet.Output = func(bool, []byte) { spoke.Store(true) }
+	}
 	worker.Args = append(slices.Clone(worker.Args), templateArgument)
 	p, err := l.execute(ctx, k.sandbox, &quiet, worker, nil)
 	if err != nil {
@@ -105,13 +115,16 @@ func (l *Launcher) startTemplate(ctx context.Context, k *kind, s *Spec, worker c
 		l.templates.release(k)
 	})
 	defer context.AfterFunc(ctx, p.Kill)()
-	_ = p.conn.SetDeadline(time.Now().Add(readyWait)) // a closed connection shows in the next line
+	_ = p.conn.SetDeadline(time.Now().Add(wait)) // a closed connection shows in the next line
 	if _, err := io.ReadFull(p.conn, make([]byte, 1)); err != nil {
 		p.Kill()
+		if p.Exit().Code == exitExplained {
+			err = errExplained
+		}
 		return fmt.Errorf("wait for the fork server: %w (%s)", err, p.Exit().Report())
 	}
 	p.DrainOutput()
-	if spoke.Load() || p.InLine() {
+	if spoke.Load() || p.InLine() && !s.sharesModules() {
 		return errors.New("the fork server has written output, which each worker should show")
 	}
 	return nil

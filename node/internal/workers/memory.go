@@ -67,6 +67,11 @@ func (pool *Pool) GuardMemory(ctx context.Context, guard MemoryGuard) error {
 			pool.measureIfWatched()
 			continue
 		}
+		if pool.Launcher != nil {
+			if dropped := pool.Launcher.DropIdleTemplates(); dropped {
+				continue
+			}
+		}
 		own, top := pool.memoryUsers()
 		pool.Loop.Do(&msg.KillForMemory{
 			Over: int64((used - guard.High) * float64(total)), ParkedOnly: !isBusy,

@@ -50,7 +50,7 @@ def main() -> None:
         from raygo._worker import _template
 
         sys.orig_argv.pop()
-        _template.serve(start, packages)
+        _template.serve(start_file, start, packages)
     _worker.main(start_file, start)
 
 

@@ -34,6 +34,7 @@ class RuntimeEnv(dict[str, Any]):
         py_executable: a command that takes the place of ``python``.
         worker_process_setup_hook: a function that each worker calls first, or its name as ``module.function``.
         preload_modules: names of modules that each worker imports first.
+        shared_modules: names of modules that are imported once on each machine. Workers are forked from there.
         config: a `RuntimeEnvConfig`.
         go: a Go executable or its package's folder, for `raygo.go`. Only a job has this.
 

@@ -21,7 +21,7 @@ class _Watch:
             self.has_warned = True
             _notices.warn(
                 f"{name} will run on Ray itself, not on raygo. To run it on raygo, start the program with "
-                "`python -m raygo PROGRAM`, or set RAYGO_AS_RAY=1 before Python or Jupyter starts"
+                "`python -m raygo PROGRAM`, or start Jupyter with `python -m raygo -m jupyter lab`"
             )
 
 

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from raygo._objects._session import Session
 
 VARIABLE = "RAYGO_RUNTIME_ENV"
+SHARED_MODULES = "RAYGO_SHARED_MODULES"  # raygo.SharedModulesVariable
 
 # Up to this size a task's own files are part of its options. Larger ones travel as the job's bundle does.
 MAX_TASK_FILES = 512 << 10
@@ -31,6 +32,7 @@ _FIELDS: dict[str, tuple[type, ...]] = {
     "py_modules": (list, tuple),
     "excludes": (list, tuple),
     "preload_modules": (list, tuple),
+    "shared_modules": (list, tuple),
     "pip": (list, dict, *_PATH),
     "uv": (list, dict, *_PATH),
     "conda": (dict, *_PATH),
@@ -70,6 +72,9 @@ def checked(env: Mapping[str, Any] | None) -> dict[str, Any]:
             raise TypeError(f"runtime_env['env_vars'] must map str to str, which {name!r} does not")
         if not name or "=" in name or "\0" in name + value:
             raise ValueError(f"runtime_env['env_vars']: {name!r} with its value is not a valid environment variable")
+    for module in env.get("shared_modules", ()):
+        if not isinstance(module, str) or not all(map(str.isidentifier, module.split("."))) or module == "__main__":
+            raise ValueError(f"runtime_env['shared_modules'] has {module!r}: name a module as `import` does")
     for one, other in _EXCLUSIVE:
         if one in env and other in env:
             raise ValueError(f"runtime_env has both {one!r} and {other!r}: keep one")
@@ -97,10 +102,12 @@ def _absolute(named: Any) -> Any:
     return os.path.abspath(os.path.expanduser(named)) if is_path else named
 
 
-def begin_worker(start: dict[str, Any]) -> None:
-    """Makes the PythonEnv of a worker what its calls inherit, and runs its worker_process_setup_hook."""
+def enter(start: Mapping[str, Any]) -> None:
+    """Makes the PythonEnv of a worker what its calls inherit, unless its template has."""
     global inherited
     setup = start["env"]
+    if inherited is setup:
+        return
     inherited = setup
     if "layers" not in start:  # a peer of 0.3.0 does not set what a submitted program has changed
         changed = setup.get("environ", {})
@@ -109,12 +116,17 @@ def begin_worker(start: dict[str, Any]) -> None:
         _ray_name.hand_down()
     if _in_place.FOLDER in setup.get("env_vars", ()) and "work" not in setup:
         _in_place.enter()
+
+
+def begin_worker(start: dict[str, Any]) -> None:
+    """Enters the PythonEnv of a worker, and runs its preload_modules and its worker_process_setup_hook."""
+    enter(start)
     for module in current().get("preload_modules", ()):
         try:
             __import__(module)
         except Exception as error:
             sys.exit(f"runtime_env['preload_modules'] names {module!r}, which cannot be imported: {error!r}")
-    if hook := setup.get("hook"):
+    if hook := start["env"].get("hook"):
         import base64
         import pickle
         import pkgutil
@@ -153,7 +165,10 @@ def of_class(env: Mapping[str, Any] | None) -> dict[str, str]:
     setup, changes = _changed(checked(env))
     setup |= _files(changes)
     as_ray = {_ray_name.VARIABLE: "1"} if _ray_name.VARIABLE in os.environ else {}  # a replay has only these variables
-    return {VARIABLE: json.dumps(setup, sort_keys=True, default=str), **as_ray}
+    variables = {VARIABLE: json.dumps(setup, sort_keys=True, default=str), **as_ray}
+    if shared := setup["given"].get("shared_modules"):
+        variables[SHARED_MODULES] = ",".join(shared)
+    return variables
 
 
 def of_group() -> dict[str, str]:

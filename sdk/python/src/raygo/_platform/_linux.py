@@ -180,6 +180,21 @@ def open_files() -> dict[int, str]:
     return files
 
 
+def reopen(descriptor: int) -> None:
+    """Give a file that is open for reading a position that other processes do not share."""
+    own = os.open(f"/proc/self/fd/{descriptor}", os.O_RDONLY)
+    os.lseek(own, os.lseek(descriptor, 0, os.SEEK_CUR), os.SEEK_SET)
+    os.dup2(own, descriptor, os.get_inheritable(descriptor))
+    os.close(own)
+
+
+def mapped_files() -> set[tuple[str, str]]:
+    """List the files that this process maps, each with permissions such as "rw-s"."""
+    with open("/proc/self/maps", errors="surrogateescape") as file:
+        rows = [line.rstrip("\n").split(None, 5) for line in file]
+    return {(row[-1], row[1]) for row in rows if row[-1].startswith("/")}
+
+
 def other_threads() -> list[str]:
     """Name the threads of this process but the main one, also those that Python does not know."""
     names = []

@@ -7,9 +7,9 @@ import ctypes
 import mmap
 import os
 import resource
-import sys
 import select
 import socket
+import sys
 from collections.abc import Callable, Iterable
 from typing import IO
 

@@ -16,7 +16,7 @@ from typing import Any
 
 from raygo._calls import _notices, _trace
 from raygo._calls._results import LAZY, replying, results_of
-from raygo._env import _imports
+from raygo._env import _imports, _runtime_env
 from raygo._objects import _cached, _errors, _pieces, _store, _values
 from raygo._objects._attempt import Attempt, Definition, Function
 from raygo._objects._refs import ObjectRef
@@ -72,6 +72,15 @@ class Class(Definition):
         if self.signature.startswith("go:"):
             self.go = Caller(self.function, self.signature[3:])
             self.encode = self.go.encode
+
+
+def _sharing() -> contextlib.AbstractContextManager[None]:
+    """Return the context for loading a function, after which the worker has its shared modules."""
+    if not _runtime_env.current().get("shared_modules") or "RAYGO_SCRIPT" in os.environ:
+        return contextlib.nullcontext()
+    from raygo._worker._shared import _modules  # other workers start faster without it
+
+    return _modules.loading_function()
 
 
 def _printable(value: Any) -> _values.Encoded:
@@ -323,10 +332,11 @@ class Task(Attempt):
         if cls.constructs:
             _imports.begin_actor(self.id)
         try:
-            if cls.go:
-                function = Function(cls.go.function, (), False)
-            else:
-                function = Function(*(pickle.loads(cls.code) if cls.code else self._load(given[2], values)))
+            with _sharing():
+                if cls.go:
+                    function = Function(cls.go.function, (), False)
+                else:
+                    function = Function(*(pickle.loads(cls.code) if cls.code else self._load(given[2], values)))
         except Exception as error:
             self.unloadable = error
             what = f"class {cls.function.partition('.')[0]}" if cls.constructs else f"function {cls.function}"

@@ -1,7 +1,8 @@
 """The template: a process from which workers are forked. node/launch/template.go has the protocol.
 
 It has started just as its workers would, with their directory, environment and isolation. It imports none of the user's
-modules. Whenever a worker might differ from a new interpreter it exits, and the peer starts one.
+modules, except for `shared_modules`, whose own rules are in `_shared`. Whenever a worker might differ from a new
+interpreter it exits, and the peer starts one.
 
 The *cell* is the helper process that isolates a job, and is the parent of its workers. A worker's *mark* is a number in
 its RLIMIT_LOCKS, which the processes that it starts inherit.
@@ -24,6 +25,7 @@ most 16 templates. Each ends with its job, or a minute after its last fork.
 
 from __future__ import annotations
 
+import contextlib
 import gc
 import importlib
 import itertools
@@ -34,11 +36,11 @@ import struct
 import sys
 import threading
 import warnings
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NoReturn
 
 from raygo._calls import _job
-from raygo._env import _heavy, _imports, _search, _threads
+from raygo._env import _heavy, _imports, _parent, _runtime_env, _search, _threads
 from raygo._objects import _session
 from raygo._platform import _linux
 from raygo._worker import _streams, _title
@@ -46,19 +48,31 @@ from raygo._worker import _streams, _title
 _CONNECTION = 3  # the last of a worker's descriptors
 _MARK, _PID = struct.Struct(">Q"), struct.Struct(">i")
 _RLIMIT_LOCKS = 10
+_EXIT_EXPLAINED = 3
 _ALLOCATOR_THREAD = "jemalloc_bg_thd"  # Arrow starts it, also where it uses another allocator
 
 
-def serve(start: Mapping[str, Any], packages: Sequence[str]) -> None:
+def serve(start_file: str, start: Mapping[str, Any], packages: Sequence[str]) -> None:
     """Fork workers until the peer hangs up. This returns in each of them."""
     _title.Title().show("raygo template")
     _check_start()
     importlib.import_module("raygo._worker._actor")
     packages = list(itertools.takewhile(_heavy.may_share, packages))
-    if packages and _is_plain(start["env"]):
+    shared = None
+    if _runtime_env.SHARED_MODULES in os.environ:
+        from raygo._worker._shared._server import Server  # other templates start faster without it
+
+        _runtime_env.enter(start)
+        _parent.announce(start_file, "")  # it also tells where the job's folder is
+        with _as_first_task():
+            shared = Server(_refuse)
+    elif packages and _is_plain(start["env"]):
         _import(packages, tuple(_imports.layers()))
-    if threading.active_count() > 1 or _native_threads():
-        _refuse("an import or a .pth file has started a thread")
+    if threads := [thread.name for thread in threading.enumerate()[1:]] or _native_threads():
+        _refuse(
+            f"an import or a .pth file has started a thread ({threads[0]}), which a fork would lack. "
+            "Start thread pools on first use, or give the library one thread"
+        )
     death_signal = _linux.death_signal()
     directory, folders = os.getcwd(), [*sys.path, *start["first"], *start["path"]]
     found = _fingerprint(directory, folders)
@@ -67,7 +81,7 @@ def serve(start: Mapping[str, Any], packages: Sequence[str]) -> None:
     peer.sendall(b"\0")
     while True:
         request, descriptors, _, _ = socket.recv_fds(peer, _MARK.size, _CONNECTION + 1)
-        if not request or _fingerprint(directory, folders) != found:
+        if not request or _fingerprint(directory, folders) != found or (shared and shared.is_stale()):
             os._exit(0)
         pid = _fork_orphan()
         if not pid:
@@ -78,6 +92,10 @@ def serve(start: Mapping[str, Any], packages: Sequence[str]) -> None:
     peer.detach()
     _take(descriptors, *_MARK.unpack(request))
     _linux.set_death_signal(death_signal)
+    if shared:
+        shared.renew()
+    else:
+        _reseed()
     _renew()
 
 
@@ -100,18 +118,25 @@ def _is_plain(setup: Mapping[str, Any]) -> bool:
     return not (prepares or has_logging or "RAYGO_SCRIPT" in os.environ)
 
 
-def _import(packages: Sequence[str], installed: tuple[str, ...]) -> None:
-    """Import packages as a worker's first task would. Exit if that leaves something that workers cannot share."""
+@contextlib.contextmanager
+def _as_first_task() -> Iterator[None]:
+    """Give imports the settings of a worker's first task. Exit if they need the job."""
     _threads.limit(_threads.of_worker())
     _streams.standard()  # packages keep sys.stderr for their logs
     begin = _session.begin_with(lambda: _refuse("an import has used the job"))
-    modules = set(sys.modules)
-    descriptors = _linux.open_files()
-    gc.disable()  # imports leave little garbage, and looking for it takes an eighth of their time
-    for name in packages:
-        importlib.import_module(name)
-    gc.enable()
+    yield
     _session.begin_with(begin)
+
+
+def _import(packages: Sequence[str], installed: tuple[str, ...]) -> None:
+    """Import packages as a worker's first task would. Exit if that leaves something that workers cannot share."""
+    with _as_first_task():
+        modules = set(sys.modules)
+        descriptors = _linux.open_files()
+        gc.disable()  # imports leave little garbage, and looking for it takes an eighth of their time
+        for name in packages:
+            importlib.import_module(name)
+        gc.enable()
     for name, file in _search.own_modules(sys.modules.keys() - modules).items():
         if not file.startswith(installed):
             _refuse(f"{name} is a module of the program")
@@ -133,8 +158,10 @@ def _native_threads() -> list[str]:
 
 
 def _refuse(why: str) -> NoReturn:
-    os.write(2, f"raygo: no fork server, since {why}\n".encode())
-    os._exit(1)
+    shares = _runtime_env.SHARED_MODULES in os.environ
+    outcome = "each worker imports shared_modules by itself" if shares else "no fork server"
+    os.write(2, f"raygo: {outcome}, since {why}\n".encode(errors="backslashreplace"))
+    os._exit(_EXIT_EXPLAINED)
 
 
 def _fingerprint(directory: str, folders: Sequence[str]) -> list[object]:
@@ -184,14 +211,18 @@ def _take(descriptors: Sequence[int], mark: int) -> None:
         os._exit(1)
 
 
-def _renew() -> None:
-    """Replace what each new interpreter has for itself. The module `random` does so at every fork."""
-    _streams.claim()
-    importlib.invalidate_caches()
+def _reseed() -> None:
+    """Seed the global generators of the known packages. The module `random` does so at every fork."""
     if numpy_random := sys.modules.get("numpy.random"):
         numpy_random.seed()
     if torch := sys.modules.get("torch"):
         torch.default_generator.seed()
+
+
+def _renew() -> None:
+    """Replace what each new interpreter has for itself."""
+    _streams.claim()
+    importlib.invalidate_caches()
     if process := sys.modules.get("multiprocessing.process"):
         process.current_process().authkey = os.urandom(32)
     for renewal in _heavy.renewals:

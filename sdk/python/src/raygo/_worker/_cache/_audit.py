@@ -39,6 +39,8 @@ _unused: dict[Any, dict[str, Version]] = {}
 has_relative = False
 # The files that the process has appended to, up to MAX_FILES.
 logs: set[str] = set()
+# Why `retained` is incomplete, or "".
+_problem = ""
 
 _current: Use | None = None
 
@@ -56,7 +58,7 @@ class Use:
         self.code: set[str] = set()
         self.has_relative = False
         # Why the rest is incomplete, or "".
-        self.problem = ""
+        self.problem = _problem
         self.function: object = None  # None until its arguments are loaded
         self._outer: Use | None = None
         self._thread = _thread.get_ident()
@@ -163,6 +165,19 @@ def _frames_from(frame: FrameType | None) -> list[FrameType]:
         frames.append(frame)
         frame = frame.f_back
     return frames
+
+
+def retain(use: Use, read: dict[str, Version]) -> None:
+    """Have every later call depend on the files that the import of shared modules has read."""
+    global has_relative, _problem
+    retained.update(read)
+    has_relative |= use.has_relative
+    _problem = use.problem
+
+
+def is_users_file(path: str) -> bool:
+    """Say whether a file would count if a library opened it."""
+    return _is_users(os.path.dirname(path) + "/", "os")
 
 
 def note_hits() -> None:

@@ -1,0 +1,110 @@
+"""The defaults suit workers that load models."""
+
+import os
+import sys
+
+import pytest
+from peers import Cluster, run, write
+
+
+@pytest.fixture(scope="module")
+def peer():
+    with Cluster() as cluster:
+        yield cluster.add("--num-gpus=1", cpus=1)
+
+
+def test_an_unread_stream_leaves_its_gpu_and_its_worker_to_the_next(peer, tmp_path):
+    script = """
+    @raygo.remote
+    def lines():
+        for _ in range(100):
+            yield os.getpid()
+
+    for gpus in 1, 0:
+        streams = [lines.options(num_gpus=gpus).remote() for _ in range(3)]
+        pids = [raygo.get(ref) for stream in reversed(streams) for ref in stream]
+        assert len(pids) == 300
+    assert len(set(pids)) == 1
+    """
+    peer.drive(tmp_path, script)
+
+
+def test_endless_streams_take_turns_and_stay_bounded(peer, tmp_path):
+    script = """
+    @raygo.remote
+    def endless():
+        for count in range(1, 20):
+            print("made", count, flush=True)
+            yield bytes(128 << 20)
+
+    @raygo.remote
+    def short():
+        yield 1
+
+    unread = endless.remote()
+    raygo.wait([unread])
+    assert len(list(short.remote())) == 1
+    """
+    assert "made 3" not in peer.drive(tmp_path, script).stdout
+
+
+@pytest.mark.linux("the present size of a process")
+def test_dead_models_do_not_pile_up(peer, tmp_path):
+    script = """
+    import gc
+
+    class Model:
+        def __init__(self):
+            self.weights, self.cycle = b"w" * (40 << 20), self
+
+    def copies(model):
+        gc.set_threshold(10**9)  # as in a process with millions of objects
+        return sum(type(each).__name__ == "Model" for each in gc.get_objects())
+
+    model = Model()
+    ref, count = raygo.put(model), raygo.remote(copies)
+    assert max(raygo.get([count.remote(ref) for _ in range(8)])) <= 3
+    for edit in range(7):
+        assert raygo.get(raygo.remote(eval(f"lambda: copies(model) + {edit}")).remote()) - edit <= 4
+    """
+    peer.drive(tmp_path, script)
+
+
+def test_a_write_to_a_shared_tensor_stays_in_its_task(peer, tmp_path):
+    pytest.importorskip("torch")
+    script = """
+    os.environ["RAY_ENABLE_ZERO_COPY_TORCH_TENSORS"] = "1"
+    import torch
+
+    ref, change = raygo.put(torch.ones(1 << 20)), raygo.remote(lambda tensor: float(tensor.add_(1)[0]))
+    assert [raygo.get(change.remote(ref)) for _ in range(2)] == [2, 2] and raygo.get(ref)[0] == 1
+    assert raygo.get([ref, ref])[0].untyped_storage().resizable() is False  # it does not own its memory
+    matrix = torch.rand(300, 400)
+    for sent in matrix.T, matrix.bfloat16(), matrix[0, 0], matrix[:0], matrix > 0.5, torch.nn.Parameter(matrix):
+        got = raygo.get(raygo.put(sent))
+        assert got.equal(sent) and (type(got), got.requires_grad) == (type(sent), sent.requires_grad)
+    """
+    peer.drive(tmp_path, script)
+
+
+def test_exec_shows_reserved_gpus_and_says_when_it_hides_them(peer, tmp_path):
+    def seen(*flags):
+        command = ["raygo", "exec", *flags, "--", 'echo {}"$CUDA_VISIBLE_DEVICES"', ":::", "gpu"]
+        done = run(*command, env=peer.env, cwd=tmp_path)
+        return done.stdout.strip(), "--num-gpus" in done.stderr
+
+    assert seen() == ("gpu", True)
+    assert seen("--num-gpus=1", "--memory=64MiB") == ("gpu0", False)
+
+
+def test_a_command_finds_the_private_peer_of_its_parent(tmp_path):
+    script = "import raygo, subprocess; raygo.init(num_cpus=1); subprocess.run(['raygo', 'status'], check=True)"
+    env = {name: value for name, value in os.environ.items() if name != "RAYGO_ADDRESS"}
+    run(sys.executable, "-c", script, env=env | {"XDG_RUNTIME_DIR": str(tmp_path)})
+
+
+@pytest.mark.parametrize("imports", ["raygo, ray.data", "ray.data, raygo"])
+def test_a_library_on_rays_own_core_is_reported(tmp_path, imports):
+    stand_in = {"__init__": "import ray._raylet", "_raylet": "__file__ = '_raylet.so'", "data": ""}
+    write(tmp_path, {f"ray/{name}.py": text for name, text in stand_in.items()})
+    assert "python -m raygo" in run(sys.executable, "-c", f"import {imports}", cwd=tmp_path).stderr

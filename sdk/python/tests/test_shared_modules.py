@@ -1,0 +1,129 @@
+"""Workers share the modules that their fork server has imported, and behave as if each had imported them."""
+
+import pytest
+from peers import Cluster, write
+
+pytestmark = pytest.mark.linux("templates")
+
+PROGRAM = """
+raygo.init(runtime_env={"shared_modules": ["model"]})
+
+def evaluate(expression):
+    import model
+    return eval(expression, vars(model))
+
+@raygo.remote
+class Actor:
+    def run(self, expression):
+        return evaluate(expression)
+
+def in_new_actors(expression, **options):
+    actors = [Actor.options(**options).remote() for _ in range(2)]
+    return raygo.get([actor.run.remote(expression) for actor in actors])
+
+def loads(**options):
+    return len(set(in_new_actors("LOADER", **options)))
+
+def edit(name, text):
+    with open(os.path.join(sys.path[0], name), "a") as file:
+        file.write(text)
+"""
+MODEL = "import os\nLOADER, WEIGHTS = os.getpid(), os.path.dirname(__file__) + '/weights'\n"
+
+
+@pytest.fixture(scope="module")
+def peer():
+    with Cluster() as cluster:
+        yield cluster.add("--num-gpus=2", cpus=4)
+
+
+def drive(peer, folder, module, script):
+    write(folder, {"model.py": MODEL + module})
+    return peer.drive(folder, PROGRAM + "if True:" + script)
+
+
+def test_tasks_and_actors_share_one_import(peer, tmp_path):
+    script = """
+    assert len({*in_new_actors("LOADER"), raygo.get(raygo.remote(evaluate).remote("LOADER"))}) == 1
+    assert in_new_actors("FILE.read()") == ["bc", "bc"]
+    """
+    write(tmp_path, {"weights": "abc"})
+    module = "import io\nRAW = open(WEIGHTS, 'rb', 0)\nRAW.read(1)\nFILE = io.TextIOWrapper(RAW)\nprint('loading')"
+    assert drive(peer, tmp_path, module, script).stderr.count("loading") == 1
+
+
+def test_new_workers_get_edits_and_still_share(peer, tmp_path):
+    script = """
+    assert in_new_actors("TEXT + helper.TEXT") == ["ax"] * 2
+    edit("weights", "b")
+    assert in_new_actors("TEXT + helper.TEXT") == ["abx"] * 2
+    edit("helper.py", " + 'y'")
+    assert in_new_actors("TEXT + helper.TEXT") == ["abxy"] * 2
+    assert loads() == 1
+    """
+    write(tmp_path, {"weights": "a", "helper.py": "TEXT = 'x'"})
+    drive(peer, tmp_path, "import helper\nTEXT = open(WEIGHTS).read()", script)
+
+
+def test_a_module_that_the_driver_does_not_import_reaches_another_machine(tmp_path):
+    with Cluster() as cluster:
+        front = cluster.add(cpus=0)
+        cluster.add(f"--hide={tmp_path}", cpus=2)
+        drive(front, tmp_path, "", " assert loads(num_cpus=1) == 1")
+
+
+@pytest.mark.parametrize(("seed", "distinct"), [(None, 2), (7, 1)])
+def test_only_seeded_generators_repeat(peer, tmp_path, seed, distinct):
+    module = f"""import random, numpy.random as nr
+if {seed}:
+    random.seed({seed})
+    nr.seed({seed})
+ALL = random, nr, random.Random({seed}), nr.default_rng({seed}), nr.RandomState({seed})
+"""
+    script = f"""
+    drawn = in_new_actors("[each.random() for each in ALL]")
+    assert [len(set(pair)) for pair in zip(*drawn)] == [{distinct}] * 5, drawn
+    assert loads() == 1
+    """
+    drive(peer, tmp_path, module, script)
+
+
+@pytest.mark.parametrize(
+    ("module", "options", "reason"),
+    [
+        ("import concurrent.futures as f\nPOOL = f.ThreadPoolExecutor()\nPOOL.submit(int)", "", "started a thread"),
+        ("import socket\nPAIR = socket.socketpair()", "", "they keep socket"),
+        ("import multiprocessing\nLOCK = multiprocessing.get_context('fork').Lock()", "", "since they"),
+        ("import raygo\nraygo.put(1)", "", "used the job"),
+        ("", "num_gpus=1", "with GPUs"),
+    ],
+)
+def test_an_unsafe_fork_is_refused_with_its_reason(peer, tmp_path, module, options, reason):
+    said = drive(peer, tmp_path, module, f" assert loads({options}) == 2").stderr
+    assert reason in said and said.count("by itself") == 1
+
+
+def test_a_missing_module_fails_the_call(peer, tmp_path):
+    script = """
+    try:
+        raygo.get(raygo.remote(runtime_env={"shared_modules": ["modle"]})(lambda: 1).remote())
+    except Exception as error:
+        print(error)
+    """
+    assert "No module named 'modle'" in drive(peer, tmp_path, "", script).stdout
+
+
+def test_cached_results_depend_on_what_the_import_has_read(peer, tmp_path):
+    script = """
+    @raygo.remote(memoize="v1")
+    def predict():
+        import model
+        return model.TEXT, time.time()
+
+    print(*raygo.get(predict.remote()))
+    """
+    runs = []
+    for weights in ("old", None, "new"):
+        write(tmp_path, {"weights": weights} if weights else {})
+        runs.append(drive(peer, tmp_path, "TEXT = open(WEIGHTS).read()", script).stdout)
+    assert runs[0] == runs[1] and runs[2].startswith("new")
