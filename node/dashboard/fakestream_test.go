@@ -98,6 +98,7 @@ func (f *fake) workerRows(now time.Duration) *ipc.Rows[ipc.WorkerRow] {
 		rows.Rows[n] = ipc.WorkerRow{
 			WorkerID: fmt.Sprintf("%016x", id("worker", n)), PID: 4000 + n, State: "IDLE", PeerID: f.peerOf(int32(n)),
 			Started: f.origin, RSS: int64(id("rss", n) % gib),
+			Use: &ipc.WorkerUse{Memory: int64(id("rss", n)%gib) / 2, CPUs: 0.9},
 		}
 	}
 	for i := range f.runs {

@@ -400,7 +400,7 @@ func keepLargest(m *ipc.MemoryReport, objects int) {
 	slices.SortStableFunc(m.Objects.Rows, func(a, b ipc.ObjectRow) int { return cmp.Compare(b.Size, a.Size) })
 	m.Objects.Rows = first(m.Objects.Rows, objects)
 	if more := len(m.Workers) - rowsPerAnswer; more > 0 {
-		slices.SortStableFunc(m.Workers, func(a, b ipc.WorkerRow) int { return cmp.Compare(b.RSS, a.RSS) })
+		slices.SortStableFunc(m.Workers, func(a, b ipc.WorkerRow) int { return cmp.Compare(b.Memory(), a.Memory()) })
 		m.Workers, m.MoreWorkers = m.Workers[:rowsPerAnswer], m.MoreWorkers+more
 	}
 }

@@ -166,6 +166,10 @@ type Inspector struct {
 	watched map[raygo.JobID]*watchedJob
 	sampled chan struct{}
 
+	meter workerMeter
+	// activities belongs to the goroutine of keepAccounts.
+	activities activities
+
 	capacity capacity
 	// censuses has the other peers' latest rows, for each way to ask for them. The map itself never changes.
 	censuses map[censusKind]*census

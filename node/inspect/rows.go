@@ -7,7 +7,6 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
@@ -107,9 +106,7 @@ func (in *Inspector) workerRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.WorkerRow
 		return filtered(q, in.deadWorkers(), in.redactWorkers(a))
 	}
 	rows := in.workersNow()
-	for i := range rows {
-		rows[i].RSS, _ = machine.ProcessRSS(rows[i].PID)
-	}
+	in.meter.measure(rows)
 	return filtered(q, rows, nil)
 }
 
@@ -122,7 +119,7 @@ func (in *Inspector) workersNow() []ipc.WorkerRow {
 		r := ipc.WorkerRow{
 			PID: v.PID, State: v.State, JobID: v.Job.String(), FuncName: v.Func, PeerID: in.id, Calls: v.Calls,
 		}
-		r.WorkerID = workerName(v.ID)
+		r.WorkerID, r.ActorClass, r.Hostname = workerName(v.ID), v.ActorClass, in.cfg.Host
 		r.TaskID, r.ActorID = idText(v.Task), idText(v.Actor)
 		if r.State == "BUSY" && in.isIdleActor(&v) {
 			r.State, r.TaskID, r.FuncName = "IDLE", "", ""

@@ -8,6 +8,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/internal/accounting"
+	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -26,6 +27,7 @@ func (in *Inspector) keepAccounts(ctx context.Context) {
 	firstSeen := map[raygo.JobID]time.Time{}
 	for {
 		samples, took := in.sample()
+		in.activities.look()
 		now, gap := time.Now(), maxSampleGap
 		before := firstSeen
 		firstSeen = make(map[raygo.JobID]time.Time, len(samples))
@@ -62,6 +64,7 @@ func (in *Inspector) sample() (map[raygo.JobID]*accounting.Sample, time.Duration
 		samples[id] = s
 	}
 	heldByAll := 0.0
+	in.activities.running = map[int]*probe.Worker{}
 	in.core.Uses(func(u *executor.Use) {
 		s := samples[u.Job]
 		if s == nil {
@@ -73,6 +76,9 @@ func (in *Inspector) sample() (map[raygo.JobID]*accounting.Sample, time.Duration
 			s.Values[accounting.HeldGPUs] += u.GPU
 		}
 		addUse(s, u, now)
+		if activity := in.activityOf(u); activity != "" {
+			s.Functions[accounting.Blame{Cause: activity, Function: u.Function}] += cmp.Or(u.CPU, 1)
+		}
 	})
 	for id, s := range samples {
 		s.Values[accounting.OthersCPUs] = max(0, heldByAll-s.Values[accounting.HeldCPUs])

@@ -92,9 +92,18 @@ func ProcessRSS(pid int) (int64, error) {
 }
 
 // OwnMemory returns the private memory of each process together with its descendants, in bytes.
-// Mapped files and shared memory, which holds the objects, are not counted.
-func OwnMemory(pids []int) map[int]int64 {
-	own := make(map[int]int64, len(pids))
+// Mapped files and shared memory, which holds the objects, are not counted. A page that forks share is divided
+// among them.
+func OwnMemory(pids []int) map[int]int64 { return sumOverTrees(pids, meter.Proportional) }
+
+// CPUTimes returns the CPU time of each process together with its descendants.
+func CPUTimes(pids []int) map[int]time.Duration { return sumOverTrees(pids, meter.CPUTimeWithChildren) }
+
+func sumOverTrees[T ~int64](pids []int, measure func(pid int) (T, error)) map[int]T {
+	own := make(map[int]T, len(pids))
+	if len(pids) == 0 {
+		return own
+	}
 	for _, pid := range pids {
 		own[pid] = 0
 	}
@@ -103,8 +112,8 @@ func OwnMemory(pids []int) map[int]int64 {
 		// Limit the steps: reused PIDs could form a cycle.
 		for at, steps := pid, 0; at > 0 && steps < len(all); at, steps = all[at].Parent, steps+1 {
 			if _, ok := own[at]; ok {
-				m, _ := meter.MemoryOf(pid) // one that has ended has none
-				own[at] += m.Private
+				amount, _ := measure(pid) // one that has ended has none
+				own[at] += amount
 				break
 			}
 		}

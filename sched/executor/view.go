@@ -221,7 +221,8 @@ type WorkerView struct {
 	Calls int
 
 	// Actor is the actor whose process the worker is. It is zero for a worker of the pool.
-	Actor raygo.TaskID
+	Actor      raygo.TaskID
+	ActorClass string
 
 	// Resting has the options of an idle actor that has checkpoints and is in no placement group, and is
 	// nil for other workers. Such an actor can move to another peer at no loss.
@@ -240,6 +241,9 @@ func (x *Executor) Workers() []WorkerView {
 		v := WorkerView{ID: w.id, PID: w.pid, Job: w.key.job, Calls: w.calls}
 		v.GPUs = strings.Join(w.devices[raygo.GPU], ",")
 		v.State, v.Actor = WorkerStates()[w.state], w.actorID()
+		if w.actor != nil {
+			v.ActorClass = w.actor.creation.class.opts.Actor.Class
+		}
 		if t := w.current(); t != nil {
 			v.Task, v.Func, v.Class, v.Attempt = t.Task, t.class.function, t.class.id, t.Attempt
 			v.Began = msg.When(t.started)

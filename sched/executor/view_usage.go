@@ -44,6 +44,9 @@ type Use struct {
 	Task     raygo.TaskID
 	Function string
 	Began    time.Time
+	// Worker and PID identify its process.
+	Worker msg.WorkerID
+	PID    int
 
 	slot *reservation
 }
@@ -100,6 +103,7 @@ func (w *worker) use() Use {
 		return Use{}
 	}
 	u := Use{Job: w.key.job, Task: a.Task, Function: a.class.function, Began: msg.When(a.started), slot: &a.slot}
+	u.Worker, u.PID = w.id, w.pid
 	if w.actor != nil {
 		u.slot = &w.actor.creation.slot
 	}

@@ -78,6 +78,8 @@ type Hello struct {
 	// ref inside into the ID of that ref's copy. Without it, the peer rewrites those IDs. See
 	// actor.go.
 	MapsRefs bool `cbor:"45,keyasint,omitempty"`
+	// TellsLoading says that a worker answers Stack.AsksLoading.
+	TellsLoading bool `cbor:"75,keyasint,omitempty"`
 }
 
 // MaxInvocation bounds a Hello's Args and Env together, in bytes: they go to every

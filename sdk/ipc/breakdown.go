@@ -48,6 +48,9 @@ type Breakdown struct {
 	Missing []string `cbor:"6,keyasint,omitempty" json:"missing,omitempty"`
 	// Notes are sentences on what else a reader must know: a lost machine, a restart, or time that was not measured.
 	Notes []string `cbor:"7,keyasint,omitempty" json:"notes,omitempty"`
+	// Running divides the time of running tasks into "loading", "computing" and "sleeping", as shares of 1. It is nil
+	// if too little was measured.
+	Running map[string]float64 `cbor:"8,keyasint,omitempty" json:"running,omitempty"`
 }
 
 // TimePart is the time that went to one cause, with the function and the machine that had the most of it.

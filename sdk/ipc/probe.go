@@ -23,6 +23,10 @@ type Stack struct {
 	Text string `cbor:"2,keyasint,omitempty"`
 	// Profile is set instead of both in the answer to a ProfileRequest.
 	Profile *Profile `cbor:"3,keyasint,omitempty"`
+	// AsksLoading asks only whether the worker imports modules, decodes arguments or constructs an actor. The answer
+	// has it too, with IsLoading.
+	AsksLoading bool `cbor:"10,keyasint,omitempty"`
+	IsLoading   bool `cbor:"11,keyasint,omitempty"`
 }
 
 // Debug is a frame of TypeDebug. A worker sends what its debugger prints, and then a Prompt. The peer

@@ -220,13 +220,33 @@ type WorkerRow struct {
 	Calls    int       `cbor:"11,keyasint" json:"calls"`
 	RSS      int64     `cbor:"12,keyasint" json:"rss"`
 	// ActorID is set if the worker is the process of an actor.
-	ActorID string `cbor:"16,keyasint,omitempty" json:"actor_id,omitempty"`
+	ActorID    string `cbor:"16,keyasint,omitempty" json:"actor_id,omitempty"`
+	ActorClass string `cbor:"17,keyasint,omitempty" json:"actor_class,omitempty"`
+	Hostname   string `cbor:"18,keyasint,omitempty" json:"hostname,omitempty"`
+	// Use is nil if the worker has no process, or its peer is older than 0.7.0.
+	Use *WorkerUse `cbor:"19,keyasint,omitempty" json:"use,omitempty"`
 
 	// Only a dead worker has these. It has Crashed if its peer did not ask it to end. Exit is the exit
 	// code or signal, and after a crash the last line on stderr.
 	Ended   time.Time `cbor:"13,keyasint,omitempty" json:"end_time,omitzero"`
 	Crashed bool      `cbor:"14,keyasint,omitempty" json:"crashed,omitempty"`
 	Exit    string    `cbor:"15,keyasint,omitempty" json:"exit,omitempty"`
+}
+
+// WorkerUse is what a worker uses together with its child processes.
+type WorkerUse struct {
+	// Memory is in bytes, without mapped files and the object store. A page that forks share is divided among them.
+	Memory int64 `cbor:"1,keyasint" json:"memory"`
+	// CPUs is how many it has kept busy lately.
+	CPUs float64 `cbor:"2,keyasint" json:"cpus"`
+}
+
+// Memory is that of Use, or else the RSS.
+func (r *WorkerRow) Memory() int64 {
+	if r.Use == nil {
+		return r.RSS
+	}
+	return r.Use.Memory
 }
 
 // WorkerDead is the state of a worker that has ended. A peer remembers the last 256, and lists them

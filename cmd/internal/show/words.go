@@ -11,6 +11,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/jedib0t/go-pretty/v6/text"
+
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Bytes formats a size in binary units, such as 1.5 MiB.
@@ -118,4 +120,12 @@ func Printable(r rune) rune {
 		return r
 	}
 	return ' '
+}
+
+// WorkerCPU formats a worker's use as a percentage of one CPU. It is empty if that was not measured.
+func WorkerCPU(r ipc.WorkerRow) string {
+	if r.Use == nil {
+		return ""
+	}
+	return fmt.Sprintf("%.0f%%", 100*r.Use.CPUs)
 }

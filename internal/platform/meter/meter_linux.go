@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -38,21 +39,46 @@ func Unshared(pid int) (sum int64, err error) {
 	return sum, err
 }
 
+// Proportional is Memory.Private, in which a page that n forked processes share counts as 1/n. It is as slow as
+// Unshared. Where the kernel does not tell, such pages count in full.
+func Proportional(pid int) (int64, error) {
+	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
+	_, rest, _ := strings.Cut(string(b), "Pss_Anon:")
+	var kib int64
+	if _, err := fmt.Sscan(rest, &kib); err == nil {
+		return kib << 10, nil
+	}
+	m, err := MemoryOf(pid)
+	return m.Private, err
+}
+
 // CPUTime is the user and system time of a process.
-func CPUTime(pid int) (time.Duration, error) {
+func CPUTime(pid int) (time.Duration, error) { return cpuTime(pid, 2) }
+
+// CPUTimeWithChildren adds that of the children which have ended.
+func CPUTimeWithChildren(pid int) (time.Duration, error) { return cpuTime(pid, 4) }
+
+// cpuTime sums so many fields of a process's status: its user and system time, and then those of its children.
+func cpuTime(pid, count int) (time.Duration, error) {
 	const (
 		tick      = 10 * time.Millisecond
-		userField = 11 // of those after the name; the system time follows
+		userField = 11 // of those after the name
 	)
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
 	}
 	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
-	if len(fields) < userField+2 {
+	if len(fields) < userField+count {
 		return 0, fmt.Errorf("the status of process %d has %d fields", pid, len(fields))
 	}
-	var user, system int64
-	_, err = fmt.Sscan(fields[userField]+" "+fields[userField+1], &user, &system)
-	return time.Duration(user+system) * tick, err
+	var sum time.Duration
+	for _, field := range fields[userField : userField+count] {
+		ticks, err := strconv.ParseInt(field, 10, 64)
+		if err != nil {
+			return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
+		}
+		sum += time.Duration(ticks) * tick
+	}
+	return sum, nil
 }

@@ -32,3 +32,9 @@ func CPUTime(pid int) (time.Duration, error) {
 	}
 	return time.Duration((t.User + t.System) * float64(time.Second)), nil
 }
+
+// Proportional is Memory.Private. This side cannot tell which pages are shared.
+func Proportional(pid int) (int64, error) { return Unshared(pid) }
+
+// CPUTimeWithChildren is CPUTime. This side does not know the children which have ended.
+func CPUTimeWithChildren(pid int) (time.Duration, error) { return CPUTime(pid) }

@@ -6,6 +6,7 @@ import { bytes, count, known, nanos, plural, shape } from './format.js';
 import { Logs } from './logs.js';
 import { Ago, Answered, Copy, Empty, Fact, Func, Group, Peer, State, Task, Took, Wrong, number } from './parts.js';
 import { job, to } from './route.js';
+import { Uses } from './uses.js';
 
 const mostActors = 500; // rows of the table
 const mostCalls = 20; // on an actor's page
@@ -76,6 +77,7 @@ const Facts = ({ actor }) => html`<dl class="facts">
   <${Fact} title="Created"><${Ago} time=${actor.creation_time} /><//>
   ${known(actor.end_time) && html`<${Fact} title="Died"><${Ago} time=${actor.end_time} /><//>`}
   ${actor.pid > 0 && html`<${Fact} title="On"><${Peer} id=${actor.peer_id} /> <span class="soft">process ${actor.pid}</span><//>`}
+  ${actor.state === 'ALIVE' && html`<${Uses} peer=${actor.peer_id} pid=${actor.pid} />`}
   <${Fact} title="Unfinished calls">${count(actor.unfinished_calls)}<//>
   <${Fact} title="Restarts">${count(actor.num_restarts)}<//>
   ${known(actor.checkpoint_time) && html`<${Fact} title="Checkpoint">

@@ -24,6 +24,8 @@ export function Breakdown({ id }) {
       </div>
       <p class="say causes">${b.parts.map((p) => html`<span key=${p.cause} class=${p.cause === b.largest ? '' : 'soft'} title=${describe(p)}>
         <i data-cause=${p.cause}></i>${causes[p.cause] ?? p.cause} <b>${percent(p.seconds / b.seconds)}</b></span>`)}</p>
+      ${b.running && html`<p class="say soft">Running tasks were loading ${percent(b.running.loading)} of their time,
+        computing ${percent(b.running.computing)} and sleeping ${percent(b.running.sleeping)}.</p>`}
       ${b.notes?.map((note) => html`<p class="say warn" key=${note}>${named(note)}</p>`)}
       <p class="say strong">${named(b.finding)}</p>
       <p class="say soft">${b.advice.replace(" JOB'", ` ${id}'`)}</p>

@@ -48,11 +48,12 @@ function Workers({ id }) {
     <div class="head"><h2>${plural(rows.length, 'worker')}</h2></div><${Wrong} error=${answer.error} />
     ${rows.length > 0 && html`<div class="sheet scroll" tabindex="0"><table>
       <thead><tr><th>Process</th><th>State</th><th>Function</th><th>Task</th><th class="num">Calls</th>
-        <th class="num">Memory</th><th>GPUs</th><th>Since</th></tr></thead>
+        <th class="num">CPU</th><th class="num">Memory</th><th>GPUs</th><th>Since</th></tr></thead>
       <tbody>${rows.map((w) => html`<tr key=${w.worker_id}>
         <td>${w.pid}</td><td title=${w.state}>${doing[w.state] ?? w.state}</td>
-        <td>${w.func_name && html`<${Func} name=${w.func_name} />`}</td><td>${w.task_id && html`<${Task} id=${w.task_id} pick />`}</td>
-        <td class="num">${count(w.calls)}</td><td class="num">${bytes(w.rss)}</td><td>${w.gpu_ids?.join(', ')}</td>
+        <td>${w.func_name ? html`<${Func} name=${w.func_name} />` : w.actor_class}</td><td>${w.task_id && html`<${Task} id=${w.task_id} pick />`}</td>
+        <td class="num">${count(w.calls)}</td><td class="num">${w.use && percent(w.use.cpus)}</td>
+        <td class="num">${bytes(w.use?.memory ?? w.rss)}</td><td>${w.gpu_ids?.join(', ')}</td>
         <td><${Ago} time=${w.start_time} /></td>
       </tr>`)}</tbody></table></div>`}
   </section>`;

@@ -9,6 +9,7 @@ import { shareBelow } from './histogram.js';
 import { Logs } from './logs.js';
 import { Ago, Copy, Fact, Func, Group, Line, Peer, State, Task, Took, Wrong, groupOf, number, percent, words } from './parts.js';
 import { to } from './route.js';
+import { Uses } from './uses.js';
 
 /** Beside says how long the task took among those of its function. */
 function Beside({ task }) {
@@ -28,6 +29,7 @@ function Facts({ task }) {
     <${Fact} title=${began || over ? 'Waited' : 'Waits'}>${(began ? duration : time)(nanos(task.creation_time, began ? task.start_time : task.end_time, now.value))}<//>
     ${began && html`<${Fact} title=${over ? 'Ran' : 'Runs'}>${time(nanos(task.start_time, task.end_time, now.value))}<${Beside} task=${task} /><//>`}
     ${began && html`<${Fact} title="On"><${Peer} id=${task.peer_id} /> <span class="soft">process ${task.worker_pid}</span><//>`}
+    ${task.state.startsWith('RUNNING') && html`<${Uses} peer=${task.peer_id} pid=${task.worker_pid} />`}
     ${task.progress && html`<${Fact} title="Progress">${task.progress}<//>`}
     ${shape(task.required_resources) && html`<${Fact} title="Needs">${shape(task.required_resources)}<//>`}
     <${Fact} title="Job"><a href=${to('overview', '', { job: task.job_id })} title=${task.job_id}>${jobName(task.job_id).replace(/^job /, '')}</a><//>

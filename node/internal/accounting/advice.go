@@ -55,6 +55,9 @@ func (x *analysis) explain(cause string) (finding, advice string) {
 	if times := x.timesOf(function, nil); times.Count >= fewTasks && times.Quantile(0.5) < tinyTask {
 		return tinyTasks(function, &times)
 	}
+	if finding, advice := x.explainActivities(); finding != "" {
+		return finding, advice
+	}
 	return fmt.Sprintf("Tasks ran, mostly %s. %s", function, x.utilization()),
 		"Add machines, or make that function faster: " + profileAdvice
 }

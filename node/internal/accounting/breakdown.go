@@ -204,8 +204,13 @@ func (x *analysis) breakdown() *ipc.Breakdown {
 	}
 	b.Finding, b.Advice = x.explain(b.Largest)
 	b.Notes = x.incidents()
+	b.Running, _ = x.activities()
 	for i := range b.Parts {
-		if p := &b.Parts[i]; p.Cause != b.Largest && isNotable(p.Cause, p.Seconds/b.Seconds) {
+		switch p := &b.Parts[i]; {
+		case p.Cause == b.Largest:
+		case p.Cause == ipc.CauseRunning: // One task that hangs leaves most CPUs idle.
+			p.Finding, p.Advice = x.explainActivities()
+		case isNotable(p.Cause, p.Seconds/b.Seconds):
 			p.Finding, p.Advice = x.explain(p.Cause)
 		}
 	}
@@ -218,7 +223,7 @@ func isNotable(cause string, share float64) bool {
 	if cause == ipc.CauseSpilling || cause == ipc.CauseFetching {
 		return share >= 0.1
 	}
-	return cause != ipc.CauseRunning && share >= 0.25
+	return share >= 0.25
 }
 
 func (x *analysis) hostOf(peer string) string {

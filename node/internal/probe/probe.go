@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -26,6 +27,9 @@ type Worker struct {
 	// profiling is held while a profile is taken, and profiles has the answer.
 	profiling sync.Mutex
 	profiles  chan *ipc.Profile
+	// mayAskLoading is false while that question is open, and for a worker that does not know it. isLoading is the last
+	// answer.
+	mayAskLoading, isLoading atomic.Bool
 
 	mu       sync.Mutex
 	debugger debugger
@@ -90,6 +94,11 @@ func (w *Worker) Handle(t ipc.Type, payload []byte) error {
 	var s ipc.Stack
 	if err := ipc.Unmarshal(payload, &s); err != nil {
 		return err
+	}
+	if s.AsksLoading {
+		w.isLoading.Store(s.IsLoading)
+		w.mayAskLoading.Store(true)
+		return nil
 	}
 	if s.Profile != nil {
 		w.takeProfile(s.Profile)

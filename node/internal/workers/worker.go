@@ -276,6 +276,9 @@ func (w *worker) welcome(p *conns.Proc, conn *ipc.Conn) error {
 		return err
 	}
 	defer inside.Welcomed()
+	if hello.TellsLoading {
+		inside.TellsLoading()
+	}
 	pid := w.process.PID()
 	w.pool.Loop.Turn(func() {
 		w.proc, w.probe = p, inside

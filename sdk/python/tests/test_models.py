@@ -108,3 +108,57 @@ def test_a_library_on_rays_own_core_is_reported(tmp_path, imports):
     stand_in = {"__init__": "import ray._raylet", "_raylet": "__file__ = '_raylet.so'", "data": ""}
     write(tmp_path, {f"ray/{name}.py": text for name, text in stand_in.items()})
     assert "python -m raygo" in run(sys.executable, "-c", f"import {imports}", cwd=tmp_path).stderr
+
+
+ASK = """
+    import json, re, subprocess
+
+    def ask(*words):
+        return subprocess.check_output(["raygo", *words], text=True)
+"""
+
+
+@pytest.mark.linux("shared pages")
+def test_memory_counts_children_and_shared_pages_once(peer, tmp_path):
+    script = """
+    @raygo.remote
+    class Encoder:
+        def load(self):
+            self.weights = b"w" * (100 << 20)
+            reader, writer = os.pipe()
+            if not os.fork():
+                batches = b"b" * (100 << 20)
+                os.write(writer, b".")
+                time.sleep(600)
+            os.read(reader, 1)
+
+    encoder = Encoder.remote()
+    raygo.get(encoder.load.remote())
+    (row,) = [row for row in json.loads(ask("memory", "--format=json"))["workers"] if row.get("actor_class")]
+    assert 200 <= row["use"]["memory"] >> 20 < 290 and row["hostname"], row
+    assert "Encoder" in ask("top", raygo.get_runtime_context().get_job_id()).partition("MEMORY USED")[2]
+    """
+    peer.drive(tmp_path, ASK + script)
+
+
+@pytest.mark.parametrize(
+    ("work", "advice"),
+    [
+        ("import slow", "shared_modules"),
+        ("time.sleep(600)", "almost no CPU"),
+        ("while True: pass", "computing (100|[6-9].)%"),
+    ],
+)
+def test_explain_tells_loading_sleeping_and_computing_apart(peer, tmp_path, work, advice):
+    script = f"""
+    @raygo.remote
+    class Actor:
+        def work(self):
+            {work}
+
+    actor = Actor.remote()
+    ref = actor.work.remote()
+    while not re.search({advice!r}, ask("explain", raygo.get_runtime_context().get_job_id())):
+        time.sleep(0.5)
+    """
+    peer.drive(write(tmp_path, {"slow.py": "import time; time.sleep(600)"}), ASK + script)

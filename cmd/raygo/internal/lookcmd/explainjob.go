@@ -59,6 +59,10 @@ func printJobExplanation(w io.Writer, job *ipc.JobRow) {
 		say("Its time was not measured: it was too short, its peer was lost, or that peer is older than 0.5.0.")
 		return
 	}
+	if r := b.Running; r != nil {
+		fmt.Fprintf(w, "Running tasks were loading %.0f%% of their time, computing %.0f%% and sleeping %.0f%%.\n\n",
+			100*r["loading"], 100*r["computing"], 100*r["sleeping"])
+	}
 	for _, note := range b.Notes {
 		say("%s", note)
 	}

@@ -1,8 +1,10 @@
 package lookcmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -58,6 +60,7 @@ func printMemory(w io.Writer, m *ipc.MemoryReport) {
 		show.Bytes(m.Host.Available), show.Bytes(m.Host.Total), show.Many(m.Host.OOMKills, "workers"))
 	if len(m.Workers) > 0 {
 		fmt.Fprintln(w, "\nWorkers")
+		slices.SortStableFunc(m.Workers, func(a, b ipc.WorkerRow) int { return cmp.Compare(b.Memory(), a.Memory()) })
 		show.Rows(w, m.Workers, workerColumns, false)
 	}
 	if m.MoreWorkers > 0 {

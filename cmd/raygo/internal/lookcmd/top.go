@@ -92,10 +92,13 @@ func (w *watch) close() {
 	}
 }
 
+// mostWorkers bounds the workers of one frame. It counts the others.
+const mostWorkers = 1000
+
 // askFor limits one query. After that, the view reconnects.
 const askFor = 15 * time.Second
 
-// ask fetches the cluster's status and the summary of tasks for one frame.
+// ask fetches the cluster's status, the summary of tasks and the workers for one frame.
 func (w *watch) ask(ctx context.Context) (*top.Snapshot, error) {
 	if w.c == nil {
 		return nil, ask.ErrNoPeer
@@ -108,5 +111,10 @@ func (w *watch) ask(ctx context.Context) (*top.Snapshot, error) {
 		return nil, err
 	}
 	snap.Tasks, err = ask.One[ipc.Summary](ctx, w.c, ipc.Query{Op: ipc.QuerySummary, ID: "tasks", Filters: w.tasks})
+	if err != nil {
+		return nil, err
+	}
+	q := ipc.Query{Op: ipc.QueryWorkers, Filters: w.tasks, Limit: mostWorkers}
+	snap.Workers, err = ask.One[ipc.Rows[ipc.WorkerRow]](ctx, w.c, q)
 	return &snap, err
 }

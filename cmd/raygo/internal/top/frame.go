@@ -16,8 +16,9 @@ import (
 
 // Snapshot is what the cluster does at one moment.
 type Snapshot struct {
-	Status ipc.ClusterStatus `json:"status"`
-	Tasks  ipc.Summary       `json:"tasks"`
+	Status  ipc.ClusterStatus       `json:"status"`
+	Tasks   ipc.Summary             `json:"tasks"`
+	Workers ipc.Rows[ipc.WorkerRow] `json:"workers"`
 }
 
 // size is the room for a frame, in columns and lines. 0 means unlimited.
@@ -88,13 +89,15 @@ func frame(now, before *Snapshot, room size) []string {
 	functions, all := counts(now, before)
 	lines := head(&now.Status, &all)
 
+	workers := workerTable(&now.Workers, room)
 	peersMost, functionsMost := len(peers), len(functions)
 	if room.height > 0 {
 		// Each of the two tables needs a blank line, a header, and a line for omitted rows.
-		peersMost, functionsMost = split(max(2, room.height-len(lines)-6), peersMost, functionsMost)
+		peersMost, functionsMost = split(max(2, room.height-len(lines)-len(workers)-6), peersMost, functionsMost)
 	}
 	lines = append(lines, table("peers", peers, peersMost, peerColumns)...)
 	lines = append(lines, table("functions", functions, functionsMost, functionColumns)...)
+	lines = append(lines, workers...)
 	if room.height > 0 && len(lines) > room.height {
 		lines = lines[:room.height]
 	}

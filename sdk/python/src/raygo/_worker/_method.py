@@ -113,6 +113,7 @@ class Constructor(Call):
 
     def announce(self, title: str) -> None:
         """Tell the peer that calls may come, and what to call the actor in lists."""
+        self.is_constructed = True
         text = title.encode(errors="backslashreplace")
         self._yield(_wire.U32.pack(0) + _wire.SIZED.pack(_wire.INLINE, 1, len(text)) + text + _wire.NO_IDS)
         self.items = 0

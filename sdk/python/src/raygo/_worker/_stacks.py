@@ -11,12 +11,14 @@ import tokenize
 import traceback
 from collections.abc import Iterator
 from types import FrameType
+from typing import Any
 
 from raygo import _platform
 from raygo._objects._session import Session
 from raygo._protocol import _cbor, _wire
 
 _PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
+_ASKS_LOADING, _IS_LOADING = 10, 11
 _MOST = 1 << 20  # characters of an answer; the peer cuts it further
 
 
@@ -34,6 +36,10 @@ def install(worker: Session, dumps: bool = True) -> None:
     main = threading.get_ident()
 
     def answer(payload: bytes) -> None:
+        if payload and _cbor.loads(payload).get(_ASKS_LOADING):
+            loading = {_ASKS_LOADING: True, _IS_LOADING: _is_loading(worker.task)}
+            worker.send(_wire.frame(_wire.STACK, _cbor.dumps(loading)))
+            return
         if payload:
             from raygo._worker import _profile  # few workers need it
 
@@ -53,6 +59,14 @@ def install(worker: Session, dumps: bool = True) -> None:
         os.close(socket)
     elif socket is not None:
         _platform.dump_stacks_on_input(socket)
+
+
+def _is_loading(task: Any) -> bool:
+    """Say whether a task has yet to get to its work. This reads no stacks, since the peer asks of its own accord."""
+    if task and not (task.is_constructed if task.cls.constructs else task.begun):
+        return True
+    imports = getattr(sys.modules.get("_frozen_importlib"), "_module_locks", {})
+    return any(getattr(lock(), "owner", None) for lock in imports.copy().values())
 
 
 def encodable(text: str) -> str:

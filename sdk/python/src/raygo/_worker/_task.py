@@ -104,6 +104,7 @@ class Task(Attempt):
     _parsed: tuple[list[Any], dict[bytes, Value]] | None = None
     _loading_refs: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
     begun = False  # the function was called
+    is_constructed = False  # it is a constructor that has made its actor
     # Whether the attempt was cancelled because its timeout ran out.
     late = False
     unloadable: Exception | None = None  # why the function could not be loaded

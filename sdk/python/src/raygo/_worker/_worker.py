@@ -61,6 +61,7 @@ class Worker(FutureSession):
                 _hello.ROLE: "worker",
                 _hello.PID: os.getpid(),
                 _hello.DUMPS: True,
+                _hello.TELLS_LOADING: True,
                 _hello.INVENTORY: _imports.inventory(_runtime_env.inherited),
             },
         )
