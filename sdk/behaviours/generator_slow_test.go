@@ -37,6 +37,17 @@ func TestBackpressure(t *testing.T) {
 			}
 		})
 	}
+	t.Run("the default gives way while nothing is read", func(t *testing.T) {
+		ctx := p.DriverFor(t)
+		dir := t.TempDir()
+		s := marks.Remote(ctx, 300, dir)
+		eventually(t, "the producer ends", func() bool { return fileExists(filepath.Join(dir, "ended")) })
+		got, err := collect(t, s.Values(ctx))
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantInts(t, got, 300)
+	})
 	t.Run("dropped", func(t *testing.T) { // behaviour 196
 		ctx := p.DriverFor(t)
 		dir := t.TempDir()

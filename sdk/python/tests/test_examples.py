@@ -1,11 +1,13 @@
 """The examples print what they should."""
 
+import os
 import re
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+from peers import run, write
 
 
 @pytest.mark.parametrize(
@@ -39,3 +41,15 @@ def test_the_snippets_of_the_guide_run(tmp_path):
     assert done.returncode == 0, done.stderr
     assert "return a // b, a % b" in done.stdout
     assert "2/2" in done.stderr
+
+
+def test_the_search_of_texts_with_a_stand_in_model(tmp_path):
+    model = """
+    class SentenceTransformer:
+        def __init__(self, name, device): pass
+        def encode(self, texts, **options): return [[float("cat" in text)] for text in texts]
+    """
+    write(tmp_path, {"sentence_transformers.py": model, "a.txt": "a dog\n\n" * 40 + "a cat"})
+    script = Path(__file__).resolve().parents[1] / "examples/embed/main.py"
+    done = run(sys.executable, script, tmp_path, "cat", env=os.environ | {"PYTHONPATH": str(tmp_path)})
+    assert done.stdout.startswith("1.00 a.txt: a cat")

@@ -39,6 +39,7 @@ NOT_RUN = {
     "other machines; .ci/slurm has some": r"\b(raygo up|raygo down|srun|kubectl|INVITE|PEER)\b|raygo-peer --join-file",
     "an index of packages": r'"pip":',
     "Ray's wheel; test_libraries.py runs them": r"\bray(\.| import )(data|rllib|serve|train|tune)\b",
+    "a model; test_examples.py has a stand-in": r"\bencoder\b",
     "a Go module of the user's": r"\./cmd/",
     "a person to end it": r"dashboard|^raygo-peer --| raygo-peer$",
     "a task that runs, or is at a breakpoint": r"^raygo (stack TASK|debug|debug TASK)$",

@@ -346,8 +346,10 @@ class Task(Attempt):
             self._worker.keep_process_state()
         if cls.go:
             return function
-        kind, _, payload = (INLINE, 0, cls.code) if cls.code else values[given[2]]
-        size = payload.size if kind == STORED else len(payload)
+        size = len(cls.code)
+        if not cls.code:
+            kind, _, payload = values[given[2]]
+            size = payload.size if kind == STORED else len(payload)
         if cls.signature == _wire.CODE_IN_ARGUMENT:
             functions.add_redefined(given[2], function, size)
         else:

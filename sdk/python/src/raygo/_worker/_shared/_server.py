@@ -27,6 +27,7 @@ from raygo._worker._shared._seeds import Seeds
 _OPENMP = ("libgomp", "libomp", "libiomp")
 _OMP_PAUSE_SOFT = 1  # keeps settings such as the number of threads
 _STATELESS_DEVICES = ("/dev/null", "/dev/zero", "/dev/random", "/dev/urandom")
+_GC_THRESHOLD = 50_001  # an unusual number, which tells it from a module's own setting
 _THREADS_END, _POLL = 0.5, 0.01  # seconds
 
 
@@ -38,7 +39,7 @@ class Server:
         inherited = _linux.open_files()
         self._seeds = Seeds()
         try:
-            with self._seeds.watching(), _serial_tokenizers():
+            with self._seeds.watching(), _serial_tokenizers(), _rare_collections():
                 _modules.load()
         except (Exception, SystemExit) as error:
             refuse(f"importing them in the fork server raised {error!r}")
@@ -76,6 +77,16 @@ def _serial_tokenizers() -> Iterator[None]:
         del os.environ[name]
         if before is not None:
             os.environ[name] = before
+
+
+@contextlib.contextmanager
+def _rare_collections() -> Iterator[None]:
+    """Imports leave little garbage, and looking for it takes much of their time."""
+    before = gc.get_threshold()[0]
+    gc.set_threshold(_GC_THRESHOLD)
+    yield
+    if gc.get_threshold()[0] == _GC_THRESHOLD:
+        gc.set_threshold(before)
 
 
 def _release_services() -> None:
