@@ -139,6 +139,8 @@ func (h executorHost) Vacated(id raygo.JobID) {
 	h.c.detached.Done(id)
 }
 
+func (h executorHost) Peers() int { return len(h.c.peers) }
+
 // ownerHost is the core as its owners see it.
 type ownerHost struct{ c *Core }
 

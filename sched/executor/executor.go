@@ -31,6 +31,8 @@ type Host interface {
 	ChildrenRun(job raygo.JobID, depth int32) bool
 	// Runs is [msg.Call.Runs] for a class of a job that this peer owns.
 	Runs(class msg.ClassID) bool
+	// Peers counts the other peers.
+	Peers() int
 	// Vacated says that a job has ended and its last worker is gone.
 	Vacated(job raygo.JobID)
 }

@@ -49,6 +49,10 @@ func (w *worker) idleDue() {
 }
 
 func (w *worker) mayPark() bool {
+	// A worker keeps the connection to its job's owner open, and a large cluster must be able to close those.
+	if !w.job.local && w.x.cfg.FullMesh.IsLarge(w.x.host.Peers()) {
+		return false
+	}
 	for o := range w.x.allWorkers {
 		if o.state != stopping && (o.key != w.key || o.actor != nil) && w.devices.overlap(o.devices) {
 			return false

@@ -48,6 +48,7 @@ func (r *rig) Detach(raygo.ProcID)                   {}
 func (r *rig) HoldsRefs(raygo.ProcID) bool           { return r.holdsRefs }
 func (r *rig) ChildrenRun(raygo.JobID, int32) bool   { return false }
 func (r *rig) Runs(msg.ClassID) bool                 { return false }
+func (r *rig) Peers() int                            { return 0 }
 func (r *rig) Vacated(raygo.JobID)                   { r.vacated++ }
 
 func (r *rig) Send(_ raygo.JobID, m msg.Message) {

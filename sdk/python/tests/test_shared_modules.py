@@ -1,5 +1,10 @@
 """Workers share the modules that their fork server has imported, and behave as if each had imported them."""
 
+import fcntl
+import functools
+import os
+import subprocess
+
 import pytest
 from peers import Cluster, write
 
@@ -127,3 +132,13 @@ def test_cached_results_depend_on_what_the_import_has_read(peer, tmp_path):
         write(tmp_path, {"weights": weights} if weights else {})
         runs.append(drive(peer, tmp_path, "TEXT = open(WEIGHTS).read()", script).stdout)
     assert runs[0] == runs[1] and runs[2].startswith("new")
+
+
+def test_a_descriptor_that_the_peer_has_inherited_is_no_obstacle(tmp_path, monkeypatch):
+    with Cluster() as cluster, open(tmp_path / "lock", "w") as lock:
+        descriptor = fcntl.fcntl(lock, fcntl.F_DUPFD, 100)
+        with monkeypatch.context() as patch:
+            patch.setattr(subprocess, "Popen", functools.partial(subprocess.Popen, pass_fds=[descriptor]))
+            peer = cluster.add()
+        os.close(descriptor)
+        drive(peer, tmp_path, "", " assert loads() == 1")
