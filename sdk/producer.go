@@ -2,10 +2,10 @@ package raygo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"os"
-	"time"
 	"unsafe"
 
 	shared "github.com/raygo/raygo"
@@ -146,22 +146,25 @@ func (out *outbound) await(ctx context.Context, size int64) error {
 // pause waits for the consumer. With the default limits it gives up after a while, and doubles them.
 func (out *outbound) pause(ctx context.Context, behind int, w *waiter) error {
 	r, opts := out.r, &out.r.class.class.Options
-	kind := ipc.BlockGet
 	switch {
 	case !hasDefaultBackpressure(opts):
 	case !isFinal(opts, behind, out.ahead):
-		var patience time.Duration
-		kind, patience = out.window.pause(out.counted > 0, out.ahead)
+		kind, patience := out.window.pause(out.counted > 0, out.ahead)
 		out.window.doublings++
-		worker, task := r.w, r.id
-		defer time.AfterFunc(patience, func() { worker.credit(task, 0) }).Stop()
+		brief, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		err := r.blocked(brief, kind, w)
+		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+			return nil
+		}
+		return err
 	case keepsResources(opts) && !out.window.hasWarned:
 		out.window.hasWarned = true
 		fmt.Fprintf(os.Stderr, "raygo: %s pauses with %d unread items of %d MiB, and keeps its resources other than "+
 			"CPUs. Read or close its stream, or raise the limit with raygo.Backpressure.\n",
 			r.class.f.name, behind, out.ahead>>20)
 	}
-	return r.blocked(ctx, kind, w)
+	return r.blocked(ctx, ipc.BlockGet, w)
 }
 
 // credit handles a Credit frame, which says how many items were consumed.
