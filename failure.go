@@ -130,6 +130,7 @@ const (
 	ReasonGroupRemoved        // its placement group was removed
 	ReasonDrained             // the peer that ran it was draining
 	ReasonLogWaits            // of a job that is not known yet: a peer in reach has its log, and cannot go on from it
+	ReasonNoPath              // of an object that is not lost: its reader's peer has no link to any holder
 )
 
 // For sets the failure's reason, and returns the failure.

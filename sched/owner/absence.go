@@ -71,7 +71,7 @@ func (t *task) awaitsHolder() bool {
 // because a link may be broken. The owner does not see the links between other peers. So it waits
 // for the bytes as long as it would for a silent peer, unless making them again may help. denied
 // are the holders that said that they lack the object. remade says that making it again has been
-// tried.
+// tried, or is no remedy.
 func (o *Owner) inFetchGrace(obj *job.Object, denied []string, remade bool) bool {
 	if o.awaitsHolder(obj) {
 		return true
@@ -109,12 +109,31 @@ func (t *task) mayLackArgument() bool {
 // fetchLost handles a process's report that it could not fetch an object. During the grace period the
 // process is only told to try again later, and the try does not count.
 func (o *Owner) fetchLost(r *msg.FetchLost) {
-	o.copies.relay(r.Object)
-	if !r.Unreadable && o.inFetchGrace(o.State.Object(r.Object), r.Denied, false) {
+	o.copies.relay(r.Object, r.Failure)
+	isIntact := o.lacksOnlyPath(r.Object, r.Denied, r.Failure)
+	switch {
+	case !r.Unreadable && o.inFetchGrace(o.State.Object(r.Object), r.Denied, isIntact):
 		o.wantLater(&msg.Want{Proc: r.Proc, Mode: r.Mode, Objects: []raygo.ObjectID{r.Object}})
-	} else {
+	case isIntact:
+		o.tell(&msg.Notify{Proc: r.Proc, Object: r.Object, Value: msg.Fail(r.Failure), Wanted: true, Mode: r.Mode})
+	default:
 		o.Apply((*job.FetchLost)(r))
 	}
+}
+
+func isNoPath(why *raygo.Failure) bool { return why != nil && why.Reason == raygo.ReasonNoPath }
+
+// lacksOnlyPath reports whether a fetch has failed for want of a link to a holder that the owner does reach. Such an
+// object is neither freed nor made again. Its reader fails once the grace period is over.
+func (o *Owner) lacksOnlyPath(id raygo.ObjectID, denied []string, why *raygo.Failure) bool {
+	obj := o.State.Object(id)
+	if !isNoPath(why) || obj == nil || obj.Bytes() == nil || slices.ContainsFunc(denied, obj.Bytes().IsAt) {
+		return false
+	}
+	return slices.ContainsFunc(obj.Bytes().Holders(), func(holder string) bool {
+		peer, _ := job.PeerOf(holder)
+		return peer == o.g.cfg.Self || o.g.isLinked(peer)
+	})
 }
 
 // wantLater asks for an object again once its holder is back or given up.
@@ -145,13 +164,19 @@ func (o *Owner) Questions(peer string) []msg.Request {
 // it has not started, if inFetchGrace holds for that argument. So it uses up no try.
 func (o *Owner) discountFailedFetch(e *job.End) {
 	for _, id := range e.Missing {
-		o.copies.relay(id)
+		o.copies.relay(id, e.Failure)
 	}
 	t := o.State.Awarded(e.Task, e.Award)
+	isIntact := func(id raygo.ObjectID) bool { return o.lacksOnlyPath(id, e.Denied, e.Failure) }
 	inGrace := func(id raygo.ObjectID) bool {
-		return o.inFetchGrace(o.State.Object(id), e.Denied, t.Fetches > job.FetchesBeforeRemake)
+		return o.inFetchGrace(o.State.Object(id), e.Denied, t.Fetches > job.FetchesBeforeRemake || isIntact(id))
 	}
-	if t != nil && !t.Settled && slices.ContainsFunc(e.Missing, inGrace) {
+	switch {
+	case t == nil || t.Settled:
+	case slices.ContainsFunc(e.Missing, inGrace):
 		e.TaskResult = msg.TaskResult{Task: e.Task, Award: e.Award, Status: raygo.StatusNotStarted}
+	case slices.ContainsFunc(e.Missing, isIntact):
+		failure := []msg.Outcome{{Value: msg.Fail(e.Failure)}}
+		e.TaskResult = msg.TaskResult{Task: e.Task, Award: e.Award, Status: raygo.StatusFailed, Outcomes: failure}
 	}
 }

@@ -449,7 +449,7 @@ func (b *backups) retry() {
 		q.touch()
 		for _, x := range q.entries[:q.begun] {
 			if x.isCopying && !b.secure(x) && b.stalledFor(x) >= backupStall {
-				b.o.copies.relay(x.value.Object)
+				b.o.copies.relay(x.value.Object, nil)
 			}
 		}
 	}

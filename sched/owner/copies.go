@@ -81,13 +81,13 @@ func hasSecondCopy(obj *job.Object) bool {
 	})
 }
 
-// relay has this peer fetch a medium value. That helps another peer that could not, because the link between
-// two peers may be down while both reach the owner.
-func (c *copies) relay(id raygo.ObjectID) {
+// relay has this peer fetch a value that another could not, because the link between two peers may be down while both
+// reach the owner. A large value is worth that only if the failure says so.
+func (c *copies) relay(id raygo.ObjectID, why *raygo.Failure) {
 	self := c.g.cfg.Self
 	src, ok := c.sourceOf(id)
 	isHere := slices.Contains(src.Holders, self) || c.orders[id].to(self).counts(c.g.step.Now)
-	if ok && msg.IsMedium(src.Size) && !isHere && slices.ContainsFunc(src.Holders, c.g.isLinked) {
+	if ok && (msg.IsMedium(src.Size) || isNoPath(why)) && !isHere && slices.ContainsFunc(src.Holders, c.g.isLinked) {
 		c.ask(src, self)
 	}
 }
