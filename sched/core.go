@@ -102,6 +102,7 @@ func New(cfg Config) *Core {
 	}
 	c.step.Grace = cmp.Or(max(cfg.Grace, 0), msg.DefaultGrace)
 	c.step.Drains = msg.Drains{}
+	c.step.Sites = msg.Sites{}
 	c.presence = presence.New(&c.step, c.presenceChanged)
 	c.directory = directory.New(cfg, &c.step, c.presence, c.hasNames)
 	c.ranking = rank.New(&c.step)
@@ -291,7 +292,7 @@ func (c *Core) routeNews(ev msg.Event) {
 	case *msg.GraceSet:
 		c.step.Grace = cmp.Or(max(e.Grace, 0), msg.DefaultGrace)
 	case *msg.PeerStats:
-		c.placer.PeerStats(e)
+		c.peerStats(e)
 	case *msg.PeerLoads:
 		c.placer.PeerLoads(e)
 	case *msg.Drain:

@@ -102,6 +102,15 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	}
 }
 
+// peerStats takes what was measured of a link.
+func (c *Core) peerStats(e *msg.PeerStats) {
+	c.placer.PeerStats(e)
+	if e.RTT > 0 && c.peers[e.Peer] != nil && c.step.Sites.Note(e.Peer, e.RTT) {
+		c.detached.SitesChanged()
+		c.directory.SitesChanged()
+	}
+}
+
 const peerGone = "peer %s, which ran tasks of this job, is gone (%s): its tasks run again elsewhere"
 
 // peerDown handles the end of a link, and voids all that was in flight on it. The peer's tasks, objects and
@@ -113,6 +122,7 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 	}
 	p.down = true
 	delete(c.peers, p.id)
+	delete(c.step.Sites, p.id)
 	c.setPhase(p.id, msg.Serving)
 	c.peerOrder = slices.DeleteFunc(c.peerOrder, func(q *peer) bool { return q == p })
 	maps.DeleteFunc(c.procs, func(_ raygo.ProcID, pr *proc) bool { return pr.peer == p })

@@ -59,7 +59,7 @@ func (h host) Health(peer string) replica.Health {
 // Candidates lists the peers that could follow. A transient one comes first: the machines that it has
 // started tend to end together, and then its copy is the only one left.
 func (h host) Candidates() []string {
-	peers := h.stayers()
+	peers := nearFirst(h.stayers(), h.f.step.Sites)
 	for _, peer := range slices.Sorted(maps.Keys(h.f.links)) {
 		l := h.f.links[peer]
 		if !l.Leaving && (l.Client && h.needsClient(peer) || !l.Client && l.Transient) {
@@ -70,7 +70,8 @@ func (h host) Candidates() []string {
 }
 
 // preferFollower has the peer of the job's script keep one of the copies, or else a transient peer, for the reason in
-// Candidates. Such a peer loses its copy whenever it sleeps, and no vacancy may ever give it back.
+// Candidates. Such a peer loses its copy whenever it sleeps, and no vacancy may ever give it back. Without
+// either, it sees to a follower at this site.
 func (c *Replica) preferFollower() {
 	isTransient := func(peer string) bool {
 		l := c.f.links[peer]
@@ -90,6 +91,9 @@ func (c *Replica) preferFollower() {
 	}
 	if c.belongsAt(c.roster.scriptPeer) {
 		preferred = c.roster.scriptPeer
+	}
+	if preferred == "" || preferred == c.f.self {
+		preferred = cmp.Or(NearFollower(c.log, c.f.step.Sites, c.stayers), preferred)
 	}
 	if c.log.Prefer(preferred) {
 		c.scheduleRun()

@@ -81,6 +81,8 @@ type Step struct {
 
 	// Drains says which peers drain.
 	Drains Drains
+	// Sites says which peers are near.
+	Sites Sites
 
 	// timers has the timers that are set. When there are sweepAt of them, those that no longer
 	// matter are dropped.

@@ -183,7 +183,8 @@ func (c *copies) fill(src msg.Source, keepers []string, lacks int) {
 
 // The ranks of the peers that could be asked for a copy, from the best.
 const (
-	rankHolder = iota
+	rankOtherSite = iota // Only for the replicas that a program has asked for.
+	rankHolder
 	rankReader
 	rankOwnerOfMedium // The value then lasts as long as a small one.
 	rankWorker
@@ -196,12 +197,15 @@ const (
 // choose picks the peer to ask next; "" if there is none.
 func (c *copies) choose(d *order, src *msg.Source, keepers []string) (best string) {
 	g, least := c.g, rankNone
+	addsSite := c.addsSite(d, src.Object, keepers)
 	consider := func(peer string, rank int) {
 		switch k := d.to(peer); {
 		case slices.Contains(keepers, peer), k != nil && g.step.Now.Before(k.until):
 			return
 		case k != nil:
 			rank = rankFailed
+		case rank != rankNoCPU && addsSite(peer):
+			rank = rankOtherSite
 		case slices.Contains(src.Holders, peer):
 			rank = rankHolder
 		case peer == d.reader:
@@ -227,6 +231,23 @@ func (c *copies) choose(d *order, src *msg.Source, keepers []string) (best strin
 		consider(g.cfg.Self, rankOwner)
 	}
 	return best
+}
+
+// addsSite returns a test for whether a peer would give an object with replicas its second site. The owner can tell
+// only its own site from all others.
+func (c *copies) addsSite(d *order, id raygo.ObjectID, keepers []string) func(peer string) bool {
+	obj, sites := c.o.State.Object(id), c.g.step.Sites
+	if d.isStaged() || obj == nil || obj.Copies == nil || obj.Copies.Wanted < 2 {
+		return func(string) bool { return false }
+	}
+	return func(peer string) bool {
+		isAlike := func(other string) bool {
+			other, _ = job.PeerOf(other)
+			return sites.IsFar(other) == sites.IsFar(peer)
+		}
+		isComing := func(k ask) bool { return isToStore(k) && k.counts(c.g.step.Now) && isAlike(k.peer) }
+		return len(keepers) > 0 && !slices.ContainsFunc(keepers, isAlike) && !slices.ContainsFunc(d.asks, isComing)
+	}
 }
 
 // takesCopies reports whether the peer may be asked to keep a copy. It is false for nil.

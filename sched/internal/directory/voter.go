@@ -113,6 +113,7 @@ func (v *voter) isLeftBehind() bool {
 // next timer.
 func (v *voter) run() {
 	d := v.d
+	v.preferNearVoter()
 	v.log.Run(d.step.Now)
 	if v.isLeftBehind() {
 		v.log.Dismiss()
@@ -128,6 +129,22 @@ func (v *voter) run() {
 	if next := v.log.Next(); !next.IsZero() && !next.Equal(v.wakeAt) {
 		v.wakeAt = next
 		d.wakeAfter(next.Sub(d.step.Now))
+	}
+}
+
+// preferNearVoter has a leader keep its majority at its own site. It reports whether the log must run for that.
+func (v *voter) preferNearVoter() bool {
+	near := ""
+	if v.log.Term() != 0 {
+		near = failover.NearFollower(v.log, v.d.step.Sites, v.Candidates)
+	}
+	return v.log.Prefer(near)
+}
+
+// SitesChanged says that Step.Sites has changed.
+func (d *Directory) SitesChanged() {
+	if d.hasCopy() && d.voter.preferNearVoter() {
+		d.dirty = true
 	}
 }
 
