@@ -68,7 +68,7 @@ func (f *flight) hashTime() time.Duration {
 
 // askHave asks each connected holder, once, which blocks it has.
 func (f *flight) askHave() {
-	if f.blocks.n <= 1 {
+	if f.blocks.n == 0 || f.blocks.n == 1 && !f.awaitsImporter() {
 		for _, h := range f.order { // with a single block, just ask for it
 			h.all = h.all || h.state == holderUp
 		}
@@ -92,7 +92,7 @@ func (f *flight) askBlocks(now time.Time) {
 	known := f.manifestKnown()
 	for _, whole := range []bool{false, true} {
 		for _, h := range f.order {
-			if h.state != holderUp || h.all != whole || now.Before(h.retry) {
+			if h.state != holderUp || h.all != whole || now.Before(h.retry) || f.shuns(h) {
 				continue
 			}
 			if !known && !f.part.believes(h.name) {
@@ -186,6 +186,9 @@ func (f *flight) overtake(h *holder, room int, now time.Time) []int {
 		if st, ok := f.s.Rate(other.name); ok {
 			after = max(leastOvertake,
 				time.Duration(3*float64(len(other.asked)*f.part.grain.size())/st.Rate*float64(time.Second)))
+		}
+		if h.far && other.far && f.hasNeighbour() { // They share one link, so a second request only doubles the bytes.
+			after = max(after, nearPatience/2)
 		}
 		for i, a := range other.asked {
 			_, no := h.declined[i]

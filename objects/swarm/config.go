@@ -29,6 +29,8 @@ type Config struct {
 	Programs string
 	// May reports whether a peer may have what it asks for. Default: everything is allowed.
 	May func(peer string, k Key) bool
+	// Sites says where other peers are. Nil: all are near.
+	Sites Sites
 	// InFlight bounds the bytes asked for and not here yet, of all fetches.
 	// Default: 64 MiB.
 	InFlight int64

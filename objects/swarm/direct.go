@@ -32,6 +32,9 @@ const makerTries = 2
 
 // uses reports whether the flight has any use for a holder now.
 func (f *flight) uses(h *holder) bool {
+	if f.shuns(h) && h.name != f.want.Maker {
+		return false
+	}
 	if h.spare {
 		uploader := f.holders[f.want.Maker]
 		return uploader == nil || uploader.state != holderUp

@@ -36,6 +36,10 @@
 // does not pass it on. One that cannot reach the receivers gets all. While the maker answers, a peer dials only the
 // peers that it is referred to, and two others at random.
 //
+// # Sites
+//
+// One peer of a site fetches an object from another site, and its neighbours take the blocks from it (sites.go).
+//
 // # Bounds
 //
 // Outstanding bytes are limited per holder and in total, and urgent fetches get them first. A

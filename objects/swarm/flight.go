@@ -69,6 +69,10 @@ type flight struct {
 	order   []*holder
 	hints   int // holders that were added by addHint
 	blocks  plan
+	// nearSource is the holder at this site that has the object or is importing it, or nil. seeksImporter says that it
+	// is not known yet.
+	nearSource    *holder
+	seeksImporter bool
 	// overdue says that the flight has waited in vain for the peers that the uploader named. It lasts until one of
 	// them sends a block.
 	overdue bool
@@ -150,6 +154,7 @@ func (f *flight) fly() {
 		f.addHolder(f.want.Maker, false)
 	}
 	f.endIfPresent()
+	f.findNearSource()
 	for !f.over {
 		now := time.Now()
 		f.work(now)
@@ -204,6 +209,7 @@ func (f *flight) work(now time.Time) {
 		return
 	}
 	f.spreadIfSlow()
+	f.reviewNearSource(now)
 	f.dial(now)
 	f.askManifest(now)
 	f.askHave()
@@ -383,6 +389,9 @@ func (f *flight) sleepTime(now time.Time) time.Duration {
 			due = now.Add(f.s.cfg.Poll)
 		}
 		sooner(due)
+	}
+	if f.nearSource != nil && f.opened {
+		sooner(f.moved.Add(nearPatience))
 	}
 	active := 0
 	if f.asking != nil {

@@ -34,6 +34,7 @@ const (
 type holder struct {
 	name    string
 	listed  bool // named by Holders or Find, not just by another peer
+	far     bool // at another site
 	state   holderState
 	session *session
 	// spare says that the holder is dialled only if the uploader is lost. It ends when the holder is listed, or when
@@ -84,6 +85,7 @@ func (f *flight) addHolder(name string, listed bool) *holder {
 		}
 		h = &holder{
 			name: name, all: listed || name == f.want.Maker, asked: map[int]*asked{}, declined: map[int]time.Time{},
+			far: f.s.isFar(name),
 		}
 		f.holders[name] = h
 		at := rand.IntN(len(f.order) + 1)
@@ -396,7 +398,7 @@ func (e evRefused) apply(f *flight) {
 // referred follows a holder's advice to ask another peer, unless that one has proved useless.
 func (f *flight) referred(by *holder, peer string, now time.Time) {
 	other := f.addHolder(peer, false)
-	useless := other == nil || other.state == holderBanned || other.fails > 1
+	useless := other == nil || other.state == holderBanned || other.fails > 1 || f.shuns(other)
 	if f.isUploader(by) { // unlike other holders, it does not give in after a while
 		wasDropped := slices.ContainsFunc(f.gone, func(h *holder) bool { return h.name == peer })
 		useless = useless || wasDropped || other.state == holderLacks
