@@ -14,7 +14,7 @@ import (
 // Bounds of an advert.
 const (
 	MaxAdvert = 16 << 10 // bytes, encoded
-	maxAddrs  = 32
+	MaxAddrs  = 32
 	maxLabels = 256
 )
 
@@ -54,6 +54,8 @@ type Advert struct {
 	Client *Client `cbor:"21,keyasint,omitempty"`
 	// Host is the name of the peer's machine, for people.
 	Host string `cbor:"22,keyasint,omitempty"`
+	// Relays are a few peers that cannot dial this one, and stay connected to it so that others can go through them.
+	Relays []string `cbor:"23,keyasint,omitempty"`
 
 	later map[uint64]cbor.RawMessage // fields of a later version, which the signature also covers
 }
@@ -78,7 +80,7 @@ func (a *Advert) isForLinksOnly() bool { return a.Client != nil && a.Rests == 0 
 type fields Advert
 
 // lastField is the highest key that this version knows.
-const lastField = 21
+const lastField = 23
 
 // MarshalCBOR includes the fields of later versions, so that peers pass on what they do not
 // understand.
@@ -183,7 +185,7 @@ func (a *Advert) check() error {
 		return fmt.Errorf("%w: its peer ID has %d characters", ErrAdvert, len(a.Peer))
 	case a.Incarnation == 0:
 		return fmt.Errorf("%w: it has no incarnation", ErrAdvert)
-	case len(a.Addrs) > maxAddrs || len(a.Labels) > maxLabels || len(a.Totals) > maxLabels:
+	case len(a.Addrs) > MaxAddrs || len(a.Labels) > maxLabels || len(a.Totals) > maxLabels:
 		return fmt.Errorf("%w: %d addresses, %d labels, %d resources",
 			ErrAdvert, len(a.Addrs), len(a.Labels), len(a.Totals))
 	case a.Client != nil && len(a.Client.Anchors) > MaxAnchors:

@@ -157,7 +157,7 @@ type Config struct {
 	// 127.0.0.1, at the port of the last run if that is free; none with Private. Anything but loopback
 	// needs a membership.
 	Listen []string
-	// Announce are the multiaddrs to tell others in place of those listened on.
+	// Announce are the addresses to tell others besides those listened on: multiaddrs, host:port, or a host alone.
 	Announce []string
 	// Bootstrap are peers to join: multiaddrs, with or without /p2p/ID, or host:port.
 	Bootstrap []string
@@ -184,6 +184,8 @@ type Config struct {
 	// QUIC, Relay, HolePunch, PortMap and MDNS turn on the features of the same names in
 	// host.Config.
 	QUIC, Relay, HolePunch, PortMap, MDNS bool
+	// NoRelay keeps the peer from relaying for other members, and from using relays.
+	NoRelay bool
 	// Reach says whether others can dial this peer: "public" or "private". Default: detected if
 	// Relay, HolePunch or PortMap is on, otherwise public.
 	Reach string

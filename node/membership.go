@@ -50,7 +50,7 @@ func (c *Config) Met(addr string) bool {
 	info, err := peer.AddrInfoFromString(addr)
 	if err != nil {
 		return slices.ContainsFunc(slices.Concat(known.Addrs(), joined.Addrs), func(a string) bool {
-			return strings.HasPrefix(a, addr+"/p2p/")
+			return a == addr || strings.HasPrefix(a, addr+"/p2p/")
 		})
 	}
 	id := info.ID.String()
@@ -98,6 +98,10 @@ func (c *Config) completeMembership() (err error) {
 	c.Bootstrap = slices.Clone(c.Bootstrap)
 	for i, addr := range c.Bootstrap {
 		c.Bootstrap[i] = hostport.Peer(addr)
+	}
+	c.Announce = slices.Clone(c.Announce)
+	for i, addr := range c.Announce {
+		c.Announce[i] = hostport.Announced(addr)
 	}
 	c.useClientDir()
 	return nil

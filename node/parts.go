@@ -147,7 +147,7 @@ func (n *Node) openMesh(handler mesh.Handler, known *mesh.Known) (err error) {
 		Handler: handler, Disk: n.disk, Registerer: n.registry, Logger: n.log,
 		Host: host.Config{
 			Key: n.self.Key, Listen: c.Listen, Announce: c.Announce, QUIC: c.QUIC, Relay: c.Relay,
-			HolePunch: c.HolePunch, PortMap: c.PortMap, Reach: c.Reach, MDNS: c.MDNS,
+			HolePunch: c.HolePunch, PortMap: c.PortMap, Reach: c.Reach, MDNS: c.MDNS, NoRelay: c.NoRelay,
 		},
 		Advert: gossip.Advert{
 			Peer: n.self.ID, Labels: c.Labels, Platform: jobs.Platform, Tier: workers.Tier(n.launcher),

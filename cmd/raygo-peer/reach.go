@@ -110,17 +110,14 @@ func listens(r *ipc.NodeRow) machine.Finding {
 // reached reports whether others reach the peer directly, by relay, or not at all.
 func reached(r *ipc.NodeRow) machine.Finding {
 	f := machine.Finding{Name: "reachable", Value: "not known yet", Advice: strings.Join(r.Advice, "; ")}
-	relay := slices.ContainsFunc(r.Addrs, func(a string) bool { return strings.Contains(a, "/p2p-circuit") })
+	relay := slices.Contains(r.Ways, "relay")
 	switch {
-	case r.Reach == "public" && len(r.Ways) == 0:
-		f.OK, f.Value = true, "assumed, not tested (set it with --reach, or test it with --relay, "+
-			"--hole-punch or --port-map)"
-	case r.Reach == "public":
-		f.OK, f.Value = true, "directly"
+	case r.Reach == "public" || r.Reach == "unknown":
+		f.OK, f.Value = true, "assumed"
 	case r.Reach == "local":
 		f.OK, f.Value = true, "from this machine only; use --listen to accept others"
 	case r.Reach == "private" && relay:
-		f.OK, f.Value = true, "by relay only"
+		f.OK, f.Value = true, "not by every peer"
 	case r.Reach == "private":
 		f.Value = "from nowhere: it cannot be dialled, and has no relay"
 	case r.Reach == "none":
@@ -134,19 +131,17 @@ func reached(r *ipc.NodeRow) machine.Finding {
 			}
 		}
 		f.Value += fmt.Sprintf("; %d links to other peers, %d of them through a relay", links, relayed)
+		f.OK = f.OK && relayed == 0 // The advice names the relays, and the port to open.
 	}
 	return f
 }
 
 // crossings reports which kinds of NAT traversal are on.
 func crossings(r *ipc.NodeRow) (all []machine.Finding) {
-	needed := r.Reach == "private" || r.Reach == "unknown"
+	needed := r.Reach == "private" && !slices.Contains(r.Ways, "relay")
 	for _, w := range []struct{ name, way, advice string }{
-		{"relay", "relay", "behind a router: pass --relay here and to a peer that others can dial"},
-		{
-			"hole punching", "hole-punch",
-			"behind a router: pass --hole-punch to both peers to make relayed links direct, if the routers allow it",
-		},
+		{"relay", "relay", "behind a router: start this peer without --no-relay"},
+		{"hole punching", "hole-punch", "behind a router: it needs a relay, so start this peer without --no-relay"},
 		{
 			"port mapping", "port-map",
 			"behind your own router: --port-map asks it to forward the port (needs UPnP or NAT-PMP)",

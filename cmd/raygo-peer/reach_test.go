@@ -24,24 +24,24 @@ func TestDoctorSaysHowThePeerIsReached(t *testing.T) {
 	}{
 		"loopback": {
 			nil, map[string]string{
-				"listens at": "/ip4/127.0.0.1/tcp/", "reachable": "this machine only", "relay": "off",
+				"listens at": "/ip4/127.0.0.1/tcp/", "reachable": "this machine only", "relay": "on",
 			}, map[string]bool{"relay": true, "reachable": true}, "",
 		},
 		"one network": {
 			[]string{"--cluster-key", key, "--announce", "/ip4/10.1.2.3/tcp/4001"},
-			map[string]string{"listens at": "/ip4/10.1.2.3/tcp/4001", "reachable": "assumed, not tested"},
+			map[string]string{"listens at": "/ip4/10.1.2.3/tcp/4001", "reachable": "assumed"},
 			map[string]bool{"reachable": true}, "",
 		},
 		"behind a router": {
-			[]string{"--cluster-key", key, "--announce", "/ip4/10.1.2.3/tcp/4001", "--relay", "--reach", "private"},
-			map[string]string{"reachable": "from nowhere", "relay": "on", "hole punching": "off"},
-			map[string]bool{"reachable": false, "relay": true, "hole punching": false, "port mapping": false},
+			[]string{"--cluster-key", key, "--announce", "/ip4/10.1.2.3/tcp/4001", "--no-relay", "--reach", "private"},
+			map[string]string{"reachable": "from nowhere", "relay": "off", "hole punching": "off"},
+			map[string]bool{"reachable": false, "relay": false, "hole punching": false, "port mapping": false},
 			"--port-map",
 		},
-		"not known": {
-			[]string{"--cluster-key", key, "--announce", "/ip4/10.1.2.3/tcp/4001", "--hole-punch"},
-			map[string]string{"reachable": "not known", "hole punching": "on"},
-			map[string]bool{"reachable": false, "relay": false}, "--reach public",
+		"a name without a port": {
+			[]string{"--cluster-key", key, "--announce", "gate.example"},
+			map[string]string{"listens at": "/dns/gate.example/tcp/", "hole punching": "on"},
+			map[string]bool{"reachable": true, "relay": true}, "",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -131,7 +131,8 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&n.Listen, "listen", nil, "`MULTIADDR` or host:port to listen on; "+
 		"only loopback without a cluster (repeatable; default as last given in a cluster, else 127.0.0.1)")
 	fs.StringArrayVar(&n.Announce, "announce", nil,
-		"`MULTIADDR` to advertise instead of --listen, for example behind a router (repeatable)")
+		"`ADDRESS` to advertise besides --listen, such as a router's: an IP, a name, host:port or a multiaddr "+
+			"(repeatable)")
 	fs.StringArrayVar(&n.Bootstrap, "bootstrap", nil,
 		"`MULTIADDR` or host:port of a peer to connect to first; a DNS name may resolve to several peers (repeatable)")
 	fs.StringVar(&n.ClusterKeyFile, "cluster-key", "", "`FILE` with the cluster key, from 'raygo cluster create'")
@@ -142,8 +143,10 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.Var(lifetime.Flag(&n.CertificateTTL), "certificate-ttl",
 		"lifetime of the membership certificates that this peer issues; needs --cluster-key")
 	fs.BoolVar(&n.QUIC, "quic", false, "use QUIC in addition to TCP")
-	fs.BoolVar(&n.Relay, "relay", false, "accept connections relayed by other peers, and relay for them")
-	fs.BoolVar(&n.HolePunch, "hole-punch", false, "make direct connections between peers behind NAT")
+	fs.BoolVar(&n.NoRelay, "no-relay", false, "neither relay connections for other members nor use relays")
+	fs.BoolVar(&n.Relay, "relay", false, "also use relays with peers before 0.7.0; later ones need no flag")
+	fs.BoolVar(&n.HolePunch, "hole-punch", false,
+		"punch holes through NAT from the listening port, also for QUIC (default from a separate TCP port)")
 	fs.BoolVar(&n.PortMap, "port-map", false, "ask the router to forward the port (UPnP, NAT-PMP)")
 	fs.Var(oneOf{&n.Reach, []string{"public", "private"}}, "reach",
 		"whether others can dial this peer (default detected with --relay, --hole-punch or --port-map)")
@@ -204,6 +207,9 @@ func (s *settings) network(cfg *node.Config) error {
 	if cfg.ClusterKeyFile != "" && (cfg.Join != "" || cfg.JoinFile != "") {
 		return usagef(
 			"--cluster-key and --join: a machine that has the cluster's key needs no invite; give one of them")
+	}
+	if cfg.NoRelay && (cfg.Relay || cfg.HolePunch) {
+		return usagef("--no-relay turns off what --relay and --hole-punch need; give only one of them")
 	}
 	for _, a := range cfg.Listen {
 		loopback, err := isLoopback("listen", a)

@@ -46,3 +46,15 @@ func Peer(address string) string {
 	}
 	return Multiaddr(address)
 }
+
+// hostName matches the name of a host. A number is more likely a port.
+var hostName = regexp.MustCompile(`^([\w-]+\.)*[A-Za-z][\w-]*\.?$`)
+
+// Announced is Multiaddr for a peer's own address, which may also be an IP address or a name alone. The multiaddr then
+// has no port.
+func Announced(address string) string {
+	if _, err := netip.ParseAddr(address); err != nil && !hostName.MatchString(address) {
+		return Multiaddr(address)
+	}
+	return strings.TrimSuffix(Multiaddr(net.JoinHostPort(address, "0")), "/tcp/0")
+}

@@ -204,8 +204,12 @@ func storeCode(err error) raygo.Code {
 
 // Failure turns an error of the store into what a program is told. what is the verb that failed, such as "bring".
 func Failure(what string, id raygo.ObjectID, err error) *raygo.Failure {
-	if id.IsZero() {
-		return raygo.Fail(storeCode(err), "%s this task: %v", what, err)
+	reason := raygo.ReasonNone
+	if errors.Is(err, errNoPath) {
+		reason = raygo.ReasonNoPath
 	}
-	return raygo.Fail(storeCode(err), "%s object %s: %v", what, id, err)
+	if id.IsZero() {
+		return raygo.Fail(storeCode(err), "%s this task: %v", what, err).For(reason)
+	}
+	return raygo.Fail(storeCode(err), "%s object %s: %v", what, id, err).For(reason)
 }

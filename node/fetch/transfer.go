@@ -3,6 +3,7 @@ package fetch
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -59,7 +60,7 @@ func (f *Fetcher) transfer(ctx context.Context, src *msg.Source, p swarm.Priorit
 		got, err = f.Mesh.Swarm.Fetch(ctx, f.want(&again, p))
 	}
 	if err != nil || got.Present {
-		return err
+		return f.explain(err, src)
 	}
 	received = src.Size
 	if !got.CID.Defined() {
@@ -69,6 +70,20 @@ func (f *Fetcher) transfer(ctx context.Context, src *msg.Source, p swarm.Priorit
 		f.Mesh.Provide(src.Object, got.CID)
 	}
 	return nil
+}
+
+// errNoPath says that this peer has no link to any holder of an object.
+var errNoPath = errors.New("there is no network path")
+
+// explain returns errNoPath in the place of a failed fetch's error, if that is its cause.
+func (f *Fetcher) explain(err error, src *msg.Source) error {
+	gone, ok := errors.AsType[*swarm.GoneError](err)
+	other := slices.IndexFunc(src.Holders, func(p string) bool { return p != f.Self })
+	if !ok || len(gone.Denied) > 0 || other < 0 || slices.ContainsFunc(src.Holders, f.Mesh.IsLinked) {
+		return err
+	}
+	return fmt.Errorf("%w between %s, which needs it, and %s, which has it; open the port of either, or let a peer "+
+		"that both can reach relay", errNoPath, f.Mesh.NameOf(f.Self), f.Mesh.NameOf(src.Holders[other]))
 }
 
 // mayBelieve reports whether to take an object from a holder without a check, which only its maker is spared.

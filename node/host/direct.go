@@ -1,6 +1,10 @@
 package host
 
 import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -8,39 +12,86 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 )
 
-// relayKept is how long relayed connections stay open after a direct one appears, so that both ends
-// have seen the new one.
-const relayKept = time.Second
+const (
+	// directEvery is how often the peers that are reached through relays are dialled directly.
+	directEvery = 20 * time.Second
+	// directWait bounds such a dial. Most get no answer.
+	directWait = 3 * time.Second
+	// maxDirectDials bounds these dials, so that they leave libp2p's slots for dials to the urgent ones.
+	maxDirectDials = 24
+)
 
-// preferDirect closes relayed connections once there is a direct one to the same peer. Streams
-// would otherwise stay on the relay. Their owners reopen them on the direct connection.
-func (h *Host) preferDirect() {
-	h.Network().Notify(&network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
-		p := c.RemotePeer()
-		if relayedConn(c) || len(h.relayedConns(p)) == 0 {
+// Run looks for direct connections to the peers that are reached through relays, until ctx ends. Package link moves to
+// such a connection, and closes the relayed one.
+func (h *Host) Run(ctx context.Context) error {
+	p := h.paths.Load()
+	if p == nil {
+		return nil
+	}
+	fresh := make(chan peer.ID, maxDirectDials)
+	events := &network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
+		if relayedConn(c) {
+			select {
+			case fresh <- c.RemotePeer():
+			default: // It waits for the next round.
+			}
+		}
+	}}
+	h.Network().Notify(events)
+	defer h.Network().StopNotify(events)
+	var dials sync.WaitGroup
+	defer dials.Wait()
+	slots := make(chan struct{}, maxDirectDials)
+	try := func(id peer.ID) {
+		if h.directConn(id) != nil {
 			return
 		}
-		time.AfterFunc(relayKept, func() {
-			if c.IsClosed() {
-				return
-			}
-			for _, r := range h.relayedConns(p) {
-				h.cfg.Logger.Info("a direct connection takes the place of one through a relay",
-					"peer", p, "addr", c.RemoteMultiaddr())
-				_ = r.Close()
+		slots <- struct{}{}
+		dials.Go(func() {
+			defer func() { <-slots }()
+			if err := h.dialDirect(ctx, id, p.cluster.Addrs(id)); err != nil {
+				h.puncher.retry(h.Network().ConnsToPeer(id))
 			}
 		})
-	}})
-}
-
-// relayedConns are the connections to a peer that go through relays.
-func (h *Host) relayedConns(p peer.ID) (all []network.Conn) {
-	for _, c := range h.Network().ConnsToPeer(p) {
-		if relayedConn(c) {
-			all = append(all, c)
+	}
+	for round := time.After(rand.N(directEvery)); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case id := <-fresh:
+			try(id)
+		case <-round:
+			round = time.After(directEvery)
+			p.forgetSearches()
+			for _, id := range h.Network().Peers() {
+				try(id)
+			}
 		}
 	}
-	return all
+}
+
+// forgetSearches drops the searches that nobody repeats.
+func (p *paths) forgetSearches() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.searches, func(_ peer.ID, s *search) bool { return time.Since(s.next) > directEvery })
+}
+
+// dialDirect dials a peer without a relay.
+func (h *Host) dialDirect(ctx context.Context, p peer.ID, addrs []ma.Multiaddr) error {
+	ctx, cancel := context.WithTimeout(network.WithForceDirectDial(ctx, "no relay"), directWait)
+	defer cancel()
+	return h.Host.Connect(ctx, peer.AddrInfo{ID: p, Addrs: addrs})
+}
+
+// directConn returns a connection to a peer that goes through no relay, or nil.
+func (h *Host) directConn(p peer.ID) network.Conn {
+	for _, c := range h.Network().ConnsToPeer(p) {
+		if !relayedConn(c) {
+			return c
+		}
+	}
+	return nil
 }
 
 func relayedConn(c network.Conn) bool { return has(c.RemoteMultiaddr(), ma.P_CIRCUIT) }

@@ -4,6 +4,9 @@
 // many members may share a machine or an address. limits.go raises the limits. This file sets
 // the timeouts and turns off services that a private network does not need.
 //
+// A host that cannot dial a peer goes through a member that is connected to both (connect.go, paths.go, relay.go), and
+// then tries for a direct connection (direct.go, punch.go).
+//
 // This package is a part of the peer, and not for programs to import.
 package host
 
@@ -12,6 +15,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p"
@@ -23,7 +27,6 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/muxer/yamux"
 	trimmer "github.com/libp2p/go-libp2p/p2p/net/connmgr"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
-	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -53,13 +56,19 @@ type Config struct {
 	Listen []string       // multiaddrs ("/ip4/127.0.0.1/tcp/0"); empty: only dials
 	// OrListen is listened at if Listen cannot be, as when its port is taken.
 	OrListen []string
-	Announce []string // the addresses to tell others in the place of those it listens on
+	// Announce are addresses to tell others, besides those that it listens on. One without a port gets the port that it
+	// listens on.
+	Announce []string
 
-	QUIC      bool     // QUIC as well as TCP; Listen needs a /quic-v1 address to accept it
-	Relay     bool     // relays for other members when reachable, uses relays when not
-	Relays    []string // multiaddrs with /p2p/ID of relays to be reachable through
-	HolePunch bool     // tries to make relayed connections direct
-	PortMap   bool     // asks the router to forward the port (UPnP, NAT-PMP)
+	QUIC    bool // QUIC as well as TCP; Listen needs a /quic-v1 address to accept it
+	NoRelay bool // neither uses relays nor is one
+	// Relay also keeps reservations at relays while the host is not reachable, and advertises their addresses. Peers
+	// before 0.7.0 need that.
+	Relay  bool
+	Relays []string // multiaddrs with /p2p/ID of relays to be reachable through
+	// HolePunch punches holes from the listening ports, also for QUIC, instead of from a TCP port of their own.
+	HolePunch bool
+	PortMap   bool // asks the router to forward the port (UPnP, NAT-PMP)
 	// Reach is Public, Private or empty. If it is empty, libp2p finds out when relays, HolePunch or
 	// PortMap are on; otherwise Public is assumed.
 	Reach string
@@ -110,6 +119,14 @@ type Host struct {
 	cfg   Config
 	reach *reach
 	mdns  mdns.Service // or nil
+	// paths is nil without UseRelays.
+	paths      atomic.Pointer[paths]
+	handshakes handshakes
+	puncher    puncher
+	// detours counts the calls of Connect that have found a relay and not returned yet.
+	detours atomic.Int32
+	// growth is the bytes that count against maxGrowthInAll.
+	growth atomic.Int64
 	// once makes Close act only once, and err is its result.
 	once sync.Once
 	err  error
@@ -120,8 +137,8 @@ func New(cfg Config) (*Host, error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
 	}
-	self := &late{}
-	opts, err := cfg.options(self)
+	h, self := &Host{cfg: cfg}, &late{}
+	opts, err := h.options(self)
 	if err != nil {
 		return nil, err
 	}
@@ -142,13 +159,10 @@ func New(cfg Config) (*Host, error) {
 	if err != nil {
 		return nil, errors.Join(err, inner.Close())
 	}
-	h := &Host{Host: inner, ListenErr: listenErr, cfg: cfg}
+	h.Host, h.ListenErr = inner, listenErr
 	if h.reach, err = watch(h); err != nil {
 		_ = inner.Close()
 		return nil, err
-	}
-	if cfg.HolePunch {
-		h.preferDirect()
 	}
 	if cfg.MDNS {
 		if err := h.startMDNS(); err != nil {
@@ -193,6 +207,8 @@ func (c *Config) check() error {
 		return errors.New("host: no membership, and no host without")
 	case c.Member == nil && c.MDNS:
 		return errors.New("host: mDNS needs a cluster's name")
+	case c.NoRelay && (c.Relay || c.HolePunch || len(c.Relays) > 0):
+		return errors.New("host: relays are turned off, but another option needs them")
 	case c.Reach != "" && c.Reach != Public && c.Reach != Private:
 		return fmt.Errorf("host: reach is %q; it may be %q, %q or empty", c.Reach, Public, Private)
 	}
@@ -222,18 +238,15 @@ func (c *Config) check() error {
 }
 
 // options returns the libp2p options, except those for NAT.
-func (c *Config) options(self *late) ([]libp2p.Option, error) {
+func (h *Host) options(self *late) ([]libp2p.Option, error) {
+	c := &h.cfg
 	conns, err := trimmer.NewConnManager(trimTo, trimAbove, trimmer.WithGracePeriod(time.Minute))
 	if err != nil {
 		return nil, fmt.Errorf("host: connection manager: %w", err)
 	}
-	mux := *yamux.DefaultTransport // copied: all hosts of this process share the default
-	mux.KeepAliveInterval = keepAlive
-	mux.MeasureRTTInterval = measureEvery
-	mux.MaxMessageSize = maxMessage
 	opts := []libp2p.Option{
 		libp2p.Identity(c.Key),
-		libp2p.Muxer(yamux.ID, &mux),
+		libp2p.Muxer(yamux.ID, muxer{h}),
 		libp2p.ConnectionManager(conns),
 		libp2p.SwarmOpts(swarm.WithDialTimeout(dialTimeout), swarm.WithDialTimeoutLocal(dialTimeout),
 			swarm.WithDialRanker(rank)),
@@ -266,14 +279,7 @@ func (c *Config) options(self *late) ([]libp2p.Option, error) {
 	if c.Transport != nil {
 		return append(opts, c.Transport), nil
 	}
-	opts = append(opts, c.Member.Security())
-	var tcpOpts []any
-	if !c.HolePunch {
-		// Only hole punching needs to dial from the listening port. If two peers do that at the
-		// same moment, they get one connection on which both act as the client.
-		tcpOpts = append(tcpOpts, tcp.DisableReuseport())
-	}
-	opts = append(opts, libp2p.Transport(tcp.NewTCPTransport, tcpOpts...))
+	opts = append(opts, c.Member.Security(), h.tcpTransport())
 	if c.QUIC {
 		opts = append(opts, c.Member.QUIC())
 	}
@@ -313,7 +319,10 @@ func (h *Host) Close() error {
 		if h.mdns != nil {
 			h.err = h.mdns.Close()
 		}
-		h.err = errors.Join(h.err, h.Host.Close())
+		if p := h.paths.Load(); p != nil && p.relay != nil {
+			h.err = errors.Join(h.err, p.relay.Close())
+		}
+		h.err = errors.Join(h.err, h.Host.Close(), h.puncher.close())
 		h.reach.close()
 	})
 	return h.err

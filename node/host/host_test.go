@@ -71,6 +71,24 @@ func startAs(t testing.TB, key crypto.PrivKey, addr string, change func(*Config)
 	return h
 }
 
+// everybody is a cluster in which every host is a peer, and no address is known.
+type everybody struct{}
+
+func (everybody) MayCall(peer.ID) bool             { return true }
+func (everybody) IsPeer(peer.ID) bool              { return true }
+func (everybody) Sought(peer.ID) ([]peer.ID, bool) { return nil, true }
+func (everybody) Addrs(peer.ID) []ma.Multiaddr     { return nil }
+func (everybody) IsStrained() bool                 { return false }
+
+// relaying makes a host a relay, and a user of relays.
+func relaying(t testing.TB, h *Host, cluster Cluster) *Host {
+	t.Helper()
+	if err := h.UseRelays(cluster, len(h.Addrs()) > 0); err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
 // info says where a host is.
 func info(h *Host) peer.AddrInfo { return peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()} }
 
@@ -132,7 +150,7 @@ func TestAHostSpeaksTCPAndNothingElse(t *testing.T) {
 		t.Errorf("the connection is %+v", state)
 	}
 	for _, p := range b.Mux().Protocols() {
-		if strings.Contains(string(p), "circuit") || strings.Contains(string(p), "autonat") ||
+		if strings.Contains(string(p), "/hop") || strings.Contains(string(p), "autonat") ||
 			strings.Contains(string(p), "ping") || strings.Contains(string(p), "dcutr") {
 			t.Errorf("it speaks %s", p)
 		}
@@ -225,7 +243,7 @@ func TestTheReportSaysHowAPeerIsReached(t *testing.T) {
 		t.Errorf("with an address to announce: %+v", r)
 	}
 	c := start(t, "", func(c *Config) {
-		c.HolePunch, c.Reach, c.Announce = true, Private, []string{"/ip4/192.0.2.1/tcp/1"}
+		c.NoRelay, c.Reach, c.Announce = true, Private, []string{"/ip4/192.0.2.1/tcp/1"}
 	})
 	r = c.Reachability()
 	if r.Reachability != Private || len(r.Advice) != 1 ||

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
@@ -31,10 +30,10 @@ const maxDialling = 1024
 //     peer must show a certificate.
 //   - streams of one protocol with one peer: 75, and the next is reset.
 //   - connections of all peers: some hundreds, fewer on small machines.
+//   - the limits of libp2p's own services, with which a relay serves fewer than 30 peers.
 //   - memory per peer: see peerMemory.
 func limits(conns, streams, strangers int) (network.ResourceManager, error) {
 	scaling := rcmgr.DefaultLimits
-	libp2p.SetDefaultServiceLimits(&scaling)
 	base := scaling.AutoScale()
 
 	// Connections are transient until their handshake is over. The doorkeeper limits those of

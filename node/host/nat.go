@@ -10,31 +10,25 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/host/autorelay"
-	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/relay"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
-)
-
-// Limits of a relay. Libp2p's relays only help to punch holes, and cap the traffic. Ours serve only
-// members and have no such cap, so a relayed connection works like any other.
-const (
-	maxReservations = 512      // peers reachable through this one
-	maxCircuits     = 512      // connections of one such peer
-	relayBuffer     = 64 << 10 // bytes per direction
 )
 
 // relayPoll is how often a peer that needs relays looks among its connections. The first look finds none.
 const relayPoll = 5 * time.Second
 
-// crossesNAT reports whether any kind of NAT traversal is on.
+// crossesNAT reports whether an option is on for which libp2p has to find out how others see this host.
 func (c *Config) crossesNAT() bool {
 	return c.Relay || c.HolePunch || c.PortMap || len(c.Relays) > 0
 }
 
-// nat returns the options for NAT traversal. It is all off unless asked for: on a private network,
-// peers cannot find out how the internet sees them.
+// nat returns the options for libp2p's own NAT traversal. Apart from the transport for relayed connections, it is all
+// off unless asked for: on a private network, peers cannot find out how the internet sees them.
 func (c *Config) nat(self *late) ([]libp2p.Option, error) {
-	var opts []libp2p.Option
+	opts := []libp2p.Option{libp2p.EnableRelay()}
+	if c.NoRelay {
+		opts[0] = libp2p.DisableRelay()
+	}
 	switch {
 	case c.Reach == Private:
 		opts = append(opts, libp2p.ForceReachabilityPrivate())
@@ -42,25 +36,16 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 		opts = append(opts, libp2p.ForceReachabilityPublic())
 	}
 	if !c.crossesNAT() {
-		return append(opts, libp2p.DisableRelay(), libp2p.DisableIdentifyAddressDiscovery()), nil
+		return append(opts, libp2p.DisableIdentifyAddressDiscovery()), nil
 	}
 	if c.PortMap {
 		opts = append(opts, libp2p.NATPortMap())
 	}
-	opts = append(opts, libp2p.EnableRelay())
 	if c.Reach != Private { // libp2p would not start the service, and would never stop its dialer
 		opts = append(opts, libp2p.EnableNATService())
 	}
 	if c.HolePunch {
 		opts = append(opts, libp2p.EnableHolePunching())
-	}
-	if c.Relay {
-		res := relay.DefaultResources()
-		res.MaxReservations, res.MaxReservationsPerIP, res.MaxReservationsPerASN = maxReservations,
-			maxReservations, maxReservations
-		res.MaxCircuits, res.BufferSize = maxCircuits, relayBuffer
-		opts = append(opts, libp2p.EnableRelayService(relay.WithResources(res), relay.WithInfiniteLimits(),
-			relay.WithReservationAddressFilter(func(ma.Multiaddr) bool { return true })))
 	}
 	switch {
 	case len(c.Relays) > 0:
@@ -75,7 +60,7 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 		opts = append(opts, libp2p.EnableAutoRelayWithStaticRelays(infos))
 	case c.Relay:
 		opts = append(opts, libp2p.EnableAutoRelayWithPeerSource(self.connected, autorelay.WithMinCandidates(1),
-			autorelay.WithBootDelay(0), autorelay.WithMinInterval(relayPoll)))
+			autorelay.WithBootDelay(0), autorelay.WithMinInterval(relayPoll), autorelay.WithBackoff(relayPoll)))
 	}
 	return opts, nil
 }
@@ -83,22 +68,46 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 // relayTag is libp2p's tag for connections to relays where this peer has a reservation.
 const relayTag = "autorelay"
 
-// advertised returns the function that picks the addresses to advertise. announce, if given, replaces the listen
-// addresses. Addresses through relays on private networks are added, because libp2p leaves them out.
+// advertised returns the function that picks the addresses to advertise. announce, if given, replaces those on
+// loopback. Addresses through relays on private networks are added, because libp2p leaves them out.
 func (c *Config) advertised(announce []ma.Multiaddr, self *late) func([]ma.Multiaddr) []ma.Multiaddr {
 	return func(known []ma.Multiaddr) []ma.Multiaddr {
 		var all []ma.Multiaddr
 		for _, a := range known {
-			if len(announce) == 0 || has(a, ma.P_CIRCUIT) {
+			if len(announce) == 0 || !manet.IsIPLoopback(a) {
 				all = append(all, a)
 			}
 		}
-		all = append(all, announce...)
+		if p := self.h.Load(); p != nil {
+			all = append(all, withPorts(announce, *p)...)
+		}
 		if p := self.h.Load(); p != nil && c.crossesNAT() && c.Reach != Public {
 			all = append(all, relayed(*p)...)
 		}
 		return all
 	}
+}
+
+// Announced returns the addresses of Config.Announce, each with a port.
+func (h *Host) Announced() []ma.Multiaddr {
+	announce, _ := addrs(h.cfg.Announce) // New has checked them
+	return withPorts(announce, h.Host)
+}
+
+// withPorts gives the addresses that are only an IP or a name each port on which a host listens.
+func withPorts(announce []ma.Multiaddr, h host.Host) (all []ma.Multiaddr) {
+	for _, a := range announce {
+		if len(a) > 1 || has(a, ma.P_DNSADDR) {
+			all = append(all, a)
+			continue
+		}
+		for _, at := range h.Network().ListenAddresses() {
+			if len(at) > 1 {
+				all = append(all, a.Encapsulate(at[1:]))
+			}
+		}
+	}
+	return all
 }
 
 // relayed are a host's addresses through relays on private networks.

@@ -241,6 +241,7 @@ func TestAPeerBehindARouterIsReachedThroughARelay(t *testing.T) {
 		return
 	}
 	hub := start(t, tcpAt(near), func(c *Config) { c.Relay, c.Reach = true, Public })
+	relaying(t, hub, everybody{})
 	at := info(hub).Addrs[0].String() + "/p2p/" + hub.ID().String()
 	hidden := start(t, tcpAt(far), func(c *Config) {
 		c.Relays, c.Reach = []string{at}, Private

@@ -181,6 +181,7 @@ func TestPeersBehindTwoRoutersPunchAHole(t *testing.T) {
 	for i := range 4 {
 		open = append(open, at(fmt.Sprintf("1.%d.0.1", i+1), "", func(c *Config) { c.Relay, c.Reach = true, Public }))
 	}
+	relaying(t, open[0], everybody{})
 	relay := open[0].Addrs()[0].String() + "/p2p/" + open[0].ID().String()
 	behind := func(ip, router string) *Host {
 		h := at(ip, router, func(c *Config) { c.Relays, c.HolePunch, c.Reach = []string{relay}, true, Private })
@@ -235,9 +236,7 @@ func TestPeersBehindTwoRoutersPunchAHole(t *testing.T) {
 	}
 	soon(t, "the links are direct too", func() bool { return over(a) && over(b) })
 	for from, to := range map[*Host]*Host{a: b, b: a} {
-		if n := len(from.relayedConns(to.ID())); n > 0 {
-			t.Errorf("%d connections through the relay are left", n)
-		}
+		soon(t, "no connection through the relay is left", func() bool { return from.Reachability().Relayed == 0 })
 		if err := mesh[from].Send(to.ID().String(), link.Control, []byte("hello")); err != nil {
 			t.Error(err)
 		}

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -17,6 +18,10 @@ const quicDelay = 250 * time.Millisecond
 // loopback and private networks, TCP is three times as fast and says at once
 // when a process is gone. On the internet libp2p's order stays.
 func rank(addrs []ma.Multiaddr) []network.AddrDelay {
+	// Only dialThrough names a relay without its address, and it has tried the others.
+	if i := slices.IndexFunc(addrs, func(a ma.Multiaddr) bool { return a[0].Code() == ma.P_P2P }); i >= 0 {
+		return []network.AddrDelay{{Addr: addrs[i]}}
+	}
 	ranked := swarm.DefaultDialRanker(addrs)
 	tcp, quic := time.Duration(-1), time.Duration(-1)
 	for _, a := range ranked {

@@ -70,9 +70,10 @@ func (h *Host) IsPrivate() bool {
 // Reachability reports how this peer can be reached.
 func (h *Host) Reachability() Report {
 	r := Report{Reachability: unknown, Forced: h.cfg.Reach != "" || !h.cfg.crossesNAT()}
+	isHidden := h.cfg.Reach == "" && len(h.OwnRelays()) > 0
 	h.reach.mu.Lock()
 	switch state := h.reach.state; {
-	case h.cfg.Reach == Private, state == network.ReachabilityPrivate:
+	case h.cfg.Reach == Private, state == network.ReachabilityPrivate, isHidden:
 		r.Reachability = Private
 	case r.Forced, state == network.ReachabilityPublic:
 		r.Reachability = Public
@@ -98,7 +99,7 @@ func (h *Host) Reachability() Report {
 	for _, w := range []struct {
 		name string
 		on   bool
-	}{{"relay", h.cfg.Relay || len(h.cfg.Relays) > 0}, {"hole-punch", h.cfg.HolePunch}, {"port-map", h.cfg.PortMap}} {
+	}{{"relay", !h.cfg.NoRelay}, {"hole-punch", !h.cfg.NoRelay}, {"port-map", h.cfg.PortMap}} {
 		if w.on {
 			r.Ways = append(r.Ways, w.name)
 		}
@@ -115,16 +116,9 @@ func (h *Host) advice(r Report, local bool) []string {
 		list = append(list, "it listens at no address: others can work with it only while it is connected to them")
 	case local:
 		list = append(list, "it listens on this machine only: other machines need a network address")
-	case r.Reachability == Private && len(r.Relays) == 0:
-		list = append(list, "it cannot be dialled from outside and has no relay: pass --relay here and to a "+
-			"reachable peer, forward a port and pass --announce, or let the router forward it with --port-map")
-	case r.Reachability == unknown:
-		list = append(list, "no peer with a public address has tested whether it can be dialled: on a private "+
-			"network, pass --reach public")
-	}
-	if r.Relayed > 0 && !h.cfg.HolePunch {
-		list = append(list, fmt.Sprintf(
-			"%d connections go through relays: hole punching could make them direct (--hole-punch)", r.Relayed))
+	case r.Reachability == Private && h.cfg.NoRelay:
+		list = append(list, "it cannot be dialled from outside and uses no relay: start it without --no-relay, "+
+			"forward a port and pass --announce, or let the router forward it with --port-map")
 	}
 	return list
 }

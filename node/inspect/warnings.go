@@ -46,7 +46,8 @@ func disagreements(rows []ipc.NodeRow, now time.Time) (all []ipc.Warning) {
 	for i := range rows {
 		if about := rows[i].PeerID; !isNew(&rows[i]) && seeing[about] > 0 && len(blind[about]) > 0 {
 			all = append(all, ipc.Warning{Peers: blind[about], Text: fmt.Sprintf(
-				"peers disagree about who is alive: no link to %s, which has one to %d others", about, seeing[about])})
+				"peers disagree about who is alive: no link to %s, which has one to %d others; if this lasts, "+
+					"open its port, or let a peer that both can reach relay", about, seeing[about])})
 		}
 	}
 	return all

@@ -198,6 +198,7 @@ func (m *Mesh) keepUp(ctx context.Context) {
 		}
 		for _, l := range links {
 			l.mayRest(now)
+			l.mayMove(now)
 			l.noteBulk(now)
 			if err := l.health(now, awake); err != nil {
 				l.end(err.Error(), true)
@@ -214,6 +215,7 @@ func (m *Mesh) keepUp(ctx context.Context) {
 		if !now.Before(nextSweep) {
 			nextSweep = now.Add(10 * tick)
 			m.sweep(now)
+			m.closeSpareCircuits(now)
 		}
 		if m.begin(ctx, now) {
 			ticker.Stir()

@@ -112,9 +112,13 @@ func (l *link) connectLane(caller context.Context) (c net.Conn, err error) {
 	return c, err
 }
 
-// tcpAddr returns the remote address of a direct TCP connection with the peer, or nil.
+// tcpAddr returns the remote address of a direct TCP connection to a listening port, or nil.
 func (l *link) tcpAddr(dir network.Direction) ma.Multiaddr {
+	puncher, punches := l.m.cfg.Host.(interface{ IsPunched(network.Conn) bool })
 	for _, c := range l.m.cfg.Host.Network().ConnsToPeer(l.id) {
+		if punches && puncher.IsPunched(c) {
+			continue
+		}
 		at := c.RemoteMultiaddr()
 		if c.Stat().Direction == dir && len(at) > 0 && at[len(at)-1].Code() == ma.P_TCP {
 			return at

@@ -24,6 +24,9 @@ type link struct {
 	// since is when the handshake ended.
 	since time.Time
 
+	// relayed says that a stream goes through a relay.
+	relayed bool
+
 	streams [classes]network.Stream
 	outs    [classes]*out
 	ins     [classes]in
@@ -55,6 +58,8 @@ type link struct {
 	agreed atomic.Bool
 	// conns are the connections to close when the link rests. The mesh's mutex guards it.
 	conns []network.Conn
+	// moves says that the link rests only to change its connection. The mesh's mutex guards it.
+	moves bool
 	// ending says that the link is going down, so that no rest may begin. The mesh's mutex guards it.
 	ending bool
 
@@ -94,6 +99,7 @@ func newLink(m *Mesh, id peer.ID, h Hello, offered uint64, streams [classes]netw
 	}
 	l.bulk.dialled = make(chan net.Conn)
 	for c := range classes {
+		l.relayed = l.relayed || isRelayed(streams[c].Conn())
 		_ = streams[c].SetDeadline(time.Time{})
 		l.outs[c] = &out{
 			s: streams[c], limit: m.cfg.MaxQueue[c], total: &m.budget, bulk: l.bulk.written,

@@ -203,11 +203,13 @@ func (m *Mesh) down(l *link, isUp bool) (rests bool) {
 	delete(m.live, l.name)
 	m.counts.add(l)
 	rests = r != nil && r.dropped == "" && l.agreed.Load() && !l.hangup && !m.closing
-	if rests && (m.peers[l.name].kept || m.waking(l.name)) {
+	if rests && (l.moves || m.peers[l.name].kept || m.waking(l.name)) {
 		r.wakeBy = time.Now().Add(m.cfg.Silence)
 	}
 	m.mu.Unlock()
 	switch {
+	case rests && l.moves:
+		m.log.Info("a direct connection takes the place of one through a relay", "peer", l.name)
 	case rests:
 		m.log.Debug("link rests", "peer", l.name)
 		m.cfg.Rest.Rested(l.name)
@@ -315,12 +317,19 @@ func (m *Mesh) RoundTrips() map[string]time.Duration {
 	return trips
 }
 
+// RoundTrip is RoundTrips for one peer.
+func (m *Mesh) RoundTrip(p string) (shortest time.Duration) {
+	if l := m.find(p); l != nil {
+		_, shortest = l.trip.times()
+	}
+	return shortest
+}
+
 // status fills in what the link knows.
 func (l *link) status(s *Status) {
 	c := l.streams[Control].Conn()
 	s.Hello, s.Addr, s.Since = l.hello, c.RemoteMultiaddr().String(), l.since
-	_, err := c.RemoteMultiaddr().ValueForProtocol(ma.P_CIRCUIT)
-	s.Relayed = err == nil
+	s.Relayed = isRelayed(c)
 	s.RTT, s.RTTMin = l.trip.times()
 	for c := range classes {
 		s.Queued[c] = l.outs[c].waiting()

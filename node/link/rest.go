@@ -327,18 +327,22 @@ func (l *link) mayRest(now time.Time) {
 }
 
 // hold keeps new frames back and sends noteRest on both streams. It reports false, and does nothing, if the link is
-// needed or was used lately.
+// needed or was used lately, unless it can move to a direct connection.
 func (l *link) hold() bool {
 	m := l.m
-	if m.cfg.Rest == nil || m.cfg.Rest.Needs(l.name) || l.carriesCircuits() {
+	moves := l.bypass() != nil
+	if m.cfg.Rest == nil || !moves && (m.cfg.Rest.Needs(l.name) || l.carriesCircuits()) {
 		return false
 	}
 	now, conns := time.Now(), m.cfg.Host.Network().ConnsToPeer(l.id)
+	if moves {
+		conns = slices.DeleteFunc(conns, func(c network.Conn) bool { return !isRelayed(c) })
+	}
 	m.mu.Lock()
-	held := !l.ending && m.rests[l.name] == nil && l.idleFor(m.cfg.Idle/2, now)
+	held := !l.ending && m.rests[l.name] == nil && (moves || l.idleFor(m.cfg.Idle/2, now))
 	if held {
 		m.rests[l.name] = &rest{incarnation: l.hello.Incarnation, session: l.hello.Session}
-		l.conns = conns
+		l.conns, l.moves = conns, moves
 		l.heldAt.Store(now.UnixNano())
 		l.agreed.Store(!m.lower(l.id))
 	}

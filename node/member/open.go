@@ -229,12 +229,20 @@ func (o *Opened) join(ctx context.Context, cfg OpenConfig) (Joined, error) {
 	if keptErr == nil && bytes.Equal(kept.ClusterPub, inv.ClusterPub) {
 		return kept, nil // restarted with the invite that it used
 	}
+	inv.Addrs = withGiven(inv.Addrs, cfg.Bootstrap)
 	var j Joined
 	if j.ClusterPub, j.Cert, j.Addrs, err = redeem(ctx, inv, cfg.Key, cfg.Dial); err != nil {
 		return Joined{}, err
 	}
 	cfg.Logger.Info("joined a cluster", "cluster", j.Cert.Cluster, "role", j.Cert.Role, "until", j.Cert.NotAfter)
 	return j, o.Store.SaveJoined(j)
+}
+
+// withGiven puts the addresses that the user gave before those of an invite or token. They are saved with the
+// membership, because a member behind a router may not know its outer address.
+func withGiven(addrs, given []string) []string {
+	isGiven := func(addr string) bool { return slices.Contains(given, addr) }
+	return slices.Concat(given, slices.DeleteFunc(slices.Clone(addrs), isGiven))
 }
 
 // tokenWait is how long a newcomer with a token waits for a member's verdict.
@@ -250,6 +258,9 @@ func (o *Opened) joinByToken(ctx context.Context, cfg OpenConfig, self peer.ID, 
 	now := time.Now()
 	j := Joined{ClusterPub: t.ClusterPub, Addrs: t.Addrs}
 	j.Cert, err = t.certify(self, now)
+	if j.Cert.Role != RolePeer { // A peer gets its --bootstrap at every start, and that may change.
+		j.Addrs = withGiven(t.Addrs, cfg.Bootstrap)
+	}
 	if bytes.Equal(kept.ClusterPub, t.ClusterPub) {
 		if err != nil || kept.Cert.willDo(t, now) {
 			return o.renewed(ctx, cfg, kept)
@@ -260,7 +271,7 @@ func (o *Opened) joinByToken(ctx context.Context, cfg OpenConfig, self peer.ID, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, tokenWait)
 	defer cancel()
-	switch cert, err := cfg.joiner(j).ask(ctx, slices.Concat(t.Addrs, cfg.Bootstrap)); {
+	switch cert, err := cfg.joiner(j).ask(ctx, withGiven(t.Addrs, cfg.Bootstrap)); {
 	case err == nil:
 		j.Cert = cert
 	case Final(err):

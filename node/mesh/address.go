@@ -66,7 +66,11 @@ func (m *Mesh) chooseIP(paths []pathway) {
 	own := &m.ip
 	own.mu.Lock()
 	defer own.mu.Unlock()
-	candidates := candidateIPs(m.host.Addrs(), paths)
+	advertised := m.host.Announced()
+	if len(advertised) == 0 {
+		advertised = m.host.Addrs()
+	}
+	candidates := candidateIPs(advertised, paths)
 	if len(candidates) == 0 {
 		own.chosen.Store(nil)
 		return

@@ -63,7 +63,7 @@ func (m *Mesh) noticed(from string, e topic.Notice) {
 // signAdvert builds and signs this peer's next advert.
 func (w *roster) signAdvert(draining bool) error {
 	m, a := w.m, w.m.cfg.Advert
-	a.Incarnation, a.Addrs = m.incarnation, m.Addrs()
+	a.Incarnation, a.Addrs, a.Relays = m.incarnation, m.Addrs(), m.host.OwnRelays()
 	a.Wire = [2]uint16{wire.Version, wire.Version}
 	if m.letsRest(a.Addrs) {
 		a.Rests, a.Renews = uint64(msg.AllFeatures), m.membership.Authority != nil && !m.cfg.Client
@@ -143,7 +143,7 @@ func (m *Mesh) followAddrs() {
 	m.chooseIP(m.pathways())
 	own, addrs := m.roster.ownAdvert(), m.Addrs()
 	same := slices.Equal(slices.Sorted(slices.Values(own.Addrs)), slices.Sorted(slices.Values(addrs))) &&
-		ipc.HostIn(own.Addrs) == ipc.HostIn(addrs)
+		ipc.HostIn(own.Addrs) == ipc.HostIn(addrs) && slices.Equal(own.Relays, m.host.OwnRelays())
 	if !m.cfg.Client && (!same || m.letsRest(addrs) != (own.Rests != 0)) {
 		m.Advertise(false)
 	}

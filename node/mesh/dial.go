@@ -119,7 +119,7 @@ func (s *dialer) configured(addr string) {
 
 // want keeps dialling a peer until the given time. A new peer is ignored once maxKept are dialled.
 func (s *dialer) want(id string, addrs []string, until time.Time) {
-	if id == s.m.id || len(addrs) == 0 {
+	if id == s.m.id || len(addrs) == 0 && !s.m.roster.needsRelayTo(id) {
 		return
 	}
 	addrs = addrs[:min(len(addrs), maxAddrs)]
@@ -240,6 +240,8 @@ func (m *Mesh) Meet() error {
 	for {
 		linked, all := m.roster.met()
 		switch refused := m.refused(); {
+		case linked > 0 && !all && m.host.IsDetouring() && time.Since(begin) < meetWait:
+			first = time.Now()
 		case linked == 0 && refused != nil && (member.Final(refused) || time.Since(begin) > meetWait):
 			return refused
 		case linked == 0 && m.hasWrongSecret():

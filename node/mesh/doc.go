@@ -42,9 +42,9 @@
 //
 // # Peers behind routers
 //
-// With --relay, members that can be dialled relay for those that cannot. With --hole-punch, two
-// relayed peers connect directly by libp2p's DCUtR. Streams do not move by themselves, so the
-// relayed connection is closed a second later and the link comes up again on the direct one.
+// A member that cannot dial a peer goes through one that is connected to both, and then tries for a direct connection
+// (node/host). The mesh says who may relay and whom it is worth seeking (relays.go). A peer that cannot dial back
+// another keeps their connection open, and the other advertises it as its relay. So resting links can wake too.
 //
 // # How news spreads
 //
@@ -63,8 +63,7 @@
 //     have to know only a part of the cluster, and find the rest through the DHT.
 //   - Fresher loads. A digest carries 32 loads, so what a peer knows of another ages as the cluster
 //     grows. Groups of peers, such as racks or regions, would have to be summed up.
-//   - Relays. A relay serves 512 peers, and a peer chooses among those that it is connected to. Across
-//     the internet, relays would have to be found through the DHT.
+//   - Relays. A path has one relay at most, and callers take the first that answers, whatever it carries already.
 //   - A directory in parts. Its one leader has a connection to each peer with names.
 //
 // This package is a part of the peer, and not for programs to import.

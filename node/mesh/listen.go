@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -14,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
+	"github.com/raygo/raygo/gossip"
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/node/host"
@@ -48,7 +50,8 @@ func (m *Mesh) openHost() error {
 	case usual:
 		m.keepForRestart(func() error { return keepPort(port, h.Addrs()) })
 	case remembers:
-		m.keepForRestart(func() error { return m.keepListen(listening{Listen: cfg.Listen, Announce: cfg.Announce}) })
+		now := listening{Listen: cfg.Listen, Announce: cfg.Announce, NoRelay: cfg.NoRelay}
+		m.keepForRestart(func() error { return m.keepListen(now) })
 	}
 	return nil
 }
@@ -57,6 +60,7 @@ func (m *Mesh) openHost() error {
 type listening struct {
 	Listen   []string `json:"listen"`
 	Announce []string `json:"announce,omitempty"`
+	NoRelay  bool     `json:"no_relay,omitempty"`
 }
 
 // lastListen reads the addresses that keepListen saved. It returns none if none were ever given.
@@ -110,6 +114,9 @@ func (m *Mesh) useLastListen(cfg *host.Config) bool {
 		return false
 	}
 	cfg.Listen = last.Listen
+	if last.NoRelay && !cfg.Relay && !cfg.HolePunch {
+		cfg.NoRelay = true
+	}
 	if len(cfg.Announce) == 0 {
 		cfg.Announce = last.Announce
 	}
@@ -131,10 +138,13 @@ func (m *Mesh) Addrs() []string {
 		return []string{}
 	}
 	out := []string{}
-	for _, a := range m.ip.ordered(m.host.Addrs()) {
-		out = append(out, a.String()+"/p2p/"+m.id)
+	// The announced addresses come first, since the first one stands for the machine.
+	for _, a := range slices.Concat(m.ip.ordered(m.host.Announced()), m.ip.ordered(m.host.Addrs())) {
+		if addr := a.String() + "/p2p/" + m.id; !slices.Contains(out, addr) {
+			out = append(out, addr)
+		}
 	}
-	return out
+	return out[:min(len(out), gossip.MaxAddrs)]
 }
 
 // lastPort is the port that the last run listened on, "0" if it is not known.

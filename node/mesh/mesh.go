@@ -137,6 +137,7 @@ type Mesh struct {
 	asks     *asks
 	roster   *roster
 	provided provided
+	imports  imports
 	// lanes counts the lanes that this peer has opened.
 	lanes atomic.Uint64
 	// seekErr is the error of the latest failed dial of a lost peer, for warnings.
@@ -185,11 +186,14 @@ func (m *Mesh) openParts() (err error) {
 	dial := func(ctx context.Context, peer string) (swarm.Stream, error) { return m.Links.OpenBulk(ctx, peer) }
 	if m.Swarm, err = swarm.New(swarm.Config{
 		Self: m.id, Dial: dial, DialLane: m.openLane, Store: m.cfg.Store, Programs: m.cfg.Programs,
-		May: m.cfg.Handler.MayFetch, Saved: m.cfg.Saved, Logger: m.log,
+		May: m.cfg.Handler.MayFetch, Saved: m.cfg.Saved, Sites: (*siteView)(m), Logger: m.log,
 	}); err != nil {
 		return err
 	}
 	if m.roster, err = newRoster(m); err != nil {
+		return err
+	}
+	if err = m.useRelays(); err != nil {
 		return err
 	}
 	if m.Links, err = m.newLinks(); err != nil {
@@ -234,7 +238,7 @@ func (m *Mesh) serveBulk(peer string, s swarm.Stream) {
 func (m *Mesh) Run(ctx context.Context) error {
 	parts := []func(context.Context) error{
 		m.keeper.Run, m.Links.Run, m.Swarm.Run, m.DHT.Run, m.roster.run, m.topic.Run, m.keepLinks, m.search,
-		m.seekNamed, m.dropLinks, m.keepAsking,
+		m.seekNamed, m.dropLinks, m.keepAsking, m.host.Run,
 	}
 	errs := make([]error, len(parts))
 	var wg sync.WaitGroup

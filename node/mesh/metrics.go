@@ -34,6 +34,14 @@ func (m *Mesh) metrics(s scrape.Sink) {
 	const fetched = "Objects and programs fetched from other peers, by outcome."
 	s.Counter("fetches_total", fetched, float64(t.Fetched), "outcome", "ok")
 	s.Counter("fetches_total", fetched, float64(t.Failed), "outcome", "failed")
+	relayed := m.host.RelayLoad()
+	s.Counter("relayed_bytes_total", "Bytes that this peer has relayed between other members.", float64(relayed.Bytes))
+	s.Gauge("relayed_connections", "Connections between other members that go through this peer.",
+		float64(relayed.Connections))
+	s.Counter("relay_refusals_total", "Connections that this peer did not relay because it was at its limit.",
+		float64(relayed.Refused))
+	s.Gauge("relay_window_bytes", "Buffer space that this relay has granted to fast connections, of at most 256 MiB.",
+		float64(relayed.Windows))
 	s.Counter("rumours_total", "Reports from other peers that a peer is dead.", float64(m.roster.rumours.Load()))
 	s.Gauge("strain",
 		"Factor, from 1 to 8, by which this peer slows gossip and failure detection because it is overloaded.",

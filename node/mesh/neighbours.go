@@ -245,7 +245,8 @@ func (m *Mesh) Rests(peer string) bool {
 
 // Needs implements link.Rester.
 func (h *linkHandler) Needs(peer string) bool {
-	return !h.roster.mayRest(peer) || !(*Mesh)(h).isAsAdvertised(peer) || h.cfg.Handler.Needs(peer)
+	return !h.roster.mayRest(peer) || h.roster.isHidden(peer) || !(*Mesh)(h).isAsAdvertised(peer) ||
+		h.cfg.Handler.Needs(peer)
 }
 
 // isAsAdvertised reports whether a connected member's certificate has the role and the user of its advert.

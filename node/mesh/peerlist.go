@@ -259,12 +259,14 @@ func (m *Mesh) DescribeLinks(r *ipc.NodeRow) {
 		}
 		row := moved[l.Peer]
 		row.PeerID, row.Addr, row.Relayed, row.RTT = l.Peer, l.Addr, l.Relayed, l.RTT
+		row.Via = relayIn(l.Addr)
 		moved[l.Peer] = row
 	}
 	for _, row := range moved {
 		r.Links = append(r.Links, row)
 	}
 	slices.SortFunc(r.Links, func(a, b ipc.LinkRow) int { return strings.Compare(a.PeerID, b.PeerID) })
+	r.Advice = append(r.Advice, m.adviceOnRelays(r.Links)...)
 	m.roster.describeResting(r)
 }
 

@@ -278,6 +278,8 @@ func (m *Mesh) reply(ctx context.Context, q *Question) ([]byte, error) {
 	switch q.Op {
 	case wire.OpSurvey:
 		return m.answerSurvey(ctx, q)
+	case wire.OpImport:
+		return m.answerImport(q)
 	case wire.OpCallBack:
 		return m.answerCallBack(ctx, q)
 	}

@@ -49,7 +49,7 @@ func (m *Mesh) mayStore(p peer.ID) bool {
 }
 
 // closedToReaders wraps the host for services that readers must not use.
-func (m *Mesh) closedToReaders() host.Host { return &guardedHost{m.host.Host, m.membership.Membership} }
+func (m *Mesh) closedToReaders() host.Host { return &guardedHost{m.host, m.membership.Membership} }
 
 // guardedHost lets only clients and peers reach its stream handlers.
 type guardedHost struct {

@@ -91,6 +91,8 @@ type linkedPeer struct {
 	isPeer bool
 	// features are the protocol features that both sides have.
 	features msg.Features
+	// hidden says that the peer has dialled this one, and cannot be dialled in turn.
+	hidden bool
 	// rests says that the link has no connection at present.
 	rests bool
 	// incarnation is the run of the peer that the link leads to.

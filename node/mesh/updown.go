@@ -40,7 +40,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 			"peer", id, "tier", a.Tier, "least", w.m.cfg.RequireIsolation)
 	}
 	sure, others := w.m.listenAddrs(id, a.Addrs)
-	if w.m.cfg.Host.Transport != nil { // a simulated network has no routers, and tryAddrs cannot reach it
+	if w.m.cfg.Host.Transport != nil { // a simulated router changes the IP, and tryAddrs cannot reach that network
 		sure, others = append(sure, others...), nil
 	}
 	l := &linkedPeer{
@@ -70,8 +70,8 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	if gone != nil {
 		gone.end()
 	}
-	if len(sure) == 0 && len(others) > 0 && !w.m.reads {
-		w.m.work.Go(func() { w.tryAddrs(l, others) })
+	if len(sure) == 0 && !w.m.reads {
+		w.m.work.Go(func() { w.checkDialBack(id, l, others) })
 	}
 	if !w.m.reads { // a reader takes no part in gossip
 		w.tell(&gossip.LinkUp{Peer: id, Incarnation: h.Incarnation, Advert: &a})

@@ -100,8 +100,10 @@ func (m *Mesh) alone() string {
 	if expected == 0 || failed == nil {
 		return ""
 	}
-	return fmt.Sprintf("it is alone: no peer that it knows answers (%s); it keeps dialling them; if their "+
-		"addresses have changed, start it with --bootstrap or --mdns", strings.TrimLeft(dialFailure(failed), " *"))
+	return fmt.Sprintf("it is alone: no peer that it knows answers (%s); it keeps dialling them at %s; if their "+
+		"addresses have changed, start it with --bootstrap or --mdns; a peer behind a router needs --announce",
+		strings.TrimLeft(dialFailure(failed), " *"),
+		listAddrs(slices.Concat(m.cfg.Bootstrap, m.membership.Addrs, m.known.Addrs())))
 }
 
 // onlyLoopback reports whether this peer works with other machines that cannot dial it.

@@ -352,6 +352,7 @@ const (
 	QueryInvite    = "invite"  // Invite; ID is the role, Filters may have "ttl=1h"; from commands only
 	QueryRevoke    = "revoke"  // Revoked; ID is a peer or a token; Filters may have "members"; from commands only
 	QueryToken     = "token"   // Token; like QueryInvite
+	QueryDial      = "dial"    // nothing, once there is a link to a multiaddr in Filters; from commands only
 	QueryRenew     = "renew"   // Rows[MemberRow], once all that are connected are renewed; from commands only
 	QueryMembers   = "members" // Rows[MemberRow]
 	QueryRecover   = "recover" // []WaitingJob; the job in ID, if any, goes on; from commands only

@@ -180,6 +180,8 @@ type LinkRow struct {
 	Fetched int64   `cbor:"5,keyasint,omitempty" json:"bytes_fetched"`
 	Served  int64   `cbor:"6,keyasint,omitempty" json:"bytes_served"`
 	Rate    float64 `cbor:"7,keyasint,omitempty" json:"bytes_per_second,omitempty"`
+	// Via is the ID of the peer that relays the link, or "".
+	Via string `cbor:"8,keyasint,omitempty" json:"via,omitempty"`
 }
 
 // StoreUsage is what an object store holds, in bytes and counts.

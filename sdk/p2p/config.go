@@ -59,7 +59,7 @@ type Config struct {
 	// Listen lists the multiaddrs to listen on. Default: none; the peer can still dial others
 	// through Bootstrap.
 	Listen []string
-	// Announce lists the multiaddrs to advertise instead of Listen.
+	// Announce lists addresses to advertise besides Listen: multiaddrs, host:port, or a host alone.
 	Announce []string
 	// Bootstrap lists peers to connect to first, as multiaddrs or host:port.
 	Bootstrap []string
@@ -68,10 +68,11 @@ type Config struct {
 	ClusterKeyFile string
 	// Join is an invite to a cluster, or a join token. The membership is saved in DataDir.
 	Join string
-	// QUIC adds the QUIC transport. Relay accepts relayed connections, and relays for other peers.
-	// HolePunch makes direct connections between peers behind NAT. MDNS finds peers of the cluster
-	// on the local network.
+	// QUIC adds the QUIC transport. MDNS finds peers of the cluster on the local network. Relay and
+	// HolePunch are like the flags of raygo-peer; relays and hole punching work without them.
 	QUIC, Relay, HolePunch, MDNS bool
+	// NoRelay keeps the peer from relaying for other members, and from using relays.
+	NoRelay bool
 	// Logger takes the peer's log. Default: discard.
 	Logger *slog.Logger
 }
@@ -80,7 +81,7 @@ type Config struct {
 func (c Config) node() node.Config {
 	n := node.Config{
 		Listen: c.Listen, Announce: c.Announce, Bootstrap: c.Bootstrap, ClusterKeyFile: c.ClusterKeyFile, Join: c.Join,
-		QUIC: c.QUIC, Relay: c.Relay, HolePunch: c.HolePunch, MDNS: c.MDNS,
+		QUIC: c.QUIC, Relay: c.Relay, HolePunch: c.HolePunch, MDNS: c.MDNS, NoRelay: c.NoRelay,
 		DataDir: c.DataDir, Socket: c.Socket, Private: c.DataDir == "",
 		CPUs: c.NumCPUs, GPUs: c.NumGPUs, Memory: c.Memory, Resources: c.Resources, Labels: c.Labels,
 		ObjectStoreMemory: c.ObjectStoreMemory, SpillDir: c.SpillDir, HTTP: c.HTTP,

@@ -55,7 +55,7 @@ func (w *World) Partition(groups ...[]string) {
 	w.settle()
 	w.rejects = false
 	for _, p := range w.peers {
-		p.group = 0
+		p.group, p.cut = 0, nil
 	}
 	for i, g := range groups {
 		for _, name := range g {
@@ -79,11 +79,37 @@ func (w *World) Reject(groups ...[]string) {
 	}
 }
 
-// Heal ends a partition. What was held back arrives after a retransmission.
+// Cut lets nothing pass between two peers until Heal or a Partition.
+func (w *World) Cut(a, b string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.settle()
+	p := w.peer(a)
+	if p.cut == nil {
+		p.cut = map[*Peer]bool{}
+	}
+	p.cut[w.peer(b)] = true
+}
+
+// Hide puts machines behind a router with NAT. They can dial out, but only those behind the same router can dial them.
+// The router "" is none.
+func (w *World) Hide(router string, names ...string) {
+	for _, name := range names {
+		p := w.Peer(name)
+		w.mu.Lock()
+		p.router = router
+		w.mu.Unlock()
+	}
+}
+
+// hiddenFrom reports whether p's router stands between it and another peer; w.mu is held.
+func (p *Peer) hiddenFrom(other *Peer) bool { return p.router != "" && p.router != other.router }
+
+// Heal ends a partition, and mends the cut links. What was held back arrives after a retransmission.
 func (w *World) Heal() { w.Partition() }
 
 // parted reports whether nothing passes between two peers; w.mu is held.
-func parted(a, b *Peer) bool { return a.group != b.group }
+func parted(a, b *Peer) bool { return a.group != b.group || a.cut[b] || b.cut[a] }
 
 // settle marks the chunks that have arrived by now, so that a new partition does not hold them
 // back. The caller holds w.mu.

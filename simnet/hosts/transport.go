@@ -77,7 +77,7 @@ func (w *World) connect(ctx context.Context, t *wire, raddr ma.Multiaddr) (*end,
 	for {
 		w.mu.Lock()
 		to := w.byAddr[string(raddr.Bytes())]
-		dropped := to == nil || (parted(t.p, to) && !w.rejects)
+		dropped := to == nil || to.hiddenFrom(t.p) || (parted(t.p, to) && !w.rejects)
 		silent := dropped || to.state == crashed || t.incarnation != t.p.incarnation
 		wait := time.Second // between attempts that nobody answers
 		if !silent {
@@ -114,6 +114,9 @@ func (w *World) accepted(from, to *Peer, raddr ma.Multiaddr) (*end, error) {
 	}
 	from.port++
 	here := &net.TCPAddr{IP: from.ip, Port: 20000 + from.port%40000}
+	if from.hiddenFrom(to) {
+		here.IP = net.IPv4(1, 3, from.ip[14], from.ip[15])
+	}
 	laddr, err := manet.FromNetAddr(here)
 	if err != nil {
 		return nil, err
@@ -135,8 +138,7 @@ func (w *World) accepted(from, to *Peer, raddr ma.Multiaddr) (*end, error) {
 
 // CanDial implements transport.Transport.
 func (t *wire) CanDial(addr ma.Multiaddr) bool {
-	_, err := addr.ValueForProtocol(ma.P_TCP)
-	return err == nil
+	return len(addr) == 2 && addr[1].Code() == ma.P_TCP
 }
 
 // Listen implements transport.Transport.

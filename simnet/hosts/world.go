@@ -100,6 +100,12 @@ type Peer struct {
 	// group is the peer's side of a partition. Only peers with equal numbers reach each other.
 	group int
 
+	// router names the router that the peer is behind, or is "".
+	router string
+
+	// cut has the peers to which its link is cut.
+	cut map[*Peer]bool
+
 	// port rises with each connection that the peer opens, and determines its local port.
 	port int
 

@@ -28,6 +28,8 @@ type Drill struct {
 	Then, ThenRole string
 	// Keys says that other programs use the directory's keys meanwhile. Its word is "keys".
 	Keys bool
+	// Network is Hubs, NoRelays, or "" for a flat network with relays. Only a name chooses it.
+	Network string
 	// Seed decides the moment and the length of the fault, and where actors run.
 	Seed uint64
 }
@@ -54,6 +56,15 @@ var starts = map[string]start{
 	"up-submitted":    {from: Transient, submitted: true},
 }
 
+// The networks of a drill, besides the flat one.
+const (
+	// Hubs puts each machine but two servers behind a router of its own. Such a drill has only one fault, since the
+	// loss of both relays would cut off machines that are no victims.
+	Hubs = "hubs"
+	// NoRelays turns relays off, so that a broken link stays broken.
+	NoRelays = "no-relays"
+)
+
 // sizes maps the words for a cluster's size in a drill's name to Drill.Peers.
 var sizes = map[string]int{"1-peers": 1, "2-peers": 2, "3-peers": 3, "4-peers": 4, "5-peers": 5}
 
@@ -65,6 +76,9 @@ func (d Drill) String() string {
 	}
 	if d.Keys {
 		used += ",keys"
+	}
+	if d.Network != "" {
+		used += "," + d.Network
 	}
 	blows := d.Fault + "," + d.Role
 	if d.Then != "" {
@@ -90,7 +104,7 @@ func (d Drill) mayCutAllCopies() bool {
 // replaces that seed. A name with a fault has a second one only if it says so, and one with uses has keys only then.
 func Draw(name string, seed uint64) (Drill, error) {
 	var words, used []string
-	hasKeys := false
+	hasKeys, network := false, ""
 	for word := range strings.SplitSeq(name, ",") {
 		number, err := strconv.ParseUint(word, 10, 64)
 		switch {
@@ -98,6 +112,8 @@ func Draw(name string, seed uint64) (Drill, error) {
 			seed = number
 		case word == "keys":
 			hasKeys = true
+		case word == Hubs || word == NoRelays:
+			network = word
 		case word == "everything":
 			used = keys(uses)
 		case uses[word].begin != nil:
@@ -119,12 +135,12 @@ func Draw(name string, seed uint64) (Drill, error) {
 	}
 	d := Drill{
 		Start: choose(keys(starts)), Peers: sizes[choose(keys(sizes))], Uses: used,
-		Fault: choose(keys(faults)), Role: choose(keys(roles)), Seed: seed,
+		Fault: choose(keys(faults)), Role: choose(keys(roles)), Network: network, Seed: seed,
 	}
 	d.Keys = hasKeys || (len(used) == 0 && r.IntN(2) == 0)
 	namesSecond := len(words) > 0 && strings.HasPrefix(words[0], then)
 	// An early fault leaves the roles unknown, so it comes alone.
-	if !faults[d.Fault].early && (namesSecond || (!namesFault && r.IntN(2) == 0)) {
+	if !faults[d.Fault].early && network != Hubs && (namesSecond || (!namesFault && r.IntN(2) == 0)) {
 		for i := range words {
 			words[i] = strings.TrimPrefix(words[i], then)
 		}
@@ -133,7 +149,7 @@ func Draw(name string, seed uint64) (Drill, error) {
 	}
 	if len(words) > 0 {
 		return d, fmt.Errorf("a drill cannot have %q: take some of %v, and one each of %v, %v, %v and %v; "+
-			"you may add keys, then-FAULT and then-ROLE",
+			"you may add keys, hubs or no-relays, then-FAULT and then-ROLE",
 			words, keys(uses), keys(starts), keys(sizes), keys(faults), keys(roles))
 	}
 	// One feature can hide what another lacks, so some drills use few.

@@ -47,6 +47,9 @@ func TestDrillsWithProcesses(t *testing.T) {
 		"peer,4-peers,detached-actor,restart-alone,at-bystander",
 	) {
 		t.Run(d.String(), func(t *testing.T) {
+			if d.Network != "" {
+				t.Skip("loopback is a flat network")
+			}
 			t.Parallel()
 			d.Run(t, func(t *testing.T, f func(*testing.T, drill.Cluster)) {
 				t.Run("cluster", func(t *testing.T) { f(t, newProcesses(t, command)) })

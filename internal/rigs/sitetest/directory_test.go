@@ -77,6 +77,7 @@ func TestNamesDoNotWaitForAPeerThatHasNone(t *testing.T) {
 
 func TestANameHoldsWhileOnlyTheDirectorysLeaderLacksTheOwner(t *testing.T) {
 	runSite(t, hosts.Config{}, func(s *site) {
+		s.noRelays = true
 		s.cluster("second", "third", "fourth")
 		s.SetLink("first", "fourth", hosts.Link{Latency: time.Hour})
 		time.Sleep(2 * time.Minute)

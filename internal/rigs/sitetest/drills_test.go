@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -57,6 +58,10 @@ var drillSample = []string{
 	"up,4-peers,files,foreign-actor,foreign-checkpoints,nested,streams,early-silence,at-program,1798618843076",
 	"peer-submitted,4-peers,actors,large,named-actors,power-off,at-owner,then-silence,then-at-follower,1798618843103",
 	"peer,2-peers,everything,power-off,at-home,4",
+	"peer,3-peers,everything,no-relays,broken-link,at-host,6",
+	"laptop,4-peers,everything,hubs,power-off,at-follower,18",
+	"peer-submitted,5-peers,foreign-actor,named-actors,no-relays,lost-link,at-program,549",
+	"submitted,5-peers,everything,keys,hubs,broken-link,at-host,19",
 }
 
 // Package drill has the laws, and the flags that choose other drills.
@@ -92,7 +97,11 @@ func runDrills(t *testing.T, fullMesh int, sample []string) {
 			d.Run(t, func(t *testing.T, f func(*testing.T, drill.Cluster)) {
 				runSite(t, hosts.Config{Link: hosts.LAN, Seed: int64(d.Seed)}, func(s *site) {
 					s.fullMesh = fullMesh
-					f(s.T, &drillSite{site: s, recordings: drill.RecordingDir(s.T), publish: publishing(d)})
+					s.noRelays = d.Network == drill.NoRelays
+					f(s.T, &drillSite{
+						site: s, recordings: drill.RecordingDir(s.T), publish: publishing(d),
+						hides: d.Network == drill.Hubs,
+					})
 				})
 			})
 		})
@@ -107,12 +116,17 @@ func publishing(d drill.Drill) string {
 	return cmp.Or(*publish, turns[d.Seed%4])
 }
 
+// hubs are the servers that can be dialled in a network of drill.Hubs.
+var hubs = []string{"a", "b"}
+
 // drillSite is a site as a drill.Cluster. Its silences are cuts: all machines share one virtual clock, so
 // none can be frozen.
 type drillSite struct {
 	*site
 	syncsLogs bool
 	publish   string
+	// hides puts all machines but the hubs behind routers.
+	hides bool
 	// recordings is the directory for the cores' recordings, or "". starts numbers the files in it.
 	recordings string
 	starts     int
@@ -122,6 +136,9 @@ type drillSite struct {
 func (s *drillSite) start(name string, cfg node.Config) {
 	s.T.Helper()
 	s.starts++
+	if s.hides && !slices.Contains(hubs, name) && !cfg.Transient { // The others dial a transient founder.
+		s.Hide(name, name)
+	}
 	if s.recordings != "" {
 		cfg.Record = filepath.Join(s.recordings, fmt.Sprintf("%02d-%s", s.starts, name))
 	}

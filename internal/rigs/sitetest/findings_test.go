@@ -58,6 +58,7 @@ func TestASeedDecidesTheJobAndItsOwner(t *testing.T) {
 // The directory at one peer of a split pair frees the names of a job that goes on at the other.
 func TestAJobFindsItsOwnNamesAfterTheDirectoryHasFreedThem(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.noRelays = true
 		d := s.laptopWith("a", "b")
 		ctx, session := s.mustSession("laptop", inShop)
 		for s.settledJob(session.JobID()).PeerID != s.id("b") {
@@ -142,6 +143,7 @@ func TestRetriesWaitForAHealthyPeerThatIsBrieflyUnreachable(t *testing.T) {
 // The laptop has a copy of the job's log, and learns of the end from the other follower's copy.
 func TestAProgramThatIsCutOffFromItsOwnerAloneIsToldWhyItsJobEnded(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.noRelays = true
 		d := &drillSite{site: s}
 		d.Start("laptop", drill.Transient)
 		d.Start("a", drill.Server)

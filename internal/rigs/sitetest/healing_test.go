@@ -147,6 +147,7 @@ func TestLinksWithARoundTripOfASecondComeUp(t *testing.T) {
 
 func TestStatusSaysWhenPeersDisagree(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.noRelays = true
 		s.found("a", "b")
 		s.SetLink("a", "b", hosts.Link{Latency: time.Hour})
 		time.Sleep(time.Minute)

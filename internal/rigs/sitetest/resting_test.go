@@ -32,14 +32,18 @@ func whereAfterFn(ctx context.Context, d time.Duration) (string, error) {
 // runLarge runs f at a site whose peers p0, p1 and so on are more than a full mesh, and have come to rest.
 func runLarge(t *testing.T, f func(s *site)) {
 	runSite(t, hosts.Config{Link: hosts.Link{Latency: time.Millisecond}}, func(s *site) {
-		for i := range *manyPeers {
-			s.start(fmt.Sprint("p", i), s.large())
-			time.Sleep(100 * time.Millisecond)
-		}
-		s.allMeet()
-		s.rest()
+		s.startLarge()
 		f(s)
 	})
+}
+
+func (s *site) startLarge() {
+	for i := range *manyPeers {
+		s.start(fmt.Sprint("p", i), s.large())
+		time.Sleep(100 * time.Millisecond)
+	}
+	s.allMeet()
+	s.rest()
 }
 
 // large is the configuration of one more peer of runLarge.
@@ -210,7 +214,7 @@ func TestTheProvidersWordReachesPeersThatAreNoNeighbours(t *testing.T) {
 	})
 }
 
-// The hidden peers announce an address that no machine has, so only a relay leads to them.
+// These are the flags that relays needed before 0.7.0.
 func TestRestingLinksWakeThroughARelay(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		cfg := s.large()
@@ -218,7 +222,8 @@ func TestRestingLinksWakeThroughARelay(t *testing.T) {
 		s.start("p0", cfg)
 		for i := range 6 {
 			cfg := s.large()
-			cfg.Relay, cfg.Reach, cfg.Announce = true, "private", []string{fmt.Sprintf("/ip4/1.2.0.%d/tcp/1", i+1)}
+			cfg.Relay, cfg.Reach = true, "private"
+			s.Hide(fmt.Sprint("router", i), fmt.Sprint("hidden", i))
 			s.start(fmt.Sprint("hidden", i), cfg)
 		}
 		s.whole()
@@ -257,7 +262,9 @@ func TestALongJobKeepsOnlyTheLinksThatItUses(t *testing.T) {
 }
 
 func TestStatusSaysWhenNeighboursDisagree(t *testing.T) {
-	runLarge(t, func(s *site) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.noRelays = true
+		s.startLarge()
 		isFar := func(name string) bool { return name == "p1" || slices.Contains(s.restingAt("p1"), name) }
 		neighbour := slices.DeleteFunc(s.names(), isFar)[0]
 		s.SetLink("p1", neighbour, hosts.Link{Latency: time.Hour})

@@ -38,7 +38,8 @@ const noCPUs = -1
 type site struct {
 	*hosts.World
 	dir, key string
-	fullMesh int // of the peers that set none
+	fullMesh int  // of the peers that set none
+	noRelays bool // for all peers that start from now on
 	running  map[string]*node.Node
 	exit     map[string]func() // ends a peer in order, while its network works
 	exiting  sync.Mutex        // lets several peers end at once
@@ -86,6 +87,7 @@ func (s *site) try(name string, cfg node.Config) error {
 	s.check(os.WriteFile(filepath.Join(cfg.DataDir, "keys", "peer.key"), raw, 0o600))
 	cfg.Socket, cfg.LoopbackDir = filepath.Join(cfg.DataDir, "none.sock"), cfg.DataDir
 	cfg.FullMesh = cmp.Or(cfg.FullMesh, s.fullMesh)
+	cfg.NoRelay = cfg.NoRelay || s.noRelays
 	cfg.CPUs = max(0, cmp.Or(cfg.CPUs, 1))
 	cfg.ObjectStoreMemory = cmp.Or(cfg.ObjectStoreMemory, 64<<20)
 	cfg.Memory, cfg.HTTP, cfg.MemoryHigh = 1<<30, "off", 2

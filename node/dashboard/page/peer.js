@@ -67,7 +67,7 @@ function Links({ links }) {
       <thead><tr><th>To</th><th>Route</th><th class="num">Round trip</th><th class="num">Received</th><th class="num">Sent</th>
         <th class="num">Throughput</th><th>Address</th></tr></thead>
       <tbody>${rows.map((l) => html`<tr key=${l.peer_id}>
-        <td><${Peer} id=${l.peer_id} /></td><td class=${l.relayed ? 'warn' : ''}>${l.relayed ? 'relayed' : 'direct'}</td>
+        <td><${Peer} id=${l.peer_id} /></td><td class=${l.relayed ? 'warn' : ''}>${l.relayed ? 'relayed' : 'direct'}${l.via && html` through <${Peer} id=${l.via} />`}</td>
         <td class="num">${l.rtt_ns ? duration(l.rtt_ns) : '–'}</td><td class="num">${bytes(l.bytes_fetched)}</td>
         <td class="num">${bytes(l.bytes_served)}</td>
         <td class="num">${l.bytes_per_second ? `${bytes(l.bytes_per_second)}/s` : '–'}</td><td><code>${l.addr}</code></td>

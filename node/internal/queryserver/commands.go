@@ -26,7 +26,8 @@ func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (a
 		return s.Mesh.States(q.Filters), nil
 	case ipc.QueryReplay:
 		return s.replay(ctx, a, q)
-	case ipc.QueryInvite, ipc.QueryToken, ipc.QueryRenew, ipc.QueryRevoke, ipc.QueryMembers, ipc.QueryMembership:
+	case ipc.QueryInvite, ipc.QueryToken, ipc.QueryRenew, ipc.QueryRevoke, ipc.QueryMembers, ipc.QueryMembership,
+		ipc.QueryDial:
 		return s.govern(ctx, a, q)
 	case ipc.QueryFiles:
 		return s.Files.AnswerOlderCommand(ctx, a.Caller, q)

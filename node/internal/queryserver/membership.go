@@ -27,6 +27,8 @@ func (s *Server) govern(ctx context.Context, a *inspect.Asker, q *ipc.Query) (an
 		return s.Mesh.Invite(q)
 	case q.Op == ipc.QueryToken:
 		return s.Mesh.Token(q)
+	case q.Op == ipc.QueryDial:
+		return struct{}{}, s.Mesh.Dial(ctx, q.Filters)
 	case q.Op == ipc.QueryRenew:
 		return s.Mesh.Renew(ctx)
 	}

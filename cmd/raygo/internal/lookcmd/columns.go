@@ -145,6 +145,9 @@ func linksText(links []ipc.LinkRow) string {
 		if l.Relayed {
 			way = " relayed"
 		}
+		if l.Via != "" {
+			way += " through " + show.ID(l.Via)
+		}
 		parts[i] = fmt.Sprintf("%s%s %s in %s out %s",
 			show.ID(l.PeerID), way, l.RTT.Round(10*time.Microsecond), show.Bytes(l.Fetched), show.Bytes(l.Served))
 	}

@@ -205,7 +205,7 @@ func printAdvice(w io.Writer, nodes []ipc.NodeRow) {
 			continue
 		}
 		for _, a := range n.Advice {
-			lines = append(lines, fmt.Sprintf(" %s: %s\n", n.PeerID, a))
+			lines = append(lines, fmt.Sprintf(" %s: %s\n", n.PeerID, strings.Map(show.Printable, a)))
 		}
 	}
 	if len(lines) > 0 {
