@@ -98,6 +98,9 @@ type Machine struct {
 	// State is what its provider last said. It is reset to Unknown while the peer is present.
 	State provider.State `json:"state,omitempty"`
 
+	// Dialling says that this machine is dialling its peer, and DialError why that has last failed.
+	Dialling  bool   `json:"-"`
+	DialError string `json:"-"`
 	// Peer is the ID of its peer. It is empty until that has joined.
 	Peer string `json:"peer_id,omitempty"`
 	// Present says that its peer is alive in the cluster now.
@@ -302,6 +305,9 @@ func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 	case m.Awaited, d.cutOff && m.State == provider.Unknown:
 	case overdue && m.Peer == "":
 		r.Why = fmt.Sprintf("did not join within %s; it must be able to connect to this machine", timeout)
+		if m.DialError != "" {
+			r.Why += ", or this machine to it (" + m.DialError + ")"
+		}
 	case overdue && m.State == provider.Unknown && m.Host == "":
 		// One that is known to run may be at work behind a partition. So may a host, which costs nothing.
 		r.Why = fmt.Sprintf("has been unreachable for %s", timeout.Round(time.Second))

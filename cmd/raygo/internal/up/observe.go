@@ -163,8 +163,8 @@ func (l *loop) pollProvider(ctx context.Context) {
 		return
 	}
 	l.polling = true
-	l.call(ctx, func(ctx context.Context) func() {
-		states, err := l.from.Look(ctx, absent)
+	l.call(ctx, func(limited context.Context) func() {
+		states, err := l.from.Look(limited, absent)
 		return func() {
 			l.polling, l.polled, l.pollPause = false, time.Now(), min(l.pollPause*3/2, pollRarely)
 			if err != nil {
@@ -185,6 +185,7 @@ func (l *loop) pollProvider(ctx context.Context) {
 					l.noteEnded(m)
 				}
 			}
+			l.dialHosts(ctx)
 		}
 	})
 }

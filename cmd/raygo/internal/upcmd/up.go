@@ -30,7 +30,8 @@ commands reach the cluster, and a peer on each machine from one of three provide
              and have it run the script on stdin (also in the file $RAYGO_SCRIPT);
              --remove and --state get the same name
 
-The machines must be able to connect to this machine and to each other.
+The machines must be able to connect to each other, and to this machine.
+With --ssh it is enough that this machine can connect to their peers.
 
 An autoscaler runs in the background. It keeps at least --min machines, and adds
 machines up to --max while tasks are waiting that could run on them. The extra
