@@ -28,12 +28,13 @@ const (
 	Detached    Setting = "detached"     // the driver calls, and the job has a replicated log
 	Actor       Setting = "actor"        // an actor calls, at the peer with the resources
 	RemoteActor Setting = "remote-actor" // an actor calls, at a third peer
+	Hubs        Setting = "hubs"         // as RemoteActor, and the peers reach each other only through a relay
 )
 
 // CurrentSetting returns the setting of this run.
 func CurrentSetting(t testing.TB) Setting {
 	t.Helper()
-	s, all := Setting(os.Getenv("RAYGO_TEST_SETTING")), []Setting{Front, Detached, Actor, RemoteActor}
+	s, all := Setting(os.Getenv("RAYGO_TEST_SETTING")), []Setting{Front, Detached, Actor, RemoteActor, Hubs}
 	if s != NoSetting && !slices.Contains(all, s) {
 		t.Fatalf("RAYGO_TEST_SETTING=%s: choose one of %v", s, all)
 	}
@@ -41,7 +42,7 @@ func CurrentSetting(t testing.TB) Setting {
 }
 
 // IsInActor reports whether an actor makes the test's calls.
-func (s Setting) IsInActor() bool { return s == Actor || s == RemoteActor }
+func (s Setting) IsInActor() bool { return s == Actor || s == RemoteActor || s == Hubs }
 
 // InitOptions returns the options of the setting's driver.
 func (s Setting) InitOptions() []raygo.InitOption {
@@ -91,11 +92,11 @@ func startInSetting(t testing.TB, cfg node.Config) *Peer {
 	dir := socketDir(t)
 	cfg.LoopbackDir, cfg.Listen = dir, []string{"/ip4/127.0.0.1/tcp/0"}
 	cfg.Isolation = "process-group" // Tasks may do what the test may, as at a peer that is alone.
-	p := start(t, cfg)
-	all := []*Peer{p}
+	var all []*Peer
 	add := func(name string) *Peer {
 		other := node.Config{
-			DataDir: filepath.Join(dir, name), Socket: filepath.Join(dir, name, "peer.sock"), Bootstrap: p.Ready.Addrs,
+			DataDir: filepath.Join(dir, name), Socket: filepath.Join(dir, name, "peer.sock"),
+			Bootstrap: cfg.Bootstrap, Announce: cfg.Announce,
 			LoopbackDir: dir, Listen: cfg.Listen, Isolation: cfg.Isolation, DrainTimeout: time.Millisecond,
 			// These limits apply where a job is owned, or where a value is put.
 			MaxTasks: cfg.MaxTasks, MaxEvents: cfg.MaxEvents, ObjectStoreMemory: cfg.ObjectStoreMemory,
@@ -107,8 +108,15 @@ func startInSetting(t testing.TB, cfg node.Config) *Peer {
 		all = append(all, start(t, other))
 		return all[len(all)-1]
 	}
+	if CurrentSetting(t) == Hubs {
+		cfg.Bootstrap = add("hub").Ready.Addrs
+		cfg.Announce = []string{"127.0.0.1:0"} // Nobody can dial that.
+	}
+	p := start(t, cfg)
+	all = append(all, p)
+	cfg.Bootstrap = all[0].Ready.Addrs
 	s := &surroundings{Setting: CurrentSetting(t), front: add("front"), home: p}
-	if s.Setting == RemoteActor || s.Setting == Detached {
+	if s.Setting == RemoteActor || s.Setting == Detached || s.Setting == Hubs {
 		s.home = add("third")
 	}
 	for _, peer := range all {

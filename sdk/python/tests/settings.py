@@ -12,7 +12,7 @@ from peers import PATIENCE, Cluster
 import raygo
 from raygo.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-IN_ACTOR = ("actor", "remote-actor")
+IN_ACTOR = ("actor", "remote-actor", "hubs")
 ALL = ("front", "detached", *IN_ACTOR)
 CURRENT = os.environ.get("RAYGO_TEST_SETTING", "")
 CPUS = 4
@@ -51,10 +51,12 @@ class Setting(contextlib.ExitStack):
     def __init__(self) -> None:
         super().__init__()
         cluster = self.enter_context(Cluster())
-        self.front, worker, spare = (
-            cluster.add("--isolation=process-group", cpus=cpus, isolated=False) for cpus in (0, CPUS, 0)
-        )
-        self.callers_peer = spare if CURRENT == "remote-actor" else worker
+        flags = ["--isolation=process-group"]
+        if CURRENT == "hubs":
+            cluster.add(*flags, cpus=0, isolated=False)
+            flags.append("--announce=127.0.0.1:0")  # Nobody can dial that.
+        self.front, worker, spare = (cluster.add(*flags, cpus=cpus, isolated=False) for cpus in (0, CPUS, 0))
+        self.callers_peer = spare if CURRENT in ("remote-actor", "hubs") else worker
         self.job = ""
         self.callback(raygo.shutdown)
 

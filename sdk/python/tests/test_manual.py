@@ -13,6 +13,7 @@ ROOT = Path(__file__).resolve().parents[3]
 PAGES = [ROOT / "README.md", ROOT / "sdk/python/README.md", *sorted(ROOT.glob("docs/*/*.md"))]
 PAGES.remove(ROOT / "docs/learn/tutorial.md")  # its steps build on each other, so test_tutorial.py runs them
 PAGES.remove(ROOT / "docs/learn/go-tutorial.md")  # it needs a Go module; internal/rigs/examples runs its program
+PAGES.remove(ROOT / "docs/cluster/places.md")  # it needs routers; .ci/routers runs it
 
 # What the Python of a page leaves to its reader, and what must hold after it.
 AROUND = {
