@@ -364,7 +364,7 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 		return
 	}
 	if mayBePeersFault(r) {
-		cl.noteFailure(t, p)
+		cl.noteFailure(t, p, r.Run)
 	}
 	if r.Failure != nil && r.Failure.Code == raygo.CodeOutOfMemory {
 		cl.separate() // Executors will run fewer of it at once.

@@ -43,6 +43,8 @@ type record struct {
 // failureRun is the failures in a row at a peer. The zero value is a peer whose last attempt has succeeded.
 type failureRun struct {
 	length int
+	// took is how long those attempts have run in all.
+	took time.Duration
 
 	// witness is the record of a peer at which one of the failed tasks has succeeded, or nil.
 	witness *record
@@ -70,6 +72,14 @@ func (run *failureRun) exceeds(rate float64) bool {
 	return run.length >= shortestRun && math.Pow(rate, float64(run.length)) < byChance
 }
 
+// weight is the length of the run, or less if its attempts are slow. A broken machine fails at once, where a healthy
+// one gets as far as a bad input lets it.
+func (run *failureRun) weight() float64 {
+	const atOnce = 100 * time.Millisecond
+	mean := run.took / time.Duration(max(run.length, 1))
+	return float64(run.length) * float64(atOnce) / float64(max(mean, atOnce))
+}
+
 // isSuspect assumes little failure at a peer without a history, so that the shortest run is enough there.
 func (r *record) isSuspect() bool {
 	const assumedFailures, assumedAttempts = 0.1, 2.5
@@ -82,11 +92,11 @@ func (r *record) isSuspect() bool {
 //
 // This must stay a strict order, so that some peer defers to no other.
 func (r *record) isBetterThan(suspect *record, mayHaveRecovered bool) bool {
-	farShorter := 16
+	farShorter := 16.0
 	if mayHaveRecovered {
 		farShorter = 2
 	}
-	return !r.isSuspect() || farShorter*r.run.length < suspect.run.length
+	return !r.isSuspect() || farShorter*r.run.weight() < suspect.run.weight()
 }
 
 // rate is the share of attempts that fail. It is near one half while there are few, as in Laplace's rule.
@@ -105,7 +115,7 @@ func mayBePeersFault(r *msg.TaskResult) bool {
 }
 
 // noteFailure counts a failed attempt against a peer, which is nil if it has gone since.
-func (cl *Class) noteFailure(t *ready.Ticket, p *peer) {
+func (cl *Class) noteFailure(t *ready.Ticket, p *peer, ran time.Duration) {
 	isRemembered := cl.rememberFailure(t, p)
 	if !isRemembered {
 		return
@@ -113,6 +123,7 @@ func (cl *Class) noteFailure(t *ready.Ticket, p *peer) {
 	t.Failures.Count++
 	run := &cl.timing.recordAt(p).run
 	run.length++
+	run.took += ran
 	cl.timing.records[p].failedAt = cl.pl.step.Now
 	cl.forgetLesserFailures(t, p)
 	if !run.isSick && run.witness != nil && run.exceeds(run.witness.rate()) {

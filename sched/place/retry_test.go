@@ -16,7 +16,7 @@ import (
 func (r *rig) failAt(p *peer, attempts int) *ready.Ticket {
 	t := &ready.Ticket{Task: &task{}, Since: r.step.Now.UnixNano()}
 	for range attempts {
-		r.cl.noteFailure(t, p)
+		r.cl.noteFailure(t, p, 0)
 	}
 	return t
 }
@@ -198,5 +198,20 @@ func TestSomePeerAlwaysTakesALastAttempt(t *testing.T) {
 				r.cl.noteSuccess(retry, peers[1-at])
 			}
 		}
+	}
+}
+
+func TestALastAttemptPrefersThePeerAtWhichBadInputsFailSlowly(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.define(raygo.Options{MaxRetries: 3})
+	broken, healthy := r.pl.peers["a"], r.pl.peers["b"]
+	r.cl.Inherit(&ready.Ticket{}, "b")
+	retry := r.failAt(broken, 45)
+	for range 10 {
+		r.pass(3 * time.Second)
+		r.cl.noteFailure(&ready.Ticket{Task: &task{}}, healthy, 3*time.Second)
+	}
+	if !r.cl.failuresBar(retry, broken) || r.cl.failuresBar(retry, healthy) {
+		t.Error("it goes to the peer that fails at once")
 	}
 }
