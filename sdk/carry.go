@@ -188,9 +188,25 @@ type linkWalk struct {
 	stopsAtLock bool
 }
 
+// walkRow is for the commonest map with interfaces. Reflection would allocate for each of its entries.
+func (w linkWalk) walkRow(row map[string]any, depth int) error {
+	for _, value := range row {
+		if err := w.walk(reflect.ValueOf(value), depth); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (w linkWalk) walk(v reflect.Value, depth int) error {
 	if depth > maxDepth {
 		return errTooDeep
+	}
+	if v.Kind() == reflect.Interface && !v.IsNil() {
+		v = v.Elem()
+	}
+	if v.Kind() <= reflect.Complex128 || v.Kind() == reflect.String {
+		return nil
 	}
 	t := v.Type()
 	if isLinked(t) {
@@ -219,6 +235,9 @@ func (w linkWalk) walk(v reflect.Value, depth int) error {
 			}
 		}
 	case reflect.Map:
+		if t == reflect.TypeFor[map[string]any]() && v.CanInterface() {
+			return w.walkRow(v.Interface().(map[string]any), depth+1)
+		}
 		for it := v.MapRange(); it.Next(); {
 			if err := w.walk(it.Key(), depth+1); err != nil {
 				return err

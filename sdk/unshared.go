@@ -36,13 +36,11 @@ func unshared(v reflect.Value, depth int) (reflect.Value, error) {
 // copyUnshared sets the zero value to as unshared would. It reads nothing of a locked part by itself.
 func copyUnshared(to, from reflect.Value, depth int) error {
 	t := from.Type()
-	tr := traitsOf(t)
+	found := linkWalk{visit: func(AnyRef) error { return nil }, stopsAtLock: true}.walk(from, depth)
 	switch {
-	case depth > maxDepth:
-		return errTooDeep
-	case !tr.locked && !tr.deep:
+	case !errors.Is(found, errLocked):
 		to.Set(from)
-		return nil
+		return found
 	case govalue.For(t).IsLocked():
 		return copyLocked(to, addressable(from), depth)
 	case t.Kind() == reflect.Struct:

@@ -186,13 +186,23 @@ func isLock(t reflect.Type) bool {
 	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]()
 }
 
-// showsContent reports whether the CBOR library would read anything of a t. It skips unexported fields.
-func showsContent(t reflect.Type) bool {
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
+// showsContainer reports whether the CBOR library would read a map, a slice or an interface of a t. A write to one of
+// those can crash its reader. A type without them, such as a handle that is sent as its path, is not worth the effects
+// that its decoder may have.
+func showsContainer(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if seen[t] {
+		return false
 	}
-	isRead := func(f reflect.StructField) bool { return f.IsExported() && !isLock(f.Type) }
-	return t.Kind() != reflect.Struct || slices.ContainsFunc(reflect.VisibleFields(t), isRead)
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Array:
+		return showsContainer(t.Elem(), seen)
+	case reflect.Struct:
+		return slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
+			return f.IsExported() && showsContainer(f.Type, seen)
+		})
+	}
+	return t.Kind() == reflect.Map || t.Kind() == reflect.Slice || t.Kind() == reflect.Interface
 }
 
 func (plan *Plan) useCodec(c *codec) {
@@ -200,7 +210,8 @@ func (plan *Plan) useCodec(c *codec) {
 	skipsNil := canBeNil(plan.typ) && !c.asInCBOR
 	varies := c.variationOf(plan.typ)
 	// The mutex in a protobuf message only keeps it from being copied.
-	plan.isLocked = !c.asInCBOR && c.name != "protobuf" && showsContent(plan.typ) && hasPart(plan.typ, isLock)
+	plan.isLocked = !c.asInCBOR && c.name != "protobuf" && hasPart(plan.typ, isLock) &&
+		showsContainer(plan.typ, map[reflect.Type]bool{})
 	plan.encode = func(e *Encoder, p unsafe.Pointer) error {
 		if skipsNil && plan.at(p).IsNil() {
 			e.byte(0)
