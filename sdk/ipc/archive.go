@@ -34,7 +34,7 @@ type ArchivePart struct {
 	Offset int64  `cbor:"1,keyasint,omitempty"`
 	Data   []byte `cbor:"2,keyasint,omitempty"`
 	Last   bool   `cbor:"3,keyasint,omitempty"`
-	// Release, with Query.ID, lets peers remove that archive once no class or worker of the job names it. A peer before
+	// Release, with Query.ID, lets peers remove that archive once no task or actor of the job names it. A peer before
 	// 0.7.0 takes it for a read.
 	Release bool `cbor:"4,keyasint,omitempty"`
 }

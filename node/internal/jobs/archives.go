@@ -36,6 +36,7 @@ var errManyArchives = fmt.Errorf("the job has %d different large sets of files i
 // archive is one that a job needs at this peer.
 type archive struct {
 	download
+	began  time.Time
 	cancel context.CancelFunc
 	// over is closed when the download has ended. err is set before that, with the loop held, and so is isHere.
 	over   chan struct{}
@@ -64,6 +65,7 @@ func (j *Job) needArchive(name string) (*archive, error) {
 		t.Loop.Go(func() { j.tendArchives(t.Loop.Context()) })
 	}
 	a := &archive{download: download{job: j, what: "archive"}, cancel: cancel, over: make(chan struct{})}
+	a.began = time.Now()
 	j.archives[name] = a
 	t.archives.Inc()
 	t.Loop.Go(func() {

@@ -5,14 +5,17 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Only a job's program knows whether it will name an archive again, so one stays until the program releases it. Serve
-// does that for the files of replaced deployments. Each peer then frees the archive once no class or worker there
-// names it, and a follower only after the owner has.
+// does that for the files of replaced deployments. Each peer then frees the archive once no task, actor or
+// worker there names it, and a follower only after the owner has.
 
 // Unpacker has the workers of jobs, and the files that were unpacked for them. The loop is held for its methods.
 type Unpacker interface {
@@ -62,19 +65,41 @@ func (j *Job) freeReleased(ctx context.Context) {
 	}
 }
 
+// lostAfter is how long a peer asks in vain for an archive that nothing uses. A class outlives its last task, so a new
+// owner may hear of archives that are gone.
+const lostAfter = 10 * time.Minute
+
+func (a *archive) isLost() bool {
+	return !a.isHere && a.lastErr.Load() != nil && time.Since(a.began) > lostAfter
+}
+
+// archivesOfWork names those of the job's unfinished tasks and living actors. The loop is held.
+func (j *Job) archivesOfWork() (names []string) {
+	core := j.table.Loop.Core()
+	for _, count := range core.Census(time.Now()) {
+		if use := j.classes[count.Class]; use != nil {
+			names = append(names, use.archives...)
+		}
+	}
+	for _, actor := range core.Actors() {
+		if actor.ID.Job() == j.ID && actor.State != msg.ActorDead && actor.Options != nil {
+			class := ipc.Class{Options: *actor.Options}
+			names = append(names, class.Archives()...)
+		}
+	}
+	return names
+}
+
 func (j *Job) forgetUnused() []string {
 	t := j.table
 	t.Loop.Lock()
 	defer t.Loop.Unlock()
 	unused := maps.Clone(j.archives)
-	maps.DeleteFunc(unused, func(_ string, a *archive) bool { return !a.isReleased })
+	maps.DeleteFunc(unused, func(_ string, a *archive) bool { return !a.isReleased && !a.isLost() })
 	if len(unused) == 0 || j.Ended() || t.Loop.Stopped() {
 		return nil
 	}
-	used := t.Unpacker.ArchivesInUse(j)
-	for _, use := range j.classes {
-		used = append(used, use.archives...)
-	}
+	used := append(t.Unpacker.ArchivesInUse(j), j.archivesOfWork()...)
 	if j.Owner() != "" {
 		used = append(used, j.ownersArchives...)
 	}

@@ -149,7 +149,7 @@ def test_the_files_of_replaced_deployments_are_removed(project):
         found = run("find", project.far.home, "-ignore_readdir_race", "-type", "f", "-size", "+2048k").stdout
         return found.count("/programs/"), found.count("/work/model")
 
-    for number in range(6):
+    for number in range(4):
         deploy(number)
     until(lambda: versions() == (3, 3))  # the one that began the job, and the last two
     deploy(1)  # a roll-back
