@@ -32,7 +32,7 @@ raygo.get([service.options(resources={at: 1}).remote() for at in ("late", "again
 ACTOR = """
 raygo.init(namespace="old")
 
-@raygo.remote(resources={"first": 1})
+@raygo.remote(num_cpus=0, resources={"first": 1})
 class Keeper:
     def actor(self, *places):
         print("from the actor")
