@@ -127,7 +127,7 @@ func (out *outbound) await(ctx context.Context, size int64) error {
 			out.ahead -= out.sizes[0]
 			out.sizes = out.sizes[1:]
 			out.counted++
-			out.window.doublings = 0
+			out.window = itemWindow{hasWarned: out.window.hasWarned}
 		}
 		behind := int(out.res.Items - out.counted)
 		if out.window.allows(opts, behind, out.ahead) {
@@ -149,7 +149,7 @@ func (out *outbound) pause(ctx context.Context, behind int, w *waiter) error {
 	switch {
 	case !hasDefaultBackpressure(opts):
 	case !isFinal(opts, behind, out.ahead):
-		kind, patience := out.window.pause(out.counted > 0, out.ahead)
+		kind, patience := out.window.pause(opts, out.counted > 0, out.ahead)
 		out.window.doublings++
 		brief, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()

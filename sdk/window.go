@@ -26,6 +26,10 @@ const (
 	turnPause = 200 * time.Millisecond
 	turnAfter = 2 * time.Second
 	turnBytes = 64 << 20
+	// restPause follows when a stream has been ahead for restAfter. Without it, unread streams would pass the CPUs
+	// among themselves, and the one that is awaited would never start.
+	restPause = 30 * time.Second
+	restAfter = 3 * time.Second
 )
 
 // itemWindow says how far a generator may be ahead of its consumer. The zero value has the limits of its options.
@@ -63,11 +67,14 @@ func (w *itemWindow) allows(o *shared.Options, items int, bytes int64) bool {
 }
 
 // pause returns how a generator waits before its limits double, and for how long.
-func (w *itemWindow) pause(isRead bool, bytes int64) (ipc.BlockKind, time.Duration) {
+func (w *itemWindow) pause(o *shared.Options, isRead bool, bytes int64) (ipc.BlockKind, time.Duration) {
 	if w.firstPause.IsZero() {
 		w.firstPause = time.Now()
 	}
 	switch {
+	case time.Since(w.firstPause) >= restAfter && !keepsResources(o):
+		w.firstPause = time.Time{}
+		return ipc.BlockGet, restPause
 	case isRead:
 		return ipc.BlockGet, readPause
 	case time.Since(w.firstPause) >= turnAfter || bytes >= turnBytes:

@@ -162,3 +162,36 @@ def test_explain_tells_loading_sleeping_and_computing_apart(peer, tmp_path, work
         time.sleep(0.5)
     """
     peer.drive(write(tmp_path, {"slow.py": "import time; time.sleep(600)"}), ASK + script)
+
+
+def test_a_buffer_that_fills_and_empties_causes_few_collections(peer, tmp_path):
+    script = """
+    import gc
+
+    @raygo.remote
+    class Buffer:
+        batches = []
+
+        def add(self, batch):
+            self.batches = [*self.batches, batch] if len(self.batches) < 3 else []
+            return gc.get_stats()[2]["collections"]
+
+    buffer, batch = Buffer.remote(), raygo.put(b"w" * (40 << 20))
+    counts = [raygo.get(buffer.add.remote(batch)) for _ in range(20)]
+    assert counts[-1] == counts[7], counts
+    """
+    peer.drive(tmp_path, script)
+
+
+def test_unread_endless_streams_let_an_awaited_one_start(peer, tmp_path):
+    script = """
+    @raygo.remote(num_cpus=raygo.cluster_resources()["CPU"])
+    def batches():
+        while True:
+            time.sleep(0.01)
+            yield 1
+
+    unread = [batches.remote() for _ in range(2)]
+    assert raygo.get(next(batches.remote())) == 1
+    """
+    peer.drive(tmp_path, script)

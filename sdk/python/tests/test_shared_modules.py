@@ -142,3 +142,13 @@ def test_a_descriptor_that_the_peer_has_inherited_is_no_obstacle(tmp_path, monke
             peer = cluster.add()
         os.close(descriptor)
         drive(peer, tmp_path, "", " assert loads() == 1")
+
+
+def test_each_worker_has_its_own_temporary_folder(peer, tmp_path):
+    module = "import tempfile\nFOLDER = tempfile.TemporaryDirectory()"
+    assert "they have made" in drive(peer, tmp_path, module, "assert len({*in_new_actors('FOLDER.name')}) == 2").stderr
+
+
+def test_a_seed_of_none_is_no_seed(peer, tmp_path):
+    module = "import numpy as np\nnp.random.seed(None)\nnp.random.rand(1000)"
+    drive(peer, tmp_path, module, "assert len({*in_new_actors('np.random.rand()')}) == 2 and loads() == 1")

@@ -22,8 +22,10 @@ _KEPT = (_wire.GPU, _wire.MEMORY, _wire.CUSTOM, _wire.MAX_CONCURRENT)
 _READ_PAUSE = 2.0
 # That of an unread stream. It lets other tasks have the CPU, but not generators, each of which would need a worker.
 _BRIEF_PAUSE = 0.02
-# A stream that has been unread for long may be endless, so it lets generators have the CPU too.
-_TURN_PAUSE, _TURN_AFTER = 0.2, 5.0
+# A stream that has been unread for long may be endless, so it lets generators have the CPU too. Its pause is long,
+# or unread streams would pass the CPUs among themselves, and the one that is awaited would never start.
+_TURN_PAUSE, _TURN_AFTER = 30.0, 3.0
+_KEEPERS_TURN = 0.2  # Others may be waiting for its GPU.
 
 
 class Window:
@@ -50,7 +52,7 @@ class Window:
         options, sizes = self._options, self._sizes
         while sizes and len(sizes) > unread:
             self._bytes -= sizes.popleft()
-            self._scale, self._is_read = 1, True
+            self._scale, self._is_read, self._first_pause = 1, True, 0.0
         if not sizes or options.get(_wire.FIXED_YIELDS):
             return True
         if self._scale > 1 and self.is_final():
@@ -68,12 +70,11 @@ class Window:
         if self.is_final():
             self._warn()
             return None, _wire.IN_GET
-        if self._is_read:
-            return _READ_PAUSE, _wire.IN_GET
         self._first_pause = self._first_pause or monotonic()
         if monotonic() - self._first_pause >= _TURN_AFTER:
-            return _TURN_PAUSE, _wire.IN_GET
-        return _BRIEF_PAUSE, _wire.IN_ITEM
+            self._first_pause = 0.0
+            return _KEEPERS_TURN if self._keeps_resources else _TURN_PAUSE, _wire.IN_GET
+        return (_READ_PAUSE, _wire.IN_GET) if self._is_read else (_BRIEF_PAUSE, _wire.IN_ITEM)
 
     def widen(self) -> None:
         """Double the limits."""

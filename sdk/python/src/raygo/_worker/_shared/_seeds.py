@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from typing import Any
 
 _NUMPY_ENTROPY = 16  # bytes that numpy draws for a generator without a seed
+_MT_WORDS, _MT_ROUNDS = 624, 256  # the state of a Mersenne Twister, and how often it is followed to its next
 _CHOSEN_SEEDS = 1 << 32  # torch's own seeds have more bits than those that people choose
 
 
@@ -55,7 +56,7 @@ class Seeds:
             self._global_state = random.getstate()
         if numpy := sys.modules.get("numpy.random"):
             generators = [each for each in gc.get_objects() if issubclass(type(each), numpy.BitGenerator)]
-            self._of_numpy = [each for each in generators if _entropy(each) in drawn]
+            self._of_numpy = [each for each in generators if _entropy(each) in drawn or _is_reseeded(each, drawn)]
 
     def renew(self) -> None:
         """In a new worker: seed them."""
@@ -73,3 +74,16 @@ class Seeds:
 def _entropy(bits: Any) -> int | None:
     entropy = getattr(bits._seed_seq, "entropy", None)
     return entropy if isinstance(entropy, int) else None
+
+
+def _is_reseeded(bits: Any, drawn: set[int]) -> bool:
+    """`numpy.random.seed(None)` keeps no record of its entropy, so that is told by the state that it leads to."""
+    if bits._seed_seq is not None or type(bits).__name__ != "MT19937":
+        return False
+    key = bits.state["state"]["key"]
+    for twin in map(type(bits), drawn):
+        for _ in range(_MT_ROUNDS):
+            if (twin.state["state"]["key"] == key).all():
+                return True
+            twin.random_raw(_MT_WORDS)
+    return False

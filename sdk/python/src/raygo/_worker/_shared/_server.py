@@ -13,11 +13,14 @@ import gc
 import os
 import stat
 import sys
+import tempfile
 import threading
 import time
+import weakref
 from collections.abc import Callable, Iterator
 from typing import Any, NoReturn
 
+from raygo._calls import _own_code
 from raygo._platform import _linux
 from raygo._worker import _streams
 from raygo._worker._cache import _audit
@@ -39,7 +42,7 @@ class Server:
         inherited = _linux.open_files()
         self._seeds = Seeds()
         try:
-            with self._seeds.watching(), _serial_tokenizers(), _rare_collections():
+            with self._seeds.watching(), _serial_tokenizers(), _rare_collections(), _temporaries() as made:
                 _modules.load()
         except (Exception, SystemExit) as error:
             refuse(f"importing them in the fork server raised {error!r}")
@@ -50,6 +53,8 @@ class Server:
         opened = {number: name for number, name in _linux.open_files().items() if number not in inherited}
         if obstacle := _obstacle(opened):
             refuse(obstacle)
+        for path in filter(os.path.exists, made):
+            refuse(f"they have made {path}, which the first worker to end would take from all. Make it on first use")
         self._readers = [number for number in opened if _is_reader(number)]
         for path, permissions in _linux.mapped_files():  # native code opens weights without an audit event
             if permissions != "rw-s" and _audit.is_users_file(path):
@@ -77,6 +82,28 @@ def _serial_tokenizers() -> Iterator[None]:
         del os.environ[name]
         if before is not None:
             os.environ[name] = before
+
+
+@contextlib.contextmanager
+def _temporaries() -> Iterator[list[str]]:
+    """List the temporary folders that the user's code makes. Those of libraries stay until the job ends."""
+    module: Any = tempfile
+    original, made = module.mkdtemp, list[str]()
+
+    def mkdtemp(*args: Any, **kwargs: Any) -> Any:
+        path, caller = original(*args, **kwargs), sys._getframe(1)
+        if caller.f_globals is vars(tempfile) and caller.f_back:
+            caller = caller.f_back
+        if module.mkdtemp is mkdtemp and _own_code.is_own(caller.f_globals.get("__name__")):
+            made.append(path)
+        return path
+
+    module.mkdtemp = mkdtemp
+    yield made
+    module.mkdtemp = original
+    for finalizer, info in list(vars(weakref.finalize)["_registry"].items()):
+        if isinstance(info.weakref(), tempfile.TemporaryDirectory):
+            finalizer.detach()
 
 
 @contextlib.contextmanager
