@@ -49,8 +49,8 @@ func (f *Folder) hasRebooted() bool {
 	return f.Boot != "" && now != "" && f.Boot != now
 }
 
-// checkAfterReboot counts in Unsynced the files that may not have reached the disk. It removes the empty ones among
-// them: they have nothing to lose, and would hide a copy, or replace a file of the program when that restarts.
+// checkAfterReboot counts in Unsynced the files that may not have reached the disk. It removes those that came with the
+// program and were cut short: they would count as written, and replace the whole ones when the program restarts.
 func (f *Folder) checkAfterReboot() {
 	t, err := openTree(f)
 	if err != nil {
@@ -64,16 +64,17 @@ func (f *Folder) checkAfterReboot() {
 		}
 	}
 	given := t.given.withoutSizes()
+	list, err := t.root.Lstat(givenByPeer)
+	isListLost := err == nil && list.Size() == 0
 	for e := range t.entries("") {
+		changed := t.changed(e.Path)
+		isBackdated := changed.Sub(time.Unix(0, e.Modified)) > coarsestClock-time.Second
 		switch {
 		case e.Link != "", e.Unreadable != "":
-		case given[stampOf(e.Path, 0, e.Modified)]: // It came with the program.
-			_ = t.root.Remove(e.Path)
-		case t.changed(e.Path).After(safe):
+		case given[stampOf(e.Path, 0, e.Modified)], isListLost && e.Size == 0 && isBackdated:
+			_ = t.root.Remove(e.Path) // or it is listed
+		case changed.After(safe):
 			f.Unsynced++
-			if e.Size == 0 {
-				_ = t.root.Remove(e.Path) // or it stays, with the same doubt as the others
-			}
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestWhatARebootLeavesOfAnOpenFolder(t *testing.T) {
 	}{
 		"only the peer has died": {platform.BootID(), false, 2, 0},
 		"after a sync":           {"earlier", true, 2, 0},
-		"before a sync":          {"earlier", false, 1, 1},
+		"before a sync":          {"earlier", false, 2, 1},
 	} {
 		shelf := Shelf{Dir: t.TempDir()}
 		f, err := shelf.Open(ipc.JobFolder{Job: raygo.NewJobID().String()}, "")

@@ -44,7 +44,7 @@ type Folder struct {
 // Save writes the folder's record. That of a job which has only begun is not synced, since its first call waits.
 func (f *Folder) Save() error {
 	record := append(format.Header(recordKind, recordVersion), ipc.Marshal(&f.JobFolder)...)
-	if f.InUse() && !f.RanScript {
+	if f.InUse() && !f.RanScript && f.Synced == 0 {
 		return atomicfile.Write(filepath.Join(f.path, recordName), record)
 	}
 	return atomicfile.WriteSynced(filepath.Join(f.path, recordName), record)

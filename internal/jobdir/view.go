@@ -75,8 +75,9 @@ func Look(ctx context.Context, folders []Reachable) *View {
 		files, whole := v.list(ctx, byID[id])
 		if best := byID[id][0]; best.Unsynced > 0 {
 			v.Doubts = append(v.Doubts, fmt.Sprintf("the machine stopped while the job wrote to %s: "+
-				"up to %d of its newest files may be missing, outdated or cut short", best.Written, best.Unsynced))
-		} else if whole {
+				"up to %d of its newest files may be empty, outdated or cut short", best.Written, best.Unsynced))
+		}
+		if whole {
 			maps.Copy(outdated, replaced(ctx, files))
 		}
 		all = slices.AppendSeq(all, maps.Values(files))
@@ -124,8 +125,8 @@ func (v *View) list(ctx context.Context, holders []*Reachable) (files map[string
 				missing, in.Files, in.Held))
 			continue
 		}
-		if in.Unsynced > 0 { // An earlier copy may have what it has lost.
-			continue
+		if in.Unsynced > 0 {
+			refill(ctx, files, holders)
 		}
 		if in.Open && in.IsCopy() && !in.Final {
 			v.Doubts = append(v.Doubts, fmt.Sprintf("%s is unreachable, and its copy has what was written until %s",
@@ -136,11 +137,26 @@ func (v *View) list(ctx context.Context, holders []*Reachable) (files map[string
 		}
 		break
 	}
-	if gap != "" {
-		v.Gaps = append(v.Gaps, gap)
-	}
+	v.Gaps = append(v.Gaps, gap)
 	v.Interrupted = v.Interrupted || interrupted
 	return files, false
+}
+
+// refill replaces files that a power cut has shortened by their whole copies.
+func refill(ctx context.Context, files map[string]File, holders []*Reachable) {
+	for _, in := range holders {
+		entries, _ := in.Source.List(ctx) // the view has its doubt in any case
+		for _, e := range entries {
+			if have, ok := files[e.Path]; ok && IsCutShort(&have.FileEntry, &e) {
+				files[e.Path] = File{FileEntry: e, Name: have.Name, In: in}
+			}
+		}
+	}
+}
+
+// IsCutShort reports whether a file of a folder with Unsynced ones is worth less than an earlier copy of it.
+func IsCutShort(file, earlier *ipc.FileEntry) bool {
+	return file.Size < earlier.Size && (file.Size == 0 || file.Modified == earlier.Modified)
 }
 
 // replaced returns the versions that a folder has got from earlier runs of its program, and has changed or deleted.

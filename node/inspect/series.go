@@ -72,8 +72,8 @@ func (c *functionCount) addEnded(other *functionCount, sign int) {
 type functionNames struct {
 	mu    sync.Mutex // guards all below, and is held for all methods
 	known []string   // the oldest first
-	// attempts has the count of each function at the last scrape.
-	attempts map[string]int
+	// last has the counts of the last scrape.
+	last map[string]*functionCount
 	// moved keeps the counters of scrape.Other from jumping when a function joins or leaves it.
 	moved functionCount
 }
@@ -85,15 +85,14 @@ func (f *functionNames) series(all map[string]*functionCount) map[string]*functi
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		job := all[name].job
 		isReserved := name == ipc.OtherFunctions || name == scrape.Other
-		if !isReserved && !refused[job] && f.isInUse(name, all[name]) && !slices.Contains(f.known, name) {
+		if !isReserved && !refused[job] && f.isCalled(name, all[name]) && !slices.Contains(f.known, name) {
 			refused[job] = !f.admit(name, all)
 		}
 	}
-	f.attempts = map[string]int{}
+	f.last = all
 	series := map[string]*functionCount{}
 	other := f.moved
 	for name, c := range all {
-		f.attempts[name] = c.finished + c.failed
 		if slices.Contains(f.known, name) {
 			series[name] = c
 			continue
@@ -107,7 +106,13 @@ func (f *functionNames) series(all map[string]*functionCount) map[string]*functi
 }
 
 func (f *functionNames) isInUse(name string, c *functionCount) bool {
-	return !c.job.IsZero() || c.finished+c.failed > f.attempts[name]
+	return !c.job.IsZero() || f.isCalled(name, c)
+}
+
+// isCalled reports whether a function has had tasks since the last scrape.
+func (f *functionNames) isCalled(name string, c *functionCount) bool {
+	last := f.last[name]
+	return last == nil || c.waiting+c.running > 0 || c.finished+c.failed > last.finished+last.failed
 }
 
 // admit gives a function its own series, if there is room or another gives way.
@@ -120,15 +125,16 @@ func (f *functionNames) admit(name string, all map[string]*functionCount) bool {
 		f.moved.addEnded(all[f.known[i]], -1)
 		f.known = slices.Delete(f.known, i, i+1)
 	}
-	if f.attempts[name] > 0 {
-		f.moved.addEnded(all[name], 1)
+	if last := f.last[name]; last != nil {
+		f.moved.addEnded(last, 1)
 	}
 	f.known = append(f.known, name)
 	return true
 }
 
 // firstToGo returns the index of the name that gives way to one of a job, or -1. That is a name which is no longer in
-// use, or else one of the job that has most. The jobs that have just ended count as one.
+// use, or else one of the job that has most, or else an idle one of the same job. The jobs that have just ended
+// count as one.
 func (f *functionNames) firstToGo(job raygo.JobID, all map[string]*functionCount) int {
 	names := map[raygo.JobID]int{}
 	most, last := 0, -1
@@ -142,8 +148,10 @@ func (f *functionNames) firstToGo(job raygo.JobID, all map[string]*functionCount
 			most, last = names[c.job], i
 		}
 	}
-	if most <= names[job]+1 {
-		return -1
+	if most > names[job]+1 {
+		return last
 	}
-	return last
+	return slices.IndexFunc(f.known, func(name string) bool {
+		return all[name].job == job && !f.isCalled(name, all[name])
+	})
 }

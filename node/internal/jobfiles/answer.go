@@ -157,6 +157,8 @@ func (s *Store) findHere(job string) *ipc.FolderAnswer {
 		if job == "" {
 			e.End = nil
 			e.Others = nil
+		} else if e.InUse() && !e.RanScript { // EndScript syncs that one
+			s.beginSync(e.Held.Dir)
 		}
 		a.Folders = append(a.Folders, e.JobFolder)
 	}

@@ -35,9 +35,7 @@ func (s *Store) keep(ctx context.Context, f jobdir.Folder) bool {
 
 // keep is Store.keep for a folder whose job is ending. A peer that stops waits for it.
 func (o *Open) keep() {
-	o.mu.Lock()
-	f := o.folder
-	o.mu.Unlock()
+	f := o.snapshot()
 	f.Recount()
 	if temporary := !o.store.keep(context.WithoutCancel(o.running), f); temporary != f.Temporary {
 		o.update(func(f *jobdir.Folder) { f.Temporary = temporary })

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/node/internal/disk"
@@ -34,6 +35,8 @@ type Open struct {
 	// kept is closed when the copy that keepBeforeEnd has begun is done.
 	kept     chan struct{}
 	keepOnce sync.Once
+	// syncsAsked counts the calls of beginSync that no sync has covered yet.
+	syncsAsked atomic.Int32
 
 	mu     sync.Mutex // guards folder, and is held while its record is written
 	folder jobdir.Folder
@@ -176,5 +179,42 @@ func (o *Open) closeUnlessHeld() {
 	o.keep()
 	if f.Submitted && s.Loop.Context().Err() == nil {
 		s.backUp(s.Loop.Context(), f)
+	}
+}
+
+// sync makes the files of the open folder f survive a loss of power.
+func (o *Open) sync(f jobdir.Folder) {
+	if err := f.Sync(); err != nil {
+		if f.Exists() {
+			o.store.Logger.Warn("sync the files of a job", "job", f.Job, "err", err)
+		}
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.folder.InUse() {
+		o.folder.Synced = max(o.folder.Synced, f.Synced)
+		o.retrySave(o.folder.Save())
+	}
+}
+
+func (o *Open) snapshot() jobdir.Folder {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.folder
+}
+
+// beginSync has an open folder synced, because somebody has asked for its files. The end of a program does so, also if
+// its job stays for detached actors. One sync may wait behind the one that runs, and covers all further questions.
+func (s *Store) beginSync(dir string) {
+	for _, o := range s.allOpen() {
+		if o.Dir != dir || o.running.Err() != nil || o.syncsAsked.Add(1) > 1 {
+			continue
+		}
+		s.Loop.Go(func() {
+			for asked := int32(1); asked > 0 && o.running.Err() == nil; asked = o.syncsAsked.Add(-asked) {
+				o.sync(o.snapshot())
+			}
+		})
 	}
 }

@@ -129,6 +129,9 @@ func (s *Store) pull(ctx context.Context, offered *ipc.JobFolder, p *pull) error
 	if err != nil {
 		return err
 	}
+	if offered.Unsynced > 0 {
+		preferWhole(theirs, ours)
+	}
 	lacking, surplus := compare(ours, theirs)
 	if offered.AsOf < f.AsOf { // an older copy only fills gaps, and what it has may be outdated
 		lacking = slices.DeleteFunc(lacking, func(item *jobdir.Item) bool { return surplus[item.Path] })
@@ -152,10 +155,9 @@ func (s *Store) pull(ctx context.Context, offered *ipc.JobFolder, p *pull) error
 		failed = fmt.Errorf("its disk has no space for %q", jobdir.NameOf(lacking[len(chosen)].Path))
 	}
 	lacks := offered.Lacks + len(lacking) - got
-	// Until the copy is whole, a checkpoint that the job has deleted may be the latest one here. What a cleaner or a
-	// power cut has taken from the original stays too.
-	if files, _ := jobdir.Count(theirs); lacks == 0 && offered.Unsynced == 0 &&
-		(offered.Open || files >= offered.Files) {
+	// Until the copy is whole, a checkpoint that the job has deleted may be the latest one here. What a cleaner has
+	// taken from the original stays too.
+	if files, _ := jobdir.Count(theirs); lacks == 0 && (offered.Open || files >= offered.Files) {
 		failed = removeSurplus(&f, surplus, lacking)
 	}
 	return errors.Join(failed, s.record(f, lacks))
@@ -195,6 +197,19 @@ func (s *Store) record(f jobdir.Folder, lacks int) error {
 	}
 	s.put(f)
 	return nil
+}
+
+// preferWhole puts our entry in the place of each of theirs that a power cut has shortened.
+func preferWhole(theirs, ours []ipc.FileEntry) {
+	have := map[string]ipc.FileEntry{}
+	for _, e := range ours {
+		have[e.Path] = e
+	}
+	for i := range theirs {
+		if own := have[theirs[i].Path]; jobdir.IsCutShort(&theirs[i], &own) {
+			theirs[i] = own
+		}
+	}
 }
 
 // compare returns the files of theirs that ours lacks, the smallest first, and the paths of those of ours that theirs

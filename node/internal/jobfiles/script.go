@@ -103,6 +103,7 @@ func (o *Open) take(from *jobdir.Reachable, items []*jobdir.Item, user int) erro
 			got = append(got, jobdir.File{FileEntry: item.FileEntry, Name: jobdir.NameOf(item.Path)})
 		}
 	}
+	defer o.sync(o.snapshot()) // A power cut must not turn them into newer, empty versions.
 	return jobdir.NoteTaken(root, got)
 }
 
@@ -142,13 +143,4 @@ func (o *Open) EndScript(end *ipc.Manifest, output []byte) {
 	case <-synced:
 	case <-ctx.Done():
 	}
-}
-
-// sync makes the files of the open folder f survive a loss of power.
-func (o *Open) sync(f jobdir.Folder) {
-	if err := f.Sync(); err != nil {
-		o.store.Logger.Warn("sync the files of a job", "job", f.Job, "err", err)
-		return
-	}
-	o.update(func(now *jobdir.Folder) { now.Synced = max(now.Synced, f.Synced) })
 }

@@ -132,7 +132,7 @@ def one_round(number, hosts, draw):
     model, said = fetch(victim, finished)
     assert model == MODEL, said
     model, said = fetch(other, unfinished)
-    assert model != "" and (model == MODEL or "cut short" in said), said
+    assert model == MODEL or "cut short" in said, said
     assert int(other.python("count.py")) == 2 * number + 2
     victim.raygo("list", "tasks")
     victim.python(*work(2 * number + 1))
