@@ -60,7 +60,7 @@ def test_long_jobs_outlast_many_short_ones(tmp_path, monkeypatch):
     monkeypatch.setattr("peers.PATIENCE", 600)
     write(tmp_path, {"notebook/main.py": NOTEBOOK, "notebook/words.py": "WORD = 'kept'", "service/main.py": SERVICE})
     with Cluster() as cluster:
-        first = cluster.add("--resources=first=9", "--history-size=128KiB", isolated=False)
+        first = cluster.add("--resources=first=9", "--history-size=128KiB", "--http=127.0.0.1:0", isolated=False)
         second = cluster.add()
         notebook = cluster.enter_context(
             subprocess.Popen(
