@@ -61,26 +61,27 @@ PARTS = [
         [("[Plan", "[Plan$(0), Plan")],
         [("(9)", "(8)")],
     ),
-    Part(PLAN + "GOLD$ = Plan$(5)", "GOLD$", "kept is GOLD$, GOLD$.price", [("(5)", "(6)")], [("GOLD", "BEST")]),
+    Part(PLAN + "GOLD$ = Plan$(5)", "GOLD$", "kept is GOLD$, GOLD$.price", [], [("(5)", "(6)"), ("GOLD", "BEST")]),
     Part(PLAN + "    price = 0", "Plan$(5)", "kept.price", [], [("price", "cost")]),
     Part(
         "SETTINGS$ = {'currencies': ['EUR'], 'fee': 2.5}",
         "SETTINGS$['currencies']",
         "kept, SETTINGS$['fee'], kept is SETTINGS$['currencies']",
-        [("2.5", "3.5"), ("'EUR'", "'EUR', 'USD'")],
+        [("2.5", "3.5")],
         [],
     ),
-    Part(
-        "FEES$ = {'basic': [1], 'pro': [9]}\nUSUAL$ = FEES$['basic']  # for most",
-        "FEES$['basic']",
-        "kept, FEES$, USUAL$",
-        [("[1]", "[2]")],
-        [("'basic']  #", "'pro']  #"), ("= FEES$['basic']", "= [3]")],
+    # What the actor has taken from a setting stays as it was, and the setting is the new one.
+    *(
+        Part(text, f"[{taken}, repr({taken})]", "repr(kept[0]) == kept[1], FEES$", edits, [])
+        for text, taken, edits in [
+            ("FEES$ = {'a': [4], 'b': [9]}\nUSUAL$ = FEES$['a']", "USUAL$", [("4", "2"), ("['a']", "['b']")]),
+            ("LOW$ = [4]\nFEES$ = {'a': LOW$, 'b': LOW$}", "FEES$", [("4", "2"), ("LOW$}", "[9]}")]),
+            ("FEES$ = [{'fee': 4}, {'fee': 5}]", "FEES$[0]", [("5", "6"), ("4", "2")]),
+            ("FEES$ = ([4], 3)", "FEES$", [("4", "2")]),
+            ("@dataclass\nclass Fees$:\n    low: int\nFEES$ = Fees$(4)", "FEES$", [("4", "2")]),
+        ]
     ),
-    Part("LOW$ = [1]\nCAPS$ = {'a': LOW$, 'b': LOW$}", "CAPS$", "kept", [("1", "2")], [("LOW$}", "[9]}")]),
-    Part("TIERS$ = [{'fee': 1}, {'fee': 5}]", "TIERS$[0]", "kept, kept in TIERS$", [("5", "6")], [("1", "2")]),
-    Part("RANGE$ = ([1], 3)", "RANGE$", "kept, RANGE$", [], [("1", "2")]),
-    Part(PLAN + "TOP$ = Plan$([5])", "[TOP$, TOP$.price]", "kept[1], kept[1] is TOP$.price", [("5", "6")], []),
+    Part(PLAN + "TOP$ = Plan$([5])", "[TOP$, TOP$.price]", "kept[1], kept[1] is TOP$.price", [], [("5", "6")]),
     Part(
         ACCOUNT + "\nHOME$ = Account$(1)  # ours",
         "{HOME$ if HOME$.number == 1 else Account$(1): 70, Account$(2): 30}",
@@ -99,7 +100,7 @@ PARTS = [
         [("Log", "Book")],
     ),
     Part("IDS$ = {w: n for n, w in enumerate(set('abcdefgh'))}", "[IDS$, dict(IDS$)]", "kept[0] == kept[1]", [], []),
-    Part(PLAN + "ANY$ = Plan$(random.random())", "[ANY$, ANY$.price]", "kept[0].price == kept[1]", [], []),
+    Part("ANY$ = [random.gauss(0, 1)]", "[ANY$, ANY$[0]]", "kept[0][0] == kept[1]", [], []),
     Part("ALL$ = [[1], [9]]\nONE$ = ALL$[0]", "[ONE$, list(ONE$)]", "kept[0] == kept[1]", [], [("$[0]", "$[1]")]),
     Part(PLAN + "A$ = Plan$(1)\nB$ = Plan$(9)\nC$ = A$", "{C$: C$.price}", "kept[C$]", [], [("= A$", "= B$")]),
     Part("ROWS$ = dict(enumerate([['a'], ['b']]))", "max(ROWS$.values())", "kept", [], [("[['a'", "[[''], ['a'")]),

@@ -20,18 +20,13 @@ _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 # Calls that give another value in each run.
 _UNSTEADY = re.compile(
     r"\b(time|monotonic|perf_counter|now|utcnow|today|uuid\d?|secrets|getpid|gethostname|default_rng|nn"
-    r"|u?random|Random|RandomState|rand|randn|randint|shuffle|set|hash|mkdtemp)(_ns)?[.(]"
+    r"|u?random|Random|RandomState|rand|randn|randint|mkdtemp)(_ns)?[.(]"
 )
-# Signs of a value that may change although its source does not.
-_FROM_OUTSIDE = re.compile(r"\b(environ|getenv|argv|parse_(known_)?args|open\(|read_\w+\(|load\w*\()")
-_MAKES_OBJECT = re.compile(r"(\w+\.)*(_?[A-Z]\w*|dict|defaultdict)")
-# The recipe of a container or an object that the source spells out. An edit there is an edit of that very thing.
-LITERAL = b"="
 # Calls that have no bearing on a result. Their arguments often differ between runs.
 _HOUSEKEEPING = re.compile(
     r"(print|sys\.path\.\w+|(_?log(ger|ging)?|warnings|atexit)\..*|.*\.(makedirs|mkdir|add_argument))", re.IGNORECASE
 )
-_MAX_RECIPES = 256  # of one module
+_MAX_RECIPES = 64  # of one module
 
 
 def version(module: str) -> int:
@@ -133,7 +128,6 @@ def recipes(module: str) -> dict[str, bytes]:
     """Hash the source of the globals and class attributes that differ in each run, such as `{"since": time.time()}`.
 
     Only their source tells whether they were edited. The keys are like "shop.STATS" and "shop.Ledger.stats".
-    Other values have LITERAL, or no entry.
     """
     found: dict[str, bytes] = {}
     for name in _makers(module):
@@ -141,30 +135,9 @@ def recipes(module: str) -> dict[str, bytes]:
         if len(found) < _MAX_RECIPES and not _is_code(module, name):
             with contextlib.suppress(RecursionError):
                 text = "\n".join(_recipe(module, name, seen))
-                if not _UNSTEADY.search(text.replace("set()", "")):
-                    if _is_literal(module, name):
-                        found[f"{module}.{name}"] = LITERAL
-                elif not _FROM_OUTSIDE.search(text):
+                if _UNSTEADY.search(text):
                     found[f"{module}.{name}"] = hashlib.sha256(text.encode(errors="replace")).digest()[:8]
     return found
-
-
-def _is_literal(module: str, name: str) -> bool:
-    """Say whether a name is given a new container or object, unlike in `USUAL = PLANS["basic"]` or `X = load()`."""
-    verdicts = []
-    for node in _makers(module).get(name, ()):
-        if isinstance(node, ast.ImportFrom):
-            original = next((alias.name for alias in node.names if alias.asname == name), name)
-            verdicts.append(_is_literal(_imported(module, node), original))
-        elif any(isinstance(target, (ast.Name, ast.Tuple)) for target in _targets(node)):
-            verdicts.append(_spells_out(getattr(node, "value", None)))
-    return bool(verdicts) and all(verdicts)
-
-
-def _spells_out(value: ast.AST | None) -> bool:
-    if isinstance(value, ast.Call):
-        return bool(_MAKES_OBJECT.fullmatch(_text(value.func)))
-    return isinstance(value, (ast.Dict, ast.List, ast.Set, ast.Tuple))
 
 
 def _is_code(module: str, name: str) -> bool:

@@ -9,7 +9,6 @@ package keeps those ties. Where it cannot, it warns once, at the first checkpoin
     _settings    what the actor has set in its process: random generators, environment, folder, `_logging`
     _pickler     the rules for values that pickle would change; `_memory` has those for arrays that share memory
     _upgrade     loads a checkpoint of other code, by the `_names` in its `_manifest`
-    _sharing     finds the containers that several settings share, which an upgrade must not confuse
     _losses      the warnings
     _rebuild     the functions that stored checkpoints name
 

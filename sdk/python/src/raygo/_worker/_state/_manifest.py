@@ -28,7 +28,6 @@ class Manifest(NamedTuple):
     changed: set[str] | None
     classes: dict[str, Outline]  # by label, or by "module:name" if they are importable
     needs: set[tuple[str, str]]  # the globals that saved functions read, each with the label of its scope
-    sharing: dict[str, bytes]  # see `_sharing.describe`
     recipes: dict[str, bytes]  # see `Names.recipe`
 
 
@@ -71,9 +70,8 @@ class Writer:
         if self.is_last:
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
             changed |= {label for label in initial if names.digest(code.variables[label].read()) != initial[label]}
-        sharing = {label: names.sharing[label] for label in (*values, *initial) if label in names.sharing}
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label))}
-        return Manifest(objects, initial, changed, classes, used.needs, sharing, recipes)
+        return Manifest(objects, initial, changed, classes, used.needs, recipes)
 
 
 def of_other_code(checkpoint: Any, identity: bytes) -> Manifest | None:
@@ -84,4 +82,4 @@ def of_other_code(checkpoint: Any, identity: bytes) -> Manifest | None:
     length, saver, _ = _END.unpack(data[-_END.size :])
     if saver == identity:
         return None
-    return pickle.loads(data[-_END.size - length :]) if length else Manifest({}, {}, None, {}, set(), {}, {})
+    return pickle.loads(data[-_END.size - length :]) if length else Manifest({}, {}, None, {}, set(), {})

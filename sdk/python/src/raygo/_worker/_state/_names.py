@@ -22,7 +22,7 @@ from raygo._calls import _top_level
 from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of
 from raygo._objects._values import SCALARS
-from raygo._worker._state import _fingerprint, _sharing
+from raygo._worker._state import _fingerprint
 from raygo._worker._state._code import MAX_ITEMS, Code
 
 ACTOR = "the actor's class"  # an upgrade may rename it
@@ -156,7 +156,6 @@ class Names:
         # The digests of the objects, by id(), and of the values of the variables, by label.
         self._digests: dict[int, bytes] = {}
         self.initial: dict[str, bytes] = {}
-        self.sharing: dict[str, bytes] = {}  # see `_sharing.describe`
         self._labels: set[str] = set()
         self.add_new()
 
@@ -191,9 +190,6 @@ class Names:
         code = self.code
         if len(self._labels) == len(code.objects) and len(self.initial) == len(code.variables):
             return
-        for label, digest in _sharing.describe(code).items():
-            if label not in self._labels and label not in self.initial:
-                self.sharing[label] = digest
         walk = _Content(self.code)
         queue: deque[tuple[str, Any]] = deque([(ACTOR, code.cls)])
         replaced = {id(predecessor(each)) for each in code.objects.values()}

@@ -105,7 +105,6 @@ def fill(value: Any, state: tuple[Any, dict[str, Any] | None, Any]) -> None:
     """Give an object its attributes, and the items of its built-in base. No method of its own class runs."""
     base, fields, items = state
     if _is_of_new_code(value):
-        set_fields(value, upgrade.shared_fields(value, fields or {}, items))
         return
     if fields is None:  # its items are its attributes
         object.__setattr__(value, "__dict__", value)

@@ -8,15 +8,15 @@ import inspect
 import io
 import pickle
 import pkgutil
+import sys
 import zlib
 from collections.abc import Callable
 from types import FunctionType
 from typing import Any
 
-from raygo._calls._own_code import ABSENT, fields_of
-from raygo._calls._top_level import LITERAL
+from raygo._calls._own_code import fields_of
 from raygo._objects._values import SCALARS
-from raygo._worker._state import _losses, _names, _sharing
+from raygo._worker._state import _losses, _names
 from raygo._worker._state._manifest import Manifest
 from raygo._worker._state._names import Names, Outline
 
@@ -40,8 +40,10 @@ class Upgrade:
         self.untouched: dict[int, Any] = {}
         # The label that each matched object has had, by id().
         self._matched: dict[int, str] = {}
-        # The containers of edited settings that the new code has no place for, by id(), each with its setting's label.
-        self._dropped: dict[int, tuple[str, Any]] = {}
+        # The labels of the objects that compare by identity, and that differ in the new code, by id().
+        self._edited: dict[int, str] = {}
+        # The saved values of the settings that come from the new code, by label.
+        self._replaced: dict[str, Any] = {}
         self._assigned: list[Any] = []
 
     def load(self, data: Any, buffers: Any) -> Any:
@@ -59,7 +61,7 @@ class Upgrade:
         else:
             instance = pickle.loads(data, buffers=buffers)
         self._check_attributes(instance)
-        self._check_dropped(instance)
+        self._check_held(instance)
         return instance
 
     def find(self, label: str) -> Any:
@@ -113,19 +115,11 @@ class Upgrade:
         differs = self._names.about(found).digest != self._saved.objects[label].digest
         if differs and not self._is_actors(label, target):
             self._check_unchanged(label)
-            if inspect.getattr_static(cls, "__hash__") not in (None, object.__hash__):
-                return None  # It is a value, like a number, and may be a key.
-            self._check_sharing(label, target)
-            if self._names.recipe(target) != LITERAL:
-                self._dropped[id(found)] = label, found
+            if inspect.getattr_static(cls, "__hash__") is not object.__hash__:
+                return None  # It is a value, like a number.
             self.untouched[id(found)] = found
+            self._edited[id(found)] = label
         return found
-
-    def shared_fields(self, new: Any, fields: dict[str, Any], items: Any) -> dict[str, Any]:
-        """Return the attributes of an edited object, in the containers of its saved `fields`."""
-        label = self._matched[id(new)]
-        self._edit(label, items, None)
-        return dict(self._edit(label, fields, fields_of(new)))
 
     def assign(self, label: str, value: Any) -> None:
         """Give a variable its saved value, unless it is a setting that only the new code has changed."""
@@ -145,16 +139,16 @@ class Upgrade:
             is_replaced = self._saved.changed is not None and label in self._saved.changed and _is_whole(value)
             if not is_replaced:
                 self._check_unchanged(label)
+                self._replaced[label] = value
                 new = self._code.variables[target].read()
-                if id(new) not in self._code.labels:
-                    self._check_sharing(label, target)
-                value = self._edit(label, value, new, in_place=self._names.recipe(target) == LITERAL)
+                self._code.assign(target, self._with_equal_parts(value, new, _MAX_DEPTH))
+                return
         self._assigned.append(value)
         self._code.assign(target, value)
 
     def _is_actors(self, label: str, target: str) -> bool:
-        """Say whether a saved value is one that differs in each run, and whose source is as it was."""
-        return self._saved.recipes.get(label, b"") == self._names.recipe(target) != LITERAL
+        """Say whether the actor has changed a value that differs in each run, and whose source is as it was."""
+        return self._may_have_changed(label) and self._saved.recipes.get(label, b"") == self._names.recipe(target)
 
     def _may_have_changed(self, label: str) -> bool:
         return self._saved.changed is None or label in self._saved.changed
@@ -165,33 +159,19 @@ class Upgrade:
         if label in self._saved.changed:
             raise MismatchError(f"both the actor and the new code have changed {label}: make that change in a method")
 
-    def _check_sharing(self, label: str, target: str) -> None:
-        if self._saved.sharing.get(label) != self._names.sharing.get(target):
+    def _check_held(self, instance: Any) -> None:
+        """An upgrade never edits the state. Nothing tells whether `self.plan = USUAL` means that value or that name."""
+        if not self._edited and not self._replaced:
+            return
+        held = {key for root in (instance, *self._assigned) for key in _losses.fields(root)}
+        for key in self._edited.keys() & held:
             raise MismatchError(
-                f"the new code changes what {label} shares with other settings, and the state has a part of it: "
-                "give the new setting another name"
+                f"the state has the object {self._edited[key]}, which is another in the new code: "
+                "change it in a method, or give the new one another name"
             )
-
-    def _check_dropped(self, instance: Any) -> None:
-        for root in (instance, *self._assigned) if self._dropped else ():
-            for key in self._dropped.keys() & _losses.fields(root).keys():
-                raise MismatchError(
-                    f"the state has a part of {self._dropped[key][0]}, which has no certain match in the new code: "
-                    "give the new setting another name"
-                )
-
-    def _edit(self, label: str, old: Any, new: Any, in_place: bool = True) -> Any:
-        """Graft a setting, and note the containers that this leaves out."""
-        if id(old) in self._code.labels:
-            return new
-        dropped = {
-            id(part): (label, part) for _, part in _sharing.parts_of(old, self._code) if _sharing.is_mutable(part)
-        }
-        value = (self._graft if in_place else self._with_equal_parts)(old, new, _MAX_DEPTH)
-        for _, part in _sharing.parts_of(value, self._code):
-            dropped.pop(id(part), None)
-        self._dropped |= dropped
-        return value
+        for label, old in self._replaced.items():
+            if not _is_whole(old):
+                print(f"raygo: {label} has a new value. What the actor has taken from it stays.", file=sys.stderr)
 
     def _with_equal_parts(self, old: Any, new: Any, depth: int) -> Any:
         """Return the new value of a setting with those of the old one's parts that are equal. It changes none."""
@@ -204,36 +184,6 @@ class Upgrade:
         elif type(new) is dict:
             new.update({key: self._with_equal_parts(old.get(key), item, depth - 1) for key, item in new.items()})
         return new
-
-    def _graft(self, old: Any, new: Any, depth: int) -> Any:
-        """Return the new value of a setting, in the old one's containers. The instance may share those."""
-        kind = type(new)
-        if old is new or type(old) is not kind or not depth or id(new) in self._code.labels:
-            return new
-        if issubclass(kind, dict):
-            items = {}
-            for key, item in new.items():
-                join = self._with_equal_parts if type(key) is int else self._graft  # a number may be a position
-                items[key] = join(old.get(key, ABSENT), item, depth - 1)
-            old.clear()
-            old.update(items)
-            if hasattr(new, "default_factory"):
-                old.default_factory = new.default_factory
-        elif kind is list:
-            equal = {
-                self._names.digest(item): item
-                for item in old
-                if type(item) not in SCALARS and id(item) not in self._code.labels
-            }
-            old[:] = [equal.pop(self._names.digest(item), item) if equal else item for item in new]
-        elif kind is set:
-            old.clear()
-            old.update(new)
-        elif kind.__name__ in ("Namespace", "SimpleNamespace"):
-            self._graft(vars(old), vars(new), depth)
-        elif kind in SCALARS or id(old) in self._code.labels or self._names.digest(old) != self._names.digest(new):
-            return new
-        return old
 
     def _converts(self, cls: type) -> bool:
         """Say whether the user has given a class a __setstate__, which then answers for its fields."""
