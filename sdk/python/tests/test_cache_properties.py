@@ -76,6 +76,7 @@ HELPERS = [
     ("log@ = logging.getLogger('x')\ndef h@():\n    log@.debug('x')\n    return INNER", "h@()"),
 ]
 LAZY_HELPERS = [
+    ("m@ = [0] * 20\ndef h@():\n    if len(m@) == 20:\n        m@.append(INNER)\n    return m@[-1]", "h@()"),
     ("m@ = dict.fromkeys(range(30))\ndef h@():\n    m@[20] = m@[20] or INNER\n    return m@[20]", "h@()"),
     (
         "class H@:\n    m = 0\n    def get(self):\n        self.m = self.m or INNER\n        return self.m\n"

@@ -7,6 +7,7 @@ import contextlib
 import functools
 import glob
 import importlib.util
+import itertools
 import os
 import sys
 from types import FrameType
@@ -26,6 +27,7 @@ _HOUSEKEEPERS = ("importlib._", "importlib.metadata", "_frozen_importlib", "zipi
 _SOURCE_READERS = ("linecache", "tokenize")
 _LOGGERS = ("logging", "loguru")
 _FEW = 32  # retained files
+_MAX_FUNCTIONS = 1024  # in `_read_at`
 _MAX_CACHES = 64  # in `_unused`
 _SYSTEM = ("/etc/", "/usr/lib/", "/usr/share/", "/run/", "/var/cache/")
 _CACHE_VARIABLES = ("XDG_CACHE_HOME", "HF_HOME", "HF_HUB_CACHE", "TORCH_HOME", "TRITON_CACHE_DIR", "NUMBA_CACHE_DIR")
@@ -42,6 +44,9 @@ logs: set[str] = set()
 # Why `retained` is incomplete, or "".
 _problem = ""
 
+_Site = tuple[object, ...]  # a place in the code, with the way to it
+# The first files that each function has read at each place, by its id().
+_read_at: dict[int, dict[_Site, dict[str, Version]]] = {}
 _current: Use | None = None
 
 
@@ -60,6 +65,8 @@ class Use:
         # Why the rest is incomplete, or "".
         self.problem = _problem
         self.function: object = None  # None until its arguments are loaded
+        self._overwritten: set[str] = set()  # the written ones that were not read afterwards
+        self._sites: dict[_Site, set[str]] = {}
         self._outer: Use | None = None
         self._thread = _thread.get_ident()
         self._stacks: dict[frozenset[int], tuple[Stack, set[str]]] = {}
@@ -82,10 +89,26 @@ class Use:
                 is_retained = stack.has_retained()
             tables = [retained] if is_retained else [_unused.setdefault(cache, {}) for cache in stack.caches]
             for table in tables:
-                for path in paths - self.written:
+                for path in paths - self._overwritten:
                     if len(table) <= MAX_FILES and (path not in named or max(len(table), len(retained)) < _FEW):
                         table.setdefault(path, self.read[path])
                         has_relative |= self.has_relative
+
+    def note_skipped(self, named: set[str]) -> None:
+        """A call that does not read where earlier calls of its function did may have found that content in memory."""
+        global has_relative
+        if len(_read_at) >= _MAX_FUNCTIONS:
+            _read_at.clear()
+        earlier = _read_at.setdefault(id(self.function), {})
+        for site in earlier.keys() - self._sites.keys():
+            files = earlier.pop(site)
+            for path in files if len(files) < _FEW and len(retained) <= MAX_FILES else ():
+                retained.setdefault(path, files[path])
+                has_relative |= path.startswith(os.getcwd())
+        for site, paths in self._sites.items():
+            files = earlier.setdefault(site, {})
+            for path in itertools.islice(paths - named - self._overwritten, _FEW - len(files)):
+                files[path] = self.read[path]
 
     def note(self, event: str, args: tuple[Any, ...], frame: FrameType) -> None:
         """Take an audit event that the code in `frame` has caused."""
@@ -132,18 +155,22 @@ class Use:
             self._note_read(path, frame)
         elif flags & (os.O_WRONLY | os.O_RDWR):
             self.written.add(path)
+            self._overwritten.add(path)
         else:
             self._note_read(path, frame)
 
     def _note_read(self, path: str, frame: FrameType | None) -> None:
         frames = _frames_from(frame)
+        site = tuple([(each.f_code.co_name, each.f_lineno) for each in frames])
         if _thread.get_ident() != self._thread:  # the call may keep what its pool of threads has read
             of_call = _frames_from(sys._current_frames().get(self._thread))
             frames += [each for each in of_call if _own_code.is_own(each.f_globals.get("__name__"))]
         codes = frozenset([id(each.f_code) for each in frames])  # the Stack keeps them
         if codes not in self._stacks:
             self._stacks[codes] = Stack(frames, self.function), set()
-        if path not in self.read:
+        self._sites.setdefault(site, set()).add(path)
+        if path not in self.read or path in self._overwritten:
+            self._overwritten.discard(path)
             self.read[path] = _conditions.version(path)
         self._stacks[codes][1].add(path)
 

@@ -65,12 +65,15 @@ class Call:
                 result = function(*args, **kwargs)
                 finish(result)
         finally:
+            paths: set[str] = set()
             if use.read:
                 given = named if is_cached else _named_in([*args, *kwargs.values()])
-                use.note_retained({os.path.normpath(os.path.join(folder, name)) for name in given})
+                paths = {os.path.normpath(os.path.join(folder, name)) for name in given}
+                use.note_retained(paths)
             _audit.note_hits()
         if is_cached:
             try:
+                use.note_skipped(paths)
                 self._conditions = self._describe(named, _named_in([result]), began, folder)
             except Exception as error:  # the call has succeeded all the same
                 self._refusal = str(error) or repr(error)
@@ -145,8 +148,9 @@ class Call:
         new = [path for path in files if began < _modified(path) <= time.time_ns()]
         if not new:
             return {(TREE, folder)}
-        of_outputs = tuple({os.path.splitext(path)[1] for path in new})
-        return {(FILE, path) for path in (*new, *(path for path in files if not path.endswith(of_outputs)))}
+        of_outputs = {os.path.splitext(path)[1] for path in new}
+        inputs = [path for path in files if os.path.splitext(path)[1] not in of_outputs]
+        return {(FILE, path) for path in new + inputs}
 
 
 def _is_large(folder: str) -> bool:
