@@ -72,12 +72,9 @@ func (run *failureRun) exceeds(rate float64) bool {
 	return run.length >= shortestRun && math.Pow(rate, float64(run.length)) < byChance
 }
 
-// weight is the length of the run, or less if its attempts are slow. A broken machine fails at once, where a healthy
-// one gets as far as a bad input lets it.
-func (run *failureRun) weight() float64 {
-	const atOnce = 100 * time.Millisecond
-	mean := run.took / time.Duration(max(run.length, 1))
-	return float64(run.length) * float64(atOnce) / float64(max(mean, atOnce))
+// meanTime is how long its attempts have run. All that fail at once count alike.
+func (run *failureRun) meanTime() time.Duration {
+	return max(run.took/time.Duration(max(run.length, 1)), 50*time.Millisecond)
 }
 
 // isSuspect assumes little failure at a peer without a history, so that the shortest run is enough there.
@@ -88,15 +85,15 @@ func (r *record) isSuspect() bool {
 
 // isBetterThan reports whether a peer gives more hope than a suspect one. If a function fails everywhere, the runs
 // differ as the peers' CPUs do, so only a far shorter run counts. Bad inputs make a healthy peer suspect too, so less
-// is enough for one that has not failed while a last attempt has waited.
+// is enough for one that has not failed while a last attempt has waited, or whose attempts get much further.
 //
-// This must stay a strict order, so that some peer defers to no other.
+// Among suspects the better one must have the shorter run, so that some peer defers to no other.
 func (r *record) isBetterThan(suspect *record, mayHaveRecovered bool) bool {
-	farShorter := 16.0
-	if mayHaveRecovered {
+	farShorter := 16
+	if mayHaveRecovered || r.run.meanTime() > 4*suspect.run.meanTime() {
 		farShorter = 2
 	}
-	return !r.isSuspect() || farShorter*r.run.weight() < suspect.run.weight()
+	return !r.isSuspect() || farShorter*r.run.length < suspect.run.length
 }
 
 // rate is the share of attempts that fail. It is near one half while there are few, as in Laplace's rule.

@@ -215,3 +215,11 @@ func TestALastAttemptPrefersThePeerAtWhichBadInputsFailSlowly(t *testing.T) {
 		t.Error("it goes to the peer that fails at once")
 	}
 }
+
+func TestSlowFailuresDoNotExcuseALongRun(t *testing.T) {
+	healthy := &record{run: failureRun{length: 3}}
+	broken := &record{run: failureRun{length: 20, took: time.Minute}}
+	if !healthy.isBetterThan(broken, true) || broken.isBetterThan(healthy, true) {
+		t.Error("the peer that times out counts as no worse")
+	}
+}
