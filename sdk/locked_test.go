@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
+	"os"
 	"reflect"
 	"sync"
 	"testing"
@@ -138,5 +139,21 @@ func TestACycleThroughALockedValueIsAnError(t *testing.T) {
 	bag.Of["parent"] = &parent{bag, bag}
 	if _, _, err := encodeFor(thisBuild, reflect.ValueOf(&bag).Elem()); err == nil {
 		t.Error("it was sent")
+	}
+}
+
+type openLog struct {
+	Path   string
+	Labels []string
+	File   *os.File
+}
+
+var _ = RegisterCodec(
+	func(l *openLog) (string, error) { return l.Path, nil },
+	func(path string) (*openLog, error) { return &openLog{Path: path}, nil })
+
+func TestAMutexInsideALibraryIsNoReasonToRunADecoder(t *testing.T) {
+	if codecFor(reflect.TypeFor[*openLog]()).plan.Survey().Locked {
+		t.Error("it would be decoded at its sender")
 	}
 }

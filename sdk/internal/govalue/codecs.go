@@ -1,6 +1,7 @@
 package govalue
 
 import (
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"fmt"
@@ -182,7 +183,24 @@ func overrides[M any](t reflect.Type) bool {
 	}
 }
 
-func isLock(t reflect.Type) bool {
+// hasLock reports whether a type has a mutex that the package pkg could take, by default its own.
+// That of an os.File is not one.
+func hasLock(t reflect.Type, pkg string, seen map[reflect.Type]bool) bool {
+	if seen[t] {
+		return false
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Array, reflect.Slice, reflect.Map:
+		return hasLock(t.Elem(), pkg, seen)
+	case reflect.Struct:
+		pkg = cmp.Or(pkg, t.PkgPath())
+		for f := range t.Fields() {
+			if (f.IsExported() || f.PkgPath == pkg) && hasLock(f.Type, pkg, seen) {
+				return true
+			}
+		}
+	}
 	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]()
 }
 
@@ -198,8 +216,10 @@ func showsContainer(t reflect.Type, seen map[reflect.Type]bool) bool {
 	case reflect.Pointer, reflect.Array:
 		return showsContainer(t.Elem(), seen)
 	case reflect.Struct:
+		marshals := reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.BinaryMarshaler]())
+		readsAll := marshals && t.PkgPath() != "time"
 		return slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
-			return f.IsExported() && showsContainer(f.Type, seen)
+			return (f.IsExported() || readsAll) && showsContainer(f.Type, seen)
 		})
 	}
 	return t.Kind() == reflect.Map || t.Kind() == reflect.Slice || t.Kind() == reflect.Interface
@@ -210,7 +230,7 @@ func (plan *Plan) useCodec(c *codec) {
 	skipsNil := canBeNil(plan.typ) && !c.asInCBOR
 	varies := c.variationOf(plan.typ)
 	// The mutex in a protobuf message only keeps it from being copied.
-	plan.isLocked = !c.asInCBOR && c.name != "protobuf" && hasPart(plan.typ, isLock) &&
+	plan.isLocked = !c.asInCBOR && c.name != "protobuf" && hasLock(plan.typ, "", map[reflect.Type]bool{}) &&
 		showsContainer(plan.typ, map[reflect.Type]bool{})
 	plan.encode = func(e *Encoder, p unsafe.Pointer) error {
 		if skipsNil && plan.at(p).IsNil() {
