@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -73,8 +74,9 @@ const relayTag = "autorelay"
 func (c *Config) advertised(announce []ma.Multiaddr, self *late) func([]ma.Multiaddr) []ma.Multiaddr {
 	return func(known []ma.Multiaddr) []ma.Multiaddr {
 		var all []ma.Multiaddr
+		isChosen := choosesInterface(announce, known)
 		for _, a := range known {
-			if len(announce) == 0 || !manet.IsIPLoopback(a) {
+			if len(announce) == 0 || has(a, ma.P_CIRCUIT) || !manet.IsIPLoopback(a) && !isChosen {
 				all = append(all, a)
 			}
 		}
@@ -86,6 +88,14 @@ func (c *Config) advertised(announce []ma.Multiaddr, self *late) func([]ma.Multi
 		}
 		return all
 	}
+}
+
+// choosesInterface reports whether an announced address is a private one of this machine, and so not a router's. It
+// then names the network to use, such as InfiniBand beside Ethernet, and replaces all others.
+func choosesInterface(announce, own []ma.Multiaddr) bool {
+	return slices.ContainsFunc(own, func(a ma.Multiaddr) bool {
+		return nearby(a) && slices.ContainsFunc(announce, func(b ma.Multiaddr) bool { return a[0].Equal(&b[0]) })
+	})
 }
 
 // Announced returns the addresses of Config.Announce, each with a port.

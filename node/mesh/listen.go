@@ -41,16 +41,19 @@ func (m *Mesh) openHost() error {
 	}
 	m.host = h
 	m.chooseIP(nil)
+	now := listening{Listen: cfg.Listen, Announce: cfg.Announce, NoRelay: cfg.NoRelay}
 	switch {
 	case again && h.ListenErr != nil:
 		m.log.Warn("this peer cannot listen where it did last time, so it listens on loopback only: "+
 			"start it with --listen", "err", h.ListenErr)
 	case again:
 		m.cfg.KeepPort = false
+		if m.cfg.Host.NoRelay {
+			m.keepForRestart(func() error { return m.keepListen(now) })
+		}
 	case usual:
 		m.keepForRestart(func() error { return keepPort(port, h.Addrs()) })
 	case remembers:
-		now := listening{Listen: cfg.Listen, Announce: cfg.Announce, NoRelay: cfg.NoRelay}
 		m.keepForRestart(func() error { return m.keepListen(now) })
 	}
 	return nil
