@@ -85,6 +85,9 @@ func enterFolder(ctx context.Context, folder *ipc.Folder) error {
 			return err
 		}
 	}
+	if err := jobdir.SyncGivenByWorker(jobDir); err != nil {
+		say("the list of the program's files may not survive a power cut: %v", err)
+	}
 	return os.Chdir(work)
 }
 

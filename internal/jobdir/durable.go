@@ -1,7 +1,9 @@
 package jobdir
 
 import (
+	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/raygo/raygo/internal/atomicfile"
@@ -43,6 +45,24 @@ func (f *Folder) Sync() error {
 	return err
 }
 
+// SyncGiven is for the peer, before a submitted program starts. It makes the list of the files that came with the
+// program survive a loss of power. Without it, a restart would take what is left of them for the program's output.
+func SyncGiven(dir string) error { return syncList(dir, givenByPeer) }
+
+// SyncGivenByWorker is the same for a worker, after its last call of Give.
+func SyncGivenByWorker(dir string) error {
+	return syncList(filepath.Join(dir, Tmp), filepath.Base(givenByWorker))
+}
+
+func syncList(dir, list string) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	return atomicfile.SyncTree(root, slices.Values([]string{list}))
+}
+
 // hasRebooted reports whether the machine has stopped since the folder was opened.
 func (f *Folder) hasRebooted() bool {
 	now := platform.BootID()
@@ -64,16 +84,12 @@ func (f *Folder) checkAfterReboot() {
 		}
 	}
 	given := t.given.withoutSizes()
-	list, err := t.root.Lstat(givenByPeer)
-	isListLost := err == nil && list.Size() == 0
 	for e := range t.entries("") {
-		changed := t.changed(e.Path)
-		isBackdated := changed.Sub(time.Unix(0, e.Modified)) > coarsestClock-time.Second
 		switch {
 		case e.Link != "", e.Unreadable != "":
-		case given[stampOf(e.Path, 0, e.Modified)], isListLost && e.Size == 0 && isBackdated:
+		case given[stampOf(e.Path, 0, e.Modified)]:
 			_ = t.root.Remove(e.Path) // or it is listed
-		case changed.After(safe):
+		case t.changed(e.Path).After(safe):
 			f.Unsynced++
 		}
 	}

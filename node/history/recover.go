@@ -40,7 +40,9 @@ func (p *Archiver) mend(files *archive.Files) error {
 	ran, rows := files.Ran(), files.Jobs()
 	for _, id := range files.Cut() {
 		if !slices.ContainsFunc(rows, func(r ipc.JobRow) bool { return r.JobID == id.String() }) {
-			rows = append(rows, ipc.JobRow{JobID: id.String(), PeerID: p.self, Started: time.Now()})
+			rows = append(rows, ipc.JobRow{ // It may have been a job that goes on from its log.
+				JobID: id.String(), PeerID: p.self, Started: time.Now(), State: ipc.JobUnknown, Reason: cutReason,
+			})
 		}
 	}
 	for i := range rows {

@@ -135,3 +135,14 @@ func TestTheEndOfAJobIsWrittenAtOnce(t *testing.T) {
 		t.Error("it waits for the next tick")
 	}
 }
+
+func TestARunningJobWhoseHistoryWasEmptiedIsUnknown(t *testing.T) {
+	job := raygo.NewJobID()
+	dir, segment := archived(t, job, ipc.JobDetached, false)
+	if err := os.Truncate(segment, 0); err != nil {
+		t.Fatal(err)
+	}
+	if r := reopened(t, dir, job); r.State != ipc.JobUnknown || !r.Cut {
+		t.Errorf("%+v", r)
+	}
+}

@@ -28,6 +28,9 @@ const (
 // other peers. user is to own them, unless it is negative. say adds a line to the program's output.
 func (o *Open) BeginScript(user int, say func(string)) {
 	own := o.update(func(f *jobdir.Folder) { f.RanScript = true })
+	if err := jobdir.SyncGiven(o.Dir); err != nil {
+		o.store.Logger.Warn("sync the list of a program's files", "job", own.Job, "err", err)
+	}
 	if !o.key.job.MayRestart() {
 		return
 	}
