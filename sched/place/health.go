@@ -21,6 +21,9 @@ import (
 const (
 	// shortestRun is the fewest failures in a row that say something about a peer.
 	shortestRun = 3
+	// hopelessRun failures in a row that have taken hopelessAfter in all show that a peer is not worth a wait.
+	hopelessRun   = 32
+	hopelessAfter = 5 * time.Second
 	// byChance is the probability below which a run of failures is not put down to chance.
 	byChance = 1e-4
 	// recordLength is about how many attempts a peer's rate of failures covers.
@@ -72,9 +75,9 @@ func (run *failureRun) exceeds(rate float64) bool {
 	return run.length >= shortestRun && math.Pow(rate, float64(run.length)) < byChance
 }
 
-// meanTime is how long its attempts have run. All that fail at once count alike.
-func (run *failureRun) meanTime() time.Duration {
-	return max(run.took/time.Duration(max(run.length, 1)), 50*time.Millisecond)
+// isHopeless reports whether the run is more than a few bad inputs. Those that fail at once cost no time to wait for.
+func (run *failureRun) isHopeless() bool {
+	return run.length >= hopelessRun && run.took >= hopelessAfter
 }
 
 // isSuspect assumes little failure at a peer without a history, so that the shortest run is enough there.
@@ -83,17 +86,15 @@ func (r *record) isSuspect() bool {
 	return r.run.exceeds((r.failures + assumedFailures) / (r.failures + r.successes + assumedAttempts))
 }
 
-// isBetterThan reports whether a peer gives more hope than a suspect one. If a function fails everywhere, the runs
-// differ as the peers' CPUs do, so only a far shorter run counts. Bad inputs make a healthy peer suspect too, so less
-// is enough for one that has not failed while a last attempt has waited, or whose attempts get much further.
-//
-// Among suspects the better one must have the shorter run, so that some peer defers to no other.
-func (r *record) isBetterThan(suspect *record, mayHaveRecovered bool) bool {
-	farShorter := 16
-	if mayHaveRecovered || r.run.meanTime() > 4*suspect.run.meanTime() {
-		farShorter = 2
+// isBetterThan reports whether a peer gives more hope than a suspect one. It must have the shorter run, so that some
+// peer defers to no other. Bad inputs make a healthy peer suspect too, so a last attempt is slow to give up on it.
+// If a function fails everywhere, the runs differ as the peers' CPUs do, and only a far shorter one counts.
+func (r *record) isBetterThan(suspect *record, isLastTry bool) bool {
+	const shorter, farShorter = 2, 16
+	if !r.isSuspect() || isLastTry && !r.run.isHopeless() {
+		return shorter*r.run.length < suspect.run.length
 	}
-	return !r.isSuspect() || farShorter*r.run.length < suspect.run.length
+	return farShorter*r.run.length < suspect.run.length
 }
 
 // rate is the share of attempts that fail. It is near one half while there are few, as in Laplace's rule.
@@ -122,7 +123,7 @@ func (cl *Class) noteFailure(t *ready.Ticket, p *peer, ran time.Duration) {
 	run.length++
 	run.took += ran
 	cl.timing.records[p].failedAt = cl.pl.step.Now
-	cl.forgetLesserFailures(t, p)
+	cl.forgetMishaps(t)
 	if !run.isSick && run.witness != nil && run.exceeds(run.witness.rate()) {
 		run.isSick = true
 		cl.pl.step.Warn(cl.job, "%s fails at peer %s and succeeds at others, so that peer is paused for it",

@@ -68,13 +68,12 @@ func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) bool {
 	return true
 }
 
-// forgetLesserFailures lets a task that has just failed at p prefer the peers at which its function fails less.
+// forgetMishaps lets a task that has just failed return to the peers that have no run of failures.
 // Otherwise one mishap at the only healthy peer would leave the task to a broken one.
-func (cl *Class) forgetLesserFailures(t *ready.Ticket, p *peer) {
-	worse := cl.timing.failuresAt(p)
+func (cl *Class) forgetMishaps(t *ready.Ticket) {
 	t.Failures.Peers = slices.DeleteFunc(t.Failures.Peers, func(id string) bool {
-		other := cl.pl.peerOrSelf(id)
-		return other != nil && cl.timing.failuresAt(other) < worse
+		p := cl.pl.peerOrSelf(id)
+		return p != nil && cl.timing.failuresAt(p) == 0
 	})
 }
 
@@ -131,16 +130,29 @@ func (cl *Class) awaitsBetterPeer(t *ready.Ticket, p *peer) bool {
 	waited := now.Sub(t.Failures.FirstAt)
 	return cl.hasPeer(func(q *peer) bool {
 		r := cmp.Or(f.records[q], &record{})
-		mayHaveRecovered := cl.isLastTry(t) && r.failedAt.UnixNano() < t.Since
 		switch {
-		case !r.isBetterThan(suspect, mayHaveRecovered):
+		case !r.isBetterThan(suspect, cl.isLastTry(t)):
 			return false
 		case cl.isRecent(r.succeededAt):
 			return true
-		case f.running[q.id] > 0:
+		case cl.isCalledAt(q):
 			return cl.mayWait(min(waited, now.Sub(r.succeededAt)), max(functionWaitMost, 2*cl.mean))
 		}
 		return cl.plan.running[q.id] > 0 && cl.mayWait(waited, jobWaitMost) && !cl.isRecent(suspect.returnedAt)
+	})
+}
+
+// isCalledAt reports whether a peer runs the function, or may be between a failed call and the next.
+func (cl *Class) isCalledAt(p *peer) bool {
+	r := cl.timing.records[p]
+	return cl.timing.running[p.id] > 0 || r != nil && cl.pl.step.Now.Sub(r.failedAt) < answerMost
+}
+
+// expectsUntriedPeer reports whether a peer at which a task has not failed may soon have room for it.
+func (cl *Class) expectsUntriedPeer(t *ready.Ticket) bool {
+	return !cl.isRecent(cl.plan.returnedAt) || cl.hasPeer(func(p *peer) bool {
+		r := cmp.Or(cl.timing.records[p], &record{})
+		return !hasFailedAt(t, p) && cl.isCalledAt(p) && !r.run.isHopeless()
 	})
 }
 
@@ -173,7 +185,7 @@ func (cl *Class) staysWithInputs(t *ready.Ticket, p *peer) bool {
 
 // mayRetryAt reports whether a retry should go to a peer now. If not, it may still go once the peer has stood idle.
 func (cl *Class) mayRetryAt(t *ready.Ticket, p *peer) bool {
-	awaitsOthers := cl.pl.step.Now.Before(t.Failures.ReturnsAt) || cl.isLastTry(t) && !cl.isRecent(cl.plan.returnedAt)
+	awaitsOthers := cl.pl.step.Now.Before(t.Failures.ReturnsAt) || cl.isLastTry(t) && cl.expectsUntriedPeer(t)
 	isChoice := !hasFailedAt(t, p) || !awaitsOthers || !cl.hasUntriedPeer(t)
 	return isChoice && !cl.staysWithInputs(t, p) && !cl.awaitsBetterPeer(t, p) && !cl.failuresBar(t, p)
 }

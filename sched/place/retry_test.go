@@ -154,16 +154,16 @@ func TestALastAttemptAwaitsTheCallsAtAPeerThatBadInputsHaveMadeSuspect(t *testin
 	r := newRig(t, 4, raygo.Strategy{})
 	r.define(raygo.Options{MaxRetries: 3})
 	broken, healthy := r.pl.peers["a"], r.pl.peers["b"]
-	r.failAt(healthy, 6)
+	r.failAt(healthy, hopelessRun)
 	r.cl.Inherit(&ready.Ticket{}, "b")
 	r.pass(time.Millisecond)
-	retry := r.failAt(broken, 20)
+	retry := r.failAt(broken, 100)
 	if !r.cl.failuresBar(retry, broken) {
 		t.Error("it does not wait for the call that runs")
 	}
-	r.failAt(healthy, 1)
+	r.cl.noteFailure(&ready.Ticket{Task: &task{}}, healthy, hopelessAfter)
 	if r.cl.failuresBar(retry, broken) {
-		t.Error("it still waits after that call has failed")
+		t.Error("it still waits, although the function has long failed there too")
 	}
 }
 
@@ -221,5 +221,16 @@ func TestSlowFailuresDoNotExcuseALongRun(t *testing.T) {
 	broken := &record{run: failureRun{length: 20, took: time.Minute}}
 	if !healthy.isBetterThan(broken, true) || broken.isBetterThan(healthy, true) {
 		t.Error("the peer that times out counts as no worse")
+	}
+}
+
+func TestALastAttemptAwaitsAnUntriedPeerThatIsBetweenTwoCalls(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.define(raygo.Options{MaxRetries: 3})
+	broken, healthy := r.pl.peers["a"], r.pl.peers["b"]
+	r.cl.noteRetry(r.failAt(broken, 3), broken)
+	r.failAt(healthy, 8)
+	if r.cl.mayRetryAt(r.failAt(broken, 3), broken) {
+		t.Error("it returns at once, because an earlier one has waited in vain")
 	}
 }
