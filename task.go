@@ -233,3 +233,9 @@ func (o *Options) InRange() bool {
 	amountsFit := o.CPU >= 0 && o.GPU >= 0 && o.Memory >= 0 && o.MaxConcurrent >= 0
 	return amountsFit && o.NumReturns >= 0 && o.NumReturns <= MaxReturns && o.actorsInRange() && o.groupsInRange()
 }
+
+// HasDefaultBackpressure reports whether a generator has the default limits, which grow while it is not read.
+func (o *Options) HasDefaultBackpressure() bool {
+	return !o.FixedYields && o.BackpressureItems == DefaultBackpressureItems &&
+		o.BackpressureBytes == DefaultBackpressureBytes
+}

@@ -149,6 +149,7 @@ func (c *Core) schedule() {
 		c.ranking.Run()
 		again = len(c.reports)+len(c.deferred) > 0 || c.runPrivate() || c.owners.Deliver()
 	}
+	c.exec.ResumeUnread()
 }
 
 // later has f called in this step, when neither the executor nor an owner is running.

@@ -268,7 +268,7 @@ func Backpressure(items int, bytes int64) Option {
 				"want at least 1 of each, or nothing could be yielded", items, bytes)
 		}
 		s.wire.BackpressureItems, s.wire.BackpressureBytes = items, bytes
-		if hasDefaultBackpressure(&s.wire) {
+		if s.wire.HasDefaultBackpressure() {
 			s.wire.BackpressureBytes-- // A worker knows the defaults by their values.
 		}
 		return nil

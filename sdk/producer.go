@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"os"
+	"time"
 	"unsafe"
 
 	shared "github.com/raygo/raygo"
@@ -130,7 +131,7 @@ func (out *outbound) await(ctx context.Context, size int64) error {
 			out.window = itemWindow{hasWarned: out.window.hasWarned}
 		}
 		behind := int(out.res.Items - out.counted)
-		if out.window.allows(opts, behind, out.ahead) {
+		if out.window.allows(opts, behind, out.ahead) && !out.window.mustOffer(opts) {
 			s.mu.Unlock()
 			return nil
 		}
@@ -147,13 +148,16 @@ func (out *outbound) await(ctx context.Context, size int64) error {
 func (out *outbound) pause(ctx context.Context, behind int, w *waiter) error {
 	r, opts := out.r, &out.r.class.class.Options
 	switch {
-	case !hasDefaultBackpressure(opts):
+	case !opts.HasDefaultBackpressure():
 	case !isFinal(opts, behind, out.ahead):
-		kind, patience := out.window.pause(opts, out.counted > 0, out.ahead)
-		out.window.doublings++
+		patience := out.window.pause(opts, behind, out.ahead, out.counted > 0)
+		if !r.w.s.welcome.PacesStreams { // Such a peer resumes a stream before it starts any task.
+			patience = readPause
+		}
 		brief, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
-		err := r.blocked(brief, kind, w)
+		err := r.blocked(brief, ipc.BlockAhead, w)
+		out.window.resumedAt = time.Now()
 		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 			return nil
 		}

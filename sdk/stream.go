@@ -36,6 +36,9 @@ type streamCore struct {
 	adopting sync.Once
 	later    atomic.Pointer[streamCore]
 
+	// mayBeQueued says that no item has come, and that askForFirst has yet to ask for one.
+	mayBeQueued atomic.Bool
+
 	// Guarded by s.mu.
 	next uint32 // index of the next item
 	// produced is the number of items that the producer is known to have yielded.
@@ -134,6 +137,8 @@ func (c *call) submitStream() *streamCore {
 	}
 	s := c.sc.s
 	st := s.openStream(c.task)
+	opts := &c.class.def.Options
+	st.mayBeQueued.Store(opts.Method == nil && opts.HasDefaultBackpressure())
 	if err := c.send(frame); err != nil {
 		return &streamCore{err: err}
 	}
@@ -157,6 +162,7 @@ func (in *inbound) stream(task shared.TaskID, c *codec, p unsafe.Pointer) error 
 	s := in.r.w.s
 	s.borrow(task.Object(shared.StreamIndex))
 	st := s.openStream(task)
+	st.mayBeQueued.Store(true)
 	_ = s.out.soon(ipc.AppendStreamMark(nil, ipc.TypeStreamOpen, task, 0))
 	keepable := in.r.actor != nil && c.stream
 	if !keepable {
@@ -189,6 +195,9 @@ func (s *attachment) streamState(m *ipc.StreamState) {
 		return
 	}
 	st.produced = max(st.produced, m.Produced)
+	if st.produced > 0 {
+		st.mayBeQueued.Store(false)
+	}
 	st.ended = st.ended || m.Ended
 	if m.Failure.Kind == ipc.ValueFailed {
 		if st.resumed && m.Failure.Code == shared.CodeObjectFreed {
@@ -276,6 +285,7 @@ func (st *streamCore) await(ctx context.Context, sc *scope) (uint32, bool, error
 		st.waiters = append(st.waiters, n)
 		st.s.mu.Unlock()
 		st.tell()
+		st.askForFirst()
 		if err := sc.wait(ctx, ipc.BlockGet, n.w, pollGrace); err != nil {
 			st.forget(n)
 			return 0, false, waitError(ctx, "next item of stream "+st.task.String(), err)

@@ -32,6 +32,8 @@ type waitSet struct {
 	inUse bool
 	// left says that leave has taken the set off all lists of waiters.
 	left bool
+	// hasStreams says that some member is a stream.
+	hasStreams bool
 }
 
 // waitKey recognizes a slice that Wait returned.
@@ -141,6 +143,7 @@ func (sc *scope) enrollWaitSet(n int, linkAt func(int) link, elsewhere bool) *wa
 	for i := range n {
 		l := linkAt(i)
 		m := waitLink{st: l.st}
+		set.hasStreams = set.hasStreams || l.st != nil
 		if l.h != nil {
 			m.e = l.h.e
 		}
@@ -251,6 +254,7 @@ func (sc *scope) waitFor(
 			return nil, errChanged
 		}
 		verified = true
+		set.askForFirstItems(n - len(got))
 		if err = sc.wait(wctx, ipc.BlockWait, &set.w, pollGrace); err != nil && conf.bounded && ctx.Err() == nil &&
 			wctx.Err() != nil {
 			err = errWaitTimeout

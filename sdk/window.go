@@ -18,31 +18,20 @@ const (
 
 	// readPause is the pause of a stream whose consumer has taken items.
 	readPause = 2 * time.Second
-	// briefPause is that of an unread stream. It lets other tasks have the CPU, but not generators, each of which would
-	// need a worker.
+	// briefPause is that of an unread stream.
 	briefPause = 20 * time.Millisecond
-	// turnPause lets generators have the CPU too, since the consumer may be one. It applies to an unread stream that
-	// has been ahead for turnAfter, or by turnBytes.
-	turnPause = 200 * time.Millisecond
-	turnAfter = 2 * time.Second
-	turnBytes = 64 << 20
-	// restPause follows when a stream has been ahead for restAfter. Without it, unread streams would pass the CPUs
-	// among themselves, and the one that is awaited would never start.
-	restPause = 30 * time.Second
-	restAfter = 3 * time.Second
+	// Beyond its first limits, a generator offers its CPU for offerPause after each timeSlice. The peer decides who
+	// gets it.
+	timeSlice  = 100 * time.Millisecond
+	offerPause = time.Millisecond
 )
 
 // itemWindow says how far a generator may be ahead of its consumer. The zero value has the limits of its options.
 type itemWindow struct {
 	// doublings counts the pauses since the consumer last took an item.
-	doublings  int
-	firstPause time.Time
-	hasWarned  bool
-}
-
-func hasDefaultBackpressure(o *shared.Options) bool {
-	return o.BackpressureItems == shared.DefaultBackpressureItems &&
-		o.BackpressureBytes == shared.DefaultBackpressureBytes
+	doublings int
+	resumedAt time.Time
+	hasWarned bool
 }
 
 // keepsResources reports whether a paused generator has something that other calls may wait for.
@@ -66,19 +55,56 @@ func (w *itemWindow) allows(o *shared.Options, items int, bytes int64) bool {
 	return items == 0 || items < o.BackpressureItems<<w.doublings && bytes < o.BackpressureBytes<<w.doublings
 }
 
-// pause returns how a generator waits before its limits double, and for how long.
-func (w *itemWindow) pause(o *shared.Options, isRead bool, bytes int64) (ipc.BlockKind, time.Duration) {
-	if w.firstPause.IsZero() {
-		w.firstPause = time.Now()
+// mustOffer reports whether the generator's time slice is over. An actor lends no CPU, and a GPU should not stand idle.
+func (w *itemWindow) mustOffer(o *shared.Options) bool {
+	return w.doublings > 0 && o.Method == nil && o.GPU == 0 && time.Since(w.resumedAt) >= timeSlice
+}
+
+// pause returns how long a generator waits, and doubles its limits if it has reached them.
+func (w *itemWindow) pause(o *shared.Options, items int, bytes int64, isRead bool) time.Duration {
+	if w.allows(o, items, bytes) {
+		return offerPause
 	}
-	switch {
-	case time.Since(w.firstPause) >= restAfter && !keepsResources(o):
-		w.firstPause = time.Time{}
-		return ipc.BlockGet, restPause
-	case isRead:
-		return ipc.BlockGet, readPause
-	case time.Since(w.firstPause) >= turnAfter || bytes >= turnBytes:
-		return ipc.BlockGet, turnPause
+	w.doublings++
+	if isRead {
+		return readPause
 	}
-	return ipc.BlockItem, briefPause
+	return briefPause
+}
+
+// mostAwaited is the most ready refs that a Wait may lack and still have generators started for it. Each may need a
+// worker of its own.
+const mostAwaited = 4
+
+// askForFirst tells the job's owner, once, that the first item is awaited.
+func (st *streamCore) askForFirst() {
+	if st.mayBeQueued.CompareAndSwap(true, false) {
+		first := []shared.ObjectID{st.task.Object(0)}
+		_ = st.s.out.soon(ipc.AppendIDs(ipc.AppendIDs(nil, ipc.TypeBorrow, first), ipc.TypeRelease, first))
+	}
+}
+
+// askForFirstItems sees to it that as many streams are under way as the wait lacks ready members.
+func (set *waitSet) askForFirstItems(lacking int) {
+	if !set.hasStreams || lacking > mostAwaited {
+		return
+	}
+	var queued []*streamCore
+	set.s.mu.Lock()
+	for _, m := range set.links {
+		switch {
+		case m.st == nil || m.gone || m.st.readyLocked():
+		case m.st.mayBeQueued.Load():
+			queued = append(queued, m.st)
+		default:
+			lacking--
+		}
+		if lacking == 0 {
+			break
+		}
+	}
+	set.s.mu.Unlock()
+	for _, st := range queued[:min(lacking, len(queued))] {
+		st.askForFirst()
+	}
 }

@@ -30,6 +30,9 @@ type attempt struct {
 	// also while the attempt is bound to a worker that starts.
 	worker *worker
 
+	// lead is nil until a generator has paused at its default limits.
+	lead *lead
+
 	// stored are the arguments whose bytes must be fetched before the task can run.
 	stored []raygo.ObjectID
 
@@ -383,6 +386,9 @@ func (a *attempt) release() {
 	cl.job.running--
 	cl.active--
 	cl.x.resume = without(cl.x.resume, a)
+	if a.lead != nil {
+		cl.x.unread = without(cl.x.unread, a)
+	}
 }
 
 // giveBack returns an attempt that has not begun to the nearest queue: its owner's if that is on

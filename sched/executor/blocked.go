@@ -29,11 +29,14 @@ func (x *Executor) blocked(e *msg.Blocked) {
 		w.takeBack(w.queue[len(w.queue)-1])
 	}
 	w.block(e.InRoom)
-	w.paused = e.Paused
-	if !e.InRoom && !e.Paused {
+	w.paused = e.Paused || e.Ahead
+	if e.Ahead {
+		a.noteLead()
+	}
+	if !e.InRoom && !w.paused {
 		w.job.adviseOnBlocking()
 	}
-	if a.guest && !e.InRoom && !e.Paused {
+	if a.guest && !e.InRoom && !w.paused {
 		w.awaitChild()
 	}
 	a.state = raygo.RunningInGet
@@ -61,7 +64,11 @@ func (w *worker) block(awaitsStore bool) {
 // unblocked queues a task whose wait is over to get its CPU back: see Resume.
 func (x *Executor) unblocked(e *msg.Unblocked) {
 	a := x.onWorker(e.Worker, e.Task, e.Award)
-	if a != nil && a.worker.state == blocked && !slices.Contains(x.resume, a) {
+	switch {
+	case a == nil || a.worker.state != blocked || slices.Contains(x.resume, a) || slices.Contains(x.unread, a):
+	case a.goesLast():
+		a.awaitSpareCPU()
+	default:
 		x.resume = append(x.resume, a)
 	}
 }
@@ -123,16 +130,25 @@ func (x *Executor) resumeTasks() {
 			x.resume = append(x.resume, a)
 			continue
 		}
-		w.state, w.noAhead = busy, true
-		setCounted(&w.awaitsStore, &w.x.storeWaiters, false)
-		a.class.workers = append(a.class.workers, w)
-		if a.state == raygo.PendingArgsFetch {
-			w.execute(a)
-			continue
-		}
-		a.state = raygo.Running
-		x.step.Emit(&msg.Resume{Worker: w.id, Task: a.Task, Award: a.mark})
+		a.goOn()
 	}
+}
+
+// goOn ends the wait of a blocked task that has its CPU back.
+func (a *attempt) goOn() {
+	w := a.worker
+	w.state, w.noAhead = busy, true
+	setCounted(&w.awaitsStore, &w.x.storeWaiters, false)
+	a.class.workers = append(a.class.workers, w)
+	if a.state == raygo.PendingArgsFetch {
+		w.execute(a)
+		return
+	}
+	if a.lead != nil {
+		a.lead.resumedAt, a.lead.isRead = w.x.step.Now, false
+	}
+	a.state = raygo.Running
+	w.x.step.Emit(&msg.Resume{Worker: w.id, Task: a.Task, Award: a.mark})
 }
 
 // crowded reports whether too many tasks of the job wait for room in the object store to start one
@@ -144,23 +160,6 @@ func (cl *Class) crowded(next msg.NextTask) bool {
 	}
 	n := cl.x.count(func(w *worker) bool { return w.awaitsStore && w.job == cl.job })
 	return n >= crowdReads*cl.x.cpus() || n >= cl.x.cpus() && !next.Reads
-}
-
-// keptForPaused reports whether a generator could start only with CPU that paused generators of its job
-// have lent. Those wait for their consumers. The new one would pause too, so ever more would start and
-// fill the memory. Other tasks may have that CPU, because a consumer may need them before it takes the
-// next item.
-func (cl *Class) keptForPaused() bool {
-	if !cl.opts.Generator || cl.demand.cpu == 0 {
-		return false
-	}
-	var lent raygo.Quantity
-	for _, w := range cl.x.order {
-		if w.state == blocked && w.paused && w.job == cl.job && w.queue[0].slot.ledger == cl.led {
-			lent += w.queue[0].class.demand.cpu
-		}
-	}
-	return lent > 0 && cl.led.free[cpu]-lent < cl.demand.cpu
 }
 
 // adviseOnBlocking gives the program a hint, once, if many of its workers are blocked on results.

@@ -130,7 +130,7 @@ func (cl *Class) CheckBusy(from msg.Backlog) error {
 	if fits, _ := x.led.fits(&cl.demand); !fits || cl.demand.cpu > 0 && len(x.resume) > 0 {
 		return nil
 	}
-	if cl.yields(next, false) || cl.delaysChild(next) || cl.keptForPaused() ||
+	if cl.yields(next, false) || cl.delaysChild(next) || cl.keptForPaused(next) ||
 		cl.pilesUp(next) || cl.exceedsMemory(cl.hasSlot()) {
 		return nil
 	}

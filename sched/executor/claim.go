@@ -98,6 +98,9 @@ func (cl *Class) sendBehind(chosen func(*claim) bool) {
 // of how long a task would delay a claim: see backfills.
 func (cl *Class) slotWasHeld(d time.Duration) {
 	cl.longest = max(cl.longest, d)
+	if !cl.opts.Generator && cl.demand.cpu > 0 {
+		cl.x.taskEndedAt = cl.x.step.Now
+	}
 	cl.x.ranking.NoteRun(&cl.job.share, d)
 	for _, c := range cl.x.claims {
 		c.longest = max(c.longest, d)
@@ -129,7 +132,7 @@ func (c *claim) binds(cl *Class, next msg.NextTask, older bool) bool {
 		return false
 	case cl.job == claimant.job && next.Depth > c.next.Depth:
 		return false
-	case claimant.crowded(c.next) || claimant.awaitsWorker() || claimant.keptForPaused():
+	case claimant.crowded(c.next) || claimant.awaitsWorker() || claimant.keptForPaused(c.next):
 		return false
 	case claimant.exceedsMemory(false) || claimant.pilesUp(c.next):
 		return false

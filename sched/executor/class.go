@@ -266,7 +266,7 @@ func (cl *Class) lackingInLedger(next msg.NextTask) string {
 		return lacks
 	case cl.demand.cpu > 0 && cl.x.resumesIn(cl.led):
 		return "CPU (tasks that were blocked resume first)"
-	case cl.keptForPaused():
+	case cl.keptForPaused(next):
 		return whyPaused
 	case cl.yields(next, false):
 		return whyClaimed

@@ -66,6 +66,13 @@ type Executor struct {
 	// waits, no new task gets a CPU from the same ledger.
 	resume []*attempt
 
+	// unread has the generators that wait for a spare CPU, and taskEndedAt is when another task last gave one back:
+	// see streams.go.
+	unread      []*attempt
+	taskEndedAt time.Time
+	// isUnreadTimed is true while the timer of reviewUnreadLater is set.
+	isUnreadTimed bool
+
 	// groups has the placement groups that have a bundle or a class here.
 	groups map[raygo.TaskID]*placementGroup
 

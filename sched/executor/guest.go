@@ -65,7 +65,7 @@ func (cl *Class) next() msg.NextTask {
 	if t := cl.queue.Head(); t != nil {
 		return msg.NextTask{Depth: t.Depth, Reads: t.Reads}
 	}
-	return msg.NextTask{Depth: cl.call.Depth, Reads: cl.call.Reads}
+	return msg.NextTask{Depth: cl.call.Depth, Reads: cl.call.Reads, Unawaited: cl.call.Unawaited}
 }
 
 // rerank tells the ranking what the class needs now. It must follow each change of the queue or the

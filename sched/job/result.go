@@ -50,6 +50,9 @@ type (
 		Answer msg.Cancelled
 	}
 
+	// ItemAwaited says that somebody has asked for an item of a generator that has no executor yet.
+	ItemAwaited struct{ Task *Task }
+
 	// Credit tells the executor of a generator how many items count as taken, so that it may go on.
 	Credit struct {
 		Peer string

@@ -83,10 +83,15 @@ func (t *Task) Credit() (n uint32, ok bool) {
 	return t.stream.credit(), true
 }
 
-// grant sends the producer its credit, if that differs from before.
+// grant sends the producer its credit, if that differs from before. For a producer that has no executor yet, it
+// reports the first credit.
 func (st *stream) grant(before uint32) {
-	if n := st.credit(); n != before && st.task != nil && st.task.At != "" {
+	switch n := st.credit(); {
+	case n == before || st.task == nil:
+	case st.task.At != "":
 		st.job.emit(&Credit{st.task.At, msg.CreditTask{Task: st.ID, N: n}})
+	case before == 0:
+		st.job.emit(ItemAwaited{st.task})
 	}
 }
 

@@ -178,7 +178,7 @@ type OnWorker struct {
 }
 
 // Blocked says that a running task has begun to wait, so that its CPU can be lent to other tasks.
-// If none of the three flags is set, it is listed as waiting in a Get.
+// If none of the flags is set, it is listed as waiting in a Get.
 type Blocked struct {
 	Worker WorkerID
 	Task   raygo.TaskID
@@ -190,6 +190,8 @@ type Blocked struct {
 	// Paused says that it is a generator which is as far ahead of its consumer as its options
 	// allow.
 	Paused bool
+	// Ahead says that it is a generator with default limits, which will go on even if no item is taken.
+	Ahead bool
 }
 
 // Unblocked says that what a blocked task waited for is there.

@@ -42,6 +42,8 @@ type NextTask struct {
 	Depth int32
 	// Reads says that some of the task's arguments are in an object store.
 	Reads bool
+	// Unawaited says that it is a generator with default limits, and that nobody has asked for an item yet.
+	Unawaited bool
 }
 
 // Backlog is the ready tasks of a class, as an owner shows them to the executor on its own machine.

@@ -78,6 +78,9 @@ type Call struct {
 
 	// Runs goes with Overdue. It says that other calls of the function run, so the job does not starve.
 	Runs bool `cbor:"12,keyasint,omitempty"`
+
+	// Unawaited is that field of the first waiting task's NextTask.
+	Unawaited bool `cbor:"13,keyasint,omitempty"`
 }
 
 // Bid is an executor's answer to a Call. One call may get several bids, as slots become free. The

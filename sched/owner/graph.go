@@ -61,6 +61,12 @@ func (o *Owner) noteWait(r *msg.Want) {
 	}
 }
 
+// isUnawaited is the value of msg.NextTask.Unawaited for a task.
+func isUnawaited(t *job.Task) bool {
+	credit, isGenerator := t.Credit()
+	return isGenerator && credit == 0 && t.Class().Options.HasDefaultBackpressure()
+}
+
 func (tickets) Describe(tk *ready.Ticket) (*place.Class, int64) {
 	t := taskOf(tk)
 	cl, _ := t.class.dispatcher.(*place.Class)

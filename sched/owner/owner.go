@@ -255,6 +255,10 @@ func (o *Owner) act(result job.Result) {
 			r.Answer.Outcome = raygo.CancelUnreachable // An earlier owner's attempt may still run (law 8).
 		}
 		o.tell(&r.Answer)
+	case job.ItemAwaited:
+		if cl := placedClass(r.Task); cl != nil {
+			cl.ItemAwaited(&o.task(r.Task).Ticket)
+		}
 	case *job.Credit:
 		if r.Peer == o.g.cfg.Self {
 			o.here.Credit(&r.CreditTask)

@@ -101,7 +101,7 @@ func (t *task) enqueue(front bool) {
 			"it was not scheduled within %s: it was queued behind other tasks at a peer, which returned it", limit))
 		return
 	}
-	t.Reads = readsStored(s)
+	t.Reads, t.Unawaited = readsStored(s), isUnawaited(s)
 	cl.dispatcher.Push(&t.Ticket, front)
 	if len(step.Drains) > 0 {
 		cl.o.reviewDrainsIn(0)

@@ -115,6 +115,7 @@ func (to *target) call(m *msg.Call) {
 	cl, pl := to.class, to.class.pl
 	next := cl.Next()
 	m.Class, m.Depth, m.Reads, m.Runs = cl.id, next.Depth, next.Reads, m.Overdue && cl.Runs()
+	m.Unawaited = next.Unawaited
 	m.ChildrenRun = pl.ChildrenRun != nil && pl.ChildrenRun(cl.job, next.Depth)
 	cl.calling, cl.allStandUntil = true, time.Time{}
 	m.Excluded = cl.excludedPeers()

@@ -220,6 +220,9 @@ type Class struct {
 	// and how many bytes it stored. Both are 0 before the first.
 	mean       time.Duration
 	resultSize uint64
+
+	// wasUnawaited is Next().Unawaited as of the last turn.
+	wasUnawaited bool
 }
 
 // Define makes a class known. builds are the platforms that its program runs on; none means all.

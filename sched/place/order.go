@@ -90,6 +90,9 @@ func (cl *Class) isUrgent(n *node) bool {
 
 // isOverdue reports whether it is the turn of an old task, and not that of next.
 func (po *pool) isOverdue(old *ready.Ticket, next *node) bool {
+	if old.Unawaited && next.awaited { // The slot may be one that the old task cannot have.
+		return false
+	}
 	return time.Duration(next.ticket.Since-old.Since) >= oldestAge && po.isOldestsTurn()
 }
 
@@ -124,6 +127,8 @@ func (cl *Class) callGoesFirst(call *ready.Ticket, n *node) bool {
 	switch {
 	case call.Depth != n.ticket.Depth:
 		return call.Depth > n.ticket.Depth
+	case cl.opts.Generator && call.Unawaited != n.ticket.Unawaited:
+		return n.ticket.Unawaited
 	case cl.pool.isOverdue(call, n):
 		return true
 	case n.reads || n.awaited || cl.isUrgent(n) && n.path > cl.expectedRun():

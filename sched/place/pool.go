@@ -224,6 +224,7 @@ func (cl *Class) enqueue(t *ready.Ticket, front bool) {
 	cl.pooled.Push(t, front)
 	n := cl.plan.node(t)
 	n.reads, n.run = cl.readsMuch(t), cl.expectedRun()
+	n.awaited = n.awaited || cl.opts.Generator && !t.Unawaited && cl.opts.HasDefaultBackpressure()
 	n.setWork(n.run)
 	n.file(cl.bestSite(n))
 }

@@ -16,11 +16,15 @@ func (cl *Class) head() *ready.Ticket {
 	}
 	head := cl.retries.Head()
 	for _, t := range [...]*ready.Ticket{cl.pooled.Head(), cl.queue.Head()} {
-		if head == nil || t != nil && t.Depth > head.Depth {
+		if head == nil || t != nil && standsBefore(t, head) {
 			head = t
 		}
 	}
 	return head
+}
+
+func standsBefore(a, b *ready.Ticket) bool {
+	return a.Depth > b.Depth || a.Depth == b.Depth && b.Unawaited && !a.Unawaited
 }
 
 // Next describes the task for which the class wants room, if there is one.
@@ -30,7 +34,7 @@ func describe(t *ready.Ticket) msg.NextTask {
 	if t == nil {
 		return msg.NextTask{}
 	}
-	return msg.NextTask{Depth: t.Depth, Reads: t.Reads}
+	return msg.NextTask{Depth: t.Depth, Reads: t.Reads, Unawaited: t.Unawaited}
 }
 
 // classOf is the class of a task that was picked in a turn of cl.
@@ -192,6 +196,9 @@ func (cl *Class) Turn() bool {
 	if cl.AtLimit() {
 		cl.Suspend()
 		return false
+	}
+	if cl.opts.Generator {
+		cl.correctCalls()
 	}
 	fits := cl.atHome() && cl.home.Room(cl.Next()) // whether a task could start on this peer now
 	placed := cl.retries.Len() > 0 && cl.placeRetry(fits)

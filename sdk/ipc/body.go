@@ -185,6 +185,8 @@ type Welcome struct {
 	Digests bool `cbor:"36,keyasint,omitempty"`
 	// MemoNotes says that the peer reads a MemoNote.
 	MemoNotes bool `cbor:"37,keyasint,omitempty"`
+	// PacesStreams says that the peer knows BlockAhead. Others take it for BlockGet.
+	PacesStreams bool `cbor:"71,keyasint,omitempty"`
 	// MapsRefs repeats that field of the Hello that began the job.
 	MapsRefs bool `cbor:"45,keyasint,omitempty"`
 	// Pairs says whether the job's programs read Go's own encoding. See govalues.go.

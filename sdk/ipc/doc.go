@@ -143,7 +143,8 @@
 // A consumer other than the submitter first sends StreamOpen. Consumers get
 // StreamState whenever the stream grows or ends, and Ready for items up to PushLimit.
 // To keep an item, a consumer sends Borrow before the StreamTaken that covers it.
-// Credit tells the producer how many items were taken.
+// Credit tells the producer how many items were taken. A consumer that waits for
+// the first item borrows and releases it, which moves the generator up in its queue.
 //
 // A failure ends the stream at its position. StreamState carries it, and the object
 // with that index fails with it. The object raygo.CompletedIndex is the CBOR array of

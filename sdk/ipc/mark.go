@@ -69,11 +69,12 @@ type BlockKind uint8
 
 // The kinds of blocking.
 const (
-	BlockGet  BlockKind = 0 // Get, GetAll, a stream
-	BlockWait BlockKind = 1 // Wait, AsCompleted
-	BlockRoom BlockKind = 2 // a put or a result, until the store has room
-	BlockCall BlockKind = 3 // a call, until Limits allow it
-	BlockItem BlockKind = 4 // a generator at a limit that its program has set, until an item is taken
+	BlockGet   BlockKind = 0 // Get, GetAll, a stream
+	BlockWait  BlockKind = 1 // Wait, AsCompleted
+	BlockRoom  BlockKind = 2 // a put or a result, until the store has room
+	BlockCall  BlockKind = 3 // a call, until Limits allow it
+	BlockItem  BlockKind = 4 // a generator at a limit that its program has set, until an item is taken
+	BlockAhead BlockKind = 5 // a generator beyond its default limits, which goes on when a CPU is to spare
 )
 
 // AppendBlocked writes a Blocked frame; Arg of the mark is the BlockKind.

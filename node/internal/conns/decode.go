@@ -307,7 +307,7 @@ func (p *Proc) decodeMark(t ipc.Type, b []byte) (msg.Event, error) {
 		kind := ipc.BlockKind(m.Arg)
 		return &msg.Blocked{
 			Worker: p.worker, Task: m.Task, Award: m.Award, InWait: kind == ipc.BlockWait,
-			InRoom: kind == ipc.BlockRoom, Paused: kind == ipc.BlockItem,
+			InRoom: kind == ipc.BlockRoom, Paused: kind == ipc.BlockItem, Ahead: kind == ipc.BlockAhead,
 		}, nil
 	case ipc.TypeUnblocked:
 		return &msg.Unblocked{Worker: p.worker, Task: m.Task, Award: m.Award}, nil

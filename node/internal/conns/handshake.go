@@ -226,6 +226,7 @@ func (p *Proc) welcome() error {
 	w := &ipc.Welcome{
 		Version: p.version, Proc: p.id, Peer: t.Self.ID, Socket: t.Socket, InlineLimit: raygo.InlineLimit, FirstSeq: 1,
 		Reads: t.Self.Reads, Actors: true, Checkpoints: true, LongLived: true, Digests: true, MemoNotes: true,
+		PacesStreams: true,
 		Accelerators: map[string][]string{},
 	}
 	for _, kind := range devices.Declared {

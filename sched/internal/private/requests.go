@@ -263,6 +263,11 @@ func (t *Table) borrow(r *msg.Borrow) {
 		t.request(r)
 		return
 	}
+	for _, id := range r.Objects { // The owner has to know that a queued generator is awaited.
+		if c := t.calls[id.Task()]; c != nil && c.class.spec.Options.Generator && c.route == nil && c.phase != isSent {
+			t.Expose(id)
+		}
+	}
 	private, public := t.split(r.Proc, r.Objects)
 	if len(private) > 0 {
 		t.tickLater()

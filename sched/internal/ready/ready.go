@@ -34,6 +34,10 @@ type Ticket struct {
 	// Reads says that some of its arguments are in an object store.
 	Reads bool
 
+	// Unawaited is as in msg.NextTask. Such tasks stand behind the others of their depth. It does not change while the
+	// ticket is in a queue.
+	Unawaited bool
+
 	// Explained says that a decision was recorded for the current attempt.
 	Explained bool
 
@@ -74,6 +78,8 @@ type Queue struct {
 type level struct {
 	depth       int32
 	first, last *Ticket
+	// unawaited is the first of the Unawaited tasks, which end the list, or nil.
+	unawaited *Ticket
 }
 
 // Len is the number of tasks that wait.
@@ -93,18 +99,34 @@ func (q *Queue) Push(t *Ticket, front bool) {
 	t.queued = true
 	i, found := q.find(t.Depth)
 	if !found {
-		q.levels = slices.Insert(q.levels, i, level{depth: t.Depth, first: t, last: t})
-		return
+		q.levels = slices.Insert(q.levels, i, level{depth: t.Depth})
 	}
 	l := &q.levels[i]
-	if front {
-		t.next = l.first
-		l.first.prev = t
+	switch {
+	case !t.Unawaited && front:
+		l.insert(t, l.first)
+	case !t.Unawaited:
+		l.insert(t, l.unawaited)
+	case front || l.unawaited == nil:
+		l.insert(t, l.unawaited)
+		l.unawaited = t
+	default:
+		l.insert(t, nil)
+	}
+}
+
+// insert puts t before next, or at the end if that is nil.
+func (l *level) insert(t, next *Ticket) {
+	t.next = next
+	if next == nil {
+		t.prev, l.last = l.last, t
+	} else {
+		t.prev, next.prev = next.prev, t
+	}
+	if t.prev == nil {
 		l.first = t
 	} else {
-		t.prev = l.last
-		l.last.next = t
-		l.last = t
+		t.prev.next = t
 	}
 }
 
@@ -138,6 +160,9 @@ func (q *Queue) Remove(t *Ticket) {
 	}
 	i, _ := q.find(t.Depth)
 	l := &q.levels[i]
+	if l.unawaited == t {
+		l.unawaited = t.next
+	}
 	if t.prev == nil {
 		l.first = t.next
 	} else {

@@ -21,9 +21,10 @@ def test_an_unread_stream_leaves_its_gpu_and_its_worker_to_the_next(peer, tmp_pa
             yield os.getpid()
 
     for gpus in 1, 0:
-        streams = [lines.options(num_gpus=gpus).remote() for _ in range(3)]
+        streams = [lines.options(num_gpus=gpus).remote() for _ in range(6)]
+        raygo.wait(streams, num_returns=6)
         pids = [raygo.get(ref) for stream in reversed(streams) for ref in stream]
-        assert len(pids) == 300
+        assert len(pids) == 600
     assert len(set(pids)) == 1
     """
     peer.drive(tmp_path, script)
@@ -183,15 +184,42 @@ def test_a_buffer_that_fills_and_empties_causes_few_collections(peer, tmp_path):
     peer.drive(tmp_path, script)
 
 
-def test_unread_endless_streams_let_an_awaited_one_start(peer, tmp_path):
+@pytest.fixture(scope="module")
+def without_cpus():
+    """A peer whose tasks run at another. A third has the resource `reader`."""
+    with Cluster() as cluster:
+        cluster.add(cpus=1)
+        cluster.add('--resources={"reader": 1}', cpus=0)
+        yield cluster.add(cpus=0)
+
+
+@pytest.mark.parametrize("where", ["peer", "without_cpus"])
+def test_only_awaited_generators_get_the_cpu_of_unread_streams(where, request, tmp_path):
     script = """
-    @raygo.remote(num_cpus=raygo.cluster_resources()["CPU"])
-    def batches():
+    import asyncio
+
+    @raygo.remote
+    def batches(*inputs):
         while True:
-            time.sleep(0.01)
+            time.sleep(0.002)
             yield 1
 
-    unread = [batches.remote() for _ in range(2)]
-    assert raygo.get(next(batches.remote())) == 1
+    async def first(stream):
+        return await stream.__anext__()
+
+    def read():
+        unread = [batches.remote() for _ in range(8)]
+        next(unread[0])
+        awaited = [batches.remote(), batches.remote(), batches.remote(raygo.put(bytes(1 << 20)))]
+        next(awaited[2])
+        raygo.wait([awaited[1]])
+        asyncio.run(first(awaited[0]))
+        assert not unread[-1].next_ready()
+
+    if "reader" in raygo.cluster_resources():
+        raygo.get(raygo.remote(num_cpus=0, resources={"reader": 1})(read).remote())
+    else:
+        read()
     """
+    peer = request.getfixturevalue(where)
     peer.drive(tmp_path, script)

@@ -7,7 +7,7 @@ from sys import getrefcount
 from typing import Any, TypeVar, overload
 
 from raygo._objects import _reach, _session, _store, _values
-from raygo._objects._generators import ObjectRefGenerator
+from raygo._objects._generators import ObjectRefGenerator, ask_for_first_items
 from raygo._objects._refs import ObjectRef, stale
 from raygo._objects._session import Session
 from raygo._protocol import _wire
@@ -220,6 +220,8 @@ def _wait_for(session: Session, items: list[Any], count: int, timeout: float | N
     arrivals = session.arrivals
     found = _find_ready(items, count, fetch)
     if len(found) < count:
+        if session.streams:
+            ask_for_first_items(items, count - len(found))
         _await_ready(session, items, count, arrivals + count - len(found), timeout, fetch)
         found = _find_ready(items, count, fetch)
         if fetch and len(found) < count and _find_ready(items, count, False) != found:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import threading
 import weakref
+from collections.abc import Iterable
 from typing import Generic, NoReturn, TypeVar
 
 from raygo._objects import _reach
@@ -16,6 +17,9 @@ from raygo._protocol._ids import TaskID
 from raygo.exceptions import GetTimeoutError
 
 T = TypeVar("T", covariant=True)
+
+# The most ready items that a `wait` may lack and still have generators started for it. Each may need its own worker.
+_MOST_AWAITED = 4
 
 
 class ObjectRefGenerator(Generic[T]):
@@ -45,6 +49,7 @@ class ObjectRefGenerator(Generic[T]):
 
     _of_method = False  # whether the task is a call of an actor's method
     _own_limit = False  # whether the program has set how far the task may be ahead of its consumer
+    _asked = False  # whether the job's owner was told that the first item is awaited
     _completed: weakref.ref[CompletionRef] | None = None  # what `completed` has returned
 
     def __init__(self, session: Session, task: bytes) -> None:
@@ -82,6 +87,7 @@ class ObjectRefGenerator(Generic[T]):
 
     def _block(self, timeout: float | None) -> bool:
         """Wait until `next` would not block. Return False after `timeout` seconds."""
+        self._ask_for_first()
         if not self._session.detached:
             return self._session.block(self._ready, timeout, needs=lambda: [self._task])
         try:
@@ -117,6 +123,7 @@ class ObjectRefGenerator(Generic[T]):
                 await asyncio.wrap_future(_reach.in_background(self._session))
                 continue
             self._session.check()
+            self._ask_for_first()
             changed.clear()
             try:
                 self._session.when(self._ready, wake)
@@ -167,6 +174,17 @@ class ObjectRefGenerator(Generic[T]):
     def __reduce__(self) -> NoReturn:
         raise TypeError("an ObjectRefGenerator cannot leave its process: pass the refs that it gives")
 
+    def _may_be_queued(self) -> bool:
+        """Say whether the task may be held back for want of a waiting consumer."""
+        return not (self._stream.produced or self._asked or self._of_method or self._own_limit)
+
+    def _ask_for_first(self) -> None:
+        """Tell the job's owner that the first item is awaited, so that the task may have an unread stream's CPU."""
+        if self._may_be_queued():
+            self._asked = True
+            first = [_wire.object_id(self._task, 0)]
+            self._session.send_later(_wire.id_frames(_wire.BORROW, first) + _wire.id_frames(_wire.RELEASE, first))
+
     def _ready(self) -> bool:
         return self._stream.ended or self.next_ready()
 
@@ -186,3 +204,14 @@ class ObjectRefGenerator(Generic[T]):
             stream.reader = threading.get_ident()
         session.send_soon(_wire.frame(_wire.STREAM_TAKEN, self._task + _wire.U32.pack(stream.taken)))
         return ref
+
+
+def ask_for_first_items(waitables: Iterable[object], lacking: int) -> None:
+    """See to it that as many generators are under way as a `wait` lacks ready items."""
+    if lacking > _MOST_AWAITED:
+        return
+    pending = [item for item in waitables if type(item) is ObjectRefGenerator and not item._ready()]
+    queued = [generator for generator in pending if generator._may_be_queued()]
+    under_way = len(pending) - len(queued)
+    for generator in queued[: max(lacking - under_way, 0)]:
+        generator._ask_for_first()

@@ -171,6 +171,7 @@ class Session(Connection, abc.ABC):
         self.has_checkpoints: bool = welcome.get(35, False)
         self.has_actors: bool = welcome.get(18, False)
         self.reads_digests: bool = welcome.get(36, False)
+        self.paces_streams: bool = welcome.get(71, False)
         self.reads_memo_notes: bool = welcome.get(37, False)
         long_lived = welcome.get(25, False)
         # Whether the peer may be told which tasks a long wait is for. An older peer would take that for progress.

@@ -28,7 +28,7 @@ MAX_MEMO_PARTS = 512
 FORMAT_MEMO = 255  # of the argument that describes a memoized call with a version
 MAX_MEMO_VERSION = 256  # bytes
 STATUS_OK, STATUS_FAILED, STATUS_RETRY, STATUS_NOT_STARTED, STATUS_CANCELLED = range(5)
-IN_GET, IN_WAIT, IN_ROOM, IN_CALL, IN_ITEM = range(5)  # what a task is blocked in
+IN_GET, IN_WAIT, IN_ROOM, IN_CALL, IN_ITEM, IN_AHEAD = range(6)  # what a task is blocked in
 WANT_VALUE, WANT_LOCAL, WANT_EXISTS = b"\0", b"\1", b"\2"
 AWAY = 0x80  # in the format of a value that is ELSEWHERE: only other machines have its bytes
 

@@ -390,12 +390,14 @@ class Task(Attempt):
                 del item
                 if not self._may_go_on() and not self._worker.until(self._may_go_on, _LEND_CPU_AFTER):
                     self._pause()
+                elif seconds := self._window.due_offer():
+                    self._offer_cpu(seconds)
         self._end_stream()
 
     def _begin_stream(self) -> None:
         if self._worker.reads_digests and _wire.CHANGED_ITEMS not in self.cls.options.get(_wire.RETRY_ON, ()):
             self._digest = 0
-        self._window = Window(self.cls.name, self.cls.options)
+        self._window = Window(self.cls.name, self.cls.options, self._worker.paces_streams)
         self._most = int(os.environ.get("RAY_max_num_generator_returns", -1))
 
     def _end_stream(self) -> None:
@@ -443,6 +445,11 @@ class Task(Attempt):
             self._worker.block(self._may_go_on if seconds else self._has_left_bound, seconds, why=why)
             if self.credit == credit:
                 self._window.widen()
+
+    def _offer_cpu(self, seconds: float) -> None:
+        credit = self.credit
+        self._worker.block(lambda: self.credit != credit, seconds, why=_wire.IN_AHEAD)
+        self._window.begin_slice()
 
     def _has_left_bound(self) -> bool:
         return self._may_go_on() or not self._window.is_final()

@@ -20,18 +20,15 @@ _KEPT = (_wire.GPU, _wire.MEMORY, _wire.CUSTOM, _wire.MAX_CONCURRENT)
 
 # The pause of a stream whose consumer has taken items, in seconds.
 _READ_PAUSE = 2.0
-# That of an unread stream. It lets other tasks have the CPU, but not generators, each of which would need a worker.
-_BRIEF_PAUSE = 0.02
-# A stream that has been unread for long may be endless, so it lets generators have the CPU too. Its pause is long,
-# or unread streams would pass the CPUs among themselves, and the one that is awaited would never start.
-_TURN_PAUSE, _TURN_AFTER = 30.0, 3.0
-_KEEPERS_TURN = 0.2  # Others may be waiting for its GPU.
+_BRIEF_PAUSE = 0.02  # that of an unread stream
+# Beyond its first limits, a generator offers its CPU for a moment after each time slice. The peer decides who gets it.
+_TIME_SLICE, _OFFER_PAUSE = 0.1, 0.001
 
 
 class Window:
     """The items that a generator has sent, and that its consumer has not taken."""
 
-    def __init__(self, name: str, options: dict[int, Any]) -> None:
+    def __init__(self, name: str, options: dict[int, Any], peer_paces: bool) -> None:
         self._name = name
         self._options = options
         # The size of each item, oldest first, and their sum.
@@ -39,7 +36,8 @@ class Window:
         self._bytes = 0
         self._scale = 1  # of the limits in the options
         self._keeps_resources = any(map(options.get, _KEPT))
-        self._first_pause = 0.0
+        self._peer_paces = peer_paces
+        self._resumed_at = 0.0
         self._is_read = self._has_warned = False
 
     def add(self, size: int) -> None:
@@ -52,7 +50,7 @@ class Window:
         options, sizes = self._options, self._sizes
         while sizes and len(sizes) > unread:
             self._bytes -= sizes.popleft()
-            self._scale, self._is_read, self._first_pause = 1, True, 0.0
+            self._scale, self._is_read = 1, True
         if not sizes or options.get(_wire.FIXED_YIELDS):
             return True
         if self._scale > 1 and self.is_final():
@@ -70,15 +68,23 @@ class Window:
         if self.is_final():
             self._warn()
             return None, _wire.IN_GET
-        self._first_pause = self._first_pause or monotonic()
-        if monotonic() - self._first_pause >= _TURN_AFTER:
-            self._first_pause = 0.0
-            return _KEEPERS_TURN if self._keeps_resources else _TURN_PAUSE, _wire.IN_GET
-        return (_READ_PAUSE, _wire.IN_GET) if self._is_read else (_BRIEF_PAUSE, _wire.IN_ITEM)
+        return _READ_PAUSE if self._is_read or not self._peer_paces else _BRIEF_PAUSE, _wire.IN_AHEAD
+
+    def due_offer(self) -> float:
+        """Return the seconds for which to offer the CPU now, or 0. A GPU should not stand idle for that."""
+        if self._scale == 1 or monotonic() - self._resumed_at < _TIME_SLICE or self._options.get(_wire.GPU):
+            return 0
+        # An older peer resumes a stream before it starts any task.
+        return _OFFER_PAUSE if self._peer_paces else _READ_PAUSE
+
+    def begin_slice(self) -> None:
+        """Note that the generator has its CPU back."""
+        self._resumed_at = monotonic()
 
     def widen(self) -> None:
         """Double the limits."""
         self._scale *= 2
+        self.begin_slice()
 
     def _warn(self) -> None:
         if self._keeps_resources and not self._has_warned:
