@@ -11,7 +11,7 @@ import (
 // A generator with default limits runs on while it is not read, and offers its CPU at short intervals. Any task may
 // take that, except a generator that nobody waits for. The stream goes on when a CPU is to spare.
 const (
-	// A stream leaves the last CPU to a series of short tasks for restFactor times its last run, and at least leastRest.
+	// A stream leaves the last CPU to a series of short tasks for restFactor times its last run, at least leastRest.
 	restFactor = 10
 	leastRest  = time.Second
 	// After starvedFactor such rests it resumes like any blocked task, since the other work may last until it ends.

@@ -48,6 +48,24 @@ func TestBackpressure(t *testing.T) {
 		}
 		wantInts(t, got, 300)
 	})
+	t.Run("an awaited generator passes those that nobody waits for", func(t *testing.T) {
+		dir, lastDir := t.TempDir(), t.TempDir() // They are removed after the peer has stopped.
+		ctx := peertest.Start(t, node.Config{CPUs: 1}).DriverFor(t)
+		for _, in := range []string{dir, dir, dir, dir, lastDir} {
+			t.Cleanup(marks.Remote(ctx, 1<<20, in).Close)
+		}
+		got, err := collect(t, marks.Remote(ctx, 3, dir).Values(ctx))
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantInts(t, got, 3)
+		if _, _, err := raygo.Wait(ctx, []*raygo.Stream[int]{marks.Remote(ctx, 1, dir)}, 1); err != nil {
+			t.Fatal(err)
+		}
+		if fileExists(filepath.Join(lastDir, "0")) {
+			t.Fatal("a generator that nobody waits for has started")
+		}
+	})
 	t.Run("dropped", func(t *testing.T) { // behaviour 196
 		ctx := p.DriverFor(t)
 		dir := t.TempDir()
