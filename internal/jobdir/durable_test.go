@@ -45,3 +45,15 @@ func TestWhatARebootLeavesOfAnOpenFolder(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileThatWasCutShortOnItsWayToARestartIsNoVersion(t *testing.T) {
+	first, second := open(newShelf(t)), open(newShelf(t))
+	first.write("weights", "model")
+	second.write("", "model")
+	written := must(os.Stat(first.at("model"))).ModTime()
+	must(0, os.Chtimes(second.at("model"), written, written))
+	second.Unsynced, second.AsOf = 1, first.AsOf+1
+	if versions := look(t, first, second).Files["model"]; len(versions) != 1 || versions[0].Size == 0 {
+		t.Errorf("the versions are %+v", versions)
+	}
+}

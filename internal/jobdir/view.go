@@ -83,8 +83,8 @@ func Look(ctx context.Context, folders []Reachable) *View {
 		all = slices.AppendSeq(all, maps.Values(files))
 	}
 	slices.SortFunc(all, func(a, b File) int {
-		return cmp.Or(cmp.Compare(b.Modified, a.Modified), cmp.Compare(b.In.AsOf, a.In.AsOf),
-			cmp.Compare(a.Path, b.Path))
+		return cmp.Or(cmp.Compare(b.Modified, a.Modified), cmp.Compare(b.Size, a.Size),
+			cmp.Compare(b.In.AsOf, a.In.AsOf), cmp.Compare(a.Path, b.Path))
 	})
 	for _, f := range all {
 		if f.Name != "" && !outdated[f.stamp()] {
@@ -172,11 +172,12 @@ func replaced(ctx context.Context, files map[string]File) stamps {
 	return versions
 }
 
-// add enters a version, unless one with the same content is there.
+// add enters a version, unless one with the same content is there, or the one of which a power cut has left a part.
 func (v *View) add(ctx context.Context, f File) {
 	versions := v.Files[f.Name]
 	for i := range versions {
-		if isSame(ctx, &versions[i], &f) {
+		isPart := f.In.Unsynced > 0 && f.Modified == versions[i].Modified && f.Size < versions[i].Size
+		if isPart || isSame(ctx, &versions[i], &f) {
 			return
 		}
 	}

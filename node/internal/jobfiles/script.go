@@ -106,7 +106,9 @@ func (o *Open) take(from *jobdir.Reachable, items []*jobdir.Item, user int) erro
 			got = append(got, jobdir.File{FileEntry: item.FileEntry, Name: jobdir.NameOf(item.Path)})
 		}
 	}
-	defer o.sync(o.snapshot()) // A power cut must not turn them into newer, empty versions.
+	// The list must not reach the disk before the files, or a power cut would count as the program's change to them.
+	o.sync(o.snapshot())
+	defer o.sync(o.snapshot())
 	return jobdir.NoteTaken(root, got)
 }
 

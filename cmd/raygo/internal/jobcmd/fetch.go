@@ -123,7 +123,7 @@ func reportOf(kept *results.Kept, view *jobdir.View, chosen []*results.Choice, n
 	for _, c := range chosen {
 		switch {
 		case errors.Is(c.Err, jobdir.ErrDeleted) && c.From.Open:
-		case errors.Is(c.Err, results.ErrLinkLeaves):
+		case errors.Is(c.Err, results.ErrLinkLeaves), errors.Is(c.Err, results.ErrMayBeEmptied):
 			report.Omitted = append(report.Omitted, fmt.Sprintf("%q: %v", c.To, c.Err))
 		case c.Err != nil:
 			report.Unreached = append(report.Unreached, fmt.Sprintf("%q in %s: %v", c.To, c.From.Held, c.Err))

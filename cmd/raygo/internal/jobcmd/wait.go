@@ -125,6 +125,8 @@ type jobWatch struct {
 var (
 	// errNoSuchJob means that all peers answered, and none listed the job.
 	errNoSuchJob = errors.New("no peer of the cluster knows it")
+	// errEndLost means that all peers answered, and have nothing of the job but a history that is cut short.
+	errEndLost = errors.New("no peer runs it, and a damaged history has lost its end; check its results")
 	// errNotAllAnswer means that no peer listed the job, but some did not answer.
 	errNotAllAnswer = errors.New("it is not known to the reachable peers")
 )
@@ -156,11 +158,13 @@ func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, e
 			giveUpAfter = absentWait
 		}
 		last = cmp.Or(row, last)
-		if !errors.Is(err, errNoSuchJob) {
+		if !errors.Is(err, errNoSuchJob) && !errors.Is(err, errEndLost) {
 			possible = time.Now()
 		}
 		switch {
 		case ctx.Err() != nil:
+		case errors.Is(err, errEndLost) && time.Since(possible) > vanishedWait:
+			return nil, fmt.Errorf("wait for job %s: %w", id, err)
 		case last != nil && time.Since(possible) > vanishedWait:
 			last.State, last.Reason = ipc.JobFailed, history.AllCopiesGone
 			return last, nil
@@ -217,6 +221,8 @@ func (w *jobWatch) look(ctx context.Context, id string) (row *ipc.JobRow, err er
 			errNotAllAnswer, strings.Join(jobs.Peers.Missing, ", "))
 	case len(jobs.Rows) == 0:
 		return nil, errNoSuchJob
+	case jobs.Rows[0].State == ipc.JobUnknown && jobs.Rows[0].Cut && len(jobs.Peers.Missing) == 0:
+		return nil, errEndLost
 	}
 	return &jobs.Rows[0], nil
 }

@@ -68,6 +68,9 @@ func matches(pattern, name string) bool {
 // ErrLinkLeaves is the Err of a symbolic link that is not made.
 var ErrLinkLeaves = errors.New("it is a link that leads out of the job's folder")
 
+// ErrMayBeEmptied is the Err of an empty file that does not replace the user's.
+var ErrMayBeEmptied = errors.New("a power cut may have emptied it, so the file of that name here is kept")
+
 // Save downloads files into dir, sets the Err of each, and skips those that are there with the same content. If one
 // is there with other content and overwrite is not set, Save writes no file and fails with fs.ErrExist.
 //
@@ -88,6 +91,8 @@ func (k *Kept) Save(ctx context.Context, files []*Choice, dir string, overwrite 
 		case same:
 		case err == nil && !overwrite:
 			return fmt.Errorf("fetch %s: %w with other content", filepath.Join(dir, c.To), fs.ErrExist)
+		case err == nil && c.Size == 0 && c.Link == "" && c.From.Unsynced > 0:
+			c.Err = ErrMayBeEmptied
 		case c.Link != "":
 			links = append(links, c)
 		default:

@@ -21,3 +21,17 @@ def note(file: str, path: str) -> None:
         status = os.stat(file)
         with open(os.path.join(folder, _LIST), "ab", buffering=0) as stamps:
             stamps.write(os.fsencode(f"{status.st_size} {status.st_mtime_ns} {os.path.relpath(path, folder)}\0"))
+
+
+def sync() -> None:
+    """Make the record survive a power cut, or a restart would take what is left of those files for results."""
+    folder = os.environ.get(JOB_DIR)
+    if not folder:
+        return
+    with contextlib.suppress(OSError):  # most programs have no such files
+        for name in (_LIST, os.path.dirname(_LIST)):
+            descriptor = os.open(os.path.join(folder, name), os.O_RDONLY)
+            try:
+                os.fsync(descriptor)
+            finally:
+                os.close(descriptor)

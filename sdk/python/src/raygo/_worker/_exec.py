@@ -39,6 +39,7 @@ def run(source: bytes | None, argv: list[str]) -> None:
     if not (scratch / _MARKER).exists():
         time.sleep(_FILE_CLOCK_TICK)
         (scratch / _MARKER).write_bytes(os.getcwdb())
+    _given.sync()
     _execute(argv)
 
 
