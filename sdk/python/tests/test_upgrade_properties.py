@@ -225,3 +225,30 @@ def test_an_upgraded_actor_answers_as_the_new_code_or_the_old_one_goes_on(seed, 
     for actor, old, (refusal, answer, fresh) in zip(actors, before, after, strict=True):
         assert actor.is_risky or not refusal, refusal
         assert answer == (old if refusal else fresh), (actor.parts[0], refusal)
+
+
+def test_the_same_program_keeps_the_values_that_differ_in_each_run():
+    script = """
+        from random import gauss
+
+        class Model:
+            def __init__(self):
+                self.weight = gauss(0, 1)
+
+        MODEL = Model()
+        IDS = {word: n for n, word in enumerate(set("abcdefghijklmnop"))}
+
+        @raygo.remote(checkpoint=True, name="shop", lifetime="detached", get_if_exists=True)
+        class Shop:
+            def __init__(self):
+                self.model = MODEL
+
+            def answer(self):
+                return self.model is MODEL, MODEL.weight, IDS
+
+        raygo.init(namespace="shop")
+        print(raygo.get(raygo.upgrade(Shop.remote(), Shop).answer.remote()))
+    """
+    with Cluster() as cluster:
+        peer = cluster.add()
+        assert peer.drive(cluster.shared, script).stdout == peer.drive(cluster.shared, script).stdout

@@ -14,6 +14,7 @@ from collections.abc import Callable
 from types import FunctionType
 from typing import Any
 
+from raygo._calls._identity import PROGRAM
 from raygo._calls._own_code import fields_of
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _losses, _names
@@ -44,7 +45,9 @@ class Upgrade:
         self._edited: dict[int, str] = {}
         # The saved values of the settings that come from the new code, by label.
         self._replaced: dict[str, Any] = {}
+        self._reordered: set[str] = set()  # those of them that are made from a set, and have got another order
         self._assigned: list[Any] = []
+        self._is_same_program = PROGRAM in manifest.recipes and manifest.recipes[PROGRAM] == names.recipe(PROGRAM)
 
     def load(self, data: Any, buffers: Any) -> Any:
         """Return the saved instance."""
@@ -141,14 +144,20 @@ class Upgrade:
                 self._check_unchanged(label)
                 self._replaced[label] = value
                 new = self._code.variables[target].read()
+                if self._names.recipe(target) is not None and _is_reordered(value, new):
+                    self._reordered.add(label)
                 self._code.assign(target, self._with_equal_parts(value, new, _MAX_DEPTH))
                 return
         self._assigned.append(value)
         self._code.assign(target, value)
 
     def _is_actors(self, label: str, target: str) -> bool:
-        """Say whether the actor has changed a value that differs in each run, and whose source is as it was."""
-        return self._may_have_changed(label) and self._saved.recipes.get(label, b"") == self._names.recipe(target)
+        """Say whether a saved value stays, because it differs in each run and nobody has edited it."""
+        if self._is_same_program:
+            print(f"raygo: {label} differs in this run of the same program. It keeps its value.", file=sys.stderr)
+            return True
+        recipe = self._saved.recipes.get(label)
+        return self._may_have_changed(label) and recipe is not None and recipe == self._names.recipe(target)
 
     def _may_have_changed(self, label: str) -> bool:
         return self._saved.changed is None or label in self._saved.changed
@@ -170,6 +179,8 @@ class Upgrade:
                 "change it in a method, or give the new one another name"
             )
         for label, old in self._replaced.items():
+            if label in self._reordered and id(old) not in held:
+                raise MismatchError(f"{label} has another order in each run: spell out the order that the actor has")
             if not _is_whole(old):
                 print(f"raygo: {label} has a new value. What the actor has taken from it stays.", file=sys.stderr)
 
@@ -225,6 +236,12 @@ def _has_default(cls: Any, field: str) -> bool:
     if issubclass(cls, tuple):
         return field in cls._field_defaults
     return hasattr(cls, field) and not inspect.ismemberdescriptor(getattr(cls, field))
+
+
+def _is_reordered(old: Any, new: Any) -> bool:
+    if type(old) not in (dict, list) or type(new) is not type(old) or not SCALARS.issuperset(map(type, [*old, *new])):
+        return False
+    return list(old) != list(new) and set(old) == set(new)
 
 
 def _is_whole(value: Any) -> bool:
