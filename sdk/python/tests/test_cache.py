@@ -236,11 +236,11 @@ FILES = """
     import pathlib, subprocess, tempfile
 
     @cached
-    def convert(source, folder):
+    def convert(source, target):
         ran(source)
         with tempfile.NamedTemporaryFile(delete=False) as scratch:
             scratch.write(os.urandom(8))
-        (folder / source).write_bytes(subprocess.check_output(["head", "-c1", source]))
+        target.write_bytes(subprocess.check_output(["head", "-c1", source]))
         return bytes(200_000)
 
     @cached
@@ -248,13 +248,15 @@ FILES = """
         ran("join")
         return subprocess.getoutput(f"cat {folder}/*")
 
-    raygo.get([convert.remote(name, pathlib.Path("out")) for name in ("a", "b", "large")])
+    for name in ("a", "b", "large"):
+        raygo.get(convert.remote(name, pathlib.Path("out", name)))
     print(raygo.get(join.remote("out")))
 """
 
 
 def test_a_result_is_reused_only_while_its_files_are_as_it_left_them(project):
-    write(project.folder, {"a": "1", "b": "2", "large": "3", "out/a": ""})
+    write(project.folder, {"a": "1", "b": "2", "large": "3"})
+    (project.folder / "out").mkdir()
     os.truncate(project.folder / "large", 1 << 40)  # reading it would not end
     assert project.run(FILES) == ["a", "b", "join", "large"]
     (project.folder / "a").touch()
@@ -293,18 +295,51 @@ def test_what_reaches_a_call_by_way_of_other_tasks_counts(project):
         assert project.out.split() == [str(5 * factor), weights]
 
 
-def test_calls_that_each_load_their_own_file_through_a_cache_do_not_depend_on_the_others(project):
+def test_a_call_depends_on_what_earlier_calls_of_its_function_have_read(project):
     script = """
     import functools
-    load = functools.lru_cache(2)(lambda n: open(f"part{n}").read())
-    read = cached(lambda n: ran(n) or load(n))
-    print(*[raygo.get(read.remote(n)) for n in range(4)])
+    load = functools.lru_cache(2)(lambda n: int(open(f"part{n}").read()))
+
+    @cached
+    def growth(n):
+        ran(n)
+        return load(n) - load(n - 1)
+
+    print(*[raygo.get(growth.remote(n)) for n in range(1, 70)][59:61])
+    raygo.get(cached(lambda: ran("other")).remote())
     """
-    write(project.folder, {f"part{n}": "a" for n in range(4)})
+    write(project.folder, {f"part{n}": "1" for n in range(70)})
     project.run(script)
-    write(project.folder, {"part0": "b"})
-    assert project.run(script) == ["0"]
-    assert project.out == "b a a a\n"
+    write(project.folder, {"part60": "3"})
+    assert project.run(script) == [str(n) for n in range(60, 70)]
+    assert project.out == "2 -2\n"
+
+
+def test_all_files_of_a_folder_count_but_for_logs_and_later_outputs(project):
+    script = """
+    import subprocess
+
+    @cached
+    def shell(folder, command):
+        ran("shell")
+        open(f"{folder}/run.log", "a").write("x")
+        return subprocess.getoutput(f"cd {folder}; {command}")
+
+    @cached
+    def save(folder, n):
+        ran("save")
+        open(f"{folder}/{n}", "w").write("x")
+
+    for n in range(3):
+        raygo.get([save.remote("saved", n), shell.remote("made", f"echo > {n}")])
+    print(*[raygo.get(shell.remote(folder, "cat in* > all.txt; cat all.txt")) for folder in ("a", "b")])
+    """
+    write(project.folder, {"a/in.txt": "1", "b/in.txt": "1", "saved/old": ""})
+    (project.folder / "made").mkdir()
+    project.run(script)
+    write(project.folder, {"a/in.txt": "2", "b/in2.txt": "1"})
+    assert project.run(script) == ["shell", "shell"]
+    assert project.out == "2 11\n"
 
 
 def test_a_log_counts_for_the_call_that_reads_it(project):

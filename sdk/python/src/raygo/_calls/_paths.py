@@ -24,7 +24,7 @@ def is_possible(text: str) -> bool:
     """Say whether a text could be meant as a path. A separator such as "/" is not."""
     if len(text) > _MAX_LENGTH or "\0" in text or "\n" in text or "://" in text:
         return False
-    return bool(_NAME.search(text))
+    return text in (".", "./", "..", "../") or bool(_NAME.search(text))
 
 
 def is_likely(text: str) -> bool:

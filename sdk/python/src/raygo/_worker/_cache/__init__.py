@@ -2,6 +2,8 @@
 
 _call        confirms a cached result, or describes what a new one depends on
 _audit       learns which files Python opens
-_retained    tells whether a file's content has stayed in the process, for later calls
+_history     keeps what the worker has read, on which its later calls depend
+_folders     describes a folder among the arguments
+_recent      lets quick calls share one look at many files
 _conditions  describes files, and compares them with a description
 """

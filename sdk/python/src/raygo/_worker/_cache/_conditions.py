@@ -14,22 +14,28 @@ import pkgutil
 import stat
 import time
 import zlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
 from raygo._env import _parent
+from raygo._protocol._wire import U32
+from raygo._worker._cache._recent import Recent
 
-MAX_FILES = 10_000  # of a call, and of a folder
+MAX_FILES = 10_000  # of a worker, and of a folder
+MANY = 64  # files, from which calls share a look at them
+_HINT = 3  # characters of each stamp that are stored, only to name what has changed
 _MAX_READ = 16 << 20  # bytes of a file or a folder that count by content. The rest counts by place, size and time.
 _SETTLED = 2e9  # nanoseconds after its last change from which another change surely gives a file another time
 _IN_JOB = "<job>"  # stands for the job's folder, which has another path in each job and at each peer
 
 FILE, TREE, NAMES, WORKING_DIR, PLACE, CODE = "file", "tree", "names", "cwd", "place", "code"
-MATCHES = "glob"
+MATCHES, UNREAD = "glob", "unread"
 
 Condition = tuple[str, str]
 Version = tuple[int, ...] | None
+
+recent = Recent()
 
 
 @functools.cache
@@ -66,12 +72,12 @@ def version(path: str) -> Version:
     return (info.st_size, info.st_mtime_ns, info.st_ctime_ns, info.st_ino) if stat.S_ISREG(info.st_mode) else None
 
 
-def files_in(folder: str) -> Iterator[str]:
-    """List the files below a folder in a fixed order, without hidden ones."""
+def _files_in(folder: str) -> Iterator[str]:
+    """List the files below a folder in a fixed order, without those in hidden folders."""
     steps = 0
     for parent, folders, names in os.walk(folder, followlinks=True):
         folders[:] = sorted(filter(_is_visible, folders))
-        for name in ["", *sorted(filter(_is_visible, names))]:
+        for name in ["", *sorted(names)]:
             steps += 1
             if steps > MAX_FILES:
                 raise IncomparableError(f"{folder} has over {MAX_FILES:,} files: pass the files that the call reads")
@@ -102,12 +108,27 @@ def _of_file(path: str, room: int = _MAX_READ) -> object:
     return _content(path, now) if time.time_ns() - changed > _SETTLED else _content.__wrapped__(path, now)
 
 
-def _of_tree(folder: str) -> object:
-    stamps, room = [], _MAX_READ
-    for path in files_in(folder):
-        stamps.append((path.removeprefix(folder), _of_file(path, room)))
-        room -= (version(path) or [0])[0]
-    return os.path.isdir(folder), stamps
+def stamps_in(folder: str, logs: Container[str]) -> dict[Condition, str]:
+    """Describe each file below a folder, apart from logs."""
+    stamps, room = {}, _MAX_READ
+    for path in _files_in(folder):
+        if path not in logs:
+            size = (version(path) or [0])[0]
+            kind = FILE if size <= room else UNREAD
+            room -= size if kind == FILE else 0
+            stamps[kind, path] = stamp(kind, path)
+    return stamps
+
+
+def _of_tree(name: str) -> object:
+    """`name` has the folder and the logs in it, with NUL between them."""
+    folder, *logs = name.split("\0")
+
+    def look() -> tuple[str, bool]:
+        stamps = stamps_in(folder, {os.path.join(folder, log) for log in logs})
+        return _short([(path.removeprefix(folder), value) for (_, path), value in stamps.items()]), len(stamps) >= MANY
+
+    return recent.get((name, os.stat(folder).st_ctime_ns), look)
 
 
 def _of_names(folder: str) -> object:
@@ -122,6 +143,7 @@ def _of_code(name: str) -> object:
 
 _STAMPS: dict[str, Callable[[str], object]] = {
     FILE: _of_file,
+    UNREAD: lambda path: _of_file(path, room=0),
     TREE: _of_tree,
     NAMES: _of_names,
     MATCHES: lambda pattern: sorted(map(_portable, glob.glob(pattern, recursive=True))),
@@ -141,7 +163,7 @@ def stamp(kind: str, name: str) -> str:
 
 @functools.lru_cache(MAX_FILES)
 def _stamp_of_settled(path: str, _version: Version) -> str:
-    """Each call of a worker may depend on the same hundreds of files."""
+    """Each call of a worker may depend on the same files."""
     return _short(_of_file(path))
 
 
@@ -154,21 +176,45 @@ def _short(description: object) -> str:
     return hashlib.sha256(ascii(description).encode()).hexdigest()[:20]
 
 
-def encode(stamps: dict[Condition, str]) -> bytes:
-    """Encode conditions. Equal ones give equal bytes, and none give no bytes."""
+def encode(stamps: dict[Condition, str], is_shared: bool = False) -> bytes:
+    """Encode conditions as a block. Blocks can be joined. Equal conditions give equal bytes, and none give no bytes.
+
+    `is_shared` says that many calls have this block, and may share a comparison.
+    """
     if not stamps:
         return b""
     rows = sorted((kind, _portable(name), value) for (kind, name), value in stamps.items())
-    return zlib.compress(json.dumps(rows).encode(), 1)
+    kinds, names, values = zip(*rows, strict=True)
+    hints = "".join(value[:_HINT] for value in values)
+    block = zlib.compress(json.dumps([is_shared, kinds, names, hints, _short("".join(values))]).encode(), 1)
+    return U32.pack(len(block)) + block
 
 
 def changed(encoded: bytes) -> str:
     """Name something that is no longer as the conditions say, or return ""."""
-    for kind, name, value in json.loads(zlib.decompress(encoded)):
+    at = 0
+    while at < len(encoded):
+        start = at + U32.size
+        at = start + U32.unpack_from(encoded, at)[0]
+        if at > len(encoded):
+            return "the format of the cache"
+        block = encoded[start:at]
+        name = recent.get(block, functools.partial(_changed_in, block))
+        if name:
+            return name
+    return ""
+
+
+def _changed_in(block: bytes) -> tuple[str, bool]:
+    is_shared, kinds, names, hints, digest = json.loads(zlib.decompress(block))
+    values = []
+    for index, (kind, name) in enumerate(zip(kinds, names, strict=True)):
         here: str = job_folder() + name[len(_IN_JOB) + 1 :] if name.startswith(_IN_JOB) else name
         try:
-            if stamp(kind, here) != value:
-                return here
+            value = stamp(kind, here)
         except Exception:  # the call will meet the cause, if that matters
-            return here
-    return ""
+            value = ""
+        if value[:_HINT] != hints[index * _HINT : (index + 1) * _HINT]:
+            return here.partition("\0")[0], is_shared
+        values.append(value)
+    return "" if _short("".join(values)) == digest else "one of its files", is_shared
