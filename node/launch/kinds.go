@@ -104,12 +104,6 @@ func namesImports(variable string) bool {
 	return strings.HasPrefix(variable, raygo.ImportsVariable+"=")
 }
 
-// namesCachedFunction reports whether a variable is the one that gives a cached Python function workers of its own.
-// They need no template of their own, which would load shared modules once more.
-func namesCachedFunction(variable string) bool {
-	return strings.HasPrefix(variable, "RAYGO_CACHED_FUNCTION=")
-}
-
 func namesSharedModules(variable string) bool {
 	return strings.HasPrefix(variable, raygo.SharedModulesVariable+"=")
 }

@@ -234,7 +234,6 @@ func (l *Launcher) startIn(ctx context.Context, box *sandbox, s *Spec) (*Process
 func (l *Launcher) forkOrExecute(
 	ctx context.Context, box *sandbox, s *Spec, w cell.Worker, sc *Script,
 ) (*Process, error) {
-	w.Env = slices.DeleteFunc(slices.Clone(w.Env), namesCachedFunction)
 	if s.sharesModules() {
 		if p := l.forkShared(ctx, box, s, w); p != nil {
 			return p, nil

@@ -144,13 +144,13 @@ by_cache(), by_global()
 """
 TASK = """
 ^raygo.remote(memoize="v1", OPTIONS)
-def task(x):
+def task@(x):
     return [x, INNER], os.urandom(8).hex()
-TASKS.append(task)
+TASKS.append(task@)
 """
 END = """
 cached = [raygo.get([task.remote(x) for x in range(2)]) for task in TASKS]
-plain = [raygo.get([task.options(memoize=False, runtime_env={}).remote(x) for x in range(2)]) for task in TASKS]
+plain = [raygo.get([task.options(memoize=False).remote(x) for x in range(2)]) for task in TASKS]
 print(json.dumps([cached, plain]))
 """
 

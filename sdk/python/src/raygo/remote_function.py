@@ -43,6 +43,8 @@ class RemoteFunction(Generic[Handle]):
         self._options = options
         # A memoized call is known by the bytes of its arguments, so those must not depend on earlier calls.
         self._cutter = None if options.get("memoize") else source.cutter
+        if isinstance(options.get("memoize"), str):
+            _cached.variables[_cached.WATCH_FILES] = "1"
         # The arguments and the result of the last call of `options` that could be cached.
         self._variant: tuple[object, RemoteFunction[Any]] | None = None
         # The peer knows the function with its options by a number: see `_call.define`. This caches the session's
@@ -143,9 +145,7 @@ class RemoteFunction(Generic[Handle]):
 
             self._memo = code.pickled[0], Memo(session, self._source.name, code, self._options)
         env = _runtime_env.of_class(self._options.get("runtime_env")) | _threads.of_class(self._options.get("num_cpus"))
-        env |= code.variables | _late.variables(code.additions)
-        if isinstance(self._options.get("memoize"), str):
-            env[_cached.FUNCTION] = self._source.name
+        env |= code.variables | _late.variables(code.additions) | _cached.variables
         written = getattr(self._function, "__code__", None)
         options = _options.encode(self._options, self._returns, env | self._source.variables)
         options[_wire.ORIGIN] = self._source.origin

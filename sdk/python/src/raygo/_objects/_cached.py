@@ -8,6 +8,7 @@ its definition too, for a process that lacks the class.
 from __future__ import annotations
 
 import io
+import os
 import pickle
 import sys
 from typing import Any
@@ -20,9 +21,10 @@ _MAX_SCANNED = 100 << 10  # bytes of a pickle
 _UNSTEADY_OPCODES = ("ADDITEMS", "FROZENSET")
 _UNSTEADY_CALLS = ("_make_skeleton_class", "_make_skeleton_enum")
 
-# This variable gives each cached function workers of its own. A call depends on all that its worker has read, and
-# noting that slows a process down for good.
-FUNCTION = "RAYGO_CACHED_FUNCTION"
+# A worker with this variable notes the files that any task reads, since a cached call may use what that has loaded.
+WATCH_FILES = "RAYGO_WATCH_FILES"
+# What this process adds to the variables of its tasks. It has WATCH_FILES once a function with a version is defined.
+variables = {WATCH_FILES: "1"} if WATCH_FILES in os.environ else {}
 
 
 def is_of_script(cls: type) -> bool:

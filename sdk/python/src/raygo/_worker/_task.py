@@ -63,6 +63,8 @@ class Class(Definition):
         self.encode: Callable[[Any], _values.Encoded] = _printable if replay else _values.encode
         # The MemoClass of sdk/ipc, if the results are cached on disk.
         self.memo: dict[int, Any] | None = None if replay else definition.get(_wire.CLASS_MEMO)
+        # Whether the files that its calls open are noted.
+        self.is_watched = self.memo is not None or _cached.WATCH_FILES in self.options.get(_wire.ENV, ())
         # Whether `_check_compared_refs` has seen one of its calls.
         self.checked_refs = False
         # How to convert arguments and results if the caller is Go code. It is None if the caller is Python.
@@ -181,23 +183,23 @@ class Task(Attempt):
         return timer
 
     def _call(self) -> None:
-        if self.cls.memo is not None:
-            self._call_cached(self.cls.memo)
+        if self.cls.is_watched:
+            self._call_watched()
             return
         function, args, kwargs = self._begin()
         self._return(function, function.call(*args, **kwargs))
 
-    def _call_cached(self, memo_class: dict[int, Any]) -> None:
+    def _call_watched(self) -> None:
         from raygo._worker._cache._call import Call  # other workers start faster without it
 
-        call = Call(memo_class)
-        self._parsed = self._parse()
-        digest = call.confirm(self._memo)
-        if digest:
-            self._parsed = None
-            self._outcomes.append(_INLINE.pack(0, INLINE, _wire.FORMAT_MEMO, len(digest)) + digest + NO_IDS)
-            return
-        self._loading_refs = call.use
+        call = Call(self.cls.memo)
+        if self.cls.memo is not None:
+            self._parsed = self._parse()
+            if digest := call.confirm(self._memo):
+                self._parsed = None
+                self._outcomes.append(_INLINE.pack(0, INLINE, _wire.FORMAT_MEMO, len(digest)) + digest + NO_IDS)
+                return
+            self._loading_refs = call.use
         function, args, kwargs = call.load(self._begin)
         if self.cls.go:  # Its caller cannot compare its code.
             call.use.code.add(f"{function.call.__module__}:{getattr(function.call, '__qualname__', '')}")

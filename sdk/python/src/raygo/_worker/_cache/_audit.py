@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import _thread
 import contextlib
 import functools
 import glob
 import importlib.util
+import itertools
 import os
 import sys
 from types import FrameType
@@ -16,6 +18,7 @@ from raygo._calls import _own_code
 from raygo._env import _runtime_env, _search
 from raygo._worker._cache import _conditions
 from raygo._worker._cache._conditions import MAX_FILES, Version
+from raygo._worker._cache._retained import Stack
 
 _GLOBS = frozenset(("glob.glob/2", "pathlib.Path.glob", "pathlib.Path.rglob"))
 _STARTS = frozenset(("subprocess.Popen", "os.system", "os.posix_spawn", "os.fork"))
@@ -24,11 +27,27 @@ _EVENTS = _GLOBS | _STARTS | set("open os.rename os.link os.symlink os.listdir o
 _HOUSEKEEPERS = ("importlib._", "importlib.metadata", "_frozen_importlib", "zipimport")
 _SOURCE_READERS = ("linecache", "tokenize")
 _LOGGERS = ("logging", "loguru")
+_FEW = 32  # retained files
+_MAX_FUNCTIONS = 1024  # in `_read_at`
+_MAX_CACHES = 64  # in `_unused`
 _SYSTEM = ("/etc/", "/usr/lib/", "/usr/share/", "/run/", "/var/cache/")
 _CACHE_VARIABLES = ("XDG_CACHE_HOME", "HF_HOME", "HF_HUB_CACHE", "TORCH_HOME", "TRITON_CACHE_DIR", "NUMBA_CACHE_DIR")
 
+# The files and folders whose content earlier calls have kept in this process, as they were then. Beyond MAX_FILES,
+# no further result of the process is cached.
+retained: dict[str, Version] = {}
+# The same for each `functools.cache` that has had no hit yet. Until then no other call has got that content.
+_unused: dict[Any, dict[str, Version]] = {}
+# Whether a call that has retained a file has used a relative path.
+has_relative = False
 # The files that the process has appended to, up to MAX_FILES.
 logs: set[str] = set()
+# Why `retained` is incomplete, or "".
+_problem = ""
+
+_Site = tuple[object, ...]  # a place in the code, with the way to it
+# The first files that each function has read at each place, by its id().
+_read_at: dict[int, dict[_Site, dict[str, Version]]] = {}
 _current: Use | None = None
 
 
@@ -46,8 +65,13 @@ class Use:
         self.has_relative = False
         self.has_subprocess = False
         # Why the rest is incomplete, or "".
-        self.problem = ""
+        self.problem = _problem
+        self.function: object = None  # None until its arguments are loaded
+        self._overwritten: set[str] = set()  # the written ones that were not read afterwards
+        self._sites: dict[_Site, set[str]] = {}
         self._outer: Use | None = None
+        self._thread = _thread.get_ident()
+        self._stacks: dict[frozenset[int], tuple[Stack, set[str]]] = {}
 
     def __enter__(self) -> None:
         global _current
@@ -57,6 +81,36 @@ class Use:
     def __exit__(self, *_error: object) -> None:
         global _current
         _current = self._outer
+
+    def note_retained(self, named: set[str]) -> None:
+        """Update `retained`. If calls keep many files that their arguments have `named`, each needs only its own."""
+        global has_relative
+        for stack, paths in self._stacks.values():
+            is_retained = True
+            with contextlib.suppress(Exception):  # a thread may be changing a container
+                is_retained = stack.has_retained()
+            tables = [retained] if is_retained else [_unused.setdefault(cache, {}) for cache in stack.caches]
+            for table in tables:
+                for path in paths - self._overwritten:
+                    if len(table) <= MAX_FILES and (path not in named or max(len(table), len(retained)) < _FEW):
+                        table.setdefault(path, self.read[path])
+                        has_relative |= self.has_relative
+
+    def note_skipped(self, named: set[str]) -> None:
+        """A call that does not read where earlier calls of its function did may have found that content in memory."""
+        global has_relative
+        if len(_read_at) >= _MAX_FUNCTIONS:
+            _read_at.clear()
+        earlier = _read_at.setdefault(id(self.function), {})
+        for site in earlier.keys() - self._sites.keys():
+            files = earlier.pop(site)
+            for path in files if len(files) < _FEW and len(retained) <= MAX_FILES else ():
+                retained.setdefault(path, files[path])
+                has_relative |= path.startswith(os.getcwd())
+        for site, paths in self._sites.items():
+            files = earlier.setdefault(site, {})
+            for path in itertools.islice(paths - named - self._overwritten, _FEW - len(files)):
+                files[path] = self.read[path]
 
     def note(self, event: str, args: tuple[Any, ...], frame: FrameType) -> None:
         """Take an audit event that the code in `frame` has caused."""
@@ -76,7 +130,7 @@ class Use:
             frame = frame.f_back
         is_link = event in ("os.rename", "os.link", "os.symlink")
         given, opener = args[is_link] or ".", str(frame.f_globals.get("__name__"))
-        if isinstance(args[is_link], int):
+        if self.function is None or isinstance(args[is_link], int):
             return
         if opener.startswith(_HOUSEKEEPERS):
             opener = _user_of_loader(frame)
@@ -103,12 +157,27 @@ class Use:
             self.problem = f"it uses over {MAX_FILES:,} files"
         elif event in ("os.listdir", "os.scandir"):
             self.listed.add(path)
-            self.read.setdefault(path, None)
+            self._note_read(path, frame)
+        elif flags & (os.O_WRONLY | os.O_RDWR):
+            self.written.add(path)
+            self._overwritten.add(path)
         else:
-            if flags & (os.O_WRONLY | os.O_RDWR):
-                self.written.add(path)
-            if not flags & (os.O_WRONLY | os.O_TRUNC) and path not in self.read:
-                self.read[path] = _conditions.version(path)
+            self._note_read(path, frame)
+
+    def _note_read(self, path: str, frame: FrameType | None) -> None:
+        frames = _frames_from(frame)
+        site = tuple([(each.f_code.co_name, each.f_lineno) for each in frames])
+        if _thread.get_ident() != self._thread:  # the call may keep what its pool of threads has read
+            of_call = _frames_from(sys._current_frames().get(self._thread))
+            frames += [each for each in of_call if _own_code.is_own(each.f_globals.get("__name__"))]
+        codes = frozenset([id(each.f_code) for each in frames])  # the Stack keeps them
+        if codes not in self._stacks:
+            self._stacks[codes] = Stack(frames, self.function), set()
+        self._sites.setdefault(site, set()).add(path)
+        if path not in self.read or path in self._overwritten:
+            self._overwritten.discard(path)
+            self.read[path] = _conditions.version(path)
+        self._stacks[codes][1].add(path)
 
 
 def _user_of_loader(frame: FrameType) -> str:
@@ -122,9 +191,35 @@ def _user_of_loader(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__"))
 
 
+def _frames_from(frame: FrameType | None) -> list[FrameType]:
+    frames = []
+    while frame and not str(frame.f_globals.get("__name__")).startswith("raygo._worker"):
+        frames.append(frame)
+        frame = frame.f_back
+    return frames
+
+
+def retain(use: Use, read: dict[str, Version]) -> None:
+    """Have every later call depend on the files that the import of shared modules has read."""
+    global has_relative, _problem
+    retained.update(read)
+    has_relative |= use.has_relative
+    _problem = use.problem
+
+
 def is_users_file(path: str) -> bool:
     """Say whether a file would count if a library opened it."""
     return _is_users(os.path.dirname(path) + "/", "os")
+
+
+def note_hits() -> None:
+    """Add to `retained` what a `functools.cache` may have given out. Any later call may have got it from there."""
+    for cache in list(_unused):
+        counts = cache.cache_info()
+        if counts.hits or not counts.misses or len(_unused) > _MAX_CACHES:  # clearing it resets the counts
+            for path, version in _unused.pop(cache).items():
+                if len(retained) <= MAX_FILES:
+                    retained.setdefault(path, version)
 
 
 def _pattern(event: str, args: tuple[Any, ...]) -> str:

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import contextlib
+import functools
+import glob
 import hashlib
+import itertools
 import os
 import sys
 from collections.abc import Callable, Iterable
@@ -14,8 +17,20 @@ from raygo._calls._fingerprint import IncomparableError
 from raygo._env import _search
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
-from raygo._worker._cache import _audit, _conditions, _folders, _history
-from raygo._worker._cache._conditions import FILE, MAX_FILES, PLACE, WORKING_DIR, Condition
+from raygo._worker._cache import _audit, _conditions, _folders
+from raygo._worker._cache._conditions import (
+    CODE,
+    FILE,
+    MANY,
+    MATCHES,
+    MAX_FILES,
+    NAMES,
+    PLACE,
+    WORKING_DIR,
+    Condition,
+    Version,
+)
+from raygo._worker._cache._retained import IMPORTING
 
 _T = TypeVar("_T")
 _JOB_ID, _DIGEST = 8, 32  # bytes
@@ -23,9 +38,9 @@ _NO_PATHS = SCALARS - {str}
 
 
 class Call:
-    """A call whose result is cached."""
+    """A call in a job that caches results. Others than the cached ones are watched too, for what they leave behind."""
 
-    def __init__(self, memo_class: dict[int, Any]) -> None:
+    def __init__(self, memo_class: dict[int, Any] | None) -> None:
         self._class = memo_class
         self.use = _audit.Use()
         self._conditions = b""
@@ -44,27 +59,37 @@ class Call:
     def load(self, loader: Callable[[], _T]) -> _T:
         """Load the function and its arguments. A module may call a lazy loader of its own while it is imported."""
         use = _audit.Use()
+        use.function = IMPORTING
         try:
             with use:
                 return loader()
         finally:
-            use.code.clear()  # the key has that code
-            _history.of_worker.add(use)
+            use.note_retained(set())
 
     def run(self, function: Callable[..., Any], args: Any, kwargs: Any, finish: Callable[[Any], None]) -> None:
         """Call a function, give its result to `finish`, and note what it has used."""
-        named, folder = _named_in([*args, *kwargs.values()]), _working_dir()
+        use, is_cached = self.use, self._class is not None
+        use.function = function
+        named = _named_in([*args, *kwargs.values()]) if is_cached else {}
+        folder = _working_dir()
         before = {name: _folders.before_call(os.path.normpath(os.path.join(folder, name))) for name in named}
         try:
-            with self.use:
+            with use:
                 result = function(*args, **kwargs)
                 finish(result)
         finally:
-            read = _history.of_worker.add(self.use)
-        try:
-            self._conditions = self._describe(read, named, before, _named_in([result]), folder)
-        except Exception as error:  # the call has succeeded all the same
-            self._refusal = str(error) or repr(error)
+            paths: set[str] = set()
+            if use.read:
+                given = named if is_cached else _named_in([*args, *kwargs.values()])
+                paths = {os.path.normpath(os.path.join(folder, name)) for name in given}
+                use.note_retained(paths)
+            _audit.note_hits()
+        if is_cached:
+            try:
+                use.note_skipped(paths)
+                self._conditions = self._describe(named, _named_in([result]), before, folder)
+            except Exception as error:  # the call has succeeded all the same
+                self._refusal = str(error) or repr(error)
 
     def note(self, task: bytes) -> bytes:
         """Return the MemoNote frame."""
@@ -73,18 +98,15 @@ class Call:
         return _wire.frame(_wire.MEMO_NOTE, task + b"".join(fields))
 
     def _describe(
-        self,
-        read: set[Condition],
-        named: dict[str, bool],
-        before: dict[str, set[str] | None],
-        returned: Iterable[str],
-        folder: str,
+        self, named: dict[str, bool], returned: Iterable[str], before: dict[str, set[str] | None], folder: str
     ) -> bytes:
-        use, of_class = self.use, self._class
-        blocks = _history.of_worker.encoded()
+        use, of_class = self.use, self._class or {}
+        if use.problem:
+            raise IncomparableError(use.problem)
         markers = {path for path in use.written if _is_marker(path, folder)}
-        wanted = read | {(FILE, path) for path in use.written - markers if os.path.isfile(path)}
-        has_relative = _history.of_worker.has_relative
+        wanted = self._opened() - {(FILE, path) for path in markers}
+        blocks = b"".join(map(_retained_block, range(len(_audit.retained) // MANY)))
+        has_relative = use.has_relative
         settings = [os.fsdecode(path) for path in of_class.get(_wire.MEMO_PATHS, ())]
         settings = [name for name in settings if os.path.normpath(os.path.join(folder, name)) not in markers]
         for name in sorted({*named, *returned, *settings}):
@@ -106,12 +128,42 @@ class Call:
             wanted.add((PLACE, "the job's folder, which its result names,"))
         if not wanted and not blocks:
             return b""
-        if len(wanted) > MAX_FILES:
+        if max(len(wanted), len(_audit.retained)) > MAX_FILES:
             raise IncomparableError(f"it uses over {MAX_FILES:,} files")
         stamps = {condition: _conditions.stamp(*condition) for condition in wanted}
-        if has_relative:
+        if has_relative or _audit.has_relative:
             stamps[WORKING_DIR, "the working directory"] = _conditions.stamp_of_working_dir(folder)
         return _conditions.encode(stamps) + blocks
+
+    def _opened(self) -> set[Condition]:
+        use = self.use
+        wanted = {(CODE, name) for name in use.code}
+        wanted |= {(FILE, path) for path in use.written if os.path.isfile(path)}
+        wanted |= {(FILE, path) for path, was in use.may_have_read.items() if was == _conditions.version(path)}
+        latest = itertools.islice(reversed(_audit.retained.items()), len(_audit.retained) % MANY)
+        for path, version in itertools.chain(use.read.items(), latest):
+            if path not in use.written:
+                wanted.add(_of_read(path, version, path in use.listed or path in _audit.retained))
+        return wanted
+
+
+def _of_read(path: str, version: Version, may_be_listed: bool) -> Condition:
+    now = _conditions.version(path)
+    if now is not None and now != version:
+        raise IncomparableError(f"{path} has changed since its worker has read it")
+    if now is not None or not may_be_listed:
+        return FILE, path
+    if os.path.isdir(path):
+        return NAMES, path
+    return MATCHES if glob.has_magic(path) else FILE, path
+
+
+@functools.cache
+def _retained_block(number: int) -> bytes:
+    """Describe MANY retained files once, for all later calls. MAX_FILES bounds the number of blocks."""
+    files = itertools.islice(_audit.retained.items(), number * MANY, (number + 1) * MANY)
+    wanted = [_of_read(path, version, may_be_listed=True) for path, version in files]
+    return _conditions.encode({condition: _conditions.stamp(*condition) for condition in wanted}, is_shared=True)
 
 
 def _is_marker(path: str, working_dir: str) -> bool:

@@ -22,7 +22,7 @@ from raygo._env import _parent
 from raygo._protocol._wire import U32
 from raygo._worker._cache._recent import Recent
 
-MAX_FILES = 10_000  # of a worker, and of a folder
+MAX_FILES = 10_000  # of a call, and of a folder
 MANY = 64  # files, from which calls share a look at them
 _HINT = 3  # characters of each stamp that are stored, only to name what has changed
 _MAX_READ = 16 << 20  # bytes of a file or a folder that count by content. The rest counts by place, size and time.
@@ -72,7 +72,7 @@ def version(path: str) -> Version:
     return (info.st_size, info.st_mtime_ns, info.st_ctime_ns, info.st_ino) if stat.S_ISREG(info.st_mode) else None
 
 
-def _files_in(folder: str) -> Iterator[str]:
+def files_in(folder: str) -> Iterator[str]:
     """List the files below a folder in a fixed order, without those in hidden folders."""
     steps = 0
     for parent, folders, names in os.walk(folder, followlinks=True):
@@ -111,7 +111,7 @@ def _of_file(path: str, room: int = _MAX_READ) -> object:
 def stamps_in(folder: str, logs: Container[str]) -> dict[Condition, str]:
     """Describe each file below a folder, apart from logs."""
     stamps, room = {}, _MAX_READ
-    for path in _files_in(folder):
+    for path in files_in(folder):
         if path not in logs:
             size = (version(path) or [0])[0]
             kind = FILE if size <= room else UNREAD

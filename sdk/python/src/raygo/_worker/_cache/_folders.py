@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 
 from raygo._worker._cache import _audit, _conditions
@@ -37,7 +38,7 @@ def describe(folder: str, before: set[str] | None, use: _audit.Use) -> bytes:
     Later calls add to a folder for output. If those files counted, a second run could reuse only the last call.
     """
     inside = os.path.join(folder, "")
-    if not use.has_subprocess and any(path.startswith(inside) for path in (*use.written, *use.appended)):
+    if not use.has_subprocess and any(path.startswith(inside) for path in use.written):
         return _present_files(folder)
     added = _names(folder) - before if before is not None else set()
     if added:
@@ -52,9 +53,9 @@ def describe(folder: str, before: set[str] | None, use: _audit.Use) -> bytes:
 
 
 def _present_files(folder: str) -> bytes:
-    def look() -> tuple[bytes, bool]:
-        stamps = _conditions.stamps_in(folder, _audit.logs)
-        is_large = len(stamps) >= MANY
-        return _conditions.encode(stamps, is_shared=is_large), is_large
-
-    return _conditions.recent.get(folder, look)
+    """A small folder for output may have the call's inputs too. A large one has the outputs of other calls."""
+    with os.scandir(folder) as entries:
+        listings = entries, _conditions.files_in(folder)  # the second reads and sorts a whole directory
+        if any(next(itertools.islice(listing, MANY, None), None) for listing in listings):
+            return b""
+    return _conditions.encode(_conditions.stamps_in(folder, _audit.logs))

@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterator
 
 from raygo._env import _runtime_env, _search
-from raygo._worker._cache import _audit, _conditions, _history
+from raygo._worker._cache import _audit, _conditions
 
 # The user's modules that the import has brought, with their files, and what it has read, as it was then.
 _own: dict[str, str] = {}
@@ -27,12 +27,13 @@ def load() -> None:
     names = _runtime_env.current()["shared_modules"]
     before, began = set(sys.modules), time.time_ns()
     use = _audit.Use()
+    use.function = load
     with use:
         for name in names:
             importlib.import_module(name)
     outputs = use.written | use.appended
     read = {path: version for path, version in use.read.items() if path not in outputs}
-    _history.of_worker.shared_import = use
+    _audit.retain(use, read)
     _versions.update(read)
     _listings.update({folder: _names_in(folder) for folder in use.listed})
     _own.update(_search.own_modules(sys.modules.keys() - before))
@@ -69,7 +70,8 @@ def _drop_if_stale() -> None:
     print("raygo: this worker imports shared_modules by itself, since they have just changed", file=sys.stderr)
     for name in _own:
         sys.modules.pop(name, None)
-    _history.of_worker.shared_import = None
+    for path in _versions:
+        _audit.retained.pop(path, None)
     _is_imported = False
 
 
