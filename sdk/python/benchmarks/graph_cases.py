@@ -21,6 +21,8 @@ class System(NamedTuple):
     remote: Callable[[Callable[..., Any]], Callable[..., Any]]
     get: Callable[[list[Any]], Any]
     wait: Callable[[list[Any]], Any]  # without fetching the values
+    put: Callable[[Any], Any]
+    remote_with_results: Callable[[Callable[[], Any], int], Callable[[], list[Any]]]
 
 
 def noise(size: int) -> np.ndarray:

@@ -9,14 +9,16 @@ import contextlib
 import functools
 import importlib.metadata
 import json
+import operator
 import os
 import re
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 import graph_table
 import hosts
@@ -24,8 +26,9 @@ import page
 import turns
 from graph_cases import MIB, Case, Measured, System, Tasks, array_cases
 from turns import Figures
+from uneven_cases import UnevenTasks
 
-PARTS = ["tasks", "go", "arrays"]
+PARTS = ["tasks", "go", "arrays"]  # those of the manual
 GO_PROGRAM = "GRAPHS_GO_PROGRAM"  # the variable that tells a turn where it was built
 STORE = 1024 * MIB
 
@@ -54,7 +57,18 @@ def connect_to_dask(args: argparse.Namespace) -> System:
 
     client = distributed.Client(hosts.HEAD)
     client.wait_for_workers(args.hosts, timeout=300)
-    return System(lambda f: functools.partial(client.submit, f, pure=False), client.gather, distributed.wait)
+
+    def submit_and_unpack(function: Callable[[], Any], results: int) -> list[Any]:
+        whole = client.submit(function, pure=False)
+        return [client.submit(operator.getitem, whole, index) for index in range(results)]
+
+    return System(
+        remote=lambda f: functools.partial(client.submit, f, pure=False),
+        get=client.gather,
+        wait=distributed.wait,
+        put=client.scatter,
+        remote_with_results=lambda f, results: functools.partial(submit_and_unpack, f, results),
+    )
 
 
 def connect_to_ray(args: argparse.Namespace) -> System:
@@ -71,7 +85,11 @@ def connect_to_ray(args: argparse.Namespace) -> System:
 
         dask.config.set(scheduler=ray_dask_get)
     return System(
-        lambda f: ray.remote(f).remote, ray.get, lambda refs: ray.wait(refs, num_returns=len(refs), fetch_local=False)
+        remote=lambda f: ray.remote(f).remote,
+        get=ray.get,
+        wait=lambda refs: ray.wait(refs, num_returns=len(refs), fetch_local=False),
+        put=ray.put,
+        remote_with_results=lambda f, results: ray.remote(num_returns=results)(f).remote,
     )
 
 
@@ -117,7 +135,12 @@ def measure(args: argparse.Namespace) -> Figures:
 
     system = connect_to_dask(args) if args.system == "dask" else connect_to_ray(args)
     slots = 1 if args.quick else sum(cpus_of_hosts(args))
-    parts = {"tasks": lambda slots: Tasks(system, slots).cases(), "go": go_cases, "arrays": array_cases}
+    parts = {
+        "tasks": lambda slots: Tasks(system, slots).cases(),
+        "uneven": lambda slots: UnevenTasks(system, slots).cases(),
+        "go": go_cases,
+        "arrays": array_cases,
+    }
     for name, case in parts[args.part](slots).items():
         if re.search(args.only, name):
             case(measured(name))
@@ -156,7 +179,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--hosts", type=turns.count, default=4, help="that work (default 4)")
     parser.add_argument("--cpus", nargs="+", type=turns.count, default=[2], help="of the hosts, in turn (default 2)")
     parser.add_argument("--link", type=float, default=10, metavar="MIB", help="a second, each way (default 10)")
-    parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS)
+    parser.add_argument("--parts", nargs="+", choices=[*PARTS, "uneven"], default=PARTS)
     parser.add_argument("--only", default="", metavar="REGEXP", help="measure only the cases that this finds")
     parser.add_argument("--page", action="store_true", help="save the figures, and write the manual's section")
     parser.add_argument("--note", default="", help='on the conditions, for the page: "while other programs ran"')

@@ -33,7 +33,7 @@ SCRIPTS = {
     "transfers": (["nodes", "spill"], True),
     "links": (["limited", "distant", "busy"], True),
     "hosts": (["3"], True),
-    "graphs": (["tasks"], True),
+    "graphs": (["tasks", "uneven"], True),
 }
 PARTS = ["go-examples", "python-examples", "go", "peers", *SCRIPTS]
 
