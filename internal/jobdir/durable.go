@@ -84,13 +84,25 @@ func (f *Folder) checkAfterReboot() {
 		}
 	}
 	given := t.given.withoutSizes()
+	// A task does not wait for a sync of the lists. Without them, only the time tells which files were unpacked.
+	isListLost := t.isEmptied(givenByPeer) || t.isEmptied(givenByWorker)
 	for e := range t.entries("") {
+		changed := t.changed(e.Path)
+		isBackdated := changed.Sub(time.Unix(0, e.Modified)) > coarsestClock-time.Second
 		switch {
 		case e.Link != "", e.Unreadable != "":
 		case given[stampOf(e.Path, 0, e.Modified)]:
 			_ = t.root.Remove(e.Path) // or it is listed
-		case t.changed(e.Path).After(safe):
+		case changed.After(safe):
 			f.Unsynced++
+			if isListLost && isBackdated && e.Size == 0 {
+				_ = t.root.Remove(e.Path)
+			}
 		}
 	}
+}
+
+func (t *tree) isEmptied(list string) bool {
+	info, err := t.root.Lstat(list)
+	return err == nil && info.Size() == 0
 }

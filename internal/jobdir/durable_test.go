@@ -57,3 +57,24 @@ func TestAFileThatWasCutShortOnItsWayToARestartIsNoVersion(t *testing.T) {
 		t.Errorf("the versions are %+v", versions)
 	}
 }
+
+func TestAnEmptiedFileTakesNoNameFromAWholeOne(t *testing.T) {
+	whole, cut := open(newShelf(t)), open(newShelf(t))
+	whole.write("weights", "model")
+	must(backdate(whole.root(t), "model", ""))
+	cut.write("", "model")
+	cut.Unsynced = 1
+	if versions := look(t, whole, cut).Files["model"]; len(versions) != 2 || versions[0].Size == 0 {
+		t.Errorf("the versions are %+v", versions)
+	}
+}
+
+func TestEmptiedInputsAreNoResultsEvenIfTheirListIsLost(t *testing.T) {
+	for _, list := range []string{givenByPeer, givenByWorker} {
+		f := open(newShelf(t))
+		f.write("", list, "input", "done")
+		must(backdate(f.root(t), "input", ""))
+		f.checkAfterReboot()
+		wantNames(t, look(t, f), NameOf("done"))
+	}
+}

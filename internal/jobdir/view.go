@@ -86,8 +86,20 @@ func Look(ctx context.Context, folders []Reachable) *View {
 		return cmp.Or(cmp.Compare(b.Modified, a.Modified), cmp.Compare(b.Size, a.Size),
 			cmp.Compare(b.In.AsOf, a.In.AsOf), cmp.Compare(a.Path, b.Path))
 	})
+	// What a power cut may have emptied comes last, so that it takes no name from a file with content.
+	var emptied []File
 	for _, f := range all {
-		if f.Name != "" && !outdated[f.stamp()] {
+		switch {
+		case f.Name == "" || outdated[f.stamp()]:
+		case f.In.Unsynced > 0 && f.Size == 0 && f.Link == "":
+			emptied = append(emptied, f)
+		default:
+			v.add(ctx, f)
+		}
+	}
+	outdated = outdated.withoutSizes()
+	for _, f := range emptied {
+		if !outdated[f.stamp()] {
 			v.add(ctx, f)
 		}
 	}
