@@ -131,7 +131,7 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&n.Listen, "listen", nil, "`MULTIADDR` or host:port to listen on; "+
 		"only loopback without a cluster (repeatable; default as last given in a cluster, else 127.0.0.1)")
 	fs.StringArrayVar(&n.Announce, "announce", nil,
-		"`ADDRESS` to advertise besides --listen, such as a router's: an IP, a name, host:port or a multiaddr "+
+		"`ADDRESS` at which others reach this peer, such as a router's: an IP, a name, host:port or a multiaddr "+
 			"(repeatable)")
 	fs.StringArrayVar(&n.Bootstrap, "bootstrap", nil,
 		"`MULTIADDR` or host:port of a peer to connect to first; a DNS name may resolve to several peers (repeatable)")

@@ -36,7 +36,8 @@ func (x *analysis) explain(cause string) (finding, advice string) {
 	case ipc.CauseQueue:
 		return x.explainQueue(function)
 	case ipc.CauseStarting:
-		return fmt.Sprintf("Tasks waited for worker processes to start, mostly those of %s on %s.", function, host),
+		return fmt.Sprintf("Tasks waited for worker processes to start and to load any shared modules, "+
+				"mostly those of %s on %s.", function, host),
 			"Give each process more work: run longer jobs, keep actors, and avoid max_calls and many different " +
 				"environments. Install packages on the machines beforehand."
 	case ipc.CauseFetching:
