@@ -17,7 +17,7 @@ from pathlib import Path
 
 from peers import run, until, wheel, write
 
-NO_DISKS = 77
+NO_DISKS, TIMED_OUT = 77, 124
 SHUT_DOWN, KEEP_JOURNAL = 0x8004587D, 1
 TOP, SEED, ROUNDS = Path(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3])
 WORK = """
@@ -140,6 +140,14 @@ def one_round(number, hosts, draw):
     victim.python(*work(2 * number))
 
 
+def wait_for_jobs_without_history(host):
+    listed = json.loads(host.raygo("list", "jobs", "--format=json").stdout)
+    jobs = [row["job_id"] for row in listed["rows"] if row["state"] == "UNKNOWN" and row.get("history_cut")]
+    waits = [subprocess.Popen(["raygo", "wait", "--timeout=2m", job], env=host.env) for job in jobs]
+    codes = [wait.wait() for wait in waits]
+    assert TIMED_OUT not in codes, (jobs, codes)
+
+
 def main():
     run("mount", "-t", "tmpfs", "none", "/run")
     os.environ.update(XDG_DATA_HOME="/run/data", XDG_RUNTIME_DIR="/run")
@@ -152,6 +160,7 @@ def main():
     draw = random.Random(SEED)
     for number in range(ROUNDS):
         one_round(number, hosts, draw)
+    wait_for_jobs_without_history(hosts[0])
 
 
 main()
