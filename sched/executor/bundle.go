@@ -187,7 +187,7 @@ func (x *Executor) ledgerSoon(longRun time.Duration) *ledger {
 			stays = !x.mayEndSoon(msg.When(a.ticket.Since), longRun)
 		}
 		if stays {
-			later.add(&a.slot, -1)
+			later.add(a.heldSince(longAgo), -1)
 		}
 	}
 	for _, b := range x.bundles {

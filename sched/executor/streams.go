@@ -59,6 +59,17 @@ func (a *attempt) goesLast() bool {
 	return a.lead != nil && a.worker.paused && !a.lead.isRead && demand.cpu > 0 && demand.gpu == 0
 }
 
+// heldSince is the part of a long task's slot that it has held since a time in Unix nanoseconds. A stream that has
+// offered its CPU meanwhile is expected to do so again.
+func (a *attempt) heldSince(longAgo int64) *reservation {
+	if a.lead == nil || a.class.demand.gpu > 0 || a.lead.resumedAt.UnixNano() < longAgo {
+		return &a.slot
+	}
+	withoutCPU := a.slot
+	withoutCPU.lent = true
+	return &withoutCPU
+}
+
 // awaitSpareCPU queues an unread stream for ResumeUnread.
 func (a *attempt) awaitSpareCPU() {
 	x := a.class.x
