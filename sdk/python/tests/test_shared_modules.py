@@ -100,6 +100,9 @@ ALL = random, nr, random.Random({seed}), nr.default_rng({seed}), nr.RandomState(
         ("import socket\nPAIR = socket.socketpair()", "", "they keep socket"),
         ("import multiprocessing\nLOCK = multiprocessing.get_context('fork').Lock()", "", "since they"),
         ("import raygo\nraygo.put(1)", "", "used the job"),
+        ("import atexit\natexit.register(print)", "", "model has registered an exit handler"),
+        ("import weakref\nweakref.finalize(os, print)", "", "model has registered an exit handler"),
+        ("import tempfile\nos.close(tempfile.mkstemp()[0])", "", "they have made"),
         ("", "num_gpus=1", "with GPUs"),
     ],
 )
@@ -149,6 +152,19 @@ def test_each_worker_has_its_own_temporary_folder(peer, tmp_path):
     assert "they have made" in drive(peer, tmp_path, module, "assert len({*in_new_actors('FOLDER.name')}) == 2").stderr
 
 
-def test_a_seed_of_none_is_no_seed(peer, tmp_path):
-    module = "import numpy as np\nnp.random.seed(None)\nnp.random.rand(1000)"
-    drive(peer, tmp_path, module, "assert len({*in_new_actors('np.random.rand()')}) == 2 and loads() == 1")
+@pytest.mark.parametrize("generator", ["np.random", "np.random.RandomState(1)"])
+def test_a_seed_of_none_is_no_seed(peer, tmp_path, generator):
+    module = f"import numpy as np\nRNG = {generator}\nRNG.seed(None)\nRNG.randn(200_001)"
+    drive(peer, tmp_path, module, "assert len({*in_new_actors('RNG.randn()')}) == 2 and loads() == 1")
+
+
+@pytest.mark.parametrize(
+    ("library", "imports"),
+    [
+        ("FOLDER = tempfile.TemporaryDirectory(); atexit.register(print)", 1),
+        ("atexit.register(os.rmdir, tempfile.mkdtemp())", 2),
+    ],
+)
+def test_a_library_is_shared_unless_its_handler_may_remove_its_files(peer, tmp_path, library, imports):
+    module = f"import atexit, tempfile, numpy\nSCOPE = dict(globals(), __name__='numpy')\nexec({library!r}, SCOPE)"
+    drive(peer, tmp_path, module, f"assert loads() == {imports}")

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import gc
+import linecache
 import os
 import random
 import sys
@@ -14,8 +15,9 @@ import weakref
 from collections.abc import Iterator
 from typing import Any
 
+from raygo._worker._shared._recording import recording_in_module
+
 _NUMPY_ENTROPY = 16  # bytes that numpy draws for a generator without a seed
-_MT_WORDS, _MT_ROUNDS = 624, 256  # the state of a Mersenne Twister, and how often it is followed to its next
 _CHOSEN_SEEDS = 1 << 32  # torch's own seeds have more bits than those that people choose
 
 
@@ -26,6 +28,9 @@ class Seeds:
         self._of_python: weakref.WeakSet[random.Random] = weakref.WeakSet()
         self._of_numpy: list[Any] = []
         self._global_state: Any = None  # that of the module `random`, if it was seeded
+        self._random_states: list[Any] = []  # those that draw from `_of_numpy`
+        self._is_numpy_seeded = False  # whether the last `numpy.random.seed` had a seed
+        self._is_in_doubt = False  # whether some RandomState, which cannot be identified, had `seed(None)` called
 
     @contextlib.contextmanager
     def watching(self) -> Iterator[None]:
@@ -45,18 +50,36 @@ class Seeds:
             data = os.urandom(size)
             if size == _NUMPY_ENTROPY:
                 drawn.add(int.from_bytes(data, "big"))
+                self._is_in_doubt |= _is_in_seed_call()
             return data
 
         self._of_python.add(module._inst)
         module.Random.seed = seed
         module.seed, module._urandom = module._inst.seed, urandom
-        yield
+        with recording_in_module("numpy.random", "seed", self._note_seed):
+            yield
         module.Random.seed, module.seed, module._urandom = seed_instance, seed_global, os.urandom
         if module._inst not in self._of_python:
             self._global_state = random.getstate()
         if numpy := sys.modules.get("numpy.random"):
-            generators = [each for each in gc.get_objects() if issubclass(type(each), numpy.BitGenerator)]
-            self._of_numpy = [each for each in generators if _entropy(each) in drawn or _is_reseeded(each, drawn)]
+            self._choose_of_numpy(numpy, drawn)
+
+    def _note_seed(self, _result: None, args: list[Any]) -> None:
+        self._is_numpy_seeded = any(arg is not None for arg in args)
+
+    def _choose_of_numpy(self, numpy: Any, drawn: set[int]) -> None:
+        def is_unseeded(bits: Any) -> bool:
+            if bits._seed_seq is not None:
+                return _entropy(bits) in drawn
+            return not self._is_numpy_seeded if bits is numpy.mtrand._rand._bit_generator else self._is_in_doubt
+
+        kinds = numpy.BitGenerator, numpy.RandomState
+        for each in [each for each in gc.get_objects() if issubclass(type(each), kinds)]:
+            if isinstance(each, numpy.RandomState):
+                if is_unseeded(each._bit_generator):
+                    self._random_states.append(each)
+            elif is_unseeded(each):
+                self._of_numpy.append(each)
 
     def renew(self) -> None:
         """In a new worker: seed them."""
@@ -66,6 +89,8 @@ class Seeds:
             random.setstate(self._global_state)
         for bits in self._of_numpy:
             bits.__init__()
+        for state in self._random_states:  # normal values come in pairs, and it may have kept the second
+            state.set_state({**state.get_state(legacy=False), "has_gauss": 0})
         torch = sys.modules.get("torch")
         if torch and torch.initial_seed() >= _CHOSEN_SEEDS:
             torch.default_generator.seed()
@@ -76,14 +101,9 @@ def _entropy(bits: Any) -> int | None:
     return entropy if isinstance(entropy, int) else None
 
 
-def _is_reseeded(bits: Any, drawn: set[int]) -> bool:
-    """`numpy.random.seed(None)` keeps no record of its entropy, so that is told by the state that it leads to."""
-    if bits._seed_seq is not None or type(bits).__name__ != "MT19937":
-        return False
-    key = bits.state["state"]["key"]
-    for twin in map(type(bits), drawn):
-        for _ in range(_MT_ROUNDS):
-            if (twin.state["state"]["key"] == key).all():
-                return True
-            twin.random_raw(_MT_WORDS)
-    return False
+def _is_in_seed_call() -> bool:
+    """Say whether a `seed` method is drawing entropy. Those of numpy are compiled, so only the caller's line tells."""
+    frame = sys._getframe()
+    while frame.f_back and frame.f_globals.get("__name__") in (__name__, "random"):
+        frame = frame.f_back
+    return ".seed(" in linecache.getline(frame.f_code.co_filename, frame.f_lineno)

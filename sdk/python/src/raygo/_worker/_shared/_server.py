@@ -13,18 +13,16 @@ import gc
 import os
 import stat
 import sys
-import tempfile
 import threading
 import time
-import weakref
 from collections.abc import Callable, Iterator
 from typing import Any, NoReturn
 
-from raygo._calls import _own_code
 from raygo._platform import _linux
 from raygo._worker import _streams
 from raygo._worker._cache import _audit
 from raygo._worker._shared import _modules
+from raygo._worker._shared._cleanups import Cleanups
 from raygo._worker._shared._seeds import Seeds
 
 _OPENMP = ("libgomp", "libomp", "libiomp")
@@ -41,8 +39,9 @@ class Server:
         """Import the modules, and call `refuse` with the reason if workers cannot share them."""
         inherited = _linux.open_files()
         self._seeds = Seeds()
+        cleanups = Cleanups()
         try:
-            with self._seeds.watching(), _serial_tokenizers(), _rare_collections(), _temporaries() as made:
+            with self._seeds.watching(), _serial_tokenizers(), _rare_collections(), cleanups.watching():
                 _modules.load()
         except (Exception, SystemExit) as error:
             refuse(f"importing them in the fork server raised {error!r}")
@@ -51,10 +50,8 @@ class Server:
             stream.restore()  # ends an unfinished line
         _release_services()
         opened = {number: name for number, name in _linux.open_files().items() if number not in inherited}
-        if obstacle := _obstacle(opened):
+        if obstacle := _obstacle(opened) or cleanups.obstacle():
             refuse(obstacle)
-        for path in filter(os.path.exists, made):
-            refuse(f"they have made {path}, which the first worker to end would take from all. Make it on first use")
         self._readers = [number for number in opened if _is_reader(number)]
         for path, permissions in _linux.mapped_files():  # native code opens weights without an audit event
             if permissions != "rw-s" and _audit.is_users_file(path):
@@ -82,28 +79,6 @@ def _serial_tokenizers() -> Iterator[None]:
         del os.environ[name]
         if before is not None:
             os.environ[name] = before
-
-
-@contextlib.contextmanager
-def _temporaries() -> Iterator[list[str]]:
-    """List the temporary folders that the user's code makes. Those of libraries stay until the job ends."""
-    module: Any = tempfile
-    original, made = module.mkdtemp, list[str]()
-
-    def mkdtemp(*args: Any, **kwargs: Any) -> Any:
-        path, caller = original(*args, **kwargs), sys._getframe(1)
-        if caller.f_globals is vars(tempfile) and caller.f_back:
-            caller = caller.f_back
-        if module.mkdtemp is mkdtemp and _own_code.is_own(caller.f_globals.get("__name__")):
-            made.append(path)
-        return path
-
-    module.mkdtemp = mkdtemp
-    yield made
-    module.mkdtemp = original
-    for finalizer, info in list(vars(weakref.finalize)["_registry"].items()):
-        if isinstance(info.weakref(), tempfile.TemporaryDirectory):
-            finalizer.detach()
 
 
 @contextlib.contextmanager
