@@ -150,7 +150,8 @@ func (out *outbound) pause(ctx context.Context, behind int, w *waiter) error {
 	switch {
 	case !opts.HasDefaultBackpressure():
 	case !isFinal(opts, behind, out.ahead):
-		patience := out.window.pause(opts, behind, out.ahead, out.counted > 0)
+		isRead := out.counted > 1 // The first item counts as taken once it is awaited.
+		patience := out.window.pause(opts, behind, out.ahead, isRead)
 		if !r.w.s.welcome.PacesStreams { // Such a peer resumes a stream before it starts any task.
 			patience = readPause
 		}

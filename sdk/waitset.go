@@ -254,9 +254,7 @@ func (sc *scope) waitFor(
 			return nil, errChanged
 		}
 		verified = true
-		set.askForFirstItems(n - len(got))
-		if err = sc.wait(wctx, ipc.BlockWait, &set.w, pollGrace); err != nil && conf.bounded && ctx.Err() == nil &&
-			wctx.Err() != nil {
+		if err = sc.awaitMembers(wctx, set); err != nil && conf.bounded && ctx.Err() == nil && wctx.Err() != nil {
 			err = errWaitTimeout
 		}
 	}
@@ -386,7 +384,7 @@ func (sc *scope) nextOf(ctx context.Context, set *waitSet) (int32, error) {
 		set.w.left = 1
 		set.w.done.Store(false)
 		sc.s.mu.Unlock()
-		if err := sc.wait(ctx, ipc.BlockWait, &set.w, pollGrace); err != nil {
+		if err := sc.awaitMembers(ctx, set); err != nil {
 			return 0, err
 		}
 	}

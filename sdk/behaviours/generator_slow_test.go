@@ -66,6 +66,21 @@ func TestBackpressure(t *testing.T) {
 			t.Fatal("a generator that nobody waits for has started")
 		}
 	})
+	t.Run("a wait for many endless generators starts them all", func(t *testing.T) {
+		dir := t.TempDir()
+		ctx := peertest.Start(t, node.Config{CPUs: 1}).DriverFor(t)
+		streams := make([]*raygo.Stream[int], 6)
+		for i := range streams {
+			streams[i] = marks.Remote(ctx, 1<<20, dir)
+			t.Cleanup(streams[i].Close)
+		}
+		if _, _, err := raygo.Wait(ctx, streams, len(streams)); err != nil {
+			t.Fatal(err)
+		}
+		if fileExists(filepath.Join(dir, "65535")) {
+			t.Fatal("a generator kept its CPU until its final limit")
+		}
+	})
 	t.Run("dropped", func(t *testing.T) { // behaviour 196
 		ctx := p.DriverFor(t)
 		dir := t.TempDir()

@@ -25,7 +25,7 @@ def test_an_unread_stream_leaves_its_gpu_and_its_worker_to_the_next(peer, tmp_pa
         raygo.wait(streams, num_returns=6)
         pids = [raygo.get(ref) for stream in reversed(streams) for ref in stream]
         assert len(pids) == 600
-    assert len(set(pids)) == 1
+    assert len(set(pids)) <= 3  # the wait may have asked for some
     """
     peer.drive(tmp_path, script)
 
@@ -223,3 +223,26 @@ def test_only_awaited_generators_get_the_cpu_of_unread_streams(where, request, t
     """
     peer = request.getfixturevalue(where)
     peer.drive(tmp_path, script)
+
+
+@pytest.mark.parametrize("where", ["peer", "without_cpus"])
+def test_polls_waits_and_groups_get_the_cpu_of_endless_streams(where, request, tmp_path):
+    script = """
+    @raygo.remote
+    def batches():
+        while True:
+            time.sleep(0.002)
+            yield 1
+
+    streams = [batches.remote() for _ in range(30)]
+    raygo.wait(streams[:1])
+    time.sleep(1.5)  # it now counts as a long task
+    group = raygo.util.placement_group([{"CPU": 1}])
+    raygo.get(group.ready())
+    raygo.util.remove_placement_group(group)
+    while not streams[-1].next_ready():
+        time.sleep(0.01)
+    raygo.wait(streams[-6:-1], num_returns=5)
+    assert not streams[10].next_ready()
+    """
+    request.getfixturevalue(where).drive(tmp_path, script)

@@ -8,7 +8,7 @@ import weakref
 from collections.abc import Iterable
 from typing import Generic, NoReturn, TypeVar
 
-from raygo._objects import _reach
+from raygo._objects import _pace, _reach
 from raygo._objects._refs import CompletionRef, ObjectRef
 from raygo._objects._session import Completion, Session, Stream
 from raygo._objects._unread import Call
@@ -17,9 +17,6 @@ from raygo._protocol._ids import TaskID
 from raygo.exceptions import GetTimeoutError
 
 T = TypeVar("T", covariant=True)
-
-# The most ready items that a `wait` may lack and still have generators started for it. Each may need its own worker.
-_MOST_AWAITED = 4
 
 
 class ObjectRefGenerator(Generic[T]):
@@ -158,11 +155,15 @@ class ObjectRefGenerator(Generic[T]):
 
     def next_ready(self) -> bool:
         """Return whether `next` would return a ref without waiting."""
+        self._ask_in_turn()
+        return self._has_next()
+
+    def _has_next(self) -> bool:
         return self._stream.taken < self._stream.produced + (self._stream.failure is not None)
 
     def is_finished(self) -> bool:
         """Return whether the task has ended and every ref was taken."""
-        return self._stream.ended and not self.next_ready()
+        return self._stream.ended and not self._has_next()
 
     def task_id(self) -> TaskID:
         """Return the ID of the task."""
@@ -185,14 +186,18 @@ class ObjectRefGenerator(Generic[T]):
             first = [_wire.object_id(self._task, 0)]
             self._session.send_later(_wire.id_frames(_wire.BORROW, first) + _wire.id_frames(_wire.RELEASE, first))
 
+    def _ask_in_turn(self) -> None:
+        if self._may_be_queued() and not self._stream.ended and _pace.admits(self._session, self._task):
+            self._ask_for_first()
+
     def _ready(self) -> bool:
-        return self._stream.ended or self.next_ready()
+        return self._stream.ended or self._has_next()
 
     def _take(self) -> ObjectRef[T] | None:
         """Consume the next item and tell the peer so. Return its ref, or None if there is none now."""
         session, stream = self._session, self._stream
         with session.lock:
-            if not self.next_ready() or stream.session is not session:
+            if not self._has_next() or stream.session is not session:
                 return None
             entry = session.borrow(_wire.object_id(self._task, stream.taken))
             ref: ObjectRef[T] = ObjectRef(entry)
@@ -206,12 +211,14 @@ class ObjectRefGenerator(Generic[T]):
         return ref
 
 
-def ask_for_first_items(waitables: Iterable[object], lacking: int) -> None:
-    """See to it that as many generators are under way as a `wait` lacks ready items."""
-    if lacking > _MOST_AWAITED:
-        return
+def ask_for_next(waitables: Iterable[object], lacking: int) -> bool:
+    """Ask for a queued generator if fewer are under way than a `wait` lacks. Say whether it may need more."""
     pending = [item for item in waitables if type(item) is ObjectRefGenerator and not item._ready()]
     queued = [generator for generator in pending if generator._may_be_queued()]
-    under_way = len(pending) - len(queued)
-    for generator in queued[: max(lacking - under_way, 0)]:
-        generator._ask_for_first()
+    if not queued or len(pending) - len(queued) >= lacking:
+        return False
+    if lacking == 1:
+        queued[0]._ask_for_first()
+        return False
+    queued[0]._ask_in_turn()
+    return True

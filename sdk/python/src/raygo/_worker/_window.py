@@ -38,7 +38,8 @@ class Window:
         self._keeps_resources = any(map(options.get, _KEPT))
         self._peer_paces = peer_paces
         self._resumed_at = 0.0
-        self._is_read = self._has_warned = False
+        self._taken = 0
+        self._has_warned = False
 
     def add(self, size: int) -> None:
         """Count an item that was sent."""
@@ -50,7 +51,8 @@ class Window:
         options, sizes = self._options, self._sizes
         while sizes and len(sizes) > unread:
             self._bytes -= sizes.popleft()
-            self._scale, self._is_read = 1, True
+            self._scale = 1
+            self._taken += 1
         if not sizes or options.get(_wire.FIXED_YIELDS):
             return True
         if self._scale > 1 and self.is_final():
@@ -68,7 +70,8 @@ class Window:
         if self.is_final():
             self._warn()
             return None, _wire.IN_GET
-        return _READ_PAUSE if self._is_read or not self._peer_paces else _BRIEF_PAUSE, _wire.IN_AHEAD
+        is_read = self._taken > 1  # the first item counts as taken once it is awaited
+        return _READ_PAUSE if is_read or not self._peer_paces else _BRIEF_PAUSE, _wire.IN_AHEAD
 
     def due_offer(self) -> float:
         """Return the seconds for which to offer the CPU now, or 0. A GPU should not stand idle for that."""
