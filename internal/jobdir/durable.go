@@ -85,24 +85,27 @@ func (f *Folder) checkAfterReboot() {
 	}
 	given := t.given.withoutSizes()
 	// A task does not wait for a sync of the lists. Without them, only the time tells which files were unpacked.
-	isListLost := t.isEmptied(givenByPeer) || t.isEmptied(givenByWorker)
+	peersEnd, workersEnd := t.endOfLostList(givenByPeer), t.endOfLostList(givenByWorker)
 	for e := range t.entries("") {
 		changed := t.changed(e.Path)
 		isBackdated := changed.Sub(time.Unix(0, e.Modified)) > coarsestClock-time.Second
+		wasUnpacked := isBackdated && changed.After(safe) && (changed.Before(peersEnd) || changed.Before(workersEnd))
 		switch {
 		case e.Link != "", e.Unreadable != "":
-		case given[stampOf(e.Path, 0, e.Modified)]:
+		case given[stampOf(e.Path, 0, e.Modified)], wasUnpacked && e.Size == 0:
 			_ = t.root.Remove(e.Path) // or it is listed
 		case changed.After(safe):
 			f.Unsynced++
-			if isListLost && isBackdated && e.Size == 0 {
-				_ = t.root.Remove(e.Path)
-			}
 		}
 	}
 }
 
-func (t *tree) isEmptied(list string) bool {
+// endOfLostList returns when the last file of a list was in place, or the zero time unless a power cut has emptied it.
+func (t *tree) endOfLostList(list string) time.Time {
+	const renaming = 20 * time.Millisecond
 	info, err := t.root.Lstat(list)
-	return err == nil && info.Size() == 0
+	if err != nil || info.Size() > 0 {
+		return time.Time{}
+	}
+	return info.ModTime().Add(renaming)
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/platform"
@@ -58,13 +59,13 @@ func TestAFileThatWasCutShortOnItsWayToARestartIsNoVersion(t *testing.T) {
 	}
 }
 
-func TestAnEmptiedFileTakesNoNameFromAWholeOne(t *testing.T) {
+func TestAFileThatTheProgramHasEmptiedIsNotRefilled(t *testing.T) {
 	whole, cut := open(newShelf(t)), open(newShelf(t))
 	whole.write("weights", "model")
 	must(backdate(whole.root(t), "model", ""))
 	cut.write("", "model")
-	cut.Unsynced = 1
-	if versions := look(t, whole, cut).Files["model"]; len(versions) != 2 || versions[0].Size == 0 {
+	cut.ID, cut.Unsynced, cut.AsOf = whole.ID, 1, whole.AsOf+1
+	if versions := look(t, whole, cut).Files["model"]; len(versions) != 1 || versions[0].Size != 0 {
 		t.Errorf("the versions are %+v", versions)
 	}
 }
@@ -72,9 +73,13 @@ func TestAnEmptiedFileTakesNoNameFromAWholeOne(t *testing.T) {
 func TestEmptiedInputsAreNoResultsEvenIfTheirListIsLost(t *testing.T) {
 	for _, list := range []string{givenByPeer, givenByWorker} {
 		f := open(newShelf(t))
-		f.write("", list, "input", "done")
+		f.write("", "input", "done")
 		must(backdate(f.root(t), "input", ""))
+		f.write("", list)
+		time.Sleep(50 * time.Millisecond)
+		f.write("", "copied")
+		must(backdate(f.root(t), "copied", ""))
 		f.checkAfterReboot()
-		wantNames(t, look(t, f), NameOf("done"))
+		wantNames(t, look(t, f), NameOf("copied"), NameOf("done"))
 	}
 }

@@ -86,20 +86,10 @@ func Look(ctx context.Context, folders []Reachable) *View {
 		return cmp.Or(cmp.Compare(b.Modified, a.Modified), cmp.Compare(b.Size, a.Size),
 			cmp.Compare(b.In.AsOf, a.In.AsOf), cmp.Compare(a.Path, b.Path))
 	})
-	// What a power cut may have emptied comes last, so that it takes no name from a file with content.
-	var emptied []File
+	emptied := outdated.withoutSizes()
 	for _, f := range all {
-		switch {
-		case f.Name == "" || outdated[f.stamp()]:
-		case f.In.Unsynced > 0 && f.Size == 0 && f.Link == "":
-			emptied = append(emptied, f)
-		default:
-			v.add(ctx, f)
-		}
-	}
-	outdated = outdated.withoutSizes()
-	for _, f := range emptied {
-		if !outdated[f.stamp()] {
+		isOutdated := outdated[f.stamp()] || f.In.Unsynced > 0 && emptied[f.stamp()]
+		if f.Name != "" && !isOutdated {
 			v.add(ctx, f)
 		}
 	}
@@ -166,9 +156,10 @@ func refill(ctx context.Context, files map[string]File, holders []*Reachable) {
 	}
 }
 
-// IsCutShort reports whether a file of a folder with Unsynced ones is worth less than an earlier copy of it.
+// IsCutShort reports whether a file of a folder with Unsynced ones is only a part of another copy of that
+// version. One with another time is another version, even if it is empty: programs empty their journals.
 func IsCutShort(file, earlier *ipc.FileEntry) bool {
-	return file.Size < earlier.Size && (file.Size == 0 || file.Modified == earlier.Modified)
+	return file.Size < earlier.Size && file.Modified == earlier.Modified
 }
 
 // replaced returns the versions that a folder has got from earlier runs of its program, and has changed or deleted.
@@ -188,7 +179,7 @@ func replaced(ctx context.Context, files map[string]File) stamps {
 func (v *View) add(ctx context.Context, f File) {
 	versions := v.Files[f.Name]
 	for i := range versions {
-		isPart := f.In.Unsynced > 0 && f.Modified == versions[i].Modified && f.Size < versions[i].Size
+		isPart := f.In.Unsynced > 0 && IsCutShort(&f.FileEntry, &versions[i].FileEntry)
 		if isPart || isSame(ctx, &versions[i], &f) {
 			return
 		}
