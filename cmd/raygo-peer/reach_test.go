@@ -39,8 +39,8 @@ func TestDoctorSaysHowThePeerIsReached(t *testing.T) {
 			"--port-map",
 		},
 		"a name without a port": {
-			[]string{"--cluster-key", key, "--announce", "/dns/localhost"},
-			map[string]string{"listens at": "/dns/localhost/tcp/", "hole punching": "on"},
+			[]string{"--cluster-key", key, "--announce", "gate.example"},
+			map[string]string{"listens at": "/dns/gate.example/tcp/", "hole punching": "on"},
 			map[string]bool{"reachable": true, "relay": true}, "",
 		},
 	} {

@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -18,9 +17,6 @@ import (
 
 // relayPoll is how often a peer that needs relays looks among its connections. The first look finds none.
 const relayPoll = 5 * time.Second
-
-// resolveWait bounds the time that a start spends on the names that the host announces.
-const resolveWait = 2 * time.Second
 
 // crossesNAT reports whether an option is on for which libp2p has to find out how others see this host.
 func (c *Config) crossesNAT() bool {
@@ -73,15 +69,15 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 // relayTag is libp2p's tag for connections to relays where this peer has a reservation.
 const relayTag = "autorelay"
 
-// advertised returns the function that picks the addresses to advertise. announce, if given, replaces those on
-// loopback. Addresses through relays on private networks are added, because libp2p leaves them out.
+// advertised returns the function that picks the addresses to advertise. Announced ones with a port replace the
+// host's own, and so can select a network. Beside a bare one, neighbours still find the inner addresses.
+// Addresses through relays on private networks are added, because libp2p leaves them out.
 func (c *Config) advertised(announce []ma.Multiaddr, self *late) func([]ma.Multiaddr) []ma.Multiaddr {
-	announced := resolve(announce)
+	keepsOwn := slices.ContainsFunc(announce, isBare)
 	return func(known []ma.Multiaddr) []ma.Multiaddr {
 		var all []ma.Multiaddr
-		isChosen := len(announced) > 0 && choosesInterface(announced, self.interfaces(known))
 		for _, a := range known {
-			if len(announce) == 0 || has(a, ma.P_CIRCUIT) || !manet.IsIPLoopback(a) && !isChosen {
+			if len(announce) == 0 || has(a, ma.P_CIRCUIT) || keepsOwn && !manet.IsIPLoopback(a) {
 				all = append(all, a)
 			}
 		}
@@ -95,33 +91,8 @@ func (c *Config) advertised(announce []ma.Multiaddr, self *late) func([]ma.Multi
 	}
 }
 
-// choosesInterface reports whether an announced IP address is one of this machine, and so not a router's. It then
-// names the network to use, such as InfiniBand beside Ethernet, and replaces all others.
-func choosesInterface(announced []net.IP, own []ma.Multiaddr) bool {
-	return slices.ContainsFunc(own, func(a ma.Multiaddr) bool {
-		ip, err := manet.ToIP(a)
-		return err == nil && !ip.IsLoopback() && slices.ContainsFunc(announced, ip.Equal)
-	})
-}
-
-// lookupIP is replaced in tests.
-var lookupIP = net.DefaultResolver.LookupIP
-
-// resolve returns the IP addresses that addresses have or name. A name that only others can resolve has none.
-func resolve(addresses []ma.Multiaddr) (all []net.IP) {
-	ctx, cancel := context.WithTimeout(context.Background(), resolveWait)
-	defer cancel()
-	for _, a := range addresses {
-		switch a[0].Code() {
-		case ma.P_IP4, ma.P_IP6:
-			all = append(all, a[0].RawValue())
-		case ma.P_DNS, ma.P_DNS4, ma.P_DNS6:
-			found, _ := lookupIP(ctx, "ip", a[0].Value())
-			all = append(all, found...)
-		}
-	}
-	return all
-}
+// isBare reports whether an announced address is only an IP or a name.
+func isBare(a ma.Multiaddr) bool { return len(a) == 1 && !has(a, ma.P_DNSADDR) }
 
 // Announced returns the addresses of Config.Announce, each with a port.
 func (h *Host) Announced() []ma.Multiaddr {
@@ -132,7 +103,7 @@ func (h *Host) Announced() []ma.Multiaddr {
 // withPorts gives the addresses that are only an IP or a name each port on which a host listens.
 func withPorts(announce []ma.Multiaddr, h host.Host) (all []ma.Multiaddr) {
 	for _, a := range announce {
-		if len(a) > 1 || has(a, ma.P_DNSADDR) {
+		if !isBare(a) {
 			all = append(all, a)
 			continue
 		}
@@ -168,16 +139,6 @@ func relayed(h host.Host) (all []ma.Multiaddr) {
 type late struct{ h atomic.Pointer[host.Host] }
 
 func (l *late) set(h host.Host) { l.h.Store(&h) }
-
-// interfaces returns the addresses at which the host listens. Those that libp2p knows may have a router's among them.
-func (l *late) interfaces(known []ma.Multiaddr) []ma.Multiaddr {
-	h := l.h.Load()
-	if h == nil {
-		return known
-	}
-	own, _ := (*h).Network().InterfaceListenAddresses() // without them, no address is left out
-	return own
-}
 
 // connected lists up to n connected members as candidate relays.
 func (l *late) connected(ctx context.Context, n int) <-chan peer.AddrInfo {
