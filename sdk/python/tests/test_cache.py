@@ -456,3 +456,29 @@ def test_a_submitted_script_finds_the_results_of_its_last_job(tmp_path):
 def test_bad_options_are_refused(options):
     with pytest.raises((TypeError, ValueError), match="memoize"):
         raygo.remote(**options)(abs)
+
+
+def test_a_full_stop_names_no_folder_and_a_lazy_setting_counts_for_each_function(project):
+    settings = """
+    import functools
+
+    class Settings:
+        @functools.cached_property
+        def rate(self):
+            return int(open("RATE".lower()).read())
+
+    @functools.cache
+    def get():
+        return Settings()
+    """
+    script = """
+    import settings
+    raygo.get(cached(lambda words: ran("count")).remote(["it", "sat", "."]))
+    print(raygo.get(cached(lambda: settings.get().rate).remote()))
+    print(raygo.get(cached(lambda: 10 * settings.get().rate).remote()))
+    """
+    write(project.folder, {"settings.py": settings, "rate": "2"})
+    project.run(script)
+    write(project.folder, {"rate": "3"})
+    assert project.run(script) == []
+    assert project.out.split() == ["3", "30"]

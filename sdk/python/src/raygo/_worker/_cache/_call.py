@@ -98,7 +98,7 @@ class Call:
         return _wire.frame(_wire.MEMO_NOTE, task + b"".join(fields))
 
     def _describe(
-        self, named: dict[str, bool], returned: Iterable[str], before: dict[str, set[str] | None], folder: str
+        self, named: dict[str, bool], returned: Iterable[str], before: dict[str, set[str]], folder: str
     ) -> bytes:
         use, of_class = self.use, self._class or {}
         if use.problem:
@@ -113,7 +113,8 @@ class Call:
             path = os.path.normpath(os.path.join(folder, name))
             # What an earlier call has appended to may be the input of this one.
             is_log = path in (use.appended if name in named else _audit.logs)
-            if is_log or _search.is_installed(path):
+            is_punctuation = not name.strip(".") and not named.get(name) and not use.has_subprocess
+            if is_log or is_punctuation or _search.is_installed(path):
                 continue
             if name in named and os.path.isdir(path):
                 blocks += _folders.describe(path, before[name], use)

@@ -79,8 +79,7 @@ class Stack:
         return marks
 
     def _has_running_method(self, value: Any) -> bool:
-        methods = (vars(base).get(code.co_name) for base in type(value).__mro__ for code in self._codes)
-        return any(type(method) is FunctionType and method.__code__ in self._codes for method in methods)
+        return any(code.co_name in vars(base) for base in type(value).__mro__[:-1] for code in self._codes)
 
     def _may_be_running(self, function: Any) -> bool:
         code: CodeType | None = getattr(function, "__code__", None)
