@@ -70,9 +70,9 @@ PARTS = [
         [("2.5", "3.5")],
         [],
     ),
-    # What the actor has taken from a setting stays as it was, and the setting is the new one.
+    # What the actor has taken from a setting stays as it was.
     *(
-        Part(text, f"[{taken}, repr({taken})]", "repr(kept[0]) == kept[1], FEES$", edits, [])
+        Part(text, f"[{taken}, repr({taken})]", "repr(kept[0]) == kept[1], FEES$", [], edits)
         for text, taken, edits in [
             ("FEES$ = {'a': [4], 'b': [9]}\nUSUAL$ = FEES$['a']", "USUAL$", [("4", "2"), ("['a']", "['b']")]),
             ("LOW$ = [4]\nFEES$ = {'a': LOW$, 'b': LOW$}", "FEES$", [("4", "2"), ("LOW$}", "[9]}")]),
@@ -99,7 +99,8 @@ PARTS = [
         [("1.5", "2.5")],
         [("Log", "Book")],
     ),
-    Part("IDS$ = {w: n for n, w in enumerate(set('abcdefgh'))}", "[IDS$, dict(IDS$)]", "kept[0] == kept[1]", [], []),
+    Part("IDS$ = {w: n for n, w in enumerate('abc')}", "IDS$", "kept is IDS$", [], [("abc", "cab")]),
+    Part("SEEN$ = {'since': time.time(), 'errors': 0}", "SEEN$", "kept is SEEN$", [], [(": 0", ": 1")]),
     Part("ANY$ = [random.gauss(0, 1)]", "[ANY$, ANY$[0]]", "kept[0][0] == kept[1]", [], []),
     Part("ALL$ = [[1], [9]]\nONE$ = ALL$[0]", "[ONE$, list(ONE$)]", "kept[0] == kept[1]", [], [("$[0]", "$[1]")]),
     Part(PLAN + "A$ = Plan$(1)\nB$ = Plan$(9)\nC$ = A$", "{C$: C$.price}", "kept[C$]", [], [("= A$", "= B$")]),
@@ -225,30 +226,3 @@ def test_an_upgraded_actor_answers_as_the_new_code_or_the_old_one_goes_on(seed, 
     for actor, old, (refusal, answer, fresh) in zip(actors, before, after, strict=True):
         assert actor.is_risky or not refusal, refusal
         assert answer == (old if refusal else fresh), (actor.parts[0], refusal)
-
-
-def test_the_same_program_keeps_the_values_that_differ_in_each_run():
-    script = """
-        from random import gauss
-
-        class Model:
-            def __init__(self):
-                self.weight = gauss(0, 1)
-
-        MODEL = Model()
-        IDS = {word: n for n, word in enumerate(set("abcdefghijklmnop"))}
-
-        @raygo.remote(checkpoint=True, name="shop", lifetime="detached", get_if_exists=True)
-        class Shop:
-            def __init__(self):
-                self.model = MODEL
-
-            def answer(self):
-                return self.model is MODEL, MODEL.weight, IDS
-
-        raygo.init(namespace="shop")
-        print(raygo.get(raygo.upgrade(Shop.remote(), Shop).answer.remote()))
-    """
-    with Cluster() as cluster:
-        peer = cluster.add()
-        assert peer.drive(cluster.shared, script).stdout == peer.drive(cluster.shared, script).stdout

@@ -240,8 +240,6 @@ def create(
     id, session.may_stall = session.new_task_id(), True
     answer = _call.submit(session, number, 1 if name else 0, arguments, id)
     actor = Actor(id, meta, ObjectRef(session.own(id + HANDLE)))
-    if options.get("checkpoint"):
-        _identity.deployed.append((id, code.digest))
     if name:
         found = _found(session, answer, keep=True)
         if found.id != id:

@@ -16,9 +16,6 @@ from collections.abc import Callable, Iterable
 
 _MOST_PARTS = 1000  # of one function's captured values; what lies beyond does not count
 _PLAIN = (str, bytes, int, float, complex, bool, type(None))
-PROGRAM = "the program"  # among the recipes, the key of `_top_level.of_program`
-# The IDs of the latest actors that have got their code from this process, each with the digest of its pickled class.
-deployed: deque[tuple[bytes, str]] = deque(maxlen=4096)
 
 
 def of_code(function: Callable[..., object]) -> str:
@@ -49,27 +46,10 @@ def of_class(cls: object) -> str:
 
 
 def recipes() -> tuple[tuple[str, bytes], ...]:
-    """Return `_top_level.recipes` of the script, whose source an actor's worker does not have, and that of PROGRAM."""
+    """Return `_top_level.recipes` of the script, whose source an actor's worker does not have."""
     from raygo._calls import _top_level  # workers start faster without it
 
-    return (*_top_level.recipes("__main__").items(), (PROGRAM, _of_program()))
-
-
-def recipes_of_upgrade(actor: bytes, signature: str) -> tuple[tuple[str, bytes], ...]:
-    """Like `recipes`. A program that has changed the class's values since it has sent them is no longer the same."""
-    _of_program.cache_clear()
-    is_edited = any(each == actor and sent != signature for each, sent in deployed.copy())
-    return tuple(item for item in recipes() if not (is_edited and item[0] == PROGRAM))
-
-
-@functools.cache
-def _of_program() -> bytes:
-    from raygo._calls import _top_level
-
-    try:
-        return _top_level.of_program()
-    except (RecursionError, ValueError):  # the source has an expression or a number that is too long
-        return b""
+    return tuple(_top_level.recipes("__main__").items())
 
 
 def _name(thing: object) -> str:

@@ -7,7 +7,6 @@ import contextlib
 import functools
 import hashlib
 import importlib.util
-import itertools
 import os
 import re
 import sys
@@ -16,7 +15,6 @@ from collections.abc import Iterable, Iterator
 from types import CodeType, FunctionType, ModuleType
 
 from raygo._calls import _own_code
-from raygo._env import _search
 
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 # Calls that give another value in each run.
@@ -24,8 +22,8 @@ _UNSTEADY = re.compile(
     r"\b(time|monotonic|perf_counter|now|utcnow|today|uuid\d?|secrets|getpid|gethostname|default_rng|nn"
     r"|u?random|Random|RandomState|rand|randn|randint|mkdtemp)(_ns)?[.(]"
 )
-# A set or a set comprehension, whose order differs in each run.
-_SET = re.compile(r"set\(|\{[^:{}]+(,| for )")
+# Signs of a value that can be edited outside the source.
+_INPUTS = re.compile(r"\b(open|\w*load\w*|read\w*|getenv|parse_\w*args)\(|\b(environ|argv)\b")
 # Calls that have no bearing on a result. Their arguments often differ between runs.
 _HOUSEKEEPING = re.compile(
     r"(print|sys\.path\.\w+|(_?log(ger|ging)?|warnings|atexit)\..*|.*\.(makedirs|mkdir|add_argument))", re.IGNORECASE
@@ -127,43 +125,11 @@ def _targets(node: ast.AST) -> list[ast.expr]:
     return [node.target] if isinstance(node, (ast.AugAssign, ast.AnnAssign)) else []
 
 
-def of_program() -> bytes:
-    """Hash the script and its modules, the files and variables that they spell out, and its command line's options.
-
-    Return no bytes for a program without a script, such as a notebook.
-    """
-    if not _statements("__main__"):
-        return b""
-    parts: list[object] = [list(itertools.dropwhile(lambda word: not word.startswith("-"), sys.argv))]
-    parts += filter(None, map(_modified, sys.argv[1:]))
-    for module in ["__main__", *sorted(_search.own_modules(sys.modules.copy()))]:
-        digest, texts = _outline(module)
-        folder = os.path.dirname(sys.modules[module].__file__ or "")
-        parts.append(digest)
-        parts += [(os.environ.get(text), _modified(text), _modified(os.path.join(folder, text))) for text in texts]
-    return hashlib.sha256(ascii(parts).encode()).digest()[:8]
-
-
-def _outline(module: str) -> tuple[bytes, list[str]]:
-    """Return the digest of a module's statements, and its texts that may be names."""
-    tree = ast.Module(_statements(module), [])
-    texts = {node.value for node in ast.walk(tree) if isinstance(node, ast.Constant) and isinstance(node.value, str)}
-    names = sorted(text for text in texts if text.isprintable() and " " not in text)
-    return hashlib.sha256(ast.dump(tree).encode()).digest(), names
-
-
-def _modified(path: str) -> float | None:
-    with contextlib.suppress(OSError):
-        return os.path.getmtime(path) if os.path.isfile(path) else None
-    return None
-
-
 @functools.lru_cache(256)
 def recipes(module: str) -> dict[str, bytes]:
     """Hash the source of the globals and class attributes that differ in each run, such as `{"since": time.time()}`.
 
     Only their source tells whether they were edited. The keys are like "shop.STATS" and "shop.Ledger.stats".
-    One that is made from a set only may differ, and gets no bytes.
     """
     found: dict[str, bytes] = {}
     for name in _makers(module):
@@ -171,10 +137,8 @@ def recipes(module: str) -> dict[str, bytes]:
         if len(found) < _MAX_RECIPES and not _is_code(module, name):
             with contextlib.suppress(RecursionError):
                 text = "\n".join(_recipe(module, name, seen))
-                if _UNSTEADY.search(text):
+                if _UNSTEADY.search(text) and not _INPUTS.search(text):
                     found[f"{module}.{name}"] = hashlib.sha256(text.encode(errors="replace")).digest()[:8]
-                elif _SET.search(text):
-                    found[f"{module}.{name}"] = b""
     return found
 
 

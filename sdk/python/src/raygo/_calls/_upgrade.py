@@ -38,14 +38,12 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
             f"{old.name} was created by raygo 0.6.0, and keeps that release. Its upgrades do not check the state, and "
             "can mix up the classes, lambdas and settings in it: check the actor's answers"
         )
+    meta = interface._replace(options=old.options, code=_identity.of_class(cls), recipes=_identity.recipes()).encode()
     code = _pickled(cls)
-    signature = hashlib.sha256(code).hexdigest()
-    recipes = _identity.recipes_of_upgrade(actor.id, signature)
-    meta = interface._replace(options=old.options, code=_identity.of_class(cls), recipes=recipes).encode()
     of_guest, _ = _guest.runtime_env(env)
     definition = {
         _wire.CLASS_FUNCTION: f"{interface.name}.__init__",
-        _wire.CLASS_SIGNATURE: signature,
+        _wire.CLASS_SIGNATURE: hashlib.sha256(code).hexdigest(),
         _wire.CLASS_OPTIONS: {
             _wire.ENV: _runtime_env.of_class(of_guest),
             _wire.ACTOR: {_wire.ACTOR_CLASS: interface.name, _wire.META: meta},
@@ -61,7 +59,6 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
         raise RaySystemError(
             f"an actor can be upgraded only if all peers run raygo 0.6.0 or later, and peer {session.peer} does not"
         ) from None
-    _identity.deployed.append((actor.id, signature))
     return Actor(actor.id, meta, actor.ref)
 
 

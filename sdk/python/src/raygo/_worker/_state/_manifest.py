@@ -11,7 +11,6 @@ import pickle
 import struct
 from typing import Any, NamedTuple
 
-from raygo._calls._identity import PROGRAM
 from raygo._worker._state import _names
 from raygo._worker._state._names import About, Names, Outline
 
@@ -71,7 +70,7 @@ class Writer:
         if self.is_last:
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
             changed |= {label for label in initial if names.digest(code.variables[label].read()) != initial[label]}
-        recipes = {label: recipe for label in (*values, *initial, PROGRAM) if (recipe := names.recipe(label))}
+        recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label))}
         return Manifest(objects, initial, changed, classes, used.needs, recipes)
 
 

@@ -92,7 +92,6 @@ class State:
     def save(self, instance: Any, is_last: bool = False) -> tuple[bytes | Parts, list[ObjectRef[Any]]]:
         """Return a pickle or the parts for one, and the refs in it. Raises TypeError if there can be none."""
         self._manifest.is_last = is_last
-        self._is_audit_needed |= is_last
         try:
             pickled = self._pickle(instance)
         except Exception as error:
@@ -134,8 +133,6 @@ class State:
         if shared:
             self._pickler.pickle(instance, among=shared)  # a __getstate__ may leave some out
         shared.update(id(value) for value in self._variables.sharing_parts(fields) if self._pickler.can_pickle(value))
-        if self._manifest.is_last:  # The state may rely on a table that the next run of its program makes otherwise.
-            shared |= self._variables.plain_tables(lambda label: self._names.recipe(label) is not None)
         self._variables.audit(shared, self._pickler.can_pickle)
 
         pickled = self._pickle_with_variables(instance)

@@ -4,24 +4,25 @@ from __future__ import annotations
 
 import contextlib
 import enum
+import gc
 import inspect
 import io
 import pickle
 import pkgutil
-import sys
 import zlib
-from collections.abc import Callable
-from types import FunctionType
+from collections.abc import Callable, Hashable
+from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
-from raygo._calls._identity import PROGRAM
+from raygo._calls._fingerprint import SERVICES
 from raygo._calls._own_code import fields_of
 from raygo._objects._values import SCALARS
-from raygo._worker._state import _losses, _names
+from raygo._worker._state import _names
 from raygo._worker._state._manifest import Manifest
 from raygo._worker._state._names import Names, Outline
 
 _MAX_DEPTH = 16  # of the containers in a setting that stay shared with the instance
+_OF_PROCESS = SERVICES | {"raygo"}  # packages
 
 
 class MismatchError(Exception):
@@ -41,13 +42,11 @@ class Upgrade:
         self.untouched: dict[int, Any] = {}
         # The label that each matched object has had, by id().
         self._matched: dict[int, str] = {}
-        # The labels of the objects that compare by identity, and that differ in the new code, by id().
+        # The labels of the objects that are no mere values, and that differ in the new code, by id().
         self._edited: dict[int, str] = {}
-        # The saved values of the settings that come from the new code, by label.
-        self._replaced: dict[str, Any] = {}
-        self._reordered: set[str] = set()  # those of them that are made from a set, and have got another order
+        # The saved and the new values of the settings that come from the new code, by label.
+        self._replaced: dict[str, tuple[Any, Any]] = {}
         self._assigned: list[Any] = []
-        self._is_same_program = PROGRAM in manifest.recipes and manifest.recipes[PROGRAM] == names.recipe(PROGRAM)
 
     def load(self, data: Any, buffers: Any) -> Any:
         """Return the saved instance."""
@@ -118,7 +117,7 @@ class Upgrade:
         differs = self._names.about(found).digest != self._saved.objects[label].digest
         if differs and not self._is_actors(label, target):
             self._check_unchanged(label)
-            if inspect.getattr_static(cls, "__hash__") is not object.__hash__:
+            if inspect.getattr_static(cls, "__hash__") not in (None, object.__hash__):
                 return None  # It is a value, like a number.
             self.untouched[id(found)] = found
             self._edited[id(found)] = label
@@ -142,22 +141,16 @@ class Upgrade:
             is_replaced = self._saved.changed is not None and label in self._saved.changed and _is_whole(value)
             if not is_replaced:
                 self._check_unchanged(label)
-                self._replaced[label] = value
-                new = self._code.variables[target].read()
-                if self._names.recipe(target) is not None and _is_reordered(value, new):
-                    self._reordered.add(label)
-                self._code.assign(target, self._with_equal_parts(value, new, _MAX_DEPTH))
+                new = self._with_equal_parts(value, self._code.variables[target].read(), _MAX_DEPTH)
+                self._replaced[label] = value, new
+                self._code.assign(target, new)
                 return
         self._assigned.append(value)
         self._code.assign(target, value)
 
     def _is_actors(self, label: str, target: str) -> bool:
-        """Say whether a saved value stays, because it differs in each run and nobody has edited it."""
-        if self._is_same_program:
-            print(f"raygo: {label} differs in this run of the same program. It keeps its value.", file=sys.stderr)
-            return True
-        recipe = self._saved.recipes.get(label)
-        return self._may_have_changed(label) and recipe is not None and recipe == self._names.recipe(target)
+        """Say whether a saved value is one that differs in each run, and whose source is as it was."""
+        return self._saved.recipes.get(label, b"") == self._names.recipe(target)
 
     def _may_have_changed(self, label: str) -> bool:
         return self._saved.changed is None or label in self._saved.changed
@@ -172,17 +165,18 @@ class Upgrade:
         """An upgrade never edits the state. Nothing tells whether `self.plan = USUAL` means that value or that name."""
         if not self._edited and not self._replaced:
             return
-        held = {key for root in (instance, *self._assigned) for key in _losses.fields(root)}
-        for key in self._edited.keys() & held:
+        held = _data_in(instance, *self._assigned)
+        labels = [self._edited[key] for key in self._edited.keys() & held]
+        for label, (old, new) in self._replaced.items():
+            retained = _data_in(new)
+            lost = [part for key, part in _data_in(old).items() if key in held and key not in retained]
+            if not all(isinstance(part, Hashable) for part in lost):  # One object that can change would become two.
+                labels.append(label)
+        if labels:
             raise MismatchError(
-                f"the state has the object {self._edited[key]}, which is another in the new code: "
+                f"the state has the object {min(labels)}, which is another in the new code: "
                 "change it in a method, or give the new one another name"
             )
-        for label, old in self._replaced.items():
-            if label in self._reordered and id(old) not in held:
-                raise MismatchError(f"{label} has another order in each run: spell out the order that the actor has")
-            if not _is_whole(old):
-                print(f"raygo: {label} has a new value. What the actor has taken from it stays.", file=sys.stderr)
 
     def _with_equal_parts(self, old: Any, new: Any, depth: int) -> Any:
         """Return the new value of a setting with those of the old one's parts that are equal. It changes none."""
@@ -223,6 +217,21 @@ class Upgrade:
             raise MismatchError(f"the new {cls.__name__} {renamed}: convert the state in __setstate__")
 
 
+def _data_in(*roots: Any) -> dict[int, Any]:
+    """Return by id() all that some values lead to, without entering code or the process's own objects."""
+    found: dict[int, Any] = {}
+    stack = list(roots)
+    while stack:
+        value = stack.pop()
+        kind = type(value)
+        if kind in SCALARS or id(value) in found or issubclass(kind, (type, ModuleType, FunctionType, FrameType)):
+            continue
+        found[id(value)] = value
+        if str(kind.__module__).partition(".")[0] not in _OF_PROCESS:
+            stack += gc.get_referents(value)
+    return found
+
+
 def _renamed(saved: list[str], cls: type, words: set[str]) -> str:
     """Describe an attribute that no new code names, if the constructor sets one that is not saved."""
     assigned = _names.assigned_in_constructor(cls)
@@ -236,12 +245,6 @@ def _has_default(cls: Any, field: str) -> bool:
     if issubclass(cls, tuple):
         return field in cls._field_defaults
     return hasattr(cls, field) and not inspect.ismemberdescriptor(getattr(cls, field))
-
-
-def _is_reordered(old: Any, new: Any) -> bool:
-    if type(old) not in (dict, list) or type(new) is not type(old) or not SCALARS.issuperset(map(type, [*old, *new])):
-        return False
-    return list(old) != list(new) and set(old) == set(new)
 
 
 def _is_whole(value: Any) -> bool:

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import contextlib
 import enum
-import marshal
 import operator
 import pickle
 import sys
@@ -73,16 +71,6 @@ class Variables:
         small = [w.value for w in self._watched.values() if w.fingerprint.size <= _QUICK_BYTES and _may_change(w.value)]
         in_instance = _changing_parts(fields) if small else set()
         return [value for value in small if in_instance & _changing_parts(_losses.fields(value))]
-
-    def plain_tables(self, is_wanted: Callable[[str], bool]) -> set[int]:
-        """Return the id() of the small, unchanged containers of built-in values whose labels are wanted."""
-        found = set()
-        for label, watched in self._watched.items():
-            if watched.length and watched.fingerprint.size <= MAX_KEPT and is_wanted(label):
-                with contextlib.suppress(ValueError):  # it has other values
-                    marshal.dumps(watched.value)
-                    found.add(id(watched.value))
-        return found
 
     def share_constants(self, instance: Any) -> None:
         """Make each field that equals a constant of the code that very object. Programs compare with `is`."""
