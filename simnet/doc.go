@@ -17,5 +17,5 @@
 // processes are simulated. Workers are goroutines.
 //
 // The package's own tests also run simnet/world: random worlds from seeds, a named world for each
-// behaviour, and a thousand peers for docs/develop/placement.md.
+// behaviour, and a thousand peers for README.md.
 package simnet

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +14,7 @@ import (
 	"github.com/raygo/raygo/simnet/world"
 )
 
-var report = flag.Bool("report", false, "measure placement at full size, for the table in docs/develop/placement.md")
+var report = flag.Bool("report", false, "measure placement at full size, for the table in README.md")
 
 // loads are what is measured: at full size, or at one that fits into a test run.
 func loads(full bool) (names []string, ls []world.Load) {
@@ -53,13 +52,13 @@ const makespanAim = 3.0
 
 func percentOver(m *world.Measured) float64 { return 100 * (float64(m.Makespan)/float64(m.Best) - 1) }
 
-// tableHead begins the table of docs/develop/placement.md that the report replaces.
+// tableHead begins the table of README.md that the report replaces.
 const tableHead = `| load | peers | tasks | makespan | wait p50 | wait p99 | messages a task |
 |---|---|---|---|---|---|---|
 `
 
 func writeTable(t *testing.T, rows string) {
-	path := filepath.Join("..", "docs", "develop", "placement.md")
+	path := "README.md"
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
