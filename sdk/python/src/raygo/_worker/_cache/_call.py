@@ -98,7 +98,7 @@ class Call:
         return _wire.frame(_wire.MEMO_NOTE, task + b"".join(fields))
 
     def _describe(
-        self, named: dict[str, bool], returned: Iterable[str], before: dict[str, set[str]], folder: str
+        self, named: dict[str, bool], returned: Iterable[str], before: dict[str, _folders.Before], folder: str
     ) -> bytes:
         use, of_class = self.use, self._class or {}
         if use.problem:

@@ -26,7 +26,7 @@ MAX_FILES = 10_000  # of a call, and of a folder
 MANY = 64  # files, from which calls share a look at them
 _HINT = 3  # characters of each stamp that are stored, only to name what has changed
 _MAX_READ = 16 << 20  # bytes of a file or a folder that count by content. The rest counts by place, size and time.
-SETTLED = 2e9  # nanoseconds after its last change from which another change surely gives a file another time
+_SETTLED = 2e9  # nanoseconds after its last change from which another change surely gives a file another time
 _IN_JOB = "<job>"  # stands for the job's folder, which has another path in each job and at each peer
 
 FILE, TREE, NAMES, WORKING_DIR, PLACE, CODE = "file", "tree", "names", "cwd", "place", "code"
@@ -105,7 +105,7 @@ def _of_file(path: str, room: int = _MAX_READ) -> object:
     size, modified, changed, _ = now
     if size > room:
         return os.path.realpath(path), size, modified
-    return _content(path, now) if time.time_ns() - changed > SETTLED else _content.__wrapped__(path, now)
+    return _content(path, now) if time.time_ns() - changed > _SETTLED else _content.__wrapped__(path, now)
 
 
 def stamps_in(folder: str, logs: Container[str]) -> dict[Condition, str]:
@@ -156,7 +156,7 @@ _STAMPS: dict[str, Callable[[str], object]] = {
 def stamp(kind: str, name: str) -> str:
     """Describe something as it is now. Raises IncomparableError or OSError."""
     now = version(name) if kind == FILE else None
-    if now is not None and time.time_ns() - now[2] > SETTLED:
+    if now is not None and time.time_ns() - now[2] > _SETTLED:
         return _stamp_of_settled(name, now)
     return _short(_STAMPS[kind](name))
 

@@ -2,41 +2,44 @@
 
 from __future__ import annotations
 
-import functools
 import itertools
 import os
-import time
+from typing import NamedTuple
 
+from raygo._calls._fingerprint import IncomparableError
 from raygo._worker._cache import _audit, _conditions
-from raygo._worker._cache._conditions import FILE, MANY, MAX_FILES, SETTLED, TREE
+from raygo._worker._cache._conditions import FILE, MANY, MAX_FILES, TREE
 
-# The paths at which a call of this worker has found no file yet, up to MAX_FILES.
+# The folders that this worker has found empty, and that native code or a subprocess has then added to, up to MAX_FILES.
 _once_empty: set[str] = set()
+# The large folders that calls have written into through Python. Even a first entry takes long to list.
+_large_outputs: set[str] = set()
 
 
-def before_call(folder: str) -> set[str]:
-    """Return the names in what may be a folder."""
+class Before(NamedTuple):
+    """What may be a folder, before a call."""
+
+    modified: int
+    names: set[str] | None  # only if this worker has seen it empty
+
+
+def before_call(folder: str) -> Before:
+    """Look at a path. Most folders are not listed for this, since they may be large."""
     try:
-        changed = os.stat(folder).st_ctime_ns
+        modified = os.stat(folder).st_mtime_ns
+        if folder in _large_outputs:
+            return Before(modified, None)
+        if folder in _once_empty:
+            return Before(modified, set(os.listdir(folder)))
+        with os.scandir(folder) as entries:
+            is_empty = all(entry.name.startswith(".") for entry in entries)
+        return Before(modified, set(os.listdir(folder)) if is_empty else None)
     except (OSError, ValueError):
-        return set()
-    return _settled_names(folder, changed) if time.time_ns() - changed > SETTLED else _names(folder)
+        return Before(0, set())
 
 
-@functools.lru_cache(16)
-def _settled_names(folder: str, _changed: int) -> set[str]:
-    return _names(folder)
-
-
-def _names(folder: str) -> set[str]:
-    try:
-        return set(os.listdir(folder))
-    except OSError:
-        return set()
-
-
-def describe(folder: str, before: set[str], use: _audit.Use) -> bytes:
-    """Return the conditions for a folder, with what `before_call` has said.
+def describe(folder: str, before: Before, use: _audit.Use) -> bytes:
+    """Return the conditions for a folder.
 
     Later calls add to a folder for output. If those files counted, a second run could reuse only the last call.
     """
@@ -44,23 +47,28 @@ def describe(folder: str, before: set[str], use: _audit.Use) -> bytes:
     # What another call has appended to may be the input of this one.
     logs = use.appended | {path for path in _audit.logs if path.endswith(".log")}
     if not use.has_subprocess and any(path.startswith(inside) for path in use.written):
-        return _present_files(folder, logs)
-    after = before_call(folder)
-    added = set() if after is before else after - before
-    if added and all(name.startswith(".") for name in before) and len(_once_empty) < MAX_FILES:
-        _once_empty.add(folder)
-    if added and (folder in _once_empty or len(after) > MANY):
-        outputs = {inside + name for name in added} - logs
+        if folder not in _large_outputs and len(_large_outputs) < MAX_FILES and _is_large(folder):
+            _large_outputs.add(folder)
+        return b"" if folder in _large_outputs else _present_files(folder, logs)
+    added = set() if before.names is None else set(os.listdir(folder)) - before.names
+    outputs = {inside + name for name in added} - logs
+    if outputs:
+        if len(_once_empty) < MAX_FILES:
+            _once_empty.add(folder)
         stamps = {(FILE, path): _conditions.stamp(FILE, path) for path in outputs}
         return _conditions.encode(stamps) + _present_files(folder, logs)
+    if os.stat(folder).st_mtime_ns != before.modified and _is_large(folder):
+        raise IncomparableError(f"{folder} has changed during the call: pass each call the paths of its own files")
     name = "\0".join([folder, *sorted(path.removeprefix(inside) for path in logs if path.startswith(inside))])
     return _conditions.encode({(TREE, name): _conditions.stamp(TREE, name)})
 
 
 def _present_files(folder: str, logs: set[str]) -> bytes:
     """A small folder for output may have the call's inputs too. A large one has the outputs of other calls."""
+    return b"" if _is_large(folder) else _conditions.encode(_conditions.stamps_in(folder, logs))
+
+
+def _is_large(folder: str) -> bool:
     with os.scandir(folder) as entries:
         listings = entries, _conditions.files_in(folder)  # the second reads and sorts a whole directory
-        if any(next(itertools.islice(listing, MANY, None), None) for listing in listings):
-            return b""
-    return _conditions.encode(_conditions.stamps_in(folder, logs))
+        return any(next(itertools.islice(listing, MANY, None), None) for listing in listings)
