@@ -90,6 +90,13 @@ PARTS = [
         [],
     ),
     Part("USE$ = {'since': time.time(), 'max': 5}", "USE$.update(n=1)", "USE$['n'], USE$['max']", [], [("5", "6")]),
+    Part(
+        "CONF$ = {'since': time.time()}\ndef setup$(fee): CONF$['fee'] = fee\nsetup$(4)",
+        "CONF$",
+        "CONF$['fee']",
+        [],
+        [("(4)", "(7)")],
+    ),
     Part("DICE$ = random.Random()", "DICE$.seed(1)", "DICE$.getstate()[1][:3]", [], []),
     Part("STATS$ = {'calls': 0, 'limit': 5}", "STATS$.update(calls=1)", "STATS$", [], [("5", "6"), ("STATS", "ALL")]),
     Part(
