@@ -103,6 +103,8 @@ ALL = random, nr, random.Random({seed}), nr.default_rng({seed}), nr.RandomState(
         ("import atexit\natexit.register(print)", "", "model has registered an exit handler"),
         ("import weakref\nweakref.finalize(os, print)", "", "model has registered an exit handler"),
         ("import tempfile\nos.close(tempfile.mkstemp()[0])", "", "they have made"),
+        ("import random\nrandom.setstate(random.getstate())", "", "the state of a random generator"),
+        ("import numpy.random as nr\nnr.set_state(nr.get_state())", "", "the state of a random generator"),
         ("", "num_gpus=1", "with GPUs"),
     ],
 )
@@ -152,10 +154,10 @@ def test_each_worker_has_its_own_temporary_folder(peer, tmp_path):
     assert "they have made" in drive(peer, tmp_path, module, "assert len({*in_new_actors('FOLDER.name')}) == 2").stderr
 
 
-@pytest.mark.parametrize("generator", ["np.random", "np.random.RandomState(1)"])
-def test_a_seed_of_none_is_no_seed(peer, tmp_path, generator):
+@pytest.mark.parametrize(("generator", "imports"), [("np.random", 1), ("np.random.RandomState(1)", 2)])
+def test_a_seed_of_none_is_no_seed(peer, tmp_path, generator, imports):
     module = f"import numpy as np\nRNG = {generator}\nRNG.seed(None)\nRNG.randn(200_001)"
-    drive(peer, tmp_path, module, "assert len({*in_new_actors('RNG.randn()')}) == 2 and loads() == 1")
+    drive(peer, tmp_path, module, f"assert len({{*in_new_actors('RNG.randn()')}}) == 2 and loads() == {imports}")
 
 
 @pytest.mark.parametrize(

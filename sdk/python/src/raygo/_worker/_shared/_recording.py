@@ -32,12 +32,13 @@ def recording(owner: object, name: str, note: _Note) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def recording_in_module(module: str, name: str, note: _Note) -> Iterator[None]:
-    """Do the same for a function of a module, once that is imported. An early import would miss the user's settings."""
+def recording_in_module(module: str, notes: dict[str, _Note]) -> Iterator[None]:
+    """Do the same for functions of a module, once that is imported. An early import would miss the user's settings."""
     with contextlib.ExitStack() as stack:
 
         def begin(*_call: object) -> None:
-            stack.enter_context(recording(sys.modules[module], name, note))
+            for name, note in notes.items():
+                stack.enter_context(recording(sys.modules[module], name, note))
 
         class Finder:
             def find_spec(self, fullname: str, path: Any = None, target: Any = None) -> ModuleSpec | None:

@@ -15,7 +15,7 @@ import weakref
 from collections.abc import Iterator
 from typing import Any
 
-from raygo._worker._shared._recording import recording_in_module
+from raygo._worker._shared._recording import recording, recording_in_module
 
 _NUMPY_ENTROPY = 16  # bytes that numpy draws for a generator without a seed
 _CHOSEN_SEEDS = 1 << 32  # torch's own seeds have more bits than those that people choose
@@ -30,7 +30,8 @@ class Seeds:
         self._global_state: Any = None  # that of the module `random`, if it was seeded
         self._random_states: list[Any] = []  # those that draw from `_of_numpy`
         self._is_numpy_seeded = False  # whether the last `numpy.random.seed` had a seed
-        self._is_in_doubt = False  # whether some RandomState, which cannot be identified, had `seed(None)` called
+        # Whether some generator has a state of unknown origin, so that workers must import the modules themselves.
+        self.is_in_doubt = False
 
     @contextlib.contextmanager
     def watching(self) -> Iterator[None]:
@@ -50,13 +51,16 @@ class Seeds:
             data = os.urandom(size)
             if size == _NUMPY_ENTROPY:
                 drawn.add(int.from_bytes(data, "big"))
-                self._is_in_doubt |= _is_in_seed_call()
+                self.is_in_doubt |= _is_in_seed_call()
             return data
 
         self._of_python.add(module._inst)
         module.Random.seed = seed
         module.seed, module._urandom = module._inst.seed, urandom
-        with recording_in_module("numpy.random", "seed", self._note_seed):
+        with (
+            recording_in_module("numpy.random", {"seed": self._note_seed, "set_state": self._note_doubt}),
+            recording(random, "setstate", self._note_doubt),
+        ):
             yield
         module.Random.seed, module.seed, module._urandom = seed_instance, seed_global, os.urandom
         if module._inst not in self._of_python:
@@ -67,11 +71,14 @@ class Seeds:
     def _note_seed(self, _result: None, args: list[Any]) -> None:
         self._is_numpy_seeded = any(arg is not None for arg in args)
 
+    def _note_doubt(self, *_call: object) -> None:
+        self.is_in_doubt = True
+
     def _choose_of_numpy(self, numpy: Any, drawn: set[int]) -> None:
         def is_unseeded(bits: Any) -> bool:
             if bits._seed_seq is not None:
                 return _entropy(bits) in drawn
-            return not self._is_numpy_seeded if bits is numpy.mtrand._rand._bit_generator else self._is_in_doubt
+            return bits is numpy.mtrand._rand._bit_generator and not self._is_numpy_seeded
 
         kinds = numpy.BitGenerator, numpy.RandomState
         for each in [each for each in gc.get_objects() if issubclass(type(each), kinds)]:
