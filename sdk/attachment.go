@@ -81,10 +81,8 @@ type attachment struct {
 	asks    map[uint32]*ask                // questions to the peer that wait for their answer, by number
 	callers []*waiter                      // goroutines that wait to make a call
 	waits   []*waitSet                     // kept from recent calls of Wait, for reuse
-	// pace spaces the requests of waits for first items.
-	pace   askPace
-	dead   error                // why the attachment has ended; nil while it works, and set only once
-	parked map[*waiter]struct{} // parked waiters, woken if the attachment fails
+	dead    error                          // why the attachment has ended; nil while it works, and set only once
+	parked  map[*waiter]struct{}           // parked waiters, woken if the attachment fails
 }
 
 // lasting is the state that a session keeps when it reconnects. All its attachments share it.

@@ -254,7 +254,9 @@ func (sc *scope) waitFor(
 			return nil, errChanged
 		}
 		verified = true
-		if err = sc.awaitMembers(wctx, set); err != nil && conf.bounded && ctx.Err() == nil && wctx.Err() != nil {
+		set.askForFirstItems(n - len(got))
+		if err = sc.wait(wctx, ipc.BlockWait, &set.w, pollGrace); err != nil && conf.bounded && ctx.Err() == nil &&
+			wctx.Err() != nil {
 			err = errWaitTimeout
 		}
 	}
@@ -384,7 +386,8 @@ func (sc *scope) nextOf(ctx context.Context, set *waitSet) (int32, error) {
 		set.w.left = 1
 		set.w.done.Store(false)
 		sc.s.mu.Unlock()
-		if err := sc.awaitMembers(ctx, set); err != nil {
+		set.askForFirstItems(1)
+		if err := sc.wait(ctx, ipc.BlockWait, &set.w, pollGrace); err != nil {
 			return 0, err
 		}
 	}

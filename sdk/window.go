@@ -1,8 +1,6 @@
 package raygo
 
 import (
-	"context"
-	"slices"
 	"time"
 
 	shared "github.com/raygo/raygo"
@@ -82,85 +80,27 @@ func (st *streamCore) askForFirst() {
 	}
 }
 
-// A Wait for several streams asks for them one at a time, since each may need a worker of its own. Python's
-// _objects/_pace.py has the same rule.
-const (
-	// askPause is the time between two requests, for each stream that was asked for and has not ended.
-	askPause = 250 * time.Millisecond
-	// unansweredFactor multiplies it while the last of those has no item.
-	unansweredFactor = 10
-)
-
-// askPace spaces a process's requests for first items. It is guarded by attachment.mu.
-type askPace struct {
-	asked      []*streamCore
-	lastAt     time.Time
-	isAnswered bool
-}
-
-// admits reports whether a stream may be asked for now, and counts it if so.
-func (p *askPace) admits(st *streamCore) bool {
-	p.asked = slices.DeleteFunc(p.asked, func(old *streamCore) bool {
-		return old.ended || old.s.streams[old.task] != old
-	})
-	pause := askPause * time.Duration(len(p.asked))
-	if len(p.asked) > 0 && p.asked[len(p.asked)-1].produced == 0 {
-		pause *= unansweredFactor
-	} else if !p.isAnswered { // Its start may have used up the pause, which is its time to end.
-		p.lastAt, p.isAnswered = time.Now(), true
+// askForFirstItems sees to it that as many streams are under way as the wait lacks ready members.
+func (set *waitSet) askForFirstItems(lacking int) {
+	if !set.hasStreams {
+		return
 	}
-	if time.Since(p.lastAt) < pause {
-		return false
-	}
-	p.asked, p.lastAt, p.isAnswered = append(p.asked, st), time.Now(), false
-	return true
-}
-
-// awaitMembers blocks until the set's waiter is done. Meanwhile it asks for the queued streams that the wait needs.
-func (sc *scope) awaitMembers(ctx context.Context, set *waitSet) error {
-	if set.hasStreams && set.askForNext() {
-		done := make(chan struct{})
-		defer func() { done <- struct{}{} }() // The caller changes the set only after the goroutine has left it.
-		go func() {
-			for {
-				select {
-				case <-done:
-					return
-				case <-time.After(askPause / 2):
-					set.askForNext()
-				}
-			}
-		}()
-	}
-	return sc.wait(ctx, ipc.BlockWait, &set.w, pollGrace)
-}
-
-// askForNext asks for one queued stream if that is due, and reports whether the wait may need more.
-func (set *waitSet) askForNext() bool {
+	var queued []*streamCore
 	set.s.mu.Lock()
-	st, isLast := set.neededStream(), set.w.left == 1
-	isDue := st != nil && (isLast || set.s.pace.admits(st))
-	set.s.mu.Unlock()
-	if isDue {
-		st.askForFirst()
-	}
-	return st != nil && !isLast
-}
-
-// neededStream is the first queued stream, or nil if enough are under way. s.mu is held.
-func (set *waitSet) neededStream() (first *streamCore) {
-	lacking := set.w.left
-	for i := 0; i < len(set.links) && lacking > 0; i++ {
-		switch m := &set.links[i]; {
+	for _, m := range set.links {
+		switch {
 		case m.st == nil || m.gone || m.st.readyLocked():
-		case !m.st.mayBeQueued.Load():
+		case m.st.mayBeQueued.Load():
+			queued = append(queued, m.st)
+		default:
 			lacking--
-		case first == nil:
-			first = m.st
+		}
+		if lacking == 0 {
+			break
 		}
 	}
-	if lacking <= 0 {
-		return nil
+	set.s.mu.Unlock()
+	for _, st := range queued[:min(lacking, len(queued))] {
+		st.askForFirst()
 	}
-	return first
 }

@@ -22,10 +22,11 @@ def test_an_unread_stream_leaves_its_gpu_and_its_worker_to_the_next(peer, tmp_pa
 
     for gpus in 1, 0:
         streams = [lines.options(num_gpus=gpus).remote() for _ in range(6)]
-        raygo.wait(streams, num_returns=6)
+        if not gpus:  # A generator that is awaited before its turn gets a worker of its own.
+            raygo.get([stream.completed() for stream in streams])
         pids = [raygo.get(ref) for stream in reversed(streams) for ref in stream]
         assert len(pids) == 600
-    assert len(set(pids)) <= 3  # the wait may have asked for some
+    assert len(set(pids)) == 1
     """
     peer.drive(tmp_path, script)
 

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from sys import getrefcount
-from time import monotonic
 from typing import Any, TypeVar, overload
 
-from raygo._objects import _pace, _reach, _session, _store, _values
-from raygo._objects._generators import ObjectRefGenerator, ask_for_next
+from raygo._objects import _reach, _session, _store, _values
+from raygo._objects._generators import ObjectRefGenerator, ask_for_first_items
 from raygo._objects._refs import ObjectRef, stale
 from raygo._objects._session import Session
 from raygo._protocol import _wire
@@ -222,7 +221,7 @@ def _wait_for(session: Session, items: list[Any], count: int, timeout: float | N
     found = _find_ready(items, count, fetch)
     if len(found) < count:
         if session.streams:
-            timeout = _start_generators(session, items, count, count - len(found), timeout, fetch)
+            ask_for_first_items(items, count - len(found))
         _await_ready(session, items, count, arrivals + count - len(found), timeout, fetch)
         found = _find_ready(items, count, fetch)
         if fetch and len(found) < count and _find_ready(items, count, False) != found:
@@ -264,20 +263,6 @@ def _find_ready(items: list[Any], count: int, fetch: bool) -> list[int]:
             if len(found) == count:
                 break
     return found
-
-
-def _start_generators(
-    session: Session, items: list[Any], count: int, lacking: int, timeout: float | None, fetch: bool
-) -> float | None:
-    """Wait until the generators that a wait needs have been asked for. Return what is left of the timeout."""
-    step = _pace.PAUSE / 2
-    while ask_for_next(items, lacking) and (timeout is None or timeout > step):
-        began = monotonic()
-        _await_ready(session, items, count, session.arrivals, step, fetch)
-        lacking = count - len(_find_ready(items, count, fetch))
-        if timeout is not None:
-            timeout = max(timeout - (monotonic() - began), 0)
-    return timeout
 
 
 def _await_ready(session: Session, items: list[Any], count: int, due: int, timeout: float | None, fetch: bool) -> None:

@@ -8,7 +8,7 @@ import weakref
 from collections.abc import Iterable
 from typing import Generic, NoReturn, TypeVar
 
-from raygo._objects import _pace, _reach
+from raygo._objects import _reach
 from raygo._objects._refs import CompletionRef, ObjectRef
 from raygo._objects._session import Completion, Session, Stream
 from raygo._objects._unread import Call
@@ -155,7 +155,8 @@ class ObjectRefGenerator(Generic[T]):
 
     def next_ready(self) -> bool:
         """Return whether `next` would return a ref without waiting."""
-        self._ask_in_turn()
+        if not self._stream.ended:
+            self._ask_for_first()
         return self._has_next()
 
     def _has_next(self) -> bool:
@@ -186,10 +187,6 @@ class ObjectRefGenerator(Generic[T]):
             first = [_wire.object_id(self._task, 0)]
             self._session.send_later(_wire.id_frames(_wire.BORROW, first) + _wire.id_frames(_wire.RELEASE, first))
 
-    def _ask_in_turn(self) -> None:
-        if self._may_be_queued() and not self._stream.ended and _pace.admits(self._session, self._task):
-            self._ask_for_first()
-
     def _ready(self) -> bool:
         return self._stream.ended or self._has_next()
 
@@ -211,14 +208,10 @@ class ObjectRefGenerator(Generic[T]):
         return ref
 
 
-def ask_for_next(waitables: Iterable[object], lacking: int) -> bool:
-    """Ask for a queued generator if fewer are under way than a `wait` lacks. Say whether it may need more."""
+def ask_for_first_items(waitables: Iterable[object], lacking: int) -> None:
+    """See to it that as many generators are under way as a `wait` lacks ready items."""
     pending = [item for item in waitables if type(item) is ObjectRefGenerator and not item._ready()]
     queued = [generator for generator in pending if generator._may_be_queued()]
-    if not queued or len(pending) - len(queued) >= lacking:
-        return False
-    if lacking == 1:
-        queued[0]._ask_for_first()
-        return False
-    queued[0]._ask_in_turn()
-    return True
+    under_way = len(pending) - len(queued)
+    for generator in queued[: max(lacking - under_way, 0)]:
+        generator._ask_for_first()
