@@ -171,7 +171,7 @@ def _unsteady_sources(module: str) -> dict[str, bytes]:
             with contextlib.suppress(RecursionError):
                 text = "\n".join(_recipe(module, name, seen))
                 if _UNSTEADY.search(text) and not _LOADS.search(text):
-                    for seed in seeds:
+                    for seed in seeds if re.search(r"rand|\bnn\.", text) else ():
                         text += _text(seed) + "".join("".join(_recipe(module, each, seen)) for each in _names(seed))
                     found[name] = hashlib.sha256(text.encode(errors="replace")).digest()[:8]
     return found
