@@ -92,7 +92,7 @@ func (c *Replica) becomeReplaceable() {
 		r.renewSelfSession()
 	}
 	r.self.apply(becameReplaceable)
-	r.self.session.continues = true
+	r.self.session.sentUnnumbered = true
 	c.logSelfProgress()
 }
 
@@ -120,7 +120,7 @@ func (r *Roster) renewSelfSession() {
 // batch is committed, yet another owner would need those messages again.
 func (c *Replica) keepSession(s *Session) {
 	s.owner, s.joined = c.f.self, false
-	s.ownerless, s.until, s.unconfirmed = time.Time{}, time.Time{}, time.Time{}
+	s.ownerless, s.until, s.noCommitSince = time.Time{}, time.Time{}, time.Time{}
 	clear(s.offers)
 	c.roster.self.session = s
 	c.roster.self.apply(becameReplaceable)
@@ -198,6 +198,6 @@ func (c *Replica) rejoinAsExecutor() {
 	s := r.self.session
 	s.choose()
 	if wasStalled && !s.ownerless.IsZero() { // The lease of a script here has been running since then.
-		s.ownerless, s.unconfirmed = c.stalledSince, c.stalledSince
+		s.ownerless, s.noCommitSince = c.stalledSince, c.stalledSince
 	}
 }

@@ -388,7 +388,7 @@ func (f *Jobs) owns(from string, m *msg.Owns) {
 		s.choose()
 	case r != nil && m.Term < r.announced.Term:
 		// The sender will learn that it is deposed, and must give nothing up until then.
-	case r != nil && r.KeepsOwnMessages(): // If that is true, the log is about to depose this peer.
+	case r != nil && r.KeepsOwnMessages(): // If the sender does own the job, the log will depose this peer.
 		r.self.session.offers[from] = m
 	default:
 		f.send(from, &msg.Rejoin{Job: m.Job, Term: m.Term})

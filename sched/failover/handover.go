@@ -51,7 +51,7 @@ func (c *Replica) yieldIfDue() {
 		return
 	}
 	s := r.self.session
-	s.continues = true
+	s.sentUnnumbered = true
 	c.SetHeard(c.f.self, replica.AppliedSeq{Session: s.id, N: s.lastNumber})
 	c.scheduleRun()
 	c.log.HandOver(to)

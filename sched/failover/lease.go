@@ -28,24 +28,24 @@ func (f *Jobs) HasLease(id raygo.JobID) bool {
 		c := f.copies[id]
 		return c == nil || c.roster == nil || !c.Stalled() || f.step.Now.Sub(c.stalledSince) < f.step.Grace
 	}
-	if s.unconfirmed.IsZero() {
+	if s.noCommitSince.IsZero() {
 		return true
 	}
-	over := f.step.Now.Sub(s.unconfirmed) - f.step.Grace
+	over := f.step.Now.Sub(s.noCommitSince) - f.step.Grace
 	return over < 0 || (over < electionTime(f.step.Grace) && s.isOwnerLostToAll())
 }
 
-// noteConfirmation keeps Session.unconfirmed up to date.
+// noteConfirmation keeps Session.noCommitSince up to date.
 func (s *Session) noteConfirmation() {
 	step := s.f.step
 	if s.joined && !s.last.Stalled {
-		s.unconfirmed, s.vouched = time.Time{}, nil
+		s.noCommitSince, s.vouched = time.Time{}, nil
 		return
 	}
-	if !s.unconfirmed.IsZero() || s.f.sessions[s.job] != s {
+	if !s.noCommitSince.IsZero() || s.f.sessions[s.job] != s {
 		return
 	}
-	s.unconfirmed, s.vouched = step.Now, map[string]time.Time{}
+	s.noCommitSince, s.vouched = step.Now, map[string]time.Time{}
 	if s.f.core.HasActors(s.job) && !s.HasNoLog() {
 		s.askFollowersIn(max(step.Grace-vouchedFor, 0))
 	}
@@ -53,8 +53,8 @@ func (s *Session) noteConfirmation() {
 
 // askFollowersIn asks the followers about the owner after a while, and then again until the lease cannot be extended.
 func (s *Session) askFollowersIn(d time.Duration) {
-	step, since := s.f.step, s.unconfirmed
-	step.AfterIf(d, func() bool { return s.f.sessions[s.job] == s && s.unconfirmed.Equal(since) }, func() {
+	step, since := s.f.step, s.noCommitSince
+	step.AfterIf(d, func() bool { return s.f.sessions[s.job] == s && s.noCommitSince.Equal(since) }, func() {
 		for _, peer := range s.last.Followers {
 			s.seek(peer)
 		}
@@ -72,7 +72,7 @@ func (f *Jobs) hasLostOwner(id raygo.JobID) bool {
 
 // vouch takes a follower's word that it has lost the owner. s may be nil.
 func (s *Session) vouch(follower string) {
-	if s != nil && !s.unconfirmed.IsZero() && slices.Contains(s.last.Followers, follower) {
+	if s != nil && !s.noCommitSince.IsZero() && slices.Contains(s.last.Followers, follower) {
 		s.vouched[follower] = s.f.step.Now
 	}
 }

@@ -259,7 +259,7 @@ func (c *Replica) run() bool {
 		c.log.Depose(c.log.Term() + 1) // The handover has failed, and only a new term has an owner.
 		c.keepUntil = f.step.Now.Add(handOverPause)
 	}
-	stallIsOver := c.Stalled() && c.log.CanCommit() && !c.mayBeReplaced()
+	stallIsOver := c.Stalled() && c.log.CanCommit() && !c.awaitsVoters()
 	changed := c.recheck || stallIsOver
 	c.recheck = false
 	if r := c.roster; changed && r != nil {

@@ -9,7 +9,7 @@ import (
 )
 
 // The peer that runs a submitted program, the script, owns its job. The script then needs no other machine than a
-// quorum of the log, and of two peers only its own. A peer that drains or is transient owns no job, so its script
+// quorum of the log, and of two peers only its own. A job does not move to a draining or transient peer, whose script
 // depends on another owner.
 //
 // Two copies of a script must never run at once, so it runs under a lease. Its peer kills it after a grace period

@@ -32,7 +32,7 @@ const (
 type selfEvent uint8
 
 const (
-	// begunWithJob: a transient peer has become the owner. begunLate: another owner needs a session.
+	// begunWithJob: a transient peer has become the owner. begunLate: the owner begins its session mid-job.
 	begunWithJob selfEvent = iota
 	begunLate
 	// caughtUp: the answers from before begunLate are delivered.

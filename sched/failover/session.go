@@ -40,15 +40,15 @@ type Session struct {
 	// ownerless is when the wait for such an owner began. It is zero whenever until is.
 	ownerless time.Time
 
-	// unconfirmed is since when the job has had no owner in reach that can commit, or zero. vouched says when each
+	// noCommitSince is since when the job has had no owner in reach that can commit, or zero. vouched says when each
 	// follower last said that it has lost the owner too: see lease.go.
-	unconfirmed time.Time
-	vouched     map[string]time.Time
+	noCommitSince time.Time
+	vouched       map[string]time.Time
 
-	// continues says that this peer has sent messages without numbers: before the owner's first Owns, or
+	// sentUnnumbered says that this peer has sent messages without numbers: before the owner's first Owns, or
 	// while it was the owner itself. Those cannot be repeated, so the session can go on only with an owner
 	// that knows of its beginning.
-	continues bool
+	sentUnnumbered bool
 
 	// lastNumber is the number of the session's latest message. outbox keeps the messages up to
 	// that one until the owner confirms that no later owner can need them.
@@ -133,7 +133,7 @@ func (s *Session) Report(done *msg.Done) {
 func (s *Session) say(now, again msg.Message, options *raygo.Options) {
 	s.objects.Note(now)
 	if s.uninvited() {
-		s.continues = true
+		s.sentUnnumbered = true
 		s.Asked(now, options)
 		s.send(0, now)
 		return
@@ -325,7 +325,7 @@ func (s *Session) accept(peer string) {
 		s.giveUp("its owner, peer " + peer + ", could not reach this peer and continued without it")
 		return
 	}
-	s.joined = false // What Move makes this peer say follows in its turn.
+	s.joined = false // This queues the messages that Move causes, so that repeat sends them in order.
 	s.f.core.Move(s.job, peer)
 	s.joined = true
 	s.f.send(peer, &msg.Rejoin{Job: s.job, Term: m.Term, Session: s.id, NoLog: m.NoLog})
@@ -351,7 +351,7 @@ func (s *Session) heard(mark replica.AppliedSeq) uint64 {
 // mark.
 func (s *Session) canResume(mark replica.AppliedSeq) bool {
 	_, ok := s.outbox.After(s.heard(mark))
-	return ok && (!s.continues || mark.Session == s.id)
+	return ok && (!s.sentUnnumbered || mark.Session == s.id)
 }
 
 // repeat sends all that an owner needs who has applied this peer's messages up to mark: the open

@@ -76,7 +76,7 @@ func (c *Replica) announce() {
 	was := r.announced
 	now := msg.Owns{
 		Job: c.id, Term: c.Term(), Followers: slices.Concat(v.Voters, v.Joining),
-		Stalled: v.Stalled || c.mayBeReplaced(), GoesOn: v.Stalled && c.Mode().EndsWithOwner(),
+		Stalled: v.Stalled || c.awaitsVoters(), GoesOn: v.Stalled && c.Mode().EndsWithOwner(),
 	}
 	if was.NoLog || !slices.Equal(now.Followers, was.Followers) {
 		c.f.step.Emit(&msg.JobFollowed{Job: c.id, Term: now.Term, Followers: now.Followers})
@@ -95,9 +95,9 @@ func (c *Replica) announce() {
 	}
 }
 
-// mayBeReplaced reports whether a stalled owner has yet to hear from the voters that are back. They may have elected
+// awaitsVoters reports whether a stalled owner has yet to hear from the voters that are back. They may have elected
 // another, so their links alone must not give the job's script new time.
-func (c *Replica) mayBeReplaced() bool {
+func (c *Replica) awaitsVoters() bool {
 	return c.Stalled() && !c.Mode().EndsWithOwner() && !c.log.HasHeardMajority()
 }
 
