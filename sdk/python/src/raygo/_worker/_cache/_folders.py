@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import hashlib
 import itertools
 import os
 from typing import NamedTuple
@@ -10,8 +12,6 @@ from raygo._calls._fingerprint import IncomparableError
 from raygo._worker._cache import _audit, _conditions
 from raygo._worker._cache._conditions import FILE, MANY, MAX_FILES, TREE
 
-# The folders that this worker has found empty, and that native code or a subprocess has then added to, up to MAX_FILES.
-_once_empty: set[str] = set()
 # The large folders that calls have written into through Python. Even a first entry takes long to list.
 _large_outputs: set[str] = set()
 
@@ -20,7 +20,7 @@ class Before(NamedTuple):
     """What may be a folder, before a call."""
 
     modified: int
-    names: set[str] | None  # only if this worker has seen it empty
+    names: set[str] | None  # only if the job has seen it empty
 
 
 def before_call(folder: str) -> Before:
@@ -29,7 +29,7 @@ def before_call(folder: str) -> Before:
         modified = os.stat(folder).st_mtime_ns
         if folder in _large_outputs:
             return Before(modified, None)
-        if folder in _once_empty:
+        if os.path.exists(_marker(folder)):
             return Before(modified, set(os.listdir(folder)))
         with os.scandir(folder) as entries:
             is_empty = all(entry.name.startswith(".") for entry in entries)
@@ -53,14 +53,19 @@ def describe(folder: str, before: Before, use: _audit.Use) -> bytes:
     added = set() if before.names is None else set(os.listdir(folder)) - before.names
     outputs = {inside + name for name in added} - logs
     if outputs:
-        if len(_once_empty) < MAX_FILES:
-            _once_empty.add(folder)
+        with contextlib.suppress(OSError):  # without it, later calls only depend on more files
+            os.close(os.open(_marker(folder), os.O_CREAT | os.O_WRONLY, 0o600))
         stamps = {(FILE, path): _conditions.stamp(FILE, path) for path in outputs}
         return _conditions.encode(stamps) + _present_files(folder, logs)
     if os.stat(folder).st_mtime_ns != before.modified and _is_large(folder):
         raise IncomparableError(f"{folder} has changed during the call: pass each call the paths of its own files")
     name = "\0".join([folder, *sorted(path.removeprefix(inside) for path in logs if path.startswith(inside))])
     return _conditions.encode({(TREE, name): _conditions.stamp(TREE, name)})
+
+
+def _marker(folder: str) -> str:
+    """Name the file that tells the job's workers here that a call has found a folder empty, and has added to it."""
+    return f"{_conditions.job_folder()}tmp/.raygo-output-{hashlib.sha256(os.fsencode(folder)).hexdigest()[:32]}"
 
 
 def _present_files(folder: str, logs: set[str]) -> bytes:
