@@ -64,18 +64,17 @@ def _may_list_files(container: Any) -> bool:
 
 
 def _first_parts(value: Any) -> Any:
-    return itertools.islice(all_parts(value), _SAMPLE)
+    return itertools.islice(_all_parts(value), _SAMPLE)
 
 
 def _parts(value: Any) -> Any:
     is_large = issubclass(type(value), (dict, list, tuple, set, frozenset)) and len(value) > _MANY
     if is_large and not _may_list_files(value):
         return ()
-    return all_parts(value)
+    return _all_parts(value)
 
 
-def all_parts(value: Any) -> Any:
-    """List the items of a container, or the fields of one of the user's objects."""
+def _all_parts(value: Any) -> Any:
     kind = type(value)
     if issubclass(kind, dict):
         return itertools.chain(dict.values(value), dict.keys(value))

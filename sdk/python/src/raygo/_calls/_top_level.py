@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import ast
 import contextlib
-import enum
 import functools
 import hashlib
 import importlib.util
-import itertools
 import os
 import re
 import sys
@@ -16,8 +14,7 @@ import warnings
 from collections.abc import Iterable, Iterator
 from types import CodeType, FunctionType, ModuleType
 
-from raygo._calls import _own_code, _paths
-from raygo._objects._values import SCALARS
+from raygo._calls import _own_code
 
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 # Calls that give another value in each run.
@@ -25,11 +22,6 @@ _UNSTEADY = re.compile(
     r"\b(time|monotonic|perf_counter|now|utcnow|today|uuid\d?|secrets|getpid|gethostname|default_rng|nn"
     r"|u?random|Random|RandomState|rand|randn|randint|mkdtemp)(_ns)?[.(]"
 )
-# Calls that fill an array or a model from a file, which `_settings_in` would not show.
-_LOADS = re.compile(r"\b(torch|np|numpy|joblib|pickle|pd|pandas)\.(load|read_)")
-# What a clock or a random generator gives, and people do not type.
-_GENERATED = re.compile(r"[\d.]{12}|[\da-f]{8}|\d\d:\d\d:\d\d|^datetime\.date")
-_MAX_SETTINGS = 1000  # of one value, and the characters of each
 # Calls that have no bearing on a result. Their arguments often differ between runs.
 _HOUSEKEEPING = re.compile(
     r"(print|sys\.path\.\w+|(_?log(ger|ging)?|warnings|atexit)\..*|.*\.(makedirs|mkdir|add_argument))", re.IGNORECASE
@@ -131,49 +123,20 @@ def _targets(node: ast.AST) -> list[ast.expr]:
     return [node.target] if isinstance(node, (ast.AugAssign, ast.AnnAssign)) else []
 
 
-def recipes(module: str) -> dict[str, bytes]:
-    """Identify the globals and class attributes that differ in each run, such as `{"since": time.time()}`.
-
-    One counts as unedited if both its source and the settings in its value are the same. The keys are like
-    "shop.STATS" and "shop.Ledger.stats".
-    """
-    found = {}
-    for name, source in _unsteady_sources(module).items():
-        with contextlib.suppress(Exception):  # Without a recipe, a value that differs counts as edited.
-            value = functools.reduce(getattr, name.split("."), sys.modules[module])
-            found[f"{module}.{name}"] = hashlib.sha256(source + ascii(_settings_in(value)).encode()).digest()[:8]
-    return found
-
-
-def _settings_in(whole: object) -> list[str]:
-    """List the numbers, texts and paths in a value, apart from those that look generated."""
-    settings, queue, seen = [], [whole], set()
-    for value in queue:
-        kind = type(value)
-        if kind in SCALARS or kind.__module__ in ("decimal", "datetime") or isinstance(value, (os.PathLike, enum.Enum)):
-            text = repr(value[:_MAX_SETTINGS] if isinstance(value, (str, bytes)) else value)
-            settings.append("" if _GENERATED.search(text) else text)
-        elif id(value) not in seen:
-            seen.add(id(value))
-            parts = itertools.islice(_paths.all_parts(value), _MAX_SETTINGS - len(queue))
-            queue += sorted(parts, key=repr) if isinstance(value, (set, frozenset)) else parts
-    return settings
-
-
 @functools.lru_cache(256)
-def _unsteady_sources(module: str) -> dict[str, bytes]:
+def recipes(module: str) -> dict[str, bytes]:
+    """Hash the source of the globals and class attributes that differ in each run, such as `{"since": time.time()}`.
+
+    Only their source tells whether they were edited. The keys are like "shop.STATS" and "shop.Ledger.stats".
+    """
     found: dict[str, bytes] = {}
-    calls = (node for node, *_ in _steps(_statements(module), module == "__main__") if isinstance(node, ast.Expr))
-    seeds = [node for node in calls if "seed" in _text(node)]
     for name in _makers(module):
         seen: set[tuple[str, str]] = set()
         if len(found) < _MAX_RECIPES and not _is_code(module, name):
             with contextlib.suppress(RecursionError):
                 text = "\n".join(_recipe(module, name, seen))
-                if _UNSTEADY.search(text) and not _LOADS.search(text):
-                    for seed in seeds if re.search(r"rand|\bnn\.", text) else ():
-                        text += _text(seed) + "".join("".join(_recipe(module, each, seen)) for each in _names(seed))
-                    found[name] = hashlib.sha256(text.encode(errors="replace")).digest()[:8]
+                if _UNSTEADY.search(text):
+                    found[f"{module}.{name}"] = hashlib.sha256(text.encode(errors="replace")).digest()[:8]
     return found
 
 

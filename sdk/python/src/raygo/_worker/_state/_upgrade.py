@@ -149,8 +149,8 @@ class Upgrade:
         self._code.assign(target, value)
 
     def _is_actors(self, label: str, target: str) -> bool:
-        """Say whether a saved value is one that differs in each run, and whose source is as it was."""
-        return self._saved.recipes.get(label, b"") == self._names.recipe(target)
+        """Say whether the actor has changed a value that differs in each run, and whose source is as it was."""
+        return self._may_have_changed(label) and self._saved.recipes.get(label, b"") == self._names.recipe(target)
 
     def _may_have_changed(self, label: str) -> bool:
         return self._saved.changed is None or label in self._saved.changed
