@@ -15,7 +15,8 @@ import weakref
 from collections.abc import Iterator
 from typing import Any
 
-from raygo._worker._shared._recording import recording, recording_in_module
+from raygo._calls import _own_code
+from raygo._worker._shared._recording import recording_in_module
 
 _NUMPY_ENTROPY = 16  # bytes that numpy draws for a generator without a seed
 _CHOSEN_SEEDS = 1 << 32  # torch's own seeds have more bits than those that people choose
@@ -59,7 +60,8 @@ class Seeds:
         module.seed, module._urandom = module._inst.seed, urandom
         with (
             recording_in_module("numpy.random", {"seed": self._note_seed, "set_state": self._note_doubt}),
-            recording(random, "setstate", self._note_doubt),
+            recording_in_module("torch", {"set_rng_state": self._note_users_call}),
+            self._watching_setstate(),
         ):
             yield
         module.Random.seed, module.seed, module._urandom = seed_instance, seed_global, os.urandom
@@ -74,6 +76,25 @@ class Seeds:
     def _note_doubt(self, *_call: object) -> None:
         self.is_in_doubt = True
 
+    def _note_users_call(self, *_call: object) -> None:
+        """Torch itself only puts back the state that it has found."""
+        self.is_in_doubt |= _own_code.is_own(sys._getframe(2).f_globals.get("__name__"))
+
+    @contextlib.contextmanager
+    def _watching_setstate(self) -> Iterator[None]:
+        """Copies and pickles of a generator get their state by this method too."""
+        module: Any = random
+        of_instance, of_global = random.Random.setstate, random.setstate
+
+        def setstate(generator: random.Random, state: Any) -> None:
+            self.is_in_doubt |= state != generator.getstate()
+            of_instance(generator, state)
+
+        module.Random.setstate = setstate
+        module.setstate = module._inst.setstate
+        yield
+        module.Random.setstate, module.setstate = of_instance, of_global
+
     def _choose_of_numpy(self, numpy: Any, drawn: set[int]) -> None:
         def is_unseeded(bits: Any) -> bool:
             if bits._seed_seq is not None:
@@ -87,6 +108,7 @@ class Seeds:
                     self._random_states.append(each)
             elif is_unseeded(each):
                 self._of_numpy.append(each)
+                self.is_in_doubt |= each is not numpy.mtrand._rand._bit_generator and _has_moved(each)
 
     def renew(self) -> None:
         """In a new worker: seed them."""
@@ -106,6 +128,13 @@ class Seeds:
 def _entropy(bits: Any) -> int | None:
     entropy = getattr(bits._seed_seq, "entropy", None)
     return entropy if isinstance(entropy, int) else None
+
+
+def _has_moved(bits: Any) -> bool:
+    """Say whether a generator has left its first state. Nothing tells a draw from a state that was assigned."""
+    copy = type(bits)(0)
+    copy.state = bits.state
+    return bool((copy.random_raw(4) != type(bits)(bits._seed_seq).random_raw(4)).any())
 
 
 def _is_in_seed_call() -> bool:

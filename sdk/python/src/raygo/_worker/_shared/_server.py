@@ -53,7 +53,7 @@ class Server:
         if obstacle := _obstacle(opened) or cleanups.obstacle():
             refuse(obstacle)
         if self._seeds.is_in_doubt:
-            refuse("they restore or renew the state of a random generator. Do that in a task or a constructor")
+            refuse("they change the state of a random generator. Do that in a task or a constructor")
         self._readers = [number for number in opened if _is_reader(number)]
         for path, permissions in _linux.mapped_files():  # native code opens weights without an audit event
             if permissions != "rw-s" and _audit.is_users_file(path):
