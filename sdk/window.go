@@ -87,20 +87,33 @@ func (set *waitSet) askForFirstItems(lacking int) {
 	}
 	var queued []*streamCore
 	set.s.mu.Lock()
+	underWay := 0
 	for _, m := range set.links {
 		switch {
 		case m.st == nil || m.gone || m.st.readyLocked():
 		case m.st.mayBeQueued.Load():
 			queued = append(queued, m.st)
 		default:
-			lacking--
+			underWay++
 		}
-		if lacking == 0 {
-			break
-		}
+	}
+	lacking = max(lacking-underWay, 0)
+	// Other streams may have the CPUs, and any of these may be unable to start.
+	if len(queued) > lacking && set.s.liveStreams() > len(queued)+underWay {
+		lacking = len(queued)
 	}
 	set.s.mu.Unlock()
 	for _, st := range queued[:min(lacking, len(queued))] {
 		st.askForFirst()
 	}
+}
+
+// liveStreams counts the streams that have not ended. s.mu is held.
+func (s *attachment) liveStreams() (n int) {
+	for _, st := range s.streams {
+		if !st.ended {
+			n++
+		}
+	}
+	return n
 }

@@ -212,6 +212,8 @@ def ask_for_first_items(waitables: Iterable[object], lacking: int) -> None:
     """See to it that as many generators are under way as a `wait` lacks ready items."""
     pending = [item for item in waitables if type(item) is ObjectRefGenerator and not item._ready()]
     queued = [generator for generator in pending if generator._may_be_queued()]
+    if queued and sum(not stream.ended for stream in list(queued[0]._session.streams.values())) > len(pending):
+        lacking = len(pending)  # Other streams may have the CPUs, and any of these may be unable to start.
     under_way = len(pending) - len(queued)
     for generator in queued[: max(lacking - under_way, 0)]:
         generator._ask_for_first()
