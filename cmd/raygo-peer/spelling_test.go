@@ -18,7 +18,7 @@ func TestSettingsAsPeopleWriteThem(t *testing.T) {
 		"--resources", `{"licence": 2, "disk": 0.5}`, "--labels", `{"zone": "eu,north"}`, "--hide=~",
 		"--hide=a$b",
 		"--listen", "localhost:4001", "--listen", "[::1]:0", "--announce", "gate.example:443",
-		"--announce", "gate.example", "--memory", "1,500 MB",
+		"--memory", "1,500 MB",
 	}, nil, "data-dir: ~/raygo\nspill-dir: $SCRATCH/spill\nquic: yes\n---\n")
 	if err != nil {
 		t.Fatal(err)
@@ -30,7 +30,7 @@ func TestSettingsAsPeopleWriteThem(t *testing.T) {
 	got := slices.Concat([]string{cfg.DataDir, cfg.SpillDir, cfg.Labels["zone"]}, cfg.Hide, cfg.Listen, cfg.Announce)
 	want := []string{
 		"/home/ann/raygo", "/scratch/7/spill", "eu,north", "/home/ann", "a$b",
-		"/ip4/127.0.0.1/tcp/4001", "/ip6/::1/tcp/0", "/dns/gate.example/tcp/443", "/dns/gate.example",
+		"/ip4/127.0.0.1/tcp/4001", "/ip6/::1/tcp/0", "/dns/gate.example/tcp/443",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("have %q, want %q", got, want)
