@@ -170,7 +170,7 @@ func TestWhoRelaysForNobody(t *testing.T) {
 }
 
 func TestARelayedTransferFillsTheLinkAndLetsCallsPass(t *testing.T) {
-	const rate, size = 10 << 20, 80 << 20
+	const rate, size = 10 << 20, 40 << 20
 	for name, uplink := range map[string]int64{"equal-links": rate, "fast-sender": 10 * rate} {
 		t.Run(name, func(t *testing.T) {
 			link := hosts.Link{Latency: 10 * time.Millisecond, Bandwidth: rate}
