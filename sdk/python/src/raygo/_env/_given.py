@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import sys
 
 JOB_DIR = "RAYGO_JOB_DIR"  # JobDirVariable of sdk/ipc
 _LIST = "tmp/.raygo-given"
@@ -28,10 +29,14 @@ def sync() -> None:
     folder = os.environ.get(JOB_DIR)
     if not folder:
         return
-    with contextlib.suppress(OSError):  # most programs have no such files
+    try:
         for name in (_LIST, os.path.dirname(_LIST)):
             descriptor = os.open(os.path.join(folder, name), os.O_RDONLY)
             try:
                 os.fsync(descriptor)
             finally:
                 os.close(descriptor)
+    except FileNotFoundError:
+        pass  # most programs have no such files
+    except OSError as error:
+        print(f"raygo: the list of the program's files may not survive a power cut: {error}", file=sys.stderr)
