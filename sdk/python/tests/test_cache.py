@@ -482,3 +482,20 @@ def test_a_full_stop_names_no_folder_and_a_lazy_setting_counts_for_each_function
     write(project.folder, {"rate": "3"})
     assert project.run(script) == []
     assert project.out.split() == ["3", "30"]
+
+
+def test_a_later_worker_knows_that_a_folder_is_for_output(project):
+    script = """
+    @raygo.remote(memoize="v1", max_calls=1)
+    def render(folder, n):
+        ran(n)
+        os.system(f"echo {n} > {folder}/{n}")
+
+    for n in range(3):
+        raygo.get(render.remote("frames", n))
+    """
+    (project.folder / "frames").mkdir()
+    assert project.run(script) == ["0", "1", "2"]
+    assert project.run(script) == []
+    (project.folder / "frames/2").unlink()
+    assert project.run(script) == ["2"]
