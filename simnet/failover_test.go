@@ -87,6 +87,12 @@ func TestFailoverWorlds(t *testing.T) {
 	}
 }
 
+func TestAnExecutorThatMissesAWholeTermFindsTheOwner(t *testing.T) {
+	failoverWorld(t, 14, world.Options{})
+	failoverWorld(t, 1798921842015, world.Options{})
+	failoverWorld(t, 1798921842009, world.Options{Neighbours: 2})
+}
+
 func failoverWorld(t *testing.T, seed uint64, o world.Options) {
 	if *words != "" {
 		o.Trace = 1 << 18

@@ -138,6 +138,9 @@ const (
 	KindOwnerless
 )
 
+// KindReferral is skipped by peers before 0.7.0.
+const KindReferral = KindOwnerless + 1
+
 var (
 	enc = must(cbor.CoreDetEncOptions().UserBufferEncMode())
 	// Text may have any bytes, as paths, arguments and variables do.

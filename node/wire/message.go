@@ -78,6 +78,7 @@ var messages = [...]func() msg.Message{
 	KindDirectCalls:   func() msg.Message { return new(msg.DirectCalls) },
 	KindDirectAnswers: func() msg.Message { return new(msg.DirectAnswers) },
 	KindOwnerless:     func() msg.Message { return new(msg.Ownerless) },
+	KindReferral:      func() msg.Message { return new(msg.Referral) },
 }
 
 // kinds are the kinds of the cores' messages.

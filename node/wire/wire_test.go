@@ -138,6 +138,7 @@ func samples() map[Kind]any {
 			Function: "f", Calls: []msg.PastCall{{Task: task, Actor: &task, Peer: "p", PID: 3, Created: 1, Ended: 8}},
 		}}},
 		KindOwnerless: &msg.Ownerless{Job: job},
+		KindReferral:  &msg.Referral{Job: job, Term: 3, Owner: "b"},
 		KindRouteRequest: &msg.RouteRequest{
 			Kind: msg.RouteInUse, Route: msg.Route{ID: 9, Proc: task.Proc(), Actor: task}, Ticket: 2, Incarnation: 3,
 		},

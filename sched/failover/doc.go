@@ -30,7 +30,8 @@
 // # Whom an executor believes
 //
 // It accepts a new owner that the last one named as a follower, under a later term, once the last
-// one is out of reach or says that it cannot commit. So no other peer can talk it away from a job.
+// one is out of reach or says that it cannot commit. Such a follower may also refer it to the owner
+// (referral.go). So no other peer can talk it away from a job.
 // It believes that the job has ended if its owner says so, or a follower under the same conditions.
 //
 // This package is a part of the peer, and not for programs to import.

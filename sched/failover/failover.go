@@ -330,6 +330,8 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 		return m.Session == 0
 	case *msg.Ownerless:
 		f.sessions[m.Job].vouch(from)
+	case *msg.Referral:
+		f.sessions[m.Job].takeReferral(from, m)
 	case *msg.Goodbye:
 		f.peers.Goodbye(from)
 	case *msg.Save:

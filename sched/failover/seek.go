@@ -31,6 +31,7 @@ func (f *Jobs) sought(from string, m *msg.Rejoin) {
 	}
 	f.links[from].seeksUntil = f.step.Now.Add(f.ownerWait())
 	f.sayOwnerless(from, m.Job)
+	f.refer(from, m)
 	r := f.rosters[m.Job]
 	if r != nil && r.mode().HasLog() && r.announced.Term > m.Term && r.executors[from] == nil {
 		r.greet(from)

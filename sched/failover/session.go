@@ -37,6 +37,11 @@ type Session struct {
 	// believes.
 	offers map[string]*msg.Owns
 
+	// referral is the latest owner that a follower has named, and asksForReferrals says that a timer is set to ask
+	// for one: see referral.go.
+	referral         msg.Referral
+	asksForReferrals bool
+
 	// ownerless is when the wait for such an owner began. It is zero whenever until is.
 	ownerless time.Time
 
@@ -284,6 +289,7 @@ func (s *Session) choose() {
 	} else if s.until.IsZero() {
 		s.awaitOwner()
 	}
+	s.askForReferrals()
 }
 
 // believes reports whether a peer's Owns is to be accepted. See "Whom an executor believes" in the package
@@ -298,7 +304,8 @@ func (s *Session) believes(peer string) bool {
 	case c != nil && c.log.Leader() == peer:
 		return true
 	}
-	return slices.Contains(s.last.Followers, peer) && (!s.joined || s.last.Stalled)
+	isReferred := peer == s.referral.Owner && term == s.referral.Term
+	return (isReferred || slices.Contains(s.last.Followers, peer)) && (!s.joined || s.last.Stalled)
 }
 
 // accept takes a peer's offer to be the job's owner, and repeats to it what its log has not heard.

@@ -141,3 +141,12 @@ func TestAPeerThatOpensTheJobAnewHasLostWhatItHad(t *testing.T) {
 		t.Errorf("given up: %q", got)
 	}
 }
+
+func TestOnlyAFollowerCanReferASessionToAnOwner(t *testing.T) {
+	r, _ := joinedSession(t)
+	r.PeerDown("a")
+	r.answers("c", &msg.Owns{Job: theJob, Term: 3}, "")
+	r.answers("c", &msg.Referral{Job: theJob, Term: 3, Owner: "c"}, "")
+	r.answers("b", &msg.Referral{Job: theJob, Term: 2, Owner: "c"}, "")
+	r.answers("b", &msg.Referral{Job: theJob, Term: 3, Owner: "c"}, "Rejoin Inventory")
+}

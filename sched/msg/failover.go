@@ -63,6 +63,15 @@ type Rejoin struct {
 	// Key 5 is taken: with it, 0.4.0 asks followers to renew a script's lease.
 }
 
+// Referral answers a [Rejoin] that seeks an owner: the sender has accepted Owner, in a later Term than the seeker knows.
+type Referral struct {
+	Job   raygo.JobID `cbor:"1,keyasint"`
+	Term  uint32      `cbor:"2,keyasint"`
+	Owner string      `cbor:"3,keyasint"`
+}
+
+func (*Referral) message() {}
+
 // ScriptRuns says that a job's submitted program runs at a peer that does not own the job. It is an event there,
 // repeated for as long as that is so, and a message that asks the owner for a handover.
 type ScriptRuns struct {

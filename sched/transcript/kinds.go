@@ -46,7 +46,7 @@ var (
 		&msg.Survey{}, &msg.Capacity{}, &msg.Reserve{}, &msg.Reserved{}, &msg.Unreserve{}, &msg.Fetched{},
 		&msg.ClassesReleased{},
 		&msg.Inquiry{}, &msg.Tally{}, &msg.RouteRequest{}, &msg.RouteOrder{}, &msg.RouteOpened{}, &msg.RouteClass{},
-		&msg.DirectCalls{}, &msg.DirectAnswers{}, &msg.Ownerless{},
+		&msg.DirectCalls{}, &msg.DirectAnswers{}, &msg.Ownerless{}, &msg.Referral{},
 	)
 )
 
