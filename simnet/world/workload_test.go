@@ -177,6 +177,7 @@ func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 		"a retry has large inputs":                    DrawWorkload(1798892000436, AllTraits),
 		"a barrier's last rank is ready late":         DrawWorkload(1798890002989, AllTraits),
 		"a peer has none of the recalled tasks":       DrawWorkload(1798891000405, AllTraits),
+		"retries take turns beside a suspect peer":    DrawWorkload(1798921842840, AllTraits),
 		"a call with many retries fails ten times":    DrawWorkload(1798891000548, AllTraits),
 	} {
 		c := compare(wl)
