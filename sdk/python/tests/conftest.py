@@ -27,7 +27,7 @@ def pytest_runtest_setup(item):
     mark = item.get_closest_marker("linux")
     if mark and not _platform.IS_LINUX:
         pytest.skip(f"only Linux has {mark.args[0]}")
-    for name, excluded in (("needs_driver", settings.IN_ACTOR), ("needs_one_peer", settings.ALL)):
+    for name, excluded in settings.EXCLUDED_BY_MARK.items():
         mark = item.get_closest_marker(name)
         if mark and settings.CURRENT in excluded:
             pytest.skip(mark.args[0])

@@ -1,6 +1,7 @@
 """Where the tests with the fixture `session` make their calls. $RAYGO_TEST_SETTING chooses: see CONTRIBUTING.md."""
 
 import contextlib
+import importlib
 import os
 import random
 from collections.abc import Callable
@@ -14,6 +15,7 @@ from raygo.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 IN_ACTOR = ("actor", "remote-actor", "hubs")
 ALL = ("front", "detached", *IN_ACTOR)
+EXCLUDED_BY_MARK = {"needs_driver": IN_ACTOR, "needs_one_peer": ALL, "not_detached": ("detached",)}
 CURRENT = os.environ.get("RAYGO_TEST_SETTING", "")
 CPUS = 4
 
@@ -29,6 +31,9 @@ def is_in_share(test: str) -> bool:
 
 @raygo.remote(num_cpus=0)
 class Caller:
+    def __init__(self, setting: str) -> None:
+        importlib.import_module(__name__).CURRENT = setting  # A worker does not inherit the variable.
+
     def run(self, test: Callable[..., None], fixtures: dict[str, Any]) -> str | None:
         """Runs a test, and returns its reason if it skips itself."""
         monkeypatch = pytest.MonkeyPatch()
@@ -67,7 +72,7 @@ class Setting(contextlib.ExitStack):
         self.job = raygo.get_runtime_context().get_job_id()
         if CURRENT in IN_ACTOR:
             place = NodeAffinitySchedulingStrategy(self.callers_peer.ready["id"], soft=False)
-            self.caller = Caller.options(scheduling_strategy=place).remote()
+            self.caller = Caller.options(scheduling_strategy=place).remote(CURRENT)
 
     def run_in_actor(self, test: Callable[..., None], fixtures: dict[str, Any]) -> None:
         local = LOCAL_FIXTURES & fixtures.keys()

@@ -149,6 +149,7 @@ def test_an_exception_as_a_value_is_not_constructed_again():
 
 
 @pytest.mark.needs_driver("it reads the driver's output")
+@pytest.mark.not_detached("its driver does not hold a dropped ref until the call ends")
 def test_errors_that_nobody_gets_are_shown_and_no_others(monkeypatch):
     monkeypatch.setattr(sys, "stderr", io.StringIO())
     named = raygo.remote(lambda name: throw(lambda: OSError(name + "!")))

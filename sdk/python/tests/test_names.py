@@ -9,7 +9,7 @@ from peers import run, write
 import raygo
 
 
-@pytest.mark.needs_driver("it checks the driver's context")
+@pytest.mark.needs_one_peer("it compares a task's node with the driver's")
 def test_the_context_has_the_ids_in_rays_older_forms(session):
     @raygo.remote
     def look():

@@ -58,6 +58,7 @@ def test_a_sparse_matrix_can_be_summed():
     assert raygo.get(raygo.remote(lambda m: m.max()).remote(matrix @ matrix)) == (matrix @ matrix).max()
 
 
+@pytest.mark.needs_one_peer("a memmap is writable only if the caller's peer has CPUs")
 def test_a_write_to_a_memmap_is_never_lost(tmp_path):
     import joblib
     import numpy
@@ -104,6 +105,7 @@ def test_threads_follow_the_cpus_unless_the_user_says():
     assert raygo.get(threads.options(runtime_env={"env_vars": {"OMP_NUM_THREADS": "7"}}).remote()) == "7"
 
 
+@pytest.mark.not_detached("its workers may be of an older release, so each function keeps a class of its own")
 def test_functions_that_are_made_in_a_loop_are_freed():
     session = _session.current()
     gc.collect()
