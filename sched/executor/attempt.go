@@ -380,6 +380,7 @@ func (a *attempt) release() {
 	if cl.isActor() && a.slot.held() && cl.demand.uses != 0 {
 		cl.x.noteStay(msg.When(a.ticket.Since))
 	}
+	a.noteSeries()
 	cl.freeSlot(&a.slot)
 	a.unpin()
 	a.held = false

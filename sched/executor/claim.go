@@ -98,9 +98,6 @@ func (cl *Class) sendBehind(chosen func(*claim) bool) {
 // of how long a task would delay a claim: see backfills.
 func (cl *Class) slotWasHeld(d time.Duration) {
 	cl.longest = max(cl.longest, d)
-	if !cl.opts.Generator && cl.demand.cpu > 0 {
-		cl.x.taskEndedAt = cl.x.step.Now
-	}
 	cl.x.ranking.NoteRun(&cl.job.share, d)
 	for _, c := range cl.x.claims {
 		c.longest = max(c.longest, d)

@@ -66,10 +66,9 @@ type Executor struct {
 	// waits, no new task gets a CPU from the same ledger.
 	resume []*attempt
 
-	// unread has the generators that wait for a spare CPU, and taskEndedAt is when another task last gave one back:
-	// see streams.go.
-	unread      []*attempt
-	taskEndedAt time.Time
+	// unread has the generators that wait for a spare CPU, and series the work that they leave it to: see streams.go.
+	unread []*attempt
+	series series
 	// isUnreadTimed is true while the timer of reviewUnreadLater is set.
 	isUnreadTimed bool
 

@@ -11,7 +11,7 @@ import (
 // A generator with default limits runs on while it is not read, and offers its CPU at short intervals. Any task may
 // take that, except a generator that nobody waits for. The stream goes on when a CPU is to spare.
 const (
-	// A stream leaves the last CPU to a series of short tasks for restFactor times its last run, at least leastRest.
+	// A stream leaves its CPU to a series of short tasks for restFactor times its last run, at least leastRest.
 	restFactor = 10
 	leastRest  = time.Second
 	// After starvedFactor such rests it resumes like any blocked task, since the other work may last until it ends.
@@ -30,6 +30,22 @@ type lead struct {
 	restsUntil, starvesAt time.Time
 	// isRead says that an item was taken since resumedAt.
 	isRead bool
+}
+
+// series describes the latest tasks that have given CPUs back. A program that makes calls while a stream is ahead will
+// probably make more, and each of them would have to wait for the stream's next item.
+type series struct{ readyAt, endedAt time.Time }
+
+// noteSeries is called before an attempt gives its slot back.
+func (a *attempt) noteSeries() {
+	x := a.class.x
+	if !a.slot.held() || a.class.demand.cpu == 0 {
+		return
+	}
+	x.series.endedAt = x.step.Now
+	if readyAt := msg.When(a.ticket.Since); readyAt.After(x.series.readyAt) {
+		x.series.readyAt = readyAt
+	}
 }
 
 // noteLead records a pause at the default limits.
@@ -118,7 +134,7 @@ func (a *attempt) hasSpareCPU() bool {
 		return false
 	case !x.step.Now.Before(a.lead.restsUntil):
 		return true
-	case l.free[cpu]-needs < raygo.Unit && x.step.Now.Sub(x.taskEndedAt) < leastRest:
+	case x.series.readyAt.After(a.lead.since) && x.step.Now.Sub(x.series.endedAt) < leastRest:
 		return false
 	}
 	return !slices.ContainsFunc(x.claims, func(c *claim) bool {
