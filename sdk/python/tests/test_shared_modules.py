@@ -106,6 +106,7 @@ ALL = random, nr, random.Random({seed}), nr.default_rng({seed}), nr.RandomState(
         ("import random\nrandom.setstate(random.Random(1).getstate())", "", "the state of a random generator"),
         ("import numpy.random as nr\nBITS = nr.PCG64(1).jumped()", "", "the state of a random generator"),
         ("import numpy.random as nr\nnr.set_state(nr.get_state())", "", "the state of a random generator"),
+        ("import numpy.random as nr\nROOT = nr.SeedSequence()", "", "the state of a random generator"),
         ("", "num_gpus=1", "with GPUs"),
     ],
 )
@@ -171,3 +172,15 @@ def test_a_seed_of_none_is_no_seed(peer, tmp_path, generator, imports):
 def test_a_library_is_shared_unless_its_handler_may_remove_its_files(peer, tmp_path, library, imports):
     module = f"import atexit, tempfile, numpy\nSCOPE = dict(globals(), __name__='numpy')\nexec({library!r}, SCOPE)"
     drive(peer, tmp_path, module, f"assert loads() == {imports}")
+
+
+def test_a_frozen_generator_is_seeded_anew(peer, tmp_path):
+    module = "import gc, numpy as np\nRNG = np.random.default_rng()\ngc.freeze()"
+    drive(peer, tmp_path, module, "assert len({*in_new_actors('RNG.random()')}) == 2 and loads() == 1")
+
+
+@pytest.mark.parametrize(("seeding", "distinct"), [("", 2), ("torch.seed()", 2), ("torch.manual_seed(1 << 40)", 1)])
+def test_torch_keeps_only_a_chosen_seed(peer, tmp_path, seeding, distinct):
+    pytest.importorskip("torch")
+    script = f"assert len({{*in_new_actors('torch.initial_seed()')}}) == {distinct}"
+    drive(peer, tmp_path, f"import torch\n{seeding}", script)

@@ -32,11 +32,15 @@ def recording(owner: object, name: str, note: _Note) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def recording_in_module(module: str, notes: dict[str, _Note]) -> Iterator[None]:
+def recording_in_module(
+    module: str, notes: dict[str, _Note], imported: Callable[[Any], None] | None = None
+) -> Iterator[None]:
     """Do the same for functions of a module, once that is imported. An early import would miss the user's settings."""
     with contextlib.ExitStack() as stack:
 
         def begin(*_call: object) -> None:
+            if imported:
+                imported(sys.modules[module])
             for name, note in notes.items():
                 stack.enter_context(recording(sys.modules[module], name, note))
 

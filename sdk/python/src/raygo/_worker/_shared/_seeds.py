@@ -10,16 +10,20 @@ import gc
 import linecache
 import os
 import random
+import re
 import sys
 import weakref
 from collections.abc import Iterator
 from typing import Any
 
 from raygo._calls import _own_code
+from raygo._env import _search
 from raygo._worker._shared._recording import recording_in_module
 
 _NUMPY_ENTROPY = 16  # bytes that numpy draws for a generator without a seed
-_CHOSEN_SEEDS = 1 << 32  # torch's own seeds have more bits than those that people choose
+_CHOSEN_SEEDS = 1 << 32  # the seeds that torch draws have more bits
+# Entropy for these may end up anywhere, and not only in a new generator.
+_OPEN_SEEDING = re.compile(r"(\.seed|SeedSequence|randbits)\(")
 
 
 class Seeds:
@@ -31,6 +35,7 @@ class Seeds:
         self._global_state: Any = None  # that of the module `random`, if it was seeded
         self._random_states: list[Any] = []  # those that draw from `_of_numpy`
         self._is_numpy_seeded = False  # whether the last `numpy.random.seed` had a seed
+        self._torch_seed: int | None = None  # the one that torch has drawn at its import
         # Whether some generator has a state of unknown origin, so that workers must import the modules themselves.
         self.is_in_doubt = False
 
@@ -60,15 +65,29 @@ class Seeds:
         module.seed, module._urandom = module._inst.seed, urandom
         with (
             recording_in_module("numpy.random", {"seed": self._note_seed, "set_state": self._note_doubt}),
-            recording_in_module("torch", {"set_rng_state": self._note_users_call}),
+            recording_in_module("torch", {"set_rng_state": self._note_users_call}, self._note_torch),
             self._watching_setstate(),
         ):
             yield
         module.Random.seed, module.seed, module._urandom = seed_instance, seed_global, os.urandom
         if module._inst not in self._of_python:
             self._global_state = random.getstate()
+        gc.unfreeze()  # `gc.get_objects` omits what a module has frozen
         if numpy := sys.modules.get("numpy.random"):
             self._choose_of_numpy(numpy, drawn)
+        if torch := sys.modules.get("torch"):
+            self._check_torch(torch)
+
+    def _note_torch(self, torch: Any) -> None:
+        self._torch_seed = torch.initial_seed()
+
+    def _check_torch(self, torch: Any) -> None:
+        """A large seed may have been chosen or drawn. The collector does not list torch's generators themselves."""
+        seed = torch.initial_seed()
+        self.is_in_doubt |= seed != self._torch_seed and seed >= _CHOSEN_SEEDS
+        for name in _search.own_modules(sys.modules.copy()):
+            own = [each for each in vars(sys.modules[name]).values() if type(each) is torch.Generator]
+            self.is_in_doubt |= any(each.initial_seed() >= _CHOSEN_SEEDS for each in own)
 
     def _note_seed(self, _result: None, args: list[Any]) -> None:
         self._is_numpy_seeded = any(arg is not None for arg in args)
@@ -121,7 +140,7 @@ class Seeds:
         for state in self._random_states:  # normal values come in pairs, and it may have kept the second
             state.set_state({**state.get_state(legacy=False), "has_gauss": 0})
         torch = sys.modules.get("torch")
-        if torch and torch.initial_seed() >= _CHOSEN_SEEDS:
+        if torch and torch.initial_seed() == self._torch_seed:
             torch.default_generator.seed()
 
 
@@ -138,8 +157,8 @@ def _has_moved(bits: Any) -> bool:
 
 
 def _is_in_seed_call() -> bool:
-    """Say whether a `seed` method is drawing entropy. Those of numpy are compiled, so only the caller's line tells."""
+    """Say whether entropy is drawn for a seed alone. numpy's code is compiled, so only the caller's line tells."""
     frame = sys._getframe()
     while frame.f_back and frame.f_globals.get("__name__") in (__name__, "random"):
         frame = frame.f_back
-    return ".seed(" in linecache.getline(frame.f_code.co_filename, frame.f_lineno)
+    return bool(_OPEN_SEEDING.search(linecache.getline(frame.f_code.co_filename, frame.f_lineno)))
