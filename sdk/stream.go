@@ -38,6 +38,8 @@ type streamCore struct {
 
 	// mayBeQueued says that no item has come, and that askForFirst has yet to ask for one.
 	mayBeQueued atomic.Bool
+	// ofMethod says that an actor makes the items, so the stream has no CPU to lend.
+	ofMethod atomic.Bool
 
 	// Guarded by s.mu.
 	next uint32 // index of the next item
@@ -138,6 +140,7 @@ func (c *call) submitStream() *streamCore {
 	s := c.sc.s
 	st := s.openStream(c.task)
 	opts := &c.class.def.Options
+	st.ofMethod.Store(opts.Method != nil)
 	st.mayBeQueued.Store(opts.Method == nil && opts.HasDefaultBackpressure())
 	if err := c.send(frame); err != nil {
 		return &streamCore{err: err}

@@ -87,7 +87,7 @@ func (set *waitSet) askForFirstItems(lacking int) {
 	}
 	var queued []*streamCore
 	set.s.mu.Lock()
-	underWay := 0
+	underWay, ofTasks := 0, 0
 	for _, m := range set.links {
 		switch {
 		case m.st == nil || m.gone || m.st.readyLocked():
@@ -95,11 +95,14 @@ func (set *waitSet) askForFirstItems(lacking int) {
 			queued = append(queued, m.st)
 		default:
 			underWay++
+			if !m.st.ofMethod.Load() {
+				ofTasks++
+			}
 		}
 	}
 	lacking = max(lacking-underWay, 0)
 	// Other streams may have the CPUs, and any of these may be unable to start.
-	if len(queued) > lacking && set.s.liveStreams() > len(queued)+underWay {
+	if len(queued) > lacking && set.s.liveStreams() > len(queued)+ofTasks {
 		lacking = len(queued)
 	}
 	set.s.mu.Unlock()
@@ -108,10 +111,10 @@ func (set *waitSet) askForFirstItems(lacking int) {
 	}
 }
 
-// liveStreams counts the streams that have not ended. s.mu is held.
+// liveStreams counts the unfinished streams of tasks. s.mu is held.
 func (s *attachment) liveStreams() (n int) {
 	for _, st := range s.streams {
-		if !st.ended {
+		if !st.ended && !st.ofMethod.Load() {
 			n++
 		}
 	}

@@ -31,6 +31,29 @@ def test_an_unread_stream_leaves_its_gpu_and_its_worker_to_the_next(peer, tmp_pa
     peer.drive(tmp_path, script)
 
 
+def test_a_wait_beside_an_actors_stream_starts_no_worker_for_each_generator(peer, tmp_path):
+    script = """
+    @raygo.remote
+    class Monitor:
+        def progress(self):
+            yield 0
+            time.sleep(600)
+
+    @raygo.remote
+    def lines():
+        yield from [os.getpid()] * 100
+
+    monitor = Monitor.remote()
+    progress = monitor.progress.remote()
+    next(progress)
+    streams = [lines.remote() for _ in range(8)]
+    raygo.wait(streams)
+    raygo.get([stream.completed() for stream in streams])
+    assert len({raygo.get(next(stream)) for stream in streams}) == 1
+    """
+    peer.drive(tmp_path, script)
+
+
 def test_endless_streams_take_turns_and_stay_bounded(peer, tmp_path):
     script = """
     @raygo.remote

@@ -121,7 +121,7 @@ class Method:
             if actor.id in session.deaths:
                 session.fail_early(result._entry, actor.id)
         elif type(result) is ObjectRefGenerator:
-            result._of_method = True
+            result._stream.of_method = True
         else:
             for part in result or ():
                 part._entry.of_method = True

@@ -313,7 +313,7 @@ def cancel(
     session = ray_waitable._entry.session if isinstance(ray_waitable, ObjectRef) else ray_waitable._session
     if session.forked:
         session.check()
-    if force and (ray_waitable._entry.of_method if isinstance(ray_waitable, ObjectRef) else ray_waitable._of_method):
+    if force and (ray_waitable._entry if isinstance(ray_waitable, ObjectRef) else ray_waitable._stream).of_method:
         raise ValueError("force=True would kill the actor that has this call: leave it out, or use kill()")
     session.tell_job(cancel_frame(ray_waitable.task_id(), force, recursive))
 

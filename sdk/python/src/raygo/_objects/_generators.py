@@ -44,7 +44,6 @@ class ObjectRefGenerator(Generic[T]):
     list. If a generator yields more than its `num_returns`, you get a warning, or an error if that is 1.
     """
 
-    _of_method = False  # whether the task is a call of an actor's method
     _own_limit = False  # whether the program has set how far the task may be ahead of its consumer
     _asked = False  # whether the job's owner was told that the first item is awaited
     _completed: weakref.ref[CompletionRef] | None = None  # what `completed` has returned
@@ -62,7 +61,7 @@ class ObjectRefGenerator(Generic[T]):
         end = self._completed and self._completed()
         if end and type(end._entry) is Completion:
             end._entry.hold()  # the ref from `completed` is still alive, so the task must run on
-        if self._of_method and not self._stream.ended:  # a stop could leave the actor's state half changed
+        if self._stream.of_method and not self._stream.ended:  # a stop could leave the actor's state half changed
             self._stream.unwanted = True
             self._stream.items.clear()
             self._session.skip_items(self._task, self._stream)
@@ -145,7 +144,9 @@ class ObjectRefGenerator(Generic[T]):
             if id in session.entries:
                 entry = session.borrow(id)
             else:
-                entry = session.entries[id] = Completion(session, self._task, asked=self._own_limit or self._of_method)
+                entry = session.entries[id] = Completion(
+                    session, self._task, asked=self._own_limit or self._stream.of_method
+                )
                 entry.value = self._stream.outcome() if self._stream.ended else None
             ref = CompletionRef(entry)
             self._completed = weakref.ref(ref)
@@ -178,7 +179,7 @@ class ObjectRefGenerator(Generic[T]):
 
     def _may_be_queued(self) -> bool:
         """Say whether the task may be held back for want of a waiting consumer."""
-        return not (self._stream.produced or self._asked or self._of_method or self._own_limit)
+        return not (self._stream.produced or self._asked or self._stream.of_method or self._own_limit)
 
     def _ask_for_first(self) -> None:
         """Tell the job's owner that the first item is awaited, so that the task may have an unread stream's CPU."""
@@ -212,7 +213,10 @@ def ask_for_first_items(waitables: Iterable[object], lacking: int) -> None:
     """See to it that as many generators are under way as a `wait` lacks ready items."""
     pending = [item for item in waitables if type(item) is ObjectRefGenerator and not item._ready()]
     queued = [generator for generator in pending if generator._may_be_queued()]
-    if queued and sum(not stream.ended for stream in list(queued[0]._session.streams.values())) > len(pending):
+    if not queued:
+        return
+    others = set(queued[0]._session.streams.values()) - {generator._stream for generator in pending}
+    if any(not stream.ended and not stream.of_method for stream in others):
         lacking = len(pending)  # Other streams may have the CPUs, and any of these may be unable to start.
     under_way = len(pending) - len(queued)
     for generator in queued[: max(lacking - under_way, 0)]:

@@ -109,6 +109,7 @@ class Stream:
         self.session = session
         # Whether the stream was begun in an earlier session.
         self.resumed = False
+        self.of_method = False  # whether the task is a call of an actor's method
         self.produced = 0
         self.taken = 0
         self.ended = False
