@@ -84,6 +84,9 @@ func (h *Host) dialDirect(ctx context.Context, p peer.ID, addrs []ma.Multiaddr) 
 	return h.Host.Connect(ctx, peer.AddrInfo{ID: p, Addrs: addrs})
 }
 
+// IsAnswering reports whether a direct connection to a peer exists, or is being secured.
+func (h *Host) IsAnswering(p peer.ID) bool { return h.handshakes.with(p) || h.directConn(p) != nil }
+
 // directConn returns a connection to a peer that goes through no relay, or nil.
 func (h *Host) directConn(p peer.ID) network.Conn {
 	for _, c := range h.Network().ConnsToPeer(p) {

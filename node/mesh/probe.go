@@ -156,30 +156,49 @@ func (w *roster) probe(ctx context.Context, id string, a *absence, listenAddrs [
 	if err != nil {
 		return
 	}
-	timer := time.NewTimer(probeFirst)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-			timer.Reset(probeEvery)
-		}
-		w.m.host.ClearBackoff(p)
-		_, err := w.m.host.Network().DialPeer(network.WithForceDirectDial(ctx, "is anything there"), p)
-		switch {
-		case err == nil:
-			return
-		case !allRefuse(err, listenAddrs):
-			continue
-		}
-		a.mu.Lock()
-		if !a.over {
-			w.tell(&gossip.LinkDown{Peer: id, Refused: true})
-		}
-		a.mu.Unlock()
-		return
+	// Libp2p reports a refusal only when all addresses have failed, and one behind a router stays silent for seconds.
+	// So the verdict does not wait for its dial.
+	w.m.work.Go(func() {
+		probeUntil(ctx, func() bool { return w.m.redials(ctx, p) })
+		a.cancel()
+	})
+	isRefused := probeUntil(ctx, func() bool { return w.m.refusesAt(ctx, listenAddrs) && !w.m.host.IsAnswering(p) })
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if isRefused && !a.over {
+		w.tell(&gossip.LinkDown{Peer: id, Refused: true})
 	}
+}
+
+// probeUntil repeats a check at the pace of probes. It reports whether that has succeeded before ctx ended.
+func probeUntil(ctx context.Context, check func() bool) bool {
+	for pause := probeFirst; beat.Sleep(ctx, pause); pause = probeEvery {
+		if check() {
+			return true
+		}
+	}
+	return false
+}
+
+// redials reports whether a direct connection to a peer exists or can be made.
+func (m *Mesh) redials(ctx context.Context, p peer.ID) bool {
+	m.host.ClearBackoff(p)
+	_, err := m.host.Network().DialPeer(network.WithForceDirectDial(ctx, "is anything there"), p)
+	return err == nil
+}
+
+// refusesAt reports whether each of these addresses refuses a connection.
+func (m *Mesh) refusesAt(ctx context.Context, addrs []ma.Multiaddr) bool {
+	for _, addr := range addrs {
+		c, err := m.membership.DialPlain(ctx, addr)
+		if err == nil {
+			_ = c.Close()
+		}
+		if !errors.Is(err, syscall.ECONNREFUSED) {
+			return false
+		}
+	}
+	return true
 }
 
 // dialFailed notices when a peer that was given up for its silence begins to refuse connections, as one does
