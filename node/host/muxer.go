@@ -9,12 +9,9 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/client"
 )
 
-// A relayed connection is a stream within two others, so three windows have to grow one after the other. Its own starts
-// only twice as large, and its messages are smaller, because a call may wait behind a whole window of a transfer.
-const (
-	relayedFirstWindow = 512 << 10
-	relayedMessage     = 64 << 10
-)
+// relayedMessage is smaller than maxMessage, because calls share a relayed connection with transfers. For the same
+// reason its windows start as small as any: a call may wait behind a whole window.
+const relayedMessage = 64 << 10
 
 // A relay holds what a fast sender is ahead of a slow receiver, up to the window of the stream. Windows start at
 // 256 KiB. While a host relays, each grows by at most maxGrowth, and all together by maxGrowthInAll. At these bounds a
@@ -34,7 +31,7 @@ func (m muxer) NewConn(c net.Conn, isServer bool, scope network.PeerScope) (netw
 	mux.MeasureRTTInterval = measureEvery
 	mux.MaxMessageSize = maxMessage
 	if _, isRelayed := c.RemoteAddr().(*client.NetAddr); isRelayed {
-		mux.InitialStreamWindowSize, mux.MaxMessageSize = relayedFirstWindow, relayedMessage
+		mux.MaxMessageSize = relayedMessage
 	}
 	return mux.NewConn(c, isServer, windowScope{scope, m.h})
 }

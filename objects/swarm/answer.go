@@ -126,6 +126,7 @@ func (c *session) took(r *request, i, n int) {
 	rate, ok := c.rate.add(n, time.Now(), c.waiting == 0)
 	if ok { // The window doubles with each round trip while it is what limits the rate.
 		c.window = max(c.window/2, int64(rate*(2*c.rtt+slack).Seconds()))
+		c.pairIfFast(rate)
 	}
 	c.mu.Unlock()
 	if ok {

@@ -37,6 +37,8 @@ type session struct {
 	lanes []*lane
 	// wide says that all lanes have been dialled.
 	wide bool
+	// unpaired says that exactly one of lanes shares the connection of first.
+	unpaired bool
 	// firstBytes is how many bytes were asked for on first.
 	firstBytes int64
 	users      map[*flight]*holder // told when the session ends

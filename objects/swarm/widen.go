@@ -15,6 +15,8 @@ const (
 	firstTotal = 1 << 20
 	// widenAt is the size of an object, or the load of a lane, for which a session opens all its lanes.
 	widenAt = 8 << 20
+	// pairFrom is the rate, in bytes per second, from which a lane on a shared connection gets a second one.
+	pairFrom = 2 << 20
 )
 
 // laneFor chooses the lane for a request, and opens more if they are needed. mu is held.
@@ -52,12 +54,27 @@ func (c *session) openAll() {
 	}
 	c.wide = true
 	for range c.s.cfg.Lanes - 1 {
-		c.working.Go(func() {
-			if st, err := c.dial(c.s.cfg.DialLane); err == nil {
-				c.adopt(newLane(c, nil), st)
-			}
-		})
+		c.openFurther(c.s.cfg.DialLane)
 	}
+}
+
+// pairIfFast opens a second lane on a shared connection, such as a relayed one. Yamux 5.1 loses credit whenever it
+// grows a stream's window, so a fast stream pauses for about a round trip at each update. The other lane fills those
+// pauses. A slow link keeps one lane, because calls wait behind the window of each. mu is held.
+func (c *session) pairIfFast(rate float64) {
+	if c.unpaired && rate >= pairFrom {
+		c.unpaired = false
+		c.openFurther(c.s.cfg.Dial)
+	}
+}
+
+// openFurther adds a lane in the background, if it can be dialled.
+func (c *session) openFurther(dial Dialer) {
+	c.working.Go(func() {
+		if st, err := c.dial(dial); err == nil {
+			c.adopt(newLane(c, nil), st)
+		}
+	})
 }
 
 // openNeeded opens a lane for which requests wait. If it gets no connection of its own, it shares one.
@@ -65,6 +82,9 @@ func (c *session) openNeeded(l *lane) {
 	st, err := c.dial(c.s.cfg.DialLane)
 	if err != nil {
 		st, err = c.dial(c.s.cfg.Dial)
+		c.mu.Lock()
+		c.unpaired = true
+		c.mu.Unlock()
 	}
 	if err != nil {
 		c.end(fmt.Errorf("dial: %w", err))

@@ -169,6 +169,27 @@ func TestWhoRelaysForNobody(t *testing.T) {
 	}
 }
 
+// callsBesideTransfer has home call an actor in the lab while it fetches a value from there. It returns the transfer's
+// share of a rate, and the longest call.
+func (s *site) callsBesideTransfer(size int, rate float64) (share float64, longest time.Duration) {
+	s.T.Helper()
+	ctx, _ := s.mustSession("home")
+	a := newTally.Options(s.onlyAt("lab"), raygo.NumCPUs(0)).Remote(ctx)
+	s.counts(ctx, a, 1)
+	var took atomic.Int64
+	go func() {
+		began := time.Now()
+		if _, err := raygo.Get(ctx, noise.Options(s.onlyAt("lab")).Remote(ctx, size)); err != nil {
+			s.T.Error(err)
+		}
+		took.Store(int64(time.Since(began)))
+	}()
+	_, longest = s.countsUntil(ctx, a, 1, func() bool { return took.Load() > 0 })
+	share = float64(size) / time.Duration(took.Load()).Seconds() / rate
+	s.T.Logf("the transfer has %.0f %% of the link's rate; the slowest call took %s", 100*share, longest)
+	return share, longest
+}
+
 func TestARelayedTransferFillsTheLinkAndLetsCallsPass(t *testing.T) {
 	const rate, size = 10 << 20, 40 << 20
 	for name, uplink := range map[string]int64{"equal-links": rate, "fast-sender": 10 * rate} {
@@ -177,26 +198,42 @@ func TestARelayedTransferFillsTheLinkAndLetsCallsPass(t *testing.T) {
 			runSite(t, hosts.Config{Link: link}, func(s *site) {
 				s.behindRouters()
 				s.SetLink("lab", "first", hosts.Link{Latency: link.Latency, Bandwidth: uplink})
-				ctx, _ := s.mustSession("home")
-				a := newTally.Options(s.onlyAt("lab"), raygo.NumCPUs(0)).Remote(ctx)
-				s.counts(ctx, a, 1)
-				var took atomic.Int64
-				go func() {
-					began := time.Now()
-					if _, err := raygo.Get(ctx, noise.Options(s.onlyAt("lab")).Remote(ctx, size)); err != nil {
-						t.Error(err)
-					}
-					took.Store(int64(time.Since(began)))
-				}()
-				_, longest := s.countsUntil(ctx, a, 1, func() bool { return took.Load() > 0 })
-				share := size / time.Duration(took.Load()).Seconds() / rate
-				t.Logf("the transfer has %.0f %% of the link's rate; the slowest call took %s", 100*share, longest)
+				share, longest := s.callsBesideTransfer(size, rate)
 				if share < 0.8 || longest > time.Second {
 					t.Error("that is too slow")
 				}
 			})
 		})
 	}
+}
+
+func TestCallsPassARelayedTransferOnASlowLink(t *testing.T) {
+	const megabit = 125_000
+	runSite(t, hosts.Config{Link: hosts.Link{Latency: 10 * time.Millisecond}}, func(s *site) {
+		s.behindRouters()
+		s.SetLink("lab", "first", hosts.Link{Latency: 10 * time.Millisecond, Bandwidth: megabit})
+		if _, longest := s.callsBesideTransfer(4<<20, megabit); longest > 2500*time.Millisecond {
+			t.Error("that is too slow")
+		}
+	})
+}
+
+// With a plain --announce, a peer has an address at which others get no answer.
+func TestASilentAddressDoesNotHideADeath(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.cluster()
+		cfg := s.invite("first")
+		cfg.Announce = []string{"192.168.0.11"}
+		s.start("gate", cfg)
+		s.whole()
+		s.Kill("gate")
+		time.Sleep(time.Second)
+		var nodes ipc.Rows[ipc.NodeRow]
+		s.ask("first", ipc.Query{Op: ipc.QueryNodes}, &nodes)
+		if !slices.ContainsFunc(nodes.Rows, func(r ipc.NodeRow) bool { return r.State == "DEAD" }) {
+			t.Errorf("no peer is dead: %+v", nodes.Rows)
+		}
+	})
 }
 
 func TestALargeClusterWithOneRelay(t *testing.T) {
