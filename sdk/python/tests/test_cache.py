@@ -484,18 +484,37 @@ def test_a_full_stop_names_no_folder_and_a_lazy_setting_counts_for_each_function
     assert project.out.split() == ["3", "30"]
 
 
-def test_a_later_worker_knows_that_a_folder_is_for_output(project):
+@pytest.mark.parametrize("file", ["{n}", "img/{n}", "{n}/img"])
+def test_a_later_worker_knows_that_a_folder_is_for_output(project, file):
     script = """
     @raygo.remote(memoize="v1", max_calls=1)
     def render(folder, n):
         ran(n)
-        os.system(f"echo {n} > {folder}/{n}")
+        os.system(f"mkdir -p $(dirname {folder}/FILE); echo {n} > {folder}/FILE")
 
     for n in range(3):
         raygo.get(render.remote("frames", n))
-    """
+    """.replace("FILE", file)
     (project.folder / "frames").mkdir()
     assert project.run(script) == ["0", "1", "2"]
     assert project.run(script) == []
-    (project.folder / "frames/2").unlink()
+    (project.folder / "frames" / file.format(n=2)).unlink()
     assert project.run(script) == ["2"]
+
+
+def test_the_output_of_one_function_is_input_for_another(project):
+    script = """
+    @raygo.remote(memoize="v1")
+    def make(folder):
+        os.system(f"mkdir -p {folder}; for n in $(seq 70); do echo RATE > {folder}/$n.txt; done")
+
+    @raygo.remote(memoize="v1")
+    def merge(folder):
+        return sum(map(int, os.popen(f"cat {folder}/*.txt | tee {folder}/all.csv")))
+
+    raygo.get(make.remote("parts"))
+    print(raygo.get(merge.remote("parts")))
+    """
+    for rate in 2, 3:
+        project.run(script.replace("RATE", str(rate)))
+        assert int(project.out) == 70 * rate

@@ -72,7 +72,7 @@ class Call:
         use.function = function
         named = _named_in([*args, *kwargs.values()]) if is_cached else {}
         folder = _working_dir()
-        before = {name: _folders.before_call(os.path.normpath(os.path.join(folder, name))) for name in named}
+        before = {name: _folders.before_call(os.path.normpath(os.path.join(folder, name)), use) for name in named}
         try:
             with use:
                 result = function(*args, **kwargs)

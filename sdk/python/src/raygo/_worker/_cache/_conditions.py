@@ -14,7 +14,7 @@ import pkgutil
 import stat
 import time
 import zlib
-from collections.abc import Callable, Container, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
@@ -110,13 +110,17 @@ def _of_file(path: str, room: int = _MAX_READ) -> object:
 
 def stamps_in(folder: str, logs: Container[str]) -> dict[Condition, str]:
     """Describe each file below a folder, apart from logs."""
+    return stamps_of(path for path in files_in(folder) if path not in logs)
+
+
+def stamps_of(files: Iterable[str]) -> dict[Condition, str]:
+    """Describe files, and read only so much of them."""
     stamps, room = {}, _MAX_READ
-    for path in files_in(folder):
-        if path not in logs:
-            size = (version(path) or [0])[0]
-            kind = FILE if size <= room else UNREAD
-            room -= size if kind == FILE else 0
-            stamps[kind, path] = stamp(kind, path)
+    for path in files:
+        size = (version(path) or [0])[0]
+        kind = FILE if size <= room else UNREAD
+        room -= size if kind == FILE else 0
+        stamps[kind, path] = stamp(kind, path)
     return stamps
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import hashlib
 import itertools
 import os
@@ -10,32 +11,79 @@ from typing import NamedTuple
 
 from raygo._calls._fingerprint import IncomparableError
 from raygo._worker._cache import _audit, _conditions
-from raygo._worker._cache._conditions import FILE, MANY, MAX_FILES, TREE
+from raygo._worker._cache._conditions import MANY, MAX_FILES, TREE
 
 # The large folders that calls have written into through Python. Even a first entry takes long to list.
 _large_outputs: set[str] = set()
+
+
+class Outputs:
+    """The files that this process has seen in a folder that one function fills."""
+
+    def __init__(self, folder: str) -> None:
+        self._folder = folder
+        self._names: set[str] = set()
+        self._subfolders: list[Outputs] = []
+
+    def new_files(self) -> list[str]:
+        """List the files that have appeared since the last look. Of many subfolders, only the latest are read again."""
+        try:
+            names = set(os.listdir(self._folder))
+        except OSError:
+            names = set()
+        files = []
+        del self._subfolders[:-MANY]
+        for name in names - self._names:
+            path = os.path.join(self._folder, name)
+            if os.path.isdir(path) and not os.path.islink(path):
+                self._subfolders.append(Outputs(path))
+            else:
+                files.append(path)
+        self._names = names
+        return files + [path for subfolder in self._subfolders for path in subfolder.new_files()]
 
 
 class Before(NamedTuple):
     """What may be a folder, before a call."""
 
     modified: int
-    names: set[str] | None  # only if the job has seen it empty
+    outputs: Outputs | None  # only if a call of the function has found it empty
 
 
-def before_call(folder: str) -> Before:
+def before_call(folder: str, use: _audit.Use) -> Before:
     """Look at a path. Most folders are not listed for this, since they may be large."""
     try:
         modified = os.stat(folder).st_mtime_ns
         if folder in _large_outputs:
             return Before(modified, None)
-        if os.path.exists(_marker(folder)):
-            return Before(modified, set(os.listdir(folder)))
-        with os.scandir(folder) as entries:
-            is_empty = all(entry.name.startswith(".") for entry in entries)
-        return Before(modified, set(os.listdir(folder)) if is_empty else None)
+        marker = _marker(folder, use)
+        if os.path.exists(marker):
+            return Before(modified, _shared_outputs(folder, marker))
+        return Before(modified, _outputs(folder) if _is_empty(folder) else None)
     except (OSError, ValueError):
-        return Before(0, set())
+        return Before(0, Outputs(folder))
+
+
+def _is_empty(folder: str) -> bool:
+    """Hidden files and a few empty subfolders do not count."""
+    with os.scandir(folder) as entries:
+        visible = (entry for entry in entries if not entry.name.startswith("."))
+        return all(
+            n < MANY and entry.is_dir(follow_symlinks=False) and _is_empty(entry.path)
+            for n, entry in enumerate(visible)
+        )
+
+
+def _outputs(folder: str) -> Outputs:
+    outputs = Outputs(folder)
+    outputs.new_files()
+    return outputs
+
+
+@functools.lru_cache(MANY)
+def _shared_outputs(folder: str, _marker: str) -> Outputs:
+    """One call's look after its end serves as the next one's before its start."""
+    return _outputs(folder)
 
 
 def describe(folder: str, before: Before, use: _audit.Use) -> bytes:
@@ -50,22 +98,26 @@ def describe(folder: str, before: Before, use: _audit.Use) -> bytes:
         if folder not in _large_outputs and len(_large_outputs) < MAX_FILES and _is_large(folder):
             _large_outputs.add(folder)
         return b"" if folder in _large_outputs else _present_files(folder, logs)
-    added = set() if before.names is None else set(os.listdir(folder)) - before.names
-    outputs = {inside + name for name in added} - logs
+    outputs = set(before.outputs.new_files() if before.outputs else ()) - logs
+    if len(outputs) > MAX_FILES:
+        raise IncomparableError(f"it uses over {MAX_FILES:,} files")
     if outputs:
         with contextlib.suppress(OSError):  # without it, later calls only depend on more files
-            os.close(os.open(_marker(folder), os.O_CREAT | os.O_WRONLY, 0o600))
-        stamps = {(FILE, path): _conditions.stamp(FILE, path) for path in outputs}
-        return _conditions.encode(stamps) + _present_files(folder, logs)
+            os.close(os.open(_marker(folder, use), os.O_CREAT | os.O_WRONLY, 0o600))
+        return _conditions.encode(_conditions.stamps_of(sorted(outputs))) + _present_files(folder, logs)
     if os.stat(folder).st_mtime_ns != before.modified and _is_large(folder):
         raise IncomparableError(f"{folder} has changed during the call: pass each call the paths of its own files")
     name = "\0".join([folder, *sorted(path.removeprefix(inside) for path in logs if path.startswith(inside))])
     return _conditions.encode({(TREE, name): _conditions.stamp(TREE, name)})
 
 
-def _marker(folder: str) -> str:
-    """Name the file that tells the job's workers here that a call has found a folder empty, and has added to it."""
-    return f"{_conditions.job_folder()}tmp/.raygo-output-{hashlib.sha256(os.fsencode(folder)).hexdigest()[:32]}"
+def _marker(folder: str, use: _audit.Use) -> str:
+    """Name the file that tells the job's workers here that a function has found a folder empty, and has added to it.
+
+    For any other function, what is in that folder may be input.
+    """
+    key = ascii([folder, *(getattr(use.function, name, "") for name in ("__module__", "__qualname__"))])
+    return f"{_conditions.job_folder()}tmp/.raygo-output-{hashlib.sha256(key.encode()).hexdigest()[:32]}"
 
 
 def _present_files(folder: str, logs: set[str]) -> bytes:
