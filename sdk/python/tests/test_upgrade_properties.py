@@ -233,3 +233,56 @@ def test_an_upgraded_actor_answers_as_the_new_code_or_the_old_one_goes_on(seed, 
     for actor, old, (refusal, answer, fresh) in zip(actors, before, after, strict=True):
         assert actor.is_risky or not refusal, refusal
         assert answer == (old if refusal else fresh), (actor.parts[0], refusal)
+
+
+GENERATED = """
+import random, uuid
+from dataclasses import dataclass
+
+@dataclass(frozen=True)
+class Account:
+    number: str
+
+FEE = int(os.environ["FEE"])
+VALUE = {value}
+
+@raygo.remote(checkpoint=True, num_cpus=0)
+class Bank:
+    def __init__(self):
+        self.kept = {kept}
+
+    def answer(self):
+        return repr(VALUE), self.kept == {kept}
+
+raygo.init(namespace="bank")
+bank = Bank.options(name="bank", lifetime="detached", get_if_exists=True).remote()
+before = raygo.get(bank.answer.remote())
+if FEE == 2:
+    try:
+        bank = raygo.upgrade(bank, Bank)
+    except raygo.exceptions.RaySystemError:
+        print("refused")
+    raygo.kill(bank, no_restart=False)
+    assert raygo.get(bank.answer.remote()) == before
+    raygo.kill(bank)
+"""
+
+
+def test_a_generated_value_stays_unless_something_else_may_have_changed_it():
+    with Cluster() as cluster:
+        peer = cluster.add()
+        for value, kept, outcome in [
+            ("Account(uuid.uuid4().hex)", "{VALUE: 70}", ""),
+            ("uuid.uuid4().hex", "{VALUE: 70}", ""),
+            ("uuid.uuid4()", "{VALUE: 70}", ""),
+            ("dict(since=time.time())", "VALUE", ""),
+            ("Account(uuid.uuid4().hex); OTHER = VALUE", "{VALUE: 70}", "refused"),
+            ("uuid.uuid4().hex; OTHER = VALUE", "{VALUE: 70}", "refused"),
+            ("dict(since=time.time(), fee=FEE)", "VALUE", "refused"),
+            ("dict(since=time.time(), fee=os.getenv('FEE'))", "VALUE", "refused"),
+            ("[random.random()]; random.seed(FEE)", "VALUE", "refused"),
+        ]:
+            for fee in "12":
+                peer.env["FEE"] = fee
+                done = peer.drive(cluster.shared, GENERATED.format(value=value, kept=kept))
+            assert done.stdout.strip() == outcome, value

@@ -210,7 +210,7 @@ def create(
         session.tidy()  # the last handle of an actor with that name may have just gone
         interface = interface._replace(code=source.class_code)
     if options.get("checkpoint"):
-        interface = interface._replace(recipes=_identity.recipes())
+        interface = interface._replace(recipes=_identity.recipes(interface.name))
     if options.get("get_if_exists"):
         living = find(options["name"], options.get("namespace"), keep=True)
         if living:

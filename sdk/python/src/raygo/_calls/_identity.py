@@ -45,11 +45,11 @@ def of_class(cls: object) -> str:
         return ""
 
 
-def recipes() -> tuple[tuple[str, bytes], ...]:
-    """Return `_top_level.recipes` of the script, whose source an actor's worker does not have."""
-    from raygo._calls import _top_level  # workers start faster without it
+def recipes(actor: str) -> tuple[tuple[str, bytes], ...]:
+    """Return `_recipes.of_module` of the script, whose source an actor's worker does not have."""
+    from raygo._calls import _recipes  # workers start faster without it
 
-    return tuple(_top_level.recipes("__main__").items())
+    return tuple(_recipes.of_module("__main__", actor).items())
 
 
 def _name(thing: object) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import ast
 import contextlib
 import functools
-import hashlib
 import importlib.util
 import os
 import re
@@ -16,17 +15,17 @@ from types import CodeType, FunctionType, ModuleType
 
 from raygo._calls import _own_code
 
-_FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
+FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 # Calls that give another value in each run.
 _UNSTEADY = re.compile(
     r"\b(time|monotonic|perf_counter|now|utcnow|today|uuid\d?|secrets|getpid|gethostname|default_rng|nn"
-    r"|u?random|Random|RandomState|rand|randn|randint|mkdtemp)(_ns)?[.(]"
+    r"|u?random|Random|RandomState|rand|randn|randint|mkdtemp)(_ns)?[.(]|default_factory=(uuid|time)"
 )
 # Calls that have no bearing on a result. Their arguments often differ between runs.
 _HOUSEKEEPING = re.compile(
     r"(print|sys\.path\.\w+|(_?log(ger|ging)?|warnings|atexit)\..*|.*\.(makedirs|mkdir|add_argument))", re.IGNORECASE
 )
-_MAX_RECIPES = 64  # of one module
+_MAX_UNSTEADY = 64  # of one module
 
 
 def version(module: str) -> int:
@@ -36,7 +35,8 @@ def version(module: str) -> int:
     return 0
 
 
-def _statements(module: str) -> list[ast.stmt]:
+def statements(module: str) -> list[ast.stmt]:
+    """Parse one of the user's modules. Any other has no statements."""
     file = getattr(sys.modules.get(module), "__dict__", {}).get("__file__")
     if isinstance(file, str) and file.endswith(".py") and _own_code.is_own(module):
         with contextlib.suppress(OSError, SyntaxError, ValueError), open(file, "rb") as source:
@@ -56,7 +56,7 @@ def _steps(nodes: Iterable[ast.AST], is_main: bool, around: tuple[ast.expr, ...]
     for node in nodes:
         if isinstance(node, ast.If) and ast.unparse(node.test) == "__name__ == '__main__'":
             yield from _steps(node.body if is_main else node.orelse, is_main, around)
-        elif {"body", "cases"}.isdisjoint(node._fields) or isinstance(node, (*_FUNCTIONS, ast.ClassDef)):
+        elif {"body", "cases"}.isdisjoint(node._fields) or isinstance(node, (*FUNCTIONS, ast.ClassDef)):
             yield [node, *around]
         else:
             heads = [getattr(node, name) for name in ("test", "iter", "subject") if hasattr(node, name)]
@@ -64,7 +64,8 @@ def _steps(nodes: Iterable[ast.AST], is_main: bool, around: tuple[ast.expr, ...]
             yield from _steps(inner, is_main, (*around, *heads))
 
 
-def _imported(module: str, node: ast.ImportFrom) -> str:
+def imported(module: str, node: ast.ImportFrom) -> str:
+    """Name the module from which a statement imports."""
     with contextlib.suppress(ImportError):
         return importlib.util.resolve_name("." * node.level + (node.module or ""), sys.modules[module].__package__)
     return ""
@@ -74,11 +75,11 @@ def _imported(module: str, node: ast.ImportFrom) -> str:
 def imports(module: str, _version: int) -> list[str]:
     """List the names of what may be imported together with a module. `_version` is as for `effects`."""
     names = [module.rpartition(".")[0]]
-    for node, *_ in _steps(_statements(module), False):
+    for node, *_ in _steps(statements(module), False):
         if isinstance(node, ast.Import):
             names += [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom):
-            parent = _imported(module, node)
+            parent = imported(module, node)
             names += [parent, *(f"{parent}.{alias.name}" for alias in node.names)]
     return names
 
@@ -90,7 +91,7 @@ def effects(module: str, _version: int) -> list[CodeType]:
     `_version` is the `version` of its file.
     """
     codes = []
-    for node, *around in _steps(_statements(module), False):
+    for node, *around in _steps(statements(module), False):
         if _is_effect(node, vars(sys.modules[module])):
             codes += [compile(ast.unparse(each), module, "exec", dont_inherit=True) for each in (node, *around)]
     return codes
@@ -123,20 +124,14 @@ def _targets(node: ast.AST) -> list[ast.expr]:
     return [node.target] if isinstance(node, (ast.AugAssign, ast.AnnAssign)) else []
 
 
-@functools.lru_cache(256)
-def recipes(module: str) -> dict[str, bytes]:
-    """Hash the source of the globals and class attributes that differ in each run, such as `{"since": time.time()}`.
-
-    Only their source tells whether they were edited. The keys are like "shop.STATS" and "shop.Ledger.stats".
-    """
-    found: dict[str, bytes] = {}
-    for name in _makers(module):
-        seen: set[tuple[str, str]] = set()
-        if len(found) < _MAX_RECIPES and not _is_code(module, name):
+def unsteady(module: str) -> list[str]:
+    """List the globals and class attributes that may differ in each run, by names like "STATS" and "Ledger.stats"."""
+    found: list[str] = []
+    for name in makers(module):
+        if len(found) < _MAX_UNSTEADY and not _is_code(module, name):
             with contextlib.suppress(RecursionError):
-                text = "\n".join(_recipe(module, name, seen))
-                if _UNSTEADY.search(text):
-                    found[f"{module}.{name}"] = hashlib.sha256(text.encode(errors="replace")).digest()[:8]
+                if any(map(_UNSTEADY.search, _source(module, name, set()))):
+                    found.append(name)
     return found
 
 
@@ -146,25 +141,25 @@ def _is_code(module: str, name: str) -> bool:
 
 
 @functools.lru_cache(64)
-def _makers(module: str) -> dict[str, list[ast.AST]]:
+def makers(module: str) -> dict[str, list[ast.AST]]:
     """Return the statements that assign or change each name."""
-    makers: dict[str, list[ast.AST]] = {}
-    for step in _steps(_statements(module), module == "__main__"):
+    found: dict[str, list[ast.AST]] = {}
+    for step in _steps(statements(module), module == "__main__"):
         node = step[0]
         for name in _made(module, node):
-            makers.setdefault(name, []).extend(step)
+            found.setdefault(name, []).extend(step)
         if isinstance(node, ast.ClassDef):
             for member in filter(_targets, node.body):
                 for name in _made(module, member):
-                    makers.setdefault(f"{node.name}.{name}", []).append(member)
-    return makers
+                    found.setdefault(f"{node.name}.{name}", []).append(member)
+    return found
 
 
 def _made(module: str, node: ast.AST) -> list[str]:
-    if isinstance(node, (*_FUNCTIONS, ast.ClassDef)):
+    if isinstance(node, (*FUNCTIONS, ast.ClassDef)):
         return [node.name]
     if isinstance(node, ast.ImportFrom):
-        if node.names[0].name == "*" and _statements(parent := _imported(module, node)):
+        if node.names[0].name == "*" and statements(parent := imported(module, node)):
             return list(vars(sys.modules[parent]))
         return [alias.asname or alias.name for alias in node.names]
     if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call) and isinstance(node.value.func, ast.Attribute):
@@ -176,23 +171,23 @@ def _names(node: ast.AST) -> list[str]:
     return [each.id for each in ast.walk(node) if isinstance(each, ast.Name)]
 
 
-def _recipe(module: str, name: str, seen: set[tuple[str, str]]) -> Iterator[str]:
+def _source(module: str, name: str, seen: set[tuple[str, str]]) -> Iterator[str]:
     if (module, name) in seen:
         return
     seen.add((module, name))
-    for node in _makers(module).get(name, ()):
+    for node in makers(module).get(name, ()):
         if isinstance(node, ast.ImportFrom):
             original = next((alias.name for alias in node.names if alias.asname == name), name)
-            yield from _recipe(_imported(module, node), original, seen)
+            yield from _source(imported(module, node), original, seen)
             continue
         yield _text(node)
         for each in ast.walk(node):
             if isinstance(each, ast.Name):
-                yield from _recipe(module, each.id, seen)
+                yield from _source(module, each.id, seen)
             elif isinstance(each, ast.Attribute) and isinstance(each.value, ast.Name):
                 holder = vars(sys.modules[module]).get(each.value.id)
                 if type(holder) is ModuleType:
-                    yield from _recipe(holder.__name__, each.attr, seen)
+                    yield from _source(holder.__name__, each.attr, seen)
 
 
 _text = functools.lru_cache(1024)(ast.unparse)

@@ -38,7 +38,8 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
             f"{old.name} was created by raygo 0.6.0, and keeps that release. Its upgrades do not check the state, and "
             "can mix up the classes, lambdas and settings in it: check the actor's answers"
         )
-    meta = interface._replace(options=old.options, code=_identity.of_class(cls), recipes=_identity.recipes()).encode()
+    recipes = _identity.recipes(interface.name)
+    meta = interface._replace(options=old.options, code=_identity.of_class(cls), recipes=recipes).encode()
     code = _pickled(cls)
     of_guest, _ = _guest.runtime_env(env)
     definition = {

@@ -70,7 +70,7 @@ class Writer:
         if self.is_last:
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
             changed |= {label for label in initial if names.digest(code.variables[label].read()) != initial[label]}
-        recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label))}
+        recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}
         return Manifest(objects, initial, changed, classes, used.needs, recipes)
 
 

@@ -18,7 +18,7 @@ from collections.abc import Iterable, Iterator
 from types import CodeType, FunctionType
 from typing import Any, NamedTuple
 
-from raygo._calls import _top_level
+from raygo._calls import _recipes
 from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of
 from raygo._objects._values import SCALARS
@@ -150,7 +150,7 @@ class Names:
 
     def __init__(self, code: Code, recipes: dict[str, bytes]) -> None:
         self.code = code
-        self._recipes = recipes  # see `_top_level.recipes`
+        self._recipes = recipes  # see `_recipes.of_module`
         self._of: dict[int, list[str]] = defaultdict(list)  # by id()
         self._named: dict[str, list[Any]] = defaultdict(list)
         # The digests of the objects, by id(), and of the values of the variables, by label.
@@ -199,7 +199,7 @@ class Names:
             if type(value) is dict:
                 queue.append((_of_globals(value), value))
                 if value.get("__name__") != "__main__":
-                    self._recipes |= _top_level.recipes(str(value.get("__name__")))
+                    self._recipes |= _recipes.of_module(str(value.get("__name__")), code.cls.__name__)
                 continue
             self._digests[id(value)] = self.digest(value, walk)
             has_name = type(value) is FunctionType and "<" not in value.__qualname__

@@ -10,18 +10,20 @@ import io
 import pickle
 import pkgutil
 import zlib
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterable
 from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
 from raygo._calls._fingerprint import SERVICES
 from raygo._calls._own_code import fields_of
+from raygo._calls._recipes import UNCERTAIN
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _names
 from raygo._worker._state._manifest import Manifest
 from raygo._worker._state._names import Names, Outline
 
 _MAX_DEPTH = 16  # of the containers in a setting that stay shared with the instance
+_ID_BITS = 20
 _OF_PROCESS = SERVICES | {"raygo"}  # packages
 
 
@@ -115,10 +117,11 @@ class Upgrade:
             raise MismatchError(f"the state has {label}, which is of another class in the new code")
         target = self._code.labels[id(found)]
         differs = self._names.about(found).digest != self._saved.objects[label].digest
-        if differs and not self._is_actors(label, target):
+        if differs and not self._is_unedited(label, target):
             self._check_unchanged(label)
-            if inspect.getattr_static(cls, "__hash__") not in (None, object.__hash__):
-                return None  # It is a value, like a number.
+            is_value = inspect.getattr_static(cls, "__hash__") not in (None, object.__hash__)
+            if is_value and label not in self._saved.recipes:
+                return None  # It was edited, like a number.
             self.untouched[id(found)] = found
             self._edited[id(found)] = label
         return found
@@ -137,7 +140,7 @@ class Upgrade:
                 raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
             return
         (target,) = existing
-        if initial and self._names.initial.get(target) != initial and not self._is_actors(label, target):
+        if initial and self._names.initial.get(target) != initial and not self._is_unedited(label, target):
             is_replaced = self._saved.changed is not None and label in self._saved.changed and _is_whole(value)
             if not is_replaced:
                 self._check_unchanged(label)
@@ -148,9 +151,10 @@ class Upgrade:
         self._assigned.append(value)
         self._code.assign(target, value)
 
-    def _is_actors(self, label: str, target: str) -> bool:
-        """Say whether the actor has changed a value that differs in each run, and whose source is as it was."""
-        return self._may_have_changed(label) and self._saved.recipes.get(label, b"") == self._names.recipe(target)
+    def _is_unedited(self, label: str, target: str) -> bool:
+        """Say whether a value differs only as it does in each run."""
+        recipe = self._saved.recipes.get(label, UNCERTAIN)
+        return recipe != UNCERTAIN and recipe == self._names.recipe(target)
 
     def _may_have_changed(self, label: str) -> bool:
         return self._saved.changed is None or label in self._saved.changed
@@ -165,17 +169,19 @@ class Upgrade:
         """An upgrade never edits the state. Nothing tells whether `self.plan = USUAL` means that value or that name."""
         if not self._edited and not self._replaced:
             return
-        held = _data_in(instance, *self._assigned)
+        held = data_in(instance, *self._assigned)
         labels = [self._edited[key] for key in self._edited.keys() & held]
         for label, (old, new) in self._replaced.items():
-            retained = _data_in(new)
-            lost = [part for key, part in _data_in(old).items() if key in held and key not in retained]
+            retained = data_in(new)
+            lost = [part for key, part in data_in(old).items() if key in held and key not in retained]
             if not all(isinstance(part, Hashable) for part in lost):  # One object that can change would become two.
+                labels.append(label)
+            elif label in self._saved.recipes and is_key(old, held.values()):
                 labels.append(label)
         if labels:
             raise MismatchError(
                 f"the state has the object {min(labels)}, which is another in the new code: "
-                "change it in a method, or give the new one another name"
+                "use only the instance's copy, or give the new one another name"
             )
 
     def _with_equal_parts(self, old: Any, new: Any, depth: int) -> Any:
@@ -217,7 +223,7 @@ class Upgrade:
             raise MismatchError(f"the new {cls.__name__} {renamed}: convert the state in __setstate__")
 
 
-def _data_in(*roots: Any) -> dict[int, Any]:
+def data_in(*roots: Any) -> dict[int, Any]:
     """Return by id() all that some values lead to, without entering code or the process's own objects."""
     found: dict[int, Any] = {}
     stack = list(roots)
@@ -230,6 +236,15 @@ def _data_in(*roots: Any) -> dict[int, Any]:
         if str(kind.__module__).partition(".")[0] not in _OF_PROCESS:
             stack += gc.get_referents(value)
     return found
+
+
+def is_key(value: Any, parts: Iterable[Any]) -> bool:
+    """Say whether a dict or a set among some values has a value as a key. A small number may be one by chance."""
+    if isinstance(value, int) and value.bit_length() < _ID_BITS:
+        return False
+    with contextlib.suppress(Exception):  # it cannot be hashed or compared
+        return any(issubclass(type(part), (dict, set, frozenset)) and value in part for part in parts)
+    return False
 
 
 def _renamed(saved: list[str], cls: type, words: set[str]) -> str:
