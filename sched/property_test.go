@@ -292,9 +292,10 @@ func (w *chaos) block(t *dice) {
 		for len(k.queue) > 1 {
 			w.drop(k, 1)
 		}
+		paused := chance(t, 30)
 		w.do(&msg.Blocked{
 			Worker: k.id, Task: k.queue[0].Task, Award: k.queue[0].Award, InWait: chance(t, 30), InRoom: chance(t, 30),
-			Paused: chance(t, 30),
+			Paused: paused, Ahead: paused && chance(t, 50),
 		})
 	}
 }

@@ -47,6 +47,7 @@ var uses = map[string]use{
 	"nested":         {begin: useNestedTasks},
 	"no-retries":     {begin: useTasksWithoutRetries, noRetries: true},
 	"streams":        {begin: useStream},
+	"unread-streams": {begin: useUnreadStreams},
 	"large":          {begin: useLargeValues},
 	"medium":         {begin: useMediumValues},
 	"medium-results": {begin: useMediumResults},
@@ -97,6 +98,7 @@ var (
 	once       = raygo.Func2(onceFn, light, raygo.MaxRetries(0))
 	extend     = raygo.Func1(extendFn, light, spread)
 	items      = raygo.Gen1(itemsFn, light)
+	numbers    = raygo.Gen1(numbersFn, light)
 	newCounter = raygo.Actor0(newCounterFn)
 	countUp    = raygo.Method1((*counter).up)
 	fill       = raygo.Method1((*counter).fill)
@@ -179,6 +181,35 @@ func useStream(ctx context.Context, p Program) (call, error) {
 		return nil, errors.New("the stream has ended early")
 	}
 	return func(int) answer { return next }, nil
+}
+
+func numbersFn(_ context.Context, count int) iter.Seq2[int, error] {
+	return func(yield func(int, error) bool) {
+		for i := range count {
+			if !yield(i, nil) {
+				return
+			}
+		}
+	}
+}
+
+// useUnreadStreams reads each stream only after it has had the time to pass its default limits.
+func useUnreadStreams(ctx context.Context, p Program) (call, error) {
+	const beyondLimits = 70
+	return func(round int) answer {
+		stream := numbers.Options(p.atHost()).Remote(ctx, beyondLimits+round)
+		return func() (any, error) {
+			_ = sleep(ctx, p.Pace/2)
+			sum := 0
+			for n, err := range stream.Values(ctx) {
+				if err != nil {
+					return nil, err
+				}
+				sum += n
+			}
+			return sum, nil
+		}
+	}, nil
 }
 
 // useLargeValues passes values on from round to round, so that a fault finds them away from their readers.
