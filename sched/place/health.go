@@ -87,11 +87,11 @@ func (r *record) isSuspect() bool {
 }
 
 // isBetterThan reports whether a peer gives more hope than a suspect one. It must have the shorter run, so that some
-// peer defers to no other. Bad inputs make a healthy peer suspect too, so a last attempt is slow to give up on it.
+// peer defers to no other. Bad inputs make a healthy peer suspect too, so a retry is slow to give up on it.
 // If a function fails everywhere, the runs differ as the peers' CPUs do, and only a far shorter one counts.
-func (r *record) isBetterThan(suspect *record, isLastTry bool) bool {
+func (r *record) isBetterThan(suspect *record) bool {
 	const shorter, farShorter = 2, 16
-	if !r.isSuspect() || isLastTry && !r.run.isHopeless() {
+	if !r.isSuspect() || !r.run.isHopeless() {
 		return shorter*r.run.length < suspect.run.length
 	}
 	return farShorter*r.run.length < suspect.run.length

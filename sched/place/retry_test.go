@@ -219,7 +219,7 @@ func TestALastAttemptPrefersThePeerAtWhichBadInputsFailSlowly(t *testing.T) {
 func TestSlowFailuresDoNotExcuseALongRun(t *testing.T) {
 	healthy := &record{run: failureRun{length: 3}}
 	broken := &record{run: failureRun{length: 20, took: time.Minute}}
-	if !healthy.isBetterThan(broken, true) || broken.isBetterThan(healthy, true) {
+	if !healthy.isBetterThan(broken) || broken.isBetterThan(healthy) {
 		t.Error("the peer that times out counts as no worse")
 	}
 }
@@ -232,5 +232,17 @@ func TestALastAttemptAwaitsAnUntriedPeerThatIsBetweenTwoCalls(t *testing.T) {
 	r.failAt(healthy, 8)
 	if r.cl.mayRetryAt(r.failAt(broken, 3), broken) {
 		t.Error("it returns at once, because an earlier one has waited in vain")
+	}
+}
+
+func TestAnEarlyRetryWaitsForAPeerWithAFewFailures(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.define(raygo.Options{MaxRetries: 3})
+	broken := r.pl.peers["a"]
+	r.failAt(broken, 28)
+	r.failAt(r.pl.peers["b"], 4)
+	r.cl.Inherit(&ready.Ticket{}, "b")
+	if r.cl.mayRetryAt(r.failAt(broken, 1), broken) {
+		t.Error("the broken peer may use up the retries that the task needs at the other")
 	}
 }
