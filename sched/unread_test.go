@@ -11,18 +11,26 @@ import (
 func TestAnUnreadStreamRestsBetweenTheCallsOfASeries(t *testing.T) {
 	generator, wide := opts(), opts()
 	generator.Generator, wide.CPU = true, 2*raygo.Unit
-	for name, o := range map[string]raygo.Options{"tasks": opts(), "generators": generator, "wide tasks": wide} {
+	for name, c := range map[string]struct {
+		options    raygo.Options
+		cpus, free float64
+	}{
+		"tasks":         {opts(), 1, 1},
+		"generators":    {generator, 1, 1},
+		"wide tasks":    {wide, 2, 2},
+		"CPUs to spare": {wide, 8, 7},
+	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSim(t, 2)
+			s := newSim(t, c.cpus)
 			stream := s.submit(s.define(generator))
 			e := s.exec(stream)
 			s.one(&msg.Blocked{Worker: e.Worker, Task: stream, Award: e.Award, Paused: true, Ahead: true})
 			s.tick(time.Millisecond)
-			s.fail(s.submit(s.define(o)), "any end")
+			s.fail(s.submit(s.define(c.options)), "any end")
 			s.unblock(stream)
-			s.expect("free CPUs after a call", s.freeOf("CPU"), 2.0)
+			s.expect("free CPUs after a call", s.freeOf("CPU"), c.free)
 			s.tick(2 * time.Second)
-			s.expect("free CPUs after the series", s.freeOf("CPU"), 1.0)
+			s.expect("free CPUs after the series", s.freeOf("CPU"), c.cpus-1)
 		})
 	}
 }

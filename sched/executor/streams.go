@@ -32,8 +32,8 @@ type lead struct {
 	isRead bool
 }
 
-// series describes the latest tasks that have given CPUs back. A program that makes calls while a stream is ahead will
-// probably make more, and each of them would have to wait for the stream's next item.
+// series describes the latest tasks that have given scarce CPUs back. A program that makes calls while a stream is
+// ahead will probably make more, and each of them would have to wait for the stream's next item.
 type series struct{ readyAt, endedAt time.Time }
 
 // noteSeries is called before an attempt gives its slot back.
@@ -41,6 +41,13 @@ func (a *attempt) noteSeries() {
 	x := a.class.x
 	if !a.slot.held() || a.class.demand.cpu == 0 {
 		return
+	}
+	var needed raygo.Quantity
+	for _, stream := range x.unread {
+		needed += stream.class.demand.cpu
+	}
+	if a.slot.ledger.free[cpu] >= needed+a.class.demand.cpu {
+		return // There is room for the streams too.
 	}
 	x.series.endedAt = x.step.Now
 	if readyAt := msg.When(a.ticket.Since); readyAt.After(x.series.readyAt) {
