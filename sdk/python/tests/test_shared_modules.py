@@ -106,7 +106,7 @@ ALL = random, nr, random.Random({seed}), nr.default_rng({seed}), nr.RandomState(
         ("import random\nrandom.setstate(random.Random(1).getstate())", "", "the state of a random generator"),
         ("import numpy.random as nr\nBITS = nr.PCG64(1).jumped()", "", "the state of a random generator"),
         ("import numpy.random as nr\nnr.set_state(nr.get_state())", "", "the state of a random generator"),
-        ("import numpy.random as nr\nROOT = nr.SeedSequence()", "", "the state of a random generator"),
+        ("from numpy.random import SeedSequence as Root\nROOT = Root()", "", "the state of a random generator"),
         ("", "num_gpus=1", "with GPUs"),
     ],
 )
@@ -184,3 +184,8 @@ def test_torch_keeps_only_a_chosen_seed(peer, tmp_path, seeding, distinct):
     pytest.importorskip("torch")
     script = f"assert len({{*in_new_actors('torch.initial_seed()')}}) == {distinct}"
     drive(peer, tmp_path, f"import torch\n{seeding}", script)
+
+
+def test_a_generator_of_torch_with_a_drawn_seed_is_not_shared(peer, tmp_path):
+    pytest.importorskip("torch")
+    drive(peer, tmp_path, "import torch\nALL = {1: torch.Generator()}\nALL[1].seed()", "assert loads() == 2")

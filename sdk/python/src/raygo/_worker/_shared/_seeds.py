@@ -17,7 +17,6 @@ from collections.abc import Iterator
 from typing import Any
 
 from raygo._calls import _own_code
-from raygo._env import _search
 from raygo._worker._shared._recording import recording_in_module
 
 _NUMPY_ENTROPY = 16  # bytes that numpy draws for a generator without a seed
@@ -85,9 +84,11 @@ class Seeds:
         """A large seed may have been chosen or drawn. The collector does not list torch's generators themselves."""
         seed = torch.initial_seed()
         self.is_in_doubt |= seed != self._torch_seed and seed >= _CHOSEN_SEEDS
-        for name in _search.own_modules(sys.modules.copy()):
-            own = [each for each in vars(sys.modules[name]).values() if type(each) is torch.Generator]
-            self.is_in_doubt |= any(each.initial_seed() >= _CHOSEN_SEEDS for each in own)
+        held = gc.get_referents(*gc.get_objects())
+        held += gc.get_referents(*[each for each in held if type(each) is dict and not gc.is_tracked(each)])
+        kind = torch.Generator
+        others = [each for each in held if type(each) is kind and each is not torch.default_generator]
+        self.is_in_doubt |= any(each.initial_seed() >= _CHOSEN_SEEDS for each in others)
 
     def _note_seed(self, _result: None, args: list[Any]) -> None:
         self._is_numpy_seeded = any(arg is not None for arg in args)
@@ -117,12 +118,16 @@ class Seeds:
     def _choose_of_numpy(self, numpy: Any, drawn: set[int]) -> None:
         def is_unseeded(bits: Any) -> bool:
             if bits._seed_seq is not None:
-                return _entropy(bits) in drawn
+                return _entropy(bits._seed_seq) in drawn
             return bits is numpy.mtrand._rand._bit_generator and not self._is_numpy_seeded
 
-        kinds = numpy.BitGenerator, numpy.RandomState
-        for each in [each for each in gc.get_objects() if issubclass(type(each), kinds)]:
-            if isinstance(each, numpy.RandomState):
+        kinds = numpy.BitGenerator, numpy.RandomState, numpy.SeedSequence
+        found = [each for each in gc.get_objects() if issubclass(type(each), kinds)]
+        in_use = {id(each._seed_seq) for each in found if isinstance(each, numpy.BitGenerator)}
+        for each in found:
+            if isinstance(each, numpy.SeedSequence):
+                self.is_in_doubt |= id(each) not in in_use and _entropy(each) in drawn
+            elif isinstance(each, numpy.RandomState):
                 if is_unseeded(each._bit_generator):
                     self._random_states.append(each)
             elif is_unseeded(each):
@@ -144,8 +149,8 @@ class Seeds:
             torch.default_generator.seed()
 
 
-def _entropy(bits: Any) -> int | None:
-    entropy = getattr(bits._seed_seq, "entropy", None)
+def _entropy(sequence: Any) -> int | None:
+    entropy = getattr(sequence, "entropy", None)
     return entropy if isinstance(entropy, int) else None
 
 
