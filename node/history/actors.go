@@ -1,6 +1,8 @@
 package history
 
 import (
+	"slices"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -18,7 +20,12 @@ type endedRows struct{ actors, groups int }
 func (b *Book) ActorEnded(row *ipc.ActorRow) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.actors.add(*row)
+	old, gone := b.actors.add(*row)
+	if gone {
+		job, _ := raygo.ParseJobID(old.JobID) // this peer has made both rows
+		pusher, _ := raygo.ParseJobID(row.JobID)
+		b.olderActors.offer(&old, job, pusher, b.runsHere)
+	}
 	b.ended.actors++
 	b.actorRestarts += row.Restarts
 	if b.ended.actors%(maxDeadActors/4) == 0 {
@@ -30,7 +37,7 @@ func (b *Book) ActorEnded(row *ipc.ActorRow) {
 func (b *Book) DeadActors() []ipc.ActorRow {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return append(b.recalled.last(maxDeadActors), b.actors.last(maxDeadActors)...)
+	return slices.Concat(b.recalled.last(maxDeadActors), b.olderActors.all(), b.actors.last(maxDeadActors))
 }
 
 // ActorTotals counts all actors that have ever died, and their restarts.

@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -113,9 +114,9 @@ func (h *attempts) first() time.Time {
 	return FromNanos(cmp.Or(r.Started, r.Ended)) // an attempt that never ran has no start
 }
 
-// copy returns all kept attempts, oldest first.
-func (h *attempts) copy() []Attempt {
-	all := make([]Attempt, 0, h.len())
+// appendTo appends all kept attempts, oldest first.
+func (h *attempts) appendTo(all []Attempt) []Attempt {
+	all = slices.Grow(all, h.len())
 	for i := h.dropped(); i < h.ever; i++ {
 		all = append(all, *h.at(i))
 	}
@@ -128,23 +129,6 @@ func (h *attempts) before(at int, part []Attempt) []Attempt {
 		part = append(part, *h.at(i))
 	}
 	return part
-}
-
-// peersOf adds the other peers that ran attempts of a task, or of the job if task is zero.
-func (h *attempts) peersOf(job raygo.JobID, task raygo.TaskID, peers map[string]bool) {
-	h.each(task, func(r *Attempt) {
-		if r.Peer != nil && r.Task.Job() == job {
-			peers[PeerID(*r.Peer)] = true
-		}
-	})
-}
-
-// of returns the attempts of one task, oldest first.
-func (h *attempts) of(task raygo.TaskID) (all []Attempt) {
-	if !task.IsZero() {
-		h.each(task, func(r *Attempt) { all = append(all, *r) })
-	}
-	return all
 }
 
 // each calls f with the attempts of a task, or with all if that is zero, oldest first.

@@ -2,9 +2,9 @@
 // jobs. The core forgets a task when it ends; lists and charts read it here. An attempt is one execution of a task, and
 // a class is a remote function together with its options.
 //
-// The [Book] is in memory, and everything in it is bounded: the oldest goes first. Counts ([Tally])
-// stay exact when the attempts behind them are gone. An [Archiver] copies the book to disk in the
-// background (package archive), so that it outlives a restart.
+// The [Book] is in memory, and everything in it is bounded: the oldest goes first, but a running job keeps a reserve of
+// what other jobs have pushed out. Counts ([Tally]) stay exact when the attempts behind them are gone. An [Archiver]
+// copies the book to disk in the background (package archive), so that it outlives a restart.
 //
 // This package is a part of the peer, and not for programs to import.
 package history
@@ -24,6 +24,8 @@ const (
 	maxProgress  = 100_000
 	maxEndedJobs = 1_000
 	maxReplays   = 1_000
+	// maxOlderAttempts is small because a reserve has no digests, and each list reads all of it.
+	maxOlderAttempts = 10_000
 	// maxWhose bounds the ended jobs whose users are remembered.
 	maxWhose = 10_000
 	// maxReplaySize bounds the bytes of arguments that are kept of one attempt, and maxReplayAll those of all.
@@ -76,6 +78,11 @@ type Book struct {
 	ended         endedRows
 	actorRestarts int // of all actors that have died
 
+	// These have what was pushed out of attempts, spans and actors.
+	olderAttempts reserve[Attempt]
+	olderSpans    reserve[Span]
+	olderActors   reserve[ipc.ActorRow]
+
 	wake   chan struct{} // wakes the archiver before attempts are dropped; nil without one
 	wakeAt int           // the value of attempts.ever at which to wake it
 	// jobNews has the starts and ends of jobs that the archiver has not taken yet.
@@ -103,6 +110,9 @@ func NewBook(attempts int) *Book {
 		whose: map[raygo.JobID]*belonging{}, over: ring[raygo.JobID]{limit: maxWhose},
 		actors: ring[ipc.ActorRow]{limit: maxDeadActors}, groups: ring[ipc.GroupRow]{limit: maxEndedGroups},
 		recalled: ring[ipc.ActorRow]{limit: maxDeadActors}, replayed: ring[*Class]{limit: maxReplays},
+		olderAttempts: reserve[Attempt]{limit: min(attempts/reserveShare, maxOlderAttempts)},
+		olderSpans:    reserve[Span]{limit: maxSpans / reserveShare},
+		olderActors:   reserve[ipc.ActorRow]{limit: maxDeadActors / reserveShare},
 	}
 }
 
@@ -137,6 +147,9 @@ func (b *Book) wakeArchiver() {
 // enter lists and counts an attempt.
 func (b *Book) enter(e *msg.Ended, cl *Class) {
 	r := b.attempts.slot()
+	if b.attempts.dropped() > 0 {
+		b.olderAttempts.offer(r, r.Task.Job(), e.Task.Job(), b.runsHere)
+	}
 	r.Fill(e, b.outlineOf(cl))
 	if e.Peer != "" {
 		r.Peer = b.peerName(e.Peer)
@@ -226,7 +239,10 @@ func (b *Book) Note(pid int, n *ipc.Note) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if n.Span != "" {
-		b.spans.add(Span{Note: *n, PID: pid})
+		old, gone := b.spans.add(Span{Note: *n, PID: pid})
+		if gone {
+			b.olderSpans.offer(&old, old.Note.Task.Job(), n.Task.Job(), b.runsHere)
+		}
 		return
 	}
 	if n.Awaits != nil {

@@ -125,6 +125,7 @@ func (h *attempts) digest(block int) *Digest {
 func (b *Book) Blocks(end int, f func(d *Digest, read func() []Attempt) bool) {
 	b.mu.Lock()
 	digests, oldest := slices.Clone(b.attempts.digests), b.attempts.dropped()
+	older := b.olderAttempts.all() // now, or it might get an attempt that f has seen
 	b.mu.Unlock()
 	room := make([]Attempt, blockSize)
 	for end > oldest {
@@ -147,5 +148,9 @@ func (b *Book) Blocks(end int, f func(d *Digest, read func() []Attempt) bool) {
 			return
 		}
 		end -= size
+	}
+	if len(older) > 0 {
+		slices.Reverse(older)
+		f(nil, func() []Attempt { return older })
 	}
 }

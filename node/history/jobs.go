@@ -39,7 +39,13 @@ func (b *Book) Left(id raygo.JobID) {
 func (b *Book) Runs(id raygo.JobID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.whose[id] != nil && b.whose[id].live
+	return b.runsHere(id)
+}
+
+// runsHere is Runs for a book that is locked.
+func (b *Book) runsHere(id raygo.JobID) bool {
+	w := b.whose[id]
+	return w != nil && w.live
 }
 
 // IdentityOf returns the identity that a job belongs to, or "" if it is unknown.
@@ -125,8 +131,9 @@ func (b *Book) SetProgram(id raygo.JobID, cid string) {
 func (b *Book) Job(id raygo.JobID) (row *ipc.JobRow) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	name := id.String()
 	b.jobs.each(func(r *ipc.JobRow) {
-		if r.JobID == id.String() {
+		if r.JobID == name {
 			own := *r
 			row = &own
 		}

@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -12,7 +13,7 @@ type Totals struct {
 	Ever     int         // attempts that it was given
 	Dropped  int         // of those, the ones that it no longer keeps
 	Missing  int         // attempts that the archive it was filled from did not have
-	First    time.Time   // when the oldest kept attempt began; zero if there is none
+	First    time.Time   // when the oldest attempt outside the reserve began; zero if there is none
 	FailedBy [256]uint64 // failed attempts by raygo.Code
 }
 
@@ -27,21 +28,40 @@ func (b *Book) Tallies(f func(*Tally)) Totals {
 		}
 	}
 	h := &b.attempts
-	return Totals{Ever: h.ever, Dropped: h.dropped(), Missing: b.missing, First: h.first(), FailedBy: b.failedBy}
+	dropped := h.dropped() - b.olderAttempts.len
+	return Totals{Ever: h.ever, Dropped: dropped, Missing: b.missing, First: h.first(), FailedBy: b.failedBy}
 }
 
 // Attempts copies all attempts that are kept, oldest first.
 func (b *Book) Attempts() []Attempt {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.attempts.copy()
+	return b.attempts.appendTo(b.olderAttempts.all())
 }
 
 // AttemptsOf copies the attempts of one task, oldest first.
-func (b *Book) AttemptsOf(task raygo.TaskID) []Attempt {
+func (b *Book) AttemptsOf(task raygo.TaskID) (all []Attempt) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.attempts.of(task)
+	if !task.IsZero() {
+		b.eachAttempt(task.Job(), task, func(r *Attempt) { all = append(all, *r) })
+	}
+	return all
+}
+
+// eachAttempt calls f with the attempts of a task, or of the job if task is zero, oldest first. The book is locked.
+func (b *Book) eachAttempt(job raygo.JobID, task raygo.TaskID, f func(*Attempt)) {
+	older := b.olderAttempts.ofJob[job]
+	for i := range older {
+		if r := &older[i].value; task.IsZero() || r.Task == task {
+			f(r)
+		}
+	}
+	b.attempts.each(task, func(r *Attempt) {
+		if r.Task.Job() == job {
+			f(r)
+		}
+	})
 }
 
 // Progress is what a running task last reported, as "3/10" or "3". It is "" without a report.
@@ -63,7 +83,13 @@ func (b *Book) Progress(task raygo.TaskID) string {
 func (b *Book) Recent(since int64) ([]Span, []Wait, []Transfer) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.spans.newest(func(v *Span) bool { return v.Note.End.UnixNano() >= since }),
+	spans := b.spans.newest(func(v *Span) bool { return v.Note.End.UnixNano() >= since })
+	if len(spans) == len(b.spans.all) {
+		older := slices.DeleteFunc(b.olderSpans.all(), func(v Span) bool { return v.Note.End.UnixNano() < since })
+		slices.Reverse(older)
+		spans = append(spans, older...)
+	}
+	return spans,
 		b.waits.newest(func(v *Wait) bool { return v.End >= since }),
 		b.transfers.newest(func(v *Transfer) bool { return v.End >= since })
 }
@@ -79,5 +105,9 @@ func (b *Book) EverEnded() int {
 func (b *Book) RanElsewhere(job raygo.JobID, task raygo.TaskID, peers map[string]bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.attempts.peersOf(job, task, peers)
+	b.eachAttempt(job, task, func(r *Attempt) {
+		if r.Peer != nil {
+			peers[PeerID(*r.Peer)] = true
+		}
+	})
 }
