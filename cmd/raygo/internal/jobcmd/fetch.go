@@ -51,7 +51,7 @@ relative to those folders; the default is all.
 
 If peers wrote different files under one name, the newest keeps the name, and the others
 are saved as NAME.from-PEER. A local file that differs is replaced only with --overwrite.
-If files cannot be reached, the others are copied, and the exit code is 1.`,
+If files are unreachable or may be cut short, the exit code is 1 after copying.`,
 		Example: "  raygo fetch 4f1b…\n  raygo fetch 4f1b… -o results model.pt 'plots/*.png'",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -90,6 +90,9 @@ func (f *fetching) fetch(cmd *cobra.Command, kept *results.Kept, job string, pat
 	gapsMatter := len(paths) == 0 && !f.list
 	if err == nil && (len(report.Unreached) > len(view.Gaps) || (gapsMatter && len(view.Gaps) > 0)) {
 		return errors.New("some files were not fetched: repeat the command when their peers are reachable")
+	}
+	if err == nil && !f.list && slices.ContainsFunc(chosen, (*results.Choice).MayBeSpoilt) {
+		return errors.New("a power cut may have spoilt some of these files: check them before you use them")
 	}
 	return err
 }

@@ -26,6 +26,9 @@ type Choice struct {
 	Rival string
 }
 
+// MayBeSpoilt reports whether the file comes from a folder that a power cut has hit, and no later version replaces it.
+func (c *Choice) MayBeSpoilt() bool { return c.From.Unsynced > 0 && c.Rival == "" }
+
 // Select returns the files that match any of paths, or all files if there is no path, and the paths that match
 // nothing. A path is a file, a directory or a pattern. Of several files with one name the latest keeps it, and the
 // others get their peer's ID appended.
