@@ -59,6 +59,8 @@ type ProgramAsk struct {
 	ByOwner bool `cbor:"5,keyasint,omitempty"`
 	// Release names an archive that the job no longer needs for new classes.
 	Release string `cbor:"6,keyasint,omitempty"`
+	// Adopt names one that it needs, even if it has released that before.
+	Adopt string `cbor:"7,keyasint,omitempty"`
 }
 
 // ProgramAnswer names the program for the platform.

@@ -44,6 +44,8 @@ type archive struct {
 	isHere bool
 	// isReleased says that it may go: see release.go. The loop guards it.
 	isReleased bool
+	// wasSent says that a process of the job has added it here. It then stays, since that process never sends it again.
+	wasSent bool
 }
 
 // needArchive has an archive brought here, unless that has begun. The loop is held.
@@ -176,9 +178,13 @@ func (j *Job) Archive(ctx context.Context, name string) (path string, err error)
 func (j *Job) AdoptArchive(name string) (string, error) {
 	j.table.Loop.Lock()
 	defer j.table.Loop.Unlock()
+	isNew := j.archives[name] == nil
 	a, err := j.needArchive(name)
 	if err != nil {
 		return "", err
+	}
+	if isNew || a.isReleased {
+		j.tellAll(&wire.ProgramAsk{Job: j.ID, Adopt: name})
 	}
 	a.isReleased = false
 	if a.isHere || a.err != nil {
@@ -199,7 +205,12 @@ func (j *Job) AddArchive(ctx context.Context, sent *os.File) (name string, err e
 	defer file.Close()
 	j.table.removing.RLock()
 	if name, err = j.table.Programs.Keep(ctx, file); err == nil {
-		_, _ = j.AdoptArchive(name) // Archive gives the error
+		j.table.Loop.Lock()
+		a, _ := j.needArchive(name) // Archive gives the error
+		if a != nil {
+			a.wasSent = true
+		}
+		j.table.Loop.Unlock()
 	}
 	j.table.removing.RUnlock()
 	if err != nil {

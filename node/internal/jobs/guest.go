@@ -119,6 +119,7 @@ func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.Pr
 	if j != nil {
 		j.needArchives(q.Keep...)
 		j.markReleased(q.Release)
+		j.markAdopted(q.Adopt)
 		if q.ByOwner {
 			j.ownersArchives = q.Keep
 		}

@@ -14,8 +14,8 @@ import (
 )
 
 // Only a job's program knows whether it will name an archive again, so one stays until the program releases it. Serve
-// does that for the files of replaced deployments. Each peer then frees the archive once no task, actor or
-// worker there names it, and a follower only after the owner has.
+// does that for the files of replaced and deleted deployments. Each peer then frees the archive once no task, actor
+// or worker there names it, and a follower only after the owner has.
 
 // Unpacker has the workers of jobs, and the files that were unpacked for them. The loop is held for its methods.
 type Unpacker interface {
@@ -27,15 +27,20 @@ type Unpacker interface {
 
 // ReleaseArchive tells all peers that the job will define no more classes with an archive, unless it adopts that again.
 func (j *Job) ReleaseArchive(name string) {
-	t := j.table
-	t.Loop.Lock()
-	defer t.Loop.Unlock()
+	j.table.Loop.Lock()
+	defer j.table.Loop.Unlock()
 	j.markReleased(name)
+	j.tellAll(&wire.ProgramAsk{Job: j.ID, Release: name}) // A peer that does not hear this keeps it until it restarts.
+}
+
+// tellAll sends news of an archive in the background. The loop is held.
+func (j *Job) tellAll(news *wire.ProgramAsk) {
+	t := j.table
 	if t.Mesh == nil || t.Loop.Stopped() {
 		return
 	}
-	t.Loop.Go(func() { // A peer that does not hear this keeps the archive until it restarts.
-		question := wire.Encoded(&wire.ProgramAsk{Job: j.ID, Release: name})
+	t.Loop.Go(func() {
+		question := wire.Encoded(news)
 		ignore := func(string, []byte) error { return nil }
 		t.Mesh.AskEach(t.Loop.Context(), t.Mesh.Linked(), wire.OpProgram, question, mesh.AskWait, ignore)
 	})
@@ -45,6 +50,17 @@ func (j *Job) ReleaseArchive(name string) {
 func (j *Job) markReleased(name string) {
 	if a := j.archives[name]; a != nil && name != j.WorkingDir && !slices.Contains(j.included, name) {
 		a.isReleased = true
+	}
+}
+
+// markAdopted undoes markReleased. The owner fetches the archive again, because the class that names it may not be new.
+// The loop is held.
+func (j *Job) markAdopted(name string) {
+	if j.Owner() == "" {
+		j.needArchives(name)
+	}
+	if a := j.archives[name]; a != nil {
+		a.isReleased = false
 	}
 }
 
@@ -95,7 +111,7 @@ func (j *Job) forgetUnused() []string {
 	t.Loop.Lock()
 	defer t.Loop.Unlock()
 	unused := maps.Clone(j.archives)
-	maps.DeleteFunc(unused, func(_ string, a *archive) bool { return !a.isReleased && !a.isLost() })
+	maps.DeleteFunc(unused, func(_ string, a *archive) bool { return a.wasSent || !a.isReleased && !a.isLost() })
 	if len(unused) == 0 || j.Ended() || t.Loop.Stopped() {
 		return nil
 	}

@@ -33,7 +33,7 @@ def words():
 
 @serve.deployment(ray_actor_options={"num_cpus": 0, "resources": {"far": 1}}, graceful_shutdown_wait_loop_s=0.1)
 async def door(request):
-    assert await ray.remote(num_cpus=0)(words).remote() == words()
+    assert await ray.remote(num_cpus=0, max_calls=1)(words).remote() == words()  # an idle worker would keep its files
     return words()
 
 app = door.bind()
@@ -48,6 +48,7 @@ os.chdir("/")
 serve.run(shop.app)
 """
 WITH_FILES = '{"working_dir": ".", "py_modules": ["../lib"]}'
+RESTART = "raygo.kill(raygo.get_actor('SERVE_CONTROLLER_ACTOR', 'serve'), no_restart=False)"
 
 
 def answer():
@@ -122,8 +123,7 @@ def test_each_program_serves_its_own_files(project):
     project.run("two", "deploy.py", WITH_FILES, ballast="model")
     assert answer() == "two two two"
 
-    restart = "raygo.kill(raygo.get_actor('SERVE_CONTROLLER_ACTOR', 'serve'), no_restart=False)"
-    project.near.drive(project.folder, restart)
+    project.near.drive(project.folder, RESTART)
     project.add_far_peer()
     project.far.stop()
     until(lambda: answer() == "two two two")
@@ -139,7 +139,7 @@ def test_modules_of_the_first_program_are_out_of_sight(project):
 
 
 @pytest.mark.each_release
-def test_the_files_of_replaced_deployments_are_removed(project):
+def test_the_files_of_former_deployments_are_removed(project):
     def deploy(number):
         write(project.folder, {"project/app/model": random.Random(number).randbytes(2 << 20).hex()})
         project.run(str(number), "deploy.py", WITH_FILES)
@@ -149,7 +149,12 @@ def test_the_files_of_replaced_deployments_are_removed(project):
         found = run("find", project.far.home, "-ignore_readdir_race", "-type", "f", "-size", "+2048k").stdout
         return found.count("/programs/"), found.count("/work/model")
 
-    for number in range(4):
+    for number in range(3):
         deploy(number)
-    until(lambda: versions() == (3, 3))  # the one that began the job, and the last two
+    project.near.drive(project.folder, RESTART)
     deploy(1)  # a roll-back
+    until(lambda: versions() == (2, 2))  # with the one that began the job
+    write(project.folder, {"project/app/delete.py": "from ray import serve; serve.delete('default')"})
+    project.run("", "delete.py")
+    until(lambda: versions() == (1, 1))
+    deploy(1)

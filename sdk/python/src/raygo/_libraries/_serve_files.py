@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import copy
+import functools
 import importlib
+import json
 import time
 from collections.abc import Callable
 from typing import Any
@@ -13,13 +15,12 @@ from raygo._calls import _notices
 from raygo._env import _runtime_env
 from raygo._objects import _session
 from raygo.exceptions import RayTaskError
+from raygo.experimental import internal_kv
 
 _FILES = ("working_dir", "py_modules")
 _ANEW = "run `serve shutdown` first, which ends all applications"
 _DEPLOYING = 3600  # seconds that a program may take from sending its files to deploying them
-
-# In the controller: until when each archive stays even if no deployment has it.
-_kept_until: dict[str, float] = {}
+_KEY, _NAMESPACE = "archives", "raygo-serve"
 
 
 def deploy_args(original: Callable[..., Any], name: str, replica_config: Any, *args: Any, **kwargs: Any) -> Any:
@@ -59,25 +60,62 @@ def _for_controller(env: dict[str, Any]) -> dict[str, Any]:
     return {field: value for field, value in env.items() if field not in _FILES or value != given.get(field)}
 
 
-def _keep(controller: Any, archives: list[str]) -> bool:
+def _keep(_controller: Any, archives: list[str]) -> bool:
     """Have the controller's job keep archives, and say whether they have arrived. The controller must not wait."""
-    _release_replaced(controller, archives)
+    _archives().expect(archives)
     return all([_session.current().query("archive", name) for name in archives])
 
 
-def _release_replaced(controller: Any, coming: list[str]) -> None:
+def release_unused(original: Callable[[Any], Any], applications: Any) -> Any:
     """Release the archives that no deployment has any more. The controller's job never ends, and would keep them."""
-    from raygo._env import _guest, _task_files
+    result = original(applications)  # this saves the deployments, so a restart goes back to no earlier ones
+    infos = applications._deployment_state_manager.get_deployment_infos().values()
+    _archives().update([info.replica_config.ray_actor_options.get("runtime_env") or {} for info in infos if info])
+    return result
 
-    now = time.monotonic()
-    for info, _route in controller.list_deployments_internal().values():
-        deployed = _guest.archives_of(info.replica_config.ray_actor_options.get("runtime_env") or {})
-        _kept_until.update(dict.fromkeys(deployed, now))
-    _kept_until.update(dict.fromkeys(coming, now + _DEPLOYING))
-    for name, until in list(_kept_until.items()):
-        if until < now:
-            del _kept_until[name]
+
+class _Archives:
+    """Those that the controller's job has adopted. Their names are in the directory too, for the next controller."""
+
+    def __init__(self) -> None:
+        saved = internal_kv._internal_kv_get(_KEY, namespace=_NAMESPACE)
+        # Until when each stays even if no deployment has it.
+        self._kept_until: dict[str, float] = json.loads(saved or "{}")
+        self._envs: list[dict[str, Any]] = []
+        self._deployed: set[str] = set()
+
+    def expect(self, names: list[str]) -> None:
+        """Keep archives that a program is about to deploy."""
+        until = time.time() // 60 * 60 + _DEPLOYING  # rounded, since the program repeats this until they have arrived
+        self._save(self._kept_until | dict.fromkeys(names, until))
+
+    def update(self, envs: list[dict[str, Any]]) -> None:
+        """Take the runtime_env of each deployment. This runs ten times a second."""
+        from raygo._env import _guest, _task_files
+
+        if envs != self._envs:
+            before = self._deployed
+            self._envs, self._deployed = envs, {name for env in envs for name in _guest.archives_of(env)}
+            self._save(self._kept_until | dict.fromkeys(self._deployed - before, 0))
+            for name in self._deployed - before:  # another application may have had and released it meanwhile
+                _session.current().query("archive", name)
+        now = time.time()
+        kept = {name: until for name, until in self._kept_until.items() if name in self._deployed or until > now}
+        for name in self._kept_until.keys() - kept.keys():
             _task_files.release(name)
+        self._save(kept)
+
+    def _save(self, kept_until: dict[str, float]) -> None:
+        if kept_until == self._kept_until:
+            return
+        self._kept_until = kept_until
+        if kept_until:
+            internal_kv._internal_kv_put(_KEY, json.dumps(kept_until), namespace=_NAMESPACE)
+        else:
+            internal_kv._internal_kv_del(_KEY, namespace=_NAMESPACE)
+
+
+_archives = functools.cache(_Archives)
 
 
 def _program(_controller: object = None) -> list[object]:

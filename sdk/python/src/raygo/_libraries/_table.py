@@ -209,6 +209,7 @@ NAMES: dict[str, dict[str, Any]] = {
     },
     "ray.data.datasource.partitioning": {"Partitioning._normalize_base_dir": Around(_sinks.name_partition_root)},
     "ray.data.datasource.path_util": {"_resolve_paths_and_filesystem": Around(_sinks.resolve_to_read)},
+    "ray.serve._private.application_state": {"ApplicationStateManager.update": Around(_serve_files.release_unused)},
     "ray.serve._private.cluster_node_info_cache": {
         "ClusterNodeInfoCache.update": Around(_serve.leave_a_draining_peer),
         "ClusterNodeInfoCache.get_active_node_ids": Needed(),
@@ -259,6 +260,7 @@ NAMES: dict[str, dict[str, Any]] = {
         "SERVE_NAMESPACE": Needed(),
     },
     "ray.serve._private.controller": {"ServeController": Needed()},
+    "ray.serve._private.deployment_state": {"DeploymentStateManager.get_deployment_infos": Needed()},
     "ray.serve._private.proxy": {"ProxyActor": Needed()},
     "ray.serve.context": {"_set_global_client": Needed()},
     _train.WORKERS: {"RayTrainWorker": Needed()},
