@@ -34,6 +34,7 @@ func (b *Book) Settle(end *ipc.JobRow) {
 		r.State, r.Reason, r.ExitCode, r.Ended, r.PeerID = end.State, end.Reason, end.ExitCode, end.Ended, end.PeerID
 		r.Tasks, r.Finished, r.Failed, r.Stopped = end.Tasks, end.Finished, end.Failed, end.Stopped
 		r.CPUSeconds, r.GPUSeconds, r.Breakdown, r.Calls = end.CPUSeconds, end.GPUSeconds, end.Breakdown, end.Calls
+		r.ShortLog = end.ShortLog
 		b.rearchive(id, r)
 	})
 }

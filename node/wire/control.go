@@ -103,7 +103,7 @@ type ShowAnswer struct {
 	LastIndex uint64 `cbor:"10,keyasint,omitempty"`
 }
 
-// JobNews says how a detached job or its program ended. One of Driver and Row is set.
+// JobNews says how a detached job or its program ended. One of Driver, Row and ShortLog is set.
 type JobNews struct {
 	Job raygo.JobID `cbor:"1,keyasint"`
 
@@ -111,6 +111,8 @@ type JobNews struct {
 	// of a job that has ended.
 	Driver []byte `cbor:"2,keyasint,omitempty"`
 	Row    []byte `cbor:"3,keyasint,omitempty"`
+	// ShortLog is that of ipc.JobRow, in Unix seconds. A peer before 0.7.0 refuses it.
+	ShortLog int64 `cbor:"4,keyasint,omitempty"`
 }
 
 // SafeAsk asks the owner of a detached job whether a driver may leave.

@@ -68,6 +68,18 @@ type JobRow struct {
 	Breakdown *Breakdown `cbor:"75,keyasint,omitempty" json:"breakdown,omitempty"`
 	// Calls is set together with Breakdown. Owners older than 0.6.0 leave it nil.
 	Calls *CallPaths `cbor:"76,keyasint,omitempty" json:"calls,omitempty"`
+	// ShortLog is when the job last continued from a log that a power cut may have shortened, or zero.
+	ShortLog time.Time `cbor:"77,keyasint,omitzero" json:"short_log_time,omitzero"`
+}
+
+// Warning explains ShortLog to the job's user. It is empty if that is zero.
+func (r *JobRow) Warning() string {
+	if r.ShortLog.IsZero() {
+		return ""
+	}
+	return "at " + r.ShortLog.UTC().Format(time.DateTime) + " UTC, job " + r.JobID + " continued from a log that was " +
+		"not synced when its machine stopped. If its other peers stopped too, the last calls and checkpoints before " +
+		"that may be lost; raygo-peer --job-log sync prevents this"
 }
 
 // CallPaths counts the calls of a job by whether they have passed through its owner. It begins anew with each owner.

@@ -78,6 +78,7 @@ func (k *Keeper) Followed(e *msg.JobFollowed) {
 		}
 	}
 	j.ShareLastDriver()
+	j.ShareShortLog(e.Followers...)
 	if k.Transient && was == nil {
 		k.Loop.Go(func() { k.passOn(j, e.Term) })
 	}

@@ -50,6 +50,7 @@ func (p *proxy) attach(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	host.show = p.show
 	if err := p.greet(ctx, host); err != nil {
 		host.close()
 		return err

@@ -28,6 +28,8 @@ type session struct {
 
 	// promises says that promiseClass has been defined on this connection.
 	promises bool
+	// show takes the lines that come during await, such as a warning after the Welcome. It may be nil.
+	show func(*ipc.Log)
 
 	frames chan frame // closed when the connection ends
 	// done is closed by close, so that the reader does not block on frames.
@@ -93,6 +95,12 @@ func (s *session) await(ctx context.Context) (ipc.Value, error) {
 				return ipc.Value{}, ipc.ErrClosed
 			case f.kind == ipc.TypeRefused:
 				return ipc.Value{}, refusal(f.payload)
+			case f.kind == ipc.TypeLog && s.show != nil:
+				var lines ipc.Log
+				if err := ipc.Unmarshal(f.payload, &lines); err != nil {
+					return ipc.Value{}, err
+				}
+				s.show(&lines)
 			case f.kind == ipc.TypeReady:
 				r, err := ipc.ParseReady(f.payload)
 				return r.Value, err

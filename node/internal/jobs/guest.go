@@ -41,6 +41,9 @@ func (t *Table) Opened(e *msg.JobOpened) {
 	j.Detached = j.Detached && !j.Hosts
 	t.running[e.Job] = j
 	j.fetch = &download{job: j, what: "program"}
+	if earlier := t.Book.Job(e.Job); earlier != nil {
+		j.shortLog = earlier.ShortLog
+	}
 	j.handed = t.Book.Returned(e.Job)
 	t.Book.Belongs(e.Job, j.BelongsTo)
 	var ctx context.Context

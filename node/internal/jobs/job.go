@@ -7,7 +7,6 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -70,8 +69,8 @@ type Job struct {
 	stage stage
 	// handed says that this peer once owned the job, and handed it to another.
 	handed bool
-	// isShort says that this peer has taken the job over with a log that may lack its end.
-	isShort bool
+	// shortLog is ipc.JobRow.ShortLog: see shortlog.go.
+	shortLog time.Time
 	// end is how the job ends, or nil while that is not known.
 	end *ipc.Goodbye
 	// exitCode is the exit code of a submitted program, if it has ended by itself.
@@ -243,13 +242,6 @@ func (j *Job) Join(d Driver, proc raygo.ProcID) {
 	j.askForOutput()
 }
 
-// Greet tells a driver that has got its Welcome what it should know of the job. The loop is held.
-func (j *Job) Greet(d Driver) {
-	if j.isShort && d.WantsOutput() {
-		d.Show(&ipc.Log{Peer: j.table.Self.ID, Warning: true, Lines: []string{ShortLog}})
-	}
-}
-
 // Detach removes a driver whose connection has ended. The loop is held.
 func (j *Job) Detach(d Driver) {
 	j.drivers = slices.DeleteFunc(j.drivers, func(other Driver) bool { return other == d })
@@ -281,9 +273,7 @@ func (j *Job) Row(v *sched.JobView) ipc.JobRow {
 		r.Reason = cut.Reason
 	}
 	j.describeHost(&r, v.KeptAlive)
-	if j.isShort {
-		r.Reason = strings.TrimPrefix(r.Reason+"; "+ShortLog, "; ")
-	}
+	r.ShortLog = j.shortLog
 	return r
 }
 

@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"slices"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/member"
@@ -75,6 +76,14 @@ func (t *Table) Hear(peer string, news *wire.JobNews) error {
 	}
 	if news.Row != nil {
 		return t.hearEnd(peer, news)
+	}
+	if news.ShortLog != 0 {
+		t.Loop.Turn(func() {
+			if j := t.running[news.Job]; j != nil {
+				j.noteShortLog(time.Unix(news.ShortLog, 0))
+			}
+		})
+		return nil
 	}
 	var g ipc.Goodbye
 	if err := ipc.Unmarshal(news.Driver, &g); err != nil {

@@ -168,6 +168,7 @@ func (t *Table) ReceiveReadsLogs(from string, body []byte) {
 			j.readers = map[string]bool{}
 		}
 		j.readers[from] = true
+		j.ShareShortLog(from)
 	}
 }
 

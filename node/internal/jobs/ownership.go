@@ -1,15 +1,13 @@
 package jobs
 
 import (
+	"time"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
-
-// ShortLog is what the user of a job is told after [msg.JobTook] with Short.
-const ShortLog = "the job continues from a log that was not synced when its machine stopped. If its other peers " +
-	"stopped too, the last calls and checkpoints before that may be lost; raygo-peer --job-log sync prevents this"
 
 // Took makes another peer's job one of this peer's. The loop is held.
 func (t *Table) Took(e *msg.JobTook) {
@@ -20,8 +18,8 @@ func (t *Table) Took(e *msg.JobTook) {
 	j.owner.Store(nil)
 	j.outputFrom = ""
 	if e.Short {
-		j.isShort = true
-		t.Warn(j.ID, ShortLog, false)
+		t.Logger.Warn("a job continues from a log that may have lost its end", "job", j.ID)
+		j.noteShortLog(time.Now().Truncate(time.Second))
 	}
 	t.Book.JobChanged(e.Job, j.Row(&sched.JobView{}))
 	if !e.Handed {
@@ -43,6 +41,7 @@ func (t *Table) Moved(e *msg.JobMoved) {
 	}
 	j.owner.Store(&e.Owner)
 	j.askForOutput()
+	j.ShareShortLog(e.Owner)
 }
 
 // Left notes that a job closes here and may go on elsewhere. Its drivers attach again. The loop is

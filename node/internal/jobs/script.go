@@ -32,8 +32,12 @@ func (j *Job) StopTimeout() time.Duration {
 	return min(cmp.Or(j.Script.StopTimeout, ipc.DefaultStopTimeout), ipc.MaxStopTimeout)
 }
 
-// BareRow describes the job without its counts, which only its owner knows.
-func (j *Job) BareRow() ipc.JobRow { return j.table.RowOf(j.ID, &j.JobInfo, &sched.JobView{}) }
+// BareRow describes the job without its counts, which only its owner knows. The loop is held.
+func (j *Job) BareRow() ipc.JobRow {
+	r := j.table.RowOf(j.ID, &j.JobInfo, &sched.JobView{})
+	r.ShortLog = j.shortLog
+	return r
+}
 
 // scriptEnded ends a job that this peer owns, as its script did. The loop is held.
 func (j *Job) scriptEnded(result *msg.Value) {

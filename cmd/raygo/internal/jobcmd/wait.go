@@ -86,6 +86,9 @@ stopped. It is 124 if --timeout passes first.`,
 			case err != nil:
 				return err
 			}
+			if warning := row.Warning(); warning != "" {
+				w.note(warning)
+			}
 			if row.Submitted {
 				noteResults(cmd.Context(), w.client, w.notes, row.JobID)
 			}

@@ -169,6 +169,9 @@ func jobState(r ipc.JobRow) string {
 }
 
 func jobReason(r ipc.JobRow) string {
+	if warning := r.Warning(); warning != "" {
+		r.Reason = strings.TrimPrefix(r.Reason+"; "+warning, "; ")
+	}
 	if r.Waiting != nil {
 		return strings.TrimPrefix(r.Reason+"; "+r.Waiting.Reason, "; ")
 	}

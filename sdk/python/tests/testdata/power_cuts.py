@@ -45,6 +45,17 @@ class Counter:
 
 print(raygo.get(Counter.options(name="counter", lifetime="detached", get_if_exists=True).remote().add.remote()))
 """
+BUSY = """
+import pathlib, sys, time, raygo
+raygo.init()
+counter = raygo.get_actor("counter", "drill")
+while not pathlib.Path(sys.argv[1], "enough").exists():
+    raygo.get(counter.add.remote())
+    pathlib.Path(sys.argv[1], "busy").touch()
+    time.sleep(0.1)
+"""
+ATTACH = "import sys, raygo; raygo.init(attach=sys.argv[1]); sys.stdin.read()"
+SHORT_LOG = "--job-log sync prevents this"
 MODEL = "".join(f"{n}\n" for n in range(1, 100_001))
 
 
@@ -58,7 +69,7 @@ class Host:
         self.disk.mkdir()
         run("mkfs.ext4", "-q", "-J", "size=16", "-E", "lazy_itable_init", self.image, "4G")
 
-    def boot(self, *flags):
+    def boot(self, *flags, log="sync"):
         if subprocess.call(["mount", "-o", "loop,noinit_itable", self.image, self.disk]):
             sys.exit(1 if self.process else NO_DISKS)
         boot = TOP / str(uuid.uuid4())
@@ -66,7 +77,7 @@ class Host:
         as_booted = 'mount --bind "$0" /proc/sys/kernel/random/boot_id && exec raygo-peer "$@"'
         command = ["unshare", "--mount", "--propagation=slave", "sh", "-c", as_booted, boot, *flags]
         command += [f"--data-dir={self.disk}/data", f"--socket={self.socket}", f"--resources={self.name}=9"]
-        command += ["--job-log=sync", "--num-cpus=1", "--http=off", "--log-level=error"]
+        command += [f"--job-log={log}", "--num-cpus=1", "--http=off", "--log-level=error"]
         command += ["--isolation=process-group"]
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE)
         self.ready = json.loads(self.process.stdout.readline())
@@ -100,10 +111,10 @@ def work(version):
 
 
 def fetch(host, job):
-    """Returns the model, or None, and what the command has said."""
+    """Returns the model, or None, and how the command has ended."""
     target = TOP / str(uuid.uuid4())
     done = subprocess.run(["raygo", "fetch", job, "-o", target], env=host.env, capture_output=True, text=True)
-    return (target / "model").read_text() if (target / "model").exists() else None, done.stdout + done.stderr
+    return (target / "model").read_text() if (target / "model").exists() else None, done
 
 
 def one_round(number, hosts, draw):
@@ -129,10 +140,11 @@ def one_round(number, hosts, draw):
         host.boot()
     await_cluster(hosts)
 
-    model, said = fetch(victim, finished)
-    assert model == MODEL, said
-    model, said = fetch(other, unfinished)
-    assert model == MODEL or "cut short" in said, said
+    model, done = fetch(victim, finished)
+    assert model == MODEL and done.returncode == 0, done
+    model, done = fetch(other, unfinished)
+    assert model == MODEL or "cut short" in done.stderr, done
+    assert model in (MODEL, None) or done.returncode == 1, done
     assert int(other.python("count.py")) == 2 * number + 2
     victim.raygo("list", "tasks")
     victim.python(*work(2 * number + 1))
@@ -148,10 +160,46 @@ def wait_for_jobs_without_history(host):
     assert TIMED_OUT not in codes, (jobs, codes)
 
 
+def restart_with_unsynced_logs(hosts):
+    """Reboots all hosts. Nothing is lost, but the peers cannot know that."""
+    for host in hosts:
+        host.process.kill()
+    run("sync", "--file-system", *(host.disk for host in hosts))
+    for host in hosts:
+        host.cut()
+    for host in hosts:
+        host.boot(log="write")
+    await_cluster(hosts)
+
+
+def await_warning(host, *args):
+    said = TOP / str(uuid.uuid4())
+    with said.open("w") as file:
+        command = [sys.executable, *args]
+        driver = subprocess.Popen(command, env=host.env, cwd=TOP / "code", stdin=subprocess.PIPE, stderr=file)
+    until(lambda: SHORT_LOG in said.read_text())
+    driver.communicate()
+
+
+def warn_of_short_logs(hosts):
+    restart_with_unsynced_logs(hosts)
+    hosts[0].python("count.py")
+    job = hosts[0].raygo("submit", "--restarts=3", TOP / "code/busy.py", TOP).stdout.strip()
+    until((TOP / "busy").exists)
+    restart_with_unsynced_logs(hosts)
+    for host in hosts:
+        await_warning(host, "-c", ATTACH, job)
+    await_warning(hosts[1], "-c", COUNT + "import sys; sys.stdin.read()")
+    (TOP / "enough").touch()
+    for host in hosts:
+        assert SHORT_LOG in host.raygo("wait", job).stderr
+        assert SHORT_LOG in host.raygo("get", "job", job).stdout
+
+
 def main():
     run("mount", "-t", "tmpfs", "none", "/run")
     os.environ.update(XDG_DATA_HOME="/run/data", XDG_RUNTIME_DIR="/run")
-    write(TOP, {"code/work.py": WORK, "code/count.py": COUNT, "empty/.keep": ""})
+    write(TOP, {"code/work.py": WORK, "code/count.py": COUNT, "code/busy.py": BUSY, "empty/.keep": ""})
     hosts = [Host(number) for number in range(3)]
     hosts[0].boot()
     for host in hosts[1:]:
@@ -161,6 +209,7 @@ def main():
     for number in range(ROUNDS):
         one_round(number, hosts, draw)
     wait_for_jobs_without_history(hosts[0])
+    warn_of_short_logs(hosts)
 
 
 main()
