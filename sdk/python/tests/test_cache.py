@@ -518,3 +518,18 @@ def test_the_output_of_one_function_is_input_for_another(project):
     for rate in 2, 3:
         project.run(script.replace("RATE", str(rate)))
         assert int(project.out) == 70 * rate
+
+
+def test_outputs_in_many_subfolders_are_seen(project):
+    script = """
+    @raygo.remote(memoize="v1")
+    def render(folder, n):
+        ran(n)
+        os.system(f"mkdir -p {folder}/{n % 70}; echo {n} > {folder}/{n % 70}/{n}")
+
+    for n in range(75):
+        raygo.get(render.remote("frames", n))
+    """
+    project.run(script)
+    (project.folder / "frames/2/72").unlink()
+    assert project.run(script) == ["72"]

@@ -7,11 +7,14 @@ import functools
 import hashlib
 import itertools
 import os
+import time
 from typing import NamedTuple
 
 from raygo._calls._fingerprint import IncomparableError
 from raygo._worker._cache import _audit, _conditions
 from raygo._worker._cache._conditions import MANY, MAX_FILES, TREE
+
+_FINE_TICK, _COARSE_TICK = 2e7, 2e9  # nanoseconds, on file systems with and without fractions of a second
 
 # The large folders that calls have written into through Python. Even a first entry takes long to list.
 _large_outputs: set[str] = set()
@@ -24,23 +27,33 @@ class Outputs:
         self._folder = folder
         self._names: set[str] = set()
         self._subfolders: list[Outputs] = []
+        self._modified: int | None = None  # only if another change would surely give it another time
 
     def new_files(self) -> list[str]:
-        """List the files that have appeared since the last look. Of many subfolders, only the latest are read again."""
-        try:
-            names = set(os.listdir(self._folder))
-        except OSError:
-            names = set()
+        """List the files that have appeared since the last look."""
         files = []
-        del self._subfolders[:-MANY]
-        for name in names - self._names:
+        for name in self._new_names():
             path = os.path.join(self._folder, name)
-            if os.path.isdir(path) and not os.path.islink(path):
-                self._subfolders.append(Outputs(path))
-            else:
+            if not os.path.isdir(path) or os.path.islink(path):
                 files.append(path)
-        self._names = names
-        return files + [path for subfolder in self._subfolders for path in subfolder.new_files()]
+            elif not name.startswith("."):
+                self._subfolders.append(Outputs(path))
+        for subfolder in self._subfolders:
+            files += subfolder.new_files()
+        return files
+
+    def _new_names(self) -> set[str]:
+        earlier = self._names
+        try:
+            modified = os.stat(self._folder).st_mtime_ns
+            if modified == self._modified:
+                return set()
+            tick = _FINE_TICK if modified % 10**9 else _COARSE_TICK
+            self._modified = modified if time.time_ns() - modified > tick else None
+            self._names = set(os.listdir(self._folder))
+        except OSError:
+            self._names = set()
+        return self._names - earlier
 
 
 class Before(NamedTuple):
@@ -56,10 +69,11 @@ def before_call(folder: str, use: _audit.Use) -> Before:
         modified = os.stat(folder).st_mtime_ns
         if folder in _large_outputs:
             return Before(modified, None)
-        marker = _marker(folder, use)
-        if os.path.exists(marker):
-            return Before(modified, _shared_outputs(folder, marker))
-        return Before(modified, _outputs(folder) if _is_empty(folder) else None)
+        if not os.path.exists(_marker(folder, use)) and not _is_empty(folder):
+            return Before(modified, None)
+        outputs = _outputs(folder)
+        outputs.new_files()
+        return Before(modified, outputs)
     except (OSError, ValueError):
         return Before(0, Outputs(folder))
 
@@ -74,16 +88,7 @@ def _is_empty(folder: str) -> bool:
         )
 
 
-def _outputs(folder: str) -> Outputs:
-    outputs = Outputs(folder)
-    outputs.new_files()
-    return outputs
-
-
-@functools.lru_cache(MANY)
-def _shared_outputs(folder: str, _marker: str) -> Outputs:
-    """One call's look after its end serves as the next one's before its start."""
-    return _outputs(folder)
+_outputs = functools.lru_cache(MANY)(Outputs)
 
 
 def describe(folder: str, before: Before, use: _audit.Use) -> bytes:

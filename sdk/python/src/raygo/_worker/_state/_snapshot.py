@@ -15,18 +15,17 @@ from typing import Any
 
 from raygo._objects._refs import ObjectRef
 from raygo._worker._state import _losses, _manifest, _rebuild
-from raygo._worker._state._code import Code, Variable
+from raygo._worker._state._code import Code
 from raygo._worker._state._losses import Loss, Losses
 from raygo._worker._state._names import Names
 from raygo._worker._state._pickler import Pickled, Pickler
 from raygo._worker._state._rebuild import Call, Parts
 from raygo._worker._state._settings import Settings
-from raygo._worker._state._upgrade import Upgrade, data_in, is_key
+from raygo._worker._state._upgrade import Upgrade
 from raygo._worker._state._variables import Variables
 
 _AUDIT_SHARE = 0.01  # of the time
 _AUDIT_BURST = 0.02  # seconds of that share that can be saved up
-_IDS = ("str", "bytes", "int", "UUID")  # types
 _MAX_DEPTH = 8  # of the path to a value that cannot be pickled
 
 
@@ -117,26 +116,12 @@ class State:
         return pickled
 
     def _pickle_with_variables(self, instance: Any) -> Pickled:
-        kept = self._variables.kept
-        if self._manifest.is_last:
-            kept = kept + self._generated_keys(instance)
-        if not kept:
+        if not self._variables.kept:
             return self._pickler.pickle(instance)
-        labels = [each.label for each in kept]
+        labels = [each.label for each in self._variables.kept]
         # They come first, since a __setstate__ may read them.
-        variables = [Call(_rebuild.assign, each.label, each.read()) for each in kept]
+        variables = [Call(_rebuild.assign, each.label, each.read()) for each in self._variables.kept]
         return self._pickler.pickle(Call(_rebuild.last, variables, instance), variables=labels)
-
-    def _generated_keys(self, instance: Any) -> list[Variable]:
-        """List the variables like `HOUSE = uuid4().hex` under which the state has something. New code has others."""
-        kept = self._variables.kept
-        generated = [
-            each
-            for label, each in self._code.variables.items()
-            if self._names.recipe(label) is not None and type(each.read()).__name__ in _IDS and each not in kept
-        ]
-        parts = data_in(instance, *(each.read() for each in kept)).values() if generated else ()
-        return [each for each in generated if is_key(each.read(), parts)]
 
     def _audit(self, instance: Any) -> Pickled:
         began = time.thread_time()
