@@ -243,7 +243,14 @@ from dataclasses import dataclass
 class Account:
     number: str
 
+class Config:
+    fee = 0
+
+def configure():
+    Config.fee = FEE
+
 FEE = int(os.environ["FEE"])
+configure()
 VALUE = {value}
 
 @raygo.remote(checkpoint=True, num_cpus=0)
@@ -273,11 +280,11 @@ def test_a_generated_value_stays_unless_something_else_may_have_changed_it():
         peer = cluster.add()
         for value, kept, outcome in [
             ("Account(uuid.uuid4().hex)", "{VALUE: 70}", ""),
-            ("uuid.uuid4().hex", "{VALUE: 70}", ""),
             ("uuid.uuid4()", "{VALUE: 70}", ""),
             ("dict(since=time.time())", "VALUE", ""),
             ("Account(uuid.uuid4().hex); OTHER = VALUE", "{VALUE: 70}", "refused"),
-            ("uuid.uuid4().hex; OTHER = VALUE", "{VALUE: 70}", "refused"),
+            ("uuid.uuid4(); OTHER = VALUE", "[VALUE]", "refused"),
+            ("dict(since=time.time(), fee=Config.fee)", "VALUE", "refused"),
             ("dict(since=time.time(), fee=FEE)", "VALUE", "refused"),
             ("dict(since=time.time(), fee=os.getenv('FEE'))", "VALUE", "refused"),
             ("[random.random()]; random.seed(FEE)", "VALUE", "refused"),

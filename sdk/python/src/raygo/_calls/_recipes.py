@@ -56,10 +56,13 @@ def _describe(module: str, name: str, outside: Counter[str]) -> str:
     statement = _only_maker(module, name)
     if isinstance(statement, ast.ImportFrom):
         return _describe(_top_level.imported(module, statement), name, outside)
+    owner, _, attribute = name.rpartition(".")
+    if any(f"{owner}.{word}" in _top_level.makers(module) for word in set(_words([statement])) - {attribute}):
+        raise _UncertainError  # It may read another attribute of its class.
     text = "\n".join(_of_code(module, statement, set()))
     uses_global_generator = _DRAWS.search(text) and not _OWN_GENERATOR.search(text)
     may_be_seeded = uses_global_generator and any("seed" in word.lower() for word in outside)
-    if outside[name.rpartition(".")[2]] != 1 or may_be_seeded:
+    if outside[attribute] != 1 or may_be_seeded:
         raise _UncertainError
     return text
 
@@ -112,6 +115,8 @@ def _of_value(value: object, seen: set[object]) -> Iterator[str]:
     elif value not in seen:
         seen.add(value)
         yield from _of_code(module, _only_maker(module, value.__qualname__), seen)
+        settings = [item for key, item in vars(value).items() if key[:2] != "__" and not hasattr(item, "__get__")]
+        yield from _of_value(settings, seen)
 
 
 def _origin(value: object) -> tuple[str, str]:

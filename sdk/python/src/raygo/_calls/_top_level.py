@@ -180,14 +180,22 @@ def _source(module: str, name: str, seen: set[tuple[str, str]]) -> Iterator[str]
             original = next((alias.name for alias in node.names if alias.asname == name), name)
             yield from _source(imported(module, node), original, seen)
             continue
-        yield _text(node)
-        for each in ast.walk(node):
+        parts = list(filter(_may_construct, [*node.bases, *node.body])) if isinstance(node, ast.ClassDef) else [node]
+        yield from map(_text, parts)
+        for each in (inner for part in parts for inner in ast.walk(part)):
             if isinstance(each, ast.Name):
                 yield from _source(module, each.id, seen)
             elif isinstance(each, ast.Attribute) and isinstance(each.value, ast.Name):
                 holder = vars(sys.modules[module]).get(each.value.id)
                 if type(holder) is ModuleType:
                     yield from _source(holder.__name__, each.attr, seen)
+
+
+def _may_construct(member: ast.AST) -> bool:
+    """Say whether a part of a class may make an instance's values. A method that assigns no attribute does not."""
+    if not isinstance(member, FUNCTIONS) or member.name.startswith("_") or member.decorator_list:
+        return True
+    return any(isinstance(target, ast.Attribute) for node in ast.walk(member) for target in _targets(node))
 
 
 _text = functools.lru_cache(1024)(ast.unparse)

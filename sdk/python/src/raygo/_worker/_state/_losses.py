@@ -211,4 +211,6 @@ def _parts(value: Any) -> list[tuple[str, Any, Any]]:
         items = dict.items(value)
     elif kind in (list, tuple, deque, set):
         items = enumerate(value)
-    return parts + [("[{!r}]", key, part) for key, part in list(itertools.islice(items, _MAX_ITEMS))]
+    items = list(itertools.islice(items, _MAX_ITEMS))
+    keys = [(".keys()", None, key) for key, _ in items if type(key) not in SCALARS]
+    return parts + [("[{!r}]", key, part) for key, part in items] + keys

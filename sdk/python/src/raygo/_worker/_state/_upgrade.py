@@ -10,7 +10,7 @@ import io
 import pickle
 import pkgutil
 import zlib
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Callable, Hashable
 from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
@@ -23,7 +23,6 @@ from raygo._worker._state._manifest import Manifest
 from raygo._worker._state._names import Names, Outline
 
 _MAX_DEPTH = 16  # of the containers in a setting that stay shared with the instance
-_ID_BITS = 20
 _OF_PROCESS = SERVICES | {"raygo"}  # packages
 
 
@@ -162,6 +161,11 @@ class Upgrade:
     def _check_unchanged(self, label: str) -> None:
         if self._saved.changed is None:
             raise MismatchError(f"the new code changes {label}, and the actor may have too: upgrade it while it runs")
+        if label in self._saved.changed and label in self._saved.recipes:
+            raise MismatchError(
+                f"the actor has changed {label}, which differs in each run and so may have been edited. "
+                "Such a value belongs in __init__"
+            )
         if label in self._saved.changed:
             raise MismatchError(f"both the actor and the new code have changed {label}: make that change in a method")
 
@@ -169,14 +173,13 @@ class Upgrade:
         """An upgrade never edits the state. Nothing tells whether `self.plan = USUAL` means that value or that name."""
         if not self._edited and not self._replaced:
             return
-        held = data_in(instance, *self._assigned)
+        held = _data_in(instance, *self._assigned)
         labels = [self._edited[key] for key in self._edited.keys() & held]
         for label, (old, new) in self._replaced.items():
-            retained = data_in(new)
-            lost = [part for key, part in data_in(old).items() if key in held and key not in retained]
-            if not all(isinstance(part, Hashable) for part in lost):  # One object that can change would become two.
-                labels.append(label)
-            elif label in self._saved.recipes and is_key(old, held.values()):
+            retained = _data_in(new)
+            lost = [part for key, part in _data_in(old).items() if key in held and key not in retained]
+            # One object would become two. That is harmless only for a constant that was edited.
+            if any(label in self._saved.recipes or not isinstance(part, Hashable) for part in lost):
                 labels.append(label)
         if labels:
             raise MismatchError(
@@ -223,7 +226,7 @@ class Upgrade:
             raise MismatchError(f"the new {cls.__name__} {renamed}: convert the state in __setstate__")
 
 
-def data_in(*roots: Any) -> dict[int, Any]:
+def _data_in(*roots: Any) -> dict[int, Any]:
     """Return by id() all that some values lead to, without entering code or the process's own objects."""
     found: dict[int, Any] = {}
     stack = list(roots)
@@ -233,18 +236,11 @@ def data_in(*roots: Any) -> dict[int, Any]:
         if kind in SCALARS or id(value) in found or issubclass(kind, (type, ModuleType, FunctionType, FrameType)):
             continue
         found[id(value)] = value
-        if str(kind.__module__).partition(".")[0] not in _OF_PROCESS:
+        if getattr(vars(kind).get("__dataclass_params__"), "frozen", False):
+            stack += fields_of(value).values()  # Its __dict__ cannot change.
+        elif str(kind.__module__).partition(".")[0] not in _OF_PROCESS:
             stack += gc.get_referents(value)
     return found
-
-
-def is_key(value: Any, parts: Iterable[Any]) -> bool:
-    """Say whether a dict or a set among some values has a value as a key. A small number may be one by chance."""
-    if isinstance(value, int) and value.bit_length() < _ID_BITS:
-        return False
-    with contextlib.suppress(Exception):  # it cannot be hashed or compared
-        return any(issubclass(type(part), (dict, set, frozenset)) and value in part for part in parts)
-    return False
 
 
 def _renamed(saved: list[str], cls: type, words: set[str]) -> str:
