@@ -3,15 +3,21 @@ package host
 import (
 	"net"
 	"sync/atomic"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/p2p/muxer/yamux"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/client"
 )
 
-// relayedMessage is smaller than maxMessage, because calls share a relayed connection with transfers. For the same
-// reason its windows start as small as any: a call may wait behind a whole window.
-const relayedMessage = 64 << 10
+// All relayed connections of a peer share its connection to the relay, where yamux queues 64 messages of any size.
+const (
+	// relayedMessage is so small that a ping waits at most 2 s in that queue at 1 Mbit/s.
+	relayedMessage = 4000
+	// relayedWriteWait is long, since a connection may have a small share of a slow link. The connections to the relay
+	// notice a host that is gone.
+	relayedWriteWait = time.Minute
+)
 
 // A relay holds what a fast sender is ahead of a slow receiver, up to the window of the stream. Windows start at
 // 256 KiB. While a host relays, each grows by at most maxGrowth, and all together by maxGrowthInAll. At these bounds a
@@ -31,7 +37,7 @@ func (m muxer) NewConn(c net.Conn, isServer bool, scope network.PeerScope) (netw
 	mux.MeasureRTTInterval = measureEvery
 	mux.MaxMessageSize = maxMessage
 	if _, isRelayed := c.RemoteAddr().(*client.NetAddr); isRelayed {
-		mux.MaxMessageSize = relayedMessage
+		mux.MaxMessageSize, mux.ConnectionWriteTimeout = relayedMessage, relayedWriteWait
 	}
 	return mux.NewConn(c, isServer, windowScope{scope, m.h})
 }

@@ -17,7 +17,8 @@ const (
 	// maxCircuits bounds the connections through one relay. It is enough for every pair of 100 peers. At the bound,
 	// the relay refuses, and callers look for another.
 	maxCircuits = 5000
-	relayBuffer = 16 << 10 // bytes for each direction of a connection
+	// relayBuffer is the bytes that are passed on at a time: one message, with room for what TLS adds.
+	relayBuffer = relayedMessage + 64
 )
 
 // relayService is libp2p's circuit relay, with the cluster's rules and counters.

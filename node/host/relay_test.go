@@ -19,6 +19,27 @@ type withRoles struct {
 func (c withRoles) MayCall(p peer.ID) bool { return p != c.reader }
 func (c withRoles) IsPeer(p peer.ID) bool  { return p != c.reader && p != c.client }
 
+// A stream's reader sees nothing of a message until all of it has come, and so takes a slow peer for a silent one.
+func TestARelayedStreamArrivesInSmallMessages(t *testing.T) {
+	hub := relaying(t, start(t, "", nil), everybody{})
+	a, b := relaying(t, start(t, "", dialsOnly), everybody{}), relaying(t, start(t, "", dialsOnly), everybody{})
+	b.SetStreamHandler(echoProtocol, echo)
+	join(t, a, info(hub))
+	join(t, b, info(hub))
+	join(t, a, info(b))
+	s, err := ask(a, b.ID())
+	if err != nil {
+		t.Fatal(err)
+	}
+	data := make([]byte, 64<<10)
+	if _, err := s.Write(data); err != nil {
+		t.Fatal(err)
+	}
+	if n, err := s.Read(data); err != nil || n > 4<<10 {
+		t.Errorf("a message has %d bytes: %v", n, err)
+	}
+}
+
 func TestARelayGivesNoRoleAFurtherRight(t *testing.T) {
 	cluster, err := member.NewAuthority()
 	if err != nil {
