@@ -10,6 +10,7 @@ import importlib.util
 import itertools
 import os
 import sys
+import time
 from types import FrameType
 from typing import Any
 
@@ -64,6 +65,7 @@ class Use:
         self.code: set[str] = set()
         self.has_relative = False
         self.has_subprocess = False
+        self.took = self._began = 0.0  # seconds
         # Why the rest is incomplete, or "".
         self.problem = _problem
         self.function: object = None  # None until its arguments are loaded
@@ -77,10 +79,12 @@ class Use:
         global _current
         _install()
         self._outer, _current = _current, self
+        self._began = time.monotonic()
 
     def __exit__(self, *_error: object) -> None:
         global _current
         _current = self._outer
+        self.took = time.monotonic() - self._began
 
     def note_retained(self, named: set[str]) -> None:
         """Update `retained`. If calls keep many files that their arguments have `named`, each needs only its own."""

@@ -27,10 +27,11 @@ MANY = 64  # files, from which calls share a look at them
 _HINT = 3  # characters of each stamp that are stored, only to name what has changed
 _MAX_READ = 16 << 20  # bytes of a file or a folder that count by content. The rest counts by place, size and time.
 _SETTLED = 2e9  # nanoseconds after its last change from which another change surely gives a file another time
+_SECONDS_PER_FILE = 1e-4  # Beside a call that has taken so long, a look at a tree costs little.
 _IN_JOB = "<job>"  # stands for the job's folder, which has another path in each job and at each peer
 
 FILE, TREE, NAMES, WORKING_DIR, PLACE, CODE = "file", "tree", "names", "cwd", "place", "code"
-MATCHES, UNREAD = "glob", "unread"
+MATCHES, UNREAD, UNTOUCHED = "glob", "unread", "untouched"
 
 Condition = tuple[str, str]
 Version = tuple[int, ...] | None
@@ -75,14 +76,19 @@ def version(path: str) -> Version:
 def files_in(folder: str) -> Iterator[str]:
     """List the files below a folder in a fixed order, without those in hidden folders."""
     steps = 0
-    for parent, folders, names in os.walk(folder, followlinks=True):
-        folders[:] = sorted(filter(_is_visible, folders))
+    for parent, names in _folders_in(folder):
         for name in ["", *sorted(names)]:
             steps += 1
             if steps > MAX_FILES:
                 raise IncomparableError(f"{folder} has over {MAX_FILES:,} files: pass the files that the call reads")
             if name:
                 yield os.path.join(parent, name)
+
+
+def _folders_in(folder: str) -> Iterator[tuple[str, list[str]]]:
+    for parent, folders, names in os.walk(folder, followlinks=True):
+        folders[:] = sorted(filter(_is_visible, folders))
+        yield parent, names
 
 
 def _is_visible(name: str) -> bool:
@@ -124,15 +130,44 @@ def stamps_of(files: Iterable[str]) -> dict[Condition, str]:
     return stamps
 
 
-def _of_tree(name: str) -> object:
-    """`name` has the folder and the logs in it, with NUL between them."""
+def _split(name: str) -> tuple[str, set[str]]:
+    """The name of a condition on a tree has the folder and the logs in it, with NUL between them."""
     folder, *logs = name.split("\0")
+    return folder, {os.path.join(folder, log) for log in logs}
 
-    def look() -> tuple[str, bool]:
-        stamps = stamps_in(folder, {os.path.join(folder, log) for log in logs})
-        return _short([(path.removeprefix(folder), value) for (_, path), value in stamps.items()]), len(stamps) >= MANY
 
-    return recent.get((name, os.stat(folder).st_ctime_ns), look)
+def _look_at_tree(name: str) -> tuple[str, bool]:
+    folder, logs = _split(name)
+    stamps = stamps_in(folder, logs)
+    return _short([(path.removeprefix(folder), value) for (_, path), value in stamps.items()]), len(stamps) >= MANY
+
+
+def _of_tree(name: str) -> object:
+    return recent.get((TREE, name, os.stat(_split(name)[0]).st_ctime_ns), lambda: _look_at_tree(name))
+
+
+def _of_untouched(name: str) -> tuple[str, int]:
+    """Return a digest that no tree has again after a write, and the number of files."""
+    folder, logs = _split(name)
+
+    def look() -> tuple[tuple[str, int], bool]:
+        files = [(path, version(path)) for path in files_in(folder) if path not in logs]
+        folders = [os.stat(parent).st_mtime_ns for parent, _ in _folders_in(folder)]
+        return (_short((files, folders)), len(files)), len(files) >= MANY
+
+    return recent.get((UNTOUCHED, name, os.stat(folder).st_ctime_ns), look)
+
+
+def of_tree(name: str, call_took: float) -> dict[Condition, str]:
+    """Describe a tree after a call.
+
+    Quick calls share a look, which may be older than a call's own writes. The content of that moment can come back,
+    so they depend on the times of the files instead.
+    """
+    untouched = _, files = _of_untouched(name)
+    if files >= MANY and call_took < files * _SECONDS_PER_FILE:
+        return {(UNTOUCHED, name): _short(untouched)}
+    return {(TREE, name): _short(_look_at_tree(name)[0])}
 
 
 def _of_names(folder: str) -> object:
@@ -149,6 +184,7 @@ _STAMPS: dict[str, Callable[[str], object]] = {
     FILE: _of_file,
     UNREAD: lambda path: _of_file(path, room=0),
     TREE: _of_tree,
+    UNTOUCHED: _of_untouched,
     NAMES: _of_names,
     MATCHES: lambda pattern: sorted(map(_portable, glob.glob(pattern, recursive=True))),
     WORKING_DIR: lambda _name: _portable(os.getcwd()),

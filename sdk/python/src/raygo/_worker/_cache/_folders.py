@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from raygo._calls._fingerprint import IncomparableError
 from raygo._worker._cache import _audit, _conditions
-from raygo._worker._cache._conditions import MANY, MAX_FILES, TREE
+from raygo._worker._cache._conditions import MANY, MAX_FILES
 
 _FINE_TICK, _COARSE_TICK = 2e7, 2e9  # nanoseconds, on file systems with and without fractions of a second
 
@@ -113,7 +113,7 @@ def describe(folder: str, before: Before, use: _audit.Use) -> bytes:
     if os.stat(folder).st_mtime_ns != before.modified and _is_large(folder):
         raise IncomparableError(f"{folder} has changed during the call: pass each call the paths of its own files")
     name = "\0".join([folder, *sorted(path.removeprefix(inside) for path in logs if path.startswith(inside))])
-    return _conditions.encode({(TREE, name): _conditions.stamp(TREE, name)})
+    return _conditions.encode(_conditions.of_tree(name, use.took))
 
 
 def _marker(folder: str, use: _audit.Use) -> str:
