@@ -237,6 +237,7 @@ def test_an_upgraded_actor_answers_as_the_new_code_or_the_old_one_goes_on(seed, 
 
 GENERATED = """
 import random, uuid
+from secrets import token_hex
 from dataclasses import dataclass
 
 @dataclass(frozen=True)
@@ -280,6 +281,8 @@ def test_a_generated_value_stays_unless_something_else_may_have_changed_it():
         peer = cluster.add()
         for value, kept, outcome in [
             ("Account(uuid.uuid4().hex)", "{VALUE: 70}", ""),
+            ("Account(token_hex())", "{VALUE: 70}", ""),
+            ("Account(os.urandom(8))", "{VALUE: 70}", "refused"),
             ("uuid.uuid4()", "{VALUE: 70}", ""),
             ("dict(since=time.time())", "VALUE", ""),
             ("Account(uuid.uuid4().hex); OTHER = VALUE", "{VALUE: 70}", "refused"),

@@ -1,18 +1,22 @@
 """Tells whether a global that differs in each run, such as `{"since": time.time()}`, was edited.
 
 Its value cannot tell. Its source can, if nothing else has a bearing on it: one statement makes it, from plain values,
-the time and random numbers, and only the actor uses it afterwards. In any other case the answer is `UNCERTAIN`.
+the time and random numbers, and only the actor uses it afterwards. A *recipe* is the digest of that source. A value
+that is made from plain values alone needs none, since only an edit changes it. Any other is `UNCERTAIN`.
 """
 
 from __future__ import annotations
 
 import ast
+import enum
 import functools
 import hashlib
+import itertools
 import re
 import sys
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
+from pathlib import PurePath
 from types import FunctionType, ModuleType
 
 from raygo._calls import _own_code, _top_level
@@ -22,15 +26,15 @@ from raygo._objects._values import SCALARS
 
 UNCERTAIN = b""
 
-_LIBRARIES = frozenset(
-    "builtins collections dataclasses datetime decimal enum itertools json logging math numpy random secrets "
-    "statistics time torch typing uuid".split()
-)
+_STEADY = frozenset("builtins collections dataclasses decimal enum itertools logging math pathlib re typing".split())
+_UNSTEADY = frozenset("datetime numpy random secrets time torch uuid".split())
+_UNSTEADY_MARK = "may differ in each run"
 # With these, even those libraries take something from outside the source.
-_READS = re.compile(r"\b(open|input|eval|exec|globals|import|hub|memmap|load\w*|\w*from_?(file|txt))\b")
+_READS = re.compile(r"open|input|eval|exec|globals|hub|memmap|load|loadtxt|\w*from_?(file|txt)|read_\w+|r?glob|iterdir")
 _DRAWS = re.compile(r"rand|torch")
 _OWN_GENERATOR = re.compile(r"\b(Random|RandomState|default_rng)\(")
-_MAX_ITEMS = 1000  # of a plain value
+_MAX_LINES = 10_000  # of the description of one value
+_MAX_RECIPES = 256  # of one module
 
 
 class _UncertainError(Exception):
@@ -40,31 +44,38 @@ class _UncertainError(Exception):
 @functools.lru_cache(256)
 def of_module(module: str, actor: str) -> dict[str, bytes]:
     """Hash how each such value is made, by names like "shop.STATS" and "shop.Ledger.stats". `actor` names a class."""
-    names = _top_level.unsteady(module)
-    outside = _words_outside(actor) if names else Counter()
-    found = {}
-    for name in names:
+    found: dict[str, bytes] = {}
+    for name in _top_level.makers(module):
+        is_scalar = type(vars(sys.modules[module]).get(name, ())) in SCALARS
+        if is_scalar or _top_level.is_code(module, name) or len(found) == _MAX_RECIPES:
+            continue
         try:
-            text = _describe(module, name, outside)
-            found[f"{module}.{name}"] = hashlib.sha256(text.encode(errors="replace")).digest()[:8]
-        except (_UncertainError, RecursionError, ValueError):
-            found[f"{module}.{name}"] = UNCERTAIN
+            recipe = _recipe(module, name, actor)
+        except Exception:  # also from a value that cannot be looked at
+            recipe = UNCERTAIN
+        if recipe is not None:
+            found[f"{module}.{name}"] = recipe
     return found
 
 
-def _describe(module: str, name: str, outside: Counter[str]) -> str:
+def _recipe(module: str, name: str, actor: str) -> bytes | None:
     statement = _only_maker(module, name)
     if isinstance(statement, ast.ImportFrom):
-        return _describe(_top_level.imported(module, statement), name, outside)
+        return _recipe(_top_level.imported(module, statement), name, actor)
     owner, _, attribute = name.rpartition(".")
     if any(f"{owner}.{word}" in _top_level.makers(module) for word in set(_words([statement])) - {attribute}):
-        raise _UncertainError  # It may read another attribute of its class.
-    text = "\n".join(_of_code(module, statement, set()))
+        return UNCERTAIN  # It may read another attribute of its class.
+    lines = list(itertools.islice(_of_code(module, statement, set()), _MAX_LINES))
+    if len(lines) == _MAX_LINES:
+        return UNCERTAIN
+    if _UNSTEADY_MARK not in lines:
+        return None
+    text, outside = "\n".join(lines), _words_outside(actor)
     uses_global_generator = _DRAWS.search(text) and not _OWN_GENERATOR.search(text)
     may_be_seeded = uses_global_generator and any("seed" in word.lower() for word in outside)
     if outside[attribute] != 1 or may_be_seeded:
-        raise _UncertainError
-    return text
+        return UNCERTAIN
+    return hashlib.sha256(text.encode(errors="replace")).digest()[:8]
 
 
 def _only_maker(module: str, name: str) -> ast.AST:
@@ -78,14 +89,18 @@ def _only_maker(module: str, name: str) -> ast.AST:
 def _of_code(module: str, node: ast.AST, seen: set[object]) -> Iterator[str]:
     """List some source, and describe the globals that it reads."""
     scope = vars(sys.modules[module])
-    pending, source = [node], ast.unparse(node)
-    if _READS.search(source):
+    pending = _constructing(node) if isinstance(node, ast.ClassDef) else [node]
+    if any(map(_READS.fullmatch, _words(pending))):
         raise _UncertainError
-    yield source
+    yield from map(ast.unparse, pending)
     while pending:
         part = pending.pop()
+        if isinstance(part, ast.alias):  # an import
+            raise _UncertainError
         if isinstance(part, ast.Name) and isinstance(part.ctx, ast.Load) and part.id in scope:
             yield from _of_value(scope[part.id], seen)
+            if _may_be_generated(module, part.id):
+                yield _UNSTEADY_MARK
         elif (
             isinstance(part, ast.Attribute)
             and isinstance(part.value, ast.Name)
@@ -96,26 +111,51 @@ def _of_code(module: str, node: ast.AST, seen: set[object]) -> Iterator[str]:
             pending += ast.iter_child_nodes(part)
 
 
+def _may_be_generated(module: str, name: str) -> bool:
+    """Say whether a plain value is made by a call, as in `ID = uuid4().hex`."""
+    makers = () if _top_level.is_code(module, name) else _top_level.makers(module).get(name, ())
+    return any(isinstance(part, ast.Call) for maker in makers for part in ast.walk(maker))
+
+
+def _constructing(cls: ast.ClassDef) -> list[ast.AST]:
+    """Leave out the methods that only the users of an instance call."""
+    named = set(_words(cls.body))
+
+    def may_construct(member: ast.stmt) -> bool:
+        if not isinstance(member, FUNCTIONS) or member.decorator_list or member.name.startswith("_"):
+            return True
+        changes = any(
+            isinstance(part, (ast.Attribute, ast.Subscript)) and isinstance(part.ctx, ast.Store)
+            for part in ast.walk(member)
+        )
+        return member.name in named or changes
+
+    return [*cls.decorator_list, *cls.bases, *filter(may_construct, cls.body)]
+
+
 def _has_settings(value: object) -> bool:
     return _own_code.is_own(value.__name__) if type(value) is ModuleType else type(value).__name__.endswith("Namespace")
 
 
 def _of_value(value: object, seen: set[object]) -> Iterator[str]:
     module, name = _origin(value)
-    if type(value) in SCALARS:
+    package = module.partition(".")[0]
+    if type(value) in SCALARS or isinstance(value, (enum.Enum, PurePath)):
         yield repr(value)
-    elif isinstance(value, (list, tuple, dict)) and len(value) <= _MAX_ITEMS:
+    elif isinstance(value, (list, tuple, dict)):
         yield f"{type(value).__name__} of {len(value)}"
         for item in value.items() if isinstance(value, dict) else value:
             yield from _of_value(item, seen)
-    elif module.partition(".")[0] in _LIBRARIES:
+    elif package in _STEADY:
         yield f"{module}.{name}"
+    elif package in _UNSTEADY:
+        yield from (f"{module}.{name}", _UNSTEADY_MARK)
     elif not isinstance(value, (type, FunctionType)):
         raise _UncertainError
     elif value not in seen:
         seen.add(value)
         yield from _of_code(module, _only_maker(module, value.__qualname__), seen)
-        settings = [item for key, item in vars(value).items() if key[:2] != "__" and not hasattr(item, "__get__")]
+        settings = [item for key, item in vars(value).items() if key[0] != "_" and not hasattr(item, "__get__")]
         yield from _of_value(settings, seen)
 
 
@@ -130,6 +170,7 @@ def _origin(value: object) -> tuple[str, str]:
     return "", ""
 
 
+@functools.lru_cache(16)
 def _words_outside(actor: str) -> Counter[str]:
     """Count the names in the user's code that may run before the actor does."""
     definitions: dict[str, list[ast.AST]] = defaultdict(list)

@@ -16,16 +16,10 @@ from types import CodeType, FunctionType, ModuleType
 from raygo._calls import _own_code
 
 FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
-# Calls that give another value in each run.
-_UNSTEADY = re.compile(
-    r"\b(time|monotonic|perf_counter|now|utcnow|today|uuid\d?|secrets|getpid|gethostname|default_rng|nn"
-    r"|u?random|Random|RandomState|rand|randn|randint|mkdtemp)(_ns)?[.(]|default_factory=(uuid|time)"
-)
 # Calls that have no bearing on a result. Their arguments often differ between runs.
 _HOUSEKEEPING = re.compile(
     r"(print|sys\.path\.\w+|(_?log(ger|ging)?|warnings|atexit)\..*|.*\.(makedirs|mkdir|add_argument))", re.IGNORECASE
 )
-_MAX_UNSTEADY = 64  # of one module
 
 
 def version(module: str) -> int:
@@ -124,18 +118,8 @@ def _targets(node: ast.AST) -> list[ast.expr]:
     return [node.target] if isinstance(node, (ast.AugAssign, ast.AnnAssign)) else []
 
 
-def unsteady(module: str) -> list[str]:
-    """List the globals and class attributes that may differ in each run, by names like "STATS" and "Ledger.stats"."""
-    found: list[str] = []
-    for name in makers(module):
-        if len(found) < _MAX_UNSTEADY and not _is_code(module, name):
-            with contextlib.suppress(RecursionError):
-                if any(map(_UNSTEADY.search, _source(module, name, set()))):
-                    found.append(name)
-    return found
-
-
-def _is_code(module: str, name: str) -> bool:
+def is_code(module: str, name: str) -> bool:
+    """Say whether a global is a class, a function, a module or one of raygo's own objects."""
     value = vars(sys.modules[module]).get(name)
     return issubclass(type(value), (type, FunctionType, ModuleType)) or str(type(value).__module__).startswith("raygo")
 
@@ -163,39 +147,12 @@ def _made(module: str, node: ast.AST) -> list[str]:
             return list(vars(sys.modules[parent]))
         return [alias.asname or alias.name for alias in node.names]
     if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call) and isinstance(node.value.func, ast.Attribute):
-        return [name for name in _names(node.value.func) if not _is_code(module, name)]
+        return [name for name in _names(node.value.func) if not is_code(module, name)]
     return [name for target in _targets(node) for name in _names(target)]
 
 
 def _names(node: ast.AST) -> list[str]:
     return [each.id for each in ast.walk(node) if isinstance(each, ast.Name)]
-
-
-def _source(module: str, name: str, seen: set[tuple[str, str]]) -> Iterator[str]:
-    if (module, name) in seen:
-        return
-    seen.add((module, name))
-    for node in makers(module).get(name, ()):
-        if isinstance(node, ast.ImportFrom):
-            original = next((alias.name for alias in node.names if alias.asname == name), name)
-            yield from _source(imported(module, node), original, seen)
-            continue
-        parts = list(filter(_may_construct, [*node.bases, *node.body])) if isinstance(node, ast.ClassDef) else [node]
-        yield from map(_text, parts)
-        for each in (inner for part in parts for inner in ast.walk(part)):
-            if isinstance(each, ast.Name):
-                yield from _source(module, each.id, seen)
-            elif isinstance(each, ast.Attribute) and isinstance(each.value, ast.Name):
-                holder = vars(sys.modules[module]).get(each.value.id)
-                if type(holder) is ModuleType:
-                    yield from _source(holder.__name__, each.attr, seen)
-
-
-def _may_construct(member: ast.AST) -> bool:
-    """Say whether a part of a class may make an instance's values. A method that assigns no attribute does not."""
-    if not isinstance(member, FUNCTIONS) or member.name.startswith("_") or member.decorator_list:
-        return True
-    return any(isinstance(target, ast.Attribute) for node in ast.walk(member) for target in _targets(node))
 
 
 _text = functools.lru_cache(1024)(ast.unparse)

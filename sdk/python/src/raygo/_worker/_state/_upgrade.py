@@ -163,8 +163,8 @@ class Upgrade:
             raise MismatchError(f"the new code changes {label}, and the actor may have too: upgrade it while it runs")
         if label in self._saved.changed and label in self._saved.recipes:
             raise MismatchError(
-                f"the actor has changed {label}, which differs in each run and so may have been edited. "
-                "Such a value belongs in __init__"
+                f"the actor has changed {label}, which is another in the new code. If you have edited it, make that "
+                "change in a method. A value that differs in each run belongs in __init__"
             )
         if label in self._saved.changed:
             raise MismatchError(f"both the actor and the new code have changed {label}: make that change in a method")
