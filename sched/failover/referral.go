@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/raygo/raygo/sched/msg"
@@ -33,12 +34,8 @@ func (s *Session) doubtsAnOffer() bool {
 	if s.f.sessions[s.job] != s || s.until.IsZero() {
 		return false
 	}
-	for _, offer := range s.offers {
-		if offer.Term > s.last.Term {
-			return true
-		}
-	}
-	return false
+	isLater := func(peer string) bool { return s.offers[peer].Term > s.last.Term }
+	return slices.ContainsFunc(slices.Sorted(maps.Keys(s.offers)), isLater)
 }
 
 // refer tells a session that seeks an owner about a later one that this peer has accepted.

@@ -63,7 +63,7 @@ type Rejoin struct {
 	// Key 5 is taken: with it, 0.4.0 asks followers to renew a script's lease.
 }
 
-// Referral answers a [Rejoin] that seeks an owner: the sender has accepted Owner, in a later Term than the seeker knows.
+// Referral answers a [Rejoin] that seeks an owner: the sender has accepted Owner, in a later Term.
 type Referral struct {
 	Job   raygo.JobID `cbor:"1,keyasint"`
 	Term  uint32      `cbor:"2,keyasint"`
