@@ -83,3 +83,19 @@ func TestEmptiedInputsAreNoResultsEvenIfTheirListIsLost(t *testing.T) {
 		wantNames(t, look(t, f), NameOf("copied"), NameOf("done"))
 	}
 }
+
+func TestARestoredFileStaysDoubtfulUntilItIsWrittenAgain(t *testing.T) {
+	cut, next := open(newShelf(t)), open(newShelf(t))
+	cut.Unsynced, next.AsOf = 2, cut.AsOf+1
+	for _, name := range []string{"restored", "rewritten"} {
+		cut.write("", name)
+		must(backdate(cut.root(t), name, ""))
+		next.write("", name)
+	}
+	written := must(os.Stat(cut.at("restored"))).ModTime()
+	must(0, os.Chtimes(next.at("restored"), written, written))
+	files := look(t, cut, next).Files
+	if !files["restored"][0].Doubtful || files["rewritten"][0].Doubtful {
+		t.Errorf("the files are %+v", files)
+	}
+}

@@ -23,6 +23,8 @@ type File struct {
 	Name string
 	// In is the folder that has it.
 	In *Reachable
+	// Doubtful says that a power cut has hit that folder, or the one from which a restarted program got the file.
+	Doubtful bool
 
 	sum string // see Hash
 }
@@ -178,9 +180,14 @@ func replaced(ctx context.Context, files map[string]File) stamps {
 // add enters a version, unless one with the same content is there, or the one of which a power cut has left a part.
 func (v *View) add(ctx context.Context, f File) {
 	versions := v.Files[f.Name]
+	f.Doubtful = f.In.Unsynced > 0
 	for i := range versions {
-		isPart := f.In.Unsynced > 0 && IsCutShort(&f.FileEntry, &versions[i].FileEntry)
-		if isPart || isSame(ctx, &versions[i], &f) {
+		known := &versions[i]
+		if f.Doubtful && IsCutShort(&f.FileEntry, &known.FileEntry) {
+			return
+		}
+		if isSame(ctx, known, &f) {
+			known.Doubtful = known.Doubtful || f.Doubtful && f.stamp() == known.stamp()
 			return
 		}
 	}

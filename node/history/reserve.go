@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
@@ -42,8 +43,9 @@ func (r *reserve[T]) offer(v *T, job, pusher raygo.JobID, runs func(raygo.JobID)
 }
 
 func (r *reserve[T]) sizes(yield func(raygo.JobID, int64) bool) {
-	for job, values := range r.ofJob {
-		if !yield(job, int64(len(values))) {
+	oldestFirst := func(a, b raygo.JobID) int { return cmp.Compare(r.ofJob[a][0].number, r.ofJob[b][0].number) }
+	for _, job := range slices.SortedFunc(maps.Keys(r.ofJob), oldestFirst) {
+		if !yield(job, int64(len(r.ofJob[job]))) {
 			return
 		}
 	}

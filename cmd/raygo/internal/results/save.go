@@ -24,10 +24,12 @@ type Choice struct {
 	From *jobdir.Reachable
 	// Rival is the name of a later file that has taken this one's, or "".
 	Rival string
+
+	doubtful bool // see jobdir.File
 }
 
 // MayBeSpoilt reports whether the file comes from a folder that a power cut has hit, and no later version replaces it.
-func (c *Choice) MayBeSpoilt() bool { return c.From.Unsynced > 0 && c.Rival == "" }
+func (c *Choice) MayBeSpoilt() bool { return c.doubtful && c.Rival == "" }
 
 // Select returns the files that match any of paths, or all files if there is no path, and the paths that match
 // nothing. A path is a file, a directory or a pattern. Of several files with one name the latest keeps it, and the
@@ -37,7 +39,7 @@ func Select(v *jobdir.View, paths []string) (chosen []*Choice, unmatched []strin
 	used := map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(v.Files)) {
 		for i, f := range v.Files[name] {
-			c := &Choice{Item: jobdir.Item{FileEntry: f.FileEntry, To: name}, From: f.In}
+			c := &Choice{Item: jobdir.Item{FileEntry: f.FileEntry, To: name}, From: f.In, doubtful: f.Doubtful}
 			for i > 0 && (v.Files[c.To] != nil || used[c.To]) {
 				c.Rival = name
 				c.To += ".from-" + shortName(f.In.Written.Peer)
@@ -94,7 +96,7 @@ func (k *Kept) Save(ctx context.Context, files []*Choice, dir string, overwrite 
 		case same:
 		case err == nil && !overwrite:
 			return fmt.Errorf("fetch %s: %w with other content", filepath.Join(dir, c.To), fs.ErrExist)
-		case err == nil && c.Size == 0 && c.Link == "" && c.From.Unsynced > 0:
+		case err == nil && c.Size == 0 && c.Link == "" && c.doubtful:
 			c.Err = ErrMayBeEmptied
 		case c.Link != "":
 			links = append(links, c)
