@@ -59,7 +59,6 @@ def commands(args: argparse.Namespace) -> dict[str, list[str]]:
         "go": bench(OF_ONE_PEER),
         "peers": bench(OF_PEERS, "--peers", "2"),
         "tls": bench("transfer|broadcast.*_4_", "--peers", "4"),
-        "hashing": ["env", f"GODEBUG={turns.NO_SHA}", *bench("broadcast.*_4_peers$", "--peers", "4")],
         "transfers": script("transfers.py", both, "--only", "nodes", "spill", "data"),
         "growth": script("transfers.py", where_slow, "--only", "growth"),
         "calls": script("calls.py", both, *if_brief("--only", BRIEF_CALLS)),
