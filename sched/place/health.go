@@ -75,6 +75,9 @@ func (run *failureRun) exceeds(rate float64) bool {
 	return run.length >= shortestRun && math.Pow(rate, float64(run.length)) < byChance
 }
 
+// mean is how long one of the attempts has run.
+func (run *failureRun) mean() time.Duration { return run.took / time.Duration(max(run.length, 1)) }
+
 // isHopeless reports whether the run is more than a few bad inputs. Those that fail at once cost no time to wait for.
 func (run *failureRun) isHopeless() bool {
 	return run.length >= hopelessRun && run.took >= hopelessAfter
@@ -87,11 +90,13 @@ func (r *record) isSuspect() bool {
 }
 
 // isBetterThan reports whether a peer gives more hope than a suspect one. It must have the shorter run, so that some
-// peer defers to no other. Bad inputs make a healthy peer suspect too, so a retry is slow to give up on it.
+// peer defers to no other. Bad inputs make a healthy peer suspect too, so a last attempt is slow to give up on it.
+// So is any retry if the other peer fails much sooner.
 // If a function fails everywhere, the runs differ as the peers' CPUs do, and only a far shorter one counts.
-func (r *record) isBetterThan(suspect *record) bool {
+func (r *record) isBetterThan(suspect *record, isLastTry bool) bool {
 	const shorter, farShorter = 2, 16
-	if !r.isSuspect() || !r.run.isHopeless() {
+	failsOtherwise := shorter*suspect.run.mean() < r.run.mean()
+	if !r.isSuspect() || (isLastTry || failsOtherwise) && !r.run.isHopeless() {
 		return shorter*r.run.length < suspect.run.length
 	}
 	return farShorter*r.run.length < suspect.run.length

@@ -131,7 +131,7 @@ func (cl *Class) awaitsBetterPeer(t *ready.Ticket, p *peer) bool {
 	return cl.hasPeer(func(q *peer) bool {
 		r := cmp.Or(f.records[q], &record{})
 		switch {
-		case !r.isBetterThan(suspect):
+		case !r.isBetterThan(suspect, cl.isLastTry(t)):
 			return false
 		case cl.isRecent(r.succeededAt):
 			return true

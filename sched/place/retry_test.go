@@ -219,7 +219,7 @@ func TestALastAttemptPrefersThePeerAtWhichBadInputsFailSlowly(t *testing.T) {
 func TestSlowFailuresDoNotExcuseALongRun(t *testing.T) {
 	healthy := &record{run: failureRun{length: 3}}
 	broken := &record{run: failureRun{length: 20, took: time.Minute}}
-	if !healthy.isBetterThan(broken) || broken.isBetterThan(healthy) {
+	if !healthy.isBetterThan(broken, true) || broken.isBetterThan(healthy, true) {
 		t.Error("the peer that times out counts as no worse")
 	}
 }
@@ -242,6 +242,10 @@ func TestAnEarlyRetryWaitsForAPeerWithAFewFailures(t *testing.T) {
 	r.failAt(broken, 28)
 	r.failAt(r.pl.peers["b"], 4)
 	r.cl.Inherit(&ready.Ticket{}, "b")
+	if !r.cl.mayRetryAt(r.failAt(broken, 1), broken) {
+		t.Error("a retry waits, although both peers fail alike")
+	}
+	r.cl.noteFailure(&ready.Ticket{Task: &task{}}, r.pl.peers["b"], time.Second)
 	if r.cl.mayRetryAt(r.failAt(broken, 1), broken) {
 		t.Error("the broken peer may use up the retries that the task needs at the other")
 	}
