@@ -34,3 +34,21 @@ func TestAnUnreadStreamRestsBetweenTheCallsOfASeries(t *testing.T) {
 		})
 	}
 }
+
+func TestAStreamWithSlowItemsRestsThroughLongerGaps(t *testing.T) {
+	s, generator := newSim(t, 1), opts()
+	generator.Generator = true
+	stream := s.submit(s.define(generator))
+	e := s.exec(stream)
+	pause := &msg.Blocked{Worker: e.Worker, Task: stream, Award: e.Award, Paused: true, Ahead: true}
+	s.one(pause)
+	s.unblock(stream)
+	s.tick(3 * time.Second)
+	s.one(pause)
+	s.ok(s.submit(s.define(opts())), "x")
+	s.unblock(stream)
+	s.tick(5 * time.Second)
+	s.expect("free CPUs in a gap", s.freeOf("CPU"), 1.0)
+	s.tick(5 * time.Second)
+	s.expect("free CPUs after the series", s.freeOf("CPU"), 0.0)
+}

@@ -14,6 +14,8 @@ const (
 	// A stream leaves its CPU to a series of short tasks for restFactor times its last run, at least leastRest.
 	restFactor = 10
 	leastRest  = time.Second
+	// A series has ended after a gap of gapFactor times the stream's last run, at least leastRest.
+	gapFactor = 3
 	// After starvedFactor such rests it resumes like any blocked task, since the other work may last until it ends.
 	starvedFactor = 10
 
@@ -28,6 +30,8 @@ type lead struct {
 	since, resumedAt time.Time
 	// restsUntil and starvesAt apply to the present pause.
 	restsUntil, starvesAt time.Time
+	// gap is the longest between two tasks of a series.
+	gap time.Duration
 	// isRead says that an item was taken since resumedAt.
 	isRead bool
 }
@@ -61,7 +65,9 @@ func (a *attempt) noteLead() {
 	if a.lead == nil {
 		a.lead = &lead{since: now, resumedAt: now}
 	}
-	rest := max(leastRest, restFactor*now.Sub(a.lead.resumedAt))
+	ran := now.Sub(a.lead.resumedAt)
+	rest := max(leastRest, restFactor*ran)
+	a.lead.gap = max(leastRest, gapFactor*ran)
 	a.lead.restsUntil, a.lead.starvesAt = now.Add(rest), now.Add(starvedFactor*rest)
 }
 
@@ -141,7 +147,7 @@ func (a *attempt) hasSpareCPU() bool {
 		return false
 	case !x.step.Now.Before(a.lead.restsUntil):
 		return true
-	case x.series.readyAt.After(a.lead.since) && x.step.Now.Sub(x.series.endedAt) < leastRest:
+	case x.series.readyAt.After(a.lead.since) && x.step.Now.Sub(x.series.endedAt) < a.lead.gap:
 		return false
 	}
 	return !slices.ContainsFunc(x.claims, func(c *claim) bool {
