@@ -188,4 +188,9 @@ def test_torch_keeps_only_a_chosen_seed(peer, tmp_path, seeding, distinct):
 
 def test_a_generator_of_torch_with_a_drawn_seed_is_not_shared(peer, tmp_path):
     pytest.importorskip("torch")
-    drive(peer, tmp_path, "import torch\nALL = {1: torch.Generator()}\nALL[1].seed()", "assert loads() == 2")
+    drive(
+        peer,
+        tmp_path,
+        "import gc, torch\nALL = {1: (torch.Generator(),)}\nALL[1][0].seed()\ngc.collect()",
+        "assert loads() == 2",
+    )

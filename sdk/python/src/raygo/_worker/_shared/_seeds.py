@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import gc
+import itertools
 import linecache
 import os
 import random
@@ -84,11 +85,11 @@ class Seeds:
         """A large seed may have been chosen or drawn. The collector does not list torch's generators themselves."""
         seed = torch.initial_seed()
         self.is_in_doubt |= seed != self._torch_seed and seed >= _CHOSEN_SEEDS
-        held = gc.get_referents(*gc.get_objects())
-        held += gc.get_referents(*[each for each in held if type(each) is dict and not gc.is_tracked(each)])
         kind = torch.Generator
-        others = [each for each in held if type(each) is kind and each is not torch.default_generator]
-        self.is_in_doubt |= any(each.initial_seed() >= _CHOSEN_SEEDS for each in others)
+        seeds = {
+            each.initial_seed() for each in _untracked() if type(each) is kind and each is not torch.default_generator
+        }
+        self.is_in_doubt |= any(seed >= _CHOSEN_SEEDS for seed in seeds - {kind().initial_seed()})
 
     def _note_seed(self, _result: None, args: list[Any]) -> None:
         self._is_numpy_seeded = any(arg is not None for arg in args)
@@ -141,12 +142,23 @@ class Seeds:
         if self._global_state:  # the fork has replaced it
             random.setstate(self._global_state)
         for bits in self._of_numpy:
+            if bits._seed_seq is not None:  # the user may hold it too
+                bits._seed_seq.__init__()
             bits.__init__()
         for state in self._random_states:  # normal values come in pairs, and it may have kept the second
             state.set_state({**state.get_state(legacy=False), "has_gauss": 0})
         torch = sys.modules.get("torch")
         if torch and torch.initial_seed() == self._torch_seed:
             torch.default_generator.seed()
+
+
+def _untracked() -> Iterator[Any]:
+    """List the objects that the collector knows only as parts of others. They have no cycles."""
+    level = gc.get_objects()
+    while level:
+        level = list(itertools.filterfalse(gc.is_tracked, gc.get_referents(*level)))
+        yield from level
+        level = [each for each in level if type(each) in (dict, tuple)]
 
 
 def _entropy(sequence: Any) -> int | None:
