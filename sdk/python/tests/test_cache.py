@@ -535,16 +535,16 @@ def test_outputs_in_many_subfolders_are_seen(project):
     assert project.run(script) == ["72"]
 
 
-@pytest.mark.parametrize("others", [70, 2000])
-def test_a_folder_counts_as_the_call_has_left_it(project, others):
+@pytest.mark.parametrize(("others", "pause"), [(70, "0.05"), (2000, "0")])
+def test_a_folder_counts_as_the_call_has_left_it(project, others, pause):
     script = """
     @raygo.remote(memoize="v1")
     def render(folder, rate):
-        os.system(f"echo {rate} > {folder}/out")
+        os.system(f"sleep PAUSE; echo {rate} > {folder}/out")
 
     for rate in 2, 3, 2, 3, 2, 3:
         raygo.get(render.remote("frames", rate))
         assert int(open("frames/out").read()) == rate
     """
     write(project.folder, {f"frames/{name}": "0" for name in ("out", *range(others))})
-    project.run(script)
+    project.run(script.replace("PAUSE", pause))

@@ -27,7 +27,7 @@ MANY = 64  # files, from which calls share a look at them
 _HINT = 3  # characters of each stamp that are stored, only to name what has changed
 _MAX_READ = 16 << 20  # bytes of a file or a folder that count by content. The rest counts by place, size and time.
 _SETTLED = 2e9  # nanoseconds after its last change from which another change surely gives a file another time
-_SECONDS_PER_FILE = 1e-4  # Beside a call that has taken so long, a look at a tree costs little.
+_SECONDS_PER_FILE = 5e-5  # Beside a call that has taken so long, a look at a tree costs little.
 _IN_JOB = "<job>"  # stands for the job's folder, which has another path in each job and at each peer
 
 FILE, TREE, NAMES, WORKING_DIR, PLACE, CODE = "file", "tree", "names", "cwd", "place", "code"
@@ -164,6 +164,7 @@ def of_tree(name: str, call_took: float) -> dict[Condition, str]:
     Quick calls share a look, which may be older than a call's own writes. The content of that moment can come back,
     so they depend on the times of the files instead.
     """
+    recent.forget(TREE)  # The call may have changed it.
     untouched = _, files = _of_untouched(name)
     if files >= MANY and call_took < files * _SECONDS_PER_FILE:
         return {(UNTOUCHED, name): _short(untouched)}

@@ -30,6 +30,11 @@ class Recent:
             self._expiry = now + _SECONDS
         self._calls.add(identity)
 
+    def forget(self, kind: str) -> None:
+        """Forget the looks whose keys begin with `kind`."""
+        for key in [key for key in self._outcomes if isinstance(key, tuple) and key[0] == kind]:
+            del self._outcomes[key]
+
     def get(self, key: Hashable, look: Callable[[], tuple[_T, bool]]) -> _T:
         """Return the outcome of a look. `look` returns that, and whether it has covered many files."""
         began = time.monotonic()
