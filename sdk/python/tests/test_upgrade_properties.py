@@ -252,6 +252,8 @@ def configure():
 
 FEE = int(os.environ["FEE"])
 configure()
+RUN = token_hex()
+NAME = 'house' + RUN
 VALUE = {value}
 
 @raygo.remote(checkpoint=True, num_cpus=0)
@@ -283,6 +285,7 @@ def test_a_generated_value_stays_unless_something_else_may_have_changed_it():
             ("Account(uuid.uuid4().hex)", "{VALUE: 70}", ""),
             ("Account(token_hex())", "{VALUE: 70}", ""),
             ("Account(os.urandom(8))", "{VALUE: 70}", "refused"),
+            ("Account(NAME)", "{VALUE: 70}", "refused"),
             ("uuid.uuid4()", "{VALUE: 70}", ""),
             ("dict(since=time.time())", "VALUE", ""),
             ("Account(uuid.uuid4().hex); OTHER = VALUE", "{VALUE: 70}", "refused"),

@@ -16,6 +16,8 @@ import re
 import sys
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
+from datetime import date, timedelta
+from decimal import Decimal
 from pathlib import PurePath
 from types import FunctionType, ModuleType
 
@@ -26,8 +28,12 @@ from raygo._objects._values import SCALARS
 
 UNCERTAIN = b""
 
-_STEADY = frozenset("builtins collections dataclasses decimal enum itertools logging math pathlib re typing".split())
-_UNSTEADY = frozenset("datetime numpy random secrets time torch uuid".split())
+_STEADY = frozenset(
+    "builtins collections dataclasses datetime decimal enum itertools json logging math pathlib re statistics "
+    "typing".split()
+)
+_UNSTEADY = frozenset("numpy random secrets time torch uuid".split())
+_UNSTEADY_WORDS = frozenset("now utcnow today".split())
 _UNSTEADY_MARK = "may differ in each run"
 # With these, even those libraries take something from outside the source.
 _READS = re.compile(r"open|input|eval|exec|globals|hub|memmap|load|loadtxt|\w*from_?(file|txt)|read_\w+|r?glob|iterdir")
@@ -88,49 +94,45 @@ def _only_maker(module: str, name: str) -> ast.AST:
 
 def _of_code(module: str, node: ast.AST, seen: set[object]) -> Iterator[str]:
     """List some source, and describe the globals that it reads."""
-    scope = vars(sys.modules[module])
-    pending = _constructing(node) if isinstance(node, ast.ClassDef) else [node]
-    if any(map(_READS.fullmatch, _words(pending))):
+    scope, words = vars(sys.modules[module]), set(_words([node]))
+    if any(map(_READS.fullmatch, words)):
         raise _UncertainError
-    yield from map(ast.unparse, pending)
+    yield ast.unparse(node)
+    if words & _UNSTEADY_WORDS:
+        yield _UNSTEADY_MARK
+    pending = [node]
     while pending:
         part = pending.pop()
-        if isinstance(part, ast.alias):  # an import
-            raise _UncertainError
-        if isinstance(part, ast.Name) and isinstance(part.ctx, ast.Load) and part.id in scope:
-            yield from _of_value(scope[part.id], seen)
-            if _may_be_generated(module, part.id):
-                yield _UNSTEADY_MARK
-        elif (
-            isinstance(part, ast.Attribute)
-            and isinstance(part.value, ast.Name)
-            and _has_settings(scope.get(part.value.id))
-        ):
-            yield from _of_value(vars(scope[part.value.id]).get(part.attr, object()), seen)
-        else:
-            pending += ast.iter_child_nodes(part)
+        match part:
+            case ast.alias():  # an import
+                raise _UncertainError
+            case ast.Name(name, ast.Load()) if name in scope:
+                yield from _of_setting(sys.modules[module], name, seen)
+            case ast.Attribute(ast.Name(holder), name) if _has_settings(scope.get(holder)):
+                yield from _of_setting(scope[holder], name, seen)
+            case _:
+                pending += ast.iter_child_nodes(part)
 
 
-def _may_be_generated(module: str, name: str) -> bool:
-    """Say whether a plain value is made by a call, as in `ID = uuid4().hex`."""
-    makers = () if _top_level.is_code(module, name) else _top_level.makers(module).get(name, ())
-    return any(isinstance(part, ast.Call) for maker in makers for part in ast.walk(maker))
+def _of_setting(holder: object, name: str, seen: set[object]) -> Iterator[str]:
+    yield from _of_value(vars(holder)[name], seen)
+    if not isinstance(holder, ModuleType) or not _is_steady(holder.__name__, name):
+        yield _UNSTEADY_MARK
 
 
-def _constructing(cls: ast.ClassDef) -> list[ast.AST]:
-    """Leave out the methods that only the users of an instance call."""
-    named = set(_words(cls.body))
-
-    def may_construct(member: ast.stmt) -> bool:
-        if not isinstance(member, FUNCTIONS) or member.decorator_list or member.name.startswith("_"):
-            return True
-        changes = any(
-            isinstance(part, (ast.Attribute, ast.Subscript)) and isinstance(part.ctx, ast.Store)
-            for part in ast.walk(member)
-        )
-        return member.name in named or changes
-
-    return [*cls.decorator_list, *cls.bases, *filter(may_construct, cls.body)]
+@functools.lru_cache(1024)
+def _is_steady(module: str, name: str) -> bool:
+    """Say whether a global is code, or is surely made from literals alone."""
+    if _origin(vars(sys.modules[module])[name])[0]:
+        return True
+    try:
+        statement = _only_maker(module, name)
+        if isinstance(statement, ast.ImportFrom):
+            return _is_steady(_top_level.imported(module, statement), name)
+        lines = list(itertools.islice(_of_code(module, statement, set()), _MAX_LINES))
+    except (_UncertainError, KeyError):
+        return False
+    return len(lines) < _MAX_LINES and _UNSTEADY_MARK not in lines
 
 
 def _has_settings(value: object) -> bool:
@@ -140,7 +142,7 @@ def _has_settings(value: object) -> bool:
 def _of_value(value: object, seen: set[object]) -> Iterator[str]:
     module, name = _origin(value)
     package = module.partition(".")[0]
-    if type(value) in SCALARS or isinstance(value, (enum.Enum, PurePath)):
+    if type(value) in SCALARS or isinstance(value, (enum.Enum, PurePath, Decimal, date, timedelta)):
         yield repr(value)
     elif isinstance(value, (list, tuple, dict)):
         yield f"{type(value).__name__} of {len(value)}"
