@@ -158,13 +158,17 @@ def _of_untouched(name: str) -> tuple[str, int]:
     return recent.get((UNTOUCHED, name, os.stat(folder).st_ctime_ns), look)
 
 
+def forget_look(kind: str, folder: str) -> None:
+    """Have the next comparison of a tree look at it anew."""
+    recent.forget(lambda key: isinstance(key, tuple) and key[0] == kind and _split(key[1])[0] == folder)
+
+
 def of_tree(name: str, call_took: float) -> dict[Condition, str]:
     """Describe a tree after a call.
 
     Quick calls share a look, which may be older than a call's own writes. The content of that moment can come back,
     so they depend on the times of the files instead.
     """
-    recent.forget(TREE)  # The call may have changed it.
     untouched = _, files = _of_untouched(name)
     if files >= MANY and call_took < files * _SECONDS_PER_FILE:
         return {(UNTOUCHED, name): _short(untouched)}

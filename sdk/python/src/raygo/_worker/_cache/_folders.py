@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from raygo._calls._fingerprint import IncomparableError
 from raygo._worker._cache import _audit, _conditions
-from raygo._worker._cache._conditions import MANY, MAX_FILES
+from raygo._worker._cache._conditions import MANY, MAX_FILES, TREE, UNTOUCHED
 
 _FINE_TICK, _COARSE_TICK = 2e7, 2e9  # nanoseconds, on file systems with and without fractions of a second
 
@@ -99,7 +99,10 @@ def describe(folder: str, before: Before, use: _audit.Use) -> bytes:
     inside = os.path.join(folder, "")
     # What another call has appended to may be the input of this one.
     logs = use.appended | {path for path in _audit.logs if path.endswith(".log")}
-    if not use.has_subprocess and any(path.startswith(inside) for path in use.written):
+    has_written = any(path.startswith(inside) for path in use.written)
+    _conditions.forget_look(TREE, folder)  # Native code may have written too.
+    if has_written and not use.has_subprocess:
+        _conditions.forget_look(UNTOUCHED, folder)
         if folder not in _large_outputs and len(_large_outputs) < MAX_FILES and _is_large(folder):
             _large_outputs.add(folder)
         return b"" if folder in _large_outputs else _present_files(folder, logs)

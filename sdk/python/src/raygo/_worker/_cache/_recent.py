@@ -30,9 +30,9 @@ class Recent:
             self._expiry = now + _SECONDS
         self._calls.add(identity)
 
-    def forget(self, kind: str) -> None:
-        """Forget the looks whose keys begin with `kind`."""
-        for key in [key for key in self._outcomes if isinstance(key, tuple) and key[0] == kind]:
+    def forget(self, chosen: Callable[[Hashable], bool]) -> None:
+        """Forget the looks with some keys."""
+        for key in list(filter(chosen, self._outcomes)):
             del self._outcomes[key]
 
     def get(self, key: Hashable, look: Callable[[], tuple[_T, bool]]) -> _T:
