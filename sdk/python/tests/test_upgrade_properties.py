@@ -248,7 +248,7 @@ class Config:
     fee = 0
 
 def configure():
-    Config.fee = FEE
+    Config.fee, Config.run = FEE, token_hex()
 
 FEE = int(os.environ["FEE"])
 configure()
@@ -286,6 +286,7 @@ def test_a_generated_value_stays_unless_something_else_may_have_changed_it():
             ("Account(token_hex())", "{VALUE: 70}", ""),
             ("Account(os.urandom(8))", "{VALUE: 70}", "refused"),
             ("Account(NAME)", "{VALUE: 70}", "refused"),
+            ("Account(Config.run)", "{VALUE: 70}", "refused"),
             ("uuid.uuid4()", "{VALUE: 70}", ""),
             ("dict(since=time.time())", "VALUE", ""),
             ("Account(uuid.uuid4().hex); OTHER = VALUE", "{VALUE: 70}", "refused"),

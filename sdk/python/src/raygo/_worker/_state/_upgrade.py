@@ -14,9 +14,9 @@ from collections.abc import Callable, Hashable
 from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
+from raygo._calls import _recipes
 from raygo._calls._fingerprint import SERVICES
 from raygo._calls._own_code import fields_of
-from raygo._calls._recipes import UNCERTAIN
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _names
 from raygo._worker._state._manifest import Manifest
@@ -45,8 +45,9 @@ class Upgrade:
         self._matched: dict[int, str] = {}
         # The labels of the objects that are no mere values, and that differ in the new code, by id().
         self._edited: dict[int, str] = {}
-        # The saved and the new values of the settings that come from the new code, by label.
-        self._replaced: dict[str, tuple[Any, Any]] = {}
+        # The saved and the new values of the settings that come from the new code, and whether they are edited
+        # constants, by label.
+        self._replaced: dict[str, tuple[Any, Any, bool]] = {}
         self._assigned: list[Any] = []
 
     def load(self, data: Any, buffers: Any) -> Any:
@@ -119,7 +120,7 @@ class Upgrade:
         if differs and not self._is_unedited(label, target):
             self._check_unchanged(label)
             is_value = inspect.getattr_static(cls, "__hash__") not in (None, object.__hash__)
-            if is_value and label not in self._saved.recipes:
+            if is_value and self._is_edited_constant(label, target):
                 return None  # It was edited, like a number.
             self.untouched[id(found)] = found
             self._edited[id(found)] = label
@@ -144,7 +145,7 @@ class Upgrade:
             if not is_replaced:
                 self._check_unchanged(label)
                 new = self._with_equal_parts(value, self._code.variables[target].read(), _MAX_DEPTH)
-                self._replaced[label] = value, new
+                self._replaced[label] = value, new, self._is_edited_constant(label, target)
                 self._code.assign(target, new)
                 return
         self._assigned.append(value)
@@ -152,8 +153,10 @@ class Upgrade:
 
     def _is_unedited(self, label: str, target: str) -> bool:
         """Say whether a value differs only as it does in each run."""
-        recipe = self._saved.recipes.get(label, UNCERTAIN)
-        return recipe != UNCERTAIN and recipe == self._names.recipe(target)
+        return _recipes.is_unedited(self._saved.recipes.get(label), self._names.recipe(target))
+
+    def _is_edited_constant(self, label: str, target: str) -> bool:
+        return _recipes.is_edited_constant(self._saved.recipes.get(label), self._names.recipe(target))
 
     def _may_have_changed(self, label: str) -> bool:
         return self._saved.changed is None or label in self._saved.changed
@@ -161,13 +164,11 @@ class Upgrade:
     def _check_unchanged(self, label: str) -> None:
         if self._saved.changed is None:
             raise MismatchError(f"the new code changes {label}, and the actor may have too: upgrade it while it runs")
-        if label in self._saved.changed and label in self._saved.recipes:
+        if label in self._saved.changed:
             raise MismatchError(
                 f"the actor has changed {label}, which is another in the new code. If you have edited it, make that "
                 "change in a method. A value that differs in each run belongs in __init__"
             )
-        if label in self._saved.changed:
-            raise MismatchError(f"both the actor and the new code have changed {label}: make that change in a method")
 
     def _check_held(self, instance: Any) -> None:
         """An upgrade never edits the state. Nothing tells whether `self.plan = USUAL` means that value or that name."""
@@ -175,11 +176,11 @@ class Upgrade:
             return
         held = _data_in(instance, *self._assigned)
         labels = [self._edited[key] for key in self._edited.keys() & held]
-        for label, (old, new) in self._replaced.items():
+        for label, (old, new, is_constant) in self._replaced.items():
             retained = _data_in(new)
             lost = [part for key, part in _data_in(old).items() if key in held and key not in retained]
             # One object would become two. That is harmless only for a constant that was edited.
-            if any(label in self._saved.recipes or not isinstance(part, Hashable) for part in lost):
+            if any(not is_constant or not isinstance(part, Hashable) for part in lost):
                 labels.append(label)
         if labels:
             raise MismatchError(
