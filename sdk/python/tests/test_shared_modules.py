@@ -4,6 +4,7 @@ import fcntl
 import functools
 import os
 import subprocess
+import sys
 
 import pytest
 from peers import Cluster, write
@@ -194,3 +195,16 @@ def test_a_generator_of_torch_with_a_drawn_seed_is_not_shared(peer, tmp_path):
         "import gc, torch\nALL = {1: (torch.Generator(),)}\nALL[1][0].seed()\ngc.collect()",
         "assert loads() == 2",
     )
+
+
+def test_the_search_for_generators_enters_a_shared_table_once():
+    script = """
+import gc
+from raygo._worker._shared import _seeds
+
+label = object()
+rows = [(label,)] * 1000
+gc.collect()
+assert sum(each is label for each in _seeds._untracked()) < 10
+"""
+    subprocess.run([sys.executable, "-c", script], check=True)

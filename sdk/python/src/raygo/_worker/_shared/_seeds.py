@@ -141,10 +141,10 @@ class Seeds:
             generator.seed()
         if self._global_state:  # the fork has replaced it
             random.setstate(self._global_state)
+        for sequence in {bits._seed_seq for bits in self._of_numpy} - {None}:  # the user may hold them too
+            sequence.__init__()
         for bits in self._of_numpy:
-            if bits._seed_seq is not None:  # the user may hold it too
-                bits._seed_seq.__init__()
-            bits.__init__()
+            bits.__init__(bits._seed_seq)
         for state in self._random_states:  # normal values come in pairs, and it may have kept the second
             state.set_state({**state.get_state(legacy=False), "has_gauss": 0})
         torch = sys.modules.get("torch")
@@ -158,7 +158,7 @@ def _untracked() -> Iterator[Any]:
     while level:
         level = list(itertools.filterfalse(gc.is_tracked, gc.get_referents(*level)))
         yield from level
-        level = [each for each in level if type(each) in (dict, tuple)]
+        level = list({id(each): each for each in level if type(each) in (dict, tuple)}.values())
 
 
 def _entropy(sequence: Any) -> int | None:
