@@ -94,8 +94,9 @@ func TestARestoredFileStaysDoubtfulUntilItIsWrittenAgain(t *testing.T) {
 	}
 	written := must(os.Stat(cut.at("restored"))).ModTime()
 	must(0, os.Chtimes(next.at("restored"), written, written))
+	must(0, os.Rename(next.at("restored"), next.at("renamed")))
 	files := look(t, cut, next).Files
-	if !files["restored"][0].Doubtful || files["rewritten"][0].Doubtful {
+	if !files["renamed"][0].Doubtful || files["rewritten"][0].Doubtful {
 		t.Errorf("the files are %+v", files)
 	}
 }

@@ -88,6 +88,7 @@ func Look(ctx context.Context, folders []Reachable) *View {
 		return cmp.Or(cmp.Compare(b.Modified, a.Modified), cmp.Compare(b.Size, a.Size),
 			cmp.Compare(b.In.AsOf, a.In.AsOf), cmp.Compare(a.Path, b.Path))
 	})
+	markDoubtful(all)
 	emptied := outdated.withoutSizes()
 	for _, f := range all {
 		isOutdated := outdated[f.stamp()] || f.In.Unsynced > 0 && emptied[f.stamp()]
@@ -96,6 +97,22 @@ func Look(ctx context.Context, folders []Reachable) *View {
 		}
 	}
 	return v
+}
+
+// markDoubtful goes by size and time, since a restarted program may have renamed a file.
+func markDoubtful(files []File) {
+	hit := stamps{}
+	for _, f := range files {
+		if f.In.Unsynced > 0 {
+			hit[stampOf("", f.Size, f.Modified)] = true
+		}
+	}
+	if len(hit) == 0 {
+		return
+	}
+	for i, f := range files {
+		files[i].Doubtful = hit[stampOf("", f.Size, f.Modified)]
+	}
 }
 
 // list returns the files of one folder by their paths, from the best of its holders that answer.
@@ -180,14 +197,9 @@ func replaced(ctx context.Context, files map[string]File) stamps {
 // add enters a version, unless one with the same content is there, or the one of which a power cut has left a part.
 func (v *View) add(ctx context.Context, f File) {
 	versions := v.Files[f.Name]
-	f.Doubtful = f.In.Unsynced > 0
 	for i := range versions {
-		known := &versions[i]
-		if f.Doubtful && IsCutShort(&f.FileEntry, &known.FileEntry) {
-			return
-		}
-		if isSame(ctx, known, &f) {
-			known.Doubtful = known.Doubtful || f.Doubtful && f.stamp() == known.stamp()
+		isPart := f.In.Unsynced > 0 && IsCutShort(&f.FileEntry, &versions[i].FileEntry)
+		if isPart || isSame(ctx, &versions[i], &f) {
 			return
 		}
 	}
