@@ -133,7 +133,7 @@ type Config struct {
 	// block as Handler.Frames may. RoundTrips has the later measurements.
 	Measured func(p string, rtt time.Duration)
 	// Arriving, if set, is told that bytes have come from a peer that Handler.Frames does not show: those of objects,
-	// or a part of a frame. It must not block.
+	// notes, or a part of a frame. It must not block.
 	Arriving func(p string)
 
 	MaxLinks  int          // most links, and most kept peers (4,096)

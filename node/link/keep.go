@@ -232,6 +232,9 @@ const manyLinks, firstPings, rarePing, idlePing = 32, 3, 15, 150
 // needsPing reports whether one of many links must be pinged: for its round trip, or to keep it from
 // ending as silent.
 func (l *link) needsPing(now time.Time) bool {
+	if l.bulkSeenAt.After(l.pinged) { // The sender of an object may hear nothing else from its reader.
+		return true
+	}
 	silent := time.Duration(now.UnixNano() - l.heard.Load())
 	period := l.m.cfg.Ping
 	pause := idlePing * period

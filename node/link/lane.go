@@ -26,8 +26,9 @@ const (
 )
 
 const (
-	// laneOpen is the longest that opening a lane takes. After a failure none is tried for lanePause.
-	laneOpen  = 3 * time.Second
+	// laneOpen is the longest that opening a lane takes. Its handshake is slowest on a full link, where a lane is
+	// needed most. After a failure none is tried for lanePause.
+	laneOpen  = 15 * time.Second
 	lanePause = time.Minute
 )
 

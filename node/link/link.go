@@ -40,6 +40,8 @@ type link struct {
 	bulk   bulks
 	// bulkSeen is how many bulk bytes had arrived at the last noteBulk. Only keepUp uses it.
 	bulkSeen uint64
+	// bulkSeenAt is when that last grew.
+	bulkSeenAt time.Time
 
 	// offered is the session of a resting link that this side offered to resume in its Hello, or 0.
 	offered uint64
@@ -225,7 +227,7 @@ func (l *link) read(c Class) error {
 			l.m.cfg.Handler.Frames(l.name, c, frames)
 			l.heard.Store(time.Now().UnixNano())
 			i.handling.Store(false)
-		} else if r.w > 0 {
+		} else { // A ping counts too: our own may wait behind an upload, and then no answer comes.
 			l.noteArriving()
 		}
 		o.countRead(r.n)
@@ -242,7 +244,7 @@ func (l *link) read(c Class) error {
 // to pings wait behind them.
 func (l *link) noteBulk(now time.Time) {
 	if n := l.bulk.in.Load(); n != l.bulkSeen {
-		l.bulkSeen = n
+		l.bulkSeen, l.bulkSeenAt = n, now
 		l.heard.Store(now.UnixNano())
 		l.noteArriving()
 	}

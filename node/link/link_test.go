@@ -373,21 +373,47 @@ func TestBulkStreamsAreBoundedAndEndWithTheLink(t *testing.T) {
 	}
 }
 
+func TestPingsAreASignOfLife(t *testing.T) {
+	var arrived atomic.Int32
+	pair(t, func(c *Config) {
+		c.Ping = 20 * time.Millisecond
+		c.Arriving = func(string) { arrived.Add(1) }
+	})
+	until(t, "the pings are reported", func() bool { return arrived.Load() > 4*openingPings })
+}
+
+func TestAReaderWithManyLinksPingsItsSender(t *testing.T) {
+	now := time.Now()
+	arrived := false
+	cfg := Config{Ping: time.Second, Silence: time.Minute, Arriving: func(string) { arrived = true }}
+	l := &link{m: &Mesh{cfg: cfg}, pinged: now.Add(-time.Second)}
+	l.bulk.in.Add(1)
+	l.noteBulk(now)
+	if !arrived || !l.needsPing(now) {
+		t.Errorf("reported: %t, pinged: %t", arrived, l.needsPing(now))
+	}
+	l.pinged = now
+	if l.needsPing(now.Add(time.Second)) {
+		t.Error("the pings outlast the transfer")
+	}
+}
+
 func TestBulkBytesAreASignOfLife(t *testing.T) {
-	var arrived atomic.Bool
+	var arrived atomic.Int32
 	a, b := pair(t, func(c *Config) {
 		c.Bulk = func(_ string, s network.Stream) { _, _ = io.Copy(io.Discard, s) }
-		c.Arriving = func(string) { arrived.Store(true) }
+		c.Arriving = func(string) { arrived.Add(1) }
+		c.Ping, c.Silence = time.Hour, 4*time.Hour
 	})
 	s, err := a.mesh.OpenBulk(t.Context(), b.name)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if _, err := s.Write([]byte("block")); err != nil {
-		t.Fatal(err)
-	}
-	until(t, "the bytes are reported", arrived.Load)
+	until(t, "more is reported than the first pings", func() bool {
+		_, err := s.Write([]byte("block"))
+		return err == nil && arrived.Load() > 5*openingPings
+	})
 }
 
 // A handler that takes its time does not cost the link, however long.

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"syscall"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
@@ -18,6 +19,9 @@ import (
 // laneALPN marks a lane: a connection between members that carries one stream, without a muxer. It
 // comes to the same port and passes the same handshake as any other, and then leaves libp2p.
 const laneALPN = "raygo-lane/1"
+
+// laneConnect bounds the wait for a lane's TCP connection, which a firewall may drop.
+const laneConnect = 3 * time.Second
 
 // errLane ends libp2p's part in a connection.
 var errLane = errors.New("the connection goes on as a lane")
@@ -33,7 +37,9 @@ func (m *Membership) AcceptLanes(accept func(peer.ID, net.Conn)) { m.acceptLane.
 
 // DialLane opens a lane to the member p at a TCP address. A refusal may show only at the first read.
 func (m *Membership) DialLane(ctx context.Context, at ma.Multiaddr, p peer.ID) (net.Conn, error) {
-	raw, err := dialTCP(ctx, at)
+	connecting, cancel := context.WithTimeout(ctx, laneConnect)
+	defer cancel()
+	raw, err := dialTCP(connecting, at)
 	if err != nil {
 		return nil, err
 	}

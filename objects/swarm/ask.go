@@ -200,7 +200,7 @@ func (f *flight) overtake(h *holder, room int, now time.Time) []int {
 		}
 	}
 	if len(picked) > 0 && h.lag == 0 {
-		f.trialAt = now.Add(backoff.After(f.trials, blindOvertake, f.s.cfg.Stall))
+		f.trialAt = now.Add(backoff.After(f.trials, blindOvertake, lastRetry))
 		f.trials++
 	}
 	f.s.overtaken(len(picked))

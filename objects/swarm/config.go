@@ -41,7 +41,8 @@ type Config struct {
 	Flights int
 	// Streams bounds the streams that are served to one peer at a time. Default: 16.
 	Streams int
-	// Stall is how long a holder may stay silent while it owes an answer. Default: 5 s.
+	// Stall is how long a holder may stay silent while it owes an answer. A full link pauses for seconds, and
+	// asking again only adds to its queue. A dead holder is given up sooner, by Forget. Default: 15 s.
 	Stall time.Duration
 	// GiveUp is how long a fetch goes on without a new block. Default: 20 s.
 	GiveUp time.Duration
@@ -82,7 +83,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.Flights, 4096)
 	setDefault(&c.Streams, 16)
 	setDefault(&c.Lanes, min(max(runtime.NumCPU()/2, 4), 8))
-	setDefault(&c.Stall, 5*time.Second)
+	setDefault(&c.Stall, 15*time.Second)
 	setDefault(&c.GiveUp, 20*time.Second)
 	setDefault(&c.Poll, 200*time.Millisecond)
 	setDefault(&c.Idle, 30*time.Second)

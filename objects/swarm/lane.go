@@ -83,6 +83,7 @@ func (l *lane) Read(p []byte) (int, error) {
 		hadDeadline := l.expect()
 		lastID := c.nextID
 		c.mu.Unlock()
+		heard := c.heard.Load()
 		n, err := l.st.Read(p)
 		if n > 0 || err == nil || !isTimeout(err) {
 			c.heard.Store(time.Now().UnixNano())
@@ -92,7 +93,9 @@ func (l *lane) Read(p []byte) (int, error) {
 		waiting := l.waiting
 		hadDeadline = hadDeadline || c.nextID != lastID
 		c.mu.Unlock()
-		if waiting > 0 {
+		// The first lane's answers may wait behind the blocks of a lane that shares its connection.
+		isQueued := l == c.first && c.heard.Load() != heard
+		if waiting > 0 && !isQueued {
 			return 0, fmt.Errorf("it sent nothing for %v: %w", c.s.cfg.Stall, err)
 		}
 		if !hadDeadline { // the connection itself timed out, and every further read would say so at once

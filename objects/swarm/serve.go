@@ -25,7 +25,7 @@ const (
 	maxRefused  = 1024                 // Busy answers since the last block; then the peer is cut off
 	writePiece  = 256<<10 - 12         // one yamux message, so that other streams get a turn
 	newsEvery   = 5 * time.Millisecond // least time between reports of new blocks
-	serveWrites = 24                   // write timeout, in multiples of Stall: all lanes may share a very slow link
+	serveWrites = 8                    // write timeout, in multiples of Stall: all lanes may share a very slow link
 )
 
 // Serve answers what the peer asks on a stream, out of the store, the programs

@@ -17,6 +17,8 @@ const (
 	widenAt = 8 << 20
 	// pairFrom is the rate, in bytes per second, from which a lane on a shared connection gets a second one.
 	pairFrom = 2 << 20
+	// laneDialTime is long, since a lane's handshake may cross a link that other transfers fill.
+	laneDialTime = 20 * time.Second
 )
 
 // laneFor chooses the lane for a request, and opens more if they are needed. mu is held.
@@ -94,7 +96,7 @@ func (c *session) openNeeded(l *lane) {
 }
 
 func (c *session) dial(dial Dialer) (Stream, error) {
-	ctx, cancel := context.WithTimeout(c.ctx, dialTime)
+	ctx, cancel := context.WithTimeout(c.ctx, laneDialTime)
 	defer cancel()
 	return dial(ctx, c.peer)
 }
