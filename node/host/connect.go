@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -177,6 +178,25 @@ func (h *Host) askRelays(ctx context.Context, to peer.ID) peer.ID {
 		askUpTo(len(candidates), askFind)
 	}
 	return ""
+}
+
+// AnswersRelay reports whether a peer answers one of the likeliest relays before ctx ends.
+func (h *Host) AnswersRelay(ctx context.Context, to peer.ID) bool {
+	if h.paths.Load() == nil {
+		return false
+	}
+	candidates := h.candidates(to, nil)
+	var answers atomic.Bool
+	var asking sync.WaitGroup
+	for _, relay := range candidates[:min(len(candidates), likeliestRelays)] {
+		asking.Go(func() {
+			if _, err := h.askPath(ctx, relay, askFind, []byte(to)); err == nil {
+				answers.Store(true)
+			}
+		})
+	}
+	asking.Wait()
+	return answers.Load()
 }
 
 // askRelay returns relay if that offers a path to a peer, and "" otherwise.

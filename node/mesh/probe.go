@@ -26,6 +26,8 @@ const (
 	// redial first.
 	probeFirst = 100 * time.Millisecond
 	probeEvery = 200 * time.Millisecond
+	// relayWait is how long relays have to contradict a refusal. The failure detector would not act on it sooner.
+	relayWait = 350 * time.Millisecond
 	// probeFor is how long a peer is probed, unless there is strain. The failure detector has decided by then.
 	probeFor = 2 * time.Second
 	// maxProbes bounds the peers that are probed at once. If more links end together, it is
@@ -162,7 +164,9 @@ func (w *roster) probe(ctx context.Context, id string, a *absence, listenAddrs [
 		probeUntil(ctx, func() bool { return w.m.redials(ctx, p) })
 		a.cancel()
 	})
-	isRefused := probeUntil(ctx, func() bool { return w.m.refusesAt(ctx, listenAddrs) && !w.m.host.IsAnswering(p) })
+	isRefused := probeUntil(ctx, func() bool {
+		return w.m.refusesAt(ctx, listenAddrs) && !w.m.answersRelay(p) && !w.m.host.IsAnswering(p)
+	})
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if isRefused && !a.over {
@@ -185,6 +189,13 @@ func (m *Mesh) redials(ctx context.Context, p peer.ID) bool {
 	m.host.ClearBackoff(p)
 	_, err := m.host.Network().DialPeer(network.WithForceDirectDial(ctx, "is anything there"), p)
 	return err == nil
+}
+
+// answersRelay reports whether a third peer still reaches a peer. It outlasts the probe, whose end would pass for a no.
+func (m *Mesh) answersRelay(p peer.ID) bool {
+	ctx, cancel := context.WithTimeout(m.ctx, relayWait)
+	defer cancel()
+	return m.host.AnswersRelay(ctx, p)
 }
 
 // refusesAt reports whether each of these addresses refuses a connection.

@@ -340,3 +340,15 @@ func TestAReaderWithoutAnyPathFailsAloneAndNamesBothMachines(t *testing.T) {
 		}
 	})
 }
+
+func TestAnActorOutlastsARejectedLink(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.cluster("a", "b")
+		ctx, _ := s.mustSession("a")
+		a := newTally.Options(s.onlyAt("b")).Remote(ctx)
+		s.counts(ctx, a, 1)
+		s.Reject() // With the cut, new connections are refused, and the old one falls silent.
+		s.Cut("a", "b")
+		s.countsUntil(ctx, a, 1, func() bool { return s.via("a", "b") == "first" })
+	})
+}
