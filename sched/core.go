@@ -148,8 +148,10 @@ func (c *Core) schedule() {
 		c.exec.Resume()
 		c.ranking.Run()
 		again = len(c.reports)+len(c.deferred) > 0 || c.runPrivate() || c.owners.Deliver()
+		if !again {
+			again = c.exec.ResumeUnread()
+		}
 	}
-	c.exec.ResumeUnread()
 }
 
 // later has f called in this step, when neither the executor nor an owner is running.

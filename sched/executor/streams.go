@@ -123,8 +123,9 @@ func (x *Executor) reviewUnreadLater() {
 	})
 }
 
-// ResumeUnread gives unread streams the CPUs that are left after all other tasks have had their turn.
-func (x *Executor) ResumeUnread() {
+// ResumeUnread gives unread streams the CPUs that are left after all other tasks have had their turn. It reports
+// whether one has gone on, since a blocked task may have held others back.
+func (x *Executor) ResumeUnread() (resumed bool) {
 	x.unread = slices.DeleteFunc(x.unread, func(a *attempt) bool {
 		if a.worker.state != blocked {
 			return true
@@ -133,8 +134,10 @@ func (x *Executor) ResumeUnread() {
 			return false
 		}
 		a.goOn()
+		resumed = true
 		return true
 	})
+	return resumed
 }
 
 // hasSpareCPU reports whether an unread stream can go on without being in the way of other tasks.
