@@ -158,9 +158,15 @@ def _of_untouched(name: str) -> tuple[str, int]:
     return recent.get((UNTOUCHED, name, os.stat(folder).st_ctime_ns), look)
 
 
-def forget_look(kind: str, folder: str) -> None:
-    """Have the next comparison of a tree look at it anew."""
-    recent.forget(lambda key: isinstance(key, tuple) and key[0] == kind and _split(key[1])[0] == folder)
+def outdate_looks(folder: str, has_written: bool) -> None:
+    """Note that a call has run in a tree. Slow calls then look anew. For quick ones it is cheaper to run again."""
+
+    def is_look(kind: str, key: object) -> bool:
+        return isinstance(key, tuple) and key[0] == kind and _split(key[1])[0] == folder
+
+    recent.forget(functools.partial(is_look, TREE))
+    if has_written:
+        recent.replace(functools.partial(is_look, UNTOUCHED), lambda look: (os.urandom(8).hex(), look[1]))
 
 
 def of_tree(name: str, call_took: float) -> dict[Condition, str]:

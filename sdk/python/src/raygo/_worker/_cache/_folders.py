@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from raygo._calls._fingerprint import IncomparableError
 from raygo._worker._cache import _audit, _conditions
-from raygo._worker._cache._conditions import MANY, MAX_FILES, TREE, UNTOUCHED
+from raygo._worker._cache._conditions import MANY, MAX_FILES
 
 _FINE_TICK, _COARSE_TICK = 2e7, 2e9  # nanoseconds, on file systems with and without fractions of a second
 
@@ -100,9 +100,8 @@ def describe(folder: str, before: Before, use: _audit.Use) -> bytes:
     # What another call has appended to may be the input of this one.
     logs = use.appended | {path for path in _audit.logs if path.endswith(".log")}
     has_written = any(path.startswith(inside) for path in use.written)
-    _conditions.forget_look(TREE, folder)  # Native code may have written too.
+    _conditions.outdate_looks(folder, has_written)
     if has_written and not use.has_subprocess:
-        _conditions.forget_look(UNTOUCHED, folder)
         if folder not in _large_outputs and len(_large_outputs) < MAX_FILES and _is_large(folder):
             _large_outputs.add(folder)
         return b"" if folder in _large_outputs else _present_files(folder, logs)

@@ -35,6 +35,12 @@ class Recent:
         for key in list(filter(chosen, self._outcomes)):
             del self._outcomes[key]
 
+    def replace(self, chosen: Callable[[Hashable], bool], change: Callable[[Any], Any]) -> None:
+        """Change the outcomes of the looks with some keys."""
+        for key in filter(chosen, self._outcomes):
+            if not isinstance(self._outcomes[key], IncomparableError):
+                self._outcomes[key] = change(self._outcomes[key])
+
     def get(self, key: Hashable, look: Callable[[], tuple[_T, bool]]) -> _T:
         """Return the outcome of a look. `look` returns that, and whether it has covered many files."""
         began = time.monotonic()
