@@ -208,3 +208,8 @@ gc.collect()
 assert sum(each is label for each in _seeds._untracked()) < 10
 """
     subprocess.run([sys.executable, "-c", script], check=True)
+
+
+def test_a_copy_of_a_generator_stays_equal_to_it(peer, tmp_path):
+    module = "import copy, numpy as np\nA = np.random.default_rng()\nB = copy.deepcopy(A)"
+    drive(peer, tmp_path, module, "(a, b), (c, d) = in_new_actors('A.random(), B.random()'); assert a == b != c == d")

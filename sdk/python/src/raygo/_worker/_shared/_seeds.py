@@ -141,8 +141,10 @@ class Seeds:
             generator.seed()
         if self._global_state:  # the fork has replaced it
             random.setstate(self._global_state)
-        for sequence in {bits._seed_seq for bits in self._of_numpy} - {None}:  # the user may hold them too
-            sequence.__init__()
+        renewed: dict[int, int] = {}  # Equal sequences stay equal.
+        for each in {bits._seed_seq for bits in self._of_numpy} - {None}:  # the user may hold them too
+            entropy = renewed.setdefault(each.entropy, int.from_bytes(os.urandom(_NUMPY_ENTROPY), "big"))
+            each.__init__(**each.state | {"entropy": entropy})
         for bits in self._of_numpy:
             bits.__init__(bits._seed_seq)
         for state in self._random_states:  # normal values come in pairs, and it may have kept the second
