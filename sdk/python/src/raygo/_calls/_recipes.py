@@ -16,7 +16,7 @@ import re
 import sys
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 from decimal import Decimal
 from pathlib import PurePath
 from types import FunctionType, ModuleType
@@ -30,6 +30,7 @@ from raygo._objects._values import SCALARS
 UNCERTAIN = b""
 _CONSTANT, _GENERATED = b"c", b"g"
 _VALUE = "= "  # begins the lines of a description that are no source
+_SCALAR = _VALUE + "scalar "
 
 _STEADY = frozenset(
     "builtins collections dataclasses datetime decimal enum itertools json logging math pathlib re statistics "
@@ -39,7 +40,7 @@ _UNSTEADY = frozenset("numpy random secrets time torch uuid".split())
 _UNSTEADY_MARK = "may differ in each run"
 # With these, even those libraries take something from outside the source.
 _READS = re.compile(
-    r"open|input|eval|exec|globals|hub|memmap|load|loadtxt|\w*from_?(file|txt)|read_\w+|r?glob|iterdir|exists|is_file|is_dir|stat"
+    r"open|input|eval|exec|globals|hub|memmap|load|loadtxt|\w*from_?(file|txt)|read_\w+|r?glob|iterdir|exists|is_file|is_dir|st_\w+"
 )
 _DRAWS = re.compile(r"rand|torch")
 _OWN_GENERATOR = re.compile(r"\b(Random|RandomState|default_rng)\(")
@@ -70,10 +71,13 @@ class _Walk(NamedTuple):
 def of_module(module: str, actor: str) -> dict[str, bytes]:
     """Hash how each such value is made, by names like "shop.STATS" and "shop.Ledger.stats". `actor` names a class."""
     found: dict[str, bytes] = {}
-    for name in _top_level.makers(module):
+    for name, makers in _top_level.makers(module).items():
+        is_literal_attribute = "." in name and isinstance(getattr(makers[0], "value", None), ast.Constant)
         is_scalar = type(vars(sys.modules[module]).get(name, ())) in SCALARS
-        if is_scalar or _top_level.is_code(module, name) or len(found) == _MAX_RECIPES:
+        if is_literal_attribute or is_scalar or _top_level.is_code(module, name):
             continue
+        if len(found) == _MAX_RECIPES:
+            return found | {module: UNCERTAIN}  # That stands for its other names.
         try:
             recipe = _recipe(module, name, actor)
         except Exception:  # also from a value that cannot be looked at
@@ -93,7 +97,10 @@ def _recipe(module: str, name: str, actor: str) -> bytes:
     if len(lines) == _MAX_LINES:
         return UNCERTAIN
     if _UNSTEADY_MARK not in lines:
-        return _CONSTANT + _digest(line for line in lines if not line.startswith(_VALUE))
+        source = "\n".join(line for line in lines if not line.startswith(_VALUE))
+        # A value that the source does not spell out may have been assigned by a function.
+        is_literal = all(line.removeprefix(_SCALAR) in source for line in lines if line.startswith(_SCALAR))
+        return _CONSTANT + _digest([source]) if is_literal else UNCERTAIN
     text, outside = "\n".join(lines), _words_outside(actor)
     uses_global_generator = _DRAWS.search(text) and not _OWN_GENERATOR.search(text)
     may_be_seeded = uses_global_generator and any("seed" in word.lower() for word in outside)
@@ -138,7 +145,9 @@ def _of_code(module: str, node: ast.AST, walk: _Walk) -> Iterator[str]:
 
 
 def _constructing(cls: ast.ClassDef, actor: str) -> list[ast.AST]:
-    """Leave out the methods that only the actor can call."""
+    """Leave out the methods that only the actor can call. A base class may call any."""
+    if cls.bases:
+        return [cls]
 
     def may_have_run(member: ast.stmt) -> bool:
         if not isinstance(member, FUNCTIONS) or member.decorator_list or member.name.startswith("__"):
@@ -175,7 +184,9 @@ def _has_settings(value: object) -> bool:
 def _of_value(value: object, walk: _Walk) -> Iterator[str]:
     module, name = _origin(value)
     package = module.partition(".")[0]
-    if type(value) in SCALARS or isinstance(value, (enum.Enum, PurePath, Decimal, date, timedelta)):
+    if type(value) in SCALARS or isinstance(value, datetime):
+        yield _SCALAR + repr(value)
+    elif isinstance(value, (enum.Enum, PurePath, Decimal, date, timedelta)):
         yield _VALUE + repr(value)
     elif isinstance(value, (list, tuple, dict)):
         yield f"{_VALUE}{type(value).__name__} of {len(value)}"
