@@ -288,6 +288,7 @@ def test_a_generated_value_stays_unless_something_else_may_have_changed_it():
             ("Account(NAME)", "{VALUE: 70}", "refused"),
             ("Account(Config.run)", "{VALUE: 70}", "refused"),
             (f"0; {'; '.join(f'A{n} = ()' for n in range(300))}; KEY = Account(NAME)", "{KEY: 70}", "refused"),
+            ("0; Config.house = Account(NAME)", "{Config.house: 70}", "refused"),
             ("uuid.uuid4()", "{VALUE: 70}", ""),
             ("dict(since=time.time())", "VALUE", ""),
             ("Account(uuid.uuid4().hex); OTHER = VALUE", "{VALUE: 70}", "refused"),

@@ -59,7 +59,7 @@ def is_unedited(old: bytes | None, new: bytes | None) -> bool:
 
 def is_edited_constant(old: bytes | None, new: bytes | None) -> bool:
     """Say whether an edit explains why a value differs. Without source, as in a notebook, that is assumed."""
-    return old is None or (old.startswith(_CONSTANT) and old != new)
+    return old is None or (old != new and all(each and each.startswith(_CONSTANT) for each in (old, new)))
 
 
 class _Walk(NamedTuple):
@@ -70,14 +70,14 @@ class _Walk(NamedTuple):
 @functools.lru_cache(256)
 def of_module(module: str, actor: str) -> dict[str, bytes]:
     """Hash how each such value is made, by names like "shop.STATS" and "shop.Ledger.stats". `actor` names a class."""
-    found: dict[str, bytes] = {}
+    found = {module: UNCERTAIN} if _top_level.statements(module) else {}  # That stands for all names without an entry.
     for name, makers in _top_level.makers(module).items():
         is_literal_attribute = "." in name and isinstance(getattr(makers[0], "value", None), ast.Constant)
         is_scalar = type(vars(sys.modules[module]).get(name, ())) in SCALARS
         if is_literal_attribute or is_scalar or _top_level.is_code(module, name):
             continue
         if len(found) == _MAX_RECIPES:
-            return found | {module: UNCERTAIN}  # That stands for its other names.
+            break
         try:
             recipe = _recipe(module, name, actor)
         except Exception:  # also from a value that cannot be looked at
