@@ -108,6 +108,7 @@ ALL = random, nr, random.Random({seed}), nr.default_rng({seed}), nr.RandomState(
         ("import numpy.random as nr\nBITS = nr.PCG64(1).jumped()", "", "the state of a random generator"),
         ("import numpy.random as nr\nnr.set_state(nr.get_state())", "", "the state of a random generator"),
         ("from numpy.random import SeedSequence as Root\nROOT = Root()", "", "the state of a random generator"),
+        ("import numpy.random as nr\nROOT = nr.SeedSequence(pool_size=8)", "", "the state of a random generator"),
         ("", "num_gpus=1", "with GPUs"),
     ],
 )

@@ -57,7 +57,7 @@ class Seeds:
             data = os.urandom(size)
             if size == _NUMPY_ENTROPY:
                 drawn.add(int.from_bytes(data, "big"))
-                self.is_in_doubt |= _is_in_seed_call()
+            self.is_in_doubt |= _is_in_seed_call()
             return data
 
         self._of_python.add(module._inst)
