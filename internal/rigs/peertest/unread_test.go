@@ -23,8 +23,8 @@ func TestAnswersThatNobodyReadsAreBounded(t *testing.T) {
 	p := peertest.Start(t, node.Config{CPUs: 1})
 	ctx := p.Driver()
 	var refs []raygo.Ref[int]
-	for i := range 4000 {
-		refs = append(refs, addUp.Remote(ctx, i, 1))
+	for range 4000 {
+		refs = append(refs, sizeOf.Remote(ctx, nil))
 	}
 	if _, err := raygo.GetAll(ctx, refs); err != nil {
 		t.Fatal(err)
