@@ -24,7 +24,7 @@ func TestEntriesKeepTheirMeaning(t *testing.T) {
 			s := replay(t, encode(slices.Values(m.opening())))
 			a := &author{Rand: rand.New(rand.NewPCG(seed, 1)), s: s}
 			for i := range 400 {
-				results := s.Apply(m.next(a), nil)
+				results := slices.DeleteFunc(s.Apply(m.next(a), nil), isPlacementHint)
 				fmt.Fprintln(digest, len(results), describe(results))
 				if i%4 == 0 {
 					digest.Write(withoutMessages(encode(s.Snapshot())))
@@ -38,4 +38,10 @@ func TestEntriesKeepTheirMeaning(t *testing.T) {
 				"has changed, take the digest from a run of this test on that release", m.digest, m.release)
 		}
 	}
+}
+
+// isPlacementHint reports whether a result only orders the owner's queue. Releases before 0.7.0 have no such result.
+func isPlacementHint(r Result) bool {
+	_, ok := r.(ItemAwaited)
+	return ok
 }
