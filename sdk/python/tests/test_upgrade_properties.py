@@ -236,7 +236,7 @@ def test_an_upgraded_actor_answers_as_the_new_code_or_the_old_one_goes_on(seed, 
 
 
 GENERATED = """
-import random, uuid
+import random, re, uuid
 from secrets import token_hex
 from dataclasses import dataclass
 
@@ -270,8 +270,10 @@ before = raygo.get(bank.answer.remote())
 if FEE == 2:
     try:
         bank = raygo.upgrade(bank, Bank)
-    except raygo.exceptions.RaySystemError:
+    except raygo.exceptions.RaySystemError as error:
         print("refused")
+        assert raygo.get(bank.answer.remote()) == before
+        bank = raygo.upgrade(bank, Bank, keep=re.findall(r'keep=."(.*?)"', str(error)))
     raygo.kill(bank, no_restart=False)
     assert raygo.get(bank.answer.remote()) == before
     raygo.kill(bank)

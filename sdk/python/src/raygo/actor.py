@@ -15,7 +15,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar, overload
 
@@ -416,12 +416,13 @@ def kill(actor: object, *, no_restart: bool = True) -> None:
     _actors.kill(actor._ray_target, may_restart=not no_restart)
 
 
-def upgrade(actor: object, actor_class: Any) -> ActorHandle[Any]:
+def upgrade(actor: object, actor_class: Any, *, keep: Iterable[str] = ()) -> ActorHandle[Any]:
     """Restart an actor that has checkpoints on a class of this program, and return a handle with its methods.
 
     The actor finishes its running calls and saves its state, and the new class loads that without running `__init__`.
     Other calls wait meanwhile, and none is lost or repeated. The actor gets this program's modules and the
     `runtime_env` of `actor_class`. It keeps its name, its handles and its other options.
+    `keep` names globals and class attributes that keep their saved values, although the new code has others.
 
     Raises RaySystemError if the actor has no checkpoints, or the new code cannot load the state. The actor then goes
     on with its old code.
@@ -430,10 +431,13 @@ def upgrade(actor: object, actor_class: Any) -> ActorHandle[Any]:
         raise TypeError(f"upgrade() takes an actor's handle, got {type(actor).__name__}: get_actor(name) finds one")
     if not isinstance(actor_class, ActorClass):
         raise TypeError(f"upgrade() takes a class that is decorated with remote, got {actor_class!r}")
+    names = [keep] if isinstance(keep, str) else list(keep)
+    if {type(name) for name in names} - {str}:
+        raise TypeError(f"keep takes names, such as ['STATS'], got {keep!r}")
     from raygo._calls import _upgrade  # workers start faster without it
 
     template, env = actor_class._ray_template, actor_class._default_options.get("runtime_env")
-    return ActorHandle(_upgrade.upgrade(actor._ray_target, template.cls, template.interface, env or {}))
+    return ActorHandle(_upgrade.upgrade(actor._ray_target, template.cls, template.interface, env or {}, names))
 
 
 def exit_actor() -> NoReturn:

@@ -38,7 +38,7 @@ ATTRIBUTES = {
         "_generator_backpressure_num_objects",
     )
 }
-SCRIPT_CLASSES = "classes of the script"  # the keyword under which an upgrade sends them
+SCRIPT_CLASSES, KEEP = "classes of the script", "names to keep"  # the keywords under which an upgrade sends them
 READ_ONLY = "__ray_read_only__"  # only the actor's worker looks at it
 DECORATOR = "__ray_invocation_decorator__"
 

@@ -11,7 +11,7 @@ from typing import Any
 
 from raygo._calls import _call, _identity, _notices
 from raygo._calls._actors import Actor
-from raygo._calls._interface import SCRIPT_CLASSES, Interface
+from raygo._calls._interface import KEEP, SCRIPT_CLASSES, Interface
 from raygo._env import _guest, _runtime_env
 from raygo._objects import _session, _values
 from raygo._protocol import _wire
@@ -23,7 +23,7 @@ _MAX_CODE = 4 << 20  # bytes of the pickled class, which goes into the job's log
 _CODE_LENGTH_OF_0_6 = 16  # of Interface.code
 
 
-def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any]) -> Actor:
+def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any], keep: list[str]) -> Actor:
     """Move an actor to `cls` in the runtime_env `env`, and return it with its new interface."""
     session, old = _session.current(), actor.interface
     if interface.is_async != old.is_async:
@@ -51,7 +51,8 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
         },
         _wire.CLASS_CODE: code,
     }
-    arguments, _ = _call.pack(session, (), {SCRIPT_CLASSES: _classes_of_script(session.inline * 3 // 4)}, None)
+    keywords = {SCRIPT_CLASSES: _classes_of_script(session.inline * 3 // 4), KEEP: keep}
+    arguments, _ = _call.pack(session, (), keywords, None)
     try:
         session.query("upgrade", actor.id.hex(), fields={_QUERY_FIELD: {_CLASS: definition, _ARGS: arguments}})
     except RaySystemError as error:

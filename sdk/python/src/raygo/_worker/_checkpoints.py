@@ -9,7 +9,7 @@ import sys
 import time
 from typing import Any
 
-from raygo._calls._interface import READ_ONLY, SCRIPT_CLASSES, parse
+from raygo._calls._interface import READ_ONLY, parse
 from raygo._objects import _store, _values
 from raygo._objects._attempt import Definition
 from raygo._objects._refs import ObjectRef, ids_in
@@ -96,7 +96,7 @@ class Saver:
     def restore(self, cls: type, checkpoint: bytes, keywords: dict[str, Any]) -> Any:
         """Return the instance that a checkpoint has. `keywords` are those of the constructor's call."""
         try:
-            return self._state.restore(checkpoint, keywords.get(SCRIPT_CLASSES))
+            return self._state.restore(checkpoint, keywords)
         except Exception as error:
             raise RuntimeError(f"{cls.__name__} cannot be restored from its checkpoint: {error!r}") from error
 

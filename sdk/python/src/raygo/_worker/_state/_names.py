@@ -90,6 +90,11 @@ def of_definition(value: Any) -> str:
     return f"{value.__module__}.{value.__qualname__}"
 
 
+def plain(label: str) -> str:
+    """Return a label without its positions and keys."""
+    return re.sub(r"#\d+|\[.*", "", label)
+
+
 def predecessor(value: Any) -> Any:
     """Return what has given its name to a value: a decorated function, or a frozen dataclass before it got slots."""
     if type(value) is FunctionType:
@@ -170,7 +175,7 @@ class Names:
 
     def recipe(self, label: str) -> bytes | None:
         """Return the digest of the source that has made a variable or an object, if that differs in each run."""
-        name = re.sub(r"#\d+|\[.*", "", label)
+        name = plain(label)
         while name and name not in self._recipes:
             name = name.rpartition(".")[0]
         return self._recipes.get(name)

@@ -52,24 +52,24 @@ class State:
         """Have the next checkpoint look at everything."""
         self._is_audit_needed = True
 
-    def restore(self, checkpoint: bytes, script: Any) -> Any:
+    def restore(self, checkpoint: bytes, keywords: dict[str, Any]) -> Any:
         """Return the instance that a checkpoint has, and set its code and its process up as they were.
 
-        `script` is that of `Upgrade`, if other code has saved the checkpoint.
+        `keywords` are those of `Upgrade`, if other code has saved the checkpoint.
         """
         _rebuild.code = self._code
-        _rebuild.loads = functools.partial(self._loads, script)
+        _rebuild.loads = functools.partial(self._loads, keywords)
         saved = _rebuild.loads(checkpoint, ())
         instance = self._restore_parts(saved) if type(saved) is Parts else saved
         self._variables.share_constants(instance)
         return instance
 
-    def _loads(self, script: Any, data: Any, buffers: Any) -> Any:
+    def _loads(self, keywords: dict[str, Any], data: Any, buffers: Any) -> Any:
         self._names.add_new()
         manifest = _manifest.of_other_code(data, self._identity)
         if manifest is None:
             return pickle.loads(data, buffers=buffers)
-        _rebuild.upgrade = Upgrade(self._names, manifest, script or {})
+        _rebuild.upgrade = Upgrade(self._names, manifest, keywords)
         try:
             return _rebuild.upgrade.load(data, buffers)
         finally:

@@ -16,6 +16,7 @@ from typing import Any
 
 from raygo._calls import _recipes
 from raygo._calls._fingerprint import SERVICES
+from raygo._calls._interface import KEEP, SCRIPT_CLASSES
 from raygo._calls._own_code import fields_of
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _names
@@ -33,12 +34,14 @@ class MismatchError(Exception):
 class Upgrade:
     """Finds in this code what a checkpoint of other code refers to."""
 
-    def __init__(self, names: Names, manifest: Manifest, script: dict[str, bytes]) -> None:
-        """`script` has the pickled classes of the new program, by name. The actor's class need not lead to them."""
+    def __init__(self, names: Names, manifest: Manifest, keywords: dict[str, Any]) -> None:
+        """`keywords` are what the new program has sent with its class."""
         self._names = names
         self._code = names.code
         self._saved = manifest
-        self._script = script
+        # The pickled classes of the new program, by name. The actor's class need not lead to them.
+        self._script: dict[str, bytes] = keywords.get(SCRIPT_CLASSES, {})
+        self._kept = {label for name in keywords.get(KEEP, ()) for label in _labels_of(name, manifest)}
         # The objects of the new code that must not get the saved content, by id().
         self.untouched: dict[int, Any] = {}
         # The label that each matched object has had, by id().
@@ -117,7 +120,7 @@ class Upgrade:
             raise MismatchError(f"the state has {label}, which is of another class in the new code")
         target = self._code.labels[id(found)]
         differs = self._names.about(found).digest != self._saved.objects[label].digest
-        if differs and not self._is_unedited(label, target):
+        if differs and not self._stays(label, target):
             self._check_unchanged(label)
             is_value = inspect.getattr_static(cls, "__hash__") not in (None, object.__hash__)
             if is_value and self._is_edited_constant(label, target):
@@ -140,7 +143,7 @@ class Upgrade:
                 raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
             return
         (target,) = existing
-        if initial and self._names.initial.get(target) != initial and not self._is_unedited(label, target):
+        if initial and self._names.initial.get(target) != initial and not self._stays(label, target):
             is_replaced = self._saved.changed is not None and label in self._saved.changed and _is_whole(value)
             if not is_replaced:
                 self._check_unchanged(label)
@@ -151,9 +154,9 @@ class Upgrade:
         self._assigned.append(value)
         self._code.assign(target, value)
 
-    def _is_unedited(self, label: str, target: str) -> bool:
-        """Say whether a value differs only as it does in each run."""
-        return _recipes.is_unedited(self._saved.recipes.get(label), self._names.recipe(target))
+    def _stays(self, label: str, target: str) -> bool:
+        """Say whether the user wants a saved value, or the new one differs only as it does in each run."""
+        return label in self._kept or _recipes.is_unedited(self._saved.recipes.get(label), self._names.recipe(target))
 
     def _is_edited_constant(self, label: str, target: str) -> bool:
         return _recipes.is_edited_constant(self._saved.recipes.get(label), self._names.recipe(target))
@@ -166,8 +169,8 @@ class Upgrade:
             raise MismatchError(f"the new code changes {label}, and the actor may have too: upgrade it while it runs")
         if label in self._saved.changed:
             raise MismatchError(
-                f"the actor has changed {label}, which is another in the new code. If you have edited it, make that "
-                "change in a method. A value that differs in each run belongs in __init__"
+                f"the actor has changed {label}, which is another in the new code: "
+                f"{_how_to_keep(label)}, and make any edit of it in a method"
             )
 
     def _check_held(self, instance: Any) -> None:
@@ -185,7 +188,7 @@ class Upgrade:
         if labels:
             raise MismatchError(
                 f"the state has the object {min(labels)}, which is another in the new code: "
-                "use only the instance's copy, or give the new one another name"
+                f"{_how_to_keep(min(labels))}, or give the new one another name"
             )
 
     def _with_equal_parts(self, old: Any, new: Any, depth: int) -> Any:
@@ -225,6 +228,18 @@ class Upgrade:
         cls = type(instance)
         if not self._converts(cls) and (renamed := _renamed(list(fields_of(instance)), cls, self._code.words)):
             raise MismatchError(f"the new {cls.__name__} {renamed}: convert the state in __setstate__")
+
+
+def _labels_of(name: str, manifest: Manifest) -> list[str]:
+    """List the saved variables and objects that have a name such as "STATS" or "shop.Ledger.stats", and their parts."""
+    labels = [label for label in (*manifest.initial, *manifest.objects) if f".{name}." in f".{_names.plain(label)}."]
+    if not labels:
+        raise MismatchError(f"cannot keep {name}: the state has no such global or class attribute")
+    return labels
+
+
+def _how_to_keep(label: str) -> str:
+    return f'pass keep=["{_names.plain(label).removeprefix("__main__.")}"] to go on with the saved one'
 
 
 def _data_in(*roots: Any) -> dict[int, Any]:
