@@ -180,18 +180,21 @@ func (h *Host) askRelays(ctx context.Context, to peer.ID) peer.ID {
 	return ""
 }
 
-// AnswersRelay reports whether a peer answers one of the likeliest relays before ctx ends.
+// AnswersRelay reports whether a peer answers any relay before ctx ends.
 func (h *Host) AnswersRelay(ctx context.Context, to peer.ID) bool {
 	if h.paths.Load() == nil {
 		return false
 	}
-	candidates := h.candidates(to, nil)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	advertised, _ := h.paths.Load().cluster.Sought(to)
 	var answers atomic.Bool
 	var asking sync.WaitGroup
-	for _, relay := range candidates[:min(len(candidates), likeliestRelays)] {
+	for _, relay := range h.candidates(to, advertised) {
 		asking.Go(func() {
 			if _, err := h.askPath(ctx, relay, askFind, []byte(to)); err == nil {
 				answers.Store(true)
+				cancel()
 			}
 		})
 	}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/multiformats/go-multistream"
 )
 
 const (
@@ -17,6 +19,8 @@ const (
 	directEvery = 20 * time.Second
 	// directWait bounds such a dial. Most get no answer.
 	directWait = 3 * time.Second
+	// staleWait is how long a direct connection has to answer once its peer has called through a relay.
+	staleWait = 2 * time.Second
 	// maxDirectDials bounds these dials, so that they leave libp2p's slots for dials to the urgent ones.
 	maxDirectDials = 24
 )
@@ -28,11 +32,11 @@ func (h *Host) Run(ctx context.Context) error {
 	if p == nil {
 		return nil
 	}
-	fresh := make(chan peer.ID, maxDirectDials)
+	fresh := make(chan network.Conn, maxDirectDials)
 	events := &network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
 		if relayedConn(c) {
 			select {
-			case fresh <- c.RemotePeer():
+			case fresh <- c:
 			default: // It waits for the next round.
 			}
 		}
@@ -42,13 +46,18 @@ func (h *Host) Run(ctx context.Context) error {
 	var dials sync.WaitGroup
 	defer dials.Wait()
 	slots := make(chan struct{}, maxDirectDials)
+	start := func(work func()) {
+		slots <- struct{}{}
+		dials.Go(func() {
+			defer func() { <-slots }()
+			work()
+		})
+	}
 	try := func(id peer.ID) {
 		if h.directConn(id) != nil {
 			return
 		}
-		slots <- struct{}{}
-		dials.Go(func() {
-			defer func() { <-slots }()
+		start(func() {
 			if err := h.dialDirect(ctx, id, p.cluster.Addrs(id)); err != nil {
 				h.puncher.retry(h.Network().ConnsToPeer(id))
 			}
@@ -58,8 +67,11 @@ func (h *Host) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case id := <-fresh:
-			try(id)
+		case relayed := <-fresh:
+			try(relayed.RemotePeer())
+			for _, c := range h.doubtedBy(relayed) {
+				start(func() { closeIfSilent(ctx, c) })
+			}
 		case <-round:
 			round = time.After(directEvery)
 			p.forgetSearches()
@@ -68,6 +80,29 @@ func (h *Host) Run(ctx context.Context) error {
 			}
 		}
 	}
+}
+
+// doubtedBy returns the direct connections that a peer seems to have lost, since it has called through a relay. A
+// firewall may reset only one end, and libp2p would go on preferring what is left at the other.
+func (h *Host) doubtedBy(relayed network.Conn) []network.Conn {
+	if relayed.Stat().Direction != network.DirInbound {
+		return nil
+	}
+	return slices.DeleteFunc(h.Network().ConnsToPeer(relayed.RemotePeer()), func(c network.Conn) bool {
+		return relayedConn(c) || time.Since(c.Stat().Opened) < staleWait // The two dials may have crossed.
+	})
+}
+
+// closeIfSilent closes a connection on which a new stream gets no answer. A refusal is an answer too.
+func closeIfSilent(ctx context.Context, c network.Conn) {
+	closing := time.AfterFunc(staleWait, func() { _ = c.Close() })
+	defer closing.Stop()
+	s, err := c.NewStream(ctx)
+	if err != nil {
+		return
+	}
+	_ = multistream.SelectProtoOrFail(pathProtocol, s)
+	_ = s.Reset()
 }
 
 // forgetSearches drops the searches that nobody repeats.

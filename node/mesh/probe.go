@@ -28,6 +28,8 @@ const (
 	probeEvery = 200 * time.Millisecond
 	// relayWait is how long relays have to contradict a refusal. The failure detector would not act on it sooner.
 	relayWait = 350 * time.Millisecond
+	// relayTrips lengthens that wait on a slow link, by so many times what the refusal took.
+	relayTrips = 4
 	// probeFor is how long a peer is probed, unless there is strain. The failure detector has decided by then.
 	probeFor = 2 * time.Second
 	// maxProbes bounds the peers that are probed at once. If more links end together, it is
@@ -164,13 +166,32 @@ func (w *roster) probe(ctx context.Context, id string, a *absence, listenAddrs [
 		probeUntil(ctx, func() bool { return w.m.redials(ctx, p) })
 		a.cancel()
 	})
+	var dialled time.Time
 	isRefused := probeUntil(ctx, func() bool {
-		return w.m.refusesAt(ctx, listenAddrs) && !w.m.answersRelay(p) && !w.m.host.IsAnswering(p)
+		dialled = time.Now()
+		return w.m.refusesAt(ctx, listenAddrs) && !w.m.host.IsAnswering(p)
 	})
+	if !isRefused {
+		return
+	}
+	lives := w.m.answersRelay(p, relayWait+relayTrips*time.Since(dialled))
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if isRefused && !a.over {
+	switch {
+	case a.over || w.m.host.IsAnswering(p):
+	case lives:
+		w.ignoreRefusals(id)
+	default:
 		w.tell(&gossip.LinkDown{Peer: id, Refused: true})
+	}
+}
+
+// ignoreRefusals records that a peer's addresses refuse connections although it lives.
+func (w *roster) ignoreRefusals(id string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if o := w.others[id]; o != nil {
+		o.last.listenAddrs = nil
 	}
 }
 
@@ -192,8 +213,8 @@ func (m *Mesh) redials(ctx context.Context, p peer.ID) bool {
 }
 
 // answersRelay reports whether a third peer still reaches a peer. It outlasts the probe, whose end would pass for a no.
-func (m *Mesh) answersRelay(p peer.ID) bool {
-	ctx, cancel := context.WithTimeout(m.ctx, relayWait)
+func (m *Mesh) answersRelay(p peer.ID, wait time.Duration) bool {
+	ctx, cancel := context.WithTimeout(m.ctx, wait)
 	defer cancel()
 	return m.host.AnswersRelay(ctx, p)
 }

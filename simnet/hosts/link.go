@@ -91,6 +91,20 @@ func (w *World) Cut(a, b string) {
 	p.cut[w.peer(b)] = true
 }
 
+// Shut is Cut by a firewall at one machine. It resets the other machine's end of their connections, and leaves its own
+// end open. New connections are refused, as after Reject.
+func (w *World) Shut(at, against string) {
+	w.Cut(at, against)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.rejects = true
+	for e := range w.ends {
+		if e.peer == w.peer(against) && e.far.peer == w.peer(at) {
+			e.fail(syscall.ECONNRESET)
+		}
+	}
+}
+
 // Hide puts machines behind a router with NAT. They can dial out, but only those behind the same router can dial them.
 // The router "" is none.
 func (w *World) Hide(router string, names ...string) {

@@ -352,3 +352,29 @@ func TestAnActorOutlastsARejectedLink(t *testing.T) {
 		s.countsUntil(ctx, a, 1, func() bool { return s.via("a", "b") == "first" })
 	})
 }
+
+// Both orders run, since the peer with the lower ID opens the link.
+func TestAnActorOutlastsAFirewallThatAdmitsOnePeer(t *testing.T) {
+	for _, isCallerLower := range []bool{false, true} {
+		runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+			s.cluster("a", "b", "c", "d", "e", "f")
+			caller, shut := "a", "b"
+			if isCallerLower != (s.id(caller) < s.id(shut)) {
+				caller, shut = shut, caller
+			}
+			ctx, _ := s.mustSession(caller)
+			a := newTally.Options(s.onlyAt(shut)).Remote(ctx)
+			s.counts(ctx, a, 1)
+			time.Sleep(5 * time.Second)
+			for _, other := range []string{caller, "c", "d", "e", "f"} {
+				s.Shut(shut, other)
+			}
+			began := time.Now()
+			s.counts(ctx, a, 2)
+			s.passes(ctx, caller, shut, 1<<20)
+			if took := time.Since(began); took > 8*time.Second {
+				s.T.Errorf("a call and a value have taken %s", took)
+			}
+		})
+	}
+}
