@@ -51,6 +51,8 @@ type laws struct {
 	// it.
 	inMemos map[raygo.ObjectID][]parting
 
+	// crashes counts each task's crashes. The number of its attempt leaves out those at a peer that drains.
+	crashes map[raygo.TaskID]int
 	// progress counts the executions that have begun, by function name and by peer name.
 	progress map[string]int
 
@@ -90,6 +92,7 @@ type gift struct {
 func (l *laws) init(w *World) {
 	*l = laws{
 		w: w, told: map[raygo.ObjectID]told{}, final: map[raygo.TaskID]int{}, begun: map[raygo.TaskID]int{},
+		crashes: map[raygo.TaskID]int{},
 		running: map[raygo.TaskID][]*run{}, dead: map[raygo.TaskID]bool{}, gifts: map[gift]bool{},
 		fits: map[chance]*waiting{}, progress: map[string]int{}, known: map[raygo.TaskID]bool{},
 		places: map[raygo.TaskID][]Place{}, inMemos: map[raygo.ObjectID][]parting{},

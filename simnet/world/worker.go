@@ -188,8 +188,12 @@ func (k *worker) begin(ahead bool) {
 // work has a run spend its time, and meet with its planned end.
 func (r *run) work() {
 	k, long := r.k, r.length()
-	if int(r.x.Attempt) < r.task.CrashFirst || k.p.w.chance(r.task.Crash) {
-		r.later(time.Duration(float64(long)*k.p.w.rng.Float64()), func() { k.end("signal 9") })
+	crashes := k.p.w.laws.crashes
+	if max(int(r.x.Attempt), crashes[r.x.Task]) < r.task.CrashFirst || k.p.w.chance(r.task.Crash) {
+		r.later(time.Duration(float64(long)*k.p.w.rng.Float64()), func() {
+			crashes[r.x.Task]++
+			k.end("signal 9")
+		})
 	}
 	switch {
 	case int(r.x.Attempt) < r.task.BloatFirst:
