@@ -19,6 +19,16 @@ func TestAPartialTimelineSaysSo(t *testing.T) {
 	}
 }
 
+func TestATimelineSaysWhatWasDropped(t *testing.T) {
+	addr := fakePeer(t, func(ipc.Query) (any, *shared.Failure) {
+		return ipc.Timeline{Dropped: ipc.Dropped{Spans: 7}}, nil
+	})
+	_, out, errOut := try(t, "timeline", "--address", addr)
+	if !strings.Contains(errOut, "spans: 7") || !strings.Contains(out, `"dropped":{"spans":7}`) {
+		t.Errorf("stdout %q, stderr %q", out, errOut)
+	}
+}
+
 func TestStatusSaysWhatToDoAboutARememberedPeer(t *testing.T) {
 	addr := fakePeer(t, func(ipc.Query) (any, *shared.Failure) {
 		peers := ipc.Asked{Asked: 2, Answered: 1, Missing: []string{"far"}}

@@ -105,12 +105,13 @@ func (s *server) serveTimeline(w http.ResponseWriter, r *http.Request) {
 	}
 	c, begun := http.NewResponseController(w), false
 	var peers ipc.Asked
+	var dropped ipc.Dropped
 	err = s.src.Ask(r.Context(), q, func(body []byte) error {
 		var part ipc.Timeline
 		if err := ipc.Unmarshal(body, &part); err != nil {
 			return err
 		}
-		peers = part.Peers
+		peers, dropped = part.Peers, part.Dropped
 		_ = c.SetWriteDeadline(time.Now().Add(readWait))
 		for i := range part.Events {
 			b, err := json.Marshal(&part.Events[i])
@@ -137,8 +138,12 @@ func (s *server) serveTimeline(w http.ResponseWriter, r *http.Request) {
 		_, _ = w.Write([]byte("]}\n"))
 	case begun:
 		b, _ := json.Marshal(&peers) // numbers and strings
+		if dropped != (ipc.Dropped{}) {
+			counts, _ := json.Marshal(&dropped)
+			b = fmt.Appendf(b, `,"dropped":%s`, counts)
+		}
 		_, _ = fmt.Fprintf(w, "],\"peers\":%s}\n", b)
 	default:
-		reply(w, &ipc.Timeline{Events: []ipc.TraceEvent{}, Peers: peers}, nil)
+		reply(w, &ipc.Timeline{Events: []ipc.TraceEvent{}, Peers: peers, Dropped: dropped}, nil)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 // Bounds of the rows of what has ended.
 const (
+	MaxDeadWorkers = 256
 	maxDeadActors  = 10_000
 	maxEndedGroups = 10_000
 )
@@ -20,12 +21,7 @@ type endedRows struct{ actors, groups int }
 func (b *Book) ActorEnded(row *ipc.ActorRow) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	old, gone := b.actors.add(*row)
-	if gone {
-		job, _ := raygo.ParseJobID(old.JobID) // this peer has made both rows
-		pusher, _ := raygo.ParseJobID(row.JobID)
-		b.olderActors.offer(&old, job, pusher, b.runsHere)
-	}
+	b.actors.add(*row)
 	b.ended.actors++
 	b.actorRestarts += row.Restarts
 	if b.ended.actors%(maxDeadActors/4) == 0 {
@@ -37,7 +33,7 @@ func (b *Book) ActorEnded(row *ipc.ActorRow) {
 func (b *Book) DeadActors() []ipc.ActorRow {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return slices.Concat(b.recalled.last(maxDeadActors), b.olderActors.all(), b.actors.last(maxDeadActors))
+	return slices.Concat(b.recalled.all(), b.actors.all())
 }
 
 // ActorTotals counts all actors that have ever died, and their restarts.
@@ -45,6 +41,20 @@ func (b *Book) ActorTotals() (deaths, restarts int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.ended.actors, b.actorRestarts
+}
+
+// WorkerEnded keeps the last row of a worker.
+func (b *Book) WorkerEnded(row *ipc.WorkerRow) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.workers.add(*row)
+}
+
+// DeadWorkers lists the workers that have ended, the latest first.
+func (b *Book) DeadWorkers() []ipc.WorkerRow {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.workers.newest(func(*ipc.WorkerRow) bool { return true })
 }
 
 // GroupEnded keeps the last row of a placement group whose job has ended.
@@ -59,7 +69,7 @@ func (b *Book) GroupEnded(row *ipc.GroupRow) {
 func (b *Book) EndedGroups() []ipc.GroupRow {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.groups.last(maxEndedGroups)
+	return b.groups.all()
 }
 
 // Group is the placement group of the class's tasks; zero for none.

@@ -133,6 +133,8 @@ func OpenArchiver(cfg ArchiveConfig) (*Archiver, error) {
 // Load reads an archived job, which belongs to identity, into a new book.
 func (p *Archiver) Load(id raygo.JobID, identity string) (b *Book, err error) {
 	b = NewBook(p.book.attempts.limit)
+	b.Belongs(id, identity) // first, so that what does not fit is counted for the job
+	b.Left(id)
 	if b.missing, err = p.fill(b, id, func(*archive.Attempt) {}); err != nil {
 		return nil, err
 	}
@@ -147,8 +149,6 @@ func (p *Archiver) Load(id raygo.JobID, identity string) (b *Book, err error) {
 		b.tallies = tallies{}
 		b.recall(id, p.self, counts)
 	}
-	b.Belongs(id, identity)
-	b.Left(id)
 	return b, nil
 }
 
@@ -375,7 +375,8 @@ func (b *Book) news(seen *endedRows) (jobs []jobNews, ever int, rows archive.Row
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	jobs, b.jobNews = b.jobNews, nil
-	rows.Actors, rows.Groups = b.actors.last(b.ended.actors-seen.actors), b.groups.last(b.ended.groups-seen.groups)
+	rows.Actors = b.actors.latest.last(b.ended.actors - seen.actors)
+	rows.Groups = b.groups.latest.last(b.ended.groups - seen.groups)
 	*seen = b.ended
 	return jobs, b.attempts.ever, rows
 }

@@ -28,13 +28,13 @@ const (
 	maxOlderAttempts = 10_000
 	// maxWhose bounds the ended jobs whose users are remembered.
 	maxWhose = 10_000
-	// maxReplaySize bounds the bytes of arguments that are kept of one attempt, and maxReplayAll those of all.
+	// maxReplaySize bounds the bytes of arguments that are kept of one attempt, and maxReplayAll those of the ring.
 	maxReplaySize = 64 << 10
 	maxReplayAll  = 32 << 20
 )
 
 // Book is a peer's memory of what its tasks did: attempts that ended, spans,
-// progress. All of it is bounded: the oldest goes first.
+// progress. All of it is bounded.
 type Book struct {
 	// Accounts has what jobs have used, and where their time went.
 	Accounts    *accounting.Ledger
@@ -44,9 +44,9 @@ type Book struct {
 	attempts  attempts
 	tallies   tallies
 	failedBy  [256]uint64 // attempts, by raygo.Code
-	spans     ring[Span]
-	waits     ring[Wait]
-	transfers ring[Transfer]
+	spans     records[Span]
+	waits     records[Wait]
+	transfers records[Transfer]
 	// jobs has the last rows of the jobs that ended at this peer, or left it.
 	jobs      ring[ipc.JobRow]
 	elsewhere ring[ipc.JobRow] // jobs that this peer followed, as their owners said they ended
@@ -57,31 +57,29 @@ type Book struct {
 	peers  map[string]*string // interned peer names
 	// runs has the latest known incarnation of each peer, by which a restart is noticed.
 	runs map[string]uint64
-	// replays has the latest attempts with their arguments. One that was dropped for its size is empty.
-	replays ring[*msg.Ended]
-	// replayed has the class of each of replays, at the same position.
-	replayed ring[*Class]
+	// replays has the latest attempts with their arguments.
+	replays records[replay]
 	// outlines caches the results of outlineOf.
 	outlines map[outlineKey]*Class
-	// kept is the size in bytes of the arguments in replays.
+	// kept is the size in bytes of the arguments in the ring of replays.
 	kept  int
 	whose map[raygo.JobID]*belonging // identities of running and recently ended jobs
 	over  ring[raygo.JobID]          // the recently ended jobs
 
+	// workers has the last rows of dead workers.
+	workers records[ipc.WorkerRow]
 	// actors has the last rows of dead actors.
-	actors ring[ipc.ActorRow]
+	actors records[ipc.ActorRow]
 	// recalled has those of actors that had died before their job came back to this peer.
-	recalled ring[ipc.ActorRow]
+	recalled records[ipc.ActorRow]
 	// groups has the last rows of the placement groups of ended jobs.
-	groups ring[ipc.GroupRow]
+	groups records[ipc.GroupRow]
 	// ended counts all rows that were ever added to actors and groups.
 	ended         endedRows
 	actorRestarts int // of all actors that have died
 
-	// These have what was pushed out of attempts, spans and actors.
+	// olderAttempts is the reserve of attempts.
 	olderAttempts reserve[Attempt]
-	olderSpans    reserve[Span]
-	olderActors   reserve[ipc.ActorRow]
 
 	wake   chan struct{} // wakes the archiver before attempts are dropped; nil without one
 	wakeAt int           // the value of attempts.ever at which to wake it
@@ -99,21 +97,27 @@ type Span struct {
 
 // NewBook returns an empty book that keeps the given number of ended attempts.
 func NewBook(attempts int) *Book {
-	return &Book{
+	b := &Book{
 		Accounts: accounting.NewLedger(), jobsChanged: make(chan struct{}, 1),
 		awaits:   map[raygo.TaskID][]string{},
 		progress: map[raygo.TaskID]ipc.Note{}, peers: map[string]*string{}, runs: map[string]uint64{},
-		attempts: newAttempts(attempts), spans: ring[Span]{limit: maxSpans},
-		waits: ring[Wait]{limit: maxWaits}, transfers: ring[Transfer]{limit: maxTransfers},
-		elsewhere: ring[ipc.JobRow]{limit: maxEndedJobs},
-		jobs:      ring[ipc.JobRow]{limit: maxEndedJobs}, replays: ring[*msg.Ended]{limit: maxReplays},
+		jobs: ring[ipc.JobRow]{limit: maxEndedJobs}, elsewhere: ring[ipc.JobRow]{limit: maxEndedJobs},
 		whose: map[raygo.JobID]*belonging{}, over: ring[raygo.JobID]{limit: maxWhose},
-		actors: ring[ipc.ActorRow]{limit: maxDeadActors}, groups: ring[ipc.GroupRow]{limit: maxEndedGroups},
-		recalled: ring[ipc.ActorRow]{limit: maxDeadActors}, replayed: ring[*Class]{limit: maxReplays},
-		olderAttempts: reserve[Attempt]{limit: min(attempts/reserveShare, maxOlderAttempts)},
-		olderSpans:    reserve[Span]{limit: maxSpans / reserveShare},
-		olderActors:   reserve[ipc.ActorRow]{limit: maxDeadActors / reserveShare},
+		attempts:      newAttempts(attempts),
+		olderAttempts: reserve[Attempt]{kind: kindAttempts, limit: min(attempts/reserveShare, maxOlderAttempts)},
 	}
+	ofActor := func(r *ipc.ActorRow) raygo.JobID { return jobNamed(r.JobID) }
+	ofWorker := func(r *ipc.WorkerRow) raygo.JobID { return jobNamed(r.JobID) }
+	ofGroup := func(r *ipc.GroupRow) raygo.JobID { return jobNamed(r.JobID) }
+	b.spans = newRecords(b, kindSpans, maxSpans, func(s *Span) raygo.JobID { return s.Note.Task.Job() })
+	b.waits = newRecords(b, kindWaits, maxWaits, func(w *Wait) raygo.JobID { return w.Task.Job() })
+	b.transfers = newRecords(b, kindTransfers, maxTransfers, func(t *Transfer) raygo.JobID { return t.Object.Job() })
+	b.replays = newRecords(b, kindReplays, maxReplays, func(r *replay) raygo.JobID { return r.ended.Task.Job() })
+	b.workers = newRecords(b, kindWorkers, MaxDeadWorkers, ofWorker)
+	b.actors = newRecords(b, kindActors, maxDeadActors, ofActor)
+	b.recalled = newRecords(b, kindRecalled, maxDeadActors, ofActor)
+	b.groups = newRecords(b, kindGroups, maxEndedGroups, ofGroup)
+	return b
 }
 
 // Ended notes an attempt that is over. It is on the path of every task.
@@ -148,8 +152,9 @@ func (b *Book) wakeArchiver() {
 func (b *Book) enter(e *msg.Ended, cl *Class) {
 	r := b.attempts.slot()
 	if b.attempts.dropped() > 0 {
-		b.olderAttempts.offer(r, r.Task.Job(), e.Task.Job(), b.runsHere)
+		b.olderAttempts.offer(r, b.whose[r.Task.Job()])
 	}
+	b.olderAttempts.entered(b.whose[e.Task.Job()])
 	r.Fill(e, b.outlineOf(cl))
 	if e.Peer != "" {
 		r.Peer = b.peerName(e.Peer)
@@ -193,6 +198,13 @@ func (b *Book) peerName(peer string) *string {
 	return name
 }
 
+// replay is an attempt with its arguments.
+type replay struct {
+	ended *msg.Ended
+	class *Class
+	size  int // of the arguments, in bytes
+}
+
 // keepForReplay keeps the arguments of the last attempts.
 func (b *Book) keepForReplay(e *msg.Ended, cl *Class) {
 	size := replaySize(e)
@@ -200,30 +212,29 @@ func (b *Book) keepForReplay(e *msg.Ended, cl *Class) {
 		return
 	}
 	b.kept += size
-	b.replayed.add(cl)
-	if old, gone := b.replays.add(e); gone {
-		b.kept -= replaySize(old)
+	for b.replays.latest.isFull() || b.kept > maxReplayAll {
+		b.kept -= b.replays.latest.at(0).size
+		b.replays.retire()
 	}
-	for i := 0; b.kept > maxReplayAll && i < len(b.replays.all); i++ {
-		old := &b.replays.all[(b.replays.next+i)%len(b.replays.all)]
-		b.kept -= replaySize(*old)
-		*old = &msg.Ended{}
-	}
+	b.replays.add(replay{e, cl, size})
 }
 
 // Replay returns a task's last attempt with its arguments, or an error if they are no longer kept.
 func (b *Book) Replay(id raygo.TaskID) (e *msg.Ended, cl *Class, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for age, r := range b.replays.backward() {
-		if (*r).Task == id {
-			return *r, b.replayed.last(age + 1)[0], nil
+	b.replays.each(func(r *replay) {
+		if r.ended.Task == id {
+			e, cl = r.ended, r.class
 		}
+	})
+	if e != nil {
+		return e, cl, nil
 	}
 	return nil, nil, raygo.Fail(raygo.CodeRefused,
 		"the arguments of task %s are not kept: it has not ended, had more than %d KiB of them, "+
-			"or %d tasks ended since",
-		id, maxReplaySize>>10, maxReplays)
+			"or is among the %d attempts of its job whose arguments were dropped for newer ones",
+		id, maxReplaySize>>10, b.replays.older.droppedOf(b, id.Job()))
 }
 
 func replaySize(e *msg.Ended) int {
@@ -239,10 +250,7 @@ func (b *Book) Note(pid int, n *ipc.Note) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if n.Span != "" {
-		old, gone := b.spans.add(Span{Note: *n, PID: pid})
-		if gone {
-			b.olderSpans.offer(&old, old.Note.Task.Job(), n.Task.Job(), b.runsHere)
-		}
+		b.spans.add(Span{Note: *n, PID: pid})
 		return
 	}
 	if n.Awaits != nil {

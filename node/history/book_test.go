@@ -49,8 +49,8 @@ func TestArgumentsForReplayAreBounded(t *testing.T) {
 		b.Ended(e, cl)
 	}
 	kept, last := 0, uint32(0)
-	b.replays.each(func(r **msg.Ended) {
-		e := *r
+	b.replays.each(func(r *replay) {
+		e := r.ended
 		kept += replaySize(e)
 		if len(e.Args) > 0 {
 			last = e.Task.Seq()

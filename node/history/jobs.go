@@ -6,18 +6,23 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// belonging records whom a job belongs to.
+// belonging records whom a job belongs to, and what it has in the book.
 type belonging struct {
 	identity string
 	// live says that the job is at this peer now.
 	live bool
+	// inRing counts its records in each ring, and dropped those that are not in the reserve either.
+	inRing, dropped [kinds]int
 }
 
 // Belongs notes the identity of a job that starts here.
 func (b *Book) Belongs(id raygo.JobID, identity string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.whose[id] = &belonging{identity: identity, live: true}
+	if b.whose[id] == nil { // A job that comes back keeps its records.
+		b.whose[id] = &belonging{}
+	}
+	b.whose[id].identity, b.whose[id].live = identity, true
 	b.signalJobsChanged()
 }
 
@@ -39,11 +44,6 @@ func (b *Book) Left(id raygo.JobID) {
 func (b *Book) Runs(id raygo.JobID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.runsHere(id)
-}
-
-// runsHere is Runs for a book that is locked.
-func (b *Book) runsHere(id raygo.JobID) bool {
 	w := b.whose[id]
 	return w != nil && w.live
 }
@@ -110,9 +110,9 @@ func (b *Book) Returned(id raygo.JobID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	name := id.String()
-	before := len(b.jobs.all)
+	before := b.jobs.len
 	b.jobs.remove(func(r ipc.JobRow) bool { return r.JobID == name && MayGoOn(&r) })
-	return len(b.jobs.all) < before
+	return b.jobs.len < before
 }
 
 // SetProgram adds the CID of its program to a job that has ended.

@@ -2,7 +2,6 @@ package history
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -28,7 +27,7 @@ func (b *Book) Tallies(f func(*Tally)) Totals {
 		}
 	}
 	h := &b.attempts
-	dropped := h.dropped() - b.olderAttempts.len
+	dropped := b.olderAttempts.dropped
 	return Totals{Ever: h.ever, Dropped: dropped, Missing: b.missing, First: h.first(), FailedBy: b.failedBy}
 }
 
@@ -51,7 +50,7 @@ func (b *Book) AttemptsOf(task raygo.TaskID) (all []Attempt) {
 
 // eachAttempt calls f with the attempts of a task, or of the job if task is zero, oldest first. The book is locked.
 func (b *Book) eachAttempt(job raygo.JobID, task raygo.TaskID, f func(*Attempt)) {
-	older := b.olderAttempts.ofJob[job]
+	older := b.olderAttempts.of(b.whose[job])
 	for i := range older {
 		if r := &older[i].value; task.IsZero() || r.Task == task {
 			f(r)
@@ -83,13 +82,7 @@ func (b *Book) Progress(task raygo.TaskID) string {
 func (b *Book) Recent(since int64) ([]Span, []Wait, []Transfer) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	spans := b.spans.newest(func(v *Span) bool { return v.Note.End.UnixNano() >= since })
-	if len(spans) == len(b.spans.all) {
-		older := slices.DeleteFunc(b.olderSpans.all(), func(v Span) bool { return v.Note.End.UnixNano() < since })
-		slices.Reverse(older)
-		spans = append(spans, older...)
-	}
-	return spans,
+	return b.spans.newest(func(v *Span) bool { return v.Note.End.UnixNano() >= since }),
 		b.waits.newest(func(v *Wait) bool { return v.End >= since }),
 		b.transfers.newest(func(v *Transfer) bool { return v.End >= since })
 }

@@ -2,23 +2,25 @@ package history
 
 import (
 	"cmp"
-	"maps"
 	"slices"
-
-	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/internal/eviction"
 )
 
-// reserveShare says how large a reserve is: a tenth of its ring.
-const reserveShare = 10
-
-// reserve keeps the values of running jobs that other jobs have pushed out of a ring. A busy job would otherwise erase
-// the history of a quiet one.
+// reserve keeps the last values of running jobs that have left a ring. A busy job would otherwise erase the history of
+// a quiet one. It also counts what is dropped. Its methods take nil for a job that the book does not know.
 type reserve[T any] struct {
+	kind  kind
 	limit int
 	// len counts the values that it has, and ever those that it has taken.
 	len, ever int
-	ofJob     map[raygo.JobID][]reserved[T]
+	// dropped counts the values that are neither in the ring nor here.
+	dropped int
+	shares  []share[T] // oldest first
+}
+
+// share is what one job has in a reserve, oldest first. It is never empty.
+type share[T any] struct {
+	job    *belonging
+	values []reserved[T]
 }
 
 type reserved[T any] struct {
@@ -26,48 +28,97 @@ type reserved[T any] struct {
 	value  T
 }
 
-// offer is called with the oldest value of the ring, its job, and the job whose value takes its place.
-func (r *reserve[T]) offer(v *T, job, pusher raygo.JobID, runs func(raygo.JobID) bool) {
-	if job == pusher || !runs(job) {
+// entered notes that a value of a job has entered the ring.
+func (r *reserve[T]) entered(job *belonging) {
+	if job != nil {
+		job.inRing[r.kind]++
+	}
+}
+
+// offer is called with each value that leaves the ring. A job that still has as many there as the reserve could hold
+// needs none, so the tasks of a busy job pay only for the counts.
+func (r *reserve[T]) offer(v *T, job *belonging) {
+	if job == nil {
+		r.dropped++
 		return
 	}
-	if r.ofJob == nil {
-		r.ofJob = map[raygo.JobID][]reserved[T]{}
+	job.inRing[r.kind]--
+	if !job.live || job.inRing[r.kind] >= r.limit {
+		r.countDropped(job, 1)
+		return
 	}
-	r.ofJob[job] = append(r.ofJob[job], reserved[T]{r.ever, *v})
+	i := r.indexOf(job)
+	if i < 0 {
+		i, r.shares = len(r.shares), append(r.shares, share[T]{job: job})
+	}
+	r.shares[i].values = append(r.shares[i].values, reserved[T]{r.ever, *v})
 	r.ever++
 	r.len++
 	if r.len > r.limit {
-		r.halve(eviction.Choose(r.sizes, int64(r.limit), runs))
+		r.shrink(r.firstToGo())
 	}
 }
 
-func (r *reserve[T]) sizes(yield func(raygo.JobID, int64) bool) {
-	oldestFirst := func(a, b raygo.JobID) int { return cmp.Compare(r.ofJob[a][0].number, r.ofJob[b][0].number) }
-	for _, job := range slices.SortedFunc(maps.Keys(r.ofJob), oldestFirst) {
-		if !yield(job, int64(len(r.ofJob[job]))) {
-			return
+func (r *reserve[T]) countDropped(job *belonging, values int) {
+	r.dropped += values
+	job.dropped[r.kind] += values
+}
+
+func (r *reserve[T]) indexOf(job *belonging) int {
+	return slices.IndexFunc(r.shares, func(s share[T]) bool { return s.job == job })
+}
+
+// firstToGo returns the index of the oldest share of a job that has ended, or else of the largest.
+func (r *reserve[T]) firstToGo() (largest int) {
+	for i, s := range r.shares {
+		if !s.job.live {
+			return i
+		}
+		if len(s.values) > len(r.shares[largest].values) {
+			largest = i
 		}
 	}
+	return largest
 }
 
-// halve drops the older half of a job's values, so that few tasks pay for choosing the job.
-func (r *reserve[T]) halve(job raygo.JobID) {
-	values := r.ofJob[job]
-	gone := (len(values) + 1) / 2
+// shrink drops the oldest quarter of a share, so that few tasks pay for choosing it.
+func (r *reserve[T]) shrink(i int) {
+	s := &r.shares[i]
+	gone := (len(s.values) + 3) / 4
 	r.len -= gone
-	r.ofJob[job] = slices.Clone(values[gone:])
-	if gone == len(values) {
-		delete(r.ofJob, job)
+	r.countDropped(s.job, gone)
+	s.values = slices.Delete(s.values, 0, gone)
+	if cap(s.values) > 3*len(s.values) { // Each job may once have had the whole reserve.
+		s.values = slices.Clone(s.values)
+	}
+	if len(s.values) == 0 {
+		r.shares = slices.Delete(r.shares, i, i+1)
+	}
+}
+
+// of returns the values of one job, oldest first.
+func (r *reserve[T]) of(job *belonging) []reserved[T] {
+	if i := r.indexOf(job); i >= 0 {
+		return r.shares[i].values
+	}
+	return nil
+}
+
+// each calls f with all values, those of each job together and oldest first.
+func (r *reserve[T]) each(f func(*T)) {
+	for _, s := range r.shares {
+		for i := range s.values {
+			f(&s.values[i].value)
+		}
 	}
 }
 
 // all copies the values, oldest first. They are older than all in the ring.
 func (r *reserve[T]) all() []T {
 	order := make([]*reserved[T], 0, r.len)
-	for _, values := range r.ofJob {
-		for i := range values {
-			order = append(order, &values[i])
+	for _, s := range r.shares {
+		for i := range s.values {
+			order = append(order, &s.values[i])
 		}
 	}
 	slices.SortFunc(order, func(a, b *reserved[T]) int { return cmp.Compare(a.number, b.number) })

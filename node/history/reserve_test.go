@@ -2,6 +2,7 @@ package history
 
 import (
 	"math"
+	"slices"
 	"testing"
 
 	raygo "github.com/raygo/raygo"
@@ -46,5 +47,91 @@ func TestBusyJobsLeaveTheHistoryOfAQuietOne(t *testing.T) {
 	}
 	if actors := b.DeadActors(); actors[0].JobID != quiet.String() || len(actors) > maxDeadActors*11/10 {
 		t.Errorf("%d actors, from job %s", len(actors), actors[0].JobID)
+	}
+}
+
+func startJob(b *Book) *Class {
+	cl := &Class{Job: raygo.NewJobID()}
+	b.Belongs(cl.Job, "ann")
+	return cl
+}
+
+func TestAQuietJobKeepsItsWaitsTransfersAndReplays(t *testing.T) {
+	for _, args := range [][]byte{nil, make([]byte, maxReplaySize)} {
+		b := NewBook(1)
+		run := func(tasks int) raygo.TaskID {
+			cl := startJob(b)
+			for i := range tasks {
+				e := endedTask(cl.Job, i)
+				e.Args = args
+				b.Ended(e, cl)
+				b.Waited(e.Task, 1, 1)
+				b.Bringing(e.Task.Object(0), "far", e.Task, false)(5)
+			}
+			return raygo.NewTaskID(cl.Job, 1, 0)
+		}
+		quiet := run(3)
+		run(maxWaits)
+		run(maxWaits)
+		if _, waits, _ := b.Recent(0); waits[len(waits)-1].Task != quiet || len(waits) > maxWaits*11/10 {
+			t.Errorf("%d waits, from %s", len(waits), waits[len(waits)-1].Task)
+		}
+		if _, bytes := b.FetchedFor(quiet); bytes != 5 {
+			t.Errorf("it has fetched %d bytes", bytes)
+		}
+		if _, _, err := b.Replay(quiet); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func endTasks(b *Book, cl *Class, peer string, tasks int) {
+	for range tasks {
+		e := endedTask(cl.Job, b.EverEnded())
+		e.Peer = peer
+		b.Ended(e, cl)
+	}
+}
+
+func attemptsOfJob(b *Book, cl *Class) []Attempt {
+	return slices.DeleteFunc(b.Attempts(), func(a Attempt) bool { return a.Task.Job() != cl.Job })
+}
+
+func TestAQuietJobDoesNotPushOutItsOwn(t *testing.T) {
+	b := NewBook(1000)
+	quiet := startJob(b)
+	endTasks(b, quiet, "", 3)
+	endTasks(b, startJob(b), "", 997)
+	endTasks(b, quiet, "", 3)
+	if kept := len(attemptsOfJob(b, quiet)); kept != 6 {
+		t.Errorf("it has %d of 6 attempts", kept)
+	}
+}
+
+func TestEndedJobsLeaveTheReserveFirst(t *testing.T) {
+	b := NewBook(1000)
+	quiet, busy := startJob(b), startJob(b)
+	endTasks(b, quiet, "", 60)
+	for range 20 {
+		short := startJob(b)
+		endTasks(b, short, "", 10)
+		endTasks(b, busy, "", 1000)
+		b.Left(short.Job)
+	}
+	if kept := len(attemptsOfJob(b, quiet)); kept != 60 {
+		t.Errorf("it has %d of 60 attempts", kept)
+	}
+}
+
+// The owner lists only those attempts that their executor has forgotten.
+func TestARestartOfTheExecutorMarksReservedAttempts(t *testing.T) {
+	b := NewBook(1000)
+	quiet := startJob(b)
+	b.PeerUp("far", 1)
+	endTasks(b, quiet, "far", 1)
+	endTasks(b, startJob(b), "", 1000)
+	b.PeerUp("far", 2)
+	if at := attemptsOfJob(b, quiet)[0].At(); at != "far"+earlierRun {
+		t.Errorf("it ran at %q", at)
 	}
 }

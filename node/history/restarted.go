@@ -39,10 +39,14 @@ func (b *Book) markEarlierRun(peer string) {
 	}
 	delete(b.peers, peer)
 	gone, h := b.peerName(peer+earlierRun), &b.attempts
-	for i := h.dropped(); i < h.ever; i++ {
-		if r := h.at(i); r.Peer != nil && *r.Peer == peer {
+	mark := func(r *Attempt) {
+		if r.At() == peer {
 			r.Peer = gone
 		}
+	}
+	b.olderAttempts.each(mark)
+	for i := h.dropped(); i < h.ever; i++ {
+		mark(h.at(i))
 	}
 	clear(h.digests)
 	b.tallies.rename(peer, *gone)

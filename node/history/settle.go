@@ -64,7 +64,7 @@ func (b *Book) keepIfOpen(end ipc.JobRow) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	same := func(r ipc.JobRow) bool { return r.JobID == end.JobID }
-	if w := b.whose[id]; w != nil && w.live && !slices.ContainsFunc(b.elsewhere.all, same) {
+	if w := b.whose[id]; w != nil && w.live && !slices.ContainsFunc(b.elsewhere.slots, same) {
 		b.elsewhere.add(end)
 	}
 }

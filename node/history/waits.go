@@ -57,7 +57,7 @@ func (b *Book) addTransfer(t *Transfer) int64 {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, other := range b.transfers.backward() {
+	for _, other := range b.transfers.latest.backward() {
 		if other.End < t.Start {
 			break
 		}

@@ -86,7 +86,7 @@ func (in *Inspector) actorRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ActorRow],
 	for i := range known {
 		rows = append(rows, actorRow(&known[i]))
 	}
-	return filteredHere(in, q, mergeActors(rows), in.redactActors(a))
+	return filteredHere(in, q, mergeActors(rows), in.droppedFrom(q, msg.ActorDead).Actors, in.redactActors(a))
 }
 
 // mergeActors lists each actor once: the living before the dead, and the newest first.

@@ -13,7 +13,7 @@ import (
 
 func TestRowsOfDeadWorkersAreBoundedAndRedacted(t *testing.T) {
 	in := &Inspector{state: &ended{}, book: history.NewBook(1)}
-	const last = 3 * maxDeadWorkers
+	const last = 3 * history.MaxDeadWorkers
 	for pid := range last + 1 {
 		in.WorkerEnded(msg.WorkerID(pid), &ipc.WorkerRow{PID: pid, Exit: strings.Repeat("€", maxExitBytes)})
 	}
@@ -22,8 +22,11 @@ func TestRowsOfDeadWorkersAreBoundedAndRedacted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(got.Rows) != maxDeadWorkers || got.Rows[0].PID != last {
-			t.Fatalf("want the last %d workers, the latest first: %v", maxDeadWorkers, got.Rows)
+		if len(got.Rows) != history.MaxDeadWorkers || got.Rows[0].PID != last {
+			t.Fatalf("want the last %d workers, the latest first: %v", history.MaxDeadWorkers, got.Rows)
+		}
+		if got.Forgotten != last+1-len(got.Rows) {
+			t.Errorf("%d workers are said to be dropped", got.Forgotten)
 		}
 		exit := got.Rows[0].Exit
 		if (exit != "") != caller.HasKey || len(exit) > maxExitBytes || !utf8.ValidString(exit) {

@@ -115,6 +115,7 @@ func joinDetails(d, o *ipc.TaskDetail) *ipc.TaskDetail {
 	if o.Fetched > d.Fetched {
 		d.Fetched, d.FetchedBytes = o.Fetched, o.FetchedBytes
 	}
+	d.Dropped.Add(o.Dropped)
 	d.Bids = append(d.Bids, o.Bids...)
 	d.Arguments = joinObjects(d.Arguments, o.Arguments)
 	d.Results = joinObjects(d.Results, o.Results)

@@ -10,6 +10,8 @@ import (
 	"github.com/dustin/go-humanize"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -32,6 +34,7 @@ func (in *Inspector) explain(a *Asker, q *ipc.Query) (*ipc.Explanation, error) {
 	}
 	x.Detail.Bids = in.bids(id)
 	x.Detail.Fetched, x.Detail.FetchedBytes = in.book.FetchedFor(id)
+	x.Detail.Dropped.Transfers = in.book.DroppedSince(id.Job(), history.Nanos(x.Task.Created)).Transfers
 	if a.Wide { // no other peer is asked, so this is the whole answer and not a part to be joined
 		inWords(x, q.Detail)
 	}
@@ -57,6 +60,10 @@ func inWords(x *ipc.Explanation, detail bool) {
 	if d := x.Detail; d.FetchedBytes > 0 {
 		x.Decisions = append(x.Decisions, fmt.Sprintf("fetching %s of its arguments from other peers took %s",
 			humanize.IBytes(uint64(d.FetchedBytes)), threeDigits(d.Fetched)))
+	}
+	if d := x.Detail; d.FetchedBytes == 0 && d.Dropped.Transfers > 0 {
+		x.Decisions = append(x.Decisions, fmt.Sprintf("it may have fetched arguments: the history has dropped %s "+
+			"of its job", msg.Many(d.Dropped.Transfers, "older transfer")))
 	}
 	if !detail {
 		x.Detail = nil

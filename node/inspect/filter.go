@@ -73,11 +73,11 @@ func filtered[R any](q *ipc.Query, rows []R, redact func(*R)) (*ipc.Rows[R], err
 	return &f.rows, nil
 }
 
-// filteredHere is filtered for rows that may come from the archive, and says so if they do.
-func filteredHere[R any](in *Inspector, q *ipc.Query, rows []R, redact func(*R)) (*ipc.Rows[R], error) {
+// filteredHere is filtered for rows of the book. It says whether they come from the archive, and how many were dropped.
+func filteredHere[R any](in *Inspector, q *ipc.Query, rows []R, dropped int, redact func(*R)) (*ipc.Rows[R], error) {
 	answer, err := filtered(q, rows, redact)
 	if err == nil {
-		answer.Peers = in.alone()
+		answer.Peers, answer.Forgotten = in.alone(), dropped
 	}
 	return answer, err
 }

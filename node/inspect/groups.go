@@ -73,7 +73,8 @@ func (in *Inspector) groupRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.GroupRow],
 		rows = append(rows, groupRow(&groups[i]))
 	}
 	sees := in.seesInto(a)
-	return filteredHere(in, q, mergeGroups(rows), func(r *ipc.GroupRow) {
+	dropped := in.droppedFrom(q, msg.GroupRemoved).Groups
+	return filteredHere(in, q, mergeGroups(rows), dropped, func(r *ipc.GroupRow) {
 		if r.State == msg.GroupRemoved && r.Reason != "" && !sees(r.JobID) { // it may quote how the program ended
 			r.Reason = ""
 		}

@@ -154,8 +154,6 @@ type Inspector struct {
 	book  *history.Book
 	// names has the functions that have their own series of metrics.
 	names functionNames
-	// dead has the rows of the workers that ended last, oldest first. The lock of state guards it.
-	dead []ipc.WorkerRow
 
 	// lists and parts bound the long answers under way: for the whole cluster, and for this peer alone. The former wait
 	// for the latter at other peers, so the two must not share a bound.

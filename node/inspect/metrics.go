@@ -65,6 +65,7 @@ func (in *Inspector) metrics(s scrape.Sink) {
 	}
 	s.Counter("task_events_dropped_total",
 		"Finished task attempts evicted from the in-memory history.", float64(totals.Dropped))
+	in.droppedMetrics(s)
 
 	for state, k := range states {
 		s.Gauge("tasks", "Unfinished tasks at this peer, by state.", float64(k),

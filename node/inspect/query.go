@@ -172,6 +172,10 @@ func (in *Inspector) taskAttempts(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow
 	}
 	in.state.Unlock()
 	rows.Total = len(rows.Rows)
+	if rows.Total == 0 && in.book.Dropped(id.Job()).Attempts > 0 {
+		return nil, raygo.Fail(raygo.CodeRefused,
+			"there is no task %s here: it may be among the older attempts of its job that were dropped", q.ID)
+	}
 	if rows.Total == 0 {
 		return nil, raygo.Fail(raygo.CodeRefused, "there is no task %s here, or its events are turned off", q.ID)
 	}

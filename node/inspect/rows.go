@@ -103,7 +103,8 @@ func (in *Inspector) objectRow(v *sched.ObjectView, spilled spilledCopies) ipc.O
 
 func (in *Inspector) workerRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.WorkerRow], error) {
 	if slices.ContainsFunc(q.Filters, asksForDead) {
-		return filtered(q, in.deadWorkers(), in.redactWorkers(a))
+		return filteredHere(in, q, in.book.DeadWorkers(), in.droppedFrom(q, ipc.WorkerDead).Workers,
+			in.redactWorkers(a))
 	}
 	rows := in.workersNow()
 	in.meter.measure(rows)

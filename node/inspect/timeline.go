@@ -45,7 +45,10 @@ func (in *Inspector) answerTimeline(a *Asker, q *ipc.Query) (*ipc.Timeline, erro
 		a.Part(ipc.Marshal(&ipc.Timeline{Events: events[:traceEvents]}))
 		events = events[traceEvents:]
 	}
-	return &ipc.Timeline{Events: events, Peers: in.alone()}, nil
+	lost := in.book.Dropped(job)
+	// Its owner and its executor both have an attempt, so attempts are counted as in lists, at one of them.
+	dropped := ipc.Dropped{Attempts: in.forgotten(job, away), Spans: lost.Spans, Transfers: lost.Transfers}
+	return &ipc.Timeline{Events: events, Peers: in.alone(), Dropped: dropped}, nil
 }
 
 // timeline joins the histories of all peers, each in a lane of its own.
@@ -68,6 +71,8 @@ func (g *gathering) timeline(ctx context.Context, a *Asker) (*ipc.Timeline, erro
 				part.Events[i].PID = lanes[peer]
 			}
 		}
+		last.Dropped.Add(part.Dropped)
+		part.Dropped = ipc.Dropped{}
 		a.Part(ipc.Marshal(part))
 	})
 	last.Peers = g.answered()
@@ -97,7 +102,7 @@ func (in *Inspector) stream(a *Asker, q *ipc.Query) (*ipc.Stream, error) {
 	away := in.linked()
 	s.Book(in.book, away, in.seesInto(a))
 	stream, totals := s.Stream(in.id), in.book.Tallies(nil)
-	stream.First = totals.First
+	stream.First, stream.Dropped = totals.First, in.book.DroppedSince(job, stream.From.UnixNano())
 	if totals.First.After(stream.From) {
 		stream.Missing = totals.Missing
 		if totals.Dropped > 0 {

@@ -210,3 +210,18 @@ func TestOtherJobsLeaveTheOutputOfARunningOne(t *testing.T) {
 		}
 	}
 }
+
+func TestARunningJobKeepsTheNoticeOfItsRemovedOutput(t *testing.T) {
+	l, service := someLogs(t), raygo.NewJobID()
+	l.Spare(func(id raygo.JobID) bool { return id == service })
+	l.cut = append(l.cut, service)
+	for len(l.cut) < maxCut {
+		l.cut = append(l.cut, raygo.NewJobID())
+	}
+	for i := range maxLogFiles + 1 {
+		say(t, l, Worker{ID: msg.WorkerID(i + 1), Job: raygo.NewJobID()}, raygo.TaskID{}, "hello")
+	}
+	if got := l.OfJob(service).all(t); got != logGone || len(l.cut) != maxCut {
+		t.Errorf("got %q, with %d notices", got, len(l.cut))
+	}
+}

@@ -18,7 +18,8 @@ const (
 	leastCounted = 128 << 10
 	// maxWriting bounds the files that are open. One that was closed for this is opened again for its next line.
 	maxWriting = 256
-	// An empty file with a job's ID and cutSuffix says that some of its output was removed. The latest maxCut stay.
+	// An empty file with a job's ID and cutSuffix says that some of its output was removed. Beyond maxCut, those of
+	// ended jobs go first.
 	cutSuffix = ".cut"
 	maxCut    = 10_000
 )
@@ -79,8 +80,10 @@ func (l *Files) remove(f *logFile) {
 		l.cut = append(l.cut, f.job)
 		_ = os.WriteFile(l.cutFile(f.job), nil, 0o600) // or only this run knows
 	}
-	for ; len(l.cut) > maxCut; l.cut = l.cut[1:] {
-		_ = os.Remove(l.cutFile(l.cut[0]))
+	for len(l.cut) > maxCut {
+		i := max(0, slices.IndexFunc(l.cut, func(job raygo.JobID) bool { return !l.runs(job) }))
+		_ = os.Remove(l.cutFile(l.cut[i]))
+		l.cut = slices.Delete(l.cut, i, i+1)
 	}
 }
 

@@ -27,6 +27,7 @@ func (s *Scene) Add(part *ipc.Stream) {
 	s.stream.Lanes = append(s.stream.Lanes, part.Lanes...)
 	s.stream.Total += part.Total
 	s.stream.Missing += part.Missing
+	s.stream.Dropped.Add(part.Dropped)
 	if !part.First.IsZero() && (s.stream.First.IsZero() || part.First.Before(s.stream.First)) {
 		s.stream.First = part.First
 	}

@@ -169,6 +169,8 @@ type Stream struct {
 
 	// Missing counts the attempts that are no longer known, if From is before First.
 	Missing int `cbor:"7,keyasint,omitempty" json:"missing"`
+	// Dropped counts the spans, waits and transfers that are no longer known, if some may have ended after From.
+	Dropped Dropped `cbor:"9,keyasint,omitzero" json:"dropped,omitzero"`
 
 	Peers Asked `cbor:"8,keyasint" json:"peers"`
 }
@@ -275,6 +277,8 @@ type TaskDetail struct {
 	// Fetched is how long its arguments were on their way to the peer that ran it, and FetchedBytes their size.
 	Fetched      time.Duration `cbor:"8,keyasint,omitempty" json:"fetched_ns,omitempty"`
 	FetchedBytes int64         `cbor:"9,keyasint,omitempty" json:"fetched_bytes,omitempty"`
+	// Dropped counts the transfers that its job has lost, if its own may be among them.
+	Dropped Dropped `cbor:"10,keyasint,omitzero" json:"dropped,omitzero"`
 }
 
 // Bid is a peer's estimated time for a task, as of its placement.

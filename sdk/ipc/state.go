@@ -11,8 +11,8 @@ type Rows[R any] struct {
 	Peers     Asked `cbor:"4,keyasint" json:"peers"`
 	// Next is the Query.Page for the next page of tasks, or "" after the last.
 	Next string `cbor:"5,keyasint,omitempty" json:"next,omitempty"`
-	// Forgotten counts attempts that are too old to have a row, in the filtered job or in all jobs.
-	// Summaries still include them.
+	// Forgotten counts what has ended and is too old to have a row, in the filtered job or in all jobs.
+	// Summaries still include such attempts.
 	Forgotten int `cbor:"6,keyasint,omitempty" json:"forgotten,omitempty"`
 }
 
@@ -375,6 +375,24 @@ type Timeline struct {
 	Events []TraceEvent `cbor:"1,keyasint" json:"traceEvents"`
 	// Peers is in the last part. Viewers keep a trace's other keys as its metadata.
 	Peers Asked `cbor:"2,keyasint,omitzero" json:"peers,omitzero"`
+	// Dropped is in the last part too.
+	Dropped Dropped `cbor:"3,keyasint,omitzero" json:"dropped,omitzero"`
+}
+
+// Dropped counts the records that peers have dropped for newer ones, in the job that was asked for or in all jobs.
+type Dropped struct {
+	Attempts  int `cbor:"1,keyasint,omitempty" json:"attempts,omitempty"`
+	Spans     int `cbor:"2,keyasint,omitempty" json:"spans,omitempty"`
+	Waits     int `cbor:"3,keyasint,omitempty" json:"waits,omitempty"`
+	Transfers int `cbor:"4,keyasint,omitempty" json:"transfers,omitempty"`
+}
+
+// Add adds the counts of another peer.
+func (d *Dropped) Add(other Dropped) {
+	d.Attempts += other.Attempts
+	d.Spans += other.Spans
+	d.Waits += other.Waits
+	d.Transfers += other.Transfers
 }
 
 // TraceEvent is one event of the Chrome trace format.

@@ -29,8 +29,11 @@ func List[R any](p Printer, what string, rows ipc.Rows[R], columns []Column[R], 
 		Rows(w, rows.Rows, columns, detail)
 		fmt.Fprintln(w, Footer(what, len(rows.Rows), rows.Total, rows.Truncated, rows.Peers))
 		if rows.Forgotten > 0 {
-			fmt.Fprintln(w, Count(rows.Forgotten),
-				"older entries are no longer listed; 'raygo summary' counts them")
+			notice := "older entries are no longer listed"
+			if _, areTasks := any(rows.Rows).([]ipc.TaskRow); areTasks {
+				notice += "; 'raygo summary' counts them"
+			}
+			fmt.Fprintln(w, Count(rows.Forgotten), notice)
 		}
 		if rows.Next != "" {
 			fmt.Fprintln(w, "next page: --page", rows.Next)

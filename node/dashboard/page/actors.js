@@ -4,7 +4,7 @@ import { html, memo } from './ui.js';
 import { jobName, named, useAnswer } from './data.js';
 import { bytes, count, known, nanos, plural, shape } from './format.js';
 import { Logs } from './logs.js';
-import { Ago, Answered, Copy, Empty, Fact, Func, Group, Peer, State, Task, Took, Wrong, number } from './parts.js';
+import { Ago, Answered, Copy, Empty, Fact, Forgotten, Func, Group, Peer, State, Task, Took, Wrong, number } from './parts.js';
 import { job, to } from './route.js';
 import { Uses } from './uses.js';
 
@@ -59,7 +59,7 @@ function All({ state }) {
   const { value: list, error } = useAnswer(path(state ? [`state=${state}`] : []), 2000).value;
   if (!list) return error ? html`<${Wrong} error=${error} />` : html`<p class="soft">Loading…</p>`;
   if (list.total === 0 && !state) {
-    return html`<${Answered} peers=${list.peers} />
+    return html`<${Answered} peers=${list.peers} /><${Forgotten} list=${list} />
       <${Empty} title="No actors"><p>Actors appear here when a program creates them, and stay listed after they die.</p><//>`;
   }
   const choice = (name, title) => html`<a key=${name} href=${to('actors', '', { state: name })} aria-current=${state === name ? 'true' : null}>${title}</a>`;
@@ -67,7 +67,7 @@ function All({ state }) {
     <div class="bar"><div class="choice" role="group" aria-label="State">
       ${choice('', 'All')}${Object.entries(states).map(([name, [, title]]) => choice(name, title[0].toUpperCase() + title.slice(1)))}
     </div></div>
-    <${Wrong} error=${error} /><${Answered} peers=${list.peers} />
+    <${Wrong} error=${error} /><${Answered} peers=${list.peers} /><${Forgotten} list=${list} />
     <${ActorTable} list=${list} />`;
 }
 

@@ -4,7 +4,7 @@ import { html, memo } from './ui.js';
 import { ActorTable, path as actorsPath } from './actors.js';
 import { jobName, named, useAnswer } from './data.js';
 import { count, plural, shape } from './format.js';
-import { Ago, Answered, Copy, Empty, Fact, Peer, Took, Wrong, number, words } from './parts.js';
+import { Ago, Answered, Copy, Empty, Fact, Forgotten, Peer, Took, Wrong, number, words } from './parts.js';
 import { job, to } from './route.js';
 
 const mostGroups = 500; // rows of the table
@@ -44,7 +44,7 @@ function All() {
   const query = new URLSearchParams({ limit: mostGroups, ...job.value && { job: job.value } });
   const { value: list, error } = useAnswer(`api/placement_groups?${query}`, 2000).value;
   if (!list) return error ? html`<${Wrong} error=${error} />` : html`<p class="soft">Loading…</p>`;
-  return html`<${Wrong} error=${error} /><${Answered} peers=${list.peers} />
+  return html`<${Wrong} error=${error} /><${Answered} peers=${list.peers} /><${Forgotten} list=${list} />
     ${list.total === 0 ? html`<${Empty} title="No placement groups"><p>Placement groups appear here when a program reserves resources with one.</p><//>`
       : html`<section class="part">
         <div class="head"><h2>${plural(list.total, 'placement group')}</h2>

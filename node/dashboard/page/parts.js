@@ -125,6 +125,12 @@ export function Answered({ peers }) {
   return html`<p class="note warn">${peers.answered} of ${peers.asked} peers responded, so this data is incomplete.</p>`;
 }
 
+/** Forgotten says how many rows of a list the peers have dropped. */
+export function Forgotten({ list }) {
+  if (!list?.forgotten) return null;
+  return html`<p class="note">Older entries that are no longer listed: ${count(list.forgotten)}.</p>`;
+}
+
 /** Empty says why there is nothing to see, and what to do next. */
 export const Empty = ({ title, children }) => html`<div class="empty"><h2>${title}</h2>${children}</div>`;
 

@@ -138,7 +138,9 @@ function Missing({ answer }) {
     <${Answered} peers=${answer.peers} />
     ${answer.total > lanes && html`<p class="note">${count(lanes)} of ${count(answer.total)} lanes are drawn.</p>`}
     ${answer.missing > 0 && html`<p class="note">
-      ${plural(answer.missing, 'attempt')} in this range ${answer.missing === 1 ? 'is' : 'are'} no longer in the history.</p>`}`;
+      ${plural(answer.missing, 'attempt')} in this range ${answer.missing === 1 ? 'is' : 'are'} no longer in the history.</p>`}
+    ${answer.dropped && html`<p class="note">This range may be incomplete. The history has dropped ${
+      Object.entries(answer.dropped).map(([kinds, n]) => plural(n, kinds.slice(0, -1))).join(', ')}.</p>`}`;
 }
 
 // Nothing says that nothing ran, and leads to what ran last.

@@ -7,7 +7,7 @@ import { clock, count, exact, known, nanos, plural, running } from './format.js'
 import { byFunction } from './counts.js';
 import { Failures, failures } from './failures.js';
 import { FunctionTable, NoTasks } from './functions.js';
-import { Answered, Func, Peer, State, Task, Took, Wrong, groupOf, number, statesOf } from './parts.js';
+import { Answered, Forgotten, Func, Peer, State, Task, Took, Wrong, groupOf, number, statesOf } from './parts.js';
 import { go, job, route, to } from './route.js';
 
 const size = 100; // rows of a page
@@ -181,7 +181,7 @@ function View({ args }) {
   const { value, error, busy } = answer.value;
   if (!held.value || !shown.current || busy) shown.current = value;
   const list = shown.current;
-  if (list && list.total === 0 && !query.get('func') && !query.get('state') && query.getAll('filter').length === 0) return html`<${NoTasks} />`;
+  if (list && list.total === 0 && !list.forgotten && !query.get('func') && !query.get('state') && query.getAll('filter').length === 0) return html`<${NoTasks} />`;
   const whole = list && !list.truncated && !page;
   const longest = lengthOf(list?.rows ?? []);
   const last = new Map(); // attempts of tasks
@@ -189,7 +189,7 @@ function View({ args }) {
   const turn = (at) => { by.value = by.value?.at !== at ? { at, down: false } : by.value.down ? null : { at, down: true }; };
   return html`
     <div class="bar"><${States} chosen=${query.get('state')} /><${Chosen} /><${Find} /></div>
-    <${Wrong} error=${error} /><${Answered} peers=${list?.peers} />
+    <${Wrong} error=${error} /><${Answered} peers=${list?.peers} /><${Forgotten} list=${list} />
     <${OneFunction} name=${query.get('func')} />
     ${list && html`<section class="part">
       <div class="sheet scroll ${busy ? 'busy' : ''}" onPointerEnter=${() => { held.value = true; }} onPointerLeave=${() => { held.value = false; }}>

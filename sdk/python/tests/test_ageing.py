@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 from peers import Cluster, until, write
@@ -89,3 +90,15 @@ def test_long_jobs_outlast_many_short_ones(tmp_path, monkeypatch):
         assert notebook.returncode == 0
         first.raygo("wait", jobs["service"])
         first.drive(tmp_path / "actor", ACTOR % (str(tmp_path / "job"), ["late", "again"]))
+
+
+def test_a_timeline_counts_what_another_peer_has_dropped(tmp_path: Path) -> None:
+    with Cluster() as cluster:
+        owner = cluster.add("--max-events=10", isolated=False)
+        cluster.add("--max-events=10", "--resources=far=1", isolated=False)
+        script = """
+            far = raygo.remote(resources={"far": 1})(lambda: None)
+            raygo.get([far.remote() for _ in range(25)])
+            raygo.timeline()
+        """
+        assert "dropped 15 older records" in owner.drive(tmp_path, script).stderr

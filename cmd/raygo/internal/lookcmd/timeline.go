@@ -43,15 +43,13 @@ are named on stderr, and under the trace's key "peers".`,
 				if err := ipc.Unmarshal(body, &part); err != nil {
 					return err
 				}
-				all.Events, all.Peers = append(all.Events, part.Events...), part.Peers
+				all.Events, all.Peers, all.Dropped = append(all.Events, part.Events...), part.Peers, part.Dropped
 				return nil
 			})
 			if err != nil {
 				return err
 			}
-			if all.Peers.Answered < all.Peers.Asked || all.Peers.Cut {
-				fmt.Fprintln(cmd.ErrOrStderr(), "raygo: the timeline may be incomplete:", show.Answered(all.Peers))
-			}
+			tellGaps(cmd.ErrOrStderr(), &all)
 			if path == "" || path == "-" {
 				return writeTrace(cmd.OutOrStdout(), &all)
 			}
@@ -65,6 +63,20 @@ are named on stderr, and under the trace's key "peers".`,
 	}
 	cmd.Flags().StringVarP(&path, "output", "o", "", "`FILE` to write to (default standard output)")
 	return cmd
+}
+
+// tellGaps says what a timeline lacks.
+func tellGaps(w io.Writer, t *ipc.Timeline) {
+	if t.Peers.Answered < t.Peers.Asked || t.Peers.Cut {
+		fmt.Fprintln(w, "raygo: the timeline may be incomplete:", show.Answered(t.Peers))
+	}
+	if t.Peers.Kept {
+		fmt.Fprintln(w, "raygo: the timeline is from the history on disk, which has no spans or transfers")
+	}
+	if d := t.Dropped; d != (ipc.Dropped{}) {
+		fmt.Fprintf(w, "raygo: older records were dropped from the timeline (attempts: %s, spans: %s, transfers: %s)\n",
+			show.Count(d.Attempts), show.Count(d.Spans), show.Count(d.Transfers))
+	}
 }
 
 func writeTraceFile(path string, t *ipc.Timeline) error {

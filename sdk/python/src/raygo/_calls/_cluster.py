@@ -31,7 +31,7 @@ _BUNDLE_UNITS = 1000.0  # of the resource "bundle" that Ray gives each
 _AWAITED, _TRANSIENT, _OWNS = 54, 55, 56
 _BRIEF = 12  # of a Query
 _OWNER = 12  # of a JobRow
-_EVENTS, _PEERS = 1, 2  # of a Timeline
+_EVENTS, _PEERS, _DROPPED = 1, 2, 3  # of a Timeline
 _MISSING = 3  # of Asked
 _LOOPBACK = ("127.0.0.1", "::1")
 _EVENT = dict(enumerate(("name", "cat", "ph", "ts", "dur", "pid", "tid", "id", "bp", "args"), 1))
@@ -206,6 +206,9 @@ def timeline(filename: str | os.PathLike[str] | None = None) -> list[dict[str, A
     answer = session.query("timeline", session.job)
     if missing := answer.get(_PEERS, {}).get(_MISSING):
         warnings.warn(f"the timeline may be incomplete: {', '.join(missing)} did not answer", stacklevel=2)
+    dropped = sum(answer.get(_DROPPED, {}).values())
+    if dropped:
+        warnings.warn(f"the timeline may be incomplete: the peers have dropped {dropped} older records", stacklevel=2)
     rows = answer[_EVENTS] or []
     events = [{name: row[key] for key, name in _EVENT.items() if key in row} for row in rows]
     if filename is None:
