@@ -6,11 +6,15 @@ import (
 	"errors"
 	"iter"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/rigs/peertest"
+	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/simnet"
 )
@@ -127,6 +131,44 @@ func TestARetriedStreamIsComparedByValue(t *testing.T) {
 			}
 		}
 	})
+}
+
+var crashingRange = raygo.Gen2(crashingRangeFn)
+
+// crashingRangeFn yields three numbers and crashes once the gate is open. Its retry yields six, and begins at shift.
+func crashingRangeFn(ctx context.Context, gate string, shift int) iter.Seq2[int, error] {
+	return func(yield func(int, error) bool) {
+		attempt := raygo.Info(ctx).Attempt
+		for i := range 6 {
+			if attempt == 0 && i == 3 && awaitPath(ctx, gate) == nil {
+				os.Exit(1)
+			}
+			if !yield(i+attempt*shift, nil) {
+				return
+			}
+		}
+	}
+}
+
+func TestAStreamDoesNotMixTheItemsOfTwoProcesses(t *testing.T) {
+	ctx := peertest.Run(t, node.Config{CPUs: 1})
+	for shift, want := range [][]int{{0, 1, 2, 3, 4, 5}, {0, 1, 2}} {
+		gate := filepath.Join(t.TempDir(), "gate")
+		var got []int
+		var last error
+		for item, err := range crashingRange.Remote(ctx, gate, shift).Values(ctx) {
+			last = err
+			if err == nil {
+				got = append(got, item)
+			}
+			if len(got) == 3 {
+				touch(t, gate)
+			}
+		}
+		if !slices.Equal(got, want) || shift == 0 && last != nil || shift != 0 && !isChanged(last) {
+			t.Errorf("shifted by %d: %v, %v", shift, got, last)
+		}
+	}
 }
 
 func TestAStreamIsComparedAfterItsOwnerRestarts(t *testing.T) {

@@ -3,6 +3,8 @@ package behaviours
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -175,6 +177,26 @@ func TestACompleteLoopCancelsNothing(t *testing.T) {
 	})
 }
 
+func TestACallThatALoopHasMadeOnTheSideOutlastsIt(t *testing.T) {
+	ctx, gate := peertest.Run(t, node.Config{CPUs: 1}), filepath.Join(t.TempDir(), "gate")
+	var saves []raygo.Ref[bool]
+	try := func(ctx context.Context, n int) raygo.Ref[int] {
+		saves = append(saves, gated.Options(raygo.NumCPUs(0)).Remote(ctx, gate))
+		return square.Remote(ctx, n)
+	}
+	for _, err := range raygo.Each(ctx, try, []int{1, 2}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := raygo.Get(ctx, square.Remote(ctx, 3)); err != nil { // A cancel would have arrived by now.
+		t.Fatal(err)
+	}
+	for _, save := range saves {
+		wantRunning(ctx, t, save, gate)
+	}
+}
+
 var workInLoop = raygo.Func1(workInLoopFn)
 
 // workInLoopFn works for a minute while its second call runs, and returns when that work began.
@@ -216,4 +238,31 @@ func TestATaskKeepsItsCPUWhileItsLoopWorks(t *testing.T) {
 			}
 		}
 	})
+}
+
+var workAlone = raygo.Func2(workAloneFn)
+
+// workAloneFn works in the body of a loop whose second call still runs. It fails if another does so at that time.
+func workAloneFn(ctx context.Context, dir, name string) (bool, error) {
+	gate, busy := filepath.Join(dir, name), filepath.Join(dir, "busy")
+	for r, err := range raygo.Each(ctx, gated.Options(raygo.NumCPUs(0)).Remote, []string{"", gate}) {
+		if err == nil && r.Index == 0 {
+			err = os.Mkdir(busy, 0o700)
+			time.Sleep(200 * time.Millisecond)
+			err = errors.Join(err, os.Remove(busy), os.WriteFile(gate, nil, 0o600))
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+func TestTheBodiesOfLoopsTakeTurnsOnOneCPU(t *testing.T) {
+	t.Parallel()
+	ctx, dir := peertest.Run(t, node.Config{CPUs: 1}), t.TempDir()
+	both := []raygo.Ref[bool]{workAlone.Remote(ctx, dir, "a"), workAlone.Remote(ctx, dir, "b")}
+	if _, err := raygo.GetAll(ctx, both); err != nil {
+		t.Error(err)
+	}
 }

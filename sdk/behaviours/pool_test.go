@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/rigs/peertest"
+	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/simnet"
 )
@@ -144,4 +146,18 @@ func newScaleFn(context.Context) (*scale, error) { return &scale{}, nil }
 func (*scale) weigh(ctx context.Context, load []byte) ([]byte, error) {
 	_, err := sleepFn(ctx, time.Second)
 	return load, err
+}
+
+func TestALoopOverAPoolDoesWithoutTheActorThatHasNoPlace(t *testing.T) {
+	ctx := peertest.Run(t, node.Config{CPUs: 2})
+	pool, err := raygo.NewPool(ctx, 3, newNapper.Options(raygo.NumCPUs(1)).Remote)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pool.Close()
+	for _, err := range raygo.Each(ctx, takeNap.On(pool), make([]time.Duration, 50)) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 }

@@ -322,6 +322,20 @@ func TestRefs(t *testing.T) {
 	})
 }
 
+// Together the results exceed every store that they pass through.
+func TestResultsThatWereReadAndDroppedLeaveTheStore(t *testing.T) {
+	peertest.NeedsDriver(t, "the collector releases no refs of a worker inside the test's process")
+	p := peertest.Start(t, node.Config{CPUs: 1, ObjectStoreMemory: smallStore, SpillDir: "off"})
+	ctx := p.Driver()
+	for i := range 2 * smallStore >> 20 {
+		if _, err := raygo.Get(ctx, bigBlob.Remote(ctx, 1<<20)); err != nil {
+			t.Fatalf("result %d: %v", i, err)
+		}
+		runtime.GC()
+	}
+	holds(t, p, 0)
+}
+
 var withBad = raygo.Func2(withBadFn)
 
 func withBadFn(_ context.Context, b []byte, n int) (int, error) { return len(b) + n, nil }
