@@ -9,13 +9,14 @@ import time
 import numpy as np
 import pytest
 from peers import Cluster, Peer, until
+from settings import CPUS
 from waiting import DEADLINE, eventually
 
 import raygo
 from raygo._calls import _actors
 from raygo._objects import _session
 from raygo.exceptions import ActorUnavailableError, ObjectLostError
-from raygo.util import placement_group
+from raygo.util import get_placement_group, placement_group, remove_placement_group
 from raygo.util.scheduling_strategies import PlacementGroupSchedulingStrategy
 from raygo.util.state import get_actor
 
@@ -362,7 +363,7 @@ class Managing(Counting):
         self.hire("first", crashed)
 
     def hire(self, name, crashed=None):
-        group = placement_group([{"CPU": 0.5}], name=name)
+        group = placement_group([{"CPU": raygo.cluster_resources()["CPU"] / 2}], name=name)
         helper = Counter.options(name=name, scheduling_strategy=PlacementGroupSchedulingStrategy(group))
         self.kept[name] = helper.remote()
         get(self.kept[name].add.remote())
@@ -379,16 +380,17 @@ class Managing(Counting):
 
 
 @pytest.mark.parametrize("lifetime", [None, "detached"])
-def test_what_an_actor_has_made_follows_its_checkpoint(no_session, tmp_path, lifetime):
-    raygo.init("local", num_cpus=1)
+def test_what_an_actor_has_made_follows_its_checkpoint(session, tmp_path, lifetime):
     manager = raygo.remote(checkpoint=True, lifetime=lifetime)(Managing).remote(tmp_path / "in the constructor")
     given = get(manager.give_away.remote())
     get(manager.hire.remote("second", tmp_path / "in a call"))
     restart(manager)
     assert get([manager.ask.remote(), given.add.remote()]) == [[2, 2], 1]
-    if lifetime:
-        raygo.kill(manager)
-        eventually(lambda: raygo.available_resources().get("CPU") == 1)
+    raygo.kill(manager)
+    if not lifetime:  # these groups last as long as the job, which later tests share
+        for name in ("first", "second"):
+            remove_placement_group(get_placement_group(name))
+    eventually(lambda: raygo.available_resources().get("CPU") == CPUS)
 
 
 def test_what_was_made_since_the_last_interval_goes_unless_another_has_it(no_session):

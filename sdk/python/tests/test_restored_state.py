@@ -1,13 +1,19 @@
-"""A restored actor is the one that answered, or its user was warned. The actors are in testdata/restored.py."""
+"""A restored actor is the one that answered, or its user was warned. Most actors are in testdata/restored.py."""
 
+import io
 import json
+import logging
+import random
 import shutil
 import sys
+import threading
+import time
 from pathlib import Path
 
 import numpy as np
 import pytest
 from peers import run, write
+from waiting import DEADLINE, eventually
 
 import raygo
 from raygo.util.state import get_actor
@@ -60,3 +66,74 @@ def test_a_checkpoint_has_neither_constants_nor_what_lies_between_views(session)
     reader = Reader.remote()
     assert raygo.get(reader.read.remote()) == 7
     assert get_actor(reader._actor_id.hex()).checkpoint_bytes < 1000
+
+
+def steps_around_a_crash(cls):
+    actor = raygo.remote(checkpoint=True)(cls).remote()
+    before = raygo.get([actor.step.remote() for _ in range(2)], timeout=DEADLINE)
+    raygo.kill(actor, no_restart=False)
+    return before + raygo.get([actor.step.remote() for _ in range(2)], timeout=DEADLINE)
+
+
+def test_views_markers_and_class_attributes_outlast_a_crash(session):
+    unset = object()
+
+    class Trainer:
+        orders = []
+
+        def __init__(self):
+            self.weights, self.best = np.zeros(4), unset
+            self.layer = self.weights[:2]
+
+        def step(self):
+            self.layer += 1
+            self.orders.append("one")
+            return self.weights.sum(), len(self.orders), self.best is unset
+
+    assert steps_around_a_crash(Trainer) == [(2 * n, n, True) for n in range(1, 5)]
+
+
+def test_seeded_draws_go_on_after_a_crash(session):
+    class Player:
+        def __init__(self):
+            random.seed(1)
+            np.random.seed(1)
+
+        def step(self):
+            return random.random(), np.random.rand()
+
+    plain, of_numpy = random.Random(1), np.random.RandomState(1)
+    assert steps_around_a_crash(Player) == [(plain.random(), of_numpy.rand()) for _ in range(4)]
+
+
+def test_a_logger_and_a_memmap_write_to_their_files_after_a_crash(session, tmp_path):
+    class Auditor:
+        def __init__(self):
+            self.log = logging.getLogger("audit")
+            self.log.setLevel(logging.INFO)
+            self.log.addHandler(logging.FileHandler(tmp_path / "log"))
+            self.rows = np.memmap(tmp_path / "rows", "u1", "w+", shape=1)
+
+        def step(self):
+            self.log.info("a step")
+            self.rows += 1
+            self.rows.flush()
+            return (tmp_path / "log").read_text().count("a step"), (tmp_path / "rows").read_bytes()[0]
+
+    assert steps_around_a_crash(Auditor) == [(n, n) for n in range(1, 5)]
+
+
+@pytest.mark.needs_driver("it reads the driver's output")
+def test_the_driver_is_told_of_a_thread_that_no_restore_starts(session, monkeypatch):
+    @raygo.remote(checkpoint=True)
+    class Clock:
+        def __init__(self):
+            threading.Thread(target=self.tick, daemon=True).start()
+
+        def tick(self):
+            time.sleep(DEADLINE)
+
+    monkeypatch.setattr(sys, "stderr", screen := io.StringIO())
+    clock = Clock.remote()
+    eventually(lambda: "the thread that runs tick()" in screen.getvalue())
+    raygo.kill(clock)
