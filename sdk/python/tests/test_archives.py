@@ -70,6 +70,13 @@ def test_a_failed_download_is_explained_without_its_secrets(session, site):
     assert asked[0] == ("/none.zip?key=secret", "Basic YW5uOnNlY3JldA==")
 
 
+def test_an_empty_folder_of_a_working_dir_arrives(session, tmp_path):
+    (tmp_path / "checkpoints").mkdir()
+    (tmp_path / "settings.txt").touch()
+    look = raygo.remote(runtime_env={"working_dir": str(tmp_path)})(lambda: os.path.isdir("checkpoints"))
+    assert raygo.get(look.remote())
+
+
 def test_requirements_may_be_in_the_archive(session, site, tmp_path):
     (tmp_path / "app.zip").write_bytes(zipped({"app/requirements.txt": "\n".join(wheel(tmp_path / "wheels", 5))}))
     env = {"working_dir": f"{site[0]}/app.zip", "uv": ["-r ${RAY_RUNTIME_ENV_CREATE_WORKING_DIR}/requirements.txt"]}

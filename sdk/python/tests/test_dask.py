@@ -2,6 +2,9 @@
 
 import gc
 import operator
+import os
+import signal
+import threading
 
 import dask
 import dask.array
@@ -96,3 +99,28 @@ def test_after_an_error_no_more_nodes_start(tmp_path, persist):
     raygo.get(raygo.remote(num_cpus=4)(abs).remote(0))
     eventually(lambda: raygo.available_resources().get("CPU") == 4)
     assert sorted(path.name for path in tmp_path.iterdir()) == ["began", "ended", "go"]
+
+
+@pytest.mark.needs_driver("only a driver takes Ctrl-C")
+def test_after_an_interrupt_no_more_nodes_start(tmp_path):
+    def first():
+        (tmp_path / "began").touch()
+        eventually((tmp_path / "go").exists)
+
+    def interrupt():
+        eventually((tmp_path / "began").exists)
+        os.kill(os.getpid(), signal.SIGINT)
+
+    graph = {"first": (first,), "later": (lambda _: (tmp_path / "later").touch(), "first")}
+    before = signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job ignores it
+    try:
+        with pytest.raises(KeyboardInterrupt):
+            threading.Thread(target=interrupt).start()
+            ray_dask_get(graph, "later")
+    finally:
+        signal.signal(signal.SIGINT, before)
+    raygo.get(raygo.remote(abs).remote(0))  # the peer has read what was sent before
+    (tmp_path / "go").touch()
+    raygo.get(raygo.remote(num_cpus=4)(abs).remote(0))
+    eventually(lambda: raygo.available_resources().get("CPU") == 4)
+    assert not (tmp_path / "later").exists()

@@ -49,6 +49,16 @@ def test_the_arguments_of_a_call_outlast_it_in_a_child(session):
     assert raygo.get(saver.finish.remote()) == 6 * [0]
 
 
+def test_the_results_that_a_caller_has_dropped_last_in_its_children(session):
+    fork = multiprocessing.get_context("fork")
+    go, children = fork.Event(), []
+    for number in range(6):
+        children.append(fork.Process(target=check_later, args=(raygo.get(full.remote(number)), number, go)))
+        children[-1].start()  # which drops the arguments
+    go.set()
+    assert [child.join() or child.exitcode for child in children] == 6 * [0]
+
+
 def test_the_store_gets_its_room_back_when_the_child_ends(no_session):
     def pinned():
         command = ["raygo", f"--address={raygo._objects._session.current().address}", "list", "nodes", "--format=json"]

@@ -159,3 +159,9 @@ def test_an_actor_has_the_methods_of_its_built_in_base(session):
     stock = Stock.remote(apples=1)
     stock.update.remote(pears=2)
     assert raygo.get([stock.get.remote("apples"), stock.__getitem__.remote("pears")]) == [1, 2]
+
+
+def test_a_framework_may_set_the_name_of_a_remote_function(session):
+    double = raygo.remote(lambda x: 2 * x)
+    double._function_name = "stage 1"
+    assert raygo.get([double.remote(1), double.options(name="stage").remote(2)]) == [2, 4]

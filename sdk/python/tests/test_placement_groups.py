@@ -1,6 +1,9 @@
 """Placement groups, on one peer with four CPUs."""
 
 import os
+import pickle
+import subprocess
+import sys
 
 import pytest
 from waiting import DEADLINE, eventually
@@ -122,3 +125,28 @@ def test_a_task_goes_on_when_an_actor_has_taken_its_cpu(in_group):
     if group:
         remove_placement_group(group)
     eventually(lambda: raygo.available_resources().get("CPU") == 4)
+
+
+RANK = """
+import pickle, sys, raygo
+from raygo.util.scheduling_strategies import PlacementGroupSchedulingStrategy as Inside
+
+group = pickle.load(sys.stdin.buffer)
+raygo.init()
+rank = raygo.remote(lambda: raygo.util.get_current_placement_group().id.hex())
+print(raygo.get(rank.options(scheduling_strategy=Inside(group, 1)).remote()))
+"""
+
+
+def test_a_process_that_an_actor_starts_uses_the_actors_group():
+    @raygo.remote(num_cpus=1)
+    class Engine:
+        def start(self):
+            env = os.environ | {"RAY_ADDRESS": raygo.get_runtime_context().gcs_address}
+            own = pickle.dumps(get_current_placement_group())
+            return subprocess.check_output([sys.executable, "-c", RANK], input=own, env=env).decode()
+
+    group = placement_group([{"CPU": 1}] * 2)
+    engine = Engine.options(scheduling_strategy=Inside(group, 0)).remote()
+    assert raygo.get(engine.start.remote(), timeout=DEADLINE).split() == [group.id.hex()]
+    remove_placement_group(group)

@@ -40,6 +40,27 @@ def test_callers_of_a_busy_actor_do_not_all_get_a_process():
 
 
 @pytest.mark.long
+def test_callers_of_an_actor_that_is_still_loading_do_not_all_get_a_process():
+    @raygo.remote
+    class Model:
+        def __init__(self):
+            time.sleep(15)
+
+        def predict(self):
+            pass
+
+    @raygo.remote(num_cpus=CPUS)
+    def handle_file(model):
+        began = time.time()
+        raygo.get(model.predict.remote())
+        return began, time.time()
+
+    model = Model.remote()
+    spans = raygo.get([handle_file.remote(model) for _ in range(60)], timeout=DEADLINE)
+    assert most_at_once(spans) <= 2 * BLOCKED_PER_SLOT
+
+
+@pytest.mark.long
 def test_tasks_that_need_each_other_all_run_while_others_of_their_function_end():
     players = BLOCKED_PER_SLOT + 4
 
@@ -104,3 +125,10 @@ def test_a_task_merges_many_results_that_together_exceed_a_frame(count, size):
     part = raygo.remote(lambda i: i.to_bytes(size, "little"))
     merge = raygo.remote(lambda *parts: [int.from_bytes(part, "little") for part in parts])
     assert raygo.get(merge.remote(*map(part.remote, range(count))), timeout=DEADLINE) == list(range(count))
+
+
+@pytest.mark.long
+def test_several_tasks_each_take_all_results_of_a_wide_map():
+    results = list(map(raygo.remote(abs).remote, range(16_000)))
+    total = raygo.remote(lambda *parts: sum(parts))
+    assert raygo.get([total.remote(*results) for _ in range(8)], timeout=DEADLINE) == 8 * [sum(range(16_000))]

@@ -2,8 +2,12 @@
 
 import re
 import sys
+from unittest import mock
 
+from numpy.random import rand
 from peers import run, write
+
+import raygo
 
 PROGRAM = """
     import numpy as np
@@ -48,3 +52,13 @@ def test_each_function_whose_draws_repeat_is_named_once(tmp_path):
     said = run(sys.executable, write(tmp_path, {"main.py": PROGRAM, "seeded.py": SEEDED}) / "main.py").stderr
     named = sorted(re.findall(r"all workers of (\w+) draw the same", said))
     assert named == ["Player", "by_a_helper", "captured", "given", "imported", "of_a_module"]
+
+
+def test_the_caller_is_told_of_a_generator_that_it_has_captured(session):
+    @raygo.remote
+    def draw():
+        return rand()
+
+    with mock.patch("raygo._calls._notices.warn") as warn:  # caplog would not see an actor's process
+        raygo.get([draw.remote(), draw.remote()])
+    assert "draw the same random numbers" in warn.call_args.args[0]
