@@ -4,6 +4,7 @@ import json
 import subprocess
 import time
 
+import pytest
 from peers import PATIENCE, Cluster, until, write
 from test_files import write_at
 from test_submit_process import output_of, submit
@@ -99,6 +100,21 @@ def test_a_drain_after_an_undone_one_hands_the_files_over_again(tmp_path):
         first.raygo("drain", leaving.ready["id"], "--undo")
         (seen / "go").touch()
         output_of(first, job)
+        first.stop()
+        heir = cluster.add()
+        leaving.stop()
+        assert list(heir.home.rglob("model"))
+
+
+@pytest.mark.long
+def test_a_drain_that_times_out_has_handed_the_files_over(tmp_path):
+    with Cluster() as cluster:
+        first, leaving = cluster.add(cpus=0), cluster.add("--labels=host=model", "--drain-timeout=3s")
+        write_at(first, "model", tmp_path)
+        cluster.shared.chmod(0o777)
+        hold = f"touch {cluster.shared}/began; trap '' TERM; sleep 600"
+        submit(first, tmp_path, "--label-selector=host=model", "--", "sh", "-c", hold)
+        until((cluster.shared / "began").exists)
         first.stop()
         heir = cluster.add()
         leaving.stop()

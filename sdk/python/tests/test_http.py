@@ -273,3 +273,10 @@ def test_a_job_that_is_uploaded_again_finds_its_cached_results(first):
         said = first.output(entrypoint="python job.py", runtime_env={"working_dir": f"gcs://cached{number}.zip"})
         results += re.findall(r"got (\w+)", said)
     assert results[0] == results[1] and results[2].startswith("b")
+
+
+def test_a_server_takes_jobs_after_its_temporary_directory_was_cleaned(cluster, tmp_path):
+    server = Server(cluster, cluster.peers[0], TMPDIR=str(tmp_path))
+    for _ in range(2):
+        assert server.output(entrypoint="echo ran") == "ran\n"
+        run("find", tmp_path, "-mindepth", "1", "-delete")

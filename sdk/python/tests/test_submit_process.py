@@ -279,3 +279,22 @@ def test_a_program_is_told_why_its_task_waits(cluster, tmp_path, where):
     until(lambda: "unicorn" in peer.raygo("logs", job))
     assert peer.raygo("logs", job).count("from a task") == 1
     peer.raygo("cancel", "--force", job)
+
+
+@pytest.mark.long
+def test_those_who_wait_for_the_cpus_of_another_job_are_told(tmp_path):
+    script = """
+        import io
+        sys.stderr = io.StringIO()
+        ref = raygo.remote(abs).remote(0)
+        while "waiting for 1 CPU" not in sys.stderr.getvalue():
+            assert not raygo.wait([ref], timeout=0.5)[0]
+    """
+    with Cluster() as cluster:
+        peer = cluster.add()
+        running = submit(peer, tmp_path, "--num-cpus=1", "--", "sh", "-c", "echo began; sleep 600")
+        until(lambda: "began" in peer.raygo("logs", running))
+        queued = submit(peer, tmp_path, "--num-cpus=1", "--", "true")
+        peer.drive(tmp_path, script)
+        until(lambda: "CPU" in raygo(peer, "wait", queued, "--timeout=5s").stderr)
+        assert "WAITING" in next(line for line in peer.raygo("list", "jobs").splitlines() if queued in line)
