@@ -115,6 +115,24 @@ def test_submodules_need_no_import_and_public_names_are_where_ray_defines_them(t
 
 
 @pytest.mark.long
+def test_what_a_trial_writes_and_the_paths_that_tune_prints_outlast_the_program(tmp_path, monkeypatch):
+    program = """
+        from ray import tune
+        def trial(config):
+            open("model.pt", "w").close()
+            raise ValueError("a wrong setting")
+        ray.init(num_cpus=1)
+        tune.Tuner(trial, run_config=tune.RunConfig(log_to_file=True)).fit()
+    """
+    monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path))
+    monkeypatch.chdir(tmp_path)
+    done = run_text(tmp_path, program)
+    paths = re.findall(r"(?:Error file:|--logdir) (/[^\s`]+)", done.stdout + done.stderr)
+    assert paths and all(map(os.path.exists, paths)), paths
+    assert any(tmp_path.rglob("model.pt")) and any(tmp_path.rglob("stdout"))
+
+
+@pytest.mark.long
 def test_serve_keeps_to_max_replicas_per_node(tmp_path):
     program = """
         from ray import serve
