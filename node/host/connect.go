@@ -180,7 +180,8 @@ func (h *Host) askRelays(ctx context.Context, to peer.ID) peer.ID {
 	return ""
 }
 
-// AnswersRelay reports whether a peer answers any relay before ctx ends.
+// AnswersRelay reports whether a peer answers any relay. A relay without a path refuses at once, so only a silent one
+// delays the answer, by pathWait.
 func (h *Host) AnswersRelay(ctx context.Context, to peer.ID) bool {
 	if h.paths.Load() == nil {
 		return false

@@ -26,10 +26,6 @@ const (
 	// redial first.
 	probeFirst = 100 * time.Millisecond
 	probeEvery = 200 * time.Millisecond
-	// relayWait is how long relays have to contradict a refusal. The failure detector would not act on it sooner.
-	relayWait = 350 * time.Millisecond
-	// relayTrips lengthens that wait on a slow link, by so many times what the refusal took.
-	relayTrips = 4
 	// probeFor is how long a peer is probed, unless there is strain. The failure detector has decided by then.
 	probeFor = 2 * time.Second
 	// maxProbes bounds the peers that are probed at once. If more links end together, it is
@@ -166,32 +162,43 @@ func (w *roster) probe(ctx context.Context, id string, a *absence, listenAddrs [
 		probeUntil(ctx, func() bool { return w.m.redials(ctx, p) })
 		a.cancel()
 	})
-	var dialled time.Time
-	isRefused := probeUntil(ctx, func() bool {
-		dialled = time.Now()
-		return w.m.refusesAt(ctx, listenAddrs) && !w.m.host.IsAnswering(p)
-	})
-	if !isRefused {
+	isRefused := probeUntil(ctx, func() bool { return w.m.refusesAt(ctx, listenAddrs) && !w.m.host.IsAnswering(p) })
+	if !isRefused || w.livesDespiteRefusal(p) {
 		return
 	}
-	lives := w.m.answersRelay(p, relayWait+relayTrips*time.Since(dialled))
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	switch {
-	case a.over || w.m.host.IsAnswering(p):
-	case lives:
-		w.ignoreRefusals(id)
-	default:
+	if !a.over {
 		w.tell(&gossip.LinkDown{Peer: id, Refused: true})
+		w.reportLateRefusal(id) // The detector may have given the peer up while the relays were asked.
 	}
 }
 
-// ignoreRefusals records that a peer's addresses refuse connections although it lives.
-func (w *roster) ignoreRefusals(id string) {
+// livesDespiteRefusal reports whether a relay still reaches a peer, whose later refusals then do not count, or whether
+// the peer is connecting.
+func (w *roster) livesDespiteRefusal(p peer.ID) bool {
+	if !w.m.host.AnswersRelay(w.m.ctx, p) {
+		return w.m.host.IsAnswering(p) || w.m.ctx.Err() != nil
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if o := w.others[id]; o != nil {
+	if o := w.others[p.String()]; o != nil {
 		o.last.listenAddrs = nil
+	}
+	return true
+}
+
+// reportLateRefusal ends the wait for a peer that the detector has given up, once.
+func (w *roster) reportLateRefusal(id string) {
+	w.mu.Lock()
+	o := w.others[id]
+	isNews := o != nil && o.isDead() && len(o.last.listenAddrs) > 0
+	if isNews {
+		o.last.listenAddrs = nil
+	}
+	w.mu.Unlock()
+	if isNews {
+		w.m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: id, Reason: "nothing listens where it was", Refused: true})
 	}
 }
 
@@ -210,13 +217,6 @@ func (m *Mesh) redials(ctx context.Context, p peer.ID) bool {
 	m.host.ClearBackoff(p)
 	_, err := m.host.Network().DialPeer(network.WithForceDirectDial(ctx, "is anything there"), p)
 	return err == nil
-}
-
-// answersRelay reports whether a third peer still reaches a peer. It outlasts the probe, whose end would pass for a no.
-func (m *Mesh) answersRelay(p peer.ID, wait time.Duration) bool {
-	ctx, cancel := context.WithTimeout(m.ctx, wait)
-	defer cancel()
-	return m.host.AnswersRelay(ctx, p)
 }
 
 // refusesAt reports whether each of these addresses refuses a connection.
@@ -239,12 +239,12 @@ func (w *roster) dialFailed(id string, err error) {
 	w.mu.Lock()
 	o := w.others[id]
 	refuses := o != nil && o.isDead() && allRefuse(err, o.last.listenAddrs)
-	if refuses {
-		o.last.listenAddrs = nil
-	}
 	w.mu.Unlock()
-	if refuses {
-		w.m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: id, Reason: "nothing listens where it was", Refused: true})
+	if !refuses {
+		return
+	}
+	if p, err := peer.Decode(id); err == nil && !w.livesDespiteRefusal(p) {
+		w.reportLateRefusal(id)
 	}
 }
 

@@ -378,3 +378,24 @@ func TestAnActorOutlastsAFirewallThatAdmitsOnePeer(t *testing.T) {
 		})
 	}
 }
+
+func TestAnActorOutlastsARejectedLinkWhenTheOnlyRelayIsFar(t *testing.T) {
+	for _, isReset := range []bool{false, true} {
+		runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+			s.cluster("a", "b")
+			for _, name := range []string{"a", "b"} {
+				s.SetLink("first", name, hosts.Link{Latency: 150 * time.Millisecond, Bandwidth: hosts.LAN.Bandwidth})
+			}
+			ctx, _ := s.mustSession("a")
+			a := newTally.Options(s.onlyAt("b")).Remote(ctx)
+			s.counts(ctx, a, 1)
+			if isReset {
+				s.Shut("b", "a")
+			} else {
+				s.Reject()
+				s.Cut("a", "b")
+			}
+			s.countsUntil(ctx, a, 1, func() bool { return s.via("a", "b") == "first" })
+		})
+	}
+}
