@@ -15,13 +15,14 @@ import (
 // JSON, gob and CBOR skip a field that the new build's type lacks, so an upgrade would lose a renamed one in silence.
 // A field is suspect if the checkpoint has it, and a new checkpoint of the loaded state does not. But UnmarshalBinary
 // may have converted it. So the checkpoint is loaded once more without the field: if that gives the same state,
-// nothing has read it.
+// nothing has read it. If equal states give different checkpoints, as with a timestamp, every suspect counts as unread.
 
-// maxSuspects bounds the fields that are tried. Each costs one load of the state.
+// maxSuspects bounds the names that are tried, and the fields of each. Each field costs one load of the state.
 const maxSuspects = 16
 
-// suspects has, for the name of each suspect field, what makes a checkpoint without it.
-type suspects map[string]func() []byte
+// suspects has, for the name of each suspect field, what makes a checkpoint without it. Several structs may have a field
+// of that name.
+type suspects map[string][]func() []byte
 
 // Dropped names a field of a checkpoint that a state does not read. It returns "" if there is none, or if the encoding
 // is another. reload loads a checkpoint and saves its state, or returns nil. again is its result for the checkpoint.
@@ -38,9 +39,14 @@ func Dropped(state reflect.Type, checkpoint, again []byte, reload func([]byte) [
 	}
 	names := slices.Sorted(maps.Keys(found))
 	for _, name := range names[:min(len(names), maxSuspects)] {
-		if histogram(reload(found[name]())) == histogram(again) {
-			return name
+		for _, without := range found[name][:min(len(found[name]), maxSuspects)] {
+			if histogram(reload(without())) == histogram(again) {
+				return name
+			}
 		}
+	}
+	if len(names) > 0 && histogram(reload(checkpoint)) != histogram(again) {
+		return names[0]
 	}
 	return ""
 }
@@ -99,7 +105,7 @@ func (c codec) suspects(before, after []byte) suspects {
 	compare(reflect.ValueOf(old), reflect.ValueOf(now), missing)
 	found := suspects{}
 	for name, entries := range missing {
-		found[name] = func() []byte {
+		found[name] = append(found[name], func() []byte {
 			for _, e := range entries {
 				e.in.SetMapIndex(e.key, reflect.Value{})
 			}
@@ -108,7 +114,7 @@ func (c codec) suspects(before, after []byte) suspects {
 				e.in.SetMapIndex(e.key, e.value)
 			}
 			return b
-		}
+		})
 	}
 	return found
 }

@@ -91,6 +91,39 @@ func TestAFieldThatTheNewBuildDoesNotReadIsNamed(t *testing.T) {
 	}
 }
 
+func TestARenamedFieldIsNamedBesideANamesakeOrATimestamp(t *testing.T) {
+	type order struct{ Total int }
+	type account struct{ Number, Total int }
+	type renamed struct{ Number, Balance int }
+	old := struct {
+		Orders   map[int]order
+		Accounts map[string]account
+	}{map[int]order{1: {5}}, map[string]account{"ada": {1, 70}}}
+	for name, f := range map[string]format{"JSON": {json.Marshal, json.Unmarshal}, "gob": gobFormat} {
+		for _, tick := range []int{0, 1} {
+			now := 0
+			reload := func(b []byte) []byte {
+				var state struct {
+					Orders   map[int]order
+					Accounts map[string]renamed
+					SavedAt  int
+				}
+				if err := f.unmarshal(b, &state); err != nil {
+					t.Fatal(err)
+				}
+				now += tick
+				state.SavedAt = now
+				again, _ := f.marshal(state)
+				return again
+			}
+			checkpoint, _ := f.marshal(old)
+			if got := Dropped(reflect.TypeFor[tagged](), checkpoint, reload(checkpoint), reload); got != "Total" {
+				t.Errorf("%s, with a tick of %d: got %q, want Total", name, tick, got)
+			}
+		}
+	}
+}
+
 func FuzzGobFields(f *testing.F) {
 	sample, _ := gobFormat.marshal(oldBank)
 	f.Add(sample)

@@ -17,15 +17,23 @@ func suspectsInGob(before, after []byte) suspects {
 	if len(now) == 0 {
 		return found
 	}
-	for _, old := range gobFields(before) {
+	// A struct that is first met as the element of a map has no name. Only a count shows that one has lost a field.
+	earlier, surplus := gobFields(before), map[string]int{}
+	for _, f := range earlier {
+		surplus[f.name]++
+	}
+	for _, f := range now {
+		surplus[f.name]--
+	}
+	for _, old := range earlier {
 		hasStruct := slices.ContainsFunc(now, func(f gobField) bool { return f.of == old.of })
 		isSame := func(f gobField) bool { return f.name == old.name && (f.of == old.of || !hasStruct) }
-		if !slices.ContainsFunc(now, isSame) {
-			found[old.name] = func() []byte {
+		if !slices.ContainsFunc(now, isSame) || surplus[old.name] > 0 && (old.of == "" || !hasStruct) {
+			found[old.name] = append(found[old.name], func() []byte {
 				b := bytes.Clone(before)
 				b[old.at] = '_' // No exported field has such a name.
 				return b
-			}
+			})
 		}
 	}
 	return found
