@@ -22,6 +22,8 @@ class Part(NamedTuple):
     safe: list[tuple[str, str]]  # edits that must succeed
     risky: list[tuple[str, str]]  # edits that may be refused
     given: str = "None"  # by the caller
+    # Whether it has its state in a copy that travels by value. It is given once, since each copy resets that state.
+    is_in_script: bool = False
 
 
 ACCOUNT = "@dataclass(frozen=True)\nclass Account$:\n    number: int = 0\n    def fee(self): return 1"
@@ -116,6 +118,53 @@ PARTS = [
     Part(
         "def tax$(p): return p + 1", "[tax$, given]", "[f(1) for f in kept]", [("+ 1", "+ 2")], [("tax", "vat")], "tax$"
     ),
+    # What only the caller names travels by value, with its own copy of the globals.
+    Part("def score$(p): return p * 2", "given", "kept(10)", [("* 2", "* 3")], [], "score$"),
+    Part(
+        "def half$(p): return p // 2\n" + COLOR + "\nRULES$ = {Color$.RED: half$, (1, 2): lambda p: p + 7}",
+        "list(RULES$.values())",
+        "[rule(100) for rule in kept], kept[0] is RULES$[Color$.RED]",
+        [("// 2", "// 4"), ("+ 7", "+ 8")],
+        [],
+    ),
+    Part(
+        "class Order$:\n    class State(enum.Enum):\n        PAID = 1\n"
+        "    def __init__(self): self.state = self.State.PAID\n"
+        "    def is_paid(self): return self.state == Order$.State.PAID",
+        "given",
+        "kept.is_paid()",
+        [("= 1", "= 2")],
+        [("State", "Status")],
+        "Order$()",
+    ),
+    Part(
+        "SUMS$ = {'limit': 5}\nFEE$ = [1]\nclass Store$:\n    puts = 0\n"
+        "    def put(self):\n        SUMS$['ann'], Store$.puts = 70, 1000\n        return self\n"
+        "    def get(self): return SUMS$, Store$.puts, FEE$",
+        "given.put()",
+        "kept.get()",
+        [("[1]", "[2]")],
+        [(": 5", ": 6"), ("SUMS", "ALL")],
+        "Store$()",
+        is_in_script=True,
+    ),
+    Part(
+        "SEEN$ = []\ndef see$(*items): return SEEN$.extend(items) or SEEN$",
+        "given(1) and given",
+        "kept()",
+        [("or SEEN$", "or SEEN$ * 2")],
+        [("[]", "[0]")],
+        "see$",
+        is_in_script=True,
+    ),
+    Part(
+        "class Shelf$:\n    def __init__(self): self.items = {1: 2}\n"
+        "    def all(self): return dict(self.items).items()",
+        "Shelf$()",
+        "kept.all()",
+        [],
+        [("self.items", "self.stock")],
+    ),
     Part("START$ = 3", "defaultdict(lambda: START$)", "kept.default_factory()", [("3", "4")], [("START", "FIRST")]),
     Part(
         "def counter$(n):\n    def step(by):\n        nonlocal n\n        n += by\n        return n\n    return step\n"
@@ -144,12 +193,12 @@ class {name}:
     def answer(self, givens):
         return [self.fills, *(repr(answer(*pair)) for answer, *pair in zip([{answers}], self.kept, givens))]
 {more}
-ACTORS.append(({name}, [{givens}], {restarts}))
+ACTORS.append(({name}, [{givens}], [{again}], {restarts}))
 """
 START = """
 raygo.init(namespace="shop")
 answers = []
-for number, (cls, givens, restarts) in enumerate(ACTORS):
+for number, (cls, givens, _, restarts) in enumerate(ACTORS):
     actor = cls.options(name=str(number), lifetime="detached").remote()
     raygo.get(actor.fill.remote(givens))
     if restarts:
@@ -160,7 +209,7 @@ print(json.dumps(raygo.get(answers)))
 UPGRADE = """
 raygo.init(namespace="shop")
 outcomes = []
-for number, (cls, givens, restarts) in enumerate(ACTORS):
+for number, (cls, givens, again, restarts) in enumerate(ACTORS):
     actor = raygo.get_actor(str(number))
     try:
         actor = raygo.upgrade(actor, cls)
@@ -169,7 +218,7 @@ for number, (cls, givens, restarts) in enumerate(ACTORS):
     else:
         if restarts:
             raygo.kill(actor, no_restart=False)
-        answer = raygo.get(actor.answer.remote(givens))
+        answer = raygo.get(actor.answer.remote(again))
         fresh = cls.__ray_actor_class__()
         fresh.fill(givens)
         outcomes.append(["", answer, fresh.answer(givens)])
@@ -187,7 +236,7 @@ class Drawn(NamedTuple):
 
 def draw(rng, risky_count):
     def edited(part, edits):
-        return part, rng.choice(edits or [("", "")]), rng.random() < 0.3
+        return part, rng.choice(edits or [("", "")]), rng.random() < 0.3 and not part.is_in_script
 
     actors = [Drawn([edited(part, []) for part in PARTS], False, False, True)]
     actors += [Drawn([edited(part, part.safe) for part in PARTS], False, flag, flag) for flag in (False, True)]
@@ -202,7 +251,7 @@ def program(folder, actors, is_edited):
     """Write the modules, and return the script."""
     script = IMPORTS + "ACTORS = []\n"
     for number, actor in enumerate(actors):
-        kept = answers = givens = ""
+        kept = answers = givens = again = ""
         for index, (part, edit, is_in_module) in enumerate(actor.parts):
             texts = [part.definitions, part.kept, part.answer, part.given]
             texts = [(text.replace(*edit) if is_edited else text).replace("$", f"_{number}_{index}") for text in texts]
@@ -212,9 +261,12 @@ def program(folder, actors, is_edited):
             kept += f"lambda given: {texts[1]}, "
             answers += f"lambda kept, given: ({texts[2]}), "
             givens += f"{texts[3]}, "
+            again += "None, " if part.is_in_script else f"{texts[3]}, "
         is_new = is_edited and actor.is_renamed
         name, more = (f"Store{number}", "    def added(self): pass") if is_new else (f"Shop{number}", "")
-        script += ACTOR.format(name=name, more=more, kept=kept, answers=answers, givens=givens, restarts=actor.restarts)
+        script += ACTOR.format(
+            name=name, more=more, kept=kept, answers=answers, givens=givens, again=again, restarts=actor.restarts
+        )
     return script
 
 

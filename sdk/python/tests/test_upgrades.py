@@ -183,3 +183,32 @@ def test_keys_that_would_become_one_are_refused(session):
     actor = version()[1].remote(version()[0](1))
     with pytest.raises(RaySystemError, match="keys of the class Account are equal"):
         raygo.upgrade(actor, version()[1])
+
+
+PASSED = """
+    BALANCES = {}
+
+    class Store:
+        def add(self, who):
+            BALANCES[who] = BALANCES.get(who, 0) + 10
+            return BALANCES[who]
+
+    @raygo.remote(checkpoint=True, name="bank", lifetime="detached", get_if_exists=True)
+    class Bank:
+        def __init__(self, store):
+            self.store = store
+
+        def add(self):
+            return self.store.add("ann")
+
+    raygo.init(namespace="bank")
+    bank = Bank.remote(Store())
+    raygo.get(bank.add.remote())
+    print(raygo.get(raygo.upgrade(bank, Bank).add.remote()))
+"""
+
+
+def test_the_globals_of_an_object_that_the_constructor_got_outlast_each_upgrade():
+    with Cluster() as cluster:
+        peer = cluster.add()
+        assert [peer.drive(cluster.shared, PASSED).stdout for _ in range(3)] == ["20\n", "40\n", "60\n"]

@@ -9,6 +9,7 @@ import contextlib
 import dis
 import functools
 import importlib.machinery
+import importlib.util
 import itertools
 import sys
 from collections.abc import Iterator
@@ -87,18 +88,19 @@ def _instructions(code: CodeType) -> list[dis.Instruction]:
     return [each for each in dis.get_instructions(code) if each.opname != "EXTENDED_ARG"]
 
 
-def _with_inner(code: CodeType) -> Iterator[CodeType]:
+def with_inner(code: CodeType) -> Iterator[CodeType]:
+    """List some code and all the code inside it."""
     yield code
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            yield from _with_inner(constant)
+            yield from with_inner(constant)
 
 
 @functools.lru_cache(4096)
 def uses(code: CodeType) -> Uses:
     """Read from its instructions what some code refers to."""
     chains, assigned, imports = set(), set(), []
-    for steps in map(_instructions, _with_inner(code)):
+    for steps in map(_instructions, with_inner(code)):
         for index, step in enumerate(steps):
             if step.opname in ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS"):
                 end = index + 1
@@ -129,6 +131,11 @@ def find_own(module: str) -> importlib.machinery.ModuleSpec | None:
         return None
     places = [str(spec.origin)] if spec.has_location else list(spec.submodule_search_locations or ())
     return spec if places and not all(map(_search.is_installed, places)) else None
+
+
+def is_missing(module: str) -> bool:
+    """Say whether this process could not import a top-level module."""
+    return module not in sys.modules and importlib.util.find_spec(module) is None
 
 
 def compiled(spec: importlib.machinery.ModuleSpec) -> CodeType | None:

@@ -74,6 +74,8 @@ class Code:
         self._methods: dict[int, dict[str, FunctionType]] = {}  # of each class, by id()
         self._seen: dict[int, Any] = {}
         self._queue: deque[tuple[str, Any]] = deque()
+        # The items of dicts whose keys are no scalars. They come last, so the other labels are as in earlier releases.
+        self._deferred: deque[tuple[str, Any]] = deque()
         self._walk(cls)
         # The labels of the first walk. A later one also meets what the actor has made, which a restore would not find.
         self.loaded = dict(self.labels)
@@ -152,6 +154,8 @@ class Code:
                 for module in self._modules:
                     self._add_names(module, self.words)
             if not self._queue:
+                self._queue, self._deferred = self._deferred, self._queue
+            if not self._queue:
                 break
             path, value = self._queue.popleft()
             if type(value) not in SCALARS and id(value) not in self._seen:
@@ -159,6 +163,7 @@ class Code:
                 with contextlib.suppress(Exception):  # a proxy may answer any question with an error
                     self._visit(path, value)
         self._queue.clear()
+        self._deferred.clear()
 
     def _visit(self, path: str, value: Any) -> None:
         kind = type(value)
@@ -174,8 +179,9 @@ class Code:
         elif kind in (list, tuple):
             self._queue += ((f"{path}[{index}]", item) for index, item in enumerate(value[:MAX_ITEMS]))
         elif kind is dict:
-            items = itertools.islice(value.items(), MAX_ITEMS)
-            self._queue += ((f"{path}[{key!r}]", item) for key, item in items if type(key) in SCALARS)
+            for key, item in itertools.islice(value.items(), MAX_ITEMS):
+                if name := name_of_key(key):
+                    (self._queue if type(key) in SCALARS else self._deferred).append((f"{path}[{name}]", item))
         elif kind is object:
             self._label(path, value)
         elif self.is_own(kind.__module__):
@@ -258,12 +264,28 @@ class Code:
         self._queue.append((variable.label, variable.read()))
 
 
+def name_of_key(key: Any) -> str:
+    """Name the key of a dict alike in each version of the code, or return ""."""
+    if type(key) in SCALARS:
+        return repr(key)
+    if issubclass(type(key), enum.Enum):
+        return f"{type(key).__qualname__}.{key._name_}" if key._name_ else ""
+    if issubclass(type(key), type):
+        return str(key.__qualname__)
+    parts = list(map(name_of_key, key)) if type(key) is tuple else [""]
+    return ", ".join(parts) + "," if all(parts) else ""
+
+
+def is_attribute(name: str, value: Any) -> bool:
+    """Say whether a member of a class is data, and neither a method nor Python's own."""
+    return not (hasattr(type(value), "__get__") or name.endswith("__") or name == "_abc_impl")
+
+
 def _is_variable(scope: Scope, name: str) -> bool:
-    kind = type(scope.names.get(name))
-    is_method = scope.kind == "class attribute" and hasattr(kind, "__get__")
-    is_pythons = name.endswith("__") or name == "_abc_impl"
-    is_loaded_module = issubclass(kind, ModuleType) and name in scope.known
-    return not (is_method or is_pythons or is_loaded_module)
+    value = scope.names.get(name)
+    if issubclass(type(value), ModuleType) and name in scope.known:
+        return False
+    return is_attribute(name, value if scope.kind == "class attribute" else None)
 
 
 def _words_of_constructor(cls: type) -> set[str]:

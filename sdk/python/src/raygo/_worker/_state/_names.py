@@ -20,10 +20,10 @@ from typing import Any, NamedTuple
 
 from raygo._calls import _recipes
 from raygo._calls._fingerprint import IncomparableError, Walk
-from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of
+from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of, with_inner
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _fingerprint
-from raygo._worker._state._code import MAX_ITEMS, Code
+from raygo._worker._state._code import MAX_ITEMS, Code, name_of_key
 
 ACTOR = "the actor's class"  # an upgrade may rename it
 _MAX_NAMES = 16  # of one object
@@ -72,17 +72,32 @@ def outline(cls: Any) -> Outline:
 def assigned_in_constructor(cls: type) -> list[str]:
     """List the attributes that the constructors of a class and its bases set on `self`."""
     codes = [getattr(vars(base).get("__init__"), "__code__", None) for base in cls.__mro__]
-    return [name for code in codes if code and code.co_argcount for name in _assigned(code)]
+    steps = [step for code in codes if code and code.co_argcount for step in _on(code.co_varnames[0], code)]
+    return [step.argval for step in steps if step.opname == "STORE_ATTR"]
+
+
+def used_by_methods(cls: type) -> set[str]:
+    """Return the attributes that the methods of a class and its bases read or set on `self`."""
+    names: set[str] = set()
+    members = [member for base in cls.__mro__ for member in vars(base).values()]
+    for member in members:
+        members += [getattr(member, name) for name in WRAPPED.get(type(member), ())]
+        if type(member) is FunctionType:
+            members.append(vars(member).get("__wrapped__"))
+            codes = with_inner(member.__code__) if member.__code__.co_argcount else ()
+            names.update(step.argval for code in codes for step in _on(member.__code__.co_varnames[0], code))
+    return names
 
 
 @functools.lru_cache(1024)
-def _assigned(code: CodeType) -> list[str]:
-    names = []
-    for target, store in itertools.pairwise(dis.get_instructions(code)):
+def _on(variable: str, code: CodeType) -> list[dis.Instruction]:
+    """List the steps that take or set an attribute of a variable."""
+    steps = []
+    for target, step in itertools.pairwise(dis.get_instructions(code)):
         loaded = target.argval if isinstance(target.argval, tuple) else (target.argval,)  # one step may load two
-        if store.opname == "STORE_ATTR" and loaded[-1:] == code.co_varnames[:1]:
-            names.append(store.argval)
-    return names
+        if step.opname in ("STORE_ATTR", "LOAD_ATTR", "LOAD_METHOD") and loaded[-1:] == (variable,):
+            steps.append(step)
+    return steps
 
 
 def of_definition(value: Any) -> str:
@@ -262,7 +277,7 @@ class Names:
         kind = type(value)
         if kind is dict:
             items = itertools.islice(value.items(), MAX_ITEMS)
-            yield from ((f"[{key!r}]", item) for key, item in items if type(key) in SCALARS)
+            yield from ((f"[{name_of_key(key)}]", item) for key, item in items if name_of_key(key))
         elif kind in (list, tuple):
             for index, item in enumerate(value[:MAX_ITEMS]):
                 if self._may_lead_on(item):  # Its position counts only in a list that is as it was.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import enum
+import functools
 import gc
 import inspect
 import io
@@ -20,6 +21,8 @@ from raygo._calls._interface import KEEP, SCRIPT_CLASSES
 from raygo._calls._own_code import fields_of
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _names
+from raygo._worker._state._code import Code
+from raygo._worker._state._copies import Changes, Checksum, Copies
 from raygo._worker._state._manifest import Manifest
 from raygo._worker._state._names import Names, Outline
 
@@ -34,14 +37,20 @@ class MismatchError(Exception):
 class Upgrade:
     """Finds in this code what a checkpoint of other code refers to."""
 
-    def __init__(self, names: Names, manifest: Manifest, keywords: dict[str, Any]) -> None:
+    def __init__(self, names: Names, copies: Copies, manifest: Manifest, keywords: dict[str, Any]) -> None:
         """`keywords` are what the new program has sent with its class."""
         self._names = names
         self._code = names.code
+        self._copies = copies
         self._saved = manifest
-        # The pickled classes of the new program, by name. The actor's class need not lead to them.
-        self._script: dict[str, bytes] = keywords.get(SCRIPT_CLASSES, {})
-        self._kept = {label for name in keywords.get(KEEP, ()) for label in _labels_of(name, manifest)}
+        script = keywords.get(SCRIPT_CLASSES)
+        # The pickled classes and functions of the new program, by name. The actor's class need not lead to them.
+        self._script: dict[str, bytes] = pickle.loads(zlib.decompress(script)) if script else {}
+        self._of_script: dict[str, Any] = {}  # those that were unpickled
+        self._keep: list[str] = keywords.get(KEEP, [])
+        # What the actor has changed in the copies that callers have passed, by label. Each has its class, or None for a
+        # global, its first checksum and its value.
+        self._changes: list[tuple[str, type | None, Checksum, Any]] = []
         # The objects of the new code that must not get the saved content, by id().
         self.untouched: dict[int, Any] = {}
         # The label that each matched object has had, by id().
@@ -69,6 +78,11 @@ class Upgrade:
             instance = pickle.loads(data, buffers=buffers)
         self._check_attributes(instance)
         self._check_held(instance)
+        self._carry_changes()
+        labels = [*self._saved.initial, *self._saved.objects, *(label for label, *_ in self._changes)]
+        for name in self._keep:
+            if not any(_has_name(label, name) for label in labels):
+                raise MismatchError(f"cannot keep {name}: the state has no such global or class attribute")
         return instance
 
     def find(self, label: str) -> Any:
@@ -81,7 +95,7 @@ class Upgrade:
         if len(found) > 1:
             found = [each for each in found if self._names.about(each).digest == about.digest]
         if not found and outline:
-            found = self._in_script(outline)
+            found = self._in_script(outline.module, outline.name)
         if len(found) != 1 or self._matched.setdefault(id(found[0]), label) != label:
             shown = about.names[0] if about.names else label
             raise MismatchError(f"the state has {shown}, which has no certain match in the new code: keep its name")
@@ -89,16 +103,23 @@ class Upgrade:
             self._check_fields(outline, found[0])
         return found[0]
 
-    def _in_script(self, outline: Outline) -> list[Any]:
-        pickled = self._script.get(outline.name) if outline.module == "__main__" else None
-        if pickled == b"":
-            raise MismatchError(f"the state has {outline.name}, which could not be sent: name it in the actor's class")
-        return [pickle.loads(zlib.decompress(pickled))] if pickled else []
+    def _in_script(self, module: str, name: str) -> list[Any]:
+        outer, *inner = name.split(".")
+        if module != "__main__" or outer not in self._script or "<locals>" in inner:
+            return []
+        if not self._script[outer]:
+            raise MismatchError(f"the state has {outer}, which could not be sent: name it in the actor's class")
+        if outer not in self._of_script:
+            self._of_script[outer] = self._copies.load(self._script[outer])
+        try:
+            return [functools.reduce(getattr, inner, self._of_script[outer])]
+        except AttributeError:
+            raise MismatchError(f"the state has {name}, which the new {outer} lacks: keep its name") from None
 
     def namesake(self, outline: Outline, is_needed: bool) -> Any:
         """Return the new class for one that was saved with its code, or None if that is to stay."""
         name = f"{outline.module}.{outline.name}"
-        found = self._names.candidates([name]) or self._in_script(outline)
+        found = self._names.candidates([name]) or self._in_script(outline.module, outline.name)
         if len(found) > 1 or (is_needed and not found):
             raise MismatchError(f"the state has {name}, which has no certain match in the new code: keep its name")
         if not found:
@@ -112,6 +133,48 @@ class Upgrade:
         found = self.find(label)
         self.untouched[id(found)] = found
         return found
+
+    def function_of_script(self, name: str) -> Any:
+        """Return the new function for any other one of the old script, or None if that is to stay."""
+
+        def is_defined_so(function: Any) -> bool:
+            return type(function) is FunctionType and function.__code__.co_name == name
+
+        for found in self._names.candidates([f"__main__.{name}"]) or self._in_script("__main__", name):
+            undecorated = inspect.unwrap(found, stop=is_defined_so)
+            if is_defined_so(undecorated):
+                self.untouched[id(undecorated)] = undecorated
+                return undecorated
+        return None
+
+    def note_changes(self, copy: Any, changes: Changes) -> None:
+        """Take what the actor has changed in a caller's copy. `copy` is what stands for that in the new code."""
+        owner = None if type(copy) is FunctionType else copy
+        prefix = _names.of_definition(copy) if owner else copy.__module__
+        if owner is None or id(owner) in self.untouched:
+            self._changes += [(f"{prefix}.{name}", owner, *change) for name, change in changes.items()]
+
+    def _carry_changes(self) -> None:
+        """Give the new code those changes. Its classes and functions may each have their own copy of the globals."""
+        if not self._changes:
+            return
+        codes = [self._code, *map(Code, self.untouched.values())]
+        scopes = [each for code in codes for each in code.objects.values() if type(each) is dict]
+        for label, owner, first, value in self._changes:
+            module, _, name = label.rpartition(".")
+            found: list[Any] = [vars(owner)] if owner else [each for each in scopes if each.get("__name__") == module]
+            places = [place for place in found if first is None or name in place]
+            if not places:
+                raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
+            saved = self._copies.checksum(value)
+            for place in places:
+                is_unedited = name not in place or self._copies.checksum(place[name]) in (first, saved)
+                if not is_unedited and not self._is_kept(label):
+                    raise _changed_twice(label)
+                if owner:
+                    type.__setattr__(owner, name, value)
+                else:
+                    place[name] = value
 
     def instance(self, cls: type, label: str) -> Any:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
@@ -156,7 +219,10 @@ class Upgrade:
 
     def _stays(self, label: str, target: str) -> bool:
         """Say whether the user wants a saved value, or the new one differs only as it does in each run."""
-        return label in self._kept or _recipes.is_unedited(self._saved.recipes.get(label), self._names.recipe(target))
+        return self._is_kept(label) or _recipes.is_unedited(self._saved.recipes.get(label), self._names.recipe(target))
+
+    def _is_kept(self, label: str) -> bool:
+        return any(_has_name(label, name) for name in self._keep)
 
     def _is_edited_constant(self, label: str, target: str) -> bool:
         return _recipes.is_edited_constant(self._saved.recipes.get(label), self._names.recipe(target))
@@ -168,10 +234,7 @@ class Upgrade:
         if self._saved.changed is None:
             raise MismatchError(f"the new code changes {label}, and the actor may have too: upgrade it while it runs")
         if label in self._saved.changed:
-            raise MismatchError(
-                f"the actor has changed {label}, which is another in the new code: "
-                f"{_how_to_keep(label)}, and make any edit of it in a method"
-            )
+            raise _changed_twice(label)
 
     def _check_held(self, instance: Any) -> None:
         """An upgrade never edits the state. Nothing tells whether `self.plan = USUAL` means that value or that name."""
@@ -218,7 +281,7 @@ class Upgrade:
             problem = "keeps its fields in another order or form"
         elif old.fields and (unset := [name for name in added if not _has_default(cls, name)]):
             problem = f"has no plain default for the field {unset[0]}"
-        elif renamed := _renamed(old.attributes, cls, self._code.words):
+        elif renamed := _renamed(old.attributes, cls):
             problem = renamed
         else:
             return
@@ -226,16 +289,20 @@ class Upgrade:
 
     def _check_attributes(self, instance: Any) -> None:
         cls = type(instance)
-        if not self._converts(cls) and (renamed := _renamed(list(fields_of(instance)), cls, self._code.words)):
+        if not self._converts(cls) and (renamed := _renamed(list(fields_of(instance)), cls)):
             raise MismatchError(f"the new {cls.__name__} {renamed}: convert the state in __setstate__")
 
 
-def _labels_of(name: str, manifest: Manifest) -> list[str]:
-    """List the saved variables and objects that have a name such as "STATS" or "shop.Ledger.stats", and their parts."""
-    labels = [label for label in (*manifest.initial, *manifest.objects) if f".{name}." in f".{_names.plain(label)}."]
-    if not labels:
-        raise MismatchError(f"cannot keep {name}: the state has no such global or class attribute")
-    return labels
+def _has_name(label: str, name: str) -> bool:
+    """Say whether a variable or an object has a name such as "STATS" or "shop.Ledger.stats", or is a part of that."""
+    return f".{name}." in f".{_names.plain(label)}."
+
+
+def _changed_twice(label: str) -> MismatchError:
+    return MismatchError(
+        f"the actor has changed {label}, which is another in the new code: "
+        f"{_how_to_keep(label)}, and make any edit of it in a method"
+    )
 
 
 def _how_to_keep(label: str) -> str:
@@ -259,10 +326,10 @@ def _data_in(*roots: Any) -> dict[int, Any]:
     return found
 
 
-def _renamed(saved: list[str], cls: type, words: set[str]) -> str:
-    """Describe an attribute that no new code names, if the constructor sets one that is not saved."""
-    assigned = _names.assigned_in_constructor(cls)
-    unread = [name for name in saved if name not in words and name not in assigned]
+def _renamed(saved: list[str], cls: type) -> str:
+    """Describe an attribute that no new method uses, if the constructor sets one that is not saved."""
+    assigned, used = _names.assigned_in_constructor(cls), _names.used_by_methods(cls)
+    unread = [name for name in saved if name not in used and name not in getattr(cls, "__dataclass_fields__", ())]
     unread += [name for name in saved if isinstance(inspect.getattr_static(cls, name, None), property)]
     missing = [name for name in assigned if name not in saved]
     return f"does not use the saved attribute {unread[0]}, and expects {missing[0]}" if unread and missing else ""
