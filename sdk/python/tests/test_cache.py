@@ -548,3 +548,88 @@ def test_a_folder_counts_as_the_call_has_left_it(project, others, pause):
     """
     write(project.folder, {f"frames/{name}": "0" for name in ("out", *range(others))})
     project.run(script.replace("PAUSE", pause))
+
+
+EDITED = """
+    import importlib, pathlib, config
+
+    def edit(rate):
+        pathlib.Path("config.py").write_text(f"RATE = {rate}")
+
+    def cell():
+        print(raygo.get(cached(lambda: config.RATE).remote()))
+"""
+
+
+@pytest.mark.parametrize(
+    ("first", "later"),
+    [
+        ("edit(30); cell()", 2),
+        ("raygo.shutdown(); edit(30); raygo.init('local', num_cpus=1); cell()", 2),
+        ("cell(); edit(30); importlib.reload(config); cell()", 30),
+    ],
+)
+def test_a_module_that_is_edited_during_a_run_spoils_no_later_one(project, first, later):
+    project.env["PYTHONDONTWRITEBYTECODE"] = "1"
+    write(project.folder, {"config.py": "RATE = 2"})
+    project.run(f"{EDITED}    {first}")
+    write(project.folder, {"config.py": f"RATE = {later}"})
+    project.run(EDITED + "    cell()")
+    assert project.out == f"{later}\n"
+
+
+def test_a_worker_that_imports_an_edit_stores_nothing_for_the_former_code(project):
+    script = """
+    import pathlib, config
+    read = cached(lambda n: config.RATE)
+    edit = raygo.remote(lambda: pathlib.Path("config.py").write_text(EDIT) and 1)
+    print(raygo.get(read.remote(edit.remote())))
+    """
+    project.env["PYTHONDONTWRITEBYTECODE"] = "1"
+    for rate in (30, 2):
+        write(project.folder, {"config.py": "RATE = 2"})
+        project.run(script.replace("EDIT", f"'RATE = {rate}'"))
+        assert project.out == f"{rate}\n"
+
+
+def test_files_that_native_code_uses_count_if_an_array_or_the_result_names_them(project):
+    script = """
+    import pandas as pd, pyarrow
+    from pyarrow.csv import read_csv, write_csv
+    count = lambda files: sum(read_csv(str(file)).num_rows for file in files)
+
+    @cached
+    def prepare(n):
+        write_csv(pyarrow.table({"n": range(n)}), "work/table/part.csv")
+        return "work/table"
+
+    files = ["rows.csv"]
+    counts = [cached(count).remote(each) for each in (np.array(files), pd.Series(files * 200))]
+    counts.append(cached(lambda table: count(table.file)).remote(pd.DataFrame({"file": files})))
+    print(*raygo.get(counts), count([raygo.get(prepare.remote(ROWS)) + "/part.csv"]))
+    """
+    (project.folder / "work/table").mkdir(parents=True)
+    for rows in (1, 2, 1):
+        write(project.folder, {"rows.csv": "n\n" + "0\n" * rows})
+        project.run(script.replace("ROWS", str(rows)))
+        assert project.out == f"{rows} {200 * rows} {rows} {rows}\n"
+
+
+def test_the_fields_of_a_pydantic_validator_count(project):
+    script = """
+    from pydantic import BaseModel, field_validator
+
+    class Row(BaseModel):
+        name: str = ""
+        city: str = ""
+
+        @field_validator("FIELD")
+        @classmethod
+        def lower(cls, text):
+            return text.lower()
+
+    print(raygo.get(cached(lambda: ran("parse") or Row(city="ROME").city).remote()))
+    """
+    for field, city, calls in (("name", "ROME", ["parse"]), ("city", "rome", ["parse"]), ("city", "rome", [])):
+        assert project.run(script.replace("FIELD", field)) == calls
+        assert project.out == f"{city}\n"

@@ -56,6 +56,14 @@ SETTINGS = [
     ("", "open('data@.txt').read()"),
     ("", "json.loads(pathlib.Path(__file__).with_name('data@.txt').read_text())"),
     ("DATA@ = 'data@.txt'", "subprocess.check_output(['cat', DATA@], text=True)"),
+    ("from os import environ as env", "env['RATE@']"),
+    ("", "os.path.expandvars('${RATE@}')"),
+    ("SCRIPT@ = 'whole@.py'", "subprocess.check_output(['cat', SCRIPT@], text=True)"),
+    ("", "subprocess.getoutput('cat <data%d.txt' % int('@'))"),
+    ("import by_name@", "by_name@.of_module('RATE')"),
+    ("import by_name@", "by_name@.of_query()"),
+    ("def late@():\n    sys.path.append('space@')\n    import hidden@\n    return hidden@.RATE", "late@()"),
+    ("TABLE@ = {n: (n, [{'rate': VALUE if n == 7 else 0}]) for n in range(1001)}", "TABLE@[7]"),
     ("", "open('data%d.txt' % int('@')).read()"),
     ("", "sorted(os.listdir('folder@'))"),
 ]
@@ -101,7 +109,7 @@ LAZY_HELPERS = [
 
 IMPORTS = """
 import abc, argparse, contextlib, dataclasses, datetime, enum, functools, importlib, json, logging, os, pathlib, re
-import collections, glob, linecache, subprocess, threading, typing
+import collections, glob, linecache, subprocess, sys, threading, typing
 import numpy as np
 """
 IN_MODULE = """
@@ -142,6 +150,15 @@ def by_global():
     return _rate
 by_cache(), by_global()
 """
+BY_NAME = """
+import sys
+RATE = VALUE
+def of_module(name):
+    return getattr(sys.modules[__name__], name)
+def of_query():
+    import pandas
+    return len(pandas.DataFrame({"n": range(5)}).query("n < ^RATE"))
+"""
 TASK = """
 ^raygo.remote(memoize="v1", OPTIONS)
 def task@(x):
@@ -159,14 +176,19 @@ def draw(rng, setting, helpers):
     """Return the files of a program. Its part of the script has the name ""."""
     text, expression = setting
     # What one program has loaded would make the calls of all others in its worker run again, and hide their faults.
-    options = "runtime_env={'env_vars': {'OWN': '@'}}" if re.search("txt|listdir|import_|early", expression) else ""
+    options = (
+        "runtime_env={'env_vars': {'OWN': '@'}}"
+        if re.search("txt|listdir|import_|early|hidden", text + expression)
+        else ""
+    )
     files = {"config@.py": "RATE = VALUE\nUNUSED = OTHER", "data@.txt": "VALUE", "folder@/VALUE": ""}
     files |= {"whole@.py": "RATE = VALUE", "space@/inner.py": "RATE = VALUE"}
     files |= {"setup@.py": SETUP, "early@.py": EARLY, "runs@/a/VALUE.txt": ""}
+    files |= {"by_name@.py": BY_NAME, "space@/hidden@.py": "RATE = VALUE"}
     for depth, (definition, call) in enumerate(helpers):
         text += "\n" + definition.replace("@", f"@_{depth}").replace("INNER", expression)
         expression = call.replace("@", f"@_{depth}")
-        if rng.random() < 0.4 and "import_module" not in text:  # with that, each loaded module counts as a file
+        if rng.random() < 0.4 and not re.search("import_module|hidden", text):  # each loaded module would count
             files[f"lib@_{depth}.py"] = f"{IMPORTS}{text}\n{IN_MODULE.replace('INNER', expression)}"
             text, expression = f"import lib@_{depth}", f"lib@_{depth}.entry()"
     return files | {"": f"{text}\n{TASK.replace('INNER', expression).replace('OPTIONS', options)}\n"}

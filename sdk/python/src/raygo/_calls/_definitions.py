@@ -12,6 +12,7 @@ import enum
 import functools
 import importlib.util
 import inspect
+import re
 import sys
 import types
 from collections import Counter, deque
@@ -29,6 +30,10 @@ _BOOKKEEPING = frozenset(
     "__module__ __qualname__ __firstlineno__ __static_attributes__ __slotnames__ __slots__ _abc_impl "
     "__annotate_func__ __annotations__ __annotations_cache__".split()
 )
+# With these, code can read any global of its module.
+_REFLECTION = (("globals",), ("eval",), ("exec",), ("sys", "modules"))
+# These methods of pandas take globals from their caller by the names in a text, as in `df.query("age > @LIMIT")`.
+_EVALUATORS = frozenset(("query", "eval"))
 
 
 class Reach(Walk):
@@ -39,10 +44,14 @@ class Reach(Walk):
         super().__init__(content_of)
         self._root = root
         self.parts: dict[str, bytes] = {}
+        self.modules: set[str] = set()  # the imported ones that the walk has entered
+        # Whether the code imports a module that this process cannot find, but a worker may.
+        self.has_unknown_import = False
         self._waiting: deque[tuple[str, Callable[[], Any]]] = deque()
         self._namesakes: Counter[str] = Counter()
         self._followed: set[object] = set()
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
+        self._evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
 
     def whole(self, value: Any) -> bytes:
         """Return the digest of a value with all its parts. Raises IncomparableError."""
@@ -56,7 +65,14 @@ class Reach(Walk):
             while self._bases and "__subclasses__" in self.words:
                 base = self._bases.pop()
                 self._add(f"the subclasses of {base.__qualname__}", functools.partial(type.__subclasses__, base))
+            if not self._waiting:
+                self._globals_in_texts()
         return digest + b"".join(self.parts.values())
+
+    def _globals_in_texts(self) -> None:
+        for scope in self._evaluating.values():
+            for name in sorted({word for text in self.texts for word in re.findall(r"@(\w+)", text)}):
+                self._global(scope, (name,))
 
     def _add(self, name: str, content: Callable[[], Any]) -> bytes:
         """Make a part, and return the digest of its name."""
@@ -104,8 +120,10 @@ class Reach(Walk):
     def _function(self, function: types.FunctionType) -> Any:
         scope, uses = function.__globals__, _own_code.uses(function.__code__)
         self._setup(str(scope.get("__name__")))
+        if not _EVALUATORS.isdisjoint(function.__code__.co_names):
+            self._evaluating[id(scope)] = scope
         for chain in uses.chains:
-            if chain[0] in ("globals", "eval", "exec"):
+            if chain[:1] in _REFLECTION or (chain[:2] in _REFLECTION and ("__name__",) in uses.chains):
                 self._all_globals(scope)
             elif not (chain[0] in uses.assigned and _is_loaded_lazily(scope, chain[0])):
                 self._global(scope, chain)
@@ -121,6 +139,7 @@ class Reach(Walk):
             return
         if not self._is_followed(module):
             return
+        self.modules.add(module)
         version = _top_level.version(module)
         if effects := _top_level.effects(module, version):
             self._add(f"the top level of {module}", lambda: self._effects(effects, vars(sys.modules[module])))
@@ -176,6 +195,7 @@ class Reach(Walk):
             return
         name = importlib.util.resolve_name(statement.module, package)
         spec = _own_code.find_own(name)
+        self.has_unknown_import |= spec is None and _own_code.is_missing(name.partition(".")[0])
         if spec is None or not self._is_first((name, statement.names)):
             return
         if "." in name and (not statement.names or name.rpartition(".")[0] not in sys.modules):
@@ -263,4 +283,7 @@ def _declarations(cls: Any) -> list[Any]:
         declared.append((field.name, field.default, field.default_factory, field.metadata))
     for field in names.get("__attrs_attrs__", ()):
         declared.append((field.name, field.default, field.converter, field.validator))
+    if decorators := names.get("__pydantic_decorators__"):
+        tables = _own_code.fields_of(decorators).values()
+        declared += [(name, each.info) for table in tables for name, each in table.items()]
     return [*declared, names.get("__pydantic_fields__"), names.get("__private_attributes__")]

@@ -11,7 +11,9 @@ from __future__ import annotations
 import functools
 import hashlib
 import io
+import itertools
 import marshal
+import os
 import pickle
 import sys
 import types
@@ -27,6 +29,9 @@ _MARSHAL = 2  # the last version of the format that does not note which objects 
 _CODE_FLAGS = 0x2AC  # those of *args, **kwargs, generators and coroutines
 _CHUNK = 16 << 20  # bytes of an array that are copied at a time, if it is not contiguous
 _MAX_TEXTS = 10_000  # that a walk lists
+_NESTED = frozenset((tuple, list, dict))
+# Above _MANY items, a container of plain data is hashed at once. It has so many levels and items at most.
+_MANY, _MAX_LEVELS, _MAX_PLAIN = 1000, 8, 20_000_000
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
 SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
 _SERVICE_CLASSES = ("multiprocessing.synchronize.", "os._Environ", "weakref.Weak", "_weakrefset.", "filelock.")
@@ -94,7 +99,7 @@ class Walk:
                 if str in kinds:
                     value = cls(self._text(each) if type(each) is str else each for each in value)
                 return _hash(b"scalars", marshal.dumps(value, _MARSHAL))
-            return self._ordered(cls.__name__, value)
+            return (len(value) > _MANY and self._of_plain_data(value)) or self._ordered(cls.__name__, value)
         if cls in (set, frozenset):
             return self._unordered(cls.__name__, value)
         if cls in (dict, types.MappingProxyType):
@@ -116,6 +121,25 @@ class Walk:
             return content or _hash(b"ref", b"%d" % self.refs.setdefault(value, len(self.refs)))
         return self._of_instance(value)
 
+    def _of_plain_data(self, table: Any) -> bytes:
+        """Hash nested lists, tuples and dicts of scalars, or return no bytes. Item by item that takes far longer."""
+        items, texts = table, []
+        for _ in range(_MAX_LEVELS):
+            kinds = set(map(type, items))
+            if not kinds <= _FLAT | _NESTED:
+                return b""
+            texts += [each for each in items if type(each) is str] if str in kinds else ()
+            nested = [each for each in items if type(each) in _NESTED] if kinds & _NESTED else []
+            if not nested:
+                self.texts.update(texts[: max(0, _MAX_TEXTS - len(self.texts))])
+                if any(_repeatable.original(text) != text for text in texts if text[:1] == "/"):
+                    return b""
+                return _hash(b"plain data", marshal.dumps(table, _MARSHAL))
+            if sum(map(len, nested)) > _MAX_PLAIN:
+                return b""
+            items = list(itertools.chain(*nested, *(each.values() for each in nested if type(each) is dict)))
+        return b""
+
     def _ordered(self, kind: str, parts: Iterable[Any]) -> bytes:
         return _hash(kind.encode(), b"".join([self._of(part) for part in parts]))
 
@@ -133,6 +157,8 @@ class Walk:
     def _of_function(self, function: types.FunctionType) -> bytes:
         """A decorator's wrapper has the name of the function inside, and counts with what it has captured."""
         module = function.__globals__.get("__name__")
+        if module in ("os", "posixpath", "importlib"):  # Their names say what code reads, also under an alias.
+            self.words.add(function.__name__)
         if module == function.__module__ and _reducers.has_name(function):
             return self._ordered("function", [f"{module}:{function.__qualname__}".encode()])
         if module == "functools" and hasattr(function, "registry"):
@@ -155,6 +181,8 @@ class Walk:
         cls = type(value)
         if cls is types.CellType:
             return self._ordered("cell", [_own_code.contents(value)])
+        if cls is type(os.environ):
+            self.words.add("environ")
         if _is_service(value):
             return self._ordered("service", [])
         if cls.__module__.startswith("pathlib") and hasattr(cls, "__fspath__"):

@@ -2,28 +2,32 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import hashlib
 import inspect
 import os
+import re
 import sys
 import types
 import weakref
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from raygo._calls import _call, _fingerprint, _notices, _paths
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
-from raygo._env import _runtime_env
-from raygo._objects import _reducers, _repeatable, _store, _values
+from raygo._env import _late, _parent, _runtime_env, _search
+from raygo._objects import _cached, _reducers, _repeatable, _store, _values
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
 from raygo._protocol import _wire
 
 _MAX_TEXT = 1000  # characters of a function's name or file; a longer one loses its beginning
-_READS_VARIABLES = ("environ", "getenv")
+_READS_VARIABLES = ("environ", "getenv", "expandvars")
+_VARIABLE_IN_TEXT = re.compile(r"\$\{?(\w+)")
+_IMPORTS_BY_NAME = ("import_module", "__import__", "resolve_name")
 _MAX_PATHS = 256  # among a function's settings that workers try
 _MAX_KNOWN = 1024  # definitions in arguments whose digests are kept
 # These variables differ between runs, and describe a job or a machine.
@@ -71,7 +75,7 @@ class Memo:
         self.definition = {
             _wire.MEMO_PARTS: _shown(walk.parts | {name: walk.digest(value) for name, value in around.items()}),
             _wire.MEMO_PATHS: [_repeatable.path(path).encode(errors="replace") for path in paths[:_MAX_PATHS]],
-            _wire.MEMO_IMPORTS: not walk.words.isdisjoint(("import_module", "__import__", "resolve_name")),
+            _wire.MEMO_IMPORTS: walk.has_unknown_import or not walk.words.isdisjoint(_IMPORTS_BY_NAME),
         }
 
     def _warn(self, why: str) -> None:
@@ -82,6 +86,9 @@ class Memo:
     def describe(self, session: Session, args: tuple[Any, ...], kwargs: dict[str, Any]) -> _call.Description | None:
         """Describe a call. Return None, with a warning, if a later run could not recognize it."""
         if self._digest is None:
+            return None
+        if _late.watch and _late.watch.drift.reloaded:
+            self._warn(f"its workers may have an older {_late.watch.drift.reloaded}: call shutdown() and init()")
             return None
         refs = self._refs
         if not kwargs and not self._reads_variables and _values.SCALARS.issuperset(map(type, args)):
@@ -132,12 +139,26 @@ def _surroundings(walk: Reach) -> dict[str, Any]:
     """Return what the code of a walk may read from its process. Workers inherit all that from the program."""
     found: dict[str, Any] = {}
     if not walk.words.isdisjoint(_READS_VARIABLES):
-        names = sorted(walk.texts.intersection(os.environ))
+        spelled = walk.texts.union(*(_VARIABLE_IN_TEXT.findall(text) for text in walk.texts if "$" in text))
+        names = sorted(spelled.intersection(os.environ))
         found |= {f"${name}": os.environ[name] for name in names if not name.startswith(_UNSTEADY)}
     if not walk.words.isdisjoint(("argv", "parse_args", "parse_known_args")):
         found["the command line"] = sys.argv[1:]
     if not walk.words.isdisjoint(("getcwd", "cwd")):
         found["the working directory"] = os.getcwd()
+    if walk.modules and _parent.VARIABLE not in os.environ:
+        found |= _edited_modules(walk.modules)
+    return found
+
+
+def _edited_modules(names: Iterable[str]) -> dict[str, bytes]:
+    """Hash the files that are newer than this program. It may have imported one version, and its workers another."""
+    found = {}
+    for name, file in sorted(_search.own_modules(names).items()):
+        with contextlib.suppress(OSError):  # as in a zip file
+            if os.stat(file).st_mtime_ns > _cached.BEGAN:
+                with open(file, "rb") as source:
+                    found[f"the file of {name}, edited during a run"] = hashlib.sha256(source.read()).digest()
     return found
 
 

@@ -68,10 +68,22 @@ def _first_parts(value: Any) -> Any:
 
 
 def _parts(value: Any) -> Any:
+    if _is_array_of_texts(value) and len(value) > _MANY and not _may_list_files(_sample_of(value)):
+        return ()
     is_large = issubclass(type(value), (dict, list, tuple, set, frozenset)) and len(value) > _MANY
     if is_large and not _may_list_files(value):
         return ()
     return _all_parts(value)
+
+
+def _is_array_of_texts(value: Any) -> bool:
+    """Say whether a value is an array of numpy, or a column of pandas, that can hold paths."""
+    is_array = str(type(value).__module__).partition(".")[0] in ("numpy", "pandas") and hasattr(type(value), "tolist")
+    return is_array and getattr(value, "ndim", 0) > 0 and value.dtype.kind in "OUT"
+
+
+def _sample_of(array: Any) -> Any:
+    return getattr(array, "iloc", array)[:: len(array) // _SAMPLE].tolist()
 
 
 def _all_parts(value: Any) -> Any:
@@ -80,6 +92,10 @@ def _all_parts(value: Any) -> Any:
         return itertools.chain(dict.values(value), dict.keys(value))
     if issubclass(kind, (list, tuple, set, frozenset)):
         return value
+    if _is_array_of_texts(value):
+        return value.tolist()
+    if kind is getattr(sys.modules.get("pandas"), "DataFrame", None):
+        return [column for _, column in itertools.islice(value.items(), _MANY)]
     if kind.__name__.endswith("Namespace") or _own_code.is_own(kind.__module__):
         return _own_code.fields_of(value).values()
     return ()

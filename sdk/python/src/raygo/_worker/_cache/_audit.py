@@ -9,14 +9,16 @@ import glob
 import importlib.util
 import itertools
 import os
+import re
 import sys
 import time
 from types import FrameType
 from typing import Any
 
 from raygo import _platform
-from raygo._calls import _own_code
+from raygo._calls import _own_code, _paths
 from raygo._env import _runtime_env, _search
+from raygo._objects import _cached
 from raygo._worker._cache import _conditions
 from raygo._worker._cache._conditions import MAX_FILES, Version
 from raygo._worker._cache._retained import Stack
@@ -28,6 +30,8 @@ _EVENTS = _GLOBS | _STARTS | set("open os.rename os.link os.symlink os.listdir o
 _HOUSEKEEPERS = ("importlib._", "importlib.metadata", "_frozen_importlib", "zipimport")
 _SOURCE_READERS = ("linecache", "tokenize")
 _LOGGERS = ("logging", "loguru")
+# The words of a command line. A shell's `>> FILE` is one word, so that log names no file.
+_WORD = re.compile(r"(?:>>\s*)?[^\s'\"<>|;&=()]+")
 _FEW = 32  # retained files
 _MAX_FUNCTIONS = 1024  # in `_read_at`
 _MAX_CACHES = 64  # in `_unused`
@@ -45,6 +49,7 @@ has_relative = False
 logs: set[str] = set()
 # Why `retained` is incomplete, or "".
 _problem = ""
+_checked_modules: set[str] = set()  # by `note_edited_modules`
 
 _Site = tuple[object, ...]  # a place in the code, with the way to it
 # The first files that each function has read at each place, by its id().
@@ -65,6 +70,7 @@ class Use:
         self.code: set[str] = set()
         self.has_relative = False
         self.has_subprocess = False
+        self.in_commands: set[str] = set()  # the files that the command lines of its subprocesses may name
         self.took = self._began = 0.0  # seconds
         # Why the rest is incomplete, or "".
         self.problem = _problem
@@ -124,6 +130,10 @@ class Use:
             return
         if event in _STARTS:
             self.has_subprocess = True
+            if event == "os.system":
+                self._note_command([args[0]], None)
+            elif event == "subprocess.Popen":
+                self._note_command(args[1], args[2])
             return
         if event in _GLOBS:
             pattern = _pattern(event, args)
@@ -168,6 +178,14 @@ class Use:
         else:
             self._note_read(path, frame)
 
+    def _note_command(self, arguments: Any, folder: Any) -> None:
+        texts = list(map(os.fsdecode, arguments))
+        if os.path.isabs(texts[0]) and not texts[0].startswith(os.getcwd()) and " " not in texts[0]:
+            del texts[0]  # an installed program
+        for word in {*texts, *_WORD.findall(" ".join(texts))}:
+            if len(self.in_commands) <= MAX_FILES and _paths.is_possible(word) and not word.endswith(".log"):
+                self.in_commands.add(os.path.abspath(os.path.join(os.fsdecode(folder or ""), word)))
+
     def _note_read(self, path: str, frame: FrameType | None) -> None:
         frames = _frames_from(frame)
         site = tuple([(each.f_code.co_name, each.f_lineno) for each in frames])
@@ -209,6 +227,21 @@ def retain(use: Use, read: dict[str, Version]) -> None:
     retained.update(read)
     has_relative |= use.has_relative
     _problem = use.problem
+
+
+@functools.lru_cache(1)
+def note_edited_modules(_imported: int) -> None:
+    """Add to `retained` the modules that are newer than the program, since a call's key may have another version.
+
+    `_imported` is the length of `sys.modules`.
+    """
+    began = int(os.environ.get(_cached.WATCH_FILES, _cached.NEVER))
+    for name, file in _search.own_modules(sys.modules.copy()).items():
+        if name not in _checked_modules:
+            _checked_modules.add(name)
+            version = _conditions.version(file)
+            if version and version[1] > began and not _conditions.is_in_job(file):
+                retained.setdefault(file, version)
 
 
 def is_users_file(path: str) -> bool:

@@ -9,7 +9,7 @@ import hashlib
 import itertools
 import os
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import Any, TypeVar
 
 from raygo._calls import _paths
@@ -65,6 +65,7 @@ class Call:
                 return loader()
         finally:
             use.note_retained(set())
+            _audit.note_edited_modules(len(sys.modules))
 
     def run(self, function: Callable[..., Any], args: Any, kwargs: Any, finish: Callable[[Any], None]) -> None:
         """Call a function, give its result to `finish`, and note what it has used."""
@@ -84,6 +85,7 @@ class Call:
                 paths = {os.path.normpath(os.path.join(folder, name)) for name in given}
                 use.note_retained(paths)
             _audit.note_hits()
+            _audit.note_edited_modules(len(sys.modules))
         if is_cached:
             try:
                 use.note_skipped(paths)
@@ -98,7 +100,7 @@ class Call:
         return _wire.frame(_wire.MEMO_NOTE, task + b"".join(fields))
 
     def _describe(
-        self, named: dict[str, bool], returned: Iterable[str], before: dict[str, _folders.Before], folder: str
+        self, named: dict[str, bool], returned: dict[str, bool], before: dict[str, _folders.Before], folder: str
     ) -> bytes:
         use, of_class = self.use, self._class or {}
         if use.problem:
@@ -118,11 +120,16 @@ class Call:
                 continue
             if name in named and os.path.isdir(path):
                 blocks += _folders.describe(path, before[name], use)
+            elif returned.get(name) and os.path.isdir(path):
+                blocks += _folders.describe(path, _folders.Before(os.stat(path).st_mtime_ns, None), use)
             elif named.get(name) or os.path.isfile(path):
                 wanted.add((FILE, path))
             else:
                 continue
             has_relative |= not os.path.isabs(name)
+        run = {path for path in use.in_commands - _audit.logs if os.path.isfile(path) and _audit.is_users_file(path)}
+        wanted |= {(FILE, path) for path in run if not _is_marker(path, folder)}
+        has_relative |= any(path.startswith(folder) for path in run)
         if of_class.get(_wire.MEMO_IMPORTS):
             wanted |= {(FILE, file) for file in _search.own_modules(sys.modules.copy()).values()}
         if any(map(_conditions.is_in_job, returned)):
