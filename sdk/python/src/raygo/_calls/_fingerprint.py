@@ -123,7 +123,8 @@ class Walk:
 
     def _of_plain_data(self, table: Any) -> bytes:
         """Hash nested lists, tuples and dicts of scalars, or return no bytes. Item by item that takes far longer."""
-        items, texts = table, []
+        items = table
+        texts: list[str] = []
         for _ in range(_MAX_LEVELS):
             kinds = set(map(type, items))
             if not kinds <= _FLAT | _NESTED:
