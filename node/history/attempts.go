@@ -25,6 +25,8 @@ type Attempt struct {
 	PID          int32
 	Peer         *string // nil for this one
 	State        raygo.TaskState
+	// HasObjects says that some of its arguments were objects. The archive does not keep it.
+	HasObjects bool
 }
 
 // Fill sets the attempt from the core's report.
@@ -32,7 +34,7 @@ func (r *Attempt) Fill(e *msg.Ended, cl *Class) {
 	*r = Attempt{
 		Task: e.Task, Parent: e.Parent, Class: cl, Function: e.Function, Number: e.Attempt, Depth: int32(e.Depth),
 		PID: int32(e.PID), State: e.State, Created: Nanos(e.Created), Started: Nanos(e.Started), Ended: Nanos(e.Ended),
-		Actor: e.Actor,
+		Actor: e.Actor, HasObjects: len(e.Values) > 0,
 	}
 	if e.Failure.Kind != msg.None {
 		v := e.Failure

@@ -10,6 +10,7 @@
 package history
 
 import (
+	"fmt"
 	"sync"
 
 	raygo "github.com/raygo/raygo"
@@ -167,13 +168,10 @@ func (b *Book) enter(e *msg.Ended, cl *Class) {
 
 // tallyOf returns the tally that counts an attempt, and makes it if necessary. The book is locked.
 func (b *Book) tallyOf(e *msg.Ended, cl *Class) *Tally {
-	if e.Peer == "" && cl.here != nil {
+	if e.Peer == "" && cl.here != nil && !cl.here.isGone {
 		return cl.here
 	}
-	t := b.tallies.of(tallyKey{Job: cl.Job, Function: e.Function, Peer: e.Peer}, func(id raygo.JobID) bool {
-		w := b.whose[id]
-		return w == nil || !w.live
-	})
+	t := b.tallies.of(tallyKey{Job: cl.Job, Function: e.Function, Peer: e.Peer}, b.whose)
 	t.Type = cl.Type()
 	if !e.Actor.IsZero() { // an archived class has no options
 		t.Type = TypeOf(e.Task, e.Actor)
@@ -231,10 +229,16 @@ func (b *Book) Replay(id raygo.TaskID) (e *msg.Ended, cl *Class, err error) {
 	if e != nil {
 		return e, cl, nil
 	}
-	return nil, nil, raygo.Fail(raygo.CodeRefused,
-		"the arguments of task %s are not kept: it has not ended, had more than %d KiB of them, "+
-			"or is among the %d attempts of its job whose arguments were dropped for newer ones",
-		id, maxReplaySize>>10, b.replays.older.droppedOf(b, id.Job()))
+	why := fmt.Sprintf("it never ran, or had more than %d KiB of them", maxReplaySize>>10)
+	isKnown := false
+	b.eachAttempt(id.Job(), id, func(*Attempt) { isKnown = true })
+	switch dropped := b.replays.older.droppedOf(b, id.Job()); {
+	case dropped > 0:
+		why = fmt.Sprintf("it may be among the %d attempts of its job whose arguments were dropped", dropped)
+	case !isKnown:
+		why = "this peer remembers no ended attempt of it; once it has ended, ask its owner or the peer that ran it"
+	}
+	return nil, nil, raygo.Fail(raygo.CodeRefused, "the arguments of task %s are not kept here: %s", id, why)
 }
 
 func replaySize(e *msg.Ended) int {

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -67,5 +68,12 @@ func BenchmarkEnded(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		bk.Ended(e, cl)
+	}
+}
+
+func TestAReplayAtAnotherPeerSaysWhereToAsk(t *testing.T) {
+	_, _, err := NewBook(1).Replay(raygo.NewTaskID(raygo.NewJobID(), 1, 0))
+	if err == nil || !strings.Contains(err.Error(), "the peer that ran it") {
+		t.Error(err)
 	}
 }

@@ -13,6 +13,12 @@ type belonging struct {
 	live bool
 	// inRing counts its records in each ring, and dropped those that are not in the reserve either.
 	inRing, dropped [kinds]int
+	// hasShare says in which reserves it has records.
+	hasShare [kinds]bool
+	// isArchived says that it has ended, and that the archive was given all of it.
+	isArchived bool
+	// lostTallies says that some of its tallies were merged after its end.
+	lostTallies bool
 }
 
 // Belongs notes the identity of a job that starts here.
@@ -22,7 +28,8 @@ func (b *Book) Belongs(id raygo.JobID, identity string) {
 	if b.whose[id] == nil { // A job that comes back keeps its records.
 		b.whose[id] = &belonging{}
 	}
-	b.whose[id].identity, b.whose[id].live = identity, true
+	w := b.whose[id]
+	w.identity, w.live, w.isArchived = identity, true, false
 	b.signalJobsChanged()
 }
 
@@ -127,14 +134,15 @@ func (b *Book) SetProgram(id raygo.JobID, cid string) {
 	})
 }
 
-// Job is the last state of a job that has ended here, nil if there is none.
+// Job is the last state of a job that has ended here, nil if there is none. Unlike [Book.Jobs], it also
+// marks a job of this run as Past, once the archive answers for it.
 func (b *Book) Job(id raygo.JobID) (row *ipc.JobRow) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	name := id.String()
 	b.jobs.each(func(r *ipc.JobRow) {
 		if r.JobID == name {
-			own := *r
+			own := b.shown(r)
 			row = &own
 		}
 	})
@@ -147,4 +155,25 @@ func (b *Book) Jobs() (rows []ipc.JobRow) {
 	defer b.mu.Unlock()
 	b.jobs.each(func(r *ipc.JobRow) { rows = append(rows, *r) })
 	return rows
+}
+
+// shown copies the row of an ended job, and sets Past once the archive has more of the job than the book. Until then
+// the book answers, since only it has spans, waits and transfers. The book is locked.
+func (b *Book) shown(r *ipc.JobRow) ipc.JobRow {
+	row := *r
+	if w := b.whose[jobNamed(r.JobID)]; w != nil && w.isArchived {
+		kept, dropped := w.inRing[kindAttempts], w.dropped[kindAttempts]
+		fits := kept+dropped <= b.attempts.limit // a job that is loaded has the same bound
+		row.Past = row.Past || w.lostTallies || dropped > 0 && (fits || kept <= b.attempts.limit/2)
+	}
+	return row
+}
+
+// archivedWhole notes that the archive has all of a job that has ended.
+func (b *Book) archivedWhole(id raygo.JobID) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if w := b.whose[id]; w != nil {
+		w.isArchived = true
+	}
 }

@@ -17,7 +17,7 @@ type Totals struct {
 }
 
 // Tallies calls f, if not nil, with every tally, and returns the totals of the same moment. The book
-// is locked meanwhile.
+// is locked meanwhile. Some attempts are in two tallies, so choose them with [Tally.IsOf].
 func (b *Book) Tallies(f func(*Tally)) Totals {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -16,7 +16,8 @@ import (
 // A peer may be killed while jobs run. So the archive also holds their unfinished tasks as of a
 // second ago, and the next start closes those jobs.
 
-// maxCounts bounds the pairs of function and peer that the archive counts for one job.
+// maxCounts bounds the pairs of function and peer that the archive counts for one job. The smallest
+// beyond it are counted as other functions.
 const maxCounts = 1_000
 
 // Why a job is no longer at its peer, if the peer has gone.
@@ -121,7 +122,7 @@ func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.
 	}
 	for function, tasks := range left.Tasks {
 		if tasks > 0 {
-			t := b.tallies.of(tallyKey{Job: id, Function: function}, anyJob)
+			t := b.tallies.of(tallyKey{Job: id, Function: function}, b.whose)
 			t.Type = left.Types[function]
 			t.Failed, t.stopped = t.Failed+tasks, t.stopped+tasks
 		}
@@ -129,6 +130,9 @@ func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.
 	p.catchUpAfter(p.archive.Add(id, left.Begun, 0))
 	row.Ended, row.Finished, row.Failed, row.Stopped = end, 0, 0, 0
 	for _, t := range b.tallies.all {
+		if t.isRest {
+			continue
+		}
 		row.Finished, row.Failed, row.Stopped = row.Finished+t.Finished, row.Failed+t.Failed-t.retries,
 			row.Stopped+t.stopped
 	}
@@ -146,11 +150,22 @@ func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.
 
 // countsOf returns a job's tallies in the archive's form. The book is locked, or not shared.
 func (b *Book) countsOf(id raygo.JobID) []archive.Count {
-	var all []archive.Count
+	var own []*Tally
 	for _, t := range b.tallies.all {
-		if t.Job != id || len(all) == maxCounts {
-			continue
+		if t.Job == id {
+			own = append(own, t)
 		}
+	}
+	if small := len(own) - maxCounts; small > 0 {
+		slices.SortFunc(own, byAttempts)
+		var others tallies
+		for _, t := range own[:small] {
+			others.at(tallyKey{Job: id, Function: t.others(), Peer: t.Peer}).take(t)
+		}
+		own = append(own[small:], others.old...)
+	}
+	var all []archive.Count
+	for _, t := range own {
 		row := t.Row(time.Time{})
 		row.Failures = row.Failures[:min(len(row.Failures), 3)]
 		all = append(all, archive.Count{Peer: t.Peer, Run: b.runs[t.Peer], Row: row, Type: t.Type})
@@ -174,13 +189,11 @@ func (b *Book) recall(id raygo.JobID, self string, counts []archive.Count) {
 				b.runsAs(peer, c.Run)
 			}
 		}
-		t := b.tallies.of(tallyKey{Job: id, Function: c.Row.FuncName, Peer: peer}, anyJob)
+		t := b.tallies.of(tallyKey{Job: id, Function: c.Row.FuncName, Peer: peer}, b.whose)
 		t.take(tallyFrom(&c.Row))
 		t.Type = c.Type
 	}
 }
-
-func anyJob(raygo.JobID) bool { return true }
 
 func tallyFrom(r *ipc.FunctionRow) *Tally {
 	t := &Tally{

@@ -36,7 +36,8 @@ func (r *reserve[T]) entered(job *belonging) {
 }
 
 // offer is called with each value that leaves the ring. A job that still has as many there as the reserve could hold
-// needs none, so the tasks of a busy job pay only for the counts.
+// needs none, so the tasks of a busy job pay only for the counts. A job always loses its oldest values first, or a
+// failed attempt could outlive its retry.
 func (r *reserve[T]) offer(v *T, job *belonging) {
 	if job == nil {
 		r.dropped++
@@ -45,17 +46,23 @@ func (r *reserve[T]) offer(v *T, job *belonging) {
 	job.inRing[r.kind]--
 	if !job.live || job.inRing[r.kind] >= r.limit {
 		r.countDropped(job, 1)
+		if job.hasShare[r.kind] {
+			i := r.indexOf(job)
+			r.drop(i, len(r.shares[i].values))
+		}
 		return
 	}
 	i := r.indexOf(job)
 	if i < 0 {
 		i, r.shares = len(r.shares), append(r.shares, share[T]{job: job})
+		job.hasShare[r.kind] = true
 	}
 	r.shares[i].values = append(r.shares[i].values, reserved[T]{r.ever, *v})
 	r.ever++
 	r.len++
 	if r.len > r.limit {
-		r.shrink(r.firstToGo())
+		i = r.firstToGo()
+		r.drop(i, quarter(len(r.shares[i].values)))
 	}
 }
 
@@ -81,10 +88,12 @@ func (r *reserve[T]) firstToGo() (largest int) {
 	return largest
 }
 
-// shrink drops the oldest quarter of a share, so that few tasks pay for choosing it.
-func (r *reserve[T]) shrink(i int) {
+// quarter is how much a job gives up at a time, so that few tasks pay for choosing it.
+func quarter(n int) int { return (n + 3) / 4 }
+
+// drop drops the oldest values of a share.
+func (r *reserve[T]) drop(i, gone int) {
 	s := &r.shares[i]
-	gone := (len(s.values) + 3) / 4
 	r.len -= gone
 	r.countDropped(s.job, gone)
 	s.values = slices.Delete(s.values, 0, gone)
@@ -92,6 +101,7 @@ func (r *reserve[T]) shrink(i int) {
 		s.values = slices.Clone(s.values)
 	}
 	if len(s.values) == 0 {
+		s.job.hasShare[r.kind] = false
 		r.shares = slices.Delete(r.shares, i, i+1)
 	}
 }

@@ -135,3 +135,15 @@ func TestARestartOfTheExecutorMarksReservedAttempts(t *testing.T) {
 		t.Errorf("it ran at %q", at)
 	}
 }
+
+// Otherwise a failed attempt could outlive its retry.
+func TestAJobLosesItsOldestFirst(t *testing.T) {
+	b := NewBook(1000)
+	job := startJob(b)
+	endTasks(b, job, "", 1)
+	endTasks(b, startJob(b), "", 1000)
+	endTasks(b, job, "", 1500)
+	if kept := attemptsOfJob(b, job); len(kept) != 1000 || b.Dropped(job.Job).Attempts != 501 {
+		t.Errorf("it has %d attempts, from number %d", len(kept), kept[0].Task.Seq())
+	}
+}

@@ -54,30 +54,22 @@ func (b *Book) markEarlierRun(peer string) {
 
 // rename moves a peer's tallies to another name.
 func (ts *tallies) rename(peer, name string) {
-	kept := ts.old[:0]
-	for _, t := range ts.old {
-		if t.Peer != peer {
-			kept = append(kept, t)
-		}
-	}
 	var renamed []*Tally
-	for k, t := range ts.all {
+	for _, list := range []*[]*Tally{&ts.old, &ts.rests, &ts.merged} {
+		renamed = append(renamed, ts.remove(list, func(t *Tally) bool { return t.Peer == peer })...)
+	}
+	for k, t := range ts.all { // those in no list
 		if k.Peer == peer {
 			delete(ts.all, k)
 			renamed = append(renamed, t)
 		}
 	}
-	clear(ts.old[len(kept):])
-	ts.old = kept
 	for _, t := range renamed {
 		t.Peer = name
 		if have := ts.all[t.tallyKey]; have != nil {
 			have.take(t)
-			continue
-		}
-		ts.all[t.tallyKey] = t
-		if !t.Job.IsZero() {
-			ts.old = append(ts.old, t)
+		} else {
+			ts.add(t)
 		}
 	}
 }

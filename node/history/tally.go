@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -9,17 +10,46 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// maxTallies bounds the tallies of single jobs, and separately the merged tallies of old jobs.
+// maxTallies bounds each of the three lists of [tallies].
 const maxTallies = 2_000
-
-// fewTallies is how many a job gets although running jobs have all maxTallies. That may double the bound.
-const fewTallies = 50
 
 // tallyKey is what attempts are counted by.
 type tallyKey struct {
 	Job      raygo.JobID // zero in a tally that merges several jobs
 	Function string
 	Peer     string // that ran them; "" for this one
+	// isRest marks what a job has given up to the merged tallies, which count the same attempts.
+	isRest bool
+}
+
+// The names under which actors' tasks are counted once their own are gone. Totals by type so stay right.
+const (
+	otherActors  = "(other actors)"
+	otherMethods = "(other methods)"
+)
+
+// IsOthers reports whether a tally's function stands for many.
+func IsOthers(function string) bool {
+	return function == ipc.OtherFunctions || function == otherActors || function == otherMethods
+}
+
+// others is the name under which the tally is counted once its own is gone.
+func (t *Tally) others() string {
+	switch t.Type {
+	case ipc.ActorCreationTask:
+		return otherActors
+	case ipc.ActorTask:
+		return otherMethods
+	}
+	return ipc.OtherFunctions
+}
+
+// IsOf reports whether the tally belongs to the total of a job, or to that of all jobs if job is zero.
+func (t *Tally) IsOf(job raygo.JobID) bool {
+	if job.IsZero() {
+		return !t.isRest
+	}
+	return t.Job == job
 }
 
 // Tally counts attempts that ended.
@@ -34,6 +64,10 @@ type Tally struct {
 	// lately counts the attempts that ended in each of the last seconds, for the rate.
 	lately   pace
 	failures Failures
+	// isGone says that it has been merged, and must count no more.
+	isGone bool
+	// merges is tallies.merges as of its last merge.
+	merges int
 }
 
 // lacksBuckets reports whether the tally has timed only one attempt, and so has no buckets yet. Buckets take a
@@ -106,56 +140,145 @@ func (t *Tally) take(o *Tally) {
 	}
 }
 
-// tallies holds all tallies. No count is ever lost: to make room, an old job's tally is merged into
-// one for its function.
+// tallies holds all tallies. Names give way at the bounds, but totals stay right: a job's tally is merged into one for
+// its function, and added to the job's rest. A merged tally whose function is unused joins the other functions.
 type tallies struct {
 	all map[tallyKey]*Tally
-	// old has the tallies of single jobs, oldest first. The merged ones are only in all.
-	old []*Tally
-	// ofJob counts those for each job.
-	ofJob map[raygo.JobID]int
+	// old has the tallies of single jobs, and rests their rests, oldest first. merged has those of single functions.
+	// The tallies of other functions, a few for each peer, are only in all.
+	old, rests, merged []*Tally
+	// merges counts the tallies that have left old.
+	merges int
 }
 
-// of finds a tally, or makes one. over reports whether a job has ended.
-func (ts *tallies) of(k tallyKey, over func(raygo.JobID) bool) *Tally {
+// jobTable has the jobs that a book knows.
+type jobTable map[raygo.JobID]*belonging
+
+func (jobs jobTable) hasEnded(t *Tally) bool { return jobs[t.Job] == nil || !jobs[t.Job].live }
+
+// of finds the tally of a job, or makes one.
+func (ts *tallies) of(k tallyKey, jobs jobTable) *Tally {
 	if t := ts.all[k]; t != nil {
 		return t
 	}
-	hasFew := ts.ofJob[k.Job] < fewTallies && len(ts.old) < 2*maxTallies
-	if !k.Job.IsZero() && len(ts.old) >= maxTallies && !ts.makeRoom(over) && !hasFew {
-		return ts.of(tallyKey{Function: k.Function, Peer: k.Peer}, over)
+	if len(ts.old) >= maxTallies {
+		ts.makeRoom(jobs)
 	}
-	if k.Job.IsZero() && len(ts.all)-len(ts.old) >= maxTallies && k.Function != ipc.OtherFunctions {
-		return ts.of(tallyKey{Function: ipc.OtherFunctions}, over)
-	}
-	t := &Tally{tallyKey: k}
-	if ts.all == nil {
-		ts.all = map[tallyKey]*Tally{}
-		ts.ofJob = map[raygo.JobID]int{}
-	}
-	ts.all[k] = t
-	if !k.Job.IsZero() {
-		ts.old = append(ts.old, t)
-		ts.ofJob[k.Job]++
+	t := ts.at(k)
+	if len(ts.merged) > maxTallies {
+		ts.mergeUnused()
 	}
 	return t
 }
 
-// makeRoom adds the oldest tally of a job that is over to those of its function.
-func (ts *tallies) makeRoom(over func(raygo.JobID) bool) bool {
-	for i, t := range ts.old {
-		if over(t.Job) {
-			ts.old = append(ts.old[:i], ts.old[i+1:]...)
-			delete(ts.all, t.tallyKey)
-			ts.ofJob[t.Job]--
-			if ts.ofJob[t.Job] == 0 {
-				delete(ts.ofJob, t.Job)
-			}
-			ts.of(tallyKey{Function: t.Function, Peer: t.Peer}, over).take(t)
-			return true
+// at finds a tally, or makes one without regard to the bounds.
+func (ts *tallies) at(k tallyKey) *Tally {
+	if ts.all[k] == nil {
+		ts.add(&Tally{tallyKey: k})
+	}
+	return ts.all[k]
+}
+
+func (ts *tallies) add(t *Tally) {
+	if ts.all == nil {
+		ts.all = map[tallyKey]*Tally{}
+	}
+	ts.all[t.tallyKey] = t
+	switch {
+	case t.isRest:
+		ts.rests = append(ts.rests, t)
+	case !t.Job.IsZero():
+		ts.old = append(ts.old, t)
+	case !IsOthers(t.Function):
+		ts.merged = append(ts.merged, t)
+	}
+}
+
+// remove removes the tallies of a list that f is true of, and returns them.
+func (ts *tallies) remove(list *[]*Tally, f func(*Tally) bool) (gone []*Tally) {
+	*list = slices.DeleteFunc(*list, func(t *Tally) bool {
+		if !f(t) {
+			return false
+		}
+		delete(ts.all, t.tallyKey)
+		gone = append(gone, t)
+		return true
+	})
+	return gone
+}
+
+func isGone(t *Tally) bool { return t.isGone }
+
+func byAttempts(a, b *Tally) int { return cmp.Compare(a.Finished+a.Failed, b.Finished+b.Failed) }
+
+// firstToGo returns the oldest job that has ended, or else the one that has most tallies.
+func (ts *tallies) firstToGo(jobs jobTable) (largest raygo.JobID) {
+	counts := map[raygo.JobID]int{}
+	for _, t := range ts.old {
+		if jobs.hasEnded(t) {
+			return t.Job
+		}
+		counts[t.Job]++
+		if counts[t.Job] > counts[largest] {
+			largest = t.Job
 		}
 	}
-	return false
+	return largest
+}
+
+// makeRoom merges the smallest quarter of one job's tallies.
+func (ts *tallies) makeRoom(jobs jobTable) {
+	job := ts.firstToGo(jobs)
+	if w := jobs[job]; w != nil && !w.live {
+		w.lostTallies = true
+	}
+	var own []*Tally
+	for _, t := range ts.old {
+		if t.Job == job {
+			own = append(own, t)
+		}
+	}
+	slices.SortStableFunc(own, byAttempts)
+	for _, t := range own[:quarter(len(own))] {
+		t.isGone = true
+		ts.merges++
+		merged := ts.at(tallyKey{Function: t.Function, Peer: t.Peer})
+		merged.take(t)
+		merged.merges = ts.merges
+		ts.at(tallyKey{Job: job, Function: t.others(), Peer: t.Peer, isRest: true}).take(t)
+	}
+	ts.remove(&ts.old, isGone)
+	for len(ts.rests) > maxTallies { // Running jobs keep theirs, a few for each peer.
+		i := slices.IndexFunc(ts.rests, jobs.hasEnded)
+		if i < 0 {
+			break
+		}
+		ended := ts.rests[i].Job
+		if w := jobs[ended]; w != nil {
+			w.lostTallies = true
+		}
+		ts.remove(&ts.rests, func(t *Tally) bool { return t.Job == ended })
+	}
+}
+
+// mergeUnused adds the oldest quarter of the merged tallies to the other functions. It spares the functions that a job
+// has a tally of, whose metrics would otherwise fall.
+func (ts *tallies) mergeUnused() {
+	used := make(map[tallyKey]bool, len(ts.old))
+	for _, t := range ts.old {
+		used[tallyKey{Function: t.Function, Peer: t.Peer}] = true
+	}
+	unused := slices.DeleteFunc(slices.Clone(ts.merged), func(t *Tally) bool { return used[t.tallyKey] })
+	slices.SortFunc(unused, func(a, b *Tally) int { return cmp.Compare(a.merges, b.merges) })
+	for _, t := range unused[:min(len(unused), quarter(len(ts.merged)))] {
+		t.isGone = true
+		k := tallyKey{Function: t.others(), Peer: t.Peer}
+		if ts.all[k] == nil && k.Peer != "" && len(ts.all) >= maxPeerNames {
+			k.Peer = earlierRun // of no peer in particular
+		}
+		ts.at(k).take(t)
+	}
+	ts.remove(&ts.merged, isGone)
 }
 
 // paceOver is the seconds over which a rate is taken.

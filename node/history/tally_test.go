@@ -6,43 +6,80 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// What has to make room is counted together: nothing that ended goes missing.
-func TestTalliesAreBoundedAndLoseNothing(t *testing.T) {
-	var ts tallies
-	live, now := raygo.NewJobID(), time.Now()
-	over := func(id raygo.JobID) bool { return id != live }
-	const jobs, functions = 50, 100
-	for j := range jobs {
-		job := raygo.NewJobID()
-		if j == 0 {
-			job = live
+// callNames ends one attempt of each of so many names.
+func callNames(b *Book, job raygo.JobID, peer, prefix string, names int) {
+	for i := range names {
+		e := endedTask(job, b.EverEnded())
+		e.Function, e.Peer = fmt.Sprint(prefix, i), peer
+		b.Ended(e, &Class{Job: job})
+	}
+}
+
+// counted sums up the tallies of a job, or of all, by function and by peer.
+func counted(b *Book, job raygo.JobID) (byFunction, byPeer map[string]int) {
+	byFunction, byPeer = map[string]int{}, map[string]int{}
+	b.Tallies(func(t *Tally) {
+		if t.IsOf(job) {
+			byFunction[t.Function] += t.Finished
+			byPeer[t.Peer] += t.Finished
 		}
-		for f := range functions {
-			e := endedTask(job, f)
-			e.Function, e.Ended = fmt.Sprintf("f%d", f), now
-			ts.of(tallyKey{Job: job, Function: e.Function}, over).ended(e)
+	})
+	return byFunction, byPeer
+}
+
+func TestTheJobWithMostNamesGivesWayAndTotalsStayRight(t *testing.T) {
+	b := NewBook(10)
+	past, big, small := startJob(b).Job, startJob(b).Job, startJob(b).Job
+	callNames(b, past, "far", "past", 5)
+	b.Left(past)
+	callNames(b, big, "far", "big", 3*maxTallies)
+	callNames(b, small, "far", "small", 80)
+	for job, want := range map[raygo.JobID]int{past: 5, big: 3 * maxTallies, small: 80, {}: 3*maxTallies + 85} {
+		if _, got := counted(b, job); got["far"] != want || len(got) != 1 {
+			t.Errorf("want %d attempts at the other peer: %v", want, got)
 		}
 	}
-	sum, runs, kept := 0, uint64(0), 0
-	for k, c := range ts.all {
-		sum += c.Finished
-		runs += c.Run.Count
-		if k.Job == live {
-			kept++
-		}
+	if names, _ := counted(b, small); len(names) != 80 {
+		t.Errorf("the small job has %d names", len(names))
 	}
-	if sum != jobs*functions || runs != jobs*functions || kept != functions || len(ts.old) != maxTallies ||
-		len(ts.all) != maxTallies+functions {
-		t.Errorf("%d attempts and %d runs in %d tallies, %d of the job that goes on", sum, runs, len(ts.all), kept)
+	archived := 0
+	for _, c := range b.countsOf(big) {
+		archived += c.Row.States[raygo.Finished.String()]
 	}
-	for f := range 2 * maxTallies { // one job has more than there is room for
-		ts.of(tallyKey{Job: live, Function: fmt.Sprintf("g%d", f)}, over).ended(endedTask(live, f))
+	if archived != 3*maxTallies {
+		t.Errorf("the archive would count %d attempts", archived)
 	}
-	if len(ts.all) > 2*maxTallies+1 || ts.all[tallyKey{Function: ipc.OtherFunctions}] == nil {
-		t.Errorf("there are %d tallies", len(ts.all))
+}
+
+func TestUnusedNamesGoAndAUsedOneNeverFalls(t *testing.T) {
+	b := NewBook(10)
+	run := func(prefix string, names int) {
+		job := startJob(b).Job
+		callNames(b, job, "", prefix, names)
+		b.Left(job)
+	}
+	run("a", 3*maxTallies)
+	run("embed", 1)
+	callNames(b, startJob(b).Job, "", "embed", 1)
+	for i := range 3 * maxTallies {
+		run(fmt.Sprint("b", i), 1)
+	}
+	names, _ := counted(b, raygo.JobID{})
+	if names["embed0"] != 2 || names["a0"] != 0 || len(b.tallies.all) > 3*maxTallies+1 {
+		t.Errorf("embed has %d, a has %d, in %d tallies", names["embed0"], names["a0"], len(b.tallies.all))
+	}
+}
+
+func TestAClassCountsOnAfterItsTallyWasMerged(t *testing.T) {
+	b := NewBook(10)
+	cl := startJob(b)
+	endTasks(b, cl, "", 1)
+	callNames(b, cl.Job, "", "g", maxTallies)
+	endTasks(b, cl, "", 1)
+	if _, got := counted(b, cl.Job); got[""] != maxTallies+2 {
+		t.Errorf("%d attempts", got[""])
 	}
 }
 

@@ -72,7 +72,7 @@ func (in *Inspector) eachCount(
 		}
 	}
 	in.book.Tallies(func(t *history.Tally) {
-		if !away[t.Peer] && (job.IsZero() || t.Job == job) {
+		if !away[t.Peer] && t.IsOf(job) {
 			done(t)
 		}
 	})

@@ -50,7 +50,7 @@ func (in *Inspector) metrics(s scrape.Sink) {
 	in.book.Accounts.Scrape(s)
 	jobsOf := map[string][]raygo.JobID{}
 	totals := in.book.Tallies(func(t *history.Tally) {
-		if t.Peer == "" {
+		if t.Peer == "" && t.IsOf(raygo.JobID{}) {
 			of(t.Function).addEnded(&functionCount{
 				finished: t.Finished, failed: t.Failed, run: *timesOf(&t.Run), wait: *timesOf(&t.Wait),
 			}, 1)

@@ -8,6 +8,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -80,11 +81,16 @@ type functionNames struct {
 
 // series returns the counts of all functions by their labels.
 func (f *functionNames) series(all map[string]*functionCount) map[string]*functionCount {
-	f.known = slices.DeleteFunc(f.known, func(name string) bool { return all[name] == nil })
+	f.known = slices.DeleteFunc(f.known, func(name string) bool {
+		if all[name] == nil { // The book now counts it among the other functions.
+			f.moved.addEnded(f.last[name], -1)
+		}
+		return all[name] == nil
+	})
 	refused := map[raygo.JobID]bool{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		job := all[name].job
-		isReserved := name == ipc.OtherFunctions || name == scrape.Other
+		isReserved := history.IsOthers(name) || name == scrape.Other
 		if !isReserved && !refused[job] && f.isCalled(name, all[name]) && !slices.Contains(f.known, name) {
 			refused[job] = !f.admit(name, all)
 		}

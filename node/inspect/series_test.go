@@ -7,6 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestANewFunctionGetsASeriesAndTheRestDoesNotJump(t *testing.T) {
@@ -28,5 +29,14 @@ func TestANewFunctionGetsASeriesAndTheRestDoesNotJump(t *testing.T) {
 				t.Errorf("the sweep %s: the rest goes from %d to %d without a call", name, before, after)
 			}
 		}
+	}
+}
+
+func TestTheRestDoesNotJumpWhenTheBookForgetsAName(t *testing.T) {
+	var names functionNames
+	names.series(map[string]*functionCount{"old": {finished: 5}, ipc.OtherFunctions: {finished: 1}})
+	got := names.series(map[string]*functionCount{ipc.OtherFunctions: {finished: 6}})
+	if rest := got[scrape.Other].finished; rest != 1 {
+		t.Errorf("the rest goes from 1 to %d without a call", rest)
 	}
 }

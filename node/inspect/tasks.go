@@ -96,7 +96,7 @@ func (l *taskList) take(r *history.Attempt) (full bool) {
 // for the job. A zero job means all.
 func (in *Inspector) countEnded(job raygo.JobID, away map[string]bool) (ever, told int) {
 	totals := in.book.Tallies(func(t *history.Tally) {
-		if !away[t.Peer] && (job.IsZero() || t.Job == job) {
+		if !away[t.Peer] && t.IsOf(job) {
 			told += t.Finished + t.Failed
 		}
 	})
