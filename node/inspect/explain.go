@@ -34,11 +34,25 @@ func (in *Inspector) explain(a *Asker, q *ipc.Query) (*ipc.Explanation, error) {
 	}
 	x.Detail.Bids = in.bids(id)
 	x.Detail.Fetched, x.Detail.FetchedBytes = in.book.FetchedFor(id)
-	x.Detail.Dropped.Transfers = in.book.DroppedSince(id.Job(), history.Nanos(x.Task.Created)).Transfers
+	dropped := in.book.DroppedSince(id.Job(), history.Nanos(x.Task.Created)).Transfers
+	if dropped > 0 && in.takesObjects(id) {
+		x.Detail.Dropped.Transfers = dropped
+	}
 	if a.Wide { // no other peer is asked, so this is the whole answer and not a part to be joined
 		inWords(x, q.Detail)
 	}
 	return x, nil
+}
+
+// takesObjects reports whether a task has arguments that this peer may have had to fetch.
+func (in *Inspector) takesObjects(id raygo.TaskID) bool {
+	ranWith := func(r history.Attempt) bool { return r.Peer == nil && r.HasObjects }
+	if slices.ContainsFunc(in.book.AttemptsOf(id), ranWith) {
+		return true
+	}
+	in.state.Lock()
+	defer in.state.Unlock()
+	return len(in.core.ArgumentsOf(id)) > 0
 }
 
 // inWords writes a sentence for each attempt and one for the winning bid. It drops the rows unless

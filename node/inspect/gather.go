@@ -336,7 +336,7 @@ func (g *gathering) explain(ctx context.Context, a *Asker) (*ipc.Explanation, er
 			return
 		}
 		x.Detail = joinDetails(x.Detail, part.Detail)
-		if saysMore(&part.Task, &x.Task) {
+		if part.Task.Attempt > x.Task.Attempt || part.Task.Attempt == x.Task.Attempt && saysMore(&part.Task, &x.Task) {
 			x.Task = part.Task
 		}
 	})
