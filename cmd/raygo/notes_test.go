@@ -29,6 +29,13 @@ func TestATimelineSaysWhatWasDropped(t *testing.T) {
 	}
 }
 
+func TestASummaryOfActorsSaysWhatWasDropped(t *testing.T) {
+	addr := fakePeer(t, func(ipc.Query) (any, *shared.Failure) { return ipc.Rows[ipc.ActorRow]{Forgotten: 7}, nil })
+	if _, _, errOut := try(t, "summary", "actors", "--address", addr); !strings.Contains(errOut, "7 older actors") {
+		t.Error(errOut)
+	}
+}
+
 func TestStatusSaysWhatToDoAboutARememberedPeer(t *testing.T) {
 	addr := fakePeer(t, func(ipc.Query) (any, *shared.Failure) {
 		peers := ipc.Asked{Asked: 2, Answered: 1, Missing: []string{"far"}}

@@ -311,6 +311,8 @@ type Summary struct {
 	Total  int            `cbor:"3,keyasint" json:"total"`
 	Bytes  int64          `cbor:"4,keyasint,omitempty" json:"bytes,omitempty"`
 	Peers  Asked          `cbor:"5,keyasint" json:"peers"`
+	// Forgotten counts the dead actors that are too old to be in a summary of actors.
+	Forgotten int `cbor:"6,keyasint,omitempty" json:"forgotten,omitempty"`
 }
 
 // SummaryGroup counts tasks of one function, or objects of one maker, by state.

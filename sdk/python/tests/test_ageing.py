@@ -102,3 +102,17 @@ def test_a_timeline_counts_what_another_peer_has_dropped(tmp_path: Path) -> None
             raygo.timeline()
         """
         assert "dropped 15 older records" in owner.drive(tmp_path, script).stderr
+
+
+def test_a_job_is_warned_of_its_own_losses_only(tmp_path: Path) -> None:
+    with Cluster() as cluster:
+        peer = cluster.add("--max-events=10", isolated=False)
+        script = """
+            from raygo.util import state
+            raygo.get([raygo.remote(lambda: None).remote() for _ in range(%d)])
+            raygo.timeline()
+            state.list_tasks(filters=[("job_id", "=", raygo.get_runtime_context().get_job_id())])
+            state.list_tasks(filters=[("state", "=", "RUNNING")])
+        """
+        assert peer.drive(tmp_path, script % 25).stderr.count("dropped 15 older attempts") == 1
+        assert "dropped" not in peer.drive(tmp_path, script % 1).stderr

@@ -90,7 +90,7 @@ func summarizeActors(ctx context.Context, c *ask.Client, filters []string) (ipc.
 		}
 		states[r.ClassName][r.State]++
 	}
-	sum := ipc.Summary{Time: time.Now(), Total: rows.Total, Peers: rows.Peers}
+	sum := ipc.Summary{Time: time.Now(), Total: rows.Total, Peers: rows.Peers, Forgotten: rows.Forgotten}
 	for _, class := range slices.Sorted(maps.Keys(states)) {
 		sum.Groups = append(sum.Groups, ipc.SummaryGroup{FuncName: class, States: states[class]})
 	}

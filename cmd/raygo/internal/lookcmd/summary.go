@@ -73,6 +73,9 @@ func summaryOf(s *cli.Flags, what, by string, count summarizer, print func(io.Wr
 			if p.Format == show.Table {
 				fmt.Fprintln(p.Notes, show.Answered(sum.Peers))
 				noteRetries(p.Notes, &sum)
+				if sum.Forgotten > 0 {
+					fmt.Fprintln(p.Notes, show.Count(sum.Forgotten), "older", what, "are no longer counted")
+				}
 			}
 			return p.Value(sum, func(w io.Writer) { print(w, &sum) })
 		},

@@ -206,8 +206,9 @@ def timeline(filename: str | os.PathLike[str] | None = None) -> list[dict[str, A
     answer = session.query("timeline", session.job)
     if missing := answer.get(_PEERS, {}).get(_MISSING):
         warnings.warn(f"the timeline may be incomplete: {', '.join(missing)} did not answer", stacklevel=2)
-    dropped = sum(answer.get(_DROPPED, {}).values())
-    if dropped:
+    # The answer counts the losses of all jobs.
+    own = session.query("timeline", filters=[f"job_id={session.job}"]) if answer.get(_DROPPED) else {}
+    if dropped := sum(own.get(_DROPPED, {}).values()):
         warnings.warn(f"the timeline may be incomplete: the peers have dropped {dropped} older records", stacklevel=2)
     rows = answer[_EVENTS] or []
     events = [{name: row[key] for key, name in _EVENT.items() if key in row} for row in rows]

@@ -40,7 +40,7 @@ R = TypeVar("R", bound=Row)
 
 _DEAD = "state=DEAD"
 _PAGE = 10_000  # the most rows that a peer gives at a time
-_ROWS, _TOTAL, _TRUNCATED, _PEERS, _NEXT = range(1, 6)  # of Rows in sdk/ipc/state.go
+_ROWS, _TOTAL, _TRUNCATED, _PEERS, _NEXT, _FORGOTTEN = range(1, 7)  # of Rows in sdk/ipc/state.go
 _MISSING = 3  # of Asked
 _NAME, _COUNTS, _TYPE = 1, 2, 3  # of a SummaryGroup
 _MOST = 100_000  # rows of a list that has no pages
@@ -115,12 +115,21 @@ class _List(Generic[R]):
                 if answer[_TRUNCATED] and len(rows) < limit and kind is not TaskState:
                     text = f"only {most} of {answer[_TOTAL]} {self._what} were looked at: filter by job_id"
                     warnings.warn(text, stacklevel=3)
+                if kind is TaskState and answer.get(_FORGOTTEN) and len(rows) < limit and _wants_ended(filters, rows):
+                    text = f"the list may be incomplete: the peers have dropped {answer[_FORGOTTEN]} older attempts"
+                    warnings.warn(text, stacklevel=3)
                 break
         return rows
 
 
 def _matches(row: Row, filters: list[Filter]) -> bool:
     return all((str(row[name]).lower() == str(value).lower()) == (op == "=") for name, op, value in filters)
+
+
+def _wants_ended(filters: list[Filter], found: list[Any]) -> bool:
+    """Say whether dropped attempts could have met the filters, other than the older ones of a task that was found."""
+    wanted = {name: str(value).upper() for name, op, value in filters if op == "="}
+    return wanted.get("state", "FAILED") in ("FINISHED", "FAILED") and not (found and "task_id" in wanted)
 
 
 def _is_alive(ask: _source.Ask, actor_id: str) -> bool:
