@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
@@ -20,14 +19,6 @@ func WithoutID(s string) bool {
 	return err == nil && len(a) == 2 && a[1].Code() == ma.P_TCP
 }
 
-// DialPlain connects to a TCP address without a handshake, on a simulated network too.
-func (m *Membership) DialPlain(ctx context.Context, at ma.Multiaddr) (net.Conn, error) {
-	if m.dial != nil {
-		return m.dial(ctx, at)
-	}
-	return dialTCP(ctx, at)
-}
-
 // errIdentified ends a handshake that has served its purpose.
 var errIdentified = errors.New("the peer has shown its ID")
 
@@ -38,7 +29,11 @@ func (m *Membership) Identify(ctx context.Context, at ma.Multiaddr) (id peer.ID,
 	if err != nil {
 		return "", err
 	}
-	raw, err := m.DialPlain(ctx, at)
+	dial := m.dial
+	if dial == nil {
+		dial = dialTCP
+	}
+	raw, err := dial(ctx, at)
 	if err != nil {
 		return "", err
 	}

@@ -156,14 +156,7 @@ func (w *roster) probe(ctx context.Context, id string, a *absence, listenAddrs [
 	if err != nil {
 		return
 	}
-	// Libp2p reports a refusal only when all addresses have failed, and one behind a router stays silent for seconds.
-	// So the verdict does not wait for its dial.
-	w.m.work.Go(func() {
-		probeUntil(ctx, func() bool { return w.m.redials(ctx, p) })
-		a.cancel()
-	})
-	isRefused := probeUntil(ctx, func() bool { return w.m.refusesAt(ctx, listenAddrs) && !w.m.host.IsAnswering(p) })
-	if !isRefused || w.livesDespiteRefusal(p) {
+	if !w.m.refuses(ctx, p, listenAddrs) || w.livesDespiteRefusal(p) {
 		return
 	}
 	a.mu.Lock()
@@ -202,35 +195,17 @@ func (w *roster) reportLateRefusal(id string) {
 	}
 }
 
-// probeUntil repeats a check at the pace of probes. It reports whether that has succeeded before ctx ended.
-func probeUntil(ctx context.Context, check func() bool) bool {
+// refuses dials a peer until it answers or refuses, or ctx ends. A dial fails only once all addresses have. A silent
+// one thus leaves the verdict to dialFailed, and gives a firewall's brief reset the time to pass.
+func (m *Mesh) refuses(ctx context.Context, p peer.ID, listenAddrs []ma.Multiaddr) bool {
 	for pause := probeFirst; beat.Sleep(ctx, pause); pause = probeEvery {
-		if check() {
-			return true
+		m.host.ClearBackoff(p)
+		_, err := m.host.Network().DialPeer(network.WithForceDirectDial(ctx, "is anything there"), p)
+		if err == nil || allRefuse(err, listenAddrs) {
+			return err != nil
 		}
 	}
 	return false
-}
-
-// redials reports whether a direct connection to a peer exists or can be made.
-func (m *Mesh) redials(ctx context.Context, p peer.ID) bool {
-	m.host.ClearBackoff(p)
-	_, err := m.host.Network().DialPeer(network.WithForceDirectDial(ctx, "is anything there"), p)
-	return err == nil
-}
-
-// refusesAt reports whether each of these addresses refuses a connection.
-func (m *Mesh) refusesAt(ctx context.Context, addrs []ma.Multiaddr) bool {
-	for _, addr := range addrs {
-		c, err := m.membership.DialPlain(ctx, addr)
-		if err == nil {
-			_ = c.Close()
-		}
-		if !errors.Is(err, syscall.ECONNREFUSED) {
-			return false
-		}
-	}
-	return true
 }
 
 // dialFailed notices when a peer that was given up for its silence begins to refuse connections, as one does
