@@ -551,10 +551,18 @@ def test_a_folder_counts_as_the_call_has_left_it(project, others, pause):
 
 
 EDITED = """
-    import importlib, pathlib, config
+    import importlib, pathlib, sys, time, config
 
     def edit(rate):
+        time.sleep(0.02)  # The clock of files is coarse.
         pathlib.Path("config.py").write_text(f"RATE = {rate}")
+
+    def late():
+        def read():
+            import config
+            return config.RATE
+
+        print(raygo.get(cached(read).remote()))
 
     def cell():
         print(raygo.get(cached(lambda: config.RATE).remote()))
@@ -567,6 +575,7 @@ EDITED = """
         ("edit(30); cell()", 2),
         ("raygo.shutdown(); edit(30); raygo.init('local', num_cpus=1); cell()", 2),
         ("cell(); edit(30); importlib.reload(config); cell()", 30),
+        ("del sys.modules['config']; late(); edit(30); late()", 30),
     ],
 )
 def test_a_module_that_is_edited_during_a_run_spoils_no_later_one(project, first, later):
@@ -574,8 +583,8 @@ def test_a_module_that_is_edited_during_a_run_spoils_no_later_one(project, first
     write(project.folder, {"config.py": "RATE = 2"})
     project.run(f"{EDITED}    {first}")
     write(project.folder, {"config.py": f"RATE = {later}"})
-    project.run(EDITED + "    cell()")
-    assert project.out == f"{later}\n"
+    project.run(EDITED + "    cell(); del sys.modules['config']; late()")
+    assert project.out == f"{later}\n" * 2
 
 
 def test_a_worker_that_imports_an_edit_stores_nothing_for_the_former_code(project):
@@ -613,6 +622,25 @@ def test_files_that_native_code_uses_count_if_an_array_or_the_result_names_them(
         write(project.folder, {"rows.csv": "n\n" + "0\n" * rows})
         project.run(script.replace("ROWS", str(rows)))
         assert project.out == f"{rows} {200 * rows} {rows} {rows}\n"
+
+
+def test_the_program_of_a_subprocess_counts_as_it_has_started(project):
+    script = """
+    import pathlib, subprocess
+    program = pathlib.Path(__file__).resolve().parent.parent / "build" / "simulate"
+    run = cached(lambda: ran("run") or subprocess.check_output([program.with_name("simulate")], text=True))
+    print(raygo.get(run.remote()), end="")
+    """
+    program = project.folder / "build/simulate"
+    project.folder /= "scripts"
+    project.env["RAN"] = str(project.folder / "ran")
+    edits_itself = "echo 3; printf '#!/bin/sh\\necho 4' >$0.new; chmod +x $0.new; mv $0.new $0"
+    for text, result, calls in [("echo 1", 1, 1), ("", 1, 0), ("echo 2", 2, 1), (edits_itself, 3, 1), ("", 4, 1)]:
+        if text:
+            write(program.parent, {program.name: f"#!/bin/sh\n{text}"})
+            program.chmod(0o755)
+        assert len(project.run(script)) == calls
+        assert project.out == f"{result}\n"
 
 
 def test_the_fields_of_a_pydantic_validator_count(project):

@@ -63,6 +63,7 @@ SETTINGS = [
     ("import by_name@", "by_name@.of_module('RATE')"),
     ("import by_name@", "by_name@.of_query()"),
     ("def late@():\n    sys.path.append('space@')\n    import hidden@\n    return hidden@.RATE", "late@()"),
+    ("WORDS@ = [f'w.x{n}' for n in range(10_001)]\nh@ = lambda: os.environ['RATE@']", "WORDS@[0] + h@()"),
     ("TABLE@ = {n: (n, [{'rate': VALUE if n == 7 else 0}]) for n in range(1001)}", "TABLE@[7]"),
     ("", "open('data%d.txt' % int('@')).read()"),
     ("", "sorted(os.listdir('folder@'))"),

@@ -22,6 +22,7 @@ from typing import Any
 from raygo._calls import _own_code, _top_level
 from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import ABSENT
+from raygo._env import _search
 from raygo._objects import _annotations, _reducers, _values
 from raygo._objects._refs import ObjectRef
 
@@ -44,7 +45,7 @@ class Reach(Walk):
         super().__init__(content_of)
         self._root = root
         self.parts: dict[str, bytes] = {}
-        self.modules: set[str] = set()  # the imported ones that the walk has entered
+        self.modules: dict[str, str] = {}  # the files of those that the walk has entered, by name
         # Whether the code imports a module that this process cannot find, but a worker may.
         self.has_unknown_import = False
         self._waiting: deque[tuple[str, Callable[[], Any]]] = deque()
@@ -139,7 +140,7 @@ class Reach(Walk):
             return
         if not self._is_followed(module):
             return
-        self.modules.add(module)
+        self.modules |= _search.own_modules([module])
         version = _top_level.version(module)
         if effects := _top_level.effects(module, version):
             self._add(f"the top level of {module}", lambda: self._effects(effects, vars(sys.modules[module])))
@@ -214,6 +215,8 @@ class Reach(Walk):
 
     def _source(self, spec: Any) -> types.CodeType | None:
         code = _own_code.compiled(spec)
+        if code:
+            self.modules[spec.name] = spec.origin
         for statement in _own_code.uses(code).imports if code else ():
             self._import(statement, spec.parent)
         return code

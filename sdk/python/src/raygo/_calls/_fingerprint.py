@@ -28,10 +28,12 @@ _FLAT = _values.SCALARS | {complex}
 _MARSHAL = 2  # the last version of the format that does not note which objects are shared
 _CODE_FLAGS = 0x2AC  # those of *args, **kwargs, generators and coroutines
 _CHUNK = 16 << 20  # bytes of an array that are copied at a time, if it is not contiguous
-_MAX_TEXTS = 10_000  # that a walk lists
+_MAX_TEXT = 1024  # characters of one that a walk lists
 _NESTED = frozenset((tuple, list, dict))
-# Above _MANY items, a container of plain data is hashed at once. It has so many levels and items at most.
-_MANY, _MAX_LEVELS, _MAX_PLAIN = 1000, 8, 20_000_000
+# A list of more items is a table. Its texts are data, and no settings.
+_MANY = 128
+# A table of plain data is hashed at once, if it has so many levels and items at most.
+_MAX_LEVELS, _MAX_PLAIN = 8, 20_000_000
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
 SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
 _SERVICE_CLASSES = ("multiprocessing.synchronize.", "os._Environ", "weakref.Weak", "_weakrefset.", "filelock.")
@@ -52,9 +54,10 @@ class Walk:
     def __init__(self, content_of: Callable[[ObjectRef[Any]], bytes | None]) -> None:
         """`content_of` returns the digest of a ref's value, or None to leave that to the peer."""
         self._content_of = content_of
-        # The names in the code that the walk has met, and the short texts among its values.
+        # The names in the code that the walk has met, and the short texts in that code and outside of tables.
         self.words: set[str] = set()
         self.texts: set[str] = set()
+        self._tables = 0  # that the walk is inside of
         # The refs whose values the digests do not cover, each with its number.
         self.refs: dict[ObjectRef[Any], int] = {}
         # The objects that have a digest, by id(). They are kept, so that no other gets that id.
@@ -93,13 +96,17 @@ class Walk:
 
     def _of_compound(self, value: Any) -> bytes:
         cls = type(value)
+        if cls in (tuple, list) and len(value) > _MANY:
+            return self._of_plain_data(value) or self._of_table(self._ordered, value)
+        if cls in (set, frozenset) and len(value) > _MANY:
+            return self._of_table(self._unordered, value)
         if cls in (tuple, list):
             kinds = set(map(type, value))
             if kinds <= _FLAT:
                 if str in kinds:
                     value = cls(self._text(each) if type(each) is str else each for each in value)
                 return _hash(b"scalars", marshal.dumps(value, _MARSHAL))
-            return (len(value) > _MANY and self._of_plain_data(value)) or self._ordered(cls.__name__, value)
+            return self._ordered(cls.__name__, value)
         if cls in (set, frozenset):
             return self._unordered(cls.__name__, value)
         if cls in (dict, types.MappingProxyType):
@@ -121,6 +128,13 @@ class Walk:
             return content or _hash(b"ref", b"%d" % self.refs.setdefault(value, len(self.refs)))
         return self._of_instance(value)
 
+    def _of_table(self, combine: Callable[[str, Any], bytes], table: Any) -> bytes:
+        self._tables += 1
+        try:
+            return combine(type(table).__name__, table)
+        finally:
+            self._tables -= 1
+
     def _of_plain_data(self, table: Any) -> bytes:
         """Hash nested lists, tuples and dicts of scalars, or return no bytes. Item by item that takes far longer."""
         items = table
@@ -132,7 +146,6 @@ class Walk:
             texts += [each for each in items if type(each) is str] if str in kinds else ()
             nested = [each for each in items if type(each) in _NESTED] if kinds & _NESTED else []
             if not nested:
-                self.texts.update(texts[: max(0, _MAX_TEXTS - len(self.texts))])
                 if any(_repeatable.original(text) != text for text in texts if text[:1] == "/"):
                     return b""
                 return _hash(b"plain data", marshal.dumps(table, _MARSHAL))
@@ -152,6 +165,7 @@ class Walk:
         names = code.co_names, code.co_varnames, code.co_freevars, code.co_cellvars
         handlers = getattr(code, "co_exceptiontable", b"")
         self.words.update(code.co_names)
+        self.texts.update(each for each in code.co_consts if type(each) is str and len(each) <= _MAX_TEXT)
         layout = marshal.dumps((code.co_code, handlers, counts, names), _MARSHAL)
         return self._ordered("code", [layout, code.co_consts])
 
@@ -174,7 +188,7 @@ class Walk:
         return self._ordered("module", [module.__name__.encode()])
 
     def _text(self, text: str) -> str:
-        if len(text) <= 1024 and len(self.texts) < _MAX_TEXTS:
+        if len(text) <= _MAX_TEXT and not self._tables:
             self.texts.add(text)
         return _repeatable.original(text)
 

@@ -11,14 +11,14 @@ import re
 import sys
 import types
 import weakref
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from raygo._calls import _call, _fingerprint, _notices, _paths
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
-from raygo._env import _late, _parent, _runtime_env, _search
+from raygo._env import _late, _parent, _runtime_env
 from raygo._objects import _cached, _reducers, _repeatable, _store, _values
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
@@ -72,9 +72,14 @@ class Memo:
         self._refs = list(walk.refs)
         self._reads_variables = not walk.words.isdisjoint(_READS_VARIABLES)
         paths = sorted(text for text in walk.texts if _paths.is_likely(text) and not text.endswith(".py"))
+        if len(paths) > _MAX_PATHS:
+            paths = list(filter(os.path.isfile, paths))
+        if len(paths) > _MAX_PATHS:
+            self._digest = None
+            raise IncomparableError(f"its settings name over {_MAX_PATHS} files: pass each call its own")
         self.definition = {
             _wire.MEMO_PARTS: _shown(walk.parts | {name: walk.digest(value) for name, value in around.items()}),
-            _wire.MEMO_PATHS: [_repeatable.path(path).encode(errors="replace") for path in paths[:_MAX_PATHS]],
+            _wire.MEMO_PATHS: [_repeatable.path(path).encode(errors="replace") for path in paths],
             _wire.MEMO_IMPORTS: walk.has_unknown_import or not walk.words.isdisjoint(_IMPORTS_BY_NAME),
         }
 
@@ -86,9 +91,6 @@ class Memo:
     def describe(self, session: Session, args: tuple[Any, ...], kwargs: dict[str, Any]) -> _call.Description | None:
         """Describe a call. Return None, with a warning, if a later run could not recognize it."""
         if self._digest is None:
-            return None
-        if _late.watch and _late.watch.drift.reloaded:
-            self._warn(f"its workers may have an older {_late.watch.drift.reloaded}: call shutdown() and init()")
             return None
         refs = self._refs
         if not kwargs and not self._reads_variables and _values.SCALARS.issuperset(map(type, args)):
@@ -151,12 +153,18 @@ def _surroundings(walk: Reach) -> dict[str, Any]:
     return found
 
 
-def _edited_modules(names: Iterable[str]) -> dict[str, bytes]:
-    """Hash the files that are newer than this program. It may have imported one version, and its workers another."""
+def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:
+    """Hash the modules that are newer than this program. It may have imported one version, and its workers another.
+
+    Raises IncomparableError for one that is newer than the job, since its workers may differ among themselves.
+    """
     found = {}
-    for name, file in sorted(_search.own_modules(names).items()):
+    for name, file in sorted(files.items()):
         with contextlib.suppress(OSError):  # as in a zip file
-            if os.stat(file).st_mtime_ns > _cached.BEGAN:
+            edited = os.stat(file).st_mtime_ns
+            if _late.watch and edited > _late.watch.began:
+                raise IncomparableError(f"{name} was edited during this job. In a notebook, call shutdown() and init()")
+            if edited > _cached.BEGAN:
                 with open(file, "rb") as source:
                     found[f"the file of {name}, edited during a run"] = hashlib.sha256(source.read()).digest()
     return found

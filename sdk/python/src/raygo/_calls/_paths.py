@@ -94,7 +94,7 @@ def _all_parts(value: Any) -> Any:
         return value
     if _is_array_of_texts(value):
         return value.tolist()
-    if kind is getattr(sys.modules.get("pandas"), "DataFrame", None):
+    if kind is getattr(sys.modules.get("pandas"), "DataFrame", None) and len(value) <= _MANY:
         return [column for _, column in itertools.islice(value.items(), _MANY)]
     if kind.__name__.endswith("Namespace") or _own_code.is_own(kind.__module__):
         return _own_code.fields_of(value).values()

@@ -23,9 +23,6 @@ class Drift:
     def __init__(self, shares_folder: bool) -> None:
         self._folder = _folder() if shares_folder else None
         self._stamps: dict[str, tuple[str, object]] = {}  # the file of each module, and its state
-        self._edited: set[str] = set()
-        # A module that the driver has imported again after an edit, or "". Workers may still have the former one.
-        self.reloaded = ""
         # The earliest times, by monotonic(), of the next check of the folder and of the next scan of the files.
         self._next_check = self._next_scan = 0.0
         sys.meta_path[:] = [self, *(finder for finder in sys.meta_path if not isinstance(finder, Drift))]
@@ -38,9 +35,6 @@ class Drift:
         """Have the next call look at the files, if a module is imported once more."""
         if name in self._stamps:
             self._next_check = self._next_scan = 0.0
-            file, before = self._stamps[name]
-            if name in self._edited or _stamp(file) != before:
-                self.reloaded = name
 
     def check(self, thorough: bool) -> None:
         """Warn, once, of each thing that has changed. This runs for every call."""
@@ -63,7 +57,6 @@ class Drift:
             stamp = _stamp(file)
             if stamp and stamp != before:
                 self._stamps[name] = file, stamp
-                self._edited.add(name)
                 _warn(
                     f"the module {name} ({file}) has changed since the job began, so tasks and actors may run other "
                     "code than the driver. After reloading it, call shutdown() and init() to get new workers."

@@ -12,6 +12,7 @@ import io
 import os
 import pickle
 import sys
+import time
 import warnings
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any
@@ -33,7 +34,8 @@ class Watch:
         self._excludes = tuple(env.get("excludes", ()))
         self._work = os.path.abspath(os.path.expanduser(env["working_dir"])) if "working_dir" in env else None
         self._with_files = with_files
-        self.drift = Drift(shares_folder=self._work is None)
+        self.began = time.time_ns()
+        self._drift = Drift(shares_folder=self._work is None)
         self.versions = _versions.Comparison()
         # The names that were in sys.modules at the last scan.
         self._seen: set[str] = set()
@@ -65,7 +67,7 @@ class Watch:
 
     def current(self, thorough: bool) -> bytes:
         """Return the additions, brought up to date. This runs for every call, so the usual answer must be quick."""
-        self.drift.check(thorough)
+        self._drift.check(thorough)
         if thorough or self._stale or len(sys.modules) != self._count or sys.path != self._sys_path:
             if self._scan() or self._stale:
                 self._stale = True  # for the next call, if the upload fails or is interrupted
@@ -81,7 +83,7 @@ class Watch:
         self.versions.check()
         new = _search.own_modules(sorted(names - self._seen))
         if new:
-            self.drift.add(new)
+            self._drift.add(new)
         self._seen, self._count, self._modules = names, len(names), self._modules | new
         self._path = _search.own_path()
         listed = [_importable_in(entry) for entry in self._path if self._with_files and entry != _search.STDLIB]

@@ -32,6 +32,7 @@ _SOURCE_READERS = ("linecache", "tokenize")
 _LOGGERS = ("logging", "loguru")
 # The words of a command line. A shell's `>> FILE` is one word, so that log names no file.
 _WORD = re.compile(r"(?:>>\s*)?[^\s'\"<>|;&=()]+")
+_SCRIPTS = (".py", ".sh", ".R", ".jl", ".pl")
 _FEW = 32  # retained files
 _MAX_FUNCTIONS = 1024  # in `_read_at`
 _MAX_CACHES = 64  # in `_unused`
@@ -71,6 +72,7 @@ class Use:
         self.has_relative = False
         self.has_subprocess = False
         self.in_commands: set[str] = set()  # the files that the command lines of its subprocesses may name
+        self.programs: dict[str, Version] = {}  # the scripts and programs among them, as they were when they started
         self.took = self._began = 0.0  # seconds
         # Why the rest is incomplete, or "".
         self.problem = _problem
@@ -180,11 +182,16 @@ class Use:
 
     def _note_command(self, arguments: Any, folder: Any) -> None:
         texts = list(map(os.fsdecode, arguments))
-        if os.path.isabs(texts[0]) and not texts[0].startswith(os.getcwd()) and " " not in texts[0]:
-            del texts[0]  # an installed program
+        installed = {*os.get_exec_path(), os.path.dirname(sys.executable), "/bin"}
         for word in {*texts, *_WORD.findall(" ".join(texts))}:
-            if len(self.in_commands) <= MAX_FILES and _paths.is_possible(word) and not word.endswith(".log"):
-                self.in_commands.add(os.path.abspath(os.path.join(os.fsdecode(folder or ""), word)))
+            if len(self.in_commands) > MAX_FILES or not _paths.is_possible(word):
+                continue
+            if word.endswith(".log") or (os.path.isabs(word) and os.path.dirname(word) in installed):
+                continue
+            path = os.path.abspath(os.path.join(os.fsdecode(folder or ""), word))
+            self.in_commands.add(path)
+            if (word == texts[0] or word.endswith(_SCRIPTS)) and (version := _conditions.version(path)):
+                self.programs[path] = version
 
     def _note_read(self, path: str, frame: FrameType | None) -> None:
         frames = _frames_from(frame)

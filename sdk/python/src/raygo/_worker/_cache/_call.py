@@ -89,7 +89,7 @@ class Call:
         if is_cached:
             try:
                 use.note_skipped(paths)
-                self._conditions = self._describe(named, _named_in([result]), before, folder)
+                self._conditions = self._describe(named, result, before, folder)
             except Exception as error:  # the call has succeeded all the same
                 self._refusal = str(error) or repr(error)
 
@@ -99,12 +99,12 @@ class Call:
         fields = [_wire.U32.pack(len(field)) + field for field in (self._conditions, *texts)]
         return _wire.frame(_wire.MEMO_NOTE, task + b"".join(fields))
 
-    def _describe(
-        self, named: dict[str, bool], returned: dict[str, bool], before: dict[str, _folders.Before], folder: str
-    ) -> bytes:
+    def _describe(self, named: dict[str, bool], result: Any, before: dict[str, _folders.Before], folder: str) -> bytes:
         use, of_class = self.use, self._class or {}
         if use.problem:
             raise IncomparableError(use.problem)
+        returned = _named_in([result])
+        is_one_path = isinstance(result, (str, os.PathLike))
         markers = {path for path in use.written if _is_marker(path, folder)}
         wanted = self._opened() - {(FILE, path) for path in markers}
         blocks = b"".join(map(_retained_block, range(len(_audit.retained) // MANY)))
@@ -120,13 +120,15 @@ class Call:
                 continue
             if name in named and os.path.isdir(path):
                 blocks += _folders.describe(path, before[name], use)
-            elif returned.get(name) and os.path.isdir(path):
+            elif is_one_path and returned.get(name) and os.path.isdir(path):
                 blocks += _folders.describe(path, _folders.Before(os.stat(path).st_mtime_ns, None), use)
             elif named.get(name) or os.path.isfile(path):
                 wanted.add((FILE, path))
             else:
                 continue
             has_relative |= not os.path.isabs(name)
+        for path, version in use.programs.items():
+            _of_read(path, version, may_be_listed=False)  # It must not have changed.
         run = {path for path in use.in_commands - _audit.logs if os.path.isfile(path) and _audit.is_users_file(path)}
         wanted |= {(FILE, path) for path in run if not _is_marker(path, folder)}
         has_relative |= any(path.startswith(folder) for path in run)
