@@ -46,7 +46,7 @@ func Dropped(state reflect.Type, checkpoint, again []byte, reload func([]byte) [
 		}
 	}
 	if len(names) > 0 && histogram(reload(checkpoint)) != histogram(again) {
-		return names[0]
+		return strings.Join(names[:min(len(names), maxSuspects)], ",")
 	}
 	return ""
 }

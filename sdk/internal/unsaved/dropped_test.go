@@ -5,6 +5,7 @@ import (
 	"encoding/gob"
 	"encoding/json"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/fxamacker/cbor/v2"
@@ -117,10 +118,30 @@ func TestARenamedFieldIsNamedBesideANamesakeOrATimestamp(t *testing.T) {
 				return again
 			}
 			checkpoint, _ := f.marshal(old)
-			if got := Dropped(reflect.TypeFor[tagged](), checkpoint, reload(checkpoint), reload); got != "Total" {
+			got := Dropped(reflect.TypeFor[tagged](), checkpoint, reload(checkpoint), reload)
+			if !strings.HasSuffix(got, "Total") {
 				t.Errorf("%s, with a tick of %d: got %q, want Total", name, tick, got)
 			}
 		}
+	}
+}
+
+func TestAGobFieldThatMovesToAnotherStructIsNamed(t *testing.T) {
+	type state[Order, Account any] struct {
+		Orders   map[int]Order
+		Accounts map[int]Account
+	}
+	type account struct{ Number, Total int }
+	reload := func(b []byte) (again []byte) {
+		var loaded state[struct{ ID, Total int }, struct{ Number, Balance int }]
+		if gobFormat.unmarshal(b, &loaded) == nil {
+			again, _ = gobFormat.marshal(loaded)
+		}
+		return again
+	}
+	checkpoint, _ := gobFormat.marshal(state[struct{ ID int }, account]{Accounts: map[int]account{1: {1, 70}}})
+	if got := Dropped(reflect.TypeFor[tagged](), checkpoint, reload(checkpoint), reload); got != "Total" {
+		t.Errorf("got %q, want Total", got)
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 // gobField is a field in the description of a struct that a gob stream has.
 type gobField struct {
 	of, name string
+	// in is the number of its struct in the stream.
+	in int
 	// at is the offset of the name in the stream.
 	at int
 }
@@ -28,7 +30,8 @@ func suspectsInGob(before, after []byte) suspects {
 	for _, old := range earlier {
 		hasStruct := slices.ContainsFunc(now, func(f gobField) bool { return f.of == old.of })
 		isSame := func(f gobField) bool { return f.name == old.name && (f.of == old.of || !hasStruct) }
-		if !slices.ContainsFunc(now, isSame) || surplus[old.name] > 0 && (old.of == "" || !hasStruct) {
+		mayBeLost := (old.of == "" || !hasStruct) && (surplus[old.name] > 0 || lacksInLikeliest(old, earlier, now))
+		if !slices.ContainsFunc(now, isSame) || mayBeLost {
 			found[old.name] = append(found[old.name], func() []byte {
 				b := bytes.Clone(before)
 				b[old.at] = '_' // No exported field has such a name.
@@ -39,9 +42,28 @@ func suspectsInGob(before, after []byte) suspects {
 	return found
 }
 
+// lacksInLikeliest reports whether a field is missing from one of the new structs that have most fields of its own.
+func lacksInLikeliest(field gobField, earlier, now []gobField) bool {
+	shared, hasField, most := map[int]int{}, map[int]bool{}, 0
+	for _, f := range now {
+		if slices.ContainsFunc(earlier, func(old gobField) bool { return old.in == field.in && old.name == f.name }) {
+			shared[f.in]++
+			most = max(most, shared[f.in])
+		}
+		hasField[f.in] = hasField[f.in] || f.name == field.name
+	}
+	for in, n := range shared {
+		if n == most && !hasField[in] {
+			return true
+		}
+	}
+	return false
+}
+
 // gobFields lists the fields of the structs in a gob stream. The comment of package gob has the format.
 func gobFields(stream []byte) (fields []gobField) {
 	const structType = 3 // the field of gob's wireType
+	structs := 0
 	for r := (gobReader{b: stream}); r.at < len(stream); {
 		length := r.number()
 		if length == 0 || length > len(stream)-r.at {
@@ -53,13 +75,14 @@ func gobFields(stream []byte) (fields []gobField) {
 		if !isDefinition || message.number() != structType || message.number() != 1 {
 			continue
 		}
+		structs++
 		of, _ := message.nameAndID()
 		if message.number() != 1 {
 			continue
 		}
 		for range min(message.number(), length) {
 			if name, at := message.nameAndID(); name != "" {
-				fields = append(fields, gobField{of, name, at})
+				fields = append(fields, gobField{of, name, structs, at})
 			}
 		}
 	}
