@@ -119,7 +119,6 @@ PARTS = [
         "def tax$(p): return p + 1", "[tax$, given]", "[f(1) for f in kept]", [("+ 1", "+ 2")], [("tax", "vat")], "tax$"
     ),
     # What only the caller names travels by value, with its own copy of the globals.
-    Part("def score$(p): return p * 2", "given", "kept(10)", [("* 2", "* 3")], [], "score$"),
     Part(
         "def half$(p): return p // 2\n" + COLOR + "\nRULES$ = {Color$.RED: half$, (1, 2): lambda p: p + 7}",
         "list(RULES$.values())",
@@ -152,8 +151,8 @@ PARTS = [
         "SEEN$ = []\ndef see$(*items): return SEEN$.extend(items) or SEEN$",
         "given(1) and given",
         "kept()",
-        [("or SEEN$", "or SEEN$ * 2")],
-        [("[]", "[0]")],
+        [],
+        [],
         "see$",
         is_in_script=True,
     ),
@@ -164,6 +163,14 @@ PARTS = [
         "kept.all()",
         [],
         [("self.items", "self.stock")],
+    ),
+    Part(
+        "class Pile$:\n    def __init__(self): self.reset()\n    def reset(self): self.count = 1\n"
+        "    def total(self): return self.count",
+        "Pile$()",
+        "kept.total()",
+        [],
+        [("self.count", "self.size")],
     ),
     Part("START$ = 3", "defaultdict(lambda: START$)", "kept.default_factory()", [("3", "4")], [("START", "FIRST")]),
     Part(

@@ -209,8 +209,6 @@ def create(
     if name:
         session.tidy()  # the last handle of an actor with that name may have just gone
         interface = interface._replace(code=source.class_code)
-    if options.get("checkpoint"):
-        interface = interface._replace(recipes=_identity.recipes(interface.name))
     if options.get("get_if_exists"):
         living = find(options["name"], options.get("namespace"), keep=True)
         if living:
@@ -219,6 +217,8 @@ def create(
     _interface.check(f"{interface.name}.__init__", interface.methods["__init__"].parameters, args, kwargs)
     if draws := source.draws:
         source.draws = draws.note((*args, *kwargs.values()))
+    if options.get("checkpoint"):
+        interface = interface._replace(recipes=_identity.recipes(interface.name))
     meta = interface.encode()
     code = source.code(session, (), False)
     encoded = _actor_options.encode(session, options, interface, meta, source.function.__qualname__)

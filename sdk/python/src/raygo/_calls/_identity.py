@@ -46,10 +46,10 @@ def of_class(cls: object) -> str:
 
 
 def recipes(actor: str) -> tuple[tuple[str, bytes], ...]:
-    """Return `_recipes.of_module` of the script, whose source an actor's worker does not have."""
-    from raygo._calls import _recipes  # workers start faster without it
+    """Describe the script, which an actor's worker does not have: see `_recipes.of_module` and `_class_data`."""
+    from raygo._calls import _class_data, _recipes  # workers start faster without these
 
-    return tuple(_recipes.of_module("__main__", actor).items())
+    return tuple((_recipes.of_module("__main__", actor) | _class_data.of_script()).items())
 
 
 def _name(thing: object) -> str:

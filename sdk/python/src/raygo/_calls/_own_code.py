@@ -62,6 +62,11 @@ def is_own(module: object, package: str = "") -> bool:
     return bool(_search.own_modules([str(module)]))
 
 
+def is_attribute(name: str, value: Any) -> bool:
+    """Say whether a member of a class is data, and neither a method nor Python's own."""
+    return not (hasattr(type(value), "__get__") or name.endswith("__") or name == "_abc_impl")
+
+
 def contents(cell: CellType) -> Any:
     """Return the value of a closure's variable, or ABSENT."""
     try:

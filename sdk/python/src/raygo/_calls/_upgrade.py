@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
-import pickle
 import sys
 import zlib
 from collections.abc import Mapping
-from types import FunctionType
 from typing import Any
 
 from raygo._calls import _call, _identity, _notices
@@ -53,7 +51,7 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
         },
         _wire.CLASS_CODE: code,
     }
-    keywords = {SCRIPT_CLASSES: _definitions_of_script(session.inline * 3 // 4), KEEP: keep}
+    keywords = {SCRIPT_CLASSES: _classes_of_script(session.inline * 3 // 4), KEEP: keep}
     arguments, _ = _call.pack(session, (), keywords, None)
     try:
         session.query("upgrade", actor.id.hex(), fields={_QUERY_FIELD: {_CLASS: definition, _ARGS: arguments}})
@@ -66,24 +64,20 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
     return Actor(actor.id, meta, actor.ref)
 
 
-def _definitions_of_script(room: int) -> bytes:
-    """Pickle the script's classes and functions that fit. The state may have one that only the actor's callers name.
+def _classes_of_script(room: int) -> dict[str, bytes]:
+    """Pickle the script's classes that fit. The state may have instances of one that only the actor's callers name.
 
-    The result is a compressed pickle of a dict of them. The others get no bytes, so that a state with them is refused.
+    The pickles are compressed. The other classes get no bytes, so that a state with them is refused.
     """
-    pickles = {}
+    classes = {}
     for name, value in vars(sys.modules["__main__"]).copy().items():
-        if issubclass(type(value), (type, FunctionType)) and value.__module__ == "__main__":
+        if issubclass(type(value), type) and value.__module__ == "__main__":
             with contextlib.suppress(Exception):  # then no caller can send it either
                 data, refs = _values.pickled(value)
-                pickles[name] = b"" if refs or len(data) > _MAX_CODE or len(zlib.compress(data, 1)) > room else data
-    largest_last = sorted(pickles, key=lambda name: len(pickles[name]))
-    while True:
-        packed = zlib.compress(pickle.dumps(pickles, 5))
-        if len(packed) <= room or not largest_last:
-            return packed
-        for _ in range(1 + len(largest_last) // 8):
-            pickles[largest_last.pop()] = b""
+                data = zlib.compress(data)
+                classes[name] = data if not refs and len(name) + len(data) <= room else b""
+                room -= len(name) + len(classes[name])
+    return classes
 
 
 def _pickled(cls: type) -> bytes:

@@ -168,6 +168,22 @@ def sent() -> list[type]:
     return list(_sent)
 
 
+def load_sparing(pickled: bytes, classes: list[type]) -> Any:
+    """Unpickle a value, and leave these classes as they are although it has copies of them."""
+    spared = [cls for cls in classes if cls not in _sent]
+    _sent.update(spared)
+    try:
+        return pickle.loads(pickled)
+    finally:
+        _sent.difference_update(spared)
+
+
+def members_in(state: Any) -> dict[str, Any]:
+    """Return the members of a class from the state that `of_class` gives it."""
+    members: dict[str, Any] = state[1][0]
+    return members
+
+
 def _set_class(cls: type, how: tuple[Callable[[type, Any], object], Any]) -> None:
     if cls not in _sent:
         _copies.add(cls)

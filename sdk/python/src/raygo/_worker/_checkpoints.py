@@ -57,10 +57,7 @@ class Saver:
     instance: Any = None  # it may be of a subclass of the actor's class
 
     def __init__(self, worker: Session, each_call: bool) -> None:
-        from raygo._worker._state._copies import Copies  # other workers start faster without it
-
         self._worker = worker
-        self._copies = Copies()
         # Whether a checkpoint goes with the result of every call that may have changed the instance.
         self.each_call = each_call
         self.asked = 0  # what the peer has asked for; 0 if no checkpoint is due
@@ -94,7 +91,7 @@ class Saver:
 
         code = definition.signature, sorted(definition.options.get(_wire.ENV, {}).items())  # those name its modules
         recipes = dict(parse(definition.options[_wire.ACTOR][_wire.META]).recipes)
-        self._state = State(cls, hashlib.sha256(ascii(code).encode()).digest()[:8], recipes, self._copies)
+        self._state = State(cls, hashlib.sha256(ascii(code).encode()).digest()[:8], recipes)
 
     def restore(self, cls: type, checkpoint: bytes, keywords: dict[str, Any]) -> Any:
         """Return the instance that a checkpoint has. `keywords` are those of the constructor's call."""

@@ -6,7 +6,6 @@ package keeps those ties. Where it cannot, it warns once, at the first checkpoin
     _snapshot    makes and restores the whole, and decides when the costly checks run
     _code        finds the actor's own classes, functions and variables, and labels them alike in every incarnation
     _variables   chooses the class attributes and globals to save; `_fingerprint` tells which have changed
-    _copies      the same for the classes and functions that callers have passed by value
     _settings    what the actor has set in its process: random generators, environment, folder, `_logging`
     _pickler     the rules for values that pickle would change; `_memory` has those for arrays that share memory
     _upgrade     loads a checkpoint of other code, by the `_names` in its `_manifest`

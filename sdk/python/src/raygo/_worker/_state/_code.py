@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from types import FunctionType, ModuleType
 from typing import Any
 
-from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_own
+from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_attribute, is_own
 from raygo._objects._reducers import names_in
 from raygo._objects._values import SCALARS
 
@@ -274,11 +274,6 @@ def name_of_key(key: Any) -> str:
         return str(key.__qualname__)
     parts = list(map(name_of_key, key)) if type(key) is tuple else [""]
     return ", ".join(parts) + "," if all(parts) else ""
-
-
-def is_attribute(name: str, value: Any) -> bool:
-    """Say whether a member of a class is data, and neither a method nor Python's own."""
-    return not (hasattr(type(value), "__get__") or name.endswith("__") or name == "_abc_impl")
 
 
 def _is_variable(scope: Scope, name: str) -> bool:

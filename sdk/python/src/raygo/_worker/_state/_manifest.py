@@ -28,7 +28,7 @@ class Manifest(NamedTuple):
     changed: set[str] | None
     classes: dict[str, Outline]  # by label, or by "module:name" if they are importable
     needs: set[tuple[str, str]]  # the globals that saved functions read, each with the label of its scope
-    recipes: dict[str, bytes]  # see `Names.recipe`
+    recipes: dict[str, bytes]  # see `Names.recipe`, and `Names.data_of` for the classes that are saved whole
 
 
 class Used(NamedTuple):
@@ -38,6 +38,7 @@ class Used(NamedTuple):
     variables: set[str]
     importable: set[type]
     needs: set[tuple[str, str]]
+    copied: set[str]  # the names of the classes that are saved whole
 
 
 class Writer:
@@ -53,7 +54,7 @@ class Writer:
     def end(self, used: Used) -> bytes:
         """Return what follows a pickle."""
         if self.is_last or used != self._latest[0]:
-            data = pickle.dumps(self._describe(used), 5) if any(used) else b""
+            data = pickle.dumps(self._describe(used), 5) if any(used) or self.is_last else b""
             self._latest = None if self.is_last else used, data + _END.pack(len(data), self._identity, _MARK)
         return self._latest[1]
 
@@ -68,10 +69,11 @@ class Writer:
         classes |= {f"{cls.__module__}:{cls.__qualname__}": _names.outline(cls) for cls in used.importable}
         changed = None
         if self.is_last:
+            classes[_names.ACTOR] = _names.outline(code.cls)
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
             changed |= {label for label in initial if names.digest(code.variables[label].read()) != initial[label]}
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}
-        return Manifest(objects, initial, changed, classes, used.needs, recipes)
+        return Manifest(objects, initial, changed, classes, used.needs, recipes | names.data_of(used.copied))
 
 
 def of_other_code(checkpoint: Any, identity: bytes) -> Manifest | None:

@@ -70,10 +70,16 @@ def outline(cls: Any) -> Outline:
 
 
 def assigned_in_constructor(cls: type) -> list[str]:
-    """List the attributes that the constructors of a class and its bases set on `self`."""
-    codes = [getattr(vars(base).get("__init__"), "__code__", None) for base in cls.__mro__]
-    steps = [step for code in codes if code and code.co_argcount for step in _on(code.co_varnames[0], code)]
-    return [step.argval for step in steps if step.opname == "STORE_ATTR"]
+    """List the attributes that the constructors of a class and its bases, and the methods that they call, set."""
+    assigned, methods = [], ["__init__", "__post_init__"]
+    for method in methods:
+        codes = [getattr(vars(base).get(method), "__code__", None) for base in cls.__mro__]
+        for step in [step for code in codes if code and code.co_argcount for step in _on(code.co_varnames[0], code)]:
+            if step.opname == "STORE_ATTR":
+                assigned.append(step.argval)
+            elif step.argval not in methods:
+                methods.append(step.argval)
+    return assigned
 
 
 def used_by_methods(cls: type) -> set[str]:
@@ -194,6 +200,10 @@ class Names:
         while name and name not in self._recipes:
             name = name.rpartition(".")[0]
         return self._recipes.get(name)
+
+    def data_of(self, classes: set[str]) -> dict[str, bytes]:
+        """Return the digests that the actor's program has of the data of some classes: see `_class_data.of_script`."""
+        return {key: digest for key, digest in self._recipes.items() if key.partition(":")[0] in classes}
 
     def about(self, value: Any) -> About:
         """Describe an object of the code by the names that it alone has."""

@@ -23,7 +23,6 @@ from raygo._objects import _random, _reducers, _values
 from raygo._objects._refs import ObjectRef, pickling
 from raygo._worker._state import _manifest, _memory, _names, _rebuild
 from raygo._worker._state._code import Code
-from raygo._worker._state._copies import Copies
 from raygo._worker._state._losses import Loss
 from raygo._worker._state._rebuild import Call
 
@@ -61,11 +60,10 @@ class Pickled(NamedTuple):
 class Pickler(_values.Pickler):
     """Refers to what came with the actor's class instead of copying it. Each incarnation gets that class."""
 
-    def __init__(self, code: Code, copies: Copies, manifest: _manifest.Writer) -> None:
+    def __init__(self, code: Code, manifest: _manifest.Writer) -> None:
         self._file = io.BytesIO()
         super().__init__(self._file, 5, lambda buffer: self._buffers.append(buffer))
         self._code = code
-        self._copies = copies
         self._manifest = manifest
         self._rules: dict[type, Rule | None] = {}
         # Whether to add nothing to what pickle itself would save of a value.
@@ -77,7 +75,7 @@ class Pickler(_values.Pickler):
 
     def _reset(self) -> None:
         self._buffers: list[pickle.PickleBuffer] = []
-        self._used = _manifest.Used(set(), set(), set(), set())
+        self._used = _manifest.Used(set(), set(), set(), set(), set())
         self._replaced: list[Any] = []  # the classes whose names belong to others
         self._table: _memory.Table | None = None
         self._suspects: dict[Loss, list[Any]] = {}
@@ -233,14 +231,10 @@ class Pickler(_values.Pickler):
     def _copied_class(self, cls: type, reduced: Any) -> Any:
         if len(reduced) < 6 or not self._code.is_own(cls.__module__) or cls in self._replaced:
             return reduced
+        self._used.copied.add(cls.__qualname__)
         self._replaced.append(_names.predecessor(cls))
         made = _names.outline(cls), _names.of_definition(cls) in self._code.objects, *reduced[:2]
-        return _rebuild.copied_class, made, *self._completion(cls, reduced)
-
-    def _completion(self, copy: Any, reduced: Any) -> tuple[Any, ...]:
-        """Return the last four items of the reduction of a class or a function that an upgrade may replace."""
-        how, changes = (reduced[5], reduced[2]), self._copies.changes(copy)
-        return ((how, changes), None, None, _rebuild.fill_changed) if changes else (how, None, None, _rebuild.fill_copy)
+        return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 
     def _function(self, function: FunctionType) -> Any:
         if function.__globals__ is vars(_rebuild):
@@ -262,11 +256,9 @@ class Pickler(_values.Pickler):
         made = reduced[0], (code, names, name, defaults, function.__closure__)
         original = self._code.objects.get(_names.of_definition(function))
         if type(original) is FunctionType and original.__code__ == code and function.__qualname__.isidentifier():
-            return _rebuild.copied_function, (self._label(original), *made), *self._completion(function, reduced)
-        is_passed = function.__module__ == "__main__" and id(function.__globals__) not in loaded
-        if is_passed and code.co_name == function.__qualname__ != "<lambda>":
-            return _rebuild.named_function, (code.co_name, *made), *self._completion(function, reduced)
-        return *made, *self._completion(function, reduced)
+            state = reduced[5], reduced[2]
+            return _rebuild.copied_function, (self._label(original), *made), state, None, None, _rebuild.fill_copy
+        return *made, *reduced[2:]
 
     def _cell(self, cell: CellType) -> Any:
         if id(cell) in self._code.loaded:

@@ -16,7 +16,6 @@ from raygo._worker._state._code import Code
 
 # These are set while a checkpoint is loaded.
 code: Code = NotImplemented
-copies: Any = None  # its `Copies`
 arrays: list[Any] = []
 loads: Callable[[Any, Any], Any] = NotImplemented  # takes a pickle with its manifest, and its buffers
 upgrade: Any = None  # an `Upgrade`, or None if this code has saved the checkpoint
@@ -74,26 +73,12 @@ def copied_function(label: str, make: Callable[..., Any], args: tuple[Any, ...])
     return upgrade.function(label) if upgrade else make(*args)
 
 
-def named_function(name: str, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-    """Begin any other function that a caller has passed from its script. The new script may have its own."""
-    found = upgrade.function_of_script(name) if upgrade else None
-    return make(*args) if found is None else found
-
-
-def fill_changed(copy: Any, state: tuple[tuple[Callable[[Any, Any], object], Any], dict[str, Any]]) -> None:
-    """Complete a copy of a class or a function, with the `Changes` that the actor has made to its variables."""
-    how, changes = state
-    fill_copy(copy, how)
-    if not _is_of_new_code(copy):
-        copies.restore(copy, changes)
-    if upgrade:
-        upgrade.note_changes(copy, changes)
-
-
 def fill_copy(value: Any, how: tuple[Callable[[Any, Any], object], Any]) -> None:
-    """Complete what `copied_class`, `copied_function` or `named_function` has begun."""
+    """Complete what `copied_class` or `copied_function` has begun."""
     if not _is_of_new_code(value):
         how[0](value, how[1])
+    elif issubclass(type(value), type):
+        upgrade.note_replaced(value, how[1])
 
 
 def _is_of_new_code(value: Any) -> bool:

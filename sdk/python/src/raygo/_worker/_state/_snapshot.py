@@ -16,7 +16,6 @@ from typing import Any
 from raygo._objects._refs import ObjectRef
 from raygo._worker._state import _losses, _manifest, _rebuild
 from raygo._worker._state._code import Code
-from raygo._worker._state._copies import Copies
 from raygo._worker._state._losses import Loss, Losses
 from raygo._worker._state._names import Names
 from raygo._worker._state._pickler import Pickled, Pickler
@@ -33,7 +32,7 @@ _MAX_DEPTH = 8  # of the path to a value that cannot be pickled
 class State:
     """The state of the actor in this process. It is made before the instance, to learn what the actor changes."""
 
-    def __init__(self, cls: type, identity: bytes, recipes: dict[str, bytes], copies: Copies) -> None:
+    def __init__(self, cls: type, identity: bytes, recipes: dict[str, bytes]) -> None:
         """`identity` is the same in all incarnations that have the same code. `recipes` are those of the script."""
         self._identity = identity
         self._code = Code(cls)
@@ -43,9 +42,7 @@ class State:
         self._settings = Settings(self._code, self._losses)
         self._names = Names(self._code, recipes)
         self._manifest = _manifest.Writer(self._names, identity)
-        self._copies = copies
-        copies.begin(self._code)
-        self._pickler = Pickler(self._code, self._copies, self._manifest)
+        self._pickler = Pickler(self._code, self._manifest)
         self._suspected: set[Loss] = set()  # the kinds of loss that the pickler has noted so far
         self._is_audit_needed = True
         # The time by monotonic() from which audits have not used more than their share.
@@ -60,7 +57,7 @@ class State:
 
         `keywords` are those of `Upgrade`, if other code has saved the checkpoint.
         """
-        _rebuild.code, _rebuild.copies = self._code, self._copies
+        _rebuild.code = self._code
         _rebuild.loads = functools.partial(self._loads, keywords)
         saved = _rebuild.loads(checkpoint, ())
         instance = self._restore_parts(saved) if type(saved) is Parts else saved
@@ -72,7 +69,7 @@ class State:
         manifest = _manifest.of_other_code(data, self._identity)
         if manifest is None:
             return pickle.loads(data, buffers=buffers)
-        _rebuild.upgrade = Upgrade(self._names, self._copies, manifest, keywords)
+        _rebuild.upgrade = Upgrade(self._names, manifest, keywords)
         try:
             return _rebuild.upgrade.load(data, buffers)
         finally:

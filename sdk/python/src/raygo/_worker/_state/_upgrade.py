@@ -15,14 +15,13 @@ from collections.abc import Callable, Hashable
 from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
-from raygo._calls import _recipes
+from raygo._calls import _class_data, _recipes
 from raygo._calls._fingerprint import SERVICES
 from raygo._calls._interface import KEEP, SCRIPT_CLASSES
 from raygo._calls._own_code import fields_of
+from raygo._objects import _reducers
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _names
-from raygo._worker._state._code import Code
-from raygo._worker._state._copies import Changes, Checksum, Copies
 from raygo._worker._state._manifest import Manifest
 from raygo._worker._state._names import Names, Outline
 
@@ -37,20 +36,17 @@ class MismatchError(Exception):
 class Upgrade:
     """Finds in this code what a checkpoint of other code refers to."""
 
-    def __init__(self, names: Names, copies: Copies, manifest: Manifest, keywords: dict[str, Any]) -> None:
+    def __init__(self, names: Names, manifest: Manifest, keywords: dict[str, Any]) -> None:
         """`keywords` are what the new program has sent with its class."""
         self._names = names
         self._code = names.code
-        self._copies = copies
         self._saved = manifest
-        script = keywords.get(SCRIPT_CLASSES)
-        # The pickled classes and functions of the new program, by name. The actor's class need not lead to them.
-        self._script: dict[str, bytes] = pickle.loads(zlib.decompress(script)) if script else {}
-        self._of_script: dict[str, Any] = {}  # those that were unpickled
+        # The pickled classes of the new program, by name. The actor's class need not lead to them.
+        self._script: dict[str, bytes] = keywords.get(SCRIPT_CLASSES, {})
+        self._of_script: dict[str, type] = {}  # those that were unpickled
         self._keep: list[str] = keywords.get(KEEP, [])
-        # What the actor has changed in the copies that callers have passed, by label. Each has its class, or None for a
-        # global, its first checksum and its value.
-        self._changes: list[tuple[str, type | None, Checksum, Any]] = []
+        # The new classes that stand for saved copies, each with the members of such a copy.
+        self._copies: list[tuple[type, dict[str, Any]]] = []
         # The objects of the new code that must not get the saved content, by id().
         self.untouched: dict[int, Any] = {}
         # The label that each matched object has had, by id().
@@ -78,8 +74,9 @@ class Upgrade:
             instance = pickle.loads(data, buffers=buffers)
         self._check_attributes(instance)
         self._check_held(instance)
-        self._carry_changes()
-        labels = [*self._saved.initial, *self._saved.objects, *(label for label, *_ in self._changes)]
+        labels = [*self._saved.initial, *self._saved.objects]
+        for cls, members in self._copies:
+            labels += self._carry_data(cls, members)
         for name in self._keep:
             if not any(_has_name(label, name) for label in labels):
                 raise MismatchError(f"cannot keep {name}: the state has no such global or class attribute")
@@ -95,7 +92,7 @@ class Upgrade:
         if len(found) > 1:
             found = [each for each in found if self._names.about(each).digest == about.digest]
         if not found and outline:
-            found = self._in_script(outline.module, outline.name)
+            found = self._in_script(outline)
         if len(found) != 1 or self._matched.setdefault(id(found[0]), label) != label:
             shown = about.names[0] if about.names else label
             raise MismatchError(f"the state has {shown}, which has no certain match in the new code: keep its name")
@@ -103,23 +100,24 @@ class Upgrade:
             self._check_fields(outline, found[0])
         return found[0]
 
-    def _in_script(self, module: str, name: str) -> list[Any]:
-        outer, *inner = name.split(".")
-        if module != "__main__" or outer not in self._script or "<locals>" in inner:
+    def _in_script(self, outline: Outline) -> list[Any]:
+        outer, *inner = outline.name.split(".")
+        if outline.module != "__main__" or outer not in self._script or "<locals>" in inner:
             return []
         if not self._script[outer]:
             raise MismatchError(f"the state has {outer}, which could not be sent: name it in the actor's class")
         if outer not in self._of_script:
-            self._of_script[outer] = self._copies.load(self._script[outer])
+            classes = [each for each in self._code.objects.values() if issubclass(type(each), type)]
+            self._of_script[outer] = _reducers.load_sparing(zlib.decompress(self._script[outer]), classes)
         try:
             return [functools.reduce(getattr, inner, self._of_script[outer])]
         except AttributeError:
-            raise MismatchError(f"the state has {name}, which the new {outer} lacks: keep its name") from None
+            raise MismatchError(f"the state has {outline.name}, which the new {outer} lacks: keep its name") from None
 
     def namesake(self, outline: Outline, is_needed: bool) -> Any:
         """Return the new class for one that was saved with its code, or None if that is to stay."""
         name = f"{outline.module}.{outline.name}"
-        found = self._names.candidates([name]) or self._in_script(outline.module, outline.name)
+        found = self._names.candidates([name]) or self._in_script(outline)
         if len(found) > 1 or (is_needed and not found):
             raise MismatchError(f"the state has {name}, which has no certain match in the new code: keep its name")
         if not found:
@@ -128,53 +126,44 @@ class Upgrade:
         self.untouched[id(found[0])] = found[0]
         return found[0]
 
+    def note_replaced(self, cls: type, state: Any) -> None:
+        """Take the saved state of a class for which `namesake` has returned a new one."""
+        self._copies.append((cls, _reducers.members_in(state)))
+
+    def _carry_data(self, cls: type, members: dict[str, Any]) -> list[str]:
+        """Give a new class what the actor has changed in the data of its copy. Return the labels of that data."""
+        labels, new_places = [], list(_class_data.places(cls, vars(cls)))
+        for label, saved in {label: scope[name] for label, scope, name in _class_data.places(cls, members)}.items():
+            labels.append(f"{cls.__module__}.{label}")
+            targets: list[Any] = [(scope, name) for other, scope, name in new_places if other == label]
+            values = [scope[name] for scope, name in targets]
+            first, now = self._saved.recipes.get(f"{cls.__qualname__}:{label}"), _class_data.digest(saved)
+            new = set(map(_class_data.digest, values))
+            is_unset = saved is not None and any(value is None for value in values)  # as a model before its training
+            if not self._is_kept(labels[-1]):
+                if now and (new == {now} or (now == first and not is_unset)):
+                    continue
+                if targets and not (first and new <= {first, now}):
+                    raise MismatchError(
+                        f"the state has a {cls.__name__} with its own {label}, which is another in the new code: "
+                        f"{_how_to_keep(labels[-1])}"
+                    )
+            if not targets:
+                raise MismatchError(
+                    f"the state has a {cls.__name__} with its own {label}, which is gone: keep its name"
+                )
+            for scope, name in targets:
+                if type(scope) is dict:
+                    scope[name] = saved
+                else:
+                    type.__setattr__(cls, name, saved)
+        return labels
+
     def function(self, label: str) -> Any:
         """Return the new function for a saved copy of one of the old code's."""
         found = self.find(label)
         self.untouched[id(found)] = found
         return found
-
-    def function_of_script(self, name: str) -> Any:
-        """Return the new function for any other one of the old script, or None if that is to stay."""
-
-        def is_defined_so(function: Any) -> bool:
-            return type(function) is FunctionType and function.__code__.co_name == name
-
-        for found in self._names.candidates([f"__main__.{name}"]) or self._in_script("__main__", name):
-            undecorated = inspect.unwrap(found, stop=is_defined_so)
-            if is_defined_so(undecorated):
-                self.untouched[id(undecorated)] = undecorated
-                return undecorated
-        return None
-
-    def note_changes(self, copy: Any, changes: Changes) -> None:
-        """Take what the actor has changed in a caller's copy. `copy` is what stands for that in the new code."""
-        owner = None if type(copy) is FunctionType else copy
-        prefix = _names.of_definition(copy) if owner else copy.__module__
-        if owner is None or id(owner) in self.untouched:
-            self._changes += [(f"{prefix}.{name}", owner, *change) for name, change in changes.items()]
-
-    def _carry_changes(self) -> None:
-        """Give the new code those changes. Its classes and functions may each have their own copy of the globals."""
-        if not self._changes:
-            return
-        codes = [self._code, *map(Code, self.untouched.values())]
-        scopes = [each for code in codes for each in code.objects.values() if type(each) is dict]
-        for label, owner, first, value in self._changes:
-            module, _, name = label.rpartition(".")
-            found: list[Any] = [vars(owner)] if owner else [each for each in scopes if each.get("__name__") == module]
-            places = [place for place in found if first is None or name in place]
-            if not places:
-                raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
-            saved = self._copies.checksum(value)
-            for place in places:
-                is_unedited = name not in place or self._copies.checksum(place[name]) in (first, saved)
-                if not is_unedited and not self._is_kept(label):
-                    raise _changed_twice(label)
-                if owner:
-                    type.__setattr__(owner, name, value)
-                else:
-                    place[name] = value
 
     def instance(self, cls: type, label: str) -> Any:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
@@ -234,7 +223,10 @@ class Upgrade:
         if self._saved.changed is None:
             raise MismatchError(f"the new code changes {label}, and the actor may have too: upgrade it while it runs")
         if label in self._saved.changed:
-            raise _changed_twice(label)
+            raise MismatchError(
+                f"the actor has changed {label}, which is another in the new code: "
+                f"{_how_to_keep(label)}, and make any edit of it in a method"
+            )
 
     def _check_held(self, instance: Any) -> None:
         """An upgrade never edits the state. Nothing tells whether `self.plan = USUAL` means that value or that name."""
@@ -288,21 +280,15 @@ class Upgrade:
         raise MismatchError(f"the new {old.name} {problem}: undo that, or convert the state in __setstate__")
 
     def _check_attributes(self, instance: Any) -> None:
-        cls = type(instance)
-        if not self._converts(cls) and (renamed := _renamed(list(fields_of(instance)), cls)):
+        cls, old = type(instance), self._saved.classes.get(_names.ACTOR)
+        renamed = _renamed(old.attributes if old else list(fields_of(instance)), cls)
+        if renamed and not self._converts(cls):
             raise MismatchError(f"the new {cls.__name__} {renamed}: convert the state in __setstate__")
 
 
 def _has_name(label: str, name: str) -> bool:
     """Say whether a variable or an object has a name such as "STATS" or "shop.Ledger.stats", or is a part of that."""
     return f".{name}." in f".{_names.plain(label)}."
-
-
-def _changed_twice(label: str) -> MismatchError:
-    return MismatchError(
-        f"the actor has changed {label}, which is another in the new code: "
-        f"{_how_to_keep(label)}, and make any edit of it in a method"
-    )
 
 
 def _how_to_keep(label: str) -> str:
@@ -330,7 +316,8 @@ def _renamed(saved: list[str], cls: type) -> str:
     """Describe an attribute that no new method uses, if the constructor sets one that is not saved."""
     assigned, used = _names.assigned_in_constructor(cls), _names.used_by_methods(cls)
     unread = [name for name in saved if name not in used and name not in getattr(cls, "__dataclass_fields__", ())]
-    unread += [name for name in saved if isinstance(inspect.getattr_static(cls, name, None), property)]
+    hidden = (name for name in saved if name not in assigned)
+    unread += [name for name in hidden if isinstance(inspect.getattr_static(cls, name, None), (property, FunctionType))]
     missing = [name for name in assigned if name not in saved]
     return f"does not use the saved attribute {unread[0]}, and expects {missing[0]}" if unread and missing else ""
 
