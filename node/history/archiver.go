@@ -61,8 +61,6 @@ type Archiver struct {
 type openJob struct {
 	// told counts the job's attempts that were given to the archive.
 	told int
-	// isFollowed says that other peers list the job too. They would add their attempts to those of the archive.
-	isFollowed bool
 	// classes caches the archive's form of each class.
 	classes map[classKey]*archive.Class
 }
@@ -221,10 +219,7 @@ func (p *Archiver) write() {
 	jobs, ever, rows := p.book.news(&p.rows)
 	begun := slices.DeleteFunc(slices.Clone(jobs), func(j jobNews) bool { return !j.row.Ended.IsZero() })
 	for i := range begun {
-		p.jobs[begun[i].id] = &openJob{
-			classes:    map[classKey]*archive.Class{},
-			isFollowed: begun[i].row.State == ipc.JobDetached || begun[i].row.Submitted,
-		}
+		p.jobs[begun[i].id] = &openJob{classes: map[classKey]*archive.Class{}}
 	}
 	if len(begun) > 0 {
 		p.writeOpen()
@@ -253,13 +248,7 @@ func (p *Archiver) write() {
 			p.missed.Add(float64(missed))
 			p.catchUpAfter(p.archive.Add(jobs[i].id, nil, missed))
 		}
-		row := &jobs[i].row
-		err := p.archive.Job(row, jobs[i].counts...)
-		p.catchUpAfter(err)
-		isWhole := k.told >= row.Finished+row.Failed // of some calls the owner gets only a sample
-		if err == nil && isTrueEnd(row) && isWhole && !k.isFollowed {
-			p.book.archivedWhole(jobs[i].id)
-		}
+		p.catchUpAfter(p.archive.Job(&jobs[i].row, jobs[i].counts...))
 		delete(p.jobs, jobs[i].id)
 	}
 	if len(begun) < len(jobs) {

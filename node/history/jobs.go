@@ -15,10 +15,6 @@ type belonging struct {
 	inRing, dropped [kinds]int
 	// hasShare says in which reserves it has records.
 	hasShare [kinds]bool
-	// isArchived says that it has ended, and that the archive was given all of it.
-	isArchived bool
-	// lostTallies says that some of its tallies were merged after its end.
-	lostTallies bool
 }
 
 // Belongs notes the identity of a job that starts here.
@@ -28,8 +24,7 @@ func (b *Book) Belongs(id raygo.JobID, identity string) {
 	if b.whose[id] == nil { // A job that comes back keeps its records.
 		b.whose[id] = &belonging{}
 	}
-	w := b.whose[id]
-	w.identity, w.live, w.isArchived = identity, true, false
+	b.whose[id].identity, b.whose[id].live = identity, true
 	b.signalJobsChanged()
 }
 
@@ -134,15 +129,14 @@ func (b *Book) SetProgram(id raygo.JobID, cid string) {
 	})
 }
 
-// Job is the last state of a job that has ended here, nil if there is none. Unlike [Book.Jobs], it also
-// marks a job of this run as Past, once the archive answers for it.
+// Job is the last state of a job that has ended here, nil if there is none.
 func (b *Book) Job(id raygo.JobID) (row *ipc.JobRow) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	name := id.String()
 	b.jobs.each(func(r *ipc.JobRow) {
 		if r.JobID == name {
-			own := b.shown(r)
+			own := *r
 			row = &own
 		}
 	})
@@ -155,25 +149,4 @@ func (b *Book) Jobs() (rows []ipc.JobRow) {
 	defer b.mu.Unlock()
 	b.jobs.each(func(r *ipc.JobRow) { rows = append(rows, *r) })
 	return rows
-}
-
-// shown copies the row of an ended job, and sets Past once the archive has more of the job than the book. Until then
-// the book answers, since only it has spans, waits and transfers. The book is locked.
-func (b *Book) shown(r *ipc.JobRow) ipc.JobRow {
-	row := *r
-	if w := b.whose[jobNamed(r.JobID)]; w != nil && w.isArchived {
-		kept, dropped := w.inRing[kindAttempts], w.dropped[kindAttempts]
-		fits := kept+dropped <= b.attempts.limit // a job that is loaded has the same bound
-		row.Past = row.Past || w.lostTallies || dropped > 0 && (fits || kept <= b.attempts.limit/2)
-	}
-	return row
-}
-
-// archivedWhole notes that the archive has all of a job that has ended.
-func (b *Book) archivedWhole(id raygo.JobID) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if w := b.whose[id]; w != nil {
-		w.isArchived = true
-	}
 }

@@ -146,26 +146,3 @@ func TestARunningJobWhoseHistoryWasEmptiedIsUnknown(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
-
-func TestAnEndedJobIsReadFromDiskOnceTheBookHasLostIt(t *testing.T) {
-	p, err := openArchiver(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, cl := p.book, startJob(p.book)
-	row := ipc.JobRow{JobID: cl.Job.String(), State: ipc.JobRunning, Started: time.Now()}
-	b.JobChanged(cl.Job, row)
-	endTasks(b, cl, "", 5)
-	row.State, row.Ended = ipc.JobFinished, time.Now()
-	b.JobEnded(row)
-	b.JobChanged(cl.Job, row)
-	b.Left(cl.Job)
-	p.write()
-	if b.Job(cl.Job).Past {
-		t.Error("it is read from disk while the book has all of it")
-	}
-	endTasks(b, startJob(b), "", 100)
-	if !b.Job(cl.Job).Past {
-		t.Error("it is hidden")
-	}
-}

@@ -229,9 +229,6 @@ func (ts *tallies) firstToGo(jobs jobTable) (largest raygo.JobID) {
 // makeRoom merges the smallest quarter of one job's tallies.
 func (ts *tallies) makeRoom(jobs jobTable) {
 	job := ts.firstToGo(jobs)
-	if w := jobs[job]; w != nil && !w.live {
-		w.lostTallies = true
-	}
 	var own []*Tally
 	for _, t := range ts.old {
 		if t.Job == job {
@@ -254,9 +251,6 @@ func (ts *tallies) makeRoom(jobs jobTable) {
 			break
 		}
 		ended := ts.rests[i].Job
-		if w := jobs[ended]; w != nil {
-			w.lostTallies = true
-		}
 		ts.remove(&ts.rests, func(t *Tally) bool { return t.Job == ended })
 	}
 }

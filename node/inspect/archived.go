@@ -1,9 +1,7 @@
 package inspect
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
 	"sync"
 	"time"
@@ -16,10 +14,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// A job that ended before this peer started, or has lost its place in the book since, is in the
-// archive. To answer a question about it, we load it into a separate book and ask a separate
-// Inspector. So the same code serves live and archived jobs. The owner's archive covers all peers,
-// so no other peer is asked.
+// A job that ended before this peer started is in the archive. To answer a question about it, we
+// load it into a separate book and ask a separate Inspector. So the same code serves live and
+// archived jobs. The owner's archive covers all peers, so no other peer is asked.
 
 // keptBook is how long a loaded job stays in memory for the next question.
 const keptBook = time.Minute
@@ -70,7 +67,7 @@ func (in *Inspector) onlyArchived(q *ipc.Query) bool {
 
 func isAboutActors(q *ipc.Query) bool { return q.Op == ipc.QueryActors || q.Op == ipc.QueryGroups }
 
-// isArchived reports whether questions about a job are answered from the archive.
+// isArchived reports whether a job ended before this peer started.
 func (in *Inspector) isArchived(id raygo.JobID) bool {
 	r := in.book.Job(id)
 	return r != nil && r.Past
@@ -100,9 +97,6 @@ func (in *Inspector) lookBack(q *ipc.Query) (*Inspector, *ipc.Query, error) {
 		q = &all
 	}
 	past, err := in.openArchived(id)
-	if errors.Is(err, fs.ErrNotExist) { // The archive has made room. The book may still have a part.
-		return in, q, nil
-	}
 	return past, q, err
 }
 

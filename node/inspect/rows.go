@@ -152,12 +152,6 @@ func (in *Inspector) jobRows(ctx context.Context, a *Asker, q *ipc.Query) (*ipc.
 	rows = append(rows, in.book.Jobs()...)
 	rows = append(rows, in.book.JobsElsewhere()...)
 	rows = mergeJobs(rows)
-	if id, err := raygo.ParseJobID(valueAsked(q, "job_id")); err == nil && in.isArchived(id) {
-		name := id.String()
-		for i := range rows { // keeperOf goes by this
-			rows[i].Past = rows[i].Past || rows[i].JobID == name
-		}
-	}
 	in.withBreakdowns(ctx, q, rows)
 	if q.Brief {
 		abridge(rows)

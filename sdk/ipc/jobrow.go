@@ -43,7 +43,6 @@ type JobRow struct {
 	// Stopped counts the failed tasks that were unfinished when the job ended.
 	Stopped int `cbor:"17,keyasint,omitempty" json:"stopped"`
 	// Past is set if the job ended before its peer last started. Its history is read from disk.
-	// A question for one job also finds it set if the peer has since dropped that history from memory.
 	Past bool `cbor:"16,keyasint,omitempty" json:"past,omitempty"`
 	// Cut is set if its history on disk was damaged, so that its counts and lists may be too short.
 	Cut bool `cbor:"24,keyasint,omitempty" json:"history_cut,omitempty"`

@@ -32,6 +32,7 @@ _AWAITED, _TRANSIENT, _OWNS = 54, 55, 56
 _BRIEF = 12  # of a Query
 _OWNER = 12  # of a JobRow
 _EVENTS, _PEERS, _DROPPED = 1, 2, 3  # of a Timeline
+_FORGOTTEN = 6  # of Rows
 _MISSING = 3  # of Asked
 _LOOPBACK = ("127.0.0.1", "::1")
 _EVENT = dict(enumerate(("name", "cat", "ph", "ts", "dur", "pid", "tid", "id", "bp", "args"), 1))
@@ -206,10 +207,10 @@ def timeline(filename: str | os.PathLike[str] | None = None) -> list[dict[str, A
     answer = session.query("timeline", session.job)
     if missing := answer.get(_PEERS, {}).get(_MISSING):
         warnings.warn(f"the timeline may be incomplete: {', '.join(missing)} did not answer", stacklevel=2)
-    # The answer counts the losses of all jobs.
-    own = session.query("timeline", filters=[f"job_id={session.job}"]) if answer.get(_DROPPED) else {}
-    if dropped := sum(own.get(_DROPPED, {}).values()):
-        warnings.warn(f"the timeline may be incomplete: the peers have dropped {dropped} older records", stacklevel=2)
+    # The answer counts the losses of all jobs, and a list those of one.
+    own = session.query("tasks", filters=[f"job_id={session.job}"], limit=1) if answer.get(_DROPPED) else {}
+    if dropped := own.get(_FORGOTTEN):
+        warnings.warn(f"the timeline may be incomplete: the peers have dropped {dropped} older tasks", stacklevel=2)
     rows = answer[_EVENTS] or []
     events = [{name: row[key] for key, name in _EVENT.items() if key in row} for row in rows]
     if filename is None:
