@@ -172,6 +172,36 @@ PARTS = [
         [],
         [("self.count", "self.size")],
     ),
+    Part(
+        "LOG$ = []\nOPS$ = {'add': lambda: LOG$.append(1)}\nclass Desk$:\n"
+        "    def run(self): return OPS$['add']() or self\n    def get(self): return OPS$.keys(), peek$()\n"
+        "peek$ = (lambda f: lambda: f())(lambda: LOG$)",
+        "given.run()",
+        "kept.get()",
+        [],
+        [("[]", "[0]")],
+        "Desk$()",
+        is_in_script=True,
+    ),
+    Part(
+        "BOX$ = []\nclass In$:\n    def put(self): BOX$.append(1)\nclass Out$:\n    def take(self): return BOX$.pop()",
+        "given",
+        "kept[0].put(), kept[1].take()",
+        [],
+        [],
+        "(In$(), Out$())",
+        is_in_script=True,
+    ),
+    Part(
+        "NONE$ = object()\nclass Limit$:\n    def __init__(self): self.n = NONE$\n"
+        "    def is_set(self): return self.n is not NONE$",
+        "given",
+        "kept.is_set()",
+        [],
+        [],
+        "Limit$()",
+        is_in_script=True,
+    ),
     Part("START$ = 3", "defaultdict(lambda: START$)", "kept.default_factory()", [("3", "4")], [("START", "FIRST")]),
     Part(
         "def counter$(n):\n    def step(by):\n        nonlocal n\n        n += by\n        return n\n    return step\n"

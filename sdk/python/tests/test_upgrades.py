@@ -157,13 +157,20 @@ def test_a_renamed_attribute_is_refused_until_the_state_is_converted(session):
         def read(self):
             return self.total
 
+    class WithDefault:
+        total = 0
+
+        def read(self):
+            return self.total
+
     class Converting(New):
         def __setstate__(self, state):
             self.total = state["sum"]
 
     actor = raygo.remote(checkpoint=True)(Old).remote()
-    with pytest.raises(RaySystemError, match="saved attribute sum"):
-        raygo.upgrade(actor, raygo.remote(New))
+    for cls in (New, WithDefault):
+        with pytest.raises(RaySystemError, match="saved attribute sum"):
+            raygo.upgrade(actor, raygo.remote(cls))
     assert raygo.get(raygo.upgrade(actor, raygo.remote(Converting)).read.remote()) == 70
 
 

@@ -7,17 +7,21 @@ it must tell such changes from edits. For that, each program gives its actors th
 from __future__ import annotations
 
 import enum
+import gc
 import sys
 from collections.abc import Iterator, Mapping
-from types import FunctionType, ModuleType
+from types import CellType, FunctionType, ModuleType
 from typing import Any
 
 from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import WRAPPED, is_attribute
 from raygo._objects._reducers import names_in
 
-# Beyond these bounds a value gets no digest in advance, and an upgrade needs it to be equal.
-_MAX_DIGESTS, _MAX_PARTS, _MAX_ITEMS, _MAX_BYTES = 1024, 2000, 10_000, 1 << 20
+# A value gets a digest in advance only if it is small, and made by the script or these modules. An upgrade needs any
+# other to be equal.
+_MAX_DIGESTS, _MAX_BYTES = 1024, 64 << 10
+_PLAIN = frozenset("__main__ builtins collections dataclasses datetime decimal fractions itertools pathlib re".split())
+_CODE = (type, FunctionType, ModuleType, enum.Enum)
 
 
 def places(cls: type, members: Mapping[str, Any]) -> Iterator[tuple[str, Mapping[str, Any], str]]:
@@ -28,39 +32,49 @@ def places(cls: type, members: Mapping[str, Any]) -> Iterator[tuple[str, Mapping
                 yield f"{cls.__qualname__}.{name}", members, name
     pending, seen = list(members.values()), set()
     for value in pending:
-        pending += [getattr(value, name) for name in WRAPPED.get(type(value), ())]
-        if type(value) is not FunctionType or value in seen:
+        if id(value) in seen:
             continue
-        seen.add(value)
-        pending.append(vars(value).get("__wrapped__"))
+        seen.add(id(value))
+        pending += [getattr(value, name) for name in WRAPPED.get(type(value), ())]
+        if type(value) is not FunctionType:
+            pending += [part for part in _small_parts(value) if type(part) is FunctionType or type(part) in WRAPPED]
+            continue
+        pending += [vars(value).get("__wrapped__"), *(value.__closure__ or ()), *(value.__defaults__ or ())]
         scope = value.__globals__
         for name in sorted(names_in(value.__code__) & scope.keys()) if scope.get("__name__") == cls.__module__ else ():
-            if type(scope[name]) is FunctionType or type(scope[name]) in WRAPPED:
-                pending.append(scope[name])
-            elif not issubclass(type(scope[name]), (type, ModuleType)) and not name.endswith("__"):
+            pending.append(scope[name])
+            is_code = issubclass(type(scope[name]), (type, FunctionType, ModuleType, *WRAPPED))
+            if not is_code and not name.endswith("__"):
                 yield name, scope, name
 
 
+def _small_parts(whole: Any) -> list[Any]:
+    """List a value and all that is in it, without entering code. Return nothing if it is large, or not plain."""
+    parts, seen, room = [whole], {id(whole)}, _MAX_BYTES
+    for part in parts:
+        if issubclass(type(part), _CODE):
+            continue
+        if str(type(part).__module__).partition(".")[0] not in _PLAIN and type(part) not in (CellType, *WRAPPED):
+            return []
+        room -= sys.getsizeof(part)
+        if room < 0:
+            return []
+        inner = {id(each): each for each in gc.get_referents(part) if id(each) not in seen}
+        seen.update(inner)
+        parts += inner.values()
+    return parts
+
+
 class _Content(Walk):
-    def __init__(self, room: float) -> None:
-        super().__init__(lambda ref: ref.binary())
-        self._room = room
-
     def _of_compound(self, value: Any) -> bytes:
-        if str(type(value).__module__).startswith("raygo"):  # a handle or a remote function
-            return self._of(repr(value))
-        is_large = len(value) > _MAX_ITEMS if isinstance(value, (list, tuple, set)) else False
-        is_large |= type(value).__name__ in ("ndarray", "Tensor", "Parameter") and value.nbytes > _MAX_BYTES
-        self._room -= _MAX_PARTS if is_large else 1
-        if self._room <= 0:
-            raise IncomparableError
-        return super()._of_compound(value)
+        is_raygos = str(type(value).__module__).startswith("raygo")  # a handle or a remote function
+        return self._of(repr(value)) if is_raygos else super()._of_compound(value)
 
 
-def digest(value: Any, room: float = float("inf")) -> bytes:
-    """Hash a value alike in each process. Return no bytes if that is impossible, or it has over `room` parts."""
+def digest(value: Any) -> bytes:
+    """Hash a value alike in each process. Return no bytes if that is impossible."""
     try:
-        return _Content(room).digest(value)[:8]
+        return _Content(lambda ref: ref.binary()).digest(value)[:8]
     except IncomparableError:
         return b""
 
@@ -79,6 +93,6 @@ def of_script() -> dict[str, bytes]:
             if len(digests) == _MAX_DIGESTS:
                 return digests
             if label not in by_label:
-                by_label[label] = digest(scope[name], _MAX_PARTS)
+                by_label[label] = digest(scope[name]) if _small_parts(scope[name]) else b""
             digests[f"{cls.__qualname__}:{label}"] = by_label[label]
     return digests

@@ -64,20 +64,25 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
     return Actor(actor.id, meta, actor.ref)
 
 
-def _classes_of_script(room: int) -> dict[str, bytes]:
+def _classes_of_script(room: int) -> tuple[list[str], bytes]:
     """Pickle the script's classes that fit. The state may have instances of one that only the actor's callers name.
 
-    The pickles are compressed. The other classes get no bytes, so that a state with them is refused.
+    Return the names of all classes, and a compressed pickle of a dict. In one pickle they share their globals.
     """
-    classes = {}
-    for name, value in vars(sys.modules["__main__"]).copy().items():
-        if issubclass(type(value), type) and value.__module__ == "__main__":
-            with contextlib.suppress(Exception):  # then no caller can send it either
-                data, refs = _values.pickled(value)
-                data = zlib.compress(data)
-                classes[name] = data if not refs and len(name) + len(data) <= room else b""
-                room -= len(name) + len(classes[name])
-    return classes
+    members = vars(sys.modules["__main__"]).copy().items()
+    classes = {name: cls for name, cls in members if issubclass(type(cls), type) and cls.__module__ == "__main__"}
+    sizes = {}
+    for name, cls in classes.items():
+        with contextlib.suppress(Exception):  # then no caller can send it either
+            data, refs = _values.pickled(cls)
+            if not refs and len(data) <= _MAX_CODE:
+                sizes[name] = len(zlib.compress(data))
+    chosen = sorted((name for name in sizes if sizes[name] <= room), key=sizes.__getitem__)
+    while True:
+        packed = zlib.compress(_values.pickled({name: classes[name] for name in chosen})[0])
+        if len(packed) <= room or not chosen:
+            return list(classes), packed
+        del chosen[len(chosen) * 7 // 8 :]
 
 
 def _pickled(cls: type) -> bytes:

@@ -8,7 +8,8 @@ package keeps those ties. Where it cannot, it warns once, at the first checkpoin
     _variables   chooses the class attributes and globals to save; `_fingerprint` tells which have changed
     _settings    what the actor has set in its process: random generators, environment, folder, `_logging`
     _pickler     the rules for values that pickle would change; `_memory` has those for arrays that share memory
-    _upgrade     loads a checkpoint of other code, by the `_names` in its `_manifest`
+    _upgrade     loads a checkpoint of other code, by the `_names` in its `_manifest`; `_copies` has the rule for
+                 the classes that callers have passed
     _losses      the warnings
     _rebuild     the functions that stored checkpoints name
 

@@ -18,6 +18,15 @@ _MARK = b"\xffM"  # a pickle ends with a full stop
 _END = struct.Struct("<I8s2s")
 
 
+class MismatchError(Exception):
+    """Something in a checkpoint has no certain match in the new code."""
+
+
+def how_to_keep(label: str) -> str:
+    """Advise the user whose upgrade was refused for a variable."""
+    return f'pass keep=["{_names.plain(label).removeprefix("__main__.")}"] to go on with the saved one'
+
+
 class Manifest(NamedTuple):
     """Describes the parts of the code that a checkpoint refers to. Stored checkpoints have this."""
 
@@ -69,7 +78,7 @@ class Writer:
         classes |= {f"{cls.__module__}:{cls.__qualname__}": _names.outline(cls) for cls in used.importable}
         changed = None
         if self.is_last:
-            classes[_names.ACTOR] = _names.outline(code.cls)
+            classes[_names.ACTOR] = _names.outline(code.cls)._replace(attributes=[*_names.used_by_methods(code.cls)])
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
             changed |= {label for label in initial if names.digest(code.variables[label].read()) != initial[label]}
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}

@@ -15,22 +15,18 @@ from collections.abc import Callable, Hashable
 from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
-from raygo._calls import _class_data, _recipes
+from raygo._calls import _recipes
 from raygo._calls._fingerprint import SERVICES
 from raygo._calls._interface import KEEP, SCRIPT_CLASSES
-from raygo._calls._own_code import fields_of
+from raygo._calls._own_code import fields_of, is_attribute
 from raygo._objects import _reducers
 from raygo._objects._values import SCALARS
-from raygo._worker._state import _names
-from raygo._worker._state._manifest import Manifest
+from raygo._worker._state import _copies, _names
+from raygo._worker._state._manifest import Manifest, MismatchError, how_to_keep
 from raygo._worker._state._names import Names, Outline
 
 _MAX_DEPTH = 16  # of the containers in a setting that stay shared with the instance
 _OF_PROCESS = SERVICES | {"raygo"}  # packages
-
-
-class MismatchError(Exception):
-    """Something in a checkpoint has no certain match in the new code."""
 
 
 class Upgrade:
@@ -41,9 +37,8 @@ class Upgrade:
         self._names = names
         self._code = names.code
         self._saved = manifest
-        # The pickled classes of the new program, by name. The actor's class need not lead to them.
-        self._script: dict[str, bytes] = keywords.get(SCRIPT_CLASSES, {})
-        self._of_script: dict[str, type] = {}  # those that were unpickled
+        # The names and the pickle of the new program's classes. The actor's class need not lead to them.
+        self._script_names, self._script_pickle = keywords.get(SCRIPT_CLASSES, ([], b""))
         self._keep: list[str] = keywords.get(KEEP, [])
         # The new classes that stand for saved copies, each with the members of such a copy.
         self._copies: list[tuple[type, dict[str, Any]]] = []
@@ -75,8 +70,9 @@ class Upgrade:
         self._check_attributes(instance)
         self._check_held(instance)
         labels = [*self._saved.initial, *self._saved.objects]
+        held = functools.cache(lambda: _data_in(instance))
         for cls, members in self._copies:
-            labels += self._carry_data(cls, members)
+            labels += _copies.carry(cls, members, self._saved.recipes, self._is_kept, held)
         for name in self._keep:
             if not any(_has_name(label, name) for label in labels):
                 raise MismatchError(f"cannot keep {name}: the state has no such global or class attribute")
@@ -100,17 +96,19 @@ class Upgrade:
             self._check_fields(outline, found[0])
         return found[0]
 
+    @functools.cached_property
+    def _script(self) -> Any:
+        classes = [each for each in self._code.objects.values() if issubclass(type(each), type)]
+        return _reducers.load_sparing(zlib.decompress(self._script_pickle), classes)
+
     def _in_script(self, outline: Outline) -> list[Any]:
         outer, *inner = outline.name.split(".")
-        if outline.module != "__main__" or outer not in self._script or "<locals>" in inner:
+        if outline.module != "__main__" or outer not in self._script_names or "<locals>" in inner:
             return []
-        if not self._script[outer]:
+        if outer not in self._script:
             raise MismatchError(f"the state has {outer}, which could not be sent: name it in the actor's class")
-        if outer not in self._of_script:
-            classes = [each for each in self._code.objects.values() if issubclass(type(each), type)]
-            self._of_script[outer] = _reducers.load_sparing(zlib.decompress(self._script[outer]), classes)
         try:
-            return [functools.reduce(getattr, inner, self._of_script[outer])]
+            return [functools.reduce(getattr, inner, self._script[outer])]
         except AttributeError:
             raise MismatchError(f"the state has {outline.name}, which the new {outer} lacks: keep its name") from None
 
@@ -129,35 +127,6 @@ class Upgrade:
     def note_replaced(self, cls: type, state: Any) -> None:
         """Take the saved state of a class for which `namesake` has returned a new one."""
         self._copies.append((cls, _reducers.members_in(state)))
-
-    def _carry_data(self, cls: type, members: dict[str, Any]) -> list[str]:
-        """Give a new class what the actor has changed in the data of its copy. Return the labels of that data."""
-        labels, new_places = [], list(_class_data.places(cls, vars(cls)))
-        for label, saved in {label: scope[name] for label, scope, name in _class_data.places(cls, members)}.items():
-            labels.append(f"{cls.__module__}.{label}")
-            targets: list[Any] = [(scope, name) for other, scope, name in new_places if other == label]
-            values = [scope[name] for scope, name in targets]
-            first, now = self._saved.recipes.get(f"{cls.__qualname__}:{label}"), _class_data.digest(saved)
-            new = set(map(_class_data.digest, values))
-            is_unset = saved is not None and any(value is None for value in values)  # as a model before its training
-            if not self._is_kept(labels[-1]):
-                if now and (new == {now} or (now == first and not is_unset)):
-                    continue
-                if targets and not (first and new <= {first, now}):
-                    raise MismatchError(
-                        f"the state has a {cls.__name__} with its own {label}, which is another in the new code: "
-                        f"{_how_to_keep(labels[-1])}"
-                    )
-            if not targets:
-                raise MismatchError(
-                    f"the state has a {cls.__name__} with its own {label}, which is gone: keep its name"
-                )
-            for scope, name in targets:
-                if type(scope) is dict:
-                    scope[name] = saved
-                else:
-                    type.__setattr__(cls, name, saved)
-        return labels
 
     def function(self, label: str) -> Any:
         """Return the new function for a saved copy of one of the old code's."""
@@ -225,7 +194,7 @@ class Upgrade:
         if label in self._saved.changed:
             raise MismatchError(
                 f"the actor has changed {label}, which is another in the new code: "
-                f"{_how_to_keep(label)}, and make any edit of it in a method"
+                f"{how_to_keep(label)}, and make any edit of it in a method"
             )
 
     def _check_held(self, instance: Any) -> None:
@@ -243,7 +212,7 @@ class Upgrade:
         if labels:
             raise MismatchError(
                 f"the state has the object {min(labels)}, which is another in the new code: "
-                f"{_how_to_keep(min(labels))}, or give the new one another name"
+                f"{how_to_keep(min(labels))}, or give the new one another name"
             )
 
     def _with_equal_parts(self, old: Any, new: Any, depth: int) -> Any:
@@ -281,7 +250,8 @@ class Upgrade:
 
     def _check_attributes(self, instance: Any) -> None:
         cls, old = type(instance), self._saved.classes.get(_names.ACTOR)
-        renamed = _renamed(old.attributes if old else list(fields_of(instance)), cls)
+        saved = list(fields_of(instance))
+        renamed = _renamed([name for name in saved if name in old.attributes] if old else saved, cls, old)
         if renamed and not self._converts(cls):
             raise MismatchError(f"the new {cls.__name__} {renamed}: convert the state in __setstate__")
 
@@ -289,10 +259,6 @@ class Upgrade:
 def _has_name(label: str, name: str) -> bool:
     """Say whether a variable or an object has a name such as "STATS" or "shop.Ledger.stats", or is a part of that."""
     return f".{name}." in f".{_names.plain(label)}."
-
-
-def _how_to_keep(label: str) -> str:
-    return f'pass keep=["{_names.plain(label).removeprefix("__main__.")}"] to go on with the saved one'
 
 
 def _data_in(*roots: Any) -> dict[int, Any]:
@@ -312,13 +278,21 @@ def _data_in(*roots: Any) -> dict[int, Any]:
     return found
 
 
-def _renamed(saved: list[str], cls: type) -> str:
-    """Describe an attribute that no new method uses, if the constructor sets one that is not saved."""
+def _renamed(saved: list[str], cls: type, old: Outline | None = None) -> str:
+    """Describe an attribute that no new method uses, if the class has one that is not saved.
+
+    `old` lists all attributes that the old methods have used, if those are known.
+    """
     assigned, used = _names.assigned_in_constructor(cls), _names.used_by_methods(cls)
     unread = [name for name in saved if name not in used and name not in getattr(cls, "__dataclass_fields__", ())]
     hidden = (name for name in saved if name not in assigned)
     unread += [name for name in hidden if isinstance(inspect.getattr_static(cls, name, None), (property, FunctionType))]
     missing = [name for name in assigned if name not in saved]
+    if old:
+        defaults = [
+            name for name in used if hasattr(cls, name) and is_attribute(name, inspect.getattr_static(cls, name))
+        ]
+        missing += sorted(set(defaults) - set(old.attributes))
     return f"does not use the saved attribute {unread[0]}, and expects {missing[0]}" if unread and missing else ""
 
 

@@ -1,0 +1,48 @@
+"""Carries the data of a class that a caller has passed by value over to its namesake in new code."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Mapping
+from typing import Any
+
+from raygo._calls import _class_data
+from raygo._objects._values import SCALARS
+from raygo._worker._state._manifest import MismatchError, how_to_keep
+
+
+def carry(
+    cls: type,
+    members: Mapping[str, Any],
+    initial: Mapping[str, bytes],
+    is_kept: Callable[[str], bool],
+    held: Callable[[], Container[int]],
+) -> list[str]:
+    """Give a new class what the actor has changed or holds of the data of a copy with these members.
+
+    `initial` is `_class_data.of_script` of the old program, and `held` returns the id()s of the instance's parts.
+    Return the labels of all the data.
+    """
+    saved = {label: scope[name] for label, scope, name in _class_data.places(cls, members)}
+    places = list(_class_data.places(cls, vars(cls)))
+    for label, value in saved.items():
+        targets = [(scope, name) for other, scope, name in places if other == label]
+        news = [scope[name] for scope, name in targets]
+        first, now = initial.get(f"{cls.__qualname__}:{label}"), _class_data.digest(value)
+        digests = set(map(_class_data.digest, news))
+        about = f"the state has a {cls.__name__} with its own {label}"
+        if not is_kept(f"{cls.__module__}.{label}"):
+            is_whole = type(value) in SCALARS
+            is_unchanged = bool(now) and (now == first or digests == {now})
+            is_unmade = any(new is None for new in news)  # as a model is before its training
+            if is_unchanged and (is_whole or not (is_unmade or id(value) in held())):
+                continue
+            if not digests <= {first, now} - {b""}:
+                raise MismatchError(f"{about}, which is another in the new code: {how_to_keep(label)}")
+        if not targets:
+            raise MismatchError(f"{about}, which the new code lacks: keep its name")
+        for scope, name in targets:
+            if type(scope) is dict:
+                scope[name] = value
+            else:
+                type.__setattr__(cls, name, value)
+    return [f"{cls.__module__}.{label}" for label in saved]
