@@ -601,6 +601,40 @@ def test_a_worker_that_imports_an_edit_stores_nothing_for_the_former_code(projec
         assert project.out == f"{rate}\n"
 
 
+NESTED = """
+    import config
+    edit = lambda: os.path.exists("edits") and os.system("sed -i s/2/30/ conf*.py")
+    read = cached(lambda n: config.RATE)
+
+    @raygo.remote(num_cpus=0)
+    class Caller:
+        def call(self, n):
+            return raygo.get(read.remote(n))
+
+    @cached
+    def outer():
+        edit()
+        return raygo.get(raygo.remote(lambda: config.RATE).remote())
+"""
+
+
+@pytest.mark.parametrize(
+    ("calls", "later"),
+    [
+        ("raygo.get(Caller.remote().call.remote(0)); edit(); print(raygo.get(Caller.remote().call.remote(1)))", 30),
+        ("print(raygo.get(outer.remote()))", 2),
+    ],
+)
+def test_an_edit_spoils_no_later_run_by_way_of_an_actor_or_a_subtask(project, calls, later):
+    project.env["PYTHONDONTWRITEBYTECODE"] = "1"
+    write(project.folder, {"config.py": "RATE = 2", "edits": ""})
+    project.run(f"{NESTED}    {calls}")
+    (project.folder / "edits").unlink()
+    write(project.folder, {"config.py": f"RATE = {later}"})
+    project.run(f"{NESTED}    {calls}")
+    assert project.out == f"{later}\n"
+
+
 def test_files_that_native_code_uses_count_if_an_array_or_the_result_names_them(project):
     script = """
     import pandas as pd, pyarrow

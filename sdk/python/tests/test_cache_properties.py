@@ -60,6 +60,7 @@ SETTINGS = [
     ("", "os.path.expandvars('${RATE@}')"),
     ("SCRIPT@ = 'whole@.py'", "subprocess.check_output(['cat', SCRIPT@], text=True)"),
     ("", "subprocess.getoutput('cat <data%d.txt' % int('@'))"),
+    ("", "subprocess.getoutput('cat \"my data%d.txt\"' % int('@'))"),
     ("import by_name@", "by_name@.of_module('RATE')"),
     ("import by_name@", "by_name@.of_query()"),
     ("def late@():\n    sys.path.append('space@')\n    import hidden@\n    return hidden@.RATE", "late@()"),
@@ -185,7 +186,7 @@ def draw(rng, setting, helpers):
     files = {"config@.py": "RATE = VALUE\nUNUSED = OTHER", "data@.txt": "VALUE", "folder@/VALUE": ""}
     files |= {"whole@.py": "RATE = VALUE", "space@/inner.py": "RATE = VALUE"}
     files |= {"setup@.py": SETUP, "early@.py": EARLY, "runs@/a/VALUE.txt": ""}
-    files |= {"by_name@.py": BY_NAME, "space@/hidden@.py": "RATE = VALUE"}
+    files |= {"by_name@.py": BY_NAME, "space@/hidden@.py": "RATE = VALUE", "my data@.txt": "VALUE"}
     for depth, (definition, call) in enumerate(helpers):
         text += "\n" + definition.replace("@", f"@_{depth}").replace("INNER", expression)
         expression = call.replace("@", f"@_{depth}")

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Generic, NoReturn, ParamSpec, TypeVar, ov
 
 from raygo._calls import _call, _groups, _options
 from raygo._calls._source import Source
-from raygo._env import _late, _runtime_env, _threads
+from raygo._env import _edits, _late, _runtime_env, _threads
 from raygo._objects import _cached, _session, _values
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef
@@ -44,7 +44,7 @@ class RemoteFunction(Generic[Handle]):
         # A memoized call is known by the bytes of its arguments, so those must not depend on earlier calls.
         self._cutter = None if options.get("memoize") else source.cutter
         if isinstance(options.get("memoize"), str):
-            _cached.watch_files()
+            _cached.variables[_cached.WATCH_FILES] = "1"
         # The arguments and the result of the last call of `options` that could be cached.
         self._variant: tuple[object, RemoteFunction[Any]] | None = None
         # The peer knows the function with its options by a number: see `_call.define`. This caches the session's
@@ -145,7 +145,7 @@ class RemoteFunction(Generic[Handle]):
 
             self._memo = code.pickled[0], Memo(session, self._source.name, code, self._options)
         env = _runtime_env.of_class(self._options.get("runtime_env")) | _threads.of_class(self._options.get("num_cpus"))
-        env |= code.variables | _late.variables(code.additions) | _cached.variables
+        env |= code.variables | _late.variables(code.additions) | _cached.variables | _edits.variables()
         written = getattr(self._function, "__code__", None)
         options = _options.encode(self._options, self._returns, env | self._source.variables)
         options[_wire.ORIGIN] = self._source.origin

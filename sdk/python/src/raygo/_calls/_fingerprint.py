@@ -32,8 +32,8 @@ _MAX_TEXT = 1024  # characters of one that a walk lists
 _NESTED = frozenset((tuple, list, dict))
 # A list of more items is a table. Its texts are data, and no settings.
 _MANY = 128
-# A table of plain data is hashed at once, if it has so many levels and items at most.
-_MAX_LEVELS, _MAX_PLAIN = 8, 20_000_000
+# A table of plain data is hashed at once, if it has at most so many levels, and repeats its parts so often.
+_MAX_LEVELS, _MAX_REPEATS = 8, 2
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
 SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
 _SERVICE_CLASSES = ("multiprocessing.synchronize.", "os._Environ", "weakref.Weak", "_weakrefset.", "filelock.")
@@ -149,7 +149,8 @@ class Walk:
                 if any(_repeatable.original(text) != text for text in texts if text[:1] == "/"):
                     return b""
                 return _hash(b"plain data", marshal.dumps(table, _MARSHAL))
-            if sum(map(len, nested)) > _MAX_PLAIN:
+            distinct = {id(each): len(each) for each in nested}
+            if sum(map(len, nested)) > _MAX_REPEATS * (len(nested) + sum(distinct.values())):
                 return b""
             items = list(itertools.chain(*nested, *(each.values() for each in nested if type(each) is dict)))
         return b""

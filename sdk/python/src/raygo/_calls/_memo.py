@@ -18,8 +18,8 @@ from raygo._calls import _call, _fingerprint, _notices, _paths
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
-from raygo._env import _late, _parent, _runtime_env
-from raygo._objects import _cached, _reducers, _repeatable, _store, _values
+from raygo._env import _edits, _late, _runtime_env
+from raygo._objects import _reducers, _repeatable, _store, _values
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
 from raygo._protocol import _wire
@@ -148,9 +148,7 @@ def _surroundings(walk: Reach) -> dict[str, Any]:
         found["the command line"] = sys.argv[1:]
     if not walk.words.isdisjoint(("getcwd", "cwd")):
         found["the working directory"] = os.getcwd()
-    if walk.modules and _parent.VARIABLE not in os.environ:
-        found |= _edited_modules(walk.modules)
-    return found
+    return found | _edited_modules(walk.modules)
 
 
 def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:
@@ -160,13 +158,12 @@ def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:
     """
     found = {}
     for name, file in sorted(files.items()):
-        with contextlib.suppress(OSError):  # as in a zip file
-            edited = os.stat(file).st_mtime_ns
-            if _late.watch and edited > _late.watch.began:
-                raise IncomparableError(f"{name} was edited during this job. In a notebook, call shutdown() and init()")
-            if edited > _cached.BEGAN:
-                with open(file, "rb") as source:
-                    found[f"the file of {name}, edited during a run"] = hashlib.sha256(source.read()).digest()
+        if not _edits.is_during_run(file):
+            continue
+        if not _late.watch or _edits.is_newer(file, _late.watch.began):
+            raise IncomparableError(f"{name} was edited during this job. In a notebook, call shutdown() and init()")
+        with contextlib.suppress(OSError), open(file, "rb") as source:
+            found[f"the file of {name}, edited during a run"] = hashlib.sha256(source.read()).digest()
     return found
 
 

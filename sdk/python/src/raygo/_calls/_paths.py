@@ -60,7 +60,8 @@ def _may_list_files(container: Any) -> bool:
     else:
         sample = list(itertools.islice(container.items() if isinstance(container, dict) else container, _SAMPLE))
     texts = named_in(sample, _first_parts)
-    return any(os.path.exists(os.path.dirname(text) or text) for text in texts)
+    # A file may be an output that does not exist yet. But "/" does, also for the paths of URLs.
+    return any(os.path.exists(os.path.dirname(text).rstrip("/") or text) for text in texts)
 
 
 def _first_parts(value: Any) -> Any:

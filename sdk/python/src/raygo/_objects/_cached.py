@@ -11,7 +11,6 @@ import io
 import os
 import pickle
 import sys
-import time
 from typing import Any
 
 from raygo._objects import _reducers, _values
@@ -23,18 +22,9 @@ _UNSTEADY_OPCODES = ("ADDITEMS", "FROZENSET")
 _UNSTEADY_CALLS = ("_make_skeleton_class", "_make_skeleton_enum")
 
 # A worker with this variable notes the files that any task reads, since a cached call may use what that has loaded.
-# Its value is BEGAN of the job's driver, or NEVER if that is a submitted script, whose copies nobody edits.
 WATCH_FILES = "RAYGO_WATCH_FILES"
-NEVER = 1 << 63
-BEGAN = time.time_ns()  # A module whose file is newer may differ between this process and its workers.
 # What this process adds to the variables of its tasks. It has WATCH_FILES once a function with a version is defined.
-variables = {WATCH_FILES: os.environ[WATCH_FILES]} if WATCH_FILES in os.environ else {}
-
-
-def watch_files() -> None:
-    """Have the workers of this process's later tasks note the files that they read."""
-    is_in_worker = "RAYGO_PARENT_WORKER" in os.environ
-    variables.setdefault(WATCH_FILES, str(NEVER if is_in_worker else BEGAN))
+variables = {WATCH_FILES: "1"} if WATCH_FILES in os.environ else {}
 
 
 def is_of_script(cls: type) -> bool:

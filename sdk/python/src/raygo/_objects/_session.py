@@ -262,6 +262,10 @@ class Session(Connection, abc.ABC):
     def value_of(self, ref: Any) -> Any:
         """Wait for the value of an ObjectRef."""
 
+    def mark(self) -> object:
+        """Return something that changes when this process makes a call."""
+        return repr(self._sequence)
+
     def new_task_id(self) -> bytes:
         """Make the ID of a call or a put."""
         number = next(self._sequence)

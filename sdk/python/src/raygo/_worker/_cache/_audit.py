@@ -17,8 +17,7 @@ from typing import Any
 
 from raygo import _platform
 from raygo._calls import _own_code, _paths
-from raygo._env import _runtime_env, _search
-from raygo._objects import _cached
+from raygo._env import _edits, _runtime_env, _search
 from raygo._worker._cache import _conditions
 from raygo._worker._cache._conditions import MAX_FILES, Version
 from raygo._worker._cache._retained import Stack
@@ -30,8 +29,9 @@ _EVENTS = _GLOBS | _STARTS | set("open os.rename os.link os.symlink os.listdir o
 _HOUSEKEEPERS = ("importlib._", "importlib.metadata", "_frozen_importlib", "zipimport")
 _SOURCE_READERS = ("linecache", "tokenize")
 _LOGGERS = ("logging", "loguru")
-# The words of a command line. A shell's `>> FILE` is one word, so that log names no file.
-_WORD = re.compile(r"(?:>>\s*)?[^\s'\"<>|;&=()]+")
+# The words of a command line. `>> FILE` and `tee -a FILE` are one word each, so those logs name no file.
+_WORD = re.compile(r"(?:>>\s*|\btee -a\s+)?[^\s'\"<>|;&=()]+")
+_QUOTED = re.compile(r"'[^']*'|\"[^\"]*\"")
 _SCRIPTS = (".py", ".sh", ".R", ".jl", ".pl")
 _FEW = 32  # retained files
 _MAX_FUNCTIONS = 1024  # in `_read_at`
@@ -183,7 +183,8 @@ class Use:
     def _note_command(self, arguments: Any, folder: Any) -> None:
         texts = list(map(os.fsdecode, arguments))
         installed = {*os.get_exec_path(), os.path.dirname(sys.executable), "/bin"}
-        for word in {*texts, *_WORD.findall(" ".join(texts))}:
+        line = " ".join(texts)
+        for word in {*texts, *_WORD.findall(line), *(quoted[1:-1] for quoted in _QUOTED.findall(line))}:
             if len(self.in_commands) > MAX_FILES or not _paths.is_possible(word):
                 continue
             if word.endswith(".log") or (os.path.isabs(word) and os.path.dirname(word) in installed):
@@ -242,13 +243,16 @@ def note_edited_modules(_imported: int) -> None:
 
     `_imported` is the length of `sys.modules`.
     """
-    began = int(os.environ.get(_cached.WATCH_FILES, _cached.NEVER))
     for name, file in _search.own_modules(sys.modules.copy()).items():
         if name not in _checked_modules:
             _checked_modules.add(name)
-            version = _conditions.version(file)
-            if version and version[1] > began and not _conditions.is_in_job(file):
-                retained.setdefault(file, version)
+            if _edits.is_during_run(file):
+                retained.setdefault(file, _conditions.version(file))
+
+
+def edited_modules() -> list[str]:
+    """List the files of the imported modules that are newer than the program, as of now."""
+    return list(filter(_edits.is_during_run, _search.own_modules(_checked_modules).values()))
 
 
 def is_users_file(path: str) -> bool:

@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 from raygo._calls import _paths
 from raygo._calls._fingerprint import IncomparableError
 from raygo._env import _search
+from raygo._objects import _session
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
 from raygo._worker._cache import _audit, _conditions, _folders
@@ -72,7 +73,7 @@ class Call:
         use, is_cached = self.use, self._class is not None
         use.function = function
         named = _named_in([*args, *kwargs.values()]) if is_cached else {}
-        folder = _working_dir()
+        folder, mark = _working_dir(), _session.current().mark()
         before = {name: _folders.before_call(os.path.normpath(os.path.join(folder, name)), use) for name in named}
         try:
             with use:
@@ -89,6 +90,8 @@ class Call:
         if is_cached:
             try:
                 use.note_skipped(paths)
+                if _session.current().mark() != mark:  # The workers of its calls may have imported an edit.
+                    use.read |= {file: _conditions.version(file) for file in _audit.edited_modules()}
                 self._conditions = self._describe(named, result, before, folder)
             except Exception as error:  # the call has succeeded all the same
                 self._refusal = str(error) or repr(error)

@@ -18,7 +18,7 @@ from collections.abc import Callable, Container, Iterable, Iterator
 
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
-from raygo._env import _parent
+from raygo._env._edits import job_folder, spellings_of_job_folder
 from raygo._protocol._wire import U32
 from raygo._worker._cache._recent import Recent
 
@@ -39,29 +39,17 @@ Version = tuple[int, ...] | None
 recent = Recent()
 
 
-@functools.cache
-def job_folder() -> str:
-    """Return the folder in which this peer keeps the job's files, with a final slash."""
-    worker = _parent.Worker(**json.loads(os.environ[_parent.VARIABLE]))
-    return os.path.join(os.path.dirname(worker.start), "")
-
-
 @functools.lru_cache(MAX_FILES)
 def _portable(path: str) -> str:
-    for folder in _spellings():
+    for folder in spellings_of_job_folder():
         if path.startswith(folder):
             return f"{_IN_JOB}/{path.removeprefix(folder)}"
     return path
 
 
-@functools.cache
-def _spellings() -> tuple[str, str]:
-    return job_folder(), os.path.join(os.path.realpath(job_folder()), "")
-
-
 def is_in_job(path: str) -> bool:
     """Say whether a path lies in the job's folder."""
-    return path.startswith(_spellings())
+    return path.startswith(spellings_of_job_folder())
 
 
 def version(path: str) -> Version:

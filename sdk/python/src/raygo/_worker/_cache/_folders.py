@@ -11,6 +11,7 @@ import time
 from typing import NamedTuple
 
 from raygo._calls._fingerprint import IncomparableError
+from raygo._env._edits import job_folder
 from raygo._worker._cache import _audit, _conditions
 from raygo._worker._cache._conditions import MANY, MAX_FILES
 
@@ -124,7 +125,7 @@ def _marker(folder: str, use: _audit.Use) -> str:
     For any other function, what is in that folder may be input.
     """
     key = ascii([folder, *(getattr(use.function, name, "") for name in ("__module__", "__qualname__"))])
-    return f"{_conditions.job_folder()}tmp/.raygo-output-{hashlib.sha256(key.encode()).hexdigest()[:32]}"
+    return f"{job_folder()}tmp/.raygo-output-{hashlib.sha256(key.encode()).hexdigest()[:32]}"
 
 
 def _present_files(folder: str, logs: set[str]) -> bytes:

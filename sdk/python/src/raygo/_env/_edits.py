@@ -1,0 +1,52 @@
+"""Tells which of a program's modules were edited while it ran. Its processes may have different versions of those."""
+
+from __future__ import annotations
+
+import functools
+import json
+import os
+import time
+
+from raygo._env import _parent
+from raygo._objects import _cached
+
+_VARIABLE = "RAYGO_PROGRAM_BEGAN"
+_IMPORTED = time.time_ns()
+_NEVER = 1 << 63
+
+
+def _began() -> int:
+    """Return when the job's driver has imported raygo. Nobody edits the copies from which a submitted script runs."""
+    return int(os.environ.get(_VARIABLE, _NEVER)) if _parent.VARIABLE in os.environ else _IMPORTED
+
+
+def variables() -> dict[str, str]:
+    """Return what tells the workers of this process's calls when the program began, if it caches results."""
+    return {_VARIABLE: str(_began())} if _cached.variables or _VARIABLE in os.environ else {}
+
+
+def is_newer(file: str, moment: int) -> bool:
+    """Say whether a file was written or replaced after a moment."""
+    try:
+        return os.stat(file).st_ctime_ns > moment
+    except OSError:  # as in a zip file
+        return False
+
+
+def is_during_run(file: str) -> bool:
+    """Say whether a file is newer than the program, and is no copy that a peer has made."""
+    is_in_worker = _parent.VARIABLE in os.environ
+    return is_newer(file, _began()) and not (is_in_worker and file.startswith(spellings_of_job_folder()))
+
+
+@functools.cache
+def job_folder() -> str:
+    """Return the folder in which this worker's peer keeps the job's files, with a final slash."""
+    worker = _parent.Worker(**json.loads(os.environ[_parent.VARIABLE]))
+    return os.path.join(os.path.dirname(worker.start), "")
+
+
+@functools.cache
+def spellings_of_job_folder() -> tuple[str, str]:
+    """Return that folder, also without its links."""
+    return job_folder(), os.path.join(os.path.realpath(job_folder()), "")
