@@ -202,6 +202,13 @@ PARTS = [
         "Limit$()",
         is_in_script=True,
     ),
+    Part(
+        "class Bill$:\n    paid = False\n    def pay(self):\n        self.paid = True\n        return self",
+        "Bill$().pay()",
+        "kept.paid",
+        [],
+        [("paid", "settled")],
+    ),
     Part("START$ = 3", "defaultdict(lambda: START$)", "kept.default_factory()", [("3", "4")], [("START", "FIRST")]),
     Part(
         "def counter$(n):\n    def step(by):\n        nonlocal n\n        n += by\n        return n\n    return step\n"

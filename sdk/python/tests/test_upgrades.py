@@ -219,3 +219,37 @@ def test_the_globals_of_an_object_that_the_constructor_got_outlast_each_upgrade(
     with Cluster() as cluster:
         peer = cluster.add()
         assert [peer.drive(cluster.shared, PASSED).stdout for _ in range(3)] == ["20\n", "40\n", "60\n"]
+
+
+def test_a_passed_object_whose_closure_has_changed_is_refused():
+    script = """
+    def counter(n=0):
+        def step():
+            nonlocal n
+            n += 1
+            return n
+        return step
+
+    next_id = counter()
+
+    class Issuer:
+        def issue(self):
+            return next_id()
+
+    @raygo.remote(checkpoint=True)
+    class Desk:
+        def __init__(self, issuer):
+            self.issuer = issuer
+
+        def issue(self):
+            return self.issuer.issue()
+
+    desk = raygo.upgrade(Desk.remote(Issuer()), Desk)
+    raygo.get(desk.issue.remote())
+    try:
+        raygo.upgrade(desk, raygo.remote(type("Later", (Desk.__ray_actor_class__,), {})))
+    except raygo.exceptions.RaySystemError as error:
+        print("closure" in str(error), raygo.get(desk.issue.remote()))
+    """
+    with Cluster() as cluster:
+        assert cluster.add().drive(cluster.shared, script).stdout == "True 2\n"

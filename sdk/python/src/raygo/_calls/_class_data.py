@@ -6,21 +6,27 @@ it must tell such changes from edits. For that, each program gives its actors th
 
 from __future__ import annotations
 
+import dis
 import enum
+import functools
 import gc
 import sys
+import time
+from collections import deque
 from collections.abc import Iterator, Mapping
-from types import CellType, FunctionType, ModuleType
+from types import CellType, CodeType, FunctionType, ModuleType
 from typing import Any
 
 from raygo._calls._fingerprint import IncomparableError, Walk
-from raygo._calls._own_code import WRAPPED, is_attribute
+from raygo._calls._own_code import WRAPPED, contents, is_attribute
 from raygo._objects._reducers import names_in
 
 # A value gets a digest in advance only if it is small, and made by the script or these modules. An upgrade needs any
 # other to be equal.
 _MAX_DIGESTS, _MAX_BYTES = 1024, 64 << 10
 _PLAIN = frozenset("__main__ builtins collections dataclasses datetime decimal fractions itertools pathlib re".split())
+_MUTABLE = (list, dict, set, deque, Iterator)
+IN_FUNCTIONS = "(in functions)"  # the label of `in_functions`
 _CODE = (type, FunctionType, ModuleType, enum.Enum)
 
 
@@ -30,7 +36,40 @@ def places(cls: type, members: Mapping[str, Any]) -> Iterator[tuple[str, Mapping
         for name, value in list(members.items()):  # Another thread that pickles the class adds a member.
             if is_attribute(name, value):
                 yield f"{cls.__qualname__}.{name}", members, name
-    pending, seen = list(members.values()), set()
+    for function in _functions(cls, members):
+        scope = function.__globals__
+        for name in sorted(names_in(function.__code__) & scope.keys()):
+            if not _is_code(scope[name]) and not name.endswith("__"):
+                yield name, scope, name
+
+
+def in_functions(cls: type, members: Mapping[str, Any]) -> list[Any]:
+    """List what the functions of a class keep that may change, and that has no name by which new code could take it."""
+    found: list[Any] = []
+    for function in _functions(cls, members):
+        code, scope = function.__code__, function.__globals__
+        rebound = {step.argval for step in _stores(code)}
+        cells = dict(zip(code.co_freevars, map(contents, function.__closure__ or ()), strict=True))
+        defaults = [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
+        found += [value for value in (*cells.values(), *defaults) if isinstance(value, _MUTABLE)]
+        found += [cells[name] for name in sorted(rebound & cells.keys())]
+        found += [scope[name] for name in sorted(rebound & scope.keys()) if _is_code(scope[name])]
+        found += [value for name, value in vars(function).items() if not name.endswith("__") and not callable(value)]
+    return found
+
+
+@functools.lru_cache(1024)
+def _stores(code: CodeType) -> list[dis.Instruction]:
+    return [step for step in dis.get_instructions(code) if step.opname in ("STORE_GLOBAL", "STORE_DEREF")]
+
+
+def _is_code(value: Any) -> bool:
+    return issubclass(type(value), (type, FunctionType, ModuleType, *WRAPPED))
+
+
+def _functions(cls: type, members: Mapping[str, Any]) -> Iterator[FunctionType]:
+    """List the functions of a class's module that its members lead to, in the same order for each copy of the class."""
+    pending, seen = [value for _, value in sorted(dict(members).items())], set()
     for value in pending:
         if id(value) in seen:
             continue
@@ -41,11 +80,9 @@ def places(cls: type, members: Mapping[str, Any]) -> Iterator[tuple[str, Mapping
             continue
         pending += [vars(value).get("__wrapped__"), *(value.__closure__ or ()), *(value.__defaults__ or ())]
         scope = value.__globals__
-        for name in sorted(names_in(value.__code__) & scope.keys()) if scope.get("__name__") == cls.__module__ else ():
-            pending.append(scope[name])
-            is_code = issubclass(type(scope[name]), (type, FunctionType, ModuleType, *WRAPPED))
-            if not is_code and not name.endswith("__"):
-                yield name, scope, name
+        if scope.get("__name__") == cls.__module__:
+            pending += [scope[name] for name in sorted(names_in(value.__code__) & scope.keys())]
+            yield value
 
 
 def _small_parts(whole: Any) -> list[Any]:
@@ -81,6 +118,12 @@ def digest(value: Any) -> bytes:
 
 def of_script() -> dict[str, bytes]:
     """Return the digests of the data of the script's classes, by keys such as "Store:BALANCES"."""
+    return _of_script(int(time.monotonic()))
+
+
+@functools.lru_cache(1)
+def _of_script(_second: int) -> dict[str, bytes]:
+    """The actors that are created in one burst share an answer."""
     digests: dict[str, bytes] = {}
     by_label: dict[str, bytes] = {}
     pending, seen = list(vars(sys.modules["__main__"]).values()), set()
@@ -89,8 +132,11 @@ def of_script() -> dict[str, bytes]:
             continue
         seen.add(cls)
         pending += vars(cls).values()
+        kept = in_functions(cls, vars(cls))
+        if kept and _small_parts(kept):
+            digests[f"{cls.__qualname__}:{IN_FUNCTIONS}"] = digest(kept)
         for label, scope, name in places(cls, vars(cls)):
-            if len(digests) == _MAX_DIGESTS:
+            if len(digests) >= _MAX_DIGESTS:
                 return digests
             if label not in by_label:
                 by_label[label] = digest(scope[name]) if _small_parts(scope[name]) else b""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import enum
 from collections.abc import Callable, Container, Mapping
 from typing import Any
 
@@ -22,16 +23,20 @@ def carry(
     `initial` is `_class_data.of_script` of the old program, and `held` returns the id()s of the instance's parts.
     Return the labels of all the data.
     """
+    _check_functions(cls, members, initial)
     saved = {label: scope[name] for label, scope, name in _class_data.places(cls, members)}
     places = list(_class_data.places(cls, vars(cls)))
     for label, value in saved.items():
         targets = [(scope, name) for other, scope, name in places if other == label]
+        if not targets and "." in label and f"{cls.__qualname__}:{label}" not in initial:  # The actor has added it.
+            type.__setattr__(cls, label.rpartition(".")[2], value)
+            continue
         news = [scope[name] for scope, name in targets]
         first, now = initial.get(f"{cls.__qualname__}:{label}"), _class_data.digest(value)
         digests = set(map(_class_data.digest, news))
         about = f"the state has a {cls.__name__} with its own {label}"
         if not is_kept(f"{cls.__module__}.{label}"):
-            is_whole = type(value) in SCALARS
+            is_whole = _is_like_a_number(value)
             is_unchanged = bool(now) and (now == first or digests == {now})
             is_unmade = any(new is None for new in news)  # as a model is before its training
             if is_unchanged and (is_whole or not (is_unmade or id(value) in held())):
@@ -46,3 +51,24 @@ def carry(
             else:
                 type.__setattr__(cls, name, value)
     return [f"{cls.__module__}.{label}" for label in saved]
+
+
+def _check_functions(cls: type, members: Mapping[str, Any], initial: Mapping[str, bytes]) -> None:
+    kept = _class_data.in_functions(cls, members)
+    if not kept:
+        return
+    now, first = _class_data.digest(kept), initial.get(f"{cls.__qualname__}:{_class_data.IN_FUNCTIONS}")
+    if not now or now not in (first, _class_data.digest(_class_data.in_functions(cls, vars(cls)))):
+        raise MismatchError(
+            f"the state has a {cls.__name__} whose functions have changed a closure, a default or an attribute of "
+            "theirs. An upgrade can keep those only for a class that a module defines"
+        )
+
+
+def _is_like_a_number(value: Any) -> bool:
+    """Say whether a value cannot change, and compares by its content."""
+    kind = type(value)
+    if kind in (tuple, frozenset):
+        return all(map(_is_like_a_number, value))
+    is_of_library = kind.__module__.partition(".")[0] in ("datetime", "decimal", "fractions", "pathlib")
+    return kind in SCALARS or is_of_library or issubclass(kind, enum.Enum)

@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 
 from raygo._calls import _recipes
 from raygo._calls._fingerprint import IncomparableError, Walk
-from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of, with_inner
+from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of, is_own, with_inner
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _fingerprint
 from raygo._worker._state._code import MAX_ITEMS, Code, name_of_key
@@ -42,7 +42,7 @@ class Outline(NamedTuple):
     fields: list[str]
     # Whether an instance is saved as the values of its fields, without their names.
     is_positional: bool
-    attributes: list[str]  # those that its constructor sets
+    attributes: list[str]  # those that its methods set
 
 
 class About(NamedTuple):
@@ -66,33 +66,29 @@ def outline(cls: Any) -> Outline:
         fields = [field.name for field in cls.__attrs_attrs__]
     elif hasattr(cls, "__pydantic_fields__"):
         fields = cls.__pydantic_fields__
-    return Outline(str(cls.__module__), cls.__qualname__, list(fields), is_positional, assigned_in_constructor(cls))
+    return Outline(str(cls.__module__), cls.__qualname__, list(fields), is_positional, assigned_by_methods(cls))
 
 
-def assigned_in_constructor(cls: type) -> list[str]:
-    """List the attributes that the constructors of a class and its bases, and the methods that they call, set."""
-    assigned, methods = [], ["__init__", "__post_init__"]
-    for method in methods:
-        codes = [getattr(vars(base).get(method), "__code__", None) for base in cls.__mro__]
-        for step in [step for code in codes if code and code.co_argcount for step in _on(code.co_varnames[0], code)]:
-            if step.opname == "STORE_ATTR":
-                assigned.append(step.argval)
-            elif step.argval not in methods:
-                methods.append(step.argval)
-    return assigned
+def assigned_by_methods(cls: type) -> list[str]:
+    """List the attributes that the methods of a class and its bases set on `self`."""
+    return sorted({step.argval for step in _on_self(cls) if step.opname == "STORE_ATTR"})
 
 
 def used_by_methods(cls: type) -> set[str]:
-    """Return the attributes that the methods of a class and its bases read or set on `self`."""
-    names: set[str] = set()
-    members = [member for base in cls.__mro__ for member in vars(base).values()]
+    """Return those that they read or set."""
+    return {step.argval for step in _on_self(cls)}
+
+
+def _on_self(cls: type) -> Iterator[dis.Instruction]:
+    members = [
+        member for base in cls.__mro__ if base is cls or is_own(base.__module__) for member in vars(base).values()
+    ]
     for member in members:
         members += [getattr(member, name) for name in WRAPPED.get(type(member), ())]
         if type(member) is FunctionType:
             members.append(vars(member).get("__wrapped__"))
-            codes = with_inner(member.__code__) if member.__code__.co_argcount else ()
-            names.update(step.argval for code in codes for step in _on(member.__code__.co_varnames[0], code))
-    return names
+            for code in with_inner(member.__code__) if member.__code__.co_argcount else ():
+                yield from _on(member.__code__.co_varnames[0], code)
 
 
 @functools.lru_cache(1024)

@@ -283,16 +283,16 @@ def _renamed(saved: list[str], cls: type, old: Outline | None = None) -> str:
 
     `old` lists all attributes that the old methods have used, if those are known.
     """
-    assigned, used = _names.assigned_in_constructor(cls), _names.used_by_methods(cls)
+    assigned, used = _names.assigned_by_methods(cls), _names.used_by_methods(cls)
     unread = [name for name in saved if name not in used and name not in getattr(cls, "__dataclass_fields__", ())]
     hidden = (name for name in saved if name not in assigned)
     unread += [name for name in hidden if isinstance(inspect.getattr_static(cls, name, None), (property, FunctionType))]
-    missing = [name for name in assigned if name not in saved]
+    missing = [name for name in assigned if name not in (old.attributes if old else saved)]
     if old:
         defaults = [
             name for name in used if hasattr(cls, name) and is_attribute(name, inspect.getattr_static(cls, name))
         ]
-        missing += sorted(set(defaults) - set(old.attributes))
+        missing += sorted(name for name in defaults if name not in old.attributes and not name.isupper())
     return f"does not use the saved attribute {unread[0]}, and expects {missing[0]}" if unread and missing else ""
 
 
