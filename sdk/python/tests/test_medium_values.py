@@ -3,6 +3,7 @@
 import tracemalloc
 
 import numpy as np
+import pytest
 from waiting import DEADLINE
 
 import raygo
@@ -57,6 +58,7 @@ def test_arrays_of_one_shape_keep_their_own_data_and_type() -> None:
         np.testing.assert_array_equal(_values.decode(form, data), array, strict=True)
 
 
+@pytest.mark.not_detached("its driver keeps a copy of each put until the log has it, up to 64 MiB")
 def test_many_medium_puts_are_kept_once_and_in_the_store(session: None) -> None:
     tracemalloc.start()
     try:
