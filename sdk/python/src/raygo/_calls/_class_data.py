@@ -51,7 +51,7 @@ def in_functions(cls: type, members: Mapping[str, Any]) -> list[Any]:
         rebound = {step.argval for step in _stores(code)}
         cells = dict(zip(code.co_freevars, map(contents, function.__closure__ or ()), strict=True))
         defaults = [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
-        found += [value for value in (*cells.values(), *defaults) if isinstance(value, _MUTABLE)]
+        found += [value for value in (*cells.values(), *defaults) if _may_change(value, cls.__module__)]
         found += [cells[name] for name in sorted(rebound & cells.keys())]
         found += [scope[name] for name in sorted(rebound & scope.keys()) if _is_code(scope[name])]
         found += [value for name, value in vars(function).items() if not name.endswith("__") and not callable(value)]
@@ -61,6 +61,10 @@ def in_functions(cls: type, members: Mapping[str, Any]) -> list[Any]:
 @functools.lru_cache(1024)
 def _stores(code: CodeType) -> list[dis.Instruction]:
     return [step for step in dis.get_instructions(code) if step.opname in ("STORE_GLOBAL", "STORE_DEREF")]
+
+
+def _may_change(value: Any, module: str) -> bool:
+    return isinstance(value, _MUTABLE) or (type(value).__module__ == module and not issubclass(type(value), _CODE))
 
 
 def _is_code(value: Any) -> bool:
@@ -118,11 +122,11 @@ def digest(value: Any) -> bytes:
 
 def of_script() -> dict[str, bytes]:
     """Return the digests of the data of the script's classes, by keys such as "Store:BALANCES"."""
-    return _of_script(int(time.monotonic()))
+    return _of_script(int(time.monotonic()), len(vars(sys.modules["__main__"])))
 
 
 @functools.lru_cache(1)
-def _of_script(_second: int) -> dict[str, bytes]:
+def _of_script(_second: int, _globals: int) -> dict[str, bytes]:
     """The actors that are created in one burst share an answer."""
     digests: dict[str, bytes] = {}
     by_label: dict[str, bytes] = {}

@@ -66,9 +66,8 @@ def _check_functions(cls: type, members: Mapping[str, Any], initial: Mapping[str
 
 
 def _is_like_a_number(value: Any) -> bool:
-    """Say whether a value cannot change, and compares by its content."""
+    """Say whether a value cannot change, and compares by its content. A time or a path may differ in each run."""
     kind = type(value)
     if kind in (tuple, frozenset):
         return all(map(_is_like_a_number, value))
-    is_of_library = kind.__module__.partition(".")[0] in ("datetime", "decimal", "fractions", "pathlib")
-    return kind in SCALARS or is_of_library or issubclass(kind, enum.Enum)
+    return kind in SCALARS or kind.__module__ in ("decimal", "fractions") or issubclass(kind, enum.Enum)
