@@ -61,8 +61,8 @@ type MemoClass struct {
 	// Parts has a short digest of each named part of the function's code and settings. It only serves to say what
 	// has changed.
 	Parts map[string]string `cbor:"1,keyasint,omitempty"`
-	// Paths has the settings that may name files. Imports says that the code imports modules by computed names. Only
-	// workers read these two.
+	// Paths has the settings that may name files, and the function's modules, which alone end in ".py". Imports says
+	// that the code imports modules by computed names. Only workers read these two.
 	Paths   [][]byte `cbor:"2,keyasint,omitempty"`
 	Imports bool     `cbor:"3,keyasint,omitempty"`
 }

@@ -611,10 +611,15 @@ NESTED = """
         def call(self, n):
             return raygo.get(read.remote(n))
 
+    @raygo.remote
+    def inner():
+        import config
+        return config.RATE
+
     @cached
     def outer():
         edit()
-        return raygo.get(raygo.remote(lambda: config.RATE).remote())
+        return raygo.get(inner.remote())
 """
 
 

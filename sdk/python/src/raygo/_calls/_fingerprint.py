@@ -32,8 +32,8 @@ _MAX_TEXT = 1024  # characters of one that a walk lists
 _NESTED = frozenset((tuple, list, dict))
 # A list of more items is a table. Its texts are data, and no settings.
 _MANY = 128
-# A table of plain data is hashed at once, if it has at most so many levels, and repeats its parts so often.
-_MAX_LEVELS, _MAX_REPEATS = 8, 2
+# A table of plain data is hashed at once, which copies it with each repetition of a part. These bound that copy.
+_MAX_LEVELS, _MAX_REPEATS, _MAX_CHARACTERS = 8, 2, 16 << 20
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
 SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
 _SERVICE_CLASSES = ("multiprocessing.synchronize.", "os._Environ", "weakref.Weak", "_weakrefset.", "filelock.")
@@ -145,6 +145,8 @@ class Walk:
                 return b""
             texts += [each for each in items if type(each) is str] if str in kinds else ()
             nested = [each for each in items if type(each) in _NESTED] if kinds & _NESTED else []
+            if bytes in kinds or sum(map(len, texts)) > _MAX_CHARACTERS:
+                return b""
             if not nested:
                 if any(_repeatable.original(text) != text for text in texts if text[:1] == "/"):
                     return b""

@@ -18,7 +18,7 @@ from raygo._calls import _call, _fingerprint, _notices, _paths
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
-from raygo._env import _edits, _late, _runtime_env
+from raygo._env import _edits, _parent, _runtime_env
 from raygo._objects import _reducers, _repeatable, _store, _values
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
@@ -77,6 +77,7 @@ class Memo:
         if len(paths) > _MAX_PATHS:
             self._digest = None
             raise IncomparableError(f"its settings name over {_MAX_PATHS} files: pass each call its own")
+        paths += [file for file in walk.modules.values() if file.endswith(".py")]
         self.definition = {
             _wire.MEMO_PARTS: _shown(walk.parts | {name: walk.digest(value) for name, value in around.items()}),
             _wire.MEMO_PATHS: [_repeatable.path(path).encode(errors="replace") for path in paths],
@@ -156,14 +157,13 @@ def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:
 
     Raises IncomparableError for one that is newer than the job, since its workers may differ among themselves.
     """
+    if complaint := _edits.complaint(files.values()):
+        raise IncomparableError(complaint)
     found = {}
     for name, file in sorted(files.items()):
-        if not _edits.is_during_run(file):
-            continue
-        if not _late.watch or _edits.is_newer(file, _late.watch.began):
-            raise IncomparableError(f"{name} was edited during this job. In a notebook, call shutdown() and init()")
-        with contextlib.suppress(OSError), open(file, "rb") as source:
-            found[f"the file of {name}, edited during a run"] = hashlib.sha256(source.read()).digest()
+        if _parent.VARIABLE not in os.environ and _edits.is_newer(file, _edits.IMPORTED):
+            with contextlib.suppress(OSError), open(file, "rb") as source:
+                found[f"the file of {name}, edited during a run"] = hashlib.sha256(source.read()).digest()
     return found
 
 

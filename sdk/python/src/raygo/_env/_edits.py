@@ -6,22 +6,25 @@ import functools
 import json
 import os
 import time
+from collections.abc import Iterable
 
-from raygo._env import _parent
+from raygo._env import _late, _parent
 from raygo._objects import _cached
 
-_VARIABLE = "RAYGO_PROGRAM_BEGAN"
-_IMPORTED = time.time_ns()
+_VARIABLE = "RAYGO_JOB_BEGAN"
+IMPORTED = time.time_ns()
 _NEVER = 1 << 63
 
 
 def _began() -> int:
-    """Return when the job's driver has imported raygo. Nobody edits the copies from which a submitted script runs."""
-    return int(os.environ.get(_VARIABLE, _NEVER)) if _parent.VARIABLE in os.environ else _IMPORTED
+    """Return when the job began. Nobody edits the copies from which a submitted script runs."""
+    if _parent.VARIABLE in os.environ:
+        return int(os.environ.get(_VARIABLE, _NEVER))
+    return _late.watch.began if _late.watch else IMPORTED
 
 
 def variables() -> dict[str, str]:
-    """Return what tells the workers of this process's calls when the program began, if it caches results."""
+    """Return what tells the workers of this process's calls when the job began, if it caches results."""
     return {_VARIABLE: str(_began())} if _cached.variables or _VARIABLE in os.environ else {}
 
 
@@ -33,10 +36,16 @@ def is_newer(file: str, moment: int) -> bool:
         return False
 
 
-def is_during_run(file: str) -> bool:
-    """Say whether a file is newer than the program, and is no copy that a peer has made."""
+def is_during_job(file: str) -> bool:
+    """Say whether a file is newer than the job, and is no copy that a peer has made."""
     is_in_worker = _parent.VARIABLE in os.environ
     return is_newer(file, _began()) and not (is_in_worker and file.startswith(spellings_of_job_folder()))
+
+
+def complaint(files: Iterable[str]) -> str:
+    """Say why no result may be stored if one of these modules was edited during the job, or return ""."""
+    edited = next(filter(is_during_job, files), "")
+    return edited and f"{edited} was edited during this job. In a notebook, call shutdown() and init()"
 
 
 @functools.cache

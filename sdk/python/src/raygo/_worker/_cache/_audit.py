@@ -30,9 +30,10 @@ _HOUSEKEEPERS = ("importlib._", "importlib.metadata", "_frozen_importlib", "zipi
 _SOURCE_READERS = ("linecache", "tokenize")
 _LOGGERS = ("logging", "loguru")
 # The words of a command line. `>> FILE` and `tee -a FILE` are one word each, so those logs name no file.
-_WORD = re.compile(r"(?:>>\s*|\btee -a\s+)?[^\s'\"<>|;&=()]+")
+_WORD = re.compile(r"(?:>>\s*|\btee -a\s+)?[^\s'\"<>|;&()]+")
 _QUOTED = re.compile(r"'[^']*'|\"[^\"]*\"")
 _SCRIPTS = (".py", ".sh", ".R", ".jl", ".pl")
+_MAX_WORDS = 100_000  # of the commands of one call
 _FEW = 32  # retained files
 _MAX_FUNCTIONS = 1024  # in `_read_at`
 _MAX_CACHES = 64  # in `_unused`
@@ -48,9 +49,9 @@ _unused: dict[Any, dict[str, Version]] = {}
 has_relative = False
 # The files that the process has appended to, up to MAX_FILES.
 logs: set[str] = set()
-# Why `retained` is incomplete, or "".
+# Why no result of this process may be stored, or "".
 _problem = ""
-_checked_modules: set[str] = set()  # by `note_edited_modules`
+_imported = 0  # the length of sys.modules at the last `note_edits`
 
 _Site = tuple[object, ...]  # a place in the code, with the way to it
 # The first files that each function has read at each place, by its id().
@@ -71,8 +72,8 @@ class Use:
         self.code: set[str] = set()
         self.has_relative = False
         self.has_subprocess = False
-        self.in_commands: set[str] = set()  # the files that the command lines of its subprocesses may name
-        self.programs: dict[str, Version] = {}  # the scripts and programs among them, as they were when they started
+        # What the command lines of its subprocesses may name, apart from programs. Each may be input or output.
+        self._in_commands: dict[str, Version] = {}
         self.took = self._began = 0.0  # seconds
         # Why the rest is incomplete, or "".
         self.problem = _problem
@@ -93,6 +94,7 @@ class Use:
         global _current
         _current = self._outer
         self.took = time.monotonic() - self._began
+        self._note_outputs_of_commands()
 
     def note_retained(self, named: set[str]) -> None:
         """Update `retained`. If calls keep many files that their arguments have `named`, each needs only its own."""
@@ -132,10 +134,12 @@ class Use:
             return
         if event in _STARTS:
             self.has_subprocess = True
+            if self.function is None:
+                return
             if event == "os.system":
-                self._note_command([args[0]], None)
+                self._note_command([args[0]], None, frame)
             elif event == "subprocess.Popen":
-                self._note_command(args[1], args[2])
+                self._note_command(args[1], args[2], frame)
             return
         if event in _GLOBS:
             pattern = _pattern(event, args)
@@ -180,19 +184,37 @@ class Use:
         else:
             self._note_read(path, frame)
 
-    def _note_command(self, arguments: Any, folder: Any) -> None:
+    def _note_command(self, arguments: Any, folder: Any, frame: FrameType) -> None:
         texts = list(map(os.fsdecode, arguments))
-        installed = {*os.get_exec_path(), os.path.dirname(sys.executable), "/bin"}
         line = " ".join(texts)
-        for word in {*texts, *_WORD.findall(line), *(quoted[1:-1] for quoted in _QUOTED.findall(line))}:
-            if len(self.in_commands) > MAX_FILES or not _paths.is_possible(word):
-                continue
-            if word.endswith(".log") or (os.path.isabs(word) and os.path.dirname(word) in installed):
-                continue
+        words = {*texts, *_WORD.findall(line), *(text[1:-1] for text in _QUOTED.findall(line))}
+        words |= {word.partition("=")[2] for word in words}
+        words |= {piece for word in words for piece in word.split(",")}
+        installed = {*os.get_exec_path(), os.path.dirname(sys.executable), "/bin"}
+        for word in filter(_paths.is_possible, words):
             path = os.path.abspath(os.path.join(os.fsdecode(folder or ""), word))
-            self.in_commands.add(path)
-            if (word == texts[0] or word.endswith(_SCRIPTS)) and (version := _conditions.version(path)):
-                self.programs[path] = version
+            is_installed = os.path.isabs(word) and os.path.dirname(word) in installed
+            if is_installed or path in logs or not is_users_file(path):
+                continue
+            if len(self.read) >= MAX_FILES:
+                self.problem = f"it uses over {MAX_FILES:,} files"
+                return
+            version = _conditions.version(path)
+            is_program = version and (word == texts[0] or word.endswith(_SCRIPTS))
+            if not is_program and len(self._in_commands) < _MAX_WORDS:
+                self._in_commands.setdefault(path, version)
+            if version:
+                self.has_relative |= path.startswith(os.getcwd())
+                self._note_read(path, frame)
+
+    def _note_outputs_of_commands(self) -> None:
+        for path, version in self._in_commands.items():
+            if _conditions.version(path) != version:
+                self.read.pop(path, None)
+                self._overwritten.add(path)
+                self.written.add(path)
+                self.has_relative = True
+        self._in_commands.clear()
 
     def _note_read(self, path: str, frame: FrameType | None) -> None:
         frames = _frames_from(frame)
@@ -237,22 +259,17 @@ def retain(use: Use, read: dict[str, Version]) -> None:
     _problem = use.problem
 
 
-@functools.lru_cache(1)
-def note_edited_modules(_imported: int) -> None:
-    """Add to `retained` the modules that are newer than the program, since a call's key may have another version.
+def note_edits(use: Use, reached: list[str], has_called: bool) -> None:
+    """Store no more results if this worker, or that of one of its calls, may have imported an edited module.
 
-    `_imported` is the length of `sys.modules`.
+    `reached` has the files of the modules that the call's key stands for.
     """
-    for name, file in _search.own_modules(sys.modules.copy()).items():
-        if name not in _checked_modules:
-            _checked_modules.add(name)
-            if _edits.is_during_run(file):
-                retained.setdefault(file, _conditions.version(file))
-
-
-def edited_modules() -> list[str]:
-    """List the files of the imported modules that are newer than the program, as of now."""
-    return list(filter(_edits.is_during_run, _search.own_modules(_checked_modules).values()))
+    global _problem, _imported
+    if has_called or len(sys.modules) != _imported:
+        _imported = len(sys.modules)
+        loaded = filter(is_users_file, _search.own_modules(sys.modules.copy()).values())
+        _problem = _problem or _edits.complaint([*reached, *loaded])
+        use.problem = use.problem or _problem
 
 
 def is_users_file(path: str) -> bool:

@@ -43,6 +43,9 @@ class Call:
 
     def __init__(self, memo_class: dict[int, Any] | None) -> None:
         self._class = memo_class
+        paths = [os.fsdecode(path) for path in (memo_class or {}).get(_wire.MEMO_PATHS, ())]
+        self._modules = [path for path in paths if path.endswith(".py")]
+        self._settings = [path for path in paths if not path.endswith(".py")]
         self.use = _audit.Use()
         self._conditions = b""
         self._refusal = self._changed = ""
@@ -66,7 +69,6 @@ class Call:
                 return loader()
         finally:
             use.note_retained(set())
-            _audit.note_edited_modules(len(sys.modules))
 
     def run(self, function: Callable[..., Any], args: Any, kwargs: Any, finish: Callable[[Any], None]) -> None:
         """Call a function, give its result to `finish`, and note what it has used."""
@@ -86,12 +88,10 @@ class Call:
                 paths = {os.path.normpath(os.path.join(folder, name)) for name in given}
                 use.note_retained(paths)
             _audit.note_hits()
-            _audit.note_edited_modules(len(sys.modules))
+            _audit.note_edits(use, self._modules, _session.current().mark() != mark)
         if is_cached:
             try:
                 use.note_skipped(paths)
-                if _session.current().mark() != mark:  # The workers of its calls may have imported an edit.
-                    use.read |= {file: _conditions.version(file) for file in _audit.edited_modules()}
                 self._conditions = self._describe(named, result, before, folder)
             except Exception as error:  # the call has succeeded all the same
                 self._refusal = str(error) or repr(error)
@@ -112,8 +112,7 @@ class Call:
         wanted = self._opened() - {(FILE, path) for path in markers}
         blocks = b"".join(map(_retained_block, range(len(_audit.retained) // MANY)))
         has_relative = use.has_relative
-        settings = [os.fsdecode(path) for path in of_class.get(_wire.MEMO_PATHS, ())]
-        settings = [name for name in settings if os.path.normpath(os.path.join(folder, name)) not in markers]
+        settings = [name for name in self._settings if os.path.normpath(os.path.join(folder, name)) not in markers]
         for name in sorted({*named, *returned, *settings}):
             path = os.path.normpath(os.path.join(folder, name))
             # What an earlier call has appended to may be the input of this one.
@@ -130,11 +129,6 @@ class Call:
             else:
                 continue
             has_relative |= not os.path.isabs(name)
-        for path, version in use.programs.items():
-            _of_read(path, version, may_be_listed=False)  # It must not have changed.
-        run = {path for path in use.in_commands - _audit.logs if os.path.isfile(path) and _audit.is_users_file(path)}
-        wanted |= {(FILE, path) for path in run if not _is_marker(path, folder)}
-        has_relative |= any(path.startswith(folder) for path in run)
         if of_class.get(_wire.MEMO_IMPORTS):
             wanted |= {(FILE, file) for file in _search.own_modules(sys.modules.copy()).values()}
         if any(map(_conditions.is_in_job, returned)):
