@@ -209,6 +209,13 @@ PARTS = [
         [],
         [("paid", "settled")],
     ),
+    Part(
+        "class Safe$:\n    def __init__(self): self.sum = 70",
+        "Safe$()",
+        "kept.sum",
+        [],
+        [("70", "70\n    @property\n    def sum(s): return s._sum\n    @sum.setter\n    def sum(s, n): s._sum = n")],
+    ),
     Part("START$ = 3", "defaultdict(lambda: START$)", "kept.default_factory()", [("3", "4")], [("START", "FIRST")]),
     Part(
         "def counter$(n):\n    def step(by):\n        nonlocal n\n        n += by\n        return n\n    return step\n"

@@ -80,6 +80,9 @@ def used_by_methods(cls: type) -> set[str]:
 
 
 def _on_self(cls: type) -> Iterator[dis.Instruction]:
+    """List the steps in which methods use an attribute that an instance can hold, unlike a method or a property."""
+    latest = {name: type(member) for base in reversed(cls.__mro__) for name, member in vars(base).items()}
+    computed = {name for name, kind in latest.items() if kind in (property, FunctionType)}
     members = [
         member for base in cls.__mro__ if base is cls or is_own(base.__module__) for member in vars(base).values()
     ]
@@ -88,7 +91,8 @@ def _on_self(cls: type) -> Iterator[dis.Instruction]:
         if type(member) is FunctionType:
             members.append(vars(member).get("__wrapped__"))
             for code in with_inner(member.__code__) if member.__code__.co_argcount else ():
-                yield from _on(member.__code__.co_varnames[0], code)
+                steps = _on(member.__code__.co_varnames[0], code)
+                yield from (step for step in steps if step.argval not in computed)
 
 
 @functools.lru_cache(1024)

@@ -285,8 +285,6 @@ def _renamed(saved: list[str], cls: type, old: Outline | None = None) -> str:
     """
     assigned, used = _names.assigned_by_methods(cls), _names.used_by_methods(cls)
     unread = [name for name in saved if name not in used and name not in getattr(cls, "__dataclass_fields__", ())]
-    hidden = (name for name in saved if name not in assigned)
-    unread += [name for name in hidden if isinstance(inspect.getattr_static(cls, name, None), (property, FunctionType))]
     missing = [name for name in assigned if name not in (old.attributes if old else saved)]
     if old:
         defaults = [
