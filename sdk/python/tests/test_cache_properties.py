@@ -61,7 +61,7 @@ SETTINGS = [
     ("SCRIPT@ = 'whole@.py'", "subprocess.check_output(['cat', SCRIPT@], text=True)"),
     ("", "subprocess.getoutput('cat <data%d.txt' % int('@'))"),
     ("", "subprocess.getoutput('cat \"my data%d.txt\"' % int('@'))"),
-    ("", "subprocess.check_output(['cat', 'txt%d.log' % int('@')], text=True)"),
+    ("", "subprocess.getoutput('cat txt=%d,a.log' % int('@'))"),
     ("import by_name@", "by_name@.of_module('RATE')"),
     ("import by_name@", "by_name@.of_query()"),
     ("def late@():\n    sys.path.append('space@')\n    import hidden@\n    return hidden@.RATE", "late@()"),
@@ -188,7 +188,7 @@ def draw(rng, setting, helpers):
     files |= {"whole@.py": "RATE = VALUE", "space@/inner.py": "RATE = VALUE"}
     files |= {"setup@.py": SETUP, "early@.py": EARLY, "runs@/a/VALUE.txt": ""}
     files |= {"by_name@.py": BY_NAME, "space@/hidden@.py": "RATE = VALUE", "my data@.txt": "VALUE"}
-    files["txt@.log"] = "VALUE"
+    files["txt=@,a.log"] = "VALUE"
     for depth, (definition, call) in enumerate(helpers):
         text += "\n" + definition.replace("@", f"@_{depth}").replace("INNER", expression)
         expression = call.replace("@", f"@_{depth}")
