@@ -399,3 +399,23 @@ func TestAnActorOutlastsARejectedLinkWhenTheOnlyRelayIsFar(t *testing.T) {
 		})
 	}
 }
+
+// A second network, or Docker, gives a host such an address.
+func TestAnActorOutlastsABriefResetBetweenHostsWithSilentAddresses(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.cluster()
+		for name, silent := range map[string]string{"a": "1.9.9.1", "b": "1.9.9.2"} {
+			s.start(name, node.Config{
+				ClusterKeyFile: s.key, Bootstrap: []string{s.addr("first")}, Announce: []string{silent},
+			})
+		}
+		s.whole()
+		ctx, _ := s.mustSession("a")
+		a := newTally.Options(s.onlyAt("b")).Remote(ctx)
+		s.counts(ctx, a, 1)
+		s.Reject([]string{"b"})
+		time.Sleep(2 * time.Second)
+		s.Heal()
+		s.counts(ctx, a, 2)
+	})
+}

@@ -75,7 +75,8 @@ class Call:
         use, is_cached = self.use, self._class is not None
         use.function = function
         named = _named_in([*args, *kwargs.values()]) if is_cached else {}
-        folder, mark = _working_dir(), _session.current().mark()
+        session = _session.current()
+        folder, mark = _working_dir(), session.mark()
         before = {name: _folders.before_call(os.path.normpath(os.path.join(folder, name)), use) for name in named}
         try:
             with use:
@@ -88,7 +89,7 @@ class Call:
                 paths = {os.path.normpath(os.path.join(folder, name)) for name in given}
                 use.note_retained(paths)
             _audit.note_hits()
-            _audit.note_edits(use, self._modules, _session.current().mark() != mark)
+            _audit.note_edits(use, self._modules, session.mark() != mark)
         if is_cached:
             try:
                 use.note_skipped(paths)
