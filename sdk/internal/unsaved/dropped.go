@@ -20,8 +20,8 @@ import (
 // maxSuspects bounds the names that are tried, and the fields of each. Each field costs one load of the state.
 const maxSuspects = 16
 
-// suspects has, for the name of each suspect field, what makes a checkpoint without it. Several structs may have a field
-// of that name.
+// suspects has, for the name of each suspect field, what makes a checkpoint without it. Several structs may have a
+// field of that name.
 type suspects map[string][]func() []byte
 
 // Dropped names a field of a checkpoint that a state does not read. It returns "" if there is none, or if the encoding
