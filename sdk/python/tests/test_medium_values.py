@@ -4,7 +4,7 @@ import tracemalloc
 
 import numpy as np
 import pytest
-from waiting import DEADLINE
+from waiting import DEADLINE, eventually
 
 import raygo
 from raygo._objects import _values
@@ -27,6 +27,9 @@ def test_medium_values_outlast_their_maker(no_session: None) -> None:
             self.kept.append(array)
             return [int(kept[-1]) for kept in self.kept]
 
+        def count(self) -> int:
+            return len(self.kept)
+
         def feed(self, other: raygo.actor.ActorHandle) -> list[raygo.ObjectRef]:
             for n in range(COUNT):
                 other.keep.remote(self.make(n))
@@ -42,6 +45,7 @@ def test_medium_values_outlast_their_maker(no_session: None) -> None:
         cluster.remove_node(nodes[0])
 
         assert [array[-1] for array in raygo.get(results + puts, timeout=DEADLINE)] == 2 * list(range(COUNT))
+        eventually(lambda: raygo.get(reader.count.remote()) == COUNT)  # Calls of different callers are not ordered.
         assert raygo.get(reader.keep.remote(puts[0])) == [*range(COUNT), 0]
         for n in range(3):  # from the second on, `get` asks before the value is ready
             ref = reader.make.remote(n)
