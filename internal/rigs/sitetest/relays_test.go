@@ -227,7 +227,7 @@ func TestASilentAddressDoesNotHideADeath(t *testing.T) {
 		s.start("gate", cfg)
 		s.whole()
 		s.Kill("gate")
-		time.Sleep(time.Second)
+		time.Sleep(6 * time.Second) // The dial of that address takes five.
 		var nodes ipc.Rows[ipc.NodeRow]
 		s.ask("first", ipc.Query{Op: ipc.QueryNodes}, &nodes)
 		if !slices.ContainsFunc(nodes.Rows, func(r ipc.NodeRow) bool { return r.State == "DEAD" }) {
