@@ -210,7 +210,7 @@ def timeline(filename: str | os.PathLike[str] | None = None) -> list[dict[str, A
     # The answer counts the losses of all jobs, and a list those of one.
     own = session.query("tasks", filters=[f"job_id={session.job}"], limit=1) if answer.get(_DROPPED) else {}
     if dropped := own.get(_FORGOTTEN):
-        warnings.warn(f"the timeline may be incomplete: the peers have dropped {dropped} older tasks", stacklevel=2)
+        warnings.warn(f"the timeline may be incomplete: the peers have dropped {dropped} older records", stacklevel=2)
     rows = answer[_EVENTS] or []
     events = [{name: row[key] for key, name in _EVENT.items() if key in row} for row in rows]
     if filename is None:
