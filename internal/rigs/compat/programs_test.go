@@ -144,9 +144,16 @@ func output(t *testing.T, v version) (keys, metrics, served []string) {
 	m.json(&detail, "get", "job", job)
 	keys = append(keys, fields("get job ", detail)...)
 	if isAtLeast(withFolders) {
-		var folders any
-		m.json(&folders, "files", m.writeFiles())
-		keys = append(keys, fields("files ", folders)...)
+		written := m.writeFiles()
+		var ofFolders []string
+		// A folder gets its expiry when it is closed, which may be after its job has ended.
+		eventually(t, "the folder has an expiry", func() bool {
+			var folders any
+			m.json(&folders, "files", written)
+			ofFolders = fields("files ", folders)
+			return slices.Contains(ofFolders, "files .rows[].expires string")
+		})
+		keys = append(keys, ofFolders...)
 	}
 	slices.Sort(keys)
 
