@@ -587,6 +587,57 @@ def test_a_module_that_is_edited_during_a_run_spoils_no_later_one(project, first
     assert project.out == f"{later}\n" * 2
 
 
+def test_an_edit_between_the_imports_of_a_module_and_of_raygo_spoils_no_later_run(project):
+    script = """
+    import os, time, config
+    if os.path.exists("edits"):
+        time.sleep(0.05)  # The clock of files is coarse.
+        os.system("sed -i s/2/30/ config.py")
+    import raygo
+    raygo.init("local", num_cpus=1)
+    print(raygo.get(raygo.remote(memoize="v1")(lambda: config.RATE).remote()))
+    """
+    project.env["PYTHONDONTWRITEBYTECODE"] = "1"
+    write(project.folder, {"config.py": "RATE = 2", "edits": "", "early.py": textwrap.dedent(script)})
+    command = [sys.executable, "early.py"]
+    subprocess.run(command, env=project.env, cwd=project.folder, check=True)
+    (project.folder / "edits").unlink()
+    write(project.folder, {"config.py": "RATE = 2"})
+    assert subprocess.check_output(command, env=project.env, cwd=project.folder) == b"2\n"
+
+
+def test_a_global_counts_if_an_argument_names_it_for_a_query(project):
+    helper = """
+    import sys
+
+    class Table:
+        def query(self, text):
+            return sys._getframe(1).f_globals[text.partition("@")[2]]
+
+    def select(text):
+        return Table().query(text)
+    """
+    for limit in (2, 30):
+        write(project.folder, {"helper.py": f"LIMIT = {limit}\n{textwrap.dedent(helper)}"})
+        project.run("import helper; print(raygo.get(cached(lambda q: helper.select(q)).remote('age > @LIMIT')))")
+        assert project.out == f"{limit}\n"
+
+
+def test_rows_that_share_an_object_count_by_its_content(project):
+    script = """
+    @cached
+    def first(rows):
+        ran("first")
+        return rows[0][1]["rate"]
+
+    settings = dict.fromkeys("abcdefgh", 0) | {"rate": RATE}
+    print(raygo.get(first.remote([(n, settings) for n in range(1000)])))
+    """
+    for rate, calls in (("2", ["first"]), ("2", []), ("3", ["first"])):
+        assert project.run(script.replace("RATE", rate)) == calls
+        assert project.out == f"{rate}\n"
+
+
 def test_a_worker_that_imports_an_edit_stores_nothing_for_the_former_code(project):
     script = """
     import pathlib, config

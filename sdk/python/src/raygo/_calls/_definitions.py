@@ -52,11 +52,12 @@ class Reach(Walk):
         self._namesakes: Counter[str] = Counter()
         self._followed: set[object] = set()
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
-        self._evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
+        self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
 
     def whole(self, value: Any) -> bytes:
         """Return the digest of a value with all its parts. Raises IncomparableError."""
         digest = self.digest(value)
+        self._globals_in_texts()
         while self._waiting:
             name, content = self._waiting.popleft()
             try:
@@ -71,7 +72,7 @@ class Reach(Walk):
         return digest + b"".join(self.parts.values())
 
     def _globals_in_texts(self) -> None:
-        for scope in self._evaluating.values():
+        for scope in self.evaluating.values():
             for name in sorted({word for text in self.texts for word in re.findall(r"@(\w+)", text)}):
                 self._global(scope, (name,))
 
@@ -122,7 +123,7 @@ class Reach(Walk):
         scope, uses = function.__globals__, _own_code.uses(function.__code__)
         self._setup(str(scope.get("__name__")))
         if not _EVALUATORS.isdisjoint(function.__code__.co_names):
-            self._evaluating[id(scope)] = scope
+            self.evaluating[id(scope)] = scope
         for chain in uses.chains:
             if chain[:1] in _REFLECTION or (chain[:2] in _REFLECTION and ("__name__",) in uses.chains):
                 self._all_globals(scope)

@@ -32,7 +32,7 @@ _MAX_TEXT = 1024  # characters of one that a walk lists
 _NESTED = frozenset((tuple, list, dict))
 # A list of more items is a table. Its texts are data, and no settings.
 _MANY = 128
-# A table of plain data is hashed at once, which copies it with each repetition of a part. These bound that copy.
+# A table of plain data is hashed at once. marshal copies it with each repetition of a part, and these bound that copy.
 _MAX_LEVELS, _MAX_REPEATS, _MAX_CHARACTERS = 8, 2, 16 << 20
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
 SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
@@ -136,8 +136,11 @@ class Walk:
             self._tables -= 1
 
     def _of_plain_data(self, table: Any) -> bytes:
-        """Hash nested lists, tuples and dicts of scalars, or return no bytes. Item by item that takes far longer."""
-        items = table
+        """Hash nested lists, tuples and dicts of scalars, or return no bytes. Item by item that takes far longer.
+
+        A table that repeats much is pickled. Its digest then also depends on which of its equal parts are one object.
+        """
+        items, is_repetitive = table, False
         texts: list[str] = []
         for _ in range(_MAX_LEVELS):
             kinds = set(map(type, items))
@@ -145,15 +148,18 @@ class Walk:
                 return b""
             texts += [each for each in items if type(each) is str] if str in kinds else ()
             nested = [each for each in items if type(each) in _NESTED] if kinds & _NESTED else []
-            if bytes in kinds or sum(map(len, texts)) > _MAX_CHARACTERS:
+            if bytes in kinds:
                 return b""
             if not nested:
                 if any(_repeatable.original(text) != text for text in texts if text[:1] == "/"):
                     return b""
+                if is_repetitive or sum(map(len, texts)) > _MAX_CHARACTERS:
+                    return _of_pickle(table)
                 return _hash(b"plain data", marshal.dumps(table, _MARSHAL))
-            distinct = {id(each): len(each) for each in nested}
-            if sum(map(len, nested)) > _MAX_REPEATS * (len(nested) + sum(distinct.values())):
-                return b""
+            distinct = {id(each): each for each in nested}.values()
+            is_repetitive |= sum(map(len, nested)) > _MAX_REPEATS * (len(nested) + sum(map(len, distinct)))
+            if is_repetitive:
+                nested = list(distinct)
             items = list(itertools.chain(*nested, *(each.values() for each in nested if type(each) is dict)))
         return b""
 
@@ -257,6 +263,13 @@ class Walk:
 def _hash(kind: bytes, data: bytes | memoryview) -> bytes:
     digest = hashlib.sha256(b"%d %s" % (len(kind), kind))
     digest.update(data)
+    return digest.digest()
+
+
+def _of_pickle(value: Any) -> bytes:
+    """Hash a pickle as it is written, so that it is never in memory."""
+    digest = hashlib.sha256(b"pickle")
+    pickle.dump(value, types.SimpleNamespace(write=digest.update), 5)
     return digest.digest()
 
 

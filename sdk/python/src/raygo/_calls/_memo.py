@@ -18,7 +18,7 @@ from raygo._calls import _call, _fingerprint, _notices, _paths
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
-from raygo._env import _edits, _parent, _runtime_env
+from raygo._env import _edits, _runtime_env
 from raygo._objects import _reducers, _repeatable, _store, _values
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
@@ -71,6 +71,7 @@ class Memo:
         self._digest = hashlib.sha256(whole + walk.whole(sorted(around.items()))).digest()
         self._refs = list(walk.refs)
         self._reads_variables = not walk.words.isdisjoint(_READS_VARIABLES)
+        self._evaluating = walk.evaluating
         paths = sorted(text for text in walk.texts if _paths.is_likely(text) and not text.endswith(".py"))
         if len(paths) > _MAX_PATHS:
             paths = list(filter(os.path.isfile, paths))
@@ -94,11 +95,13 @@ class Memo:
         if self._digest is None:
             return None
         refs = self._refs
-        if not kwargs and not self._reads_variables and _values.SCALARS.issuperset(map(type, args)):
+        reads_by_name = self._reads_variables or self._evaluating  # and an argument may have that name
+        if not kwargs and not reads_by_name and _values.SCALARS.issuperset(map(type, args)):
             arguments = _fingerprint.of_scalars(args)
         else:
             walk = _Arguments(session, self._known)
             walk.words.update(_READS_VARIABLES if self._reads_variables else ())
+            walk.evaluating.update(self._evaluating)
             keywords = kwargs if self._sees_order_of_keywords else dict(sorted(kwargs.items()))
             try:
                 arguments = b"?" + _with_surroundings(walk, (args, keywords))
@@ -161,7 +164,7 @@ def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:
         raise IncomparableError(complaint)
     found = {}
     for name, file in sorted(files.items()):
-        if _parent.VARIABLE not in os.environ and _edits.is_newer(file, _edits.IMPORTED):
+        if _edits.may_be_outdated(name, file):
             with contextlib.suppress(OSError), open(file, "rb") as source:
                 found[f"the file of {name}, edited during a run"] = hashlib.sha256(source.read()).digest()
     return found

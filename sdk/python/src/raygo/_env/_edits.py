@@ -5,14 +5,17 @@ from __future__ import annotations
 import functools
 import json
 import os
+import sys
 import time
 from collections.abc import Iterable
 
+from raygo import _platform
 from raygo._env import _late, _parent
 from raygo._objects import _cached
 
 _VARIABLE = "RAYGO_JOB_BEGAN"
-IMPORTED = time.time_ns()
+_IMPORTED = time.time_ns()
+_EARLIER_MODULES = frozenset(sys.modules.copy())
 _NEVER = 1 << 63
 
 
@@ -20,7 +23,7 @@ def _began() -> int:
     """Return when the job began. Nobody edits the copies from which a submitted script runs."""
     if _parent.VARIABLE in os.environ:
         return int(os.environ.get(_VARIABLE, _NEVER))
-    return _late.watch.began if _late.watch else IMPORTED
+    return _late.watch.began if _late.watch else _IMPORTED
 
 
 def variables() -> dict[str, str]:
@@ -28,7 +31,7 @@ def variables() -> dict[str, str]:
     return {_VARIABLE: str(_began())} if _cached.variables or _VARIABLE in os.environ else {}
 
 
-def is_newer(file: str, moment: int) -> bool:
+def _is_newer(file: str, moment: int) -> bool:
     """Say whether a file was written or replaced after a moment."""
     try:
         return os.stat(file).st_ctime_ns > moment
@@ -36,10 +39,17 @@ def is_newer(file: str, moment: int) -> bool:
         return False
 
 
+def may_be_outdated(module: str, file: str) -> bool:
+    """Say whether a driver may have imported a module before its file was last written."""
+    if _parent.VARIABLE in os.environ:
+        return False
+    return _is_newer(file, _platform.started() if module in _EARLIER_MODULES else _IMPORTED)
+
+
 def is_during_job(file: str) -> bool:
     """Say whether a file is newer than the job, and is no copy that a peer has made."""
     is_in_worker = _parent.VARIABLE in os.environ
-    return is_newer(file, _began()) and not (is_in_worker and file.startswith(spellings_of_job_folder()))
+    return _is_newer(file, _began()) and not (is_in_worker and file.startswith(spellings_of_job_folder()))
 
 
 def complaint(files: Iterable[str]) -> str:

@@ -45,6 +45,7 @@ birth_of = _kernel.birth_of
 command_line = _kernel.command_line
 now = _kernel.now
 processes = _kernel.processes
+started = _kernel.started
 
 
 def go_arch() -> str:

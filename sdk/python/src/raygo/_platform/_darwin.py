@@ -50,6 +50,11 @@ def birth_of(pid: int) -> str:
     return str(process.start) if process else ""
 
 
+def started() -> int:
+    process = _look_up(os.getpid())
+    return process.start * 1000 if process else time.time_ns()
+
+
 def _look_up(pid: int) -> Process | None:
     info = ctypes.create_string_buffer(_BSDINFO.size)
     with_zombies = ctypes.c_uint64(0)

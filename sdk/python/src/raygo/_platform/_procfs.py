@@ -42,6 +42,13 @@ def birth_of(pid: int) -> str:
     return (_read("sys/kernel/random/boot_id").strip() + b"+" + row[19]).decode()
 
 
+def started() -> int:
+    """Return when this process started, as `time.time_ns` counts."""
+    row = _read("self/stat").rpartition(b")")[2].split()
+    age = time.clock_gettime_ns(_CLOCK_BOOTTIME) - (int(row[19]) + 1) * _TICK if row else 0
+    return time.time_ns() - max(age, 0)
+
+
 def _stat(pid: int) -> list[bytes]:
     """Return the fields of proc_pid_stat(5) from the third on."""
     return _read(f"{pid}/stat").rpartition(b")")[2].split()
