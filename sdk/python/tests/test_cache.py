@@ -606,6 +606,63 @@ def test_an_edit_between_the_imports_of_a_module_and_of_raygo_spoils_no_later_ru
     assert subprocess.check_output(command, env=project.env, cwd=project.folder) == b"2\n"
 
 
+SETTINGS = """
+    import pathlib, settings
+
+    def edit(rate):
+        os.system(f"sleep 0.05; echo {rate} | dd of=rate.json status=none")  # The clock of files is coarse.
+
+    def show():
+        print(raygo.get(cached(lambda: ran("show") or settings.RATE).remote()))
+"""
+
+
+@pytest.mark.parametrize(
+    ("first", "shown"),
+    [("edit(30); show()", "30"), ("show(); raygo.shutdown(); edit(30); raygo.init('local'); show()", "2 30")],
+)
+def test_a_file_that_a_module_reads_at_its_import_counts_if_it_is_newer_than_the_program(project, first, shown):
+    write(project.folder, {"settings.py": "RATE = int(open('rate.json').readline())", "rate.json": "2"})
+    project.run(f"{SETTINGS}    {first}")
+    assert project.out.split() == shown.split()
+    write(project.folder, {"rate.json": "2"})
+    project.run(f"{SETTINGS}    show()")
+    assert project.out == "2\n"
+    write(project.folder, {"rate.json": "2\nanother setting"})
+    assert project.run(f"{SETTINGS}    show()") == []
+
+
+def test_a_module_counts_that_only_the_edit_of_another_imports(project):
+    script = """
+    import pathlib, time, config
+    for rate in (3, 40):
+        raygo.shutdown()
+        time.sleep(0.05)  # The clock of files is coarse.
+        pathlib.Path("config.py").write_text("from rates import RATE")
+        pathlib.Path("rates.py").write_text(f"RATE = {rate}")
+        raygo.init("local", num_cpus=1)
+        print(raygo.get(cached(lambda: config.RATE).remote()))
+    """
+    write(project.folder, {"config.py": "RATE = 2"})
+    project.run(script, PYTHONDONTWRITEBYTECODE="1")
+    assert project.out == "3\n40\n"
+
+
+def test_the_files_of_a_command_count_however_it_names_or_leaves_them(project):
+    script = """
+    import subprocess
+    commands = ["cat late.txt", "cat used.txt; rm used.txt", "cat $DATA/a.txt", "cat ~/b.txt", "cat c\\\\ d.txt"]
+    raygo.get(raygo.remote(lambda: open("scores.csv", "a").close()).remote())
+    run = cached(lambda n: subprocess.run([*commands, "cat scores.csv"][n], shell=True, stdout=-1, text=True).stdout)
+    print(raygo.get([run.remote(n) for n in range(6)]))
+    """
+    files = ["used.txt", "in/a.txt", "in/b.txt", "c d.txt", "scores.csv"]
+    for content, names in (("1", files), ("2", [*files, "late.txt"])):
+        write(project.folder, dict.fromkeys(names, content))
+        project.run(script, DATA="in", HOME=str(project.folder / "in"))
+    assert project.out == f"{['2'] * 6}\n"
+
+
 def test_a_global_counts_if_an_argument_names_it_for_a_query(project):
     helper = """
     import sys

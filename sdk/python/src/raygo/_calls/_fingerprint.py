@@ -17,7 +17,7 @@ import os
 import pickle
 import sys
 import types
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Set
 from typing import Any
 
 from raygo._calls import _own_code
@@ -140,20 +140,19 @@ class Walk:
 
         A table that repeats much is pickled. Its digest then also depends on which of its equal parts are one object.
         """
-        items, is_repetitive = table, False
-        texts: list[str] = []
+        items, is_repetitive, size = table, False, 0
         for _ in range(_MAX_LEVELS):
             kinds = set(map(type, items))
             if not kinds <= _FLAT | _NESTED:
                 return b""
-            texts += [each for each in items if type(each) is str] if str in kinds else ()
-            nested = [each for each in items if type(each) in _NESTED] if kinds & _NESTED else []
-            if bytes in kinds:
+            texts = _among(items, kinds, {str})
+            paths = (text for text in texts if text[:1] == "/")
+            if _repeatable.changes_paths() and any(_repeatable.original(path) != path for path in paths):
                 return b""
+            size += sum(map(len, texts)) + sum(map(len, _among(items, kinds, {bytes})))
+            nested = _among(items, kinds, _NESTED)
             if not nested:
-                if any(_repeatable.original(text) != text for text in texts if text[:1] == "/"):
-                    return b""
-                if is_repetitive or sum(map(len, texts)) > _MAX_CHARACTERS:
+                if is_repetitive or size > _MAX_CHARACTERS:
                     return _of_pickle(table)
                 return _hash(b"plain data", marshal.dumps(table, _MARSHAL))
             distinct = {id(each): each for each in nested}.values()
@@ -264,6 +263,13 @@ def _hash(kind: bytes, data: bytes | memoryview) -> bytes:
     digest = hashlib.sha256(b"%d %s" % (len(kind), kind))
     digest.update(data)
     return digest.digest()
+
+
+def _among(items: Any, kinds: set[type], wanted: Set[type]) -> Any:
+    """Return the items of some types. `kinds` has the types of all."""
+    if kinds.isdisjoint(wanted):
+        return ()
+    return items if kinds <= wanted else [each for each in items if type(each) in wanted]
 
 
 def _of_pickle(value: Any) -> bytes:

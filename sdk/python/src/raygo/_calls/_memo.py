@@ -79,10 +79,12 @@ class Memo:
             self._digest = None
             raise IncomparableError(f"its settings name over {_MAX_PATHS} files: pass each call its own")
         paths += [file for file in walk.modules.values() if file.endswith(".py")]
+        # The workers' version of an edited module may use others than this process's does.
+        has_unknown_import = walk.has_unknown_import or any(map(_edits.may_be_outdated, walk.modules.values()))
         self.definition = {
             _wire.MEMO_PARTS: _shown(walk.parts | {name: walk.digest(value) for name, value in around.items()}),
             _wire.MEMO_PATHS: [_repeatable.path(path).encode(errors="replace") for path in paths],
-            _wire.MEMO_IMPORTS: walk.has_unknown_import or not walk.words.isdisjoint(_IMPORTS_BY_NAME),
+            _wire.MEMO_IMPORTS: has_unknown_import or not walk.words.isdisjoint(_IMPORTS_BY_NAME),
         }
 
     def _warn(self, why: str) -> None:
@@ -164,7 +166,7 @@ def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:
         raise IncomparableError(complaint)
     found = {}
     for name, file in sorted(files.items()):
-        if _edits.may_be_outdated(name, file):
+        if _edits.may_be_outdated(file):
             with contextlib.suppress(OSError), open(file, "rb") as source:
                 found[f"the file of {name}, edited during a run"] = hashlib.sha256(source.read()).digest()
     return found

@@ -10,10 +10,10 @@ import time
 from collections.abc import Iterable
 
 from raygo import _platform
-from raygo._env import _late, _parent
+from raygo._env import _late, _parent, _search
 from raygo._objects import _cached
 
-_VARIABLE = "RAYGO_JOB_BEGAN"
+_JOB, _PROGRAM = "RAYGO_JOB_BEGAN", "RAYGO_PROGRAM_BEGAN"  # variables of workers
 _IMPORTED = time.time_ns()
 _EARLIER_MODULES = frozenset(sys.modules.copy())
 _NEVER = 1 << 63
@@ -22,13 +22,22 @@ _NEVER = 1 << 63
 def _began() -> int:
     """Return when the job began. Nobody edits the copies from which a submitted script runs."""
     if _parent.VARIABLE in os.environ:
-        return int(os.environ.get(_VARIABLE, _NEVER))
+        return int(os.environ.get(_JOB, _NEVER))
     return _late.watch.began if _late.watch else _IMPORTED
 
 
+@functools.cache
+def program_began() -> int:
+    """Return a moment before which the job's driver has imported none of its modules."""
+    if _parent.VARIABLE in os.environ:
+        return int(os.environ.get(_PROGRAM, _NEVER))
+    return _platform.started() if _search.own_modules(_EARLIER_MODULES) else _IMPORTED
+
+
 def variables() -> dict[str, str]:
-    """Return what tells the workers of this process's calls when the job began, if it caches results."""
-    return {_VARIABLE: str(_began())} if _cached.variables or _VARIABLE in os.environ else {}
+    """Return what tells those moments to the workers of this process's calls, if it caches results."""
+    is_caching = _cached.variables or _JOB in os.environ
+    return {_JOB: str(_began()), _PROGRAM: str(program_began())} if is_caching else {}
 
 
 def _is_newer(file: str, moment: int) -> bool:
@@ -39,11 +48,9 @@ def _is_newer(file: str, moment: int) -> bool:
         return False
 
 
-def may_be_outdated(module: str, file: str) -> bool:
-    """Say whether a driver may have imported a module before its file was last written."""
-    if _parent.VARIABLE in os.environ:
-        return False
-    return _is_newer(file, _platform.started() if module in _EARLIER_MODULES else _IMPORTED)
+def may_be_outdated(file: str) -> bool:
+    """Say whether this is a driver that may have imported a module before its file was last written."""
+    return _parent.VARIABLE not in os.environ and _is_newer(file, program_began())
 
 
 def is_during_job(file: str) -> bool:

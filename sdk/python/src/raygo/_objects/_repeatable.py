@@ -121,10 +121,19 @@ def original(text: str) -> str:
         folder = _folder or os.path.join(_working_dir(), "")
         if _is_in_folder(text, folder):
             return os.environ[HOME] + text[len(folder) - 1 :]
-    script = os.path.dirname(getattr(sys.modules["__main__"], "__file__", None) or "")
+    script = _folder_of_script()
     if "/." in script and _is_in_folder(text, f"{script}/"):  # as after `python ./job.py`
         return os.path.normpath(script) + text[len(script) :]
     return text
+
+
+def changes_paths() -> bool:
+    """Say whether `original` changes any text in this process."""
+    return HOME in os.environ or "/." in _folder_of_script()
+
+
+def _folder_of_script() -> str:
+    return os.path.dirname(getattr(sys.modules["__main__"], "__file__", None) or "")
 
 
 def of_function(reduced: Any) -> Any:

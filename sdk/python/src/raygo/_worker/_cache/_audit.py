@@ -10,6 +10,7 @@ import importlib.util
 import itertools
 import os
 import re
+import shlex
 import sys
 import time
 from types import FrameType
@@ -32,6 +33,7 @@ _LOGGERS = ("logging", "loguru")
 # The words of a command line. `>> FILE` and `tee -a FILE` are one word each, so those logs name no file.
 _WORD = re.compile(r"(?:>>\s*|\btee -a\s+)?[^\s'\"<>|;&()]+")
 _QUOTED = re.compile(r"'[^']*'|\"[^\"]*\"")
+_SHELL = re.compile(r"[\s=$~*>]")  # A missing word with one of these is more likely syntax than a file.
 _SCRIPTS = (".py", ".sh", ".R", ".jl", ".pl")
 _MAX_WORDS = 100_000  # of the commands of one call
 _FEW = 32  # retained files
@@ -45,6 +47,8 @@ _CACHE_VARIABLES = ("XDG_CACHE_HOME", "HF_HOME", "HF_HUB_CACHE", "TORCH_HOME", "
 retained: dict[str, Version] = {}
 # The same for each `functools.cache` that has had no hit yet. Until then no other call has got that content.
 _unused: dict[Any, dict[str, Version]] = {}
+# The files from which the user's modules have made their globals, as they were then. Beyond MAX_FILES, as above.
+imported: dict[str, Version] = {}
 # Whether a call that has retained a file has used a relative path.
 has_relative = False
 # The files that the process has appended to, up to MAX_FILES.
@@ -68,6 +72,7 @@ class Use:
         self.appended: set[str] = set()
         self.may_have_read: dict[str, Version] = {}  # those of them that were opened with "a+"
         self.listed: set[str] = set()
+        self.missing: set[str] = set()  # the files that its commands have named, and have not found or have removed
         # The user's importable classes and functions in the pickles that it has loaded, as "module:name".
         self.code: set[str] = set()
         self.has_relative = False
@@ -109,6 +114,9 @@ class Use:
                     if len(table) <= MAX_FILES and (path not in named or max(len(table), len(retained)) < _FEW):
                         table.setdefault(path, self.read[path])
                         has_relative |= self.has_relative
+            for path in paths - self._overwritten if stack.is_in_key else ():
+                if len(imported) <= MAX_FILES and self.read[path]:
+                    imported.setdefault(path, self.read[path])
 
     def note_skipped(self, named: set[str]) -> None:
         """A call that does not read where earlier calls of its function did may have found that content in memory."""
@@ -186,17 +194,13 @@ class Use:
 
     def _note_command(self, arguments: Any, folder: Any, frame: FrameType) -> None:
         texts = list(map(os.fsdecode, arguments))
-        line = " ".join(texts)
-        words = {*texts, *_WORD.findall(line), *(text[1:-1] for text in _QUOTED.findall(line))}
-        words |= {word.partition("=")[2] for word in words}
-        words |= {piece for word in words for piece in word.split(",")}
         installed = {*os.get_exec_path(), os.path.dirname(sys.executable), "/bin"}
-        for word in filter(_paths.is_possible, words):
+        for word in filter(_paths.is_possible, _words_in(texts)):
             path = os.path.abspath(os.path.join(os.fsdecode(folder or ""), word))
             is_installed = os.path.isabs(word) and os.path.dirname(word) in installed
-            if is_installed or path in logs or not is_users_file(path):
+            if is_installed or path in self.appended or not is_users_file(path):
                 continue
-            if len(self.read) >= MAX_FILES:
+            if len(self.read) + len(self.missing) >= MAX_FILES:
                 self.problem = f"it uses over {MAX_FILES:,} files"
                 return
             version = _conditions.version(path)
@@ -204,12 +208,19 @@ class Use:
             if not is_program and len(self._in_commands) < _MAX_WORDS:
                 self._in_commands.setdefault(path, version)
             if version:
-                self.has_relative |= path.startswith(os.getcwd())
                 self._note_read(path, frame)
+            elif _paths.is_likely(word) and not _SHELL.search(word) and not os.path.exists(path):
+                self.missing.add(path)
+            else:
+                continue
+            self.has_relative |= path.startswith(os.getcwd())
 
     def _note_outputs_of_commands(self) -> None:
         for path, version in self._in_commands.items():
-            if _conditions.version(path) != version:
+            now = _conditions.version(path)
+            if now != version:
+                if now is None:
+                    self.missing.add(path)
                 self.read.pop(path, None)
                 self._overwritten.add(path)
                 self.written.add(path)
@@ -230,6 +241,18 @@ class Use:
             self._overwritten.discard(path)
             self.read[path] = _conditions.version(path)
         self._stacks[codes][1].add(path)
+
+
+def _words_in(command: list[str]) -> set[str]:
+    """Return each part of a command that a shell or the program may take for a path."""
+    line = " ".join(command)
+    words = {*command, *_WORD.findall(line), *(text[1:-1] for text in _QUOTED.findall(line))}
+    with contextlib.suppress(ValueError):  # a quote is not closed
+        words.update(shlex.split(line) if "\\ " in line else ())
+    words |= {word.partition("=")[2] for word in words}
+    words |= {word[2:] for word in words if word[:1] == "-"}  # as in `-Iinclude/x.h`
+    words |= {piece for word in words for piece in word.split(",")}
+    return words | {os.path.expanduser(os.path.expandvars(word)) for word in words}
 
 
 def _user_of_loader(frame: FrameType) -> str:

@@ -22,6 +22,7 @@ from raygo._worker._cache import _audit, _conditions, _folders
 from raygo._worker._cache._conditions import (
     CODE,
     FILE,
+    IMPORTED,
     MANY,
     MATCHES,
     MAX_FILES,
@@ -112,6 +113,7 @@ class Call:
         markers = {path for path in use.written if _is_marker(path, folder)}
         wanted = self._opened() - {(FILE, path) for path in markers}
         blocks = b"".join(map(_retained_block, range(len(_audit.retained) // MANY)))
+        blocks += _imported_block(len(_audit.imported))
         has_relative = use.has_relative
         settings = [name for name in self._settings if os.path.normpath(os.path.join(folder, name)) not in markers]
         for name in sorted({*named, *returned, *settings}):
@@ -136,7 +138,7 @@ class Call:
             wanted.add((PLACE, "the job's folder, which its result names,"))
         if not wanted and not blocks:
             return b""
-        if max(len(wanted), len(_audit.retained)) > MAX_FILES:
+        if max(len(wanted), len(_audit.retained), len(_audit.imported)) > MAX_FILES:
             raise IncomparableError(f"it uses over {MAX_FILES:,} files")
         stamps = {condition: _conditions.stamp(*condition) for condition in wanted}
         if has_relative or _audit.has_relative:
@@ -146,6 +148,7 @@ class Call:
     def _opened(self) -> set[Condition]:
         use = self.use
         wanted = {(CODE, name) for name in use.code}
+        wanted |= {(FILE, path) for path in use.missing}
         wanted |= {(FILE, path) for path in use.written if os.path.isfile(path)}
         wanted |= {(FILE, path) for path, was in use.may_have_read.items() if was == _conditions.version(path)}
         latest = itertools.islice(reversed(_audit.retained.items()), len(_audit.retained) % MANY)
@@ -172,6 +175,13 @@ def _retained_block(number: int) -> bytes:
     files = itertools.islice(_audit.retained.items(), number * MANY, (number + 1) * MANY)
     wanted = [_of_read(path, version, may_be_listed=True) for path, version in files]
     return _conditions.encode({condition: _conditions.stamp(*condition) for condition in wanted}, is_shared=True)
+
+
+@functools.lru_cache(1)
+def _imported_block(_count: int) -> bytes:
+    """Describe the files that the user's modules have read at their import."""
+    stamps = {(IMPORTED, path): _conditions.stamp_of_imported(path, was) for path, was in _audit.imported.items()}
+    return _conditions.encode(stamps, is_shared=True)
 
 
 def _is_marker(path: str, working_dir: str) -> bool:

@@ -18,7 +18,7 @@ from collections.abc import Callable, Container, Iterable, Iterator
 
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
-from raygo._env._edits import job_folder, spellings_of_job_folder
+from raygo._env._edits import job_folder, program_began, spellings_of_job_folder
 from raygo._protocol._wire import U32
 from raygo._worker._cache._recent import Recent
 
@@ -31,7 +31,7 @@ _SECONDS_PER_FILE = 5e-5  # Beside a call that has taken so long, a look at a tr
 _IN_JOB = "<job>"  # stands for the job's folder, which has another path in each job and at each peer
 
 FILE, TREE, NAMES, WORKING_DIR, PLACE, CODE = "file", "tree", "names", "cwd", "place", "code"
-MATCHES, UNREAD, UNTOUCHED = "glob", "unread", "untouched"
+MATCHES, UNREAD, UNTOUCHED, IMPORTED = "glob", "unread", "untouched", "imported"
 
 Condition = tuple[str, str]
 Version = tuple[int, ...] | None
@@ -179,6 +179,18 @@ def _of_code(name: str) -> object:
     return Reach(lambda _ref: None).whole(pkgutil.resolve_name(name))
 
 
+def _of_imported(path: str, read: Version) -> object:
+    """Describe a file that a module reads at its import.
+
+    The call's key has the values that the driver has made of it. So the file counts only if it is newer than those.
+    """
+    if read is None or read[2] <= program_began():
+        return None
+    if read != version(path):
+        raise IncomparableError(f"{path} has changed since its worker has read it")
+    return _of_file(path)
+
+
 _STAMPS: dict[str, Callable[[str], object]] = {
     FILE: _of_file,
     UNREAD: lambda path: _of_file(path, room=0),
@@ -189,6 +201,7 @@ _STAMPS: dict[str, Callable[[str], object]] = {
     WORKING_DIR: lambda _name: _portable(os.getcwd()),
     PLACE: lambda _name: job_folder(),
     CODE: _of_code,
+    IMPORTED: lambda path: _of_imported(path, version(path)),
 }
 
 
@@ -204,6 +217,11 @@ def stamp(kind: str, name: str) -> str:
 def _stamp_of_settled(path: str, _version: Version) -> str:
     """Each call of a worker may depend on the same files."""
     return _short(_of_file(path))
+
+
+def stamp_of_imported(path: str, read: Version) -> str:
+    """Describe a file as a module has read it. The user may have prepared it for another run since."""
+    return _short(_of_imported(path, read))
 
 
 def stamp_of_working_dir(folder: str) -> str:
