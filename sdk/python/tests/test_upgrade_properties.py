@@ -38,7 +38,30 @@ PARTS = [
     Part(SLOTTED, "Account$(1)", "kept == Account$(1), kept.fee()", OF_ACCOUNT[:1], []),
     Part(ACCOUNT, "{given: 70}", "kept.get(Account$(1)), [a.fee() for a in kept]", OF_ACCOUNT, RENAMES, "Account$(1)"),
     Part(ACCOUNT, "{Account$(1)}", "Account$(1) in kept, [a.fee() for a in kept]", OF_ACCOUNT, RENAMES),
-    Part(ACCOUNT, "{given: 70}", "kept.get(given), [a.fee() for a in kept]", OF_ACCOUNT, RENAMES[1:], "Account$(1)"),
+    Part(ACCOUNT, "{given: 70}", "kept.get(given), [a.fee() for a in kept]", OF_ACCOUNT, RENAMES, "Account$(1)"),
+    Part("Row$ = namedtuple('Line$', 'x y')", "given", "kept.x", [], [("x y", "y x")], "Row$(x=1, y=2)"),
+    Part("", "namedtuple('Row$', 'x')(1)", "kept.x", [], []),
+    Part(
+        "class Purse$:\n    coins = 0\n    def add(self, n): self.coins += n",
+        "given.add(70) or given",
+        "kept.coins",
+        [],
+        [("coins", "funds")],
+        "Purse$()",
+    ),
+    Part(
+        "class Debt$:\n    due = 70", "vars(given).update(due=0) or given", "kept.due", [], [("due", "sum")], "Debt$()"
+    ),
+    Part(
+        "NIL$ = object()\nclass Bid$:\n    def __init__(self): self.n = NIL$\n"
+        "    def is_set(self): return self.n is not NIL$",
+        "[NIL$, given]",
+        "kept[0] is NIL$, isinstance(kept[1], Bid$), kept[1].is_set()",
+        [],
+        [],
+        "Bid$()",
+        is_in_script=True,
+    ),
     Part(COLOR, "given", "kept is Color$.BLUE", NEW_COLOR, [("BLUE", "NAVY")], "Color$.BLUE"),
     Part(COLOR, "Color$.RED | Color$.BLUE", "Color$.BLUE in kept", NEW_COLOR, [("BLUE", "NAVY")]),
     Part("Pair$ = namedtuple('Pair$', 'x y')", "Pair$(x=1, y=2)", "kept.x", [], [("x y", "y x")]),

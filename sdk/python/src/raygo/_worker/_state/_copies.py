@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import enum
+import pickle
 from collections.abc import Callable, Container, Mapping
 from typing import Any
 
 from raygo._calls import _class_data
-from raygo._objects._values import SCALARS
+from raygo._objects._values import SCALARS, pickled
 from raygo._worker._state._manifest import MismatchError, how_to_keep
 
 
@@ -26,6 +27,7 @@ def carry(
     _check_functions(cls, members, initial)
     saved = {label: scope[name] for label, scope, name in _class_data.places(cls, members)}
     places = list(_class_data.places(cls, vars(cls)))
+    carried = {}
     for label, value in saved.items():
         targets = [(scope, name) for other, scope, name in places if other == label]
         if not targets and "." in label and f"{cls.__qualname__}:{label}" not in initial:  # The actor has added it.
@@ -45,12 +47,28 @@ def carry(
                 raise MismatchError(f"{about}, which is another in the new code: {how_to_keep(label)}")
         if not targets:
             raise MismatchError(f"{about}, which the new code lacks: keep its name")
-        for scope, name in targets:
-            if type(scope) is dict:
-                scope[name] = value
-            else:
-                type.__setattr__(cls, name, value)
+        carried[label] = value
+    replaced = [
+        scope[name]
+        for label, scope, name in places
+        if type(scope) is dict and carried.get(label, scope[name]) is not scope[name]
+    ]
+    if any(id(value) in held() for value in replaced):
+        # The actor holds its own object of that name. So the class gets globals of its own, as when it was passed.
+        carried = {label: scope[name] for label, scope, name in places if type(scope) is not dict} | carried
+        pickle.loads(pickled(cls)[0])
+    _assign(cls, carried)
     return [f"{cls.__module__}.{label}" for label in saved]
+
+
+def _assign(cls: type, values: Mapping[str, Any]) -> None:
+    for label, scope, name in list(_class_data.places(cls, vars(cls))):
+        if label not in values:
+            continue
+        if type(scope) is dict:
+            scope[name] = values[label]
+        else:
+            type.__setattr__(cls, name, values[label])
 
 
 def _check_functions(cls: type, members: Mapping[str, Any], initial: Mapping[str, bytes]) -> None:

@@ -78,7 +78,8 @@ class Writer:
         classes |= {f"{cls.__module__}:{cls.__qualname__}": _names.outline(cls) for cls in used.importable}
         changed = None
         if self.is_last:
-            classes[_names.ACTOR] = _names.outline(code.cls)._replace(attributes=[*_names.used_by_methods(code.cls)])
+            known = [*_names.used_by_methods(code.cls), *_names.with_defaults(code.cls)]
+            classes[_names.ACTOR] = _names.outline(code.cls)._replace(attributes=known)
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
             changed |= {label for label in initial if names.digest(code.variables[label].read()) != initial[label]}
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}

@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 
 from raygo._calls import _recipes
 from raygo._calls._fingerprint import IncomparableError, Walk
-from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of, is_own, with_inner
+from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of, is_attribute, is_own, with_inner
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _fingerprint
 from raygo._worker._state._code import MAX_ITEMS, Code, name_of_key
@@ -42,7 +42,7 @@ class Outline(NamedTuple):
     fields: list[str]
     # Whether an instance is saved as the values of its fields, without their names.
     is_positional: bool
-    attributes: list[str]  # those that its methods set
+    attributes: list[str]  # those that its methods set, or that have defaults
 
 
 class About(NamedTuple):
@@ -66,7 +66,15 @@ def outline(cls: Any) -> Outline:
         fields = [field.name for field in cls.__attrs_attrs__]
     elif hasattr(cls, "__pydantic_fields__"):
         fields = cls.__pydantic_fields__
-    return Outline(str(cls.__module__), cls.__qualname__, list(fields), is_positional, assigned_by_methods(cls))
+    attributes = sorted({*assigned_by_methods(cls), *with_defaults(cls)})
+    return Outline(str(cls.__module__), cls.__qualname__, list(fields), is_positional, attributes)
+
+
+def with_defaults(cls: type) -> list[str]:
+    """List the attributes of a class that any code may set on an instance. A name in capitals is a constant's."""
+    bases = [] if issubclass(cls, enum.Enum) else [base for base in cls.__mro__ if is_own(base.__module__)]
+    members = [member for base in bases for member in vars(base).items()]
+    return sorted({name for name, value in members if is_attribute(name, value) and name.islower()})
 
 
 def assigned_by_methods(cls: type) -> list[str]:
@@ -98,11 +106,16 @@ def _on_self(cls: type) -> Iterator[dis.Instruction]:
 @functools.lru_cache(1024)
 def _on(variable: str, code: CodeType) -> list[dis.Instruction]:
     """List the steps that take or set an attribute of a variable."""
-    steps = []
-    for target, step in itertools.pairwise(dis.get_instructions(code)):
-        loaded = target.argval if isinstance(target.argval, tuple) else (target.argval,)  # one step may load two
-        if step.opname in ("STORE_ATTR", "LOAD_ATTR", "LOAD_METHOD") and loaded[-1:] == (variable,):
-            steps.append(step)
+    steps, is_augmented = [], False
+    loaded: tuple[Any, ...] = ()
+    for step in dis.get_instructions(code):
+        if step.opname in ("COPY", "DUP_TOP"):  # as in `self.sum += n`, whose later store has no load before it
+            is_augmented = True
+        elif step.opname != "EXTENDED_ARG":
+            if step.opname in ("STORE_ATTR", "LOAD_ATTR", "LOAD_METHOD") and loaded[-1:] == (variable,):
+                steps.append(step._replace(opname="STORE_ATTR") if is_augmented else step)
+            loaded = step.argval if isinstance(step.argval, tuple) else (step.argval,)  # one step may load two
+            is_augmented = False
     return steps
 
 

@@ -18,7 +18,7 @@ from typing import Any
 from raygo._calls import _recipes
 from raygo._calls._fingerprint import SERVICES
 from raygo._calls._interface import KEEP, SCRIPT_CLASSES
-from raygo._calls._own_code import fields_of, is_attribute
+from raygo._calls._own_code import fields_of, with_inner
 from raygo._objects import _reducers
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _copies, _names
@@ -42,6 +42,7 @@ class Upgrade:
         self._keep: list[str] = keywords.get(KEEP, [])
         # The new classes that stand for saved copies, each with the members of such a copy.
         self._copies: list[tuple[type, dict[str, Any]]] = []
+        self._staying: list[str] = []  # the names of the saved copies that have no such class
         # The objects of the new code that must not get the saved content, by id().
         self.untouched: dict[int, Any] = {}
         # The label that each matched object has had, by id().
@@ -69,7 +70,7 @@ class Upgrade:
             instance = pickle.loads(data, buffers=buffers)
         self._check_attributes(instance)
         self._check_held(instance)
-        labels = [*self._saved.initial, *self._saved.objects]
+        labels = [*self._saved.initial, *self._saved.objects, *self._staying]
         held = functools.cache(lambda: _data_in(instance))
         for cls, members in self._copies:
             labels += _copies.carry(cls, members, self._saved.recipes, self._is_kept, held)
@@ -119,10 +120,25 @@ class Upgrade:
         if len(found) > 1 or (is_needed and not found):
             raise MismatchError(f"the state has {name}, which has no certain match in the new code: keep its name")
         if not found:
+            self._check_may_stay(outline)
             return None
         self._check_fields(outline, found[0])
         self.untouched[id(found[0])] = found[0]
         return found[0]
+
+    def _check_may_stay(self, outline: Outline) -> None:
+        """A caller's class that was renamed or moved would have two kinds of instances, which are never equal."""
+        name = outline.name
+        self._staying.append(f"{outline.module}.{name}")
+        if outline.module != "__main__" or not name.isidentifier() or self._is_kept(self._staying[-1]):
+            return
+        functions = [each for each in self._code.objects.values() if type(each) is FunctionType]
+        is_made_by_call = any(name in code.co_consts for each in functions for code in with_inner(each.__code__))
+        if not is_made_by_call:  # as by namedtuple("Row", ...)
+            raise MismatchError(
+                f"the state has {name}, which the new script does not define: keep its name. If it has moved to a "
+                f"module, name it in the actor's class. Otherwise {how_to_keep(name)}"
+            )
 
     def note_replaced(self, cls: type, state: Any) -> None:
         """Take the saved state of a class for which `namesake` has returned a new one."""
@@ -242,7 +258,7 @@ class Upgrade:
             problem = "keeps its fields in another order or form"
         elif old.fields and (unset := [name for name in added if not _has_default(cls, name)]):
             problem = f"has no plain default for the field {unset[0]}"
-        elif renamed := _renamed(old.attributes, cls):
+        elif renamed := _renamed(old.attributes, cls, old):
             problem = renamed
         else:
             return
@@ -281,16 +297,13 @@ def _data_in(*roots: Any) -> dict[int, Any]:
 def _renamed(saved: list[str], cls: type, old: Outline | None = None) -> str:
     """Describe an attribute that no new method uses, if the class has one that is not saved.
 
-    `old` lists all attributes that the old methods have used, if those are known.
+    `old` lists the attributes of the old class, with those that had only a default, if those are known.
     """
-    assigned, used = _names.assigned_by_methods(cls), _names.used_by_methods(cls)
-    unread = [name for name in saved if name not in used and name not in getattr(cls, "__dataclass_fields__", ())]
-    missing = [name for name in assigned if name not in (old.attributes if old else saved)]
-    if old:
-        defaults = [
-            name for name in used if hasattr(cls, name) and is_attribute(name, inspect.getattr_static(cls, name))
-        ]
-        missing += sorted(name for name in defaults if name not in old.attributes and not name.isupper())
+    assigned, defaults = _names.assigned_by_methods(cls), _names.with_defaults(cls)
+    used = {*_names.used_by_methods(cls), *defaults, *getattr(cls, "__dataclass_fields__", ())}
+    unread = [name for name in saved if name not in used]
+    expected, known = (assigned + defaults, old.attributes) if old else (assigned, saved)
+    missing = [name for name in expected if name not in known]
     return f"does not use the saved attribute {unread[0]}, and expects {missing[0]}" if unread and missing else ""
 
 
