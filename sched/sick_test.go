@@ -85,3 +85,27 @@ func TestAPeerIsSickOnlyIfItFailsClearlyMoreOften(t *testing.T) {
 		}
 	}
 }
+
+// The next owner must know which attempt is the last, although it has not seen the first.
+func TestALastAttemptWaitsForASilentPeerAfterATakeover(t *testing.T) {
+	tw := newCluster(t, 2, 1)
+	o := tw.add("o", 1, nil).startDetached()
+	here := strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: o.id})
+	o.submit(o.define("busy", &kind{run: 2 * time.Second}, opts(here)))
+	tw.run(100 * time.Millisecond)
+	f := &kind{do: func(s *site, e *msg.Execute) {
+		status := raygo.StatusRetry
+		if s == o {
+			status = raygo.StatusOK
+		}
+		s.endAfter(time.Millisecond, e, status, func() {})
+	}}
+	slowly := opts(func(o *raygo.Options) { o.MaxRetries, o.RetryBase, o.RetryMax = 3, 4*time.Second, 4*time.Second })
+	id := o.submit(o.define("f", f, slowly))
+	tw.run(time.Second)
+	for _, s := range tw.sites[:2] {
+		tw.cut(s, o, 50*time.Second)
+	}
+	tw.run(2 * time.Minute)
+	o.expectOutcomes([]raygo.ObjectID{id}, 1, 0)
+}

@@ -140,6 +140,9 @@ func (t *task) abort(why *raygo.Failure) { t.class.o.Apply(&job.Abort{Task: t.st
 
 // retry puts a task back among the ready ones, after a wait.
 func (t *task) retry(wait time.Duration) {
+	if t.Failures != nil { // Placement has not seen the attempts under earlier owners.
+		t.Failures.Count = max(t.Failures.Count, int(t.state.Errors))
+	}
 	if !t.state.Settled && t.mayLackArgument() {
 		wait = max(wait, holderPause)
 	}

@@ -118,6 +118,9 @@ type peer struct {
 	distrusted   bool
 	rumouredDead bool
 
+	// backAt is when the peer has returned after a loss of its link, or zero.
+	backAt time.Time
+
 	// resting says that the peer's link is idle and has no connection now, so a message costs a dial.
 	resting bool
 
@@ -184,6 +187,9 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) (changed bool) {
 	isNew := p == nil
 	if isNew {
 		p = &peer{id: e.Peer, serial: pl.topology}
+		if slices.ContainsFunc(pl.unreachable, func(q *peer) bool { return q.id == p.id }) {
+			p.backAt = pl.step.Now
+		}
 		pl.peers[p.id] = p
 		i, _ := slices.BinarySearchFunc(pl.peerOrder, p, byID)
 		pl.peerOrder = slices.Insert(pl.peerOrder, i, p)

@@ -114,9 +114,11 @@ func (cl *Class) hasUntriedPeer(t *ready.Ticket) bool {
 }
 
 // awaitsUntriedPeer reports whether a peer at which a task has not failed is unreachable, and not yet declared dead.
+// One that has just returned counts too, since it must rejoin the job before it can bid.
 func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
 	isAwaited := func(id string) bool { return cl.pl.awaits(id) && !slices.Contains(t.Failures.Peers, id) }
-	return slices.ContainsFunc(cl.silent, isAwaited)
+	isRejoining := func(p *peer) bool { return cl.isRecent(p.backAt) && !hasFailedAt(t, p) }
+	return slices.ContainsFunc(cl.silent, isAwaited) || cl.hasPeer(isRejoining)
 }
 
 // awaitsBetterPeer reports whether p is suspect, and a retry can expect a slot at a better peer. A peer that
