@@ -58,8 +58,8 @@ const (
 
 // MemoClass describes a function whose calls are Checked.
 type MemoClass struct {
-	// Parts has a short digest of each named part of the function's code and settings. It only serves to say what
-	// has changed.
+	// Parts has a short digest of each named part of the function's code and settings. It serves to say what has
+	// changed, and tells a worker whether it has its caller's settings.
 	Parts map[string]string `cbor:"1,keyasint,omitempty"`
 	// Paths has the settings that may name files, and the function's modules, which alone end in ".py". Imports says
 	// that the code imports modules by computed names. Only workers read these two.

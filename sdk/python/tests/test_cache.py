@@ -632,6 +632,25 @@ def test_a_file_that_a_module_reads_at_its_import_counts_if_it_is_newer_than_the
     assert project.run(f"{SETTINGS}    show()") == []
 
 
+@pytest.mark.parametrize(("file", "text"), [("settings.py", "RATE = {}"), ("rate.json", "{}")])
+def test_a_setting_counts_as_workers_have_it_although_the_driver_overrides_it(project, file, text):
+    write(project.folder, {"settings.py": "RATE = int(open('rate.json').read())"})
+    for rate in (2, 70):
+        write(project.folder, {file: text.format(rate)})
+        project.run("import settings; settings.RATE = 70; print(raygo.get(cached(lambda: settings.RATE).remote()))")
+        assert project.out == f"{rate}\n"
+
+
+def test_a_file_counts_if_an_import_gives_it_to_a_library(project):
+    module = "import os, random\nrandom.seed(open(os.path.join('in', 'seed')).read())\ndraw = lambda: random.random()"
+    results = set()
+    for seed in "12":
+        write(project.folder, {"settings.py": module, "in/seed": seed})
+        project.run("import settings; print(raygo.get(cached(lambda: settings.draw()).remote()))")
+        results.add(project.out)
+    assert len(results) == 2
+
+
 def test_a_module_counts_that_only_the_edit_of_another_imports(project):
     script = """
     import pathlib, time, config

@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import enum
 import functools
+import hashlib
 import importlib.util
 import inspect
 import re
@@ -25,6 +26,7 @@ from raygo._calls._own_code import ABSENT
 from raygo._env import _search
 from raygo._objects import _annotations, _reducers, _values
 from raygo._objects._refs import ObjectRef
+from raygo._protocol import _wire
 
 # Python keeps these in a class. They differ between runs, or between a class and its pickled copy.
 _BOOKKEEPING = frozenset(
@@ -253,6 +255,16 @@ class CodeOnly(_WithoutSetup):
 
     def _import(self, statement: _own_code.Import, package: str | None) -> None:
         """Other modules do not count."""
+
+
+def shown(parts: dict[str, bytes]) -> dict[str, str]:
+    """Join the parts that have one name, and those beyond the bound, and shorten their digests."""
+    joined: dict[str, set[bytes]] = {}
+    for name, digest in parts.items():
+        short = name.partition(" (")[0][-100:].encode(errors="replace").decode()
+        is_beyond = short not in joined and len(joined) >= _wire.MAX_MEMO_PARTS - 1
+        joined.setdefault("other code or settings" if is_beyond else short, set()).add(digest)
+    return {name: hashlib.sha256(b"".join(sorted(digests))).hexdigest()[:8] for name, digests in joined.items()}
 
 
 def _is_loaded_lazily(scope: Mapping[str, Any], name: str) -> bool:

@@ -15,7 +15,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from raygo._calls import _call, _fingerprint, _notices, _paths
-from raygo._calls._definitions import Reach
+from raygo._calls._definitions import Reach, shown
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
 from raygo._env import _edits, _runtime_env
@@ -82,7 +82,7 @@ class Memo:
         # The workers' version of an edited module may use others than this process's does.
         has_unknown_import = walk.has_unknown_import or any(map(_edits.may_be_outdated, walk.modules.values()))
         self.definition = {
-            _wire.MEMO_PARTS: _shown(walk.parts | {name: walk.digest(value) for name, value in around.items()}),
+            _wire.MEMO_PARTS: shown(walk.parts | {name: walk.digest(value) for name, value in around.items()}),
             _wire.MEMO_PATHS: [_repeatable.path(path).encode(errors="replace") for path in paths],
             _wire.MEMO_IMPORTS: has_unknown_import or not walk.words.isdisjoint(_IMPORTS_BY_NAME),
         }
@@ -179,16 +179,6 @@ def _environment(own: Mapping[str, Any]) -> dict[str, Any]:
     found = {f"env_vars[{name!r}]": value for name, value in variables.items() if not name.startswith(_UNSTEADY)}
     fields = {name: of_job[name] for name in ("pip", "uv", "conda") if name in of_job} | dict(own)
     return found | {f"runtime_env[{name!r}]": value for name, value in fields.items() if name != "env_vars"}
-
-
-def _shown(parts: dict[str, bytes]) -> dict[str, str]:
-    """Join the parts that have one name, and those beyond the bound, and shorten their digests."""
-    joined: dict[str, set[bytes]] = {}
-    for name, digest in parts.items():
-        shown = name.partition(" (")[0][-100:].encode(errors="replace").decode()
-        is_beyond = shown not in joined and len(joined) >= _wire.MAX_MEMO_PARTS - 1
-        joined.setdefault("other code or settings" if is_beyond else shown, set()).add(digest)
-    return {name: hashlib.sha256(b"".join(sorted(digests))).hexdigest()[:8] for name, digests in joined.items()}
 
 
 def _content_of(session: Session, ref: ObjectRef[Any]) -> bytes | None:

@@ -17,7 +17,7 @@ from types import FrameType
 from typing import Any
 
 from raygo import _platform
-from raygo._calls import _own_code, _paths
+from raygo._calls import _own_code, _paths, _top_level
 from raygo._env import _edits, _runtime_env, _search
 from raygo._worker._cache import _conditions
 from raygo._worker._cache._conditions import MAX_FILES, Version
@@ -108,15 +108,25 @@ class Use:
             is_retained = True
             with contextlib.suppress(Exception):  # a thread may be changing a container
                 is_retained = stack.has_retained()
+            if stack.importer and not is_retained:
+                is_retained = not self._note_imported(stack.importer, paths - self._overwritten)
             tables = [retained] if is_retained else [_unused.setdefault(cache, {}) for cache in stack.caches]
             for table in tables:
                 for path in paths - self._overwritten:
                     if len(table) <= MAX_FILES and (path not in named or max(len(table), len(retained)) < _FEW):
                         table.setdefault(path, self.read[path])
                         has_relative |= self.has_relative
-            for path in paths - self._overwritten if stack.is_in_key else ():
-                if len(imported) <= MAX_FILES and self.read[path]:
-                    imported.setdefault(path, self.read[path])
+
+    def _note_imported(self, module: str, paths: set[str]) -> bool:
+        """Add files to `imported` if a module has only made globals of them, and their times show any change."""
+        files = paths - self.listed
+        is_plain = all(self.read[path] and not os.path.islink(path) for path in files)
+        if not is_plain or _top_level.effects(module, _top_level.version(module)):
+            return False
+        for path in files:
+            if len(imported) <= MAX_FILES:
+                imported.setdefault(path, self.read[path])
+        return True
 
     def note_skipped(self, named: set[str]) -> None:
         """A call that does not read where earlier calls of its function did may have found that content in memory."""
@@ -251,8 +261,8 @@ def _words_in(command: list[str]) -> set[str]:
         words.update(shlex.split(line) if "\\ " in line else ())
     words |= {word.partition("=")[2] for word in words}
     words |= {word[2:] for word in words if word[:1] == "-"}  # as in `-Iinclude/x.h`
-    words |= {piece for word in words for piece in word.split(",")}
-    return words | {os.path.expanduser(os.path.expandvars(word)) for word in words}
+    words |= {piece for word in words if "://" not in word for piece in re.split("[,=:@]", word)}
+    return words | {os.path.expanduser(os.path.expandvars(word.replace("$PWD", "."))) for word in words}
 
 
 def _user_of_loader(frame: FrameType) -> str:

@@ -30,11 +30,11 @@ class Stack:
 
     def __init__(self, frames: list[FrameType], function: object) -> None:
         """`function` is that of the task, which no global need name, or IMPORTING."""
-        # Whether this is the import of one of the user's modules. The call's key has the globals that it has made.
-        self.is_in_key = function is IMPORTING and any(
-            frame.f_code.co_name == "<module>" and _own_code.is_own(frame.f_globals.get("__name__")) for frame in frames
-        )
+        # The user's module whose import this is, or "". The call's key has the globals that it has made.
+        self.importer = ""
         if function is IMPORTING:
+            modules = [str(frame.f_globals.get("__name__")) for frame in frames if frame.f_code.co_name == "<module>"]
+            self.importer = next(filter(_own_code.is_own, modules), "")
             frames = list(itertools.takewhile(lambda frame: frame.f_code.co_name != "<module>", frames))
         own = [frame for frame in frames if _own_code.is_own(frame.f_globals.get("__name__"))]
         self._scopes = [(frame.f_code, frame.f_globals) for frame in own]
