@@ -121,7 +121,10 @@ def digest(value: Any) -> bytes:
 
 
 def of_script() -> dict[str, bytes]:
-    """Return the digests of the data of the script's classes, by keys such as "Store:BALANCES"."""
+    """Return the digests of the data of the script's classes, by keys such as "Store:BALANCES".
+
+    A key such as "Store:" says that the script has that class.
+    """
     return _of_script(int(time.monotonic()), len(vars(sys.modules["__main__"])))
 
 
@@ -136,6 +139,7 @@ def _of_script(_second: int, _globals: int) -> dict[str, bytes]:
             continue
         seen.add(cls)
         pending += vars(cls).values()
+        digests[f"{cls.__qualname__}:"] = b""
         kept = in_functions(cls, vars(cls))
         if kept and _small_parts(kept):
             digests[f"{cls.__qualname__}:{IN_FUNCTIONS}"] = digest(kept)

@@ -168,6 +168,11 @@ def sent() -> list[type]:
     return list(_sent)
 
 
+def copies() -> list[type]:
+    """List the classes that this process has got by value."""
+    return list(_copies)
+
+
 def load_sparing(pickled: bytes, classes: list[type]) -> Any:
     """Unpickle a value, and leave these classes as they are although it has copies of them."""
     spared = [cls for cls in classes if cls not in _sent]

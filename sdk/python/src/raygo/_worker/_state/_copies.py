@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import enum
-import pickle
 from collections.abc import Callable, Container, Mapping
 from typing import Any
 
 from raygo._calls import _class_data
+from raygo._objects import _reducers
 from raygo._objects._values import SCALARS, pickled
 from raygo._worker._state._manifest import MismatchError, how_to_keep
 
@@ -56,7 +56,7 @@ def carry(
     if any(id(value) in held() for value in replaced):
         # The actor holds its own object of that name. So the class gets globals of its own, as when it was passed.
         carried = {label: scope[name] for label, scope, name in places if type(scope) is not dict} | carried
-        pickle.loads(pickled(cls)[0])
+        _reducers.load_sparing(pickled(cls)[0], [each for each in _reducers.copies() if each is not cls])
     _assign(cls, carried)
     return [f"{cls.__module__}.{label}" for label in saved]
 

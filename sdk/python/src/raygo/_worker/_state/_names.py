@@ -43,6 +43,7 @@ class Outline(NamedTuple):
     # Whether an instance is saved as the values of its fields, without their names.
     is_positional: bool
     attributes: list[str]  # those that its methods set, or that have defaults
+    defined_as: str = ""  # its name with those of the classes and functions around it
 
 
 class About(NamedTuple):
@@ -67,14 +68,21 @@ def outline(cls: Any) -> Outline:
     elif hasattr(cls, "__pydantic_fields__"):
         fields = cls.__pydantic_fields__
     attributes = sorted({*assigned_by_methods(cls), *with_defaults(cls)})
-    return Outline(str(cls.__module__), cls.__qualname__, list(fields), is_positional, attributes)
+    return Outline(str(cls.__module__), cls.__qualname__, list(fields), is_positional, attributes, _defined_as(cls))
+
+
+def _defined_as(cls: type) -> str:
+    """A class that has travelled by value has lost its qualified name, but its methods have kept theirs."""
+    methods = [each for each in vars(cls).values() if type(each) is FunctionType]
+    owners = [each.__qualname__.rpartition(".")[0] for each in methods]
+    return next((owner for owner in owners if owner.rpartition(".")[2] == cls.__name__), cls.__qualname__)
 
 
 def with_defaults(cls: type) -> list[str]:
     """List the attributes of a class that any code may set on an instance. A name in capitals is a constant's."""
     bases = [] if issubclass(cls, enum.Enum) else [base for base in cls.__mro__ if is_own(base.__module__)]
     members = [member for base in bases for member in vars(base).items()]
-    return sorted({name for name, value in members if is_attribute(name, value) and name.islower()})
+    return sorted({name for name, value in members if is_attribute(name, value) and not name.isupper()})
 
 
 def assigned_by_methods(cls: type) -> list[str]:

@@ -231,9 +231,10 @@ class Pickler(_values.Pickler):
     def _copied_class(self, cls: type, reduced: Any) -> Any:
         if len(reduced) < 6 or not self._code.is_own(cls.__module__) or cls in self._replaced:
             return reduced
-        self._used.copied.add(cls.__qualname__)
+        outline = _names.outline(cls)
+        self._used.copied.update((outline.name, outline.defined_as))
         self._replaced.append(_names.predecessor(cls))
-        made = _names.outline(cls), _names.of_definition(cls) in self._code.objects, *reduced[:2]
+        made = outline, _names.of_definition(cls) in self._code.objects, *reduced[:2]
         return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 
     def _function(self, function: FunctionType) -> Any:

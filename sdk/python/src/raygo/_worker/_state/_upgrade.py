@@ -18,7 +18,7 @@ from typing import Any
 from raygo._calls import _recipes
 from raygo._calls._fingerprint import SERVICES
 from raygo._calls._interface import KEEP, SCRIPT_CLASSES
-from raygo._calls._own_code import fields_of, with_inner
+from raygo._calls._own_code import fields_of
 from raygo._objects import _reducers
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _copies, _names
@@ -103,7 +103,8 @@ class Upgrade:
         return _reducers.load_sparing(zlib.decompress(self._script_pickle), classes)
 
     def _in_script(self, outline: Outline) -> list[Any]:
-        outer, *inner = outline.name.split(".")
+        name = outline.defined_as or outline.name
+        outer, *inner = name.split(".")
         if outline.module != "__main__" or outer not in self._script_names or "<locals>" in inner:
             return []
         if outer not in self._script:
@@ -111,12 +112,13 @@ class Upgrade:
         try:
             return [functools.reduce(getattr, inner, self._script[outer])]
         except AttributeError:
-            raise MismatchError(f"the state has {outline.name}, which the new {outer} lacks: keep its name") from None
+            raise MismatchError(f"the state has {name}, which the new {outer} lacks: keep its name") from None
 
     def namesake(self, outline: Outline, is_needed: bool) -> Any:
         """Return the new class for one that was saved with its code, or None if that is to stay."""
         name = f"{outline.module}.{outline.name}"
-        found = self._names.candidates([name]) or self._in_script(outline)
+        nested = self._in_script(outline) if "." in outline.defined_as else []  # `name` may be another's too
+        found = nested or self._names.candidates([name]) or self._in_script(outline)
         if len(found) > 1 or (is_needed and not found):
             raise MismatchError(f"the state has {name}, which has no certain match in the new code: keep its name")
         if not found:
@@ -128,13 +130,10 @@ class Upgrade:
 
     def _check_may_stay(self, outline: Outline) -> None:
         """A caller's class that was renamed or moved would have two kinds of instances, which are never equal."""
-        name = outline.name
+        name = outline.defined_as
         self._staying.append(f"{outline.module}.{name}")
-        if outline.module != "__main__" or not name.isidentifier() or self._is_kept(self._staying[-1]):
-            return
-        functions = [each for each in self._code.objects.values() if type(each) is FunctionType]
-        is_made_by_call = any(name in code.co_consts for each in functions for code in with_inner(each.__code__))
-        if not is_made_by_call:  # as by namedtuple("Row", ...)
+        was_in_script = outline.module == "__main__" and f"{name}:" in self._saved.recipes
+        if was_in_script and "<locals>" not in name and not self._is_kept(self._staying[-1]):
             raise MismatchError(
                 f"the state has {name}, which the new script does not define: keep its name. If it has moved to a "
                 f"module, name it in the actor's class. Otherwise {how_to_keep(name)}"
