@@ -56,6 +56,14 @@ PARTS = [
         [("Home", "House")],
         "Home$.Twin$()",
     ),
+    Part(
+        "class Buy$: ...\nclass Verb$:\n    class Buy$:\n        rate = 1",
+        "given",
+        "kept.rate",
+        [("1", "5")],
+        [("Verb", "Word")],
+        "Verb$.Buy$()",
+    ),
     Part("", "namedtuple('Row$', 'x')(1)", "kept.x", [], []),
     Part(
         "class Purse$:\n    inCoins = 0\n    def add(self, n): self.inCoins += n",

@@ -19,7 +19,7 @@ from typing import Any
 
 from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import WRAPPED, contents, is_attribute
-from raygo._objects._reducers import names_in
+from raygo._objects._reducers import full_name, names_in
 
 # A value gets a digest in advance only if it is small, and made by the script or these modules. An upgrade needs any
 # other to be equal.
@@ -35,7 +35,7 @@ def places(cls: type, members: Mapping[str, Any]) -> Iterator[tuple[str, Mapping
     if not issubclass(cls, enum.Enum):
         for name, value in list(members.items()):  # Another thread that pickles the class adds a member.
             if is_attribute(name, value):
-                yield f"{cls.__qualname__}.{name}", members, name
+                yield f"{full_name(cls)}.{name}", members, name
     for function in _functions(cls, members):
         scope = function.__globals__
         for name in sorted(names_in(function.__code__) & scope.keys()):
@@ -121,10 +121,7 @@ def digest(value: Any) -> bytes:
 
 
 def of_script() -> dict[str, bytes]:
-    """Return the digests of the data of the script's classes, by keys such as "Store:BALANCES".
-
-    A key such as "Store:" says that the script has that class.
-    """
+    """Return the digests of the data of the script's classes, by keys such as "Store:BALANCES"."""
     return _of_script(int(time.monotonic()), len(vars(sys.modules["__main__"])))
 
 
@@ -139,7 +136,6 @@ def _of_script(_second: int, _globals: int) -> dict[str, bytes]:
             continue
         seen.add(cls)
         pending += vars(cls).values()
-        digests[f"{cls.__qualname__}:"] = b""
         kept = in_functions(cls, vars(cls))
         if kept and _small_parts(kept):
             digests[f"{cls.__qualname__}:{IN_FUNCTIONS}"] = digest(kept)

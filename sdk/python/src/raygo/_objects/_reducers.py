@@ -30,6 +30,8 @@ _sent: weakref.WeakSet[type] = weakref.WeakSet()
 received: weakref.WeakValueDictionary[str, type] = weakref.WeakValueDictionary()
 # All classes that have arrived by value. Sending one on does not make it this process's own.
 _copies: weakref.WeakSet[type] = weakref.WeakSet()
+# The `full_name` of each of those. cloudpickle keeps only the last part of a qualified name.
+_full_names: weakref.WeakKeyDictionary[type, str] = weakref.WeakKeyDictionary()
 # The classes that a cached result has brought along, each with its reduction: see `_cached.find_class`.
 from_cache: weakref.WeakKeyDictionary[type, tuple[Any, ...]] = weakref.WeakKeyDictionary()
 
@@ -160,7 +162,17 @@ def of_class(cls: type, reduced: Any) -> Any:
     if vars(cls).get("__slots__") and make.__name__ == "_make_skeleton_class":
         # Otherwise the copy's instances have a dict, and the class itself cannot take them back.
         args = (*args[:3], {**args[3], "__slots__": vars(cls)["__slots__"]}, *args[4:])
-    return make, args, (reduced[5], reduced[2]), None, None, _set_class
+    return make, args, (reduced[5], reduced[2], full_name(cls)), None, None, _set_class
+
+
+def full_name(cls: type) -> str:
+    """Return the qualified name of a class where it was defined. It has "<locals>" if a function has made the class."""
+    if cls in _full_names:
+        return _full_names[cls]
+    name, script = cls.__qualname__, vars(sys.modules["__main__"])
+    if cls.__module__ != "__main__" or "." in name or name in script or id(cls) in map(id, script.copy().values()):
+        return name
+    return f"<locals>.{name}"  # as by namedtuple()
 
 
 def sent() -> list[type]:
@@ -189,8 +201,9 @@ def members_in(state: Any) -> dict[str, Any]:
     return members
 
 
-def _set_class(cls: type, how: tuple[Callable[[type, Any], object], Any]) -> None:
+def _set_class(cls: type, how: tuple[Any, ...]) -> None:
     if cls not in _sent:
+        _full_names[cls] = how[2] if len(how) > 2 else cls.__qualname__  # Releases before 0.7.0 do not say it.
         _copies.add(cls)
         received[f"{cls.__module__}.{cls.__qualname__}"] = cls
         how[0](cls, how[1])

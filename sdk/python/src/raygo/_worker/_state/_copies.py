@@ -30,11 +30,13 @@ def carry(
     carried = {}
     for label, value in saved.items():
         targets = [(scope, name) for other, scope, name in places if other == label]
-        if not targets and "." in label and f"{cls.__qualname__}:{label}" not in initial:  # The actor has added it.
+        if (
+            not targets and "." in label and f"{_reducers.full_name(cls)}:{label}" not in initial
+        ):  # The actor has added it.
             type.__setattr__(cls, label.rpartition(".")[2], value)
             continue
         news = [scope[name] for scope, name in targets]
-        first, now = initial.get(f"{cls.__qualname__}:{label}"), _class_data.digest(value)
+        first, now = initial.get(f"{_reducers.full_name(cls)}:{label}"), _class_data.digest(value)
         digests = set(map(_class_data.digest, news))
         about = f"the state has a {cls.__name__} with its own {label}"
         if not is_kept(f"{cls.__module__}.{label}"):
@@ -75,7 +77,7 @@ def _check_functions(cls: type, members: Mapping[str, Any], initial: Mapping[str
     kept = _class_data.in_functions(cls, members)
     if not kept:
         return
-    now, first = _class_data.digest(kept), initial.get(f"{cls.__qualname__}:{_class_data.IN_FUNCTIONS}")
+    now, first = _class_data.digest(kept), initial.get(f"{_reducers.full_name(cls)}:{_class_data.IN_FUNCTIONS}")
     if not now or now not in (first, _class_data.digest(_class_data.in_functions(cls, vars(cls)))):
         raise MismatchError(
             f"the state has a {cls.__name__} whose functions have changed a closure, a default or an attribute of "

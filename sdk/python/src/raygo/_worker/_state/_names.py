@@ -21,6 +21,7 @@ from typing import Any, NamedTuple
 from raygo._calls import _recipes
 from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of, is_attribute, is_own, with_inner
+from raygo._objects._reducers import full_name
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _fingerprint
 from raygo._worker._state._code import MAX_ITEMS, Code, name_of_key
@@ -43,7 +44,7 @@ class Outline(NamedTuple):
     # Whether an instance is saved as the values of its fields, without their names.
     is_positional: bool
     attributes: list[str]  # those that its methods set, or that have defaults
-    defined_as: str = ""  # its name with those of the classes and functions around it
+    defined_as: str = ""  # see `full_name`
 
 
 class About(NamedTuple):
@@ -68,14 +69,7 @@ def outline(cls: Any) -> Outline:
     elif hasattr(cls, "__pydantic_fields__"):
         fields = cls.__pydantic_fields__
     attributes = sorted({*assigned_by_methods(cls), *with_defaults(cls)})
-    return Outline(str(cls.__module__), cls.__qualname__, list(fields), is_positional, attributes, _defined_as(cls))
-
-
-def _defined_as(cls: type) -> str:
-    """A class that has travelled by value has lost its qualified name, but its methods have kept theirs."""
-    methods = [each for each in vars(cls).values() if type(each) is FunctionType]
-    owners = [each.__qualname__.rpartition(".")[0] for each in methods]
-    return next((owner for owner in owners if owner.rpartition(".")[2] == cls.__name__), cls.__qualname__)
+    return Outline(str(cls.__module__), cls.__qualname__, list(fields), is_positional, attributes, full_name(cls))
 
 
 def with_defaults(cls: type) -> list[str]:

@@ -232,9 +232,11 @@ class Pickler(_values.Pickler):
         if len(reduced) < 6 or not self._code.is_own(cls.__module__) or cls in self._replaced:
             return reduced
         outline = _names.outline(cls)
-        self._used.copied.update((outline.name, outline.defined_as))
+        self._used.copied.add(outline.defined_as)
         self._replaced.append(_names.predecessor(cls))
-        made = outline, _names.of_definition(cls) in self._code.objects, *reduced[:2]
+        namesake = self._code.objects.get(_names.of_definition(cls))
+        is_of_code = isinstance(namesake, type) and _reducers.full_name(namesake) == outline.defined_as
+        made = outline, is_of_code, *reduced[:2]
         return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 
     def _function(self, function: FunctionType) -> Any:

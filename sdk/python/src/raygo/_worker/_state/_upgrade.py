@@ -117,8 +117,9 @@ class Upgrade:
     def namesake(self, outline: Outline, is_needed: bool) -> Any:
         """Return the new class for one that was saved with its code, or None if that is to stay."""
         name = f"{outline.module}.{outline.name}"
-        nested = self._in_script(outline) if "." in outline.defined_as else []  # `name` may be another's too
-        found = nested or self._names.candidates([name]) or self._in_script(outline)
+        named = [each for each in self._names.candidates([name]) if issubclass(type(each), type)]
+        same = [each for each in named if _reducers.full_name(each) == outline.defined_as]
+        found = same or self._in_script(outline) or (named if is_needed else [])
         if len(found) > 1 or (is_needed and not found):
             raise MismatchError(f"the state has {name}, which has no certain match in the new code: keep its name")
         if not found:
@@ -130,10 +131,9 @@ class Upgrade:
 
     def _check_may_stay(self, outline: Outline) -> None:
         """A caller's class that was renamed or moved would have two kinds of instances, which are never equal."""
-        name = outline.defined_as
+        name = outline.defined_as or outline.name
         self._staying.append(f"{outline.module}.{name}")
-        was_in_script = outline.module == "__main__" and f"{name}:" in self._saved.recipes
-        if was_in_script and "<locals>" not in name and not self._is_kept(self._staying[-1]):
+        if outline.module == "__main__" and "<locals>" not in name and not self._is_kept(self._staying[-1]):
             raise MismatchError(
                 f"the state has {name}, which the new script does not define: keep its name. If it has moved to a "
                 f"module, name it in the actor's class. Otherwise {how_to_keep(name)}"
