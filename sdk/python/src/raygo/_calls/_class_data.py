@@ -13,7 +13,7 @@ import gc
 import sys
 import time
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from types import CellType, CodeType, FunctionType, ModuleType
 from typing import Any
 
@@ -80,7 +80,7 @@ def _functions(cls: type, members: Mapping[str, Any]) -> Iterator[FunctionType]:
         seen.add(id(value))
         pending += [getattr(value, name) for name in WRAPPED.get(type(value), ())]
         if type(value) is not FunctionType:
-            pending += [part for part in _small_parts(value) if type(part) is FunctionType or type(part) in WRAPPED]
+            pending += [part for part in small_parts(value) if type(part) is FunctionType or type(part) in WRAPPED]
             continue
         pending += [vars(value).get("__wrapped__"), *(value.__closure__ or ()), *(value.__defaults__ or ())]
         scope = value.__globals__
@@ -89,13 +89,17 @@ def _functions(cls: type, members: Mapping[str, Any]) -> Iterator[FunctionType]:
             yield value
 
 
-def _small_parts(whole: Any) -> list[Any]:
-    """List a value and all that is in it, without entering code. Return nothing if it is large, or not plain."""
+def small_parts(whole: Any, plain: Container[str] = ()) -> list[Any]:
+    """List a value and all that is in it, without entering code. Return nothing if it is large, or not plain.
+
+    The objects of the packages in `plain` count as plain too.
+    """
     parts, seen, room = [whole], {id(whole)}, _MAX_BYTES
     for part in parts:
         if issubclass(type(part), _CODE):
             continue
-        if str(type(part).__module__).partition(".")[0] not in _PLAIN and type(part) not in (CellType, *WRAPPED):
+        package = str(type(part).__module__).partition(".")[0]
+        if package not in _PLAIN and package not in plain and type(part) not in (CellType, *WRAPPED):
             return []
         room -= sys.getsizeof(part)
         if room < 0:
@@ -137,12 +141,12 @@ def _of_script(_second: int, _globals: int) -> dict[str, bytes]:
         seen.add(cls)
         pending += vars(cls).values()
         kept = in_functions(cls, vars(cls))
-        if kept and _small_parts(kept):
+        if kept and small_parts(kept):
             digests[f"{cls.__qualname__}:{IN_FUNCTIONS}"] = digest(kept)
         for label, scope, name in places(cls, vars(cls)):
             if len(digests) >= _MAX_DIGESTS:
                 return digests
             if label not in by_label:
-                by_label[label] = digest(scope[name]) if _small_parts(scope[name]) else b""
+                by_label[label] = digest(scope[name]) if small_parts(scope[name]) else b""
             digests[f"{cls.__qualname__}:{label}"] = by_label[label]
     return digests

@@ -13,13 +13,12 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from raygo._calls import _paths
-from raygo._calls._definitions import Reach, shown
 from raygo._calls._fingerprint import IncomparableError
 from raygo._env import _search
 from raygo._objects import _session
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
-from raygo._worker._cache import _audit, _conditions, _folders
+from raygo._worker._cache import _audit, _conditions, _folders, _overrides
 from raygo._worker._cache._conditions import (
     CODE,
     FILE,
@@ -38,7 +37,7 @@ from raygo._worker._cache._retained import IMPORTING
 _T = TypeVar("_T")
 _JOB_ID, _DIGEST = 8, 32  # bytes
 _NO_PATHS = SCALARS - {str}
-_DIFFERS = -1  # the key under which a worker notes `_differs_from_caller` in a MemoClass
+_DIFFERS = -1  # the key under which a worker notes `_overrides.any_in` in a MemoClass
 
 
 class Call:
@@ -77,7 +76,7 @@ class Call:
         """Call a function, give its result to `finish`, and note what it has used."""
         use, is_cached = self.use, self._class is not None
         if self._class and self._modules and _DIFFERS not in self._class:
-            self._class[_DIFFERS] = _differs_from_caller(function, self._class[_wire.MEMO_PARTS])
+            self._class[_DIFFERS] = _overrides.any_in(self._class[_wire.MEMO_PARTS])
         use.function = function
         named = _named_in([*args, *kwargs.values()]) if is_cached else {}
         session = _session.current()
@@ -137,7 +136,7 @@ class Call:
                 continue
             has_relative |= not os.path.isabs(name)
         if of_class.get(_wire.MEMO_IMPORTS) or of_class.get(_DIFFERS):
-            wanted |= {(FILE, file) for file in _search.own_modules(sys.modules.copy()).values()}
+            wanted |= {(FILE, file) for file in _files_of_own_modules(len(sys.modules))}
         if of_class.get(_DIFFERS):
             wanted |= {_of_read(path, version, may_be_listed=False) for path, version in _audit.imported.items()}
         if any(map(_conditions.is_in_job, returned)):
@@ -164,17 +163,9 @@ class Call:
         return wanted
 
 
-def _differs_from_caller(function: object, parts: dict[str, str]) -> bool:
-    """Say whether a function has other settings here than its key has, as after `config.RATE = 7` in the driver.
-
-    A worker imports each module itself. The files from which it has made its settings must then count.
-    """
-    walk = Reach(lambda _ref: None, root=function)
-    try:
-        walk.whole(function)
-    except IncomparableError:
-        return True
-    return any(parts.get(name, digest) != digest for name, digest in shown(walk.parts).items())
+@functools.lru_cache(1)
+def _files_of_own_modules(_count: int) -> list[str]:
+    return list(_search.own_modules(sys.modules.copy()).values())
 
 
 def _of_read(path: str, version: Version, may_be_listed: bool) -> Condition:
