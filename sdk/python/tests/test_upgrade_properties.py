@@ -64,6 +64,23 @@ PARTS = [
         [("Verb", "Word")],
         "Verb$.Buy$()",
     ),
+    Part(
+        "def plan$(n):\n    class Plan:\n        def fee(self): return n\n    return Plan\n"
+        "Low$, Top$ = plan$(1), plan$(9)",
+        "given",
+        "kept.fee(), Low$().fee()",
+        [],
+        [],
+        "Top$()",
+    ),
+    Part(
+        "class Job$:\n    Step = enum.Enum('Step', 'OPEN PAID')\n    def __init__(self): self.step = self.Step.PAID",
+        "given",
+        "kept.step is kept.Step.PAID",
+        [("OPEN", "NEW OPEN")],
+        [],
+        "Job$()",
+    ),
     Part("", "namedtuple('Row$', 'x')(1)", "kept.x", [], []),
     Part(
         "class Purse$:\n    inCoins = 0\n    def add(self, n): self.inCoins += n",

@@ -1,7 +1,5 @@
 """An actor with checkpoints moves to the code of a later program."""
 
-import dataclasses
-
 import pytest
 from peers import Cluster, write
 
@@ -174,22 +172,29 @@ def test_a_renamed_attribute_is_refused_until_the_state_is_converted(session):
     assert raygo.get(raygo.upgrade(actor, raygo.remote(Converting)).read.remote()) == 70
 
 
-def test_keys_that_would_become_one_are_refused(session):
-    def version():
+def test_keys_that_would_become_one_are_refused():
+    script = """
+    import dataclasses
+
+    for _ in range(2):
+        other = globals().get("Account", int)(1)
+
         @dataclasses.dataclass(frozen=True)
         class Account:
             number: int
 
-        @raygo.remote(checkpoint=True)
-        class Bank:
-            def __init__(self, other):
-                self.balances = {Account(1): 70, other: 30}
+    class Bank:
+        def __init__(self, other):
+            self.balances = {Account(1): 70, other: 30}
 
-        return Account, Bank
-
-    actor = version()[1].remote(version()[0](1))
-    with pytest.raises(RaySystemError, match="keys of the class Account are equal"):
-        raygo.upgrade(actor, version()[1])
+    actor = raygo.remote(checkpoint=True)(Bank).remote(other)
+    try:
+        raygo.upgrade(actor, raygo.remote(type("Later", (Bank,), {})))
+    except raygo.exceptions.RaySystemError as error:
+        print(error)
+    """
+    with Cluster() as cluster:
+        assert "keys of the class Account are equal" in cluster.add().drive(cluster.shared, script).stdout
 
 
 PASSED = """
@@ -219,6 +224,30 @@ def test_the_globals_of_an_object_that_the_constructor_got_outlast_each_upgrade(
     with Cluster() as cluster:
         peer = cluster.add()
         assert [peer.drive(cluster.shared, PASSED).stdout for _ in range(3)] == ["20\n", "40\n", "60\n"]
+
+
+def test_a_class_that_has_come_in_a_cached_result_follows_an_edit():
+    script = """
+    class Plan:
+        def fee(self):
+            return FEE
+
+    @raygo.remote(checkpoint=True, name="shop", lifetime="detached", get_if_exists=True)
+    class Shop:
+        def __init__(self, plan):
+            self.plan = plan
+
+        def fee(self):
+            return self.plan.fee()
+
+    raygo.init(namespace="shop")
+    shop = Shop.remote(raygo.remote(memoize="v1")(lambda: Plan()).remote())
+    raygo.get(shop.fee.remote())
+    print(raygo.get((raygo.upgrade(shop, Shop) if FEE == 2 else shop).fee.remote()))
+    """
+    with Cluster() as cluster:
+        peer = cluster.add()
+        assert [peer.drive(cluster.shared, script.replace("FEE", fee)).stdout for fee in "12"] == ["1\n", "2\n"]
 
 
 def test_a_passed_object_whose_closure_has_changed_is_refused():

@@ -142,11 +142,11 @@ def _of_script(_second: int, _globals: int) -> dict[str, bytes]:
         pending += vars(cls).values()
         kept = in_functions(cls, vars(cls))
         if kept and small_parts(kept):
-            digests[f"{cls.__qualname__}:{IN_FUNCTIONS}"] = digest(kept)
+            digests[f"{full_name(cls)}:{IN_FUNCTIONS}"] = digest(kept)
         for label, scope, name in places(cls, vars(cls)):
             if len(digests) >= _MAX_DIGESTS:
                 return digests
             if label not in by_label:
                 by_label[label] = digest(scope[name]) if small_parts(scope[name]) else b""
-            digests[f"{cls.__qualname__}:{label}"] = by_label[label]
+            digests[f"{full_name(cls)}:{label}"] = by_label[label]
     return digests

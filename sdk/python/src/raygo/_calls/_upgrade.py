@@ -71,7 +71,6 @@ def _classes_of_script(room: int) -> tuple[list[str], bytes]:
     """
     members = vars(sys.modules["__main__"]).copy().items()
     classes = {name: cls for name, cls in members if issubclass(type(cls), type) and cls.__module__ == "__main__"}
-    classes = {cls.__qualname__: cls for cls in classes.values()} | classes  # for `Row = namedtuple("R", ...)`
     sizes = {}
     for name, cls in classes.items():
         with contextlib.suppress(Exception):  # then no caller can send it either

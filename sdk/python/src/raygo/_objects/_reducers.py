@@ -166,13 +166,24 @@ def of_class(cls: type, reduced: Any) -> Any:
 
 
 def full_name(cls: type) -> str:
-    """Return the qualified name of a class where it was defined. It has "<locals>" if a function has made the class."""
+    """Return the path by which a class's own program finds it. It has "<locals>" if there is none."""
     if cls in _full_names:
         return _full_names[cls]
     name, script = cls.__qualname__, vars(sys.modules["__main__"])
-    if cls.__module__ != "__main__" or "." in name or name in script or id(cls) in map(id, script.copy().values()):
+    if cls.__module__ != "__main__" or "." in name or script.get(name) is cls:
         return name
-    return f"<locals>.{name}"  # as by namedtuple()
+    # A call such as namedtuple() or Enum() has made it, and has not known where it would be kept.
+    members = script.copy()
+    scopes = {"": members} | {f"{outer}.": vars(each) for outer, each in members.items() if _is_of_script(each)}
+    for prefix, scope in scopes.items():
+        for variable, value in scope.copy().items():
+            if value is cls and not variable.islower():
+                return prefix + variable
+    return name if _is_of_script(script.get(name)) else f"<locals>.{name}"  # A notebook may have defined it again.
+
+
+def _is_of_script(value: Any) -> bool:
+    return issubclass(type(value), type) and value.__module__ == "__main__"
 
 
 def sent() -> list[type]:

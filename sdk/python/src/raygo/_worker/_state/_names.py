@@ -46,6 +46,11 @@ class Outline(NamedTuple):
     attributes: list[str]  # those that its methods set, or that have defaults
     defined_as: str = ""  # see `full_name`
 
+    @property
+    def has_path(self) -> bool:
+        """Whether its name stands for no other class. A function may make many classes of one name."""
+        return "<locals>" not in self.defined_as
+
 
 class About(NamedTuple):
     """An object of the code, as it was loaded. Stored checkpoints have this."""

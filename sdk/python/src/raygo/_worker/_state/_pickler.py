@@ -229,14 +229,18 @@ class Pickler(_values.Pickler):
         return NotImplemented
 
     def _copied_class(self, cls: type, reduced: Any) -> Any:
-        if len(reduced) < 6 or not self._code.is_own(cls.__module__) or cls in self._replaced:
+        is_cached = cls in _reducers.from_cache  # Such a reduction only looks the class up.
+        if (len(reduced) < 6 and not is_cached) or not self._code.is_own(cls.__module__) or cls in self._replaced:
             return reduced
         outline = _names.outline(cls)
         self._used.copied.add(outline.defined_as)
         self._replaced.append(_names.predecessor(cls))
         namesake = self._code.objects.get(_names.of_definition(cls))
-        is_of_code = isinstance(namesake, type) and _reducers.full_name(namesake) == outline.defined_as
+        has_same_name = isinstance(namesake, type) and _reducers.full_name(namesake) == outline.defined_as
+        is_of_code = id(cls) in self._code.loaded or (has_same_name and outline.has_path)
         made = outline, is_of_code, *reduced[:2]
+        if is_cached:
+            return _rebuild.copied_class, made
         return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 
     def _function(self, function: FunctionType) -> Any:

@@ -116,6 +116,8 @@ class Upgrade:
 
     def namesake(self, outline: Outline, is_needed: bool) -> Any:
         """Return the new class for one that was saved with its code, or None if that is to stay."""
+        if not is_needed and not outline.has_path:
+            return None
         name = f"{outline.module}.{outline.name}"
         named = [each for each in self._names.candidates([name]) if issubclass(type(each), type)]
         same = [each for each in named if _reducers.full_name(each) == outline.defined_as]
@@ -133,7 +135,7 @@ class Upgrade:
         """A caller's class that was renamed or moved would have two kinds of instances, which are never equal."""
         name = outline.defined_as or outline.name
         self._staying.append(f"{outline.module}.{name}")
-        if outline.module == "__main__" and "<locals>" not in name and not self._is_kept(self._staying[-1]):
+        if outline.module == "__main__" and not self._is_kept(self._staying[-1]):
             raise MismatchError(
                 f"the state has {name}, which the new script does not define: keep its name. If it has moved to a "
                 f"module, name it in the actor's class. Otherwise {how_to_keep(name)}"
