@@ -641,6 +641,18 @@ def test_a_setting_counts_as_workers_have_it_although_the_driver_overrides_it(pr
         assert project.out == f"{rate}\n"
 
 
+def test_tables_of_functions_and_a_filled_global_are_no_overrides(project):
+    helper = "UP = {1: lambda: 1}\nDOWN = {1: lambda: -1}\nSEEN = {}\nUNUSED = "
+    script = """
+    import helper
+    raygo.get(raygo.remote(lambda: helper.SEEN.update(a=1)).remote())
+    raygo.get(cached(lambda: ran("sum") or (helper.UP[1]() + helper.DOWN[1](), helper.SEEN is None)).remote())
+    """
+    for unused, calls in (("1", ["sum"]), ("20", [])):
+        write(project.folder, {"helper.py": helper + unused})
+        assert project.run(script) == calls
+
+
 def test_a_file_counts_if_an_import_gives_it_to_a_library(project):
     module = "import os, random\nrandom.seed(open(os.path.join('in', 'seed')).read())\ndraw = lambda: random.random()"
     results = set()

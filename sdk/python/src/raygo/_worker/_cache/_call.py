@@ -7,6 +7,7 @@ import functools
 import glob
 import hashlib
 import itertools
+import operator
 import os
 import sys
 from collections.abc import Callable
@@ -37,17 +38,39 @@ from raygo._worker._cache._retained import IMPORTING
 _T = TypeVar("_T")
 _JOB_ID, _DIGEST = 8, 32  # bytes
 _NO_PATHS = SCALARS - {str}
-_DIFFERS = -1  # the key under which a worker notes `_overrides.any_in` in a MemoClass
+_FUNCTION = -1  # the key under which a worker keeps its _Function in a MemoClass
+
+_searched: tuple[list[object], list[str]] = [], []  # all modules, and the files of the user's
+
+
+class _Function:
+    """What a worker knows of a cached function, from the MemoClass of sdk/ipc."""
+
+    def __init__(self, memo_class: dict[int, Any]) -> None:
+        paths = [os.fsdecode(path) for path in memo_class.get(_wire.MEMO_PATHS, ())]
+        self.modules = [path for path in paths if path.endswith(".py")]
+        self.settings = [path for path in paths if not path.endswith(".py")]
+        self.imports_any = bool(memo_class.get(_wire.MEMO_IMPORTS))
+        self._parts: dict[str, str] = memo_class.get(_wire.MEMO_PARTS, {})
+        self.is_overridden = False
+
+    def note_loaded(self) -> None:
+        """Compare its settings with the driver's, unless an earlier call may have changed them."""
+        if self._parts and self.modules:
+            self.is_overridden = _overrides.any_in(self._parts)
+        self._parts = {}
+
+
+_UNCACHED = _Function({})
 
 
 class Call:
     """A call in a job that caches results. Others than the cached ones are watched too, for what they leave behind."""
 
     def __init__(self, memo_class: dict[int, Any] | None) -> None:
-        self._class = memo_class
-        paths = [os.fsdecode(path) for path in (memo_class or {}).get(_wire.MEMO_PATHS, ())]
-        self._modules = [path for path in paths if path.endswith(".py")]
-        self._settings = [path for path in paths if not path.endswith(".py")]
+        if memo_class is not None and _FUNCTION not in memo_class:
+            memo_class[_FUNCTION] = _Function(memo_class)
+        self._function: _Function = _UNCACHED if memo_class is None else memo_class[_FUNCTION]
         self.use = _audit.Use()
         self._conditions = b""
         self._refusal = self._changed = ""
@@ -74,9 +97,8 @@ class Call:
 
     def run(self, function: Callable[..., Any], args: Any, kwargs: Any, finish: Callable[[Any], None]) -> None:
         """Call a function, give its result to `finish`, and note what it has used."""
-        use, is_cached = self.use, self._class is not None
-        if self._class and self._modules and _DIFFERS not in self._class:
-            self._class[_DIFFERS] = _overrides.any_in(self._class[_wire.MEMO_PARTS])
+        use, is_cached = self.use, self._function is not _UNCACHED
+        self._function.note_loaded()
         use.function = function
         named = _named_in([*args, *kwargs.values()]) if is_cached else {}
         session = _session.current()
@@ -93,7 +115,7 @@ class Call:
                 paths = {os.path.normpath(os.path.join(folder, name)) for name in given}
                 use.note_retained(paths)
             _audit.note_hits()
-            _audit.note_edits(use, self._modules, session.mark() != mark)
+            _audit.note_edits(use, self._function.modules, session.mark() != mark)
         if is_cached:
             try:
                 use.note_skipped(paths)
@@ -108,7 +130,7 @@ class Call:
         return _wire.frame(_wire.MEMO_NOTE, task + b"".join(fields))
 
     def _describe(self, named: dict[str, bool], result: Any, before: dict[str, _folders.Before], folder: str) -> bytes:
-        use, of_class = self.use, self._class or {}
+        use, function = self.use, self._function
         if use.problem:
             raise IncomparableError(use.problem)
         returned = _named_in([result])
@@ -118,7 +140,7 @@ class Call:
         blocks = b"".join(map(_retained_block, range(len(_audit.retained) // MANY)))
         blocks += _imported_block(len(_audit.imported))
         has_relative = use.has_relative
-        settings = [name for name in self._settings if os.path.normpath(os.path.join(folder, name)) not in markers]
+        settings = [name for name in function.settings if os.path.normpath(os.path.join(folder, name)) not in markers]
         for name in sorted({*named, *returned, *settings}):
             path = os.path.normpath(os.path.join(folder, name))
             # What an earlier call has appended to may be the input of this one.
@@ -135,9 +157,9 @@ class Call:
             else:
                 continue
             has_relative |= not os.path.isabs(name)
-        if of_class.get(_wire.MEMO_IMPORTS) or of_class.get(_DIFFERS):
-            wanted |= {(FILE, file) for file in _files_of_own_modules(len(sys.modules))}
-        if of_class.get(_DIFFERS):
+        if function.imports_any or function.is_overridden:
+            wanted |= {(FILE, file) for file in _files_of_own_modules()}
+        if function.is_overridden:
             wanted |= {_of_read(path, version, may_be_listed=False) for path, version in _audit.imported.items()}
         if any(map(_conditions.is_in_job, returned)):
             wanted.add((PLACE, "the job's folder, which its result names,"))
@@ -163,9 +185,15 @@ class Call:
         return wanted
 
 
-@functools.lru_cache(1)
-def _files_of_own_modules(_count: int) -> list[str]:
-    return list(_search.own_modules(sys.modules.copy()).values())
+def _files_of_own_modules() -> list[str]:
+    """Searching all modules takes milliseconds, so the answer holds while they are the same objects."""
+    global _searched
+    modules = sys.modules.copy()
+    earlier, files = _searched
+    if len(earlier) != len(modules) or not all(map(operator.is_, earlier, modules.values())):
+        files = list(_search.own_modules(modules).values())
+        _searched = list(modules.values()), files
+    return files
 
 
 def _of_read(path: str, version: Version, may_be_listed: bool) -> Condition:

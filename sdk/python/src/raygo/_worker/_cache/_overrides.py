@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import inspect
 import sys
-from types import ModuleType
+from types import FunctionType, ModuleType
 from typing import Any
 
 from raygo._calls import _own_code
@@ -15,20 +15,33 @@ from raygo._calls._class_data import small_parts
 from raygo._calls._definitions import Reach, shown
 from raygo._calls._fingerprint import IncomparableError
 
+_BLANK: list[Any] = [None, {}, [], set()]  # Each process fills such a variable for itself, as with a model.
+
 
 def any_in(parts: dict[str, str]) -> bool:
-    """Say whether one of the small settings among a function's parts is another in this process."""
-    for name, digest in parts.items():
+    """Say whether one of the small, plain settings among a function's parts is another in this process."""
+    for name, theirs in parts.items():
         value = _setting(name)
-        is_code = callable(value) or type(value) is ModuleType or hasattr(type(value), "__get__")
-        if value is _own_code.ABSENT or is_code or not small_parts(value, ("argparse", "types", name.split(".")[0])):
+        if value is _own_code.ABSENT or not _is_plain(value, name.partition(".")[0]):
             continue
-        try:
-            if shown({name: Reach(lambda _ref: None).digest(value)})[name] != digest:
-                return True
-        except IncomparableError:
+        ours = _digest(value)
+        if ours != theirs and {ours, theirs}.isdisjoint(map(_digest, _BLANK)):
             return True
     return False
+
+
+def _is_plain(value: Any, package: str) -> bool:
+    """Say whether a value is small, and has no code but the classes of its objects."""
+    parts = small_parts(value, ("argparse", "types", package))
+    has_code = any(type(part) in (FunctionType, ModuleType, *_own_code.WRAPPED) for part in parts)
+    return bool(parts) and not has_code and not isinstance(value, type)
+
+
+def _digest(value: Any) -> str:
+    try:
+        return shown({"": Reach(lambda _ref: None).digest(value)})[""]
+    except IncomparableError:
+        return ""
 
 
 def _setting(name: str) -> Any:
