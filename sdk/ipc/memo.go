@@ -62,7 +62,7 @@ type MemoClass struct {
 	// changed, and tells a worker whether it has its caller's settings.
 	Parts map[string]string `cbor:"1,keyasint,omitempty"`
 	// Paths has the settings that may name files, and the function's modules, which alone end in ".py". Imports says
-	// that the code imports modules by computed names. Only workers read these two.
+	// that all modules count, as when the code imports by computed names. Only workers read these two.
 	Paths   [][]byte `cbor:"2,keyasint,omitempty"`
 	Imports bool     `cbor:"3,keyasint,omitempty"`
 }

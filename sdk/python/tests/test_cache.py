@@ -641,6 +641,18 @@ def test_a_setting_counts_as_workers_have_it_although_the_driver_overrides_it(pr
         assert project.out == f"{rate}\n"
 
 
+def test_a_setting_counts_that_only_the_variables_of_workers_select(project):
+    script = """
+    import settings
+    read = cached(lambda: settings.LIMIT).options(runtime_env={"env_vars": {"MODE": "quick"}})
+    print(raygo.get(read.remote()))
+    """
+    for limit in (1, 20):
+        write(project.folder, {"settings.py": f"import os\nLIMIT = {limit} if os.getenv('MODE') else None"})
+        project.run(script)
+        assert project.out == f"{limit}\n"
+
+
 def test_tables_of_functions_and_a_filled_global_are_no_overrides(project):
     helper = "UP = {1: lambda: 1}\nDOWN = {1: lambda: -1}\nSEEN = {}\nUNUSED = "
     script = """

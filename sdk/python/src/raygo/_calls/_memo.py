@@ -11,7 +11,7 @@ import re
 import sys
 import types
 import weakref
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from raygo._calls import _call, _fingerprint, _notices, _paths
@@ -66,7 +66,8 @@ class Memo:
             raise IncomparableError("its peer does not compare files: upgrade it to raygo 0.7.0 or later")
         walk = Reach(functools.partial(_content_of, session), root=function)
         whole = walk.whole(function)
-        around = _surroundings(walk) | _environment(options.get("runtime_env") or {})
+        own_env = options.get("runtime_env") or {}
+        around = _surroundings(walk) | _environment(own_env)
         around["Python's version"] = sys.implementation.cache_tag
         self._digest = hashlib.sha256(whole + walk.whole(sorted(around.items()))).digest()
         self._refs = list(walk.refs)
@@ -79,12 +80,11 @@ class Memo:
             self._digest = None
             raise IncomparableError(f"its settings name over {_MAX_PATHS} files: pass each call its own")
         paths += [file for file in walk.modules.values() if file.endswith(".py")]
-        # The workers' version of an edited module may use others than this process's does.
-        has_unknown_import = walk.has_unknown_import or any(map(_edits.may_be_outdated, walk.modules.values()))
+        has_unknown_import = walk.has_unknown_import or not walk.words.isdisjoint(_IMPORTS_BY_NAME)
         self.definition = {
             _wire.MEMO_PARTS: shown(walk.parts | {name: walk.digest(value) for name, value in around.items()}),
             _wire.MEMO_PATHS: [_repeatable.path(path).encode(errors="replace") for path in paths],
-            _wire.MEMO_IMPORTS: has_unknown_import or not walk.words.isdisjoint(_IMPORTS_BY_NAME),
+            _wire.MEMO_IMPORTS: has_unknown_import or _may_differ_in_workers(walk.modules.values(), own_env),
         }
 
     def _warn(self, why: str) -> None:
@@ -172,11 +172,30 @@ def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:
     return found
 
 
+def _may_differ_in_workers(modules: Iterable[str], own_env: Mapping[str, Any]) -> bool:
+    """Say whether workers may make other settings and imports of these files than this process has.
+
+    That is so if one was edited, or names a variable that only they have.
+    """
+    names = [name.encode() for name, value in _variables(own_env).items() if os.environ.get(name) != value]
+    for file in modules:
+        if _edits.may_be_outdated(file):
+            return True
+        with contextlib.suppress(OSError), open(file, "rb") as source:
+            if names and re.search(b"|".join(map(re.escape, names)), source.read()):
+                return True
+    return False
+
+
+def _variables(own_env: Mapping[str, Any]) -> dict[str, str]:
+    variables = _runtime_env.current().get("env_vars", {}) | own_env.get("env_vars", {})
+    return {name: value for name, value in variables.items() if not name.startswith(_UNSTEADY)}
+
+
 def _environment(own: Mapping[str, Any]) -> dict[str, Any]:
     """Return what counts of the job's runtime_env and of a function's `own`. Modules and files count by their use."""
     of_job = _runtime_env.current()
-    variables = of_job.get("env_vars", {}) | own.get("env_vars", {})
-    found = {f"env_vars[{name!r}]": value for name, value in variables.items() if not name.startswith(_UNSTEADY)}
+    found = {f"env_vars[{name!r}]": value for name, value in _variables(own).items()}
     fields = {name: of_job[name] for name in ("pip", "uv", "conda") if name in of_job} | dict(own)
     return found | {f"runtime_env[{name!r}]": value for name, value in fields.items() if name != "env_vars"}
 

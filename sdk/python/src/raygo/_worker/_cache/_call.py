@@ -40,7 +40,7 @@ _JOB_ID, _DIGEST = 8, 32  # bytes
 _NO_PATHS = SCALARS - {str}
 _FUNCTION = -1  # the key under which a worker keeps its _Function in a MemoClass
 
-_searched: tuple[list[object], list[str]] = [], []  # all modules, and the files of the user's
+_described: tuple[list[object], bytes] = [], b""  # all modules, and `_modules_block` for them
 
 
 class _Function:
@@ -50,14 +50,13 @@ class _Function:
         paths = [os.fsdecode(path) for path in memo_class.get(_wire.MEMO_PATHS, ())]
         self.modules = [path for path in paths if path.endswith(".py")]
         self.settings = [path for path in paths if not path.endswith(".py")]
-        self.imports_any = bool(memo_class.get(_wire.MEMO_IMPORTS))
+        self.needs_all_modules = bool(memo_class.get(_wire.MEMO_IMPORTS))
         self._parts: dict[str, str] = memo_class.get(_wire.MEMO_PARTS, {})
-        self.is_overridden = False
 
     def note_loaded(self) -> None:
         """Compare its settings with the driver's, unless an earlier call may have changed them."""
         if self._parts and self.modules:
-            self.is_overridden = _overrides.any_in(self._parts)
+            self.needs_all_modules |= _overrides.any_in(self._parts)
         self._parts = {}
 
 
@@ -157,10 +156,8 @@ class Call:
             else:
                 continue
             has_relative |= not os.path.isabs(name)
-        if function.imports_any or function.is_overridden:
-            wanted |= {(FILE, file) for file in _files_of_own_modules()}
-        if function.is_overridden:
-            wanted |= {_of_read(path, version, may_be_listed=False) for path, version in _audit.imported.items()}
+        if function.needs_all_modules:
+            blocks += _modules_block()
         if any(map(_conditions.is_in_job, returned)):
             wanted.add((PLACE, "the job's folder, which its result names,"))
         if not wanted and not blocks:
@@ -185,15 +182,20 @@ class Call:
         return wanted
 
 
-def _files_of_own_modules() -> list[str]:
-    """Searching all modules takes milliseconds, so the answer holds while they are the same objects."""
-    global _searched
+def _modules_block() -> bytes:
+    """Describe all the user's modules, and the files that they have read.
+
+    That takes milliseconds, so the answer holds while the modules are the same objects.
+    """
+    global _described
     modules = sys.modules.copy()
-    earlier, files = _searched
+    earlier, block = _described
     if len(earlier) != len(modules) or not all(map(operator.is_, earlier, modules.values())):
-        files = list(_search.own_modules(modules).values())
-        _searched = list(modules.values()), files
-    return files
+        wanted = {(FILE, file) for file in _search.own_modules(modules).values()}
+        wanted |= {_of_read(path, version, may_be_listed=False) for path, version in _audit.imported.items()}
+        block = _conditions.encode({condition: _conditions.stamp(*condition) for condition in wanted}, is_shared=True)
+        _described = list(modules.values()), block
+    return block
 
 
 def _of_read(path: str, version: Version, may_be_listed: bool) -> Condition:
