@@ -74,12 +74,20 @@ PARTS = [
         "Top$()",
     ),
     Part(
-        "class Job$:\n    Step = enum.Enum('Step', 'OPEN PAID')\n    def __init__(self): self.step = self.Step.PAID",
+        "class Job$:\n    steps = enum.Enum('Step', 'OPEN PAID')\n    def __init__(self): self.step = self.steps.PAID",
         "given",
-        "kept.step is kept.Step.PAID",
+        "kept.step is kept.steps.PAID",
         [("OPEN", "NEW OPEN")],
         [],
         "Job$()",
+    ),
+    Part(
+        "KINDS$ = [type(name, (), {'fee': len(name)}) for name in ('Low', 'Higher')]\nUSUAL$ = KINDS$[0]",
+        "given",
+        "kept.fee",
+        [],
+        [("= KINDS$[0]", "= KINDS$[1]")],
+        "KINDS$[0]()",
     ),
     Part("", "namedtuple('Row$', 'x')(1)", "kept.x", [], []),
     Part(

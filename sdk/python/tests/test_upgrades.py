@@ -229,8 +229,11 @@ def test_the_globals_of_an_object_that_the_constructor_got_outlast_each_upgrade(
 def test_a_class_that_has_come_in_a_cached_result_follows_an_edit():
     script = """
     class Plan:
+        calls = 0
+
         def fee(self):
-            return FEE
+            Plan.calls += 1
+            return FEE, Plan.calls
 
     @raygo.remote(checkpoint=True, name="shop", lifetime="detached", get_if_exists=True)
     class Shop:
@@ -247,7 +250,8 @@ def test_a_class_that_has_come_in_a_cached_result_follows_an_edit():
     """
     with Cluster() as cluster:
         peer = cluster.add()
-        assert [peer.drive(cluster.shared, script.replace("FEE", fee)).stdout for fee in "12"] == ["1\n", "2\n"]
+        outputs = [peer.drive(cluster.shared, script.replace("FEE", fee)).stdout for fee in "12"]
+    assert outputs == ["(1, 2)\n", "(2, 4)\n"]
 
 
 def test_a_passed_object_whose_closure_has_changed_is_refused():

@@ -152,8 +152,11 @@ def of_class(cls: type, reduced: Any) -> Any:
     """Amend cloudpickle's reduction of a class, which would overwrite the class when a copy of it comes home."""
     if reduced is NotImplemented or len(reduced) < 6:
         return reduced
-    if cls in from_cache:
-        return from_cache[cls]
+    return from_cache.get(cls) or by_value(cls, reduced)
+
+
+def by_value(cls: type, reduced: Any) -> Any:
+    """Do so even for a class that a cached result has brought along."""
     if cls not in _copies:
         _sent.add(cls)
     if _annotations.ARE_LAZY and vars(cls).get("__annotate_func__"):  # cloudpickle drops that function
@@ -166,20 +169,35 @@ def of_class(cls: type, reduced: Any) -> Any:
 
 
 def full_name(cls: type) -> str:
-    """Return the path by which a class's own program finds it. It has "<locals>" if there is none."""
+    """Return the path by which a class's own program finds it, such as "Order.State".
+
+    It has "<locals>" if a function has made the class, and then ends with " as NAME" if the script holds that.
+    """
     if cls in _full_names:
         return _full_names[cls]
     name, script = cls.__qualname__, vars(sys.modules["__main__"])
-    if cls.__module__ != "__main__" or "." in name or script.get(name) is cls:
+    is_local = "<locals>" in name
+    if cls.__module__ != "__main__" or script.get(name) is cls or ("." in name and not is_local):
         return name
-    # A call such as namedtuple() or Enum() has made it, and has not known where it would be kept.
-    members = script.copy()
-    scopes = {"": members} | {f"{outer}.": vars(each) for outer, each in members.items() if _is_of_script(each)}
-    for prefix, scope in scopes.items():
-        for variable, value in scope.copy().items():
-            if value is cls and not variable.islower():
-                return prefix + variable
-    return name if _is_of_script(script.get(name)) else f"<locals>.{name}"  # A notebook may have defined it again.
+    path = _path_in_script(cls)
+    if is_local:
+        return f"{name} as {path}" if path else name
+    # A call such as namedtuple() or Enum() has made it, or a notebook has defined it again.
+    return path or (name if _is_of_script(script.get(name)) else f"<locals>.{name}")
+
+
+def _path_in_script(cls: type) -> str:
+    """Find the first global, or attribute of the script's classes, that holds a class. Return "" if none does."""
+    scopes: list[tuple[str, Any]] = [("", sys.modules["__main__"])]
+    seen = set()
+    for prefix, scope in scopes:
+        for name, value in vars(scope).copy().items():
+            if value is cls:
+                return f"{prefix}{name}"
+            if _is_of_script(value) and id(value) not in seen:
+                seen.add(id(value))
+                scopes.append((f"{prefix}{name}.", value))
+    return ""
 
 
 def _is_of_script(value: Any) -> bool:

@@ -51,6 +51,11 @@ class Outline(NamedTuple):
         """Whether its name stands for no other class. A function may make many classes of one name."""
         return "<locals>" not in self.defined_as
 
+    @property
+    def variable(self) -> str:
+        """The name under which the script holds a class that a function has made, or ""."""
+        return self.defined_as.partition(" as ")[2]
+
 
 class About(NamedTuple):
     """An object of the code, as it was loaded. Stored checkpoints have this."""

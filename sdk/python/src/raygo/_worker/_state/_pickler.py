@@ -18,6 +18,8 @@ from collections.abc import Callable, Iterable
 from types import CellType, FunctionType, MappingProxyType, ModuleType
 from typing import Any, NamedTuple
 
+import cloudpickle
+
 from raygo._calls._own_code import ABSENT, contents, fields_of
 from raygo._objects import _random, _reducers, _values
 from raygo._objects._refs import ObjectRef, pickling
@@ -229,8 +231,9 @@ class Pickler(_values.Pickler):
         return NotImplemented
 
     def _copied_class(self, cls: type, reduced: Any) -> Any:
-        is_cached = cls in _reducers.from_cache  # Such a reduction only looks the class up.
-        if (len(reduced) < 6 and not is_cached) or not self._code.is_own(cls.__module__) or cls in self._replaced:
+        if cls in _reducers.from_cache:  # That reduction only looks the class up, and lacks its attributes.
+            reduced = *reduced, *_reducers.by_value(cls, cloudpickle.Pickler.reducer_override(self, cls))[2:]
+        if len(reduced) < 6 or not self._code.is_own(cls.__module__) or cls in self._replaced:
             return reduced
         outline = _names.outline(cls)
         self._used.copied.add(outline.defined_as)
@@ -239,8 +242,6 @@ class Pickler(_values.Pickler):
         has_same_name = isinstance(namesake, type) and _reducers.full_name(namesake) == outline.defined_as
         is_of_code = id(cls) in self._code.loaded or (has_same_name and outline.has_path)
         made = outline, is_of_code, *reduced[:2]
-        if is_cached:
-            return _rebuild.copied_class, made
         return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 
     def _function(self, function: FunctionType) -> Any:

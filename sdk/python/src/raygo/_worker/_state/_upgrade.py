@@ -105,14 +105,18 @@ class Upgrade:
     def _in_script(self, outline: Outline) -> list[Any]:
         name = outline.defined_as or outline.name
         outer, *inner = name.split(".")
-        if outline.module != "__main__" or outer not in self._script_names or "<locals>" in inner:
+        if outline.module != "__main__" or outer not in self._script_names or not outline.has_path:
             return []
         if outer not in self._script:
             raise MismatchError(f"the state has {outer}, which could not be sent: name it in the actor's class")
         try:
-            return [functools.reduce(getattr, inner, self._script[outer])]
+            found = functools.reduce(getattr, inner, self._script[outer])
         except AttributeError:
             raise MismatchError(f"the state has {name}, which the new {outer} lacks: keep its name") from None
+        is_alias = name.rpartition(".")[2] != outline.name.rpartition(".")[2]
+        if is_alias and getattr(found, "__name__", "") != outline.name:
+            raise MismatchError(f"the state has {outline.name} as {name}, which is another class in the new code")
+        return [found]
 
     def namesake(self, outline: Outline, is_needed: bool) -> Any:
         """Return the new class for one that was saved with its code, or None if that is to stay."""
@@ -249,9 +253,13 @@ class Upgrade:
         return self._code.is_own(getattr(getattr(cls, "__setstate__", None), "__module__", "builtins"))
 
     def _check_fields(self, old: Outline, cls: Any) -> None:
-        if not issubclass(type(cls), type) or self._converts(cls):
+        if not issubclass(type(cls), type):
             return
         new = _names.outline(cls)
+        if old.variable and new.variable and old.variable != new.variable:  # One function has made both.
+            raise MismatchError(f"the state has {old.variable}, which the new actor does not name: keep its name")
+        if self._converts(cls):
+            return
         added = [name for name in new.fields if name not in old.fields]
         if lost := [name for name in old.fields if name not in new.fields]:
             problem = f"lacks the saved field {lost[0]}"
