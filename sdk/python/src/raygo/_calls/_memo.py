@@ -18,7 +18,7 @@ from raygo._calls import _call, _fingerprint, _notices, _paths
 from raygo._calls._definitions import Reach, shown
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
-from raygo._env import _edits, _runtime_env
+from raygo._env import _edits, _runtime_env, _search
 from raygo._objects import _reducers, _repeatable, _store, _values
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
@@ -172,17 +172,18 @@ def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:
     return found
 
 
-def _may_differ_in_workers(modules: Iterable[str], own_env: Mapping[str, Any]) -> bool:
-    """Say whether workers may make other settings and imports of these files than this process has.
+def _may_differ_in_workers(reached: Iterable[str], own_env: Mapping[str, Any]) -> bool:
+    """Say whether workers may make other settings and imports of the user's modules than this process has.
 
-    That is so if one was edited, or names a variable that only they have.
+    That is so if a `reached` one was edited, or if any names one of the env_vars. An argument may lead to that one.
     """
-    names = [name.encode() for name, value in _variables(own_env).items() if os.environ.get(name) != value]
-    for file in modules:
-        if _edits.may_be_outdated(file):
-            return True
+    if any(map(_edits.may_be_outdated, reached)):
+        return True
+    names = [name.encode(errors="replace") for name in _variables(own_env)]
+    for file in _search.own_modules(sys.modules.copy()).values() if names else ():
         with contextlib.suppress(OSError), open(file, "rb") as source:
-            if names and re.search(b"|".join(map(re.escape, names)), source.read()):
+            text = source.read()
+            if any(name in text for name in names):
                 return True
     return False
 
