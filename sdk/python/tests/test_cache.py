@@ -644,13 +644,40 @@ def test_a_setting_counts_as_workers_have_it_although_the_driver_overrides_it(pr
 def test_a_setting_counts_that_only_the_variables_of_workers_select(project):
     script = """
     import settings
-    read = cached(lambda: settings.LIMIT).options(runtime_env={"env_vars": {"MODE": "quick"}})
-    print(raygo.get(read.remote()))
+    call = cached(lambda function: function()).options(runtime_env={"env_vars": {"MODE": "quick"}})
+    print(raygo.get(call.remote(settings.read)))
     """
     for limit in (1, 20):
-        write(project.folder, {"settings.py": f"import os\nLIMIT = {limit} if os.getenv('MODE') else None"})
+        module = f"import os\nLIMIT = {limit} if os.getenv('MODE') else None\ndef read(): return LIMIT"
+        write(project.folder, {"settings.py": module})
         project.run(script)
         assert project.out == f"{limit}\n"
+
+
+def test_classes_of_one_name_stay_apart_in_a_cached_result(project):
+    script = """
+    def animal(sound):
+        class Animal:
+            class Voice:
+                says = sound
+
+        return Animal
+
+    class Cat:
+        class Voice:
+            says = "miaow"
+
+    class Dog:
+        class Voice:
+            says = "woof"
+
+    voices = cached(lambda: [Cat.Voice(), Dog.Voice(), animal("moo").Voice(), animal("baa").Voice()]).remote()
+    listener = raygo.remote(type("Listener", (), {"hear": lambda self, all: [each.says for each in all]})).remote()
+    print(*raygo.get(listener.hear.remote(voices)), type(raygo.get(voices)[1]) is Dog.Voice)
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "miaow woof moo baa True\n"
 
 
 def test_tables_of_functions_and_a_filled_global_are_no_overrides(project):

@@ -39,7 +39,7 @@ PARTS = [
     Part(ACCOUNT, "{given: 70}", "kept.get(Account$(1)), [a.fee() for a in kept]", OF_ACCOUNT, RENAMES, "Account$(1)"),
     Part(ACCOUNT, "{Account$(1)}", "Account$(1) in kept, [a.fee() for a in kept]", OF_ACCOUNT, RENAMES),
     Part(ACCOUNT, "{given: 70}", "kept.get(given), [a.fee() for a in kept]", OF_ACCOUNT, RENAMES, "Account$(1)"),
-    Part("Row$ = namedtuple('Line$', 'x y')", "given", "kept.x", [], [("x y", "y x")], "Row$(x=1, y=2)"),
+    Part("Row$ = namedtuple('row$', 'x y')", "given", "kept.x", [], [("x y", "y x")], "Row$(x=1, y=2)"),
     Part(
         "def make$():\n    class Local$:\n        def get(self): return 1\n    return Local$()",
         "given",
@@ -74,20 +74,21 @@ PARTS = [
         "Top$()",
     ),
     Part(
-        "class Job$:\n    steps = enum.Enum('Step', 'OPEN PAID')\n    def __init__(self): self.step = self.steps.PAID",
+        "class Job$:\n    Step = enum.Enum('Step', 'OPEN PAID')\n    def __init__(self): self.step = self.Step.PAID",
         "given",
-        "kept.step is kept.steps.PAID",
+        "kept.step is kept.Step.PAID",
         [("OPEN", "NEW OPEN")],
         [],
         "Job$()",
     ),
     Part(
-        "KINDS$ = [type(name, (), {'fee': len(name)}) for name in ('Low', 'Higher')]\nUSUAL$ = KINDS$[0]",
+        "class Ask$:\n    Step = enum.Enum('Step', 'A B')\nclass Bug$:\n    Step = enum.Enum('Step', 'B A')\n"
+        "usual$ = Ask$.Step",
         "given",
-        "kept.fee",
+        "kept.value",
+        [("= Ask", "= Bug")],
         [],
-        [("= KINDS$[0]", "= KINDS$[1]")],
-        "KINDS$[0]()",
+        "Ask$.Step.A",
     ),
     Part("", "namedtuple('Row$', 'x')(1)", "kept.x", [], []),
     Part(

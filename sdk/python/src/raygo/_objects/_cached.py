@@ -37,7 +37,7 @@ class _Pickler(_values.Pickler):
         if isinstance(value, type) and is_of_script(value) and value not in _reducers.from_cache:
             definition, refs = _values.pickled(value)
             if not refs:
-                return find_class, (value.__module__, value.__qualname__, _outline(value), definition)
+                return find_class, (value.__module__, _reducers.full_name(value), _outline(value), definition)
         return super().reducer_override(value)
 
 
@@ -93,5 +93,16 @@ def _namesakes(module: str, name: str) -> list[Any]:
     for part in name.split("."):
         found = getattr(found, "__dict__", {}).get(part)
     # A class inside a function has no path. If that function has made several, none is surely the right one.
-    local = [cls for cls in _reducers.sent() if cls.__qualname__ == name and cls.__module__ == module]
-    return [found, *(local if len(local) == 1 else ()), _reducers.received.get(f"{module}.{name}")]
+    local = _named(_reducers.sent(), module, name)
+    received = _reducers.received_by_path.get((module, name))
+    if "<locals>" in name and " as " not in name:
+        passed = [cls for cls in _named(_reducers.copies(), module, name) if cls not in _reducers.from_cache]
+        received = passed[0] if len(passed) == 1 else None
+    return [found, *(local if len(local) == 1 else ()), received]
+
+
+def _named(classes: list[type], module: str, name: str) -> list[type]:
+    last = name.partition(" as ")[0].rpartition(".")[2]
+    return [
+        cls for cls in classes if (cls.__name__, cls.__module__) == (last, module) and _reducers.full_name(cls) == name
+    ]

@@ -26,8 +26,9 @@ _SLACK = 4 << 10  # bytes beside an Arrow slice that are not worth a copy
 # These track the classes that are pickled by value, as those of a script are. A class in `_sent` was defined in this
 # process, so an arriving copy must not overwrite it.
 _sent: weakref.WeakSet[type] = weakref.WeakSet()
-# The classes that have arrived by value: the latest of each qualified name.
+# The classes that have arrived by value: the latest of each qualified name, and of each `full_name`.
 received: weakref.WeakValueDictionary[str, type] = weakref.WeakValueDictionary()
+received_by_path: weakref.WeakValueDictionary[tuple[str, str], type] = weakref.WeakValueDictionary()
 # All classes that have arrived by value. Sending one on does not make it this process's own.
 _copies: weakref.WeakSet[type] = weakref.WeakSet()
 # The `full_name` of each of those. cloudpickle keeps only the last part of a qualified name.
@@ -156,7 +157,7 @@ def of_class(cls: type, reduced: Any) -> Any:
 
 
 def by_value(cls: type, reduced: Any) -> Any:
-    """Do so even for a class that a cached result has brought along."""
+    """Do so even for a class that a cached result has brought along. Its copy will count as such a class too."""
     if cls not in _copies:
         _sent.add(cls)
     if _annotations.ARE_LAZY and vars(cls).get("__annotate_func__"):  # cloudpickle drops that function
@@ -165,39 +166,43 @@ def by_value(cls: type, reduced: Any) -> Any:
     if vars(cls).get("__slots__") and make.__name__ == "_make_skeleton_class":
         # Otherwise the copy's instances have a dict, and the class itself cannot take them back.
         args = (*args[:3], {**args[3], "__slots__": vars(cls)["__slots__"]}, *args[4:])
-    return make, args, (reduced[5], reduced[2], full_name(cls)), None, None, _set_class
+    return make, args, (reduced[5], reduced[2], full_name(cls), from_cache.get(cls)), None, None, _set_class
 
 
 def full_name(cls: type) -> str:
     """Return the path by which a class's own program finds it, such as "Order.State".
 
-    It has "<locals>" if a function has made the class, and then ends with " as NAME" if the script holds that.
+    It has "<locals>" if a function has made the class. It ends with " as NAME" if only such a variable holds that.
     """
     if cls in _full_names:
         return _full_names[cls]
     name, script = cls.__qualname__, vars(sys.modules["__main__"])
-    is_local = "<locals>" in name
-    if cls.__module__ != "__main__" or script.get(name) is cls or ("." in name and not is_local):
+    if "<locals>" in name:
+        return f"{name} as {paths[0]}" if (paths := _paths_in_script(cls)) else name
+    if cls.__module__ != "__main__" or script.get(name) is cls or "." in name:
         return name
-    path = _path_in_script(cls)
-    if is_local:
-        return f"{name} as {path}" if path else name
-    # A call such as namedtuple() or Enum() has made it, or a notebook has defined it again.
-    return path or (name if _is_of_script(script.get(name)) else f"<locals>.{name}")
+    # A call such as namedtuple() or Enum() has made it, or a notebook has defined it again. A variable of another name
+    # may hold another class in the next run.
+    paths = _paths_in_script(cls)
+    if own := [path for path in paths if path.rpartition(".")[2].lower() == name.lower()]:
+        return own[0]
+    if paths:
+        return f"{name} as {paths[0]}"
+    return name if _is_of_script(script.get(name)) else f"<locals>.{name}"
 
 
-def _path_in_script(cls: type) -> str:
-    """Find the first global, or attribute of the script's classes, that holds a class. Return "" if none does."""
+def _paths_in_script(cls: type) -> list[str]:
+    """List the globals, and the attributes of the script's classes, that hold a class."""
     scopes: list[tuple[str, Any]] = [("", sys.modules["__main__"])]
-    seen = set()
+    paths, seen = [], set()
     for prefix, scope in scopes:
         for name, value in vars(scope).copy().items():
             if value is cls:
-                return f"{prefix}{name}"
-            if _is_of_script(value) and id(value) not in seen:
+                paths.append(f"{prefix}{name}")
+            elif _is_of_script(value) and id(value) not in seen:
                 seen.add(id(value))
                 scopes.append((f"{prefix}{name}.", value))
-    return ""
+    return paths
 
 
 def _is_of_script(value: Any) -> bool:
@@ -232,7 +237,10 @@ def members_in(state: Any) -> dict[str, Any]:
 
 def _set_class(cls: type, how: tuple[Any, ...]) -> None:
     if cls not in _sent:
-        _full_names[cls] = how[2] if len(how) > 2 else cls.__qualname__  # Releases before 0.7.0 do not say it.
+        _full_names[cls], lookup = how[2:] or (cls.__qualname__, None)  # Releases before 0.7.0 do not say these.
+        if lookup:
+            from_cache[cls] = lookup
         _copies.add(cls)
         received[f"{cls.__module__}.{cls.__qualname__}"] = cls
+        received_by_path[cls.__module__, _full_names[cls]] = cls
         how[0](cls, how[1])

@@ -53,7 +53,7 @@ class Outline(NamedTuple):
 
     @property
     def variable(self) -> str:
-        """The name under which the script holds a class that a function has made, or ""."""
+        """The name under which the script holds the class, if that is not its own."""
         return self.defined_as.partition(" as ")[2]
 
 

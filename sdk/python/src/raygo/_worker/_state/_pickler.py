@@ -232,7 +232,7 @@ class Pickler(_values.Pickler):
 
     def _copied_class(self, cls: type, reduced: Any) -> Any:
         if cls in _reducers.from_cache:  # That reduction only looks the class up, and lacks its attributes.
-            reduced = *reduced, *_reducers.by_value(cls, cloudpickle.Pickler.reducer_override(self, cls))[2:]
+            reduced = _reducers.by_value(cls, cloudpickle.Pickler.reducer_override(self, cls))
         if len(reduced) < 6 or not self._code.is_own(cls.__module__) or cls in self._replaced:
             return reduced
         outline = _names.outline(cls)

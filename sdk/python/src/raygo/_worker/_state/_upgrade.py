@@ -110,13 +110,9 @@ class Upgrade:
         if outer not in self._script:
             raise MismatchError(f"the state has {outer}, which could not be sent: name it in the actor's class")
         try:
-            found = functools.reduce(getattr, inner, self._script[outer])
+            return [functools.reduce(getattr, inner, self._script[outer])]
         except AttributeError:
             raise MismatchError(f"the state has {name}, which the new {outer} lacks: keep its name") from None
-        is_alias = name.rpartition(".")[2] != outline.name.rpartition(".")[2]
-        if is_alias and getattr(found, "__name__", "") != outline.name:
-            raise MismatchError(f"the state has {outline.name} as {name}, which is another class in the new code")
-        return [found]
 
     def namesake(self, outline: Outline, is_needed: bool) -> Any:
         """Return the new class for one that was saved with its code, or None if that is to stay."""
@@ -137,7 +133,7 @@ class Upgrade:
 
     def _check_may_stay(self, outline: Outline) -> None:
         """A caller's class that was renamed or moved would have two kinds of instances, which are never equal."""
-        name = outline.defined_as or outline.name
+        name = (outline.defined_as or outline.name).partition(" as ")[0]
         self._staying.append(f"{outline.module}.{name}")
         if outline.module == "__main__" and not self._is_kept(self._staying[-1]):
             raise MismatchError(
@@ -256,7 +252,7 @@ class Upgrade:
         if not issubclass(type(cls), type):
             return
         new = _names.outline(cls)
-        if old.variable and new.variable and old.variable != new.variable:  # One function has made both.
+        if old.variable and new.variable and old.variable != new.variable:  # One function may have made both.
             raise MismatchError(f"the state has {old.variable}, which the new actor does not name: keep its name")
         if self._converts(cls):
             return
