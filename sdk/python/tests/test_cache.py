@@ -680,6 +680,58 @@ def test_classes_of_one_name_stay_apart_in_a_cached_result(project):
         assert project.out == "miaow woof moo baa True\n"
 
 
+def test_a_cached_instance_has_the_classes_of_this_run_in_other_processes(project):
+    script = """
+    Status = enum.Enum("Status", "OPEN PAID")
+
+    @dataclasses.dataclass
+    class Order:
+        status: Status = Status.OPEN
+
+    @raygo.remote(num_cpus=0)
+    class Store:
+        def __init__(self, order):
+            self.order = order
+
+        def is_open(self):
+            return self.order.status is Status.OPEN
+
+        def has(self, order):
+            return order == self.order
+
+    store = Store.remote(cached(lambda: Order()).remote())
+    print(raygo.get([store.is_open.remote(), store.has.remote(Order())]))
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "[True, True]\n"
+
+
+def test_the_classes_of_a_sweep_stay_apart_in_cached_results(project):
+    script = """
+    def make(k):
+        class Model:
+            def predict(self):
+                return k
+
+        return Model
+
+    refs = []
+    for k in (1, 2):
+        Model = make(k)
+
+        class Plain:
+            size = k
+
+        refs.append(cached(lambda *classes: [cls() for cls in classes]).remote(Model, Plain))
+    print([(a.predict(), b.size) for a, b in raygo.get(refs)], raygo.get(cached(lambda: make(7)()).remote()).predict())
+    print(isinstance(raygo.get(refs[1])[0], Model))
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "[(1, 1), (2, 2)] 7\nTrue\n"
+
+
 def test_tables_of_functions_and_a_filled_global_are_no_overrides(project):
     helper = "UP = {1: lambda: 1}\nDOWN = {1: lambda: -1}\nSEEN = {}\nUNUSED = "
     script = """

@@ -10,10 +10,9 @@ from __future__ import annotations
 import io
 import os
 import pickle
-import sys
 from typing import Any
 
-from raygo._objects import _reducers, _values
+from raygo._objects import _namesakes, _reducers, _values
 
 _HEAP_TYPE = 1 << 9  # in the __flags__ of a class that was made at run time
 _MARK = b"cached"  # follows the pickle of a cached result
@@ -37,7 +36,12 @@ class _Pickler(_values.Pickler):
         if isinstance(value, type) and is_of_script(value) and value not in _reducers.from_cache:
             definition, refs = _values.pickled(value)
             if not refs:
-                return find_class, (value.__module__, _reducers.full_name(value), _outline(value), definition)
+                return find_class, (
+                    value.__module__,
+                    value.__qualname__,
+                    _reducers.fields_of_class(value),
+                    definition,
+                )
         return super().reducer_override(value)
 
 
@@ -65,44 +69,14 @@ def may_differ_between_runs(form: int, data: bytes) -> bool:
     return any(op.name in _UNSTEADY_OPCODES or text in _UNSTEADY_CALLS for op, text, _ in pickletools.genops(data))
 
 
-def _outline(cls: type) -> list[str]:
-    """List the fields of a class. One with other fields could not hold the instances of this one."""
-    for attribute in ("__dataclass_fields__", "_fields", "__members__", "__slots__"):
-        if fields := getattr(cls, attribute, None):
-            return [str(name) for name in fields]
-    return []
-
-
 def find_class(module: str, name: str, outline: list[str], definition: bytes) -> Any:
-    """Return this process's class of that name, or else unpickle the definition.
+    """Return this process's class for that of a definition, or else unpickle that.
 
     Results on disk call this function, so its name, its module and its parameters must stay.
     """
-    for cls in _namesakes(module, name):
-        if isinstance(cls, type) and _outline(cls) == outline:
-            return cls
-    cls = pickle.loads(definition)
-    if cls not in _reducers.sent():  # so that it becomes the script's own class again, if it is passed on there
+    is_of_0_6 = _reducers.ABOUT.encode() not in definition  # as in that release's checkpoints
+    found = _namesakes.find(_namesakes.About(module, name, outline, 0)) if is_of_0_6 else None
+    cls = _namesakes.load(definition) if found is None else found
+    if _namesakes.is_from_cache(cls):  # so that it becomes the script's own class again, if it is passed on there
         _reducers.from_cache[cls] = find_class, (module, name, outline, definition)
     return cls
-
-
-def _namesakes(module: str, name: str) -> list[Any]:
-    """List the classes that a name may stand for here, the likeliest first."""
-    found: Any = sys.modules.get(module)
-    for part in name.split("."):
-        found = getattr(found, "__dict__", {}).get(part)
-    # A class inside a function has no path. If that function has made several, none is surely the right one.
-    local = _named(_reducers.sent(), module, name)
-    received = _reducers.received_by_path.get((module, name))
-    if "<locals>" in name and " as " not in name:
-        passed = [cls for cls in _named(_reducers.copies(), module, name) if cls not in _reducers.from_cache]
-        received = passed[0] if len(passed) == 1 else None
-    return [found, *(local if len(local) == 1 else ()), received]
-
-
-def _named(classes: list[type], module: str, name: str) -> list[type]:
-    last = name.partition(" as ")[0].rpartition(".")[2]
-    return [
-        cls for cls in classes if (cls.__name__, cls.__module__) == (last, module) and _reducers.full_name(cls) == name
-    ]

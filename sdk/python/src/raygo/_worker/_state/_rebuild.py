@@ -12,6 +12,7 @@ from collections.abc import Callable
 from types import CellType
 from typing import Any, NamedTuple
 
+from raygo._objects import _namesakes
 from raygo._worker._state._code import Code
 
 # These are set while a checkpoint is loaded.
@@ -77,6 +78,8 @@ def fill_copy(value: Any, how: tuple[Callable[[Any, Any], object], Any]) -> None
     """Complete what `copied_class` or `copied_function` has begun."""
     if not _is_of_new_code(value):
         how[0](value, how[1])
+        if _namesakes.is_from_cache(value):
+            _namesakes.watch_arrivals()
     elif issubclass(type(value), type):
         upgrade.note_replaced(value, how[1])
 

@@ -110,9 +110,10 @@ class Upgrade:
         if outer not in self._script:
             raise MismatchError(f"the state has {outer}, which could not be sent: name it in the actor's class")
         try:
-            return [functools.reduce(getattr, inner, self._script[outer])]
+            found = functools.reduce(getattr, inner, self._script[outer])
         except AttributeError:
             raise MismatchError(f"the state has {name}, which the new {outer} lacks: keep its name") from None
+        return [found] if getattr(found, "__name__", "") == outline.name.rpartition(".")[2] else []
 
     def namesake(self, outline: Outline, is_needed: bool) -> Any:
         """Return the new class for one that was saved with its code, or None if that is to stay."""
@@ -137,8 +138,8 @@ class Upgrade:
         self._staying.append(f"{outline.module}.{name}")
         if outline.module == "__main__" and not self._is_kept(self._staying[-1]):
             raise MismatchError(
-                f"the state has {name}, which the new script does not define: keep its name. If it has moved to a "
-                f"module, name it in the actor's class. Otherwise {how_to_keep(name)}"
+                f"the state has {name}, which the new script does not define under that name. If it has moved to a "
+                f"module or has another variable, name it in the actor's class. Otherwise {how_to_keep(name)}"
             )
 
     def note_replaced(self, cls: type, state: Any) -> None:
