@@ -710,9 +710,14 @@ def test_a_cached_instance_has_the_classes_of_this_run_in_other_processes(projec
 def test_the_classes_of_a_sweep_stay_apart_in_cached_results(project):
     script = """
     def make(k):
+        weights = np.full(1, k) if k > 2 else [k]
+
         class Model:
             def predict(self):
-                return k
+                return int(weights[0])
+
+            def _fields(self):
+                return "not those of a namedtuple"
 
         return Model
 
@@ -724,12 +729,30 @@ def test_the_classes_of_a_sweep_stay_apart_in_cached_results(project):
             size = k
 
         refs.append(cached(lambda *classes: [cls() for cls in classes]).remote(Model, Plain))
-    print([(a.predict(), b.size) for a, b in raygo.get(refs)], raygo.get(cached(lambda: make(7)()).remote()).predict())
+    print([(a.predict(), b.size) for a, b in raygo.get(refs)], end=" ")
+    print(*(raygo.get(cached(lambda k: make(k)()).remote(k)).predict() for k in (7, 8)))
     print(isinstance(raygo.get(refs[1])[0], Model))
     """
     for _ in range(2):
         project.run(script)
-        assert project.out == "[(1, 1), (2, 2)] 7\nTrue\n"
+        assert project.out == "[(1, 1), (2, 2)] 7 8\nTrue\n"
+
+
+def test_a_result_is_not_cached_if_a_later_run_could_not_find_its_class(project):
+    script = """
+    def main(weights):
+        class Model:
+            def predict(self):
+                return weights
+
+        print(isinstance(raygo.get(cached(lambda: Model()).remote()), Model))
+
+    main(np.ones(3))
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "True\n"
+        assert "define that class at the top level" in project.err
 
 
 def test_tables_of_functions_and_a_filled_global_are_no_overrides(project):

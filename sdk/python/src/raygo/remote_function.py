@@ -44,7 +44,7 @@ class RemoteFunction(Generic[Handle]):
         # A memoized call is known by the bytes of its arguments, so those must not depend on earlier calls.
         self._cutter = None if options.get("memoize") else source.cutter
         if isinstance(options.get("memoize"), str):
-            _cached.variables[_cached.WATCH_FILES] = "1"
+            _cached.begin()
         # The arguments and the result of the last call of `options` that could be cached.
         self._variant: tuple[object, RemoteFunction[Any]] | None = None
         # The peer knows the function with its options by a number: see `_call.define`. This caches the session's

@@ -12,7 +12,7 @@ import os
 import pickle
 from typing import Any
 
-from raygo._objects import _namesakes, _reducers, _values
+from raygo._objects import _marks, _namesakes, _reducers, _values
 
 _HEAP_TYPE = 1 << 9  # in the __flags__ of a class that was made at run time
 _MARK = b"cached"  # follows the pickle of a cached result
@@ -23,7 +23,19 @@ _UNSTEADY_CALLS = ("_make_skeleton_class", "_make_skeleton_enum")
 # A worker with this variable notes the files that any task reads, since a cached call may use what that has loaded.
 WATCH_FILES = "RAYGO_WATCH_FILES"
 # What this process adds to the variables of its tasks. It has WATCH_FILES once a function with a version is defined.
-variables = {WATCH_FILES: "1"} if WATCH_FILES in os.environ else {}
+variables: dict[str, str] = {}
+# The name of a caller's class that `encode` has met and that no later run could find. Its reader empties this.
+unmatchable: list[str] = []
+
+
+def begin() -> None:
+    """Note that this process's program has a function with a version."""
+    variables[WATCH_FILES] = "1"
+    _marks.are_needed = True
+
+
+if WATCH_FILES in os.environ:
+    begin()
 
 
 def is_of_script(cls: type) -> bool:
@@ -34,12 +46,15 @@ def is_of_script(cls: type) -> bool:
 class _Pickler(_values.Pickler):
     def reducer_override(self, value: Any) -> Any:
         if isinstance(value, type) and is_of_script(value) and value not in _reducers.from_cache:
+            is_local = "<locals>" in _reducers.full_name(value)
+            if is_local and not _marks.of(value) and value in _reducers.copies():
+                unmatchable[:] = [value.__name__]
             definition, refs = _values.pickled(value)
             if not refs:
                 return find_class, (
                     value.__module__,
                     value.__qualname__,
-                    _reducers.fields_of_class(value),
+                    _marks.fields(value),
                     definition,
                 )
         return super().reducer_override(value)
@@ -49,6 +64,7 @@ def encode(value: Any) -> _values.Encoded:
     """Encode a value as `_values.encode` does."""
     if _values.is_plain(value):
         return _values.encode(value)
+    _marks.are_needed = True
     file = io.BytesIO()
     buffers: list[pickle.PickleBuffer] = []
     refs = _values.dump(_Pickler(file, 5, buffers.append), value)
@@ -74,8 +90,8 @@ def find_class(module: str, name: str, outline: list[str], definition: bytes) ->
 
     Results on disk call this function, so its name, its module and its parameters must stay.
     """
-    is_of_0_6 = _reducers.ABOUT.encode() not in definition  # as in that release's checkpoints
-    found = _namesakes.find(_namesakes.About(module, name, outline, 0)) if is_of_0_6 else None
+    is_of_0_6 = _marks.ABOUT.encode() not in definition  # as in that release's checkpoints
+    found = _namesakes.find(_namesakes.About(module, name, outline, "")) if is_of_0_6 else None
     cls = _namesakes.load(definition) if found is None else found
     if _namesakes.is_from_cache(cls):  # so that it becomes the script's own class again, if it is passed on there
         _reducers.from_cache[cls] = find_class, (module, name, outline, definition)

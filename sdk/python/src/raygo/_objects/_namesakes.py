@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 import cloudpickle
 
-from raygo._objects import _reducers
+from raygo._objects import _marks, _reducers
 
 # The classes that only cached results have brought so far.
 _unclaimed: weakref.WeakSet[type] = weakref.WeakSet()
@@ -30,7 +30,7 @@ class About(NamedTuple):
     module: str
     name: str  # see `_reducers.full_name`
     fields: list[str]
-    marks: int
+    marks: str
 
 
 def find(about: About) -> Any:
@@ -43,10 +43,10 @@ def find(about: About) -> Any:
     at_path = [cls for cls in at_path if _fits(cls, path, about)]
     others = [cls for cls in (*_reducers.sent(), *_reducers.copies()) if _fits(cls, path, about)]
     if "<locals>" in path or path != about.name:  # One function or call may have made many classes.
-        same = [cls for cls in others if _reducers.marks_of(cls) == about.marks]
+        same = [cls for cls in others if about.marks and _marks.of(cls) == about.marks]
         return same[0] if len(same) == 1 else None
     # A loop may have defined it several times. And a class stays the same if it counts its instances.
-    same = [cls for cls in (*at_path, *others) if _reducers.marks_of(cls) == about.marks]
+    same = [cls for cls in (*at_path, *others) if about.marks and _marks.of(cls) == about.marks]
     return next(iter(same + [cls for cls in at_path if not is_from_cache(cls)]), None)
 
 
@@ -54,7 +54,7 @@ def _fits(cls: Any, path: str, about: About) -> bool:
     if not isinstance(cls, type) or cls.__name__.lower() != path.rpartition(".")[2].lower():
         return False
     is_namesake = (cls.__module__, _reducers.full_name(cls).partition(" as ")[0]) == (about.module, path)
-    return is_namesake and _reducers.fields_of_class(cls) == about.fields
+    return is_namesake and _marks.fields(cls) == about.fields
 
 
 def load(definition: bytes) -> Any:
@@ -73,6 +73,7 @@ def is_from_cache(cls: Any) -> bool:
 @functools.cache
 def watch_arrivals() -> None:
     """Have cloudpickle ask `_arrive` for each class. Processes without cached classes leave it as it is."""
+    _marks.are_needed = True
     module = cloudpickle.cloudpickle
     module._make_skeleton_class = _watched(module._make_skeleton_class)
     module._make_skeleton_enum = _watched(module._make_skeleton_enum)
@@ -86,7 +87,7 @@ def _arrive(make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
     tracking_id, about = args[-2:]  # see `_reducers.by_value`
     if tracking_id in cloudpickle.cloudpickle._DYNAMIC_CLASS_TRACKER_BY_ID:
         return make(*args)
-    found, loading = find(About(*about[_reducers.ABOUT])) if about else None, _loading.get()
+    found, loading = find(About(*about[_marks.ABOUT])) if about else None, _loading.get()
     if loading and found is not None and not (is_from_cache(found) and "<locals>" in _reducers.full_name(found)):
         loading.enter_context(_reducers.sparing([found]))
         return found

@@ -7,27 +7,22 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import itertools
 import pickle
 import sys
 import weakref
-import zlib
 from collections.abc import Callable, Iterator
-from types import CellType, CodeType, FunctionType
+from types import CodeType, FunctionType
 from typing import Any, cast
 
 import cloudpickle
 
-from raygo._objects import _annotations, _lazy_imports, _tensors
+from raygo._objects import _annotations, _lazy_imports, _marks, _tensors
 from raygo._protocol._arena import shares_tensors
 from raygo.exceptions import _blank, _fill, _members, _state
 
 CACHED = type(functools.cache(abs))
 _DISPATCHING = cast(FunctionType, functools.singledispatch(abs)).__code__
 _SLACK = 4 << 10  # bytes beside an Arrow slice that are not worth a copy
-
-ABOUT = "raygo.about"  # the key under which the pickle of a class has its `_namesakes.About`
-_SKETCH_DEPTH, _SKETCH_LENGTH = 2, 32  # of the values in `marks_of`
 
 # These track the classes that are pickled by value, as those of a script are. A class in `_sent` was defined in this
 # process, so an arriving copy must not overwrite it.
@@ -173,48 +168,10 @@ def by_value(cls: type, reduced: Any) -> Any:
         # Otherwise the copy's instances have a dict, and the class itself cannot take them back.
         args = (*args[:3], {**args[3], "__slots__": vars(cls)["__slots__"]}, *args[4:])
     name = full_name(cls)
-    if make.__name__.startswith("_make_skeleton_"):  # Both ignore their last argument, which `_namesakes` reads.
-        args = (*args[:-1], {ABOUT: (cls.__module__, name, fields_of_class(cls), marks_of(cls))})
+    if _marks.are_needed and make.__name__.startswith("_make_skeleton_"):
+        # Both ignore their last argument, which `_namesakes` reads.
+        args = (*args[:-1], {_marks.ABOUT: (cls.__module__, name, _marks.fields(cls), _marks.of(cls))})
     return make, args, (reduced[5], reduced[2], name, from_cache.get(cls)), None, None, _set_class
-
-
-def fields_of_class(cls: type) -> list[str]:
-    """List the fields of a class. One with other fields could not hold the instances of this one."""
-    for attribute in ("__dataclass_fields__", "_fields", "__members__", "__slots__"):
-        if fields := getattr(cls, attribute, None):
-            return [str(name) for name in fields]
-    return []
-
-
-def marks_of(cls: type) -> int:
-    """Return a checksum of the values that tell a class from others of its `class` statement, alike in each process."""
-    scope = {str(name): value for name, value in vars(cls).copy().items()}
-    members = {name: scope[name] for name in sorted(scope) if name in ("__init__", "__call__") or name[:1] != "_"}
-    for name, value in members.items():
-        if type(value) is FunctionType:
-            members[name] = [value.__defaults__, *map(_contents, value.__closure__ or ())]
-    bases = [marks_of(base) for base in cls.__bases__ if _is_of_script(base)]
-    return zlib.crc32(ascii([bases, [_sketch(value, _SKETCH_DEPTH) for value in members.values()]]).encode())
-
-
-def _contents(cell: CellType) -> Any:
-    with contextlib.suppress(ValueError):  # it is empty
-        return cell.cell_contents
-    return None
-
-
-def _sketch(value: Any, depth: int) -> Any:
-    kind = type(value)
-    if kind in (str, bytes):
-        return value[:_SKETCH_LENGTH]
-    if kind in (int, float, bool):
-        return value if kind is float else hash(value)  # A long number has no repr.
-    if kind is FunctionType or issubclass(kind, type):
-        return value.__name__
-    if depth and kind in (list, tuple, dict):
-        items = list(itertools.islice(value.values() if kind is dict else value, _SKETCH_LENGTH))
-        return [_sketch(item, depth - 1) for item in items]
-    return kind.__name__
 
 
 def full_name(cls: type) -> str:
