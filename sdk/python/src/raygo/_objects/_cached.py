@@ -47,7 +47,7 @@ class _Pickler(_values.Pickler):
     def reducer_override(self, value: Any) -> Any:
         if isinstance(value, type) and is_of_script(value) and value not in _reducers.from_cache:
             is_local = "<locals>" in _reducers.full_name(value)
-            if is_local and not _marks.of(value) and value in _reducers.copies():
+            if is_local and not _marks.are_exact(_marks.of(value)) and value in _reducers.copies():
                 unmatchable[:] = [value.__name__]
             definition, refs = _values.pickled(value)
             if not refs:

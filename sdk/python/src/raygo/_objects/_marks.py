@@ -8,21 +8,19 @@ from __future__ import annotations
 
 import enum
 import inspect
-from types import BuiltinFunctionType, FunctionType, ModuleType, NoneType
+import itertools
+from types import BuiltinFunctionType, EllipsisType, FunctionType, ModuleType, NoneType
 from typing import Any
 
 ABOUT = "raygo.about"  # the key under which the pickle of a class has its description
-# Whether this process has to do with cached results. Only then do its pickles describe their classes.
+# Whether this process has to do with cached results. Only then do its pickles have the marks of their classes.
 are_needed = False
 
-_MAX_PARTS, _MAX_TEXT = 2000, 4096
+_INEXACT = "?"
+_MAX_PARTS, _MAX_BYTES = 5000, 4096
 _DESCRIPTORS = ("member_descriptor", "getset_descriptor", "_tuplegetter", "_abc_data")
 _HAVE_FULL_REPR = ("datetime", "decimal", "fractions", "pathlib", "re")  # modules
 _WRAPPED = ("__func__", "fget", "func", "__wrapped__")  # the attributes in which a method's wrapper has it
-
-
-class _UnknownError(Exception):
-    """A value is large, or its content cannot be read."""
 
 
 def fields(cls: Any) -> list[str]:
@@ -37,28 +35,39 @@ def fields(cls: Any) -> list[str]:
 
 
 def of(cls: type) -> str:
-    """Return the marks of a class, or "" if it has captured something that they cannot stand for."""
+    """Return the marks of a class. See `are_exact`."""
     import hashlib  # workers start faster without it
 
     sketch = _Sketch(cls.__module__)
     try:
-        for base in cls.__mro__:
-            if base.__module__ == cls.__module__:
-                sketch.add_members(base)
-    except (_UnknownError, ValueError, RuntimeError):  # also an empty cell, deep nesting, or another thread's change
-        return ""
-    return hashlib.sha256(ascii(sketch.parts).encode()).hexdigest()[:16]
+        sketch.add_class(cls)
+        digest = hashlib.sha256(ascii(sketch.parts).encode()).hexdigest()[:16]
+    except (ValueError, RuntimeError):  # an empty cell, a huge number, deep nesting, or another thread's change
+        return _INEXACT
+    return digest if sketch.is_whole else digest + _INEXACT
+
+
+def are_exact(marks: str) -> bool:
+    """Say whether marks stand for all that a class has captured. A large or opaque value counts only by its type."""
+    return bool(marks) and not marks.endswith(_INEXACT)
 
 
 class _Sketch:
-    """Lists all that is in some small values. Classes, modules and the functions of libraries count by their names."""
+    """Lists all that is in some small values. The code of other modules counts by its name."""
 
     def __init__(self, module: str) -> None:
         self._module = module
         self._seen: set[int] = set()
         self.parts: list[Any] = []
+        self.is_whole = True
 
-    def add_members(self, cls: type) -> None:
+    def add_class(self, cls: type) -> None:
+        for base in cls.__mro__:
+            if base.__module__ == self._module and id(base) not in self._seen:
+                self._seen.add(id(base))
+                self._add_members(base)
+
+    def _add_members(self, cls: type) -> None:
         scope = {str(name): value for name, value in vars(cls).copy().items()}
         for name, value in sorted(scope.items()):
             is_special = name.startswith("_") and name.endswith("_")
@@ -69,18 +78,20 @@ class _Sketch:
 
     def _add(self, value: Any) -> None:
         kind = type(value)
-        if len(self.parts) > _MAX_PARTS or (kind in (str, bytes) and len(value) > _MAX_TEXT):
-            raise _UnknownError
-        if kind in (NoneType, bool, int, float, complex, str, bytes):
+        if len(self.parts) > _MAX_PARTS or (kind in (str, bytes) and len(value) > _MAX_BYTES):
+            self.is_whole = False
+        elif kind in (NoneType, EllipsisType, bool, int, float, complex, str, bytes, range):
             self.parts.append(value)
-        elif kind in (BuiltinFunctionType, ModuleType) or issubclass(kind, type):
-            self.parts.append(value.__name__)
-        elif kind is FunctionType and id(value) in self._seen:  # it calls itself
-            self.parts.append(value.__name__)
+        elif issubclass(kind, type):
+            self.parts.append((value.__module__, value.__name__))
+            self.add_class(value)
+        elif kind in (BuiltinFunctionType, ModuleType) or (kind is FunctionType and id(value) in self._seen):
+            self.parts.append((getattr(value, "__module__", ""), value.__name__))
         else:
-            self._seen.add(id(value))
+            if kind is FunctionType:
+                self._seen.add(id(value))
             self.parts.append(kind.__name__)
-            for part in self._parts_of(value):
+            for part in itertools.islice(self._parts_of(value), _MAX_PARTS):
                 self._add(part)
             self.parts.append(")")
 
@@ -94,7 +105,7 @@ class _Sketch:
             return sorted(map(ascii, value))
         if kind is FunctionType:
             if value.__module__ != self._module or value.__globals__.get("__name__") != self._module:
-                return [value.__name__]
+                return value.__module__, value.__name__
             code = value.__code__
             constants = [each for each in code.co_consts if not inspect.iscode(each)]
             captured = [cell.cell_contents for cell in value.__closure__ or ()]
@@ -103,6 +114,11 @@ class _Sketch:
             return value._name_, value._value_
         if kind.__module__.partition(".")[0] in _HAVE_FULL_REPR:
             return [repr(value)]
+        if kind is slice:
+            return value.start, value.stop, value.step
+        is_array = kind.__module__ == "numpy" and hasattr(kind, "tobytes")
+        if is_array and value.nbytes <= _MAX_BYTES and not value.dtype.hasobject:
+            return value.dtype.str, value.shape, value.tobytes()
         if kind is object or kind.__name__ in _DESCRIPTORS or kind.__module__ == "logging":
             return ()
         if kind.__module__ in ("builtins", "functools", "enum") and hasattr(kind, "__get__"):
@@ -113,4 +129,5 @@ class _Sketch:
         )
         if is_plain and kind.__dictoffset__:
             return [vars(value)]
-        raise _UnknownError
+        self.is_whole = False
+        return ()

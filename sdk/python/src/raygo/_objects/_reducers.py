@@ -168,9 +168,10 @@ def by_value(cls: type, reduced: Any) -> Any:
         # Otherwise the copy's instances have a dict, and the class itself cannot take them back.
         args = (*args[:3], {**args[3], "__slots__": vars(cls)["__slots__"]}, *args[4:])
     name = full_name(cls)
-    if _marks.are_needed and make.__name__.startswith("_make_skeleton_"):
+    if make.__name__.startswith("_make_skeleton_"):
         # Both ignore their last argument, which `_namesakes` reads.
-        args = (*args[:-1], {_marks.ABOUT: (cls.__module__, name, _marks.fields(cls), _marks.of(cls))})
+        marks = _marks.of(cls) if _marks.are_needed else ""
+        args = (*args[:-1], {_marks.ABOUT: (cls.__module__, name, _marks.fields(cls), marks)})
     return make, args, (reduced[5], reduced[2], name, from_cache.get(cls)), None, None, _set_class
 
 
