@@ -687,6 +687,7 @@ def test_a_cached_instance_has_the_classes_of_this_run_in_other_processes(projec
     @dataclasses.dataclass
     class Order:
         status: Status = Status.OPEN
+        table = np.ones(3000)
 
     @raygo.remote(num_cpus=0)
     class Store:
@@ -710,7 +711,7 @@ def test_a_cached_instance_has_the_classes_of_this_run_in_other_processes(projec
 def test_the_classes_of_a_sweep_stay_apart_in_cached_results(project):
     script = """
     def make(k):
-        weights = np.full(1, k) if k > 2 else [k]
+        weights = np.full(3000, k) if k > 2 else [k]
 
         class Model:
             def predict(self):
@@ -747,12 +748,44 @@ def test_a_result_is_not_cached_if_a_later_run_could_not_find_its_class(project)
 
         print(isinstance(raygo.get(cached(lambda: Model()).remote()), Model))
 
-    main(np.ones(3))
+    main(np.ones(3000))
     """
     for _ in range(2):
         project.run(script)
         assert project.out == "True\n"
         assert "define that class at the top level" in project.err
+
+
+def test_the_class_of_a_model_that_a_worker_keeps_counts_for_later_calls(project):
+    loader = "import functools, pickle\nload = functools.cache(lambda: pickle.load(open('model.pkl', 'rb')))"
+    script = """
+    import loader
+    predict = cached(lambda n: loader.load().predict())
+    print([raygo.get(predict.remote(n)) for n in range(3)])
+    """
+    write(project.folder, {"loader.py": loader, "model.pkl": "cmodel\nModel\n(tR."})
+    for answer in (1, 20):
+        write(project.folder, {"model.py": f"class Model:\n    def predict(self): return {answer}"})
+        project.run(script)
+        assert project.out == f"{[answer] * 3}\n"
+
+
+def test_the_setup_hook_counts_with_what_it_reads(project):
+    script = """
+    import state
+
+    def hook():
+        state.N = FACTOR * int(open(os.path.join("in", "n")).read())
+
+    raygo.shutdown()
+    raygo.init("local", num_cpus=1, runtime_env={"worker_process_setup_hook": hook})
+    print(raygo.get(cached(lambda: ran("read") or state.N).remote()))
+    """
+    write(project.folder, {"state.py": "N = None"})
+    for factor, n, calls in ((1, 2, ["read"]), (1, 2, []), (1, 3, ["read"]), (5, 3, ["read"])):
+        write(project.folder, {"in/n": str(n)})
+        assert project.run(script.replace("FACTOR", str(factor))) == calls
+        assert project.out == f"{factor * n}\n"
 
 
 def test_tables_of_functions_and_a_filled_global_are_no_overrides(project):

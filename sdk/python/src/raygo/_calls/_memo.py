@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import functools
 import hashlib
 import inspect
 import os
+import pickle
 import re
 import sys
 import types
@@ -28,6 +30,7 @@ _MAX_TEXT = 1000  # characters of a function's name or file; a longer one loses 
 _READS_VARIABLES = ("environ", "getenv", "expandvars")
 _VARIABLE_IN_TEXT = re.compile(r"\$\{?(\w+)")
 _IMPORTS_BY_NAME = ("import_module", "__import__", "resolve_name")
+_FIELDS_OF_JOB = ("pip", "uv", "conda", "preload_modules", "shared_modules", "worker_process_setup_hook")
 _MAX_PATHS = 256  # among a function's settings that workers try
 _MAX_KNOWN = 1024  # definitions in arguments whose digests are kept
 # These variables differ between runs, and describe a job or a machine.
@@ -197,7 +200,10 @@ def _environment(own: Mapping[str, Any]) -> dict[str, Any]:
     """Return what counts of the job's runtime_env and of a function's `own`. Modules and files count by their use."""
     of_job = _runtime_env.current()
     found = {f"env_vars[{name!r}]": value for name, value in _variables(own).items()}
-    fields = {name: of_job[name] for name in ("pip", "uv", "conda") if name in of_job} | dict(own)
+    fields = {name: of_job[name] for name in _FIELDS_OF_JOB if name in of_job}
+    if code := _runtime_env.inherited.get("hook", {}).get("code"):
+        fields["worker_process_setup_hook"] = pickle.loads(base64.b64decode(code))
+    fields |= own
     return found | {f"runtime_env[{name!r}]": value for name, value in fields.items() if name != "env_vars"}
 
 

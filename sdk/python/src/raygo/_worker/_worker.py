@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from raygo._calls import _forks, _job
 from raygo._env import _imports, _parent, _runtime_env, _threads
-from raygo._objects import _session
+from raygo._objects import _cached, _session
 from raygo._objects._futures import FutureSession
 from raygo._platform import _native
 from raygo._protocol import _cbor, _hello, _wire
@@ -373,6 +373,20 @@ def _vanish() -> NoReturn:
     os._exit(1)
 
 
+def _enter_environment(start_file: str, start: dict[str, Any]) -> None:
+    """In a job that caches results, this notes what the preloaded modules and the hook read."""
+    _runtime_env.enter(start)
+    runs_code = start["env"].get("hook") or _runtime_env.current().get("preload_modules")
+    if not runs_code or _cached.WATCH_FILES not in os.environ:
+        _runtime_env.begin_worker(start)
+        return
+    from raygo._worker._cache import _audit  # other workers start faster without it
+
+    _parent.announce(start_file, "")  # it also tells where the job's folder is
+    with _audit.setting_up():
+        _runtime_env.begin_worker(start)
+
+
 def _keep_freed_memory() -> None:
     """Let the next task reuse the memory of the last one's arguments and results, without a fault for each page.
 
@@ -409,7 +423,7 @@ def _set_up(start_file: str, start: dict[str, Any]) -> Worker:
     pid = os.getpid()
     begin_job = _session._begin
     _session.begin_with(lambda: _register(sock, start_file) if os.getpid() == pid else begin_job())
-    _runtime_env.begin_worker(start)
+    _enter_environment(start_file, start)
     _session.begin_with(begin_job)
     del os.environ["RAYGO_WORKER_FD"]
     _keep_freed_memory()

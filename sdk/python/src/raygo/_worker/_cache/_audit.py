@@ -13,6 +13,7 @@ import re
 import shlex
 import sys
 import time
+from collections.abc import Iterator
 from types import FrameType
 from typing import Any
 
@@ -49,6 +50,8 @@ retained: dict[str, Version] = {}
 _unused: dict[Any, dict[str, Version]] = {}
 # The files from which the user's modules have made their globals, as they were then. Beyond MAX_FILES, as above.
 imported: dict[str, Version] = {}
+# The user's classes and functions in the pickles among those files, as in `Use.code`. Up to MAX_FILES.
+retained_code: set[str] = set()
 # Whether a call that has retained a file has used a relative path.
 has_relative = False
 # The files that the process has appended to, up to MAX_FILES.
@@ -75,6 +78,7 @@ class Use:
         self.missing: set[str] = set()  # the files that its commands have named, and have not found or have removed
         # The user's importable classes and functions in the pickles that it has loaded, as "module:name".
         self.code: set[str] = set()
+        self._code_in_files: set[str] = set()  # those that it has not got from raygo
         self.has_relative = False
         self.has_subprocess = False
         # What the command lines of its subprocesses may name, apart from programs. Each may be input or output.
@@ -101,6 +105,11 @@ class Use:
         self.took = time.monotonic() - self._began
         self._note_outputs_of_commands()
 
+    def inputs(self) -> dict[str, Version]:
+        """Return the files that it has only read."""
+        outputs = self.written | self.appended
+        return {path: version for path, version in self.read.items() if path not in outputs}
+
     def note_retained(self, named: set[str]) -> None:
         """Update `retained`. If calls keep many files that their arguments have `named`, each needs only its own."""
         global has_relative
@@ -108,6 +117,8 @@ class Use:
             is_retained = True
             with contextlib.suppress(Exception):  # a thread may be changing a container
                 is_retained = stack.has_retained()
+            if is_retained or stack.importer or stack.caches:
+                self.retain_code()
             if stack.importer and not is_retained:
                 is_retained = not self._note_imported(stack.importer, paths - self._overwritten)
             tables = [retained] if is_retained else [_unused.setdefault(cache, {}) for cache in stack.caches]
@@ -116,6 +127,10 @@ class Use:
                     if len(table) <= MAX_FILES and (path not in named or max(len(table), len(retained)) < _FEW):
                         table.setdefault(path, self.read[path])
                         has_relative |= self.has_relative
+
+    def retain_code(self) -> None:
+        """Have later calls depend on the classes that this one has unpickled, since it may have kept instances."""
+        retained_code.update(itertools.islice(self._code_in_files, max(MAX_FILES + 1 - len(retained_code), 0)))
 
     def _note_imported(self, module: str, paths: set[str]) -> bool:
         """Add files to `imported` if a module has only made globals of them, and their times show any change."""
@@ -149,6 +164,8 @@ class Use:
         if event == "pickle.find_class":
             if args[0] != "__main__" and _is_own_module(args[0]):
                 self.code.add(f"{args[0]}:{args[1]}")
+                if not str(frame.f_globals.get("__name__")).startswith("raygo."):
+                    self._code_in_files.add(f"{args[0]}:{args[1]}")
             return
         if event in _STARTS:
             self.has_subprocess = True
@@ -284,10 +301,17 @@ def _frames_from(frame: FrameType | None) -> list[FrameType]:
     return frames
 
 
-def retain(use: Use, read: dict[str, Version]) -> None:
-    """Have every later call depend on the files that the import of shared modules has read."""
+@contextlib.contextmanager
+def setting_up() -> Iterator[Use]:
+    """Have every later call depend on the modules and files that are loaded before the first, as by a hook."""
     global has_relative, _problem
-    retained.update(read)
+    use, before = Use(), set(sys.modules)
+    use.function = setting_up
+    with use:
+        yield use
+    modules = filter(is_users_file, _search.own_modules(sys.modules.keys() - before).values())
+    retained.update(use.inputs() | {file: _conditions.version(file) for file in modules})
+    use.retain_code()
     has_relative |= use.has_relative
     _problem = use.problem
 

@@ -177,7 +177,7 @@ class Call:
 
     def _opened(self) -> set[Condition]:
         use = self.use
-        wanted = {(CODE, name) for name in use.code}
+        wanted = {(CODE, name) for name in use.code | _audit.retained_code}
         wanted |= {(FILE, path) for path in use.missing}
         wanted |= {(FILE, path) for path in use.written if os.path.isfile(path)}
         wanted |= {(FILE, path) for path, was in use.may_have_read.items() if was == _conditions.version(path)}

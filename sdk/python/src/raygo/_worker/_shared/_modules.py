@@ -26,15 +26,10 @@ def load() -> None:
     global _is_imported
     names = _runtime_env.current()["shared_modules"]
     before, began = set(sys.modules), time.time_ns()
-    use = _audit.Use()
-    use.function = load
-    with use:
+    with _audit.setting_up() as use:
         for name in names:
             importlib.import_module(name)
-    outputs = use.written | use.appended
-    read = {path: version for path, version in use.read.items() if path not in outputs}
-    _audit.retain(use, read)
-    _versions.update(read)
+    _versions.update(use.inputs())
     _listings.update({folder: _names_in(folder) for folder in use.listed})
     _own.update(_search.own_modules(sys.modules.keys() - before))
     for file in _own.values():
