@@ -775,16 +775,16 @@ def test_the_setup_hook_counts_with_what_it_reads(project):
     import state
 
     def hook():
-        state.N = FACTOR * int(open(os.path.join("in", "n")).read())
+        state.N = FACTOR * int(open(os.path.join("in", os.environ["INPUT"])).read())
 
     raygo.shutdown()
     raygo.init("local", num_cpus=1, runtime_env={"worker_process_setup_hook": hook})
     print(raygo.get(cached(lambda: ran("read") or state.N).remote()))
     """
     write(project.folder, {"state.py": "N = None"})
-    for factor, n, calls in ((1, 2, ["read"]), (1, 2, []), (1, 3, ["read"]), (5, 3, ["read"])):
-        write(project.folder, {"in/n": str(n)})
-        assert project.run(script.replace("FACTOR", str(factor))) == calls
+    for factor, file, n, count in ((1, "a", 2, 1), (1, "a", 2, 0), (1, "a", 3, 1), (5, "a", 3, 1), (5, "b", 4, 1)):
+        write(project.folder, {f"in/{file}": str(n)})
+        assert project.run(script.replace("FACTOR", str(factor)), INPUT=file) == ["read"] * count
         assert project.out == f"{factor * n}\n"
 
 

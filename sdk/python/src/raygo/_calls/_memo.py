@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import base64
 import contextlib
 import functools
 import hashlib
 import inspect
 import os
-import pickle
 import re
 import sys
 import types
@@ -22,6 +20,7 @@ from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
 from raygo._env import _edits, _runtime_env, _search
 from raygo._objects import _reducers, _repeatable, _store, _values
+from raygo._objects._cached import UNSTEADY_VARIABLES
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
 from raygo._protocol import _wire
@@ -33,8 +32,6 @@ _IMPORTS_BY_NAME = ("import_module", "__import__", "resolve_name")
 _FIELDS_OF_JOB = ("pip", "uv", "conda", "preload_modules", "shared_modules", "worker_process_setup_hook")
 _MAX_PATHS = 256  # among a function's settings that workers try
 _MAX_KNOWN = 1024  # definitions in arguments whose digests are kept
-# These variables differ between runs, and describe a job or a machine.
-_UNSTEADY = ("RAY_JOB_", "RAYGO_", "RAY_RUNTIME_ENV_", "TMPDIR", "CUDA_VISIBLE_DEVICES", "POOL_WORKER_ID")
 
 # The digests of the values that this process has put.
 _puts: weakref.WeakKeyDictionary[ObjectRef[Any], bytes] = weakref.WeakKeyDictionary()
@@ -152,7 +149,7 @@ def _surroundings(walk: Reach) -> dict[str, Any]:
     if not walk.words.isdisjoint(_READS_VARIABLES):
         spelled = walk.texts.union(*(_VARIABLE_IN_TEXT.findall(text) for text in walk.texts if "$" in text))
         names = sorted(spelled.intersection(os.environ))
-        found |= {f"${name}": os.environ[name] for name in names if not name.startswith(_UNSTEADY)}
+        found |= {f"${name}": os.environ[name] for name in names if not name.startswith(UNSTEADY_VARIABLES)}
     if not walk.words.isdisjoint(("argv", "parse_args", "parse_known_args")):
         found["the command line"] = sys.argv[1:]
     if not walk.words.isdisjoint(("getcwd", "cwd")):
@@ -193,7 +190,7 @@ def _may_differ_in_workers(reached: Iterable[str], own_env: Mapping[str, Any]) -
 
 def _variables(own_env: Mapping[str, Any]) -> dict[str, str]:
     variables = _runtime_env.current().get("env_vars", {}) | own_env.get("env_vars", {})
-    return {name: value for name, value in variables.items() if not name.startswith(_UNSTEADY)}
+    return {name: value for name, value in variables.items() if not name.startswith(UNSTEADY_VARIABLES)}
 
 
 def _environment(own: Mapping[str, Any]) -> dict[str, Any]:
@@ -201,8 +198,8 @@ def _environment(own: Mapping[str, Any]) -> dict[str, Any]:
     of_job = _runtime_env.current()
     found = {f"env_vars[{name!r}]": value for name, value in _variables(own).items()}
     fields = {name: of_job[name] for name in _FIELDS_OF_JOB if name in of_job}
-    if code := _runtime_env.inherited.get("hook", {}).get("code"):
-        fields["worker_process_setup_hook"] = pickle.loads(base64.b64decode(code))
+    if callable(_runtime_env.hook_function):
+        fields["worker_process_setup_hook"] = _runtime_env.hook_function
     fields |= own
     return found | {f"runtime_env[{name!r}]": value for name, value in fields.items() if name != "env_vars"}
 

@@ -20,6 +20,8 @@ _MAX_SCANNED = 100 << 10  # bytes of a pickle
 _UNSTEADY_OPCODES = ("ADDITEMS", "FROZENSET")
 _UNSTEADY_CALLS = ("_make_skeleton_class", "_make_skeleton_enum")
 
+# These variables differ between runs, and describe a job or a machine.
+UNSTEADY_VARIABLES = ("RAY_JOB_", "RAYGO_", "RAY_RUNTIME_ENV_", "TMPDIR", "CUDA_VISIBLE_DEVICES", "POOL_WORKER_ID")
 # A worker with this variable notes the files that any task reads, since a cached call may use what that has loaded.
 WATCH_FILES = "RAYGO_WATCH_FILES"
 # What this process adds to the variables of its tasks. It has WATCH_FILES once a function with a version is defined.

@@ -380,10 +380,10 @@ def _enter_environment(start_file: str, start: dict[str, Any]) -> None:
     if not runs_code or _cached.WATCH_FILES not in os.environ:
         _runtime_env.begin_worker(start)
         return
-    from raygo._worker._cache import _audit  # other workers start faster without it
+    from raygo._worker._cache import _setup  # other workers start faster without it
 
     _parent.announce(start_file, "")  # it also tells where the job's folder is
-    with _audit.setting_up():
+    with _setup.watching():
         _runtime_env.begin_worker(start)
 
 

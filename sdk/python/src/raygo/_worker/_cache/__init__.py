@@ -3,6 +3,7 @@
 _call        confirms a cached result, or describes what a new one depends on
 _audit       learns which files Python opens
 _retained    tells whether a call keeps the content of a file for later ones
+_setup       notes what a worker loads before its first call
 _overrides   finds the settings that the driver has changed in a module
 _folders     describes a folder among the arguments
 _recent      lets quick calls share one look at many files

@@ -13,7 +13,6 @@ import re
 import shlex
 import sys
 import time
-from collections.abc import Iterator
 from types import FrameType
 from typing import Any
 
@@ -301,19 +300,13 @@ def _frames_from(frame: FrameType | None) -> list[FrameType]:
     return frames
 
 
-@contextlib.contextmanager
-def setting_up() -> Iterator[Use]:
-    """Have every later call depend on the modules and files that are loaded before the first, as by a hook."""
+def retain(use: Use) -> None:
+    """Have every later call depend on what a worker's setup has read."""
     global has_relative, _problem
-    use, before = Use(), set(sys.modules)
-    use.function = setting_up
-    with use:
-        yield use
-    modules = filter(is_users_file, _search.own_modules(sys.modules.keys() - before).values())
-    retained.update(use.inputs() | {file: _conditions.version(file) for file in modules})
+    retained.update(use.inputs())
     use.retain_code()
     has_relative |= use.has_relative
-    _problem = use.problem
+    _problem = _problem or use.problem
 
 
 def note_edits(use: Use, reached: list[str], has_called: bool) -> None:

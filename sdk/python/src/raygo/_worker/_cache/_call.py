@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import glob
 import hashlib
 import itertools
 import operator
@@ -19,19 +18,16 @@ from raygo._env import _search
 from raygo._objects import _cached, _session
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
-from raygo._worker._cache import _audit, _conditions, _folders, _overrides
+from raygo._worker._cache import _audit, _conditions, _folders, _overrides, _setup
 from raygo._worker._cache._conditions import (
     CODE,
     FILE,
     IMPORTED,
     MANY,
-    MATCHES,
     MAX_FILES,
-    NAMES,
     PLACE,
     WORKING_DIR,
     Condition,
-    Version,
 )
 from raygo._worker._cache._retained import IMPORTING
 
@@ -58,6 +54,11 @@ class _Function:
         if self._parts and self.modules:
             self.needs_all_modules |= _overrides.any_in(self._parts)
         self._parts = {}
+
+    @functools.cached_property
+    def setup_block(self) -> bytes:
+        """The conditions on what its worker has loaded before the first call."""
+        return _setup.describe(self.modules)
 
 
 _UNCACHED = _Function({})
@@ -143,7 +144,7 @@ class Call:
         markers = {path for path in use.written if _is_marker(path, folder)}
         wanted = self._opened() - {(FILE, path) for path in markers}
         blocks = b"".join(map(_retained_block, range(len(_audit.retained) // MANY)))
-        blocks += _imported_block(len(_audit.imported))
+        blocks += _imported_block(len(_audit.imported)) + function.setup_block
         has_relative = use.has_relative
         settings = [name for name in function.settings if os.path.normpath(os.path.join(folder, name)) not in markers]
         for name in sorted({*named, *returned, *settings}):
@@ -184,7 +185,7 @@ class Call:
         latest = itertools.islice(reversed(_audit.retained.items()), len(_audit.retained) % MANY)
         for path, version in itertools.chain(use.read.items(), latest):
             if path not in use.written:
-                wanted.add(_of_read(path, version, path in use.listed or path in _audit.retained))
+                wanted.add(_conditions.of_read(path, version, path in use.listed or path in _audit.retained))
         return wanted
 
 
@@ -198,28 +199,17 @@ def _modules_block() -> bytes:
     earlier, block = _described
     if len(earlier) != len(modules) or not all(map(operator.is_, earlier, modules.values())):
         wanted = {(FILE, file) for file in _search.own_modules(modules).values()}
-        wanted |= {_of_read(path, version, may_be_listed=False) for path, version in _audit.imported.items()}
+        wanted |= {_conditions.of_read(path, version, may_be_listed=False) for path, version in _audit.imported.items()}
         block = _conditions.encode({condition: _conditions.stamp(*condition) for condition in wanted}, is_shared=True)
         _described = list(modules.values()), block
     return block
-
-
-def _of_read(path: str, version: Version, may_be_listed: bool) -> Condition:
-    now = _conditions.version(path)
-    if now is not None and now != version:
-        raise IncomparableError(f"{path} has changed since its worker has read it")
-    if now is not None or not may_be_listed:
-        return FILE, path
-    if os.path.isdir(path):
-        return NAMES, path
-    return MATCHES if glob.has_magic(path) else FILE, path
 
 
 @functools.cache
 def _retained_block(number: int) -> bytes:
     """Describe MANY retained files once, for all later calls. MAX_FILES bounds the number of blocks."""
     files = itertools.islice(_audit.retained.items(), number * MANY, (number + 1) * MANY)
-    wanted = [_of_read(path, version, may_be_listed=True) for path, version in files]
+    wanted = [_conditions.of_read(path, version, may_be_listed=True) for path, version in files]
     return _conditions.encode({condition: _conditions.stamp(*condition) for condition in wanted}, is_shared=True)
 
 

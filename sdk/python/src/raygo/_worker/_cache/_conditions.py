@@ -31,7 +31,7 @@ _SECONDS_PER_FILE = 5e-5  # Beside a call that has taken so long, a look at a tr
 _IN_JOB = "<job>"  # stands for the job's folder, which has another path in each job and at each peer
 
 FILE, TREE, NAMES, WORKING_DIR, PLACE, CODE = "file", "tree", "names", "cwd", "place", "code"
-MATCHES, UNREAD, UNTOUCHED, IMPORTED = "glob", "unread", "untouched", "imported"
+MATCHES, UNREAD, UNTOUCHED, IMPORTED, VARIABLE = "glob", "unread", "untouched", "imported", "variable"
 
 Condition = tuple[str, str]
 Version = tuple[int, ...] | None
@@ -201,6 +201,7 @@ _STAMPS: dict[str, Callable[[str], object]] = {
     WORKING_DIR: lambda _name: _portable(os.getcwd()),
     PLACE: lambda _name: job_folder(),
     CODE: _of_code,
+    VARIABLE: os.getenv,
     IMPORTED: lambda path: _of_imported(path, version(path)),
 }
 
@@ -217,6 +218,18 @@ def stamp(kind: str, name: str) -> str:
 def _stamp_of_settled(path: str, _version: Version) -> str:
     """Each call of a worker may depend on the same files."""
     return _short(_of_file(path))
+
+
+def of_read(path: str, read: Version, may_be_listed: bool) -> Condition:
+    """Return the condition for a path that was read. Raises IncomparableError if it has changed since."""
+    now = version(path)
+    if now is not None and now != read:
+        raise IncomparableError(f"{path} has changed since its worker has read it")
+    if now is not None or not may_be_listed:
+        return FILE, path
+    if os.path.isdir(path):
+        return NAMES, path
+    return MATCHES if glob.has_magic(path) else FILE, path
 
 
 def stamp_of_imported(path: str, read: Version) -> str:

@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterator
 
 from raygo._env import _runtime_env, _search
-from raygo._worker._cache import _audit, _conditions
+from raygo._worker._cache import _audit, _conditions, _setup
 
 # The user's modules that the import has brought, with their files, and what it has read, as it was then.
 _own: dict[str, str] = {}
@@ -26,7 +26,7 @@ def load() -> None:
     global _is_imported
     names = _runtime_env.current()["shared_modules"]
     before, began = set(sys.modules), time.time_ns()
-    with _audit.setting_up() as use:
+    with _setup.watching() as use:
         for name in names:
             importlib.import_module(name)
     _versions.update(use.inputs())

@@ -1,0 +1,63 @@
+"""Notes what the user's code loads before a worker's first call: a hook, and preloaded and shared modules."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import sys
+from collections.abc import Container, Iterator
+from types import FrameType
+from typing import Any
+
+from raygo._calls import _own_code
+from raygo._env import _runtime_env, _search
+from raygo._objects._cached import UNSTEADY_VARIABLES
+from raygo._worker._cache import _audit, _conditions
+from raygo._worker._cache._conditions import MAX_FILES, VARIABLE, Version
+
+# The files of the modules that it has imported, as they were then, and the variables that it has read.
+_modules: dict[str, Version] = {}
+_variables: set[str] = set()
+
+
+@contextlib.contextmanager
+def watching() -> Iterator[_audit.Use]:
+    """Have every later call depend on what is loaded meanwhile."""
+    use, before = _audit.Use(), set(sys.modules)
+    use.function = watching
+    with use, _noting_variables():
+        yield use
+    files = filter(_audit.is_users_file, _search.own_modules(sys.modules.keys() - before).values())
+    _modules.update({file: _conditions.version(file) for file in files})
+    _audit.retain(use)
+
+
+def describe(in_key: Container[str]) -> bytes:
+    """Return the conditions for one function. Of the modules `in_key`, only what the function reaches need count."""
+    has_named_hook = "name" in _runtime_env.inherited.get("hook", {})  # The key does not have its code.
+    files = {file: version for file, version in _modules.items() if has_named_hook or file not in in_key}
+    wanted = [_conditions.of_read(file, version, may_be_listed=False) for file, version in files.items()]
+    wanted += [(VARIABLE, name) for name in _variables]
+    return _conditions.encode({condition: _conditions.stamp(*condition) for condition in wanted}, is_shared=True)
+
+
+@contextlib.contextmanager
+def _noting_variables() -> Iterator[None]:
+    """Python has no audit event for this."""
+    mapping: Any = type(os.environ)
+    read = mapping.__getitem__
+
+    def noting(environ: Any, name: Any) -> Any:
+        frame: FrameType | None = sys._getframe(1)
+        while frame and frame.f_globals.get("__name__") in ("os", "posixpath", "collections.abc"):
+            frame = frame.f_back
+        is_users = frame and _own_code.is_own(frame.f_globals.get("__name__"))
+        if is_users and type(name) is str and not name.startswith(UNSTEADY_VARIABLES) and len(_variables) < MAX_FILES:
+            _variables.add(name)
+        return read(environ, name)
+
+    mapping.__getitem__ = noting
+    try:
+        yield
+    finally:
+        mapping.__getitem__ = read
