@@ -687,7 +687,7 @@ def test_a_cached_instance_has_the_classes_of_this_run_in_other_processes(projec
     @dataclasses.dataclass
     class Order:
         status: Status = Status.OPEN
-        table = np.ones(3000)
+        dice = np.random.default_rng(1)
 
     @raygo.remote(num_cpus=0)
     class Store:
@@ -711,7 +711,7 @@ def test_a_cached_instance_has_the_classes_of_this_run_in_other_processes(projec
 def test_the_classes_of_a_sweep_stay_apart_in_cached_results(project):
     script = """
     def make(k):
-        weights = np.full(3000, k) if k > 2 else [k]
+        weights = np.array([k], object) if k > 2 else [k]
 
         class Model:
             def predict(self):
@@ -748,7 +748,7 @@ def test_a_result_is_not_cached_if_a_later_run_could_not_find_its_class(project)
 
         print(isinstance(raygo.get(cached(lambda: Model()).remote()), Model))
 
-    main(np.ones(3000))
+    main(np.random.default_rng(1))
     """
     for _ in range(2):
         project.run(script)

@@ -9,6 +9,8 @@ from __future__ import annotations
 import enum
 import inspect
 import itertools
+import weakref
+import zlib
 from types import BuiltinFunctionType, EllipsisType, FunctionType, ModuleType, NoneType
 from typing import Any
 
@@ -16,8 +18,11 @@ ABOUT = "raygo.about"  # the key under which the pickle of a class has its descr
 # Whether this process has to do with cached results. Only then do its pickles have the marks of their classes.
 are_needed = False
 
+# The marks of classes, the latest last. Those of a copy come from the process that has defined the class.
+known: weakref.WeakKeyDictionary[type, str] = weakref.WeakKeyDictionary()
+
 _INEXACT = "?"
-_MAX_PARTS, _MAX_BYTES = 5000, 4096
+_MAX_PARTS, _MAX_BYTES = 5000, 16 << 20
 _DESCRIPTORS = ("member_descriptor", "getset_descriptor", "_tuplegetter", "_abc_data")
 _HAVE_FULL_REPR = ("datetime", "decimal", "fractions", "pathlib", "re")  # modules
 _WRAPPED = ("__func__", "fget", "func", "__wrapped__")  # the attributes in which a method's wrapper has it
@@ -35,7 +40,13 @@ def fields(cls: Any) -> list[str]:
 
 
 def of(cls: type) -> str:
-    """Return the marks of a class. See `are_exact`."""
+    """Return the marks of a class, as it was when they were first needed. See `are_exact`."""
+    if cls not in known:
+        known[cls] = _computed(cls)
+    return known[cls]
+
+
+def _computed(cls: type) -> str:
     import hashlib  # workers start faster without it
 
     sketch = _Sketch(cls.__module__)
@@ -80,7 +91,10 @@ class _Sketch:
         kind = type(value)
         if len(self.parts) > _MAX_PARTS or (kind in (str, bytes) and len(value) > _MAX_BYTES):
             self.is_whole = False
-        elif kind in (NoneType, EllipsisType, bool, int, float, complex, str, bytes, range):
+        elif kind in (str, bytes):
+            data = value if kind is bytes else value.encode(errors="surrogatepass")
+            self.parts.append((kind.__name__, zlib.crc32(data), zlib.adler32(data)))
+        elif kind in (NoneType, EllipsisType, bool, int, float, complex, range):
             self.parts.append(value)
         elif issubclass(kind, type):
             self.parts.append((value.__module__, value.__name__))

@@ -43,8 +43,9 @@ def find(about: About) -> Any:
     at_path = [cls for cls in at_path if _fits(cls, path, about)]
     others = [cls for cls in (*_reducers.sent(), *_reducers.copies()) if _fits(cls, path, about)]
     if "<locals>" in path or path != about.name:  # One function or call may have made many classes.
-        same = [cls for cls in others if _marks.of(cls) == about.marks]
-        return same[0] if len(same) == 1 and _marks.are_exact(about.marks) else None
+        equal = {cls for cls in others if _marks.of(cls) == about.marks and _marks.are_exact(about.marks)}
+        # They all behave alike, and the program most likely means the latest.
+        return next((cls for cls in reversed(list(_marks.known)) if cls in equal), None)
     # A loop may have defined it several times. And a class stays the same if it counts its instances.
     same = [cls for cls in (*at_path, *others) if about.marks in ("", _marks.of(cls))]
     return next(iter(same + [cls for cls in at_path if not is_from_cache(cls)]), None)

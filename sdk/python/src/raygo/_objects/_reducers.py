@@ -167,12 +167,11 @@ def by_value(cls: type, reduced: Any) -> Any:
     if vars(cls).get("__slots__") and make.__name__ == "_make_skeleton_class":
         # Otherwise the copy's instances have a dict, and the class itself cannot take them back.
         args = (*args[:3], {**args[3], "__slots__": vars(cls)["__slots__"]}, *args[4:])
-    name = full_name(cls)
+    name, marks = full_name(cls), _marks.of(cls) if _marks.are_needed else _marks.known.get(cls, "")
     if make.__name__.startswith("_make_skeleton_"):
         # Both ignore their last argument, which `_namesakes` reads.
-        marks = _marks.of(cls) if _marks.are_needed else ""
         args = (*args[:-1], {_marks.ABOUT: (cls.__module__, name, _marks.fields(cls), marks)})
-    return make, args, (reduced[5], reduced[2], name, from_cache.get(cls)), None, None, _set_class
+    return make, args, (reduced[5], reduced[2], name, marks, from_cache.get(cls)), None, None, _set_class
 
 
 def full_name(cls: type) -> str:
@@ -250,7 +249,10 @@ def members_in(state: Any) -> dict[str, Any]:
 
 def _set_class(cls: type, how: tuple[Any, ...]) -> None:
     if cls not in _sent:
-        _full_names[cls], lookup = how[2:] or (cls.__qualname__, None)  # Releases before 0.7.0 do not say these.
+        # Releases before 0.7.0 do not say these.
+        _full_names[cls], marks, lookup = how[2:] or (cls.__qualname__, "", None)
+        if marks:
+            _marks.known[cls] = marks
         if lookup:
             from_cache[cls] = lookup
         _copies.add(cls)
