@@ -24,7 +24,7 @@ from raygo._calls import _own_code, _top_level
 from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import ABSENT
 from raygo._env import _search
-from raygo._objects import _annotations, _reducers, _values
+from raygo._objects import _annotations, _marks, _reducers, _values
 from raygo._objects._refs import ObjectRef
 from raygo._protocol import _wire
 
@@ -233,6 +233,24 @@ class Reach(Walk):
 class _WithoutSetup(Reach):
     def _setup(self, module: str) -> None:
         """The top levels of modules do not count."""
+
+
+class ScriptOnly(_WithoutSetup):
+    """A walk that stays in the script, and in the module of its root. The definitions of others count by name."""
+
+    def _is_followed(self, module: object) -> bool:
+        return module in ("__main__", getattr(self._root, "__module__", None))
+
+    def _import(self, statement: _own_code.Import, package: str | None) -> None:
+        """Other modules do not count."""
+
+
+def marks_of(cls: type) -> str:
+    """Compute the `_marks` of a class."""
+    try:
+        return hashlib.sha256(ScriptOnly(lambda _ref: None, cls).whole(cls)).hexdigest()[:24]
+    except IncomparableError:
+        return _marks.UNKNOWN
 
 
 class CodeOnly(_WithoutSetup):

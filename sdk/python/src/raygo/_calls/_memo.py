@@ -197,10 +197,7 @@ def _environment(own: Mapping[str, Any]) -> dict[str, Any]:
     """Return what counts of the job's runtime_env and of a function's `own`. Modules and files count by their use."""
     of_job = _runtime_env.current()
     found = {f"env_vars[{name!r}]": value for name, value in _variables(own).items()}
-    fields = {name: of_job[name] for name in _FIELDS_OF_JOB if name in of_job}
-    if callable(_runtime_env.hook_function):
-        fields["worker_process_setup_hook"] = _runtime_env.hook_function
-    fields |= own
+    fields = {name: of_job[name] for name in _FIELDS_OF_JOB if name in of_job} | dict(own)
     return found | {f"runtime_env[{name!r}]": value for name, value in fields.items() if name != "env_vars"}
 
 

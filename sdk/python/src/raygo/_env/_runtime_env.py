@@ -48,8 +48,6 @@ _OPTIONS = {"pip": "pip_install_options", "uv": "uv_pip_install_options"}
 # The PythonEnv of this process: the job's in a driver, its tasks' in a worker. "given" in it is
 # the runtime_env as the user wrote it.
 inherited: dict[str, Any] = {}
-# Its worker_process_setup_hook, if that is a function. Unpickling it once more would reset the classes that it uses.
-hook_function: Any = None
 # In a driver: what working_dir and py_modules named at `init`, with absolute paths.
 originals: dict[str, list[Any]] = {}
 
@@ -90,9 +88,8 @@ def current() -> dict[str, Any]:
 
 def begin_job(env: Mapping[str, Any] | None) -> None:
     """Makes env what the driver's calls inherit. Its files travel in the job's bundle."""
-    global inherited, hook_function
+    global inherited
     env = checked(env)
-    hook_function = env.get("worker_process_setup_hook")
     inherited = _merged({}, env)
     originals["working_dir"] = [_absolute(env["working_dir"])] if "working_dir" in env else []
     originals["py_modules"] = [_absolute(module) for module in env.get("py_modules", ())]
@@ -123,7 +120,6 @@ def enter(start: Mapping[str, Any]) -> None:
 
 def begin_worker(start: dict[str, Any]) -> None:
     """Enters the PythonEnv of a worker, and runs its preload_modules and its worker_process_setup_hook."""
-    global hook_function
     enter(start)
     for module in current().get("preload_modules", ()):
         try:
@@ -136,8 +132,7 @@ def begin_worker(start: dict[str, Any]) -> None:
         import pkgutil
 
         try:
-            hook_function = None if "name" in hook else pickle.loads(base64.b64decode(hook["code"]))
-            (pkgutil.resolve_name(hook["name"]) if "name" in hook else hook_function)()
+            (pkgutil.resolve_name(hook["name"]) if "name" in hook else pickle.loads(base64.b64decode(hook["code"])))()
         except Exception as error:
             import traceback
 
@@ -151,9 +146,8 @@ def extend(env: Mapping[str, Any] | None, folder: str) -> Callable[[Session], No
 
     Returns the function that adds the files, for which it needs the peer.
     """
-    global inherited, hook_function
+    global inherited
     env = checked(env)
-    hook_function = env.get("worker_process_setup_hook", hook_function)
     if "working_dir" in env and os.path.realpath(env["working_dir"]) == folder:
         del env["working_dir"]
     setup, changes = _changed(env)

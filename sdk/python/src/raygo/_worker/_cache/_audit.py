@@ -109,6 +109,11 @@ class Use:
         outputs = self.written | self.appended
         return {path: version for path, version in self.read.items() if path not in outputs}
 
+    def last_read(self) -> dict[str, Version]:
+        """Return those too that it has made and then read, as after a download."""
+        outputs = self._overwritten | self.appended
+        return {path: version for path, version in self.read.items() if path not in outputs}
+
     def note_retained(self, named: set[str]) -> None:
         """Update `retained`. If calls keep many files that their arguments have `named`, each needs only its own."""
         global has_relative
@@ -303,7 +308,7 @@ def _frames_from(frame: FrameType | None) -> list[FrameType]:
 def retain(use: Use) -> None:
     """Have every later call depend on what a worker's setup has read."""
     global has_relative, _problem
-    retained.update(use.inputs())
+    retained.update(use.last_read())
     use.retain_code()
     has_relative |= use.has_relative
     _problem = _problem or use.problem

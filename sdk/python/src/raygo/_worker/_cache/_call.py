@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 from raygo._calls import _paths
 from raygo._calls._fingerprint import IncomparableError
 from raygo._env import _search
-from raygo._objects import _cached, _session
+from raygo._objects import _session
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
 from raygo._worker._cache import _audit, _conditions, _folders, _overrides, _setup
@@ -54,11 +54,6 @@ class _Function:
         if self._parts and self.modules:
             self.needs_all_modules |= _overrides.any_in(self._parts)
         self._parts = {}
-
-    @functools.cached_property
-    def setup_block(self) -> bytes:
-        """The conditions on what its worker has loaded before the first call."""
-        return _setup.describe(self.modules)
 
 
 _UNCACHED = _Function({})
@@ -99,7 +94,6 @@ class Call:
         """Call a function, give its result to `finish`, and note what it has used."""
         use, is_cached = self.use, self._function is not _UNCACHED
         self._function.note_loaded()
-        _cached.unmatchable.clear()
         use.function = function
         named = _named_in([*args, *kwargs.values()]) if is_cached else {}
         session = _session.current()
@@ -134,17 +128,12 @@ class Call:
         use, function = self.use, self._function
         if use.problem:
             raise IncomparableError(use.problem)
-        if _cached.unmatchable:
-            raise IncomparableError(
-                f"its result has a {_cached.unmatchable[0]}, whose class a function has defined with large or opaque "
-                "values: define that class at the top level"
-            )
         returned = _named_in([result])
         is_one_path = isinstance(result, (str, os.PathLike))
         markers = {path for path in use.written if _is_marker(path, folder)}
         wanted = self._opened() - {(FILE, path) for path in markers}
         blocks = b"".join(map(_retained_block, range(len(_audit.retained) // MANY)))
-        blocks += _imported_block(len(_audit.imported)) + function.setup_block
+        blocks += _imported_block(len(_audit.imported)) + _setup.describe()
         has_relative = use.has_relative
         settings = [name for name in function.settings if os.path.normpath(os.path.join(folder, name)) not in markers]
         for name in sorted({*named, *returned, *settings}):

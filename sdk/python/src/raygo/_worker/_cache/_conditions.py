@@ -15,6 +15,7 @@ import stat
 import time
 import zlib
 from collections.abc import Callable, Container, Iterable, Iterator
+from types import SimpleNamespace
 
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
@@ -31,12 +32,15 @@ _SECONDS_PER_FILE = 5e-5  # Beside a call that has taken so long, a look at a tr
 _IN_JOB = "<job>"  # stands for the job's folder, which has another path in each job and at each peer
 
 FILE, TREE, NAMES, WORKING_DIR, PLACE, CODE = "file", "tree", "names", "cwd", "place", "code"
-MATCHES, UNREAD, UNTOUCHED, IMPORTED, VARIABLE = "glob", "unread", "untouched", "imported", "variable"
+MATCHES, UNREAD, UNTOUCHED = "glob", "unread", "untouched"
+IMPORTED, VARIABLE, HOOK = "imported", "variable", "hook"
 
 Condition = tuple[str, str]
 Version = tuple[int, ...] | None
 
 recent = Recent()
+# This worker's environment and the digest of its hook, before the user's code has changed them: see `_setup`.
+before_setup = SimpleNamespace(variables={}, hook=b"")
 
 
 @functools.lru_cache(MAX_FILES)
@@ -201,7 +205,8 @@ _STAMPS: dict[str, Callable[[str], object]] = {
     WORKING_DIR: lambda _name: _portable(os.getcwd()),
     PLACE: lambda _name: job_folder(),
     CODE: _of_code,
-    VARIABLE: os.getenv,
+    VARIABLE: lambda name: (before_setup.variables or os.environ).get(name),
+    HOOK: lambda _name: before_setup.hook,
     IMPORTED: lambda path: _of_imported(path, version(path)),
 }
 

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
+import functools
 import os
+import pickle
 import sys
-from collections.abc import Container, Iterator
+from collections.abc import Iterator
 from types import FrameType
 from typing import Any
 
 from raygo._calls import _own_code
+from raygo._calls._definitions import ScriptOnly
 from raygo._env import _runtime_env, _search
 from raygo._objects._cached import UNSTEADY_VARIABLES
 from raygo._worker._cache import _audit, _conditions
-from raygo._worker._cache._conditions import MAX_FILES, VARIABLE, Version
+from raygo._worker._cache._conditions import HOOK, MAX_FILES, VARIABLE, Version
 
 # The files of the modules that it has imported, as they were then, and the variables that it has read.
 _modules: dict[str, Version] = {}
@@ -25,18 +29,32 @@ def watching() -> Iterator[_audit.Use]:
     """Have every later call depend on what is loaded meanwhile."""
     use, before = _audit.Use(), set(sys.modules)
     use.function = watching
+    _conditions.before_setup.variables = _conditions.before_setup.variables or dict(os.environ)
     with use, _noting_variables():
+        _note_hook(use)
         yield use
+    describe.cache_clear()
     files = filter(_audit.is_users_file, _search.own_modules(sys.modules.keys() - before).values())
     _modules.update({file: _conditions.version(file) for file in files})
     _audit.retain(use)
 
 
-def describe(in_key: Container[str]) -> bytes:
-    """Return the conditions for one function. Of the modules `in_key`, only what the function reaches need count."""
-    has_named_hook = "name" in _runtime_env.inherited.get("hook", {})  # The key does not have its code.
-    files = {file: version for file, version in _modules.items() if has_named_hook or file not in in_key}
-    wanted = [_conditions.of_read(file, version, may_be_listed=False) for file, version in files.items()]
+def _note_hook(use: _audit.Use) -> None:
+    """Hash a hook of the script as it is before it runs. The key has only its name."""
+    code = _runtime_env.inherited.get("hook", {}).get("code")
+    if code and not _conditions.before_setup.hook:
+        try:
+            hook = pickle.loads(base64.b64decode(code))
+            _conditions.before_setup.hook = ScriptOnly(lambda _ref: None).whole(hook)
+        except Exception as error:  # If it cannot be loaded, the worker says so next.
+            use.problem = f"the setup hook cannot be compared: {error}"
+
+
+@functools.cache
+def describe() -> bytes:
+    """Return the conditions that all calls of this worker have."""
+    wanted = [_conditions.of_read(file, version, may_be_listed=False) for file, version in _modules.items()]
+    wanted += [(HOOK, "the setup hook")] if _conditions.before_setup.hook else []
     wanted += [(VARIABLE, name) for name in _variables]
     return _conditions.encode({condition: _conditions.stamp(*condition) for condition in wanted}, is_shared=True)
 
