@@ -710,6 +710,8 @@ def test_a_cached_instance_has_the_classes_of_this_run_in_other_processes(projec
 
 def test_the_classes_of_a_sweep_stay_apart_in_cached_results(project):
     script = """
+    import gc
+
     def make(k):
         weights = np.array([k], object) if k > 2 else [k]
 
@@ -730,6 +732,7 @@ def test_the_classes_of_a_sweep_stay_apart_in_cached_results(project):
             size = k
 
         refs.append(cached(lambda *classes: [cls() for cls in classes]).remote(Model, Plain))
+    gc.collect()
     print([(a.predict(), b.size) for a, b in raygo.get(refs)], end=" ")
     print(*(raygo.get(cached(lambda k: make(k)()).remote(k)).predict() for k in (7, 8)))
     print(isinstance(raygo.get(refs[1])[0], Model))
@@ -739,7 +742,7 @@ def test_the_classes_of_a_sweep_stay_apart_in_cached_results(project):
         assert project.out == "[(1, 1), (2, 2)] 7 8\nTrue\n"
 
 
-def test_a_result_is_not_cached_if_a_later_run_could_not_find_its_class(project):
+def test_a_class_that_a_function_defines_is_found_by_what_it_has_captured(project):
     script = """
     def main(weights):
         class Model:
@@ -753,7 +756,7 @@ def test_a_result_is_not_cached_if_a_later_run_could_not_find_its_class(project)
     for _ in range(2):
         project.run(script)
         assert project.out == "True\n"
-        assert "define that class at the top level" in project.err
+    assert "reused 1 call" in project.err
 
 
 def test_the_class_of_a_model_that_a_worker_keeps_counts_for_later_calls(project):

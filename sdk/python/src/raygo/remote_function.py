@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Generic, NoReturn, ParamSpec, TypeVar, ov
 from raygo._calls import _call, _groups, _options
 from raygo._calls._source import Source
 from raygo._env import _edits, _late, _runtime_env, _threads
-from raygo._objects import _cached, _session, _values
+from raygo._objects import _cached, _marks, _session, _values
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
@@ -44,7 +44,8 @@ class RemoteFunction(Generic[Handle]):
         # A memoized call is known by the bytes of its arguments, so those must not depend on earlier calls.
         self._cutter = None if options.get("memoize") else source.cutter
         if isinstance(options.get("memoize"), str):
-            _cached.begin()
+            _cached.variables[_cached.WATCH_FILES] = "1"
+            _marks.compute = _marks_of
         # The arguments and the result of the last call of `options` that could be cached.
         self._variant: tuple[object, RemoteFunction[Any]] | None = None
         # The peer knows the function with its options by a number: see `_call.define`. This caches the session's
@@ -252,3 +253,9 @@ def remote(function: Any = None, /, **options: Any) -> Any:
     if not callable(function) or isinstance(function, RemoteFunction):
         raise TypeError(f"remote() takes a plain function or a class, or options as keywords; got {function!r}")
     return RemoteFunction(Source(function), options)
+
+
+def _marks_of(cls: type) -> str:
+    from raygo._calls._definitions import marks_of  # programs without a cache start faster without it
+
+    return marks_of(cls)

@@ -25,19 +25,7 @@ UNSTEADY_VARIABLES = ("RAY_JOB_", "RAYGO_", "RAY_RUNTIME_ENV_", "TMPDIR", "CUDA_
 # A worker with this variable notes the files that any task reads, since a cached call may use what that has loaded.
 WATCH_FILES = "RAYGO_WATCH_FILES"
 # What this process adds to the variables of its tasks. It has WATCH_FILES once a function with a version is defined.
-variables: dict[str, str] = {}
-# The name of a caller's class that `encode` has met and that no later run could find. Its reader empties this.
-unmatchable: list[str] = []
-
-
-def begin() -> None:
-    """Note that this process's program has a function with a version."""
-    variables[WATCH_FILES] = "1"
-    _marks.are_needed = True
-
-
-if WATCH_FILES in os.environ:
-    begin()
+variables = {WATCH_FILES: "1"} if WATCH_FILES in os.environ else {}
 
 
 def is_of_script(cls: type) -> bool:
@@ -48,9 +36,6 @@ def is_of_script(cls: type) -> bool:
 class _Pickler(_values.Pickler):
     def reducer_override(self, value: Any) -> Any:
         if isinstance(value, type) and is_of_script(value) and value not in _reducers.from_cache:
-            is_local = "<locals>" in _reducers.full_name(value)
-            if is_local and not _marks.are_exact(_marks.of(value)) and value in _reducers.copies():
-                unmatchable[:] = [value.__name__]
             definition, refs = _values.pickled(value)
             if not refs:
                 return find_class, (
@@ -66,7 +51,6 @@ def encode(value: Any) -> _values.Encoded:
     """Encode a value as `_values.encode` does."""
     if _values.is_plain(value):
         return _values.encode(value)
-    _marks.are_needed = True
     file = io.BytesIO()
     buffers: list[pickle.PickleBuffer] = []
     refs = _values.dump(_Pickler(file, 5, buffers.append), value)

@@ -43,7 +43,7 @@ def find(about: About) -> Any:
     at_path = [cls for cls in at_path if _fits(cls, path, about)]
     others = [cls for cls in (*_reducers.sent(), *_reducers.copies()) if _fits(cls, path, about)]
     if "<locals>" in path or path != about.name:  # One function or call may have made many classes.
-        equal = {cls for cls in others if _marks.of(cls) == about.marks and _marks.are_exact(about.marks)}
+        equal = {cls for cls in others if _marks.of(cls) == about.marks and about.marks not in ("", _marks.UNKNOWN)}
         # They all behave alike, and the program most likely means the latest.
         return next((cls for cls in reversed(list(_marks.known)) if cls in equal), None)
     # A loop may have defined it several times. And a class stays the same if it counts its instances.
@@ -74,7 +74,6 @@ def is_from_cache(cls: Any) -> bool:
 @functools.cache
 def watch_arrivals() -> None:
     """Have cloudpickle ask `_arrive` for each class. Processes without cached classes leave it as it is."""
-    _marks.are_needed = True
     module = cloudpickle.cloudpickle
     module._make_skeleton_class = _watched(module._make_skeleton_class)
     module._make_skeleton_enum = _watched(module._make_skeleton_enum)
@@ -90,7 +89,8 @@ def _arrive(make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         return make(*args)
     found, loading = find(About(*about[_marks.ABOUT])) if about else None, _loading.get()
     if loading and found is not None and not (is_from_cache(found) and "<locals>" in _reducers.full_name(found)):
-        loading.enter_context(_reducers.sparing([found]))
+        if found not in _reducers.copies():  # A copy takes the attributes that come with an instance, as ever.
+            loading.enter_context(_reducers.sparing([found]))
         return found
     if loading:
         cls = make(*args)

@@ -167,7 +167,7 @@ def by_value(cls: type, reduced: Any) -> Any:
     if vars(cls).get("__slots__") and make.__name__ == "_make_skeleton_class":
         # Otherwise the copy's instances have a dict, and the class itself cannot take them back.
         args = (*args[:3], {**args[3], "__slots__": vars(cls)["__slots__"]}, *args[4:])
-    name, marks = full_name(cls), _marks.of(cls) if _marks.are_needed else _marks.known.get(cls, "")
+    name, marks = full_name(cls), _marks.of(cls)
     if make.__name__.startswith("_make_skeleton_"):
         # Both ignore their last argument, which `_namesakes` reads.
         args = (*args[:-1], {_marks.ABOUT: (cls.__module__, name, _marks.fields(cls), marks)})
