@@ -791,6 +791,24 @@ def test_the_setup_hook_counts_with_what_it_reads(project):
         assert project.out == f"{factor * n}\n"
 
 
+def test_a_file_counts_that_a_setting_of_the_hook_names(project):
+    script = """
+    import ctypes, state
+    TABLE = "table.txt"
+
+    def hook():
+        state.N = int(os.read(ctypes.CDLL(None).open(TABLE.encode(), os.O_RDONLY), 9))
+
+    raygo.shutdown()
+    raygo.init("local", num_cpus=1, runtime_env={"worker_process_setup_hook": hook})
+    print(raygo.get(cached(lambda: state.N).remote()))
+    """
+    for n in (2, 30):
+        write(project.folder, {"state.py": "N = None", "table.txt": str(n)})
+        project.run(script)
+        assert project.out == f"{n}\n"
+
+
 def test_tables_of_functions_and_a_filled_global_are_no_overrides(project):
     helper = "UP = {1: lambda: 1}\nDOWN = {1: lambda: -1}\nSEEN = {}\nUNUSED = "
     script = """

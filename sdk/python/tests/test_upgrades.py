@@ -254,6 +254,31 @@ def test_a_class_that_has_come_in_a_cached_result_follows_an_edit():
     assert outputs == ["(1, 2)\n", "(2, 4)\n"]
 
 
+def test_reading_an_old_cached_result_does_not_undo_an_upgrade():
+    script = """
+    class Plan:
+        def fee(self):
+            return FEE
+
+    @raygo.remote(checkpoint=True, name="shop", lifetime="detached", get_if_exists=True)
+    class Shop:
+        def __init__(self):
+            self.ref = make.remote()
+
+        def fee(self):
+            raygo.get(self.ref)
+            return Plan().fee()
+
+    make = raygo.remote(memoize="v1")(lambda: Plan())
+    raygo.init(namespace="shop")
+    shop = Shop.remote()
+    print(raygo.get((raygo.upgrade(shop, Shop) if FEE == 2 else shop).fee.remote()))
+    """
+    with Cluster() as cluster:
+        peer = cluster.add()
+        assert [peer.drive(cluster.shared, script.replace("FEE", fee)).stdout for fee in "12"] == ["1\n", "2\n"]
+
+
 def test_a_passed_object_whose_closure_has_changed_is_refused():
     script = """
     def counter(n=0):

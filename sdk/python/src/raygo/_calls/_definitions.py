@@ -241,6 +241,11 @@ class ScriptOnly(_WithoutSetup):
     def _is_followed(self, module: object) -> bool:
         return module in ("__main__", getattr(self._root, "__module__", None))
 
+    def _of_class(self, cls: type) -> bytes:
+        if "<locals>" in cls.__qualname__ and _own_code.is_own(cls.__module__):  # Its name may stand for many.
+            return self._add(f"{cls.__module__}.{cls.__qualname__}", lambda: self._class(cls))
+        return super()._of_class(cls)
+
     def _import(self, statement: _own_code.Import, package: str | None) -> None:
         """Other modules do not count."""
 

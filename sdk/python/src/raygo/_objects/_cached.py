@@ -36,6 +36,8 @@ def is_of_script(cls: type) -> bool:
 class _Pickler(_values.Pickler):
     def reducer_override(self, value: Any) -> Any:
         if isinstance(value, type) and is_of_script(value) and value not in _reducers.from_cache:
+            if not _marks.of(value) and value not in _reducers.copies():  # The task has made it.
+                _marks.known[value] = _marks.UNKNOWN
             definition, refs = _values.pickled(value)
             if not refs:
                 return find_class, (

@@ -43,12 +43,18 @@ def find(about: About) -> Any:
     at_path = [cls for cls in at_path if _fits(cls, path, about)]
     others = [cls for cls in (*_reducers.sent(), *_reducers.copies()) if _fits(cls, path, about)]
     if "<locals>" in path or path != about.name:  # One function or call may have made many classes.
-        equal = {cls for cls in others if _marks.of(cls) == about.marks and about.marks not in ("", _marks.UNKNOWN)}
+        if not about.marks:  # It was sent before any function had a version.
+            return others[0] if len(others) == 1 and not is_from_cache(others[0]) else None
+        equal = {cls for cls in others if _marks.of(cls) == about.marks != _marks.UNKNOWN}
         # They all behave alike, and the program most likely means the latest.
         return next((cls for cls in reversed(list(_marks.known)) if cls in equal), None)
-    # A loop may have defined it several times. And a class stays the same if it counts its instances.
+    # A loop may have defined it several times. But a driver keeps those, so its class has only changed an attribute.
     same = [cls for cls in (*at_path, *others) if about.marks in ("", _marks.of(cls))]
-    return next(iter(same + [cls for cls in at_path if not is_from_cache(cls)]), None)
+    return next(iter(same + [cls for cls in at_path if not _is_marked_copy(cls)]), None)
+
+
+def _is_marked_copy(cls: type) -> bool:
+    return is_from_cache(cls) or (bool(_marks.known.get(cls)) and cls in _reducers.copies())
 
 
 def _fits(cls: Any, path: str, about: About) -> bool:
@@ -84,12 +90,15 @@ def _watched(make: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _arrive(make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-    tracking_id, about = args[-2:]  # see `_reducers.by_value`
+    tracking_id, extra = args[-2:]  # see `_reducers.by_value`
     if tracking_id in cloudpickle.cloudpickle._DYNAMIC_CLASS_TRACKER_BY_ID:
         return make(*args)
-    found, loading = find(About(*about[_marks.ABOUT])) if about else None, _loading.get()
+    about = About(*extra[_marks.ABOUT]) if extra else None
+    found, loading = find(about) if about else None, _loading.get()
     if loading and found is not None and not (is_from_cache(found) and "<locals>" in _reducers.full_name(found)):
-        if found not in _reducers.copies():  # A copy takes the attributes that come with an instance, as ever.
+        # A copy takes the attributes that come with an instance, as ever, unless it may have newer code.
+        is_same_code = about is not None and about.marks not in ("", _marks.UNKNOWN) and about.marks == _marks.of(found)
+        if not is_same_code or found not in _reducers.copies():
             loading.enter_context(_reducers.sparing([found]))
         return found
     if loading:

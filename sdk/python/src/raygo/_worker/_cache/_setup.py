@@ -8,11 +8,12 @@ import functools
 import os
 import pickle
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from pathlib import PurePath
 from types import FrameType
 from typing import Any
 
-from raygo._calls import _own_code
+from raygo._calls import _own_code, _paths
 from raygo._calls._definitions import ScriptOnly
 from raygo._env import _runtime_env, _search
 from raygo._objects._cached import UNSTEADY_VARIABLES
@@ -22,6 +23,7 @@ from raygo._worker._cache._conditions import HOOK, MAX_FILES, VARIABLE, Version
 # The files of the modules that it has imported, as they were then, and the variables that it has read.
 _modules: dict[str, Version] = {}
 _variables: set[str] = set()
+_named: dict[str, Version] = {}  # the files that its settings name
 
 
 @contextlib.contextmanager
@@ -34,6 +36,9 @@ def watching() -> Iterator[_audit.Use]:
         _note_hook(use)
         yield use
     describe.cache_clear()
+    for name in _search.own_modules(sys.modules.keys() - before):
+        settings = vars(sys.modules[name]).copy().items()
+        _note_named(str(value) for key, value in settings if isinstance(value, str | PurePath) and key[:2] != "__")
     files = filter(_audit.is_users_file, _search.own_modules(sys.modules.keys() - before).values())
     _modules.update({file: _conditions.version(file) for file in files})
     _audit.retain(use)
@@ -45,15 +50,25 @@ def _note_hook(use: _audit.Use) -> None:
     if code and not _conditions.before_setup.hook:
         try:
             hook = pickle.loads(base64.b64decode(code))
-            _conditions.before_setup.hook = ScriptOnly(lambda _ref: None).whole(hook)
+            walk = ScriptOnly(lambda _ref: None)
+            _conditions.before_setup.hook = walk.whole(hook)
+            _note_named(walk.texts)
         except Exception as error:  # If it cannot be loaded, the worker says so next.
             use.problem = f"the setup hook cannot be compared: {error}"
+
+
+def _note_named(texts: Iterable[str]) -> None:
+    """Note the files that some settings name. Native code may read them."""
+    for path in map(os.path.abspath, filter(_paths.is_likely, texts)):
+        if (version := _conditions.version(path)) and _audit.is_users_file(path):
+            _named[path] = version
 
 
 @functools.cache
 def describe() -> bytes:
     """Return the conditions that all calls of this worker have."""
-    wanted = [_conditions.of_read(file, version, may_be_listed=False) for file, version in _modules.items()]
+    files = {path: version for path, version in _named.items() if path not in _audit.logs} | _modules
+    wanted = [_conditions.of_read(file, version, may_be_listed=False) for file, version in files.items()]
     wanted += [(HOOK, "the setup hook")] if _conditions.before_setup.hook else []
     wanted += [(VARIABLE, name) for name in _variables]
     return _conditions.encode({condition: _conditions.stamp(*condition) for condition in wanted}, is_shared=True)
