@@ -809,6 +809,23 @@ def test_a_file_counts_that_a_setting_of_the_hook_names(project):
         assert project.out == f"{n}\n"
 
 
+def test_a_result_is_not_cached_if_a_later_run_could_not_find_its_class(project):
+    script = """
+    def main():
+        @dataclasses.dataclass
+        class Pair:
+            x: int
+
+        early = raygo.put(Pair(1))
+        print(raygo.get(cached(lambda pair: pair).remote(early)) == Pair(1))
+
+    main()
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "True\n"
+
+
 def test_tables_of_functions_and_a_filled_global_are_no_overrides(project):
     helper = "UP = {1: lambda: 1}\nDOWN = {1: lambda: -1}\nSEEN = {}\nUNUSED = "
     script = """

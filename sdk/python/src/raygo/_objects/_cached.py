@@ -26,6 +26,8 @@ UNSTEADY_VARIABLES = ("RAY_JOB_", "RAYGO_", "RAY_RUNTIME_ENV_", "TMPDIR", "CUDA_
 WATCH_FILES = "RAYGO_WATCH_FILES"
 # What this process adds to the variables of its tasks. It has WATCH_FILES once a function with a version is defined.
 variables = {WATCH_FILES: "1"} if WATCH_FILES in os.environ else {}
+# The name of another process's class that `encode` has met, and that no later run could find. Its reader empties this.
+unmarked: list[str] = []
 
 
 def is_of_script(cls: type) -> bool:
@@ -36,8 +38,8 @@ def is_of_script(cls: type) -> bool:
 class _Pickler(_values.Pickler):
     def reducer_override(self, value: Any) -> Any:
         if isinstance(value, type) and is_of_script(value) and value not in _reducers.from_cache:
-            if not _marks.of(value) and value not in _reducers.copies():  # The task has made it.
-                _marks.known[value] = _marks.UNKNOWN
+            if "<locals>" in _reducers.full_name(value) and not _marks.of(value) and value in _reducers.copies():
+                unmarked[:] = [value.__name__]
             definition, refs = _values.pickled(value)
             if not refs:
                 return find_class, (

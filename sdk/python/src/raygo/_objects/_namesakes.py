@@ -43,9 +43,7 @@ def find(about: About) -> Any:
     at_path = [cls for cls in at_path if _fits(cls, path, about)]
     others = [cls for cls in (*_reducers.sent(), *_reducers.copies()) if _fits(cls, path, about)]
     if "<locals>" in path or path != about.name:  # One function or call may have made many classes.
-        if not about.marks:  # It was sent before any function had a version.
-            return others[0] if len(others) == 1 and not is_from_cache(others[0]) else None
-        equal = {cls for cls in others if _marks.of(cls) == about.marks != _marks.UNKNOWN}
+        equal = {cls for cls in others if _marks.of(cls) == about.marks and about.marks not in ("", _marks.UNKNOWN)}
         # They all behave alike, and the program most likely means the latest.
         return next((cls for cls in reversed(list(_marks.known)) if cls in equal), None)
     # A loop may have defined it several times. But a driver keeps those, so its class has only changed an attribute.

@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 from raygo._calls import _paths
 from raygo._calls._fingerprint import IncomparableError
 from raygo._env import _search
-from raygo._objects import _session
+from raygo._objects import _cached, _session
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
 from raygo._worker._cache import _audit, _conditions, _folders, _overrides, _setup
@@ -94,6 +94,7 @@ class Call:
         """Call a function, give its result to `finish`, and note what it has used."""
         use, is_cached = self.use, self._function is not _UNCACHED
         self._function.note_loaded()
+        _cached.unmarked.clear()
         use.function = function
         named = _named_in([*args, *kwargs.values()]) if is_cached else {}
         session = _session.current()
@@ -128,6 +129,11 @@ class Call:
         use, function = self.use, self._function
         if use.problem:
             raise IncomparableError(use.problem)
+        if _cached.unmarked:
+            raise IncomparableError(
+                f"a later run could not find the class of the {_cached.unmarked[0]} in its result: define that at the "
+                "top level"
+            )
         returned = _named_in([result])
         is_one_path = isinstance(result, (str, os.PathLike))
         markers = {path for path in use.written if _is_marker(path, folder)}

@@ -9,8 +9,7 @@ import os
 import pickle
 import sys
 from collections.abc import Iterable, Iterator
-from pathlib import PurePath
-from types import FrameType
+from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
 from raygo._calls import _own_code, _paths
@@ -37,8 +36,7 @@ def watching() -> Iterator[_audit.Use]:
         yield use
     describe.cache_clear()
     for name in _search.own_modules(sys.modules.keys() - before):
-        settings = vars(sys.modules[name]).copy().items()
-        _note_named(str(value) for key, value in settings if isinstance(value, str | PurePath) and key[:2] != "__")
+        _note_named(_texts_in(sys.modules[name]))
     files = filter(_audit.is_users_file, _search.own_modules(sys.modules.keys() - before).values())
     _modules.update({file: _conditions.version(file) for file in files})
     _audit.retain(use)
@@ -55,6 +53,21 @@ def _note_hook(use: _audit.Use) -> None:
             _note_named(walk.texts)
         except Exception as error:  # If it cannot be loaded, the worker says so next.
             use.problem = f"the setup hook cannot be compared: {error}"
+
+
+def _texts_in(module: ModuleType) -> Iterator[str]:
+    """List the possible paths in a module's globals, in its classes, and in the code of its functions."""
+    values = [value for name, value in vars(module).copy().items() if not name.endswith("__")]
+    own = [each for each in values if type(each) is FunctionType or issubclass(type(each), type)]
+    for definition in own:
+        if definition.__module__ != module.__name__:
+            continue
+        if type(definition) is FunctionType:
+            values += [code.co_consts for code in _own_code.with_inner(definition.__code__)]
+            values.append(definition.__defaults__)
+        else:
+            values += [value for name, value in vars(definition).items() if _own_code.is_attribute(name, value)]
+    return (text for value in values for text in _paths.named_in(value))
 
 
 def _note_named(texts: Iterable[str]) -> None:
