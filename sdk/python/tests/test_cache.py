@@ -826,6 +826,18 @@ def test_a_result_is_not_cached_if_a_later_run_could_not_find_its_class(project)
         assert project.out == "True\n"
 
 
+def test_enums_that_a_helper_makes_stay_apart_in_cached_results(project):
+    write(project.folder, {"labels.py": "import enum\ndef cat(names): return enum.Enum('Label', names).cat"})
+    script = """
+    import labels
+    cat = cached(lambda names: labels.cat(names))
+    print([raygo.get(cat.remote(names)).value for names in ("cat dog", "dog cat")])
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "[1, 2]\n"
+
+
 def test_tables_of_functions_and_a_filled_global_are_no_overrides(project):
     helper = "UP = {1: lambda: 1}\nDOWN = {1: lambda: -1}\nSEEN = {}\nUNUSED = "
     script = """

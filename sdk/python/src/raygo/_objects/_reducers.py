@@ -181,10 +181,10 @@ def full_name(cls: type) -> str:
     """
     if cls in _full_names:
         return _full_names[cls]
-    name, script = cls.__qualname__, vars(sys.modules["__main__"])
+    name, scope = cls.__qualname__, getattr(sys.modules.get(cls.__module__), "__dict__", {})
     if "<locals>" in name:
         return f"{name} as {paths[0]}" if (paths := _paths_in_script(cls)) else name
-    if cls.__module__ != "__main__" or script.get(name) is cls or "." in name:
+    if scope.get(name) is cls or "." in name:
         return name
     # A call such as namedtuple() or Enum() has made it, or a notebook has defined it again. A variable of another name
     # may hold another class in the next run.
@@ -193,7 +193,7 @@ def full_name(cls: type) -> str:
         return own[0]
     if paths:
         return f"{name} as {paths[0]}"
-    return name if _is_of_script(script.get(name)) else f"<locals>.{name}"
+    return name if issubclass(type(scope.get(name)), type) else f"<locals>.{name}"
 
 
 def _paths_in_script(cls: type) -> list[str]:

@@ -306,9 +306,8 @@ def _frames_from(frame: FrameType | None) -> list[FrameType]:
 
 
 def retain(use: Use) -> None:
-    """Have every later call depend on what a worker's setup has read."""
+    """Have every later call depend on the classes and the directory that a worker's setup has used."""
     global has_relative, _problem
-    retained.update(use.last_read())
     use.retain_code()
     has_relative |= use.has_relative
     _problem = _problem or use.problem

@@ -19,8 +19,10 @@ from raygo._objects._cached import UNSTEADY_VARIABLES
 from raygo._worker._cache import _audit, _conditions
 from raygo._worker._cache._conditions import HOOK, MAX_FILES, VARIABLE, Version
 
-# The files of the modules that it has imported, as they were then, and the variables that it has read.
-_modules: dict[str, Version] = {}
+_MAX_TEXTS = 128  # in one setting
+
+# The modules and other files that it has read, as they were then, and the variables.
+_files: dict[str, Version] = {}
 _variables: set[str] = set()
 _named: dict[str, Version] = {}  # the files that its settings name
 
@@ -38,7 +40,7 @@ def watching() -> Iterator[_audit.Use]:
     for name in _search.own_modules(sys.modules.keys() - before):
         _note_named(_texts_in(sys.modules[name]))
     files = filter(_audit.is_users_file, _search.own_modules(sys.modules.keys() - before).values())
-    _modules.update({file: _conditions.version(file) for file in files})
+    _files.update(use.last_read() | {file: _conditions.version(file) for file in files})
     _audit.retain(use)
 
 
@@ -56,18 +58,27 @@ def _note_hook(use: _audit.Use) -> None:
 
 
 def _texts_in(module: ModuleType) -> Iterator[str]:
-    """List the possible paths in a module's globals, in its classes, and in the code of its functions."""
+    """List the possible paths in a module's globals, classes and functions. A long list of them is data."""
     values = [value for name, value in vars(module).copy().items() if not name.endswith("__")]
-    own = [each for each in values if type(each) is FunctionType or issubclass(type(each), type)]
-    for definition in own:
-        if definition.__module__ != module.__name__:
-            continue
-        if type(definition) is FunctionType:
-            values += [code.co_consts for code in _own_code.with_inner(definition.__code__)]
-            values.append(definition.__defaults__)
-        else:
-            values += [value for name, value in vars(definition).items() if _own_code.is_attribute(name, value)]
-    return (text for value in values for text in _paths.named_in(value))
+    seen = set()
+    for value in values:
+        kind = type(value)
+        if kind in _own_code.WRAPPED:
+            values += [getattr(value, name) for name in _own_code.WRAPPED[kind]]
+        elif kind is not FunctionType and not issubclass(kind, type):
+            texts = _paths.named_in(value)
+            yield from texts if len(texts) <= _MAX_TEXTS else ()
+        elif value.__module__ == module.__name__ and id(value) not in seen:
+            seen.add(id(value))
+            values += _parts_of(value)
+
+
+def _parts_of(definition: Any) -> list[Any]:
+    if type(definition) is not FunctionType:
+        members = vars(definition).items()
+        return [value for name, value in members if type(value) is FunctionType or not name.endswith("__")]
+    constants = [code.co_consts for code in _own_code.with_inner(definition.__code__)]
+    return [*constants, definition.__defaults__, definition.__kwdefaults__]
 
 
 def _note_named(texts: Iterable[str]) -> None:
@@ -80,8 +91,8 @@ def _note_named(texts: Iterable[str]) -> None:
 @functools.cache
 def describe() -> bytes:
     """Return the conditions that all calls of this worker have."""
-    files = {path: version for path, version in _named.items() if path not in _audit.logs} | _modules
-    wanted = [_conditions.of_read(file, version, may_be_listed=False) for file, version in files.items()]
+    files = {path: version for path, version in _named.items() if path not in _audit.logs} | _files
+    wanted = [_conditions.of_read(file, version, may_be_listed=True) for file, version in files.items()]
     wanted += [(HOOK, "the setup hook")] if _conditions.before_setup.hook else []
     wanted += [(VARIABLE, name) for name in _variables]
     return _conditions.encode({condition: _conditions.stamp(*condition) for condition in wanted}, is_shared=True)
