@@ -80,6 +80,7 @@ PARTS = [
         [("OPEN", "NEW OPEN")],
         [],
         "Job$()",
+        is_in_script=True,  # In a module, the actor's Step would be another than the caller's from the start.
     ),
     Part(
         "class Ask$:\n    Step = enum.Enum('Step', 'A B')\nclass Bug$:\n    Step = enum.Enum('Step', 'B A')\n"
@@ -90,6 +91,7 @@ PARTS = [
         [],
         "Ask$.Step.A",
     ),
+    Part("Light$ = enum.Enum('Colour$', 'RED')", "{Light$.RED: 70}", "kept.get(Light$.RED)", [], []),
     Part("", "namedtuple('Row$', 'x')(1)", "kept.x", [], []),
     Part(
         "class Purse$:\n    inCoins = 0\n    def add(self, n): self.inCoins += n",

@@ -64,6 +64,12 @@ def _may_list_files(container: Any) -> bool:
     return any(os.path.exists(os.path.dirname(text).rstrip("/") or text) for text in texts)
 
 
+def parts_if_few(value: Any) -> Any:
+    """List the parts of a setting for `named_in`. Those of a large container are data."""
+    parts = list(itertools.islice(_all_parts(value), 2 * _MANY + 1)) if not _is_array_of_texts(value) else []
+    return parts if len(parts) <= (2 * _MANY if isinstance(value, dict) else _MANY) else ()
+
+
 def _first_parts(value: Any) -> Any:
     return itertools.islice(_all_parts(value), _SAMPLE)
 

@@ -197,8 +197,9 @@ def full_name(cls: type) -> str:
 
 
 def _paths_in_script(cls: type) -> list[str]:
-    """List the globals, and the attributes of the script's classes, that hold a class."""
-    scopes: list[tuple[str, Any]] = [("", sys.modules["__main__"])]
+    """List what holds a class among the globals of its module and the script, and the attributes of its classes."""
+    modules = [sys.modules.get(name) for name in dict.fromkeys((cls.__module__, "__main__"))]
+    scopes: list[tuple[str, Any]] = [("", module) for module in modules if hasattr(module, "__dict__")]
     paths, seen = [], set()
     for prefix, scope in scopes:
         for name, value in vars(scope).copy().items():

@@ -9,7 +9,7 @@ import os
 import pickle
 import sys
 from collections.abc import Iterable, Iterator
-from types import FrameType, FunctionType, ModuleType
+from types import FrameType, ModuleType
 from typing import Any
 
 from raygo._calls import _own_code, _paths
@@ -18,8 +18,6 @@ from raygo._env import _runtime_env, _search
 from raygo._objects._cached import UNSTEADY_VARIABLES
 from raygo._worker._cache import _audit, _conditions
 from raygo._worker._cache._conditions import HOOK, MAX_FILES, VARIABLE, Version
-
-_MAX_TEXTS = 128  # in one setting
 
 # The modules and other files that it has read, as they were then, and the variables.
 _files: dict[str, Version] = {}
@@ -58,27 +56,15 @@ def _note_hook(use: _audit.Use) -> None:
 
 
 def _texts_in(module: ModuleType) -> Iterator[str]:
-    """List the possible paths in a module's globals, classes and functions. A long list of them is data."""
+    """List the possible paths in a module's source, and in the values of its globals and classes."""
     values = [value for name, value in vars(module).copy().items() if not name.endswith("__")]
-    seen = set()
+    classes = [each for each in values if issubclass(type(each), type) and each.__module__ == module.__name__]
+    values += [value for cls in classes for name, value in vars(cls).items() if _own_code.is_attribute(name, value)]
+    with contextlib.suppress(ImportError, SyntaxError, ValueError):  # The source is gone, or has been edited.
+        code = _own_code.compiled(module.__spec__) if module.__spec__ else None
+        values += [each for inner in (_own_code.with_inner(code) if code else ()) for each in inner.co_consts]
     for value in values:
-        kind = type(value)
-        if kind in _own_code.WRAPPED:
-            values += [getattr(value, name) for name in _own_code.WRAPPED[kind]]
-        elif kind is not FunctionType and not issubclass(kind, type):
-            texts = _paths.named_in(value)
-            yield from texts if len(texts) <= _MAX_TEXTS else ()
-        elif value.__module__ == module.__name__ and id(value) not in seen:
-            seen.add(id(value))
-            values += _parts_of(value)
-
-
-def _parts_of(definition: Any) -> list[Any]:
-    if type(definition) is not FunctionType:
-        members = vars(definition).items()
-        return [value for name, value in members if type(value) is FunctionType or not name.endswith("__")]
-    constants = [code.co_consts for code in _own_code.with_inner(definition.__code__)]
-    return [*constants, definition.__defaults__, definition.__kwdefaults__]
+        yield from _paths.named_in(value, _paths.parts_if_few)
 
 
 def _note_named(texts: Iterable[str]) -> None:
