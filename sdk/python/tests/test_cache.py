@@ -838,6 +838,24 @@ def test_enums_that_a_helper_makes_stay_apart_in_cached_results(project):
         assert project.out == "[1, 2]\n"
 
 
+def test_a_file_counts_that_a_default_in_the_module_of_a_hook_names(project):
+    module = """
+    import ctypes, os, pathlib
+
+    def load(path=pathlib.Path("in") / "table.txt"):
+        os.environ["N"] = os.read(ctypes.CDLL(None).open(bytes(path), os.O_RDONLY), 9).decode()
+    """
+    script = """
+    raygo.shutdown()
+    raygo.init("local", num_cpus=1, runtime_env={"worker_process_setup_hook": "boot.load"})
+    print(raygo.get(cached(lambda: os.environ["N"]).remote()))
+    """
+    for n in (2, 30):
+        write(project.folder, {"boot.py": textwrap.dedent(module), "in/table.txt": str(n)})
+        project.run(script)
+        assert project.out == f"{n}\n"
+
+
 def test_tables_of_functions_and_a_filled_global_are_no_overrides(project):
     helper = "UP = {1: lambda: 1}\nDOWN = {1: lambda: -1}\nSEEN = {}\nUNUSED = "
     script = """

@@ -9,7 +9,7 @@ import os
 import pickle
 import sys
 from collections.abc import Iterable, Iterator
-from types import FrameType, ModuleType
+from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
 from raygo._calls import _own_code, _paths
@@ -56,15 +56,27 @@ def _note_hook(use: _audit.Use) -> None:
 
 
 def _texts_in(module: ModuleType) -> Iterator[str]:
-    """List the possible paths in a module's source, and in the values of its globals and classes."""
+    """List the possible paths in a module's source, and in the values of its globals, classes and defaults."""
     values = [value for name, value in vars(module).copy().items() if not name.endswith("__")]
-    classes = [each for each in values if issubclass(type(each), type) and each.__module__ == module.__name__]
-    values += [value for cls in classes for name, value in vars(cls).items() if _own_code.is_attribute(name, value)]
+    seen = set()
+    for value in values:
+        if id(value) not in seen:
+            seen.add(id(value))
+            values += _values_in(value, module.__name__)
     with contextlib.suppress(ImportError, SyntaxError, ValueError):  # The source is gone, or has been edited.
         code = _own_code.compiled(module.__spec__) if module.__spec__ else None
         values += [each for inner in (_own_code.with_inner(code) if code else ()) for each in inner.co_consts]
     for value in values:
         yield from _paths.named_in(value, _paths.parts_if_few)
+
+
+def _values_in(definition: Any, module: str) -> list[Any]:
+    kind = type(definition)
+    if kind is FunctionType and definition.__module__ == module:
+        return [definition.__defaults__, definition.__kwdefaults__, vars(definition).get("__wrapped__")]
+    if issubclass(kind, type) and definition.__module__ == module:
+        return [value for name, value in vars(definition).items() if name == "__init__" or not name.endswith("__")]
+    return [getattr(definition, name) for name in _own_code.WRAPPED.get(kind, ())]
 
 
 def _note_named(texts: Iterable[str]) -> None:

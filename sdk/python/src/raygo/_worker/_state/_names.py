@@ -52,6 +52,11 @@ class Outline(NamedTuple):
         return "<locals>" not in self.defined_as
 
     @property
+    def is_misnamed_in_module(self) -> bool:
+        """Whether a module holds it under another name than its own, so that each process has one of its own."""
+        return self.module != "__main__" and self.defined_as.rpartition(".")[2] != self.name.rpartition(".")[2]
+
+    @property
     def variable(self) -> str:
         """The name under which the script holds the class, if that is not its own."""
         return self.defined_as.partition(" as ")[2]
