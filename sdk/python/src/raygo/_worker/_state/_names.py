@@ -52,9 +52,10 @@ class Outline(NamedTuple):
         return "<locals>" not in self.defined_as
 
     @property
-    def is_misnamed_in_module(self) -> bool:
-        """Whether a module holds it under another name than its own, so that each process has one of its own."""
-        return self.module != "__main__" and self.defined_as.rpartition(".")[2] != self.name.rpartition(".")[2]
+    def has_certain_name(self) -> bool:
+        """Whether all its copies are one class. If a module holds it under another name, each process has its own."""
+        is_misnamed = self.defined_as.rpartition(".")[2] != self.name.rpartition(".")[2]
+        return self.has_path and not (is_misnamed and self.module != "__main__")
 
     @property
     def variable(self) -> str:

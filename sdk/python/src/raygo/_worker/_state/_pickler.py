@@ -240,10 +240,7 @@ class Pickler(_values.Pickler):
         self._replaced.append(_names.predecessor(cls))
         namesake = self._code.objects.get(_names.of_definition(cls))
         has_same_name = isinstance(namesake, type) and _reducers.full_name(namesake) == outline.defined_as
-        if outline.is_misnamed_in_module:
-            is_of_code = cls not in _reducers.copies()
-        else:
-            is_of_code = id(cls) in self._code.loaded or (has_same_name and outline.has_path)
+        is_of_code = id(cls) in self._code.labels or (has_same_name and outline.has_certain_name)
         made = outline, is_of_code, *reduced[:2]
         return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 

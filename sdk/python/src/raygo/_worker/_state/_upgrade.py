@@ -117,7 +117,7 @@ class Upgrade:
 
     def namesake(self, outline: Outline, is_needed: bool) -> Any:
         """Return the new class for one that was saved with its code, or None if that is to stay."""
-        if not is_needed and (not outline.has_path or outline.is_misnamed_in_module):
+        if not is_needed and not outline.has_certain_name:
             return None
         name = f"{outline.module}.{outline.name}"
         named = [each for each in self._names.candidates([name]) if issubclass(type(each), type)]
