@@ -38,17 +38,18 @@ func Upgrade[S any](ctx context.Context, a Actor[S]) error {
 		return fmt.Errorf("upgrade an actor: %w", err)
 	}
 	defer runtime.KeepAlive(a) // The actor may end with its last handle.
-	if err := upgrade(ctx, a.ID(), reflect.TypeFor[S]()); err != nil {
+	sc, err := scopeOf(ctx)
+	// Repeating an upgrade is safe, so it goes on if the program has had to attach to its job again.
+	for sc != nil {
+		sc, err = sc.resume(ctx, upgrade(ctx, sc, a.ID(), reflect.TypeFor[S]()))
+	}
+	if err != nil {
 		return fmt.Errorf("upgrade actor %s: %w", a.ID(), err)
 	}
 	return nil
 }
 
-func upgrade(ctx context.Context, actor string, state reflect.Type) error {
-	sc, err := scopeOf(ctx)
-	if err != nil {
-		return err
-	}
+func upgrade(ctx context.Context, sc *scope, actor string, state reflect.Type) error {
 	f := constructorOf(state)
 	switch {
 	case state.Kind() != reflect.Pointer || !state.Implements(reflect.TypeFor[savable]()):
@@ -69,7 +70,7 @@ func upgrade(ctx context.Context, actor string, state reflect.Type) error {
 		class.Options.Env = map[string]string{ipc.ArchivesVariable: ipc.BuildPrefix + archive}
 	}
 	code := &ipc.Upgrade{Class: class, Args: ipc.AppendArgs(nil, nil, nil)}
-	err = sc.s.query(ctx, &ipc.Query{Op: ipc.QueryUpgrade, ID: actor, Upgrade: code}, new(bool))
+	err := sc.s.query(ctx, &ipc.Query{Op: ipc.QueryUpgrade, ID: actor, Upgrade: code}, new(bool))
 	if err != nil && isOlderPeer(err) {
 		return fmt.Errorf("%w: an actor can be upgraded only if all peers run raygo 0.6.0 or later, "+
 			"and peer %s does not", ErrRefused, sc.s.welcome.Peer)

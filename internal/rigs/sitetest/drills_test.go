@@ -62,6 +62,7 @@ var drillSample = []string{
 	"laptop,4-peers,everything,hubs,power-off,at-follower,18",
 	"peer-submitted,5-peers,foreign-actor,named-actors,no-relays,lost-link,at-program,549",
 	"submitted,5-peers,everything,keys,hubs,broken-link,at-host,19",
+	"laptop-detached,4-peers,everything,keys,kill,at-host,then-reject,then-at-host,1798980678047",
 }
 
 // Package drill has the laws, and the flags that choose other drills.
