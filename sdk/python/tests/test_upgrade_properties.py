@@ -397,7 +397,7 @@ def program(folder, actors, is_edited):
 
 
 FIRST = int(os.environ.get("SEED", "1"))
-RUNS = [(1, 5), *(pytest.param(FIRST + n, 100, marks=pytest.mark.long) for n in range(1, 4))]
+RUNS = [(1, 5), *(pytest.param(FIRST + n, 35, marks=pytest.mark.long) for n in range(1, 7))]
 
 
 @pytest.mark.parametrize(("seed", "risky_count"), RUNS)
