@@ -1,5 +1,7 @@
 """An actor with checkpoints moves to the code of a later program."""
 
+import textwrap
+
 import pytest
 from peers import Cluster, write
 
@@ -277,6 +279,36 @@ def test_reading_an_old_cached_result_does_not_undo_an_upgrade():
     with Cluster() as cluster:
         peer = cluster.add()
         assert [peer.drive(cluster.shared, script.replace("FEE", fee)).stdout for fee in "12"] == ["1\n", "2\n"]
+
+
+def test_the_classes_that_a_lazily_imported_factory_has_made_stay_apart():
+    factory = """
+    MADE = {}
+
+    def tax(rate):
+        class Tax:
+            percent = rate
+
+        return MADE.setdefault(rate, Tax)
+
+    Standard = tax(1)
+    """
+    script = """
+    class Shop:
+        def fill(self):
+            import taxes
+            self.taxes = [taxes.tax(rate)() for rate in (1, 2, 3)]
+
+        def rates(self):
+            return [each.percent for each in self.taxes]
+
+    shop = raygo.remote(checkpoint=True)(Shop).remote()
+    raygo.get(shop.fill.remote())
+    print(raygo.get(raygo.upgrade(shop, raygo.remote(type("Later", (Shop,), {}))).rates.remote()))
+    """
+    with Cluster() as cluster:
+        write(cluster.shared, {"taxes.py": textwrap.dedent(factory)})
+        assert cluster.add().drive(cluster.shared, script).stdout == "[1, 2, 3]\n"
 
 
 def test_a_passed_object_whose_closure_has_changed_is_refused():

@@ -183,12 +183,12 @@ def full_name(cls: type) -> str:
         return _full_names[cls]
     name, scope = cls.__qualname__, getattr(sys.modules.get(cls.__module__), "__dict__", {})
     if "<locals>" in name:
-        return f"{name} as {paths[0]}" if (paths := _paths_in_script(cls)) else name
+        return f"{name} as {paths[0]}" if (paths := _paths_to(cls)) else name
     if scope.get(name) is cls or "." in name:
         return name
     # A call such as namedtuple() or Enum() has made it, or a notebook has defined it again. A variable of another name
     # may hold another class in the next run.
-    paths = _paths_in_script(cls)
+    paths = _paths_to(cls)
     if own := [path for path in paths if path.rpartition(".")[2].lower() == name.lower()]:
         return own[0]
     if paths:
@@ -196,23 +196,20 @@ def full_name(cls: type) -> str:
     return name if issubclass(type(scope.get(name)), type) else f"<locals>.{name}"
 
 
-def _paths_in_script(cls: type) -> list[str]:
+def _paths_to(cls: type) -> list[str]:
     """List what holds a class among the globals of its module and the script, and the attributes of its classes."""
-    modules = [sys.modules.get(name) for name in dict.fromkeys((cls.__module__, "__main__"))]
+    names = list(dict.fromkeys((cls.__module__, "__main__")))
+    modules = map(sys.modules.get, names)
     scopes: list[tuple[str, Any]] = [("", module) for module in modules if hasattr(module, "__dict__")]
     paths, seen = [], set()
     for prefix, scope in scopes:
         for name, value in vars(scope).copy().items():
             if value is cls:
                 paths.append(f"{prefix}{name}")
-            elif _is_of_script(value) and id(value) not in seen:
+            elif issubclass(type(value), type) and value.__module__ in names and id(value) not in seen:
                 seen.add(id(value))
                 scopes.append((f"{prefix}{name}.", value))
     return paths
-
-
-def _is_of_script(value: Any) -> bool:
-    return issubclass(type(value), type) and value.__module__ == "__main__"
 
 
 def sent() -> list[type]:

@@ -240,7 +240,9 @@ class Pickler(_values.Pickler):
         self._replaced.append(_names.predecessor(cls))
         namesake = self._code.objects.get(_names.of_definition(cls))
         has_same_name = isinstance(namesake, type) and _reducers.full_name(namesake) == outline.defined_as
-        is_of_code = id(cls) in self._code.labels or (has_same_name and outline.has_certain_name)
+        # A later walk also meets the classes that the actor has made, and no path leads to those.
+        walked = self._code.labels if outline.has_path else self._code.loaded
+        is_of_code = id(cls) in walked or (has_same_name and outline.has_certain_name)
         made = outline, is_of_code, *reduced[:2]
         return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 
