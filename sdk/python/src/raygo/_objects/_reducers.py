@@ -197,16 +197,15 @@ def full_name(cls: type) -> str:
 
 
 def _paths_to(cls: type) -> list[str]:
-    """List what holds a class among the globals of its module and the script, and the attributes of its classes."""
-    names = list(dict.fromkeys((cls.__module__, "__main__")))
-    modules = map(sys.modules.get, names)
+    """List what holds a class: globals of its module or of the script, and attributes of the script's classes."""
+    modules = map(sys.modules.get, dict.fromkeys((cls.__module__, "__main__")))
     scopes: list[tuple[str, Any]] = [("", module) for module in modules if hasattr(module, "__dict__")]
     paths, seen = [], set()
     for prefix, scope in scopes:
         for name, value in vars(scope).copy().items():
             if value is cls:
                 paths.append(f"{prefix}{name}")
-            elif issubclass(type(value), type) and value.__module__ in names and id(value) not in seen:
+            elif issubclass(type(value), type) and value.__module__ == "__main__" and id(value) not in seen:
                 seen.add(id(value))
                 scopes.append((f"{prefix}{name}.", value))
     return paths
