@@ -654,109 +654,18 @@ def test_a_setting_counts_that_only_the_variables_of_workers_select(project):
         assert project.out == f"{limit}\n"
 
 
-def test_classes_of_one_name_stay_apart_in_a_cached_result(project):
+def test_such_a_setting_counts_in_a_module_that_is_imported_after_the_first_call(project):
     script = """
-    def animal(sound):
-        class Animal:
-            class Voice:
-                says = sound
-
-        return Animal
-
-    class Cat:
-        class Voice:
-            says = "miaow"
-
-    class Dog:
-        class Voice:
-            says = "woof"
-
-    voices = cached(lambda: [Cat.Voice(), Dog.Voice(), animal("moo").Voice(), animal("baa").Voice()]).remote()
-    listener = raygo.remote(type("Listener", (), {"hear": lambda self, all: [each.says for each in all]})).remote()
-    print(*raygo.get(listener.hear.remote(voices)), type(raygo.get(voices)[1]) is Dog.Voice)
+    call = cached(lambda function: function()).options(runtime_env={"env_vars": {"MODE": "quick"}})
+    raygo.get(call.remote(int))
+    import settings
+    print(raygo.get(call.remote(settings.read)))
     """
-    for _ in range(2):
+    for limit in (1, 20):
+        module = f"import os\nLIMIT = {limit} if os.getenv('MODE') else None\ndef read(): return LIMIT"
+        write(project.folder, {"settings.py": module})
         project.run(script)
-        assert project.out == "miaow woof moo baa True\n"
-
-
-def test_a_cached_instance_has_the_classes_of_this_run_in_other_processes(project):
-    script = """
-    Status = enum.Enum("Status", "OPEN PAID")
-
-    @dataclasses.dataclass
-    class Order:
-        status: Status = Status.OPEN
-        dice = np.random.default_rng(1)
-
-    @raygo.remote(num_cpus=0)
-    class Store:
-        def __init__(self, order):
-            self.order = order
-
-        def is_open(self):
-            return self.order.status is Status.OPEN
-
-        def has(self, order):
-            return order == self.order
-
-    store = Store.remote(cached(lambda: Order()).remote())
-    print(raygo.get([store.is_open.remote(), store.has.remote(Order())]))
-    """
-    for _ in range(2):
-        project.run(script)
-        assert project.out == "[True, True]\n"
-
-
-def test_the_classes_of_a_sweep_stay_apart_in_cached_results(project):
-    script = """
-    import gc
-
-    def make(k):
-        weights = np.array([k], object) if k > 2 else [k]
-
-        class Model:
-            def predict(self):
-                return int(weights[0])
-
-            def _fields(self):
-                return "not those of a namedtuple"
-
-        return Model
-
-    refs = []
-    for k in (1, 2):
-        Model = make(k)
-
-        class Plain:
-            size = k
-
-        refs.append(cached(lambda *classes: [cls() for cls in classes]).remote(Model, Plain))
-    gc.collect()
-    print([(a.predict(), b.size) for a, b in raygo.get(refs)], end=" ")
-    print(*(raygo.get(cached(lambda k: make(k)()).remote(k)).predict() for k in (7, 8)))
-    print(isinstance(raygo.get(refs[1])[0], Model))
-    """
-    for _ in range(2):
-        project.run(script)
-        assert project.out == "[(1, 1), (2, 2)] 7 8\nTrue\n"
-
-
-def test_a_class_that_a_function_defines_is_found_by_what_it_has_captured(project):
-    script = """
-    def main(weights):
-        class Model:
-            def predict(self):
-                return weights
-
-        print(isinstance(raygo.get(cached(lambda: Model()).remote()), Model))
-
-    main(np.random.default_rng(1))
-    """
-    for _ in range(2):
-        project.run(script)
-        assert project.out == "True\n"
-    assert "reused 1 call" in project.err
+        assert project.out == f"{limit}\n"
 
 
 def test_the_class_of_a_model_that_a_worker_keeps_counts_for_later_calls(project):
@@ -807,35 +716,6 @@ def test_a_file_counts_that_a_setting_of_the_hook_names(project):
         write(project.folder, {"state.py": "N = None", "table.txt": str(n)})
         project.run(script)
         assert project.out == f"{n}\n"
-
-
-def test_a_result_is_not_cached_if_a_later_run_could_not_find_its_class(project):
-    script = """
-    def main():
-        @dataclasses.dataclass
-        class Pair:
-            x: int
-
-        early = raygo.put(Pair(1))
-        print(raygo.get(cached(lambda pair: pair).remote(early)) == Pair(1))
-
-    main()
-    """
-    for _ in range(2):
-        project.run(script)
-        assert project.out == "True\n"
-
-
-def test_enums_that_a_helper_makes_stay_apart_in_cached_results(project):
-    write(project.folder, {"labels.py": "import enum\ndef cat(names): return enum.Enum('Label', names).cat"})
-    script = """
-    import labels
-    cat = cached(lambda names: labels.cat(names))
-    print([raygo.get(cat.remote(names)).value for names in ("cat dog", "dog cat")])
-    """
-    for _ in range(2):
-        project.run(script)
-        assert project.out == "[1, 2]\n"
 
 
 def test_a_file_counts_that_a_default_in_the_module_of_a_hook_names(project):

@@ -24,7 +24,7 @@ from raygo._calls import _own_code, _top_level
 from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import ABSENT
 from raygo._env import _search
-from raygo._objects import _annotations, _marks, _reducers, _values
+from raygo._objects import _annotations, _reducers, _values
 from raygo._objects._refs import ObjectRef
 from raygo._protocol import _wire
 
@@ -105,8 +105,7 @@ class Reach(Walk):
         return self._add(f"{function.__module__}.{function.__qualname__}", lambda: self._function(function))
 
     def _of_class(self, cls: type) -> bytes:
-        is_made_for_user = cls.__module__ in ("types", "abc") and not _reducers.has_name(cls)  # as by make_dataclass
-        if cls is not self._root and not self._is_followed(cls.__module__) and not is_made_for_user:
+        if cls is not self._root and not self._is_followed(cls.__module__) and not _is_made_for_user(cls):
             return super()._of_class(cls)
         return self._add(f"{cls.__module__}.{cls.__qualname__}", lambda: self._class(cls))
 
@@ -250,12 +249,14 @@ class ScriptOnly(_WithoutSetup):
         """Other modules do not count."""
 
 
-def marks_of(cls: type) -> str:
-    """Compute the `_marks` of a class."""
+def digest_of(cls: type) -> str:
+    """Hash a class alike in each run. Return "" if it is a library's, or cannot be compared."""
+    if not _own_code.is_own(cls.__module__) and not _is_made_for_user(cls):
+        return ""
     try:
         return hashlib.sha256(ScriptOnly(lambda _ref: None, cls).whole(cls)).hexdigest()[:24]
     except IncomparableError:
-        return _marks.UNKNOWN
+        return ""
 
 
 class CodeOnly(_WithoutSetup):
@@ -288,6 +289,11 @@ def shown(parts: dict[str, bytes]) -> dict[str, str]:
         is_beyond = short not in joined and len(joined) >= _wire.MAX_MEMO_PARTS - 1
         joined.setdefault("other code or settings" if is_beyond else short, set()).add(digest)
     return {name: hashlib.sha256(b"".join(sorted(digests))).hexdigest()[:8] for name, digests in joined.items()}
+
+
+def _is_made_for_user(cls: type) -> bool:
+    """Say whether a function such as `make_dataclass` has made a class, and left its own module in it."""
+    return cls.__module__ in ("types", "abc") and not _reducers.has_name(cls)
 
 
 def _is_loaded_lazily(scope: Mapping[str, Any], name: str) -> bool:

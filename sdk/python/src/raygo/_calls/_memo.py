@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import hashlib
 import inspect
@@ -12,15 +11,15 @@ import sys
 import types
 import weakref
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from raygo._calls import _call, _fingerprint, _notices, _paths
 from raygo._calls._definitions import Reach, shown
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
 from raygo._env import _edits, _runtime_env, _search
-from raygo._objects import _reducers, _repeatable, _store, _values
-from raygo._objects._cached import UNSTEADY_VARIABLES
+from raygo._objects import _class_ids, _reducers, _repeatable, _store, _values
+from raygo._objects._cached import UNSTEADY_VARIABLES, is_of_script
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
 from raygo._protocol import _wire
@@ -51,6 +50,7 @@ class Memo:
         flags = getattr(getattr(function, "__code__", None), "co_flags", inspect.CO_VARKEYWORDS)
         self._sees_order_of_keywords = bool(flags & inspect.CO_VARKEYWORDS)
         self._known: dict[object, bytes] = {}
+        self._variables = tuple(_variables(options.get("runtime_env") or {}))
         # This is None if the function cannot be compared.
         self._digest: bytes | None = None
         self._refs: list[ObjectRef[Any]] = []
@@ -64,7 +64,7 @@ class Memo:
     def _compare(self, session: Session, function: Any, options: Mapping[str, Any]) -> None:
         if not session.reads_memo_notes:
             raise IncomparableError("its peer does not compare files: upgrade it to raygo 0.7.0 or later")
-        walk = Reach(functools.partial(_content_of, session), root=function)
+        walk = _Key(functools.partial(_content_of, session), root=function)
         whole = walk.whole(function)
         own_env = options.get("runtime_env") or {}
         around = _surroundings(walk) | _environment(own_env)
@@ -101,12 +101,12 @@ class Memo:
         if not kwargs and not reads_by_name and _values.SCALARS.issuperset(map(type, args)):
             arguments = _fingerprint.of_scalars(args)
         else:
-            walk = _Arguments(session, self._known)
+            walk = _Arguments(session, self._known, self._variables)
             walk.words.update(_READS_VARIABLES if self._reads_variables else ())
             walk.evaluating.update(self._evaluating)
             keywords = kwargs if self._sees_order_of_keywords else dict(sorted(kwargs.items()))
             try:
-                arguments = b"?" + _with_surroundings(walk, (args, keywords))
+                arguments = b"?" + _with_surroundings(walk, (args, keywords), self._variables)
             except IncomparableError as error:
                 self._warn(f"of an argument: {error}")
                 return None
@@ -118,12 +118,22 @@ class Memo:
         return _call.Description(_wire.SIZED.pack(_wire.ARG_INLINE, _wire.FORMAT_MEMO, len(data)) + data, refs)
 
 
-class _Arguments(Reach):
+class _Key(Reach):
+    """A walk for the key of a call, whose result may have the name of each class that travels by value."""
+
+    def _of_class(self, cls: type) -> bytes:
+        digest = super()._of_class(cls)
+        name = _class_ids.name_of(cls) if is_of_script(cls) else ""
+        return self._ordered("named", [digest, name.encode(errors="backslashreplace")]) if name else digest
+
+
+class _Arguments(_Key):
     """Follows an importable definition only in the first call that has it. Workers import it only once, too."""
 
-    def __init__(self, session: Session, known: dict[object, bytes]) -> None:
+    def __init__(self, session: Session, known: dict[object, bytes], variables: tuple[str, ...]) -> None:
         super().__init__(functools.partial(_content_of, session))
         self._known = known
+        self._variables = variables
 
     def _of_compound(self, value: Any) -> bytes:
         if not issubclass(type(value), (type, types.FunctionType)):
@@ -133,13 +143,18 @@ class _Arguments(Reach):
                 return super()._of_compound(value)
             if len(self._known) >= _MAX_KNOWN:
                 self._known.clear()
-            self._known[value] = _with_surroundings(Reach(self._content_of), value)
+            self._known[value] = _with_surroundings(_Key(self._content_of), value, self._variables)
         return self._known[value]
 
 
-def _with_surroundings(walk: Reach, value: Any) -> bytes:
+def _with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:
+    """Hash an argument. If the `variables` of workers may select other settings in its modules, those count whole."""
     whole = walk.whole(value)
     around = _surroundings(walk)
+    if variables and walk.modules:
+        sources = {name: _read(file, variables) for name, file in sorted(walk.modules.items())}
+        if any(source.names_variable for source in sources.values()):
+            around |= {name: source.digest for name, source in sources.items()}
     return hashlib.sha256(whole + walk.digest(around) if around else whole).digest()
 
 
@@ -167,25 +182,39 @@ def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:
     found = {}
     for name, file in sorted(files.items()):
         if _edits.may_be_outdated(file):
-            with contextlib.suppress(OSError), open(file, "rb") as source:
-                found[f"the file of {name}, edited during a run"] = hashlib.sha256(source.read()).digest()
+            found[f"the file of {name}, edited during a run"] = _read(file, ()).digest
     return found
 
 
 def _may_differ_in_workers(reached: Iterable[str], own_env: Mapping[str, Any]) -> bool:
     """Say whether workers may make other settings and imports of the user's modules than this process has.
 
-    That is so if a `reached` one was edited, or if any names one of the env_vars. An argument may lead to that one.
+    That is so if a `reached` one was edited, or if any names one of the env_vars.
     """
     if any(map(_edits.may_be_outdated, reached)):
         return True
-    names = [name.encode(errors="replace") for name in _variables(own_env)]
-    for file in _search.own_modules(sys.modules.copy()).values() if names else ():
-        with contextlib.suppress(OSError), open(file, "rb") as source:
-            text = source.read()
-            if any(name in text for name in names):
-                return True
-    return False
+    names = tuple(_variables(own_env))
+    files = _search.own_modules(sys.modules.copy()).values() if names else ()
+    return any(_read(file, names).names_variable for file in files)
+
+
+class _Source(NamedTuple):
+    digest: bytes
+    names_variable: bool
+
+
+def _read(file: str, variables: tuple[str, ...]) -> _Source:
+    try:
+        return _read_version(file, os.stat(file).st_ctime_ns, variables)
+    except OSError:
+        return _Source(b"", False)
+
+
+@functools.lru_cache(_MAX_KNOWN)
+def _read_version(file: str, _version: int, variables: tuple[str, ...]) -> _Source:
+    with open(file, "rb") as source:
+        text = source.read()
+    return _Source(hashlib.sha256(text).digest(), any(name.encode(errors="replace") in text for name in variables))
 
 
 def _variables(own_env: Mapping[str, Any]) -> dict[str, str]:
@@ -206,8 +235,8 @@ def _content_of(session: Session, ref: ObjectRef[Any]) -> bytes | None:
     if not ref._entry.is_put:
         return None
     if ref not in _puts:
-        walk = Reach(functools.partial(_content_of, session))
-        digest = _with_surroundings(walk, ["put", _store.get(session, [ref], None)[0]])
+        walk = _Key(functools.partial(_content_of, session))
+        digest = _with_surroundings(walk, ["put", _store.get(session, [ref], None)[0]], tuple(_variables({})))
         if walk.refs:
             raise IncomparableError("a value that was put has the ref of a task inside it")
         _puts[ref] = digest

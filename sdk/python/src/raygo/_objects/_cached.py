@@ -1,8 +1,8 @@
 """Encodes a result that later runs of the program will read from the cache.
 
 A class of a script travels by value, with an ID that is new in each run. A later run would take the class in such a
-result for another one than its own, and `isinstance` and `==` would fail. So these results name the class. They have
-its definition too, for a process that lacks the class.
+result for another one than its own, and `isinstance` and `==` would fail. So these results have the class's name for
+an ID: see `_class_ids`.
 """
 
 from __future__ import annotations
@@ -10,9 +10,10 @@ from __future__ import annotations
 import io
 import os
 import pickle
+import sys
 from typing import Any
 
-from raygo._objects import _marks, _namesakes, _reducers, _values
+from raygo._objects import _class_ids, _reducers, _values
 
 _HEAP_TYPE = 1 << 9  # in the __flags__ of a class that was made at run time
 _MARK = b"cached"  # follows the pickle of a cached result
@@ -26,8 +27,8 @@ UNSTEADY_VARIABLES = ("RAY_JOB_", "RAYGO_", "RAY_RUNTIME_ENV_", "TMPDIR", "CUDA_
 WATCH_FILES = "RAYGO_WATCH_FILES"
 # What this process adds to the variables of its tasks. It has WATCH_FILES once a function with a version is defined.
 variables = {WATCH_FILES: "1"} if WATCH_FILES in os.environ else {}
-# The name of another process's class that `encode` has met, and that no later run could find. Its reader empties this.
-unmarked: list[str] = []
+# A class of another task that `encode` has met. No later run could find that. Its reader empties this.
+unnamed: list[str] = []
 
 
 def is_of_script(cls: type) -> bool:
@@ -37,18 +38,16 @@ def is_of_script(cls: type) -> bool:
 
 class _Pickler(_values.Pickler):
     def reducer_override(self, value: Any) -> Any:
-        if isinstance(value, type) and is_of_script(value) and value not in _reducers.from_cache:
-            if "<locals>" in _reducers.full_name(value) and not _marks.of(value) and value in _reducers.copies():
-                unmarked[:] = [value.__name__]
-            definition, refs = _values.pickled(value)
-            if not refs:
-                return find_class, (
-                    value.__module__,
-                    value.__qualname__,
-                    _marks.fields(value),
-                    definition,
-                )
-        return super().reducer_override(value)
+        reduced = super().reducer_override(value)
+        if not isinstance(value, type) or reduced is NotImplemented or len(reduced) < 6:
+            return reduced
+        name = _class_ids.name_of(value)
+        if not name:
+            if _reducers.is_copy(value):
+                unnamed[:] = [value.__name__]
+            return reduced
+        make, (*definition, _id, extra), *rest = reduced
+        return make, (*definition, name, extra), *rest
 
 
 def encode(value: Any) -> _values.Encoded:
@@ -76,13 +75,14 @@ def may_differ_between_runs(form: int, data: bytes) -> bool:
 
 
 def find_class(module: str, name: str, outline: list[str], definition: bytes) -> Any:
-    """Return this process's class for that of a definition, or else unpickle that.
+    """Return this process's class of a name, or else unpickle its definition.
 
-    Results on disk call this function, so its name, its module and its parameters must stay.
+    The results and checkpoints of raygo 0.6.0 call this function, so its name, its module and its parameters must stay.
     """
-    is_of_0_6 = _marks.ABOUT.encode() not in definition  # as in that release's checkpoints
-    found = _namesakes.find(_namesakes.About(module, name, outline, "")) if is_of_0_6 else None
-    cls = _namesakes.load(definition) if found is None else found
-    if _namesakes.is_from_cache(cls):  # so that it becomes the script's own class again, if it is passed on there
-        _reducers.from_cache[cls] = find_class, (module, name, outline, definition)
-    return cls
+    at_path: Any = sys.modules.get(module)
+    for part in name.split("."):
+        at_path = getattr(at_path, "__dict__", {}).get(part)
+    for cls in (at_path, _reducers.received.get(f"{module}.{name}")):
+        if isinstance(cls, type) and _class_ids.fields(cls) == outline:
+            return cls
+    return pickle.loads(definition)

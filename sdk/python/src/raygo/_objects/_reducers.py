@@ -5,18 +5,17 @@ No library is imported here: a value of one exists only where the library is loa
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import pickle
 import sys
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from types import CodeType, FunctionType
 from typing import Any, cast
 
 import cloudpickle
 
-from raygo._objects import _annotations, _lazy_imports, _marks, _tensors
+from raygo._objects import _annotations, _lazy_imports, _tensors
 from raygo._protocol._arena import shares_tensors
 from raygo.exceptions import _blank, _fill, _members, _state
 
@@ -27,15 +26,11 @@ _SLACK = 4 << 10  # bytes beside an Arrow slice that are not worth a copy
 # These track the classes that are pickled by value, as those of a script are. A class in `_sent` was defined in this
 # process, so an arriving copy must not overwrite it.
 _sent: weakref.WeakSet[type] = weakref.WeakSet()
-# The classes that have arrived by value: the latest of each qualified name, and of each `full_name`.
+# The classes that have arrived by value, each with its `full_name`. cloudpickle keeps only the last part of that.
+# Sending one on does not make it this process's own.
+_copies: weakref.WeakKeyDictionary[type, str] = weakref.WeakKeyDictionary()
+# The latest of those for each qualified name.
 received: weakref.WeakValueDictionary[str, type] = weakref.WeakValueDictionary()
-received_by_path: weakref.WeakValueDictionary[tuple[str, str], type] = weakref.WeakValueDictionary()
-# All classes that have arrived by value. Sending one on does not make it this process's own.
-_copies: weakref.WeakSet[type] = weakref.WeakSet()
-# The `full_name` of each of those. cloudpickle keeps only the last part of a qualified name.
-_full_names: weakref.WeakKeyDictionary[type, str] = weakref.WeakKeyDictionary()
-# The classes that a cached result has brought along, each with its reduction: see `_cached.find_class`.
-from_cache: weakref.WeakKeyDictionary[type, tuple[Any, ...]] = weakref.WeakKeyDictionary()
 
 Reducer = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented
 
@@ -154,11 +149,6 @@ def of_class(cls: type, reduced: Any) -> Any:
     """Amend cloudpickle's reduction of a class, which would overwrite the class when a copy of it comes home."""
     if reduced is NotImplemented or len(reduced) < 6:
         return reduced
-    return from_cache.get(cls) or by_value(cls, reduced)
-
-
-def by_value(cls: type, reduced: Any) -> Any:
-    """Do so even for a class that a cached result has brought along. Its copy will count as such a class too."""
     if cls not in _copies:
         _sent.add(cls)
     if _annotations.ARE_LAZY and vars(cls).get("__annotate_func__"):  # cloudpickle drops that function
@@ -167,11 +157,7 @@ def by_value(cls: type, reduced: Any) -> Any:
     if vars(cls).get("__slots__") and make.__name__ == "_make_skeleton_class":
         # Otherwise the copy's instances have a dict, and the class itself cannot take them back.
         args = (*args[:3], {**args[3], "__slots__": vars(cls)["__slots__"]}, *args[4:])
-    name, marks = full_name(cls), _marks.of(cls)
-    if make.__name__.startswith("_make_skeleton_"):
-        # Both ignore their last argument, which `_namesakes` reads.
-        args = (*args[:-1], {_marks.ABOUT: (cls.__module__, name, _marks.fields(cls), marks)})
-    return make, args, (reduced[5], reduced[2], name, marks, from_cache.get(cls)), None, None, _set_class
+    return make, args, (reduced[5], reduced[2], full_name(cls)), None, None, _set_class
 
 
 def full_name(cls: type) -> str:
@@ -179,8 +165,8 @@ def full_name(cls: type) -> str:
 
     It has "<locals>" if a function has made the class. It ends with " as NAME" if only such a variable holds that.
     """
-    if cls in _full_names:
-        return _full_names[cls]
+    if cls in _copies:
+        return _copies[cls]
     name, scope = cls.__qualname__, getattr(sys.modules.get(cls.__module__), "__dict__", {})
     if "<locals>" in name:
         return f"{name} as {paths[0]}" if (paths := _paths_to(cls)) else name
@@ -211,9 +197,9 @@ def _paths_to(cls: type) -> list[str]:
     return paths
 
 
-def sent() -> list[type]:
-    """List the classes that this process has defined and pickled by value."""
-    return list(_sent)
+def is_copy(cls: type) -> bool:
+    """Say whether this process has got a class by value."""
+    return cls in _copies
 
 
 def copies() -> list[type]:
@@ -223,17 +209,10 @@ def copies() -> list[type]:
 
 def load_sparing(pickled: bytes, classes: list[type]) -> Any:
     """Unpickle a value, and leave these classes as they are although it has copies of them."""
-    with sparing(classes):
-        return pickle.loads(pickled)
-
-
-@contextlib.contextmanager
-def sparing(classes: list[type]) -> Iterator[None]:
-    """Keep copies from overwriting these classes for a while."""
     spared = [cls for cls in classes if cls not in _sent]
     _sent.update(spared)
     try:
-        yield
+        return pickle.loads(pickled)
     finally:
         _sent.difference_update(spared)
 
@@ -246,13 +225,6 @@ def members_in(state: Any) -> dict[str, Any]:
 
 def _set_class(cls: type, how: tuple[Any, ...]) -> None:
     if cls not in _sent:
-        # Releases before 0.7.0 do not say these.
-        _full_names[cls], marks, lookup = how[2:] or (cls.__qualname__, "", None)
-        if marks:
-            _marks.known[cls] = marks
-        if lookup:
-            from_cache[cls] = lookup
-        _copies.add(cls)
+        _copies[cls] = how[2] if how[2:] else cls.__qualname__  # Releases before 0.7.0 do not say it.
         received[f"{cls.__module__}.{cls.__qualname__}"] = cls
-        received_by_path[cls.__module__, _full_names[cls]] = cls
         how[0](cls, how[1])

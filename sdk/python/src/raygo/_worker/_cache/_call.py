@@ -94,7 +94,7 @@ class Call:
         """Call a function, give its result to `finish`, and note what it has used."""
         use, is_cached = self.use, self._function is not _UNCACHED
         self._function.note_loaded()
-        _cached.unmarked.clear()
+        _cached.unnamed.clear()
         use.function = function
         named = _named_in([*args, *kwargs.values()]) if is_cached else {}
         session = _session.current()
@@ -129,9 +129,9 @@ class Call:
         use, function = self.use, self._function
         if use.problem:
             raise IncomparableError(use.problem)
-        if _cached.unmarked:
+        if _cached.unnamed:
             raise IncomparableError(
-                f"a later run could not find the class of the {_cached.unmarked[0]} in its result: define that at the "
+                f"another task has defined the class of the {_cached.unnamed[0]} in its result: define that at the "
                 "top level"
             )
         returned = _named_in([result])

@@ -1,0 +1,223 @@
+"""The classes of a script in cached results: each run gets its own, in every process."""
+
+import pytest
+from peers import Cluster, write
+from test_cache import Project
+
+
+@pytest.fixture
+def project(tmp_path):
+    return Project(tmp_path)
+
+
+def test_classes_of_one_name_stay_apart_in_a_cached_result(project):
+    script = """
+    def animal(sound):
+        class Animal:
+            class Voice:
+                says = sound
+
+        return Animal
+
+    class Cat:
+        class Voice:
+            says = "miaow"
+
+    class Dog:
+        class Voice:
+            says = "woof"
+
+    voices = cached(lambda: [Cat.Voice(), Dog.Voice(), animal("moo").Voice(), animal("baa").Voice()]).remote()
+    listener = raygo.remote(type("Listener", (), {"hear": lambda self, all: [each.says for each in all]})).remote()
+    print(*raygo.get(listener.hear.remote(voices)), type(raygo.get(voices)[1]) is Dog.Voice)
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "miaow woof moo baa True\n"
+
+
+def test_a_cached_instance_has_the_classes_of_this_run_in_other_processes(project):
+    script = """
+    Status = enum.Enum("Status", "OPEN PAID")
+
+    @dataclasses.dataclass
+    class Order:
+        status: Status = Status.OPEN
+        dice = np.random.default_rng(1)
+
+    @raygo.remote(num_cpus=0)
+    class Store:
+        def __init__(self, order):
+            self.order = order
+
+        def is_open(self):
+            return self.order.status is Status.OPEN
+
+        def has(self, order):
+            return order == self.order
+
+    store = Store.remote(cached(lambda: Order()).remote())
+    print(raygo.get([store.is_open.remote(), store.has.remote(Order())]))
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "[True, True]\n"
+
+
+def test_the_classes_of_a_sweep_stay_apart_in_cached_results(project):
+    script = """
+    import gc
+
+    def make(k):
+        weights = np.array([k], object) if k > 2 else [k]
+
+        class Model:
+            def predict(self):
+                return int(weights[0])
+
+            def _fields(self):
+                return "not those of a namedtuple"
+
+        return Model
+
+    refs = []
+    for k in (1, 2):
+        Model = make(k)
+
+        class Plain:
+            size = k
+
+        refs.append(cached(lambda *classes: [cls() for cls in classes]).remote(Model, Plain))
+    gc.collect()
+    print([(a.predict(), b.size) for a, b in raygo.get(refs)], end=" ")
+    print(*(raygo.get(cached(lambda k: make(k)()).remote(k)).predict() for k in (7, 8)))
+    print(isinstance(raygo.get(refs[1])[0], Model))
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "[(1, 1), (2, 2)] 7 8\nTrue\n"
+
+
+def test_a_class_that_a_function_defines_is_found_by_what_it_has_captured(project):
+    script = """
+    def main(weights):
+        class Model:
+            def predict(self):
+                return weights
+
+        print(isinstance(raygo.get(cached(lambda: Model()).remote()), Model))
+
+    main(np.random.default_rng(1))
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "True\n"
+    assert "reused 1 call" in project.err
+
+
+def test_a_class_that_was_sent_before_any_function_had_a_version_is_found(project):
+    script = """
+    def main():
+        @dataclasses.dataclass
+        class Pair:
+            x: int
+
+        early = raygo.put(Pair(1))
+        print(raygo.get(cached(lambda pair: pair).remote(early)) == Pair(1))
+
+    main()
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "True\n"
+    assert "reused 1 call" in project.err
+
+
+def test_enums_that_a_helper_makes_stay_apart_in_cached_results(project):
+    write(project.folder, {"labels.py": "import enum\ndef cat(names): return enum.Enum('Label', names).cat"})
+    script = """
+    import labels
+    cat = cached(lambda names: labels.cat(names))
+    print([raygo.get(cat.remote(names)).value for names in ("cat dog", "dog cat")])
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "[1, 2]\n"
+
+
+def test_equal_classes_stay_apart_although_they_differ_only_later(project):
+    script = """
+    def make():
+        class Model:
+            rate = 0
+
+        return Model
+
+    classes = [make(), make()]
+    models = [cached(lambda cls: cls()).remote(cls) for cls in classes]
+    classes[0].rate, classes[1].rate = 1, 2
+    print([model.rate for model in raygo.get(models)])
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "[1, 2]\n"
+    assert "reused 2 calls" in project.err
+
+
+def test_a_result_with_the_class_of_another_task_is_not_cached(project):
+    script = """
+    @raygo.remote(num_cpus=0)
+    class Sweep:
+        def run(self):
+            @dataclasses.dataclass
+            class Pair:
+                x: int
+
+            return raygo.get(cached(lambda pair: ran("same") or pair).remote(Pair(1))) == Pair(1)
+
+    print(raygo.get(Sweep.remote().run.remote()))
+    """
+    for _ in range(2):
+        assert project.run(script) == ["same"]
+        assert project.out == "True\n"
+    assert "another task has defined the class of the Pair" in project.err
+
+
+def test_a_notebook_that_defines_a_class_again_reuses_its_results(project):
+    cell = """
+@dataclasses.dataclass
+class Pair:
+    x: int
+
+ref = cached(lambda: ran("make") or Pair(1)).remote()
+print(raygo.get(ref) == Pair(1), raygo.get(raygo.remote(lambda pair: pair == Pair(1)).remote(ref)))
+"""
+    assert project.run("del __file__" + cell * 2) == ["make"]
+    assert project.out == "True True\n" * 2
+
+
+def test_an_actor_of_an_earlier_run_takes_a_cached_instance_and_a_passed_one_for_equal():
+    script = """
+    import dataclasses
+
+    @dataclasses.dataclass
+    class Pair:
+        x: int
+
+    @raygo.remote(name="store", lifetime="detached", get_if_exists=True, num_cpus=0)
+    class Store:
+        def put(self, pair):
+            self.pair = pair
+
+        def has(self, pair):
+            return pair == self.pair
+
+    make = raygo.remote(memoize="v1")(lambda: Pair(1))
+    raygo.init(namespace="store")
+    store = Store.remote()
+    raygo.get(store.put.remote(make.remote()))
+    print(raygo.get(store.has.remote(Pair(1))))
+    """
+    with Cluster() as cluster:
+        peer = cluster.add()
+        assert [peer.drive(cluster.shared, script).stdout for _ in range(2)] == ["True\n"] * 2
