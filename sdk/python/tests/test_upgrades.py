@@ -343,3 +343,79 @@ def test_a_passed_object_whose_closure_has_changed_is_refused():
     """
     with Cluster() as cluster:
         assert cluster.add().drive(cluster.shared, script).stdout == "True 2\n"
+
+
+def test_the_class_that_a_lazily_imported_module_makes_stays_that_module_s():
+    plans = """
+    import enum
+
+    def tax(rate):
+        class Tax:
+            percent = rate
+
+        return Tax
+
+    Standard = tax(RATE)
+    Tier = enum.Enum("Level", "FREE PAID")
+    USUAL = Standard()
+    """
+    script = """
+    class Shop:
+        def fill(self):
+            import plans
+            self.held = plans.Standard(), plans.Tier.PAID, plans.USUAL
+
+        def check(self):
+            import plans
+            return type(self.held[0]) is plans.Standard, self.held[1] is plans.Tier.PAID, self.held[2].percent
+
+    raygo.init(namespace="shop")
+    shop = raygo.remote(checkpoint=True, name="shop", lifetime="detached", get_if_exists=True)(Shop).remote()
+    raygo.get(shop.fill.remote())
+    raygo.kill(shop, no_restart=False)
+    print(raygo.get(shop.check.remote()))
+    try:
+        raygo.upgrade(shop, raygo.remote(type("Later", (Shop,), {})))
+    except Exception as error:
+        print("plans.Standard, which is another" in str(error))
+    print(raygo.get(shop.check.remote()))
+    """
+    with Cluster() as cluster:
+        peer, right = cluster.add(), "(True, True, 1)\n"
+        write(cluster.shared, {"plans.py": textwrap.dedent(plans).replace("RATE", "1")})
+        assert peer.drive(cluster.shared, script).stdout == right * 2
+        write(cluster.shared, {"plans.py": textwrap.dedent(plans).replace("RATE", "20")})
+        assert peer.drive(cluster.shared, script).stdout == f"{right}True\n{right}"
+
+
+def test_an_enum_that_the_actor_has_made_again_keeps_its_values():
+    codes = """
+    import enum
+
+    Code = enum.Enum("Code", {"OK": 1})
+
+    def configure(value):
+        global Code
+        Code = enum.Enum("Code", {"OK": value})
+    """
+    script = """
+    import codes
+
+    class Desk:
+        def configure(self):
+            codes.configure(200)
+            self.code = codes.Code.OK
+
+        def check(self):
+            return self.code.value, self.code is codes.Code.OK
+
+    desk = raygo.remote(checkpoint=True)(Desk).remote()
+    raygo.get(desk.configure.remote())
+    for _ in range(2):
+        raygo.kill(desk, no_restart=False)
+        print(raygo.get(desk.check.remote()))
+    print(raygo.get(raygo.upgrade(desk, raygo.remote(type("Later", (Desk,), {}))).check.remote()))
+    """
+    with Cluster() as cluster:
+        write(cluster.shared, {"codes.py": textwrap.dedent(codes)})
+        assert cluster.add().drive(cluster.shared, script).stdout == "(200, True)\n" * 3

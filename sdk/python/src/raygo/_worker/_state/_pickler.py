@@ -217,6 +217,8 @@ class Pickler(_values.Pickler):
         if cls is code.cls:
             return _rebuild.own_class, ()
         if cls not in self._met:
+            if code.has_replaced(_names.of_definition(cls), cls):  # A restore would find the first one by that name.
+                return _reducers.of_class(cls, cloudpickle.cloudpickle._dynamic_class_reduce(cls))
             is_loaded = id(cls) in code.loaded and code.is_intact(cls)
             if is_loaded and not _reducers.has_name(cls):
                 return _rebuild.loaded, (self._label(cls),)
@@ -231,10 +233,11 @@ class Pickler(_values.Pickler):
         return NotImplemented
 
     def _copied_class(self, cls: type, reduced: Any) -> Any:
-        if cls in _reducers.from_cache:  # That reduction only looks the class up, and lacks its attributes.
-            reduced = _reducers.by_value(cls, cloudpickle.Pickler.reducer_override(self, cls))
         if len(reduced) < 6 or not self._code.is_own(cls.__module__) or cls in self._replaced:
             return reduced
+        state = reduced[5], reduced[2]
+        if late := self._code.late_classes.get(cls):
+            return _rebuild.late_class, (*late, *reduced[:2]), state, None, None, _rebuild.fill_late_class
         outline = _names.outline(cls)
         self._used.copied.add(outline.defined_as)
         self._replaced.append(_names.predecessor(cls))
@@ -244,7 +247,7 @@ class Pickler(_values.Pickler):
         walked = self._code.labels if outline.has_path else self._code.loaded
         is_of_code = id(cls) in walked or (has_same_name and outline.has_certain_name)
         made = outline, is_of_code, *reduced[:2]
-        return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
+        return _rebuild.copied_class, made, state, None, None, _rebuild.fill_copy
 
     def _function(self, function: FunctionType) -> Any:
         if function.__globals__ is vars(_rebuild):

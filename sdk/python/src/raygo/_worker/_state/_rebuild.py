@@ -12,7 +12,6 @@ from collections.abc import Callable
 from types import CellType
 from typing import Any, NamedTuple
 
-from raygo._objects import _namesakes
 from raygo._worker._state._code import Code
 
 # These are set while a checkpoint is loaded.
@@ -69,6 +68,20 @@ def copied_class(outline: Any, is_of_code: bool, make: Callable[..., Any], args:
     return make(*args) if found is None else found
 
 
+def late_class(label: str, digest: str, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+    """Begin one of `Code.late_classes`. If its module has not made it again, it is that which was saved."""
+    found = code.late_class(label, digest)
+    if found is None and upgrade:
+        upgrade.check_late_class_may_stay(label)
+    return make(*args) if found is None else found
+
+
+def fill_late_class(cls: type, how: tuple[Callable[[Any, Any], object], Any]) -> None:
+    """Complete what `late_class` has begun."""
+    if cls not in code.late_classes:
+        how[0](cls, how[1])
+
+
 def copied_function(label: str, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
     """Begin a caller's copy of a function that the actor's code has too. New code has its own."""
     return upgrade.function(label) if upgrade else make(*args)
@@ -78,8 +91,6 @@ def fill_copy(value: Any, how: tuple[Callable[[Any, Any], object], Any]) -> None
     """Complete what `copied_class` or `copied_function` has begun."""
     if not _is_of_new_code(value):
         how[0](value, how[1])
-        if _namesakes.is_from_cache(value):
-            _namesakes.watch_arrivals()
     elif issubclass(type(value), type):
         upgrade.note_replaced(value, how[1])
 

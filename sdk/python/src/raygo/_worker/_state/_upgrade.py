@@ -142,6 +142,15 @@ class Upgrade:
                 f"module or has another variable, name it in the actor's class. Otherwise {how_to_keep(name)}"
             )
 
+    def check_late_class_may_stay(self, label: str) -> None:
+        """Refuse a class of `Code.late_classes` that the new code does not have. Nothing says whether it was edited."""
+        self._staying.append(label)
+        if not self._is_kept(label):
+            raise MismatchError(
+                f"the state has the class {label}, which is another when the new code imports its module: "
+                f"{how_to_keep(label)}"
+            )
+
     def note_replaced(self, cls: type, state: Any) -> None:
         """Take the saved state of a class for which `namesake` has returned a new one."""
         self._copies.append((cls, _reducers.members_in(state)))
