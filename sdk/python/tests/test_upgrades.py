@@ -345,9 +345,12 @@ def test_a_passed_object_whose_closure_has_changed_is_refused():
         assert cluster.add().drive(cluster.shared, script).stdout == "True 2\n"
 
 
-def test_the_class_that_a_lazily_imported_module_makes_stays_that_module_s():
+def test_the_class_that_a_lazily_imported_module_makes_stays_as_it_was_saved_and_that_is_said():
     plans = """
     import enum
+
+    class Plan:
+        State = enum.Enum("State", "FREE PAID")
 
     def tax(rate):
         class Tax:
@@ -355,37 +358,27 @@ def test_the_class_that_a_lazily_imported_module_makes_stays_that_module_s():
 
         return Tax
 
-    Standard = tax(RATE)
-    Tier = enum.Enum("Level", "FREE PAID")
-    USUAL = Standard()
+    USUAL = tax(1)()
     """
     script = """
     class Shop:
         def fill(self):
             import plans
-            self.held = plans.Standard(), plans.Tier.PAID, plans.USUAL
+            self.tax, self.users = plans.USUAL, {plans.Plan.State.PAID: 70}
+            return plans.Plan.State.PAID, plans.USUAL.percent
 
-        def check(self):
-            import plans
-            return type(self.held[0]) is plans.Standard, self.held[1] is plans.Tier.PAID, self.held[2].percent
+        def check(self, state):
+            return self.tax.percent, self.users[state]
 
-    raygo.init(namespace="shop")
-    shop = raygo.remote(checkpoint=True, name="shop", lifetime="detached", get_if_exists=True)(Shop).remote()
-    raygo.get(shop.fill.remote())
-    raygo.kill(shop, no_restart=False)
-    print(raygo.get(shop.check.remote()))
-    try:
-        raygo.upgrade(shop, raygo.remote(type("Later", (Shop,), {})))
-    except Exception as error:
-        print("plans.Standard, which is another" in str(error))
-    print(raygo.get(shop.check.remote()))
+    shop = raygo.remote(checkpoint=True)(Shop).remote()
+    state, _ = raygo.get(shop.fill.remote())
+    print(raygo.get(raygo.upgrade(shop, raygo.remote(type("Later", (Shop,), {}))).check.remote(state)))
     """
     with Cluster() as cluster:
-        peer, right = cluster.add(), "(True, True, 1)\n"
-        write(cluster.shared, {"plans.py": textwrap.dedent(plans).replace("RATE", "1")})
-        assert peer.drive(cluster.shared, script).stdout == right * 2
-        write(cluster.shared, {"plans.py": textwrap.dedent(plans).replace("RATE", "20")})
-        assert peer.drive(cluster.shared, script).stdout == f"{right}True\n{right}"
+        write(cluster.shared, {"plans.py": textwrap.dedent(plans)})
+        done = cluster.add().drive(cluster.shared, script)
+    assert done.stdout == "(1, 70)\n"
+    assert done.stderr.count("a class that a lazily imported module has made by a call") == 1
 
 
 def test_an_enum_that_the_actor_has_made_again_keeps_its_values():

@@ -20,10 +20,8 @@ from dataclasses import dataclass
 from types import FunctionType, ModuleType
 from typing import Any
 
-from raygo._calls._definitions import digest_of
 from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_attribute, is_own
-from raygo._objects._cached import is_of_script
-from raygo._objects._reducers import is_copy, names_in
+from raygo._objects._reducers import names_in
 from raygo._objects._values import SCALARS
 
 _MAX_STEPS = 20_000  # of one walk. It goes by breadth, so it leaves out what is farthest from the class.
@@ -66,9 +64,6 @@ class Code:
         self.words: set[str] = set()
         # The importable modules and classes that were found after the first walk, as `pkgutil.resolve_name` takes them.
         self.late: list[str] = []
-        # The classes that only a global of those leads to, as after `Small = make(1)`: that global, and a digest.
-        self.late_classes: dict[type, tuple[str, str]] = {}
-        self._first_classes: dict[str, type] = {}  # of the globals that began as one, by label
         self._package = str(cls.__module__).partition(".")[0]
         self._scopes: dict[str, Scope] = {}
         self._namespaces: list[Mapping[str, Any]] = []
@@ -92,13 +87,6 @@ class Code:
     def is_intact(self, cls: type) -> bool:
         """Say whether a class has the methods that it was loaded with. A copy in a call's arguments replaces them."""
         return all(vars(cls).get(name) is method for name, method in self._methods[id(cls)].items())
-
-    def has_replaced(self, label: str, cls: type) -> bool:
-        """Say whether the actor has put this class into the global of this label."""
-        variable = self.variables.get(label)
-        if variable is None or variable.kind != "global" or variable.read() is not cls:
-            return False
-        return variable.is_new or self._first_classes.get(label) is not cls
 
     @functools.cached_property
     def restoring_words(self) -> set[str]:
@@ -125,18 +113,6 @@ class Code:
         if id(root) not in self._seen:
             self.late.append(name)
             self._walk(root)
-            self._note_late_classes()
-
-    def _note_late_classes(self) -> None:
-        for label, cls in self._first_classes.items():
-            is_new = id(cls) in self.labels and id(cls) not in self.loaded and cls not in self.late_classes
-            if is_new and is_of_script(cls) and not is_copy(cls) and not self.variables[label].is_new:
-                self.late_classes[cls] = label, digest_of(cls)
-
-    def late_class(self, label: str, digest: str) -> type | None:
-        """Return the class that an entry of `late_classes` stands for. The first call may have made another one."""
-        cls = self._first_classes.get(label)
-        return cls if cls in self.late_classes and digest and self.late_classes[cls][1] == digest else None
 
     def add_imported(self) -> None:
         """Walk the user's modules that functions have imported since the last look."""
@@ -285,10 +261,7 @@ class Code:
 
     def _add(self, variable: Variable) -> None:
         self.variables[variable.label] = variable
-        value = variable.read()
-        self._queue.append((variable.label, value))
-        if variable.kind == "global" and issubclass(type(value), type):
-            self._first_classes[variable.label] = value
+        self._queue.append((variable.label, variable.read()))
 
 
 def name_of_key(key: Any) -> str:

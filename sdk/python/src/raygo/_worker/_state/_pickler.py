@@ -217,7 +217,7 @@ class Pickler(_values.Pickler):
         if cls is code.cls:
             return _rebuild.own_class, ()
         if cls not in self._met:
-            if code.has_replaced(_names.of_definition(cls), cls):  # A restore would find the first one by that name.
+            if self._is_changed_enum(cls):
                 return _reducers.of_class(cls, cloudpickle.cloudpickle._dynamic_class_reduce(cls))
             is_loaded = id(cls) in code.loaded and code.is_intact(cls)
             if is_loaded and not _reducers.has_name(cls):
@@ -232,12 +232,18 @@ class Pickler(_values.Pickler):
             self._used.importable.add(cls)
         return NotImplemented
 
+    def _is_changed_enum(self, cls: type) -> bool:
+        """Say whether the actor has made a module's enum again with other members. Its name finds the first one."""
+        first = self._code.objects.get(_names.of_definition(cls))
+        if not isinstance(cls, enum.EnumMeta) or not isinstance(first, enum.EnumMeta) or id(cls) in self._code.labels:
+            return False
+        return _reducers.has_name(cls) and _values_of(cls) != _values_of(first)
+
     def _copied_class(self, cls: type, reduced: Any) -> Any:
         if len(reduced) < 6 or not self._code.is_own(cls.__module__) or cls in self._replaced:
             return reduced
-        state = reduced[5], reduced[2]
-        if late := self._code.late_classes.get(cls):
-            return _rebuild.late_class, (*late, *reduced[:2]), state, None, None, _rebuild.fill_late_class
+        if id(cls) in self._code.labels and id(cls) not in self._code.loaded and not _reducers.is_copy(cls):
+            self._suspect(Loss.CLASS, cls)
         outline = _names.outline(cls)
         self._used.copied.add(outline.defined_as)
         self._replaced.append(_names.predecessor(cls))
@@ -247,7 +253,7 @@ class Pickler(_values.Pickler):
         walked = self._code.labels if outline.has_path else self._code.loaded
         is_of_code = id(cls) in walked or (has_same_name and outline.has_certain_name)
         made = outline, is_of_code, *reduced[:2]
-        return _rebuild.copied_class, made, state, None, None, _rebuild.fill_copy
+        return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 
     def _function(self, function: FunctionType) -> Any:
         if function.__globals__ is vars(_rebuild):
@@ -372,6 +378,11 @@ def _member(value: Any) -> Any:
     names = [name for name, flag in members.items() if isinstance(value, enum.Flag) and flag and flag in value]
     is_whole = names and functools.reduce(operator.or_, map(members.get, names)) == value
     return (_rebuild.member, (type(value), *names)) if is_whole else NotImplemented
+
+
+def _values_of(cls: Any) -> dict[str, Any]:
+    """Return the members of an enum with their values, as far as those are plain."""
+    return {name: each._value_ if _is_constant(each._value_) else None for name, each in cls.__members__.items()}
 
 
 def _with_fields(value: Any) -> Any:

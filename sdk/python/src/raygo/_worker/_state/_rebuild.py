@@ -68,20 +68,6 @@ def copied_class(outline: Any, is_of_code: bool, make: Callable[..., Any], args:
     return make(*args) if found is None else found
 
 
-def late_class(label: str, digest: str, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-    """Begin one of `Code.late_classes`. If its module has not made it again, it is that which was saved."""
-    found = code.late_class(label, digest)
-    if found is None and upgrade:
-        upgrade.check_late_class_may_stay(label)
-    return make(*args) if found is None else found
-
-
-def fill_late_class(cls: type, how: tuple[Callable[[Any, Any], object], Any]) -> None:
-    """Complete what `late_class` has begun."""
-    if cls not in code.late_classes:
-        how[0](cls, how[1])
-
-
 def copied_function(label: str, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
     """Begin a caller's copy of a function that the actor's code has too. New code has its own."""
     return upgrade.function(label) if upgrade else make(*args)

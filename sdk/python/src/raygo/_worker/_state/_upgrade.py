@@ -142,15 +142,6 @@ class Upgrade:
                 f"module or has another variable, name it in the actor's class. Otherwise {how_to_keep(name)}"
             )
 
-    def check_late_class_may_stay(self, label: str) -> None:
-        """Refuse a class of `Code.late_classes` that the new code does not have. Nothing says whether it was edited."""
-        self._staying.append(label)
-        if not self._is_kept(label):
-            raise MismatchError(
-                f"the state has the class {label}, which is another when the new code imports its module: "
-                f"{how_to_keep(label)}"
-            )
-
     def note_replaced(self, cls: type, state: Any) -> None:
         """Take the saved state of a class for which `namesake` has returned a new one."""
         self._copies.append((cls, _reducers.members_in(state)))
@@ -165,6 +156,8 @@ class Upgrade:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
         found = self.find(label)
         if type(found) is not cls:
+            if id(cls) not in self._code.labels and not _reducers.has_name(cls) and id(found) not in self._code.loaded:
+                return None  # Its class stays: see Loss.CLASS.
             raise MismatchError(f"the state has {label}, which is of another class in the new code")
         target = self._code.labels[id(found)]
         differs = self._names.about(found).digest != self._saved.objects[label].digest
